@@ -49,8 +49,9 @@ func Attacks() []Attack {
 		{"send-flood", "limits.InFlightPerConversation, limits.InFlight, limits.SenderShare", flood(16, sendFlood)},
 		{"beyond", "nothing is kept of it", flood(16, beyond)},
 
-		{"registrations", "auth.AccountsPerSecond, and two hashes at once", calls(32, registrations)},
-		{"logins", "auth.AccountsPerSecond, and two hashes at once", calls(32, logins)},
+		{"registrations", "auth.AccountsPerSecond, and auth.PasswordWorkers", calls(32, registrations)},
+		{"logins", "auth.AccountsPerSecond, and auth.PasswordWorkers", calls(32, logins)},
+		{"device-churn", "auth.AccountsPerSecond, and limits.Devices", calls(8, deviceChurn)},
 		{"refreshes", "the rate of requests of a device", calls(16, refreshes)},
 		{"profiles", "the rate of requests of a device", calls(16, profiles)},
 		{"blocks", "limits.Blocks, and the rate of requests of a device", calls(16, blocks)},

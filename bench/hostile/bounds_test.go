@@ -50,6 +50,7 @@ var bounds = []bound{
 	{"beyond", 0, 16, usual, 100, 0},
 	{"registrations", 0, 1, usual, 200, 0},
 	{"logins", 0, 1, usual, 200, 0},
+	{"device-churn", 0, 1, usual, 200, 0},
 	{"refreshes", 0, 16, usual, 100, 0},
 	{"profiles", 0, 16, usual, 100, 0},
 	{"blocks", 0, 16, usual, 100, 0},

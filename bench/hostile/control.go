@@ -6,7 +6,10 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"sync"
 	"time"
+
+	"github.com/rookery-im/rookery/internal/processor"
 )
 
 // Control is the attack that is none: its process takes as much of the
@@ -23,19 +26,30 @@ const controlStep = time.Millisecond
 // control keeps a process at so many cores.
 func control(cores float64) Attack {
 	return Attack{Name: Control, Run: func(ctx context.Context, f *Field, s *Score) error {
-		near, far, err := f.pipe(ctx)
-		if err != nil {
-			return fmt.Errorf("hostile: control: %w", err)
+		// One exchange keeps less than a core busy: its ends wait for each other.
+		errs := make([]error, 1+int(2*cores))
+		var running sync.WaitGroup
+		for i := range errs {
+			running.Go(func() { errs[i] = f.exchange(ctx, cores, s) })
 		}
-		echoed := make(chan error, 1)
-		go func() {
-			_, err := io.Copy(far, far)
-			echoed <- err
-		}()
-		err = spend(ctx, cores, func() error { return bounce(near, s) })
-		err = errors.Join(err, near.Close(), ignoreClosed(<-echoed), far.Close())
-		return err
+		running.Wait()
+		return errors.Join(errs...)
 	}}
+}
+
+// exchange talks to itself, as long as the whole process has less than so many cores.
+func (f *Field) exchange(ctx context.Context, cores float64, s *Score) error {
+	near, far, err := f.pipe(ctx)
+	if err != nil {
+		return fmt.Errorf("hostile: control: %w", err)
+	}
+	echoed := make(chan error, 1)
+	go func() {
+		_, err := io.Copy(far, far)
+		echoed <- err
+	}()
+	err = spend(ctx, cores, func() error { return bounce(near, s) })
+	return errors.Join(err, near.Close(), ignoreClosed(<-echoed), far.Close())
 }
 
 // pipe is a connection over loopback, both ends of it.
@@ -70,9 +84,9 @@ func bounce(c net.Conn, s *Score) error {
 // spend works until the context ends, for as long as the process has had less
 // of the processors than so many cores.
 func spend(ctx context.Context, cores float64, work func() error) error {
-	begin, cpu := time.Now(), processorTime()
+	begin, cpu := time.Now(), processor.Time()
 	for ctx.Err() == nil {
-		for float64(processorTime()-cpu) < cores*float64(time.Since(begin)) && ctx.Err() == nil {
+		for float64(processor.Time()-cpu) < cores*float64(time.Since(begin)) && ctx.Err() == nil {
 			if err := work(); err != nil {
 				return err
 			}

@@ -82,6 +82,11 @@ func (f *Field) source(i int) net.Addr {
 	return &net.TCPAddr{IP: net.IPv4(127, f.Subnet, byte(1+i/250), byte(1+i%250))}
 }
 
+// sendBuffer of an attacker's socket is several times what the node reads at once. Left to
+// the kernel it grows to megabytes, which the node never sees where it has stopped reading,
+// and to fill them took most of the machine that is measured.
+const sendBuffer = 64 << 10
+
 // dial from the i-th address. The kernel's queue of a listener that pauses
 // makes dialling slow, so it takes as long as the context.
 func (f *Field) dial(ctx context.Context, i int, s *Score) (net.Conn, error) {
@@ -93,6 +98,9 @@ func (f *Field) dial(ctx context.Context, i int, s *Score) (net.Conn, error) {
 			s.Code("%s", dialFault(err))
 		}
 		return nil, err
+	}
+	if err := c.(*net.TCPConn).SetWriteBuffer(sendBuffer); err != nil {
+		return nil, errors.Join(err, c.Close())
 	}
 	s.Opened.Add(1)
 	return c, nil

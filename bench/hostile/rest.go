@@ -88,8 +88,8 @@ func calls(n int, do func(ctx context.Context, c *caller, i, round int)) func(co
 }
 
 // registrations registers new users as fast as it is let.
-func registrations(ctx context.Context, c *caller, i, round int) {
-	c.ask(ctx, "POST", "/v1/users", "", map[string]any{"user": fmt.Sprintf("flood-%d-%d-%d", c.f.Subnet, i, round), "name": "x", "password": "correct horse"})
+func registrations(ctx context.Context, c *caller, _, _ int) {
+	c.ask(ctx, "POST", "/v1/users", "", map[string]any{"user": "flood-" + stranger(), "name": "x", "password": "correct horse"})
 }
 
 // logins guesses passwords, of the victim and of nobody.
@@ -99,6 +99,18 @@ func logins(ctx context.Context, c *caller, i, round int) {
 		user = stranger()
 	}
 	c.ask(ctx, "POST", "/v1/devices", "", map[string]any{"user": user, "password": fmt.Sprintf("guess %d %d", i, round), "deviceName": "x"})
+}
+
+// deviceChurn links devices to an account of its own, and has each unlink itself.
+func deviceChurn(ctx context.Context, c *caller, i, round int) {
+	user := fmt.Sprintf("churn-%d-%d", c.f.Subnet, i)
+	if round == 0 {
+		c.ask(ctx, "POST", "/v1/users", "", map[string]any{"user": user, "name": "x", "password": "correct horse"})
+	}
+	_, linked := c.ask(ctx, "POST", "/v1/devices", "", map[string]any{"user": user, "password": "correct horse", "deviceName": "x"})
+	if token, ok := linked["token"].(string); ok {
+		c.ask(ctx, "DELETE", fmt.Sprint("/v1/devices/", linked["device"]), token, nil)
+	}
 }
 
 // refreshes asks for fresh tokens without an end.

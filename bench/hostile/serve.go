@@ -8,7 +8,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/rookery-im/rookery/bench/machine"
+	"github.com/rookery-im/rookery/internal/processor"
 )
 
 // Orders are what an attacker that is a process of its own is told.
@@ -63,12 +63,12 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	if !ok {
 		return fmt.Errorf("hostile: there is no attack %q", o.Attack)
 	}
-	yield, cpu := machine.Yield(), processorTime()
+	yield, cpu := processor.Yield(), processor.Time()
 	ctx, cancel := context.WithTimeout(ctx, o.During)
 	defer cancel()
 	s, err := a.run(ctx, &o.Field)
 	err = errors.Join(yield, err)
-	r := Report{Score: s.String(), CPU: processorTime() - cpu}
+	r := Report{Score: s.String(), CPU: processor.Time() - cpu}
 	if err != nil {
 		r.Error = err.Error()
 	}

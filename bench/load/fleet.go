@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rookery-im/rookery/bench/machine"
+	"github.com/rookery-im/rookery/internal/processor"
 )
 
 // Worker is one engine, wherever it runs.
@@ -224,7 +224,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 		} else if reply, err = w.Do(ctx, o); err != nil {
 			reply.Error = err.Error()
 		} else if o.Yield {
-			if err := machine.Yield(); err != nil {
+			if err := processor.Yield(); err != nil {
 				reply.Error = err.Error()
 			}
 		}

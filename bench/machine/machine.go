@@ -57,8 +57,10 @@ const (
 
 // ProbeDisk writes 4 KiB and syncs it, again and again for a time, in a file of
 // its own in the folder, and gives how long each took. It means something only
-// while nothing else writes.
+// while nothing else writes. What others wrote before, a compiler say, goes to the disk first:
+// the kernel would write it half a minute later, in the midst of what is measured.
 func ProbeDisk(ctx context.Context, dir string, during time.Duration) (_ *latency.Histogram, err error) {
+	flush()
 	f, err := os.CreateTemp(dir, ".disk-probe-*")
 	if err != nil {
 		return nil, fmt.Errorf("machine: probe the disk: %w", err)

@@ -178,3 +178,5 @@ func ReadFileSystem(dir string) (FileSystem, error) {
 }
 
 func dataSync(f *os.File) error { return syscall.Fdatasync(int(f.Fd())) }
+
+func flush() { syscall.Sync() }

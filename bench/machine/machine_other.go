@@ -28,3 +28,5 @@ func KernelMemory() int64 { return 0 }
 func ReadFileSystem(string) (FileSystem, error) { return FileSystem{}, errLinux }
 
 func dataSync(f *os.File) error { return f.Sync() }
+
+func flush() {}

@@ -29,8 +29,8 @@ type Hostile struct {
 	Conns     int
 }
 
-// attackSubnet is the second byte of the attackers' addresses, which no worker has.
-const attackSubnet = 200
+// The second byte of the attackers' addresses, which no worker has: the first, and how many.
+const attackSubnet, attackSubnets = 200, 50
 
 // Name of the scenario.
 func (*Hostile) Name() string { return "hostile" }
@@ -89,16 +89,12 @@ func (h *Hostile) Run(ctx context.Context, env *Env) (_ *report.Result, err erro
 	if _, err := w.Connect(ctx, 0, Everybody, StayAway); err != nil {
 		return nil, err
 	}
-	field, err := h.field(ctx, env)
-	if err != nil {
-		return nil, err
-	}
 	// Whoever has just come is one of a crowd to the node, and not yet of the people
 	// whom it keeps from one.
 	if _, err := w.Measure(ctx, Stretch{Name: "settling", Drive: load.Drive{Rate: h.Rate}, During: settling}); err != nil {
 		return nil, err
 	}
-	if err := h.measure(ctx, env, w, r, field); err != nil {
+	if err := h.measure(ctx, env, w, r); err != nil {
 		return nil, err
 	}
 	last := &r.Phases[len(r.Phases)-2] // with an attack; behind it stands its control
@@ -108,9 +104,10 @@ func (h *Hostile) Run(ctx context.Context, env *Env) (_ *report.Result, err erro
 	return r, w.Finish(ctx, r)
 }
 
-// field makes the attackers' accounts.
-func (h *Hostile) field(ctx context.Context, env *Env) (hostile.Field, error) {
-	f := hostile.Field{Address: env.Node.Address, Subnet: attackSubnet, Conns: h.Conns}
+// field makes the accounts of the n-th attack. They and its addresses are its own: it is not to
+// meet a node that holds them off already for what the attack before did.
+func (h *Hostile) field(ctx context.Context, env *Env, n int) (hostile.Field, error) {
+	f := hostile.Field{Address: env.Node.Address, Subnet: byte(attackSubnet + n%attackSubnets), Conns: h.Conns}
 	prefix, _, err := newRun()
 	if err != nil {
 		return f, err
@@ -128,10 +125,14 @@ func (h *Hostile) field(ctx context.Context, env *Env) (hostile.Field, error) {
 
 // measure every attack, as often as asked, and judge them all in the end: what
 // chance does is known from all of them together.
-func (h *Hostile) measure(ctx context.Context, env *Env, w *World, r *report.Result, field hostile.Field) error {
+func (h *Hostile) measure(ctx context.Context, env *Env, w *World, r *report.Result) error {
 	var ordeals []*ordeal
 	var calm []report.Phase
-	for _, name := range h.attacks() {
+	for i, name := range h.attacks() {
+		field, err := h.field(ctx, env, i)
+		if err != nil {
+			return err
+		}
 		o := &ordeal{name: name}
 		for range h.Rounds {
 			if err := o.round(ctx, h, env, w, field); err != nil {

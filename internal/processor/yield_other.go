@@ -1,6 +1,6 @@
 //go:build !unix
 
-package machine
+package processor
 
 // Yield has this process run where no other wants to, as far as the system has that.
 func Yield() error { return nil }

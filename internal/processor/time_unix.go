@@ -1,14 +1,14 @@
 //go:build unix
 
-package hostile
+package processor
 
 import (
 	"syscall"
 	"time"
 )
 
-// processorTime that this process has taken.
-func processorTime() time.Duration {
+// Time that this process has taken.
+func Time() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
 		return 0
