@@ -96,6 +96,8 @@ func run(ctx context.Context, args []string, std streams) int {
 		return 0
 	case "--version":
 		name = "version"
+	case hasherFlag:
+		return exitCode(hashPasswords(std), std.err)
 	}
 	for _, c := range commands() {
 		if c.name == name {

@@ -56,6 +56,7 @@ func runNode(ctx context.Context, args []string, std streams, c carriage) error 
 	if c == standInsToo {
 		cfg.StandIns, cfg.Connections = true, 0
 	}
+	defer hashAside(&cfg)()
 	n, err := node.Start(cfg)
 	if err != nil {
 		return err

@@ -15,6 +15,8 @@ const (
 	Greeting          = 64 << 10  // one from somebody who has not said hello
 	BrokenHellos      = 16        // frames that break the schema, before hello
 	FrameCount        = 512       // protocol frames in one WebSocket message
+	FrameParts        = 1024      // of one frame: fields in protobuf, characters outside of strings in JSON
+	Undecoded         = 32 << 20  // rests of messages that wait for their turn, all sessions together; who finds no room is closed
 	Spares            = 16_384    // of each thing that sessions use again; what is above goes to the collector
 	SpareBytes        = 8 << 20   // buffers among them, together
 	Names             = 4096      // user ids that the reading of frames remembers; the older lose
@@ -41,6 +43,12 @@ const (
 	Blocks      = 4096
 	BulkUsers   = 1000    // users made by one request to the admin address
 	BulkBody    = 1 << 20 // bytes of it
+)
+
+// The processes that hash passwords. Past either the node does it itself.
+const (
+	HasherPatience = 150 * time.Millisecond // for one hash, which takes a sixth of that
+	HasherRetry    = time.Minute            // after one has failed, until the next is started
 )
 
 // Sends in flight.

@@ -11,6 +11,7 @@ type Metrics struct {
 	hashing   prometheus.Gauge
 	waiting   prometheus.Gauge
 	turned    *prometheus.CounterVec
+	aside     prometheus.Counter
 	seconds   prometheus.Histogram
 
 	verified, cached, expired, invalid, undecided prometheus.Counter
@@ -33,6 +34,8 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 			Name: "rookery_auth_passwords_waiting", Help: "Password checks waiting for their turn."}),
 		turned: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "rookery_auth_passwords_turned_away_total", Help: "Password checks not done, by reason."}, []string{"reason"}),
+		aside: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "rookery_auth_passwords_aside_total", Help: "Passwords hashed by a child process, in time that the machine had to spare."}),
 		seconds: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "rookery_auth_password_seconds", Help: "Time to hash one password, without waiting.",
 			Buckets: prometheus.ExponentialBuckets(0.005, 2, 10)}),
@@ -43,7 +46,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	m.invalid = m.tokens.WithLabelValues("invalid")
 	m.undecided = m.tokens.WithLabelValues("undecided")
 	if reg != nil {
-		reg.MustRegister(m.tokens, m.issued, m.limited, m.forgotten, m.hashing, m.waiting, m.turned, m.seconds)
+		reg.MustRegister(m.tokens, m.issued, m.limited, m.forgotten, m.hashing, m.waiting, m.turned, m.aside, m.seconds)
 	}
 	return m
 }

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/crypto/argon2"
+
+	"github.com/rookery-im/rookery/transport/auth/hasher"
 )
 
 // Params of argon2id. Verifying uses those that stand in the hash.
@@ -46,6 +48,11 @@ var ErrHash = errors.New("stored password hash is damaged")
 // takes a processor, and a small machine has to leave one to everybody else.
 const PasswordWorkers = 1
 
+// Hasher hashes where that holds up nobody, if it can soon: a hasher.Pool.
+type Hasher interface {
+	Try(hasher.Job) (hasher.Result, bool)
+}
+
 // PasswordsConfig configures Passwords.
 type PasswordsConfig struct {
 	Params Params // DefaultParams() where zero
@@ -57,6 +64,8 @@ type PasswordsConfig struct {
 	Queue int
 	// QueuePerClient is how many of one client (see Client) may wait; 16 where zero.
 	QueuePerClient int
+	// Hasher is asked first, where there is one; what it does not do is done by the caller.
+	Hasher Hasher
 	// Clock measures how long a hash takes; time.Now where nil.
 	Clock   func() time.Time
 	Metrics *Metrics
@@ -133,6 +142,7 @@ type Passwords struct {
 	clock   func() time.Time
 	metrics *Metrics
 	workers int
+	hasher  Hasher
 
 	places *places
 
@@ -152,6 +162,7 @@ func NewPasswords(cfg PasswordsConfig) (*Passwords, error) {
 		clock:   cfg.Clock,
 		metrics: cfg.Metrics,
 		workers: cfg.Workers,
+		hasher:  cfg.Hasher,
 		places:  newPlaces(cfg.Workers, cfg.Queue, cfg.QueuePerClient, cfg.Metrics, cfg.Clock),
 	}
 	p.dummy = phc(cfg.Params, random(cfg.Params.Salt), random(cfg.Params.Hash))
@@ -234,8 +245,16 @@ func (p *Passwords) restAfter(took time.Duration) time.Duration {
 }
 
 func (p *Passwords) derive(password string, salt []byte, params Params) (hash []byte, took time.Duration) {
+	job := hasher.Job{Password: []byte(password), Salt: salt, Memory: params.Memory, Time: params.Time, Threads: params.Threads, Length: params.Hash}
+	if p.hasher != nil {
+		if r, ok := p.hasher.Try(job); ok {
+			p.metrics.aside.Inc()
+			p.metrics.seconds.Observe(r.Took.Seconds())
+			return r.Hash, r.Took
+		}
+	}
 	begin := p.clock()
-	hash = argon2.IDKey([]byte(password), salt, params.Time, params.Memory, params.Threads, params.Hash)
+	hash = job.Hash()
 	took = p.clock().Sub(begin)
 	p.metrics.seconds.Observe(took.Seconds())
 	return hash, took

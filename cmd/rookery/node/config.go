@@ -73,6 +73,8 @@ type Config struct {
 	InviteLife time.Duration
 	// PasswordWorkers is how many passwords are hashed at once.
 	PasswordWorkers int
+	// Hasher is asked to hash them first, where there is one.
+	Hasher auth.Hasher
 	// Requests bounds the REST requests of each device, ConcurrentRequests those
 	// that are served at once.
 	Requests           session.Rate

@@ -251,7 +251,7 @@ func (f tellFunc) Tell(user string, msg any) error { return f(user, msg) }
 func (n *Node) openSessions() error {
 	metrics := auth.NewMetrics(n.registry)
 	var err error
-	if n.password, err = auth.NewPasswords(auth.PasswordsConfig{Workers: n.cfg.PasswordWorkers, Metrics: metrics}); err != nil {
+	if n.password, err = auth.NewPasswords(auth.PasswordsConfig{Workers: n.cfg.PasswordWorkers, Hasher: n.cfg.Hasher, Metrics: metrics}); err != nil {
 		return err
 	}
 	issuer, err := n.openIssuer()

@@ -1,0 +1,137 @@
+package hasher
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/limits"
+)
+
+// Start begins a child, which ends with the context or when it is closed.
+type Start func(context.Context) (io.ReadWriteCloser, error)
+
+// Pool of children. They are started when they are first needed and then stay: to start
+// one copies the table of descriptors, which a node with a million would feel.
+type Pool struct {
+	// Immutable.
+	start   Start
+	log     *slog.Logger
+	ctx     context.Context
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+
+	mu       sync.Mutex
+	free     []*child // the last is taken first, so that few are started
+	notUntil time.Time
+}
+
+// child is a place for one; pipes is nil where none runs.
+type child struct {
+	pipes   io.ReadWriteCloser
+	results *json.Decoder
+}
+
+// New makes a pool of at most so many children. It is to be closed.
+func New(size int, start Start, log *slog.Logger) *Pool {
+	p := &Pool{start: start, log: log}
+	p.ctx, p.cancel = context.WithCancel(context.Background())
+	for range size {
+		p.free = append(p.free, &child{})
+	}
+	return p
+}
+
+// Try has a child do the job. It is false at once where none is free, and after
+// limits.HasherPatience where the machine has no time to spare. Any goroutine may call it.
+func (p *Pool) Try(j Job) (Result, bool) {
+	done := make(chan Result, 1)
+	if !p.begin(j, done) {
+		return Result{}, false
+	}
+	select {
+	case r, ok := <-done:
+		return r, ok
+	case <-time.After(limits.HasherPatience):
+		return Result{}, false
+	}
+}
+
+// begin the job. Its child is free again only when it has answered, whether or not
+// anybody still waits: so nobody gets the hash of another's password.
+func (p *Pool) begin(j Job, done chan<- Result) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	last := len(p.free) - 1
+	if last < 0 || p.ctx.Err() != nil || time.Now().Before(p.notUntil) {
+		return false
+	}
+	c := p.free[last]
+	p.free = p.free[:last]
+	p.running.Go(func() {
+		defer close(done)
+		r, err := p.ask(c, j)
+		if p.release(c, err); err == nil {
+			done <- r
+		}
+	})
+	return true
+}
+
+func (p *Pool) ask(c *child, j Job) (r Result, err error) {
+	if c.pipes == nil {
+		pipes, err := p.start(p.ctx)
+		if err != nil {
+			return r, err
+		}
+		*c = child{pipes, json.NewDecoder(pipes)}
+	}
+	if err := json.NewEncoder(c.pipes).Encode(j); err != nil { //nolint:gosec // the password is what it is for
+		return r, err
+	}
+	if err := c.results.Decode(&r); err != nil {
+		return r, err
+	}
+	if len(r.Hash) != int(j.Length) {
+		return r, fmt.Errorf("a hash of %d bytes, not %d", len(r.Hash), j.Length)
+	}
+	return r, nil
+}
+
+func (p *Pool) release(c *child, failed error) {
+	if failed != nil {
+		if failed = errors.Join(failed, c.end()); p.ctx.Err() == nil {
+			p.log.Warn("a process that hashes passwords has failed; the node does that itself", "for", limits.HasherRetry, "err", failed)
+		}
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.free = append(p.free, c)
+	if failed != nil {
+		p.notUntil = time.Now().Add(limits.HasherRetry)
+	}
+}
+
+func (c *child) end() (err error) {
+	if c.pipes != nil {
+		err = c.pipes.Close()
+	}
+	*c = child{}
+	return err
+}
+
+// Close ends the children and waits for them.
+func (p *Pool) Close() {
+	p.mu.Lock()
+	p.cancel()
+	p.mu.Unlock()
+	p.running.Wait()
+	for _, c := range p.free {
+		_ = c.end() // says that it was killed
+	}
+}
