@@ -16,7 +16,7 @@ const (
 	BrokenHellos      = 16        // frames that break the schema, before hello
 	FrameCount        = 512       // protocol frames in one WebSocket message
 	FrameParts        = 1024      // of one frame: fields in protobuf, characters outside of strings in JSON
-	Undecoded         = 32 << 20  // rests of messages that wait for their turn, all sessions together; who finds no room is closed
+	Undecoded         = 32 << 20  // rests of messages that wait for their turn, all sessions together; the overdrawn lose, then who comes
 	Spares            = 16_384    // of each thing that sessions use again; what is above goes to the collector
 	SpareBytes        = 8 << 20   // buffers among them, together
 	Names             = 4096      // user ids that the reading of frames remembers; the older lose

@@ -97,7 +97,7 @@ func valueEnd(data []byte) int {
 	for i := 0; i < len(data); i++ {
 		switch data[i] {
 		case '"':
-			i = stringEnd(data, i)
+			i = StringEnd(data, i)
 			if depth == 0 {
 				return i + 1
 			}
@@ -119,10 +119,15 @@ func valueEnd(data []byte) int {
 	return len(data)
 }
 
-// stringEnd is where the quote stands that ends the string which begins at i.
-func stringEnd(data []byte, i int) int {
+// StringEnd is where the quote stands that ends the string which begins at i, in any
+// text; len(data) where none does.
+func StringEnd(data []byte, i int) int {
 	for from := i + 1; ; {
-		i += 1 + bytes.IndexByte(data[i+1:], '"')
+		next := bytes.IndexByte(data[i+1:], '"')
+		if next < 0 {
+			return len(data)
+		}
+		i += 1 + next
 		escapes := 0
 		for at := i - 1; at >= from && data[at] == '\\'; at-- {
 			escapes++

@@ -14,7 +14,7 @@ import (
 // read decodes what must be whole frames.
 func read(t *testing.T, d *Decoder, enc Encoding, data []byte) (list []*clientpb.ClientFrame) {
 	t.Helper()
-	err := d.Decode(enc, data, func(f *clientpb.ClientFrame, broken *nodepb.Fault) error {
+	err := d.decodeAll(enc, data, func(f *clientpb.ClientFrame, broken *nodepb.Fault) error {
 		if broken != nil {
 			t.Fatalf("%v: %v of %q", enc, broken, data)
 		}
@@ -40,7 +40,7 @@ func FuzzEncodingsAgree(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		for _, enc := range []Encoding{JSON, Protobuf} {
 			var good []*clientpb.ClientFrame
-			_ = d.Decode(enc, data, func(f *clientpb.ClientFrame, broken *nodepb.Fault) error {
+			_ = d.decodeAll(enc, data, func(f *clientpb.ClientFrame, broken *nodepb.Fault) error {
 				if broken == nil && mappable(f.GetHello().GetHeartbeat()) && mappable(f.GetSend().GetTtl()) {
 					good = append(good, proto.CloneOf(f))
 				}

@@ -275,20 +275,21 @@ func wireType(fd protoreflect.FieldDescriptor) protowire.Type {
 // scanned by hand because a string that is not UTF-8 stops the library.
 func wireStub(b []byte) *clientpb.ClientFrame {
 	stub := new(clientpb.ClientFrame)
+	send := new(clientpb.Send)
+	body := &clientpb.ClientFrame_Send{Send: send}
 	eachField(b, func(number protowire.Number, wire protowire.Type, value []byte) {
 		switch {
 		case number == 1 && wire == protowire.VarintType:
 			ref, _ := protowire.ConsumeVarint(value)
 			stub.Ref = uint32(ref)
 		case number == 3 && wire == protowire.BytesType:
-			send := new(clientpb.Send)
 			inner, _ := protowire.ConsumeBytes(value)
 			eachField(inner, func(number protowire.Number, wire protowire.Type, value []byte) {
 				if id, _ := protowire.ConsumeBytes(value); number == 1 && wire == protowire.BytesType && utf8.Valid(id) {
 					send.Id = string(id)
 				}
 			})
-			stub.Body = &clientpb.ClientFrame_Send{Send: send}
+			stub.Body = body
 		}
 	})
 	return stub
@@ -297,7 +298,7 @@ func wireStub(b []byte) *clientpb.ClientFrame {
 func eachField(b []byte, fn func(protowire.Number, protowire.Type, []byte)) {
 	for len(b) > 0 {
 		number, wire, n := protowire.ConsumeTag(b)
-		if n < 0 {
+		if n < 0 || wire == protowire.StartGroupType { // see crowdedWire
 			return
 		}
 		size := protowire.ConsumeFieldValue(number, wire, b[n:])

@@ -76,7 +76,7 @@ func TestFramesLookAsTheProtocolSays(t *testing.T) {
 }
 
 func decodeAll(enc Encoding, data []byte) (out []string, err error) {
-	err = NewDecoder().Decode(enc, data, func(f *clientpb.ClientFrame, broken *nodepb.Fault) error {
+	err = NewDecoder().decodeAll(enc, data, func(f *clientpb.ClientFrame, broken *nodepb.Fault) error {
 		line := fmt.Sprintf("%d %T", f.GetRef(), f.GetBody())
 		if broken != nil {
 			line = fmt.Sprintf("%d %s %s", f.GetRef(), f.GetSend().GetId(), broken.GetMessage())
@@ -220,7 +220,7 @@ func TestDecodeBoundsFrames(t *testing.T) {
 
 func TestDecodeStopsWhenToldTo(t *testing.T) {
 	stop, calls := errors.New("stop"), 0
-	err := NewDecoder().Decode(JSON, []byte("{\"ping\":{}}\n{\"ping\":{}}"), func(*clientpb.ClientFrame, *nodepb.Fault) error {
+	err := NewDecoder().decodeAll(JSON, []byte("{\"ping\":{}}\n{\"ping\":{}}"), func(*clientpb.ClientFrame, *nodepb.Fault) error {
 		calls++
 		return stop
 	})
@@ -285,7 +285,7 @@ func BenchmarkDecodeSend(b *testing.B) {
 			b.ReportAllocs()
 			d := NewDecoder()
 			for b.Loop() {
-				_ = d.Decode(enc, data, func(*clientpb.ClientFrame, *nodepb.Fault) error { return nil })
+				_ = d.decodeAll(enc, data, func(*clientpb.ClientFrame, *nodepb.Fault) error { return nil })
 			}
 		})
 	}

@@ -19,7 +19,7 @@ func fuzzDecode(f *testing.F, enc Encoding) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		var again []byte
 		var frames []*clientpb.ClientFrame
-		err := d.Decode(enc, data, func(c *clientpb.ClientFrame, broken *nodepb.Fault) error {
+		err := d.decodeAll(enc, data, func(c *clientpb.ClientFrame, broken *nodepb.Fault) error {
 			if broken != nil {
 				if broken.GetCode() != string(fault.InvalidArgument) || broken.GetMessage() == "" || len(broken.GetMessage()) > 2048 {
 					t.Fatalf("fault %v", broken)
@@ -49,7 +49,7 @@ func fuzzDecode(f *testing.F, enc Encoding) {
 		if err != nil && !errors.As(err, &malformed) {
 			t.Fatalf("error %v", err)
 		}
-		err = d.Decode(enc, again, func(c *clientpb.ClientFrame, broken *nodepb.Fault) error {
+		err = d.decodeAll(enc, again, func(c *clientpb.ClientFrame, broken *nodepb.Fault) error {
 			if broken != nil || !proto.Equal(c, frames[0]) {
 				t.Fatalf("read again: %v (%v), was %v", c, broken, frames[0])
 			}

@@ -177,6 +177,9 @@ func (d *Decoder) readFrame(b []byte) (*clientpb.ClientFrame, bool) {
 		case frameRef:
 			f.Ref = in.uint32()
 		case frameHello, frameSend, frameAck, frameRead, frameTyping, frameWatch, frameSignalTo, framePing:
+			if f.Body != nil {
+				d.parts++
+			}
 			if d.begin(f, in.tag) {
 				body = fit // with another body before it goes what was strange in that
 			}

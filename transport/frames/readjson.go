@@ -161,6 +161,10 @@ func (d *Decoder) readJSON(line []byte) (*clientpb.ClientFrame, bool) {
 		case "read":
 			d.begin(f, frameRead)
 			d.readReadJSON(&m, f.GetRead())
+		case "ping":
+			d.begin(f, framePing)
+			m.open()
+			m.odd = m.next() || m.odd
 		case "typing":
 			d.begin(f, frameTyping)
 			d.readTypingJSON(&m, f.GetTyping())

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"math"
@@ -91,17 +92,20 @@ type Gateway struct {
 	start   time.Time // of the clock of deadlines
 
 	// Owned by the loop.
-	decoder  *frames.Decoder
-	sessions map[uint64]*session // that are awake
-	awake    []*session          // the same
-	crowd    int                 // most of them since there was room for fewer, see shrink
-	drowsy   int                 // where nod looks next
-	unseen   int                 // how many it has still to look at for this sweep
-	sweeps   uint32
-	sleepers *sleepers // the others
-	dirty    []*session
-	patient  []patience // of sessions that have only receipts to say
-	resting  []*session // not read for a while, see effort
+	decoder   *frames.Decoder
+	sessions  map[uint64]*session // that are awake
+	awake     []*session          // the same
+	crowd     int                 // most of them since there was room for fewer, see shrink
+	drowsy    int                 // where nod looks next
+	unseen    int                 // how many it has still to look at for this sweep
+	sweeps    uint32
+	sleepers  *sleepers // the others
+	dirty     []*session
+	patient   []patience // of sessions that have only receipts to say
+	resting   []*session // not read for a while, see effort
+	offenders int        // among them, see blame
+	undecoded int        // bytes that they keep, see putOff
+	decoding  bool       // one of them can go on with that at once
 	// allowances of devices that have sessions, or had one a moment ago.
 	allowances map[owner]*allowance
 	allowed    int      // most of them since there was room for fewer
@@ -197,53 +201,13 @@ func (g *Gateway) Closed(conn uint64) {
 		for user := range s.busy.watched {
 			g.tell(user, &nodepb.Unwatch{Origin: s.origin()})
 		}
+		g.dropRest(s)
 		g.leave(s.busy.allowance)
 	}
 	if s.user != "" { // attached, or about to be
 		g.tell(s.user, &nodepb.Detach{Origin: s.origin()})
 	}
 }
-
-// Message takes one WebSocket message, which came as those of the encoding do.
-// The data is not kept.
-func (g *Gateway) Message(conn uint64, enc frames.Encoding, data []byte) {
-	s := g.find(conn)
-	if s == nil || s.ended() {
-		return
-	}
-	g.look()
-	if enc != s.enc {
-		g.charge(s, len(data), 0, true)
-		g.close(s, CloseMalformed, "the subprotocol's messages are "+map[frames.Encoding]string{frames.JSON: "text", frames.Protobuf: "binary"}[s.enc])
-		return
-	}
-	count, anyBroken := 0, false
-	err := g.decoder.Decode(s.enc, data, func(f *clientpb.ClientFrame, broken *nodepb.Fault) error {
-		count++
-		anyBroken = anyBroken || broken != nil
-		return g.take(s, f, broken)
-	})
-	g.charge(s, len(data), count, anyBroken || err != nil && !errors.Is(err, errClosing))
-	if err != nil {
-		g.malformed(s, err)
-	}
-}
-
-// malformed ends a session whose message could not be read to its end.
-func (g *Gateway) malformed(s *session, err error) {
-	var malformed *frames.MalformedError
-	switch {
-	case errors.Is(err, errClosing):
-	case errors.As(err, &malformed):
-		g.close(s, CloseMalformed, malformed.Reason)
-	default:
-		g.log.Error("decode a message", "err", err)
-		g.close(s, CloseMalformed, "the message could not be read")
-	}
-}
-
-// errClosing ends the decoding of a message whose session has ended.
-var errClosing = errors.New("session is closing")
 
 // take handles a frame, or holds it behind those that wait for sends in flight
 // or, said right after hello, for welcome.
@@ -253,7 +217,7 @@ func (g *Gateway) take(s *session, f *clientpb.ClientFrame, broken *nodepb.Fault
 	}
 	if s.state == attaching || s.busy != nil && len(s.busy.held) > 0 || g.full(s, f, broken) {
 		a := g.activity(s)
-		read := g.clock()
+		read := cmp.Or(g.reading, g.clock())
 		a.held = append(a.held, heldFrame{proto.CloneOf(f), broken, read})
 		g.open = append(g.open, deadline{conn: s.conn, tag: heldTag, at: read})
 		g.conns.Read(s.conn, Pause)
@@ -334,7 +298,11 @@ func (g *Gateway) frame(s *session, f *clientpb.ClientFrame, broken *nodepb.Faul
 
 func (g *Gateway) fault(s *session, ref uint32, id string, f *nodepb.Fault) {
 	g.metrics.Faults.WithLabelValues(f.GetCode()).Inc()
-	if s.busy != nil {
+	switch {
+	case s.busy == nil:
+	case avoidable(fault.Code(f.GetCode())):
+		g.blame(s, faultEffort)
+	default:
 		s.busy.effort.level += faultEffort // judged with the message, see charge
 	}
 	g.write(s, frames.ErrorFrame(ref, id, f))
@@ -346,7 +314,7 @@ func (g *Gateway) close(s *session, code uint16, reason string) {
 		return
 	}
 	if code == CloseMalformed && s.user != "" {
-		g.activity(s).effort.level += lostEffort // judged in its device's next session, see restOn
+		g.blame(s, lostEffort) // judged in its device's next session, see restOn
 	}
 	g.send1(s)
 	g.becomeClosing(s)

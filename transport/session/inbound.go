@@ -17,6 +17,13 @@ import (
 // beforeWelcome takes the only frame that may come before welcome: hello.
 func (g *Gateway) beforeWelcome(s *session, f *clientpb.ClientFrame, broken *nodepb.Fault) {
 	hello := f.GetHello()
+	switch wish := hello.GetHeartbeat(); {
+	case broken != nil || wish == nil:
+	case wish.CheckValid() != nil:
+		broken = fault.New(fault.InvalidArgument, "", "hello.heartbeat: not a duration")
+	case wish.AsDuration() < 0:
+		broken = fault.New(fault.InvalidArgument, "", "hello.heartbeat: must not be negative")
+	}
 	switch {
 	case broken != nil && s.broken >= limits.BrokenHellos:
 		g.close(s, CloseMalformed, "too many broken frames before hello")
@@ -25,10 +32,6 @@ func (g *Gateway) beforeWelcome(s *session, f *clientpb.ClientFrame, broken *nod
 		g.fault(s, f.GetRef(), "", broken)
 	case hello == nil:
 		g.close(s, CloseMalformed, "the first frame must be hello")
-	case hello.GetHeartbeat() != nil && hello.GetHeartbeat().CheckValid() != nil:
-		g.fault(s, f.GetRef(), "", fault.New(fault.InvalidArgument, "", "hello.heartbeat: not a duration"))
-	case hello.GetHeartbeat().AsDuration() < 0:
-		g.fault(s, f.GetRef(), "", fault.New(fault.InvalidArgument, "", "hello.heartbeat: must not be negative"))
 	default:
 		g.hello(s, f.GetRef(), hello)
 	}

@@ -104,9 +104,9 @@ func (s *session) waits(d deadline) bool {
 }
 
 // oldest says whether a frame that was held when it was read, by then, is
-// still held, or a send among them still open.
+// still held or not decoded, or a send among them still open.
 func (a *activity) oldest(read int64) bool {
-	if len(a.held) > 0 && a.held[0].read <= read {
+	if len(a.held) > 0 && a.held[0].read <= read || a.undecoded != nil && a.undecoded.read <= read {
 		return true
 	}
 	for _, p := range a.pending {
@@ -151,6 +151,8 @@ type activity struct {
 	watched map[string]watch
 	// held are frames read past the bound of sends in flight, or before welcome.
 	held []heldFrame
+	// undecoded follows them, see putOff.
+	undecoded *undecoded
 	// barrier: Devices of this epoch is confirmed once open, the sends stamped
 	// before it, are decided.
 	barrier barrier

@@ -1,0 +1,145 @@
+package session
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/frames"
+)
+
+// dearSends are numbered from 1, and not plain.
+func dearSends(n byte) (lines []string) {
+	for id := range n {
+		lines = append(lines, strings.Replace(sendLine(id+1), `"payload"`, `"ttl":"60s","payload"`, 1))
+	}
+	return lines
+}
+
+// The message's turns, and the bound of sends in flight, cut it at different places.
+func TestDearMessageIsTakenInOrder(t *testing.T) {
+	const sends = 250
+	s := newScene(t, nil)
+	s.attach()
+	data := []byte(strings.Join(dearSends(sends), "\n"))
+	s.g.Message(7, frames.JSON, data)
+	clear(data) // it was lent
+	if taken := len(s.told) + len(s.g.find(7).busy.held); taken > sends/2 {
+		t.Fatalf("%d frames in one turn", taken)
+	}
+	if s.g.Flush(); !s.g.Due() {
+		t.Error("the loop would sleep with something left to decode")
+	}
+	for id := range byte(sends) {
+		if slices.Contains(s.trace, "resume") && len(s.told) < sends {
+			t.Fatalf("read on after %d sends", len(s.told))
+		}
+		if got := s.told[id].(*nodepb.Send).GetId()[15]; got != id+1 {
+			t.Fatalf("send %d in place %d", got, id+1)
+		}
+		s.reply(&nodepb.Sent{Tag: s.tagOf(id + 1), Order: uint64(id) + 1, Time: 1})
+	}
+	if s.count("resume") != 1 || s.g.undecoded != 0 || s.g.Due() {
+		t.Errorf("not as before: %d bytes are kept", s.g.undecoded)
+	}
+}
+
+func TestRestsOfMessagesAreBounded(t *testing.T) {
+	s := newScene(t, nil)
+	s.attach()
+	s.say(dearSends(250)...)
+	if s.back(); s.g.undecoded != 0 {
+		t.Errorf("%d bytes outlive their session", s.g.undecoded)
+	}
+	s.g.undecoded = limits.Undecoded
+	if s.say(dearSends(250)...); s.count("close 1013") != 1 {
+		t.Error("kept beyond the bound")
+	}
+}
+
+func TestStrangerGetsOneTurn(t *testing.T) {
+	s := newScene(t, nil)
+	s.open()
+	s.say(`{"watch":{"users":[` + strings.Repeat(`"a",`, strangerParts) + `1]}}`)
+	s.expect(`< {"error"…`, "close 4100 too much that is no hello")
+}
+
+// offend has so many devices be wrong whenever they are read, and says how often that
+// was in the second of two minutes.
+func (s *scene) offend(devices uint64) (read int) {
+	wrong := []byte(strings.Repeat("{\"ack\":{\"seq\":\"9\"}}\n", 16))
+	for conn := range devices {
+		s.g.wakes(&session{conn: 100 + conn, enc: frames.JSON, state: attached, user: fmt.Sprint("u", conn), device: 1})
+	}
+	for step := range 1200 {
+		s.now = s.now.Add(100 * time.Millisecond)
+		s.g.Flush()
+		for conn := range devices {
+			if !s.g.find(100 + conn).resting {
+				s.g.Message(100+conn, frames.JSON, wrong)
+				read += step / 600
+			}
+		}
+	}
+	s.trace = nil
+	return read
+}
+
+func TestOffendersHaveOneShareTogether(t *testing.T) {
+	s := newScene(t, nil)
+	s.attach()
+	if one, many := newScene(t, nil).offend(1), s.offend(16); one == 0 || many > 2*one {
+		t.Errorf("one is read %d times a minute, sixteen %d times", one, many)
+	}
+	for range 100 {
+		s.say(`{"ack":{"seq":"9"}}`)
+	}
+	if s.count("pause") != 0 {
+		t.Error("somebody else pays for them")
+	}
+	s.say(strings.Repeat("{\"ack\":{\"seq\":\"9\"}}\n", 200))
+	s.now = s.now.Add(time.Second)
+	if s.g.Flush(); s.g.find(7).resting {
+		t.Error("who is overdrawn for the first time pays for them")
+	}
+}
+
+// overdrawing is a frame that takes more than 5 s to make up for.
+func overdrawing() string { return `{"x":"` + strings.Repeat("x", 400<<10) + `"}` }
+
+func TestSendThatIsPutOffIsAnsweredInTime(t *testing.T) {
+	s := newScene(t, nil)
+	s.attach()
+	s.say(overdrawing(), sendLine(1))
+	s.now = s.now.Add(DefaultConfig().Answer)
+	if s.g.Sweep(); s.count("close 1013") != 1 {
+		t.Error("neither answered nor closed")
+	}
+}
+
+func TestOverdrawnMakeRoomForOthers(t *testing.T) {
+	s := newScene(t, nil)
+	s.attach()
+	other := &session{conn: 8, enc: frames.JSON, state: attached, user: "mallory", device: 1}
+	s.g.wakes(other)
+	s.g.Message(8, frames.JSON, []byte(overdrawing()+strings.Repeat("\n", 64<<10)))
+	s.g.undecoded = limits.Undecoded
+	if s.say(dearSends(100)...); other.state != closing || s.g.find(7).state != attached {
+		t.Errorf("the one is %v, the other %v", other.state, s.g.find(7).state)
+	}
+}
+
+func TestBadHeartbeatsAreBrokenHellos(t *testing.T) {
+	s := newScene(t, nil)
+	s.open()
+	for range limits.BrokenHellos + 1 {
+		s.say(`{"hello":{"token":"good","heartbeat":"-1s"}}`)
+	}
+	if s.count("close 4100") != 1 {
+		t.Error("answered without an end")
+	}
+}
