@@ -26,29 +26,39 @@ const turnCost = 1 << 10
 // glance is for how long the busy are read before it is looked whether somebody
 // quiet has said something. A round of theirs may last twenty times as long, and
 // would be what everybody else feels of them.
-const glance = 500 * time.Microsecond
+//
+// They have one for each busyCrowd of them: where so many are busy it is the node that is
+// behind, and short rounds, each with a sync of its own, would leave it further behind.
+const (
+	glance    = 500 * time.Microsecond
+	busyCrowd = 64
+)
 
 // What is read of a connection is counted against it until it would have come
-// at a modest pace, that of a person who talks a lot: until then it is busy, after that quiet
-// again. What a quiet one sends comes first, see Loop.serve. It is not told by
+// at a modest pace, that of a person who talks a lot: while that is far off it is busy, else
+// quiet. What a quiet one sends comes first, see Loop.serve. It is not told by
 // the time since its last word: in a node that is behind nobody says much.
 const (
 	paceTick  = 16 * time.Millisecond
 	paceBytes = 64  // a tick: 4 KiB a second
 	paceMax   = 256 // ticks that count at most: four seconds
+	paceBurst = 32  // ticks that a quiet one may be ahead: a message soon after an ack is no flood
 	pacedNew  = 64  // ticks; who has just come is not quiet
 )
 
-// isQuiet says whether all that was read would have come by now.
-func (s *slot) isQuiet(now uint16) bool { return s.paced-now-1 >= paceMax }
+// owes is in how many ticks all that was read would have come.
+func (s *slot) owes(now uint16) int {
+	if ticks := s.paced - now; ticks <= paceMax {
+		return int(ticks)
+	}
+	return 0
+}
+
+func (s *slot) isQuiet(now uint16) bool { return s.owes(now) < paceBurst }
 
 // pace counts what was read.
 func (s *slot) pace(now uint16, bytes int) {
-	behind := 0
-	if !s.isQuiet(now) {
-		behind = int(s.paced - now)
-	}
-	s.paced = now + uint16(min(behind+1+bytes/paceBytes, paceMax))
+	s.paced = now + uint16(min(s.owes(now)+1+bytes/paceBytes, paceMax))
 }
 
 // serve reads for a round, one share of each connection in turn. Those that
@@ -66,8 +76,8 @@ func (l *Loop) serve() error {
 	l.left = l.roundBytes
 	l.serveOf(&l.calm, l.left/2, begin.Add(l.round/2))
 	for l.busy.len() > 0 && l.left > 0 {
-		now := l.clock()
-		l.serveOf(&l.busy, 0, sooner(now.Add(glance), end))
+		glances := time.Duration(1+l.busy.len()/busyCrowd) * glance
+		l.serveOf(&l.busy, 0, sooner(l.clock().Add(glances), end))
 		if quiet || !l.clock().Before(end) {
 			break
 		}

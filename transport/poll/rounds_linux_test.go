@@ -144,12 +144,12 @@ func TestPace(t *testing.T) {
 		after uint16
 		quiet bool
 	}{
-		"at once":                    {1, 0, false},
+		"at once":                    {200, 0, true},
 		"a ping, a moment later":     {40, 7, true},
-		"a message, half a second":   {3200, second / 2, false},
+		"a long one, soon after":     {3200, second / 4, false},
 		"a message, a second":        {3200, second, true},
 		"a megabyte, four seconds":   {1 << 20, paceMax, true},
-		"a megabyte, nearly":         {1 << 20, paceMax - 1, false},
+		"a megabyte, nearly":         {1 << 20, paceMax - paceBurst, false},
 		"half of the ticks later":    {1 << 20, 1 << 15, true},
 		"nothing read, nothing owed": {0, 1, true},
 	} {
@@ -201,6 +201,21 @@ func TestQuietEndTheRoundOfTheBusy(t *testing.T) {
 	}
 }
 
+// One who is quiet does not cut every round short for a node that is behind.
+func TestCrowdOfBusyHasMoreOfARound(t *testing.T) {
+	l, _, order, sleep := slowLoop(t)
+	quiet, quietPeer := pair(t, l)
+	sleep(10 * time.Second)
+	for range 4 * busyCrowd {
+		_, peer := pair(t, l)
+		say(t, peer, "hello")
+	}
+	say(t, quietPeer, "ping")
+	if wait(t, l); len(*order) != 4 || (*order)[0] != quiet {
+		t.Errorf("read were %v: not the quiet %v and three others", *order, quiet)
+	}
+}
+
 // However many quiet ones there are, the busy go on.
 func TestBusyGoOn(t *testing.T) {
 	l, _, order, sleep := slowLoop(t)
@@ -211,7 +226,7 @@ func TestBusyGoOn(t *testing.T) {
 		crowd = append(crowd, peer)
 	}
 	sleep(10 * time.Second)
-	say(t, busyPeer, strings.Repeat("x", 1<<10))
+	say(t, busyPeer, strings.Repeat("x", paceBurst*paceBytes))
 	wait(t, l)
 	for _, peer := range crowd {
 		say(t, peer, "ping")

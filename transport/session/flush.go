@@ -1,7 +1,7 @@
 package session
 
 import (
-	"math"
+	"slices"
 
 	"github.com/rookery-im/rookery/internal/limits"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
@@ -62,31 +62,43 @@ func (g *Gateway) send1(s *session) {
 	}
 }
 
-// Flush sends what was written.
-func (g *Gateway) Flush() { g.flush(math.MaxInt64) }
+// receiptsAtOnce is for how many sessions a round writes what is in no hurry: hundreds may
+// have come together while the node was behind, and who speaks next would wait for them all.
+const receiptsAtOnce = 16
+
+// Flush sends what was written; of receipts alone only some, see Due.
+func (g *Gateway) Flush() { g.flush(receiptsAtOnce) }
 
 // Patient says whether there is something that FlushHurried might leave.
-func (g *Gateway) Patient() bool { return len(g.patient) > 0 }
+func (g *Gateway) Patient() bool { return g.served < len(g.patient) }
 
 // FlushHurried is for a round behind which others wait already: receipts that are all that a
 // session has to say are left to go with its next frame, for limits.ReceiptDelay at most. So
 // a node that has much to do writes less, and messages come first.
-func (g *Gateway) FlushHurried() {
+func (g *Gateway) FlushHurried() { g.flush(0) }
+
+// servePatient has those written to that have waited for long enough, and some at least.
+func (g *Gateway) servePatient(some int) {
 	g.look()
-	g.flush(g.clock() - limits.ReceiptDelay.Microseconds())
+	for late := g.clock() - limits.ReceiptDelay.Microseconds(); g.Patient(); g.served++ {
+		p := g.patient[g.served]
+		if p.s.out == nil || p.s.dirty || p.s.patient != p.since {
+			continue // it has found company
+		}
+		if some--; some < 0 && p.since > late {
+			break
+		}
+		g.began(p.s)
+	}
+	if g.served > len(g.patient)/2 {
+		g.patient, g.served = slices.Delete(g.patient, 0, g.served), 0
+	}
 }
 
-// flush what is in a hurry, or has waited since then.
-func (g *Gateway) flush(since int64) {
-	n := 0
-	for ; n < len(g.patient) && g.patient[n].since <= since; n++ {
-		if p := g.patient[n]; p.s.out != nil && p.s.patient == p.since {
-			g.began(p.s)
-		}
+func (g *Gateway) flush(patient int) {
+	if g.Patient() {
+		g.servePatient(patient)
 	}
-	left := copy(g.patient, g.patient[n:])
-	clear(g.patient[left:])
-	g.patient = g.patient[:left]
 	g.nod()
 	g.wake()
 	g.renew()

@@ -48,3 +48,19 @@ func TestReceiptsWaitForCompany(t *testing.T) {
 	s.g.Flush()
 	s.expect("alice: detach")
 }
+
+func TestReceiptsThatHaveWaitedGoFewAtATime(t *testing.T) {
+	s := newScene(t, nil)
+	s.g.look()
+	for conn := range uint64(3 * receiptsAtOnce) {
+		other := &session{conn: conn}
+		s.g.beganLater(other)
+		other.out = append(other.out, "receipt"...)
+	}
+	for round := range 3 {
+		s.g.Flush()
+		if n := s.count("< receipt"); n != receiptsAtOnce || s.g.Due() != (round < 2) {
+			t.Errorf("round %d: %d were written, more is due: %v", round, n, s.g.Due())
+		}
+	}
+}

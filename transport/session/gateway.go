@@ -102,6 +102,7 @@ type Gateway struct {
 	sleepers  *sleepers // the others
 	dirty     []*session
 	patient   []patience // of sessions that have only receipts to say
+	served    int        // of them
 	resting   []*session // not read for a while, see effort
 	offenders int        // among them, see blame
 	undecoded int        // bytes that they keep, see putOff

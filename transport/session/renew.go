@@ -136,7 +136,7 @@ func (g *Gateway) loosen(s *session) {
 // Due says that there is something to begin again, to decode, to send or to put to rest, that
 // waits for the next Flush and for nothing else.
 func (g *Gateway) Due() bool {
-	return g.decoding || len(g.renewals.first)+len(g.renewals.passing)+len(g.dirty)+g.unseen > 0
+	return g.decoding || g.Patient() || len(g.renewals.first)+len(g.renewals.passing)+len(g.dirty)+g.unseen > 0
 }
 
 // renew what is due, some of it.
