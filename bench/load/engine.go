@@ -245,6 +245,9 @@ func (e *Engine) patience() time.Duration {
 	if left, some := e.owed.until(now); some {
 		wait = min(wait, left)
 	}
+	if wait > time.Millisecond {
+		wait = wait.Truncate(time.Millisecond) // the loop would round it up; the rest follows exactly
+	}
 	return max(wait, 0)
 }
 

@@ -34,7 +34,7 @@ func (s *Saturate) Flags(fs *flag.FlagSet) {
 	fs.IntVar(&s.Users, "users", 2000, "users, two and two of whom talk")
 	fs.DurationVar(&s.Warm, "warm", 2*time.Second, "warm-up before each phase, not counted")
 	fs.DurationVar(&s.During, "during", 12*time.Second, "how long each phase is measured")
-	fs.Float64Var(&s.Maximum, "maximum", 0, "messages a second that count as the maximum; 0 finds it by a closed loop of 8")
+	fs.Float64Var(&s.Maximum, "maximum", 0, "messages a second that count as the maximum; 0 finds it by a closed loop of 8, or by the overload where that does more")
 	fs.Float64Var(&s.Times, "times", 3, "how many times the maximum is offered")
 	fs.IntVar(&s.Backlog, "backlog", 0, "unanswered messages of a sender past which it gives up on new ones; 0 is what the node allows in flight")
 }
@@ -44,6 +44,9 @@ const (
 	shareBefore = 0.9
 	shareAfter  = 0.5
 )
+
+// beyondMaximum is the share of a maximum that shows it to be none.
+const beyondMaximum = 1.05
 
 // Validate names every fault of the parameters.
 func (s *Saturate) Validate() error {
@@ -67,22 +70,16 @@ func (s *Saturate) Run(ctx context.Context, env *Env) (_ *report.Result, err err
 	if _, err := w.Connect(ctx, 0, Everybody, ComeBack); err != nil {
 		return nil, err
 	}
-	maximum := s.Maximum
-	if maximum == 0 {
-		p, err := s.phase(ctx, w, r, Stretch{Name: "maximum", Drive: load.Drive{Window: 8}})
-		if err != nil {
-			return nil, err
-		}
-		maximum = p.Rate
-	}
-	before, err := s.phase(ctx, w, r, Stretch{Name: "90 %", Drive: load.Drive{Rate: shareBefore * maximum}})
+	maximum, err := s.maximum(ctx, w, r)
 	if err != nil {
 		return nil, err
 	}
-	over, err := s.phase(ctx, w, r, Stretch{
-		Name: fmt.Sprintf("%g times", s.Times), Overload: true, Settle: time.Minute,
-		Drive: load.Drive{Rate: s.Times * maximum, Shed: true, Backlog: s.Backlog},
-	})
+	before, over, err := s.overload(ctx, w, r, maximum)
+	if err == nil && s.Maximum == 0 && over.Rate > beyondMaximum*maximum {
+		r.Note("overloaded, the node did %.0f a second, more than the %.0f of the closed loop: that was taken for the maximum, and both were measured again", over.Rate, maximum)
+		maximum = over.Rate
+		before, over, err = s.overload(ctx, w, r, maximum)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -96,14 +93,39 @@ func (s *Saturate) Run(ctx context.Context, env *Env) (_ *report.Result, err err
 	if o, b := over.Accepted(), before.Accepted(); o != nil && b != nil && b.P99 > 0 {
 		r.AcceptedP99Ms, r.P99At90Ms, r.P99Ratio = o.P99, b.P99, o.P99/b.P99
 	}
-	if r.AcceptedShare > 1.05 {
+	if r.AcceptedShare > beyondMaximum {
 		r.Invalidate("more than the maximum was accepted: what was found as the maximum is none, as where others use the machine, or with few users; say --maximum, or run it again")
+	}
+	if before.Rate < offeredBound*before.Offered {
+		r.Note("90 %% of the maximum was an overload already, %.0f of %.0f a second were done: p99Ratio flatters the node", before.Rate, before.Offered)
 	}
 	if after.Rate < offeredBound*shareAfter*maximum {
 		r.Note("after the overload half of the maximum is not done: %.0f of %.0f a second", after.Rate, shareAfter*maximum)
 	}
 	worst(r)
 	return r, w.Finish(ctx, r)
+}
+
+// maximum is what a closed loop of 8 gets done. One of 64 does more, but by writing 64 messages at
+// once, as no open loop does: 90 % of that is an overload already, and nothing to compare one with.
+func (s *Saturate) maximum(ctx context.Context, w *World, r *report.Result) (float64, error) {
+	if s.Maximum > 0 {
+		return s.Maximum, nil
+	}
+	p, err := s.phase(ctx, w, r, Stretch{Name: "maximum", Drive: load.Drive{Window: 8}})
+	return p.Rate, err
+}
+
+// overload offers a little less than the maximum, and then several times as much.
+func (s *Saturate) overload(ctx context.Context, w *World, r *report.Result, maximum float64) (before, over report.Phase, err error) {
+	if before, err = s.phase(ctx, w, r, Stretch{Name: "90 %", Drive: load.Drive{Rate: shareBefore * maximum}}); err != nil {
+		return before, over, err
+	}
+	over, err = s.phase(ctx, w, r, Stretch{
+		Name: fmt.Sprintf("%g times", s.Times), Overload: true, Settle: time.Minute,
+		Drive: load.Drive{Rate: s.Times * maximum, Shed: true, Backlog: s.Backlog},
+	})
+	return before, over, err
 }
 
 func (s *Saturate) phase(ctx context.Context, w *World, r *report.Result, st Stretch) (report.Phase, error) {
