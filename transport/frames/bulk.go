@@ -145,13 +145,8 @@ func abridgeString(quoted []byte) []byte {
 // left, and names the one for which none was. It is false at a group, which proto3 does not
 // have, and which cannot be passed over without reading all that is nested in it.
 func crowdedWire(b []byte, md protoreflect.MessageDescriptor, left *int) (path string, ok bool) {
-	for in := (fields{rest: b}); len(in.rest) > 0; {
-		if protowire.Type(in.rest[0]&7) == protowire.StartGroupType {
-			return "", false
-		}
-		if !in.next() {
-			break
-		}
+	in := fields{rest: b}
+	for !in.atGroup() && in.next() {
 		fd := md.Fields().ByNumber(protoreflect.FieldNumber(in.tag >> 3)) //nolint:gosec // next has checked it
 		*left--
 		switch {
@@ -165,5 +160,9 @@ func crowdedWire(b []byte, md protoreflect.MessageDescriptor, left *int) (path s
 			}
 		}
 	}
-	return "", true
+	return "", in.verdict == broken || !in.atGroup()
+}
+
+func (f *fields) atGroup() bool {
+	return len(f.rest) > 0 && protowire.Type(f.rest[0]&7) == protowire.StartGroupType
 }

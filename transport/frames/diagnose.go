@@ -275,37 +275,24 @@ func wireType(fd protoreflect.FieldDescriptor) protowire.Type {
 // scanned by hand because a string that is not UTF-8 stops the library.
 func wireStub(b []byte) *clientpb.ClientFrame {
 	stub := new(clientpb.ClientFrame)
-	send := new(clientpb.Send)
-	body := &clientpb.ClientFrame_Send{Send: send}
-	eachField(b, func(number protowire.Number, wire protowire.Type, value []byte) {
-		switch {
-		case number == 1 && wire == protowire.VarintType:
-			ref, _ := protowire.ConsumeVarint(value)
-			stub.Ref = uint32(ref)
-		case number == 3 && wire == protowire.BytesType:
-			inner, _ := protowire.ConsumeBytes(value)
-			eachField(inner, func(number protowire.Number, wire protowire.Type, value []byte) {
-				if id, _ := protowire.ConsumeBytes(value); number == 1 && wire == protowire.BytesType && utf8.Valid(id) {
-					send.Id = string(id)
-				}
-			})
-			stub.Body = body
+	var send []byte
+	for in, n := (fields{rest: b}), 0; n < limits.FrameParts && !in.atGroup() && in.next(); n++ {
+		switch in.tag {
+		case frameRef:
+			stub.Ref = in.uint32()
+		case frameSend:
+			send = in.value
 		}
-	})
-	return stub
-}
-
-func eachField(b []byte, fn func(protowire.Number, protowire.Type, []byte)) {
-	for len(b) > 0 {
-		number, wire, n := protowire.ConsumeTag(b)
-		if n < 0 || wire == protowire.StartGroupType { // see crowdedWire
-			return
-		}
-		size := protowire.ConsumeFieldValue(number, wire, b[n:])
-		if size < 0 {
-			return
-		}
-		fn(number, wire, b[n:n+size])
-		b = b[n+size:]
 	}
+	if send == nil {
+		return stub
+	}
+	var id []byte
+	for in := (fields{rest: send}); !in.atGroup() && in.next(); {
+		if in.tag == sendID && utf8.Valid(in.value) {
+			id = in.value
+		}
+	}
+	stub.Body = &clientpb.ClientFrame_Send{Send: &clientpb.Send{Id: string(id)}}
+	return stub
 }
