@@ -55,6 +55,12 @@ func (s *Shard) forward(id string, in any) error {
 		return ErrNotLeading
 	}
 	n := s.rows.find(id)
+	if m, ok := in.(*nodepb.Unwatch); ok && (n == 0 || s.rows.at(n).live == 0) {
+		// All that its step would do. A session that ends has up to limits.Watched of these.
+		s.open.effects = append(s.open.effects, pending{user: id, effect: user.DropWatch{Conn: m.GetOrigin().GetConn()}})
+		s.open.eager = true
+		return nil
+	}
 	if n == 0 {
 		n = s.rows.add(id)
 	}

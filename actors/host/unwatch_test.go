@@ -1,0 +1,22 @@
+package host
+
+import (
+	"testing"
+
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+)
+
+func TestEndOfAWatchWakesNobody(t *testing.T) {
+	w := newTalk(t)
+	s := w.shards[shardOf("bob2")]
+	w.tell("bob2", &nodepb.Watch{Origin: w.alice})
+	w.settle()
+	if !s.hibernate(s.lives[s.rows.at(s.rows.find("bob2")).live]) || !s.presence.watches("bob2", w.alice.GetConn()) {
+		t.Fatal("Bob is not watched in his sleep")
+	}
+	w.tell("bob2", &nodepb.Unwatch{Origin: w.alice})
+	w.settle()
+	if s.rows.at(s.rows.find("bob2")).live != 0 || s.presence.watches("bob2", w.alice.GetConn()) {
+		t.Error("he was woken, or is watched still")
+	}
+}
