@@ -148,7 +148,10 @@ func (f *Field) raw(ctx context.Context, i int, s *Score, use func(c net.Conn) e
 	if err != nil {
 		return err
 	}
-	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
+	stop := context.AfterFunc(ctx, func() {
+		// By a reset: else the node would go on reading what is left, while the control is measured.
+		_ = errors.Join(c.(*net.TCPConn).SetLinger(0), c.Close())
+	})
 	defer stop()
 	err = use(c)
 	return errors.Join(err, ignoreClosed(c.Close()))
