@@ -109,11 +109,11 @@ func tinyFragments(ctx context.Context, f *Field, s *Score) error {
 				b := fragment(nil, ws.Binary, false, nil)
 				for n := 0; n < fragments && ctx.Err() == nil; n++ {
 					b = fragment(b, ws.Continuation, false, []byte("xxxx"[:n&1]))
+					s.Frames.Add(1)
 					if n%16 == 0 {
 						b = fragment(b, ws.Ping, true, []byte("still there?"))
 					}
 					if len(b) > 32<<10 {
-						s.Frames.Add(int64(n))
 						if err := p.write(b); err != nil {
 							return err
 						}

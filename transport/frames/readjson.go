@@ -161,6 +161,9 @@ func (d *Decoder) readJSON(line []byte) (*clientpb.ClientFrame, bool) {
 		case "read":
 			d.begin(f, frameRead)
 			d.readReadJSON(&m, f.GetRead())
+		case "signalTo":
+			d.begin(f, frameSignalTo)
+			d.readSignalJSON(&m, f.GetSignalTo())
 		case "ping":
 			d.begin(f, framePing)
 			m.open()
@@ -219,6 +222,26 @@ func (d *Decoder) readTypingJSON(m *members, typing *clientpb.Typing) {
 		case "on":
 			m.once(&seen, 2)
 			typing.On = m.bool()
+		default:
+			m.odd = true
+		}
+	}
+}
+
+func (d *Decoder) readSignalJSON(m *members, signal *clientpb.SignalTo) {
+	var seen uint8
+	m.open()
+	for m.next() {
+		switch string(m.name) {
+		case "to":
+			m.once(&seen, 1)
+			signal.To = &clientpb.Conversation{}
+			d.readConversationJSON(m, signal.GetTo())
+		case "bytes":
+			m.once(&seen, 2)
+			var err error
+			signal.Bytes, err = base64.StdEncoding.AppendDecode(nil, m.text())
+			m.odd = m.odd || err != nil
 		default:
 			m.odd = true
 		}

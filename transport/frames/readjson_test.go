@@ -71,6 +71,7 @@ func TestReadJSONTakesWhatIsPlain(t *testing.T) {
 		`{"ack":{"seq":"5"}}`, `{"ack":{"seq":5}}`,
 		`{"read":{"conversation":{"user":"bob"},"order":"1"}}`,
 		`{"typing":{"conversation":{"user":"bob"},"on":true}}`, `{"typing":{"on":false}}`,
+		`{"signalTo":{"to":{"user":"bob"},"bytes":"aGk="}}`, `{"ref":1,"ping":{}}`,
 	} {
 		if !readJSONAgrees(t, d, []byte(line)) {
 			t.Errorf("%s is left to the library", line)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/frames"
@@ -141,5 +142,14 @@ func TestBadHeartbeatsAreBrokenHellos(t *testing.T) {
 	}
 	if s.count("close 4100") != 1 {
 		t.Error("answered without an end")
+	}
+}
+
+func TestWhatIsPutOffBehindARefusedHelloMayComeAgain(t *testing.T) {
+	s := newScene(t, nil)
+	s.open()
+	s.say(`{"hello":{"token":"good","client":"`+strings.Repeat("x", 300<<10)+`"}}`, sendLine(1))
+	if s.reply(&nodepb.Attached{Error: fault.New(fault.Unavailable, "", "later")}); s.count("close 1013") != 1 {
+		t.Error("not told to reconnect")
 	}
 }

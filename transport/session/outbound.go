@@ -135,7 +135,7 @@ func (g *Gateway) attached(s *session, m *nodepb.Attached) {
 		s.state, s.later, s.greeted = greeting, f.GetRetryable(), g.clock()
 		g.open = append(g.open, deadline{conn: s.conn, tag: againTag, at: s.greeted}) // its token admits it for longer
 		g.fault(s, s.ref, "", f)
-		if f.GetRetryable() && s.busy != nil && len(s.busy.held) > 0 {
+		if f.GetRetryable() && s.busy != nil && (len(s.busy.held) > 0 || s.busy.undecoded != nil) {
 			// What it said meanwhile was right, had hello been taken.
 			g.close(s, CloseUnavailable, "hello was not taken; reconnect")
 			return
