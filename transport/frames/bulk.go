@@ -26,6 +26,7 @@ type outline struct {
 	parts   int       // characters outside of strings, but for white space
 	closed  bool      // every string and bracket is
 	crowded [2][]byte // names of the member, and of that in it, where the parts became too many
+	head    []byte    // the text up to there
 	send    bool      // it has a member of that name
 	ref, id []byte    // the text from their values on
 }
@@ -57,7 +58,7 @@ func outlineOf(data []byte) (o outline) {
 			}
 		}
 		if o.parts++; o.parts == limits.FrameParts+1 {
-			o.crowded = names
+			o.crowded, o.head = names, data[:i]
 		}
 	}
 	o.closed = depth == 0
@@ -76,12 +77,39 @@ func (o *outline) member(names [2][]byte, value []byte) {
 }
 
 // refusal of an object of too many parts.
-func (o *outline) refusal(path string) *nodepb.Fault {
+func (o *outline) refusal(md protoreflect.MessageDescriptor, path string) *nodepb.Fault {
 	path += strictjson.Shown(string(o.crowded[0]))
 	if o.crowded[1] != nil {
 		path += "." + strictjson.Shown(string(o.crowded[1]))
 	}
+	if name := strangeName(o.head, md); name != nil {
+		return invalid(path, "is too long, and %s is an unknown field", strictjson.Shown(string(name)))
+	}
 	return invalid(path, "is too long or nested too deeply: more than %d characters outside of strings", limits.FrameParts)
+}
+
+// strangeName is the first name of a member that no field has, at whatever depth; nil where
+// there is none. The text's strings are closed.
+func strangeName(text []byte, md protoreflect.MessageDescriptor) []byte {
+	var last []byte
+	for i := 0; i < len(text); i++ {
+		if text[i] == '"' {
+			end := strictjson.StringEnd(text, i)
+			last, i = text[i+1:end], end
+		} else if text[i] == ':' && !hasField(md, view(last)) {
+			return last
+		}
+	}
+	return nil
+}
+
+func hasField(md protoreflect.MessageDescriptor, name string) bool {
+	for i := range md.Fields().Len() {
+		if fd := md.Fields().Get(i); fd.JSONName() == name || fd.TextName() == name || fd.Message() != nil && hasField(fd.Message(), name) {
+			return true
+		}
+	}
+	return false
 }
 
 // stub is what the answer needs, as far as it is written plainly.

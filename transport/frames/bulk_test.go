@@ -36,6 +36,7 @@ func costlyFrames() []costly {
 	}
 	return []costly{
 		{"objects", text(`"send":{"payloads":[` + fill(`{"user":"a","device":1},`) + `{"nope":1}],"id":"i"}`), "i", "send.payloads: is too long"},
+		{"members", text(`"send":{"to":{"first":0,` + fill(`"m":0,`) + `"user":"a"}}`), "", "send.to: is too long, and first is an unknown field"},
 		{"strings", text(`"watch":{"users":[` + fill(`"a",`) + `"a"]}`), "", "watch.users: is too long"},
 		{"digits", text(`"ack":{"seq":` + fill("9") + `}`), "", "ack.seq: is too long"},
 		{"quoted digits", text(`"ack":{"seq":"` + fill("9") + `"}`), "", "ack.seq: must be a whole number"},

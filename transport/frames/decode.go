@@ -170,7 +170,7 @@ func (o *outline) unmarshal(data []byte, m proto.Message, path string) (*nodepb.
 	case o.parts > limits.FrameParts && !strictjson.IsObject(data):
 		return nil, strictjson.ErrObject
 	case o.parts > limits.FrameParts:
-		return o.refusal(path), nil
+		return o.refusal(m.ProtoReflect().Descriptor(), path), nil
 	// What is nested too deeply fails here as well: no message of ours holds
 	// itself, and the library skips nothing unknown.
 	case protojson.Unmarshal(data, m) == nil:
