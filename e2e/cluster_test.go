@@ -380,8 +380,15 @@ func TestClusterFromAnyNode(t *testing.T) {
 	for i, user := range users {
 		for n, s := range c.nodes {
 			p := openProbe(t, ctx, s, tokens[fmt.Sprintf("%s/%d", user, n+1)])
-			p.say(ctx, sendText(2, newID(), users[(i+1)%len(users)], "hello"))
-			p.until(ctx, func(f frame) bool { return f.Sent != nil })
+			send := sendText(2, newID(), users[(i+1)%len(users)], "hello")
+			p.say(ctx, send)
+			p.until(ctx, func(f frame) bool {
+				if f.Error != nil && f.Error.Retryable { // the last leaders are still being handed over
+					t.Logf("sent again after %+v", f.Error)
+					p.say(ctx, send)
+				}
+				return f.Sent != nil
+			})
 			p.conn.CloseNow()
 		}
 	}
