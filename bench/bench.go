@@ -291,7 +291,7 @@ func (o *options) node(ctx context.Context, p Program, s scenario.Scenario) (*ta
 	if err := o.allowed(dir); err != nil {
 		return nil, err
 	}
-	cfg := target.SelfConfig{Binary: p.Binary, Dir: dir, CheckpointEvery: o.checkpoints, Extra: o.serveFlags, Nodes: o.nodes}
+	cfg := target.SelfConfig{Binary: p.Binary, Dir: dir, CheckpointEvery: o.checkpoints, Extra: o.serveFlags, Nodes: o.nodes, Limited: scenario.NeedsLimits(s)}
 	if scenario.NeedsStandIns(s) {
 		cfg.StandIns = []string{"bench", NodeCommand}
 		cfg.Extra = append([]string{"--hibernate-after=" + scenario.HibernateAfter.String()}, cfg.Extra...)

@@ -76,10 +76,13 @@ func (s *Score) String() string {
 		s.Opened.Load(), s.Refused.Load(), s.Ended.Load(), s.Frames.Load(), s.Sent.Load()>>20, s.codes)
 }
 
+// perNetwork is how many addresses follow each other in one /24.
+const perNetwork = 250
+
 // source is the i-th of the field's addresses; all of them are one where the
 // field is of one address.
 func (f *Field) source(i int) net.Addr {
-	return &net.TCPAddr{IP: net.IPv4(127, f.Subnet, byte(1+i/250), byte(1+i%250))}
+	return &net.TCPAddr{IP: net.IPv4(127, f.Subnet, byte(1+i/perNetwork), byte(1+i%perNetwork))}
 }
 
 // sendBuffer of an attacker's socket is several times what the node reads at once. Left to

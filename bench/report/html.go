@@ -14,12 +14,13 @@ var pageText string
 // page is what the template shows.
 type page struct {
 	*Result
-	Verdict  string
-	Figures  []Figure
-	Rows     []pageRow
-	Charts   []chart
-	Commands string
-	Failure  string
+	Verdict    string
+	Figures    []Figure
+	Rows       []pageRow
+	AttackRows [][]string
+	Charts     []chart
+	Commands   string
+	Failure    string
 }
 
 type pageRow struct {
@@ -42,7 +43,7 @@ func HTML(w io.Writer, r *Result) error {
 	if err != nil {
 		return fmt.Errorf("report: page: %w", err)
 	}
-	p := page{Result: r, Verdict: "ok", Figures: Figures(r), Rows: pageRows(r.Phases), Commands: strings.Join(r.Command, " ")}
+	p := page{Result: r, Verdict: "ok", Figures: Figures(r), Rows: pageRows(r.Phases), AttackRows: attackRows(r.Attacks), Commands: strings.Join(r.Command, " ")}
 	if p.Charts, err = charts(r); err != nil {
 		return err
 	}

@@ -48,10 +48,7 @@ func Median(runs []Result) *Result {
 	for _, f := range figures(&mid) {
 		v := values[f.Name]
 		slices.Sort(v)
-		*f.at = v[len(v)/2]
-		if len(v)%2 == 0 {
-			*f.at = (v[len(v)/2-1] + v[len(v)/2]) / 2
-		}
+		*f.at = middle(v)
 		mid.Spread[f.Name] = [2]float64{v[0], v[len(v)-1]}
 	}
 	mid.Runs = runs

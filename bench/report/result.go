@@ -64,6 +64,9 @@ type Result struct {
 	MovedReplicas float64 `json:"movedReplicas,omitempty"` // of shards, that are where none was before
 	MovedRatio    float64 `json:"movedRatio,omitempty"`    // to the least that evens out the load
 
+	// Attacks are of hostile, whose p99Ratio is the greatest of theirs.
+	Attacks []Attack `json:"attacks,omitempty"`
+
 	// LostConnections ended unasked; where a scenario has its clients come back,
 	// they did, and sent again what had no answer.
 	LostConnections int `json:"lostConnections"`

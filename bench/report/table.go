@@ -23,7 +23,10 @@ func Table(w io.Writer, r *Result) error {
 	if err := t.Flush(); err != nil {
 		return fmt.Errorf("report: table: %w", err)
 	}
-	if len(r.Phases) > 0 {
+	if len(r.Attacks) > 0 { // their phases are hundreds
+		b.WriteString("\n")
+		attacks(&b, r.Attacks)
+	} else if len(r.Phases) > 0 {
 		b.WriteString("\nLatencies are p50 / p99 / p999.\n\n")
 		phases(&b, r.Phases)
 	}

@@ -27,6 +27,8 @@ type Hostile struct {
 	Attacks   string
 	Attackers int
 	Conns     int
+	HalfOpen  int
+	Settle    time.Duration
 }
 
 // The second byte of the attackers' addresses, which no worker has: the first, and how many.
@@ -37,19 +39,27 @@ func (*Hostile) Name() string { return "hostile" }
 
 // Doc of the scenario.
 func (*Hostile) Doc() string {
-	return "users in pairs at a steady pace, with an attack and with a control that takes the same processor time: how much slower the node makes them (run it with --serve-flag --rate-sends=128/1024 --serve-flag --registration=open)"
+	return "users in pairs at a steady pace, with an attack and with a control that takes the same processor time: how much slower the node makes them, and those who connect meanwhile"
 }
+
+// NeedsLimits says that none may be lifted: they are what is tried.
+func (*Hostile) NeedsLimits() bool { return true }
+
+// usualAttacks are one of each kind.
+const usualAttacks = "slow-headers,slow-frame,tiny-fragments,never-reads,half-open,foreign-tokens,beyond,bad-json,send-flood,registrations,logins,device-churn"
 
 // Flags of the scenario.
 func (h *Hostile) Flags(fs *flag.FlagSet) {
 	fs.IntVar(&h.Users, "users", 400, "users, two and two of whom talk")
 	fs.Float64Var(&h.Rate, "rate", 1000, "messages a second, of all together")
-	fs.DurationVar(&h.Warm, "warm", time.Second, "warm-up before each phase, not counted")
-	fs.DurationVar(&h.During, "during", 6*time.Second, "how long each phase is measured")
-	fs.IntVar(&h.Rounds, "rounds", 3, "how often each attack is measured; what was delivered in all rounds is compared")
-	fs.StringVar(&h.Attacks, "attack", "half-open,slow-body,slow-payload,tiny-fragments,frame-flood,logins", "attacks, with commas between them, or all; control measures the control itself, which ought to give x1")
+	fs.DurationVar(&h.Warm, "warm", 700*time.Millisecond, "warm-up before each phase, not counted")
+	fs.DurationVar(&h.During, "during", 2500*time.Millisecond, "how long each phase is measured")
+	fs.IntVar(&h.Rounds, "rounds", 11, "how often each attack is measured; below 5 chance cannot be told, and more tell it better")
+	fs.StringVar(&h.Attacks, "attack", usualAttacks, "attacks, with commas between them, or all; control measures the control itself, which ought to give x1")
 	fs.IntVar(&h.Attackers, "attackers", 64, "accounts of the attackers")
 	fs.IntVar(&h.Conns, "conns", 2000, "connections of an attack that only holds them")
+	fs.IntVar(&h.HalfOpen, "half-open", 10_000, "connections of the attacks of that name")
+	fs.DurationVar(&h.Settle, "settle", 8*time.Second, "how long the users talk before the first attack")
 }
 
 // Validate names every fault of the parameters.
@@ -59,7 +69,8 @@ func (h *Hostile) Validate() error {
 	f.check(h.Rate > 0, "rate: %g is not above 0", h.Rate)
 	f.check(h.During > 0 && h.Warm >= 0, "during, warm: %v, %v", h.During, h.Warm)
 	f.check(h.Rounds > 0, "rounds: %d is not above 0", h.Rounds)
-	f.check(h.Attackers > 0 && h.Conns > 0, "attackers, conns: %d, %d are not above 0", h.Attackers, h.Conns)
+	f.check(h.Attackers > 0 && h.Conns > 0 && h.HalfOpen > 0, "attackers, conns, half-open: %d, %d, %d are not above 0", h.Attackers, h.Conns, h.HalfOpen)
+	f.check(h.Settle > 0, "settle: %v is not above 0", h.Settle)
 	for _, name := range h.attacks() {
 		_, ok := hostile.Find(name)
 		ok = ok || name == hostile.Control
@@ -75,9 +86,6 @@ func (h *Hostile) attacks() []string {
 	return strings.Split(h.Attacks, ",")
 }
 
-// settling is how long the users talk before the first attack.
-const settling = 8 * time.Second
-
 // Run measures once.
 func (h *Hostile) Run(ctx context.Context, env *Env) (_ *report.Result, err error) {
 	r := report.New(h.Name())
@@ -91,7 +99,7 @@ func (h *Hostile) Run(ctx context.Context, env *Env) (_ *report.Result, err erro
 	}
 	// Whoever has just come is one of a crowd to the node, and not yet of the people
 	// whom it keeps from one.
-	if _, err := w.Measure(ctx, Stretch{Name: "settling", Drive: load.Drive{Rate: h.Rate}, During: settling}); err != nil {
+	if _, err := w.Measure(ctx, Stretch{Name: "settling", Drive: load.Drive{Rate: h.Rate}, During: h.Settle}); err != nil {
 		return nil, err
 	}
 	if err := h.measure(ctx, env, w, r); err != nil {
@@ -106,65 +114,68 @@ func (h *Hostile) Run(ctx context.Context, env *Env) (_ *report.Result, err erro
 
 // field makes the accounts of the n-th attack. They and its addresses are its own: it is not to
 // meet a node that holds them off already for what the attack before did.
-func (h *Hostile) field(ctx context.Context, env *Env, n int) (hostile.Field, error) {
+func (h *Hostile) field(ctx context.Context, env *Env, n int, attack string) (hostile.Field, error) {
 	f := hostile.Field{Address: env.Node.Address, Subnet: byte(attackSubnet + n%attackSubnets), Conns: h.Conns}
-	prefix, _, err := newRun()
+	if strings.HasPrefix(attack, "half-open") {
+		f.Conns = h.HalfOpen
+	}
+	users, err := accounts(ctx, env, h.Attackers+1)
 	if err != nil {
 		return f, err
 	}
-	made, err := env.Node.MakeUsers(ctx, prefix+"x", h.Attackers+1, 1, target.Tokens, func(int) {})
-	if err != nil {
-		return f, err
-	}
-	f.Victim = made[h.Attackers].Name
-	for _, u := range made[:h.Attackers] {
-		f.Attackers = append(f.Attackers, hostile.User{Name: u.Name, Tokens: []string{u.Devices[0].Token}})
-	}
+	f.Victim, f.Attackers = users[0].Name, users[1:]
 	return f, nil
 }
 
-// measure every attack, as often as asked, and judge them all in the end: what
-// chance does is known from all of them together.
-func (h *Hostile) measure(ctx context.Context, env *Env, w *World, r *report.Result) error {
-	var ordeals []*ordeal
-	var calm []report.Phase
-	for i, name := range h.attacks() {
-		field, err := h.field(ctx, env, i)
-		if err != nil {
-			return err
-		}
-		o := &ordeal{name: name}
-		for range h.Rounds {
-			if err := o.round(ctx, h, env, w, field); err != nil {
-				return fmt.Errorf("%s: %w", name, err)
-			}
-		}
-		for i := range o.with {
-			r.Phases = append(r.Phases, o.with[i], o.control[i])
-		}
-		slowed := o.slowed()
-		env.Say("%s: x%.2f on average, x%.2f at p50, x%.2f at p99", name, slowed.mean, slowed.p50, slowed.p99)
-		r.P99Ratio = max(r.P99Ratio, slowed.p99)
-		ordeals, calm = append(ordeals, o), append(calm, o.control...)
+// newcomersOf makes the accounts of those who come during the attacks.
+func newcomersOf(ctx context.Context, env *Env) (hostile.Newcomers, error) {
+	n := hostile.Newcomers{Address: env.Node.Address, Subnet: attackSubnet + attackSubnets}
+	users, err := accounts(ctx, env, int(2*hostile.NewcomerPatience/hostile.NewcomerEvery))
+	for _, u := range users {
+		n.Tokens = append(n.Tokens, u.Tokens...)
 	}
-	c := chanceOf(calm, h.Rounds)
-	for _, o := range ordeals {
-		r.Note("%s", o.judge(c))
-	}
-	r.Note("chance: where nobody attacks, nine of ten such comparisons are within x%.2f on average, x%.2f at p50 and x%.2f at p99", c.mean, c.p50, c.p99)
-	return nil
+	return n, err
 }
 
-// beside measures a stretch while an attacker does as it is told.
-func (e *Env) beside(ctx context.Context, w *World, s Stretch, o hostile.Orders) (report.Phase, hostile.Report, error) {
-	ended, err := e.attack(ctx, o)
+// accounts makes some, with a device each.
+func accounts(ctx context.Context, env *Env, n int) (users []hostile.User, err error) {
+	prefix, _, err := newRun()
 	if err != nil {
-		return report.Phase{}, hostile.Report{}, err
+		return nil, err
 	}
-	p, err := w.Measure(ctx, s)
-	said, failed := ended()
-	p.Overload = true // who attacks takes the generator's processor as well
-	return p, said, errors.Join(err, failed)
+	made, err := env.Node.MakeUsers(ctx, prefix+"x", n, 1, target.Tokens, func(int) {})
+	if err != nil {
+		return nil, err
+	}
+	for _, u := range made {
+		users = append(users, hostile.User{Name: u.Name, Tokens: []string{u.Devices[0].Token}})
+	}
+	return users, nil
+}
+
+// measure every attack, as often as asked.
+func (h *Hostile) measure(ctx context.Context, env *Env, w *World, r *report.Result) error {
+	newcomers, err := newcomersOf(ctx, env)
+	if err != nil {
+		return err
+	}
+	for i, name := range h.attacks() {
+		o := &ordeal{name: name, stretch: h.stretch(), newcomers: newcomers}
+		if o.field, err = h.field(ctx, env, i, name); err != nil {
+			return err
+		}
+		for k := range h.Rounds {
+			if err := o.round(ctx, w); err != nil {
+				return fmt.Errorf("%s: %w", name, err)
+			}
+			r.Phases = append(r.Phases, o.with[k].Phase, o.control[k].Phase)
+		}
+		a := o.outcome()
+		env.Say("%s: deliver p50 %v, mean %v, p99 %v; welcome p50 %v", name, a.P50, a.Mean, a.P99, a.ComingP50)
+		r.Note("%s: the last attacker: %s", name, a.Score)
+		r.Attacks, r.P99Ratio = append(r.Attacks, a), max(r.P99Ratio, a.P99.Factor)
+	}
+	return nil
 }
 
 // attack starts an attacker in a process of its own; ended waits for its report.

@@ -33,6 +33,12 @@ func NeedsStandIns(s Scenario) bool {
 	return ok && u.NeedsStandIns()
 }
 
+// NeedsLimits says whether the scenario needs a node with the limits that it has by default.
+func NeedsLimits(s Scenario) bool {
+	u, ok := s.(interface{ NeedsLimits() bool })
+	return ok && u.NeedsLimits()
+}
+
 // All scenarios, each new, in the order they are listed.
 func All() []Scenario {
 	return []Scenario{&Empty{}, &Idle{}, &Pairs{}, &Devices{}, &Offline{}, &Storm{}, &Mixed{}, &Saturate{}, &Recover{}, &Join{}, &Hostile{}}

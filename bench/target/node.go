@@ -108,6 +108,8 @@ type SelfConfig struct {
 	Extra    []string // flags of serve
 	// Nodes of the cluster; alone where not above 1.
 	Nodes int
+	// Limited leaves it the rate of sends, and the open registration, that it has by default.
+	Limited bool
 }
 
 // Self starts a node with an empty data directory of its own.
@@ -129,14 +131,16 @@ func Self(ctx context.Context, cfg SelfConfig) (*Node, error) {
 	if len(cfg.StandIns) > 0 {
 		command = slices.Clone(cfg.StandIns)
 	}
+	var lifted []string
+	command = append(command, "--data", filepath.Join(dir, "data"), "--listen", address, "--admin", admin, "--checkpoint-every", cfg.CheckpointEvery.String())
+	if !cfg.Limited {
+		command = append(command, "--registration", "closed", "--rate-sends", "1000000/1000000")
+		lifted = []string{"rate of sends of a device (1000000/s, burst 1000000)", "registration (users are made over the admin address)"}
+	}
 	n := &Node{
-		Admin: NewAdmin(admin), Address: address, Here: true,
-		Lifted: []string{"rate of sends of a device (1000000/s, burst 1000000)", "registration (users are made over the admin address)"},
-		Set:    []string{fmt.Sprintf("checkpoint every %v", cfg.CheckpointEvery)},
-		own: &own{binary: cfg.Binary, dir: dir, log: log, args: append(append(command, []string{
-			"--data", filepath.Join(dir, "data"), "--listen", address, "--admin", admin, "--registration", "closed",
-			"--rate-sends", "1000000/1000000", "--checkpoint-every", cfg.CheckpointEvery.String(),
-		}...), cfg.Extra...)},
+		Admin: NewAdmin(admin), Address: address, Here: true, Lifted: lifted,
+		Set: []string{fmt.Sprintf("checkpoint every %v", cfg.CheckpointEvery)},
+		own: &own{binary: cfg.Binary, dir: dir, log: log, args: append(command, cfg.Extra...)},
 	}
 	if len(cfg.StandIns) > 0 {
 		n.StandIns = admin

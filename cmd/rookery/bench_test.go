@@ -188,3 +188,14 @@ func TestBenchCluster(t *testing.T) {
 		t.Errorf("got %+v\n%s", r.Tally, progress)
 	}
 }
+
+// An attacker and its control, each a process, against a node with its limits.
+func TestBenchHostile(t *testing.T) {
+	r, _ := benchRun(t, "hostile", "--users", "20", "--rate", "200", "--attack", "logins", "--attackers", "2", "--rounds", "1", "--settle", "100ms", "--warm", "0", "--during", "500ms")
+	if len(r.Attacks) != 1 || len(r.Phases) != 2 || len(r.Node.Lifted) != 0 {
+		t.Fatalf("%+v", r)
+	}
+	if a := r.Attacks[0]; a.P50.Factor == 0 || a.ComingP50.Factor == 0 || a.ShutOut == a.Came || a.Score == "" {
+		t.Errorf("%+v", a)
+	}
+}
