@@ -17,10 +17,10 @@ const (
 func Attacks() []Attack {
 	long := strings.Repeat("x-y: z\r\n", limits.Name)
 	return []Attack{
-		{"half-open", "limits.Lobby and ReadHeaderTimeout", halfOpen(manyAddresses)},
-		{"half-open-one-address", "limits.LobbyPerAddress and ReadHeaderTimeout", halfOpen(oneAddress)},
-		{"slow-request-line", "limits.Lobby and ReadHeaderTimeout", slowHTTP(requestLine, long)},
-		{"slow-headers", "limits.Lobby and ReadHeaderTimeout", slowHTTP(headers, long)},
+		{"half-open", "limits.Porch and limits.HandshakeTimeout", halfOpen(manyAddresses)},
+		{"half-open-one-address", "limits.Porch and limits.HandshakeTimeout", halfOpen(oneAddress)},
+		{"slow-request-line", "limits.Porch and limits.HandshakeTimeout", slowHTTP(requestLine, long)},
+		{"slow-headers", "limits.Porch and limits.HandshakeTimeout", slowHTTP(headers, long)},
 		{"slow-body", "limits.Lobby and ReadTimeout; places are taken with the body read", slowHTTP(bodyBegins, long)},
 		{"keep-alive", "limits.Lobby", keepAlive},
 		{"no-hello", "limits.HelloTimeout and limits.Unauthenticated", noHello},

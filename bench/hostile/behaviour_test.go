@@ -5,6 +5,7 @@ package hostile
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -277,6 +278,12 @@ func TestLoginFloodLeavesOthersTheirLogin(t *testing.T) {
 		t.Errorf("%.0f MB resident", most)
 	}
 	honest.http.CloseIdleConnections()
+	s.eventually("a child process hashes", func() error {
+		if s.metrics()["rookery_auth_passwords_aside_total"] == 0 {
+			return errors.New("none so far")
+		}
+		return nil
+	})
 }
 
 // Devices that are linked and unlinked without an end never get a number

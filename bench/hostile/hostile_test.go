@@ -4,6 +4,8 @@ package hostile
 
 import (
 	"context"
+	"errors"
+	"sync"
 	"testing"
 	"time"
 
@@ -19,7 +21,6 @@ type bound struct {
 	users  int           // attackers
 	during time.Duration // of the attack
 	rss    float64       // MB that the process may grow by, at its peak
-	fds    int           // descriptors that it may open more; 0: as many as there are attackers
 }
 
 func TestMemoryStaysBounded(t *testing.T) {
@@ -41,6 +42,32 @@ func TestMemoryStaysBounded(t *testing.T) {
 	}
 }
 
+// Those who are not served have what the connections leave of the descriptors, and a few where
+// that is nothing: the log and the store need some.
+func TestDescriptorsStayBounded(t *testing.T) {
+	const allowed, few = 500, 256
+	for _, name := range []string{"half-open", "half-open-one-address", "slow-request-line", "slow-headers", "slow-body", "keep-alive"} {
+		t.Run(name, func(t *testing.T) {
+			s := startServer(t, "--max-connections", number(allowed))
+			ctx, cancel := context.WithCancel(t.Context())
+			var attacking sync.WaitGroup
+			defer func() { cancel(); attacking.Wait() }()
+			a, _ := Find(name)
+			before, most, score := s.descriptors(), 0, &Score{}
+			attacking.Go(func() { _ = a.Run(ctx, &Field{Address: s.address, Subnet: 66, Conns: 4 * allowed}, score) })
+			s.eventually("as many have made room as there is", func() error {
+				if most = max(most, s.descriptors()-before); score.Ended.Load() < allowed {
+					return errors.New(score.String())
+				}
+				return nil
+			})
+			if most > allowed+few {
+				t.Errorf("the process opened %d descriptors more, not %d at most", most, allowed+few)
+			}
+		})
+	}
+}
+
 // withstand attacks a node on which two people talk.
 func withstand(t *testing.T, a Attack, b bound) {
 	s := startServer(t)
@@ -57,16 +84,7 @@ func withstand(t *testing.T, a Attack, b bound) {
 
 	ctx, cancel := context.WithTimeout(t.Context(), b.during)
 	defer cancel()
-	fds, mostFDs := s.descriptors(), 0
-	sampled := make(chan struct{})
-	go func() {
-		defer close(sampled)
-		for ; ctx.Err() == nil; breathe(ctx, 100*time.Millisecond) {
-			mostFDs = max(mostFDs, s.descriptors()-fds)
-		}
-	}()
 	score, err := a.run(ctx, f)
-	<-sampled
 	during := pair.Lap()
 	_, most := s.memory()
 	m := s.metrics()
@@ -83,9 +101,8 @@ func withstand(t *testing.T, a Attack, b bound) {
 	t.Logf("bound: %s", a.Bound)
 	t.Logf("rss %.0f MB, at most %.0f; heap in use %.0f MB, goroutines %.0f; %v", rss, most, m["go_memstats_heap_inuse_bytes"]/(1<<20), m["go_goroutines"], score)
 	t.Logf("before: %v; during: %v; p50 x%.2f p99 x%.2f", before, during, float64(during.P50)/float64(before.P50), float64(during.P99)/float64(before.P99))
-	t.Logf("%d descriptors more at most", mostFDs)
-	if b.fds > 0 && mostFDs > b.fds {
-		t.Errorf("the process opened %d descriptors more, not %d at most", mostFDs, b.fds)
+	if opened := int(score.Opened.Load()); opened < b.conns/2 || opened == 0 && score.Frames.Load() == 0 {
+		t.Errorf("that was no attack: %v", score)
 	}
 	if most-rss > b.rss {
 		t.Errorf("the process grew by %.0f MB, more than %.0f", most-rss, b.rss)

@@ -104,12 +104,14 @@ const (
 	EchoMessage     = 16 << 20  // one message to the echo endpoint
 	LoopInbox       = 8192      // calls that wait for the loop
 	Unauthenticated = 1024      // connections of one address that have not said hello
+	Porch           = 32768     // connections that have not said a whole request head, or wait for their turn; the oldest of the first kind lose
+	PorchBytes      = 4 << 10   // of a head that are waited for there; the rest in the lobby
 	Lobby           = 2048      // HTTP connections that are not being served; the oldest lose
 	LobbyPerAddress = 1024      // the same of one address
 	Bodies          = 64 << 20  // bytes of bodies, read or being read, of all requests together; the oldest lose
 	Handshakes      = 256       // opening handshakes of one address at once
 	Fruitless       = 256       // connections of one address that came to nothing, before it has to wait; 8 a second are forgiven; one that broke the protocol counts as four, a refused request as a sixteenth
-	Newcomers       = 200       // connections taken a second while people talk
+	Newcomers       = 200       // connections served a second while people talk; a quarter more of networks from which nobody waits
 	Talk            = 40        // messages a second that are called so, of those who have been here for a while
 	Regrets         = 65_536    // addresses of which those are counted
 	HeldRefusals    = 512       // handshakes whose refusal is held back, and requests that are, see FruitlessWait

@@ -71,7 +71,7 @@ var confined = []struct {
 	{"github.com/hanwen/go-fuse/v2", []string{"e2e/faultfs"}, "a file system that forgets is mounted by tests"},
 	{"github.com/HdrHistogram/hdrhistogram-go", []string{"bench"}, "latencies are recorded by the load generator"},
 	{"gonum.org/v1/plot", []string{"bench"}, "charts are the report's"},
-	{"golang.org/x/sys/unix", []string{"transport/poll", "persistence", "cmd", "e2e", "internal/processor"}, "system calls: sockets in transport/poll, files in persistence, the descriptor limit in cmd, hosts of its own in e2e, how a process gives way in internal/processor"},
+	{"golang.org/x/sys/unix", []string{"transport/poll", "transport/porch", "persistence", "cmd", "e2e", "internal/processor"}, "system calls: sockets in transport/poll and porch, files in persistence, the descriptor limit in cmd, hosts of its own in e2e, how a process gives way in internal/processor"},
 	{"golang.org/x/crypto/argon2", []string{"transport/auth"}, "passwords are hashed where the number at once is bounded"},
 	{"github.com/golang-jwt/jwt/v5", []string{"transport/auth"}, "tokens are made and checked in one place, with one pinned algorithm"},
 	{"github.com/rs/cors", []string{"transport/api"}, "CORS belongs to the REST API"},

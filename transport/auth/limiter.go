@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rookery-im/rookery/internal/address"
 )
 
 // The default rate of logins and registrations, per address and per user.
@@ -147,15 +149,4 @@ func (l *Limiter[K]) Len() int {
 // Client is the part of an address that stands for one client: the whole of
 // an IPv4 address, the /64 of an IPv6 one, because a host is given that many.
 // An address that is not known (a socket file) is one client.
-func Client(addr netip.Addr) netip.Prefix {
-	addr = addr.Unmap().WithZone("")
-	bits := 32
-	if addr.Is6() {
-		bits = 64
-	}
-	prefix, err := addr.Prefix(bits)
-	if err != nil {
-		return netip.Prefix{}
-	}
-	return prefix
-}
+func Client(addr netip.Addr) netip.Prefix { return address.Household(addr) }

@@ -24,8 +24,8 @@
 //
 // What all connections hold together is bounded as well, see crowd: beginnings
 // of messages, and what waits to be written. Before the upgrade a connection
-// stands in the lobby, which is bounded too; so do requests whose body is not
-// here yet.
+// waits on the porch, and then stands in the lobby, which are bounded too; in the
+// lobby so do requests whose body is not here yet.
 //
 // Reading stops while the node wants it (Pause), and while more than
 // Config.PendingHigh bytes wait to be written. That time is not silence.

@@ -14,7 +14,7 @@ import (
 // they all have addresses of their own nothing tells them from a crowd that
 // comes back, but one thing does not depend on who they are: those who are here
 // and talk go before those who come. So while people talk connections are taken
-// at a pace; the rest waits in the kernel's queue. A node to which a crowd comes
+// at a pace; the rest waits on the porch. A node to which a crowd comes
 // back after a restart has nobody who talks, and takes them as fast as it can.
 //
 // A crowd may also come back to people who talk: a network was down, or another
@@ -32,6 +32,7 @@ type door struct {
 	mu    sync.Mutex // there may be several listeners
 	taken float64    // of the burst; below 0 what those have earned who stay
 	at    time.Time
+	ahead time.Time // when all who went ahead would have come at their pace
 }
 
 func newDoor(cfg Config) *door {
@@ -51,19 +52,6 @@ const newcomersBurst = 4
 // doorLook is how often it is looked whether those waiting may come in.
 const doorLook = 5 * time.Millisecond
 
-// admit waits until one more may come in, or until closed.
-func (d *door) admit(closed <-chan struct{}) {
-	for d.wait() > 0 {
-		timer := time.NewTimer(doorLook)
-		select {
-		case <-timer.C:
-		case <-closed:
-			timer.Stop()
-			return
-		}
-	}
-}
-
 // wait is how long nobody may come in; 0 lets one in.
 func (d *door) wait() time.Duration {
 	now := d.now()
@@ -80,6 +68,22 @@ func (d *door) wait() time.Duration {
 	}
 	d.taken = min(d.taken+1, d.burst)
 	return 0
+}
+
+// aheadPart of the pace is allowed beyond it, to those who may go ahead; a second's at once.
+const aheadPart = 4
+
+// letAhead lets one in whom wait did not, unless those are too many as well.
+func (d *door) letAhead() bool {
+	now := d.now()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	owed := max(0, d.ahead.Sub(now))
+	if owed >= time.Second {
+		return false
+	}
+	d.ahead = now.Add(owed + time.Duration(aheadPart*float64(time.Second)/d.perSecond))
+	return true
 }
 
 // earn lets more in.

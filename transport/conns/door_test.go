@@ -2,12 +2,14 @@ package conns
 
 import (
 	"errors"
+	"net"
 	"net/http"
 	"os"
 	"testing"
 	"time"
 
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/transport/poll"
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
@@ -37,6 +39,20 @@ func TestDoorPacesNewcomersWhilePeopleTalk(t *testing.T) {
 		if taken < least || taken > most {
 			t.Errorf("talk %v: %d came in, of ten a millisecond; want %d to %d", on, taken, least, most)
 		}
+	}
+}
+
+// Those who go ahead are bounded as well: networks are not scarce to everybody.
+func TestDoorLetsFewGoAhead(t *testing.T) {
+	var c clock
+	d, came := newDoor(Config{Clock: c.now}.withDefaults()), 0
+	for range 9000 {
+		if c.advance(time.Millisecond); d.letAhead() {
+			came++
+		}
+	}
+	if want := 10 * limits.Newcomers / aheadPart; came != want {
+		t.Errorf("%d in 9 s, want %d", came, want)
 	}
 }
 
@@ -153,7 +169,7 @@ func TestTalkGoesOnWhilePinged(t *testing.T) {
 	})
 }
 
-// Who is not let in waits in the kernel's queue, and comes in when it is time.
+// Who is not let in waits, and comes in when it is time.
 func TestDoorKeepsThemWaiting(t *testing.T) {
 	n := start(t, Config{Newcomers: newcomersBurst}, &scribe{}) // a burst of one
 	n.conns.door.talk.on.Store(true)                            // for as long as the clock stands still
@@ -170,5 +186,32 @@ func TestDoorKeepsThemWaiting(t *testing.T) {
 	}
 	// The answer goes out before the connection is handed to the loop, which may
 	// have ended by then.
+	n.next("opened")
+}
+
+// Neither those who say nothing nor the line of another network stand before a newcomer.
+func TestFloodsKeepNobodyElseWaiting(t *testing.T) {
+	if !poll.Supported {
+		t.Skip("no porch without epoll")
+	}
+	n := start(t, Config{Newcomers: newcomersBurst}, &scribe{})
+	n.conns.door.talk.on.Store(true)
+	var mute []*client
+	for range 10 {
+		mute = append(mute, n.dialRaw())
+	}
+	n.open() // the one turn that there is
+	for _, c := range mute {
+		c.raw([]byte(request(Path)))
+	}
+	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 1, 1)}}
+	elsewhere, err := d.Dial("tcp", mute[0].conn.RemoteAddr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer elsewhere.Close()
+	if _, err := elsewhere.Write([]byte(request(Path))); err != nil {
+		t.Fatal(err)
+	}
 	n.next("opened")
 }

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rookery-im/rookery/internal/address"
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
@@ -54,16 +55,8 @@ func newGuests(cfg Config) *guests {
 // fruitlessTime is how long it takes until all is forgiven.
 const fruitlessTime = 32 * time.Second
 
-// household is what counts as one address: whoever has one of IPv6 has a /64.
-func household(a netip.Addr) netip.Addr {
-	a = a.Unmap().WithZone("")
-	if a.Is6() {
-		if p, err := a.Prefix(64); err == nil {
-			return p.Addr()
-		}
-	}
-	return a
-}
+// household is what counts as one address.
+func household(a netip.Addr) netip.Addr { return address.Household(a).Addr() }
 
 // arrive counts a handshake, or says why not. The handle is 0, and nothing
 // counted, where there is no address.

@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/transport/porch"
 )
 
 // The pauses after a failed accept.
@@ -52,8 +55,7 @@ type listener struct {
 	log     *slog.Logger
 	failed  prometheus.Counter
 	proxies []netip.Prefix
-	lobby   *lobby
-	door    *door
+	admit   func(porch.Turn) bool // asked before each accept; nil where a porch does that
 	closed  chan struct{}
 	once    sync.Once
 	err     error // of Close
@@ -62,21 +64,57 @@ type listener struct {
 // Listen wraps a listener so that nothing but closing it ends Accept. When
 // descriptors or memory run out it pauses, up to a second, and tries again:
 // whoever is waiting stays in the kernel's queue. StopAccepting closes it.
-// While people talk it takes so many a second, see door.
+// While people talk it takes so many a second, see door; in which order, see package porch.
 // Connections of Config.Proxies have the addresses that their proxy names.
 func (c *Conns) Listen(l net.Listener) net.Listener {
-	w := &listener{Listener: l, log: c.log, failed: c.metrics.acceptFail, proxies: c.cfg.Proxies, lobby: c.lobby, door: c.door, closed: make(chan struct{})}
+	w := &listener{Listener: l, log: c.log, failed: c.metrics.acceptFail, proxies: c.cfg.Proxies, admit: c.admit, closed: make(chan struct{})}
+	switch p, err := porch.Before(l, porch.Config{
+		Room: c.lobby.roomBefore, Patience: limits.HandshakeTimeout, Grace: lobbyGrace, Admit: c.admit, Client: c.client,
+		Dismissed: c.metrics.drops.WithLabelValues(dropPorch).Inc, Clock: c.cfg.Clock,
+	}); {
+	case err == nil:
+		w.Listener, w.admit = p, nil
+	case !errors.Is(err, errors.ErrUnsupported):
+		c.log.Warn("newcomers are taken as they come: a flood of them keeps all others waiting", "err", err)
+	}
 	if err := c.listeners.add(w); err != nil {
 		c.log.Warn("closing a listener", "err", err)
 	}
 	return w
 }
 
+// admit says whether one more may come in now.
+func (c *Conns) admit(turn porch.Turn) bool {
+	switch {
+	case c.lobby.young() > 0:
+		return false
+	case turn == porch.Ahead:
+		return c.door.letAhead()
+	default:
+		return c.door.wait() == 0
+	}
+}
+
+// rest for a while; false says that the listener was closed.
+func (l *listener) rest(d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-l.closed:
+		return false
+	}
+}
+
 // Accept returns only connections and net.ErrClosed.
 func (l *listener) Accept() (net.Conn, error) {
 	pause := time.Duration(0)
-	l.lobby.admit(l.closed)
-	l.door.admit(l.closed)
+	for l.admit != nil && !l.admit(porch.InTurn) {
+		if !l.rest(doorLook) {
+			return nil, net.ErrClosed
+		}
+	}
 	for {
 		conn, err := l.Listener.Accept()
 		if err == nil {
@@ -95,11 +133,7 @@ func (l *listener) Accept() (net.Conn, error) {
 			l.log.Warn("accept failed; the listener pauses", "err", err)
 		}
 		pause = min(max(2*pause, acceptPauseMin), acceptPauseMax)
-		timer := time.NewTimer(pause)
-		select {
-		case <-timer.C:
-		case <-l.closed:
-			timer.Stop()
+		if !l.rest(pause) {
 			return nil, net.ErrClosed
 		}
 	}

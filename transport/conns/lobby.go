@@ -14,11 +14,13 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rookery-im/rookery/internal/limits"
 )
 
 // lobby is where connections stand of which the server waits for something
 // before it can serve them: a request line, headers, a body, the next request.
-// A slow-loris has nothing else to do than to stand here. Past the bounds of
+// A slow-loris that has come past the porch stands here. Past the bounds of
 // the lobby those leave, without a word, who have stood there longest; an
 // honest request needs a moment. What is being served counts elsewhere.
 //
@@ -152,25 +154,9 @@ func (l *lobby) wait(v *visitor, bytes int) (victims []*visitor) {
 
 // lobbyGrace is how long somebody stands in a full lobby before anybody is let
 // in who would take the place: when many come at once, as after a restart, those
-// next in turn are not turned away for those behind them, who wait in the
-// kernel's queue meanwhile.
+// next in turn are not turned away for those behind them, who wait on the
+// porch meanwhile.
 const lobbyGrace = 500 * time.Millisecond
-
-// lobbyLook is how often a full lobby is looked at.
-const lobbyLook = 5 * time.Millisecond
-
-// admit waits until somebody may be let in, or until closed.
-func (l *lobby) admit(closed <-chan struct{}) {
-	for l.young() > 0 {
-		timer := time.NewTimer(lobbyLook)
-		select {
-		case <-timer.C:
-		case <-closed:
-			timer.Stop()
-			return
-		}
-	}
-}
 
 // young is how long nobody may be let in, where none leaves before.
 func (l *lobby) young() time.Duration {
@@ -193,6 +179,16 @@ func (l *lobby) mostLocked() int {
 	}
 	served := len(l.all) - l.queue.Len()
 	return min(l.most, max(l.room()-served, lobbyMin))
+}
+
+// roomBefore is how many may wait on the porch, of the descriptors that are left.
+func (l *lobby) roomBefore() int {
+	if l.room == nil {
+		return limits.Porch
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return min(limits.Porch, max(l.room()-len(l.all), lobbyMin/2))
 }
 
 func (l *lobby) forgetLocked(e *list.Element) *visitor {

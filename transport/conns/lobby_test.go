@@ -217,9 +217,6 @@ func TestLobbyLetsNobodyInForAMoment(t *testing.T) {
 	if got := l.young(); got != lobbyGrace/2 {
 		t.Errorf("nobody is let in for %v", got)
 	}
-	closed := make(chan struct{})
-	close(closed)
-	l.admit(closed) // returns
 	now = now.Add(lobbyGrace / 2)
 	if l.young() > 0 {
 		t.Error("the first has had its time")

@@ -2,12 +2,14 @@ package conns
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -47,12 +49,30 @@ func fromProxy(conn net.Conn, networks []netip.Prefix) net.Conn {
 	if err != nil {
 		return conn
 	}
-	for _, n := range networks {
-		if n.Contains(addr.Addr().Unmap().WithZone("")) {
-			return &proxied{Conn: conn}
-		}
+	if isProxy(addr.Addr(), networks) {
+		return &proxied{Conn: conn}
 	}
 	return conn
+}
+
+func isProxy(addr netip.Addr, networks []netip.Prefix) bool {
+	return slices.ContainsFunc(networks, func(n netip.Prefix) bool { return n.Contains(addr.Unmap().WithZone("")) })
+}
+
+// client is porch.Config.Client. A header that is wrong is left to whoever reads it.
+func (c *Conns) client(peer netip.Addr, said []byte) (netip.Addr, []byte) {
+	if !isProxy(peer, c.cfg.Proxies) {
+		return peer, said
+	}
+	r := bytes.NewReader(said)
+	addr, err := readProxy(r)
+	switch {
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+		return peer, nil
+	case err != nil:
+		return peer, said
+	}
+	return cmp.Or(addr.Addr(), peer), said[len(said)-r.Len():]
 }
 
 func (p *proxied) header() {

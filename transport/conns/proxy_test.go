@@ -120,3 +120,21 @@ func TestProxyHeaderFromElsewhere(t *testing.T) {
 	}
 	n.silent()
 }
+
+// On the porch a proxy's connection stands in the line of its client, and is mute while that is.
+func TestClientOfAProxy(t *testing.T) {
+	const header = "PROXY TCP4 192.0.2.1 10.0.0.2 1 2\r\n"
+	c := &Conns{cfg: Config{Proxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}}}
+	for _, k := range []struct{ peer, said, client, rest string }{
+		{"10.0.0.1", header + "GET", "192.0.2.1", "GET"},
+		{"10.0.0.1", header[:20], "10.0.0.1", ""},
+		{"10.0.0.1", string(proxySignature[:4]), "10.0.0.1", ""},
+		{"10.0.0.1", "PROXY UNKNOWN\r\nGET", "10.0.0.1", "GET"},
+		{"10.0.0.1", "GET / HTTP/1.1\r\n", "10.0.0.1", "GET / HTTP/1.1\r\n"},
+		{"198.51.100.1", header, "198.51.100.1", header},
+	} {
+		if client, rest := c.client(netip.MustParseAddr(k.peer), []byte(k.said)); client.String() != k.client || string(rest) != k.rest {
+			t.Errorf("%+v: %v, %q", k, client, rest)
+		}
+	}
+}

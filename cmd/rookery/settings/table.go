@@ -204,7 +204,7 @@ func connections() []Setting {
 		Name: "fruitless-per-address", Doc: "connections of one address that came to nothing, before it has to wait for a second with each; one that broke the protocol counts as four, a request that is refused as a sixteenth; they are forgiven in half a minute",
 		kind: scalar(func(c *Config) *int { return &c.Node.Conns.Fruitless }, least(number[int](), 1)),
 	}, {
-		Name: "newcomers", Doc: "connections taken a second while people talk, who go before those who come; the others wait in the kernel's queue",
+		Name: "newcomers", Doc: "connections taken a second while people talk, who go before those who come; the others wait, each network in a line of its own, and a quarter as many again are taken of networks that have none",
 		kind: scalar(func(c *Config) *int { return &c.Node.Conns.Newcomers }, least(number[int](), 1)),
 	}, {
 		Name: "handshake-timeout", Doc: "how long a client may take to receive the answer of the opening handshake",
