@@ -8,7 +8,7 @@ import (
 )
 
 // An ack need not be taken in at once: until then it is as if the network were
-// slow, and were it forgotten, its device would say it again. So the actor of
+// slow, and were it forgotten, its gateway would say it again. So the actor of
 // a live user keeps it for a moment, tells the senders beforehand, without the
 // outbox, and takes it in when that is durable where they live: then no step
 // has to be kept, confirmed and trimmed for it. What is not confirmed within

@@ -138,7 +138,9 @@ func (s *Shard) takes(in any) error {
 // to begin with.
 func essential(in any) bool {
 	switch m := in.(type) {
-	case *nodepb.Detach, *nodepb.Unwatch, *nodepb.Unpark:
+	case *nodepb.Detach:
+		return !m.GetAgain()
+	case *nodepb.Unwatch, *nodepb.Unpark:
 		return true
 	case *nodepb.Watch:
 		return m.GetAgain()

@@ -99,6 +99,10 @@ func unlinkedFault() *nodepb.Fault {
 // detach ends a session, if it is still the device's.
 func (t *turn) detach(m *nodepb.Detach) {
 	t.out.Laziness = Lazy
+	t.lastAck(m)
+	if m.GetAgain() {
+		return
+	}
 	t.ended(m.GetOrigin().GetConn())
 	d := t.device(m.GetOrigin().GetDevice())
 	if d == nil {
@@ -119,6 +123,22 @@ func (t *turn) detach(m *nodepb.Detach) {
 		t.effect(PresenceChanged{LastSeen: t.lastSeen()})
 	}
 	t.schedule()
+}
+
+// lastAck takes in the cursor of a session that has ended, of whichever term: the
+// device has said it. One that is only owed ends with the term, and gets no answer.
+func (t *turn) lastAck(m *nodepb.Detach) {
+	if m.GetAcked() == 0 {
+		return
+	}
+	o, seq := m.GetOrigin(), min(m.GetAcked(), t.lastSeq)
+	d := t.device(o.GetDevice())
+	if d != nil && seq > d.cursor {
+		t.ackOrOwe(d, seq)
+	}
+	if d == nil || seq <= d.cursor {
+		t.tell(o.GetConn(), &nodepb.Detached{User: t.id, Device: o.GetDevice(), Acked: m.GetAcked()})
+	}
 }
 
 // pull answers with what follows, up to a page; at the end the device is live.

@@ -131,6 +131,8 @@ func (s *State) Needs(in any) []string {
 		return s.needsOne(m.GetPeer())
 	case *nodepb.Attach:
 		return s.peersUpTo(m.GetOrigin().GetDevice(), m.GetAcked())
+	case *nodepb.Detach:
+		return s.peersUpTo(m.GetOrigin().GetDevice(), m.GetAcked())
 	case *nodepb.Watch:
 		return s.needsOne(m.GetOrigin().GetUser())
 	case *nodepb.Ask:

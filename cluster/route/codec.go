@@ -132,6 +132,8 @@ func place(d *wirepb.Delivery, msg proto.Message) bool {
 		d.Body = &wirepb.Delivery_Page{Page: m}
 	case *nodepb.Attached:
 		d.Body = &wirepb.Delivery_Attached{Attached: m}
+	case *nodepb.Detached:
+		d.Body = &wirepb.Delivery_Detached{Detached: m}
 	case *nodepb.Kick:
 		d.Body = &wirepb.Delivery_Kick{Kick: m}
 	case *nodepb.Devices:
@@ -165,6 +167,8 @@ func message(d *wirepb.Delivery) proto.Message {
 		return b.Page
 	case *wirepb.Delivery_Attached:
 		return b.Attached
+	case *wirepb.Delivery_Detached:
+		return b.Detached
 	case *wirepb.Delivery_Kick:
 		return b.Kick
 	case *wirepb.Delivery_Devices:
@@ -190,6 +194,8 @@ func lasting(d *wirepb.Delivery) bool {
 	switch d.GetBody().(type) {
 	case *wirepb.Delivery_Sent, *wirepb.Delivery_Refused, *wirepb.Delivery_Answer, *wirepb.Delivery_Unknown, *wirepb.Delivery_NotTaken:
 		return true
+	case *wirepb.Delivery_Detached: // what is durable stays so
+		return true
 	}
 	return false
 }
@@ -211,8 +217,10 @@ func kindOf(in any) (kind wirepb.NotTaken_Kind, tag uint64, told bool) {
 
 // essential inputs end something at the actor, and nobody says them again.
 func essential(in any) bool {
-	switch in.(type) {
-	case *nodepb.Detach, *nodepb.Unwatch, *nodepb.Unpark:
+	switch m := in.(type) {
+	case *nodepb.Detach:
+		return !m.GetAgain()
+	case *nodepb.Unwatch, *nodepb.Unpark:
 		return true
 	}
 	return false

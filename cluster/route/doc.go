@@ -46,7 +46,8 @@
 // is ever said twice on behalf of a client.
 //
 // The end of an attachment, a watch or a parked request is kept until the link
-// takes it: nobody would say it again.
+// takes it: nobody would say it again. A Detach that only repeats a cursor is not:
+// its gateway says it until it is answered, and twice is the same as once.
 //
 // # What becomes of a delivery
 //
@@ -65,7 +66,7 @@
 //     neither. So nothing is accepted, acked or answered.
 //   - what it said before the pause and comes late was committed or confirmed in
 //     its term, so it is true: `sent` and refusals answer words that went to that
-//     leader and to no other, and are passed on.
+//     leader and to no other, and are passed on, as is that a cursor is durable.
 //   - everything else is about attachments and watches, which ended with the term.
 //     Each delivery names its shard and term, and a gateway that knows of a higher
 //     one drops it: typing, presence and signals as well, which wait for nothing.

@@ -186,8 +186,13 @@ func (x *Attach) GetResumes() uint64 {
 
 // Detach ends the session.
 type Detach struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Origin        *Origin                `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"`
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Origin *Origin                `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"`
+	// acked is the session's cursor. It counts whether or not the actor knows the
+	// session, and unless it is 0 is answered by Detached.
+	Acked uint64 `protobuf:"varint,2,opt,name=acked,proto3" json:"acked,omitempty"`
+	// again: only acked is meant. It ends nothing, and may be lost.
+	Again         bool `protobuf:"varint,3,opt,name=again,proto3" json:"again,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -227,6 +232,20 @@ func (x *Detach) GetOrigin() *Origin {
 		return x.Origin
 	}
 	return nil
+}
+
+func (x *Detach) GetAcked() uint64 {
+	if x != nil {
+		return x.Acked
+	}
+	return 0
+}
+
+func (x *Detach) GetAgain() bool {
+	if x != nil {
+		return x.Again
+	}
+	return false
 }
 
 // Pull asks for what follows after; the answer is one Page.
@@ -2623,6 +2642,68 @@ func (x *Ring) GetBytes() []byte {
 	return nil
 }
 
+// Detached says that the acked of a Detach need not be said again: it is durable,
+// or the device is not linked.
+type Detached struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	User          string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	Device        uint32                 `protobuf:"varint,2,opt,name=device,proto3" json:"device,omitempty"`
+	Acked         uint64                 `protobuf:"varint,3,opt,name=acked,proto3" json:"acked,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Detached) Reset() {
+	*x = Detached{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Detached) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Detached) ProtoMessage() {}
+
+func (x *Detached) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Detached.ProtoReflect.Descriptor instead.
+func (*Detached) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *Detached) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *Detached) GetDevice() uint32 {
+	if x != nil {
+		return x.Device
+	}
+	return 0
+}
+
+func (x *Detached) GetAcked() uint64 {
+	if x != nil {
+		return x.Acked
+	}
+	return 0
+}
+
 // Kick ends a session with a close code.
 type Kick struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2635,7 +2716,7 @@ type Kick struct {
 
 func (x *Kick) Reset() {
 	*x = Kick{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[38]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2647,7 +2728,7 @@ func (x *Kick) String() string {
 func (*Kick) ProtoMessage() {}
 
 func (x *Kick) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[38]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2660,7 +2741,7 @@ func (x *Kick) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kick.ProtoReflect.Descriptor instead.
 func (*Kick) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{38}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Kick) GetSession() uint64 {
@@ -2698,7 +2779,7 @@ type Devices struct {
 
 func (x *Devices) Reset() {
 	*x = Devices{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[39]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2710,7 +2791,7 @@ func (x *Devices) String() string {
 func (*Devices) ProtoMessage() {}
 
 func (x *Devices) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[39]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2723,7 +2804,7 @@ func (x *Devices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Devices.ProtoReflect.Descriptor instead.
 func (*Devices) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{39}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Devices) GetSession() uint64 {
@@ -2764,7 +2845,7 @@ type Woken struct {
 
 func (x *Woken) Reset() {
 	*x = Woken{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[40]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2776,7 +2857,7 @@ func (x *Woken) String() string {
 func (*Woken) ProtoMessage() {}
 
 func (x *Woken) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[40]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2789,7 +2870,7 @@ func (x *Woken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Woken.ProtoReflect.Descriptor instead.
 func (*Woken) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{40}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{41}
 }
 
 // Answer to an Ask.
@@ -2814,7 +2895,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[41]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2826,7 +2907,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[41]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2839,7 +2920,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{41}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Answer) GetRequest() uint64 {
@@ -3003,7 +3084,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[42]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3015,7 +3096,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[42]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3028,7 +3109,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{42}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{43}
 }
 
 type Credentials struct {
@@ -3040,7 +3121,7 @@ type Credentials struct {
 
 func (x *Credentials) Reset() {
 	*x = Credentials{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[43]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3052,7 +3133,7 @@ func (x *Credentials) String() string {
 func (*Credentials) ProtoMessage() {}
 
 func (x *Credentials) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[43]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3065,7 +3146,7 @@ func (x *Credentials) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credentials.ProtoReflect.Descriptor instead.
 func (*Credentials) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{43}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Credentials) GetPassword() string {
@@ -3084,7 +3165,7 @@ type Linked struct {
 
 func (x *Linked) Reset() {
 	*x = Linked{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[44]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3096,7 +3177,7 @@ func (x *Linked) String() string {
 func (*Linked) ProtoMessage() {}
 
 func (x *Linked) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[44]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3109,7 +3190,7 @@ func (x *Linked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Linked.ProtoReflect.Descriptor instead.
 func (*Linked) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{44}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Linked) GetDevice() uint32 {
@@ -3132,7 +3213,7 @@ type DeviceList struct {
 
 func (x *DeviceList) Reset() {
 	*x = DeviceList{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[45]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3144,7 +3225,7 @@ func (x *DeviceList) String() string {
 func (*DeviceList) ProtoMessage() {}
 
 func (x *DeviceList) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[45]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3157,7 +3238,7 @@ func (x *DeviceList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceList.ProtoReflect.Descriptor instead.
 func (*DeviceList) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{45}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *DeviceList) GetDevices() []*v1.DeviceRow {
@@ -3193,7 +3274,7 @@ type ProfileView struct {
 
 func (x *ProfileView) Reset() {
 	*x = ProfileView{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[46]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3205,7 +3286,7 @@ func (x *ProfileView) String() string {
 func (*ProfileView) ProtoMessage() {}
 
 func (x *ProfileView) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[46]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3218,7 +3299,7 @@ func (x *ProfileView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProfileView.ProtoReflect.Descriptor instead.
 func (*ProfileView) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{46}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ProfileView) GetProfile() *v1.Profile {
@@ -3258,9 +3339,11 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x05acked\x18\x03 \x01(\x04R\x05acked\x12\x16\n" +
 	"\x06client\x18\x04 \x01(\tR\x06client\x12\x14\n" +
 	"\x05after\x18\x05 \x01(\x04R\x05after\x12\x18\n" +
-	"\aresumes\x18\x06 \x01(\x04R\aresumes\"9\n" +
+	"\aresumes\x18\x06 \x01(\x04R\aresumes\"e\n" +
 	"\x06Detach\x12/\n" +
-	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\"\x8b\x01\n" +
+	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x14\n" +
+	"\x05acked\x18\x02 \x01(\x04R\x05acked\x12\x14\n" +
+	"\x05again\x18\x03 \x01(\bR\x05again\"\x8b\x01\n" +
 	"\x04Pull\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x1f\n" +
@@ -3433,6 +3516,10 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x04Ring\x12+\n" +
 	"\x04from\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x04from\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\fR\x05bytes\"L\n" +
+	"\bDetached\x12\x12\n" +
+	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
+	"\x06device\x18\x02 \x01(\rR\x06device\x12\x14\n" +
+	"\x05acked\x18\x03 \x01(\x04R\x05acked\"L\n" +
 	"\x04Kick\x12\x18\n" +
 	"\asession\x18\x01 \x01(\x04R\asession\x12\x12\n" +
 	"\x04code\x18\x02 \x01(\rR\x04code\x12\x16\n" +
@@ -3483,7 +3570,7 @@ func file_rookery_node_v1_node_proto_rawDescGZIP() []byte {
 	return file_rookery_node_v1_node_proto_rawDescData
 }
 
-var file_rookery_node_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
+var file_rookery_node_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
 var file_rookery_node_v1_node_proto_goTypes = []any{
 	(*Origin)(nil),          // 0: rookery.node.v1.Origin
 	(*Attach)(nil),          // 1: rookery.node.v1.Attach
@@ -3523,19 +3610,20 @@ var file_rookery_node_v1_node_proto_goTypes = []any{
 	(*Presence)(nil),        // 35: rookery.node.v1.Presence
 	(*Notice)(nil),          // 36: rookery.node.v1.Notice
 	(*Ring)(nil),            // 37: rookery.node.v1.Ring
-	(*Kick)(nil),            // 38: rookery.node.v1.Kick
-	(*Devices)(nil),         // 39: rookery.node.v1.Devices
-	(*Woken)(nil),           // 40: rookery.node.v1.Woken
-	(*Answer)(nil),          // 41: rookery.node.v1.Answer
-	(*Done)(nil),            // 42: rookery.node.v1.Done
-	(*Credentials)(nil),     // 43: rookery.node.v1.Credentials
-	(*Linked)(nil),          // 44: rookery.node.v1.Linked
-	(*DeviceList)(nil),      // 45: rookery.node.v1.DeviceList
-	(*ProfileView)(nil),     // 46: rookery.node.v1.ProfileView
-	(v1.Profile_Privacy)(0), // 47: rookery.store.v1.Profile.Privacy
-	(*v1.Entry)(nil),        // 48: rookery.store.v1.Entry
-	(*v1.DeviceRow)(nil),    // 49: rookery.store.v1.DeviceRow
-	(*v1.Profile)(nil),      // 50: rookery.store.v1.Profile
+	(*Detached)(nil),        // 38: rookery.node.v1.Detached
+	(*Kick)(nil),            // 39: rookery.node.v1.Kick
+	(*Devices)(nil),         // 40: rookery.node.v1.Devices
+	(*Woken)(nil),           // 41: rookery.node.v1.Woken
+	(*Answer)(nil),          // 42: rookery.node.v1.Answer
+	(*Done)(nil),            // 43: rookery.node.v1.Done
+	(*Credentials)(nil),     // 44: rookery.node.v1.Credentials
+	(*Linked)(nil),          // 45: rookery.node.v1.Linked
+	(*DeviceList)(nil),      // 46: rookery.node.v1.DeviceList
+	(*ProfileView)(nil),     // 47: rookery.node.v1.ProfileView
+	(v1.Profile_Privacy)(0), // 48: rookery.store.v1.Profile.Privacy
+	(*v1.Entry)(nil),        // 49: rookery.store.v1.Entry
+	(*v1.DeviceRow)(nil),    // 50: rookery.store.v1.DeviceRow
+	(*v1.Profile)(nil),      // 51: rookery.store.v1.Profile
 }
 var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	0,  // 0: rookery.node.v1.Attach.origin:type_name -> rookery.node.v1.Origin
@@ -3563,28 +3651,28 @@ var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	6,  // 22: rookery.node.v1.Ask.send:type_name -> rookery.node.v1.Send
 	24, // 23: rookery.node.v1.Ask.list:type_name -> rookery.node.v1.List
 	26, // 24: rookery.node.v1.Ask.ack_up_to:type_name -> rookery.node.v1.AckUpTo
-	47, // 25: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	48, // 25: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
 	25, // 26: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
 	0,  // 27: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
 	33, // 28: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
-	48, // 29: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
-	48, // 30: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
+	49, // 29: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
+	49, // 30: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
 	33, // 31: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
 	34, // 32: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
 	34, // 33: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
 	0,  // 34: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
 	0,  // 35: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
 	33, // 36: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
-	42, // 37: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
-	43, // 38: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
-	44, // 39: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
-	45, // 40: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
-	46, // 41: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
+	43, // 37: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
+	44, // 38: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
+	45, // 39: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
+	46, // 40: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
+	47, // 41: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
 	31, // 42: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
 	29, // 43: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
-	40, // 44: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
-	49, // 45: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
-	50, // 46: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
+	41, // 44: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
+	50, // 45: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
+	51, // 46: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
 	47, // [47:47] is the sub-list for method output_type
 	47, // [47:47] is the sub-list for method input_type
 	47, // [47:47] is the sub-list for extension type_name
@@ -3613,7 +3701,7 @@ func file_rookery_node_v1_node_proto_init() {
 		(*Ask_AckUpTo)(nil),
 	}
 	file_rookery_node_v1_node_proto_msgTypes[20].OneofWrappers = []any{}
-	file_rookery_node_v1_node_proto_msgTypes[41].OneofWrappers = []any{
+	file_rookery_node_v1_node_proto_msgTypes[42].OneofWrappers = []any{
 		(*Answer_Fault)(nil),
 		(*Answer_Done)(nil),
 		(*Answer_Credentials)(nil),
@@ -3630,7 +3718,7 @@ func file_rookery_node_v1_node_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_node_v1_node_proto_rawDesc), len(file_rookery_node_v1_node_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   47,
+			NumMessages:   48,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

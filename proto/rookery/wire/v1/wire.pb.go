@@ -555,6 +555,7 @@ type Delivery struct {
 	//	*Delivery_Left
 	//	*Delivery_NotTaken
 	//	*Delivery_Torn
+	//	*Delivery_Detached
 	Body          isDelivery_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -771,6 +772,15 @@ func (x *Delivery) GetTorn() *Torn {
 	return nil
 }
 
+func (x *Delivery) GetDetached() *v1.Detached {
+	if x != nil {
+		if x, ok := x.Body.(*Delivery_Detached); ok {
+			return x.Detached
+		}
+	}
+	return nil
+}
+
 type isDelivery_Body interface {
 	isDelivery_Body()
 }
@@ -843,6 +853,10 @@ type Delivery_Torn struct {
 	Torn *Torn `protobuf:"bytes,20,opt,name=torn,proto3,oneof"`
 }
 
+type Delivery_Detached struct {
+	Detached *v1.Detached `protobuf:"bytes,21,opt,name=detached,proto3,oneof"`
+}
+
 func (*Delivery_Sent) isDelivery_Body() {}
 
 func (*Delivery_Push) isDelivery_Body() {}
@@ -876,6 +890,8 @@ func (*Delivery_Left) isDelivery_Body() {}
 func (*Delivery_NotTaken) isDelivery_Body() {}
 
 func (*Delivery_Torn) isDelivery_Body() {}
+
+func (*Delivery_Detached) isDelivery_Body() {}
 
 // Lost: what the connection had with the user's actor is gone.
 type Lost struct {
@@ -1395,7 +1411,7 @@ const file_rookery_wire_v1_wire_proto_rawDesc = "" +
 	"\x04life\x18\x02 \x01(\x04R\x04life\x129\n" +
 	"\n" +
 	"deliveries\x18\x03 \x03(\v2\x19.rookery.wire.v1.DeliveryR\n" +
-	"deliveries\"\x9c\a\n" +
+	"deliveries\"\xd5\a\n" +
 	"\bDelivery\x12\x12\n" +
 	"\x04conn\x18\x01 \x01(\x04R\x04conn\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x12\n" +
@@ -1417,7 +1433,8 @@ const file_rookery_wire_v1_wire_proto_rawDesc = "" +
 	"\aunknown\x18\x11 \x01(\v2\x18.rookery.wire.v1.UnknownH\x00R\aunknown\x12+\n" +
 	"\x04left\x18\x12 \x01(\v2\x15.rookery.wire.v1.LeftH\x00R\x04left\x128\n" +
 	"\tnot_taken\x18\x13 \x01(\v2\x19.rookery.wire.v1.NotTakenH\x00R\bnotTaken\x12+\n" +
-	"\x04torn\x18\x14 \x01(\v2\x15.rookery.wire.v1.TornH\x00R\x04tornB\x06\n" +
+	"\x04torn\x18\x14 \x01(\v2\x15.rookery.wire.v1.TornH\x00R\x04torn\x127\n" +
+	"\bdetached\x18\x15 \x01(\v2\x19.rookery.node.v1.DetachedH\x00R\bdetachedB\x06\n" +
 	"\x04body\"\x1a\n" +
 	"\x04Lost\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\"\t\n" +
@@ -1518,7 +1535,8 @@ var file_rookery_wire_v1_wire_proto_goTypes = []any{
 	(*v1.Ring)(nil),        // 36: rookery.node.v1.Ring
 	(*v1.Answer)(nil),      // 37: rookery.node.v1.Answer
 	(*v1.Woken)(nil),       // 38: rookery.node.v1.Woken
-	(*v11.Step)(nil),       // 39: rookery.store.v1.Step
+	(*v1.Detached)(nil),    // 39: rookery.node.v1.Detached
+	(*v11.Step)(nil),       // 40: rookery.store.v1.Step
 }
 var file_rookery_wire_v1_wire_proto_depIdxs = []int32{
 	3,  // 0: rookery.wire.v1.Words.words:type_name -> rookery.wire.v1.Word
@@ -1553,15 +1571,16 @@ var file_rookery_wire_v1_wire_proto_depIdxs = []int32{
 	8,  // 29: rookery.wire.v1.Delivery.left:type_name -> rookery.wire.v1.Left
 	9,  // 30: rookery.wire.v1.Delivery.not_taken:type_name -> rookery.wire.v1.NotTaken
 	10, // 31: rookery.wire.v1.Delivery.torn:type_name -> rookery.wire.v1.Torn
-	0,  // 32: rookery.wire.v1.NotTaken.kind:type_name -> rookery.wire.v1.NotTaken.Kind
-	12, // 33: rookery.wire.v1.Mail.letters:type_name -> rookery.wire.v1.Letter
-	1,  // 34: rookery.wire.v1.Letter.kind:type_name -> rookery.wire.v1.Letter.Kind
-	39, // 35: rookery.wire.v1.Letter.step:type_name -> rookery.store.v1.Step
-	36, // [36:36] is the sub-list for method output_type
-	36, // [36:36] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	39, // 32: rookery.wire.v1.Delivery.detached:type_name -> rookery.node.v1.Detached
+	0,  // 33: rookery.wire.v1.NotTaken.kind:type_name -> rookery.wire.v1.NotTaken.Kind
+	12, // 34: rookery.wire.v1.Mail.letters:type_name -> rookery.wire.v1.Letter
+	1,  // 35: rookery.wire.v1.Letter.kind:type_name -> rookery.wire.v1.Letter.Kind
+	40, // 36: rookery.wire.v1.Letter.step:type_name -> rookery.store.v1.Step
+	37, // [37:37] is the sub-list for method output_type
+	37, // [37:37] is the sub-list for method input_type
+	37, // [37:37] is the sub-list for extension type_name
+	37, // [37:37] is the sub-list for extension extendee
+	0,  // [0:37] is the sub-list for field type_name
 }
 
 func init() { file_rookery_wire_v1_wire_proto_init() }
@@ -1602,6 +1621,7 @@ func file_rookery_wire_v1_wire_proto_init() {
 		(*Delivery_Left)(nil),
 		(*Delivery_NotTaken)(nil),
 		(*Delivery_Torn)(nil),
+		(*Delivery_Detached)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
