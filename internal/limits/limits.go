@@ -186,6 +186,13 @@ const (
 	Detached   = 32               // users of one shard whose attachments end so in one tick: an actor may have to be loaded
 )
 
+// Cursors of sessions that have ended, until they are known to be durable.
+const (
+	Farewells     = 65_536           // of a node; who comes then says its cursor once only
+	FarewellFor   = 15 * time.Second // for which one is said again
+	FarewellDrain = 3 * time.Second  // for which a node that ends waits for them: the others may be ending too
+)
+
 // Membership.
 const (
 	Seeds       = 64   // addresses to join by

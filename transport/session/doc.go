@@ -27,4 +27,9 @@
 // written, something was lost on the way: nothing is forwarded, and the session
 // pulls from the last it wrote. A session whose peer does not read is not
 // pushed to either; it pulls once there is room.
+//
+// # Acks
+//
+// An ack has no answer, and may end with its shard's term. A session says its
+// cursor when it attaches again; of one that has ended the gateway does, see farewell.
 package session

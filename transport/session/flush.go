@@ -101,6 +101,7 @@ func (g *Gateway) flush(patient int) {
 	}
 	g.nod()
 	g.wake()
+	g.repeatCursors()
 	g.renew()
 	for i, s := range g.dirty {
 		s.dirty, s.patient = false, 0

@@ -115,6 +115,7 @@ type Gateway struct {
 	partings   []parting // sessions turned away, not closed yet
 	leavers    int       // sessions that were told GoAway and are not closing
 	renewals   renewals
+	farewells  farewells
 	open       []deadline // sends in the order in which they were read
 	spare      spare
 	at         time.Time // of the call under way, see look
@@ -185,29 +186,6 @@ func (g *Gateway) Stream(conn uint64, who Identity, after uint64, heartbeat time
 		return
 	}
 	g.attach(s, who, arrival, durationpb.New(heartbeat), &nodepb.Attach{After: after})
-}
-
-// Closed ends the session of a connection.
-func (g *Gateway) Closed(conn uint64) {
-	s := g.find(conn)
-	if s == nil {
-		return
-	}
-	g.look()
-	g.parts(s)
-	g.metrics.Sessions.Dec()
-	g.becomeClosing(s)
-	g.recycle(s)
-	if s.busy != nil {
-		for user := range s.busy.watched {
-			g.tell(user, &nodepb.Unwatch{Origin: s.origin()})
-		}
-		g.dropRest(s)
-		g.leave(s.busy.allowance)
-	}
-	if s.user != "" { // attached, or about to be
-		g.tell(s.user, &nodepb.Detach{Origin: s.origin()})
-	}
 }
 
 // take handles a frame, or holds it behind those that wait for sends in flight
@@ -307,26 +285,6 @@ func (g *Gateway) fault(s *session, ref uint32, id string, f *nodepb.Fault) {
 		s.busy.effort.level += faultEffort // judged with the message, see charge
 	}
 	g.write(s, frames.ErrorFrame(ref, id, f))
-}
-
-// close ends a session; what it was told before goes out first.
-func (g *Gateway) close(s *session, code uint16, reason string) {
-	if s.state == closing {
-		return
-	}
-	if code == CloseMalformed && s.user != "" {
-		g.blame(s, lostEffort) // judged in its device's next session, see restOn
-	}
-	g.send1(s)
-	g.becomeClosing(s)
-	g.conns.Close(s.conn, code, reason)
-}
-
-func (g *Gateway) becomeClosing(s *session) {
-	if s.leaving && s.state != closing {
-		g.leavers--
-	}
-	s.state = closing
 }
 
 // tell is for what needs no answer: where it is not taken, nobody waits.

@@ -75,6 +75,9 @@ func (g *Gateway) attach(s *session, who Identity, a Arrival, heartbeat *duratio
 	g.restOn(s)
 
 	attach.Origin = s.origin()
+	if f := g.farewells.of[owner{s.user, s.device}]; f != nil {
+		attach.Acked = max(attach.GetAcked(), f.cursor)
+	}
 	if err := g.users.Tell(s.user, attach); err != nil {
 		g.close(s, CloseUnavailable, "the user's shard has no leader")
 		return

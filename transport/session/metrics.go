@@ -21,6 +21,7 @@ type Metrics struct {
 	TurnedAway prometheus.Counter
 	Adrift     prometheus.Counter
 	Resumed    prometheus.Counter
+	GivenUp    *prometheus.CounterVec // farewells, by reason
 	// SentSeconds is from a send being read to its sent being written,
 	// DeliverSeconds from its acceptance to its deliver being written live.
 	SentSeconds    prometheus.Histogram
@@ -71,9 +72,11 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 			Namespace: "rookery", Name: "mailbox_depth", Help: "Entries that waited in the mailbox for a device that attached.",
 			Buckets: append([]float64{0}, prometheus.ExponentialBuckets(1, 4, 8)...),
 		}),
+		GivenUp: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Namespace: "rookery", Name: "cursors_given_up_total", Help: "Cursors of ended sessions that are not said again, though not known to be durable."}, []string{"reason"}),
 		Faults: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: "rookery", Name: "faults_total", Help: "Errors sent to clients, by code."}, []string{"code"}),
 	}
-	register(m.Sessions, m.Asleep, m.Faults, m.MailboxDepth)
+	register(m.Sessions, m.Asleep, m.Faults, m.GivenUp, m.MailboxDepth)
 	return m
 }

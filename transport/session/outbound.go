@@ -21,6 +21,10 @@ import (
 // has ended, or for an earlier one of the connection, is dropped: its actor is
 // told of the end by Detach.
 func (g *Gateway) Deliver(conn uint64, msg proto.Message) {
+	if m, ok := msg.(*nodepb.Detached); ok {
+		g.detached(m)
+		return
+	}
 	s := g.find(conn)
 	if s == nil {
 		return
@@ -58,19 +62,6 @@ func (g *Gateway) Deliver(conn uint64, msg proto.Message) {
 		}}})
 	default:
 		g.log.Error("an actor said something of unknown type", "type", string(msg.ProtoReflect().Descriptor().Name()))
-	}
-}
-
-// kicked ends the session. Whoever unlinked its device is told at once that nothing more
-// is taken from it, also where it was closing already: the client may take its time.
-func (g *Gateway) kicked(s *session, m *nodepb.Kick) {
-	if m.GetSession() != s.number {
-		return
-	}
-	g.look()
-	g.close(s, uint16(m.GetCode()), m.GetReason()) //nolint:gosec // a close code
-	if m.GetCode() == CloseUnlinked {
-		g.tell(s.user, &nodepb.Detach{Origin: s.origin()})
 	}
 }
 

@@ -60,6 +60,7 @@ type renewals struct {
 // forgotten everything: attachments and watches begin again where they are led now.
 func (g *Gateway) Moved(lived func(user string) bool) {
 	g.look()
+	g.farewells.moved(lived)
 	for _, s := range append([]*session(nil), g.awake...) {
 		g.moved(s, lived)
 	}
@@ -136,7 +137,8 @@ func (g *Gateway) loosen(s *session) {
 // Due says that there is something to begin again, to decode, to send or to put to rest, that
 // waits for the next Flush and for nothing else.
 func (g *Gateway) Due() bool {
-	return g.decoding || g.Patient() || len(g.renewals.first)+len(g.renewals.passing)+len(g.dirty)+g.unseen > 0
+	return g.decoding || g.Patient() || g.farewells.due(g.clock()) ||
+		len(g.renewals.first)+len(g.renewals.passing)+len(g.dirty)+g.unseen > 0
 }
 
 // renew what is due, some of it.
@@ -162,9 +164,9 @@ func (g *Gateway) renew() {
 	}
 }
 
-func pop(list *[]renewal) renewal {
+func pop[T any](list *[]T) T {
 	next := (*list)[0]
-	(*list)[0] = renewal{}
+	clear((*list)[:1])
 	if *list = (*list)[1:]; len(*list) == 0 {
 		*list = nil
 	}

@@ -1,0 +1,91 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+)
+
+// endNow is hangUp that does not wait for the next round.
+func (c *client) endNow() { c.island.gate.sessions.Closed(c.conn) }
+
+// ackedTwoOfThree is bert, whose shard n2 leads, just after his ack. Anna's shard does
+// not hear of it, so that the ack is held for as long as any may be.
+func ackedTwoOfThree(t *testing.T, at string) (s *sea, anna, bert *client) {
+	s = threeIslands(t)
+	anna, bert = s.connect("n1", "anna/1"), s.connect(at, "bert/1")
+	anna.send("bert", 1, 2, 3)
+	s.calm()
+	s.inOrder(bert, 1, 3)
+	s.full[[2]string{"n2", "n1"}] = true
+	bert.say(`{"ack":{"seq":"2"}}`)
+	s.calm()
+	clear(s.full)
+	return s, anna, bert
+}
+
+// takeOver is lead, and the others hear of it with the next round.
+func (s *sea) takeOver(shard uint32, name string) {
+	s.lead(shard, name)
+	s.islands[name].exchange.Led(shard)
+}
+
+func (s *sea) onlyTheThird(bert *client) {
+	s.t.Helper()
+	if got := bert.delivered(); !slices.Equal(got, ids(3, 3)) {
+		s.t.Errorf("bert acked two of three, and is given %v; closed with %d", got, bert.closed)
+	}
+}
+
+// Nobody crashes, so nothing that was acked comes again: whenever in a hand-over the
+// connection ends, wherever it was, and wherever the device comes back as soon as all
+// have heard of the new leader.
+func TestAckOutlivesHandOverAndConnection(t *testing.T) {
+	ends := map[string]func(*sea, *client){
+		"detach is in the open batch": func(s *sea, c *client) { c.endNow(); s.calm(); s.depose(2, "n2") },
+		"detach is on its way":        func(s *sea, c *client) { c.endNow(); s.depose(2, "n2") },
+		"nobody leads":                func(s *sea, c *client) { s.depose(2, "n2"); s.calm(); c.endNow() },
+		"nobody leads for long":       func(s *sea, c *client) { s.depose(2, "n2"); c.endNow(); s.after(8 * time.Second) },
+		"the close is not answered": func(s *sea, c *client) {
+			c.island.gate.sessions.Unknown(c.conn)
+			c.island.ended = nil
+			s.depose(2, "n2")
+		},
+	}
+	nodes := []string{"n1", "n2", "n3"}
+	for name, end := range ends {
+		for _, at := range nodes {
+			for _, back := range nodes {
+				t.Run(fmt.Sprintf("%s/at %s/back at %s", name, at, back), func(t *testing.T) {
+					s, anna, bert := ackedTwoOfThree(t, at)
+					end(s, bert)
+					s.calm()
+					s.takeOver(2, "n3")
+					s.round()
+					s.round()
+					s.onlyTheThird(s.connect(back, "bert/1"))
+					s.after(time.Second)
+					if n := bert.island.gate.sessions.Farewells(); n != 0 {
+						t.Errorf("%d cursors are still kept", n)
+					}
+					if r := anna.got[len(anna.got)-1].GetReceipt(); r.GetDeliveredUpTo() != 2 {
+						t.Errorf("anna's receipt is %v", r)
+					}
+				})
+			}
+		}
+	}
+}
+
+// The device is back before its node has said the cursor again.
+func TestHelloOvertakesTheRepeatedAck(t *testing.T) {
+	s, _, bert := ackedTwoOfThree(t, "n1")
+	bert.endNow()
+	s.depose(2, "n2")
+	s.full[[2]string{"n1", "n3"}] = true
+	s.takeOver(2, "n3")
+	s.calm()
+	clear(s.full)
+	s.onlyTheThird(s.connect("n1", "bert/1"))
+}

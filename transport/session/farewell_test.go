@@ -1,0 +1,68 @@
+package session
+
+import (
+	"testing"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+)
+
+// endAt is a whole session, which ends with that cursor.
+func (s *scene) endAt(cursor uint64) {
+	s.open()
+	s.say(`{"hello":{"token":"good"}}`)
+	s.reply(&nodepb.Attached{Session: 5, Cursor: cursor})
+	s.g.Closed(7)
+	s.trace, s.told = nil, nil
+}
+
+func (s *scene) flushFor(d time.Duration) {
+	for range d / renewAfter {
+		s.now = s.now.Add(renewAfter)
+		s.g.Flush()
+	}
+}
+
+// The answer to an earlier session of the device does not do for a later one.
+func TestCursorIsRepeatedUntilDurable(t *testing.T) {
+	s := newScene(t, nil)
+	s.endAt(3)
+	s.endAt(4)
+	s.reply(&nodepb.Detached{User: "alice", Device: 1, Acked: 3})
+	s.expect()
+	s.flushFor(renewAfter)
+	s.expect("alice: detach")
+	s.g.Moved(func(string) bool { return true })
+	if !s.g.Due() {
+		t.Error("the loop may wait, though the shard has moved")
+	}
+	s.g.Flush()
+	s.expect("alice: detach")
+	for _, m := range s.told {
+		if d := m.(*nodepb.Detach); d.GetAcked() != 4 || !d.GetAgain() {
+			t.Errorf("said %v", d)
+		}
+	}
+	s.reply(&nodepb.Detached{User: "alice", Device: 1, Acked: 4})
+	s.flushFor(limits.FarewellFor)
+	s.expect()
+}
+
+// Where nobody answers, cursors are kept neither for ever nor without number.
+func TestFarewellsAreBounded(t *testing.T) {
+	s := newScene(t, nil)
+	s.endAt(3)
+	s.flushFor(limits.FarewellFor)
+	if len(s.told) != 10 || s.g.Farewells() != 0 { // after 1/4, 1/2, 1 and 2 s, then every 2 s
+		t.Errorf("said again %d times, %d are left", len(s.told), s.g.Farewells())
+	}
+	for device := range uint32(limits.Farewells + 1) {
+		s.g.becomeClosing(&session{user: "alice", device: device, cursor: 1})
+	}
+	s.told = nil
+	s.flushFor(renewAfter)
+	if len(s.told) != limits.Renewals || s.g.Farewells() != limits.Farewells {
+		t.Errorf("%d said in a round, %d are kept", len(s.told), s.g.Farewells())
+	}
+}
