@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/transport/session"
 )
 
@@ -86,9 +87,12 @@ func (n *Node) sendAway(until time.Time) {
 	}
 }
 
-// settle waits until the connections have gone and nothing is in flight.
+// settle waits until the connections have gone and nothing is in flight, and
+// for a while until what they acked is durable at other nodes as well.
 func (n *Node) settle(until time.Time) {
 	n.await(until, func() bool { return n.conns.Len() == 0 && n.sessions.Len() == 0 && n.quiet() })
+	soon := time.Now().Add(min(time.Until(until), limits.FarewellDrain))
+	n.await(soon, func() bool { return n.sessions.Farewells() == 0 && n.quiet() })
 }
 
 // await something that the loop knows.
