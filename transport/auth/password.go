@@ -59,7 +59,7 @@ type PasswordsConfig struct {
 	// Workers is how many are hashed at once; PasswordWorkers where zero. Each takes
 	// Params.Memory.
 	Workers int
-	// Queue is how many may wait, all clients together; 256 where zero. More
+	// Queue is how many may wait, all clients together, and a 16th more of rare ones; 256 where zero. More
 	// would not be served within limits.AnswerTimeout.
 	Queue int
 	// QueuePerClient is how many of one client (see Client) may wait; 16 where zero.
@@ -174,7 +174,7 @@ func NewPasswords(cfg PasswordsConfig) (*Passwords, error) {
 func (p *Passwords) Hash(ctx context.Context, from netip.Addr, password string) (string, error) {
 	hash, took, err := p.hash(ctx, from, password)
 	if err == nil {
-		p.giveAfter(p.restAfter(took))
+		p.places.giveAfter(p.restAfter(took))
 	}
 	return hash, err
 }
@@ -217,20 +217,12 @@ func (p *Passwords) Verify(ctx context.Context, from netip.Addr, hash, password 
 	got, took := p.derive(password, salt, params)
 	right := subtle.ConstantTimeCompare(got, want) == 1 && exists
 	if right {
-		p.giveAfter(p.restAfter(took))
+		p.places.giveAfter(p.restAfter(took))
 	} else {
 		p.places.guessed(Client(from))
-		p.giveAfter(restFor * took)
+		p.places.giveAfter(restFor * took)
 	}
 	return right, nil
-}
-
-func (p *Passwords) giveAfter(rest time.Duration) {
-	if rest == 0 {
-		p.places.give()
-		return
-	}
-	time.AfterFunc(rest, p.places.give)
 }
 
 // restAfter is how long the place has to rest after a hash that was nobody's guess.

@@ -109,7 +109,7 @@ func TestFloodsRest(t *testing.T) {
 					t.Fatal(err)
 				}
 				time.Sleep(took)
-				p.giveAfter(p.restAfter(took))
+				p.places.giveAfter(p.restAfter(took))
 			}
 			return time.Since(begin)
 		}
@@ -210,18 +210,18 @@ func TestSuspectsWait(t *testing.T) {
 				t.Errorf("the place went to %d, want %d", i, want)
 			}
 		}
-		for i := range mostSuspects {
+		for i := range mostRemembered {
 			p.guessed(Client(netip.AddrFrom4([4]byte{11, 0, byte(i >> 8), byte(i)})))
 		}
-		if p.wrong.has(client(3), time.Now()) || len(p.wrong.clients) != mostSuspects || p.wrong.order.Len() != mostSuspects {
-			t.Errorf("%d suspects, %d in order", len(p.wrong.clients), p.wrong.order.Len())
+		if p.wrong.times(client(3), time.Now()) > 0 || len(p.wrong.of) != mostRemembered || p.wrong.order.Len() != mostRemembered {
+			t.Errorf("%d suspects, %d in order", len(p.wrong.of), p.wrong.order.Len())
 		}
 		// Who goes on guessing stays one, who only mistyped does not.
 		p.guessed(client(1))
-		time.Sleep(suspectFor / 2)
+		time.Sleep(rememberedFor / 2)
 		p.guessed(client(2))
-		time.Sleep(suspectFor / 2)
-		if p.wrong.has(client(1), time.Now()) || !p.wrong.has(client(2), time.Now()) {
+		time.Sleep(rememberedFor / 2)
+		if p.wrong.times(client(1), time.Now()) > 0 || p.wrong.times(client(2), time.Now()) == 0 {
 			t.Error("a wrong password counts for longer, or shorter")
 		}
 	})

@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"github.com/rookery-im/rookery/internal/address"
 )
 
 // Why a password is not looked at now.
@@ -35,7 +37,9 @@ type places struct {
 	lines   map[netip.Prefix]*line
 	turns   [2]list.List // of *line, none empty; the front is next. In the second are those who guessed wrong
 	second  bool         // the last place went to one of the second
-	wrong   suspects
+	wrong   lately       // clients that guessed
+	asked   lately       // networks
+	rests
 }
 
 // line is the queue of one client, first come first.
@@ -44,49 +48,12 @@ type line struct {
 	waiters *list.List // of chan struct{}, closed when the place is given
 	turns   *list.List
 	turn    *list.Element
-}
-
-// suspects are the clients that guessed wrong, the last of them.
-type suspects struct {
-	clients map[netip.Prefix]*list.Element
-	order   list.List // of suspect, by time
-}
-
-// suspect is a client that guessed wrong, last at that time.
-type suspect struct {
-	client netip.Prefix
-	at     time.Time
-}
-
-// A client is a suspect for so long. mostSuspects is more than one place lets guess
-// in that time.
-const (
-	suspectFor   = 5 * time.Minute
-	mostSuspects = 4096
-)
-
-func (s *suspects) add(client netip.Prefix, now time.Time) {
-	if e := s.clients[client]; e != nil {
-		s.forget(e)
-	} else if s.order.Len() >= mostSuspects {
-		s.forget(s.order.Front())
-	}
-	s.clients[client] = s.order.PushBack(suspect{client, now})
-}
-
-func (s *suspects) forget(e *list.Element) {
-	delete(s.clients, s.order.Remove(e).(suspect).client)
-}
-
-func (s *suspects) has(client netip.Prefix, now time.Time) bool {
-	e := s.clients[client]
-	return e != nil && now.Sub(e.Value.(suspect).at) < suspectFor
+	rare    bool // its first is, see rests
 }
 
 func newPlaces(n, queue, perClient int, m *Metrics, clock func() time.Time) *places {
 	return &places{
 		queue: queue, perClient: perClient, metrics: m, clock: clock, free: n, lines: make(map[netip.Prefix]*line),
-		wrong: suspects{clients: make(map[netip.Prefix]*list.Element)},
 	}
 }
 
@@ -96,6 +63,7 @@ func (p *places) take(ctx context.Context, client netip.Prefix) error {
 		return err
 	}
 	p.mu.Lock()
+	p.asked.add(address.Network(client.Addr()), p.clock())
 	if p.free > 0 {
 		p.free--
 		p.metrics.hashing.Inc()
@@ -103,6 +71,7 @@ func (p *places) take(ctx context.Context, client netip.Prefix) error {
 		return nil
 	}
 	l, place, err := p.enqueueLocked(client)
+	p.cutLocked()
 	p.mu.Unlock()
 	if err != nil {
 		return err
@@ -125,19 +94,23 @@ func (p *places) take(ctx context.Context, client netip.Prefix) error {
 	return ctx.Err()
 }
 
+// rarePart of the queue is there beyond it, for rare clients.
+const rarePart = 16
+
 func (p *places) enqueueLocked(client netip.Prefix) (*line, *list.Element, error) {
 	l := p.lines[client]
 	if l != nil && l.waiters.Len() >= p.perClient || p.perClient == 0 {
 		p.metrics.turned.WithLabelValues("client_queue_full").Inc()
 		return nil, nil, ErrClientBusy
 	}
-	if p.waiting >= p.queue {
+	rare := p.asked.times(address.Network(client.Addr()), p.clock()) <= rareAsks
+	if p.waiting >= p.queue && (!rare || p.waiting >= p.queue+p.queue/rarePart) {
 		p.metrics.turned.WithLabelValues("queue_full").Inc()
 		return nil, nil, ErrBusy
 	}
 	if l == nil {
-		l = &line{client: client, waiters: list.New(), turns: &p.turns[0]}
-		if p.wrong.has(client, p.clock()) {
+		l = &line{client: client, waiters: list.New(), turns: &p.turns[0], rare: rare}
+		if p.wrong.times(client, p.clock()) > 0 {
 			l.turns = &p.turns[1]
 		}
 		l.turn = l.turns.PushBack(l)
@@ -177,8 +150,12 @@ func (p *places) giveLocked() {
 		p.metrics.hashing.Dec()
 		return
 	}
-	l := next.Value.(*line)
-	l.turns.MoveToBack(next)
+	p.serveLocked(next.Value.(*line))
+}
+
+func (p *places) serveLocked(l *line) {
+	l.rare = false
+	l.turns.MoveToBack(l.turn)
 	place := l.waiters.Front()
 	p.leaveLocked(l, place)
 	close(place.Value.(chan struct{}))
