@@ -59,6 +59,11 @@ func Attacks() []Attack {
 	}
 }
 
+// Hashes says whether an attack has passwords hashed.
+func Hashes(name string) bool {
+	return name == "registrations" || name == "logins" || name == "device-churn"
+}
+
 // Run an attack until the context ends.
 func (a Attack) run(ctx context.Context, f *Field) (*Score, error) {
 	s := &Score{}

@@ -89,7 +89,12 @@ func calls(n int, do func(ctx context.Context, c *caller, i, round int)) func(co
 
 // registrations registers new users as fast as it is let.
 func registrations(ctx context.Context, c *caller, _, _ int) {
-	c.ask(ctx, "POST", "/v1/users", "", map[string]any{"user": "flood-" + stranger(), "name": "x", "password": "correct horse"})
+	c.register(ctx, "flood-"+stranger())
+}
+
+func (c *caller) register(ctx context.Context, user string) (status int) {
+	status, _ = c.ask(ctx, "POST", "/v1/users", "", map[string]any{"user": user, "name": "x", "password": "correct horse"})
+	return status
 }
 
 // logins guesses passwords, of the victim and of nobody.
@@ -105,7 +110,7 @@ func logins(ctx context.Context, c *caller, i, round int) {
 func deviceChurn(ctx context.Context, c *caller, i, round int) {
 	user := fmt.Sprintf("churn-%d-%d", c.f.Subnet, i)
 	if round == 0 {
-		c.ask(ctx, "POST", "/v1/users", "", map[string]any{"user": user, "name": "x", "password": "correct horse"})
+		c.register(ctx, user)
 	}
 	_, linked := c.ask(ctx, "POST", "/v1/devices", "", map[string]any{"user": user, "password": "correct horse", "deviceName": "x"})
 	if token, ok := linked["token"].(string); ok {

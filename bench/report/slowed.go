@@ -19,8 +19,10 @@ type Attack struct {
 	Mean Slowed `json:"mean"`
 	P99  Slowed `json:"p99"`
 	// Of the time from dialling to welcome, for people who come meanwhile.
-	ComingP50 Slowed `json:"comingP50"`
-	// ShutOut is how many of these were not welcomed in time, of Came, with the attack.
+	WelcomeP50 Slowed `json:"welcomeP50"`
+	// Of the time that it takes to register, where the attack has passwords hashed.
+	RegisterP50 Slowed `json:"registerP50,omitzero"`
+	// ShutOut is how many of both were not served in time, of Came, with the attack.
 	ShutOut int `json:"shutOut"`
 	Came    int `json:"came"`
 	// Score is what the attacker of the last round did, and was answered.
@@ -116,7 +118,10 @@ func attackRows(all []Attack) [][]string {
 		row(a.Name, "deliver p50", a.P50)
 		row("", "deliver mean", a.Mean)
 		row("", "deliver p99", a.P99)
-		row("", fmt.Sprintf("welcome p50; %d of %d shut out", a.ShutOut, a.Came), a.ComingP50)
+		row("", fmt.Sprintf("welcome p50; %d of %d shut out", a.ShutOut, a.Came), a.WelcomeP50)
+		if a.RegisterP50.Factor > 0 {
+			row("", "register p50", a.RegisterP50)
+		}
 	}
 	return rows
 }

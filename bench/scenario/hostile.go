@@ -128,8 +128,8 @@ func (h *Hostile) field(ctx context.Context, env *Env, n int, attack string) (ho
 }
 
 // newcomersOf makes the accounts of those who come during the attacks.
-func newcomersOf(ctx context.Context, env *Env) (hostile.Newcomers, error) {
-	n := hostile.Newcomers{Address: env.Node.Address, Subnet: attackSubnet + attackSubnets}
+func newcomersOf(ctx context.Context, env *Env) (*hostile.Newcomers, error) {
+	n := &hostile.Newcomers{Address: env.Node.Address, Subnet: attackSubnet + attackSubnets}
 	users, err := accounts(ctx, env, int(2*hostile.NewcomerPatience/hostile.NewcomerEvery))
 	for _, u := range users {
 		n.Tokens = append(n.Tokens, u.Tokens...)
@@ -171,7 +171,7 @@ func (h *Hostile) measure(ctx context.Context, env *Env, w *World, r *report.Res
 			r.Phases = append(r.Phases, o.with[k].Phase, o.control[k].Phase)
 		}
 		a := o.outcome()
-		env.Say("%s: deliver p50 %v, mean %v, p99 %v; welcome p50 %v", name, a.P50, a.Mean, a.P99, a.ComingP50)
+		env.Say("%s: deliver p50 %v, mean %v, p99 %v; welcome p50 %v", name, a.P50, a.Mean, a.P99, a.WelcomeP50)
 		r.Note("%s: the last attacker: %s", name, a.Score)
 		r.Attacks, r.P99Ratio = append(r.Attacks, a), max(r.P99Ratio, a.P99.Factor)
 	}

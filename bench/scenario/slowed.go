@@ -19,7 +19,7 @@ type ordeal struct {
 	name      string
 	stretch   Stretch
 	field     hostile.Field
-	newcomers hostile.Newcomers
+	newcomers *hostile.Newcomers
 
 	with, control []felt
 }
@@ -27,8 +27,8 @@ type ordeal struct {
 // felt is one phase.
 type felt struct {
 	report.Phase
-	welcomed []time.Duration
-	attacker hostile.Report
+	welcomed, registered []time.Duration
+	attacker             hostile.Report
 }
 
 const (
@@ -99,6 +99,9 @@ func (o *ordeal) feel(ctx context.Context, w *World, name string, orders hostile
 	s := o.stretch
 	s.Name, s.Begin = name, func(ctx context.Context) error {
 		coming.Go(func() { f.welcomed = o.newcomers.Come(ctx, o.stretch.During) })
+		if hostile.Hashes(o.name) {
+			coming.Go(func() { f.registered = o.newcomers.Register(ctx, o.stretch.During) })
+		}
 		return nil
 	}
 	var failed error
@@ -116,11 +119,11 @@ func (o *ordeal) outcome() report.Attack {
 	a := report.Attack{
 		Name: o.name, Score: o.with[len(o.with)-1].attacker.Score,
 		P50: o.slowed(deliveries, p50), Mean: o.slowed(deliveries, (*latency.Histogram).Mean), P99: o.slowed(deliveries, p99),
-		ComingP50: o.slowed(welcomes, p50),
+		WelcomeP50: o.slowed(welcomes, p50), RegisterP50: o.slowed(registrations, p50),
 	}
 	for _, f := range o.with {
-		a.Came += len(f.welcomed)
-		for _, wait := range f.welcomed {
+		for _, wait := range slices.Concat(f.welcomed, f.registered) {
+			a.Came++
 			if wait >= hostile.NewcomerPatience {
 				a.ShutOut++
 			}
@@ -131,9 +134,13 @@ func (o *ordeal) outcome() report.Attack {
 
 func deliveries(f felt) *latency.Histogram { return f.Delivered }
 
-func welcomes(f felt) *latency.Histogram {
+func welcomes(f felt) *latency.Histogram { return histogramOf(f.welcomed) }
+
+func registrations(f felt) *latency.Histogram { return histogramOf(f.registered) }
+
+func histogramOf(waits []time.Duration) *latency.Histogram {
 	h := latency.New()
-	for _, wait := range f.welcomed {
+	for _, wait := range waits {
 		h.Record(wait)
 	}
 	return h

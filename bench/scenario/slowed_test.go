@@ -10,17 +10,17 @@ import (
 )
 
 // phasesOf is a phase for each p99 in ms, in which most messages take a tenth of it, and one newcomer all.
-func phasesOf(p99 ...time.Duration) (phases []felt) {
+func phasesOf(p99 ...int64) (phases []felt) {
 	for _, ms := range p99 {
 		h := latency.New()
 		for i := range 1000 {
-			took := ms * time.Millisecond
+			took := time.Duration(ms) * time.Millisecond
 			if i < 950 {
 				took /= 10
 			}
 			h.Record(took)
 		}
-		phases = append(phases, felt{Phase: report.Phase{Delivered: h}, welcomed: []time.Duration{ms * time.Millisecond}})
+		phases = append(phases, felt{Phase: report.Phase{Delivered: h}, welcomed: []time.Duration{time.Duration(ms) * time.Millisecond}})
 	}
 	return phases
 }
@@ -29,7 +29,7 @@ func phasesOf(p99 ...time.Duration) (phases []felt) {
 // and what the node does shows nevertheless.
 func TestSlowedIsWhatTheNodeDoes(t *testing.T) {
 	a := (&ordeal{with: phasesOf(26, 26, 26), control: phasesOf(20, 20, 20)}).outcome()
-	for _, s := range []report.Slowed{a.P50, a.Mean, a.P99, a.ComingP50} {
+	for _, s := range []report.Slowed{a.P50, a.Mean, a.P99, a.WelcomeP50} {
 		if s.Factor < 1.29 || s.Factor > 1.31 || s.Pooled < 1.29 || s.Pooled > 1.31 {
 			t.Errorf("%#v, want x1.3", s)
 		}
@@ -46,7 +46,7 @@ func TestSlowedPoolsRounds(t *testing.T) {
 }
 
 func TestWhoIsShutOutIsCounted(t *testing.T) {
-	a := (&ordeal{with: phasesOf(10, hostile.NewcomerPatience/time.Millisecond, 10), control: phasesOf(10, 10, 10)}).outcome()
+	a := (&ordeal{with: phasesOf(10, hostile.NewcomerPatience.Milliseconds(), 10), control: phasesOf(10, 10, 10)}).outcome()
 	if a.ShutOut != 1 || a.Came != 3 {
 		t.Errorf("%d of %d", a.ShutOut, a.Came)
 	}

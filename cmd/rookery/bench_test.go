@@ -195,7 +195,7 @@ func TestBenchHostile(t *testing.T) {
 	if len(r.Attacks) != 1 || len(r.Phases) != 2 || len(r.Node.Lifted) != 0 {
 		t.Fatalf("%+v", r)
 	}
-	if a := r.Attacks[0]; a.P50.Factor == 0 || a.ComingP50.Factor == 0 || a.ShutOut == a.Came || a.Score == "" {
+	if a := r.Attacks[0]; a.P50.Factor == 0 || a.WelcomeP50.Factor == 0 || a.ShutOut == a.Came || a.Score == "" {
 		t.Errorf("%+v", a)
 	}
 }
