@@ -56,6 +56,11 @@ func Append(dst []byte, enc Encoding, f *clientpb.ServerFrame) ([]byte, error) {
 	if enc == EventStream {
 		return appendEvent(dst, f)
 	}
+	if enc == JSON {
+		if out, ok := appendFleetingJSON(dst, f); ok {
+			return out, nil
+		}
+	}
 	return AppendMessage(dst, enc, f)
 }
 

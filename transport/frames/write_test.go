@@ -105,6 +105,21 @@ func TestAppendSentAgrees(t *testing.T) {
 	}
 }
 
+func TestFleetingFramesAgree(t *testing.T) {
+	v := values{rand.New(rand.NewPCG(5, 6))}
+	for range 2000 {
+		f := &clientpb.ServerFrame{Ref: uint32(v.number()), Body: &clientpb.ServerFrame_Pong{Pong: &clientpb.Pong{}}}
+		if v.IntN(4) > 0 {
+			f.Body = &clientpb.ServerFrame_Signal{Signal: &clientpb.Signal{From: &clientpb.Device{User: v.user(), Device: uint32(v.number())}, Bytes: id(t)[:v.IntN(16)]}}
+		}
+		before := v.before(JSON)
+		got, err := Append(bytes.Clone(before), JSON, f)
+		if want, _ := AppendMessage(before, JSON, f); err != nil || !bytes.Equal(got, want) {
+			t.Fatalf("got  %s, %v\nwant %s", got, err, want)
+		}
+	}
+}
+
 func TestHotFramesDoNotAllocate(t *testing.T) {
 	message, dst := benchEntry(t), make([]byte, 0, 1024)
 	receipt := &storepb.Entry{Seq: 7, Body: &storepb.Entry_Receipt{Receipt: &storepb.Receipt{Peer: "bob", By: "bob", Delivered: 1 << 40}}}

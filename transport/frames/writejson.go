@@ -79,6 +79,20 @@ func (o *object) id(name string, id []byte) {
 	}
 }
 
+func (o *object) bytes(name string, b []byte) {
+	if len(b) > 0 {
+		o.name(name)
+		o.dst = append(base64.StdEncoding.AppendEncode(append(o.dst, '"'), b), '"')
+	}
+}
+
+func (o *object) from(user string, device uint32) {
+	o.open("from")
+	o.text("user", user)
+	o.uint32("device", device)
+	o.close()
+}
+
 // peer shows the conversation with a user: a oneof shows even when it is empty.
 func (o *object) peer(user string) {
 	o.open("conversation")
@@ -121,10 +135,7 @@ func appendDeliverJSON(dst []byte, seq uint64, m *storepb.Message, device uint32
 	o := begin(dst, 0, "deliver")
 	o.uint64("seq", seq)
 	o.id("id", m.GetId())
-	o.open("from")
-	o.text("user", m.GetFrom())
-	o.uint32("device", m.GetDevice())
-	o.close()
+	o.from(m.GetFrom(), m.GetDevice())
 	o.peer(m.GetPeer())
 	o.uint64("order", m.GetOrder())
 	o.uint64("time", m.GetTime())
@@ -132,10 +143,7 @@ func appendDeliverJSON(dst []byte, seq uint64, m *storepb.Message, device uint32
 		o.text("kind", kind)
 	}
 	o.id("replyTo", m.GetReplyTo())
-	if payload := PayloadFor(m, device); len(payload) > 0 {
-		o.name("payload")
-		o.dst = append(base64.StdEncoding.AppendEncode(append(o.dst, '"'), payload), '"')
-	}
+	o.bytes("payload", PayloadFor(m, device))
 	return o.end(), true
 }
 
@@ -165,5 +173,21 @@ func appendReceiptJSON(dst []byte, seq uint64, r *storepb.Receipt) ([]byte, bool
 	if len(r.GetUndelivered()) > 0 {
 		o.dst = append(o.dst, ']')
 	}
+	return o.end(), true
+}
+
+// appendFleetingJSON writes a signal or a pong, of which a device may cause the most.
+func appendFleetingJSON(dst []byte, f *clientpb.ServerFrame) ([]byte, bool) {
+	if f.GetPong() != nil {
+		o := begin(dst, f.GetRef(), "pong")
+		return o.end(), true
+	}
+	from := f.GetSignal().GetFrom()
+	if from == nil || !plain(from.GetUser()) {
+		return dst, false
+	}
+	o := begin(dst, f.GetRef(), "signal")
+	o.from(from.GetUser(), from.GetDevice())
+	o.bytes("bytes", f.GetSignal().GetBytes())
 	return o.end(), true
 }
