@@ -17,6 +17,9 @@ func (g *Gateway) Closed(conn uint64) {
 		for user := range s.busy.watched {
 			g.tell(user, &nodepb.Unwatch{Origin: s.origin()})
 		}
+		if s.busy.undecoded != nil {
+			g.blame(s, wasteEffort)
+		}
 		g.dropRest(s)
 		g.leave(s.busy.allowance)
 	}
