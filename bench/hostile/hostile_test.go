@@ -45,7 +45,7 @@ func TestMemoryStaysBounded(t *testing.T) {
 // Those who are not served have what the connections leave of the descriptors, and a few where
 // that is nothing: the log and the store need some.
 func TestDescriptorsStayBounded(t *testing.T) {
-	const allowed, few = 500, 256
+	const allowed, few = 500, 320
 	for _, name := range []string{"half-open", "half-open-one-address", "slow-request-line", "slow-headers", "slow-body", "keep-alive"} {
 		t.Run(name, func(t *testing.T) {
 			s := startServer(t, "--max-connections", number(allowed))

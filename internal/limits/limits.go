@@ -107,6 +107,7 @@ const (
 	LongFrame       = 32 << 10  // JSON of more bytes that is not plain is read beside the loop
 	Porch           = 32768     // connections that have not said a whole request head, or wait for their turn; the oldest of the first kind lose
 	PorchBytes      = 4 << 10   // of a head that are waited for there; the rest in the lobby
+	PorchUnread     = 128 << 20 // what the kernel holds of all who wait there; beyond it those lose who add to more than a head
 	Lobby           = 2048      // HTTP connections that are not being served; the oldest lose
 	LobbyPerAddress = 1024      // the same of one address
 	Bodies          = 64 << 20  // bytes of bodies, read or being read, of all requests together; the oldest lose

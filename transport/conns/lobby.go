@@ -188,7 +188,7 @@ func (l *lobby) roomBefore() int {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return min(limits.Porch, max(l.room()-len(l.all), lobbyMin/2))
+	return min(limits.Porch, max(l.room()-len(l.all), lobbyMin))
 }
 
 func (l *lobby) forgetLocked(e *list.Element) *visitor {

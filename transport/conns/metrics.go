@@ -13,7 +13,7 @@ const (
 	dropInbox        = "inbox_full"        // a call posted to the loop
 	dropSlow         = "slow_consumer"     // a message to a connection at PendingMax
 	dropPong         = "pong_to_slow"      // an answer to a ping, above PendingHigh
-	dropPorch        = "porch"             // one that had said no whole request head in time, or made room at limits.Porch
+	dropPorch        = "porch"             // one that waited for too long, or made room at limits.Porch or PorchUnread
 	dropLobby        = "lobby"             // an HTTP connection that was not being served, at limits.Lobby
 	dropCrowded      = "crowded_out"       // a connection, at Config.Unfinished or Config.Unread
 	dropFull         = "connections_full"  // a handshake, at Config.Conns

@@ -6,11 +6,11 @@
 //
 //	accepted → mute ──a whole request head, or TLS record──→ in line ──its turn──→ handed on
 //	             │                                             │
-//	             └─ends, is too slow, or has to make room──→ closed ←─is reset, or has to make room
+//	             └────────────────→ closed ←───────────────────┘ it ends, is here for too long, or has to make room
 //
 // Who is mute takes no turn. There is one line for each network, and lines take turns; the
 // first of a network that has no line may go ahead. So a flood keeps waiting only those of
-// its own networks, unless it has more of them than are let in within a second.
+// its own networks, unless it has ever new ones, or there is room for less than a flood.
 //
 // The waiting is done by whoever calls Accept: there is no goroutine.
 package porch

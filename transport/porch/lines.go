@@ -1,11 +1,13 @@
 package porch
 
 import (
+	"cmp"
 	"container/list"
 	"net/netip"
 	"time"
 
 	"github.com/rookery-im/rookery/internal/address"
+	"github.com/rookery-im/rookery/internal/limits"
 )
 
 // caller is a connection on the porch.
@@ -14,9 +16,11 @@ type caller struct {
 	peer  netip.Addr
 	came  time.Time
 	looks int // at what it has said
+	bytes int // that the kernel holds of it, once it is in line
 
 	line  *line         // nil while it is mute
-	place *list.Element // in that, or among the mute
+	place *list.Element // in that
+	age   *list.Element // among the mute, or those who wait
 }
 
 // line is those of one network who wait for their turn. It outlasts the last of them who
@@ -32,20 +36,21 @@ type line struct {
 // lines is the pure half: who waits, who is next, who has to go.
 type lines struct {
 	mute    list.List // of *caller, as they came
+	waiting list.List // of *caller, of all lines, as they joined
 	turns   list.List // of *line; the front is next
 	fresh   list.List // of *line, none empty
 	of      map[netip.Prefix]*line
 	longest *line // when it last grew; nil where it has ended
-	waiting int   // in all lines
+	bytes   int   // of all callers
 }
 
-func (ls *lines) len() int { return ls.mute.Len() + ls.waiting }
+func (ls *lines) len() int { return ls.mute.Len() + ls.waiting.Len() }
 
-func (ls *lines) arrive(c *caller) { c.place = ls.mute.PushBack(c) }
+func (ls *lines) arrive(c *caller) { c.age = ls.mute.PushBack(c) }
 
 // join has one who was mute stand in the line of a client's network.
 func (ls *lines) join(c *caller, client netip.Addr) {
-	ls.mute.Remove(c.place)
+	ls.mute.Remove(c.age)
 	network := address.Network(client)
 	l := ls.of[network]
 	if l == nil {
@@ -54,19 +59,32 @@ func (ls *lines) join(c *caller, client netip.Addr) {
 		ls.of[l.network] = l
 	}
 	c.line, c.place = l, l.callers.PushBack(c)
-	ls.waiting++
+	c.age = ls.waiting.PushBack(c)
 	if ls.longest == nil || l.callers.Len() > ls.longest.callers.Len() {
 		ls.longest = l
 	}
 }
 
+// weigh one in line anew; false says that there is no room for so many bytes. For a head there
+// always is, and a quarter is kept for those who may go ahead.
+func (ls *lines) weigh(c *caller, bytes int) bool {
+	ls.bytes += bytes - c.bytes
+	c.bytes = bytes
+	most := limits.PorchUnread
+	if c.line.fresh == nil || c.place.Prev() != nil {
+		most -= most / 4
+	}
+	return bytes <= limits.PorchBytes || ls.bytes <= most
+}
+
 // leave without coming in.
 func (ls *lines) leave(c *caller) {
 	if c.line == nil {
-		ls.mute.Remove(c.place)
+		ls.mute.Remove(c.age)
 		return
 	}
-	ls.waiting--
+	ls.waiting.Remove(c.age)
+	ls.bytes -= c.bytes
 	if c.line.callers.Remove(c.place); c.line.callers.Len() == 0 && c.line.fresh != nil {
 		ls.end(c.line)
 	}
@@ -76,7 +94,7 @@ func (ls *lines) leave(c *caller) {
 func (ls *lines) next(admit func(Turn) bool) *caller {
 	var l *line
 	switch {
-	case ls.waiting > 0 && admit(InTurn):
+	case ls.waiting.Len() > 0 && admit(InTurn):
 		for l = front[line](&ls.turns); l.callers.Len() == 0; l = front[line](&ls.turns) {
 			ls.end(l)
 		}
@@ -108,15 +126,21 @@ func (ls *lines) end(l *line) {
 	}
 }
 
-// muteSince is who has been mute for longest, if since then or before.
-func (ls *lines) muteSince(then time.Time) *caller { return cameBy(&ls.mute, then) }
+// overdue is one who has been mute for longer than there is patience, or here for twice that.
+func (ls *lines) overdue(now time.Time, patience time.Duration) *caller {
+	return cmp.Or(cameBy(&ls.mute, now.Add(-patience)), cameBy(&ls.waiting, now.Add(-2*patience)))
+}
+
+// Those in line make room only where they are a flood: more than a kernel's queue holds
+// (somaxconn), in lines longer than those of a crowd from everywhere.
+const flood, longLine = 4096, 16
 
 // dispensable is who makes room, of those who came by then; nil where nobody has to.
 func (ls *lines) dispensable(then time.Time) *caller {
-	if c := ls.muteSince(then); c != nil || ls.longest == nil || ls.longest.callers.Len() <= ls.len()/2 {
-		return c
+	if ls.waiting.Len() > max(flood, ls.mute.Len()) && ls.longest != nil && ls.longest.callers.Len() > longLine {
+		return cameBy(&ls.longest.callers, then)
 	}
-	return cameBy(&ls.longest.callers, then)
+	return cameBy(&ls.mute, then)
 }
 
 func cameBy(callers *list.List, then time.Time) *caller {

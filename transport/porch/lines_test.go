@@ -1,12 +1,15 @@
 package porch
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 	"testing"
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/rookery-im/rookery/internal/limits"
 )
 
 func newLines() *lines { return &lines{of: map[netip.Prefix]*line{}} }
@@ -50,21 +53,43 @@ func TestOneOfANetworkGoesAhead(t *testing.T) {
 }
 
 func TestWhoMakesRoom(t *testing.T) {
-	ls, then := newLines(), time.Time{}
-	ls.stand(1, "198.51.100.1", "192.0.2.1", "203.0.113.1", "192.0.2.2")
-	if c := ls.dispensable(then); c != nil {
-		t.Errorf("of a crowd from everywhere: %d", c.fd)
+	for _, c := range []struct {
+		name           string
+		networks, each int
+		mute           bool // does, and none in line
+	}{
+		{"a burst", 1, flood, true}, {"a crowd from everywhere", flood, 2, true},
+		{"a flood", 1, flood + 1, false}, {"a flood of several networks", 3, flood, false},
+	} {
+		ls, mute := newLines(), &caller{}
+		ls.arrive(mute)
+		for i := range c.networks * c.each {
+			ls.stand(1, fmt.Sprintf("2001:db8:%x::1", i%c.networks))
+		}
+		if got := ls.dispensable(mute.came); got == nil || (got == mute) != c.mute {
+			t.Errorf("%s: %v", c.name, got)
+		}
+		if ls.dispensable(mute.came.Add(-1)) != nil {
+			t.Errorf("%s: within the grace", c.name)
+		}
 	}
-	ls.stand(5, "192.0.2.3", "192.0.2.4")
-	if c := ls.dispensable(then); c == nil || c.fd != 2 {
-		t.Errorf("where one network has most places: %v", c)
+}
+
+func TestLinesAreBoundedInBytesAndTime(t *testing.T) {
+	ls := newLines()
+	weigh := func(from string, bytes int) bool {
+		ls.stand(1, from)
+		return ls.weigh(ls.waiting.Back().Value.(*caller), bytes)
 	}
-	ls.arrive(&caller{fd: 7})
-	if c := ls.dispensable(then); c == nil || c.fd != 7 {
-		t.Errorf("where one is mute: %v", c)
+	got := []bool{weigh("192.0.2.1", limits.PorchUnread/4*3), weigh("192.0.2.1", 100), weigh("192.0.2.1", 1<<20), weigh("198.51.100.1", 1<<20), weigh("203.0.113.1", limits.PorchUnread/4)}
+	if !slices.Equal(got, []bool{true, true, false, true, false}) {
+		t.Errorf("room for them: %v", got)
 	}
-	if c := ls.dispensable(then.Add(-1)); c != nil {
-		t.Errorf("within the grace: %d", c.fd)
+	if later := (time.Time{}).Add(2 * time.Second); ls.overdue(later, time.Second) == nil || ls.overdue(later, time.Second+1) != nil {
+		t.Error("they may wait for longer, or shorter")
+	}
+	if ls.drain(InTurn); ls.bytes != 0 {
+		t.Errorf("%d bytes are left", ls.bytes)
 	}
 }
 

@@ -20,7 +20,7 @@ const (
 	atOnce = 32
 	// lineLook is how often it is asked whether those in line may come in.
 	lineLook = 5 * time.Millisecond
-	// Who is still mute after quickLooks at what it has said wakes nobody any more, and is
+	// Who is still here after quickLooks at what it has said wakes nobody any more, and is
 	// heard every slowLook, with all others of the kind.
 	quickLooks = 4
 	slowLook   = 20 * time.Millisecond
@@ -40,6 +40,7 @@ type porch struct {
 	callers map[int]*caller // by descriptor
 	queued  bool            // the kernel may have more to accept
 	heard   time.Time       // the slow, last
+	spare   *os.File        // a descriptor that is given up where handOn finds no other
 	said    [limits.PorchBytes]byte
 }
 
@@ -64,6 +65,7 @@ func Before(l net.Listener, cfg Config) (net.Listener, error) {
 	if err := p.withSocket(p.quick.add); err != nil {
 		return nil, errors.Join(fmt.Errorf("porch: %w", err), p.quick.close(), p.slow.close())
 	}
+	p.keepSpare()
 	return p, nil
 }
 
@@ -101,7 +103,7 @@ func (p *porch) leisure() time.Duration {
 	switch {
 	case p.queued && (p.lines.len() < p.cfg.Room() || p.lines.dispensable(now.Add(-p.cfg.Grace)) != nil), now.Sub(p.heard) >= slowLook:
 		return 0
-	case p.queued || p.lines.waiting > 0:
+	case p.queued || p.lines.waiting.Len() > 0:
 		return lineLook
 	case p.lines.len() > 0:
 		return slowLook
@@ -158,31 +160,35 @@ func (p *porch) stirred(fd int, events uint32) {
 	switch c := p.callers[fd]; {
 	case c == nil:
 		p.queued = true
-	case events&(unix.EPOLLERR|unix.EPOLLHUP) != 0:
+	case events&(unix.EPOLLERR|unix.EPOLLHUP) != 0, c.line == nil && !p.look(c, events):
 		p.drop(c)
-	case c.line == nil:
-		p.look(c, events&unix.EPOLLRDHUP != 0)
+	case !p.bear(c):
+		p.dismiss(c)
 	}
 }
 
-// look at what a mute one has said; ended says that it will say no more.
-func (p *porch) look(c *caller, ended bool) {
+// look at what a mute one has said; false says that nothing will come of it.
+func (p *porch) look(c *caller, events uint32) bool {
 	n, _, err := unix.Recvfrom(c.fd, p.said[:], unix.MSG_PEEK|unix.MSG_DONTWAIT)
-	if err != nil && !errors.Is(err, unix.EAGAIN) {
-		p.drop(c)
-		return
+	if err != nil {
+		return errors.Is(err, unix.EAGAIN)
 	}
-	client, said := p.cfg.Client(c.peer, p.said[:max(n, 0)])
-	switch {
-	case n == len(p.said) || answerable(said):
+	if client, said := p.cfg.Client(c.peer, p.said[:n]); n == len(p.said) || answerable(said) {
 		p.lines.join(c, client)
-	case ended:
-		p.drop(c)
-	default:
-		if c.looks++; c.looks == quickLooks && errors.Join(p.quick.remove(c.fd), p.slow.add(c.fd)) != nil {
-			p.dismiss(c)
+		return true
+	}
+	return events&unix.EPOLLRDHUP == 0
+}
+
+// bear with one who has said something more; false says that it is too much.
+func (p *porch) bear(c *caller) bool {
+	if c.line != nil {
+		if unread, err := unix.IoctlGetInt(c.fd, unix.SIOCINQ); err != nil || !p.lines.weigh(c, unread) {
+			return false
 		}
 	}
+	c.looks++
+	return c.looks != quickLooks || errors.Join(p.quick.remove(c.fd), p.slow.add(c.fd)) == nil
 }
 
 // sweep hears some of the slow, and dismisses some who were too slow, where that is due.
@@ -193,7 +199,7 @@ func (p *porch) sweep() error {
 	}
 	n, err := p.slow.hear(0, p.stirred)
 	for gone := 0; gone < atOnce; gone++ {
-		c := p.lines.muteSince(now.Add(-p.cfg.Patience))
+		c := p.lines.overdue(now, p.cfg.Patience)
 		if c == nil {
 			if n < atOnce {
 				p.heard = now
@@ -230,11 +236,16 @@ var errGone = errors.New("porch: the connection was reset")
 // handOn gives a descriptor to the runtime.
 func (p *porch) handOn(c *caller) (net.Conn, error) {
 	file := os.NewFile(uintptr(c.fd), "client")
+	defer p.keepSpare()
 	defer file.Close() // a duplicate lives on
 	if err := p.forget(c); err != nil {
 		return nil, err
 	}
 	conn, err := net.FileConn(file)
+	if errors.Is(err, unix.EMFILE) {
+		p.giveSpare()
+		conn, err = net.FileConn(file)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("porch: %w", err)
 	}
@@ -242,6 +253,17 @@ func (p *porch) handOn(c *caller) (net.Conn, error) {
 		return nil, errors.Join(errGone, conn.Close())
 	}
 	return conn, nil
+}
+
+func (p *porch) keepSpare() {
+	if p.spare == nil {
+		p.spare, _ = os.Open(os.DevNull) // tried again with the next
+	}
+}
+
+func (p *porch) giveSpare() {
+	_ = p.spare.Close() // nil where none was to be had
+	p.spare = nil
 }
 
 // Close ends the listener and all who wait.
@@ -253,5 +275,6 @@ func (p *porch) Close() error {
 	for _, c := range p.callers {
 		p.drop(c)
 	}
+	p.giveSpare()
 	return errors.Join(err, p.slow.close())
 }
