@@ -27,7 +27,7 @@ given: ` + "`ROOKERY_TLS_CERT=`" + ` turns off what a file turned on.
 ` + "`rookery config`" + ` takes what ` + "`rookery serve`" + ` takes, and starts nothing: it is how to check a configuration before it is used.
 Its exit code is 2 where something is wrong. All that is wrong is told at once, each by the name it was given under, and where.
 Names that do not exist are refused, with the nearest that does; so are unknown variables that begin with ` + "`ROOKERY_`" + `, save
-` + "`ROOKERY_BIN`" + ` and what Kubernetes and Docker add for services of that name.
+` + "`ROOKERY_BIN`, the chat's `ROOKERY_PASSWORD` and `ROOKERY_INVITE`" + `, and what Kubernetes and Docker add for services of that name.
 
 **When it counts.** A node reads its configuration when it starts. A change needs a restart, which is an orderly one on SIGTERM. The
 exceptions are the contents of files: ` + "`tls-cert` and `tls-key`" + ` are read again when they change, the webhook's secret and the

@@ -15,7 +15,9 @@ func (s Setting) Variable() string {
 
 // foreign are variables that begin like ours and are not for a node.
 var foreign = []string{
-	"ROOKERY_BIN", // the binary, for scripts and tests that start one
+	"ROOKERY_BIN",      // the binary, for scripts and tests that start one
+	"ROOKERY_PASSWORD", // for rookery chat
+	"ROOKERY_INVITE",   // for rookery chat
 }
 
 // link is what Kubernetes and Docker tell every container of a service called
