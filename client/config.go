@@ -33,6 +33,9 @@ type Config struct {
 	// error that is ErrUnauthenticated stops the client; it tries again after
 	// others. Several goroutines may ask at once. It must heed its context:
 	// Close waits for it.
+	//
+	// The token must name a device that is linked already: the client links
+	// none by it. docs/accounts.md says how an issuer's token links one.
 	TokenSource func(context.Context) (string, error)
 
 	// Store remembers the device, the place in the mailbox and unsent messages.

@@ -74,7 +74,7 @@ func advice(err error) string {
 	case errors.Is(err, client.ErrUnlinked):
 		return "start rookery chat again to link this device anew"
 	case errors.Is(err, client.ErrUnauthenticated):
-		return "start rookery chat again: it will ask for the password"
+		return "start rookery chat again, with the password or a new token"
 	case errors.Is(err, client.ErrDisplaced):
 		return "close the other one, then start this again"
 	case errors.Is(err, client.ErrProtocol):
