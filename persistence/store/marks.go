@@ -75,7 +75,7 @@ func measure(path string, limit int64) (length int64, sum uint64, err error) {
 		buf   = make([]byte, 256<<10)
 		zeros = make([]byte, 4<<10)
 		owed  int64 // zeros read and not hashed, in case nothing follows
-		r     = io.LimitReader(f, limit)
+		r     = io.NewSectionReader(f, 0, min(limit, dataEnd(f)))
 	)
 	for {
 		n, err := r.Read(buf)
