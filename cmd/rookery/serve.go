@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"math"
 	"os"
+	"runtime"
 	"strings"
 	"sync"
 
@@ -44,6 +45,7 @@ func runNode(ctx context.Context, args []string, std streams, c carriage) error 
 	cfg.Log = logger(std.err, e.Config)
 	cfg.Log.Info("starting", "version", cfg.Version, "settings", strings.Join(e.Changed(), " "))
 	keepPrivate()
+	shareCores()
 	allowed, err := raiseDescriptorLimit()
 	if err != nil {
 		cfg.Log.Warn("the descriptor limit stays as it is", "err", err)
@@ -76,6 +78,17 @@ func runNode(ctx context.Context, args []string, std streams, c carriage) error 
 		return n.Drain()
 	case <-n.Done():
 		return n.Err()
+	}
+}
+
+// leastProcessors of Go's are one each for the loop, its writer, the collector, and all the rest.
+const leastProcessors = 4
+
+// shareCores leaves it to the kernel, on a machine with few, who runs: that lets a thread in
+// when it wakes, while Go has a goroutine wait for up to 10 ms of another's.
+func shareCores() {
+	if cores := runtime.NumCPU(); cores > 1 && cores < leastProcessors && os.Getenv("GOMAXPROCS") == "" {
+		runtime.GOMAXPROCS(leastProcessors)
 	}
 }
 

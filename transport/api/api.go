@@ -48,7 +48,7 @@ func New(cfg Config) (*API, error) {
 	}
 	a := &API{
 		cfg: cfg, mux: http.NewServeMux(), places: make(chan struct{}, cfg.Concurrent),
-		decoding: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)-1)), polls: make(chan struct{}, cfg.Waiting.polls()),
+		decoding: make(chan struct{}, max(1, min(runtime.GOMAXPROCS(0), runtime.NumCPU())-1)), polls: make(chan struct{}, cfg.Waiting.polls()),
 		held: make(chan struct{}, held),
 	}
 	a.serving, a.drain = context.WithCancel(context.Background())

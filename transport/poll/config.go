@@ -12,6 +12,9 @@ type Config struct {
 	Events     int // taken from the kernel at once; 1024
 	KeepBytes  int // of unused buffers of each size; 8 MiB
 
+	// Helped is from how many connections on a second goroutine helps a Flush; never.
+	Helped int
+
 	// RoundBytes is how much one Wait reads of what has come, before what it led
 	// to is written, and Round for how long at most: 256 KiB, of which each
 	// connection that is read takes 1 KiB for itself, and 10 ms. That is some

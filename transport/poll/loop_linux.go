@@ -43,6 +43,7 @@ const (
 	ended                          // the peer's stream ends behind what is to be read
 	ahead                          // was read before its turn
 	told                           // has more to read than that
+	batched                        // is in the batch
 )
 
 // Loop is an epoll descriptor with its connections.
@@ -53,6 +54,7 @@ type Loop struct {
 	handler    Handler
 	round      time.Duration
 	roundBytes int
+	helped     int
 	clock      func() time.Time
 	start      time.Time
 	ring       *ring // nil where there is none
@@ -69,7 +71,7 @@ type Loop struct {
 	calm   turns // connections to be read that were quiet
 	busy   turns // the others
 	left   int   // of roundBytes
-	writes []call
+	batch  batch
 	vector [][]byte
 	bufs   *Buffers
 	queued int // bytes in queues
@@ -100,8 +102,9 @@ func New(cfg Config, h Handler) (*Loop, error) {
 		return nil, errors.Join(fmt.Errorf("poll: epoll_ctl: %w", err), unix.Close(wakefd), ep.close())
 	}
 	r, alone := newRing()
-	return &Loop{
-		ring: r, alone: alone,
+	l := &Loop{
+		helped: cfg.Helped,
+		ring:   r, alone: alone,
 		epoll:   ep,
 		wakefd:  wakefd,
 		handler: h,
@@ -112,7 +115,11 @@ func New(cfg Config, h Handler) (*Loop, error) {
 		events: make([]unix.EpollEvent, cfg.Events),
 		vector: make([][]byte, 0, vectorMax),
 		bufs:   &Buffers{Keep: cfg.KeepBytes},
-	}, nil
+	}
+	if cfg.Helped > 0 {
+		l.batch.hire(l.Wake)
+	}
+	return l, nil
 }
 
 // Buffers is the loop's pool.
@@ -341,7 +348,7 @@ func (l *Loop) Resume(id ID) {
 
 // Shutdown ends our half of the stream: what was flushed is still delivered.
 func (l *Loop) Shutdown(id ID) {
-	switch s := l.get(id); {
+	switch s := l.own(id); {
 	case s == nil:
 	case s.isStandIn():
 		l.endStandIn(s)
@@ -354,7 +361,7 @@ func (l *Loop) Shutdown(id ID) {
 // which overtakes what the peer has not read: Shutdown and read first where the
 // last words matter.
 func (l *Loop) Close(id ID) {
-	s := l.get(id)
+	s := l.own(id)
 	if s == nil {
 		return
 	}
@@ -381,5 +388,5 @@ func (l *Loop) Stop() error {
 	if l.trunk != nil && !l.trunk.lost {
 		err = unix.Close(l.trunk.fd)
 	}
-	return errors.Join(err, l.ring.close(), unix.Close(l.wakefd), l.epoll.close())
+	return errors.Join(err, l.batch.writer.stop(), l.ring.close(), unix.Close(l.wakefd), l.epoll.close())
 }

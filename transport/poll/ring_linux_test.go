@@ -172,7 +172,7 @@ func TestWrittenTogether(t *testing.T) {
 	wait(t, l)
 	long := strings.Repeat("x", 3*chunkMax)
 	for i, id := range ids {
-		if i == 2 {
+		if i >= 2 && i <= 4 {
 			l.Write(id, nil, []byte(long))
 		}
 		l.Write(id, nil, []byte("one."))
@@ -180,7 +180,7 @@ func TestWrittenTogether(t *testing.T) {
 	w.onWrote = func(id ID, _ int) {
 		w.onWrote = nil
 		l.Close(ids[1])
-		l.Discard(ids[3]) // before its turn, which comes after the long one
+		l.Discard(ids[3]) // before its turn, which comes after the first long one
 		l.Write(ids[3], nil, []byte("two."))
 		l.Discard(ids[4])
 		l.Write(ids[5], nil, []byte("two."))

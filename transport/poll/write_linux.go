@@ -33,7 +33,7 @@ func (l *Loop) Pending(id ID) int {
 
 // Discard drops every queued unit of which nothing was written yet.
 func (l *Loop) Discard(id ID) {
-	if s := l.get(id); s != nil && s.out != 0 {
+	if s := l.own(id); s != nil && s.out != 0 {
 		if q := &l.queues[s.out-1]; q.bytes > 0 {
 			l.queued -= q.bytes
 			q.discard(l.bufs)
@@ -52,53 +52,32 @@ func (l *Loop) soil(id ID, s *slot) {
 }
 
 // Flush writes what was queued, at once for each connection. What is queued
-// meanwhile, by handlers, is left to the next Flush.
+// meanwhile, by handlers, is left to the next Flush. From Config.Helped connections on it
+// returns while they are written for: their bytes count as pending, and handlers hear
+// nothing, until the next Flush, for which Wait returns.
 func (l *Loop) Flush() {
+	l.conclude()
 	n := len(l.dirty)
-	for k := 0; k < n; {
-		k = l.flushTogether(k, n)
+	l.gather(n)
+	helped := l.batch.writer != nil && len(l.batch.calls) >= l.helped
+	if helped {
+		l.batch.writer.ask()
+	} else {
+		l.land()
+	}
+	for k := range n {
+		if id, s := l.soiled(l.dirty[k]); s != nil && s.flags&batched == 0 {
+			s.flags &^= dirty
+			l.flush(id, s)
+		}
+	}
+	if !helped {
+		l.conclude()
 	}
 	l.dirty = l.dirty[:copy(l.dirty, l.dirty[n:])]
 	if l.trunk != nil {
 		l.flushTrunk()
 	}
-}
-
-// flushTogether writes for those listed from k on, and says where it stopped. One
-// that has more to say than a piece, or no descriptor, is written for alone.
-func (l *Loop) flushTogether(k, n int) int {
-	for ; k < n && len(l.writes) < together; k++ {
-		id, s := l.soiled(l.dirty[k])
-		if s == nil {
-			continue
-		}
-		q := &l.queues[s.out-1]
-		single := !s.isStandIn() && len(q.chunks) == 1
-		if !single && len(l.writes) > 0 {
-			break // after those before it: handlers may do anything to any of them
-		}
-		s.flags &^= dirty
-		if !single {
-			l.flush(id, s)
-			return k + 1
-		}
-		l.writes = append(l.writes, call{id: id, fd: s.fd, b: q.chunks[0][q.offset:]})
-	}
-	l.stats.Writes += l.ring.send(l.writes)
-	// For the same reason all is taken off the queues first.
-	for i := range l.writes {
-		c := &l.writes[i]
-		l.took(l.get(c.id), c.n, len(c.b))
-	}
-	for i := range l.writes {
-		c := &l.writes[i]
-		if s := l.get(c.id); s != nil && s.flags&finished == 0 {
-			l.wrote(c.id, s, c.err, c.n < len(c.b))
-		}
-	}
-	clear(l.writes)
-	l.writes = l.writes[:0]
-	return k
 }
 
 // soiled is the connection that was listed, if there is still something to write.
@@ -206,8 +185,8 @@ func (l *Loop) acquire() uint32 {
 // little that each keeps for the next one would hold the pages around it.
 func (l *Loop) Trim() {
 	l.bufs.Trim()
-	if len(l.spare) == len(l.queues) {
-		l.queues, l.spare = nil, nil
+	if len(l.spare) == len(l.queues) && len(l.batch.calls) == 0 {
+		l.queues, l.spare, l.batch.calls = nil, nil, nil
 	}
 }
 

@@ -40,6 +40,9 @@ const (
 	searchRows  = 8 // of one shard between two looks at the clock
 )
 
+// helpedFrom so many connections to write to in a round, it pays to wake another thread.
+const helpedFrom = 12
+
 // run is the loop. It ends when stop is closed, or the node can no longer accept.
 func (n *Node) run() {
 	defer close(n.done)

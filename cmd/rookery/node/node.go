@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -189,6 +190,9 @@ func (n *Node) openTransport() error {
 	cfg := n.cfg.Conns
 	cfg.Echo, cfg.Conns, cfg.Heartbeat = n.cfg.Echo, n.cfg.Connections, n.cfg.Session.Heartbeat
 	cfg.Log, cfg.Metrics = n.cfg.Log.With("part", "conns"), conns.NewMetrics(n.registry)
+	if runtime.GOMAXPROCS(0) > 1 {
+		cfg.Poll.Helped = helpedFrom
+	}
 	var err error
 	if n.conns, err = conns.New(cfg, handler{n}); err != nil {
 		return err
