@@ -132,14 +132,16 @@ func (p *sleepers) bytes() int {
 }
 
 // How soon and how many at a time: sweeps come four times a second. A sweep looks at
-// a part of those who are awake, so that a million who came within a minute sleep
-// soon after; a round of the loop takes a few of them, since to put one to rest may
-// take some microseconds.
+// a part of those who are awake, and goes on while that is worth it; a round of the loop
+// takes a few of them, since to put one to rest may take some microseconds, and as many
+// more as keep up with those who come. So of a million who come within a minute only the
+// last are ever awake, for the collector to go through.
 const (
 	drowsy      = 8    // sweeps without anything for it, until a session sleeps
 	drowsyLeast = 2048 // sessions looked at for one sweep
 	drowsyPart  = 32   // or such a part of them, where that is more
 	drowsyStep  = 128  // in one round
+	drowsyMore  = 4    // looks more: of a sweep for each that it puts to rest, of a round for each that has woken
 	drowsyLook  = 8    // of them, until the time is looked at
 	drowsyFor   = 500 * time.Microsecond
 )
@@ -165,6 +167,7 @@ func (g *Gateway) wakes(s *session) {
 	s.touched, s.place = g.sweeps, len(g.awake)
 	g.sessions[s.conn] = s
 	g.awake = append(g.awake, s)
+	g.woken++
 	g.crowd = max(g.crowd, len(g.awake))
 }
 
@@ -189,12 +192,14 @@ func (g *Gateway) lull() {
 
 // nod has those sleep that were left alone, of the next few.
 func (g *Gateway) nod() {
-	if g.unseen = min(g.unseen, len(g.awake)); g.unseen == 0 {
+	owed := drowsyMore * min(g.woken, drowsyLeast/drowsyMore)
+	g.woken = 0
+	if g.unseen = min(g.unseen+owed, len(g.awake)); g.unseen == 0 {
 		return
 	}
 	until := g.now().Add(drowsyFor)
-	for n := range min(g.unseen, drowsyStep) {
-		if n%drowsyLook == drowsyLook-1 && !g.now().Before(until) {
+	for n := range min(g.unseen, owed+drowsyStep) {
+		if n >= owed && n%drowsyLook == drowsyLook-1 && !g.now().Before(until) {
 			return
 		}
 		g.unseen--
@@ -214,6 +219,7 @@ func (g *Gateway) nod() {
 		}
 		g.parts(s) // the last one takes its place, and is looked at next
 		g.sleepers.add(s)
+		g.unseen = min(g.unseen+drowsyMore, len(g.awake))
 	}
 }
 

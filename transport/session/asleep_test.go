@@ -237,6 +237,7 @@ func TestSleepComesInSteps(t *testing.T) {
 	for i := range uint64(sessions) {
 		g.find(i + 1)
 	}
+	g.Flush() // the round in which they woke
 	g.sweeps += drowsy
 	for asleep, before := 0, 0; asleep < sessions; before = asleep {
 		for g.Sweep(); ; g.Flush() {
@@ -262,6 +263,7 @@ func TestSleepIsBoundedByTime(t *testing.T) {
 	for i := range uint64(sessions) {
 		g.find(i + 1)
 	}
+	g.Flush() // the round in which they woke
 	g.sweeps += drowsy
 	now := time.Now()
 	g.now = func() time.Time { now = now.Add(drowsyFor / 4); return now }
@@ -275,6 +277,23 @@ func TestSleepIsBoundedByTime(t *testing.T) {
 	}
 	if n := g.sleepers.records.Len(); n != sessions {
 		t.Errorf("%d of %d sleep", n, sessions)
+	}
+}
+
+// While a crowd comes in long rounds, those who are awake do not pile up.
+func TestSleepKeepsUpWithACrowd(t *testing.T) {
+	const sessions, inRound, rounds = 100_000, 250, 10 // rounds to a sweep
+	g := crowd(t, sessions)
+	for i := uint64(1); i <= sessions; i++ {
+		if g.find(i); i%inRound == 0 {
+			g.Flush()
+		}
+		if i%(rounds*inRound) == 0 {
+			g.Sweep()
+		}
+	}
+	if recent := drowsy * rounds * inRound; len(g.awake) > 2*recent {
+		t.Errorf("%d are awake, of whom %d came lately", len(g.awake), recent)
 	}
 }
 

@@ -99,6 +99,7 @@ type Gateway struct {
 	crowd     int                 // most of them since there was room for fewer, see shrink
 	drowsy    int                 // where nod looks next
 	unseen    int                 // how many it has still to look at for this sweep
+	woken     int                 // since the last round
 	sweeps    uint32
 	sleepers  *sleepers // the others
 	dirty     []*session
