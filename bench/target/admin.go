@@ -101,10 +101,10 @@ func (a *Admin) Ready(ctx context.Context) error {
 
 // Collections are what a node's collector has done since its start.
 type Collections struct {
-	Count int
+	Count int `json:"count"`
 	// Pauses are of the last 256, the newest at (Count-1)%256: how long each had
 	// the program stopped, all its stops together.
-	Pauses []time.Duration
+	Pauses []time.Duration `json:"pausesNs"`
 }
 
 // Longest pause of those since an earlier look, of which the last 256 are known.
@@ -118,48 +118,8 @@ func (c Collections) Longest(since Collections) time.Duration {
 
 // Collect has the node collect its garbage.
 func (a *Admin) Collect(ctx context.Context) (c Collections, err error) {
-	// The profile says more of the collector than the metrics do.
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, a.base+"/debug/pprof/heap?gc=1&debug=1", nil)
-	if err != nil {
-		return c, fmt.Errorf("target: collect: %w", err)
-	}
-	resp, err := a.http.Do(req)
-	if err != nil {
-		return c, fmt.Errorf("target: collect: %w", err)
-	}
-	defer resp.Body.Close()
-	data, err := io.ReadAll(resp.Body)
-	if err != nil || resp.StatusCode != http.StatusOK {
-		return c, errors.Join(fmt.Errorf("target: collect: %s", resp.Status), err)
-	}
-	return parseCollections(string(data))
-}
-
-// parseCollections reads the end of Go's heap profile as text.
-func parseCollections(profile string) (c Collections, err error) {
-	if at := strings.LastIndex(profile, "# runtime.MemStats"); at >= 0 {
-		profile = profile[at:]
-	}
-	for line := range strings.Lines(profile) {
-		name, value, _ := strings.Cut(strings.TrimSpace(strings.TrimPrefix(line, "#")), " = ")
-		switch name {
-		case "NumGC":
-			c.Count, err = strconv.Atoi(value)
-		case "PauseNs":
-			for _, field := range strings.Fields(strings.Trim(value, "[]")) {
-				ns, bad := strconv.ParseInt(field, 10, 64)
-				err = errors.Join(err, bad)
-				c.Pauses = append(c.Pauses, time.Duration(ns))
-			}
-		}
-		if err != nil {
-			return c, fmt.Errorf("target: collect: %w", err)
-		}
-	}
-	if c.Count == 0 || len(c.Pauses) == 0 {
-		return c, errors.New("target: collect: the node does not say what its collector did")
-	}
-	return c, nil
+	err = a.do(ctx, http.MethodPost, "/debug/gc", nil, &c)
+	return c, err
 }
 
 // User that was made.

@@ -9,8 +9,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"runtime"
-	"runtime/pprof"
 	"slices"
 	"strings"
 	"sync"
@@ -42,37 +40,14 @@ spaced{label="a b"} 3
 	}
 }
 
-// What the collector did is in the profile as Go writes it, and pauses from
-// before are told from those since.
+// Collections before are told from those since.
 func TestCollections(t *testing.T) {
-	var profile strings.Builder
-	look := func() Collections {
-		t.Helper()
-		profile.Reset()
-		runtime.GC()
-		if err := pprof.Lookup("heap").WriteTo(&profile, 1); err != nil {
-			t.Fatal(err)
-		}
-		c, err := parseCollections(profile.String())
-		if err != nil {
-			t.Fatal(err)
-		}
-		return c
-	}
-	before := look()
-	after := look()
-	if after.Count <= before.Count || after.Longest(before) <= 0 || after.Longest(after) != 0 {
-		t.Errorf("%d collections, then %d, the longest %v", before.Count, after.Count, after.Longest(before))
-	}
 	ring := Collections{Count: 5, Pauses: []time.Duration{5, 2, 3, 4}} // the fifth has taken the first's place
 	if got := ring.Longest(Collections{Count: 3}); got != 5 {
 		t.Errorf("the longest of the fourth and fifth is %v", got)
 	}
 	if got := ring.Longest(Collections{Count: 1}); got != 5 {
 		t.Errorf("the longest of all but the first is %v", got)
-	}
-	if _, err := parseCollections("nothing"); err == nil {
-		t.Error("a profile without an end is taken")
 	}
 }
 

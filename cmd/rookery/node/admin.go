@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/pprof"
 	"os"
+	"runtime"
 	"strings"
 	"time"
 
@@ -30,6 +31,7 @@ func (n *Node) adminMux() *http.ServeMux {
 	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
 	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
+	mux.HandleFunc("POST /debug/gc", collect)
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { say(w, http.StatusOK, map[string]string{"status": "ok"}) })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
 		if err := n.Ready(); err != nil {
@@ -57,6 +59,14 @@ func (n *Node) adminMux() *http.ServeMux {
 		mux.HandleFunc("POST "+standInPath, n.carryStandIns)
 	}
 	return mux
+}
+
+// collect garbage, and nothing else: to write a heap profile, which does so as well, takes ten times as long.
+func collect(w http.ResponseWriter, _ *http.Request) {
+	runtime.GC()
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	say(w, http.StatusOK, map[string]any{"count": m.NumGC, "pausesNs": m.PauseNs})
 }
 
 func say(w http.ResponseWriter, status int, body any) {
