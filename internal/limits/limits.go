@@ -104,7 +104,6 @@ const (
 	EchoMessage     = 16 << 20  // one message to the echo endpoint
 	LoopInbox       = 8192      // calls that wait for the loop
 	Unauthenticated = 1024      // connections of one address that have not said hello
-	LongFrame       = 32 << 10  // JSON of more bytes that is not plain is read beside the loop
 	Porch           = 32768     // connections that have not said a whole request head, or wait for their turn; the oldest of the first kind lose
 	PorchBytes      = 4 << 10   // of a head that are waited for there; the rest in the lobby
 	PorchUnread     = 128 << 20 // what the kernel holds of all who wait there; beyond it those lose who add to more than a head

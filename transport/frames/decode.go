@@ -49,16 +49,11 @@ func NewDecoder() *Decoder { return &Decoder{known: known{seed: maphash.MakeSeed
 // parts that are dear: some milliseconds. What is left is in m, for another call.
 func (d *Decoder) Decode(m *Message, fn func(*clientpb.ClientFrame, *nodepb.Fault) error) error {
 	for d.parts = 0; len(m.Rest) > 0 && d.parts < limits.FrameParts; {
-		before := *m
 		body, err := m.next()
 		if body == nil {
 			return err
 		}
-		f, broken, err := d.frame(m, body)
-		if m.Long {
-			m.Rest, m.frames = before.Rest, before.frames
-			return nil
-		}
+		f, broken, err := d.frame(m.Encoding, body)
 		if err != nil {
 			return err
 		}
@@ -77,20 +72,7 @@ func (d *Decoder) Parts() int { return d.parts }
 type Message struct {
 	Encoding Encoding
 	Rest     []byte // that is not decoded yet
-	// Patient has Decode stop before a frame of JSON that is not plain and longer than
-	// limits.LongFrame, and set Long. It goes on after ReadLong.
-	Patient, Long bool
-
-	frames int      // that are decoded
-	read   *oddJSON // the next, by ReadLong
-}
-
-// ReadLong reads the frame that Decode has stopped before, which may take many milliseconds:
-// on any goroutine, while no other uses the message.
-func (m *Message) ReadLong() {
-	next := *m
-	body, _ := next.next() // Decode has found one
-	m.read, m.Long = readOdd(body), false
+	frames   int    // that are
 }
 
 var errTooMany = &MalformedError{Reason: fmt.Sprintf("more than %d frames in one message", limits.FrameCount)}
@@ -115,22 +97,11 @@ func (m *Message) next() (body []byte, err error) {
 	return body, nil
 }
 
-func (d *Decoder) frame(m *Message, body []byte) (*clientpb.ClientFrame, *nodepb.Fault, error) {
-	if m.Encoding == Protobuf {
+func (d *Decoder) frame(enc Encoding, body []byte) (*clientpb.ClientFrame, *nodepb.Fault, error) {
+	if enc == Protobuf {
 		return d.protobufFrame(body)
 	}
-	odd := m.read
-	if m.read = nil; odd == nil {
-		if f, ok := d.readJSON(body); ok {
-			return f, nil, nil
-		}
-		if m.Long = m.Patient && len(body) > limits.LongFrame; m.Long {
-			return nil, nil, nil
-		}
-		odd = readOdd(body)
-	}
-	d.parts += odd.parts
-	return odd.frame, odd.broken, odd.err
+	return d.jsonFrame(body)
 }
 
 // A frame of so many bytes, or so many fields, is not worth counting.
@@ -163,28 +134,22 @@ func (d *Decoder) protobufFrame(body []byte) (*clientpb.ClientFrame, *nodepb.Fau
 	return f, emptyFrame(f), nil
 }
 
-// oddJSON is what the library has made of a frame.
-type oddJSON struct {
-	frame  *clientpb.ClientFrame
-	broken *nodepb.Fault
-	err    error
-	parts  int
-}
-
-func readOdd(line []byte) *oddJSON {
-	o := outlineOf(line)
-	r := &oddJSON{frame: new(clientpb.ClientFrame), parts: min(o.parts, limits.FrameParts) + len(line)/bytesOfPart}
-	switch r.broken, r.err = o.unmarshal(line, r.frame, ""); {
-	case r.err != nil:
-		r.err = &MalformedError{Reason: "a frame is " + r.err.Error()}
-	case r.broken == nil:
-		r.broken = emptyFrame(r.frame)
-	case len(line) > limits.FrameParts:
-		r.frame = o.stub()
-	default:
-		r.frame = jsonStub(line)
+func (d *Decoder) jsonFrame(line []byte) (*clientpb.ClientFrame, *nodepb.Fault, error) {
+	if f, ok := d.readJSON(line); ok {
+		return f, nil, nil
 	}
-	return r
+	f, o := new(clientpb.ClientFrame), outlineOf(line)
+	d.parts += min(o.parts, limits.FrameParts) + len(line)/bytesOfPart
+	broken, err := o.unmarshal(line, f, "")
+	switch {
+	case err != nil:
+		return nil, nil, &MalformedError{Reason: "a frame is " + err.Error()}
+	case broken == nil:
+		return f, emptyFrame(f), nil
+	case len(line) > limits.FrameParts:
+		return o.stub(), broken, nil
+	}
+	return jsonStub(line), broken, nil
 }
 
 // bytesOfPart of a string take the library as long as a part does.

@@ -17,9 +17,6 @@ func (g *Gateway) Closed(conn uint64) {
 		for user := range s.busy.watched {
 			g.tell(user, &nodepb.Unwatch{Origin: s.origin()})
 		}
-		if s.busy.undecoded != nil {
-			g.blame(s, wasteEffort)
-		}
 		g.dropRest(s)
 		g.leave(s.busy.allowance)
 	}

@@ -44,9 +44,6 @@ type Config struct {
 	// HighWater is the number of bytes pending at a connection past which
 	// nothing is pushed to it.
 	HighWater int
-	// Aside runs work of some milliseconds on another goroutine, and sees to it that a Flush
-	// follows. Where it is nil all is done in place.
-	Aside func(work func())
 }
 
 // DefaultConfig of a node's gateway.

@@ -152,7 +152,7 @@ func (g *Gateway) wake() {
 			s.resting = false
 			s.busy.effort.warned = s.busy.effort.offender
 			g.readOn(s)
-		case turn == nil && len(s.busy.held) == 0 && !s.leaving && g.decodable(s.busy.undecoded):
+		case turn == nil && len(s.busy.held) == 0 && !s.leaving:
 			turn = s
 		default:
 			kept = append(kept, s)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"math"
-	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -118,8 +117,7 @@ type Gateway struct {
 	leavers    int       // sessions that were told GoAway and are not closing
 	renewals   renewals
 	farewells  farewells
-	aside      atomic.Pointer[undecoded] // whose message belongs to another goroutine, until that takes it from here
-	open       []deadline                // sends in the order in which they were read
+	open       []deadline // sends in the order in which they were read
 	spare      spare
 	at         time.Time // of the call under way, see look
 	reading    int64     // when the frame at hand was read, where it was held; else 0

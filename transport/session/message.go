@@ -24,7 +24,6 @@ func (g *Gateway) Message(conn uint64, enc frames.Encoding, data []byte) {
 		return
 	}
 	m := frames.Message{Encoding: enc, Rest: data}
-	m.Patient = g.cfg.Aside != nil && s.state == attached && g.undecoded+len(data) <= limits.Undecoded/2
 	if g.decode(s, &m) {
 		g.putOff(s, m)
 	}
@@ -90,22 +89,8 @@ func (g *Gateway) makeRoom(size int) bool {
 	return g.undecoded+size <= limits.Undecoded
 }
 
-// decodable says whether the rest of a message can have a turn: one long frame is read at a time.
-func (g *Gateway) decodable(u *undecoded) bool {
-	aside := g.aside.Load()
-	return aside == nil || aside != u && !u.Long
-}
-
 // decodeOn gives the rest of a message a turn.
 func (g *Gateway) decodeOn(s *session) {
-	if u := s.busy.undecoded; u.Long {
-		g.aside.Store(u)
-		g.cfg.Aside(func() {
-			u.ReadLong()
-			g.aside.Store(nil)
-		})
-		return
-	}
 	g.reading = s.busy.undecoded.read
 	if !g.decode(s, &s.busy.undecoded.Message) {
 		g.dropRest(s)

@@ -153,32 +153,3 @@ func TestWhatIsPutOffBehindARefusedHelloMayComeAgain(t *testing.T) {
 		t.Error("not told to reconnect")
 	}
 }
-
-func TestLongFramesAreReadAside(t *testing.T) {
-	s := newScene(t, nil)
-	var aside []func()
-	s.g.cfg.Aside = func(work func()) { aside = append(aside, work) }
-	s.attach()
-	lines := dearSends(3)
-	lines[1] += strings.Repeat(" ", limits.LongFrame)
-	s.say(lines...)
-	s.g.wakes(&session{conn: 100, enc: frames.JSON, state: attached, user: "carol", device: 1})
-	s.g.Message(100, frames.JSON, []byte(lines[1]))
-	flushes := func() {
-		for range 3 {
-			s.g.Flush()
-		}
-	}
-	if flushes(); len(s.told) != 1 || len(aside) != 1 || s.g.Due() {
-		t.Fatalf("%d sends are taken, %d frames are read at once, due %v", len(s.told), len(aside), s.g.Due())
-	}
-	aside[0]()
-	if flushes(); len(s.told) != 3 || s.told[1].(*nodepb.Send).GetId()[15] != 2 || len(aside) != 2 {
-		t.Fatalf("%d sends are taken, %d frames were read", len(s.told), len(aside))
-	}
-	s.g.Closed(100)
-	aside[1]()
-	if flushes(); s.g.undecoded != 0 || len(s.g.resting) != 0 {
-		t.Errorf("%d bytes are kept, %d rest", s.g.undecoded, len(s.g.resting))
-	}
-}

@@ -94,14 +94,6 @@ func (n *Node) finish() {
 	n.feel(time.Since(n.due.now))
 }
 
-// aside does for the loop what would keep it for too long; the work ends by itself.
-func (n *Node) aside(work func()) {
-	go func() {
-		work()
-		n.conns.Post(func() {}) // where too many wait, the loop does not sleep
-	}()
-}
-
 // feel how long rounds take: the longest counts, and is forgotten by and by.
 func (n *Node) feel(round time.Duration) { n.lag = max(round, n.lag-n.lag/256) }
 

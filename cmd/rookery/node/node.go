@@ -241,9 +241,7 @@ func (n *Node) openShards() error {
 	if err := n.dir.Established(); err != nil {
 		return err
 	}
-	cfg := n.cfg.Session.Named(n.dir.Node())
-	cfg.Aside = n.aside
-	n.sessions, err = session.New(cfg, sockets{n.conns, n.streams, n.clock}, tellFunc(n.exchange.Tell), n, time.Now,
+	n.sessions, err = session.New(n.cfg.Session.Named(n.dir.Node()), sockets{n.conns, n.streams, n.clock}, tellFunc(n.exchange.Tell), n, time.Now,
 		n.cfg.Log.With("part", "session"), session.NewMetrics(n.registry))
 	gate.sessions = n.sessions
 	return err
