@@ -106,7 +106,7 @@ const (
 	Unauthenticated = 1024      // connections of one address that have not said hello
 	Porch           = 32768     // connections that have not said a whole request head, or wait for their turn; the oldest of the first kind lose
 	PorchBytes      = 4 << 10   // of a head that are waited for there; the rest in the lobby
-	PorchUnread     = 128 << 20 // what the kernel holds of all who wait there; beyond it those lose who add to more than a head
+	PorchUnread     = 128 << 20 // what the kernel holds beyond PorchBytes, of all who wait there; those lose who add to it
 	Lobby           = 2048      // HTTP connections that are not being served; the oldest lose
 	LobbyPerAddress = 1024      // the same of one address
 	Bodies          = 64 << 20  // bytes of bodies, read or being read, of all requests together; the oldest lose

@@ -16,7 +16,7 @@ type caller struct {
 	peer  netip.Addr
 	came  time.Time
 	looks int // at what it has said
-	bytes int // that the kernel holds of it, once it is in line
+	bytes int // that the kernel holds of it beyond a head, once it is in line
 
 	line  *line         // nil while it is mute
 	place *list.Element // in that
@@ -68,13 +68,14 @@ func (ls *lines) join(c *caller, client netip.Addr) {
 // weigh one in line anew; false says that there is no room for so many bytes. For a head there
 // always is, and a quarter is kept for those who may go ahead.
 func (ls *lines) weigh(c *caller, bytes int) bool {
+	bytes = max(0, bytes-limits.PorchBytes)
 	ls.bytes += bytes - c.bytes
 	c.bytes = bytes
 	most := limits.PorchUnread
 	if c.line.fresh == nil || c.place.Prev() != nil {
 		most -= most / 4
 	}
-	return bytes <= limits.PorchBytes || ls.bytes <= most
+	return bytes == 0 || ls.bytes <= most
 }
 
 // leave without coming in.

@@ -160,7 +160,8 @@ func (p *porch) stirred(fd int, events uint32) {
 	switch c := p.callers[fd]; {
 	case c == nil:
 		p.queued = true
-	case events&(unix.EPOLLERR|unix.EPOLLHUP) != 0, c.line == nil && !p.look(c, events):
+	// HTTP has no urgent data, and the kernel does not tell how much is behind it.
+	case events&(unix.EPOLLERR|unix.EPOLLHUP|unix.EPOLLPRI) != 0, c.line == nil && !p.look(c, events):
 		p.drop(c)
 	case !p.bear(c):
 		p.dismiss(c)
@@ -218,7 +219,8 @@ func (p *porch) dismiss(c *caller) {
 
 func (p *porch) drop(c *caller) {
 	p.lines.leave(c)
-	_ = errors.Join(p.forget(c), unix.Close(c.fd)) // nobody was promised anything
+	_, _, err := unix.Recvfrom(c.fd, p.said[:], unix.MSG_DONTWAIT) // a head left unread would make it a reset
+	_ = errors.Join(err, p.forget(c), unix.Close(c.fd))            // nobody was promised anything
 }
 
 // forget a descriptor. To close it would not do: epoll goes on while there is a duplicate,

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
@@ -142,6 +144,19 @@ func TestWhoEndsLeavesAPlace(t *testing.T) {
 		t.Fatal(err)
 	}
 	h.comesIn(h.call(head), head)
+}
+
+func TestUrgentDataIsNotPutUpWith(t *testing.T) {
+	h := newHouse(t, 10)
+	c := h.call("G")
+	raw, err := c.SyscallConn()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if closed := raw.Control(func(fd uintptr) { err = unix.Send(int(fd), []byte("E"), unix.MSG_OOB) }); closed != nil || err != nil {
+		t.Fatal(closed, err)
+	}
+	h.isClosed(c)
 }
 
 func TestCloseEndsAllWhoWait(t *testing.T) {

@@ -47,7 +47,7 @@ func (w *watch) add(fd int) error    { return w.control(unix.EPOLL_CTL_ADD, fd) 
 func (w *watch) remove(fd int) error { return w.control(unix.EPOLL_CTL_DEL, fd) }
 
 func (w *watch) control(op, fd int) (err error) {
-	event := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLRDHUP | unix.EPOLLET, Fd: int32(fd)} //nolint:gosec // a descriptor
+	event := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLPRI | unix.EPOLLRDHUP | unix.EPOLLET, Fd: int32(fd)} //nolint:gosec // a descriptor
 	if w.raw.Control(func(epoll uintptr) { err = unix.EpollCtl(int(epoll), op, fd, &event) }) != nil {
 		return net.ErrClosed
 	}
