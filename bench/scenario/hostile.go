@@ -54,7 +54,7 @@ func (h *Hostile) Flags(fs *flag.FlagSet) {
 	fs.Float64Var(&h.Rate, "rate", 1000, "messages a second, of all together")
 	fs.DurationVar(&h.Warm, "warm", 700*time.Millisecond, "warm-up before each phase, not counted")
 	fs.DurationVar(&h.During, "during", 2500*time.Millisecond, "how long each phase is measured")
-	fs.IntVar(&h.Rounds, "rounds", 11, "how often each attack is measured; below 5 chance cannot be told, and more tell it better")
+	fs.IntVar(&h.Rounds, "rounds", 13, "how often each attack is measured; below 5 chance cannot be told, and more tell it better")
 	fs.StringVar(&h.Attacks, "attack", usualAttacks, "attacks, with commas between them, or all; control measures the control itself, which ought to give x1")
 	fs.IntVar(&h.Attackers, "attackers", 64, "accounts of the attackers")
 	fs.IntVar(&h.Conns, "conns", 2000, "connections of an attack that only holds them")
