@@ -6,19 +6,11 @@ import (
 	"path/filepath"
 )
 
-// Zeros are written in small slices, because Linux makes of one large write
-// one large folio, and counts all of it as dirty when a record is written into
-// it. They are synced often, because the log that is in use syncs meanwhile,
-// and waits behind everything that is queued: 64 MiB at once held it up by 20 ms.
-const (
-	zeroSlice     = 4 << 10
-	zerosUnsynced = 1 << 20
-)
-
 // osDisk is a directory of the operating system, held by one process.
 type osDisk struct {
 	path string
 	dir  *os.File
+	pace *pace // of Create; nil where somebody waits for it
 }
 
 func openDir(path string) (*osDisk, error) {
@@ -57,6 +49,14 @@ func syncParent(path string) error {
 	return nil
 }
 
+// paced is a disk that creates its files at a pace. Only a real one takes time for that.
+func paced(disk Disk, p *pace) Disk {
+	if d, ok := disk.(*osDisk); ok {
+		return &osDisk{path: d.path, dir: d.dir, pace: p}
+	}
+	return disk
+}
+
 func (d *osDisk) List() ([]string, error) {
 	entries, err := os.ReadDir(d.path)
 	if err != nil {
@@ -74,31 +74,15 @@ func (d *osDisk) Create(name string, size int64) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := fill(f, size); err != nil {
+	// To reserve first notices a full disk before any block is written, and lays the blocks together.
+	if err = reserve(f, size); err == nil {
+		err = fill(osFile{f}, size, d.pace)
+	}
+	if err != nil {
 		f.Close()
 		return nil, err
 	}
 	return osFile{f}, nil
-}
-
-// fill reserves first, so that a full disk is noticed before any block is
-// written and the blocks lie together.
-func fill(f *os.File, size int64) error {
-	if err := reserve(f, size); err != nil {
-		return err
-	}
-	zeros := make([]byte, min(size, zeroSlice))
-	for off := int64(0); off < size; off += zeroSlice {
-		if _, err := f.WriteAt(zeros[:min(size-off, zeroSlice)], off); err != nil {
-			return err
-		}
-		if (off+zeroSlice)%zerosUnsynced == 0 {
-			if err := syncData(f); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 func (d *osDisk) Open(name string) (File, error) {

@@ -297,7 +297,7 @@ func (l *Log) Close() error {
 func (l *Log) closeFiles() error {
 	var errs []error
 	if l.spare != nil {
-		<-l.spare.done
+		l.spare.wait()
 		if l.spare.err == nil {
 			errs = append(errs, l.spare.segment.file.Close())
 		}

@@ -12,9 +12,16 @@ import (
 // spare is a segment that is being made.
 type spare struct {
 	done    chan struct{}
-	begun   uint32   // at this end of the segment before
+	begun   uint32 // at this end of the segment before
+	pace    pace
 	segment *segment // after done
 	err     error    // after done
+}
+
+// wait until it is made, or could not be.
+func (sp *spare) wait() {
+	sp.pace.hurry()
+	<-sp.done
 }
 
 // wanted says whether it is time to make the next segment, for the first time or
@@ -60,6 +67,8 @@ func (l *Log) write() (position, error) {
 	l.cfg.Metrics.appendedBytes.Add(float64(len(l.buf)))
 	if l.spare.wanted(s) {
 		l.prepare(s)
+	} else if l.spare != nil {
+		l.spare.pace.follow(s.end - l.spare.begun)
 	}
 	return position{base.seg, base.off + uint32(state)}, nil
 }
@@ -111,7 +120,7 @@ func (l *Log) roll(s *segment, state int) (*segment, int, error) {
 // does not wait for the disk.
 func (l *Log) prepare(s *segment) {
 	sp := &spare{done: make(chan struct{}), begun: s.end}
-	produce := l.maker(s.seq + 1)
+	produce := l.maker(s.seq+1, &sp.pace)
 	if l.spare != nil {
 		produce = l.afresh(s.seq+1, produce)
 	}
@@ -127,11 +136,11 @@ func (l *Log) prepare(s *segment) {
 
 // maker returns what makes a segment of the usual size: of a free file, where
 // there is one.
-func (l *Log) maker(seq uint32) func() (*segment, error) {
+func (l *Log) maker(seq uint32, p *pace) func() (*segment, error) {
 	size := uint32(l.cfg.SegmentBytes)
 	n := len(l.free)
 	if n == 0 {
-		return func() (*segment, error) { return createSegment(l.disk, l.frames.log, seq, size) }
+		return func() (*segment, error) { return createSegment(paced(l.disk, p), l.frames.log, seq, size) }
 	}
 	free := l.free[n-1]
 	l.free = l.free[:n-1]
@@ -153,7 +162,7 @@ func (l *Log) nextSegment(seq uint32, n int) (*segment, error) {
 	size := segmentHeader + n + int(sealBytes)
 	if sp := l.spare; sp != nil {
 		l.spare = nil
-		<-sp.done
+		sp.wait()
 		if sp.err != nil { // the disk may have been full for a moment
 			next, err := l.afresh(seq, func() (*segment, error) { return l.makeSegment(seq, size) })()
 			if err != nil {
@@ -173,7 +182,7 @@ func (l *Log) nextSegment(seq uint32, n int) (*segment, error) {
 
 func (l *Log) makeSegment(seq uint32, size int) (*segment, error) {
 	if size <= int(room(uint32(l.cfg.SegmentBytes))) {
-		return l.maker(seq)()
+		return l.maker(seq, nil)()
 	}
 	return createSegment(l.disk, l.frames.log, seq, uint32(fileBytes(size)))
 }
