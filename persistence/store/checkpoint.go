@@ -117,7 +117,7 @@ func (f *Frozen) writeRows(ctx context.Context) error {
 	s := f.s
 	c := chunk{s: s}
 	var err error
-	start, rows := time.Now(), 0
+	start, rows, size := time.Now(), 0, f.chunkBytes(f.over)
 	flush := func() bool {
 		begun := time.Now()
 		if err = context.Cause(ctx); err != nil {
@@ -130,7 +130,7 @@ func (f *Frozen) writeRows(ctx context.Context) error {
 		}
 		f.touched = true
 		rows += len(c.rows)
-		if err = errors.Join(c.write(f.ts), s.syncLogs()); err != nil {
+		if err = errors.Join(c.write(f.ts), c.sync()); err != nil {
 			err = s.fail(err)
 			return false
 		}
@@ -142,19 +142,37 @@ func (f *Frozen) writeRows(ctx context.Context) error {
 	}
 	f.rows.each(func(key []byte, r *row) bool {
 		c.add(key, r)
-		if c.bytes < s.cfg.ChunkBytes {
+		if c.bytes < size {
 			return true
 		}
 		if !flush() {
 			return false
 		}
-		f.pause(ctx, f.due(rows)-time.Since(start))
+		ahead := f.due(rows) - time.Since(start)
+		f.pause(ctx, ahead)
+		size = f.chunkBytes(ahead)
 		return true
 	})
 	if err == nil && len(c.rows) > 0 {
 		flush()
 	}
 	return err
+}
+
+// leisurePart of a chunk is written at once while there is time: a whole one keeps a
+// processor for 10 ms.
+const leisurePart = 8
+
+// chunkBytes is the size of the next chunk, for a checkpoint that is so far ahead of its time.
+func (f *Frozen) chunkBytes(ahead time.Duration) int {
+	select {
+	case <-f.hurry:
+	default:
+		if ahead > 0 {
+			return f.s.cfg.ChunkBytes / leisurePart
+		}
+	}
+	return f.s.cfg.ChunkBytes
 }
 
 // due is when, after the start, the rows that follow so many are to be written.
@@ -182,6 +200,8 @@ type chunk struct {
 	names []byte // the keys, one behind the other
 	rows  []named
 	bytes int
+
+	unsynced int // bytes of those before it
 }
 
 // named is a row with its key in a chunk.
@@ -222,8 +242,19 @@ func (c *chunk) write(ts uint64) error {
 	}
 	c.s.cfg.Metrics.Rows.Add(float64(len(c.rows) - tombstones))
 	c.s.cfg.Metrics.Tombstones.Add(float64(tombstones))
+	c.unsynced += c.bytes
 	c.names, c.rows, c.bytes = nil, c.rows[:0], 0 // what Badger keeps of keys is its own business
 	return nil
+}
+
+// sync what was written, once that is as much as a whole chunk. Of a mapped file Linux writes
+// folios of up to megabytes whole: to sync after each small one wrote five times as much.
+func (c *chunk) sync() error {
+	if c.unsynced < c.s.cfg.ChunkBytes {
+		return nil
+	}
+	c.unsynced = 0
+	return c.s.syncLogs()
 }
 
 // room refuses what would leave less than the reserve. Badger writes through

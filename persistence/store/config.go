@@ -33,7 +33,7 @@ type Config struct {
 	Split func(key []byte) int
 
 	Reserve     int64 // free bytes a checkpoint leaves on the file system; DefaultReserve
-	ChunkBytes  int   // bytes written to Badger between two pauses, each with a look at space and context; default 512 KiB
+	ChunkBytes  int   // bytes written to Badger between two syncs, and at most between two pauses, each with a look at space and context; default 512 KiB
 	VerifyBytes int64 // tables larger than this in total are verified by Maintain only, not at Open; default 8 GiB
 	FlattenMax  int64 // Maintain flattens a tree up to this size; default 4 GiB
 

@@ -75,3 +75,31 @@ func TestWritten(t *testing.T) {
 		}
 	}
 }
+
+// A checkpoint that has time is written in small pieces, and synced no more often for that.
+func TestSmallChunksAtLeisure(t *testing.T) {
+	count := func(t *testing.T, over time.Duration) (chunks, syncs int) {
+		c := small(fastDir(t))
+		c.ChunkBytes = 32 << 10
+		s := open(t, c)
+		s.interrupt = func() error { chunks++; return nil }
+		s.sync = func(string) error { syncs++; return nil }
+		for i := range 1000 {
+			s.Put(fmt.Appendf(nil, "row %d", i), make([]byte, 100))
+		}
+		f, _ := s.Freeze()
+		f.Spread(over)
+		err := f.Write(t.Context())
+		if s.Thaw(f, err); err != nil {
+			t.Fatal(err)
+		}
+		return chunks, syncs
+	}
+	var chunks, syncs [2]int
+	for i, over := range []time.Duration{0, time.Minute} {
+		synctest.Test(t, func(t *testing.T) { chunks[i], syncs[i] = count(t, over) })
+	}
+	if chunks[1] < chunks[0]*leisurePart/2 || syncs[1] > syncs[0] {
+		t.Errorf("in a hurry and at leisure: %d chunks, %d syncs", chunks, syncs)
+	}
+}
