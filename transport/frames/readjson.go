@@ -3,6 +3,7 @@ package frames
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/binary"
 	"math"
 
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
@@ -74,19 +75,26 @@ func (m *members) text() []byte {
 	if m.take('"'); m.odd {
 		return nil
 	}
-	for i, c := range m.rest {
-		switch {
-		case c == '"':
-			text := m.rest[:i]
-			m.rest = m.rest[i+1:]
-			return text
-		case c < ' ' || c > '~' || c == '\\':
-			m.odd = true
-			return nil
+	text, rest, closed := bytes.Cut(m.rest, []byte{'"'})
+	if !closed || !unescaped(text) {
+		m.odd = true
+		return nil
+	}
+	m.rest = rest
+	return text
+}
+
+// unescaped says whether a text is printable ASCII without a backslash. Payloads are long, so it
+// takes eight bytes at a time: to add 0x60 sets the high bit from ' ' on, to add 1 beyond '~'.
+func unescaped(text []byte) bool {
+	const each, high = 0x0101010101010101, 0x8080808080808080
+	rest := text
+	for ; len(rest) >= 8; rest = rest[8:] {
+		if w := binary.LittleEndian.Uint64(rest); (w|(w+each)|^(w+0x60*each))&high != 0 {
+			return false
 		}
 	}
-	m.odd = true
-	return nil
+	return plain(view(rest)) && bytes.IndexByte(text, '\\') < 0
 }
 
 // number is an unsigned number's, which may stand in quotes.

@@ -107,3 +107,17 @@ func FuzzReadJSONAgrees(f *testing.F) {
 	d := NewDecoder()
 	f.Fuzz(func(t *testing.T, line []byte) { readJSONAgrees(t, d, line) })
 }
+
+// Any two neighbours, since a sum may carry from one into the next, in a word and behind the last.
+func TestUnescaped(t *testing.T) {
+	good := func(c byte) bool { return c >= ' ' && c <= '~' && c != '\\' }
+	for at := range 10 {
+		for pair := range 1 << 16 {
+			text, a, b := []byte("abcdefghijk"), byte(pair), byte(pair>>8)
+			text[at], text[at+1] = a, b
+			if a != '"' && b != '"' && unescaped(text) != (good(a) && good(b)) {
+				t.Fatalf("%q is misjudged", text)
+			}
+		}
+	}
+}
