@@ -29,6 +29,7 @@ var bounds = []bound{
 	{"connection-churn", 0, 16, usual, 100},
 	{"offers", 0, 1, usual, 100},
 	{"never-reads", 0, 600, 10 * time.Second, 2*limits.Unread>>20 + 200}, // twice: the collector lets garbage grow as large as what is used
+	{"never-acks", 0, 16, usual, 200},
 	{"bad-json", 0, 16, usual, 200},
 	{"bad-protobuf", 0, 16, usual, 200},
 	{"broken-hello", 0, 1, usual, 200},

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"strings"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -80,6 +81,26 @@ func neverReads(ctx context.Context, f *Field, s *Score) error {
 		err = e
 	}
 	return err
+}
+
+// neverAcks has devices fill each other's mailboxes, and come for them again and again
+// without taking anything: a hello costs them nothing, and the node a backlog.
+func neverAcks(ctx context.Context, f *Field, s *Score) error {
+	const backlog = 4 // payloads
+	n, payload := min(len(f.Attackers), 16), make([]byte, limits.Payload)
+	sent := make([]int, n)
+	return f.hold(ctx, n, s, func(ctx context.Context, i int) error {
+		return f.open(ctx, i, s, device(f, i), func(p *peer) error {
+			if sent[i] < backlog {
+				sent[i]++
+				if err := p.text(sendText(f.Attackers[(i+1)%n].Name, payload)); err != nil {
+					return err
+				}
+			}
+			breathe(ctx, 100*time.Millisecond) // within the rate of hellos
+			return nil
+		})
+	})
 }
 
 // badJSON sends what decodes badly, one kind after the other, as large as a

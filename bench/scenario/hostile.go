@@ -46,7 +46,7 @@ func (*Hostile) Doc() string {
 func (*Hostile) NeedsLimits() bool { return true }
 
 // usualAttacks are one of each kind.
-const usualAttacks = "slow-headers,slow-frame,tiny-fragments,never-reads,half-open,foreign-tokens,beyond,bad-json,send-flood,registrations,logins,device-churn"
+const usualAttacks = "slow-headers,slow-frame,tiny-fragments,never-reads,never-acks,half-open,foreign-tokens,beyond,bad-json,send-flood,registrations,logins,device-churn"
 
 // Flags of the scenario.
 func (h *Hostile) Flags(fs *flag.FlagSet) {
