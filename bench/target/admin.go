@@ -24,7 +24,7 @@ type Admin struct {
 
 // NewAdmin takes host:port, or the path of a socket file.
 func NewAdmin(address string) *Admin {
-	t := &http.Transport{}
+	t := &http.Transport{DisableCompression: true} // it would cost the node that is being timed
 	a := &Admin{"http://" + address, &http.Client{Transport: t, Timeout: 2 * time.Minute}}
 	if strings.ContainsRune(address, '/') {
 		a.base = "http://admin"
