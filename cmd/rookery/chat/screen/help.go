@@ -38,6 +38,9 @@ func help(v View) []string {
 	all := HelpRows(v.Signs)
 	first := max(0, min(v.HelpRow, len(all)-(v.Height-1)))
 	var rows []string
+	if last := first + v.Height - 2; last > first && last < len(all)-1 {
+		all[last] = "(more: PgDn)"
+	}
 	for _, r := range all[first:] {
 		rows = append(rows, string(plain.Cut(plain.Text(" "+r), v.Width)))
 	}
