@@ -24,18 +24,16 @@ import (
 // that are flipped or missing. Whoever reads HTTP may answer in its own words,
 // but always, in time, and never as if the server had failed.
 func TestHTTPFuzz(t *testing.T) {
-	f := newFuzz(t)
+	f := newMangling(t)
 	before := f.load()
-	f.checks(checks(t, 1000))
 	rapid.Check(t, func(t *rapid.T) { f.mangled(t, f.rest(t)) })
 	f.calm(before)
 }
 
 // The same for the opening handshake of a WebSocket.
 func TestHandshakeFuzz(t *testing.T) {
-	f := newFuzz(t)
+	f := newMangling(t)
 	before := f.load()
-	f.checks(checks(t, 1000))
 	rapid.Check(t, func(t *rapid.T) {
 		f.mangled(t, "GET /v1/ws HTTP/1.1\r\nHost: x\r\n"+strings.Join(handshake, "\r\n")+"\r\n"+
 			rapid.SampledFrom([]string{"", "Sec-WebSocket-Protocol: rookery.v1.json\r\n", "Authorization: Bearer x\r\n", "Sec-WebSocket-Extensions: permessage-deflate; x=\"\r\n"}).Draw(t, "more")+"\r\n")
@@ -43,9 +41,20 @@ func TestHandshakeFuzz(t *testing.T) {
 	f.calm(before)
 }
 
+var manglingChecks sync.Once // rapid's flags are those of the process
+
+// newMangling runs beside the other tests that mostly wait, when all the rest is done.
+func newMangling(t *testing.T) *fuzz {
+	t.Parallel()
+	f := newFuzz(t)
+	manglingChecks.Do(func() { f.checks(checks(t, 1000)) })
+	return f
+}
+
 // A handshake that never ends, and a WebSocket on which nothing sensible comes:
 // the server waits 10 s for either, and not for ever.
 func TestHandshakeIsNotWaitedForLong(t *testing.T) {
+	t.Parallel()
 	f := newFuzz(t)
 	before := f.load()
 	whole := "GET /v1/ws HTTP/1.1\r\nHost: x\r\n" + strings.Join(handshake, "\r\n") + "\r\n\r\n"

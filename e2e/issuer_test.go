@@ -173,6 +173,7 @@ func closed(t *testing.T, what string, err error, code websocket.StatusCode, rea
 // Accounts, devices and sessions by an outside issuer's tokens alone; its keys
 // change while the server runs, and its server fails.
 func TestOutsideIssuer(t *testing.T) {
+	t.Parallel()
 	one, two, three := newKey(t, "one"), newKey(t, "two"), newKey(t, "three")
 	i := newIssuer(t, one)
 	s := startServer(t, i.flags()...)
