@@ -99,7 +99,6 @@ const (
 	PendingLow      = 64 << 10  // below it, a connection that was above PendingHigh goes on
 	PendingHigh     = 256 << 10 // above it, a connection is not read, and is cut after SlowConsumer in which it takes less than 16 KiB
 	PendingMax      = 2 << 20   // at it, a connection is cut at once
-	Unsent          = 256 << 10 // what the kernel holds beside that, and has not sent yet (Linux)
 	Unfinished      = 64 << 20  // beginnings of messages, all connections together; the oldest lose
 	Unread          = 256 << 20 // what waits to be written, all connections together; the longest waiting lose
 	EchoMessage     = 16 << 20  // one message to the echo endpoint

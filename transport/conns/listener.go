@@ -11,7 +11,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/transport/poll"
 	"github.com/rookery-im/rookery/transport/porch"
 )
 
@@ -119,9 +118,6 @@ func (l *listener) Accept() (net.Conn, error) {
 	for {
 		conn, err := l.Listener.Accept()
 		if err == nil {
-			if err := poll.LimitUnsent(conn, limits.Unsent); err != nil {
-				l.log.Debug("the kernel's own bound holds for a connection", "err", err)
-			}
 			return fromProxy(conn, l.proxies), nil
 		}
 		select {

@@ -45,7 +45,6 @@ func (g *Gateway) becomeClosing(s *session) {
 	if s.leaving {
 		g.leavers--
 	}
-	g.spurned(s)
 	g.keepCursor(s) // the device may be back before this connection has ended
 	s.state = closing
 }

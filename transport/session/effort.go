@@ -23,10 +23,6 @@ const (
 	wasteEffort  = 4 * limits.Message // bytes that a connection counts as which ends within a message
 	lostEffort   = limits.Message     // bytes that a session counts as which ends for what it said: another will begin
 
-	// backlogEffort is the most that a backlog counts as which was written and not acked: about
-	// what buffers take of it. Beyond that the device has read, and paid with its own bandwidth.
-	backlogEffort = 4 * limits.PageBytes
-
 	// overdraft is what may have to be made up for beyond the burst, whatever was done:
 	// as much as the dearest message costs. Nobody is shut out for hours.
 	overdraft = brokenEffort * limits.Message
@@ -121,19 +117,6 @@ func (g *Gateway) Wasted(conn uint64) {
 	}
 }
 
-// spurned blames a session that ends without having acked the backlog that it was written:
-// its next hello, a few bytes, has all of that read and written again.
-func (g *Gateway) spurned(s *session) {
-	if s.paged > faultEffort && s.cursor < s.backlog {
-		g.blame(s, float64(s.paged))
-	}
-}
-
-// withheld says that a session's backlog waits until it has rested.
-func (s *session) withheld() bool {
-	return s.resting && s.busy.effort.offender && s.written < s.backlog
-}
-
 // restOn has a new session go on with what its device has not made up for.
 func (g *Gateway) restOn(s *session) {
 	a := g.allowances[owner{s.user, s.device}]
@@ -169,7 +152,6 @@ func (g *Gateway) wake() {
 			s.resting = false
 			s.busy.effort.warned = s.busy.effort.offender
 			g.readOn(s)
-			g.Drained(s.conn) // see withheld
 		case turn == nil && len(s.busy.held) == 0 && !s.leaving:
 			turn = s
 		default:

@@ -165,7 +165,7 @@ func (g *Gateway) pull(s *session) {
 	if s.bond != bound {
 		return
 	}
-	if g.conns.Pending(s.conn)+len(s.out) > g.cfg.HighWater || s.withheld() {
+	if g.conns.Pending(s.conn)+len(s.out) > g.cfg.HighWater {
 		if s.stream != lagging {
 			g.metrics.Lags.Inc()
 		}
@@ -244,7 +244,6 @@ func (g *Gateway) entry(s *session, e *storepb.Entry) {
 		g.began(s)
 	}
 	out, ok, err := frames.AppendEntry(s.out, s.enc, e, s.device)
-	size := len(out) - len(s.out)
 	if err != nil || ok {
 		g.wrote(s, out, err)
 	}
@@ -254,7 +253,6 @@ func (g *Gateway) entry(s *session, e *storepb.Entry) {
 	s.written = e.GetSeq()
 	if !s.drained {
 		s.waited++
-		s.paged = uint32(min(int(s.paged)+size, backlogEffort)) //nolint:gosec // bounded
 	}
 	if m := e.GetMessage(); m != nil {
 		s.after = max(s.after, m.GetTime())

@@ -30,7 +30,7 @@ type stream uint8
 const (
 	// pulling: a Page is under way.
 	pulling stream = iota
-	// lagging: entries wait until the connection has room or its rest is over, or stand behind a gap.
+	// lagging: entries wait until the connection has room, or stand behind a gap.
 	lagging
 	// live: entries are pushed as they come.
 	live
@@ -72,7 +72,6 @@ type session struct {
 	heartbeat time.Duration
 
 	waited  uint32 // entries written before drained
-	paged   uint32 // their bytes, up to backlogEffort
 	written uint64 // last seq written; before that, where a stream is to begin
 	cursor  uint64 // acked, as far as told
 	backlog uint64 // last seq of the mailbox when the session attached
