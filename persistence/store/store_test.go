@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -145,21 +146,17 @@ func TestEveryFileIsSynced(t *testing.T) {
 		synced = append(synced, filepath.Base(path))
 		return syncFile(path)
 	}
-	most := 0 // logs there at once
-	for round := 0; most < 2 && round < 30; round++ {
+	// How long a full log stays is up to Badger. This one, of which it knows nothing, does.
+	full := filepath.Join(dir, "00000"+memSuffix)
+	if err := os.WriteFile(full, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for round := range 3 {
 		for i := range 2000 { // several memtables
 			s.Put(key("k%d.%d", round, i), bytes.Repeat([]byte{1}, 2000+(i%5)*1000))
 		}
 		synced = nil
 		frozen(t, s)
-		seen, logs := make(map[string]bool), 0
-		for _, name := range synced {
-			seen[name] = true
-			if strings.HasSuffix(name, memSuffix) {
-				logs++
-			}
-		}
-		most = max(most, logs)
 		entries, err := os.ReadDir(dir)
 		if err != nil {
 			t.Fatal(err)
@@ -167,16 +164,13 @@ func TestEveryFileIsSynced(t *testing.T) {
 		for _, e := range entries {
 			name := e.Name()
 			// Tables that Badger makes afterwards it syncs itself.
-			if !seen[name] && !s.tables[name] && name != marksName && !strings.HasSuffix(name, tableSuffix) {
+			if !slices.Contains(synced, name) && !s.tables[name] && name != marksName && !strings.HasSuffix(name, tableSuffix) {
 				t.Errorf("round %d: %s is not synced", round, name)
 			}
 		}
 		if last := synced[len(synced)-1]; last != filepath.Base(dir) {
 			t.Errorf("round %d: %s is synced last, want the folder", round, last)
 		}
-	}
-	if most < 2 {
-		t.Error("there never was a second log, so nothing is shown")
 	}
 }
 
