@@ -35,7 +35,7 @@ func Attacks() []Attack {
 		{"offers", "MaxHeaderBytes, and no extensions", offers},
 
 		{"never-reads", "limits.PendingHigh, limits.Unread and limits.SlowConsumer", neverReads},
-		{"never-acks", "limits.PendingHigh, and the rate of hellos", neverAcks},
+		{"never-acks", "limits.Redelivery, and the rate of hellos", neverAcks},
 		{"bad-json", "limits.Message and limits.JSONDepth", flood(16, badJSON)},
 		{"bad-protobuf", "limits.Message", badProtobuf},
 		{"broken-hello", "limits.Greeting", brokenHello},

@@ -79,6 +79,13 @@ const (
 	PageBytes      = 256 << 10
 )
 
+// Bytes of entries that a device is written again, because it left them unacked.
+const (
+	Redelivery      = 128 << 10 // a second
+	RedeliveryBurst = 4 << 20
+	RedeliveryStart = 1 << 20 // of each session count; the rest comes at full speed
+)
+
 // Batches and queues of a shard.
 const (
 	BatchMutations = 4096

@@ -10,6 +10,7 @@ import (
 // reconnect would be the way around every rate.
 type allowance struct {
 	effort effort
+	again  redelivery
 
 	sends, typing, watch, signals, frames bucket
 
@@ -99,7 +100,7 @@ func (g *Gateway) forget() {
 
 // refill is how long it takes until every rate that was used up is whole.
 func (l Limits) refill() (longest time.Duration) {
-	for _, r := range []Rate{l.Sends, l.Typing, l.Watch, l.Signals, l.Frames} {
+	for _, r := range []Rate{l.Sends, l.Typing, l.Watch, l.Signals, l.Frames, redeliveryRate} {
 		longest = max(longest, time.Duration(float64(r.Burst)/r.PerSecond*float64(time.Second)))
 	}
 	perSecond, burst := l.effort()

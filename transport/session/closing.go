@@ -45,6 +45,7 @@ func (g *Gateway) becomeClosing(s *session) {
 	if s.leaving {
 		g.leavers--
 	}
+	g.keepWritten(s)
 	g.keepCursor(s) // the device may be back before this connection has ended
 	s.state = closing
 }

@@ -104,6 +104,7 @@ type Gateway struct {
 	dirty     []*session
 	patient   []patience // of sessions that have only receipts to say
 	served    int        // of them
+	paced     []*session // whose next page waits, see redelivery
 	resting   []*session // not read for a while, see effort
 	offenders int        // among them, see blame
 	undecoded int        // bytes that they keep, see putOff
@@ -303,6 +304,7 @@ func (g *Gateway) Sweep() {
 	g.forget()
 	g.arrivals.forget(g.clock())
 	g.part()
+	g.pullPaced()
 	late := g.clock() - g.cfg.Answer.Microseconds()
 	n := 0
 	for ; n < len(g.open); n++ {

@@ -13,6 +13,7 @@ type Metrics struct {
 	Delivers   prometheus.Counter
 	Faults     *prometheus.CounterVec // by code
 	Gaps       prometheus.Counter
+	Paced      prometheus.Counter
 	Lags       prometheus.Counter
 	Overdue    prometheus.Counter
 	Untaken    prometheus.Counter
@@ -58,6 +59,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		Sents:          counter("sents_total", "Sends answered with sent."),
 		Delivers:       counter("delivers_total", "Messages written to devices."),
 		Gaps:           counter("stream_gaps_total", "Pushed entries that did not follow the last one written."),
+		Paced:          counter("redelivery_waits_total", "Times that a page waited because its device keeps leaving its backlog unacked."),
 		Lags:           counter("stream_lags_total", "Sessions that stopped being pushed to because their peer does not read."),
 		Overdue:        counter("sends_overdue_total", "Connections closed because the outcome of a send was not known in time."),
 		Rests:          counter("session_rests_total", "Sessions that were not read for a while because their frames took too much effort."),

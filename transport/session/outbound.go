@@ -172,9 +172,14 @@ func (g *Gateway) pull(s *session) {
 		s.stream = lagging
 		return
 	}
+	bytes := g.pageBytes(s)
+	if bytes == 0 {
+		g.pace(s)
+		return
+	}
 	s.stream = pulling
 	err := g.users.Tell(s.user, &nodepb.Pull{
-		Origin: s.origin(), After: s.written, MaxEntries: limits.PageEntries, MaxBytes: limits.PageBytes,
+		Origin: s.origin(), After: s.written, MaxEntries: limits.PageEntries, MaxBytes: bytes,
 	})
 	if err != nil {
 		g.loosen(s)
@@ -196,6 +201,7 @@ func (g *Gateway) page(s *session, m *nodepb.Page) {
 	}
 	asked := s.stream == pulling && m.GetAfter() == s.written
 	before := s.written
+	g.countRedelivered(s, m.GetEntries())
 	for _, e := range m.GetEntries() {
 		if e.GetSeq() > s.written {
 			g.entry(s, e)

@@ -32,11 +32,13 @@ const (
 	pulling stream = iota
 	// lagging: entries wait until the connection has room, or stand behind a gap.
 	lagging
+	// paced: entries that are written again wait for their rate, see redelivery.
+	paced
 	// live: entries are pushed as they come.
 	live
 )
 
-func (s stream) String() string { return [...]string{"pulling", "lagging", "live"}[s] }
+func (s stream) String() string { return [...]string{"pulling", "lagging", "paced", "live"}[s] }
 
 // session is one connection.
 type session struct {
@@ -71,7 +73,9 @@ type session struct {
 	// heartbeat granted.
 	heartbeat time.Duration
 
-	waited  uint32 // entries written before drained
+	waited      uint32 // entries written before drained
+	redelivered uint32 // bytes of them that have counted, see redelivery
+
 	written uint64 // last seq written; before that, where a stream is to begin
 	cursor  uint64 // acked, as far as told
 	backlog uint64 // last seq of the mailbox when the session attached

@@ -1,0 +1,86 @@
+package session
+
+import (
+	"testing"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+const entryBytes = 16 << 10
+
+// visit is a session that lasts so long, for which the entries after cursor wait, up to
+// last. It says how many it was given, and acks none.
+func (s *scene) visit(cursor, last uint64, lasts time.Duration) (given uint64) {
+	s.g.Closed(7)
+	s.open()
+	s.say(`{"hello":{"token":"good"}}`)
+	s.told = nil
+	s.reply(&nodepb.Attached{Session: 5, Cursor: cursor, LastSeq: last})
+	given = s.answerPulls(last)
+	for range lasts / (100 * time.Millisecond) {
+		s.now = s.now.Add(100 * time.Millisecond)
+		s.g.Sweep()
+		given += s.answerPulls(last)
+	}
+	return given
+}
+
+func (s *scene) answerPulls(last uint64) (given uint64) {
+	body := &storepb.Entry_Message{Message: &storepb.Message{From: "bob", Peer: "bob", Payload: make([]byte, entryBytes)}}
+	for len(s.told) > 0 {
+		pull, ok := pop(&s.told).(*nodepb.Pull)
+		if !ok {
+			continue
+		}
+		upTo := min(last, pull.GetAfter()+uint64(max(1, pull.GetMaxBytes()/entryBytes)))
+		page := &nodepb.Page{Session: 5, After: pull.GetAfter(), End: upTo == last}
+		for seq := pull.GetAfter() + 1; seq <= upTo; seq++ {
+			page.Entries = append(page.Entries, &storepb.Entry{Seq: seq, Body: body})
+			given++
+		}
+		s.g.Deliver(7, page)
+		s.g.Flush()
+		s.trace = nil
+	}
+	return given
+}
+
+func TestBacklogThatIsNeverAckedIsPaced(t *testing.T) {
+	const backlog = 2 * limits.RedeliveryStart / entryBytes
+	s := newScene(t, nil)
+	for i := range 1 + limits.RedeliveryBurst/limits.RedeliveryStart {
+		if given := s.visit(0, backlog, 0); given != backlog {
+			t.Fatalf("session %d is within the burst, and was given %d of %d", i, given, backlog)
+		}
+	}
+	var given uint64
+	for range 50 {
+		given += s.visit(0, backlog, 200*time.Millisecond)
+	}
+	if want := uint64(10 * limits.Redelivery / entryBytes); given < want-2 || given > want+2 {
+		t.Errorf("%d entries in 10 s, want %d", given, want)
+	}
+	if s.g.sessions[7].resting {
+		t.Error("its acks are not read")
+	}
+	if given := s.visit(backlog, 2*backlog, 0); given != backlog {
+		t.Errorf("of entries that are new it is given %d of %d at once", given, backlog)
+	}
+	if given := s.visit(backlog, 2*backlog, (limits.RedeliveryStart/limits.Redelivery+1)*time.Second); given != backlog {
+		t.Errorf("a session that lasts is given %d of %d", given, backlog)
+	}
+}
+
+// As one does that acks by REST, or resumes a stream of events.
+func TestDeviceThatGetsOnIsNotPaced(t *testing.T) {
+	const step = limits.RedeliveryStart / entryBytes
+	s := newScene(t, nil)
+	for i := range uint64(8) {
+		if given := s.visit(i*step, (i+1)*step+1, 0); given != step+1 {
+			t.Fatalf("session %d was given %d of %d", i, given, step+1)
+		}
+	}
+}
