@@ -172,14 +172,9 @@ func (g *Gateway) pull(s *session) {
 		s.stream = lagging
 		return
 	}
-	bytes := g.pageBytes(s)
-	if bytes == 0 {
-		g.pace(s)
-		return
-	}
 	s.stream = pulling
 	err := g.users.Tell(s.user, &nodepb.Pull{
-		Origin: s.origin(), After: s.written, MaxEntries: limits.PageEntries, MaxBytes: bytes,
+		Origin: s.origin(), After: s.written, MaxEntries: limits.PageEntries, MaxBytes: g.pageBytes(s),
 	})
 	if err != nil {
 		g.loosen(s)
@@ -196,12 +191,11 @@ func (g *Gateway) Drained(conn uint64) {
 // page takes entries that were asked for: all that follow a seq. After a change
 // of leaders there may be two under way, of which the first to come may say less.
 func (g *Gateway) page(s *session, m *nodepb.Page) {
-	if m.GetSession() != s.number || s.bond != bound || m.GetAfter() > s.written {
+	if m.GetSession() != s.number || s.bond != bound || m.GetAfter() > s.written || !g.mayWrite(s, m.GetEntries()) {
 		return
 	}
 	asked := s.stream == pulling && m.GetAfter() == s.written
 	before := s.written
-	g.countRedelivered(s, m.GetEntries())
 	for _, e := range m.GetEntries() {
 		if e.GetSeq() > s.written {
 			g.entry(s, e)

@@ -17,13 +17,13 @@ const slowPage = limits.Redelivery / 8
 
 // redelivery is what a device's allowance knows of entries that are written again.
 type redelivery struct {
-	upTo  uint64 // highest seq written to a session that left its backlog unacked
+	upTo  uint64 // highest seq written to a session that left it unacked
 	bytes bucket // overdrawn by a page at most
 }
 
-// keepWritten of a session that ends, where the next one will be written its backlog again.
+// keepWritten of a session that ends, where the next one may be written some of that again.
 func (g *Gateway) keepWritten(s *session) {
-	if s.cursor < min(s.written, s.backlog) {
+	if s.cursor < s.written {
 		a := g.allow(s)
 		a.again.upTo = max(a.again.upTo, s.written)
 		g.leave(a)
@@ -39,31 +39,41 @@ func (g *Gateway) redelivering(s *session) *redelivery {
 	return &a.again
 }
 
-// pageBytes is how much the session may ask for now; 0 where it has to wait.
-func (g *Gateway) pageBytes(s *session) uint32 {
-	switch r := g.redelivering(s); {
-	case r == nil:
-		return limits.PageBytes
-	case r.bytes.take(g.clock(), 0, redeliveryRate) > 0:
-		return 0
-	default:
-		return uint32(min(max(limits.RedeliveryBurst-r.bytes.taken, slowPage), limits.PageBytes))
-	}
+// left is how many bytes may be written again now; below 0 where it is overdrawn.
+func (r *redelivery) left(clock int64) float64 {
+	r.bytes.take(clock, 0, redeliveryRate)
+	return limits.RedeliveryBurst - r.bytes.taken
 }
 
-// countRedelivered counts those of a page's entries that an earlier session was written.
-func (g *Gateway) countRedelivered(s *session, entries []*storepb.Entry) {
+// pageBytes is how much the session may ask for. It always may ask: its first Pull is
+// what makes it its device's session.
+func (g *Gateway) pageBytes(s *session) uint32 {
+	if r := g.redelivering(s); r != nil {
+		return uint32(min(max(r.left(g.clock()), slowPage), limits.PageBytes))
+	}
+	return limits.PageBytes
+}
+
+// mayWrite says whether a page is written now, and counts it then. If not, it is asked for again.
+func (g *Gateway) mayWrite(s *session, entries []*storepb.Entry) bool {
 	r := g.redelivering(s)
 	if r == nil {
-		return
+		return true
 	}
+	size := 0
 	for _, e := range entries {
 		if s.written < e.GetSeq() && e.GetSeq() <= r.upTo {
-			size := min(uint32(e.SizeVT()), limits.RedeliveryStart-s.redelivered) //nolint:gosec // a message at most
-			s.redelivered += size
-			r.bytes.taken += float64(size)
+			size += e.SizeVT()
 		}
 	}
+	if size > 0 && r.left(g.clock()) < 0 {
+		g.pace(s)
+		return false
+	}
+	counts := min(uint32(size), limits.RedeliveryStart-s.redelivered) //nolint:gosec // a page
+	s.redelivered += counts
+	r.bytes.taken += float64(counts)
+	return true
 }
 
 // pace has a session wait for the next sweep.
@@ -81,7 +91,7 @@ func (g *Gateway) pullPaced() {
 	g.paced = nil
 	for _, s := range waiting {
 		if s.state == attached && s.stream == paced {
-			s.stream = lagging
+			s.stream = lagging // where it is adrift, until it is attached again
 			g.pull(s)
 		}
 	}

@@ -13,22 +13,26 @@ const entryBytes = 16 << 10
 
 // visit is a session that lasts so long, for which the entries after cursor wait, up to
 // last. It says how many it was given, and acks none.
-func (s *scene) visit(cursor, last uint64, lasts time.Duration) (given uint64) {
+func (s *scene) visit(cursor, last uint64, lasts time.Duration) uint64 {
 	s.g.Closed(7)
 	s.open()
 	s.say(`{"hello":{"token":"good"}}`)
 	s.told = nil
 	s.reply(&nodepb.Attached{Session: 5, Cursor: cursor, LastSeq: last})
-	given = s.answerPulls(last)
+	if len(s.told) == 0 {
+		s.t.Fatal("without a Pull it never becomes its device's session")
+	}
+	s.answerPulls(last)
 	for range lasts / (100 * time.Millisecond) {
 		s.now = s.now.Add(100 * time.Millisecond)
 		s.g.Sweep()
-		given += s.answerPulls(last)
+		s.g.Flush()
+		s.answerPulls(last)
 	}
-	return given
+	return s.g.find(7).written - cursor
 }
 
-func (s *scene) answerPulls(last uint64) (given uint64) {
+func (s *scene) answerPulls(last uint64) {
 	body := &storepb.Entry_Message{Message: &storepb.Message{From: "bob", Peer: "bob", Payload: make([]byte, entryBytes)}}
 	for len(s.told) > 0 {
 		pull, ok := pop(&s.told).(*nodepb.Pull)
@@ -39,13 +43,11 @@ func (s *scene) answerPulls(last uint64) (given uint64) {
 		page := &nodepb.Page{Session: 5, After: pull.GetAfter(), End: upTo == last}
 		for seq := pull.GetAfter() + 1; seq <= upTo; seq++ {
 			page.Entries = append(page.Entries, &storepb.Entry{Seq: seq, Body: body})
-			given++
 		}
 		s.g.Deliver(7, page)
 		s.g.Flush()
 		s.trace = nil
 	}
-	return given
 }
 
 func TestBacklogThatIsNeverAckedIsPaced(t *testing.T) {
@@ -76,11 +78,27 @@ func TestBacklogThatIsNeverAckedIsPaced(t *testing.T) {
 
 // As one does that acks by REST, or resumes a stream of events.
 func TestDeviceThatGetsOnIsNotPaced(t *testing.T) {
-	const step = limits.RedeliveryStart / entryBytes
+	const step = limits.PageBytes / entryBytes
 	s := newScene(t, nil)
-	for i := range uint64(8) {
+	for i := range uint64(24) {
 		if given := s.visit(i*step, (i+1)*step+1, 0); given != step+1 {
 			t.Fatalf("session %d was given %d of %d", i, given, step+1)
 		}
+	}
+}
+
+func TestWhatWasWrittenIsKeptForAWhile(t *testing.T) {
+	s := newScene(t, nil)
+	s.visit(0, 3, 5*time.Second) // in which it falls asleep
+	s.g.Closed(7)
+	const refill = limits.RedeliveryBurst / limits.Redelivery * time.Second
+	s.now = s.now.Add(refill - time.Second)
+	s.g.Sweep()
+	if a := s.g.allowances[owner{"alice", 1}]; a == nil || a.again.upTo != 3 {
+		t.Errorf("before its rate is whole: %+v", a)
+	}
+	s.now = s.now.Add(refillMax)
+	if s.g.Sweep(); len(s.g.allowances) > 0 {
+		t.Error("it is never forgotten")
 	}
 }
