@@ -169,6 +169,7 @@ const (
 	LogWrite     = 512 << 20 // one append
 	LogTail      = 16 << 20  // newest entries kept in memory, all groups
 	LogGroupTail = 4 << 20   // the same, one group
+	LogLoneTail  = 16        // entries of that before the last append, where the group has no other replica
 )
 
 // Links between nodes, each direction of a pair.

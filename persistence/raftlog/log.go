@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/rookery-im/rookery/internal/limits"
 )
 
 // Update is what one group appends in a round, as raft's Ready gives it.
@@ -170,6 +172,10 @@ func (l *Log) apply(g *Group, u *Update, at position) {
 	g.beginEntries(u.Entries[0].GetIndex(), at)
 	for _, e := range u.Entries {
 		g.addTerm(e.GetTerm())
+	}
+	if len(g.tail) > limits.LogLoneTail && !g.shared() {
+		g.evict(0) // nobody asks for them again, and the collector would mark each
+		g.tail = make([]*raftpb.Entry, 0, limits.LogLoneTail+1)
 	}
 	g.addTail(u.Entries)
 	if g.tailBytes > l.cfg.GroupTailBytes {

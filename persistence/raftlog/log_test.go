@@ -270,6 +270,23 @@ func TestTailBounded(t *testing.T) {
 	}
 }
 
+// Entries are kept in memory for followers; a group without any keeps few.
+func TestTailOfALoneGroup(t *testing.T) {
+	tail := func(voters ...uint64) int {
+		l := mustOpen(t, raftlog.Config{Dir: t.TempDir(), SegmentBytes: 1 << 20})
+		defer l.Close()
+		must(t, l.SaveCheckpoints([]raftlog.Checkpoint{{Group: 1, ConfState: &raftpb.ConfState{Voters: voters}}}))
+		for i := uint64(1); i <= 300; i++ {
+			must(t, l.Append([]raftlog.Update{{Group: 1, Entries: entries(1, i, i, 1)}}))
+		}
+		wantEntries(t, l.Group(1), entries(1, 1, 300, 1))
+		return l.Stats().Tail
+	}
+	if lone, shared := tail(1), tail(1, 2, 3); lone == 0 || lone > shared/8 {
+		t.Errorf("%d bytes alone, %d with others", lone, shared)
+	}
+}
+
 // An update larger than a segment gets one of its own size.
 func TestLargeUpdate(t *testing.T) {
 	cfg := raftlog.Config{Dir: t.TempDir(), SegmentBytes: 4 << 10}
