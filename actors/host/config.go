@@ -112,8 +112,8 @@ type Config struct {
 	Now func() uint64
 	// Silent, where set, says of a connection that the node that it is on is not heard.
 	Silent func(conn uint64) bool
-	// Expiry is the time up to which entries may be expired, 0 while the clock
-	// is not trusted. Default: Now.
+	// Expiry is the time up to which entries may be expired, no later than Now; 0 while
+	// the clock is not trusted. Default: Now.
 	Expiry func() uint64
 	// Fail is told once that the store is broken; the process should end.
 	Fail func(error)

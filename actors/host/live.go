@@ -164,7 +164,7 @@ func (s *Shard) step(l *live, in any) {
 	if s.failed != nil {
 		return
 	}
-	now, expiry := s.cfg.Now(), s.cfg.Expiry()
+	now := s.cfg.Now()
 	l.used, l.input = now, in
 	l.talks = l.talks || !visits(in)
 	if l.core == nil {
@@ -173,11 +173,13 @@ func (s *Shard) step(l *live, in any) {
 			return
 		}
 	}
-	if l.late != nil && (due(l.core, now, expiry) || !passes(in)) {
+	due := s.due(l.core, now)
+	if l.late != nil && (due || !passes(in)) {
 		s.takeIn(l, now)
+		due = s.due(l.core, now)
 	}
-	if due(l.core, now, expiry) {
-		s.turn(l, user.Tick{Expiry: expiry}, now)
+	if due {
+		s.turn(l, user.Tick{Expiry: s.cfg.Expiry()}, now)
 	}
 	switch in.(type) {
 	case user.Tick, settleAck:

@@ -57,7 +57,7 @@ func (s *Shard) expired(n uint32, now uint64) {
 	}
 	l.used = min(l.used, now) // else the clock was set back
 	if l.core != nil && l.state == running {
-		if due(l.core, now, s.cfg.Expiry()) {
+		if s.due(l.core, now) {
 			if err := s.Tell(l.id, user.Tick{}); err == nil && s.lives[l.slot] == l {
 				s.armAfter(l, now)
 				return
@@ -72,9 +72,9 @@ func (s *Shard) expired(n uint32, now uint64) {
 
 // due says whether a tick is. What expires waits for a clock that is trusted; what the
 // core owes since the outbox was full does not.
-func due(core Core, now, expiry uint64) bool {
+func (s *Shard) due(core Core, now uint64) bool {
 	d := core.Deadline()
-	return d != 0 && (d <= expiry || d <= now && !core.Idle())
+	return d != 0 && d <= now && (!core.Idle() || d <= s.cfg.Expiry())
 }
 
 // arm the timer of a live actor: for its deadline, or to see whether it idles.

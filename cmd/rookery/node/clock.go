@@ -98,7 +98,7 @@ func (c *clock) look() (r reading, l *line, leapt time.Duration) {
 	}
 	drift := r.wall.Sub(l.from.wall) - (r.steady - l.from.steady)
 	leaping := drift > leap || drift < -leap
-	if c.leaping.Swap(leaping) != leaping {
+	if c.leaping.Load() != leaping && c.leaping.Swap(leaping) != leaping { // to swap alone waits for all stores
 		if leaping {
 			c.log.Error("the wall clock leapt; nothing expires by that until it is back, or is accepted as it is (POST /v1/clock:accept)", "by", drift)
 		} else {
