@@ -7,7 +7,6 @@
 package ident
 
 import (
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"strings"
@@ -108,10 +107,11 @@ func AppendMessageID(dst, id []byte) []byte {
 	if len(id) != MessageIDLen {
 		return dst
 	}
-	dst = hex.AppendEncode(dst, id[:4])
-	for _, part := range [][2]int{{4, 6}, {6, 8}, {8, 10}, {10, 16}} {
-		dst = append(dst, '-')
-		dst = hex.AppendEncode(dst, id[part[0]:part[1]])
+	const digits = "0123456789abcdef"
+	dst = append(dst, "00000000-0000-0000-0000-000000000000"...)
+	text := (*[MessageIDText]byte)(dst[len(dst)-MessageIDText:])
+	for i, at := range [MessageIDLen]uint8{0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34} {
+		text[at], text[at+1] = digits[id[i]>>4], digits[id[i]&15]
 	}
 	return dst
 }

@@ -1,6 +1,8 @@
 package frames
 
 import (
+	"encoding/binary"
+
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/rookery-im/rookery/internal/ident"
@@ -190,14 +192,14 @@ func sizeBytes(n int) int {
 }
 
 func appendHead(dst []byte, field protowire.Number, n int) []byte {
-	return protowire.AppendVarint(protowire.AppendTag(dst, field, protowire.BytesType), uint64(n))
+	return binary.AppendUvarint(append(dst, byte(field)<<3|byte(protowire.BytesType)), uint64(n))
 }
 
 func appendVarint(dst []byte, field protowire.Number, v uint64) []byte {
 	if v == 0 {
 		return dst
 	}
-	return protowire.AppendVarint(protowire.AppendTag(dst, field, protowire.VarintType), v)
+	return binary.AppendUvarint(append(dst, byte(field)<<3|byte(protowire.VarintType)), v)
 }
 
 func appendString(dst []byte, field protowire.Number, s string) []byte {
