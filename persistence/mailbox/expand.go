@@ -278,7 +278,7 @@ func (x *Expander) progress(b []byte) {
 			}
 		case progressDeleted:
 			for list := f.body; len(list) > 0; {
-				seq, size := uvarint(list)
+				seq, size := binary.Uvarint(list)
 				list = list[size:]
 				x.w.Delete(x.u64(Entry, seq))
 			}

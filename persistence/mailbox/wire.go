@@ -97,7 +97,7 @@ const (
 
 // check the field that b begins with, behind its tag.
 func (r *rule) check(wire byte, b []byte) (rest []byte, err error) {
-	n, size := uvarint(b)
+	n, size := binary.Uvarint(b)
 	if size <= 0 {
 		return nil, errMalformed
 	}
@@ -126,7 +126,7 @@ func (r *rule) check(wire byte, b []byte) (rest []byte, err error) {
 		}
 	case packed:
 		for len(body) > 0 && err == nil {
-			if _, size := uvarint(body); size > 0 {
+			if _, size := binary.Uvarint(body); size > 0 {
 				body = body[size:]
 			} else {
 				err = errMalformed
@@ -134,14 +134,6 @@ func (r *rule) check(wire byte, b []byte) (rest []byte, err error) {
 		}
 	}
 	return rest, err
-}
-
-// uvarint is binary.Uvarint, which is not inlined for the most frequent case.
-func uvarint(b []byte) (n uint64, size int) {
-	if len(b) > 0 && b[0] < 0x80 {
-		return uint64(b[0]), 1
-	}
-	return binary.Uvarint(b)
 }
 
 // field is one field of a checked message.
@@ -155,7 +147,7 @@ type field struct {
 func take(b []byte) (f field, rest []byte) {
 	f.num = b[0] >> 3
 	bytes := b[0]&7 == wireBytes
-	n, size := uvarint(b[1:])
+	n, size := binary.Uvarint(b[1:])
 	b = b[1+size:]
 	if !bytes {
 		f.n = n
