@@ -12,8 +12,9 @@ package slab
 
 import "github.com/rookery-im/rookery/internal/invariant"
 
-// pageLen is small enough that the last page of each of many slabs is no waste.
-const pageLen = 64
+// pageLen is small enough that the last page of each of many slabs is little waste, and
+// no smaller: the collector follows the pointer to every page.
+const pageLen = 256
 
 // Source is where slabs of one kind of record have their pages from, cut from
 // pieces of memory that the heap keeps apart. A page made by itself lies in a span
@@ -23,7 +24,7 @@ const pageLen = 64
 type Source[T any] struct{ rest [][pageLen]T }
 
 // pieceLen pages are more than the heap puts into one span with others.
-const pieceLen = 16
+const pieceLen = 4
 
 func (s *Source[T]) page() *[pageLen]T {
 	if len(s.rest) == 0 {
