@@ -23,7 +23,7 @@ type redelivery struct {
 
 // keepWritten of a session that ends, where the next one may be written some of that again.
 func (g *Gateway) keepWritten(s *session) {
-	if s.cursor < s.written {
+	if s.state == attached && s.cursor < s.written {
 		a := g.allow(s)
 		a.again.upTo = max(a.again.upTo, s.written)
 		g.leave(a)
@@ -76,7 +76,7 @@ func (g *Gateway) mayWrite(s *session, entries []*storepb.Entry) bool {
 	return true
 }
 
-// pace has a session wait for the next sweep.
+// pace has a session wait for a later sweep.
 func (g *Gateway) pace(s *session) {
 	if s.stream != paced {
 		s.stream = paced
@@ -85,12 +85,16 @@ func (g *Gateway) pace(s *session) {
 	}
 }
 
-// pullPaced has the sessions that wait try again.
+// pullPaced has the sessions that have waited enough ask again.
 func (g *Gateway) pullPaced() {
 	waiting := g.paced
 	g.paced = nil
 	for _, s := range waiting {
-		if s.state == attached && s.stream == paced {
+		switch r := g.redelivering(s); {
+		case s.state != attached || s.stream != paced:
+		case r != nil && r.left(g.clock()) < 0:
+			g.paced = append(g.paced, s)
+		default:
 			s.stream = lagging // where it is adrift, until it is attached again
 			g.pull(s)
 		}

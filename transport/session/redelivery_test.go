@@ -102,3 +102,15 @@ func TestWhatWasWrittenIsKeptForAWhile(t *testing.T) {
 		t.Error("it is never forgotten")
 	}
 }
+
+// Where a stream is to begin is the client's word until it is attached.
+func TestRefusedStreamWasWrittenNothing(t *testing.T) {
+	s := newScene(t, nil)
+	s.open()
+	s.say(`{"hello":{"token":"good"}}`)
+	s.g.find(7).written = 999
+	s.g.Closed(7)
+	if a := s.g.allowances[owner{"alice", 1}]; a != nil && a.again.upTo != 0 {
+		t.Errorf("entries up to %d count as written", a.again.upTo)
+	}
+}
