@@ -12,9 +12,8 @@ package slab
 
 import "github.com/rookery-im/rookery/internal/invariant"
 
-// pageLen is small enough that the last page of each of many slabs is little waste, and
-// no smaller: the collector follows the pointer to every page.
-const pageLen = 256
+// pageLen is small enough that the last page of each of many slabs is no waste.
+const pageLen = 64
 
 // Source is where slabs of one kind of record have their pages from, cut from
 // pieces of memory that the heap keeps apart. A page made by itself lies in a span
@@ -24,7 +23,7 @@ const pageLen = 256
 type Source[T any] struct{ rest [][pageLen]T }
 
 // pieceLen pages are more than the heap puts into one span with others.
-const pieceLen = 4
+const pieceLen = 16
 
 func (s *Source[T]) page() *[pageLen]T {
 	if len(s.rest) == 0 {
