@@ -87,7 +87,7 @@ func (f *Frozen) write(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", ErrBroken, s.broken)
 	}
 	// Twice: the rows themselves, and the tables made of them.
-	if err := s.room(2 * int64(f.rows.bytes)); err != nil {
+	if err := s.room(2 * int64(f.rows.bytes+rowOverhead/2*f.rows.rows)); err != nil {
 		return err
 	}
 	// A version of its own for each try: the same row may have another value
@@ -140,8 +140,8 @@ func (f *Frozen) writeRows(ctx context.Context) error {
 		}
 		return err == nil
 	}
-	f.rows.each(func(key []byte, r *row) bool {
-		c.add(key, r)
+	f.rows.each(func(key []byte, r row) bool {
+		c.add(key, r.value, r.state)
 		if c.bytes < size {
 			return true
 		}
@@ -206,14 +206,19 @@ type chunk struct {
 
 // named is a row with its key in a chunk.
 type named struct {
-	*row
-	end int // of the key in names
+	value []byte
+	state state
+	end   int // of the key in names
 }
 
-func (c *chunk) add(key []byte, r *row) {
+// rowOverhead is about what Badger adds to a row: its version, seal and lengths, and a node of its memtable.
+const rowOverhead = 96
+
+// add a row whose value stays as it is until the chunk is written.
+func (c *chunk) add(key, value []byte, as state) {
 	c.names = append(c.names, key...)
-	c.rows = append(c.rows, named{r, len(c.names)})
-	c.bytes += len(key) + r.cost()
+	c.rows = append(c.rows, named{value, as, len(c.names)})
+	c.bytes += len(key) + len(value) + rowOverhead
 }
 
 func (c *chunk) write(ts uint64) error {
@@ -232,7 +237,7 @@ func (c *chunk) write(ts uint64) error {
 			continue
 		}
 		at := len(arena)
-		arena = seal(arena, key, r.value())
+		arena = seal(arena, key, r.value)
 		if err := wb.SetEntry(badger.NewEntry(key, arena[at:len(arena):len(arena)])); err != nil {
 			return fmt.Errorf("put: %w", err)
 		}

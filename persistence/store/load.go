@@ -37,8 +37,7 @@ func (l *Load) Write(ctx context.Context, rows []Row) error {
 		if len(r.Key) == 0 || len(r.Key) > maxKey || len(r.Value) > s.cfg.maxValue() {
 			return fmt.Errorf("store: load: a row of %d and %d bytes", len(r.Key), len(r.Value))
 		}
-		row := newRow(r.Key, r.Value, kept)
-		c.add(r.Key, &row)
+		c.add(r.Key, r.Value, kept)
 		if c.bytes < s.cfg.ChunkBytes {
 			continue
 		}
@@ -113,8 +112,7 @@ func (s *Store) Erase(ctx context.Context, prefix []byte) error {
 	for {
 		c := chunk{s: s}
 		s.keys(prefix, from, func(key []byte) (next []byte, more bool) {
-			row := newRow(key, nil, dead)
-			c.add(key, &row)
+			c.add(key, nil, dead)
 			from = bytes.Clone(key)
 			return nil, len(c.rows) < eraseRows
 		})

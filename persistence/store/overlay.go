@@ -10,11 +10,8 @@ import (
 	"github.com/rookery-im/rookery/internal/invariant"
 )
 
-// What a row and a bucket cost in memory besides the row's data.
-const (
-	rowOverhead    = 64
-	bucketOverhead = 320
-)
+// bucketOverhead is what a bucket costs in memory besides its leaves' own.
+const bucketOverhead = 240
 
 // overlay is one generation of rows. Rows are found through a map of buckets,
 // by the part of the key that Config.Split gives (a mailbox's rows), and ordered
@@ -43,7 +40,7 @@ func (o *overlay) begin(prefix []byte) *bucket {
 	if b == nil {
 		invariant.Check(len(o.buckets) == 0 || len(prefix) > 0 && o.buckets[""] == nil,
 			"store: Split gives nothing for some keys, such as %x", prefix)
-		b = newBucket(string(prefix))
+		b = newBucket(prefix)
 		o.buckets[b.prefix] = b
 		o.index.Set(b.prefix, b)
 		o.bytes += bucketOverhead
@@ -52,13 +49,15 @@ func (o *overlay) begin(prefix []byte) *bucket {
 	return b
 }
 
-// get returns the row of a key, or nil; valid until the next change.
-func (o *overlay) get(key []byte) *row {
+// get returns the row of a key.
+func (o *overlay) get(key []byte) (row, bool) {
 	n := o.split(key)
 	if b := o.buckets[view(key[:n])]; b != nil {
-		return b.find(key[n:])
+		if p, ok := b.find(key[n:]); ok {
+			return b.at(p)
+		}
 	}
-	return nil
+	return row{}, false
 }
 
 // put stores a value. Whether its key is fresh is what the first put of this
@@ -66,46 +65,49 @@ func (o *overlay) get(key []byte) *row {
 func (o *overlay) put(key, value []byte, as state) {
 	n := o.split(key)
 	b := o.begin(key[:n])
-	r := b.find(key[n:])
-	if r == nil {
-		o.insert(b, newRow(key[n:], value, as))
+	if p, ok := b.find(key[n:]); ok {
+		o.replace(b, p, row{key[n:], value, joined(b.state(p), as)})
 		return
 	}
-	if r.state != as && r.state != fresh {
-		r.state = kept
-	}
-	o.overwrite(r, value)
+	o.insert(b, row{key[n:], value, as})
 }
 
 func (o *overlay) insert(b *bucket, r row) {
-	b.insert(r)
-	o.bytes += r.cost()
+	o.bytes += b.insert(r)
 	o.rows++
 }
 
-func (o *overlay) overwrite(r *row, value []byte) {
-	o.bytes -= r.cost()
-	r.set(value)
-	o.bytes += r.cost()
+// replace the row at a place by one whose bytes are not this overlay's.
+func (o *overlay) replace(b *bucket, p place, r row) {
+	if !b.leaves[p.leaf].overwrite(p.row, r) {
+		o.remove(b, p)
+		o.insert(b, r)
+	}
+}
+
+func (o *overlay) remove(b *bucket, p place) {
+	o.bytes += b.remove(p)
+	o.rows--
 }
 
 // delete a row. One that is fresh leaves nothing; any other leaves a tombstone,
 // but one that is not there does so only if asked to.
 func (o *overlay) delete(key []byte, absent absence) (elided bool) {
-	if absent == forget && o.get(key) == nil {
-		return false
+	if absent == forget {
+		if _, ok := o.get(key); !ok {
+			return false
+		}
 	}
 	n := o.split(key)
 	b := o.begin(key[:n])
-	switch r := b.find(key[n:]); {
-	case r == nil:
-		o.insert(b, newRow(key[n:], nil, dead))
-	case r.state == fresh:
-		o.remove(b, r)
+	switch p, ok := b.find(key[n:]); {
+	case !ok:
+		o.insert(b, row{suffix: key[n:], state: dead})
+	case b.state(p) == fresh:
+		o.remove(b, p)
 		return true
 	default:
-		r.state = dead
-		o.overwrite(r, nil)
+		o.replace(b, p, row{suffix: key[n:], state: dead})
 	}
 	return false
 }
@@ -118,15 +120,9 @@ const (
 	forget                // none does
 )
 
-func (o *overlay) remove(b *bucket, r *row) {
-	o.bytes -= r.cost()
-	o.rows--
-	b.remove(r.suffix())
-}
-
 // each calls fn for every row, ascending, until it returns false. The key is
 // valid during the call only.
-func (o *overlay) each(fn func(key []byte, r *row) bool) {
+func (o *overlay) each(fn func(key []byte, r row) bool) {
 	var c cursor
 	for c.seek(o, nil, nil); c.ok; c.next() {
 		if !fn(c.key, c.row) {
@@ -139,13 +135,13 @@ func (o *overlay) each(fn func(key []byte, r *row) bool) {
 // smaller one moves.
 func (o *overlay) join(newer *overlay) *overlay {
 	if newer.rows <= o.rows {
-		newer.each(func(key []byte, r *row) bool {
+		newer.each(func(key []byte, r row) bool {
 			o.lay(key, r)
 			return true
 		})
 		return o
 	}
-	o.each(func(key []byte, r *row) bool {
+	o.each(func(key []byte, r row) bool {
 		newer.slip(key, r)
 		return true
 	})
@@ -153,33 +149,24 @@ func (o *overlay) join(newer *overlay) *overlay {
 }
 
 // lay puts a row of a newer generation over this one's.
-func (o *overlay) lay(key []byte, over *row) {
-	n := o.split(key)
-	b := o.begin(key[:n])
-	old := b.find(key[n:])
-	switch {
-	case old == nil:
-		o.insert(b, newRow(key[n:], over.value(), over.state))
-	case over.state == dead && old.state == fresh:
-		o.remove(b, old)
-	default:
-		old.state = joined(old.state, over.state)
-		o.overwrite(old, over.value())
+func (o *overlay) lay(key []byte, over row) {
+	if over.state == dead {
+		o.delete(key, bury)
+		return
 	}
+	o.put(key, over.value, over.state)
 }
 
 // slip puts a row of an older generation under this one's.
-func (o *overlay) slip(key []byte, under *row) {
-	n := o.split(key)
-	b := o.begin(key[:n])
-	over := b.find(key[n:])
-	switch {
-	case over == nil:
-		o.insert(b, newRow(key[n:], under.value(), under.state))
-	case over.state == dead && under.state == fresh:
-		o.remove(b, over)
+func (o *overlay) slip(key []byte, under row) {
+	b := o.begin(key[:o.split(key)])
+	switch p, ok := b.find(under.suffix); {
+	case !ok:
+		o.insert(b, under)
+	case b.state(p) == dead && under.state == fresh:
+		o.remove(b, p)
 	default:
-		over.state = joined(under.state, over.state)
+		b.leaves[p.leaf].slots[p.row].state = joined(under.state, b.state(p))
 	}
 }
 
@@ -198,12 +185,15 @@ func joined(older, newer state) state {
 
 // doubt forgets which keys were fresh: some may be below by now.
 func (o *overlay) doubt() {
-	o.each(func(_ []byte, r *row) bool {
-		if r.state == fresh {
-			r.state = kept
+	for _, b := range o.buckets {
+		for _, l := range b.leaves {
+			for i, s := range l.slots[:l.rows] {
+				if s.state == fresh {
+					l.slots[i].state = kept
+				}
+			}
 		}
-		return true
-	})
+	}
 }
 
 // cursor stands at a row of an overlay, or past the last with the prefix.
@@ -214,8 +204,9 @@ type cursor struct {
 	single  bool // the prefix is within one bucket
 	prefix  []byte
 	key     []byte // of the cursor's own
-	row     *row
-	ok      bool
+	row     row
+	within  bool // the bucket: there is a row
+	ok      bool // and it has the prefix
 }
 
 // seek goes to the first row from from on; from begins with prefix or is after
@@ -234,7 +225,7 @@ func (c *cursor) seek(o *overlay, prefix, from []byte) {
 	// The bucket that from is in, or the one after.
 	n = min(o.split(from), len(from))
 	for ok := c.buckets.Seek(string(from[:n])); ok; ok = c.buckets.Next() {
-		if c.enter(c.buckets.Value(), from); c.row != nil {
+		if c.enter(c.buckets.Value(), from); c.within {
 			return
 		}
 	}
@@ -257,16 +248,16 @@ func (c *cursor) next() {
 	c.place.row++
 	c.place = c.bucket.settle(c.place)
 	c.take()
-	for c.row == nil && !c.single && c.buckets.Next() {
+	for !c.within && !c.single && c.buckets.Next() {
 		c.enter(c.buckets.Value(), nil)
 	}
 }
 
 // take the row where the cursor stands, if any.
 func (c *cursor) take() {
-	c.row, c.ok = c.bucket.at(c.place), false
-	if c.row != nil {
-		c.key = append(c.key[:len(c.bucket.prefix)], c.row.suffix()...)
+	c.ok = false
+	if c.row, c.within = c.bucket.at(c.place); c.within {
+		c.key = append(c.key[:len(c.bucket.prefix)], c.row.suffix...)
 		c.ok = bytes.HasPrefix(c.key, c.prefix)
 	}
 }

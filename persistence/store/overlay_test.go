@@ -1,7 +1,6 @@
 package store
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
 	"slices"
@@ -40,8 +39,8 @@ func TestOverlayIsAnOrderedMap(t *testing.T) {
 					change(o, model, fmt.Sprintf("bb%04d", i*step%1024), "v", fresh)
 				}
 				key := rapid.OneOf(rapid.StringMatching(`[abc]{2}[abc]{0,3}`), rapid.StringMatching(`bb0[0-9]{3}`), rapid.StringMatching(`[abc]{2}longer-than-a-head-[abc]`))
-				for range rapid.IntRange(0, 60).Draw(r, "changes") {
-					value := strings.Repeat("x", rapid.SampledFrom([]int{0, 1, 9, 300}).Draw(r, "size"))
+				for range rapid.IntRange(0, 120).Draw(r, "changes") {
+					value := strings.Repeat(rapid.StringMatching(`[x-z]`).Draw(r, "letter"), rapid.SampledFrom([]int{0, 1, 9, 40, 300, leafBytes / 3, leafBytes, 5 * leafBytes}).Draw(r, "size"))
 					as := state(rapid.IntRange(0, 4).Draw(r, "what"))
 					change(o, model, key.Draw(r, "key"), value, as)
 				}
@@ -88,13 +87,13 @@ func compareOverlay(r *rapid.T, o *overlay, model map[string]held, prefix, from 
 	var got, want []string
 	var c cursor
 	for c.seek(o, []byte(prefix), []byte(from)); c.ok; c.next() {
-		got = append(got, fmt.Sprintf("%s=%s %v", c.key, c.row.value(), c.row.state))
+		got = append(got, fmt.Sprintf("%s=%s %v", c.key, c.row.value, c.row.state))
 	}
 	for _, k := range slices.Sorted(maps.Keys(model)) {
 		if strings.HasPrefix(k, prefix) && k >= from {
 			want = append(want, fmt.Sprintf("%s=%s %v", k, model[k].value, model[k].state))
 		}
-		if row := o.get([]byte(k)); row == nil || string(row.value()) != model[k].value || row.state != model[k].state {
+		if row, ok := o.get([]byte(k)); !ok || string(row.value) != model[k].value || row.state != model[k].state {
 			r.Fatalf("%s is %+v, want %v", k, row, model[k])
 		}
 	}
@@ -102,14 +101,13 @@ func compareOverlay(r *rapid.T, o *overlay, model map[string]held, prefix, from 
 		r.Fatalf("prefix %q from %q: %v, want %v", prefix, from, got, want)
 	}
 	size, rows := len(o.buckets)*bucketOverhead, 0
-	o.each(func(_ []byte, row *row) bool {
-		size += cap(row.data) + rowOverhead
-		rows++
-		if cap(row.data) > 2*len(row.data)+rowOverhead {
-			r.Fatalf("a row of %d bytes has %d", len(row.data), cap(row.data))
+	for _, b := range o.buckets {
+		for _, l := range b.leaves {
+			size += l.bytes()
+			rows += int(l.rows)
+			checkLeaf(r, &l)
 		}
-		return true
-	})
+	}
 	if o.bytes != size || o.rows != len(model) || rows != len(model) {
 		r.Fatalf("%d bytes in %d rows, want %d in %d; there are %d", o.bytes, o.rows, size, len(model), rows)
 	}
@@ -127,18 +125,18 @@ func TestLay(t *testing.T) {
 	} {
 		for _, extra := range []string{"below", "above"} { // whichever is larger is kept
 			older, newer := newOverlay(func([]byte) int { return 0 }), newOverlay(func([]byte) int { return 0 })
-			row := func(o *overlay, value string, as state) {
+			lay := func(o *overlay, value string, as state) {
 				if as == dead {
 					value = ""
 				}
-				o.insert(o.begin(nil), newRow([]byte("k"), []byte(value), as))
+				o.insert(o.begin(nil), row{[]byte("k"), []byte(value), as})
 			}
 			if c.below != absent {
-				row(older, "old", c.below)
+				lay(older, "old", c.below)
 			}
 			want := "old"
 			if c.above != absent {
-				row(newer, "new", c.above)
+				lay(newer, "new", c.above)
 				want = "new"
 			}
 			if c.want == dead {
@@ -148,32 +146,65 @@ func TestLay(t *testing.T) {
 				map[string]*overlay{"below": older, "above": newer}[extra].put(fmt.Append(nil, "x", i), nil, kept)
 			}
 			got := older.join(newer)
-			r := got.get([]byte("k"))
-			if (r != nil) != (c.want != absent) || r != nil && (r.state != c.want || string(r.value()) != want) {
+			r, ok := got.get([]byte("k"))
+			if ok != (c.want != absent) || ok && (r.state != c.want || string(r.value) != want) {
 				t.Errorf("%d below, %d above, more %s: %+v, want %d with %q", c.below, c.above, extra, r, c.want, want)
 			}
 		}
 	}
 }
 
-// Suffixes of equal tags are told apart, and a bucket does not depend on tags
-// being different at all.
-func TestLeafOfEqualTags(t *testing.T) {
-	var l leaf
-	for i := range 100 {
-		s := fmt.Appendf(nil, "peer-of-some-length-%03d", i)
-		l.insert(l.from(s), newRow(s, nil, kept), 7)
+// checkLeaf holds a leaf to its invariants, and to not keeping much more than its rows need.
+func checkLeaf(r *rapid.T, l *leaf) {
+	used, all := 0, 0
+	for i, s := range l.slots {
+		all += l.room(s)
+		if i >= int(l.rows) {
+			continue
+		}
+		used += l.room(s)
+		if row := l.row(i); !suits(l.room(s), roomFor(row.suffix, row.value)) {
+			r.Fatalf("a row of %d bytes has %d", len(row.value), l.room(s))
+		}
 	}
-	for i := range 100 {
-		s := fmt.Appendf(nil, "peer-of-some-length-%03d", i)
-		if at, ok := l.find(s, 7); !ok || at != i {
+	if used != int(l.used) || all != len(l.data) || cap(l.data) > 4*used+leafLeast || l.rows > 1 && used > leafBytes*3/2 {
+		r.Fatalf("%d rows use %d bytes, %d by count, with holes %d, of %d and %d", l.rows, used, l.used, all, len(l.data), cap(l.data))
+	}
+}
+
+// Suffixes of equal heads and tags are told apart.
+func TestLeafOfEqualTags(t *testing.T) {
+	var alike [][]byte
+	for i := 0; len(alike) <= leafRows; i++ {
+		if s := fmt.Appendf(nil, "peer-of-some-length-%06d", i); tagOf(s) == 7 {
+			alike = append(alike, s)
+		}
+	}
+	var l leaf
+	for _, s := range slices.Backward(alike[:leafRows]) {
+		l.insert(row{suffix: s})
+	}
+	for i, s := range alike {
+		if at, ok := l.find(s); ok != (i < leafRows) || ok && at != i {
 			t.Errorf("%s is at %d, %v", s, at, ok)
 		}
 	}
-	if _, ok := l.find([]byte("peer"), 7); ok {
-		t.Error("what is not there is found")
+}
+
+// Entries that come and go take each other's place.
+func TestPassingRowsAllocateNothing(t *testing.T) {
+	o := newOverlay(func([]byte) int { return 0 })
+	key, old, other, value := []byte("e0"), []byte("e0"), []byte("m"), make([]byte, 200)
+	pass := func() {
+		for range 1000 {
+			key[1]++
+			o.put(key, value, fresh)
+			o.put(other, value[:key[1]%20], kept)
+			old[1] = key[1] - 8
+			o.delete(old, forget)
+		}
 	}
-	if !slices.IsSortedFunc(l.rows, func(a, b row) int { return bytes.Compare(a.suffix(), b.suffix()) }) {
-		t.Error("out of order")
+	if n := testing.AllocsPerRun(3, pass); n != 0 {
+		t.Errorf("%v allocations", n)
 	}
 }

@@ -63,7 +63,7 @@ func (s *Store) scanMerged(m *merge, fn func(key, value []byte) bool) error {
 		if !c.ok {
 			return nil
 		}
-		if c.row.state != dead && !fn(c.key, c.row.value()) {
+		if c.row.state != dead && !fn(c.key, c.row.value) {
 			return nil
 		}
 		m.pass(c.key)

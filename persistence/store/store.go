@@ -186,12 +186,12 @@ func checkKey(key []byte) {
 // Get returns the value of a key. It must not be modified, and is valid until
 // the next change.
 func (s *Store) Get(key []byte) (value []byte, ok bool, err error) {
-	if r := s.live.get(key); r != nil {
-		return r.value(), r.state != dead, nil
+	if r, ok := s.live.get(key); ok {
+		return r.value, r.state != dead, nil
 	}
 	if s.frozen != nil {
-		if r := s.frozen.rows.get(key); r != nil {
-			return r.value(), r.state != dead, nil
+		if r, ok := s.frozen.rows.get(key); ok {
+			return r.value, r.state != dead, nil
 		}
 	}
 	if s.vacant {
