@@ -163,7 +163,7 @@ func (t *turn) deleteAccount() (sessions []Attachment) {
 	}
 	t.index = nil
 	for _, peer := range lost {
-		t.convs[peer].advance()
+		t.conv(peer).advance()
 	}
 	if len(gone) > 0 {
 		t.progress(gone, nil, lost...)
@@ -231,7 +231,7 @@ func (t *turn) setBlock(ask *nodepb.Ask, m *nodepb.SetBlock) {
 			t.fail(ask, fault.New(fault.FailedPrecondition, "", "user: %d users are blocked, the most there may be", limits.Blocks))
 			return
 		}
-		t.blocks[user] = struct{}{}
+		t.block(user)
 		t.put(mailbox.Block, []byte(user), &storepb.MailboxRow{})
 		t.effect(Rewatch{User: user})
 	case !m.GetBlocked() && t.blocked(user):
@@ -243,7 +243,7 @@ func (t *turn) setBlock(ask *nodepb.Ask, m *nodepb.SetBlock) {
 		t.effect(Rewatch{User: user})
 		t.put(mailbox.Block, []byte(user), nil)
 		// The receipts of the time of the block were held back.
-		if c := t.convs[user]; c.delivered > 0 || c.read > 0 {
+		if c := t.conv(user); c.delivered > 0 || c.read > 0 {
 			t.receipts([]string{user})
 		}
 	}

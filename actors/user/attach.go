@@ -283,9 +283,8 @@ func (t *turn) linkDevice(ask *nodepb.Ask, m *nodepb.LinkDevice) {
 	} else {
 		row.Start = t.firstStored() - 1
 	}
-	d := newDevice(row, t.ctx.Now)
+	d := t.addDevice(row, t.ctx.Now)
 	t.put(mailbox.Device, mailbox.U32(row.GetDevice()), row)
-	t.devices = append(t.devices, d)
 	l := link{request: ask.GetRequest(), device: d.number(), epoch: t.lastSeq, waiting: t.tellDevices()}
 	t.await(l)
 	t.schedule()
@@ -325,7 +324,7 @@ func (t *turn) unlink(d *device) (sessions []Attachment) {
 	peers := t.keepAcks()
 	gone, lost := t.sweep(0, t.lastSeq)
 	for _, peer := range lost {
-		t.convs[peer].advance()
+		t.conv(peer).advance()
 		if !slices.Contains(peers, peer) {
 			peers = append(peers, peer)
 		}
@@ -365,7 +364,7 @@ func (t *turn) keepAcks() (peers []string) {
 		if it.kind != itemInbound || !it.acked || t.ackedByAny(it) {
 			continue
 		}
-		if c := t.convs[it.peer]; it.order > c.delivered {
+		if c := t.conv(it.peer); it.order > c.delivered {
 			c.remember(it.order)
 			peers = addPeer(peers, it)
 		}

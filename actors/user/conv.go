@@ -13,30 +13,60 @@ import (
 )
 
 // conv is what this user keeps of one peer: the direction from the peer to
-// here, and the receipts in this user's mailbox.
+// here, and the receipts in this user's mailbox. It is not copied: what most
+// conversations need lies in it, since each further piece of memory that a step
+// touches is one that the processor has to wait for.
 type conv struct {
-	lastOrder   uint64
-	senders     []*sender
-	delivered   uint64
-	read        uint64
-	undelivered []*storepb.Range
-	acked       []*storepb.Range // above delivered, by devices that are gone
-	receipts    []*storepb.ReceiptRow
+	peer      string
+	lastOrder uint64
+	delivered uint64
+	read      uint64
 
 	// Derived from the index.
 	open    []uint64 // orders that no device has acked, ascending
 	entries int      // stored messages from the peer, and their bytes
 	bytes   int
+
+	undelivered []*storepb.Range
+	acked       []*storepb.Range // above delivered, by devices that are gone
+	senders     []sender
+	theirs      receipt // by the peer
+	ours        receipt // by this user, for its other devices
+
+	room struct {
+		open    [4]uint64
+		senders [1]sender
+	}
+}
+
+func newConv(peer string) *conv {
+	c := &conv{peer: peer}
+	c.open, c.senders = c.room.open[:0], c.room.senders[:0]
+	return c
+}
+
+// receipt is what a storepb.ReceiptRow says.
+type receipt struct {
+	seq             uint64 // of its entry; 0 where there never was one
+	delivered, read uint64
+	undelivered     []*storepb.Range
 }
 
 // sender is a sending device of the peer.
 type sender struct {
 	device uint32
-	row    *storepb.Sender
-	// The last results, each at its place, and a byte of the id of each, to
-	// find it by; shorter than the window while it fills.
+	// As in storepb.Sender.
+	session, number, accepted, order uint64
+	// The last results, each at its place, shorter than the window while it fills;
+	// and a byte of the id of each, to find it by.
 	results []result
-	tags    []byte
+	tags    [limits.IdempotencyWindow]byte
+}
+
+// fill a row with what it says of the sender.
+func (snd *sender) fill(row *storepb.Sender) *storepb.Sender {
+	row.Session, row.Number, row.Accepted, row.Order = snd.session, snd.number, snd.accepted, snd.order
+	return row
 }
 
 type result struct {
@@ -46,14 +76,19 @@ type result struct {
 }
 
 // Has says whether the rows of the peer are in memory.
-func (s *State) Has(peer string) bool {
-	_, ok := s.convs[peer]
-	return ok
+func (s *State) Has(peer string) bool { return s.conv(peer) != nil }
+
+// conv with a peer, where it is in memory.
+func (s *State) conv(peer string) *conv {
+	if s.recent == nil || s.recent.peer != peer {
+		s.recent = s.convs[peer]
+	}
+	return s.recent
 }
 
 // Adopt reads the rows of one peer.
 func (s *State) Adopt(peer string, rows Rows) error {
-	c := &conv{}
+	c := newConv(peer)
 	if s.nobody && s.Hollow() {
 		rows = noRows{}
 	}
@@ -61,9 +96,11 @@ func (s *State) Adopt(peer string, rows Rows) error {
 	l.each(mailbox.Sender, mailbox.Peer(peer), func(k, v []byte) error { return c.loadSender(k[1+len(peer):], v) })
 	l.each(mailbox.Result, mailbox.Peer(peer), func(k, v []byte) error { return c.loadResults(k[1+len(peer):], v) })
 	l.each(mailbox.Receipt, mailbox.Peer(peer), func(_, v []byte) error {
-		r := &storepb.ReceiptRow{}
-		c.receipts = append(c.receipts, r)
-		return r.UnmarshalVT(v)
+		var row storepb.ReceiptRow
+		err := row.UnmarshalVT(v)
+		r := row.GetReceipt()
+		*c.receipt(r.GetBy()) = receipt{row.GetSeq(), r.GetDelivered(), r.GetRead(), r.GetUndelivered()}
+		return err
 	})
 	l.each(mailbox.Watermark, mailbox.Peer(peer), func(_, v []byte) error {
 		var w storepb.Watermark
@@ -96,7 +133,7 @@ func (s *State) Adopt(peer string, rows Rows) error {
 	if last > c.lastOrder {
 		return fmt.Errorf("user: adopt peer: %w", damagedIf(true, "order %d stored, %d given", last, c.lastOrder))
 	}
-	s.convs[peer] = c
+	s.convs[c.peer], s.recent = c, c
 	return nil
 }
 
@@ -109,9 +146,8 @@ func (c *conv) loadSender(suffix, v []byte) error {
 	if err != nil {
 		return err
 	}
-	c.sender(n).row = &storepb.Sender{ // without fields of another version
-		Session: row.GetSession(), Number: row.GetNumber(), Accepted: row.GetAccepted(), Order: row.GetOrder(),
-	}
+	snd := c.sender(n)
+	snd.session, snd.number, snd.accepted, snd.order = row.GetSession(), row.GetNumber(), row.GetAccepted(), row.GetOrder()
 	c.lastOrder = max(c.lastOrder, row.GetOrder())
 	return nil
 }
@@ -126,7 +162,7 @@ func (c *conv) loadResults(suffix, v []byte) error {
 		return damagedIf(true, "results under a suffix of %d bytes", len(suffix))
 	}
 	snd := c.sender(binary.BigEndian.Uint32(suffix))
-	accepted := snd.row.GetAccepted()
+	accepted := snd.accepted
 	first, n := mailbox.ResultsAt(suffix[4], accepted)
 	if n == 0 || len(r.GetIds()) != n*16 || len(r.GetOrders()) != n || len(r.GetTimes()) != n {
 		return damagedIf(true, "row %d has %d bytes of ids, %d orders and %d times after %d sends",
@@ -142,23 +178,22 @@ func (c *conv) loadResults(suffix, v []byte) error {
 	return nil
 }
 
-// sender finds the row of a sending device, or begins one.
+// sender finds a sending device, or begins one; it is good until the next call.
 func (c *conv) sender(device uint32) *sender {
-	for _, snd := range c.senders {
-		if snd.device == device {
-			return snd
+	for i := range c.senders {
+		if c.senders[i].device == device {
+			return &c.senders[i]
 		}
 	}
-	snd := &sender{device: device, row: &storepb.Sender{}}
-	c.senders = append(c.senders, snd)
-	return snd
+	c.senders = append(c.senders, sender{device: device})
+	return &c.senders[len(c.senders)-1]
 }
 
 // keep the result of the send with the number, counted from 1.
 func (snd *sender) keep(number uint64, r result) {
 	at := place(number)
 	for len(snd.results) <= at {
-		snd.results, snd.tags = append(snd.results, result{}), append(snd.tags, 0)
+		snd.results = append(snd.results, result{})
 	}
 	snd.results[at], snd.tags[at] = r, r.tag()
 }
@@ -172,7 +207,7 @@ func (r *result) tag() byte { return r.id[15] }
 // find a result kept for the id. Order 0 was never given.
 func (snd *sender) find(id [16]byte) (result, bool) {
 	for i := 0; ; i++ {
-		n := bytes.IndexByte(snd.tags[i:], id[15])
+		n := bytes.IndexByte(snd.tags[i:len(snd.results)], id[15])
 		if n < 0 {
 			return result{}, false
 		}
@@ -182,24 +217,12 @@ func (snd *sender) find(id [16]byte) (result, bool) {
 	}
 }
 
-func (c *conv) receipt(by string) *storepb.ReceiptRow {
-	for _, r := range c.receipts {
-		if r.GetReceipt().GetBy() == by {
-			return r
-		}
+// receipt by one of the two.
+func (c *conv) receipt(by string) *receipt {
+	if by == c.peer {
+		return &c.theirs
 	}
-	return nil
-}
-
-// setReceipt replaces the receipt of whom the row is by.
-func (c *conv) setReceipt(row *storepb.ReceiptRow) {
-	for i, r := range c.receipts {
-		if r.GetReceipt().GetBy() == row.GetReceipt().GetBy() {
-			c.receipts[i] = row
-			return
-		}
-	}
-	c.receipts = append(c.receipts, row)
+	return &c.ours
 }
 
 // settle takes an order out of those that wait for an ack.

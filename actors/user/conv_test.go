@@ -169,8 +169,8 @@ func TestReceiptNeverDecreases(t *testing.T) {
 		w.step("bob", &storepb.Step{To: "bob", Body: &storepb.Step_Watermark{Watermark: m}})
 		w.done()
 	}
-	r := w.state("bob").convs["alice"].receipt("alice").GetReceipt()
-	if r.GetDelivered() != 6 || r.GetRead() != 4 {
+	r := w.state("bob").convs["alice"].receipt("alice")
+	if r.delivered != 6 || r.read != 4 {
 		t.Errorf("receipt %v", r)
 	}
 }

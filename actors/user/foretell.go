@@ -43,7 +43,7 @@ func (s *State) Foretell(m *nodepb.Ack, steps []*storepb.Step) ([]*storepb.Step,
 // foretell what follows from one more message that is acked; those before it
 // are in the steps from first on.
 func (s *State) foretell(it *item, steps []*storepb.Step, first int) ([]*storepb.Step, bool) {
-	c := s.convs[it.peer]
+	c := s.conv(it.peer)
 	if c == nil || c.entries > s.settings.MailboxEntries/(2*limits.SenderShare) || c.bytes > s.settings.MailboxBytes/(2*limits.SenderShare) {
 		return steps, false
 	}

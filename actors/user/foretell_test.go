@@ -68,7 +68,7 @@ func TestForetellStopsAtWhatIsAcked(t *testing.T) {
 	w.send(alice, &nodepb.Send{To: "bob", Id: messageID("a")})
 	w.settle()
 	seq := s.lastSeq
-	s.blocks["alice"] = struct{}{}
+	s.block("alice")
 	w.send(alice, &nodepb.Send{To: "bob", Id: messageID("discarded, not durable")})
 	delete(s.blocks, "alice")
 	if steps, ok := s.Foretell(&nodepb.Ack{Origin: bob.origin(), Seq: seq}, nil); !ok || len(steps) != 1 || steps[0].GetWatermark().GetDelivered() != 4 {
@@ -89,8 +89,8 @@ func TestReceiptsComeInAnyOrder(t *testing.T) {
 			w.step("alice", step)
 			w.settle()
 		}
-		r := w.state("alice").convs["bob"].receipt("bob").GetReceipt()
-		if r.GetDelivered() != 9 || r.GetRead() != 3 || ranges(r.GetUndelivered()) != " undelivered 2,4-7" {
+		r := w.state("alice").convs["bob"].receipt("bob")
+		if r.delivered != 9 || r.read != 3 || ranges(r.undelivered) != " undelivered 2,4-7" {
 			t.Errorf("in the order %v they end in %v", order, r)
 		}
 	}

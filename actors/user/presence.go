@@ -26,8 +26,8 @@ func (s *State) shows(user string) bool {
 // contact says whether messages went both ways: one was accepted here, and a
 // receipt came back for one of this user's.
 func (s *State) contact(user string) bool {
-	c := s.convs[user]
-	return c != nil && c.lastOrder > 0 && c.receipt(user) != nil
+	c := s.conv(user)
+	return c != nil && c.lastOrder > 0 && c.theirs.seq != 0
 }
 
 func (t *turn) watch(m *nodepb.Watch) {

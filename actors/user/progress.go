@@ -55,7 +55,7 @@ func (t *turn) ackUpTo(d *device, seq uint64) {
 	from := t.after(d.cursor)
 	d.cursor = seq
 	t.present(d)
-	var moved []string
+	moved := make([]string, 0, 1)
 	for i := from; i < len(t.index) && t.index[i].seq <= seq; i++ {
 		it := &t.index[i]
 		if it.acked || it.skip == d.number() {
@@ -63,11 +63,11 @@ func (t *turn) ackUpTo(d *device, seq uint64) {
 		}
 		it.acked = true
 		if it.kind == itemInbound {
-			t.convs[it.peer].settle(it.order)
+			t.conv(it.peer).settle(it.order)
 			moved = addPeer(moved, *it)
 		}
 	}
-	moved = slices.DeleteFunc(moved, func(peer string) bool { return !t.convs[peer].advance() })
+	moved = slices.DeleteFunc(moved, func(peer string) bool { return !t.conv(peer).advance() })
 	gone, _ := t.sweep(from, seq)
 	t.progress(gone, d, moved...)
 	t.receipts(moved)
@@ -100,7 +100,7 @@ func (t *turn) discard(it item, lost []string) []string {
 	if it.kind != itemInbound || it.acked {
 		return lost
 	}
-	c := t.convs[it.peer]
+	c := t.conv(it.peer)
 	c.settle(it.order)
 	c.lose(it.order)
 	return addPeer(lost, it)
@@ -124,6 +124,7 @@ type progressing struct {
 	progress storepb.Progress
 	cursor   storepb.Cursor
 	cursors  [1]*storepb.Cursor
+	mark     storepb.Watermark
 	marks    [1]*storepb.Watermark
 }
 
@@ -141,24 +142,27 @@ func (t *turn) progress(gone []uint64, cursor *device, peers ...string) {
 		m.cursor.Device, m.cursor.Seq = cursor.number(), cursor.cursor
 		p.Cursors = append(p.Cursors, &m.cursor)
 	}
-	for _, peer := range peers {
-		p.Watermarks = append(p.Watermarks, t.watermark(peer))
+	for i, peer := range peers {
+		w := &m.mark
+		if i > 0 {
+			w = &storepb.Watermark{}
+		}
+		p.Watermarks = append(p.Watermarks, t.conv(peer).watermark(w))
 	}
 	t.mutate(&m.mutation)
 }
 
-func (t *turn) watermark(peer string) *storepb.Watermark {
-	c := t.convs[peer]
-	return &storepb.Watermark{
-		Peer: peer, Delivered: c.delivered, Read: c.read, Undelivered: slices.Clone(c.undelivered), Acked: slices.Clone(c.acked),
-	}
+// watermark fills a row with what it says of the conversation.
+func (c *conv) watermark(w *storepb.Watermark) *storepb.Watermark {
+	w.Peer, w.Delivered, w.Read, w.Undelivered, w.Acked = c.peer, c.delivered, c.read, slices.Clone(c.undelivered), slices.Clone(c.acked)
+	return w
 }
 
 // receipts tells peers how far their messages came; not those who are blocked,
 // nor where nothing came anywhere: a later message may expire before the first.
 func (t *turn) receipts(peers []string) {
 	for _, peer := range peers {
-		c := t.convs[peer]
+		c := t.conv(peer)
 		if t.blocked(peer) || c.delivered == 0 && c.read == 0 {
 			continue
 		}
@@ -189,7 +193,7 @@ func (t *turn) markRead(m *nodepb.Read) {
 	if d == nil || d.att.Session != o.GetSession() {
 		return
 	}
-	c := t.convs[m.GetPeer()]
+	c := t.conv(m.GetPeer())
 	if m.GetOrder() > c.lastOrder || t.unseen(d, m) {
 		t.tell(o.GetConn(), &nodepb.Refused{Ref: m.GetRef(), Fault: fault.New(fault.InvalidArgument, "",
 			"read.order: it is beyond what was delivered to this device")})
@@ -223,36 +227,31 @@ func (t *turn) unseen(d *device, m *nodepb.Read) bool {
 
 // ownReceipt tells this user's other devices what one of them has read.
 func (t *turn) ownReceipt(peer string, reader uint32) {
-	c := t.convs[peer]
-	t.receive(&storepb.Receipt{
-		Peer: peer, By: t.id, Delivered: c.delivered, Read: c.read, Undelivered: below(c.undelivered, c.delivered),
-	}, reader)
+	c := t.conv(peer)
+	t.receive(c, t.id, receipt{delivered: c.delivered, read: c.read, undelivered: below(c.undelivered, c.delivered)}, reader)
 }
 
 // receive puts a receipt into the mailbox in the place of the one before it.
-func (t *turn) receive(r *storepb.Receipt, skip uint32) {
-	c := t.convs[r.GetPeer()]
-	var replaces uint64
-	if old := c.receipt(r.GetBy()); old != nil {
-		replaces = old.GetSeq()
-		was := old.GetReceipt()
-		// What is told twice may come in either order.
-		r.Delivered, r.Read = max(r.GetDelivered(), was.GetDelivered()), max(r.GetRead(), was.GetRead())
-		r.Undelivered = union(r.GetUndelivered(), was.GetUndelivered())
-		if r.GetDelivered() == was.GetDelivered() && r.GetRead() == was.GetRead() && sameRanges(r.GetUndelivered(), was.GetUndelivered()) {
-			return
-		}
+func (t *turn) receive(c *conv, by string, r receipt, skip uint32) {
+	was := c.receipt(by)
+	// What is told twice may come in either order.
+	r.delivered, r.read, r.undelivered = max(r.delivered, was.delivered), max(r.read, was.read), union(r.undelivered, was.undelivered)
+	if was.seq != 0 && r.delivered == was.delivered && r.read == was.read && sameRanges(r.undelivered, was.undelivered) {
+		return
 	}
-	row := &storepb.ReceiptRow{Receipt: r}
-	knew := t.contact(r.GetPeer())
-	c.setReceipt(row)
-	t.met(r.GetPeer(), knew)
-	var x struct { // one allocation; the row stays in memory
-		entry storepb.Entry
-		body  storepb.Entry_Receipt
+	knew, replaces := t.contact(c.peer), was.seq
+	r.seq = t.lastSeq + 1 // which append gives
+	*was = r
+	t.met(c.peer, knew)
+	var x struct { // one allocation
+		entry   storepb.Entry
+		body    storepb.Entry_Receipt
+		receipt storepb.Receipt
+		push    nodepb.Push // to the first device
 	}
-	x.entry.Skip, x.entry.Body, x.body.Receipt = skip, &x.body, r
-	t.append(&x.entry, replaces, row)
+	x.entry.Skip, x.entry.Body, x.body.Receipt = skip, &x.body, &x.receipt
+	x.receipt.Peer, x.receipt.By, x.receipt.Delivered, x.receipt.Read, x.receipt.Undelivered = c.peer, by, r.delivered, r.read, r.undelivered
+	t.append(&x.entry, replaces, &x.push)
 }
 
 func sameRanges(a, b []*storepb.Range) bool {
@@ -276,7 +275,8 @@ func (t *turn) relayed(m *storepb.Step) {
 	case *storepb.Step_Watermark:
 		w := b.Watermark
 		t.out.Laziness = Lazy
-		t.receive(&storepb.Receipt{Peer: w.GetPeer(), By: w.GetPeer(), Delivered: w.GetDelivered(), Read: w.GetRead(), Undelivered: w.GetUndelivered()}, 0)
+		c := t.conv(w.GetPeer())
+		t.receive(c, c.peer, receipt{delivered: w.GetDelivered(), read: w.GetRead(), undelivered: w.GetUndelivered()}, 0)
 	}
 }
 
@@ -303,7 +303,7 @@ func (t *turn) tick(m Tick) {
 		return true
 	})
 	for _, peer := range moved {
-		t.convs[peer].advance()
+		t.conv(peer).advance()
 	}
 	if len(gone) > 0 {
 		t.progress(gone, nil, moved...)

@@ -18,7 +18,7 @@ import (
 // it an order.
 func (t *turn) send(m *nodepb.Send, ask *nodepb.Ask) {
 	o := m.GetOrigin()
-	c := t.convs[o.GetUser()]
+	c := t.conv(o.GetUser())
 	snd := c.sender(o.GetDevice())
 	if r, ok := snd.find([16]byte(m.GetId())); ok { // also where the account was deleted since
 		t.resolve(snd, m)
@@ -55,12 +55,12 @@ func inTurn(snd *sender, m *nodepb.Send) bool {
 	switch session := m.GetOrigin().GetSession(); {
 	case session == 0:
 		return true
-	case session > snd.row.GetSession():
+	case session > snd.session:
 		return m.GetPrevious() == 0
-	case session < snd.row.GetSession():
+	case session < snd.session:
 		return false
 	}
-	return m.GetNumber() > snd.row.GetNumber() && m.GetPrevious() <= snd.row.GetNumber()
+	return m.GetNumber() > snd.number && m.GetPrevious() <= snd.number
 }
 
 // noteRefused remembers, in memory, that a send was finally refused, so that
@@ -68,7 +68,7 @@ func inTurn(snd *sender, m *nodepb.Send) bool {
 // and come again with another predecessor.
 func (t *turn) noteRefused(snd *sender, m *nodepb.Send) {
 	if s := m.GetOrigin().GetSession(); s != 0 {
-		snd.row = &storepb.Sender{Session: s, Number: m.GetNumber(), Accepted: snd.row.GetAccepted(), Order: snd.row.GetOrder()}
+		snd.session, snd.number = s, m.GetNumber()
 	}
 }
 
@@ -80,8 +80,8 @@ func (t *turn) resolve(snd *sender, m *nodepb.Send) {
 	if s == 0 || !inTurn(snd, m) {
 		return
 	}
-	snd.row = &storepb.Sender{Session: s, Number: n, Accepted: snd.row.GetAccepted(), Order: snd.row.GetOrder()}
-	t.put(mailbox.Sender, mailbox.SenderSuffix(m.GetOrigin().GetUser(), snd.device), snd.row)
+	snd.session, snd.number = s, n
+	t.put(mailbox.Sender, mailbox.SenderSuffix(m.GetOrigin().GetUser(), snd.device), snd.fill(&storepb.Sender{}))
 }
 
 // mismatch compares per-device payloads with the devices they are for: this
@@ -165,16 +165,15 @@ type acceptance struct {
 }
 
 // of a sender: how the parts hang together, the entry excepted.
-func (x *acceptance) of(row *storepb.Sender) *storepb.Accept {
+func (x *acceptance) of(snd *sender) *storepb.Accept {
 	x.mutation.Op, x.op.Accept = &x.op, &x.accept
-	x.accept.Sender, x.accept.Results, x.accept.Mailbox = &x.sender, &x.results, &x.mailbox
-	x.sender.Session, x.sender.Number, x.sender.Accepted, x.sender.Order = row.GetSession(), row.GetNumber(), row.GetAccepted(), row.GetOrder()
+	x.accept.Sender, x.accept.Results, x.accept.Mailbox = snd.fill(&x.sender), &x.results, &x.mailbox
 	return &x.accept
 }
 
 // row puts the results together that share one, up to the last.
 func (x *acceptance) row(snd *sender) {
-	accepted := snd.row.GetAccepted()
+	accepted := snd.accepted
 	first, n := mailbox.ResultsAt(mailbox.ResultRow(accepted), accepted)
 	var before result
 	for i := range n {
@@ -202,16 +201,16 @@ func (t *turn) accept(c *conv, snd *sender, m *nodepb.Send, ask *nodepb.Ask) {
 	c.lastOrder++
 	t.met(o.GetUser(), knew)
 	res := result{id: [16]byte(m.GetId()), order: c.lastOrder, time: t.nextTime(m.GetAfter())}
-	snd.row.Accepted, snd.row.Order = snd.row.GetAccepted()+1, res.order
+	snd.accepted, snd.order = snd.accepted+1, res.order
 	if o.GetSession() != 0 {
-		snd.row.Session, snd.row.Number = o.GetSession(), m.GetNumber()
+		snd.session, snd.number = o.GetSession(), m.GetNumber()
 	}
-	snd.keep(snd.row.GetAccepted(), res)
+	snd.keep(snd.accepted, res)
 	x, out := t.ctx.Scratch.acceptance(), &delivery{}
-	a, msg := x.of(snd.row), &out.message
-	a.Peer, a.Device = o.GetUser(), o.GetDevice()
+	a, msg := x.of(snd), &out.message
+	a.Peer, a.Device = c.peer, o.GetDevice()
 	x.row(snd)
-	msg.Id, msg.From, msg.Device, msg.Peer = m.GetId(), o.GetUser(), o.GetDevice(), o.GetUser()
+	msg.Id, msg.From, msg.Device, msg.Peer = m.GetId(), c.peer, o.GetDevice(), c.peer
 	msg.Order, msg.Time, msg.Kind, msg.ReplyTo = res.order, res.time, m.GetKind(), m.GetReplyTo()
 	msg.Payload, msg.Payloads = m.GetPayload(), payloadsOf(m, t.id)
 	expires := t.ttl(m.GetTtl())
@@ -249,7 +248,7 @@ func (t *turn) dropUnwanted(e *storepb.Entry) {
 	if e.GetSkip() == 0 || len(t.devices) != 1 || t.devices[0].number() != e.GetSkip() {
 		return
 	}
-	t.convs[t.id].settle(e.GetMessage().GetOrder())
+	t.conv(t.id).settle(e.GetMessage().GetOrder())
 	t.remove(e.GetSeq())
 	t.progress([]uint64{e.GetSeq()}, nil)
 }

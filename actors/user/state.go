@@ -31,7 +31,7 @@ type State struct {
 	// Rows.
 	account  *storepb.AccountRow // nil: there was never such a user
 	devices  []*device
-	blocks   map[string]struct{}
+	blocks   map[string]struct{} // nil while there was none
 	lastSeq  uint64
 	lastTime uint64
 	head     uint64
@@ -45,7 +45,8 @@ type State struct {
 	deadline uint64
 
 	// Rows by peer, of the peers in memory.
-	convs map[string]*conv
+	convs  map[string]*conv
+	recent *conv // that was asked for last
 
 	// Volatile: whether sessions were told that no copies are taken, answers that
 	// wait for sessions, those sessions of devices that are no longer linked, and when what found the outbox full is tried again, 0 where nothing did.
@@ -58,6 +59,12 @@ type State struct {
 
 	// parked are lists that wait, in the order in which they came.
 	parked []Attachment
+
+	// room of the first device, for the same reason as that of a conv.
+	room struct {
+		devices [1]*device
+		device  device
+	}
 }
 
 // device of this user.
@@ -72,8 +79,17 @@ type device struct {
 	next   Attachment // of a session that was told so, and has still to pull
 }
 
-func newDevice(row *storepb.DeviceRow, seen uint64) *device {
-	return &device{row: row, start: row.GetStart(), num: row.GetDevice(), cursor: row.GetStart(), seen: seen}
+// addDevice adds one with a number above all others.
+func (s *State) addDevice(row *storepb.DeviceRow, seen uint64) *device {
+	d := &s.room.device
+	if d.row == nil {
+		s.devices = s.room.devices[:0]
+	} else {
+		d = &device{}
+	}
+	*d = device{row: row, start: row.GetStart(), num: row.GetDevice(), cursor: row.GetStart(), seen: seen}
+	s.devices = append(s.devices, d)
+	return d
 }
 
 func (d *device) number() uint32 { return d.num }
@@ -157,7 +173,7 @@ func Load(id string, rows Rows, attachments []Attachment) (*State, error) {
 // Load reads a user's rows, those of single peers excepted (see Adopt).
 // Attachments of devices that are no longer linked are dropped.
 func (set Settings) Load(id string, rows Rows, attachments []Attachment) (*State, error) {
-	s := &State{id: id, settings: set, head: 1, blocks: map[string]struct{}{}, convs: map[string]*conv{}}
+	s := &State{id: id, settings: set, head: 1, convs: map[string]*conv{}}
 	l := loader{rows: rows}
 	l.one(mailbox.Account, func(v []byte) error {
 		s.account = &storepb.AccountRow{}
@@ -183,7 +199,7 @@ func (set Settings) Load(id string, rows Rows, attachments []Attachment) (*State
 		s.head = max(1, r.GetHead())
 		return cmp.Or(err, damagedIf(s.head-1 > s.lastSeq, "head %d past seq %d", s.head, s.lastSeq))
 	})
-	l.each(mailbox.Block, nil, func(k, _ []byte) error { s.blocks[string(k)] = struct{}{}; return nil })
+	l.each(mailbox.Block, nil, func(k, _ []byte) error { s.block(string(k)); return nil })
 	l.each(mailbox.Device, nil, s.loadDevice)
 	l.each(mailbox.Cursor, nil, s.loadCursor)
 	l.each(mailbox.Seen, nil, func(k, v []byte) error {
@@ -257,7 +273,7 @@ func (s *State) loadDevice(k, v []byte) error {
 	err = cmp.Or(err, row.UnmarshalVT(v))
 	err = cmp.Or(err, damagedIf(row.GetDevice() != n, "device %d under key %d", row.GetDevice(), n))
 	err = cmp.Or(err, damagedIf(row.GetStart() > s.lastSeq, "device %d starts past seq %d", n, s.lastSeq))
-	s.devices = append(s.devices, newDevice(row, row.GetLinked()))
+	s.addDevice(row, row.GetLinked())
 	return err
 }
 
@@ -349,7 +365,17 @@ func (s *State) device(n uint32) *device {
 	return nil
 }
 
-func (s *State) exists() bool { return s.account != nil && !s.account.GetDeleted() }
+// exists says whether there is such a user; one that was deleted has no devices.
+func (s *State) exists() bool {
+	return s.account != nil && (len(s.devices) > 0 || !s.account.GetDeleted())
+}
+
+func (s *State) block(user string) {
+	if s.blocks == nil {
+		s.blocks = map[string]struct{}{}
+	}
+	s.blocks[user] = struct{}{}
+}
 
 func (s *State) blocked(user string) bool {
 	_, ok := s.blocks[user]

@@ -1,8 +1,8 @@
 package user
 
 import (
-	"cmp"
 	"slices"
+	"sort"
 
 	"google.golang.org/protobuf/proto"
 
@@ -182,7 +182,7 @@ func (s *State) peersUpTo(device uint32, seq uint64) []string {
 	if d == nil {
 		return nil
 	}
-	var peers []string
+	peers := s.needed[:0]
 	for i := s.after(d.cursor); i < len(s.index) && s.index[i].seq <= seq; i++ {
 		peers = addPeer(peers, s.index[i])
 	}
@@ -208,11 +208,7 @@ func addPeer(peers []string, it item) []string {
 
 // after is the position in the index of the first entry past seq.
 func (s *State) after(seq uint64) int {
-	i, found := slices.BinarySearchFunc(s.index, seq, func(it item, seq uint64) int { return cmp.Compare(it.seq, seq) })
-	if found {
-		i++
-	}
-	return i
+	return sort.Search(len(s.index), func(i int) bool { return s.index[i].seq > seq })
 }
 
 func (t *turn) effect(e Effect)                   { t.out.Effects = append(t.out.Effects, e) }
@@ -275,23 +271,24 @@ type appending struct {
 	op       storepb.Mutation_Append
 	append   storepb.Append
 	mailbox  storepb.MailboxRow
+	receipt  storepb.ReceiptRow
 }
 
-// append adds an entry that is not an accepted message.
-func (t *turn) append(e *storepb.Entry, replaces uint64, receipt *storepb.ReceiptRow) {
+// append adds an entry that is not an accepted message; room is that of enter.
+func (t *turn) append(e *storepb.Entry, replaces uint64, room *nodepb.Push) {
 	e.Seq = t.nextSeq()
 	if replaces != 0 && !t.remove(replaces) {
 		replaces = 0
 	}
-	if receipt != nil {
-		receipt.Seq = e.GetSeq()
-	}
 	m := t.ctx.Scratch.appending()
 	m.mutation.Op, m.op.Append = &m.op, &m.append
-	m.append.Entry, m.append.Replaces, m.append.ReceiptRow, m.append.Mailbox = e, replaces, receipt, &m.mailbox
+	m.append.Entry, m.append.Replaces, m.append.Mailbox = e, replaces, &m.mailbox
+	if r := e.GetReceipt(); r != nil {
+		m.append.ReceiptRow, m.receipt.Seq, m.receipt.Receipt = &m.receipt, e.GetSeq(), r
+	}
 	m.mailbox.LastSeq, m.mailbox.LastTime = t.lastSeq, t.lastTime
 	t.mutate(&m.mutation)
-	t.enter(e, nil)
+	t.enter(e, room)
 }
 
 // remove takes one entry out of the index.
@@ -308,7 +305,7 @@ func (t *turn) remove(seq uint64) bool {
 // forget takes an entry that leaves the index out of the sums.
 func (t *turn) forget(it item) {
 	t.weigh(it, -1)
-	if c := t.convs[it.peer]; c != nil && it.kind == itemInbound {
+	if c := t.conv(it.peer); c != nil && it.kind == itemInbound {
 		c.entries--
 		c.bytes -= int(it.size)
 	}

@@ -434,8 +434,8 @@ func difference(a, b *State) string {
 		diff("conversation with "+peer, describeConv(c), describeConv(b.convs[peer]))
 		for _, snd := range c.senders {
 			was := b.convs[peer].sender(snd.device)
-			if snd.row.GetSession() < was.row.GetSession() || snd.row.GetSession() == was.row.GetSession() && snd.row.GetNumber() < was.row.GetNumber() {
-				diff("sender", snd.row, was.row)
+			if snd.session < was.session || snd.session == was.session && snd.number < was.number {
+				diff("sender", snd, *was)
 			}
 		}
 	}
@@ -463,16 +463,17 @@ func describeIndex(s *State) (out []item) {
 
 func describeConv(c *conv) string {
 	senders := slices.Clone(c.senders)
-	slices.SortFunc(senders, func(a, b *sender) int { return cmp.Compare(a.device, b.device) })
+	slices.SortFunc(senders, func(a, b sender) int { return cmp.Compare(a.device, b.device) })
 	var out []string
 	for _, snd := range senders {
-		if snd.row.GetAccepted() > 0 {
-			out = append(out, fmt.Sprint(snd.device, snd.row.GetAccepted(), snd.row.GetOrder(), snd.results))
+		if snd.accepted > 0 {
+			out = append(out, fmt.Sprint(snd.device, snd.accepted, snd.order, snd.results))
 		}
 	}
-	receipts := slices.Clone(c.receipts)
-	slices.SortFunc(receipts, func(a, b *storepb.ReceiptRow) int { return cmp.Compare(a.GetReceipt().GetBy(), b.GetReceipt().GetBy()) })
-	return fmt.Sprint(c.lastOrder, c.delivered, c.read, c.undelivered, c.open, c.entries, c.bytes, out, receipts)
+	for _, r := range []receipt{c.theirs, c.ours} {
+		out = append(out, fmt.Sprint(r.seq, r.delivered, r.read, r.undelivered))
+	}
+	return fmt.Sprint(c.lastOrder, c.delivered, c.read, c.undelivered, c.open, c.entries, c.bytes, out)
 }
 
 // messageID is a short name as a stored id.
