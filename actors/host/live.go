@@ -28,6 +28,7 @@ type live struct {
 	sessions int      // attached among them
 	batch    uint64   // the last one that a step became part of
 	used     uint64   // when it last got something, milliseconds
+	armed    uint64   // for when its row's timer is, where that is known
 	busy     bool     // its step runs
 	talks    bool     // it got more than visits, see timers.go
 	input    any      // of the step that runs

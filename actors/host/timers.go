@@ -55,6 +55,7 @@ func (s *Shard) expired(n uint32, now uint64) {
 		}
 		return
 	}
+	l.armed = 0
 	l.used = min(l.used, now) // else the clock was set back
 	if l.core != nil && l.state == running {
 		if s.due(l.core, now) {
@@ -94,14 +95,18 @@ func (s *Shard) armAfter(l *live, now uint64) {
 			due = now + retryAfter
 		}
 	}
-	r := s.rows.at(l.row)
-	if r.timer != 0 {
-		if s.wheel.due(r.timer) <= due+wheelTick {
-			return
-		}
-		s.wheel.cancel(r.timer)
+	if l.armed != 0 && l.armed <= due+wheelTick {
+		return // without a look at row and wheel, which is what most steps do
 	}
-	r.timer = s.wheel.arm(due, l.row)
+	r := s.rows.at(l.row)
+	if r.timer != 0 && s.wheel.due(r.timer) > due+wheelTick {
+		s.wheel.cancel(r.timer)
+		r.timer = 0
+	}
+	if r.timer == 0 {
+		r.timer = s.wheel.arm(due, l.row)
+	}
+	l.armed = s.wheel.due(r.timer)
 }
 
 // visitIdle is how long an actor stays that was only visited: a device came or
