@@ -257,5 +257,5 @@ func (s *session) quiet() bool {
 
 // empty says whether nothing is lost with the activity.
 func (a *activity) empty() bool {
-	return len(a.pending) == 0 && len(a.chains) == 0 && len(a.watched) == 0 && len(a.held) == 0 && a.barrier == barrier{} && a.reads.empty()
+	return len(a.pending) == 0 && a.chains.len() == 0 && len(a.watched) == 0 && len(a.held) == 0 && a.barrier == barrier{} && a.reads.empty()
 }

@@ -216,7 +216,7 @@ func (g *Gateway) full(s *session, f *clientpb.ClientFrame, broken *nodepb.Fault
 	if len(s.busy.pending) >= g.cfg.Limits.InFlight {
 		return true
 	}
-	c := s.busy.chains[f.GetSend().GetTo().GetUser()]
+	c := s.busy.chains.get(f.GetSend().GetTo().GetUser())
 	return c != nil && c.inFlight >= g.cfg.Limits.InFlightPerConversation
 }
 

@@ -373,8 +373,8 @@ func TestChainsEndWithTheirSends(t *testing.T) {
 	s.attach()
 	s.say(sendLine(1))
 	s.reply(&nodepb.Sent{Tag: s.tagOf(1), Order: 1, Time: 1})
-	if a := s.g.find(7).busy; a != nil && len(a.chains) != 0 { // nil: it slept, which it may with no chain only
-		t.Errorf("%d conversations remembered", len(a.chains))
+	if a := s.g.find(7).busy; a != nil && a.chains.len() != 0 { // nil: it slept, which it may with no chain only
+		t.Errorf("%d conversations remembered", a.chains.len())
 	}
 	s.trace = nil
 	s.say(sendLine(2))

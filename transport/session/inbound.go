@@ -105,14 +105,14 @@ func (g *Gateway) send(s *session, ref uint32, m *clientpb.Send, broken *nodepb.
 		}
 	}
 	a := g.activity(s)
-	c := a.chains[n.GetTo()]
+	c := a.chains.get(n.GetTo())
 	if c == nil {
-		if len(a.chains) >= limits.Chains {
+		if a.chains.len() >= limits.Chains {
 			g.close(s, CloseUnavailable, "too many conversations wait for a send to come again")
 			return
 		}
 		c = g.spare.newChain()
-		a.chains[n.GetTo()] = c
+		a.chains.add(n.GetTo(), c)
 	}
 	id := [16]byte(n.GetId())
 	if c.isBlocked && c.blocked != id {
@@ -158,7 +158,7 @@ func (g *Gateway) stamp(s *session, ref uint32, c *chain, n *nodepb.Send, id [16
 	n.CopiesFull = s.full && len(s.others) > 0
 	c.last = p.number
 	c.inFlight++
-	a.pending[tag] = p
+	a.pending = append(a.pending, p)
 	g.open = append(g.open, deadline{conn: s.conn, tag: tag, at: p.at})
 	g.metrics.Sends.Inc()
 	if err := g.users.Tell(p.peer, n); err != nil {

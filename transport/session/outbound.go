@@ -265,12 +265,12 @@ func (g *Gateway) decided(s *session, tag uint32) (*pending, *chain) {
 	if s.busy == nil {
 		return nil, nil
 	}
-	p := s.busy.pending[tag]
-	if p == nil {
+	i, ok := s.busy.find(tag)
+	if !ok {
 		return nil, nil
 	}
-	delete(s.busy.pending, tag)
-	c := s.busy.chains[p.peer]
+	p := s.busy.take(i)
+	c := s.busy.chains.get(p.peer)
 	c.inFlight--
 	return p, c
 }
@@ -332,8 +332,8 @@ func (a *activity) unlink(gone *pending) {
 // settle does what waited for a send to be decided.
 func (g *Gateway) settle(s *session, p *pending) {
 	// With nothing open the next send needs no predecessor.
-	if c := s.busy.chains[p.peer]; c != nil && c.inFlight == 0 && !c.isBlocked {
-		delete(s.busy.chains, p.peer)
+	if c := s.busy.chains.get(p.peer); c != nil && c.inFlight == 0 && !c.isBlocked {
+		s.busy.chains.remove(p.peer)
 		g.spare.chains.give(c)
 	}
 	b := &s.busy.barrier

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"slices"
 	"time"
 
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -104,7 +105,8 @@ func (s *session) waits(d deadline) bool {
 	case d.tag == heldTag:
 		return s.busy.oldest(d.at)
 	}
-	return s.busy.pending[d.tag] != nil
+	_, open := s.busy.find(d.tag)
+	return open
 }
 
 // oldest says whether a frame that was held when it was read, by then, is
@@ -150,8 +152,8 @@ type watch struct {
 
 // activity is the part of a session that an idle one does not need.
 type activity struct {
-	pending map[uint32]*pending
-	chains  map[string]*chain
+	pending []*pending // by number
+	chains  chains
 	watched map[string]watch
 	// held are frames read past the bound of sends in flight, or before welcome.
 	held []heldFrame
@@ -162,6 +164,71 @@ type activity struct {
 	barrier barrier
 	reads   *reads // lately
 	*allowance
+
+	room [8]*pending // at first
+}
+
+// find the place of a send among those that are pending. Mostly it is the first.
+func (a *activity) find(tag uint32) (int, bool) {
+	if len(a.pending) == 0 || uint32(a.pending[0].number) == tag {
+		return 0, len(a.pending) > 0
+	}
+	return slices.BinarySearchFunc(a.pending, tag, func(p *pending, tag uint32) int {
+		return int(int32(uint32(p.number) - tag)) // tags wrap around
+	})
+}
+
+// take a send out of those that are pending; the older ones move up.
+func (a *activity) take(i int) *pending {
+	p := a.pending[i]
+	copy(a.pending[1:], a.pending[:i])
+	a.pending[0] = nil
+	if a.pending = a.pending[1:]; len(a.pending) == 0 {
+		clear(a.room[:])
+		a.pending = a.room[:0]
+	}
+	return p
+}
+
+// chains of a session, by peer. Most have one at a time, and need no map.
+type chains struct {
+	peer   string
+	first  *chain // with peer, or nil
+	others map[string]*chain
+}
+
+func (cs *chains) len() int {
+	if cs.first == nil {
+		return len(cs.others)
+	}
+	return 1 + len(cs.others)
+}
+
+func (cs *chains) get(peer string) *chain {
+	if cs.first != nil && cs.peer == peer {
+		return cs.first
+	}
+	return cs.others[peer]
+}
+
+// add the chain of a peer that has none.
+func (cs *chains) add(peer string, c *chain) {
+	switch {
+	case cs.first == nil:
+		cs.peer, cs.first = peer, c
+	case cs.others == nil:
+		cs.others = map[string]*chain{peer: c}
+	default:
+		cs.others[peer] = c
+	}
+}
+
+func (cs *chains) remove(peer string) {
+	if cs.first != nil && cs.peer == peer {
+		cs.peer, cs.first = "", nil
+		return
+	}
+	delete(cs.others, peer)
 }
 
 type barrier struct {
@@ -221,9 +288,8 @@ func (a *activity) refused(c *chain, p *pending, f *nodepb.Fault) {
 
 func (g *Gateway) activity(s *session) *activity {
 	if s.busy == nil {
-		s.busy = &activity{
-			pending: map[uint32]*pending{}, chains: map[string]*chain{}, watched: map[string]watch{}, allowance: g.allow(s),
-		}
+		s.busy = &activity{allowance: g.allow(s)}
+		s.busy.pending = s.busy.room[:0]
 	}
 	return s.busy
 }
