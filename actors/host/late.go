@@ -52,7 +52,7 @@ func passes(in any) bool {
 // delay an ack, unless it must be taken in at once.
 func (s *Shard) delay(l *live, a *nodepb.Ack) bool {
 	core, ok := l.core.(Foreteller)
-	if !ok || s.failed != nil || len(s.overdue) >= limits.HeldAcks || l.late != nil && !l.late.of(a.GetOrigin()) {
+	if !ok || s.failed != nil || len(s.overdue) >= limits.HeldAcks || l.late != nil && !sameSession(&l.late.origin, a.GetOrigin()) {
 		return false
 	}
 	steps, ok := core.Foretell(a, s.told[:0])
@@ -88,8 +88,8 @@ func (s *Shard) lateFor(o *nodepb.Origin, now uint64) *late {
 	return t
 }
 
-func (t *late) of(o *nodepb.Origin) bool {
-	return t.origin.GetSession() == o.GetSession() && t.origin.GetDevice() == o.GetDevice()
+func sameSession(a, b *nodepb.Origin) bool {
+	return a.GetSession() == b.GetSession() && a.GetDevice() == b.GetDevice()
 }
 
 // tell notes a step in the place of what its user was told before; false where

@@ -23,17 +23,18 @@ type live struct {
 	post  post
 	state liveState
 
-	core     Core     // nil until the first message, and after a panic
-	conns    []uint64 // attached or parked before the step that runs
-	sessions int      // attached among them
-	batch    uint64   // the last one that a step became part of
-	used     uint64   // when it last got something, milliseconds
-	armed    uint64   // for when its row's timer is, where that is known
-	busy     bool     // its step runs
-	talks    bool     // it got more than visits, see timers.go
-	input    any      // of the step that runs
-	waiting  []any    // mail that came while busy or suspended
-	late     *late    // an ack that is yet to be taken in
+	core     Core        // nil until the first message, and after a panic
+	conns    []uint64    // attached or parked before the step that runs
+	sessions int         // attached among them
+	batch    uint64      // the last one that a step became part of
+	used     uint64      // when it last got something, milliseconds
+	armed    uint64      // for when its row's timer is, where that is known
+	busy     bool        // its step runs
+	talks    bool        // it got more than visits, see timers.go
+	input    any         // of the step that runs
+	waiting  []any       // mail that came while busy or suspended
+	unseen   *nodepb.Ack // one that is yet to be looked at, see backlog.go
+	late     *late       // an ack that is yet to be taken in
 
 	failures []uint64 // milliseconds
 	guardian actor.Supervisor
@@ -77,7 +78,7 @@ func (s *Shard) forward(id string, in any) error {
 		l.waiting = append(l.waiting, in)
 		return nil
 	}
-	if a, ok := in.(*nodepb.Ack); ok && s.delay(l, a) {
+	if a, ok := in.(*nodepb.Ack); ok && (s.keep(l, a) || l.unseen == nil && s.delay(l, a)) {
 		return nil
 	}
 	s.pass(l, in)
@@ -179,6 +180,12 @@ func (s *Shard) step(l *live, in any) {
 		s.takeIn(l, now)
 		due = s.due(l.core, now)
 	}
+	if _, settles := in.(settleAck); l.unseen != nil && (due || !settles && !passes(in)) {
+		a := l.unseen
+		l.unseen = nil
+		s.turn(l, a, now)
+		due = s.due(l.core, now)
+	}
 	if due {
 		s.turn(l, user.Tick{Expiry: s.cfg.Expiry()}, now)
 	}
@@ -261,7 +268,7 @@ func (s *Shard) load(l *live) error {
 // The row is emptied first and the actor ended by its own mailbox, so that
 // mail that waits there is not overtaken.
 func (s *Shard) hibernate(l *live) bool {
-	if l.busy || l.state != running || l.batch > s.settled || l.late != nil || (l.core != nil && !l.core.Idle()) {
+	if l.busy || l.state != running || l.batch > s.settled || l.late != nil || l.unseen != nil || (l.core != nil && !l.core.Idle()) {
 		return false
 	}
 	if l.core == nil { // its first message is still to come, or failed to load
@@ -280,7 +287,7 @@ func (s *Shard) hibernate(l *live) bool {
 
 // vacate the actor's slot, and keep in its row what is volatile, if anything.
 func (s *Shard) vacate(l *live, keep []user.Attachment, deadline uint64) {
-	s.lives[l.slot], l.late = nil, nil
+	s.lives[l.slot], l.late, l.unseen = nil, nil, nil
 	s.vacant = append(s.vacant, l.slot)
 	s.rows.at(l.row).live = 0
 	s.rows.detach(l.row, nil)
@@ -290,7 +297,7 @@ func (s *Shard) vacate(l *live, keep []user.Attachment, deadline uint64) {
 
 // stop an actor at once; its mail is lost.
 func (s *Shard) stop(l *live) {
-	l.waiting = nil
+	l.waiting, l.unseen = nil, nil
 	s.root.Stop(l.pid)
 	s.cfg.System.renew()
 }

@@ -19,6 +19,7 @@ type System struct {
 	rooms  *rooms
 	ended  int // actors, since renew was due
 
+	backlog backlog
 	sources sources
 }
 

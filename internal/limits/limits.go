@@ -97,6 +97,8 @@ const (
 	LazyDelay      = 25 * time.Millisecond
 	AckDelay       = time.Second            // at most, until an ack is taken in
 	ReceiptDelay   = 250 * time.Millisecond // at most, a receipt waits to be written where the node has much to do
+	AckBacklog     = 250 * time.Millisecond // at most, until an ack is looked at where the node has much to do
+	UnseenAcks     = 65_536                 // of a node, that wait for that; more are looked at as they come
 	HeldAcks       = 8192                   // of one shard, that are yet to be taken in
 	Foretold       = 16                     // senders whom one of them tells something; more are told when it is taken in
 )

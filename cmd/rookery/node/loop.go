@@ -43,6 +43,10 @@ const (
 // helpedFrom so many connections to write to in a round, it pays to wake another thread.
 const helpedFrom = 12
 
+// longRound is how long a round may take once all are heard, its sync included. Where one took
+// longer, and others have said something meanwhile, the node is behind.
+const longRound = 1500 * time.Microsecond
+
 // run is the loop. It ends when stop is closed, or the node can no longer accept.
 func (n *Node) run() {
 	defer close(n.done)
@@ -69,6 +73,11 @@ func (n *Node) round() {
 	n.rest.round()
 	n.due.now = time.Now()
 	n.tick()
+	if n.behind {
+		n.system.Behind(n.clock.millis())
+	} else {
+		n.system.CatchUp(n.clock.millis())
+	}
 	n.router.deliver()
 	for _, s := range n.here {
 		s.Flush()
@@ -84,7 +93,10 @@ func (n *Node) finish() {
 	if !n.replayed {
 		n.observe() // the round that ends the replay ends the wait as well
 	}
-	if n.sessions.Patient() && n.conns.More() {
+	long := time.Since(n.due.now) >= longRound
+	more := (long || n.sessions.Patient()) && n.conns.More()
+	n.behind = long && more
+	if more {
 		n.sessions.FlushHurried()
 	} else {
 		n.sessions.Flush()
@@ -191,7 +203,7 @@ func (n *Node) search() {
 // needs no event, a lazy batch's time while one is open, and never past the next
 // tick of Raft, however late the last event came.
 func (n *Node) patience() time.Duration {
-	if len(n.router.queue) > 0 || n.ticked < len(n.here) || n.set.Pending() || n.sessions.Due() {
+	if len(n.router.queue) > 0 || n.ticked < len(n.here) || n.set.Pending() || n.sessions.Due() || n.system.Backlog() {
 		return 0
 	}
 	pace := n.pace()
