@@ -166,7 +166,7 @@ const (
 // Raft log.
 const (
 	LogSegment   = 64 << 20  // one segment file
-	LogFree      = 4         // segment files kept to be used again
+	LogFree      = 8         // segment files kept to be used again: more than a checkpoint frees, since to remove one stalls syncs
 	LogRetain    = 128 << 20 // segments kept for followers that are behind
 	LogWrite     = 512 << 20 // one append
 	LogTail      = 16 << 20  // newest entries kept in memory, all groups

@@ -176,6 +176,17 @@ func (l *Log) drop(s *segment) error {
 	return nil
 }
 
+// Shed removes the files that are kept for further segments: somebody else needs the room.
+func (l *Log) Shed() error {
+	l.saving.Lock()
+	defer l.saving.Unlock()
+	l.mu.Lock()
+	free := l.free
+	l.free = nil
+	l.mu.Unlock()
+	return l.removeFree(free)
+}
+
 // Checkpoint returns the group's last checkpoint. It must not be changed.
 func (l *Log) Checkpoint(group uint32) (Checkpoint, bool) {
 	l.mu.Lock()

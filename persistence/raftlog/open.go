@@ -61,16 +61,16 @@ func (l *Log) open(missing Missing) error {
 		return errors.Join(f.Close(), l.beginAgain(found))
 	}
 	l.marks, l.frames = m, frames{m.log}
+	l.free = nil
 	if err := l.removeFree(found.free); err != nil {
 		return err
 	}
 	return l.recover(found.segments)
 }
 
-// removeFree removes what the last process would have used again. A crash may
+// removeFree removes files that were to be used again. A crash may
 // have left such a file under the name of a segment as well: only the name goes.
 func (l *Log) removeFree(names []string) error {
-	l.free = nil
 	for _, name := range names {
 		if err := l.disk.Remove(name); err != nil {
 			return fmt.Errorf("raftlog: remove %s: %w", name, err)

@@ -43,6 +43,41 @@ func TestSegmentsAreUsedAgain(t *testing.T) {
 	}
 }
 
+// Files that wait to be used again give way where the disk is full, and the log goes on without them.
+func TestShed(t *testing.T) {
+	d := faultdisk.New(1)
+	l, m := aged(t, d)
+	kept := func() bool {
+		return slices.ContainsFunc(d.Names(), func(name string) bool { return strings.HasSuffix(name, ".old") })
+	}
+	grow := func() (last uint64) {
+		next, _ := l.Group(3).LastIndex()
+		for last = next + 1; ; last++ {
+			u := raftlog.Update{Group: 3, Entries: entries(1, last, last, 1)}
+			must(t, l.Append([]raftlog.Update{u}))
+			if m = m.after(event{update: &u}); last == next+200 {
+				return last
+			}
+		}
+	}
+	c := []raftlog.Checkpoint{{Group: 3, Index: grow(), Term: 1}}
+	must(t, l.SaveCheckpoints(c))
+	m = m.after(event{checkpoints: c})
+	if !kept() {
+		t.Fatalf("nothing to shed among %q", d.Names())
+	}
+	if must(t, l.Shed()); kept() {
+		t.Errorf("files %q", d.Names())
+	}
+	grow()
+	must(t, l.Close())
+	l = mustOpen(t, small(d))
+	defer l.Close()
+	if diff := m.differs(l); diff != "" {
+		t.Error(diff)
+	}
+}
+
 // A record on a used file did not arrive: where it should be stands what an
 // earlier segment left. That is a torn tail, not damage.
 func TestTornTailOnUsedFiles(t *testing.T) {

@@ -13,7 +13,10 @@ import (
 )
 
 // storeAdapter is the store's checkpoints as cluster/shard wants them.
-type storeAdapter struct{ store *store.Store }
+type storeAdapter struct {
+	store *store.Store
+	shed  func() error // makes room on the disk
+}
 
 func (a storeAdapter) Bytes() int { return a.store.Bytes() }
 
@@ -22,18 +25,24 @@ func (a storeAdapter) Freeze() (shard.Frozen, bool) {
 	if !ok {
 		return nil, false
 	}
-	return frozenAdapter{f}, true
+	return frozenAdapter{f, a.shed}, true
 }
 
 func (a storeAdapter) Thaw(f shard.Frozen, err error) { a.store.Thaw(f.(frozenAdapter).Frozen, err) }
 
 // frozenAdapter tells an error for good from one to try again.
-type frozenAdapter struct{ *store.Frozen }
+type frozenAdapter struct {
+	*store.Frozen
+	shed func() error
+}
 
 func (a frozenAdapter) Write(ctx context.Context) error {
 	err := a.Frozen.Write(ctx)
-	if errors.Is(err, store.ErrBroken) {
+	switch {
+	case errors.Is(err, store.ErrBroken):
 		return fmt.Errorf("%w: %w", shard.ErrStoreBroken, err)
+	case errors.Is(err, store.ErrNoSpace):
+		return errors.Join(err, a.shed())
 	}
 	return err
 }
