@@ -16,6 +16,7 @@ import (
 	"github.com/rookery-im/rookery/cmd/rookery/heap"
 	"github.com/rookery-im/rookery/cmd/rookery/node"
 	"github.com/rookery-im/rookery/cmd/rookery/settings"
+	"github.com/rookery-im/rookery/internal/processor"
 )
 
 // serve runs a node until the context ends, then drains it.
@@ -45,7 +46,7 @@ func runNode(ctx context.Context, args []string, std streams, c carriage) error 
 	cfg.Log = logger(std.err, e.Config)
 	cfg.Log.Info("starting", "version", cfg.Version, "settings", strings.Join(e.Changed(), " "))
 	keepPrivate()
-	shareCores()
+	shareCores(&cfg)
 	allowed, err := raiseDescriptorLimit()
 	if err != nil {
 		cfg.Log.Warn("the descriptor limit stays as it is", "err", err)
@@ -85,10 +86,17 @@ func runNode(ctx context.Context, args []string, std streams, c carriage) error 
 const leastProcessors = 4
 
 // shareCores leaves it to the kernel, on a machine with few, who runs: that lets a thread in
-// when it wakes, while Go has a goroutine wait for up to 10 ms of another's.
-func shareCores() {
-	if cores := runtime.NumCPU(); cores > 1 && cores < leastProcessors && os.Getenv("GOMAXPROCS") == "" {
-		runtime.GOMAXPROCS(leastProcessors)
+// when it wakes, while Go has a goroutine wait for up to 10 ms of another's. The kernel knows
+// threads only, so the loop keeps to one, and those who help it do not take its processor.
+func shareCores(cfg *node.Config) {
+	if cores := runtime.NumCPU(); cores == 1 || cores >= leastProcessors || os.Getenv("GOMAXPROCS") != "" {
+		return
+	}
+	runtime.GOMAXPROCS(leastProcessors)
+	cfg.OnLoop = func() {
+		if err := processor.Lead(); err != nil {
+			cfg.Log.Info("the loop shares processors like any thread", "err", err)
+		}
 	}
 }
 

@@ -4,20 +4,35 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"strconv"
 
 	"golang.org/x/sys/unix"
 )
 
-// schedIdle is SCHED_IDLE of sched(7): whoever else wants the processor has it
-// at once. A thread that is only nice keeps it until its slice is over, which is
-// milliseconds.
-const schedIdle = 5
-
-// Yield has every thread of this process run where no other wants to, from now on.
-// To the kernel each has a policy of its own. Those that come later have that of
-// the thread which makes them, so it goes on until it meets none that is another.
+// Yield has every thread of this process run where no other wants to, from now on: by
+// SCHED_IDLE of sched(7) whoever else wants the processor has it at once. A thread that is
+// only nice keeps it until its slice is over, which is milliseconds.
 func Yield() error {
+	return reschedule(func(_ int, a *unix.SchedAttr) { *a = unix.SchedAttr{Size: a.Size, Policy: unix.SCHED_IDLE} })
+}
+
+// Lead gives the calling goroutine its thread for good, and has no other thread of this process
+// push anybody off a processor by waking (SCHED_BATCH). Their shares stay the same, and so does
+// a policy that somebody has chosen for the process.
+func Lead() error {
+	runtime.LockOSThread()
+	own := unix.Gettid()
+	return reschedule(func(thread int, a *unix.SchedAttr) {
+		if thread != own && a.Policy == unix.SCHED_NORMAL {
+			a.Policy = unix.SCHED_BATCH
+		}
+	})
+}
+
+// reschedule the threads whose policy is changed. To the kernel each has one of its own. Those that
+// come later have that of the thread which makes them, so it goes on until it meets none to change.
+func reschedule(change func(thread int, a *unix.SchedAttr)) error {
 	for changed := true; changed; {
 		changed = false
 		tasks, err := os.ReadDir("/proc/self/task")
@@ -29,12 +44,15 @@ func Yield() error {
 			if err != nil {
 				return fmt.Errorf("processor: thread: %w", err)
 			}
-			now, err := unix.SchedGetAttr(id, 0)
-			if err == nil && now.Policy != schedIdle {
-				err, changed = unix.SchedSetAttr(id, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: schedIdle}, 0), true
+			a, err := unix.SchedGetAttr(id, 0)
+			if err == nil {
+				was := a.Policy
+				if change(id, a); a.Policy != was {
+					err, changed = unix.SchedSetAttr(id, a, 0), true
+				}
 			}
 			if err != nil && !errors.Is(err, unix.ESRCH) { // it ended meanwhile
-				return fmt.Errorf("processor: yield: %w", err)
+				return fmt.Errorf("processor: set a thread's policy: %w", err)
 			}
 		}
 	}

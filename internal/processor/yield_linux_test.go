@@ -14,36 +14,67 @@ import (
 // measured. The test itself is not to yield, so a process of
 // its own is asked.
 func TestYieldWithAllThreads(t *testing.T) {
-	const inside = "ROOKERY_TEST_YIELD"
-	if os.Getenv(inside) == "" {
-		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$") //nolint:gosec // this program
-		cmd.Env = append(os.Environ(), inside+"=1")
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Errorf("%v\n%s", err, out)
-		}
+	if elsewhere(t) {
 		return
 	}
-	end := make(chan struct{})
-	defer close(end)
+	moreThreads(t)
+	if err := Yield(); err != nil {
+		t.Fatal(err)
+	}
+	wantPolicies(t, unix.SCHED_IDLE, unix.SCHED_IDLE)
+}
+
+// Threads that are made later, the leader asking for them, give way to it as well.
+func TestLead(t *testing.T) {
+	if elsewhere(t) {
+		return
+	}
+	moreThreads(t)
+	if err := Lead(); err != nil {
+		t.Fatal(err)
+	}
+	moreThreads(t)
+	wantPolicies(t, unix.SCHED_NORMAL, unix.SCHED_BATCH)
+}
+
+// elsewhere runs the test in a process of its own, unless this is that.
+func elsewhere(t *testing.T) bool {
+	const inside = "ROOKERY_TEST_YIELD"
+	if os.Getenv(inside) != "" {
+		return false
+	}
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$") //nolint:gosec // this program
+	cmd.Env = append(os.Environ(), inside+"=1")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+	return true
+}
+
+func moreThreads(t *testing.T) {
 	ready := make(chan struct{})
 	for range 4 {
 		go func() {
 			runtime.LockOSThread()
 			ready <- struct{}{}
-			<-end
+			<-t.Context().Done()
 		}()
 		<-ready
 	}
-	if err := Yield(); err != nil {
-		t.Fatal(err)
-	}
+}
+
+func wantPolicies(t *testing.T, own, others uint32) {
 	tasks, err := os.ReadDir("/proc/self/task")
 	if err != nil || len(tasks) < 5 {
 		t.Fatalf("%d threads, %v", len(tasks), err)
 	}
 	for _, task := range tasks {
 		id, _ := strconv.Atoi(task.Name())
-		if a, err := unix.SchedGetAttr(id, 0); err != nil || a.Policy != schedIdle {
+		want := others
+		if id == unix.Gettid() {
+			want = own
+		}
+		if a, err := unix.SchedGetAttr(id, 0); err != nil || a.Policy != want {
 			t.Errorf("thread %d: %+v, %v", id, a, err)
 		}
 	}

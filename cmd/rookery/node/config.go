@@ -35,6 +35,8 @@ type Config struct {
 	PublicURL string
 	// Origins that browsers may call the REST API from; "*" is any.
 	Origins []string
+	// OnLoop, where set, is the first thing that the loop's goroutine does.
+	OnLoop func()
 	// Connections is how many are taken at most; 0 sets no bound.
 	Connections int
 	// Conns bounds what each peer and address may do, and names proxies. What

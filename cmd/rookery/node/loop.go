@@ -50,6 +50,9 @@ const longRound = 1500 * time.Microsecond
 // run is the loop. It ends when stop is closed, or the node can no longer accept.
 func (n *Node) run() {
 	defer close(n.done)
+	if n.cfg.OnLoop != nil {
+		n.cfg.OnLoop()
+	}
 	for !n.ended() {
 		n.round()
 		n.finish()

@@ -1,0 +1,6 @@
+//go:build !linux
+
+package processor
+
+// Lead has the calling goroutine go before the others of this process, as far as the system has that.
+func Lead() error { return nil }
