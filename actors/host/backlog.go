@@ -9,7 +9,7 @@ import (
 // waits for it as people do for `sent`. So while the node is behind an actor only keeps an ack,
 // in the place of the one before it, and looks at it when the node has caught up, or after
 // limits.AckBacklog. From there on it goes the way of late.go. Like an ack that is late, it is
-// passed by what others say to the actor, and by nothing of its own user's.
+// passed by what others say to the actor while there is room, and by nothing of its own user's.
 
 // backlog is the actors of a node that keep an ack so, in the order in which they began to.
 type backlog struct {
@@ -30,12 +30,24 @@ func (s *Shard) keep(l *live, a *nodepb.Ack) bool {
 		}
 		return true
 	}
-	if !b.behind || l.core == nil || len(b.actors)-b.next >= limits.UnseenAcks {
+	if _, ok := l.core.(Foreteller); !ok || !b.behind || len(b.actors)-b.next >= limits.UnseenAcks {
 		return false
 	}
 	l.unseen, l.used = a, s.cfg.Now()
 	b.actors = append(b.actors, overdue{l, l.used})
 	return true
+}
+
+// waitsForAck says whether the ack that is kept is taken in before an input.
+func (l *live) waitsForAck(in any) bool {
+	switch in.(type) {
+	case settleAck: // of an older one
+		return false
+	case *nodepb.Send:
+		return l.core.(Foreteller).Tight()
+	default:
+		return !passes(in)
+	}
 }
 
 // Behind says that others wait for the loop; it holds until CatchUp. Acks that have been
@@ -55,6 +67,9 @@ func (y *System) CatchUp(now uint64) {
 // Backlog says whether CatchUp has something to do.
 func (y *System) Backlog() bool { return y.backlog.next < len(y.backlog.actors) }
 
+// overdueMost are looked at in one round: after a stall all are overdue.
+const overdueMost = 512
+
 // look at the acks that are overdue, and at some at least.
 func (b *backlog) look(now uint64, some int) {
 	for ; b.next < len(b.actors); b.next++ {
@@ -62,7 +77,7 @@ func (b *backlog) look(now uint64, some int) {
 		if o.live.unseen == nil {
 			continue
 		}
-		if some--; some < 0 && !over(now, o.since, uint64(limits.AckBacklog.Milliseconds())) {
+		if some--; some < -overdueMost || some < 0 && !over(now, o.since, uint64(limits.AckBacklog.Milliseconds())) {
 			break
 		}
 		o.live.shard.lookAtAck(o.live)

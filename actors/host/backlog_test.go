@@ -1,10 +1,13 @@
 package host
 
 import (
+	"encoding/binary"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
 // behind is a talk on a node that is behind, in which Bob has acked two messages, one by one.
@@ -98,6 +101,24 @@ func TestKeptAckBehindALateOne(t *testing.T) {
 		told 2>1
 		-- shard 2: committed delete bob2/[3]
 	`)
+}
+
+// What a device has acked fills no mailbox.
+func TestKeptAcksLeaveRoom(t *testing.T) {
+	w, _ := behind(t)
+	payload := make([]byte, limits.Payload)
+	for range limits.MailboxBytes / limits.SenderShare / limits.Payload {
+		w.trace.Reset()
+		w.numbers++
+		w.tell("bob2", &nodepb.Send{
+			Origin: w.alice, To: "bob2", Tag: 1, Number: w.numbers, Previous: w.numbers - 1,
+			Id: binary.BigEndian.AppendUint64(make([]byte, 8), w.numbers), Kind: 1, Payload: payload,
+		})
+		if w.settle(); !strings.Contains(w.trace.String(), "10 < sent") {
+			t.Fatalf("message %d: %.200s", w.numbers, w.trace.String())
+		}
+		w.ack(w.bob, w.numbers)
+	}
 }
 
 // An ack that was kept ends with the term, like all of its actor.

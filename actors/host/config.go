@@ -37,9 +37,11 @@ type Core interface {
 
 // Foreteller is a Core that says what an ack will tell senders before it is
 // taken in. What it adds to steps is true from then on, whatever becomes of
-// the ack; false means that the ack must not wait.
+// the ack; false means that the ack must not wait. Tight says that what waits for
+// an ack to be taken in may stand in the way of a message.
 type Foreteller interface {
 	Foretell(ack *nodepb.Ack, steps []*storepb.Step) ([]*storepb.Step, bool)
+	Tight() bool
 }
 
 // Peers are the parts of a state that are loaded when a step needs them.

@@ -176,12 +176,12 @@ func (s *Shard) step(l *live, in any) {
 		}
 	}
 	due := s.due(l.core, now)
-	if l.late != nil && (due || !passes(in)) {
+	unseen := l.unseen != nil && (due || l.waitsForAck(in))
+	if l.late != nil && (due || unseen || !passes(in)) {
 		s.takeIn(l, now)
 		due = s.due(l.core, now)
 	}
-	if _, settles := in.(settleAck); l.unseen != nil && (due || !settles && !passes(in)) {
-		a := l.unseen
+	if a := l.unseen; unseen {
 		l.unseen = nil
 		s.turn(l, a, now)
 		due = s.due(l.core, now)

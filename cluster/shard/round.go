@@ -217,5 +217,13 @@ func (s *Set) count() {
 	s.config.Metrics.Entries.Add(float64(entries))
 }
 
+// Waits is for how long a Round usually waits for its sync: not at all while the committer makes them.
+func (s *Set) Waits() time.Duration {
+	if s.average >= s.config.SlowSync {
+		return 0
+	}
+	return s.average
+}
+
 // Average of recent syncs, weighted to the last.
 func (s *Set) Average() time.Duration { return s.average }

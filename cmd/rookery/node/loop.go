@@ -43,9 +43,9 @@ const (
 // helpedFrom so many connections to write to in a round, it pays to wake another thread.
 const helpedFrom = 12
 
-// longRound is how long a round may take once all are heard, its sync included. Where one took
+// longRound is how long a round may take once all are heard, its sync aside. Where one took
 // longer, and others have said something meanwhile, the node is behind.
-const longRound = 1500 * time.Microsecond
+const longRound = time.Millisecond
 
 // run is the loop. It ends when stop is closed, or the node can no longer accept.
 func (n *Node) run() {
@@ -96,7 +96,7 @@ func (n *Node) finish() {
 	if !n.replayed {
 		n.observe() // the round that ends the replay ends the wait as well
 	}
-	long := time.Since(n.due.now) >= longRound
+	long := time.Since(n.due.now) >= longRound+n.set.Waits()
 	more := (long || n.sessions.Patient()) && n.conns.More()
 	n.behind = long && more
 	if more {
