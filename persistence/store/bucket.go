@@ -15,6 +15,9 @@ type bucket struct {
 	first  [1]leaf
 }
 
+// leafOverhead is what a further leaf takes of its bucket, with room for more.
+const leafOverhead = 80
+
 func newBucket(prefix []byte) *bucket {
 	b := &bucket{}
 	b.prefix, b.leaves = view(append(b.name[:0], prefix...)), b.first[:]
@@ -55,6 +58,10 @@ func (b *bucket) insert(r row) (grown int) {
 	room := roomFor(r.suffix, r.value)
 	n := b.leafOf(r.suffix)
 	for !b.leaves[n].takes(room) {
+		if l := &b.leaves[n]; n+1 < len(b.leaves) && b.leaves[n+1].takes(room) && l.from(r.suffix) == int(l.rows) {
+			n++ // it stands between the two; else each of descending keys would get a leaf
+			break
+		}
 		var more int
 		n, more = b.split(n, r.suffix)
 		grown += more
@@ -86,7 +93,7 @@ func (b *bucket) split(n int, suffix []byte) (its, grown int) {
 	if at == cut && cut > 0 {
 		n++
 	}
-	return n, lower.bytes() + upper.bytes() - l.bytes()
+	return n, lower.bytes() + upper.bytes() - l.bytes() + leafOverhead
 }
 
 // remove a row, and say by how many bytes the bucket has grown: none, or less.
@@ -95,7 +102,7 @@ func (b *bucket) remove(p place) (grown int) {
 	grown -= l.bytes()
 	if l.rows == 1 && len(b.leaves) > 1 {
 		b.leaves = slices.Delete(b.leaves, p.leaf, p.leaf+1)
-		return grown
+		return grown - leafOverhead
 	}
 	l.remove(p.row)
 	return grown + l.bytes()

@@ -102,6 +102,7 @@ func compareOverlay(r *rapid.T, o *overlay, model map[string]held, prefix, from 
 	}
 	size, rows := len(o.buckets)*bucketOverhead, 0
 	for _, b := range o.buckets {
+		size += (len(b.leaves) - 1) * leafOverhead
 		for _, l := range b.leaves {
 			size += l.bytes()
 			rows += int(l.rows)
@@ -187,6 +188,23 @@ func TestLeafOfEqualTags(t *testing.T) {
 	for i, s := range alike {
 		if at, ok := l.find(s); ok != (i < leafRows) || ok && at != i {
 			t.Errorf("%s is at %d, %v", s, at, ok)
+		}
+	}
+}
+
+// In whichever order keys come, and somebody may choose it, leaves are half full.
+func TestLeavesFill(t *testing.T) {
+	const rows = 5000
+	for name, key := range map[string]func(i int) int{
+		"up": func(i int) int { return i }, "down": func(i int) int { return rows - i },
+		"down behind a full one": func(i int) int { return i + min(i/leafRows, 1)*2*(rows-i) },
+	} {
+		o := newOverlay(func([]byte) int { return 0 })
+		for i := range rows {
+			o.put(fmt.Appendf(nil, "%05d", key(i)), nil, kept)
+		}
+		if n := len(o.last.leaves); n > 2*rows/leafRows+2 {
+			t.Errorf("%s: %d leaves", name, n)
 		}
 	}
 }
