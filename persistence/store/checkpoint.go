@@ -268,6 +268,17 @@ func (c *chunk) sync() error {
 func (s *Store) room(need int64) error { return s.leaves(s.cfg.Reserve, need) }
 
 func (s *Store) leaves(reserve, need int64) error {
+	err := s.has(reserve, need)
+	if errors.Is(err, ErrNoSpace) && s.cfg.Shed != nil {
+		if shed := s.cfg.Shed(); shed != nil {
+			return errors.Join(err, shed)
+		}
+		return s.has(reserve, need)
+	}
+	return err
+}
+
+func (s *Store) has(reserve, need int64) error {
 	free, err := freeBytes(s.cfg.Dir)
 	if err != nil {
 		return fmt.Errorf("store: free space: %w", err)

@@ -32,6 +32,10 @@ type Config struct {
 	// together in memory, and scanning within it is cheap. Default: none.
 	Split func(key []byte) int
 
+	// Shed, where set, has others give up room that they can do without, before anything is
+	// refused for lack of it. Never called within Open.
+	Shed func() error
+
 	Reserve     int64 // free bytes a checkpoint leaves on the file system; DefaultReserve
 	ChunkBytes  int   // bytes written to Badger between two syncs, and at most between two pauses, each with a look at space and context; default 512 KiB
 	VerifyBytes int64 // tables larger than this in total are verified by Maintain only, not at Open; default 8 GiB

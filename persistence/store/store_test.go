@@ -259,6 +259,18 @@ func TestNoSpace(t *testing.T) {
 	}
 }
 
+// Before a checkpoint is refused others are asked for room, and only then.
+func TestOthersMakeRoom(t *testing.T) {
+	s, asked := open(t, small(fastDir(t))), 0
+	s.cfg.Shed = func() error { asked++; return nil }
+	s.Put(key("a"), []byte("1"))
+	checkpoint(t, s)
+	s.cfg.Reserve = 1 << 60
+	if err := s.room(1); asked != 1 || !errors.Is(err, ErrNoSpace) {
+		t.Errorf("asked %d times: %v", asked, err)
+	}
+}
+
 // A row that a failed checkpoint may have written is not new any more.
 func TestRowOfAFailedCheckpointIsNotElided(t *testing.T) {
 	s := open(t, small(fastDir(t)))

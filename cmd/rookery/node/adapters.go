@@ -13,10 +13,7 @@ import (
 )
 
 // storeAdapter is the store's checkpoints as cluster/shard wants them.
-type storeAdapter struct {
-	store *store.Store
-	shed  func() error // makes room on the disk
-}
+type storeAdapter struct{ store *store.Store }
 
 func (a storeAdapter) Bytes() int { return a.store.Bytes() }
 
@@ -25,24 +22,18 @@ func (a storeAdapter) Freeze() (shard.Frozen, bool) {
 	if !ok {
 		return nil, false
 	}
-	return frozenAdapter{f, a.shed}, true
+	return frozenAdapter{f}, true
 }
 
 func (a storeAdapter) Thaw(f shard.Frozen, err error) { a.store.Thaw(f.(frozenAdapter).Frozen, err) }
 
 // frozenAdapter tells an error for good from one to try again.
-type frozenAdapter struct {
-	*store.Frozen
-	shed func() error
-}
+type frozenAdapter struct{ *store.Frozen }
 
 func (a frozenAdapter) Write(ctx context.Context) error {
 	err := a.Frozen.Write(ctx)
-	switch {
-	case errors.Is(err, store.ErrBroken):
+	if errors.Is(err, store.ErrBroken) {
 		return fmt.Errorf("%w: %w", shard.ErrStoreBroken, err)
-	case errors.Is(err, store.ErrNoSpace):
-		return errors.Join(err, a.shed())
 	}
 	return err
 }

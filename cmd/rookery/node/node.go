@@ -181,7 +181,7 @@ func (n *Node) openData() error {
 	})
 	n.store, storeErr = store.Open(store.Config{
 		Dir: n.dir.Store(), Presence: presence, Split: mailbox.Part, Reserve: n.cfg.DiskReserve, BlockCacheBytes: n.cfg.BlockCache,
-		Metrics: store.NewMetrics(n.registry), Logger: n.cfg.Log.With("part", "store"),
+		Shed: func() error { return n.log.Shed() }, Metrics: store.NewMetrics(n.registry), Logger: n.cfg.Log.With("part", "store"),
 	})
 	opening.Wait()
 	return errors.Join(logErr, storeErr)
@@ -227,7 +227,7 @@ func (n *Node) openShards() error {
 	n.office.gone = n.gone
 	var err error
 	if n.set, err = shard.New(shard.Config{
-		Log: log, Store: storeAdapter{n.store, n.log.Shed}, Node: n.dir.Node(), Found: found, Machine: n.machines(), Retire: n.retire, Post: n.conns.Post,
+		Log: log, Store: storeAdapter{n.store}, Node: n.dir.Node(), Found: found, Machine: n.machines(), Retire: n.retire, Post: n.conns.Post,
 		Send: n.courier.Take, Ship: n.ship, Rows: rowsAdapter{n.store}, Holders: n.holders, Led: n.exchange.Led, StandIn: n.standIn,
 		CheckpointEvery: n.cfg.CheckpointEvery, CheckpointBytes: n.cfg.CheckpointBytes, CheckpointLog: n.cfg.CheckpointLog,
 		OverlayBound: overlayFactor * n.cfg.CheckpointBytes,
