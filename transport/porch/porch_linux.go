@@ -17,7 +17,7 @@ import (
 
 const (
 	// atOnce is how many are accepted, heard or dismissed before the lines are seen to again.
-	atOnce = 32
+	atOnce = 8
 	// lineLook is how often it is asked whether those in line may come in.
 	lineLook = 5 * time.Millisecond
 	// Who is still here after quickLooks at what it has said wakes nobody any more, and is
@@ -81,7 +81,8 @@ func (p *porch) Accept() (net.Conn, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for wait := time.Duration(0); !p.closed; wait = p.leisure() {
-		if _, err := p.quick.hear(wait, p.stirred); err != nil {
+		heard, err := p.quick.hear(wait, p.stirred)
+		if err != nil {
 			return nil, err
 		}
 		failed := errors.Join(p.sweep(), p.take())
@@ -93,9 +94,16 @@ func (p *porch) Accept() (net.Conn, error) {
 		if failed != nil {
 			return nil, failed
 		}
+		if p.leisure() == 0 || heard == atOnce {
+			stepAside()
+		}
 	}
 	return nil, net.ErrClosed
 }
+
+// stepAside lets those go first who wait for this processor. Thousands who come or go at once are
+// work for a tenth of a second, and the kernel would let it run for milliseconds at a time.
+func stepAside() { _, _, _ = unix.RawSyscall(unix.SYS_SCHED_YIELD, 0, 0, 0) }
 
 // leisure is for how long there is nothing to do unless somebody stirs.
 func (p *porch) leisure() time.Duration {
