@@ -27,7 +27,7 @@ func Attacks() []Attack {
 		{"slow-frame", "limits.HelloTimeout", slowFrame},
 		{"slow-payload-stranger", "limits.Greeting", slowPayload(nobody)},
 		{"slow-payload", "limits.Unfinished and limits.PartialTimeout", slowPayload(device)},
-		{"tiny-fragments", "limits.Message: a fragment of nothing costs nothing", tinyFragments},
+		{"tiny-fragments", "limits.Message and limits.Crumbs", tinyFragments},
 		{"endless-message", "limits.Message", endless},
 		{"ping-flood", "limits.PendingHigh: no more is read", pingFlood},
 		{"violations", "one connection each", violations},

@@ -79,7 +79,7 @@ func (c *Conns) leave(id ID, r *record, f farewell) {
 	c.carry(id, c.head, nil)
 	if r.flags&notRead != 0 {
 		// The peer's answer is waited for, whatever made us pause.
-		r.flags &^= pausedByNode | pausedByPressure
+		r.flags &^= pausedAtAll
 		c.unpause(id, r, 0)
 	}
 	if r.partial != never {

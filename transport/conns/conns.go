@@ -45,6 +45,7 @@ type Conns struct {
 	closed      []closedEvent
 	told        int // of closed, so many
 	resumed     []ID
+	crumblers   crumblers
 	nextSweep   time.Time
 	nextTrim    time.Time // of buffers
 	counts      counts
@@ -121,6 +122,10 @@ func (c *Conns) tell(now time.Time) {
 // Flush, which is to follow. An error means that nothing works any more.
 func (c *Conns) Poll(timeout time.Duration) error {
 	c.tell(c.cfg.Clock())
+	c.nextCrumbler()
+	if len(c.crumblers.line) > 0 && (timeout < 0 || timeout > tickLength) {
+		timeout = tickLength
+	}
 	if c.resumeHeld() || len(c.inbox) > 0 || len(c.closed) > 0 {
 		timeout = 0
 	}

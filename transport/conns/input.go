@@ -60,8 +60,9 @@ func (c *Conns) parse(id ID, r *record, b []byte) {
 		in := c.inputOf(r)
 		c.asm.Bytes, in.assembly = in.assembly, nil
 	}
+	c.asm.Frames = 0
 	for {
-		if r.flags&(pausedByNode|pausedByPressure) != 0 && r.state == open {
+		if r.flags&pausedAtAll != 0 && r.state == open {
 			r.parser.Next(nil, &c.asm, c.messageLimit(r)) // ends the loan of the message
 			break
 		}
@@ -70,6 +71,9 @@ func (c *Conns) parse(id ID, r *record, b []byte) {
 		if ev.Kind == ws.None {
 			break
 		}
+		if ev.Kind == ws.GotMessage {
+			c.asm.Frames--
+		}
 		c.dispatch(id, r, ev)
 		if r.state == free || r.flags&peerDone != 0 {
 			b = nil
@@ -77,6 +81,7 @@ func (c *Conns) parse(id ID, r *record, b []byte) {
 		}
 	}
 	c.keep(id, r, b)
+	c.crumbled(id, r, c.asm.Frames)
 }
 
 // keep puts away the beginning of a message, and the bytes that came before
@@ -187,9 +192,11 @@ func (c *Conns) resume(id ID, r *record) {
 	if c.mustNotRead(r) {
 		return
 	}
-	r.seen = c.now // paused by us is not silence
-	if r.partial != never {
-		r.partial = c.now
+	if r.flags&ownDelay == 0 {
+		r.seen = c.now // paused by us is not silence
+		if r.partial != never {
+			r.partial = c.now
+		}
 	}
 	if r.input != 0 {
 		if in := c.inputOf(r); len(in.held) > 0 {
@@ -207,7 +214,7 @@ func (c *Conns) resume(id ID, r *record) {
 }
 
 func (c *Conns) mustNotRead(r *record) bool {
-	return r.state == open && r.flags&(pausedByNode|pausedByPressure) != 0
+	return r.state == open && r.flags&pausedAtAll != 0
 }
 
 // Pause stops reading the connection until Resume: nothing that came is lost,
@@ -220,7 +227,7 @@ func (c *Conns) Pause(id ID) {
 }
 
 func (c *Conns) pause(id ID, r *record, why recordFlags) {
-	r.flags |= why
+	r.flags = r.flags&^ownDelay | why
 	if r.flags&notRead == 0 {
 		r.flags |= notRead
 		c.pauseReading(id)

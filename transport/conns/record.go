@@ -62,6 +62,8 @@ type recordFlags uint16
 const (
 	pausedByNode     recordFlags = 1 << iota
 	pausedByPressure             // more than PendingHigh was waiting, and is not at PendingLow yet
+	pausedByCrumbs               // it stands among Conns.crumblers
+	ownDelay                     // nothing else has paused it since, so its times go on
 	crowded                      // more than PendingLow waits
 	notRead                      // the carrier has been told
 	resuming                     // is in the list of those to be read again
@@ -71,6 +73,8 @@ const (
 	peerDone  // the peer's close frame came, or its stream means nothing any more
 	wasPinged // so it has been here for a heartbeat at least
 )
+
+const pausedAtAll = pausedByNode | pausedByPressure | pausedByCrumbs
 
 // record is a connection. It holds no pointer: a million of them are nothing
 // to the garbage collector.

@@ -51,6 +51,8 @@ type Assembly struct {
 	// Grow returns a slice of the same content with room for n bytes more;
 	// nil grows as append does.
 	Grow func(b []byte, n int) []byte
+	// Frames counts the headers that were read, for the owner to look at and reset.
+	Frames int
 }
 
 func (a *Assembly) add(chunk []byte) []byte {
@@ -107,6 +109,7 @@ func (p *Parser) Next(in []byte, asm *Assembly, limit int) (Event, int) {
 			if !complete {
 				return Event{}, n
 			}
+			asm.Frames++
 		}
 		chunk := in[n:min(n+int(p.left), len(in))]
 		n += len(chunk)
