@@ -17,8 +17,8 @@
 // changes no more than the commit index: that is not worth a sync, and rides
 // with the group's next write.
 //
-// The loop syncs itself while recent syncs were fast, and somebody stands in for it where
-// one stalls nevertheless (relief.go); otherwise a committer goroutine does, and the loop
+// The loop syncs itself while recent syncs were fast and there is little to write, and somebody
+// stands in for it where one stalls nevertheless (relief.go); otherwise a committer goroutine does, and the loop
 // goes on. No group gets a further Ready before that sync is finished.
 //
 // # States of a group

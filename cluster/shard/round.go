@@ -92,6 +92,9 @@ func (s *Set) collect() bool {
 
 func isChange(e *raftpb.Entry) bool { return e.GetType() != raftpb.EntryNormal }
 
+// bulky bytes take a good disk many times as long as it takes to wake the committer.
+const bulky = 256 << 10
+
 // commit makes the batch durable and finishes it, now or when the committer is
 // back.
 func (s *Set) commit() {
@@ -99,7 +102,7 @@ func (s *Set) commit() {
 		s.finish()
 		return
 	}
-	s.count()
+	bytes := s.count()
 	if err := s.config.Log.Append(s.updates); err != nil {
 		s.fail(wrapLog("append", err))
 		return
@@ -118,7 +121,7 @@ func (s *Set) commit() {
 		s.take()
 		return
 	}
-	if s.average >= s.config.SlowSync {
+	if s.average >= s.config.SlowSync || bytes >= bulky {
 		s.requests <- struct{}{}
 		return
 	}
@@ -205,8 +208,8 @@ func (s *Set) send(g *Group, messages []*raftpb.Message) {
 	}
 }
 
-func (s *Set) count() {
-	entries, bytes := 0, 0
+func (s *Set) count() (bytes int) {
+	entries := 0
 	for i := range s.updates {
 		entries += len(s.updates[i].Entries)
 		bytes += entryBytes(s.updates[i].Entries)
@@ -215,6 +218,7 @@ func (s *Set) count() {
 	s.config.Metrics.BatchGroups.Observe(float64(len(s.updates)))
 	s.config.Metrics.BatchBytes.Observe(float64(bytes))
 	s.config.Metrics.Entries.Add(float64(entries))
+	return bytes
 }
 
 // Waits is for how long a Round usually waits for its sync: not at all while the committer makes them.

@@ -185,6 +185,21 @@ func (n *solo) slow() {
 	n.trace.take()
 }
 
+// However fast the disk has been, the loop does not wait for a large write.
+func TestBulkySyncLeavesTheLoop(t *testing.T) {
+	n := newSolo(t, nil)
+	n.lead()
+	n.propose(1, "a="+strings.Repeat("x", bulky))
+	n.round()
+	if len(n.m.committed) > 0 {
+		t.Fatal("the loop has waited")
+	}
+	(<-n.posted)()
+	if n.round(); len(n.m.committed) != 1 {
+		t.Errorf("committed %v", n.m.committed)
+	}
+}
+
 // A disk that stalls must not stall the sockets: the round comes back, and
 // nothing is released until the sync does.
 func TestSlowSyncLeavesTheLoop(t *testing.T) {
