@@ -25,6 +25,7 @@ type batch struct {
 	trims   []*storepb.OutboxTrim // those in data
 	heard   []heard               // what actors were told beforehand in it
 	eager   bool                  // flush at the next opportunity
+	joins   bool                  // or with any other shard's, see Join
 	since   uint64                // when the first output came in, milliseconds
 }
 
@@ -146,6 +147,15 @@ func (s *Shard) Flush() {
 	}
 	s.held.is = false
 	s.flight, s.open = b, s.fresh(b.token+1)
+}
+
+// Join is for a round in which the log is synced in any case: sends that are in no hurry go
+// along, rather than have syncs of their own that everybody else waits behind.
+func (s *Shard) Join() {
+	if s.open.joins {
+		s.open.eager = true
+		s.Flush()
+	}
 }
 
 func (s *Shard) start(b *batch, now uint64) error {

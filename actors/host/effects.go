@@ -65,7 +65,10 @@ func (s *Shard) touch(l *live, in any, lazy user.Laziness, wrote bool) {
 	if b.since == 0 {
 		b.since = s.cfg.Now()
 	}
-	if lazy == user.Eager || !wrote {
+	switch send, _ := in.(*nodepb.Send); {
+	case wrote && send.GetUnhurried():
+		b.joins = true
+	case lazy == user.Eager || !wrote:
 		b.eager = true
 	}
 	l.batch = b.token

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -70,6 +71,27 @@ func (w *talk) send() {
 
 func (w *talk) ack(o *nodepb.Origin, seq uint64) {
 	w.tell(o.GetUser(), &nodepb.Ack{Origin: o, Seq: seq})
+}
+
+// A send that is in no hurry goes with another shard's sync, or alone after a moment.
+func TestUnhurriedSendJoins(t *testing.T) {
+	w := newTalk(t)
+	for _, company := range []func(){w.shards[2].Join, func() { w.now += uint64(limits.LazyDelay.Milliseconds()) }} {
+		w.numbers++
+		w.tell("bob2", &nodepb.Send{
+			Origin: w.alice, To: "bob2", Tag: 7, Number: w.numbers, Previous: w.numbers - 1, Unhurried: true,
+			Id: append(make([]byte, 15), byte(w.numbers)), Kind: 1, Payload: []byte("hello"),
+		})
+		w.settle()
+		w.expect(``)
+		company()
+		w.settle()
+		w.expect(fmt.Sprintf(`
+			-- shard 2: committed accept bob2/%d
+			10 < sent 7 order %[1]d
+			20 < push %[1]d after %d "hello"
+		`, w.numbers, w.numbers-1))
+	}
 }
 
 // Bob's ack is told to Alice beforehand. When that is durable the ack is taken

@@ -205,6 +205,9 @@ func (s *Set) Pending() bool {
 	return s.err == nil && !s.out && (len(s.intake) > 0 || len(s.dirty) > 0)
 }
 
+// Proposing says whether something was handed in since the last Round.
+func (s *Set) Proposing() bool { return len(s.intake) > 0 }
+
 // Tick is Raft's clock.
 func (s *Set) Tick() {
 	s.ticks++

@@ -84,6 +84,13 @@ func (e *effort) add(now time.Time, bytes float64, limit Limits) bool {
 	return e.level > burst
 }
 
+// heavy says that most of the burst is used up: more is said than the rates allow in the long run.
+func (e *effort) heavy(now time.Time, limit Limits) bool {
+	const most = 0.75
+	perSecond, burst := limit.effort()
+	return e.level > most*burst && e.level-now.Sub(e.at).Seconds()*perSecond > most*burst
+}
+
 // charge a session for a message, and rest it where it has had its share.
 func (g *Gateway) charge(s *session, bytes, frames int, broken bool) {
 	if s.state != attached && s.busy == nil {

@@ -46,6 +46,26 @@ func TestFloodRests(t *testing.T) {
 	s.expect("resume")
 }
 
+// Who has used up most of the burst is in no hurry, until the rate has caught up.
+func TestHeavySendersAreUnhurried(t *testing.T) {
+	s := newScene(t, nil)
+	s.attach()
+	want := func(id byte, unhurried bool) {
+		t.Helper()
+		s.say(sendLine(id))
+		if m := s.told[len(s.told)-1].(*nodepb.Send); m.GetId()[15] != id || m.GetUnhurried() != unhurried {
+			t.Errorf("send %d: %v", id, m)
+		}
+	}
+	want(1, false)
+	for range DefaultConfig().Limits.Frames.Burst * 8 / 10 {
+		s.say(`{"ping":{}}`)
+	}
+	want(2, true)
+	s.now = s.now.Add(time.Second)
+	want(3, false)
+}
+
 // Frames that do not fit the schema take much longer to judge than they are long.
 func TestBrokenFramesCountMore(t *testing.T) {
 	s := newScene(t, nil)

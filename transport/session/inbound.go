@@ -156,6 +156,7 @@ func (g *Gateway) stamp(s *session, ref uint32, c *chain, n *nodepb.Send, id [16
 	// One that is adrift may not know of a device that was linked meanwhile.
 	n.Others, n.Copy = s.others, s.bond != bound
 	n.CopiesFull = s.full && len(s.others) > 0
+	n.Unhurried = a.effort.heavy(g.at, g.cfg.Limits)
 	c.last = p.number
 	c.inFlight++
 	a.pending = append(a.pending, p)

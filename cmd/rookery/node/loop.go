@@ -85,6 +85,11 @@ func (n *Node) round() {
 	for _, s := range n.here {
 		s.Flush()
 	}
+	if n.set.Proposing() {
+		for _, s := range n.here {
+			s.Join()
+		}
+	}
 	// Where the log is broken nothing is accepted any more, and the node
 	// stays up to say so: see observe.
 	_ = n.set.Round()

@@ -479,7 +479,10 @@ type Send struct {
 	Term uint64 `protobuf:"varint,15,opt,name=term,proto3" json:"term,omitempty"`
 	// copies_full: as many copies as may wait for others already, so that this is
 	// refused unless it was accepted before.
-	CopiesFull    bool `protobuf:"varint,16,opt,name=copies_full,json=copiesFull,proto3" json:"copies_full,omitempty"`
+	CopiesFull bool `protobuf:"varint,16,opt,name=copies_full,json=copiesFull,proto3" json:"copies_full,omitempty"`
+	// unhurried: its device says all that its rates allow, so that this waits a
+	// moment for a sync that is made anyway.
+	Unhurried     bool `protobuf:"varint,17,opt,name=unhurried,proto3" json:"unhurried,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -622,6 +625,13 @@ func (x *Send) GetTerm() uint64 {
 func (x *Send) GetCopiesFull() bool {
 	if x != nil {
 		return x.CopiesFull
+	}
+	return false
+}
+
+func (x *Send) GetUnhurried() bool {
+	if x != nil {
+		return x.Unhurried
 	}
 	return false
 }
@@ -3358,7 +3368,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x03ref\x18\x02 \x01(\rR\x03ref\x12\x12\n" +
 	"\x04peer\x18\x03 \x01(\tR\x04peer\x12\x14\n" +
 	"\x05order\x18\x04 \x01(\x04R\x05order\x12\x18\n" +
-	"\awritten\x18\x05 \x01(\x04R\awritten\"\xab\x03\n" +
+	"\awritten\x18\x05 \x01(\x04R\awritten\"\xc9\x03\n" +
 	"\x04Send\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x10\n" +
@@ -3377,7 +3387,8 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x04copy\x18\x0e \x01(\bR\x04copy\x12\x12\n" +
 	"\x04term\x18\x0f \x01(\x04R\x04term\x12\x1f\n" +
 	"\vcopies_full\x18\x10 \x01(\bR\n" +
-	"copiesFull\"U\n" +
+	"copiesFull\x12\x1c\n" +
+	"\tunhurried\x18\x11 \x01(\bR\tunhurried\"U\n" +
 	"\rTargetPayload\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\rR\x06device\x12\x18\n" +

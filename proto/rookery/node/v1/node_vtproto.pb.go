@@ -404,6 +404,18 @@ func (m *Send) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Unhurried {
+		i--
+		if m.Unhurried {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0x88
+	}
 	if m.CopiesFull {
 		i--
 		if m.CopiesFull {
@@ -3561,6 +3573,9 @@ func (m *Send) SizeVT() (n int) {
 	if m.CopiesFull {
 		n += 3
 	}
+	if m.Unhurried {
+		n += 3
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -6039,6 +6054,26 @@ func (m *Send) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.CopiesFull = bool(v != 0)
+		case 17:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Unhurried", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Unhurried = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
