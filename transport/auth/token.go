@@ -329,7 +329,7 @@ func tokenError(err error) error {
 	case errors.Is(err, ErrUndecided):
 		return ErrUndecided
 	case errors.Is(err, errUnknownKey):
-		return fmt.Errorf("%w: its key is not known", ErrTokenInvalid)
+		return fmt.Errorf("%w: its key, or its issuer, is not known", ErrTokenInvalid)
 	case errors.Is(err, jwt.ErrTokenInvalidIssuer):
 		return fmt.Errorf("%w: another cluster issued it", ErrTokenInvalid)
 	case errors.Is(err, jwt.ErrTokenExpired):
