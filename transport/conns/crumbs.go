@@ -5,7 +5,8 @@ import "github.com/rookery-im/rookery/internal/limits"
 // Frames that end no message, fragments and pings, reach no session and count in no rate,
 // and a million of them fit into a few megabytes. Nothing forbids them, so nothing is refused:
 // but who brings more than limits.Crumbs in one read stands in line to be read again, and the
-// line moves by one in a tick. So all who do that together have a small part of the loop.
+// line moves by one in a tick. So all who do that together have a small part of the loop. Who
+// brings fewer each time is bounded by the turns of a round alone.
 
 // crumblers is that line; a connection stands in it once.
 type crumblers struct {

@@ -50,6 +50,35 @@ func TestCrumbsWaitInLine(t *testing.T) {
 	})
 }
 
+// Who is in the line whenever it is looked at, since it never stops, runs out of time like anybody.
+func TestCrumbsWithoutEnd(t *testing.T) {
+	n := start(t, Config{Partial: 10 * time.Second}, &scribe{})
+	for range 8 { // more than get a turn
+		n.crumble()
+	}
+	n.pass(11 * time.Second)
+	for range 8 {
+		if got := n.next("closed"); !errors.Is(got.err, ErrPartial) {
+			t.Errorf("%+v", got)
+		}
+	}
+}
+
+// The wait in the line is no silence.
+func TestCrumblersAreNotSilent(t *testing.T) {
+	n := start(t, Config{Heartbeat: time.Second}, &scribe{})
+	first := n.crumble()
+	first.raw(frame(ws.Continuation, ""))
+	n.next("message")
+	first.raw(frame(ws.Close, ""))
+	n.next("closed")
+	c := n.crumble()
+	n.pass(5 * time.Second)
+	n.silent()
+	c.raw(frame(ws.Continuation, ""))
+	n.next("message")
+}
+
 // To stand in that line gives a message no more time.
 func TestCrumbsGainNoTime(t *testing.T) {
 	n := start(t, Config{Partial: 10 * time.Second}, &scribe{})

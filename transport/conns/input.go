@@ -192,11 +192,9 @@ func (c *Conns) resume(id ID, r *record) {
 	if c.mustNotRead(r) {
 		return
 	}
-	if r.flags&ownDelay == 0 {
-		r.seen = c.now // paused by us is not silence
-		if r.partial != never {
-			r.partial = c.now
-		}
+	r.seen = c.now // paused by us is not silence
+	if r.partial != never && r.flags&ownDelay == 0 {
+		r.partial = c.now
 	}
 	if r.input != 0 {
 		if in := c.inputOf(r); len(in.held) > 0 {

@@ -63,7 +63,7 @@ const (
 	pausedByNode     recordFlags = 1 << iota
 	pausedByPressure             // more than PendingHigh was waiting, and is not at PendingLow yet
 	pausedByCrumbs               // it stands among Conns.crumblers
-	ownDelay                     // nothing else has paused it since, so its times go on
+	ownDelay                     // nothing else has paused it since, so the time of its message goes on
 	crowded                      // more than PendingLow waits
 	notRead                      // the carrier has been told
 	resuming                     // is in the list of those to be read again

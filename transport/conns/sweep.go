@@ -119,13 +119,18 @@ func (c *Conns) overdue(r *record) farewell {
 		return farewell{code: r.endCode, err: ErrDeadline, by: byServer}
 	case r.slow != never && r.slow.after(c.cfg.Slow).reached(c.now):
 		return farewell{code: ws.CloseSlow, reason: "slow consumer", err: ErrSlow, by: byServer}
-	case reading && r.partial != never && r.partial.after(c.cfg.Partial).reached(c.now):
+	case r.owesRest() && r.partial.after(c.cfg.Partial).reached(c.now):
 		return farewell{code: ws.CloseSilent, reason: "a message took too long to arrive", err: ErrPartial, by: byServer}
 	case reading && r.seen.plus(2*r.heartbeat).reached(c.now):
 		return farewell{code: ws.CloseSilent, reason: "heartbeat missed", err: ErrSilent, by: byServer}
 	default:
 		return farewell{}
 	}
+}
+
+// owesRest says whether the time of an unfinished message runs.
+func (r *record) owesRest() bool {
+	return r.partial != never && (r.flags&notRead == 0 || r.flags&ownDelay != 0)
 }
 
 // nextLook is the earliest time at which an open connection may want something.
@@ -136,9 +141,9 @@ func (c *Conns) nextLook(r *record) tick {
 	}
 	if r.flags&notRead == 0 {
 		next = sooner(next, r.seen.plus(2*r.heartbeat))
-		if r.partial != never {
-			next = sooner(next, r.partial.after(c.cfg.Partial))
-		}
+	}
+	if r.owesRest() {
+		next = sooner(next, r.partial.after(c.cfg.Partial))
 	}
 	return next
 }
