@@ -74,6 +74,7 @@ func TestCrumblersAreNotSilent(t *testing.T) {
 	n.next("closed")
 	c := n.crumble()
 	n.pass(5 * time.Second)
+	n.pass(time.Second) // for a sweep after its turn
 	n.silent()
 	c.raw(frame(ws.Continuation, ""))
 	n.next("message")
