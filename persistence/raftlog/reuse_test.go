@@ -69,6 +69,7 @@ func TestShed(t *testing.T) {
 	if must(t, l.Shed()); kept() {
 		t.Errorf("files %q", d.Names())
 	}
+	must(t, l.Shed()) // it has forgotten them
 	grow()
 	must(t, l.Close())
 	l = mustOpen(t, small(d))
