@@ -6,6 +6,7 @@ import (
 	"os"
 	"runtime"
 	"strconv"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -17,15 +18,21 @@ func Yield() error {
 	return reschedule(func(_ int, a *unix.SchedAttr) { *a = unix.SchedAttr{Size: a.Size, Policy: unix.SCHED_IDLE} })
 }
 
+// longSlice is several times the usual one. From Linux 6.12 on a thread that wakes need not wait
+// for the slice of one that has asked for a longer; older kernels take no notice. The collector
+// runs on all processors that Go has to spare, and whoever woke meanwhile waited for a tick or two.
+const longSlice = 10 * time.Millisecond
+
 // Lead gives the calling goroutine its thread for good, and has no other thread of this process
-// push anybody off a processor by waking (SCHED_BATCH). Their shares stay the same, and so does
-// a policy that somebody has chosen for the process.
+// push anybody off a processor by waking (SCHED_BATCH), or keep it from who wakes, of whatever
+// process (longSlice). Their shares stay the same, and so does a policy that somebody has chosen
+// for the process.
 func Lead() error {
 	runtime.LockOSThread()
 	own := unix.Gettid()
 	return reschedule(func(thread int, a *unix.SchedAttr) {
 		if thread != own && a.Policy == unix.SCHED_NORMAL {
-			a.Policy = unix.SCHED_BATCH
+			a.Policy, a.Runtime = unix.SCHED_BATCH, uint64(longSlice)
 		}
 	})
 }

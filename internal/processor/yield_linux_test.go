@@ -35,6 +35,13 @@ func TestLead(t *testing.T) {
 	}
 	moreThreads(t)
 	wantPolicies(t, unix.SCHED_NORMAL, unix.SCHED_BATCH)
+	own := threads(t)[unix.Gettid()]
+	for id, a := range threads(t) {
+		// A kernel without slices of one's own says 0 of all.
+		if own.Runtime != 0 && id != unix.Gettid() && a.Runtime <= own.Runtime {
+			t.Errorf("thread %d has a slice of %d ns, the leader of %d", id, a.Runtime, own.Runtime)
+		}
+	}
 }
 
 // elsewhere runs the test in a process of its own, unless this is that.
@@ -63,19 +70,29 @@ func moreThreads(t *testing.T) {
 	}
 }
 
-func wantPolicies(t *testing.T, own, others uint32) {
+func threads(t *testing.T) map[int]*unix.SchedAttr {
 	tasks, err := os.ReadDir("/proc/self/task")
 	if err != nil || len(tasks) < 5 {
 		t.Fatalf("%d threads, %v", len(tasks), err)
 	}
+	all := map[int]*unix.SchedAttr{}
 	for _, task := range tasks {
 		id, _ := strconv.Atoi(task.Name())
+		if all[id], err = unix.SchedGetAttr(id, 0); err != nil {
+			t.Fatalf("thread %d: %v", id, err)
+		}
+	}
+	return all
+}
+
+func wantPolicies(t *testing.T, own, others uint32) {
+	for id, a := range threads(t) {
 		want := others
 		if id == unix.Gettid() {
 			want = own
 		}
-		if a, err := unix.SchedGetAttr(id, 0); err != nil || a.Policy != want {
-			t.Errorf("thread %d: %+v, %v", id, a, err)
+		if a.Policy != want {
+			t.Errorf("thread %d: %+v", id, a)
 		}
 	}
 }
