@@ -19,6 +19,7 @@ type batch struct {
 	rooms   *rooms
 	data    []byte // of a storepb.Batch; term and now are the last of it
 	count   int    // mutations in data
+	last    span   // of data: the last step that was a send
 	effects []pending
 	asks    []ask
 	marks   []mark                // how far other shards' steps are taken in it
@@ -27,6 +28,12 @@ type batch struct {
 	eager   bool                  // flush at the next opportunity
 	joins   bool                  // or with any other shard's, see Join
 	since   uint64                // when the first output came in, milliseconds
+}
+
+// span of a batch's data that a step of an actor wrote.
+type span struct {
+	live     *live
+	from, to int
 }
 
 // Fields of storepb.Batch.
@@ -76,6 +83,16 @@ func (b *batch) add(m *storepb.Mutation) error {
 	}
 	b.count++
 	return nil
+}
+
+// abridge notes that the last mutation, which begins at from, is all that a send wrote, and leaves out what
+// that makes needless of the one before. The step may not be taken back any more.
+func (b *batch) abridge(l *live, from int) {
+	if b.last.live == l && b.last.to == from {
+		saved := mailbox.Abridge(b.data[b.last.from:])
+		b.data, from = b.data[:len(b.data)-saved], from-saved
+	}
+	b.last = span{l, from, len(b.data)}
 }
 
 // finish makes the entry, in the batch's own memory, which stays as it is until

@@ -1,11 +1,13 @@
 package host
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
@@ -84,4 +86,38 @@ func TestCostOfOneMessage(t *testing.T) {
 			t.Errorf("%d %s for %d messages, at most %d", x.got, x.what, messages, x.most)
 		}
 	}
+}
+
+// Of sends that come in a row only those write more than their entries that fill a row of
+// results, or are the last; and each is known for a duplicate after a crash.
+func TestSendsInARow(t *testing.T) {
+	w := newTalk(t)
+	send := func(n uint64) {
+		w.tell("bob2", &nodepb.Send{
+			Origin: w.alice, To: "bob2", Tag: uint32(n), Number: n, Previous: n - 1, Id: append(make([]byte, 15), byte(n)), Kind: 1,
+		})
+	}
+	for n := uint64(2); n <= 6; n++ {
+		send(n)
+	}
+	w.settle()
+	if want := "committed append bob2/3, accept bob2/4, append bob2/5, accept bob2/6\n"; !strings.Contains(w.trace.String(), want) {
+		t.Errorf("not %s%s", want, w.trace.String())
+	}
+	w.shards[2].crash(2)
+	w.trace.Reset()
+	for n := uint64(2); n <= 7; n++ {
+		send(n)
+	}
+	w.settle()
+	w.expect(`
+		-- shard 2: read confirmed
+		10 < sent 2 order 2
+		-- shard 2: committed accept bob2/7
+		10 < sent 3 order 3
+		10 < sent 4 order 4
+		10 < sent 5 order 5
+		10 < sent 6 order 6
+		10 < sent 7 order 7
+	`)
 }

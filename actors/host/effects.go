@@ -45,6 +45,9 @@ func (s *Shard) take(l *live, in any, out user.Output) {
 		b.data, b.count, b.effects = b.data[:data], count, b.effects[:effects]
 		invariant.Check(false, "host: output cannot be encoded: %v", err)
 	}
+	if _, ok := in.(*nodepb.Send); ok && b.count == count+1 {
+		b.abridge(l, data)
+	}
 	if b.count > count || len(b.effects) > effects {
 		s.touch(l, in, out.Laziness, b.count > count)
 	}

@@ -104,7 +104,9 @@ func (x *decoded) append(a *storepb.Append) {
 		x.w.Delete(x.space.Key(x.user, Entry, U64(n)...))
 	}
 	x.entry(a.GetEntry())
-	x.put(Mailbox, nil, a.GetMailbox())
+	if a.GetMailbox() != nil {
+		x.put(Mailbox, nil, a.GetMailbox())
+	}
 	if r := a.GetReceiptRow(); r != nil {
 		x.put(Receipt, ReceiptSuffix(r.GetReceipt().GetPeer(), r.GetReceipt().GetBy()), r)
 	}

@@ -205,33 +205,44 @@ func (x *Expander) step(shard, number uint64) []byte {
 	return x.key
 }
 
-func (x *Expander) accept(b []byte) {
-	var peer, sender, results, entry, mailbox []byte
-	var device uint64
+// accept is an encoded storepb.Accept, taken apart.
+type accept struct {
+	peer, sender, results, entry, mailbox []byte
+	device                                uint64
+}
+
+func openAccept(b []byte) (a accept) {
 	for len(b) > 0 {
 		var f field
 		f, b = take(b)
 		switch f.num {
 		case acceptPeer:
-			peer = f.body
+			a.peer = f.body
 		case acceptDevice:
-			device = f.n
+			a.device = f.n
 		case acceptSender:
-			sender = f.body
+			a.sender = f.body
 		case acceptResults:
-			results = f.body
+			a.results = f.body
 		case acceptEntry:
-			entry = f.body
+			a.entry = f.body
 		case acceptMailbox:
-			mailbox = f.body
+			a.mailbox = f.body
 		}
 	}
-	x.w.Put(x.device(Sender, peer, device), sender)
-	x.key = append(x.device(Result, peer, device), ResultRow(numberOf(sender, senderAccepted)))
-	x.w.Put(x.key, results)
-	x.w.Put(x.bare(Mailbox), mailbox)
-	if entry != nil {
-		x.entry(entry)
+	return a
+}
+
+func (a *accept) resultRow() byte { return ResultRow(numberOf(a.sender, senderAccepted)) }
+
+func (x *Expander) accept(b []byte) {
+	a := openAccept(b)
+	x.w.Put(x.device(Sender, a.peer, a.device), a.sender)
+	x.key = append(x.device(Result, a.peer, a.device), a.resultRow())
+	x.w.Put(x.key, a.results)
+	x.w.Put(x.bare(Mailbox), a.mailbox)
+	if a.entry != nil {
+		x.entry(a.entry)
 	}
 }
 
@@ -256,7 +267,9 @@ func (x *Expander) append(b []byte) {
 		}
 	}
 	x.entry(entry)
-	x.w.Put(x.bare(Mailbox), mailbox)
+	if mailbox != nil { // see Abridge
+		x.w.Put(x.bare(Mailbox), mailbox)
+	}
 	if receipt != nil {
 		r := partOf(receipt, receiptRowReceipt)
 		x.key = append(x.peer(Receipt, partOf(r, receiptPeer)), partOf(r, receiptBy)...)

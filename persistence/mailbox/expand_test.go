@@ -185,7 +185,7 @@ func TestExpandRows(t *testing.T) {
 		},
 		"receipt": {
 			&storepb.Mutation{User: "bob", Op: &storepb.Mutation_Append{Append: &storepb.Append{
-				Entry: &storepb.Entry{Seq: 5}, ReceiptRow: &storepb.ReceiptRow{Receipt: &storepb.Receipt{Peer: "al", By: "bob"}},
+				Entry: &storepb.Entry{Seq: 5}, Mailbox: &storepb.MailboxRow{}, ReceiptRow: &storepb.ReceiptRow{Receipt: &storepb.Receipt{Peer: "al", By: "bob"}},
 			}}},
 			[]string{"e\x00\x00\x00\x00\x00\x00\x00\x05", "m", "r\x02albob"},
 		},

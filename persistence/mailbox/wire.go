@@ -147,7 +147,10 @@ type field struct {
 func take(b []byte) (f field, rest []byte) {
 	f.num = b[0] >> 3
 	bytes := b[0]&7 == wireBytes
-	n, size := binary.Uvarint(b[1:])
+	n, size := uint64(b[1]), 1 // as most are
+	if n >= 0x80 {
+		n, size = binary.Uvarint(b[1:])
+	}
 	b = b[1+size:]
 	if !bytes {
 		f.n = n

@@ -399,15 +399,16 @@ func (x *Accept) GetMailbox() *MailboxRow {
 	return nil
 }
 
-// Append adds an entry that is not a message accepted here: a copy of what
-// another device sent, a receipt, a device event.
+// Append adds an entry: a copy of what another device sent, a receipt, a device
+// event; or a message accepted here whose other rows the next mutation writes.
 type Append struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Entry *Entry                 `protobuf:"bytes,1,opt,name=entry,proto3" json:"entry,omitempty"`
 	// replaces is the seq of the entry that this one takes the place of, or 0.
 	Replaces uint64 `protobuf:"varint,2,opt,name=replaces,proto3" json:"replaces,omitempty"`
 	// receipt_row is the state behind a receipt entry.
-	ReceiptRow    *ReceiptRow `protobuf:"bytes,3,opt,name=receipt_row,json=receiptRow,proto3" json:"receipt_row,omitempty"`
+	ReceiptRow *ReceiptRow `protobuf:"bytes,3,opt,name=receipt_row,json=receiptRow,proto3" json:"receipt_row,omitempty"`
+	// mailbox is absent where the next mutation of the batch writes it.
 	Mailbox       *MailboxRow `protobuf:"bytes,4,opt,name=mailbox,proto3" json:"mailbox,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
