@@ -146,8 +146,7 @@ func (g *Gateway) limited(a *activity) *nodepb.Fault {
 func (g *Gateway) stamp(s *session, ref uint32, c *chain, n *nodepb.Send, id [16]byte) {
 	a := s.busy
 	tag := s.next()
-	p := g.spare.newPending()
-	*p = pending{ref: ref, id: id, peer: n.GetTo(), number: s.sends, previous: c.last, at: g.clock()}
+	p := pending{ref: ref, id: id, peer: n.GetTo(), number: s.sends, previous: c.last, at: g.clock()}
 	p.read = p.at
 	if g.reading != 0 {
 		p.read = g.reading
@@ -159,7 +158,7 @@ func (g *Gateway) stamp(s *session, ref uint32, c *chain, n *nodepb.Send, id [16
 	n.Unhurried = a.effort.heavy(g.at, g.cfg.Limits)
 	c.last = p.number
 	c.inFlight++
-	a.pending = append(a.pending, p)
+	a.add(p, &g.spare)
 	g.open = append(g.open, deadline{conn: s.conn, tag: tag, at: p.at})
 	g.metrics.Sends.Inc()
 	if err := g.users.Tell(p.peer, n); err != nil {

@@ -260,16 +260,16 @@ func (g *Gateway) entry(s *session, e *storepb.Entry) {
 	}
 }
 
-// decided takes a send out of those in flight.
-func (g *Gateway) decided(s *session, tag uint32) (*pending, *chain) {
+// decided takes a send out of those in flight; there is no chain where it is none of them.
+func (g *Gateway) decided(s *session, tag uint32) (pending, *chain) {
 	if s.busy == nil {
-		return nil, nil
+		return pending{}, nil
 	}
 	i, ok := s.busy.find(tag)
 	if !ok {
-		return nil, nil
+		return pending{}, nil
 	}
-	p := s.busy.take(i)
+	p := s.busy.take(i, &g.spare)
 	c := s.busy.chains.get(p.peer)
 	c.inFlight--
 	return p, c
@@ -277,7 +277,7 @@ func (g *Gateway) decided(s *session, tag uint32) (*pending, *chain) {
 
 func (g *Gateway) sent(s *session, m *nodepb.Sent) {
 	p, c := g.decided(s, m.GetTag())
-	if p == nil {
+	if c == nil {
 		return
 	}
 	if c.blocked == p.id { // it was sent twice, and refused once
@@ -288,7 +288,7 @@ func (g *Gateway) sent(s *session, m *nodepb.Sent) {
 	g.began(s)
 	out, err := frames.AppendSent(s.out, s.enc, p.ref, p.id, p.peer, m)
 	g.wrote(s, out, err)
-	g.settle(s, p)
+	g.settle(s, &p)
 }
 
 func (g *Gateway) refused(s *session, m *nodepb.Refused) {
@@ -300,12 +300,12 @@ func (g *Gateway) refused(s *session, m *nodepb.Refused) {
 		return
 	}
 	p, c := g.decided(s, m.GetTag())
-	if p == nil {
+	if c == nil {
 		return
 	}
-	s.busy.refused(c, p, m.GetFault())
+	s.busy.refused(c, &p, m.GetFault())
 	g.fault(s, p.ref, ident.MessageIDString(p.id[:]), ofSend(m.GetFault()))
-	g.settle(s, p)
+	g.settle(s, &p)
 }
 
 // ofSend names the field of a fault as it is called in the frame; the actor
@@ -322,8 +322,8 @@ func ofSend(f *nodepb.Fault) *nodepb.Fault {
 
 // unlink takes a finally refused send out of the chain of those after it.
 func (a *activity) unlink(gone *pending) {
-	for _, p := range a.pending {
-		if p.peer == gone.peer && p.previous == gone.number {
+	for i := range a.pending {
+		if p := &a.pending[i]; p.peer == gone.peer && p.previous == gone.number {
 			p.previous = gone.previous
 		}
 	}
@@ -341,7 +341,6 @@ func (g *Gateway) settle(s *session, p *pending) {
 		b.open--
 		g.confirm(s)
 	}
-	g.spare.pending.give(p)
 	if !g.left(s) {
 		g.release(s)
 	}

@@ -152,7 +152,8 @@ type watch struct {
 
 // activity is the part of a session that an idle one does not need.
 type activity struct {
-	pending []*pending // by number
+	pending []pending // by number, the end of room
+	room    []pending // a spare one while there are some
 	chains  chains
 	watched map[string]watch
 	// held are frames read past the bound of sends in flight, or before welcome.
@@ -164,8 +165,6 @@ type activity struct {
 	barrier barrier
 	reads   *reads // lately
 	*allowance
-
-	room [8]*pending // at first
 }
 
 // find the place of a send among those that are pending. Mostly it is the first.
@@ -173,19 +172,33 @@ func (a *activity) find(tag uint32) (int, bool) {
 	if len(a.pending) == 0 || uint32(a.pending[0].number) == tag {
 		return 0, len(a.pending) > 0
 	}
-	return slices.BinarySearchFunc(a.pending, tag, func(p *pending, tag uint32) int {
+	return slices.BinarySearchFunc(a.pending, tag, func(p pending, tag uint32) int {
 		return int(int32(uint32(p.number) - tag)) // tags wrap around
 	})
 }
 
+// add a send to those that are pending. They lie side by side: to look at each in a place of its
+// own is to wait for memory each time.
+func (a *activity) add(p pending, from *spare) {
+	if n := len(a.pending); n == cap(a.pending) {
+		switch {
+		case a.room == nil:
+			a.room = from.newRoom()
+		case 4*n > 3*len(a.room):
+			a.room = make([]pending, 2*len(a.room))
+		}
+		a.pending = a.room[:copy(a.room, a.pending)]
+	}
+	a.pending = append(a.pending, p)
+}
+
 // take a send out of those that are pending; the older ones move up.
-func (a *activity) take(i int) *pending {
+func (a *activity) take(i int, to *spare) pending {
 	p := a.pending[i]
 	copy(a.pending[1:], a.pending[:i])
-	a.pending[0] = nil
 	if a.pending = a.pending[1:]; len(a.pending) == 0 {
-		clear(a.room[:])
-		a.pending = a.room[:0]
+		to.keepRoom(a.room)
+		a.pending, a.room = nil, nil
 	}
 	return p
 }
@@ -278,8 +291,8 @@ func (a *activity) refused(c *chain, p *pending, f *nodepb.Fault) {
 		// The chain is blocked by nothing earlier, or the send were doomed.
 		c.blocked, c.isBlocked = p.id, true
 		c.last = p.previous
-		for _, later := range a.pending {
-			if later.peer == p.peer && later.number > p.number {
+		for i := range a.pending {
+			if later := &a.pending[i]; later.peer == p.peer && later.number > p.number {
 				later.doomed = true
 			}
 		}
@@ -289,7 +302,6 @@ func (a *activity) refused(c *chain, p *pending, f *nodepb.Fault) {
 func (g *Gateway) activity(s *session) *activity {
 	if s.busy == nil {
 		s.busy = &activity{allowance: g.allow(s)}
-		s.busy.pending = s.busy.room[:0]
 	}
 	return s.busy
 }

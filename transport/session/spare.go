@@ -7,10 +7,10 @@ import "github.com/rookery-im/rookery/internal/limits"
 // of the loop every session may have something to say and sends in flight, so
 // there may be many; what is not needed any more goes, see trim.
 type spare struct {
-	out     stack[[]byte]
-	bytes   int // of out
-	pending stack[*pending]
-	chains  stack[*chain]
+	out    stack[[]byte]
+	bytes  int // of out
+	rooms  stack[[]pending]
+	chains stack[*chain]
 }
 
 // buffer for session.out.
@@ -29,11 +29,21 @@ func (p *spare) keepBuffer(b []byte) {
 	}
 }
 
-func (p *spare) newPending() *pending {
-	if v, ok := p.pending.take(); ok {
-		return v
+// roomLen sends may be pending before a session needs more room than is kept.
+const roomLen = 8
+
+// newRoom for activity.pending.
+func (p *spare) newRoom() []pending {
+	if room, ok := p.rooms.take(); ok {
+		return room
 	}
-	return &pending{}
+	return make([]pending, roomLen)
+}
+
+func (p *spare) keepRoom(room []pending) {
+	if len(room) == roomLen {
+		p.rooms.give(room)
+	}
 }
 
 func (p *spare) newChain() *chain {
@@ -48,7 +58,7 @@ func (p *spare) newChain() *chain {
 // trim is called at every sweep.
 func (p *spare) trim() {
 	p.out.trim()
-	p.pending.trim()
+	p.rooms.trim()
 	p.chains.trim()
 	p.bytes = 0
 	for _, b := range p.out.free {

@@ -11,15 +11,15 @@ func TestSpareIsBoundedAndGoes(t *testing.T) {
 	var p spare
 	for range 2 * limits.Spares {
 		p.keepBuffer(make([]byte, 5, 1024))
-		p.pending.give(&pending{})
+		p.keepRoom(make([]pending, roomLen))
 		p.chains.give(&chain{blocked: [16]byte{1}, isBlocked: true})
 	}
 	p.keepBuffer(make([]byte, 0, limits.SpareBytes))
 	if got := len(p.out.free); got != limits.SpareBytes/1024 || p.bytes != limits.SpareBytes {
 		t.Errorf("%d buffers of %d bytes are kept", got, p.bytes)
 	}
-	if len(p.pending.free) != limits.Spares || len(p.chains.free) != limits.Spares {
-		t.Errorf("%d and %d records are kept", len(p.pending.free), len(p.chains.free))
+	if len(p.rooms.free) != limits.Spares || len(p.chains.free) != limits.Spares {
+		t.Errorf("%d and %d records are kept", len(p.rooms.free), len(p.chains.free))
 	}
 	if b := p.buffer(); len(b) != 0 || cap(b) != 1024 || p.bytes != limits.SpareBytes-1024 {
 		t.Errorf("a buffer of %d bytes, room for %d; %d are left", len(b), cap(b), p.bytes)
@@ -30,14 +30,14 @@ func TestSpareIsBoundedAndGoes(t *testing.T) {
 	// What every round needs stays.
 	for range 40 {
 		for range 100 {
-			p.pending.take()
+			p.rooms.take()
 		}
 		for range 100 {
-			p.pending.give(&pending{})
+			p.keepRoom(make([]pending, roomLen))
 		}
 		p.trim()
 	}
-	if n := len(p.pending.free); n != 100 {
+	if n := len(p.rooms.free); n != 100 {
 		t.Errorf("%d are kept of which 100 are needed", n)
 	}
 	if len(p.out.free) != 0 || p.bytes != 0 || len(p.chains.free) != 0 {
