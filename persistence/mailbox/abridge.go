@@ -20,18 +20,20 @@ func Abridge(both []byte) (saved int) {
 	if len(both) > abridgedMost {
 		return 0
 	}
-	f, second := take(both)
-	g, _ := take(second)
-	m, next := open(f.body), open(g.body)
-	if m.op.num != mutationAccept || next.op.num != mutationAccept || !bytes.Equal(m.user, next.user) {
+	f := fields{message: both}
+	f.next()
+	m, second := open(f.body()), both[f.end:]
+	f.next()
+	next := open(f.body())
+	if m.kind != mutationAccept || next.kind != mutationAccept || !bytes.Equal(m.user, next.user) {
 		return 0
 	}
-	a, b := openAccept(m.op.body), openAccept(next.op.body)
+	a, b := openAccept(m.op), openAccept(next.op)
 	if a.entry == nil || a.device != b.device || !bytes.Equal(a.peer, b.peer) || a.resultRow() != b.resultRow() {
 		return 0
 	}
 	// The user stands first, so each part moves to the front, and over nothing that is still needed.
-	if first, _ := take(f.body); first.num != mutationUser {
+	if m.data[0]>>3 != mutationUser {
 		return 0
 	}
 	op := fieldSize(len(a.entry))

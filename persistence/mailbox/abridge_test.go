@@ -94,3 +94,13 @@ func TestAbridgedWritesTheSameRows(t *testing.T) {
 		}
 	})
 }
+
+func BenchmarkAbridge(b *testing.B) {
+	both := batchOf(b, anAccept("recipient-1234", "sender-1234567", 1, 1, 100), anAccept("recipient-1234", "sender-1234567", 1, 2, 100))
+	data := make([]byte, len(both))
+	for b.Loop() {
+		if Abridge(data[:copy(data, both)]) == 0 {
+			b.Fatal("nothing is saved")
+		}
+	}
+}

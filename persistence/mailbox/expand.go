@@ -43,16 +43,15 @@ func ReadBatch(data []byte) (Batch, error) {
 		return Batch{}, fmt.Errorf("mailbox: %w", err)
 	}
 	b := Batch{data: data}
-	for rest := data; len(rest) > 0; {
-		var f field
-		f, rest = take(rest)
+	f := fields{message: data}
+	for f.next() {
 		switch f.num {
 		case batchTerm:
 			b.Term = f.n
 		case batchNow:
 			b.Now = f.n
 		case batchMutations:
-			if err := open(f.body).sensible(); err != nil {
+			if err := open(f.body()).sensible(); err != nil {
 				return Batch{}, err
 			}
 		}
@@ -67,9 +66,9 @@ func OwnBatch(term uint64, data []byte) Batch { return Batch{Term: term, data: d
 // Mutations of the batch, in order.
 func (b Batch) Mutations() iter.Seq[Mutation] {
 	return func(yield func(Mutation) bool) {
-		for rest := b.data; len(rest) > 0; {
-			var f field
-			if f, rest = take(rest); f.num == batchMutations && !yield(open(f.body)) {
+		f := fields{message: b.data}
+		for f.next() {
+			if f.num == batchMutations && !yield(open(f.body())) {
 				return
 			}
 		}
@@ -79,7 +78,8 @@ func (b Batch) Mutations() iter.Seq[Mutation] {
 // Mutation is an encoded storepb.Mutation that was checked.
 type Mutation struct {
 	data, user []byte
-	op         field
+	kind       byte // the number of the field op
+	op         []byte
 }
 
 // ReadMutation checks one mutation. What passes can be expanded, so that who
@@ -95,12 +95,12 @@ func ReadMutation(data []byte) (Mutation, error) {
 // open a mutation whose shape was checked.
 func open(data []byte) Mutation {
 	m := Mutation{data: data}
-	for len(data) > 0 {
-		var f field
-		if f, data = take(data); f.num == mutationUser {
-			m.user = f.body
+	f := fields{message: data}
+	for f.next() {
+		if f.num == mutationUser {
+			m.user = f.body()
 		} else {
-			m.op = f
+			m.kind, m.op = f.num, f.body()
 		}
 	}
 	return m
@@ -111,18 +111,18 @@ func (m Mutation) Bytes() []byte { return m.data }
 
 // sensible refuses what has the right shape, and no actor can have asked for.
 func (m Mutation) sensible() error {
-	if m.op.num >= mutationOutboxPut && len(m.user) > 0 {
+	if m.kind >= mutationOutboxPut && len(m.user) > 0 {
 		return errors.New("mailbox: mutation of a shard's own rows that names a user")
 	}
-	switch m.op.num {
+	switch m.kind {
 	case 0:
 		return errors.New("mailbox: mutation of no kind; was it written by a newer version?")
 	case mutationRow:
-		if n := len(partOf(m.op.body, rowKey)); n == 0 || n > maxRowKey {
+		if n := len(partOf(m.op, rowKey)); n == 0 || n > maxRowKey {
 			return fmt.Errorf("mailbox: row with a key of %d bytes", n)
 		}
 	case mutationOutboxTrim:
-		if first, last := numberOf(m.op.body, trimFirst), numberOf(m.op.body, trimLast); last < first || last-first >= maxTrim {
+		if first, last := numberOf(m.op, trimFirst), numberOf(m.op, trimLast); last < first || last-first >= maxTrim {
 			return fmt.Errorf("mailbox: trim of steps %d to %d", first, last)
 		}
 	}
@@ -147,21 +147,21 @@ func NewExpander(space Space) *Expander { return &Expander{space: space} }
 func (x *Expander) Expand(m Mutation, w Writer) {
 	x.w = w
 	x.of(m.user)
-	switch op := m.op; op.num {
+	switch m.kind {
 	case mutationAccept:
-		x.accept(op.body)
+		x.accept(m.op)
 	case mutationAppend:
-		x.append(op.body)
+		x.append(m.op)
 	case mutationProgress:
-		x.progress(op.body)
+		x.progress(m.op)
 	case mutationRow:
-		x.row(op.body)
+		x.row(m.op)
 	case mutationOutboxPut:
-		x.outboxPut(op.body)
+		x.outboxPut(m.op)
 	case mutationOutboxTrim:
-		x.outboxTrim(op.body)
+		x.outboxTrim(m.op)
 	case mutationInboxMark:
-		x.w.Put(x.u32(Inbox, numberOf(op.body, markShard)), op.body)
+		x.w.Put(x.u32(Inbox, numberOf(m.op, markShard)), m.op)
 	}
 }
 
@@ -212,22 +212,21 @@ type accept struct {
 }
 
 func openAccept(b []byte) (a accept) {
-	for len(b) > 0 {
-		var f field
-		f, b = take(b)
+	f := fields{message: b}
+	for f.next() {
 		switch f.num {
 		case acceptPeer:
-			a.peer = f.body
+			a.peer = f.body()
 		case acceptDevice:
 			a.device = f.n
 		case acceptSender:
-			a.sender = f.body
+			a.sender = f.body()
 		case acceptResults:
-			a.results = f.body
+			a.results = f.body()
 		case acceptEntry:
-			a.entry = f.body
+			a.entry = f.body()
 		case acceptMailbox:
-			a.mailbox = f.body
+			a.mailbox = f.body()
 		}
 	}
 	return a
@@ -250,20 +249,19 @@ func (x *Expander) entry(e []byte) { x.w.PutNew(x.u64(Entry, numberOf(e, entrySe
 
 func (x *Expander) append(b []byte) {
 	var entry, receipt, mailbox []byte
-	for len(b) > 0 {
-		var f field
-		f, b = take(b)
+	f := fields{message: b}
+	for f.next() {
 		switch f.num {
 		case appendEntry:
-			entry = f.body
+			entry = f.body()
 		case appendReplaces:
 			if f.n != 0 {
 				x.w.Delete(x.u64(Entry, f.n))
 			}
 		case appendReceiptRow:
-			receipt = f.body
+			receipt = f.body()
 		case appendMailbox:
-			mailbox = f.body
+			mailbox = f.body()
 		}
 	}
 	x.entry(entry)
@@ -278,39 +276,37 @@ func (x *Expander) append(b []byte) {
 }
 
 func (x *Expander) progress(b []byte) {
-	for len(b) > 0 {
-		var f field
-		f, b = take(b)
+	f := fields{message: b}
+	for f.next() {
 		switch f.num {
 		case progressCursors:
-			x.w.Put(x.u32(Cursor, numberOf(f.body, cursorDevice)), f.body)
+			x.w.Put(x.u32(Cursor, numberOf(f.body(), cursorDevice)), f.body())
 		case progressHead:
 			if f.n != 0 {
 				x.value = binary.AppendUvarint(append(x.value[:0], headHead<<3|wireNumber), f.n)
 				x.w.Put(x.bare(Head), x.value)
 			}
 		case progressDeleted:
-			for list := f.body; len(list) > 0; {
+			for list := f.body(); len(list) > 0; {
 				seq, size := binary.Uvarint(list)
 				list = list[size:]
 				x.w.Delete(x.u64(Entry, seq))
 			}
 		case progressWatermarks:
-			x.w.Put(x.peer(Watermark, partOf(f.body, watermarkPeer)), f.body)
+			x.w.Put(x.peer(Watermark, partOf(f.body(), watermarkPeer)), f.body())
 		}
 	}
 }
 
 func (x *Expander) row(b []byte) {
 	var value []byte
-	for rest := b; len(rest) > 0; {
-		var f field
-		f, rest = take(rest)
+	f := fields{message: b}
+	for f.next() {
 		switch f.num {
 		case rowKey:
-			x.key = append(x.key[:x.base], f.body...)
+			x.key = append(x.key[:x.base], f.body()...)
 		case rowValue:
-			value = f.body // not nil, however short: a sub-slice
+			value = f.body()
 		}
 	}
 	if value == nil {

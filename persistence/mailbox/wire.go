@@ -1,7 +1,6 @@
 package mailbox
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
@@ -63,30 +62,64 @@ func (s *shape) errorf(num byte, format string, args ...any) error {
 // check an encoded message, and all that is in it.
 func (s *shape) check(b []byte) error {
 	var seen uint16
-	for len(b) > 0 {
-		num := b[0] >> 3
+	for at := 0; at < len(b); {
+		num, wire := b[at]>>3, b[at]&7
 		if num > maxField || s.rules[num].form == absent {
 			return s.errorf(num, "unknown; was it written by a newer version?")
 		}
 		r := &s.rules[num]
-		bit := uint16(1) << num
-		switch r.count {
-		case many:
-			bit = 0
-		case choice:
-			bit = 1
-		}
+		bit := r.count.bit(num)
 		if seen&bit != 0 {
 			return s.errorf(num, "twice")
 		}
 		seen |= bit
-		rest, err := r.check(b[0]&7, b[1:])
+		var n uint64
+		var err error
+		switch n, at = number(b, at+1); {
+		case at == 0:
+			err = errMalformed
+		case r.form == number32 || r.form == number64:
+			if wire != wireNumber || r.form == number32 && n > math.MaxUint32 {
+				err = errMalformed
+			}
+		case wire != wireBytes || n > uint64(len(b)-at):
+			err = errMalformed
+		default:
+			err = r.check(b[at:][:n])
+			at += int(n)
+		}
 		if err != nil {
 			return s.errorf(num, "%w", err)
 		}
-		b = rest
 	}
 	return nil
+}
+
+// bit that stands for a field among those that were seen.
+func (c count) bit(num byte) uint16 {
+	switch c {
+	case many:
+		return 0
+	case choice:
+		return 1
+	default:
+		return 1 << num
+	}
+}
+
+// number reads the varint at a position, and says where it ends: at 0 where there is none.
+func number(b []byte, at int) (n uint64, end int) {
+	for shift := uint(0); at < len(b); shift += 7 {
+		c := b[at]
+		at++
+		if shift == 63 && c > 1 {
+			break
+		}
+		if n |= uint64(c&0x7f) << (shift & 63); c < 0x80 {
+			return n, at
+		}
+	}
+	return 0, 0
 }
 
 // Wire types of Protocol Buffers.
@@ -95,76 +128,60 @@ const (
 	wireBytes  = 2
 )
 
-// check the field that b begins with, behind its tag.
-func (r *rule) check(wire byte, b []byte) (rest []byte, err error) {
-	n, size := binary.Uvarint(b)
-	if size <= 0 {
-		return nil, errMalformed
-	}
-	b = b[size:]
-	if r.form == number32 || r.form == number64 {
-		if wire != wireNumber || r.form == number32 && n > math.MaxUint32 {
-			return nil, errMalformed
-		}
-		return b, nil
-	}
-	if wire != wireBytes || n > uint64(len(b)) {
-		return nil, errMalformed
-	}
-	body, rest := b[:n], b[n:]
+// check the body of a field that is no number.
+func (r *rule) check(body []byte) error {
 	switch r.form {
 	case part:
-		err = r.of.check(body)
+		return r.of.check(body)
 	case id:
 		if len(body) > limits.UserID {
-			return nil, fmt.Errorf("an id of %d bytes", len(body))
+			return fmt.Errorf("an id of %d bytes", len(body))
 		}
 		fallthrough
 	case text:
 		if !utf8.Valid(body) {
-			err = errors.New("not UTF-8")
+			return errors.New("not UTF-8")
 		}
 	case packed:
-		for len(body) > 0 && err == nil {
-			if _, size := binary.Uvarint(body); size > 0 {
-				body = body[size:]
-			} else {
-				err = errMalformed
+		for at := 0; at < len(body); {
+			if _, at = number(body, at); at == 0 {
+				return errMalformed
 			}
 		}
 	}
-	return rest, err
+	return nil
 }
 
-// field is one field of a checked message.
-type field struct {
-	num  byte
-	n    uint64 // of a number
-	body []byte // of anything else
+// fields goes through a checked message. It stays in one place: a field that is handed on as
+// a value is written in parts and read whole, for which the processor waits.
+type fields struct {
+	message []byte
+	end     int // of the field at hand
+	num     byte
+	n       uint64 // its number, or the length of its body
 }
 
-// take the first field off a checked message.
-func take(b []byte) (f field, rest []byte) {
-	f.num = b[0] >> 3
-	bytes := b[0]&7 == wireBytes
-	n, size := uint64(b[1]), 1 // as most are
-	if n >= 0x80 {
-		n, size = binary.Uvarint(b[1:])
+// next is false at the end.
+func (f *fields) next() bool {
+	if f.end >= len(f.message) {
+		return false
 	}
-	b = b[1+size:]
-	if !bytes {
-		f.n = n
-		return f, b
+	tag := f.message[f.end]
+	f.num = tag >> 3
+	if f.n, f.end = number(f.message, f.end+1); tag&7 == wireBytes {
+		f.end += int(f.n)
 	}
-	f.body = b[:n]
-	return f, b[n:]
+	return true
 }
+
+// body of a field that is no number; not nil, however short.
+func (f *fields) body() []byte { return f.message[f.end-int(f.n) : f.end] }
 
 // numberOf returns a number in a checked message, and partOf anything else.
 func numberOf(b []byte, num byte) uint64 {
-	for len(b) > 0 {
-		var f field
-		if f, b = take(b); f.num == num {
+	f := fields{message: b}
+	for f.next() {
+		if f.num == num {
 			return f.n
 		}
 	}
@@ -172,10 +189,10 @@ func numberOf(b []byte, num byte) uint64 {
 }
 
 func partOf(b []byte, num byte) []byte {
-	for len(b) > 0 {
-		var f field
-		if f, b = take(b); f.num == num {
-			return f.body
+	f := fields{message: b}
+	for f.next() {
+		if f.num == num {
+			return f.body()
 		}
 	}
 	return nil
