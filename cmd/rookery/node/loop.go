@@ -47,6 +47,10 @@ const helpedFrom = 12
 // longer, and others have said something meanwhile, the node is behind.
 const longRound = time.Millisecond
 
+// pressedFor so long after it was behind a node is taken to have much to do. It catches up a hundred
+// times a second then, and receipts that went out in each such moment were a sixth of its writes.
+const pressedFor = 20 * time.Millisecond
+
 // run is the loop. It ends when stop is closed, or the node can no longer accept.
 func (n *Node) run() {
 	defer close(n.done)
@@ -102,9 +106,11 @@ func (n *Node) finish() {
 		n.observe() // the round that ends the replay ends the wait as well
 	}
 	long := time.Since(n.due.now) >= longRound+n.set.Waits()
-	more := (long || n.sessions.Patient()) && n.conns.More()
-	n.behind = long && more
-	if more {
+	more := (long || n.sessions.Patient() && !n.pressed()) && n.conns.More()
+	if n.behind = long && more; n.behind {
+		n.due.behind = n.due.now
+	}
+	if more || n.pressed() {
 		n.sessions.FlushHurried()
 	} else {
 		n.sessions.Flush()
@@ -113,6 +119,9 @@ func (n *Node) finish() {
 	n.conns.Flush()
 	n.feel(time.Since(n.due.now))
 }
+
+// pressed says that the node is behind, or was a moment ago.
+func (n *Node) pressed() bool { return n.due.now.Sub(n.due.behind) < pressedFor }
 
 // feel how long rounds take: the longest counts, and is forgotten by and by.
 func (n *Node) feel(round time.Duration) { n.lag = max(round, n.lag-n.lag/256) }
@@ -129,6 +138,7 @@ func (n *Node) ended() bool {
 // timers are when what is done periodically was done last.
 type timers struct {
 	now, raft, host, sweep, search time.Time
+	behind                         time.Time     // the last round in which the node was
 	pace                           time.Duration // of the last tick of Raft
 }
 
@@ -211,13 +221,19 @@ func (n *Node) search() {
 // needs no event, a lazy batch's time while one is open, and never past the next
 // tick of Raft, however late the last event came.
 func (n *Node) patience() time.Duration {
-	if len(n.router.queue) > 0 || n.ticked < len(n.here) || n.set.Pending() || n.sessions.Due() || n.system.Backlog() {
+	if len(n.router.queue) > 0 || n.ticked < len(n.here) || n.set.Pending() || n.system.Backlog() {
+		return 0
+	}
+	if n.sessions.DueHurried() || n.sessions.Patient() && !n.pressed() {
 		return 0
 	}
 	pace := n.pace()
 	wait := max(time.Millisecond, min(pace, time.Until(n.due.raft.Add(pace))))
 	if n.searching {
 		wait = min(wait, searchPause)
+	}
+	if n.sessions.Patient() {
+		wait = min(wait, hostTick)
 	}
 	for _, s := range n.here {
 		if s.Due() {
