@@ -87,17 +87,20 @@ const leastProcessors = 4
 
 // shareCores leaves it to the kernel, on a machine with few, who runs: that lets a thread in
 // when it wakes, while Go has a goroutine wait for up to 10 ms of another's. The kernel knows
-// threads only, so the loop keeps to one, and those who help it do not take its processor.
+// threads only, so the loop and its writer keep to one each, and go before the others.
 func shareCores(cfg *node.Config) {
 	if cores := runtime.NumCPU(); cores == 1 || cores >= leastProcessors || os.Getenv("GOMAXPROCS") != "" {
 		return
 	}
 	runtime.GOMAXPROCS(leastProcessors)
-	cfg.OnLoop = func() {
-		if err := processor.Lead(); err != nil {
-			cfg.Log.Info("the loop shares processors like any thread", "err", err)
+	try := func(who string, place func() error) func() {
+		return func() {
+			if err := place(); err != nil {
+				cfg.Log.Info("a thread shares processors like any other", "of", who, "err", err)
+			}
 		}
 	}
+	cfg.Conns.Poll.OnHelper, cfg.OnLoop = try("writer", processor.Second), try("loop", processor.Lead)
 }
 
 // logger writes to w as the settings say.

@@ -18,21 +18,37 @@ func Yield() error {
 	return reschedule(func(_ int, a *unix.SchedAttr) { *a = unix.SchedAttr{Size: a.Size, Policy: unix.SCHED_IDLE} })
 }
 
-// longSlice is several times the usual one. From Linux 6.12 on a thread that wakes need not wait
-// for the slice of one that has asked for a longer; older kernels take no notice. The collector
-// runs on all processors that Go has to spare, and whoever woke meanwhile waited for a tick or two.
-const longSlice = 10 * time.Millisecond
+// What the threads have that neither lead nor second. The collector runs on all processors
+// that Go has to spare, as three or four of them.
+const (
+	// longSlice is several times the usual one. From Linux 6.12 on a thread that wakes need not
+	// wait for the slice of one that has asked for a longer; older kernels take no notice.
+	longSlice = 10 * time.Millisecond
+	// nicer by so much, a thread has a sixth of the share of one that is not.
+	nicer, nicest = 8, 19
+)
 
-// Lead gives the calling goroutine its thread for good, and has no other thread of this process
-// push anybody off a processor by waking (SCHED_BATCH), or keep it from who wakes, of whatever
-// process (longSlice). Their shares stay the same, and so does a policy that somebody has chosen
-// for the process.
+// Lead gives the calling goroutine its thread for good. No other thread of this process then pushes
+// anybody off a processor by waking (SCHED_BATCH), and those that are not Second get less of one
+// that is wanted. A policy that somebody has chosen for the process stays as it is.
 func Lead() error {
 	runtime.LockOSThread()
 	own := unix.Gettid()
 	return reschedule(func(thread int, a *unix.SchedAttr) {
 		if thread != own && a.Policy == unix.SCHED_NORMAL {
-			a.Policy, a.Runtime = unix.SCHED_BATCH, uint64(longSlice)
+			a.Policy, a.Runtime, a.Nice = unix.SCHED_BATCH, uint64(longSlice), min(a.Nice+nicer, nicest)
+		}
+	})
+}
+
+// Second gives the calling goroutine its thread for good, with a share as large as that of the one
+// who is to Lead. It has to come first: a process may lessen a share, and not make it larger again.
+func Second() error {
+	runtime.LockOSThread()
+	own := unix.Gettid()
+	return reschedule(func(thread int, a *unix.SchedAttr) {
+		if thread == own && a.Policy == unix.SCHED_NORMAL {
+			a.Policy = unix.SCHED_BATCH
 		}
 	})
 }

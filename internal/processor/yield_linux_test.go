@@ -30,16 +30,28 @@ func TestLead(t *testing.T) {
 		return
 	}
 	moreThreads(t)
+	second := make(chan int)
+	go func() {
+		if err := Second(); err != nil {
+			t.Error(err)
+		}
+		moreThreads(t)
+		second <- unix.Gettid()
+		<-t.Context().Done()
+	}()
+	helper := <-second
 	if err := Lead(); err != nil {
 		t.Fatal(err)
 	}
 	moreThreads(t)
 	wantPolicies(t, unix.SCHED_NORMAL, unix.SCHED_BATCH)
-	own := threads(t)[unix.Gettid()]
-	for id, a := range threads(t) {
+	all := threads(t)
+	own := all[unix.Gettid()]
+	for id, a := range all {
+		leads := id == unix.Gettid() || id == helper
 		// A kernel without slices of one's own says 0 of all.
-		if own.Runtime != 0 && id != unix.Gettid() && a.Runtime <= own.Runtime {
-			t.Errorf("thread %d has a slice of %d ns, the leader of %d", id, a.Runtime, own.Runtime)
+		if own.Nice < nicest && leads != (a.Nice == own.Nice) || own.Runtime != 0 && leads != (a.Runtime == own.Runtime) {
+			t.Errorf("thread %d has %+v, the leader %+v", id, a, own)
 		}
 	}
 }

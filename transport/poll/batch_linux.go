@@ -39,13 +39,18 @@ func (b *batch) send(r *ring) (entered uint64) {
 	}
 }
 
-// hire a writer; wake is called when it has written.
-func (b *batch) hire(wake func()) {
+// hire a writer, which has called first, if any, when this returns, and calls wake when it has written.
+func (b *batch) hire(first, wake func()) {
 	w := &writer{asked: make(chan struct{}, 1), done: make(chan struct{})}
 	w.ring, _ = newRing() // see Loop.Alone
 	b.writer = w
+	hired := make(chan struct{})
 	go func() {
 		defer close(w.done)
+		if first != nil {
+			first()
+		}
+		close(hired)
 		for range w.asked {
 			w.mu.Lock()
 			if w.wanted {
@@ -55,6 +60,7 @@ func (b *batch) hire(wake func()) {
 			wake()
 		}
 	}()
+	<-hired
 }
 
 func (w *writer) ask() {

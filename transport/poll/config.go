@@ -14,6 +14,8 @@ type Config struct {
 
 	// Helped is from how many connections on a second goroutine helps a Flush; never.
 	Helped int
+	// OnHelper, where set, is the first thing that that goroutine does; New waits for it.
+	OnHelper func()
 
 	// RoundBytes is how much one Wait reads of what has come, before what it led
 	// to is written, and Round for how long at most: 256 KiB, of which each

@@ -117,7 +117,7 @@ func New(cfg Config, h Handler) (*Loop, error) {
 		bufs:   &Buffers{Keep: cfg.KeepBytes},
 	}
 	if cfg.Helped > 0 {
-		l.batch.hire(l.Wake)
+		l.batch.hire(cfg.OnHelper, l.Wake)
 	}
 	return l, nil
 }
