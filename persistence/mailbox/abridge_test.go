@@ -3,6 +3,7 @@ package mailbox
 import (
 	"bytes"
 	"maps"
+	"slices"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -60,6 +61,13 @@ func TestAbridge(t *testing.T) {
 		if saved := Abridge(batchOf(t, first, c.next)); saved > 0 != c.abridged {
 			t.Errorf("%s: %d bytes saved", name, saved)
 		}
+	}
+	// No encoder of ours puts the user last; to write it in front would be to write over the entry.
+	first.User = ""
+	backwards := append(partOf(batchOf(t, first), batchMutations), mutationUser<<3|wireBytes, 3, 'b', 'o', 'b')
+	both := slices.Concat(appendHead(nil, batchMutations, len(backwards)), backwards, batchOf(t, anAccept("bob", "alice", 1, 2, 100)))
+	if saved := Abridge(both); saved != 0 {
+		t.Errorf("the user last: %d bytes saved", saved)
 	}
 }
 

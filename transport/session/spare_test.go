@@ -1,7 +1,10 @@
 package session
 
 import (
+	"slices"
 	"testing"
+
+	"pgregory.net/rapid"
 
 	"github.com/rookery-im/rookery/internal/limits"
 )
@@ -43,4 +46,33 @@ func TestSpareIsBoundedAndGoes(t *testing.T) {
 	if len(p.out.free) != 0 || p.bytes != 0 || len(p.chains.free) != 0 {
 		t.Errorf("%d buffers (%d bytes) and %d chains are kept for nobody", len(p.out.free), p.bytes, len(p.chains.free))
 	}
+}
+
+// Sessions that take turns with the same rooms, and outgrow them, each keep their own sends.
+func TestPendingSendsAreTheirSessions(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		var p spare
+		var sessions [3]activity
+		var want [3][]pending
+		var number uint64
+		for range 40 {
+			n := rapid.IntRange(0, 2).Draw(t, "session")
+			a := &sessions[n]
+			for range rapid.IntRange(0, 2*roomLen).Draw(t, "sends") {
+				number++
+				a.add(pending{number: number}, &p)
+				want[n] = append(want[n], pending{number: number})
+			}
+			for range min(len(want[n]), rapid.IntRange(0, 3*roomLen).Draw(t, "answers")) {
+				i := rapid.IntRange(0, len(want[n])-1).Draw(t, "which")
+				if got := a.take(i, &p); got != want[n][i] {
+					t.Fatalf("took %d for %d", got.number, want[n][i].number)
+				}
+				want[n] = slices.Delete(want[n], i, i+1)
+			}
+			if !slices.Equal(a.pending, want[n]) {
+				t.Fatalf("pending %v, want %v", a.pending, want[n])
+			}
+		}
+	})
 }
