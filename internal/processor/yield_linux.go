@@ -15,6 +15,14 @@ import (
 // SCHED_IDLE of sched(7) whoever else wants the processor has it at once. A thread that is
 // only nice keeps it until its slice is over, which is milliseconds.
 func Yield() error {
+	// The child of a process with a Lead has its long slices, which SCHED_IDLE would leave as they are.
+	if err := reschedule(func(_ int, a *unix.SchedAttr) {
+		if a.Policy == unix.SCHED_BATCH {
+			a.Policy, a.Runtime = unix.SCHED_NORMAL, 0
+		}
+	}); err != nil {
+		return err
+	}
 	return reschedule(func(_ int, a *unix.SchedAttr) { *a = unix.SchedAttr{Size: a.Size, Policy: unix.SCHED_IDLE} })
 }
 

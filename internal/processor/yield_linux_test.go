@@ -1,6 +1,7 @@
 package processor
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"runtime"
@@ -18,10 +19,15 @@ func TestYieldWithAllThreads(t *testing.T) {
 		return
 	}
 	moreThreads(t)
-	if err := Yield(); err != nil {
+	if err := errors.Join(Lead(), Yield()); err != nil {
 		t.Fatal(err)
 	}
 	wantPolicies(t, unix.SCHED_IDLE, unix.SCHED_IDLE)
+	for id, a := range threads(t) {
+		if a.Runtime == uint64(longSlice) {
+			t.Errorf("thread %d has kept its long slice", id)
+		}
+	}
 }
 
 // Threads that are made later, the leader asking for them, give way to it as well.
