@@ -32,8 +32,9 @@ const (
 	// longSlice is several times the usual one. From Linux 6.12 on a thread that wakes need not
 	// wait for the slice of one that has asked for a longer; older kernels take no notice.
 	longSlice = 10 * time.Millisecond
-	// nicer by so much, a thread has a sixth of the share of one that is not.
-	nicer, nicest = 8, 19
+	// nicer by so much, a thread has two fifths of the share of one that is not. No less: the links
+	// to other nodes run on these, and beside busy processes they would wait for a tenth of a second.
+	nicer, nicest = 4, 19
 )
 
 // Lead gives the calling goroutine its thread for good. No other thread of this process then pushes
