@@ -7,13 +7,13 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// abridgedMost is the size of two mutations beyond which to move them costs more than is saved.
+// abridgedMost is the size of two mutations beyond which they are not moved: what is saved is the same, however long they are.
 const abridgedMost = 4 << 10
 
 // Abridge takes two checked mutations as they stand side by side in a batch. Where both accept
 // sends of one device, and the second writes again all rows of the first but its entry, it makes
 // the first an Append of that entry alone: a batch is applied whole, so nobody could have seen the
-// others. That is a third less for short messages that come in a row.
+// others. With 8 short messages in a row the log has a fifth less to carry.
 //
 // It works in place, and returns by how many bytes the second has moved to the front.
 func Abridge(both []byte) (saved int) {

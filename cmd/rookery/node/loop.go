@@ -47,8 +47,8 @@ const helpedFrom = 12
 // longer, and others have said something meanwhile, the node is behind.
 const longRound = time.Millisecond
 
-// pressedFor so long after it was behind a node is taken to have much to do. It catches up a hundred
-// times a second then, and receipts that went out in each such moment were a sixth of its writes.
+// pressedFor so long after it was behind a node is taken to have much to do. It catches up for
+// moments then, and receipts that went out in each of them would be writes of their own.
 const pressedFor = 20 * time.Millisecond
 
 // run is the loop. It ends when stop is closed, or the node can no longer accept.
