@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -42,6 +43,7 @@ type own struct {
 	args    []string
 	dir     string
 	log     *os.File
+	killed  bool // by Kill, and not started since
 	process *exec.Cmd
 	ended   chan struct{}
 	next    SelfConfig // of a node that joins; none where there is no cluster
@@ -233,18 +235,25 @@ func (o *own) start() error {
 		_ = cmd.Wait() // a node that was killed ends with an error
 		close(ended)
 	}()
-	o.process, o.ended = cmd, ended
+	o.process, o.ended, o.killed = cmd, ended, false
 	return nil
 }
 
-// lastWords are the end of the node's log.
+// lastWords are the end of the node's log, or the beginning of what Go says of a crash.
 func (o *own) lastWords() string {
 	text, err := os.ReadFile(o.log.Name())
 	if err != nil {
 		return err.Error()
 	}
-	return string(text[max(0, len(text)-2000):])
+	const most = 2000
+	from := max(0, len(text)-most)
+	if at := crash.FindIndex(text); at != nil {
+		from = at[0]
+	}
+	return string(text[from:min(from+most, len(text))])
 }
+
+var crash = regexp.MustCompile(`(?m)^(panic|fatal error): `)
 
 // Kill ends a node of our own as a crash does, kill -9, and waits until it has gone.
 func (n *Node) Kill() error {
@@ -255,13 +264,15 @@ func (n *Node) Kill() error {
 		return fmt.Errorf("target: kill the node: %w", err)
 	}
 	<-n.own.ended
+	n.own.killed = true
 	return nil
 }
 
 // endPatience is how long a node may take to end: it may have had a million sessions.
 const endPatience = 3 * time.Minute
 
-// Close ends a node of our own and removes its folder; another is left alone.
+// Close ends a node of our own and removes its folder; another is left alone. One that has
+// failed, now or before, is an error with its last words.
 func (n *Node) Close() error {
 	n.Admin.http.CloseIdleConnections()
 	if n.own == nil {
@@ -275,6 +286,9 @@ func (n *Node) Close() error {
 		_ = n.own.process.Process.Signal(os.Interrupt) // it may have ended
 		select {
 		case <-n.own.ended:
+			if state := n.own.process.ProcessState; !state.Success() && !n.own.killed { // the log goes with the folder
+				errs = append(errs, fmt.Errorf("target: the node ended with %v: %s", state, n.own.lastWords()))
+			}
 		case <-time.After(endPatience):
 			errs = append(errs, errors.New("target: the node did not end when asked to"), n.Kill())
 		}
