@@ -237,7 +237,7 @@ func (e *Engine) patience() time.Duration {
 	}
 	now := e.waitFrom
 	if e.schedule != nil {
-		wait = min(wait, time.Duration(e.driven-now)+e.schedule.Next())
+		wait = min(wait, inGrains(time.Duration(e.driven-now)+e.schedule.Next()))
 	}
 	if e.probing() {
 		wait = min(wait, time.Duration(e.pingNext-now))
@@ -249,6 +249,17 @@ func (e *Engine) patience() time.Duration {
 		wait = wait.Truncate(time.Millisecond) // the loop would round it up; the rest follows exactly
 	}
 	return max(wait, 0)
+}
+
+// grain is the shortest sleep until a send of an open loop. To wake for each of ten thousand a second
+// takes the processor from a node on the same machine as often. What a send is late by is in its latency.
+const grain = 200 * time.Microsecond
+
+func inGrains(wait time.Duration) time.Duration {
+	if wait <= 0 {
+		return 0
+	}
+	return max(wait, grain)
 }
 
 func (e *Engine) obey(o Order) Reply {

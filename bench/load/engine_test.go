@@ -230,3 +230,12 @@ func TestWrongOrders(t *testing.T) {
 		t.Error("it has ended, and answers")
 	}
 }
+
+// A send that is due waits for no grain, and one that is far off for no more than its time.
+func TestGrains(t *testing.T) {
+	for until, want := range map[time.Duration]time.Duration{-1: 0, 0: 0, 1: grain, grain - 1: grain, grain + 1: grain + 1, time.Second: time.Second} {
+		if got := inGrains(until); got != want {
+			t.Errorf("%v before a send it sleeps for %v, want %v", until, got, want)
+		}
+	}
+}
