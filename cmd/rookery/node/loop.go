@@ -40,16 +40,9 @@ const (
 	searchRows  = 8 // of one shard between two looks at the clock
 )
 
-// helpedFrom so many connections to write to in a round, it pays to wake another thread.
-const helpedFrom = 12
-
-// longRound is how long a round may take once all are heard, its sync aside. Where one took
-// longer, and others have said something meanwhile, the node is behind.
-const longRound = time.Millisecond
-
-// pressedFor so long after it was behind a node is taken to have much to do. It catches up for
-// moments then, and receipts that went out in each of them would be writes of their own.
-const pressedFor = 20 * time.Millisecond
+// helpedFrom so many connections to write to in a round, it pays to wake another thread. For
+// fewer, as with some thousands of messages a second, it costs more than it takes off the loop.
+const helpedFrom = 32
 
 // run is the loop. It ends when stop is closed, or the node can no longer accept.
 func (n *Node) run() {
@@ -80,7 +73,7 @@ func (n *Node) round() {
 	n.rest.round()
 	n.due.now = time.Now()
 	n.tick()
-	if n.behind {
+	if n.pressed() {
 		n.system.Behind(n.clock.millis())
 	} else {
 		n.system.CatchUp(n.clock.millis())
@@ -107,8 +100,8 @@ func (n *Node) finish() {
 	}
 	long := time.Since(n.due.now) >= longRound+n.set.Waits()
 	more := (long || n.sessions.Patient() && !n.pressed()) && n.conns.More()
-	if n.behind = long && more; n.behind {
-		n.due.behind = n.due.now
+	if long && more {
+		n.pressure.behind(n.due.now)
 	}
 	if more || n.pressed() {
 		n.sessions.FlushHurried()
@@ -120,8 +113,7 @@ func (n *Node) finish() {
 	n.feel(time.Since(n.due.now))
 }
 
-// pressed says that the node is behind, or was a moment ago.
-func (n *Node) pressed() bool { return n.due.now.Sub(n.due.behind) < pressedFor }
+func (n *Node) pressed() bool { return n.pressure.lasts(n.due.now) }
 
 // feel how long rounds take: the longest counts, and is forgotten by and by.
 func (n *Node) feel(round time.Duration) { n.lag = max(round, n.lag-n.lag/256) }
@@ -138,7 +130,6 @@ func (n *Node) ended() bool {
 // timers are when what is done periodically was done last.
 type timers struct {
 	now, raft, host, sweep, search time.Time
-	behind                         time.Time     // the last round in which the node was
 	pace                           time.Duration // of the last tick of Raft
 }
 
@@ -221,10 +212,11 @@ func (n *Node) search() {
 // needs no event, a lazy batch's time while one is open, and never past the next
 // tick of Raft, however late the last event came.
 func (n *Node) patience() time.Duration {
-	if len(n.router.queue) > 0 || n.ticked < len(n.here) || n.set.Pending() || n.system.Backlog() {
+	if len(n.router.queue) > 0 || n.ticked < len(n.here) || n.set.Pending() {
 		return 0
 	}
-	if n.sessions.DueHurried() || n.sessions.Patient() && !n.pressed() {
+	putOff := n.sessions.Patient() || n.system.Backlog()
+	if n.sessions.DueHurried() || putOff && !n.pressed() {
 		return 0
 	}
 	pace := n.pace()
@@ -232,7 +224,7 @@ func (n *Node) patience() time.Duration {
 	if n.searching {
 		wait = min(wait, searchPause)
 	}
-	if n.sessions.Patient() {
+	if putOff {
 		wait = min(wait, hostTick)
 	}
 	for _, s := range n.here {

@@ -93,9 +93,9 @@ type Node struct {
 	// Owned by the loop.
 	here      []*host.Shard // all of shards, which is slow to go through
 	due       timers
-	ticked    int           // how many of them have had their tick, of those due
-	stamp     route.Stamp   // as in stamps
-	behind    bool          // see longRound
+	ticked    int         // how many of them have had their tick, of those due
+	stamp     route.Stamp // as in stamps
+	pressure  pressure
 	lag       time.Duration // of the rounds of the loop, the longest of late
 	replayed  bool          // it has served: the wait for the start is over
 	searching bool          // for deadlines, see search
