@@ -23,7 +23,9 @@ const (
 
 	// tickFor is for how long shards tick in one round: after another node has ended, or a
 	// day after a storm, all have much to do at once, and it is spread over the rounds.
-	tickFor = 2 * time.Millisecond
+	// Who says something meanwhile waits for two of them. A node that has much to do has few
+	// rounds, and takes longer, so that its timers do not fall behind.
+	tickFor, tickPressedFor = 400 * time.Microsecond, 2 * time.Millisecond
 )
 
 // idleTicks of Raft are made up for at once where nobody is here and all groups are
@@ -165,9 +167,7 @@ func (n *Node) tick() {
 	if n.ticked >= len(n.here) && due.over(&due.host, every) {
 		n.ticked = 0
 	}
-	for begin := time.Now(); n.ticked < len(n.here) && time.Since(begin) < tickFor; n.ticked++ {
-		n.here[n.ticked].Tick()
-	}
+	n.tickShards()
 	if due.over(&due.sweep, sweepTick) {
 		n.sessions.Sweep()
 		n.heal(due.now)
@@ -181,6 +181,17 @@ func (n *Node) tick() {
 	// Whoever waits for the node to be up waits for no search.
 	if n.replayed && due.over(&due.search, every) {
 		n.search()
+	}
+}
+
+// tickShards goes on with those that have not ticked yet.
+func (n *Node) tickShards() {
+	most := tickFor
+	if n.pressed() {
+		most = tickPressedFor
+	}
+	for begin := time.Now(); n.ticked < len(n.here) && time.Since(begin) < most; n.ticked++ {
+		n.here[n.ticked].Tick()
 	}
 }
 
