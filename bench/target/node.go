@@ -43,7 +43,7 @@ type own struct {
 	args    []string
 	dir     string
 	log     *os.File
-	killed  bool // by Kill, and not started since
+	known   bool // to the caller, that the process has ended: by Kill, or in Start
 	process *exec.Cmd
 	ended   chan struct{}
 	next    SelfConfig // of a node that joins; none where there is no cluster
@@ -213,6 +213,7 @@ func (n *Node) Start(ctx context.Context) error {
 		}
 		select {
 		case <-n.own.ended:
+			n.own.known = true
 			return fmt.Errorf("target: the node ended: %s", n.own.lastWords())
 		case <-ctx.Done():
 			return fmt.Errorf("target: the node did not get ready: %w", err)
@@ -235,7 +236,7 @@ func (o *own) start() error {
 		_ = cmd.Wait() // a node that was killed ends with an error
 		close(ended)
 	}()
-	o.process, o.ended, o.killed = cmd, ended, false
+	o.process, o.ended, o.known = cmd, ended, false
 	return nil
 }
 
@@ -264,7 +265,7 @@ func (n *Node) Kill() error {
 		return fmt.Errorf("target: kill the node: %w", err)
 	}
 	<-n.own.ended
-	n.own.killed = true
+	n.own.known = true
 	return nil
 }
 
@@ -286,7 +287,7 @@ func (n *Node) Close() error {
 		_ = n.own.process.Process.Signal(os.Interrupt) // it may have ended
 		select {
 		case <-n.own.ended:
-			if state := n.own.process.ProcessState; !state.Success() && !n.own.killed { // the log goes with the folder
+			if state := n.own.process.ProcessState; !state.Success() && !n.own.known { // the log goes with the folder
 				errs = append(errs, fmt.Errorf("target: the node ended with %v: %s", state, n.own.lastWords()))
 			}
 		case <-time.After(endPatience):
