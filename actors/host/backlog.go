@@ -14,6 +14,7 @@ import (
 // backlog is the actors of a node that keep an ack so, in the order in which they began to.
 type backlog struct {
 	behind bool
+	left   bool // some that are overdue, by the last look
 	actors []overdue
 	next   int
 }
@@ -67,17 +68,22 @@ func (y *System) CatchUp(now uint64) {
 // Backlog says whether CatchUp has something to do.
 func (y *System) Backlog() bool { return y.backlog.next < len(y.backlog.actors) }
 
+// Overdue says whether Behind has: acks that have waited for long enough were left for the next call.
+func (y *System) Overdue() bool { return y.backlog.left }
+
 // overdueMost are looked at in one round: after a stall all are overdue.
 const overdueMost = 512
 
 // look at the acks that are overdue, and at some at least.
 func (b *backlog) look(now uint64, some int) {
-	for ; b.next < len(b.actors); b.next++ {
+	for b.left = false; b.next < len(b.actors); b.next++ {
 		o := b.actors[b.next]
 		if o.live.unseen == nil {
 			continue
 		}
-		if some--; some < -overdueMost || some < 0 && !over(now, o.since, uint64(limits.AckBacklog.Milliseconds())) {
+		due := over(now, o.since, uint64(limits.AckBacklog.Milliseconds()))
+		if some--; some < -overdueMost || some < 0 && !due {
+			b.left = due
 			break
 		}
 		o.live.shard.lookAtAck(o.live)

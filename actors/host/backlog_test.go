@@ -37,7 +37,7 @@ const bothAcked = `
 func TestAcksWaitWhileTheNodeIsBehind(t *testing.T) {
 	w, y := behind(t)
 	if !y.Backlog() {
-		t.Error("the loop would sleep on it")
+		t.Error("the loop would not know of it")
 	}
 	y.CatchUp(w.now)
 	w.after(200 * time.Millisecond)
@@ -55,6 +55,21 @@ func TestAcksDoNotWaitForEver(t *testing.T) {
 	y.Behind(w.now + 1)
 	w.after(200 * time.Millisecond)
 	w.expect(bothAcked)
+}
+
+// Where a round has looked at as many as it may, the loop does not sleep on those that are left.
+func TestOverdueAcksThatAreLeft(t *testing.T) {
+	w, y := behind(t)
+	if y.backlog.look(w.now, -overdueMost); y.Overdue() {
+		t.Error("the loop would not sleep while an ack has time")
+	}
+	w.now += uint64(limits.AckBacklog.Milliseconds())
+	if y.backlog.look(w.now, -overdueMost); !y.Overdue() {
+		t.Error("the loop would sleep on it")
+	}
+	if y.Behind(w.now); y.Overdue() || y.Backlog() {
+		t.Error("the loop would never sleep")
+	}
 }
 
 // A device that comes back is not given what it has acked, nor does its actor rest on the ack.

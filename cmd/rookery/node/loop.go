@@ -100,11 +100,10 @@ func (n *Node) finish() {
 	if !n.replayed {
 		n.observe() // the round that ends the replay ends the wait as well
 	}
-	long := time.Since(n.due.now) >= longRound+n.set.Waits()
+	end := time.Now()
+	long := end.Sub(n.due.now) >= longRound+n.set.Waits()
 	more := (long || n.sessions.Patient() && !n.pressed()) && n.conns.More()
-	if long && more {
-		n.pressure.behind(n.due.now)
-	}
+	n.pressure.note(end, long && more)
 	if more || n.pressed() {
 		n.sessions.FlushHurried()
 	} else {
@@ -227,7 +226,7 @@ func (n *Node) patience() time.Duration {
 		return 0
 	}
 	putOff := n.sessions.Patient() || n.system.Backlog()
-	if n.sessions.DueHurried() || putOff && !n.pressed() {
+	if n.sessions.DueHurried() || n.system.Overdue() || putOff && !n.pressed() {
 		return 0
 	}
 	pace := n.pace()

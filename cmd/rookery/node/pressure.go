@@ -16,12 +16,17 @@ const (
 // at most, and those that follow each other become one. A busy node catches up all the time, for
 // moments, and what it did about them in each would put it behind again; so the pressure adds up,
 // and lasts while some forty rounds a second are behind. One late round of a quiet node is soon forgotten.
-type pressure struct{ until time.Time }
-
-// behind notes a round in which the node was.
-func (p *pressure) behind(now time.Time) {
-	left := max(p.until.Sub(now), 0)
-	p.until = now.Add(min(left+pressedFor, pressedMost))
+type pressure struct {
+	until  time.Time
+	behind bool // the last round was: the next is pressed, however long it takes to hear everybody
 }
 
-func (p *pressure) lasts(now time.Time) bool { return now.Before(p.until) }
+// note the end of a round.
+func (p *pressure) note(end time.Time, behind bool) {
+	if p.behind = behind; behind {
+		left := max(p.until.Sub(end), 0)
+		p.until = end.Add(min(left+pressedFor, pressedMost))
+	}
+}
+
+func (p *pressure) lasts(now time.Time) bool { return p.behind || now.Before(p.until) }

@@ -33,8 +33,12 @@ func TestPressure(t *testing.T) {
 			now := time.Unix(1e9, 0)
 			for range c.rounds {
 				now = now.Add(c.every)
-				p.behind(now)
+				p.note(now, true)
 			}
+			if c.rounds > 0 && !p.lasts(now.Add(time.Minute)) {
+				t.Error("a long round is not pressed, though the one before it was behind")
+			}
+			p.note(now, false)
 			if c.left > 0 && !p.lasts(now.Add(c.left-1)) {
 				t.Errorf("it is over before %v", c.left)
 			}
