@@ -10,8 +10,9 @@ import "github.com/rookery-im/rookery/internal/invariant"
 // The hashes are the records': whoever calls keeps them, or makes them anew.
 type Index struct {
 	hashOf func(n uint32) uint32
-	depth  uint // of the directory, which has 1<<depth places
-	dir    []*part
+	depth  uint     // of the directory, which has 1<<depth places
+	dir    []uint32 // of parts: the collector has one pointer to follow for each
+	parts  []part
 	used   int
 }
 
@@ -31,14 +32,14 @@ type part struct {
 // NewIndex of records whose hash is hashOf; it must not change while the record
 // is in the index.
 func NewIndex(hashOf func(n uint32) uint32) *Index {
-	return &Index{hashOf: hashOf, dir: []*part{{places: make([]uint32, partMin)}}}
+	return &Index{hashOf: hashOf, dir: []uint32{0}, parts: []part{{places: make([]uint32, partMin)}}}
 }
 
 // Len is how many numbers are in the index.
 func (x *Index) Len() int { return x.used }
 
-// of returns the part that a hash belongs to.
-func (x *Index) of(hash uint32) *part { return x.dir[uint64(hash)<<x.depth>>32] }
+// of returns the part that a hash belongs to; it is good until the next split.
+func (x *Index) of(hash uint32) *part { return &x.parts[x.dir[uint64(hash)<<x.depth>>32]] }
 
 // Find the number of a record with the hash that is the one meant, or 0.
 func (x *Index) Find(hash uint32, is func(n uint32) bool) uint32 {
@@ -88,32 +89,34 @@ func (p *part) refill(from []uint32, places int, hashOf func(uint32) uint32) {
 	}
 }
 
-// split the part of a hash by one more bit.
+// split the part of a hash by one more bit: those in which it is set go to a new one.
 func (x *Index) split(hash uint32) {
-	p := x.of(hash)
-	if p.depth == x.depth {
-		dir := make([]*part, 2*len(x.dir))
+	if x.of(hash).depth == x.depth {
+		dir := make([]uint32, 2*len(x.dir))
 		for i, p := range x.dir {
 			dir[2*i], dir[2*i+1] = p, p
 		}
 		x.dir, x.depth = dir, x.depth+1
 	}
-	halves := [2]*part{}
+	was := *x.of(hash)
+	halves := [2]part{}
 	for i := range halves {
-		halves[i] = &part{depth: p.depth + 1, places: make([]uint32, partLen)}
+		halves[i] = part{depth: was.depth + 1, places: make([]uint32, partLen)}
 	}
-	for _, n := range p.places {
+	for _, n := range was.places {
 		if n != 0 {
 			h := x.hashOf(n)
-			halves[h>>(31-p.depth)&1].insert(h, n)
+			halves[h>>(31-was.depth)&1].insert(h, n)
 		}
 	}
-	// The places of p stand side by side.
-	span := 1 << (x.depth - p.depth)
-	first := int(uint64(hash)<<p.depth>>32) * span
-	for i := range span {
-		x.dir[first+i] = halves[2*i/span]
+	*x.of(hash) = halves[0]
+	// The places of a part stand side by side in the directory.
+	span := 1 << (x.depth - was.depth)
+	first := int(uint64(hash)<<was.depth>>32) * span
+	for i := span / 2; i < span; i++ {
+		x.dir[first+i] = uint32(len(x.parts)) //nolint:gosec // no more than places in the directory
 	}
+	x.parts = append(x.parts, halves[1])
 }
 
 // Remove a number that is there.
@@ -141,13 +144,9 @@ func (x *Index) Remove(n uint32) {
 
 // Bytes held by the tables.
 func (x *Index) Bytes() int {
-	bytes := 8 * len(x.dir)
-	var last *part
-	for _, p := range x.dir {
-		if p != last {
-			bytes += 4 * len(p.places)
-		}
-		last = p
+	bytes := 4 * len(x.dir)
+	for _, p := range x.parts {
+		bytes += 4 * len(p.places)
 	}
 	return bytes
 }

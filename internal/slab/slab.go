@@ -12,39 +12,22 @@ package slab
 
 import "github.com/rookery-im/rookery/internal/invariant"
 
-// pageLen is small enough that the last page of each of many slabs is no waste.
+// A slab grows by pages until it has as many records as a piece, and by pieces from then on: the
+// last page of each of many small slabs is no waste, and a large one has few pointers to its records.
+// The collector takes a tenth of a microsecond for each.
 const pageLen = 64
-
-// Source is where slabs of one kind of record have their pages from, cut from
-// pieces of memory that the heap keeps apart. A page made by itself lies in a span
-// with whatever else is as large. Once that is garbage, as most is that comes with a
-// storm of connections, its place is neither used nor given back: half of what the
-// records of a million sessions took. The zero Source is ready.
-type Source[T any] struct{ rest [][pageLen]T }
-
-// pieceLen pages are more than the heap puts into one span with others.
-const pieceLen = 16
-
-func (s *Source[T]) page() *[pageLen]T {
-	if len(s.rest) == 0 {
-		s.rest = make([][pageLen]T, pieceLen)
-	}
-	p := &s.rest[0]
-	s.rest = s.rest[1:]
-	return p
-}
 
 // Slab of records. The zero Slab is empty and ready.
 type Slab[T any] struct {
-	source *Source[T] // nil: each page is made by itself
+	source *Source[T] // nil: each page or piece is made by itself
 	pages  []*[pageLen]T
+	pieces []*[PieceLen]T
 	last   uint32 // highest number that was ever taken
 	free   []*[pageLen]uint32
 	spare  uint32 // numbers in free
 }
 
-// Of is an empty slab whose pages come from a source, which others may share: many
-// small slabs then waste no more than one. A piece lasts as long as any page of it.
+// Of is an empty slab whose memory comes from a source, which others may share.
 func Of[T any](s *Source[T]) Slab[T] { return Slab[T]{source: s} }
 
 // Len is how many records are taken.
@@ -54,7 +37,12 @@ func (s *Slab[T]) Len() int { return int(s.last - s.spare) }
 func (s *Slab[T]) Last() uint32 { return s.last }
 
 // At is the record of a number; a pointer to it stays good until it is given back.
-func (s *Slab[T]) At(n uint32) *T { return &s.pages[(n-1)/pageLen][(n-1)%pageLen] }
+func (s *Slab[T]) At(n uint32) *T {
+	if n--; n < PieceLen {
+		return &s.pages[n/pageLen][n%pageLen]
+	}
+	return &s.pieces[n/PieceLen-1][n%PieceLen]
+}
 
 // Take a record, zero.
 func (s *Slab[T]) Take() (uint32, *T) {
@@ -67,18 +55,19 @@ func (s *Slab[T]) Take() (uint32, *T) {
 		}
 		return n, s.At(n)
 	}
-	if int(s.last) == len(s.pages)*pageLen {
-		s.pages = append(s.pages, s.page())
+	if int(s.last) == s.Records() {
+		s.grow()
 	}
 	s.last++
 	return s.last, s.At(s.last)
 }
 
-func (s *Slab[T]) page() *[pageLen]T {
-	if s.source == nil {
-		return new([pageLen]T)
+func (s *Slab[T]) grow() {
+	if s.last < PieceLen {
+		s.pages = append(s.pages, s.source.page())
+	} else {
+		s.pieces = append(s.pieces, s.source.Piece())
 	}
-	return s.source.page()
 }
 
 // Give a record back.
@@ -93,4 +82,4 @@ func (s *Slab[T]) Give(n uint32) {
 }
 
 // Records is how many there is room for.
-func (s *Slab[T]) Records() int { return len(s.pages) * pageLen }
+func (s *Slab[T]) Records() int { return len(s.pages)*pageLen + len(s.pieces)*PieceLen }

@@ -107,7 +107,7 @@ func TestIndexBudget(t *testing.T) {
 	if each := float64(tab.index.Bytes()) / 200_000; each < 4 || each > 11.5 {
 		t.Errorf("%.1f bytes for each record", each)
 	}
-	for _, p := range tab.index.dir {
+	for _, p := range tab.index.parts {
 		if len(p.places) > partLen {
 			t.Fatalf("a part has %d places", len(p.places))
 		}
@@ -185,4 +185,52 @@ func TestPagesLieApart(t *testing.T) {
 		t.Errorf("a page of %d bytes holds %.0f", pageBytes, each)
 	}
 	runtime.KeepAlive(&s)
+}
+
+// Slabs that share a source share no record, whether in pages, pieces or blocks of several; and
+// what they cost the collector and waste is bounded.
+func TestSlabsShareASource(t *testing.T) {
+	const slabs, records, size = 64, 1_100_000, 40
+	var before, after runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&before)
+	all := crowd(slabs, records)
+	runtime.GC()
+	runtime.ReadMemStats(&after)
+	for i := range records {
+		if got := all[i%slabs].At(uint32(i/slabs + 1))[0]; got != uint64(i) {
+			t.Fatalf("record %d holds %d", i, got)
+		}
+	}
+	if pointers := len(all[0].pages) + len(all[0].pieces); pointers > records/slabs/500 {
+		t.Errorf("%d pointers to %d records", pointers, all[0].Len())
+	}
+	if objects := int64(after.HeapObjects - before.HeapObjects); objects > records/2000 {
+		t.Errorf("%d objects for %d records", objects, records)
+	}
+	if each := float64(after.HeapAlloc-before.HeapAlloc) / records; each > 1.1*size {
+		t.Errorf("a record of %d bytes takes %.1f", size, each)
+	}
+}
+
+// crowd is slabs that share a source and have grown side by side, as those of a node's shards do.
+func crowd(slabs, records int) []Slab[[5]uint64] {
+	source, all := &Source[[5]uint64]{}, make([]Slab[[5]uint64], slabs)
+	for i := range all {
+		all[i] = Of(source)
+	}
+	for i := range records {
+		_, r := all[i%slabs].Take()
+		r[0] = uint64(i)
+	}
+	return all
+}
+
+// A collection while a million records stand.
+func BenchmarkCollect(b *testing.B) {
+	all := crowd(64, 1_000_000)
+	for b.Loop() {
+		runtime.GC()
+	}
+	runtime.KeepAlive(all)
 }

@@ -1,11 +1,14 @@
 package poll
 
-const pageSize = 1024
+import "github.com/rookery-im/rookery/internal/slab"
+
+const pageSize = slab.PieceLen
 
 // Pages is a slab that grows without moving what it holds: a pointer into it
 // stays good. With a T without pointers the garbage collector passes it by.
 type Pages[T any] struct {
-	pages []*[pageSize]T
+	source slab.Source[T]
+	pages  []*[pageSize]T
 }
 
 // Len is how many elements there is room for.
@@ -17,7 +20,7 @@ func (p *Pages[T]) At(i uint32) *T { return &p.pages[i/pageSize][i%pageSize] }
 // Reach grows the slab until it holds index i, and returns that element.
 func (p *Pages[T]) Reach(i uint32) *T {
 	for int(i) >= p.Len() {
-		p.pages = append(p.pages, new([pageSize]T))
+		p.pages = append(p.pages, p.source.Piece())
 	}
 	return p.At(i)
 }
