@@ -49,6 +49,43 @@ func TestPressure(t *testing.T) {
 	}
 }
 
+// The test ends a round in the loop's place, and says when that round began.
+func TestLongRoundWithMoreToReadPresses(t *testing.T) {
+	for name, c := range map[string]struct {
+		took          time.Duration
+		more, presses bool
+	}{
+		"long, and somebody waits":  {time.Minute, true, true},
+		"long, and nobody waits":    {time.Minute, false, false},
+		"short, and somebody waits": {-time.Minute, true, false}, // however slow the machine is
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := startReady(t, nil)
+			anna := newTalker(t, n, "anna")
+			n.end()
+			t.Cleanup(func() {
+				n.endRequests(time.Now())
+				if err := n.close(); err != nil {
+					t.Error(err)
+				}
+			})
+			if c.more {
+				anna.say(`{"ping":{}}`)
+				for until := time.Now().Add(time.Minute); !n.conns.More(); {
+					if time.Now().After(until) {
+						t.Fatal("the ping does not come")
+					}
+				}
+			}
+			n.pressure, n.due.now = pressure{}, time.Now().Add(-c.took)
+			n.finish()
+			if got := n.pressed(); got != c.presses {
+				t.Errorf("pressed: %v, not %v", got, c.presses)
+			}
+		})
+	}
+}
+
 // Under pressure an ack waits its time, and then the receipt; both come though nothing else does.
 // A slow machine makes them later only, so that no more than a least time is asked for.
 func TestPressedNodeLetsAcksAndReceiptsWait(t *testing.T) {
