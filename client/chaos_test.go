@@ -241,7 +241,8 @@ func (p *phone) live() {
 		p.w.stop()
 		return
 	}
-	store := &frailStore{FileStore: file}
+	end := p.rng.IntN(3)
+	store := &frailStore{FileStore: file, power: end == byPowerCut}
 	cfg := p.cfg
 	cfg.Store = store
 	c, err := client.Open(p.w.ctx, cfg)
@@ -251,8 +252,6 @@ func (p *phone) live() {
 		return
 	}
 	p.up.Store(true)
-	end := p.rng.IntN(3)
-	store.power = end == byPowerCut
 	p.w.log.begins(p.n, p.life)
 	ctx, cancel := context.WithCancel(p.w.ctx)
 	var both sync.WaitGroup
