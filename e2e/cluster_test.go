@@ -70,7 +70,8 @@ type memberStatus struct {
 }
 
 type groupStatus struct {
-	Leader   int `json:"leader"`
+	Leader   int   `json:"leader"`
+	Wanted   []int `json:"wanted"`
 	Replicas []struct {
 		Number int `json:"number"`
 	} `json:"replicas"`
@@ -131,6 +132,20 @@ func (c *cluster) awaitReplicated() time.Duration {
 	return time.Since(began)
 }
 
+// people are made by the first node once every group is led by who ought to lead it. Replicas
+// are all there sooner, and a shard that is being handed over may refuse a user or a device.
+func (c *cluster) people(devices int, users ...string) map[string]string {
+	c.t.Helper()
+	eventually(c.t, "leadership has been handed over", func() error {
+		st, text, err := c.nodes[0].status()
+		if err == nil && slices.ContainsFunc(st.Groups, func(g groupStatus) bool { return len(g.Wanted) == 0 || g.Leader != g.Wanted[0] }) {
+			err = errors.New(text)
+		}
+		return err
+	})
+	return c.nodes[0].people(devices, users...)
+}
+
 // A third node makes three replicas of everything, and that soon.
 func TestClusterForms(t *testing.T) {
 	c := &cluster{t: t}
@@ -142,7 +157,7 @@ func TestClusterForms(t *testing.T) {
 	if took > 20*time.Second {
 		t.Errorf("an empty cluster took %v to have three replicas of everything", took)
 	}
-	tokens := c.nodes[0].people(1, "alice", "bob")
+	tokens := c.people(1, "alice", "bob")
 
 	// A node for clients alone keeps nothing; one for data alone takes none.
 	gate, keeper := c.add("--roles", "gateway"), c.add("--roles", "data")
@@ -227,8 +242,8 @@ func castEverywhere(c *cluster) *everywhere {
 	for i := range 400 {
 		e.users = append(e.users, fmt.Sprintf("every%d", i))
 	}
-	c.nodes[0].people(1, e.users...)
-	e.tokens = c.nodes[0].people(1, "writer")
+	c.people(1, e.users...)
+	e.tokens = c.people(1, "writer")
 	return e
 }
 
@@ -374,7 +389,7 @@ func TestClusterFromAnyNode(t *testing.T) {
 	for i := range 12 {
 		users = append(users, fmt.Sprintf("u%d", i))
 	}
-	tokens := c.nodes[0].people(3, users...)
+	tokens := c.people(3, users...)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
 	defer cancel()
 	for i, user := range users {

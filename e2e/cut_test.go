@@ -65,7 +65,7 @@ func TestClusterIsCut(t *testing.T) {
 	d.castListeners()
 	d.castOn(c)
 	every := castEverywhere(c)
-	probes := c.nodes[0].people(1, "probe", "probed")
+	probes := c.people(1, "probe", "probed")
 	stop := d.action()
 	for round := range rounds {
 		d.cutRound(w, c, round, probes["probe/1"], every)

@@ -69,6 +69,7 @@ func (s *server) people(devices int, users ...string) map[string]string {
 				Device uint32 `json:"device"`
 				Token  string `json:"token"`
 			} `json:"devices"`
+			Error json.RawMessage `json:"error"`
 		} `json:"users"`
 	}
 	text, err := io.ReadAll(response.Body)
@@ -77,12 +78,15 @@ func (s *server) people(devices int, users ...string) map[string]string {
 	}
 	tokens := map[string]string{}
 	for _, u := range made.Users {
+		if u.Error != nil {
+			s.t.Fatalf("%s, after %d devices: %s", u.User, len(u.Devices), u.Error)
+		}
 		for _, d := range u.Devices {
 			tokens[fmt.Sprintf("%s/%d", u.User, d.Device)] = d.Token
 		}
 	}
 	if len(tokens) != devices*len(users) {
-		s.t.Fatalf("%d tokens: %.200s", len(tokens), text)
+		s.t.Fatalf("%s: %d tokens for %d users", response.Status, len(tokens), len(made.Users))
 	}
 	return tokens
 }
