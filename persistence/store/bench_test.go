@@ -20,15 +20,17 @@ func benchKey(user int, kind byte, seq uint64) []byte {
 	return binary.BigEndian.AppendUint64(k, seq)
 }
 
-func benchStore(b *testing.B) *Store {
-	c := small(b.TempDir())
+func benchStore(b *testing.B) *Store { return benchStoreIn(b, b.TempDir()) }
+
+func benchStoreIn(b *testing.B, dir string) *Store {
+	c := small(dir)
 	c.Split = func(key []byte) int {
 		if len(key) < 9 || len(key) < 9+int(key[8]) {
 			return 0
 		}
 		return 9 + int(key[8])
 	}
-	c.MemTableBytes, c.BlockCacheBytes, c.ChunkBytes = 0, 0, 0
+	c.MemTableBytes, c.ChunkBytes = 0, 0
 	s, err := Open(c)
 	if err != nil {
 		b.Fatal(err)
@@ -125,6 +127,30 @@ func BenchmarkScan(b *testing.B) {
 				}
 			}
 		})
+	}
+}
+
+// The few rows of one of 200,000 users, as when it wakes: they have long left Badger's memory for its tables.
+func BenchmarkColdScan(b *testing.B) {
+	const users, rows = 200_000, 4
+	dir := b.TempDir()
+	s := benchStoreIn(b, dir)
+	for i := range users * rows {
+		s.PutNew(benchKey(i/rows, 'e', uint64(i%rows)), make([]byte, 30))
+	}
+	checkpoint(b, s)
+	if err := s.Close(); err != nil {
+		b.Fatal(err)
+	}
+	s = benchStoreIn(b, dir)
+	rng := rand.New(rand.NewPCG(1, 2))
+	b.ReportAllocs()
+	for b.Loop() {
+		key := benchKey(rng.IntN(users), 'e', 0)
+		n := 0
+		if err := s.Scan(key[:len(key)-8], nil, func(_, _ []byte) bool { n++; return true }); err != nil || n != rows {
+			b.Fatal(n, err)
+		}
 	}
 }
 

@@ -41,15 +41,11 @@ type Config struct {
 	VerifyBytes int64 // tables larger than this in total are verified by Maintain only, not at Open; default 8 GiB
 	FlattenMax  int64 // Maintain flattens a tree up to this size; default 4 GiB
 
-	MemTableBytes   int64 // of each of Badger's memtables; default 32 MiB
-	BlockCacheBytes int64 // DefaultBlockCache
+	MemTableBytes int64 // of each of Badger's memtables; default 32 MiB
 }
 
-// Defaults that an operator may want to see.
-const (
-	DefaultReserve    = 256 * mib
-	DefaultBlockCache = 32 * mib
-)
+// DefaultReserve is a default that an operator may want to see.
+const DefaultReserve = 256 * mib
 
 const (
 	mib = 1 << 20
@@ -73,7 +69,6 @@ func (c *Config) setDefaults() {
 	def(&c.VerifyBytes, 8<<30)
 	def(&c.FlattenMax, 4<<30)
 	def(&c.MemTableBytes, 32*mib)
-	def(&c.BlockCacheBytes, DefaultBlockCache)
 	if c.Split == nil {
 		c.Split = func([]byte) int { return 0 }
 	}
@@ -100,7 +95,6 @@ func (c Config) Validate() error {
 	check(c.FlattenMax > 0, "store: FlattenMax %d is negative", c.FlattenMax)
 	check(c.ChunkBytes > 0, "store: ChunkBytes %d is negative", c.ChunkBytes)
 	check(c.MemTableBytes >= mib, "store: MemTableBytes %d is below 1 MiB", c.MemTableBytes)
-	check(c.BlockCacheBytes >= mib, "store: BlockCacheBytes %d is below 1 MiB", c.BlockCacheBytes)
 	return errors.Join(faults...)
 }
 
@@ -116,10 +110,10 @@ func (c Config) badger() badger.Options {
 	o.NumCompactors = compactors
 	o.ValueLogFileSize = mib // the least; it stays empty
 	o.ValueThreshold = min(valueThreshold, c.MemTableBytes/7)
-	o.BlockCacheSize = c.BlockCacheBytes
-	// Without encryption Badger reads indexes from its mapped files and
-	// never asks the index cache.
-	o.IndexCacheSize = 0
+	// Without encryption or compression, indexes and blocks are parts of the mapped files, which
+	// the kernel caches. Badger's own cache would charge a block with all that follows it in
+	// its file, so hold a dozen, and have a goroutine woken for each one that is read.
+	o.BlockCacheSize, o.IndexCacheSize = 0, 0
 	// Payloads are ciphertext; keys are prefix-compressed in any case.
 	o.Compression = options.None
 	o.DetectConflicts = false

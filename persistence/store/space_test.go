@@ -13,7 +13,7 @@ import (
 func TestOpenOnAFullDisk(t *testing.T) {
 	cfg := Config{
 		Dir: t.TempDir(), Logger: slog.New(slog.NewTextHandler(io.Discard, nil)), Metrics: NewMetrics(prometheus.NewRegistry()),
-		Reserve: 1 << 60, MemTableBytes: mib, BlockCacheBytes: mib,
+		Reserve: 1 << 60, MemTableBytes: mib,
 	}
 	if s, err := Open(cfg); !errors.Is(err, ErrNoSpace) {
 		if err == nil {

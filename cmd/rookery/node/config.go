@@ -64,9 +64,8 @@ type Config struct {
 	// CheckpointBytes in memory, or CheckpointLog in the log, are a checkpoint's
 	// other reasons; overlayFactor times the first stops sends.
 	CheckpointBytes, CheckpointLog int
-	// DiskReserve is what checkpoints leave free on the disk, BlockCache what the
-	// store keeps of it in memory. Bytes.
-	DiskReserve, BlockCache int64
+	// DiskReserve is what checkpoints leave free on the disk, bytes.
+	DiskReserve int64
 	// MailboxEntries and MailboxBytes are what may wait for one user.
 	MailboxEntries, MailboxBytes int
 	// IdleActor is how long a user's actor stays in memory without input.
@@ -100,7 +99,7 @@ func DefaultConfig() Config {
 		Registration: "open", Issuer: defaultIssuer(), Place: defaultPlace(), Shards: 64,
 		TokenLife: limits.TokenLife, TimeToLive: limits.TimeToLive, DrainTimeout: limits.DrainTimeout,
 		CheckpointEvery: shard.DefaultCheckpointEvery, CheckpointBytes: shard.DefaultCheckpointBytes, CheckpointLog: shard.DefaultCheckpointLog,
-		DiskReserve: store.DefaultReserve, BlockCache: store.DefaultBlockCache,
+		DiskReserve:    store.DefaultReserve,
 		MailboxEntries: limits.MailboxEntries, MailboxBytes: limits.MailboxBytes,
 		IdleActor: host.DefaultIdle, InviteLife: control.InviteLife, PasswordWorkers: auth.PasswordWorkers,
 		Requests: session.Rate{PerSecond: api.RequestsPerSecond, Burst: api.RequestsBurst}, ConcurrentRequests: api.Concurrent,
@@ -144,7 +143,6 @@ func (c Config) Validate() error {
 	check(c.CheckpointBytes > 0, "checkpoint-memory", "%d is not above 0", c.CheckpointBytes)
 	check(c.CheckpointLog > 0, "checkpoint-log", "%d is not above 0", c.CheckpointLog)
 	check(c.DiskReserve > 0, "disk-reserve", "%d is not above 0", c.DiskReserve)
-	check(c.BlockCache >= 1<<20, "block-cache", "%d bytes are below 1 MiB", c.BlockCache)
 	check(c.IdleActor > 0, "hibernate-after", "%v is not above 0", c.IdleActor)
 	check(c.InviteLife > 0 && c.InviteLife <= control.InviteLifeMax, "invite-life", "%v is not above 0 and up to %v", c.InviteLife, control.InviteLifeMax)
 	check(c.PasswordWorkers > 0, "password-workers", "%d is not above 0", c.PasswordWorkers)

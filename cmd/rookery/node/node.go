@@ -180,7 +180,7 @@ func (n *Node) openData() error {
 		})
 	})
 	n.store, storeErr = store.Open(store.Config{
-		Dir: n.dir.Store(), Presence: presence, Split: mailbox.Part, Reserve: n.cfg.DiskReserve, BlockCacheBytes: n.cfg.BlockCache,
+		Dir: n.dir.Store(), Presence: presence, Split: mailbox.Part, Reserve: n.cfg.DiskReserve,
 		Shed: func() error { return n.log.Shed() }, Metrics: store.NewMetrics(n.registry), Logger: n.cfg.Log.With("part", "store"),
 	})
 	opening.Wait()

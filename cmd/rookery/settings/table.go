@@ -317,9 +317,6 @@ func storage() []Setting {
 		Name: "disk-reserve", Doc: "what checkpoints leave free on the disk; with less the node goes on from its log and says so in /readyz; with less than half it does not start",
 		kind: scalar(func(c *Config) *int64 { return &c.Node.DiskReserve }, within(size[int64](), 1<<20, 1<<40)),
 	}, {
-		Name: "block-cache", Doc: "memory for what was read from the store",
-		kind: scalar(func(c *Config) *int64 { return &c.Node.BlockCache }, within(size[int64](), 1<<20, 1<<40)),
-	}, {
 		Name: "hibernate-after", Doc: "how long a user stays in memory after a conversation; one whose devices only came or went stays a second",
 		kind: scalar(func(c *Config) *time.Duration { return &c.Node.IdleActor }, within(duration(), time.Second, day)),
 	}}
