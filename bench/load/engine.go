@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"runtime/metrics"
 	"sync"
 	"time"
@@ -86,6 +87,7 @@ type Engine struct {
 	report   Report
 	counts   counts
 	waitFrom int64 // while waiting, 0 otherwise
+	yielded  int64 // last time Go was given its processor back
 	idle     int64
 	event    int64 // last time something came
 	answered int64 // last time a send was answered
@@ -191,6 +193,7 @@ func (e *Engine) Run(ctx context.Context) (err error) {
 	}()
 	for {
 		e.waitFrom = e.now()
+		e.yield()
 		if err := e.loop.Wait(e.patience()); err != nil {
 			return err
 		}
@@ -213,6 +216,18 @@ func (e *Engine) Run(ctx context.Context) (err error) {
 		e.pay(e.now())
 		e.say()
 		e.loop.Flush()
+	}
+}
+
+// yieldEvery is well within the 10 ms after which Go takes the processor from a goroutine that has
+// not given it up. Each time it has, its monitor wakes fifty times and more in a row: 2,000 times
+// a second, on a core that the node wants, and between a ping and its pong.
+const yieldEvery = 4 * time.Millisecond
+
+func (e *Engine) yield() {
+	if e.waitFrom-e.yielded >= int64(yieldEvery) {
+		e.yielded = e.waitFrom
+		runtime.Gosched()
 	}
 }
 
