@@ -65,6 +65,7 @@ type Loop struct {
 	conns  Pages[slot]
 	queues []queue
 	spare  []uint32 // unused elements of queues
+	needed int      // of queues at once, the most since the last Trim
 	dirty  []uint32
 	read   []byte
 	events []unix.EpollEvent

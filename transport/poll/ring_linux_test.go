@@ -136,6 +136,22 @@ func TestTrim(t *testing.T) {
 	}
 }
 
+// Pings to a million are one burst after the other: what they need again and again stays.
+func TestTrimKeepsWhatIsNeeded(t *testing.T) {
+	l, _, ids, _ := crowded(t, together)
+	for _, c := range []struct{ writers, kept int }{
+		{together, together}, {together, together}, {together / 2, together}, {together/2 - 1, 0}, {1, 1}, {0, 0},
+	} {
+		for _, id := range ids[:c.writers] {
+			l.Write(id, nil, []byte("hello"))
+		}
+		l.Flush()
+		if l.Trim(); len(l.queues) != c.kept {
+			t.Fatalf("%d queues after %d wrote at once, want %d", len(l.queues), c.writers, c.kept)
+		}
+	}
+}
+
 // Who is heard may do anything to those who were read together with it.
 func TestReadTogether(t *testing.T) {
 	l, w, ids, peers := crowded(t, 4)

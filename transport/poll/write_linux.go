@@ -175,19 +175,22 @@ func (l *Loop) acquire() uint32 {
 	if n := len(l.spare); n > 0 {
 		i := l.spare[n-1]
 		l.spare = l.spare[:n-1]
+		l.needed = max(l.needed, len(l.queues)-len(l.spare))
 		return i + 1
 	}
 	l.queues = append(l.queues, queue{})
+	l.needed = len(l.queues)
 	return uint32(len(l.queues))
 }
 
-// Trim gives back what only a burst has needed. Queues go where all are empty: the
-// little that each keeps for the next one would hold the pages around it.
+// Trim gives back what only a burst has needed. Queues go where all are empty, and most have
+// been since the last call: the little that each keeps for the next one would hold the pages around it.
 func (l *Loop) Trim() {
 	l.bufs.Trim()
-	if len(l.spare) == len(l.queues) && len(l.batch.calls) == 0 {
+	if len(l.spare) == len(l.queues) && len(l.batch.calls) == 0 && 2*l.needed < len(l.queues) {
 		l.queues, l.spare, l.batch.calls = nil, nil, nil
 	}
+	l.needed = 0
 }
 
 func (l *Loop) release(s *slot) {
