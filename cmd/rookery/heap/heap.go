@@ -8,9 +8,13 @@
 // page of the largest heap there was, 2 to 4% of it. That is why a burst, such
 // as many connections at once, is collected sooner than Go would. Once there is
 // none it is given back: a node that does little collects by itself, soon and
-// then ever more rarely, until what was garbage is the system's again. Left alone
+// then more rarely, until what was garbage is the system's again. Left alone
 // the runtime would do so after two minutes and after four, for what it keeps for
 // later follows the collection before.
+//
+// A node that stays quiet is left to the runtime, though. A collection that is asked for
+// takes every core that is idle, and whoever wakes meanwhile waits for milliseconds; the
+// one that comes every two minutes takes a quarter of Go's processors (golang/go#44163).
 package heap
 
 import (
@@ -66,9 +70,10 @@ const (
 	// A collection is worth it for such a part of the heap, and above leastBytes.
 	worthPart  = 64
 	leastBytes = 1 << 20
-	// Between two collections while it is quiet, at first and at last, in seconds.
-	// The runtime itself collects every two minutes.
-	firstWait, lastWait = 3, 96
+	// Between two collections while it is quiet, at first, in seconds; it doubles.
+	firstWait = 3
+	// After so many seconds of quiet, the period of the runtime's own collections, it is left to those.
+	settled = 120
 )
 
 // keeper is the pure half: a step each second.
@@ -117,10 +122,10 @@ func (k *keeper) step(s sample) (do what) {
 		k.wait--
 	}
 	worth := max(s.used/worthPart, leastBytes)
-	if k.quiet < quietFor || k.wait > 0 || s.used-min(s.live, s.used)+s.free < worth {
+	if k.quiet < quietFor || k.quiet > settled || k.wait > 0 || s.used-min(s.live, s.used)+s.free < worth {
 		return do
 	}
-	k.wait, k.next = k.next, min(2*k.next, lastWait)
+	k.wait, k.next = k.next, 2*k.next
 	do.collect = true
 	return do
 }

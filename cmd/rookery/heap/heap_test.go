@@ -75,7 +75,7 @@ func TestPercentIsSetRarely(t *testing.T) {
 }
 
 // Load is never collected by us; when it ends, garbage is soon, again while
-// something comes of it, and ever more rarely.
+// something comes of it, more rarely, and in the end by the runtime alone.
 func TestCollections(t *testing.T) {
 	k := keeper{percent: defaultPercent}
 	total := uint64(0)
@@ -93,9 +93,10 @@ func TestCollections(t *testing.T) {
 	if at := run(60, dirty, 100*mb); at != nil {
 		t.Errorf("collected under load at %v", at)
 	}
-	if at, want := run(60, dirty, mb/2), []int{1, 4, 10, 22, 46}; !slices.Equal(at, want) {
+	if at, want := run(3600, dirty, mb/2), []int{1, 4, 10, 22, 46, 94}; !slices.Equal(at, want) {
 		t.Errorf("collected at %v, want %v", at, want)
 	}
+	run(1, dirty, 100*mb)
 	if at := run(60, sample{live: 127 * mb, used: 128 * mb, free: mb / 2}, mb/2); at != nil {
 		t.Errorf("collected a clean heap at %v", at)
 	}
