@@ -197,6 +197,7 @@ func (l *Loop) Wait(timeout time.Duration) error {
 		return err
 	}
 	if l.trunk != nil {
+		l.readTrunk()
 		l.unhold()
 	}
 	err := l.serve()
@@ -206,11 +207,14 @@ func (l *Loop) Wait(timeout time.Duration) error {
 
 // More says whether the next Wait has something to read at once. An error is left to that.
 func (l *Loop) More() bool {
-	if l.calm.len()+l.busy.len() == 0 {
+	if !l.heard() {
 		_ = l.hear(0)
 	}
-	return l.calm.len()+l.busy.len() > 0
+	return l.heard()
 }
+
+// heard says whether anybody is known to have something to read.
+func (l *Loop) heard() bool { return l.calm.len()+l.busy.len() > 0 || l.trunk != nil && l.trunk.told }
 
 // hear waits for events, and lists who has something to read.
 func (l *Loop) hear(timeout time.Duration) error {
@@ -241,7 +245,7 @@ func (l *Loop) hear(timeout time.Duration) error {
 }
 
 func (l *Loop) wait(timeout time.Duration) (int, error) {
-	if l.called || len(l.dirty) > 0 || l.calm.len()+l.busy.len() > 0 || l.trunk != nil && len(l.trunk.resumed) > 0 {
+	if l.called || len(l.dirty) > 0 || l.heard() || l.trunk != nil && len(l.trunk.resumed) > 0 {
 		timeout = 0
 	}
 	ms := -1

@@ -28,6 +28,7 @@ type trunk struct {
 	in      []byte    // a frame that is not whole
 	out     []byte
 	writing bool // EPOLLOUT is awaited
+	told    bool // there is something to read
 	lost    bool
 	blocked []ID          // refused while out was full
 	held    map[ID][]byte // came while the stand-in was not read
@@ -104,18 +105,22 @@ func (l *Loop) standIn(number uint32) (ID, error) {
 // number is its complement.
 func (s *slot) isStandIn() bool { return s.fd < 0 }
 
-// ready takes an event of the trunk's.
+// ready takes an event of the trunk's. Like a connection it is read in its turn, once in a round.
 func (l *Loop) ready(events uint32) {
 	if events&unix.EPOLLOUT != 0 {
 		l.flushTrunk()
 	}
-	if events&^unix.EPOLLOUT != 0 && !l.trunk.lost {
-		l.readTrunk()
+	if events&^unix.EPOLLOUT != 0 {
+		l.trunk.told = true
 	}
 }
 
 func (l *Loop) readTrunk() {
 	t := l.trunk
+	if !t.told {
+		return
+	}
+	t.told = false // what is left the kernel tells again
 	for left := trunkShare; left > 0 && !t.lost; {
 		n, err := unix.Read(t.fd, l.read)
 		l.stats.Reads++

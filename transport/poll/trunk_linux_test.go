@@ -153,6 +153,20 @@ func TestTrunkBackPressure(t *testing.T) {
 
 // An end is heard at the other end, a number that has ended means nothing any
 // more, and with the trunk all of its stand-ins end.
+// To ask whether there is more reads nothing: a round has one share of the trunk, and the handler hears of it within Wait.
+func TestTrunkIsReadInItsTurn(t *testing.T) {
+	p := newTrunks(t)
+	p.near.Write(p.open(), nil, []byte("hello"))
+	p.near.Flush()
+	if more := p.far.More(); !more || len(p.opened) != 0 {
+		t.Fatalf("more: %v; opened %v", more, p.opened)
+	}
+	wait(t, p.far)
+	if len(p.opened) != 1 || p.farW.got[p.opened[0]] != "hello" || p.far.More() {
+		t.Errorf("opened %v, got %q, more: %v", p.opened, p.farW.got, p.far.More())
+	}
+}
+
 func TestTrunkEnds(t *testing.T) {
 	p := newTrunks(t)
 	a, b, c := p.open(), p.open(), p.open()
