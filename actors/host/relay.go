@@ -179,7 +179,7 @@ func (s *Shard) addOwn(b *batch, m *storepb.Mutation) {
 // restore outbox and inbox from the rows.
 func (s *Shard) restore() error {
 	read := func(kind mailbox.Kind) (marks []mark, err error) {
-		err = s.rowsOf("", nil).Scan(byte(kind), nil, func(_, value []byte) error {
+		err = s.rowsOf("", nil).Scan(byte(kind), nil, nil, func(_, value []byte) error {
 			var m storepb.InboxMark
 			err := m.UnmarshalVT(value)
 			marks = append(marks, mark{m.GetShard(), m.GetNumber()})
@@ -210,7 +210,7 @@ func (s *Shard) restore() error {
 func (s *Shard) restorePair(to uint32, given uint64) error {
 	var first uint64
 	prefix := mailbox.U32(to)
-	err := s.rowsOf("", nil).Scan(byte(mailbox.Outbox), prefix, func(suffix, _ []byte) error {
+	err := s.rowsOf("", nil).Scan(byte(mailbox.Outbox), prefix, nil, func(suffix, _ []byte) error {
 		first = binary.BigEndian.Uint64(suffix[len(prefix):])
 		return errEnough
 	})

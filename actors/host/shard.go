@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/rookery-im/rookery/actors/user"
@@ -264,6 +265,10 @@ func (s *Shard) rowsOf(id string, read *int) userRows {
 	return userRows{store: s.cfg.Store, base: s.cfg.Space.User(id), read: read}
 }
 
+func (r userRows) key(kind byte, suffix []byte) []byte {
+	return slices.Concat(r.base, []byte{kind}, suffix)
+}
+
 // Any implements user.Rows.
 func (r userRows) Any() (some bool, err error) {
 	err = r.store.Scan(r.base, nil, func(_, _ []byte) bool { some = true; return false })
@@ -271,11 +276,12 @@ func (r userRows) Any() (some bool, err error) {
 }
 
 // Scan implements user.Rows.
-func (r userRows) Scan(kind byte, prefix []byte, fn func(suffix, value []byte) error) error {
-	key := make([]byte, 0, len(r.base)+1+len(prefix))
-	key = append(append(append(key, r.base...), kind), prefix...)
+func (r userRows) Scan(kind byte, prefix, from []byte, fn func(suffix, value []byte) error) error {
+	if from != nil {
+		from = r.key(kind, from)
+	}
 	var failed error
-	err := r.store.Scan(key, nil, func(k, v []byte) bool {
+	err := r.store.Scan(r.key(kind, prefix), from, func(k, v []byte) bool {
 		if r.read != nil {
 			*r.read++
 		}

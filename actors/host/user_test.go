@@ -5,8 +5,12 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/rookery-im/rookery/actors/user"
+	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
 // The real core on this host: Alice, who lives in shard 1, writes to Bob in
@@ -81,6 +85,30 @@ func TestRealUsers(t *testing.T) {
 		confirm 2>1 #2
 		-- shard 2: committed trim 1#2-2
 	`)
+}
+
+// Entries that were deleted are tombstones to Badger until it compacts: to pass 10,000 of them
+// took the loop 7 ms, each time that their user woke. So nothing below the head is asked for.
+func TestWakingBeginsAtTheHead(t *testing.T) {
+	w := newWorld(t)
+	s := w.shards[1].Shard
+	put := func(kind mailbox.Kind, suffix []byte, row proto.Message) {
+		value, err := proto.Marshal(row)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.cfg.Store.Put(s.cfg.Space.Key("alice", kind, suffix...), value)
+	}
+	put(mailbox.Account, nil, &storepb.AccountRow{})
+	put(mailbox.Mailbox, nil, &storepb.MailboxRow{LastSeq: 300})
+	put(mailbox.Head, nil, &storepb.HeadRow{Head: 299})
+	for seq := uint64(1); seq <= 300; seq++ {
+		put(mailbox.Entry, mailbox.U64(seq), &storepb.Entry{Seq: seq})
+	}
+	read := 0
+	if _, err := user.Load("alice", s.rowsOf("alice", &read), nil); err != nil || read != 3+2 {
+		t.Errorf("%d rows were read, want three and the last two entries: %v", read, err)
+	}
 }
 
 // What a live actor costs here and in protoactor, its core aside. Bytes.

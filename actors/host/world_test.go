@@ -401,7 +401,7 @@ type fake struct {
 
 func loadFake(w *world, id string, rows user.Rows, att []user.Attachment) (Core, error) {
 	f := &fake{world: w, id: id, dues: map[uint64]uint64{}, att: slices.Clone(att)}
-	err := rows.Scan(byte(mailbox.Mailbox), nil, func(_, v []byte) error {
+	err := rows.Scan(byte(mailbox.Mailbox), nil, nil, func(_, v []byte) error {
 		var m storepb.MailboxRow
 		err := proto.Unmarshal(v, &m)
 		f.seq = m.GetLastSeq()
@@ -410,7 +410,7 @@ func loadFake(w *world, id string, rows user.Rows, att []user.Attachment) (Core,
 	if err != nil {
 		return nil, err
 	}
-	return f, rows.Scan(byte(mailbox.Entry), nil, func(k, v []byte) error {
+	return f, rows.Scan(byte(mailbox.Entry), nil, nil, func(k, v []byte) error {
 		var e storepb.Entry
 		err := proto.Unmarshal(v, &e)
 		if e.GetExpires() != 0 {

@@ -33,9 +33,9 @@ type looks struct {
 	n int
 }
 
-func (l *looks) Scan(kind byte, prefix []byte, fn func(suffix, value []byte) error) error {
+func (l *looks) Scan(kind byte, prefix, from []byte, fn func(suffix, value []byte) error) error {
 	l.n++
-	return l.Rows.Scan(kind, prefix, fn)
+	return l.Rows.Scan(kind, prefix, from, fn)
 }
 
 func (l *looks) Any() (bool, error) {

@@ -426,7 +426,7 @@ func (m *model) known(d direction, list []*accepted) {
 		return
 	}
 	stored := map[uint64]bool{}
-	_ = m.w.rowsOf(d.to).Scan(byte(mailbox.Entry), nil, func(_, v []byte) error {
+	_ = m.w.rowsOf(d.to).Scan(byte(mailbox.Entry), nil, nil, func(_, v []byte) error {
 		e := &storepb.Entry{}
 		_ = proto.Unmarshal(v, e)
 		if e.GetMessage().GetFrom() == d.from {
@@ -446,7 +446,7 @@ func (m *model) known(d direction, list []*accepted) {
 		}
 	}
 	var got storepb.ReceiptRow
-	_ = m.w.rowsOf(d.from).Scan(byte(mailbox.Receipt), mailbox.ReceiptSuffix(d.to, d.to), func(_, v []byte) error {
+	_ = m.w.rowsOf(d.from).Scan(byte(mailbox.Receipt), mailbox.ReceiptSuffix(d.to, d.to), nil, func(_, v []byte) error {
 		return proto.Unmarshal(v, &got)
 	})
 	if r := got.GetReceipt().GetDelivered(); r > want && r <= m.told[d] {

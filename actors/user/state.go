@@ -211,7 +211,12 @@ func (set Settings) Load(id string, rows Rows, attachments []Attachment) (*State
 		}
 		return err
 	})
-	l.each(mailbox.Entry, nil, s.loadEntry)
+	// What was deleted leaves tombstones, most of a microsecond each until the store is compacted.
+	var from []byte
+	if s.head > 1 {
+		from = mailbox.U64(s.head)
+	}
+	l.scan(mailbox.Entry, nil, from, s.loadEntry)
 	if l.err != nil {
 		return nil, fmt.Errorf("user: load: %w", l.err)
 	}
@@ -237,13 +242,17 @@ type loader struct {
 	err  error
 }
 
-func (l *loader) each(kind mailbox.Kind, prefix []byte, fn func(suffix, value []byte) error) {
+func (l *loader) scan(kind mailbox.Kind, prefix, from []byte, fn func(suffix, value []byte) error) {
 	if l.err != nil {
 		return
 	}
-	if err := l.rows.Scan(byte(kind), prefix, fn); err != nil {
+	if err := l.rows.Scan(byte(kind), prefix, from, fn); err != nil {
 		l.err = fmt.Errorf("rows of kind %q: %w", rune(kind), err)
 	}
+}
+
+func (l *loader) each(kind mailbox.Kind, prefix []byte, fn func(suffix, value []byte) error) {
+	l.scan(kind, prefix, nil, fn)
 }
 
 func (l *loader) one(kind mailbox.Kind, fn func(value []byte) error) {

@@ -145,8 +145,8 @@ func (a Attachment) Parked() bool { return a.Session == 0 }
 // Rows reads the rows of one user.
 type Rows interface {
 	// Scan calls fn for each row of the kind whose suffix begins with prefix,
-	// ascending, until fn fails.
-	Scan(kind byte, prefix []byte, fn func(suffix, value []byte) error) error
+	// ascending from the suffix from on, until fn fails.
+	Scan(kind byte, prefix, from []byte, fn func(suffix, value []byte) error) error
 	// Any says whether there is one.
 	Any() (bool, error)
 }
@@ -154,5 +154,5 @@ type Rows interface {
 // noRows are those of nobody.
 type noRows struct{}
 
-func (noRows) Scan(byte, []byte, func(_, _ []byte) error) error { return nil }
-func (noRows) Any() (bool, error)                               { return false, nil }
+func (noRows) Scan(byte, []byte, []byte, func(_, _ []byte) error) error { return nil }
+func (noRows) Any() (bool, error)                                       { return false, nil }

@@ -100,9 +100,10 @@ func (w *world) rowsOf(user string, also ...*storepb.Mutation) userRows {
 
 func (r userRows) Any() (bool, error) { return len(r) > 0, nil }
 
-func (r userRows) Scan(kind byte, prefix []byte, fn func(suffix, value []byte) error) error {
+func (r userRows) Scan(kind byte, prefix, from []byte, fn func(suffix, value []byte) error) error {
 	want := append([]byte{kind}, prefix...)
-	i, _ := slices.BinarySearchFunc(r, want, func(x row, k []byte) int { return bytes.Compare(x.key, k) })
+	first := append([]byte{kind}, max(string(prefix), string(from))...)
+	i, _ := slices.BinarySearchFunc(r, first, func(x row, k []byte) int { return bytes.Compare(x.key, k) })
 	for ; i < len(r) && bytes.HasPrefix(r[i].key, want); i++ {
 		// What is handed out is valid during the call only.
 		suffix, value := bytes.Clone(r[i].key[1:]), bytes.Clone(r[i].value)
@@ -344,7 +345,7 @@ func (w *world) watching(user string) []uint64 {
 
 func (w *world) readPage(user string, e ReadPage) {
 	page := &nodepb.Page{Session: e.Session, After: e.After, End: e.End}
-	_ = w.rowsOf(user).Scan(byte(mailbox.Entry), nil, func(_, v []byte) error {
+	_ = w.rowsOf(user).Scan(byte(mailbox.Entry), nil, nil, func(_, v []byte) error {
 		x := &storepb.Entry{}
 		if err := proto.Unmarshal(v, x); err != nil {
 			w.fail("entry: %v", err)
