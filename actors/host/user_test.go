@@ -88,8 +88,9 @@ func TestRealUsers(t *testing.T) {
 }
 
 // Entries that were deleted are tombstones to Badger until it compacts: to pass 10,000 of them
-// took the loop 7 ms, each time that their user woke. So nothing below the head is asked for.
-func TestWakingBeginsAtTheHead(t *testing.T) {
+// took the loop 7 ms, each time that their user woke. So nothing below the head is asked for,
+// neither then nor for a device whose cursor stands before entries that have expired.
+func TestReadingBeginsAtTheHead(t *testing.T) {
 	w := newWorld(t)
 	s := w.shards[1].Shard
 	put := func(kind mailbox.Kind, suffix []byte, row proto.Message) {
@@ -100,15 +101,31 @@ func TestWakingBeginsAtTheHead(t *testing.T) {
 		s.cfg.Store.Put(s.cfg.Space.Key("alice", kind, suffix...), value)
 	}
 	put(mailbox.Account, nil, &storepb.AccountRow{})
+	put(mailbox.Device, mailbox.U32(1), &storepb.DeviceRow{Device: 1})
 	put(mailbox.Mailbox, nil, &storepb.MailboxRow{LastSeq: 300})
 	put(mailbox.Head, nil, &storepb.HeadRow{Head: 299})
 	for seq := uint64(1); seq <= 300; seq++ {
 		put(mailbox.Entry, mailbox.U64(seq), &storepb.Entry{Seq: seq})
 	}
 	read := 0
-	if _, err := user.Load("alice", s.rowsOf("alice", &read), nil); err != nil || read != 3+2 {
-		t.Errorf("%d rows were read, want three and the last two entries: %v", read, err)
+	state, err := user.Load("alice", s.rowsOf("alice", &read), nil)
+	if err != nil || read != 4+2 {
+		t.Fatalf("%d rows were read, want four and the last two entries: %v", read, err)
 	}
+	w.load = func(string, user.Rows, []user.Attachment) (Core, error) { return state, nil }
+	w.lead(1)
+	w.tell("alice", &nodepb.Attach{Origin: &nodepb.Origin{User: "alice", Conn: 11, Device: 1}})
+	w.settle()
+	w.trace.Reset()
+	w.tell("alice", &nodepb.Pull{Origin: &nodepb.Origin{User: "alice", Conn: 11, Device: 1, Session: 1<<32 | 1}, MaxEntries: 1000, MaxBytes: 1 << 20})
+	w.tell("alice", &nodepb.Ask{User: "alice", Asker: "alice", Device: 1, Request: 99, Body: &nodepb.Ask_List{List: &nodepb.List{Limit: 1000}}})
+	w.settle()
+	w.expect(`
+		-- shard 1: read confirmed
+		11 < page after 0 up to 300: [299 300]
+		-- shard 1: read confirmed
+		0 < answer 99: page after 0 up to 300: [299 300]
+	`)
 }
 
 // What a live actor costs here and in protoactor, its core aside. Bytes.

@@ -265,7 +265,7 @@ func (t *turn) list(ask *nodepb.Ask, d *device, m *nodepb.List) {
 		return
 	}
 	t.effect(ReadPage{
-		Request: ask.GetRequest(), Device: d.number(), After: after, UpTo: upTo, End: end, Peer: m.GetPeer(), ID: m.GetId(),
+		Request: ask.GetRequest(), Device: d.number(), After: after, Head: t.head, UpTo: upTo, End: end, Peer: m.GetPeer(), ID: m.GetId(),
 	})
 }
 

@@ -163,7 +163,7 @@ func (t *turn) pull(m *nodepb.Pull) {
 		return
 	}
 	t.effect(ReadPage{
-		Conn: d.att.Conn, Session: d.att.Session, Device: d.number(), After: m.GetAfter(), Acked: from, UpTo: upTo, End: end,
+		Conn: d.att.Conn, Session: d.att.Session, Device: d.number(), After: m.GetAfter(), Acked: from, Head: t.head, UpTo: upTo, End: end,
 	})
 }
 

@@ -79,6 +79,7 @@ type ReadPage struct {
 	Device  uint32
 	After   uint64
 	Acked   uint64
+	Head    uint64 // below it all is deleted, and not looked at
 	UpTo    uint64
 	End     bool
 	Peer    string
