@@ -122,7 +122,7 @@ func (l *Loop) readTrunk() {
 	}
 	t.told = false // what is left the kernel tells again
 	for left := trunkShare; left > 0 && !t.lost; {
-		n, err := unix.Read(t.fd, l.read)
+		n, err := unix.Read(t.fd, l.read[:min(left, len(l.read))])
 		l.stats.Reads++
 		switch {
 		case err == unix.EINTR:

@@ -151,8 +151,6 @@ func TestTrunkBackPressure(t *testing.T) {
 	}
 }
 
-// An end is heard at the other end, a number that has ended means nothing any
-// more, and with the trunk all of its stand-ins end.
 // To ask whether there is more reads nothing: a round has one share of the trunk, and the handler hears of it within Wait.
 func TestTrunkIsReadInItsTurn(t *testing.T) {
 	p := newTrunks(t)
@@ -163,10 +161,18 @@ func TestTrunkIsReadInItsTurn(t *testing.T) {
 	}
 	wait(t, p.far)
 	if len(p.opened) != 1 || p.farW.got[p.opened[0]] != "hello" || p.far.More() {
-		t.Errorf("opened %v, got %q, more: %v", p.opened, p.farW.got, p.far.More())
+		t.Fatalf("opened %v, got %q, more: %v", p.opened, p.farW.got, p.far.More())
+	}
+	p.near.Write(p.open(), nil, make([]byte, 3*trunkShare))
+	p.near.Flush()
+	before := p.far.Stats().Read
+	if wait(t, p.far); p.far.Stats().Read-before != trunkShare || !p.far.More() {
+		t.Errorf("a round read %d bytes, want %d and more to come", p.far.Stats().Read-before, trunkShare)
 	}
 }
 
+// An end is heard at the other end, a number that has ended means nothing any
+// more, and with the trunk all of its stand-ins end.
 func TestTrunkEnds(t *testing.T) {
 	p := newTrunks(t)
 	a, b, c := p.open(), p.open(), p.open()
@@ -201,7 +207,7 @@ func TestTrunkEnds(t *testing.T) {
 	}
 	p.far.Pause(p.opened[2])
 	p.near.Write(c, nil, []byte(strings.Repeat("x", trunkHeld+1)))
-	for range 10 {
+	for range 2 * trunkHeld / trunkShare {
 		p.round()
 	}
 	if !errors.Is(p.farW.gone[p.opened[2]], errTrunkHeld) {
