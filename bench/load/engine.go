@@ -192,8 +192,8 @@ func (e *Engine) Run(ctx context.Context) (err error) {
 		err = errors.Join(err, e.loop.Stop())
 	}()
 	for {
-		e.waitFrom = e.now()
 		e.yield()
+		e.waitFrom = e.now()
 		if err := e.loop.Wait(e.patience()); err != nil {
 			return err
 		}
@@ -225,8 +225,8 @@ func (e *Engine) Run(ctx context.Context) (err error) {
 const yieldEvery = 4 * time.Millisecond
 
 func (e *Engine) yield() {
-	if e.waitFrom-e.yielded >= int64(yieldEvery) {
-		e.yielded = e.waitFrom
+	if now := e.now(); now-e.yielded >= int64(yieldEvery) {
+		e.yielded = now
 		runtime.Gosched()
 	}
 }
