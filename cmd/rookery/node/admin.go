@@ -11,6 +11,7 @@ import (
 	"net/http/pprof"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"time"
 
@@ -64,9 +65,13 @@ func (n *Node) adminMux() *http.ServeMux {
 // collect garbage, and nothing else: to write a heap profile, which does so as well, takes ten times as long.
 func collect(w http.ResponseWriter, _ *http.Request) {
 	runtime.GC()
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	say(w, http.StatusOK, map[string]any{"count": m.NumGC, "pausesNs": m.PauseNs})
+	var s debug.GCStats
+	debug.ReadGCStats(&s) // ReadMemStats would stop the program once more
+	var ring [len(runtime.MemStats{}.PauseNs)]time.Duration
+	for age, pause := range s.Pause {
+		ring[(int(s.NumGC)-1-age)%len(ring)] = pause
+	}
+	say(w, http.StatusOK, map[string]any{"count": s.NumGC, "pausesNs": ring})
 }
 
 func say(w http.ResponseWriter, status int, body any) {
