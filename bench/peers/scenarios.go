@@ -82,14 +82,7 @@ func pairs(ctx context.Context, b *bench, r *report.Result) error {
 	if err != nil {
 		return err
 	}
-	eight, err := b.stretch(ctx, "window 8", drive{window: 8, closes: b.opts.closes})
-	if err != nil {
-		return err
-	}
-	r.Phases = append(r.Phases, one, eight)
-	r.Window1, r.Window8 = &one, &eight
-	r.Rate, r.ServerCPUPerMillion, r.ClientCPUPerMillion = eight.Rate, eight.ServerCPUPerMillion, eight.ClientCPUPerMillion
-	r.DeliveriesPerSecond, r.BytesWrittenPerMessage = eight.DeliveriesPerSecond, eight.BytesWrittenPerMessage
+	r.Phases, r.Window1 = append(r.Phases, one), &one
 	if rate := b.opts.open * one.Rate; rate > 0 {
 		open, err := b.stretch(ctx, fmt.Sprintf("open loop, %s/s", report.Number(rate)), drive{rate: rate})
 		if err != nil {
@@ -99,6 +92,13 @@ func pairs(ctx context.Context, b *bench, r *report.Result) error {
 		r.OpenLoop = &open
 		r.SentMs, r.DeliverMs, r.ReceiptMs = open.SentMs, open.DeliverMs, open.ReceiptMs
 	}
+	eight, err := b.stretch(ctx, "window 8", drive{window: 8, closes: b.opts.closes})
+	if err != nil {
+		return err
+	}
+	r.Phases, r.Window8 = append(r.Phases, eight), &eight
+	r.Rate, r.ServerCPUPerMillion, r.ClientCPUPerMillion = eight.Rate, eight.ServerCPUPerMillion, eight.ClientCPUPerMillion
+	r.DeliveriesPerSecond, r.BytesWrittenPerMessage = eight.DeliveriesPerSecond, eight.BytesWrittenPerMessage
 	return nil
 }
 

@@ -30,7 +30,7 @@ func (*Pairs) Name() string { return "pairs" }
 
 // Doc of the scenario.
 func (*Pairs) Doc() string {
-	return "users in pairs, a receipt for each message: closed loops of 1 and 8, then an open loop at a share of the first"
+	return "users in pairs, a receipt for each message: a closed loop of 1, an open loop at a share of that, a closed loop of 8"
 }
 
 // Flags of the scenario.
@@ -79,6 +79,10 @@ func (p *Pairs) run(ctx context.Context, env *Env, name string) (_ *report.Resul
 			return nil, err
 		}
 	}
+	// Right behind the phase that its rate is a share of: a shared machine does not keep its speed for long.
+	if err := p.open(ctx, w, r); err != nil {
+		return nil, err
+	}
 	if p.Windows == "8" || p.Windows == "both" {
 		if r.Window8, err = p.closed(ctx, w, r, 8, p.Checkpoints); err != nil {
 			return nil, err
@@ -86,9 +90,6 @@ func (p *Pairs) run(ctx context.Context, env *Env, name string) (_ *report.Resul
 		// The published figures are those of window 8.
 		r.Rate, r.ServerCPUPerMillion, r.ClientCPUPerMillion = r.Window8.Rate, r.Window8.ServerCPUPerMillion, r.Window8.ClientCPUPerMillion
 		r.DeliveriesPerSecond, r.BytesWrittenPerMessage = r.Window8.DeliveriesPerSecond, r.Window8.BytesWrittenPerMessage
-	}
-	if err := p.open(ctx, w, r); err != nil {
-		return nil, err
 	}
 	worst(r)
 	return r, w.Finish(ctx, r)

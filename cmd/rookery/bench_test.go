@@ -84,7 +84,10 @@ func TestBenchPairs(t *testing.T) {
 	if n := r.Tally; n.Sent < 100 || n.Accepted != n.Sent || n.Delivered != n.Sent || n.Receipted != n.Sent {
 		t.Errorf("the account: %+v", n)
 	}
-	if w := r.Phases[1]; w.Syncs == 0 || w.LogBytes == 0 || w.ResidentBytes == 0 || w.SentMs.Count < int64(w.Messages) {
+	if len(r.Phases) != 3 || !strings.HasPrefix(r.Phases[1].Name, "open loop") {
+		t.Fatalf("the open loop does not follow window 1, whose rate it takes: %+v", r.Phases)
+	}
+	if w := r.Phases[2]; w.Syncs == 0 || w.LogBytes == 0 || w.ResidentBytes == 0 || w.SentMs.Count < int64(w.Messages) {
 		t.Errorf("of the node: %+v", w)
 	}
 	if !strings.Contains(progress, "limit lifted: rate of sends") {
