@@ -176,7 +176,8 @@ func TestOutsideIssuer(t *testing.T) {
 	t.Parallel()
 	one, two, three := newKey(t, "one"), newKey(t, "two"), newKey(t, "three")
 	i := newIssuer(t, one)
-	s := startServer(t, i.flags()...)
+	// It says hello in vain until a key is known, more often than an address may.
+	s := startServer(t, append(i.flags(), "--fruitless-per-address", "100000")...)
 
 	for _, call := range []string{"POST /v1/users", "POST /v1/devices"} {
 		if status, out := s.rest(call, "", `{"user":"alice","password":"correct horse"}`); status != 403 || out["reason"] != "outside_issuer" {
