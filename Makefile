@@ -27,6 +27,9 @@ BENCH    ?= .
 PACKAGES ?=
 E2E_FLAGS ?=
 
+# Without paths in them, compiled packages are shared by every checkout.
+export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
+
 .DEFAULT_GOAL := help
 
 .PHONY: help

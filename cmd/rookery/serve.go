@@ -9,14 +9,12 @@ import (
 	"log/slog"
 	"math"
 	"os"
-	"runtime"
 	"strings"
 	"sync"
 
 	"github.com/rookery-im/rookery/cmd/rookery/heap"
 	"github.com/rookery-im/rookery/cmd/rookery/node"
 	"github.com/rookery-im/rookery/cmd/rookery/settings"
-	"github.com/rookery-im/rookery/internal/processor"
 )
 
 // serve runs a node until the context ends, then drains it.
@@ -46,7 +44,6 @@ func runNode(ctx context.Context, args []string, std streams, c carriage) error 
 	cfg.Log = logger(std.err, e.Config)
 	cfg.Log.Info("starting", "version", cfg.Version, "settings", strings.Join(e.Changed(), " "))
 	keepPrivate()
-	shareCores(&cfg)
 	allowed, err := raiseDescriptorLimit()
 	if err != nil {
 		cfg.Log.Warn("the descriptor limit stays as it is", "err", err)
@@ -80,27 +77,6 @@ func runNode(ctx context.Context, args []string, std streams, c carriage) error 
 	case <-n.Done():
 		return n.Err()
 	}
-}
-
-// leastProcessors of Go's are one each for the loop, its writer, the collector, and all the rest.
-const leastProcessors = 4
-
-// shareCores leaves it to the kernel, on a machine with few, who runs: that lets a thread in
-// when it wakes, while Go has a goroutine wait for up to 10 ms of another's. The kernel knows
-// threads only, so the loop and its writer keep to one each, and go before the others.
-func shareCores(cfg *node.Config) {
-	if cores := runtime.NumCPU(); cores == 1 || cores >= leastProcessors || os.Getenv("GOMAXPROCS") != "" {
-		return
-	}
-	runtime.GOMAXPROCS(leastProcessors)
-	try := func(who string, place func() error) func() {
-		return func() {
-			if err := place(); err != nil {
-				cfg.Log.Info("a thread shares processors like any other", "of", who, "err", err)
-			}
-		}
-	}
-	cfg.Conns.Poll.OnHelper, cfg.OnLoop = try("writer", processor.Second), try("loop", processor.Lead)
 }
 
 // logger writes to w as the settings say.

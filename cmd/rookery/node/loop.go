@@ -21,11 +21,9 @@ const (
 	sweepTick = 250 * time.Millisecond
 	upkeep    = time.Hour
 
-	// tickFor is for how long shards tick in one round: after another node has ended, or a
-	// day after a storm, all have much to do at once, and it is spread over the rounds.
-	// Who says something meanwhile waits for two of them. A node that has much to do has few
-	// rounds, and takes longer, so that its timers do not fall behind.
-	tickFor, tickPressedFor = 400 * time.Microsecond, 2 * time.Millisecond
+	// tickFor bounds the time that shards spend on timers in one round. After a
+	// failover all of them have work at once, and it is spread over several rounds.
+	tickFor = 2 * time.Millisecond
 )
 
 // idleTicks of Raft are made up for at once where nobody is here and all groups are
@@ -75,11 +73,6 @@ func (n *Node) round() {
 	n.rest.round()
 	n.due.now = time.Now()
 	n.tick()
-	if n.pressed() {
-		n.system.Behind(n.clock.millis())
-	} else {
-		n.system.CatchUp(n.clock.millis())
-	}
 	n.router.deliver()
 	for _, s := range n.here {
 		s.Flush()
@@ -100,21 +93,11 @@ func (n *Node) finish() {
 	if !n.replayed {
 		n.observe() // the round that ends the replay ends the wait as well
 	}
-	end := time.Now()
-	long := end.Sub(n.due.now) >= longRound+n.set.Waits()
-	more := (long || n.sessions.Patient() && !n.pressed()) && n.conns.More()
-	n.pressure.note(end, long && more)
-	if more || n.pressed() {
-		n.sessions.FlushHurried()
-	} else {
-		n.sessions.Flush()
-	}
+	n.sessions.Flush()
 	n.exchange.Flush() // what sessions begin again goes with the round
 	n.conns.Flush()
 	n.feel(time.Since(n.due.now))
 }
-
-func (n *Node) pressed() bool { return n.pressure.lasts(n.due.now) }
 
 // feel how long rounds take: the longest counts, and is forgotten by and by.
 func (n *Node) feel(round time.Duration) { n.lag = max(round, n.lag-n.lag/256) }
@@ -185,11 +168,7 @@ func (n *Node) tick() {
 
 // tickShards goes on with those that have not ticked yet.
 func (n *Node) tickShards() {
-	most := tickFor
-	if n.pressed() {
-		most = tickPressedFor
-	}
-	for begin := time.Now(); n.ticked < len(n.here) && time.Since(begin) < most; n.ticked++ {
+	for begin := time.Now(); n.ticked < len(n.here) && time.Since(begin) < tickFor; n.ticked++ {
 		n.here[n.ticked].Tick()
 	}
 }
@@ -225,17 +204,13 @@ func (n *Node) patience() time.Duration {
 	if len(n.router.queue) > 0 || n.ticked < len(n.here) || n.set.Pending() {
 		return 0
 	}
-	putOff := n.sessions.Patient() || n.system.Backlog()
-	if n.sessions.DueHurried() || n.system.Overdue() || putOff && !n.pressed() {
+	if n.sessions.Due() {
 		return 0
 	}
 	pace := n.pace()
 	wait := max(time.Millisecond, min(pace, time.Until(n.due.raft.Add(pace))))
 	if n.searching {
 		wait = min(wait, searchPause)
-	}
-	if putOff {
-		wait = min(wait, hostTick)
 	}
 	for _, s := range n.here {
 		if s.Due() {

@@ -95,7 +95,6 @@ type Node struct {
 	due       timers
 	ticked    int         // how many of them have had their tick, of those due
 	stamp     route.Stamp // as in stamps
-	pressure  pressure
 	lag       time.Duration // of the rounds of the loop, the longest of late
 	replayed  bool          // it has served: the wait for the start is over
 	searching bool          // for deadlines, see search
