@@ -1,6 +1,7 @@
 package frames
 
 import (
+	"errors"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -14,23 +15,34 @@ import (
 // device itself sent.
 func For(e *storepb.Entry, device uint32) bool { return e.GetSkip() == 0 || e.GetSkip() != device }
 
-// FromEntry is the frame that shows a stored entry to one device of the
-// mailbox's owner; nil where the entry is not for that device (see For) or is
-// of a kind that this version does not know.
-func FromEntry(e *storepb.Entry, device uint32) *clientpb.ServerFrame {
+// ErrUnknownEntry means that a mailbox entry is of a kind that this version does
+// not know. The caller must not move the device past the entry: acks are
+// cumulative, so the next one would delete it unseen.
+var ErrUnknownEntry = errors.New("the mailbox entry is of a kind that this version does not know")
+
+// EntryFrame returns the frame that shows a stored entry to one device of the
+// mailbox's owner, or nil if the entry is not for that device (see For). The
+// only error is ErrUnknownEntry.
+func EntryFrame(e *storepb.Entry, device uint32) (*clientpb.ServerFrame, error) {
 	if !For(e, device) {
-		return nil
+		return nil, nil
 	}
 	switch b := e.GetBody().(type) {
 	case *storepb.Entry_Message:
-		return &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Deliver{Deliver: deliver(e.GetSeq(), b.Message, device)}}
+		return &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Deliver{Deliver: deliver(e.GetSeq(), b.Message, device)}}, nil
 	case *storepb.Entry_Receipt:
-		return &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Receipt{Receipt: receipt(e.GetSeq(), b.Receipt)}}
+		return &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Receipt{Receipt: receipt(e.GetSeq(), b.Receipt)}}, nil
 	case *storepb.Entry_DeviceEvent:
-		return &clientpb.ServerFrame{Body: &clientpb.ServerFrame_DeviceEvent{DeviceEvent: deviceEvent(e.GetSeq(), b.DeviceEvent)}}
+		return &clientpb.ServerFrame{Body: &clientpb.ServerFrame_DeviceEvent{DeviceEvent: deviceEvent(e.GetSeq(), b.DeviceEvent)}}, nil
 	default:
-		return nil
+		return nil, ErrUnknownEntry
 	}
+}
+
+// FromEntry is EntryFrame with nil in place of the error.
+func FromEntry(e *storepb.Entry, device uint32) *clientpb.ServerFrame {
+	f, _ := EntryFrame(e, device)
+	return f
 }
 
 func deliver(seq uint64, m *storepb.Message, device uint32) *clientpb.Deliver {

@@ -56,7 +56,7 @@ func TestFramesLookAsTheProtocolSays(t *testing.T) {
 			`{"receipt":{"seq":"2","conversation":{"user":"bob"},"by":"bob","deliveredUpTo":"9","readUpTo":"4","undelivered":[{"first":"2","last":"3"}]}}`},
 		{"device event", entry(3, 0, &storepb.Entry{Body: &storepb.Entry_DeviceEvent{DeviceEvent: &storepb.DeviceEvent{Linked: []*storepb.DeviceRow{{Device: 2, Name: "a \" phone", Linked: 1000}}, Unlinked: []uint32{1}}}}), 1,
 			`{"deviceEvent":{"seq":"3","linked":[{"device":2,"name":"a \" phone","linkedAt":"1970-01-01T00:00:01Z"}],"unlinked":[1]}}`},
-		{"unknown", entry(4, 0, &storepb.Entry{}), 1, ``},
+		{"unknown, and not for this device", entry(4, 1, &storepb.Entry{}), 1, ``},
 	} {
 		got, _, err := AppendEntry(nil, JSON, c.entry, c.device)
 		if err != nil || string(got) != c.want {
@@ -72,6 +72,19 @@ func TestFramesLookAsTheProtocolSays(t *testing.T) {
 	got, err = Append(got, JSON, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Drained{Drained: &clientpb.Drained{}}})
 	if err != nil || !bytes.HasSuffix(got, []byte("}}\n"+`{"drained":{}}`)) {
 		t.Errorf("two frames in a message: %s, %v", got, err)
+	}
+}
+
+// An entry that a newer version wrote is an error, never a skip.
+func TestUnknownEntryIsAnError(t *testing.T) {
+	e := new(storepb.Entry)
+	if err := e.UnmarshalVT(protowire.AppendString(protowire.AppendTag(nil, 99, protowire.BytesType), "new")); err != nil {
+		t.Fatal(err)
+	}
+	for _, enc := range allEncodings {
+		if out, ok, err := AppendEntry([]byte("before"), enc, e, 1); !errors.Is(err, ErrUnknownEntry) || ok || string(out) != "before" {
+			t.Errorf("%v: %q, %v, %v", enc, out, ok, err)
+		}
 	}
 }
 

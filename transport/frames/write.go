@@ -16,16 +16,16 @@ import (
 // eight in protobuf and forty in JSON by way of a ServerFrame. TestAppendEntryAgrees
 // and TestAppendSentAgrees compare with the generated code.
 
-// AppendEntry is Append of FromEntry, and false where that is nil.
+// AppendEntry is Append of EntryFrame, and false where that is nil.
 func AppendEntry(dst []byte, enc Encoding, e *storepb.Entry, device uint32) ([]byte, bool, error) {
 	if out, ok := appendFrequent(dst, enc, e, device); ok {
 		return out, true, nil
 	}
-	f := FromEntry(e, device)
+	f, err := EntryFrame(e, device)
 	if f == nil {
-		return dst, false, nil
+		return dst, false, err
 	}
-	dst, err := Append(dst, enc, f)
+	dst, err = Append(dst, enc, f)
 	return dst, err == nil, err
 }
 
