@@ -3,13 +3,15 @@ package session
 import (
 	"maps"
 	"time"
+
+	"github.com/rookery-im/rookery/transport/cost"
 )
 
 // allowance is what a device has left of its rates. It is the device's, not
 // its connection's: whoever connects anew goes on with what was left, or to
 // reconnect would be the way around every rate.
 type allowance struct {
-	effort effort
+	effort cost.Budget
 	again  redelivery
 
 	sends, typing, watch, signals, frames bucket
@@ -103,8 +105,7 @@ func (l Limits) refill() (longest time.Duration) {
 	for _, r := range []Rate{l.Sends, l.Typing, l.Watch, l.Signals, l.Frames, redeliveryRate} {
 		longest = max(longest, time.Duration(float64(r.Burst)/r.PerSecond*float64(time.Second)))
 	}
-	perSecond, burst := l.effort()
-	return min(max(longest, time.Duration((burst+overdraft)/perSecond*float64(time.Second))), refillMax)
+	return min(max(longest, l.effort().RefillTime()), refillMax)
 }
 
 // refillMax bounds how long allowances are kept, whatever the rates are.

@@ -47,8 +47,8 @@ func TestSleepKeepsTheSession(t *testing.T) {
 // one has to say which.
 func TestEveryFieldIsThoughtOf(t *testing.T) {
 	kept := []string{"conn", "enc", "user", "device", "number", "sends", "written", "cursor", "after", "others"}
-	same := []string{"state", "bond", "stream", "leaving", "drained", "resting", "full", "out", "dirty", "patient", "busy"}                                 // for every session that is quiet
-	past := []string{"bearer", "broken", "ref", "heartbeat", "waited", "redelivered", "backlog", "place", "touched", "from", "renewed", "later", "greeted"} // nobody looks at it once drained, or awake
+	same := []string{"state", "bond", "stream", "leaving", "drained", "resting", "full", "out", "dirty", "busy"}                                                         // for every session that is quiet
+	past := []string{"bearer", "anonymous", "broken", "ref", "heartbeat", "waited", "redelivered", "backlog", "place", "touched", "from", "renewed", "later", "greeted"} // nobody looks at it once drained, or awake
 	all := slices.Concat(kept, same, past)
 	of := reflect.TypeFor[session]()
 	for i := range of.NumField() {

@@ -1,10 +1,9 @@
 package session
 
 import (
-	"time"
-
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/transport/cost"
 )
 
 // Effort is what a session's messages cost the loop that everybody shares, in
@@ -28,27 +27,9 @@ const (
 	overdraft = brokenEffort * limits.Message
 )
 
-// effort is a bucket that may be overdrawn.
-type effort struct {
-	level    float64 // bytes not made up for
-	at       time.Time
-	wrong    float64 // of level, for what its device could have known better
-	offender bool    // that has been most of the level ever since it was overdrawn
-	warned   bool    // an offender that has had a rest, or a new session, in which to mend its ways
-}
-
-// blame a session's device for effort that it could have spared the node; it is judged with its
-// next message, or its next session. Accounts are cheap, and a share for each would be
-// no bound: so offenders who go on have one share together, each paying as many times as there are
-// of them at rest. To all others a mistake costs the same, whoever attacks the node.
-func (g *Gateway) blame(s *session, bytes float64) {
-	e := &g.activity(s).effort
-	e.add(g.at, 0, g.cfg.Limits)
-	if e.warned {
-		bytes *= float64(max(1, g.offenders))
-	}
-	e.wrong += bytes
-	e.add(g.at, bytes, g.cfg.Limits)
+// blame charges a session's device for work that it could have avoided.
+func (g *Gateway) blame(s *session, units float64) {
+	g.activity(s).effort.Penalize(g.at, units, g.offenders, g.cfg.Limits.effort())
 }
 
 // avoidable says whether an error is the client's doing, and not the node's or the recipient's.
@@ -64,31 +45,55 @@ func avoidable(code fault.Code) bool {
 // bounds of effort: bytes a second, and the burst. What the rates of frames
 // allow passes, and what that of sends does where they are of a common size: a
 // megabyte a second with the defaults, and four at once.
-func (l Limits) effort() (perSecond, burst float64) {
-	perSecond = max(l.Frames.PerSecond*frameEffort, l.Sends.PerSecond*sendEffort)
-	return perSecond, max(float64(l.Frames.Burst)*frameEffort, limits.Message)
-}
-
-// add takes effort in and says whether it is too much by now.
-func (e *effort) add(now time.Time, bytes float64, limit Limits) bool {
-	perSecond, burst := limit.effort()
-	left := max(0, e.level-max(0, now.Sub(e.at).Seconds())*perSecond)
-	if left < e.level {
-		e.wrong *= left / e.level
+func (l Limits) effort() cost.Limit {
+	return cost.Limit{
+		PerSecond: max(l.Frames.PerSecond*frameEffort, l.Sends.PerSecond*sendEffort),
+		Burst:     max(float64(l.Frames.Burst)*frameEffort, limits.Message),
+		MaxDebt:   overdraft,
 	}
-	e.level = min(left+bytes, burst+overdraft)
-	e.wrong = min(e.wrong, e.level)
-	e.offender = e.wrong > e.level/2 && (e.offender || e.level > burst)
-	e.warned = e.warned && e.offender
-	e.at = now
-	return e.level > burst
 }
 
-// heavy says that most of the burst is used up: more is said than the rates allow in the long run.
-func (e *effort) heavy(now time.Time, limit Limits) bool {
-	const most = 0.75
-	perSecond, burst := limit.effort()
-	return e.level > most*burst && e.level-now.Sub(e.at).Seconds()*perSecond > most*burst
+// Costs of WebSocket frames that complete no message, see Overhead.
+const (
+	overheadCost  = 16  // units for one frame
+	overheadFree  = 8   // so few frames cost less than the read that brought them
+	overheadFlood = 256 // frames beyond this many in one read are a penalty
+)
+
+// anonymousLimit sizes the budget of a connection before hello. The burst
+// covers a hello with the longest token in fragments of one byte.
+var anonymousLimit = cost.Limit{PerSecond: 32 << 10, Burst: 2 * limits.Token * overheadCost, MaxDebt: overdraft}
+
+// Overhead charges for the non-final and control WebSocket frames that one read
+// brought, and pauses reading if that overdraws the budget. Such frames count in
+// no rate limit, and a million of them fit into a few megabytes.
+func (g *Gateway) Overhead(conn uint64, frames int) {
+	if frames <= overheadFree {
+		return // in particular, a heartbeat does not wake a hibernated session
+	}
+	s := g.find(conn)
+	if s == nil || s.ended() {
+		return
+	}
+	g.look()
+	b, limit := g.budget(s)
+	flood := max(0, frames-overheadFlood)
+	b.Penalize(g.at, float64(flood*overheadCost), g.offenders, limit)
+	if b.Charge(g.at, float64((frames-flood)*overheadCost), limit) {
+		g.rest(s)
+	}
+}
+
+// budget returns the budget of the session's device, or before hello that of
+// the connection.
+func (g *Gateway) budget(s *session) (*cost.Budget, cost.Limit) {
+	if s.user != "" {
+		return &g.activity(s).effort, g.cfg.Limits.effort()
+	}
+	if s.anonymous == nil {
+		s.anonymous = new(cost.Budget)
+	}
+	return s.anonymous, anonymousLimit
 }
 
 // charge a session for a message, and rest it where it has had its share.
@@ -99,7 +104,7 @@ func (g *Gateway) charge(s *session, bytes, frames int, broken bool) {
 	if broken {
 		g.blame(s, float64(bytes)*(brokenEffort-1))
 	}
-	if g.activity(s).effort.add(g.at, float64(bytes+frames*frameEffort), g.cfg.Limits) {
+	if g.activity(s).effort.Charge(g.at, float64(bytes+frames*frameEffort), g.cfg.Limits.effort()) {
 		g.rest(s)
 	}
 }
@@ -130,8 +135,8 @@ func (g *Gateway) restOn(s *session) {
 	if a == nil {
 		return
 	}
-	a.effort.warned = a.effort.offender
-	if a.effort.add(g.at, 0, g.cfg.Limits) {
+	a.effort.Warn()
+	if a.effort.Overdrawn(g.at, g.cfg.Limits.effort()) {
 		g.activity(s) // by which it is known when that is over
 		g.rest(s)
 	}
@@ -147,17 +152,18 @@ func (g *Gateway) wake() {
 	kept := g.resting[:0]
 	var turn *session // to decode on: one in a round, which then goes to the end of the line
 	for _, s := range g.resting {
-		if s.busy.effort.offender {
+		b, limit := g.budget(s)
+		if b.Offender() {
 			g.offenders++
 		}
 		switch {
 		case s.state == closing:
 			s.resting = false
-		case s.state == attaching, s.busy.effort.add(g.at, 0, g.cfg.Limits):
+		case s.state == attaching, b.Overdrawn(g.at, limit):
 			kept = append(kept, s)
-		case s.busy.undecoded == nil:
+		case s.busy == nil || s.busy.undecoded == nil:
 			s.resting = false
-			s.busy.effort.warned = s.busy.effort.offender
+			b.Warn()
 			g.readOn(s)
 		case turn == nil && len(s.busy.held) == 0 && !s.leaving:
 			turn = s

@@ -121,8 +121,8 @@ func TestWatchIsWork(t *testing.T) {
 
 // Messages of the largest size are not read as fast as they come.
 func TestLargeMessagesRest(t *testing.T) {
-	if perSecond, burst := DefaultConfig().Limits.effort(); perSecond != 1<<20 || burst != 4<<20 {
-		t.Errorf("%.0f bytes a second, %.0f at once", perSecond, burst)
+	if l := DefaultConfig().Limits.effort(); l.PerSecond != 1<<20 || l.Burst != 4<<20 {
+		t.Errorf("%.0f bytes a second, %.0f at once", l.PerSecond, l.Burst)
 	}
 	s := newScene(t, nil)
 	s.attach()

@@ -1,8 +1,6 @@
 package session
 
 import (
-	"slices"
-
 	"github.com/rookery-im/rookery/internal/limits"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	"github.com/rookery-im/rookery/transport/frames"
@@ -23,20 +21,6 @@ func (g *Gateway) began(s *session) {
 	if !s.dirty {
 		s.dirty = true
 		g.dirty = append(g.dirty, s)
-	}
-}
-
-// patience of a session since a time.
-type patience struct {
-	s     *session
-	since int64
-}
-
-// beganLater is began for what may wait for company, see FlushHurried.
-func (g *Gateway) beganLater(s *session) {
-	if s.out == nil {
-		s.out, s.patient = g.spare.buffer(), g.clock()
-		g.patient = append(g.patient, patience{s, s.patient})
 	}
 }
 
@@ -62,49 +46,14 @@ func (g *Gateway) send1(s *session) {
 	}
 }
 
-// receiptsAtOnce is for how many sessions a round writes what is in no hurry: hundreds may
-// have come together while the node was behind, and who speaks next would wait for them all.
-const receiptsAtOnce = 16
-
-// Flush sends what was written; of receipts alone only some, see Due.
-func (g *Gateway) Flush() { g.flush(receiptsAtOnce) }
-
-// Patient says whether there is something that FlushHurried might leave.
-func (g *Gateway) Patient() bool { return g.served < len(g.patient) }
-
-// FlushHurried is for a round behind which others wait already: receipts that are all that a
-// session has to say are left to go with its next frame, for limits.ReceiptDelay at most. So
-// a node that has much to do writes less, and messages come first.
-func (g *Gateway) FlushHurried() { g.flush(0) }
-
-// servePatient has those written to that have waited for long enough, and some at least.
-func (g *Gateway) servePatient(some int) {
-	g.look()
-	for late := g.clock() - limits.ReceiptDelay.Microseconds(); g.Patient(); g.served++ {
-		p := g.patient[g.served]
-		if p.s.out == nil || p.s.dirty || p.s.patient != p.since {
-			continue // it has found company
-		}
-		if some--; some < 0 && p.since > late {
-			break
-		}
-		g.began(p.s)
-	}
-	if g.served > len(g.patient)/2 {
-		g.patient, g.served = slices.Delete(g.patient, 0, g.served), 0
-	}
-}
-
-func (g *Gateway) flush(patient int) {
-	if g.Patient() {
-		g.servePatient(patient)
-	}
+// Flush sends what was written.
+func (g *Gateway) Flush() {
 	g.nod()
 	g.wake()
 	g.repeatCursors()
 	g.renew()
 	for i, s := range g.dirty {
-		s.dirty, s.patient = false, 0
+		s.dirty = false
 		g.send1(s)
 		g.recycle(s)
 		g.dirty[i] = nil

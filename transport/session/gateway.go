@@ -102,8 +102,6 @@ type Gateway struct {
 	sweeps    uint32
 	sleepers  *sleepers // the others
 	dirty     []*session
-	patient   []patience // of sessions that have only receipts to say
-	served    int        // of them
 	paced     []*session // whose next page waits, see redelivery
 	resting   []*session // not read for a while, see effort
 	offenders int        // among them, see blame
@@ -284,7 +282,7 @@ func (g *Gateway) fault(s *session, ref uint32, id string, f *nodepb.Fault) {
 	case avoidable(fault.Code(f.GetCode())):
 		g.blame(s, faultEffort)
 	default:
-		s.busy.effort.level += faultEffort // judged with the message, see charge
+		s.busy.effort.Charge(g.at, faultEffort, g.cfg.Limits.effort()) // judged with the message, see charge
 	}
 	g.write(s, frames.ErrorFrame(ref, id, f))
 }

@@ -155,7 +155,7 @@ func (g *Gateway) stamp(s *session, ref uint32, c *chain, n *nodepb.Send, id [16
 	// One that is adrift may not know of a device that was linked meanwhile.
 	n.Others, n.Copy = s.others, s.bond != bound
 	n.CopiesFull = s.full && len(s.others) > 0
-	n.Unhurried = a.effort.heavy(g.at, g.cfg.Limits)
+	n.Unhurried = a.effort.NearlySpent(g.at, g.cfg.Limits.effort())
 	c.last = p.number
 	c.inFlight++
 	a.add(p, &g.spare)
@@ -258,7 +258,7 @@ func (g *Gateway) watch(s *session, ref uint32, m *clientpb.Watch) {
 	}
 	old := s.busy.watched
 	s.busy.watched = want
-	s.busy.effort.level += float64((len(old) + len(want)) * watchEffort) // judged with the message, see charge
+	s.busy.effort.Charge(g.at, float64((len(old)+len(want))*watchEffort), g.cfg.Limits.effort()) // judged with the message, see charge
 	for user := range old {
 		if _, ok := want[user]; !ok {
 			g.tell(user, &nodepb.Unwatch{Origin: s.origin()})

@@ -81,7 +81,7 @@ func (g *Gateway) makeRoom(size int) bool {
 		if g.undecoded+size <= limits.Undecoded {
 			break
 		}
-		if s.busy.undecoded != nil && s.busy.effort.add(g.at, 0, g.cfg.Limits) {
+		if s.busy != nil && s.busy.undecoded != nil && s.busy.effort.Overdrawn(g.at, g.cfg.Limits.effort()) {
 			g.close(s, CloseUnavailable, "overloaded")
 			g.dropRest(s)
 		}

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"errors"
 	"strconv"
 	"time"
 
@@ -200,6 +201,9 @@ func (g *Gateway) page(s *session, m *nodepb.Page) {
 		if e.GetSeq() > s.written {
 			g.entry(s, e)
 		}
+		if s.state == closing {
+			return
+		}
 	}
 	if !asked && s.written == before {
 		return
@@ -238,12 +242,15 @@ func (g *Gateway) push(s *session, m *nodepb.Push) {
 
 // entry writes one entry of the mailbox.
 func (g *Gateway) entry(s *session, e *storepb.Entry) {
-	if e.GetReceipt() != nil {
-		g.beganLater(s)
-	} else {
-		g.began(s)
-	}
+	g.began(s)
 	out, ok, err := frames.AppendEntry(s.out, s.enc, e, s.device)
+	if errors.Is(err, frames.ErrUnknownEntry) {
+		// Acks are cumulative: if the entry were skipped, the next ack would delete it unseen.
+		g.log.Error("mailbox entry is of a kind that this version does not know; closing the session. Upgrade this node",
+			"user", s.user, "device", s.device, "seq", e.GetSeq())
+		g.close(s, CloseUnavailable, "this node is too old for an entry in the mailbox; reconnect to another node")
+		return
+	}
 	if err != nil || ok {
 		g.wrote(s, out, err)
 	}

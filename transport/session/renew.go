@@ -136,10 +136,7 @@ func (g *Gateway) loosen(s *session) {
 
 // Due says that there is something to begin again, to decode, to send or to put to rest, that
 // waits for the next Flush and for nothing else.
-func (g *Gateway) Due() bool { return g.Patient() || g.DueHurried() }
-
-// DueHurried is Due but for what FlushHurried leaves.
-func (g *Gateway) DueHurried() bool {
+func (g *Gateway) Due() bool {
 	return g.decoding || g.farewells.due(g.clock()) || len(g.renewals.first)+len(g.renewals.passing)+len(g.dirty)+g.unseen > 0
 }
 

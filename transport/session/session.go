@@ -5,6 +5,7 @@ import (
 	"time"
 
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/cost"
 	"github.com/rookery-im/rookery/transport/frames"
 
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
@@ -83,10 +84,10 @@ type session struct {
 	after   uint64 // highest time delivered
 	others  []uint32
 
-	out     []byte    // frames to be sent
-	dirty   bool      // by the next flush
-	patient int64     // since when, where they may wait for company
-	busy    *activity // nil for a session that has sent nothing since it woke
+	out       []byte       // frames to be sent
+	dirty     bool         // by the next flush
+	anonymous *cost.Budget // before hello; nil until something is charged
+	busy      *activity    // nil for a session that has sent nothing since it woke
 
 	greeted int64  // when it last said hello, or was refused; see Gateway.clock
 	place   int    // in Gateway.awake

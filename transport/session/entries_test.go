@@ -1,0 +1,39 @@
+package session
+
+import (
+	"testing"
+
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// The device gets what comes before an entry of an unknown kind, and nothing
+// after it, so no ack can delete that entry.
+func TestUnknownEntryClosesTheSession(t *testing.T) {
+	unknown := &storepb.Entry{Seq: 2}
+	for name, deliver := range map[string]func(*scene){
+		"pushed": func(s *scene) {
+			s.attach()
+			s.reply(push(t, 0, 1))
+			s.reply(&nodepb.Push{Session: 5, Previous: 1, Entry: unknown})
+			s.reply(push(t, 2, 3))
+		},
+		"in a page": func(s *scene) {
+			s.open()
+			s.say(`{"hello":{"token":"good"}}`)
+			s.reply(&nodepb.Attached{Session: 5, LastSeq: 3})
+			s.trace = nil
+			s.reply(&nodepb.Page{Session: 5, End: true, Entries: []*storepb.Entry{push(t, 0, 1).GetEntry(), unknown, push(t, 2, 3).GetEntry()}})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newScene(t, nil)
+			deliver(s)
+			s.say(`{"ack":{"seq":"3"}}`)
+			s.expect(`< {"deliver":{"seq":"1"…`, "close 1013 this node is too old…")
+			if written := s.g.find(7).written; written != 1 {
+				t.Errorf("written is %d", written)
+			}
+		})
+	}
+}
