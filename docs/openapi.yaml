@@ -5,33 +5,32 @@ info:
   summary: The REST calls of a Rookery node.
   description: |
     Accounts, devices, tokens, profiles and blocks, and messages for clients
-    without a WebSocket. docs/protocol.md explains the WebSocket, the words and
-    the promises; the two share one port and one schema.
+    without a WebSocket. docs/protocol.md describes the WebSocket, which shares
+    this port and schema, and defines the terms.
 
-    - Bodies are JSON with `Content-Type: application/json` (only pages of a browser are
-      held to that), at most 64 KiB (512 with a message), nested at most 32 deep. A field that is not known, is given twice, has the
-      wrong type or is not UTF-8 is refused by name, and nothing changes.
-    - Numbers of 64 bits (`seq`, `order`, `time`) are strings; both forms are read.
-      `null` is the same as left out. Other spellings of protobuf's JSON mapping, such as an
-      enum's number, are read as well: write what is here. Ignore members of answers that
-      you do not know.
-    - Lengths are counted in bytes of UTF-8, which JSON Schema cannot say: the format
-      `max-N-bytes` does, `M-to-N-bytes` with a lower bound; `uint64` is a number of 64 bits.
-    - Every error is `application/problem+json`; go by `code`, then `reason`.
-      429 and 503 carry `Retry-After`, 401 `WWW-Authenticate`. Each call lists what it
-      may say; `default` stands for what it does not: 500, `internal`, is a bug of the
-      server. A path that is none of these is 404, another method 405 with `Allow`.
-      What is no HTTP at all (a bad request line, headers above 16 KiB) gets a plain 400,
+    - Bodies are JSON with `Content-Type: application/json` (enforced only for browsers),
+      at most 64 KiB (512 KiB for a message) and 32 levels deep. A field that is unknown,
+      repeated, of the wrong type or not UTF-8 is refused by name, and nothing changes.
+    - 64-bit numbers (`seq`, `order`, `time`) are strings; numbers are accepted too.
+      `null` is the same as an omitted field. Other forms of protobuf's JSON mapping, such as
+      an enum's number, are accepted, but use the forms given here. Ignore unknown
+      fields in responses.
+    - Lengths are in bytes of UTF-8, which JSON Schema cannot express. The formats
+      `max-N-bytes` and `M-to-N-bytes` give them. `uint64` is a 64-bit number.
+    - Every error is `application/problem+json`; decide by `code`, then `reason`.
+      429 and 503 carry `Retry-After`, and 401 carries `WWW-Authenticate`. Each call lists its
+      responses; `default` covers the rest, such as 500 `internal`, a server bug.
+      An unknown path gets 404, and an unknown method 405 with `Allow`.
+      Invalid HTTP (a bad request line, headers above 16 KiB) gets a plain 400,
       417 or 431, and the connection is closed.
-    - HEAD is answered wherever GET is, with GET's headers.
-    - 503 with reason `outcome_unknown`: it may or may not have happened. A message
-      can always be sent again with its id; for the rest, look before repeating.
-    - Requests are limited per device (64 a second, 512 at once, unless configured; one
-      that changes a profile or blocks, or gets a token, counts as 8; a refusal may take
-      250 ms);
-      registering, logging in and whatever takes a password also per address (an
-      IPv6 network of 64 bits counts as one) and per user (5 a second, 50 at once).
-    - An answer comes within 5 s of the request's last byte, and of the end of `wait`.
+    - HEAD works wherever GET does, with the same headers.
+    - After 503 with reason `outcome_unknown`, the request may or may not have taken effect.
+      A message is always safe to resend with its id; for other calls, check before repeating.
+    - By default a device may make 64 requests a second, with a burst of 512. A request that
+      changes a profile or a block, or gets a token, counts as 8. A refusal may take 250 ms.
+      Registration and calls that take a password are also limited per address (or
+      IPv6 /64) and per user, to 5 a second with a burst of 50.
+    - The response comes within 5 s of the request's last byte, or of the end of `wait`.
   license: { name: see LICENSE }
 servers:
   - url: http://127.0.0.1:8080
@@ -51,10 +50,10 @@ paths:
       operationId: register
       summary: Register a user
       description: |
-        Where registration is asked of a webhook, the operator's service decides, and is
-        shown the user id, the name, the address of the client and `proof`, never the
-        password. It may be asked again for a repeat. 503 means that nobody was registered.
-        Where an outside issuer signs the tokens nobody registers: see `login`.
+        With a registration webhook, the operator's service decides. It sees the user id, the
+        name, the client's address and `proof`, never the password, and may be called again for
+        a repeated request. 503 means that no user was registered.
+        With an external identity provider there is no registration: see `login`.
       security: []
       requestBody:
         required: true
@@ -68,8 +67,8 @@ paths:
                 user: { $ref: "#/components/schemas/UserId" }
                 name: { $ref: "#/components/schemas/Name" }
                 password: { $ref: "#/components/schemas/NewPassword" }
-                invite: { type: string, description: Needed where registration is by invitation. }
-                proof: { type: string, maxLength: 4096, format: max-4096-bytes, description: "Where registration is asked of a webhook: whatever its operator wants to see, such as a code." }
+                invite: { type: string, description: Required if registration is by invitation. }
+                proof: { type: string, maxLength: 4096, format: max-4096-bytes, description: "For a registration webhook: whatever its operator requires, such as a code." }
             example: { user: alice, name: Alice, password: correct horse }
       responses:
         "201":
@@ -82,7 +81,7 @@ paths:
                 properties: { user: { $ref: "#/components/schemas/UserId" } }
               example: { user: alice }
         "400": { $ref: "#/components/responses/InvalidArgument" }
-        "403": { description: "Reason `registration_closed`, `invite_required`, `registration_refused` (the detail is the operator's own word) or `outside_issuer`.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "Reason `registration_closed`, `invite_required`, `registration_refused` (the detail is the operator's message) or `outside_issuer`.", $ref: "#/components/responses/PermissionDenied" }
         "409": { description: "`already_exists`: the id is taken.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -98,7 +97,7 @@ paths:
       summary: The profile of a user, as far as you may see it
       responses:
         "200":
-          description: The profile. What is empty or not shown is left out; `privacy` is shown to oneself only.
+          description: The profile. Empty and hidden fields are omitted; `privacy` appears only in your own.
           content: { application/json: { schema: { $ref: "#/components/schemas/Profile" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
@@ -109,8 +108,8 @@ paths:
     patch:
       tags: [users]
       operationId: patchProfile
-      summary: Change one's own profile
-      description: What is left out stays as it is.
+      summary: Change your profile
+      description: Omitted fields are unchanged.
       requestBody:
         required: false
         content:
@@ -126,7 +125,7 @@ paths:
             example: { about: Climbing, privacy: { lastSeen: CONTACTS } }
       responses:
         "200":
-          description: The profile as it is now.
+          description: The updated profile.
           content: { application/json: { schema: { $ref: "#/components/schemas/Profile" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
@@ -138,11 +137,11 @@ paths:
     delete:
       tags: [accounts]
       operationId: deleteAccount
-      summary: Delete one's own account
+      summary: Delete your account
       description: |
-        Ends all devices and sessions, and removes what waits for them. It takes the
-        password once more, or where an outside issuer signs the tokens one of its own
-        for this user that names no device.
+        Unlinks all devices, ends their sessions and deletes their waiting messages. Requires the
+        password or, with an external identity provider, an issuer token for this user
+        that names no device.
       requestBody:
         required: true
         content:
@@ -160,7 +159,7 @@ paths:
         "204": { description: Deleted. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "Of another user; or reason `wrong_password`, for a token too, or `outside_issuer`.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "Another user's account; or reason `wrong_password` (also for a wrong token) or `outside_issuer`.", $ref: "#/components/responses/PermissionDenied" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -172,8 +171,8 @@ paths:
     put:
       tags: [accounts]
       operationId: setPassword
-      summary: Change one's own password
-      description: Devices stay linked and tokens good.
+      summary: Change your password
+      description: Devices stay linked and tokens stay valid.
       requestBody:
         required: true
         content:
@@ -189,7 +188,7 @@ paths:
         "204": { description: Changed. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "Of another user; or reason `wrong_password` or `outside_issuer`.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "Another user's account; or reason `wrong_password` or `outside_issuer`.", $ref: "#/components/responses/PermissionDenied" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -207,13 +206,13 @@ paths:
       tags: [users]
       operationId: block
       summary: Block a user
-      description: A blocked user's messages are answered `sent` and dropped; it sees of you what a stranger sees.
+      description: A blocked user's messages get `sent` and are dropped. That user sees only what a stranger sees of you.
       responses:
-        "204": { description: "Blocked, or was before." }
+        "204": { description: "The user is blocked." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "`failed_precondition`: 4096 are blocked, the most there may be.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "`failed_precondition`: the limit of 4096 blocked users is reached.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -222,7 +221,7 @@ paths:
       operationId: unblock
       summary: Unblock a user
       responses:
-        "204": { description: "Not blocked, or was not." }
+        "204": { description: "The user is not blocked." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/PermissionDenied" }
@@ -236,9 +235,9 @@ paths:
       operationId: login
       summary: Log in, which links a new device
       description: |
-        By `user` and `password`; or, where an outside issuer signs the tokens, by one of its
-        own that names no device, as bearer token. Its user need not be named, and gets an
-        account where there is none.
+        Takes `user` and `password`. With an external identity provider it takes instead, as the
+        bearer token, an issuer token that names no device; `user` is then optional, and the
+        account is created on first use.
       security:
         - {}
         - token: []
@@ -261,8 +260,8 @@ paths:
           description: The device and its first token. Log in once per device, then renew the token.
           content: { application/json: { schema: { $ref: "#/components/schemas/Token" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
-        "401": { description: "User or password, or the issuer's token, is not right.", $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "Reason `outside_issuer`: there are no passwords here. Without a reason: `user` is not the token's.", $ref: "#/components/responses/PermissionDenied" }
+        "401": { description: "User or password, or the issuer's token, is wrong.", $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "Reason `outside_issuer`: passwords are disabled. Without a reason: `user` does not match the token.", $ref: "#/components/responses/PermissionDenied" }
         "409": { description: "Reason `too_many_devices`: unlink one.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -271,7 +270,7 @@ paths:
     get:
       tags: [devices]
       operationId: listDevices
-      summary: One's own devices
+      summary: List your devices
       responses:
         "200":
           description: All linked devices.
@@ -290,7 +289,7 @@ paths:
                         device: { $ref: "#/components/schemas/DeviceId" }
                         name: { type: string }
                         linkedAt: { type: string, format: date-time }
-                        current: { type: boolean, description: True for the device that asks. }
+                        current: { type: boolean, description: True for the calling device. }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -305,10 +304,10 @@ paths:
     delete:
       tags: [devices]
       operationId: unlinkDevice
-      summary: Unlink a device of one's own
+      summary: Unlink one of your devices
       description: >-
-        Answered when its tokens and sessions have ended. A device may unlink itself, which is logging out. After
-        `outcome_unknown` asking again gives 404 where it is unlinked, or 401 to itself.
+        Returns once the device's tokens and sessions have ended. A device logs out by unlinking itself. After
+        `outcome_unknown`, repeat the call: 404, or 401 for your own device, means that it is unlinked.
       responses:
         "204": { description: Unlinked. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
@@ -322,11 +321,11 @@ paths:
     post:
       tags: [devices]
       operationId: renewToken
-      summary: A fresh token for the same device
+      summary: Renew a device's token
       description: |
-        By the old one while it is valid, without a body; or by `user`, `device` and `password`,
-        without a token. Where an outside issuer signs the tokens: by one of its own that
-        names no device, with `device`, instead of by password.
+        Takes a valid token and no body, or `user`, `device` and `password` and no token.
+        With an external identity provider, an issuer token that names no device, together
+        with `device`, replaces the password.
       security:
         - token: []
         - {}
@@ -346,11 +345,11 @@ paths:
                 password: [user, device]
       responses:
         "201":
-          description: The token. The old one stays good for its time.
+          description: The token. The old one stays valid until it expires.
           content: { application/json: { schema: { $ref: "#/components/schemas/Token" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "Reason `outside_issuer`: there are no passwords here. Without a reason: `user` is not the token's.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "Reason `outside_issuer`: passwords are disabled. Without a reason: `user` does not match the token.", $ref: "#/components/responses/PermissionDenied" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -362,14 +361,14 @@ paths:
       operationId: send
       summary: Send a message
       description: |
-        The fields of the `send` frame. The id, in the body or as Idempotency-Key, makes
-        it safe to repeat: a message is accepted once. Sends of one device to one
-        conversation are ordered by their answers: wait for one before the next.
+        Takes the fields of the `send` frame. The id, in the body or as Idempotency-Key, makes
+        the call safe to repeat: a message is accepted once. To keep the order within a
+        conversation, wait for each response before the next send.
       parameters:
         - name: Idempotency-Key
           in: header
           required: false
-          description: The message id; where `id` is given as well, the same. Double quotes around it are let pass.
+          description: The message id, optionally in double quotes. It must equal `id` if both are given.
           schema: { $ref: "#/components/schemas/MessageId" }
       requestBody:
         required: true
@@ -379,11 +378,11 @@ paths:
             example: { id: 01935b3e-6f2c-7a4e-9d1b-2c3d4e5f6a7b, to: { user: bob }, kind: TEXT, payload: aGVsbG8= }
       responses:
         "200":
-          description: Accepted, now or (`duplicate`) before, and on disk.
+          description: The message is on disk. `duplicate` is set if it was accepted earlier.
           content: { application/json: { schema: { $ref: "#/components/schemas/Sent" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "To a group that one is not a member of.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "You are not a member of that group.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
         "409": { description: "Reason `devices_mismatch`, with `missing` and `extra`.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
@@ -394,24 +393,24 @@ paths:
     get:
       tags: [messages]
       operationId: listMessages
-      summary: What waits for this device
+      summary: List the entries waiting for this device
       description: |
-        The frames that the WebSocket would deliver, receipts and device events
-        included, in the order of `seq`, beginning after what this device has acked.
-        While `end` is false there is more: ask again with `after` set to `next`. With a
-        filter a page may be empty before the end. Reading takes nothing away; acking does.
+        Returns the frames that the WebSocket would deliver, including receipts and device
+        events, in `seq` order, starting after this device's last ack. While `end` is false,
+        ask again with `after` set to `next`. With a filter, a page may be empty before the
+        end. Only an ack removes entries.
       parameters:
         - name: after
           in: query
-          description: Only what has a higher seq.
+          description: Only entries with a higher seq.
           schema: { type: string, pattern: "^[0-9]+$", format: uint64 }
         - name: limit
           in: query
-          description: The most entries to look at; a page may hold fewer, by its size as well.
+          description: The most entries to examine. Filters and the page size limit may give fewer.
           schema: { type: integer, minimum: 1, maximum: 256, default: 100 }
         - name: conversation
           in: query
-          description: "Only messages and receipts of this conversation: `user:bob`, or `bob`. A plus sign may stand as it is: the space that it decodes to is read as one."
+          description: "Only messages and receipts of this conversation: `user:bob`, or `bob`. A plus sign need not be escaped: a space is read as a plus."
           schema:
             type: string
             pattern: "^(user:)?([A-Za-fh-z0-9+_.@ -][A-Za-z0-9+_.@ -]{0,63}|g([A-Za-z0-9+.@ -][A-Za-z0-9+_.@ -]{0,62})?)$|^group:g_[A-Za-z0-9+_.@ -]{1,62}$"
@@ -422,9 +421,9 @@ paths:
         - name: wait
           in: query
           description: |
-            Long poll: where nothing is stored after `after` (and the filters fit nothing), the answer waits
-            for so long, at most 60 s, until something is. Where nothing came it is an empty page. At most
-            4 requests of a device wait at once.
+            Long poll. If nothing that matches the filters is stored after `after`, the request waits
+            this long, at most 60 s, for an entry. On timeout it returns an empty page. A device may
+            have at most 4 requests waiting.
           schema: { type: string, pattern: "^(0|([0-9]+(\\.[0-9]+)?(ms|s|m|h))+)$", format: duration-up-to-60s }
           example: 30s
       responses:
@@ -441,7 +440,7 @@ paths:
                   end: { type: boolean, description: Nothing more is stored. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "Of a group that one is not a member of.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "You are not a member of that group.", $ref: "#/components/responses/PermissionDenied" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -452,22 +451,22 @@ paths:
       operationId: listen
       summary: The same stream as the WebSocket's, as server-sent events
       description: |
-        A session of this device, as over the WebSocket: another one of it, of either kind, takes its
-        place. Each frame of the server is an event: `event` is its name, `id` its seq where it has one,
-        `data` its JSON in one line. Nothing is acked by it: use POST /v1/messages/ack. The last event of
-        a stream that the server ends is `close`, with `code` and `reason`. A comment is sent each heartbeat.
-        docs/protocol.md says what a client does.
+        Opens a session of this device, which its next session of either kind displaces.
+        Each server frame is an event: `event` is its name, `id` its seq if it has one, and
+        `data` its JSON on one line. Receiving acks nothing: use POST /v1/messages/ack. When the
+        server ends a stream, the last event is `close`, with `code` and `reason`. A comment is
+        sent every heartbeat. See docs/protocol.md.
       parameters:
         - name: Last-Event-ID
           in: header
           description: |
-            The `id` of the last event that is stored: the stream goes on after it, and acks nothing. Without
-            it, and where it is lower, it begins after what is acked. `displaced`, the id of the last event
-            of a stream whose place another took, is answered with 204: do not reconnect.
+            The `id` of the last event that the client stored. The stream resumes after it or after the
+            last ack, whichever is higher; the header acks nothing. `displaced`, the id of the last event
+            of a displaced stream, gets 204: do not reconnect.
           schema: { type: string, pattern: "^([0-9]+|displaced)?$", format: uint64-or-displaced }
         - name: heartbeat
           in: query
-          description: The interval of comments that is wished for; `welcome` says the one that is given.
+          description: The requested interval between comments; `welcome` has the one in force.
           schema: { $ref: "#/components/schemas/Duration" }
       responses:
         "200":
@@ -478,18 +477,18 @@ paths:
               required: true
               schema: { type: string, enum: ["no"] }
           content: { text/event-stream: { schema: { type: string } } }
-        "204": { description: "Another session of the device took the place of the one that this goes on from." }
+        "204": { description: "The stream being resumed was displaced by another session of the device." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "429": { description: "Too often, or too many streams from this address.", $ref: "#/components/responses/RateLimited" }
-        "503": { description: "The node is full, or going away.", $ref: "#/components/responses/Unavailable" }
+        "429": { description: "Too many requests, or too many streams from this address.", $ref: "#/components/responses/RateLimited" }
+        "503": { description: "The node is full or shutting down.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
 
   /v1/messages/ack:
     post:
       tags: [messages]
       operationId: ack
-      summary: Say that everything up to a seq is stored on this device
+      summary: Acknowledge all entries up to a seq
       description: Cumulative. The sender gets its receipt.
       requestBody:
         required: true
@@ -503,7 +502,7 @@ paths:
             example: { seq: "5" }
       responses:
         "204": { description: Acked. }
-        "400": { description: "`seq` is missing, no number, or beyond what there is; nothing changed.", $ref: "#/components/responses/InvalidArgument" }
+        "400": { description: "`seq` is missing, not a number, or beyond the last entry; nothing changed.", $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
@@ -524,14 +523,14 @@ paths:
       parameters:
         - name: Sec-WebSocket-Protocol
           in: header
-          description: "`rookery.v1.json` or `rookery.v1.protobuf`; JSON where none is offered."
+          description: "`rookery.v1.json` or `rookery.v1.protobuf`; JSON if none is offered."
           schema: { type: string, pattern: "^[ ,\\t]*$|(^|[ ,\\t])rookery\\.v1\\.(json|protobuf)([ ,\\t]|$)" }
       responses:
-        "101": { description: "From here on, frames." }
+        "101": { description: "The connection is now a WebSocket." }
         "400": { description: "Only other subprotocols are offered, or the handshake is broken.", $ref: "#/components/responses/InvalidArgument" }
         "426": { $ref: "#/components/responses/UpgradeRequired" }
-        "429": { description: Too many connections of this address that have not said hello., $ref: "#/components/responses/RateLimited" }
-        "503": { description: "The node is full, or going away.", $ref: "#/components/responses/Unavailable" }
+        "429": { description: Too many unauthenticated connections from this address., $ref: "#/components/responses/RateLimited" }
+        "503": { description: "The node is full or shutting down.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
 
   /v1/nodes:
@@ -556,7 +555,7 @@ paths:
                       required: [node, url]
                       properties:
                         node: { type: string }
-                        url: { type: string, format: uri, pattern: "^wss?://", description: Of its WebSocket. }
+                        url: { type: string, format: uri, pattern: "^wss?://", description: The node's WebSocket URL. }
               example: { nodes: [{ node: n1, url: "ws://127.0.0.1:8080/v1/ws" }] }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -565,7 +564,7 @@ paths:
     get:
       tags: [node]
       operationId: healthz
-      summary: The process runs
+      summary: Liveness probe
       security: []
       responses:
         "200": { $ref: "#/components/responses/Status" }
@@ -575,11 +574,11 @@ paths:
     get:
       tags: [node]
       operationId: readyz
-      summary: The node serves
+      summary: Readiness probe
       security: []
       responses:
         "200": { $ref: "#/components/responses/Status" }
-        "503": { description: "Not yet, or not any more.", $ref: "#/components/responses/Unavailable" }
+        "503": { description: "The node is not ready.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
 
 components:
@@ -588,19 +587,19 @@ components:
       type: http
       scheme: bearer
       bearerFormat: JWT
-      description: Good for 24 hours unless configured, and as long as its device is linked.
+      description: Valid for 24 hours by default, and only while its device is linked.
 
   parameters:
     UserPath:
       name: id
       in: path
       required: true
-      description: "A user id. All but GET take one's own only. Dots alone are written `%2E`: a path may not hold `.` or `..`. Browsers undo that: there it is `user:..`, which may stand for any id."
+      description: "A user id; your own, except for GET. Write the ids `.` and `..` with `%2E`. Browsers undo that escape, so use the prefix form `user:..` there, which works for any id."
       schema: { $ref: "#/components/schemas/UserId" }
 
   responses:
     Status:
-      description: Yes.
+      description: OK.
       content:
         application/json:
           schema: { type: object, required: [status], properties: { status: { type: string } } }
@@ -608,7 +607,7 @@ components:
       description: An error.
       content: { application/problem+json: { schema: { $ref: "#/components/schemas/Problem" } } }
     InvalidArgument:
-      description: The request does not fit; `detail` names the field at fault.
+      description: The request is invalid; `detail` names the field at fault.
       content:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 400 }, code: { const: invalid_argument } } }
@@ -619,7 +618,7 @@ components:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 401 }, code: { const: unauthenticated } } }
     PermissionDenied:
-      description: What another user alone may do.
+      description: The caller may not do this.
       content:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 403 }, code: { const: permission_denied } } }
@@ -629,17 +628,17 @@ components:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 404 }, code: { const: not_found } } }
     Conflict:
-      description: Things are not as the request needs them.
+      description: The request conflicts with the current state.
       content:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 409 }, code: { enum: [already_exists, failed_precondition] } } }
     PayloadTooLarge:
-      description: The body, or the payload in it.
+      description: The body or its payload is too large.
       content:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 413 }, code: { const: payload_too_large } } }
     UpgradeRequired:
-      description: A request that asks for no WebSocket, or for another version than 13.
+      description: The request is not a WebSocket upgrade of version 13.
       headers:
         Upgrade:
           required: true
@@ -651,19 +650,19 @@ components:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 426 }, code: { const: invalid_argument } } }
     RateLimited:
-      description: Too often; again after `retryAfterMs`.
+      description: Too many requests; retry after `retryAfterMs`.
       headers: { Retry-After: { $ref: "#/components/headers/RetryAfter" } }
       content:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 429 }, code: { const: rate_limited } } }
     Unavailable:
-      description: "Not now. Reason `outcome_unknown`: it may have happened."
+      description: "Retry later. With reason `outcome_unknown`, the request may have taken effect."
       headers: { Retry-After: { $ref: "#/components/headers/RetryAfter" } }
       content:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 503 }, code: { const: unavailable } } }
     MailboxFull:
-      description: Later, in order.
+      description: The mailbox is full; retry later, in order.
       content:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 507 }, code: { const: mailbox_full } } }
@@ -674,7 +673,7 @@ components:
       required: true
       schema: { type: integer, minimum: 1 }
     WWWAuthenticate:
-      description: Always the same.
+      description: The Bearer challenge.
       required: true
       schema: { type: string, pattern: "^Bearer " }
 
@@ -690,15 +689,15 @@ components:
       type: string
       format: uuid
       pattern: "^[0-9A-Fa-f]{8}-[0-9A-Fa-f]{4}-[0-9A-Fa-f]{4}-[0-9A-Fa-f]{4}-[0-9A-Fa-f]{12}$"
-      description: Made by the client, version 7 advised, never all zeroes; read in either case, answered in lower case.
+      description: Generated by the client (version 7 advised), never all zeroes. Accepted in either case, returned in lower case.
     Number64:
       type: string
       pattern: "^(0|[1-9][0-9]{0,19})$"
       format: uint64
-      description: A whole number of 64 bits.
+      description: An unsigned 64-bit integer.
     Duration:
       type: string
-      description: As protobuf's JSON mapping has it, or longer units.
+      description: A number with the unit ms, s, m or h.
       pattern: "^(0|([0-9]+(\\.[0-9]+)?(ms|s|m|h))+)$"
       examples: [30s, 0.5s, 1m]
     Seq:
@@ -709,17 +708,17 @@ components:
     Name: { type: string, maxLength: 128, format: max-128-bytes }
     NewPassword: { type: string, minLength: 2, maxLength: 256, format: 8-to-256-bytes }
     Password: { type: string, minLength: 1, maxLength: 256, format: max-256-bytes }
-    IssuerToken: { type: string, minLength: 1, maxLength: 8192, format: max-8192-bytes, description: A token of the outside issuer's. }
+    IssuerToken: { type: string, minLength: 1, maxLength: 8192, format: max-8192-bytes, description: A token of the external identity provider. }
     Bytes:
       type: string
       contentEncoding: base64
       pattern: "^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}(==)?|[A-Za-z0-9+/]{3}=?)?$|^([A-Za-z0-9_-]{4})*([A-Za-z0-9_-]{2}(==)?|[A-Za-z0-9_-]{3}=?)?$"
-      description: Base64, answered in the standard alphabet with padding; the URL alphabet is read as well, and padding may be left out.
+      description: Base64. Returned in the standard alphabet with padding; the URL alphabet and missing padding are accepted.
     Kind:
       type: string
       enum: [TEXT, IMAGE, VIDEO, AUDIO, DOCUMENT, LOCATION, CONTACT, STATUS, ENCRYPTED, CONTROL]
     Conversation:
-      description: As the one who reads it sees it.
+      description: The other party, from the reader's side.
       oneOf:
         - type: object
           additionalProperties: false
@@ -750,7 +749,7 @@ components:
         lastSeen:
           type: string
           enum: [EVERYONE, CONTACTS, NOBODY]
-          description: Who sees whether one is online, and when one last was. Contacts are those with whom there is a conversation both ways.
+          description: Who can see your presence and last-seen time. Contacts are users with whom you have exchanged messages in both directions.
     Profile:
       type: object
       required: [user]
@@ -773,7 +772,7 @@ components:
         payload: { $ref: "#/components/schemas/Bytes", description: Opaque; at most 64 KiB before base64. }
         payloads:
           type: array
-          description: For the devices they name instead of `payload`; 256 KiB in all. Exactly the recipient's devices and one's own others.
+          description: One payload per device instead of `payload`, 256 KiB in all. Must name exactly the recipient's devices and your other devices.
           items:
             type: object
             additionalProperties: false
@@ -783,7 +782,7 @@ components:
               device: { $ref: "#/components/schemas/DeviceId" }
               payload: { $ref: "#/components/schemas/Bytes" }
         replyTo: { $ref: "#/components/schemas/MessageId" }
-        ttl: { type: string, pattern: "^(0|[1-9][0-9]{0,10})(\\.[0-9]{1,9})?s$", not: { pattern: "^0(\\.0+)?s$" }, description: "How long it may wait, such as `3600s`; the server's own time to live bounds it." }
+        ttl: { type: string, pattern: "^(0|[1-9][0-9]{0,10})(\\.[0-9]{1,9})?s$", not: { pattern: "^0(\\.0+)?s$" }, description: "How long it may wait, such as `3600s`; capped by the server's time to live." }
         push: { type: string, enum: [NONE, NORMAL, URGENT] }
     Sent:
       type: object
@@ -793,7 +792,7 @@ components:
         conversation: { $ref: "#/components/schemas/Conversation" }
         order: { $ref: "#/components/schemas/Number64" }
         time: { $ref: "#/components/schemas/Number64" }
-        duplicate: { type: boolean, description: True where it was accepted before. }
+        duplicate: { type: boolean, description: True if the id was accepted earlier. }
     Frame:
       description: A server frame of the WebSocket, by its name.
       oneOf:
@@ -818,11 +817,11 @@ components:
         time: { $ref: "#/components/schemas/Number64" }
         kind: { $ref: "#/components/schemas/Kind" }
         replyTo: { $ref: "#/components/schemas/MessageId" }
-        payload: { $ref: "#/components/schemas/Bytes", description: "This device's own, where there is one." }
+        payload: { $ref: "#/components/schemas/Bytes", description: "This device's own payload, if the sender gave one per device." }
     Receipt:
       type: object
       required: [seq, conversation, by]
-      description: Watermarks of order; left out, they are 0. They never decrease.
+      description: Watermarks of order; 0 if omitted. They never decrease.
       properties:
         seq: { $ref: "#/components/schemas/Number64" }
         conversation: { $ref: "#/components/schemas/Conversation" }
@@ -853,7 +852,7 @@ components:
         unlinked: { type: array, items: { $ref: "#/components/schemas/DeviceId" } }
     Problem:
       type: object
-      description: RFC 9457, with the protocol's members.
+      description: RFC 9457, with the protocol's error fields.
       required: [type, title, status, code, retryable]
       properties:
         type: { type: string }

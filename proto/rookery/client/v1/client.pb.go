@@ -30,8 +30,8 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Kind says what a message's payload is. The server stores it and looks no
-// further. Left out in a send, it is TEXT.
+// Kind is the type of a message's payload. The server stores it without
+// interpreting it. The default in a send is TEXT.
 type Kind int32
 
 const (
@@ -160,7 +160,7 @@ func (Send_Push) EnumDescriptor() ([]byte, []int) {
 // ClientFrame is what a client sends.
 type ClientFrame struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// ref comes back in the direct answer to this frame; 0 means none wanted.
+	// ref is repeated in the direct answer to this frame; 0 means none.
 	Ref uint32 `protobuf:"varint,1,opt,name=ref,proto3" json:"ref,omitempty"`
 	// Types that are valid to be assigned to Body:
 	//
@@ -597,8 +597,8 @@ func (*ServerFrame_Error) isServerFrame_Body() {}
 
 func (*ServerFrame_GoAway) isServerFrame_Body() {}
 
-// Conversation names a conversation as the one who reads it sees it: the
-// other user, or the group.
+// Conversation names a conversation from the reader's side: the other user,
+// or the group.
 type Conversation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Peer:
@@ -734,16 +734,16 @@ func (x *Device) GetDevice() uint32 {
 	return 0
 }
 
-// Hello is the first frame of a connection, within 10 s.
+// Hello must be the first frame of a connection, and arrive within 10 s.
 type Hello struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// token may be left out where the upgrade carried Authorization: Bearer.
+	// token may be omitted if the upgrade request had Authorization: Bearer.
 	Token string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
 	// client is the program's name and version, such as "demo/1"; 64 bytes at most.
 	Client string `protobuf:"bytes,2,opt,name=client,proto3" json:"client,omitempty"`
-	// heartbeat is the longest silence the client would like between heartbeats.
+	// heartbeat is the heartbeat interval that the client asks for.
 	Heartbeat *durationpb.Duration `protobuf:"bytes,3,opt,name=heartbeat,proto3" json:"heartbeat,omitempty"`
-	// acked is the last seq that this device has stored, where it knows.
+	// acked is the last seq that this device has stored, if known.
 	Acked         uint64 `protobuf:"varint,4,opt,name=acked,proto3" json:"acked,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -817,7 +817,7 @@ type Send struct {
 	// payload is opaque; 64 KiB at most.
 	Payload []byte `protobuf:"bytes,4,opt,name=payload,proto3" json:"payload,omitempty"`
 	// payloads replace payload for the devices they name; 256 KiB in all. They
-	// match the devices of the recipient, and the sender's others, exactly.
+	// must name exactly the recipient's devices and the sender's other devices.
 	Payloads []*DevicePayload `protobuf:"bytes,5,rep,name=payloads,proto3" json:"payloads,omitempty"`
 	// reply_to is the id of another message.
 	ReplyTo string `protobuf:"bytes,6,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
@@ -975,7 +975,7 @@ func (x *DevicePayload) GetPayload() []byte {
 	return nil
 }
 
-// Ack says that everything up to seq that was delivered is stored on this device.
+// Ack confirms that this device has stored every delivered entry up to seq.
 type Ack struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Seq           uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
@@ -1020,7 +1020,7 @@ func (x *Ack) GetSeq() uint64 {
 	return 0
 }
 
-// Read says that everything up to order in the conversation was read.
+// Read marks every message of the conversation up to order as read.
 type Read struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Conversation  *Conversation          `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
@@ -1073,7 +1073,7 @@ func (x *Read) GetOrder() uint64 {
 	return 0
 }
 
-// Typing is passed on to whoever is connected and never stored.
+// Typing is forwarded to connected devices and never stored.
 type Typing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Conversation  *Conversation          `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
@@ -1171,7 +1171,7 @@ func (x *Watch) GetUsers() []string {
 	return nil
 }
 
-// SignalTo is passed on at most once and never stored.
+// SignalTo is forwarded at most once and never stored.
 type SignalTo struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	To            *Conversation          `protobuf:"bytes,1,opt,name=to,proto3" json:"to,omitempty"`
@@ -1266,9 +1266,10 @@ type Welcome struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	User   string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
 	Device uint32                 `protobuf:"varint,2,opt,name=device,proto3" json:"device,omitempty"`
-	// session is opaque; it tells two attachments of one device apart.
+	// session is opaque; it distinguishes the sessions of one device.
 	Session string `protobuf:"bytes,3,opt,name=session,proto3" json:"session,omitempty"`
-	// heartbeat in force: any complete message within 2 heartbeats is life.
+	// heartbeat is the interval in force. The server closes a connection that
+	// sends no complete message for two intervals.
 	Heartbeat *durationpb.Duration `protobuf:"bytes,4,opt,name=heartbeat,proto3" json:"heartbeat,omitempty"`
 	Limits    *Limits              `protobuf:"bytes,5,opt,name=limits,proto3" json:"limits,omitempty"`
 	// time is the server's hybrid logical clock: 48 bits of Unix milliseconds,
@@ -1358,7 +1359,7 @@ func (x *Welcome) GetNode() string {
 	return ""
 }
 
-// Rate is a token bucket: so many a second, so many at once.
+// Rate is a token bucket: a refill rate per second and a burst size.
 type Rate struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	PerSecond     float64                `protobuf:"fixed64,1,opt,name=per_second,json=perSecond,proto3" json:"per_second,omitempty"`
@@ -1544,15 +1545,15 @@ func (x *Limits) GetFrames() *Rate {
 	return nil
 }
 
-// Sent says that the message is on disk on a majority of its replicas.
+// Sent confirms that the message is on disk on a majority of its replicas.
 type Sent struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	Id           string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Conversation *Conversation          `protobuf:"bytes,2,opt,name=conversation,proto3" json:"conversation,omitempty"`
 	Order        uint64                 `protobuf:"varint,3,opt,name=order,proto3" json:"order,omitempty"`
 	Time         uint64                 `protobuf:"varint,4,opt,name=time,proto3" json:"time,omitempty"`
-	// duplicate is set where the id was accepted before; order and time are
-	// those of then.
+	// duplicate is set if the id was accepted earlier; order and time are then
+	// the original ones.
 	Duplicate     bool `protobuf:"varint,5,opt,name=duplicate,proto3" json:"duplicate,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1871,7 +1872,7 @@ func (x *Receipt) GetUndelivered() []*Range {
 	return nil
 }
 
-// DeviceEvent says that this user's devices changed.
+// DeviceEvent reports that this user's devices changed.
 type DeviceEvent struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Seq           uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
@@ -1993,8 +1994,8 @@ func (x *DeviceInfo) GetLinkedAt() *timestamppb.Timestamp {
 	return nil
 }
 
-// Presence of a watched user: online, or when last seen where that user's
-// privacy allows.
+// Presence of a watched user: online, or the time last seen, if that user's
+// privacy setting allows.
 type Presence struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	User          string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
@@ -2055,7 +2056,7 @@ func (x *Presence) GetLastSeen() *timestamppb.Timestamp {
 	return nil
 }
 
-// TypingNotice: someone is typing, or stopped.
+// TypingNotice reports that a user started or stopped typing.
 type TypingNotice struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	From          *Device                `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
@@ -2116,7 +2117,7 @@ func (x *TypingNotice) GetOn() bool {
 	return false
 }
 
-// Signal from another device; at most once.
+// Signal comes from another device and is delivered at most once.
 type Signal struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	From          *Device                `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
@@ -2169,8 +2170,8 @@ func (x *Signal) GetBytes() []byte {
 	return nil
 }
 
-// Drained: everything that was stored when this connection attached has been
-// sent; seq is the last of it.
+// Drained reports that every entry stored when this connection attached has
+// been sent; seq is the last of them.
 type Drained struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Seq           uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
@@ -2255,7 +2256,7 @@ func (*Pong) Descriptor() ([]byte, []int) {
 // Error answers one frame. A send that gets one was definitely not accepted.
 type Error struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// id of the message, where the frame was a send.
+	// id of the message, if the frame was a send.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// code is one of the codes in docs/protocol.md.
 	Code string `protobuf:"bytes,2,opt,name=code,proto3" json:"code,omitempty"`
