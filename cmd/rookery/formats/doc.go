@@ -1,0 +1,6 @@
+// Package formats holds only tests. They start a node on a data directory of every
+// released format and check its contents through the REST API.
+//
+// The archives in testdata were written by the commits in their names, with
+// testdata/generate.sh. Never change one. A new format or feature level adds one.
+package formats

@@ -1,0 +1,59 @@
+#!/bin/bash
+# Writes a fixture: generate.sh ROOKERY_BINARY OUT.tar.gz. Needs curl, jq, fallocate and GNU tar.
+#
+# The archive holds data/, a node's data directory, and token, the token of bob's
+# first device. The first run makes checkpoints, so its changes are Badger rows. The
+# second is killed before any, so its changes are only in the Raft log.
+# Never regenerate a committed fixture with another binary.
+set -euo pipefail
+binary=$1 out=$(realpath "$2") address=127.0.0.1:${PORT:-18431}
+work=$(mktemp -d)
+trap 'kill -9 $pid 2>/dev/null || true; rm -rf "$work"' EXIT
+
+start() { # checkpoint interval
+	"$binary" serve --data "$work/data" --listen "$address" --admin "$work/admin.sock" --shards 4 \
+		--time-to-live 36500d --token-life 36500d --checkpoint-every "$1" --rate-login 100/100 >>"$work/log" 2>&1 &
+	pid=$!
+	curl -sf --retry 60 --retry-delay 1 --retry-all-errors "http://$address/readyz" >/dev/null
+}
+call() { # token method path [body]
+	curl -sS --fail-with-body -X "$2" "http://$address/v1$3" -H 'Content-Type: application/json' \
+		${1:+-H "Authorization: Bearer $1"} ${4:+-d "$4"}
+}
+register() { call "" POST /users "{\"user\":\"$1\",\"name\":\"$1\",\"password\":\"correct horse\"}" >/dev/null; }
+link() { call "" POST /devices "{\"user\":\"$1\",\"password\":\"correct horse\",\"deviceName\":\"$2\"}" | jq -r .token; }
+send() { # token recipient digit text
+	call "$1" POST /messages "{\"id\":\"01935b3e-6f2c-7a4e-9d1b-00000000000$3\",\"to\":{\"user\":\"$2\"},\"payload\":\"$(printf %s "$4" | base64)\"}" >/dev/null
+}
+ack() { call "$1" POST /messages/ack "{\"seq\":\"$(call "$1" GET /messages | jq -r .next)\"}"; }
+settle() { sleep 2; } # for receipts, which follow the response, and for a checkpoint
+
+start 200ms
+for user in alice bob carol mallory; do register $user; done
+alice=$(link alice phone) bob=$(link bob phone) carol=$(link carol phone)
+link bob tablet >/dev/null
+link mallory phone >/dev/null
+call "$alice" PATCH /users/alice '{"name":"Alice Liddell","about":"down the rabbit hole"}' >/dev/null
+call "$bob" PUT /users/bob/blocks/mallory
+send "$alice" bob 1 "acked by the phone"
+ack "$bob"
+send "$alice" bob 2 "waits in Badger"
+settle
+kill $pid
+wait $pid
+
+start 1h
+register dave
+dave=$(link dave laptop)
+call "$dave" PUT /users/dave/blocks/mallory
+send "$alice" bob 3 "waits in the log"
+send "$alice" carol 4 "acked in the log"
+ack "$carol"
+settle
+kill -9 $pid
+wait $pid || true
+
+printf %s "$bob" >"$work/token"
+rm "$work/data/LOCK" "$work/data/store/LOCK"
+find "$work/data" -type f -size +1k -exec fallocate --dig-holes {} \;
+tar -C "$work" --sparse --sort=name --owner=0 --group=0 --numeric-owner -cf - data token | gzip -9n >"$out"
