@@ -16,6 +16,7 @@ import (
 	"github.com/google/uuid"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/internal/feature"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
@@ -55,6 +56,9 @@ type Config struct {
 	Shards uint32
 	// Cluster is the id of the cluster if it has to be created, a UUID.
 	Cluster string
+	// Level is the feature level of the cluster if it has to be created. The data
+	// directory must have recorded it.
+	Level feature.Level
 	// Self is this node: the creator of the cluster if it has to be created.
 	Self Member
 	// Space is the version of the key space that the rows lie in.
@@ -360,7 +364,7 @@ func (c *Control) newKey(d *draft) error {
 // found creates what a new cluster lacks.
 func (c *Control) found(d *draft) error {
 	if d.cluster == nil {
-		if err := d.found(c.config.Cluster, c.config.Shards, c.config.Self); err != nil {
+		if err := d.found(c.config.Cluster, c.config.Shards, c.config.Level, c.config.Self); err != nil {
 			return err
 		}
 	}

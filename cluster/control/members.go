@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/rookery-im/rookery/internal/feature"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
@@ -22,6 +23,8 @@ var (
 	ErrRemoved = errors.New("control: the node was removed from the cluster, for good")
 	// ErrStale: a later life of the node is known.
 	ErrStale = errors.New("control: the node has started again since, or its folder was copied")
+	// ErrOutdated means that the node's binary does not support the active feature level.
+	ErrOutdated = errors.New("control: the node is too old for the cluster")
 	// ErrNumbers: no more nodes.
 	ErrNumbers = errors.New("control: all numbers of nodes are given")
 	// ErrNoMember: there is no such node.
@@ -64,6 +67,7 @@ func (m Member) Proto() *controlpb.Member {
 	return &controlpb.Member{
 		Node: m.Node, Number: uint32(m.Number), Incarnation: m.Incarnation, Peer: m.Peer, Gossip: m.Gossip, Clients: m.Clients,
 		Roles: m.Roles, Zone: m.Zone, Version: m.Version, State: controlpb.MemberState(m.State), Since: uint64(m.Since.UnixMilli()), //nolint:gosec // after 1970
+		SupportedLevel: uint32(m.Supports),
 	}
 }
 
@@ -87,7 +91,7 @@ func MemberOf(p *controlpb.Member) (Member, error) {
 func Candidate(p *controlpb.Member) Member {
 	return Member{
 		Node: p.GetNode(), Incarnation: p.GetIncarnation(), Peer: p.GetPeer(), Gossip: p.GetGossip(), Clients: p.GetClients(),
-		Roles: p.GetRoles(), Zone: p.GetZone(), Version: p.GetVersion(),
+		Roles: p.GetRoles(), Zone: p.GetZone(), Version: p.GetVersion(), Supports: feature.Level(p.GetSupportedLevel()),
 	}
 }
 
@@ -130,6 +134,7 @@ func (s *state) byNumber(number uint16) (Member, bool) {
 }
 
 func (d *draft) putMember(m Member) {
+	m.Supports = 0
 	d.members[m.Node] = m
 	d.put(kindMember, []byte(m.Node), m.Proto())
 	d.seen = true
@@ -146,6 +151,10 @@ func (d *draft) become(m Member, s MemberState) {
 func (d *draft) admit(m Member) (Member, error) {
 	if err := m.Validate(); err != nil {
 		return Member{}, err
+	}
+	if m.Supports < d.level() {
+		return Member{}, fmt.Errorf("%w: the cluster is at feature level %d, and this node's binary (version %s) supports only level %d; run a newer version of Rookery",
+			ErrOutdated, d.level(), m.Version, m.Supports)
 	}
 	was, known := d.members[m.Node]
 	if !known {

@@ -11,6 +11,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/internal/feature"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -162,7 +163,10 @@ func (s *state) takePlacement(suffix, value []byte) error {
 
 // view is the part of the state that everybody may see.
 func (s *state) view() (*View, error) {
-	v := &View{Version: s.version, Cluster: s.cluster.GetId(), Shards: s.cluster.GetShards(), Replicas: slices.Clone(s.placed), keys: make(map[string]Key, len(s.keys))}
+	v := &View{
+		Version: s.version, Cluster: s.cluster.GetId(), Shards: s.cluster.GetShards(), Level: s.level(),
+		Replicas: slices.Clone(s.placed), keys: make(map[string]Key, len(s.keys)),
+	}
 	for _, m := range s.ordered() {
 		if m.State != Removed {
 			v.Members = append(v.Members, m)
@@ -192,11 +196,11 @@ func (d *draft) row(kind byte, suffix, value []byte) {
 
 // found creates the cluster. Its creator is node 1, ready at once, and holds
 // everything.
-func (d *draft) found(id string, shards uint32, creator Member) error {
+func (d *draft) found(id string, shards uint32, level feature.Level, creator Member) error {
 	if err := creator.Validate(); err != nil {
 		return err
 	}
-	d.cluster = &controlpb.Cluster{Id: id, Shards: shards, Created: d.now}
+	d.cluster = &controlpb.Cluster{Id: id, Shards: shards, Created: d.now, Level: uint32(level)}
 	d.put(kindCluster, nil, d.cluster)
 	d.seen = true
 	d.placed = make([][]uint16, shards+1)

@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/internal/feature"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
@@ -70,6 +71,9 @@ type Member struct {
 	Version     string // of the program, for people
 	State       MemberState
 	Since       time.Time // of the state
+	// Supports is the highest feature level of the node's binary. It is set only in
+	// a request for admission: a stored value would outlive a rollback.
+	Supports feature.Level
 }
 
 // Has says whether the node has a role.
@@ -81,6 +85,9 @@ type View struct {
 	Version uint64
 	Cluster string // UUID; empty before there is a cluster
 	Shards  uint32
+	// Level is the active feature level. Every member has recorded it, or does so
+	// before it becomes Ready.
+	Level feature.Level
 	// Members but those that were removed, by number.
 	Members []Member
 	// Replicas are the numbers of the nodes that ought to hold each group, from
@@ -144,7 +151,7 @@ var ErrView = errors.New("control: not a view")
 
 // Proto is the view as nodes send it. It holds private keys.
 func (v *View) Proto() *controlpb.View {
-	p := &controlpb.View{Version: v.Version, Cluster: v.Cluster, Shards: v.Shards}
+	p := &controlpb.View{Version: v.Version, Cluster: v.Cluster, Shards: v.Shards, Level: uint32(v.Level)}
 	for i := range v.Members {
 		p.Members = append(p.Members, v.Members[i].Proto())
 	}
@@ -162,7 +169,7 @@ func (v *View) Proto() *controlpb.View {
 
 // ViewOf takes what Proto gave.
 func ViewOf(p *controlpb.View) (*View, error) {
-	v := &View{Version: p.GetVersion(), Cluster: p.GetCluster(), Shards: p.GetShards(), keys: map[string]Key{}}
+	v := &View{Version: p.GetVersion(), Cluster: p.GetCluster(), Shards: p.GetShards(), Level: feature.Level(p.GetLevel()), keys: map[string]Key{}}
 	if v.Cluster == "" || v.Version == 0 || len(p.GetGroups()) != int(v.Shards)+1 {
 		return nil, fmt.Errorf("%w: version %d of cluster %q, %d groups for %d shards", ErrView, v.Version, v.Cluster, len(p.GetGroups()), v.Shards)
 	}

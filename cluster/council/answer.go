@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/internal/feature"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
@@ -55,6 +56,8 @@ func perform(m *control.Control, from string, ask *controlpb.Ask, done func(*con
 		m.CheckInvite(b.Check.GetCode(), b.Check.GetUser(), simple)
 	case *controlpb.Ask_Rotate:
 		m.RotateKey(simple)
+	case *controlpb.Ask_RaiseLevel:
+		m.RaiseLevel(feature.Level(b.RaiseLevel.GetLevel()), b.RaiseLevel.GetNodes(), b.RaiseLevel.GetDryRun(), simple)
 	default:
 		done(&controlpb.Answer{Outcome: controlpb.Outcome_REFUSED, Reason: "the node that leads group 0 does not know the question: is it of an older version?"})
 	}

@@ -206,6 +206,7 @@ var refusals = []struct {
 	{"invite_unknown", control.ErrInviteUnknown}, {"invite_used", control.ErrInviteUsed}, {"invite_expired", control.ErrInviteExpired},
 	{"too_many_invites", control.ErrTooMany}, {"removed", control.ErrRemoved}, {"stale", control.ErrStale}, {"numbers", control.ErrNumbers},
 	{"no_member", control.ErrNoMember}, {"last_data", control.ErrLastData}, {"member", control.ErrMember},
+	{"outdated", control.ErrOutdated}, {"level", control.ErrLevel},
 }
 
 // Outcome of an operation as an answer.

@@ -9,6 +9,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
@@ -49,6 +50,14 @@ type Config struct {
 	// out. A link that merely broke says nothing. It does not wait.
 	Gone func(node string)
 
+	// Supports is the highest feature level of this binary, and Active returns the
+	// cluster's active level on any goroutine. A peer that supports less than the
+	// active level is outdated: only bodies for which Exempt is true pass to or from
+	// it. By default the active level is feature.Base and nothing is exempt.
+	Supports feature.Level
+	Active   func() feature.Level
+	Exempt   func(body []byte) bool
+
 	// TLS with the certificate of this node and the authority of the cluster, for
 	// both directions; nil for loopback.
 	TLS *tls.Config
@@ -77,6 +86,12 @@ const (
 )
 
 func (c Config) withDefaults() Config {
+	if c.Active == nil {
+		c.Active = func() feature.Level { return feature.Base }
+	}
+	if c.Exempt == nil {
+		c.Exempt = func([]byte) bool { return false }
+	}
 	if c.RetryMin == 0 {
 		c.RetryMin = DefaultRetryMin
 	}

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/rookery-im/rookery/internal/feature"
 	peerpb "github.com/rookery-im/rookery/proto/rookery/peer/v1"
 )
 
@@ -28,17 +29,18 @@ type link struct {
 	wake   chan struct{} // there is something to write, or another address
 	there  chan struct{} // the node has called here
 
-	mu      sync.Mutex
-	sender  sender
-	address string
-	refused bool               // the last time that it was dialled
-	leave   context.CancelFunc // ends the stream to an address that is no longer right
+	mu       sync.Mutex
+	sender   sender
+	supports feature.Level // the peer's, from its last welcome; unknownLevel before the first
+	address  string
+	refused  bool               // the last time that it was dialled
+	leave    context.CancelFunc // ends the stream to an address that is no longer right
 }
 
 func newLink(l *Links, node, address string) *link {
 	k := &link{
 		links: l, node: node, address: address, wake: make(chan struct{}, 1), there: make(chan struct{}, 1),
-		sender: sender{limits: l.cfg.Limits, series: l.series.Add(1)},
+		sender: sender{limits: l.cfg.Limits, series: l.series.Add(1)}, supports: unknownLevel,
 	}
 	k.ctx, k.cancel = context.WithCancel(l.ctx)
 	return k
@@ -46,6 +48,10 @@ func newLink(l *Links, node, address string) *link {
 
 func (k *link) send(body []byte) error {
 	k.mu.Lock()
+	if !k.links.passes(k.supports, body) {
+		k.mu.Unlock()
+		return ErrOutdated
+	}
 	err := k.sender.put(body)
 	k.mu.Unlock()
 	if err != nil {
@@ -59,7 +65,7 @@ func (k *link) send(body []byte) error {
 
 func (k *link) sendLoose(body []byte) bool {
 	k.mu.Lock()
-	taken := k.sender.putLoose(body)
+	taken := k.links.passes(k.supports, body) && k.sender.putLoose(body)
 	k.mu.Unlock()
 	if taken {
 		k.nudge()
@@ -246,7 +252,7 @@ func (k *link) greet(ctx context.Context, conn *grpc.ClientConn) (grpc.ClientStr
 	k.mu.Unlock()
 	greeting := &peerpb.Greeting{
 		Version: Version, Cluster: cfg.Cluster, From: cfg.Node, To: k.node, Incarnation: cfg.Incarnation, Series: series,
-		Heartbeat: uint32(cfg.Silence.Milliseconds()),
+		Heartbeat: uint32(cfg.Silence.Milliseconds()), SupportedLevel: uint32(cfg.Supports),
 	}
 	// An error of a send is told in full by the next receive.
 	_ = up.SendMsg(&peerpb.Up{Greeting: greeting})
@@ -261,7 +267,10 @@ func (k *link) greet(ctx context.Context, conn *grpc.ClientConn) (grpc.ClientStr
 		return nil, err
 	}
 	k.mu.Lock()
+	k.supports = feature.Level(down.GetWelcome().GetSupportedLevel())
+	withdrawn := k.sender.withdraw(func(body []byte) bool { return k.links.passes(k.supports, body) })
 	lost, err := k.sender.welcome(down.GetWelcome(), func() uint64 { return k.links.series.Add(1) })
+	lost = append(withdrawn, lost...)
 	cfg.Metrics.Repeated.Add(float64(len(k.sender.unacked)))
 	k.mu.Unlock()
 	if len(lost) > 0 {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	peerpb "github.com/rookery-im/rookery/proto/rookery/peer/v1"
 )
@@ -16,6 +17,8 @@ var (
 	ErrBody = errors.New("peer: body too large")
 	// ErrUnknown: no such node is among the peers.
 	ErrUnknown = errors.New("peer: unknown node")
+	// ErrOutdated means that the peer does not support the active feature level.
+	ErrOutdated = errors.New("peer: the other node does not support the cluster's feature level")
 	// ErrStale: the other end is an earlier life of that node.
 	ErrStale = errors.New("peer: an earlier incarnation")
 	// errSeries: the other end does not know what it knew.
@@ -100,6 +103,22 @@ func (s *sender) welcome(w *peerpb.Welcome, next func() uint64) (lost [][]byte, 
 	}
 	s.remote, s.written, s.open = remote, 0, true
 	return nil, nil
+}
+
+// withdraw removes and returns the queued bodies that fail keep. It acts only before
+// the first welcome: later the peer may know a body by its number.
+func (s *sender) withdraw(keep func(body []byte) bool) (withdrawn [][]byte) {
+	if s.remote != (life{}) {
+		return nil
+	}
+	s.unacked = slices.DeleteFunc(s.unacked, func(body []byte) bool {
+		if keep(body) {
+			return false
+		}
+		withdrawn, s.size = append(withdrawn, body), s.size-len(body)
+		return true
+	})
+	return withdrawn
 }
 
 // acked takes in that all frames up to a number were received.

@@ -115,7 +115,7 @@ func (l *Links) hear(stream grpc.ServerStream) error {
 	l.cfg.Metrics.In.Inc()
 	defer l.cfg.Metrics.In.Dec()
 	down := newDownstream(stream, received)
-	welcome := &peerpb.Welcome{Incarnation: l.cfg.Incarnation, Memory: from.memory, Received: received}
+	welcome := &peerpb.Welcome{Incarnation: l.cfg.Incarnation, Memory: from.memory, Received: received, SupportedLevel: uint32(l.cfg.Supports)}
 	if err := stream.SendMsg(&peerpb.Down{Welcome: welcome, Received: received}); err != nil {
 		return err
 	}
@@ -123,12 +123,13 @@ func (l *Links) hear(stream grpc.ServerStream) error {
 	back.Go(func() { down.run(ctx, heartbeat(greeting)) })
 	defer back.Wait()
 	defer cancel()
+	handler := l.handlerFor(greeting)
 	for {
 		var up peerpb.Up
 		if err := stream.RecvMsg(&up); err != nil {
 			return err
 		}
-		received, err := from.take(ctx, l.cfg.Handler, greeting.GetFrom(), number, &up)
+		received, err := from.take(ctx, handler, greeting.GetFrom(), number, &up)
 		if err != nil {
 			return status.Error(codes.Unavailable, err.Error())
 		}

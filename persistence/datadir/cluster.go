@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 
 	"github.com/google/uuid"
+
+	"github.com/rookery-im/rookery/internal/feature"
 )
 
 // viewName is a file that only its owner may read: it holds the keys that sign
@@ -29,6 +31,21 @@ func (d *Dir) Origin() Origin { return d.id.Load().Origin }
 // Incarnation is which of its lives the node lives: how often Begin was called.
 func (d *Dir) Incarnation() uint64 { return d.id.Load().Incarnation }
 
+// Level returns the highest feature level whose data the directory may hold.
+func (d *Dir) Level() feature.Level { return d.id.Load().Level }
+
+// RecordLevel raises Level and waits for the disk. From then on a binary that does
+// not support the level refuses the directory. A lower level changes nothing.
+func (d *Dir) RecordLevel(level feature.Level) error {
+	if level > feature.Newest {
+		return fmt.Errorf("datadir: cannot record feature level %d: this version supports up to level %d", level, feature.Newest)
+	}
+	if level <= d.Level() {
+		return nil
+	}
+	return d.change(func(id *identity) { id.setLevel(level) })
+}
+
 // Begin a life of the node, which is to create a cluster, or to join one. What
 // became of an earlier life rules: a node that is in a cluster stays there.
 func (d *Dir) Begin(o Origin) error {
@@ -36,7 +53,7 @@ func (d *Dir) Begin(o Origin) error {
 	prepared := id.Prepared || id.Incarnation == 0 && id.Origin != ""
 	if d.undecided() {
 		// An earlier start that was cut short decided nothing.
-		id.Cluster, id.Origin = "", o
+		id.Cluster, id.Origin, id.Level = "", o, feature.Base
 		if o == Creates {
 			id.Cluster = uuid.NewString()
 		}
@@ -50,7 +67,11 @@ func (d *Dir) Begin(o Origin) error {
 		}
 		return fmt.Errorf("%w: %s is for a node that %s cluster %s, and this start %s one: %s", ErrOrigin, d.path, id.Origin, id.Cluster, o, how)
 	}
+	if id.Origin == Creates && d.New() {
+		id.Level = feature.Newest // a new cluster has no older members
+	}
 	return d.change(func(was *identity) {
+		was.setLevel(id.Level)
 		was.Cluster, was.Origin, was.Prepared = id.Cluster, id.Origin, prepared
 		was.Incarnation++
 	})

@@ -93,7 +93,7 @@ func (d *Dir) create() error {
 			return fmt.Errorf("datadir: %w", err)
 		}
 	}
-	d.id.Store(&identity{Format: Format, Node: uuid.NewString(), State: stateNew})
+	d.id.Store(&identity{Format: baseFormat, Node: uuid.NewString(), State: stateNew})
 	// First the identity: a start cut short after it finds a new folder.
 	if err := writeIdentity(d.path, *d.id.Load()); err != nil {
 		return err

@@ -154,12 +154,12 @@ func TestIdentityThatCannotBeTrustedIsRefused(t *testing.T) {
 		return path
 	}
 	t.Run("newer", func(t *testing.T) {
-		path := rewrite(t, func(string) string { return `{"format": 4, "node": {"of": "another shape"}}` })
-		refused(t, path, ErrNewer, "says 4", "knows 3")
+		path := rewrite(t, func(string) string { return `{"format": 5, "node": {"of": "another shape"}}` })
+		refused(t, path, ErrNewer, "format 5", "up to 4")
 	})
 	t.Run("older", func(t *testing.T) {
 		path := rewrite(t, func(string) string { return `{"format": 1, "node": "6e0d52a2-3f57-4c4e-8a3f-0b7f1a0c9d11"}` })
-		refused(t, path, ErrOlder, "says 1", "empty folder")
+		refused(t, path, ErrOlder, "format 1", "empty directory")
 	})
 	t.Run("another number", func(t *testing.T) {
 		path := rewrite(t, func(s string) string { return strings.Replace(s, `"number": 0`, `"number": 1`, 1) })

@@ -10,10 +10,18 @@ import (
 	"path/filepath"
 
 	"github.com/google/uuid"
+
+	"github.com/rookery-im/rookery/internal/feature"
 )
 
-// Format of the folder that this version writes, and the only one it reads.
-const Format = 3
+// The formats of a data directory that this binary reads and writes.
+const (
+	// baseFormat is that of a directory at feature.Base.
+	baseFormat = 3
+	// levelFormat adds the feature level to the identity. A binary from before feature
+	// levels would ignore that field, but it refuses this number.
+	levelFormat = 4
+)
 
 const identityName = "identity"
 
@@ -53,17 +61,32 @@ type identity struct {
 	Shards uint32 `json:"shards"`
 	// Incarnation counts the starts.
 	Incarnation uint64 `json:"incarnation"`
-	Check       uint32 `json:"check"`
+	// Level is the highest feature level whose data the directory may hold.
+	Level feature.Level `json:"level,omitempty"`
+	Check uint32        `json:"check"`
+}
+
+// setLevel sets the level and the format that goes with it.
+func (id *identity) setLevel(level feature.Level) { id.Level, id.Format = level, formatAt(level) }
+
+func formatAt(level feature.Level) int {
+	if level == feature.Base {
+		return baseFormat
+	}
+	return levelFormat
 }
 
 func (id identity) check() uint32 {
 	text := fmt.Appendf(nil, "%d\n%s\n%s\n%s\n%s\n%d\n%d\n%d\n", id.Format, id.Node, id.State, id.Cluster, id.Origin, id.Number, id.Shards, id.Incarnation)
+	if id.Level != feature.Base {
+		text = fmt.Appendf(text, "%d\n", id.Level)
+	}
 	return crc32.Checksum(text, crc32.MakeTable(crc32.Castagnoli))
 }
 
 // whole says whether it is one that a version of this format wrote.
 func (id identity) whole() bool {
-	if _, err := uuid.Parse(id.Node); err != nil || id.Format != Format || id.Check != id.check() {
+	if _, err := uuid.Parse(id.Node); err != nil || id.Format != formatAt(id.Level) || id.Check != id.check() {
 		return false
 	}
 	if _, err := uuid.Parse(id.Cluster); id.Cluster != "" && err != nil {
@@ -72,22 +95,39 @@ func (id identity) whole() bool {
 	return (id.State == stateNew || id.State == stateInUse) && (id.Origin == "" || id.Origin == Creates || id.Origin == Joins)
 }
 
+// checkVersion refuses an identity of another format or of too high a level. It runs
+// before the checksum is verified, because such an identity may have other fields.
+func checkVersion(path string, data []byte) error {
+	var v struct {
+		Format int
+		Level  feature.Level
+	}
+	switch err := json.Unmarshal(data, &v); {
+	case err != nil:
+		return nil // the caller reports the damage
+	case v.Format > levelFormat:
+		return fmt.Errorf("%w: %s has format %d, and this version reads up to %d; run the version that wrote it, or a newer one",
+			ErrNewer, path, v.Format, levelFormat)
+	case v.Format >= 1 && v.Format < baseFormat:
+		return fmt.Errorf("%w: %s has format %d, and this version reads %d and later; run the version that wrote it, or start in an empty directory",
+			ErrOlder, path, v.Format, baseFormat)
+	case v.Level > feature.Newest:
+		return fmt.Errorf("%w: %s is at feature level %d, and this version supports up to level %d; run the version that wrote it, or a newer one",
+			ErrNewer, path, v.Level, feature.Newest)
+	}
+	return nil
+}
+
 func readIdentity(dir string) (identity, error) {
 	path := filepath.Join(dir, identityName)
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return identity{}, fmt.Errorf("datadir: %w", err)
 	}
-	// A newer format may have other fields, so that is looked at first.
-	var id identity
-	var format struct{ Format int }
-	if err := json.Unmarshal(data, &format); err == nil && format.Format > Format {
-		return id, fmt.Errorf("%w: %s says %d, this version knows %d; run the version that wrote it, or a newer one",
-			ErrNewer, path, format.Format, Format)
-	} else if err == nil && format.Format >= 1 && format.Format < Format {
-		return id, fmt.Errorf("%w: %s says %d, this version knows %d; run the version that wrote it, or begin in an empty folder",
-			ErrOlder, path, format.Format, Format)
+	if err := checkVersion(path, data); err != nil {
+		return identity{}, err
 	}
+	var id identity
 	if err := json.Unmarshal(data, &id); err != nil {
 		return id, fmt.Errorf("%w: %s: %w", ErrDamaged, path, err)
 	}

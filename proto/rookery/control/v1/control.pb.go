@@ -147,14 +147,16 @@ func (Outcome) EnumDescriptor() ([]byte, []int) {
 	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{1}
 }
 
-// Cluster is written once, when the cluster is created.
+// Cluster is written when the cluster is created. Only its level changes later.
 type Cluster struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// id is a UUID.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// shards is fixed for the life of the cluster: every user's place hangs on it.
-	Shards        uint32 `protobuf:"varint,2,opt,name=shards,proto3" json:"shards,omitempty"`
-	Created       uint64 `protobuf:"varint,3,opt,name=created,proto3" json:"created,omitempty"` // Unix milliseconds
+	Shards  uint32 `protobuf:"varint,2,opt,name=shards,proto3" json:"shards,omitempty"`
+	Created uint64 `protobuf:"varint,3,opt,name=created,proto3" json:"created,omitempty"` // Unix milliseconds
+	// level is the active feature level. It never falls.
+	Level         uint32 `protobuf:"varint,4,opt,name=level,proto3" json:"level,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -206,6 +208,13 @@ func (x *Cluster) GetShards() uint32 {
 func (x *Cluster) GetCreated() uint64 {
 	if x != nil {
 		return x.Created
+	}
+	return 0
+}
+
+func (x *Cluster) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
 	}
 	return 0
 }
@@ -360,17 +369,20 @@ type Member struct {
 	// number from 1; the creator of the cluster is 1.
 	Number uint32 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
 	// incarnation is higher after each start of the node.
-	Incarnation   uint64      `protobuf:"varint,3,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
-	Peer          string      `protobuf:"bytes,4,opt,name=peer,proto3" json:"peer,omitempty"`       // address of its links
-	Gossip        string      `protobuf:"bytes,5,opt,name=gossip,proto3" json:"gossip,omitempty"`   // address
-	Clients       string      `protobuf:"bytes,6,opt,name=clients,proto3" json:"clients,omitempty"` // URL of its WebSocket
-	Roles         []string    `protobuf:"bytes,7,rep,name=roles,proto3" json:"roles,omitempty"`
-	Zone          string      `protobuf:"bytes,8,opt,name=zone,proto3" json:"zone,omitempty"`
-	Version       string      `protobuf:"bytes,9,opt,name=version,proto3" json:"version,omitempty"` // of the program, for people
-	State         MemberState `protobuf:"varint,10,opt,name=state,proto3,enum=rookery.control.v1.MemberState" json:"state,omitempty"`
-	Since         uint64      `protobuf:"varint,11,opt,name=since,proto3" json:"since,omitempty"` // Unix milliseconds, of the state
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Incarnation uint64      `protobuf:"varint,3,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Peer        string      `protobuf:"bytes,4,opt,name=peer,proto3" json:"peer,omitempty"`       // address of its links
+	Gossip      string      `protobuf:"bytes,5,opt,name=gossip,proto3" json:"gossip,omitempty"`   // address
+	Clients     string      `protobuf:"bytes,6,opt,name=clients,proto3" json:"clients,omitempty"` // URL of its WebSocket
+	Roles       []string    `protobuf:"bytes,7,rep,name=roles,proto3" json:"roles,omitempty"`
+	Zone        string      `protobuf:"bytes,8,opt,name=zone,proto3" json:"zone,omitempty"`
+	Version     string      `protobuf:"bytes,9,opt,name=version,proto3" json:"version,omitempty"` // of the program, for people
+	State       MemberState `protobuf:"varint,10,opt,name=state,proto3,enum=rookery.control.v1.MemberState" json:"state,omitempty"`
+	Since       uint64      `protobuf:"varint,11,opt,name=since,proto3" json:"since,omitempty"` // Unix milliseconds, of the state
+	// supported_level is the highest feature level of the node's binary. It is set
+	// only in a request for admission: a stored value would outlive a rollback.
+	SupportedLevel uint32 `protobuf:"varint,12,opt,name=supported_level,json=supportedLevel,proto3" json:"supported_level,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Member) Reset() {
@@ -480,6 +492,13 @@ func (x *Member) GetSince() uint64 {
 	return 0
 }
 
+func (x *Member) GetSupportedLevel() uint32 {
+	if x != nil {
+		return x.SupportedLevel
+	}
+	return 0
+}
+
 // Placement says which nodes ought to hold the replicas of one group, by their
 // numbers, the one that should lead first.
 type Placement struct {
@@ -582,6 +601,7 @@ type View struct {
 	// groups from 0 on.
 	Groups        []*Placement  `protobuf:"bytes,5,rep,name=groups,proto3" json:"groups,omitempty"`
 	Keys          []*SigningKey `protobuf:"bytes,6,rep,name=keys,proto3" json:"keys,omitempty"`
+	Level         uint32        `protobuf:"varint,7,opt,name=level,proto3" json:"level,omitempty"` // the active feature level
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -656,6 +676,13 @@ func (x *View) GetKeys() []*SigningKey {
 		return x.Keys
 	}
 	return nil
+}
+
+func (x *View) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
+	}
+	return 0
 }
 
 // Word is what two nodes say to each other about the cluster.
@@ -838,6 +865,8 @@ type Ask struct {
 	//	*Ask_Check
 	//	*Ask_Rotate
 	//	*Ask_Report
+	//	*Ask_RecordLevel
+	//	*Ask_RaiseLevel
 	Body          isAsk_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -977,6 +1006,24 @@ func (x *Ask) GetReport() *Nothing {
 	return nil
 }
 
+func (x *Ask) GetRecordLevel() uint32 {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_RecordLevel); ok {
+			return x.RecordLevel
+		}
+	}
+	return 0
+}
+
+func (x *Ask) GetRaiseLevel() *RaiseLevel {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_RaiseLevel); ok {
+			return x.RaiseLevel
+		}
+	}
+	return nil
+}
+
 type isAsk_Body interface {
 	isAsk_Body()
 }
@@ -1024,6 +1071,16 @@ type Ask_Report struct {
 	Report *Nothing `protobuf:"bytes,11,opt,name=report,proto3,oneof"`
 }
 
+type Ask_RecordLevel struct {
+	// record_level asks the node itself to record a feature level in its data
+	// directory, and to respond with a report.
+	RecordLevel uint32 `protobuf:"varint,12,opt,name=record_level,json=recordLevel,proto3,oneof"`
+}
+
+type Ask_RaiseLevel struct {
+	RaiseLevel *RaiseLevel `protobuf:"bytes,13,opt,name=raise_level,json=raiseLevel,proto3,oneof"`
+}
+
 func (*Ask_Admit) isAsk_Body() {}
 
 func (*Ask_Ready) isAsk_Body() {}
@@ -1044,6 +1101,73 @@ func (*Ask_Rotate) isAsk_Body() {}
 
 func (*Ask_Report) isAsk_Body() {}
 
+func (*Ask_RecordLevel) isAsk_Body() {}
+
+func (*Ask_RaiseLevel) isAsk_Body() {}
+
+// RaiseLevel makes a feature level the active one.
+type RaiseLevel struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Level uint32                 `protobuf:"varint,1,opt,name=level,proto3" json:"level,omitempty"`
+	// nodes that have recorded the level. They must include every member.
+	Nodes []string `protobuf:"bytes,2,rep,name=nodes,proto3" json:"nodes,omitempty"`
+	// dry_run makes the same checks and changes nothing.
+	DryRun        bool `protobuf:"varint,3,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RaiseLevel) Reset() {
+	*x = RaiseLevel{}
+	mi := &file_rookery_control_v1_control_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RaiseLevel) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RaiseLevel) ProtoMessage() {}
+
+func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_control_v1_control_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RaiseLevel.ProtoReflect.Descriptor instead.
+func (*RaiseLevel) Descriptor() ([]byte, []int) {
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *RaiseLevel) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
+	}
+	return 0
+}
+
+func (x *RaiseLevel) GetNodes() []string {
+	if x != nil {
+		return x.Nodes
+	}
+	return nil
+}
+
+func (x *RaiseLevel) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
+}
+
 type Nothing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1052,7 +1176,7 @@ type Nothing struct {
 
 func (x *Nothing) Reset() {
 	*x = Nothing{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[10]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1064,7 +1188,7 @@ func (x *Nothing) String() string {
 func (*Nothing) ProtoMessage() {}
 
 func (x *Nothing) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[10]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1077,7 +1201,7 @@ func (x *Nothing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Nothing.ProtoReflect.Descriptor instead.
 func (*Nothing) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{10}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{11}
 }
 
 type NewInvite struct {
@@ -1089,7 +1213,7 @@ type NewInvite struct {
 
 func (x *NewInvite) Reset() {
 	*x = NewInvite{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1101,7 +1225,7 @@ func (x *NewInvite) String() string {
 func (*NewInvite) ProtoMessage() {}
 
 func (x *NewInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1114,7 +1238,7 @@ func (x *NewInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewInvite.ProtoReflect.Descriptor instead.
 func (*NewInvite) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{11}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *NewInvite) GetLife() uint64 {
@@ -1134,7 +1258,7 @@ type Redemption struct {
 
 func (x *Redemption) Reset() {
 	*x = Redemption{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[12]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1146,7 +1270,7 @@ func (x *Redemption) String() string {
 func (*Redemption) ProtoMessage() {}
 
 func (x *Redemption) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[12]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1159,7 +1283,7 @@ func (x *Redemption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Redemption.ProtoReflect.Descriptor instead.
 func (*Redemption) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{12}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Redemption) GetCode() string {
@@ -1195,7 +1319,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[13]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1207,7 +1331,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[13]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1220,7 +1344,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{13}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Answer) GetNumber() uint64 {
@@ -1288,16 +1412,18 @@ func (x *Answer) GetReport() *Report {
 
 // Report is what a node knows of the groups that it leads, and which it holds.
 type Report struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Leads         []*Group               `protobuf:"bytes,1,rep,name=leads,proto3" json:"leads,omitempty"`
-	Holds         []uint32               `protobuf:"varint,2,rep,packed,name=holds,proto3" json:"holds,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Leads []*Group               `protobuf:"bytes,1,rep,name=leads,proto3" json:"leads,omitempty"`
+	Holds []uint32               `protobuf:"varint,2,rep,packed,name=holds,proto3" json:"holds,omitempty"`
+	// levels is absent where the node's binary supports level 0 only.
+	Levels        *Levels `protobuf:"bytes,3,opt,name=levels,proto3" json:"levels,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1309,7 +1435,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1322,7 +1448,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{14}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Report) GetLeads() []*Group {
@@ -1339,6 +1465,66 @@ func (x *Report) GetHolds() []uint32 {
 	return nil
 }
 
+func (x *Report) GetLevels() *Levels {
+	if x != nil {
+		return x.Levels
+	}
+	return nil
+}
+
+// Levels are the feature levels of one running node.
+type Levels struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Supported     uint32                 `protobuf:"varint,1,opt,name=supported,proto3" json:"supported,omitempty"` // the highest of its binary
+	Recorded      uint32                 `protobuf:"varint,2,opt,name=recorded,proto3" json:"recorded,omitempty"`   // in its data directory
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Levels) Reset() {
+	*x = Levels{}
+	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Levels) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Levels) ProtoMessage() {}
+
+func (x *Levels) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Levels.ProtoReflect.Descriptor instead.
+func (*Levels) Descriptor() ([]byte, []int) {
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *Levels) GetSupported() uint32 {
+	if x != nil {
+		return x.Supported
+	}
+	return 0
+}
+
+func (x *Levels) GetRecorded() uint32 {
+	if x != nil {
+		return x.Recorded
+	}
+	return 0
+}
+
 type Group struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Group         uint32                 `protobuf:"varint,1,opt,name=group,proto3" json:"group,omitempty"`
@@ -1352,7 +1538,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[15]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1364,7 +1550,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[15]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1377,7 +1563,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{15}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Group) GetGroup() uint32 {
@@ -1427,7 +1613,7 @@ type Replica struct {
 
 func (x *Replica) Reset() {
 	*x = Replica{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1439,7 +1625,7 @@ func (x *Replica) String() string {
 func (*Replica) ProtoMessage() {}
 
 func (x *Replica) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1452,7 +1638,7 @@ func (x *Replica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replica.ProtoReflect.Descriptor instead.
 func (*Replica) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{16}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Replica) GetNode() string {
@@ -1487,11 +1673,12 @@ var File_rookery_control_v1_control_proto protoreflect.FileDescriptor
 
 const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\n" +
-	" rookery/control/v1/control.proto\x12\x12rookery.control.v1\"K\n" +
+	" rookery/control/v1/control.proto\x12\x12rookery.control.v1\"a\n" +
 	"\aCluster\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06shards\x18\x02 \x01(\rR\x06shards\x12\x18\n" +
-	"\acreated\x18\x03 \x01(\x04R\acreated\"b\n" +
+	"\acreated\x18\x03 \x01(\x04R\acreated\x12\x14\n" +
+	"\x05level\x18\x04 \x01(\rR\x05level\"b\n" +
 	"\n" +
 	"SigningKey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
@@ -1502,7 +1689,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\acreated\x18\x01 \x01(\x04R\acreated\x12\x18\n" +
 	"\aexpires\x18\x02 \x01(\x04R\aexpires\x12\x12\n" +
 	"\x04user\x18\x03 \x01(\tR\x04user\x12\x1a\n" +
-	"\bredeemed\x18\x04 \x01(\x04R\bredeemed\"\xad\x02\n" +
+	"\bredeemed\x18\x04 \x01(\x04R\bredeemed\"\xd6\x02\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12 \n" +
@@ -1515,18 +1702,20 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\aversion\x18\t \x01(\tR\aversion\x125\n" +
 	"\x05state\x18\n" +
 	" \x01(\x0e2\x1f.rookery.control.v1.MemberStateR\x05state\x12\x14\n" +
-	"\x05since\x18\v \x01(\x04R\x05since\"'\n" +
+	"\x05since\x18\v \x01(\x04R\x05since\x12'\n" +
+	"\x0fsupported_level\x18\f \x01(\rR\x0esupportedLevel\"'\n" +
 	"\tPlacement\x12\x1a\n" +
 	"\breplicas\x18\x01 \x03(\rR\breplicas\" \n" +
 	"\x04Mark\x12\x18\n" +
-	"\aversion\x18\x01 \x01(\x04R\aversion\"\xf3\x01\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\"\x89\x02\n" +
 	"\x04View\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x16\n" +
 	"\x06shards\x18\x03 \x01(\rR\x06shards\x124\n" +
 	"\amembers\x18\x04 \x03(\v2\x1a.rookery.control.v1.MemberR\amembers\x125\n" +
 	"\x06groups\x18\x05 \x03(\v2\x1d.rookery.control.v1.PlacementR\x06groups\x122\n" +
-	"\x04keys\x18\x06 \x03(\v2\x1e.rookery.control.v1.SigningKeyR\x04keys\"\xd4\x01\n" +
+	"\x04keys\x18\x06 \x03(\v2\x1e.rookery.control.v1.SigningKeyR\x04keys\x12\x14\n" +
+	"\x05level\x18\a \x01(\rR\x05level\"\xd4\x01\n" +
 	"\x04Word\x12+\n" +
 	"\x03ask\x18\x01 \x01(\v2\x17.rookery.control.v1.AskH\x00R\x03ask\x124\n" +
 	"\x06answer\x18\x02 \x01(\v2\x1a.rookery.control.v1.AnswerH\x00R\x06answer\x12.\n" +
@@ -1534,7 +1723,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x05pulse\x18\x04 \x01(\v2\x19.rookery.control.v1.PulseH\x00R\x05pulseB\x06\n" +
 	"\x04body\"!\n" +
 	"\x05Pulse\x12\x18\n" +
-	"\aversion\x18\x01 \x01(\x04R\aversion\"\x8c\x04\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\"\xf4\x04\n" +
 	"\x03Ask\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x122\n" +
 	"\x05admit\x18\x02 \x01(\v2\x1a.rookery.control.v1.MemberH\x00R\x05admit\x123\n" +
@@ -1547,8 +1736,16 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x05check\x18\t \x01(\v2\x1e.rookery.control.v1.RedemptionH\x00R\x05check\x125\n" +
 	"\x06rotate\x18\n" +
 	" \x01(\v2\x1b.rookery.control.v1.NothingH\x00R\x06rotate\x125\n" +
-	"\x06report\x18\v \x01(\v2\x1b.rookery.control.v1.NothingH\x00R\x06reportB\x06\n" +
-	"\x04body\"\t\n" +
+	"\x06report\x18\v \x01(\v2\x1b.rookery.control.v1.NothingH\x00R\x06report\x12#\n" +
+	"\frecord_level\x18\f \x01(\rH\x00R\vrecordLevel\x12A\n" +
+	"\vraise_level\x18\r \x01(\v2\x1e.rookery.control.v1.RaiseLevelH\x00R\n" +
+	"raiseLevelB\x06\n" +
+	"\x04body\"Q\n" +
+	"\n" +
+	"RaiseLevel\x12\x14\n" +
+	"\x05level\x18\x01 \x01(\rR\x05level\x12\x14\n" +
+	"\x05nodes\x18\x02 \x03(\tR\x05nodes\x12\x17\n" +
+	"\adry_run\x18\x03 \x01(\bR\x06dryRun\"\t\n" +
 	"\aNothing\"\x1f\n" +
 	"\tNewInvite\x12\x12\n" +
 	"\x04life\x18\x01 \x01(\x04R\x04life\"4\n" +
@@ -1565,10 +1762,14 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x04view\x18\x06 \x01(\v2\x18.rookery.control.v1.ViewR\x04view\x12\x16\n" +
 	"\x06invite\x18\a \x01(\tR\x06invite\x12\x18\n" +
 	"\aexpires\x18\b \x01(\x04R\aexpires\x122\n" +
-	"\x06report\x18\t \x01(\v2\x1a.rookery.control.v1.ReportR\x06report\"O\n" +
+	"\x06report\x18\t \x01(\v2\x1a.rookery.control.v1.ReportR\x06report\"\x83\x01\n" +
 	"\x06Report\x12/\n" +
 	"\x05leads\x18\x01 \x03(\v2\x19.rookery.control.v1.GroupR\x05leads\x12\x14\n" +
-	"\x05holds\x18\x02 \x03(\rR\x05holds\"\x96\x01\n" +
+	"\x05holds\x18\x02 \x03(\rR\x05holds\x122\n" +
+	"\x06levels\x18\x03 \x01(\v2\x1a.rookery.control.v1.LevelsR\x06levels\"B\n" +
+	"\x06Levels\x12\x1c\n" +
+	"\tsupported\x18\x01 \x01(\rR\tsupported\x12\x1a\n" +
+	"\brecorded\x18\x02 \x01(\rR\brecorded\"\x96\x01\n" +
 	"\x05Group\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\rR\x05group\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x16\n" +
@@ -1608,7 +1809,7 @@ func file_rookery_control_v1_control_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_control_v1_control_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_rookery_control_v1_control_proto_goTypes = []any{
 	(MemberState)(0),   // 0: rookery.control.v1.MemberState
 	(Outcome)(0),       // 1: rookery.control.v1.Outcome
@@ -1622,13 +1823,15 @@ var file_rookery_control_v1_control_proto_goTypes = []any{
 	(*Word)(nil),       // 9: rookery.control.v1.Word
 	(*Pulse)(nil),      // 10: rookery.control.v1.Pulse
 	(*Ask)(nil),        // 11: rookery.control.v1.Ask
-	(*Nothing)(nil),    // 12: rookery.control.v1.Nothing
-	(*NewInvite)(nil),  // 13: rookery.control.v1.NewInvite
-	(*Redemption)(nil), // 14: rookery.control.v1.Redemption
-	(*Answer)(nil),     // 15: rookery.control.v1.Answer
-	(*Report)(nil),     // 16: rookery.control.v1.Report
-	(*Group)(nil),      // 17: rookery.control.v1.Group
-	(*Replica)(nil),    // 18: rookery.control.v1.Replica
+	(*RaiseLevel)(nil), // 12: rookery.control.v1.RaiseLevel
+	(*Nothing)(nil),    // 13: rookery.control.v1.Nothing
+	(*NewInvite)(nil),  // 14: rookery.control.v1.NewInvite
+	(*Redemption)(nil), // 15: rookery.control.v1.Redemption
+	(*Answer)(nil),     // 16: rookery.control.v1.Answer
+	(*Report)(nil),     // 17: rookery.control.v1.Report
+	(*Levels)(nil),     // 18: rookery.control.v1.Levels
+	(*Group)(nil),      // 19: rookery.control.v1.Group
+	(*Replica)(nil),    // 20: rookery.control.v1.Replica
 }
 var file_rookery_control_v1_control_proto_depIdxs = []int32{
 	0,  // 0: rookery.control.v1.Member.state:type_name -> rookery.control.v1.MemberState
@@ -1636,27 +1839,29 @@ var file_rookery_control_v1_control_proto_depIdxs = []int32{
 	6,  // 2: rookery.control.v1.View.groups:type_name -> rookery.control.v1.Placement
 	3,  // 3: rookery.control.v1.View.keys:type_name -> rookery.control.v1.SigningKey
 	11, // 4: rookery.control.v1.Word.ask:type_name -> rookery.control.v1.Ask
-	15, // 5: rookery.control.v1.Word.answer:type_name -> rookery.control.v1.Answer
+	16, // 5: rookery.control.v1.Word.answer:type_name -> rookery.control.v1.Answer
 	8,  // 6: rookery.control.v1.Word.view:type_name -> rookery.control.v1.View
 	10, // 7: rookery.control.v1.Word.pulse:type_name -> rookery.control.v1.Pulse
 	5,  // 8: rookery.control.v1.Ask.admit:type_name -> rookery.control.v1.Member
-	12, // 9: rookery.control.v1.Ask.ready:type_name -> rookery.control.v1.Nothing
-	12, // 10: rookery.control.v1.Ask.view:type_name -> rookery.control.v1.Nothing
-	13, // 11: rookery.control.v1.Ask.invite:type_name -> rookery.control.v1.NewInvite
-	14, // 12: rookery.control.v1.Ask.redeem:type_name -> rookery.control.v1.Redemption
-	14, // 13: rookery.control.v1.Ask.check:type_name -> rookery.control.v1.Redemption
-	12, // 14: rookery.control.v1.Ask.rotate:type_name -> rookery.control.v1.Nothing
-	12, // 15: rookery.control.v1.Ask.report:type_name -> rookery.control.v1.Nothing
-	1,  // 16: rookery.control.v1.Answer.outcome:type_name -> rookery.control.v1.Outcome
-	8,  // 17: rookery.control.v1.Answer.view:type_name -> rookery.control.v1.View
-	16, // 18: rookery.control.v1.Answer.report:type_name -> rookery.control.v1.Report
-	17, // 19: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.Group
-	18, // 20: rookery.control.v1.Group.replicas:type_name -> rookery.control.v1.Replica
-	21, // [21:21] is the sub-list for method output_type
-	21, // [21:21] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	13, // 9: rookery.control.v1.Ask.ready:type_name -> rookery.control.v1.Nothing
+	13, // 10: rookery.control.v1.Ask.view:type_name -> rookery.control.v1.Nothing
+	14, // 11: rookery.control.v1.Ask.invite:type_name -> rookery.control.v1.NewInvite
+	15, // 12: rookery.control.v1.Ask.redeem:type_name -> rookery.control.v1.Redemption
+	15, // 13: rookery.control.v1.Ask.check:type_name -> rookery.control.v1.Redemption
+	13, // 14: rookery.control.v1.Ask.rotate:type_name -> rookery.control.v1.Nothing
+	13, // 15: rookery.control.v1.Ask.report:type_name -> rookery.control.v1.Nothing
+	12, // 16: rookery.control.v1.Ask.raise_level:type_name -> rookery.control.v1.RaiseLevel
+	1,  // 17: rookery.control.v1.Answer.outcome:type_name -> rookery.control.v1.Outcome
+	8,  // 18: rookery.control.v1.Answer.view:type_name -> rookery.control.v1.View
+	17, // 19: rookery.control.v1.Answer.report:type_name -> rookery.control.v1.Report
+	19, // 20: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.Group
+	18, // 21: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
+	20, // 22: rookery.control.v1.Group.replicas:type_name -> rookery.control.v1.Replica
+	23, // [23:23] is the sub-list for method output_type
+	23, // [23:23] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_rookery_control_v1_control_proto_init() }
@@ -1681,6 +1886,8 @@ func file_rookery_control_v1_control_proto_init() {
 		(*Ask_Check)(nil),
 		(*Ask_Rotate)(nil),
 		(*Ask_Report)(nil),
+		(*Ask_RecordLevel)(nil),
+		(*Ask_RaiseLevel)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -1688,7 +1895,7 @@ func file_rookery_control_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_control_v1_control_proto_rawDesc), len(file_rookery_control_v1_control_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   17,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -101,9 +101,11 @@ type Greeting struct {
 	// series of frames, within the incarnation: a higher one begins again at 1.
 	Series uint64 `protobuf:"varint,6,opt,name=series,proto3" json:"series,omitempty"`
 	// heartbeat is how often the caller wants a sign of life, milliseconds.
-	Heartbeat     uint32 `protobuf:"varint,7,opt,name=heartbeat,proto3" json:"heartbeat,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Heartbeat uint32 `protobuf:"varint,7,opt,name=heartbeat,proto3" json:"heartbeat,omitempty"`
+	// supported_level is the highest feature level of the caller's binary.
+	SupportedLevel uint32 `protobuf:"varint,8,opt,name=supported_level,json=supportedLevel,proto3" json:"supported_level,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Greeting) Reset() {
@@ -181,6 +183,13 @@ func (x *Greeting) GetSeries() uint64 {
 func (x *Greeting) GetHeartbeat() uint32 {
 	if x != nil {
 		return x.Heartbeat
+	}
+	return 0
+}
+
+func (x *Greeting) GetSupportedLevel() uint32 {
+	if x != nil {
+		return x.SupportedLevel
 	}
 	return 0
 }
@@ -300,9 +309,11 @@ type Welcome struct {
 	// memory of the caller, within the incarnation: higher after it was forgotten.
 	Memory uint64 `protobuf:"varint,3,opt,name=memory,proto3" json:"memory,omitempty"`
 	// received is the last frame it has of the caller's series.
-	Received      uint64 `protobuf:"varint,2,opt,name=received,proto3" json:"received,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Received uint64 `protobuf:"varint,2,opt,name=received,proto3" json:"received,omitempty"`
+	// supported_level is the highest feature level of the called node's binary.
+	SupportedLevel uint32 `protobuf:"varint,4,opt,name=supported_level,json=supportedLevel,proto3" json:"supported_level,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Welcome) Reset() {
@@ -356,6 +367,13 @@ func (x *Welcome) GetReceived() uint64 {
 	return 0
 }
 
+func (x *Welcome) GetSupportedLevel() uint32 {
+	if x != nil {
+		return x.SupportedLevel
+	}
+	return 0
+}
+
 var File_rookery_peer_v1_peer_proto protoreflect.FileDescriptor
 
 const file_rookery_peer_v1_peer_proto_rawDesc = "" +
@@ -364,7 +382,7 @@ const file_rookery_peer_v1_peer_proto_rawDesc = "" +
 	"\x02Up\x125\n" +
 	"\bgreeting\x18\x01 \x01(\v2\x19.rookery.peer.v1.GreetingR\bgreeting\x12.\n" +
 	"\x06frames\x18\x02 \x03(\v2\x16.rookery.peer.v1.FrameR\x06frames\x12\x14\n" +
-	"\x05loose\x18\x03 \x03(\fR\x05loose\"\xba\x01\n" +
+	"\x05loose\x18\x03 \x03(\fR\x05loose\"\xe3\x01\n" +
 	"\bGreeting\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x12\n" +
@@ -372,17 +390,19 @@ const file_rookery_peer_v1_peer_proto_rawDesc = "" +
 	"\x02to\x18\x04 \x01(\tR\x02to\x12 \n" +
 	"\vincarnation\x18\x05 \x01(\x04R\vincarnation\x12\x16\n" +
 	"\x06series\x18\x06 \x01(\x04R\x06series\x12\x1c\n" +
-	"\theartbeat\x18\a \x01(\rR\theartbeat\"3\n" +
+	"\theartbeat\x18\a \x01(\rR\theartbeat\x12'\n" +
+	"\x0fsupported_level\x18\b \x01(\rR\x0esupportedLevel\"3\n" +
 	"\x05Frame\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04body\x18\x02 \x01(\fR\x04body\"V\n" +
 	"\x04Down\x122\n" +
 	"\awelcome\x18\x01 \x01(\v2\x18.rookery.peer.v1.WelcomeR\awelcome\x12\x1a\n" +
-	"\breceived\x18\x02 \x01(\x04R\breceived\"_\n" +
+	"\breceived\x18\x02 \x01(\x04R\breceived\"\x88\x01\n" +
 	"\aWelcome\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x16\n" +
 	"\x06memory\x18\x03 \x01(\x04R\x06memory\x12\x1a\n" +
-	"\breceived\x18\x02 \x01(\x04R\breceivedB<Z:github.com/rookery-im/rookery/proto/rookery/peer/v1;peerpbb\x06proto3"
+	"\breceived\x18\x02 \x01(\x04R\breceived\x12'\n" +
+	"\x0fsupported_level\x18\x04 \x01(\rR\x0esupportedLevelB<Z:github.com/rookery-im/rookery/proto/rookery/peer/v1;peerpbb\x06proto3"
 
 var (
 	file_rookery_peer_v1_peer_proto_rawDescOnce sync.Once
