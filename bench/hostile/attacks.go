@@ -17,12 +17,12 @@ const (
 func Attacks() []Attack {
 	long := strings.Repeat("x-y: z\r\n", limits.Name)
 	return []Attack{
-		{"half-open", "limits.Porch and limits.HandshakeTimeout", halfOpen(manyAddresses)},
-		{"half-open-one-address", "limits.Porch and limits.HandshakeTimeout", halfOpen(oneAddress)},
-		{"slow-request-line", "limits.Porch and limits.HandshakeTimeout", slowHTTP(requestLine, long)},
-		{"slow-headers", "limits.Porch and limits.HandshakeTimeout", slowHTTP(headers, long)},
-		{"slow-body", "limits.Lobby and ReadTimeout; places are taken with the body read", slowHTTP(bodyBegins, long)},
-		{"keep-alive", "limits.Lobby", keepAlive},
+		{"half-open", "limits.AcceptQueue and limits.HandshakeTimeout", halfOpen(manyAddresses)},
+		{"half-open-one-address", "limits.AcceptQueue and limits.HandshakeTimeout", halfOpen(oneAddress)},
+		{"slow-request-line", "limits.AcceptQueue and limits.HandshakeTimeout", slowHTTP(requestLine, long)},
+		{"slow-headers", "limits.AcceptQueue and limits.HandshakeTimeout", slowHTTP(headers, long)},
+		{"slow-body", "limits.PendingHTTP and ReadTimeout; places are taken with the body read", slowHTTP(bodyBegins, long)},
+		{"keep-alive", "limits.PendingHTTP", keepAlive},
 		{"no-hello", "limits.HelloTimeout and limits.Unauthenticated", noHello},
 		{"slow-frame", "limits.HelloTimeout", slowFrame},
 		{"slow-payload-stranger", "limits.Greeting", slowPayload(nobody)},

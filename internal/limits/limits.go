@@ -106,27 +106,27 @@ const (
 
 // Sockets. The bounds of what waits to be written hold for one connection.
 const (
-	PendingLow      = 64 << 10  // below it, a connection that was above PendingHigh goes on
-	PendingHigh     = 256 << 10 // above it, a connection is not read, and is cut after SlowConsumer in which it takes less than 16 KiB
-	PendingMax      = 2 << 20   // at it, a connection is cut at once
-	Unfinished      = 64 << 20  // beginnings of messages, all connections together; the oldest lose
-	Unread          = 256 << 20 // what waits to be written, all connections together; the longest waiting lose
-	EchoMessage     = 16 << 20  // one message to the echo endpoint
-	LoopInbox       = 8192      // calls that wait for the loop
-	Unauthenticated = 1024      // connections of one address that have not said hello
-	Porch           = 32768     // connections that have not said a whole request head, or wait for their turn; the oldest of the first kind lose
-	PorchBytes      = 4 << 10   // of a head that are waited for there; the rest in the lobby
-	PorchUnread     = 128 << 20 // what the kernel holds beyond PorchBytes, of all who wait there; those lose who add to it
-	Lobby           = 2048      // HTTP connections that are not being served; the oldest lose
-	LobbyPerAddress = 1024      // the same of one address
-	Bodies          = 64 << 20  // bytes of bodies, read or being read, of all requests together; the oldest lose
-	Handshakes      = 256       // opening handshakes of one address at once
-	Fruitless       = 256       // connections of one address that came to nothing, before it has to wait; 8 a second are forgiven; one that broke the protocol counts as four, a refused request as a sixteenth
-	Newcomers       = 200       // connections served a second while people talk; a quarter more of networks from which nobody waits
-	Talk            = 40        // messages a second that are called so, of those who have been here for a while
-	Regrets         = 65_536    // addresses of which those are counted
-	HeldRefusals    = 512       // handshakes whose refusal is held back, and requests that are, see FruitlessWait
-	Arrivals        = 1 << 20   // devices of which it is known when they connected; the oldest lose their count
+	PendingLow            = 64 << 10  // below it, a connection that was above PendingHigh goes on
+	PendingHigh           = 256 << 10 // above it, a connection is not read, and is cut after SlowConsumer in which it takes less than 16 KiB
+	PendingMax            = 2 << 20   // at it, a connection is cut at once
+	Unfinished            = 64 << 20  // beginnings of messages, all connections together; the oldest lose
+	Unread                = 256 << 20 // what waits to be written, all connections together; the longest waiting lose
+	EchoMessage           = 16 << 20  // one message to the echo endpoint
+	LoopInbox             = 8192      // calls that wait for the loop
+	Unauthenticated       = 1024      // connections of one address that have not said hello
+	AcceptQueue           = 32768     // connections that wait for a complete request head or for their turn; the oldest incomplete ones are evicted
+	AcceptHead            = 4 << 10   // bytes of a request head that the accept queue waits for
+	AcceptUnread          = 128 << 20 // unread bytes beyond AcceptHead, all queued connections together; one that adds to it is closed
+	PendingHTTP           = 2048      // HTTP connections that are not being served; the oldest are evicted
+	PendingHTTPPerAddress = 1024      // the same for one address
+	Bodies                = 64 << 20  // bytes of bodies, read or being read, of all requests together; the oldest lose
+	Handshakes            = 256       // opening handshakes of one address at once
+	FailedAttempts        = 256       // failure score that throttles an address; it decays by 8 a second; a failed connection adds 1, a protocol violation 4, a refused request 1/16
+	AcceptRate            = 200       // new connections a second under load; a quarter more for subnets with no queue
+	LoadedRate            = 40        // messages a second from established sessions that count as load
+	PenalizedAddresses    = 65_536    // addresses whose failure score is remembered
+	Tarpitted             = 512       // handshakes and requests that are being delayed, see TarpitDelay
+	Arrivals              = 1 << 20   // devices of which it is known when they connected; the oldest lose their count
 )
 
 // Ids of connections. One is 2 bits of kind, 16 of the node's number, these of
@@ -148,7 +148,7 @@ const (
 	ReadsKeptFor     = 15 * time.Second // by a session, to say them again elsewhere; longer than it lives without a leader
 	TurnedAwayMin    = time.Second      // from a refused hello to the end of its connection
 	TurnedAwayMax    = 5 * time.Second  // below HelloTimeout
-	FruitlessWait    = time.Second      // for which one is held back
+	TarpitDelay      = time.Second      // for each request from a throttled address
 	HeartbeatMin     = 10 * time.Second
 	HeartbeatDefault = 30 * time.Second
 	HeartbeatMax     = 10 * time.Minute

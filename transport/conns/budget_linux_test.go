@@ -120,7 +120,7 @@ func newRig(t testing.TB, connections int, h *answering) *rig {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.total.Add(1)
+		c.Gate.ForceSlot()
 		id, err := c.loop.Attach(fds[0])
 		if err != nil {
 			t.Fatal(err)

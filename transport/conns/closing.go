@@ -97,8 +97,8 @@ func (c *Conns) becomeClosing(id ID, r *record, f farewell) {
 	if f.rude() {
 		r.flags &^= isKnown // what else it had to say is read as a stranger's
 	}
-	c.guests.leave(r.guest, f.regret())
-	r.guest = 0
+	c.Gate.Settle(r.ticket, f.regret())
+	r.ticket = 0
 	c.counts.open--
 	c.metrics.countClosed(f)
 	if r.partial != never || f.broken() {
@@ -148,7 +148,7 @@ func (c *Conns) forget(id ID, r *record, code uint16, err error) {
 	*r = record{}
 	s, i := c.side(id)
 	*s.due.At(i) = never
-	c.total.Add(-1)
+	c.Gate.ReleaseSlot()
 }
 
 // Authenticated lifts the limits on what an address may have open without
@@ -156,14 +156,10 @@ func (c *Conns) forget(id ID, r *record, code uint16, err error) {
 func (c *Conns) Authenticated(id ID) {
 	if r := c.findOpen(id); r != nil {
 		r.flags |= isKnown
-		c.guests.known(r.guest)
-		r.guest = 0
+		c.Gate.Settle(r.ticket, 0)
+		r.ticket = 0
 	}
 }
-
-// Returned says that a device has come back that did not come a moment before: for
-// each some more are let in while people talk.
-func (c *Conns) Returned() { c.door.earn() }
 
 // SetTag keeps a number of the caller's with the connection; it begins as 0.
 func (c *Conns) SetTag(id ID, tag uint64) {

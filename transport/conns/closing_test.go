@@ -1,7 +1,10 @@
 package conns
 
 import (
+	"context"
 	"errors"
+	"net/http"
+	"net/http/httptest"
 	"sync"
 	"testing"
 	"time"
@@ -85,7 +88,7 @@ func TestStrangersAreReadLessAfterTheEnd(t *testing.T) {
 func TestBrokenProtocolIsRegrettedMore(t *testing.T) {
 	for name, c := range map[string]struct {
 		end  func(n *node, c *client, id ID)
-		want float64
+		want int
 	}{
 		"gone":          {func(_ *node, c *client, _ ID) { _ = c.conn.Close() }, 1},
 		"half a hello":  {func(_ *node, c *client, _ ID) { c.raw(frame(ws.Text, text(100))[:50]); _ = c.conn.Close() }, 1},
@@ -93,15 +96,24 @@ func TestBrokenProtocolIsRegrettedMore(t *testing.T) {
 		"no frame":      {func(_ *node, c *client, _ ID) { c.raw([]byte{0xff, 0xff}) }, brokenRegret},
 		"no such hello": {func(n *node, _ *client, id ID) { n.on(func() { n.conns.Close(id, ws.CloseMalformed, "") }) }, brokenRegret},
 	} {
-		n := start(t, Config{}, &scribe{})
-		client, id := n.open()
-		c.end(n, client, id)
-		n.next("closed")
-		n.conns.guests.mu.Lock()
-		if got := n.conns.guests.entries[0].fruitless; got != c.want {
-			t.Errorf("%s counts as %g, not %g", name, got, c.want)
+		// The address is throttled at a limit of the expected score, and not at one more.
+		for limit, throttled := range map[int]bool{c.want: true, c.want + 1: false} {
+			n := start(t, Config{FailedAttempts: limit}, &scribe{})
+			client, id := n.open()
+			c.end(n, client, id)
+			n.next("closed")
+			ctx, cancel := context.WithCancel(t.Context())
+			cancel() // skips the tarpit's delay
+			r := httptest.NewRequestWithContext(ctx, http.MethodGet, Path, nil)
+			r.RemoteAddr = client.conn.LocalAddr().String()
+			ticket, ok := n.conns.Gate.Admit(httptest.NewRecorder(), r)
+			if ok {
+				n.conns.Gate.Abort(ticket, 0)
+			}
+			if ok == throttled {
+				t.Errorf("%s: admitted %v at a limit of %d", name, ok, limit)
+			}
 		}
-		n.conns.guests.mu.Unlock()
 	}
 }
 

@@ -45,8 +45,8 @@ type Config struct {
 	Conns           int // in all; 0: no bound of our own
 	Unauthenticated int // of one address (of one /64 in IPv6)
 	Handshakes      int // of one address, at once
-	Fruitless       int // of one address, that came to nothing within half a minute; a refused request is a sixteenth
-	Newcomers       int // a second, while people talk
+	FailedAttempts  int // of one address, that came to nothing within half a minute; a refused request is a sixteenth
+	AcceptRate      int // a second, while people talk
 	Inbox           int // calls posted and not yet run
 
 	// How.
@@ -55,6 +55,11 @@ type Config struct {
 	Clock   func() time.Time
 	Log     *slog.Logger
 	Metrics *Metrics
+
+	// Deprecated: use FailedAttempts.
+	Fruitless int
+	// Deprecated: use AcceptRate.
+	Newcomers int
 }
 
 // DefaultConfig has every default that is a number, for who shows or changes it.
@@ -78,8 +83,8 @@ func (c Config) withDefaults() Config {
 		{&c.PendingMax, limits.PendingMax},
 		{&c.Unauthenticated, limits.Unauthenticated},
 		{&c.Handshakes, limits.Handshakes},
-		{&c.Fruitless, limits.Fruitless},
-		{&c.Newcomers, limits.Newcomers},
+		{&c.FailedAttempts, limits.FailedAttempts},
+		{&c.AcceptRate, limits.AcceptRate},
 		{&c.Inbox, limits.LoopInbox},
 	}
 	for _, d := range ints {
@@ -87,6 +92,7 @@ func (c Config) withDefaults() Config {
 			*d.field = d.value
 		}
 	}
+	c.applyDeprecated()
 	if c.Greeting == 0 {
 		c.Greeting = min(limits.Greeting, c.Message)
 	}
@@ -137,8 +143,8 @@ func (c Config) Validate() error {
 	fault(c.Conns < 0, "Conns is %d", c.Conns)
 	fault(c.Unauthenticated < 1, "Unauthenticated is %d", c.Unauthenticated)
 	fault(c.Handshakes < 1, "Handshakes is %d", c.Handshakes)
-	fault(c.Fruitless < 1, "Fruitless is %d", c.Fruitless)
-	fault(c.Newcomers < 1, "Newcomers is %d", c.Newcomers)
+	fault(c.FailedAttempts < 1, "FailedAttempts is %d", c.FailedAttempts)
+	fault(c.AcceptRate < 1, "AcceptRate is %d", c.AcceptRate)
 	fault(c.Inbox < 1, "Inbox is %d", c.Inbox)
 	for _, t := range []struct {
 		name  string

@@ -7,10 +7,9 @@ import (
 	"log/slog"
 	"math"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/transport/admission"
 	"github.com/rookery-im/rookery/transport/poll"
 	"github.com/rookery-im/rookery/transport/ws"
 )
@@ -18,16 +17,14 @@ import (
 // Conns is every connection of a loop.
 type Conns struct {
 	// Immutable.
-	cfg     Config
-	log     *slog.Logger
-	metrics *Metrics
-	handler Handler
-	start   time.Time
-	loop    *poll.Loop
-	wires   *wires
-	guests  *guests
-	lobby   *lobby
-	door    *door
+	*admission.Gate // limits on new connections and requests
+	cfg             Config
+	log             *slog.Logger
+	metrics         *Metrics
+	handler         Handler
+	start           time.Time
+	loop            *poll.Loop
+	wires           *wires
 
 	// Owned by the loop's goroutine.
 	now         tick // of this round
@@ -51,13 +48,9 @@ type Conns struct {
 	counts      counts
 
 	// Shared.
-	inbox     chan func()
-	posting   sync.RWMutex // held to read by those who post, so that none comes after the end
-	stopped   bool         // guarded by posting
-	total     atomic.Int64 // connections, handshakes included
-	refusing  atomic.Bool  // StopAccepting was called
-	heldBack  atomic.Int64 // refusals, see holdBack
-	listeners listeners
+	inbox   chan func()
+	posting sync.RWMutex // held to read by those who post, so that none comes after the end
+	stopped bool         // guarded by posting
 }
 
 type closedEvent struct {
@@ -82,13 +75,12 @@ func New(cfg Config, h Handler) (*Conns, error) {
 		inbox:   make(chan func(), cfg.Inbox),
 		queued:  map[ID]uint64{},
 		slow:    map[ID]int{},
-		lobby:   newLobby(limits.Lobby, limits.LobbyPerAddress, limits.Bodies, cfg.Metrics.drops.WithLabelValues(dropLobby)),
-		guests:  newGuests(cfg),
-		door:    newDoor(cfg),
 	}
-	if cfg.Conns > 0 {
-		c.lobby.room = func() int { return cfg.Conns - c.Len() }
-	}
+	c.Gate = admission.New(admission.Config{
+		MaxConns: cfg.Conns, Unauthenticated: cfg.Unauthenticated, Handshakes: cfg.Handshakes,
+		FailedAttempts: cfg.FailedAttempts, AcceptRate: cfg.AcceptRate, Proxies: cfg.Proxies, IsHandshake: c.isHandshake,
+		Clock: cfg.Clock, Log: cfg.Log, Drops: cfg.Metrics.drops, AcceptErrors: cfg.Metrics.acceptFail,
+	})
 	loop, err := poll.New(cfg.Poll, carried{c})
 	if err != nil {
 		return nil, fmt.Errorf("conns: %w", err)
@@ -139,7 +131,7 @@ func (c *Conns) Poll(timeout time.Duration) error {
 	c.tell(now)
 	c.wires.round()
 	c.runInbox(now)
-	c.door.talk.judge(c.now)
+	c.Gate.CountMessages(now, c.counts.established)
 	c.sweep(now)
 	c.tellClosed(closedTime)
 	c.countRound()
@@ -217,15 +209,12 @@ func (c *Conns) Post(f func()) bool {
 
 // Len is the number of connections, including handshakes and those that are
 // only waiting for their close frame to be taken. Any goroutine may call it.
-func (c *Conns) Len() int { return int(c.total.Load()) }
+func (c *Conns) Len() int { return c.Gate.Slots() }
 
 // StopAccepting closes the listeners and refuses further handshakes with 503.
 // Any goroutine may call it. To drain: StopAccepting, then CloseSome until it
 // returns 0, then Poll and Flush until Len is 0 or patience ends, then Stop.
-func (c *Conns) StopAccepting() error {
-	c.refusing.Store(true)
-	return c.listeners.close()
-}
+func (c *Conns) StopAccepting() error { return c.Gate.StopAccepting() }
 
 // CloseSome closes up to n open connections, the echo endpoint's included, and
 // returns how many are still open.

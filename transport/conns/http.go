@@ -1,15 +1,12 @@
 package conns
 
 import (
-	"context"
 	"net"
 	"net/http"
-	"net/netip"
 	"syscall"
-	"time"
 
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/transport/admission"
 	"github.com/rookery-im/rookery/transport/poll"
 	"github.com/rookery-im/rookery/transport/ws"
 )
@@ -24,7 +21,7 @@ const (
 type newcomer struct {
 	info     Info
 	leftover []byte
-	guest    uint32
+	ticket   admission.Ticket
 	flags    recordFlags
 }
 
@@ -50,107 +47,62 @@ func (c *Conns) Echo(w http.ResponseWriter, r *http.Request) {
 	c.receive(w, r, isEcho)
 }
 
+// isHandshake reports whether a request will reach receive. It must match the method and
+// the path as written exactly, or other requests could bypass the tarpit.
+func (c *Conns) isHandshake(r *http.Request) bool {
+	path := r.URL.EscapedPath()
+	return (r.Method == http.MethodGet || r.Method == http.MethodHead) && (path == Path || path == EchoPath && c.cfg.Echo)
+}
+
 func (c *Conns) receive(w http.ResponseWriter, r *http.Request, flags recordFlags) {
-	if c.refusing.Load() {
-		c.refuse(w, fault.Unavailable, dropDraining, "the node is going away")
+	ticket, ok := c.Gate.Admit(w, r)
+	if !ok {
 		return
 	}
-	if n := c.total.Add(1); c.cfg.Conns > 0 && n > int64(c.cfg.Conns) {
-		c.total.Add(-1)
-		c.refuse(w, fault.Unavailable, dropFull, "the node has as many connections as it may")
-		return
-	}
-	n := newcomer{info: Info{Remote: remote(r)}, flags: flags}
-	var v verdict
-	if n.guest, v = c.guests.arrive(n.info.Remote.Addr()); v != welcome {
-		c.total.Add(-1)
-		if v == tooMany {
-			c.refuse(w, fault.RateLimited, dropAddress, "too many connections from this address that have not said hello")
-			return
-		}
-		c.holdBack(r.Context())
-		c.refuse(w, fault.RateLimited, dropFruitless, "too many connections from this address that came to nothing; back off")
-		return
-	}
+	n := newcomer{info: Info{Remote: admission.RemoteAddr(r)}, ticket: ticket, flags: flags}
 	hs, err := ws.Upgrade(w, r, c.cfg.Handshake)
 	if err != nil {
 		c.metrics.drops.WithLabelValues(dropHandshake).Inc()
-		c.log.Debug("opening handshake", "remote", n.info.Remote, "err", err)
-		c.guests.fail(n.guest)
-		c.total.Add(-1)
+		c.log.Debug("WebSocket handshake failed", "remote", n.info.Remote, "err", err)
+		c.Gate.Abort(ticket, 1)
 		return
 	}
 	n.info.Subprotocol, n.info.Token, n.leftover = hs.Subprotocol, hs.Token, hs.Leftover
 	c.hand(hs.Conn, n)
 }
 
-// holdBack keeps who does not care about refusals from asking for the next at
-// once. Those held back are few: past that number it is false, and nobody was.
-func (c *Conns) holdBack(ctx context.Context) bool {
-	defer c.heldBack.Add(-1)
-	if c.heldBack.Add(1) > limits.HeldRefusals {
-		return false
-	}
-	timer := time.NewTimer(limits.FruitlessWait)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
-	return true
-}
-
-func (c *Conns) refuse(w http.ResponseWriter, code fault.Code, reason, detail string) {
-	c.metrics.drops.WithLabelValues(reason).Inc()
-	ws.Refuse(w, 0, code, detail)
-}
-
-func (c *Conns) turnAway(n newcomer) {
-	c.guests.turnAway(n.guest)
-	c.total.Add(-1)
-}
-
-func remote(r *http.Request) netip.AddrPort {
-	a, err := netip.ParseAddrPort(r.RemoteAddr)
-	if err != nil { // a Unix socket has none
-		return netip.AddrPort{}
-	}
-	return netip.AddrPortFrom(a.Addr().Unmap(), a.Port())
-}
-
 // hand gives the connection to the loop. What has a descriptor goes by epoll;
 // TLS has its state in Go.
 func (c *Conns) hand(conn net.Conn, n newcomer) {
-	lastWords := ws.AppendClose(nil, ws.CloseTryLater, "overloaded")
+	overloaded := ws.AppendClose(nil, ws.CloseTryLater, "overloaded")
 	if _, bare := conn.(syscall.Conn); !bare || c.cfg.Portable || !poll.Supported {
-		if !c.Post(func() { c.enterByWire(conn, n) }) {
-			_, _ = conn.Write(lastWords)
-			_ = conn.Close()
-			c.turnAway(n)
+		if c.Post(func() { c.enterByWire(conn, n) }) {
+			return
+		}
+	} else if fd, err := poll.Detach(conn); err != nil {
+		c.noDescriptor(err)
+	} else {
+		if !c.Post(func() { c.enterByLoop(fd, n) }) {
+			poll.LastWords(fd, overloaded)
+			c.Gate.Abort(n.ticket, 0)
 		}
 		return
 	}
-	fd, err := poll.Detach(conn)
-	if err != nil {
-		c.metrics.drops.WithLabelValues(dropNoDescriptor).Inc()
-		c.log.Warn("connection refused", "err", err)
-		_, _ = conn.Write(lastWords)
-		_ = conn.Close()
-		c.turnAway(n)
-		return
-	}
-	if !c.Post(func() { c.enterByLoop(fd, n) }) {
-		poll.LastWords(fd, lastWords)
-		c.turnAway(n)
-	}
+	_, _ = conn.Write(overloaded)
+	_ = conn.Close()
+	c.Gate.Abort(n.ticket, 0)
+}
+
+func (c *Conns) noDescriptor(err error) {
+	c.metrics.drops.WithLabelValues(dropNoDescriptor).Inc()
+	c.log.Warn("cannot add a connection to the event loop; closing it", "err", err)
 }
 
 func (c *Conns) enterByLoop(fd int, n newcomer) {
 	id, err := c.loop.Attach(fd)
 	if err != nil {
-		c.metrics.drops.WithLabelValues(dropNoDescriptor).Inc()
-		c.log.Warn("connection refused", "err", err)
-		c.turnAway(n)
+		c.noDescriptor(err)
+		c.Gate.Abort(n.ticket, 0)
 		return
 	}
 	c.enter(id, n)
@@ -160,7 +112,7 @@ func (c *Conns) enterByWire(conn net.Conn, n newcomer) {
 	id, ok := c.wires.attach(conn)
 	if !ok {
 		_ = conn.Close()
-		c.turnAway(n)
+		c.Gate.Abort(n.ticket, 0)
 		return
 	}
 	c.enter(id, n)
@@ -179,20 +131,20 @@ func (c *Conns) enter(id ID, n newcomer) {
 		seen:       c.now,
 		pinged:     c.now,
 		heartbeat:  ticks(c.cfg.Heartbeat),
-		guest:      n.guest,
+		ticket:     n.ticket,
 		flags:      n.flags,
 		protocol:   n.info.Subprotocol,
 	}
 	c.counts.open++
 	c.counts.opened++
-	c.guests.enter(n.guest)
+	c.Gate.Opened(n.ticket)
 	c.lookAt(id, c.nextLook(r))
 	if n.flags&isEcho != 0 {
 		c.Authenticated(id)
 	} else {
 		c.handler.Opened(id, n.info)
 	}
-	if c.refusing.Load() {
+	if c.Gate.Draining() {
 		c.Close(id, ws.CloseRestart, "restarting")
 	}
 	switch {

@@ -121,7 +121,9 @@ func (c *Conns) dispatch(id ID, r *record, ev ws.Event) {
 	case ws.GotMessage:
 		r.partial = never
 		c.counts.messages++
-		c.door.talk.said(r, c.now)
+		if r.established(c.now) {
+			c.counts.established++
+		}
 		if r.state == open {
 			c.message(id, r, ev)
 		}

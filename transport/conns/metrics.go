@@ -10,19 +10,12 @@ import (
 
 // Reasons for which something was dropped or refused.
 const (
-	dropInbox        = "inbox_full"        // a call posted to the loop
-	dropSlow         = "slow_consumer"     // a message to a connection at PendingMax
-	dropPong         = "pong_to_slow"      // an answer to a ping, above PendingHigh
-	dropPorch        = "porch"             // one that waited for too long, or made room at limits.Porch or PorchUnread
-	dropLobby        = "lobby"             // an HTTP connection that was not being served, at limits.Lobby
-	dropCrowded      = "crowded_out"       // a connection, at Config.Unfinished or Config.Unread
-	dropFull         = "connections_full"  // a handshake, at Config.Conns
-	dropAddress      = "address_limit"     // a handshake, over what one address may have
-	dropFruitless    = "address_fruitless" // a handshake of an address of which too much came to nothing
-	dropVain         = "address_vain"      // a request of such an address, where as many as may be are held back
-	dropDraining     = "draining"          // a handshake after StopAccepting
-	dropHandshake    = "handshake_failed"  // a handshake
-	dropNoDescriptor = "no_descriptor"     // a handshake that could not be carried
+	dropInbox        = "inbox_full"       // a call posted to the loop
+	dropSlow         = "slow_consumer"    // a message to a connection at PendingMax
+	dropPong         = "pong_to_slow"     // an answer to a ping, above PendingHigh
+	dropCrowded      = "crowded_out"      // a connection, at Config.Unfinished or Config.Unread
+	dropHandshake    = "handshake_failed" // a handshake
+	dropNoDescriptor = "no_descriptor"    // a handshake that could not be carried
 )
 
 // Metrics of the connections.
@@ -85,6 +78,7 @@ type counts struct {
 	open             int // connections in that state; the rest are of this round
 	opened           int
 	messages         int
+	established      int // messages from established connections
 	frames           int
 	pings            int
 	pongsDropped     int

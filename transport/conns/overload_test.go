@@ -5,7 +5,7 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/netip"
+	"net/http/httptest"
 	"syscall"
 	"testing"
 	"time"
@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
+	"github.com/rookery-im/rookery/transport/admission"
 	"github.com/rookery-im/rookery/transport/poll"
 	"github.com/rookery-im/rookery/transport/ws"
 )
@@ -38,6 +39,7 @@ func TestNewcomersThatDoNotGetIn(t *testing.T) {
 			if c.conn(nil) != nil && !poll.Supported {
 				t.Skip("no epoll")
 			}
+			c.cfg.Handshakes, c.cfg.FailedAttempts = 1, 1
 			conns, err := New(c.cfg, &scribe{})
 			if err != nil {
 				t.Fatal(err)
@@ -57,15 +59,17 @@ func TestNewcomersThatDoNotGetIn(t *testing.T) {
 			if c.fill {
 				conns.Post(func() {})
 			}
-			conns.total.Add(1)
-			guest, _ := conns.guests.arrive(netip.MustParseAddr("192.0.2.1"))
-			conns.hand(c.conn(server), newcomer{guest: guest})
+			admit := func() (admission.Ticket, bool) {
+				return conns.Gate.Admit(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, Path, nil))
+			}
+			ticket, _ := admit()
+			conns.hand(c.conn(server), newcomer{ticket: ticket})
 			got, err := io.ReadAll(peer)
 			if want := string(ws.AppendClose(nil, ws.CloseTryLater, "overloaded")); err != nil || string(got) != want {
 				t.Errorf("%q, %v", got, err)
 			}
-			if conns.Len() != 0 || len(conns.guests.byAddr) != 0 {
-				t.Errorf("%d connections, %d addresses are left", conns.Len(), len(conns.guests.byAddr))
+			if _, ok := admit(); !ok || conns.Len() != 1 {
+				t.Errorf("the next is admitted: %v, with %d slots in use", ok, conns.Len())
 			}
 			if err := errors.Join(peer.Close(), l.Close(), conns.Stop()); err != nil {
 				t.Error(err)

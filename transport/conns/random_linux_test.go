@@ -126,7 +126,7 @@ func (w *world) open() {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	w.conns.total.Add(1)
+	w.conns.Gate.ForceSlot()
 	before := len(w.peers)
 	w.conns.enterByLoop(fds[0], newcomer{})
 	if len(w.peers) != before+1 {

@@ -3,6 +3,7 @@ package conns
 import (
 	"time"
 
+	"github.com/rookery-im/rookery/transport/admission"
 	"github.com/rookery-im/rookery/transport/poll"
 	"github.com/rookery-im/rookery/transport/ws"
 )
@@ -81,19 +82,27 @@ const pausedAtAll = pausedByNode | pausedByPressure | pausedByCrumbs
 type record struct {
 	parser     ws.Parser
 	generation uint32
-	seen       tick   // a complete message, or reading resumed
-	pinged     tick   // or when it began
-	heartbeat  tick   // a length; once it is not open, how many bytes have come since
-	partial    tick   // a message has been incomplete since then; never: none is
-	slow       tick   // since then above PendingHigh, and has hardly taken anything
-	end        tick   // the node's deadline; while closing, the end of the linger
-	input      uint32 // into inputs, plus one
-	guest      uint32 // into guests, plus one
+	seen       tick             // a complete message, or reading resumed
+	pinged     tick             // or when it began
+	heartbeat  tick             // a length; once it is not open, how many bytes have come since
+	partial    tick             // a message has been incomplete since then; never: none is
+	slow       tick             // since then above PendingHigh, and has hardly taken anything
+	end        tick             // the node's deadline; while closing, the end of the linger
+	input      uint32           // into inputs, plus one
+	ticket     admission.Ticket // zero once authenticated
 	tag        uint64
 	endCode    uint16
 	state      state
 	flags      recordFlags
 	protocol   Subprotocol
+}
+
+// establishedAfter is the age from which a connection's messages count as load. Earlier ones
+// are part of connecting: counting them would make a mass reconnect throttle itself.
+const establishedAfter = 5 * time.Second
+
+func (r *record) established(now tick) bool {
+	return r.flags&isKnown != 0 && (r.flags&wasPinged != 0 || r.pinged.after(establishedAfter).reached(now))
 }
 
 // side is the connections of one carrier.

@@ -94,8 +94,8 @@ func due(t *testing.T, c *Conns, people uint32) (s *side, pinged func() int) {
 	s.records.Reach(people - 1)
 	s.due.Reach(people - 1)
 	s.used = people
-	c.total.Store(int64(people))
-	t.Cleanup(func() { s.used = 0; c.total.Store(0) }) // nobody can be asked to go
+	c.Gate.ForceSlot()               // the sweep skips a node without connections
+	t.Cleanup(func() { s.used = 0 }) // these records have no socket for Stop to close
 	c.tell(c.cfg.Clock())
 	for i := range people {
 		*s.records.At(i) = record{generation: 1, state: open, heartbeat: ticks(time.Second), seen: c.now, pinged: c.now}

@@ -1,6 +1,7 @@
 package conns
 
 import (
+	"errors"
 	"fmt"
 	"net"
 
@@ -19,20 +20,20 @@ func (c *Conns) CarryStandIns(conn net.Conn, refused func(error)) error {
 	fd, err := poll.Detach(conn)
 	if err != nil {
 		_ = conn.Close()
-		return fmt.Errorf("conns: stand-ins: %w", err)
+		return fmt.Errorf("conns: virtual connections: %w", err)
 	}
 	if !c.Post(func() {
 		if err := c.loop.Carry(fd, c.enterStandIn); err != nil {
-			refused(fmt.Errorf("conns: stand-ins: %w", err))
+			refused(fmt.Errorf("conns: virtual connections: %w", err))
 		}
 	}) {
 		poll.LastWords(fd, nil)
-		return fmt.Errorf("conns: stand-ins: %w", ErrFull)
+		return errors.New("conns: virtual connections: the event loop is overloaded")
 	}
 	return nil
 }
 
 func (c *Conns) enterStandIn(id ID) {
-	c.total.Add(1)
+	c.Gate.ForceSlot()
 	c.enter(id, newcomer{info: Info{Subprotocol: ws.Protobuf}})
 }

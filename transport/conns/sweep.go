@@ -30,7 +30,7 @@ func (c *Conns) slices() int {
 
 // untilSweep is the time to the next slice, if there is anything to look at.
 func (c *Conns) untilSweep() (time.Duration, bool) {
-	if c.total.Load() == 0 || c.slots() == 0 {
+	if c.Len() == 0 || c.slots() == 0 {
 		return 0, false
 	}
 	if c.bySide[0].ahead+c.bySide[1].ahead > 0 {

@@ -32,12 +32,12 @@ type Hello struct {
 
 // Seats are the connections that a node may have, of every kind.
 type Seats interface {
-	// TakeSeat counts one more, or says why not.
-	TakeSeat() error
-	GiveSeat()
-	// GiveUpAfter has a request's connection end once the peer acknowledges
+	// AcquireSlot counts one more, or says why not.
+	AcquireSlot() error
+	ReleaseSlot()
+	// SetUserTimeout has a request's connection end once the peer acknowledges
 	// nothing for so long; 0 takes that back.
-	GiveUpAfter(r *http.Request, d time.Duration)
+	SetUserTimeout(r *http.Request, d time.Duration)
 }
 
 // Config of Streams. Zero values mean the defaults, most of which are in

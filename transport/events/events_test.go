@@ -93,7 +93,7 @@ func (w *world) Addr() net.Addr { return &net.UnixAddr{} }
 
 // The seats.
 
-func (w *world) TakeSeat() error {
+func (w *world) AcquireSlot() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.noSeat != nil {
@@ -103,13 +103,13 @@ func (w *world) TakeSeat() error {
 	return nil
 }
 
-func (w *world) GiveUpAfter(_ *http.Request, d time.Duration) {
+func (w *world) SetUserTimeout(_ *http.Request, d time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.giveUp = append(w.giveUp, d)
 }
 
-func (w *world) GiveSeat() {
+func (w *world) ReleaseSlot() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.seats--

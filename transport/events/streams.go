@@ -158,7 +158,7 @@ func (s *Streams) enter(from netip.Addr) *nodepb.Fault {
 		s.cfg.Metrics.refused.WithLabelValues(reason).Inc()
 		return fault.New(code, "", "%s", detail)
 	}
-	if err := s.cfg.Seats.TakeSeat(); err != nil {
+	if err := s.cfg.Seats.AcquireSlot(); err != nil {
 		return refuse(refusedNode, fault.Unavailable, err.Error())
 	}
 	from = household(from)
@@ -166,10 +166,10 @@ func (s *Streams) enter(from netip.Addr) *nodepb.Fault {
 	defer s.mu.Unlock()
 	switch {
 	case s.open >= s.cfg.Streams:
-		s.cfg.Seats.GiveSeat()
+		s.cfg.Seats.ReleaseSlot()
 		return refuse(refusedFull, fault.Unavailable, "the node has as many event streams as it may")
 	case from.IsValid() && s.from[from] >= s.cfg.PerAddress:
-		s.cfg.Seats.GiveSeat()
+		s.cfg.Seats.ReleaseSlot()
 		return refuse(refusedAddress, fault.RateLimited, "too many event streams from this address")
 	}
 	s.open++
@@ -187,7 +187,7 @@ func (s *Streams) leave(from netip.Addr) {
 	}
 	s.mu.Unlock()
 	s.cfg.Metrics.open.Dec()
-	s.cfg.Seats.GiveSeat()
+	s.cfg.Seats.ReleaseSlot()
 }
 
 // household is what counts as one address: whoever has one of IPv6 has a /64.

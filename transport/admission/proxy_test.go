@@ -1,4 +1,4 @@
-package conns
+package admission
 
 import (
 	"bytes"
@@ -7,8 +7,6 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
-
-	"github.com/rookery-im/rookery/transport/ws"
 )
 
 // binaryProxy makes a header of version 2.
@@ -52,7 +50,7 @@ func TestReadProxy(t *testing.T) {
 		}
 		addr, err := readProxy(r)
 		if c.want == "-" {
-			if !errors.Is(err, ErrProxy) {
+			if !errors.Is(err, errProxy) {
 				t.Errorf("%s: %v, %v", c.name, addr, err)
 			}
 			continue
@@ -73,7 +71,7 @@ func FuzzReadProxy(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r := bytes.NewReader(b)
-		if _, err := readProxy(r); err != nil && !errors.Is(err, ErrProxy) {
+		if _, err := readProxy(r); err != nil && !errors.Is(err, errProxy) {
 			t.Error(err)
 		}
 		if took := len(b) - r.Len(); took > 16+proxyBinaryMax {
@@ -82,50 +80,12 @@ func FuzzReadProxy(f *testing.F) {
 	})
 }
 
-// Whoever comes through a proxy counts by his own address, and still goes by epoll.
-func TestThroughAProxy(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
-		cfg.Proxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
-		n := start(t, cfg, &scribe{})
-		c := n.dialRaw()
-		c.raw([]byte("PROXY TCP4 192.0.2.7 127.0.0.1 12345 80\r\n" + request(Path)))
-		c.raw(frame(ws.Text, "early"))
-		c.response()
-		opened := n.next("opened")
-		if opened.info.Remote.String() != "192.0.2.7:12345" || onWire(opened.id) != cfg.Portable {
-			t.Errorf("%+v", opened)
-		}
-		if got := n.next("message"); got.data != "early" {
-			t.Errorf("%+v", got)
-		}
-		n.on(func() { n.conns.Close(opened.id, 1012, "") })
-		c.expectClose(1012)
-		n.next("closed")
-
-		bare := n.dialRaw()
-		bare.raw([]byte(request(Path)))
-		if op, b, err := bare.read(); err == nil {
-			t.Errorf("%v %q without a header", op, b)
-		}
-	})
-}
-
-// A header from elsewhere is not believed: it is no HTTP either.
-func TestProxyHeaderFromElsewhere(t *testing.T) {
-	n := start(t, Config{Proxies: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}}, &scribe{})
-	c := n.dialRaw()
-	c.raw([]byte("PROXY TCP4 192.0.2.7 127.0.0.1 12345 80\r\n" + request(Path)))
-	if res := c.response(); res.StatusCode != 400 {
-		t.Errorf("%v", res.Status)
-	}
-	n.silent()
-}
-
-// On the porch a proxy's connection stands in the line of its client, and is mute while that is.
+// The accept queue files a proxied connection under its client, and ignores the header's
+// bytes.
 func TestClientOfAProxy(t *testing.T) {
 	const header = "PROXY TCP4 192.0.2.1 10.0.0.2 1 2\r\n"
-	c := &Conns{cfg: Config{Proxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}}}
-	for _, k := range []struct{ peer, said, client, rest string }{
+	c := &Gate{cfg: Config{Proxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}}}
+	for _, k := range []struct{ peer, received, client, rest string }{
 		{"10.0.0.1", header + "GET", "192.0.2.1", "GET"},
 		{"10.0.0.1", header[:20], "10.0.0.1", ""},
 		{"10.0.0.1", string(proxySignature[:4]), "10.0.0.1", ""},
@@ -133,7 +93,7 @@ func TestClientOfAProxy(t *testing.T) {
 		{"10.0.0.1", "GET / HTTP/1.1\r\n", "10.0.0.1", "GET / HTTP/1.1\r\n"},
 		{"198.51.100.1", header, "198.51.100.1", header},
 	} {
-		if client, rest := c.client(netip.MustParseAddr(k.peer), []byte(k.said)); client.String() != k.client || string(rest) != k.rest {
+		if client, rest := c.clientOf(netip.MustParseAddr(k.peer), []byte(k.received)); client.String() != k.client || string(rest) != k.rest {
 			t.Errorf("%+v: %v, %q", k, client, rest)
 		}
 	}

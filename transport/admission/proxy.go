@@ -1,4 +1,4 @@
-package conns
+package admission
 
 import (
 	"bytes"
@@ -16,40 +16,30 @@ import (
 	"time"
 )
 
-// The PROXY protocol, by which a proxy that ends TLS says on whose behalf it
-// connects, in one header before everything else. Versions 1 and 2:
-// https://www.haproxy.org/download/3.0/doc/proxy-protocol.txt
+// With the PROXY protocol, a proxy sends the client's address in one header before any other
+// data. Versions 1 and 2: https://www.haproxy.org/download/3.0/doc/proxy-protocol.txt
 const (
 	proxyTextMax   = 107 // bytes of a version 1 header, its end included
-	proxyBinaryMax = 536 // bytes after the fixed part of version 2 that we put up with
-	proxyPatience  = 5 * time.Second
+	proxyBinaryMax = 536 // bytes accepted after the fixed part of version 2
+	proxyTimeout   = 5 * time.Second
 )
 
 var proxySignature = []byte("\r\n\r\n\x00\r\nQUIT\n")
 
-// ErrProxy is a connection from a proxy that does not begin with a valid header.
-var ErrProxy = errors.New("conns: not a PROXY protocol header")
+var errProxy = errors.New("invalid PROXY protocol header")
 
-// proxied is a connection from a proxy. Whoever asks first for the address or
-// for bytes reads the header, exactly, so that nothing has to be kept of it
-// and the descriptor can be detached.
+// proxied is a connection from a proxy. The first call of RemoteAddr or Read consumes exactly
+// the header, so that nothing is buffered and the descriptor can be detached.
 type proxied struct {
 	net.Conn
 	once   sync.Once
-	remote net.Addr // what the header says
+	remote net.Addr // from the header
 	err    error
 }
 
 // fromProxy wraps a connection where it comes from a configured network.
 func fromProxy(conn net.Conn, networks []netip.Prefix) net.Conn {
-	if len(networks) == 0 {
-		return conn
-	}
-	addr, err := netip.ParseAddrPort(conn.RemoteAddr().String())
-	if err != nil {
-		return conn
-	}
-	if isProxy(addr.Addr(), networks) {
+	if len(networks) > 0 && isProxy(parseAddr(conn.RemoteAddr().String()).Addr(), networks) {
 		return &proxied{Conn: conn}
 	}
 	return conn
@@ -59,26 +49,26 @@ func isProxy(addr netip.Addr, networks []netip.Prefix) bool {
 	return slices.ContainsFunc(networks, func(n netip.Prefix) bool { return n.Contains(addr.Unmap().WithZone("")) })
 }
 
-// client is porch.Config.Client. A header that is wrong is left to whoever reads it.
-func (c *Conns) client(peer netip.Addr, said []byte) (netip.Addr, []byte) {
-	if !isProxy(peer, c.cfg.Proxies) {
-		return peer, said
+// clientOf implements queueConfig.client. An invalid header is left for Read to report.
+func (g *Gate) clientOf(peer netip.Addr, received []byte) (netip.Addr, []byte) {
+	if !isProxy(peer, g.cfg.Proxies) {
+		return peer, received
 	}
-	r := bytes.NewReader(said)
+	r := bytes.NewReader(received)
 	addr, err := readProxy(r)
 	switch {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return peer, nil
 	case err != nil:
-		return peer, said
+		return peer, received
 	}
-	return cmp.Or(addr.Addr(), peer), said[len(said)-r.Len():]
+	return cmp.Or(addr.Addr(), peer), received[len(received)-r.Len():]
 }
 
 func (p *proxied) header() {
 	p.once.Do(func() {
 		p.remote = p.Conn.RemoteAddr()
-		if p.err = p.SetReadDeadline(time.Now().Add(proxyPatience)); p.err != nil {
+		if p.err = p.SetReadDeadline(time.Now().Add(proxyTimeout)); p.err != nil {
 			return
 		}
 		addr, err := readProxy(p.Conn)
@@ -91,7 +81,7 @@ func (p *proxied) header() {
 	})
 }
 
-// RemoteAddr is the address that the proxy speaks for.
+// RemoteAddr returns the client's address.
 func (p *proxied) RemoteAddr() net.Addr {
 	p.header()
 	return p.remote
@@ -109,7 +99,7 @@ func (p *proxied) Read(b []byte) (int, error) {
 func (p *proxied) SyscallConn() (syscall.RawConn, error) {
 	sc, ok := p.Conn.(syscall.Conn)
 	if !ok {
-		return nil, fmt.Errorf("conns: %T has no descriptor", p.Conn)
+		return nil, fmt.Errorf("admission: %T has no descriptor", p.Conn)
 	}
 	return sc.SyscallConn()
 }
@@ -125,27 +115,27 @@ func (p *proxied) CloseWrite() error {
 	return p.Close()
 }
 
-// readProxy reads a header, and not a byte more. The address is zero where the
-// proxy speaks for itself, or for something that has none.
+// readProxy reads a header and not a byte more. The address is zero for the proxy's own
+// connections and for clients without an IP address.
 func readProxy(r io.Reader) (netip.AddrPort, error) {
 	// The shortest header of version 1 is longer than version 2's signature.
 	head := make([]byte, len(proxySignature), proxyTextMax)
 	if _, err := io.ReadFull(r, head); err != nil {
-		return netip.AddrPort{}, fmt.Errorf("%w: %w", ErrProxy, err)
+		return netip.AddrPort{}, fmt.Errorf("%w: %w", errProxy, err)
 	}
 	if bytes.Equal(head, proxySignature) {
 		return readProxyBinary(r)
 	}
 	if !bytes.HasPrefix(head, []byte("PROXY ")) {
-		return netip.AddrPort{}, ErrProxy
+		return netip.AddrPort{}, errProxy
 	}
 	for !bytes.HasSuffix(head, []byte("\r\n")) {
 		if len(head) == proxyTextMax {
-			return netip.AddrPort{}, ErrProxy
+			return netip.AddrPort{}, errProxy
 		}
 		head = head[:len(head)+1]
 		if _, err := io.ReadFull(r, head[len(head)-1:]); err != nil {
-			return netip.AddrPort{}, fmt.Errorf("%w: %w", ErrProxy, err)
+			return netip.AddrPort{}, fmt.Errorf("%w: %w", errProxy, err)
 		}
 	}
 	return parseProxyText(string(head[:len(head)-2]))
@@ -158,11 +148,11 @@ func parseProxyText(line string) (netip.AddrPort, error) {
 		return netip.AddrPort{}, nil
 	}
 	if len(f) != 6 || f[1] != "TCP4" && f[1] != "TCP6" {
-		return netip.AddrPort{}, ErrProxy
+		return netip.AddrPort{}, errProxy
 	}
 	addr, err := netip.ParseAddrPort(net.JoinHostPort(f[2], f[4]))
 	if err != nil || addr.Addr().Is4() != (f[1] == "TCP4") || addr.Addr().Zone() != "" {
-		return netip.AddrPort{}, ErrProxy
+		return netip.AddrPort{}, errProxy
 	}
 	return netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port()), nil
 }
@@ -170,17 +160,17 @@ func parseProxyText(line string) (netip.AddrPort, error) {
 func readProxyBinary(r io.Reader) (netip.AddrPort, error) {
 	var fixed [4]byte // version and command, family, length
 	if _, err := io.ReadFull(r, fixed[:]); err != nil {
-		return netip.AddrPort{}, fmt.Errorf("%w: %w", ErrProxy, err)
+		return netip.AddrPort{}, fmt.Errorf("%w: %w", errProxy, err)
 	}
 	length := int(binary.BigEndian.Uint16(fixed[2:]))
 	if fixed[0]>>4 != 2 || fixed[0]&0xf > 1 || length > proxyBinaryMax {
-		return netip.AddrPort{}, ErrProxy
+		return netip.AddrPort{}, errProxy
 	}
 	body := make([]byte, length)
 	if _, err := io.ReadFull(r, body); err != nil {
-		return netip.AddrPort{}, fmt.Errorf("%w: %w", ErrProxy, err)
+		return netip.AddrPort{}, fmt.Errorf("%w: %w", errProxy, err)
 	}
-	if fixed[0]&0xf == 0 { // LOCAL: the proxy looks whether we live
+	if fixed[0]&0xf == 0 { // LOCAL: a health check
 		return netip.AddrPort{}, nil
 	}
 	var size int
@@ -193,7 +183,7 @@ func readProxyBinary(r io.Reader) (netip.AddrPort, error) {
 		return netip.AddrPort{}, nil
 	}
 	if length < 2*size+4 {
-		return netip.AddrPort{}, ErrProxy
+		return netip.AddrPort{}, errProxy
 	}
 	addr, _ := netip.AddrFromSlice(body[:size])
 	return netip.AddrPortFrom(addr.Unmap(), binary.BigEndian.Uint16(body[2*size:])), nil

@@ -1,10 +1,8 @@
-package conns
+package admission
 
 import (
 	"errors"
 	"fmt"
-	"io"
-	"log/slog"
 	"net"
 	"syscall"
 	"testing"
@@ -15,15 +13,15 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
-// broke is a listener that fails a number of times before each connection.
-type broke struct {
+// failingListener fails a number of times before it returns connections.
+type failingListener struct {
 	err    error
 	times  int
 	closed chan struct{}
 	calls  int
 }
 
-func (b *broke) Accept() (net.Conn, error) {
+func (b *failingListener) Accept() (net.Conn, error) {
 	b.calls++
 	if b.times > 0 {
 		b.times--
@@ -38,15 +36,12 @@ func (b *broke) Accept() (net.Conn, error) {
 	return c, nil
 }
 
-func (b *broke) Close() error   { close(b.closed); return nil }
-func (b *broke) Addr() net.Addr { return &net.TCPAddr{} }
+func (b *failingListener) Close() error   { close(b.closed); return nil }
+func (b *failingListener) Addr() net.Addr { return &net.TCPAddr{} }
 
-func wrap(l net.Listener) *listener {
-	return &listener{
-		Listener: l, closed: make(chan struct{}),
-		log:    slog.New(slog.NewTextHandler(io.Discard, nil)),
-		failed: prometheus.NewCounter(prometheus.CounterOpts{Name: "failed"}),
-	}
+func wrap(l net.Listener) (net.Listener, *Gate) {
+	g, _ := newGate(1, 1)
+	return g.Listen(l), g
 }
 
 func count(t *testing.T, c prometheus.Counter) float64 {
@@ -58,13 +53,12 @@ func count(t *testing.T, c prometheus.Counter) float64 {
 	return m.GetCounter().GetValue()
 }
 
-// A node without descriptors left goes on when it has some again; until then
-// it neither ends nor spins.
+// A listener that runs out of descriptors neither ends nor spins, and recovers.
 func TestListenerSurvives(t *testing.T) {
 	for _, errno := range []syscall.Errno{syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ECONNABORTED} {
 		synctest.Test(t, func(t *testing.T) {
-			b := &broke{err: fmt.Errorf("accept: %w", errno), times: 20, closed: make(chan struct{})}
-			l := wrap(b)
+			b := &failingListener{err: fmt.Errorf("accept: %w", errno), times: 20, closed: make(chan struct{})}
+			l, g := wrap(b)
 			began := time.Now()
 			if _, err := l.Accept(); err != nil {
 				t.Fatal(err)
@@ -73,7 +67,7 @@ func TestListenerSurvives(t *testing.T) {
 			if took := time.Since(began); took != 1275*time.Millisecond+12*time.Second {
 				t.Errorf("%v: paused for %v", errno, took)
 			}
-			if got := count(t, l.failed); got != 20 {
+			if got := count(t, g.cfg.AcceptErrors); got != 20 {
 				t.Errorf("%v failures are counted", got)
 			}
 		})
@@ -82,8 +76,8 @@ func TestListenerSurvives(t *testing.T) {
 
 func TestListenerClosedWhilePausing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &broke{err: syscall.EMFILE, times: 1 << 30, closed: make(chan struct{})}
-		l := wrap(b)
+		b := &failingListener{err: syscall.EMFILE, times: 1 << 30, closed: make(chan struct{})}
+		l, _ := wrap(b)
 		ended := make(chan error)
 		go func() { _, err := l.Accept(); ended <- err }()
 		time.Sleep(10 * time.Second) // of the bubble's time
@@ -100,18 +94,12 @@ func TestListenerClosedWhilePausing(t *testing.T) {
 }
 
 func TestListenAfterStopAccepting(t *testing.T) {
-	c, err := New(Config{}, &scribe{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	c, _ := newGate(1, 1)
 	if err := c.StopAccepting(); err != nil {
 		t.Fatal(err)
 	}
-	inner := &broke{closed: make(chan struct{})}
+	inner := &failingListener{closed: make(chan struct{})}
 	if _, err := c.Listen(inner).Accept(); !errors.Is(err, net.ErrClosed) {
 		t.Errorf("%v", err)
-	}
-	if err := c.Stop(); err != nil {
-		t.Error(err)
 	}
 }

@@ -1,4 +1,4 @@
-package poll
+package admission
 
 import (
 	"errors"
@@ -10,17 +10,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// GiveUpAfter has the kernel end a TCP connection once what was sent on it is
-// not acknowledged for so long, rather than after a quarter of an hour; 0 is the
-// kernel's own time again. What has no descriptor, or is not TCP, stays as it is.
-func GiveUpAfter(c net.Conn, d time.Duration) error {
+// setUserTimeout sets TCP_USER_TIMEOUT, whose default is about 15 minutes. It ignores a
+// connection that is not TCP.
+func setUserTimeout(c net.Conn, d time.Duration) error {
 	sc, ok := c.(syscall.Conn)
 	if !ok {
 		return nil
 	}
 	raw, err := sc.SyscallConn()
 	if err != nil {
-		return fmt.Errorf("poll: descriptor: %w", err)
+		return fmt.Errorf("admission: descriptor: %w", err)
 	}
 	var set error
 	err = raw.Control(func(fd uintptr) {
@@ -30,7 +29,7 @@ func GiveUpAfter(c net.Conn, d time.Duration) error {
 		set = nil
 	}
 	if err = errors.Join(err, set); err != nil {
-		return fmt.Errorf("poll: TCP_USER_TIMEOUT: %w", err)
+		return fmt.Errorf("admission: TCP_USER_TIMEOUT: %w", err)
 	}
 	return nil
 }

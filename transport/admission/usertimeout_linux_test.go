@@ -1,4 +1,4 @@
-package poll
+package admission
 
 import (
 	"net"
@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func TestGiveUpAfter(t *testing.T) {
+func TestSetUserTimeout(t *testing.T) {
 	for network, address := range map[string]string{"tcp": "127.0.0.1:0", "unix": filepath.Join(t.TempDir(), "s")} {
 		l, err := net.Listen(network, address)
 		if err != nil {
@@ -20,7 +20,7 @@ func TestGiveUpAfter(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, want := range []time.Duration{20 * time.Second, 0} {
-			if err := GiveUpAfter(c, want); err != nil {
+			if err := setUserTimeout(c, want); err != nil {
 				t.Errorf("%s: %v", network, err)
 			}
 			tcp, ok := c.(*net.TCPConn)
@@ -47,7 +47,7 @@ func TestGiveUpAfter(t *testing.T) {
 		}
 	}
 	a, b := net.Pipe()
-	if err := GiveUpAfter(a, time.Second); err != nil {
+	if err := setUserTimeout(a, time.Second); err != nil {
 		t.Error(err)
 	}
 	for _, x := range []net.Conn{a, b} {

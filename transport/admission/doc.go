@@ -1,0 +1,19 @@
+// Package admission decides which new connections and requests a node serves,
+// and in which order. It bounds what a client can cost before it has
+// authenticated. A connection passes the stages of a [Gate] in this order:
+//
+//	stage           file                 protects against
+//	accept queue    acceptqueue_linux.go silent sockets, and floods from one subnet
+//	accept rate     acceptrate.go        new connections that slow established sessions
+//	pending HTTP    pending.go, body.go  slow headers and bodies, idle keep-alive connections
+//	tarpit          tarpit.go            an address whose requests keep being refused
+//	client limits   clients.go           an address with many unauthenticated or failed connections
+//	slots           gate.go              more connections than Config.MaxConns
+//
+// [Gate.Listen] applies the first two, [Gate.Guard] the next two, and
+// [Gate.Admit] the last two. A client address is one IPv4 address or one IPv6
+// /64. Behind a proxy it comes from the PROXY protocol header.
+//
+// The package starts no goroutine. Unless a method says otherwise, any goroutine
+// may call it.
+package admission
