@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"sync"
 
 	"github.com/rookery-im/rookery/client/internal/journal"
+	"github.com/rookery-im/rookery/internal/atomicfile"
 )
 
 // FileStore is a Store in one file, for one client at a time.
@@ -26,7 +26,8 @@ type FileStore struct {
 	lock *os.File
 
 	mu     sync.Mutex
-	file   *os.File
+	file   *os.File // nil after a failed compaction
+	closed bool
 	table  map[string][]byte
 	live   int64 // bytes of the table's keys and values
 	size   int64 // of the file
@@ -61,7 +62,7 @@ func openFileStore(path string) (_ *FileStore, err error) {
 		}
 	}()
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
-		if err := s.replace(journal.Begin(nil)); err != nil {
+		if err := atomicfile.Write(path, journal.Begin(nil)); err != nil {
 			return nil, err
 		}
 	}
@@ -81,7 +82,7 @@ func (s *FileStore) recover() error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrStoreDamaged, err)
 	}
-	f, err := os.OpenFile(s.path, os.O_RDWR|os.O_APPEND, 0)
+	f, err := os.OpenFile(s.path, os.O_RDWR, 0) // Windows cannot truncate with O_APPEND
 	if err != nil {
 		return err
 	}
@@ -114,7 +115,7 @@ func (s *FileStore) put(key string, value []byte) {
 func (s *FileStore) Load(context.Context) ([]Record, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.file == nil {
+	if s.closed {
 		return nil, fs.ErrClosed
 	}
 	return sorted(s.table), nil
@@ -147,14 +148,14 @@ func (s *FileStore) Apply(_ context.Context, records []Record) error {
 }
 
 func (s *FileStore) usableLocked() error {
-	if s.file == nil {
+	if s.closed {
 		return fs.ErrClosed
 	}
 	return s.broken
 }
 
 func (s *FileStore) appendLocked(b journal.Batch) error {
-	n, err := s.file.Write(b.Bytes())
+	n, err := s.file.WriteAt(b.Bytes(), s.size)
 	s.size += int64(n)
 	if err != nil {
 		s.broken = fmt.Errorf("append: %w", err)
@@ -185,49 +186,34 @@ func (s *FileStore) syncLocked() error {
 	return nil
 }
 
-// compactLocked writes what is in force into a new file and puts it in the
-// place of the old one.
+// compactLocked replaces the journal with one that holds only the live records.
 func (s *FileStore) compactLocked() error {
 	var all journal.Batch
 	for _, r := range sorted(s.table) {
 		all.Add(r.Key, r.Value)
 	}
-	err := s.replace(journal.Begin(&all))
-	var f *os.File
+	data := journal.Begin(&all)
+	err := s.file.Close() // Windows cannot replace an open file
+	s.file = nil
 	if err == nil {
-		f, err = os.OpenFile(s.path, os.O_RDWR|os.O_APPEND, 0)
+		err = atomicfile.Write(s.path, data)
 	}
-	var info os.FileInfo
 	if err == nil {
-		info, err = f.Stat()
+		s.file, err = os.OpenFile(s.path, os.O_RDWR, 0)
 	}
 	if err != nil {
 		s.broken = fmt.Errorf("compact: %w", err)
 		return s.broken
 	}
-	s.file.Close()
-	s.file, s.size, s.synced = f, info.Size(), info.Size()
+	s.size, s.synced = int64(len(data)), int64(len(data))
 	return nil
-}
-
-// replace writes a whole file, which is there at once or not at all.
-func (s *FileStore) replace(data []byte) error {
-	if err := replaceFile(s.path, data); err != nil {
-		return err
-	}
-	dir, err := os.Open(filepath.Dir(s.path))
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	return dir.Sync()
 }
 
 // Close writes down that all is well, closes the file and lets go of its lock.
 func (s *FileStore) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.file == nil {
+	if s.closed {
 		return nil
 	}
 	var err error
@@ -237,7 +223,9 @@ func (s *FileStore) Close() error {
 			err = s.appendLocked(journal.Batch{Synced: s.synced})
 		}
 	}
-	err = errors.Join(err, s.file.Close(), unlockFile(s.lock))
-	s.file = nil
-	return err
+	if s.file != nil {
+		err = errors.Join(err, s.file.Close())
+	}
+	s.closed = true
+	return errors.Join(err, unlockFile(s.lock))
 }

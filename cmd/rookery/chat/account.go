@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/google/renameio/v2"
+	"github.com/rookery-im/rookery/internal/atomicfile"
 )
 
 // account is where one user's state of one server is kept.
@@ -86,7 +86,7 @@ func (s state) remember(a account) error {
 	}
 	b = append(b, '\n')
 	for _, path := range []string{filepath.Join(a.dir, "account"), filepath.Join(s.dir, "last")} {
-		if err := renameio.WriteFile(path, b, 0o600, renameio.IgnoreUmask()); err != nil {
+		if err := atomicfile.Write(path, b); err != nil {
 			return fmt.Errorf("remember the account: %w", err)
 		}
 	}

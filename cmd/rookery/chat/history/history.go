@@ -16,9 +16,8 @@ import (
 	"io"
 	"os"
 
-	"github.com/google/renameio/v2"
-
 	"github.com/rookery-im/rookery/cmd/rookery/chat/talk"
+	"github.com/rookery-im/rookery/internal/atomicfile"
 )
 
 // rewriteFrom is the size below which a file is never rewritten.
@@ -169,16 +168,29 @@ func (h *File) Rewrite(events []talk.Event) (err error) {
 		}
 		b.Write(l)
 	}
-	if err := renameio.WriteFile(h.path, b.Bytes(), 0o600, renameio.IgnoreUmask()); err != nil {
+	if err = h.Close(); err == nil { // Windows cannot replace an open file
+		err = atomicfile.Write(h.path, b.Bytes())
+	}
+	// After a failure too, appends go to whichever file is in place.
+	if err = errors.Join(err, h.reopen()); err != nil {
 		return fmt.Errorf("rewrite the history: %w", err)
 	}
-	f, err := os.OpenFile(h.path, os.O_RDWR, 0o600)
+	h.compact = h.size
+	return nil
+}
+
+// reopen opens the file again, at its end.
+func (h *File) reopen() error {
+	f, err := os.OpenFile(h.path, os.O_RDWR, 0)
 	if err != nil {
-		return fmt.Errorf("rewrite the history: %w", err)
+		return err
 	}
-	h.f.Close()
-	h.f, h.size, h.compact, h.dirty = f, int64(b.Len()), int64(b.Len()), false
-	return h.backToWhole()
+	size, err := f.Seek(0, io.SeekEnd)
+	if err != nil {
+		return errors.Join(err, f.Close())
+	}
+	h.f, h.size = f, size
+	return nil
 }
 
 // Close syncs and closes.

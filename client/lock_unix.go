@@ -6,8 +6,6 @@ import (
 	"errors"
 	"os"
 	"syscall"
-
-	"github.com/google/renameio/v2"
 )
 
 // lockFile takes the lock of a store, or says ErrStoreLocked. It ends with the
@@ -31,9 +29,4 @@ func lockFile(path string) (*os.File, error) {
 // that is just being started, until that has closed what it inherited.
 func unlockFile(f *os.File) error {
 	return errors.Join(syscall.Flock(int(f.Fd()), syscall.LOCK_UN), f.Close())
-}
-
-// replaceFile puts data, synced, in the place of a file.
-func replaceFile(path string, data []byte) error {
-	return renameio.WriteFile(path, data, 0o600, renameio.IgnoreUmask())
 }
