@@ -35,6 +35,7 @@ var directions = []direction{
 // that are wanted all the same, each with its reason.
 var bridges = []struct{ from, to, why string }{
 	{"cluster/shard", "persistence/raftlog", "the Raft loop hands whole updates and checkpoints to the log; copying its types would only rename them"},
+	{"client", "internal/atomicfile", "the file store replaces its file as the commands do, and that package pulls in no server code"},
 	{"actors", "persistence/mailbox", "keys and records are pure, and what an actor remembers is written in them"},
 }
 
@@ -72,6 +73,8 @@ var confined = []struct {
 	{"github.com/HdrHistogram/hdrhistogram-go", []string{"bench"}, "latencies are recorded by the load generator"},
 	{"gonum.org/v1/plot", []string{"bench"}, "charts are the report's"},
 	{"golang.org/x/sys/unix", []string{"transport/poll", "transport/porch", "persistence", "cmd", "e2e", "internal/processor"}, "system calls: sockets in transport/poll and porch, files in persistence, the descriptor limit in cmd, hosts of its own in e2e, how a process gives way in internal/processor"},
+	{"golang.org/x/sys/windows", []string{"client", "internal/atomicfile", "cmd/rookery/chat"}, "file locks, durable renames and socket error numbers on Windows"},
+	{"golang.org/x/mod", []string{"internal/lint"}, "the go command's own rules for what a module may contain"},
 	{"golang.org/x/crypto/argon2", []string{"transport/auth"}, "passwords are hashed where the number at once is bounded"},
 	{"github.com/golang-jwt/jwt/v5", []string{"transport/auth"}, "tokens are made and checked in one place, with one pinned algorithm"},
 	{"github.com/rs/cors", []string{"transport/api"}, "CORS belongs to the REST API"},
@@ -86,7 +89,7 @@ var confined = []struct {
 }
 
 // onlyTests are third parties that may not reach the binary.
-var onlyTests = []string{"github.com/getkin/kin-openapi", "go.uber.org/goleak", "pgregory.net/rapid", "github.com/prometheus/client_model", "github.com/prometheus/client_golang/prometheus/testutil"}
+var onlyTests = []string{"golang.org/x/mod", "github.com/getkin/kin-openapi", "go.uber.org/goleak", "pgregory.net/rapid", "github.com/prometheus/client_model", "github.com/prometheus/client_golang/prometheus/testutil"}
 
 // stdlib says whether an import path is of Go itself.
 func stdlib(p string) bool {

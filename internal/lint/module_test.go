@@ -1,0 +1,68 @@
+package lint
+
+import (
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"golang.org/x/mod/modfile"
+	"golang.org/x/mod/zip"
+)
+
+// trackedFile is a zip.File, named by its path from the root of the repository.
+type trackedFile string
+
+func (f trackedFile) Path() string                 { return string(f) }
+func (f trackedFile) Lstat() (os.FileInfo, error)  { return os.Lstat(filepath.Join("../..", string(f))) }
+func (f trackedFile) Open() (io.ReadCloser, error) { return os.Open(filepath.Join("../..", string(f))) }
+
+// One path that a module zip cannot hold, such as a file named nul, makes go
+// install and go get refuse the whole module.
+func TestTrackedFilesFitInAModuleZip(t *testing.T) {
+	// Stat of the index also makes go test run this again after git add.
+	index, err := exec.Command("git", "rev-parse", "--git-path", "index").Output()
+	if err != nil {
+		t.Skipf("not a git checkout: %v", err)
+	}
+	if _, err := os.Stat(strings.TrimSpace(string(index))); err != nil {
+		t.Fatal(err)
+	}
+	list, err := exec.Command("git", "-C", "../..", "ls-files", "-z").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var files []zip.File
+	for path := range strings.SplitSeq(strings.TrimSuffix(string(list), "\x00"), "\x00") {
+		if _, err := trackedFile(path).Lstat(); err == nil { // else deleted, but not yet staged
+			files = append(files, trackedFile(path))
+		}
+	}
+	checked, err := zip.CheckFiles(files)
+	if err != nil {
+		t.Errorf("go install would refuse the module:\n%v", err)
+	}
+	if len(checked.Valid) < 10 {
+		t.Errorf("only %d files were checked", len(checked.Valid))
+	}
+}
+
+// go install refuses a module whose go.mod replaces or excludes anything.
+func TestGoModHasNoReplaceOrExclude(t *testing.T) {
+	text, err := os.ReadFile("../../go.mod")
+	if err != nil {
+		t.Fatal(err)
+	}
+	mod, err := modfile.Parse("go.mod", text, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, r := range mod.Replace {
+		t.Errorf("go.mod replaces %s: go install would refuse the module", r.Old.Path)
+	}
+	for _, e := range mod.Exclude {
+		t.Errorf("go.mod excludes %s: go install would refuse the module", e.Mod)
+	}
+}
