@@ -1,5 +1,6 @@
 # What a contributor and CI run. `make run` and `make test` need Go and nothing
-# else; the other targets fetch what they need, by exact version, into bin/.
+# else; the other targets fetch what they need, by exact version, into the user's
+# cache directory, where every checkout shares it.
 
 DATA   ?= ./data
 LISTEN ?= 127.0.0.1:8080
@@ -12,15 +13,18 @@ PROTOC_GEN_GO_VERSION := v1.36.12
 VTPROTO_VERSION   := v0.6.1-0.20250313105119-ba97887b0a25
 BENCHSTAT_VERSION := v0.0.0-20260908200009-22c9c6c9d4da
 
-TOOLS    := $(CURDIR)/bin/tools
+TOOLS    ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/rookery/tools
 GOLANGCI := $(TOOLS)/golangci-lint-$(GOLANGCI_VERSION)
 # buf finds its plugin by name, so every version of the generators has a folder of its own.
 GENERATORS := $(TOOLS)/buf-$(BUF_VERSION)-$(PROTOC_GEN_GO_VERSION)-$(VTPROTO_VERSION)
 
 BENCHSTAT := $(TOOLS)/benchstat-$(BENCHSTAT_VERSION)
 
-FUZZTIME ?= 5000x
-SEEDS    ?= 500
+COMMIT = $(shell git describe --tags --always --dirty 2>/dev/null)
+CROSS ?= linux/arm64 darwin/arm64 freebsd/amd64 windows/amd64
+
+FUZZTIME ?= 2000x
+SEEDS    ?= 120
 BASE     ?= HEAD
 COUNT    ?= 6
 BENCH    ?= .
@@ -34,11 +38,22 @@ export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 
 .PHONY: help
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: build
 build: ## one static binary at bin/rookery
-	CGO_ENABLED=0 go build -trimpath -o bin/rookery ./cmd/rookery
+	CGO_ENABLED=0 go build -trimpath -ldflags '-X main.commit=$(COMMIT)' -o bin/rookery ./cmd/rookery
+
+.PHONY: cross
+cross: ## compile the binary and the SDK for the other supported systems
+	@set -e; for target in $(CROSS); do \
+		echo "compile for $$target"; \
+		CGO_ENABLED=0 GOOS=$${target%/*} GOARCH=$${target#*/} go build ./cmd/rookery ./client/...; \
+	done
+
+.PHONY: install-check
+install-check: ## install this tree with go install, then run the binary and the README's example
+	.ci/install
 
 .PHONY: run
 run: build ## start a node with its data in ./data
@@ -83,11 +98,11 @@ docs: ## write docs/configuration.md from the table of settings
 	go test ./cmd/rookery/settings -count=1 -run '^TestDocsAreTheTable$$' -update
 
 .PHONY: fuzz-short
-fuzz-short: ## every fuzzer for a moment (FUZZTIME=5000x)
+fuzz-short: ## every fuzzer for a moment (FUZZTIME=2000x)
 	.ci/fuzz $(FUZZTIME)
 
 .PHONY: simulate
-simulate: ## a simulated cluster, faults and all, from SEEDS=500 seeds
+simulate: ## a simulated cluster, faults and all, from SEEDS=120 seeds
 	.ci/simulate $(SEEDS)
 
 .PHONY: mutants
@@ -107,12 +122,22 @@ hostile: build ## the real binary against attackers: its memory stays bounded
 	go test -tags e2e -count=1 -timeout 30m $(E2E_FLAGS) ./bench/hostile
 
 .PHONY: torture
-torture: build ## the faults of the end-to-end tests, for an hour or two (root, /dev/fuse)
+torture: torture-test torture-node ## the long runs: torture-test and torture-node
+
+.PHONY: torture-test
+torture-test: build ## unit tests, simulation, fuzzers and hostile clients with their long counts
+	ROOKERY_TORTURE=1 go test -count=1 -timeout 1h ./...
+	.ci/simulate 2000
+	.ci/fuzz 50000x
+	ROOKERY_TORTURE=1 go test -tags e2e -count=1 -timeout 1h ./bench/hostile
+
+.PHONY: torture-node
+torture-node: build ## faults injected into one real node, for an hour or two (root, /dev/fuse)
 	E2E_ROUNDS=1000 E2E_CUTS=3000 E2E_FLIPS=3000 E2E_DISK_ROUNDS=25 E2E_CLOCK_ROUNDS=25 E2E_PAUSE=30 \
 	go test -tags e2e -count=1 -timeout 4h -v -run 'Crashes|PowerCuts|Disk|Paused|Clock|Flips' $(E2E_FLAGS) ./e2e
 
 .PHONY: torture-cluster
-torture-cluster: build ## faults of mixed kinds done to a cluster of real nodes, for an hour or two (root, /dev/fuse, iproute2)
+torture-cluster: build ## mixed faults injected into a real cluster, for an hour or two (root, /dev/fuse, iproute2)
 	E2E_FAULTS=500 E2E_CLUSTER_ROUNDS=100 E2E_CUT_ROUNDS=100 \
 	go test -tags e2e -count=1 -timeout 4h -v -run 'TestCluster' $(E2E_FLAGS) ./e2e
 

@@ -10,6 +10,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -135,11 +136,14 @@ func printVersion(_ context.Context, _ []string, std streams) error {
 	return nil
 }
 
-// version as the build recorded it.
+// commit is set by `make build`, for builds in which Go records no version:
+// those with -buildvcs=false, and those in a git worktree.
+var commit string
+
+// version returns the module version that Go recorded, or else the commit.
 func version() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok || info.Main.Version == "" {
-		return "(devel)"
+	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
+		return info.Main.Version
 	}
-	return info.Main.Version
+	return cmp.Or(commit, "(devel)")
 }
