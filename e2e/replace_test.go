@@ -108,7 +108,7 @@ func TestClusterRemoves(t *testing.T) {
 	d.talkOn()
 	d.acceptedEverywhere(every, witness)
 	witness.ctl("node", "remove", ids[dead])
-	d.awaitEnd(living, 0, "the cluster has removed this node, for good")
+	d.awaitEnd(living, 0, "this node was permanently removed from the cluster")
 	d.awaitStatus(witness, "the others have all", func(st clusterStatus) bool { return st.FullyReplicated })
 	d.judge("two are removed")
 	for _, s := range []*server{dead, living} {
@@ -128,7 +128,7 @@ func TestClusterRemoves(t *testing.T) {
 		s.awaitThere(2)
 	}
 	d.resumeNode(hung)
-	d.awaitEnd(hung, 0, "the cluster has removed this node, for good")
+	d.awaitEnd(hung, 0, "this node was permanently removed from the cluster")
 	d.judge("a node goes on that was removed")
 
 	last.kill() // and one of two is no majority

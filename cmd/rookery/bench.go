@@ -10,18 +10,18 @@ import (
 	"github.com/rookery-im/rookery/bench"
 )
 
-// benchGarbage lets the generator's heap grow further between collections than
-// a node's may: it shares the processors with what it measures.
+// benchGarbage is the load generator's GOGC. It collects rarely because it shares the CPUs with the
+// node that it measures.
 const benchGarbage = 400
 
 // measure is `rookery bench`.
 func measure(ctx context.Context, args []string, std streams) error {
 	if len(args) > 0 && args[0] == bench.NodeCommand {
-		return runNode(ctx, args[1:], std, standInsToo)
+		return runNode(ctx, args[1:], std, virtualToo)
 	}
 	binary, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("find this binary: %w", err)
+		return fmt.Errorf("locate the rookery binary: %w", err)
 	}
 	allowed, err := raiseDescriptorLimit()
 	if err != nil {

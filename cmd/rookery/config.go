@@ -11,16 +11,23 @@ import (
 	"github.com/rookery-im/rookery/cmd/rookery/settings"
 )
 
+const configHelp = `Check the configuration and print it as YAML, with the source of each value.
+It takes the flags of rookery serve and starts nothing.
+
+Usage:
+  rookery config [flags]
+`
+
 // config prints the configuration that serve would run with.
 func config(_ context.Context, args []string, std streams) error {
-	defaults := settings.Switch{Name: "defaults", Doc: "print a file to begin with: every setting at its default, commented out"}
+	defaults := settings.Switch{Name: "defaults", Doc: "Print a starter file with every setting at its default, commented out."}
 	environ := os.Environ()
 	if slices.Contains(args, "--"+defaults.Name) {
-		environ = nil // defaults are theirs whatever is set here
+		environ = nil // the environment must not affect the defaults
 	}
 	e, err := settings.Load(args, environ, defaults)
 	if errors.Is(err, flag.ErrHelp) {
-		settings.WriteHelp(std.out, "rookery config", "Prints the configuration in force as a file, with where each value comes from. Starts nothing.", defaults)
+		settings.WriteHelp(std.out, configHelp, defaults)
 		return nil
 	}
 	if err != nil {

@@ -44,14 +44,14 @@ func TestConfigCommand(t *testing.T) {
 			t.Errorf("%s --help: exit code %d, %s%s", command, code, out, stderr)
 		}
 		code, out, stderr := call(t, command, "--shards=0", "--drain-timout=3s")
-		want := "rookery: 2 faults in the configuration:\n  unknown flag --drain-timout; did you mean --drain-timeout?\n  --shards: 0 is not from 1 to 4096\n"
+		want := "rookery: 2 errors in the configuration:\n  unknown flag --drain-timout; did you mean --drain-timeout?\n  --shards: 0 must be between 1 and 4096\n"
 		if code != 2 || out != "" || stderr != want {
 			t.Errorf("%s: exit code %d, %s%s", command, code, out, stderr)
 		}
 	}
 }
 
-// Whoever calls it wrongly, or asks, sees what there is.
+// Both help and an unknown command list all commands.
 func TestUsageNamesEveryCommand(t *testing.T) {
 	code, asked, _ := call(t, "help")
 	_, _, told := call(t, "srve")
@@ -65,8 +65,8 @@ func TestUsageNamesEveryCommand(t *testing.T) {
 	}
 }
 
-// start runs serve until it greets. It gives where REST is, and stop, which
-// gives the exit code and all that was logged.
+// start runs serve until it prints its greeting. It returns the REST base URL and stop, which
+// returns the exit code and the log.
 func start(t *testing.T, args ...string) (base string, stop func() (int, string)) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -91,8 +91,7 @@ func start(t *testing.T, args ...string) (base string, stop func() (int, string)
 	}
 }
 
-// A node does what variables and file say, logs what is not as usual, and ends
-// in order.
+// A node obeys variables and the file, logs its non-default settings, and shuts down cleanly.
 func TestServeTakesItsConfigurationFromEverywhere(t *testing.T) {
 	folder := t.TempDir()
 	file := filepath.Join(folder, "rookery.yaml")
@@ -126,7 +125,7 @@ func TestServeTakesItsConfigurationFromEverywhere(t *testing.T) {
 	}
 }
 
-// A proxy that is believed must say for whom it connects; others may not.
+// A trusted proxy must send a PROXY header; other peers must not.
 func TestProxiesAreBelievedWhereConfigured(t *testing.T) {
 	for networks, c := range map[string]struct{ bare, header string }{
 		"127.0.0.0/8":  {bare: "HTTP/1.1 400 Bad Request", header: "HTTP/1.1 200 OK"},
@@ -177,8 +176,7 @@ func TestConnectionsKeepToDescriptors(t *testing.T) {
 	}
 }
 
-// What does not fit this machine is told by its setting, all of it at once, by
-// config as well, and before a data directory is made.
+// Both serve and config report all missing files by setting, before creating a data directory.
 func TestConfigLooksAtThisMachine(t *testing.T) {
 	folder := t.TempDir()
 	data, nowhere := filepath.Join(folder, "data"), filepath.Join(folder, "nowhere")

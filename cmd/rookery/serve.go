@@ -17,23 +17,47 @@ import (
 	"github.com/rookery-im/rookery/cmd/rookery/settings"
 )
 
+const serveHelp = `Run a node. SIGTERM or SIGINT shuts it down gracefully.
+
+Usage:
+  rookery serve [flags]
+
+Examples:
+  # Try it on this machine, with the data in ./data
+  rookery serve
+
+  # Serve the internet over TLS, with registration by invitation
+  rookery serve --data /var/lib/rookery --listen :443 --registration invite \
+      --tls-cert cert.pem --tls-key key.pem
+
+  # Start a cluster on this machine, then add a node (docs/cluster.md)
+  rookery serve --data n1 --gossip 127.0.0.1:7946
+  rookery serve --data n2 --listen 127.0.0.1:8081 --admin 127.0.0.1:9091 \
+      --join 127.0.0.1:7946
+
+  # Keep the settings in a file
+  rookery config --defaults > rookery.yaml
+  rookery serve --config rookery.yaml
+`
+
 // serve runs a node until the context ends, then drains it.
 func serve(ctx context.Context, args []string, std streams) error {
-	return runNode(ctx, args, std, descriptorsOnly)
+	return runNode(ctx, args, std, socketsOnly)
 }
 
-// carriage is what carries connections.
-type carriage bool
+// connectionKinds selects whether a node also accepts the virtual connections of
+// `rookery bench`, which have no socket.
+type connectionKinds bool
 
 const (
-	descriptorsOnly carriage = false
-	standInsToo     carriage = true
+	socketsOnly connectionKinds = false
+	virtualToo  connectionKinds = true
 )
 
-func runNode(ctx context.Context, args []string, std streams, c carriage) error {
+func runNode(ctx context.Context, args []string, std streams, kinds connectionKinds) error {
 	e, err := settings.Load(args, os.Environ())
 	if errors.Is(err, flag.ErrHelp) {
-		settings.WriteHelp(std.out, "rookery serve", "Runs a node until SIGTERM or SIGINT, then drains it.")
+		settings.WriteHelp(std.out, serveHelp)
 		return nil
 	}
 	if err != nil {
@@ -46,14 +70,14 @@ func runNode(ctx context.Context, args []string, std streams, c carriage) error 
 	keepPrivate()
 	allowed, err := raiseDescriptorLimit()
 	if err != nil {
-		cfg.Log.Warn("the descriptor limit stays as it is", "err", err)
+		cfg.Log.Warn("cannot raise the file descriptor limit", "err", err)
 	}
 	wanted := cfg.Connections
 	if cfg.Connections = connections(allowed, wanted); cfg.Connections < wanted {
-		cfg.Log.Warn("fewer connections than wanted: the limit of descriptors leaves room for no more",
+		cfg.Log.Warn("max-connections lowered to fit the file descriptor limit; raise it with ulimit -n",
 			"wanted", wanted, "connections", cfg.Connections, "descriptors", allowed)
 	}
-	if c == standInsToo {
+	if kinds == virtualToo {
 		cfg.StandIns, cfg.Connections = true, 0
 	}
 	defer hashAside(&cfg)()
@@ -69,17 +93,17 @@ func runNode(ctx context.Context, args []string, std streams, c carriage) error 
 	greet(std.out, n, allowed, cfg)
 	select {
 	case <-ctx.Done():
-		cfg.Log.Info("draining", "timeout", cfg.DrainTimeout)
+		cfg.Log.Info("shutting down", "timeout", cfg.DrainTimeout)
 		return n.Drain()
 	case <-n.Removed():
-		cfg.Log.Info("the cluster has removed this node, for good: its data directory is of no use any more")
+		cfg.Log.Info("this node was permanently removed from the cluster; its data directory cannot be reused")
 		return n.Drain()
 	case <-n.Done():
 		return n.Err()
 	}
 }
 
-// logger writes to w as the settings say.
+// logger returns a logger with the configured level and format.
 func logger(w io.Writer, c settings.Config) *slog.Logger {
 	o := &slog.HandlerOptions{Level: c.LogLevel}
 	if c.LogFormat == "json" {
@@ -88,9 +112,8 @@ func logger(w io.Writer, c settings.Config) *slog.Logger {
 	return slog.New(slog.NewTextHandler(w, o))
 }
 
-// connections is how many there may be: what is wanted, but no more than the
-// descriptors allow with some left for files and for requests. Wanting 0 is
-// wanting what they allow; 0, no bound, where there is no limit of descriptors.
+// connections caps the wanted number by the file descriptor limit, leaving some descriptors for
+// files and requests. wanted 0 asks for the cap. The result 0 means unlimited.
 func connections(descriptors uint64, wanted int) int {
 	const reserve = 512
 	if descriptors == 0 || descriptors > math.MaxInt32 {
@@ -103,40 +126,43 @@ func connections(descriptors uint64, wanted int) int {
 	return min(wanted, allowed)
 }
 
-// greet says where the node is and, where anybody may register, shows a first
-// exchange to paste; in one write.
+// greet prints the node's addresses in one write. If registration is open, it adds commands for a
+// first message.
 func greet(w io.Writer, n *node.Node, descriptors uint64, cfg node.Config) {
 	scheme, ws := "http", "ws"
 	if n.TLS() {
 		scheme, ws = "https", "wss"
 	}
 	var text strings.Builder
-	defer func() { _, _ = io.WriteString(w, text.String()) }() // nobody may be looking
+	defer func() { _, _ = io.WriteString(w, text.String()) }() // standard output may be closed
 	fmt.Fprintf(&text, `Rookery is up.
 
   clients  %[2]s://%[3]s/v1/ws     REST  %[1]s://%[3]s/v1     admin  %[4]s
-  %[5]d descriptors: about %[6]d connections
+  capacity %[6]d connections (file descriptor limit %[5]d)
 
 `, scheme, ws, n.Addr(), n.AdminAddr(), descriptors, cfg.Connections)
 	if cfg.Registration != "open" || cfg.Issuer.Name != "" {
 		return
 	}
-	fmt.Fprintf(&text, `Talk: run  %[4]s chat --server %[1]s://%[3]s  in two terminals.
+	fmt.Fprintf(&text, `To chat, run this in two terminals:
 
-Or by hand: register and log in two users,
+  %[4]s chat --server %[1]s://%[3]s
+
+To try the protocol by hand, register two users and log them in:
 
   for u in alice bob; do
     curl -s %[1]s://%[3]s/v1/users   -H 'Content-Type: application/json' -d '{"user":"'$u'","name":"'$u'","password":"correct horse"}'; echo
     curl -s %[1]s://%[3]s/v1/devices -H 'Content-Type: application/json' -d '{"user":"'$u'","password":"correct horse","deviceName":"phone"}'; echo
   done
 
-then connect each with any WebSocket tool, for example  npx wscat -c %[2]s://%[3]s/v1/ws  and paste, with the tokens
-from above put in first (hello has to come within 10 s),
+Connect each user with a WebSocket tool, such as  npx wscat -c %[2]s://%[3]s/v1/ws
+and send hello within 10 s, with that user's token. Then send the message as alice:
 
   {"ref":1,"hello":{"token":"TOKEN","client":"demo/1"}}
   {"ref":2,"send":{"id":"01935b3e-0000-7000-8000-000000000001","to":{"user":"bob"},"payload":"aGVsbG8="}}
 
-Bob sees a deliver, and says {"ack":{"seq":"1"}}. The rest is in docs/protocol.md. Ctrl-C drains and stops.
+Bob receives a deliver frame and acknowledges it with {"ack":{"seq":"1"}}.
+See docs/protocol.md for the rest. Ctrl-C stops the node.
 
 `, scheme, ws, n.Addr(), os.Args[0])
 }

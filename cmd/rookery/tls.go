@@ -20,23 +20,25 @@ import (
 	"github.com/rookery-im/rookery/persistence/datadir"
 )
 
-const tlsUsage = `Makes what the nodes of a cluster on several machines know each other by.
+const tlsUsage = `Create the certificates and the gossip key for a cluster on several machines.
 
 Usage:
-  rookery tls init --data DIR [--ca DIR]    an authority and a key for a new cluster, and for its first node
-  rookery tls node --data DIR [--ca DIR]    for one more node, or the next certificate of one that there is
+  rookery tls init --data DIR [--ca DIR]    create a cluster's CA and gossip key, and the first node's certificate
+  rookery tls node --data DIR [--ca DIR]    create a certificate for another node, or renew one
 
-The authority, ca-key.pem above all, stays in the folder that --ca names (./ca), away
-from the nodes. What a node needs is put into DIR/tls: cluster.key, ca.pem, node.pem
-and node-key.pem, for cluster-key, node-ca, node-cert and node-key. The data directory
-is made here, since a certificate names its node: move it to the node's machine before
-the first start. The node must not be running.
+The certificate authority (CA) goes into the --ca directory (default ./ca). Keep it,
+and especially ca-key.pem, off the nodes.
+
+The node's files go into DIR/tls: cluster.key, ca.pem, node.pem and node-key.pem, for
+--cluster-key, --node-ca, --node-cert and --node-key. A certificate names its node, so
+this command also creates the data directory. Move that directory to the node's
+machine before the first start. The node must not be running.
 `
 
 // tlsFiles is `rookery tls`.
 func tlsFiles(_ context.Context, args []string, std streams) error {
 	if len(args) == 0 {
-		return &usageError{fmt.Errorf("tls init, or tls node?\n\n%s", tlsUsage)}
+		return &usageError{fmt.Errorf("tls needs a subcommand: init or node\n\n%s", tlsUsage)}
 	}
 	f := flag.NewFlagSet("rookery tls", flag.ContinueOnError)
 	f.SetOutput(io.Discard)
@@ -52,7 +54,7 @@ func tlsFiles(_ context.Context, args []string, std streams) error {
 	case f.NArg() > 0:
 		return &usageError{fmt.Errorf("unexpected argument %q", f.Arg(0))}
 	case *data == "":
-		return &usageError{errors.New("--data: a directory is needed")}
+		return &usageError{errors.New("--data: a directory is required")}
 	}
 	switch what {
 	case "init":
@@ -60,7 +62,7 @@ func tlsFiles(_ context.Context, args []string, std streams) error {
 	case "node":
 		err = nodeTLS(*data, *ca, datadir.Joins)
 	default:
-		return &usageError{fmt.Errorf("there is no `tls %s`\n\n%s", what, tlsUsage)}
+		return &usageError{fmt.Errorf("unknown command `tls %s`\n\n%s", what, tlsUsage)}
 	}
 	if err != nil {
 		return err
@@ -71,11 +73,10 @@ func tlsFiles(_ context.Context, args []string, std streams) error {
 	return nil
 }
 
-// initTLS makes an authority for the cluster that the node of a folder has, or
-// will create.
+// initTLS creates the CA for the cluster that the data directory belongs to, or will create.
 func initTLS(data, ca string) error {
 	if _, err := os.Lstat(filepath.Join(ca, "ca.pem")); err == nil {
-		return fmt.Errorf("%s has an authority already; `rookery tls node` makes certificates with it", ca)
+		return fmt.Errorf("%s already holds a certificate authority; use `rookery tls node` to issue certificates with it", ca)
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -97,7 +98,7 @@ func initTLS(data, ca string) error {
 	}
 	key := make([]byte, 32)
 	if _, err := rand.Read(key); err != nil {
-		return fmt.Errorf("draw the cluster's key: %w", err)
+		return fmt.Errorf("generate the gossip key: %w", err)
 	}
 	cert, private, err := authority.PEM()
 	if err != nil {
@@ -112,11 +113,11 @@ func initTLS(data, ca string) error {
 	return nodeTLS(data, ca, datadir.Creates)
 }
 
-// nodeTLS makes the certificate of the node of a folder.
+// nodeTLS issues the certificate for the node that owns the data directory.
 func nodeTLS(data, ca string, origin datadir.Origin) error {
 	authority, err := certs.ReadAuthority(filepath.Join(ca, "ca.pem"), filepath.Join(ca, "ca-key.pem"))
 	if err != nil {
-		return fmt.Errorf("%w (`rookery tls init` makes an authority)", err)
+		return fmt.Errorf("%w (create a certificate authority with `rookery tls init`)", err)
 	}
 	cluster, err := authority.Cluster()
 	if err != nil {
@@ -141,24 +142,23 @@ func nodeTLS(data, ca string, origin datadir.Origin) error {
 	files := map[string][]byte{"node.pem": cert, "node-key.pem": key}
 	for _, name := range []string{"ca.pem", "cluster.key"} {
 		if files[name], err = os.ReadFile(filepath.Join(ca, name)); err != nil {
-			return fmt.Errorf("read the authority: %w", err)
+			return fmt.Errorf("read the certificate authority: %w", err)
 		}
 	}
 	return writeFiles(filepath.Join(data, "tls"), files)
 }
 
-// writeFiles that only their owner may read.
+// writeFiles writes files that only their owner can read.
 func writeFiles(dir string, files map[string][]byte) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("make %s: %w", dir, err)
+		return fmt.Errorf("create %s: %w", dir, err)
 	}
 	for name, data := range files {
 		if err := renameio.WriteFile(filepath.Join(dir, name), data, 0o600); err != nil {
 			return fmt.Errorf("write %s: %w", name, err)
 		}
 	}
-	// The names as well: a node that has lost its certificate to a power cut does
-	// not start.
+	// Sync the directories too: a node that loses its certificate in a power cut cannot start.
 	for _, folder := range []string{dir, filepath.Dir(dir)} {
 		if err := syncFolder(folder); err != nil {
 			return fmt.Errorf("sync %s: %w", folder, err)

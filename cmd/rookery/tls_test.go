@@ -23,9 +23,8 @@ func rookery(t *testing.T, args ...string) string {
 	return out.String()
 }
 
-// Three nodes with what `rookery tls` makes, and a key, are one cluster, which
-// `rookery ctl` tells of at any of them; one with the certificate of another
-// does not start, nor does one that is to join without being told whom.
+// Three nodes with the files from `rookery tls` form one cluster, and `rookery ctl` works on each.
+// A node does not start with another node's certificate, or without a join address if it must join.
 func TestClusterUnderTLS(t *testing.T) {
 	root := t.TempDir()
 	ca := filepath.Join(root, "ca")
@@ -115,8 +114,7 @@ func until(t *testing.T, is func() bool) {
 	}
 }
 
-// An authority is never replaced by accident, and a folder never goes over to
-// another cluster.
+// `rookery tls` never overwrites a CA and never moves a data directory to another cluster.
 func TestTLSIsMadeOnce(t *testing.T) {
 	root := t.TempDir()
 	rookery(t, "tls", "init", "--data", filepath.Join(root, "1"), "--ca", filepath.Join(root, "ca"))

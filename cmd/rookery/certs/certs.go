@@ -1,6 +1,6 @@
-// Package certs is the TLS between the nodes of a cluster: an authority that is
-// the cluster's own, and a certificate for each node that names cluster and node
-// by a URI (see peer.NodeURI). Certificates name no host: nodes may move.
+// Package certs provides mutual TLS between the nodes of a cluster. Each cluster has its own
+// certificate authority (CA). A node's certificate identifies the cluster and the node by a URI
+// (see peer.NodeURI). It names no real host, so nodes can move.
 package certs
 
 import (
@@ -24,19 +24,19 @@ import (
 	"github.com/rookery-im/rookery/cluster/peer"
 )
 
-// host that every node's certificate names, for TLS wants one. Who it is really
-// is in the URI.
+// host is the DNS name in every node certificate, because TLS requires one. The URI holds the real
+// identity.
 const host = "node.rookery.internal"
 
-// Lives of certificates.
+// Certificate lifetimes.
 const (
 	AuthorityLife = 20 * 365 * 24 * time.Hour
 	NodeLife      = 5 * 365 * 24 * time.Hour
-	before        = time.Hour // that a certificate is good before it is made: clocks differ
+	backdate      = time.Hour // allows for clock skew
 )
 
-// ErrCert: a file does not hold what it should.
-var ErrCert = errors.New("certs: not as it should be")
+// ErrCert means that a file does not hold the expected certificate.
+var ErrCert = errors.New("unusable certificate")
 
 // Authority signs the certificates of one cluster's nodes.
 type Authority struct {
@@ -44,11 +44,11 @@ type Authority struct {
 	key  crypto.Signer
 }
 
-// NewAuthority makes one for a cluster.
+// NewAuthority creates the CA of a cluster.
 func NewAuthority(cluster string, now time.Time) (*Authority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("certs: draw key: %w", err)
+		return nil, fmt.Errorf("certs: generate key: %w", err)
 	}
 	uri, err := url.Parse(peer.NodeURI(cluster, ""))
 	if err != nil {
@@ -56,7 +56,7 @@ func NewAuthority(cluster string, now time.Time) (*Authority, error) {
 	}
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: "Rookery cluster " + cluster}, URIs: []*url.URL{uri},
-		NotBefore: now.Add(-before), NotAfter: now.Add(AuthorityLife),
+		NotBefore: now.Add(-backdate), NotAfter: now.Add(AuthorityLife),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign,
 	}
 	a := &Authority{cert: template, key: key}
@@ -69,7 +69,7 @@ func NewAuthority(cluster string, now time.Time) (*Authority, error) {
 func (a *Authority) sign(template *x509.Certificate, public crypto.PublicKey) (*x509.Certificate, error) {
 	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
 	if err != nil {
-		return nil, fmt.Errorf("certs: draw serial number: %w", err)
+		return nil, fmt.Errorf("certs: generate serial number: %w", err)
 	}
 	template.SerialNumber = serial
 	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, public, a.key)
@@ -83,13 +83,13 @@ func (a *Authority) sign(template *x509.Certificate, public crypto.PublicKey) (*
 	return cert, nil
 }
 
-// Cluster that it is of.
+// Cluster returns the id of the CA's cluster.
 func (a *Authority) Cluster() (string, error) {
 	cluster, _, err := names(a.cert)
 	return cluster, err
 }
 
-// Node makes the certificate of a node and its key, in PEM.
+// Node issues a node's certificate and key, in PEM.
 func (a *Authority) Node(node string, now time.Time) (cert, key []byte, err error) {
 	cluster, err := a.Cluster()
 	if err != nil {
@@ -101,11 +101,11 @@ func (a *Authority) Node(node string, now time.Time) (cert, key []byte, err erro
 	}
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, nil, fmt.Errorf("certs: draw key: %w", err)
+		return nil, nil, fmt.Errorf("certs: generate key: %w", err)
 	}
 	signed, err := a.sign(&x509.Certificate{
 		Subject: pkix.Name{CommonName: "Rookery node " + node}, URIs: []*url.URL{uri}, DNSNames: []string{host},
-		NotBefore: now.Add(-before), NotAfter: now.Add(NodeLife),
+		NotBefore: now.Add(-backdate), NotAfter: now.Add(NodeLife),
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}, private.Public())
 	if err != nil {
@@ -115,7 +115,7 @@ func (a *Authority) Node(node string, now time.Time) (cert, key []byte, err erro
 	return certPEM(signed), key, err
 }
 
-// PEM of the authority and its key.
+// PEM returns the CA's certificate and key.
 func (a *Authority) PEM() (cert, key []byte, err error) {
 	key, err = keyPEM(a.key)
 	return certPEM(a.cert), key, err
@@ -133,7 +133,7 @@ func keyPEM(key crypto.Signer) ([]byte, error) {
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), nil
 }
 
-// ReadAuthority takes its files.
+// ReadAuthority loads a CA from its files.
 func ReadAuthority(certFile, keyFile string) (*Authority, error) {
 	pair, err := tls.LoadX509KeyPair(certFile, keyFile)
 	if err != nil {
@@ -141,26 +141,25 @@ func ReadAuthority(certFile, keyFile string) (*Authority, error) {
 	}
 	key, ok := pair.PrivateKey.(crypto.Signer)
 	if !ok || !pair.Leaf.IsCA {
-		return nil, fmt.Errorf("%w: %s is not an authority's", ErrCert, certFile)
+		return nil, fmt.Errorf("%w: %s is not a CA certificate", ErrCert, certFile)
 	}
 	return &Authority{cert: pair.Leaf, key: key}, nil
 }
 
-// names are the cluster and node of a certificate's URI; node is empty where it
-// is the authority's.
+// names returns the cluster and node in a certificate's URI. node is empty for the CA.
 func names(cert *x509.Certificate) (cluster, node string, err error) {
 	for _, u := range cert.URIs {
 		if node := strings.TrimPrefix(u.Path, "/"); u.Host != "" && u.String() == peer.NodeURI(u.Host, node) {
 			return u.Host, node, nil
 		}
 	}
-	return "", "", fmt.Errorf("%w: the certificate names no cluster and node", ErrCert)
+	return "", "", fmt.Errorf("%w: it has no cluster and node URI", ErrCert)
 }
 
-// Pair is a node's certificate, as it stands in its files: they are read again
-// when they change, for a certificate that is renewed.
+// Pair is a node's certificate and key. It reloads the files when they change, so that renewal
+// needs no restart.
 type Pair struct {
-	Cluster, Node string // that it names
+	Cluster, Node string // from the certificate's URI
 
 	cert, key string
 	pool      *x509.CertPool
@@ -170,7 +169,7 @@ type Pair struct {
 	changed [2]time.Time
 }
 
-// Load a node's certificate, its key, and the authority that vouches for all.
+// Load reads a node's certificate and key, and verifies them against the CA.
 func Load(cert, key, authority string) (*Pair, error) {
 	ca, err := os.ReadFile(authority)
 	if err != nil {
@@ -178,7 +177,7 @@ func Load(cert, key, authority string) (*Pair, error) {
 	}
 	p := &Pair{cert: cert, key: key, pool: x509.NewCertPool()}
 	if !p.pool.AppendCertsFromPEM(ca) {
-		return nil, fmt.Errorf("node-ca: %w: %s holds no certificate", ErrCert, authority)
+		return nil, fmt.Errorf("node-ca: %w: %s contains no certificate", ErrCert, authority)
 	}
 	if err := p.reload(); err != nil {
 		return nil, fmt.Errorf("node-cert: %w", err)
@@ -189,15 +188,15 @@ func Load(cert, key, authority string) (*Pair, error) {
 	}
 	usage := []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 	if time.Now().After(leaf.NotAfter) {
-		return nil, fmt.Errorf("node-cert: %w: %s has expired, on %s: make the next (rookery tls node)", ErrCert, cert, leaf.NotAfter.Format(time.DateOnly))
+		return nil, fmt.Errorf("node-cert: %w: %s expired on %s; renew it with `rookery tls node`", ErrCert, cert, leaf.NotAfter.Format(time.DateOnly))
 	}
 	if _, err := leaf.Verify(x509.VerifyOptions{Roots: p.pool, DNSName: host, KeyUsages: usage[:1]}); err != nil {
-		return nil, fmt.Errorf("node-cert: %s is not vouched for by %s: %w", cert, authority, err)
+		return nil, fmt.Errorf("node-cert: %s is not signed by %s: %w", cert, authority, err)
 	}
 	return p, nil
 }
 
-// reload the pair if its files have changed.
+// reload reads the files again if they have changed.
 func (p *Pair) reload() error {
 	var changed [2]time.Time
 	for i, file := range []string{p.cert, p.key} {
@@ -218,8 +217,8 @@ func (p *Pair) reload() error {
 	return nil
 }
 
-// now is the pair as it is now; the last good one where it cannot be read.
-func (p *Pair) now() (*tls.Certificate, error) {
+// latest returns the current certificate, or the last good one if the files cannot be read.
+func (p *Pair) latest() (*tls.Certificate, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := p.reload(); err != nil && p.current == nil {
@@ -228,20 +227,20 @@ func (p *Pair) now() (*tls.Certificate, error) {
 	return p.current, nil
 }
 
-// Expires says until when the certificate is good, as it is now.
+// Expires returns the expiry time of the current certificate.
 func (p *Pair) Expires() time.Time {
-	pair, err := p.now()
+	pair, err := p.latest()
 	if err != nil {
 		return time.Time{}
 	}
 	return pair.Leaf.NotAfter
 }
 
-// Config is TLS for both ends of a link.
+// Config returns the TLS configuration for both ends of a link.
 func (p *Pair) Config() *tls.Config {
 	return &tls.Config{
-		GetCertificate:       func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return p.now() },
-		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return p.now() },
+		GetCertificate:       func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return p.latest() },
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return p.latest() },
 		RootCAs:              p.pool, ClientCAs: p.pool, ClientAuth: tls.RequireAndVerifyClientCert,
 		ServerName: host, MinVersion: tls.VersionTLS13,
 	}

@@ -36,7 +36,7 @@ func write(t *testing.T, f files, cert, key, ca []byte) {
 	}
 }
 
-// pair of a node of the authority, with the certificate of perhaps another one.
+// pair writes a node's files. The CA certificate may be that of another authority.
 func pair(t *testing.T, a, ca *Authority, node string) (files, error) {
 	t.Helper()
 	dir := t.TempDir()
@@ -57,8 +57,8 @@ func load(t *testing.T, f files) *Pair {
 	return p
 }
 
-// talk lets two ends shake hands, and says whom the server has heard.
-func talk(t *testing.T, client, server *Pair) (string, error) {
+// handshake runs a TLS handshake and returns the identity that the server saw.
+func handshake(t *testing.T, client, server *Pair) (string, error) {
 	t.Helper()
 	a, b := net.Pipe()
 	defer a.Close()
@@ -68,7 +68,7 @@ func talk(t *testing.T, client, server *Pair) (string, error) {
 	go func() {
 		err := c.Handshake()
 		if err == nil {
-			_, err = c.Read(make([]byte, 1)) // in TLS 1.3 it hears only then that it was refused
+			_, err = c.Read(make([]byte, 1)) // in TLS 1.3 the client sees a rejection only when it reads
 		}
 		failed <- err
 		a.Close()
@@ -87,8 +87,8 @@ func talk(t *testing.T, client, server *Pair) (string, error) {
 	return who.PeerCertificates[0].URIs[0].String(), nil
 }
 
-// Two nodes of one cluster know each other by name, wherever they are; one of
-// another cluster is turned away.
+// Two nodes of one cluster identify each other at any address. A node of another cluster is
+// rejected.
 func TestNodesOfOneCluster(t *testing.T) {
 	here, elsewhere := authority(t, "c1"), authority(t, "c1")
 	one, err := pair(t, here, here, "n1")
@@ -101,10 +101,10 @@ func TestNodesOfOneCluster(t *testing.T) {
 	if p.Cluster != "c1" || p.Node != "n1" {
 		t.Errorf("it names %s, %s", p.Cluster, p.Node)
 	}
-	if who, err := talk(t, p, load(t, two)); err != nil || who != peer.NodeURI("c1", "n1") {
+	if who, err := handshake(t, p, load(t, two)); err != nil || who != peer.NodeURI("c1", "n1") {
 		t.Errorf("heard %q, %v", who, err)
 	}
-	if who, err := talk(t, load(t, stranger), load(t, two)); err == nil {
+	if who, err := handshake(t, load(t, stranger), load(t, two)); err == nil {
 		t.Errorf("heard %q of another authority", who)
 	}
 }
@@ -125,7 +125,7 @@ func TestRenewed(t *testing.T) {
 	f, err := pair(t, here, here, "n1")
 	done(t, err)
 	p := load(t, f)
-	first, err := p.now()
+	first, err := p.latest()
 	done(t, err)
 	cert, key, err := here.Node("n1", time.Now())
 	done(t, err)
@@ -134,19 +134,19 @@ func TestRenewed(t *testing.T) {
 		done(t, os.WriteFile(file, data, 0o600))
 		done(t, os.Chtimes(file, later, later))
 	}
-	second, err := p.now()
+	second, err := p.latest()
 	done(t, err)
 	if string(first.Certificate[0]) == string(second.Certificate[0]) {
 		t.Error("the old one is used")
 	}
 	done(t, os.WriteFile(f.cert, []byte("nonsense"), 0o600))
-	third, err := p.now()
+	third, err := p.latest()
 	if err != nil || third != second {
 		t.Errorf("with a broken file: %v", err)
 	}
 }
 
-// What the authority's files hold is the same authority.
+// A CA read back from its files is the same CA.
 func TestAuthorityIsReadAgain(t *testing.T) {
 	here := authority(t, "c1")
 	cert, key, err := here.PEM()
@@ -170,7 +170,7 @@ func TestAuthorityIsReadAgain(t *testing.T) {
 	}
 }
 
-// A certificate that has run out says so, and not that nobody vouches for it.
+// An expired certificate is reported as expired, not as untrusted.
 func TestExpired(t *testing.T) {
 	here := authority(t, "c1")
 	f, err := pair(t, here, here, "n1")
@@ -183,7 +183,7 @@ func TestExpired(t *testing.T) {
 	done(t, err)
 	done(t, os.WriteFile(f.cert, cert, 0o600))
 	done(t, os.WriteFile(f.key, key, 0o600))
-	if _, err := Load(f.cert, f.key, f.ca); !errors.Is(err, ErrCert) || !strings.Contains(err.Error(), "has expired") {
+	if _, err := Load(f.cert, f.key, f.ca); !errors.Is(err, ErrCert) || !strings.Contains(err.Error(), "expired on") {
 		t.Error(err)
 	}
 }

@@ -1,24 +1,22 @@
-// Package settings is the one place that knows what can be configured. Flags,
-// environment, file, help, `rookery config` and docs/configuration.md all come
-// from the table that Topics returns.
+// Package settings defines everything that an operator can configure. The flags,
+// environment variables, YAML keys, help, `rookery config` and
+// docs/configuration.md all come from the table that Topics returns.
 //
 // To add a setting:
 //
-//  1. Give the Config of the part that it is for a field, with its default and
-//     its check in Validate, and node.Config what cmd/rookery/node passes on.
-//  2. Add a Setting to its topic in table.go: the name, a sentence without its
-//     full stop, and a kind (see kinds.go) with the field's place in Config and
-//     the bounds. What is out of bounds is then refused under the name, and in
-//     the spelling, that it was given in.
-//  3. What only holds between several settings is checked by
-//     node.Config.Validate, as a *node.Fault that names them.
+//  1. Add a field to the Config of the package that uses it, with a default and a
+//     check in Validate, and pass it through node.Config.
+//  2. Add a Setting to its topic in table.go. Its kind (see kinds.go) locates the
+//     field and sets the bounds. Errors then use the spelling that the operator used.
+//  3. Check rules that involve several settings in node.Config.Validate, and
+//     return a *node.Fault that names them.
 //  4. Run make docs.
 //
-// A secret is never the value of a setting: make it a file that holds it. What
-// is printed and logged rests on that.
+// Settings are printed and logged, so a value must never be a secret. Let the
+// setting name a file that holds the secret.
 //
-// Values flow in one direction: readFlags, readEnvironment and readFile turn
-// what they are given into texts with the place they stand at; loader.take
-// parses them into the Config, lowest source first; loader.judge asks whether
-// they go together. Each goes on after a fault, so that all are reported.
+// Loading has three stages. readFlags, readEnvironment and readFile collect texts
+// with their source. loader.take parses them into the Config, lowest precedence
+// first. loader.validate checks the combination. Each stage continues after an
+// error, so that the operator sees all errors at once.
 package settings

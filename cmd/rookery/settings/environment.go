@@ -9,28 +9,33 @@ import (
 const prefix = "ROOKERY_"
 
 // Variable is the name of a setting in the environment.
-func (s Setting) Variable() string {
-	return prefix + strings.ToUpper(strings.ReplaceAll(s.Name, "-", "_"))
+func (s Setting) Variable() string { return variable(s.Name) }
+
+func variable(name string) string {
+	return prefix + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
 }
 
-// foreign are variables that begin like ours and are not for a node.
+// foreign lists variables with our prefix that are not node settings.
 var foreign = []string{
 	"ROOKERY_BIN",      // the binary, for scripts and tests that start one
+	"ROOKERY_TORTURE",  // selects the long tests, some of which start a node
 	"ROOKERY_PASSWORD", // for rookery chat
 	"ROOKERY_INVITE",   // for rookery chat
 }
 
-// link is what Kubernetes and Docker tell every container of a service called
-// rookery, or rookery-something, beside it.
+// link matches the variables that Kubernetes and Docker inject for a service named rookery or
+// rookery-something.
 var link = regexp.MustCompile(`^ROOKERY(_[A-Z0-9_]+)?_(SERVICE_HOST|SERVICE_PORT(_[A-Z0-9_]+)?|PORT(_[0-9]+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)?)$`)
 
-// readEnvironment reads variables as os.Environ gives them.
+// readEnvironment reads variables in the form of os.Environ.
 func readEnvironment(environ []string, settings []Setting) ([]given, Faults) {
 	table := map[string]Setting{}
 	var names []string
 	for _, s := range settings {
-		table[s.Variable()] = s
-		names = append(names, s.Variable())
+		for _, name := range s.names() {
+			table[variable(name)] = s
+			names = append(names, variable(name))
+		}
 	}
 	var all []given
 	var faults Faults

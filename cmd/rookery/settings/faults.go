@@ -9,10 +9,10 @@ import (
 	"github.com/agnivade/levenshtein"
 )
 
-// Fault is one thing wrong with what was given.
+// Fault is one configuration error.
 type Fault struct {
-	// Settings that it is about, as the table has them; none where it is about
-	// something that is no setting.
+	// Settings holds the Name of each setting involved. It is empty for an unknown name or a syntax
+	// error.
 	Settings []string
 	text     string
 	line     int // of the file, or 0
@@ -20,8 +20,7 @@ type Fault struct {
 
 func (f Fault) Error() string { return f.text }
 
-// Faults are all that is wrong with what was given, in the order of flags,
-// environment, file, and what does not go together.
+// Faults lists errors in this order: flags, environment, file, invalid combinations.
 type Faults []Fault
 
 func (f Faults) Error() string {
@@ -29,14 +28,14 @@ func (f Faults) Error() string {
 		return f[0].Error()
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "%d faults in the configuration:", len(f))
+	fmt.Fprintf(&b, "%d errors in the configuration:", len(f))
 	for _, one := range f {
 		b.WriteString("\n  " + one.Error())
 	}
 	return b.String()
 }
 
-// Unwrap gives them one by one.
+// Unwrap returns the individual errors.
 func (f Faults) Unwrap() []error {
 	errs := make([]error, len(f))
 	for i, one := range f {
@@ -45,10 +44,10 @@ func (f Faults) Unwrap() []error {
 	return errs
 }
 
-// nearest is the name that was probably meant, or "" where none is near. Names
-// are compared without regard to case, underscores, hyphens and ROOKERY_.
+// nearest returns the name that was probably meant, or "" if none is close. It ignores case,
+// underscores, hyphens and the ROOKERY_ prefix.
 func nearest(wrong string, names []string) string {
-	const longest = 64 // distances take the product of both lengths
+	const longest = 64 // the distance costs the product of both lengths
 	plain := func(s string) string {
 		s = strings.ToLower(strings.NewReplacer("_", "", "-", "", ".", "").Replace(s))
 		return strings.TrimPrefix(s, "rookery")
@@ -66,7 +65,7 @@ func nearest(wrong string, names []string) string {
 	return best
 }
 
-// unknown is the fault of a name that no setting has.
+// unknown returns the error text for a name that no setting has.
 func unknown(what, wrong string, names []string) string {
 	text := what + " " + printed(wrong)
 	if meant := nearest(wrong, names); meant != "" {
@@ -75,7 +74,7 @@ func unknown(what, wrong string, names []string) string {
 	return text
 }
 
-// printed is a name as it was given, quoted where it could mislead.
+// printed returns the name, quoted if it contains confusing characters.
 func printed(s string) string {
 	plain := func(r rune) bool { return r > ' ' && r < 0x7f && r != '"' }
 	if s != "" && len(s) <= 80 && !strings.ContainsFunc(s, func(r rune) bool { return !plain(r) }) {

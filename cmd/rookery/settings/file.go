@@ -36,7 +36,7 @@ func load(path string) (data []byte, err error) {
 	return io.ReadAll(io.LimitReader(f, maxFile+1))
 }
 
-// maxFaults is how many faults of a file are told.
+// maxFaults limits the errors reported for one file.
 const maxFaults = 100
 
 // fileReader turns the nodes of a file into values.
@@ -49,17 +49,19 @@ type fileReader struct {
 	faults   Faults
 }
 
-// parseFile reads a mapping of settings. It holds nobody to the rules of a
-// setting but to those of the file.
+// parseFile checks the file's structure and returns its values as text. loader.take checks the
+// values.
 func parseFile(path string, data []byte, settings []Setting) ([]given, Faults) {
 	if strings.ContainsFunc(path, unicode.IsControl) || !utf8.ValidString(path) {
-		path = strconv.Quote(path) // it stands in comments of what is printed
+		path = strconv.Quote(path) // the path appears in comments of the printed YAML
 	}
 	r := fileReader{path: path, table: map[string]Setting{}, seen: map[string]int{}}
 	for _, s := range settings {
-		r.table[s.Name] = s
-		if !s.beside {
-			r.names = append(r.names, s.Name)
+		for _, name := range s.names() {
+			r.table[name] = s
+		}
+		if !s.notInFile {
+			r.names = append(r.names, s.names()...)
 		}
 	}
 	if root := r.document(data); root != nil {
@@ -68,7 +70,7 @@ func parseFile(path string, data []byte, settings []Setting) ([]given, Faults) {
 	return r.settings, r.faults
 }
 
-// fault at a line; 0 is the file as a whole.
+// fault records an error at a line; line 0 means the whole file.
 func (r *fileReader) fault(line int, setting, format string, args ...any) {
 	f := Fault{line: line, text: r.at(line) + ": " + fmt.Sprintf(format, args...)}
 	if setting != "" {
@@ -84,7 +86,7 @@ func (r *fileReader) at(line int) string {
 	return r.path + ":" + strconv.Itoa(line)
 }
 
-// document returns the one mapping of the file, or nil where it sets nothing.
+// document returns the file's mapping, or nil if the file sets nothing.
 func (r *fileReader) document(data []byte) *yaml.Node {
 	switch {
 	case len(data) > maxFile:
@@ -97,7 +99,7 @@ func (r *fileReader) document(data []byte) *yaml.Node {
 		r.fault(lineOf(data, func(c rune, n int) bool { return c == utf8.RuneError && n == 1 }), "", "is not UTF-8")
 		return nil
 	case bytes.ContainsFunc(data, isControl):
-		r.fault(lineOf(data, func(c rune, _ int) bool { return isControl(c) }), "", "holds a control character")
+		r.fault(lineOf(data, func(c rune, _ int) bool { return isControl(c) }), "", "contains a control character")
 		return nil
 	}
 	in := yaml.NewDecoder(bytes.NewReader(data))
@@ -109,7 +111,7 @@ func (r *fileReader) document(data []byte) *yaml.Node {
 		return nil
 	}
 	if err := in.Decode(&more); err == nil {
-		r.fault(more.Line, "", "a second document begins here; there may be one")
+		r.fault(more.Line, "", "a second YAML document starts here; only one is allowed")
 	} else if !errors.Is(err, io.EOF) {
 		r.syntax(data, err)
 	}
@@ -118,16 +120,16 @@ func (r *fileReader) document(data []byte) *yaml.Node {
 		return nil
 	}
 	if root.Kind != yaml.MappingNode {
-		r.fault(root.Line, "", "%s stands where settings are wanted, such as listen: 127.0.0.1:8080", kindOf(root))
+		r.fault(root.Line, "", "expected settings such as listen: 127.0.0.1:8080, found %s", kindOf(root))
 		return nil
 	}
 	return root
 }
 
-// isControl finds control characters that are no white space.
+// isControl reports whether c is a control character other than white space.
 func isControl(c rune) bool { return unicode.IsControl(c) && !strings.ContainsRune("\t\n\r\u0085", c) }
 
-// lineOf is the line of the first character, of n bytes, that is wanted.
+// lineOf returns the line of the first character that matches; n is its length in bytes.
 func lineOf(data []byte, wanted func(c rune, n int) bool) int {
 	for i := 0; i < len(data); {
 		c, n := utf8.DecodeRune(data[i:])
@@ -144,26 +146,26 @@ var (
 	tabbed     = regexp.MustCompile(`(?m)^[ ]*\t`)
 )
 
-// syntax reports what the parser says, and what is most often behind it.
+// syntax records a parser error, or its most common cause: indenting with tabs.
 func (r *fileReader) syntax(data []byte, err error) {
-	line, text := 1, strings.TrimPrefix(err.Error(), "yaml: ") // which leaves out the first line
+	line, text := 1, strings.TrimPrefix(err.Error(), "yaml: ") // the parser gives no number for line 1
 	if m := syntaxLine.FindStringSubmatch(err.Error()); m != nil {
 		line, _ = strconv.Atoi(m[1])
 		text = m[2]
 	}
 	if at := tabbed.FindIndex(data); at != nil {
-		r.fault(1+bytes.Count(data[:at[0]], []byte("\n")), "", "a tab stands at the beginning of the line; YAML is indented by spaces")
+		r.fault(1+bytes.Count(data[:at[0]], []byte("\n")), "", "the line starts with a tab; indent YAML with spaces")
 		return
 	}
-	r.fault(line, "", "is not YAML: %s", text)
+	r.fault(line, "", "invalid YAML: %s", text)
 }
 
-// mapping takes every setting of the file.
+// mapping reads every entry of the file.
 func (r *fileReader) mapping(root *yaml.Node) {
 	r.plain(root, "")
 	for i := 0; i+1 < len(root.Content); i += 2 {
 		if len(r.faults) >= maxFaults {
-			r.fault(root.Content[i].Line, "", "there are %d faults up to here; the rest is not looked at", len(r.faults))
+			r.fault(root.Content[i].Line, "", "stopped reading after %d errors", len(r.faults))
 			return
 		}
 		r.entry(root.Content[i], root.Content[i+1])
@@ -172,7 +174,7 @@ func (r *fileReader) mapping(root *yaml.Node) {
 
 func (r *fileReader) entry(key, value *yaml.Node) {
 	if key.Kind != yaml.ScalarNode {
-		r.fault(key.Line, "", "%s stands where the name of a setting is wanted", kindOf(key))
+		r.fault(key.Line, "", "expected a setting name, found %s", kindOf(key))
 		return
 	}
 	if !r.plain(key, "") {
@@ -183,56 +185,56 @@ func (r *fileReader) entry(key, value *yaml.Node) {
 	case !known:
 		r.fault(key.Line, "", "%s", unknown("unknown setting", key.Value, r.names))
 		return
-	case s.beside:
-		r.fault(key.Line, s.Name, "%s: cannot be set in a file; give --%s or %s", s.Name, s.Name, s.Variable())
+	case s.notInFile:
+		r.fault(key.Line, s.Name, "%s: cannot be set in a file; use --%s or %s", s.Name, s.Name, s.Variable())
 		return
 	case before != 0:
-		r.fault(key.Line, s.Name, "%s: is set in line %d already", s.Name, before)
+		r.fault(key.Line, s.Name, "%s: already set on line %d", key.Value, before)
 		return
 	}
 	r.seen[key.Value] = key.Line
-	texts, ok := r.texts(s, value)
+	texts, ok := r.texts(s, key.Value, value)
 	if ok {
-		r.settings = append(r.settings, given{s, texts, where{s.Name, r.at(key.Line), key.Line}})
+		r.settings = append(r.settings, given{s, texts, where{key.Value, r.at(key.Line), key.Line}})
 	}
 }
 
-// texts of a value: one for a scalar, any number for a list.
-func (r *fileReader) texts(s Setting, value *yaml.Node) ([]string, bool) {
+// texts returns one text for a scalar and any number for a list.
+func (r *fileReader) texts(s Setting, key string, value *yaml.Node) ([]string, bool) {
 	if !s.kind.list {
-		text, ok := r.text(s, value, "one value")
+		text, ok := r.text(s, key, value, "one value")
 		return []string{text}, ok
 	}
 	if !r.plain(value, s.Name) {
 		return nil, false
 	}
 	if value.Kind != yaml.SequenceNode {
-		r.fault(value.Line, s.Name, "%s: %s stands where a list is wanted, such as [a, b]", s.Name, kindOf(value))
+		r.fault(value.Line, s.Name, "%s: expected a list such as [a, b], found %s", key, kindOf(value))
 		return nil, false
 	}
 	texts, all := []string{}, true
 	for _, item := range value.Content {
-		text, ok := r.text(s, item, "an item of the list")
+		text, ok := r.text(s, key, item, "a list item")
 		texts, all = append(texts, text), all && ok
 	}
 	return texts, all
 }
 
-func (r *fileReader) text(s Setting, n *yaml.Node, wanted string) (string, bool) {
+func (r *fileReader) text(s Setting, key string, n *yaml.Node, wanted string) (string, bool) {
 	switch {
 	case !r.plain(n, s.Name):
 		return "", false
 	case n.Kind != yaml.ScalarNode:
-		r.fault(n.Line, s.Name, "%s: %s stands where %s is wanted", s.Name, kindOf(n), wanted)
+		r.fault(n.Line, s.Name, "%s: expected %s, found %s", key, wanted, kindOf(n))
 		return "", false
 	case n.Tag == "!!null":
-		r.fault(n.Line, s.Name, `%s: has no value; leave the line out for the default, or write "" for empty`, s.Name)
+		r.fault(n.Line, s.Name, `%s: has no value; remove the line to use the default, or write "" for an empty value`, key)
 		return "", false
 	}
 	return n.Value, true
 }
 
-// plain refuses what YAML has and settings have no use for.
+// plain rejects YAML features that settings do not need.
 func (r *fileReader) plain(n *yaml.Node, setting string) bool {
 	about := ""
 	if setting != "" {
@@ -240,16 +242,16 @@ func (r *fileReader) plain(n *yaml.Node, setting string) bool {
 	}
 	switch {
 	case n.Kind == yaml.AliasNode || n.Anchor != "":
-		r.fault(n.Line, setting, "%sanchors and aliases (& and *) are not taken here; quote the text if it is meant as it stands", about)
+		r.fault(n.Line, setting, "%sanchors and aliases (& and *) are not supported; quote the value to use it literally", about)
 	case n.Style&yaml.TaggedStyle != 0:
-		r.fault(n.Line, setting, "%stags (!) are not taken here; quote the text if it is meant as it stands", about)
+		r.fault(n.Line, setting, "%stags (!) are not supported; quote the value to use it literally", about)
 	default:
 		return true
 	}
 	return false
 }
 
-// kindOf names a node for people.
+// kindOf describes a YAML node in an error message.
 func kindOf(n *yaml.Node) string {
 	switch n.Kind {
 	case yaml.MappingNode:

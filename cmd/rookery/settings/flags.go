@@ -4,14 +4,14 @@ import (
 	"strings"
 )
 
-// given is a value from somewhere.
+// given is an unparsed value and its source.
 type given struct {
 	setting Setting
 	texts   []string
 	where   where
 }
 
-// where a value was given, and how it was spelled there.
+// where is the source of a value and the spelling used there.
 type where struct {
 	spelling string // --drain-timeout, ROOKERY_DRAIN_TIMEOUT, drain-timeout
 	place    string // rookery.yaml:12; empty for flags and the environment
@@ -25,10 +25,10 @@ func (w where) String() string {
 	return w.place + ": " + w.spelling
 }
 
-// Switch is a flag of a command that is no setting.
+// Switch is a command's own boolean flag, not a setting.
 type Switch struct{ Name, Doc string }
 
-// arguments are what a command line says.
+// arguments is a parsed command line.
 type arguments struct {
 	given    []given
 	switches map[string]bool
@@ -36,14 +36,14 @@ type arguments struct {
 	faults   Faults
 }
 
-// flagReader reads arguments as package flag does (-x, --x, --x=y, --x y, bare
-// booleans, --), but goes on after a fault, to report all of them.
+// flagReader accepts the syntax of package flag (-x, --x, --x=y, --x y, bare booleans, --), but
+// continues after an error in order to report all of them.
 type flagReader struct {
 	table    map[string]Setting
 	names    []string // with their hyphens
 	switches []Switch
 	out      arguments
-	lists    map[string]int // where in out.given a list is
+	lists    map[string]int // index in out.given of each list setting
 }
 
 func readFlags(args []string, settings []Setting, switches []Switch) arguments {
@@ -52,8 +52,10 @@ func readFlags(args []string, settings []Setting, switches []Switch) arguments {
 		names: []string{"--help"}, out: arguments{switches: map[string]bool{}},
 	}
 	for _, s := range settings {
-		r.table[s.Name] = s
-		r.names = append(r.names, "--"+s.Name)
+		for _, name := range s.names() {
+			r.table[name] = s
+			r.names = append(r.names, "--"+name)
+		}
 	}
 	for _, s := range switches {
 		r.names = append(r.names, "--"+s.Name)
@@ -87,7 +89,7 @@ func (r *flagReader) fault(settings []string, text string) {
 	r.out.faults = append(r.out.faults, Fault{Settings: settings, text: text})
 }
 
-// flag takes one flag and gives back what follows it.
+// flag consumes one flag and returns the remaining arguments.
 func (r *flagReader) flag(name string, rest []string) []string {
 	name, value, has := strings.Cut(name, "=")
 	if name == "help" || name == "h" {
@@ -116,17 +118,17 @@ func (r *flagReader) flag(name string, rest []string) []string {
 	case s.kind.bare:
 		value = "true"
 	case len(rest) == 0 || r.isFlag(rest[0]):
-		r.fault([]string{name}, "--"+name+": a value is missing")
+		r.fault([]string{s.Name}, "--"+name+": missing value")
 		return rest
 	default:
 		value, rest = rest[0], rest[1:]
 	}
-	r.take(s, value)
+	r.take(s, name, value)
 	return rest
 }
 
-// isFlag says that an argument is a flag that exists: a value is hardly meant
-// to be one, and --x=VALUE is there for who means it.
+// isFlag reports whether arg is a known flag. Such an argument is rarely meant as a value;
+// --x=VALUE covers that case.
 func (r *flagReader) isFlag(arg string) bool {
 	name, ok := dashed(arg)
 	name, _, _ = strings.Cut(name, "=")
@@ -136,9 +138,8 @@ func (r *flagReader) isFlag(arg string) bool {
 	return name == "help"
 }
 
-// take notes a value. A flag that is given again replaces what came before, or
-// adds to it where it is a list.
-func (r *flagReader) take(s Setting, value string) {
+// take records a value. A repeated flag replaces the earlier value, or appends to a list.
+func (r *flagReader) take(s Setting, name, value string) {
 	texts := []string{value}
 	if s.kind.list {
 		texts = split(value)
@@ -148,10 +149,10 @@ func (r *flagReader) take(s Setting, value string) {
 		}
 		r.lists[s.Name] = len(r.out.given)
 	}
-	r.out.given = append(r.out.given, given{s, texts, where{spelling: "--" + s.Name}})
+	r.out.given = append(r.out.given, given{s, texts, where{spelling: "--" + name}})
 }
 
-// split parts a list at its commas; an empty text is the empty list.
+// split splits a list at commas. An empty text is an empty list.
 func split(value string) []string {
 	if strings.TrimSpace(value) == "" {
 		return nil

@@ -20,10 +20,9 @@ import (
 	"github.com/rookery-im/rookery/transport/session"
 )
 
-// kind is how a setting is read, shown and put into a Config. The texts that
-// show gives are such that read takes them back.
+// kind reads a setting into a Config and prints it. read accepts everything that show returns.
 type kind struct {
-	values string // what may be given, for people: "a duration, above 0"
+	values string // the allowed values, for help: "a duration, above 0"
 	list   bool   // takes several texts; a scalar takes one
 	bare   bool   // a flag without a value means true
 	quoted bool   // its texts are strings in YAML, whatever they look like
@@ -31,14 +30,14 @@ type kind struct {
 	show   func(c *Config) []string
 }
 
-// form is the text of a type.
+// form parses and formats one type.
 type form[T any] struct {
 	values string
 	parse  func(string) (T, error)
 	format func(T) string
 }
 
-// field gives the place of a setting in a Config.
+// field locates a setting in a Config.
 type field[T any] func(*Config) *T
 
 func scalar[T any](at field[T], f form[T]) kind {
@@ -81,55 +80,55 @@ func list[T any](at field[[]T], f form[T]) kind {
 	}
 }
 
-// quoted has the texts written as strings.
+// quoted marks the values as YAML strings.
 func quoted(k kind) kind {
 	k.quoted = true
 	return k
 }
 
-// within narrows a form to what lies from low to high, both included.
+// within restricts a form to the range from low to high, inclusive.
 func within[T cmp.Ordered](f form[T], low, high T) form[T] {
 	outer := f.parse
 	f.values += ", " + f.format(low) + " to " + f.format(high)
 	f.parse = func(text string) (T, error) {
 		v, err := outer(text)
 		if err == nil && (v < low || v > high) {
-			err = fmt.Errorf("%s is not from %s to %s", f.format(v), f.format(low), f.format(high))
+			err = fmt.Errorf("%s must be between %s and %s", f.format(v), f.format(low), f.format(high))
 		}
 		return v, err
 	}
 	return f
 }
 
-// least narrows a form to what is not below low.
+// least restricts a form to low and above.
 func least[T cmp.Ordered](f form[T], low T) form[T] {
 	outer := f.parse
 	f.values += ", at least " + f.format(low)
 	f.parse = func(text string) (T, error) {
 		v, err := outer(text)
 		if err == nil && v < low {
-			err = fmt.Errorf("%s is below %s", f.format(v), f.format(low))
+			err = fmt.Errorf("%s must be at least %s", f.format(v), f.format(low))
 		}
 		return v, err
 	}
 	return f
 }
 
-// above0 narrows durations to those that last.
-func above0(f form[time.Duration]) form[time.Duration] {
+// positive restricts durations to those greater than 0.
+func positive(f form[time.Duration]) form[time.Duration] {
 	outer := f.parse
 	f.values += ", above 0"
 	f.parse = func(text string) (time.Duration, error) {
 		v, err := outer(text)
 		if err == nil && v <= 0 {
-			err = fmt.Errorf("%s is not above 0", f.format(v))
+			err = fmt.Errorf("%s must be greater than 0", f.format(v))
 		}
 		return v, err
 	}
 	return f
 }
 
-// text that is printable; empty says what an empty one is taken for.
+// text is a printable string, which may be empty.
 func text(at field[string], values string) kind {
 	return quoted(scalar(at, form[string]{values, printable, identity}))
 }
@@ -141,16 +140,16 @@ func printable(s string) (string, error) {
 		return "", fmt.Errorf("%s is not UTF-8", show(s))
 	}
 	if strings.ContainsFunc(s, unicode.IsControl) {
-		return "", fmt.Errorf("%s holds control characters", show(s))
+		return "", fmt.Errorf("%s contains control characters", show(s))
 	}
 	return s, nil
 }
 
-// needed is text that may not be empty.
-func needed(at field[string], values string) kind {
+// required is text that must not be empty.
+func required(at field[string], values string) kind {
 	return quoted(scalar(at, form[string]{values, func(s string) (string, error) {
 		if s == "" {
-			return "", fmt.Errorf("%s is needed", values)
+			return "", fmt.Errorf("%s is required", values)
 		}
 		return printable(s)
 	}, identity}))
@@ -170,12 +169,12 @@ func withPort(s, values string) (string, error) {
 	if _, port, err := net.SplitHostPort(s); err != nil || port == "" {
 		return "", fmt.Errorf("%s is not %s", show(s), values)
 	} else if n, err := strconv.Atoi(port); err == nil && (n < 0 || n > math.MaxUint16) {
-		return "", fmt.Errorf("%s: there is no port %d", show(s), n)
+		return "", fmt.Errorf("%s: port %d is out of range", show(s), n)
 	}
 	return printable(s)
 }
 
-// hostPort is where another node is.
+// hostPort is the address of another node.
 func hostPort() form[string] {
 	return form[string]{"a list of addresses such as 10.0.0.7:7946", func(s string) (string, error) {
 		return withPort(s, "an address such as 10.0.0.7:7946")
@@ -186,7 +185,7 @@ func hostPort() form[string] {
 func word(values string, words ...string) form[string] {
 	return form[string]{values, func(s string) (string, error) {
 		if !slices.Contains(words, s) {
-			return "", fmt.Errorf("%s is none of %s", show(s), strings.Join(words, ", "))
+			return "", fmt.Errorf("%s is not one of %s", show(s), strings.Join(words, ", "))
 		}
 		return s, nil
 	}, identity}
@@ -201,7 +200,7 @@ func choice(at field[string], words ...string) kind {
 	all := strings.Join(words[:len(words)-1], ", ") + " or " + words[len(words)-1]
 	return quoted(scalar(at, form[string]{all, func(s string) (string, error) {
 		if !slices.Contains(words, s) {
-			return "", fmt.Errorf("%s is none of %s", show(s), strings.Join(words, ", "))
+			return "", fmt.Errorf("%s is not one of %s", show(s), strings.Join(words, ", "))
 		}
 		return s, nil
 	}, identity}))
@@ -212,7 +211,7 @@ func level(at field[slog.Level]) kind {
 	return quoted(scalar(at, form[slog.Level]{words, func(s string) (slog.Level, error) {
 		var l slog.Level
 		if err := l.UnmarshalText([]byte(s)); err != nil {
-			return l, fmt.Errorf("%s is none of debug, info, warn, error", show(s))
+			return l, fmt.Errorf("%s is not one of debug, info, warn, error", show(s))
 		}
 		return l, nil
 	}, func(l slog.Level) string { return strings.ToLower(l.String()) }}))
@@ -230,7 +229,7 @@ func boolean(at field[bool]) kind {
 	return k
 }
 
-// number is a whole one.
+// number is an integer.
 func number[T int | uint32]() form[T] {
 	return form[T]{"a number", func(s string) (T, error) {
 		n, err := strconv.ParseInt(s, 0, 32)
@@ -248,7 +247,7 @@ func duration() form[time.Duration] {
 	return form[time.Duration]{"a duration", parseDuration, formatDuration}
 }
 
-// parseDuration takes Go's syntax, and days before it: 30d, 1d12h.
+// parseDuration accepts Go's syntax with an optional number of days in front: 30d, 1d12h.
 func parseDuration(s string) (time.Duration, error) {
 	wrong := fmt.Errorf("%s is not a duration such as 90s, 15m or 30d", show(s))
 	days, rest, found := strings.Cut(s, "d")
@@ -271,7 +270,7 @@ func parseDuration(s string) (time.Duration, error) {
 		}
 	}
 	total := time.Duration(whole) + part
-	if part > 0 && total < part { // more than there are nanoseconds for
+	if part > 0 && total < part { // overflow
 		return 0, wrong
 	}
 	return total, nil
@@ -327,10 +326,10 @@ func size[T int | int64]() form[T] {
 	}}
 }
 
-// rate is so many a second, and so many at once.
+// rate is a token bucket: per second/burst.
 func rate(at field[session.Rate]) kind {
 	return quoted(scalar(at, form[session.Rate]{"a rate, above 0", func(s string) (session.Rate, error) {
-		wrong := fmt.Errorf("%s is not a rate such as 256/1024, so many a second and so many at once", show(s))
+		wrong := fmt.Errorf("%s is not a rate such as 256/1024 (per second/burst)", show(s))
 		per, burst, found := strings.Cut(s, "/")
 		p, err := strconv.ParseFloat(per, 64)
 		if !found || err != nil || math.IsNaN(p) || math.IsInf(p, 0) {
@@ -341,7 +340,7 @@ func rate(at field[session.Rate]) kind {
 			return session.Rate{}, wrong
 		}
 		if p <= 0 || b <= 0 {
-			return session.Rate{}, fmt.Errorf("%s is not above 0", show(s))
+			return session.Rate{}, fmt.Errorf("%s must be greater than 0", show(s))
 		}
 		return session.Rate{PerSecond: p, Burst: int(b)}, nil
 	}, func(r session.Rate) string {
@@ -349,7 +348,7 @@ func rate(at field[session.Rate]) kind {
 	}}))
 }
 
-// webOrigin is of web pages, as browsers name it.
+// webOrigin is a value of the Origin header.
 func webOrigin() form[string] {
 	return form[string]{"a list of origins", func(s string) (string, error) {
 		if err := api.CheckOrigin(s); err != nil {
@@ -359,7 +358,7 @@ func webOrigin() form[string] {
 	}, identity}
 }
 
-// network is one address, or those that begin alike.
+// network is a CIDR prefix or a single address.
 func network() form[netip.Prefix] {
 	return form[netip.Prefix]{"a list of networks", func(s string) (netip.Prefix, error) {
 		if a, err := netip.ParseAddr(s); err == nil && a.Zone() == "" {
@@ -370,21 +369,21 @@ func network() form[netip.Prefix] {
 			return p, fmt.Errorf("%s is not a network such as 10.0.0.0/8", show(s))
 		}
 		if p != p.Masked() {
-			return p, fmt.Errorf("%s is an address within a network; the network is %s, the address alone %s", show(s), p.Masked(), p.Addr())
+			return p, fmt.Errorf("%s has host bits set; use %s for the network or %s for one address", show(s), p.Masked(), p.Addr())
 		}
 		return p, nil
 	}, netip.Prefix.String}
 }
 
-// place is a URL that holds no secret: one with a user or password is refused.
-func place(at field[string], values string, schemes ...string) kind {
+// endpoint is a URL. It rejects credentials, because settings are logged.
+func endpoint(at field[string], values string, schemes ...string) kind {
 	return quoted(scalar(at, form[string]{values, func(s string) (string, error) {
 		if s == "" {
 			return "", nil
 		}
 		u, err := url.Parse(s)
 		if err == nil && u.User != nil {
-			return "", errors.New("holds a user or password, which a setting never does")
+			return "", errors.New("the URL must not contain a user name or password")
 		}
 		if err != nil || u.Host == "" || !slices.Contains(schemes, u.Scheme) {
 			return "", fmt.Errorf("%s is not %s", show(s), values)
@@ -393,7 +392,7 @@ func place(at field[string], values string, schemes ...string) kind {
 	}, identity}))
 }
 
-// show quotes what somebody gave, as far as it fits into a line.
+// show quotes a given value, shortened to fit on a line.
 func show(s string) string {
 	const most = 80
 	if len(s) > most {

@@ -31,7 +31,7 @@ func try(t *testing.T, name, text string) string {
 
 func TestValues(t *testing.T) {
 	const noDuration, noSize, noRate = " is not a duration such as 90s, 15m or 30d", " is not a size such as 65536, 64KiB or 64MiB",
-		" is not a rate such as 256/1024, so many a second and so many at once"
+		" is not a rate such as 256/1024 (per second/burst)"
 	for _, c := range []struct{ setting, text, want string }{
 		{"time-to-live", "90s", "1m30s"},
 		{"time-to-live", "1h", "1h"},
@@ -53,10 +53,10 @@ func TestValues(t *testing.T) {
 		{"time-to-live", "NaNd", `fault: "NaNd"` + noDuration},
 		{"time-to-live", "0x1p3d", `fault: "0x1p3d"` + noDuration},
 		{"time-to-live", "1h1d", `fault: "1h1d"` + noDuration},
-		{"time-to-live", "-1d", "fault: -1d is below 1ms"},
-		{"time-to-live", "0", "fault: 0s is below 1ms"},
-		{"drain-timeout", "0s", "fault: 0s is not above 0"},
-		{"heartbeat", "25h", "fault: 25h is not from 1s to 1d"},
+		{"time-to-live", "-1d", "fault: -1d must be at least 1ms"},
+		{"time-to-live", "0", "fault: 0s must be at least 1ms"},
+		{"drain-timeout", "0s", "fault: 0s must be greater than 0"},
+		{"heartbeat", "25h", "fault: 25h must be between 1s and 1d"},
 
 		{"disk-reserve", "1048576", "1MiB"},
 		{"disk-reserve", "1048577", "1048577"},
@@ -69,7 +69,7 @@ func TestValues(t *testing.T) {
 		{"disk-reserve", "1.5GiB", `fault: "1.5GiB"` + noSize},
 		{"disk-reserve", "-1MiB", `fault: "-1MiB"` + noSize},
 		{"disk-reserve", "MiB", `fault: "MiB"` + noSize},
-		{"disk-reserve", "0", "fault: 0 is not from 1MiB to 1024GiB"},
+		{"disk-reserve", "0", "fault: 0 must be between 1MiB and 1024GiB"},
 
 		{"rate-sends", "256/1024", "256/1024"},
 		{"rate-sends", "0.1/1", "0.1/1"},
@@ -79,28 +79,28 @@ func TestValues(t *testing.T) {
 		{"rate-sends", "Inf/1", `fault: "Inf/1"` + noRate},
 		{"rate-sends", "NaN/1", `fault: "NaN/1"` + noRate},
 		{"rate-sends", "1/2147483648", `fault: "1/2147483648"` + noRate},
-		{"rate-sends", "0/5", `fault: "0/5" is not above 0`},
-		{"rate-sends", "5/-1", `fault: "5/-1" is not above 0`},
+		{"rate-sends", "0/5", `fault: "0/5" must be greater than 0`},
+		{"rate-sends", "5/-1", `fault: "5/-1" must be greater than 0`},
 
 		{"shards", "0x40", "64"},
 		{"shards", "-1", `fault: "-1" is not a whole number`},
 		{"shards", "1.0", `fault: "1.0" is not a whole number`},
 		{"shards", "99999999999", `fault: "99999999999" is too large`},
-		{"shards", "4097", "fault: 4097 is not from 1 to 4096"},
+		{"shards", "4097", "fault: 4097 must be between 1 and 4096"},
 
 		{"ws-echo", "T", "true"},
 		{"ws-echo", "yes", `fault: "yes" is neither true nor false`},
-		{"registration", "Open", `fault: "Open" is none of open, invite, closed, webhook`},
+		{"registration", "Open", `fault: "Open" is not one of open, invite, closed, webhook`},
 		{"log-level", "Error", "error"},
 		{"log-level", "info+2", "info+2"},
-		{"log-level", "loud", `fault: "loud" is none of debug, info, warn, error`},
+		{"log-level", "loud", `fault: "loud" is not one of debug, info, warn, error`},
 
 		{"listen", ":0", ":0"},
 		{"listen", "[::1]:http", "[::1]:http"},
 		{"listen", "8080", `fault: "8080" is not an address such as 127.0.0.1:8080`},
 		{"listen", "localhost", `fault: "localhost" is not an address such as 127.0.0.1:8080`},
 		{"listen", "localhost:", `fault: "localhost:" is not an address such as 127.0.0.1:8080`},
-		{"listen", ":65536", `fault: ":65536": there is no port 65536`},
+		{"listen", ":65536", `fault: ":65536": port 65536 is out of range`},
 		{"listen", "/run/rookery.sock", `fault: "/run/rookery.sock" is not an address such as 127.0.0.1:8080`},
 		{"admin", "/run/rookery.sock", "/run/rookery.sock"},
 		{"admin", "rookery.sock", `fault: "rookery.sock" is not an address such as 127.0.0.1:9090, or a path with a /`},
@@ -111,14 +111,14 @@ func TestValues(t *testing.T) {
 		{"cors-origin", "https://a/", `fault: "https://a/" is not an origin such as https://chat.example.org, or *`},
 		{"cors-origin", "https://a,", `fault: "" is not an origin such as https://chat.example.org, or *`},
 		{"proxy-protocol-from", "::1, 10.0.0.0/8", "::1/128, 10.0.0.0/8"},
-		{"proxy-protocol-from", "10.0.0.1/8", `fault: "10.0.0.1/8" is an address within a network; the network is 10.0.0.0/8, the address alone 10.0.0.1`},
+		{"proxy-protocol-from", "10.0.0.1/8", `fault: "10.0.0.1/8" has host bits set; use 10.0.0.0/8 for the network or 10.0.0.1 for one address`},
 		{"proxy-protocol-from", "fe80::1%eth0", `fault: "fe80::1%eth0" is not a network such as 10.0.0.0/8`},
 		{"proxy-protocol-from", "proxy.local", `fault: "proxy.local" is not a network such as 10.0.0.0/8`},
 
-		{"data", "", "fault: a directory is needed"},
-		{"data", "a\nb", `fault: "a\nb" holds control characters`},
+		{"data", "", "fault: a directory is required"},
+		{"data", "a\nb", `fault: "a\nb" contains control characters`},
 		{"data", "a\xff", `fault: "a\xff" is not UTF-8`},
-		{"data", strings.Repeat("x", 100) + "\x00", `fault: "` + strings.Repeat("x", 80) + `"... holds control characters`},
+		{"data", strings.Repeat("x", 100) + "\x00", `fault: "` + strings.Repeat("x", 80) + `"... contains control characters`},
 	} {
 		if got := try(t, c.setting, c.text); got != c.want {
 			t.Errorf("%s=%q gives %s, want %s", c.setting, c.text, got, c.want)

@@ -10,16 +10,15 @@ import (
 	"github.com/rookery-im/rookery/cmd/rookery/node"
 )
 
-// Effective is a configuration and where each of its values comes from.
+// Effective is a configuration and the source of each value.
 type Effective struct {
 	Config   Config
 	from     map[string]where
 	switches map[string]bool
 }
 
-// Load reads flags, environment and file, the first of them winning, and
-// reports everything that is wrong as Faults. It is flag.ErrHelp where help is
-// asked for.
+// Load reads flags, environment and file, in that order of precedence. The error is Faults, or
+// flag.ErrHelp if the arguments ask for help.
 func Load(args, environ []string, switches ...Switch) (*Effective, error) {
 	settings := Settings()
 	cli := readFlags(args, settings, switches)
@@ -28,8 +27,8 @@ func Load(args, environ []string, switches ...Switch) (*Effective, error) {
 	}
 	env, faults := readEnvironment(environ, settings)
 	l := loader{Effective: Effective{Config: Default(), from: map[string]where{}, switches: cli.switches}, bad: map[string]bool{}}
-	// The file first and the flags last: each overrides what came before. The
-	// faults are told the other way round, in order of precedence.
+	// Apply the file first and the flags last, so that each overrides the previous source. Report
+	// errors in the opposite order.
 	var file []given
 	var fileFaults Faults
 	if from := chosen("config", env, cli.given); from != nil && from.texts[0] != "" {
@@ -45,13 +44,13 @@ func Load(args, environ []string, switches ...Switch) (*Effective, error) {
 			l.bad[name] = true
 		}
 	}
-	if all = append(all, l.judge()...); len(all) > 0 {
+	if all = append(all, l.validate()...); len(all) > 0 {
 		return nil, all
 	}
 	return &l.Effective, nil
 }
 
-// chosen is the last value of a setting in the sources.
+// chosen returns the last value of a setting in the sources.
 func chosen(name string, sources ...[]given) *given {
 	var last *given
 	for _, source := range sources {
@@ -66,27 +65,35 @@ func chosen(name string, sources ...[]given) *given {
 
 type loader struct {
 	Effective
-	bad map[string]bool // settings with a fault of their own
+	bad map[string]bool // settings that already have an error
 }
 
-// take puts the values of one source into the configuration.
+// take applies the values of one source. A setting's two names must agree within a source; between
+// sources the usual precedence applies.
 func (l *loader) take(values []given) Faults {
 	var faults Faults
+	seen := map[string]bool{}
 	for _, g := range values {
+		name, before := g.setting.Name, lines(g.setting, &l.Config)
 		err := g.setting.kind.read(&l.Config, g.texts)
 		for _, one := range each(err) {
-			faults = append(faults, Fault{[]string{g.setting.Name}, g.where.String() + ": " + one.Error(), g.where.line})
+			faults = append(faults, Fault{[]string{name}, g.where.String() + ": " + one.Error(), g.where.line})
 		}
-		if err == nil {
-			l.from[g.setting.Name] = g.where
+		if err != nil {
+			continue
 		}
+		if other, now := l.from[name], lines(g.setting, &l.Config); seen[name] && other.spelling != g.where.spelling && now != before {
+			text := fmt.Sprintf("%s: %s conflicts with %s for %s, another name of the same setting; remove one of them", g.where, now, before, other.spelling)
+			faults = append(faults, Fault{[]string{name}, text, g.where.line})
+		}
+		l.from[name], seen[name] = g.where, true
 	}
 	return faults
 }
 
-// judge asks whether what was given goes together, and with this machine. What has a fault of its own
-// stands at a lower source's value, so it is not judged again.
-func (l *loader) judge() Faults {
+// validate checks the combination of settings and the files that they name. It skips settings that
+// already have an error, because those still hold a lower source's value.
+func (l *loader) validate() Faults {
 	var faults Faults
 	for _, err := range each(errors.Join(l.Config.Node.Validate(), l.Config.Node.Look())) {
 		var f *node.Fault
@@ -103,7 +110,7 @@ func (l *loader) judge() Faults {
 	return faults
 }
 
-// spelled names settings as they were given; false where one has a fault.
+// spelled lists settings in the operator's spelling. It returns false if one already has an error.
 func (l *loader) spelled(settings []string) (string, bool) {
 	var names []string
 	for _, s := range settings {
@@ -119,7 +126,7 @@ func (l *loader) spelled(settings []string) (string, bool) {
 	return strings.Join(names, ", "), true
 }
 
-// each gives the errors that errors.Join has put together.
+// each splits the result of errors.Join.
 func each(err error) []error {
 	if err == nil {
 		return nil
@@ -139,10 +146,10 @@ func each(err error) []error {
 	return all
 }
 
-// Switch says whether a command's own flag was given.
+// Switch reports whether a command's own flag was given.
 func (e *Effective) Switch(name string) bool { return e.switches[name] }
 
-// origin of a value, for people.
+// origin describes the source of a value.
 func (e *Effective) origin(s Setting) string {
 	w, given := e.from[s.Name]
 	switch {
@@ -158,10 +165,10 @@ func (e *Effective) origin(s Setting) string {
 // Changed lists the settings that differ from their defaults, as name=value.
 // No setting holds a secret.
 func (e *Effective) Changed() []string {
-	standard := Default()
+	defaults := Default()
 	var all []string
 	for _, s := range Settings() {
-		now, was := strings.Join(s.kind.show(&e.Config), ","), strings.Join(s.kind.show(&standard), ",")
+		now, was := strings.Join(s.kind.show(&e.Config), ","), strings.Join(s.kind.show(&defaults), ",")
 		if now != was {
 			all = append(all, fmt.Sprintf("%s=%s", s.Name, now))
 		}

@@ -31,8 +31,7 @@ func shown(t *testing.T, e *Effective, name string) string {
 	return ""
 }
 
-// Every setting has three spellings that mean the same, and the nearer to the
-// person wins.
+// Flags override variables, which override the file.
 func TestSourcesAndPrecedence(t *testing.T) {
 	for _, c := range []struct {
 		name, setting, file string
@@ -47,6 +46,11 @@ func TestSourcesAndPrecedence(t *testing.T) {
 		{"flag, one hyphen", "drain-timeout", "", nil, []string{"-drain-timeout=40s"}, "40s", "--drain-timeout"},
 		{"flag, one hyphen, parted", "drain-timeout", "", nil, []string{"-drain-timeout", "40s"}, "40s", "--drain-timeout"},
 		{"the last of two flags", "drain-timeout", "", nil, []string{"--drain-timeout=40s", "--drain-timeout=50s"}, "50s", "--drain-timeout"},
+		{"alias as a flag", "newcomers", "newcomers: 5", nil, []string{"--accept-rate=7"}, "7", "--accept-rate"},
+		{"alias as a variable", "fruitless-per-address", "", []string{"ROOKERY_FAILURES_PER_ADDRESS=7"}, nil, "7", "ROOKERY_FAILURES_PER_ADDRESS"},
+		{"alias in the file", "newcomers", "accept-rate: 7", nil, nil, "7", "FILE:1"},
+		{"name over alias of a lower source", "newcomers", "accept-rate: 5", []string{"ROOKERY_NEWCOMERS=7"}, nil, "7", "ROOKERY_NEWCOMERS"},
+		{"name and alias that agree", "newcomers", "newcomers: 16\naccept-rate: 0x10", nil, nil, "16", "FILE:2"},
 		{"bare boolean", "ws-echo", "", nil, []string{"--ws-echo"}, "true", "--ws-echo"},
 		{"bare boolean takes no value after it", "ws-echo", "", nil, []string{"--ws-echo", "--data", "d"}, "true", "--ws-echo"},
 		{"boolean", "ws-echo", "ws-echo: true", nil, []string{"--ws-echo=false"}, "false", "--ws-echo"},
@@ -66,7 +70,7 @@ func TestSourcesAndPrecedence(t *testing.T) {
 		{"networks", "proxy-protocol-from", "", nil, []string{"--proxy-protocol-from=10.0.0.0/8,192.168.1.7,::1"}, "10.0.0.0/8,192.168.1.7/32,::1/128", "--proxy-protocol-from"},
 		{"level", "log-level", "log-level: WARN", nil, nil, "warn", "FILE:1"},
 		{"a node beside a service of its name", "data", "", []string{"ROOKERY_PORT=tcp://10.0.0.1:80", "ROOKERY_SERVICE_HOST=10.0.0.1", "ROOKERY_PORT_80_TCP_ADDR=10.0.0.1", "ROOKERY_ADMIN_SERVICE_PORT=1"}, nil, "./data", "default"},
-		{"a node in a shell that also chats", "data", "", []string{"ROOKERY_PASSWORD=correct horse", "ROOKERY_INVITE=abc"}, nil, "./data", "default"},
+		{"a node in a shell that also chats", "data", "", []string{"ROOKERY_PASSWORD=correct horse", "ROOKERY_INVITE=abc", "ROOKERY_TORTURE=1"}, nil, "./data", "default"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			args, file := c.args, ""
@@ -105,8 +109,7 @@ func TestConfigFileFromEnvironment(t *testing.T) {
 	}
 }
 
-// Faults come all at once, each under the name, and at the place, that it was
-// given.
+// Load reports all errors at once, each with the spelling and source that the operator used.
 func TestFaults(t *testing.T) {
 	for _, c := range []struct {
 		name      string
@@ -120,13 +123,13 @@ func TestFaults(t *testing.T) {
 			"FILE:1: unknown setting drainTimeout; did you mean drain-timeout?", "FILE:2: unknown setting zebra",
 		}},
 		{"an unknown flag takes its value along", []string{"--drain-timout", "3s", "--shards", "0"}, nil, "", []string{
-			"unknown flag --drain-timout; did you mean --drain-timeout?", "--shards: 0 is not from 1 to 4096",
+			"unknown flag --drain-timout; did you mean --drain-timeout?", "--shards: 0 must be between 1 and 4096",
 		}},
 		{"values everywhere", []string{"--shards=x"}, []string{"ROOKERY_SHARDS=0"}, "shards: 5000", []string{
-			`--shards: "x" is not a whole number`, "ROOKERY_SHARDS: 0 is not from 1 to 4096", "FILE:1: shards: 5000 is not from 1 to 4096",
+			`--shards: "x" is not a whole number`, "ROOKERY_SHARDS: 0 must be between 1 and 4096", "FILE:1: shards: 5000 must be between 1 and 4096",
 		}},
 		{"a file, from top to bottom", nil, nil, "shards: 0\nzebra: 1\nlog-level: loud\n", []string{
-			"FILE:1: shards: 0 is not from 1 to 4096", "FILE:2: unknown setting zebra", `FILE:3: log-level: "loud" is none of debug, info, warn, error`,
+			"FILE:1: shards: 0 must be between 1 and 4096", "FILE:2: unknown setting zebra", `FILE:3: log-level: "loud" is not one of debug, info, warn, error`,
 		}},
 		{"a file without an end", []string{"--config=/dev/zero"}, nil, "", []string{"/dev/zero: is larger than 256KiB"}},
 		{"what does not go together", []string{"--tls-cert=c"}, []string{"ROOKERY_HEARTBEAT_MIN=1m"}, "in-flight: 3", []string{
@@ -138,19 +141,27 @@ func TestFaults(t *testing.T) {
 		{"what has a fault is not judged again", []string{"--heartbeat=x", "--heartbeat-min=40s"}, nil, "", []string{
 			`--heartbeat: "x" is not a duration such as 90s, 15m or 30d`,
 		}},
+		{"name and alias that conflict", []string{"--newcomers=1", "--accept-rate=2"}, []string{"ROOKERY_NEWCOMERS=3", "ROOKERY_ACCEPT_RATE=4"}, "accept-rate: 5\nnewcomers: 6", []string{
+			"--accept-rate: 2 conflicts with 1 for --newcomers, another name of the same setting; remove one of them",
+			"ROOKERY_NEWCOMERS: 3 conflicts with 4 for ROOKERY_ACCEPT_RATE, another name of the same setting; remove one of them",
+			"FILE:2: newcomers: 6 conflicts with 5 for accept-rate, another name of the same setting; remove one of them",
+		}},
+		{"errors name the alias", []string{"--accept-rate=0", "--acept-rate=1"}, nil, "accept-rate: [1]", []string{
+			"unknown flag --acept-rate; did you mean --accept-rate?", "--accept-rate: 0 must be at least 1", "FILE:1: accept-rate: expected one value, found a list",
+		}},
 		{"arguments", []string{"extra", "--shards=1", "--", "--listen"}, nil, "", []string{`unexpected argument "extra"`, `unexpected argument "--listen"`}},
 		{"values that are missing", []string{"--data", "--listen", "--shards"}, nil, "", []string{
-			"--data: a value is missing", "--listen: a value is missing", "--shards: a value is missing",
+			"--data: missing value", "--listen: missing value", "--shards: missing value",
 		}},
 		{"every item of a list", nil, []string{"ROOKERY_CORS_ORIGIN=a,https://b,c/"}, "", []string{
 			`ROOKERY_CORS_ORIGIN: "a" is not an origin such as https://chat.example.org, or *`,
 			`ROOKERY_CORS_ORIGIN: "c/" is not an origin such as https://chat.example.org, or *`,
 		}},
 		{"a secret in a URL", []string{"--public-url=wss://me:secret@a/"}, nil, "", []string{
-			"--public-url: holds a user or password, which a setting never does",
+			"--public-url: the URL must not contain a user name or password",
 		}},
 		{"no such file", []string{"--config=/nowhere/rookery.yaml", "--shards=0"}, nil, "", []string{
-			"--shards: 0 is not from 1 to 4096", "--config: open /nowhere/rookery.yaml: no such file or directory",
+			"--shards: 0 must be between 1 and 4096", "--config: open /nowhere/rookery.yaml: no such file or directory",
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -189,13 +200,13 @@ func TestEverySettingHasAFieldOfItsOwn(t *testing.T) {
 	for _, s := range Settings() {
 		changed := false
 		for _, text := range append(samples(s), "7", "7s", "7h", "7MiB", "7/7", "true", "debug", "/x", "wss://x/", "https://x", "10.0.0.0/8", "127.0.0.1:7") {
-			c, standard := Default(), Default()
-			if s.kind.read(&c, []string{text}) != nil || lines(s, &c) == lines(s, &standard) {
+			c, defaults := Default(), Default()
+			if s.kind.read(&c, []string{text}) != nil || lines(s, &c) == lines(s, &defaults) {
 				continue
 			}
 			changed = true
 			for _, other := range Settings() {
-				if other.Name != s.Name && lines(other, &c) != lines(other, &standard) {
+				if other.Name != s.Name && lines(other, &c) != lines(other, &defaults) {
 					t.Errorf("%s changes %s", s.Name, other.Name)
 				}
 			}

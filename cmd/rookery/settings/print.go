@@ -3,34 +3,33 @@ package settings
 import (
 	"bytes"
 	"fmt"
-	"io"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 )
 
-// YAML is the configuration as a file that gives the same one, with what each
-// setting is and where its value comes from.
+// YAML returns a file that reproduces the configuration. Comments give each setting's meaning and
+// source.
 func (e *Effective) YAML() (string, error) {
-	return render("# The configuration of a node, as `rookery config` sees it; a valid configuration file.\n",
+	return render("# The effective configuration, printed by `rookery config`. It is a valid configuration file.\n",
 		func(s Setting) (string, error) {
-			if s.beside {
-				return comment(s.Doc+". Here: "+lines(s, &e.Config)+" ("+e.origin(s)+"); cannot stand in a file", "# "), nil
+			if s.notInFile {
+				return comment(s.Doc+": "+lines(s, &e.Config)+" ("+e.origin(s)+"). Cannot be set in a file.", "# "), nil
 			}
 			entry, err := entry(s, &e.Config)
 			return comment(sentence(s), "# ") + "# From: " + e.origin(s) + "\n" + entry, err
 		})
 }
 
-// Template is a file with every setting at its default, commented out.
+// Template returns a file with every setting at its default, commented out.
 func Template() (string, error) {
-	standard := Default()
-	return render("# A configuration file for a node. Every line is at its default; uncomment what is to differ.\n",
+	defaults := Default()
+	return render("# Rookery configuration. Every setting is at its default; uncomment a line to change it.\n",
 		func(s Setting) (string, error) {
-			if s.beside {
+			if s.notInFile {
 				return "", nil
 			}
-			entry, err := entry(s, &standard)
+			entry, err := entry(s, &defaults)
 			return comment(sentence(s), "# ") + comment(entry, "#"), err
 		})
 }
@@ -56,24 +55,27 @@ func render(head string, one func(Setting) (string, error)) (string, error) {
 	return b.String(), nil
 }
 
-// sentence says what a setting is, what it may be, and what it is by default.
+// sentence describes a setting, its values and its default.
 func sentence(s Setting) string {
-	text := strings.ToUpper(s.Doc[:1]) + s.Doc[1:] + ". Values: " + s.kind.values
+	text := s.Doc + ". Values: " + s.kind.values
 	if d := s.Default(); d != "" {
 		text += "; default " + d
+	}
+	if s.Alias != "" {
+		text += ". " + s.Alias + " and " + s.Name + " are the same setting"
 	}
 	return text + "."
 }
 
-// Default of a setting as text, empty where there is none.
+// Default returns the default as text, or "" if there is none.
 func (s Setting) Default() string {
-	standard := Default()
-	return lines(s, &standard)
+	defaults := Default()
+	return lines(s, &defaults)
 }
 
 func lines(s Setting, c *Config) string { return strings.Join(s.kind.show(c), ", ") }
 
-// entry is the line, or for a list the lines, of a setting in a file.
+// entry returns the YAML line of a setting.
 func entry(s Setting, c *Config) (string, error) {
 	value := &yaml.Node{Kind: yaml.SequenceNode}
 	for _, text := range s.kind.show(c) {
@@ -97,8 +99,8 @@ func entry(s Setting, c *Config) (string, error) {
 	return b.String(), err
 }
 
-// comment wraps text at 80 columns and puts mark before each line. Lines that
-// begin so, such as those of a file, are kept.
+// comment wraps text at 80 columns and puts mark before each line. With the mark "#" it comments
+// out YAML and does not wrap.
 func comment(text, mark string) string {
 	var b strings.Builder
 	for line := range strings.Lines(text) {
@@ -114,27 +116,4 @@ func comment(text, mark string) string {
 		b.WriteString(mark + line + "\n")
 	}
 	return b.String()
-}
-
-// WriteHelp tells how to call a command that takes settings.
-func WriteHelp(w io.Writer, command, what string, switches ...Switch) {
-	fmt.Fprintf(w, "%s\n\nUsage:\n  %s [flags]\n\n", what, command)
-	fmt.Fprint(w, "Each flag may also be a variable (--drain-timeout: ROOKERY_DRAIN_TIMEOUT) or a line of\nthe file that --config names (drain-timeout: 30s). Flags rule over variables, variables\nover the file.\n")
-	for _, s := range switches {
-		fmt.Fprintf(w, "\n  --%s\n%s", s.Name, comment(s.Doc, "        "))
-	}
-	for _, t := range Topics() {
-		fmt.Fprintf(w, "\n%s\n", t.Title)
-		for _, s := range t.Settings {
-			again := ""
-			if s.kind.list {
-				again = "; parted by commas, or repeated"
-			}
-			standard := ""
-			if d := s.Default(); d != "" {
-				standard = " (default " + d + ")"
-			}
-			fmt.Fprintf(w, "  --%s\n%s", s.Name, comment(s.Doc+": "+s.kind.values+again+standard, "        "))
-		}
-	}
 }

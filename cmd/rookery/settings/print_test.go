@@ -13,7 +13,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// readsBack holds the printed configuration to being a file that gives it.
+// readsBack checks that the printed YAML loads to the same configuration.
 func readsBack(t interface {
 	Fatalf(string, ...any)
 	TempDir() string
@@ -51,15 +51,14 @@ func candidates(s Setting) *rapid.Generator[string] {
 	return rapid.OneOf(rapid.SampledFrom(fixed), rapid.SampledFrom(samples(s)), rapid.String())
 }
 
-// Any configuration that is accepted prints as a file that gives the same one;
-// and nothing that the table lets through is refused further down without the
-// names of settings.
+// Every accepted configuration prints as a file that reproduces it, and every error names a
+// setting.
 func TestAnyConfigurationReadsBack(t *testing.T) {
 	settings := Settings()
 	rapid.Check(t, func(rt *rapid.T) {
 		given := map[string]string{}
 		for _, s := range settings {
-			if !s.beside && rapid.Bool().Draw(rt, "set "+s.Name) {
+			if !s.notInFile && rapid.Bool().Draw(rt, "set "+s.Name) {
 				given[s.Name] = candidates(s).Draw(rt, s.Name)
 			}
 		}
@@ -125,13 +124,13 @@ func TestTemplate(t *testing.T) {
 		}
 	}
 	for _, s := range Settings() {
-		if !s.beside && !strings.Contains(whole, "\n"+s.Name+":") {
+		if !s.notInFile && !strings.Contains(whole, "\n"+s.Name+":") {
 			t.Errorf("%s is not in the template", s.Name)
 		}
 	}
 }
 
-// Whoever asks what is in force wants to know who says so.
+// The printed configuration names the source of each value.
 func TestPrintedSaysWhereFrom(t *testing.T) {
 	file := write(t, "# mine\nshards: 3\n")
 	e, err := Load([]string{"--config", file, "--listen=:1"}, []string{"ROOKERY_DRAIN_TIMEOUT=9s"})
