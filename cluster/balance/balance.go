@@ -1,57 +1,55 @@
-// Package balance says what a group's leader does next to get its replicas to
-// where they ought to be. It is a package of its own because it is pure: it
-// decides on what a leader knows, one single step at a time, and the next leader
-// carries on from what the steps so far have made.
+// Package balance chooses the next change that moves a Raft group's replicas to the wanted
+// nodes. It is pure: it decides one change at a time from what the leader knows, so a new
+// leader can continue where the last one stopped.
 //
-// # Steps
+// # Changes
 //
 //	Add       a learner on a node that has no replica yet
 //	Promote   a learner that has caught up
-//	Transfer  leadership, to who is to have it or because the leader has to go
-//	Remove    a replica that nobody wants any more
+//	Transfer  leadership, to the preferred node or away from an unwanted one
+//	Remove    a replica that is no longer wanted
 //
-// # What no step does
+// # Safety
 //
-// Whatever single node dies after a step, the group goes on if it would have gone
-// on without the step; and no step leaves fewer healthy voters than are wanted,
-// where there were as many before. So a voter that is dead goes before another
-// comes, and one that is alive goes after. There are two exceptions. A group of one
-// voter has to pass through two, where either may stop it: it does so only when
-// the third has caught up as well, so that the next step follows at once. And one
-// of which fewer replicas are wanted loses what they are for.
+// If the group would survive the loss of a node before a change, it also survives it
+// afterwards. No change takes the number of healthy voters below the wanted number. So a dead
+// voter is removed before its replacement is promoted, and a live one after.
+//
+// There are two exceptions. A group of one voter must pass through two, where losing either
+// stops it; it does so only when the third replica has caught up too, so that the next change
+// follows at once. And a group that is asked to have fewer replicas loses their redundancy.
 package balance
 
 import "slices"
 
-// Replica of a group, as its leader knows it.
+// Replica is a replica as its leader sees it.
 type Replica struct {
 	ID      uint64
 	Node    string
 	Learner bool
-	// Active says that it was heard of lately, Match up to where its log is the
-	// leader's.
+	// Active is true if it responded recently. Match is how far its log matches the leader's.
 	Active bool
 	Match  uint64
-	// Resting says that it was to lead a moment ago, and did not take over.
-	Resting bool
+	// InCooldown is true if a recent leadership transfer to it failed.
+	InCooldown bool
 }
 
-// Group as its leader sees it.
+// RaftGroup is a group as its leader sees it.
 type Group struct {
 	Self uint64 // the leader
-	Last uint64 // committed
-	// Changing says that a step is still on its way.
+	Last uint64 // the last committed index
+	// Changing is true while the previous change is in progress.
 	Changing bool
 	Replicas []Replica
 }
 
-// Kind of a Step.
+// Kind is the kind of a Change.
 type Kind uint8
 
-// The kinds of steps.
+// The kinds of changes.
 const (
 	Done Kind = iota // nothing is left to do
-	Wait             // for a replica to catch up, a node to come back, or the last step
+	Wait             // for a replica to catch up, a node to return, or the previous change
 	Add
 	Promote
 	Transfer
@@ -62,25 +60,25 @@ func (k Kind) String() string {
 	return [...]string{"done", "wait", "add", "promote", "transfer", "remove"}[k]
 }
 
-// Step is what to do next.
+// Change is what the leader should do next.
 type Step struct {
 	Kind    Kind
-	Node    string // that it is about
-	Replica uint64 // that it is about; 0 of Add
+	Node    string // the affected node
+	Replica uint64 // the affected replica; 0 for Add
 }
 
 const (
-	// nearly is how many entries a replica may be behind and still count as caught
-	// up: more come in all the time.
-	nearly = 64
-	// learners are filled at once, at most.
-	learners = 2
+	// maxLag is how many entries a replica may be behind and still count as caught up, since
+	// new entries keep arriving.
+	maxLag = 64
+	// maxLearners limits the replicas that catch up at the same time.
+	maxLearners = 2
 )
 
-// Next step towards replicas on the wanted nodes, the preferred leader's first.
-// No step is made to a node that is not alive. A leader whose own is not, since it
-// is no member any more, is told nothing by anybody: it waits for nothing before it
-// hands over.
+// Next returns the next change toward replicas on the wanted nodes, the first of which should
+// lead. It adds no replica on a node that is not alive. If the leader's own node is neither
+// wanted nor alive, it has left the cluster and gets no more updates, so it transfers
+// leadership without waiting.
 func Next(g Group, wanted []string, alive func(node string) bool) Step {
 	p := &plan{Group: g, wanted: wanted}
 	p.self, _ = p.byID(g.Self)
@@ -95,9 +93,9 @@ func Next(g Group, wanted []string, alive func(node string) bool) Step {
 			return Step{Remove, r.Node, r.ID}
 		}
 	}
-	flee := func() (Step, bool) { return p.flee(alive) }
+	evicted := func() (Step, bool) { return p.transferIfEvicted(alive) }
 	add := func() (Step, bool) { return p.add(alive) }
-	for _, try := range []func() (Step, bool){p.remove, p.promote, flee, p.depart, add} {
+	for _, try := range []func() (Step, bool){p.remove, p.promote, evicted, p.transferIfUnwanted, add} {
 		if s, ok := try(); ok {
 			return s
 		}
@@ -124,7 +122,7 @@ func (p *plan) byID(id uint64) (Replica, bool) {
 
 func (p *plan) wants(node string) bool { return slices.Contains(p.wanted, node) }
 
-// nodes that are wanted, each once.
+// nodes returns the wanted nodes without duplicates.
 func (p *plan) nodes() (nodes []string) {
 	for _, n := range p.wanted {
 		if !slices.Contains(nodes, n) {
@@ -145,10 +143,10 @@ func (p *plan) voters() (voters []Replica) {
 
 func (p *plan) healthy(r Replica) bool { return r.Active || r.ID == p.Self }
 
-// ready says whether a replica has caught up.
-func (p *plan) ready(r Replica) bool { return r.Active && r.Match > 0 && r.Match+nearly >= p.Last }
+// ready reports whether a replica has caught up.
+func (p *plan) ready(r Replica) bool { return r.Active && r.Match > 0 && r.Match+maxLag >= p.Last }
 
-// missing are wanted nodes without a voter, the learner on them where there is one.
+// missing returns the wanted nodes that have no voter, each with its learner if it has one.
 func (p *plan) missing() (all []Replica) {
 	for _, n := range p.nodes() {
 		i := slices.IndexFunc(p.Replicas, func(r Replica) bool { return r.Node == n })
@@ -162,8 +160,8 @@ func (p *plan) missing() (all []Replica) {
 	return all
 }
 
-// survives says whether these voters go on when one of them dies; with nobody's
-// id, as they are.
+// survives reports whether the voters keep a quorum when the replica dies is lost. With id 0,
+// none is lost.
 func (p *plan) survives(voters []Replica, dies uint64) bool {
 	n := 0
 	for _, v := range voters {
@@ -174,8 +172,9 @@ func (p *plan) survives(voters []Replica, dies uint64) bool {
 	return n > len(voters)/2
 }
 
-// keeps says whether the group survives with other voters whatever it survives now.
-func (p *plan) keeps(after []Replica) bool {
+// noLessSafe reports whether the voters after survive every single failure that the present
+// voters survive.
+func (p *plan) noLessSafe(after []Replica) bool {
 	before := p.voters()
 	for _, r := range append(slices.Clone(p.Replicas), Replica{}) {
 		if p.survives(before, r.ID) && !p.survives(after, r.ID) {
@@ -185,7 +184,7 @@ func (p *plan) keeps(after []Replica) bool {
 	return true
 }
 
-// remove a voter that is not wanted: a dead one first.
+// remove removes an unwanted voter, dead ones first.
 func (p *plan) remove() (Step, bool) {
 	voters := p.voters()
 	for _, dead := range []bool{true, false} {
@@ -194,7 +193,7 @@ func (p *plan) remove() (Step, bool) {
 				continue
 			}
 			after := slices.Delete(slices.Clone(voters), i, i+1)
-			if p.dispensable(v, after) && (p.keeps(after) || p.shrinks(after)) {
+			if p.dispensable(v, after) && (p.noLessSafe(after) || p.shrinks(after)) {
 				return Step{Remove, v.Node, v.ID}, true
 			}
 		}
@@ -202,8 +201,7 @@ func (p *plan) remove() (Step, bool) {
 	return Step{}, false
 }
 
-// shrinks says whether fewer voters are wanted than the group has, and all of
-// those are there and well.
+// shrinks reports whether the remaining voters include a healthy one on every wanted node.
 func (p *plan) shrinks(after []Replica) bool {
 	nodes := p.nodes()
 	return len(after) >= len(nodes) && !slices.ContainsFunc(nodes, func(node string) bool {
@@ -211,8 +209,8 @@ func (p *plan) shrinks(after []Replica) bool {
 	})
 }
 
-// dispensable says whether there are enough without a voter. A dead one is kept
-// until who takes its place is ready: it may come back before that.
+// dispensable reports whether enough voters remain without v. A dead voter is kept until its
+// replacement is ready, because it may return sooner.
 func (p *plan) dispensable(v Replica, after []Replica) bool {
 	healthy := 0
 	for _, r := range after {
@@ -236,7 +234,7 @@ func (p *plan) countReady(all []Replica) (n int) {
 	return n
 }
 
-// promote a learner that is ready.
+// promote promotes a learner that has caught up.
 func (p *plan) promote() (Step, bool) {
 	missing, voters := p.missing(), p.voters()
 	for _, r := range missing {
@@ -244,24 +242,23 @@ func (p *plan) promote() (Step, bool) {
 			continue
 		}
 		r.Learner = false
-		if p.keeps(append(slices.Clone(voters), r)) || len(voters) == 1 && p.countReady(missing) >= min(2, len(missing)) {
+		if p.noLessSafe(append(slices.Clone(voters), r)) || len(voters) == 1 && p.countReady(missing) >= min(2, len(missing)) {
 			return Step{Promote, r.Node, r.ID}, true
 		}
 	}
 	return Step{}, false
 }
 
-// flee hands over leadership where nobody listens to the leader.
-func (p *plan) flee(alive func(node string) bool) (Step, bool) {
+// transferIfEvicted transfers leadership if the leader's node has left the cluster.
+func (p *plan) transferIfEvicted(alive func(node string) bool) (Step, bool) {
 	if p.wants(p.self.Node) || alive(p.self.Node) {
 		return Step{}, false
 	}
-	return p.handOver(p.voters())
+	return p.transfer(p.voters())
 }
 
-// depart hands over leadership where the leader is not wanted, once nothing else
-// keeps it.
-func (p *plan) depart() (Step, bool) {
+// transferIfUnwanted transfers leadership once an unwanted leader is dispensable.
+func (p *plan) transferIfUnwanted() (Step, bool) {
 	if p.wants(p.self.Node) {
 		return Step{}, false
 	}
@@ -270,14 +267,14 @@ func (p *plan) depart() (Step, bool) {
 	if !p.dispensable(p.self, after) || !p.survives(after, 0) {
 		return Step{}, false
 	}
-	return p.handOver(after)
+	return p.transfer(after)
 }
 
-// handOver leadership to one of these voters, the first that is wanted.
-func (p *plan) handOver(voters []Replica) (Step, bool) {
+// transfer transfers leadership to the first wanted voter that is ready.
+func (p *plan) transfer(voters []Replica) (Step, bool) {
 	for _, node := range p.wanted {
 		for _, r := range voters {
-			if r.Node == node && p.ready(r) && !r.Resting {
+			if r.Node == node && p.ready(r) && !r.InCooldown {
 				return Step{Transfer, r.Node, r.ID}, true
 			}
 		}
@@ -285,24 +282,24 @@ func (p *plan) handOver(voters []Replica) (Step, bool) {
 	return Step{}, false
 }
 
-// add a learner.
+// add adds a learner.
 func (p *plan) add(alive func(node string) bool) (Step, bool) {
 	filling := len(p.Replicas) - len(p.voters())
 	for _, r := range p.missing() {
-		if r.ID == 0 && filling < learners && alive(r.Node) {
+		if r.ID == 0 && filling < maxLearners && alive(r.Node) {
 			return Step{Kind: Add, Node: r.Node}, true
 		}
 	}
 	return Step{}, false
 }
 
-// prefer the leader that is wanted first.
+// prefer transfers leadership to the first wanted node.
 func (p *plan) prefer() Step {
 	if p.self.Node == p.wanted[0] {
 		return Step{Kind: Done}
 	}
 	for _, r := range p.voters() {
-		if r.Node == p.wanted[0] && p.ready(r) && !r.Resting {
+		if r.Node == p.wanted[0] && p.ready(r) && !r.InCooldown {
 			return Step{Transfer, r.Node, r.ID}
 		}
 	}

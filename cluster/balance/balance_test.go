@@ -25,7 +25,7 @@ func group(text string) Group {
 		case strings.HasSuffix(word, "?"):
 			r.Match = 10
 		case strings.HasSuffix(word, "~"):
-			r.Resting = true
+			r.InCooldown = true
 		}
 		g.Replicas = append(g.Replicas, r)
 	}

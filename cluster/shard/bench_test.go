@@ -71,17 +71,17 @@ func BenchmarkIdleTick(b *testing.B) {
 	}
 	var queue []body
 	names := []string{"a", "b", "c"}
-	sets, couriers := map[string]*Set{}, map[string]*Courier{}
+	sets, batchers := map[string]*Set{}, map[string]*Courier{}
 	for i, name := range names {
 		c := newClock()
-		couriers[name] = NewCourier(7, 8, func(node string, b []byte) { queue = append(queue, body{name, node, b[1:]}) })
+		batchers[name] = NewCourier(7, 8, func(node string, b []byte) { queue = append(queue, body{name, node, b[1:]}) })
 		var found []uint32
 		for id := range uint32(groups) {
 			found = append(found, id)
 		}
 		set, err := New(Config{
 			Log: newMemLog(&trace{}, c), Store: newMemStore(&trace{}), Node: name, Found: found, Machine: always(idle{}), Now: c.Now,
-			Post: func(func()) bool { return false }, SyncWait: time.Hour, Send: couriers[name].Take,
+			Post: func(func()) bool { return false }, SyncWait: time.Hour, Send: batchers[name].Take,
 			Bootstrap: func(uint32) (First, error) {
 				return First{uint64(i + 1), map[uint64]string{1: "a", 2: "b", 3: "c"}}, nil
 			},
@@ -98,7 +98,7 @@ func BenchmarkIdleTick(b *testing.B) {
 				if err := sets[name].Round(); err != nil {
 					b.Fatal(err)
 				}
-				couriers[name].Flush()
+				batchers[name].Flush()
 			}
 			now := queue
 			queue = nil

@@ -10,15 +10,14 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// A group begins as if one entry had been applied everywhere: the first
-// configuration is in no entry, so a replica that joins later has to get it
-// with a snapshot, and it gets one because nobody has entry 1.
+// A new group starts as if entry 1 had been applied on every replica. Its first configuration
+// is in no entry, so a replica that joins later needs a snapshot. It always gets one, because
+// no log holds entry 1.
 const firstIndex, firstTerm = 1, 1
 
-// Shards counts the groups from 1 on that the log has: the number of shards
-// that this node was created with, 0 on a new one. Group 0 is saved last, so
-// that a creation which was cut short counts for nothing. It says nothing where
-// another node founded the cluster.
+// Shards returns the number of shards that this node created, or 0 for a new log. Group 0 is
+// saved last, so an interrupted creation counts as none. The result has no meaning on a node
+// that joined an existing cluster.
 func Shards(log Log) uint32 {
 	if _, ok := log.Checkpoint(0); !ok {
 		return 0
@@ -30,8 +29,8 @@ func Shards(log Log) uint32 {
 	}
 }
 
-// bootstrap gives a checkpoint to every group of Found that has none, durable
-// before anything else happens, because a replica id must not be forgotten.
+// bootstrap saves a first checkpoint for each of Config.InitialGroups that has none. It runs
+// before anything else, because a replica id must never be forgotten.
 func bootstrap(c *Config) error {
 	var fresh []Checkpoint
 	for _, id := range slices.Backward(slices.Sorted(slices.Values(c.Found))) {
@@ -62,7 +61,7 @@ func (f First) checkpoint(group uint32) (Checkpoint, error) {
 	if f.Replica == raft.None || !slices.Contains(voters, f.Replica) {
 		return Checkpoint{}, fmt.Errorf("replica %x is not among the voters %x", f.Replica, voters)
 	}
-	data, err := holding{id: f.Replica, members: f.Members}.encode()
+	data, err := descriptor{id: f.Replica, replicas: f.Members}.encode()
 	return Checkpoint{
 		Group: group, Index: firstIndex, Term: firstTerm, ConfState: &raftpb.ConfState{Voters: voters}, Data: data,
 	}, err
@@ -72,12 +71,12 @@ func (f First) checkpoint(group uint32) (Checkpoint, error) {
 type bootStorage struct {
 	raft.Storage
 	checkpoint Checkpoint
-	held       holding
+	desc       descriptor
 }
 
-// InitialState may have to be ahead of what was written: the commit index rides
-// with later writes, and what a checkpoint has, or began with, was applied. In the term of a snapshot's
-// leader this replica has not voted: it had not heard of it.
+// InitialState may be ahead of the stored hard state. The commit index is only written with
+// later entries, but everything up to the checkpoint is known to be committed. A replica that
+// installed a snapshot from a later term has not voted in that term.
 func (s bootStorage) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
 	hs, _, err := s.Storage.InitialState()
 	if err != nil {
@@ -86,55 +85,53 @@ func (s bootStorage) InitialState() (*raftpb.HardState, *raftpb.ConfState, error
 	if raft.IsEmptyHardState(hs) {
 		hs = &raftpb.HardState{Term: proto.Uint64(s.checkpoint.Term), Vote: proto.Uint64(raft.None), Commit: proto.Uint64(0)}
 	}
-	if hs.GetTerm() < s.held.began {
-		hs = &raftpb.HardState{Term: proto.Uint64(s.held.began), Vote: proto.Uint64(raft.None), Commit: proto.Uint64(hs.GetCommit())}
+	if hs.GetTerm() < s.desc.snapshotTerm {
+		hs = &raftpb.HardState{Term: proto.Uint64(s.desc.snapshotTerm), Vote: proto.Uint64(raft.None), Commit: proto.Uint64(hs.GetCommit())}
 	}
-	if applied := max(s.checkpoint.Index, s.held.ahead); hs.GetCommit() < applied {
+	if applied := max(s.checkpoint.Index, s.desc.ahead); hs.GetCommit() < applied {
 		hs = &raftpb.HardState{Term: proto.Uint64(hs.GetTerm()), Vote: proto.Uint64(hs.GetVote()), Commit: proto.Uint64(applied)}
 	}
 	return hs, s.checkpoint.ConfState, nil
 }
 
-// Snapshot is never there: replicas that have fallen behind the log are filled
-// by other means than Raft's messages.
+// Snapshot never returns one: snapshots are streamed outside Raft's messages
+// (snapshot_send.go).
 func (bootStorage) Snapshot() (*raftpb.Snapshot, error) {
 	return nil, raft.ErrSnapshotTemporarilyUnavailable
 }
 
-// open starts a group at its checkpoint; nil where this node has no replica of
-// it any more.
+// open starts a group at its checkpoint. It returns nil if this node's replica was removed.
 func open(s *Set, id uint32) (*Group, error) {
 	cp, ok := s.config.Log.Checkpoint(id)
 	if !ok {
 		return nil, fmt.Errorf("shard: group %d has no checkpoint after bootstrap", id)
 	}
-	held, err := decodeHolding(cp.Data, s.config.Node)
+	desc, err := decodeDescriptor(cp.Data, s.config.Node)
 	if err != nil {
-		return nil, fmt.Errorf("shard: group %d: checkpoint data: %w", id, err)
+		return nil, fmt.Errorf("shard: group %d: decode the checkpoint's replica descriptor: %w", id, err)
 	}
-	if held.id == raft.None {
-		s.buried[id] = held
+	if desc.id == raft.None {
+		s.retired[id] = desc
 		return nil, nil
 	}
 	g, err := openAt(s, id, cp)
 	if err != nil {
 		return nil, err
 	}
-	if g.machine, err = s.config.Machine(g, held.version); err != nil {
+	if g.machine, err = s.config.Machine(g, desc.version); err != nil {
 		return nil, fmt.Errorf("shard: group %d: machine: %w", id, err)
 	}
 	return g, nil
 }
 
-// openAt starts a group of which everything up to there is applied. It has no
-// machine yet.
+// openAt starts a group that has applied everything up to cp. The caller sets its machine.
 func openAt(s *Set, id uint32, cp Checkpoint) (g *Group, err error) {
 	c := &s.config
-	held, err := decodeHolding(cp.Data, c.Node)
+	desc, err := decodeDescriptor(cp.Data, c.Node)
 	if err != nil {
-		return nil, fmt.Errorf("shard: group %d: checkpoint data: %w", id, err)
+		return nil, fmt.Errorf("shard: group %d: decode the checkpoint's replica descriptor: %w", id, err)
 	}
-	storage := bootStorage{Storage: c.Log.Storage(id), checkpoint: cp, held: held}
+	storage := bootStorage{Storage: c.Log.Storage(id), checkpoint: cp, desc: desc}
 	hs, _, err := storage.InitialState()
 	if err != nil {
 		return nil, fmt.Errorf("shard: group %d: %w", id, err)
@@ -144,7 +141,7 @@ func openAt(s *Set, id uint32, cp Checkpoint) (g *Group, err error) {
 		return nil, fmt.Errorf("shard: group %d: last index: %w", id, err)
 	}
 	if last < hs.GetCommit() {
-		return nil, fmt.Errorf("shard: group %d: the log ends at %d, before the commit index %d: it lost entries", id, last, hs.GetCommit())
+		return nil, fmt.Errorf("shard: group %d: the log ends at %d, before the commit index %d: it lost entries. Check the disk, then replace the node (docs/cluster.md)", id, last, hs.GetCommit())
 	}
 	// Raft panics on a storage that contradicts itself. On a damaged disk that is
 	// an error to report, not a bug.
@@ -158,7 +155,7 @@ func openAt(s *Set, id uint32, cp Checkpoint) (g *Group, err error) {
 		reads = raft.ReadOnlyLeaseBased
 	}
 	node, err := raft.NewRawNode(&raft.Config{
-		ID:                        held.id,
+		ID:                        desc.id,
 		ElectionTick:              c.ElectionTicks,
 		HeartbeatTick:             c.HeartbeatTicks,
 		Storage:                   storage,
@@ -178,19 +175,19 @@ func openAt(s *Set, id uint32, cp Checkpoint) (g *Group, err error) {
 		return nil, fmt.Errorf("shard: group %d: open: %w", id, err)
 	}
 	return &Group{
-		id: id, set: s, node: node, holding: held, data: cp.Data,
+		id: id, set: s, node: node, descriptor: desc, data: cp.Data,
 		term: hs.GetTerm(), applied: cp.Index, appliedTerm: cp.Term, checkpointed: cp.Index,
 		conf: cp.ConfState, reads: map[uint64][]uint64{},
 	}, nil
 }
 
-// Bounds of what one follower is sent before it answers. A batch is bounded by
-// its maker, so a message carries one entry or a few small ones.
+// These limits bound what a follower is sent before it responds. The proposer bounds each
+// batch, so a message carries one entry or a few small ones.
 const (
 	maxMessageBytes = 1 << 20
 	maxApplyBytes   = 16 << 20
 	maxInflight     = 128
-	// maxInflightBytes of entries to a follower that is behind: more would fill the link to
-	// its node, and the loop, for as long as it takes to catch up.
+	// maxInflightBytes keeps a follower that is catching up from saturating the peer link and
+	// the loop.
 	maxInflightBytes = 4 * maxMessageBytes
 )

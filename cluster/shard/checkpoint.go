@@ -7,37 +7,36 @@ import (
 	"time"
 )
 
-// A checkpoint that failed is tried again after this, doubled each time.
+// The delay before a failed checkpoint is retried doubles from retryFirst to retryMax.
 const (
 	retryFirst = time.Second
 	retryMax   = time.Minute
 )
 
-// A checkpoint that nobody has asked for is written in this share of the time in which it has
-// come together, and hurried when as much of the next one has. Written at once it takes half a
-// processor for seconds, and where the node has much to do whoever talks meanwhile waits for
-// hundreds of milliseconds.
-const leisure = 2
+// A routine checkpoint is spread over 1/spreadDivisor of the time since the previous one, and
+// expedited once that fraction of the next one has accumulated. Written at full speed it takes
+// half a core for seconds, which delays messages on a busy node by hundreds of milliseconds.
+const spreadDivisor = 2
 
 // checkpointer is the loop's side of checkpoints.
 type checkpointer struct {
-	last     time.Time // begun
+	last     time.Time // when the last one started
 	notUntil time.Time // after a failure
 	retry    time.Duration
 	failed   error // why the last one failed
 	forced   bool
-	begun    uint64 // how many
+	begun    uint64 // number of the last one started
 	done     uint64 // number of the last one that completed
 
 	// while one is under way
 	frozen   Frozen
 	marks    []Checkpoint
-	cuts     []cut
+	points   []snapshotPoint
 	logBytes int
 }
 
-// cut is where a group stood at Freeze, to be what its snapshots are of.
-type cut struct {
+// snapshotPoint is a group's position at Freeze. Snapshots are sent as of that position.
+type snapshotPoint struct {
 	group   *Group
 	version uint32
 	at      Checkpoint
@@ -51,11 +50,11 @@ type writeOutcome struct {
 // Checkpoint asks for a checkpoint at the end of the next round that can begin one.
 func (s *Set) Checkpoint() { s.checkpoint.forced = true }
 
-// Checkpointing says whether one is under way.
+// Checkpointing reports whether a checkpoint is running.
 func (s *Set) Checkpointing() bool { return s.checkpoint.frozen != nil }
 
-// CheckpointErr says why the last checkpoint failed; nil where it did not. Until
-// one succeeds memory and log grow, up to their bounds.
+// CheckpointErr returns the error of the last checkpoint, or nil. Until one succeeds, the
+// overlay and the log grow up to their limits.
 func (s *Set) CheckpointErr() error { return s.checkpoint.failed }
 
 func (s *Set) checkpointDue(now time.Time) bool {
@@ -73,17 +72,17 @@ func (s *Set) checkpointDue(now time.Time) bool {
 		now.Sub(c.last) >= s.config.CheckpointEvery
 }
 
-// crowds says whether something waits for the checkpoint that is under way: much of the next one,
-// or the rows of a snapshot, which the store takes between two checkpoints.
-func (s *Set) crowds(c *checkpointer) bool {
-	return len(s.incoming) > 0 || s.config.Store.Bytes() >= s.config.CheckpointBytes/leisure || s.logBytes-c.logBytes >= s.config.CheckpointLog/leisure
+// checkpointUrgent reports whether work waits for the running checkpoint: a large part of the
+// next one, or an incoming snapshot, which the store only writes between checkpoints.
+func (s *Set) checkpointUrgent(c *checkpointer) bool {
+	return len(s.incoming) > 0 || s.config.Store.Bytes() >= s.config.CheckpointBytes/spreadDivisor || s.logBytes-c.logBytes >= s.config.CheckpointLog/spreadDivisor
 }
 
-// maybeCheckpoint begins one. Between rounds every group's applied index is
-// exactly what the overlay holds.
+// maybeCheckpoint starts a checkpoint if one is due. Between rounds, the overlay holds exactly
+// what every group has applied.
 func (s *Set) maybeCheckpoint() {
 	c, now := &s.checkpoint, s.config.Now()
-	if c.frozen != nil && (c.forced || s.crowds(c)) {
+	if c.frozen != nil && (c.forced || s.checkpointUrgent(c)) {
 		c.frozen.Hurry()
 	}
 	if !s.checkpointDue(now) {
@@ -94,9 +93,9 @@ func (s *Set) maybeCheckpoint() {
 		return
 	}
 	if !c.forced {
-		frozen.Spread(min(now.Sub(c.last), s.config.CheckpointEvery) / leisure)
+		frozen.Spread(min(now.Sub(c.last), s.config.CheckpointEvery) / spreadDivisor)
 	}
-	c.frozen, c.marks, c.cuts, c.last, c.forced = frozen, nil, nil, now, false
+	c.frozen, c.marks, c.points, c.last, c.forced = frozen, nil, nil, now, false
 	c.begun++
 	for _, g := range s.order {
 		at := g.checkpoint()
@@ -104,7 +103,7 @@ func (s *Set) maybeCheckpoint() {
 			c.marks = append(c.marks, at)
 		}
 		if g.exact() {
-			c.cuts = append(c.cuts, cut{g, g.version, at})
+			c.points = append(c.points, snapshotPoint{g, g.version, at})
 		}
 	}
 	c.logBytes, s.appliedSince = s.logBytes, false
@@ -113,12 +112,12 @@ func (s *Set) maybeCheckpoint() {
 		start := s.config.Now()
 		err := writeCheckpoint(s.ctx, frozen, s.config.Log, s.config.Node, marks)
 		s.written <- writeOutcome{s.config.Now().Sub(start), err}
-		s.post()
+		s.wake()
 	})
 }
 
-// writeCheckpoint may save what is applied only after it is on the disk, and may
-// write no outcome before the log says that it may be there.
+// writeCheckpoint keeps two orderings. The log records how far ahead the store may get before
+// any row is written, and it records the applied indexes only after all rows are on disk.
 func writeCheckpoint(ctx context.Context, f Frozen, log Log, node string, marks []Checkpoint) error {
 	if err := announce(log, node, marks); err != nil {
 		return err
@@ -135,10 +134,10 @@ func writeCheckpoint(ctx context.Context, f Frozen, log Log, node string, marks 
 	return nil
 }
 
-// announce has the log say how far ahead of its checkpoints the store may be from
-// now on. Without it a replica would have to wait, after a crash, until all that its
-// log held is applied or replaced before it could give a snapshot; where its
-// peers need one to agree on anything, that never comes.
+// announce records in the log how far ahead of its checkpoints the store may be from now on.
+// Without that, a replica could not send a snapshot after a crash until its whole log was
+// applied or replaced. If its peers need that snapshot to form a quorum, it would wait
+// forever.
 func announce(log Log, node string, marks []Checkpoint) error {
 	if len(marks) == 0 || mutantSilentWrite {
 		return nil
@@ -149,12 +148,12 @@ func announce(log Log, node string, marks []Checkpoint) error {
 		if !ok {
 			return fmt.Errorf("shard: group %d has no checkpoint", m.Group)
 		}
-		held, err := decodeHolding(cp.Data, node)
+		desc, err := decodeDescriptor(cp.Data, node)
 		if err != nil {
-			return fmt.Errorf("shard: group %d: checkpoint data: %w", m.Group, err)
+			return fmt.Errorf("shard: group %d: decode the checkpoint's replica descriptor: %w", m.Group, err)
 		}
-		held.ahead = max(held.ahead, m.Index)
-		if cp.Data, err = held.encode(); err != nil {
+		desc.ahead = max(desc.ahead, m.Index)
+		if cp.Data, err = desc.encode(); err != nil {
 			return fmt.Errorf("shard: group %d: %w", m.Group, err)
 		}
 		last[i] = cp
@@ -176,7 +175,7 @@ func (s *Set) finishCheckpoint(o writeOutcome) {
 		c.notUntil = s.config.Now().Add(c.retry)
 		s.appliedSince, c.forced = true, true
 		s.config.Metrics.CheckpointErrors.Inc()
-		s.config.Logger.Error("checkpoint failed", "error", o.err, "retry", c.retry)
+		s.config.Logger.Error("checkpoint failed; memory use and the log grow until one succeeds", "error", o.err, "retry", c.retry)
 		if errors.Is(o.err, ErrStoreBroken) {
 			// Memory and log would only grow until they are full.
 			s.fail(o.err)
@@ -189,9 +188,9 @@ func (s *Set) finishCheckpoint(o writeOutcome) {
 	for _, m := range c.marks {
 		s.groups[m.Group].checkpointed = m.Index
 	}
-	for _, k := range c.cuts {
+	for _, k := range c.points {
 		if k.group.version == k.version {
-			k.group.cut = &k.at
+			k.group.snapshotAt = &k.at
 		}
 	}
 	s.config.Metrics.Checkpoints.Inc()

@@ -69,7 +69,7 @@ func TestCheckpointBySize(t *testing.T) {
 }
 
 // A checkpoint may take its time until what comes meanwhile piles up, in memory or in the log.
-func TestCheckpointIsHurried(t *testing.T) {
+func TestCheckpointIsExpedited(t *testing.T) {
 	for name, tweak := range map[string]func(*Config){
 		"memory": func(c *Config) { c.CheckpointBytes = 200 },
 		"log":    func(c *Config) { c.CheckpointLog = 200 },
@@ -82,12 +82,12 @@ func TestCheckpointIsHurried(t *testing.T) {
 			n.round()
 			n.propose(2, "b=1")
 			n.round()
-			if trace := n.trace.take(); !n.set.Checkpointing() || strings.Contains(trace, "hurry") {
+			if trace := n.trace.take(); !n.set.Checkpointing() || strings.Contains(trace, "expedite") {
 				t.Fatalf("hurried too early, or no checkpoint:\n%s", trace)
 			}
-			n.propose(3, "c="+strings.Repeat("x", 200/leisure))
+			n.propose(3, "c="+strings.Repeat("x", 200/spreadDivisor))
 			n.round()
-			if trace := n.trace.take(); !strings.Contains(trace, "hurry") {
+			if trace := n.trace.take(); !strings.Contains(trace, "expedite") {
 				t.Errorf("not hurried:\n%s", trace)
 			}
 			close(n.store.gate)
@@ -96,8 +96,8 @@ func TestCheckpointIsHurried(t *testing.T) {
 	}
 }
 
-// A checkpoint that nobody asked for is spread over half of what it took to come together, one
-// that was asked for is not, and ends the leisure of the one before it.
+// A routine checkpoint is spread over half the time since the last one. A requested checkpoint
+// is not spread, and expedites the one before it.
 func TestCheckpointIsSpread(t *testing.T) {
 	n := newSolo(t, func(c *Config) { c.CheckpointLog = 200 })
 	n.lead()
@@ -113,13 +113,13 @@ func TestCheckpointIsSpread(t *testing.T) {
 	n.store.gate = make(chan struct{})
 	n.propose(2, "b="+strings.Repeat("x", 200))
 	n.round()
-	if want := DefaultCheckpointEvery / 3 / leisure; !n.set.Checkpointing() || n.store.spread != want {
+	if want := DefaultCheckpointEvery / 3 / spreadDivisor; !n.set.Checkpointing() || n.store.spread != want {
 		t.Errorf("under way %v, spread over %v instead of %v", n.set.Checkpointing(), n.store.spread, want)
 	}
 	n.trace.take()
 	n.set.Checkpoint()
 	n.round()
-	n.want("hurry")
+	n.want("expedite")
 	close(n.store.gate)
 	(<-n.posted)()
 }
@@ -335,9 +335,9 @@ func (n *solo) checkRows(rt *rapid.T, acknowledged map[uint64]string) {
 	}
 }
 
-// A crash in the middle leaves the store ahead of the checkpoint. How far at most
-// the log knows, and that all of it is committed: the replica needs nobody to
-// apply it again, and until then counts as one whose store is not exact.
+// A crash during a checkpoint leaves the store ahead of the log's checkpoint. The log records
+// how far, and that all of it is committed. So the replica replays it without a quorum, and is
+// not exact until it has.
 func TestCrashInACheckpoint(t *testing.T) {
 	for _, tail := range []bool{false, true} {
 		n := newTrio(t)

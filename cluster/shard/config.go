@@ -15,23 +15,23 @@ import (
 	"github.com/rookery-im/rookery/persistence/raftlog"
 )
 
-// Machine is what a group's entries are for. All of it is called on the loop,
-// from Set.Round.
+// Machine is the state machine of a group. Its methods are called on the loop, from Set.Round.
 type Machine interface {
-	// Apply takes a committed entry. Data is not to be changed. An error stops
-	// the whole node: it says that the machine's state can no longer be trusted.
+	// Apply applies a committed entry and must not modify data. An error means that the
+	// machine's state can no longer be trusted, and stops every group of the node.
 	Apply(index, term uint64, data []byte) error
-	// Lead says that this replica leads the term, and that everything committed
-	// in earlier terms is applied.
+	// Lead reports that this replica leads the term and has applied everything committed in
+	// earlier terms.
 	Lead(term uint64)
-	// Follow says that it leads no longer: every proposal and read in flight is void.
+	// Follow reports that leadership has ended. Proposals and reads in flight get no further
+	// call.
 	Follow()
-	// Committed says that the proposal is committed and applied.
+	// Committed reports that the proposal is committed and applied.
 	Committed(token uint64)
-	// Dropped says that the proposal is not in the log and never will be.
+	// Dropped reports that the proposal is not in the log and never will be.
 	Dropped(token uint64)
-	// Confirmed says that this replica still led after Read was called, and that
-	// what was committed by then is applied.
+	// Confirmed reports that this replica was still the leader after Read was called, and has
+	// applied everything committed by then.
 	Confirmed(token uint64)
 }
 
@@ -41,18 +41,17 @@ type Update = raftlog.Update
 // Checkpoint is the state up to which a group's entries are in the store.
 type Checkpoint = raftlog.Checkpoint
 
-// Log is the log that all groups of a node share. After an error it stays
-// broken until whoever owns it has it repaired: what a failed sync left on the
-// disk is unknown.
+// Log is the log that all groups of a node share. After an error it stays broken until its
+// owner repairs it, because a failed sync leaves the disk in an unknown state.
 type Log interface {
-	// Append writes; what it wrote is not durable before Sync.
+	// Append writes the updates. They are not durable before Sync.
 	Append([]Update) error
 	// Sync makes durable what was appended before the call. It is called on
 	// another goroutine while the disk is slow, but never while Append runs.
 	Sync() error
-	// Groups that have a checkpoint, ascending.
+	// Groups returns the groups that have a checkpoint, in ascending order.
 	Groups() []uint32
-	// Checkpoint returns the last one saved of a group.
+	// Checkpoint returns a group's last saved checkpoint.
 	Checkpoint(group uint32) (Checkpoint, bool)
 	// SaveCheckpoints makes them durable, in this order. It is called on another
 	// goroutine while Append and Sync go on.
@@ -69,30 +68,30 @@ func (l SegmentLog) Storage(group uint32) raft.Storage { return l.Group(group) }
 
 // Store is where machines put their rows.
 type Store interface {
-	// Bytes is how much the overlay holds in memory that is not being written.
+	// Bytes returns the size of the live overlay.
 	Bytes() int
-	// Freeze begins a checkpoint; false while one is under way.
+	// Freeze starts a checkpoint. It returns false while one is running.
 	Freeze() (Frozen, bool)
-	// Thaw ends it.
+	// Thaw ends the checkpoint with the result of its Write.
 	Thaw(Frozen, error)
 }
 
-// ErrStoreBroken: the store cannot be written any more before the next start.
+// ErrStoreBroken means that the store cannot be written until the node restarts.
 var ErrStoreBroken = errors.New("shard: the store is broken")
 
-// Frozen is an overlay that nobody changes any more.
+// Frozen is the read-only overlay that a checkpoint writes.
 type Frozen interface {
-	// Write returns when it is durable. It is called off the loop. An error is
-	// tried again, unless it wraps ErrStoreBroken.
+	// Write returns when the rows are durable. It is called off the loop. A failed checkpoint
+	// is retried unless the error wraps ErrStoreBroken.
 	Write(context.Context) error
-	// Spread says, before Write, that it may take about so long.
+	// Spread, called before Write, lets Write take about that long.
 	Spread(over time.Duration)
-	// Hurry says that it should return soon rather than leave processor and
-	// disk to others. It is called on the loop, perhaps more than once.
+	// Expedite makes Write finish without pauses. It is called on the loop, possibly more than
+	// once.
 	Hurry()
 }
 
-// Work is what does not run on the loop.
+// Work is a kind of work that runs off the loop.
 type Work uint8
 
 // The kinds of work.
@@ -100,8 +99,8 @@ const (
 	WorkSync Work = iota
 	WorkCheckpoint
 	WorkSnapshot // a chunk is read or written
-	WorkChange   // the log takes up a snapshot or a replica's end
-	WorkErase    // rows that nobody needs any more
+	WorkChange   // the log records an installed snapshot or a retired replica
+	WorkErase    // unused rows are deleted
 )
 
 func (w Work) String() string {
@@ -122,60 +121,57 @@ const (
 	DefaultTransfers       = 4
 )
 
-// First is what a group begins with: its first voters, the own one among them,
-// and the nodes that hold them.
+// InitialConfig is a new group's configuration: this node's replica id, and the node of each
+// voter, this one included.
 type First struct {
 	Replica uint64
 	Members map[uint64]string
 }
 
-// Config of a Set. Log, Store, Machine and Post are required.
+// Config configures a Set. Log, Store, Machine and Post are required.
 type Config struct {
 	Log   Log
 	Store Store
 	// Node is this node's UUID.
 	Node string
-	// Found are the groups to begin where the log has nothing of them. Every
-	// other group comes from another node.
+	// InitialGroups are created if the log does not have them yet. Every other group arrives
+	// from another node as a snapshot.
 	Found []uint32
-	// Machine makes what a replica's entries are for, its rows under that version
-	// of the group's key space. It is called from New, and on the loop when a
-	// snapshot takes the place of what a replica had.
+	// Machine creates a replica's state machine, whose rows are in that version of the group's
+	// key space. It is called from New, and on the loop when a snapshot is installed.
 	Machine func(g *Group, version uint32) (Machine, error)
-	// Retire, where set, is told that the machine is called no more.
+	// Retire, if set, is called when a machine is no longer used.
 	Retire func(group uint32, m Machine)
 
-	// Led, where set, is told that a group is led here, once its machine was.
+	// OnLead, if set, is called after a machine's Lead.
 	Led func(group uint32)
 
-	// Send hands messages to the group's replica on that node and does not block.
-	// It may lose them; it may keep the messages, and not the slice. Those of one
-	// round come one group after the other. Nil where there are no other replicas.
+	// Send queues messages for the group's replica on that node, without blocking. It may lose
+	// them. It may keep the messages but not the slice. Within a round it is called group by
+	// group. It is nil if there are no other replicas.
 	Send func(node string, group uint32, messages []*raftpb.Message)
-	// Post runs f on the loop soon; false if it does not. A lost call costs time,
-	// nothing else: Round finds what it was for.
+	// Post runs f on the loop soon, or returns false. A lost call only costs time: the next
+	// Round finds the same work.
 	Post func(f func()) bool
-	// Rows are what snapshots are made of, and Ship tells another node about them:
-	// a body for Take there. It does not block, and bodies for one node arrive in
-	// order, or not at all. Both nil where there are no other replicas.
+	// Rows is the source and destination of snapshots. SendSnapshot sends a message to another
+	// node's Set.ReceiveSnapshot without blocking; messages to one node arrive in order or not
+	// at all. Both are nil if there are no other replicas.
 	Rows Rows
 	Ship func(node string, body []byte) error
-	// Holders, where set, are nodes that hold a group as far as is known, beside
-	// those that its configuration names here: a replica that missed its removal may
-	// know of nobody else who is still there.
+	// Holders, if set, returns further nodes that are thought to hold a group. A replica that
+	// missed its own removal may know no node that still holds it.
 	Holders func(group uint32) []string
-	// Transfers bounds the snapshots that are sent to one node at once, and those
-	// that are taken from all of them.
+	// Transfers limits concurrent snapshots: outgoing ones per node, and incoming ones in
+	// total.
 	Transfers int
-	// Bootstrap says what a group of Found begins with. By default it is one voter,
-	// here, with a random id.
+	// Bootstrap returns the configuration of one of the InitialGroups. The default is a single
+	// voter on this node, with a random id.
 	Bootstrap func(group uint32) (First, error)
-	// Now is the clock: of syncs and of checkpoints, Raft's is Tick.
+	// Now times syncs and checkpoints. Raft's clock is Set.Tick.
 	Now func() time.Time
-	// Offload runs work that takes the disk's time, one sync, one checkpoint, one change and
-	// one erasure at once at most, and one snapshot's chunk for each transfer, and may run it before it returns or never. Nil: goroutines
-	// of the Set's own. It is for simulations, which have no goroutine and no
-	// real clock.
+	// Offload replaces the Set's own goroutines in simulations. It may run the work before it
+	// returns, later or never. At most one sync, one checkpoint, one change, one erasure and
+	// one chunk per transfer are outstanding at a time.
 	Offload func(work Work, run func())
 
 	// StandIn is the loop, in another goroutine, while that which had it waits for a disk
@@ -188,15 +184,15 @@ type Config struct {
 	// SlowSync is the average from which on syncs are not made on the loop. After a sync
 	// there for SyncWait, twice that at most, by the real clock, StandIn goes on.
 	SlowSync, SyncWait time.Duration
-	// A checkpoint is due when the overlay or the log since the last one has
-	// outgrown its bound, or when something was applied and the time is over.
+	// A checkpoint is due when the overlay reaches CheckpointBytes, when the log has grown by
+	// CheckpointLog, or when CheckpointEvery has passed and something was applied.
 	CheckpointBytes, CheckpointLog int
 	CheckpointEvery                time.Duration
-	// OverlayBound is the overlay from which on proposals are refused, because
-	// checkpoints fail or do not keep up; twice that, and entries of other leaders
-	// are not taken either. Bytes.
+	// OverlayBound is the overlay size in bytes at which proposals are refused, because
+	// checkpoints fail or fall behind. At twice that size, entries from other leaders are
+	// dropped too.
 	OverlayBound int
-	// Reads bounds the reads that wait in one group.
+	// Reads limits the pending reads of one group.
 	Reads int
 
 	Logger  *slog.Logger
@@ -226,7 +222,7 @@ func (c Config) withDefaults() Config {
 		c.CheckpointEvery = DefaultCheckpointEvery
 	}
 	if c.Bootstrap == nil {
-		c.Bootstrap = c.alone
+		c.Bootstrap = c.singleVoter
 	}
 	if c.Now == nil {
 		c.Now = time.Now
@@ -240,7 +236,7 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// Validate reports everything that is wrong, defaults filled in.
+// Validate reports every fault of the configuration, after applying defaults.
 func (c Config) Validate() error {
 	c = c.withDefaults()
 	var errs []error
@@ -249,32 +245,32 @@ func (c Config) Validate() error {
 			errs = append(errs, fmt.Errorf("shard: "+format, args...))
 		}
 	}
-	need(c.Log != nil, "no log")
-	need(c.Store != nil, "no store")
-	need(c.Post != nil, "no way back onto the loop")
-	need(c.Machine != nil, "no machines")
-	need(c.HeartbeatTicks > 0, "heartbeat of %d ticks", c.HeartbeatTicks)
-	need(c.ElectionTicks > c.HeartbeatTicks, "election after %d ticks, heartbeat after %d", c.ElectionTicks, c.HeartbeatTicks)
+	need(c.Log != nil, "Log is required")
+	need(c.Store != nil, "Store is required")
+	need(c.Post != nil, "Post is required")
+	need(c.Machine != nil, "Machine is required")
+	need(c.HeartbeatTicks > 0, "HeartbeatTicks %d must be positive", c.HeartbeatTicks)
+	need(c.ElectionTicks > c.HeartbeatTicks, "ElectionTicks %d must exceed HeartbeatTicks %d", c.ElectionTicks, c.HeartbeatTicks)
 	need(c.SlowSync > 0 && c.SyncWait > 0, "slow sync of %v, wait of %v", c.SlowSync, c.SyncWait)
 	need(c.CheckpointBytes > 0 && c.CheckpointLog > 0 && c.CheckpointEvery > 0, "checkpoint bounds must be positive")
-	need(c.OverlayBound >= c.CheckpointBytes, "overlay bound of %d is below the %d of a checkpoint", c.OverlayBound, c.CheckpointBytes)
-	need(c.Transfers > 0, "%d transfers", c.Transfers)
-	need(c.Reads > 0, "%d reads", c.Reads)
+	need(c.OverlayBound >= c.CheckpointBytes, "OverlayBound %d is below CheckpointBytes %d", c.OverlayBound, c.CheckpointBytes)
+	need(c.Transfers > 0, "Transfers %d must be positive", c.Transfers)
+	need(c.Reads > 0, "Reads %d must be positive", c.Reads)
 	return errors.Join(errs...)
 }
 
-// alone makes a group of one.
-func (c Config) alone(uint32) (First, error) {
+// singleVoter is the default Bootstrap.
+func (c Config) singleVoter(uint32) (First, error) {
 	id, err := NewReplica()
 	return First{id, map[uint64]string{id: c.Node}}, err
 }
 
-// NewReplica draws the id of a new replica.
+// NewReplica returns a random id for a new replica.
 func NewReplica() (uint64, error) {
 	var b [8]byte
 	for {
 		if _, err := rand.Read(b[:]); err != nil {
-			return 0, fmt.Errorf("draw replica id: %w", err)
+			return 0, fmt.Errorf("generate replica id: %w", err)
 		}
 		id := binary.BigEndian.Uint64(b[:])
 		if id != raft.None && id != raft.LocalAppendThread && id != raft.LocalApplyThread {

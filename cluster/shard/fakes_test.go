@@ -261,7 +261,7 @@ type memFrozen struct {
 }
 
 func (f *memFrozen) Spread(over time.Duration) { f.s.spread = over }
-func (f *memFrozen) Hurry()                    { f.s.trace.add("hurry") }
+func (f *memFrozen) Hurry()                    { f.s.trace.add("expedite") }
 
 func (f *memFrozen) Write(ctx context.Context) error {
 	if f.s.gate != nil {

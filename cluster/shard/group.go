@@ -12,27 +12,26 @@ import (
 	"github.com/rookery-im/rookery/internal/invariant"
 )
 
-// Why Propose and Read take nothing. No call of the machine follows.
+// Errors of Propose, Read and Step. The machine gets no call for a refused request.
 var (
-	ErrNotLeading = errors.New("shard: this replica does not lead")
+	ErrNotLeading = errors.New("shard: this replica is not the leader")
 	ErrInFlight   = errors.New("shard: a proposal is in flight already")
 	ErrOverloaded = errors.New("shard: too much is waiting to be written")
-	ErrHandover   = errors.New("shard: leadership is being handed over")
-	ErrBroken     = errors.New("shard: the node has stopped accepting")
-	// ErrLog is why a node stops accepting when its log broke: once the log is
-	// repaired, Set.Resume goes on.
-	ErrLog = errors.New("shard: log")
-	// ErrMessage is what Step says to a message that replicas do not send each other.
-	ErrMessage = errors.New("shard: no message of one replica to another")
-	// ErrNoReplica: the message is for a replica that this node does not hold, or
-	// from one that is somewhere else.
+	ErrHandover   = errors.New("shard: a leadership transfer is in progress")
+	ErrBroken     = errors.New("shard: storage failed; the node accepts no writes")
+	// ErrLog means that the log failed. Once it is repaired, call Set.Resume.
+	ErrLog = errors.New("shard: Raft log failed")
+	// ErrMessage means that replicas never send each other this type of message.
+	ErrMessage = errors.New("shard: unexpected type of Raft message")
+	// ErrNoReplica means that this node does not hold the recipient, or that the sender is not
+	// on the node that the message came from.
 	ErrNoReplica = errors.New("shard: no such replica here")
 )
 
-// Role of this replica in its group.
+// Role is this replica's role in its group.
 type Role uint8
 
-// The roles; the package comment says how one follows another.
+// The roles. The package comment lists the transitions.
 const (
 	Follower Role = iota
 	Elected
@@ -60,7 +59,7 @@ const (
 	proposed       // Raft has it
 )
 
-// proposal is the one that may be in flight.
+// proposal is a group's single proposal in flight.
 type proposal struct {
 	stage stage
 	token uint64
@@ -68,13 +67,13 @@ type proposal struct {
 	index uint64 // once it was in a Ready
 }
 
-// waiting reads are confirmed by a quorum, but not all applied yet.
-type waiting struct {
+// confirmedReads were confirmed by a quorum and wait for index to be applied.
+type confirmedReads struct {
 	index  uint64
 	tokens []uint64
 }
 
-// Group is this node's replica of one Raft group. All methods belong to the loop.
+// RaftGroup is this node's replica of one Raft group. All methods belong to the loop.
 type Group struct {
 	// immutable
 	id      uint32
@@ -83,72 +82,71 @@ type Group struct {
 	node    *raft.RawNode
 
 	// owned by the loop
-	holding
-	turn      candidacy
-	data      []byte            // holding, encoded: of the next checkpoint
-	heard     map[uint64]string // where replicas are that are not members yet, by what they say
-	cut       *Checkpoint       // what a snapshot is of: as of the last checkpoint; nil before one has completed
-	leaving   bool              // the configuration has this replica no more
-	alone     int               // ticks without a leader
-	role      Role
-	state     raft.StateType // as of the last Ready
-	term      uint64         // as of the last Ready
-	leader    uint64         // replica id, as of the last Ready
-	leadTerm  uint64         // of Elected and Leading
-	hardState *raftpb.HardState
-	pause     uint64 // ticks that a leader lets go by: see keepStep
-	dirty     bool   // in set.dirty
-	waits     bool   // in set.intake
+	descriptor
+	election   electionTimer
+	data       []byte            // the encoded descriptor, for the next checkpoint
+	unlisted   map[uint64]string // nodes of senders that are not in the configuration yet
+	snapshotAt *Checkpoint       // position of the last completed checkpoint, or nil
+	leaving    bool              // the group has removed this replica
+	leaderless int               // ticks without a leader
+	role       Role
+	state      raft.StateType // as of the last Ready
+	term       uint64         // as of the last Ready
+	leader     uint64         // replica id, as of the last Ready
+	leadTerm   uint64         // of Elected and Leading
+	hardState  *raftpb.HardState
+	skipTicks  uint64 // see alignHeartbeats
+	dirty      bool   // in set.dirty
+	queuedWork bool   // in set.intake
 
-	quiescent bool   // see quiesce.go
-	dozed     int    // ticks as a quiescent leader; as follower less those that Raft had counted of its leader's silence
-	stirred   uint64 // when there was more than heartbeats last, in ticks of the Set
-	looked    int    // ticks since Raft looked for its quorum, as leader
+	quiescent    bool   // see quiesce.go
+	idleTicks    int    // leader: ticks while quiescent; follower: minus the silent ticks that Raft had counted
+	lastActivity uint64 // Set.ticks at the last event other than a heartbeat
+	quorumTicks  int    // leader: ticks since Raft last checked its quorum
 
 	applied, appliedTerm, checkpointed uint64
 	conf                               *raftpb.ConfState
-	changing                           bool              // a change of the configuration was begun
-	changes                            uint64            // applied
-	changeIndex                        uint64            // of its entry, once it was in a Ready
-	sealAt                             uint64            // see seal.go
-	removed                            map[uint64]string // replicas that are to be told, and where
-	voices                             map[uint64]uint64 // when replicas were heard last, in ticks of the Set
-	handing                            bool              // leadership over
-	heir                               uint64            // who gets it, once no proposal is in flight
-	asked                              uint64            // of the heirs, last
-	resting                            map[uint64]rest   // heirs that did not take over
+	changing                           bool                // a configuration change is pending
+	changes                            uint64              // configuration changes applied
+	changeIndex                        uint64              // index of the pending change, once it was in a Ready
+	barrier                            uint64              // see removal.go
+	removed                            map[uint64]string   // removed replicas to notify, and their nodes
+	lastResponse                       map[uint64]uint64   // Set.ticks at each replica's last response
+	transferring                       bool                // a leadership transfer is in progress
+	transferee                         uint64              // its target, until it is passed to Raft
+	lastTransferee                     uint64              // the target last passed to Raft
+	cooldowns                          map[uint64]cooldown // transferees that failed to take over
 
 	proposal  proposal
 	queued    []uint64            // reads that wait for the next round
 	reads     map[uint64][]uint64 // reads that Raft has, by context
 	lastRead  uint64
-	confirmed []waiting
+	confirmed []confirmedReads
 }
 
-// ID of the group.
+// ID returns the group's number.
 func (g *Group) ID() uint32 { return g.id }
 
-// Replica is this replica's id in the group.
-func (g *Group) Replica() uint64 { return g.holding.id }
+// Replica returns this replica's id.
+func (g *Group) Replica() uint64 { return g.descriptor.id }
 
-// Term that this replica knows of; the one it leads while it is Leading.
+// Term returns the highest term that this replica knows.
 func (g *Group) Term() uint64 { return g.term }
 
-// Role of this replica.
+// Role returns this replica's role.
 func (g *Group) Role() Role { return g.role }
 
-// Leading says whether proposals and reads are taken.
+// Leading reports whether the replica accepts proposals and reads.
 func (g *Group) Leading() bool { return g.role == Leading }
 
-// Leader is the replica id of the group's leader; 0 where it is not known.
+// Leader returns the leader's replica id, or 0 if it is unknown.
 func (g *Group) Leader() uint64 { return g.leader }
 
-// Applied is the index of the last entry applied.
+// Applied returns the index of the last applied entry.
 func (g *Group) Applied() uint64 { return g.applied }
 
-// Propose hands in data for the next entry and keeps the slice until the
-// machine's Committed; after any other outcome it may not be written to either.
-// At most one proposal of a group is in flight.
+// Propose queues data as the next entry. The caller may modify data again after the machine's
+// Committed, but never after any other outcome. A group has at most one proposal in flight.
 func (g *Group) Propose(token uint64, data []byte) error {
 	switch {
 	case g.set.err != nil:
@@ -157,22 +155,22 @@ func (g *Group) Propose(token uint64, data []byte) error {
 		return ErrNotLeading
 	case g.proposal.stage != nothing:
 		return ErrInFlight
-	case g.handing:
+	case g.transferring:
 		return ErrHandover
 	case len(data) == 0:
-		return errors.New("shard: an empty proposal")
+		return errors.New("shard: empty proposal")
 	case g.set.config.Store.Bytes() >= g.set.config.OverlayBound:
 		g.set.drop(dropOverloaded, 1)
 		return ErrOverloaded
 	}
 	g.proposal = proposal{stage: queued, token: token, data: data}
 	g.set.config.Metrics.Proposals.Inc()
-	g.wait()
+	g.enqueue()
 	return nil
 }
 
-// Read asks for the confirmation that this replica still leads. All reads of a
-// round share one question to the others.
+// Read asks for confirmation that this replica still leads. All reads of a round share one
+// ReadIndex request.
 func (g *Group) Read(token uint64) error {
 	switch {
 	case g.set.err != nil:
@@ -184,15 +182,15 @@ func (g *Group) Read(token uint64) error {
 		return ErrOverloaded
 	}
 	g.queued = append(g.queued, token)
-	g.wait()
+	g.enqueue()
 	return nil
 }
 
-// Campaign stands for election at once.
+// Campaign starts an election now.
 func (g *Group) Campaign() error {
-	g.rouse()
+	g.unquiesce()
 	err := g.node.Campaign()
-	g.touch()
+	g.markDirty()
 	if err != nil {
 		return fmt.Errorf("shard: group %d: campaign: %w", g.id, err)
 	}
@@ -201,65 +199,64 @@ func (g *Group) Campaign() error {
 
 func (g *Group) tickRaft() {
 	g.node.Tick()
-	g.looked = (g.looked + 1) % g.set.config.ElectionTicks
+	g.quorumTicks = (g.quorumTicks + 1) % g.set.config.ElectionTicks
 }
 
 func (g *Group) tick() {
-	if g.pause > 0 && g.role == Leading {
-		g.pause--
+	if g.skipTicks > 0 && g.role == Leading {
+		g.skipTicks--
 	} else {
 		g.tickRaft()
 	}
 	g.maybeResign()
-	g.maybeStand()
-	g.handOver()
-	g.lonely()
-	g.seal()
+	g.maybeCampaign()
+	g.advanceTransfer()
+	g.checkRemoved()
+	g.proposeBarrier()
 	if (g.set.ticks+uint64(g.id))%uint64(g.set.config.ElectionTicks) == 0 {
-		g.follow()
+		g.offerSnapshots()
 	}
 	switch {
 	case g.dirty:
 	case g.node.HasReady():
-		g.touch()
-		g.keepStep()
+		g.markDirty()
+		g.alignHeartbeats()
 	default:
 		g.maybeQuiesce()
 	}
 }
 
-// maybeResign does what observe would, where that waits for a sync that is out: a
-// leader whom nobody answers goes on for no longer because its disk is slow.
+// maybeResign steps down while a sync is running, when observe cannot. A slow disk must not
+// prolong the term of a leader that has lost its quorum.
 func (g *Group) maybeResign() {
-	if g.set.out && g.role != Follower && g.node.BasicStatus().RaftState != raft.StateLeader {
+	if g.set.syncing && g.role != Follower && g.node.BasicStatus().RaftState != raft.StateLeader {
 		g.becomeFollower(dropNotLeading)
 	}
 }
 
-// keepStep has the groups that lead here and are idle send their heartbeats with
-// the same ticks, so that they go in one body, and so do the answers: one whose
-// heartbeats came with another tick lets some go by. What an idle leader has
-// after a tick are heartbeats.
-func (g *Group) keepStep() {
+// alignHeartbeats makes all idle leaders on this node send heartbeats on the same tick, so
+// that they share one batch, as do the responses. A leader that is out of phase skips ticks.
+// If an idle leader has a Ready after a tick, it holds heartbeats.
+func (g *Group) alignHeartbeats() {
 	every := uint64(g.set.config.HeartbeatTicks) //nolint:gosec // positive
 	if off := g.set.ticks % every; off != 0 && g.role == Leading {
-		g.pause = every - off
+		g.skipTicks = every - off
 	}
 }
 
-// touch has the next pass of a round look for a Ready.
-func (g *Group) touch() {
+// markDirty makes the next pass of a round check the group for a Ready.
+func (g *Group) markDirty() {
 	if !g.dirty {
 		g.dirty = true
 		g.set.dirty = append(g.set.dirty, g)
 	}
 }
 
-// wait has the next round feed what was handed in.
-func (g *Group) wait() {
-	g.rouse()
-	if !g.waits {
-		g.waits = true
+// enqueue makes the next round pass the group's queued requests to Raft.
+func (g *Group) enqueue() {
+	g.unquiesce()
+	if !g.queuedWork {
+		g.queuedWork = true
 		g.set.intake = append(g.set.intake, g)
 	}
 }
@@ -277,9 +274,9 @@ func (g *Group) pendingReads() int {
 
 func (g *Group) idle() bool { return g.proposal.stage == nothing && g.pendingReads() == 0 }
 
-// feed gives Raft what was handed in since the last round.
+// feed passes the queued proposal and reads to Raft.
 func (g *Group) feed() {
-	g.waits = false
+	g.queuedWork = false
 	if g.proposal.stage == queued {
 		// Raft refuses before it appends, so that a refusal is definite.
 		if err := g.node.Propose(g.proposal.data); err != nil {
@@ -287,30 +284,30 @@ func (g *Group) feed() {
 		} else {
 			g.proposal.stage, g.proposal.data = proposed, nil
 		}
-		g.touch()
+		g.markDirty()
 	}
 	if len(g.queued) > 0 {
 		g.lastRead++
 		g.reads[g.lastRead], g.queued = g.queued, nil
 		g.node.ReadIndex(binary.BigEndian.AppendUint64(nil, g.lastRead))
 		g.set.config.Metrics.Reads.Inc()
-		g.touch()
+		g.markDirty()
 	}
 }
 
-// observe takes in who leads. It runs when a Ready is collected, before its
-// sync: to void what is in flight is never too early.
+// observe tracks leadership. It runs when a Ready is collected, before its sync: it is always
+// safe to step down early.
 func (g *Group) observe(rd *raft.Ready) {
 	if rd.SoftState != nil || !raft.IsEmptyHardState(rd.HardState) || len(rd.Entries)+len(rd.CommittedEntries)+len(rd.ReadStates) > 0 {
-		g.stirred = g.set.ticks
+		g.lastActivity = g.set.ticks
 	}
 	if rd.SoftState != nil {
 		g.state, g.leader = rd.SoftState.RaftState, rd.SoftState.Lead
-		g.turn.follow(g.leader)
+		g.election.setLeader(g.leader)
 	}
 	if !raft.IsEmptyHardState(rd.HardState) {
 		if rd.HardState.GetTerm() != g.term {
-			g.turn.silent = 0 // an election is under way, or over
+			g.election.silent = 0 // an election is under way, or over
 		}
 		g.term, g.hardState = rd.HardState.GetTerm(), rd.HardState
 	}
@@ -333,8 +330,8 @@ func (g *Group) observe(rd *raft.Ready) {
 }
 
 func (g *Group) becomeElected() {
-	g.role, g.leadTerm, g.voices = Elected, g.term, map[uint64]uint64{}
-	g.sealAt, g.removed, g.looked = 0, nil, 0
+	g.role, g.leadTerm, g.lastResponse = Elected, g.term, map[uint64]uint64{}
+	g.barrier, g.removed, g.quorumTicks = 0, nil, 0
 }
 
 func (g *Group) becomeLeading() {
@@ -348,7 +345,7 @@ func (g *Group) becomeLeading() {
 
 func (g *Group) becomeFollower(reason string) {
 	was := g.role
-	g.role, g.changing, g.handing, g.heir, g.pause, g.resting = Follower, false, false, raft.None, 0, nil
+	g.role, g.changing, g.transferring, g.transferee, g.skipTicks, g.cooldowns = Follower, false, false, raft.None, 0, nil
 	switch g.proposal.stage {
 	case queued:
 		g.dropProposal(reason)
@@ -375,7 +372,7 @@ func (g *Group) dropProposal(reason string) {
 	g.machine.Dropped(g.endProposal())
 }
 
-// apply takes what a synced Ready has committed and confirmed.
+// apply handles the committed entries and confirmed reads of a synced Ready.
 func (g *Group) apply(rd *raft.Ready) error {
 	for _, e := range rd.CommittedEntries {
 		if err := g.applyEntry(e); err != nil {
@@ -386,7 +383,7 @@ func (g *Group) apply(rd *raft.Ready) error {
 		context := binary.BigEndian.Uint64(rs.RequestCtx)
 		if tokens := g.reads[context]; len(tokens) > 0 {
 			delete(g.reads, context)
-			g.confirmed = append(g.confirmed, waiting{rs.Index, tokens})
+			g.confirmed = append(g.confirmed, confirmedReads{rs.Index, tokens})
 		}
 	}
 	g.confirm()
@@ -415,10 +412,10 @@ func (g *Group) applyEntry(e *raftpb.Entry) error {
 	if g.role == Elected && e.GetTerm() == g.leadTerm {
 		g.becomeLeading()
 	}
-	g.dismiss()
+	g.notifyAllRemoved()
 	if g.proposal.stage == proposed && g.proposal.index == e.GetIndex() {
 		g.machine.Committed(g.endProposal())
-		g.handOver()
+		g.advanceTransfer()
 	}
 	return nil
 }
@@ -445,11 +442,11 @@ func (g *Group) checkpoint() Checkpoint {
 	return Checkpoint{Group: g.id, Index: g.applied, Term: g.appliedTerm, ConfState: g.conf, Data: g.data}
 }
 
-// exact says whether the store has the outcome of what is applied here, and of
-// nothing that followed it before the last start.
+// exact reports whether the store matches the applied index. After a restart the store may be
+// ahead until replay catches up.
 func (g *Group) exact() bool { return g.applied >= g.ahead }
 
-// singleton says whether nobody else has a vote.
+// singleton reports whether this replica is the only voter.
 func (g *Group) singleton() bool {
 	return len(g.conf.GetVoters()) == 1 && g.conf.GetVoters()[0] == g.Replica() && len(g.conf.GetVotersOutgoing()) == 0
 }

@@ -5,7 +5,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 )
 
-// Metrics of a Set.
+// Metrics are the metrics of a Set.
 type Metrics struct {
 	SyncSeconds       prometheus.Histogram
 	CommitterSyncs    prometheus.Counter
@@ -24,14 +24,14 @@ type Metrics struct {
 
 // Reasons of Metrics.Dropped.
 const (
-	dropNotLeading  = "not_leading"  // leadership went before the proposal reached Raft
-	dropRaft        = "raft"         // Raft refused it: no leader, or it hands leadership over
+	dropNotLeading  = "not_leading"  // leadership ended before the proposal reached Raft
+	dropRaft        = "raft"         // Raft refused it: no leader, or a leadership transfer
 	dropOverloaded  = "overloaded"   // refused: the overlay is over its bound
 	dropBroken      = "log_broken"   // the log broke before the proposal reached Raft
 	dropNoTransport = "no_transport" // messages to replicas that this node cannot reach
-	dropMessage     = "message"      // messages of other replicas that no group took
-	dropUnknown     = "unknown"      // messages to replicas of which it is not known where they are
-	dropParcel      = "parcel"       // words about snapshots and removals that could not be sent
+	dropMessage     = "message"      // incoming messages that no group accepted
+	dropUnknown     = "unknown"      // messages to replicas whose node is unknown
+	dropSnapshot    = "message"      // snapshot and removal messages that could not be sent
 	dropRead        = "read_bound"   // reads refused
 )
 
@@ -50,18 +50,18 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	return &Metrics{
 		SyncSeconds:       histogram("sync_seconds", "Time of one sync of the log.", prometheus.ExponentialBuckets(50e-6, 2, 18)),
 		CommitterSyncs:    counter("committer_syncs_total", "Syncs that left the loop because the disk was slow."),
-		BatchGroups:       histogram("batch_groups", "Groups that shared one sync.", prometheus.ExponentialBuckets(1, 2, 10)),
+		BatchGroups:       histogram("batch_groups", "Raft groups that shared one sync.", prometheus.ExponentialBuckets(1, 2, 10)),
 		BatchBytes:        histogram("batch_bytes", "Bytes of entries that shared one sync.", prometheus.ExponentialBuckets(64, 4, 10)),
 		Entries:           counter("entries_total", "Entries appended to the log."),
-		Proposals:         gauge("proposals_in_flight", "Proposals handed in and not yet committed, dropped or void."),
-		Leading:           gauge("leading", "Groups that this node leads."),
-		Reads:             counter("reads_total", "Rounds of ReadIndex; one serves all reads that wait."),
+		Proposals:         gauge("proposals_in_flight", "Proposals whose outcome is still open."),
+		Leading:           gauge("leading", "Raft groups that this node leads."),
+		Reads:             counter("reads_total", "ReadIndex requests; each serves all waiting reads of a Raft group."),
 		Checkpoints:       counter("checkpoints_total", "Checkpoints completed."),
-		CheckpointErrors:  counter("checkpoint_errors_total", "Checkpoints failed; they are tried again."),
+		CheckpointErrors:  counter("checkpoint_errors_total", "Failed checkpoints; each is retried."),
 		CheckpointSeconds: histogram("checkpoint_seconds", "Time of one checkpoint, off the loop.", prometheus.ExponentialBuckets(1e-3, 2, 18)),
 		Snapshots: f.NewCounterVec(prometheus.CounterOpts{Namespace: "rookery", Subsystem: "shard", Name: "snapshots_total",
-			Help: "Snapshots that replicas began with, sent and taken."}, []string{"way"}),
+			Help: "Completed snapshot transfers, by direction: sent or taken (received)."}, []string{"way"}),
 		Dropped: f.NewCounterVec(prometheus.CounterOpts{Namespace: "rookery", Subsystem: "shard", Name: "dropped_total",
-			Help: "Proposals, reads and messages given up, by reason."}, []string{"reason"}),
+			Help: "Proposals, reads and messages dropped, by reason."}, []string{"reason"}),
 	}
 }

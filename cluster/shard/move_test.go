@@ -10,7 +10,7 @@ import (
 )
 
 // step takes the group one step towards the wanted nodes, as its leader's node does.
-func (n *troupe) step(wanted []string) balance.Kind {
+func (n *testCluster) step(wanted []string) balance.Kind {
 	g := n.leader()
 	if g == nil {
 		return balance.Wait
@@ -20,7 +20,7 @@ func (n *troupe) step(wanted []string) balance.Kind {
 	return s.Kind
 }
 
-func (n *troupe) moved(wanted ...string) {
+func (n *testCluster) moved(wanted ...string) {
 	n.t.Helper()
 	n.until(fmt.Sprint("moved to ", wanted), func() bool { return n.step(wanted) == balance.Done })
 	for name := range n.nodes {
@@ -34,7 +34,7 @@ func (n *troupe) moved(wanted ...string) {
 // From one to three, to other nodes, and back, by single steps and without a pause
 // for who writes.
 func TestGroupMoves(t *testing.T) {
-	n := newTroupe(t, "a", "b", "c", "d", "e")
+	n := newTestCluster(t, "a", "b", "c", "d", "e")
 	n.write("a=1", big("x"))
 	for i, wanted := range [][]string{{"a", "b", "c"}, {"b", "a", "d"}, {"e", "c", "d"}, {"a", "b", "c"}, {"c"}, {"d", "e", "a"}} {
 		n.write(fmt.Sprint("life=", i), fmt.Sprintf("only%d=1", i), fmt.Sprintf("only%d=%s", i-1, deleted))
@@ -54,7 +54,7 @@ func TestGroupMovesThroughCrashes(t *testing.T) {
 	names := []string{"a", "b", "c", "d", "e"}
 	for seed := range uint64(25) {
 		random := rand.New(rand.NewPCG(seed, 3))
-		n := newTroupe(t, names...)
+		n := newTestCluster(t, names...)
 		n.write("a=1", big("x"), big("y"))
 		n.moved("a", "b", "c")
 		for i := range 12 {

@@ -6,77 +6,75 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// A group in which nothing happens is quiescent here: Raft's replica is not ticked
-// and not asked for anything, which is most of what hundreds of idle groups would
-// cost. Its heartbeats and their answers go on, word for word as Raft would say
-// them, but are written and read beside it. So each replica becomes quiescent by
-// itself, and the others cannot tell.
+// An idle group becomes quiescent: its RawNode is neither ticked nor polled, which saves most
+// of the cost of hundreds of idle groups. This file then sends and receives the heartbeats,
+// exactly as Raft would. So each replica decides alone, and its peers see no difference.
 //
-// Whatever else comes, or a silence of two heartbeats, rouses it: Raft then hears
-// what it would have heard, and waits for as long as it would have waited. So does a
-// sync that is out: a node whose disk hangs says nothing to the others.
+// Any other message, or two missed heartbeats, ends quiescence. Raft is then given the ticks
+// that it missed, so its timeouts expire as they would have. A heartbeat that arrives during a
+// sync also ends it, so that a node whose disk hangs stops responding.
 
-// silence in ticks that a quiescent replica bears: of a leader, or of any follower.
-func (c *Config) silence() int { return 2 * c.HeartbeatTicks }
+// maxSilence is how many ticks a quiescent replica waits for its leader or for any follower.
+func (c *Config) maxSilence() int { return 2 * c.HeartbeatTicks }
 
-// maybeQuiesce where there was nothing but heartbeats for an election timeout.
+// maybeQuiesce makes the group quiescent after an election timeout of nothing but heartbeats.
 func (g *Group) maybeQuiesce() {
 	c := &g.set.config
-	still := g.set.ticks-g.stirred >= uint64(c.ElectionTicks) && !g.waits && !g.set.out && g.pause == 0 && g.idle() //nolint:gosec // positive
+	still := g.set.ticks-g.lastActivity >= uint64(c.ElectionTicks) && !g.queuedWork && !g.set.syncing && g.skipTicks == 0 && g.idle() //nolint:gosec // positive
 	switch {
-	case !still || g.turn.tries > 0:
+	case !still || g.election.tries > 0:
 	case g.state == raft.StateFollower:
-		g.quiescent, g.dozed = g.leader != raft.None && g.turn.silent <= c.silence(), -g.turn.silent
+		g.quiescent, g.idleTicks = g.leader != raft.None && g.election.silent <= c.maxSilence(), -g.election.silent
 	case g.role == Leading:
-		// Raft looks for its quorum once in an election timeout. Just before it does,
-		// everybody heard lately was heard since it did last, and a leader that is roused
-		// because nobody answers steps down no later than it would have.
-		g.quiescent, g.dozed = g.looked >= c.ElectionTicks-c.HeartbeatTicks && !g.Changing() && g.followed(), 0
+		// Raft checks its quorum once per election timeout. Quiescing just before that check
+		// means that a leader which loses its followers steps down no later than it would
+		// have.
+		g.quiescent, g.idleTicks = g.quorumTicks >= c.ElectionTicks-c.HeartbeatTicks && !g.Changing() && g.followersCaughtUp(), 0
 	}
 }
 
-// followed says whether every other replica votes, has everything, and was heard lately.
-func (g *Group) followed() bool {
+// followersCaughtUp reports whether every other replica is an active voter with the full log.
+func (g *Group) followersCaughtUp() bool {
 	all, last := true, uint64(0)
 	g.node.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
 		last = max(last, pr.Match)
 		all = all && (id == g.Replica() || pr.State == tracker.StateReplicate && pr.Match == g.applied)
 	})
-	return all && last == g.applied && g.Learners() == 0 && !g.unanswered()
+	return all && last == g.applied && g.Learners() == 0 && !g.followerSilent()
 }
 
-// unanswered says whether any follower was silent for too long.
-func (g *Group) unanswered() bool {
+// followerSilent reports whether any follower has not responded for too long.
+func (g *Group) followerSilent() bool {
 	for _, id := range g.conf.GetVoters() {
-		if id != g.Replica() && g.set.ticks-g.voices[id] > uint64(g.set.config.silence()) { //nolint:gosec // positive
+		if id != g.Replica() && g.set.ticks-g.lastResponse[id] > uint64(g.set.config.maxSilence()) { //nolint:gosec // positive
 			return true
 		}
 	}
 	return false
 }
 
-// doze is the tick of a quiescent group.
-func (g *Group) doze() {
+// tickQuiescent is the tick of a quiescent group.
+func (g *Group) tickQuiescent() {
 	if g.role == Follower {
-		g.turn.silent++
+		g.election.silent++
 	} else {
-		g.dozed++
+		g.idleTicks++
 	}
 	switch {
-	case g.role == Follower && g.turn.silent <= g.set.config.silence():
-	case g.role == Follower, g.unanswered():
-		g.rouse()
+	case g.role == Follower && g.election.silent <= g.set.config.maxSilence():
+	case g.role == Follower, g.followerSilent():
+		g.unquiesce()
 	case g.set.Beats():
 		for _, id := range g.conf.GetVoters() {
 			if id != g.Replica() {
-				g.whisper(raftpb.MsgHeartbeat, id)
+				g.sendHeartbeat(raftpb.MsgHeartbeat, id)
 			}
 		}
 	}
 }
 
-// whisper a heartbeat, or the answer to one.
-func (g *Group) whisper(kind raftpb.MessageType, to uint64) {
+// sendHeartbeat sends a heartbeat or a heartbeat response, bypassing Raft.
+func (g *Group) sendHeartbeat(kind raftpb.MessageType, to uint64) {
 	m := &raftpb.Message{Type: kind.Enum(), From: new(g.Replica()), To: &to, Term: new(g.term)}
 	if kind == raftpb.MsgHeartbeat {
 		m.Commit = new(g.applied)
@@ -84,10 +82,10 @@ func (g *Group) whisper(kind raftpb.MessageType, to uint64) {
 	g.set.send(g, []*raftpb.Message{m})
 }
 
-// overhear says whether a quiescent group needs Raft for this message no more than
-// for the last one of its kind.
-func (g *Group) overhear(m *raftpb.Message) bool {
-	if !calm(m) || m.GetTerm() != g.term || g.set.out {
+// handleHeartbeat handles an idle heartbeat without Raft. It returns false if Raft must see
+// the message.
+func (g *Group) handleHeartbeat(m *raftpb.Message) bool {
+	if !isIdleHeartbeat(m) || m.GetTerm() != g.term || g.set.syncing {
 		return false
 	}
 	if m.GetType() == raftpb.MsgHeartbeatResp {
@@ -96,24 +94,23 @@ func (g *Group) overhear(m *raftpb.Message) bool {
 	if g.role != Follower || m.GetFrom() != g.leader || m.GetCommit() > g.applied {
 		return false
 	}
-	g.turn.hear()
-	g.whisper(raftpb.MsgHeartbeatResp, g.leader)
+	g.election.reset()
+	g.sendHeartbeat(raftpb.MsgHeartbeatResp, g.leader)
 	return true
 }
 
-// rouse has Raft go on where it would be had it never rested. Before anything else
-// is said to it.
-func (g *Group) rouse() {
+// unquiesce gives Raft the ticks that it missed. Call it before any other use of the RawNode.
+func (g *Group) unquiesce() {
 	if !g.quiescent {
 		return
 	}
-	missed := g.dozed % g.set.config.HeartbeatTicks // its heartbeats keep step
+	missed := g.idleTicks % g.set.config.HeartbeatTicks // keeps its heartbeats aligned
 	if g.role == Follower {
-		missed = max(0, g.turn.silent+g.dozed) // Raft waits for its leader as long as the turn does
+		missed = max(0, g.election.silent+g.idleTicks) // Raft's election timer matches ours
 	}
-	g.quiescent, g.stirred = false, g.set.ticks
+	g.quiescent, g.lastActivity = false, g.set.ticks
 	for range missed {
 		g.tickRaft()
 	}
-	g.touch()
+	g.markDirty()
 }

@@ -19,8 +19,7 @@ func (n *trio) quiet(more int) {
 	n.t.Fatal("an idle group is not quiescent")
 }
 
-// A quiescent group costs its replicas of Raft nothing, and nobody can tell from what
-// they say.
+// A quiescent group never calls Raft, and sends the same messages as an active one.
 func TestQuiescent(t *testing.T) {
 	n := newTrio(t)
 	one := n.elect(1)
@@ -135,16 +134,16 @@ func TestQuiescentGroupKeepsItsLeader(t *testing.T) {
 	}
 }
 
-// A node whose disk hangs says nothing, for its quiescent groups either: others can
-// do what it cannot.
+// A node whose disk hangs stops responding, even for its quiescent groups, so that another
+// node can take over.
 func TestQuiescentLeaderWithoutDisk(t *testing.T) {
 	n := newTrio(t)
 	n.elect(1)
 	n.quiet(0)
-	n.nodes[1].set.out = true // for another group
+	n.nodes[1].set.syncing = true // for another group
 	n.tick(2 * DefaultElectionTicks)
 	if !n.nodes[2].g.Leading() && !n.nodes[3].g.Leading() {
 		t.Error("nobody has taken over")
 	}
-	n.nodes[1].set.out = false
+	n.nodes[1].set.syncing = false
 }

@@ -49,8 +49,7 @@ func TestResumeAfterRepair(t *testing.T) {
 	}
 }
 
-// What a machine said cannot be mended by the log, and a log that lost what was
-// applied is not gone on with.
+// Resume does not recover from a machine's error, or from a log that has lost applied entries.
 func TestResumeRefuses(t *testing.T) {
 	n := newSolo(t, nil)
 	n.lead()

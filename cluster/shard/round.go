@@ -11,16 +11,16 @@ import (
 // Round does everything that can be done now. It blocks for no longer than
 // appends and fast syncs take. The error is Err.
 func (s *Set) Round() error {
-	s.settle()
-	if s.err != nil || s.closed || s.out {
+	s.collectResults()
+	if s.err != nil || s.closed || s.syncing {
 		return s.err
 	}
 	s.maybeChange() // under load a slow sync may be out whenever a round ends
 	s.feed()
-	for s.err == nil && !s.out && s.collect() {
+	for s.err == nil && !s.syncing && s.collect() {
 		s.commit()
 	}
-	if s.err == nil && !s.out {
+	if s.err == nil && !s.syncing {
 		s.maybeChange()
 	}
 	if s.err == nil {
@@ -32,12 +32,12 @@ func (s *Set) Round() error {
 	return s.err
 }
 
-// settle takes in what other goroutines have finished.
-func (s *Set) settle() {
+// collectResults takes in what other goroutines have finished.
+func (s *Set) collectResults() {
 	if s.closed {
 		return
 	}
-	s.take()
+	s.pollSync()
 	select {
 	case o := <-s.written:
 		s.finishCheckpoint(o)
@@ -92,8 +92,8 @@ func (s *Set) collect() bool {
 
 func isChange(e *raftpb.Entry) bool { return e.GetType() != raftpb.EntryNormal }
 
-// bulky bytes take a good disk many times as long as it takes to wake the committer.
-const bulky = 256 << 10
+// largeBatch bytes take a good disk many times as long as it takes to wake the committer.
+const largeBatch = 256 << 10
 
 // commit makes the batch durable and finishes it, now or when the committer is
 // back.
@@ -108,36 +108,36 @@ func (s *Set) commit() {
 		return
 	}
 	s.syncs++
-	s.out = true
+	s.syncing = true
 	if s.config.Offload != nil {
 		here := true
 		s.config.Offload(WorkSync, func() {
 			s.synced <- s.sync()
 			if !here { // what it does at once needs no wake-up
-				s.post()
+				s.wake()
 			}
 		})
 		here = false
-		s.take()
+		s.pollSync()
 		return
 	}
-	if s.average >= s.config.SlowSync || bytes >= bulky {
+	if s.average >= s.config.SlowSync || bytes >= largeBatch {
 		s.requests <- struct{}{}
 		return
 	}
 	var r syncResult
-	if s.relief.sync(s.syncs, func() { r = s.sync() }, s.post) {
+	if s.relief.sync(s.syncs, func() { r = s.sync() }, s.wake) {
 		s.config.Metrics.CommitterSyncs.Inc()
 	}
-	s.out = false
+	s.syncing = false
 	s.afterSync(r)
 }
 
-// take the result of a sync that was handed over, where it is there.
-func (s *Set) take() {
+// pollSync the result of a sync that was handed over, where it is there.
+func (s *Set) pollSync() {
 	select {
 	case r := <-s.synced:
-		s.out = false
+		s.syncing = false
 		s.config.Metrics.CommitterSyncs.Inc()
 		s.afterSync(r)
 	default:
@@ -176,7 +176,7 @@ func (s *Set) finish() {
 			return
 		}
 		rd.group.node.Advance(rd.Ready)
-		rd.group.touch()
+		rd.group.markDirty()
 	}
 	clear(s.batch)
 	clear(s.updates)

@@ -4,33 +4,31 @@ import (
 	"context"
 )
 
-// Space is where the rows of a replica are: a version of its group's keys.
+// KeySpace identifies the rows of a replica: one version of its group's keys.
 type Space struct{ Group, Version uint32 }
 
-// Rows are what machines have in the store, as snapshots see them.
+// Rows gives snapshots access to the machines' rows in the store.
 type Rows interface {
-	// Cut opens the rows as the last completed checkpoint left them; false where
-	// none has completed yet. It is called on the loop.
+	// Snapshot opens the rows as of the last completed checkpoint, or returns false if there
+	// is none yet. It is called on the loop.
 	Cut(Space) (Cut, bool)
-	// Load begins to take rows of a space that nobody has used. It is called on
-	// the loop.
+	// Load starts loading rows into an unused key space. It is called on the loop.
 	Load(Space) Load
-	// Erase deletes what the disk has of a space into which nobody writes any
-	// more. Off the loop.
+	// Erase deletes a key space that is no longer written. It is called off the loop.
 	Erase(context.Context, Space) error
-	// Spaces are all of which the disk has rows. It is called on the loop.
+	// Spaces returns the key spaces that have rows on disk. It is called on the loop.
 	Spaces() []Space
 }
 
-// Cut is one state of a replica's rows. Its Scan is called off the loop.
+// Snapshot is a consistent view of a replica's rows. Scan is called off the loop.
 type Cut interface {
-	// Scan calls fn for each row from a key on, ascending, until it returns false.
-	// What it hands out is valid during the call.
+	// Scan calls fn for each row from a key on, in ascending order, until fn returns false.
+	// Key and value are valid only during the call.
 	Scan(from []byte, fn func(key, value []byte) bool) error
 	Close()
 }
 
-// Load puts rows beside what is there. Off the loop, one call at a time.
+// Load writes the rows of an incoming snapshot. It is called off the loop, one call at a time.
 type Load interface {
 	Write(context.Context, []Row) error
 	// Sync returns when all of it is durable.

@@ -16,35 +16,35 @@ import (
 type Set struct {
 	// immutable
 	config Config
-	cancel context.CancelFunc // of the checkpoint's writing
+	cancel context.CancelFunc // stops background work
 	ctx    context.Context
 
 	// owned by the loop
-	order  []*Group // by id
-	groups map[uint32]*Group
-	buried map[uint32]holding // groups of which this node had a replica
+	order   []*Group // by id
+	groups  map[uint32]*Group
+	retired map[uint32]descriptor // groups whose replica here was removed
 
-	forsaken map[string]bool // nodes that are gone, and have said nothing since
-	err      error
-	closed   bool
-	dirty    []*Group // may have a Ready
-	intake   []*Group // have proposals or reads for the next round
-	batch    []ready
-	updates  []Update
-	average  time.Duration // of recent syncs
-	out      bool          // a sync is out with the committer, for the batch
-	syncs    uint64        // number of the last one
-	relief   *relief       // of the loop, while it makes one itself
+	gone    map[string]bool // nodes passed to ForgetLeader that have sent nothing since
+	err     error
+	closed  bool
+	dirty   []*Group // may have a Ready
+	intake  []*Group // have proposals or reads for the next round
+	batch   []ready
+	updates []Update
+	average time.Duration // of recent syncs
+	syncing bool          // the batch's sync is running
+	syncs   uint64        // number of the last one
+	relief  *relief       // of the loop, while it makes one itself
 
-	spare, spareIntake []*Group // the slices that dirty and intake change places with
+	spare, spareIntake []*Group // buffers swapped with dirty and intake
 
 	ticks    uint64
 	outgoing []*outgoing // snapshots
 	incoming []*incoming
-	versions map[uint32]uint32 // of key spaces, the last that this process has given out
+	versions map[uint32]uint32 // each group's highest key space version in use
 	changes  []change
-	saving   bool // a change is on its way into the log
-	waste    []waste
+	saving   bool // changes are being saved to the log
+	garbage  []garbage
 	erasing  bool
 
 	appliedSince bool // since the last checkpoint was begun
@@ -58,10 +58,10 @@ type Set struct {
 	running  sync.WaitGroup
 
 	mu       sync.Mutex
-	finished []func() // guarded by mu: what jobs have for the loop
+	finished []func() // guarded by mu: job results to run on the loop
 }
 
-// ready is a Ready and whose it is.
+// ready is a Ready and its group.
 type ready struct {
 	group *Group
 	raft.Ready
@@ -72,8 +72,7 @@ type syncResult struct {
 	err  error
 }
 
-// New opens the groups where their checkpoints left them. Nothing is applied,
-// and no machine is called, before the first Round.
+// New opens the groups at their checkpoints. Nothing is applied before the first Round.
 func New(config Config) (*Set, error) {
 	if err := config.Validate(); err != nil {
 		return nil, err
@@ -81,8 +80,8 @@ func New(config Config) (*Set, error) {
 	s := &Set{
 		config:   config.withDefaults(),
 		groups:   map[uint32]*Group{},
-		buried:   map[uint32]holding{},
-		forsaken: map[string]bool{},
+		retired:  map[uint32]descriptor{},
+		gone:     map[string]bool{},
 		versions: map[uint32]uint32{},
 		requests: make(chan struct{}, 1),
 		synced:   make(chan syncResult, 1),
@@ -100,8 +99,8 @@ func New(config Config) (*Set, error) {
 			s.add(g)
 		}
 	}
-	s.leftovers()
-	if err := s.stand(); err != nil {
+	s.discardOrphans()
+	if err := s.campaignSingletons(); err != nil {
 		return nil, err
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -113,34 +112,33 @@ func New(config Config) (*Set, error) {
 	return s, nil
 }
 
-// add a group to those that are ticked.
+// add starts ticking a group.
 func (s *Set) add(g *Group) {
 	s.groups[g.id] = g
 	at, _ := slices.BinarySearchFunc(s.order, g.id, func(g *Group, id uint32) int { return cmp.Compare(g.id, id) })
 	s.order = slices.Insert(s.order, at, g)
 }
 
-// stand for election where nobody else can win. Where Raft refuses, because a
-// change of the configuration is still to be applied, the election timeout does
-// it.
-func (s *Set) stand() error {
+// campaignSingletons starts an election in each group whose only voter is here. If Raft
+// refuses because a configuration change is still unapplied, the election timeout starts one
+// later.
+func (s *Set) campaignSingletons() error {
 	for _, g := range s.order {
 		if g.singleton() {
 			if err := g.Campaign(); err != nil {
 				return err
 			}
 		}
-		g.touch()
+		g.markDirty()
 	}
 	return nil
 }
 
-// Resume goes on after a log that broke was repaired: each group stands where
-// a restart would put it, but that what it has applied is applied. What was in
-// flight when the log broke may be in it or not. It returns what still keeps the
-// node from accepting; only ErrLog can be mended.
+// Resume continues after the log was repaired. Each group restarts from the log, but keeps
+// what it has applied. Proposals that were in flight may or may not be in the log. Resume
+// returns the error that still stops the node, if any; it only recovers from ErrLog.
 func (s *Set) Resume() error {
-	if s.closed || s.out || !errors.Is(s.err, ErrLog) {
+	if s.closed || s.syncing || !errors.Is(s.err, ErrLog) {
 		return s.err
 	}
 	fresh := make([]*Group, len(s.order))
@@ -150,30 +148,31 @@ func (s *Set) Resume() error {
 			return err
 		}
 		fresh[i].machine, fresh[i].checkpointed = g.machine, g.checkpointed
-		fresh[i].cut, fresh[i].leaving = g.cut, g.leaving
+		fresh[i].snapshotAt, fresh[i].leaving = g.snapshotAt, g.leaving
 	}
 	clear(s.batch)
 	clear(s.updates)
 	s.batch, s.updates, s.dirty, s.intake = s.batch[:0], s.updates[:0], nil, nil
 	for i, g := range s.order {
-		*g = *fresh[i] // machines know their groups
+		*g = *fresh[i] // machines keep pointers to their groups
 	}
 	s.err = nil
-	s.config.Logger.Info("node accepts again")
-	if err := s.stand(); err != nil {
+	s.config.Logger.Info("Raft log repaired; accepting writes again")
+	if err := s.campaignSingletons(); err != nil {
 		s.fail(err)
 	}
 	return s.err
 }
 
-// Group returns a group of this node, or nil.
+// RaftGroup returns this node's replica of a group, or nil.
 func (s *Set) Group(id uint32) *Group { return s.groups[id] }
 
-// Groups of which this node holds a replica, by id. The slice is the Set's.
+// RaftGroups returns this node's replicas, ordered by group. The caller must not modify the
+// slice.
 func (s *Set) Groups() []*Group { return s.order }
 
-// Replayed says whether every group has applied all that its store may have known
-// at the start: from then on the store is ahead of nothing.
+// Replayed reports whether every group has replayed as far as the store may have been ahead at
+// startup.
 func (s *Set) Replayed() bool {
 	for _, g := range s.order {
 		if !g.exact() {
@@ -183,12 +182,12 @@ func (s *Set) Replayed() bool {
 	return true
 }
 
-// Err says why the node has stopped accepting; nil while it works.
+// Err returns the error that stopped the Set, or nil.
 func (s *Set) Err() error { return s.err }
 
-// Idle says whether nothing is in flight: no proposal, no read, no sync.
+// Idle reports whether no proposal, read or sync is in flight.
 func (s *Set) Idle() bool {
-	if s.out || s.Pending() {
+	if s.syncing || s.Pending() {
 		return false
 	}
 	for _, g := range s.order {
@@ -199,13 +198,12 @@ func (s *Set) Idle() bool {
 	return true
 }
 
-// Pending says whether a Round would have something to do at once, so that the
-// loop should not wait before it.
+// Pending reports whether Round has work now, so that the loop should not block.
 func (s *Set) Pending() bool {
-	return s.err == nil && !s.out && (len(s.intake) > 0 || len(s.dirty) > 0)
+	return s.err == nil && !s.syncing && (len(s.intake) > 0 || len(s.dirty) > 0)
 }
 
-// Proposing says whether something was handed in since the last Round.
+// Proposing reports whether a proposal or read was queued since the last Round.
 func (s *Set) Proposing() bool { return len(s.intake) > 0 }
 
 // Tick is Raft's clock.
@@ -216,7 +214,7 @@ func (s *Set) Tick() {
 	}
 	for _, g := range s.order {
 		if g.quiescent {
-			g.doze()
+			g.tickQuiescent()
 		} else {
 			g.tick()
 		}
@@ -225,19 +223,18 @@ func (s *Set) Tick() {
 	s.tickIncoming()
 }
 
-// Quiescent says whether all groups are: nothing but heartbeats goes on.
+// Quiescent reports whether all groups are quiescent.
 func (s *Set) Quiescent() bool {
 	return !slices.ContainsFunc(s.order, func(g *Group) bool { return !g.quiescent })
 }
 
-// Beats says whether the last tick was one with which idle leaders send heartbeats.
+// HeartbeatTick reports whether idle leaders sent heartbeats on the last tick.
 func (s *Set) Beats() bool {
 	return s.ticks%uint64(s.config.HeartbeatTicks) == 0 //nolint:gosec // positive
 }
 
-// Close stops the goroutines and waits for them, so for a sync that is out. It is
-// for the loop, or for whoever has seen the loop end. The log and the store are the
-// caller's to close, after it.
+// Close stops the Set's goroutines and waits for them, including a running sync. Call it on
+// the loop or after the loop has ended. The caller then closes the log and the store.
 func (s *Set) Close() {
 	if s.closed {
 		return
@@ -248,18 +245,18 @@ func (s *Set) Close() {
 	close(s.requests)
 	s.running.Wait()
 	for _, o := range s.outgoing {
-		o.cut.Close()
+		o.snapshot.Close()
 	}
 }
 
-// fail stops accepting, for good or until Resume. What is in flight gets no answer but Follow:
-// it may be in the log.
+// fail stops all groups until Resume. A proposal in flight only gets Follow, because it may be
+// in the log.
 func (s *Set) fail(err error) {
 	if s.err != nil {
 		return
 	}
 	s.err = err
-	s.config.Logger.Error("node stops accepting", "error", err)
+	s.config.Logger.Error("storage failed; refusing writes", "error", err)
 	for _, g := range s.order {
 		g.becomeFollower(dropBroken)
 	}
@@ -269,17 +266,17 @@ func (s *Set) drop(reason string, n int) {
 	s.config.Metrics.Dropped.WithLabelValues(reason).Add(float64(n))
 }
 
-// post gets back onto the loop, to find what is in the channels.
-func (s *Set) post() {
-	// A lost wake-up costs the time until the next round, which looks as well.
-	s.config.Post(s.settle)
+// wake asks the loop to collect background results.
+func (s *Set) wake() {
+	// If Post fails, the next round collects them.
+	s.config.Post(s.collectResults)
 }
 
 // commitLoop is the committer: where syncs take long, the loop goes on without it.
 func (s *Set) commitLoop() {
 	for range s.requests {
 		s.synced <- s.sync()
-		s.post()
+		s.wake()
 	}
 }
 
@@ -292,7 +289,7 @@ func (s *Set) sync() syncResult {
 	return syncResult{s.config.Now().Sub(start), err}
 }
 
-// offload work that takes the disk's time.
+// offload runs disk work off the loop.
 func (s *Set) offload(work Work, run func()) {
 	if s.config.Offload != nil {
 		s.config.Offload(work, run)
@@ -301,14 +298,14 @@ func (s *Set) offload(work Work, run func()) {
 	s.running.Go(run)
 }
 
-// job runs something off the loop, and what it returns on the loop.
+// job calls run off the loop, and then the function that it returns on the loop.
 func (s *Set) job(work Work, run func() func()) {
 	s.offload(work, func() {
 		done := run()
 		s.mu.Lock()
 		s.finished = append(s.finished, done)
 		s.mu.Unlock()
-		s.post()
+		s.wake()
 	})
 }
 

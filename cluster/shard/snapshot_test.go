@@ -14,7 +14,7 @@ import (
 
 // The first path: a group of one becomes three, by snapshots of several chunks.
 func TestGroupGrows(t *testing.T) {
-	n := newTroupe(t, "a", "b", "c")
+	n := newTestCluster(t, "a", "b", "c")
 	n.write("a=1", "b=1", "a="+deleted, "c=2")
 	for i := range 12 {
 		n.write(big(fmt.Sprint("big", i)))
@@ -43,7 +43,7 @@ func TestGroupGrows(t *testing.T) {
 // A follower that the log does not reach any more gets the rows beside the old
 // ones, and keeps none of the old.
 func TestFollowerBehindTheLog(t *testing.T) {
-	n := newTroupe(t, "a", "b", "c")
+	n := newTestCluster(t, "a", "b", "c")
 	n.write("a=1", "b=1", "old=1")
 	n.grow("b")
 	n.grow("c")
@@ -67,10 +67,10 @@ func TestFollowerBehindTheLog(t *testing.T) {
 	n.clean("c")
 }
 
-// Who is elected needs a vote for its first entry: of a follower that has to be
-// filled before it can give one, where the third is away. Nobody else would do it.
-func TestElectedFillsWhomItNeeds(t *testing.T) {
-	n := newTroupe(t, "a", "b", "c")
+// With the third replica down, a new leader can only commit its first entry with a follower
+// that needs a snapshot. So it must send one before it has committed anything.
+func TestElectedLeaderSendsSnapshot(t *testing.T) {
+	n := newTestCluster(t, "a", "b", "c")
 	n.write("a=1")
 	n.grow("b")
 	n.grow("c")
@@ -89,7 +89,7 @@ func TestElectedFillsWhomItNeeds(t *testing.T) {
 // A log that is as long as the leader's beginning may end in what was never
 // committed: that it reaches so far is not enough to go on from there.
 func TestTailThatWasNeverCommitted(t *testing.T) {
-	n := newTroupe(t, "a", "b", "c")
+	n := newTestCluster(t, "a", "b", "c")
 	n.write("a=1")
 	n.grow("b")
 	n.grow("c")
@@ -108,11 +108,10 @@ func TestTailThatWasNeverCommitted(t *testing.T) {
 	n.want("a", "b", "c")
 }
 
-// A leader that is none any more offers a snapshot to a replica that has followed
-// the next one further than this one's log goes: what that has applied says
-// nothing about what is proposed here.
+// A deposed leader offers a snapshot to a replica that has followed the next leader beyond
+// this one's log. That replica's applied index must not commit this leader's proposals.
 func TestAnswerOfALaterTerm(t *testing.T) {
-	n := newTroupe(t, "a", "b", "c")
+	n := newTestCluster(t, "a", "b", "c")
 	n.write("a=1")
 	n.grow("b")
 	n.grow("c")
@@ -126,8 +125,8 @@ func TestAnswerOfALaterTerm(t *testing.T) {
 	must(g.Propose(9, []byte("lost=1")))
 	n.settle()
 	o := a.set.outgoing[0]
-	must(a.set.Take("c", mustMarshal(&shardpb.Parcel{Group: 1, Replica: o.replica, Transfer: o.number, Body: &shardpb.Parcel_Answer{
-		Answer: &shardpb.Answer{Verdict: shardpb.Verdict_VERDICT_NEEDS_NOTHING, Index: g.applied + 1},
+	must(a.set.Take("c", mustMarshal(&shardpb.SnapshotMessage{Group: 1, Replica: o.replica, Transfer: o.number, Body: &shardpb.SnapshotMessage_Response{
+		Response: &shardpb.OfferResponse{Verdict: shardpb.Verdict_VERDICT_NEEDS_NOTHING, Index: g.applied + 1},
 	}})))
 	n.settle()
 	if len(a.told) != told {
@@ -141,7 +140,7 @@ func TestCrashWhileReceiving(t *testing.T) {
 	for _, behind := range []bool{false, true} {
 		for _, kept := range []bool{false, true} {
 			for step := 1; ; step++ {
-				n := newTroupe(t, "a", "b")
+				n := newTestCluster(t, "a", "b")
 				n.write("a=1", "old=1")
 				if behind {
 					n.grow("b")
@@ -198,8 +197,8 @@ func TestCrashWhileReceiving(t *testing.T) {
 
 // A removed replica is told so, forgets everything but that it was there, and
 // does not come back; its node may hold another.
-func TestRemovedReplicaIsBuried(t *testing.T) {
-	n := newTroupe(t, "a", "b", "c")
+func TestRemovedReplicaIsRetired(t *testing.T) {
+	n := newTestCluster(t, "a", "b", "c")
 	n.write("a=1")
 	id := n.grow("b")
 	n.grow("c")
@@ -227,8 +226,8 @@ func TestRemovedReplicaIsBuried(t *testing.T) {
 		if n.at("b") != nil {
 			t.Fatal("the replica is back after a restart")
 		}
-		late, err := proto.Marshal(&shardpb.Parcel{Group: 1, Replica: id, Transfer: 7, Body: &shardpb.Parcel_Offer{Offer: &shardpb.Offer{
-			Term: 99, Index: 99, CutTerm: 99, First: 99, ConfState: mustMarshal(&raftpb.ConfState{Voters: []uint64{1, id}}),
+		late, err := proto.Marshal(&shardpb.SnapshotMessage{Group: 1, Replica: id, Transfer: 7, Body: &shardpb.SnapshotMessage_Offer{Offer: &shardpb.Offer{
+			Term: 99, Index: 99, IndexTerm: 99, First: 99, ConfState: mustMarshal(&raftpb.ConfState{Voters: []uint64{1, id}}),
 		}}})
 		must(err)
 		must(n.nodes["b"].set.Take("a", late))
@@ -246,9 +245,9 @@ func TestRemovedReplicaIsBuried(t *testing.T) {
 	}
 }
 
-// A leader that was deposed, and does not know of a replica, cannot bury it.
-func TestStaleLeaderBuriesNobody(t *testing.T) {
-	n := newTroupe(t, "a", "b", "c", "d")
+// A deposed leader that does not know of a replica cannot retire it.
+func TestStaleLeaderRetiresNoReplica(t *testing.T) {
+	n := newTestCluster(t, "a", "b", "c", "d")
 	n.write("a=1")
 	n.grow("b")
 	n.grow("c")
@@ -258,25 +257,25 @@ func TestStaleLeaderBuriesNobody(t *testing.T) {
 	if g := n.at("a"); !g.Leading() {
 		g.role = Leading // as far as it knows; its term is what it was
 	}
-	n.at("a").tellRemoved("d", id)
+	n.at("a").notifyRemoved("d", id)
 	letters := n.queue
 	n.queue = nil
 	if len(letters) == 0 {
 		t.Fatal("nothing was said")
 	}
 	for _, l := range letters {
-		must(n.nodes["d"].set.Take("a", l.parcel))
+		must(n.nodes["d"].set.Take("a", l.payload))
 	}
 	n.at("a").role = Follower
 	n.settle()
 	if n.at("d") == nil {
-		t.Error("buried by a leader of the past")
+		t.Error("retired by a leader of the past")
 	}
 }
 
 // The leader changes in the middle of a transfer: the next one begins it again.
 func TestLeaderChangesDuringTransfer(t *testing.T) {
-	n := newTroupe(t, "a", "b", "c")
+	n := newTestCluster(t, "a", "b", "c")
 	n.write("a=1", big("x"), big("y"), big("z"), big("w"))
 	n.grow("b")
 	_, err := n.at("a").AddLearner("c")
@@ -308,7 +307,7 @@ func other(g *Group) uint64 {
 
 // A disk that was wiped comes back as another node with another replica.
 func TestWipedDisk(t *testing.T) {
-	n := newTroupe(t, "a", "b", "c")
+	n := newTestCluster(t, "a", "b", "c")
 	n.write("a=1")
 	n.grow("b")
 	id := n.grow("c")
@@ -328,12 +327,12 @@ func TestWipedDisk(t *testing.T) {
 
 // What the view says is what stood at the index, though more was applied since.
 func TestSnapshotIsExactlyTheCheckpoint(t *testing.T) {
-	n := newTroupe(t, "a", "b")
+	n := newTestCluster(t, "a", "b")
 	n.write("a=1", "b=1")
 	n.grow("b")
 	g := n.at("a")
 	n.checkpoint("a")
-	at := *g.cut
+	at := *g.snapshotAt
 	want := n.rowsOf("a")
 	n.write("a=2", "b="+deleted, "c=1")
 	cut, ok := n.nodes["a"].rows.Cut(Space{1, g.version})
@@ -354,22 +353,21 @@ func TestSnapshotIsExactlyTheCheckpoint(t *testing.T) {
 	}
 }
 
-// Before a replica has applied again what a checkpoint was begun with, the store may
-// be ahead of it: nothing is cut then.
-func TestNoCutBeforeReplay(t *testing.T) {
-	n := newTroupe(t, "a", "b", "c")
+// Until a replica has replayed as far as the store may be ahead, it offers no snapshot.
+func TestNoSnapshotBeforeReplay(t *testing.T) {
+	n := newTestCluster(t, "a", "b", "c")
 	n.grow("b")
 	n.grow("c")
 	n.write("a=1")
 	g := n.at("a")
-	g.cut, g.ahead = nil, g.applied+1
+	g.snapshotAt, g.ahead = nil, g.applied+1
 	n.checkpoint("a")
-	if g.cut != nil {
+	if g.snapshotAt != nil {
 		t.Error("a cut that the store may be ahead of")
 	}
 	g.ahead = g.applied
 	n.checkpoint("a")
-	if g.cut == nil || g.cut.Index != g.applied {
+	if g.snapshotAt == nil || g.snapshotAt.Index != g.applied {
 		t.Error("no cut after the replay")
 	}
 }
@@ -380,10 +378,10 @@ func mustMarshal(m proto.Message) []byte {
 	return b
 }
 
-// The members of a group are those that it has agreed on, also where all that know it
-// lose power, and one of those before is gone for good. (Found by e2e/sim.)
-func TestMembersOutliveAPowerCut(t *testing.T) {
-	n := newTroupe(t, "a", "b", "c")
+// A committed configuration survives a power cut on all its nodes, even if a former voter is
+// permanently gone.
+func TestReplicasSurviveAPowerCut(t *testing.T) {
+	n := newTestCluster(t, "a", "b", "c")
 	n.grow("b")
 	n.grow("c")
 	n.cut["a"] = true

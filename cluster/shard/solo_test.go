@@ -186,10 +186,10 @@ func (n *solo) slow() {
 }
 
 // However fast the disk has been, the loop does not wait for a large write.
-func TestBulkySyncLeavesTheLoop(t *testing.T) {
+func TestLargeSyncLeavesTheLoop(t *testing.T) {
 	n := newSolo(t, nil)
 	n.lead()
-	n.propose(1, "a="+strings.Repeat("x", bulky))
+	n.propose(1, "a="+strings.Repeat("x", largeBatch))
 	n.round()
 	if len(n.m.committed) > 0 {
 		t.Fatal("the loop has waited")
@@ -297,12 +297,12 @@ func TestQueuedProposalIsDroppedWhenTheLogBreaks(t *testing.T) {
 // syncs: until it has, there is no checkpoint.
 func TestChangeBeginsUnderLoad(t *testing.T) {
 	n := newSyncing(t)
-	n.set.quit(n.set.Group(2))
+	n.set.retire(n.set.Group(2))
 	close(n.log.gate)
 	wake := <-n.posted
 	n.log.gate = make(chan struct{})
 	defer close(n.log.gate)
-	n.g.wait() // the next proposal is there with the end of the sync
+	n.g.enqueue() // the next proposal is there with the end of the sync
 	n.g.proposal = proposal{stage: queued, token: 2, data: []byte("a=2")}
 	wake()
 	n.round()
@@ -358,7 +358,7 @@ func TestReadsAreBounded(t *testing.T) {
 func TestReadWaitsForItsIndex(t *testing.T) {
 	n := newSolo(t, nil)
 	n.lead()
-	n.g.confirmed = []waiting{{n.g.Applied() + 1, []uint64{1}}, {n.g.Applied(), []uint64{2}}}
+	n.g.confirmed = []confirmedReads{{n.g.Applied() + 1, []uint64{1}}, {n.g.Applied(), []uint64{2}}}
 	n.g.confirm()
 	n.want("confirmed 2")
 	n.propose(3, "a=1")
@@ -396,7 +396,7 @@ func TestShardsAreCountedOnceAllAreThere(t *testing.T) {
 
 func TestConfigReportsEveryFault(t *testing.T) {
 	_, err := New(Config{ElectionTicks: 1})
-	for _, part := range []string{"no log", "no store", "no way back", "no machines", "election after 1"} {
+	for _, part := range []string{"Log is", "Store is", "Post is", "Machine is", "ElectionTicks 1"} {
 		if err == nil || !strings.Contains(err.Error(), part) {
 			t.Errorf("%q is missing in %v", part, err)
 		}

@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// Status of a group, as this replica sees it.
+// Status is a group as this replica sees it.
 type Status struct {
 	Group      uint32
 	Replica    uint64
@@ -17,8 +17,7 @@ type Status struct {
 	Leader     uint64 // replica id; 0 where it is not known
 	LeaderNode string
 	Applied    uint64
-	// Changing says that a change of the configuration, or of the leader, is
-	// under way. Known to the leader alone.
+	// Changing is true during a configuration change or leadership transfer. Leader only.
 	Changing bool
 	Members  []Peer // by replica id
 }
@@ -28,23 +27,23 @@ type Peer struct {
 	Replica uint64
 	Node    string
 	Learner bool
-	// Match is up to where its log is known to be the leader's, Next what it is
-	// sent next, and Active whether it was heard of lately. Known to the leader alone.
+	// Match and Next are Raft's progress indexes. Active is true if the replica responded
+	// recently. Leader only.
 	Match, Next uint64
 	Active      bool
-	// Filling says that it is being sent a snapshot. Known to the leader alone.
+	// Snapshotting is true while the replica is being sent a snapshot. Leader only.
 	Filling bool
 }
 
-// Status is a copy.
+// Status returns a copy of the group's state.
 func (g *Group) Status() Status {
 	st := Status{
 		Group: g.id, Replica: g.Replica(), Role: g.role, Term: g.term, Leader: g.leader, LeaderNode: g.LeaderNode(),
 		Applied: g.applied, Changing: g.Changing(),
 	}
 	learners := g.conf.GetLearners()
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		st.Members = append(st.Members, Peer{Replica: id, Node: g.members[id], Learner: slices.Contains(learners, id)})
+	for _, id := range slices.Sorted(maps.Keys(g.replicas)) {
+		st.Members = append(st.Members, Peer{Replica: id, Node: g.replicas[id], Learner: slices.Contains(learners, id)})
 	}
 	if g.role != Leading {
 		return st
@@ -61,18 +60,17 @@ func (g *Group) Status() Status {
 	return st
 }
 
-// Members are the group's replicas and the nodes that hold them. The map is not
-// to be changed; a change of the configuration replaces it.
-func (g *Group) Members() map[uint64]string { return g.members }
+// Replicas maps the group's replicas to their nodes. The caller must not modify the map; a
+// configuration change replaces it.
+func (g *Group) Members() map[uint64]string { return g.replicas }
 
-// Learners is how many replicas have no vote yet.
+// Learners returns the number of non-voting replicas.
 func (g *Group) Learners() int { return len(g.conf.GetLearners()) }
 
-// Changes counts the changes of the configuration that this replica has applied
-// since it began.
+// Changes counts the configuration changes that this replica has applied since it was opened.
 func (g *Group) Changes() uint64 { return g.changes }
 
-// LeaderNode is the node of the group's leader; empty where it is not known.
+// LeaderNode returns the leader's node, or "" if it is unknown.
 func (g *Group) LeaderNode() string {
 	if g.leader == raft.None {
 		return ""

@@ -172,7 +172,7 @@ func TestOverloadedFollowerFallsBehind(t *testing.T) {
 	n := newTrio(t)
 	one := n.elect(1)
 	slow := n.nodes[3]
-	slow.store.frozen, slow.store.bytes = map[string]string{}, followerRoom*DefaultOverlayBound
+	slow.store.frozen, slow.store.bytes = map[string]string{}, followerOverlayFactor*DefaultOverlayBound
 	n.propose(one, 7, "a=1")
 	n.settle()
 	n.tick(3)
@@ -247,7 +247,7 @@ func (n *trio) elect2(id uint64) *member {
 	}
 	if lead := n.nodes[id].g.Leader(); lead != 0 && lead != id && !n.cut[lead] {
 		n.nodes[lead].g.node.TransferLeader(id)
-		n.nodes[lead].g.touch()
+		n.nodes[lead].g.markDirty()
 		n.settle()
 	}
 	if !n.nodes[id].g.Leading() {
@@ -320,7 +320,7 @@ func TestLeaderAloneStepsDown(t *testing.T) {
 }
 
 // Nor does it wait for a sync that takes for ever, of a batch that is in its log then.
-func TestLonelyLeaderDoesNotWaitForItsDisk(t *testing.T) {
+func TestIsolatedLeaderDoesNotWaitForItsDisk(t *testing.T) {
 	n := newTrio(t)
 	one := n.elect(1)
 	var synced func()
@@ -437,7 +437,7 @@ func TestNodeWithBrokenLogLeavesTheOthers(t *testing.T) {
 
 // Whenever a leader was elected, its heartbeats go with those of all others of
 // its node, and as often.
-func TestHeartbeatsKeepStep(t *testing.T) {
+func TestHeartbeatsAreAligned(t *testing.T) {
 	for late := range DefaultHeartbeatTicks {
 		n := newTrio(t)
 		n.tick(late)
@@ -462,8 +462,8 @@ func TestHeartbeatsKeepStep(t *testing.T) {
 	}
 }
 
-// Whoever is heard is active all the time, and who is not no more after an election
-// timeout; what a leader shows of that does not come and go with its checks.
+// A responding replica is always active, and a silent one becomes inactive after an election
+// timeout. The status does not flap with Raft's quorum checks.
 func TestActive(t *testing.T) {
 	n := newTrio(t)
 	one := n.elect(1)

@@ -77,7 +77,7 @@ func (f *fence) reconfigure(group uint32, c confChange) {
 	was, there := members[id]
 	switch c.change.GetType() {
 	case raftpb.ConfChangeAddLearnerNode:
-		var m shardpb.Member
+		var m shardpb.ReplicaLocation
 		if err := proto.Unmarshal(c.change.GetContext(), &m); err != nil || m.GetId() != id {
 			w.fault("shard %d: entry %d adds %x, and says %x: %v", group, c.index, id, m.GetId(), err)
 		}

@@ -11,26 +11,26 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// troupe is some nodes with one group, which begins on node "a" alone, and a
+// testCluster is some nodes with one group, which begins on node "a" alone, and a
 // network that can be cut. Everything happens in one goroutine.
-type troupe struct {
+type testCluster struct {
 	t     *testing.T
 	clock *clock
-	nodes map[string]*player
-	queue []letter
+	nodes map[string]*testNode
+	queue []envelope
 	cut   map[string]bool
 	seen  map[uint64]string // entries, all replicas
 	// before, where set, is told of each delivery and each job, and may crash nodes.
 	before func(node, what string)
 }
 
-type letter struct {
+type envelope struct {
 	from, to string
 	message  *raftpb.Message
-	parcel   []byte
+	payload  []byte
 }
 
-type player struct {
+type testNode struct {
 	name  string
 	log   *memLog
 	store *memStore
@@ -41,9 +41,9 @@ type player struct {
 	life  int
 }
 
-func newTroupe(t *testing.T, names ...string) *troupe {
+func newTestCluster(t *testing.T, names ...string) *testCluster {
 	cryptotest.SetGlobalRandom(t, 1)
-	n := &troupe{t: t, clock: newClock(), nodes: map[string]*player{}, cut: map[string]bool{}, seen: map[uint64]string{}}
+	n := &testCluster{t: t, clock: newClock(), nodes: map[string]*testNode{}, cut: map[string]bool{}, seen: map[uint64]string{}}
 	for _, name := range names {
 		n.join(name)
 	}
@@ -55,8 +55,8 @@ func newTroupe(t *testing.T, names ...string) *troupe {
 }
 
 // join starts a node with an empty disk.
-func (n *troupe) join(name string) *player {
-	p := &player{name: name, log: newMemLog(&trace{}, n.clock), store: newMemStore(&trace{})}
+func (n *testCluster) join(name string) *testNode {
+	p := &testNode{name: name, log: newMemLog(&trace{}, n.clock), store: newMemStore(&trace{})}
 	p.rows = &memRows{s: p.store, unsynced: map[string]bool{}, erased: map[Space]bool{}}
 	n.nodes[name] = p
 	n.start(p)
@@ -64,7 +64,7 @@ func (n *troupe) join(name string) *player {
 	return p
 }
 
-func (n *troupe) start(p *player) {
+func (n *testCluster) start(p *testNode) {
 	n.t.Helper()
 	p.jobs = nil
 	p.life++
@@ -72,7 +72,7 @@ func (n *troupe) start(p *player) {
 	config := Config{
 		Log: p.log, Store: completing{p.store, p.rows}, Node: p.name, Now: n.clock.Now,
 		Machine: func(g *Group, version uint32) (Machine, error) {
-			return &playing{n: n, p: p, space: Space{g.ID(), version}}, nil
+			return &spaceMachine{n: n, p: p, space: Space{g.ID(), version}}, nil
 		},
 		Post: func(func()) bool { return true },
 		Offload: func(_ Work, run func()) {
@@ -81,12 +81,12 @@ func (n *troupe) start(p *player) {
 		Rows: p.rows, Holders: func(uint32) []string { return slices.Collect(maps.Keys(n.nodes)) },
 		Send: func(node string, _ uint32, ms []*raftpb.Message) {
 			for _, m := range ms {
-				n.queue = append(n.queue, letter{from: p.name, to: node, message: proto.Clone(m).(*raftpb.Message)})
+				n.queue = append(n.queue, envelope{from: p.name, to: node, message: proto.Clone(m).(*raftpb.Message)})
 			}
 		},
 		Ship: func(node string, body []byte) error {
 			if p.life == life {
-				n.queue = append(n.queue, letter{from: p.name, to: node, parcel: body})
+				n.queue = append(n.queue, envelope{from: p.name, to: node, payload: body})
 			}
 			return nil
 		},
@@ -101,7 +101,7 @@ func (n *troupe) start(p *player) {
 }
 
 // crash a node and start it again. What was loaded and not synced is there or not.
-func (n *troupe) crash(name string, kept bool) {
+func (n *testCluster) crash(name string, kept bool) {
 	p := n.nodes[name]
 	p.set.Close()
 	p.log, p.store = p.log.crash(0), p.store.crash()
@@ -109,7 +109,7 @@ func (n *troupe) crash(name string, kept bool) {
 		maps.DeleteFunc(p.store.base, func(k, _ string) bool { return p.rows.unsynced[k] })
 	}
 	p.rows = &memRows{s: p.store, unsynced: map[string]bool{}, erased: map[Space]bool{}}
-	n.queue = slices.DeleteFunc(n.queue, func(l letter) bool { return l.from == name })
+	n.queue = slices.DeleteFunc(n.queue, func(l envelope) bool { return l.from == name })
 	n.start(p)
 }
 
@@ -126,14 +126,14 @@ func (s completing) Thaw(f Frozen, err error) {
 	}
 }
 
-// playing is a machine whose rows are in a space.
-type playing struct {
-	n     *troupe
-	p     *player
+// spaceMachine is a machine whose rows are in a space.
+type spaceMachine struct {
+	n     *testCluster
+	p     *testNode
 	space Space
 }
 
-func (m *playing) Apply(index, _ uint64, data []byte) error {
+func (m *spaceMachine) Apply(index, _ uint64, data []byte) error {
 	if was, ok := m.n.seen[index]; ok && was != string(data) {
 		m.n.t.Errorf("entry %d was %q, and is %q on %s", index, was, data, m.p.name)
 	}
@@ -143,22 +143,22 @@ func (m *playing) Apply(index, _ uint64, data []byte) error {
 	return nil
 }
 
-func (m *playing) Lead(uint64)            {}
-func (m *playing) Follow()                {}
-func (m *playing) Committed(token uint64) { m.p.told = append(m.p.told, token) }
-func (m *playing) Dropped(uint64)         {}
-func (m *playing) Confirmed(uint64)       {}
+func (m *spaceMachine) Lead(uint64)            {}
+func (m *spaceMachine) Follow()                {}
+func (m *spaceMachine) Committed(token uint64) { m.p.told = append(m.p.told, token) }
+func (m *spaceMachine) Dropped(uint64)         {}
+func (m *spaceMachine) Confirmed(uint64)       {}
 
-func (n *troupe) at(name string) *Group { return n.nodes[name].set.Group(1) }
+func (n *testCluster) at(name string) *Group { return n.nodes[name].set.Group(1) }
 
-func (n *troupe) event(node, what string) {
+func (n *testCluster) event(node, what string) {
 	if n.before != nil {
 		n.before(node, what)
 	}
 }
 
 // settle until nothing moves.
-func (n *troupe) settle() {
+func (n *testCluster) settle() {
 	n.t.Helper()
 	for range 3000 {
 		moved := false
@@ -183,9 +183,9 @@ func (n *troupe) settle() {
 				continue
 			}
 			moved = true
-			n.event(l.to, "letter")
-			if l.parcel != nil {
-				must(n.nodes[l.to].set.Take(l.from, l.parcel))
+			n.event(l.to, "envelope")
+			if l.payload != nil {
+				must(n.nodes[l.to].set.Take(l.from, l.payload))
 			} else {
 				// What a replica that is no more says is refused.
 				_ = n.nodes[l.to].set.Step(l.from, 1, l.message)
@@ -201,7 +201,7 @@ func (n *troupe) settle() {
 	n.t.Fatal("the nodes never come to rest")
 }
 
-func (n *troupe) tick(times int) {
+func (n *testCluster) tick(times int) {
 	n.t.Helper()
 	for range times {
 		for _, name := range slices.Sorted(maps.Keys(n.nodes)) {
@@ -212,7 +212,7 @@ func (n *troupe) tick(times int) {
 }
 
 // until ticks until something is so.
-func (n *troupe) until(what string, ok func() bool) {
+func (n *testCluster) until(what string, ok func() bool) {
 	n.t.Helper()
 	for range 1500 {
 		if ok() {
@@ -224,7 +224,7 @@ func (n *troupe) until(what string, ok func() bool) {
 }
 
 // leader of the highest term: one that was cut off may not know of the next.
-func (n *troupe) leader() (leader *Group) {
+func (n *testCluster) leader() (leader *Group) {
 	for _, p := range n.nodes {
 		if g := p.set.Group(1); g != nil && g.Leading() && !n.cut[p.name] && (leader == nil || g.Term() > leader.Term()) {
 			leader = g
@@ -233,7 +233,7 @@ func (n *troupe) leader() (leader *Group) {
 	return leader
 }
 
-func (n *troupe) write(rows ...string) {
+func (n *testCluster) write(rows ...string) {
 	n.t.Helper()
 	for i, row := range rows {
 		n.until("a leader takes it", func() bool { g := n.leader(); return g != nil && g.Propose(uint64(i), []byte(row)) == nil })
@@ -241,13 +241,13 @@ func (n *troupe) write(rows ...string) {
 	}
 }
 
-func (n *troupe) checkpoint(name string) {
+func (n *testCluster) checkpoint(name string) {
 	n.nodes[name].set.Checkpoint()
 	n.settle()
 }
 
 // rowsOf a node in the space that its group uses.
-func (n *troupe) rowsOf(name string) map[string]string {
+func (n *testCluster) rowsOf(name string) map[string]string {
 	g := n.at(name)
 	if g == nil {
 		return nil
@@ -263,7 +263,7 @@ func (n *troupe) rowsOf(name string) map[string]string {
 }
 
 // want that nodes have the rows that all entries give, and nothing else.
-func (n *troupe) want(names ...string) {
+func (n *testCluster) want(names ...string) {
 	n.t.Helper()
 	want := map[string]string{}
 	for _, index := range slices.Sorted(maps.Keys(n.seen)) {
@@ -280,7 +280,7 @@ func (n *troupe) want(names ...string) {
 }
 
 // clean wants that a node has no rows but those of its group's space.
-func (n *troupe) clean(name string) {
+func (n *testCluster) clean(name string) {
 	n.t.Helper()
 	n.checkpoint(name)
 	n.checkpoint(name)
@@ -296,7 +296,7 @@ func (n *troupe) clean(name string) {
 }
 
 // grow adds a voter on a node and waits until it is one.
-func (n *troupe) grow(name string) uint64 {
+func (n *testCluster) grow(name string) uint64 {
 	n.t.Helper()
 	id, err := n.leader().AddLearner(name)
 	if err != nil {
@@ -308,7 +308,7 @@ func (n *troupe) grow(name string) uint64 {
 	return id
 }
 
-func (n *troupe) caught(name string) {
+func (n *testCluster) caught(name string) {
 	n.t.Helper()
 	n.until(name+" has caught up", func() bool {
 		g, l := n.at(name), n.leader()

@@ -18,9 +18,8 @@ func messageFor(to, index uint64, data string) *raftpb.Message {
 	}
 }
 
-// What groups say in a round comes out at the other node in the order in which
-// each group said it, and as one body.
-func TestCourier(t *testing.T) {
+// The messages of one round reach the other node as one batch, in each group's order.
+func TestBatcher(t *testing.T) {
 	sent := map[string][][]byte{}
 	c := NewCourier(7, 8, func(node string, body []byte) { sent[node] = append(sent[node], body) })
 	for round := range uint64(2) {
@@ -38,7 +37,7 @@ func TestCourier(t *testing.T) {
 		if body[0] != 7 {
 			t.Errorf("prefix %d", body[0])
 		}
-		err := ReadBody(body[1:], func(group uint32, m *raftpb.Message) {
+		err := ReadBatch(body[1:], func(group uint32, m *raftpb.Message) {
 			got = append(got, fmt.Sprintf("%d: %d %s", group, m.GetIndex(), m.GetEntries()[0].GetData()))
 		})
 		if err != nil {
@@ -50,9 +49,9 @@ func TestCourier(t *testing.T) {
 	}
 }
 
-// A body of heartbeats and answers to them says that nobody has to be woken for
-// it. One that confirms a read, or carries anything else, does not.
-func TestCourierKnowsCalm(t *testing.T) {
+// A batch of idle heartbeats is marked so that it does not wake the receiver's loop. A batch
+// that confirms a read, or holds anything else, is not.
+func TestBatcherMarksIdleHeartbeats(t *testing.T) {
 	beat := func(kind raftpb.MessageType, context string) *raftpb.Message {
 		m := &raftpb.Message{Type: &kind, To: new(uint64(1)), From: new(uint64(2)), Term: new(uint64(3))}
 		if context != "" {
@@ -78,21 +77,21 @@ func TestCourierKnowsCalm(t *testing.T) {
 	}
 }
 
-func TestCourierBoundsBodies(t *testing.T) {
+func TestBatcherLimitsBatchSize(t *testing.T) {
 	var sizes []int
 	c := NewCourier(7, 8, func(_ string, body []byte) { sizes = append(sizes, len(body)) })
 	for range 5 {
-		c.Take("b", 1, []*raftpb.Message{messageFor(1, 1, string(make([]byte, courierBody*2/3)))})
+		c.Take("b", 1, []*raftpb.Message{messageFor(1, 1, string(make([]byte, batchBytes*2/3)))})
 	}
 	c.Flush()
-	if len(sizes) != 3 || sizes[0] > courierBody*3/2 {
+	if len(sizes) != 3 || sizes[0] > batchBytes*3/2 {
 		t.Errorf("bodies of %d bytes", sizes)
 	}
 }
 
-// FuzzReadBody: whatever another node says is read or refused, and what is read
-// says the same again.
-func FuzzReadBody(f *testing.F) {
+// FuzzReadBatch checks that any input is decoded or refused, and that decoded messages survive
+// a round trip.
+func FuzzReadBatch(f *testing.F) {
 	c := NewCourier(7, 8, func(_ string, body []byte) { f.Add(body[1:]) })
 	c.Take("b", 1, []*raftpb.Message{messageFor(1, 1, "x"), {}})
 	c.Flush()
@@ -104,12 +103,12 @@ func FuzzReadBody(f *testing.F) {
 			m     *raftpb.Message
 		}
 		var first, second []said
-		err := ReadBody(bytes.Clone(body), func(group uint32, m *raftpb.Message) { first = append(first, said{group, m}) })
-		if err != nil && !errors.Is(err, ErrBody) {
+		err := ReadBatch(bytes.Clone(body), func(group uint32, m *raftpb.Message) { first = append(first, said{group, m}) })
+		if err != nil && !errors.Is(err, ErrBadBatch) {
 			t.Fatal(err)
 		}
 		again := NewCourier(7, 8, func(_ string, body []byte) {
-			if err := ReadBody(body[1:], func(group uint32, m *raftpb.Message) { second = append(second, said{group, m}) }); err != nil {
+			if err := ReadBatch(body[1:], func(group uint32, m *raftpb.Message) { second = append(second, said{group, m}) }); err != nil {
 				t.Fatal(err)
 			}
 		})

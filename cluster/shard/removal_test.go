@@ -5,7 +5,7 @@ import "testing"
 // All lose power as soon as a replica that was removed is gone, and one loses its
 // disk as well: the others are a majority of what the group is by then, and know it.
 func TestPowerCutAfterARemoval(t *testing.T) {
-	n := newTroupe(t, "a", "b", "c", "d")
+	n := newTestCluster(t, "a", "b", "c", "d")
 	n.write("a=1")
 	id := n.grow("b")
 	n.grow("c")

@@ -97,8 +97,8 @@ func TestTransferWaitsForTheProposal(t *testing.T) {
 	}
 }
 
-// Who is handing over takes no proposal, and does again when that came to nothing.
-func TestTransferComesToNothing(t *testing.T) {
+// A leader refuses proposals during a transfer, and accepts them again if the transfer fails.
+func TestFailedTransfer(t *testing.T) {
 	n := newTrio(t)
 	one := n.elect(1)
 	n.cut[2] = true
@@ -113,12 +113,12 @@ func TestTransferComesToNothing(t *testing.T) {
 	n.propose(one, 8, "a=1")
 	n.settle()
 	n.want(1, n.trace.take(), "apply a=1", "committed 8")
-	n.tick(handAgain * DefaultElectionTicks)
+	n.tick(cooldownFirst * DefaultElectionTicks)
 	must(one.g.Transfer(2)) // which fails again, and the rest is longer
-	n.tick(handAgain*DefaultElectionTicks + DefaultElectionTicks + 1)
+	n.tick(cooldownFirst*DefaultElectionTicks + DefaultElectionTicks + 1)
 	n.refused(one.g.Transfer(2), ErrChanging)
 	n.cut[2] = false
-	n.tick(handAgain * DefaultElectionTicks)
+	n.tick(cooldownFirst * DefaultElectionTicks)
 	must(one.g.Transfer(2))
 	n.settle()
 	if !n.nodes[2].g.Leading() {
@@ -127,7 +127,7 @@ func TestTransferComesToNothing(t *testing.T) {
 }
 
 // Members outlive a restart, in the checkpoint as well as in the log after it.
-func TestMembersOutliveRestart(t *testing.T) {
+func TestReplicasSurviveRestart(t *testing.T) {
 	n := newSolo(t, func(c *Config) { c.Node = "here" })
 	n.lead()
 	id, err := n.g.AddLearner("there")

@@ -26,8 +26,8 @@ func (n *trio) untilElected(limit int) (ticks int, leader *member) {
 	return 0, nil
 }
 
-// However Raft draws its timeouts, the first of the survivors is not later than
-// its turn.
+// Whatever Raft's random timeouts are, the first survivor campaigns no later than its rank
+// allows.
 func TestLeaderIsReplacedInTime(t *testing.T) {
 	for range 20 {
 		n := newTrio(t)
@@ -40,8 +40,8 @@ func TestLeaderIsReplacedInTime(t *testing.T) {
 	}
 }
 
-// Where the first in turn has a log that is behind, the second is not much later.
-func TestSecondInTurnStands(t *testing.T) {
+// If the first-ranked voter's log is behind, the second campaigns soon after.
+func TestSecondRankCampaigns(t *testing.T) {
 	n := newTrio(t)
 	one := n.elect(1)
 	n.filter = func(m *raftpb.Message) bool { return m.GetTo() != 2 || m.GetType() != raftpb.MsgApp }
@@ -55,8 +55,7 @@ func TestSecondInTurnStands(t *testing.T) {
 	}
 }
 
-// Two that stand at the same moment have one vote each. That costs one more turn,
-// and no draw.
+// Two replicas that campaign at once get one vote each. That costs one retry, without jitter.
 func TestSplitVoteIsSoonOver(t *testing.T) {
 	n := newTrio(t)
 	n.elect(1)
@@ -122,13 +121,13 @@ func (n *trio) deliver() {
 	}
 }
 
-// Two that take themselves for the same rank part, because each draws another number.
-func TestDrawsDiffer(t *testing.T) {
-	a, b := &Group{holding: holding{id: 1}}, &Group{holding: holding{id: 2}}
+// Two replicas that compute the same rank stop colliding, because their jitter differs.
+func TestJitterDiffers(t *testing.T) {
+	a, b := &Group{descriptor: descriptor{id: 1}}, &Group{descriptor: descriptor{id: 2}}
 	same := 0
 	for term := range uint64(1000) {
 		a.term, b.term = term, term
-		if a.draw(DefaultElectionTicks) == b.draw(DefaultElectionTicks) {
+		if a.jitter(DefaultElectionTicks) == b.jitter(DefaultElectionTicks) {
 			same++
 		}
 	}
@@ -138,7 +137,7 @@ func TestDrawsDiffer(t *testing.T) {
 }
 
 // A process that is known to be gone is not waited for.
-func TestForsakenLeaderIsReplacedAtOnce(t *testing.T) {
+func TestForgottenLeaderIsReplacedAtOnce(t *testing.T) {
 	n := newTrio(t)
 	n.elect(1)
 	n.tick(5)
@@ -151,7 +150,7 @@ func TestForsakenLeaderIsReplacedAtOnce(t *testing.T) {
 	}
 }
 
-// Evidence that only one has deposes nobody, as long as the other hears the leader.
+// One replica's evidence does not depose a leader that the other still receives.
 func TestEvidenceOfOneIsNotEnough(t *testing.T) {
 	for _, of := range []uint64{2, 3} {
 		n := newTrio(t)
@@ -164,7 +163,7 @@ func TestEvidenceOfOneIsNotEnough(t *testing.T) {
 		if !one.g.Leading() || one.g.Term() != term || m.g.Leader() != 1 {
 			t.Errorf("node %d forsook the leader of term %d: it is %v in term %d now", of, term, one.g.Role(), one.g.Term())
 		}
-		if tries := m.g.turn.tries; tries != 0 {
+		if tries := m.g.election.tries; tries != 0 {
 			t.Errorf("node %d still counts %d tries", of, tries)
 		}
 	}
@@ -179,14 +178,14 @@ func TestHeartbeatAfterEvidence(t *testing.T) {
 	two.set.Forsake(nodeName(1))
 	n.step(two, &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), From: new(uint64(1)), To: new(uint64(2)), Term: new(one.g.Term())})
 	n.settle()
-	if two.g.Leader() != 1 || two.g.turn != (candidacy{last: 1}) {
-		t.Errorf("node 2 follows %d, %+v", two.g.Leader(), two.g.turn)
+	if two.g.Leader() != 1 || two.g.election != (electionTimer{last: 1}) {
+		t.Errorf("node 2 follows %d, %+v", two.g.Leader(), two.g.election)
 	}
 }
 
 // Leadership is not handed over to a process that is gone: proposals would be
 // refused for an election timeout.
-func TestTransferToForsaken(t *testing.T) {
+func TestTransferToDeadNode(t *testing.T) {
 	n := newTrio(t)
 	one := n.elect(1)
 	n.cut[2] = true
@@ -241,7 +240,7 @@ func TestWrongEvidence(t *testing.T) {
 }
 
 // Follows tells of a leader that is heard, and that has begun to commit.
-func TestFollows(t *testing.T) {
+func TestLiveLeader(t *testing.T) {
 	n := newTrio(t)
 	one := n.elect(1)
 	n.tick(3)

@@ -1,0 +1,118 @@
+package shard
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/internal/invariant"
+)
+
+// Batcher packs the Raft messages of one round into one batch per node. Each message is
+// encoded as group, length and protobuf bytes, the numbers as varints. Batches may be lost:
+// Raft retransmits. A Batcher belongs to the loop.
+type Courier struct {
+	send            func(node string, batch []byte)
+	prefix          byte
+	heartbeatPrefix byte
+	batches         map[string][]byte // this round's batch for each node
+	urgent          map[string]bool   // batches that hold more than idle heartbeats
+}
+
+// NewBatcher returns a Batcher that passes ownership of each batch to send. A batch starts
+// with the byte prefix, or with heartbeatPrefix if it holds only idle heartbeats, which the
+// receiver may leave until its next tick.
+func NewCourier(prefix, heartbeatPrefix byte, send func(node string, batch []byte)) *Courier {
+	return &Courier{send: send, prefix: prefix, heartbeatPrefix: heartbeatPrefix, batches: map[string][]byte{}, urgent: map[string]bool{}}
+}
+
+// isIdleHeartbeat reports whether m is a heartbeat, or a response to one, that can wait for a
+// tick. One that confirms a read cannot.
+func isIdleHeartbeat(m *raftpb.Message) bool {
+	t := m.GetType()
+	return (t == raftpb.MsgHeartbeat || t == raftpb.MsgHeartbeatResp) && len(m.GetContext()) == 0
+}
+
+// batchBytes is the size at which a batch is sent without waiting for Flush.
+const batchBytes = 256 << 10
+
+// Add encodes a group's messages for a node. It keeps no reference to them, because their
+// entries belong to the log.
+func (c *Courier) Take(node string, group uint32, messages []*raftpb.Message) {
+	batch := c.batches[node]
+	for _, m := range messages {
+		size := proto.Size(m)
+		if batch == nil {
+			batch = append(make([]byte, 0, 1+2*binary.MaxVarintLen32+size), c.heartbeatPrefix)
+		}
+		if !c.urgent[node] && !isIdleHeartbeat(m) {
+			c.urgent[node] = true
+		}
+		batch = binary.AppendUvarint(batch, uint64(group))
+		batch = binary.AppendUvarint(batch, uint64(size)) //nolint:gosec // not negative
+		var err error
+		batch, err = proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(batch, m)
+		invariant.Check(err == nil, "shard: encode a message of group %d: %v", group, err)
+	}
+	c.batches[node] = batch
+	if len(batch) >= batchBytes {
+		c.flushNode(node, batch)
+	}
+}
+
+func (c *Courier) flushNode(node string, batch []byte) {
+	if c.urgent[node] {
+		batch[0] = c.prefix
+	}
+	c.batches[node], c.urgent[node] = nil, false
+	c.send(node, batch)
+}
+
+// Flush sends everything added since the last Flush.
+func (c *Courier) Flush() {
+	for node, batch := range c.batches {
+		if len(batch) > 0 {
+			c.flushNode(node, batch)
+		}
+	}
+}
+
+// ErrBadBatch means that a batch from another node cannot be decoded.
+var ErrBadBatch = errors.New("shard: malformed batch of Raft messages")
+
+// ReadBatch decodes a batch without its prefix byte. Messages before a malformed one are still
+// passed to take.
+func ReadBatch(batch []byte, take func(group uint32, m *raftpb.Message)) error {
+	for len(batch) > 0 {
+		group, n := binary.Uvarint(batch)
+		if n <= 0 || group > 1<<32-1 {
+			return fmt.Errorf("%w: invalid group number", ErrBadBatch)
+		}
+		batch = batch[n:]
+		size, n := binary.Uvarint(batch)
+		if n <= 0 || size > uint64(len(batch)-n) { //nolint:gosec // not negative
+			return fmt.Errorf("%w: invalid length", ErrBadBatch)
+		}
+		batch = batch[n:]
+		m := &raftpb.Message{}
+		if err := proto.Unmarshal(batch[:size], m); err != nil {
+			return fmt.Errorf("%w: %w", ErrBadBatch, err)
+		}
+		batch = batch[size:]
+		take(uint32(group), m)
+	}
+	return nil
+}
+
+// ReceiveRaft handles a batch from another node. A message that no group accepts is counted
+// and dropped, as if it had been lost.
+func (s *Set) Hear(node string, batch []byte) error {
+	return ReadBatch(batch, func(group uint32, m *raftpb.Message) {
+		if s.Step(node, group, m) != nil {
+			s.drop(dropMessage, 1)
+		}
+	})
+}

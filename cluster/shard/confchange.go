@@ -1,0 +1,245 @@
+package shard
+
+import (
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"maps"
+	"slices"
+
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+
+	shardpb "github.com/rookery-im/rookery/proto/rookery/shard/v1"
+)
+
+// Reasons for refusing a configuration change.
+var (
+	// ErrChanging means that another change or a leadership transfer is in progress.
+	ErrChanging = errors.New("shard: another change of the Raft group is in progress")
+	// ErrInvalidChange means that the replica does not exist or the change does not apply to
+	// it.
+	ErrMember = errors.New("shard: invalid replica change")
+	// ErrUnsafe means that too few of the resulting voters have responded recently.
+	ErrUnsafe = errors.New("shard: the change would leave the Raft group without a quorum")
+)
+
+// AddLearner proposes a non-voting replica on a node and returns its id. As with every change,
+// only Status shows whether it took effect: the leader may change meanwhile.
+func (g *Group) AddLearner(node string) (uint64, error) {
+	if err := g.changeable(); err != nil {
+		return 0, err
+	}
+	for id, at := range g.replicas {
+		if at == node {
+			return 0, fmt.Errorf("%w: group %d already has replica %x on %s", ErrMember, g.id, id, node)
+		}
+	}
+	id, err := NewReplica()
+	if err != nil {
+		return 0, err
+	}
+	if mutantSameID {
+		h := fnv.New64a()
+		_, _ = fmt.Fprint(h, g.id, node)
+		id = h.Sum64()
+	}
+	context, err := proto.Marshal(&shardpb.ReplicaLocation{Id: id, Node: node})
+	if err != nil {
+		return 0, fmt.Errorf("shard: encode replica location: %w", err)
+	}
+	return id, g.change(raftpb.ConfChangeAddLearnerNode, id, context)
+}
+
+// Promote proposes to make a learner a voter.
+func (g *Group) Promote(replica uint64) error {
+	if err := g.changeable(); err != nil {
+		return err
+	}
+	if !slices.Contains(g.conf.GetLearners(), replica) {
+		return fmt.Errorf("%w: replica %x of group %d is not a learner", ErrMember, replica, g.id)
+	}
+	if err := g.checkQuorum(append(slices.Clone(g.conf.GetVoters()), replica)); err != nil {
+		return err
+	}
+	return g.change(raftpb.ConfChangeAddNode, replica, nil)
+}
+
+// Remove proposes to remove a replica permanently. The leader cannot remove itself; it must
+// transfer leadership first.
+func (g *Group) Remove(replica uint64) error {
+	if err := g.changeable(); err != nil {
+		return err
+	}
+	if _, ok := g.replicas[replica]; !ok || replica == g.Replica() {
+		return fmt.Errorf("%w: replica %x of group %d is unknown or is the leader", ErrMember, replica, g.id)
+	}
+	if voters := g.conf.GetVoters(); slices.Contains(voters, replica) {
+		left := slices.DeleteFunc(slices.Clone(voters), func(id uint64) bool { return id == replica })
+		if err := g.checkQuorum(left); err != nil {
+			return err
+		}
+	}
+	return g.change(raftpb.ConfChangeRemoveNode, replica, nil)
+}
+
+// Transfer starts a leadership transfer to a voter. Proposals are refused until it succeeds or
+// an election timeout passes. The proposal in flight commits first, so that its outcome is
+// known.
+func (g *Group) Transfer(replica uint64) error {
+	if err := g.changeable(); err != nil {
+		return err
+	}
+	if !slices.Contains(g.conf.GetVoters(), replica) || replica == g.Replica() {
+		return fmt.Errorf("%w: replica %x of group %d is not a voter or already leads", ErrMember, replica, g.id)
+	}
+	if g.inCooldown(replica) {
+		return fmt.Errorf("%w: a recent transfer to replica %x failed", ErrChanging, replica)
+	}
+	g.unquiesce()
+	g.transferring, g.transferee = true, replica
+	g.advanceTransfer()
+	return nil
+}
+
+// cooldown is the period in which a transferee that failed to take over is not asked again.
+type cooldown struct{ until, ticks uint64 }
+
+// A cooldown doubles from cooldownFirst to cooldownMax election timeouts, because a group
+// accepts nothing during a transfer and an overloaded node tends to stay so. The maximum is
+// short because some nodes may be unable to reach this leader and be waiting for the next.
+const cooldownFirst, cooldownMax = 4, 16
+
+func (g *Group) inCooldown(replica uint64) bool { return g.set.ticks < g.cooldowns[replica].until }
+
+// startCooldown starts the cooldown of a transferee that failed to take over.
+func (g *Group) startCooldown(replica uint64) {
+	if g.cooldowns == nil {
+		g.cooldowns = map[uint64]cooldown{}
+	}
+	timeout := uint64(g.set.config.ElectionTicks) //nolint:gosec // positive
+	ticks := min(max(cooldownFirst*timeout, 2*g.cooldowns[replica].ticks), cooldownMax*timeout)
+	g.cooldowns[replica] = cooldown{until: g.set.ticks + ticks, ticks: ticks}
+}
+
+// advanceTransfer passes a pending transfer to Raft once no proposal is in flight, and ends it
+// when Raft has given up.
+func (g *Group) advanceTransfer() {
+	switch {
+	case !g.transferring:
+	case g.transferee == raft.None:
+		if g.transferring = g.node.BasicStatus().LeadTransferee != raft.None; !g.transferring {
+			g.startCooldown(g.lastTransferee)
+		}
+	case g.proposal.stage == nothing:
+		g.node.TransferLeader(g.transferee)
+		g.lastTransferee, g.transferee, g.quorumTicks = g.transferee, raft.None, 0
+		g.markDirty()
+	}
+}
+
+// Changing reports whether a configuration change or a leadership transfer is in progress.
+func (g *Group) Changing() bool { return g.changing || g.transferring || !g.barrierApplied() }
+
+func (g *Group) changeable() error {
+	switch {
+	case g.set.err != nil:
+		return fmt.Errorf("%w: %w", ErrBroken, g.set.err)
+	case g.role != Leading:
+		return ErrNotLeading
+	case g.Changing():
+		return ErrChanging
+	}
+	return nil
+}
+
+// checkQuorum returns ErrUnsafe unless a majority of voters is active.
+func (g *Group) checkQuorum(voters []uint64) error {
+	active := 0
+	for _, id := range voters {
+		if g.active(id) {
+			active++
+		}
+	}
+	if active <= len(voters)/2 {
+		return fmt.Errorf("%w: group %d has %d active voters of %d", ErrUnsafe, g.id, active, len(voters))
+	}
+	return nil
+}
+
+func (g *Group) change(kind raftpb.ConfChangeType, replica uint64, context []byte) error {
+	g.unquiesce()
+	err := g.node.ProposeConfChange(&raftpb.ConfChange{Type: kind.Enum(), NodeId: &replica, Context: context})
+	if err != nil {
+		return fmt.Errorf("shard: group %d: change the configuration: %w", g.id, err)
+	}
+	g.changing, g.changeIndex = true, 0
+	g.markDirty()
+	return nil
+}
+
+// observeChange finds the entry of the pending change. Raft replaces a change that it rejects
+// with an empty entry, and nothing else proposes an empty entry meanwhile.
+func (g *Group) observeChange(entries []*raftpb.Entry) {
+	if !g.changing || g.changeIndex != 0 {
+		return
+	}
+	for _, e := range entries {
+		if e.GetTerm() == g.leadTerm && (e.GetType() != raftpb.EntryNormal || len(e.GetData()) == 0) {
+			g.changeIndex = e.GetIndex()
+		}
+	}
+}
+
+// applyConf applies a committed configuration change. The entry's context names the node of an
+// added replica.
+func (g *Group) applyConf(e *raftpb.Entry) error {
+	var change raftpb.ConfChangeI
+	switch e.GetType() {
+	case raftpb.EntryConfChange:
+		cc := &raftpb.ConfChange{}
+		if err := proto.Unmarshal(e.GetData(), cc); err != nil {
+			return fmt.Errorf("configuration change: %w", err)
+		}
+		change = cc
+	case raftpb.EntryConfChangeV2:
+		cc := &raftpb.ConfChangeV2{}
+		if err := proto.Unmarshal(e.GetData(), cc); err != nil {
+			return fmt.Errorf("configuration change: %w", err)
+		}
+		change = cc
+	default:
+		return fmt.Errorf("entry of unknown type %v", e.GetType())
+	}
+	g.changes++
+	g.conf = g.node.ApplyConfChange(change)
+	return g.applyReplicas(change.AsV2())
+}
+
+// applyReplicas updates the map of replicas after a configuration change.
+func (g *Group) applyReplicas(change *raftpb.ConfChangeV2) error {
+	var added shardpb.ReplicaLocation
+	if err := proto.Unmarshal(change.GetContext(), &added); err != nil {
+		return fmt.Errorf("configuration change: context: %w", err)
+	}
+	replicas := maps.Clone(g.replicas)
+	for _, c := range change.GetChanges() {
+		switch id := c.GetNodeId(); c.GetType() {
+		case raftpb.ConfChangeRemoveNode:
+			g.remove(id, replicas[id])
+			delete(replicas, id)
+		case raftpb.ConfChangeAddNode, raftpb.ConfChangeAddLearnerNode:
+			if added.GetId() == id {
+				replicas[id] = added.GetNode()
+				if g.role != Follower {
+					g.lastResponse[id] = g.set.ticks // it counts as active until it has had time to respond
+				}
+			}
+		}
+	}
+	g.replicas, g.unlisted = replicas, nil
+	var err error
+	g.data, err = g.encode()
+	return err
+}

@@ -1,0 +1,135 @@
+package shard
+
+import (
+	"maps"
+	"slices"
+
+	shardpb "github.com/rookery-im/rookery/proto/rookery/shard/v1"
+)
+
+// A removed replica deletes itself only when a leader tells it to, and the leader waits until
+// its vote can no longer be needed. Having applied the removal is not enough: the commit index
+// is only synced with the next entry, so no disk may record that the removal is committed.
+// After a power cut on all nodes, the remaining replicas would use the old configuration and
+// wait for a voter that no longer exists.
+//
+// So after applying a removal, the leader appends an empty entry, the barrier. Each follower
+// writes the barrier and the commit index together. Once the barrier is committed, a majority
+// has the removal's commit on disk.
+
+// remove records a replica's removal. A follower needs no barrier: if it becomes leader, the
+// first entry of its term serves as one.
+func (g *Group) remove(id uint64, node string) {
+	delete(g.lastResponse, id)
+	if g.role == Follower {
+		return
+	}
+	g.barrier = g.lastAppended() + 1
+	if node != "" {
+		if g.removed == nil {
+			g.removed = map[uint64]string{}
+		}
+		g.removed[id] = node
+	}
+}
+
+// lastAppended returns the leader's last log index.
+func (g *Group) lastAppended() uint64 { return g.node.Status().Progress[g.Replica()].Next - 1 }
+
+// barrierApplied reports whether an entry appended after the last removal is applied.
+func (g *Group) barrierApplied() bool { return g.applied >= g.barrier }
+
+// proposeBarrier proposes the barrier if a removal needs one.
+func (g *Group) proposeBarrier() {
+	if g.role != Leading || g.barrierApplied() || g.lastAppended() >= g.barrier {
+		return
+	}
+	if g.node.Propose(nil) == nil { // else the next tick tries again
+		g.markDirty()
+	}
+}
+
+// notifyAllRemoved notifies the removed replicas once the barrier is applied.
+func (g *Group) notifyAllRemoved() {
+	if len(g.removed) == 0 || !g.barrierApplied() {
+		return
+	}
+	for id, node := range g.removed {
+		g.notifyRemoved(node, id)
+	}
+	g.removed = nil
+}
+
+// notifyRemoved tells a replica that it was removed, if it was and its vote is no longer
+// needed. Raft never sends it that entry, and it does not retire by itself. A leader that has
+// applied an entry of its own term knows every replica ever added, because a replica only
+// starts after its addition was applied.
+func (g *Group) notifyRemoved(node string, replica uint64) {
+	if _, ok := g.replicas[replica]; ok || g.role != Leading || !g.barrierApplied() {
+		return
+	}
+	g.set.sendSnapshot(node, &shardpb.SnapshotMessage{Group: g.id, Replica: replica, Body: &shardpb.SnapshotMessage_Removed{
+		Removed: &shardpb.Removed{Term: g.leadTerm},
+	}})
+}
+
+// handleQuery answers whether a replica was removed, or forwards the query to the leader.
+func (s *Set) handleQuery(node string, p *shardpb.SnapshotMessage, q *shardpb.Query) {
+	g := s.groups[p.GetGroup()]
+	switch {
+	case g == nil:
+	case q.GetNode() != "":
+		g.notifyRemoved(q.GetNode(), p.GetReplica())
+	case g.role == Leading:
+		g.notifyRemoved(node, p.GetReplica())
+	default:
+		if leader := g.LeaderNode(); leader != "" && leader != s.config.Node {
+			q.Node = node
+			s.sendSnapshot(leader, p)
+		}
+	}
+}
+
+// handleRemoved retires this replica. A notice from a term before the replica's snapshot is
+// ignored, because that leader may not know of the replica yet. Every later leader does, even
+// if the replica has since raised its own term by campaigning in isolation.
+func (s *Set) handleRemoved(p *shardpb.SnapshotMessage, r *shardpb.Removed) {
+	g := s.groups[p.GetGroup()]
+	if g != nil && g.Replica() == p.GetReplica() && r.GetTerm() >= g.snapshotTerm && g.role == Follower {
+		s.retire(g)
+	}
+}
+
+// configured reports whether this replica is a voter or learner in its configuration. A
+// snapshot may predate the change that added its recipient.
+func (g *Group) configured() bool {
+	return slices.Contains(g.conf.GetVoters(), g.Replica()) || slices.Contains(g.conf.GetLearners(), g.Replica())
+}
+
+// leaderlessElections is after how many election timeouts without a leader a replica asks
+// whether it was removed.
+const leaderlessElections = 5
+
+// checkRemoved asks the other nodes whether this replica was removed, once it has been without
+// a leader for long.
+func (g *Group) checkRemoved() {
+	heard := g.role != Follower || g.election.silent <= g.set.config.ElectionTicks // a learner never forgets its leader
+	if g.leader != 0 && g.configured() && heard {
+		g.leaderless = 0
+		return
+	}
+	g.leaderless++
+	if g.leaderless%(leaderlessElections*g.set.config.ElectionTicks) != 0 {
+		return
+	}
+	nodes := slices.Collect(maps.Values(g.replicas))
+	if g.set.config.Holders != nil {
+		nodes = append(nodes, g.set.config.Holders(g.id)...) // all others may have moved
+	}
+	slices.Sort(nodes)
+	for _, node := range slices.Compact(nodes) {
+		if node != g.set.config.Node {
+			g.set.sendSnapshot(node, &shardpb.SnapshotMessage{Group: g.id, Replica: g.Replica(), Body: &shardpb.SnapshotMessage_Query{Query: &shardpb.Query{}}})
+		}
+	}
+}

@@ -1,0 +1,59 @@
+package shard
+
+import (
+	"fmt"
+
+	"google.golang.org/protobuf/proto"
+
+	shardpb "github.com/rookery-im/rookery/proto/rookery/shard/v1"
+)
+
+// Limits of snapshot transfers.
+const (
+	chunkBytes  = 256 << 10
+	chunkWindow = 4
+	// transferElections is how many election timeouts a transfer may be idle. It is long
+	// because the receiver waits for a running checkpoint.
+	transferElections = 30
+)
+
+// sendSnapshot sends a snapshot or removal message. Loss is tolerated: transfers time out and
+// start again.
+func (s *Set) sendSnapshot(node string, p *shardpb.SnapshotMessage) {
+	if s.config.Ship == nil {
+		return
+	}
+	body, err := proto.Marshal(p)
+	if err == nil {
+		err = s.config.Ship(node, body)
+	}
+	if err != nil {
+		s.drop(dropSnapshot, 1)
+	}
+}
+
+// ReceiveSnapshot handles a message that another node passed to its Config.SendSnapshot.
+func (s *Set) Take(node string, body []byte) error {
+	p := &shardpb.SnapshotMessage{}
+	if err := proto.Unmarshal(body, p); err != nil {
+		return fmt.Errorf("shard: decode snapshot message: %w", err)
+	}
+	if s.closed {
+		return nil
+	}
+	switch b := p.GetBody().(type) {
+	case *shardpb.SnapshotMessage_Offer:
+		s.handleOffer(node, p, b.Offer)
+	case *shardpb.SnapshotMessage_Response:
+		s.handleOfferResponse(node, p, b.Response)
+	case *shardpb.SnapshotMessage_Chunk:
+		s.handleChunk(node, p, b.Chunk)
+	case *shardpb.SnapshotMessage_Ack:
+		s.handleChunkAck(node, p, b.Ack)
+	case *shardpb.SnapshotMessage_Removed:
+		s.handleRemoved(p, b.Removed)
+	case *shardpb.SnapshotMessage_Query:
+		s.handleQuery(node, p, b.Query)
+	}
+	return nil
+}

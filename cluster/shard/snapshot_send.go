@@ -1,0 +1,230 @@
+package shard
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"slices"
+
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
+	"google.golang.org/protobuf/proto"
+
+	shardpb "github.com/rookery-im/rookery/proto/rookery/shard/v1"
+)
+
+// outgoing is a snapshot being sent to a replica that is too far behind for the log.
+type outgoing struct {
+	// immutable
+	group    *Group
+	term     uint64 // in which this replica leads
+	replica  uint64
+	node     string
+	number   uint64 // of the transfer
+	snapshot Cut
+	at       Checkpoint
+
+	// owned by the loop
+	wanted      bool
+	reading     bool   // a chunk is being read
+	ended       bool   // the last one was read, or the transfer ended meanwhile
+	from        []byte // where the next chunk begins
+	sent, acked uint64 // chunks
+	idleTicks   int    // ticks since the last response
+}
+
+// offerSnapshots offers a snapshot to each follower whose log is not known to reach the start
+// of this one. A leader that has committed nothing in its term does so too: it may need that
+// follower to commit its first entry.
+func (g *Group) offerSnapshots() {
+	if g.role == Follower || len(g.replicas) < 2 || g.set.config.Rows == nil {
+		return
+	}
+	first, err := g.set.config.Log.Storage(g.id).FirstIndex()
+	if err != nil {
+		return // Append and Sync report a broken log
+	}
+	g.node.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
+		if id != g.Replica() && pr.Match+1 < first {
+			g.set.offer(g, id, first)
+		}
+	})
+}
+
+// offer offers a snapshot, unless the replica is receiving one or its node is at the limit.
+func (s *Set) offer(g *Group, replica, first uint64) {
+	node, ok := g.replicas[replica]
+	to := 0
+	for _, o := range s.outgoing {
+		if o.node == node {
+			to++
+		}
+	}
+	if !ok || to >= s.config.Transfers || s.sending(g, replica) != nil {
+		return
+	}
+	if g.snapshotAt == nil || g.snapshotAt.Index+1 < first {
+		s.Checkpoint() // the next offer can use it
+		return
+	}
+	snapshot, ok := s.config.Rows.Cut(Space{g.id, g.version})
+	if !ok {
+		s.Checkpoint()
+		return
+	}
+	o := &outgoing{group: g, term: g.term, replica: replica, node: node, number: rand.Uint64(), snapshot: snapshot, at: *g.snapshotAt} //nolint:gosec // not a secret
+	desc, err := decodeDescriptor(o.at.Data, s.config.Node)
+	conf, confErr := proto.Marshal(o.at.ConfState)
+	before, termErr := s.config.Log.Storage(g.id).Term(first - 1)
+	if err != nil || confErr != nil || termErr != nil {
+		snapshot.Close()
+		return
+	}
+	s.outgoing = append(s.outgoing, o)
+	s.sendSnapshot(node, &shardpb.SnapshotMessage{Group: g.id, Replica: replica, Transfer: o.number, Body: &shardpb.SnapshotMessage_Offer{Offer: &shardpb.Offer{
+		Term: g.term, Index: o.at.Index, IndexTerm: o.at.Term, ConfState: conf, Replicas: encodeReplicas(desc.replicas), First: first, BeforeTerm: before,
+	}}})
+}
+
+// sending finds the snapshot that is on its way to a replica.
+func (s *Set) sending(g *Group, replica uint64) *outgoing {
+	for _, o := range s.outgoing {
+		if o.group == g && o.replica == replica {
+			return o
+		}
+	}
+	return nil
+}
+
+// outgoingOf finds the transfer that a message refers to.
+func (s *Set) outgoingOf(node string, p *shardpb.SnapshotMessage) *outgoing {
+	for _, o := range s.outgoing {
+		if o.number == p.GetTransfer() && o.replica == p.GetReplica() && o.group.id == p.GetGroup() && o.node == node {
+			return o
+		}
+	}
+	return nil
+}
+
+// endTransfer ends a transfer. If a chunk is being read, chunkRead closes the snapshot.
+func (s *Set) endTransfer(o *outgoing) {
+	s.outgoing = slices.DeleteFunc(s.outgoing, func(other *outgoing) bool { return other == o })
+	o.ended = true
+	if !o.reading {
+		o.snapshot.Close()
+	}
+}
+
+func (s *Set) handleOfferResponse(node string, p *shardpb.SnapshotMessage, a *shardpb.OfferResponse) {
+	o := s.outgoingOf(node, p)
+	if o == nil {
+		return
+	}
+	switch a.GetVerdict() {
+	case shardpb.Verdict_VERDICT_WANTED:
+		o.wanted, o.idleTicks = true, 0
+		s.read(o)
+	case shardpb.Verdict_VERDICT_NEEDS_NOTHING:
+		s.reportProgress(o, a.GetIndex())
+	default:
+		s.endTransfer(o)
+	}
+}
+
+func (s *Set) handleChunkAck(node string, p *shardpb.SnapshotMessage, t *shardpb.ChunkAck) {
+	o := s.outgoingOf(node, p)
+	switch {
+	case o == nil:
+	case t.GetAborted() || t.GetNumber() > o.sent:
+		s.endTransfer(o)
+	case t.GetIndex() > 0:
+		s.config.Metrics.Snapshots.WithLabelValues("sent").Inc()
+		s.reportProgress(o, t.GetIndex())
+	default:
+		o.acked, o.idleTicks = max(o.acked, t.GetNumber()), 0
+		s.read(o)
+	}
+}
+
+// reportProgress tells Raft how far the replica has caught up. Raft would not find out itself,
+// because it only probes entries that the log still has. The index is capped at what is
+// applied here: the replica may have applied entries of a later term, and a deposed leader
+// that counted them would commit entries that no other replica has.
+func (s *Set) reportProgress(o *outgoing, index uint64) {
+	g := o.group
+	s.endTransfer(o)
+	index = min(index, g.applied)
+	if g.role == Follower || g.term != o.term || index == 0 {
+		return
+	}
+	g.unquiesce()
+	kind := raftpb.MsgAppResp
+	// An error means that the replica has been removed.
+	_ = g.node.Step(&raftpb.Message{Type: kind.Enum(), From: &o.replica, To: new(g.Replica()), Term: &o.term, Index: &index})
+	g.markDirty()
+}
+
+// read starts reading the next chunk, if the window allows.
+func (s *Set) read(o *outgoing) {
+	if !o.wanted || o.ended || o.reading || o.sent-o.acked >= chunkWindow {
+		return
+	}
+	o.reading = true
+	from := o.from
+	s.job(WorkSnapshot, func() func() {
+		rows, next, err := readChunk(o.snapshot, from)
+		return func() { s.chunkRead(o, rows, next, err) }
+	})
+}
+
+// readChunk encodes rows starting at the key from. next is the first key of the next chunk, or
+// nil after the last.
+func readChunk(snapshot Cut, from []byte) (rows, next []byte, err error) {
+	last := 0 // where the last row begins
+	err = snapshot.Scan(from, func(key, value []byte) bool {
+		if len(rows) >= chunkBytes {
+			next = bytes.Clone(key)
+			return false
+		}
+		last = len(rows)
+		rows = appendRow(rows, key, value)
+		return true
+	})
+	if mutantLostRow {
+		rows = rows[:last]
+	}
+	return rows, next, err
+}
+
+func (s *Set) chunkRead(o *outgoing, rows, next []byte, err error) {
+	o.reading = false
+	switch {
+	case o.ended: // ended meanwhile
+		o.snapshot.Close()
+		return
+	case err != nil:
+		s.config.Logger.Error("cannot read a snapshot to send; will retry", "group", o.group.id, "error", err)
+		s.endTransfer(o)
+		return
+	}
+	o.sent++
+	o.from, o.ended = next, next == nil
+	s.sendSnapshot(o.node, &shardpb.SnapshotMessage{Group: o.group.id, Replica: o.replica, Transfer: o.number, Body: &shardpb.SnapshotMessage_Chunk{
+		Chunk: &shardpb.Chunk{Number: o.sent, Rows: rows, Last: o.ended},
+	}})
+	s.read(o)
+}
+
+// tickOutgoing ends transfers that have timed out or become obsolete.
+func (s *Set) tickOutgoing() {
+	for _, o := range slices.Clone(s.outgoing) {
+		g := o.group
+		timeout := s.config.ElectionTicks // an unanswered offer is repeated soon
+		if o.wanted {
+			timeout = transferElections * s.config.ElectionTicks
+		}
+		if o.idleTicks++; o.idleTicks > timeout || g.role == Follower || g.term != o.term || g.replicas[o.replica] != o.node {
+			s.endTransfer(o)
+		}
+	}
+}
