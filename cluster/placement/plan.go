@@ -13,40 +13,40 @@ import (
 // Node is a member of the cluster that may hold replicas.
 type Node struct {
 	ID uint64 // not 0
-	// Zone is what fails together: a rack, a data centre. Nodes that name none
-	// share the zone "".
+	// Zone is a failure domain, such as a rack or a data centre. Nodes without one share the
+	// zone "".
 	Zone string
 }
 
-// Map says for each shard which nodes hold its replicas: shard s at index s-1.
-// The first of them is the node that should lead.
+// Map lists the nodes that hold each shard's replicas, with shard s at index s-1. The first
+// node is the preferred leader.
 type Map [][]uint64
 
-// Faults that Plan names.
+// Errors of Plan.
 var (
 	ErrNoNodes  = errors.New("placement: no nodes")
 	ErrReplicas = errors.New("placement: less than one replica")
 	ErrNode     = errors.New("placement: node")
 )
 
-// Plan says where the replicas of all shards ought to be, given where they are
-// (nil where nothing is placed yet). It is an intent: how a shard gets from one
-// set of replicas to the next, step by step, is for its Raft group.
+// Plan returns where the replicas of all shards should be, given where they are now (nil if
+// nothing is placed yet). Each Raft group then moves there in single changes; see package
+// balance.
 //
-// What it holds to, the earlier before the later:
+// Its rules, in order of priority:
 //
-//  1. Every shard has as many replicas as asked for, on different nodes; as many
-//     as there are nodes where those are fewer.
-//  2. The replicas of a shard stand in as many zones as possible.
+//  1. Every shard has as many replicas as asked for, on different nodes; if there
+//     are too few nodes, one on each.
+//  2. The replicas of a shard are in as many zones as possible.
 //  3. No node holds two replicas more than another, and none leads two shards
 //     more than another, unless the zones leave no choice.
-//  4. As little as possible moves: what is placed stays, unless one of the
-//     above asks for it, so a node that joins gets its share and nothing else
+//  4. As little as possible moves: a replica stays unless a rule
+//     above requires a move, so a node that joins gets its share and nothing else
 //     moves.
 //  5. Among equals, the node with the highest score for the shard is taken, as
-//     in rendezvous hashing (Thaler and Ravishankar, 1998): the same question
-//     has the same answer on every node, and which shards move to a node that
-//     joins does not depend on the order of anything.
+//     in rendezvous hashing (Thaler and Ravishankar, 1998): the same input
+//     gives the same result on every node, and which shards move to a node that
+//     joins does not depend on the order of the input.
 func Plan(shards uint32, replicas int, nodes []Node, now Map) (Map, error) {
 	if err := check(replicas, nodes); err != nil {
 		return nil, err
@@ -85,12 +85,13 @@ func check(replicas int, nodes []Node) error {
 	return errors.Join(errs...)
 }
 
-// plan in the making. Nodes are numbers: their places in nodes, sorted by id.
+// plan is a placement under construction. Nodes are identified by their index in nodes, which
+// is sorted by id.
 type plan struct {
 	nodes    []Node
 	zones    []int // of the nodes, by number
 	want     int   // replicas of each shard
-	most     int   // zones that a shard can stand in
+	most     int   // zones that a shard can span
 	replicas [][]int
 	holds    [][]int // shards of each node, unordered
 	leads    []int   // shards that each node leads
@@ -115,7 +116,7 @@ func newPlan(shards uint32, replicas int, nodes []Node) *plan {
 	return p
 }
 
-// number of a node, or -1 where it is no longer a member.
+// number returns a node's index, or -1 if it is no longer a member.
 func (p *plan) number(id uint64) int {
 	n, ok := slices.BinarySearchFunc(p.nodes, id, func(n Node, id uint64) int { return cmp.Compare(n.ID, id) })
 	if !ok {
@@ -124,8 +125,7 @@ func (p *plan) number(id uint64) int {
 	return n
 }
 
-// score of a node for a shard. XXH64 of both numbers: well mixed, and the same
-// on every machine.
+// score returns a node's score for a shard. XXH64 mixes well and is the same on every machine.
 func (p *plan) score(shard, node int) uint64 {
 	var b [12]byte
 	binary.BigEndian.PutUint32(b[:], uint32(shard)+1)
@@ -133,7 +133,7 @@ func (p *plan) score(shard, node int) uint64 {
 	return xxhash.Sum64(b[:])
 }
 
-// keep what is placed on members, and the leaders in front.
+// keep keeps the replicas that are on current members, leaders first.
 func (p *plan) keep(now Map) {
 	for s := range min(len(now), len(p.replicas)) {
 		for _, id := range now[s] {
@@ -150,7 +150,7 @@ func (p *plan) add(s, n int) {
 	p.holds[n] = append(p.holds[n], s)
 }
 
-// move a replica of a shard.
+// move moves one replica of a shard.
 func (p *plan) move(s, from, to int) {
 	p.replicas[s][slices.Index(p.replicas[s], from)] = to
 	at := slices.Index(p.holds[from], s)
@@ -158,9 +158,8 @@ func (p *plan) move(s, from, to int) {
 	p.holds[to] = append(p.holds[to], s)
 }
 
-// choose the node for one more replica of a shard: in a zone that the shard is
-// not in yet, then with the fewest replicas if it would pass the bound, then
-// with the highest score.
+// choose picks the node for another replica of a shard. It prefers a zone that the shard is
+// not in yet, then the node least above its fair share, then the highest score.
 func (p *plan) choose(s int) int {
 	bound := (len(p.replicas)*p.want + len(p.nodes) - 1) / len(p.nodes)
 	best := -1
@@ -186,7 +185,7 @@ func (p *plan) better(s, n, than, bound int) bool {
 	return p.score(s, n) > p.score(s, than)
 }
 
-// has says whether a replica of the shard, except the one on a node, is in a zone.
+// has reports whether the shard has a replica in the zone, ignoring the node except.
 func (p *plan) has(s, zone, except int) bool {
 	for _, n := range p.replicas[s] {
 		if n != except && p.zones[n] == zone {
@@ -196,19 +195,18 @@ func (p *plan) has(s, zone, except int) bool {
 	return false
 }
 
-// spread the shards that stand in fewer zones than they could: one of two
-// replicas in a zone goes to a zone that has none.
+// spread moves replicas that share a zone until each shard spans as many zones as it can.
 func (p *plan) spread() {
 	for s := range p.replicas {
-		for p.stands(s) < p.most {
-			from := p.crowded(s)
+		for p.zoneCount(s) < p.most {
+			from := p.fullestSharingZone(s)
 			p.move(s, from, p.choose(s))
 		}
 	}
 }
 
-// stands is the number of zones that a shard is in.
-func (p *plan) stands(s int) (zones int) {
+// zoneCount returns the number of zones that a shard spans.
+func (p *plan) zoneCount(s int) (zones int) {
 	for i, n := range p.replicas[s] {
 		if !slices.ContainsFunc(p.replicas[s][:i], func(m int) bool { return p.zones[m] == p.zones[n] }) {
 			zones++
@@ -217,8 +215,8 @@ func (p *plan) stands(s int) (zones int) {
 	return zones
 }
 
-// crowded is the fullest of the replicas that share a zone with another.
-func (p *plan) crowded(s int) int {
+// fullestSharingZone returns the fullest node among the shard's replicas that share a zone.
+func (p *plan) fullestSharingZone(s int) int {
 	fullest := -1
 	for _, n := range p.replicas[s] {
 		if p.has(s, p.zones[n], n) && (fullest < 0 || len(p.holds[n]) > len(p.holds[fullest])) {
@@ -228,8 +226,8 @@ func (p *plan) crowded(s int) int {
 	return fullest
 }
 
-// balance moves replicas until no node has two more than another that could
-// take one from it, over others if need be.
+// balance moves replicas until no node has two more than a node that could take one from it,
+// directly or through other nodes.
 func (p *plan) balance() {
 	sizes := func(n int) int { return len(p.holds[n]) }
 	edge := func(from, to int) int { return p.movable(from, to) }
@@ -237,9 +235,8 @@ func (p *plan) balance() {
 	}
 }
 
-// movable is the shard that one node should give to another: the one for which
-// the other scores highest, among those that stand in no fewer zones then; -1
-// where there is none.
+// movable returns the shard that from should give to to, or -1. Among the shards that would
+// lose no zone, it picks the one for which to scores highest.
 func (p *plan) movable(from, to int) int {
 	best, most := -1, uint64(0)
 	for _, s := range p.holds[from] {
@@ -253,13 +250,13 @@ func (p *plan) movable(from, to int) int {
 	return best
 }
 
-// narrows says whether a move would leave the shard in fewer zones.
+// narrows reports whether a move would leave the shard in fewer zones.
 func (p *plan) narrows(s, from, to int) bool {
 	return p.has(s, p.zones[to], from) && !p.has(s, p.zones[from], from)
 }
 
-// lead says who leads each shard: who did, or the first replica, as long as
-// nobody leads two more than another who could lead one of them.
+// lead chooses each shard's leader: the current one, or else the first replica. It then moves
+// leaderships until no node leads two more than a node that could take one.
 func (p *plan) lead(now Map) {
 	for s, replicas := range p.replicas {
 		p.leader[s] = replicas[0]
@@ -287,9 +284,9 @@ func (p *plan) lead(now Map) {
 	}
 }
 
-// level makes one node with the most, if it has two more than some other that
-// can be reached, give one away: along the shortest path of nodes each of which
-// can hand a shard to the next. It says whether anything changed.
+// level moves one shard from a fullest node to a node with at least two fewer, along the
+// shortest path on which each node can pass a shard to the next. It reports whether it moved
+// one.
 func (p *plan) level(size func(node int) int, edge func(from, to int) (shard int), hand func(shard, from, to int)) bool {
 	order := p.bySize(size)
 	for _, from := range order {
@@ -300,7 +297,7 @@ func (p *plan) level(size func(node int) int, edge func(from, to int) (shard int
 			for i := len(path) - 1; i > 0; i-- {
 				s := edge(path[i-1], path[i])
 				if s < 0 {
-					return false // the hand behind took the zone that this one counted on
+					return false // the previous move took the zone that this one needed
 				}
 				hand(s, path[i-1], path[i])
 			}
@@ -310,7 +307,7 @@ func (p *plan) level(size func(node int) int, edge func(from, to int) (shard int
 	return false
 }
 
-// bySize is all nodes, the fullest first.
+// bySize returns all nodes, fullest first.
 func (p *plan) bySize(size func(int) int) []int {
 	order := make([]int, len(p.nodes))
 	for n := range order {
@@ -320,8 +317,8 @@ func (p *plan) bySize(size func(int) int) []int {
 	return order
 }
 
-// path from a node to the emptiest one that has two less, by as few others as
-// possible; nil where there is none. Breadth first.
+// path finds the shortest path to a node with at least two fewer, breadth first and preferring
+// the emptiest. It returns nil if there is none.
 func (p *plan) path(from int, order []int, size func(int) int, edge func(from, to int) int) []int {
 	before := map[int]int{from: -1}
 	for queue := []int{from}; len(queue) > 0; queue = queue[1:] {

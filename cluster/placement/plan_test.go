@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"reflect"
 	"slices"
 	"testing"
@@ -70,17 +71,21 @@ func zonesOf(nodes []Node, replicas []uint64) int {
 	return len(zones)
 }
 
-// Three nodes become a thousand, one by one at first and then by tens: no node
-// ever has more than one replica, or leads more than one shard, above another,
-// and what moves is what the new nodes have to hold.
-func TestGrowsFromThreeToAThousand(t *testing.T) {
-	const shards, replicas = 4096, 3
+// Three nodes grow to many (a thousand in the long run), first one by one and then in large
+// steps. Replica and leader counts never differ by more than one between nodes, and only the
+// new nodes' share moves.
+func TestGrowsFromThreeNodes(t *testing.T) {
+	const replicas = 3
+	shards, size := uint32(1024), 145
+	if os.Getenv("ROOKERY_TORTURE") == "1" {
+		shards, size = 4096, 1000
+	}
 	nodes := plain(1, 2, 3)
 	m := mustPlan(t, shards, replicas, nodes, nil)
-	for len(nodes) < 1000 {
+	for len(nodes) < size {
 		step := 1
 		if len(nodes) >= 50 {
-			step = min(95, 1000-len(nodes))
+			step = min(95, size-len(nodes))
 		}
 		for range step {
 			nodes = append(nodes, Node{ID: uint64(len(nodes)) + 1})
@@ -90,7 +95,7 @@ func TestGrowsFromThreeToAThousand(t *testing.T) {
 		if width(all) > 1 || width(leads) > 1 {
 			t.Fatalf("%d nodes: replicas differ by %d, leads by %d", len(nodes), width(all), width(leads))
 		}
-		ideal := float64(shards*replicas*step) / float64(len(nodes))
+		ideal := float64(int(shards)*replicas*step) / float64(len(nodes))
 		if got := moved(m, next); float64(got) > 1.05*ideal {
 			t.Fatalf("%d nodes: %d replicas moved, %.0f would do", len(nodes), got, ideal)
 		}
@@ -122,7 +127,7 @@ func TestLosesANode(t *testing.T) {
 
 // Asked again with its own answer, it has nothing to change, in whatever order
 // the nodes are named.
-func TestPlanRests(t *testing.T) {
+func TestPlanIsStable(t *testing.T) {
 	nodes := []Node{{1, "a"}, {2, "a"}, {3, "b"}, {4, "b"}, {5, "c"}}
 	m := mustPlan(t, 64, 3, nodes, nil)
 	slices.Reverse(nodes)
