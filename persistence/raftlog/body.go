@@ -19,9 +19,10 @@ const (
 const (
 	withHardState  = 1 << 0
 	withCheckpoint = 1 << 1
-	// replaceLog: the group's entries are no continuation of the checkpoint.
+	// replaceLog means that the group's entries are discarded: they do not continue the
+	// checkpoint.
 	replaceLog = 1 << 2
-	// resetGroup: nor is its hard state, and the checkpoint may be an earlier one.
+	// resetGroup also discards the hard state, and lets the checkpoint's index go back.
 	resetGroup = 1 << 3
 )
 
@@ -77,8 +78,7 @@ func appendCheckpoint(b []byte, c Checkpoint) ([]byte, error) {
 	return append(b, c.Data...), nil
 }
 
-// cursor reads a body. After the first fault bad is set and everything read is
-// zero.
+// cursor decodes a body. After the first error, bad is set and every read returns zero.
 type cursor struct {
 	b   []byte
 	bad bool
@@ -145,7 +145,7 @@ func (c *cursor) checkpoint() Checkpoint {
 	return ckpt
 }
 
-// updateBody is the read form of an update, its entries still encoded.
+// updateBody is a decoded update whose entries are still encoded.
 type updateBody struct {
 	group        uint32
 	hardState    hardState
@@ -154,7 +154,7 @@ type updateBody struct {
 	entries      cursor
 }
 
-// minEntry is the least an encoded entry takes.
+// minEntry is the smallest size of an encoded entry.
 const minEntry = 3
 
 func readUpdate(body []byte) (u updateBody, ok bool) {
@@ -284,7 +284,7 @@ func readState(body []byte) ([]groupState, bool) {
 	return groups, len(c.b) == 0
 }
 
-// savedCheckpoint is one of a checkpoint frame.
+// savedCheckpoint is one item of a checkpoint frame.
 type savedCheckpoint struct {
 	Checkpoint
 	replaces bool

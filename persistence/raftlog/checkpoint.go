@@ -11,27 +11,26 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
-// Checkpoint is the place up to which a group's state is on disk elsewhere.
-// Replay begins after it, and raft takes it for the group's last snapshot.
+// Checkpoint is the index up to which a group's state is durable in the store. Replay starts
+// after it, and Raft treats it as the group's last snapshot.
 type Checkpoint struct {
 	Group       uint32
 	Index, Term uint64
 	ConfState   *raftpb.ConfState // nil: as in the checkpoint before
-	Data        []byte            // the caller's own, small: it is copied into each new segment
+	Data        []byte            // opaque; keep it small, as it is copied into each new segment
 
-	// Reset has the group begin anew: all that the log has of it, its hard state
-	// included, is forgotten, and Index may be lower than before. It is for a
-	// replica that is gone, and for another that takes its place.
+	// Reset discards everything that the log holds of the group, including its hard state, and
+	// lets Index go back. It is used when a replica is removed or replaced.
 	Reset bool
 }
 
-// SaveCheckpoints appends the checkpoints, syncs, and then drops the segments
-// that no group needs any more, but for Config.RetainBytes of them, out of which
-// followers are served that are behind. All checkpoints survive a crash or none. The
-// groups' storage shows them at once, they are durable when it returns. A checkpoint may not go back,
-// unless it resets its group. One that the
-// group's log does not reach, or that differs from it in term, replaces the
-// log: it is a snapshot received from a leader, or the group's beginning.
+// SaveCheckpoints appends the checkpoints atomically, syncs, and drops the segments that no
+// group needs, except for Config.RetainBytes of them. The groups' storage shows the
+// checkpoints at once; they are durable when the call returns.
+//
+// A checkpoint may not go back unless it resets its group. If it lies beyond the group's log,
+// or differs from it in term, it replaces that log: it is an installed snapshot or a new
+// group.
 func (l *Log) SaveCheckpoints(checkpoints []Checkpoint) error {
 	l.saving.Lock()
 	defer l.saving.Unlock()
@@ -45,16 +44,16 @@ func (l *Log) SaveCheckpoints(checkpoints []Checkpoint) error {
 	return l.dropSegments(entries)
 }
 
-// oldestEntries is the first segment with entries behind the checkpoint of their
-// group. Asked before a sync, it is right once that is over, whatever is appended
-// meanwhile: entries may be replaced by others that are not durable yet.
+// oldestEntries returns the first segment that holds entries after their group's checkpoint.
+// Call it before the sync: entries appended later may replace older ones without being durable
+// yet.
 func (l *Log) oldestEntries() uint32 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	oldest := l.segments[len(l.segments)-1].seq
 	for _, g := range l.order {
 		if g.last > g.checkpoint.Index {
-			oldest = min(oldest, g.places[g.findPlace(g.checkpoint.Index+1)].at.seg)
+			oldest = min(oldest, g.spans[g.findSpan(g.checkpoint.Index+1)].at.seg)
 		}
 	}
 	return oldest
@@ -102,7 +101,7 @@ func (l *Log) stageCheckpoints(checkpoints []Checkpoint) ([]savedCheckpoint, err
 	return all, nil
 }
 
-// own returns a copy that the caller cannot change, with a ConfState.
+// own returns a deep copy of c that always has a ConfState.
 func (g *Group) own(c Checkpoint) Checkpoint {
 	c.Data = slices.Clone(c.Data)
 	switch {
@@ -116,9 +115,8 @@ func (g *Group) own(c Checkpoint) Checkpoint {
 	return c
 }
 
-// dropSegments removes, oldest first, the segments before the first one that
-// some group still needs for its entries, and before those that followers may need.
-// The oldest that stays has a durable state frame.
+// dropSegments removes, oldest first, the segments that neither a restart nor a follower
+// needs. The oldest remaining segment has a durable state frame.
 func (l *Log) dropSegments(entries uint32) error {
 	l.mu.Lock()
 	if l.failed != nil {
@@ -133,7 +131,7 @@ func (l *Log) dropSegments(entries uint32) error {
 	shared := slices.ContainsFunc(l.order, (*Group).shared)
 	n := slices.IndexFunc(l.segments, func(s *segment) bool { return s.seq >= needed })
 	if shared {
-		for room := l.cfg.RetainBytes - int(l.segments[max(n-1, 0)].size); n > 0 && room >= 0 && l.segments[n-1].seq > l.unread; room -= int(l.segments[max(n-1, 0)].size) {
+		for budget := l.cfg.RetainBytes - int(l.segments[max(n-1, 0)].size); n > 0 && budget >= 0 && l.segments[n-1].seq > l.unreadable; budget -= int(l.segments[max(n-1, 0)].size) {
 			n--
 		}
 	}
@@ -155,11 +153,11 @@ func (l *Log) dropSegments(entries uint32) error {
 	return nil
 }
 
-// drop keeps the file for a further segment, or removes it. The name is gone for
-// good before the content may change.
+// drop removes a segment's file or keeps it for reuse. The old name is durably gone before the
+// content can change.
 func (l *Log) drop(s *segment) error {
 	l.mu.Lock()
-	keep := s.seq > l.unread && len(l.free) < limits.LogFree && s.size == room(uint32(l.cfg.SegmentBytes))
+	keep := s.seq > l.unreadable && len(l.free) < limits.LogFree && s.size == capacity(uint32(l.cfg.SegmentBytes))
 	l.mu.Unlock()
 	if err := s.file.Close(); err != nil || !keep {
 		return errors.Join(err, removeFile(l.disk, segmentName(s.seq)))
@@ -176,7 +174,7 @@ func (l *Log) drop(s *segment) error {
 	return nil
 }
 
-// Shed removes the files that are kept for further segments: somebody else needs the room.
+// ReleaseSpace removes the files that are kept for reuse, to free disk space.
 func (l *Log) Shed() error {
 	l.saving.Lock()
 	defer l.saving.Unlock()
@@ -198,7 +196,7 @@ func (l *Log) Checkpoint(group uint32) (Checkpoint, bool) {
 	return g.checkpoint, true
 }
 
-// Groups that have a checkpoint, ascending.
+// Groups returns the groups that have a checkpoint, in ascending order.
 func (l *Log) Groups() []uint32 {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -8,14 +8,13 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
-// Missing says what Open does where it finds no log.
+// Missing selects what Open does if it finds no log.
 type Missing uint8
 
 const (
-	// Create begins a new log, in a directory that is empty.
+	// Create starts a new log in an empty directory.
 	Create Missing = iota
-	// Refuse fails with ErrLost. It is for a caller who sees from other files
-	// that there was a log before.
+	// Refuse fails with ErrLost. Use it when other files show that a log existed.
 	Refuse
 )
 
@@ -31,8 +30,7 @@ func (m Missing) String() string {
 	}
 }
 
-// Config says where a log is and how much it may hold. The zero value of each
-// field but Dir (or Disk) means its default.
+// Config configures a log. Dir or Disk is required; other zero values mean the default.
 type Config struct {
 	Dir     string
 	Missing Missing
@@ -48,8 +46,8 @@ type Config struct {
 	Metrics *Metrics     // nil: not counted
 	Logger  *slog.Logger // nil: silent
 
-	// Spawn runs what prepares segments. Nil: a goroutine; a simulation runs it
-	// in line.
+	// Spawn runs the preparation of a segment. The default starts a goroutine; a simulation
+	// runs it inline.
 	Spawn func(func())
 }
 

@@ -16,7 +16,7 @@ import (
 
 var (
 	seedFlag = flag.Uint64("raftlog.seed", 0, "run only this seed of the crash test")
-	runsFlag = flag.Uint64("raftlog.runs", 150, "how many seeds the crash test runs")
+	runsFlag = flag.Uint64("raftlog.runs", scale[uint64](20, 150), "how many seeds the crash test runs")
 )
 
 const crashGroups = 4
@@ -46,8 +46,8 @@ func (g *modelGroup) termOf(i uint64) uint64 {
 
 type model [crashGroups + 1]modelGroup
 
-// event is the least that survives a crash in whole: one group's update, or
-// the checkpoints saved together.
+// event is the unit that survives a crash atomically: one group's update, or the checkpoints
+// saved together.
 type event struct {
 	update      *raftlog.Update
 	checkpoints []raftlog.Checkpoint
@@ -128,8 +128,8 @@ func (g *modelGroup) differs(id uint32, l *raftlog.Log) string {
 	return ""
 }
 
-// retainedDiffers looks at what stands before the checkpoint: it may be anything
-// from all to nothing, but what there is has to be right.
+// retainedDiffers checks the entries before the checkpoint. Any number may be retained, but
+// they must be correct.
 func (g *modelGroup) retainedDiffers(s *raftlog.Group) string {
 	first, _ := s.FirstIndex()
 	n := g.index + 1 - first
@@ -172,8 +172,8 @@ var (
 	errDisk = errors.New("disk on fire")
 )
 
-// Whatever is synced is there after any crash, in order, and what is there
-// besides is the beginning of what was appended after it.
+// Everything synced survives any crash, in order. Anything else that survives is a prefix of
+// what was appended later.
 func TestCrashes(t *testing.T) {
 	first, last := uint64(1), *runsFlag
 	if *seedFlag != 0 {
@@ -422,8 +422,8 @@ func (r *crashRun) reopen() {
 	r.found(l)
 }
 
-// found looks which beginning of the events the log holds, and goes on from
-// there: what was opened is durable.
+// found determines which prefix of the events the log holds, and continues from there:
+// whatever Open returned is durable.
 func (r *crashRun) found(l *raftlog.Log) {
 	var d string
 	for n := len(r.models) - 1; n >= r.synced; n-- {
@@ -439,7 +439,7 @@ func (r *crashRun) found(l *raftlog.Log) {
 // A process that crashes again and again while it opens the log, and clears a
 // torn tail, finds the same each time.
 func TestCrashesWhileOpening(t *testing.T) {
-	for seed := range uint64(300) {
+	for seed := range scale[uint64](50, 300) {
 		r := &crashRun{T: t, random: rand.New(rand.NewPCG(seed, 1)), disk: faultdisk.New(seed), models: make([]model, 1)}
 		r.log = mustOpen(t, r.config())
 		for range 5 {

@@ -91,7 +91,7 @@ func exactOrDamaged(d *faultdisk.Disk, m *model) error {
 	return l.Close()
 }
 
-// ways in which a process and its machine may end after a sync.
+// endings are the ways in which a process or its machine can end after a sync.
 var endings = map[string]func(testing.TB, *faultdisk.Disk, *raftlog.Log){
 	"closed":    func(t testing.TB, _ *faultdisk.Disk, l *raftlog.Log) { must(t, l.Close()) },
 	"killed":    func(_ testing.TB, d *faultdisk.Disk, _ *raftlog.Log) { d.Kill() },
@@ -105,7 +105,8 @@ func eachLog(t *testing.T, test func(*testing.T, func(testing.TB, *faultdisk.Dis
 	}
 }
 
-// One flipped bit anywhere in what is synced never makes less of it.
+// One flipped bit anywhere in the synced data never shortens the log silently. The long run
+// flips every used byte and a sample of the unused ones.
 func TestFlippedBits(t *testing.T) {
 	eachLog(t, func(t *testing.T, begin func(testing.TB, *faultdisk.Disk) (*raftlog.Log, model)) {
 		for _, end := range endings {
@@ -115,8 +116,8 @@ func TestFlippedBits(t *testing.T) {
 			for _, file := range disk.Names() {
 				end := used(disk, file)
 				for i := range disk.Bytes(file) {
-					if (i >= end || raceEnabled) && i%11 != 0 {
-						continue // of unused space some are enough
+					if i < end && i%scale(23, 1) != 0 || i >= end && i%scale(253, 11) != 0 {
+						continue
 					}
 					d := disk.Clone(1)
 					d.Bytes(file)[i] ^= 1 << (i % 8)
@@ -129,7 +130,7 @@ func TestFlippedBits(t *testing.T) {
 	})
 }
 
-// Nor does a file that lost its end, or is gone.
+// Neither does a file that is truncated or missing.
 func TestTruncatedFiles(t *testing.T) {
 	eachLog(t, func(t *testing.T, begin func(testing.TB, *faultdisk.Disk) (*raftlog.Log, model)) {
 		for _, end := range endings {
@@ -218,26 +219,26 @@ func TestTornTail(t *testing.T) {
 
 const firstSegment = "0000000001.seg"
 
-// used is the length of a file without the zeros and stamps at its end, in words.
+// used returns a file's length in words, without trailing zeros and sector trailers.
 func used(d *faultdisk.Disk, file string) int {
 	b := d.Bytes(file)
-	for len(b) >= 8 && (stamp(file, len(b)-8) || binary.LittleEndian.Uint64(b[len(b)-8:]) == 0) {
+	for len(b) >= 8 && (isTrailer(file, len(b)-8) || binary.LittleEndian.Uint64(b[len(b)-8:]) == 0) {
 		b = b[:len(b)-8]
 	}
 	return len(b)
 }
 
-// stamp reports whether that word of a file is a sector's stamp.
-func stamp(file string, off int) bool {
+// isTrailer reports whether that word of a file is a sector's trailer.
+func isTrailer(file string, off int) bool {
 	return strings.HasSuffix(file, ".seg") && off > 512 && off%512 == 504
 }
 
-// unwritten makes a file as if what stands from one word up to another had not
-// arrived; the sector in which it begins had arrived before.
+// unwritten changes a file as if the range between two words had never been written. The
+// sector in which the range starts was written earlier.
 func unwritten(d *faultdisk.Disk, file string, from, to int) {
 	b := d.Bytes(file)
 	for off := from; off < to; off += 8 {
-		if !stamp(file, off) || off-off%512 >= from {
+		if !isTrailer(file, off) || off-off%512 >= from {
 			clear(b[off : off+8])
 		}
 	}

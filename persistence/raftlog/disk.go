@@ -6,14 +6,14 @@ package raftlog
 type Disk interface {
 	// List names the files in the directory.
 	List() ([]string, error)
-	// Create makes a file of size zero bytes with its blocks written, for
-	// reading and writing. It fails where the name exists. Neither file nor
-	// name is durable yet.
+	// Create creates a file of size zero bytes, with its blocks written, and opens it for
+	// reading and writing. It fails if the name exists. Neither the file nor its name is
+	// durable yet.
 	Create(name string, size int64) (File, error)
 	// Open opens a file for reading and writing.
 	Open(name string) (File, error)
 	Remove(name string) error
-	// Rename gives a file another name, which no file has.
+	// Rename renames a file. The new name must not exist.
 	Rename(from, to string) error
 	// Sync makes what Create, Remove and Rename did durable.
 	Sync() error

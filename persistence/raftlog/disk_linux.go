@@ -18,8 +18,8 @@ func reserve(f *os.File, size int64) error {
 	}
 }
 
-// syncData repeats only what a signal interrupted. Any other failure may have
-// dropped the dirty pages, so that a second call would succeed over lost data.
+// syncData retries only after EINTR. Any other failure may have dropped the dirty pages, so a
+// retry could report success although data is lost.
 func syncData(f *os.File) error {
 	for {
 		err := syscall.Fdatasync(int(f.Fd()))

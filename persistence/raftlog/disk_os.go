@@ -10,7 +10,7 @@ import (
 type osDisk struct {
 	path string
 	dir  *os.File
-	pace *pace // of Create; nil where somebody waits for it
+	pace *pace // paces Create; nil means full speed
 }
 
 func openDir(path string) (*osDisk, error) {
@@ -25,7 +25,7 @@ func openDir(path string) (*osDisk, error) {
 		dir.Close()
 		return nil, fmt.Errorf("raftlog: lock %s (is another node using it?): %w", path, err)
 	}
-	// The directory itself has to survive, or the log in it does not.
+	// The directory's own name must be durable, or the log in it is not.
 	if err := syncParent(path); err != nil {
 		dir.Close()
 		return nil, err
@@ -49,7 +49,7 @@ func syncParent(path string) error {
 	return nil
 }
 
-// paced is a disk that creates its files at a pace. Only a real one takes time for that.
+// paced returns a disk that paces the creation of files. Simulated disks are not paced.
 func paced(disk Disk, p *pace) Disk {
 	if d, ok := disk.(*osDisk); ok {
 		return &osDisk{path: d.path, dir: d.dir, pace: p}
@@ -74,7 +74,8 @@ func (d *osDisk) Create(name string, size int64) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	// To reserve first notices a full disk before any block is written, and lays the blocks together.
+	// Reserving first detects a full disk before any block is written, and keeps the blocks
+	// contiguous.
 	if err = reserve(f, size); err == nil {
 		err = fill(osFile{f}, size, d.pace)
 	}

@@ -6,10 +6,10 @@ import (
 )
 
 var (
-	// ErrDamaged is what every [DamagedError] is.
+	// ErrDamaged matches every [DamagedError].
 	ErrDamaged = errors.New("raftlog: damaged")
-	// ErrLost says that there is no log where there has to be one.
-	ErrLost = errors.New("raftlog: the log is lost")
+	// ErrLost means that a log which must exist is missing.
+	ErrLost = errors.New("raftlog: the log is missing")
 	// ErrClosed is returned by every call after Close.
 	ErrClosed = errors.New("raftlog: closed")
 	// ErrTooLarge refuses an Append or a checkpoint above limits.LogWrite.
@@ -17,20 +17,21 @@ var (
 	ErrTooLarge = errors.New("raftlog: write too large")
 )
 
-// DamagedError says where something that was durable does not check any more.
-// The log is left as it was found.
+// DamagedError locates durable data that is now corrupt or missing. The log's files are left
+// as they were found.
 type DamagedError struct {
 	File   string
 	Offset int64
 	Reason string
 }
 
+// recoveryAdvice ends the errors about lost or damaged data.
+const recoveryAdvice = "Acknowledged writes may be missing, so this node must not start with this data. Check the disk. " +
+	"In a cluster, remove the node (rookery ctl node remove) and let a new one join with an empty data directory. " +
+	"A single node must be restored from a backup, and loses what was written after it"
+
 func (e *DamagedError) Error() string {
-	return fmt.Sprintf("raftlog: %s is damaged at offset %d: %s. "+
-		"Acknowledged writes may be missing, so this replica must not start with what is left: "+
-		"check the disk; in a cluster, remove the node (rookery ctl node remove) and let a new one join with an empty folder; "+
-		"a node that was alone goes on from a backup, without what came after it",
-		e.File, e.Offset, e.Reason)
+	return fmt.Sprintf("raftlog: %s is damaged at offset %d: %s. %s", e.File, e.Offset, e.Reason, recoveryAdvice)
 }
 
 // Is makes errors.Is(err, ErrDamaged) hold.

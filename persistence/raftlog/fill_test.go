@@ -24,16 +24,16 @@ func (f *tally) Sync() error {
 }
 
 func TestFillKeepsPace(t *testing.T) {
-	const size, pieces = 8 << 20, 8 << 20 / zerosAtLeisure
+	const size, pieces = 8 << 20, 8 << 20 / zerosPerPause
 	for name, c := range map[string]struct {
 		set    func(*pace)
 		pauses time.Duration
 		most   int64
 	}{
-		"the log stands still":      {func(*pace) {}, pieces - 1, zerosAtLeisure},
+		"the log stands still":      {func(*pace) {}, pieces - 1, zerosPerPause},
 		"it has grown by an eighth": {func(p *pace) { p.follow(size / 8) }, pieces/2 - 1, zerosUnsynced},
 		"by a quarter":              {func(p *pace) { p.follow(size / 4) }, 0, zerosUnsynced},
-		"somebody waits":            {(*pace).hurry, 0, zerosUnsynced},
+		"somebody waits":            {(*pace).expedite, 0, zerosUnsynced},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f, p, began := &tally{}, &pace{}, time.Now()
@@ -48,8 +48,8 @@ func TestFillKeepsPace(t *testing.T) {
 	}
 }
 
-// Neither the append that needs the next segment nor Close waits for its leisure.
-func TestNobodyWaitsForThePace(t *testing.T) {
+// Neither the append that needs the next segment nor Close waits for the fill's pauses.
+func TestWaitingExpeditesTheFill(t *testing.T) {
 	const size = 1 << 20
 	grow := func(l *Log, bytes int) error {
 		l.buf = closeFrame(append(openFrame(nil), make([]byte, bytes)...), 0)

@@ -6,8 +6,7 @@ import (
 	"hash/crc32"
 )
 
-// position is a place in the log: a byte of a segment, stamps not counted; see
-// fileOffset.
+// position is a byte of a segment, not counting sector trailers; see fileOffset.
 type position struct{ seg, off uint32 }
 
 func (p position) before(q position) bool {
@@ -15,7 +14,7 @@ func (p position) before(q position) bool {
 }
 
 const (
-	// sector is the least that storage writes at once.
+	// sector is the smallest unit that storage writes atomically.
 	sector = 512
 	word   = 8
 
@@ -26,11 +25,11 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// frames stamps and checks the frames of one log.
+// frames computes and verifies the checksums of one log.
 type frames struct{ log uint64 } // the log's random id
 
-// seed makes checksums differ between logs, segments and places. The finalizer
-// is that of splitmix64.
+// seed makes checksums differ between logs, segments and offsets. The finalizer is that of
+// splitmix64.
 func (f frames) seed(at position) uint32 {
 	z := f.log ^ (uint64(at.seg)<<32 | uint64(at.off))
 	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
@@ -44,16 +43,16 @@ func frameBytes(n int) int { return headBytes + padded(n) + footBytes }
 // openFrame reserves a head at the end of buf.
 func openFrame(buf []byte) []byte { return append(buf, make([]byte, headBytes)...) }
 
-// closeFrame pads the body of the frame that begins at start and reserves its
-// tail; stamp fills head and tail once the place is known.
+// closeFrame pads the body of the frame that begins at start and reserves its tail. finish
+// fills in head and tail once the position is known.
 func closeFrame(buf []byte, start int) []byte {
 	body := len(buf) - start - headBytes
 	binary.LittleEndian.PutUint32(buf[start+4:], uint32(body))
 	return append(buf, make([]byte, padded(body)-body+footBytes)...)
 }
 
-// stamp completes the frames in buf, which will be written at that place.
-func (f frames) stamp(buf []byte, at, synced position) {
+// finish completes the frames in buf, which will be written at that position.
+func (f frames) finish(buf []byte, at, synced position) {
 	for len(buf) > 0 {
 		n := frameBytes(int(binary.LittleEndian.Uint32(buf[4:])))
 		frame := buf[:n]
@@ -75,7 +74,7 @@ type head struct {
 	synced position
 }
 
-// readHead returns false where the head does not check.
+// readHead returns false if the head fails its checksum.
 func (f frames) readHead(b []byte, at position) (head, bool) {
 	if len(b) < headBytes {
 		return head{}, false
@@ -93,8 +92,8 @@ func (f frames) readHead(b []byte, at position) (head, bool) {
 	return h, h.body > 0 && h.synced.seg > 0
 }
 
-// readFrame returns the body of the frame at the beginning of b, and the
-// frame's size. It returns false where the frame does not check.
+// readFrame returns the head and body of the frame at the start of b, or false if the frame
+// fails its checksum.
 func (f frames) readFrame(b []byte, at position) (head, []byte, bool) {
 	h, ok := f.readHead(b, at)
 	if !ok || h.body > len(b) || frameBytes(h.body) > len(b) {
@@ -109,12 +108,11 @@ func (f frames) readFrame(b []byte, at position) (head, []byte, bool) {
 	return h, b[headBytes : headBytes+h.body], true
 }
 
-// torn reports whether the bad frame at off of a segment may be one that did
-// not reach the disk in full. Then some sector's part of it is missing, and
-// missing means zero. Only the last word of the part is looked at, because a
-// sector may be on its way to the disk while the frame is still being copied
-// into it from the front. No word at the edge of a frame is zero when written;
-// a body may hold zeros, which costs certainty only for that frame.
+// torn reports whether the bad frame at off may have been only partly written. If so, its part
+// in some sector is missing and reads as zeros. Only the last word of each part is examined,
+// because a sector can be written out while the frame is still being copied into it from the
+// front. The first and last words of a frame are never zero. A body may hold zeros, which can
+// make damage to that one frame look like a torn write.
 func (f frames) torn(seg []byte, off int, seq uint32) bool {
 	if off+word <= len(seg) && isZero(seg[off:off+word]) {
 		return true
@@ -136,8 +134,8 @@ func (f frames) torn(seg []byte, off int, seq uint32) bool {
 	return false
 }
 
-// claims returns the furthest synced position that any frame in b claims,
-// whether or not its body checks. b begins at a frame boundary's alignment.
+// claims returns the furthest synced position that any frame head in b records, even if its
+// body is corrupt. b must be aligned like a frame.
 func (f frames) claims(b []byte, at position) position {
 	var furthest position
 	for len(b) >= headBytes {
@@ -168,7 +166,7 @@ const (
 	segmentHeader = payload // the first frame is never in the header's sector
 )
 
-// segmentInfo is what a segment's header says.
+// segmentInfo is a segment's header.
 type segmentInfo struct {
 	log  uint64
 	seq  uint32
@@ -187,15 +185,15 @@ func (s segmentInfo) encode() []byte {
 
 const segmentInfoBytes = 32
 
-// decodeSegmentInfo returns the reason why b is no header of the log's segment
-// seq, or "".
+// decodeSegmentInfo decodes the header of the log's segment seq. reason is not empty if the
+// header is invalid.
 func decodeSegmentInfo(b []byte, log uint64, seq uint32) (info segmentInfo, reason string) {
 	if len(b) < sector {
 		return info, "the file is shorter than a segment's header"
 	}
 	sum := crc32.Checksum(b[:segmentInfoBytes-4], castagnoli)
 	if string(b[:8]) != segmentMagic || binary.LittleEndian.Uint32(b[segmentInfoBytes-4:]) != sum {
-		return info, "the segment's header does not check"
+		return info, "checksum mismatch in the segment header"
 	}
 	if !isZero(b[segmentInfoBytes:sector]) {
 		return info, "the segment's header does not end in zeros"
@@ -207,11 +205,11 @@ func decodeSegmentInfo(b []byte, log uint64, seq uint32) (info segmentInfo, reas
 	}
 	switch version := binary.LittleEndian.Uint32(b[8:]); {
 	case version != formatVersion:
-		return info, fmt.Sprintf("format %d, this program reads %d", version, formatVersion)
+		return info, fmt.Sprintf("the file has format %d, but this version of Rookery reads format %d", version, formatVersion)
 	case info.log != log:
 		return info, "the segment belongs to another log"
 	case info.seq != seq:
-		return info, fmt.Sprintf("the header says segment %d", info.seq)
+		return info, fmt.Sprintf("the header belongs to segment %d", info.seq)
 	case int(info.size) != len(b):
 		return info, fmt.Sprintf("the file has %d bytes, its header says %d", len(b), info.size)
 	}

@@ -13,7 +13,7 @@ func TestFramePlace(t *testing.T) {
 	f := frames{log: 7}
 	at := position{3, 512}
 	buf := closeFrame(append(openFrame(nil), kindSeal, 4), 0)
-	f.stamp(buf, at, position{2, 800})
+	f.finish(buf, at, position{2, 800})
 	h, body, ok := f.readFrame(buf, at)
 	if !ok || !bytes.Equal(body, []byte{kindSeal, 4}) || h.synced != (position{2, 800}) {
 		t.Fatalf("%v %v %v", h, body, ok)
@@ -105,7 +105,7 @@ func TestTornInEverySector(t *testing.T) {
 			frame = append(frame, 0xff)
 		}
 		frame = closeFrame(frame, 0)
-		f.stamp(frame, position{seg: 1, off: uint32(at)}, position{seg: 1, off: segmentHeader})
+		f.finish(frame, position{seg: 1, off: uint32(at)}, position{seg: 1, off: segmentHeader})
 		clear(seg)
 		copy(seg[at:], frame)
 		if f.torn(seg, at, 1) {

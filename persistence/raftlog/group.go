@@ -9,11 +9,10 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Group is one Raft group's part of the log. It is the group's raft.Storage.
+// RaftGroup is one Raft group's part of the log. It implements raft.Storage.
 //
-// The storage answers even after the log broke: what it holds is still what
-// was written, and raft panics where its storage fails. It is for Append and
-// Sync to stop the node.
+// It keeps working after the log has failed, because its content is still what was written and
+// Raft panics on storage errors. Append and Sync report the failure.
 type Group struct {
 	// Immutable.
 	id  uint32
@@ -23,24 +22,23 @@ type Group struct {
 	hardState  hardState
 	checkpoint Checkpoint // ConfState is nil until there is one
 	last       uint64
-	places     []place     // where entries are, ascending: those after the checkpoint, and before it what is retained
+	spans      []span      // ascending: entries after the checkpoint, and retained ones before it
 	terms      []termStart // their terms, ascending
 	tail       []*raftpb.Entry
 	tailBytes  int
-	staged     uint64 // last, with what is being appended in this round
+	staged     uint64 // last, including this round's staged entries
 	round      uint64
 }
 
 var _ raft.Storage = (*Group)(nil)
 
-// place says in which frame the entries from index on are, up to those of the
-// next place.
-type place struct {
+// span locates the frame that holds the entries from index up to the next span.
+type span struct {
 	index uint64
 	at    position
 }
 
-// termStart says that the entries from index on have term, up to the next.
+// termStart gives the term of the entries from index up to the next termStart.
 type termStart struct{ index, term uint64 }
 
 // InitialState returns the hard state and the checkpoint's ConfState.
@@ -120,30 +118,30 @@ func (g *Group) LastIndex() (uint64, error) {
 	return g.last, nil
 }
 
-// FirstIndex returns the first index that there is an entry of, or would be: the
-// first after the checkpoint, or one before it that is retained.
+// FirstIndex returns the index after the checkpoint, or an earlier one if entries are
+// retained.
 func (g *Group) FirstIndex() (uint64, error) {
 	g.log.mu.Lock()
 	defer g.log.mu.Unlock()
 	return g.first(), nil
 }
 
-// first index of the entries. Raft asks for the term of the one before, which is
-// the checkpoint's, or has to be retained as well.
+// first returns the first readable index. Raft also asks for the term of the entry before it,
+// which must be the checkpoint or a retained entry.
 func (g *Group) first() uint64 {
-	if len(g.places) == 0 || g.places[0].index > g.checkpoint.Index || !g.shared() {
+	if len(g.spans) == 0 || g.spans[0].index > g.checkpoint.Index || !g.shared() {
 		return g.checkpoint.Index + 1
 	}
-	return g.places[0].index + 1
+	return g.spans[0].index + 1
 }
 
-// shared says whether the group has replicas elsewhere, which may be behind.
+// shared reports whether the group has replicas elsewhere, which may be behind.
 func (g *Group) shared() bool {
 	c := g.checkpoint.ConfState
 	return len(c.GetVoters())+len(c.GetLearners())+len(c.GetVotersOutgoing()) > 1
 }
 
-// Snapshot returns the checkpoint's place without data.
+// Snapshot returns the checkpoint's metadata, without data.
 func (g *Group) Snapshot() (*raftpb.Snapshot, error) {
 	g.log.mu.Lock()
 	defer g.log.mu.Unlock()
@@ -161,34 +159,34 @@ func (g *Group) Snapshot() (*raftpb.Snapshot, error) {
 // tailFirst is the index of the first entry in memory, last+1 if none is.
 func (g *Group) tailFirst() uint64 { return g.last + 1 - uint64(len(g.tail)) }
 
-// findPlace returns the place that holds entry i.
-func (g *Group) findPlace(i uint64) int {
-	return sort.Search(len(g.places), func(n int) bool { return g.places[n].index > i }) - 1
+// findSpan returns the span that holds entry i.
+func (g *Group) findSpan(i uint64) int {
+	return sort.Search(len(g.spans), func(n int) bool { return g.spans[n].index > i }) - 1
 }
 
-// placeEnd is the first index after the entries of a place.
-func (g *Group) placeEnd(i int) uint64 {
-	if i+1 < len(g.places) {
-		return g.places[i+1].index
+// spanEnd returns the first index after span i.
+func (g *Group) spanEnd(i int) uint64 {
+	if i+1 < len(g.spans) {
+		return g.spans[i+1].index
 	}
 	return g.last + 1
 }
 
-// beginEntries notes that entries from first on are at that place; what the
-// log held from there on is void. Terms and last follow by addTerm.
+// beginEntries records that entries from first on are at that position, replacing any that the
+// log held. The caller then calls addTerm for each entry.
 func (g *Group) beginEntries(first uint64, at position) {
 	if first <= g.last {
 		g.dropTail(first)
-		n := sort.Search(len(g.places), func(n int) bool { return g.places[n].index >= first })
-		g.places = g.places[:n]
+		n := sort.Search(len(g.spans), func(n int) bool { return g.spans[n].index >= first })
+		g.spans = g.spans[:n]
 		n = sort.Search(len(g.terms), func(n int) bool { return g.terms[n].index >= first })
 		g.terms = g.terms[:n]
 		g.last = first - 1
 	}
-	g.places = append(g.places, place{first, at})
+	g.spans = append(g.spans, span{first, at})
 }
 
-// addTerm says that there is one more entry.
+// addTerm records one more entry.
 func (g *Group) addTerm(term uint64) {
 	g.last++
 	if n := len(g.terms); n == 0 || g.terms[n-1].term != term {
@@ -196,8 +194,8 @@ func (g *Group) addTerm(term uint64) {
 	}
 }
 
-// dropTail forgets what memory holds from first on. Slices of the tail are in
-// raft's hands: elements are never overwritten, the next append copies.
+// dropTail drops the cached entries from first on. Raft holds slices of the tail, so elements
+// are never overwritten: the next append copies.
 func (g *Group) dropTail(first uint64) {
 	keep := uint64(0)
 	if from := g.tailFirst(); first > from {
@@ -207,7 +205,7 @@ func (g *Group) dropTail(first uint64) {
 	g.tail = g.tail[:keep:keep]
 }
 
-// addTail keeps entries in memory that follow what is there.
+// addTail caches entries that follow the tail.
 func (g *Group) addTail(ents []*raftpb.Entry) {
 	g.tail = append(g.tail, ents...)
 	g.account(ents, 1)
@@ -240,7 +238,7 @@ func (g *Group) install(s savedCheckpoint) {
 	g.checkpoint = c
 	if s.replaces {
 		g.dropTail(0)
-		g.places, g.terms, g.last = nil, nil, c.Index
+		g.spans, g.terms, g.last = nil, nil, c.Index
 		return
 	}
 	if over := c.Index + 1; over > g.tailFirst() {
@@ -249,44 +247,44 @@ func (g *Group) install(s savedCheckpoint) {
 		g.tail = slices.Clone(g.tail[n:])
 	}
 	if g.shared() {
-		return // what stands before is for followers, until its segment goes
+		return // earlier entries are retained for followers until their segment is dropped
 	}
 	if c.Index >= g.last {
-		g.places, g.terms = nil, nil
+		g.spans, g.terms = nil, nil
 		return
 	}
-	g.forget(g.findPlace(c.Index + 1))
+	g.forget(g.findSpan(c.Index + 1))
 }
 
 // trim forgets what is in segments before that one.
 func (g *Group) trim(oldest uint32) {
-	if len(g.places) > 0 && g.places[0].at.seg < oldest {
-		g.forget(sort.Search(len(g.places), func(n int) bool { return g.places[n].at.seg >= oldest }))
+	if len(g.spans) > 0 && g.spans[0].at.seg < oldest {
+		g.forget(sort.Search(len(g.spans), func(n int) bool { return g.spans[n].at.seg >= oldest }))
 	}
 }
 
-// forget the first places, and terms that are no longer asked for.
+// forget drops the first n spans and their terms.
 func (g *Group) forget(n int) {
 	if n <= 0 {
 		return
 	}
-	if g.places = slices.Clone(g.places[n:]); len(g.places) == 0 {
-		g.places, g.terms = nil, nil
+	if g.spans = slices.Clone(g.spans[n:]); len(g.spans) == 0 {
+		g.spans, g.terms = nil, nil
 		return
 	}
-	first := g.places[0].index
+	first := g.spans[0].index
 	if n := sort.Search(len(g.terms), func(n int) bool { return g.terms[n].index > first }); n > 1 {
 		g.terms = slices.Clone(g.terms[n-1:])
 	}
 }
 
-// replaces reports whether the log is no continuation of the checkpoint: it
-// ends before it, or differs from it there.
+// replaces reports whether the checkpoint replaces the log, because the log ends before it or
+// has another term there.
 func (g *Group) replaces(c Checkpoint) bool {
 	return c.Index > g.last || c.Index > g.checkpoint.Index && g.term(c.Index) != c.Term
 }
 
-// state is what the state frames say of the group.
+// state returns the group's record for a state frame.
 func (g *Group) state() groupState {
 	return groupState{
 		group:      g.id,
@@ -303,8 +301,8 @@ const entryOverhead = 136
 
 func memorySize(e *raftpb.Entry) int { return entryOverhead + len(e.GetData()) }
 
-// limitSize returns the longest beginning of at most maxSize encoded bytes,
-// and at least one entry.
+// limitSize returns the longest prefix of at most maxSize encoded bytes, and at least one
+// entry.
 func limitSize(ents []*raftpb.Entry, maxSize uint64) []*raftpb.Entry {
 	var size uint64
 	for i, e := range ents {

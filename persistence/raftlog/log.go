@@ -32,21 +32,21 @@ type Log struct {
 	syncing sync.Mutex
 	marks   *marks // guarded by syncing
 
-	mu        sync.Mutex
-	failed    error // guarded by mu, as is all that follows
-	groups    map[uint32]*Group
-	order     []*Group
-	segments  []*segment // ascending; the last one is written to
-	synced    position
-	spare     *spare   // the next segment, from half of the current one on
-	free      []string // files of the usual size to make segments of
-	unread    uint32   // a segment that could not be read, though only followers need it, or 0
-	buf       []byte
-	image     []byte // of buf, as the file gets it
-	staged    []stagedUpdate
-	round     uint64
-	tailBytes int
-	hand      int // next group in order to give up memory
+	mu         sync.Mutex
+	failed     error // guarded by mu, as is all that follows
+	groups     map[uint32]*Group
+	order      []*Group
+	segments   []*segment // ascending; the last one is written to
+	synced     position
+	spare      *spare   // the next segment, from half of the current one on
+	free       []string // files of the usual size, kept for reuse
+	unreadable uint32   // the newest retained segment that could not be read, or 0
+	buf        []byte
+	image      []byte // buf with sector trailers
+	staged     []stagedUpdate
+	round      uint64
+	tailBytes  int
+	nextEvict  int // the next group in order to evict from
 }
 
 // stagedUpdate is an update that is encoded and not yet written.
@@ -56,7 +56,7 @@ type stagedUpdate struct {
 	off    int // of its frame in buf
 }
 
-// Group returns the storage of a group. The group begins empty.
+// RaftGroup returns the storage of a group. A new group is empty.
 func (l *Log) Group(id uint32) *Group {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -73,10 +73,9 @@ func (l *Log) group(id uint32) *Group {
 	return g
 }
 
-// Append writes the updates, in one write, and makes them visible to the
-// groups' storage. They are durable after the next Sync. An error that wraps
-// ErrTooLarge, or says that entries do not follow the group's log, changed
-// nothing; after any other the log is broken.
+// Append writes the updates in one write and makes them visible to the groups' storage. They
+// are durable after the next Sync. ErrTooLarge, and errors about entries that do not follow
+// the group's log, change nothing. Any other error breaks the log.
 func (l *Log) Append(updates []Update) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -131,9 +130,9 @@ func (l *Log) stage(updates []Update) error {
 	return nil
 }
 
-// check refuses entries that leave a gap, begin at or before the checkpoint,
-// or are not consecutive, and a hard state that commits what is not there:
-// they would be taken for damage when the log is opened.
+// check refuses entries that leave a gap, start at or before the checkpoint or are not
+// consecutive, and a commit index beyond the last entry. Open would report any of these as
+// damage.
 func (g *Group) check(u *Update) error {
 	if err := g.checkEntries(u.Entries); err != nil {
 		return err
@@ -155,7 +154,7 @@ func (g *Group) checkEntries(ents []*raftpb.Entry) error {
 	}
 	for i, e := range ents {
 		if e.GetIndex() != first+uint64(i) {
-			return fmt.Errorf("raftlog: group %d: entry %d in the place of %d", g.id, e.GetIndex(), first+uint64(i))
+			return fmt.Errorf("raftlog: group %d: got entry %d, want %d", g.id, e.GetIndex(), first+uint64(i))
 		}
 	}
 	g.staged = first + uint64(len(ents)) - 1
@@ -174,7 +173,7 @@ func (l *Log) apply(g *Group, u *Update, at position) {
 		g.addTerm(e.GetTerm())
 	}
 	if len(g.tail) > limits.LogLoneTail && !g.shared() {
-		g.evict(0) // nobody asks for them again, and the collector would mark each
+		g.evict(0) // no follower will read them, and the collector would have to mark each
 		g.tail = make([]*raftpb.Entry, 0, limits.LogLoneTail+1)
 	}
 	g.addTail(u.Entries)
@@ -183,25 +182,24 @@ func (l *Log) apply(g *Group, u *Update, at position) {
 	}
 }
 
-// bound takes memory from the groups in turns, half of what each holds, so
-// that no group that is busy now starves the others.
+// bound enforces TailBytes. It halves the groups' tails in rotation, so that a busy group does
+// not starve the others.
 func (l *Log) bound() {
 	for l.tailBytes > l.cfg.TailBytes {
-		l.hand = (l.hand + 1) % len(l.order)
-		g := l.order[l.hand]
+		l.nextEvict = (l.nextEvict + 1) % len(l.order)
+		g := l.order[l.nextEvict]
 		g.evict(g.tailBytes / 2)
 	}
 	l.cfg.Metrics.tailBytes.Set(float64(l.tailBytes))
 }
 
-// fail breaks the log until Repair. After a failed write or sync the kernel may
-// have dropped the pages, so that trying again would report as durable what is
-// lost.
+// fail marks the log as broken until Repair. After a failed write or sync the kernel may have
+// dropped the pages, so a retry could report lost data as durable.
 func (l *Log) fail(err error) error {
 	if l.failed == nil {
 		l.failed = err
 		l.cfg.Metrics.broken.Set(1)
-		l.cfg.Logger.Error("raft log broke", "error", err)
+		l.cfg.Logger.Error("Raft log failed; check the disk and its free space", "error", err)
 	}
 	return l.failed
 }
@@ -275,10 +273,10 @@ func (l *Log) Stats() Stats {
 	return st
 }
 
-// Close syncs the log, and the mark that says so, and closes its files. It
-// returns the error that broke the log, if one did.
+// Close syncs the log and its sync mark, and closes the files. It returns the error that broke
+// the log, if any.
 func (l *Log) Close() error {
-	err := l.SaveCheckpoints(nil) // which drops what cannot be read and is not needed: the next start reads all
+	err := l.SaveCheckpoints(nil) // drops unreadable retained segments, which would fail the next Open
 	if errors.Is(err, ErrClosed) {
 		return nil
 	}
@@ -298,8 +296,7 @@ func (l *Log) Close() error {
 	return errors.Join(err, l.closeFiles(), l.unlock())
 }
 
-// closeFiles closes all but the directory. What prepares a segment has ended
-// when it returns.
+// closeFiles waits for the segment being prepared and closes every file but the directory.
 func (l *Log) closeFiles() error {
 	var errs []error
 	if l.spare != nil {

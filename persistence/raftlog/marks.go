@@ -6,8 +6,8 @@ import (
 	"hash/crc32"
 )
 
-// The file LOG: a page with the log's identity, which is written once, and two
-// with sync marks, which are written in turns, so that one always stands.
+// The file LOG has three pages. The first holds the log's identity and is written once. The
+// others hold sync marks and are written alternately, so that one is always intact.
 const (
 	logFile  = "LOG"
 	logMagic = "RookLog\n"
@@ -30,15 +30,15 @@ func encodeIdentity(log uint64) []byte {
 func decodeIdentity(b []byte) (log uint64, reason string) {
 	sum := crc32.Checksum(b[:identityBytes-4], castagnoli)
 	if string(b[:8]) != logMagic || binary.LittleEndian.Uint32(b[identityBytes-4:]) != sum {
-		return 0, "the log's identity does not check"
+		return 0, "checksum mismatch in the log's identity"
 	}
 	if v := binary.LittleEndian.Uint32(b[8:]); v != formatVersion {
-		return 0, fmt.Sprintf("format %d, this program reads %d", v, formatVersion)
+		return 0, fmt.Sprintf("the file has format %d, but this version of Rookery reads format %d", v, formatVersion)
 	}
 	return binary.LittleEndian.Uint64(b[12:]), ""
 }
 
-// mark says up to where the log was synced. The highest count is the newest.
+// mark records how far the log was synced. The mark with the highest count is the newest.
 type mark struct {
 	count  uint64
 	synced position
@@ -67,8 +67,8 @@ func decodeMark(b []byte, log uint64) (mark, bool) {
 	return m, m.count > 0
 }
 
-// neverWritten tells a slot whose first mark did not arrive in full, or an
-// identity, from one that was damaged.
+// neverWritten distinguishes a mark or identity whose first write never completed from a
+// damaged one.
 func neverWritten(slot []byte) bool { return isZero(slot[len(slot)-word:]) }
 
 // marks writes the sync marks of an open log.
@@ -79,8 +79,8 @@ type marks struct {
 	buf  [markBytes]byte
 }
 
-// write records the position without syncing it: a mark that is lost makes the
-// log less certain of its end, never wrong.
+// write records the position without syncing it. A lost mark makes damage detection weaker,
+// but never wrong.
 func (m *marks) write(synced position) error {
 	if m.last.synced == synced {
 		return nil
@@ -88,10 +88,9 @@ func (m *marks) write(synced position) error {
 	return m.put(synced)
 }
 
-// stand writes both marks, durably, one after the other. From then on a crash
-// can tear one at most: the other one was written in full before, even if the
-// disk still has its older version.
-func (m *marks) stand(synced position) error {
+// writeBoth writes and syncs both marks, one after the other. After that a crash can tear at
+// most one; the other is complete, though perhaps older.
+func (m *marks) writeBoth(synced position) error {
 	for range 2 {
 		if err := m.put(synced); err != nil {
 			return err
@@ -121,8 +120,7 @@ func (m *marks) put(synced position) error {
 	return nil
 }
 
-// readMarks reads the file. begun is false where the creation of the log was
-// interrupted before anything could be written to it.
+// readMarks decodes the file LOG. begun is false if the log's creation was interrupted.
 func readMarks(f File, content []byte) (m *marks, begun bool, err error) {
 	damaged := func(off int64, reason string) error {
 		return &DamagedError{File: logFile, Offset: off, Reason: reason}
@@ -154,5 +152,5 @@ func readMarks(f File, content []byte) (m *marks, begun bool, err error) {
 	if unmarked {
 		return nil, false, nil
 	}
-	return nil, false, damaged(page, "no sync mark checks")
+	return nil, false, damaged(page, "both sync marks are corrupt")
 }

@@ -33,9 +33,9 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		appendedBytes: counter("appended_bytes_total", "Bytes written to the log."),
 		segments:      gauge("segments", "Segment files of the log."),
 		tailBytes:     gauge("tail_bytes", "Memory held by the newest entries."),
-		diskReads:     counter("disk_reads_total", "Records read back because memory did not hold them."),
-		broken:        gauge("broken", "1 from a write or sync that failed to the repair of the log; meanwhile it takes no writes."),
-		repairs:       counter("repairs_total", "Times that the log was opened again after it broke."),
+		diskReads:     counter("disk_reads_total", "Records read from disk because they were not cached."),
+		broken:        gauge("broken", "1 after a failed write or sync, until the log is repaired. A broken log accepts no writes."),
+		repairs:       counter("repairs_total", "Successful repairs of a broken log."),
 	}
 	if r != nil {
 		r.MustRegister(m.syncSeconds, m.appends, m.appendedBytes, m.segments, m.tailBytes, m.diskReads, m.broken, m.repairs)

@@ -11,9 +11,8 @@ import (
 
 const maxSegmentFile = 1<<32 - 1
 
-// Open opens the log, or begins one. It fails with a [DamagedError] where
-// something that was durable does not check, and with [ErrLost] where a log is
-// missing that must have been there.
+// Open opens the log or creates one. It returns a [DamagedError] if durable data is corrupt,
+// and [ErrLost] if a log that must exist is missing.
 func Open(cfg Config) (*Log, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -29,6 +28,9 @@ func Open(cfg Config) (*Log, error) {
 		l.disk, l.unlock = dir, dir.Close
 	}
 	if err := l.open(cfg.Missing); err != nil {
+		if errors.Is(err, ErrDamaged) {
+			err = fmt.Errorf("open %s: %w", cfg.Dir, err) // a DamagedError names only the file
+		}
 		return nil, errors.Join(err, l.closeFiles(), l.unlock())
 	}
 	return l, nil
@@ -56,9 +58,9 @@ func (l *Log) open(missing Missing) error {
 	case err != nil:
 		return errors.Join(err, f.Close())
 	case !begun && missing == Refuse:
-		return errors.Join(fmt.Errorf("%w: %s holds one that was never begun, though there is other data", ErrLost, l.cfg.Dir), f.Close())
+		return errors.Join(fmt.Errorf("%w: the file %s in %s is blank, but the node has other data. %s", ErrLost, logFile, l.cfg.Dir, recoveryAdvice), f.Close())
 	case !begun:
-		return errors.Join(f.Close(), l.beginAgain(found))
+		return errors.Join(f.Close(), l.recreate(found))
 	}
 	l.marks, l.frames = m, frames{m.log}
 	l.free = nil
@@ -68,8 +70,8 @@ func (l *Log) open(missing Missing) error {
 	return l.recover(found.segments)
 }
 
-// removeFree removes files that were to be used again. A crash may
-// have left such a file under the name of a segment as well: only the name goes.
+// removeFree removes files that were kept for reuse. After a crash such a file may also have a
+// segment's name, so it is only unlinked, never truncated.
 func (l *Log) removeFree(names []string) error {
 	for _, name := range names {
 		if err := l.disk.Remove(name); err != nil {
@@ -111,16 +113,16 @@ func (l *Log) openNew(found contents, missing Missing) error {
 	case len(found.segments)+len(found.free) > 0:
 		return &DamagedError{File: logFile, Reason: "the file is missing, but there are segments"}
 	case len(found.others) > 0:
-		return fmt.Errorf("%w: %s holds %q, but no log", ErrLost, l.cfg.Dir, found.others[0])
+		return fmt.Errorf("%w: %s holds %q but no log. Check that this is the right data directory", ErrLost, l.cfg.Dir, found.others[0])
 	case missing == Refuse:
-		return fmt.Errorf("%w: %s holds none, though there is other data", ErrLost, l.cfg.Dir)
+		return fmt.Errorf("%w: %s is empty, but the node has other data. If the files were moved, move them back. %s", ErrLost, l.cfg.Dir, recoveryAdvice)
 	}
 	return l.create()
 }
 
-// beginAgain goes on where create was interrupted. Nothing can have been
-// written then but an empty first segment.
-func (l *Log) beginAgain(found contents) error {
+// recreate starts over after an interrupted create, which can only have written an empty first
+// segment.
+func (l *Log) recreate(found contents) error {
 	damaged := &DamagedError{File: logFile, Reason: "there is no sync mark, but there are segments in use"}
 	if len(found.segments) > 1 {
 		return damaged
@@ -147,8 +149,8 @@ func (l *Log) beginAgain(found contents) error {
 	return l.create()
 }
 
-// create begins a log. The first sync mark is the last thing it writes, and
-// says that from now on there is something to lose.
+// create creates a log. It writes the first sync mark last; from then on the log counts as
+// existing.
 func (l *Log) create() error {
 	var id [8]byte
 	if _, err := rand.Read(id[:]); err != nil {
@@ -172,10 +174,10 @@ func (l *Log) create() error {
 	}
 	l.segments = []*segment{s}
 	l.synced = position{s.seq, s.end}
-	if err := l.marks.stand(l.synced); err != nil {
+	if err := l.marks.writeBoth(l.synced); err != nil {
 		return err
 	}
 	l.cfg.Metrics.segments.Set(1)
-	l.cfg.Logger.Info("raft log begun", "dir", l.cfg.Dir)
+	l.cfg.Logger.Info("Raft log created", "dir", l.cfg.Dir)
 	return nil
 }

@@ -7,19 +7,19 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// readEntries reads from the segments up to where memory begins.
+// readEntries reads entries from the segments, and then from the cached tail.
 func (g *Group) readEntries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	var ents []*raftpb.Entry
 	var size uint64
 	first := g.tailFirst()
-	for i := g.findPlace(lo); lo < min(hi, first); i++ {
-		end := g.placeEnd(i)
-		read, err := g.log.readPlace(g.places[i], lo, min(hi, first, end))
+	for i := g.findSpan(lo); lo < min(hi, first); i++ {
+		end := g.spanEnd(i)
+		read, err := g.log.readSpan(g.spans[i], lo, min(hi, first, end))
 		if err != nil && end <= g.checkpoint.Index+1 {
-			g.log.cfg.Logger.Error("raft log: what was kept for followers cannot be read; they get a snapshot", "group", g.id, "error", err)
-			bad := g.places[i].at.seg
-			g.log.unread = max(g.log.unread, bad)
-			for i < len(g.places) && g.places[i].at.seg == bad && g.placeEnd(i) <= g.checkpoint.Index+1 {
+			g.log.cfg.Logger.Error("cannot read retained Raft log entries; followers will get a snapshot instead. Check the disk", "group", g.id, "error", err)
+			bad := g.spans[i].at.seg
+			g.log.unreadable = max(g.log.unreadable, bad)
+			for i < len(g.spans) && g.spans[i].at.seg == bad && g.spanEnd(i) <= g.checkpoint.Index+1 {
 				i++
 			}
 			g.forget(i)
@@ -47,8 +47,8 @@ func (g *Group) readEntries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	return ents, nil
 }
 
-// readPlace reads the entries lo to hi-1 that the frame at p holds.
-func (l *Log) readPlace(p place, lo, hi uint64) ([]*raftpb.Entry, error) {
+// readSpan reads the entries lo to hi-1 that the frame at p holds.
+func (l *Log) readSpan(p span, lo, hi uint64) ([]*raftpb.Entry, error) {
 	l.cfg.Metrics.diskReads.Inc()
 	i, ok := slices.BinarySearchFunc(l.segments, p.at.seg, func(s *segment, seq uint32) int {
 		return int(int64(s.seq) - int64(seq))
@@ -63,22 +63,22 @@ func (l *Log) readPlace(p place, lo, hi uint64) ([]*raftpb.Entry, error) {
 	}
 	h, ok := l.frames.readHead(frame, p.at)
 	if !ok || uint64(p.at.off)+uint64(frameBytes(h.body)) > uint64(s.size) {
-		return nil, s.damaged(p.at.off, "a record's head does not check on reading it back")
+		return nil, s.damaged(p.at.off, "checksum mismatch in a record header")
 	}
 	if frame, err = s.read(l.frames, frameBytes(h.body), p.at.off); err != nil {
 		return nil, err
 	}
 	_, body, ok := l.frames.readFrame(frame, p.at)
 	if !ok {
-		return nil, s.damaged(p.at.off, "a record does not check on reading it back")
+		return nil, s.damaged(p.at.off, "checksum mismatch in a record")
 	}
 	u, ok := readUpdate(body)
 	if !ok {
-		return nil, s.damaged(p.at.off, "a record that checks is malformed")
+		return nil, s.damaged(p.at.off, "a record has a valid checksum but is malformed")
 	}
 	ents, ok := u.decode(nil, lo, hi)
 	if !ok || uint64(len(ents)) != hi-lo {
-		return nil, s.damaged(p.at.off, "a record that checks lacks entries")
+		return nil, s.damaged(p.at.off, "a record has a valid checksum but lacks entries")
 	}
 	return ents, nil
 }

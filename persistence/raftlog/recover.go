@@ -9,12 +9,12 @@ import (
 type recovery struct {
 	log   *Log
 	known position // up to here the log is known to have been synced
-	buf   []byte   // the segment that is read, without stamps
-	bad   uint32   // offset of its first sector with a bad stamp
+	buf   []byte   // the current segment, without trailers
+	bad   uint32   // offset of its first sector with a bad trailer
 
 	started bool // a state frame was read
 
-	end  position // first frame that does not check
+	end  position // the first frame that fails its checksum
 	torn int      // bytes cut off there
 }
 
@@ -38,7 +38,7 @@ func (l *Log) recover(seqs []uint32) error {
 			return &DamagedError{File: segmentName(seq + 1), Reason: "the segment is missing"}
 		}
 		if !sealed {
-			if err := r.cut(seqs[i+1:]); err != nil {
+			if err := r.truncate(seqs[i+1:]); err != nil {
 				return err
 			}
 			break
@@ -47,17 +47,17 @@ func (l *Log) recover(seqs []uint32) error {
 	if err := r.checkGroups(); err != nil {
 		return err
 	}
-	// What was found may never have been synced, but raft takes it as durable.
+	// What was read may never have been synced, but Raft treats it as durable.
 	if err := syncSegments(l.segments); err != nil {
 		return err
 	}
 	last := l.segments[len(l.segments)-1]
 	l.synced = position{last.seq, last.end}
-	if err := l.marks.stand(l.synced); err != nil {
+	if err := l.marks.writeBoth(l.synced); err != nil {
 		return err
 	}
 	l.cfg.Metrics.segments.Set(float64(len(l.segments)))
-	l.cfg.Logger.Info("raft log opened", "dir", l.cfg.Dir, "segments", len(l.segments),
+	l.cfg.Logger.Info("Raft log opened", "dir", l.cfg.Dir, "segments", len(l.segments),
 		"groups", len(l.order), "end", r.end, "torn", r.torn)
 	return nil
 }
@@ -79,8 +79,8 @@ func (r *recovery) segment(seq uint32) (sealed bool, err error) {
 	if reason != "" {
 		return false, s.damaged(0, reason)
 	}
-	s.size = room(info.size)
-	r.buf, r.bad = l.frames.view(r.buf, seq)
+	s.size = capacity(info.size)
+	r.buf, r.bad = l.frames.stripTrailers(r.buf, seq)
 	for !sealed {
 		at := position{seq, s.end}
 		h, body, ok := l.frames.readFrame(r.buf[s.end:], at)
@@ -91,7 +91,7 @@ func (r *recovery) segment(seq uint32) (sealed bool, err error) {
 			return false, r.rewrite(s)
 		}
 		if at.before(h.synced) {
-			return false, s.damaged(s.end, "a record claims that what follows it was synced")
+			return false, s.damaged(s.end, "a record holds an impossible sync position")
 		}
 		if r.known.before(h.synced) {
 			r.known = h.synced
@@ -100,7 +100,7 @@ func (r *recovery) segment(seq uint32) (sealed bool, err error) {
 			return false, s.damaged(at.off, reason)
 		}
 		if s.end += uint32(frameBytes(h.body)); s.end > r.bad {
-			return false, s.damaged(r.bad, "a sector's stamp does not check")
+			return false, s.damaged(r.bad, "checksum mismatch in a sector trailer")
 		}
 		sealed = body[0] == kindSeal
 	}
@@ -112,7 +112,7 @@ func (r *recovery) replay(body []byte, at position) (reason string) {
 	first, kind := at.off == segmentHeader, body[0]
 	// A segment that was too small for the first write holds a seal only.
 	if first != (kind == kindState) && !(first && kind == kindSeal) {
-		return "a state record in the wrong place, or none"
+		return "a state record is misplaced or missing"
 	}
 	switch kind {
 	case kindState:
@@ -131,9 +131,9 @@ func (r *recovery) replay(body []byte, at position) (reason string) {
 	}
 }
 
-// rewrite writes again what may never have been synced. After a sync that
-// failed the page cache can hold as clean what the disk does not have; syncing
-// that would do nothing, and say that it is durable.
+// rewrite writes again what may never have been synced. After a failed sync, the page cache
+// can hold pages marked clean that the disk lacks. Syncing those would do nothing and report
+// success.
 func (r *recovery) rewrite(s *segment) error {
 	from := uint32(segmentHeader)
 	if r.known.seg == s.seq {
@@ -142,7 +142,7 @@ func (r *recovery) rewrite(s *segment) error {
 	if r.known.seg > s.seq || from >= s.end {
 		return nil
 	}
-	// Whole sectors, with what follows the end: that is for cut to clear.
+	// Write whole sectors. truncate clears what follows the end.
 	to := (s.end + payload - 1) / payload * payload
 	b := r.log.frames.image(nil, r.buf[from:to], position{s.seq, from}, fileOffset(to))
 	if _, err := s.file.WriteAt(b, fileOffset(from)); err != nil {
@@ -151,16 +151,15 @@ func (r *recovery) rewrite(s *segment) error {
 	return nil
 }
 
-// endAt decides whether the frame at the end of s, which does not check, may
-// be what a crash left.
+// endAt returns an error unless a crash explains the bad frame at the end of s.
 func (r *recovery) endAt(s *segment) error {
 	r.end = position{s.seq, s.end}
 	if r.end.before(r.known) {
-		return s.damaged(s.end, fmt.Sprintf("a record does not check, and the log was synced up to offset %d of %s",
+		return s.damaged(s.end, fmt.Sprintf("a record is corrupt, although the log was synced up to offset %d of %s",
 			fileOffset(r.known.off), segmentName(r.known.seg)))
 	}
 	if !r.log.frames.torn(r.buf, int(s.end), s.seq) {
-		return s.damaged(s.end, "a record was written in full and does not check")
+		return s.damaged(s.end, "checksum mismatch in a fully written record")
 	}
 	claimed := r.log.frames.claims(r.buf[s.end:], r.end)
 	return r.disprove(s, claimed)
@@ -168,15 +167,15 @@ func (r *recovery) endAt(s *segment) error {
 
 func (r *recovery) disprove(s *segment, claimed position) error {
 	if r.end.before(claimed) {
-		return s.damaged(r.end.off, fmt.Sprintf("a record does not check, and a later one "+
-			"says that the log was synced up to offset %d of %s", fileOffset(claimed.off), segmentName(claimed.seg)))
+		return s.damaged(r.end.off, fmt.Sprintf("a record is corrupt, and a later record "+
+			"shows that the log was synced up to offset %d of %s", fileOffset(claimed.off), segmentName(claimed.seg)))
 	}
 	return nil
 }
 
-// cut clears the last segment after the log's end and removes the segments
-// after it. A crash meanwhile leaves a log that ends in the same place.
-func (r *recovery) cut(later []uint32) error {
+// truncate clears the last segment after the log's end and removes later segments. If it is
+// interrupted, the log still ends at the same position.
+func (r *recovery) truncate(later []uint32) error {
 	l := r.log
 	last := l.segments[len(l.segments)-1]
 	from := int(last.end)
@@ -198,16 +197,16 @@ func (r *recovery) cut(later []uint32) error {
 	if r.torn == 0 {
 		return nil
 	}
-	l.cfg.Logger.Warn("raft log: cut off what a crash left unsynced", "segment", last.seq, "offset", from, "bytes", r.torn)
-	// A frame stays torn while it is cleared: its hole stays, or its head goes.
+	l.cfg.Logger.Warn("truncated an unsynced write that a crash left in the Raft log; no acknowledged data is affected", "segment", last.seq, "offset", from, "bytes", r.torn)
+	// A partly cleared frame is still torn: it keeps its hole or loses its head.
 	if _, err := last.write(l.frames, make([]byte, r.torn), last.end, nil); err != nil {
 		return fmt.Errorf("raftlog: clear the end of %s: %w", segmentName(last.seq), err)
 	}
 	return nil
 }
 
-// examine reads a segment after the log's end for claims that the log went
-// on. One that was made and not yet used may have any size and content.
+// examine searches a segment after the log's end for proof that the log continued. A segment
+// that was prepared but never used may have any size and content.
 func (r *recovery) examine(last *segment, seq uint32) error {
 	f, err := r.log.disk.Open(segmentName(seq))
 	if err != nil {
@@ -220,12 +219,12 @@ func (r *recovery) examine(last *segment, seq uint32) error {
 	if len(content) < sector {
 		return nil
 	}
-	content, _ = r.log.frames.view(content, seq)
+	content, _ = r.log.frames.stripTrailers(content, seq)
 	return r.disprove(last, r.log.frames.claims(content[segmentHeader:], position{seq, segmentHeader}))
 }
 
-// state takes over the groups from the first state frame. The others have to
-// agree with what was replayed.
+// state initializes the groups from the first state frame. Later state frames must agree with
+// what was replayed.
 func (r *recovery) state(body []byte) (reason string) {
 	groups, ok := readState(body)
 	if !ok {
@@ -239,7 +238,7 @@ func (r *recovery) state(body []byte) (reason string) {
 		if !begins {
 			if g.hardState != s.hardState || g.last != s.last ||
 				g.checkpoint.Index != s.checkpoint.Index || g.checkpoint.Term != s.checkpoint.Term {
-				return fmt.Sprintf("the records before do not lead to the state of group %d that is noted here", s.group)
+				return fmt.Sprintf("the state record of group %d contradicts the records before it", s.group)
 			}
 			continue
 		}
@@ -252,7 +251,7 @@ func (r *recovery) state(body []byte) (reason string) {
 }
 
 func (r *recovery) update(body []byte, at position) (reason string) {
-	const malformed = "an update that checks is malformed"
+	const malformed = "an update has a valid checksum but is malformed"
 	u, ok := readUpdate(body)
 	if !ok {
 		return malformed
@@ -281,7 +280,7 @@ func (r *recovery) update(body []byte, at position) (reason string) {
 func (r *recovery) checkpoints(body []byte) (reason string) {
 	all, ok := readCheckpoints(body)
 	if !ok {
-		return "checkpoints that check are malformed"
+		return "a checkpoint record has a valid checksum but is malformed"
 	}
 	for _, c := range all {
 		g := r.log.group(c.Group)
@@ -298,7 +297,7 @@ func (r *recovery) checkGroups() error {
 	l := r.log
 	oldest := l.segments[0]
 	for _, g := range l.order {
-		if g.last > g.checkpoint.Index && (len(g.places) == 0 || g.places[0].index > g.checkpoint.Index+1) {
+		if g.last > g.checkpoint.Index && (len(g.spans) == 0 || g.spans[0].index > g.checkpoint.Index+1) {
 			return &DamagedError{File: segmentName(oldest.seq - 1), Reason: fmt.Sprintf(
 				"the segment is missing: it held entries of group %d after %d", g.id, g.checkpoint.Index)}
 		}

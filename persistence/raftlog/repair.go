@@ -5,13 +5,12 @@ import (
 	"fmt"
 )
 
-// Repair opens a log that broke again, from its files, as a new process would:
-// what was synced is there, and of what was appended after it a beginning,
-// which is written again and synced before Repair returns. Group values of
-// before are void; their users begin anew with those that Group returns. It
-// fails while the disk does, and where there is no room for a further segment;
-// the log then stays as broken as it was, and Repair may be called again. On a
-// log that did not break it does nothing.
+// Repair reopens a broken log from its files, as a new process would. Everything synced
+// survives, and so may a prefix of the later appends, which Repair rewrites and syncs. Earlier
+// RaftGroup values become invalid; callers must get new ones.
+//
+// Repair fails while the disk fails or has no space for another segment. The log then stays
+// broken, and Repair may be called again. It does nothing if the log is not broken.
 func (l *Log) Repair() error {
 	l.saving.Lock()
 	defer l.saving.Unlock()
@@ -22,15 +21,15 @@ func (l *Log) Repair() error {
 	if l.failed == nil || errors.Is(l.failed, ErrClosed) {
 		return l.failed
 	}
-	// A file that fails to close was going to be read again anyway.
+	// Close errors do not matter: the files are read again.
 	_ = l.closeFiles()
 	l.groups, l.order = make(map[uint32]*Group), nil
-	l.tailBytes, l.hand = 0, 0
-	// There was a log: one that is missing now is lost.
+	l.tailBytes, l.nextEvict = 0, 0
+	// A log existed, so it must not be created again.
 	if err := l.open(Refuse); err != nil {
 		return fmt.Errorf("raftlog: repair: %w", err)
 	}
-	if err := l.provide(); err != nil {
+	if err := l.prepareNow(); err != nil {
 		return fmt.Errorf("raftlog: repair: %w", err)
 	}
 	l.failed = nil
@@ -39,9 +38,9 @@ func (l *Log) Repair() error {
 	return nil
 }
 
-// provide makes the next segment before the log is used again: on a disk that
-// is still full it would break with the first round that needs one.
-func (l *Log) provide() error {
+// prepareNow creates the next segment before the log is used again. Otherwise a disk that is
+// still full would break the log again when that segment is needed.
+func (l *Log) prepareNow() error {
 	seq := l.segments[len(l.segments)-1].seq + 1
 	s, err := createSegment(l.disk, l.frames.log, seq, uint32(l.cfg.SegmentBytes))
 	if err != nil {

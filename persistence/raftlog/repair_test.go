@@ -91,8 +91,8 @@ func TestSpareIsTriedAgain(t *testing.T) {
 	must(t, l.Close())
 }
 
-// What vanished is not begun again, and a log that works or is closed is left
-// alone.
+// Repair does not recreate a log that has vanished, and does nothing to a healthy or closed
+// one.
 func TestRepairBeginsNothing(t *testing.T) {
 	d := faultdisk.New(1)
 	l := mustOpen(t, small(d))

@@ -73,8 +73,8 @@ func TestEntriesAreRetained(t *testing.T) {
 	}
 }
 
-// What is kept for followers alone, and cannot be read, costs them a snapshot and
-// nobody else anything; the next checkpoint takes it away, or the end does: it would be in the way of the next start.
+// If retained entries cannot be read, followers get a snapshot and nothing else fails. The
+// next checkpoint, or Close, drops the segment, which would otherwise fail the next Open.
 func TestRetainedCannotBeRead(t *testing.T) {
 	for _, more := range []int{0, 1} {
 		retainedCannotBeRead(t, more)
@@ -126,7 +126,7 @@ func retainedCannotBeRead(t *testing.T, more int) {
 
 // A replica that was removed leaves nothing but the data of its tombstone; the
 // next one of the group begins without its votes.
-func TestGroupBeginsAnew(t *testing.T) {
+func TestGroupIsReset(t *testing.T) {
 	cfg := raftlog.Config{Dir: t.TempDir(), SegmentBytes: 64 << 10}
 	l := mustOpen(t, cfg)
 	must(t, l.Append([]raftlog.Update{{Group: 3, HardState: hardState(7, 5, 9), Entries: entries(3, 1, 9, 7)}}))

@@ -79,10 +79,10 @@ func TestShed(t *testing.T) {
 	}
 }
 
-// A record on a used file did not arrive: where it should be stands what an
-// earlier segment left. That is a torn tail, not damage.
+// A record on a reused file was never written, so an earlier segment's data is in its place.
+// That is a torn tail, not damage.
 func TestTornTailOnUsedFiles(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range scale[uint64](30, 200) {
 		d := faultdisk.New(seed)
 		l, m := aged(t, d)
 		must(t, l.Sync())

@@ -2,36 +2,34 @@ package raftlog
 
 import "encoding/binary"
 
-// After the header, each sector of a segment ends in a stamp, which says in
-// which segment's life it was written last: a file that is used again still
-// holds what it held as another segment.
+// Each sector after the header ends in a trailer that names the segment that last wrote it,
+// because a reused file still holds an earlier segment's data.
 //
-//	stamp   segment u32, check u32 over log id, segment and place
+//	trailer   segment u32, checksum u32 over log id, segment and sector number
 const (
-	stampBytes = 8
-	payload    = sector - stampBytes // of frames in a sector
+	trailerBytes = 8
+	payload      = sector - trailerBytes // of frames in a sector
 )
 
-// fileOffset is where in its file the byte of a segment is that frames know by
-// this offset: stamps are not counted by frames.
+// fileOffset converts a frame offset, which does not count trailers, to a file offset.
 func fileOffset(off uint32) int64 {
 	return int64(off/payload)*sector + int64(off%payload)
 }
 
-// fileBytes is the size of a file that has room for so many bytes.
+// fileBytes returns the size of a file that can hold n bytes of frames.
 func fileBytes(n int) int { return (n + payload - 1) / payload * sector }
 
-// room is how many bytes a file of that size has room for.
-func room(fileBytes uint32) uint32 { return fileBytes / sector * payload }
+// capacity returns how many bytes of frames a file of that size can hold.
+func capacity(fileBytes uint32) uint32 { return fileBytes / sector * payload }
 
-// stampOf is the stamp of a sector, by its number, in a segment.
-func (f frames) stampOf(seq, number uint32) uint64 {
+// trailer returns the trailer of a sector of the segment seq.
+func (f frames) trailer(seq, number uint32) uint64 {
 	return uint64(f.seed(position{^seq, number}))<<32 | uint64(seq)
 }
 
-// image appends to dst what the file holds once data was written at that place:
-// with stamps, and zeros up to the end of the page, so that a page is never
-// read from the disk only because a part of it is written.
+// image appends to dst the file's bytes for data written at that position. It adds trailers
+// and pads with zeros to the end of the page, so that the kernel never reads a page just to
+// write part of it.
 func (f frames) image(dst, data []byte, at position, fileBytes int64) []byte {
 	begin := fileOffset(at.off)
 	for len(data) > 0 {
@@ -40,7 +38,7 @@ func (f frames) image(dst, data []byte, at position, fileBytes int64) []byte {
 		dst = append(dst, data[:n]...)
 		data, at.off = data[n:], at.off+uint32(n)
 		dst = appendZeros(dst, int((number+1)*payload-at.off))
-		dst = binary.LittleEndian.AppendUint64(dst, f.stampOf(at.seg, number))
+		dst = binary.LittleEndian.AppendUint64(dst, f.trailer(at.seg, number))
 		at.off = (number + 1) * payload
 	}
 	end := begin + int64(len(dst))
@@ -49,20 +47,20 @@ func (f frames) image(dst, data []byte, at position, fileBytes int64) []byte {
 
 func appendZeros(dst []byte, n int) []byte { return append(dst, make([]byte, n)...) }
 
-// view takes the stamps out of a segment's file, in place. A sector that was not
-// written in this segment's life reads as zeros. bad is the offset of the first
-// sector whose stamp is none at all, or the end: what is there was changed.
-func (f frames) view(file []byte, seq uint32) (content []byte, bad uint32) {
+// stripTrailers removes the trailers from a segment's file, in place. Sectors that this
+// segment never wrote become zeros. bad is the offset of the first sector with a corrupt
+// trailer, or the end of the content.
+func (f frames) stripTrailers(file []byte, seq uint32) (content []byte, bad uint32) {
 	sectors := uint32(len(file) / sector)
 	bad = sectors * payload
 	for n := uint32(1); n < sectors; n++ {
 		from := file[n*sector : (n+1)*sector]
-		stamp := binary.LittleEndian.Uint64(from[payload:])
+		trailer := binary.LittleEndian.Uint64(from[payload:])
 		to := file[n*payload : (n+1)*payload]
 		switch {
-		case stamp == f.stampOf(seq, n):
+		case trailer == f.trailer(seq, n):
 			copy(to, from)
-		case stamp == 0, uint32(stamp) < seq && stamp == f.stampOf(uint32(stamp), n):
+		case trailer == 0, uint32(trailer) < seq && trailer == f.trailer(uint32(trailer), n):
 			clear(to)
 		default:
 			bad = min(bad, n*payload)
@@ -72,7 +70,7 @@ func (f frames) view(file []byte, seq uint32) (content []byte, bad uint32) {
 	return file[:sectors*payload], bad
 }
 
-// stamped reports whether a sector, by its number, ends in this segment's stamp.
-func (f frames) stamped(b []byte, seq, number uint32) bool {
-	return binary.LittleEndian.Uint64(b[payload:]) == f.stampOf(seq, number)
+// hasTrailer reports whether a sector ends in this segment's trailer.
+func (f frames) hasTrailer(b []byte, seq, number uint32) bool {
+	return binary.LittleEndian.Uint64(b[payload:]) == f.trailer(seq, number)
 }

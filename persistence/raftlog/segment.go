@@ -11,7 +11,7 @@ import (
 
 const (
 	segmentSuffix = ".seg"
-	freeSuffix    = ".old" // a segment that nobody needs, until it is used again
+	freeSuffix    = ".old" // a dropped segment, kept for reuse
 )
 
 func segmentName(seq uint32) string { return fmt.Sprintf("%010d%s", seq, segmentSuffix) }
@@ -30,7 +30,7 @@ func parseSegment(name string) (uint32, bool) {
 // segment is an open segment file.
 type segment struct {
 	seq  uint32
-	size uint32 // room for frames, header included
+	size uint32 // capacity, including the header
 	file File
 	end  uint32 // where the next frame goes
 }
@@ -39,8 +39,8 @@ func (s *segment) damaged(off uint32, reason string) error {
 	return &DamagedError{File: segmentName(s.seq), Offset: fileOffset(off), Reason: reason}
 }
 
-// write puts b at an offset, and zeros after it. It builds what the file gets in
-// scratch, and returns that to be used again.
+// write writes b at an offset, followed by zeros. It uses scratch as its buffer and returns it
+// for reuse.
 func (s *segment) write(f frames, b []byte, off uint32, scratch []byte) ([]byte, error) {
 	scratch = f.image(scratch[:0], b, position{s.seq, off}, int64(s.size/payload)*sector)
 	_, err := s.file.WriteAt(scratch, fileOffset(off))
@@ -56,16 +56,16 @@ func (s *segment) read(f frames, n int, off uint32) ([]byte, error) {
 	}
 	for i := first; i < after; i++ {
 		from := b[(i-first)*sector:][:sector]
-		if !f.stamped(from, s.seq, i) {
-			return nil, s.damaged(i*payload, "a sector's stamp does not check on reading it back")
+		if !f.hasTrailer(from, s.seq, i) {
+			return nil, s.damaged(i*payload, "checksum mismatch in a sector trailer")
 		}
 		copy(b[(i-first)*payload:], from[:payload])
 	}
 	return b[off-first*payload:][:n], nil
 }
 
-// createSegment makes a segment of that many bytes on the disk, durable with
-// its name. What a full disk has left of it goes: others may need the room.
+// createSegment durably creates a segment file of that size. If that fails, it removes the
+// partial file to free the space.
 func createSegment(disk Disk, log uint64, seq, size uint32) (*segment, error) {
 	name := segmentName(seq)
 	f, err := disk.Create(name, int64(size))
@@ -79,23 +79,23 @@ func createSegment(disk Disk, log uint64, seq, size uint32) (*segment, error) {
 		}
 		return nil, err
 	}
-	if err := begin(f, log, seq, size); err != nil {
+	if err := writeHeader(f, log, seq, size); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	if err := disk.Sync(); err != nil {
 		return nil, errors.Join(fmt.Errorf("raftlog: sync directory: %w", err), f.Close())
 	}
-	return &segment{seq: seq, size: room(size), file: f, end: segmentHeader}, nil
+	return &segment{seq: seq, size: capacity(size), file: f, end: segmentHeader}, nil
 }
 
-// reuseSegment makes a segment of a free file of that many bytes. Its header is
-// durable before it gets the name.
+// reuseSegment turns a free file into a segment. The new header is durable before the file is
+// renamed.
 func reuseSegment(disk Disk, log uint64, free string, seq, size uint32) (*segment, error) {
 	f, err := disk.Open(free)
 	if err != nil {
 		return nil, fmt.Errorf("raftlog: open %s: %w", free, err)
 	}
-	if err := begin(f, log, seq, size); err != nil {
+	if err := writeHeader(f, log, seq, size); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	if err := disk.Rename(free, segmentName(seq)); err != nil {
@@ -104,11 +104,11 @@ func reuseSegment(disk Disk, log uint64, free string, seq, size uint32) (*segmen
 	if err := disk.Sync(); err != nil {
 		return nil, errors.Join(fmt.Errorf("raftlog: sync directory: %w", err), f.Close())
 	}
-	return &segment{seq: seq, size: room(size), file: f, end: segmentHeader}, nil
+	return &segment{seq: seq, size: capacity(size), file: f, end: segmentHeader}, nil
 }
 
-// begin writes a segment's header, durably.
-func begin(f File, log uint64, seq, size uint32) error {
+// writeHeader writes a segment's header, durably.
+func writeHeader(f File, log uint64, seq, size uint32) error {
 	info := segmentInfo{log: log, seq: seq, size: size}
 	if _, err := f.WriteAt(info.encode(), 0); err != nil {
 		return fmt.Errorf("raftlog: write header of %s: %w", segmentName(seq), err)
@@ -126,7 +126,7 @@ func readAll(f File, buf []byte) ([]byte, error) {
 		return nil, err
 	}
 	if size > maxSegmentFile {
-		return nil, fmt.Errorf("%d bytes are more than any file of the log has", size)
+		return nil, fmt.Errorf("the file is too large for a log file: %d bytes", size)
 	}
 	if int64(cap(buf)) < size {
 		buf = make([]byte, size)

@@ -9,23 +9,23 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
-// spare is a segment that is being made.
+// spare is the next segment while it is being prepared.
 type spare struct {
 	done    chan struct{}
-	begun   uint32 // at this end of the segment before
+	begun   uint32 // the current segment's end when preparation started
 	pace    pace
 	segment *segment // after done
 	err     error    // after done
 }
 
-// wait until it is made, or could not be.
+// wait blocks until the preparation has succeeded or failed.
 func (sp *spare) wait() {
-	sp.pace.hurry()
+	sp.pace.expedite()
 	<-sp.done
 }
 
-// wanted says whether it is time to make the next segment, for the first time or
-// because that failed an eighth of a segment ago.
+// wanted reports whether to prepare the next segment now: when s is half full, and again an
+// eighth of a segment after a failure.
 func (sp *spare) wanted(s *segment) bool {
 	if sp == nil {
 		return s.end > s.size/2
@@ -40,8 +40,8 @@ func (sp *spare) wanted(s *segment) bool {
 
 var sealBytes = uint32(frameBytes(1 + 5))
 
-// write stamps what is in buf and writes it to the current segment, or to a
-// new one where it does not fit. It returns where it stands.
+// write finishes the frames in buf and writes them to the current segment, or to a new one if
+// they do not fit. It returns their position.
 func (l *Log) write() (position, error) {
 	if len(l.buf) > limits.LogWrite {
 		return position{}, fmt.Errorf("%w: %d bytes", ErrTooLarge, len(l.buf))
@@ -55,7 +55,7 @@ func (l *Log) write() (position, error) {
 		return position{}, l.fail(err)
 	}
 	base := position{s.seq, s.end}
-	l.frames.stamp(l.buf, base, l.synced)
+	l.frames.finish(l.buf, base, l.synced)
 	if l.image, err = s.write(l.frames, l.buf, s.end, l.image); err != nil {
 		return position{}, l.fail(fmt.Errorf("raftlog: write to %s: %w", segmentName(s.seq), err))
 	}
@@ -92,8 +92,8 @@ func (l *Log) beginSegment(s *segment) (int, error) {
 	return len(b), nil
 }
 
-// roll seals s and goes on in the next segment. If s is empty, and too small
-// for what is in buf, then a seal is all that comes into it.
+// roll seals s and continues in the next segment. An empty segment that is too small for buf
+// gets only a seal.
 func (l *Log) roll(s *segment, state int) (*segment, int, error) {
 	if state == 0 {
 		var err error
@@ -106,7 +106,7 @@ func (l *Log) roll(s *segment, state int) (*segment, int, error) {
 		return nil, 0, err
 	}
 	seal := closeFrame(appendSeal(openFrame(nil), next.seq), 0)
-	l.frames.stamp(seal, position{s.seq, s.end}, l.synced)
+	l.frames.finish(seal, position{s.seq, s.end}, l.synced)
 	if l.image, err = s.write(l.frames, seal, s.end, l.image); err != nil {
 		return nil, 0, errors.Join(fmt.Errorf("raftlog: seal %s: %w", segmentName(s.seq), err), next.file.Close())
 	}
@@ -116,25 +116,25 @@ func (l *Log) roll(s *segment, state int) (*segment, int, error) {
 	return next, state, nil
 }
 
-// prepare begins to make the segment after s, so that the round that needs it
-// does not wait for the disk.
+// prepare starts creating the segment after s, so that the round that needs it does not wait
+// for the disk.
 func (l *Log) prepare(s *segment) {
 	sp := &spare{done: make(chan struct{}), begun: s.end}
 	produce := l.maker(s.seq+1, &sp.pace)
 	if l.spare != nil {
-		produce = l.afresh(s.seq+1, produce)
+		produce = l.retrying(s.seq+1, produce)
 	}
 	l.spare = sp
 	l.cfg.Spawn(func() {
 		defer close(sp.done)
 		sp.segment, sp.err = produce()
 		if sp.err != nil {
-			l.cfg.Logger.Error("raft log: the next segment cannot be made; the log breaks if it still cannot when this one is full", "error", sp.err)
+			l.cfg.Logger.Error("cannot create the next Raft log segment; writes will stop when the current one is full. Check the disk and its free space", "error", sp.err)
 		}
 	})
 }
 
-// maker returns what makes a segment of the usual size: of a free file, where
+// maker returns a function that creates a segment of the usual size, reusing a free file if
 // there is one.
 func (l *Log) maker(seq uint32, p *pace) func() (*segment, error) {
 	size := uint32(l.cfg.SegmentBytes)
@@ -147,8 +147,8 @@ func (l *Log) maker(seq uint32, p *pace) func() (*segment, error) {
 	return func() (*segment, error) { return reuseSegment(l.disk, l.frames.log, free, seq, size) }
 }
 
-// afresh makes a segment after a try that failed, of which the file may be left.
-func (l *Log) afresh(seq uint32, produce func() (*segment, error)) func() (*segment, error) {
+// retrying wraps produce so that it first removes the file of a failed attempt.
+func (l *Log) retrying(seq uint32, produce func() (*segment, error)) func() (*segment, error) {
 	return func() (*segment, error) {
 		if err := removeFile(l.disk, segmentName(seq)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
@@ -157,14 +157,14 @@ func (l *Log) afresh(seq uint32, produce func() (*segment, error)) func() (*segm
 	}
 }
 
-// nextSegment returns an empty segment with room for n bytes of frames.
+// nextSegment returns an empty segment that can hold n bytes of frames.
 func (l *Log) nextSegment(seq uint32, n int) (*segment, error) {
 	size := segmentHeader + n + int(sealBytes)
 	if sp := l.spare; sp != nil {
 		l.spare = nil
 		sp.wait()
 		if sp.err != nil { // the disk may have been full for a moment
-			next, err := l.afresh(seq, func() (*segment, error) { return l.makeSegment(seq, size) })()
+			next, err := l.retrying(seq, func() (*segment, error) { return l.makeSegment(seq, size) })()
 			if err != nil {
 				err = errors.Join(sp.err, err)
 			}
@@ -181,7 +181,7 @@ func (l *Log) nextSegment(seq uint32, n int) (*segment, error) {
 }
 
 func (l *Log) makeSegment(seq uint32, size int) (*segment, error) {
-	if size <= int(room(uint32(l.cfg.SegmentBytes))) {
+	if size <= int(capacity(uint32(l.cfg.SegmentBytes))) {
 		return l.maker(seq, nil)()
 	}
 	return createSegment(l.disk, l.frames.log, seq, uint32(fileBytes(size)))

@@ -26,7 +26,7 @@ const sector = 512
 // ErrPowerCut is returned by everything that was opened before a power cut.
 var ErrPowerCut = errors.New("faultdisk: the power was cut")
 
-// Op is what a fault can befall.
+// Op is an operation that can fail.
 type Op string
 
 // The operations of a disk and its files.
@@ -42,8 +42,8 @@ const (
 	Sync    Op = "sync"
 )
 
-// Fault is asked before each operation; an error it returns befalls it. A
-// write that fails has stored a random part of its beginning.
+// Fault is called before each operation, which fails with the error that it returns. A failed
+// write has stored a random prefix.
 type Fault func(op Op, name string) error
 
 // Disk is the simulated directory.
@@ -89,7 +89,7 @@ func (d *Disk) SetCapacity(bytes int64) {
 	d.capacity = bytes
 }
 
-// Keep says what a power cut leaves of what was not synced.
+// Keep selects what a power cut leaves of unsynced data.
 type Keep int
 
 // Some keeps each sector and each name by the toss of a coin, Pages the same
@@ -217,7 +217,7 @@ func (d *Disk) Put(name string, b []byte) {
 	d.files[name], d.durable[name] = c, c
 }
 
-// check returns the error that befalls the operation.
+// check returns the error that the operation should fail with.
 func (d *Disk) check(op Op, name string) error {
 	if d.fault == nil {
 		return nil
@@ -375,8 +375,8 @@ func (f *file) WriteAt(p []byte, off int64) (int, error) {
 	return len(p), err
 }
 
-// Sync that fails has made a random part durable and forgets the rest, as
-// Linux does: it is not written by the next one either.
+// Sync syncs the file. If it fails, a random part is durable and the rest is forgotten, as on
+// Linux: the next Sync does not write it either.
 func (f *file) Sync() error {
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()
