@@ -6,8 +6,8 @@ import (
 	"sort"
 )
 
-// bucket holds the rows whose keys begin with prefix. All but those of big
-// mailboxes have one leaf, which lies in the bucket itself, as a short prefix does.
+// bucket holds the rows whose keys start with prefix. Only large mailboxes have more than one
+// leaf. The first leaf and a short prefix are stored inline.
 type bucket struct {
 	prefix string
 	leaves []leaf // in order; only a single one may be empty
@@ -15,7 +15,8 @@ type bucket struct {
 	first  [1]leaf
 }
 
-// leafOverhead is what a further leaf takes of its bucket, with room for more.
+// leafOverhead is the memory that each additional leaf adds to its bucket, including spare
+// capacity.
 const leafOverhead = 80
 
 func newBucket(prefix []byte) *bucket {
@@ -24,12 +25,12 @@ func newBucket(prefix []byte) *bucket {
 	return b
 }
 
-// place is a position in a bucket.
-type place struct {
+// position is a row's position in a bucket.
+type position struct {
 	leaf, row int
 }
 
-// leafOf the suffix: the only one that may hold it.
+// leafOf returns the only leaf that can hold the suffix.
 func (b *bucket) leafOf(suffix []byte) int {
 	if len(b.leaves) == 1 {
 		return 0
@@ -44,22 +45,22 @@ func (b *bucket) leafOf(suffix []byte) int {
 	})
 }
 
-// find the row of a suffix.
-func (b *bucket) find(suffix []byte) (p place, ok bool) {
+// find finds the row with the suffix.
+func (b *bucket) find(suffix []byte) (p position, ok bool) {
 	p.leaf = b.leafOf(suffix)
 	p.row, ok = b.leaves[p.leaf].find(suffix)
 	return p, ok
 }
 
-func (b *bucket) state(p place) state { return b.leaves[p.leaf].slots[p.row].state }
+func (b *bucket) state(p position) state { return b.leaves[p.leaf].slots[p.row].state }
 
-// insert a row whose suffix is not there, and say by how many bytes the bucket has grown.
+// insert inserts a row with a new suffix, and returns the bucket's growth in bytes.
 func (b *bucket) insert(r row) (grown int) {
-	room := roomFor(r.suffix, r.value)
+	size := recordSize(r.suffix, r.value)
 	n := b.leafOf(r.suffix)
-	for !b.leaves[n].takes(room) {
-		if l := &b.leaves[n]; n+1 < len(b.leaves) && b.leaves[n+1].takes(room) && l.from(r.suffix) == int(l.rows) {
-			n++ // it stands between the two; else each of descending keys would get a leaf
+	for !b.leaves[n].fits(size) {
+		if l := &b.leaves[n]; n+1 < len(b.leaves) && b.leaves[n+1].fits(size) && l.from(r.suffix) == int(l.rows) {
+			n++ // it falls between the two; otherwise each descending key would get its own leaf
 			break
 		}
 		var more int
@@ -72,9 +73,9 @@ func (b *bucket) insert(r row) (grown int) {
 	return grown + l.bytes()
 }
 
-// split a leaf that has no room for a suffix, and say which one is for that now. Entries
-// come in ascending order, so one that belongs into the upper half is where the cut is made:
-// the leaf stays as full as it is, and the next one begins with it.
+// split splits a full leaf and returns the leaf for the suffix. Entries arrive in ascending
+// order, so a suffix in the upper half becomes the split point: the lower leaf stays full and
+// the upper one starts with it.
 func (b *bucket) split(n int, suffix []byte) (its, grown int) {
 	l := b.leaves[n]
 	rows, at := int(l.rows), l.from(suffix)
@@ -96,8 +97,8 @@ func (b *bucket) split(n int, suffix []byte) (its, grown int) {
 	return n, lower.bytes() + upper.bytes() - l.bytes() + leafOverhead
 }
 
-// remove a row, and say by how many bytes the bucket has grown: none, or less.
-func (b *bucket) remove(p place) (grown int) {
+// remove removes a row and returns the bucket's growth in bytes, which is never positive.
+func (b *bucket) remove(p position) (grown int) {
 	l := &b.leaves[p.leaf]
 	grown -= l.bytes()
 	if l.rows == 1 && len(b.leaves) > 1 {
@@ -108,22 +109,22 @@ func (b *bucket) remove(p place) (grown int) {
 	return grown + l.bytes()
 }
 
-// from is the place of the first row whose suffix is not less.
-func (b *bucket) from(suffix []byte) place {
+// from returns the position of the first row at or after the suffix.
+func (b *bucket) from(suffix []byte) position {
 	n := b.leafOf(suffix)
-	return b.settle(place{n, b.leaves[n].from(suffix)})
+	return b.normalize(position{n, b.leaves[n].from(suffix)})
 }
 
-// settle a place that may be behind the last row of its leaf.
-func (b *bucket) settle(p place) place {
+// normalize moves a position past the end of a leaf to the start of the next.
+func (b *bucket) normalize(p position) position {
 	if p.leaf < len(b.leaves) && p.row >= int(b.leaves[p.leaf].rows) {
-		return place{p.leaf + 1, 0}
+		return position{p.leaf + 1, 0}
 	}
 	return p
 }
 
-// at is the row at a place; false behind the last.
-func (b *bucket) at(p place) (row, bool) {
+// at returns the row at a position, or false after the last row.
+func (b *bucket) at(p position) (row, bool) {
 	if p.leaf >= len(b.leaves) {
 		return row{}, false
 	}

@@ -15,13 +15,13 @@ import (
 
 // Frozen is the generation that a checkpoint writes.
 type Frozen struct {
-	s       *Store
-	rows    *overlay // read-only until Thaw
-	settles bool     // its completion ends the distrust of PutNew
-	over    time.Duration
+	s              *Store
+	rows           *overlay // read-only until Thaw
+	enablesElision bool     // its completion enables elision
+	over           time.Duration
 
-	hurried sync.Once
-	hurry   chan struct{} // closed by Hurry
+	expediteOnce sync.Once
+	expedite     chan struct{} // closed by Expedite
 
 	// owned by Write, then by Thaw
 	touched bool   // some of it may be in Badger
@@ -36,11 +36,11 @@ func (s *Store) Freeze() (*Frozen, bool) {
 	}
 	s.cfg.Metrics.Elided.Add(float64(s.elided))
 	s.elided = 0
-	f := &Frozen{s: s, rows: s.live, settles: s.replayed, hurry: make(chan struct{})}
+	f := &Frozen{s: s, rows: s.live, enablesElision: s.replayed, expedite: make(chan struct{})}
 	s.frozen, s.live = f, newOverlay(s.cfg.Split)
 	s.cfg.Metrics.OverlayBytes.Set(float64(f.rows.bytes))
 	if f.rows.rows > 0 {
-		s.vacant = false
+		s.empty = false
 	}
 	return f, true
 }
@@ -51,18 +51,17 @@ func (f *Frozen) Len() int { return f.rows.rows }
 // Bytes is the size, overhead included.
 func (f *Frozen) Bytes() int { return f.rows.bytes }
 
-// Spread has Write take about so long, with its pauses even: nobody waits for it.
-// It is to be called before Write.
+// Spread makes Write take about that long, with even pauses. Call it before Write.
 func (f *Frozen) Spread(over time.Duration) { f.over = over }
 
-// Hurry ends the pauses of Write. It is for when what is applied meanwhile
-// piles up, or somebody waits.
-func (f *Frozen) Hurry() { f.hurried.Do(func() { close(f.hurry) }) }
+// Expedite ends the pauses of Write. Call it when the live overlay grows large or other work
+// waits for the checkpoint.
+func (f *Frozen) Hurry() { f.expediteOnce.Do(func() { close(f.expedite) }) }
 
-// Write puts the generation into Badger and syncs every file, so that the
-// checkpoint it belongs to may be recorded once it has returned nil. It reads
-// only; any goroutine may call it, once. After ErrNoSpace or the end of ctx the
-// rows can be tried again in a later checkpoint, after ErrBroken they cannot.
+// Write writes the generation to Badger and syncs every file. If it returns nil, the
+// checkpoint may be recorded in the log. It does not modify the overlay, and any goroutine may
+// call it, once. After ErrNoSpace or a cancelled ctx, a later checkpoint can retry the rows;
+// after ErrBroken it cannot.
 func (f *Frozen) Write(ctx context.Context) error {
 	s := f.s
 	start := time.Now()
@@ -87,11 +86,10 @@ func (f *Frozen) write(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", ErrBroken, s.broken)
 	}
 	// Twice: the rows themselves, and the tables made of them.
-	if err := s.room(2 * int64(f.rows.bytes+rowOverhead/2*f.rows.rows)); err != nil {
+	if err := s.ensureSpace(2 * int64(f.rows.bytes+rowOverhead/2*f.rows.rows)); err != nil {
 		return err
 	}
-	// A version of its own for each try: the same row may have another value
-	// in the next one.
+	// Each attempt gets its own version, because a row may have another value in the next.
 	s.ts++
 	f.ts = s.ts
 	s.discard()
@@ -107,7 +105,7 @@ func (f *Frozen) write(ctx context.Context) error {
 	return nil
 }
 
-// fail breaks the store for good.
+// fail marks the store as broken until restart.
 func (s *Store) fail(err error) error {
 	s.broken = err
 	return fmt.Errorf("%w: %w", ErrBroken, err)
@@ -125,7 +123,7 @@ func (f *Frozen) writeRows(ctx context.Context) error {
 			return false
 		}
 		// The write-ahead file, the table made of it, and a compaction.
-		if err = s.room(3 * int64(c.bytes)); err != nil {
+		if err = s.ensureSpace(3 * int64(c.bytes)); err != nil {
 			return false
 		}
 		f.touched = true
@@ -159,75 +157,75 @@ func (f *Frozen) writeRows(ctx context.Context) error {
 	return err
 }
 
-// leisurePart of a chunk is written at once while there is time: a whole one keeps a
-// processor for 10 ms.
-const leisurePart = 8
+// pacedChunkDivisor shrinks chunks while a checkpoint is ahead of schedule, because a full
+// chunk occupies a core for 10 ms.
+const pacedChunkDivisor = 8
 
-// chunkBytes is the size of the next chunk, for a checkpoint that is so far ahead of its time.
+// chunkBytes returns the next chunk's size, given how far the checkpoint is ahead of schedule.
 func (f *Frozen) chunkBytes(ahead time.Duration) int {
 	select {
-	case <-f.hurry:
+	case <-f.expedite:
 	default:
 		if ahead > 0 {
-			return f.s.cfg.ChunkBytes / leisurePart
+			return f.s.cfg.ChunkBytes / pacedChunkDivisor
 		}
 	}
 	return f.s.cfg.ChunkBytes
 }
 
-// due is when, after the start, the rows that follow so many are to be written.
+// due returns when, relative to the start, that many rows should have been written.
 func (f *Frozen) due(rows int) time.Duration {
 	return time.Duration(float64(f.over) * float64(rows) / float64(f.rows.rows))
 }
 
-// pause leaves processor and disk to others, for whom the checkpoint is not
-// urgent.
-func (f *Frozen) pause(ctx context.Context, d time.Duration) { rest(ctx, d, f.hurry) }
+// pause leaves CPU and disk to more urgent work.
+func (f *Frozen) pause(ctx context.Context, d time.Duration) { sleep(ctx, d, f.expedite) }
 
-func rest(ctx context.Context, d time.Duration, hurry <-chan struct{}) {
+func sleep(ctx context.Context, d time.Duration, expedite <-chan struct{}) {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {
 	case <-t.C:
-	case <-hurry:
+	case <-expedite:
 	case <-ctx.Done():
 	}
 }
 
-// chunk is what goes to Badger between two looks at space and context.
+// chunk is what is written to Badger between two checks of free space and context.
 type chunk struct {
 	s     *Store
-	names []byte // the keys, one behind the other
-	rows  []named
+	keys  []byte // the keys, concatenated
+	rows  []chunkRow
 	bytes int
 
-	unsynced int // bytes of those before it
+	unsynced int // bytes of earlier chunks
 }
 
-// named is a row with its key in a chunk.
-type named struct {
+// chunkRow is a row of a chunk.
+type chunkRow struct {
 	value []byte
 	state state
 	end   int // of the key in names
 }
 
-// rowOverhead is about what Badger adds to a row: its version, seal and lengths, and a node of its memtable.
+// rowOverhead is roughly what is added to a row in Badger: version, checksum, lengths and a
+// memtable node.
 const rowOverhead = 96
 
-// add a row whose value stays as it is until the chunk is written.
+// add adds a row. Its value must not change until the chunk is written.
 func (c *chunk) add(key, value []byte, as state) {
-	c.names = append(c.names, key...)
-	c.rows = append(c.rows, named{value, as, len(c.names)})
+	c.keys = append(c.keys, key...)
+	c.rows = append(c.rows, chunkRow{value, as, len(c.keys)})
 	c.bytes += len(key) + len(value) + rowOverhead
 }
 
 func (c *chunk) write(ts uint64) error {
 	wb := c.s.db.NewWriteBatchAt(ts)
 	defer wb.Cancel()
-	arena := make([]byte, 0, c.bytes) // values with their seals; never grows
+	arena := make([]byte, 0, c.bytes) // values with their checksums; never grows
 	tombstones, from := 0, 0
 	for _, r := range c.rows {
-		key := c.names[from:r.end:r.end]
+		key := c.keys[from:r.end:r.end]
 		from = r.end
 		if r.state == dead {
 			tombstones++
@@ -237,7 +235,7 @@ func (c *chunk) write(ts uint64) error {
 			continue
 		}
 		at := len(arena)
-		arena = seal(arena, key, r.value)
+		arena = appendWithChecksum(arena, key, r.value)
 		if err := wb.SetEntry(badger.NewEntry(key, arena[at:len(arena):len(arena)])); err != nil {
 			return fmt.Errorf("put: %w", err)
 		}
@@ -248,12 +246,12 @@ func (c *chunk) write(ts uint64) error {
 	c.s.cfg.Metrics.Rows.Add(float64(len(c.rows) - tombstones))
 	c.s.cfg.Metrics.Tombstones.Add(float64(tombstones))
 	c.unsynced += c.bytes
-	c.names, c.rows, c.bytes = nil, c.rows[:0], 0 // what Badger keeps of keys is its own business
+	c.keys, c.rows, c.bytes = nil, c.rows[:0], 0 // Badger may keep references to the keys
 	return nil
 }
 
-// sync what was written, once that is as much as a whole chunk. Of a mapped file Linux writes
-// folios of up to megabytes whole: to sync after each small one wrote five times as much.
+// sync syncs once a full chunk's worth is unsynced. Linux writes whole folios of a mapped
+// file, up to megabytes, so syncing after each small chunk wrote five times as much.
 func (c *chunk) sync() error {
 	if c.unsynced < c.s.cfg.ChunkBytes {
 		return nil
@@ -262,38 +260,37 @@ func (c *chunk) sync() error {
 	return c.s.syncLogs()
 }
 
-// room refuses what would leave less than the reserve. Badger writes through
-// mapped, sparse files and dies by SIGBUS when there is no block for a page, so
-// it must never come to that.
-func (s *Store) room(need int64) error { return s.leaves(s.cfg.Reserve, need) }
+// ensureSpace refuses a write that would leave less than the reserve. Badger writes through
+// mapped sparse files, and the process dies with SIGBUS if a page has no block.
+func (s *Store) ensureSpace(need int64) error { return s.ensureReserve(s.cfg.Reserve, need) }
 
-func (s *Store) leaves(reserve, need int64) error {
-	err := s.has(reserve, need)
+func (s *Store) ensureReserve(reserve, need int64) error {
+	err := s.checkFree(reserve, need)
 	if errors.Is(err, ErrNoSpace) && s.cfg.Shed != nil {
 		if shed := s.cfg.Shed(); shed != nil {
 			return errors.Join(err, shed)
 		}
-		return s.has(reserve, need)
+		return s.checkFree(reserve, need)
 	}
 	return err
 }
 
-func (s *Store) has(reserve, need int64) error {
+func (s *Store) checkFree(reserve, need int64) error {
 	free, err := freeBytes(s.cfg.Dir)
 	if err != nil {
 		return fmt.Errorf("store: free space: %w", err)
 	}
 	if free-need < reserve {
-		return fmt.Errorf("%w: %d MiB free in %s, %d MiB needed, %d MiB kept in reserve",
+		return fmt.Errorf("%w: %d MiB free in %s, %d MiB needed, %d MiB kept in reserve. Grow the volume, or delete files outside the data directory",
 			ErrNoSpace, free/mib, s.cfg.Dir, need/mib, reserve/mib)
 	}
 	return nil
 }
 
-// roomToOpen refuses to begin on a disk that is nearly full. Badger makes a log
-// and tables of older logs while it opens, and dies by SIGBUS like above. Half of
-// the reserve does, so that a node that ran into it can start again.
-func roomToOpen(cfg Config) error {
+// ensureSpaceToOpen refuses to open on a nearly full disk, where Badger would die with SIGBUS
+// while it creates its logs and tables. It requires only half the reserve, so that a node that
+// has reached the reserve can restart.
+func ensureSpaceToOpen(cfg Config) error {
 	free, err := freeBytes(cfg.Dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -301,25 +298,25 @@ func roomToOpen(cfg Config) error {
 	case err != nil:
 		return fmt.Errorf("store: open: free space: %w", err)
 	case free < cfg.Reserve/2:
-		return fmt.Errorf("%w: %d MiB free in %s, %d MiB are needed to open it. Nothing is lost; make room and start again",
+		return fmt.Errorf("%w: %d MiB free in %s, %d MiB are needed to open it. Nothing is lost; free some space and start again",
 			ErrNoSpace, free/mib, cfg.Dir, cfg.Reserve/2/mib)
 	}
 	return nil
 }
 
-// Thaw ends a checkpoint with what its Write returned. After an error the rows
-// go back below the live ones.
+// Thaw ends a checkpoint with the result of its Write. After an error, the frozen rows are
+// merged back under the live ones.
 func (s *Store) Thaw(f *Frozen, err error) {
 	invariant.Check(f != nil && s.frozen == f, "store: Thaw of a checkpoint that is not under way")
 	s.frozen = nil
 	if err != nil {
 		if f.touched {
-			f.rows.doubt()
+			f.rows.clearFresh()
 		}
 		s.live = f.rows.join(s.live)
 	} else {
 		s.complete(f.ts)
-		s.trusting = s.trusting || f.settles
+		s.eliding = s.eliding || f.enablesElision
 	}
 	s.cfg.Metrics.OverlayBytes.Set(float64(s.live.bytes))
 }

@@ -8,7 +8,7 @@ import (
 
 // In Badger a value is followed by the CRC-32C of key and value (4 bytes, big
 // endian).
-const sealBytes = crc32.Size
+const checksumBytes = crc32.Size
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -16,16 +16,16 @@ func checksum(key, value []byte) uint32 {
 	return crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, value)
 }
 
-// seal appends the sealed value to buf.
-func seal(buf, key, value []byte) []byte {
+// appendWithChecksum appends the value and its checksum to buf.
+func appendWithChecksum(buf, key, value []byte) []byte {
 	return binary.BigEndian.AppendUint32(append(buf, value...), checksum(key, value))
 }
 
-func (s *Store) unseal(key, sealed []byte) ([]byte, error) {
-	n := len(sealed) - sealBytes
-	if n < 0 || binary.BigEndian.Uint32(sealed[n:]) != checksum(key, sealed[:n]) {
+func (s *Store) verifyValue(key, stored []byte) ([]byte, error) {
+	n := len(stored) - checksumBytes
+	if n < 0 || binary.BigEndian.Uint32(stored[n:]) != checksum(key, stored[:n]) {
 		s.cfg.Metrics.Damaged.Inc()
-		return nil, fmt.Errorf("%w: the value of key %x (%d bytes)", ErrDamaged, key, len(sealed))
+		return nil, fmt.Errorf("%w: checksum mismatch in the value of key %x (%d bytes) in %s. %s", ErrDamaged, key, len(stored), s.cfg.Dir, recoveryAdvice)
 	}
-	return sealed[:n:n], nil
+	return stored[:n:n], nil
 }

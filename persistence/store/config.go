@@ -9,42 +9,42 @@ import (
 	"github.com/dgraph-io/badger/v4/options"
 )
 
-// Presence says whether Open may begin a database.
+// Presence selects whether Open may create a database.
 type Presence uint8
 
 const (
-	// MayCreate begins an empty database where there is none.
+	// MayCreate creates an empty database if there is none.
 	MayCreate Presence = iota
-	// MustExist refuses a folder without a database: it was lost.
+	// MustExist makes Open return ErrMissing if there is no database.
 	MustExist
 )
 
-// Config of a Store. Zero values mean the default.
+// Config configures a Store. Zero values mean the default.
 type Config struct {
 	Dir      string // folder of Badger's files; required
 	Presence Presence
 	Logger   *slog.Logger // required
 	Metrics  *Metrics     // required
 
-	// Split gives the length of the part of a key that its mailbox's rows have in
-	// common, or 0 for a prefix of a key that ends before that. Every key has such
-	// a part, and none may be the beginning of another. Rows that share it are close
-	// together in memory, and scanning within it is cheap. Default: none.
+	// Split returns the length of the key prefix that all rows of one mailbox share, or 0 if
+	// its argument ends before that. Every key must have such a prefix, and none may be a
+	// prefix of another. Rows that share one are adjacent in memory and cheap to scan. By
+	// default all rows are in one bucket.
 	Split func(key []byte) int
 
-	// Shed, where set, has others give up room that they can do without, before anything is
-	// refused for lack of it. Never called within Open.
+	// ReleaseSpace, if set, is called to free disk space before a write is refused for lack of
+	// it. Open never calls it.
 	Shed func() error
 
 	Reserve     int64 // free bytes a checkpoint leaves on the file system; DefaultReserve
-	ChunkBytes  int   // bytes written to Badger between two syncs, and at most between two pauses, each with a look at space and context; default 512 KiB
+	ChunkBytes  int   // bytes written between two syncs, and at most between two pauses; default 512 KiB
 	VerifyBytes int64 // tables larger than this in total are verified by Maintain only, not at Open; default 8 GiB
 	FlattenMax  int64 // Maintain flattens a tree up to this size; default 4 GiB
 
 	MemTableBytes int64 // of each of Badger's memtables; default 32 MiB
 }
 
-// DefaultReserve is a default that an operator may want to see.
+// DefaultReserve is the default of Config.Reserve.
 const DefaultReserve = 256 * mib
 
 const (
@@ -98,9 +98,9 @@ func (c Config) Validate() error {
 	return errors.Join(faults...)
 }
 
-// maxValue is what Badger takes in one transaction, with room to spare (its
-// bound is 15% of a memtable), and keeps in the tree.
-func (c Config) maxValue() int { return int(min(c.MemTableBytes/8, valueThreshold-sealBytes-1)) }
+// maxValue is the largest value that stays in the tree and fits well within a Badger
+// transaction, which is limited to 15% of a memtable.
+func (c Config) maxValue() int { return int(min(c.MemTableBytes/8, valueThreshold-checksumBytes-1)) }
 
 func (c Config) badger() badger.Options {
 	o := badger.DefaultOptions(c.Dir)
@@ -108,11 +108,11 @@ func (c Config) badger() badger.Options {
 	o.MemTableSize = c.MemTableBytes
 	o.NumMemtables = memTables
 	o.NumCompactors = compactors
-	o.ValueLogFileSize = mib // the least; it stays empty
+	o.ValueLogFileSize = mib // the minimum; it stays empty
 	o.ValueThreshold = min(valueThreshold, c.MemTableBytes/7)
-	// Without encryption or compression, indexes and blocks are parts of the mapped files, which
-	// the kernel caches. Badger's own cache would charge a block with all that follows it in
-	// its file, so hold a dozen, and have a goroutine woken for each one that is read.
+	// Without encryption or compression, Badger reads indexes and blocks from mapped files,
+	// which the kernel caches. Its own cache would charge each block for the rest of its file,
+	// so it would hold only a dozen, and it wakes a goroutine for every read.
 	o.BlockCacheSize, o.IndexCacheSize = 0, 0
 	// Payloads are ciphertext; keys are prefix-compressed in any case.
 	o.Compression = options.None

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"errors"
+	"flag"
 	"io"
 	"log/slog"
 	"os"
@@ -160,6 +161,16 @@ func copyFile(from, to string) error {
 }
 
 func TestStoreConforms(t *testing.T) {
+	// Each scenario opens Badger several times, so only the long run makes rapid's usual 100.
+	if checks := flag.Lookup("rapid.checks"); os.Getenv("ROOKERY_TORTURE") != "1" && checks.Value.String() == checks.DefValue {
+		setChecks := func(n string) {
+			if err := checks.Value.Set(n); err != nil {
+				t.Fatal(err)
+			}
+		}
+		setChecks("15")
+		defer setChecks(checks.DefValue)
+	}
 	base := fastDir(t)
 	storetest.Conform(t, func(c storetest.Cleaner) storetest.Subject {
 		dir, err := os.MkdirTemp(base, "store-")

@@ -108,8 +108,11 @@ func TestFlippedBitIsNeverSilent(t *testing.T) {
 				}
 				if errors.Is(err, ErrDamaged) {
 					loud++
+					if !strings.Contains(err.Error(), dir) || !strings.Contains(err.Error(), recoveryAdvice) {
+						t.Errorf("%s: the error lacks the directory or the advice: %v", what, err)
+					}
 				} else if err != nil {
-					t.Errorf("%s: not said to be damage: %v", what, err)
+					t.Errorf("%s: not reported as damage: %v", what, err)
 				}
 				os.RemoveAll(dir)
 			}
@@ -154,8 +157,8 @@ func flip(t *testing.T, rng *rand.Rand, dir, suffix string) string {
 	return fmt.Sprintf("bit %#x of byte %d of %s", bit, at, filepath.Base(path))
 }
 
-// A log that holds rows of the last checkpoint is removed, or emptied: to Badger
-// that is one less.
+// A memtable log that holds rows of the last checkpoint is removed or emptied. Badger itself
+// would not notice.
 func TestMissingLogIsDamage(t *testing.T) {
 	base := fastDir(t)
 	filled(t, base)
@@ -187,8 +190,8 @@ func TestMissingLogIsDamage(t *testing.T) {
 	}
 }
 
-// Whoever copies the folder of a node that has ended has the same files by other
-// inodes. And a log that became a table since the marks is no damage.
+// A copy of a stopped node's directory has the same files under other inodes, which is not
+// damage. Neither is a log that was flushed to a table after the marks were written.
 func TestCopiesAndFlushesAreNoDamage(t *testing.T) {
 	base := fastDir(t)
 	rows := filled(t, base)

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// identify tells files of one name apart. An inode number is soon given out
-// again, so the time of birth goes with it; without one there is no telling.
+// identify distinguishes files that had the same name. Inode numbers are soon reused, so it
+// also needs the birth time.
 func identify(path string) (inode uint64, born int64, ok bool) {
 	var st unix.Statx_t
 	err := unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_INO|unix.STATX_BTIME, &st)
@@ -19,8 +19,8 @@ func identify(path string) (inode uint64, born int64, ok bool) {
 	return st.Ino, st.Btime.Sec*1e9 + int64(st.Btime.Nsec), true
 }
 
-// dataEnd is from where on a file is a hole, or beyond its end where that is not known. To read
-// the hole of a memtable's log, tens of megabytes, has the kernel clear as many pages.
+// dataEnd returns where a file's final hole starts, or MaxInt64 if that is unknown. Reading
+// the hole of a memtable log would make the kernel zero tens of megabytes.
 func dataEnd(f *os.File) int64 {
 	hole, err := f.Seek(0, unix.SEEK_HOLE)
 	if err == nil {

@@ -7,7 +7,7 @@ import (
 	"sort"
 )
 
-// state of a row of an overlay.
+// state is the state of an overlay row.
 type state uint8
 
 const (
@@ -18,21 +18,21 @@ const (
 
 func (s state) String() string { return [...]string{"kept", "fresh", "dead"}[s] }
 
-// row is a look at one row, good until its overlay is changed.
+// row is a view of one row, valid until its overlay changes.
 type row struct {
 	suffix, value []byte
 	state         state
 }
 
-// leaf is a run of rows in one piece of memory without pointers: a slotted page. A message
-// changes ten rows of two users, all of them out of the processor's caches since their last
-// message. With memory of its own for each row, to find them took longer than all else
-// that applying does, and they were half of what the collector had to mark.
+// leaf is a slotted page: consecutive rows in one allocation without pointers. A message
+// changes ten rows of two users, none of them in the CPU cache. With one allocation per row,
+// finding them took longer than the rest of applying, and they were half of the collector's
+// marking work.
 //
-//  1. slots[:rows] are in the order of their suffixes; those behind them are holes, records
-//     of rows that have gone, for the next that fits.
-//  2. The records of all slots fill data; used is the room of the rows' own.
-//  3. That is about leafBytes at most, unless there is one row only.
+//  1. slots[:rows] are in the order of their suffixes; the slots after them are
+//     holes, records of deleted rows that can be reused.
+//  2. The records of all slots fill data; used counts the bytes of live records.
+//  3. used is at most about leafBytes, unless there is only one row.
 type leaf struct {
 	slots []slot
 	data  []byte
@@ -40,36 +40,36 @@ type leaf struct {
 	used  int32
 }
 
-// slot says where a record is, and enough of it to pass over most others unread.
+// slot locates a record, and holds enough of its key to skip most others without reading them.
 type slot struct {
 	at    uint32
-	head  uint16 // of a row: see headOf; of a hole: its room
+	head  uint16 // for a row, see headOf; for a hole, its capacity
 	tag   byte
 	state state
 }
 
-// A record is its room, the lengths of value and suffix, then suffix and value.
+// A record holds its capacity, the lengths of value and suffix, then suffix and value.
 const (
 	recordHead = 4 + 4 + 2
-	recordStep = 16 // of its room: numbers in a value grow by a byte now and then
+	recordStep = 16 // capacity is rounded up to this, because varints in a value can grow
 	slotBytes  = 8
 )
 
-// A leaf is split before it has more: to pack it anew takes no longer than a few microseconds.
+// A leaf is split at these limits, so that repacking it takes only a few microseconds.
 const leafRows, leafBytes = 64, 16 << 10
 
-func roomFor(suffix, value []byte) int {
+func recordSize(suffix, value []byte) int {
 	return (recordHead + len(suffix) + len(value) + recordStep - 1) &^ (recordStep - 1)
 }
 
-// headOf a suffix orders like the suffix, as far as it goes.
+// headOf returns the first two bytes of a suffix, which sort like the suffix.
 func headOf(suffix []byte) uint16 {
 	var b [2]byte
 	copy(b[:], suffix)
 	return binary.BigEndian.Uint16(b[:])
 }
 
-// tagOf a suffix tells rows apart that begin alike: a peer's results, entries.
+// tagOf hashes a suffix, to distinguish rows with the same head.
 func tagOf(suffix []byte) byte {
 	const odd = 0x9e3779b97f4a7c15
 	h := uint64(len(suffix)) * odd
@@ -84,7 +84,7 @@ func tagOf(suffix []byte) byte {
 	return byte(h >> 56)
 }
 
-func (l *leaf) room(s slot) int { return int(binary.LittleEndian.Uint32(l.data[s.at:])) }
+func (l *leaf) capacity(s slot) int { return int(binary.LittleEndian.Uint32(l.data[s.at:])) }
 
 func (l *leaf) suffix(i int) []byte {
 	record := l.data[l.slots[i].at:]
@@ -97,10 +97,10 @@ func (l *leaf) row(i int) row {
 	return row{suffix, l.data[int(s.at)+recordHead+len(suffix):][:size:size], s.state}
 }
 
-// bytes of memory that it holds.
+// bytes returns the leaf's memory use.
 func (l *leaf) bytes() int { return cap(l.data) + slotBytes*cap(l.slots) }
 
-// find the row of a suffix.
+// find finds the row with the suffix.
 func (l *leaf) find(suffix []byte) (i int, ok bool) {
 	head, tag := headOf(suffix), tagOf(suffix)
 	for i, s := range l.slots[:l.rows] {
@@ -114,7 +114,7 @@ func (l *leaf) find(suffix []byte) (i int, ok bool) {
 	return 0, false
 }
 
-// before says whether a row stands before the suffix with that head.
+// before reports whether row i sorts before the suffix.
 func (l *leaf) before(i int, head uint16, suffix []byte) bool {
 	if h := l.slots[i].head; h != head {
 		return h < head
@@ -122,20 +122,20 @@ func (l *leaf) before(i int, head uint16, suffix []byte) bool {
 	return bytes.Compare(l.suffix(i), suffix) < 0
 }
 
-// from is the position of the first row whose suffix is not less.
+// from returns the index of the first row at or after the suffix.
 func (l *leaf) from(suffix []byte) int {
 	head := headOf(suffix)
 	return sort.Search(int(l.rows), func(i int) bool { return !l.before(i, head, suffix) })
 }
 
-// takes says whether there may be one more row of that room.
-func (l *leaf) takes(room int) bool {
-	return l.rows == 0 || l.rows < leafRows && int(l.used)+room <= leafBytes
+// fits reports whether the leaf can hold another record of that size.
+func (l *leaf) fits(space int) bool {
+	return l.rows == 0 || l.rows < leafRows && int(l.used)+space <= leafBytes
 }
 
-// insert a row that it takes, and whose suffix is not there.
+// insert inserts a row that fits and whose suffix is new.
 func (l *leaf) insert(r row) {
-	at := l.reserve(roomFor(r.suffix, r.value))
+	at := l.reserve(recordSize(r.suffix, r.value))
 	record := l.data[at:]
 	binary.LittleEndian.PutUint32(record[4:], uint32(len(r.value)))
 	binary.LittleEndian.PutUint16(record[8:], uint16(len(r.suffix)))
@@ -144,10 +144,10 @@ func (l *leaf) insert(r row) {
 	l.rows++
 }
 
-// overwrite a row where the value fits its record, and does not leave most of it unused.
+// overwrite replaces a value in place, if it fits the record without wasting most of it.
 func (l *leaf) overwrite(i int, r row) bool {
 	s := &l.slots[i]
-	if !suits(l.room(*s), roomFor(r.suffix, r.value)) {
+	if !suits(l.capacity(*s), recordSize(r.suffix, r.value)) {
 		return false
 	}
 	s.state = r.state
@@ -156,56 +156,57 @@ func (l *leaf) overwrite(i int, r row) bool {
 	return true
 }
 
-func suits(room, need int) bool { return need <= room && room <= 2*need+4*recordStep }
+func suits(space, need int) bool { return need <= space && space <= 2*need+4*recordStep }
 
-// remove a row. Memory is given back once three quarters of it are holes.
+// remove removes a row. The leaf is repacked once three quarters of it are holes.
 func (l *leaf) remove(i int) {
 	s := l.slots[i]
-	room := l.room(s)
+	space := l.capacity(s)
 	l.rows--
-	l.used -= int32(room)
+	l.used -= int32(space)
 	copy(l.slots[i:], l.slots[i+1:])
-	l.slots[len(l.slots)-1] = slot{at: s.at, head: uint16(min(room, leafBytes))}
-	if room > leafBytes || cap(l.data) > 4*int(l.used)+leafLeast {
+	l.slots[len(l.slots)-1] = slot{at: s.at, head: uint16(min(space, leafBytes))}
+	if space > leafBytes || cap(l.data) > 4*int(l.used)+leafSlack {
 		*l = l.packed(0, int(l.rows), 0)
 	}
 }
 
-// reserve a record with that room at least: the hole that was left last, or new.
-func (l *leaf) reserve(room int) (at uint32) {
+// reserve returns a record of at least that capacity: the newest suitable hole, or a new one.
+func (l *leaf) reserve(space int) (at uint32) {
 	for i := len(l.slots) - 1; i >= int(l.rows); i-- {
-		if hole := l.slots[i]; room <= int(hole.head) && int(hole.head) <= room+room/2 {
+		if hole := l.slots[i]; space <= int(hole.head) && int(hole.head) <= space+space/2 {
 			l.slots = slices.Delete(l.slots, i, i+1)
 			l.used += int32(hole.head)
 			return hole.at
 		}
 	}
-	if len(l.data)+room > cap(l.data) || len(l.slots) >= 2*leafRows {
-		*l = l.packed(0, int(l.rows), room)
+	if len(l.data)+space > cap(l.data) || len(l.slots) >= 2*leafRows {
+		*l = l.packed(0, int(l.rows), space)
 	}
 	at = uint32(len(l.data))
-	l.data = l.data[:int(at)+room]
-	binary.LittleEndian.PutUint32(l.data[at:], uint32(room))
-	l.used += int32(room)
+	l.data = l.data[:int(at)+space]
+	binary.LittleEndian.PutUint32(l.data[at:], uint32(space))
+	l.used += int32(space)
 	return at
 }
 
-// leafLeast is not worth giving back: what a busy mailbox's entries take, which come and go.
-const leafLeast = 4 << 10
+// leafSlack is spare memory that is not worth releasing, because a busy mailbox soon reuses
+// it.
+const leafSlack = 4 << 10
 
-// packed is a leaf of some of the rows, without holes, and with room for more bytes and
-// half as much again.
+// packed returns a leaf with the rows from to to-1 and no holes. It has space for more further
+// bytes, plus half its size.
 func (l *leaf) packed(from, to, more int) leaf {
 	size := more
 	for _, s := range l.slots[from:to] {
-		size += l.room(s)
+		size += l.capacity(s)
 	}
 	p := leaf{rows: int32(to - from)}
 	p.slots = append(slices.Grow(p.slots, (to-from)*3/2+2), l.slots[from:to]...)
 	p.data = slices.Grow(p.data, max(size, min(size+size/2, leafBytes)))
 	for i, s := range p.slots {
 		p.slots[i].at = uint32(len(p.data))
-		p.data = append(p.data, l.data[s.at:][:l.room(s)]...)
+		p.data = append(p.data, l.data[s.at:][:l.capacity(s)]...)
 	}
 	p.used = int32(len(p.data))
 	return p

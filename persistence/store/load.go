@@ -12,43 +12,43 @@ import (
 // Row is a key with its value.
 type Row struct{ Key, Value []byte }
 
-// Load puts rows into Badger beside the overlay. See "Rows from elsewhere" in the
-// package comment for which keys it may be given.
+// Load writes rows directly to Badger, bypassing the overlay. See "Snapshots" in the package
+// comment for the keys that it may be given.
 type Load struct{ s *Store }
 
-// Load begins to take rows. Loop only; the Load's methods are for any goroutine,
-// one at a time.
+// Load starts a load. Call it on the loop. The Load's methods may be called from any
+// goroutine, one at a time.
 func (s *Store) Load() *Load {
-	s.vacant = false
+	s.empty = false
 	return &Load{s}
 }
 
-// loadLeaves is how many reserves a Load leaves free: checkpoints, without which the Raft
-// log grows, need more than one. To erase takes little, and gives more back: half of one
-// does, as for Open.
-const loadLeaves = 2
+// loadReserves is how many times Config.Reserve a Load leaves free, so that checkpoints can
+// still run; without them the Raft log grows. Erase frees more than it writes, so it leaves
+// only half a reserve.
+const loadReserves = 2
 
-// Write rows, in steps that are synced, with pauses for others between them. It
-// waits for a checkpoint under way.
+// Write writes rows in synced chunks, with pauses between them. It waits for a running
+// checkpoint.
 func (l *Load) Write(ctx context.Context, rows []Row) error {
 	s := l.s
 	c := chunk{s: s}
 	for _, r := range rows {
 		if len(r.Key) == 0 || len(r.Key) > maxKey || len(r.Value) > s.cfg.maxValue() {
-			return fmt.Errorf("store: load: a row of %d and %d bytes", len(r.Key), len(r.Value))
+			return fmt.Errorf("store: load: invalid row: key of %d bytes, value of %d bytes", len(r.Key), len(r.Value))
 		}
 		c.add(r.Key, r.Value, kept)
 		if c.bytes < s.cfg.ChunkBytes {
 			continue
 		}
-		if err := s.step(ctx, &c, loadLeaves*s.cfg.Reserve, (*Store).syncLogs); err != nil {
+		if err := s.step(ctx, &c, loadReserves*s.cfg.Reserve, (*Store).syncLogs); err != nil {
 			return err
 		}
 	}
 	if len(c.rows) == 0 {
 		return nil
 	}
-	return s.step(ctx, &c, loadLeaves*s.cfg.Reserve, (*Store).syncLogs)
+	return s.step(ctx, &c, loadReserves*s.cfg.Reserve, (*Store).syncLogs)
 }
 
 // Sync makes everything durable that was written.
@@ -68,14 +68,14 @@ func (l *Load) Sync() error {
 	return nil
 }
 
-// step writes a chunk under a version of its own, and rests as long as that took.
-// It leaves so much of the file system free.
+// step writes a chunk under its own version, and then pauses for as long as that took. It
+// keeps leave bytes of the file system free.
 func (s *Store) step(ctx context.Context, c *chunk, leave int64, sync func(*Store) error) error {
 	begun := time.Now()
 	if err := s.writeStep(ctx, c, leave, sync); err != nil {
 		return err
 	}
-	rest(ctx, time.Since(begun), nil)
+	sleep(ctx, time.Since(begun), nil)
 	return nil
 }
 
@@ -88,7 +88,7 @@ func (s *Store) writeStep(ctx context.Context, c *chunk, leave int64, sync func(
 	if err := context.Cause(ctx); err != nil {
 		return fmt.Errorf("store: %w", err)
 	}
-	if err := s.leaves(leave, 3*int64(c.bytes)); err != nil {
+	if err := s.ensureReserve(leave, 3*int64(c.bytes)); err != nil {
 		return err
 	}
 	s.ts++
@@ -104,9 +104,9 @@ func (s *Store) writeStep(ctx context.Context, c *chunk, leave int64, sync func(
 // eraseRows is how many rows one step of Erase deletes.
 const eraseRows = 512
 
-// Erase deletes all rows of Badger whose key begins with prefix, in small steps,
-// none of them synced: what a crash leaves is for the next Erase. Nobody may put
-// such rows any more, and no layer above may hold any. Any goroutine.
+// Erase deletes all rows in Badger whose key starts with prefix, in small unsynced chunks;
+// after a crash, call it again. The overlays must hold no such rows, and no more may be
+// written. Any goroutine may call it.
 func (s *Store) Erase(ctx context.Context, prefix []byte) error {
 	from := prefix
 	for {
@@ -126,8 +126,8 @@ func (s *Store) Erase(ctx context.Context, prefix []byte) error {
 	}
 }
 
-// Prefixes are the first n bytes of Badger's keys that begin with under, each
-// once, ascending. Any goroutine.
+// Prefixes returns the distinct n-byte prefixes of Badger's keys that start with under, in
+// ascending order. Any goroutine may call it.
 func (s *Store) Prefixes(under []byte, n int) [][]byte {
 	var all [][]byte
 	s.keys(under, under, func(key []byte) (next []byte, more bool) {
@@ -141,8 +141,8 @@ func (s *Store) Prefixes(under []byte, n int) [][]byte {
 	return all
 }
 
-// keys calls fn for keys of Badger with the prefix, from one on, while it wants
-// more. It may name the key to go on from instead of the next one.
+// keys calls fn for Badger's keys with the prefix, starting at from, until more is false. fn
+// may return a key to seek to.
 func (s *Store) keys(prefix, from []byte, fn func(key []byte) (next []byte, more bool)) {
 	it := s.read.NewIterator(badger.IteratorOptions{Prefix: prefix})
 	defer it.Close()
@@ -159,8 +159,8 @@ func (s *Store) keys(prefix, from []byte, fn func(key []byte) (next []byte, more
 	}
 }
 
-// after is the least key that comes after all that begin with a prefix; nil where
-// there is none.
+// after returns the smallest key greater than every key with the prefix, or nil if there is
+// none.
 func after(prefix []byte) []byte {
 	next := bytes.Clone(prefix)
 	for i := len(next) - 1; i >= 0; i-- {

@@ -7,16 +7,15 @@ import (
 	"strings"
 )
 
-// badgerLog passes Badger's messages on. Its informational chatter is debug
-// here. Errors are counted too: Badger retries a failed flush for ever and says
-// so nowhere else. Badger names the key of a value it cannot read: keys hold
-// user names but no secrets.
+// badgerLog forwards Badger's messages, its info messages at debug level. It also counts
+// errors, because Badger retries a failed flush forever and reports that nowhere else. Badger
+// logs the key of an unreadable value; keys hold user names but no secrets.
 type badgerLog struct {
 	log *slog.Logger
 	m   *Metrics
 }
 
-func (b badgerLog) say(level slog.Level, format string, args []any) {
+func (b badgerLog) emit(level slog.Level, format string, args []any) {
 	if b.log.Enabled(context.Background(), level) {
 		b.log.Log(context.Background(), level, "badger: "+strings.TrimSpace(fmt.Sprintf(format, args...)))
 	}
@@ -24,13 +23,13 @@ func (b badgerLog) say(level slog.Level, format string, args []any) {
 
 func (b badgerLog) Errorf(format string, args ...any) {
 	b.m.BadgerLog.WithLabelValues("error").Inc()
-	b.say(slog.LevelError, format, args)
+	b.emit(slog.LevelError, format, args)
 }
 
 func (b badgerLog) Warningf(format string, args ...any) {
 	b.m.BadgerLog.WithLabelValues("warning").Inc()
-	b.say(slog.LevelWarn, format, args)
+	b.emit(slog.LevelWarn, format, args)
 }
 
-func (b badgerLog) Infof(format string, args ...any)  { b.say(slog.LevelDebug, format, args) }
+func (b badgerLog) Infof(format string, args ...any)  { b.emit(slog.LevelDebug, format, args) }
 func (b badgerLog) Debugf(format string, args ...any) {}

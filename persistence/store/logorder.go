@@ -8,21 +8,20 @@ import (
 	"strings"
 )
 
-// logOrder says of which memtable logs Badger has made a table already: it notes
-// that in the manifest first and removes the log afterwards, and a log that is in
-// between would look like one that has to stay. Badger makes tables of logs one by
-// one, by their numbers. So when there is a single log, the one in use, the count
-// begins with it, and from then on as many logs are done with as there are flushes.
+// logOrder tracks which memtable logs Badger has already flushed to tables. Badger records a
+// flush in the manifest before it removes the log, and in between the log would look like one
+// that must stay. Logs are flushed one at a time, in order. So counting starts when there is a
+// single log, and each later flush accounts for the next one.
 type logOrder struct {
 	known    bool
 	first    int    // number of the single log
-	manifest int64  // how long the manifest was then
-	inode    uint64 // and which it was: Badger writes it anew, rarely
+	manifest int64  // the manifest's length at that time
+	inode    uint64 // the manifest's inode; Badger occasionally rewrites it
 }
 
-// look returns how much of the manifest it has seen, and what says of a log whether
-// a table may have been made of it by then.
-func (o *logOrder) look(dir string) (seen int64, flushed func(name string) bool) {
+// scan returns how much of the manifest it read, and a function that reports whether a log may
+// have been flushed by then.
+func (o *logOrder) scan(dir string) (seen int64, flushed func(name string) bool) {
 	path := filepath.Join(dir, manifestName)
 	before, _ := logNumbers(dir)
 	inode, _, ok := identify(path)
@@ -59,7 +58,7 @@ func logNumber(name string) (int, bool) {
 	return n, ok && err == nil
 }
 
-// logNumbers of a folder, ascending.
+// logNumbers returns the numbers of a directory's memtable logs, in ascending order.
 func logNumbers(dir string) ([]int, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

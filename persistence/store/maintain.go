@@ -12,23 +12,22 @@ type Maintenance struct {
 	Flattened bool
 }
 
-// Maintain verifies tables and flattens the tree so that tombstones go. Call it
-// off-peak, from any goroutine, one at a time; Close must come after it. Each
-// call is bounded by VerifyBytes and FlattenMax; a flattening that has begun does
-// not look at ctx. ErrDamaged breaks the store: the next compaction would lose
-// rows for good.
+// Maintain verifies tables and flattens the tree to drop tombstones. Call it off-peak, from
+// any goroutine, one call at a time and before Close. VerifyBytes and FlattenMax bound each
+// call; a running flatten ignores ctx. ErrDamaged breaks the store, because the next
+// compaction would lose rows permanently.
 func (s *Store) Maintain(ctx context.Context) (did Maintenance, err error) {
-	if err := s.whole(); err != nil {
+	if err := s.brokenErr(); err != nil {
 		return did, err
 	}
 	did.Verified, err = s.verifyNext(ctx)
 	if err != nil && !errors.Is(err, ErrDamaged) {
-		return did, err // it could not be looked at; it is the first to be next time
+		return did, err // the table could not be read; the next call starts with it
 	}
 	if err != nil {
 		s.writer.Lock()
 		defer s.writer.Unlock()
-		return did, s.fail(err)
+		return did, s.fail(fmt.Errorf("%w. %s", err, recoveryAdvice))
 	}
 	if ctx.Err() != nil {
 		return did, fmt.Errorf("store: maintain: %w", context.Cause(ctx))
@@ -37,8 +36,8 @@ func (s *Store) Maintain(ctx context.Context) (did Maintenance, err error) {
 	return did, err
 }
 
-// whole says what broke the store, if something did.
-func (s *Store) whole() error {
+// brokenErr returns the error that broke the store, if any.
+func (s *Store) brokenErr() error {
 	s.writer.Lock()
 	defer s.writer.Unlock()
 	if s.broken != nil {
@@ -47,8 +46,8 @@ func (s *Store) whole() error {
 	return nil
 }
 
-// flatten compacts the tree into one level, where tombstones hide nothing and
-// are dropped. Nothing is done to a tree that is flat.
+// flatten compacts the tree into one level, which drops the tombstones. It skips a tree that
+// is already flat.
 func (s *Store) flatten() (bool, error) {
 	var size int64
 	levels := make(map[int]bool)
@@ -61,7 +60,7 @@ func (s *Store) flatten() (bool, error) {
 	if flat || size > s.cfg.FlattenMax {
 		return false, nil
 	}
-	if err := s.room(size); err != nil {
+	if err := s.ensureSpace(size); err != nil {
 		return false, err
 	}
 	if err := s.db.Flatten(1); err != nil {

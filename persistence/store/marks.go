@@ -15,12 +15,11 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Badger opens a memtable log or a manifest with a damaged record as if it
-// ended there: to it every damage is a torn tail. So each checkpoint leaves
-// marks, what these files held when they were synced, and Open compares. Both
-// kinds of files are only appended to. A memtable log may be gone, empty, or
-// replaced by another of its name (by inode and time of birth) once Badger has made
-// a table of it, and has noted that in the manifest; otherwise somebody took it.
+// Badger treats a damaged record in a memtable log or the manifest as a torn tail, and
+// silently drops the rest. So each checkpoint writes marks to the file SYNCED, which record
+// what these append-only files held when they were synced, and Open compares. A memtable log
+// may be missing, empty or replaced (judged by inode and birth time) only if the manifest
+// shows that Badger flushed it to a table.
 
 const marksName = "SYNCED"
 
@@ -28,7 +27,7 @@ type marks struct {
 	Files []mark `json:"files"`
 	Check uint32 `json:"check"`
 
-	absent bool // there is no file of them
+	absent bool // SYNCED does not exist
 }
 
 type mark struct {
@@ -37,7 +36,7 @@ type mark struct {
 	Born   int64  `json:"born"`            // ns; see identify
 	Length int64  `json:"length"`          // up to the last byte that is not zero: logs are preallocated
 	Sum    uint64 `json:"sum"`             // xxhash of these bytes
-	Loose  bool   `json:"loose,omitempty"` // of a log: Badger may have made a table of it before
+	Loose  bool   `json:"loose,omitempty"` // a memtable log that may already have been flushed
 }
 
 func (m marks) check() uint32 {
@@ -52,8 +51,8 @@ func (m marks) check() uint32 {
 	return crc32.Checksum(fmt.Append(nil, text), castagnoli)
 }
 
-// written is where the zeros at the end of b begin. It compares by the page:
-// most of a log that is new is zeros.
+// written returns the length of b without trailing zeros. It compares whole pages, because a
+// new log is mostly zeros.
 func written(b []byte) int {
 	var zeros [4 << 10]byte
 	for len(b) >= len(zeros) && bytes.Equal(b[len(b)-len(zeros):], zeros[:]) {
@@ -62,8 +61,7 @@ func written(b []byte) int {
 	return len(bytes.TrimRight(b, "\x00"))
 }
 
-// measure reads a file up to its last byte that is not zero, but not more than
-// limit bytes.
+// measure hashes a file up to its last non-zero byte, reading at most limit bytes.
 func measure(path string, limit int64) (length int64, sum uint64, err error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -71,23 +69,23 @@ func measure(path string, limit int64) (length int64, sum uint64, err error) {
 	}
 	defer f.Close()
 	var (
-		h     = xxhash.New()
-		buf   = make([]byte, 256<<10)
-		zeros = make([]byte, 4<<10)
-		owed  int64 // zeros read and not hashed, in case nothing follows
-		r     = io.NewSectionReader(f, 0, min(limit, dataEnd(f)))
+		h       = xxhash.New()
+		buf     = make([]byte, 256<<10)
+		zeros   = make([]byte, 4<<10)
+		skipped int64 // zeros read and not hashed, in case nothing follows
+		r       = io.NewSectionReader(f, 0, min(limit, dataEnd(f)))
 	)
 	for {
 		n, err := r.Read(buf)
 		end := written(buf[:n])
 		if end > 0 {
-			for length += owed; owed > 0; owed -= min(owed, int64(len(zeros))) {
-				h.Write(zeros[:min(owed, int64(len(zeros)))])
+			for length += skipped; skipped > 0; skipped -= min(skipped, int64(len(zeros))) {
+				h.Write(zeros[:min(skipped, int64(len(zeros)))])
 			}
 			h.Write(buf[:end])
 			length += int64(end)
 		}
-		owed += int64(n - end)
+		skipped += int64(n - end)
 		if err == io.EOF {
 			return length, h.Sum64(), nil
 		}
@@ -97,11 +95,11 @@ func measure(path string, limit int64) (length int64, sum uint64, err error) {
 	}
 }
 
-// writeMarks records what the files hold. Everything is synced and nobody is
-// writing to them, but that Badger may make a table of a log at any moment. So the
-// manifest is looked at first: what it notes later explains what is gone by then.
+// writeMarks records what the files hold. They are synced and not being written, but Badger
+// may flush a log to a table at any moment. So the manifest is read first: its later records
+// then explain any log that disappears.
 func writeMarks(dir string, order *logOrder) error {
-	seen, flushed := order.look(dir)
+	seen, flushed := order.scan(dir)
 	names, err := filepath.Glob(filepath.Join(dir, "*"+memSuffix))
 	if err != nil {
 		return fmt.Errorf("marks: %w", err)
@@ -123,7 +121,7 @@ func writeMarks(dir string, order *logOrder) error {
 		if err != nil {
 			return fmt.Errorf("marks: %w", err)
 		}
-		// A log that Badger is just removing: what it held is in a table.
+		// Badger is removing this log; its rows are in a table.
 		if i, b, ok := identify(path); !ok || i != inode || b != born {
 			continue
 		}
@@ -147,7 +145,7 @@ func writeMarks(dir string, order *logOrder) error {
 	return syncFile(dir)
 }
 
-// readMarks are the last checkpoint's; absent where there was none.
+// readMarks returns the last checkpoint's marks, with absent set if there are none.
 func readMarks(dir string) (marks, error) {
 	path := filepath.Join(dir, marksName)
 	data, err := os.ReadFile(path)
@@ -169,7 +167,7 @@ func verifyMarks(dir string) error {
 	if err != nil {
 		return err
 	}
-	from := int64(-1) // what the marks saw of the manifest, where it is still that
+	from := int64(-1) // the manifest's marked length, if it is still the same file
 	var gone []string
 	for _, k := range m.Files {
 		there, err := k.verify(dir)
@@ -182,7 +180,7 @@ func verifyMarks(dir string) error {
 			gone = append(gone, k.Name)
 		}
 	}
-	if from < 0 || len(gone) == 0 { // Badger has written the manifest anew: it cannot be said
+	if from < 0 || len(gone) == 0 { // after Badger has rewritten the manifest, flushes cannot be counted
 		return nil
 	}
 	path := filepath.Join(dir, manifestName)
@@ -197,7 +195,7 @@ func verifyMarks(dir string) error {
 		}
 	}
 	if len(gone) > flushed {
-		return fmt.Errorf("%w: %s: missing or empty, and since the last checkpoint only %d logs became tables", ErrDamaged, strings.Join(gone, ", "), flushed)
+		return fmt.Errorf("%w: memtable logs %s are missing or empty, but only %d were flushed to tables since the last checkpoint", ErrDamaged, strings.Join(gone, ", "), flushed)
 	}
 	return nil
 }
@@ -209,7 +207,7 @@ func (k mark) holdsRows() bool {
 	return strings.HasSuffix(k.Name, memSuffix) && k.Length > logHeader && !k.Loose
 }
 
-// verify says whether the file is there, or a copy of it.
+// verify reports whether the marked file, or a copy of it, is present.
 func (k mark) verify(dir string) (bool, error) {
 	path := filepath.Join(dir, k.Name)
 	inode, born, ok := identify(path)
@@ -233,5 +231,5 @@ func (k mark) verify(dir string) (bool, error) {
 	if inode != k.Inode || born != k.Born {
 		return false, nil
 	}
-	return false, fmt.Errorf("%w: the first %d bytes of %s are not what was synced", ErrDamaged, k.Length, path)
+	return false, fmt.Errorf("%w: the first %d bytes of %s have changed since they were synced", ErrDamaged, k.Length, path)
 }

@@ -2,7 +2,7 @@ package store
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// Metrics that a Store counts.
+// Metrics are the metrics of a Store.
 type Metrics struct {
 	OverlayBytes   prometheus.Gauge // live and frozen, as of the last Freeze or Thaw
 	Rows           prometheus.Counter
@@ -39,9 +39,9 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		CheckpointTime: seconds("checkpoint_seconds", "Time to write and sync one checkpoint."),
 		SyncTime:       seconds("checkpoint_sync_seconds", "Time to sync every file at the end of a checkpoint."),
 		FilesSynced:    prometheus.NewCounter(counter("files_synced_total", "Files synced by checkpoints.")),
-		BadgerLog:      prometheus.NewCounterVec(counter("badger_messages_total", "What Badger logged, by level."), []string{"level"}),
+		BadgerLog:      prometheus.NewCounterVec(counter("badger_messages_total", "Warnings and errors that Badger logged, by level."), []string{"level"}),
 		Damaged:        prometheus.NewCounter(counter("damaged_total", "Rows, tables or files found damaged.")),
-		TableBytes:     gauge("table_bytes", "Size of Badger's tables at the last Maintain."),
+		TableBytes:     gauge("table_bytes", "Size of Badger's tables at the last maintenance run."),
 	}
 	r.MustRegister(m.OverlayBytes, m.Rows, m.Tombstones, m.Elided, m.Checkpoints, m.CheckpointTime, m.SyncTime,
 		m.FilesSynced, m.BadgerLog, m.Damaged, m.TableBytes)

@@ -22,7 +22,7 @@ type overlay struct {
 	split   func(key []byte) int
 	buckets map[string]*bucket
 	index   btree.Map[string, *bucket]
-	last    *bucket // that was changed: a mutation changes several rows of one
+	last    *bucket // the last one changed: a mutation changes several rows of one bucket
 	bytes   int
 	rows    int // tombstones included
 }
@@ -31,8 +31,8 @@ func newOverlay(split func([]byte) int) *overlay {
 	return &overlay{split: split, buckets: make(map[string]*bucket)}
 }
 
-// begin returns the bucket of a prefix, a new one where there is none.
-func (o *overlay) begin(prefix []byte) *bucket {
+// bucketFor returns the bucket of a prefix, creating it if necessary.
+func (o *overlay) bucketFor(prefix []byte) *bucket {
 	if o.last != nil && o.last.prefix == view(prefix) {
 		return o.last
 	}
@@ -60,11 +60,11 @@ func (o *overlay) get(key []byte) (row, bool) {
 	return row{}, false
 }
 
-// put stores a value. Whether its key is fresh is what the first put of this
-// generation said: what is below has not changed since.
+// put stores a value. The first put of a key in this generation decides whether it is fresh,
+// because the lower layers have not changed since.
 func (o *overlay) put(key, value []byte, as state) {
 	n := o.split(key)
-	b := o.begin(key[:n])
+	b := o.bucketFor(key[:n])
 	if p, ok := b.find(key[n:]); ok {
 		o.replace(b, p, row{key[n:], value, joined(b.state(p), as)})
 		return
@@ -77,29 +77,29 @@ func (o *overlay) insert(b *bucket, r row) {
 	o.rows++
 }
 
-// replace the row at a place by one whose bytes are not this overlay's.
-func (o *overlay) replace(b *bucket, p place, r row) {
+// replace replaces the row at a position. r must not alias this overlay's memory.
+func (o *overlay) replace(b *bucket, p position, r row) {
 	if !b.leaves[p.leaf].overwrite(p.row, r) {
 		o.remove(b, p)
 		o.insert(b, r)
 	}
 }
 
-func (o *overlay) remove(b *bucket, p place) {
+func (o *overlay) remove(b *bucket, p position) {
 	o.bytes += b.remove(p)
 	o.rows--
 }
 
-// delete a row. One that is fresh leaves nothing; any other leaves a tombstone,
-// but one that is not there does so only if asked to.
+// delete deletes a row. A fresh row is dropped, and any other leaves a tombstone. absent
+// decides about a row that is not in the overlay.
 func (o *overlay) delete(key []byte, absent absence) (elided bool) {
-	if absent == forget {
+	if absent == leaveNothing {
 		if _, ok := o.get(key); !ok {
 			return false
 		}
 	}
 	n := o.split(key)
-	b := o.begin(key[:n])
+	b := o.bucketFor(key[:n])
 	switch p, ok := b.find(key[n:]); {
 	case !ok:
 		o.insert(b, row{suffix: key[n:], state: dead})
@@ -116,8 +116,8 @@ func (o *overlay) delete(key []byte, absent absence) (elided bool) {
 type absence uint8
 
 const (
-	bury   absence = iota // a layer below may hold it: leave a tombstone
-	forget                // none does
+	leaveTombstone absence = iota // a layer below may hold it: leave a tombstone
+	leaveNothing                  // none does
 )
 
 // each calls fn for every row, ascending, until it returns false. The key is
@@ -131,35 +131,35 @@ func (o *overlay) each(fn func(key []byte, r row) bool) {
 	}
 }
 
-// join lays the newer generation over this one and returns the outcome. The
-// smaller one moves.
+// join merges a newer generation over this one and returns the result. The smaller one is
+// copied into the larger.
 func (o *overlay) join(newer *overlay) *overlay {
 	if newer.rows <= o.rows {
 		newer.each(func(key []byte, r row) bool {
-			o.lay(key, r)
+			o.putOver(key, r)
 			return true
 		})
 		return o
 	}
 	o.each(func(key []byte, r row) bool {
-		newer.slip(key, r)
+		newer.putUnder(key, r)
 		return true
 	})
 	return newer
 }
 
-// lay puts a row of a newer generation over this one's.
-func (o *overlay) lay(key []byte, over row) {
+// putOver merges in a row of a newer generation.
+func (o *overlay) putOver(key []byte, over row) {
 	if over.state == dead {
-		o.delete(key, bury)
+		o.delete(key, leaveTombstone)
 		return
 	}
 	o.put(key, over.value, over.state)
 }
 
-// slip puts a row of an older generation under this one's.
-func (o *overlay) slip(key []byte, under row) {
-	b := o.begin(key[:o.split(key)])
+// putUnder merges in a row of an older generation.
+func (o *overlay) putUnder(key []byte, under row) {
+	b := o.bucketFor(key[:o.split(key)])
 	switch p, ok := b.find(under.suffix); {
 	case !ok:
 		o.insert(b, under)
@@ -170,8 +170,8 @@ func (o *overlay) slip(key []byte, under row) {
 	}
 }
 
-// joined is the state of a row that two generations hold, neither of them as a
-// fresh row that the newer one deleted.
+// joined returns the state of a row that both generations hold. It is not for a fresh row that
+// the newer one deleted.
 func joined(older, newer state) state {
 	switch {
 	case newer == dead:
@@ -183,8 +183,8 @@ func joined(older, newer state) state {
 	}
 }
 
-// doubt forgets which keys were fresh: some may be below by now.
-func (o *overlay) doubt() {
+// clearFresh marks all fresh rows as kept, because some may be in Badger by now.
+func (o *overlay) clearFresh() {
 	for _, b := range o.buckets {
 		for _, l := range b.leaves {
 			for i, s := range l.slots[:l.rows] {
@@ -196,21 +196,20 @@ func (o *overlay) doubt() {
 	}
 }
 
-// cursor stands at a row of an overlay, or past the last with the prefix.
+// cursor iterates over the rows of an overlay that have a prefix.
 type cursor struct {
 	buckets btree.MapIter[string, *bucket]
 	bucket  *bucket
-	place   place
+	pos     position
 	single  bool // the prefix is within one bucket
 	prefix  []byte
-	key     []byte // of the cursor's own
+	key     []byte // owned by the cursor
 	row     row
-	within  bool // the bucket: there is a row
-	ok      bool // and it has the prefix
+	within  bool // the bucket has a row at the position
+	ok      bool // and that row has the prefix
 }
 
-// seek goes to the first row from from on; from begins with prefix or is after
-// all that do.
+// seek moves to the first row at or after from, which must not be less than prefix.
 func (c *cursor) seek(o *overlay, prefix, from []byte) {
 	c.prefix = prefix
 	n := o.split(prefix)
@@ -231,36 +230,36 @@ func (c *cursor) seek(o *overlay, prefix, from []byte) {
 	}
 }
 
-// enter a bucket at the first row whose key is not less than from.
+// enter moves to the bucket's first row at or after from.
 func (c *cursor) enter(b *bucket, from []byte) {
-	c.bucket, c.place = b, place{len(b.leaves), 0}
+	c.bucket, c.pos = b, position{len(b.leaves), 0}
 	switch {
 	case strings.HasPrefix(view(from), b.prefix):
-		c.place = b.from(from[len(b.prefix):])
+		c.pos = b.from(from[len(b.prefix):])
 	case b.prefix > view(from):
-		c.place = b.settle(place{})
+		c.pos = b.normalize(position{})
 	}
 	c.key = append(c.key[:0], b.prefix...)
 	c.take()
 }
 
 func (c *cursor) next() {
-	c.place.row++
-	c.place = c.bucket.settle(c.place)
+	c.pos.row++
+	c.pos = c.bucket.normalize(c.pos)
 	c.take()
 	for !c.within && !c.single && c.buckets.Next() {
 		c.enter(c.buckets.Value(), nil)
 	}
 }
 
-// take the row where the cursor stands, if any.
+// take loads the row at the cursor's position, if any.
 func (c *cursor) take() {
 	c.ok = false
-	if c.row, c.within = c.bucket.at(c.place); c.within {
+	if c.row, c.within = c.bucket.at(c.pos); c.within {
 		c.key = append(c.key[:len(c.bucket.prefix)], c.row.suffix...)
 		c.ok = bytes.HasPrefix(c.key, c.prefix)
 	}
 }
 
-// view lends a slice as a string.
+// view returns a string that aliases b.
 func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }

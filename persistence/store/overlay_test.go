@@ -70,13 +70,13 @@ func change(o *overlay, model map[string]held, key, value string, what state) {
 		model[key] = held{value, what}
 		return
 	}
-	absent := bury
+	absent := leaveTombstone
 	if what == 3 {
-		absent = forget
+		absent = leaveNothing
 	}
 	o.delete([]byte(key), absent)
 	switch {
-	case ok && old.state == fresh, !ok && absent == forget:
+	case ok && old.state == fresh, !ok && absent == leaveNothing:
 		delete(model, key)
 	default:
 		model[key] = held{"", dead}
@@ -130,7 +130,7 @@ func TestLay(t *testing.T) {
 				if as == dead {
 					value = ""
 				}
-				o.insert(o.begin(nil), row{[]byte("k"), []byte(value), as})
+				o.insert(o.bucketFor(nil), row{[]byte("k"), []byte(value), as})
 			}
 			if c.below != absent {
 				lay(older, "old", c.below)
@@ -159,16 +159,16 @@ func TestLay(t *testing.T) {
 func checkLeaf(r *rapid.T, l *leaf) {
 	used, all := 0, 0
 	for i, s := range l.slots {
-		all += l.room(s)
+		all += l.capacity(s)
 		if i >= int(l.rows) {
 			continue
 		}
-		used += l.room(s)
-		if row := l.row(i); !suits(l.room(s), roomFor(row.suffix, row.value)) {
-			r.Fatalf("a row of %d bytes has %d", len(row.value), l.room(s))
+		used += l.capacity(s)
+		if row := l.row(i); !suits(l.capacity(s), recordSize(row.suffix, row.value)) {
+			r.Fatalf("a row of %d bytes has %d", len(row.value), l.capacity(s))
 		}
 	}
-	if used != int(l.used) || all != len(l.data) || cap(l.data) > 4*used+leafLeast || l.rows > 1 && used > leafBytes*3/2 {
+	if used != int(l.used) || all != len(l.data) || cap(l.data) > 4*used+leafSlack || l.rows > 1 && used > leafBytes*3/2 {
 		r.Fatalf("%d rows use %d bytes, %d by count, with holes %d, of %d and %d", l.rows, used, l.used, all, len(l.data), cap(l.data))
 	}
 }
@@ -219,7 +219,7 @@ func TestPassingRowsAllocateNothing(t *testing.T) {
 			o.put(key, value, fresh)
 			o.put(other, value[:key[1]%20], kept)
 			old[1] = key[1] - 8
-			o.delete(old, forget)
+			o.delete(old, leaveNothing)
 		}
 	}
 	if n := testing.AllocsPerRun(3, pass); n != 0 {

@@ -8,11 +8,10 @@ import (
 	"time"
 )
 
-// Write leaves half of the time to others, until somebody is in a hurry or
-// wants it to end.
+// Write pauses for half of the time, until it is expedited or cancelled.
 func TestPauses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := &Frozen{hurry: make(chan struct{})}
+		f := &Frozen{expedite: make(chan struct{})}
 		took := func(ctx context.Context) time.Duration {
 			start := time.Now()
 			f.pause(ctx, time.Minute)
@@ -34,7 +33,7 @@ func TestPauses(t *testing.T) {
 	})
 }
 
-// A checkpoint that nobody waits for takes the time that it was given, until somebody does.
+// A spread checkpoint takes the time that it was given, unless it is expedited.
 func TestSpread(t *testing.T) {
 	c := small(fastDir(t))
 	c.ChunkBytes = 1 << 10
@@ -77,7 +76,7 @@ func TestWritten(t *testing.T) {
 }
 
 // A checkpoint that has time is written in small pieces, and synced no more often for that.
-func TestSmallChunksAtLeisure(t *testing.T) {
+func TestPacedCheckpointUsesSmallChunks(t *testing.T) {
 	count := func(t *testing.T, over time.Duration) (chunks, syncs int) {
 		c := small(fastDir(t))
 		c.ChunkBytes = 32 << 10
@@ -99,7 +98,7 @@ func TestSmallChunksAtLeisure(t *testing.T) {
 	for i, over := range []time.Duration{0, time.Minute} {
 		synctest.Test(t, func(t *testing.T) { chunks[i], syncs[i] = count(t, over) })
 	}
-	if chunks[1] < chunks[0]*leisurePart/2 || syncs[1] > syncs[0] {
+	if chunks[1] < chunks[0]*pacedChunkDivisor/2 || syncs[1] > syncs[0] {
 		t.Errorf("in a hurry and at leisure: %d chunks, %d syncs", chunks, syncs)
 	}
 }

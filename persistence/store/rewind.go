@@ -15,20 +15,19 @@ import (
 // manifestHeader is Badger's magic number and version.
 const manifestHeader = 8
 
-// rewindManifest takes the manifest back to before it names tables that are not
-// there, where a power cut explains that, and otherwise returns cause.
+// rewindManifest truncates the manifest before its first missing table, if a power cut
+// explains that table's absence. Otherwise it returns cause.
 //
-// Badger makes a table of a memtable log, notes it in the manifest, syncs that,
-// and removes the log; it does not sync the folder. On a file system that can
-// make the manifest's data durable without names that were given before, such as
-// btrfs, a power cut leaves a manifest that names a table which never arrived.
-// Names of one folder do arrive in order, so the log has not been removed then,
-// and the next open makes the table again.
+// Badger flushes a memtable log to a table, records the table in the manifest, syncs the
+// manifest and removes the log. It does not sync the directory. On a file system such as
+// btrfs, a power cut can then leave a manifest that names a table whose directory entry was
+// lost. Changes to one directory do persist in order, so the log still exists, and the next
+// open flushes it again.
 //
-// A table that somebody removed looks the same. It is damage only if it held
-// what the last checkpoint had: what came later is in the Raft log. So the tables
-// of the checkpoint have to be there, and its memtable logs, but for those that
-// earlier records of the manifest made tables of.
+// A table that was deleted by hand looks the same. That is damage only if the table held rows
+// of the last checkpoint, because later rows are in the Raft log. So the checkpoint's tables
+// must exist, and so must its memtable logs, except those that earlier manifest records show
+// as flushed.
 func rewindManifest(cfg Config, cause error) error {
 	m, err := readMarks(cfg.Dir)
 	if err != nil {
@@ -60,7 +59,7 @@ func rewindManifest(cfg Config, cause error) error {
 	if end == int64(len(data)) || logsGone > flushed {
 		return cause
 	}
-	cfg.Logger.Warn("the manifest names a table that a power cut took; taken back", "err", cause, "bytes", int64(len(data))-end)
+	cfg.Logger.Warn("a power cut lost a table that Badger's manifest names; rewinding the manifest. No acknowledged data is affected", "err", cause, "bytes", int64(len(data))-end)
 	if err := os.Truncate(path, end); err != nil {
 		return fmt.Errorf("store: open: rewind the manifest: %w", err)
 	}
@@ -70,9 +69,9 @@ func rewindManifest(cfg Config, cause error) error {
 	return nil
 }
 
-// presentPrefix is the longest beginning of the manifest, from a record's start
-// on, whose new tables are all there or removed again by a later record, and how
-// many of its records made a table of a memtable log.
+// presentPrefix reads the manifest from the record at from. It returns the end of the longest
+// run of records whose new tables all exist or were deleted later, and the number of flushes
+// in that run.
 func presentPrefix(dir string, data []byte, from int64) (end int64, flushed int) {
 	records := manifestRecords(data, from)
 	removed := map[uint64]bool{}
@@ -101,13 +100,13 @@ func presentPrefix(dir string, data []byte, from int64) (end int64, flushed int)
 	return int64(len(data)), flushed
 }
 
-// manifestRecord is what Badger notes at once.
+// manifestRecord is one atomic change set of the manifest.
 type manifestRecord struct {
 	end     int64 // in the manifest
 	changes []*pb.ManifestChange
 }
 
-// manifestRecords are those from a record's start on.
+// manifestRecords decodes the records from the offset from on.
 func manifestRecords(data []byte, from int64) []manifestRecord {
 	var records []manifestRecord
 	for at := from; int64(len(data))-at > 8; {
@@ -126,8 +125,8 @@ func manifestRecords(data []byte, from int64) []manifestRecord {
 	return records
 }
 
-// flush says whether a memtable log became a table: that is one of level 0, and
-// nothing else.
+// flush reports whether the record is a memtable flush: one new level 0 table and nothing
+// else.
 func (r manifestRecord) flush() bool {
 	return len(r.changes) == 1 && r.changes[0].GetOp() == pb.ManifestChange_CREATE && r.changes[0].GetLevel() == 0
 }

@@ -20,7 +20,7 @@ func (s *Store) Scan(prefix, from []byte, fn func(key, value []byte) bool) error
 	if s.frozen != nil {
 		m.lower.seek(s.frozen.rows, prefix, from)
 	}
-	if !s.vacant {
+	if !s.empty {
 		o := badger.IteratorOptions{Prefix: prefix}
 		m.below = s.read.NewIterator(o)
 		defer m.below.Close()
@@ -49,7 +49,7 @@ func (s *Store) scanMerged(m *merge, fn func(key, value []byte) bool) error {
 				if buf, err = item.ValueCopy(buf[:0]); err != nil {
 					return fmt.Errorf("store: scan: %w", err)
 				}
-				value, err := s.unseal(item.Key(), buf)
+				value, err := s.verifyValue(item.Key(), buf)
 				if err != nil {
 					return fmt.Errorf("store: scan: %w", err)
 				}
@@ -70,8 +70,8 @@ func (s *Store) scanMerged(m *merge, fn func(key, value []byte) bool) error {
 	}
 }
 
-// pass moves every layer that stands at key past it. The key is one layer's own,
-// and changes as that layer moves.
+// pass advances every layer that is at key. key aliases one layer's buffer, so all comparisons
+// come first.
 func (m *merge) pass(key []byte) {
 	below := m.below != nil && m.below.Valid() && bytes.Equal(m.below.Item().Key(), key)
 	lower := m.lower.ok && bytes.Equal(m.lower.key, key)

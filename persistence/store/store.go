@@ -15,18 +15,22 @@ import (
 )
 
 var (
-	// ErrNoSpace: a checkpoint would eat into Config.Reserve. Nothing is
-	// broken: it can be tried again when there is room.
+	// ErrNoSpace means that a write would use up Config.Reserve. Nothing is damaged, and the
+	// write can be retried when there is space.
 	ErrNoSpace = errors.New("store: not enough free space on the file system")
-	// ErrBroken: an earlier write or sync failed. What of it is on disk is
-	// unknown, and a repeated sync may succeed without having written, so
-	// every later checkpoint fails with this until the process starts anew.
-	ErrBroken = errors.New("store: broken by an earlier error")
-	// ErrDamaged: something read from disk does not match its checksum.
+	// ErrBroken means that an earlier write or sync failed. A repeated sync could succeed
+	// without writing the data, so every later checkpoint fails until the process restarts.
+	ErrBroken = errors.New("store: unwritable after an earlier error; check the disk, then restart the node")
+	// ErrDamaged means that data on disk is corrupt or missing.
 	ErrDamaged = errors.New("store: damaged")
-	// ErrMissing: Config says MustExist and there is no database.
+	// ErrMissing means that there is no database although Config.Presence is MustExist.
 	ErrMissing = errors.New("store: the database is missing")
 )
+
+// recoveryAdvice ends the errors about lost or damaged data.
+const recoveryAdvice = "This node must not run with this data. Check the disk. " +
+	"In a cluster, remove the node (rookery ctl node remove) and let a new one join with an empty data directory. " +
+	"A single node must be restored from a backup, and loses what was written after it"
 
 // Store is Badger with a write-back overlay. One loop goroutine calls
 // everything but Frozen.Write and Maintain.
@@ -34,29 +38,28 @@ type Store struct {
 	// immutable
 	cfg Config
 	db  *badger.DB
-	// In managed mode a read transaction holds no snapshot and never waits for
-	// a commit in progress, so one serves every read: it sees the newest
-	// version of each row. Rows of a checkpoint half written are hidden by the
-	// frozen overlay, which has them all.
+	// In managed mode a read transaction holds no snapshot and never waits for a commit, so a
+	// single one serves every read and sees the newest version of each row. The frozen overlay
+	// hides the rows of a half-written checkpoint.
 	read *badger.Txn
 
 	// owned by the loop
 	live     *overlay
 	frozen   *Frozen // nil while no checkpoint is under way
-	vacant   bool    // Badger holds no row, and none is on its way there
+	empty    bool    // Badger holds no rows, and none are being written
 	replayed bool    // Replayed was called
-	trusting bool    // PutNew is believed
+	eliding  bool    // PutNew allows elision
 	elided   int     // rows, since the last Freeze
 
-	// guarded by writer, which a checkpoint or a value-log GC holds throughout
+	// guarded by writer, which a checkpoint holds throughout
 	writer sync.Mutex
 	ts     uint64          // version of the last checkpoint tried
 	tables map[string]bool // tables known to be synced
 	broken error
 	order  logOrder
 
-	pins sync.Mutex
-	cut  struct { // guarded by pins, as is the next
+	pins      sync.Mutex
+	completed struct { // guarded by pins, as is the next
 		ts   uint64 // version of the last checkpoint that completed
 		done bool   // since Open
 	}
@@ -72,6 +75,14 @@ type Store struct {
 // Open opens the database in cfg.Dir. Its tables are verified before Badger may
 // touch them.
 func Open(cfg Config) (*Store, error) {
+	s, err := openStore(cfg)
+	if errors.Is(err, ErrDamaged) || errors.Is(err, ErrMissing) {
+		err = fmt.Errorf("open %s: %w. %s", cfg.Dir, err, recoveryAdvice)
+	}
+	return s, err
+}
+
+func openStore(cfg Config) (*Store, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
@@ -79,7 +90,7 @@ func Open(cfg Config) (*Store, error) {
 	if err := presence(cfg); err != nil {
 		return nil, err
 	}
-	if err := roomToOpen(cfg); err != nil {
+	if err := ensureSpaceToOpen(cfg); err != nil {
 		return nil, err
 	}
 	if err := verifyAll(cfg); err != nil {
@@ -87,10 +98,10 @@ func Open(cfg Config) (*Store, error) {
 	}
 	db, err := badger.OpenManaged(cfg.badger())
 	if err != nil {
-		// What it reads was verified before, but for the key registry.
+		// Everything that Badger reads was verified above, except the key registry.
 		var errno syscall.Errno
 		if !errors.As(err, &errno) {
-			err = fmt.Errorf("%w: %s or another file does not check: %w", ErrDamaged, badger.KeyRegistryFileName, err)
+			return nil, fmt.Errorf("%w: %s or another file is corrupt: %w", ErrDamaged, badger.KeyRegistryFileName, err)
 		}
 		return nil, fmt.Errorf("store: open %s: %w", cfg.Dir, err)
 	}
@@ -101,9 +112,9 @@ func Open(cfg Config) (*Store, error) {
 		ts:   db.MaxVersion(),
 		sync: syncFile, pinned: map[uint64]int{},
 	}
-	s.cut.ts = s.ts
-	s.vacant = s.ts == 0
-	s.trusting = s.vacant
+	s.completed.ts = s.ts
+	s.empty = s.ts == 0
+	s.eliding = s.empty
 	db.SetDiscardTs(s.ts)
 	return s, nil
 }
@@ -116,13 +127,13 @@ func presence(cfg Config) error {
 	case !errors.Is(err, os.ErrNotExist):
 		return fmt.Errorf("store: open: %w", err)
 	case cfg.Presence == MustExist:
-		return fmt.Errorf("%w: no %s in %s", ErrMissing, badger.ManifestFilename, cfg.Dir)
+		return fmt.Errorf("%w: there is no file %s", ErrMissing, badger.ManifestFilename)
 	}
 	return nil
 }
 
-// Close ends Badger. What the overlays hold is dropped: the log has it. A Write
-// under way is waited for.
+// Close waits for a running Write and closes Badger. The overlays are dropped: the Raft log
+// has their content.
 func (s *Store) Close() error {
 	s.writer.Lock()
 	defer s.writer.Unlock()
@@ -136,21 +147,20 @@ func (s *Store) Close() error {
 // Put stores a row. It copies both slices.
 func (s *Store) Put(key, value []byte) {
 	as := kept
-	if s.vacant {
+	if s.empty {
 		as = fresh
 	}
 	s.put(key, value, as)
 }
 
-// PutNew stores a row whose key no earlier entry of the log ever put, such as
-// one that ends in a sequence number just given out. When it is deleted before
-// the next checkpoint, it leaves no trace. A key that was put before must not
-// come here, not even one that was deleted since: a tombstone that is still
-// needed would be left out and the old row would come back. Replaying an entry
-// is not putting a key again; see the package comment.
+// PutNew stores a row whose key no earlier log entry ever put, such as one that ends in a new
+// sequence number. If the row is deleted before the next checkpoint, it is never written. The
+// key must not have been put before, even if it was deleted since: a needed tombstone would be
+// elided and the old row would reappear. Replaying an entry does not count as putting its keys
+// again; see the package comment.
 func (s *Store) PutNew(key, value []byte) {
 	as := kept
-	if s.trusting {
+	if s.eliding {
 		as = fresh
 	}
 	s.put(key, value, as)
@@ -167,16 +177,16 @@ func (s *Store) put(key, value []byte, as state) {
 // Delete removes a row, if there is one. It copies key.
 func (s *Store) Delete(key []byte) {
 	checkKey(key)
-	absent := bury
-	if s.vacant {
-		absent = forget
+	absent := leaveTombstone
+	if s.empty {
+		absent = leaveNothing
 	}
 	if s.live.delete(key, absent) {
 		s.elided++
 	}
 }
 
-// checkKey guards its invariant call, whose arguments are allocated.
+// checkKey tests before it calls invariant.Check, whose arguments would be allocated.
 func checkKey(key []byte) {
 	if len(key) == 0 || len(key) > maxKey {
 		invariant.Check(false, "store: key of %d bytes", len(key))
@@ -194,7 +204,7 @@ func (s *Store) Get(key []byte) (value []byte, ok bool, err error) {
 			return r.value, r.state != dead, nil
 		}
 	}
-	if s.vacant {
+	if s.empty {
 		return nil, false, nil
 	}
 	item, err := s.read.Get(key)
@@ -204,9 +214,9 @@ func (s *Store) Get(key []byte) (value []byte, ok bool, err error) {
 	if err != nil {
 		return nil, false, fmt.Errorf("store: get: %w", err)
 	}
-	sealed, err := item.ValueCopy(nil)
+	stored, err := item.ValueCopy(nil)
 	if err == nil {
-		value, err = s.unseal(key, sealed)
+		value, err = s.verifyValue(key, stored)
 	}
 	if err != nil {
 		return nil, false, fmt.Errorf("store: get: %w", err)
@@ -217,6 +227,6 @@ func (s *Store) Get(key []byte) (value []byte, ok bool, err error) {
 // Bytes is the size of the live overlay, overhead included.
 func (s *Store) Bytes() int { return s.live.bytes }
 
-// Replayed says that everything Badger may have known at Open was applied again, in every
-// group. The first checkpoint frozen after it ends the distrust of PutNew.
+// Replayed reports that every group has replayed as far as Badger may have been ahead at Open.
+// Elision resumes when the next checkpoint completes.
 func (s *Store) Replayed() { s.replayed = true }

@@ -213,7 +213,7 @@ func TestSyncFindsReplacements(t *testing.T) {
 	}
 }
 
-// After a failed sync the next one may say yes and mean nothing.
+// After a failed sync, the next one may succeed without writing the data.
 func TestFailedSyncBreaksTheStore(t *testing.T) {
 	s := open(t, small(fastDir(t)))
 	io := errors.New("input/output error")
@@ -259,14 +259,14 @@ func TestNoSpace(t *testing.T) {
 	}
 }
 
-// Before a checkpoint is refused others are asked for room, and only then.
-func TestOthersMakeRoom(t *testing.T) {
+// ReleaseSpace is called before a checkpoint is refused for lack of space, and only then.
+func TestSpaceIsReleasedOnDemand(t *testing.T) {
 	s, asked := open(t, small(fastDir(t))), 0
 	s.cfg.Shed = func() error { asked++; return nil }
 	s.Put(key("a"), []byte("1"))
 	checkpoint(t, s)
 	s.cfg.Reserve = 1 << 60
-	if err := s.room(1); asked != 1 || !errors.Is(err, ErrNoSpace) {
+	if err := s.ensureSpace(1); asked != 1 || !errors.Is(err, ErrNoSpace) {
 		t.Errorf("asked %d times: %v", asked, err)
 	}
 }

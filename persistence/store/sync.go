@@ -10,14 +10,13 @@ import (
 	"time"
 )
 
-// maxPasses bounds the search for a listing without news. One or two are usual.
+// maxPasses limits how often syncAll lists the directory. One or two passes are usual.
 const maxPasses = 100
 
 // syncAll makes durable everything that was written to Badger before the call.
 //
-// Badger's own Sync covers the memtable log in use; logs
-// filled earlier, whose tables are not built yet, were never synced by anybody.
-// So every file of the folder is, by its name.
+// Badger's own Sync covers only the active memtable log, not full logs that are waiting to be
+// flushed. So syncAll syncs every file in the directory by name.
 //
 // Badger writes its logs through shared mappings. On Linux these are the page
 // cache itself, the first store to a clean page marks it dirty in the file's
@@ -25,11 +24,9 @@ const maxPasses = 100
 // writes out what is marked, as msync does, which is fsync over a range. Badger
 // has stored everything into the mapping when a write batch is flushed.
 //
-// A file that is gone was replaced: a memtable log by a table, tables by tables.
-// Badger makes the replacement before it
-// removes the original, so a listing taken after the file was missed names the
-// replacement. The folder is listed until a listing, taken after every sync,
-// names nothing that is not synced yet; then the folder itself is synced.
+// A file that has disappeared was replaced by a table. Badger creates the replacement before
+// it removes the original, so the next listing names it. syncAll lists the directory until it
+// finds no unsynced file, and then syncs the directory itself.
 func (s *Store) syncAll() error {
 	start := time.Now()
 	done := make(map[string]bool)
@@ -59,9 +56,8 @@ func (s *Store) syncAll() error {
 	return nil
 }
 
-// syncLogs syncs what the last chunk put into Badger's logs: left to syncAll, a
-// whole checkpoint would go to the disk at once, and the Raft log's syncs wait
-// behind it.
+// syncLogs syncs Badger's memtable logs after a chunk. Otherwise syncAll would write a whole
+// checkpoint at once, and the Raft log's syncs would wait behind it.
 func (s *Store) syncLogs() error {
 	logs, err := filepath.Glob(filepath.Join(s.cfg.Dir, "*"+memSuffix))
 	if err != nil {

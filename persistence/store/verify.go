@@ -25,9 +25,8 @@ const (
 	manifestName   = badger.ManifestFilename
 )
 
-// verifyAll looks at everything that Badger would take without a word: logs and
-// manifest cut at the first record that does not check, tables with damaged
-// blocks. Badger must not be open.
+// verifyAll checks for damage that Badger would accept silently: corrupt records in its logs
+// and manifest, and corrupt blocks in its tables. Badger must not be open.
 func verifyAll(cfg Config) error {
 	if err := sweepEmpty(cfg.Dir); err != nil {
 		return fmt.Errorf("store: open: %w", err)
@@ -38,9 +37,8 @@ func verifyAll(cfg Config) error {
 	return verifyTables(cfg)
 }
 
-// sweepEmpty removes logs of no bytes, which Badger refuses to open: a crash
-// leaves one between creating a log and giving it its size, and between
-// truncating one that is not needed any more and removing it.
+// sweepEmpty removes empty log files, which Badger refuses to open. A crash leaves one between
+// creating and sizing a log, or between truncating and removing it.
 func sweepEmpty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -64,8 +62,8 @@ func sweepEmpty(dir string) error {
 	return nil
 }
 
-// verifyTables verifies the tables that the manifest names, unless they are too
-// many to do at every start.
+// verifyTables verifies the tables that the manifest names, unless they exceed
+// Config.VerifyBytes.
 func verifyTables(cfg Config) error {
 	paths, total, err := presentTables(cfg)
 	if errors.Is(err, errNoTable) {
@@ -78,7 +76,7 @@ func verifyTables(cfg Config) error {
 		return err
 	}
 	if total > cfg.VerifyBytes {
-		cfg.Logger.Warn("too much to verify at start, left to maintenance", "bytes", total, "limit", cfg.VerifyBytes)
+		cfg.Logger.Warn("the store is too large to verify at startup; background maintenance will verify it", "bytes", total, "limit", cfg.VerifyBytes)
 		return nil
 	}
 	err = verifyEach(paths)
@@ -112,7 +110,7 @@ func verifyEach(paths []string) error {
 // errNoTable: the manifest names a table that is not there.
 var errNoTable = fmt.Errorf("%w: the manifest names a table that cannot be found", ErrDamaged)
 
-// presentTables are the tables that the manifest names, and their bytes.
+// presentTables returns the tables that the manifest names, and their total size.
 func presentTables(cfg Config) (paths []string, total int64, err error) {
 	if paths, err = manifestTables(cfg, filepath.Join(cfg.Dir, manifestName)); err != nil {
 		return nil, 0, err
@@ -149,10 +147,9 @@ func manifestTables(cfg Config, path string) ([]string, error) {
 	return paths, nil
 }
 
-// verifyTable compares the checksums of a table's index and blocks. It reads
-// the file instead of mapping it: Badger truncates a table before it removes it,
-// and a page that is gone under a mapping is a SIGBUS. Badger's code panics over
-// some kinds of damage.
+// verifyTable verifies the checksums of a table's index and blocks. It reads the file instead
+// of mapping it, because Badger truncates a table before removing it, which would cause a
+// SIGBUS. Badger's code panics on some kinds of damage.
 func verifyTable(path string) (err error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -173,9 +170,9 @@ func verifyTable(path string) (err error) {
 	return nil
 }
 
-// verifyNext verifies tables in use up to VerifyBytes of them, going on where
-// the last call ended. A compaction may remove a table meanwhile; it takes it off
-// the list before it touches the file.
+// verifyNext verifies up to VerifyBytes of live tables, continuing where the last call ended.
+// A compaction may remove a table meanwhile, but it unlists the table before it touches the
+// file.
 func (s *Store) verifyNext(ctx context.Context) (int, error) {
 	tables := s.db.Tables()
 	slices.SortFunc(tables, func(a, b badger.TableInfo) int { return cmp.Compare(a.ID, b.ID) })

@@ -7,29 +7,28 @@ import (
 	"github.com/dgraph-io/badger/v4"
 )
 
-// View is the rows as the last completed checkpoint left them, whatever is
-// written meanwhile. Each checkpoint writes under a version of its own, and
-// Badger keeps what an open view can see.
+// View shows the rows as of the last completed checkpoint, whatever is written meanwhile. Each
+// checkpoint has its own version, and Badger keeps the versions that an open View can see.
 type View struct {
 	s   *Store
 	txn *badger.Txn
 	ts  uint64
 }
 
-// View opens one; false before a checkpoint has completed since Open, for what
-// Badger holds until then may be ahead of any checkpoint. Loop only.
+// View opens a View. It returns false until a checkpoint has completed since Open, because
+// until then Badger may be ahead of the log's checkpoint. Call it on the loop.
 func (s *Store) View() (*View, bool) {
 	s.pins.Lock()
 	defer s.pins.Unlock()
-	if !s.cut.done {
+	if !s.completed.done {
 		return nil, false
 	}
-	ts := s.cut.ts
+	ts := s.completed.ts
 	s.pinned[ts]++
 	return &View{s: s, txn: s.db.NewTransactionAt(ts, false), ts: ts}, true
 }
 
-// Close gives the view up. Any goroutine, once, before the store's Close.
+// Close releases the View. Call it once, from any goroutine, before the Store's Close.
 func (v *View) Close() {
 	v.txn.Discard()
 	s := v.s
@@ -40,7 +39,7 @@ func (v *View) Close() {
 	}
 }
 
-// Scan is like the store's. Any goroutine, one at a time.
+// Scan is like Store.Scan. Any goroutine may call it, one call at a time.
 func (v *View) Scan(prefix, from []byte, fn func(key, value []byte) bool) error {
 	if bytes.Compare(from, prefix) < 0 {
 		from = prefix
@@ -54,7 +53,7 @@ func (v *View) Scan(prefix, from []byte, fn func(key, value []byte) bool) error 
 		if buf, err = item.ValueCopy(buf[:0]); err != nil {
 			return fmt.Errorf("store: view: %w", err)
 		}
-		value, err := v.s.unseal(item.Key(), buf)
+		value, err := v.s.verifyValue(item.Key(), buf)
 		if err != nil {
 			return fmt.Errorf("store: view: %w", err)
 		}
@@ -65,11 +64,11 @@ func (v *View) Scan(prefix, from []byte, fn func(key, value []byte) bool) error 
 	return nil
 }
 
-// complete notes that everything up to a version is one checkpoint's outcome.
+// complete records the version of a completed checkpoint.
 func (s *Store) complete(ts uint64) {
 	s.pins.Lock()
 	defer s.pins.Unlock()
-	s.cut.ts, s.cut.done = ts, true
+	s.completed.ts, s.completed.done = ts, true
 }
 
 // discard lets Badger drop the versions that neither the last checkpoint nor a
@@ -77,7 +76,7 @@ func (s *Store) complete(ts uint64) {
 func (s *Store) discard() {
 	s.pins.Lock()
 	defer s.pins.Unlock()
-	ts := s.cut.ts
+	ts := s.completed.ts
 	for pinned := range s.pinned {
 		ts = min(ts, pinned)
 	}
