@@ -82,7 +82,7 @@ func TestClockIsSet(t *testing.T) {
 	d.settle()
 	stop()
 	d.judgeAtRest()
-	if said := strings.Count(s.logged(), "the wall clock leapt"); said < rounds {
+	if said := strings.Count(s.logged(), "the wall clock jumped"); said < rounds {
 		t.Errorf("the node noticed %d leaps", said)
 	}
 	d.t.Logf("%d times seven settings of the clock: %d sent, %d delivered", rounds, d.count.sents.Load(), d.count.delivers.Load())

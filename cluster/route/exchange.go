@@ -113,6 +113,7 @@ type Config struct {
 // by a plain call. It belongs to the loop.
 type Exchange struct {
 	cfg       Config
+	requests  Requests // nil: Config.Gateway receives their deliveries too
 	self      uint16
 	directory *Directory
 	out       map[uint16]*outgoing
@@ -218,7 +219,7 @@ func (x *Exchange) Deliver(shard uint32, conn Conn, msg proto.Message) {
 		conn = a.GetRequest()
 	}
 	if x.cfg.Stamp.Ours(conn) {
-		x.cfg.Gateway.Deliver(conn, msg)
+		x.receiver(conn).Deliver(conn, msg)
 		return
 	}
 	if !place(&x.delivery, msg) {
@@ -231,7 +232,7 @@ func (x *Exchange) Deliver(shard uint32, conn Conn, msg proto.Message) {
 // Lost, see host.Gateway.
 func (x *Exchange) Lost(shard uint32, conn Conn, user string) {
 	if x.cfg.Stamp.Ours(conn) {
-		x.cfg.Gateway.Lost(conn, user)
+		x.receiver(conn).Lost(conn, user)
 		return
 	}
 	x.delivery.Body = &wirepb.Delivery_Lost{Lost: &wirepb.Lost{User: user}}
@@ -241,7 +242,7 @@ func (x *Exchange) Lost(shard uint32, conn Conn, user string) {
 // Unknown, see host.Gateway.
 func (x *Exchange) Unknown(shard uint32, conn Conn) {
 	if x.cfg.Stamp.Ours(conn) {
-		x.cfg.Gateway.Unknown(conn)
+		x.receiver(conn).Unknown(conn)
 		return
 	}
 	x.delivery.Body = &wirepb.Delivery_Unknown{Unknown: &wirepb.Unknown{}}
@@ -264,7 +265,7 @@ func (x *Exchange) Gone(node string) {
 		return
 	}
 	if led := x.directory.Ended(number); len(led) > 0 {
-		x.cfg.Sessions.Unsure(x.livedIn(set(led)), x.cfg.Now())
+		x.notifyUnsure(set(led), x.cfg.Now())
 	}
 }
 
@@ -504,13 +505,13 @@ func (x *Exchange) refuse(conn Conn, kind wirepb.NotTaken_Kind, tag uint64, user
 	x.cfg.Metrics.Refused.Inc()
 	switch kind {
 	case wirepb.NotTaken_SEND:
-		x.cfg.Gateway.Deliver(conn, &nodepb.Refused{Tag: uint32(tag), Fault: f}) //nolint:gosec // a send's
+		x.receiver(conn).Deliver(conn, &nodepb.Refused{Tag: uint32(tag), Fault: f}) //nolint:gosec // a send's
 	case wirepb.NotTaken_ATTACH:
-		x.cfg.Gateway.Deliver(conn, &nodepb.Attached{Tag: uint32(tag), Error: f}) //nolint:gosec // an attachment's
+		x.receiver(conn).Deliver(conn, &nodepb.Attached{Tag: uint32(tag), Error: f}) //nolint:gosec // an attachment's
 	case wirepb.NotTaken_ASK:
-		x.cfg.Gateway.Deliver(conn, &nodepb.Answer{Request: tag, Body: &nodepb.Answer_Fault{Fault: f}})
+		x.receiver(conn).Deliver(conn, &nodepb.Answer{Request: tag, Body: &nodepb.Answer_Fault{Fault: f}})
 	case wirepb.NotTaken_OTHER:
-		x.cfg.Gateway.Lost(conn, user)
+		x.receiver(conn).Lost(conn, user)
 	}
 }
 

@@ -240,11 +240,11 @@ func (x *Exchange) hand(from uint16, d *wirepb.Delivery) {
 	case term < x.directory.Term(shard) && !lasting(d):
 		x.cfg.Metrics.drop(dropDeposed)
 	case msg != nil:
-		x.cfg.Gateway.Deliver(d.GetConn(), msg)
+		x.receiver(d.GetConn()).Deliver(d.GetConn(), msg)
 	case d.GetLost() != nil:
-		x.cfg.Gateway.Lost(d.GetConn(), d.GetLost().GetUser())
+		x.receiver(d.GetConn()).Lost(d.GetConn(), d.GetLost().GetUser())
 	case d.GetUnknown() != nil:
-		x.cfg.Gateway.Unknown(d.GetConn())
+		x.receiver(d.GetConn()).Unknown(d.GetConn())
 	default:
 		x.cfg.Metrics.drop(dropKind)
 	}
@@ -336,9 +336,9 @@ func (x *Exchange) lostWords(o *outgoing, body []byte) {
 			x.remember(o, w)
 		case !told:
 		case kind == wirepb.NotTaken_SEND, kind == wirepb.NotTaken_ASK:
-			x.cfg.Gateway.Unknown(conn)
+			x.receiver(conn).Unknown(conn)
 		default:
-			x.cfg.Gateway.Lost(conn, w.GetUser())
+			x.receiver(conn).Lost(conn, w.GetUser())
 		}
 	}
 }
@@ -371,7 +371,7 @@ func (x *Exchange) Tick() {
 	for len(x.unsure) > 0 && !now.Before(x.unsure[0].due) {
 		d := x.unsure[0]
 		x.unsure = x.unsure[1:]
-		x.cfg.Sessions.Unsure(x.livedIn(d.shards), d.at)
+		x.notifyUnsure(d.shards, d.at)
 	}
 	if news {
 		x.announce(Beacon)
@@ -402,7 +402,7 @@ func (x *Exchange) settle() {
 		shards[shard] = true
 	}
 	x.unsure = append(x.unsure, doubt{shards, now, now.Add(grace)})
-	x.cfg.Sessions.Moved(x.livedIn(shards))
+	x.notifyMoved(shards)
 }
 
 func (x *Exchange) livedIn(shards map[uint32]bool) func(string) bool {

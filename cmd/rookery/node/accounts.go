@@ -2,47 +2,52 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
+	"github.com/rookery-im/rookery/cluster/agent"
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/transport/admin"
 	"github.com/rookery-im/rookery/transport/api"
 	"github.com/rookery-im/rookery/transport/auth"
 	"github.com/rookery-im/rookery/transport/auth/callout"
 	"github.com/rookery-im/rookery/transport/auth/keyset"
 	"github.com/rookery-im/rookery/transport/auth/webhook"
+	"github.com/rookery-im/rookery/transport/session"
 )
 
 // ownIssuer is the iss of the tokens that Rookery signs.
 const ownIssuer = "rookery"
 
-// Issuer is an outside issuer of tokens; none where Name is empty.
+// Issuer is an external identity provider. An empty Name means none.
 type Issuer struct {
-	// Name is the iss of its tokens, Audience what their aud must hold.
+	// Name is the iss claim of its tokens. Their aud claim must contain Audience.
 	Name, Audience string
 	// Keys is a file or URL of its key set.
 	Keys string
-	// UserClaim and DeviceClaim name the claims that name user and device.
+	// UserClaim and DeviceClaim are the claims that hold the user and the device.
 	UserClaim, DeviceClaim string
-	// KeysMaxStale is how long the last key set is used that could be read.
+	// KeysMaxStale is how long the last key set stays in use while reloading fails.
 	KeysMaxStale time.Duration
 }
 
-// Webhook is asked who may register, where Registration is "webhook".
+// Webhook decides who may register when Registration is "webhook".
 type Webhook struct{ URL, SecretFile string }
 
 func defaultIssuer() Issuer {
 	return Issuer{UserClaim: auth.DefaultUserClaim, DeviceClaim: auth.DefaultDeviceClaim, KeysMaxStale: keyset.DefaultMaxStale}
 }
 
-// checkAccounts checks who may have an account.
+// checkAccounts checks the registration and issuer settings.
 func (c Config) checkAccounts(check func(ok bool, settings, problem string, args ...any)) {
 	modes := map[string]bool{"open": true, "invite": true, "closed": true, "webhook": true}
 	check(modes[c.Registration], "registration", "%q is none of open, invite, closed, webhook", c.Registration)
 
 	asked := c.Registration == "webhook"
-	check(!asked || c.Webhook.URL != "", "registration,registration-webhook", "a URL to ask is needed where registration is webhook")
-	check(!asked || c.Webhook.SecretFile != "", "registration,registration-webhook-secret-file", "a file with a secret is needed where registration is webhook")
-	check(asked || c.Webhook == Webhook{}, "registration,registration-webhook,registration-webhook-secret-file", "there is something of a webhook, but registration is %s", c.Registration)
+	check(!asked || c.Webhook.URL != "", "registration,registration-webhook", "a URL to ask is needed when registration is webhook")
+	check(!asked || c.Webhook.SecretFile != "", "registration,registration-webhook-secret-file", "a file with a secret is needed when registration is webhook")
+	check(asked || c.Webhook == Webhook{}, "registration,registration-webhook,registration-webhook-secret-file", "a webhook is configured, but registration is %s", c.Registration)
 	if c.Webhook.URL != "" {
 		_, err := callout.Parse(c.Webhook.URL)
 		check(err == nil, "registration-webhook", "%v", err)
@@ -55,8 +60,8 @@ func (c Config) checkAccounts(check func(ok bool, settings, problem string, args
 		return
 	}
 	check(i.Name != ownIssuer, "issuer", "%q is the issuer of Rookery's own tokens", ownIssuer)
-	check(c.Registration == "open", "registration,issuer", "%s has no meaning where an issuer signs the tokens: accounts are made by first use", c.Registration)
-	check(i.Keys != "", "issuer,issuer-keys", "a file or URL is needed where there is an issuer")
+	check(c.Registration == "open", "registration,issuer", "%s has no meaning with an external issuer: accounts are created on first use", c.Registration)
+	check(i.Keys != "", "issuer,issuer-keys", "a file or URL is needed when issuer is set")
 	if keyset.IsURL(i.Keys) {
 		_, err := callout.Parse(i.Keys)
 		check(err == nil, "issuer-keys", "%v", err)
@@ -67,8 +72,8 @@ func (c Config) checkAccounts(check func(ok bool, settings, problem string, args
 	check(i.KeysMaxStale > 0, "issuer-keys-max-age", "%v is not above 0", i.KeysMaxStale)
 }
 
-// openIssuer makes what checks an outside issuer's tokens; nil where there is
-// none. A key set from a URL is fetched later: see serve.
+// openIssuer returns the verifier of an external issuer's tokens, or nil if there is
+// none. A key set at a URL is fetched later, by serve.
 func (n *Node) openIssuer() (*auth.Issuer, error) {
 	i := n.cfg.Issuer
 	if i.Name == "" {
@@ -76,7 +81,7 @@ func (n *Node) openIssuer() (*auth.Issuer, error) {
 	}
 	log := n.cfg.Log.With("part", "issuer")
 	if i.Audience == "" {
-		log.Warn("issuer-audience is not set: what the issuer signs for any other service is accepted, too")
+		log.Warn("issuer-audience is not set: the issuer's tokens for other services are accepted too")
 	}
 	var err error
 	n.keys, err = keyset.New(context.Background(), keyset.Config{
@@ -88,7 +93,7 @@ func (n *Node) openIssuer() (*auth.Issuer, error) {
 	return &auth.Issuer{Name: i.Name, Audience: i.Audience, UserClaim: i.UserClaim, DeviceClaim: i.DeviceClaim, Keys: n.keys}, nil
 }
 
-// registrar makes what is asked who may register; nil where nobody is.
+// registrar returns the registration webhook, or nil if there is none.
 func (n *Node) registrar() (api.Registrar, error) {
 	if n.cfg.Registration != "webhook" {
 		return nil, nil
@@ -100,4 +105,75 @@ func (n *Node) registrar() (api.Registrar, error) {
 		return nil, fmt.Errorf("registration-webhook: %w", err)
 	}
 	return w, nil
+}
+
+// openAuth builds password hashing, tokens and the HTTP handlers that use them.
+func (n *Node) openAuth() error {
+	metrics := auth.NewMetrics(n.registry)
+	var err error
+	if n.password, err = auth.NewPasswords(auth.PasswordsConfig{Workers: n.cfg.PasswordWorkers, Hasher: n.cfg.Hasher, Metrics: metrics}); err != nil {
+		return err
+	}
+	issuer, err := n.openIssuer()
+	if err != nil {
+		return err
+	}
+	n.tokens, err = auth.NewTokens(auth.TokensConfig{
+		Cluster: ownIssuer, Keys: clusterKeys{n.agent}, Complete: n.agent.Fresh, Issuer: issuer, Life: n.cfg.TokenLife,
+		Now: n.clock.Earliest, Stamp: n.clock.Latest, Metrics: metrics,
+	})
+	if err != nil {
+		return err
+	}
+	if n.cfg.StandIns {
+		n.benchTokens = admin.NewBenchTokens(n.cfg.TokenLife)
+		n.cfg.Log.Warn("accepting virtual connections on the admin address; use this node only for benchmarks")
+	}
+	return n.openHTTP(metrics)
+}
+
+// Identify implements session.Verifier.
+func (n *Node) Identify(token string) (session.Identity, error) {
+	if n.benchTokens != nil {
+		if who, ok := n.benchTokens.Verify(token); ok {
+			return who, nil
+		}
+	}
+	c, err := n.tokens.Verify(token)
+	if errors.Is(err, auth.ErrUndecided) {
+		return session.Identity{}, fmt.Errorf("%w: %w", session.ErrUndecided, err)
+	}
+	if err != nil {
+		return session.Identity{}, err
+	}
+	return session.Identity{User: c.User, Device: c.Device, Expires: c.Expires}, nil
+}
+
+// clusterKeys adapts the view's signing keys to auth.Tokens.
+type clusterKeys struct{ agent *agent.Agent }
+
+func (k clusterKeys) Signing() (auth.Key, bool) { return keyOf(k.agent.View().Signing()) }
+
+func (k clusterKeys) Lookup(id string) (auth.Key, bool) { return keyOf(k.agent.View().Lookup(id)) }
+
+func keyOf(k control.Key, ok bool) (auth.Key, bool) {
+	return auth.Key{ID: k.ID, Private: k.Private, Public: k.Public, CreatedAt: k.CreatedAt}, ok
+}
+
+// invites adapts the cluster's invitations to the REST API.
+type invites struct{ agent *agent.Agent }
+
+func (i invites) Check(ctx context.Context, code, user string) error {
+	return inviteError(i.agent.CheckInvite(ctx, code, user))
+}
+
+func (i invites) Redeem(ctx context.Context, code, user string) error {
+	return inviteError(i.agent.RedeemInvite(ctx, code, user))
+}
+
+func inviteError(err error) error {
+	if errors.Is(err, control.ErrInvite) {
+		return fmt.Errorf("%w: %w", api.ErrInvite, err)
+	}
+	return err
 }

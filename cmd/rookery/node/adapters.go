@@ -12,7 +12,7 @@ import (
 	"github.com/rookery-im/rookery/persistence/store"
 )
 
-// storeAdapter is the store's checkpoints as cluster/shard wants them.
+// storeAdapter adapts the store's checkpoints to cluster/shard.
 type storeAdapter struct{ store *store.Store }
 
 func (a storeAdapter) Bytes() int { return a.store.Bytes() }
@@ -27,7 +27,7 @@ func (a storeAdapter) Freeze() (shard.Frozen, bool) {
 
 func (a storeAdapter) Thaw(f shard.Frozen, err error) { a.store.Thaw(f.(frozenAdapter).Frozen, err) }
 
-// frozenAdapter tells an error for good from one to try again.
+// frozenAdapter marks permanent errors, so that they are not retried.
 type frozenAdapter struct{ *store.Frozen }
 
 func (a frozenAdapter) Write(ctx context.Context) error {
@@ -45,8 +45,8 @@ func wrap(op string, err error) error {
 	return fmt.Errorf("node: %s: %w", op, err)
 }
 
-// rowsAdapter is the store as snapshots see it: a space is what the keys of a
-// shard's version begin with, group 0's among them.
+// rowsAdapter adapts the store to snapshots. A space is the key prefix of one
+// version of one Raft group's rows.
 type rowsAdapter struct{ store *store.Store }
 
 func prefixOf(s shard.Space) []byte {

@@ -1,183 +1,83 @@
 package node
 
 import (
-	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"io/fs"
-	"net"
 	"net/http"
-	"net/http/pprof"
 	"os"
+	"path/filepath"
 	"runtime"
-	"runtime/debug"
-	"strings"
-	"time"
 
-	"github.com/prometheus/client_golang/prometheus/promhttp"
-
+	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/council"
-	"github.com/rookery-im/rookery/internal/limits"
-	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
-	"github.com/rookery-im/rookery/transport/api"
+	"github.com/rookery-im/rookery/transport/admin"
 )
 
-func (n *Node) adminMux() *http.ServeMux {
-	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", promhttp.HandlerFor(n.registry, promhttp.HandlerOpts{}))
-	mux.HandleFunc("/debug/pprof/", pprof.Index)
-	mux.HandleFunc("/debug/pprof/cmdline", pprof.Cmdline)
-	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
-	mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
-	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
-	mux.HandleFunc("POST /debug/gc", collect)
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { say(w, http.StatusOK, map[string]string{"status": "ok"}) })
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		if err := n.Ready(); err != nil {
-			say(w, http.StatusServiceUnavailable, map[string]string{"status": "not ready", "reason": err.Error()})
-			return
-		}
-		state := map[string]string{"status": "ready"}
-		if warning := n.clock.warning(); warning != "" {
-			state["warning"] = warning
-		}
-		say(w, http.StatusOK, state)
+// adminAPI builds the handler of the admin address.
+func (n *Node) adminAPI() *admin.API {
+	a := admin.New(admin.Config{Metrics: n.registry, Ready: n.Ready, Warning: n.clock.Warning})
+	a.HandleBulkUsers(admin.Accounts{Actors: n.requests, Tokens: n.tokens, HashPassword: n.password.HashForOperator, Bench: n.benchTokens})
+	if n.benchTokens != nil {
+		a.HandleVirtualConns(n.conns.CarryStandIns, n.cfg.Log)
+	}
+	a.Handle("GET /v1/about", http.StatusOK, n.about)
+	a.Handle("POST /v1/clock:accept", http.StatusNoContent, func(*http.Request) (any, error) {
+		n.clock.Accept()
+		n.saveTime()
+		return nil, nil
 	})
-	mux.HandleFunc("POST /v1/invites", n.createInvite)
-	mux.HandleFunc("POST /v1/keys", n.rotateKey)
-	mux.HandleFunc("GET /v1/status", n.sayStatus)
-	mux.HandleFunc("DELETE /v1/nodes/{node}", n.removeNode)
-	mux.HandleFunc("POST /v1/users:bulk", n.createUsers)
-	mux.HandleFunc("GET /v1/about", n.about)
-	mux.HandleFunc("POST /v1/clock:accept", func(w http.ResponseWriter, _ *http.Request) {
-		n.clock.accept()
-		n.keepTime()
-		w.WriteHeader(http.StatusNoContent)
+
+	cluster := func(pattern string, status int, h admin.Handler) {
+		a.Handle(pattern, status, func(r *http.Request) (any, error) {
+			body, err := h(r)
+			return body, withHTTPStatus(err)
+		})
+	}
+	cluster("GET /v1/status", http.StatusOK, func(r *http.Request) (any, error) {
+		return n.agent.Status(r.Context())
 	})
-	if n.passes != nil {
-		mux.HandleFunc("POST "+standInPath, n.carryStandIns)
-	}
-	return mux
+	cluster("POST /v1/invites", http.StatusCreated, func(r *http.Request) (any, error) {
+		return n.agent.CreateInvite(r.Context(), n.cfg.InviteLife)
+	})
+	cluster("POST /v1/keys", http.StatusNoContent, func(r *http.Request) (any, error) {
+		return nil, n.agent.RotateKey(r.Context())
+	})
+	cluster("DELETE /v1/nodes/{node}", http.StatusAccepted, func(r *http.Request) (any, error) {
+		return n.agent.RemoveNode(r.Context(), r.PathValue("node"), r.FormValue("force") == "true")
+	})
+	return a
 }
 
-// collect garbage, and nothing else: to write a heap profile, which does so as well, takes ten times as long.
-func collect(w http.ResponseWriter, _ *http.Request) {
-	runtime.GC()
-	var s debug.GCStats
-	debug.ReadGCStats(&s) // ReadMemStats would stop the program once more
-	var ring [len(runtime.MemStats{}.PauseNs)]time.Duration
-	for age, pause := range s.Pause {
-		ring[(int(s.NumGC)-1-age)%len(ring)] = pause
-	}
-	say(w, http.StatusOK, map[string]any{"count": s.NumGC, "pausesNs": ring})
-}
-
-func say(w http.ResponseWriter, status int, body any) {
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(body) // whoever asked may have gone
-}
-
-// createInvite makes an invitation; the code is in the answer and nowhere else.
-func (n *Node) createInvite(w http.ResponseWriter, r *http.Request) {
-	type made struct {
-		Code      string    `json:"code"`
-		ExpiresAt time.Time `json:"expiresAt"`
-	}
-	life := n.cfg.InviteLife
-	a, err := n.ask(r.Context(), &controlpb.Ask{Body: &controlpb.Ask_Invite{Invite: &controlpb.NewInvite{Life: uint64(life.Milliseconds())}}}) //nolint:gosec // above 0
-	if err != nil {
-		sayError(w, err)
-		return
-	}
-	say(w, http.StatusCreated, made{a.GetInvite(), time.UnixMilli(int64(a.GetExpires()))}) //nolint:gosec // a time
-}
-
-func (n *Node) rotateKey(w http.ResponseWriter, r *http.Request) {
-	if _, err := n.ask(r.Context(), &controlpb.Ask{Body: &controlpb.Ask_Rotate{Rotate: &controlpb.Nothing{}}}); err != nil {
-		sayError(w, err)
-		return
-	}
-	w.WriteHeader(http.StatusNoContent)
-}
-
-// sayError says why group 0 did not do something.
-func sayError(w http.ResponseWriter, err error) {
-	status := http.StatusServiceUnavailable
-	var r *council.Refusal
-	if errors.As(err, &r) {
-		status = http.StatusConflict
-		if errors.Is(err, control.ErrNoMember) {
-			status = http.StatusNotFound
-		}
-	}
-	say(w, status, map[string]string{"error": err.Error()})
-}
-
-// ask group 0, wherever its leader is, and wait for the answer.
-func (n *Node) ask(ctx context.Context, ask *controlpb.Ask) (*controlpb.Answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, limits.AnswerTimeout+time.Second)
-	defer cancel()
-	type end struct {
-		answer *controlpb.Answer
-		err    error
-	}
-	ended := make(chan end, 1)
-	put := func() {
-		n.cluster.council.Ask(ask, limits.AnswerTimeout, func(a *controlpb.Answer, err error) { ended <- end{a, council.Verdict(a, err)} })
-	}
-	if !n.conns.Post(put) {
-		return nil, errBusy
-	}
-	select {
-	case e := <-ended:
-		return e.answer, e.err
-	case <-ctx.Done():
-		return nil, errUnknown
-	}
-}
-
-// invites are group 0's, as the API wants them.
-type invites struct{ n *Node }
-
-func (i invites) Check(ctx context.Context, code, user string) error {
-	return i.ask(ctx, &controlpb.Ask{Body: &controlpb.Ask_Check{Check: &controlpb.Redemption{Code: code, User: user}}})
-}
-
-func (i invites) Redeem(ctx context.Context, code, user string) error {
-	return i.ask(ctx, &controlpb.Ask{Body: &controlpb.Ask_Redeem{Redeem: &controlpb.Redemption{Code: code, User: user}}})
-}
-
-func (i invites) ask(ctx context.Context, ask *controlpb.Ask) error {
-	_, err := i.n.ask(ctx, ask)
-	if errors.Is(err, control.ErrInvite) {
-		return fmt.Errorf("%w: %w", api.ErrInvite, err)
+// withHTTPStatus attaches a status to the errors that are definite refusals.
+func withHTTPStatus(err error) error {
+	var refusal *council.Refusal
+	refused := errors.As(err, &refusal)
+	switch {
+	case errors.Is(err, agent.ErrUnknownNode), refused && errors.Is(err, control.ErrNoMember):
+		return admin.WithStatus(http.StatusNotFound, err)
+	case refused:
+		return admin.WithStatus(http.StatusConflict, err)
 	}
 	return err
 }
 
-// listenAdmin listens on an address, or a socket file that only its owner may use.
-func listenAdmin(admin string) (net.Listener, error) {
-	if !strings.ContainsRune(admin, '/') {
-		return net.Listen("tcp", admin)
+// about describes this process and its settings, for tools on the same machine.
+func (n *Node) about(*http.Request) (any, error) {
+	limit := n.cfg.Session.Limits
+	rate := func(perSecond float64, burst int) map[string]any {
+		return map[string]any{"perSecond": perSecond, "burst": burst}
 	}
-	if info, err := os.Lstat(admin); err == nil && info.Mode()&fs.ModeSocket != 0 {
-		// Left behind by a process that was killed: nobody answers there.
-		if c, err := net.Dial("unix", admin); err == nil {
-			return nil, errors.Join(fmt.Errorf("socket %s is in use", admin), c.Close())
-		}
-		if err := os.Remove(admin); err != nil {
-			return nil, err
-		}
+	data, err := filepath.Abs(n.cfg.Data)
+	if err != nil { // the working directory was deleted
+		data = n.cfg.Data
 	}
-	l, err := net.Listen("unix", admin)
-	if err != nil {
-		return nil, err
-	}
-	if err := os.Chmod(admin, 0o600); err != nil {
-		return nil, errors.Join(err, l.Close())
-	}
-	return l, nil
+	return map[string]any{
+		"node": n.dir.Node(), "version": n.cfg.Version, "go": runtime.Version(), "pid": os.Getpid(), "data": data,
+		"listen": n.Addr(), "tls": n.TLS(), "registration": n.cfg.Registration, "checkpointEvery": n.cfg.CheckpointEvery.String(),
+		"connections": n.cfg.Connections,
+		"rates": map[string]any{
+			"sends": rate(limit.Sends.PerSecond, limit.Sends.Burst), "frames": rate(limit.Frames.PerSecond, limit.Frames.Burst),
+			"login": rate(n.cfg.Login.PerSecond, n.cfg.Login.Burst),
+		},
+	}, nil
 }

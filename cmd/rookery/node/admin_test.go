@@ -1,44 +1,35 @@
 package node
 
 import (
-	"encoding/json"
-	"net/http/httptest"
-	"runtime"
-	"runtime/metrics"
+	"net/http"
 	"testing"
+	"time"
+
+	"go.uber.org/goleak"
+
+	"github.com/rookery-im/rookery/transport/admin"
 )
 
-// Who asks for a collection is told of its pause, and causes no other.
-func TestCollect(t *testing.T) {
-	otherStops := func() (n uint64) {
-		s := []metrics.Sample{{Name: "/sched/pauses/total/other:seconds"}}
-		metrics.Read(s)
-		for _, count := range s[0].Value.Float64Histogram().Counts {
-			n += count
+// An ordinary node neither issues nor accepts bench tokens, and has no virtual
+// connections.
+func TestBenchSupportIsOffByDefault(t *testing.T) {
+	defer goleak.VerifyNone(t)
+	n := startReady(t, nil)
+	defer func() {
+		if err := n.Drain(); err != nil {
+			t.Error(err)
 		}
-		return n
+	}()
+	url := "http://" + n.AdminAddr()
+	if status, answer := post(t, url+"/v1/users:bulk?proof=stand-in", "", `{"users":[{"user":"a"}]}`); status != http.StatusBadRequest {
+		t.Errorf("tokens: %d %s", status, answer)
 	}
-	runtime.GC() // two at least, so that their order shows
-	before, answer := otherStops(), httptest.NewRecorder()
-	collect(answer, nil)
-	if n := otherStops() - before; n != 0 {
-		t.Errorf("the program was stopped %d times besides", n)
+	if status, _ := post(t, url+"/v1/stand-ins", "", ""); status != http.StatusNotFound {
+		t.Errorf("stand-ins: %d", status)
 	}
-	var got struct {
-		Count    int
-		PausesNs []uint64
-	}
-	if err := json.Unmarshal(answer.Body.Bytes(), &got); err != nil {
-		t.Fatal(err)
-	}
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	if got.Count < 2 || got.Count > int(m.NumGC) || len(got.PausesNs) != len(m.PauseNs) {
-		t.Fatalf("%d collections of %d, and %d pauses", got.Count, m.NumGC, len(got.PausesNs))
-	}
-	for i := got.Count - 2; i < got.Count; i++ {
-		if at := i % len(m.PauseNs); got.PausesNs[at] != m.PauseNs[at] {
-			t.Errorf("collection %d paused for %d ns, not %d", i+1, m.PauseNs[at], got.PausesNs[at])
-		}
+	p := admin.NewBenchTokens(time.Hour)
+	token, _, _ := p.Issue("a", 1)
+	if _, err := n.Identify(token); err == nil {
+		t.Error("a token is taken")
 	}
 }

@@ -6,13 +6,10 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
 	"testing"
 	"time"
 
 	"go.uber.org/goleak"
-
-	"github.com/rookery-im/rookery/internal/limits"
 )
 
 func post(t *testing.T, url, token, body string) (int, []byte) {
@@ -44,19 +41,19 @@ func startReady(t *testing.T, change func(*Config)) *Node {
 	n := start(t, change)
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
-	patience := time.After(10 * time.Second)
+	timeout := time.After(10 * time.Second)
 	for n.Ready() != nil {
 		select {
 		case <-tick.C:
-		case <-patience:
+		case <-timeout:
 			t.Fatalf("not ready: %v", n.Ready())
 		}
 	}
 	return n
 }
 
-// Users made in bulk have devices whose tokens are good, also where nobody may
-// register; one that cannot be made stops no other.
+// Users created in bulk get valid tokens, even when registration is closed. One
+// failure does not stop the others.
 func TestBulkUsers(t *testing.T) {
 	defer goleak.VerifyNone(t)
 	n := startReady(t, func(c *Config) { c.Registration = "closed" })
@@ -70,7 +67,15 @@ func TestBulkUsers(t *testing.T) {
 	if status != http.StatusOK {
 		t.Fatalf("%d %s", status, answer)
 	}
-	var made struct{ Users []bulkMade }
+	var made struct {
+		Users []struct {
+			Devices []struct {
+				Device uint32
+				Token  string
+			}
+			Error *struct{ Code string }
+		}
+	}
 	if err := json.Unmarshal(answer, &made); err != nil {
 		t.Fatal(err)
 	}
@@ -95,7 +100,7 @@ func TestBulkUsers(t *testing.T) {
 	}
 }
 
-// Without a password there is no login by one; with one there is.
+// A user can log in by password only if it was created with one.
 func TestBulkPasswords(t *testing.T) {
 	defer goleak.VerifyNone(t)
 	n := startReady(t, nil)
@@ -116,28 +121,5 @@ func TestBulkPasswords(t *testing.T) {
 	}
 	if status, answer := post(t, login, "", `{"user":"b","password":"correct horse"}`); status != http.StatusCreated {
 		t.Errorf("login: %d %s", status, answer)
-	}
-}
-
-// A request at fault makes nobody, and hears of every fault.
-func TestBulkFaults(t *testing.T) {
-	users := make([]string, limits.BulkUsers+1)
-	for i := range users {
-		users[i] = fmt.Sprintf(`{"user":"u%d"}`, i)
-	}
-	for _, c := range []struct{ name, body, want string }{
-		{"no users", `{}`, "users: 0"},
-		{"too many", `{"users":[` + strings.Join(users, ",") + `]}`, "users: 1001"},
-		{"a member unknown", `{"users":[{"user":"a","device":2}]}`, `"device"`},
-		{"a bad name", `{"users":[{"user":"a"},{"user":"g_x"}]}`, "users[1].user"},
-		{"too many devices", `{"users":[{"user":"a","devices":11}]}`, "users[0].devices: 11"},
-		{"a negative count", `{"users":[{"user":"a","devices":-1}]}`, "users[0].devices: -1"},
-		{"a short password", `{"users":[{"user":"a","password":"short"}]}`, "users[0].password"},
-		{"two faults", `{"users":[{"user":"g_x","devices":11}]}`, "users[0].devices"},
-		{"not JSON", `users`, "body"},
-	} {
-		if _, err := readBulk(strings.NewReader(c.body)); err == nil || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%s: want a fault with %q, got %v", c.name, c.want, err)
-		}
 	}
 }

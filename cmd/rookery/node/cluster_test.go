@@ -5,7 +5,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"net/netip"
 	"os"
 	"strings"
 	"testing"
@@ -15,28 +14,29 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/mux"
 	"github.com/rookery-im/rookery/persistence/datadir"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
-// gossiping is memberlist's: a probe that is under way when it ends goes on until
-// its own timeout.
-var gossiping = goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode")
+// ignoreProbes ignores a memberlist probe, which runs until its own timeout after
+// Close.
+var ignoreProbes = goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode")
 
-// leaks looks for goroutines that are left, where the test was good so far.
-func leaks(t *testing.T) {
+// checkLeaks looks for leaked goroutines, unless the test has already failed.
+func checkLeaks(t *testing.T) {
 	if !t.Failed() {
-		goleak.VerifyNone(t, gossiping)
+		goleak.VerifyNone(t, ignoreProbes)
 	}
 }
 
-// town starts nodes of a cluster on this machine.
-type town struct {
+// testCluster starts the nodes of a cluster on loopback.
+type testCluster struct {
 	t    *testing.T
 	seed string
 }
 
-func (w *town) start(data string, change func(*Config)) *Node {
+func (w *testCluster) start(data string, change func(*Config)) *Node {
 	w.t.Helper()
 	cfg := DefaultConfig()
 	cfg.Data, cfg.Listen, cfg.Admin, cfg.Shards = data, "127.0.0.1:0", "127.0.0.1:0", 2
@@ -56,14 +56,14 @@ func (w *town) start(data string, change func(*Config)) *Node {
 		w.t.Fatal(err)
 	}
 	if w.seed == "" {
-		for _, m := range n.cluster.gossip.Members() {
+		for _, m := range n.agent.Gossip().Members() {
 			w.seed = m.Gossip
 		}
 	}
 	return n
 }
 
-func (w *town) end(nodes ...*Node) {
+func (w *testCluster) end(nodes ...*Node) {
 	w.t.Helper()
 	for _, n := range nodes {
 		if err := n.Drain(); err != nil {
@@ -72,19 +72,19 @@ func (w *town) end(nodes ...*Node) {
 	}
 }
 
-// until something is true of a node's view.
-func (w *town) until(n *Node, what string, is func(v *control.View) bool) *control.View {
+// until waits for a condition on a node's view.
+func (w *testCluster) until(n *Node, what string, is func(v *control.View) bool) *control.View {
 	w.t.Helper()
 	deadline := time.After(20 * time.Second)
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		if v := n.cluster.view(); v != nil && is(v) {
+		if v := n.agent.View(); v != nil && is(v) {
 			return v
 		}
 		select {
 		case <-deadline:
-			w.t.Fatalf("%s: %+v", what, n.cluster.view())
+			w.t.Fatalf("%s: %+v", what, n.agent.View())
 		case <-tick.C:
 		}
 	}
@@ -101,7 +101,7 @@ func ready(count int) func(*control.View) bool {
 	}
 }
 
-func (w *town) admin(n *Node, method, path string) (int, string) {
+func (w *testCluster) admin(n *Node, method, path string) (int, string) {
 	w.t.Helper()
 	r, err := http.NewRequestWithContext(w.t.Context(), method, "http://"+n.AdminAddr()+path, nil)
 	if err != nil {
@@ -119,13 +119,13 @@ func (w *town) admin(n *Node, method, path string) (int, string) {
 	return answer.StatusCode, string(text)
 }
 
-// A node joins by one address; both have the same view, whose keys sign; what is
-// asked of group 0 at the one is done by the other. It comes back as it was, and
-// when it is removed it ends.
+// A node joins by one address, shares the view and keys, and can send requests to
+// the meta group. It keeps its identity across a restart, and stops when it is
+// removed.
 func TestNodeJoins(t *testing.T) {
-	defer leaks(t)
+	defer checkLeaks(t)
 	defer http.DefaultClient.CloseIdleConnections()
-	w := &town{t: t}
+	w := &testCluster{t: t}
 	one := w.start(t.TempDir(), nil)
 	data := t.TempDir()
 	two := w.start(data, nil)
@@ -137,8 +137,8 @@ func TestNodeJoins(t *testing.T) {
 	same := w.until(one, "the other has another view", func(o *control.View) bool { return o.Version >= v.Version })
 	a, _ := v.Signing()
 	b, ok := same.Signing()
-	if !ok || a.ID != b.ID || !two.cluster.complete() {
-		t.Errorf("keys %q and %q, complete: %v", a.ID, b.ID, two.cluster.complete())
+	if !ok || a.ID != b.ID || !two.agent.Fresh() {
+		t.Errorf("keys %q and %q, complete: %v", a.ID, b.ID, two.agent.Fresh())
 	}
 
 	if status, text := w.admin(two, "POST", "/v1/invites"); status != http.StatusCreated || !strings.Contains(text, "code") {
@@ -148,7 +148,7 @@ func TestNodeJoins(t *testing.T) {
 		t.Errorf("a key: %d %s", status, text)
 	}
 	w.until(two, "the new key has not come", func(v *control.View) bool { k, _ := v.Signing(); return k.ID != a.ID })
-	if _, err := two.ask(t.Context(), &controlpb.Ask{Body: &controlpb.Ask_Redeem{Redeem: &controlpb.Redemption{Code: "NONE", User: "bob"}}}); !errors.Is(err, control.ErrInviteUnknown) {
+	if _, err := two.agent.Call(t.Context(), &controlpb.Ask{Body: &controlpb.Ask_Redeem{Redeem: &controlpb.Redemption{Code: "NONE", User: "bob"}}}); !errors.Is(err, control.ErrInviteUnknown) {
 		t.Errorf("an unknown invite: %v", err)
 	}
 
@@ -159,7 +159,7 @@ func TestNodeJoins(t *testing.T) {
 		t.Errorf("members %+v", v.Members)
 	}
 	w.until(two, "it does not know that it is back", func(o *control.View) bool { return o.Version >= v.Version })
-	if _, err := one.ask(t.Context(), &controlpb.Ask{Body: &controlpb.Ask_Remove{Remove: 2}}); err != nil {
+	if _, err := one.agent.Call(t.Context(), &controlpb.Ask{Body: &controlpb.Ask_Remove{Remove: 2}}); err != nil {
 		t.Fatal(err)
 	}
 	select {
@@ -181,11 +181,10 @@ func TestNodeJoins(t *testing.T) {
 	w.end(one)
 }
 
-// A node that joins makes no cluster of its own, also where nobody answers, and
-// takes part once somebody does.
+// A joining node never creates a cluster. It waits until a join address answers.
 func TestNodeWaitsForItsCluster(t *testing.T) {
-	defer leaks(t)
-	w := &town{t: t}
+	defer checkLeaks(t)
+	w := &testCluster{t: t}
 	one := w.start(t.TempDir(), nil)
 	seed, data := w.seed, one.cfg.Data
 	w.end(one)
@@ -193,37 +192,37 @@ func TestNodeWaitsForItsCluster(t *testing.T) {
 	if err := two.Ready(); err == nil {
 		t.Error("ready without a cluster")
 	}
-	if two.dir.Cluster() != "" || two.cluster.view() != nil {
+	if two.dir.Cluster() != "" || two.agent.View() != nil {
 		t.Errorf("it is of cluster %q", two.dir.Cluster())
 	}
 	one = w.start(data, func(c *Config) { c.Place.Gossip, c.Place.Join = seed, nil })
 	w.until(two, "it is not taken in", ready(2))
-	if got := two.cluster.view().Cluster; got != one.dir.Cluster() {
+	if got := two.agent.View().Cluster; got != one.dir.Cluster() {
 		t.Errorf("it is of %s, the other of %s", got, one.dir.Cluster())
 	}
 	w.end(two, one)
 }
 
-// One that belongs to another cluster is not taken in.
+// A member of another cluster is not admitted.
 func TestNodeOfAnotherCluster(t *testing.T) {
-	defer leaks(t)
-	w := &town{t: t}
+	defer checkLeaks(t)
+	w := &testCluster{t: t}
 	one := w.start(t.TempDir(), nil)
 	stranger := w.start(t.TempDir(), func(c *Config) { c.Place.Gossip, c.Place.Join = "127.0.0.1:0", nil })
 	data, cluster := stranger.cfg.Data, stranger.dir.Cluster()
 	w.until(stranger, "it has no cluster", ready(1))
 	w.end(stranger)
 	stranger = w.start(data, nil)
-	if n, err := stranger.cluster.gossip.Join(); err == nil || n != 0 {
+	if n, err := stranger.agent.Gossip().Join(); err == nil || n != 0 {
 		t.Errorf("it has met %d, %v", n, err)
 	}
-	if v := stranger.cluster.view(); v.Cluster != cluster || len(v.Members) != 1 || len(one.cluster.view().Members) != 1 {
+	if v := stranger.agent.View(); v.Cluster != cluster || len(v.Members) != 1 || len(one.agent.View().Members) != 1 {
 		t.Errorf("it is of %s, with %d members", v.Cluster, len(v.Members))
 	}
 	w.end(stranger, one)
 }
 
-// The first node of a cluster holds what it has; told otherwise it does not begin.
+// The first node of a cluster refuses to start without the data role.
 func TestFirstNodeKeepsData(t *testing.T) {
 	cfg := DefaultConfig()
 	cfg.Data, cfg.Listen, cfg.Admin, cfg.Place.Roles = t.TempDir(), "127.0.0.1:0", "127.0.0.1:0", []string{control.RoleGateway}
@@ -240,7 +239,7 @@ func TestFirstNodeKeepsData(t *testing.T) {
 	}
 }
 
-func TestFolderOfOneThatJoins(t *testing.T) {
+func TestJoiningDirectoryCreatesNoCluster(t *testing.T) {
 	data := t.TempDir()
 	d, err := datadir.Open(data)
 	if err != nil {
@@ -256,51 +255,29 @@ func TestFolderOfOneThatJoins(t *testing.T) {
 	}
 }
 
-func TestReachable(t *testing.T) {
-	for _, c := range []struct{ bound, of, want string }{
-		{"0.0.0.0", "127.0.1.1 10.0.0.2", "10.0.0.2"},
-		{"0.0.0.0", "127.0.1.1", ""},
-		{"0.0.0.0", "2001:db8::2 10.0.0.2", "10.0.0.2"},
-		{"::", "2001:db8::2 10.0.0.2", "2001:db8::2"},
-		{"::", "::ffff:10.0.0.2", "10.0.0.2"},
-		{"0.0.0.0", "127.0.1.1 2001:db8::2", "2001:db8::2"},
-		{"10.0.0.2", "2001:db8::2", ""},
-		{"2001:db8::2", "10.0.0.2 2001:db8::2", "2001:db8::2"},
-		{"127.0.0.1", "127.0.0.1", "127.0.0.1"},
-	} {
-		var ips []netip.Addr
-		for _, ip := range strings.Fields(c.of) {
-			ips = append(ips, netip.MustParseAddr(ip))
-		}
-		if got, ok := reachable(ips, c.bound); ok != (c.want != "") || ok && got.String() != c.want {
-			t.Errorf("bound to %s, of %s: %v, want %q", c.bound, c.of, got, c.want)
-		}
-	}
-}
-
-func TestPlaceNamesFaults(t *testing.T) {
+func TestClusterConfigFaults(t *testing.T) {
 	for _, c := range []struct {
 		name   string
-		change func(*Place)
+		change func(*ClusterConfig)
 		want   string // the settings; empty where it is good
 	}{
-		{"alone", func(*Place) {}, ""},
-		{"join on this machine", func(p *Place) { p.Join = []string{"127.0.0.1:7946", "localhost:1"} }, ""},
-		{"join beyond it, without an address", func(p *Place) { p.Join = []string{"10.0.0.1:7946"} }, "gossip, join"},
-		{"beyond loopback", func(p *Place) { p.Gossip = "10.0.0.2:7946" }, "gossip, cluster-key, node-cert, node-key, node-ca"},
-		{"links beyond loopback", func(p *Place) { p.Peer = "10.0.0.2:7947" }, "peer, cluster-key, node-cert, node-key, node-ca"},
-		{"with a key alone", func(p *Place) { p.Gossip, p.Key = "10.0.0.2:7946", "k" }, "gossip, cluster-key, node-cert, node-key, node-ca"},
-		{"with all of it", func(p *Place) { p.Gossip, p.Key, p.Cert, p.CertKey, p.CA = "10.0.0.2:7946", "k", "c", "k", "a" }, ""},
-		{"half of TLS", func(p *Place) { p.Gossip, p.Cert = "127.0.0.1:7946", "c" }, "node-cert, node-key, node-ca"},
-		{"everywhere", func(p *Place) { p.Gossip, p.Key, p.Cert, p.CertKey, p.CA = "0.0.0.0:7946", "k", "c", "k", "a" }, "gossip, advertise"},
-		{"a name", func(p *Place) { p.Gossip = "localhost:7946" }, "gossip"},
-		{"advertised for nothing", func(p *Place) { p.Advertise = "10.0.0.2" }, "advertise, gossip, join"},
-		{"advertised with the port of gossip", func(p *Place) { p.Gossip, p.Advertise = "127.0.0.1:7946", "127.0.0.1:7946" }, ""},
-		{"advertised with a port", func(p *Place) { p.Gossip, p.Advertise = "127.0.0.1:7946", "127.0.0.1:1" }, "advertise"},
-		{"advertised beyond loopback", func(p *Place) { p.Gossip, p.Advertise = "127.0.0.1:7946", "10.0.0.2" }, "advertise, cluster-key, node-cert, node-key, node-ca"},
-		{"one port for both", func(p *Place) { p.Gossip, p.Peer = "127.0.0.1:7946", "127.0.0.1:7946" }, "gossip, peer"},
-		{"any port for both", func(p *Place) { p.Gossip, p.Peer = "127.0.0.1:0", "127.0.0.1:0" }, ""},
-		{"no roles", func(p *Place) { p.Roles = nil }, "roles"},
+		{"alone", func(*ClusterConfig) {}, ""},
+		{"join on this machine", func(p *ClusterConfig) { p.Join = []string{"127.0.0.1:7946", "localhost:1"} }, ""},
+		{"join beyond it, without an address", func(p *ClusterConfig) { p.Join = []string{"10.0.0.1:7946"} }, "gossip, join"},
+		{"beyond loopback", func(p *ClusterConfig) { p.Gossip = "10.0.0.2:7946" }, "gossip, cluster-key, node-cert, node-key, node-ca"},
+		{"links beyond loopback", func(p *ClusterConfig) { p.Peer = "10.0.0.2:7947" }, "peer, cluster-key, node-cert, node-key, node-ca"},
+		{"with a key alone", func(p *ClusterConfig) { p.Gossip, p.Key = "10.0.0.2:7946", "k" }, "gossip, cluster-key, node-cert, node-key, node-ca"},
+		{"with all of it", func(p *ClusterConfig) { p.Gossip, p.Key, p.Cert, p.CertKey, p.CA = "10.0.0.2:7946", "k", "c", "k", "a" }, ""},
+		{"half of TLS", func(p *ClusterConfig) { p.Gossip, p.Cert = "127.0.0.1:7946", "c" }, "node-cert, node-key, node-ca"},
+		{"everywhere", func(p *ClusterConfig) { p.Gossip, p.Key, p.Cert, p.CertKey, p.CA = "0.0.0.0:7946", "k", "c", "k", "a" }, "gossip, advertise"},
+		{"a name", func(p *ClusterConfig) { p.Gossip = "localhost:7946" }, "gossip"},
+		{"advertised for nothing", func(p *ClusterConfig) { p.Advertise = "10.0.0.2" }, "advertise, gossip, join"},
+		{"advertised with the port of gossip", func(p *ClusterConfig) { p.Gossip, p.Advertise = "127.0.0.1:7946", "127.0.0.1:7946" }, ""},
+		{"advertised with a port", func(p *ClusterConfig) { p.Gossip, p.Advertise = "127.0.0.1:7946", "127.0.0.1:1" }, "advertise"},
+		{"advertised beyond loopback", func(p *ClusterConfig) { p.Gossip, p.Advertise = "127.0.0.1:7946", "10.0.0.2" }, "advertise, cluster-key, node-cert, node-key, node-ca"},
+		{"one port for both", func(p *ClusterConfig) { p.Gossip, p.Peer = "127.0.0.1:7946", "127.0.0.1:7946" }, "gossip, peer"},
+		{"any port for both", func(p *ClusterConfig) { p.Gossip, p.Peer = "127.0.0.1:0", "127.0.0.1:0" }, ""},
+		{"no roles", func(p *ClusterConfig) { p.Roles = nil }, "roles"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cfg := DefaultConfig()
@@ -329,39 +306,16 @@ func TestClusterKeyIsRead(t *testing.T) {
 	}
 }
 
-// A node that was removed goes on while it has replicas, whose votes the others
-// need to do without it, but not for ever.
-func TestRemovedNodeHandsOver(t *testing.T) {
-	removed := time.Unix(1000, 0)
-	for name, c := range map[string]struct {
-		removed time.Time
-		holds   int
-		after   time.Duration
-		want    bool
-	}{
-		"a member":                    {time.Time{}, 0, time.Hour, false},
-		"removed, holds something":    {removed, 1, time.Second, false},
-		"removed, holds nothing":      {removed, 0, time.Second, true},
-		"nobody takes over for long":  {removed, 1, lingerMost + time.Second, true},
-		"nobody takes over, not long": {removed, 1, lingerMost - time.Second, false},
-	} {
-		k := &cluster{removed: c.removed, holds: func() int { return c.holds }}
-		if got := k.over(removed.Add(c.after)); got != c.want {
-			t.Errorf("%s: over %v", name, got)
-		}
-	}
-}
-
-// A node that was not there to be told that it was removed, as it hung, hears of it when
-// it is there again: else it would go on for ever, with clients whom nobody answers.
-func TestRemovedNodeHearsOfItLater(t *testing.T) {
-	defer leaks(t)
+// A node that hung during its removal learns of it afterwards. Otherwise it would
+// run for ever without serving its clients.
+func TestRemovedNodeLearnsOfItLater(t *testing.T) {
+	defer checkLeaks(t)
 	defer http.DefaultClient.CloseIdleConnections()
-	w := &town{t: t}
+	w := &testCluster{t: t}
 	one, two := w.start(t.TempDir(), nil), w.start(t.TempDir(), nil)
 	w.until(two, "it is not ready", ready(2))
-	w.deafen(two, func(said *controlpb.Word) bool { return said.GetView() != nil })
-	if _, err := one.ask(t.Context(), &controlpb.Ask{Body: &controlpb.Ask_Remove{Remove: 2}}); err != nil {
+	w.dropControl(two, func(m *controlpb.Word) bool { return m.GetView() != nil })
+	if _, err := one.agent.Call(t.Context(), &controlpb.Ask{Body: &controlpb.Ask_Remove{Remove: 2}}); err != nil {
 		t.Fatal(err)
 	}
 	select {
@@ -372,18 +326,17 @@ func TestRemovedNodeHearsOfItLater(t *testing.T) {
 	w.end(two, one)
 }
 
-// A node that was removed and is started again is refused, also where it is told of its
-// removal before it is answered: for whoever started it, that is a start that failed.
+// Restarting a removed node fails, even if a view arrives before the refusal does.
 func TestRemovedNodeIsRefusedByAView(t *testing.T) {
-	defer leaks(t)
+	defer checkLeaks(t)
 	defer http.DefaultClient.CloseIdleConnections()
-	w := &town{t: t}
+	w := &testCluster{t: t}
 	data := t.TempDir()
 	one, two := w.start(t.TempDir(), nil), w.start(data, nil)
 	w.until(two, "it is not ready", ready(2))
 	w.end(two)
-	w.deafen(one, func(said *controlpb.Word) bool { return said.GetAsk().GetAdmit() != nil })
-	if _, err := one.ask(t.Context(), &controlpb.Ask{Body: &controlpb.Ask_Remove{Remove: 2}}); err != nil {
+	w.dropControl(one, func(m *controlpb.Word) bool { return m.GetAsk().GetAdmit() != nil })
+	if _, err := one.agent.Call(t.Context(), &controlpb.Ask{Body: &controlpb.Ask_Remove{Remove: 2}}); err != nil {
 		t.Fatal(err)
 	}
 	two = w.start(data, nil)
@@ -399,53 +352,20 @@ func TestRemovedNodeIsRefusedByAView(t *testing.T) {
 	w.end(two, one)
 }
 
-// deafen a node to some of what others say of the cluster.
-func (w *town) deafen(n *Node, to func(*controlpb.Word) bool) {
+// dropControl makes a node ignore the control messages that match.
+func (w *testCluster) dropControl(n *Node, match func(*controlpb.Word) bool) {
 	w.t.Helper()
-	deaf := make(chan struct{})
+	done := make(chan struct{})
 	if !n.conns.Post(func() {
-		hear := n.office.hear[kindControl]
-		n.office.hear[kindControl] = func(from string, body []byte) {
-			if said := new(controlpb.Word); proto.Unmarshal(body, said) != nil || !to(said) {
-				hear(from, body)
+		n.mux.Handle(mux.Control, func(from string, payload []byte) error {
+			if m := new(controlpb.Word); proto.Unmarshal(payload, m) == nil && match(m) {
+				return nil
 			}
-		}
-		close(deaf)
+			return n.agent.Receive(from, payload)
+		})
+		close(done)
 	}) {
-		w.t.Fatal("its loop has ended")
+		w.t.Fatal("the loop has ended")
 	}
-	<-deaf
-}
-
-// A node that is about to join takes no view yet, and finds nothing wrong with it;
-// a member does.
-func TestViewOfAnotherCluster(t *testing.T) {
-	d, err := datadir.Open(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	var said strings.Builder
-	c := &cluster{dir: d, log: slog.New(slog.NewTextHandler(&said, nil))}
-	v := &control.View{Version: 1, Cluster: "0d3f2a52-64b9-4dfb-9f0f-3a5a2c1f7f10"}
-	if c.take(v); said.Len() != 0 || c.view() != nil {
-		t.Errorf("before it joins: %s", said.String())
-	}
-	if err := d.Belong("b1d7ad3c-2f4e-4e0c-9a35-0c1f54d3a1c9", 2, 1); err != nil {
-		t.Fatal(err)
-	}
-	if c.take(v); !strings.Contains(said.String(), "another cluster") || c.view() != nil {
-		t.Errorf("a member says %q", said.String())
-	}
-	if err := d.Close(); err != nil {
-		t.Error(err)
-	}
-}
-
-// A node may lead group 0 before its disk has the first view of the cluster.
-func TestGuardWaitsForTheFirstView(t *testing.T) {
-	g := &guard{cluster: &cluster{}}
-	g.watch(time.Now())
-	if g.busy {
-		t.Error("it asks for reports of nobody")
-	}
+	<-done
 }

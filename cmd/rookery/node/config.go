@@ -19,84 +19,84 @@ import (
 	"github.com/rookery-im/rookery/transport/session"
 )
 
-// MaxShards is how many shards a cluster may be created with.
+// MaxShards is the highest shard count of a cluster.
 const MaxShards = 4096
 
-// Config of a node. DefaultConfig has all that need not be given.
+// Config configures a node. Start from DefaultConfig, and set Data, Listen and Admin.
 type Config struct {
-	// Data is the directory of everything that is kept.
+	// Data is the data directory.
 	Data string
-	// Listen is the address of clients; Admin that of metrics and
-	// administration, or the path of a socket file.
+	// Listen is the address for clients. Admin is the address or Unix socket for
+	// metrics and administration.
 	Listen, Admin string
-	// TLSCert and TLSKey are files; TLS is on where they are given.
+	// TLSCert and TLSKey are the files that turn on TLS for clients.
 	TLSCert, TLSKey string
-	// PublicURL is where clients are told to connect; what they asked by where empty.
+	// PublicURL is where clients are told to connect. If it is empty, they are given
+	// the host that they asked.
 	PublicURL string
-	// Origins that browsers may call the REST API from; "*" is any.
+	// Origins may call the REST API from a browser; "*" allows all.
 	Origins []string
-	// OnLoop, where set, is the first thing that the loop's goroutine does.
+	// Deprecated: OnLoop is ignored.
 	OnLoop func()
-	// Connections is how many are taken at most; 0 sets no bound.
+	// Connections is the maximum number of connections; 0 means no limit.
 	Connections int
-	// Conns bounds what each peer and address may do, and names proxies. What
-	// stands elsewhere in this Config is filled in.
+	// Conns holds the limits per connection and address, and the trusted proxies.
+	// Start overwrites the fields that Config has too.
 	Conns conns.Config
-	// HelloTimeout is how long a connection may wait with its hello.
+	// HelloTimeout is how long a connection may take to send its hello.
 	HelloTimeout time.Duration
-	// Echo serves GET /v1/ws/echo.
+	// Echo enables GET /v1/ws/echo.
 	Echo bool
 	// Registration is "open", "invite", "closed" or "webhook", which asks Webhook.
-	// Nobody registers where there is an outside Issuer of tokens.
+	// With an external Issuer there is no registration.
 	Registration string
 	Webhook      Webhook
 	Issuer       Issuer
-	// Place in a cluster.
-	Place Place
-	// Shards of a new cluster.
+	// Place configures the node's cluster membership.
+	Place ClusterConfig
+	// Shards is the shard count of a new cluster.
 	Shards       uint32
 	TokenLife    time.Duration
 	TimeToLive   time.Duration
 	DrainTimeout time.Duration
-	// CheckpointEvery is how long what was applied may stay in memory and log
-	// alone; more often means less to replay and more written.
+	// CheckpointEvery is the time between checkpoints. A shorter one means less to
+	// replay at start, and more writes.
 	CheckpointEvery time.Duration
-	// CheckpointBytes in memory, or CheckpointLog in the log, are a checkpoint's
-	// other reasons; overlayFactor times the first stops sends.
+	// CheckpointBytes in memory or CheckpointLog bytes in the log also start a
+	// checkpoint. At overlayFactor times CheckpointBytes the node refuses sends.
 	CheckpointBytes, CheckpointLog int
-	// DiskReserve is what checkpoints leave free on the disk, bytes.
+	// DiskReserve is how many bytes checkpoints leave free on the disk.
 	DiskReserve int64
-	// MailboxEntries and MailboxBytes are what may wait for one user.
+	// MailboxEntries and MailboxBytes limit one user's mailbox.
 	MailboxEntries, MailboxBytes int
 	// IdleActor is how long a user's actor stays in memory without input.
 	IdleActor time.Duration
-	// InviteLife is how long an invitation is good.
+	// InviteLife is how long an invitation is valid.
 	InviteLife time.Duration
 	// PasswordWorkers is how many passwords are hashed at once.
 	PasswordWorkers int
-	// Hasher is asked to hash them first, where there is one.
+	// Hasher, if set, is asked to hash passwords first.
 	Hasher auth.Hasher
-	// Requests bounds the REST requests of each device, ConcurrentRequests those
-	// that are served at once.
+	// Requests limits each device's REST requests, and ConcurrentRequests those that
+	// the node serves at once.
 	Requests           session.Rate
 	ConcurrentRequests int
-	// Polls and Streams are how many requests wait, and how many streams of
-	// events are open, at once.
+	// Polls limits waiting long polls, and Streams open event streams.
 	Polls, Streams, StreamsPerAddress int
-	// Login bounds registrations and logins, of each address and of each user.
+	// Login limits registrations and logins, per address and per user.
 	Login   session.Rate
 	Session session.Config
-	// StandIns takes connections without descriptors over the admin address, for
-	// measuring; no setting sets it.
+	// StandIns accepts virtual connections on the admin address. It is for
+	// benchmarks, and has no setting.
 	StandIns bool
 	Version  string
 	Log      *slog.Logger
 }
 
-// DefaultConfig of a node.
+// DefaultConfig returns the defaults.
 func DefaultConfig() Config {
 	return Config{
-		Registration: "open", Issuer: defaultIssuer(), Place: defaultPlace(), Shards: 64,
+		Registration: "open", Issuer: defaultIssuer(), Place: defaultClusterConfig(), Shards: 64,
 		TokenLife: limits.TokenLife, TimeToLive: limits.TimeToLive, DrainTimeout: limits.DrainTimeout,
 		CheckpointEvery: shard.DefaultCheckpointEvery, CheckpointBytes: shard.DefaultCheckpointBytes, CheckpointLog: shard.DefaultCheckpointLog,
 		DiskReserve:    store.DefaultReserve,
@@ -112,8 +112,8 @@ func DefaultConfig() Config {
 	}
 }
 
-// Fault is something wrong with a configuration. It names the settings that
-// it is about, as cmd/rookery/settings spells them.
+// Fault is an error in the configuration. It names the settings involved as
+// cmd/rookery/settings spells them.
 type Fault struct {
 	Settings []string
 	Problem  string
@@ -121,7 +121,7 @@ type Fault struct {
 
 func (f *Fault) Error() string { return strings.Join(f.Settings, ", ") + ": " + f.Problem }
 
-// Validate reports every fault, each a *Fault where settings can mend it.
+// Validate reports every fault. Those that a setting can fix are of type *Fault.
 func (c Config) Validate() error {
 	var errs []error
 	check := func(ok bool, settings, problem string, args ...any) {
@@ -132,7 +132,7 @@ func (c Config) Validate() error {
 	check(c.Data != "", "data", "a directory is needed")
 	check(c.Listen != "", "listen", "an address is needed")
 	check(c.Admin != "", "admin", "an address or a socket file is needed")
-	check((c.TLSCert == "") == (c.TLSKey == ""), "tls-cert,tls-key", "one is given without the other")
+	check((c.TLSCert == "") == (c.TLSKey == ""), "tls-cert,tls-key", "set both or neither")
 	c.checkAccounts(check)
 	c.Place.check(check)
 	check(c.Shards >= 1 && c.Shards <= MaxShards, "shards", "%d is not from 1 to %d", c.Shards, MaxShards)
@@ -157,17 +157,18 @@ func (c Config) Validate() error {
 	heartbeats := s.HeartbeatMin <= s.Heartbeat && s.Heartbeat <= s.HeartbeatMax
 	check(heartbeats, "heartbeat-min,heartbeat,heartbeat-max", "%v, %v, %v do not ascend", s.HeartbeatMin, s.Heartbeat, s.HeartbeatMax)
 	check(s.Limits.InFlightPerConversation <= s.Limits.InFlight, "in-flight-per-conversation,in-flight",
-		"%d for one conversation are more than %d in all", s.Limits.InFlightPerConversation, s.Limits.InFlight)
-	if heartbeats { // else it is said already
+		"the limit per conversation (%d) exceeds the total (%d)", s.Limits.InFlightPerConversation, s.Limits.InFlight)
+	if heartbeats { // otherwise that fault would be reported twice
 		errs = append(errs, s.Validate())
 	}
 	return errors.Join(append(errs, c.users().Validate(), c.Conns.Validate())...)
 }
 
-// users are the settings that all users share.
+// users returns the settings that all user actors share.
 func (c Config) users() user.Settings {
 	return user.Settings{TimeToLive: c.TimeToLive, MailboxEntries: c.MailboxEntries, MailboxBytes: c.MailboxBytes}
 }
 
-// overlayFactor times a checkpoint's memory is what may wait for the disk.
+// overlayFactor times CheckpointBytes is the most data that may wait for a
+// checkpoint.
 const overlayFactor = shard.DefaultOverlayBound / shard.DefaultCheckpointBytes

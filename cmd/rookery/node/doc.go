@@ -1,26 +1,26 @@
-// Package node wires one node together and runs its loop. It is the only place
-// that knows all parts; each part knows the others by interfaces of its own.
+// Package node wires the parts of a node together and runs its event loop. It is
+// the only package that knows all of them; they know each other by interfaces.
 //
 // # Goroutines
 //
-//	loop           sockets, sessions, actors, shards, log and its syncs: everything hot
-//	stand-in       the loop, while a sync stalls the goroutine that had it (cluster/shard)
-//	net/http       a goroutine per request; upgrades hand the socket to the loop
-//	committer      syncs the log where that is slow (cluster/shard)
-//	checkpoint     writes what the store holds in memory to Badger (cluster/shard)
-//	upkeep         Badger's housekeeping, hourly
+//	loop           sockets, sessions, actors, shards, the log and its syncs
+//	net/http       one per request; a WebSocket upgrade hands the socket to the loop
+//	committer      syncs the log when the disk is slow (cluster/shard)
+//	checkpoint     writes the store's overlay to Badger (cluster/shard)
+//	maintenance    Badger's hourly clean-up
 //	passwords      a bounded number of argon2id workers (transport/auth)
-//	TLS            one per connection, for reading (transport/conns)
-//	links          two and more for each other node (cluster/peer)
+//	TLS            one reader per connection (transport/conns)
+//	links          two or more for each peer (cluster/peer)
 //
-// They reach the loop by conns.Post alone, other nodes by the office's queue.
+// Other goroutines reach the loop through conns.Post, and other nodes through
+// cluster/mux.
 //
-// # A round of the loop
+// # One round of the loop
 //
-//	poll       read sockets; sessions tell actors; actors fill their shard's batch
-//	office     take what other nodes said
-//	mail       steps between shards of this node
-//	flush      batches are proposed
-//	raft       one append, one sync, apply, release of effects
-//	flush      one message and one write per connection
+//	poll       read sockets; sessions call actors; actors fill their shard's batch
+//	mux        dispatch messages from other nodes
+//	relay      pass messages between shards
+//	flush      propose the batches
+//	raft       append and sync once, apply, release the effects
+//	flush      write once to each connection and each peer
 package node

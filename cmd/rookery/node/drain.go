@@ -11,47 +11,48 @@ import (
 	"github.com/rookery-im/rookery/transport/session"
 )
 
-// Drain stops accepting, sends every client away, spread over time, and ends
+// Drain stops accepting connections, disconnects the clients gradually, and stops
 // the node within the drain timeout.
 func (n *Node) Drain() error {
 	n.draining.Store(true)
 	n.api.Drain()
 	until := time.Now().Add(n.cfg.DrainTimeout * 9 / 10) // the rest is for closing the data
 	if err := n.conns.StopAccepting(); err != nil {
-		n.cfg.Log.Warn("stop accepting", "err", err)
+		n.cfg.Log.Warn("cannot stop accepting connections", "err", err)
 	}
-	n.sendAway(until.Add(-n.cfg.DrainTimeout / 3))
+	n.redirectClients(until.Add(-n.cfg.DrainTimeout / 3))
 	n.await(until.Add(-n.cfg.DrainTimeout/4), func() bool { return n.sessions.Leaving() == 0 })
-	// What has no session hears of it as well: the echo endpoint's.
+	// Also close connections without a session, such as those of the echo endpoint.
 	n.conns.Post(func() {
 		n.conns.CloseSome(math.MaxInt, session.CloseRestart, errDraining.Error())
 		n.streams.CloseAll(session.CloseRestart, errDraining.Error())
 	})
 	n.endRequests(until.Add(-n.cfg.DrainTimeout / 5))
-	n.settle(until)
+	n.awaitIdle(until)
 	n.end()
 	return n.close()
 }
 
-// endRequests waits for requests to end, and cuts those that do not: a client
-// that sends half a request must not make an orderly end a failed one.
+// endRequests waits for HTTP requests and then aborts the rest, so that a client
+// that sends half a request cannot make the shutdown fail.
 func (n *Node) endRequests(until time.Time) {
 	ctx, cancel := context.WithDeadline(context.Background(), until)
 	defer cancel()
-	for _, s := range []*http.Server{n.clients, n.admin} {
+	for _, s := range []*http.Server{n.clientServer, n.adminServer} {
 		err := s.Shutdown(ctx)
 		if errors.Is(err, context.DeadlineExceeded) {
-			n.cfg.Log.Warn("requests that did not end in time are cut")
+			n.cfg.Log.Warn("drain timeout reached; aborting open HTTP requests")
 			err = s.Close()
 		}
 		if err != nil {
-			n.cfg.Log.Warn("end a server", "err", err)
+			n.cfg.Log.Warn("cannot shut down an HTTP server", "err", err)
 		}
 	}
 }
 
-// sendAway closes the connections in batches, and tells each when to come back.
-func (n *Node) sendAway(until time.Time) {
+// redirectClients closes the connections in batches, and tells each client when and
+// where to reconnect.
+func (n *Node) redirectClients(until time.Time) {
 	const batches = 20
 	list := make(chan []uint64, 1)
 	if !n.conns.Post(func() { list <- n.sessions.Connections() }) {
@@ -68,11 +69,11 @@ func (n *Node) sendAway(until time.Time) {
 		pause = 0
 	}
 	size := (len(open) + batches - 1) / batches
-	for i := 0; len(open) > 0 && n.conns.Len() > 0; i++ { // they may all have gone by themselves
+	for i := 0; len(open) > 0 && n.conns.Len() > 0; i++ { // the clients may all have left already
 		batch := open[:min(size, len(open))]
 		open = open[len(batch):]
 		n.conns.Post(func() {
-			alternates := alternates(n.places(), i)
+			alternates := alternates(n.endpoints(), i)
 			for j, c := range batch {
 				n.sessions.GoAway(c, time.Second+time.Duration(j%50)*100*time.Millisecond, alternates)
 			}
@@ -87,21 +88,21 @@ func (n *Node) sendAway(until time.Time) {
 	}
 }
 
-// settle waits until the connections have gone and nothing is in flight, and
-// for a while until what they acked is durable at other nodes as well.
-func (n *Node) settle(until time.Time) {
-	n.await(until, func() bool { return n.conns.Len() == 0 && n.sessions.Len() == 0 && n.quiet() })
+// awaitIdle waits until all connections are closed and nothing is in flight. It then
+// waits briefly for their final acks to become durable on other nodes.
+func (n *Node) awaitIdle(until time.Time) {
+	n.await(until, func() bool { return n.conns.Len() == 0 && n.sessions.Len() == 0 && n.idle() })
 	soon := time.Now().Add(min(time.Until(until), limits.FarewellDrain))
-	n.await(soon, func() bool { return n.sessions.Farewells() == 0 && n.quiet() })
+	n.await(soon, func() bool { return n.sessions.Farewells() == 0 && n.idle() })
 }
 
-// await something that the loop knows.
-func (n *Node) await(until time.Time, is func() bool) {
+// await polls cond on the loop until it is true or the time is up.
+func (n *Node) await(until time.Time, cond func() bool) {
 	t := time.NewTicker(20 * time.Millisecond)
 	defer t.Stop()
 	for time.Now().Before(until) {
 		answer := make(chan bool, 1)
-		if n.conns.Post(func() { answer <- is() }) {
+		if n.conns.Post(func() { answer <- cond() }) {
 			select {
 			case ok := <-answer:
 				if ok {
@@ -119,12 +120,12 @@ func (n *Node) await(until time.Time, is func() bool) {
 	}
 }
 
-// quiet says that no shard has anything to write; loop only.
-func (n *Node) quiet() bool {
-	for _, s := range n.here {
+// idle reports whether no shard has anything to write. Only the loop calls it.
+func (n *Node) idle() bool {
+	for _, s := range n.hosts {
 		if s.Pending() {
 			return false
 		}
 	}
-	return n.set.Idle() && len(n.router.queue) == 0
+	return n.replicas.Idle() && !n.shards.Relay().Pending()
 }

@@ -153,10 +153,10 @@ func TestWrongMethodOnWebSocketPath(t *testing.T) {
 	}
 }
 
-// A loop that waits for a disk for ever says nothing, and what it said last is no news.
+// A node whose loop is stalled is not ready, whatever the loop reported last.
 func TestReadyGrowsOld(t *testing.T) {
 	n := &Node{}
-	for age, want := range map[time.Duration]error{0: nil, hangs + time.Second: errHangs} {
+	for age, want := range map[time.Duration]error{0: nil, stallTimeout + time.Second: errStalled} {
 		n.readiness.Store(&readiness{at: time.Now().Add(-age)})
 		if err := n.Ready(); !errors.Is(err, want) {
 			t.Errorf("after %v: %v", age, err)

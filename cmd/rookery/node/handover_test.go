@@ -8,30 +8,30 @@ import (
 )
 
 // endNow is hangUp that does not wait for the next round.
-func (c *client) endNow() { c.island.gate.sessions.Closed(c.conn) }
+func (c *client) endNow() { c.fakeNode.sessions.Closed(c.conn) }
 
 // ackedTwoOfThree is bert, whose shard n2 leads, just after his ack. Anna's shard does
 // not hear of it, so that the ack is held for as long as any may be.
-func ackedTwoOfThree(t *testing.T, at string) (s *sea, anna, bert *client) {
-	s = threeIslands(t)
+func ackedTwoOfThree(t *testing.T, at string) (s *network, anna, bert *client) {
+	s = threeNodes(t)
 	anna, bert = s.connect("n1", "anna/1"), s.connect(at, "bert/1")
 	anna.send("bert", 1, 2, 3)
-	s.calm()
+	s.runUntilIdle()
 	s.inOrder(bert, 1, 3)
 	s.full[[2]string{"n2", "n1"}] = true
-	bert.say(`{"ack":{"seq":"2"}}`)
-	s.calm()
+	bert.write(`{"ack":{"seq":"2"}}`)
+	s.runUntilIdle()
 	clear(s.full)
 	return s, anna, bert
 }
 
 // takeOver is lead, and the others hear of it with the next round.
-func (s *sea) takeOver(shard uint32, name string) {
+func (s *network) takeOver(shard uint32, name string) {
 	s.lead(shard, name)
-	s.islands[name].exchange.Led(shard)
+	s.nodes[name].router.Led(shard)
 }
 
-func (s *sea) onlyTheThird(bert *client) {
+func (s *network) onlyTheThird(bert *client) {
 	s.t.Helper()
 	if got := bert.delivered(); !slices.Equal(got, ids(3, 3)) {
 		s.t.Errorf("bert acked two of three, and is given %v; closed with %d", got, bert.closed)
@@ -42,14 +42,14 @@ func (s *sea) onlyTheThird(bert *client) {
 // connection ends, wherever it was, and wherever the device comes back as soon as all
 // have heard of the new leader.
 func TestAckOutlivesHandOverAndConnection(t *testing.T) {
-	ends := map[string]func(*sea, *client){
-		"detach is in the open batch": func(s *sea, c *client) { c.endNow(); s.calm(); s.depose(2, "n2") },
-		"detach is on its way":        func(s *sea, c *client) { c.endNow(); s.depose(2, "n2") },
-		"nobody leads":                func(s *sea, c *client) { s.depose(2, "n2"); s.calm(); c.endNow() },
-		"nobody leads for long":       func(s *sea, c *client) { s.depose(2, "n2"); c.endNow(); s.after(8 * time.Second) },
-		"the close is not answered": func(s *sea, c *client) {
-			c.island.gate.sessions.Unknown(c.conn)
-			c.island.ended = nil
+	ends := map[string]func(*network, *client){
+		"detach is in the open batch": func(s *network, c *client) { c.endNow(); s.runUntilIdle(); s.depose(2, "n2") },
+		"detach is on its way":        func(s *network, c *client) { c.endNow(); s.depose(2, "n2") },
+		"nobody leads":                func(s *network, c *client) { s.depose(2, "n2"); s.runUntilIdle(); c.endNow() },
+		"nobody leads for long":       func(s *network, c *client) { s.depose(2, "n2"); c.endNow(); s.after(8 * time.Second) },
+		"the close is not answered": func(s *network, c *client) {
+			c.fakeNode.sessions.Unknown(c.conn)
+			c.fakeNode.ended = nil
 			s.depose(2, "n2")
 		},
 	}
@@ -60,13 +60,13 @@ func TestAckOutlivesHandOverAndConnection(t *testing.T) {
 				t.Run(fmt.Sprintf("%s/at %s/back at %s", name, at, back), func(t *testing.T) {
 					s, anna, bert := ackedTwoOfThree(t, at)
 					end(s, bert)
-					s.calm()
+					s.runUntilIdle()
 					s.takeOver(2, "n3")
 					s.round()
 					s.round()
 					s.onlyTheThird(s.connect(back, "bert/1"))
 					s.after(time.Second)
-					if n := bert.island.gate.sessions.Farewells(); n != 0 {
+					if n := bert.fakeNode.sessions.Farewells(); n != 0 {
 						t.Errorf("%d cursors are still kept", n)
 					}
 					if r := anna.got[len(anna.got)-1].GetReceipt(); r.GetDeliveredUpTo() != 2 {
@@ -85,7 +85,7 @@ func TestHelloOvertakesTheRepeatedAck(t *testing.T) {
 	s.depose(2, "n2")
 	s.full[[2]string{"n1", "n3"}] = true
 	s.takeOver(2, "n3")
-	s.calm()
+	s.runUntilIdle()
 	clear(s.full)
 	s.onlyTheThird(s.connect("n1", "bert/1"))
 }

@@ -9,70 +9,68 @@ import (
 	"strings"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus/collectors"
-
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/persistence/store"
+	"github.com/rookery-im/rookery/transport/admin"
 	"github.com/rookery-im/rookery/transport/api"
 	"github.com/rookery-im/rookery/transport/auth"
 	"github.com/rookery-im/rookery/transport/conns"
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
-// openHTTP makes the handlers of both addresses.
+// openHTTP builds the servers for clients and for administration.
 func (n *Node) openHTTP(metrics *auth.Metrics) error {
 	registrar, err := n.registrar()
 	if err != nil {
 		return err
 	}
 	n.api, err = api.New(api.Config{
-		Backend: n.rest, Tokens: n.tokens, Passwords: n.password, Ready: n, Mode: api.Mode(n.cfg.Registration), Invites: invites{n}, Registrar: registrar,
-		Node: n.dir.Node(), URL: n.cfg.PublicURL, Nodes: n.places, Origins: n.cfg.Origins, AccountsPerSecond: n.cfg.Login.PerSecond, AccountsBurst: n.cfg.Login.Burst,
+		Backend: n.requests, Tokens: n.tokens, Passwords: n.password, Ready: n, Mode: api.Mode(n.cfg.Registration), Invites: invites{n.agent}, Registrar: registrar,
+		Node: n.dir.Node(), URL: n.cfg.PublicURL, Nodes: n.endpoints, Origins: n.cfg.Origins, AccountsPerSecond: n.cfg.Login.PerSecond, AccountsBurst: n.cfg.Login.Burst,
 		RequestsPerSecond: n.cfg.Requests.PerSecond, RequestsBurst: n.cfg.Requests.Burst, Concurrent: n.cfg.ConcurrentRequests,
-		Waiting: api.Waiting{Polls: n.cfg.Polls, Streams: n.streams}, Now: n.clock.due,
+		Waiting: api.Waiting{Polls: n.cfg.Polls, Streams: n.streams}, Now: n.clock.Earliest,
 		Log: n.cfg.Log.With("part", "api"), Metrics: api.NewMetrics(n.registry), AuthMetrics: metrics,
 	})
 	if err != nil {
 		return err
 	}
-	n.clients = n.server(n.paths(n.api))
-	n.conns.Guard(n.clients, api.BodyMax)
+	n.clientServer = n.server(n.clientHandler(n.api))
+	n.conns.Gate.Guard(n.clientServer, api.BodyMax)
 	if n.TLS() {
-		if n.clients.TLSConfig, err = conns.TLS(n.cfg.TLSCert, n.cfg.TLSKey, n.cfg.Log.With("part", "tls")); err != nil {
+		if n.clientServer.TLSConfig, err = conns.TLS(n.cfg.TLSCert, n.cfg.TLSKey, n.cfg.Log.With("part", "tls")); err != nil {
 			return err
 		}
-		// WebSocket has no place in HTTP/2 as net/http speaks it.
-		n.clients.TLSConfig.NextProtos = []string{"http/1.1"}
+		// net/http cannot upgrade an HTTP/2 request to WebSocket.
+		n.clientServer.TLSConfig.NextProtos = []string{"http/1.1"}
 	}
-	n.admin = n.server(n.adminMux())
-	n.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	n.adminServer = n.server(n.adminAPI())
 	return nil
 }
 
-// paths sends each request to whom it is for. A ServeMux would redirect from
-// paths with double slashes or dots, and what answers those is the API.
-func (n *Node) paths(rest http.Handler) http.Handler {
+// clientHandler separates WebSocket upgrades from REST requests. A ServeMux would
+// redirect paths with double slashes or dots, which the REST API must answer.
+func (n *Node) clientHandler(rest http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch path := r.URL.EscapedPath(); {
-		case !n.cfg.Place.forClients() && forClients(r.URL.Path):
-			ws.Refuse(w, 0, fault.Unavailable, "this node takes no clients: it has not the role "+control.RoleGateway+"; GET "+nodesPath+" names those that have it")
+		case !n.cfg.Place.isGateway() && isClientPath(r.URL.Path):
+			ws.Refuse(w, 0, fault.Unavailable, "this node takes no clients: it does not have the role "+control.RoleGateway+"; GET "+nodesPath+" lists the nodes that do")
 		case path == conns.Path:
-			get(w, r, n.upgrade)
+			onlyGet(w, r, n.upgrade)
 		case path == conns.EchoPath && n.cfg.Echo:
-			get(w, r, n.conns.Echo)
+			onlyGet(w, r, n.conns.Echo)
 		default:
 			rest.ServeHTTP(w, r)
 		}
 	})
 }
 
-// nodesPath is where every node says where clients may connect.
+// nodesPath lists where clients may connect. Nodes of every role serve it.
 const nodesPath = "/v1/nodes"
 
-func forClients(path string) bool { return strings.HasPrefix(path, "/v1/") && path != nodesPath }
+func isClientPath(path string) bool { return strings.HasPrefix(path, "/v1/") && path != nodesPath }
 
-// upgrade takes no connection that could not be served.
+// upgrade accepts a WebSocket unless the node is draining.
 func (n *Node) upgrade(w http.ResponseWriter, r *http.Request) {
 	if n.draining.Load() {
 		ws.Refuse(w, 0, fault.Unavailable, errDraining.Error())
@@ -81,8 +79,8 @@ func (n *Node) upgrade(w http.ResponseWriter, r *http.Request) {
 	n.conns.Upgrade(w, r)
 }
 
-// get lets GET through, and HEAD, as a ServeMux does.
-func get(w http.ResponseWriter, r *http.Request, h http.HandlerFunc) {
+// onlyGet allows GET and HEAD, as a ServeMux does.
+func onlyGet(w http.ResponseWriter, r *http.Request, h http.HandlerFunc) {
 	if r.Method == http.MethodGet || r.Method == http.MethodHead {
 		h(w, r)
 		return
@@ -98,7 +96,7 @@ func (n *Node) server(h http.Handler) *http.Server {
 		ReadTimeout:       30 * time.Second,
 		IdleTimeout:       2 * time.Minute,
 		MaxHeaderBytes:    16 << 10,
-		// OPTIONS * is a path like any other that there is not.
+		// Treat OPTIONS * like any other unknown path.
 		DisableGeneralOptionsHandler: true,
 		ErrorLog:                     slog.NewLogLogger(n.cfg.Log.With("part", "http").Handler(), slog.LevelDebug),
 	}
@@ -107,46 +105,45 @@ func (n *Node) server(h http.Handler) *http.Server {
 // serve listens on both addresses.
 func (n *Node) serve() error {
 	var err error
-	if n.listen, err = net.Listen("tcp", n.cfg.Listen); err != nil {
+	if n.clientListener, err = net.Listen("tcp", n.cfg.Listen); err != nil {
 		return wrap("listen for clients", err)
 	}
-	if n.manage, err = listenAdmin(n.cfg.Admin); err != nil {
-		return errors.Join(wrap("listen for administration", err), n.listen.Close())
+	if n.adminListener, err = admin.Listen(n.cfg.Admin); err != nil {
+		return errors.Join(wrap("listen for administration", err), n.clientListener.Close())
 	}
-	clients := n.conns.Listen(n.listen)
+	clients := n.conns.Gate.Listen(n.clientListener)
 	ctx, cancel := context.WithCancel(context.Background())
 	n.cancel = cancel
 	n.running.Add(3)
-	go n.serveOn(n.admin, func() error { return n.admin.Serve(n.manage) })
-	go n.serveOn(n.clients, func() error {
+	go n.serveOn(n.adminServer, func() error { return n.adminServer.Serve(n.adminListener) })
+	go n.serveOn(n.clientServer, func() error {
 		if n.TLS() {
-			return n.clients.ServeTLS(clients, "", "")
+			return n.clientServer.ServeTLS(clients, "", "")
 		}
-		return n.clients.Serve(clients)
+		return n.clientServer.Serve(clients)
 	})
-	go n.housekeep(ctx)
-	n.running.Go(func() { n.keepTimes(ctx) })
+	go n.maintainStore(ctx)
+	n.running.Go(func() { n.saveTimePeriodically(ctx) })
 	if n.keys != nil {
 		n.running.Go(func() { n.keys.Run(ctx) })
 	}
-	return n.introduce()
+	return n.join()
 }
 
 func (n *Node) serveOn(s *http.Server, serve func() error) {
 	defer n.running.Done()
 	if err := serve(); !errors.Is(err, http.ErrServerClosed) && !n.draining.Load() {
 		n.fail(wrap("serve", err))
-		n.conns.Post(func() {})
+		n.wake()
 	}
 }
 
-// keepTimes keeps the time of day now and then, for the next start to compare
-// its clock with.
-func (n *Node) keepTimes(ctx context.Context) {
-	t := time.NewTicker(keepEvery)
+// saveTimePeriodically saves the time, which the next start compares its clock with.
+func (n *Node) saveTimePeriodically(ctx context.Context) {
+	t := time.NewTicker(time.Minute)
 	defer t.Stop()
 	for {
-		n.keepTime()
+		n.saveTime()
 		select {
 		case <-ctx.Done():
 			return
@@ -155,23 +152,23 @@ func (n *Node) keepTimes(ctx context.Context) {
 	}
 }
 
-func (n *Node) keepTime() {
-	if n.clock == nil { // it did not come so far
+func (n *Node) saveTime() {
+	if n.clock == nil { // Start failed early
 		return
 	}
-	n.keeping.Lock()
-	defer n.keeping.Unlock()
-	if seen, ok := n.clock.keep(); ok {
+	n.saveTimeMu.Lock()
+	defer n.saveTimeMu.Unlock()
+	if seen, ok := n.clock.ToSave(); ok {
 		if err := n.dir.SetSeen(seen); err != nil {
-			n.cfg.Log.Warn("the time is not kept; the next start compares its clock with an older one", "err", err)
+			n.cfg.Log.Warn("cannot save the current time; the next start will compare its clock with an older one", "err", err)
 		}
 	}
 }
 
-// housekeep lets Badger tidy up.
-func (n *Node) housekeep(ctx context.Context) {
+// maintainStore runs Badger's periodic clean-up.
+func (n *Node) maintainStore(ctx context.Context) {
 	defer n.running.Done()
-	t := time.NewTicker(upkeep)
+	t := time.NewTicker(maintenanceEvery)
 	defer t.Stop()
 	for {
 		select {
@@ -182,11 +179,11 @@ func (n *Node) housekeep(ctx context.Context) {
 			switch {
 			case ctx.Err() != nil:
 			case errors.Is(err, store.ErrDamaged), errors.Is(err, store.ErrBroken):
-				// The next compaction could lose rows for good.
-				n.fail(wrap("housekeeping", err))
-				n.conns.Post(func() {})
+				// The next compaction could lose rows permanently.
+				n.fail(wrap("store maintenance", err))
+				n.wake()
 			case err != nil:
-				n.cfg.Log.Warn("housekeeping of the store", "err", err)
+				n.cfg.Log.Warn("store maintenance failed", "err", err)
 			}
 		}
 	}

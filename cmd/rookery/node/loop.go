@@ -1,106 +1,95 @@
 package node
 
 import (
-	"errors"
 	"slices"
 	"time"
 
 	"github.com/rookery-im/rookery/actors/host"
 	"github.com/rookery-im/rookery/cluster/shard"
-	"github.com/rookery-im/rookery/transport/conns"
-	"github.com/rookery-im/rookery/transport/frames"
-	"github.com/rookery-im/rookery/transport/session"
-	"github.com/rookery-im/rookery/transport/ws"
 )
 
 // The loop's periods.
 const (
-	raftTick  = 100 * time.Millisecond
-	hostTick  = 10 * time.Millisecond // while a shard has lazy work
-	quietTick = 100 * time.Millisecond
-	sweepTick = 250 * time.Millisecond
-	upkeep    = time.Hour
+	raftTick         = 100 * time.Millisecond
+	hostTick         = 10 * time.Millisecond // while a shard has an open batch
+	quietTick        = 100 * time.Millisecond
+	sweepTick        = 250 * time.Millisecond
+	maintenanceEvery = time.Hour
 
 	// tickFor bounds the time that shards spend on timers in one round. After a
-	// failover all of them have work at once, and it is spread over several rounds.
+	// failover they all have work at once, which is then spread elapsed several rounds.
 	tickFor = 2 * time.Millisecond
 )
 
-// idleTicks of Raft are made up for at once where nobody is here and all groups are
-// quiescent: what an idle node costs is that it is woken. A heartbeat comes as often.
+// idleTicks is how many Raft ticks run at once while there are no sessions and all
+// groups are quiescent, because wake-ups are the main cost of an idle node. It
+// equals the heartbeat interval.
 const idleTicks = shard.DefaultHeartbeatTicks
 
-// After a start, after a failover and twice a day the rows of all users are read for
-// deadlines that nothing in memory stands for. One user takes up to a quarter of a
-// millisecond, and there may be a million: so it is done for a while at a time, and
-// what everybody else feels of it is a 20th of the loop's time.
+// After a start, after a failover and twice a day, each shard scans its users' rows
+// for deadlines that are not in memory. One user takes up to 0.25 ms and there may
+// be a million, so the scan runs in slices that take a 20th of the loop's time.
 const (
-	searchFor   = 500 * time.Microsecond
-	searchPause = 10 * time.Millisecond
-	searchRows  = 8 // of one shard between two looks at the clock
+	scanFor   = 500 * time.Microsecond
+	scanPause = 10 * time.Millisecond
+	scanRows  = 8 // rows of one shard between two clock readings
 )
 
-// helpedFrom so many connections to write to in a round, it pays to wake another thread. For
-// fewer, as with some thousands of messages a second, it costs more than it takes off the loop.
-const helpedFrom = 32
+// offloadWritesFrom is the number of connections to write in one round from which a
+// second thread pays off. Below it, waking that thread costs more than it saves.
+const offloadWritesFrom = 32
 
-// run is the loop. It ends when stop is closed, or the node can no longer accept.
+// run is the event loop. It ends when stop is closed or the node fails.
 func (n *Node) run() {
 	defer close(n.done)
-	if n.cfg.OnLoop != nil {
-		n.cfg.OnLoop()
-	}
 	for !n.ended() {
 		n.round()
 		n.finish()
 	}
 }
 
-// standIn is the loop for the goroutine that waits for the disk, after its Round.
+// standIn runs the loop on another goroutine while a slow sync blocks the first.
 func (n *Node) standIn(back func() bool) {
 	for n.finish(); !back() && n.failed.Load() == nil; n.finish() {
 		n.round()
 	}
 }
 
-// round hears everybody, and has what follows from it decided and written.
+// round reads all input, processes it and writes the log.
 func (n *Node) round() {
-	if err := n.conns.Poll(n.patience()); err != nil {
+	if err := n.conns.Poll(n.pollTimeout()); err != nil {
 		n.fail(wrap("poll", err))
 	}
 	n.streams.Round()
-	n.office.round()
-	n.rest.round()
+	n.mux.Dispatch()
+	n.requests.DropCanceled()
 	n.due.now = time.Now()
 	n.tick()
-	n.router.deliver()
-	for _, s := range n.here {
+	n.shards.Relay().Deliver(n.router)
+	for _, s := range n.hosts {
 		s.Flush()
 	}
-	if n.set.Proposing() {
-		for _, s := range n.here {
+	if n.replicas.Proposing() {
+		for _, s := range n.hosts {
 			s.Join()
 		}
 	}
-	// Where the log is broken nothing is accepted any more, and the node
-	// stays up to say so: see observe.
-	_ = n.set.Round()
+	// If the log is broken, the node refuses writes but stays up to report it:
+	// see updateReadiness.
+	_ = n.replicas.Round()
 }
 
-// finish tells everybody what came of it.
+// finish sends the round's output to peers and clients.
 func (n *Node) finish() {
-	n.courier.Flush()
-	if !n.replayed {
-		n.observe() // the round that ends the replay ends the wait as well
+	n.raftOut.Flush()
+	if !n.served {
+		n.updateReadiness() // become ready in the round that finishes the replay
 	}
 	n.sessions.Flush()
-	n.exchange.Flush() // what sessions begin again goes with the round
+	n.router.Flush() // after the sessions, so that their retries leave in this round
 	n.conns.Flush()
-	n.feel(time.Since(n.due.now))
+	n.lag = max(time.Since(n.due.now), n.lag-n.lag/256) // a decaying maximum
 }
-
-// feel how long rounds take: the longest counts, and is forgotten by and by.
-func (n *Node) feel(round time.Duration) { n.lag = max(round, n.lag-n.lag/256) }
 
 func (n *Node) ended() bool {
 	select {
@@ -111,13 +100,13 @@ func (n *Node) ended() bool {
 	}
 }
 
-// timers are when what is done periodically was done last.
+// timers holds when each periodic task last ran.
 type timers struct {
-	now, raft, host, sweep, search time.Time
-	pace                           time.Duration // of the last tick of Raft
+	now, raft, host, sweep, scan time.Time
+	pace                         time.Duration // the Raft tick interval when it last ticked
 }
 
-func (t *timers) over(last *time.Time, every time.Duration) bool {
+func (t *timers) elapsed(last *time.Time, every time.Duration) bool {
 	if t.now.Sub(*last) < every {
 		return false
 	}
@@ -127,92 +116,91 @@ func (t *timers) over(last *time.Time, every time.Duration) bool {
 
 func (n *Node) tick() {
 	due := &n.due
-	if late := due.now.Sub(due.raft); due.over(&due.raft, n.pace()) {
+	if late := due.now.Sub(due.raft); due.elapsed(&due.raft, n.tickInterval()) {
 		beats := false
 		for range max(1, min(late, due.pace)/raftTick) {
-			n.set.Tick()
-			beats = beats || n.set.Beats()
+			n.replicas.Tick()
+			beats = beats || n.replicas.Beats()
 		}
-		due.pace = n.pace()
-		n.mover.round()
-		n.cluster.tick(due.now)
-		n.takeNumber()
+		due.pace = n.tickInterval()
+		n.rebalancer.Tick(n.agent.View())
+		n.agent.Tick(due.now)
+		n.startRouting()
 		if beats {
-			n.exchange.Along()
+			n.router.Along()
 		}
-		n.exchange.Tick()
+		n.router.Tick()
 	}
 	every := quietTick
-	if n.lazy() {
+	if n.batchOpen() {
 		every = hostTick
 	}
-	if n.ticked >= len(n.here) && due.over(&due.host, every) {
+	if n.ticked >= len(n.hosts) && due.elapsed(&due.host, every) {
 		n.ticked = 0
 	}
 	n.tickShards()
-	if due.over(&due.sweep, sweepTick) {
+	if due.elapsed(&due.sweep, sweepTick) {
 		n.sessions.Sweep()
-		n.heal(due.now)
-		n.survey()
-		n.observe()
+		n.repairer.Tick(due.now)
+		n.publishLiveNodes()
+		n.updateReadiness()
 	}
 	every = raftTick
-	if n.searching {
-		every = searchPause
+	if n.scanning {
+		every = scanPause
 	}
-	// Whoever waits for the node to be up waits for no search.
-	if n.replayed && due.over(&due.search, every) {
-		n.search()
+	// Scans must not delay the start.
+	if n.served && due.elapsed(&due.scan, every) {
+		n.scanDeadlines()
 	}
 }
 
-// tickShards goes on with those that have not ticked yet.
+// tickShards continues with the shards that have not had the current tick.
 func (n *Node) tickShards() {
-	for begin := time.Now(); n.ticked < len(n.here) && time.Since(begin) < tickFor; n.ticked++ {
-		n.here[n.ticked].Tick()
+	for begin := time.Now(); n.ticked < len(n.hosts) && time.Since(begin) < tickFor; n.ticked++ {
+		n.hosts[n.ticked].Tick()
 	}
 }
 
-// pace is how often Raft's ticks are seen to.
-func (n *Node) pace() time.Duration {
-	if n.sessions.Len() == 0 && n.set.Quiescent() {
+// tickInterval returns how often the loop runs Raft's ticks.
+func (n *Node) tickInterval() time.Duration {
+	if n.sessions.Len() == 0 && n.replicas.Quiescent() {
 		return idleTicks * raftTick
 	}
 	return raftTick
 }
 
-// search goes on looking for deadlines, one shard after the other.
-func (n *Node) search() {
+// scanDeadlines continues the deadline scan, one shard after another.
+func (n *Node) scanDeadlines() {
 	begin := time.Now()
-	for through := 0; through < len(n.here); {
-		if !n.here[n.searched%len(n.here)].Sweep(searchRows) {
-			n.searched++
-			through++
+	for finished := 0; finished < len(n.hosts); {
+		if !n.hosts[n.scanned%len(n.hosts)].Sweep(scanRows) {
+			n.scanned++
+			finished++
 		}
-		if time.Since(begin) >= searchFor {
-			n.searching = true
+		if time.Since(begin) >= scanFor {
+			n.scanning = true
 			return
 		}
 	}
-	n.searching = false
+	n.scanning = false
 }
 
-// patience is how long Poll may wait: not at all while there is work that
-// needs no event, a lazy batch's time while one is open, and never past the next
-// tick of Raft, however late the last event came.
-func (n *Node) patience() time.Duration {
-	if len(n.router.queue) > 0 || n.ticked < len(n.here) || n.set.Pending() {
+// pollTimeout returns how long Poll may block: not at all if work is pending,
+// briefly while a batch is open, and never past the next Raft tick.
+func (n *Node) pollTimeout() time.Duration {
+	if n.shards.Relay().Pending() || n.ticked < len(n.hosts) || n.replicas.Pending() {
 		return 0
 	}
 	if n.sessions.Due() {
 		return 0
 	}
-	pace := n.pace()
+	pace := n.tickInterval()
 	wait := max(time.Millisecond, min(pace, time.Until(n.due.raft.Add(pace))))
-	if n.searching {
-		wait = min(wait, searchPause)
+	if n.scanning {
+		wait = min(wait, scanPause)
 	}
-	for _, s := range n.here {
+	for _, s := range n.hosts {
 		if s.Due() {
 			return 0
 		}
@@ -223,72 +211,33 @@ func (n *Node) patience() time.Duration {
 	return wait
 }
 
-// lazy says whether a batch is open that is sent on its way in time.
-func (n *Node) lazy() bool {
-	return slices.ContainsFunc(n.here, (*host.Shard).Pending)
+// batchOpen reports whether a shard has a batch that waits for its timer.
+func (n *Node) batchOpen() bool {
+	return slices.ContainsFunc(n.hosts, (*host.Shard).Pending)
 }
 
-// observe keeps what other goroutines ask for.
-func (n *Node) observe() {
-	err := n.set.Err()
+// updateReadiness publishes the result of Ready for other goroutines.
+func (n *Node) updateReadiness() {
+	err := n.replicas.Err()
 	if err == nil {
-		err = n.cluster.err()
+		err = n.agent.Ready()
 	}
-	if err == nil && (n.stamps.Load() == nil || n.exchange.Unled() > 0) {
-		// Whoever leads, here or elsewhere, has applied what came before.
+	if err == nil && (n.sharedStamp.Load() == nil || n.router.Unled() > 0) {
+		// A shard that has a leader, on any node, has also replayed its log.
 		err = errNotLeading
 	}
 	serving := err == nil
 	if err == nil {
-		// It serves, but cannot for ever: better it is known while there is time.
-		err = n.set.CheckpointErr()
+		// The node still serves, but will have to stop: report it early.
+		err = n.replicas.CheckpointErr()
 	}
-	if err == nil && n.leaving {
-		err = errLeaving // nobody new should come
+	if err == nil && n.agent.Leaving() {
+		err = errLeaving // send no new clients here
 	}
-	n.replayed = n.replayed || serving
-	if !n.settled && n.set.Replayed() {
-		n.settled = true
+	n.served = n.served || serving
+	if !n.replayed && n.replicas.Replayed() {
+		n.replayed = true
 		n.store.Replayed()
 	}
 	n.readiness.Store(&readiness{err, time.Now()})
-}
-
-// handler is the connections' view of the sessions.
-type handler struct{ n *Node }
-
-func (h handler) Opened(id conns.ID, info conns.Info) {
-	if h.n.stamps.Load() == nil {
-		h.n.conns.Close(id, session.CloseUnavailable, errJoining.Error())
-		return
-	}
-	enc := frames.JSON
-	if info.Subprotocol == ws.Protobuf {
-		enc = frames.Protobuf
-	}
-	h.n.sessions.Opened(h.n.stamp.Connection(uint64(id)), enc, info.Token)
-	h.n.conns.SetDeadline(id, time.Now().Add(h.n.cfg.HelloTimeout), session.CloseUnauthenticated)
-}
-
-func (h handler) Message(id conns.ID, op conns.Opcode, data []byte) {
-	enc := frames.JSON
-	if op == ws.Binary {
-		enc = frames.Protobuf
-	}
-	h.n.sessions.Message(h.n.stamp.Connection(uint64(id)), enc, data)
-}
-
-func (h handler) Drained(id conns.ID) { h.n.sessions.Drained(h.n.stamp.Connection(uint64(id))) }
-
-func (h handler) Closed(id conns.ID, _ uint16, err error) {
-	select {
-	case <-h.n.done: // nobody is left who could be told of the session's end
-		return
-	default:
-	}
-	conn := h.n.stamp.Connection(uint64(id))
-	if errors.Is(err, conns.ErrUnfinished) {
-		h.n.sessions.Wasted(conn)
-	}
-	h.n.sessions.Closed(conn)
 }

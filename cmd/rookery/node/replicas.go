@@ -1,19 +1,51 @@
 package node
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/rookery-im/rookery/actors/host"
 	"github.com/rookery-im/rookery/actors/user"
 	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/logrepair"
+	"github.com/rookery-im/rookery/cluster/mux"
 	"github.com/rookery-im/rookery/cluster/placement"
+	"github.com/rookery-im/rookery/cluster/rebalance"
 	"github.com/rookery-im/rookery/cluster/shard"
 	"github.com/rookery-im/rookery/persistence/datadir"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 )
 
-// machines makes what the groups' entries are for: group 0's control, and a host
-// for each shard that this node holds a replica of.
+func (n *Node) openShards() error {
+	log := shard.SegmentLog{Log: n.log}
+	if n.dir.Origin() == datadir.Joins && n.dir.New() && len(log.Groups()) > 0 {
+		return fmt.Errorf("node: %s holds a partly created cluster, so it cannot join another: start without join, or use another data directory", n.dir.Path())
+	}
+	found := n.countShards(log)
+	n.openRouter()
+	n.raftOut = shard.NewCourier(byte(mux.Raft), byte(mux.RaftIdle), n.mux.SendUnreliable)
+	var err error
+	if n.replicas, err = shard.New(shard.Config{
+		Log: log, Store: storeAdapter{n.store}, Node: n.dir.Node(), Found: found, Machine: n.machines(), Retire: n.retire, Post: n.conns.Post,
+		Send: n.raftOut.Take, Ship: n.mux.Sender(mux.Snapshot), Rows: rowsAdapter{n.store}, Led: n.router.Led, StandIn: n.standIn,
+		Holders:         func(group uint32) []string { return rebalance.Wanted(n.agent.View(), group) },
+		CheckpointEvery: n.cfg.CheckpointEvery, CheckpointBytes: n.cfg.CheckpointBytes, CheckpointLog: n.cfg.CheckpointLog,
+		OverlayBound: overlayFactor * n.cfg.CheckpointBytes,
+		Logger:       n.cfg.Log.With("part", "shard"), Metrics: shard.NewMetrics(n.registry),
+	}); err != nil {
+		return err
+	}
+	n.mux.Handle(mux.Raft, n.replicas.Hear)
+	n.mux.Handle(mux.RaftIdle, n.replicas.Hear)
+	n.mux.Handle(mux.Snapshot, n.replicas.Take)
+	n.agent.SetReplicas(n.replicas)
+	n.rebalancer = rebalance.New(n.dir.Node(), n.replicas, n.router.Astray, n.cfg.Log.With("part", "rebalance"))
+	n.repairer = &logrepair.Repairer{Replicas: n.replicas, Repair: n.log.Repair, Go: n.running.Go, Log: n.cfg.Log}
+	return n.dir.Established()
+}
+
+// machines returns the factory of Raft state machines: control for the meta group,
+// and an actor host for each shard.
 func (n *Node) machines() func(*shard.Group, uint32) (shard.Machine, error) {
 	n.system = host.NewSystem()
 	metrics := host.NewMetrics(n.registry)
@@ -24,74 +56,54 @@ func (n *Node) machines() func(*shard.Group, uint32) (shard.Machine, error) {
 			return n.openControl(g, version)
 		}
 		s, err := host.New(host.Config{
-			Shard: id, Space: mailbox.Space{Shard: id, Version: version}, System: n.system, Store: n.store, Gateway: outlet{n.exchange, id}, Router: n.router,
+			Shard: id, Space: mailbox.Space{Shard: id, Version: version}, System: n.system, Store: n.store, Gateway: n.router.Output(id), Router: n.shards.Relay(),
 			ShardOf: n.shardOf,
 			Load: func(id string, rows user.Rows, att []user.Attachment) (host.Core, error) {
 				return settings.Load(id, rows, att)
 			},
-			Silent: func(conn uint64) bool { return n.exchange.Silent(conn) },
-			Now:    n.clock.millis, Expiry: n.clock.expiry, Fail: n.fail, Idle: n.cfg.IdleActor,
+			Silent: n.router.Silent,
+			Now:    n.clock.LatestMillis, Expiry: n.clock.ExpiryMillis, Fail: n.fail, Idle: n.cfg.IdleActor,
 			Log: n.cfg.Log.With("part", "host"), Metrics: metrics,
 		})
 		if err != nil {
 			return nil, err
 		}
 		s.Bind(g)
-		n.shards[id] = s
-		n.here = append(n.here, s)
+		n.shards.Add(id, s)
+		n.hosts = append(n.hosts, s)
 		return s, nil
 	}
 }
 
-// retire takes leave of a shard that this node holds no replica of any more, or
-// that begins anew on a snapshot.
+// retire drops the state machine of a replica that was removed, or that restarts
+// from a snapshot.
 func (n *Node) retire(group uint32, m shard.Machine) {
-	if n.cluster.machine == m {
-		n.cluster.machine, n.cluster.lead = nil, func() string { return "" }
-	}
-	if s, ok := m.(*host.Shard); ok {
+	switch s := m.(type) {
+	case *control.Control:
+		n.agent.DetachMeta(s)
+	case *host.Shard:
 		n.system.Remove(s)
-		delete(n.shards, group)
-		n.here = slices.DeleteFunc(n.here, func(h *host.Shard) bool { return h == s })
+		n.shards.Remove(group)
+		n.hosts = slices.DeleteFunc(n.hosts, func(h *host.Shard) bool { return h == s })
 	}
 }
 
-// ship tells another node about a replica that one of both holds.
-func (n *Node) ship(node string, body []byte) error {
-	return n.office.send(node, append(frame(kindSnapshot, len(body)), body...))
-}
-
-// hearParcel takes what ship of another node was given.
-func (n *Node) hearParcel(from string, body []byte) {
-	if err := n.set.Take(from, body); err != nil {
-		n.cfg.Log.Warn("what another node says about replicas cannot be read", "node", from, "err", err)
-	}
-}
-
-// hearRaft takes what another node's replicas say to those of this one. Most of
-// what is not taken was for a replica that has gone; Raft says again what matters.
-func (n *Node) hearRaft(from string, body []byte) {
-	if err := n.set.Hear(from, body); err != nil {
-		n.cfg.Log.Warn("what another node's replicas say cannot be read", "node", from, "err", err)
-	}
-}
-
-// openControl makes the machine of group 0.
+// openControl builds the state machine of the meta group.
 func (n *Node) openControl(g *shard.Group, version uint32) (shard.Machine, error) {
 	m, err := control.New(control.Config{
-		Store: n.store, Space: version, Shards: n.count.Load(), Cluster: n.dir.Cluster(), Self: n.self(), Changed: n.cluster.committed,
-		Now: n.clock.due, Logger: n.cfg.Log.With("part", "control"),
+		Store: n.store, Space: version, Shards: n.shardCount.Load(), Cluster: n.dir.Cluster(), Self: n.agent.Self(), Changed: n.agent.Committed,
+		Now: n.clock.Earliest, Logger: n.cfg.Log.With("part", "control"),
 	})
 	if err != nil {
 		return nil, err
 	}
 	m.Attach(g)
-	n.cluster.machine, n.cluster.lead = m, g.LeaderNode
+	n.agent.AttachMeta(m, g.LeaderNode)
 	return m, nil
 }
 
-// countShards finds out how many shards there are, and says which groups this
-// node begins: all, where it creates the cluster.
+// countShards determines the shard count. It returns the Raft groups to create: all
+// of them if this start creates the cluster, otherwise none.
 func (n *Node) countShards(log shard.Log) (found []uint32) {
 	count := n.dir.Shards()
 	if n.dir.Origin() == datadir.Creates && count == 0 {
@@ -99,12 +111,10 @@ func (n *Node) countShards(log shard.Log) (found []uint32) {
 			count = n.cfg.Shards
 		}
 	}
-	n.count.Store(count)
+	n.shardCount.Store(count)
 	if count != 0 && count != n.cfg.Shards {
-		n.cfg.Log.Info("the cluster was created with another number of shards", "shards", count)
+		n.cfg.Log.Info("ignoring the shards setting: the count was fixed when the cluster was created", "shards", count)
 	}
-	n.cluster.follow(func(v *control.View) { n.count.Store(v.Shards) })
-	n.cluster.follow(n.leave)
 	if n.dir.Origin() != datadir.Creates || !n.dir.New() {
 		return nil
 	}
@@ -114,9 +124,9 @@ func (n *Node) countShards(log shard.Log) (found []uint32) {
 	return found
 }
 
-// shardOf a user; 0, which is none, as long as the cluster is not known.
+// shardOf returns a user's shard, or 0 (no shard) until the cluster is known.
 func (n *Node) shardOf(user string) uint32 {
-	count := n.count.Load()
+	count := n.shardCount.Load()
 	if count == 0 {
 		return 0
 	}

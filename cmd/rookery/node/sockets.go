@@ -1,20 +1,25 @@
 package node
 
 import (
+	"errors"
 	"time"
 
+	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/route"
+	"github.com/rookery-im/rookery/internal/clock"
 	"github.com/rookery-im/rookery/transport/conns"
 	"github.com/rookery-im/rookery/transport/events"
+	"github.com/rookery-im/rookery/transport/frames"
 	"github.com/rookery-im/rookery/transport/session"
+	"github.com/rookery-im/rookery/transport/ws"
 )
 
-// sockets is the sessions' view of the connections: WebSockets, and streams of
-// events, whose ids tell them apart. There, ids are the node's own.
+// sockets passes the sessions' calls to WebSockets and event streams. It converts
+// cluster-wide connection ids to local ones.
 type sockets struct {
 	conns   *conns.Conns
 	streams *events.Streams
-	clock   *clock
+	clock   *clock.Clock
 }
 
 func (s sockets) Send(conn uint64, data []byte) {
@@ -34,7 +39,7 @@ func (s sockets) Pending(conn uint64) int {
 
 func (s sockets) Read(conn uint64, r session.Reading) {
 	switch {
-	case route.IsStream(conn): // there is nothing to read
+	case route.IsStream(conn): // a stream has no input
 	case r == session.Pause:
 		s.conns.Pause(conns.ID(route.Own(conn)))
 	default:
@@ -43,9 +48,9 @@ func (s sockets) Read(conn uint64, r session.Reading) {
 }
 
 func (s sockets) Admit(conn uint64, heartbeat time.Duration, expires time.Time, a session.Arrival) {
-	expires = s.clock.deadline(expires)
+	expires = s.clock.Deadline(expires)
 	if a == session.Back {
-		s.conns.Returned()
+		s.conns.Gate.Returned()
 	}
 	if route.IsStream(conn) {
 		s.streams.Admit(route.Own(conn), heartbeat, expires)
@@ -65,17 +70,61 @@ func (s sockets) Close(conn uint64, code uint16, reason string) {
 	s.conns.Close(conns.ID(route.Own(conn)), code, reason)
 }
 
-// listeners is the streams' view of the sessions.
-type listeners struct{ n *Node }
+// handler passes WebSocket events to the sessions.
+type handler struct{ n *Node }
 
-func (l listeners) Opened(id uint64, h events.Hello) {
-	if l.n.stamps.Load() == nil {
-		l.n.streams.Close(id, session.CloseUnavailable, errJoining.Error())
+func (h handler) Opened(id conns.ID, info conns.Info) {
+	if h.n.sharedStamp.Load() == nil {
+		h.n.conns.Close(id, session.CloseUnavailable, agent.ErrJoining.Error())
+		return
+	}
+	enc := frames.JSON
+	if info.Subprotocol == ws.Protobuf {
+		enc = frames.Protobuf
+	}
+	h.n.sessions.Opened(h.n.stamp.Connection(uint64(id)), enc, info.Token)
+	h.n.conns.SetDeadline(id, time.Now().Add(h.n.cfg.HelloTimeout), session.CloseUnauthenticated)
+}
+
+func (h handler) Message(id conns.ID, op conns.Opcode, data []byte) {
+	enc := frames.JSON
+	if op == ws.Binary {
+		enc = frames.Protobuf
+	}
+	h.n.sessions.Message(h.n.stamp.Connection(uint64(id)), enc, data)
+}
+
+func (h handler) Drained(id conns.ID) { h.n.sessions.Drained(h.n.stamp.Connection(uint64(id))) }
+
+// Overhead charges WebSocket fragments and control frames to the session's cost budget.
+func (h handler) Overhead(id conns.ID, frames int) {
+	h.n.sessions.Overhead(h.n.stamp.Connection(uint64(id)), frames)
+}
+
+func (h handler) Closed(id conns.ID, _ uint16, err error) {
+	select {
+	case <-h.n.done: // the loop has ended, and the sessions with it
+		return
+	default:
+	}
+	conn := h.n.stamp.Connection(uint64(id))
+	if errors.Is(err, conns.ErrUnfinished) {
+		h.n.sessions.Wasted(conn)
+	}
+	h.n.sessions.Closed(conn)
+}
+
+// streamHandler passes the events of event streams to the sessions.
+type streamHandler struct{ n *Node }
+
+func (l streamHandler) Opened(id uint64, h events.Hello) {
+	if l.n.sharedStamp.Load() == nil {
+		l.n.streams.Close(id, session.CloseUnavailable, agent.ErrJoining.Error())
 		return
 	}
 	l.n.sessions.Stream(l.n.stamp.Stream(id), session.Identity{User: h.User, Device: h.Device, Expires: h.Expires}, h.After, h.Heartbeat)
 }
 
-func (l listeners) Drained(id uint64) { l.n.sessions.Drained(l.n.stamp.Stream(id)) }
+func (l streamHandler) Drained(id uint64) { l.n.sessions.Drained(l.n.stamp.Stream(id)) }
 
-func (l listeners) Closed(id uint64) { l.n.sessions.Closed(l.n.stamp.Stream(id)) }
+func (l streamHandler) Closed(id uint64) { l.n.sessions.Closed(l.n.stamp.Stream(id)) }

@@ -1,0 +1,100 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"strings"
+
+	"github.com/rookery-im/rookery/internal/limits"
+)
+
+// Addresses are where a node listens for other nodes, and where it finds them.
+type Addresses struct {
+	// Gossip and Peer are listen addresses. An empty one means a free port on the
+	// other's IP address.
+	Gossip, Peer string
+	// Advertise is the host that other nodes connect to, if it differs from the
+	// listen address.
+	Advertise string
+	// Join lists gossip addresses of members.
+	Join []string
+}
+
+// Standalone reports whether no address is set.
+func (a Addresses) Standalone() bool { return a.Gossip == "" && a.Peer == "" && len(a.Join) == 0 }
+
+// resolve returns both listen addresses and the IP address to advertise.
+func (a Addresses) resolve() (gossip, peer, host string, err error) {
+	freePortAt := func(address string) string {
+		ip, _ := SplitHost(address)
+		return net.JoinHostPort(cmp.Or(ip, "127.0.0.1"), "0")
+	}
+	gossip = cmp.Or(a.Gossip, freePortAt(a.Peer))
+	peer = cmp.Or(a.Peer, freePortAt(gossip))
+	host, _ = SplitHost(gossip)
+	if a.Advertise != "" {
+		host, err = resolveAdvertised(a.Advertise, host)
+	}
+	return gossip, peer, host, err
+}
+
+// resolveAdvertised returns the IP address to advertise for a node that listens
+// on bound.
+func resolveAdvertised(advertise, bound string) (string, error) {
+	host, _ := SplitHost(advertise)
+	if _, err := netip.ParseAddr(host); err == nil {
+		return host, nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), limits.AnswerTimeout)
+	defer cancel()
+	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	if err != nil {
+		return "", fmt.Errorf("advertise: %w", err)
+	}
+	ip, ok := reachable(ips, bound)
+	if !ok {
+		return "", fmt.Errorf("advertise: %s resolves to %v, where other machines cannot reach this node (it listens on %s); give an IP address instead", host, ips, bound)
+	}
+	return ip.String(), nil
+}
+
+// reachable returns the first of ips at which other machines can reach a listener
+// on bound. Many machines map their own name to a loopback address in /etc/hosts.
+func reachable(ips []netip.Addr, bound string) (netip.Addr, bool) {
+	at, err := netip.ParseAddr(bound)
+	var other netip.Addr
+	for _, ip := range ips {
+		ip = ip.Unmap()
+		switch {
+		case err != nil:
+			return ip, true
+		case ip.IsLoopback() && !at.IsLoopback():
+		case ip.Is4() == at.Is4():
+			return ip, true
+		case at.IsUnspecified() && !other.IsValid(): // it listens on IPv4 and IPv6
+			other = ip
+		}
+	}
+	return other, other.IsValid()
+}
+
+// IsLoopback reports whether an address is certainly on this machine.
+func IsLoopback(address string) bool {
+	host, _ := SplitHost(address)
+	if host == "localhost" {
+		return true
+	}
+	ip, err := netip.ParseAddr(host)
+	return err == nil && ip.IsLoopback()
+}
+
+// SplitHost splits an address whose port is optional.
+func SplitHost(address string) (host, port string) {
+	if h, p, err := net.SplitHostPort(address); err == nil {
+		return h, p
+	}
+	return strings.Trim(address, "[]"), ""
+}

@@ -1,0 +1,169 @@
+package agent
+
+import (
+	"crypto/tls"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/membership"
+	"github.com/rookery-im/rookery/cluster/peer"
+)
+
+const (
+	// loopbackRejoin is how often missing seeds are retried on one machine, where
+	// nodes are usually started together.
+	loopbackRejoin = time.Second
+	maxSeeds       = 64
+)
+
+// TLS is the node's certificate for peer links.
+type TLS struct {
+	// Cluster is the cluster that the certificate was issued for.
+	Cluster string
+	Config  *tls.Config
+}
+
+// Connect listens for other nodes and prepares gossip. The key encrypts gossip.
+// On loopback, key and t may be nil.
+func (a *Agent) Connect(key []byte, t *TLS) error {
+	gossipAt, peerAt, host, err := a.cfg.Addresses.resolve()
+	if err != nil {
+		return err
+	}
+	a.host, a.tls = host, t
+	if a.listener, err = net.Listen("tcp", peerAt); err != nil {
+		return fmt.Errorf("listen for other nodes: %w", err)
+	}
+	self := membership.Member{
+		Node: a.node, Cluster: a.dir.Cluster(), Incarnation: a.dir.Incarnation(), Version: a.cfg.Version, Zone: a.cfg.Zone, Roles: a.cfg.Roles,
+		Peer: a.peerAddress(),
+	}
+	if bind, port := SplitHost(gossipAt); bind != host {
+		self.Gossip = net.JoinHostPort(host, port)
+	}
+	profile, rejoin := membership.LAN, membership.DefaultRejoin
+	if IsLoopback(gossipAt) {
+		profile, rejoin = membership.Loopback, loopbackRejoin
+	}
+	a.gossip, err = membership.New(membership.Config{
+		Self: self, Bind: gossipAt, Seeds: a.seeds(), Key: key, Profile: profile, Changed: a.notePeersChanged, Rejoin: rejoin,
+		Logger: a.cfg.Log.With("part", "gossip"), Metrics: membership.NewMetrics(a.cfg.Registry),
+	})
+	return err
+}
+
+// Host returns the IP address at which other nodes reach this one. Any goroutine
+// may call it.
+func (a *Agent) Host() string { return a.host }
+
+// Gossip returns the gossip membership, or nil on a standalone node. Any goroutine
+// may call it.
+func (a *Agent) Gossip() *membership.Membership { return a.gossip }
+
+func (a *Agent) peerAddress() string {
+	_, port := SplitHost(a.listener.Addr().String())
+	return net.JoinHostPort(a.host, port)
+}
+
+// seeds returns the configured join addresses and those of the last known members.
+func (a *Agent) seeds() []string {
+	seeds := slices.Clone(a.cfg.Addresses.Join)
+	if v := a.View(); v != nil {
+		for _, m := range v.Members {
+			if m.Gossip != "" && m.Node != a.node && len(seeds) < maxSeeds {
+				seeds = append(seeds, m.Gossip)
+			}
+		}
+	}
+	slices.Sort(seeds)
+	return slices.Compact(seeds)
+}
+
+// notePeersChanged wakes the loop to update the links. Any goroutine may call it.
+func (a *Agent) notePeersChanged() {
+	a.peersChanged.Store(true)
+	a.cfg.Post(func() {})
+}
+
+// updateLinks keeps a link open to every peer.
+func (a *Agent) updateLinks() {
+	if a.gossip == nil || a.links == nil && !a.openLinks() || !a.peersChanged.Swap(false) {
+		return
+	}
+	peers := peersOf(a.node, a.dir.Cluster(), a.View(), a.gossip.Members())
+	if !maps.Equal(peers, a.peers) {
+		a.peers = peers
+		a.links.SetPeers(peers)
+	}
+}
+
+// openLinks starts the links once the cluster id is known, and reports whether it did.
+func (a *Agent) openLinks() bool {
+	id := a.dir.Cluster()
+	if id == "" && a.tls != nil {
+		id = a.tls.Cluster
+	}
+	if id == "" {
+		id = a.gossip.Cluster()
+	}
+	if id == "" {
+		a.admission.Wait("no join address answers, or none of those nodes belongs to a cluster")
+		return false
+	}
+	cfg := peer.Config{
+		Cluster: id, Node: a.node, Incarnation: a.dir.Incarnation(), Handler: a.cfg.Mux, Gone: a.cfg.Mux.Exited, Logger: a.log, Metrics: a.linkMetrics,
+	}
+	if a.tls != nil {
+		cfg.TLS = a.tls.Config
+	}
+	links, err := peer.New(cfg)
+	if err != nil {
+		a.cfg.Fail(fmt.Errorf("open peer links: %w", err))
+		return false
+	}
+	a.links = links
+	a.cfg.Mux.Open(links)
+	a.cfg.Go(func() {
+		if err := links.Serve(a.listener); err != nil {
+			a.cfg.Fail(fmt.Errorf("serve peer links: %w", err))
+		}
+	})
+	a.peersChanged.Store(true)
+	return true
+}
+
+// peersOf returns the link address of each member and of each live node that may
+// join. Gossip has the newer address. A removed node stays a peer while it is
+// alive, because it must learn of its removal.
+func peersOf(self, cluster string, v *control.View, alive []membership.Member) map[string]string {
+	peers := map[string]string{}
+	if v != nil {
+		for _, m := range v.Members {
+			if m.Peer != "" {
+				peers[m.Node] = m.Peer
+			}
+		}
+	}
+	for _, m := range alive {
+		if m.Peer != "" && (m.Cluster == "" || cluster == "" || m.Cluster == cluster) {
+			peers[m.Node] = m.Peer
+		}
+	}
+	delete(peers, self)
+	return peers
+}
+
+// alive returns the nodes that gossip considers alive.
+func (a *Agent) alive() map[string]bool {
+	alive := map[string]bool{}
+	if a.gossip != nil {
+		for _, m := range a.gossip.Members() {
+			alive[m.Node] = true
+		}
+	}
+	return alive
+}

@@ -1,0 +1,126 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/rookery-im/rookery/cluster/council"
+	"github.com/rookery-im/rookery/cluster/status"
+	"github.com/rookery-im/rookery/internal/limits"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
+)
+
+// The methods in this file wait for the loop. Any goroutine but the loop may call them.
+
+var (
+	// ErrUnknownNode means that no member has the given id or number.
+	ErrUnknownNode = errors.New("there is no node")
+
+	errBusy    = errors.New("the node is overloaded; try again")
+	errTimeout = errors.New("the cluster did not answer in time; the outcome is unknown")
+)
+
+// await runs start on the loop and waits until it, or a callback of it, calls done.
+func await[T any](ctx context.Context, a *Agent, timeout time.Duration, start func(done func(T, error))) (T, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	type result struct {
+		value T
+		err   error
+	}
+	var zero T
+	results := make(chan result, 1)
+	if !a.cfg.Post(func() { start(func(value T, err error) { results <- result{value, err} }) }) {
+		return zero, errBusy
+	}
+	select {
+	case r := <-results:
+		return r.value, r.err
+	case <-ctx.Done():
+		return zero, errTimeout
+	}
+}
+
+// Call sends a request to the meta group's leader and returns its response.
+func (a *Agent) Call(ctx context.Context, req *controlpb.Ask) (*controlpb.Answer, error) {
+	return await(ctx, a, limits.AnswerTimeout+time.Second, func(done func(*controlpb.Answer, error)) {
+		a.rpc.Ask(req, limits.AnswerTimeout, func(resp *controlpb.Answer, err error) { done(resp, council.Verdict(resp, err)) })
+	})
+}
+
+// Status collects the state of all members and Raft groups.
+func (a *Agent) Status(ctx context.Context) (status.Cluster, error) {
+	return await(ctx, a, limits.AnswerTimeout, func(done func(status.Cluster, error)) {
+		a.gatherReports(func(reports status.Reports) {
+			if v := a.View(); v != nil {
+				done(status.Of(v, reports), nil)
+				return
+			}
+			done(status.Cluster{}, ErrJoining)
+		})
+	})
+}
+
+// Invite is a new invitation. The cluster cannot show its code again.
+type Invite struct {
+	Code      string    `json:"code"`
+	ExpiresAt time.Time `json:"expiresAt"`
+}
+
+// CreateInvite creates an invitation that is valid for ttl.
+func (a *Agent) CreateInvite(ctx context.Context, ttl time.Duration) (Invite, error) {
+	resp, err := a.Call(ctx, &controlpb.Ask{Body: &controlpb.Ask_Invite{Invite: &controlpb.NewInvite{Life: uint64(ttl.Milliseconds())}}}) //nolint:gosec // positive
+	if err != nil {
+		return Invite{}, err
+	}
+	return Invite{resp.GetInvite(), time.UnixMilli(int64(resp.GetExpires()))}, nil //nolint:gosec // a timestamp
+}
+
+// CheckInvite returns the error that RedeemInvite would, and changes nothing.
+func (a *Agent) CheckInvite(ctx context.Context, code, user string) error {
+	_, err := a.Call(ctx, &controlpb.Ask{Body: &controlpb.Ask_Check{Check: &controlpb.Redemption{Code: code, User: user}}})
+	return err
+}
+
+// RedeemInvite uses up an invitation for a user.
+func (a *Agent) RedeemInvite(ctx context.Context, code, user string) error {
+	_, err := a.Call(ctx, &controlpb.Ask{Body: &controlpb.Ask_Redeem{Redeem: &controlpb.Redemption{Code: code, User: user}}})
+	return err
+}
+
+// RotateKey creates the next token signing key.
+func (a *Agent) RotateKey(ctx context.Context) error {
+	_, err := a.Call(ctx, &controlpb.Ask{Body: &controlpb.Ask_Rotate{Rotate: &controlpb.Nothing{}}})
+	return err
+}
+
+// Removal describes a removal that the cluster has accepted.
+type Removal struct {
+	Node    string `json:"node"`
+	Number  uint16 `json:"number"`
+	Warning string `json:"warning"`
+}
+
+// RemoveNode removes the member with the given id or number, after its replicas
+// have moved to other nodes. With force it removes the member at once.
+func (a *Agent) RemoveNode(ctx context.Context, name string, force bool) (Removal, error) {
+	v := a.View()
+	m, ok := v.Node(name)
+	if number, err := strconv.ParseUint(name, 10, 16); !ok && err == nil {
+		m, ok = v.Member(uint16(number))
+	}
+	if !ok {
+		return Removal{}, fmt.Errorf("%w %q", ErrUnknownNode, name)
+	}
+	req := &controlpb.Ask{Body: &controlpb.Ask_Leave{Leave: uint32(m.Number)}}
+	if force {
+		req = &controlpb.Ask{Body: &controlpb.Ask_Remove{Remove: uint32(m.Number)}}
+	}
+	if _, err := a.Call(ctx, req); err != nil {
+		return Removal{}, err
+	}
+	return Removal{m.Node, m.Number, status.RemovalWarning(v, m)}, nil
+}

@@ -1,0 +1,113 @@
+package agent
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/cluster/council"
+	"github.com/rookery-im/rookery/cluster/mux"
+	"github.com/rookery-im/rookery/cluster/status"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
+)
+
+// A member has reportTimeout to send its report. One that gossip considers dead
+// gets less, so that status stays quick while a node is down.
+const reportTimeout, deadReportTimeout = 2 * time.Second, 250 * time.Millisecond
+
+// Receive handles a control message from another node.
+func (a *Agent) Receive(from string, payload []byte) error {
+	m := &controlpb.Word{}
+	if err := proto.Unmarshal(payload, m); err != nil {
+		return err
+	}
+	a.broadcaster.Hear(from, m)
+	return nil
+}
+
+func (a *Agent) send(to string, m *controlpb.Word) error {
+	msg, err := encode(m)
+	if err != nil {
+		return err
+	}
+	return a.cfg.Mux.Send(to, msg)
+}
+
+func (a *Agent) sendUnreliable(to string, m *controlpb.Word) {
+	if msg, err := encode(m); err == nil {
+		a.cfg.Mux.SendUnreliable(to, msg)
+	}
+}
+
+func encode(m *controlpb.Word) ([]byte, error) {
+	msg, err := proto.MarshalOptions{}.MarshalAppend(mux.NewMessage(mux.Control, proto.Size(m)), m)
+	if err != nil {
+		return nil, fmt.Errorf("encode a control message: %w", err)
+	}
+	return msg, nil
+}
+
+// serve answers a request from any node, this one included. It calls done at most
+// once, possibly before it returns, and never if the loop ends first.
+func (a *Agent) serve(from string, req *controlpb.Ask, done func(*controlpb.Answer)) {
+	switch req.GetBody().(type) {
+	case *controlpb.Ask_Report:
+		done(&controlpb.Answer{Outcome: controlpb.Outcome_DONE, Report: status.Report(a.node, a.replicas)})
+	case *controlpb.Ask_View:
+		council.Show(a.View(), from, done)
+	default:
+		leader := a.metaLeader()
+		if leader == a.node {
+			leader = "" // this node is about to lead, or has just stepped down
+		}
+		council.Decide(a.meta, leader, from, req, done)
+	}
+}
+
+// leaderCandidates returns the nodes to ask for the meta group's leader: first
+// those that should hold a replica of it, then all other peers.
+func (a *Agent) leaderCandidates() []string {
+	var nodes []string
+	v := a.View()
+	for _, number := range v.Of(0) {
+		if m, ok := v.Member(number); ok && m.Node != a.node {
+			nodes = append(nodes, m.Node)
+		}
+	}
+	for _, node := range slices.Sorted(maps.Keys(a.peers)) {
+		if !slices.Contains(nodes, node) {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
+// gatherReports asks all members for their reports, and calls done once with those
+// that arrived in time.
+func (a *Agent) gatherReports(done func(status.Reports)) {
+	v := a.View()
+	reports := status.Reports{}
+	if v == nil || len(v.Members) == 0 {
+		done(reports)
+		return
+	}
+	pending, alive := len(v.Members), a.alive()
+	for _, m := range v.Members {
+		timeout := reportTimeout
+		if a.gossip != nil && !alive[m.Node] {
+			timeout = deadReportTimeout
+		}
+		req := &controlpb.Ask{Body: &controlpb.Ask_Report{Report: &controlpb.Nothing{}}}
+		a.rpc.AskNode(m.Node, req, timeout, func(resp *controlpb.Answer, err error) {
+			if council.Verdict(resp, err) == nil {
+				reports[m.Node] = resp.GetReport()
+			}
+			if pending--; pending == 0 {
+				done(reports)
+			}
+		})
+	}
+}

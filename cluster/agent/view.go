@@ -1,0 +1,179 @@
+package agent
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/membership"
+)
+
+// gossipWait is how long a change of gossip metadata may take to reach a peer.
+const gossipWait = 5 * time.Second
+
+// View returns the latest known view, or nil if there is none yet. Any goroutine
+// may call it.
+func (a *Agent) View() *control.View { return a.view.Load() }
+
+// Fresh reports whether the leader recently confirmed the view. It is always false
+// on a non-member, which receives no signing keys. Any goroutine may call it.
+func (a *Agent) Fresh() bool {
+	_, member := a.View().Node(a.node)
+	return member && time.Since(a.start) < time.Duration(a.freshUntil.Load())
+}
+
+func (a *Agent) markFresh() { a.freshUntil.Store(int64(time.Since(a.start) + freshFor)) }
+
+// Committed adopts a view that the local replica of the meta group has applied.
+func (a *Agent) Committed(v *control.View) {
+	if v.Version == 0 {
+		return // the cluster is not created yet
+	}
+	old := a.View()
+	a.adopt(v)
+	if a.leadsMeta() {
+		a.broadcaster.Tell(old, v)
+	}
+}
+
+// adopt makes v the current view if it is newer.
+func (a *Agent) adopt(v *control.View) {
+	old := a.View()
+	if own := a.dir.Cluster(); v.Cluster != own {
+		if own != "" { // a joining node gets the view again when it is admitted
+			a.log.Warn("ignoring a view of another cluster", "cluster", v.Cluster, "own", own)
+		}
+		return
+	}
+	if !v.Newer(old) {
+		return
+	}
+	me, member := v.Node(a.node)
+	if !member {
+		v = v.WithKeysOf(old)
+	}
+	a.view.Store(v)
+	a.notePeersChanged()
+	select { // only the newest view needs saving
+	case <-a.unsaved:
+	default:
+	}
+	a.unsaved <- v
+	a.admitted = a.admitted || member && me.Incarnation == a.dir.Incarnation()
+	number := a.dir.Number()
+	switch {
+	case !member && number != 0:
+		if a.removedAt.IsZero() {
+			a.removedAt = time.Now()
+		}
+	case member && me.State == control.Lost:
+		a.admission.Again()
+	}
+	a.cfg.OnView(v)
+	if !a.leaving && number != 0 && (!member || me.State == control.Leaving) {
+		a.leaving = true
+		a.log.Info("leaving the cluster; redirecting clients to other nodes", "number", number)
+		a.cfg.OnLeave()
+	}
+}
+
+// onAdmitted records the node's membership, given the view that admitted it.
+func (a *Agent) onAdmitted(v *control.View) error {
+	me, ok := v.Node(a.node)
+	if !ok {
+		return fmt.Errorf("%w: this node is missing from the view that admitted it", control.ErrNoMember)
+	}
+	if known := a.dir.Cluster(); known != "" && known != v.Cluster {
+		return fmt.Errorf("%w: this node belongs to %s, its peers to %s", membership.ErrCluster, known, v.Cluster)
+	}
+	// This syncs a file on the loop, but only once, before the node has any work.
+	if err := a.dir.Belong(v.Cluster, me.Number, v.Shards); err != nil {
+		return err
+	}
+	a.markFresh() // the view came from the leader
+	a.adopt(v)
+	if a.gossip != nil {
+		a.cfg.Go(func() {
+			if err := a.gossip.Belong(v.Cluster, gossipWait); err != nil {
+				a.log.Debug("gossip has not yet told any peer that this node joined", "err", err)
+			}
+		})
+	}
+	return nil
+}
+
+// loadView reads the view that the last run saved.
+func (a *Agent) loadView() error {
+	data, err := a.dir.View()
+	if err != nil || data == nil {
+		return err
+	}
+	v, err := control.Decode(data)
+	if err == nil && v.Cluster != a.dir.Cluster() {
+		err = fmt.Errorf("the view belongs to cluster %s, this node to %s", v.Cluster, a.dir.Cluster())
+	}
+	if err != nil {
+		a.log.Warn("ignoring the saved cluster view; waiting for the current one", "err", err)
+		return nil
+	}
+	a.view.Store(v)
+	return nil
+}
+
+// saveViews writes views to disk until Close.
+func (a *Agent) saveViews() {
+	for v := range a.unsaved {
+		data, err := v.Encode()
+		if err == nil {
+			err = a.dir.SetView(data)
+		}
+		if err != nil {
+			a.log.Warn("cannot save the cluster view; the next start will use an older one", "err", err)
+		}
+	}
+}
+
+// Members maps between node ids and node numbers by the current view. It
+// implements route.Members and belongs to the loop.
+type Members struct {
+	agent  *Agent
+	number func() uint16
+
+	view   *control.View // from which others was computed
+	others []string
+}
+
+// Members returns a Members. The function number returns this node's own number,
+// which the first node of a cluster knows before there is a view.
+func (a *Agent) Members(number func() uint16) *Members { return &Members{agent: a, number: number} }
+
+// Number returns the number of a member.
+func (m *Members) Number(node string) (uint16, bool) {
+	if node == m.agent.node {
+		return m.number(), true
+	}
+	member, ok := m.agent.View().Node(node)
+	return member.Number, ok
+}
+
+// Node returns the id of a member.
+func (m *Members) Node(number uint16) (string, bool) {
+	if number == m.number() {
+		return m.agent.node, true
+	}
+	member, ok := m.agent.View().Member(number)
+	return member.Node, ok
+}
+
+// Others returns all members but this node. The caller must not change the slice.
+func (m *Members) Others() []string {
+	if v := m.agent.View(); v != m.view && v != nil {
+		m.view, m.others = v, nil
+		for _, member := range v.Members {
+			if member.Node != m.agent.node {
+				m.others = append(m.others, member.Node)
+			}
+		}
+	}
+	return m.others
+}

@@ -1,0 +1,134 @@
+// Package rebalance moves the Raft groups that a node leads to the nodes where the
+// cluster view wants them, one configuration change at a time. Package balance
+// chooses each change.
+package rebalance
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+
+	"github.com/rookery-im/rookery/cluster/balance"
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/shard"
+	"github.com/rookery-im/rookery/internal/limits"
+)
+
+// Rebalancer belongs to the loop. Its state is only a cache: a group's next leader
+// continues from the group's Raft configuration.
+type Rebalancer struct {
+	self     string
+	replicas *shard.Set
+	degraded func(number uint16) bool
+	log      *slog.Logger
+
+	degradedNodes string            // their numbers, as of this tick
+	placed        map[uint32]inputs // groups that need no change while their inputs stay the same
+	first         int               // rotates, so that every group gets to move
+}
+
+// inputs is everything that a group's placement depends on.
+type inputs struct {
+	view, term, changes uint64
+	degradedNodes       string
+}
+
+// New returns the Rebalancer of node self. A degraded node has a bad clock or
+// disk, and leads a group only if no other node can.
+func New(self string, replicas *shard.Set, degraded func(number uint16) bool, log *slog.Logger) *Rebalancer {
+	return &Rebalancer{self: self, replicas: replicas, degraded: degraded, log: log, placed: map[uint32]inputs{}}
+}
+
+// Tick advances each moving group by one change, and starts new moves while fewer
+// than limits.Moving are in progress. The view may be nil.
+func (r *Rebalancer) Tick(v *control.View) {
+	if v == nil || r.replicas.Err() != nil {
+		return
+	}
+	r.degradedNodes = ""
+	for i := range v.Members {
+		if number := v.Members[i].Number; r.degraded(number) {
+			r.degradedNodes += fmt.Sprintf(" %d", number)
+		}
+	}
+	moving := 0
+	var idle []*shard.Group
+	for _, g := range r.replicas.Groups() {
+		if !g.Leading() || r.placed[g.ID()] == r.inputsOf(g, v) {
+			continue
+		}
+		if g.Changing() || g.Learners() > 0 {
+			moving++
+			r.advance(g, v)
+			continue
+		}
+		idle = append(idle, g)
+	}
+	for i := range idle {
+		if moving >= limits.Moving {
+			break
+		}
+		if r.advance(idle[(r.first+i)%len(idle)], v) {
+			moving++
+		}
+	}
+	r.first++
+}
+
+func (r *Rebalancer) inputsOf(g *shard.Group, v *control.View) inputs {
+	return inputs{v.Version, g.Term(), g.Changes(), r.degradedNodes}
+}
+
+// advance starts the group's next change and reports whether there was one.
+func (r *Rebalancer) advance(g *shard.Group, v *control.View) bool {
+	alive := func(node string) bool {
+		member, ok := v.Node(node)
+		// This node counts as alive while it is a member, even if it is leaving.
+		return ok && (member.State == control.Ready || node == r.self)
+	}
+	s, err := g.Toward(nodesOf(v, healthyFirst(v.Of(g.ID()), r.degraded)), alive)
+	switch s.Kind {
+	case balance.Done:
+		r.placed[g.ID()] = r.inputsOf(g, v)
+		return false
+	case balance.Wait:
+		return false
+	}
+	if err != nil {
+		if !errors.Is(err, shard.ErrChanging) && !errors.Is(err, shard.ErrNotLeading) {
+			r.log.Warn("cannot move a replica", "group", g.ID(), "step", s.Kind, "node", s.Node, "err", err)
+		}
+		return false
+	}
+	r.log.Info("moving a Raft group", "group", g.ID(), "step", s.Kind, "node", s.Node)
+	return true
+}
+
+// healthyFirst returns the nodes with the degraded ones last, otherwise in order.
+func healthyFirst(nodes []uint16, degraded func(uint16) bool) []uint16 {
+	if !slices.ContainsFunc(nodes, degraded) {
+		return nodes
+	}
+	var first, last []uint16
+	for _, n := range nodes {
+		if degraded(n) {
+			last = append(last, n)
+		} else {
+			first = append(first, n)
+		}
+	}
+	return append(first, last...)
+}
+
+// Wanted returns the nodes that should hold a group, the preferred leader first.
+func Wanted(v *control.View, group uint32) []string { return nodesOf(v, v.Of(group)) }
+
+func nodesOf(v *control.View, numbers []uint16) (nodes []string) {
+	for _, number := range numbers {
+		if m, ok := v.Member(number); ok {
+			nodes = append(nodes, m.Node)
+		}
+	}
+	return nodes
+}

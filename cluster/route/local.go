@@ -1,0 +1,78 @@
+package route
+
+import (
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
+)
+
+// Shard hosts the actors of one shard on this node. It is implemented by
+// host.Shard, which documents the methods.
+type Shard interface {
+	Term() uint64
+	Leading() bool
+	Tell(user string, in any) error
+	Disown(ended func(conn Conn) bool)
+	Disowned() bool
+
+	TakeStep(src uint32, number uint64, step *storepb.Step) error
+	TakeConfirm(dst uint32, number uint64)
+	TakeResend(dst uint32, from uint64)
+	TakeTell(src uint32, step *storepb.Step)
+	TakeTold(step *storepb.Step)
+}
+
+// ShardTable holds the shards that have a replica on this node. It implements
+// LocalShards and belongs to the loop.
+type ShardTable struct {
+	shards map[uint32]Shard
+	relay  Relay
+}
+
+// NewShardTable returns an empty table.
+func NewShardTable() *ShardTable {
+	shards := map[uint32]Shard{}
+	return &ShardTable{shards: shards, relay: Relay{shards: shards}}
+}
+
+// Add adds or replaces a shard.
+func (t *ShardTable) Add(id uint32, s Shard) { t.shards[id] = s }
+
+// Remove removes a shard.
+func (t *ShardTable) Remove(id uint32) { delete(t.shards, id) }
+
+// Relay returns the queue for messages between shards.
+func (t *ShardTable) Relay() *Relay { return &t.relay }
+
+// Leads implements LocalShards.
+func (t *ShardTable) Leads(shard uint32) (term uint64, leads bool) {
+	s := t.shards[shard]
+	if s == nil {
+		return 0, false
+	}
+	return s.Term(), s.Leading()
+}
+
+// Tell implements LocalShards.
+func (t *ShardTable) Tell(shard uint32, user string, in any) error {
+	return t.shards[shard].Tell(user, in)
+}
+
+// Take implements LocalShards.
+func (t *ShardTable) Take(m *wirepb.Letter) { t.relay.receive(m) }
+
+// Disown implements LocalShards.
+func (t *ShardTable) Disown(ended func(conn Conn) bool) {
+	for _, s := range t.shards {
+		s.Disown(ended)
+	}
+}
+
+// Disowned implements LocalShards.
+func (t *ShardTable) Disowned() bool {
+	for _, s := range t.shards {
+		if !s.Disowned() {
+			return false
+		}
+	}
+	return true
+}

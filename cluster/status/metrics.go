@@ -1,0 +1,98 @@
+package status
+
+import (
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rookery-im/rookery/cluster/control"
+)
+
+// countTimeout is how long a scrape waits for the loop.
+const countTimeout = time.Second
+
+// Counts are the figures to alert on, as one node sees them.
+type Counts struct{ Unreachable, Leaderless, UnderReplicated int }
+
+// Source is where a Collector gets its values.
+type Source struct {
+	View func() *control.View
+	// Post runs a function on the loop, and returns false if the loop is busy.
+	Post func(func()) bool
+	// Count is called on the loop.
+	Count func(*control.View) Counts
+	// CertExpiry is nil if the node has no certificate.
+	CertExpiry func() time.Time
+}
+
+// Collector exports the rookery_cluster_* gauges.
+type Collector struct {
+	source              Source
+	members, certExpiry *prometheus.Desc
+	// Each alert gauge has its current name and its older one.
+	unreachable, leaderless, underReplicated [2]*prometheus.Desc
+}
+
+// NewCollector returns a Collector for the caller to register.
+func NewCollector(s Source) *Collector {
+	desc := func(name, help string, labels ...string) *prometheus.Desc {
+		return prometheus.NewDesc(prometheus.BuildFQName("rookery", "cluster", name), help, labels, nil)
+	}
+	alert := func(name, oldName, help string) [2]*prometheus.Desc {
+		return [2]*prometheus.Desc{desc(name, help), desc(oldName, "Older name of rookery_cluster_"+name+".")}
+	}
+	return &Collector{
+		source:          s,
+		members:         desc("members", "Members of the cluster known to this node, by state.", "state"),
+		certExpiry:      desc("certificate_expires_timestamp_seconds", "When this node's certificate expires. Absent without a certificate."),
+		unreachable:     alert("members_unreachable", "members_silent", "Other members from which this node receives no heartbeats."),
+		leaderless:      alert("shards_leaderless", "shards_unled", "Shards with no leader known to this node. It refuses requests for their users."),
+		underReplicated: alert("groups_under_replicated", "groups_short", "Raft groups led by this node that have too few healthy replicas."),
+	}
+}
+
+// Describe implements prometheus.Collector.
+func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
+	ch <- c.members
+	ch <- c.certExpiry
+	for i := range c.unreachable {
+		ch <- c.unreachable[i]
+		ch <- c.leaderless[i]
+		ch <- c.underReplicated[i]
+	}
+}
+
+// Collect implements prometheus.Collector. It omits the alert gauges if the loop
+// does not count them in time.
+func (c *Collector) Collect(ch chan<- prometheus.Metric) {
+	emit := func(d *prometheus.Desc, value int, labels ...string) {
+		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(value), labels...)
+	}
+	if c.source.CertExpiry != nil {
+		emit(c.certExpiry, int(c.source.CertExpiry().Unix()))
+	}
+	v := c.source.View()
+	if v == nil {
+		return
+	}
+	states := map[control.MemberState]int{}
+	for _, m := range v.Members {
+		states[m.State]++
+	}
+	for s := control.Joining; s < control.Removed; s++ {
+		emit(c.members, states[s], s.String())
+	}
+	counted := make(chan Counts, 1)
+	if !c.source.Post(func() { counted <- c.source.Count(v) }) {
+		return
+	}
+	select {
+	case n := <-counted:
+		for i := range c.unreachable {
+			emit(c.unreachable[i], n.Unreachable)
+			emit(c.leaderless[i], n.Leaderless)
+			emit(c.underReplicated[i], n.UnderReplicated)
+		}
+	case <-time.After(countTimeout):
+	}
+}

@@ -1,0 +1,78 @@
+package status
+
+import (
+	"slices"
+
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/shard"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
+)
+
+// Report lists the replicas that node self holds, with details of the groups that
+// it leads. Only the loop calls it.
+func Report(self string, replicas *shard.Set) *controlpb.Report {
+	r := &controlpb.Report{}
+	for _, g := range replicas.Groups() {
+		st := g.Status()
+		r.Holds = append(r.Holds, st.Group)
+		if st.Role != shard.Leading {
+			continue
+		}
+		led := &controlpb.Group{Group: st.Group, Term: st.Term, Leader: self}
+		for _, p := range st.Members {
+			led.Last = max(led.Last, p.Match)
+			led.Replicas = append(led.Replicas, &controlpb.Replica{Node: p.Node, Learner: p.Learner, Active: p.Active && !p.Filling, Match: p.Match})
+		}
+		r.Leads = append(r.Leads, led)
+	}
+	return r
+}
+
+// Reports holds the report of each node that answered, by node id.
+type Reports map[string]*controlpb.Report
+
+// latest returns each group as the leader with the highest term reported it.
+func (rs Reports) latest() map[uint32]*controlpb.Group {
+	groups := map[uint32]*controlpb.Group{}
+	for _, r := range rs {
+		for _, g := range r.GetLeads() {
+			if old := groups[g.GetGroup()]; old == nil || old.GetTerm() < g.GetTerm() {
+				groups[g.GetGroup()] = g
+			}
+		}
+	}
+	return groups
+}
+
+// HoldsNothing reports whether a node certainly has no replicas: the leader of
+// every group confirms it, and so does the node itself if it answered.
+func (rs Reports) HoldsNothing(v *control.View, node string) bool {
+	if len(rs[node].GetHolds()) > 0 {
+		return false
+	}
+	groups := rs.latest()
+	for _, g := range groups {
+		if slices.ContainsFunc(g.GetReplicas(), func(r *controlpb.Replica) bool { return r.GetNode() == node }) {
+			return false
+		}
+	}
+	return len(groups) == int(v.Shards)+1
+}
+
+// UnderReplicated counts the groups led by the reporting node that have fewer
+// healthy replicas than the view wants.
+func UnderReplicated(v *control.View, report *controlpb.Report) (n int) {
+	for _, led := range report.GetLeads() {
+		g := groupOf(v, led.GetGroup(), led)
+		healthy := 0
+		for _, r := range g.Replicas {
+			if r.healthy() {
+				healthy++
+			}
+		}
+		if healthy < len(g.Wanted) {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,202 @@
+// Package status summarizes the state of a cluster from the reports of its nodes,
+// for GET /v1/status and for metrics.
+package status
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/rookery-im/rookery/cluster/control"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
+)
+
+// Cluster is the response of GET /v1/status.
+type Cluster struct {
+	Cluster string `json:"cluster"`
+	// Version is that of this node's view.
+	Version uint64 `json:"version"`
+	Shards  uint32 `json:"shards"`
+	// Replicas is how many each group should have.
+	Replicas int `json:"replicas"`
+	// FullyReplicated is true if every group has a leader and three healthy replicas
+	// on the wanted nodes. That takes at least three data nodes.
+	FullyReplicated bool        `json:"fullyReplicated"`
+	Members         []Member    `json:"members"`
+	Groups          []RaftGroup `json:"groups"`
+}
+
+// Member is the status of one node.
+type Member struct {
+	Number  uint16    `json:"number"`
+	Node    string    `json:"node"`
+	State   string    `json:"state"`
+	Since   time.Time `json:"since"`
+	Answers bool      `json:"answers"` // it sent a report
+	Roles   []string  `json:"roles"`
+	Zone    string    `json:"zone"`
+	Version string    `json:"version"`
+	Gossip  string    `json:"gossip"`
+	Peer    string    `json:"peer"`
+	Clients string    `json:"clients"`
+	// Groups counts its replicas, and Leads those that are leaders.
+	Groups int `json:"groups"`
+	Leads  int `json:"leads"`
+	// Loss describes what would be lost if the node failed now.
+	Loss string `json:"loss"`
+}
+
+// RaftGroup is the status of a shard's group, or of the meta group (number 0).
+type RaftGroup struct {
+	Group    uint32    `json:"group"`
+	Leader   uint16    `json:"leader"` // node number, or 0
+	Term     uint64    `json:"term"`
+	Wanted   []uint16  `json:"wanted"` // nodes that should hold it, preferred leader first
+	Replicas []Replica `json:"replicas"`
+}
+
+// Replica is the status of one replica.
+type Replica struct {
+	Number  uint16 `json:"number"` // 0 if the node is no longer a member
+	Learner bool   `json:"learner"`
+	Active  bool   `json:"active"`
+	// Lag is how many log entries it is behind the leader.
+	Lag uint64 `json:"lag"`
+}
+
+// maxLag is how many entries a healthy replica may be behind under load.
+const maxLag = 10_000
+
+// Of combines a view and the nodes' reports.
+func Of(v *control.View, reports Reports) Cluster {
+	s := Cluster{Cluster: v.Cluster, Version: v.Version, Shards: v.Shards, FullyReplicated: true, Members: []Member{}, Groups: []RaftGroup{}}
+	groups := reports.latest()
+	for id := range v.Shards + 1 {
+		g := groupOf(v, id, groups[id])
+		s.Replicas = max(s.Replicas, len(g.Wanted))
+		s.FullyReplicated = s.FullyReplicated && g.fullyReplicated()
+		s.Groups = append(s.Groups, g)
+	}
+	for _, m := range v.Members {
+		s.Members = append(s.Members, s.memberOf(m, reports[m.Node] != nil))
+	}
+	return s
+}
+
+func groupOf(v *control.View, id uint32, g *controlpb.Group) RaftGroup {
+	st := RaftGroup{Group: id, Term: g.GetTerm(), Wanted: slices.Clone(v.Of(id)), Replicas: []Replica{}}
+	if leader, ok := v.Node(g.GetLeader()); ok {
+		st.Leader = leader.Number
+	}
+	for _, r := range g.GetReplicas() {
+		m, _ := v.Node(r.GetNode())
+		lag := uint64(0)
+		if g.GetLast() > r.GetMatch() {
+			lag = g.GetLast() - r.GetMatch()
+		}
+		st.Replicas = append(st.Replicas, Replica{Number: m.Number, Learner: r.GetLearner(), Active: r.GetActive(), Lag: lag})
+	}
+	return st
+}
+
+func (g RaftGroup) fullyReplicated() bool {
+	if g.Leader == 0 || len(g.Wanted) < control.Replicas || len(g.Replicas) != len(g.Wanted) {
+		return false
+	}
+	for _, r := range g.Replicas {
+		if !r.healthy() || !slices.Contains(g.Wanted, r.Number) {
+			return false
+		}
+	}
+	return true
+}
+
+// healthy reports whether the replica votes, responds and is up to date.
+func (r Replica) healthy() bool { return !r.Learner && r.Active && r.Lag <= maxLag }
+
+func (s *Cluster) memberOf(m control.Member, answers bool) Member {
+	st := Member{
+		Number: m.Number, Node: m.Node, State: m.State.String(), Since: m.Since.UTC(), Answers: answers, Roles: m.Roles, Zone: m.Zone, Version: m.Version,
+		Gossip: m.Gossip, Peer: m.Peer, Clients: m.Clients,
+	}
+	lost, stopped, unknown := 0, 0, 0
+	for _, g := range s.Groups {
+		at := slices.IndexFunc(g.Replicas, func(r Replica) bool { return r.Number == m.Number })
+		switch {
+		case g.Leader == 0:
+			unknown++
+			continue
+		case at < 0:
+			continue
+		}
+		st.Groups++
+		if g.Leader == m.Number {
+			st.Leads++
+		}
+		voters, healthy := 0, 0
+		for i, r := range g.Replicas {
+			if !r.Learner {
+				voters++
+				if i != at && r.healthy() {
+					healthy++
+				}
+			}
+		}
+		switch {
+		case healthy == 0:
+			lost++
+		case healthy <= voters/2:
+			stopped++
+		}
+	}
+	st.Loss = describeLoss(st.Groups, lost, stopped, unknown)
+	return st
+}
+
+// describeLoss describes the effect of losing a node that holds held replicas.
+func describeLoss(held, lost, stopped, unknown int) string {
+	var parts []string
+	if lost > 0 {
+		parts = append(parts, fmt.Sprintf("%s would be lost: no other node has a complete copy", count(lost)))
+	}
+	if stopped > 0 {
+		parts = append(parts, fmt.Sprintf("%s would stop until it is back: the other replicas are not a majority", count(stopped)))
+	}
+	if unknown > 0 {
+		parts = append(parts, fmt.Sprintf("not known for %s without a leader", count(unknown)))
+	}
+	switch {
+	case len(parts) > 0:
+		return strings.Join(parts, "; ")
+	case held == 0:
+		return "nothing: it holds no data"
+	}
+	return fmt.Sprintf("nothing: other nodes have complete copies of its %s", count(held))
+}
+
+func count(groups int) string {
+	if groups == 1 {
+		return "1 group"
+	}
+	return strconv.Itoa(groups) + " groups"
+}
+
+// RemovalWarning describes the redundancy that is lost by removing a member. It is
+// empty if none is.
+func RemovalWarning(v *control.View, removed control.Member) string {
+	left := 0
+	for _, m := range v.Members {
+		if m.Node != removed.Node && m.Has(control.RoleData) && m.State != control.Leaving {
+			left++
+		}
+	}
+	switch {
+	case !removed.Has(control.RoleData) || left >= control.Replicas || left == 0:
+		return ""
+	case left == 1:
+		return "one data node is left, and it holds the only copy of all data"
+	}
+	return fmt.Sprintf("%d data nodes are left and all must stay up; add another", left)
+}

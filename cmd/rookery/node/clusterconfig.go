@@ -1,0 +1,137 @@
+package node
+
+import (
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rookery-im/rookery/cluster/agent"
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cmd/rookery/certs"
+	"github.com/rookery-im/rookery/internal/limits"
+)
+
+// ClusterConfig says how a node finds the other nodes and how they reach it. With
+// no Gossip, Peer or Join the node is standalone and does not listen for others.
+type ClusterConfig struct {
+	// Gossip and Peer are listen addresses (IP address and port). An empty one means
+	// a free port on the other's IP address.
+	Gossip, Peer string
+	// Advertise is the host that other nodes connect to. It defaults to the listen
+	// address.
+	Advertise string
+	// Join lists gossip addresses of members. A node that has any never creates a
+	// cluster.
+	Join []string
+	// Roles holds control.RoleData, control.RoleGateway or both.
+	Roles []string
+	// Zone is the node's failure domain.
+	Zone string
+	// Key is the file of the key that encrypts gossip. Cert, CertKey and CA are the
+	// files for TLS between nodes. All four are required beyond loopback.
+	Key, Cert, CertKey, CA string
+	// ReplaceAfter is how long a member may be down before its replicas move to
+	// other nodes. Zero means never.
+	ReplaceAfter time.Duration
+}
+
+func defaultClusterConfig() ClusterConfig {
+	return ClusterConfig{Roles: []string{control.RoleData, control.RoleGateway}, ReplaceAfter: limits.ReplaceAfter}
+}
+
+func (p ClusterConfig) addresses() agent.Addresses {
+	return agent.Addresses{Gossip: p.Gossip, Peer: p.Peer, Advertise: p.Advertise, Join: p.Join}
+}
+
+func (p ClusterConfig) isGateway() bool { return slices.Contains(p.Roles, control.RoleGateway) }
+
+func (p ClusterConfig) isDataNode() bool { return slices.Contains(p.Roles, control.RoleData) }
+
+// check reports every fault, with the settings that cause it.
+func (p ClusterConfig) check(check func(ok bool, settings, problem string, args ...any)) {
+	check(len(p.Roles) > 0, "roles", "at least one role is needed")
+	for i, r := range p.Roles {
+		check(!slices.Contains(p.Roles[:i], r), "roles", "%s is named twice", r)
+	}
+	check(len(p.Zone) <= maxZone, "zone", "is longer than %d bytes", maxZone)
+	check(p.ReplaceAfter >= 0, "replace-after", "%v is below 0", p.ReplaceAfter)
+	check(len(p.Join) <= limits.Seeds, "join", "has %d addresses; the limit is %d", len(p.Join), limits.Seeds)
+	if p.addresses().Standalone() {
+		check(p.Advertise == "", "advertise,gossip,join", "a standalone node has nothing to advertise: set gossip or join too")
+		return
+	}
+	tls := 0
+	for _, file := range []string{p.Cert, p.CertKey, p.CA} {
+		if file != "" {
+			tls++
+		}
+	}
+	check(tls == 0 || tls == 3, "node-cert,node-key,node-ca", "set all three or none")
+	safe := tls == 3 && p.Key != ""
+	for _, a := range []struct{ setting, address string }{{"gossip", p.Gossip}, {"peer", p.Peer}} {
+		p.checkBind(check, a.setting, a.address, safe)
+	}
+	_, port := agent.SplitHost(p.Gossip)
+	check(p.Gossip == "" || p.Gossip != p.Peer || port == "0", "gossip,peer", "both are %s, but each needs its own TCP port", p.Gossip)
+	if p.Gossip == "" {
+		beyond := slices.ContainsFunc(p.Join, func(a string) bool { return !agent.IsLoopback(a) })
+		check(!beyond, "gossip,join", "to join a node on another machine, set gossip to an address of this machine that it can reach")
+	}
+	if p.Advertise != "" {
+		host, port := agent.SplitHost(p.Advertise)
+		check(host != "", "advertise", "%q names no host", p.Advertise)
+		ip, err := netip.ParseAddr(host)
+		check(safe || err != nil || ip.IsLoopback(), "advertise,cluster-key,node-cert,node-key,node-ca",
+			"%s is not a loopback address: a cluster on several machines needs a cluster key and TLS (create them with rookery tls init)", host)
+		_, gossip := agent.SplitHost(p.Gossip)
+		_, peer := agent.SplitHost(p.Peer)
+		check(port == "" || port == gossip || port == peer, "advertise", "port %s is neither the gossip port nor the peer port; give only the host", port)
+	}
+}
+
+const maxZone = 64
+
+func (p ClusterConfig) checkBind(check func(ok bool, settings, problem string, args ...any), setting, address string, safe bool) {
+	if address == "" {
+		return
+	}
+	bind, err := netip.ParseAddrPort(address)
+	check(err == nil, setting, "%q is not an IP address and port such as 127.0.0.1:7946", address)
+	if err != nil {
+		return
+	}
+	check(bind.Addr().IsLoopback() || safe, setting+",cluster-key,node-cert,node-key,node-ca",
+		"%s is not a loopback address: a cluster on several machines needs a cluster key and TLS (create them with rookery tls init)", address)
+	check(!bind.Addr().IsUnspecified() || p.Advertise != "", setting+",advertise", "%s listens on all interfaces; set advertise to the host that other nodes should connect to", address)
+}
+
+// credentials loads the gossip key and the node's certificate. Each is nil if its
+// setting is empty.
+func (p ClusterConfig) credentials() (key []byte, cert *certs.Pair, err error) {
+	var keyErr, certErr error
+	if p.Key != "" {
+		key, keyErr = readKey(p.Key)
+	}
+	if p.Cert != "" {
+		cert, certErr = certs.Load(p.Cert, p.CertKey, p.CA)
+	}
+	return key, cert, errors.Join(keyErr, certErr)
+}
+
+// readKey reads the gossip key: 32 bytes in base64.
+func readKey(file string) ([]byte, error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, fmt.Errorf("cluster-key: %w", err)
+	}
+	key, err := base64.StdEncoding.DecodeString(strings.TrimSpace(string(text)))
+	if err != nil || len(key) != 32 {
+		return nil, fmt.Errorf("cluster-key: %s does not hold 32 bytes in base64", file)
+	}
+	return key, nil
+}

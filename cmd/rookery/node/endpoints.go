@@ -1,0 +1,65 @@
+package node
+
+import (
+	"slices"
+
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/route"
+	"github.com/rookery-im/rookery/transport/api"
+)
+
+// maxAlternates is how many other nodes a redirected client is offered.
+const maxAlternates = 3
+
+// load returns what this node reports in its heartbeats.
+func (n *Node) load() route.Load {
+	jump := n.clock.Jump() // on a node that leads nothing, only this call detects a jump
+	// A node whose checkpoints fail will soon refuse writes.
+	degraded := jump != 0 || n.replicas.CheckpointErr() != nil
+	return route.Load{Connections: uint32(n.conns.Len()), Lag: n.lag, Astray: degraded} //nolint:gosec // bounded by the slots
+}
+
+// publishLiveNodes copies the router's list for other goroutines. Only the loop
+// calls it.
+func (n *Node) publishLiveNodes() {
+	live := n.router.Nodes()
+	n.liveNodes.Store(&live)
+}
+
+// endpoints returns where clients may connect, least loaded node first. It always
+// includes this node, since the client has reached it. Any goroutine may call it.
+func (n *Node) endpoints() []api.Place {
+	live := n.liveNodes.Load()
+	if live == nil {
+		live = &[]uint16{}
+	}
+	return endpointsOf(*live, n.agent.View(), n.dir.Node())
+}
+
+func endpointsOf(live []uint16, v *control.View, self string) []api.Place {
+	var list []api.Place
+	for _, number := range live {
+		m, ok := v.Member(number)
+		switch {
+		case ok && m.Node == self:
+			list = append(list, api.Place{Node: self})
+		case ok && m.Clients != "" && m.Has(control.RoleGateway) && m.State == control.Ready:
+			list = append(list, api.Place{Node: m.Node, URL: m.Clients})
+		}
+	}
+	if !slices.ContainsFunc(list, func(p api.Place) bool { return p.Node == self }) {
+		list = slices.Insert(list, 0, api.Place{Node: self})
+	}
+	return list
+}
+
+// alternates returns the URLs for one batch of redirected clients. Each batch starts
+// at a different node, to spread the load.
+func alternates(endpoints []api.Place, batch int) (urls []string) {
+	for i := range endpoints {
+		if p := endpoints[(i+batch)%len(endpoints)]; p.URL != "" && len(urls) < maxAlternates {
+			urls = append(urls, p.URL)
+		}
+	}
+	return urls
+}

@@ -1,0 +1,37 @@
+package node
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/status"
+)
+
+// registerMetrics adds the metrics that no single part owns.
+func (n *Node) registerMetrics() {
+	source := status.Source{View: n.agent.View, Post: n.conns.Post, Count: func(v *control.View) status.Counts {
+		return status.Counts{
+			Unreachable: n.router.Hushed(), Leaderless: n.router.Unled(),
+			UnderReplicated: status.UnderReplicated(v, status.Report(n.dir.Node(), n.replicas)),
+		}
+	}}
+	if n.cert != nil {
+		source.CertExpiry = n.cert.Expires
+	}
+	clockGauge := func(name, help string, value func() float64) prometheus.Collector {
+		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "rookery", Subsystem: "clock", Name: name, Help: help}, value)
+	}
+	n.registry.MustRegister(
+		status.NewCollector(source),
+		collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+		clockGauge("leapt_seconds", "How far the wall clock has jumped; 0 while it is trusted.", func() float64 { return n.clock.Jump().Seconds() }),
+		clockGauge("expiry_stopped", "1 while expiry is paused because the wall clock is not trusted; /readyz gives the reason.", func() float64 {
+			if n.clock.Warning() != "" {
+				return 1
+			}
+			return 0
+		}),
+	)
+}

@@ -1,0 +1,143 @@
+// Package admin is the HTTP API for operators: metrics, profiles, health checks,
+// bulk user creation and benchmark support. It has no authentication, so it is
+// served on its own address or on a Unix socket.
+//
+// A feature adds a route with [API.Handle].
+package admin
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/http"
+	"net/http/pprof"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+)
+
+// Config configures an API. All fields must be set.
+type Config struct {
+	Metrics prometheus.Gatherer
+	// Ready returns why the node does not serve, or nil.
+	Ready func() error
+	// Warning returns a problem that does not stop the node from serving, or "".
+	Warning func() string
+}
+
+// API is the handler of the admin address.
+type API struct{ mux *http.ServeMux }
+
+// New returns an API with the metrics, debug and health routes.
+func New(cfg Config) *API {
+	mux := http.NewServeMux()
+	mux.Handle("GET /metrics", promhttp.HandlerFor(cfg.Metrics, promhttp.HandlerOpts{}))
+	mux.HandleFunc("/debug/pprof/", pprof.Index)
+	mux.HandleFunc("/debug/pprof/cmdline", pprof.Cmdline)
+	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
+	mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
+	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
+	mux.HandleFunc("POST /debug/gc", collectGarbage)
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
+		writeJSON(w, http.StatusOK, map[string]string{"status": "ok"})
+	})
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+		if err := cfg.Ready(); err != nil {
+			writeJSON(w, http.StatusServiceUnavailable, map[string]string{"status": "not ready", "reason": err.Error()})
+			return
+		}
+		state := map[string]string{"status": "ready"}
+		if warning := cfg.Warning(); warning != "" {
+			state["warning"] = warning
+		}
+		writeJSON(w, http.StatusOK, state)
+	})
+	return &API{mux}
+}
+
+func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.mux.ServeHTTP(w, r) }
+
+// Handler serves one route. Its result is sent as JSON.
+type Handler func(*http.Request) (any, error)
+
+// Handle adds a route that answers with the given status, and without a body if
+// that is 204. An error is sent as {"error": text}, with status 503 unless it was
+// made by WithStatus.
+func (a *API) Handle(pattern string, status int, h Handler) {
+	a.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+		body, err := h(r)
+		switch {
+		case err != nil:
+			writeError(w, err)
+		case status == http.StatusNoContent:
+			w.WriteHeader(status)
+		default:
+			writeJSON(w, status, body)
+		}
+	})
+}
+
+// WithStatus attaches an HTTP status to the error of a Handler.
+func WithStatus(status int, err error) error { return statusError{err, status} }
+
+type statusError struct {
+	error
+	status int
+}
+
+func writeError(w http.ResponseWriter, err error) {
+	e := statusError{status: http.StatusServiceUnavailable}
+	errors.As(err, &e)
+	writeJSON(w, e.status, map[string]string{"error": err.Error()})
+}
+
+func writeJSON(w http.ResponseWriter, status int, body any) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(body) // the client may have disconnected
+}
+
+// collectGarbage runs one collection and returns the recent pauses. Writing a heap
+// profile also collects, but takes ten times as long.
+func collectGarbage(w http.ResponseWriter, _ *http.Request) {
+	runtime.GC()
+	var s debug.GCStats
+	debug.ReadGCStats(&s) // ReadMemStats would stop the world again
+	var ring [len(runtime.MemStats{}.PauseNs)]time.Duration
+	for age, pause := range s.Pause {
+		ring[(int(s.NumGC)-1-age)%len(ring)] = pause
+	}
+	writeJSON(w, http.StatusOK, map[string]any{"count": s.NumGC, "pausesNs": ring})
+}
+
+// Listen listens on a TCP address. If the address contains a slash, it listens on
+// a Unix socket that only the owner may use.
+func Listen(address string) (net.Listener, error) {
+	if !strings.ContainsRune(address, '/') {
+		return net.Listen("tcp", address)
+	}
+	if info, err := os.Lstat(address); err == nil && info.Mode()&fs.ModeSocket != 0 {
+		if c, err := net.Dial("unix", address); err == nil {
+			return nil, errors.Join(fmt.Errorf("socket %s is in use", address), c.Close())
+		}
+		// A killed process left the file behind.
+		if err := os.Remove(address); err != nil {
+			return nil, err
+		}
+	}
+	l, err := net.Listen("unix", address)
+	if err != nil {
+		return nil, err
+	}
+	if err := os.Chmod(address, 0o600); err != nil {
+		return nil, errors.Join(err, l.Close())
+	}
+	return l, nil
+}

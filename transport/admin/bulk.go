@@ -1,0 +1,193 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+)
+
+// bulkConcurrency is how many users of one request are created at a time.
+const bulkConcurrency = 128
+
+// bulkUser is a user to create. Devices defaults to 1. A user without a password can
+// use only the tokens in the response.
+type bulkUser struct {
+	User     string `json:"user"`
+	Name     string `json:"name"`
+	Devices  int    `json:"devices"`
+	Password string `json:"password"`
+}
+
+// bulkResult lists the devices that were linked, and the error that stopped the
+// rest.
+type bulkResult struct {
+	User    string       `json:"user"`
+	Devices []bulkDevice `json:"devices,omitempty"`
+	Error   *bulkError   `json:"error,omitempty"`
+}
+
+type bulkDevice struct {
+	Device    uint32    `json:"device"`
+	Token     string    `json:"token"`
+	ExpiresAt time.Time `json:"expiresAt"`
+}
+
+type bulkError struct {
+	Code    string `json:"code"`
+	Message string `json:"message"`
+}
+
+// Accounts is what bulk creation needs. All fields but Bench must be set.
+type Accounts struct {
+	Actors interface {
+		Ask(ctx context.Context, ask *nodepb.Ask) (*nodepb.Answer, error)
+	}
+	Tokens interface {
+		Ready() error
+		Issue(user string, device uint32) (string, time.Time, error)
+	}
+	HashPassword func(ctx context.Context, password string) (string, error)
+	Bench        *BenchTokens
+}
+
+// HandleBulkUsers adds POST /v1/users:bulk, which creates users and their devices
+// in any registration mode. One user's failure does not stop the others.
+func (a *API) HandleBulkUsers(accounts Accounts) {
+	a.mux.HandleFunc("POST /v1/users:bulk", func(w http.ResponseWriter, r *http.Request) {
+		results, err := accounts.createUsers(r.Context(), http.MaxBytesReader(w, r.Body, limits.BulkBody), r.URL.Query().Get("proof"))
+		if err != nil {
+			writeError(w, err)
+			return
+		}
+		writeJSON(w, http.StatusOK, map[string]any{"users": results})
+	})
+}
+
+// createUser registers a user and links its devices one by one, so that they are
+// numbered in order.
+func (a Accounts) createUsers(ctx context.Context, body io.Reader, proof string) ([]bulkResult, error) {
+	users, err := readBulk(body)
+	var tooLong *http.MaxBytesError
+	switch {
+	case errors.As(err, &tooLong):
+		return nil, WithStatus(http.StatusRequestEntityTooLarge, fmt.Errorf("body: has more than %d bytes", limits.BulkBody))
+	case err != nil:
+		return nil, WithStatus(http.StatusBadRequest, err)
+	}
+	if err := a.Tokens.Ready(); err != nil { // or devices would be linked without getting a token
+		return nil, err
+	}
+	issue := issueFunc(a.Tokens.Issue)
+	switch {
+	case proof == "":
+	case proof == benchProof && a.Bench != nil:
+		issue = a.Bench.Issue
+	default:
+		return nil, WithStatus(http.StatusBadRequest, errors.New("proof: this node issues only ordinary tokens; omit the parameter"))
+	}
+	results := make([]bulkResult, len(users))
+	slots := make(chan struct{}, bulkConcurrency)
+	var running sync.WaitGroup
+	for i, u := range users {
+		slots <- struct{}{}
+		running.Go(func() {
+			results[i] = a.createUser(ctx, u, issue)
+			<-slots
+		})
+	}
+	running.Wait()
+	return results, nil
+}
+
+// readBulk parses the body and reports every fault in it.
+func readBulk(body io.Reader) ([]bulkUser, error) {
+	var in struct {
+		Users []bulkUser `json:"users"`
+	}
+	d := json.NewDecoder(body)
+	d.DisallowUnknownFields()
+	if err := d.Decode(&in); err != nil {
+		return nil, fmt.Errorf("body: %w", err)
+	}
+	if len(in.Users) == 0 || len(in.Users) > limits.BulkUsers {
+		return nil, fmt.Errorf("users: %d, must be from 1 to %d", len(in.Users), limits.BulkUsers)
+	}
+	var errs []error
+	for i := range in.Users {
+		u := &in.Users[i]
+		if u.Devices == 0 {
+			u.Devices = 1
+		}
+		check := func(ok bool, format string, args ...any) {
+			if !ok {
+				errs = append(errs, fmt.Errorf("users[%d].%s", i, fmt.Sprintf(format, args...)))
+			}
+		}
+		if err := ident.CheckUser(u.User); err != nil {
+			check(false, "user: %v", err)
+		}
+		check(len(u.Name) <= limits.Name, "name: has more than %d bytes", limits.Name)
+		check(u.Devices > 0 && u.Devices <= limits.Devices, "devices: %d, must be from 1 to %d", u.Devices, limits.Devices)
+		check(u.Password == "" || len(u.Password) >= limits.PasswordMin && len(u.Password) <= limits.PasswordMax,
+			"password: must be %d to %d bytes, or left out", limits.PasswordMin, limits.PasswordMax)
+	}
+	return in.Users, errors.Join(errs...)
+}
+
+// issueFunc returns a device's token and its expiry.
+type issueFunc func(user string, device uint32) (string, time.Time, error)
+
+// makeUser registers a user and links its devices one after the other, since
+// their numbers are given in that order.
+func (a Accounts) createUser(ctx context.Context, u bulkUser, issue issueFunc) bulkResult {
+	result := bulkResult{User: u.User}
+	hash := ""
+	if u.Password != "" {
+		var err error
+		if hash, err = a.HashPassword(ctx, u.Password); err != nil {
+			result.Error = &bulkError{string(fault.Unavailable), err.Error()}
+			return result
+		}
+	}
+	_, result.Error = a.ask(ctx, &nodepb.Ask{User: u.User, Body: &nodepb.Ask_Register{Register: &nodepb.Register{Name: u.Name, Password: hash}}})
+	for i := 0; i < u.Devices && result.Error == nil; i++ {
+		var answer *nodepb.Answer
+		answer, result.Error = a.ask(ctx, &nodepb.Ask{User: u.User, Body: &nodepb.Ask_LinkDevice{
+			LinkDevice: &nodepb.LinkDevice{Name: fmt.Sprintf("device %d", i+1), Password: hash},
+		}})
+		if result.Error != nil {
+			break
+		}
+		device := answer.GetLinked().GetDevice()
+		token, expires, err := issue(u.User, device)
+		if err != nil {
+			result.Error = &bulkError{string(fault.Internal), "the token could not be signed"}
+			break
+		}
+		result.Devices = append(result.Devices, bulkDevice{device, token, expires})
+	}
+	return result
+}
+
+func (a Accounts) ask(ctx context.Context, q *nodepb.Ask) (*nodepb.Answer, *bulkError) {
+	ctx, cancel := context.WithTimeout(ctx, limits.AnswerTimeout)
+	defer cancel()
+	answer, err := a.Actors.Ask(ctx, q)
+	if err != nil {
+		return nil, &bulkError{string(fault.Unavailable), "timed out; the outcome is unknown"}
+	}
+	if f := answer.GetFault(); f != nil {
+		return nil, &bulkError{f.GetCode(), f.GetMessage()}
+	}
+	return answer, nil
+}

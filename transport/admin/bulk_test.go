@@ -1,0 +1,32 @@
+package admin
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/rookery-im/rookery/internal/limits"
+)
+
+// An invalid request is refused with all of its faults.
+func TestBulkFaults(t *testing.T) {
+	users := make([]string, limits.BulkUsers+1)
+	for i := range users {
+		users[i] = fmt.Sprintf(`{"user":"u%d"}`, i)
+	}
+	for _, c := range []struct{ name, body, want string }{
+		{"no users", `{}`, "users: 0"},
+		{"too many", `{"users":[` + strings.Join(users, ",") + `]}`, "users: 1001"},
+		{"a member unknown", `{"users":[{"user":"a","device":2}]}`, `"device"`},
+		{"a bad name", `{"users":[{"user":"a"},{"user":"g_x"}]}`, "users[1].user"},
+		{"too many devices", `{"users":[{"user":"a","devices":11}]}`, "users[0].devices: 11"},
+		{"a negative count", `{"users":[{"user":"a","devices":-1}]}`, "users[0].devices: -1"},
+		{"a short password", `{"users":[{"user":"a","password":"short"}]}`, "users[0].password"},
+		{"two faults", `{"users":[{"user":"g_x","devices":11}]}`, "users[0].devices"},
+		{"not JSON", `users`, "body"},
+	} {
+		if _, err := readBulk(strings.NewReader(c.body)); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: want a fault with %q, got %v", c.name, c.want, err)
+		}
+	}
+}
