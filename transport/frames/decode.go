@@ -3,7 +3,7 @@ package frames
 import (
 	"bytes"
 	"fmt"
-	"hash/maphash"
+	"strings"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -22,33 +22,30 @@ type MalformedError struct{ Reason string }
 
 func (e *MalformedError) Error() string { return "malformed message: " + e.Reason }
 
-// Decoder reads what clients send. It is for one goroutine: the structs of a
-// frame are used again for the next one.
+// Decoder decodes client frames. It reuses structs from frame to frame, and is not safe for
+// concurrent use.
 type Decoder struct {
 	scratch scratch
-	known   known
-	parts   int // see Parts
+	tokens  int // see Tokens
 }
 
 // NewDecoder makes a Decoder.
-func NewDecoder() *Decoder { return &Decoder{known: known{seed: maphash.MakeSeed()}} }
+func NewDecoder() *Decoder { return new(Decoder) }
 
-// Decode reads the frames of one WebSocket message and hands each to fn as it
-// goes. Where a frame breaks the schema, fn gets the fault, and a frame that
-// holds what the answer needs as far as it could be read: ref, and in a send
-// its id.
+// Decode calls fn for each frame of one WebSocket message. If a frame breaks the schema, fn
+// gets the fault and a frame with only what the error response repeats: the ref, and the id of
+// a send.
 //
-// A frame is lent to fn until it returns: who wants it for longer clones it.
-// The strings and the bytes in it may be kept as they are; the message's may be used
-// again once Decode returns.
+// The frame is valid until fn returns; fn must clone it to keep it. The strings and byte
+// slices in it may be kept. The caller may reuse the message's buffer once Decode returns.
 //
-// The error is a *MalformedError, or what fn returned, which ends the
-// decoding. Frames before a malformed one have been handed over by then.
+// The error is a *MalformedError, or the error of fn, which stops decoding. Frames before a
+// malformed one have been passed to fn by then.
 //
-// It may stop before the end, between two frames, when it has read limits.FrameParts
-// parts that are dear: some milliseconds. What is left is in m, for another call.
+// Decode stops between two frames once it has read limits.FrameTokens expensive tokens, which
+// takes a few milliseconds. The rest stays in m for another call.
 func (d *Decoder) Decode(m *Message, fn func(*clientpb.ClientFrame, *nodepb.Fault) error) error {
-	for d.parts = 0; len(m.Rest) > 0 && d.parts < limits.FrameParts; {
+	for d.tokens = 0; len(m.Rest) > 0 && d.tokens < limits.FrameParts; {
 		body, err := m.next()
 		if body == nil {
 			return err
@@ -64,20 +61,20 @@ func (d *Decoder) Decode(m *Message, fn func(*clientpb.ClientFrame, *nodepb.Faul
 	return nil
 }
 
-// Parts is how many dear parts the last Decode read: those of lists, of frames that are
-// broken, and of JSON that is not plain. Each takes about a microsecond.
-func (d *Decoder) Parts() int { return d.parts }
+// Tokens returns how many expensive tokens the last Decode read: those of lists, of broken
+// frames, and of JSON outside the fast path. Each takes about a microsecond.
+func (d *Decoder) Tokens() int { return d.tokens }
 
 // Message is a WebSocket message that is being decoded.
 type Message struct {
 	Encoding Encoding
-	Rest     []byte // that is not decoded yet
-	frames   int    // that are
+	Rest     []byte // not decoded yet
+	frames   int    // decoded so far
 }
 
 var errTooMany = &MalformedError{Reason: fmt.Sprintf("more than %d frames in one message", limits.FrameCount)}
 
-// next takes a frame off; nil where there is none.
+// next removes the first frame; it returns nil if there is none.
 func (m *Message) next() (body []byte, err error) {
 	if m.Encoding == Protobuf {
 		var n int
@@ -104,42 +101,44 @@ func (d *Decoder) frame(enc Encoding, body []byte) (*clientpb.ClientFrame, *node
 	return d.jsonFrame(body)
 }
 
-// A frame of so many bytes, or so many fields, is not worth counting.
-const plainWire, plainFields = 256, 16
+const (
+	freeFields = 16  // so many fields of a protobuf frame count as no tokens
+	smallFrame = 256 // bytes of a frame in which a group is cheap enough to skip
+)
 
 func (d *Decoder) protobufFrame(body []byte) (*clientpb.ClientFrame, *nodepb.Fault, error) {
-	if left := limits.FrameParts; len(body) > plainWire {
-		path, ok := crowdedWire(body, d.scratch.frame.ProtoReflect().Descriptor(), &left)
-		d.parts += max(0, limits.FrameParts-left-plainFields)
-		if !ok {
-			return nil, nil, &MalformedError{Reason: "a frame holds a group, which proto3 does not have"}
-		}
-		if path != "" {
-			return wireStub(body), invalid(path, "is too long: more than %d fields in one frame", limits.FrameParts), nil
-		}
+	left := limits.FrameParts
+	path, ok := clientFrame.count(body, &left)
+	d.tokens += max(0, limits.FrameParts-left-freeFields)
+	switch {
+	case !ok && len(body) > smallFrame:
+		return nil, nil, &MalformedError{Reason: "a frame holds a group, which proto3 does not have"}
+	case ok && path != "":
+		return wireStub(body), invalid(path, "is too long: more than %d fields in one frame", limits.FrameParts), nil
 	}
-	f, fits := d.readFrame(body)
-	d.parts += len(f.GetWatch().GetUsers()) + len(f.GetSend().GetPayloads())
-	if !fits {
-		d.parts += min(len(body), plainWire) / 2
-		broken, ok := diagnoseWire(body, f.ProtoReflect().Descriptor(), "")
-		switch {
-		case !ok:
-			return nil, nil, &MalformedError{Reason: "a frame is not a protobuf message"}
-		case broken == nil:
-			broken = fault.New(fault.InvalidArgument, "", "the frame does not fit the schema")
-		}
-		return wireStub(body), broken, nil
+	f := &d.scratch.frame
+	f.Ref, f.Body = 0, nil
+	bad, ok := clientFrame.check(body)
+	if ok && bad == nil && f.UnmarshalVT(body) == nil {
+		d.tokens += len(f.GetWatch().GetUsers()) + len(f.GetSend().GetPayloads())
+		return f, emptyFrame(f), nil
 	}
-	return f, emptyFrame(f), nil
+	d.tokens += min(len(body), smallFrame) / 2
+	switch {
+	case !ok || bad == nil:
+		return nil, nil, &MalformedError{Reason: "a frame is not a protobuf message"}
+	case bad.problem == "":
+		return wireStub(body), unknownField(bad.path), nil
+	}
+	return wireStub(body), invalid(bad.path, "%s", bad.problem), nil
 }
 
 func (d *Decoder) jsonFrame(line []byte) (*clientpb.ClientFrame, *nodepb.Fault, error) {
 	if f, ok := d.readJSON(line); ok {
 		return f, nil, nil
 	}
-	f, o := new(clientpb.ClientFrame), outlineOf(line)
-	d.parts += min(o.parts, limits.FrameParts) + len(line)/bytesOfPart
+	f, o := new(clientpb.ClientFrame), prescanOf(line)
+	d.tokens += min(o.tokens, limits.FrameParts) + len(line)/bytesPerToken
 	broken, err := o.unmarshal(line, f, "")
 	switch {
 	case err != nil:
@@ -152,55 +151,47 @@ func (d *Decoder) jsonFrame(line []byte) (*clientpb.ClientFrame, *nodepb.Fault, 
 	return jsonStub(line), broken, nil
 }
 
-// bytesOfPart of a string take the library as long as a part does.
-const bytesOfPart = 256
+// bytesPerToken bytes of a string take protojson as long as one token.
+const bytesPerToken = 256
 
 // UnmarshalJSON reads an object in protobuf's JSON mapping into m. The fault
 // names the field that does not fit the schema, with path in front of it;
 // the error is strictjson.ErrSyntax or strictjson.ErrObject.
 func UnmarshalJSON(data []byte, m proto.Message, path string) (*nodepb.Fault, error) {
-	o := outlineOf(data)
+	o := prescanOf(data)
 	return o.unmarshal(data, m, path)
 }
 
-func (o *outline) unmarshal(data []byte, m proto.Message, path string) (*nodepb.Fault, error) {
+func (o *prescan) unmarshal(data []byte, m proto.Message, path string) (*nodepb.Fault, error) {
 	switch {
 	case !o.closed:
 		return nil, strictjson.ErrSyntax
-	case o.parts > limits.FrameParts && !strictjson.IsObject(data):
+	case o.tokens > limits.FrameParts && !strictjson.IsObject(data):
 		return nil, strictjson.ErrObject
-	case o.parts > limits.FrameParts:
+	case o.tokens > limits.FrameParts:
 		return o.refusal(m.ProtoReflect().Descriptor(), path), nil
-	// What is nested too deeply fails here as well: no message of ours holds
-	// itself, and the library skips nothing unknown.
+	// Deep nesting fails here too: no message contains itself, and protojson skips no unknown
+	// field.
 	case protojson.Unmarshal(data, m) == nil:
 		return nil, nil
 	}
-	return diagnoseJSON(abridge(data), m.ProtoReflect().Type(), path)
+	return diagnoseJSON(shorten(data), m.ProtoReflect().Type(), path)
 }
 
-// emptyFrame is the fault of a frame that says nothing.
+// bodyNames lists the kinds of client frame.
+var bodyNames = func() string {
+	bodies := new(clientpb.ClientFrame).ProtoReflect().Descriptor().Oneofs().ByName("body").Fields()
+	names := make([]string, bodies.Len())
+	for i := range names {
+		names[i] = bodies.Get(i).JSONName()
+	}
+	return strings.Join(names, ", ")
+}()
+
+// emptyFrame returns a fault if the frame has no body.
 func emptyFrame(f *clientpb.ClientFrame) *nodepb.Fault {
 	if f.Body == nil {
-		return fault.New(fault.InvalidArgument, "", "the frame holds none of hello, send, ack, read, typing, watch, signalTo, ping")
+		return fault.New(fault.InvalidArgument, "", "the frame holds none of %s", bodyNames)
 	}
 	return nil
-}
-
-// known are the ids that came last, so that one that comes with every message
-// is not made anew each time, and nobody who keeps it keeps a message with it.
-type known struct {
-	seed maphash.Seed
-	last [limits.Names]string
-}
-
-func (n *known) of(id []byte) string {
-	if len(id) == 0 || len(id) > limits.UserID {
-		return string(id)
-	}
-	at := &n.last[maphash.Bytes(n.seed, id)%limits.Names]
-	if *at != string(id) {
-		*at = string(id)
-	}
-	return *at
 }

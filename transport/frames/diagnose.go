@@ -7,7 +7,6 @@ import (
 	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protojson"
-	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/rookery-im/rookery/internal/fault"
@@ -17,9 +16,8 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// Why a frame does not fit is found out only after decoding it failed: the
-// decoders of the protobuf library say whether, reliably, but word the why as
-// they please from one version to the next.
+// The reason why a JSON frame does not fit is worked out here, after decoding has failed.
+// protojson's own error texts change from version to version.
 
 func invalid(path, format string, args ...any) *nodepb.Fault {
 	return fault.New(fault.InvalidArgument, "", "%s: %s", path, fmt.Sprintf(format, args...))
@@ -31,8 +29,8 @@ func unknownField(path string) *nodepb.Fault {
 
 func tooDeep(data []byte) bool { return strictjson.Depth(data) > limits.JSONDepth }
 
-// diagnoseJSON finds the first field of an object that does not fit the
-// message type. An error says that data is no JSON object.
+// diagnoseJSON finds the first field of an object that does not fit the message type. An error
+// means that data is not a JSON object.
 func diagnoseJSON(data []byte, mt protoreflect.MessageType, path string) (*nodepb.Fault, error) {
 	members, err := strictjson.Object(data)
 	var field *strictjson.FieldError
@@ -123,7 +121,7 @@ func diagnoseMember(value json.RawMessage, mt protoreflect.MessageType, path str
 	return f
 }
 
-// fits asks the library itself, with a message that holds this field alone.
+// fits asks protojson, with a message that holds only this field.
 func fits(value json.RawMessage, mt protoreflect.MessageType, fd protoreflect.FieldDescriptor) bool {
 	alone := make([]byte, 0, len(value)+len(fd.JSONName())+5)
 	alone = append(alone, '{', '"')
@@ -137,7 +135,7 @@ func wellKnown(fd protoreflect.FieldDescriptor) bool {
 	return fd.Message().FullName().Parent() == "google.protobuf"
 }
 
-// wants says what a field's JSON looks like.
+// wants describes the JSON that a field expects.
 func wants(fd protoreflect.FieldDescriptor) string {
 	if fd.IsList() {
 		return "a list"
@@ -168,7 +166,7 @@ func wants(fd protoreflect.FieldDescriptor) string {
 	}
 }
 
-// names lists an enum's values but for its zero, which means left out.
+// names lists an enum's values, except the zero value that means unset.
 func names(e protoreflect.EnumDescriptor) (list string) {
 	for i := range e.Values().Len() {
 		v := e.Values().Get(i)
@@ -183,7 +181,7 @@ func names(e protoreflect.EnumDescriptor) (list string) {
 	return list
 }
 
-// jsonStub reads what the answer to a broken frame needs.
+// jsonStub is wireStub for JSON.
 func jsonStub(line []byte) *clientpb.ClientFrame {
 	stub := new(clientpb.ClientFrame)
 	members, err := strictjson.Object(line)
@@ -203,96 +201,9 @@ func jsonStub(line []byte) *clientpb.ClientFrame {
 			}
 		case "send":
 			var send struct{ ID string }
-			_ = json.Unmarshal(m.Value, &send) // what could be read of it is read; most broken sends have another field at fault
+			_ = json.Unmarshal(m.Value, &send) // best effort: in most broken sends another field is at fault
 			stub.Body = &clientpb.ClientFrame_Send{Send: &clientpb.Send{Id: send.ID}}
 		}
 	}
-	return stub
-}
-
-// diagnoseWire finds the first field of a protobuf message that does not fit
-// its type: nil where all do. It is false where the bytes are no message.
-func diagnoseWire(b []byte, md protoreflect.MessageDescriptor, path string) (broken *nodepb.Fault, ok bool) {
-	for len(b) > 0 {
-		number, wire, n := protowire.ConsumeTag(b)
-		if n < 0 {
-			return nil, false
-		}
-		b = b[n:]
-		size := protowire.ConsumeFieldValue(number, wire, b)
-		if size < 0 {
-			return nil, false
-		}
-		if broken == nil { // go on to the end: the rest may be no message
-			broken, ok = diagnoseField(b[:size], number, wire, md, path)
-			if !ok {
-				return nil, false
-			}
-		}
-		b = b[size:]
-	}
-	return broken, true
-}
-
-func diagnoseField(value []byte, number protowire.Number, wire protowire.Type, md protoreflect.MessageDescriptor, path string) (*nodepb.Fault, bool) {
-	fd := md.Fields().ByNumber(number)
-	if fd == nil {
-		return unknownField(fmt.Sprintf("%s%d", path, number)), true
-	}
-	path += fd.JSONName()
-	switch {
-	case wire != wireType(fd):
-		packed := wire == protowire.BytesType && fd.IsList() && fd.IsPacked()
-		if packed {
-			return nil, true
-		}
-		return invalid(path, "is written with wire type %d, not %d", wire, wireType(fd)), true
-	case fd.Kind() == protoreflect.StringKind:
-		if s, _ := protowire.ConsumeBytes(value); !utf8.Valid(s) {
-			return invalid(path, "is not valid UTF-8"), true
-		}
-	case fd.Kind() == protoreflect.MessageKind:
-		inner, _ := protowire.ConsumeBytes(value)
-		return diagnoseWire(inner, fd.Message(), path+".")
-	}
-	return nil, true
-}
-
-func wireType(fd protoreflect.FieldDescriptor) protowire.Type {
-	switch fd.Kind() {
-	case protoreflect.StringKind, protoreflect.BytesKind, protoreflect.MessageKind:
-		return protowire.BytesType
-	case protoreflect.DoubleKind, protoreflect.Fixed64Kind, protoreflect.Sfixed64Kind:
-		return protowire.Fixed64Type
-	case protoreflect.FloatKind, protoreflect.Fixed32Kind, protoreflect.Sfixed32Kind:
-		return protowire.Fixed32Type
-	default:
-		return protowire.VarintType
-	}
-}
-
-// wireStub reads what the answer to a broken frame needs. The fields are
-// scanned by hand because a string that is not UTF-8 stops the library.
-func wireStub(b []byte) *clientpb.ClientFrame {
-	stub := new(clientpb.ClientFrame)
-	var send []byte
-	for in, n := (fields{rest: b}), 0; n < limits.FrameParts && !in.atGroup() && in.next(); n++ {
-		switch in.tag {
-		case frameRef:
-			stub.Ref = in.uint32()
-		case frameSend:
-			send = in.value
-		}
-	}
-	if send == nil {
-		return stub
-	}
-	var id []byte
-	for in := (fields{rest: send}); !in.atGroup() && in.next(); {
-		if in.tag == sendID && utf8.Valid(in.value) {
-			id = in.value
-		}
-	}
-	stub.Body = &clientpb.ClientFrame_Send{Send: &clientpb.Send{Id: string(id)}}
 	return stub
 }

@@ -56,11 +56,6 @@ func Append(dst []byte, enc Encoding, f *clientpb.ServerFrame) ([]byte, error) {
 	if enc == EventStream {
 		return appendEvent(dst, f)
 	}
-	if enc == JSON {
-		if out, ok := appendFleetingJSON(dst, f); ok {
-			return out, nil
-		}
-	}
 	return AppendMessage(dst, enc, f)
 }
 
@@ -98,9 +93,8 @@ func AppendJSON(dst []byte, m proto.Message) ([]byte, error) {
 	return out[:begin+squeeze(out[begin:])], nil
 }
 
-// squeeze removes the space outside strings, in place, and returns the new
-// length. protojson puts spaces in at random, so that nobody relies on its
-// output byte for byte; here the output is part of the protocol's examples.
+// squeeze removes spaces outside strings, in place, and returns the new length. protojson adds
+// spaces at random, but clients must see the same bytes from every build.
 func squeeze(text []byte) int {
 	n, inString, escaped := 0, false, false
 	for _, c := range text {

@@ -11,11 +11,11 @@ import (
 // Server-sent events, https://html.spec.whatwg.org/multipage/server-sent-events.html
 const (
 	MediaEventStream = "text/event-stream"
-	// LastEventID is the header by which a client says where to go on.
+	// LastEventID is the header in which a client says where to resume.
 	LastEventID = "Last-Event-ID"
-	// Displaced stands for a seq in the last event of a session that another of
-	// the same device took the place of. A browser reconnects by itself, and says
-	// it again: so it can be told not to.
+	// Displaced is the id of the last event of a session that another session of the same device
+	// replaced. A browser reconnects by itself and sends this id back, so the server can tell it
+	// to stop.
 	Displaced = "displaced"
 	// CloseEvent is the name of the last event of a stream.
 	CloseEvent = "close"
@@ -30,7 +30,7 @@ func appendEvent(dst []byte, f *clientpb.ServerFrame) ([]byte, error) {
 	m := f.ProtoReflect()
 	body := m.WhichOneof(m.Descriptor().Oneofs().ByName("body"))
 	if body == nil {
-		return dst, fmt.Errorf("encode frame: it says nothing")
+		return dst, fmt.Errorf("encode frame: the frame has no body")
 	}
 	out := append(append(append(dst, "event: "...), body.JSONName()...), '\n')
 	if b, ok := m.Get(body).Message().Interface().(interface{ GetSeq() uint64 }); ok && b.GetSeq() > 0 {

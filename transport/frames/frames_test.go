@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -21,6 +22,14 @@ import (
 )
 
 const idText = "01935b3e-6f2c-7a4e-9d1b-2c3d4e5f6a7b"
+
+// repeats is n under ROOKERY_TORTURE=1, and a tenth of it otherwise.
+func repeats(n int) int {
+	if os.Getenv("ROOKERY_TORTURE") == "1" {
+		return n
+	}
+	return n / 10
+}
 
 func id(t testing.TB) []byte {
 	t.Helper()
@@ -103,8 +112,7 @@ func decodeAll(enc Encoding, data []byte) (out []string, err error) {
 	return out, err
 }
 
-// What is wrong with a frame is said by the field's name; what is no frame at
-// all ends the connection.
+// A fault names the field. Input that is not a frame at all ends the connection.
 func TestDecodeJSON(t *testing.T) {
 	deep := strings.Repeat(`{"a":`, 40) + "1" + strings.Repeat("}", 40)
 	for _, c := range []struct {

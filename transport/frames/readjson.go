@@ -5,25 +5,41 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"math"
+	"unsafe"
 
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
-// The frames that come often are read by hand from JSON too, where they are
-// written in the plain way that programs write them. All else, and whatever may
-// be wrong, is odd: the library reads it, and says whether it fits. So nothing
-// is refused here, and what is taken the library takes as the same.
-// TestReadJSONAgrees and FuzzReadJSONAgrees compare.
+// This is the fast path for reading JSON: the frames that a client may send at the full frame
+// rate, written without escapes. Measured: it reads a send and an ack in 1.6 µs of CPU and
+// protojson in 13.6 µs, where a whole message took 22 µs.
+//
+// It refuses nothing. Any other input, and any that may be wrong, goes to protojson.
+// TestReadJSONAgrees and FuzzReadJSONAgrees check that both read the same.
 
-// members walks over the members of JSON objects.
-type members struct {
-	rest  []byte
-	name  []byte // of the member at hand
-	fresh bool   // the object has just begun
-	odd   bool   // it is for the library to read
+// scratch holds the structs that the Decoder reuses from frame to frame.
+type scratch struct {
+	frame    clientpb.ClientFrame
+	send     clientpb.Send
+	ack      clientpb.Ack
+	peer     clientpb.Conversation
+	user     clientpb.Conversation_User
+	sendBody clientpb.ClientFrame_Send
+	ackBody  clientpb.ClientFrame_Ack
 }
 
-// space passes over white space and returns what stands there; 0 at the end.
+// view returns b as a string without a copy. b must not change while the string is in use.
+func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+
+// members iterates over the members of JSON objects.
+type members struct {
+	rest  []byte
+	name  []byte // of the current member
+	fresh bool   // the object has just begun
+	slow  bool   // the frame needs the slow path
+}
+
+// space skips white space and returns the next byte, or 0 at the end.
 func (m *members) space() byte {
 	for len(m.rest) > 0 {
 		switch m.rest[0] {
@@ -36,10 +52,10 @@ func (m *members) space() byte {
 	return 0
 }
 
-// take passes over a byte that has to stand there.
+// take skips a required byte.
 func (m *members) take(c byte) {
 	if m.space() != c {
-		m.odd = true
+		m.slow = true
 		return
 	}
 	m.rest = m.rest[1:]
@@ -51,9 +67,9 @@ func (m *members) open() {
 	m.fresh = true
 }
 
-// next is false at the object's end, or once anything is odd.
+// next returns false at the object's end, or once the slow path is needed.
 func (m *members) next() bool {
-	if m.odd {
+	if m.slow {
 		return false
 	}
 	if m.space() == '}' {
@@ -67,25 +83,26 @@ func (m *members) next() bool {
 	m.fresh = false
 	m.name = m.text()
 	m.take(':')
-	return !m.odd
+	return !m.slow
 }
 
-// text is a string's: printable ASCII without escapes, or it is odd.
+// text reads a string of printable ASCII without escapes.
 func (m *members) text() []byte {
-	if m.take('"'); m.odd {
+	if m.take('"'); m.slow {
 		return nil
 	}
 	text, rest, closed := bytes.Cut(m.rest, []byte{'"'})
 	if !closed || !unescaped(text) {
-		m.odd = true
+		m.slow = true
 		return nil
 	}
 	m.rest = rest
 	return text
 }
 
-// unescaped says whether a text is printable ASCII without a backslash. Payloads are long, so it
-// takes eight bytes at a time: to add 0x60 sets the high bit from ' ' on, to add 1 beyond '~'.
+// unescaped reports whether text is printable ASCII without a backslash. Payloads are long, so
+// it tests eight bytes at a time: adding 0x60 sets the high bit from ' ' on, and adding 1 sets
+// it beyond '~'.
 func unescaped(text []byte) bool {
 	const each, high = 0x0101010101010101, 0x8080808080808080
 	rest := text
@@ -97,7 +114,7 @@ func unescaped(text []byte) bool {
 	return plain(view(rest)) && bytes.IndexByte(text, '\\') < 0
 }
 
-// number is an unsigned number's, which may stand in quotes.
+// number reads an unsigned number, with or without quotes.
 func (m *members) number() (v uint64) {
 	var digits []byte
 	if m.space() == '"' {
@@ -109,43 +126,31 @@ func (m *members) number() (v uint64) {
 		}
 		digits, m.rest = m.rest[:n], m.rest[n:]
 	}
-	// Nineteen digits are below 2^64. After the last comes a comma or the end,
-	// or it is odd there.
+	// Nineteen digits are below 2^64. A fraction or an exponent fails in next.
 	if len(digits) == 0 || len(digits) > 19 || digits[0] == '0' && len(digits) > 1 {
-		m.odd = true
+		m.slow = true
 	}
 	for _, c := range digits {
 		if c < '0' || c > '9' {
-			m.odd = true
+			m.slow = true
 		}
 		v = v*10 + uint64(c-'0')
 	}
 	return v
 }
 
-func (m *members) bool() bool {
-	m.space()
-	rest, yes := bytes.CutPrefix(m.rest, []byte("true"))
-	no := false
-	if !yes {
-		rest, no = bytes.CutPrefix(m.rest, []byte("false"))
-	}
-	m.rest = rest
-	m.odd = m.odd || !yes && !no
-	return yes
-}
-
-// once marks a member of an object, which may stand in it once.
+// once marks a member as seen; a duplicate needs the slow path.
 func (m *members) once(seen *uint8, bit uint8) {
 	if *seen&bit != 0 {
-		m.odd = true
+		m.slow = true
 	}
 	*seen |= bit
 }
 
-// readJSON is false where the frame is for the library to read.
+// readJSON returns false if the frame needs the slow path.
 func (d *Decoder) readJSON(line []byte) (*clientpb.ClientFrame, bool) {
-	f := &d.scratch.frame
+	s := &d.scratch
+	f := &s.frame
 	f.Ref, f.Body = 0, nil
 	m := members{rest: line}
 	var seen uint8
@@ -154,36 +159,30 @@ func (d *Decoder) readJSON(line []byte) (*clientpb.ClientFrame, bool) {
 		if string(m.name) == "ref" {
 			m.once(&seen, 1)
 			v := m.number()
-			m.odd = m.odd || v > math.MaxUint32
+			m.slow = m.slow || v > math.MaxUint32
 			f.Ref = uint32(v & math.MaxUint32)
 			continue
 		}
 		m.once(&seen, 2)
 		switch string(m.name) {
 		case "send":
-			d.begin(f, frameSend)
-			d.readSendJSON(&m, &d.scratch.send)
+			s.send, s.sendBody.Send, f.Body = clientpb.Send{}, &s.send, &s.sendBody
+			d.readSendJSON(&m, &s.send)
 		case "ack":
-			d.begin(f, frameAck)
-			readAckJSON(&m, &d.scratch.ack)
+			s.ack, s.ackBody.Ack, f.Body = clientpb.Ack{}, &s.ack, &s.ackBody
+			readAckJSON(&m, &s.ack)
 		case "read":
-			d.begin(f, frameRead)
+			f.Body = &clientpb.ClientFrame_Read{Read: &clientpb.Read{}}
 			d.readReadJSON(&m, f.GetRead())
-		case "signalTo":
-			d.begin(f, frameSignalTo)
-			d.readSignalJSON(&m, f.GetSignalTo())
 		case "ping":
-			d.begin(f, framePing)
+			f.Body = &clientpb.ClientFrame_Ping{Ping: &clientpb.Ping{}}
 			m.open()
-			m.odd = m.next() || m.odd
-		case "typing":
-			d.begin(f, frameTyping)
-			d.readTypingJSON(&m, f.GetTyping())
+			m.slow = m.next() || m.slow
 		default:
-			m.odd = true
+			m.slow = true
 		}
 	}
-	return f, !m.odd && m.space() == 0 && len(m.rest) == 0 && f.Body != nil
+	return f, !m.slow && m.space() == 0 && len(m.rest) == 0 && f.Body != nil
 }
 
 func readAckJSON(m *members, ack *clientpb.Ack) {
@@ -195,7 +194,7 @@ func readAckJSON(m *members, ack *clientpb.Ack) {
 			m.once(&seen, 1)
 			ack.Seq = m.number()
 		default:
-			m.odd = true
+			m.slow = true
 		}
 	}
 }
@@ -213,45 +212,7 @@ func (d *Decoder) readReadJSON(m *members, read *clientpb.Read) {
 			m.once(&seen, 2)
 			read.Order = m.number()
 		default:
-			m.odd = true
-		}
-	}
-}
-
-func (d *Decoder) readTypingJSON(m *members, typing *clientpb.Typing) {
-	var seen uint8
-	m.open()
-	for m.next() {
-		switch string(m.name) {
-		case "conversation":
-			m.once(&seen, 1)
-			typing.Conversation = &clientpb.Conversation{}
-			d.readConversationJSON(m, typing.GetConversation())
-		case "on":
-			m.once(&seen, 2)
-			typing.On = m.bool()
-		default:
-			m.odd = true
-		}
-	}
-}
-
-func (d *Decoder) readSignalJSON(m *members, signal *clientpb.SignalTo) {
-	var seen uint8
-	m.open()
-	for m.next() {
-		switch string(m.name) {
-		case "to":
-			m.once(&seen, 1)
-			signal.To = &clientpb.Conversation{}
-			d.readConversationJSON(m, signal.GetTo())
-		case "bytes":
-			m.once(&seen, 2)
-			var err error
-			signal.Bytes, err = base64.StdEncoding.AppendDecode(nil, m.text())
-			m.odd = m.odd || err != nil
-		default:
-			m.odd = true
+			m.slow = true
 		}
 	}
 }
@@ -259,8 +220,8 @@ func (d *Decoder) readSignalJSON(m *members, signal *clientpb.SignalTo) {
 func (d *Decoder) readConversationJSON(m *members, c *clientpb.Conversation) {
 	m.open()
 	for m.next() {
-		m.odd = c.Peer != nil || string(m.name) != "user"
-		d.scratch.user.User = d.known.of(m.text())
+		m.slow = c.Peer != nil || string(m.name) != "user"
+		d.scratch.user.User = string(m.text())
 		c.Peer = &d.scratch.user
 	}
 }
@@ -282,7 +243,7 @@ func (d *Decoder) readSendJSON(m *members, s *clientpb.Send) {
 		case "kind":
 			m.once(&seen, 4)
 			v, known := clientpb.Kind_value[string(m.text())]
-			m.odd = m.odd || !known
+			m.slow = m.slow || !known
 			s.Kind = clientpb.Kind(v)
 		case "payload":
 			m.once(&seen, 8)
@@ -291,17 +252,17 @@ func (d *Decoder) readSendJSON(m *members, s *clientpb.Send) {
 			m.once(&seen, 16)
 			replyTo = m.text()
 		default:
-			m.odd = true
+			m.slow = true
 		}
 	}
-	if m.odd {
+	if m.slow {
 		return
 	}
-	// One copy, of which all that is kept is a part.
+	// One allocation holds both ids and the payload.
 	own := make([]byte, 0, len(id)+len(replyTo)+base64.StdEncoding.DecodedLen(len(payload)))
 	own = append(append(own, id...), replyTo...)
 	s.Id, s.ReplyTo = view(own[:len(id)]), view(own[len(id):])
 	own, err := base64.StdEncoding.AppendDecode(own, payload)
-	m.odd = err != nil // not padded, or in the alphabet for URLs
+	m.slow = err != nil // not padded, or in the alphabet for URLs
 	s.Payload = own[len(id)+len(replyTo) : len(own) : len(own)]
 }

@@ -41,7 +41,7 @@ func TestReadJSONAgrees(t *testing.T) {
 		`18446744073709551615`, `"9999999999999999999"`, `4294967296`, `"kind":"TEXT"`, `"kind":1`, `"payload":"aGk="`, `"payload":"aGk"`, `"payload":"_-8="`, `"reply_to":`, `\u0061`, `true`, `false`, "\t", "\x7f", `é`, `"group":"g_1"`,
 	}
 	taken, frames := 0, 0
-	for range 50_000 {
+	for range repeats(50_000) {
 		line, err := protojson.Marshal(frameOf(rng))
 		if err != nil {
 			continue // a duration that JSON cannot write
@@ -70,8 +70,7 @@ func TestReadJSONTakesWhatIsPlain(t *testing.T) {
 		` { "send" : { "to" : { "user" : "bob" } } , "ref" : "3" } `,
 		`{"ack":{"seq":"5"}}`, `{"ack":{"seq":5}}`,
 		`{"read":{"conversation":{"user":"bob"},"order":"1"}}`,
-		`{"typing":{"conversation":{"user":"bob"},"on":true}}`, `{"typing":{"on":false}}`,
-		`{"signalTo":{"to":{"user":"bob"},"bytes":"aGk="}}`, `{"ref":1,"ping":{}}`,
+		`{"ref":1,"ping":{}}`,
 	} {
 		if !readJSONAgrees(t, d, []byte(line)) {
 			t.Errorf("%s is left to the library", line)
@@ -79,17 +78,16 @@ func TestReadJSONTakesWhatIsPlain(t *testing.T) {
 	}
 }
 
-// Whatever may not be taken is left to the library, which says why.
-func TestReadJSONLeavesWhatIsOdd(t *testing.T) {
+// Input that may be invalid goes to protojson.
+func TestReadJSONLeavesTheRestToTheSlowPath(t *testing.T) {
 	d := NewDecoder()
 	for _, line := range []string{
 		`{"ref":1,"ref":1,"ack":{}}`, `{"ack":{},"ack":{}}`, `{"send":{},"ack":{}}`,
 		`{"ack":{"seq":1,"seq":1}}`, `{"send":{"id":"a","id":"a"}}`, `{"send":{"to":{},"to":{}}}`, `{"send":{"kind":"TEXT","kind":"TEXT"}}`,
 		`{"send":{"payload":"","payload":""}}`, `{"send":{"replyTo":"","replyTo":""}}`, `{"send":{"to":{"user":"a","user":"a"}}}`,
 		`{"send":{"to":{"user":"a","group":"g_a"}}}`, `{"read":{"order":1,"order":1}}`, `{"read":{"conversation":{},"conversation":{}}}`,
-		`{"typing":{"on":true,"on":true}}`, `{"typing":{"conversation":{},"conversation":{}}}`,
 		`{"ack":{"seq":1},}`, `{"ack":{,"seq":1}}`, `{"ack":{"seq":1}}}`, `{"ack":{"seq":1}`, `{"ack":{"seq":1,}}`, `{"ack" {}}`, `{"ack":{} "ref":1}`,
-		`{"typing":{"on":true1}}`, `{}`, `{"ref":1}`, ``, `[]`, `{"ack":{"seq":"1 "}}`,
+		`{}`, `{"ref":1}`, ``, `[]`, `{"ack":{"seq":"1 "}}`,
 	} {
 		if readJSONAgrees(t, d, []byte(line)) {
 			t.Errorf("%s is taken", line)

@@ -11,11 +11,10 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// NewSend judges everything about a send that needs no state, and turns it
-// into what the recipient's actor is asked: To, Id, Kind, Payload, Payloads,
-// ReplyTo and Ttl are set, the rest is the caller's. The fault names the field
-// with path in front, "send." for a frame. payload and payloads are shared
-// with s, not copied.
+// NewSend validates all of a send that needs no state, and converts it into the request for
+// the recipient's actor. It sets To, Id, Kind, Payload, Payloads, ReplyTo and Ttl; the caller
+// sets the rest. A fault names the field with path in front ("send." for a frame). Payloads
+// are shared with s, not copied.
 func NewSend(s *clientpb.Send, path string) (*nodepb.Send, *nodepb.Fault) {
 	id, err := ident.ParseMessageID(s.GetId())
 	if err != nil {
@@ -25,7 +24,7 @@ func NewSend(s *clientpb.Send, path string) (*nodepb.Send, *nodepb.Fault) {
 	if broken != nil {
 		return nil, broken
 	}
-	// The ids are bytes of the same allocation.
+	// One allocation holds the request and both ids.
 	made := &struct {
 		nodepb.Send
 		id, reply [ident.MessageIDLen]byte
@@ -56,9 +55,8 @@ func NewSend(s *clientpb.Send, path string) (*nodepb.Send, *nodepb.Fault) {
 	return out, nil
 }
 
-// Peer is the other user of a conversation, which is a field of what path, such
-// as "send.", names. Groups are refused: a group can
-// only be spoken to by its members, and nobody is one.
+// Peer returns the other user of a conversation. A fault names path+field, such as "send.to".
+// A group is refused: only members may send to one, and no group has members.
 func Peer(c *clientpb.Conversation, path, field string) (string, *nodepb.Fault) {
 	switch p := c.GetPeer().(type) {
 	case *clientpb.Conversation_User:
@@ -76,7 +74,7 @@ func Peer(c *clientpb.Conversation, path, field string) (string, *nodepb.Fault) 
 	}
 }
 
-// kind makes what was left out a text.
+// kind validates a kind; the default is TEXT.
 func kind(k clientpb.Kind, path string) (uint32, *nodepb.Fault) {
 	if k == clientpb.Kind_KIND_UNSPECIFIED {
 		k = clientpb.Kind_TEXT
@@ -119,8 +117,8 @@ func targets(payloads []*clientpb.DevicePayload, path string) ([]*nodepb.TargetP
 	return out, nil
 }
 
-// ttl in milliseconds, rounded up; 0 where none is given. How long is too long
-// is the mailbox's setting, and it shortens.
+// ttl returns the time to live in milliseconds, rounded up, or 0 if none is given. The mailbox
+// shortens one that is too long.
 func ttl(s *clientpb.Send, path string) (uint64, *nodepb.Fault) {
 	if s.GetTtl() == nil {
 		return 0, nil
@@ -132,13 +130,13 @@ func ttl(s *clientpb.Send, path string) (uint64, *nodepb.Fault) {
 	return uint64((d + time.Millisecond - 1) / time.Millisecond), nil
 }
 
-// ErrorFrame shows a fault to the client whose frame it answers; id is the
-// message's where the frame was a send, and is repeated where it is one.
+// ErrorFrame is the response to a frame that failed. It repeats id, the message id of a send,
+// if that is valid.
 func ErrorFrame(ref uint32, id string, f *nodepb.Fault) *clientpb.ServerFrame {
 	if parsed, err := ident.ParseMessageID(id); err != nil {
 		id = ""
 	} else {
-		id = ident.MessageIDString(parsed[:]) // as all answers have it
+		id = ident.MessageIDString(parsed[:]) // in canonical form, as in all responses
 	}
 	retryable := f.GetRetryable()
 	return &clientpb.ServerFrame{Ref: ref, Body: &clientpb.ServerFrame_Error{Error: &clientpb.Error{
@@ -153,7 +151,7 @@ func ErrorFrame(ref uint32, id string, f *nodepb.Fault) *clientpb.ServerFrame {
 	}}}
 }
 
-// Devices shows the devices that a fault names.
+// Devices converts the devices that a fault names.
 func Devices(refs []*nodepb.DeviceRef) []*clientpb.Device {
 	if len(refs) == 0 {
 		return nil

@@ -11,12 +11,14 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// The frames that go out for every message, deliver, receipt and sent, are
-// written straight from what actors say: no allocation beyond dst, against
-// eight in protobuf and forty in JSON by way of a ServerFrame. TestAppendEntryAgrees
-// and TestAppendSentAgrees compare with the generated code.
+// This is the fast path for the three frames that go out for every message: sent, deliver and
+// receipt. It builds no ServerFrame and does not allocate. Measured: it writes the three in
+// 0.5 µs of CPU, vtprotobuf in 1.9 µs and the protobuf library in 5.6 µs, where a whole
+// message takes 13 to 22 µs. TestAppendEntryAgrees and TestAppendSentAgrees compare it with
+// the library.
 
-// AppendEntry is Append of EntryFrame, and false where that is nil.
+// AppendEntry appends the frame that EntryFrame returns, and reports whether there was one.
+// The error may be ErrUnknownEntry.
 func AppendEntry(dst []byte, enc Encoding, e *storepb.Entry, device uint32) ([]byte, bool, error) {
 	if out, ok := appendFrequent(dst, enc, e, device); ok {
 		return out, true, nil
@@ -29,8 +31,7 @@ func AppendEntry(dst []byte, enc Encoding, e *storepb.Entry, device uint32) ([]b
 	return dst, err == nil, err
 }
 
-// appendFrequent is false where the entry is not of a kind that comes often, or
-// is for AppendEntry to write for another reason.
+// appendFrequent returns false if the fast path does not cover the entry.
 func appendFrequent(dst []byte, enc Encoding, e *storepb.Entry, device uint32) ([]byte, bool) {
 	if !For(e, device) {
 		return dst, false
@@ -54,8 +55,7 @@ func appendFrequent(dst []byte, enc Encoding, e *storepb.Entry, device uint32) (
 	return dst, false
 }
 
-// AppendSent is Append of the frame that answers a send to peer with what its
-// actor said.
+// AppendSent appends the sent frame that answers a send to peer.
 func AppendSent(dst []byte, enc Encoding, ref uint32, id [ident.MessageIDLen]byte, peer string, m *nodepb.Sent) ([]byte, error) {
 	switch enc {
 	case Protobuf:
@@ -159,8 +159,8 @@ func appendReceipt(dst []byte, seq uint64, r *storepb.Receipt) []byte {
 
 func sizeRange(g *storepb.Range) int { return sizeVarint(g.GetFirst()) + sizeVarint(g.GetLast()) }
 
-// sizePeer and appendPeer are of a conversation with a user, as a field: a
-// oneof shows even when it is empty.
+// sizePeer and appendPeer encode a conversation with a user as a field. A oneof is written
+// even when it is empty.
 func sizePeer(peer string) int {
 	return oneTag + protowire.SizeBytes(oneTag+protowire.SizeBytes(len(peer)))
 }

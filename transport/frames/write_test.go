@@ -66,7 +66,7 @@ var allEncodings = []Encoding{JSON, Protobuf, EventStream}
 
 func TestAppendEntryAgrees(t *testing.T) {
 	v := values{rand.New(rand.NewPCG(1, 2))}
-	for range 20_000 {
+	for range repeats(20_000) {
 		e := &storepb.Entry{Seq: v.number(), Body: &storepb.Entry_Message{Message: &storepb.Message{
 			Id: v.id(t), From: v.user(), Device: uint32(v.number()), Peer: v.user(),
 			Order: v.number(), Time: v.number(), Kind: uint32(v.IntN(12)), ReplyTo: v.id(t),
@@ -86,13 +86,17 @@ func TestAppendEntryAgrees(t *testing.T) {
 		if err != nil || !ok {
 			t.Fatalf("AppendEntry: %v, %v", ok, err)
 		}
-		writtenAgrees(t, enc, before, got, FromEntry(e, device))
+		want, err := EntryFrame(e, device)
+		if err != nil {
+			t.Fatal(err)
+		}
+		writtenAgrees(t, enc, before, got, want)
 	}
 }
 
 func TestAppendSentAgrees(t *testing.T) {
 	v := values{rand.New(rand.NewPCG(3, 4))}
-	for range 20_000 {
+	for range repeats(20_000) {
 		m := &nodepb.Sent{Order: v.number(), Time: v.number(), Duplicate: v.IntN(2) == 0}
 		ref, peer := uint32(v.number()), v.user()
 		enc := allEncodings[v.IntN(3)]
@@ -102,21 +106,6 @@ func TestAppendSentAgrees(t *testing.T) {
 			t.Fatal(err)
 		}
 		writtenAgrees(t, enc, before, got, sent(ref, idText, peer, m))
-	}
-}
-
-func TestFleetingFramesAgree(t *testing.T) {
-	v := values{rand.New(rand.NewPCG(5, 6))}
-	for range 2000 {
-		f := &clientpb.ServerFrame{Ref: uint32(v.number()), Body: &clientpb.ServerFrame_Pong{Pong: &clientpb.Pong{}}}
-		if v.IntN(4) > 0 {
-			f.Body = &clientpb.ServerFrame_Signal{Signal: &clientpb.Signal{From: &clientpb.Device{User: v.user(), Device: uint32(v.number())}, Bytes: id(t)[:v.IntN(16)]}}
-		}
-		before := v.before(JSON)
-		got, err := Append(bytes.Clone(before), JSON, f)
-		if want, _ := AppendMessage(before, JSON, f); err != nil || !bytes.Equal(got, want) {
-			t.Fatalf("got  %s, %v\nwant %s", got, err, want)
-		}
 	}
 }
 

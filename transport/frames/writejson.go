@@ -10,9 +10,11 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// The frequent frames in protobuf's JSON mapping: what is zero is left out,
-// 64-bit numbers are strings, bytes are base64. Where a text would have to be
-// escaped, which no id has, the functions are false and leave it to the library.
+// This is the fast path for writing sent, deliver and receipt as JSON. Measured: it writes the
+// three in 1 µs of CPU and protojson in 27 µs, more than a whole message takes.
+//
+// It follows protobuf's JSON mapping: zero values are left out, 64-bit numbers are strings,
+// bytes are base64. A string that needs escaping, which no id does, is left to protojson.
 
 // object writes the members of JSON objects.
 type object struct {
@@ -40,7 +42,7 @@ func (o *object) close() {
 	o.next = true
 }
 
-// begin a frame, as the only member of which, besides ref, its body is opened.
+// begin starts a frame and opens its body.
 func begin(dst []byte, ref uint32, body string) object {
 	o := object{dst: append(separate(dst), '{')}
 	o.uint32("ref", ref)
@@ -64,7 +66,7 @@ func (o *object) uint64(name string, v uint64) {
 	}
 }
 
-// text writes what is plain.
+// text writes a string that needs no escaping.
 func (o *object) text(name, s string) {
 	if s != "" {
 		o.name(name)
@@ -93,7 +95,7 @@ func (o *object) from(user string, device uint32) {
 	o.close()
 }
 
-// peer shows the conversation with a user: a oneof shows even when it is empty.
+// peer writes the conversation with a user. A oneof is written even when it is empty.
 func (o *object) peer(user string) {
 	o.open("conversation")
 	o.name("user")
@@ -101,7 +103,7 @@ func (o *object) peer(user string) {
 	o.close()
 }
 
-// plain says whether a text stands in JSON as it is.
+// plain reports whether s needs no escaping in JSON.
 func plain(s string) bool {
 	for i := range len(s) {
 		if c := s[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {
@@ -173,21 +175,5 @@ func appendReceiptJSON(dst []byte, seq uint64, r *storepb.Receipt) ([]byte, bool
 	if len(r.GetUndelivered()) > 0 {
 		o.dst = append(o.dst, ']')
 	}
-	return o.end(), true
-}
-
-// appendFleetingJSON writes a signal or a pong, of which a device may cause the most.
-func appendFleetingJSON(dst []byte, f *clientpb.ServerFrame) ([]byte, bool) {
-	if f.GetPong() != nil {
-		o := begin(dst, f.GetRef(), "pong")
-		return o.end(), true
-	}
-	from := f.GetSignal().GetFrom()
-	if from == nil || !plain(from.GetUser()) {
-		return dst, false
-	}
-	o := begin(dst, f.GetRef(), "signal")
-	o.from(from.GetUser(), from.GetDevice())
-	o.bytes("bytes", f.GetSignal().GetBytes())
 	return o.end(), true
 }

@@ -40,11 +40,11 @@ func (g *Gateway) decode(s *session, m *frames.Message) (more bool) {
 	if err != nil {
 		m.Rest = nil
 	}
-	g.charge(s, size-len(m.Rest), count+g.decoder.Parts()/partsOfFrame, anyBroken || err != nil && !errors.Is(err, errClosing))
+	g.charge(s, size-len(m.Rest), count+g.decoder.Tokens()/partsOfFrame, anyBroken || err != nil && !errors.Is(err, errClosing))
 	switch {
 	case err != nil:
 		g.malformed(s, err)
-	case s.state == greeting && g.decoder.Parts() > strangerParts:
+	case s.state == greeting && g.decoder.Tokens() > strangerParts:
 		g.close(s, CloseMalformed, "too much that is no hello")
 	}
 	return len(m.Rest) > 0 && !s.ended()

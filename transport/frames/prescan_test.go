@@ -12,7 +12,7 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// decodeAll gives a message as many turns as it takes.
+// decodeAll calls Decode until the message is used up.
 func (d *Decoder) decodeAll(enc Encoding, data []byte, fn func(*clientpb.ClientFrame, *nodepb.Fault) error) (err error) {
 	for m := (Message{Encoding: enc, Rest: data}); len(m.Rest) > 0 && err == nil; {
 		err = d.Decode(&m, fn)
@@ -31,7 +31,7 @@ func costlyFrames() []costly {
 	fill := func(s string) string { return strings.Repeat(s, (limits.Message-128)/len(s)) }
 	text := func(body string) Message { return Message{Encoding: JSON, Rest: []byte(`{` + body + `,"ref":7}`)} }
 	wire := func(tag byte, body string) Message {
-		frame := append(protowire.AppendString([]byte{tag}, body), byte(frameRef), 7)
+		frame := append(protowire.AppendString([]byte{tag}, body), frameRef<<3, 7)
 		return Message{Encoding: Protobuf, Rest: protowire.AppendBytes(nil, frame)}
 	}
 	return []costly{
@@ -44,8 +44,8 @@ func costlyFrames() []costly {
 		{"no base64", text(`"send":{"id":"i","payload":"` + fill("AAAA") + `?"}`), "i", "send.payload: must be a string in base64"},
 		{"no text", text(`"hello":{"token":"` + fill("x") + "\xff\"}"), "", "hello.token: is not valid UTF-8"},
 		{"spaces", text(`"ack":{` + fill(" ") + `"x":1}`), "", "ack.x: unknown field"},
-		{"wire objects", wire(byte(frameSend), fill("\x2a\x00")+"\x0a\x01i"), "i", "send.payloads: is too long"},
-		{"wire strings", wire(byte(frameWatch), fill("\x0a\x01a")), "", "watch.users: is too long"},
+		{"wire objects", wire(0x1a, fill("\x2a\x00")+"\x0a\x01i"), "i", "send.payloads: is too long"},
+		{"wire strings", wire(0x3a, fill("\x0a\x01a")), "", "watch.users: is too long"},
 	}
 }
 
@@ -77,10 +77,10 @@ func TestNoWayAroundTheCount(t *testing.T) {
 		t.Error("groups in groups are read")
 	}
 	bodies := protowire.AppendString(nil, strings.Repeat("\x12\x00\x4a\x00", 60))
-	if err := d.decodeAll(Protobuf, bodies, take); err != nil || d.Parts() < 100 {
-		t.Errorf("bodies that replace each other are %d parts: %v", d.Parts(), err)
+	if err := d.decodeAll(Protobuf, bodies, take); err != nil || d.Tokens() < 100 {
+		t.Errorf("bodies that replace each other are %d tokens: %v", d.Tokens(), err)
 	}
-	if outlineOf([]byte(`{"a""b""c"}`)).closed {
+	if prescanOf([]byte(`{"a""b""c"}`)).closed {
 		t.Error("strings in a row are looked into")
 	}
 }

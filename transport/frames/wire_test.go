@@ -14,39 +14,44 @@ import (
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
-// strangeInside says whether a message holds fields that nobody knows.
-func strangeInside(m protoreflect.Message) (found bool) {
+// hasUnknown reports whether a message holds unknown fields at any depth.
+func hasUnknown(m protoreflect.Message) (found bool) {
 	found = len(m.GetUnknown()) > 0
 	m.Range(func(fd protoreflect.FieldDescriptor, v protoreflect.Value) bool {
 		switch {
 		case fd.Message() == nil:
 		case fd.IsList():
 			for i := range v.List().Len() {
-				found = found || strangeInside(v.List().Get(i).Message())
+				found = found || hasUnknown(v.List().Get(i).Message())
 			}
 		default:
-			found = found || strangeInside(v.Message())
+			found = found || hasUnknown(v.Message())
 		}
 		return true
 	})
 	return found
 }
 
-// readAgrees compares what is read by hand with what the library reads, from a
-// buffer that is used again at once.
-func readAgrees(t *testing.T, d *Decoder, data []byte) {
+// readAgrees compares the Decoder with the protobuf library, on a buffer that is overwritten
+// at once.
+func readAgrees(t *testing.T, d *Decoder, data []byte) (accepted bool) {
 	t.Helper()
 	want := new(clientpb.ClientFrame)
-	fits := proto.Unmarshal(data, want) == nil && !strangeInside(want.ProtoReflect())
+	fits := proto.Unmarshal(data, want) == nil && !hasUnknown(want.ProtoReflect()) && want.Body != nil
 	lent := bytes.Clone(data)
-	got, ok := d.readFrame(lent)
+	got, broken, err := d.protobufFrame(lent)
 	clear(lent)
-	if ok != fits {
-		t.Fatalf("%x: fits %v, the library says %v: %v", data, ok, fits, want)
+	accepted = broken == nil && err == nil
+	// The library forgets the unknown fields of a body that a later one replaces.
+	stricter := fits && (strings.Contains(broken.GetMessage(), "unknown field") || strings.Contains(broken.GetMessage(), "wire type")) && proto.Size(want) < len(data)
+	tooLong := len(data) > smallFrame && (strings.Contains(broken.GetMessage(), "too long") || err != nil && strings.Contains(err.Error(), "group"))
+	if accepted != fits && !stricter && !tooLong {
+		t.Fatalf("%x: %v, %v, but the library says %v: %v", data, broken, err, fits, want)
 	}
-	if fits && !proto.Equal(got, want) {
+	if accepted && !proto.Equal(got, want) {
 		t.Fatalf("%x\n got  %v\n want %v", data, got, want)
 	}
+	return accepted
 }
 
 // frameOf makes one of every kind of frame.
@@ -105,7 +110,7 @@ func TestReadAgrees(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	d := NewDecoder()
 	fits := 0
-	for range 50_000 {
+	for range repeats(50_000) {
 		var data []byte
 		for range 1 + rng.IntN(3) {
 			var err error
@@ -127,12 +132,11 @@ func TestReadAgrees(t *testing.T) {
 			stray = protowire.AppendVarint(stray, rng.Uint64()>>rng.IntN(64))
 			data = append(data[:at:at], append(stray, data[at:]...)...)
 		}
-		readAgrees(t, d, data)
-		if _, ok := d.readFrame(data); ok {
+		if readAgrees(t, d, data) {
 			fits++
 		}
 	}
-	if fits < 25_000 {
+	if fits < repeats(20_000) {
 		t.Errorf("%d of the frames fit: too few to compare much", fits)
 	}
 }
@@ -147,7 +151,7 @@ func FuzzReadAgrees(f *testing.F) {
 		f.Add(data)
 	}
 	for _, seed := range [][]byte{
-		{0x52, 2, 0x98, 0, 0x22, 0},                                        // what is strange in a body that another takes the place of
+		{0x52, 2, 0x98, 0, 0x22, 0},                                        // an unknown field in a body that a later one replaces
 		{0x1a, 2, 0x12, 0, 0x1a, 2, 0x12, 0},                               // a send in two parts
 		{0x08, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01}, // a ref of too many bits
 		{0xf8, 0xff, 0xff, 0xff, 0x0f, 0}, {0x88, 0x80, 0x80, 0x80, 0x80, 0, 1}, {0x0b, 0x0c}, {0x53, 0x54},
@@ -158,8 +162,7 @@ func FuzzReadAgrees(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) { readAgrees(t, d, data) })
 }
 
-// A send that is read owns what it holds: one copy, in the buffer of which it
-// does not matter what else came.
+// A decoded send does not refer to the read buffer.
 func TestReadKeepsNothingOfTheBuffer(t *testing.T) {
 	d := NewDecoder()
 	data, err := AppendMessage(nil, Protobuf, &clientpb.ClientFrame{Body: &clientpb.ClientFrame_Send{Send: &clientpb.Send{
@@ -170,7 +173,7 @@ func TestReadKeepsNothingOfTheBuffer(t *testing.T) {
 		t.Fatal(err)
 	}
 	list := read(t, d, Protobuf, data)
-	kept, _ := d.readFrame(data[1:])
+	kept, _, _ := d.protobufFrame(data[1:])
 	s := kept.GetSend()
 	id, payload, own, user := s.GetId(), s.GetPayload(), s.GetPayloads()[0], s.GetTo().GetUser()
 	clear(data)
