@@ -58,6 +58,7 @@ type fakeConn struct {
 	once               sync.Once
 	closed             chan struct{}
 	err                error
+	hello              *clientpb.Hello // as greet received it
 	rest               []*clientpb.ClientFrame
 }
 
@@ -151,7 +152,7 @@ func (s *fakeServer) greet() *fakeConn {
 	s.t.Helper()
 	select {
 	case c := <-s.dials:
-		if c.hear().GetHello() == nil {
+		if c.hello = c.hear().GetHello(); c.hello == nil {
 			s.t.Fatal("the first frame is not hello")
 		}
 		c.say(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Welcome{Welcome: &clientpb.Welcome{

@@ -1,0 +1,78 @@
+package client
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"reflect"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// A program that upgrades the SDK keeps its device, its cursor and its queue.
+//
+// testdata/db1db47.store was written by that release's SDK, against a throwaway
+// node of the same release. Alice took two messages from Bob, and queued a1 and
+// a2 without fetching their results. Then the node stopped, and she marked Bob's
+// messages as read and queued a3 and a4. Never write the file again.
+func TestReleasedStoreOpens(t *testing.T) {
+	const id = "01935b3e-7c1a-7000-8000-0000000000"
+	data, err := os.ReadFile("testdata/db1db47.store")
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "store")
+	if err := os.WriteFile(path, data, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		store, err := OpenFileStore(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		server := newFakeServer(t)
+		c := connectTo(t, server, Config{Store: store})
+		defer c.Close()
+
+		if self := c.Status().Self; self != (Device{User: "alice", Device: 1}) {
+			t.Errorf("the device is %v", self)
+		}
+		unsent := []Draft{
+			{ID: id + "a3", To: With("bob"), Kind: KindText, Payload: []byte("first unsent")},
+			{ID: id + "a4", To: With("bob"), Kind: KindImage, Payload: []byte{0, 1, 255}, ReplyTo: id + "b2", TTL: time.Hour, Push: PushUrgent},
+		}
+		if got := c.Unsent(); !reflect.DeepEqual(got, unsent) {
+			t.Errorf("unsent:\n got %+v\nwant %+v", got, unsent)
+		}
+		if e := nextOf[*Settled](t, c); e.ID != id+"a1" || e.Err != nil || e.Sent.Order != 1 {
+			t.Errorf("the first result is %+v", e)
+		}
+		if e := nextOf[*Settled](t, c); e.ID != id+"a2" || !errors.Is(e.Err, ErrNotFound) {
+			t.Errorf("the second result is %+v", e)
+		}
+
+		conn := server.greet()
+		if conn.hello.GetAcked() != 2 || conn.hello.GetToken() == "" {
+			t.Errorf("hello is %v, want the stored token and cursor 2", conn.hello)
+		}
+		var sends []string
+		var read uint64
+		for range 3 {
+			f := conn.hear()
+			if f.GetSend() != nil {
+				sends = append(sends, f.GetSend().GetId())
+			}
+			read = max(read, f.GetRead().GetOrder())
+		}
+		if !reflect.DeepEqual(sends, []string{id + "a3", id + "a4"}) || read != 2 {
+			t.Errorf("the client sent %v and read up to %d", sends, read)
+		}
+
+		// The store also remembers which ids were shown.
+		conn.say(deliverFrame(3, id+"b2"), deliverFrame(4, "new"))
+		if m := nextOf[*Message](t, c); m.ID != "new" {
+			t.Errorf("message %s was shown again", m.ID)
+		}
+	})
+}
