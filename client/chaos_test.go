@@ -28,7 +28,7 @@ import (
 // fate, and every device must have been shown each message once, in order.
 //
 // ROOKERY_CHAOS_SEED repeats a run's choices, ROOKERY_CHAOS_TIME is for how
-// long the faults last (8s).
+// long the faults last (5s, or 2m with ROOKERY_TORTURE=1).
 func TestChaos(t *testing.T) {
 	seed := rand.Uint64()
 	if text := os.Getenv("ROOKERY_CHAOS_SEED"); text != "" {
@@ -38,7 +38,10 @@ func TestChaos(t *testing.T) {
 		}
 		seed = n
 	}
-	length := 8 * time.Second
+	length := 5 * time.Second // as long as a token lives
+	if os.Getenv("ROOKERY_TORTURE") == "1" {
+		length = 2 * time.Minute
+	}
 	if text := os.Getenv("ROOKERY_CHAOS_TIME"); text != "" {
 		d, err := time.ParseDuration(text)
 		if err != nil {

@@ -17,10 +17,13 @@ import (
 // TestRandomLives plays lives from seeds: a machine, its store, a network that
 // cuts and delays, a server as docs/protocol.md describes it, crashes and
 // power cuts; and judges by what the server and the application saw.
-// ROOKERY_LIVES is how many (120).
+// ROOKERY_LIVES is how many (25, or 2000 with ROOKERY_TORTURE=1).
 func TestRandomLives(t *testing.T) {
 	first := rand.Uint64()
-	lives := 120
+	lives := 25
+	if os.Getenv("ROOKERY_TORTURE") == "1" {
+		lives = 2000
+	}
 	if text := os.Getenv("ROOKERY_LIVES"); text != "" {
 		n, err := strconv.Atoi(text)
 		if err != nil {
