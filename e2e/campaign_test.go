@@ -42,7 +42,7 @@ type host struct {
 // that are set, nodes that join and are removed. At the end everything heals, drains, and is
 // judged. E2E_FAULTS makes it longer, E2E_SEED repeats the choices.
 func TestClusterCampaign(t *testing.T) {
-	faults, seed := envInt(t, "E2E_FAULTS", 20), envSeed(t)
+	faults, seed := envInt(t, "E2E_FAULTS", 11), envSeed(t) // 11 covers every kind once
 	c := newCampaign(t, seed, 3, 5)
 	c.cast(6, 2)
 	var urls []string

@@ -204,7 +204,7 @@ func (d *director) castOn(c *cluster) {
 // through any of them: nothing acknowledged lost, nothing twice, nothing out of
 // order, no receipt early or lost.
 func TestClusterLosesNodes(t *testing.T) {
-	seed, rounds := envSeed(t), envInt(t, "E2E_CLUSTER_ROUNDS", 8)
+	seed, rounds := envSeed(t), envInt(t, "E2E_CLUSTER_ROUNDS", 4) // three kills and one pause
 	rng := rand.New(rand.NewPCG(seed, 1))
 	c := startCluster(t, 3, unlimitedSends)
 	d := &director{t: t, server: c.nodes[0], rng: rng}

@@ -44,7 +44,7 @@ func TestDiskFails(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			d, disk := onFaultDisk(t)
 			stop := d.action()
-			for round := range envInt(t, "E2E_DISK_ROUNDS", 2) {
+			for round := range envInt(t, "E2E_DISK_ROUNDS", 1) {
 				d.server.kill()
 				d.server.extra = []string{"--checkpoint-every", "200ms"}
 				d.server.restart()

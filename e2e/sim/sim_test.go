@@ -112,13 +112,23 @@ func (w *world) standing() (text string) {
 	return text
 }
 
-// enough seeds that every kind of fault comes, and the rarest of the bugs that are put
-// in on purpose shows.
+// enough is how many seeds it takes for every kind of fault to occur, and for the
+// rarest mutant to show. .ci/simulate and .ci/mutants run at least that many.
 const enough = 40
+
+// seedCount returns SIM_SEEDS, or else the default: a few for make test, and
+// many with ROOKERY_TORTURE=1.
+func seedCount(t *testing.T) uint64 {
+	t.Helper()
+	if os.Getenv("ROOKERY_TORTURE") == "1" {
+		return number(t, "SIM_SEEDS", 5*enough)
+	}
+	return number(t, "SIM_SEEDS", 3)
+}
 
 // TestSeeds runs seeds from SIM_FROM on, SIM_SEEDS of them, or SIM_SEED alone.
 func TestSeeds(t *testing.T) {
-	from, count := number(t, "SIM_FROM", 1), number(t, "SIM_SEEDS", few)
+	from, count := number(t, "SIM_FROM", 1), seedCount(t)
 	if seed := number(t, "SIM_SEED", 0); seed != 0 {
 		from, count = seed, 1
 	}
@@ -144,7 +154,7 @@ func TestSeeds(t *testing.T) {
 // Nodes sleep while others elect, and wake where nobody can tell them: whatever
 // they say then, they say without having asked.
 func TestStaleLeaders(t *testing.T) {
-	for seed := uint64(1); seed <= few; seed++ {
+	for seed := uint64(1); seed <= seedCount(t); seed++ {
 		cryptotest.SetGlobalRandom(t, seed)
 		w := newWorld(seed, false)
 		w.theme = staleLeaders
@@ -158,7 +168,7 @@ func TestStaleLeaders(t *testing.T) {
 // Nodes are cut off for long: they refuse, and end their sessions, in time.
 func TestIslands(t *testing.T) {
 	var all stats
-	seeds := number(t, "SIM_SEEDS", few)
+	seeds := seedCount(t)
 	for seed := uint64(1); seed <= seeds; seed++ {
 		cryptotest.SetGlobalRandom(t, seed)
 		w := newWorld(seed, os.Getenv("SIM_TRACE") == "all")
@@ -217,7 +227,7 @@ func (s *stats) idle() bool {
 func TestReplay(t *testing.T) {
 	t.Setenv("SIM_TRACE", "all")
 	from := number(t, "SIM_FROM", 1)
-	for seed := from; seed < from+3; seed++ {
+	for seed := from; seed < from+max(1, seedCount(t)/10); seed++ {
 		one, two := simulate(t, seed, nil).trace, simulate(t, seed, nil).trace
 		if one.sum == two.sum && one.count == two.count {
 			continue
