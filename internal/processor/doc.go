@@ -1,3 +1,4 @@
-// Package processor is how a process shares the machine's processors: how much of
-// them it has taken, that it gives way to everybody else, or its threads to one of them.
+// Package processor reports the CPU time of this process and lowers its scheduling
+// priority. Password hashers and benchmark load generators use it to stay out of
+// the node's way. The node itself never changes its priority.
 package processor

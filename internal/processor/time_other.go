@@ -4,5 +4,5 @@ package processor
 
 import "time"
 
-// Time is 0 where the system does not say what this process has taken.
+// Time returns 0 on systems without getrusage.
 func Time() time.Duration { return 0 }

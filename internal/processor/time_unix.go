@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Time that this process has taken.
+// Time returns the CPU time that this process has used.
 func Time() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

@@ -2,5 +2,5 @@
 
 package processor
 
-// Yield has this process run where no other wants to, as far as the system has that.
+// Yield does nothing on this system.
 func Yield() error { return nil }

@@ -4,5 +4,5 @@ package processor
 
 import "syscall"
 
-// Yield has this process run where no other wants to, as far as the system has that.
+// Yield gives this process the lowest priority.
 func Yield() error { return syscall.Setpriority(syscall.PRIO_PROCESS, 0, 19) }
