@@ -8,12 +8,12 @@ import (
 	"github.com/rookery-im/rookery/transport/auth/hasher"
 )
 
-// hasherFlag makes this program a node's child that hashes its passwords. It is no
-// command: people have no use for it.
+// hasherFlag runs this binary as a node's password-hashing child. It is internal and not listed in
+// the help.
 const hasherFlag = "--hash-passwords"
 
-// hashAside gives the node such children, where the system lets them give way.
-func hashAside(cfg *node.Config) (end func()) {
+// offloadHashing gives the node such children on Linux, which has SCHED_IDLE.
+func offloadHashing(cfg *node.Config) (end func()) {
 	if runtime.GOOS != "linux" {
 		return func() {}
 	}

@@ -80,7 +80,7 @@ func runNode(ctx context.Context, args []string, std streams, kinds connectionKi
 	if kinds == virtualToo {
 		cfg.StandIns, cfg.Connections = true, 0
 	}
-	defer hashAside(&cfg)()
+	defer offloadHashing(&cfg)()
 	n, err := node.Start(cfg)
 	if err != nil {
 		return err

@@ -12,18 +12,18 @@ import (
 	"github.com/rookery-im/rookery/transport/auth/keyset"
 )
 
-// verified is what is remembered of a token whose signature was checked.
+// verified describes a token whose signature has been checked.
 type verified struct {
 	claims Claims
-	key    string // its id, where it is one of the cluster's own
+	key    string // key id, for the cluster's own tokens
 
-	// Of an outside issuer's token: its key, and when it begins.
-	outside *keyset.Key
-	begins  time.Time
+	// For an external token: its key and the start of its validity.
+	external *keyset.Key
+	begins   time.Time
 }
 
-// digest is the beginning of a token's SHA-256. Somebody who looks for a forged token
-// that passes for one of a million has 2^140 to try: the signature is less.
+// digest is a prefix of a token's SHA-256. Colliding with one of a million cached tokens takes
+// 2^140 attempts, more than forging the signature.
 type digest [20]byte
 
 func digestOf(token string) digest {
@@ -31,11 +31,10 @@ func digestOf(token string) digest {
 	return digest(sum[:len(digest{})])
 }
 
-// cache remembers verified tokens by their hash, in two generations: when the
-// young one is full the old one is forgotten. Reading moves nothing, so that
-// a hit costs one lookup. A token takes about 90 bytes without a pointer; in
-// a map of what it proves, with the strings beside it, it took 260, and small
-// objects that live long among garbage hold the pages around them.
+// cache holds verified tokens by digest, in two generations: when the young one is full, the old
+// one is dropped. A hit moves nothing and costs one lookup. A token takes about 90 bytes without
+// pointers. A plain map of claims took 260, and its small long-lived strings pinned the pages
+// around them.
 type cache struct {
 	// immutable
 	half int
@@ -47,19 +46,18 @@ type cache struct {
 
 // signer is the key that checked a token.
 type signer struct {
-	own     string
-	outside *keyset.Key
+	own      string
+	external *keyset.Key
 }
 
-// signersMax bounds them; past it everything is forgotten. Keys are changed by
-// the day or by the hour.
+// signersMax bounds signers; reaching it clears the cache. Keys rotate hourly at most.
 const signersMax = 1 << 10
 
-// remembered is verified at rest.
-type remembered struct {
+// cacheRecord is the pointer-free form of verified.
+type cacheRecord struct {
 	sum             digest
 	device          uint32
-	expires, begins moment
+	expires, begins packedTime
 	signer          uint16
 	size            uint8 // of the user's id; one longer than inlineUser is in generation.long
 	user            [inlineUser]byte
@@ -67,20 +65,20 @@ type remembered struct {
 
 const inlineUser = 37
 
-// moment is a time at rest: seconds since 1970 above nanoBits of nanoseconds, 0 for
-// no time. One after 2514 counts as then.
-type moment uint64
+// packedTime holds Unix seconds above nanoBits of nanoseconds. 0 is the zero time. Times after the
+// year 2514 are clamped.
+type packedTime uint64
 
-const nanoBits, lastMoment = 30, 1<<34 - 1
+const nanoBits, maxPackedSeconds = 30, 1<<34 - 1
 
-func momentOf(t time.Time) moment {
+func packTime(t time.Time) packedTime {
 	if t.Unix() < 0 {
 		return 0
 	}
-	return moment(min(t.Unix(), lastMoment))<<nanoBits | moment(t.Nanosecond()) //nolint:gosec // not below 0
+	return packedTime(min(t.Unix(), maxPackedSeconds))<<nanoBits | packedTime(t.Nanosecond()) //nolint:gosec // not below 0
 }
 
-func (m moment) time() time.Time {
+func (m packedTime) time() time.Time {
 	if m == 0 {
 		return time.Time{}
 	}
@@ -88,13 +86,13 @@ func (m moment) time() time.Time {
 }
 
 type generation struct {
-	records slab.Slab[remembered]
+	records slab.Slab[cacheRecord]
 	index   *slab.Index
 	long    slab.Slab[[limits.UserID]byte]
 }
 
 func newGeneration() *generation {
-	g := &generation{records: slab.Of(&slab.Source[remembered]{})}
+	g := &generation{records: slab.Of(&slab.Source[cacheRecord]{})}
 	g.index = slab.NewIndex(func(n uint32) uint32 { return g.records.At(n).sum.hash() })
 	return g
 }
@@ -114,7 +112,7 @@ func (c *cache) get(sum digest) (verified, bool) {
 			by := c.signers[r.signer]
 			return verified{
 				claims: Claims{User: g.userOf(r), Device: r.device, Expires: r.expires.time()},
-				key:    by.own, outside: by.outside, begins: r.begins.time(),
+				key:    by.own, external: by.external, begins: r.begins.time(),
 			}, true
 		}
 	}
@@ -124,7 +122,7 @@ func (c *cache) get(sum digest) (verified, bool) {
 func (c *cache) put(sum digest, v verified) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	by := slices.Index(c.signers, signer{v.key, v.outside})
+	by := slices.Index(c.signers, signer{v.key, v.external})
 	switch {
 	case by >= 0:
 	case len(c.signers) == signersMax:
@@ -132,15 +130,15 @@ func (c *cache) put(sum digest, v verified) {
 		fallthrough
 	default:
 		by = len(c.signers)
-		c.signers = append(c.signers, signer{v.key, v.outside})
+		c.signers = append(c.signers, signer{v.key, v.external})
 	}
 	c.young.drop(sum)
 	if c.young.records.Len() >= c.half {
 		c.old, c.young = c.young, newGeneration()
 	}
-	c.young.add(remembered{
+	c.young.add(cacheRecord{
 		sum: sum, device: v.claims.Device, signer: uint16(by), //nolint:gosec // below signersMax
-		expires: momentOf(v.claims.Expires), begins: momentOf(v.begins),
+		expires: packTime(v.claims.Expires), begins: packTime(v.begins),
 	}, v.claims.User)
 }
 
@@ -161,8 +159,8 @@ func (g *generation) find(sum digest) uint32 {
 	return g.index.Find(sum.hash(), func(n uint32) bool { return g.records.At(n).sum == sum })
 }
 
-// add a token of a user whose id has at most limits.UserID bytes.
-func (g *generation) add(r remembered, user string) {
+// add stores a record. user must be at most limits.UserID bytes long.
+func (g *generation) add(r cacheRecord, user string) {
 	r.size = uint8(len(user)) //nolint:gosec // checked with the token
 	if len(user) > inlineUser {
 		at, id := g.long.Take()
@@ -171,8 +169,8 @@ func (g *generation) add(r remembered, user string) {
 	} else {
 		copy(r.user[:], user)
 	}
-	n, place := g.records.Take()
-	*place = r
+	n, slot := g.records.Take()
+	*slot = r
 	g.index.Add(n)
 }
 
@@ -188,7 +186,7 @@ func (g *generation) drop(sum digest) {
 	g.records.Give(n)
 }
 
-func (g *generation) userOf(r *remembered) string {
+func (g *generation) userOf(r *cacheRecord) string {
 	if r.size <= inlineUser {
 		return string(r.user[:r.size])
 	}

@@ -10,13 +10,13 @@ import (
 	"github.com/rookery-im/rookery/transport/auth/keyset"
 )
 
-// What is remembered is what was proved, to the nanosecond, for ids of every
-// length; and what was dropped is not.
+// The cache returns exactly what was stored, for user ids of every length, and nothing after a
+// drop.
 func TestCacheKeepsWhatWasProved(t *testing.T) {
 	c := newCache(100)
 	keys := []*keyset.Key{nil, {ID: "a"}, {ID: "b"}}
 	of := func(i int) verified {
-		v := verified{claims: Claims{User: strings.Repeat("u", i), Device: 7, Expires: time.Unix(1e10+int64(i), int64(i))}, outside: keys[i%3]}
+		v := verified{claims: Claims{User: strings.Repeat("u", i), Device: 7, Expires: time.Unix(1e10+int64(i), int64(i))}, external: keys[i%3]}
 		if i%3 == 0 {
 			v.key = "k1"
 		}
@@ -35,7 +35,7 @@ func TestCacheKeepsWhatWasProved(t *testing.T) {
 		got, ok := c.get(digest{byte(i)})
 		want := of(i)
 		if !ok || got.claims.User != want.claims.User || got.claims.Device != 7 || !got.claims.Expires.Equal(want.claims.Expires) ||
-			got.key != want.key || got.outside != want.outside || !got.begins.Equal(want.begins) || got.begins.IsZero() != want.begins.IsZero() {
+			got.key != want.key || got.external != want.external || !got.begins.Equal(want.begins) || got.begins.IsZero() != want.begins.IsZero() {
 			t.Fatalf("%d: %+v (%t), want %+v", i, got, ok, want)
 		}
 	}
@@ -53,14 +53,13 @@ func TestCacheKeepsWhatWasProved(t *testing.T) {
 	}
 }
 
-// Times that do not fit into a record are none, or the last that does: a token of a
-// thousand years is good for hundreds.
-func TestMomentsHaveBounds(t *testing.T) {
+// Times external the record's range are clamped.
+func TestPackedTimeIsClamped(t *testing.T) {
 	for _, c := range []struct{ at, want time.Time }{
 		{time.Time{}, time.Time{}}, {time.Unix(-1, 5), time.Time{}}, {time.Unix(1, 999_999_999), time.Unix(1, 999_999_999)},
-		{time.Unix(lastMoment, 7), time.Unix(lastMoment, 7)}, {time.Unix(lastMoment+1, 7), time.Unix(lastMoment, 7)}, {time.Unix(1<<60, 0), time.Unix(lastMoment, 0)},
+		{time.Unix(maxPackedSeconds, 7), time.Unix(maxPackedSeconds, 7)}, {time.Unix(maxPackedSeconds+1, 7), time.Unix(maxPackedSeconds, 7)}, {time.Unix(1<<60, 0), time.Unix(maxPackedSeconds, 0)},
 	} {
-		if got := momentOf(c.at).time(); !got.Equal(c.want) {
+		if got := packTime(c.at).time(); !got.Equal(c.want) {
 			t.Errorf("%v became %v, want %v", c.at, got, c.want)
 		}
 	}
@@ -72,8 +71,8 @@ func TestCacheBoundsSigners(t *testing.T) {
 	for i := range 3 * signersMax {
 		sum := digest{byte(i), byte(i >> 8)}
 		key := &keyset.Key{}
-		c.put(sum, verified{claims: Claims{User: "u", Device: 1}, outside: key})
-		if v, ok := c.get(sum); !ok || v.outside != key || len(c.signers) > signersMax {
+		c.put(sum, verified{claims: Claims{User: "u", Device: 1}, external: key})
+		if v, ok := c.get(sum); !ok || v.external != key || len(c.signers) > signersMax {
 			t.Fatalf("%d: %t, %d signers", i, ok, len(c.signers))
 		}
 	}

@@ -15,8 +15,7 @@ func signed(k Key, header, claims string) string {
 	return text + "." + base64.RawURLEncoding.EncodeToString(ed25519.Sign(k.Private, []byte(text)))
 }
 
-// FuzzVerify: no text becomes a token by itself, no change of a good one is
-// good, and what is said of it repeats nothing of it.
+// FuzzVerify: arbitrary text and altered tokens are rejected, and the error does not quote them.
 func FuzzVerify(f *testing.F) {
 	tokens, _, _ := newTokens(f)
 	good, _, err := tokens.Issue("alice", 3)
@@ -46,8 +45,8 @@ func FuzzVerify(f *testing.F) {
 	})
 }
 
-// FuzzClaims: whatever stands in a token that is signed with the right key, it
-// names a user and a device and has not expired, or it is refused.
+// FuzzClaims: a correctly signed token is accepted only if it names a user and a device and has not
+// expired.
 func FuzzClaims(f *testing.F) {
 	tokens, ring, c := newTokens(f)
 	const header = `{"alg":"EdDSA","kid":"k1","typ":"JWT"}`
@@ -76,13 +75,13 @@ func FuzzClaims(f *testing.F) {
 			t.Fatalf("%s: %+v", claims, got)
 		}
 		remembered := got
-		remembered.Expires = momentOf(got.Expires).time() // one after 2514 counts as then
+		remembered.Expires = packTime(got.Expires).time() // one after 2514 counts as then
 		if again, err := tokens.Verify(token); err != nil || again != remembered {
 			t.Fatalf("the second time: %+v, %v", again, err)
 		}
 		c.now = got.Expires.Add(time.Second)
 		defer func(was time.Time) { c.now = was }(time.Date(2026, 1, 2, 3, 4, 5, 600, time.UTC))
-		if got.Expires.Unix() < lastMoment { // else one that is remembered counts as expired before it is
+		if got.Expires.Unix() < maxPackedSeconds { // else one that is cached counts as expired before it is
 			if _, err := tokens.Verify(token); !errors.Is(err, ErrTokenExpired) {
 				t.Fatalf("after its time: %v", err)
 			}

@@ -19,8 +19,8 @@ import (
 	"github.com/rookery-im/rookery/transport/auth/keyset"
 )
 
-// outsideMax bounds an outside token.
-const outsideMax = limits.Token
+// externalMax bounds an external token.
+const externalMax = limits.Token
 
 // DefaultLeeway is how far an issuer's clock may be ahead.
 const DefaultLeeway = 30 * time.Second
@@ -31,29 +31,28 @@ const (
 	DefaultDeviceClaim = "device"
 )
 
-// IssuerKeys are the keys of an outside issuer. Both methods are called from
+// IssuerKeys are the keys of an external issuer. Both methods are called from
 // any goroutine and must not block. keyset.Source is one.
 type IssuerKeys interface {
 	// Lookup finds a key by id. The error is keyset.ErrUnknown, or
 	// keyset.ErrUndecided where it may yet become known.
 	Lookup(id string) (*keyset.Key, error)
-	// Trusts says whether a key that Lookup gave is still trusted.
+	// Trusts reports whether a key that Lookup gave is still trusted.
 	Trusts(key *keyset.Key) bool
 }
 
-// Issuer says whose tokens are accepted beside one's own.
+// Issuer describes an external identity provider whose tokens are accepted.
 type Issuer struct {
-	// Name is what its tokens must say as iss.
+	// Name is the required iss claim.
 	Name string
-	// Audience is what they must hold in aud; not looked at where empty, and
-	// then a token that the issuer made for another service opens this one too.
+	// Audience is the required aud claim. If it is empty, a token that the issuer made for another
+	// service is accepted too.
 	Audience string
 	// UserClaim and DeviceClaim name the claims that name user and device;
-	// DefaultUserClaim and DefaultDeviceClaim where empty.
+	// DefaultUserClaim and DefaultDeviceClaim if empty.
 	UserClaim, DeviceClaim string
-	// Leeway is how far the issuer's clock may be ahead of this one: how long
-	// before nbf a token is good. It makes no token last longer. DefaultLeeway
-	// where zero.
+	// Leeway is how long before nbf a token is accepted, for clock skew. It does not extend exp.
+	// DefaultLeeway if zero.
 	Leeway time.Duration
 	Keys   IssuerKeys
 }
@@ -70,12 +69,12 @@ func (i *Issuer) fill() {
 	}
 }
 
-// CheckClaims says what keeps two claims from naming user and device.
+// CheckClaims reports an error if the two claim names are equal or reserved.
 func CheckClaims(user, device string) error {
 	standing := []string{"iss", "aud", "exp", "nbf", "iat", "jti", "events"}
 	switch {
 	case user == device:
-		return fmt.Errorf("the claim of the user and that of the device are both %q", user)
+		return fmt.Errorf("the user claim and the device claim are both %q", user)
 	case slices.Contains(standing, user):
 		return fmt.Errorf("the claim %q has a meaning of its own", user)
 	case slices.Contains(append(standing, "sub"), device):
@@ -91,7 +90,7 @@ func (i *Issuer) validate(cluster string) error {
 		faults = append(faults, errors.New("auth: Issuer.Name is empty"))
 	}
 	if i.Name == cluster {
-		faults = append(faults, fmt.Errorf("auth: Issuer.Name %q is that of this cluster's own tokens", i.Name))
+		faults = append(faults, fmt.Errorf("auth: Issuer.Name %q is reserved for this cluster's own tokens", i.Name))
 	}
 	if i.Keys == nil {
 		faults = append(faults, errors.New("auth: Issuer.Keys is nil"))
@@ -105,16 +104,16 @@ func (i *Issuer) validate(cluster string) error {
 	return errors.Join(faults...)
 }
 
-// outside verifies the tokens of an issuer.
-type outside struct {
+// external verifies the tokens of an issuer.
+type external struct {
 	// immutable
 	Issuer
-	now    func() time.Time // for what ends
-	stamp  func() time.Time // for what begins
+	now    func() time.Time // for exp
+	stamp  func() time.Time // for nbf
 	parser *jwt.Parser
 }
 
-func newOutside(i Issuer, now, stamp func() time.Time) *outside {
+func newExternal(i Issuer, now, stamp func() time.Time) *external {
 	options := []jwt.ParserOption{
 		jwt.WithValidMethods(keyset.Algorithms()),
 		jwt.WithIssuer(i.Name),
@@ -126,12 +125,12 @@ func newOutside(i Issuer, now, stamp func() time.Time) *outside {
 	if i.Audience != "" {
 		options = append(options, jwt.WithAudience(i.Audience))
 	}
-	return &outside{Issuer: i, now: now, stamp: stamp, parser: jwt.NewParser(options...)}
+	return &external{Issuer: i, now: now, stamp: stamp, parser: jwt.NewParser(options...)}
 }
 
-// issued says whether a token claims to be of the issuer. It proves nothing:
-// it only says who has to judge it.
-func (o *outside) issued(token string) bool {
+// issued reports whether a token claims to come from the issuer. It verifies nothing and only
+// selects the verifier.
+func (o *external) issued(token string) bool {
 	_, rest, _ := strings.Cut(token, ".")
 	middle, _, _ := strings.Cut(rest, ".")
 	data, err := base64.RawURLEncoding.DecodeString(middle)
@@ -144,12 +143,12 @@ func (o *outside) issued(token string) bool {
 	return json.Unmarshal(data, &claims) == nil && claims.Issuer == o.Name
 }
 
-// verify judges a token.
-func (o *outside) verify(token string) (verified, error) {
-	if len(token) > outsideMax {
+// verify checks a token's signature and claims.
+func (o *external) verify(token string) (verified, error) {
+	if len(token) > externalMax {
 		return verified{}, fmt.Errorf("%w: it is too long", ErrTokenInvalid)
 	}
-	claims := outsideClaims{from: o.Issuer}
+	claims := externalClaims{from: o.Issuer}
 	var key *keyset.Key
 	_, err := o.parser.ParseWithClaims(token, &claims, func(parsed *jwt.Token) (any, error) {
 		kid, err := header(token)
@@ -166,13 +165,13 @@ func (o *outside) verify(token string) (verified, error) {
 	})
 	switch {
 	case err != nil:
-		return verified{}, outsideError(err)
+		return verified{}, externalError(err)
 	case claims.fault != nil:
 		return verified{}, fmt.Errorf("%w: %w", ErrTokenInvalid, claims.fault)
-	case !o.now().Before(claims.expires.Time): // the leeway is not for this
+	case !o.now().Before(claims.expires.Time): // exp gets no leeway
 		return verified{}, ErrTokenExpired
 	}
-	v := verified{claims: Claims{User: claims.user, Device: claims.device, Expires: claims.expires.Time}, outside: key}
+	v := verified{claims: Claims{User: claims.user, Device: claims.device, Expires: claims.expires.Time}, external: key}
 	if claims.begins != nil {
 		v.begins = claims.begins.Add(-o.Leeway)
 	}
@@ -182,19 +181,19 @@ func (o *outside) verify(token string) (verified, error) {
 	return v, nil
 }
 
-// holds says whether what was verified once still is.
-func (o *outside) holds(v verified) bool {
-	return o.Keys.Trusts(v.outside) && o.now().Before(v.claims.Expires) && !o.stamp().Before(v.begins)
+// stillValid reports whether a cached token is still valid.
+func (o *external) stillValid(v verified) bool {
+	return o.Keys.Trusts(v.external) && o.now().Before(v.claims.Expires) && !o.stamp().Before(v.begins)
 }
 
 var (
-	errHeader    = errors.New("its header is not one of a token for this server")
-	errAlgorithm = errors.New("its algorithm is not its key's")
+	errHeader    = errors.New("its header is malformed or unsupported")
+	errAlgorithm = errors.New("its algorithm does not match its key")
 	errEarly     = fmt.Errorf("%w: it is not valid yet", ErrTokenInvalid)
 )
 
-// header reads the header once more, and strictly, for the id of the key. Keys
-// and addresses of keys that a token brings along are never looked at.
+// header parses the header again, strictly, and returns the key id. It ignores any keys and key
+// URLs in the token.
 func header(token string) (kid string, err error) {
 	first, _, _ := strings.Cut(token, ".")
 	data, err := base64.RawURLEncoding.Strict().DecodeString(first)
@@ -212,7 +211,7 @@ func header(token string) (kid string, err error) {
 				return "", errNoKeyID
 			}
 		case "typ":
-			// What the issuer signs for other ends, such as logout tokens, is no login.
+			// Other token types, such as logout tokens, must not log a user in.
 			var typ string
 			if json.Unmarshal(m.Value, &typ) != nil {
 				return "", errHeader
@@ -221,7 +220,7 @@ func header(token string) (kid string, err error) {
 			if typ != "jwt" && typ != "at+jwt" {
 				return "", errHeader
 			}
-		case "crit", "b64", "enc", "zip": // extensions that must be understood, and are not
+		case "crit", "b64", "enc", "zip": // mandatory extensions that we do not support
 			return "", errHeader
 		}
 	}
@@ -231,10 +230,9 @@ func header(token string) (kid string, err error) {
 	return kid, nil
 }
 
-// outsideClaims are the claims of an outside token, read strictly. They
-// implement jwt.Claims. What is wrong with them is kept in fault, to be said
-// of a token whose signature is right.
-type outsideClaims struct {
+// externalClaims implements jwt.Claims with strict parsing. A bad claim is kept in fault and
+// reported only if the signature is correct.
+type externalClaims struct {
 	from Issuer
 
 	issuer   string
@@ -246,22 +244,22 @@ type outsideClaims struct {
 	fault    error
 }
 
-func (c *outsideClaims) GetExpirationTime() (*jwt.NumericDate, error) { return c.expires, nil }
-func (c *outsideClaims) GetIssuedAt() (*jwt.NumericDate, error)       { return nil, nil }
-func (c *outsideClaims) GetNotBefore() (*jwt.NumericDate, error)      { return nil, nil } // verify's affair: another clock
-func (c *outsideClaims) GetIssuer() (string, error)                   { return c.issuer, nil }
-func (c *outsideClaims) GetSubject() (string, error)                  { return "", nil }
-func (c *outsideClaims) GetAudience() (jwt.ClaimStrings, error)       { return c.audience, nil }
+func (c *externalClaims) GetExpirationTime() (*jwt.NumericDate, error) { return c.expires, nil }
+func (c *externalClaims) GetIssuedAt() (*jwt.NumericDate, error)       { return nil, nil }
+func (c *externalClaims) GetNotBefore() (*jwt.NumericDate, error)      { return nil, nil } // verify checks nbf against another clock
+func (c *externalClaims) GetIssuer() (string, error)                   { return c.issuer, nil }
+func (c *externalClaims) GetSubject() (string, error)                  { return "", nil }
+func (c *externalClaims) GetAudience() (jwt.ClaimStrings, error)       { return c.audience, nil }
 
 var (
 	errClaims = errors.New("its claims are malformed, or one is given twice")
 	errUser   = errors.New("it names no user")
 	errDevice = errors.New("its device is not a positive whole number")
-	errEvent  = errors.New("it tells of an event and is no login")
+	errEvent  = errors.New("it is an event token, not a login token")
 )
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (c *outsideClaims) UnmarshalJSON(data []byte) error {
+func (c *externalClaims) UnmarshalJSON(data []byte) error {
 	if strictjson.Depth(data) > limits.JSONDepth {
 		return errClaims
 	}
@@ -278,13 +276,14 @@ func (c *outsideClaims) UnmarshalJSON(data []byte) error {
 		case c.from.UserClaim:
 			named = json.Unmarshal(m.Value, &c.user) == nil && ident.CheckUser(c.user) == nil
 		case c.from.DeviceClaim:
-			// null is no number either: what proves more must not come by accident.
+			// Reject null too: a token without a device can link new devices, and must not arise by
+			// accident.
 			n, err := strconv.ParseUint(string(m.Value), 10, 32)
 			if err != nil || n == 0 {
 				c.fault = errDevice
 			}
 			c.device = uint32(n) //nolint:gosec // 32 bits
-		case "events": // RFC 8417, section 2.2: only what tells of events has it
+		case "events": // RFC 8417, section 2.2: marks a security event token
 			c.fault = errEvent
 		}
 	}
@@ -294,8 +293,8 @@ func (c *outsideClaims) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// read takes one of the claims that every token may have.
-func (c *outsideClaims) read(m strictjson.Member) error {
+// read parses one of the registered claims.
+func (c *externalClaims) read(m strictjson.Member) error {
 	switch m.Name {
 	case "iss":
 		if json.Unmarshal(m.Value, &c.issuer) != nil {
@@ -330,8 +329,8 @@ func date(value json.RawMessage) (*jwt.NumericDate, error) {
 	return jwt.NewNumericDate(time.Unix(int64(seconds), 0)), nil
 }
 
-// outsideError words the library's error anew, as tokenError does.
-func outsideError(err error) error {
+// externalError replaces the library's error, as tokenError does.
+func externalError(err error) error {
 	switch {
 	case errors.Is(err, keyset.ErrUndecided):
 		return ErrUndecided

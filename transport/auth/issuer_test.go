@@ -27,21 +27,21 @@ import (
 
 const issuerName = "https://issuer.example/realms/r"
 
-// outsider is an issuer for tests: its private keys by id, and its set as it
-// would be read. A key that is asked for and missing gives unknown.
-type outsider struct {
+// testIssuer holds private keys by id and the matching key set. Lookup of a missing key returns
+// unknown.
+type testIssuer struct {
 	private map[string]any
 	keys    keyset.Keys
 	unknown error
 }
 
-func (o *outsider) Lookup(id string) (*keyset.Key, error) {
+func (o *testIssuer) Lookup(id string) (*keyset.Key, error) {
 	if key := o.keys[id]; key != nil {
 		return key, nil
 	}
 	return nil, o.unknown
 }
-func (o *outsider) Trusts(key *keyset.Key) bool { return o.keys[key.ID] == key }
+func (o *testIssuer) Trusts(key *keyset.Key) bool { return o.keys[key.ID] == key }
 
 func b64(b []byte) string { return base64.RawURLEncoding.EncodeToString(b) }
 
@@ -74,7 +74,7 @@ func keysOf(t testing.TB, jwks ...string) keyset.Keys {
 	return keys
 }
 
-func newOutsider(t testing.TB) *outsider {
+func newOutsider(t testing.TB) *testIssuer {
 	t.Helper()
 	must := func(key any, err error) any {
 		if err != nil {
@@ -96,7 +96,7 @@ func newOutsider(t testing.TB) *outsider {
 	}
 	private["ps"] = private["rsa"]
 	jwks = append(jwks, jwk(t, "ps", &private["rsa"].(*rsa.PrivateKey).PublicKey, `,"alg":"PS256"`))
-	return &outsider{private: private, keys: keysOf(t, jwks...), unknown: keyset.ErrUnknown}
+	return &testIssuer{private: private, keys: keysOf(t, jwks...), unknown: keyset.ErrUnknown}
 }
 
 // mint signs a token; header and claims of value nil are left out.
@@ -121,8 +121,8 @@ func raw(key ed25519.PrivateKey, header, claims string) string {
 	return text + "." + b64(ed25519.Sign(key, []byte(text)))
 }
 
-// outsideTokens are Tokens with an issuer, and claims that are good.
-func outsideTokens(t testing.TB, change func(*Issuer)) (*Tokens, *outsider, *clock, func(...any) map[string]any) {
+// externalTokens are Tokens with an issuer, and claims that are good.
+func externalTokens(t testing.TB, change func(*Issuer)) (*Tokens, *testIssuer, *clock, func(...any) map[string]any) {
 	t.Helper()
 	o := newOutsider(t)
 	issuer := &Issuer{Name: issuerName, Audience: "rookery", Keys: o}
@@ -148,8 +148,8 @@ func outsideTokens(t testing.TB, change func(*Issuer)) (*Tokens, *outsider, *clo
 	return tokens, o, c, claims
 }
 
-func TestOutsideTokens(t *testing.T) {
-	tokens, o, c, claims := outsideTokens(t, nil)
+func TestExternalTokens(t *testing.T) {
+	tokens, o, c, claims := externalTokens(t, nil)
 	for kid, methods := range map[string][]jwt.SigningMethod{
 		"ed": {jwt.SigningMethodEdDSA}, "p256": {jwt.SigningMethodES256}, "p384": {jwt.SigningMethodES384}, "p521": {jwt.SigningMethodES512},
 		"rsa": {jwt.SigningMethodRS256, jwt.SigningMethodRS384, jwt.SigningMethodRS512, jwt.SigningMethodPS256, jwt.SigningMethodPS384, jwt.SigningMethodPS512},
@@ -157,7 +157,7 @@ func TestOutsideTokens(t *testing.T) {
 	} {
 		for _, method := range methods {
 			token := mint(t, method, o.private[kid], map[string]any{"kid": kid}, claims())
-			for range 2 { // the second is remembered
+			for range 2 { // the second is cached
 				got, err := tokens.Verify(token)
 				if err != nil || got.User != "alice" || got.Device != 3 || !got.Expires.Equal(c.now.Add(time.Hour)) {
 					t.Errorf("%s by %s: %+v, %v", method.Alg(), kid, got, err)
@@ -189,8 +189,8 @@ func TestOutsideTokens(t *testing.T) {
 	}
 }
 
-func TestForgedOutsideTokens(t *testing.T) {
-	tokens, o, c, claims := outsideTokens(t, nil)
+func TestForgedExternalTokens(t *testing.T) {
+	tokens, o, c, claims := externalTokens(t, nil)
 	ed := o.private["ed"].(ed25519.PrivateKey)
 	public := &o.private["rsa"].(*rsa.PrivateKey).PublicKey
 	spki, err := x509.MarshalPKIXPublicKey(public)
@@ -280,7 +280,7 @@ func TestForgedOutsideTokens(t *testing.T) {
 		"long user":                         edToken(header(), claims("sub", strings.Repeat("x", 65))),
 		"user a number":                     edToken(header(), claims("sub", 7)),
 		"user null":                         raw(ed, good, strings.Replace(goodClaims(""), `"alice"`, "null", 1)),
-		"too long":                          edToken(header(), claims("x", strings.Repeat("x", outsideMax))),
+		"too long":                          edToken(header(), claims("x", strings.Repeat("x", externalMax))),
 		"giant":                             strings.Repeat("x", 1<<20),
 	}
 	for _, device := range []string{"0", "-1", "1.0", "1.5", "1e0", `"3"`, "4294967296", "null", "true", "[3]", "{}", "18446744073709551619"} {
@@ -319,9 +319,9 @@ func TestForgedOutsideTokens(t *testing.T) {
 	}
 }
 
-// A remembered token outlives neither its key nor its time, in both directions.
-func TestOutsideTokenDies(t *testing.T) {
-	tokens, o, c, claims := outsideTokens(t, nil)
+// A cached token outlives neither its key nor its time, in both directions.
+func TestExternalTokenExpires(t *testing.T) {
+	tokens, o, c, claims := externalTokens(t, nil)
 	token := func(change ...any) string {
 		return mint(t, jwt.SigningMethodEdDSA, o.private["ed"], map[string]any{"kid": "ed"}, claims(change...))
 	}
@@ -364,12 +364,12 @@ func TestOutsideTokenDies(t *testing.T) {
 	}
 	o.keys = keysOf(t, jwk(t, "ed", stranger.Public(), ""))
 	want("another key of that id", long, ErrTokenInvalid)
-	// The signature comes first: nobody learns that a forged token has expired.
+	// The signature is checked first: a forged token is never reported as expired.
 	want("expired, by another key", token("exp", begin.Unix()-1), ErrTokenInvalid)
 }
 
 func TestOtherClaims(t *testing.T) {
-	tokens, o, _, claims := outsideTokens(t, func(i *Issuer) {
+	tokens, o, _, claims := externalTokens(t, func(i *Issuer) {
 		i.UserClaim, i.DeviceClaim, i.Audience = "https://chat.example/user", "https://chat.example/device", ""
 	})
 	token := mint(t, jwt.SigningMethodEdDSA, o.private["ed"], map[string]any{"kid": "ed"},
@@ -386,11 +386,11 @@ func TestOtherClaims(t *testing.T) {
 func TestIssuerFaults(t *testing.T) {
 	ring := &keyring{}
 	for want, issuer := range map[string]Issuer{
-		"Name is empty": {Keys: &outsider{}}, "own tokens": {Name: "c1", Keys: &outsider{}}, "Keys is nil": {Name: "x"},
-		"are both":      {Name: "x", Keys: &outsider{}, UserClaim: "u", DeviceClaim: "u"},
-		"\"iss\" has a": {Name: "x", Keys: &outsider{}, UserClaim: "iss"},
-		"\"sub\" has a": {Name: "x", Keys: &outsider{}, UserClaim: "u", DeviceClaim: "sub"},
-		"Leeway":        {Name: "x", Keys: &outsider{}, Leeway: time.Hour},
+		"Name is empty": {Keys: &testIssuer{}}, "own tokens": {Name: "c1", Keys: &testIssuer{}}, "Keys is nil": {Name: "x"},
+		"are both":      {Name: "x", Keys: &testIssuer{}, UserClaim: "u", DeviceClaim: "u"},
+		"\"iss\" has a": {Name: "x", Keys: &testIssuer{}, UserClaim: "iss"},
+		"\"sub\" has a": {Name: "x", Keys: &testIssuer{}, UserClaim: "u", DeviceClaim: "sub"},
+		"Leeway":        {Name: "x", Keys: &testIssuer{}, Leeway: time.Hour},
 	} {
 		if _, err := NewTokens(TokensConfig{Cluster: "c1", Keys: ring, Issuer: &issuer}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
@@ -401,7 +401,7 @@ func TestIssuerFaults(t *testing.T) {
 // Whatever comes as a token: no panic, and nothing is accepted but what the
 // issuer signed, as it signed it.
 func FuzzOutsideToken(f *testing.F) {
-	tokens, o, c, claims := outsideTokens(f, nil)
+	tokens, o, c, claims := externalTokens(f, nil)
 	ed := o.private["ed"].(ed25519.PrivateKey)
 	for _, kid := range []string{"ed", "rsa"} {
 		method := map[string]jwt.SigningMethod{"ed": jwt.SigningMethodEdDSA, "rsa": jwt.SigningMethodRS256}[kid]
@@ -448,15 +448,15 @@ func FuzzOutsideToken(f *testing.F) {
 }
 
 // What a token costs where connections are served: the first time, and when it
-// is remembered.
+// is cached.
 func BenchmarkOutsideToken(b *testing.B) {
-	tokens, o, _, claims := outsideTokens(b, nil)
+	tokens, o, _, claims := externalTokens(b, nil)
 	for _, method := range []jwt.SigningMethod{jwt.SigningMethodEdDSA, jwt.SigningMethodES256, jwt.SigningMethodES384, jwt.SigningMethodES512, jwt.SigningMethodRS256, jwt.SigningMethodPS256} {
 		kid := map[string]string{"EdDSA": "ed", "ES256": "p256", "ES384": "p384", "ES512": "p521", "RS256": "rsa", "PS256": "rsa"}[method.Alg()]
 		token := mint(b, method, o.private[kid], map[string]any{"kid": kid}, claims())
 		b.Run(method.Alg(), func(b *testing.B) {
 			for b.Loop() {
-				if _, err := tokens.outside.verify(token); err != nil {
+				if _, err := tokens.external.verify(token); err != nil {
 					b.Fatal(err)
 				}
 			}

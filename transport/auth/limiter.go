@@ -21,16 +21,16 @@ const (
 
 // LimiterConfig configures a Limiter.
 type LimiterConfig struct {
-	// Name is the limiter's in the metrics.
+	// Name is the limiter's label in the metrics.
 	Name string
 	// PerSecond and Burst of each key's bucket; AccountsPerSecond and
-	// AccountsBurst where zero.
+	// AccountsBurst if zero.
 	PerSecond float64
 	Burst     int
-	// Keys is how many buckets are kept; 65,536 where zero. Past it the one
-	// used longest ago is forgotten, that is, full again.
+	// Keys is the number of buckets kept; 65,536 if zero. Beyond it the least recently used bucket
+	// is evicted, which refills it.
 	Keys int
-	// Now is the clock; time.Now where nil.
+	// Now is the clock; time.Now if nil.
 	Now     func() time.Time
 	Metrics *Metrics
 }
@@ -57,13 +57,13 @@ func (c *LimiterConfig) fill() {
 func (c LimiterConfig) Validate() error {
 	var faults []error
 	if !(c.PerSecond > 0) {
-		faults = append(faults, fmt.Errorf("auth: limiter %q: PerSecond %v is not above zero", c.Name, c.PerSecond))
+		faults = append(faults, fmt.Errorf("auth: limiter %q: PerSecond %v must be greater than 0", c.Name, c.PerSecond))
 	}
 	if c.Burst < 1 {
-		faults = append(faults, fmt.Errorf("auth: limiter %q: Burst %d is below one", c.Name, c.Burst))
+		faults = append(faults, fmt.Errorf("auth: limiter %q: Burst %d must be at least 1", c.Name, c.Burst))
 	}
 	if c.Keys < 1 {
-		faults = append(faults, fmt.Errorf("auth: limiter %q: Keys %d is below one", c.Name, c.Keys))
+		faults = append(faults, fmt.Errorf("auth: limiter %q: Keys %d must be at least 1", c.Name, c.Keys))
 	}
 	return errors.Join(faults...)
 }
@@ -71,9 +71,9 @@ func (c LimiterConfig) Validate() error {
 // Limiter is a bounded table of token buckets, one for each key.
 type Limiter[K comparable] struct {
 	// immutable
-	cfg       LimiterConfig
-	refused   prometheus.Counter
-	forgotten prometheus.Counter
+	cfg     LimiterConfig
+	refused prometheus.Counter
+	evicted prometheus.Counter
 
 	mu      sync.Mutex
 	buckets map[K]*list.Element // of *bucket[K]
@@ -83,7 +83,7 @@ type Limiter[K comparable] struct {
 type bucket[K comparable] struct {
 	key    K
 	tokens float64
-	at     time.Time // when tokens was right
+	at     time.Time // when tokens was last updated
 }
 
 // NewLimiter makes a Limiter.
@@ -93,19 +93,19 @@ func NewLimiter[K comparable](cfg LimiterConfig) (*Limiter[K], error) {
 		return nil, err
 	}
 	return &Limiter[K]{
-		cfg:       cfg,
-		refused:   cfg.Metrics.limited.WithLabelValues(cfg.Name),
-		forgotten: cfg.Metrics.forgotten.WithLabelValues(cfg.Name),
-		buckets:   make(map[K]*list.Element),
-		used:      list.New(),
+		cfg:     cfg,
+		refused: cfg.Metrics.limited.WithLabelValues(cfg.Name),
+		evicted: cfg.Metrics.evicted.WithLabelValues(cfg.Name),
+		buckets: make(map[K]*list.Element),
+		used:    list.New(),
 	}, nil
 }
 
-// Allow takes one token of the key's bucket. Where there is none it is false,
-// and says how long until there is one.
+// Allow takes one token from the key's bucket. If there is none, it returns false and the time
+// until there is one.
 func (l *Limiter[K]) Allow(key K) (bool, time.Duration) { return l.AllowN(key, 1) }
 
-// AllowN takes several at once, and never more than the bucket can hold.
+// AllowN takes n tokens, capped at the burst.
 func (l *Limiter[K]) AllowN(key K, n int) (bool, time.Duration) {
 	cost := float64(min(n, l.cfg.Burst))
 	now := l.cfg.Now()
@@ -132,7 +132,7 @@ func (l *Limiter[K]) bucketLocked(key K, now time.Time) *bucket[K] {
 	if len(l.buckets) >= l.cfg.Keys {
 		oldest := l.used.Back()
 		delete(l.buckets, l.used.Remove(oldest).(*bucket[K]).key)
-		l.forgotten.Inc()
+		l.evicted.Inc()
 	}
 	b := &bucket[K]{key: key, tokens: float64(l.cfg.Burst), at: now}
 	l.buckets[key] = l.used.PushFront(b)
@@ -146,7 +146,6 @@ func (l *Limiter[K]) Len() int {
 	return len(l.buckets)
 }
 
-// Client is the part of an address that stands for one client: the whole of
-// an IPv4 address, the /64 of an IPv6 one, because a host is given that many.
-// An address that is not known (a socket file) is one client.
+// Client returns the prefix that identifies one client: an IPv4 address or an IPv6 /64, because one
+// host gets a whole /64. All unknown addresses (Unix sockets) count as one client.
 func Client(addr netip.Addr) netip.Prefix { return address.Household(addr) }

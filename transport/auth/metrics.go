@@ -7,11 +7,11 @@ type Metrics struct {
 	tokens    *prometheus.CounterVec
 	issued    prometheus.Counter
 	limited   *prometheus.CounterVec
-	forgotten *prometheus.CounterVec
+	evicted   *prometheus.CounterVec
 	hashing   prometheus.Gauge
 	waiting   prometheus.Gauge
-	turned    *prometheus.CounterVec
-	aside     prometheus.Counter
+	rejected  *prometheus.CounterVec
+	offloaded prometheus.Counter
 	seconds   prometheus.Histogram
 
 	verified, cached, expired, invalid, undecided prometheus.Counter
@@ -21,23 +21,23 @@ type Metrics struct {
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	m := &Metrics{
 		tokens: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "rookery_auth_tokens_verified_total", Help: "Tokens looked at, by result."}, []string{"result"}),
+			Name: "rookery_auth_tokens_verified_total", Help: "Tokens checked, by result."}, []string{"result"}),
 		issued: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "rookery_auth_tokens_issued_total", Help: "Tokens issued."}),
 		limited: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "rookery_auth_limited_total", Help: "Requests refused by a rate limit, by limiter."}, []string{"limiter"}),
-		forgotten: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "rookery_auth_limiter_forgotten_total", Help: "Buckets forgotten because a limiter's table was full."}, []string{"limiter"}),
+		evicted: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "rookery_auth_limiter_forgotten_total", Help: "Buckets evicted because a limiter's table was full."}, []string{"limiter"}),
 		hashing: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "rookery_auth_passwords_hashing", Help: "Passwords being hashed now."}),
 		waiting: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "rookery_auth_passwords_waiting", Help: "Password checks waiting for their turn."}),
-		turned: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "rookery_auth_passwords_turned_away_total", Help: "Password checks not done, by reason."}, []string{"reason"}),
-		aside: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "rookery_auth_passwords_aside_total", Help: "Passwords hashed by a child process, in time that the machine had to spare."}),
+			Name: "rookery_auth_passwords_waiting", Help: "Password checks in the queue."}),
+		rejected: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "rookery_auth_passwords_turned_away_total", Help: "Password checks rejected or abandoned, by reason."}, []string{"reason"}),
+		offloaded: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "rookery_auth_passwords_aside_total", Help: "Passwords hashed by a low-priority child process."}),
 		seconds: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "rookery_auth_password_seconds", Help: "Time to hash one password, without waiting.",
+			Name: "rookery_auth_password_seconds", Help: "Time to hash one password, excluding the queue.",
 			Buckets: prometheus.ExponentialBuckets(0.005, 2, 10)}),
 	}
 	m.verified = m.tokens.WithLabelValues("verified")
@@ -46,7 +46,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	m.invalid = m.tokens.WithLabelValues("invalid")
 	m.undecided = m.tokens.WithLabelValues("undecided")
 	if reg != nil {
-		reg.MustRegister(m.tokens, m.issued, m.limited, m.forgotten, m.hashing, m.waiting, m.turned, m.aside, m.seconds)
+		reg.MustRegister(m.tokens, m.issued, m.limited, m.evicted, m.hashing, m.waiting, m.rejected, m.offloaded, m.seconds)
 	}
 	return m
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/rookery-im/rookery/transport/auth/hasher"
 )
 
-// Params of argon2id. Verifying uses those that stand in the hash.
+// Params of argon2id. Verify uses the ones stored in the hash.
 type Params struct {
 	Memory  uint32 // KiB
 	Time    uint32
@@ -27,13 +27,13 @@ type Params struct {
 	Hash    uint32 // bytes
 }
 
-// DefaultParams are the last of the settings for argon2id that OWASP calls equal in defence
-// (Password Storage Cheat Sheet, 2025): 7 MiB, five passes, one lane. The first, 19 MiB and
-// two passes, takes a third longer here, and its garbage and cold memory slow everybody else.
+// defaultParams is the last of the argon2id settings that OWASP rates as equally strong (Password
+// Storage Cheat Sheet, 2025): 7 MiB, five passes, one lane. The first, 19 MiB and two passes, takes
+// a third longer, and its garbage and cache misses slow the rest of the node.
 var defaultParams = Params{Memory: 7 << 10, Time: 5, Threads: 1, Salt: 16, Hash: 32}
 
-// The most that a stored hash may ask for, so that a damaged one cannot take
-// the machine down.
+// Upper bounds on the parameters of a stored hash, so that a damaged one cannot exhaust the
+// machine.
 const (
 	maxMemory  = 1 << 20 // KiB
 	maxTime    = 16
@@ -41,44 +41,44 @@ const (
 	maxBytes   = 128 // of salt and of hash
 )
 
-// ErrHash says that a stored hash is not one.
+// ErrHash means that a stored hash cannot be parsed.
 var ErrHash = errors.New("stored password hash is damaged")
 
-// PasswordWorkers is how many passwords are hashed at once by default: each
-// takes a processor, and a small machine has to leave one to everybody else.
+// PasswordWorkers is the default number of concurrent hashes. Each uses a core, and a small machine
+// needs the other for messages.
 const PasswordWorkers = 1
 
-// Hasher hashes where that holds up nobody, if it can soon: a hasher.Pool.
+// Hasher computes a hash external this process, or returns false if it cannot do so soon.
+// hasher.Pool implements it.
 type Hasher interface {
 	Try(hasher.Job) (hasher.Result, bool)
 }
 
 // PasswordsConfig configures Passwords.
 type PasswordsConfig struct {
-	Params Params // DefaultParams() where zero
-	// Workers is how many are hashed at once; PasswordWorkers where zero. Each takes
+	Params Params // DefaultParams() if zero
+	// Workers is how many are hashed at once; PasswordWorkers if zero. Each takes
 	// Params.Memory.
 	Workers int
-	// Queue is how many may wait, all clients together, and a 16th more of rare ones; 256 where zero. More
-	// would not be served within limits.AnswerTimeout.
+	// Queue is the total number of waiters, plus a sixteenth for rare clients; 256 if zero. More
+	// could not be served within limits.AnswerTimeout.
 	Queue int
-	// QueuePerClient is how many of one client (see Client) may wait; 16 where zero.
+	// QueuePerClient is how many of one client (see Client) may wait; 16 if zero.
 	QueuePerClient int
-	// Hasher is asked first, where there is one; what it does not do is done by the caller.
+	// Hasher, if set, is tried first. The caller's goroutine is the fallback.
 	Hasher Hasher
-	// Clock measures how long a hash takes; time.Now where nil.
+	// Clock measures how long a hash takes; time.Now if nil.
 	Clock   func() time.Time
 	Metrics *Metrics
 }
 
-// A place rests after a hash for restFor times what that took, so that under lasting
-// demand, from however many addresses, a quarter of a processor hashes for each place
-// and the rest is left to those who send messages. The answer does not wait for it, nor
-// does the next after a right password or a new one, until credit is used up: only who
-// guesses, or comes in a flood, meets it.
+// After a hash, its slot cools down for cooldownFactor times as long as the hash took. Under
+// sustained demand each slot thus uses a quarter of a core, however many addresses ask. The
+// response does not wait for the cooldown. Correct and new passwords skip it until the credit is
+// used up, so only wrong guesses and floods are slowed.
 const (
-	restFor = 3
-	credit  = 500 * time.Millisecond // of hashing, for each place
+	cooldownFactor = 3
+	credit         = 500 * time.Millisecond // hashing time per slot
 )
 
 // DefaultParams are the parameters that new hashes are made with.
@@ -112,7 +112,7 @@ func (c PasswordsConfig) Validate() error {
 		faults = append(faults, fmt.Errorf("auth: Params: %w", err))
 	}
 	if c.Workers < 1 {
-		faults = append(faults, fmt.Errorf("auth: Workers %d is below one", c.Workers))
+		faults = append(faults, fmt.Errorf("auth: Workers %d must be at least 1", c.Workers))
 	}
 	if c.Queue < 0 || c.QueuePerClient < 0 {
 		faults = append(faults, fmt.Errorf("auth: Queue %d or QueuePerClient %d is negative", c.Queue, c.QueuePerClient))
@@ -138,17 +138,17 @@ func (p Params) check() error {
 type Passwords struct {
 	// immutable
 	params  Params
-	dummy   string // the hash of nobody's password
+	dummy   string // verified in slot of a missing user's hash
 	clock   func() time.Time
 	metrics *Metrics
 	workers int
 	hasher  Hasher
 
-	places *places
+	slots *hashSlots
 
 	mu   sync.Mutex
-	owed time.Duration // rests that each place has not taken
-	at   time.Time     // when owed was right
+	debt time.Duration // cooldown per slot that was skipped
+	at   time.Time     // when debt was last updated
 }
 
 // NewPasswords makes a Passwords.
@@ -163,7 +163,7 @@ func NewPasswords(cfg PasswordsConfig) (*Passwords, error) {
 		metrics: cfg.Metrics,
 		workers: cfg.Workers,
 		hasher:  cfg.Hasher,
-		places:  newPlaces(cfg.Workers, cfg.Queue, cfg.QueuePerClient, cfg.Metrics, cfg.Clock),
+		slots:   newHashSlots(cfg.Workers, cfg.Queue, cfg.QueuePerClient, cfg.Metrics, cfg.Clock),
 	}
 	p.dummy = phc(cfg.Params, random(cfg.Params.Salt), random(cfg.Params.Hash))
 	return p, nil
@@ -174,23 +174,23 @@ func NewPasswords(cfg PasswordsConfig) (*Passwords, error) {
 func (p *Passwords) Hash(ctx context.Context, from netip.Addr, password string) (string, error) {
 	hash, took, err := p.hash(ctx, from, password)
 	if err == nil {
-		p.places.giveAfter(p.restAfter(took))
+		p.slots.releaseAfter(p.cooldownAfter(took))
 	}
 	return hash, err
 }
 
-// HashForOperator does the same for one who may have as many made as they like.
+// HashForOperator is Hash without the cooldown, for the admin API.
 func (p *Passwords) HashForOperator(ctx context.Context, password string) (string, error) {
 	hash, _, err := p.hash(ctx, netip.IPv6Loopback(), password)
 	if err == nil {
-		p.places.give()
+		p.slots.release()
 	}
 	return hash, err
 }
 
-// hash leaves the place taken, unless there is an error.
+// hash returns with the slot still held, unless it fails.
 func (p *Passwords) hash(ctx context.Context, from netip.Addr, password string) (string, time.Duration, error) {
-	if err := p.places.take(ctx, Client(from)); err != nil {
+	if err := p.slots.acquire(ctx, Client(from)); err != nil {
 		return "", 0, err
 	}
 	salt := random(p.params.Salt)
@@ -198,10 +198,9 @@ func (p *Passwords) hash(ctx context.Context, from netip.Addr, password string) 
 	return phc(p.params, salt, hash), took, nil
 }
 
-// Verify reports whether the password is the one that hash was made of. An
-// empty hash, for a user who does not exist or has no password, takes as long
-// as any other and is never right. The error is ErrClientBusy, ErrBusy,
-// ErrHash or the context's.
+// Verify reports whether password matches hash. An empty hash stands for a user who does not exist
+// or has no password: it takes as long as any other and never matches. The error is ErrClientBusy,
+// ErrBusy, ErrHash or the context's.
 func (p *Passwords) Verify(ctx context.Context, from netip.Addr, hash, password string) (bool, error) {
 	exists := hash != ""
 	if !exists {
@@ -211,36 +210,36 @@ func (p *Passwords) Verify(ctx context.Context, from netip.Addr, hash, password 
 	if err != nil {
 		return false, err
 	}
-	if err := p.places.take(ctx, Client(from)); err != nil {
+	if err := p.slots.acquire(ctx, Client(from)); err != nil {
 		return false, err
 	}
 	got, took := p.derive(password, salt, params)
 	right := subtle.ConstantTimeCompare(got, want) == 1 && exists
 	if right {
-		p.places.giveAfter(p.restAfter(took))
+		p.slots.releaseAfter(p.cooldownAfter(took))
 	} else {
-		p.places.guessed(Client(from))
-		p.places.giveAfter(restFor * took)
+		p.slots.recordFailure(Client(from))
+		p.slots.releaseAfter(cooldownFactor * took)
 	}
 	return right, nil
 }
 
-// restAfter is how long the place has to rest after a hash that was nobody's guess.
-func (p *Passwords) restAfter(took time.Duration) time.Duration {
+// cooldownAfter returns the slot's cooldown after a correct or new password.
+func (p *Passwords) cooldownAfter(took time.Duration) time.Duration {
 	now, part := p.clock(), took/time.Duration(p.workers)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	idle := min(now.Sub(p.at), time.Hour) - part // of each place, since the last time
+	idle := min(now.Sub(p.at), time.Hour) - part // per slot, since the last call
 	p.at = now
-	p.owed = max(0, p.owed-idle) + restFor*part
-	return min(restFor*took, max(0, p.owed-restFor*credit))
+	p.debt = max(0, p.debt-idle) + cooldownFactor*part
+	return min(cooldownFactor*took, max(0, p.debt-cooldownFactor*credit))
 }
 
 func (p *Passwords) derive(password string, salt []byte, params Params) (hash []byte, took time.Duration) {
 	job := hasher.Job{Password: []byte(password), Salt: salt, Memory: params.Memory, Time: params.Time, Threads: params.Threads, Length: params.Hash}
 	if p.hasher != nil {
 		if r, ok := p.hasher.Try(job); ok {
-			p.metrics.aside.Inc()
+			p.metrics.offloaded.Inc()
 			p.metrics.seconds.Observe(r.Took.Seconds())
 			return r.Hash, r.Took
 		}

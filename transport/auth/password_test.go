@@ -67,9 +67,9 @@ func TestPasswords(t *testing.T) {
 	}
 }
 
-// A wrong password is answered at once, but its place rests for three times as
-// long as it took; a right one leaves it to the next.
-func TestWrongPasswordsRest(t *testing.T) {
+// A wrong password is answered at once, and its slot then cools down for three times as long as the
+// hash took. A correct one frees the slot immediately.
+func TestWrongPasswordStartsCooldown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		now := time.Now()
 		p := passwords(t, PasswordsConfig{Params: cheap, Workers: 1, Clock: func() time.Time { now = now.Add(10 * time.Millisecond); return now }})
@@ -96,20 +96,20 @@ func TestWrongPasswordsRest(t *testing.T) {
 	})
 }
 
-// Right passwords and new ones follow each other at once, until so many have that the
-// place hashes for a quarter of the time; after some rest they may again.
-func TestFloodsRest(t *testing.T) {
+// Correct and new passwords skip the cooldown until the credit is used up. The credit recovers with
+// time.
+func TestFloodStartsCooldown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const took = 20 * time.Millisecond
 		p := passwords(t, PasswordsConfig{Params: cheap, Clock: time.Now})
 		hashing := func(n int) time.Duration {
 			begin := time.Now()
 			for range n {
-				if err := p.places.take(t.Context(), client(1)); err != nil {
+				if err := p.slots.acquire(t.Context(), client(1)); err != nil {
 					t.Fatal(err)
 				}
 				time.Sleep(took)
-				p.places.giveAfter(p.restAfter(took))
+				p.slots.releaseAfter(p.cooldownAfter(took))
 			}
 			return time.Since(begin)
 		}
@@ -118,18 +118,18 @@ func TestFloodsRest(t *testing.T) {
 			t.Errorf("the first took %v, not %v", got, credit)
 		}
 		hashing(burst)
-		if got, want := hashing(100), 100*took*(1+restFor); got != want {
+		if got, want := hashing(100), 100*took*(1+cooldownFactor); got != want {
 			t.Errorf("a flood goes on at 100 in %v, not in %v", got, want)
 		}
-		time.Sleep(2 * restFor * credit)
+		time.Sleep(2 * cooldownFactor * credit)
 		if got := hashing(burst); got != credit {
 			t.Errorf("after a rest as many took %v, not %v", got, credit)
 		}
 	})
 }
 
-// A login for nobody must cost what a login for somebody costs.
-func TestNobodyIsHashedToo(t *testing.T) {
+// A login for an unknown user must cost as much as any other.
+func TestUnknownUserIsHashedToo(t *testing.T) {
 	p := passwords(t, PasswordsConfig{Params: cheap})
 	params, salt, hash, err := parsePHC(p.dummy)
 	if err != nil || params != cheap || len(salt) != 16 || len(hash) != 32 {
@@ -146,17 +146,17 @@ func TestDefaultParamsAreOWASPs(t *testing.T) {
 
 func client(i byte) netip.Prefix { return Client(netip.AddrFrom4([4]byte{10, 0, 0, i})) }
 
-// One client queues three, two others one each: the place goes round.
-func TestPlacesGoRound(t *testing.T) {
+// One client queues three, two others one each: the slot goes round.
+func TestSlotsGoRoundRobin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPlaces(1, 10, 3, NewMetrics(nil), time.Now)
-		if err := p.take(t.Context(), client(9)); err != nil {
+		p := newHashSlots(1, 10, 3, NewMetrics(nil), time.Now)
+		if err := p.acquire(t.Context(), client(9)); err != nil {
 			t.Fatal(err)
 		}
 		got := make(chan string)
 		queue := func(c byte, name string) {
 			go func() {
-				if err := p.take(context.Background(), client(c)); err != nil {
+				if err := p.acquire(context.Background(), client(c)); err != nil {
 					name = err.Error()
 				}
 				got <- name
@@ -168,36 +168,36 @@ func TestPlacesGoRound(t *testing.T) {
 		queue(1, "a3")
 		queue(2, "b1")
 		queue(3, "c1")
-		if err := p.take(t.Context(), client(1)); !errors.Is(err, ErrClientBusy) {
+		if err := p.acquire(t.Context(), client(1)); !errors.Is(err, ErrClientBusy) {
 			t.Errorf("a fourth of one client: %v", err)
 		}
 		for _, want := range []string{"a1", "b1", "c1", "a2", "a3"} {
-			p.give()
+			p.release()
 			if name := <-got; name != want {
-				t.Errorf("the place went to %s, want %s", name, want)
+				t.Errorf("the slot went to %s, want %s", name, want)
 			}
 		}
-		p.give()
-		if p.free != 1 || p.waiting != 0 || len(p.lines) != 0 || p.turns[0].Len()+p.turns[1].Len() != 0 {
+		p.release()
+		if p.free != 1 || p.waiting != 0 || len(p.queues) != 0 || p.rings[0].Len()+p.rings[1].Len() != 0 {
 			t.Errorf("left over: %+v", p)
 		}
 	})
 }
 
-// Whoever has not guessed wrong waits for two turns at most, however many have.
+// A client without wrong guesses waits for two hashes at most, however many clients are guessing.
 func TestSuspectsWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPlaces(1, 10, 3, NewMetrics(nil), time.Now)
-		if err := p.take(t.Context(), client(9)); err != nil {
+		p := newHashSlots(1, 10, 3, NewMetrics(nil), time.Now)
+		if err := p.acquire(t.Context(), client(9)); err != nil {
 			t.Fatal(err)
 		}
 		got := make(chan byte)
 		for i := range byte(6) {
 			if i < 4 {
-				p.guessed(client(i))
+				p.recordFailure(client(i))
 			}
 			go func() {
-				if err := p.take(context.Background(), client(i)); err != nil {
+				if err := p.acquire(context.Background(), client(i)); err != nil {
 					t.Error(err)
 				}
 				got <- i
@@ -205,43 +205,43 @@ func TestSuspectsWait(t *testing.T) {
 			synctest.Wait()
 		}
 		for _, want := range []byte{0, 4, 1, 5, 2, 3} {
-			p.give()
+			p.release()
 			if i := <-got; i != want {
-				t.Errorf("the place went to %d, want %d", i, want)
+				t.Errorf("the slot went to %d, want %d", i, want)
 			}
 		}
-		for i := range mostRemembered {
-			p.guessed(Client(netip.AddrFrom4([4]byte{11, 0, byte(i >> 8), byte(i)})))
+		for i := range maxRecent {
+			p.recordFailure(Client(netip.AddrFrom4([4]byte{11, 0, byte(i >> 8), byte(i)})))
 		}
-		if p.wrong.times(client(3), time.Now()) > 0 || len(p.wrong.of) != mostRemembered || p.wrong.order.Len() != mostRemembered {
-			t.Errorf("%d suspects, %d in order", len(p.wrong.of), p.wrong.order.Len())
+		if p.failures.count(client(3), time.Now()) > 0 || len(p.failures.entries) != maxRecent || p.failures.order.Len() != maxRecent {
+			t.Errorf("%d suspects, %d in order", len(p.failures.entries), p.failures.order.Len())
 		}
-		// Who goes on guessing stays one, who only mistyped does not.
-		p.guessed(client(1))
-		time.Sleep(rememberedFor / 2)
-		p.guessed(client(2))
-		time.Sleep(rememberedFor / 2)
-		if p.wrong.times(client(1), time.Now()) > 0 || p.wrong.times(client(2), time.Now()) == 0 {
+		// A client that keeps guessing stays suspect; one that mistyped once does not.
+		p.recordFailure(client(1))
+		time.Sleep(recentWindow / 2)
+		p.recordFailure(client(2))
+		time.Sleep(recentWindow / 2)
+		if p.failures.count(client(1), time.Now()) > 0 || p.failures.count(client(2), time.Now()) == 0 {
 			t.Error("a wrong password counts for longer, or shorter")
 		}
 	})
 }
 
-func TestPlacesAreBounded(t *testing.T) {
+func TestSlotQueueIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPlaces(2, 3, 3, NewMetrics(nil), time.Now)
+		p := newHashSlots(2, 3, 3, NewMetrics(nil), time.Now)
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error)
 		for i := range 2 {
-			if err := p.take(ctx, client(byte(i))); err != nil {
+			if err := p.acquire(ctx, client(byte(i))); err != nil {
 				t.Fatal(err)
 			}
 		}
 		for i := range 3 {
-			go func() { done <- p.take(ctx, client(byte(i))) }()
+			go func() { done <- p.acquire(ctx, client(byte(i))) }()
 		}
 		synctest.Wait()
-		if err := p.take(ctx, client(7)); !errors.Is(err, ErrBusy) {
+		if err := p.acquire(ctx, client(7)); !errors.Is(err, ErrBusy) {
 			t.Errorf("one too many: %v", err)
 		}
 		cancel()
@@ -250,30 +250,30 @@ func TestPlacesAreBounded(t *testing.T) {
 				t.Errorf("given up: %v", err)
 			}
 		}
-		p.give()
-		p.give()
-		if p.free != 2 || p.waiting != 0 || len(p.lines) != 0 || p.turns[0].Len()+p.turns[1].Len() != 0 {
+		p.release()
+		p.release()
+		if p.free != 2 || p.waiting != 0 || len(p.queues) != 0 || p.rings[0].Len()+p.rings[1].Len() != 0 {
 			t.Errorf("left over: %+v", p)
 		}
 	})
 }
 
-// A place given to somebody who gives up at that moment goes on to the next.
-func TestPlaceGivenToOneWhoLeaves(t *testing.T) {
+// A slot granted to a waiter that is cancelled at that moment goes to the next waiter.
+func TestSlotOfCancelledWaiterIsPassedOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPlaces(1, 10, 10, NewMetrics(nil), time.Now)
-		if err := p.take(t.Context(), client(9)); err != nil {
+		p := newHashSlots(1, 10, 10, NewMetrics(nil), time.Now)
+		if err := p.acquire(t.Context(), client(9)); err != nil {
 			t.Fatal(err)
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		left, next := make(chan error), make(chan error)
-		go func() { left <- p.take(ctx, client(1)) }()
+		go func() { left <- p.acquire(ctx, client(1)) }()
 		synctest.Wait()
-		go func() { next <- p.take(t.Context(), client(2)) }()
+		go func() { next <- p.acquire(t.Context(), client(2)) }()
 		synctest.Wait()
-		p.mu.Lock() // the one who leaves cannot say so before the place is given
+		p.mu.Lock() // hold back the cancellation until the slot is granted
 		cancel()
-		p.giveLocked()
+		p.releaseLocked()
 		p.mu.Unlock()
 		if err := <-left; !errors.Is(err, context.Canceled) {
 			t.Errorf("who left: %v", err)
@@ -284,9 +284,9 @@ func TestPlaceGivenToOneWhoLeaves(t *testing.T) {
 			if err != nil {
 				t.Errorf("the next: %v", err)
 			}
-			p.give()
+			p.release()
 		default:
-			t.Fatal("the place is lost")
+			t.Fatal("the slot is lost")
 		}
 		if p.free != 1 || p.waiting != 0 {
 			t.Errorf("left over: free %d, waiting %d", p.free, p.waiting)
@@ -294,9 +294,9 @@ func TestPlaceGivenToOneWhoLeaves(t *testing.T) {
 	})
 }
 
-// Places are neither lost nor made when waiters give up as they are served.
-func TestPlacesUnderRace(t *testing.T) {
-	p := newPlaces(2, 64, 64, NewMetrics(nil), time.Now)
+// No slot is lost or duplicated when waiters cancel as they are served.
+func TestSlotsUnderRace(t *testing.T) {
+	p := newHashSlots(2, 64, 64, NewMetrics(nil), time.Now)
 	done := make(chan struct{})
 	for i := range 16 {
 		go func() {
@@ -304,8 +304,8 @@ func TestPlacesUnderRace(t *testing.T) {
 			for j := range 200 {
 				ctx, cancel := context.WithCancel(context.Background())
 				go cancel()
-				if p.take(ctx, client(byte(i*j))) == nil {
-					p.give()
+				if p.acquire(ctx, client(byte(i*j))) == nil {
+					p.release()
 				}
 				cancel()
 			}
@@ -314,7 +314,7 @@ func TestPlacesUnderRace(t *testing.T) {
 	for range 16 {
 		<-done
 	}
-	if p.free != 2 || p.waiting != 0 || len(p.lines) != 0 || p.turns[0].Len()+p.turns[1].Len() != 0 {
+	if p.free != 2 || p.waiting != 0 || len(p.queues) != 0 || p.rings[0].Len()+p.rings[1].Len() != 0 {
 		t.Errorf("left over: free %d, waiting %d", p.free, p.waiting)
 	}
 }

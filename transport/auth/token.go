@@ -22,8 +22,8 @@ type Key struct {
 	CreatedAt time.Time
 }
 
-// Keys is the set of signing keys. Both methods are called from any goroutine
-// and must not block: Verify runs where connections are served.
+// Keys is the set of signing keys. Both methods are called from any goroutine and must not block,
+// because Verify runs on the event loop.
 type Keys interface {
 	// Signing is the key that new tokens are signed with; false before there is one.
 	Signing() (Key, bool)
@@ -31,24 +31,24 @@ type Keys interface {
 	Lookup(id string) (Key, bool)
 }
 
-// Why a token is not accepted, or none can be issued.
+// Errors of Verify, Prove and Issue.
 var (
 	ErrTokenExpired = errors.New("the token has expired")
 	ErrTokenInvalid = errors.New("the token is not valid")
 	ErrNoKey        = errors.New("no signing key yet")
 	// ErrUndecided: the token's key is not known, but this node does not know
 	// all keys yet, as after a restart.
-	ErrUndecided = errors.New("it is not known yet whether the token is valid")
-	// ErrNoDevice: the token is an outside issuer's and good, but proves a user alone.
+	ErrUndecided = errors.New("the token cannot be verified yet")
+	// ErrNoDevice: the external token is valid but names no device.
 	ErrNoDevice = errors.New("the token names no device: link one by POST /v1/devices")
-	// ErrNoProof: the token is good, but proves no user to link a device for.
-	ErrNoProof = errors.New("a token of the issuer, for a user and no device, is needed")
+	// ErrNoProof: the token is valid but cannot be used to link a device.
+	ErrNoProof = errors.New("an issuer token that names a user but no device is required")
 )
 
-// tokenMax bounds what is read as a token; those issued here have some 300 bytes.
+// tokenMax bounds the length of our own tokens, which have about 300 bytes.
 const tokenMax = 2048
 
-// Claims are what a token says.
+// Claims are the contents of a valid token.
 type Claims struct {
 	User    string
 	Device  uint32
@@ -60,17 +60,16 @@ type TokensConfig struct {
 	// Cluster is the id of the cluster: the issuer of its tokens.
 	Cluster string
 	Keys    Keys
-	// Complete says whether Keys has every key; always where nil.
+	// Complete reports whether Keys has every key; always if nil.
 	Complete func() bool
-	// Issuer is an outside issuer whose tokens are accepted too; none where nil.
+	// Issuer is an external issuer whose tokens are accepted too; none if nil.
 	Issuer *Issuer
-	// Life of a token; limits.TokenLife where zero.
+	// Life of a token; limits.TokenLife if zero.
 	Life time.Duration
-	// Cache is how many verified tokens are remembered; 65,536 where zero.
+	// Cache is how many verified tokens are cached; 65,536 if zero.
 	Cache int
-	// Now is the clock that tokens expire by, Stamp the one that they are made
-	// by and may not be used before; time.Now where nil. They differ where the
-	// clock was set, and nobody knows which time is right.
+	// Now is the clock for expiry, and Stamp the clock for issuing and for not-before; time.Now if
+	// nil. They differ after a clock jump, when it is unknown which time is right.
 	Now, Stamp func() time.Time
 	Metrics    *Metrics
 }
@@ -125,9 +124,9 @@ func (c TokensConfig) Validate() error {
 // Tokens issues and verifies tokens.
 type Tokens struct {
 	// immutable
-	cfg     TokensConfig
-	parser  *jwt.Parser
-	outside *outside // nil without an outside issuer
+	cfg      TokensConfig
+	parser   *jwt.Parser
+	external *external // nil without an external issuer
 
 	cache *cache
 }
@@ -150,12 +149,12 @@ func NewTokens(cfg TokensConfig) (*Tokens, error) {
 		cache: newCache(cfg.Cache),
 	}
 	if cfg.Issuer != nil {
-		t.outside = newOutside(*cfg.Issuer, cfg.Now, cfg.Stamp)
+		t.external = newExternal(*cfg.Issuer, cfg.Now, cfg.Stamp)
 	}
 	return t, nil
 }
 
-// wireClaims are the claims as they are written.
+// wireClaims is the JSON form of the claims.
 type wireClaims struct {
 	jwt.RegisteredClaims
 	Device uint32 `json:"dev"`
@@ -201,13 +200,12 @@ func (t *Tokens) Issue(user string, device uint32) (string, time.Time, error) {
 	return signed, expires.UTC(), nil
 }
 
-// Outside says whether there is an outside issuer: accounts and passwords are
-// its affair then.
-func (t *Tokens) Outside() bool { return t.outside != nil }
+// External reports whether an external issuer manages accounts and passwords.
+func (t *Tokens) Outside() bool { return t.external != nil }
 
-// Verify says which device a token stands for. The error is ErrTokenExpired,
-// ErrUndecided or ErrNoDevice, or wraps ErrTokenInvalid; its text is fit for
-// the client and repeats nothing of the token.
+// Verify returns the user and device of a token. The error is ErrTokenExpired, ErrUndecided or
+// ErrNoDevice, or wraps ErrTokenInvalid. Its text is safe to show to the client and quotes nothing
+// from the token.
 func (t *Tokens) Verify(token string) (Claims, error) {
 	claims, _, err := t.verify(token)
 	if err == nil && claims.Device == 0 {
@@ -216,40 +214,38 @@ func (t *Tokens) Verify(token string) (Claims, error) {
 	return claims, err
 }
 
-// Prove says whom a token of the outside issuer proves, where it proves a user
-// and no device: it stands in for a password. The error is as of Verify, but
-// ErrNoProof instead of ErrNoDevice.
+// Prove returns the user of an external token without a device claim. Such a token replaces a
+// password. The errors are those of Verify, with ErrNoProof in slot of ErrNoDevice.
 func (t *Tokens) Prove(token string) (user string, err error) {
-	claims, outside, err := t.verify(token)
+	claims, external, err := t.verify(token)
 	switch {
 	case err != nil:
 		return "", err
-	case !outside || claims.Device != 0:
+	case !external || claims.Device != 0:
 		return "", ErrNoProof
 	}
 	return claims.User, nil
 }
 
-// verify judges a token, and says whether it is the outside issuer's. Such a
-// token may name no device.
+// verify checks a token and reports whether it is external. An external token may name no device.
 func (t *Tokens) verify(token string) (Claims, bool, error) {
-	if len(token) > max(tokenMax, outsideMax) {
+	if len(token) > max(tokenMax, externalMax) {
 		t.cfg.Metrics.invalid.Inc()
 		return Claims{}, false, fmt.Errorf("%w: it is too long", ErrTokenInvalid)
 	}
-	if strings.ContainsAny(token, "\r\n") { // which base64 decoders pass over: one token would have many texts
+	if strings.ContainsAny(token, "\r\n") { // base64 decoders skip these, so one token would have many spellings
 		t.cfg.Metrics.invalid.Inc()
 		return Claims{}, false, fmt.Errorf("%w: it is malformed", ErrTokenInvalid)
 	}
 	sum := digestOf(token)
 	if hit, ok := t.cache.get(sum); ok {
-		if t.holds(hit) {
+		if t.stillValid(hit) {
 			t.cfg.Metrics.cached.Inc()
-			return hit.claims, hit.outside != nil, nil
+			return hit.claims, hit.external != nil, nil
 		}
 		t.cache.drop(sum)
 	}
-	v, err := t.judge(token)
+	v, err := t.verifyUncached(token)
 	switch {
 	case errors.Is(err, ErrTokenExpired):
 		t.cfg.Metrics.expired.Inc()
@@ -261,22 +257,21 @@ func (t *Tokens) verify(token string) (Claims, bool, error) {
 		t.cfg.Metrics.verified.Inc()
 		t.cache.put(sum, v)
 	}
-	return v.claims, v.outside != nil, err
+	return v.claims, v.external != nil, err
 }
 
-// holds says whether a remembered token is still good: not even one of those
-// outlives its key or its time.
-func (t *Tokens) holds(v verified) bool {
-	if v.outside != nil {
-		return t.outside.holds(v)
+// stillValid reports whether a cached token's key is still trusted and the token has not expired.
+func (t *Tokens) stillValid(v verified) bool {
+	if v.external != nil {
+		return t.external.stillValid(v)
 	}
 	_, trusted := t.cfg.Keys.Lookup(v.key)
 	return trusted && t.cfg.Now().Before(v.claims.Expires)
 }
 
-func (t *Tokens) judge(token string) (verified, error) {
-	if t.outside != nil && t.outside.issued(token) {
-		return t.outside.verify(token)
+func (t *Tokens) verifyUncached(token string) (verified, error) {
+	if t.external != nil && t.external.issued(token) {
+		return t.external.verify(token)
 	}
 	if len(token) > tokenMax {
 		return verified{}, fmt.Errorf("%w: it is too long", ErrTokenInvalid)
@@ -293,7 +288,7 @@ func (t *Tokens) parse(token string) (Claims, string, error) {
 		if !ok || id == "" {
 			return nil, errNoKeyID
 		}
-		complete := t.cfg.Complete() // before the look, or a key could come in between
+		complete := t.cfg.Complete() // before Lookup, or a key could arrive in between
 		key, ok := t.cfg.Keys.Lookup(id)
 		switch {
 		case !ok && !complete:
@@ -318,8 +313,8 @@ var (
 	errUnknownKey = errors.New("unknown key")
 )
 
-// tokenError words the library's error anew: its own may hold parts of what
-// it read. Expired is said only of a token whose signature is right.
+// tokenError replaces the library's error, which may quote the token. Only a token with a correct
+// signature is reported as expired.
 func tokenError(err error) error {
 	switch {
 	case errors.Is(err, jwt.ErrTokenSignatureInvalid):

@@ -60,7 +60,7 @@ func TestTokenLivesItsTime(t *testing.T) {
 	if want := time.Date(2026, 1, 3, 3, 4, 5, 0, time.UTC); !expires.Equal(want) {
 		t.Errorf("expires %v, want %v", expires, want)
 	}
-	for range 2 { // the second is remembered
+	for range 2 { // the second is cached
 		claims, err := tokens.Verify(token)
 		if err != nil || claims.User != "alice" || claims.Device != 3 || !claims.Expires.Equal(expires) {
 			t.Fatalf("%+v, %v", claims, err)
@@ -82,7 +82,7 @@ func TestTokenLivesItsTime(t *testing.T) {
 	}
 }
 
-// A remembered token must not outlive the key that it was signed with.
+// A cached token must not outlive the key that it was signed with.
 func TestTokenDiesWithItsKey(t *testing.T) {
 	tokens, ring, _ := newTokens(t)
 	token, _, err := tokens.Issue("alice", 1)
@@ -182,7 +182,7 @@ func TestCacheIsBounded(t *testing.T) {
 	}
 }
 
-func TestConfigsSayEverything(t *testing.T) {
+func TestConfigsReportAllErrors(t *testing.T) {
 	_, err := NewTokens(TokensConfig{Life: time.Millisecond, Cache: -1})
 	for _, want := range []string{"Cluster", "Keys", "Life", "Cache"} {
 		if err == nil || !strings.Contains(err.Error(), want) {

@@ -1,8 +1,7 @@
-// Package callout makes HTTP clients for services that the operator named: an
-// issuer's key set, the webhook of registration. It is where the rules for
-// going out stand: https, or http to this machine only; certificates are
-// checked; an answer is waited for, and read, for a bounded time; a redirect
-// leads nowhere but, where the caller allows it, elsewhere on the same host.
+// Package callout makes the HTTP clients for services that the operator configured: the issuer's
+// key set and the registration webhook. It enforces the rules for outgoing requests. They use https
+// with verified certificates, or http to loopback. Responses are bounded in time and size.
+// Redirects are refused, unless the caller allows them within the same host.
 package callout
 
 import (
@@ -19,38 +18,38 @@ import (
 	"time"
 )
 
-// Redirects says which are followed.
+// Redirects is a redirect policy.
 type Redirects uint8
 
-// None, or those that stay with the scheme, host and port that were named.
+// SameHost follows redirects that keep the scheme, host and port.
 const (
 	RefuseRedirects Redirects = iota
 	SameHost
 )
 
-// redirectsMax bounds a chain of them.
+// redirectsMax bounds a chain of redirects.
 const redirectsMax = 3
 
-// Why a call came to nothing.
+// Errors of Do.
 var (
-	ErrRedirect = errors.New("it redirects, which is not followed")
-	ErrLong     = errors.New("its answer is too long")
+	ErrRedirect = errors.New("the server sent a redirect that is not allowed")
+	ErrLong     = errors.New("the response is too long")
 )
 
-// Parse reads an address, and says what keeps it from being called.
+// Parse parses a URL and checks that it may be called.
 func Parse(address string) (*url.URL, error) {
 	u, err := url.Parse(address)
 	switch {
 	case err != nil:
-		return nil, errors.New("not a URL") // the parser's error repeats it
+		return nil, errors.New("not a URL") // the parser's error would quote the URL
 	case u.Scheme != "https" && u.Scheme != "http":
-		return nil, errors.New("must begin with https://, or http:// for this machine itself")
+		return nil, errors.New("must begin with https://, or http:// for a loopback address")
 	case u.Hostname() == "":
 		return nil, errors.New("has no host")
 	case u.User != nil:
-		return nil, errors.New("must hold no user or password")
+		return nil, errors.New("must not contain a user name or password")
 	case u.Fragment != "":
-		return nil, errors.New("must hold no #fragment")
+		return nil, errors.New("must not contain a #fragment")
 	case u.Scheme == "http" && !loopback(u.Hostname()):
 		return nil, errors.New("http is for a loopback address only; use https")
 	}
@@ -76,7 +75,7 @@ func Client(u *url.URL, timeout time.Duration, r Redirects) *http.Client {
 		Proxy:                  http.ProxyFromEnvironment,
 	}
 	if u.Scheme == "http" {
-		// A name such as localhost says nothing of where it leads.
+		// Check the resolved address: localhost could resolve to anything.
 		dialer.Control = onlyLoopback
 		transport.Proxy = nil
 	}
@@ -100,29 +99,29 @@ func onlyLoopback(_, address string, _ syscall.RawConn) error {
 	return nil
 }
 
-// Do sends a request and reads the whole answer, at most most bytes of it. The
-// error names no URL: its query may hold a secret.
+// Do sends a request and reads a response of at most the given size. The error omits the URL, whose
+// query may hold a secret.
 func Do(client *http.Client, request *http.Request, most int64) (*http.Response, []byte, error) {
 	response, err := client.Do(request)
 	if err != nil {
-		return nil, nil, plain(err)
+		return nil, nil, withoutURL(err)
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(response.Body, most+1))
 	switch {
 	case err != nil:
-		return nil, nil, fmt.Errorf("read the answer: %w", plain(err))
+		return nil, nil, fmt.Errorf("read the response: %w", withoutURL(err))
 	case int64(len(body)) > most:
 		return nil, nil, fmt.Errorf("%w: more than %d bytes", ErrLong, most)
 	}
 	return response, body, nil
 }
 
-// plain is the error without the URL around it.
-func plain(err error) error {
+// withoutURL is the error without the URL around it.
+func withoutURL(err error) error {
 	var late interface{ Timeout() bool }
 	if errors.As(err, &late) && late.Timeout() {
-		return fmt.Errorf("no answer in time: %w", context.DeadlineExceeded)
+		return fmt.Errorf("request timed out: %w", context.DeadlineExceeded)
 	}
 	var of *url.Error
 	if errors.As(err, &of) {

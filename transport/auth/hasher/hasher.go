@@ -1,9 +1,10 @@
-// Package hasher has argon2id computed by child processes that run only where nobody
-// else wants the processor. A hash takes some 25 ms and 7 MiB of garbage, and any stranger
-// may ask for one; Go has no priorities, the kernel has. See docs/adr/0009-hasher.md.
+// Package hasher computes argon2id in child processes that run at idle priority. A hash takes about
+// 25 ms and leaves 7 MiB of garbage, and any unauthenticated client can request one. With the
+// children, a flood of registrations slows the median delivery by 5% instead of 37%
+// (docs/adr/0009-hasher.md).
 //
-// Nothing depends on a child: where it is late, has died or cannot be started, the caller is
-// told so and computes the hash itself.
+// The children are optional. If one is late, has died or cannot start, the caller computes the hash
+// itself.
 package hasher
 
 import (
@@ -27,7 +28,7 @@ type Job struct {
 	Length         uint32 // of the hash, bytes
 }
 
-// Hash computes it, here.
+// Hash computes the hash in this process.
 func (j Job) Hash() []byte {
 	return argon2.IDKey(j.Password, j.Salt, j.Time, j.Memory, j.Threads, j.Length)
 }
@@ -35,11 +36,11 @@ func (j Job) Hash() []byte {
 // Result of a Job.
 type Result struct {
 	Hash []byte
-	Took time.Duration // of a processor, without the waiting for one
+	Took time.Duration // CPU time
 }
 
-// Serve is a child: it answers each Job with its Result, in JSON, until in ends, as
-// it does with the parent.
+// Serve is the main loop of a child. It answers each Job with a Result, in JSON, until in closes,
+// which also happens when the parent dies.
 func Serve(in io.Reader, out io.Writer) error {
 	jobs, results := json.NewDecoder(in), json.NewEncoder(out)
 	for {
@@ -52,7 +53,7 @@ func Serve(in io.Reader, out io.Writer) error {
 		before := processor.Time()
 		hash := j.Hash()
 		if err := results.Encode(Result{hash, processor.Time() - before}); err != nil {
-			return fmt.Errorf("hasher: answer: %w", err)
+			return fmt.Errorf("hasher: write a result: %w", err)
 		}
 	}
 }

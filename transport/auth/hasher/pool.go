@@ -13,11 +13,11 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
-// Start begins a child, which ends with the context or when it is closed.
+// Start starts a child, which exits when the context ends or it is closed.
 type Start func(context.Context) (io.ReadWriteCloser, error)
 
-// Pool of children. They are started when they are first needed and then stay: to start
-// one copies the table of descriptors, which a node with a million would feel.
+// Pool manages the children. It starts them on demand and keeps them, because a fork copies the
+// descriptor table, which is slow with a million connections.
 type Pool struct {
 	// Immutable.
 	start   Start
@@ -31,13 +31,13 @@ type Pool struct {
 	notUntil time.Time
 }
 
-// child is a place for one; pipes is nil where none runs.
+// child is a slot for one process; pipes is nil if none runs.
 type child struct {
 	pipes   io.ReadWriteCloser
 	results *json.Decoder
 }
 
-// New makes a pool of at most so many children. It is to be closed.
+// New returns a pool of at most size children. The caller must close it.
 func New(size int, start Start, log *slog.Logger) *Pool {
 	p := &Pool{start: start, log: log}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
@@ -47,8 +47,8 @@ func New(size int, start Start, log *slog.Logger) *Pool {
 	return p
 }
 
-// Try has a child do the job. It is false at once where none is free, and after
-// limits.HasherPatience where the machine has no time to spare. Any goroutine may call it.
+// Try runs the job in a child. It returns false at once if no child is free, and after
+// limits.HasherTimeout if the machine is too busy. Any goroutine may call it.
 func (p *Pool) Try(j Job) (Result, bool) {
 	done := make(chan Result, 1)
 	if !p.begin(j, done) {
@@ -62,8 +62,8 @@ func (p *Pool) Try(j Job) (Result, bool) {
 	}
 }
 
-// begin the job. Its child is free again only when it has answered, whether or not
-// anybody still waits: so nobody gets the hash of another's password.
+// begin starts the job. The child becomes free only after it has answered, even if the caller has
+// left, so no caller receives the hash of another password.
 func (p *Pool) begin(j Job, done chan<- Result) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -106,7 +106,7 @@ func (p *Pool) ask(c *child, j Job) (r Result, err error) {
 func (p *Pool) release(c *child, failed error) {
 	if failed != nil {
 		if failed = errors.Join(failed, c.end()); p.ctx.Err() == nil {
-			p.log.Warn("a process that hashes passwords has failed; the node does that itself", "for", limits.HasherRetry, "err", failed)
+			p.log.Warn("password hashing process failed; hashing in the node for now", "for", limits.HasherRetry, "err", failed)
 		}
 	}
 	p.mu.Lock()
@@ -132,6 +132,6 @@ func (p *Pool) Close() {
 	p.mu.Unlock()
 	p.running.Wait()
 	for _, c := range p.free {
-		_ = c.end() // says that it was killed
+		_ = c.end() // the error only reports the kill
 	}
 }

@@ -74,7 +74,7 @@ func declines(t *testing.T, p *Pool, after time.Duration) {
 	}
 }
 
-func TestLateAnswerIsNobodyElses(t *testing.T) {
+func TestLateResultGoesToNoOtherCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c children
 		p := c.pool(t, 1)

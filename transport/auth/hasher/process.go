@@ -8,14 +8,14 @@ import (
 	"os/exec"
 )
 
-// Self starts this very program, though an upgrade may have replaced its file, with
-// the argument that makes it call Serve. It needs Linux's /proc.
+// Self starts the running binary with the argument that makes it call Serve. It uses Linux's /proc,
+// so it works after an upgrade has replaced the file.
 func Self(arg string) Start {
 	return func(ctx context.Context) (io.ReadWriteCloser, error) {
 		cmd := exec.CommandContext(ctx, "/proc/self/exe", arg)
 		cmd.Args[0], cmd.Dir = os.Args[0], "/"
-		// None of the node's secrets; and its garbage is kept for the next hash, not given
-		// back to the system and faulted in again.
+		// Pass none of the node's secrets. A high GOGC keeps the memory for the next hash instead
+		// of faulting it in again.
 		cmd.Env = []string{"GOMAXPROCS=1", "GOGC=400"}
 		in, err := cmd.StdinPipe()
 		if err != nil {
@@ -38,8 +38,8 @@ type process struct {
 	cmd *exec.Cmd
 }
 
-// Close says how it ended.
+// Close kills the child and returns its exit status.
 func (p process) Close() error {
-	_ = p.cmd.Process.Kill() // fails where it has ended
+	_ = p.cmd.Process.Kill() // fails if the child has already exited
 	return p.cmd.Wait()
 }

@@ -1,14 +1,10 @@
-// Package keyset holds the public keys of an outside issuer of tokens: a JSON
-// Web Key Set (RFC 7517) from a file or a URL, read again from time to time.
+// Package keyset holds the public keys of an external token issuer: a JSON Web Key Set (RFC 7517)
+// from a file or URL, reloaded periodically.
 //
-// Parse takes a set apart. It is strict where leniency could make two readers
-// see different keys (names given twice, key ids given twice), and passes over
-// keys that are not for checking signatures, or are too weak to.
+// Parse rejects a set that two parsers could read differently (repeated member names or key ids).
+// It skips keys that are too weak or not meant for signatures.
 //
-// A Source keeps the newest set that could be read. Lookup never blocks: a key
-// that is not in the set makes Run read it again, at most once in
-// Config.MinGap however many ask, and until that is done the answer is
-// ErrUndecided, so that a token of a key that has just come into use is not
-// called bad. While the source fails, the last good set stays, for at most
-// Config.MaxStale.
+// A Source keeps the last good set, for at most Config.MaxStale while reloads fail. Lookup never
+// blocks. An unknown key id makes Run reload the set, at most once per Config.MinGap. Until then
+// Lookup returns ErrUndecided, so that a token signed by a new key is not rejected as invalid.
 package keyset

@@ -14,13 +14,13 @@ type Metrics struct {
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	m := &Metrics{
 		reads: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "rookery_issuer_keys_reads_total", Help: "Readings of the issuer's key set, by result."}, []string{"result"}),
+			Name: "rookery_issuer_keys_reads_total", Help: "Reloads of the issuer's key set, by result."}, []string{"result"}),
 		keys: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "rookery_issuer_keys", Help: "Keys of the issuer that tokens can be checked with."}),
+			Name: "rookery_issuer_keys", Help: "Usable keys in the issuer's key set."}),
 		read: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "rookery_issuer_keys_read_timestamp_seconds", Help: "When the issuer's key set was last read with success; 0 if never."}),
+			Name: "rookery_issuer_keys_read_timestamp_seconds", Help: "When the issuer's key set was last loaded; 0 if never."}),
 		unknown: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "rookery_issuer_keys_unknown_total", Help: "Questions for keys that the issuer's set did not hold."}),
+			Name: "rookery_issuer_keys_unknown_total", Help: "Lookups of key ids that are not in the issuer's key set."}),
 	}
 	if reg != nil {
 		reg.MustRegister(m.reads, m.keys, m.read, m.unknown)

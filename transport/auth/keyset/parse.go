@@ -17,8 +17,7 @@ import (
 	"github.com/rookery-im/rookery/internal/strictjson"
 )
 
-// Bounds of a set. Checking a signature costs the more the longer the key is,
-// and is done where connections are served.
+// Bounds of a set. Long keys are slow to verify, and verification runs on the event loop.
 const (
 	maxBytes   = 256 << 10
 	maxKeys    = 64
@@ -27,7 +26,7 @@ const (
 	rsaMaxBits = 8192
 )
 
-// ErrSet says that a key set is not one.
+// ErrSet means that a key set cannot be used.
 var ErrSet = errors.New("not a usable key set")
 
 // Algorithms that a token may be signed by. None is symmetric: a public key
@@ -38,8 +37,8 @@ func Algorithms() []string {
 
 func rsaAlgorithms() []string { return []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512"} }
 
-// Key is one public key. Keys are compared by address: one that is read again
-// unchanged stays the same.
+// Key is one public key. Keys are compared by pointer; a reload keeps the pointer of an unchanged
+// key.
 type Key struct {
 	ID     string
 	Public crypto.PublicKey
@@ -47,10 +46,10 @@ type Key struct {
 	algorithms []string
 }
 
-// Fits says whether the key may check a signature of that algorithm.
+// Fits reports whether the key may check a signature of that algorithm.
 func (k *Key) Fits(algorithm string) bool { return slices.Contains(k.algorithms, algorithm) }
 
-// same says whether two keys check the same signatures.
+// same reports whether two keys check the same signatures.
 func (k *Key) same(other *Key) bool {
 	public, ok := k.Public.(interface{ Equal(crypto.PublicKey) bool })
 	return ok && public.Equal(other.Public) && slices.Equal(k.algorithms, other.algorithms)
@@ -59,9 +58,9 @@ func (k *Key) same(other *Key) bool {
 // Keys are a set, by id.
 type Keys map[string]*Key
 
-// Parse reads a key set. It also says which keys it passed over and why. A set
-// without any usable key is an error, which wraps ErrSet.
-func Parse(data []byte) (keys Keys, passed []string, err error) {
+// Parse reads a key set and lists the keys that it skipped, with reasons. A set without a usable
+// key is an error that wraps ErrSet.
+func Parse(data []byte) (keys Keys, skipped []string, err error) {
 	if len(data) > maxBytes {
 		return nil, nil, fmt.Errorf("%w: more than %d bytes", ErrSet, maxBytes)
 	}
@@ -88,7 +87,7 @@ func Parse(data []byte) (keys Keys, passed []string, err error) {
 		key, err := read(members)
 		switch {
 		case err != nil:
-			passed = append(passed, fmt.Sprintf("keys[%d] %s: %v", i, strictjson.Shown(key.ID), err))
+			skipped = append(skipped, fmt.Sprintf("keys[%d] %s: %v", i, strictjson.Shown(key.ID), err))
 		case keys[key.ID] != nil:
 			return nil, nil, fmt.Errorf("%w: keys[%d]: the id %s is given twice", ErrSet, i, strictjson.Shown(key.ID))
 		default:
@@ -96,9 +95,9 @@ func Parse(data []byte) (keys Keys, passed []string, err error) {
 		}
 	}
 	if len(keys) == 0 {
-		return nil, passed, fmt.Errorf("%w: it holds no key that tokens can be checked with", ErrSet)
+		return nil, skipped, fmt.Errorf("%w: no key in it can verify tokens", ErrSet)
 	}
-	return keys, passed, nil
+	return keys, skipped, nil
 }
 
 func object(data []byte) (map[string]json.RawMessage, error) {
@@ -113,8 +112,8 @@ func object(data []byte) (map[string]json.RawMessage, error) {
 	return members, nil
 }
 
-// read reads one key. The error says why it is passed over; there is a Key,
-// perhaps with an id, even then.
+// read parses one key. An error gives the reason to skip it. The Key is never nil, so that the
+// caller can log its id.
 func read(members map[string]json.RawMessage) (*Key, error) {
 	key := new(Key)
 	texts := map[string]*string{"kid": &key.ID, "use": new(string), "kty": new(string), "alg": new(string)}
@@ -133,11 +132,11 @@ func read(members map[string]json.RawMessage) (*Key, error) {
 	case len(operations) > 0 && !slices.Contains(operations, "verify"):
 		return key, errors.New("not for checking signatures")
 	case kty != "OKP" && kty != "EC" && kty != "RSA":
-		return key, errors.New("of a type that is not used here")
+		return key, errors.New("unsupported key type")
 	case key.ID == "" || len(key.ID) > maxKeyID:
 		return key, fmt.Errorf("kid: must be 1 to %d bytes", maxKeyID)
 	case members["d"] != nil:
-		return key, errors.New("a private key, which everybody can read now")
+		return key, errors.New("a private key has been published; replace it")
 	}
 	if err := key.material(members); err != nil {
 		return key, err
@@ -145,8 +144,8 @@ func read(members map[string]json.RawMessage) (*Key, error) {
 	return key, key.narrow(*texts["alg"])
 }
 
-// material reads the numbers of a key. Nothing else of it reaches the parser:
-// certificates and addresses of certificates say nothing that is used here.
+// material parses the key's numbers. Certificates and their URLs are unused and never reach the
+// parser.
 func (k *Key) material(members map[string]json.RawMessage) error {
 	bare := map[string]json.RawMessage{}
 	for _, name := range []string{"kty", "crv", "x", "y", "n", "e"} {
@@ -177,17 +176,17 @@ func (k *Key) material(members map[string]json.RawMessage) error {
 			return fmt.Errorf("RSA key of %d bits, must be %d to %d", bits, rsaMinBits, rsaMaxBits)
 		}
 		if public.E < 3 || public.E&1 == 0 || public.E > 1<<31-1 || public.N.Bit(0) == 0 {
-			return errors.New("RSA key with an exponent or modulus that cannot be")
+			return errors.New("RSA key with an invalid exponent or modulus")
 		}
 		k.algorithms = rsaAlgorithms()
 	default:
-		return errors.New("of a type that is not used here")
+		return errors.New("unsupported key type")
 	}
 	k.Public = parsed.Key
 	return nil
 }
 
-// narrow holds the key to the algorithm that it was published for.
+// narrow restricts the key to the algorithm that it was published for.
 func (k *Key) narrow(algorithm string) error {
 	if algorithm == "Ed25519" { // RFC 9864's name; tokens still say EdDSA
 		algorithm = "EdDSA"
@@ -196,13 +195,13 @@ func (k *Key) narrow(algorithm string) error {
 	case algorithm == "":
 		return nil
 	case !k.Fits(algorithm):
-		return fmt.Errorf("alg: %s does not fit the key, or is not used here", strictjson.Shown(algorithm))
+		return fmt.Errorf("alg: %s does not fit the key or is unsupported", strictjson.Shown(algorithm))
 	}
 	k.algorithms = []string{algorithm}
 	return nil
 }
 
-// adopt puts the old keys in place of those that say the same.
+// adopt keeps the old pointer for each unchanged key.
 func (keys Keys) adopt(old Keys) {
 	for id, key := range keys {
 		if before := old[id]; before != nil && before.same(key) {

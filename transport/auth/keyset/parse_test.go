@@ -65,10 +65,10 @@ func rsOf(n *big.Int, e int64, kid, rest string) string {
 func set(keys ...string) []byte { return []byte(`{"keys":[` + strings.Join(keys, ",") + `]}`) }
 
 func TestKeysFitTheirAlgorithmsOnly(t *testing.T) {
-	keys, passed, err := Parse(set(okp(t, "ed", ""), okp(t, "ed9864", `,"alg":"Ed25519"`), ec(t, elliptic.P256(), "p256"), ec(t, elliptic.P384(), "p384"), ec(t, elliptic.P521(), "p521"),
+	keys, skipped, err := Parse(set(okp(t, "ed", ""), okp(t, "ed9864", `,"alg":"Ed25519"`), ec(t, elliptic.P256(), "p256"), ec(t, elliptic.P384(), "p384"), ec(t, elliptic.P521(), "p521"),
 		rs(t, 2048, "rsa", ""), rs(t, 2048, "ps", `,"alg":"PS384","use":"sig","key_ops":["verify"]`)))
-	if err != nil || len(passed) != 0 {
-		t.Fatal(err, passed)
+	if err != nil || len(skipped) != 0 {
+		t.Fatal(err, skipped)
 	}
 	for kid, want := range map[string][]string{
 		"ed": {"EdDSA"}, "ed9864": {"EdDSA"}, "p256": {"ES256"}, "p384": {"ES384"}, "p521": {"ES512"},
@@ -82,8 +82,8 @@ func TestKeysFitTheirAlgorithmsOnly(t *testing.T) {
 	}
 }
 
-// What is no key to check tokens with is passed over, and said.
-func TestKeysPassedOver(t *testing.T) {
+// Parse skips and reports keys that cannot verify tokens.
+func TestUnusableKeysAreSkipped(t *testing.T) {
 	good := okp(t, "good", "")
 	n := new(big.Int).Lsh(big.NewInt(1), 2048) // 2049 bits
 	odd := new(big.Int).Add(n, big.NewInt(1))
@@ -112,9 +112,9 @@ func TestKeysPassedOver(t *testing.T) {
 		"alg not used":        {rsOf(odd, 65537, "x", `,"alg":"RSA-OAEP"`), "alg"},
 		"alg of secrets":      {rsOf(odd, 65537, "x", `,"alg":"HS256"`), "alg"},
 	} {
-		keys, passed, err := Parse(set(c.key, good))
-		if err != nil || len(keys) != 1 || keys["good"] == nil || len(passed) != 1 || !strings.Contains(passed[0], c.want) {
-			t.Errorf("%s: %v %q %v", name, keys, passed, err)
+		keys, skipped, err := Parse(set(c.key, good))
+		if err != nil || len(keys) != 1 || keys["good"] == nil || len(skipped) != 1 || !strings.Contains(skipped[0], c.want) {
+			t.Errorf("%s: %v %q %v", name, keys, skipped, err)
 		}
 		if _, _, err := Parse(set(c.key)); !errors.Is(err, ErrSet) {
 			t.Errorf("%s, alone: %v", name, err)
@@ -161,15 +161,15 @@ func TestSetsRefused(t *testing.T) {
 func FuzzParse(f *testing.F) {
 	f.Add([]byte(`{"keys":[{"kty":"oct","kid":"x","k":"AAAA"}]}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		keys, passed, err := Parse(data)
+		keys, skipped, err := Parse(data)
 		if err != nil {
 			if !errors.Is(err, ErrSet) {
 				t.Fatalf("error %v", err)
 			}
 			return
 		}
-		if len(keys) == 0 || len(keys)+len(passed) > maxKeys {
-			t.Fatalf("%d keys, %d passed over", len(keys), len(passed))
+		if len(keys) == 0 || len(keys)+len(skipped) > maxKeys {
+			t.Fatalf("%d keys, %d skipped", len(keys), len(skipped))
 		}
 		for id, key := range keys {
 			if id != key.ID || id == "" || len(id) > maxKeyID || len(key.algorithms) == 0 {

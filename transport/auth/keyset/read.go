@@ -17,10 +17,10 @@ import (
 // fetchTimeout bounds one fetch, redirects and body included.
 const fetchTimeout = 10 * time.Second
 
-// unsaid is how long a set is fresh that says nothing of it.
-const unsaid time.Duration = -1
+// noMaxAge is the freshness of a set without caching headers.
+const noMaxAge time.Duration = -1
 
-// reader reads the bytes of a set, and how long they are good for, or unsaid.
+// reader returns the bytes of a set and how long they stay fresh, or noMaxAge.
 type reader interface {
 	read(ctx context.Context) ([]byte, time.Duration, error)
 }
@@ -45,7 +45,7 @@ func (f file) read(context.Context) ([]byte, time.Duration, error) {
 	}
 	defer at.Close()
 	data, err := io.ReadAll(io.LimitReader(at, maxBytes+1))
-	return data, unsaid, err
+	return data, noMaxAge, err
 }
 
 type remote struct {
@@ -56,7 +56,7 @@ type remote struct {
 func (r *remote) read(ctx context.Context) ([]byte, time.Duration, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, r.url, nil)
 	if err != nil {
-		return nil, 0, errors.New("the request cannot be made")
+		return nil, 0, errors.New("cannot build the request")
 	}
 	request.Header.Set("Accept", "application/jwk-set+json, application/json")
 	request.Header.Set("User-Agent", "rookery")
@@ -70,10 +70,10 @@ func (r *remote) read(ctx context.Context) ([]byte, time.Duration, error) {
 	return body, freshness(response.Header), nil
 }
 
-// freshness is what Cache-Control and Age say; what may not be kept is good
-// for no time at all.
+// freshness computes the remaining lifetime from Cache-Control and Age. It is 0 for no-store and
+// no-cache.
 func freshness(h http.Header) time.Duration {
-	fresh := unsaid
+	fresh := noMaxAge
 	for _, directive := range strings.Split(strings.Join(h.Values("Cache-Control"), ","), ",") {
 		name, value, _ := strings.Cut(strings.ToLower(strings.TrimSpace(directive)), "=")
 		switch name {

@@ -10,14 +10,14 @@ import (
 	"time"
 )
 
-// Why there is no key.
+// Errors of Lookup and Ready.
 var (
-	// ErrUnknown: the set, as read after the key was first asked for, does not hold it.
+	// ErrUnknown: the key is not in a set that was loaded after the first lookup of its id.
 	ErrUnknown = errors.New("the issuer has no such key")
 	// ErrUndecided: there is no set, or it is about to be read again.
-	ErrUndecided = errors.New("the issuer's keys are being read")
+	ErrUndecided = errors.New("the issuer's keys are loading")
 	// ErrNone: no set could be read yet, or the last one is too old.
-	ErrNone = errors.New("there is no key set of the issuer")
+	ErrNone = errors.New("no current key set from the issuer")
 )
 
 // The defaults of Config.
@@ -36,26 +36,26 @@ const (
 	pauseMax = time.Minute
 )
 
-// What is remembered of keys that the set does not hold.
+// Bounds of the table of unknown key ids.
 const (
-	strangersMax  = 1024
-	strangersKept = time.Minute
+	unknownMax  = 1024
+	unknownKept = time.Minute
 )
 
 // Config of a Source.
 type Config struct {
 	// From is a path, or a URL: https, or http to a loopback address.
 	From string
-	// Every is how often the set is read; 10 s for a file, 5 min for a URL that
-	// says nothing of it, where zero.
+	// Every is the reload interval. If zero: 10 s for a file, 5 min for a URL without caching
+	// headers.
 	Every time.Duration
-	// MinGap is the least time between two readings on demand; 1 s for a file,
-	// 5 s for a URL where zero.
+	// MinGap is the least time between two reloads on demand; 1 s for a file,
+	// 5 s for a URL if zero.
 	MinGap time.Duration
-	// MaxStale is how long the last good set is used; DefaultMaxStale where zero.
+	// MaxStale is how long the last good set is used; DefaultMaxStale if zero.
 	MaxStale time.Duration
-	Now      func() time.Time // time.Now where nil
-	Log      *slog.Logger     // discarded where nil
+	Now      func() time.Time // time.Now if nil
+	Log      *slog.Logger     // discarded if nil
 	Metrics  *Metrics
 }
 
@@ -99,7 +99,7 @@ func (c Config) Validate() error {
 	return errors.Join(faults...)
 }
 
-// IsURL says whether keys come from a URL, rather than from a file.
+// IsURL reports whether keys come from a URL, rather than from a file.
 func IsURL(from string) bool { return strings.Contains(from, "://") }
 
 // Source is the newest key set. All methods but Run are for any goroutine.
@@ -109,22 +109,22 @@ type Source struct {
 	reader reader
 	kick   chan struct{} // ask Run to read before the time
 
-	mu        sync.Mutex
-	keys      Keys
-	at        time.Time // when keys was last read, or found unchanged
-	begun     uint64    // readings
-	ended     uint64    // the newest reading that has ended
-	good      uint64    // the newest reading that succeeded
-	strangers map[string]stranger
+	mu      sync.Mutex
+	keys    Keys
+	at      time.Time // when keys was last read, or found unchanged
+	begun   uint64    // reloads
+	ended   uint64    // the newest reload that has ended
+	good    uint64    // the newest reload that succeeded
+	unknown map[string]unknownKey
 
 	// Owned by Run, and before it by New.
-	passed string // what was said of keys that are passed over
-	lost   bool   // said that there is no set any more
+	skipped string // the skipped keys that were last logged
+	lost    bool   // the loss of the set has been logged
 }
 
-// stranger is a key that was asked for and is not in the set.
-type stranger struct {
-	begun uint64 // readings when it was first asked for
+// unknownKey is a key id that was looked up and not found.
+type unknownKey struct {
+	begun uint64 // Source.begun at the first lookup
 	at    time.Time
 }
 
@@ -139,7 +139,7 @@ func New(ctx context.Context, cfg Config) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Source{cfg: cfg, reader: r, kick: make(chan struct{}, 1), strangers: map[string]stranger{}}
+	s := &Source{cfg: cfg, reader: r, kick: make(chan struct{}, 1), unknown: map[string]unknownKey{}}
 	if !IsURL(cfg.From) {
 		if _, err := s.load(ctx); err != nil {
 			return nil, err
@@ -148,7 +148,7 @@ func New(ctx context.Context, cfg Config) (*Source, error) {
 	return s, nil
 }
 
-// Run reads the set, again and again, until the context ends.
+// Run reloads the set until the context ends.
 func (s *Source) Run(ctx context.Context) {
 	failures := 0
 	for ctx.Err() == nil {
@@ -172,7 +172,7 @@ func (s *Source) Run(ctx context.Context) {
 }
 
 // pause waits until the set is due, or asked for and MinGap has passed since
-// the last reading began. It is false when the context ended.
+// the last reload began. It is false when the context ended.
 func (s *Source) pause(ctx context.Context, wait time.Duration, began time.Time) bool {
 	due := time.NewTimer(wait)
 	defer due.Stop()
@@ -194,7 +194,7 @@ func (s *Source) pause(ctx context.Context, wait time.Duration, began time.Time)
 	return true
 }
 
-// load reads the set once, and says when to do so again.
+// load reads the set once and returns the time until the next reload.
 func (s *Source) load(ctx context.Context) (time.Duration, error) {
 	s.mu.Lock()
 	s.begun++
@@ -210,59 +210,59 @@ func (s *Source) load(ctx context.Context) (time.Duration, error) {
 		s.cfg.Metrics.reads.WithLabelValues("failed").Inc()
 		return 0, fmt.Errorf("read the key set: %w", err)
 	}
-	keys, passed, err := Parse(data)
+	keys, skipped, err := Parse(data)
 	if err != nil {
 		s.cfg.Metrics.reads.WithLabelValues("unusable").Inc()
 		return 0, fmt.Errorf("read the key set: %w", err)
 	}
 	s.cfg.Metrics.reads.WithLabelValues("ok").Inc()
 	s.cfg.Metrics.keys.Set(float64(len(keys)))
-	s.take(keys, passed, begun)
+	s.take(keys, skipped, begun)
 	if fresh < 0 {
 		return s.cfg.Every, nil
 	}
 	return min(max(fresh, ageMin), ageMax), nil
 }
 
-func (s *Source) take(keys Keys, passed []string, begun uint64) {
+func (s *Source) take(keys Keys, skipped []string, begun uint64) {
 	s.mu.Lock()
 	before, now := s.keys, s.cfg.Now()
 	keys.adopt(before)
 	s.keys, s.at, s.good = keys, now, begun
 	s.mu.Unlock()
 	s.cfg.Metrics.read.Set(float64(now.Unix()))
-	// A log that does not flow must not hold up whoever has a token to check.
-	s.logChanges(before, keys, strings.Join(passed, "; "))
+	// Log outside the lock: a blocked log must not stall token checks.
+	s.logChanges(before, keys, strings.Join(skipped, "; "))
 }
 
-// logFailure says what went wrong, and once that nothing is left.
+// logFailure logs a failed reload and, once, that no valid set is left.
 func (s *Source) logFailure(err error, retry time.Duration) {
 	s.mu.Lock()
 	at, left := s.at, s.currentLocked(s.cfg.Now()) != nil
 	s.mu.Unlock()
-	s.cfg.Log.Warn("the issuer's key set could not be read", "err", err, "retry", retry, "lastRead", at)
+	s.cfg.Log.Warn("cannot load the issuer's key set", "err", err, "retry", retry, "lastRead", at)
 	if !left && !s.lost {
 		s.lost = true
-		s.cfg.Log.Error("no token of the issuer's can be checked: there is no key set that is not too old", "lastRead", at)
+		s.cfg.Log.Error("issuer tokens cannot be verified: the key set is missing or older than issuer-keys-max-age", "lastRead", at)
 	}
 }
 
 // logChanges names keys by their ids, which are in every token.
-func (s *Source) logChanges(before, keys Keys, passed string) {
-	if passed != s.passed {
-		s.passed = passed
-		if passed != "" {
-			s.cfg.Log.Warn("keys of the issuer are passed over", "keys", passed)
+func (s *Source) logChanges(before, keys Keys, skipped string) {
+	if skipped != s.skipped {
+		s.skipped = skipped
+		if skipped != "" {
+			s.cfg.Log.Warn("skipping unusable issuer keys", "keys", skipped)
 		}
 	}
 	for id, key := range keys {
 		if before[id] != key {
-			s.cfg.Log.Info("the issuer has a new key", "key", id)
+			s.cfg.Log.Info("issuer key added", "key", id)
 		}
 	}
 	for id := range before {
 		if keys[id] == nil {
-			s.cfg.Log.Info("the issuer has withdrawn a key", "key", id)
+			s.cfg.Log.Info("issuer key removed", "key", id)
 		}
 	}
 }
@@ -285,7 +285,7 @@ func (s *Source) Ready() error {
 	return nil
 }
 
-// Trusts says whether a key that Lookup gave is still in the set.
+// Trusts reports whether a key that Lookup gave is still in the set.
 func (s *Source) Trusts(key *Key) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -304,39 +304,39 @@ func (s *Source) Lookup(id string) (*Key, error) {
 		return key, nil
 	}
 	s.cfg.Metrics.unknown.Inc()
-	who, met := s.strangers[id]
+	entry, tracked := s.unknown[id]
 	switch {
-	case met && s.good > who.begun && s.currentLocked(now) != nil && now.Sub(who.at) < strangersKept:
+	case tracked && s.good > entry.begun && s.currentLocked(now) != nil && now.Sub(entry.at) < unknownKept:
 		return nil, ErrUnknown
-	case !met || s.good > who.begun: // the first time, or again after a while
-		who = s.meetLocked(id, now)
+	case !tracked || s.good > entry.begun: // the first time, or again after a while
+		entry = s.trackLocked(id, now)
 	}
-	if s.begun > who.begun && s.ended < s.begun {
-		return nil, ErrUndecided // the reading under way will tell
+	if s.begun > entry.begun && s.ended < s.begun {
+		return nil, ErrUndecided // the reload in progress will decide
 	}
 	select {
 	case s.kick <- struct{}{}:
-	default: // it is to be read anyway
+	default: // a reload is already requested
 	}
 	return nil, ErrUndecided
 }
 
-// meetLocked remembers a stranger. Where there are too many those go that were
-// judged already, else any: a flood of ids costs who asks a further try.
-func (s *Source) meetLocked(id string, now time.Time) stranger {
-	if len(s.strangers) >= strangersMax {
-		for other, who := range s.strangers {
-			if s.good > who.begun {
-				delete(s.strangers, other)
+// trackLocked records an unknown key id. If the table is full it evicts decided ids first, then
+// arbitrary ones. A flood of ids thus costs a client one more retry.
+func (s *Source) trackLocked(id string, now time.Time) unknownKey {
+	if len(s.unknown) >= unknownMax {
+		for other, entry := range s.unknown {
+			if s.good > entry.begun {
+				delete(s.unknown, other)
 			}
 		}
 	}
-	for other := range s.strangers {
-		if len(s.strangers) < strangersMax {
+	for other := range s.unknown {
+		if len(s.unknown) < unknownMax {
 			break
 		}
-		delete(s.strangers, other)
+		delete(s.unknown, other)
 	}
-	s.strangers[id] = stranger{begun: s.begun, at: now}
-	return s.strangers[id]
+	s.unknown[id] = unknownKey{begun: s.begun, at: now}
+	return s.unknown[id]
 }

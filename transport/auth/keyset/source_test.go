@@ -84,15 +84,15 @@ func lookup(t *testing.T, s *Source, id string, want error) *Key {
 	return key
 }
 
-// From the first use of a new key on its tokens are good within one reading,
-// and never called bad; those of a withdrawn key are bad from the next reading.
+// A new key's tokens are valid after one reload and are never rejected before. A withdrawn key's
+// tokens are rejected after the next reload.
 func TestRotation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		one, two := okp(t, "one", ""), okp(t, "two", "")
-		r := &script{data: set(one), fresh: unsaid, takes: time.Second}
+		r := &script{data: set(one), fresh: noMaxAge, takes: time.Second}
 		s := running(t, r, nil)
 		synctest.Wait()
-		lookup(t, s, "one", ErrUndecided) // the first reading is under way
+		lookup(t, s, "one", ErrUndecided) // the first reload is under way
 		if s.Ready() != ErrNone {
 			t.Error("ready without a set")
 		}
@@ -145,11 +145,10 @@ func TestRotation(t *testing.T) {
 	})
 }
 
-// Ids that nobody has make the source be read once in MinGap, however many
-// there are, and do not keep a key that has just come into use from its place.
+// Unknown key ids cause at most one reload per MinGap and do not crowd out a real new key.
 func TestFloodOfUnknownKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &script{data: set(okp(t, "one", "")), fresh: unsaid}
+		r := &script{data: set(okp(t, "one", "")), fresh: noMaxAge}
 		s := running(t, r, nil)
 		synctest.Wait()
 		const seconds = 60
@@ -179,17 +178,16 @@ func TestFloodOfUnknownKeys(t *testing.T) {
 				t.Errorf("readings %v apart", gap)
 			}
 		}
-		if len(s.strangers) > strangersMax {
-			t.Errorf("%d strangers remembered", len(s.strangers))
+		if len(s.unknown) > unknownMax {
+			t.Errorf("%d strangers remembered", len(s.unknown))
 		}
 	})
 }
 
-// A token with a key that does not exist is called bad after one reading, and
-// stays so without more of them; later it is looked for again.
+// An unknown key is rejected after one reload, without further reloads, until its entry expires.
 func TestUnknownKeyIsDecided(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &script{data: set(okp(t, "one", "")), fresh: unsaid}
+		r := &script{data: set(okp(t, "one", "")), fresh: noMaxAge}
 		s := running(t, r, nil)
 		synctest.Wait()
 		lookup(t, s, "gone", ErrUndecided)
@@ -205,7 +203,7 @@ func TestUnknownKeyIsDecided(t *testing.T) {
 			t.Errorf("read %d times more for a key that is known to be unknown", r.count()-before)
 		}
 		r.set(set(okp(t, "gone", "")), nil)
-		time.Sleep(strangersKept)
+		time.Sleep(unknownKept)
 		lookup(t, s, "gone", ErrUndecided)
 		synctest.Wait()
 		lookup(t, s, "gone", nil)
@@ -214,11 +212,11 @@ func TestUnknownKeyIsDecided(t *testing.T) {
 	})
 }
 
-// While the source fails the last good set is used, until it is too old; and
-// nothing that might be good is called bad.
+// While reloads fail, the last good set is used until it is too old. After that, lookups are
+// undecided, not rejected.
 func TestStaleness(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &script{data: set(okp(t, "one", "")), fresh: unsaid}
+		r := &script{data: set(okp(t, "one", "")), fresh: noMaxAge}
 		var log bytes.Buffer
 		s := running(t, r, func(c *Config) {
 			c.MaxStale = time.Hour
@@ -237,7 +235,7 @@ func TestStaleness(t *testing.T) {
 		if s.Trusts(one) || s.Ready() != ErrNone {
 			t.Errorf("trusted, ready: %v", s.Ready())
 		}
-		if !strings.Contains(log.String(), "down") || strings.Count(log.String(), "too old") != 1 {
+		if !strings.Contains(log.String(), "down") || strings.Count(log.String(), "older than") != 1 {
 			t.Errorf("the log: %s", log.String())
 		}
 		if n := r.count(); n > 70 {
@@ -256,7 +254,7 @@ func TestStaleness(t *testing.T) {
 
 func TestHowOften(t *testing.T) {
 	for fresh, want := range map[time.Duration]time.Duration{
-		unsaid: urlEvery, 0: ageMin, time.Second: ageMin, 10 * time.Minute: 10 * time.Minute, 24 * time.Hour: ageMax,
+		noMaxAge: urlEvery, 0: ageMin, time.Second: ageMin, 10 * time.Minute: 10 * time.Minute, 24 * time.Hour: ageMax,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			r := &script{data: set(okp(t, "one", "")), fresh: fresh}
@@ -274,8 +272,8 @@ func TestHowOften(t *testing.T) {
 		})
 	}
 	for header, want := range map[string]time.Duration{
-		"": unsaid, "public": unsaid, "max-age=60": time.Minute, `Public, Max-Age="60"`: time.Minute, "max-age=-1": unsaid,
-		"max-age=99999999999999": unsaid, "no-store": 0, "max-age=60, no-cache": 0, "s-maxage=5": unsaid,
+		"": noMaxAge, "public": noMaxAge, "max-age=60": time.Minute, `Public, Max-Age="60"`: time.Minute, "max-age=-1": noMaxAge,
+		"max-age=99999999999999": noMaxAge, "no-store": 0, "max-age=60, no-cache": 0, "s-maxage=5": noMaxAge,
 	} {
 		if got := freshness(http.Header{"Cache-Control": {header}}); got != want {
 			t.Errorf("%q: %v, want %v", header, got, want)
@@ -288,7 +286,7 @@ func TestHowOften(t *testing.T) {
 	}
 }
 
-// One reading each of servers that do as they should not.
+// Each misbehaving server fails one reload.
 func TestServers(t *testing.T) {
 	good := set(okp(t, "one", ""))
 	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(good) }))
@@ -325,7 +323,7 @@ func TestServers(t *testing.T) {
 	server := httptest.NewServer(mux)
 	defer server.Close()
 	for path, want := range map[string]string{
-		"/good": "", "/moved": "", "/away": "redirects", "/round": "redirects", "/scheme": "redirects", "/broken": "status 500",
+		"/good": "", "/moved": "", "/away": "redirect", "/round": "redirect", "/scheme": "redirect", "/broken": "status 500",
 		"/partial": "unexpected EOF", "/huge": "too long", "/missing": "status 404",
 	} {
 		s, err := New(t.Context(), Config{From: server.URL + path + "?secret=hush"})
@@ -408,7 +406,7 @@ func TestFile(t *testing.T) {
 		ended.Go(func() { s.Run(ctx) })
 		defer func() { cancel(); ended.Wait() }()
 		synctest.Wait()
-		write([]byte(`{"keys":[`)) // somebody is in the middle of writing it
+		write([]byte(`{"keys":[`)) // a half-written file
 		time.Sleep(fileEvery)
 		synctest.Wait()
 		lookup(t, s, "one", nil)

@@ -12,9 +12,9 @@ type Metrics struct {
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	m := &Metrics{
 		asked: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "rookery_registration_webhook_total", Help: "Registrations put to the webhook, by result."}, []string{"result"}),
+			Name: "rookery_registration_webhook_total", Help: "Registration webhook requests, by result."}, []string{"result"}),
 		seconds: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "rookery_registration_webhook_seconds", Help: "Time until the webhook's answer, or until it was given up.",
+			Name: "rookery_registration_webhook_seconds", Help: "Duration of registration webhook requests.",
 			Buckets: prometheus.ExponentialBuckets(0.005, 2, 10)}),
 	}
 	if reg != nil {

@@ -1,11 +1,10 @@
-// Package webhook asks a service of the operator's who may register. The
-// question is one POST of JSON, signed as the Standard Webhooks specification
-// has it (webhook-id, webhook-timestamp, webhook-signature: v1, HMAC-SHA256),
-// so that the service can tell it from anybody else's by a library of its own.
+// Package webhook asks the operator's service whether a user may register. The request is one JSON
+// POST, signed as the Standard Webhooks specification describes (webhook-id, webhook-timestamp,
+// webhook-signature: v1, HMAC-SHA256), so the service can verify it with any library for that
+// standard.
 //
-// The answer decides: {"allow":true}, or {"allow":false,"message":"..."}.
-// Everything else, no answer in time included, is ErrUnavailable: nobody is
-// registered, and nobody is refused for good.
+// The response is {"allow":true} or {"allow":false,"message":"..."}. Anything else, including a
+// timeout, is ErrUnavailable: the user is not registered and may retry.
 package webhook
 
 import (
@@ -36,40 +35,39 @@ const (
 	DefaultTimeout = 3 * time.Second
 	defaultAtOnce  = 32
 	answerMax      = 4 << 10
-	messageMax     = 256 // bytes, of what the client is shown
+	messageMax     = 256 // bytes of the message shown to the client
 	secretsMax     = 4
 	secretFileMax  = 4 << 10
 )
 
-// Secrets as the specification has them.
+// The specification's secret format.
 const (
 	secretPrefix = "whsec_"
 	secretMin    = 24 // bytes
 	secretMax    = 64
 )
 
-// ErrUnavailable: the service gave no answer that decides.
+// ErrUnavailable: the service gave no valid response.
 var ErrUnavailable = errors.New("the registration service gave no usable answer")
 
-// ErrBusy: too many are being asked about; this one was not. It is an ErrUnavailable.
+// ErrBusy: too many requests are open, so this one was not sent. It wraps ErrUnavailable.
 var ErrBusy = fmt.Errorf("%w: too many registrations at once", ErrUnavailable)
 
-// ErrSecret says that a secret file does not hold secrets.
+// ErrSecret means that a secret file does not hold secrets.
 var ErrSecret = errors.New("not a file of webhook secrets")
 
 // Config of a Webhook.
 type Config struct {
 	// URL that is asked: https, or http to a loopback address.
 	URL string
-	// SecretFile holds the secret that questions are signed with, whsec_ and
-	// base64 of 24 to 64 bytes; or several, one a line, of which any may be the
-	// service's. It is read for each question, so that it can be replaced.
+	// SecretFile holds the signing secret: whsec_ and the base64 of 24 to 64 bytes. For rotation it
+	// may hold several, one per line. It is read for each request.
 	SecretFile string
-	// Timeout of a question; DefaultTimeout where zero.
+	// Timeout of a request; DefaultTimeout if zero.
 	Timeout time.Duration
-	// AtOnce is how many questions may be open; 32 where zero.
+	// AtOnce bounds concurrent requests; 32 if zero.
 	AtOnce  int
-	Now     func() time.Time // time.Now where nil
+	Now     func() time.Time // time.Now if nil
 	Metrics *Metrics
 }
 
@@ -107,12 +105,12 @@ func (c Config) Validate() error {
 type Registration struct {
 	User string `json:"user"`
 	Name string `json:"name,omitempty"`
-	// Proof is whatever the client gave for the service to judge.
+	// Proof is an opaque value from the client for the service to check.
 	Proof string `json:"proof,omitempty"`
 	// Address the client comes from, as far as it is known.
 	Address string `json:"address,omitempty"`
-	// Taken: the user id is registered already, so nothing will be, whatever
-	// the answer; it only decides what the client learns.
+	// Taken means that the user id already exists. The response then decides only whether the
+	// client learns that.
 	Taken bool `json:"taken"`
 }
 
@@ -123,7 +121,7 @@ type Verdict struct {
 	Message string
 }
 
-// Webhook asks. It is safe for concurrent use and starts no goroutine.
+// Webhook calls the service. It is safe for concurrent use and starts no goroutine.
 type Webhook struct {
 	// immutable
 	cfg    Config
@@ -148,8 +146,8 @@ func New(cfg Config) (*Webhook, error) {
 	}, nil
 }
 
-// Ask puts the question. The error wraps ErrUnavailable; its text is for the
-// log and holds nothing of the registration.
+// Ask sends one request. The error wraps ErrUnavailable; its text is meant for the log and holds no
+// registration data.
 func (w *Webhook) Ask(ctx context.Context, r Registration) (Verdict, error) {
 	select {
 	case w.places <- struct{}{}:
@@ -195,11 +193,11 @@ func (w *Webhook) request(ctx context.Context, r Registration) (*http.Request, e
 	}
 	body, err := json.Marshal(r)
 	if err != nil {
-		return nil, errors.New("the question cannot be written")
+		return nil, errors.New("cannot encode the request")
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, w.url, bytes.NewReader(body))
 	if err != nil {
-		return nil, errors.New("the request cannot be made")
+		return nil, errors.New("cannot build the request")
 	}
 	id := id(keys[0], r)
 	at := strconv.FormatInt(w.cfg.Now().Unix(), 10)
@@ -213,8 +211,8 @@ func (w *Webhook) request(ctx context.Context, r Registration) (*http.Request, e
 	return request, nil
 }
 
-// id is the same for the same registration, so that the service can answer a
-// repeat as it did the first time. Nothing can be learned from it.
+// id is the same for the same registration, so that the service can deduplicate retries. It reveals
+// nothing about the registration.
 func id(key []byte, r Registration) string {
 	h := hmac.New(sha256.New, key)
 	io.WriteString(h, "registration") //nolint:errcheck // a hash never fails
@@ -263,11 +261,11 @@ func secrets(path string) ([][]byte, error) {
 	return keys, nil
 }
 
-// parse reads an answer. Members that are not known are let pass.
+// parse reads a response and ignores unknown members.
 func parse(body []byte) (Verdict, error) {
 	members, err := strictjson.Object(body)
 	if err != nil {
-		return Verdict{}, errors.New("the answer is not a JSON object")
+		return Verdict{}, errors.New("the response is not a JSON object")
 	}
 	var v Verdict
 	decided := false
@@ -275,25 +273,24 @@ func parse(body []byte) (Verdict, error) {
 		switch m.Name {
 		case "allow":
 			if string(m.Value) != "true" && string(m.Value) != "false" {
-				return Verdict{}, errors.New("the answer's allow is neither true nor false")
+				return Verdict{}, errors.New("the response's allow field is neither true nor false")
 			}
 			v.Allow, decided = string(m.Value) == "true", true
 		case "message":
 			if json.Unmarshal(m.Value, &v.Message) != nil {
-				return Verdict{}, errors.New("the answer's message is not a string")
+				return Verdict{}, errors.New("the response's message field is not a string")
 			}
 			v.Message = shown(v.Message)
 		}
 	}
 	if !decided {
-		return Verdict{}, errors.New("the answer has no allow")
+		return Verdict{}, errors.New("the response has no allow field")
 	}
 	return v, nil
 }
 
-// shown makes a message fit to be shown by any client: one line of printable
-// characters. What does not print (control characters, and those that turn the
-// direction of text around) becomes a space.
+// shown makes a message safe to display: one line of printable characters. Control and
+// text-direction characters become spaces.
 func shown(message string) string {
 	message = strings.Map(func(r rune) rune {
 		if !unicode.IsPrint(r) || r == unicode.ReplacementChar {

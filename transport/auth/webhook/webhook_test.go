@@ -161,7 +161,7 @@ func TestAnswers(t *testing.T) {
 	}
 }
 
-// No answer that decides, for whatever reason, is neither yes nor no.
+// An unusable response is neither an approval nor a refusal.
 func TestUnusableAnswers(t *testing.T) {
 	text := func(status int, body string) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status); _, _ = io.WriteString(w, body) }
@@ -191,14 +191,14 @@ func TestUnusableAnswers(t *testing.T) {
 				return
 			}
 			http.Redirect(w, r, "/yes", http.StatusTemporaryRedirect)
-		}, "redirects"},
+		}, "redirect"},
 		"cut off": {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, "EOF"},
-		"silence": {func(_ http.ResponseWriter, r *http.Request) { <-release }, "no answer in time"},
+		"silence": {func(_ http.ResponseWriter, r *http.Request) { <-release }, "timed out"},
 		"a body that does not end": {func(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.WriteString(w, `{"allow":true`)
 			_ = http.NewResponseController(w).Flush()
 			<-release
-		}, "no answer in time"},
+		}, "timed out"},
 	} {
 		w := newWebhook(t, c.serve, func(c *Config) { c.Timeout = 300 * time.Millisecond })
 		v, err := w.Ask(t.Context(), Registration{User: "alice", Proof: "123456"})
@@ -219,7 +219,7 @@ func TestUnusableAnswers(t *testing.T) {
 	}
 }
 
-// A service that hangs holds so many places and no more.
+// A hanging service holds at most AtOnce requests.
 func TestAtOnce(t *testing.T) {
 	arrived, release := make(chan struct{}), make(chan struct{})
 	w := newWebhook(t, func(w http.ResponseWriter, r *http.Request) {

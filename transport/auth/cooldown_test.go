@@ -12,18 +12,18 @@ import (
 
 const hashTakes = 20 * time.Millisecond
 
-// guess has a place for a hash, after which it rests.
-func guess(ctx context.Context, p *places, from netip.Prefix) bool {
-	err := p.take(ctx, from)
+// guess holds a slot for one hash and starts its cooldown.
+func guess(ctx context.Context, p *hashSlots, from netip.Prefix) bool {
+	err := p.acquire(ctx, from)
 	<-time.After(hashTakes)
 	if err == nil {
-		p.giveAfter(restFor * hashTakes)
+		p.releaseAfter(cooldownFactor * hashTakes)
 	}
 	return err == nil
 }
 
-// flood has so many ask again and again until the test ends, and counts what they get.
-func flood(t *testing.T, p *places, n byte, from func(i byte) netip.Prefix) *atomic.Int64 {
+// flood runs n clients that guess until the test ends, and counts their hashes.
+func flood(t *testing.T, p *hashSlots, n byte, from func(i byte) netip.Prefix) *atomic.Int64 {
 	var served atomic.Int64
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
@@ -39,7 +39,7 @@ func flood(t *testing.T, p *places, n byte, from func(i byte) netip.Prefix) *ato
 	return &served
 }
 
-// everNew networks.
+// everNew returns a new subnet each time.
 func everNew() func(byte) netip.Prefix {
 	var made atomic.Int32
 	return func(byte) netip.Prefix {
@@ -48,10 +48,10 @@ func everNew() func(byte) netip.Prefix {
 	}
 }
 
-// Also where the flood fills the queue.
-func TestPeopleWaitForOneHashOfAFlood(t *testing.T) {
+// This holds even when the flood fills the queue.
+func TestRareClientWaitsForOneHashOfAFlood(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p, person := newPlaces(1, 32, 16, NewMetrics(nil), time.Now), everNew()
+		p, person := newHashSlots(1, 32, 16, NewMetrics(nil), time.Now), everNew()
 		flood(t, p, 64, client)
 		for range 50 {
 			<-time.After(time.Second + 7*time.Millisecond)
@@ -67,21 +67,21 @@ func TestPeopleWaitForOneHashOfAFlood(t *testing.T) {
 func TestNewNetworksGetNoMoreHashed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const hashes = 1000
-		p := newPlaces(1, 32, 16, NewMetrics(nil), time.Now)
+		p := newHashSlots(1, 32, 16, NewMetrics(nil), time.Now)
 		rare, usual := flood(t, p, 8, everNew()), flood(t, p, 8, client)
-		<-time.After(hashes * (1 + restFor) * hashTakes)
-		if rare.Load()+usual.Load() > hashes+mostCuts+1 || usual.Load() < hashes/5 {
+		<-time.After(hashes * (1 + cooldownFactor) * hashTakes)
+		if rare.Load()+usual.Load() > hashes+maxInterrupts+1 || usual.Load() < hashes/5 {
 			t.Errorf("%d and %d of %d", rare.Load(), usual.Load(), hashes)
 		}
 	})
 }
 
-func TestSeveralPlacesRestAsWell(t *testing.T) {
+func TestSeveralSlotsCoolDownToo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const workers, hashes = 2, 2000
-		p := newPlaces(workers, 32, 16, NewMetrics(nil), time.Now)
+		p := newHashSlots(workers, 32, 16, NewMetrics(nil), time.Now)
 		served := flood(t, p, 8, everNew())
-		<-time.After(hashes / workers * (1 + restFor) * hashTakes)
+		<-time.After(hashes / workers * (1 + cooldownFactor) * hashTakes)
 		if served.Load() > hashes+hashes/50 {
 			t.Errorf("%d of %d", served.Load(), hashes)
 		}
