@@ -174,15 +174,16 @@ type Config struct {
 	// one chunk per transfer are outstanding at a time.
 	Offload func(work Work, run func())
 
-	// StandIn is the loop, in another goroutine, while that which had it waits for a disk
-	// that stalls: it goes on after a Round, and returns, between two of them, soon after
-	// back says so. Nil: the loop waits for as long as the disk takes.
+	// RunLoop runs the event loop on another goroutine while the loop's own goroutine is
+	// blocked in a sync. It starts at the point after a Round, and returns between two rounds
+	// soon after back returns true. If it is nil, a stalled sync blocks the loop.
 	StandIn func(back func() bool)
 
 	ElectionTicks, HeartbeatTicks int
 
-	// SlowSync is the average from which on syncs are not made on the loop. After a sync
-	// there for SyncWait, twice that at most, by the real clock, StandIn goes on.
+	// SlowSync is the average sync time from which the committer syncs instead of the loop.
+	// RunLoop is called once a sync on the loop has taken one to two times SyncWait, in real
+	// time.
 	SlowSync, SyncWait time.Duration
 	// A checkpoint is due when the overlay reaches CheckpointBytes, when the log has grown by
 	// CheckpointLog, or when CheckpointEvery has passed and something was applied.
@@ -251,7 +252,7 @@ func (c Config) Validate() error {
 	need(c.Machine != nil, "Machine is required")
 	need(c.HeartbeatTicks > 0, "HeartbeatTicks %d must be positive", c.HeartbeatTicks)
 	need(c.ElectionTicks > c.HeartbeatTicks, "ElectionTicks %d must exceed HeartbeatTicks %d", c.ElectionTicks, c.HeartbeatTicks)
-	need(c.SlowSync > 0 && c.SyncWait > 0, "slow sync of %v, wait of %v", c.SlowSync, c.SyncWait)
+	need(c.SlowSync > 0 && c.SyncWait > 0, "SlowSync %v and SyncWait %v must be positive", c.SlowSync, c.SyncWait)
 	need(c.CheckpointBytes > 0 && c.CheckpointLog > 0 && c.CheckpointEvery > 0, "checkpoint bounds must be positive")
 	need(c.OverlayBound >= c.CheckpointBytes, "OverlayBound %d is below CheckpointBytes %d", c.OverlayBound, c.CheckpointBytes)
 	need(c.Transfers > 0, "Transfers %d must be positive", c.Transfers)

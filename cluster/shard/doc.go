@@ -1,25 +1,25 @@
-// Package shard runs Raft groups. A Group is this node's replica of one of
-// them; a Set is all groups of a node, on one goroutine, the loop, writing to
-// one log with one sync for all.
+// Package shard runs a node's Raft groups. A RaftGroup is this node's replica of one group. A
+// Set holds all of them. It runs on one goroutine, the loop, and writes to one log with one
+// sync for all groups.
 //
 // # A round
 //
-//	proposals and reads that machines handed in go to Raft
+//	feed       queued proposals and reads to Raft
 //	collect    the Ready of every group that has one
 //	append     all of them to the log, at once
-//	sync       once; nothing below this line happens before it is finished
+//	sync       once; the steps below wait for it
 //	send       messages to the other replicas
 //	apply      committed entries to the machines; confirm reads
-//	           and again, while there is a Ready
+//	           repeat while any group has a Ready
 //
-// What a machine proposes from within a callback waits for the next round, so
-// that a round ends. A group of one replica commits in the second pass, which
-// changes no more than the commit index: that is not worth a sync, and rides
-// with the group's next write.
+// A proposal made from a machine's callback waits for the next round, so that every round
+// ends. A group of one replica commits in the second pass. That pass changes only the commit
+// index, which needs no sync and is written with the group's next entry.
 //
-// The loop syncs itself while recent syncs were fast and there is little to write, and somebody
-// stands in for it where one stalls nevertheless (relief.go); otherwise a committer goroutine does, and the loop
-// goes on. No group gets a further Ready before that sync is finished.
+// The loop syncs inline while recent syncs were fast and the batch is small. If such a sync
+// stalls, another goroutine takes over the loop (handoff.go). Otherwise the committer
+// goroutine syncs while the loop continues. No group's next Ready is collected until the sync
+// has finished.
 //
 // # States of a group
 //
@@ -28,64 +28,70 @@
 //	Elected  -> Follower  another term or leader
 //	Leading  -> Follower  the same, or the log broke: Machine.Follow
 //
-// A follower or leader in whose group nothing happens is quiescent, and costs next
-// to nothing: quiesce.go.
+// An idle follower or leader becomes quiescent and costs almost nothing (quiesce.go).
 //
-// # When a replica stands for election
+// # Elections
 //
-// Raft's PreVote, CheckQuorum and leases are as they are, and all safety is
-// theirs; the Set only chooses when it calls Campaign. Raft draws that from one
-// to two election timeouts. With many groups to elect at once the slowest draw
-// counts, and each split vote costs another draw. So the voters take turns: by
-// rank, which is the order of their random ids, with the leader that was lost at
-// the end. Each of two survivors is the first in about half of the groups.
+// Safety rests entirely on Raft's PreVote, CheckQuorum and leases; the Set only chooses when
+// to call Campaign. Raft alone would wait a random one to two election timeouts. When many
+// groups elect at once, the slowest one sets the failover time, and each split vote adds
+// another wait. So the voters campaign in order of rank: sorted by their random ids, with the
+// lost leader last. Each of two survivors ranks first in about half of the groups.
 //
-//	leader unheard for ElectionTicks+1    rank 0 stands; the other leases are over
-//	3 ticks later                         rank 1, and so on: where rank 0 is gone
-//	                                      as well, or its log is behind
-//	no leader after a candidacy           again after 3, 6, then ElectionTicks
+//	leader silent for ElectionTicks+1     rank 0 campaigns; the leases have expired
+//	3 ticks later                         rank 1, and so on, in case rank 0 is
+//	                                      down too or its log is behind
+//	no leader after a campaign            retry after 3, 6, then ElectionTicks
 //	                                      ticks, always by rank; from the third on
-//	                                      with a draw by id and term on top
+//	                                      plus jitter derived from id and term
 //
-// To try again so soon can disturb nobody: a PreVote changes no term, and a
-// leader that is there is heard within a heartbeat. It grows because an election
-// that takes longer than a try would never end. Raft's own timer goes on below all
-// this, and would do alone.
+// Early retries are harmless: a PreVote changes no term, and a live leader reaches the replica
+// within one heartbeat. The delay grows because an election that takes longer than the delay
+// would never finish. Raft's own timer keeps running, and would be sufficient alone.
 //
-// Forsake is for whoever knows better than a timeout that a node's process is gone
-// (cluster/peer: both links broken, and dialling refused). The replicas forget
-// that leader, and with it the lease that would refuse votes, and rank 0 stands
-// with the next tick. Where a majority does not have the same evidence, it refuses,
-// and the timeout decides as ever; where all were wrong, one election was for nothing.
+// ForgetLeader shortens the wait when a node's process is known to have ended (cluster/peer:
+// both links are broken and connections are refused). The replicas forget that leader and its
+// lease, and rank 0 campaigns on the next tick. If no majority has the same evidence, the vote
+// fails and the timeout applies as usual. If all were wrong, the cost is one needless
+// election.
 //
-// # What becomes of a proposal
+// # Outcomes of a proposal
 //
-// An error from Propose: it was not taken, and no call follows. Otherwise one
-// of these happens, once:
+// If Propose returns an error, the machine gets no call. Otherwise it gets exactly one of
+// these:
 //
-//	Committed  it is in the log for good, and applied
+//	Committed  it is committed and applied
 //	Dropped    it is not in the log and never will be
 //	Follow     unknown: it may be applied later, by this replica or by
 //	           another, like any entry; there will be no Committed for it
 //
-// Dropped may be followed by Follow. A read is Confirmed, or voided by Follow.
+// Dropped may be followed by Follow. A read is Confirmed, or cancelled by Follow.
 //
-// # A log that broke
+// # Log failures
 //
-// After a write or sync that failed nothing is accepted, and every group
-// follows. Whoever owns the log may repair it; Resume then begins each group
-// anew on what the log holds, as a restart would, but for what is applied
-// already: that was synced, and the overlay has it.
+// After a failed write or sync, every group steps down and the Set accepts nothing. The log's
+// owner may repair it and call Resume, which restarts each group from the log. Applied entries
+// are not applied again: they were synced, and the overlay still holds their rows.
 //
 // # Checkpoints
 //
-// The log is the truth; the store is written behind it. A checkpoint freezes
-// the store's overlay together with the applied index of every group, has the log
-// note those as how far ahead the store may be from now on, writes it out, syncs
-// it, and only then saves the indexes in the log, which may then
-// forget what lies before them. Every step but the first and the last runs off
-// the loop. After a crash each group applies again what follows its checkpoint:
-// machines write absolute values, so it does no harm that the store may already
-// have some of it. Up to what was noted it does so at once, alone: that is
-// committed. From there on the store is exact, and snapshots can be given.
+// The log is authoritative, and the store lags behind it. A checkpoint has four steps, of
+// which only the first runs on the loop:
+//
+//  1. Freeze the store's overlay, and note each group's applied index.
+//  2. Record in the log that the store may now be ahead, up to those indexes.
+//  3. Write and sync the overlay.
+//  4. Save the indexes as the log's checkpoints. The log may then drop earlier entries.
+//
+// After a crash, each group replays the entries after its checkpoint. Machines write absolute
+// values, so it is harmless that the store may already have some of them. Entries up to the
+// index of step 2 are known to be committed and are replayed without a quorum. From there on
+// the store is exact, and the replica can send snapshots.
+//
+// # Snapshots and removal
+//
+// A replica that is too far behind for the log is sent the rows of the leader's last
+// checkpoint, in chunks (snapshot_send.go). It loads them into a new key space
+// (snapshot_receive.go) and switches to that with one log record (install.go). A removed
+// replica deletes itself when its leader tells it to (removal.go).
 package shard

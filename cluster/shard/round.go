@@ -3,19 +3,18 @@ package shard
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// Round does everything that can be done now. It blocks for no longer than
-// appends and fast syncs take. The error is Err.
+// Round does all the work that is ready. It blocks only for appends and fast syncs. It returns
+// Err.
 func (s *Set) Round() error {
 	s.collectResults()
 	if s.err != nil || s.closed || s.syncing {
 		return s.err
 	}
-	s.maybeChange() // under load a slow sync may be out whenever a round ends
+	s.maybeChange() // under load, a sync may be running at the end of every round
 	s.feed()
 	for s.err == nil && !s.syncing && s.collect() {
 		s.commit()
@@ -32,7 +31,7 @@ func (s *Set) Round() error {
 	return s.err
 }
 
-// collectResults takes in what other goroutines have finished.
+// collectResults handles the results of background work.
 func (s *Set) collectResults() {
 	if s.closed {
 		return
@@ -52,8 +51,8 @@ func (s *Set) collectResults() {
 	}
 }
 
-// feed gives Raft what machines handed in. While a sync is out it waits, so
-// that what Raft has not seen can still be dropped for certain.
+// feed passes queued proposals and reads to Raft. It does not run during a sync, so that if
+// the sync fails they can be reported as Dropped.
 func (s *Set) feed() {
 	intake := s.intake
 	s.intake = s.spareIntake[:0]
@@ -64,7 +63,7 @@ func (s *Set) feed() {
 	s.spareIntake = intake
 }
 
-// collect fills the batch; false if no group has a Ready.
+// collect fills the batch. It returns false if no group has a Ready.
 func (s *Set) collect() bool {
 	s.batch, s.updates = s.batch[:0], s.updates[:0]
 	dirty := s.dirty
@@ -78,9 +77,9 @@ func (s *Set) collect() bool {
 		rd := &s.batch[len(s.batch)-1]
 		g.observe(&rd.Ready)
 		if rd.MustSync || g.hardState != nil && slices.ContainsFunc(rd.CommittedEntries, isChange) {
-			// A commit index alone is not written; it goes along here. But that of a change of
-			// members is, before it is applied: a start that knows nothing of it would look for
-			// a majority of those before, some of whom may have gone since.
+			// A commit index is normally only written with the next entry. That of a
+			// configuration change is written before the change is applied. Otherwise a
+			// restart would need a majority of the old voters, some of which may be gone.
 			s.updates = append(s.updates, Update{Group: g.id, HardState: g.hardState, Entries: rd.Entries})
 			g.hardState = nil
 		}
@@ -92,11 +91,11 @@ func (s *Set) collect() bool {
 
 func isChange(e *raftpb.Entry) bool { return e.GetType() != raftpb.EntryNormal }
 
-// largeBatch bytes take a good disk many times as long as it takes to wake the committer.
+// largeBatch is the size from which the committer always syncs. Even a fast disk takes much
+// longer for that many bytes than waking the committer does.
 const largeBatch = 256 << 10
 
-// commit makes the batch durable and finishes it, now or when the committer is
-// back.
+// commit makes the batch durable and finishes it, either now or when the committer is done.
 func (s *Set) commit() {
 	if len(s.updates) == 0 {
 		s.finish()
@@ -113,7 +112,7 @@ func (s *Set) commit() {
 		here := true
 		s.config.Offload(WorkSync, func() {
 			s.synced <- s.sync()
-			if !here { // what it does at once needs no wake-up
+			if !here { // an inline run needs no wake-up
 				s.wake()
 			}
 		})
@@ -126,14 +125,14 @@ func (s *Set) commit() {
 		return
 	}
 	var r syncResult
-	if s.relief.sync(s.syncs, func() { r = s.sync() }, s.wake) {
+	if s.handoff.sync(s.syncs, func() { r = s.sync() }, s.wake) {
 		s.config.Metrics.CommitterSyncs.Inc()
 	}
 	s.syncing = false
 	s.afterSync(r)
 }
 
-// pollSync the result of a sync that was handed over, where it is there.
+// pollSync handles the result of a background sync, if it has finished.
 func (s *Set) pollSync() {
 	select {
 	case r := <-s.synced:
@@ -155,12 +154,12 @@ func (s *Set) afterSync(r syncResult) {
 		return
 	}
 	if s.err != nil {
-		return // it may have been a repaired log that was synced, without what is in the batch
+		return // the log may have been repaired meanwhile, without this batch
 	}
 	s.finish()
 }
 
-// finish releases the batch: it is durable.
+// finish sends and applies a batch that is durable.
 func (s *Set) finish() {
 	for i := range s.batch {
 		rd := &s.batch[i]
@@ -182,7 +181,7 @@ func (s *Set) finish() {
 	clear(s.updates)
 }
 
-// send hands each node what is for it, in the order in which Raft gave it.
+// send passes each node its messages, in Raft's order.
 func (s *Set) send(g *Group, messages []*raftpb.Message) {
 	if len(messages) == 0 {
 		return
@@ -220,14 +219,3 @@ func (s *Set) count() (bytes int) {
 	s.config.Metrics.Entries.Add(float64(entries))
 	return bytes
 }
-
-// Waits is for how long a Round usually waits for its sync: not at all while the committer makes them.
-func (s *Set) Waits() time.Duration {
-	if s.average >= s.config.SlowSync {
-		return 0
-	}
-	return s.average
-}
-
-// Average of recent syncs, weighted to the last.
-func (s *Set) Average() time.Duration { return s.average }

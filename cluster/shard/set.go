@@ -34,7 +34,7 @@ type Set struct {
 	average time.Duration // of recent syncs
 	syncing bool          // the batch's sync is running
 	syncs   uint64        // number of the last one
-	relief  *relief       // of the loop, while it makes one itself
+	handoff *handoff      // watches the loop's inline syncs
 
 	spare, spareIntake []*Group // buffers swapped with dirty and intake
 
@@ -105,7 +105,7 @@ func New(config Config) (*Set, error) {
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.checkpoint.last = s.config.Now()
-	s.relief = newRelief(s.config.SyncWait, s.config.StandIn)
+	s.handoff = newHandoff(s.config.SyncWait, s.config.StandIn)
 	if s.config.Offload == nil {
 		s.running.Go(s.commitLoop)
 	}
@@ -241,7 +241,7 @@ func (s *Set) Close() {
 	}
 	s.closed = true
 	s.cancel()
-	s.relief.stop()
+	s.handoff.stop()
 	close(s.requests)
 	s.running.Wait()
 	for _, o := range s.outgoing {
@@ -272,7 +272,7 @@ func (s *Set) wake() {
 	s.config.Post(s.collectResults)
 }
 
-// commitLoop is the committer: where syncs take long, the loop goes on without it.
+// commitLoop is the committer goroutine. It makes the syncs that are too slow for the loop.
 func (s *Set) commitLoop() {
 	for range s.requests {
 		s.synced <- s.sync()

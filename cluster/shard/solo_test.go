@@ -238,7 +238,7 @@ func TestSlowSyncLeavesTheLoop(t *testing.T) {
 		n.round()
 	}
 	if inline == 0 {
-		t.Errorf("the loop never took syncs back; average %v", n.set.Average())
+		t.Errorf("the loop never took syncs back; average %v", n.set.average)
 	}
 }
 

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// The first sync that a disk takes for ever must not stall the sockets: nothing was slow
-// before it. Somebody else is the loop meanwhile, and the round that made the sync goes on
-// as if only the disk had been slow.
+// The first stalled sync must not stall the sockets, although nothing was slow before it.
+// Another goroutine runs the loop meanwhile, and the round that made the sync continues as if
+// only the disk had been slow.
 func TestFirstStallLeavesTheLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var n *solo
@@ -30,7 +30,7 @@ func TestFirstStallLeavesTheLoop(t *testing.T) {
 				close(n.log.gate)
 				(<-n.posted)() // whoever waited asks for the loop
 				if !back() {
-					t.Error("woken, and nobody wants the loop")
+					t.Error("woken, but the loop is not wanted back")
 				}
 				n.round()
 				n.want("sync") // what depends on it is for whoever made it
@@ -58,20 +58,19 @@ func TestFirstStallLeavesTheLoop(t *testing.T) {
 	})
 }
 
-// Where syncs come back nobody else gets the loop, however many there are, and with the
-// last of them the watch ends.
-func TestNoReliefForFastSyncs(t *testing.T) {
+// Fast syncs never cause a handoff, and the timer stops after the last one.
+func TestNoHandoffForFastSyncs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRelief(10*time.Millisecond, func(func() bool) { t.Error("relieved") })
+		r := newHandoff(10*time.Millisecond, func(func() bool) { t.Error("the loop was handed off") })
 		for number := range uint64(2000) {
 			r.sync(number+1, func() { time.Sleep(100 * time.Microsecond) }, func() { t.Error("woken") })
 		}
 		if !r.watched.Load() {
-			t.Error("nobody watches")
+			t.Error("the timer is not armed")
 		}
 		time.Sleep(30 * time.Millisecond)
 		if r.watched.Load() {
-			t.Error("the watch goes on though nothing happens")
+			t.Error("the timer is still armed without syncs")
 		}
 		r.stop()
 	})
