@@ -85,9 +85,6 @@ func New(cfg Config, h Handler) (*Conns, error) {
 	if err != nil {
 		return nil, fmt.Errorf("conns: %w", err)
 	}
-	if err := loop.Alone(); err != nil {
-		c.log.Info("connections are read and written one by one, which takes more processor time", "reason", err)
-	}
 	c.loop = loop
 	c.buffers = loop.Buffers()
 	c.asm.Grow = c.buffers.Grow

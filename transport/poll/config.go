@@ -14,8 +14,6 @@ type Config struct {
 
 	// Helped is from how many connections on a second goroutine helps a Flush; never.
 	Helped int
-	// OnHelper, where set, is the first thing that that goroutine does; New waits for it.
-	OnHelper func()
 
 	// RoundBytes is how much one Wait reads of what has come, before what it led
 	// to is written, and Round for how long at most: 256 KiB, of which each
@@ -25,6 +23,9 @@ type Config struct {
 	RoundBytes int
 	Round      time.Duration
 	Clock      func() time.Time // time.Now
+
+	// Deprecated: OnHelper is ignored.
+	OnHelper func()
 }
 
 func (c Config) withDefaults() Config {
@@ -74,7 +75,6 @@ func (c Config) Validate() error {
 // goroutine, from Wait or Flush.
 type Handler interface {
 	// Data lends bytes that were read, during the call. They may be overwritten.
-	// Once after a Pause it may bring what had been read before.
 	Data(id ID, b []byte)
 	// Wrote is called when something was written; left bytes still wait.
 	Wrote(id ID, left int)
@@ -87,7 +87,7 @@ type Handler interface {
 // Stats count since the start.
 type Stats struct {
 	Read, Written           uint64 // bytes
-	Reads, Writes, ShortOut uint64 // system calls, of which one may serve several; writes that the kernel did not take whole
+	Reads, Writes, ShortOut uint64 // system calls; writes that the kernel did not take whole
 }
 
 // Plus adds the counts of two loops.

@@ -4,8 +4,7 @@
 // A connection that is idle costs one slot in a slab without pointers, and no
 // buffer: bytes are read into one buffer of the loop's, and lent to the
 // [Handler]; bytes to be written wait in pooled chunks, which are held only
-// while there are any. Nothing is written before [Loop.Flush]. One system call reads
-// or writes for several connections where the kernel lets us: see [Loop.Alone].
+// while there are any. Nothing is written before [Loop.Flush].
 //
 // A round is bounded, however many have something to say: [Loop.Wait] reads one
 // share of each connection in turn until the round is over, and goes on where it

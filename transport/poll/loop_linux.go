@@ -41,8 +41,6 @@ const (
 	finished                       // the handler has heard Gone
 	listed                         // is among those that have something to read
 	ended                          // the peer's stream ends behind what is to be read
-	ahead                          // was read before its turn
-	told                           // has more to read than that
 	batched                        // is in the batch
 )
 
@@ -57,8 +55,6 @@ type Loop struct {
 	helped     int
 	clock      func() time.Time
 	start      time.Time
-	ring       *ring // nil where there is none
-	alone      error // why
 
 	// Owned by the loop's goroutine.
 	slots  Slots
@@ -69,9 +65,9 @@ type Loop struct {
 	dirty  []uint32
 	read   []byte
 	events []unix.EpollEvent
-	calm   turns // connections to be read that were quiet
-	busy   turns // the others
-	left   int   // of roundBytes
+	calm   readQueue // connections to be read that were quiet
+	busy   readQueue // the others
+	left   int       // of roundBytes
 	batch  batch
 	vector [][]byte
 	bufs   *Buffers
@@ -102,10 +98,8 @@ func New(cfg Config, h Handler) (*Loop, error) {
 	if err := unix.EpollCtl(ep.fd, unix.EPOLL_CTL_ADD, wakefd, &ev); err != nil {
 		return nil, errors.Join(fmt.Errorf("poll: epoll_ctl: %w", err), unix.Close(wakefd), ep.close())
 	}
-	r, alone := newRing()
 	l := &Loop{
-		helped: cfg.Helped,
-		ring:   r, alone: alone,
+		helped:  cfg.Helped,
 		epoll:   ep,
 		wakefd:  wakefd,
 		handler: h,
@@ -118,17 +112,13 @@ func New(cfg Config, h Handler) (*Loop, error) {
 		bufs:   &Buffers{Keep: cfg.KeepBytes},
 	}
 	if cfg.Helped > 0 {
-		l.batch.hire(cfg.OnHelper, l.Wake)
+		l.batch.startWriter(l.Wake)
 	}
 	return l, nil
 }
 
 // Buffers is the loop's pool.
 func (l *Loop) Buffers() *Buffers { return l.bufs }
-
-// Alone says why connections are read and written one by one, a system call each;
-// nil where one call serves several.
-func (l *Loop) Alone() error { return l.alone }
 
 // Stats of everything so far.
 func (l *Loop) Stats() Stats { return l.stats }
@@ -393,5 +383,6 @@ func (l *Loop) Stop() error {
 	if l.trunk != nil && !l.trunk.lost {
 		err = unix.Close(l.trunk.fd)
 	}
-	return errors.Join(err, l.batch.writer.stop(), l.ring.close(), unix.Close(l.wakefd), l.epoll.close())
+	l.batch.writer.stop()
+	return errors.Join(err, unix.Close(l.wakefd), l.epoll.close())
 }

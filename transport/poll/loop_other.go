@@ -71,7 +71,6 @@ func Unsent(net.Conn) int { return 0 }
 func (l *Loop) Attach(int) (ID, error)       { return 0, ErrUnsupported }
 func (l *Loop) Carry(int, func(ID)) error    { return ErrUnsupported }
 func (l *Loop) StandIn() (ID, error)         { return 0, ErrUnsupported }
-func (l *Loop) Alone() error                 { return nil }
 func (l *Loop) More() bool                   { return false }
 func (l *Loop) Stats() Stats                 { return Stats{} }
 func (l *Loop) Len() int                     { return 0 }

@@ -12,14 +12,6 @@ import (
 // sent beyond that stays in the kernel until its turn comes again.
 const share = 16 << 10
 
-// aheadBytes is how much is read of a connection before its turn, together with
-// others: as much as people say and devices ack at once. The places for it are a
-// little further apart, so that the same cache lines do not serve them all.
-const (
-	aheadBytes  = 4 << 10
-	aheadStride = aheadBytes + 64
-)
-
 // turnCost is what a turn takes of a round, beside the bytes that are read.
 const turnCost = 1 << 10
 
@@ -106,32 +98,27 @@ func sooner(a, b time.Time) time.Time {
 // serveOf reads the connections of a list until it is empty, no more than so
 // much is left of the round, or the time is over; one of them in any case, so
 // that each list goes on.
-func (l *Loop) serveOf(t *turns, leave int, until time.Time) {
+func (l *Loop) serveOf(t *readQueue, leave int, until time.Time) {
 	now := l.clock()
 	for t.len() > 0 {
-		if t.next == len(t.ahead) {
-			l.readAhead(t)
+		id := t.pop()
+		s := l.get(id)
+		if s == nil || s.flags&listed == 0 {
 			continue
 		}
-		c := t.ahead[t.next]
-		t.next++
-		s := l.get(c.id)
-		if s == nil || s.flags&ahead == 0 {
-			continue
-		}
-		s.flags &^= listed | ahead
-		if s.flags&finished != 0 {
-			continue
+		s.flags &^= listed
+		if s.flags&(paused|finished) != 0 {
+			continue // the kernel reports it again when it is resumed
 		}
 		read := l.stats.Read
-		more := l.receive(s, c)
+		more := l.receive(id, s)
 		bytes := int(l.stats.Read - read) //nolint:gosec // a share
-		if s = l.get(c.id); s != nil {
+		if s = l.get(id); s != nil {
 			s.pace(l.tick(now), bytes)
 		}
 		if more {
 			s.flags |= listed
-			l.busy.push(c.id)
+			l.busy.push(id)
 		}
 		l.left -= turnCost + bytes
 		if now = l.clock(); l.left <= leave || !now.Before(until) {
@@ -140,33 +127,9 @@ func (l *Loop) serveOf(t *turns, leave int, until time.Time) {
 	}
 }
 
-// readAhead reads of those whose turn is next.
-func (l *Loop) readAhead(t *turns) {
-	if t.read == nil {
-		t.read = make([]byte, together*aheadStride)
-	}
-	t.ahead, t.next = t.ahead[:0], 0
-	for t.head < len(t.ids) && len(t.ahead) < together {
-		id := t.pop()
-		s := l.get(id)
-		switch {
-		case s == nil || s.flags&listed == 0:
-		case s.flags&(paused|finished) != 0:
-			s.flags &^= listed // the kernel tells of it again when it is resumed
-		default:
-			s.flags |= ahead
-			s.flags &^= told
-			at := len(t.ahead) * aheadStride
-			t.ahead = append(t.ahead, call{id: id, fd: s.fd, b: t.read[at : at+min(aheadBytes, len(l.read))]})
-		}
-	}
-	l.stats.Reads += l.ring.receive(t.ahead)
-}
-
 // list has the connection read when its turn comes.
 func (l *Loop) list(id ID, s *slot) {
 	if s.flags&listed != 0 {
-		s.flags |= told
 		return
 	}
 	s.flags |= listed
@@ -179,55 +142,31 @@ func (l *Loop) list(id ID, s *slot) {
 
 func (l *Loop) tick(now time.Time) uint16 { return uint16(now.Sub(l.start) / paceTick) } //nolint:gosec // it wraps around
 
-// receive takes what was read ahead and reads on, up to a share, and says whether
-// there may be more. A read that is not filled has taken all there was, save the
-// end of the stream and what the kernel has told of since.
-func (l *Loop) receive(s *slot, c call) (more bool) {
-	if c.n == len(c.b) {
-		l.readOn(s, &c)
-	}
-	for left := share; ; {
-		switch {
-		case c.err == unix.EINTR:
-		case c.err == unix.EAGAIN:
-			if s.flags&told == 0 {
-				return false
-			}
-		case c.err != nil:
-			l.gone(c.id, s, os.NewSyscallError("read", c.err))
-			return false
-		case c.n == 0:
-			l.gone(c.id, s, io.EOF)
-			return false
-		default:
-			l.stats.Read += uint64(c.n)
-			l.handler.Data(c.id, c.b[:c.n])
-			left -= c.n
-			if l.get(c.id) == nil || s.flags&(paused|finished) != 0 || c.n < len(c.b) && s.flags&(ended|told) == 0 {
-				return false
-			}
-		}
-		if left <= 0 {
-			return true
-		}
-		s.flags &^= told
-		c.b = l.read[:min(left, len(l.read))]
-		c.n, c.err = unix.Read(int(c.fd), c.b)
+// receive reads up to a share, and reports whether there may be more. A short read
+// has taken all the data, but not the end of the stream.
+func (l *Loop) receive(id ID, s *slot) (more bool) {
+	for left := share; left > 0; {
+		b := l.read[:min(left, len(l.read))]
+		n, err := unix.Read(int(s.fd), b)
 		l.stats.Reads++
+		switch {
+		case err == unix.EINTR:
+			continue
+		case err == unix.EAGAIN:
+			return false
+		case err != nil:
+			l.gone(id, s, os.NewSyscallError("read", err))
+			return false
+		case n == 0:
+			l.gone(id, s, io.EOF)
+			return false
+		}
+		l.stats.Read += uint64(n)
+		l.handler.Data(id, b[:n])
+		left -= n
+		if l.get(id) == nil || s.flags&(paused|finished) != 0 || n < len(b) && s.flags&ended == 0 {
+			return false
+		}
 	}
-}
-
-// readOn adds to a read that was filled what follows it, so that a share is handed
-// on in one piece.
-func (l *Loop) readOn(s *slot, c *call) {
-	b := l.read[:min(share, len(l.read))]
-	if c.n >= len(b) {
-		return
-	}
-	n, err := unix.Read(int(c.fd), b[copy(b, c.b):])
-	l.stats.Reads++
-	if n <= 0 && err != unix.EAGAIN {
-		s.flags |= told // to hear of it again
-	}
-	c.b, c.n = b, c.n+max(n, 0)
+	return true
 }

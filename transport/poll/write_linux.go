@@ -58,21 +58,15 @@ func (l *Loop) soil(id ID, s *slot) {
 func (l *Loop) Flush() {
 	l.conclude()
 	n := len(l.dirty)
-	l.gather(n)
-	helped := l.batch.writer != nil && len(l.batch.calls) >= l.helped
-	if helped {
-		l.batch.writer.ask()
-	} else {
-		l.land()
+	if l.batch.writer != nil && n >= l.helped {
+		l.gather(n)
+		l.batch.writer.signal()
 	}
 	for k := range n {
 		if id, s := l.soiled(l.dirty[k]); s != nil && s.flags&batched == 0 {
 			s.flags &^= dirty
 			l.flush(id, s)
 		}
-	}
-	if !helped {
-		l.conclude()
 	}
 	l.dirty = l.dirty[:copy(l.dirty, l.dirty[n:])]
 	if l.trunk != nil {
@@ -187,8 +181,8 @@ func (l *Loop) acquire() uint32 {
 // been since the last call: the little that each keeps for the next one would hold the pages around it.
 func (l *Loop) Trim() {
 	l.bufs.Trim()
-	if len(l.spare) == len(l.queues) && len(l.batch.calls) == 0 && 2*l.needed < len(l.queues) {
-		l.queues, l.spare, l.batch.calls = nil, nil, nil
+	if len(l.spare) == len(l.queues) && len(l.batch.writes) == 0 && 2*l.needed < len(l.queues) {
+		l.queues, l.spare, l.batch.writes = nil, nil, nil
 	}
 	l.needed = 0
 }

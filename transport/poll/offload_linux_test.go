@@ -36,7 +36,7 @@ func TestHelpedWritesArrive(t *testing.T) {
 	seed := rand.Uint64()
 	t.Log("seed", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
-	l, _ := newLoop(t, Config{Helped: together})
+	l, _ := newLoop(t, Config{Helped: several})
 	open := func() *ear {
 		id, fd := pair(t, l)
 		if err := unix.SetsockoptInt(int(l.get(id).fd), unix.SOL_SOCKET, unix.SO_SNDBUF, 4<<10); err != nil {
@@ -44,7 +44,7 @@ func TestHelpedWritesArrive(t *testing.T) {
 		}
 		return &ear{id: id, fd: fd}
 	}
-	ears := make([]*ear, 4*together)
+	ears := make([]*ear, 4*several)
 	for i := range ears {
 		ears[i] = open()
 	}
@@ -59,7 +59,7 @@ func TestHelpedWritesArrive(t *testing.T) {
 			l.Close(ears[i].id)
 			ears[i] = open()
 		}
-		for range together {
+		for range several {
 			ears[random.IntN(len(ears))].listen(t)
 		}
 		wait(t, l)

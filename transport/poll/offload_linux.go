@@ -1,0 +1,152 @@
+package poll
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"golang.org/x/sys/unix"
+)
+
+// batch is the writes that one large Flush offloads, one for each connection. Writes
+// are a quarter of a busy loop's time and need none of its state, so a second
+// goroutine makes them while the loop begins its next round. When the loop needs the
+// results, it makes the remaining writes itself.
+//
+//	empty → gathered → completed: written and dequeued → empty: handlers notified
+type batch struct {
+	writes    []batchWrite // each belongs to the goroutine that claimed it, until completed
+	completed bool         // owned by the loop
+	next      atomic.Int64 // the first unclaimed write
+	writer    *writer      // nil without Config.Helped
+}
+
+type batchWrite struct {
+	id  ID
+	fd  int32
+	b   []byte
+	n   int
+	err error
+}
+
+// writer is the second goroutine.
+type writer struct {
+	start, done chan struct{}
+
+	mu      sync.Mutex // held while it writes
+	allowed bool       // it may access the batch
+}
+
+// send makes the writes that are still unclaimed.
+func (b *batch) send() {
+	for {
+		i := int(b.next.Add(1)) - 1
+		if i >= len(b.writes) {
+			return
+		}
+		w := &b.writes[i]
+		w.n, w.err = unix.Write(int(w.fd), w.b)
+		w.n = max(w.n, 0)
+	}
+}
+
+// startWriter starts the writer, which calls wake after each batch.
+func (b *batch) startWriter(wake func()) {
+	w := &writer{start: make(chan struct{}, 1), done: make(chan struct{})}
+	b.writer = w
+	go func() {
+		defer close(w.done)
+		for range w.start {
+			w.mu.Lock()
+			if w.allowed {
+				b.send()
+			}
+			w.mu.Unlock()
+			wake()
+		}
+	}()
+}
+
+// allow gives the batch to the writer or takes it back. Taking it back waits for
+// writes in progress, but not for a writer that has not started.
+func (w *writer) allow(allowed bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.allowed = allowed
+}
+
+func (w *writer) signal() {
+	w.allow(true)
+	select {
+	case w.start <- struct{}{}:
+	default: // the previous signal is still pending
+	}
+}
+
+func (w *writer) stop() {
+	if w != nil {
+		close(w.start)
+		<-w.done
+	}
+}
+
+// pieceMax is little against what makes a slow consumer: it may count as pending for a round after it was written.
+const pieceMax = 16 << 10
+
+// gather a batch of the first n that are listed. Who has more to say than a piece, has no
+// descriptor, or may be written for by an event, stays listed.
+func (l *Loop) gather(n int) {
+	b := &l.batch
+	b.completed = false
+	b.next.Store(0)
+	for _, index := range l.dirty[:n] {
+		id, s := l.soiled(index)
+		if s == nil || s.isStandIn() || s.flags&blocked != 0 {
+			continue
+		}
+		if q := &l.queues[s.out-1]; len(q.chunks) == 1 && q.bytes <= pieceMax {
+			s.flags = s.flags&^dirty | batched
+			b.writes = append(b.writes, batchWrite{id: id, fd: s.fd, b: q.chunks[0][q.offset:]})
+		}
+	}
+}
+
+// land the batch. No handler hears of it, so that a handler may cause it.
+func (l *Loop) land() {
+	b := &l.batch
+	if b.completed || len(b.writes) == 0 {
+		return
+	}
+	b.completed = true
+	b.send()
+	b.writer.allow(false)
+	l.stats.Writes += uint64(len(b.writes))
+	for i := range b.writes {
+		c := &b.writes[i]
+		l.took(l.get(c.id), c.n, len(c.b))
+	}
+}
+
+// own is get for who is about to take the descriptor, or queued bytes, away.
+func (l *Loop) own(id ID) *slot {
+	s := l.get(id)
+	if s != nil && s.flags&batched != 0 {
+		l.land()
+	}
+	return s
+}
+
+// conclude the batch: handlers hear of it, and may do anything to any connection.
+func (l *Loop) conclude() {
+	l.land()
+	b := &l.batch
+	for i := range b.writes {
+		c := &b.writes[i]
+		if s := l.get(c.id); s != nil {
+			if s.flags &^= batched; s.flags&finished == 0 {
+				l.wrote(c.id, s, c.err, c.n < len(c.b))
+			}
+		}
+	}
+	clear(b.writes)
+	b.writes = b.writes[:0]
+}

@@ -1,0 +1,138 @@
+package poll
+
+import (
+	"errors"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// several is how many connections these tests write to at once.
+const several = 16
+
+// crowded is a loop with connections that have all said something, and been heard.
+func crowded(t *testing.T, n int) (l *Loop, w *witness, ids []ID, peers []int) {
+	now := time.Now() // a round that no other process cuts short
+	l, w = newLoop(t, Config{Clock: func() time.Time { return now }})
+	for range n {
+		id, peer := pair(t, l)
+		ids, peers = append(ids, id), append(peers, peer)
+		say(t, peer, "hello")
+	}
+	return l, w, ids, peers
+}
+
+// The room that many had who wrote at once goes, and comes again.
+func TestTrim(t *testing.T) {
+	l, _, ids, peers := crowded(t, several)
+	for range 2 {
+		for _, id := range ids {
+			l.Write(id, nil, []byte("hello"))
+		}
+		if l.Trim(); len(l.queues) != several || l.Queued() != 5*several {
+			t.Fatalf("%d queues with %d bytes", len(l.queues), l.Queued())
+		}
+		l.Flush()
+		if l.Trim(); l.queues != nil || l.spare != nil {
+			t.Fatalf("%d queues are kept", len(l.queues))
+		}
+	}
+	for _, peer := range peers {
+		var b [20]byte
+		if n, err := unix.Read(peer, b[:]); err != nil || string(b[:n]) != "hellohello" {
+			t.Errorf("%q, %v", b[:n], err)
+		}
+	}
+}
+
+// Pings to a million are one burst after the other: what they need again and again stays.
+func TestTrimKeepsWhatIsNeeded(t *testing.T) {
+	l, _, ids, _ := crowded(t, several)
+	for _, c := range []struct{ writers, kept int }{
+		{several, several}, {several, several}, {several / 2, several}, {several/2 - 1, 0}, {1, 1}, {0, 0},
+	} {
+		for _, id := range ids[:c.writers] {
+			l.Write(id, nil, []byte("hello"))
+		}
+		l.Flush()
+		if l.Trim(); len(l.queues) != c.kept {
+			t.Fatalf("%d queues after %d wrote at once, want %d", len(l.queues), c.writers, c.kept)
+		}
+	}
+}
+
+// Who is heard may do anything to those who were read together with it.
+func TestReadTogether(t *testing.T) {
+	l, w, ids, peers := crowded(t, 4)
+	w.onData = func(id ID) {
+		if id != ids[0] || w.got[id] != "hello" {
+			return
+		}
+		l.Close(ids[1])
+		l.gone(ids[2], l.get(ids[2]), io.ErrUnexpectedEOF)
+		l.Pause(ids[3])
+	}
+	wait(t, l)
+	if len(w.got[ids[1]])+len(w.got[ids[2]]) > 0 {
+		t.Error("heard of one that is closed, or gone")
+	}
+	if got := w.got[ids[3]]; got != "" {
+		t.Errorf("read in the pause: %q", got)
+	}
+	say(t, peers[3], ", are you there")
+	wait(t, l)
+	l.Resume(ids[3])
+	wait(t, l)
+	if got := w.got[ids[3]]; got != "hello, are you there" {
+		t.Errorf("read after the pause: %q", got)
+	}
+}
+
+// So may who hears that it was written.
+func TestWrittenTogether(t *testing.T) {
+	l, w, ids, peers := crowded(t, 6)
+	wait(t, l)
+	long := strings.Repeat("x", 3*chunkMax)
+	for i, id := range ids {
+		if i >= 2 && i <= 4 {
+			l.Write(id, nil, []byte(long))
+		}
+		l.Write(id, nil, []byte("one."))
+	}
+	w.onWrote = func(id ID, _ int) {
+		w.onWrote = nil
+		l.Close(ids[1])
+		l.Discard(ids[3]) // before its turn
+		l.Write(ids[3], nil, []byte("two."))
+		l.Discard(ids[4])
+		l.Write(ids[5], nil, []byte("two."))
+	}
+	for range 4 {
+		l.Flush()
+		wait(t, l)
+	}
+	for i, want := range []string{"one.", "", long + "one.", "two.", "", "one.two."} {
+		var got strings.Builder
+		for b := make([]byte, len(long)); ; {
+			n, err := unix.Read(peers[i], b)
+			if n <= 0 {
+				if err != nil && !errors.Is(err, unix.EAGAIN) {
+					t.Error(err)
+				}
+				break
+			}
+			got.Write(b[:n])
+			l.Flush()
+			wait(t, l)
+		}
+		if got.String() != want {
+			t.Errorf("%d got %d bytes, not %d", i, got.Len(), len(want))
+		}
+	}
+	if l.Queued() != 0 {
+		t.Errorf("%d bytes are queued", l.Queued())
+	}
+}
