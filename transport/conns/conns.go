@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/transport/admission"
+	"github.com/rookery-im/rookery/transport/cost"
 	"github.com/rookery-im/rookery/transport/poll"
 	"github.com/rookery-im/rookery/transport/ws"
 )
@@ -42,7 +43,7 @@ type Conns struct {
 	closed      []closedEvent
 	told        int // of closed, so many
 	resumed     []ID
-	crumblers   crumblers
+	echoBudget  cost.Budget
 	nextSweep   time.Time
 	nextTrim    time.Time // of buffers
 	counts      counts
@@ -111,10 +112,6 @@ func (c *Conns) tell(now time.Time) {
 // Flush, which is to follow. An error means that nothing works any more.
 func (c *Conns) Poll(timeout time.Duration) error {
 	c.tell(c.cfg.Clock())
-	c.nextCrumbler()
-	if len(c.crumblers.line) > 0 && (timeout < 0 || timeout > tickLength) {
-		timeout = tickLength
-	}
 	if c.resumeHeld() || len(c.inbox) > 0 || len(c.closed) > 0 {
 		timeout = 0
 	}

@@ -39,10 +39,11 @@ type event struct {
 // scribe is a handler that writes down what it hears, and does what a test
 // wants on top.
 type scribe struct {
-	events    chan event
-	onOpened  func(id ID)
-	onMessage func(id ID, data []byte)
-	onClosed  func(id ID)
+	events     chan event
+	onOpened   func(id ID)
+	onMessage  func(id ID, data []byte)
+	onClosed   func(id ID)
+	onOverhead func(id ID, frames int)
 }
 
 func (s *scribe) Opened(id ID, info Info) {

@@ -149,7 +149,7 @@ func (c *Conns) enter(id ID, n newcomer) {
 	}
 	switch {
 	case len(n.leftover) == 0:
-	case c.mustNotRead(r):
+	case r.paused():
 		c.inputOf(r).held = append(c.buffers.Get(len(n.leftover)), n.leftover...)
 	default:
 		c.data(id, n.leftover)

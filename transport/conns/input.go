@@ -60,9 +60,9 @@ func (c *Conns) parse(id ID, r *record, b []byte) {
 		in := c.inputOf(r)
 		c.asm.Bytes, in.assembly = in.assembly, nil
 	}
-	c.asm.Frames = 0
+	c.asm.Overhead = 0
 	for {
-		if r.flags&pausedAtAll != 0 && r.state == open {
+		if r.paused() {
 			r.parser.Next(nil, &c.asm, c.messageLimit(r)) // ends the loan of the message
 			break
 		}
@@ -71,9 +71,6 @@ func (c *Conns) parse(id ID, r *record, b []byte) {
 		if ev.Kind == ws.None {
 			break
 		}
-		if ev.Kind == ws.GotMessage {
-			c.asm.Frames--
-		}
 		c.dispatch(id, r, ev)
 		if r.state == free || r.flags&peerDone != 0 {
 			b = nil
@@ -81,7 +78,7 @@ func (c *Conns) parse(id ID, r *record, b []byte) {
 		}
 	}
 	c.keep(id, r, b)
-	c.crumbled(id, r, c.asm.Frames)
+	c.chargeOverhead(id, r, c.asm.Overhead)
 }
 
 // keep puts away the beginning of a message, and the bytes that came before
@@ -191,7 +188,7 @@ func (c *Conns) resumeHeld() bool {
 }
 
 func (c *Conns) resume(id ID, r *record) {
-	if c.mustNotRead(r) {
+	if r.paused() {
 		return
 	}
 	r.seen = c.now // paused by us is not silence
@@ -206,15 +203,11 @@ func (c *Conns) resume(id ID, r *record) {
 			c.buffers.Put(held)
 		}
 	}
-	if r.state != free && !c.mustNotRead(r) && r.flags&notRead != 0 {
+	if r.state != free && !r.paused() && r.flags&notRead != 0 {
 		r.flags &^= notRead
 		c.resumeReading(id)
 		c.lookAt(id, c.nextLook(r))
 	}
-}
-
-func (c *Conns) mustNotRead(r *record) bool {
-	return r.state == open && r.flags&pausedAtAll != 0
 }
 
 // Pause stops reading the connection until Resume: nothing that came is lost,
@@ -243,7 +236,7 @@ func (c *Conns) Resume(id ID) {
 
 func (c *Conns) unpause(id ID, r *record, why recordFlags) {
 	r.flags &^= why
-	if r.flags&notRead != 0 && r.flags&resuming == 0 && !c.mustNotRead(r) {
+	if r.flags&notRead != 0 && r.flags&resuming == 0 && !r.paused() {
 		r.flags |= resuming
 		c.resumed = append(c.resumed, id)
 	}

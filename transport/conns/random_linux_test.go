@@ -222,7 +222,7 @@ func (w *world) check() {
 			if got := c.Pending(id); got > c.cfg.PendingMax+1<<17 {
 				w.fail("%v: %d bytes wait", id, got)
 			}
-			if c.mustNotRead(r) && r.flags&notRead == 0 || p.paused && r.flags&pausedByNode == 0 {
+			if r.paused() && r.flags&notRead == 0 || p.paused && r.flags&pausedByNode == 0 {
 				w.fail("%v is read though paused", id)
 			}
 		}

@@ -63,7 +63,6 @@ type recordFlags uint16
 const (
 	pausedByNode     recordFlags = 1 << iota
 	pausedByPressure             // more than PendingHigh was waiting, and is not at PendingLow yet
-	pausedByCrumbs               // it stands among Conns.crumblers
 	ownDelay                     // nothing else has paused it since, so the time of its message goes on
 	crowded                      // more than PendingLow waits
 	notRead                      // the carrier has been told
@@ -75,7 +74,7 @@ const (
 	wasPinged // so it has been here for a heartbeat at least
 )
 
-const pausedAtAll = pausedByNode | pausedByPressure | pausedByCrumbs
+const pausedAtAll = pausedByNode | pausedByPressure
 
 // record is a connection. It holds no pointer: a million of them are nothing
 // to the garbage collector.
@@ -96,6 +95,9 @@ type record struct {
 	flags      recordFlags
 	protocol   Subprotocol
 }
+
+// paused reports whether the connection must not be read.
+func (r *record) paused() bool { return r.state == open && r.flags&pausedAtAll != 0 }
 
 // establishedAfter is the age from which a connection's messages count as load. Earlier ones
 // are part of connecting: counting them would make a mass reconnect throttle itself.

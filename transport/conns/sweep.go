@@ -96,6 +96,9 @@ func (c *Conns) look(id ID, r *record) {
 		c.lookAt(id, r.end)
 		return
 	}
+	if r.flags&isEcho != 0 && r.flags&pausedByNode != 0 {
+		c.resumeEcho(id)
+	}
 	c.goesOn(id, r)
 	switch f := c.overdue(r); {
 	case f.code != 0:

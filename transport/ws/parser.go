@@ -51,8 +51,8 @@ type Assembly struct {
 	// Grow returns a slice of the same content with room for n bytes more;
 	// nil grows as append does.
 	Grow func(b []byte, n int) []byte
-	// Frames counts the headers that were read, for the owner to look at and reset.
-	Frames int
+	// Overhead counts non-final and control frames. The owner reads and resets it.
+	Overhead int
 }
 
 func (a *Assembly) add(chunk []byte) []byte {
@@ -109,7 +109,9 @@ func (p *Parser) Next(in []byte, asm *Assembly, limit int) (Event, int) {
 			if !complete {
 				return Event{}, n
 			}
-			asm.Frames++
+			if p.op.Control() || p.flags&final == 0 {
+				asm.Overhead++
+			}
 		}
 		chunk := in[n:min(n+int(p.left), len(in))]
 		n += len(chunk)
