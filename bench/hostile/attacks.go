@@ -13,7 +13,7 @@ const (
 	bodyBegins  = "POST /v1/users HTTP/1.1\r\nHost: rookery\r\nContent-Type: application/json\r\nContent-Length: 500000\r\n\r\n{"
 )
 
-// Attacks is all of them, by name.
+// Attacks returns every attack.
 func Attacks() []Attack {
 	long := strings.Repeat("x-y: z\r\n", limits.Name)
 	return []Attack{
@@ -21,7 +21,7 @@ func Attacks() []Attack {
 		{"half-open-one-address", "limits.AcceptQueue and limits.HandshakeTimeout", halfOpen(oneAddress)},
 		{"slow-request-line", "limits.AcceptQueue and limits.HandshakeTimeout", slowHTTP(requestLine, long)},
 		{"slow-headers", "limits.AcceptQueue and limits.HandshakeTimeout", slowHTTP(headers, long)},
-		{"slow-body", "limits.PendingHTTP and ReadTimeout; places are taken with the body read", slowHTTP(bodyBegins, long)},
+		{"slow-body", "limits.PendingHTTP and ReadTimeout; a handler starts only once the body is read", slowHTTP(bodyBegins, long)},
 		{"keep-alive", "limits.PendingHTTP", keepAlive},
 		{"no-hello", "limits.HelloTimeout and limits.Unauthenticated", noHello},
 		{"slow-frame", "limits.HelloTimeout", slowFrame},
@@ -60,12 +60,12 @@ func Attacks() []Attack {
 	}
 }
 
-// Hashes says whether an attack has passwords hashed.
+// Hashes reports whether an attack makes the node hash passwords.
 func Hashes(name string) bool {
 	return name == "registrations" || name == "logins" || name == "device-churn"
 }
 
-// Run an attack until the context ends.
+// run runs an attack until the context ends.
 func (a Attack) run(ctx context.Context, f *Field) (*Score, error) {
 	s := &Score{}
 	return s, a.Run(ctx, f, s)

@@ -10,7 +10,7 @@ import (
 
 const usual = 4 * time.Second
 
-// What each attack may cost, with some air for the collector.
+// How much memory each attack may cost, with slack for the garbage collector.
 var bounds = []bound{
 	{"half-open", 10_000, 1, usual, 30},
 	{"half-open-one-address", 10_000, 1, usual, 30},

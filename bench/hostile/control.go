@@ -12,15 +12,13 @@ import (
 	"github.com/rookery-im/rookery/internal/processor"
 )
 
-// Control is the attack that is none: its process takes as much of the
-// processors as an attack's did, for sockets and the kernel, and does nothing to
-// the node. What others are slower by with an attack than with this is the
-// node's doing; what they are slower by with this is the machine's, which is the
-// attacker's as well and would not be where attackers are elsewhere.
+// Control names the attack that does nothing to the node, but uses as much CPU on sockets as a
+// real attack did. The slowdown under Control comes from sharing a machine with the attacker.
+// Only the slowdown beyond that is the node's.
 const Control = "control"
 
-// controlStep is short, so that a control disturbs less than the attack did,
-// rather than more: else it would hide what the node does.
+// controlStep is short, so that the control disturbs less than the attack did. Otherwise it
+// would hide the node's part.
 const controlStep = time.Millisecond
 
 // control keeps a process at so many cores.
@@ -37,7 +35,7 @@ func control(cores float64) Attack {
 	}}
 }
 
-// exchange talks to itself, as long as the whole process has less than so many cores.
+// exchange echoes bytes over loopback while the process uses less than the given cores.
 func (f *Field) exchange(ctx context.Context, cores float64, s *Score) error {
 	near, far, err := f.pipe(ctx)
 	if err != nil {
@@ -81,8 +79,8 @@ func bounce(c net.Conn, s *Score) error {
 	return err
 }
 
-// spend works until the context ends, for as long as the process has had less
-// of the processors than so many cores.
+// spend calls work until the context ends, whenever the process has used less than the given
+// cores.
 func spend(ctx context.Context, cores float64, work func() error) error {
 	begin, cpu := time.Now(), processor.Time()
 	for ctx.Err() == nil {
@@ -91,7 +89,7 @@ func spend(ctx context.Context, cores float64, work func() error) error {
 				return err
 			}
 		}
-		breathe(ctx, controlStep)
+		sleep(ctx, controlStep)
 	}
 	return nil
 }

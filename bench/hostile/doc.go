@@ -1,13 +1,11 @@
-// Package hostile is clients that mean harm: each an [Attack] on a node, small
-// enough to be read, used by tests that the node's memory stays bounded and by
-// scenarios of the harness that show how much others feel of it.
+// Package hostile holds misbehaving clients, each an [Attack] on a node. Its tests
+// check that the node's memory and descriptors stay bounded, and `rookery bench
+// hostile` measures how much other clients are slowed.
 //
-// An attacker is a stranger: it knows the address, the protocol and, where it
-// needs them, accounts of its own. It attacks loopback addresses only, from
-// 127.x.y.z, so that a node that counts by address sees one or thousands.
+// An attacker knows the node's address and the protocol, and has its own accounts
+// where it needs them. It connects from 127.x.y.z to loopback addresses only, so
+// the node sees one client address or thousands.
 //
-// Where others are measured meanwhile it yields the processor to them, and
-// [Control] takes as much of it without an attack, for comparison.
-//
-// A [Pair] is two people who go on talking meanwhile, and measure it.
+// A [Pair] is two users who exchange messages during an attack and measure their
+// latency. [Control] uses as much CPU as an attack without attacking, for comparison.
 package hostile

@@ -18,13 +18,13 @@ type User struct {
 	Tokens []string
 }
 
-// Field is where an attack takes place.
+// Field is the target and the resources of an attack.
 type Field struct {
 	// Address of the node, host and port.
 	Address string
 	// Attackers have accounts of their own.
 	Attackers []User
-	// Victim is the name of somebody whom the attackers know of.
+	// Victim is a user whose name the attackers know.
 	Victim string
 	// Subnet is the second byte of the source addresses, 127.Subnet.x.y.
 	Subnet byte
@@ -32,20 +32,20 @@ type Field struct {
 	Conns int
 }
 
-// Attack is one way to do harm.
+// Attack is one kind of misbehaviour.
 type Attack struct {
 	Name string
-	// Bound names what keeps it harmless.
+	// Bound names the limits that contain it.
 	Bound string
-	// Run goes on until the context ends, and leaves no goroutine behind. The
-	// error is one of the attacker's own, not what the node did about it.
+	// Run continues until the context ends, and leaves no goroutine behind. An error means that
+	// the attacker failed, not that the node refused it.
 	Run func(ctx context.Context, f *Field, s *Score) error
 }
 
-// Score counts what came of an attack.
+// Score counts the results of an attack.
 type Score struct {
 	Opened  atomic.Int64 // connections
-	Refused atomic.Int64 // connections that were not, or not to the end
+	Refused atomic.Int64 // connections that failed or were refused
 	Ended   atomic.Int64 // connections that the node ended
 	Sent    atomic.Int64 // bytes
 	Frames  atomic.Int64 // frames or requests
@@ -79,19 +79,17 @@ func (s *Score) String() string {
 // perNetwork is how many addresses follow each other in one /24.
 const perNetwork = 250
 
-// source is the i-th of the field's addresses; all of them are one where the
-// field is of one address.
+// source is the i-th source address.
 func (f *Field) source(i int) net.Addr {
 	return &net.TCPAddr{IP: net.IPv4(127, f.Subnet, byte(1+i/perNetwork), byte(1+i%perNetwork))}
 }
 
-// sendBuffer of an attacker's socket is several times what the node reads at once. Left to
-// the kernel it grows to megabytes, which the node never sees where it has stopped reading,
-// and to fill them took most of the machine that is measured.
+// sendBuffer is several times what the node reads at once. The kernel's default grows to
+// megabytes, and filling them for a node that has stopped reading took most of the machine.
 const sendBuffer = 64 << 10
 
-// dial from the i-th address. The kernel's queue of a listener that pauses
-// makes dialling slow, so it takes as long as the context.
+// dial connects from the i-th address. It has no timeout but the context's, because a listener
+// that pauses makes dialling slow.
 func (f *Field) dial(ctx context.Context, i int, s *Score) (net.Conn, error) {
 	d := net.Dialer{LocalAddr: f.source(i), KeepAlive: -1}
 	c, err := d.DialContext(ctx, "tcp", f.Address)
@@ -109,7 +107,7 @@ func (f *Field) dial(ctx context.Context, i int, s *Score) (net.Conn, error) {
 	return c, nil
 }
 
-// dialFault is the kernel's word for why a connection could not be made.
+// dialFault is the errno of a failed dial, as text.
 func dialFault(err error) string {
 	var errno syscall.Errno
 	if errors.As(err, &errno) {
@@ -118,8 +116,8 @@ func dialFault(err error) string {
 	return "dial"
 }
 
-// hold runs n connections at once, each by work until the context ends; where
-// the node ends one, another takes its place after a breath.
+// hold runs work on n connections until the context ends. When the node closes one, it is
+// replaced after a short pause.
 func (f *Field) hold(ctx context.Context, n int, s *Score, work func(ctx context.Context, i int) error) error {
 	var running sync.WaitGroup
 	for i := range n {
@@ -127,7 +125,7 @@ func (f *Field) hold(ctx context.Context, n int, s *Score, work func(ctx context
 			for ctx.Err() == nil {
 				if err := work(ctx, i); err != nil && ctx.Err() == nil {
 					s.Ended.Add(1)
-					breathe(ctx, 50*time.Millisecond)
+					sleep(ctx, 50*time.Millisecond)
 				}
 			}
 		})
@@ -136,7 +134,7 @@ func (f *Field) hold(ctx context.Context, n int, s *Score, work func(ctx context
 	return nil
 }
 
-func breathe(ctx context.Context, d time.Duration) {
+func sleep(ctx context.Context, d time.Duration) {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {
@@ -152,7 +150,7 @@ func (f *Field) raw(ctx context.Context, i int, s *Score, use func(c net.Conn) e
 		return err
 	}
 	stop := context.AfterFunc(ctx, func() {
-		// By a reset: else the node would go on reading what is left, while the control is measured.
+		// Reset, or the node would still be reading during the control run.
 		_ = errors.Join(c.(*net.TCPConn).SetLinger(0), c.Close())
 	})
 	defer stop()
@@ -174,7 +172,7 @@ func drip(ctx context.Context, c net.Conn, s *Score, text []byte, every time.Dur
 			return err
 		}
 		s.Sent.Add(1)
-		breathe(ctx, every)
+		sleep(ctx, every)
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -182,7 +180,7 @@ func drip(ctx context.Context, c net.Conn, s *Score, text []byte, every time.Dur
 	return nil
 }
 
-// untilEnd reads and forgets until the node ends the connection.
+// untilEnd discards input until the node closes the connection.
 func untilEnd(c net.Conn) error {
 	b := make([]byte, 512)
 	for {

@@ -5,6 +5,7 @@ package hostile
 import (
 	"context"
 	"errors"
+	"os"
 	"sync"
 	"testing"
 	"time"
@@ -21,6 +22,17 @@ type bound struct {
 	users  int           // attackers
 	during time.Duration // of the attack
 	rss    float64       // MB that the process may grow by, at its peak
+}
+
+// duration is shorter for a flood, which reaches its steady state at once.
+func (b bound) duration() time.Duration {
+	switch {
+	case os.Getenv("ROOKERY_TORTURE") == "1":
+		return max(b.during, 10*time.Second)
+	case b.conns == 0 && b.during == usual:
+		return usual / 2
+	}
+	return b.during
 }
 
 func TestMemoryStaysBounded(t *testing.T) {
@@ -42,8 +54,8 @@ func TestMemoryStaysBounded(t *testing.T) {
 	}
 }
 
-// Those who are not served have what the connections leave of the descriptors, and a few where
-// that is nothing: the log and the store need some.
+// Waiting connections use only the descriptors that max-connections leaves free, or a few if
+// there are none, so that the log and the store have enough.
 func TestDescriptorsStayBounded(t *testing.T) {
 	const allowed, few = 500, 320
 	for _, name := range []string{"half-open", "half-open-one-address", "slow-request-line", "slow-headers", "slow-body", "keep-alive"} {
@@ -55,7 +67,7 @@ func TestDescriptorsStayBounded(t *testing.T) {
 			a, _ := Find(name)
 			before, most, score := s.descriptors(), 0, &Score{}
 			attacking.Go(func() { _ = a.Run(ctx, &Field{Address: s.address, Subnet: 66, Conns: 4 * allowed}, score) })
-			s.eventually("as many have made room as there is", func() error {
+			s.eventually("the node has evicted as many connections as it allows", func() error {
 				if most = max(most, s.descriptors()-before); score.Ended.Load() < allowed {
 					return errors.New(score.String())
 				}
@@ -68,7 +80,7 @@ func TestDescriptorsStayBounded(t *testing.T) {
 	}
 }
 
-// withstand attacks a node on which two people talk.
+// withstand attacks a node while two users exchange messages.
 func withstand(t *testing.T, a Attack, b bound) {
 	s := startServer(t)
 	people := s.users("person", 2, 1)
@@ -77,12 +89,12 @@ func withstand(t *testing.T, a Attack, b bound) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	breathe(t.Context(), time.Second/2)
+	sleep(t.Context(), time.Second/2)
 	before := pair.Lap()
 	s.resetPeak()
 	rss, _ := s.memory()
 
-	ctx, cancel := context.WithTimeout(t.Context(), b.during)
+	ctx, cancel := context.WithTimeout(t.Context(), b.duration())
 	defer cancel()
 	score, err := a.run(ctx, f)
 	during := pair.Lap()

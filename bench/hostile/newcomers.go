@@ -9,35 +9,37 @@ import (
 	"time"
 )
 
-// How often an honest newcomer comes, how often one registers, and for how long they wait.
+// How often an honest client connects or registers, and how long it waits.
 const (
 	NewcomerEvery    = 40 * time.Millisecond
 	RegisterEvery    = 350 * time.Millisecond
 	NewcomerPatience = 2 * time.Second
 )
 
-// registerSubnets follow Newcomers.Subnet, for those who register.
+// registerSubnets follow Newcomers.Subnet, and are used for registrations.
 const registerSubnets = 4
 
-// Newcomers are honest people who connect, say hello and go, each from a network of their own.
+// Newcomers are honest clients that connect, send hello and disconnect, each from its own
+// subnet.
 type Newcomers struct {
 	// Address of the node, host and port.
 	Address string
 	// Subnet is the second byte of their addresses.
 	Subnet byte
-	// Tokens of at most 250 devices, and of more than come within NewcomerPatience.
+	// Tokens has at most 250 entries, and more than the clients that connect within
+	// ConnectTimeout.
 	Tokens []string
 
 	registered atomic.Int64
 }
 
-// Come has them come for a while, at their pace whatever becomes of those before, and
-// gives the time of each from dialling to welcome: NewcomerPatience where there was none.
+// Come connects clients on a fixed schedule, and returns each one's time from dial to welcome,
+// or ConnectTimeout.
 func (n *Newcomers) Come(ctx context.Context, during time.Duration) []time.Duration {
 	return paced(ctx, during, NewcomerEvery, func(i int) time.Duration { return n.come(ctx, i%len(n.Tokens)) })
 }
 
-// Register is Come for those who make an account, for which a password is hashed.
+// Register is like Connect for clients that create an account, which hashes a password.
 func (n *Newcomers) Register(ctx context.Context, during time.Duration) []time.Duration {
 	return paced(ctx, during, RegisterEvery, func(int) time.Duration {
 		ctx, cancel := context.WithTimeout(ctx, NewcomerPatience)
@@ -46,7 +48,7 @@ func (n *Newcomers) Register(ctx context.Context, during time.Duration) []time.D
 		f := Field{Address: n.Address, Subnet: n.Subnet + 1 + byte(i/perNetwork%registerSubnets)}
 		c, begin := f.caller(i%perNetwork*perNetwork, &Score{}), time.Now()
 		defer c.http.CloseIdleConnections()
-		if c.register(ctx, stranger()) != http.StatusCreated {
+		if c.register(ctx, unknownUser()) != http.StatusCreated {
 			return NewcomerPatience
 		}
 		return min(NewcomerPatience, time.Since(begin))
@@ -57,30 +59,30 @@ func paced(ctx context.Context, during, every time.Duration, wait func(i int) ti
 	waits := make([]time.Duration, max(1, during/every))
 	var coming sync.WaitGroup
 	for i, begin := 0, time.Now(); i < len(waits); i++ {
-		breathe(ctx, time.Until(begin.Add(time.Duration(i)*every)))
+		sleep(ctx, time.Until(begin.Add(time.Duration(i)*every)))
 		coming.Go(func() { waits[i] = wait(i) })
 	}
 	coming.Wait()
 	return waits
 }
 
-// Await returns when one of them has been welcomed, or fails after a minute.
+// Await returns once a client has been welcomed, or fails after a minute.
 func (n *Newcomers) Await(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	for ; ctx.Err() == nil; breathe(ctx, NewcomerEvery) {
+	for ; ctx.Err() == nil; sleep(ctx, NewcomerEvery) {
 		if n.come(ctx, 0) < NewcomerPatience {
 			return nil
 		}
 	}
-	return fmt.Errorf("hostile: nobody is welcomed any more: %w", ctx.Err())
+	return fmt.Errorf("hostile: the node no longer welcomes new clients: %w", ctx.Err())
 }
 
 func (n *Newcomers) come(ctx context.Context, i int) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, NewcomerPatience)
 	defer cancel()
 	f, begin, wait := Field{Address: n.Address, Subnet: n.Subnet}, time.Now(), NewcomerPatience
-	// Whatever kept it out, it has waited in vain.
+	// Any failure counts as the timeout.
 	_ = f.open(ctx, i*perNetwork, &Score{}, n.Tokens[i], func(*peer) error {
 		wait = min(wait, time.Since(begin))
 		return nil

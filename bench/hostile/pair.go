@@ -16,8 +16,8 @@ import (
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
-// Pair is two people who talk: one sends at a steady pace, the other acks.
-// Latency is from when a message was to be sent to its delivery.
+// Pair is two users: one sends at a steady rate and the other acks. Latency runs from a
+// message's scheduled time to its delivery.
 type Pair struct {
 	every    time.Duration
 	from, to *peer
@@ -34,7 +34,7 @@ type Pair struct {
 	arrived chan struct{} // told of each delivery
 }
 
-// Lap is what a pair felt since the one before.
+// Lap is a pair's latencies since the previous lap.
 type Lap struct {
 	Messages      int
 	P50, P99, Max time.Duration
@@ -45,7 +45,7 @@ func (l Lap) String() string {
 	return fmt.Sprintf("%d messages, p50 %v p99 %v max %v", l.Messages, l.P50.Round(10*time.Microsecond), l.P99.Round(10*time.Microsecond), l.Max.Round(10*time.Microsecond))
 }
 
-// Talk connects two users and begins.
+// Talk connects two users and starts sending.
 func Talk(ctx context.Context, address string, from, to User, every time.Duration) (*Pair, error) {
 	f := &Field{Address: address, Subnet: 1}
 	p := &Pair{every: every, peerName: to.Name, sent: map[string]time.Time{}, arrived: make(chan struct{}, 1)}
@@ -87,7 +87,7 @@ func (p *Pair) failed(what string, err error) {
 func (p *Pair) send(ctx context.Context) error {
 	next := time.Now().Add(time.Duration(rand.Int64N(int64(p.every)))) //nolint:gosec // no secret
 	for {
-		breathe(ctx, time.Until(next))
+		sleep(ctx, time.Until(next))
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -184,17 +184,17 @@ func (p *Pair) Lap() Lap {
 	return Lap{len(took), took[len(took)/2], took[len(took)*99/100], took[len(took)-1]}
 }
 
-// Stop sends no more, waits until all is delivered, and says what went wrong.
-// The longest that anything took is returned.
-func (p *Pair) Stop(patience time.Duration) (longest time.Duration, err error) {
+// Stop stops sending and waits until everything is delivered. It returns the longest latency
+// and any failure.
+func (p *Pair) Stop(timeout time.Duration) (longest time.Duration, err error) {
 	p.stop()
-	end := time.After(patience)
+	end := time.After(timeout)
 	for p.waiting() > 0 && p.trouble() == nil {
 		select {
 		case <-p.arrived:
 			continue
 		case <-end:
-			err = fmt.Errorf("%d messages were not delivered within %v", p.waiting(), patience)
+			err = fmt.Errorf("%d messages were not delivered within %v", p.waiting(), timeout)
 		}
 		break
 	}

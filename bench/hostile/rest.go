@@ -57,7 +57,7 @@ func (c *caller) ask(ctx context.Context, method, path, token string, body any) 
 	if err != nil {
 		if ctx.Err() == nil {
 			c.s.Ended.Add(1)
-			breathe(ctx, 50*time.Millisecond)
+			sleep(ctx, 50*time.Millisecond)
 		}
 		return 0, nil
 	}
@@ -89,7 +89,7 @@ func calls(n int, do func(ctx context.Context, c *caller, i, round int)) func(co
 
 // registrations registers new users as fast as it is let.
 func registrations(ctx context.Context, c *caller, _, _ int) {
-	c.register(ctx, "flood-"+stranger())
+	c.register(ctx, "flood-"+unknownUser())
 }
 
 func (c *caller) register(ctx context.Context, user string) (status int) {
@@ -101,7 +101,7 @@ func (c *caller) register(ctx context.Context, user string) (status int) {
 func logins(ctx context.Context, c *caller, i, round int) {
 	user := c.f.Victim
 	if round%2 == 0 {
-		user = stranger()
+		user = unknownUser()
 	}
 	c.ask(ctx, "POST", "/v1/devices", "", map[string]any{"user": user, "password": fmt.Sprintf("guess %d %d", i, round), "deviceName": "x"})
 }
@@ -132,7 +132,7 @@ func profiles(ctx context.Context, c *caller, i, round int) {
 // blocks blocks another stranger each time.
 func blocks(ctx context.Context, c *caller, i, _ int) {
 	u := c.f.Attackers[i%len(c.f.Attackers)]
-	c.ask(ctx, "PUT", "/v1/users/"+u.Name+"/blocks/"+stranger(), u.Tokens[0], nil)
+	c.ask(ctx, "PUT", "/v1/users/"+u.Name+"/blocks/"+unknownUser(), u.Tokens[0], nil)
 }
 
 // giants posts bodies as large as they may be, that mean nothing.

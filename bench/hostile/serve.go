@@ -11,7 +11,7 @@ import (
 	"github.com/rookery-im/rookery/internal/processor"
 )
 
-// Orders are what an attacker that is a process of its own is told.
+// Orders are the instructions for an attacker process.
 type Orders struct {
 	Attack string        `json:"attack"`
 	Field  Field         `json:"field"`
@@ -20,14 +20,14 @@ type Orders struct {
 	Cores float64 `json:"cores,omitempty"`
 }
 
-// Report is what it says when it has ended.
+// Report is the attacker process's result.
 type Report struct {
 	Score string        `json:"score"`
 	Error string        `json:"error,omitempty"`
 	CPU   time.Duration `json:"cpu"` // that it took itself
 }
 
-// Command is the word by which the harness starts an attacker's process.
+// Command is the subcommand that starts an attacker process.
 const Command = "attacker"
 
 // Names of all attacks.

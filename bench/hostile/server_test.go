@@ -116,7 +116,7 @@ func (s *server) eventually(what string, try func() error) {
 		if err == nil {
 			return
 		}
-		breathe(ctx, 20*time.Millisecond)
+		sleep(ctx, 20*time.Millisecond)
 		if ctx.Err() != nil {
 			s.t.Fatalf("not so in time: %s: %v", what, err)
 		}

@@ -48,7 +48,7 @@ func lines(n int, frame func(i int) string) string {
 	return b.String()
 }
 
-func stranger() string { return "nobody-" + number(rand.IntN(1<<30)) } //nolint:gosec // no secret
+func unknownUser() string { return "nobody-" + number(rand.IntN(1<<30)) } //nolint:gosec // no secret
 
 // neverReads connects devices that take nothing from their sockets, while
 // others of theirs send them messages, typing and signals.
@@ -97,7 +97,7 @@ func neverAcks(ctx context.Context, f *Field, s *Score) error {
 					return err
 				}
 			}
-			breathe(ctx, 100*time.Millisecond) // within the rate of hellos
+			sleep(ctx, 100*time.Millisecond) // within the rate of hellos
 			return nil
 		})
 	})
@@ -172,8 +172,7 @@ func badProtobuf(ctx context.Context, f *Field, s *Score) error {
 	})
 }
 
-// brokenHello sends broken frames instead of a hello, before anybody knows who
-// it is.
+// brokenHello sends malformed frames instead of a hello.
 func brokenHello(ctx context.Context, f *Field, s *Score) error {
 	small := lines(limits.FrameCount, func(int) string { return `{"hello":{"tokn":1}}` })
 	giant := `{"hello":{"token":"` + strings.Repeat("x", limits.Message-64) + `","x":1}}`
@@ -212,12 +211,12 @@ func typingFlood(f *Field, i, _ int) string {
 // watchFlood watches as many users as it may, others each time, among whom the
 // victim is.
 func watchFlood(f *Field, _, _ int) string {
-	return `{"watch":{"users":["` + f.Victim + `"` + strings.ReplaceAll(lines(limits.Watched-1, func(int) string { return `,"` + stranger() + `"` }), "\n", "") + `]}}`
+	return `{"watch":{"users":["` + f.Victim + `"` + strings.ReplaceAll(lines(limits.Watched-1, func(int) string { return `,"` + unknownUser() + `"` }), "\n", "") + `]}}`
 }
 
 // manyConversations sends to somebody else each time, most of whom do not exist.
 func manyConversations(_ *Field, _, _ int) string {
-	return lines(64, func(int) string { return sendText(stranger(), []byte("x")) })
+	return lines(64, func(int) string { return sendText(unknownUser(), []byte("x")) })
 }
 
 // sendFlood sends to the victim past what may be in flight.

@@ -12,7 +12,7 @@ import (
 )
 
 func TestUnauthenticatedAreLimited(t *testing.T) {
-	n := start(t, Config{Unauthenticated: 3}, &scribe{})
+	n := start(t, Config{Unauthenticated: 3}, &recorder{})
 	var ids []ID
 	var clients []*client
 	for range 3 {
@@ -40,7 +40,7 @@ func TestUnauthenticatedAreLimited(t *testing.T) {
 }
 
 func TestConnectionsAreLimited(t *testing.T) {
-	n := start(t, Config{Conns: 1}, &scribe{})
+	n := start(t, Config{Conns: 1}, &recorder{})
 	first, _ := n.open()
 	c := n.dialRaw()
 	c.raw([]byte(request(Path)))
@@ -53,7 +53,7 @@ func TestConnectionsAreLimited(t *testing.T) {
 }
 
 func TestThrottledHandshakeIsDelayedAndRefused(t *testing.T) {
-	n := start(t, Config{FailedAttempts: 2}, &scribe{})
+	n := start(t, Config{FailedAttempts: 2}, &recorder{})
 	for range 2 {
 		c, _ := n.open()
 		_ = c.conn.Close()
@@ -70,15 +70,15 @@ func TestThrottledHandshakeIsDelayedAndRefused(t *testing.T) {
 
 // A proxied client is counted under its own address, and still uses epoll.
 func TestThroughAProxy(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
+	backends(t, func(t *testing.T, cfg Config) {
 		cfg.Proxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
-		n := start(t, cfg, &scribe{})
+		n := start(t, cfg, &recorder{})
 		c := n.dialRaw()
 		c.raw([]byte("PROXY TCP4 192.0.2.7 127.0.0.1 12345 80\r\n" + request(Path)))
 		c.raw(frame(ws.Text, "early"))
 		c.response()
 		opened := n.next("opened")
-		if opened.info.Remote.String() != "192.0.2.7:12345" || onWire(opened.id) != cfg.Portable {
+		if opened.info.Remote.String() != "192.0.2.7:12345" || isNetConn(opened.id) != cfg.Portable {
 			t.Errorf("%+v", opened)
 		}
 		if got := n.next("message"); got.data != "early" {
@@ -98,7 +98,7 @@ func TestThroughAProxy(t *testing.T) {
 
 // A PROXY header from another network is not trusted, and is not valid HTTP either.
 func TestProxyHeaderFromElsewhere(t *testing.T) {
-	n := start(t, Config{Proxies: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}}, &scribe{})
+	n := start(t, Config{Proxies: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}}, &recorder{})
 	c := n.dialRaw()
 	c.raw([]byte("PROXY TCP4 192.0.2.7 127.0.0.1 12345 80\r\n" + request(Path)))
 	if res := c.response(); res.StatusCode != 400 {
@@ -109,7 +109,7 @@ func TestProxyHeaderFromElsewhere(t *testing.T) {
 
 // Messages of an established connection turn the accept rate on, also just after a ping.
 func TestLoadLimitsTheAcceptRate(t *testing.T) {
-	n := start(t, Config{Heartbeat: establishedAfter, AcceptRate: 1}, &scribe{}) // a burst below one
+	n := start(t, Config{Heartbeat: establishedAfter, AcceptRate: 1}, &recorder{}) // a burst below one
 	c, id := n.open()
 	n.on(func() { n.conns.Authenticated(id) })
 	n.pass(establishedAfter)
@@ -134,10 +134,10 @@ func TestEstablished(t *testing.T) {
 	const now = tick(10_000)
 	old := now - ticks(establishedAfter)
 	for r, want := range map[record]bool{
-		{flags: isKnown, pinged: old}:             true,
-		{flags: isKnown | wasPinged, pinged: now}: true,
-		{flags: isKnown, pinged: now}:             false,
-		{pinged: old}:                             false,
+		{flags: isAuthenticated, pinged: old}:             true,
+		{flags: isAuthenticated | wasPinged, pinged: now}: true,
+		{flags: isAuthenticated, pinged: now}:             false,
+		{pinged: old}:                                     false,
 	} {
 		if r.established(now) != want {
 			t.Errorf("flags %b, pinged at %d: want %v", r.flags, r.pinged, want)

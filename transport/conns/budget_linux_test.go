@@ -55,8 +55,12 @@ func heap() int {
 }
 
 func TestIdleConnectionBudget(t *testing.T) {
-	const warm, count = 100, 3000
-	n := start(t, Config{Unauthenticated: 2 * count}, &scribe{})
+	const warm = 100
+	count := 1500
+	if torture {
+		count = 3000
+	}
+	n := start(t, Config{Unauthenticated: 2 * count}, &recorder{})
 	addr, err := net.ResolveTCPAddr("tcp", n.addr)
 	if err != nil {
 		t.Fatal(err)
@@ -125,7 +129,7 @@ func newRig(t testing.TB, connections int, h *answering) *rig {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.enter(id, newcomer{})
+		c.open(id, newConn{})
 		r.ids, r.peers = append(r.ids, id), append(r.peers, fds[1])
 	}
 	t.Cleanup(func() {
@@ -205,7 +209,7 @@ func BenchmarkSweep(b *testing.B) {
 		b.Fatal(err)
 	}
 	const n = 1 << 20
-	side := &c.bySide[0]
+	side := &c.table[0]
 	side.records.Reach(n - 1)
 	side.due.Reach(n - 1)
 	side.used = n

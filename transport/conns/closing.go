@@ -8,96 +8,95 @@ import (
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
-// Why a connection was closed, as Closed says it.
+// Errors passed to Handler.Closed.
 var (
 	ErrSilent   = errors.New("conns: no complete message within two heartbeats")
 	ErrPartial  = errors.New("conns: a message took too long to arrive")
 	ErrSlow     = errors.New("conns: the consumer is too slow")
 	ErrDeadline = errors.New("conns: the deadline set by the node has passed")
-	ErrCrowded  = errors.New("conns: the beginnings of messages take too much memory")
+	ErrEvicted  = errors.New("conns: evicted because partial messages use too much memory")
 	ErrLost     = errors.New("conns: the connection ended without a close frame")
-	// ErrUnfinished comes with the others: what came last was no whole message.
-	ErrUnfinished = errors.New("conns: a message did not end")
+	// ErrUnfinished is joined to the others if the last bytes were not a complete message.
+	ErrUnfinished = errors.New("conns: the last message was incomplete")
 )
 
-// who ended a connection, for the metrics.
-type who uint8
+// initiator is the side that ended a connection, for the metrics.
+type initiator uint8
 
 const (
-	byServer who = iota
+	byServer initiator = iota
 	byPeer
 	byLoss
 )
 
-// farewell is how a connection is left.
-type farewell struct {
+// closeInfo describes how a connection ends.
+type closeInfo struct {
 	code   uint16
 	reason string
 	err    error
-	by     who
+	by     initiator
 }
 
-// broken says that what came was no WebSocket.
-func (f farewell) broken() bool {
+// broken reports whether the peer violated the WebSocket protocol.
+func (f closeInfo) broken() bool {
 	var v *ws.Violation
 	return errors.As(f.err, &v)
 }
 
-// rude says that the peer broke the protocol, or the schema, with which the node
-// closes without an error.
-func (f farewell) rude() bool {
+// violation reports whether the peer broke the WebSocket protocol or the frame schema. For the
+// latter the node calls Close with 4100.
+func (f closeInfo) violation() bool {
 	return f.broken() || f.err == nil && f.by == byServer && f.code == ws.CloseMalformed
 }
 
-// regret is what a connection counts as of which nothing came. Who was rude is answered
-// at length and read for a while longer: no client is that often.
-func (f farewell) regret() float64 {
-	if f.rude() {
-		return brokenRegret
+// failures is what an unauthenticated connection adds to its address's failure score. A
+// violation counts more: it is costly to answer, and honest clients rarely commit one.
+func (f closeInfo) failures() float64 {
+	if f.violation() {
+		return violationFailures
 	}
 	return 1
 }
 
-const brokenRegret = 4
+const violationFailures = 4
 
-// Close closes the connection: what was sent goes out, then a close frame with
-// the code and the reason (at most 123 bytes, more is cut off). The handler
-// hears Closed at the end of this Poll or the next, and nothing before.
+// Close sends the queued output and then a close frame. The reason is cut to 123 bytes. The
+// handler gets Closed at the end of this Poll or the next.
 func (c *Conns) Close(id ID, code uint16, reason string) {
-	if r := c.findOpen(id); r != nil {
-		c.leave(id, r, farewell{code: code, reason: reason, by: byServer})
+	if r := c.table.findOpen(id); r != nil {
+		c.beginClose(id, r, closeInfo{code: code, reason: reason, by: byServer})
 	}
 }
 
-// leave goes from open to closing.
-func (c *Conns) leave(id ID, r *record, f farewell) {
+// beginClose moves a connection from open to closing.
+func (c *Conns) beginClose(id ID, r *record, f closeInfo) {
 	c.becomeClosing(id, r, f)
 	if f.code == ws.CloseSlow {
-		c.discard(id) // the mailbox keeps everything; the code is to arrive before long
+		c.backend(id).Discard(id) // the mailbox keeps every message, and the close code should arrive soon
 	}
 	c.head = ws.AppendClose(c.head[:0], f.code, f.reason)
-	c.carry(id, c.head, nil)
+	c.backend(id).Write(id, c.head, nil)
 	if r.flags&notRead != 0 {
-		// The peer's answer is waited for, whatever made us pause.
+		// Read again, to receive the peer's close frame.
 		r.flags &^= pausedAtAll
 		c.unpause(id, r, 0)
 	}
 	if r.partial != never {
-		c.peerIsDone(id, r) // its answer would stand behind the rest of the message
-		c.dropInput(r)
+		c.peerIsDone(id, r) // its close frame would be behind the rest of the message
+		c.inputs.release(r)
 	}
 }
 
-func (c *Conns) becomeClosing(id ID, r *record, f farewell) {
+func (c *Conns) becomeClosing(id ID, r *record, f closeInfo) {
 	r.state = closing
 	r.slow, r.heartbeat = never, 0
 	delete(c.slow, id)
 	r.end = c.now.after(c.cfg.Linger)
-	c.lookAt(id, r.end)
-	if f.rude() {
-		r.flags &^= isKnown // what else it had to say is read as a stranger's
+	c.table.schedule(id, r.end)
+	if f.violation() {
+		r.flags &^= isAuthenticated // so that less of its remaining input is read
 	}
-	c.Gate.Settle(r.ticket, f.regret())
+	c.Gate.Settle(r.ticket, f.failures())
 	r.ticket = 0
 	c.counts.open--
 	c.metrics.countClosed(f)
@@ -109,24 +108,24 @@ func (c *Conns) becomeClosing(id ID, r *record, f farewell) {
 	}
 }
 
-// peerIsDone notes that nothing more will be read that means anything.
+// peerIsDone records that any further input is meaningless.
 func (c *Conns) peerIsDone(id ID, r *record) {
 	r.flags |= peerDone
 	c.advance(id, r)
 }
 
-// advance goes from closing to draining, once our close frame has gone and the
-// peer's has come.
+// advance moves a connection from closing to draining, once our close frame is written and the
+// peer's has arrived.
 func (c *Conns) advance(id ID, r *record) {
 	if r.state == closing && r.flags&peerDone != 0 && c.Pending(id) == 0 {
 		r.state = draining
-		c.shutdown(id)
+		c.backend(id).Shutdown(id)
 	}
 }
 
-// gone hears from a carrier that the connection has ended or failed.
+// gone handles a connection that has ended or failed.
 func (c *Conns) gone(id ID, cause error) {
-	r := c.find(id)
+	r := c.table.find(id)
 	if r == nil {
 		return
 	}
@@ -134,43 +133,42 @@ func (c *Conns) gone(id ID, cause error) {
 	if !errors.Is(cause, io.EOF) {
 		err = fmt.Errorf("%w: %w", ErrLost, cause)
 	}
-	c.forget(id, r, ws.CloseAbnormal, err)
+	c.release(id, r, ws.CloseAbnormal, err)
 }
 
-// forget frees the record, from whatever state.
-func (c *Conns) forget(id ID, r *record, code uint16, err error) {
+// release frees the record, in any state.
+func (c *Conns) release(id ID, r *record, code uint16, err error) {
 	if r.state == open {
-		c.becomeClosing(id, r, farewell{code: code, err: err, by: byLoss})
+		c.becomeClosing(id, r, closeInfo{code: code, err: err, by: byLoss})
 	}
-	c.drop(id)
-	c.dropInput(r)
-	c.unqueue(id, r)
+	c.backend(id).Close(id)
+	c.inputs.release(r)
+	c.unlistOutput(id, r)
 	*r = record{}
-	s, i := c.side(id)
+	s, i := c.table.side(id)
 	*s.due.At(i) = never
 	c.Gate.ReleaseSlot()
 }
 
-// Authenticated lifts the limits on what an address may have open without
-// having said who it is.
+// Authenticated lifts the limits for unauthenticated connections from this one.
 func (c *Conns) Authenticated(id ID) {
-	if r := c.findOpen(id); r != nil {
-		r.flags |= isKnown
+	if r := c.table.findOpen(id); r != nil {
+		r.flags |= isAuthenticated
 		c.Gate.Settle(r.ticket, 0)
 		r.ticket = 0
 	}
 }
 
-// SetTag keeps a number of the caller's with the connection; it begins as 0.
+// SetTag stores a number with the connection. It starts as 0.
 func (c *Conns) SetTag(id ID, tag uint64) {
-	if r := c.findOpen(id); r != nil {
+	if r := c.table.findOpen(id); r != nil {
 		r.tag = tag
 	}
 }
 
-// Tag is what SetTag has kept, until the connection is closed; then 0.
+// Tag returns the number stored by SetTag, or 0 once the connection is closed.
 func (c *Conns) Tag(id ID) uint64 {
-	if r := c.findOpen(id); r != nil {
+	if r := c.table.findOpen(id); r != nil {
 		return r.tag
 	}
 	return 0

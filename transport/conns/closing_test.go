@@ -14,11 +14,11 @@ import (
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
-// Who ends within a message, or with something that is none, had that read for
-// nothing: the node is told, and may have him make up for it.
-func TestUnfinishedMessagesAreToldOf(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
-		n := start(t, cfg, &scribe{})
+// A connection that ends in a partial or invalid message is reported, so that the node can
+// charge for the wasted read.
+func TestUnfinishedMessagesAreReported(t *testing.T) {
+	backends(t, func(t *testing.T, cfg Config) {
+		n := start(t, cfg, &recorder{})
 		for name, last := range map[string]struct {
 			bytes      []byte
 			unfinished bool
@@ -41,34 +41,34 @@ func TestUnfinishedMessagesAreToldOf(t *testing.T) {
 	})
 }
 
-// What comes after the end is read for a moment, so that no reset overtakes the
-// close frame: less of it from who never said who he is, or broke the protocol.
-func TestStrangersAreReadLessAfterTheEnd(t *testing.T) {
+// Input after a close is read briefly, so that no reset overtakes the close frame. Less is
+// read from an unauthenticated peer or one that broke the protocol.
+func TestUntrustedPeersAreReadLessAfterClose(t *testing.T) {
 	if !poll.Supported {
 		t.Skip("no epoll")
 	}
 	for name, c := range map[string]struct {
-		known, rude bool
-		least, most uint64
+		known, violation bool
+		least, most      uint64
 	}{
-		"a stranger":    {false, false, discardStranger, discardStranger + 64<<10},
-		"a device":      {true, false, discardMost, discardMost + 64<<10},
-		"a rude device": {true, true, discardStranger, discardStranger + 64<<10},
+		"a stranger":    {false, false, discardUntrusted, discardUntrusted + 64<<10},
+		"a device":      {true, false, discardMax, discardMax + 64<<10},
+		"a rude device": {true, true, discardUntrusted, discardUntrusted + 64<<10},
 	} {
-		n := start(t, Config{}, &scribe{})
+		n := start(t, Config{}, &recorder{})
 		client, id := n.open()
 		n.on(func() {
 			if c.known {
 				n.conns.Authenticated(id)
 			}
 		})
-		if c.rude {
+		if c.violation {
 			client.raw([]byte{0xff, 0xff})
 		} else {
 			n.on(func() { n.conns.Close(id, ws.CloseGoingAway, "") })
 		}
 		n.next("closed")
-		_ = client.conn.SetWriteDeadline(time.Now().Add(patience))
+		_ = client.conn.SetWriteDeadline(time.Now().Add(testTimeout))
 		for piece := make([]byte, 64<<10); ; {
 			if _, err := client.conn.Write(piece); err != nil {
 				break
@@ -83,9 +83,8 @@ func TestStrangersAreReadLessAfterTheEnd(t *testing.T) {
 	}
 }
 
-// An address from which the protocol is broken has to wait sooner than one whose
-// connections only end: to say what is wrong with them is work.
-func TestBrokenProtocolIsRegrettedMore(t *testing.T) {
+// A protocol violation adds more to the failure score than a connection that only ends.
+func TestViolationsScoreHigher(t *testing.T) {
 	for name, c := range map[string]struct {
 		end  func(n *node, c *client, id ID)
 		want int
@@ -93,12 +92,12 @@ func TestBrokenProtocolIsRegrettedMore(t *testing.T) {
 		"gone":          {func(_ *node, c *client, _ ID) { _ = c.conn.Close() }, 1},
 		"half a hello":  {func(_ *node, c *client, _ ID) { c.raw(frame(ws.Text, text(100))[:50]); _ = c.conn.Close() }, 1},
 		"no token":      {func(n *node, _ *client, id ID) { n.on(func() { n.conns.Close(id, 4101, "") }) }, 1},
-		"no frame":      {func(_ *node, c *client, _ ID) { c.raw([]byte{0xff, 0xff}) }, brokenRegret},
-		"no such hello": {func(n *node, _ *client, id ID) { n.on(func() { n.conns.Close(id, ws.CloseMalformed, "") }) }, brokenRegret},
+		"no frame":      {func(_ *node, c *client, _ ID) { c.raw([]byte{0xff, 0xff}) }, violationFailures},
+		"no such hello": {func(n *node, _ *client, id ID) { n.on(func() { n.conns.Close(id, ws.CloseMalformed, "") }) }, violationFailures},
 	} {
 		// The address is throttled at a limit of the expected score, and not at one more.
 		for limit, throttled := range map[int]bool{c.want: true, c.want + 1: false} {
-			n := start(t, Config{FailedAttempts: limit}, &scribe{})
+			n := start(t, Config{FailedAttempts: limit}, &recorder{})
 			client, id := n.open()
 			c.end(n, client, id)
 			n.next("closed")
@@ -117,14 +116,14 @@ func TestBrokenProtocolIsRegrettedMore(t *testing.T) {
 	}
 }
 
-// After the node has closed a connection nobody wants its messages: what had begun
-// is let go of, and what is long is not put together. The client is told all the same.
-func TestNothingIsPutTogetherAfterTheEnd(t *testing.T) {
+// After a close, partial messages are freed and long ones are not assembled. The client still
+// gets the close frame.
+func TestNothingIsAssembledAfterClose(t *testing.T) {
 	half := frame(ws.Text, text(limits.Message))[:limits.Message/2]
 	for name, paused := range map[string]bool{"a message had begun": false, "one was not read yet": true} {
 		t.Run(name, func(t *testing.T) {
-			carriers(t, func(t *testing.T, cfg Config) {
-				n := start(t, cfg, &scribe{})
+			backends(t, func(t *testing.T, cfg Config) {
+				n := start(t, cfg, &recorder{})
 				c, id := n.open()
 				n.on(func() {
 					n.conns.Authenticated(id)
@@ -136,16 +135,16 @@ func TestNothingIsPutTogetherAfterTheEnd(t *testing.T) {
 				defer writing.Wait()
 				writing.Go(func() { _, _ = c.conn.Write(half) })
 				if !paused {
-					n.eventually("it has begun", func() bool { return n.conns.unfinished > 0 })
+					n.eventually("it has begun", func() bool { return n.conns.inputs.bytes > 0 })
 				}
 				n.on(func() { n.conns.Close(id, 4102, "") })
 				if op, b, err := c.read(); op != ws.Close {
 					t.Fatalf("%v %.60q, %v", op, b, err)
 				}
-				n.eventually("its end is awaited no more", func() bool { return n.conns.find(id).state == draining })
+				n.eventually("its end is awaited no more", func() bool { return n.conns.table.find(id).state == draining })
 				n.on(func() {
-					if r := n.conns.find(id); r.input != 0 || n.conns.unfinished != 0 {
-						t.Errorf("%d bytes are kept", n.conns.unfinished)
+					if r := n.conns.table.find(id); r.input != 0 || n.conns.inputs.bytes != 0 {
+						t.Errorf("%d bytes are kept", n.conns.inputs.bytes)
 					}
 				})
 			})

@@ -13,44 +13,42 @@ import (
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
-// Config of the connections. Zero values mean the defaults, most of which are
-// in package limits.
+// Config configures the connections. A zero value means the default; most defaults are in
+// package limits.
 type Config struct {
-	// What there is.
-	Echo     bool // the echo endpoint
-	Portable bool // carry every connection by a goroutine
+	Echo     bool // enable the echo endpoint
+	Portable bool // use the goroutine backend for every connection
 
-	// Proxies are the networks whose connections must begin with a header of the
-	// PROXY protocol, and are believed in it. None: no header is understood.
+	// Proxies are the networks whose connections must begin with a PROXY protocol header, which is
+	// trusted. Headers from other addresses are not recognized.
 	Proxies []netip.Prefix
 
-	// What a peer may do.
+	// Limits for one peer.
 	Message     int           // bytes of one message
 	Greeting    int           // the same until Authenticated
 	EchoMessage int           // the same on the echo endpoint
 	Partial     time.Duration // from the first byte of a message to its last
 	Heartbeat   time.Duration // until SetHeartbeat says otherwise
-	Handshake   time.Duration // for the reply of the opening handshake to be taken
+	Handshake   time.Duration // for writing the handshake response
 
-	// What waits to be written to one connection, in bytes.
+	// Watermarks for one connection's unsent output, in bytes.
 	PendingLow, PendingHigh, PendingMax int
 
-	// What all connections may hold together, in bytes.
-	Unfinished int           // of messages that have begun; those begun longest ago are closed with 1013
-	Unread     int           // that wait to be written; those waiting longest are cut with 4001
-	Slow       time.Duration // above PendingHigh without taking 16 KiB, then 4001
-	Linger     time.Duration // for a close frame
+	// Limits for all connections together.
+	Unfinished int           // bytes of partial messages; the oldest are closed with 1013
+	Unread     int           // bytes of unsent output; the longest waiting are closed with 4001
+	Slow       time.Duration // a connection above PendingHigh that reads less than 16 KiB in this time is closed with 4001
+	Linger     time.Duration // for the closing handshake
 
-	// How many.
-	Conns           int // in all; 0: no bound of our own
+	// Admission limits.
+	Conns           int // in total; 0 means no limit
 	Unauthenticated int // of one address (of one /64 in IPv6)
 	Handshakes      int // of one address, at once
-	FailedAttempts  int // of one address, that came to nothing within half a minute; a refused request is a sixteenth
-	AcceptRate      int // a second, while people talk
+	FailedAttempts  int // failure score that throttles an address; it decays in 32 s, and a refused request adds 1/16
+	AcceptRate      int // new connections a second while the node is under load
 	Inbox           int // calls posted and not yet run
 
-	// How.
-	Sweep   time.Duration // in which every connection's time is looked at once; 250 ms
+	Sweep   time.Duration // how often each connection's timers are checked; 250 ms
 	Poll    poll.Config
 	Clock   func() time.Time
 	Log     *slog.Logger
@@ -62,7 +60,7 @@ type Config struct {
 	Newcomers int
 }
 
-// DefaultConfig has every default that is a number, for who shows or changes it.
+// DefaultConfig returns the numeric defaults.
 func DefaultConfig() Config {
 	c := Config{}.withDefaults()
 	c.Clock, c.Log, c.Metrics = nil, nil, nil
@@ -124,7 +122,7 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// Validate reports every fault at once, of the configuration with its defaults.
+// Validate applies the defaults and reports every fault at once.
 func (c Config) Validate() error {
 	c = c.withDefaults()
 	var errs []error
@@ -133,19 +131,19 @@ func (c Config) Validate() error {
 			errs = append(errs, fmt.Errorf("conns: "+format, args...))
 		}
 	}
-	fault(c.Message < 1 || c.Message > 1<<30, "Message is %d bytes", c.Message)
-	fault(c.Message >= 1 && (c.Greeting < 1 || c.Greeting > c.Message), "Greeting is %d bytes, of a Message of %d", c.Greeting, c.Message)
-	fault(c.Unfinished < 1, "Unfinished is %d bytes", c.Unfinished)
-	fault(c.Unread < 1, "Unread is %d bytes", c.Unread)
-	fault(c.EchoMessage < 1 || c.EchoMessage > 1<<30, "EchoMessage is %d bytes", c.EchoMessage)
+	fault(c.Message < 1 || c.Message > 1<<30, "Message is %d bytes; it must be between 1 and 1 GiB", c.Message)
+	fault(c.Message >= 1 && (c.Greeting < 1 || c.Greeting > c.Message), "Greeting is %d bytes; it must be between 1 and Message (%d)", c.Greeting, c.Message)
+	fault(c.Unfinished < 1, "Unfinished is %d bytes; it must be positive", c.Unfinished)
+	fault(c.Unread < 1, "Unread is %d bytes; it must be positive", c.Unread)
+	fault(c.EchoMessage < 1 || c.EchoMessage > 1<<30, "EchoMessage is %d bytes; it must be between 1 and 1 GiB", c.EchoMessage)
 	fault(c.PendingLow < 1 || c.PendingLow > c.PendingHigh || c.PendingHigh > c.PendingMax || c.PendingMax > 1<<30,
-		"PendingLow, PendingHigh, PendingMax (%d, %d, %d) do not ascend", c.PendingLow, c.PendingHigh, c.PendingMax)
-	fault(c.Conns < 0, "Conns is %d", c.Conns)
-	fault(c.Unauthenticated < 1, "Unauthenticated is %d", c.Unauthenticated)
-	fault(c.Handshakes < 1, "Handshakes is %d", c.Handshakes)
-	fault(c.FailedAttempts < 1, "FailedAttempts is %d", c.FailedAttempts)
-	fault(c.AcceptRate < 1, "AcceptRate is %d", c.AcceptRate)
-	fault(c.Inbox < 1, "Inbox is %d", c.Inbox)
+		"PendingLow, PendingHigh, PendingMax (%d, %d, %d) must be ascending, from 1 byte to 1 GiB", c.PendingLow, c.PendingHigh, c.PendingMax)
+	fault(c.Conns < 0, "Conns is %d; it must not be negative", c.Conns)
+	fault(c.Unauthenticated < 1, "Unauthenticated is %d; it must be positive", c.Unauthenticated)
+	fault(c.Handshakes < 1, "Handshakes is %d; it must be positive", c.Handshakes)
+	fault(c.FailedAttempts < 1, "FailedAttempts is %d; it must be positive", c.FailedAttempts)
+	fault(c.AcceptRate < 1, "AcceptRate is %d; it must be positive", c.AcceptRate)
+	fault(c.Inbox < 1, "Inbox is %d; it must be positive", c.Inbox)
 	for _, t := range []struct {
 		name  string
 		value time.Duration
@@ -158,8 +156,7 @@ func (c Config) Validate() error {
 	return errors.Join(append(errs, c.Poll.Validate())...)
 }
 
-// ID names a connection. It is never used for another in the process's life;
-// zero names none.
+// ID names a connection. A process never reuses one, and zero is not valid.
 type ID = poll.ID
 
 // Opcode of a message: ws.Text or ws.Binary.
@@ -168,25 +165,24 @@ type Opcode = ws.Opcode
 // Subprotocol is the encoding that the opening handshake agreed to.
 type Subprotocol = ws.Subprotocol
 
-// Info is what the opening handshake said.
+// Info describes a connection's opening handshake.
 type Info struct {
-	Remote      netip.AddrPort // zero where the listener has no addresses
+	Remote      netip.AddrPort // zero on a Unix socket
 	Subprotocol Subprotocol
 	Token       string // of the Authorization header; may be empty
 }
 
-// Handler hears of what happens to connections. All is called on the loop's
-// goroutine, from Poll or Flush; it may call any method of Conns.
+// Handler receives connection events on the loop's goroutine, from Poll or Flush. It may call
+// any method of Conns, and may also implement OverheadHandler.
 type Handler interface {
 	Opened(id ID, info Info)
-	// Message is one complete message; data is lent during the call, in which
-	// it may be overwritten.
+	// Message delivers one complete message. data is valid only during the call, and the handler
+	// may overwrite it.
 	Message(id ID, op Opcode, data []byte)
-	// Drained says that the bytes waiting fell to PendingLow after having been
-	// above it. Whoever finds more than twice PendingLow waiting, what he is about
-	// to send included, can count on it.
+	// Drained reports that unsent output has fallen back to PendingLow. A sender can rely on it if
+	// more than twice PendingLow is pending, counting what it is about to send.
 	Drained(id ID)
-	// Closed is called exactly once for everything Opened. The code is what the
-	// peer gave, or what we did, or 1006 where the connection was lost.
+	// Closed is called exactly once for each Opened. The code is the peer's or ours, or 1006 if
+	// the connection was lost.
 	Closed(id ID, code uint16, err error)
 }

@@ -15,42 +15,40 @@ import (
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
-// Conns is every connection of a loop.
+// Conns is all the WebSocket connections of one loop.
 type Conns struct {
 	// Immutable.
-	*admission.Gate // limits on new connections and requests
-	cfg             Config
-	log             *slog.Logger
-	metrics         *Metrics
-	handler         Handler
-	start           time.Time
-	loop            *poll.Loop
-	wires           *wires
+	Gate     *admission.Gate // limits on new connections and requests
+	cfg      Config
+	log      *slog.Logger
+	metrics  *Metrics
+	handler  Handler
+	start    time.Time
+	loop     *poll.Loop
+	netConns *netConns
 
 	// Owned by the loop's goroutine.
-	now         tick // of this round
-	bySide      [2]side
-	inputs      []input
-	spareInputs []uint32
-	buffers     *poll.Buffers
-	unfinished  int           // bytes that inputs hold
-	beginners   crowd         // connections that have an input
-	waiters     crowd         // connections for which more than queuedMin waits to be written
-	queued      map[ID]uint64 // their places
-	slow        map[ID]int    // what waited when a slow consumer last had its time begin anew
-	asm         ws.Assembly   // of the connection whose bytes are being parsed
-	head        []byte        // room for the frame being written
-	closed      []closedEvent
-	told        int // of closed, so many
-	resumed     []ID
-	echoBudget  cost.Budget
-	nextSweep   time.Time
-	nextTrim    time.Time // of buffers
-	counts      counts
+	now        tick // of this round
+	table      table
+	inputs     inputs
+	buffers    *poll.Buffers
+	readers    evictionList  // connections that hold input
+	writers    evictionList  // connections with more than queuedMin bytes of output
+	queued     map[ID]uint64 // their serial numbers in writers
+	slow       map[ID]int    // a slow consumer's undelivered bytes at the start of its period, plus those queued since
+	asm        ws.Assembly   // of the connection whose bytes are being parsed
+	head       []byte        // scratch space for the frame being written
+	closed     []closedEvent
+	reported   int // how many of closed the handler has been told
+	resumed    []ID
+	echoBudget cost.Budget
+	nextSweep  time.Time
+	nextTrim   time.Time // of buffers
+	counts     counts
 
 	// Shared.
 	inbox   chan func()
-	posting sync.RWMutex // held to read by those who post, so that none comes after the end
+	posting sync.RWMutex // read-locked by Post, so that nothing is posted after Stop
 	stopped bool         // guarded by posting
 }
 
@@ -60,7 +58,7 @@ type closedEvent struct {
 	err  error
 }
 
-// New makes connections that report to h. They are to be stopped.
+// New returns a Conns that reports to h. The caller must Stop it.
 func New(cfg Config, h Handler) (*Conns, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -82,36 +80,30 @@ func New(cfg Config, h Handler) (*Conns, error) {
 		FailedAttempts: cfg.FailedAttempts, AcceptRate: cfg.AcceptRate, Proxies: cfg.Proxies, IsHandshake: c.isHandshake,
 		Clock: cfg.Clock, Log: cfg.Log, Drops: cfg.Metrics.drops, AcceptErrors: cfg.Metrics.acceptFail,
 	})
-	loop, err := poll.New(cfg.Poll, carried{c})
+	loop, err := poll.New(cfg.Poll, backendEvents{c})
 	if err != nil {
 		return nil, fmt.Errorf("conns: %w", err)
 	}
 	c.loop = loop
 	c.buffers = loop.Buffers()
+	c.inputs.buffers = c.buffers
 	c.asm.Grow = c.buffers.Grow
-	c.wires = newWires(carried{c}, loop.Wake, c.buffers)
-	c.tell(c.start)
+	c.netConns = newNetConns(backendEvents{c}, loop.Wake, c.buffers)
+	c.setTime(c.start)
 	c.nextSweep = c.start
 	return c, nil
 }
 
-// carried is what the carriers report to.
-type carried struct{ c *Conns }
-
-func (h carried) Data(id ID, b []byte)    { h.c.data(id, b) }
-func (h carried) Wrote(id ID, left int)   { h.c.wrote(id, left) }
-func (h carried) Gone(id ID, cause error) { h.c.gone(id, cause) }
-
-// tell sets the round's time.
-func (c *Conns) tell(now time.Time) {
+// setTime sets the time of the round.
+func (c *Conns) setTime(now time.Time) {
 	c.now = tick(1).plus(tick(now.Sub(c.start) / tickLength))
 }
 
-// Poll waits for something to happen, at most for the timeout (for ever where
-// it is negative), and tells the handler. What the handler sends is written by
-// Flush, which is to follow. An error means that nothing works any more.
+// Poll waits up to the timeout for events, or forever if it is negative, and passes them to
+// the handler. The caller then calls Flush to write what the handler has sent. An error is
+// fatal.
 func (c *Conns) Poll(timeout time.Duration) error {
-	c.tell(c.cfg.Clock())
+	c.setTime(c.cfg.Clock())
 	if c.resumeHeld() || len(c.inbox) > 0 || len(c.closed) > 0 {
 		timeout = 0
 	}
@@ -122,25 +114,25 @@ func (c *Conns) Poll(timeout time.Duration) error {
 		return fmt.Errorf("conns: %w", err)
 	}
 	now := c.cfg.Clock()
-	c.tell(now)
-	c.wires.round()
+	c.setTime(now)
+	c.netConns.round()
 	c.runInbox(now)
 	c.Gate.CountMessages(now, c.counts.established)
 	c.sweep(now)
-	c.tellClosed(closedTime)
+	c.reportClosed(closedTime)
 	c.countRound()
 	return nil
 }
 
-// More says whether the next Poll has something to read at once.
+// More reports whether the next Poll has data to read at once.
 func (c *Conns) More() bool { return c.loop.More() }
 
-// inboxTime is for how long a round runs what was posted: newcomers come that
-// way, and however many they are, others do not wait for all of them.
+// inboxTime bounds how long a round runs posted calls. New connections arrive that way, and
+// established ones must not wait for all of them.
 const inboxTime = 10 * time.Millisecond
 
-// runInbox runs what was posted, in order; what is left, and what they post in
-// turn, waits for the next round.
+// runInbox runs posted calls in order. The rest, and any that they post, wait for the next
+// round.
 func (c *Conns) runInbox(begin time.Time) {
 	for range len(c.inbox) {
 		(<-c.inbox)()
@@ -150,41 +142,39 @@ func (c *Conns) runInbox(begin time.Time) {
 	}
 }
 
-// Flush writes what waits: one system call for each connection.
+// Flush writes the queued output, with one system call for each connection.
 func (c *Conns) Flush() {
 	c.loop.Flush()
-	c.wires.flush()
+	c.netConns.flush()
 }
 
-// closedTime is for how long a round tells of connections that have ended. Where a
-// network fails they end by the hundred thousand, and each is something to do for
-// its user: those who are still there do not wait for all of it.
+// closedTime bounds how long a round reports closed connections. A network failure can end
+// 100,000 at once, and the remaining ones must not wait for all that work.
 const closedTime = 2 * time.Millisecond
 
-// tellClosed is the only place from which the handler hears Closed. It stops when
-// the time is over; the next round goes on.
-func (c *Conns) tellClosed(within time.Duration) {
+// reportClosed is the only caller of Handler.Closed. It stops when the time is up, and the
+// next round continues.
+func (c *Conns) reportClosed(within time.Duration) {
 	begin := c.cfg.Clock()
-	for first := c.told; c.told < len(c.closed); c.told++ { // the handler may close others
-		if c.told > first && c.cfg.Clock().Sub(begin) >= within { // of one, hundreds may have to be told
+	for first := c.reported; c.reported < len(c.closed); c.reported++ { // the handler may close others
+		if c.reported > first && c.cfg.Clock().Sub(begin) >= within { // one close can notify hundreds of watchers
 			return
 		}
-		ev := c.closed[c.told]
+		ev := c.closed[c.reported]
 		c.handler.Closed(ev.id, ev.code, ev.err)
 	}
 	clear(c.closed)
-	c.closed, c.told = c.closed[:0], 0
+	c.closed, c.reported = c.closed[:0], 0
 	if cap(c.closed) > closedKept {
 		c.closed = nil
 	}
 }
 
-// closedKept is room for those who end in a round as rounds mostly are.
+// closedKept is the largest capacity of closed that is kept between rounds.
 const closedKept = 4096
 
-// Post has f called by the loop, in the order posted, and wakes it. It returns
-// false, and forgets f, where Config.Inbox calls are waiting or the loop has
-// stopped. Any goroutine may call it.
+// Post queues f to run on the loop, in order, and wakes the loop. It drops f and returns false
+// if Config.Inbox calls are queued or the loop has stopped. Any goroutine may call it.
 func (c *Conns) Post(f func()) bool {
 	c.posting.RLock()
 	defer c.posting.RUnlock()
@@ -201,20 +191,20 @@ func (c *Conns) Post(f func()) bool {
 	}
 }
 
-// Len is the number of connections, including handshakes and those that are
-// only waiting for their close frame to be taken. Any goroutine may call it.
+// Len is the number of connection slots in use, which includes handshakes and closing
+// connections. Any goroutine may call it.
 func (c *Conns) Len() int { return c.Gate.Slots() }
 
-// StopAccepting closes the listeners and refuses further handshakes with 503.
-// Any goroutine may call it. To drain: StopAccepting, then CloseSome until it
-// returns 0, then Poll and Flush until Len is 0 or patience ends, then Stop.
+// StopAccepting closes the listeners and refuses further handshakes with 503. Any goroutine
+// may call it. To drain, call StopAccepting, then CloseSome until it returns 0, then Poll and
+// Flush until Len is 0 or time runs out, then Stop.
 func (c *Conns) StopAccepting() error { return c.Gate.StopAccepting() }
 
 // CloseSome closes up to n open connections, the echo endpoint's included, and
 // returns how many are still open.
 func (c *Conns) CloseSome(n int, code uint16, reason string) int {
-	for s := range c.bySide {
-		side := &c.bySide[s]
+	for s := range c.table {
+		side := &c.table[s]
 		for range side.used {
 			if n <= 0 || c.counts.open == 0 {
 				return c.counts.open
@@ -233,9 +223,8 @@ func (c *Conns) CloseSome(n int, code uint16, reason string) int {
 	return c.counts.open
 }
 
-// Stop ends everything at once and waits for the goroutines. The handler hears
-// Closed of what was open. No method may be called afterwards, save Post,
-// Upgrade and Echo, which refuse.
+// Stop closes everything at once and waits for the goroutines. The handler gets Closed for
+// each open connection. Afterwards only Post, Upgrade and Echo may be called, and they refuse.
 func (c *Conns) Stop() error {
 	err := c.StopAccepting()
 	c.posting.Lock()
@@ -244,15 +233,15 @@ func (c *Conns) Stop() error {
 	for range len(c.inbox) {
 		(<-c.inbox)()
 	}
-	for s := range c.bySide {
-		side := &c.bySide[s]
+	for s := range c.table {
+		side := &c.table[s]
 		for i := range side.used {
 			if r := side.records.At(i); r.state != free {
-				c.forget(sideID(s, i, r), r, ws.CloseGoingAway, context.Canceled)
+				c.release(sideID(s, i, r), r, ws.CloseGoingAway, context.Canceled)
 			}
 		}
 	}
-	c.tellClosed(math.MaxInt64)
-	c.wires.stop()
+	c.reportClosed(math.MaxInt64)
+	c.netConns.stop()
 	return errors.Join(err, c.loop.Stop())
 }

@@ -12,8 +12,8 @@ import (
 )
 
 func TestExchange(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
-		n := start(t, cfg, &scribe{})
+	backends(t, func(t *testing.T, cfg Config) {
+		n := start(t, cfg, &recorder{})
 		c := n.dial(Path, nil, "Authorization: Bearer tok", "Sec-WebSocket-Protocol: rookery.v1.protobuf")
 		opened := n.next("opened")
 		if i := opened.info; i.Token != "tok" || i.Subprotocol != ws.Protobuf || i.Remote.String() != c.conn.LocalAddr().String() {
@@ -42,8 +42,8 @@ func TestExchange(t *testing.T) {
 
 // Frames that came with the handshake raise no event of their own.
 func TestBytesBehindTheHandshake(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
-		n := start(t, cfg, &scribe{})
+	backends(t, func(t *testing.T, cfg Config) {
+		n := start(t, cfg, &recorder{})
 		whole := frame(ws.Text, "first")
 		c := n.dial(Path, append(whole, frame(ws.Text, "second")[:4]...))
 		n.next("opened")
@@ -58,8 +58,8 @@ func TestBytesBehindTheHandshake(t *testing.T) {
 }
 
 func TestMessagesCutByTheNetwork(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
-		n := start(t, cfg, &scribe{})
+	backends(t, func(t *testing.T, cfg Config) {
+		n := start(t, cfg, &recorder{})
 		c, _ := n.open()
 		var sent []byte
 		for i := range 50 {
@@ -76,7 +76,7 @@ func TestMessagesCutByTheNetwork(t *testing.T) {
 			}
 		}
 		n.on(func() {
-			if got := len(n.conns.inputs) - len(n.conns.spareInputs); got != 0 {
+			if got := n.conns.inputs.len(); got != 0 {
 				t.Errorf("%d inputs are held by an idle connection", got)
 			}
 		})
@@ -84,8 +84,8 @@ func TestMessagesCutByTheNetwork(t *testing.T) {
 }
 
 func TestCloseByTheNode(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
-		n := start(t, cfg, &scribe{})
+	backends(t, func(t *testing.T, cfg Config) {
+		n := start(t, cfg, &recorder{})
 		c, id := n.open()
 		n.on(func() {
 			n.conns.Send(id, []byte("last"))
@@ -106,8 +106,8 @@ func TestCloseByTheNode(t *testing.T) {
 // A peer that has sent what we have not read must see the code all the same,
 // not a reset.
 func TestCloseCodeIsNotOvertakenByAReset(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
-		n := start(t, cfg, &scribe{})
+	backends(t, func(t *testing.T, cfg Config) {
+		n := start(t, cfg, &recorder{})
 		c := n.dial(Path, nil)
 		n.next("opened")
 		c.raw([]byte{0xc1, 0x80, 0, 0, 0, 0}) // a reserved bit
@@ -124,8 +124,8 @@ func TestCloseCodeIsNotOvertakenByAReset(t *testing.T) {
 }
 
 func TestPeerThatNeverAnswersTheClose(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
-		n := start(t, cfg, &scribe{})
+	backends(t, func(t *testing.T, cfg Config) {
+		n := start(t, cfg, &recorder{})
 		c, id := n.open()
 		n.on(func() { n.conns.Close(id, 4103, "") })
 		c.expect(ws.Close, "\x10\x07")
@@ -141,8 +141,8 @@ func TestPeerThatNeverAnswersTheClose(t *testing.T) {
 }
 
 func TestLostConnection(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
-		n := start(t, cfg, &scribe{})
+	backends(t, func(t *testing.T, cfg Config) {
+		n := start(t, cfg, &recorder{})
 		c, id := n.open()
 		_ = c.conn.Close()
 		if got := n.next("closed"); got.id != id || got.code != 1006 || !errors.Is(got.err, ErrLost) {
@@ -157,8 +157,8 @@ func TestLostConnection(t *testing.T) {
 // A slot and a descriptor are used again at once; what was meant for the first
 // holder must not reach the second.
 func TestStaleIDs(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
-		n := start(t, cfg, &scribe{})
+	backends(t, func(t *testing.T, cfg Config) {
+		n := start(t, cfg, &recorder{})
 		first, old := n.open()
 		_ = first.conn.Close()
 		n.next("closed")
@@ -187,8 +187,8 @@ func TestStaleIDs(t *testing.T) {
 }
 
 func TestHandlerMayCloseFromAnywhere(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
-		s := &scribe{}
+	backends(t, func(t *testing.T, cfg Config) {
+		s := &recorder{}
 		n := start(t, cfg, s)
 		n.on(func() {
 			s.onOpened = func(id ID) { n.conns.Close(id, 4101, "from Opened") }
@@ -211,7 +211,7 @@ func TestHandlerMayCloseFromAnywhere(t *testing.T) {
 }
 
 func TestSubprotocolIsRefused(t *testing.T) {
-	n := start(t, Config{}, &scribe{})
+	n := start(t, Config{}, &recorder{})
 	c := n.dialRaw()
 	c.raw([]byte(request(Path, "Sec-WebSocket-Protocol: mqtt")))
 	if res := c.response(); res.StatusCode != http.StatusBadRequest || res.Header.Get("Content-Type") != "application/problem+json" {
@@ -223,9 +223,9 @@ func TestSubprotocolIsRefused(t *testing.T) {
 }
 
 func TestEcho(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
+	backends(t, func(t *testing.T, cfg Config) {
 		cfg.Echo = true
-		n := start(t, cfg, &scribe{})
+		n := start(t, cfg, &recorder{})
 		c := n.dial(EchoPath, nil)
 		c.raw(append(frame(ws.Binary, "\x00\xff"), frame(ws.Text, "é")...))
 		c.expect(ws.Binary, "\x00\xff")
@@ -240,7 +240,7 @@ func TestEcho(t *testing.T) {
 }
 
 func TestEchoIsOff(t *testing.T) {
-	n := start(t, Config{}, &scribe{})
+	n := start(t, Config{}, &recorder{})
 	c := n.dialRaw()
 	c.raw([]byte(request(EchoPath)))
 	if res := c.response(); res.StatusCode != http.StatusNotFound {
@@ -249,9 +249,9 @@ func TestEchoIsOff(t *testing.T) {
 }
 
 func TestDrain(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
+	backends(t, func(t *testing.T, cfg Config) {
 		cfg.Echo = true
-		n := start(t, cfg, &scribe{})
+		n := start(t, cfg, &recorder{})
 		clients := []*client{n.dial(EchoPath, nil)}
 		for range 5 {
 			c, _ := n.open()
@@ -286,8 +286,8 @@ func TestDrain(t *testing.T) {
 }
 
 func TestStop(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
-		s := &scribe{}
+	backends(t, func(t *testing.T, cfg Config) {
+		s := &recorder{}
 		n := start(t, cfg, s)
 		_, id := n.open()
 		n.stop()
@@ -301,7 +301,7 @@ func TestStop(t *testing.T) {
 }
 
 func TestPostIsBounded(t *testing.T) {
-	c, err := New(Config{Inbox: 2}, &scribe{})
+	c, err := New(Config{Inbox: 2}, &recorder{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,11 +1,12 @@
-// Package conns is a node's WebSocket connections: what package poll carries
-// and package ws parses, with everything that a connection needs over its life.
-// A connection is carried by an epoll loop where it can be, and by a goroutine
-// of its own otherwise (TLS, systems without epoll); its user cannot tell.
+// Package conns manages a node's WebSocket connections: heartbeats,
+// back-pressure, memory limits and closing. Package admission decides which
+// connections are accepted, and package ws parses their bytes. The I/O backend is
+// the epoll loop of package poll where possible, and otherwise a goroutine for
+// each connection (TLS, systems without epoll). The caller cannot tell them apart.
 //
-// All of [Conns] belongs to one goroutine, the loop, which calls Poll and Flush
-// in turn and hears of everything by its [Handler]. Other goroutines may call
-// Post, Upgrade, Echo, Listen, StopAccepting and Len.
+// A [Conns] belongs to one goroutine, the loop, which calls Poll and Flush in turn
+// and receives events through its [Handler]. Other goroutines may use Gate and
+// call Post, Upgrade, Echo, StopAccepting and Len.
 //
 // A connection is in one of these states:
 //
@@ -15,18 +16,15 @@
 //	                  v                                                        v
 //	                 free <----------lost, or lingered too long---------- draining
 //
-// The handler hears Closed when a connection leaves open, or rather at the end
-// of the Poll then under way or next: never from inside a call of its own. From
-// the call of Close on it hears nothing else of that ID. What happens afterwards
-// is the last courtesy: what was sent is flushed, the close frame goes out and
-// is waited for, our half of the stream is ended and the peer's read to its end,
-// so that no reset overtakes the code; all that within Config.Linger.
+// Once a connection leaves open, the handler gets no event for it but Closed. That
+// call comes at the end of a Poll, never from inside a call that the handler made.
+// Within Config.Linger the connection then flushes its output, exchanges close
+// frames, half-closes and reads to the end, so that no TCP reset overtakes the
+// close code.
 //
-// What all connections hold together is bounded as well, see crowd: beginnings
-// of messages, and what waits to be written. Before the upgrade a connection
-// waits on the porch, and then stands in the lobby, which are bounded too; in the
-// lobby so do requests whose body is not here yet.
+// Partial messages and unsent output are also bounded for all connections
+// together; see memory.go.
 //
-// Reading stops while the node wants it (Pause), and while more than
-// Config.PendingHigh bytes wait to be written. That time is not silence.
+// Reading stops during a Pause and while more than Config.PendingHigh bytes wait
+// to be written. That time does not count as silence.
 package conns

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -22,8 +23,10 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// patience is how long tests wait for what must happen.
-const patience = 10 * time.Second
+var torture = os.Getenv("ROOKERY_TORTURE") == "1"
+
+// testTimeout is how long a test waits for something that must happen.
+const testTimeout = 10 * time.Second
 
 // event is a call of the handler.
 type event struct {
@@ -36,9 +39,8 @@ type event struct {
 	err  error
 }
 
-// scribe is a handler that writes down what it hears, and does what a test
-// wants on top.
-type scribe struct {
+// recorder is a handler that records its events and calls the test's hooks.
+type recorder struct {
 	events     chan event
 	onOpened   func(id ID)
 	onMessage  func(id ID, data []byte)
@@ -46,23 +48,23 @@ type scribe struct {
 	onOverhead func(id ID, frames int)
 }
 
-func (s *scribe) Opened(id ID, info Info) {
+func (s *recorder) Opened(id ID, info Info) {
 	s.events <- event{what: "opened", id: id, info: info}
 	if s.onOpened != nil {
 		s.onOpened(id)
 	}
 }
 
-func (s *scribe) Message(id ID, op Opcode, data []byte) {
+func (s *recorder) Message(id ID, op Opcode, data []byte) {
 	s.events <- event{what: "message", id: id, op: op, data: string(data)}
 	if s.onMessage != nil {
 		s.onMessage(id, data)
 	}
 }
 
-func (s *scribe) Drained(id ID) { s.events <- event{what: "drained", id: id} }
+func (s *recorder) Drained(id ID) { s.events <- event{what: "drained", id: id} }
 
-func (s *scribe) Closed(id ID, code uint16, err error) {
+func (s *recorder) Closed(id ID, code uint16, err error) {
 	s.events <- event{what: "closed", id: id, code: code, err: err}
 	if s.onClosed != nil {
 		s.onClosed(id)
@@ -77,20 +79,20 @@ func (c *clock) advance(d time.Duration) { c.nanos.Add(int64(d)) }
 
 // node is connections with their loop and an HTTP server.
 type node struct {
-	t      testing.TB
-	conns  *Conns
-	scribe *scribe
-	clock  *clock
-	addr   string
-	round  func() // called before each Flush, on the loop
-	stop   func() // ends everything, once
+	t        testing.TB
+	conns    *Conns
+	recorder *recorder
+	clock    *clock
+	addr     string
+	round    func() // called before each Flush, on the loop
+	stop     func() // ends everything, once
 }
 
 // start runs a node until the test ends. With a manual clock the loop turns
 // every few milliseconds of real time, and time passes by advance.
-func start(t testing.TB, cfg Config, s *scribe) *node {
+func start(t testing.TB, cfg Config, s *recorder) *node {
 	t.Helper()
-	n := &node{t: t, scribe: s, clock: &clock{}}
+	n := &node{t: t, recorder: s, clock: &clock{}}
 	if s.events == nil {
 		s.events = make(chan event, 10_000)
 	}
@@ -110,9 +112,9 @@ func start(t testing.TB, cfg Config, s *scribe) *node {
 	n.addr = tcp.Addr().String()
 	mux := http.NewServeMux()
 	c.Register(mux)
-	srv := &http.Server{Handler: mux, ReadHeaderTimeout: patience}
+	srv := &http.Server{Handler: mux, ReadHeaderTimeout: testTimeout}
 	var running sync.WaitGroup
-	running.Go(func() { _ = srv.Serve(c.Listen(tcp)) })
+	running.Go(func() { _ = srv.Serve(c.Gate.Listen(tcp)) })
 	quit := make(chan struct{})
 	running.Go(func() { n.loop(quit) })
 	n.stop = sync.OnceFunc(func() {
@@ -166,27 +168,27 @@ func (n *node) pass(d time.Duration) {
 	}
 }
 
-// next waits for the handler to hear of something.
+// next waits for the handler's next event.
 func (n *node) next(what string) event {
 	n.t.Helper()
 	select {
-	case ev := <-n.scribe.events:
+	case ev := <-n.recorder.events:
 		if ev.what != what {
 			n.t.Fatalf("heard %+v, not %s", ev, what)
 		}
 		return ev
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		n.t.Fatalf("%s was not heard", what)
 		return event{}
 	}
 }
 
-// silent checks that the handler has heard nothing more.
+// silent checks that the handler has had no further event.
 func (n *node) silent() {
 	n.t.Helper()
 	n.on(func() {})
 	select {
-	case ev := <-n.scribe.events:
+	case ev := <-n.recorder.events:
 		n.t.Fatalf("heard %+v", ev)
 	default:
 	}
@@ -195,7 +197,7 @@ func (n *node) silent() {
 // eventually waits for a condition that the loop brings about.
 func (n *node) eventually(what string, cond func() bool) {
 	n.t.Helper()
-	for deadline := time.Now().Add(patience); ; {
+	for deadline := time.Now().Add(testTimeout); ; {
 		var ok bool
 		n.on(func() { ok = cond() })
 		if ok {
@@ -250,7 +252,7 @@ func (n *node) open() (*client, ID) {
 
 func (c *client) response() *http.Response {
 	c.t.Helper()
-	_ = c.conn.SetReadDeadline(time.Now().Add(patience))
+	_ = c.conn.SetReadDeadline(time.Now().Add(testTimeout))
 	res, err := http.ReadResponse(c.in, nil)
 	if err != nil {
 		c.t.Fatal(err)
@@ -276,7 +278,7 @@ func (c *client) send(payload string) {
 
 // read returns the next frame of the server's, or what ended the stream.
 func (c *client) read() (Opcode, []byte, error) {
-	_ = c.conn.SetReadDeadline(time.Now().Add(patience))
+	_ = c.conn.SetReadDeadline(time.Now().Add(testTimeout))
 	var head [2]byte
 	if _, err := io.ReadFull(c.in, head[:]); err != nil {
 		return 0, nil, err
@@ -333,15 +335,15 @@ func (c *client) expectClose(code uint16) {
 // expectEnd waits for an orderly end of the stream, not a reset.
 func (c *client) expectEnd() {
 	c.t.Helper()
-	_ = c.conn.SetReadDeadline(time.Now().Add(patience))
+	_ = c.conn.SetReadDeadline(time.Now().Add(testTimeout))
 	if rest, err := io.ReadAll(c.in); err != nil || len(rest) != 0 {
 		c.t.Fatalf("the stream ends with %.60q, %v", rest, err)
 	}
 	_ = c.conn.Close()
 }
 
-// carriers runs a test on each.
-func carriers(t *testing.T, test func(t *testing.T, cfg Config)) {
+// backends runs a test on each backend.
+func backends(t *testing.T, test func(t *testing.T, cfg Config)) {
 	for name, cfg := range map[string]Config{"epoll": {}, "goroutines": {Portable: true}} {
 		t.Run(name, func(t *testing.T) { test(t, cfg) })
 	}

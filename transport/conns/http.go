@@ -17,15 +17,15 @@ const (
 	EchoPath = "/v1/ws/echo"
 )
 
-// newcomer is a connection on its way to the loop.
-type newcomer struct {
+// newConn is an upgraded connection on its way to the loop.
+type newConn struct {
 	info     Info
 	leftover []byte
 	ticket   admission.Ticket
 	flags    recordFlags
 }
 
-// Register adds the endpoints that there are to a mux.
+// Register adds the enabled endpoints to a mux.
 func (c *Conns) Register(mux *http.ServeMux) {
 	mux.HandleFunc("GET "+Path, c.Upgrade)
 	if c.cfg.Echo {
@@ -33,12 +33,12 @@ func (c *Conns) Register(mux *http.ServeMux) {
 	}
 }
 
-// Upgrade is the handler of Path: it answers the opening handshake and hands
-// the connection to the loop. On any goroutine.
+// Upgrade handles Path: it answers the opening handshake and hands the connection to the loop.
+// Any goroutine may call it.
 func (c *Conns) Upgrade(w http.ResponseWriter, r *http.Request) { c.receive(w, r, 0) }
 
-// Echo is the handler of EchoPath: what comes goes back, on the same carriers;
-// the Handler never hears of it. On any goroutine.
+// Echo handles EchoPath, which returns every message without involving the Handler. Any
+// goroutine may call it.
 func (c *Conns) Echo(w http.ResponseWriter, r *http.Request) {
 	if !c.cfg.Echo {
 		ws.Refuse(w, 0, fault.NotFound, "the echo endpoint is not enabled")
@@ -59,7 +59,7 @@ func (c *Conns) receive(w http.ResponseWriter, r *http.Request, flags recordFlag
 	if !ok {
 		return
 	}
-	n := newcomer{info: Info{Remote: admission.RemoteAddr(r)}, ticket: ticket, flags: flags}
+	n := newConn{info: Info{Remote: admission.RemoteAddr(r)}, ticket: ticket, flags: flags}
 	hs, err := ws.Upgrade(w, r, c.cfg.Handshake)
 	if err != nil {
 		c.metrics.drops.WithLabelValues(dropHandshake).Inc()
@@ -68,22 +68,22 @@ func (c *Conns) receive(w http.ResponseWriter, r *http.Request, flags recordFlag
 		return
 	}
 	n.info.Subprotocol, n.info.Token, n.leftover = hs.Subprotocol, hs.Token, hs.Leftover
-	c.hand(hs.Conn, n)
+	c.handOver(hs.Conn, n)
 }
 
-// hand gives the connection to the loop. What has a descriptor goes by epoll;
-// TLS has its state in Go.
-func (c *Conns) hand(conn net.Conn, n newcomer) {
+// handOver gives the connection to the loop. A plain socket uses epoll; TLS has state in Go
+// and needs the goroutine backend.
+func (c *Conns) handOver(conn net.Conn, n newConn) {
 	overloaded := ws.AppendClose(nil, ws.CloseTryLater, "overloaded")
 	if _, bare := conn.(syscall.Conn); !bare || c.cfg.Portable || !poll.Supported {
-		if c.Post(func() { c.enterByWire(conn, n) }) {
+		if c.Post(func() { c.openNetConn(conn, n) }) {
 			return
 		}
 	} else if fd, err := poll.Detach(conn); err != nil {
 		c.noDescriptor(err)
 	} else {
-		if !c.Post(func() { c.enterByLoop(fd, n) }) {
-			poll.LastWords(fd, overloaded)
+		if !c.Post(func() { c.openPolled(fd, n) }) {
+			poll.WriteAndClose(fd, overloaded)
 			c.Gate.Abort(n.ticket, 0)
 		}
 		return
@@ -98,30 +98,30 @@ func (c *Conns) noDescriptor(err error) {
 	c.log.Warn("cannot add a connection to the event loop; closing it", "err", err)
 }
 
-func (c *Conns) enterByLoop(fd int, n newcomer) {
+func (c *Conns) openPolled(fd int, n newConn) {
 	id, err := c.loop.Attach(fd)
 	if err != nil {
 		c.noDescriptor(err)
 		c.Gate.Abort(n.ticket, 0)
 		return
 	}
-	c.enter(id, n)
+	c.open(id, n)
 }
 
-func (c *Conns) enterByWire(conn net.Conn, n newcomer) {
-	id, ok := c.wires.attach(conn)
+func (c *Conns) openNetConn(conn net.Conn, n newConn) {
+	id, ok := c.netConns.attach(conn)
 	if !ok {
 		_ = conn.Close()
 		c.Gate.Abort(n.ticket, 0)
 		return
 	}
-	c.enter(id, n)
+	c.open(id, n)
 }
 
-// enter goes from free to open. The bytes that came with the handshake are
-// parsed at once: no event will tell of them.
-func (c *Conns) enter(id ID, n newcomer) {
-	s, i := c.side(id)
+// open moves a connection from free to open. It parses the bytes that came with the handshake
+// at once, because no event will report them.
+func (c *Conns) open(id ID, n newConn) {
+	s, i := c.table.side(id)
 	r := s.records.Reach(i)
 	s.due.Reach(i)
 	s.used = max(s.used, i+1)
@@ -138,7 +138,7 @@ func (c *Conns) enter(id ID, n newcomer) {
 	c.counts.open++
 	c.counts.opened++
 	c.Gate.Opened(n.ticket)
-	c.lookAt(id, c.nextLook(r))
+	c.table.schedule(id, c.nextCheck(r))
 	if n.flags&isEcho != 0 {
 		c.Authenticated(id)
 	} else {
@@ -150,7 +150,7 @@ func (c *Conns) enter(id ID, n newcomer) {
 	switch {
 	case len(n.leftover) == 0:
 	case r.paused():
-		c.inputOf(r).held = append(c.buffers.Get(len(n.leftover)), n.leftover...)
+		c.inputs.of(r).held = append(c.buffers.Get(len(n.leftover)), n.leftover...)
 	default:
 		c.data(id, n.leftover)
 	}

@@ -6,13 +6,13 @@ import (
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
-// data takes bytes that a carrier has read.
+// data handles bytes that a backend has read.
 func (c *Conns) data(id ID, b []byte) {
-	r := c.find(id)
+	r := c.table.find(id)
 	if r == nil {
 		return
 	}
-	if r.state != open && c.overstays(id, r, len(b)) {
+	if r.state != open && c.discardExceeded(id, r, len(b)) {
 		return
 	}
 	if r.state == draining || r.flags&peerDone != 0 {
@@ -21,49 +21,49 @@ func (c *Conns) data(id ID, b []byte) {
 	c.parse(id, r, b)
 }
 
-// discardMost is how much is read of a connection that is closed on our side:
-// what was on its way when the peer was told, and not all that somebody sends
-// who does not care. Who never said who he is had little to say, and who was rude nothing.
+// These bound how much is read after we have closed: enough for data that was in flight, but
+// not for a peer that ignores the close. The smaller one is for peers that never authenticated
+// or that broke the protocol.
 const (
-	discardMost     = 1 << 20
-	discardStranger = 128 << 10
+	discardMax       = 1 << 20
+	discardUntrusted = 128 << 10
 )
 
-// overstays counts that, and ends the connection where it is too much.
-func (c *Conns) overstays(id ID, r *record, bytes int) bool {
-	most := tick(discardMost)
-	if r.flags&isKnown == 0 {
-		most = discardStranger
+// discardExceeded counts those bytes, and drops the connection above the limit.
+func (c *Conns) discardExceeded(id ID, r *record, bytes int) bool {
+	most := tick(discardMax)
+	if r.flags&isAuthenticated == 0 {
+		most = discardUntrusted
 	}
 	if r.heartbeat += tick(bytes); r.heartbeat <= most {
 		return false
 	}
-	c.forget(id, r, ws.CloseAbnormal, ErrLost)
+	c.release(id, r, ws.CloseAbnormal, ErrLost)
 	return true
 }
 
 func (c *Conns) messageLimit(r *record) int {
 	switch {
-	case r.state != open: // only a close frame counts, and what is long is not put together for it
+	case r.state != open: // only a close frame matters now, so long messages are not assembled
 		return c.cfg.Greeting
 	case r.flags&isEcho != 0:
 		return c.cfg.EchoMessage
-	case r.flags&isKnown == 0:
+	case r.flags&isAuthenticated == 0:
 		return c.cfg.Greeting
 	}
 	return c.cfg.Message
 }
 
-// parse feeds the parser, and keeps what it leaves.
+// parse feeds the parser and buffers what is left.
 func (c *Conns) parse(id ID, r *record, b []byte) {
 	if r.input != 0 {
-		in := c.inputOf(r)
+		in := c.inputs.of(r)
 		c.asm.Bytes, in.assembly = in.assembly, nil
 	}
 	c.asm.Overhead = 0
 	for {
 		if r.paused() {
-			r.parser.Next(nil, &c.asm, c.messageLimit(r)) // ends the loan of the message
+			r.parser.Next(nil, &c.asm, c.messageLimit(r)) // releases the last message's bytes
 			break
 		}
 		ev, n := r.parser.Next(b, &c.asm, c.messageLimit(r)) // a hello raises the limit
@@ -81,8 +81,7 @@ func (c *Conns) parse(id ID, r *record, b []byte) {
 	c.chargeOverhead(id, r, c.asm.Overhead)
 }
 
-// keep puts away the beginning of a message, and the bytes that came before
-// reading was paused.
+// keep buffers a partial message, and the bytes that were read before a pause.
 func (c *Conns) keep(id ID, r *record, held []byte) {
 	if r.state == free || r.flags&peerDone != 0 || r.parser.Idle() {
 		c.buffers.Put(c.asm.Bytes)
@@ -91,9 +90,9 @@ func (c *Conns) keep(id ID, r *record, held []byte) {
 	} else if r.partial == never {
 		r.partial = c.now
 		if r.input != 0 {
-			c.inputOf(r).place = 0 // another message than the one it was listed for
+			c.inputs.of(r).serial = 0 // it was listed for an earlier message
 		}
-		c.lookAt(id, c.now.after(c.cfg.Partial))
+		c.table.schedule(id, c.now.after(c.cfg.Partial))
 	}
 	if r.state == free {
 		return
@@ -101,15 +100,15 @@ func (c *Conns) keep(id ID, r *record, held []byte) {
 	if len(held) == 0 && len(c.asm.Bytes) == 0 {
 		c.buffers.Put(c.asm.Bytes)
 		c.asm.Bytes = nil
-		c.dropInput(r)
+		c.inputs.release(r)
 		return
 	}
-	in := c.inputOf(r)
+	in := c.inputs.of(r)
 	in.assembly, c.asm.Bytes = c.asm.Bytes, nil
 	if len(held) > 0 {
 		in.held = append(c.buffers.Get(len(held)), held...)
 	}
-	c.hold(id, r)
+	c.chargeInput(id, r)
 }
 
 func (c *Conns) dispatch(id ID, r *record, ev ws.Event) {
@@ -129,12 +128,12 @@ func (c *Conns) dispatch(id ID, r *record, ev ws.Event) {
 	case ws.GotPong:
 	case ws.GotClose:
 		if r.state == open {
-			c.leave(id, r, farewell{code: ev.Code, by: byPeer})
+			c.beginClose(id, r, closeInfo{code: ev.Code, by: byPeer})
 		}
 		c.peerIsDone(id, r)
 	case ws.GotFault:
 		if r.state == open {
-			c.leave(id, r, farewell{code: ev.Code, reason: ev.Fault.Reason, err: ev.Fault, by: byServer})
+			c.beginClose(id, r, closeInfo{code: ev.Code, reason: ev.Fault.Reason, err: ev.Fault, by: byServer})
 		}
 		c.peerIsDone(id, r)
 	}
@@ -148,8 +147,8 @@ func (c *Conns) message(id ID, r *record, ev ws.Event) {
 	c.write(id, r, ws.AppendHeader(c.head[:0], ev.Op, len(ev.Data)), ev.Data)
 }
 
-// pong answers a ping, unless so much is waiting that the peer would not see
-// it soon: then the next ping's answer does (RFC 6455, 5.5.3).
+// pong answers a ping, unless so much output is queued that the peer would not see it soon.
+// RFC 6455, 5.5.3 allows answering only the latest ping.
 func (c *Conns) pong(id ID, r *record, data []byte) {
 	if r.state != open {
 		return
@@ -161,12 +160,12 @@ func (c *Conns) pong(id ID, r *record, data []byte) {
 	c.write(id, r, ws.AppendHeader(c.head[:0], ws.Pong, len(data)), data)
 }
 
-// resumeTime is for how long a round goes on with those whose reading was resumed. What
-// somebody paused for rest has said is a lot, and several may have rested together.
+// resumeTime bounds how long a round spends on resumed connections. A throttled connection has
+// much buffered input, and several may resume together.
 const resumeTime = time.Millisecond
 
-// resumeHeld goes on with connections whose reading was resumed: first what
-// was read before, then the socket. It says whether there were any.
+// resumeHeld continues resumed connections, with their buffered bytes first and then the
+// socket. It reports whether there were any.
 func (c *Conns) resumeHeld() bool {
 	n := len(c.resumed)
 	begin := c.cfg.Clock()
@@ -176,7 +175,7 @@ func (c *Conns) resumeHeld() bool {
 			return true
 		}
 		id := c.resumed[k]
-		r := c.find(id)
+		r := c.table.find(id)
 		if r == nil || r.flags&resuming == 0 {
 			continue
 		}
@@ -191,12 +190,12 @@ func (c *Conns) resume(id ID, r *record) {
 	if r.paused() {
 		return
 	}
-	r.seen = c.now // paused by us is not silence
-	if r.partial != never && r.flags&ownDelay == 0 {
+	r.seen = c.now // our pause is not the peer's silence
+	if r.partial != never && r.flags&overheadPause == 0 {
 		r.partial = c.now
 	}
 	if r.input != 0 {
-		if in := c.inputOf(r); len(in.held) > 0 {
+		if in := c.inputs.of(r); len(in.held) > 0 {
 			held := in.held
 			in.held = nil
 			c.data(id, held)
@@ -205,31 +204,31 @@ func (c *Conns) resume(id ID, r *record) {
 	}
 	if r.state != free && !r.paused() && r.flags&notRead != 0 {
 		r.flags &^= notRead
-		c.resumeReading(id)
-		c.lookAt(id, c.nextLook(r))
+		c.backend(id).Resume(id)
+		c.table.schedule(id, c.nextCheck(r))
 	}
 }
 
-// Pause stops reading the connection until Resume: nothing that came is lost,
-// and the time is not silence.
+// Pause stops reading the connection until Resume. No input is lost, and the time does not
+// count as silence.
 func (c *Conns) Pause(id ID) {
-	if r := c.findOpen(id); r != nil && r.flags&pausedByNode == 0 {
+	if r := c.table.findOpen(id); r != nil && r.flags&pausedByNode == 0 {
 		c.counts.pausesByNode++
 		c.pause(id, r, pausedByNode)
 	}
 }
 
 func (c *Conns) pause(id ID, r *record, why recordFlags) {
-	r.flags = r.flags&^ownDelay | why
+	r.flags = r.flags&^overheadPause | why
 	if r.flags&notRead == 0 {
 		r.flags |= notRead
-		c.pauseReading(id)
+		c.backend(id).Pause(id)
 	}
 }
 
 // Resume reads the connection again, from the next Poll on.
 func (c *Conns) Resume(id ID) {
-	if r := c.findOpen(id); r != nil {
+	if r := c.table.findOpen(id); r != nil {
 		c.unpause(id, r, pausedByNode)
 	}
 }

@@ -8,17 +8,17 @@ import (
 	"github.com/rookery-im/rookery/transport/poll"
 )
 
-// Reasons for which something was dropped or refused.
+// Reasons for a drop. Package admission adds its own.
 const (
 	dropInbox        = "inbox_full"       // a call posted to the loop
 	dropSlow         = "slow_consumer"    // a message to a connection at PendingMax
 	dropPong         = "pong_to_slow"     // an answer to a ping, above PendingHigh
-	dropCrowded      = "crowded_out"      // a connection, at Config.Unfinished or Config.Unread
+	dropEvicted      = "crowded_out"      // a connection, at Config.Unfinished or Config.Unread
 	dropHandshake    = "handshake_failed" // a handshake
-	dropNoDescriptor = "no_descriptor"    // a handshake that could not be carried
+	dropNoDescriptor = "no_descriptor"    // a connection that the loop could not take
 )
 
-// Metrics of the connections.
+// Metrics holds the collectors of the connections.
 type Metrics struct {
 	open       prometheus.Gauge
 	opened     prometheus.Counter
@@ -33,13 +33,13 @@ type Metrics struct {
 	pings      prometheus.Counter
 	acceptFail prometheus.Counter
 
-	// Of the vectors, those that a round may add to.
+	// Children of the vectors that a round updates.
 	bytesIn, bytesOut, callsIn, callsOut     prometheus.Counter
 	dropsSlow, dropsPong, byNode, byPressure prometheus.Counter
-	dropsCrowded                             prometheus.Counter
+	dropsEvicted                             prometheus.Counter
 }
 
-// NewMetrics makes the collectors and registers them, where reg is not nil.
+// NewMetrics creates the collectors, and registers them unless reg is nil.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	counter := func(name, help string) prometheus.Counter {
 		return prometheus.NewCounter(prometheus.CounterOpts{Namespace: "rookery", Subsystem: "transport", Name: name, Help: help})
@@ -51,13 +51,13 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		open: prometheus.NewGauge(prometheus.GaugeOpts{Namespace: "rookery", Subsystem: "transport", Name: "connections",
 			Help: "Open WebSocket connections."}),
 		opened:     counter("opened_total", "WebSocket connections opened."),
-		closed:     vec("closed_total", "WebSocket connections closed, by our close code, or peer, or lost.", "code"),
-		bytes:      vec("bytes_total", "Bytes of WebSocket connections.", "direction"),
+		closed:     vec("closed_total", "WebSocket connections closed, by the server's close code, or 'peer' or 'lost'.", "code"),
+		bytes:      vec("bytes_total", "Bytes read from and written to WebSocket connections.", "direction"),
 		messages:   counter("messages_received_total", "Complete WebSocket messages received."),
 		frames:     counter("frames_sent_total", "WebSocket frames queued to be sent."),
 		calls:      vec("syscalls_total", "System calls that read or write connections.", "direction"),
-		shortOut:   counter("short_writes_total", "Writes that the kernel did not take whole."),
-		drops:      vec("dropped_total", "What was dropped or refused, by reason.", "reason"),
+		shortOut:   counter("short_writes_total", "Writes that the kernel accepted only in part."),
+		drops:      vec("dropped_total", "Connections, requests and messages dropped or refused, by reason.", "reason"),
 		pauses:     vec("pauses_total", "Times that reading a connection was paused, by reason.", "reason"),
 		pings:      counter("pings_sent_total", "Heartbeat pings sent."),
 		acceptFail: counter("accept_errors_total", "Failed accepts, after which the listener paused."),
@@ -65,7 +65,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	m.bytesIn, m.bytesOut = m.bytes.WithLabelValues("in"), m.bytes.WithLabelValues("out")
 	m.callsIn, m.callsOut = m.calls.WithLabelValues("in"), m.calls.WithLabelValues("out")
 	m.dropsSlow, m.dropsPong = m.drops.WithLabelValues(dropSlow), m.drops.WithLabelValues(dropPong)
-	m.dropsCrowded = m.drops.WithLabelValues(dropCrowded)
+	m.dropsEvicted = m.drops.WithLabelValues(dropEvicted)
 	m.byNode, m.byPressure = m.pauses.WithLabelValues("node"), m.pauses.WithLabelValues("pending")
 	if reg != nil {
 		reg.MustRegister(m.open, m.opened, m.closed, m.bytes, m.messages, m.frames, m.calls, m.shortOut, m.drops, m.pauses, m.pings, m.acceptFail)
@@ -73,9 +73,9 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	return m
 }
 
-// counts are the loop's own, so that the hot path touches nothing shared.
+// counts belong to the loop, so that the hot path touches no shared memory.
 type counts struct {
-	open             int // connections in that state; the rest are of this round
+	open             int // open connections; the other counts are for this round
 	opened           int
 	messages         int
 	established      int // messages from established connections
@@ -83,7 +83,7 @@ type counts struct {
 	pings            int
 	pongsDropped     int
 	messagesDropped  int
-	crowdedOut       int
+	evicted          int
 	pausesByNode     int
 	pausesByPressure int
 
@@ -94,7 +94,7 @@ type counts struct {
 func (c *Conns) countRound() {
 	m, n := c.metrics, &c.counts
 	m.open.Set(float64(n.open))
-	now := c.loop.Stats().Plus(c.wires.stats)
+	now := c.loop.Stats().Plus(c.netConns.stats)
 	add := func(to prometheus.Counter, n float64) {
 		if n > 0 {
 			to.Add(n)
@@ -106,7 +106,7 @@ func (c *Conns) countRound() {
 	add(m.pings, float64(n.pings))
 	add(m.dropsPong, float64(n.pongsDropped))
 	add(m.dropsSlow, float64(n.messagesDropped))
-	add(m.dropsCrowded, float64(n.crowdedOut))
+	add(m.dropsEvicted, float64(n.evicted))
 	add(m.byNode, float64(n.pausesByNode))
 	add(m.byPressure, float64(n.pausesByPressure))
 	add(m.bytesIn, float64(now.Read-n.reported.Read))
@@ -117,7 +117,7 @@ func (c *Conns) countRound() {
 	*n = counts{open: n.open, reported: now}
 }
 
-func (m *Metrics) countClosed(f farewell) {
+func (m *Metrics) countClosed(f closeInfo) {
 	label := "lost"
 	switch f.by {
 	case byPeer:

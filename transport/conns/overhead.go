@@ -26,17 +26,17 @@ func (c *Conns) chargeOverhead(id ID, r *record, frames int) {
 		}
 	} else if c.echoBudget.Charge(c.cfg.Clock(), float64(frames), echoLimit) {
 		c.Pause(id)
-		c.lookAt(id, c.now)
+		c.table.schedule(id, c.now)
 	}
 	if !wasPaused && r.paused() {
-		r.flags |= ownDelay
+		r.flags |= overheadPause
 	}
 }
 
 // resumeEcho resumes a throttled echo connection, or has the next sweep try again.
 func (c *Conns) resumeEcho(id ID) {
 	if c.echoBudget.Overdrawn(c.cfg.Clock(), echoLimit) {
-		c.lookAt(id, c.now.plus(1))
+		c.table.schedule(id, c.now.plus(1))
 	} else {
 		c.Resume(id)
 	}

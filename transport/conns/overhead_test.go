@@ -10,7 +10,7 @@ import (
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
-func (s *scribe) Overhead(id ID, frames int) {
+func (s *recorder) Overhead(id ID, frames int) {
 	if s.onOverhead != nil {
 		s.onOverhead(id, frames)
 	}
@@ -24,9 +24,9 @@ func fragment(op Opcode, payload string) []byte {
 
 // Fragments and control frames are reported; the last frame of a message is not.
 func TestOverheadIsReported(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
+	backends(t, func(t *testing.T, cfg Config) {
 		total := 0
-		n := start(t, cfg, &scribe{onOverhead: func(_ ID, frames int) { total += frames }})
+		n := start(t, cfg, &recorder{onOverhead: func(_ ID, frames int) { total += frames }})
 		c, id := n.open()
 		n.on(func() { n.conns.Authenticated(id) })
 		c.raw(slices.Concat(
@@ -45,18 +45,18 @@ func TestOverheadIsReported(t *testing.T) {
 
 // throttled opens a connection that the handler pauses in the middle of a message.
 func throttled(t *testing.T, cfg Config) (*node, *client, ID) {
-	s := &scribe{}
+	s := &recorder{}
 	n := start(t, cfg, s)
 	n.on(func() { s.onOverhead = func(id ID, _ int) { n.conns.Pause(id) } })
 	c, id := n.open()
 	c.raw(fragment(ws.Text, "begun"))
-	n.eventually("it is paused", func() bool { return n.conns.find(id).paused() })
+	n.eventually("it is paused", func() bool { return n.conns.table.find(id).paused() })
 	return n, c, id
 }
 
 // A throttled connection loses nothing, and its pause is not silence.
 func TestThrottledConnectionContinues(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
+	backends(t, func(t *testing.T, cfg Config) {
 		cfg.Heartbeat = time.Second
 		n, c, id := throttled(t, cfg)
 		c.raw(frame(ws.Continuation, " and ended"))
@@ -86,7 +86,7 @@ func TestThrottlingGivesAMessageNoMoreTime(t *testing.T) {
 }
 
 func TestEchoConnectionsShareABudget(t *testing.T) {
-	n := start(t, Config{Echo: true}, &scribe{})
+	n := start(t, Config{Echo: true}, &recorder{})
 	pongs := bytes.Repeat(frame(ws.Pong, ""), int(echoLimit.Burst)*3/4)
 	first, second := n.dial(EchoPath, nil), n.dial(EchoPath, nil)
 	first.raw(append(pongs, frame(ws.Text, "within the burst")...))

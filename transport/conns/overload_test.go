@@ -23,9 +23,8 @@ type bound struct{ net.Conn }
 
 func (bound) SyscallConn() (syscall.RawConn, error) { return nil, syscall.EMFILE }
 
-// However a newcomer fails to reach the loop, he is told to try later, and
-// nothing of him is left.
-func TestNewcomersThatDoNotGetIn(t *testing.T) {
+// A connection that cannot reach the loop is told to retry, and leaves no counts behind.
+func TestFailedHandOver(t *testing.T) {
 	for name, c := range map[string]struct {
 		cfg  Config
 		fill bool
@@ -40,7 +39,7 @@ func TestNewcomersThatDoNotGetIn(t *testing.T) {
 				t.Skip("no epoll")
 			}
 			c.cfg.Handshakes, c.cfg.FailedAttempts = 1, 1
-			conns, err := New(c.cfg, &scribe{})
+			conns, err := New(c.cfg, &recorder{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -63,7 +62,7 @@ func TestNewcomersThatDoNotGetIn(t *testing.T) {
 				return conns.Gate.Admit(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, Path, nil))
 			}
 			ticket, _ := admit()
-			conns.hand(c.conn(server), newcomer{ticket: ticket})
+			conns.handOver(c.conn(server), newConn{ticket: ticket})
 			got, err := io.ReadAll(peer)
 			if want := string(ws.AppendClose(nil, ws.CloseTryLater, "overloaded")); err != nil || string(got) != want {
 				t.Errorf("%q, %v", got, err)
@@ -103,10 +102,10 @@ func figures(t *testing.T, reg *prometheus.Registry) map[string]float64 {
 }
 
 func TestMetrics(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
+	backends(t, func(t *testing.T, cfg Config) {
 		reg := prometheus.NewRegistry()
 		cfg.Metrics, cfg.Unauthenticated, cfg.PendingMax = NewMetrics(reg), 2, 300_000
-		n := start(t, cfg, &scribe{})
+		n := start(t, cfg, &recorder{})
 		a, _ := n.open()
 		b, idB := n.open()
 		refused := n.dialRaw()
@@ -139,16 +138,15 @@ func TestMetrics(t *testing.T) {
 	})
 }
 
-// Who breaks the protocol and goes on sending is read for a moment, so that the
-// code is not overtaken by a reset, and not for as long as it sends.
+// A peer that breaks the protocol and keeps sending is read only briefly.
 func TestClosedConnectionsAreNotReadForEver(t *testing.T) {
-	n := start(t, Config{}, &scribe{})
+	n := start(t, Config{}, &recorder{})
 	c, _ := n.open()
 	c.raw([]byte{0xff, 0xff})
 	if ev := n.next("closed"); ev.code != ws.CloseProtocol {
 		t.Errorf("%+v", ev)
 	}
-	_ = c.conn.SetWriteDeadline(time.Now().Add(patience))
+	_ = c.conn.SetWriteDeadline(time.Now().Add(testTimeout))
 	sent, piece := 0, make([]byte, 64<<10)
 	for {
 		k, err := c.conn.Write(piece)
@@ -156,7 +154,7 @@ func TestClosedConnectionsAreNotReadForEver(t *testing.T) {
 			break
 		}
 	}
-	if most := 32 << 20; sent > most { // what the kernel holds on the way, and discardMost
+	if most := 32 << 20; sent > most { // what the kernel holds on the way, and discardMax
 		t.Errorf("%d MB were taken", sent>>20)
 	}
 	n.eventually("it is forgotten", func() bool { return n.conns.Len() == 0 })

@@ -13,8 +13,8 @@ import (
 // A paused connection is not read, loses nothing, keeps its order, and is not
 // taken for silent however long it takes.
 func TestPause(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
-		s := &scribe{}
+	backends(t, func(t *testing.T, cfg Config) {
+		s := &recorder{}
 		cfg.Heartbeat = time.Second
 		n := start(t, cfg, s)
 		c, id := n.open()
@@ -56,10 +56,10 @@ func TestPause(t *testing.T) {
 	})
 }
 
-// Who is paused is not heard, even where its words were read before.
+// A paused connection delivers no message, even if its bytes were read earlier.
 func TestPauseOfAnother(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
-		s := &scribe{}
+	backends(t, func(t *testing.T, cfg Config) {
+		s := &recorder{}
 		n := start(t, cfg, s)
 		a, idA := n.open()
 		b, idB := n.open()
@@ -83,9 +83,9 @@ func TestPauseOfAnother(t *testing.T) {
 
 // Silence counts from the resumption on even where nothing had come.
 func TestPauseIsNotSilence(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
+	backends(t, func(t *testing.T, cfg Config) {
 		cfg.Heartbeat = time.Second
-		n := start(t, cfg, &scribe{})
+		n := start(t, cfg, &recorder{})
 		_, id := n.open()
 		n.on(func() { n.conns.Pause(id) })
 		for range 5 {
@@ -102,7 +102,7 @@ func TestPauseIsNotSilence(t *testing.T) {
 
 // A message that came in fragments is let go of although reading pauses with it.
 func TestPauseHoldsNoMoreThanWhatFollows(t *testing.T) {
-	s := &scribe{}
+	s := &recorder{}
 	n := start(t, Config{}, s)
 	c, id := n.open()
 	n.on(func() { s.onMessage = func(id ID, _ []byte) { n.conns.Pause(id) } })
@@ -113,15 +113,15 @@ func TestPauseHoldsNoMoreThanWhatFollows(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	n.on(func() {
-		if r := n.conns.find(id); r.input != 0 || r.partial != never {
+		if r := n.conns.table.find(id); r.input != 0 || r.partial != never {
 			t.Errorf("input %d is held, partial since %d", r.input, r.partial)
 		}
 	})
 }
 
 func TestPauseWithinOpened(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
-		s := &scribe{}
+	backends(t, func(t *testing.T, cfg Config) {
+		s := &recorder{}
 		n := start(t, cfg, s)
 		n.on(func() { s.onOpened = func(id ID) { n.conns.Pause(id) } })
 		c := n.dial(Path, frame(ws.Text, "with the handshake"))
@@ -140,8 +140,8 @@ func TestPauseWithinOpened(t *testing.T) {
 // The peer of a paused connection vanishes: nobody may spin, and the node hears
 // of it at the latest when it resumes.
 func TestPausedPeerGoesAway(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
-		n := start(t, cfg, &scribe{})
+	backends(t, func(t *testing.T, cfg Config) {
+		n := start(t, cfg, &recorder{})
 		c, id := n.open()
 		n.on(func() { n.conns.Pause(id) })
 		_ = c.conn.Close()
@@ -154,9 +154,9 @@ func TestPausedPeerGoesAway(t *testing.T) {
 
 // What the kernel does not take at once is written later, whole and in order.
 func TestShortWrites(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
+	backends(t, func(t *testing.T, cfg Config) {
 		cfg.PendingMax = unbounded
-		n := start(t, cfg, &scribe{})
+		n := start(t, cfg, &recorder{})
 		c, id := n.open()
 		const count, size = 300, 100_000
 		n.on(func() {
@@ -199,10 +199,10 @@ func (n *node) fill(id ID) {
 // Above the high-water mark a connection is not read, and says when it has
 // drained; that time is not silence.
 func TestPressure(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
+	backends(t, func(t *testing.T, cfg Config) {
 		cfg.Heartbeat = time.Second
 		cfg.PendingMax = unbounded
-		n := start(t, cfg, &scribe{})
+		n := start(t, cfg, &recorder{})
 		c, id := n.open()
 		n.fill(id)
 		c.send("unread")
@@ -234,10 +234,10 @@ func TestPressure(t *testing.T) {
 // for in a time of their own.
 func (n *node) cut() event {
 	n.t.Helper()
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); {
+	for deadline := time.Now().Add(testTimeout); time.Now().Before(deadline); {
 		n.pass(11 * time.Second)
 		select {
-		case ev := <-n.scribe.events:
+		case ev := <-n.recorder.events:
 			if ev.what != "closed" {
 				n.t.Fatalf("heard %+v", ev)
 			}
@@ -249,12 +249,13 @@ func (n *node) cut() event {
 	return event{}
 }
 
-// Whoever stays above the mark is cut, with the code ahead of what was waiting.
+// A connection that stays above the high-water mark is closed, and the close code skips the
+// queue.
 func TestSlowConsumerIsCut(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
+	backends(t, func(t *testing.T, cfg Config) {
 		cfg.Heartbeat = time.Hour
 		cfg.PendingMax = unbounded
-		n := start(t, cfg, &scribe{})
+		n := start(t, cfg, &recorder{})
 		c, id := n.open()
 		n.fill(id)
 		n.pass(9 * time.Second)
@@ -282,22 +283,22 @@ func TestSlowConsumerIsCut(t *testing.T) {
 	})
 }
 
-// Who reads slowly, but steadily, is not cut: on a poor network a mailbox takes its time.
+// A slow but steady reader is not closed.
 func TestSlowButSteady(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
+	backends(t, func(t *testing.T, cfg Config) {
 		cfg.Heartbeat = time.Hour
 		cfg.PendingMax = unbounded
-		n := start(t, cfg, &scribe{})
+		n := start(t, cfg, &recorder{})
 		c, id := n.open()
 		n.fill(id)
-		left := func() (k int) { n.on(func() { k = n.conns.left(id) }); return k }
+		left := func() (k int) { n.on(func() { k = n.conns.backend(id).Undelivered(id) }); return k }
 		for range 5 {
 			n.pass(9 * time.Second)
 			before := left()
 			if _, _, err := c.read(); err != nil { // a MiB
 				t.Fatal(err)
 			}
-			n.eventually("the kernel says so", func() bool { return before-n.conns.left(id) >= steadily })
+			n.eventually("the kernel says so", func() bool { return before-n.conns.backend(id).Undelivered(id) >= minProgress })
 		}
 		n.silent()
 		if got := n.cut(); got.code != ws.CloseSlow {
@@ -313,8 +314,8 @@ func TestSlowButSteady(t *testing.T) {
 
 // Between the marks a connection goes on being read, and says when it has drained.
 func TestDrainedBelowTheHighMark(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
-		n := start(t, cfg, &scribe{})
+	backends(t, func(t *testing.T, cfg Config) {
+		n := start(t, cfg, &recorder{})
 		c, id := n.open()
 		n.on(func() { n.conns.Send(id, []byte(text(100_000))) })
 		c.expect(ws.Text, text(100_000))
@@ -324,9 +325,9 @@ func TestDrainedBelowTheHighMark(t *testing.T) {
 }
 
 func TestPendingIsBounded(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
+	backends(t, func(t *testing.T, cfg Config) {
 		cfg.PendingMax = 1 << 20
-		n := start(t, cfg, &scribe{})
+		n := start(t, cfg, &recorder{})
 		c, id := n.open()
 		most := 0
 		n.on(func() {
@@ -353,7 +354,7 @@ func TestPendingIsBounded(t *testing.T) {
 // A peer that pings and does not read is answered until much is waiting, and
 // then no more.
 func TestPingFlood(t *testing.T) {
-	n := start(t, Config{PendingMax: unbounded}, &scribe{})
+	n := start(t, Config{PendingMax: unbounded}, &recorder{})
 	c, id := n.open()
 	n.fill(id)
 	n.on(func() { n.conns.loop.Resume(id) }) // as if its pings had been read just before
@@ -365,7 +366,7 @@ func TestPingFlood(t *testing.T) {
 
 // A loop that does nothing gives back the buffers of when it did.
 func TestIdleLoopKeepsNoBuffers(t *testing.T) {
-	n := start(t, Config{}, &scribe{})
+	n := start(t, Config{}, &recorder{})
 	n.open() // or nothing is swept
 	pool, before := n.conns.buffers, 0
 	n.on(func() {
@@ -385,15 +386,15 @@ func TestIdleLoopKeepsNoBuffers(t *testing.T) {
 }
 
 func TestHeartbeat(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
-		n := start(t, cfg, &scribe{})
+	backends(t, func(t *testing.T, cfg Config) {
+		n := start(t, cfg, &recorder{})
 		c, id := n.open()
 		n.on(func() { n.conns.SetHeartbeat(id, 10*time.Second) })
 		n.pass(9 * time.Second)
 		n.pass(time.Second)
 		c.expect(ws.Ping, "")
 		c.raw(frame(ws.Pong, "")) // counts as life
-		n.eventually("the pong is read", func() bool { return n.conns.find(id).seen == n.conns.now })
+		n.eventually("the pong is read", func() bool { return n.conns.table.find(id).seen == n.conns.now })
 		n.pass(19 * time.Second)
 		c.expect(ws.Ping, "")
 		n.silent()
@@ -409,18 +410,18 @@ func TestHeartbeat(t *testing.T) {
 // However slowly its bytes trickle, a message may take only so long, and pins
 // no more than what has come of it.
 func TestSlowLoris(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
+	backends(t, func(t *testing.T, cfg Config) {
 		cfg.Heartbeat = time.Hour
-		n := start(t, cfg, &scribe{})
+		n := start(t, cfg, &recorder{})
 		c, id := n.open()
 		whole := frame(ws.Binary, text(60_000))
 		for i := range 60 {
 			c.raw(whole[i : i+1])
-			n.eventually("its first byte is read", func() bool { return n.conns.find(id).partial != never })
+			n.eventually("its first byte is read", func() bool { return n.conns.table.find(id).partial != never })
 			n.pass(990 * time.Millisecond)
 		}
 		n.on(func() {
-			if got := cap(n.conns.inputOf(n.conns.find(id)).assembly); got > 1024 {
+			if got := cap(n.conns.inputs.of(n.conns.table.find(id)).assembly); got > 1024 {
 				t.Errorf("%d bytes are pinned", got)
 			}
 		})
@@ -436,9 +437,9 @@ func TestSlowLoris(t *testing.T) {
 // The bound is on one message: a peer whose reads always end within one may go
 // on for ever.
 func TestPartialStartsAnewWithEachMessage(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
+	backends(t, func(t *testing.T, cfg Config) {
 		cfg.Heartbeat = time.Hour
-		n := start(t, cfg, &scribe{})
+		n := start(t, cfg, &recorder{})
 		c, _ := n.open()
 		whole := frame(ws.Binary, text(100))
 		c.raw(whole[:50])
@@ -452,8 +453,8 @@ func TestPartialStartsAnewWithEachMessage(t *testing.T) {
 }
 
 func TestDeadline(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
-		n := start(t, cfg, &scribe{})
+	backends(t, func(t *testing.T, cfg Config) {
+		n := start(t, cfg, &recorder{})
 		c, id := n.open()
 		other, spared := n.open()
 		n.on(func() {
@@ -476,9 +477,9 @@ func TestDeadline(t *testing.T) {
 }
 
 func TestMessageLimit(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
+	backends(t, func(t *testing.T, cfg Config) {
 		cfg.Message = 1000
-		n := start(t, cfg, &scribe{})
+		n := start(t, cfg, &recorder{})
 		c, _ := n.open()
 		c.send(text(1000))
 		n.next("message")
@@ -488,9 +489,9 @@ func TestMessageLimit(t *testing.T) {
 	})
 }
 
-// Those who rested together do not go on together: one of them may take long.
+// Connections that resume together are spread over rounds, since each may take long.
 func TestResumedInTurn(t *testing.T) {
-	s := &scribe{}
+	s := &recorder{}
 	n := start(t, Config{}, s)
 	const some = 5
 	var ids []ID

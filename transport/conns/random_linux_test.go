@@ -128,7 +128,7 @@ func (w *world) open() {
 	}
 	w.conns.Gate.ForceSlot()
 	before := len(w.peers)
-	w.conns.enterByLoop(fds[0], newcomer{})
+	w.conns.openPolled(fds[0], newConn{})
 	if len(w.peers) != before+1 {
 		w.fail("not opened")
 	}
@@ -215,7 +215,7 @@ func (w *world) check() {
 	}
 	inputs := 0
 	for id, p := range w.peers {
-		if r := c.findOpen(id); r != nil {
+		if r := c.table.findOpen(id); r != nil {
 			if r.input != 0 {
 				inputs++
 			}
@@ -227,7 +227,7 @@ func (w *world) check() {
 			}
 		}
 	}
-	if held := len(c.inputs) - len(c.spareInputs); held < inputs || held > c.Len() {
+	if held := c.inputs.len(); held < inputs || held > c.Len() {
 		w.fail("%d inputs are held, %d are used", held, inputs)
 	}
 }
@@ -271,8 +271,8 @@ func (w *world) end() {
 		w.clock.advance(2 * time.Second)
 	}
 	c := w.conns
-	if len(w.peers) != 0 || c.Len() != 0 || len(c.inputs) != len(c.spareInputs) {
-		w.fail("%d open, %d connections, %d inputs of %d free", len(w.peers), c.Len(), len(c.spareInputs), len(c.inputs))
+	if len(w.peers) != 0 || c.Len() != 0 || c.inputs.len() != 0 {
+		w.fail("%d open, %d connections, %d inputs held", len(w.peers), c.Len(), c.inputs.len())
 	}
 	if err := c.Stop(); err != nil {
 		w.t.Error(err)
@@ -283,7 +283,11 @@ func (w *world) end() {
 }
 
 func TestRandomLives(t *testing.T) {
-	for seed := range uint64(30) {
+	seeds := uint64(6)
+	if torture {
+		seeds = 30
+	}
+	for seed := range seeds {
 		w := &world{t: t, rng: rand.New(rand.NewPCG(7, seed)), peers: map[ID]*peer{}}
 		w.note("seed %d", seed)
 		c, err := New(Config{

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// still is connections without anybody, whose rounds a test turns by itself.
-func still(t *testing.T, s *scribe, clock func() time.Time) *Conns {
+// still returns a Conns without connections, whose rounds the test runs.
+func still(t *testing.T, s *recorder, clock func() time.Time) *Conns {
 	t.Helper()
 	c, err := New(Config{Clock: clock}, s)
 	if err != nil {
@@ -21,11 +21,11 @@ func still(t *testing.T, s *scribe, clock func() time.Time) *Conns {
 	return c
 }
 
-// Thousands who come at once do not keep those waiting who are here; all of
-// them have their turn, in order, and none waits for an event.
+// Posted calls run in order, a bounded number in each round, and no round sleeps while some
+// are left.
 func TestInboxIsRunInRounds(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
-	c := still(t, &scribe{}, func() time.Time { return now })
+	c := still(t, &recorder{}, func() time.Time { return now })
 	const calls = 100
 	var ran []int
 	for i := range calls {
@@ -48,25 +48,24 @@ func TestInboxIsRunInRounds(t *testing.T) {
 	}
 }
 
-// Nor do those who go at once: of each the handler hears, in order, but not of all
-// in one round, and no round waits for an event while there is more to tell.
-func TestEndsAreToldInRounds(t *testing.T) {
+// The same holds for closed connections.
+func TestClosesAreReportedInRounds(t *testing.T) {
 	for _, most := range []int{100, 2} {
-		t.Run(fmt.Sprint(most), func(t *testing.T) { endsAreTold(t, most) })
+		t.Run(fmt.Sprint(most), func(t *testing.T) { closesAreReported(t, most) })
 	}
 }
 
-// endsAreTold where a round has time for so many.
-func endsAreTold(t *testing.T, most int) {
+// closesAreReported runs with rounds that have time for most closes.
+func closesAreReported(t *testing.T, most int) {
 	now := time.Unix(1_700_000_000, 0)
-	s := &scribe{events: make(chan event, 2*closedKept)}
+	s := &recorder{events: make(chan event, 2*closedKept)}
 	s.onClosed = func(ID) { now = now.Add(closedTime / time.Duration(most)) }
 	c := still(t, s, func() time.Time { return now })
 	for i := range cap(s.events) {
 		c.closed = append(c.closed, closedEvent{id: ID(i)})
 	}
-	told := 0
-	for told < cap(s.events) {
+	reported := 0
+	for reported < cap(s.events) {
 		if err := c.Poll(time.Minute); err != nil { // the test would not end
 			t.Fatal(err)
 		}
@@ -75,28 +74,28 @@ func endsAreTold(t *testing.T, most int) {
 			t.Fatalf("%d were told in one round, which has time for %d", n, most)
 		}
 		for ; n > 0; n-- {
-			if ev := <-s.events; ev.id != ID(told) {
-				t.Fatalf("told of %d, not of %d", ev.id, told)
+			if ev := <-s.events; ev.id != ID(reported) {
+				t.Fatalf("told of %d, not of %d", ev.id, reported)
 			}
-			told++
+			reported++
 		}
 	}
-	if c.closed != nil || c.told != 0 {
-		t.Errorf("room for %d is kept, %d told", cap(c.closed), c.told)
+	if c.closed != nil || c.reported != 0 {
+		t.Errorf("room for %d is kept, %d told", cap(c.closed), c.reported)
 	}
 }
 
-// due makes connections without a socket that are all to be pinged in a second; pinged counts those
-// that were.
+// due creates records without sockets that are all due for a ping in a second. pinged counts
+// those that got it.
 func due(t *testing.T, c *Conns, people uint32) (s *side, pinged func() int) {
 	t.Helper()
-	s = &c.bySide[0]
+	s = &c.table[0]
 	s.records.Reach(people - 1)
 	s.due.Reach(people - 1)
 	s.used = people
 	c.Gate.ForceSlot()               // the sweep skips a node without connections
 	t.Cleanup(func() { s.used = 0 }) // these records have no socket for Stop to close
-	c.tell(c.cfg.Clock())
+	c.setTime(c.cfg.Clock())
 	for i := range people {
 		*s.records.At(i) = record{generation: 1, state: open, heartbeat: ticks(time.Second), seen: c.now, pinged: c.now}
 		*s.due.At(i) = c.now
@@ -111,15 +110,15 @@ func due(t *testing.T, c *Conns, people uint32) (s *side, pinged func() int) {
 	}
 }
 
-// Where rounds are few and much is ahead, more are looked at in each: else those would be called
-// silent in the end whom nobody has pinged.
+// With few rounds and a long slice, each round checks more, so that no client times out before
+// it is pinged.
 func TestSweepCatchesUp(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
-	c := still(t, &scribe{}, func() time.Time { return now })
-	const people = 10 * sweepLooks * sweepPart
+	c := still(t, &recorder{}, func() time.Time { return now })
+	const people = 10 * sweepChecks * sweepPart
 	s, pinged := due(t, c, people)
 	now = now.Add(time.Second)
-	c.tell(now)
+	c.setTime(now)
 	s.ahead = people
 	c.sweepSide(0)
 	if n := pinged(); n != people/sweepPart {
@@ -127,19 +126,19 @@ func TestSweepCatchesUp(t *testing.T) {
 	}
 }
 
-// Those who came together are to be pinged together: a round does it for some of them, all
-// have their turn, and no round waits for an event meanwhile.
+// Pings that fall due together are spread over rounds, and no round sleeps while some are
+// left.
 func TestPingsGoOutInRounds(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
-	c := still(t, &scribe{}, func() time.Time { return now })
-	const people = 10 * sweepLooks
+	c := still(t, &recorder{}, func() time.Time { return now })
+	const people = 10 * sweepChecks
 	side, pinged := due(t, c, people)
 	now = now.Add(time.Second)
-	for round := range people / sweepLooks {
+	for round := range people / sweepChecks {
 		if err := c.Poll(time.Minute); err != nil { // the test would not end
 			t.Fatal(err)
 		}
-		if got, want := pinged(), (round+1)*sweepLooks; got != want {
+		if got, want := pinged(), (round+1)*sweepChecks; got != want {
 			t.Fatalf("%d were pinged after round %d, want %d", got, round, want)
 		}
 	}

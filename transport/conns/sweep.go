@@ -6,34 +6,28 @@ import (
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
-// The sweep goes round all connections once in Config.Sweep, in slices, so that
-// a million are not looked at in one go.
+// The sweep checks all timers once in Config.Sweep. It works in slices, so that one round
+// never scans a million.
 const (
 	sliceMin  = 4096 // connections
 	slicesMax = 16
-	// sweepLooks is how many a round does something for, a ping as a rule. Those who came
-	// together are due together, and who has something to say does not wait for all of them.
-	// Where rounds are long and few it is such a part of what is ahead: nobody is to be called
-	// silent whom we have not asked.
-	sweepLooks = 256
-	sweepPart  = 64
+	// sweepChecks is how many due connections a round handles, usually with a ping. Clients that
+	// connected together fall due together, and messages must not wait for all of them. A round
+	// handles at least 1/sweepPart of the slice, so that slow rounds do not time out a client that
+	// was never pinged.
+	sweepChecks = 256
+	sweepPart   = 64
 
-	// trimEvery is long against a round, and a second burst often follows a first.
+	// trimEvery is long, because a second burst often follows the first.
 	trimEvery = 2 * time.Second
 )
 
-func (c *Conns) slots() int { return int(c.bySide[0].used + c.bySide[1].used) }
-
-func (c *Conns) slices() int {
-	return min(max(c.slots()/sliceMin, 1), slicesMax)
-}
-
-// untilSweep is the time to the next slice, if there is anything to look at.
+// untilSweep returns the time to the next slice, or false if there are no connections.
 func (c *Conns) untilSweep() (time.Duration, bool) {
-	if c.Len() == 0 || c.slots() == 0 {
+	if c.Len() == 0 || c.table.slots() == 0 {
 		return 0, false
 	}
-	if c.bySide[0].ahead+c.bySide[1].ahead > 0 {
+	if c.table[0].ahead+c.table[1].ahead > 0 {
 		return 0, true
 	}
 	return max(c.nextSweep.Sub(c.cfg.Clock()), 0), true
@@ -41,26 +35,26 @@ func (c *Conns) untilSweep() (time.Duration, bool) {
 
 func (c *Conns) sweep(now time.Time) {
 	if !now.Before(c.nextSweep) {
-		slices := uint32(c.slices()) //nolint:gosec // at most slicesMax
+		slices := uint32(min(max(c.table.slots()/sliceMin, 1), slicesMax)) //nolint:gosec // at most slicesMax
 		c.nextSweep = now.Add(c.cfg.Sweep / time.Duration(slices))
 		if !now.Before(c.nextTrim) {
 			c.nextTrim = now.Add(trimEvery)
 			c.loop.Trim()
 		}
-		for s := range c.bySide {
-			side := &c.bySide[s]
+		for s := range c.table {
+			side := &c.table[s]
 			side.ahead = min(side.ahead+(side.used+slices-1)/slices, side.used)
 		}
 	}
-	for s := range c.bySide {
+	for s := range c.table {
 		c.sweepSide(s)
 	}
 }
 
-// sweepSide goes on from where it stopped.
+// sweepSide continues the slice of one backend.
 func (c *Conns) sweepSide(s int) {
-	side := &c.bySide[s]
-	for looks := max(sweepLooks, side.ahead/sweepPart); side.ahead > 0 && looks > 0; {
+	side := &c.table[s]
+	for checks := max(sweepChecks, side.ahead/sweepPart); side.ahead > 0 && checks > 0; {
 		if side.cursor >= side.used {
 			side.cursor = 0
 		}
@@ -75,8 +69,8 @@ func (c *Conns) sweepSide(s int) {
 			run[k] = never
 			i := from + uint32(k) //nolint:gosec // below used
 			r := side.records.At(i)
-			c.look(sideID(s, i, r), r)
-			if looks--; looks == 0 {
+			c.checkTimers(sideID(s, i, r), r)
+			if checks--; checks == 0 {
 				done = k + 1
 				break
 			}
@@ -86,23 +80,23 @@ func (c *Conns) sweepSide(s int) {
 	}
 }
 
-// look does what a connection's time has come for, and sets the next time.
-func (c *Conns) look(id ID, r *record) {
+// checkTimers acts on a connection's expired timers and schedules the next check.
+func (c *Conns) checkTimers(id ID, r *record) {
 	if r.state != open {
 		if r.end.reached(c.now) {
-			c.forget(id, r, ws.CloseAbnormal, ErrLost)
+			c.release(id, r, ws.CloseAbnormal, ErrLost)
 			return
 		}
-		c.lookAt(id, r.end)
+		c.table.schedule(id, r.end)
 		return
 	}
 	if r.flags&isEcho != 0 && r.flags&pausedByNode != 0 {
 		c.resumeEcho(id)
 	}
-	c.goesOn(id, r)
+	c.checkProgress(id, r)
 	switch f := c.overdue(r); {
 	case f.code != 0:
-		c.leave(id, r, f)
+		c.beginClose(id, r, f)
 	default:
 		if r.pinged.plus(r.heartbeat).reached(c.now) {
 			r.pinged = c.now
@@ -110,34 +104,34 @@ func (c *Conns) look(id ID, r *record) {
 			c.counts.pings++
 			c.write(id, r, ws.AppendHeader(c.head[:0], ws.Ping, 0), nil)
 		}
-		c.lookAt(id, c.nextLook(r))
+		c.table.schedule(id, c.nextCheck(r))
 	}
 }
 
-// overdue says how to leave the connection, if it is time to.
-func (c *Conns) overdue(r *record) farewell {
+// overdue returns why the connection must be closed now, or a zero code.
+func (c *Conns) overdue(r *record) closeInfo {
 	reading := r.flags&notRead == 0
 	switch {
 	case r.end.reached(c.now):
-		return farewell{code: r.endCode, err: ErrDeadline, by: byServer}
+		return closeInfo{code: r.endCode, err: ErrDeadline, by: byServer}
 	case r.slow != never && r.slow.after(c.cfg.Slow).reached(c.now):
-		return farewell{code: ws.CloseSlow, reason: "slow consumer", err: ErrSlow, by: byServer}
-	case r.owesRest() && r.partial.after(c.cfg.Partial).reached(c.now):
-		return farewell{code: ws.CloseSilent, reason: "a message took too long to arrive", err: ErrPartial, by: byServer}
+		return closeInfo{code: ws.CloseSlow, reason: "slow consumer", err: ErrSlow, by: byServer}
+	case r.partialTimerRuns() && r.partial.after(c.cfg.Partial).reached(c.now):
+		return closeInfo{code: ws.CloseSilent, reason: "a message took too long to arrive", err: ErrPartial, by: byServer}
 	case reading && r.seen.plus(2*r.heartbeat).reached(c.now):
-		return farewell{code: ws.CloseSilent, reason: "heartbeat missed", err: ErrSilent, by: byServer}
+		return closeInfo{code: ws.CloseSilent, reason: "heartbeat missed", err: ErrSilent, by: byServer}
 	default:
-		return farewell{}
+		return closeInfo{}
 	}
 }
 
-// owesRest says whether the time of an unfinished message runs.
-func (r *record) owesRest() bool {
-	return r.partial != never && (r.flags&notRead == 0 || r.flags&ownDelay != 0)
+// partialTimerRuns reports whether a partial message is being timed.
+func (r *record) partialTimerRuns() bool {
+	return r.partial != never && (r.flags&notRead == 0 || r.flags&overheadPause != 0)
 }
 
-// nextLook is the earliest time at which an open connection may want something.
-func (c *Conns) nextLook(r *record) tick {
+// nextCheck is when the next timer of an open connection expires.
+func (c *Conns) nextCheck(r *record) tick {
 	next := sooner(r.end, r.pinged.plus(r.heartbeat))
 	if r.slow != never {
 		next = sooner(next, r.slow.after(c.cfg.Slow))
@@ -145,26 +139,26 @@ func (c *Conns) nextLook(r *record) tick {
 	if r.flags&notRead == 0 {
 		next = sooner(next, r.seen.plus(2*r.heartbeat))
 	}
-	if r.owesRest() {
+	if r.partialTimerRuns() {
 		next = sooner(next, r.partial.after(c.cfg.Partial))
 	}
 	return next
 }
 
-// SetHeartbeat sets the interval of pings; a connection from which nothing
-// complete comes for two of them is closed with 4000.
+// SetHeartbeat sets the ping interval. A connection that completes no message or control frame
+// in two intervals is closed with 4000.
 func (c *Conns) SetHeartbeat(id ID, d time.Duration) {
-	if r := c.findOpen(id); r != nil {
+	if r := c.table.findOpen(id); r != nil {
 		r.heartbeat = max(ticks(d), 1)
-		c.lookAt(id, c.nextLook(r))
+		c.table.schedule(id, c.nextCheck(r))
 	}
 }
 
-// SetDeadline closes the connection with the code when the time comes, within
-// a Config.Sweep after, unless thousands are due at once. The zero time takes the deadline back; a later call
-// replaces it. One that is more than 100 days away counts as 100.
+// SetDeadline closes the connection with the code at time t, within one Config.Sweep unless
+// thousands are due at once. A later call replaces the deadline, and the zero time clears it.
+// Deadlines are capped at 100 days.
 func (c *Conns) SetDeadline(id ID, t time.Time, code uint16) {
-	r := c.findOpen(id)
+	r := c.table.findOpen(id)
 	if r == nil {
 		return
 	}
@@ -174,6 +168,6 @@ func (c *Conns) SetDeadline(id ID, t time.Time, code uint16) {
 	}
 	if !t.IsZero() {
 		r.end = c.now.after(max(t.Sub(c.cfg.Clock()), 0))
-		c.lookAt(id, r.end)
+		c.table.schedule(id, r.end)
 	}
 }

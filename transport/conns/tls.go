@@ -10,13 +10,12 @@ import (
 	"time"
 )
 
-// certificateCheck is how often, at most, the files are looked at.
+// certificateCheck is the least time between two checks of the files.
 const certificateCheck = time.Second
 
-// TLS makes a server's configuration from the files of a certificate chain and
-// its key. They are read again when a handshake finds them changed; when they
-// cannot be read then, or do not fit each other (one of two may have been
-// replaced so far), the old pair goes on.
+// TLS returns a server configuration for a certificate chain and its key. A handshake reloads
+// the files if they have changed. If they are unreadable or do not match, as when only one has
+// been replaced so far, the old pair stays in use.
 func TLS(certFile, keyFile string, log *slog.Logger) (*tls.Config, error) {
 	p := &pair{certFile: certFile, keyFile: keyFile, log: log}
 	if err := p.load(); err != nil {
@@ -36,12 +35,12 @@ type pair struct {
 
 	mu      sync.Mutex
 	cert    *tls.Certificate
-	files   files // that cert was read from
-	bad     files // that could not be used, and were reported
+	files   files // the files that cert came from
+	bad     files // unusable files that have been logged
 	checked time.Time
 }
 
-// files is what the certificate's and the key's looked like.
+// files identifies a version of the certificate and key files.
 type files [2]os.FileInfo
 
 func (f files) same(g files) bool {
@@ -67,7 +66,7 @@ func (p *pair) certificate(now time.Time) *tls.Certificate {
 		return p.cert
 	}
 	p.checked = now
-	seen, err := p.look()
+	seen, err := p.stat()
 	if err == nil && seen.same(p.files) {
 		return p.cert
 	}
@@ -77,9 +76,9 @@ func (p *pair) certificate(now time.Time) *tls.Certificate {
 	switch {
 	case err == nil:
 		p.log.Info("certificate reloaded", "file", p.certFile)
-	case !seen.same(p.bad): // once, though it is tried again every time
+	case !seen.same(p.bad): // retried every time, but logged once
 		p.bad = seen
-		p.log.Error("certificate not reloaded; the old one goes on", "err", err)
+		p.log.Error("cannot reload the TLS certificate; still using the old one", "err", err)
 	}
 	return p.cert
 }
@@ -87,15 +86,15 @@ func (p *pair) certificate(now time.Time) *tls.Certificate {
 func (p *pair) load() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	seen, err := p.look()
+	seen, err := p.stat()
 	if err != nil {
 		return err
 	}
 	return p.loadLocked(seen)
 }
 
-// loadLocked reads the files, which were seen before: what is replaced
-// meanwhile is read the next time.
+// loadLocked reads the files. seen was taken before, so a change during the read is noticed
+// next time.
 func (p *pair) loadLocked(seen files) error {
 	cert, err := tls.LoadX509KeyPair(p.certFile, p.keyFile)
 	if err != nil {
@@ -105,7 +104,7 @@ func (p *pair) loadLocked(seen files) error {
 	return nil
 }
 
-func (p *pair) look() (files, error) {
+func (p *pair) stat() (files, error) {
 	var f files
 	var errs []error
 	for i, name := range []string{p.certFile, p.keyFile} {

@@ -62,7 +62,7 @@ func quietLog() *slog.Logger { return slog.New(slog.NewTextHandler(io.Discard, n
 
 // TLS connections take the goroutines, and behave the same to their last frame.
 func TestExchangeOverTLS(t *testing.T) {
-	n := start(t, Config{}, &scribe{})
+	n := start(t, Config{}, &recorder{})
 	certFile, keyFile := writePair(t, t.TempDir(), 1)
 	cfg, err := TLS(certFile, keyFile, quietLog())
 	if err != nil {
@@ -74,9 +74,9 @@ func TestExchangeOverTLS(t *testing.T) {
 	}
 	mux := http.NewServeMux()
 	n.conns.Register(mux)
-	srv := &http.Server{Handler: mux, TLSConfig: cfg, ReadHeaderTimeout: patience}
+	srv := &http.Server{Handler: mux, TLSConfig: cfg, ReadHeaderTimeout: testTimeout}
 	ended := make(chan struct{})
-	go func() { defer close(ended); _ = srv.ServeTLS(n.conns.Listen(tcp), "", "") }()
+	go func() { defer close(ended); _ = srv.ServeTLS(n.conns.Gate.Listen(tcp), "", "") }()
 	t.Cleanup(func() { _ = srv.Close(); <-ended })
 
 	conn, err := tls.Dial("tcp", tcp.Addr().String(), &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"http/1.1"}}) //nolint:gosec // the test's own
@@ -90,7 +90,7 @@ func TestExchangeOverTLS(t *testing.T) {
 		t.Fatal(res.Status)
 	}
 	id := n.next("opened").id
-	if !onWire(id) {
+	if !isNetConn(id) {
 		t.Error("TLS is carried by epoll?")
 	}
 	n.on(func() { n.conns.Authenticated(id) })

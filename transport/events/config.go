@@ -10,49 +10,48 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
-// Sessions hear of streams, on the loop's goroutine.
+// Sessions receives stream events on the loop's goroutine.
 type Sessions interface {
-	// Opened asks for a session: its first words, or Close, begin the stream.
+	// Opened requests a session. Its first event, or Close, begins the response.
 	Opened(id uint64, hello Hello)
-	// Drained says that the bytes waiting fell to Config.PendingLow after having
-	// been above it.
+	// Drained reports that queued output has fallen back to Config.PendingLow.
 	Drained(id uint64)
 	// Closed is called once for everything Opened.
 	Closed(id uint64)
 }
 
-// Hello is what a request for a stream says, once it is authenticated.
+// Hello is an authenticated request for a stream.
 type Hello struct {
 	User      string
 	Device    uint32
-	Expires   time.Time     // of the token; zero: it does not
+	Expires   time.Time     // of the token; zero means never
 	After     uint64        // the seq after which the stream begins, or 0
-	Heartbeat time.Duration // that is wished for, or 0
+	Heartbeat time.Duration // as requested, or 0
 }
 
-// Seats are the connections that a node may have, of every kind.
+// Seats counts streams toward the node's connection limit.
 type Seats interface {
-	// AcquireSlot counts one more, or says why not.
+	// AcquireSlot counts one more connection, or returns why it is refused.
 	AcquireSlot() error
 	ReleaseSlot()
-	// SetUserTimeout has a request's connection end once the peer acknowledges
-	// nothing for so long; 0 takes that back.
+	// SetUserTimeout closes a request's connection once sent data has been unacknowledged for d.
+	// Zero restores the default.
 	SetUserTimeout(r *http.Request, d time.Duration)
 }
 
-// Config of Streams. Zero values mean the defaults, most of which are in
-// package limits.
+// Config configures Streams. A zero value means the default; most defaults are in package
+// limits.
 type Config struct {
 	Sessions Sessions
 	Seats    Seats
-	// Post has a function called by the loop soon, unless it is overloaded.
+	// Post runs a function on the loop soon, or returns false if the loop is overloaded.
 	Post func(func()) bool
 
 	Streams, PerAddress    int
 	PendingLow, PendingMax int           // bytes that wait for one stream
-	Slow                   time.Duration // for 16 KiB, or what there is, to be taken
+	Slow                   time.Duration // for the client to read 16 KiB, or all that is queued
 	Linger                 time.Duration // from Close to the end
-	Beginning              time.Duration // until the first words
+	Beginning              time.Duration // until the first event
 
 	Log     *slog.Logger
 	Metrics *Metrics
@@ -97,7 +96,7 @@ func (c Config) Validate() error {
 	fault(c.Post == nil, "Post is missing")
 	fault(c.Streams < 1, "Streams is %d", c.Streams)
 	fault(c.PerAddress < 1, "PerAddress is %d", c.PerAddress)
-	fault(c.PendingLow < 1 || c.PendingLow > c.PendingMax, "PendingLow, PendingMax (%d, %d) do not ascend", c.PendingLow, c.PendingMax)
+	fault(c.PendingLow < 1 || c.PendingLow > c.PendingMax, "PendingLow, PendingMax (%d, %d) must be positive and ascending", c.PendingLow, c.PendingMax)
 	fault(c.Slow <= 0, "Slow is %v", c.Slow)
 	fault(c.Linger <= 0, "Linger is %v", c.Linger)
 	fault(c.Beginning <= 0, "Beginning is %v", c.Beginning)

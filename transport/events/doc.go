@@ -1,24 +1,23 @@
-// Package events carries server-sent event streams: to the sessions of a node
-// they are connections like WebSockets, but that nothing comes from the client.
+// Package events serves server-sent event streams. To the sessions a stream is a
+// connection like a WebSocket, except that the client sends nothing.
 //
-// A stream has two sides. The loop queues what it is to say (Send, Close), as
-// it does for a WebSocket; the goroutine that net/http gave the request writes
-// it (Serve), and reports what the loop has to know. Between them stands a
-// queue with a bound, under the stream's lock, which is held for no I/O.
+// The loop queues a stream's events (Send, Close). The request's goroutine writes
+// them (Serve) and reports back to the loop. The queue between them is bounded, and
+// its lock is never held during I/O.
 //
-//	opening --first words--> streaming --Close--> ending --last event--> gone
+//	opening --first event--> streaming --Close--> ending --last event--> gone
 //	   |                         |                   |
 //	   | Close                   | lost              | lost, or lingered too long
 //	   v                         v                   v
-//	refused, as a problem       gone                gone
+//	HTTP error                  gone                gone
 //
-// Until the first words nothing has been written, so that what prevents a
-// session can be an HTTP status. From the call of Close on the loop's side says
-// nothing more; the sessions hear Closed once, from Round.
+// Nothing is written before the first event, so a refused session can still get an
+// HTTP status. After Close the loop sends nothing more, and Round calls
+// Sessions.Closed once.
 //
-// What waits is bounded as for a WebSocket: the sessions stop pushing while much
-// does, and hear Drained when it has shrunk. A client that takes less than 16 KiB
-// in Config.Slow while more waits, or for whom Config.PendingMax bytes wait, is
-// cut; its mailbox keeps everything. A comment every heartbeat keeps proxies awake,
-// and finds out that the client has gone.
+// Back-pressure works as for a WebSocket: sessions stop pushing while much is
+// queued, and get Drained when it has shrunk. A client is disconnected if it reads
+// less than 16 KiB in Config.Slow or has Config.PendingMax bytes queued; its mailbox
+// keeps every message. A comment line at each heartbeat keeps proxies from timing
+// out and detects a client that has gone.
 package events

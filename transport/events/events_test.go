@@ -91,7 +91,7 @@ func (w *world) Accept() (net.Conn, error) {
 func (w *world) Close() error   { close(w.accept); return nil }
 func (w *world) Addr() net.Addr { return &net.UnixAddr{} }
 
-// The seats.
+// The connection slots.
 
 func (w *world) AcquireSlot() error {
 	w.mu.Lock()
@@ -291,7 +291,7 @@ func TestStreamThatCannotBegin(t *testing.T) {
 		"expired":       {closing(4101), "unauthenticated : because", []string{"opened 1", "closed 1"}},
 		"unlinked":      {closing(4103), "unauthenticated device_unlinked: because", []string{"opened 1", "closed 1"}},
 		"no leader":     {closing(1013), "unavailable : because", []string{"opened 1", "closed 1"}},
-		"loop is full":  {func(w *world) { w.setFull(true) }, "unavailable : the node takes no more at the moment", nil},
+		"loop is full":  {func(w *world) { w.setFull(true) }, "unavailable : the node is overloaded", nil},
 		"node is full":  {func(w *world) { w.noSeat = errors.New("no seat") }, "unavailable : no seat", nil},
 		"nothing comes": {func(w *world) { w.answer = func(uint64, Hello) {} }, "unavailable : no answer in time", []string{"opened 1", "closed 1"}},
 	} {
@@ -381,7 +381,7 @@ func TestClientThatGoes(t *testing.T) {
 	})
 }
 
-// Who takes nothing of what is written is cut; what waited is let go.
+// A client that reads nothing is disconnected, and its queue is freed.
 func TestClientThatIsStuck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, nil)
@@ -409,7 +409,7 @@ func TestClientThatIsStuck(t *testing.T) {
 
 // Past the bound a client is cut with 4001: what waits is dropped, but for the
 // block that is being written, so that the last event stands by itself.
-func TestClientWhoIsTooSlow(t *testing.T) {
+func TestSlowClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, func(c *Config) { c.PendingLow, c.PendingMax = 16<<10, 64<<10 })
 		c := w.ask("")
@@ -465,8 +465,7 @@ func TestSlowButSteady(t *testing.T) {
 	})
 }
 
-// Nor does one wait for a client that reads, but slowly: what is said of it is
-// to hold soon.
+// A close does not wait for a slow reader beyond Config.Linger.
 func TestLingeringOfASlowReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, nil)

@@ -2,21 +2,21 @@ package events
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// Why a stream ended, beside a close code, and why there was none.
+// Labels for why a stream ended without a close code, or was refused.
 const (
 	endLost        = "lost"    // the client has gone, or the connection failed
-	endStuck       = "stuck"   // too little of what was written was taken
+	endStuck       = "stuck"   // the client read too slowly
 	endRefused     = "refused" // before it began, by the session or its actor
-	refusedFull    = "full"    // as many as there may be, of the node
-	refusedAddress = "address" // the same, of one address
-	refusedNode    = "node"    // no connection at all is taken
+	refusedFull    = "full"    // the node's limit of streams
+	refusedAddress = "address" // the limit for one address
+	refusedNode    = "node"    // the node is full or shutting down
 	refusedLoop    = "inbox_full"
 )
 
 // Metrics of the streams.
 type Metrics struct {
 	open    prometheus.Gauge
-	ended   *prometheus.CounterVec // by close code, or the words above
+	ended   *prometheus.CounterVec // by close code or the labels above
 	refused *prometheus.CounterVec
 	bytes   prometheus.Counter
 }
@@ -29,9 +29,9 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	m := &Metrics{
 		open: prometheus.NewGauge(prometheus.GaugeOpts(opts("streams", "Event streams open."))),
 		ended: prometheus.NewCounterVec(prometheus.CounterOpts(opts("ended_total",
-			"Event streams that ended, by close code, or lost, stuck.")), []string{"end"}),
+			"Event streams that ended, by close code, or 'lost' or 'stuck'.")), []string{"end"}),
 		refused: prometheus.NewCounterVec(prometheus.CounterOpts(opts("refused_total",
-			"Event streams that did not begin, by reason.")), []string{"reason"}),
+			"Event streams that were refused, by reason.")), []string{"reason"}),
 		bytes: prometheus.NewCounter(prometheus.CounterOpts(opts("bytes_total", "Bytes written to event streams."))),
 	}
 	if reg != nil {

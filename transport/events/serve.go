@@ -16,26 +16,26 @@ import (
 // pieceBytes is what is written under one deadline.
 const pieceBytes = 16 << 10
 
-// Serve asks for a session, and writes what it says until it ends or the client
-// is gone. The fault says why there was none; then nothing was written.
+// Serve requests a session and writes its events until it ends or the client has gone. If it
+// returns a fault, there was no session and nothing was written.
 func (s *Streams) Serve(w http.ResponseWriter, r *http.Request, from netip.Addr, hello Hello) *nodepb.Fault {
-	if f := s.enter(from); f != nil {
+	if f := s.acquire(from); f != nil {
 		return f
 	}
-	defer s.leave(from)
+	defer s.release(from)
 	st := newStream(s.ids.Add(1))
-	// Finished first: what begins it later finds that it is over.
-	defer s.tell(st, gone)
+	// finish runs first, so that a late begin finds the stream over.
+	defer s.report(st, gone)
 	defer st.finish()
 	if !s.cfg.Post(func() { s.begin(st, hello) }) {
 		s.cfg.Metrics.refused.WithLabelValues(refusedLoop).Inc()
-		return fault.New(fault.Unavailable, "", "the node takes no more at the moment")
+		return fault.New(fault.Unavailable, "", "the node is overloaded")
 	}
 	if f := s.await(r, st); f != nil {
 		s.cfg.Metrics.refused.WithLabelValues(endRefused).Inc()
 		return f
 	}
-	// A peer that vanished answers no comment either.
+	// A peer that has vanished does not acknowledge the heartbeats.
 	heartbeat, _ := st.times()
 	s.cfg.Seats.SetUserTimeout(r, 2*heartbeat)
 	end := newWriter(s, st, w, r).run()
@@ -45,20 +45,20 @@ func (s *Streams) Serve(w http.ResponseWriter, r *http.Request, from netip.Addr,
 	return nil
 }
 
-// await the first words.
+// await waits for the first event.
 func (s *Streams) await(r *http.Request, st *stream) *nodepb.Fault {
 	late := time.NewTimer(s.cfg.Beginning)
 	defer late.Stop()
 	for {
-		words, e := st.began()
+		started, e := st.began()
 		switch {
-		case words:
+		case started:
 			return nil
 		case e != nil:
 			return e.fault()
 		}
 		select {
-		case <-st.news:
+		case <-st.changed:
 		case <-late.C:
 			return fault.New(fault.Unavailable, "", "no answer in time")
 		case <-r.Context().Done():
@@ -80,7 +80,7 @@ func newWriter(s *Streams, st *stream, w http.ResponseWriter, r *http.Request) *
 	return &writer{s: s, st: st, w: w, ctl: http.NewResponseController(w), done: r.Context().Done()}
 }
 
-// run until the end, and say in a word what that was.
+// run writes the stream and returns the metric label for how it ended.
 func (w *writer) run() string {
 	h := w.w.Header()
 	h.Set("Content-Type", frames.MediaEventStream)
@@ -102,26 +102,26 @@ func (w *writer) run() string {
 
 var errGone = errors.New("events: the client has gone")
 
-// stream writes as things come; the code is how the session ended it.
+// stream writes events as they are queued, and returns the session's close code.
 func (w *writer) stream() (uint16, error) {
 	beat, expiry := time.NewTimer(0), time.NewTimer(0) // set before they are waited for
 	beat.Stop()
 	expiry.Stop()
 	defer beat.Stop()
 	defer expiry.Stop()
-	told := false
+	reported := false
 	for {
 		end, err := w.flush()
 		if err != nil || end != nil {
-			return end.word(), err
+			return end.closeCode(), err
 		}
 		heartbeat, expires := w.st.times()
 		beat.Reset(heartbeat)
-		if !told && !expires.IsZero() {
+		if !reported && !expires.IsZero() {
 			expiry.Reset(time.Until(expires))
 		}
 		select {
-		case <-w.st.news:
+		case <-w.st.changed:
 		case <-beat.C:
 			if err := w.write(frames.AppendComment(nil)); err != nil {
 				return 0, err
@@ -130,22 +130,22 @@ func (w *writer) stream() (uint16, error) {
 				return 0, err
 			}
 		case <-expiry.C:
-			told = true
-			w.s.tell(w.st, expired) // the loop ends it
+			reported = true
+			w.s.report(w.st, expired) // the loop ends it
 		case <-w.done:
 			return 0, errGone
 		}
 	}
 }
 
-func (e *ending) word() uint16 {
+func (e *ending) closeCode() uint16 {
 	if e == nil {
 		return 0
 	}
 	return e.code
 }
 
-// flush writes what waits, and the last event where that is all there will be.
+// flush writes the queued events, and the close event if the stream is ending.
 func (w *writer) flush() (*ending, error) {
 	dirty := false
 	for {
@@ -157,7 +157,7 @@ func (w *writer) flush() (*ending, error) {
 			}
 			dirty = true
 			if w.st.wrote(len(b), w.s.cfg.PendingLow) {
-				w.s.tell(w.st, drained)
+				w.s.report(w.st, drained)
 			}
 			continue
 		case end != nil:
@@ -177,11 +177,11 @@ func (w *writer) flush() (*ending, error) {
 	}
 }
 
-// write a whole event or several, in pieces: each has its time.
+// write writes whole events in pieces, each with its own deadline.
 func (w *writer) write(b []byte) error {
 	for len(b) > 0 {
 		n := min(len(b), pieceBytes)
-		w.hurry()
+		w.setDeadline()
 		if _, err := w.w.Write(b[:n]); err != nil {
 			return err
 		}
@@ -191,18 +191,18 @@ func (w *writer) write(b []byte) error {
 	return nil
 }
 
-// push what net/http still holds.
+// push flushes net/http's buffer.
 func (w *writer) push() error {
-	w.hurry()
+	w.setDeadline()
 	return w.ctl.Flush()
 }
 
-// hurry bounds the next write.
-func (w *writer) hurry() {
+// setDeadline bounds the next write.
+func (w *writer) setDeadline() {
 	until := time.Now().Add(w.s.cfg.Slow)
 	if end := w.st.lingering(); !end.IsZero() && end.Before(until) {
 		until = end
 	}
-	// Where there is no connection there is nothing to wait for either.
+	// This fails only without a connection, and then no write can block.
 	_ = w.ctl.SetWriteDeadline(until)
 }

@@ -9,19 +9,19 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// blockBytes is up to where what is queued is joined.
+// blockBytes is the size up to which queued events are joined.
 const blockBytes = 16 << 10
 
 // stream is one client.
 type stream struct {
 	// Immutable.
-	id   uint64
-	news chan struct{} // room for one: something below has changed
+	id      uint64
+	changed chan struct{} // capacity 1; signals a change to the fields below
 
 	mu        sync.Mutex
 	blocks    [][]byte // whole events each
 	waiting   int      // bytes, that being written included
-	crowded   bool     // more than PendingLow waited since Drained was said
+	aboveLow  bool     // Drained is due when waiting falls to PendingLow
 	ending    *ending
 	until     time.Time // when lingering ends; zero before the ending
 	heartbeat time.Duration
@@ -29,13 +29,13 @@ type stream struct {
 	over      bool // the goroutine has ended
 }
 
-// ending is how a stream is left.
+// ending is a stream's close code and reason.
 type ending struct {
 	code   uint16
 	reason string
 }
 
-// fault is what a client is told that got no stream.
+// fault is the error for a client whose stream never began.
 func (e *ending) fault() *nodepb.Fault {
 	switch e.code {
 	case closeMalformed:
@@ -49,16 +49,16 @@ func (e *ending) fault() *nodepb.Fault {
 	}
 }
 
-func newStream(id uint64) *stream { return &stream{id: id, news: make(chan struct{}, 1)} }
+func newStream(id uint64) *stream { return &stream{id: id, changed: make(chan struct{}, 1)} }
 
-func (st *stream) ring() {
+func (st *stream) notify() {
 	select {
-	case st.news <- struct{}{}:
+	case st.changed <- struct{}{}:
 	default:
 	}
 }
 
-// put queues events; false where too much would wait.
+// put queues events. It returns false if that would exceed the limit.
 func (st *stream) put(data []byte, low, most int) bool {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -75,8 +75,8 @@ func (st *stream) put(data []byte, low, most int) bool {
 		st.blocks = append(st.blocks, slices.Clone(data))
 	}
 	st.waiting += len(data)
-	st.crowded = st.crowded || st.waiting > low
-	st.ring()
+	st.aboveLow = st.aboveLow || st.waiting > low
+	st.notify()
 	return true
 }
 
@@ -90,7 +90,7 @@ func (st *stream) admit(heartbeat time.Duration, expires time.Time) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	st.heartbeat, st.expires = heartbeat, expires
-	st.ring()
+	st.notify()
 }
 
 func (st *stream) end(e *ending, until time.Time) {
@@ -103,10 +103,10 @@ func (st *stream) end(e *ending, until time.Time) {
 	if e.code == closeSlow {
 		st.drop()
 	}
-	st.ring()
+	st.notify()
 }
 
-// drop what the goroutine has not taken. The lock is held.
+// drop discards the blocks that the goroutine has not taken. The caller holds the lock.
 func (st *stream) drop() {
 	for _, b := range st.blocks {
 		st.waiting -= len(b)
@@ -114,7 +114,7 @@ func (st *stream) drop() {
 	st.blocks = nil
 }
 
-// take the next block, or nil; and how the stream is to be left after the last.
+// take returns the next block or, if there is none, the ending.
 func (st *stream) take() ([]byte, *ending) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -130,34 +130,34 @@ func (st *stream) take() ([]byte, *ending) {
 	return b, nil
 }
 
-// wrote says that a block is written, and returns whether that is to be told.
+// wrote records a written block, and reports whether Drained is due.
 func (st *stream) wrote(n, low int) bool {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	st.waiting -= n
-	if !st.crowded || st.waiting > low || st.ending != nil {
+	if !st.aboveLow || st.waiting > low || st.ending != nil {
 		return false
 	}
-	st.crowded = false
+	st.aboveLow = false
 	return true
 }
 
-// lingering is when the stream ends whatever is left; zero before its ending.
+// lingering is the deadline of an ending stream, or zero.
 func (st *stream) lingering() time.Time {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	return st.until
 }
 
-// times are the interval of comments, and when the token expires.
+// times returns the heartbeat interval and the token's expiry.
 func (st *stream) times() (heartbeat time.Duration, expires time.Time) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	return st.heartbeat, st.expires
 }
 
-// began says whether there are first words, and if not, how it ended before.
-func (st *stream) began() (words bool, e *ending) {
+// began reports whether the first event is queued, and any ending.
+func (st *stream) began() (started bool, e *ending) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	return len(st.blocks) > 0, st.ending

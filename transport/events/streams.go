@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rookery-im/rookery/internal/address"
 	"github.com/rookery-im/rookery/internal/fault"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -27,7 +28,7 @@ type Streams struct {
 
 	// Owned by the loop.
 	byID   map[uint64]*stream
-	closed []uint64 // for whom Closed is to be said
+	closed []uint64 // streams for which Closed is due
 
 	// Shared.
 	ids     atomic.Uint64
@@ -40,13 +41,13 @@ type Streams struct {
 // report is what the goroutine of a stream tells the loop.
 type report struct {
 	st   *stream
-	what what
+	kind kind
 }
 
-type what uint8
+type kind uint8
 
 const (
-	drained what = iota
+	drained kind = iota
 	expired
 	gone
 )
@@ -78,16 +79,15 @@ func (s *Streams) Pending(id uint64) int {
 	return 0
 }
 
-// Admit sets the interval of comments, and when the stream is closed as not
-// authenticated any more.
+// Admit sets the heartbeat interval, and when the stream's token expires.
 func (s *Streams) Admit(id uint64, heartbeat time.Duration, expires time.Time) {
 	if st := s.byID[id]; st != nil {
 		st.admit(heartbeat, expires)
 	}
 }
 
-// Close ends the stream with an event that says why. What waits is written
-// before, but for a client that is too slow.
+// Close ends the stream with an event that gives the reason. Queued events are written first,
+// unless the client is too slow.
 func (s *Streams) Close(id uint64, code uint16, reason string) {
 	st := s.byID[id]
 	if st == nil {
@@ -96,7 +96,7 @@ func (s *Streams) Close(id uint64, code uint16, reason string) {
 	st.end(&ending{code, reason}, time.Now().Add(s.cfg.Linger))
 	delete(s.byID, id)
 	s.closed = append(s.closed, id)
-	s.cfg.Post(func() {}) // for a Round soon; without it there is one all the same
+	s.cfg.Post(func() {}) // wakes the loop; if its inbox is full it is awake already
 }
 
 // CloseAll closes every stream.
@@ -106,7 +106,7 @@ func (s *Streams) CloseAll(code uint16, reason string) {
 	}
 }
 
-// Round takes in what the goroutines have reported, and says what was closed.
+// Round handles the goroutines' reports and calls Sessions.Closed.
 func (s *Streams) Round() {
 	s.mu.Lock()
 	reports := s.reports
@@ -116,7 +116,7 @@ func (s *Streams) Round() {
 		if s.byID[r.st.id] != r.st {
 			continue
 		}
-		switch r.what {
+		switch r.kind {
 		case drained:
 			s.cfg.Sessions.Drained(r.st.id)
 		case expired:
@@ -135,8 +135,8 @@ func (s *Streams) Round() {
 	}
 }
 
-// tell the loop. It does not go by the loop's queue, which may be full.
-func (s *Streams) tell(st *stream, w what) {
+// report passes an event to the loop. It bypasses the loop's inbox, which may be full.
+func (s *Streams) report(st *stream, w kind) {
 	s.mu.Lock()
 	s.reports = append(s.reports, report{st, w})
 	s.mu.Unlock()
@@ -152,8 +152,8 @@ func (s *Streams) begin(st *stream, hello Hello) {
 	s.cfg.Sessions.Opened(st.id, hello)
 }
 
-// enter counts a stream, if there may be one more.
-func (s *Streams) enter(from netip.Addr) *nodepb.Fault {
+// acquire counts a stream, or returns why it is refused.
+func (s *Streams) acquire(from netip.Addr) *nodepb.Fault {
 	refuse := func(reason string, code fault.Code, detail string) *nodepb.Fault {
 		s.cfg.Metrics.refused.WithLabelValues(reason).Inc()
 		return fault.New(code, "", "%s", detail)
@@ -161,13 +161,13 @@ func (s *Streams) enter(from netip.Addr) *nodepb.Fault {
 	if err := s.cfg.Seats.AcquireSlot(); err != nil {
 		return refuse(refusedNode, fault.Unavailable, err.Error())
 	}
-	from = household(from)
+	from = address.Household(from).Addr()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case s.open >= s.cfg.Streams:
 		s.cfg.Seats.ReleaseSlot()
-		return refuse(refusedFull, fault.Unavailable, "the node has as many event streams as it may")
+		return refuse(refusedFull, fault.Unavailable, "the node has reached its limit of event streams")
 	case from.IsValid() && s.from[from] >= s.cfg.PerAddress:
 		s.cfg.Seats.ReleaseSlot()
 		return refuse(refusedAddress, fault.RateLimited, "too many event streams from this address")
@@ -178,8 +178,8 @@ func (s *Streams) enter(from netip.Addr) *nodepb.Fault {
 	return nil
 }
 
-func (s *Streams) leave(from netip.Addr) {
-	from = household(from)
+func (s *Streams) release(from netip.Addr) {
+	from = address.Household(from).Addr()
 	s.mu.Lock()
 	s.open--
 	if s.from[from]--; s.from[from] == 0 {
@@ -188,15 +188,4 @@ func (s *Streams) leave(from netip.Addr) {
 	s.mu.Unlock()
 	s.cfg.Metrics.open.Dec()
 	s.cfg.Seats.ReleaseSlot()
-}
-
-// household is what counts as one address: whoever has one of IPv6 has a /64.
-func household(a netip.Addr) netip.Addr {
-	a = a.Unmap().WithZone("")
-	if a.Is6() {
-		if p, err := a.Prefix(64); err == nil {
-			return p.Addr()
-		}
-	}
-	return a
 }

@@ -14,7 +14,7 @@ type Buffers struct {
 	Keep int
 
 	free  [classes][][]byte
-	least [classes]int // that were free since the last trim
+	least [classes]int // the fewest that were free since the last Trim
 }
 
 func class(n int) int {
@@ -41,7 +41,7 @@ func (b *Buffers) Get(n int) []byte {
 	return make([]byte, 0, classMin<<(classShift*c))
 }
 
-// Put takes a buffer back that nobody looks at any more.
+// Put returns a buffer that is no longer referenced.
 func (b *Buffers) Put(buf []byte) {
 	n := cap(buf)
 	if n < classMin || n > classMax {
@@ -54,8 +54,8 @@ func (b *Buffers) Put(buf []byte) {
 	b.free[c] = append(b.free[c], buf[:0])
 }
 
-// Trim gives half of what nobody has needed since the last call to the
-// collector. What every round of a busy loop needs stays.
+// Trim frees half of the buffers that were unused since the last call. Those that a busy loop
+// needs in every round stay.
 func (b *Buffers) Trim() {
 	for c, free := range b.free {
 		n := len(free) - (b.least[c]+1)/2

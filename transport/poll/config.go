@@ -6,20 +6,19 @@ import (
 	"time"
 )
 
-// Config of a loop. Zero values mean the defaults.
+// Config configures a loop. A zero value means the default.
 type Config struct {
 	ReadBuffer int // bytes read at once; 64 KiB
-	Events     int // taken from the kernel at once; 1024
-	KeepBytes  int // of unused buffers of each size; 8 MiB
+	Events     int // events fetched at once; 1024
+	KeepBytes  int // bytes of unused buffers kept for each size; 8 MiB
 
-	// Helped is from how many connections on a second goroutine helps a Flush; never.
+	// Helped is the number of connections from which a Flush offloads its writes to a second
+	// goroutine. Zero means never.
 	Helped int
 
-	// RoundBytes is how much one Wait reads of what has come, before what it led
-	// to is written, and Round for how long at most: 256 KiB, of which each
-	// connection that is read takes 1 KiB for itself, and 10 ms. That is some
-	// hundreds of messages, which share a write to the disk; who comes next waits
-	// for them and no longer. The last connection's share comes on top.
+	// RoundBytes and Round bound how much one Wait reads before the responses are written: 256 KiB
+	// and 10 ms. Each connection that is read also counts as 1 KiB, and the last one may exceed
+	// the bound by its share. That is a few hundred messages, which share one disk write.
 	RoundBytes int
 	Round      time.Duration
 	Clock      func() time.Time // time.Now
@@ -71,23 +70,21 @@ func (c Config) Validate() error {
 	return errors.Join(errs...)
 }
 
-// Handler hears of what happens to connections. All is called on the loop's
-// goroutine, from Wait or Flush.
+// Handler receives connection events on the loop's goroutine, from Wait or Flush.
 type Handler interface {
-	// Data lends bytes that were read, during the call. They may be overwritten.
+	// Data delivers bytes that are valid only during the call. The handler may overwrite them.
 	Data(id ID, b []byte)
-	// Wrote is called when something was written; left bytes still wait.
+	// Wrote is called after a write; left bytes are still queued.
 	Wrote(id ID, left int)
-	// Gone is called when the peer has ended its stream (io.EOF) or the
-	// connection failed. The handler closes the ID, now or soon; until then
-	// nothing is read.
+	// Gone is called when the peer has ended its stream (io.EOF) or the connection has failed.
+	// Nothing more is read, and the handler must close the ID.
 	Gone(id ID, err error)
 }
 
 // Stats count since the start.
 type Stats struct {
 	Read, Written           uint64 // bytes
-	Reads, Writes, ShortOut uint64 // system calls; writes that the kernel did not take whole
+	Reads, Writes, ShortOut uint64 // system calls; partial writes
 }
 
 // Plus adds the counts of two loops.

@@ -9,10 +9,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Detach takes a connection's socket out of Go's runtime: the descriptor it
-// returns is a duplicate, not blocking, without TCP keep-alive, and the
-// caller's; c is closed. On an error c is untouched. Go's keep-alive of 15 s
-// cuts connections when a machine is busy, and the protocol has a heartbeat.
+// Detach takes a connection's socket out of the Go runtime. It returns a non-blocking
+// duplicate that the caller owns, and closes c; after an error c is untouched. TCP keep-alive
+// is turned off: Go's 15 s default drops connections on a busy machine, and the protocol has a
+// heartbeat.
 func Detach(c net.Conn) (int, error) {
 	sc, ok := c.(syscall.Conn)
 	if !ok {
@@ -38,9 +38,8 @@ func Detach(c net.Conn) (int, error) {
 	return fd, nil
 }
 
-// LastWords writes what the kernel takes of b at once to a descriptor that
-// Detach returned and nobody wants, and closes it.
-func LastWords(fd int, b []byte) {
+// WriteAndClose makes one best-effort write to a descriptor from Detach, and closes it.
+func WriteAndClose(fd int, b []byte) {
 	_, _ = unix.Write(fd, b)
 	_ = unix.Close(fd)
 }

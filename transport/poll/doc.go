@@ -1,24 +1,21 @@
-// Package poll is connections as byte streams on one goroutine: an epoll loop
-// over bare descriptors that have been taken out of Go's runtime.
+// Package poll serves connections as byte streams on one goroutine, with an epoll
+// loop over descriptors that have been taken out of the Go runtime.
 //
-// A connection that is idle costs one slot in a slab without pointers, and no
-// buffer: bytes are read into one buffer of the loop's, and lent to the
-// [Handler]; bytes to be written wait in pooled chunks, which are held only
-// while there are any. Nothing is written before [Loop.Flush].
+// An idle connection costs one pointer-free slot and no buffer. The loop reads
+// into one shared buffer, which it lends to the [Handler]. Output waits in pooled
+// chunks, and nothing is written before [Loop.Flush].
 //
-// A round is bounded, however many have something to say: [Loop.Wait] reads one
-// share of each connection in turn until the round is over, and goes on where it
-// stopped. Connections that send at no more than a person's pace come first.
+// A round is bounded however many connections have data. [Loop.Wait] reads one
+// share from each in turn, and the next round continues where it stopped.
+// Connections that send at a human rate are read first.
 //
-// An [ID] names a connection for ever. The slot's generation is a part of it,
-// so that what was meant for a connection that has gone, be it a late call or
-// an event of the kernel's that was already fetched, never reaches the one that
-// took its slot or its descriptor.
+// An [ID] is never reused, because it includes the slot's generation. So a late
+// call or an already fetched event for a closed connection never reaches the
+// connection that took over its slot or descriptor.
 //
-// For measuring more connections than a process may open descriptors, a Loop can
-// carry stand-ins: see [Loop.Carry].
+// For benchmarks with more connections than descriptors, a Loop can multiplex
+// virtual connections over one socket: see [Loop.AttachMux].
 //
-// Everything is to be called on the loop's goroutine, save [Loop.Wake] and
-// [Detach]. Epoll is Linux's; elsewhere a Loop only waits and wakes, [Supported]
-// is false, and Attach refuses.
+// Only [Loop.Wake] and [Detach] may be called from other goroutines. On systems
+// other than Linux a Loop only waits and wakes, [Supported] is false, and Attach fails.
 package poll

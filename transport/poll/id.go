@@ -6,8 +6,8 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
-// ID names a connection: generation, then index, in the lowest IDBits bits, so
-// that others can say above them whose connection it is. Zero names none.
+// ID names a connection: a generation and an index, in the lowest IDBits bits. Callers may use
+// the higher bits to name its owner. Zero is not valid.
 type ID uint64
 
 // The parts of an ID.
@@ -21,7 +21,7 @@ const (
 // MakeID joins the parts of an ID.
 func MakeID(index, generation uint32) ID { return ID(generation)<<indexBits | ID(index) }
 
-// Index is the connection's place in tables, which another takes afterwards.
+// Index is the connection's position in tables. It is reused after a close.
 func (id ID) Index() uint32 { return uint32(id & (1<<indexBits - 1)) }
 
 // Generation tells apart the connections that had the same index.

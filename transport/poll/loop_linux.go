@@ -18,8 +18,8 @@ const Supported = true
 // more than a socket's buffer takes.
 const vectorMax = 8
 
-// fair bounds the writes for one connection in a row.
-const fair = 4
+// writesInARow bounds consecutive writes to one connection.
+const writesInARow = 4
 
 // wakeIndex marks the loop's own descriptor among the events.
 const wakeIndex = -1
@@ -27,45 +27,45 @@ const wakeIndex = -1
 // slot is one connection. It holds no pointer.
 type slot struct {
 	fd    int32
-	out   uint32 // into queues, plus one; 0 where nothing waits
+	out   uint32 // index into queues, plus one; 0 if there is no output
 	flags slotFlags
-	paced uint16 // until when it is busy, in ticks that wrap around, see isQuiet
+	paced uint16 // the tick, wrapping, until which it counts as busy; see isQuiet
 }
 
 type slotFlags uint16
 
 const (
 	paused   slotFlags = 1 << iota // not read
-	blocked                        // the kernel takes no more; EPOLLOUT is awaited
+	blocked                        // the send buffer is full; waiting for EPOLLOUT
 	dirty                          // listed to be flushed
-	finished                       // the handler has heard Gone
-	listed                         // is among those that have something to read
-	ended                          // the peer's stream ends behind what is to be read
+	finished                       // the handler has been given Gone
+	listed                         // is in a read queue
+	ended                          // the end of the stream follows the unread data
 	batched                        // is in the batch
 )
 
 // Loop is an epoll descriptor with its connections.
 type Loop struct {
 	// Immutable.
-	epoll      *epoll
-	wakefd     int
-	handler    Handler
-	round      time.Duration
-	roundBytes int
-	helped     int
-	clock      func() time.Time
-	start      time.Time
+	epoll       *epoll
+	wakefd      int
+	handler     Handler
+	round       time.Duration
+	roundBytes  int
+	offloadFrom int
+	clock       func() time.Time
+	start       time.Time
 
 	// Owned by the loop's goroutine.
 	slots  Slots
 	conns  Pages[slot]
 	queues []queue
 	spare  []uint32 // unused elements of queues
-	needed int      // of queues at once, the most since the last Trim
+	needed int      // the most queues in use since the last Trim
 	dirty  []uint32
 	read   []byte
 	events []unix.EpollEvent
-	calm   readQueue // connections to be read that were quiet
+	quiet  readQueue // connections to be read that were quiet
 	busy   readQueue // the others
 	left   int       // of roundBytes
 	batch  batch
@@ -73,8 +73,8 @@ type Loop struct {
 	bufs   *Buffers
 	queued int // bytes in queues
 	stats  Stats
-	trunk  *trunk // nil where nothing is carried by one
-	called bool   // by Wake, and no Wait has returned since
+	mux    *mux // nil without virtual connections
+	called bool // Wake was called, and no Wait has returned since
 
 	// Atomic.
 	woken atomic.Bool
@@ -99,11 +99,11 @@ func New(cfg Config, h Handler) (*Loop, error) {
 		return nil, errors.Join(fmt.Errorf("poll: epoll_ctl: %w", err), unix.Close(wakefd), ep.close())
 	}
 	l := &Loop{
-		helped:  cfg.Helped,
-		epoll:   ep,
-		wakefd:  wakefd,
-		handler: h,
-		round:   cfg.Round, roundBytes: cfg.RoundBytes,
+		offloadFrom: cfg.Helped,
+		epoll:       ep,
+		wakefd:      wakefd,
+		handler:     h,
+		round:       cfg.Round, roundBytes: cfg.RoundBytes,
 		clock:  cfg.Clock,
 		start:  cfg.Clock(),
 		read:   make([]byte, cfg.ReadBuffer),
@@ -120,7 +120,7 @@ func New(cfg Config, h Handler) (*Loop, error) {
 // Buffers is the loop's pool.
 func (l *Loop) Buffers() *Buffers { return l.bufs }
 
-// Stats of everything so far.
+// Stats returns the totals so far.
 func (l *Loop) Stats() Stats { return l.stats }
 
 // Queued is how many bytes wait to be written, to all connections.
@@ -129,8 +129,8 @@ func (l *Loop) Queued() int { return l.queued }
 // Len is the number of connections.
 func (l *Loop) Len() int { return l.slots.Taken() }
 
-// Attach takes a connected, non-blocking descriptor (see [Detach]), whatever
-// it returns.
+// Attach adds a connected, non-blocking descriptor (see [Detach]). The loop owns it even after
+// an error.
 func (l *Loop) Attach(fd int) (ID, error) {
 	id, ok := l.slots.Take()
 	if !ok {
@@ -144,9 +144,9 @@ func (l *Loop) Attach(fd int) (ID, error) {
 	return id, nil
 }
 
-// reading is what is asked of the kernel about a connection that is read. Each
-// change is told once (EPOLLET): who has more to read than its share is listed
-// here, and need not be told of again in every round.
+// reading is the events for a connection that is not paused. They are edge-triggered: a
+// connection with more than its share stays in a read queue, and the kernel need not report it
+// in every round.
 const reading = unix.EPOLLIN | unix.EPOLLRDHUP | unix.EPOLLET
 
 func (l *Loop) control(op int, id ID, fd int, events uint32) error {
@@ -154,10 +154,10 @@ func (l *Loop) control(op int, id ID, fd int, events uint32) error {
 	return unix.EpollCtl(l.epoll.fd, op, fd, &ev)
 }
 
-// watch tells the kernel what the slot's flags want.
+// watch updates the epoll events to match the slot's flags.
 func (l *Loop) watch(id ID, s *slot) {
-	if s.isStandIn() {
-		l.watchStandIn(id, s)
+	if s.isVirtual() {
+		l.watchVirtual(id, s)
 		return
 	}
 	var events uint32 = unix.EPOLLET
@@ -179,35 +179,36 @@ func (l *Loop) get(id ID) *slot {
 	return l.conns.At(id.Index())
 }
 
-// Wait waits for events, at most for the timeout (for ever where it is
-// negative), and reads for at most Config.Round what has come. It returns early
-// when woken, or when something is left to be flushed or to be read.
+// Wait waits up to the timeout for events, or forever if it is negative, and then reads for at
+// most Config.Round. It does not wait if it was woken, or if there is data to flush or read.
 func (l *Loop) Wait(timeout time.Duration) error {
-	if err := l.hear(timeout); err != nil {
+	if err := l.fetch(timeout); err != nil {
 		return err
 	}
-	if l.trunk != nil {
-		l.readTrunk()
-		l.unhold()
+	if l.mux != nil {
+		l.readMux()
+		l.deliverHeld()
 	}
 	err := l.serve()
 	l.called = false
 	return err
 }
 
-// More says whether the next Wait has something to read at once. An error is left to that.
+// More reports whether the next Wait has data to read at once. That Wait reports any error.
 func (l *Loop) More() bool {
-	if !l.heard() {
-		_ = l.hear(0)
+	if !l.readable() {
+		_ = l.fetch(0)
 	}
-	return l.heard()
+	return l.readable()
 }
 
-// heard says whether anybody is known to have something to read.
-func (l *Loop) heard() bool { return l.calm.len()+l.busy.len() > 0 || l.trunk != nil && l.trunk.told }
+// readable reports whether any connection is known to have data.
+func (l *Loop) readable() bool {
+	return l.quiet.len()+l.busy.len() > 0 || l.mux != nil && l.mux.readable
+}
 
-// hear waits for events, and lists who has something to read.
-func (l *Loop) hear(timeout time.Duration) error {
+// fetch waits for events and queues the connections that have data.
+func (l *Loop) fetch(timeout time.Duration) error {
 	n, err := l.wait(timeout)
 	if err != nil {
 		return err
@@ -220,8 +221,8 @@ func (l *Loop) hear(timeout time.Duration) error {
 			}
 			continue
 		}
-		if ev.Fd == trunkIndex {
-			l.ready(ev.Events)
+		if ev.Fd == muxIndex {
+			l.muxEvent(ev.Events)
 			continue
 		}
 		// The generation refuses events of connections that were closed after
@@ -235,7 +236,7 @@ func (l *Loop) hear(timeout time.Duration) error {
 }
 
 func (l *Loop) wait(timeout time.Duration) (int, error) {
-	if l.called || len(l.dirty) > 0 || l.heard() || l.trunk != nil && len(l.trunk.resumed) > 0 {
+	if l.called || len(l.dirty) > 0 || l.readable() || l.mux != nil && len(l.mux.resumed) > 0 {
 		timeout = 0
 	}
 	ms := -1
@@ -268,8 +269,7 @@ func (l *Loop) awake() error {
 	if _, err := unix.Read(l.wakefd, b[:]); err != nil && err != unix.EAGAIN && err != unix.EINTR {
 		return fmt.Errorf("poll: eventfd: %w", err)
 	}
-	// Before anybody looks for the reason of the call: one that comes after
-	// the look must wake again.
+	// Reset this before the caller checks why it was woken, so that a later Wake is not lost.
 	l.woken.Store(false)
 	l.called = true
 	return nil
@@ -304,8 +304,7 @@ func (l *Loop) event(id ID, s *slot, events uint32) {
 			l.list(id, s)
 		}
 	case events&(unix.EPOLLERR|unix.EPOLLHUP) != 0:
-		// Not read any more, and never again writable: there is nothing to wait
-		// for, and the kernel would go on reporting it.
+		// It is paused and will never be writable again, and the kernel would keep reporting it.
 		l.gone(id, s, io.ErrUnexpectedEOF)
 	}
 }
@@ -317,7 +316,7 @@ func (l *Loop) gone(id ID, s *slot, err error) {
 	s.flags |= finished
 	s.flags &^= blocked
 	l.handler.Gone(id, err)
-	if s := l.get(id); s != nil && !s.isStandIn() {
+	if s := l.get(id); s != nil && !s.isVirtual() {
 		// The kernel reports an ended stream until it is closed.
 		_ = unix.EpollCtl(l.epoll.fd, unix.EPOLL_CTL_DEL, int(s.fd), nil)
 	}
@@ -341,20 +340,19 @@ func (l *Loop) Resume(id ID) {
 	}
 }
 
-// Shutdown ends our half of the stream: what was flushed is still delivered.
+// Shutdown half-closes the connection. Flushed output is still delivered.
 func (l *Loop) Shutdown(id ID) {
 	switch s := l.own(id); {
 	case s == nil:
-	case s.isStandIn():
-		l.endStandIn(s)
+	case s.isVirtual():
+		l.endVirtual(s)
 	default:
 		_ = unix.Shutdown(int(s.fd), unix.SHUT_WR) // fails where the peer has gone, which is reported
 	}
 }
 
-// Close forgets the connection. Unread bytes in the kernel make it a reset,
-// which overtakes what the peer has not read: Shutdown and read first where the
-// last words matter.
+// Close removes the connection. If the kernel holds unread input it sends a reset, which
+// overtakes unread output. To avoid that, call Shutdown and read to the end first.
 func (l *Loop) Close(id ID) {
 	s := l.own(id)
 	if s == nil {
@@ -363,16 +361,16 @@ func (l *Loop) Close(id ID) {
 	if s.out != 0 {
 		l.release(s)
 	}
-	if s.isStandIn() {
-		l.forgetStandIn(id, s)
+	if s.isVirtual() {
+		l.closeVirtual(id, s)
 	} else {
-		_ = unix.Close(int(s.fd)) // nothing that was promised depends on it
+		_ = unix.Close(int(s.fd)) // nothing depends on the result
 	}
 	*s = slot{}
 	l.slots.Give(id)
 }
 
-// Stop closes every connection and the loop. Nobody may call Wake any more.
+// Stop closes every connection and the loop. Wake must not be called afterwards.
 func (l *Loop) Stop() error {
 	for i := range l.slots.Fresh() {
 		if id, held := l.slots.At(i); held {
@@ -380,8 +378,8 @@ func (l *Loop) Stop() error {
 		}
 	}
 	var err error
-	if l.trunk != nil && !l.trunk.lost {
-		err = unix.Close(l.trunk.fd)
+	if l.mux != nil && !l.mux.lost {
+		err = unix.Close(l.mux.fd)
 	}
 	l.batch.writer.stop()
 	return errors.Join(err, unix.Close(l.wakefd), l.epoll.close())

@@ -16,8 +16,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// witness is a handler that keeps what it hears.
-type witness struct {
+// recorder is a handler that records its events.
+type recorder struct {
 	got     map[ID]string
 	left    map[ID]int
 	gone    map[ID]error
@@ -25,30 +25,30 @@ type witness struct {
 	onWrote func(id ID, left int)
 }
 
-func (w *witness) Data(id ID, b []byte) {
+func (w *recorder) Data(id ID, b []byte) {
 	w.got[id] += string(b)
 	if w.onData != nil {
 		w.onData(id)
 	}
 }
 
-func (w *witness) Wrote(id ID, left int) {
+func (w *recorder) Wrote(id ID, left int) {
 	w.left[id] = left
 	if w.onWrote != nil {
 		w.onWrote(id, left)
 	}
 }
 
-func (w *witness) Gone(id ID, err error) {
+func (w *recorder) Gone(id ID, err error) {
 	if w.gone[id] != nil {
 		panic("heard twice")
 	}
 	w.gone[id] = err
 }
 
-func newLoop(t testing.TB, cfg Config) (*Loop, *witness) {
+func newLoop(t testing.TB, cfg Config) (*Loop, *recorder) {
 	t.Helper()
-	w := &witness{got: map[ID]string{}, left: map[ID]int{}, gone: map[ID]error{}}
+	w := &recorder{got: map[ID]string{}, left: map[ID]int{}, gone: map[ID]error{}}
 	l, err := New(cfg, w)
 	if err != nil {
 		t.Fatal(err)
@@ -121,7 +121,7 @@ func TestReadAndWrite(t *testing.T) {
 
 // An event that the kernel reported for a connection closed since, in the same
 // round, must not reach the one that has its descriptor and slot now.
-func TestEventsOfTheDead(t *testing.T) {
+func TestEventsOfClosedConnections(t *testing.T) {
 	l, w := newLoop(t, Config{})
 	a, peerA := pair(t, l)
 	b, peerB := pair(t, l)
@@ -163,7 +163,7 @@ func TestEventsOfTheDead(t *testing.T) {
 
 // What was queued for one that is closed before Flush is not written to its
 // successor.
-func TestDirtyAndDead(t *testing.T) {
+func TestOutputOfAClosedConnection(t *testing.T) {
 	l, _ := newLoop(t, Config{})
 	first, _ := pair(t, l)
 	l.Write(first, nil, []byte("for the dead"))

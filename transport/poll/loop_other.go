@@ -11,7 +11,7 @@ import (
 // Supported says whether Attach works on this system.
 const Supported = false
 
-// ErrUnsupported is what Attach and Detach say where there is no epoll.
+// ErrUnsupported is returned by Attach and Detach on systems without epoll.
 var ErrUnsupported = errors.New("poll: only Linux has epoll")
 
 // Loop only waits and wakes here.
@@ -60,13 +60,13 @@ func (l *Loop) Trim() { l.bufs.Trim() }
 // Detach is not supported.
 func Detach(net.Conn) (int, error) { return -1, ErrUnsupported }
 
-// LastWords has nobody to speak to.
-func LastWords(int, []byte) {}
+// WriteAndClose does nothing, since Detach returns no descriptor.
+func WriteAndClose(int, []byte) {}
 
 // Unsent is not known.
 func Unsent(net.Conn) int { return 0 }
 
-// The rest never has a connection to act on.
+// The remaining methods never have a connection to act on.
 
 func (l *Loop) Attach(int) (ID, error)       { return 0, ErrUnsupported }
 func (l *Loop) Carry(int, func(ID)) error    { return ErrUnsupported }
@@ -77,7 +77,7 @@ func (l *Loop) Len() int                     { return 0 }
 func (l *Loop) Queued() int                  { return 0 }
 func (l *Loop) Write(ID, []byte, []byte) int { return 0 }
 func (l *Loop) Pending(ID) int               { return 0 }
-func (l *Loop) Unsent(ID) int                { return 0 }
+func (l *Loop) Undelivered(ID) int           { return 0 }
 func (l *Loop) Discard(ID)                   {}
 func (l *Loop) Flush()                       {}
 func (l *Loop) Pause(ID)                     {}

@@ -11,117 +11,114 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A trunk carries stand-ins: connections that have no descriptor of their own.
-// What the kernel does for a descriptor, the trunk does by frames over the one
-// that it has: a stream's number, a length, so many bytes; no bytes end the
-// stream. All else of a stand-in, its ID, its slot, its queue, is as with any
-// connection, so that what a million of them cost can be weighed where no
-// process may open so many descriptors. The end that called Carry without
-// opened opens them. Numbers are not used twice.
-type trunk struct {
+// A mux carries virtual connections over one socket. A frame is a stream number, a length and
+// that many bytes; an empty frame ends the stream. A virtual connection has the same ID, slot
+// and queue as a real one, so a benchmark can measure a million of them without a million
+// descriptors. The end that called AttachMux without opened opens them. Stream numbers are not
+// reused.
+type mux struct {
 	// Immutable.
 	fd     int
-	opened func(ID) // nil: the other end opens none
+	opened func(ID) // nil if this end opens the streams
 
-	peers   Pages[ID] // by number
-	next    uint32    // of the next that is opened here
-	in      []byte    // a frame that is not whole
-	out     []byte
-	writing bool // EPOLLOUT is awaited
-	told    bool // there is something to read
-	lost    bool
-	blocked []ID          // refused while out was full
-	held    map[ID][]byte // came while the stand-in was not read
-	resumed []ID          // is read again, and has something held
+	peers    Pages[ID] // by number
+	next     uint32    // of the next that is opened here
+	in       []byte    // a frame that is not whole
+	out      []byte
+	writing  bool // EPOLLOUT is awaited
+	readable bool // there is something to read
+	lost     bool
+	blocked  []ID          // refused while out was full
+	held     map[ID][]byte // data that arrived during a pause
+	resumed  []ID          // resumed, with held data
 }
 
-// The bounds of a trunk, in bytes.
+// The limits of a mux, in bytes.
 const (
-	trunkHead  = 8
-	trunkShare = 16 << 10 // read at a time, a thousand pongs
-	trunkFrame = 1 << 20  // one frame's
-	trunkFull  = 1 << 20  // out, past which a stand-in's write takes nothing
-	trunkHeld  = 1 << 18  // of one stand-in; past it the stand-in is lost
+	muxHeader = 8
+	muxShare  = 16 << 10 // read at a time, a thousand pongs
+	muxFrame  = 1 << 20  // one frame's
+	muxFull   = 1 << 20  // of out; above it writes are refused
+	muxHeld   = 1 << 18  // held for one connection; above it the connection fails
 )
 
-// trunkIndex marks the trunk's descriptor among the events.
-const trunkIndex = -2
+// muxIndex marks the mux's descriptor among the events.
+const muxIndex = -2
 
-// endedPeer is a number that was used. It is no ID: its generation is free.
+// endedPeer marks a used stream number. It is not a valid ID, because its generation is even.
 const endedPeer ID = 1
 
-// Errors of trunks.
 var (
-	ErrTrunk     = errors.New("poll: there is a trunk already")
-	errNoTrunk   = errors.New("poll: there is no trunk")
-	errTrunk     = errors.New("poll: not a frame of a trunk")
-	errTrunkHeld = errors.New("poll: a stand-in that is not read was sent too much")
+	errMuxExists = errors.New("poll: the loop already has a mux")
+	errNoMux     = errors.New("poll: the loop has no mux")
+	errMuxFrame  = errors.New("poll: invalid mux frame")
+	errMuxHeld   = errors.New("poll: too much data for a paused virtual connection")
 )
 
-// Carry makes a connected, non-blocking descriptor the loop's trunk; it is taken
-// whatever is returned. A loop has one. Where the peer opens a stand-in, opened
-// is called before anything of it is reported.
+// Carry makes a connected, non-blocking descriptor the loop's only mux. The loop owns it even
+// after an error. When the peer opens a virtual connection, opened is called before any other
+// event for it.
 func (l *Loop) Carry(fd int, opened func(ID)) error {
-	if l.trunk != nil {
-		return errors.Join(ErrTrunk, unix.Close(fd))
+	if l.mux != nil {
+		return errors.Join(errMuxExists, unix.Close(fd))
 	}
-	ev := unix.EpollEvent{Events: unix.EPOLLIN, Fd: trunkIndex}
+	ev := unix.EpollEvent{Events: unix.EPOLLIN, Fd: muxIndex}
 	if err := unix.EpollCtl(l.epoll.fd, unix.EPOLL_CTL_ADD, fd, &ev); err != nil {
 		return errors.Join(fmt.Errorf("poll: epoll_ctl: %w", err), unix.Close(fd))
 	}
-	l.trunk = &trunk{fd: fd, opened: opened, held: map[ID][]byte{}}
+	l.mux = &mux{fd: fd, opened: opened, held: map[ID][]byte{}}
 	return nil
 }
 
-// StandIn opens a stand-in. The peer hears of it with the first bytes.
+// StandIn opens a virtual connection. The peer learns of it with the first bytes.
 func (l *Loop) StandIn() (ID, error) {
-	t := l.trunk
+	t := l.mux
 	switch {
 	case t == nil:
-		return 0, errNoTrunk
+		return 0, errNoMux
 	case t.lost:
-		return 0, fmt.Errorf("poll: trunk: %w", io.EOF)
+		return 0, fmt.Errorf("poll: mux: %w", io.EOF)
 	case t.opened != nil || t.next > math.MaxInt32:
-		return 0, errors.New("poll: no stand-in can be opened at this end")
+		return 0, errors.New("poll: this end of the mux cannot open virtual connections")
 	}
-	id, err := l.standIn(t.next)
+	id, err := l.newVirtual(t.next)
 	if err == nil {
 		t.next++
 	}
 	return id, err
 }
 
-func (l *Loop) standIn(number uint32) (ID, error) {
+func (l *Loop) newVirtual(number uint32) (ID, error) {
 	id, ok := l.slots.Take()
 	if !ok {
 		return 0, errors.New("poll: the connection table is full")
 	}
 	*l.conns.Reach(id.Index()) = slot{fd: ^int32(number)}
-	*l.trunk.peers.Reach(number) = id
+	*l.mux.peers.Reach(number) = id
 	return id, nil
 }
 
-// isStandIn says whether a slot's descriptor stands for a trunk's stream, whose
-// number is its complement.
-func (s *slot) isStandIn() bool { return s.fd < 0 }
+// isVirtual reports whether the slot is a stream of the mux. Its fd is then the complement of
+// the stream number.
+func (s *slot) isVirtual() bool { return s.fd < 0 }
 
-// ready takes an event of the trunk's. Like a connection it is read in its turn, once in a round.
-func (l *Loop) ready(events uint32) {
+// muxEvent handles an event of the mux. Like a connection, it is read once in a round.
+func (l *Loop) muxEvent(events uint32) {
 	if events&unix.EPOLLOUT != 0 {
-		l.flushTrunk()
+		l.flushMux()
 	}
 	if events&^unix.EPOLLOUT != 0 {
-		l.trunk.told = true
+		l.mux.readable = true
 	}
 }
 
-func (l *Loop) readTrunk() {
-	t := l.trunk
-	if !t.told {
+func (l *Loop) readMux() {
+	t := l.mux
+	if !t.readable {
 		return
 	}
-	t.told = false // what is left the kernel tells again
-	for left := trunkShare; left > 0 && !t.lost; {
+	t.readable = false // level-triggered: the kernel reports any rest again
+	for left := muxShare; left > 0 && !t.lost; {
 		n, err := unix.Read(t.fd, l.read[:min(left, len(l.read))])
 		l.stats.Reads++
 		switch {
@@ -130,10 +127,10 @@ func (l *Loop) readTrunk() {
 		case err == unix.EAGAIN:
 			return
 		case err != nil:
-			l.loseTrunk(os.NewSyscallError("read", err))
+			l.failMux(os.NewSyscallError("read", err))
 			return
 		case n == 0:
-			l.loseTrunk(io.EOF)
+			l.failMux(io.EOF)
 			return
 		}
 		l.stats.Read += uint64(n)
@@ -143,33 +140,33 @@ func (l *Loop) readTrunk() {
 			t.in = append(t.in, b...)
 			b = t.in
 		}
-		for len(b) >= trunkHead && !t.lost {
+		for len(b) >= muxHeader && !t.lost {
 			number, size := binary.LittleEndian.Uint32(b), int(binary.LittleEndian.Uint32(b[4:]))
-			if number > math.MaxInt32 || size > trunkFrame {
-				l.loseTrunk(errTrunk)
+			if number > math.MaxInt32 || size > muxFrame {
+				l.failMux(errMuxFrame)
 				return
 			}
-			if len(b) < trunkHead+size {
+			if len(b) < muxHeader+size {
 				break
 			}
-			l.unload(number, b[trunkHead:trunkHead+size])
-			b = b[trunkHead+size:]
+			l.receiveFrame(number, b[muxHeader:muxHeader+size])
+			b = b[muxHeader+size:]
 		}
 		t.in = append(t.in[:0], b...)
 	}
 }
 
-// unload takes one frame.
-func (l *Loop) unload(number uint32, b []byte) {
-	t := l.trunk
+// receiveFrame handles one frame.
+func (l *Loop) receiveFrame(number uint32, b []byte) {
+	t := l.mux
 	var id ID
 	if int(number) < t.peers.Len() {
 		id = *t.peers.At(number)
 	}
 	if id == 0 && t.opened != nil && len(b) > 0 {
 		var err error
-		if id, err = l.standIn(number); err != nil {
-			t.load(number, nil)
+		if id, err = l.newVirtual(number); err != nil {
+			t.appendFrame(number, nil)
 			return
 		}
 		t.opened(id)
@@ -180,17 +177,17 @@ func (l *Loop) unload(number uint32, b []byte) {
 	case len(b) == 0:
 		l.gone(id, s, io.EOF)
 	case s.flags&paused != 0 || t.held[id] != nil:
-		if t.held[id] = append(t.held[id], b...); len(t.held[id]) > trunkHeld {
-			l.gone(id, s, errTrunkHeld)
+		if t.held[id] = append(t.held[id], b...); len(t.held[id]) > muxHeld {
+			l.gone(id, s, errMuxHeld)
 		}
 	default:
 		l.handler.Data(id, b)
 	}
 }
 
-// watchStandIn is watch for a slot that the kernel does not know.
-func (l *Loop) watchStandIn(id ID, s *slot) {
-	t := l.trunk
+// watchVirtual is watch for a virtual connection.
+func (l *Loop) watchVirtual(id ID, s *slot) {
+	t := l.mux
 	if s.flags&blocked != 0 {
 		t.blocked = append(t.blocked, id)
 	}
@@ -199,9 +196,9 @@ func (l *Loop) watchStandIn(id ID, s *slot) {
 	}
 }
 
-// unhold reports what was held for stand-ins that are read again.
-func (l *Loop) unhold() {
-	t := l.trunk
+// deliverHeld delivers the data held for resumed connections.
+func (l *Loop) deliverHeld() {
+	t := l.mux
 	n := len(t.resumed)
 	for _, id := range t.resumed[:n] {
 		if s := l.get(id); s != nil && s.flags&(paused|finished) == 0 {
@@ -213,16 +210,16 @@ func (l *Loop) unhold() {
 	t.resumed = t.resumed[:copy(t.resumed, t.resumed[n:])]
 }
 
-// take is write for a stand-in: all of the pieces, or nothing.
-func (t *trunk) take(number uint32, pieces [][]byte) int {
-	if t.lost || len(t.out) >= trunkFull {
+// write queues all the pieces as a frame, or nothing if the mux is full.
+func (t *mux) write(number uint32, pieces [][]byte) int {
+	if t.lost || len(t.out) >= muxFull {
 		return 0
 	}
-	return t.load(number, pieces)
+	return t.appendFrame(number, pieces)
 }
 
-// load queues one frame.
-func (t *trunk) load(number uint32, pieces [][]byte) int {
+// appendFrame queues one frame.
+func (t *mux) appendFrame(number uint32, pieces [][]byte) int {
 	if t.lost {
 		return 0
 	}
@@ -238,9 +235,9 @@ func (t *trunk) load(number uint32, pieces [][]byte) int {
 	return n
 }
 
-// flushTrunk writes what is queued, and has those go on that were refused.
-func (l *Loop) flushTrunk() {
-	t := l.trunk
+// flushMux writes the queued frames and continues blocked connections.
+func (l *Loop) flushMux() {
+	t := l.mux
 	for !t.lost {
 		n, err := 0, error(nil)
 		if len(t.out) > 0 {
@@ -251,36 +248,36 @@ func (l *Loop) flushTrunk() {
 			continue
 		}
 		if err != nil && err != unix.EAGAIN {
-			l.loseTrunk(os.NewSyscallError("write", err))
+			l.failMux(os.NewSyscallError("write", err))
 			return
 		}
 		t.out = t.out[:copy(t.out, t.out[max(n, 0):])]
 		if n > 0 {
 			l.stats.Written += uint64(n)
 		}
-		if len(t.blocked) == 0 || len(t.out) >= trunkFull/2 {
+		if len(t.blocked) == 0 || len(t.out) >= muxFull/2 {
 			break
 		}
 		l.unblock()
 	}
 	if wants := len(t.out) > 0; !t.lost && wants != t.writing {
 		t.writing = wants
-		ev := unix.EpollEvent{Events: unix.EPOLLIN, Fd: trunkIndex}
+		ev := unix.EpollEvent{Events: unix.EPOLLIN, Fd: muxIndex}
 		if wants {
 			ev.Events |= unix.EPOLLOUT
 		}
 		if err := unix.EpollCtl(l.epoll.fd, unix.EPOLL_CTL_MOD, t.fd, &ev); err != nil {
-			l.loseTrunk(fmt.Errorf("poll: epoll_ctl: %w", err))
+			l.failMux(fmt.Errorf("poll: epoll_ctl: %w", err))
 		}
 	}
 }
 
-// unblock has as many go on as there is room for. One that is left with some of
-// what it has is the last: it stays blocked, and first in turn.
+// unblock flushes blocked connections while there is space. One that is only partly flushed
+// stays blocked and first.
 func (l *Loop) unblock() {
-	t := l.trunk
+	t := l.mux
 	n := 0
-	for n < len(t.blocked) && len(t.out) < trunkFull {
+	for n < len(t.blocked) && len(t.out) < muxFull {
 		id := t.blocked[n]
 		if s := l.get(id); s != nil && s.flags&blocked != 0 {
 			if l.flush(id, s); l.get(id) == s && s.flags&blocked != 0 {
@@ -292,23 +289,23 @@ func (l *Loop) unblock() {
 	t.blocked = t.blocked[:copy(t.blocked, t.blocked[n:])]
 }
 
-// endStandIn tells the peer that a stand-in has ended.
-func (l *Loop) endStandIn(s *slot) { l.trunk.load(^uint32(s.fd), nil) }
+// endVirtual tells the peer that a virtual connection has ended.
+func (l *Loop) endVirtual(s *slot) { l.mux.appendFrame(^uint32(s.fd), nil) }
 
-func (l *Loop) forgetStandIn(id ID, s *slot) {
-	l.endStandIn(s)
-	*l.trunk.peers.At(^uint32(s.fd)) = endedPeer
-	delete(l.trunk.held, id)
+func (l *Loop) closeVirtual(id ID, s *slot) {
+	l.endVirtual(s)
+	*l.mux.peers.At(^uint32(s.fd)) = endedPeer
+	delete(l.mux.held, id)
 }
 
-// loseTrunk ends all stand-ins with the trunk.
-func (l *Loop) loseTrunk(err error) {
-	t := l.trunk
+// failMux ends the mux and all its connections.
+func (l *Loop) failMux(err error) {
+	t := l.mux
 	if t.lost {
 		return
 	}
 	t.lost = true
-	_ = unix.Close(t.fd) // all that was promised of it is over
+	_ = unix.Close(t.fd) // nothing depends on the result
 	for number := range uint32(t.peers.Len()) {
 		id := *t.peers.At(number)
 		if s := l.get(id); s != nil {

@@ -12,17 +12,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// trunks are two loops with a trunk between them.
-type trunks struct {
+// muxPair is two loops joined by a mux.
+type muxPair struct {
 	t           *testing.T
 	near, far   *Loop
-	nearW, farW *witness
+	nearW, farW *recorder
 	opened      []ID // at the far end
 }
 
-func newTrunks(t *testing.T) *trunks {
+func newMuxPair(t *testing.T) *muxPair {
 	t.Helper()
-	p := &trunks{t: t}
+	p := &muxPair{t: t}
 	p.near, p.nearW = newLoop(t, Config{})
 	p.far, p.farW = newLoop(t, Config{})
 	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
@@ -36,7 +36,7 @@ func newTrunks(t *testing.T) *trunks {
 	return p
 }
 
-func (p *trunks) open() ID {
+func (p *muxPair) open() ID {
 	p.t.Helper()
 	id, err := p.near.StandIn()
 	if err != nil {
@@ -46,7 +46,7 @@ func (p *trunks) open() ID {
 }
 
 // round has both ends read and write once.
-func (p *trunks) round() {
+func (p *muxPair) round() {
 	p.t.Helper()
 	for _, l := range []*Loop{p.near, p.far} {
 		l.Flush()
@@ -55,11 +55,10 @@ func (p *trunks) round() {
 	}
 }
 
-// What stands on a stand-in sees a connection: bytes come in order, both ways,
-// also where more is written than the trunk takes, or one is not read for a
-// while; ends are heard; nothing comes to another.
-func TestTrunk(t *testing.T) {
-	p := newTrunks(t)
+// A virtual connection behaves like a real one: bytes arrive in order both ways, also when the
+// mux is full or the connection is paused, and ends are reported.
+func TestMux(t *testing.T) {
+	p := newMuxPair(t)
 	rng := rand.New(rand.NewPCG(1, 2))
 	const streams = 50
 	p.farW.onData = func(id ID) {
@@ -120,10 +119,9 @@ func TestTrunk(t *testing.T) {
 	}
 }
 
-// More than the trunk takes is refused to the stand-in that writes it, and goes
-// on by itself once there is room: no call of the user's is needed.
-func TestTrunkBackPressure(t *testing.T) {
-	p := newTrunks(t)
+// A write to a full mux blocks the connection, which continues by itself once there is space.
+func TestMuxBackPressure(t *testing.T) {
+	p := newMuxPair(t)
 	const streams, each = 40, 256 << 10
 	for range streams {
 		p.near.Write(p.open(), nil, make([]byte, each))
@@ -151,9 +149,9 @@ func TestTrunkBackPressure(t *testing.T) {
 	}
 }
 
-// To ask whether there is more reads nothing: a round has one share of the trunk, and the handler hears of it within Wait.
-func TestTrunkIsReadInItsTurn(t *testing.T) {
-	p := newTrunks(t)
+// More reads nothing: the mux gets one share in each Wait.
+func TestMuxIsReadOncePerRound(t *testing.T) {
+	p := newMuxPair(t)
 	p.near.Write(p.open(), nil, []byte("hello"))
 	p.near.Flush()
 	if more := p.far.More(); !more || len(p.opened) != 0 {
@@ -163,18 +161,18 @@ func TestTrunkIsReadInItsTurn(t *testing.T) {
 	if len(p.opened) != 1 || p.farW.got[p.opened[0]] != "hello" || p.far.More() {
 		t.Fatalf("opened %v, got %q, more: %v", p.opened, p.farW.got, p.far.More())
 	}
-	p.near.Write(p.open(), nil, make([]byte, 3*trunkShare))
+	p.near.Write(p.open(), nil, make([]byte, 3*muxShare))
 	p.near.Flush()
 	before := p.far.Stats().Read
-	if wait(t, p.far); p.far.Stats().Read-before != trunkShare || !p.far.More() {
-		t.Errorf("a round read %d bytes, want %d and more to come", p.far.Stats().Read-before, trunkShare)
+	if wait(t, p.far); p.far.Stats().Read-before != muxShare || !p.far.More() {
+		t.Errorf("a round read %d bytes, want %d and more to come", p.far.Stats().Read-before, muxShare)
 	}
 }
 
-// An end is heard at the other end, a number that has ended means nothing any
-// more, and with the trunk all of its stand-ins end.
-func TestTrunkEnds(t *testing.T) {
-	p := newTrunks(t)
+// A close reaches the other end, a used stream number is ignored, and all connections end with
+// the mux.
+func TestMuxEnds(t *testing.T) {
+	p := newMuxPair(t)
 	a, b, c := p.open(), p.open(), p.open()
 	for _, id := range []ID{a, b, c} {
 		p.near.Write(id, nil, []byte("hello"))
@@ -206,14 +204,14 @@ func TestTrunkEnds(t *testing.T) {
 		t.Errorf("opened %v, got %q", p.opened, p.farW.got)
 	}
 	p.far.Pause(p.opened[2])
-	p.near.Write(c, nil, []byte(strings.Repeat("x", trunkHeld+1)))
-	for range 2 * trunkHeld / trunkShare {
+	p.near.Write(c, nil, []byte(strings.Repeat("x", muxHeld+1)))
+	for range 2 * muxHeld / muxShare {
 		p.round()
 	}
-	if !errors.Is(p.farW.gone[p.opened[2]], errTrunkHeld) {
+	if !errors.Is(p.farW.gone[p.opened[2]], errMuxHeld) {
 		t.Errorf("a stand-in that is not read may hold what it likes: %v", p.farW.gone)
 	}
-	if err := unix.Shutdown(p.far.trunk.fd, unix.SHUT_WR); err != nil {
+	if err := unix.Shutdown(p.far.mux.fd, unix.SHUT_WR); err != nil {
 		t.Fatal(err)
 	}
 	p.round()

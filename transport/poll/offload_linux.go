@@ -89,29 +89,30 @@ func (w *writer) stop() {
 	}
 }
 
-// pieceMax is little against what makes a slow consumer: it may count as pending for a round after it was written.
-const pieceMax = 16 << 10
+// batchWriteMax bounds an offloaded write. Its bytes may count as pending for one more round,
+// so it is far below the slow-consumer limit.
+const batchWriteMax = 16 << 10
 
-// gather a batch of the first n that are listed. Who has more to say than a piece, has no
-// descriptor, or may be written for by an event, stays listed.
+// gather builds a batch from the first n dirty connections. It skips those that have more
+// output than batchWriteMax, are virtual, or wait for EPOLLOUT.
 func (l *Loop) gather(n int) {
 	b := &l.batch
 	b.completed = false
 	b.next.Store(0)
 	for _, index := range l.dirty[:n] {
-		id, s := l.soiled(index)
-		if s == nil || s.isStandIn() || s.flags&blocked != 0 {
+		id, s := l.dirtyAt(index)
+		if s == nil || s.isVirtual() || s.flags&blocked != 0 {
 			continue
 		}
-		if q := &l.queues[s.out-1]; len(q.chunks) == 1 && q.bytes <= pieceMax {
+		if q := &l.queues[s.out-1]; len(q.chunks) == 1 && q.bytes <= batchWriteMax {
 			s.flags = s.flags&^dirty | batched
 			b.writes = append(b.writes, batchWrite{id: id, fd: s.fd, b: q.chunks[0][q.offset:]})
 		}
 	}
 }
 
-// land the batch. No handler hears of it, so that a handler may cause it.
-func (l *Loop) land() {
+// complete finishes the batch's writes. It calls no handler, so a handler may cause it.
+func (l *Loop) complete() {
 	b := &l.batch
 	if b.completed || len(b.writes) == 0 {
 		return
@@ -122,22 +123,22 @@ func (l *Loop) land() {
 	l.stats.Writes += uint64(len(b.writes))
 	for i := range b.writes {
 		c := &b.writes[i]
-		l.took(l.get(c.id), c.n, len(c.b))
+		l.dequeue(l.get(c.id), c.n, len(c.b))
 	}
 }
 
-// own is get for who is about to take the descriptor, or queued bytes, away.
+// own is get for a caller that will close the descriptor or drop queued bytes.
 func (l *Loop) own(id ID) *slot {
 	s := l.get(id)
 	if s != nil && s.flags&batched != 0 {
-		l.land()
+		l.complete()
 	}
 	return s
 }
 
-// conclude the batch: handlers hear of it, and may do anything to any connection.
-func (l *Loop) conclude() {
-	l.land()
+// reportBatch completes the batch and tells the handler, which may change any connection.
+func (l *Loop) reportBatch() {
+	l.complete()
 	b := &l.batch
 	for i := range b.writes {
 		c := &b.writes[i]

@@ -9,14 +9,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ear is the far end of a connection, with what it has yet to hear.
-type ear struct {
+// farEnd is the peer of a connection, with the bytes that it still expects.
+type farEnd struct {
 	id   ID
 	fd   int
 	owed []byte
 }
 
-func (e *ear) listen(t *testing.T) {
+func (e *farEnd) listen(t *testing.T) {
 	t.Helper()
 	for b := make([]byte, 16<<10); ; {
 		n, _ := unix.Read(e.fd, b)
@@ -30,41 +30,41 @@ func (e *ear) listen(t *testing.T) {
 	}
 }
 
-// Each hears what was written for it, once and in order, while sockets fill up, and
-// connections end whose slots, descriptors and buffers others take at once.
-func TestHelpedWritesArrive(t *testing.T) {
+// Each peer receives its bytes once and in order, while sockets fill up and the slots,
+// descriptors and buffers of closed connections are reused.
+func TestOffloadedWritesArrive(t *testing.T) {
 	seed := rand.Uint64()
 	t.Log("seed", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
 	l, _ := newLoop(t, Config{Helped: several})
-	open := func() *ear {
+	open := func() *farEnd {
 		id, fd := pair(t, l)
 		if err := unix.SetsockoptInt(int(l.get(id).fd), unix.SOL_SOCKET, unix.SO_SNDBUF, 4<<10); err != nil {
 			t.Fatal(err)
 		}
-		return &ear{id: id, fd: fd}
+		return &farEnd{id: id, fd: fd}
 	}
-	ears := make([]*ear, 4*several)
-	for i := range ears {
-		ears[i] = open()
+	ends := make([]*farEnd, 4*several)
+	for i := range ends {
+		ends[i] = open()
 	}
 	for range 500 {
-		for range random.IntN(2 * len(ears)) {
-			e, b := ears[random.IntN(len(ears))], bytes.Repeat([]byte{byte(random.Uint32())}, 1<<random.IntN(14))
+		for range random.IntN(2 * len(ends)) {
+			e, b := ends[random.IntN(len(ends))], bytes.Repeat([]byte{byte(random.Uint32())}, 1<<random.IntN(14))
 			l.Write(e.id, nil, b)
 			e.owed = append(e.owed, b...)
 		}
 		l.Flush()
-		if i := random.IntN(2 * len(ears)); i < len(ears) {
-			l.Close(ears[i].id)
-			ears[i] = open()
+		if i := random.IntN(2 * len(ends)); i < len(ends) {
+			l.Close(ends[i].id)
+			ends[i] = open()
 		}
 		for range several {
-			ears[random.IntN(len(ears))].listen(t)
+			ends[random.IntN(len(ends))].listen(t)
 		}
 		wait(t, l)
 	}
-	for _, e := range ears {
+	for _, e := range ends {
 		for rounds := 0; len(e.owed) > 0 || l.Pending(e.id) > 0; rounds++ {
 			if rounds > 1000 {
 				t.Fatalf("%v misses %d bytes", e.id, len(e.owed))
@@ -83,12 +83,12 @@ func TestHelpedWritesArrive(t *testing.T) {
 func TestWriterWakesTheLoop(t *testing.T) {
 	l, w := newLoop(t, Config{Helped: 1})
 	id, fd := pair(t, l)
-	e := ear{id, fd, []byte("hello")}
+	e := farEnd{id, fd, []byte("hello")}
 	l.Write(id, nil, e.owed)
 	l.Flush()
-	const patience = 20 * time.Second
+	const testTimeout = 20 * time.Second
 	for begin := time.Now(); len(e.owed) > 0; e.listen(t) {
-		if err := l.Wait(patience); err != nil || time.Since(begin) >= patience {
+		if err := l.Wait(testTimeout); err != nil || time.Since(begin) >= testTimeout {
 			t.Fatal("nobody woke it:", err)
 		}
 	}

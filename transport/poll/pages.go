@@ -4,8 +4,8 @@ import "github.com/rookery-im/rookery/internal/slab"
 
 const pageSize = slab.PieceLen
 
-// Pages is a slab that grows without moving what it holds: a pointer into it
-// stays good. With a T without pointers the garbage collector passes it by.
+// Pages is a slab that grows without moving its elements, so pointers into it stay valid. The
+// garbage collector skips it if T has no pointers.
 type Pages[T any] struct {
 	source slab.Source[T]
 	pages  []*[pageSize]T
@@ -25,5 +25,5 @@ func (p *Pages[T]) Reach(i uint32) *T {
 	return p.At(i)
 }
 
-// From is what stands from index i to the end of its page, i being below Len.
+// From returns the elements from index i, which must be below Len, to the end of its page.
 func (p *Pages[T]) From(i uint32) []T { return p.pages[i/pageSize][i%pageSize:] }

@@ -3,12 +3,12 @@ package poll
 // chunkMax bounds the chunks that outgoing bytes are kept in.
 const chunkMax = 64 << 10
 
-// queue is what one connection has yet to write. Bytes are added in units,
-// none of which may be cut once it has begun.
+// queue is one connection's unsent output. Bytes are added in units, and a unit that is partly
+// written is never discarded.
 type queue struct {
 	chunks [][]byte
 	units  []uint32
-	first  int // of units, that is not written whole
+	first  int // the first unit that is not completely written
 	cut    int // bytes of it that are written
 	offset int // into the first chunk
 	bytes  int
@@ -21,7 +21,7 @@ func (q *queue) add(bufs *Buffers, head, body []byte) {
 	q.fill(bufs, body, 0)
 }
 
-// fill appends p; more says how much is known to follow.
+// fill appends p; more is the number of bytes known to follow.
 func (q *queue) fill(bufs *Buffers, p []byte, more int) {
 	for len(p) > 0 {
 		size := 0
@@ -115,7 +115,7 @@ func (q *queue) discard(bufs *Buffers) {
 	}
 }
 
-// reset drops everything. What a burst has made large goes to the collector.
+// reset drops everything, including slices that a burst has made large.
 func (q *queue) reset(bufs *Buffers) {
 	for i, c := range q.chunks {
 		bufs.Put(c)

@@ -8,82 +8,79 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// share is how many bytes are read of one connection at a time; what it has
-// sent beyond that stays in the kernel until its turn comes again.
+// share is how many bytes are read from one connection in a turn. The rest stays in the kernel
+// until its next turn.
 const share = 16 << 10
 
-// turnCost is what a turn takes of a round, beside the bytes that are read.
+// turnCost is what a turn counts toward RoundBytes, besides the bytes read.
 const turnCost = 1 << 10
 
-// glance is for how long the busy are read before it is looked whether somebody
-// quiet has said something. A round of theirs may last twenty times as long, and
-// would be what everybody else feels of them.
+// busySlice is how long busy connections are read before the loop checks for quiet ones.
+// Otherwise a quiet client would wait for a whole round, up to twenty times as long.
 //
-// They have one for each busyCrowd of them: where so many are busy it is the node that is
-// behind, and short rounds, each with a sync of its own, would leave it further behind.
+// The busy get one more slice for every busyPerSlice of them. With so many the node is behind,
+// and short rounds, each with its own sync, would put it further behind.
 const (
-	glance    = 500 * time.Microsecond
-	busyCrowd = 64
+	busySlice    = 500 * time.Microsecond
+	busyPerSlice = 64
 )
 
-// What is read of a connection is counted against it until it would have come
-// at a modest pace, that of a person who talks a lot: while that is far off it is busy, else
-// quiet. What a quiet one sends comes first, see Loop.serve. It is not told by
-// the time since its last word: in a node that is behind nobody says much.
+// Each read is charged to its connection at the rate of a talkative person. A connection far
+// ahead of that rate is busy, and otherwise quiet; see Loop.serve. The time since its last
+// message would not work, because on an overloaded node every connection is read rarely.
 const (
 	paceTick  = 16 * time.Millisecond
 	paceBytes = 64  // a tick: 4 KiB a second
 	paceMax   = 256 // ticks that count at most: four seconds
-	paceBurst = 32  // ticks that a quiet one may be ahead: a message soon after an ack is no flood
-	pacedNew  = 64  // ticks; who has just come is not quiet
+	paceBurst = 32  // ticks that a quiet connection may be ahead: a message soon after an ack is not a flood
+	pacedNew  = 64  // ticks; a new connection starts as busy
 )
 
-// owes is in how many ticks all that was read would have come.
-func (s *slot) owes(now uint16) int {
+// debt is how many ticks the connection is ahead of the rate.
+func (s *slot) debt(now uint16) int {
 	if ticks := s.paced - now; ticks <= paceMax {
 		return int(ticks)
 	}
 	return 0
 }
 
-func (s *slot) isQuiet(now uint16) bool { return s.owes(now) < paceBurst }
+func (s *slot) isQuiet(now uint16) bool { return s.debt(now) < paceBurst }
 
 // pace counts what was read.
 func (s *slot) pace(now uint16, bytes int) {
-	s.paced = now + uint16(min(s.owes(now)+1+bytes/paceBytes, paceMax))
+	s.paced = now + uint16(min(s.debt(now)+1+bytes/paceBytes, paceMax))
 }
 
-// serve reads for a round, one share of each connection in turn. Those that
-// were quiet come first, for half of the round: so what somebody says now and
-// then does not wait behind everything that the busy ones have sent (the new
-// and old flows of FQ-CoDel, RFC 8290, 4.1). Nor is it kept waiting once it was
-// read, or when it comes while the busy are: they have a glance of the round
-// then, and go on in the next.
+// serve reads for one round, a share from each connection in turn. Quiet connections come
+// first, for up to half the round, so that an occasional message does not wait behind busy
+// connections (the new and old flows of FQ-CoDel, RFC 8290, 4.1). If a quiet connection was
+// read or becomes readable, the busy ones get only one slice, so that its response is not
+// delayed either.
 func (l *Loop) serve() error {
-	if l.calm.len()+l.busy.len() == 0 {
+	if l.quiet.len()+l.busy.len() == 0 {
 		return nil
 	}
 	begin := l.clock()
-	end, quiet := begin.Add(l.round), l.calm.len() > 0
+	end, quiet := begin.Add(l.round), l.quiet.len() > 0
 	l.left = l.roundBytes
-	l.serveOf(&l.calm, l.left/2, begin.Add(l.round/2))
+	l.serveQueue(&l.quiet, l.left/2, begin.Add(l.round/2))
 	for l.busy.len() > 0 && l.left > 0 {
-		glances := time.Duration(1+l.busy.len()/busyCrowd) * glance
-		l.serveOf(&l.busy, 0, sooner(l.clock().Add(glances), end))
+		slice := time.Duration(1+l.busy.len()/busyPerSlice) * busySlice
+		l.serveQueue(&l.busy, 0, sooner(l.clock().Add(slice), end))
 		if quiet || !l.clock().Before(end) {
 			break
 		}
 		if l.busy.len() > 0 {
-			if err := l.hear(0); err != nil {
+			if err := l.fetch(0); err != nil {
 				return err
 			}
 		}
-		if l.calm.len() > 0 {
+		if l.quiet.len() > 0 {
 			return nil // the next round begins with them, at once
 		}
 	}
 	if l.left > 0 && l.clock().Before(end) {
-		l.serveOf(&l.calm, 0, end)
+		l.serveQueue(&l.quiet, 0, end)
 	}
 	return nil
 }
@@ -95,10 +92,9 @@ func sooner(a, b time.Time) time.Time {
 	return a
 }
 
-// serveOf reads the connections of a list until it is empty, no more than so
-// much is left of the round, or the time is over; one of them in any case, so
-// that each list goes on.
-func (l *Loop) serveOf(t *readQueue, leave int, until time.Time) {
+// serveQueue reads connections until the queue is empty, only leave bytes of the round are
+// left, or the time is up. It reads at least one, so that each queue makes progress.
+func (l *Loop) serveQueue(t *readQueue, leave int, until time.Time) {
 	now := l.clock()
 	for t.len() > 0 {
 		id := t.pop()
@@ -127,14 +123,14 @@ func (l *Loop) serveOf(t *readQueue, leave int, until time.Time) {
 	}
 }
 
-// list has the connection read when its turn comes.
+// list queues the connection to be read.
 func (l *Loop) list(id ID, s *slot) {
 	if s.flags&listed != 0 {
 		return
 	}
 	s.flags |= listed
 	if s.isQuiet(l.tick(l.clock())) {
-		l.calm.push(id)
+		l.quiet.push(id)
 	} else {
 		l.busy.push(id)
 	}

@@ -12,7 +12,7 @@ import (
 
 // slowLoop is a loop in which every piece of data takes a millisecond; order
 // is who was read, in turn.
-func slowLoop(t *testing.T) (l *Loop, w *witness, order *[]ID, sleep func(time.Duration)) {
+func slowLoop(t *testing.T) (l *Loop, w *recorder, order *[]ID, sleep func(time.Duration)) {
 	now := time.Unix(1_700_000_000, 0)
 	l, w = newLoop(t, Config{Round: 4 * time.Millisecond, Clock: func() time.Time { return now }})
 	order = &[]ID{}
@@ -78,7 +78,7 @@ func TestRoundsAreBoundedInBytes(t *testing.T) {
 	}
 }
 
-// Who sends more than a share waits for the others.
+// A connection with more than a share waits for the others.
 func TestShareOfEach(t *testing.T) {
 	l, w, order, _ := slowLoop(t)
 	greedy, peer := pair(t, l)
@@ -98,8 +98,8 @@ func TestShareOfEach(t *testing.T) {
 	}
 }
 
-// What somebody says now and then does not wait for all the busy ones, even
-// where the node is so far behind that each of those has its turn once a second.
+// An occasional message does not wait for all busy connections, even on a node so far behind
+// that each is read once a second.
 func TestQuietComeFirst(t *testing.T) {
 	l, _, order, sleep := slowLoop(t)
 	quiet, quietPeer := pair(t, l)
@@ -165,8 +165,7 @@ func TestPace(t *testing.T) {
 	}
 }
 
-// What somebody quiet says while the busy are read, or in the same round, does
-// not wait until these have had all of it.
+// A quiet connection does not wait for the busy ones to finish their round.
 func TestQuietEndTheRoundOfTheBusy(t *testing.T) {
 	l, w, order, sleep := slowLoop(t) // of 4 ms, in which each read takes one
 	quiet, quietPeer := pair(t, l)
@@ -201,12 +200,12 @@ func TestQuietEndTheRoundOfTheBusy(t *testing.T) {
 	}
 }
 
-// One who is quiet does not cut every round short for a node that is behind.
-func TestCrowdOfBusyHasMoreOfARound(t *testing.T) {
+// One quiet connection does not cut every round short on a node that is behind.
+func TestManyBusyGetMoreOfARound(t *testing.T) {
 	l, _, order, sleep := slowLoop(t)
 	quiet, quietPeer := pair(t, l)
 	sleep(10 * time.Second)
-	for range 4 * busyCrowd {
+	for range 4 * busyPerSlice {
 		_, peer := pair(t, l)
 		say(t, peer, "hello")
 	}
@@ -246,7 +245,7 @@ func TestEndBehindData(t *testing.T) {
 		"with the data":  func(l *Loop, _ ID, end func()) { end(); _ = l.Wait(0) },
 		"after the data": func(l *Loop, _ ID, end func()) { _ = l.Wait(0); end(); _ = l.Wait(0) },
 		"while it is read": func(l *Loop, _ ID, end func()) {
-			l.handler.(*witness).onData = func(ID) { end() }
+			l.handler.(*recorder).onData = func(ID) { end() }
 			_ = l.Wait(0)
 			_ = l.Wait(0)
 		},
@@ -287,7 +286,7 @@ func TestLongWritesGoOn(t *testing.T) {
 	if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_SNDBUFFORCE, 64<<20); err != nil {
 		t.Skip("the kernel's buffer cannot be made larger than what is written at once:", err)
 	}
-	const size = 3 * fair * vectorMax * chunkMax
+	const size = 3 * writesInARow * vectorMax * chunkMax
 	unit := make([]byte, chunkMax)
 	for range size / len(unit) {
 		l.Write(id, nil, unit)

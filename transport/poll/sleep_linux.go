@@ -9,25 +9,22 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A thread in epoll_wait is woken soonest, but is dear to leave there: the runtime
-// takes it for one that is back in a moment, and for 10 ms its monitor looks again
-// and again whether it is, every 20 µs at first. That was a fifth of what a node
-// took to which nobody talked. So a loop that mostly waits for long has the runtime
-// wait for the epoll descriptor, as it does for any other: then the monitor sleeps too.
+// A thread in epoll_wait wakes fastest, but the runtime's monitor then polls for 10 ms, at
+// first every 20 µs. That was a fifth of an idle node's CPU. So a loop whose waits are mostly
+// long lets the runtime wait on the epoll descriptor, and the monitor sleeps too.
 //
-// But only then. Of a descriptor that it watches the runtime hears whenever something
-// comes, whoever has seen it already: a thread of its own woke for most of what people
-// sent, found nobody waiting, and that was a tenth of what a busy node took.
+// A busy loop must not do that. The runtime wakes a thread for every event on a descriptor
+// that it watches, which was a tenth of a busy node's CPU.
 const (
-	longWait    = 4 * time.Millisecond // the average from which on it does
-	shortWait   = longWait / 4         // and below which it does no more
-	longestWait = 16 * longWait        // that counts: it is soon forgotten when people begin to talk
+	longWait    = 4 * time.Millisecond // the average wait from which the runtime watches
+	shortWait   = longWait / 4         // the average below which it stops
+	longestWait = 16 * longWait        // caps a sample, so that the average falls quickly when traffic starts
 )
 
-// epoll is a descriptor of events for which the runtime can wait.
+// epoll is an epoll descriptor on which either a thread or the runtime waits.
 type epoll struct {
 	fd      int
-	watched *os.File // a duplicate of fd, of which the runtime knows; nil while nobody sleeps
+	watched *os.File // a duplicate of fd that is registered with the runtime, or nil
 	raw     syscall.RawConn
 	usual   time.Duration // average of recent waits, weighted to the last
 }
@@ -37,7 +34,7 @@ func newEpoll() (*epoll, error) {
 	if err != nil {
 		return nil, os.NewSyscallError("epoll_create1", err)
 	}
-	// The runtime waits only for what is said not to block.
+	// The runtime registers only non-blocking descriptors.
 	if err := unix.SetNonblock(fd, true); err != nil {
 		return nil, errors.Join(os.NewSyscallError("fcntl", err), unix.Close(fd))
 	}
@@ -49,8 +46,8 @@ func (e *epoll) close() error {
 	return unix.Close(e.fd)
 }
 
-// watch has the runtime know of the descriptor. Where it cannot, since no descriptor
-// is left for one, a thread goes on waiting.
+// watch registers the descriptor with the runtime. If no descriptor is free for the duplicate,
+// a thread keeps waiting.
 func (e *epoll) watch() {
 	fd, err := unix.FcntlInt(uintptr(e.fd), unix.F_DUPFD_CLOEXEC, 0)
 	if err != nil {
@@ -64,7 +61,7 @@ func (e *epoll) watch() {
 
 func (e *epoll) unwatch() {
 	if e.watched != nil {
-		_ = e.watched.Close() // a duplicate, of which nobody has promised anything
+		_ = e.watched.Close() // only a duplicate
 	}
 	e.watched, e.raw = nil, nil
 }
@@ -72,7 +69,7 @@ func (e *epoll) unwatch() {
 // wait is epoll_wait, by whichever way is cheaper.
 func (e *epoll) wait(events []unix.EpollEvent, ms int) (n int, err error) {
 	if ms == 0 {
-		e.took(0)
+		e.record(0)
 		return unix.EpollWait(e.fd, events, 0)
 	}
 	began := time.Now()
@@ -81,12 +78,12 @@ func (e *epoll) wait(events []unix.EpollEvent, ms int) (n int, err error) {
 	} else {
 		n, err = unix.EpollWait(e.fd, events, ms)
 	}
-	e.took(time.Since(began))
+	e.record(time.Since(began))
 	return n, err
 }
 
-// took notes how long a wait was, and changes the way where that is due.
-func (e *epoll) took(d time.Duration) {
+// record notes how long a wait took, and switches the method if necessary.
+func (e *epoll) record(d time.Duration) {
 	const weight = 8
 	e.usual += (min(d, longestWait) - e.usual) / weight
 	switch {
@@ -97,7 +94,7 @@ func (e *epoll) took(d time.Duration) {
 	}
 }
 
-// park the goroutine, and no thread, until there is an event or the time is over.
+// park blocks the goroutine, but no thread, until an event or the timeout.
 func (e *epoll) park(events []unix.EpollEvent, ms int) (n int, err error) {
 	var until time.Time
 	if ms > 0 {
@@ -111,7 +108,7 @@ func (e *epoll) park(events []unix.EpollEvent, ms int) (n int, err error) {
 		return n != 0 // -1 for an error
 	})
 	if errors.Is(parked, os.ErrDeadlineExceeded) {
-		return unix.EpollWait(e.fd, events, 0) // it may have been over before the first look
+		return unix.EpollWait(e.fd, events, 0) // the deadline may have passed before the first poll
 	}
 	return n, errors.Join(err, parked)
 }

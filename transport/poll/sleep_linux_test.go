@@ -12,19 +12,19 @@ func TestWaits(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l, w := newLoop(t, Config{})
 			id, peer := pair(t, l)
-			heard := make(chan struct{})
+			readable := make(chan struct{})
 			for range 500 {
 				accustom(l, usual)
 				go func() {
 					say(t, peer, "x")
-					heard <- struct{}{}
+					readable <- struct{}{}
 				}()
 				for before := len(w.got[id]); len(w.got[id]) == before; {
 					if err := l.Wait(time.Minute); err != nil {
 						t.Fatal(err)
 					}
 				}
-				<-heard
+				<-readable
 				accustom(l, usual)
 				go l.Wake()
 				begin := time.Now()
@@ -46,7 +46,7 @@ func TestWaits(t *testing.T) {
 // accustom the loop to waits that are so long.
 func accustom(l *Loop, usual time.Duration) {
 	l.epoll.usual = usual
-	l.epoll.took(usual)
+	l.epoll.record(usual)
 }
 
 // The runtime watches a loop that sleeps, and not one that has something to do: it

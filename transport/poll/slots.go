@@ -1,7 +1,6 @@
 package poll
 
-// MaxIndex bounds the indices of slots; what is above is left to others who
-// make IDs.
+// MaxIndex bounds slot indices. Higher indices are left for other backends.
 const MaxIndex = 1<<(indexBits-1) - 1
 
 // maxGeneration is the last that an ID has room for.

@@ -7,16 +7,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Unsent is how many bytes the kernel holds that the connection's peer has not taken; 0
-// where it does not say.
-func (l *Loop) Unsent(id ID) int {
+// Undelivered is Pending plus the bytes in the kernel's send buffer.
+func (l *Loop) Undelivered(id ID) int {
 	if s := l.get(id); s != nil && s.fd >= 0 {
-		return unsent(int(s.fd))
+		return l.Pending(id) + unsent(int(s.fd))
 	}
-	return 0
+	return l.Pending(id)
 }
 
-// Unsent is the same of a connection that is not the loop's.
+// Unsent is the number of bytes in a connection's kernel send buffer, or 0 if unknown.
 func Unsent(conn net.Conn) (n int) {
 	if under, ok := conn.(interface{ NetConn() net.Conn }); ok {
 		conn = under.NetConn()

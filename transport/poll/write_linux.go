@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Write queues head and body, together one unit, and returns how many bytes
-// wait then; 0 where the connection has gone. Both are copied.
+// Write copies head and body into the output as one unit. It returns the bytes now queued, or
+// 0 if the connection has gone.
 func (l *Loop) Write(id ID, head, body []byte) int {
 	s := l.get(id)
 	if s == nil || s.flags&finished != 0 {
@@ -19,7 +19,7 @@ func (l *Loop) Write(id ID, head, body []byte) int {
 	q := &l.queues[s.out-1]
 	q.add(l.bufs, head, body)
 	l.queued += len(head) + len(body)
-	l.soil(id, s)
+	l.markDirty(id, s)
 	return q.bytes
 }
 
@@ -42,41 +42,40 @@ func (l *Loop) Discard(id ID) {
 	}
 }
 
-// soil lists the connection for the next Flush. One that the kernel has
-// refused waits for EPOLLOUT instead.
-func (l *Loop) soil(id ID, s *slot) {
+// markDirty lists the connection for the next Flush. A blocked one waits for EPOLLOUT instead.
+func (l *Loop) markDirty(id ID, s *slot) {
 	if s.flags&(dirty|blocked) == 0 {
 		s.flags |= dirty
 		l.dirty = append(l.dirty, id.Index())
 	}
 }
 
-// Flush writes what was queued, at once for each connection. What is queued
-// meanwhile, by handlers, is left to the next Flush. From Config.Helped connections on it
-// returns while they are written for: their bytes count as pending, and handlers hear
-// nothing, until the next Flush, for which Wait returns.
+// Flush writes each connection's queued output. What handlers queue meanwhile is left for the
+// next Flush. With Config.Helped connections or more, it returns while a second goroutine
+// writes. Those bytes count as pending until the next Flush reports them, and Wait returns so
+// that it can.
 func (l *Loop) Flush() {
-	l.conclude()
+	l.reportBatch()
 	n := len(l.dirty)
-	if l.batch.writer != nil && n >= l.helped {
+	if l.batch.writer != nil && n >= l.offloadFrom {
 		l.gather(n)
 		l.batch.writer.signal()
 	}
 	for k := range n {
-		if id, s := l.soiled(l.dirty[k]); s != nil && s.flags&batched == 0 {
+		if id, s := l.dirtyAt(l.dirty[k]); s != nil && s.flags&batched == 0 {
 			s.flags &^= dirty
 			l.flush(id, s)
 		}
 	}
 	l.dirty = l.dirty[:copy(l.dirty, l.dirty[n:])]
-	if l.trunk != nil {
-		l.flushTrunk()
+	if l.mux != nil {
+		l.flushMux()
 	}
 }
 
-// soiled is the connection that was listed, if there is still something to write.
-// A slot that changed hands since has no such flag, or is listed again.
-func (l *Loop) soiled(index uint32) (ID, *slot) {
+// dirtyAt returns a listed connection if it still has output. A reused slot has no dirty flag,
+// or is listed again.
+func (l *Loop) dirtyAt(index uint32) (ID, *slot) {
 	id, held := l.slots.At(index)
 	if !held {
 		return id, nil
@@ -92,8 +91,8 @@ func (l *Loop) soiled(index uint32) (ID, *slot) {
 	return id, s
 }
 
-// took takes off the queue what the kernel has taken of so much.
-func (l *Loop) took(s *slot, n, of int) {
+// dequeue removes the n bytes that the kernel accepted of a write.
+func (l *Loop) dequeue(s *slot, n, of int) {
 	l.stats.Written += uint64(n)
 	if n < of {
 		l.stats.ShortOut++
@@ -110,7 +109,7 @@ func (l *Loop) flush(id ID, s *slot) {
 	}
 	q := &l.queues[s.out-1]
 	full, err := q.bytes == 0, error(nil)
-	for range fair {
+	for range writesInARow {
 		if q.bytes == 0 || full {
 			break
 		}
@@ -121,14 +120,14 @@ func (l *Loop) flush(id ID, s *slot) {
 		if err == unix.EINTR {
 			continue
 		}
-		l.took(s, max(n, 0), total)
+		l.dequeue(s, max(n, 0), total)
 		full = n < total
 	}
 	clear(l.vector)
 	l.wrote(id, s, err, full)
 }
 
-// wrote goes on after a write; full says that the kernel takes no more.
+// wrote handles the result of a write; full means that the send buffer is full.
 func (l *Loop) wrote(id ID, s *slot, err error, full bool) {
 	if err == unix.EINTR {
 		full = false
@@ -148,7 +147,7 @@ func (l *Loop) wrote(id ID, s *slot, err error, full bool) {
 		l.watch(id, s)
 	}
 	if left > 0 && !full && l.get(id) == s && s.flags&finished == 0 {
-		l.soil(id, s) // the kernel takes more, and will not say so again
+		l.markDirty(id, s) // the socket is still writable, so no event will come
 	}
 	if s := l.get(id); s != nil && s.flags&finished == 0 {
 		l.handler.Wrote(id, left)
@@ -157,7 +156,7 @@ func (l *Loop) wrote(id ID, s *slot, err error, full bool) {
 
 func (l *Loop) send(fd int, pieces [][]byte) (int, error) {
 	if fd < 0 {
-		return l.trunk.take(uint32(^fd), pieces), nil
+		return l.mux.write(uint32(^fd), pieces), nil
 	}
 	if len(pieces) == 1 {
 		return unix.Write(fd, pieces[0])
@@ -177,8 +176,8 @@ func (l *Loop) acquire() uint32 {
 	return uint32(len(l.queues))
 }
 
-// Trim gives back what only a burst has needed. Queues go where all are empty, and most have
-// been since the last call: the little that each keeps for the next one would hold the pages around it.
+// Trim frees memory that only a burst needed. The queues go if all are empty and most were
+// unused since the last call, since their small slices would pin whole pages.
 func (l *Loop) Trim() {
 	l.bufs.Trim()
 	if len(l.spare) == len(l.queues) && len(l.batch.writes) == 0 && 2*l.needed < len(l.queues) {

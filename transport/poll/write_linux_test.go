@@ -13,8 +13,8 @@ import (
 // several is how many connections these tests write to at once.
 const several = 16
 
-// crowded is a loop with connections that have all said something, and been heard.
-func crowded(t *testing.T, n int) (l *Loop, w *witness, ids []ID, peers []int) {
+// withConns returns a loop with n connections that each have data to read.
+func withConns(t *testing.T, n int) (l *Loop, w *recorder, ids []ID, peers []int) {
 	now := time.Now() // a round that no other process cuts short
 	l, w = newLoop(t, Config{Clock: func() time.Time { return now }})
 	for range n {
@@ -25,9 +25,9 @@ func crowded(t *testing.T, n int) (l *Loop, w *witness, ids []ID, peers []int) {
 	return l, w, ids, peers
 }
 
-// The room that many had who wrote at once goes, and comes again.
+// Trim frees the queues of a burst, and they are created again when needed.
 func TestTrim(t *testing.T) {
-	l, _, ids, peers := crowded(t, several)
+	l, _, ids, peers := withConns(t, several)
 	for range 2 {
 		for _, id := range ids {
 			l.Write(id, nil, []byte("hello"))
@@ -50,7 +50,7 @@ func TestTrim(t *testing.T) {
 
 // Pings to a million are one burst after the other: what they need again and again stays.
 func TestTrimKeepsWhatIsNeeded(t *testing.T) {
-	l, _, ids, _ := crowded(t, several)
+	l, _, ids, _ := withConns(t, several)
 	for _, c := range []struct{ writers, kept int }{
 		{several, several}, {several, several}, {several / 2, several}, {several/2 - 1, 0}, {1, 1}, {0, 0},
 	} {
@@ -64,9 +64,9 @@ func TestTrimKeepsWhatIsNeeded(t *testing.T) {
 	}
 }
 
-// Who is heard may do anything to those who were read together with it.
-func TestReadTogether(t *testing.T) {
-	l, w, ids, peers := crowded(t, 4)
+// In Data, the handler may change connections that are queued in the same round.
+func TestDataMayChangeOtherConnections(t *testing.T) {
+	l, w, ids, peers := withConns(t, 4)
 	w.onData = func(id ID) {
 		if id != ids[0] || w.got[id] != "hello" {
 			return
@@ -91,9 +91,9 @@ func TestReadTogether(t *testing.T) {
 	}
 }
 
-// So may who hears that it was written.
-func TestWrittenTogether(t *testing.T) {
-	l, w, ids, peers := crowded(t, 6)
+// So may Wrote.
+func TestWroteMayChangeOtherConnections(t *testing.T) {
+	l, w, ids, peers := withConns(t, 6)
 	wait(t, l)
 	long := strings.Repeat("x", 3*chunkMax)
 	for i, id := range ids {

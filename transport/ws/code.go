@@ -15,8 +15,8 @@ const (
 	Pong         Opcode = 0xa
 )
 
-// Control says whether frames of this opcode may stand inside a fragmented
-// message, may not be fragmented and carry at most [ControlMax] bytes.
+// Control reports whether this is a control frame: it may come between fragments, may not be
+// fragmented, and carries at most [ControlMax] bytes.
 func (o Opcode) Control() bool { return o&0x8 != 0 }
 
 func (o Opcode) known() bool { return o <= Binary || o >= Close && o <= Pong }
@@ -68,9 +68,7 @@ const (
 	CloseUnlinked        uint16 = 4103
 )
 
-// ValidCode says whether a peer may send the code in a close frame: the
-// registered ones save those that only stand for an absent frame, and the
-// ranges left to libraries and applications (RFC 6455, 7.4).
+// ValidCode reports whether a peer may send the code in a close frame (RFC 6455, 7.4).
 func ValidCode(code uint16) bool {
 	switch {
 	case code >= 1000 && code <= 1003, code >= 1007 && code <= 1014:
@@ -80,8 +78,7 @@ func ValidCode(code uint16) bool {
 	}
 }
 
-// Violation is what a peer did that ends the connection, and the code to close
-// it with.
+// Violation is a protocol error by the peer, with the code to close with.
 type Violation struct {
 	Code   uint16
 	Reason string // goes into the close frame

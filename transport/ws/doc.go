@@ -1,12 +1,11 @@
-// Package ws is WebSocket (RFC 6455) for a server that keeps no goroutine per
-// connection: the opening handshake on a hijacked net/http connection, and a
-// parser that is a value, fed with whatever bytes have arrived.
+// Package ws implements WebSocket (RFC 6455) for a server without a goroutine per
+// connection: the opening handshake on a hijacked net/http connection, and an
+// incremental parser.
 //
-// Nothing here reads a clock or a socket, save [Upgrade], which writes the
-// handshake's reply. A [Parser] holds no pointer, so that a million of them can
-// stand in a slab that the garbage collector does not look into. What must be
-// remembered of an unfinished message stands in an [Assembly], which its owner
-// lends to the parser and takes back when [Parser.Idle].
+// Only [Upgrade] does I/O. A [Parser] holds no pointer, so a million of them fit
+// in a slab that the garbage collector does not scan. A partial message is kept in
+// an [Assembly], which the caller lends to the parser and may take back when
+// [Parser.Idle] is true.
 //
 //	header ----> payload ----> header ...      a frame
 //	   |            |
@@ -14,11 +13,10 @@
 //	   |            +--> Close                 then dead
 //	   +------------+--> Fault                 then dead
 //
-// A complete frame that is a whole message is unmasked where it lies and lent
-// out without a copy. Everything else is copied into the assembly as it
-// arrives, unmasked, and, where it is text, checked at once: a text message that
-// can no longer become UTF-8 is refused at its first wrong byte, not at its end.
+// A message that arrives as one complete frame is unmasked in place and not copied.
+// Everything else is copied into the assembly as it arrives. Text is checked at once,
+// so invalid UTF-8 is refused at its first wrong byte.
 //
-// There are no extensions: permessage-deflate costs about a megabyte a
+// There are no extensions: permessage-deflate costs about a megabyte for each
 // connection, and ciphertext does not compress.
 package ws

@@ -41,11 +41,11 @@ const (
 	isText                        // of the message under way
 	lentMessage                   // the last event lent out the assembly
 	lentControl                   // the last event lent out the assembly's end
-	dead                          // closed or at fault: nothing counts any more
+	dead                          // closed or failed: further input is ignored
 )
 
-// Assembly is what must be kept of an unfinished message. Its owner may give
-// Bytes back to its pool, and set it to nil, whenever the parser is Idle.
+// Assembly holds a partial message. Whenever the parser is Idle, the owner may return Bytes to
+// its pool and set it to nil.
 type Assembly struct {
 	Bytes []byte
 	// Grow returns a slice of the same content with room for n bytes more;
@@ -74,10 +74,10 @@ const (
 	GotPing                // Data: to be sent back in a pong
 	GotPong                // Data
 	GotClose               // Code (CloseNoCode where there was none), Data: the reason
-	GotFault               // Fault: close with its code; the stream means nothing from here on
+	GotFault               // Fault: close with its code and ignore further input
 )
 
-// Event is what some bytes completed. Data is lent until the next call.
+// Event is a complete message, control frame or fault. Data is valid until the next call.
 type Event struct {
 	Kind  Kind
 	Op    Opcode
@@ -86,16 +86,15 @@ type Event struct {
 	Fault *Violation
 }
 
-// Idle says that nothing is unfinished, so that the assembly is not needed.
-// It is to be asked when Next has returned None.
+// Idle reports whether nothing is partial, so that the assembly is not needed. Call it after
+// Next has returned None.
 func (p *Parser) Idle() bool {
 	return p.nhead == 0 && p.flags&(inFrame|inMessage|lentMessage|lentControl) == 0
 }
 
-// Next takes bytes from the front of in until an event is complete or in is
-// used up, and says how many it took. It is to be called until it returns None.
-// It writes into in: payloads are unmasked where they lie. A message that
-// would exceed limit bytes is refused as soon as a header says so.
+// Next consumes bytes from in until an event is complete or in is used up, and returns how
+// many it consumed. Call it until it returns None. It unmasks payloads in place. A message
+// longer than limit is refused as soon as a header shows that.
 func (p *Parser) Next(in []byte, asm *Assembly, limit int) (Event, int) {
 	p.takeBack(asm)
 	n := 0
@@ -123,7 +122,7 @@ func (p *Parser) Next(in []byte, asm *Assembly, limit int) (Event, int) {
 	return Event{}, len(in)
 }
 
-// takeBack ends the loan of the last event's data.
+// takeBack releases the last event's data.
 func (p *Parser) takeBack(asm *Assembly) {
 	switch {
 	case p.flags&lentMessage != 0:
@@ -140,8 +139,8 @@ func (p *Parser) fail(v *Violation) Event {
 	return Event{Kind: GotFault, Code: v.Code, Fault: v}
 }
 
-// header takes the bytes of a header. A part of one is kept in head: it pins
-// no buffer, however slowly the rest comes.
+// header consumes the bytes of a header. A partial one is kept in head, so it pins no buffer
+// however slowly the rest arrives.
 func (p *Parser) header(in []byte, have, limit int) (took int, complete bool, fault *Violation) {
 	b, kept := in, 0
 	if p.nhead > 0 || len(in) < headerMax {
@@ -281,8 +280,7 @@ func (p *Parser) payload(chunk []byte, asm *Assembly) Event {
 	return p.finish(asm.Bytes)
 }
 
-// untouched says that the frame is an event by itself of which nothing stands
-// in the assembly yet.
+// untouched reports whether the frame is a whole event with no bytes in the assembly yet.
 func (p *Parser) untouched(asm *Assembly) bool {
 	if p.op.Control() {
 		return p.ctrl == 0

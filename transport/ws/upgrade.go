@@ -52,8 +52,8 @@ func (s Subprotocol) Opcode() Opcode {
 // ErrSubprotocol is the refusal of a client that offers only what is unknown here.
 var ErrSubprotocol = errors.New("Sec-WebSocket-Protocol: must name " + NameProtobuf + " or " + NameJSON + ", or be absent")
 
-// Negotiate picks the first subprotocol offered that is known here. The name is
-// empty, and JSON spoken, where none is offered at all.
+// Negotiate picks the first supported subprotocol. If the client offers none, it returns JSON
+// and an empty name.
 func Negotiate(offers []string) (Subprotocol, string, error) {
 	offered := false
 	for _, line := range offers {
@@ -92,18 +92,16 @@ type Handshake struct {
 	Token       string // of the Authorization header; may be empty
 }
 
-// Upgrade takes the connection from net/http and answers the opening handshake.
-// On an error everything has been answered, and the connection is closed where
-// it was taken.
+// Upgrade hijacks the connection and answers the opening handshake. After an error the client
+// has been answered, and a hijacked connection is closed.
 func Upgrade(w http.ResponseWriter, r *http.Request, timeout time.Duration) (*Handshake, error) {
-	name, err := judge(w, r)
+	name, err := checkRequest(w, r)
 	if err != nil {
 		return nil, err
 	}
 	u := gobwas.HTTPUpgrader{Timeout: timeout}
 	if name != "" {
-		// The engine would parse the offers once more, and call a malformed one
-		// an error of ours.
+		// gobwas would parse the offers again, and report a malformed one as our error.
 		u.Header = http.Header{"Sec-Websocket-Protocol": {name}}
 	}
 	conn, rw, _, err := u.Upgrade(r, w)
@@ -128,9 +126,9 @@ func Upgrade(w http.ResponseWriter, r *http.Request, timeout time.Duration) (*Ha
 // nonceLen is the length of a decoded Sec-WebSocket-Key (RFC 6455, section 4.1).
 const nonceLen = 16
 
-// judge refuses a request that is no opening handshake (RFC 6455, section
-// 4.2.1), in the shape of every other error, and gives the subprotocol's name.
-func judge(w http.ResponseWriter, r *http.Request) (string, error) {
+// checkRequest refuses a request that is not an opening handshake (RFC 6455, section 4.2.1)
+// with the usual error body. Otherwise it returns the subprotocol's name.
+func checkRequest(w http.ResponseWriter, r *http.Request) (string, error) {
 	refuse := func(status int, detail string) (string, error) {
 		if status == http.StatusUpgradeRequired {
 			w.Header().Set("Upgrade", "websocket")

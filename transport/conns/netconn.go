@@ -10,13 +10,12 @@ import (
 	"github.com/rookery-im/rookery/transport/poll"
 )
 
-// wireBuffer is what one goroutine reads at once.
-const wireBuffer = 4 << 10
+// readBuffer is what one goroutine reads at once.
+const readBuffer = 4 << 10
 
-// wires carries connections by goroutines: one reads each, and one more writes
-// while there is something to write. It is to the loop what poll.Loop is: the
-// same calls, the same reports, on the same goroutine.
-type wires struct {
+// netConns is the goroutine backend. Each connection has a reader goroutine, and a writer
+// while it has output. It has the same methods and events as poll.Loop, on the same goroutine.
+type netConns struct {
 	// Immutable.
 	handler poll.Handler
 	wake    func()
@@ -24,28 +23,28 @@ type wires struct {
 
 	// Owned by the loop's goroutine.
 	slots  poll.Slots
-	conns  map[ID]*wire
-	dirty  []*wire
-	queued int // bytes that wait to be written, those with writers included
+	conns  map[ID]*netConn
+	dirty  []*netConn
+	queued int // unsent bytes, including those with writers
 	stats  poll.Stats
 
 	mu    sync.Mutex
-	ready []wireEvent // at most two for each wire
-	taken []wireEvent // the loop's, kept to be used again
+	ready []ioEvent // at most two for each connection
+	taken []ioEvent // the loop's side of the double buffer
 
 	running sync.WaitGroup
 }
 
-// wire is one connection.
-type wire struct {
+// netConn is one connection.
+type netConn struct {
 	// Immutable.
 	id   ID
 	conn net.Conn
-	next chan struct{} // the reader may go on; room for one
-	quit chan struct{} // closed by close
+	next chan struct{} // lets the reader continue; capacity 1
+	quit chan struct{} // closed by Close
 
 	// Owned by the reader until it reports, then by the loop until next.
-	buf [wireBuffer]byte
+	buf [readBuffer]byte
 
 	written atomic.Int64 // of the bytes with the writer
 
@@ -53,26 +52,26 @@ type wire struct {
 	out      []byte // whole units
 	inFlight int    // bytes with the writer
 	paused   bool
-	late     wireEvent // what the reader reported after pause; late.w is nil where there is none
+	late     ioEvent // a read that arrived during a pause; late.w is nil if there is none
 	dirty    bool
-	ended    bool // shutdown was called
-	finished bool // the handler has heard Gone
+	ended    bool // Shutdown was called
+	finished bool // the handler has been given Gone
 	closed   bool
 }
 
-// wireEvent is a report of a reader or a writer.
-type wireEvent struct {
-	w     *wire
-	wrote []byte // what the writer had; nil: from the reader
+// ioEvent is a result from a reader or a writer.
+type ioEvent struct {
+	w     *netConn
+	wrote []byte // the writer's buffer; nil for a read
 	n     int
 	err   error
 }
 
-func newWires(h poll.Handler, wake func(), buffers *poll.Buffers) *wires {
-	return &wires{handler: h, wake: wake, buffers: buffers, conns: map[ID]*wire{}}
+func newNetConns(h poll.Handler, wake func(), buffers *poll.Buffers) *netConns {
+	return &netConns{handler: h, wake: wake, buffers: buffers, conns: map[ID]*netConn{}}
 }
 
-func (c *wires) report(ev wireEvent) {
+func (c *netConns) report(ev ioEvent) {
 	c.mu.Lock()
 	c.ready = append(c.ready, ev)
 	c.mu.Unlock()
@@ -80,14 +79,14 @@ func (c *wires) report(ev wireEvent) {
 }
 
 // attach takes the connection, unless there are too many.
-func (c *wires) attach(conn net.Conn) (ID, bool) {
+func (c *netConns) attach(conn net.Conn) (ID, bool) {
 	slot, ok := c.slots.Take()
 	if !ok {
 		return 0, false
 	}
-	quiet(conn)
-	w := &wire{
-		id:   poll.MakeID(slot.Index()|wireBit, slot.Generation()),
+	disableKeepAlive(conn)
+	w := &netConn{
+		id:   poll.MakeID(slot.Index()|netConnBit, slot.Generation()),
 		conn: conn,
 		next: make(chan struct{}, 1),
 		quit: make(chan struct{}),
@@ -97,8 +96,8 @@ func (c *wires) attach(conn net.Conn) (ID, bool) {
 	return w.id, true
 }
 
-// quiet turns off TCP's keep-alive: the protocol has a heartbeat.
-func quiet(conn net.Conn) {
+// disableKeepAlive turns off TCP keep-alive, since the protocol has a heartbeat.
+func disableKeepAlive(conn net.Conn) {
 	if under, ok := conn.(interface{ NetConn() net.Conn }); ok {
 		conn = under.NetConn()
 	}
@@ -107,10 +106,10 @@ func quiet(conn net.Conn) {
 	}
 }
 
-func (c *wires) read(w *wire) {
+func (c *netConns) read(w *netConn) {
 	for {
 		n, err := w.conn.Read(w.buf[:])
-		c.report(wireEvent{w: w, n: n, err: err})
+		c.report(ioEvent{w: w, n: n, err: err})
 		if err != nil {
 			return
 		}
@@ -122,8 +121,8 @@ func (c *wires) read(w *wire) {
 	}
 }
 
-// round reports what readers and writers have reported.
-func (c *wires) round() {
+// round passes the goroutines' results to the handler.
+func (c *netConns) round() {
 	c.mu.Lock()
 	c.ready, c.taken = c.taken[:0], c.ready
 	c.mu.Unlock()
@@ -137,7 +136,7 @@ func (c *wires) round() {
 	clear(c.taken)
 }
 
-func (c *wires) got(ev wireEvent) {
+func (c *netConns) got(ev ioEvent) {
 	w := ev.w
 	if w.paused && !w.closed {
 		w.late = ev
@@ -147,8 +146,8 @@ func (c *wires) got(ev wireEvent) {
 	c.stats.Read += uint64(ev.n)
 	if ev.n > 0 && !w.closed {
 		c.handler.Data(w.id, w.buf[:ev.n])
-		if w.paused && ev.err != nil { // TLS gives the end with the last bytes: it comes after what these lead to
-			w.late = wireEvent{w: w, err: ev.err}
+		if w.paused && ev.err != nil { // TLS returns EOF with the last bytes; report it after they are handled
+			w.late = ioEvent{w: w, err: ev.err}
 			return
 		}
 	}
@@ -159,7 +158,7 @@ func (c *wires) got(ev wireEvent) {
 	w.next <- struct{}{}
 }
 
-func (c *wires) gone(w *wire, err error) {
+func (c *netConns) gone(w *netConn, err error) {
 	if w.closed || w.finished {
 		return
 	}
@@ -170,7 +169,7 @@ func (c *wires) gone(w *wire, err error) {
 	c.handler.Gone(w.id, err)
 }
 
-func (c *wires) write(id ID, head, body []byte) int {
+func (c *netConns) Write(id ID, head, body []byte) int {
 	w := c.conns[id]
 	if w == nil || w.finished {
 		return 0
@@ -180,41 +179,40 @@ func (c *wires) write(id ID, head, body []byte) int {
 	}
 	w.out = append(append(w.out, head...), body...)
 	c.queued += len(head) + len(body)
-	c.soil(w)
+	c.markDirty(w)
 	return w.inFlight + len(w.out)
 }
 
-func (c *wires) soil(w *wire) {
+func (c *netConns) markDirty(w *netConn) {
 	if !w.dirty && w.inFlight == 0 {
 		w.dirty = true
 		c.dirty = append(c.dirty, w)
 	}
 }
 
-func (c *wires) pending(id ID) int {
+func (c *netConns) Pending(id ID) int {
 	if w := c.conns[id]; w != nil {
 		return w.inFlight + len(w.out)
 	}
 	return 0
 }
 
-// left is how much of that the connection has not taken.
-func (c *wires) left(id ID) int {
+func (c *netConns) Undelivered(id ID) int {
 	if w := c.conns[id]; w != nil {
 		return w.inFlight - int(w.written.Load()) + len(w.out) + poll.Unsent(w.conn)
 	}
 	return 0
 }
 
-// discard drops what the writer has not been given.
-func (c *wires) discard(id ID) {
+// Discard drops the output that the writer has not been given.
+func (c *netConns) Discard(id ID) {
 	if w := c.conns[id]; w != nil {
 		c.queued -= len(w.out)
 		w.out = w.out[:0]
 	}
 }
 
-func (c *wires) flush() {
+func (c *netConns) flush() {
 	for _, w := range c.dirty {
 		w.dirty = false
 		c.start(w)
@@ -223,8 +221,8 @@ func (c *wires) flush() {
 	c.dirty = c.dirty[:0]
 }
 
-// start gives the writer what waits; one at a time, so that order is kept.
-func (c *wires) start(w *wire) {
+// start gives the output to a writer. There is one at a time, to keep the order.
+func (c *netConns) start(w *netConn) {
 	if w.closed || w.inFlight > 0 || len(w.out) == 0 {
 		return
 	}
@@ -232,22 +230,22 @@ func (c *wires) start(w *wire) {
 	w.out, w.inFlight = nil, len(b)
 	c.running.Go(func() {
 		n, err := w.send(b)
-		c.report(wireEvent{w: w, wrote: b, n: n, err: err})
+		c.report(ioEvent{w: w, wrote: b, n: n, err: err})
 	})
 }
 
-// send writes piece by piece, so that it can be seen how far it is.
-func (w *wire) send(b []byte) (n int, err error) {
+// send writes in pieces, so that its progress is visible.
+func (w *netConn) send(b []byte) (n int, err error) {
 	for n < len(b) && err == nil {
 		var k int
-		k, err = w.conn.Write(b[n:min(n+steadily, len(b))])
+		k, err = w.conn.Write(b[n:min(n+minProgress, len(b))])
 		n += k
 		w.written.Store(int64(n))
 	}
 	return n, err
 }
 
-func (c *wires) wrote(ev wireEvent) {
+func (c *netConns) wrote(ev ioEvent) {
 	w := ev.w
 	w.inFlight = 0
 	w.written.Store(0)
@@ -265,18 +263,18 @@ func (c *wires) wrote(ev wireEvent) {
 	left := len(w.out)
 	c.start(w)
 	if w.ended && left == 0 {
-		c.endOut(w)
+		c.closeWrite(w)
 	}
 	c.handler.Wrote(w.id, left)
 }
 
-func (c *wires) pause(id ID) {
+func (c *netConns) Pause(id ID) {
 	if w := c.conns[id]; w != nil {
 		w.paused = true
 	}
 }
 
-func (c *wires) resume(id ID) {
+func (c *netConns) Resume(id ID) {
 	w := c.conns[id]
 	if w == nil || !w.paused {
 		return
@@ -284,30 +282,30 @@ func (c *wires) resume(id ID) {
 	w.paused = false
 	if w.late.w != nil {
 		late := w.late
-		w.late = wireEvent{}
+		w.late = ioEvent{}
 		c.report(late)
 	}
 }
 
-// shutdown ends our half of the stream after what was written.
-func (c *wires) shutdown(id ID) {
+// Shutdown half-closes the connection after its output.
+func (c *netConns) Shutdown(id ID) {
 	if w := c.conns[id]; w != nil && !w.ended {
 		w.ended = true
 		if w.inFlight+len(w.out) == 0 {
-			c.endOut(w)
+			c.closeWrite(w)
 		}
 	}
 }
 
-// endOut may have to wait for the peer, in TLS.
-func (c *wires) endOut(w *wire) {
+// closeWrite uses a goroutine, because TLS may block on the peer.
+func (c *netConns) closeWrite(w *netConn) {
 	if half, ok := w.conn.(interface{ CloseWrite() error }); ok {
-		c.running.Go(func() { _ = half.CloseWrite() }) // fails where the peer has gone, which the reader reports
+		c.running.Go(func() { _ = half.CloseWrite() }) // fails if the peer has gone, which the reader reports
 	}
 }
 
-// close forgets the connection. Closing may have to wait, in TLS.
-func (c *wires) close(id ID) {
+// Close removes the connection. It closes it in a goroutine, because TLS may block.
+func (c *netConns) Close(id ID) {
 	w := c.conns[id]
 	if w == nil {
 		return
@@ -315,12 +313,12 @@ func (c *wires) close(id ID) {
 	w.closed = true
 	close(w.quit)
 	delete(c.conns, id)
-	c.slots.Give(poll.MakeID(id.Index()&^wireBit, id.Generation()))
+	c.slots.Give(poll.MakeID(id.Index()&^netConnBit, id.Generation()))
 	c.queued -= len(w.out)
 	c.buffers.Put(w.out)
 	w.out = nil
-	c.running.Go(func() { _ = w.conn.Close() }) // nothing that was promised depends on it
+	c.running.Go(func() { _ = w.conn.Close() }) // nothing depends on the result
 }
 
 // stop waits for the goroutines of connections that have all been closed.
-func (c *wires) stop() { c.running.Wait() }
+func (c *netConns) stop() { c.running.Wait() }

@@ -8,11 +8,11 @@ import (
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
-// Whoever has not said hello may not send much at once; hello raises that.
+// The message limit is lower before hello.
 func TestGreetingIsShort(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
+	backends(t, func(t *testing.T, cfg Config) {
 		cfg.Greeting = 1000
-		n := start(t, cfg, &scribe{})
+		n := start(t, cfg, &recorder{})
 		c, id := n.open()
 		c.send(text(1000))
 		n.next("message")
@@ -31,20 +31,19 @@ func TestGreetingIsShort(t *testing.T) {
 	})
 }
 
-// The beginnings of messages are bounded for all connections together, and
-// those lose that began longest ago: not who comes later and goes on.
+// Partial messages are bounded in total, and the oldest are evicted.
 func TestUnfinishedIsBounded(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
+	backends(t, func(t *testing.T, cfg Config) {
 		cfg.Unfinished = 300_000
-		n := start(t, cfg, &scribe{})
+		n := start(t, cfg, &recorder{})
 		var slow []*client
 		for range 4 {
 			c, id := n.open()
 			n.on(func() { n.conns.Authenticated(id) })
 			c.raw(frame(ws.Binary, text(64_000))[:60_000])
 			held := func() bool {
-				r := n.conns.find(id)
-				return r != nil && r.input != 0 && len(n.conns.inputOf(r).assembly) > 59_000
+				r := n.conns.table.find(id)
+				return r != nil && r.input != 0 && len(n.conns.inputs.of(r).assembly) > 59_000
 			}
 			n.eventually("it is held", held)
 			slow = append(slow, c)
@@ -54,7 +53,7 @@ func TestUnfinishedIsBounded(t *testing.T) {
 		n.on(func() { n.conns.Authenticated(id) })
 		whole := frame(ws.Binary, text(64_000))
 		late.raw(whole[:60_000])
-		if got := n.next("closed"); got.code != ws.CloseTryLater || !errors.Is(got.err, ErrCrowded) {
+		if got := n.next("closed"); got.code != ws.CloseTryLater || !errors.Is(got.err, ErrEvicted) {
 			t.Errorf("%+v", got)
 		}
 		slow[0].expectClose(ws.CloseTryLater)
@@ -64,19 +63,18 @@ func TestUnfinishedIsBounded(t *testing.T) {
 		}
 		n.silent()
 		n.stop()
-		if n.conns.unfinished != 0 {
-			t.Errorf("%d bytes are still counted", n.conns.unfinished)
+		if n.conns.inputs.bytes != 0 {
+			t.Errorf("%d bytes are still counted", n.conns.inputs.bytes)
 		}
 	})
 }
 
-// What waits to be written is bounded for all connections together, and those
-// are cut for which it has waited longest.
+// Unsent output is bounded in total, and the longest waiting is evicted.
 func TestUnreadIsBounded(t *testing.T) {
-	carriers(t, func(t *testing.T, cfg Config) {
+	backends(t, func(t *testing.T, cfg Config) {
 		const million = 1 << 20
 		cfg.PendingLow, cfg.PendingHigh, cfg.PendingMax, cfg.Unread = 8<<20, 16<<20, 32<<20, 20<<20
-		n := start(t, cfg, &scribe{})
+		n := start(t, cfg, &recorder{})
 		_, first := n.open()
 		_, second := n.open()
 		quick, third := n.open()
@@ -107,17 +105,17 @@ func TestUnreadIsBounded(t *testing.T) {
 	})
 }
 
-// A crowd forgets places that do not count, however often they are taken.
-func TestCrowdIsTidied(t *testing.T) {
-	var q crowd
+// Stale entries do not pile up in an eviction list.
+func TestEvictionListIsCompacted(t *testing.T) {
+	var q evictionList
 	last := map[ID]uint64{}
-	counts := func(p place) bool { return last[p.id] == p.serial }
+	counts := func(p listEntry) bool { return last[p.id] == p.serial }
 	for i := range 100_000 {
 		id := ID(i % 10)
 		last[id] = q.add(id)
-		q.tidy(len(last), counts)
-		if len(q.places) > 1100 {
-			t.Fatalf("%d places of 10", len(q.places))
+		q.compact(len(last), counts)
+		if len(q.entries) > 1100 {
+			t.Fatalf("%d places of 10", len(q.entries))
 		}
 	}
 	for want := range ID(10) {
