@@ -14,7 +14,6 @@ const (
 	Message           = 512 << 10 // one WebSocket message, all fragments together
 	Greeting          = 64 << 10  // one from somebody who has not said hello
 	BrokenHellos      = 16        // frames that break the schema, before hello
-	Crumbs            = 256       // WebSocket frames that end no message, in one read; who brings more waits for its turn
 	FrameCount        = 512       // protocol frames in one WebSocket message
 	FrameParts        = 1024      // of one frame: fields in protobuf, characters outside of strings in JSON
 	Undecoded         = 32 << 20  // rests of messages that wait for their turn, all sessions together; the overdrawn lose, then who comes
