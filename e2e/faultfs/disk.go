@@ -14,7 +14,7 @@ const (
 	sector   = 512
 )
 
-// Op is what a fault can befall.
+// Op is an operation that can fail.
 type Op string
 
 // The operations. SyncDir is the sync of a folder; Allocate is fallocate.
@@ -29,15 +29,14 @@ const (
 	Allocate Op = "allocate"
 )
 
-// Fault is asked before each operation, with the name of the file within its
-// folder. It may block, as a slow disk does; an error befalls the operation. It
-// is called on many goroutines.
+// Fault is called before each operation, with the file's base name. It may block, like a slow
+// disk, or return an error for the operation. It is called concurrently.
 type Fault func(op Op, name string) syscall.Errno
 
-// Keep says what a power cut leaves of what was not synced.
+// Keep selects what a power cut leaves of unsynced data.
 type Keep int
 
-// Nothing, some of it, or everything, as a kill of the process does.
+// A power cut keeps nothing, a random part, or everything (like killing the process).
 const (
 	Nothing Keep = iota
 	Some
@@ -49,9 +48,9 @@ type Disk struct {
 	mu       sync.Mutex
 	random   *rand.Rand
 	root     *inode
-	journal  []metadata // what was done to names and sizes and is not durable, in order
+	journal  []metadata // changes to names and sizes that are not durable yet, in order
 	last     uint64     // inode number
-	mounts   int        // what was mounted before the last cut answers EIO
+	mounts   int        // mounts from before the last power cut return EIO
 	fault    Fault
 	capacity int64 // bytes; 0 is none
 }
@@ -91,8 +90,8 @@ func (m metadata) applyNames(names map[string]*inode) {
 	}
 }
 
-// settle makes the change durable.
-func (m metadata) settle() {
+// persist makes the change durable.
+func (m metadata) persist() {
 	if m.of.folder() {
 		m.applyNames(m.of.syncedNames)
 		return
@@ -101,7 +100,7 @@ func (m metadata) settle() {
 	m.of.syncedSize = m.size
 }
 
-// New is an empty disk whose choices come from the seed.
+// New returns an empty disk whose choices come from the seed.
 func New(seed uint64) *Disk {
 	d := &Disk{random: rand.New(rand.NewPCG(seed, 0xd15c))}
 	d.root = d.newFolder()
@@ -139,7 +138,7 @@ func (d *Disk) SetCapacity(bytes int64) {
 	d.capacity = bytes
 }
 
-// Used is what all files take.
+// Used returns the total size of all files.
 func (d *Disk) Used() int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -154,12 +153,12 @@ func (i *inode) used() int64 {
 	return n
 }
 
-// roomLocked says whether more bytes fit.
-func (d *Disk) roomLocked(more int64) bool {
+// fitsLocked reports whether more bytes fit.
+func (d *Disk) fitsLocked(more int64) bool {
 	return d.capacity == 0 || d.root.used()+more <= d.capacity
 }
 
-// check asks the fault; mu is not held, so that one file's wait is not another's.
+// check calls the fault without holding mu, so that a wait on one file does not block others.
 func (d *Disk) check(op Op, name string) syscall.Errno {
 	d.mu.Lock()
 	fault := d.fault
@@ -170,7 +169,7 @@ func (d *Disk) check(op Op, name string) syscall.Errno {
 	return fault(op, name)
 }
 
-// PowerCut forgets. Whatever is mounted answers EIO from then on.
+// PowerCut discards unsynced data. Existing mounts return EIO from then on.
 func (d *Disk) PowerCut(keep Keep) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -183,7 +182,7 @@ func (d *Disk) PowerCut(keep Keep) {
 		n = d.random.IntN(n + 1)
 	}
 	for _, m := range d.journal[:n] {
-		m.settle()
+		m.persist()
 	}
 	d.journal = nil
 	d.cut(d.root, keep)
@@ -260,13 +259,13 @@ func (i *inode) read(p []byte, off int64) int {
 	return len(p)
 }
 
-// writeLocked returns false where there is no room; then a beginning is written.
+// writeLocked returns false if the disk is full, after writing a prefix.
 func (d *Disk) writeLocked(i *inode, p []byte, off int64) (int, bool) {
 	for done := 0; done < len(p); {
 		at := off + int64(done)
 		number, from := at/pageSize, int(at%pageSize)
 		n := min(pageSize-from, len(p)-done)
-		if i.pages[number] == nil && at >= i.reserved && !d.roomLocked(pageSize) {
+		if i.pages[number] == nil && at >= i.reserved && !d.fitsLocked(pageSize) {
 			return done, false
 		}
 		copy(i.writable(number)[from:], p[done:done+n])
@@ -278,7 +277,7 @@ func (d *Disk) writeLocked(i *inode, p []byte, off int64) (int, bool) {
 	return len(p), true
 }
 
-// writable is a page that is in no other table.
+// writable returns a page that no other table shares.
 func (i *inode) writable(number int64) *page {
 	p := i.pages[number]
 	if p != nil && i.dirty[number] {
@@ -311,7 +310,7 @@ func (d *Disk) syncLocked(i *inode) {
 	rest := d.journal[:0]
 	for _, m := range d.journal {
 		if i.folder() || m.of == i {
-			m.settle()
+			m.persist()
 		} else {
 			rest = append(rest, m)
 		}
@@ -344,7 +343,7 @@ func (d *Disk) changeLocked(m metadata) {
 	d.journal = append(d.journal, m)
 }
 
-// Clone is a copy with another seed, without faults. Nothing may be mounted.
+// Clone returns a copy with another seed and no faults. Nothing may be mounted.
 func (d *Disk) Clone(seed uint64) *Disk {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -385,8 +384,8 @@ func cloneNames(names map[string]*inode, copies map[*inode]*inode) map[string]*i
 	return out
 }
 
-// Flip changes one bit of a file, durably, and says where: path is of folders
-// and file, from the root. It returns false where the file is empty or missing.
+// Flip durably flips one bit of the file whose path from the root is given. It returns false
+// if the file is empty or missing.
 func (d *Disk) Flip(path []string, at int64, bit uint) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -399,7 +398,7 @@ func (d *Disk) Flip(path []string, at int64, bit uint) bool {
 	return true
 }
 
-// Cut shortens a file, durably.
+// Truncate shortens a file, durably.
 func (d *Disk) Cut(path []string, size int64) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -425,7 +424,7 @@ func (d *Disk) Delete(path []string) bool {
 	return true
 }
 
-// InUse lists where the file's sectors begin that hold anything but zeros.
+// InUse returns the offsets of the file's sectors that are not all zeros.
 func (d *Disk) InUse(path []string) []int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -1,14 +1,12 @@
-// Package faultfs is a file system for tests, mounted by FUSE, that forgets,
-// fails and fills up. The program under test is any process: it opens, maps and
-// syncs files as on a disk, and a power cut leaves of what was not synced
-// whatever the seed says.
+// Package faultfs is a FUSE file system for tests that can lose unsynced data, fail and fill
+// up. Any process can open, map and sync files on it as on a disk. A seed decides what a power
+// cut leaves of unsynced data.
 //
-// What is durable: a file's pages and its size after fsync or msync of the file;
-// all names after fsync of a folder. Of the rest a cut keeps each page, or each
-// sector of a torn one, by itself; and of what was done to names and sizes, in all
-// folders, a beginning. So the sync of a file says nothing of names, not even of
-// those that were given before; btrfs is like that. ext4 and XFS are kinder: there
-// the sync of any file makes durable what was done to names before it.
+// An fsync or msync of a file makes its pages and size durable. An fsync of a directory makes
+// all names durable. Of the rest, a power cut keeps each page independently (each sector, for
+// a torn page), and a prefix of the changes to names and sizes. So, as on btrfs, syncing a
+// file does not make any name durable. ext4 and XFS give more: there, syncing any file also
+// persists earlier changes to names.
 //
 // [Disk] is the state, and outlives mounts; [Disk.Mount] serves it. The process
 // that mounts it must not touch the files itself.

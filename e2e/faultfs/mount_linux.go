@@ -21,7 +21,7 @@ func (d *Disk) Mount(dir string) (unmount func() error, err error) {
 	d.mu.Lock()
 	root := &node{disk: d, inode: d.root, mount: d.mounts}
 	d.mu.Unlock()
-	long := time.Hour // nobody else changes anything
+	long := time.Hour // only this mount changes the files
 	server, err := fs.Mount(dir, root, &fs.Options{
 		EntryTimeout: &long, AttrTimeout: &long,
 		RootStableAttr: &fs.StableAttr{Ino: root.inode.id},
@@ -43,8 +43,8 @@ func (d *Disk) Mount(dir string) (unmount func() error, err error) {
 	}, nil
 }
 
-// closeOnExec keeps /dev/fuse to this process. With a child that has it open the
-// mount outlives its server, and who uses it then waits for ever, kill -9 or not.
+// closeOnExec keeps child processes from inheriting /dev/fuse. Otherwise the mount outlives
+// its server, and any process that uses it hangs, even after kill -9.
 func closeOnExec() {
 	const descriptors = "/proc/self/fd"
 	entries, _ := os.ReadDir(descriptors)
@@ -86,8 +86,8 @@ var _ interface {
 	fs.NodeStatfser
 } = (*node)(nil)
 
-// enter begins an operation: it asks the fault, and locks the disk where it
-// returns 0. After a power cut nothing works.
+// enter starts an operation. It calls the fault, and locks the disk if it returns 0. After a
+// power cut it always fails.
 func (n *node) enter(op Op, name string) syscall.Errno {
 	if op != "" {
 		if errno := n.disk.check(op, name); errno != 0 {
@@ -199,7 +199,7 @@ func (n *node) Rmdir(ctx context.Context, name string) syscall.Errno {
 	return n.Unlink(ctx, name)
 }
 
-// Rename stays within its folder; nobody here needs more.
+// Rename works only within one directory, which is all that the tests need.
 func (n *node) Rename(_ context.Context, name string, parent fs.InodeEmbedder, newName string, flags uint32) syscall.Errno {
 	if to, ok := parent.(*node); !ok || to.inode != n.inode || flags != 0 {
 		return syscall.EXDEV
@@ -314,7 +314,7 @@ func (n *node) Allocate(_ context.Context, _ fs.FileHandle, off, size uint64, mo
 	}
 	defer n.leave()
 	i, end := n.inode, int64(off+size)
-	if more := end - max(i.reserved, int64(len(i.pages))*pageSize); more > 0 && !n.disk.roomLocked(more) {
+	if more := end - max(i.reserved, int64(len(i.pages))*pageSize); more > 0 && !n.disk.fitsLocked(more) {
 		return syscall.ENOSPC
 	}
 	i.reserved = max(i.reserved, end)

@@ -7,19 +7,18 @@ import (
 	"slices"
 )
 
-// Hear takes the events that follow those heard before, and returns every
-// promise that is broken by now, whatever may still follow.
+// Check reads the next events. It returns every violation so far that no later event can undo.
 func (j *Judge) Hear(events []Event) []error {
 	for _, e := range events {
-		j.hear(e)
+		j.check(e)
 		j.at++
 	}
 	return slices.Clone(j.faults)
 }
 
-// Rest returns the promises broken, and what is missing now that everything has
-// come to rest: every outbox empty, every device connected and drained,
-// everything acked and read, every receipt awaited. More may be heard after it.
+// CheckAtRest returns the violations, and everything that is missing. The system must be at
+// rest: every outbox empty, every device connected and drained, everything acked and read, and
+// every receipt awaited. Check may be called again afterwards.
 func (j *Judge) Rest() []error {
 	broken := len(j.faults)
 	j.complete()
@@ -39,23 +38,23 @@ type message struct {
 	position    int // among all first attempts of all devices
 	attempts    int
 	refusals    int
-	over        bool   // refused for good
-	known, sent bool   // known: order and time are, from a sent or a delivery
+	over        bool   // refused permanently
+	known, sent bool   // known: a sent or a delivery has given order and time
 	before      bool   // known before the newest attempt
 	order, time uint64 // as first seen
 	after       uint64 // highest time delivered to the sending device before the first attempt
 	seqs        map[string]uint64
-	acked       map[string]bool // users of whom a device acked it
+	acked       map[string]bool // users with a device that acked it
 	delivered   map[Device]Delivered
 	stored      map[string]int // users in whose mailbox it is known to be, and since which event
 }
 
-// mark is the state of one device.
-type mark struct {
+// deviceState is the state of one device.
+type deviceState struct {
 	conn     int
 	began    int    // the event this connection began with
 	floor    uint64 // where this connection began: hello.acked, or the like
-	durable  uint64 // an ack up to there was answered
+	durable  uint64 // highest ack confirmed as durable
 	last     uint64 // highest seq on this connection
 	first    uint64 // highest seq delivered for the first time
 	seen     map[uint64]*message
@@ -72,7 +71,7 @@ type lane struct {
 	to string
 }
 
-// Judge hears what devices do and learn, and says which promises are broken.
+// Checker checks a history of events against the guarantees.
 type Judge struct {
 	devices  []Device
 	at       int
@@ -80,38 +79,39 @@ type Judge struct {
 	messages map[string]*message
 	inOrder  []*message          // by first attempt
 	lanes    map[lane][]*message // likewise, those that are known
-	marks    map[Device]*mark
+	states   map[Device]*deviceState
 	seqs     map[string]map[uint64]string // user -> seq -> id
 	byOrder  map[direction]map[uint64]*message
 	read     map[Device]map[string]uint64 // device -> peer -> order
 }
 
-// NewJudge is one for all devices of all users, linked before the first event.
+// NewChecker returns a Checker for the devices, which must all be linked before the first
+// event.
 func NewJudge(devices []Device) *Judge {
 	j := &Judge{
 		devices:  devices,
 		messages: map[string]*message{},
 		lanes:    map[lane][]*message{},
-		marks:    map[Device]*mark{},
+		states:   map[Device]*deviceState{},
 		seqs:     map[string]map[uint64]string{},
 		byOrder:  map[direction]map[uint64]*message{},
 		read:     map[Device]map[string]uint64{},
 	}
 	for _, d := range devices {
-		j.marks[d] = &mark{seen: map[uint64]*message{}, order: map[direction]uint64{}, receipts: map[string]Receipt{}}
+		j.states[d] = &deviceState{seen: map[uint64]*message{}, order: map[direction]uint64{}, receipts: map[string]Receipt{}}
 		j.read[d] = map[string]uint64{}
 		j.seqs[d.User] = map[uint64]string{}
 	}
 	return j
 }
 
-func (j *Judge) hear(e Event) {
+func (j *Judge) check(e Event) {
 	switch e := e.(type) {
 	case Connecting:
 		j.begin(e.Device, e.Conn, e.Acked)
 		j.acking(e.Device, e.Acked)
 	case Resuming:
-		j.begin(e.Device, e.Conn, max(e.After, j.marks[e.Device].durable))
+		j.begin(e.Device, e.Conn, max(e.After, j.states[e.Device].durable))
 	case Drained:
 		j.drained(e)
 	case Sending:
@@ -130,7 +130,7 @@ func (j *Judge) hear(e Event) {
 	case Acking:
 		j.acking(e.Device, e.Seq)
 	case Acked:
-		j.marks[e.Device].durable = max(j.marks[e.Device].durable, e.Seq)
+		j.states[e.Device].durable = max(j.states[e.Device].durable, e.Seq)
 	case Reading:
 		j.reading(e)
 	case Receipt:
@@ -152,11 +152,11 @@ func (j *Judge) message(id string) *message {
 }
 
 func (j *Judge) begin(d Device, conn int, floor uint64) {
-	m := j.marks[d]
+	m := j.states[d]
 	m.conn, m.began, m.floor, m.last = conn, j.at, floor, floor
 }
 
-// store: the message is known to be in the user's mailbox.
+// store records that the message is in the user's mailbox.
 func (j *Judge) store(m *message, user string) {
 	if _, ok := m.stored[user]; ok {
 		return
@@ -164,15 +164,15 @@ func (j *Judge) store(m *message, user string) {
 	m.stored[user] = j.at
 	for _, d := range j.devices {
 		if d.User == user && d != m.by {
-			j.marks[d].waiting = append(j.marks[d].waiting, m)
+			j.states[d].waiting = append(j.states[d].waiting, m)
 		}
 	}
 }
 
-// drained: the device has been sent, on this connection, all that was stored for
-// it when the connection began.
+// drained checks that this connection delivered everything that was stored for the device when
+// it began.
 func (j *Judge) drained(e Drained) {
-	mk := j.marks[e.Device]
+	mk := j.states[e.Device]
 	if e.Conn != mk.conn {
 		j.fault("%s: drained on connection %d while %d is the newest", e.Device, e.Conn, mk.conn)
 	}
@@ -190,15 +190,15 @@ func (j *Judge) sending(e Sending) {
 	m := j.message(e.ID)
 	if m.attempts == 0 {
 		m.by, m.to, m.payload = e.Device, e.To, e.Payload
-		m.position, m.after = len(j.inOrder), j.marks[e.Device].time
+		m.position, m.after = len(j.inOrder), j.states[e.Device].time
 		j.inOrder = append(j.inOrder, m)
 	}
 	m.attempts++
 	m.before = m.known
 }
 
-// settle compares an order and time with what was said of the id before.
-func (j *Judge) settle(m *message, order, time uint64) {
+// checkOrderAndTime compares an order and a time with those seen earlier for the id.
+func (j *Judge) checkOrderAndTime(m *message, order, time uint64) {
 	if !m.known {
 		m.known, m.order, m.time = true, order, time
 		dir := direction{m.by.User, m.to}
@@ -238,13 +238,13 @@ func (j *Judge) sent(e Sent) {
 	if e.To != m.to {
 		j.fault("sent for %s names conversation %s, it was sent to %s", e.ID, e.To, m.to)
 	}
-	j.settle(m, e.Order, e.Time)
+	j.checkOrderAndTime(m, e.Order, e.Time)
 	m.sent = true
 	j.store(m, m.to)
 }
 
 func (j *Judge) delivered(e Delivered) {
-	mk := j.marks[e.Device]
+	mk := j.states[e.Device]
 	j.advance(e.Device, e.Conn, e.Seq, "deliver")
 	m := j.messages[e.ID]
 	if m == nil || m.attempts == 0 {
@@ -252,7 +252,7 @@ func (j *Judge) delivered(e Delivered) {
 		return
 	}
 	j.consistent(m, e)
-	j.settle(m, e.Order, e.Time)
+	j.checkOrderAndTime(m, e.Order, e.Time)
 	if before, again := m.delivered[e.Device]; again {
 		before.Conn = e.Conn
 		if before != e {
@@ -270,7 +270,7 @@ func (j *Judge) delivered(e Delivered) {
 
 // advance checks a seq against what this connection had before.
 func (j *Judge) advance(d Device, conn int, seq uint64, what string) {
-	mk := j.marks[d]
+	mk := j.states[d]
 	switch {
 	case conn != mk.conn:
 		j.fault("%s: %s on connection %d while %d is the newest", d, what, conn, mk.conn)
@@ -306,7 +306,7 @@ func (j *Judge) consistent(m *message, e Delivered) {
 	}
 }
 
-func (j *Judge) firstDelivery(mk *mark, m *message, e Delivered) {
+func (j *Judge) firstDelivery(mk *deviceState, m *message, e Delivered) {
 	if e.Seq <= mk.first {
 		j.fault("%s got %s with seq %d for the first time, after seq %d", e.Device, m.id, e.Seq, mk.first)
 	}
@@ -332,9 +332,9 @@ func (j *Judge) firstDelivery(mk *mark, m *message, e Delivered) {
 	mk.order[dir] = max(mk.order[dir], e.Order)
 }
 
-// acking: an ack, or a hello.acked, is about to say that d has stored seq.
+// acking records an ack or a hello.acked up to seq.
 func (j *Judge) acking(d Device, seq uint64) {
-	mk := j.marks[d]
+	mk := j.states[d]
 	kept := mk.unacked[:0]
 	for _, m := range mk.unacked {
 		if m.delivered[d].Seq <= seq {
@@ -354,8 +354,8 @@ func (j *Judge) reading(e Reading) {
 	j.read[e.Device][e.Peer] = max(j.read[e.Device][e.Peer], e.Order)
 }
 
-// readBy is the highest order of the conversation with peer that a device of
-// user, other than except, said it had read.
+// readBy returns the highest order in the conversation with peer that a device of user, other
+// than except, has marked as read.
 func (j *Judge) readBy(user, peer string, except Device) uint64 {
 	var highest uint64
 	for _, d := range j.devices {
@@ -368,7 +368,7 @@ func (j *Judge) readBy(user, peer string, except Device) uint64 {
 
 func (j *Judge) receipt(e Receipt) {
 	j.advance(e.Device, e.Conn, e.Seq, "receipt")
-	mk := j.marks[e.Device]
+	mk := j.states[e.Device]
 	key := e.Peer + " by " + e.By
 	before, had := mk.receipts[key]
 	if had && e.Seq > before.Seq && (e.Delivered < before.Delivered || e.Read < before.Read) {
@@ -398,8 +398,7 @@ func (j *Judge) receipt(e Receipt) {
 	}
 }
 
-// inLane judges first in, first out per sending device, now that the order of
-// one more message is known.
+// inLane checks FIFO order per sending device, now that one more message's order is known.
 func (j *Judge) inLane(m *message) {
 	l := lane{m.by, m.to}
 	known := j.lanes[l]
@@ -413,8 +412,8 @@ func (j *Judge) inLane(m *message) {
 	}
 }
 
-// inTime judges that time rises with order. There is no gap at rest, so that
-// each has been compared with its neighbours by then.
+// inTime checks that time rises with order. Orders have no gaps at rest, so by then each
+// message has been compared with its neighbours.
 func (j *Judge) inTime(dir direction, m *message) {
 	for _, o := range []uint64{m.order, m.order + 1} {
 		p, n := j.byOrder[dir][o-1], j.byOrder[dir][o]
@@ -424,7 +423,7 @@ func (j *Judge) inTime(dir direction, m *message) {
 	}
 }
 
-// complete judges what must have happened once all is at rest.
+// complete checks what must have happened once the system is at rest.
 func (j *Judge) complete() {
 	for _, m := range j.inOrder {
 		if m.over {
@@ -456,13 +455,13 @@ func (j *Judge) complete() {
 		}
 		read := j.readBy(dir.to, dir.from, Device{})
 		for _, d := range j.devices {
-			if had := max(j.read[d][dir.from], j.marks[d].receipts[dir.from+" by "+dir.to].Read); d.User == dir.to && had < read {
+			if had := max(j.read[d][dir.from], j.states[d].receipts[dir.from+" by "+dir.to].Read); d.User == dir.to && had < read {
 				j.fault("%s: another device of its user read up to %d of %s, and it knows of %d", d, read, dir.from, had)
 			}
 			if d.User != dir.from {
 				continue
 			}
-			if r := j.marks[d].receipts[dir.to+" by "+dir.to]; r.Delivered != top || r.Read != read {
+			if r := j.states[d].receipts[dir.to+" by "+dir.to]; r.Delivered != top || r.Read != read {
 				j.fault("%s: last receipt of %s says delivered %d, read %d; it should be %d, %d", d, dir.to, r.Delivered, r.Read, top, read)
 			}
 		}

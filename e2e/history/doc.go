@@ -1,13 +1,12 @@
-// Package history judges what clients of a messaging server saw, against what
-// the server promised them. A Recorder collects events of all devices in one
-// order; a Judge hears them, says at any moment what is broken, and at rest what
-// is missing.
+// Package history checks what clients saw against the server's guarantees. A Recorder collects
+// the events of all devices in one order. A Checker reads them, and reports violations at any
+// time and missing events once the system is at rest.
 //
-// Recording makes the order sound: what a client does (a send, an ack, a read)
-// is recorded before it is written to the socket, what it learns after it was
-// read from there. So if event a made event b possible, a stands before b.
+// The order is causal. A client's action (a send, an ack, a read) is recorded before it is
+// written to the socket, and a response after it is read. So if event a made event b possible,
+// a comes before b.
 //
-// What is judged, and by which promise of docs/guarantees.md:
+// The checks, with the numbers of their promises in docs/guarantees.md:
 //
 //   - accepted once (2): every sent of an id has the same order and time, all
 //     but the first are duplicates, and the first of a first attempt is not; no
@@ -26,6 +25,6 @@
 //     each sending device's own order; a seq means the same on all devices
 //   - time: rises with order, and is later than whatever the sending device
 //     had been delivered before
-//   - receipts (6): not before the ack or read they speak of, never
+//   - receipts (6): not before the ack or read they report, never
 //     decreasing, and at rest at their final marks
 package history

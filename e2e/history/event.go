@@ -14,50 +14,50 @@ type Device struct {
 
 func (d Device) String() string { return fmt.Sprintf("%s/%d", d.User, d.N) }
 
-// Event is something that a device did or learned.
+// Event is something that a device did or received.
 type Event interface{ device() Device }
 
 // The events. Conn numbers a device's connections.
 type (
-	// Connecting: hello is about to be written, with this hello.acked.
+	// Connecting is recorded before a hello with this hello.acked.
 	Connecting struct {
 		Device Device
 		Conn   int
 		Acked  uint64
 	}
-	// Resuming: a stream, or the first of several polls, is about to be asked for,
-	// beginning after this seq. Unlike hello.acked that says nothing of storage.
+	// Resuming is recorded before requesting a stream, or the first of several polls, that
+	// starts after this seq. Unlike hello.acked, it acks nothing.
 	Resuming struct {
 		Device Device
 		Conn   int
 		After  uint64
 	}
-	// Drained: all that was stored for the device when this connection began has
-	// been sent, says the server.
+	// Drained means that the server has sent everything that was stored for the device when
+	// this connection began.
 	Drained struct {
 		Device Device
 		Conn   int
 	}
-	// Sending: a send is about to be written, perhaps again.
+	// Sending is recorded before each attempt at a send.
 	Sending struct {
 		Device  Device
 		ID, To  string
 		Payload string
 	}
-	// Sent: the server accepted the message.
+	// Sent means that the server accepted the message.
 	Sent struct {
 		Device      Device
 		ID, To      string
 		Order, Time uint64
 		Duplicate   bool
 	}
-	// Refused: the answer to a send was an error.
+	// Refused means that a send got an error.
 	Refused struct {
 		Device    Device
 		ID, Code  string
 		Retryable bool
 	}
-	// Delivered: a message arrived. Peer is the conversation as this user sees it.
+	// Delivered means that a message arrived. Peer is the conversation as this user sees it.
 	Delivered struct {
 		Device      Device
 		Conn        int
@@ -68,23 +68,23 @@ type (
 		Order, Time uint64
 		Payload     string
 	}
-	// Acking: an ack is about to be written.
+	// Acking is recorded before an ack.
 	Acking struct {
 		Device Device
 		Seq    uint64
 	}
-	// Acked: an ack is answered, and on disk.
+	// Acked means that the server confirmed an ack as durable.
 	Acked struct {
 		Device Device
 		Seq    uint64
 	}
-	// Reading: a read is about to be written.
+	// Reading is recorded before a read.
 	Reading struct {
 		Device Device
 		Peer   string
 		Order  uint64
 	}
-	// Receipt arrived.
+	// Receipt means that a receipt arrived.
 	Receipt struct {
 		Device          Device
 		Conn            int
@@ -119,14 +119,14 @@ func (r *Recorder) Add(e Event) {
 	r.events = append(r.events, e)
 }
 
-// Events are what was recorded so far.
+// Events returns the events recorded so far.
 func (r *Recorder) Events() []Event {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.events[:len(r.events):len(r.events)]
 }
 
-// Write prints the events, one a line, for whoever has to find a bug in them.
+// Write prints one event per line, for debugging.
 func Write(w io.Writer, events []Event) error {
 	for i, e := range events {
 		if _, err := fmt.Fprintf(w, "%6d %-12s %T%+v\n", i, e.device(), e, e); err != nil {
