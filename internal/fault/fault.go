@@ -9,7 +9,7 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// Code of an error, as on the wire.
+// Code is an error code as clients see it.
 type Code string
 
 // The codes. Append only: clients are written against them.
@@ -29,7 +29,7 @@ const (
 
 // Reasons that narrow a code.
 const (
-	ReasonOutOfOrder      = "out_of_order"         // failed_precondition: send again, in order, what had no sent
+	ReasonOutOfOrder      = "out_of_order"         // failed_precondition: resend, in order, every message without a sent
 	ReasonDevicesMismatch = "devices_mismatch"     // failed_precondition: payloads do not match the devices
 	ReasonOutcomeUnknown  = "outcome_unknown"      // unavailable, REST only: the same id can be sent again
 	ReasonUnknownField    = "unknown_field"        // invalid_argument
@@ -38,15 +38,15 @@ const (
 	ReasonDeviceLimit     = "too_many_devices"     // failed_precondition
 	ReasonInvite          = "invite_required"      // permission_denied
 	ReasonClosed          = "registration_closed"  // permission_denied
-	ReasonWrongPassword   = "wrong_password"       // permission_denied: the token is fine, the password in the body (or what stands in for it) is not
-	ReasonRefused         = "registration_refused" // permission_denied: the webhook said no
-	ReasonOutsideIssuer   = "outside_issuer"       // permission_denied: accounts and passwords are an outside issuer's affair
-	ReasonSenderShare     = "sender_share"         // mailbox_full: it is the sender's share of the recipient's mailbox that is
-	ReasonOwnCopies       = "own_copies"           // mailbox_full: it is the sender's own, with copies for a device that is away
-	ReasonNoDevice        = "no_device"            // unauthenticated: the token is good, but names a user alone
+	ReasonWrongPassword   = "wrong_password"       // permission_denied: the token is valid, but the password or proof in the body is not
+	ReasonRefused         = "registration_refused" // permission_denied: the registration webhook refused
+	ReasonOutsideIssuer   = "outside_issuer"       // permission_denied: an external identity provider manages accounts
+	ReasonSenderShare     = "sender_share"         // mailbox_full: the sender's share of the recipient's mailbox is full
+	ReasonOwnCopies       = "own_copies"           // mailbox_full: the sender's own mailbox is full of copies for an offline device
+	ReasonNoDevice        = "no_device"            // unauthenticated: the token is valid, but names no device
 )
 
-// Status is the HTTP status of the code; 500 where the code is not known.
+// Status returns the code's HTTP status, or 500 for an unknown code.
 func (c Code) Status() int {
 	switch c {
 	case InvalidArgument:
@@ -72,13 +72,12 @@ func (c Code) Status() int {
 	}
 }
 
-// Retryable says whether the same request may succeed later, unchanged.
+// Retryable reports whether the same request may succeed later.
 func (c Code) Retryable() bool {
 	return c == MailboxFull || c == RateLimited || c == Unavailable
 }
 
-// CopiesFull is what a sender is told for whose other devices as many copies wait as
-// may.
+// CopiesFull is the error for a sender whose other devices have too many copies waiting.
 func CopiesFull() *nodepb.Fault {
 	return New(MailboxFull, ReasonOwnCopies, "to: too many copies wait for a device of yours that is away: unlink it, or have it connect")
 }

@@ -4,7 +4,7 @@ package invariant
 
 import "fmt"
 
-// Check panics with the message where ok is false.
+// Check panics with the message if ok is false.
 func Check(ok bool, format string, args ...any) {
 	if !ok {
 		panic("invariant broken: " + fmt.Sprintf(format, args...))

@@ -1,25 +1,21 @@
-// Package slab keeps very many small records that are never gone through at
-// once: idle sessions, sleeping users. A [Slab] holds them in pages, so that to
-// grow copies none of them, and of a record type without pointers the garbage
-// collector looks at no page however many there are (a million small objects
-// took 851 ms to collect, flat pages 10 ms). An [Index] finds them by what is in
-// them, without a second copy of their keys, and grows a part at a time: there
-// is no moment in which a million records are moved.
+// Package slab stores very many small records, such as hibernated sessions and users. A [Slab]
+// holds them in pages, so growing copies nothing. If the record type has no pointers, the
+// garbage collector does not scan the pages: a million small objects took 851 ms to collect,
+// and flat pages 10 ms. An [Index] finds records by content without a second copy of their
+// keys, and grows one part at a time, so it never pauses to move a million records.
 //
-// Records have numbers from 1; 0 is none. Nothing here is safe for use by more
-// than one goroutine.
+// Records are numbered from 1; 0 means none. Nothing here is safe for concurrent use.
 package slab
 
 import "github.com/rookery-im/rookery/internal/invariant"
 
-// A slab grows by pages until it has as many records as a piece, and by pieces from then on: the
-// last page of each of many small slabs is no waste, and a large one has few pointers to its records.
-// The collector takes a tenth of a microsecond for each.
+// A slab grows by pages up to PieceLen records, and by pieces after that. So a small slab
+// wastes little, and a large one has few pointers, each of which costs the collector 0.1 µs.
 const pageLen = 64
 
-// Slab of records. The zero Slab is empty and ready.
+// Slab holds records. The zero value is ready to use.
 type Slab[T any] struct {
-	source *Source[T] // nil: each page or piece is made by itself
+	source *Source[T] // nil: pages and pieces are allocated singly
 	pages  []*[pageLen]T
 	pieces []*[PieceLen]T
 	last   uint32 // highest number that was ever taken
@@ -27,16 +23,16 @@ type Slab[T any] struct {
 	spare  uint32 // numbers in free
 }
 
-// Of is an empty slab whose memory comes from a source, which others may share.
+// Of returns an empty slab that allocates from s, which several slabs may share.
 func Of[T any](s *Source[T]) Slab[T] { return Slab[T]{source: s} }
 
-// Len is how many records are taken.
+// Len returns the number of records in use.
 func (s *Slab[T]) Len() int { return int(s.last - s.spare) }
 
-// Last is the highest number that was ever taken.
+// Last returns the highest number ever taken.
 func (s *Slab[T]) Last() uint32 { return s.last }
 
-// At is the record of a number; a pointer to it stays good until it is given back.
+// At returns a record. The pointer is valid until the record is freed.
 func (s *Slab[T]) At(n uint32) *T {
 	if n--; n < PieceLen {
 		return &s.pages[n/pageLen][n%pageLen]
@@ -44,7 +40,7 @@ func (s *Slab[T]) At(n uint32) *T {
 	return &s.pieces[n/PieceLen-1][n%PieceLen]
 }
 
-// Take a record, zero.
+// Take allocates a zeroed record and returns it with its number.
 func (s *Slab[T]) Take() (uint32, *T) {
 	if s.spare > 0 {
 		s.spare--
@@ -70,7 +66,7 @@ func (s *Slab[T]) grow() {
 	}
 }
 
-// Give a record back.
+// Give frees a record.
 func (s *Slab[T]) Give(n uint32) {
 	invariant.Check(n != 0 && n <= s.last && s.spare < s.last, "slab: record %d of %d given back, %d are free", n, s.last, s.spare)
 	*s.At(n) = *new(T)
@@ -81,5 +77,5 @@ func (s *Slab[T]) Give(n uint32) {
 	s.spare++
 }
 
-// Records is how many there is room for.
+// Records returns the slab's capacity.
 func (s *Slab[T]) Records() int { return len(s.pages)*pageLen + len(s.pieces)*PieceLen }

@@ -108,8 +108,8 @@ func TestIndexBudget(t *testing.T) {
 		t.Errorf("%.1f bytes for each record", each)
 	}
 	for _, p := range tab.index.parts {
-		if len(p.places) > partLen {
-			t.Fatalf("a part has %d places", len(p.places))
+		if len(p.slots) > partLen {
+			t.Fatalf("a part has %d places", len(p.slots))
 		}
 	}
 }

@@ -1,26 +1,27 @@
 package slab
 
-// PieceLen records are more than the heap puts into one span with others.
+// PieceLen records are large enough for the Go heap to give them a span of their own.
 const PieceLen = 1024
 
-// A block is a blockPart of the pieces there are, so that what is not cut yet is little waste,
-// and blockMost of them at most, since whoever needs the first waits until all are zero.
+// A new block has 1/blockPart as many pieces as exist, so that little is unused. It has at
+// most blockMost, because the caller waits while the block is zeroed.
 const blockPart, blockMost = 16, 8
 
-// Source is where slabs of one kind of record have their memory from: blocks that the heap keeps
-// apart, cut into pieces and those into pages. A page made by itself lies in a span with whatever
-// else is as large. Once that is garbage, as most is that comes with a storm of connections, its
-// place is neither used nor given back: half of what the records of a million sessions took.
-// And each span takes the collector most of a microsecond, so blocks grow with what there is.
+// Source allocates memory for slabs of one record type. It cuts large blocks into pieces, and
+// pieces into pages. A page allocated alone would share a span with other objects of its size,
+// and keep that span alive after they have died. After a reconnect storm, that waste was half
+// the size of a million sessions' records. Blocks grow with the total because each span costs
+// the collector almost a microsecond.
 //
-// A block lasts as long as any part of it. The zero Source is ready; nil makes each part by itself.
+// A block lives as long as any part of it. The zero Source is ready to use; a nil one
+// allocates each part singly.
 type Source[T any] struct {
-	block  [][PieceLen]T // what is left of the last
-	piece  []T           // likewise, of the last that is cut into pages
-	pieces int           // so far
+	block  [][PieceLen]T // the rest of the newest block
+	piece  []T           // the rest of the piece that is being cut into pages
+	pieces int           // pieces handed out
 }
 
-// Piece of records, all zero.
+// Piece returns PieceLen zeroed records.
 func (s *Source[T]) Piece() *[PieceLen]T {
 	if s == nil {
 		return new([PieceLen]T)

@@ -1,6 +1,6 @@
-// Package strictjson takes one JSON object apart and accepts nothing that two
-// readers could understand differently: no duplicate names, nothing after the
-// object, no bytes that are not UTF-8. encoding/json lets all three through.
+// Package strictjson splits a JSON object into its members. It rejects input that two parsers
+// could read differently: duplicate names, data after the object, and invalid UTF-8.
+// encoding/json accepts all three.
 package strictjson
 
 import (
@@ -12,20 +12,20 @@ import (
 	"unicode/utf8"
 )
 
-// What is wrong with the whole, rather than with one field.
+// Errors about the whole input rather than one field.
 var (
 	ErrSyntax = errors.New("not valid JSON")
 	ErrObject = errors.New("not a JSON object")
-	// ErrMembers comes with the first of the members: whoever knows all names that there
-	// may be finds one among them that is none.
+	// ErrMembers is returned together with the first members, so that the caller can name an
+	// unknown one among them.
 	ErrMembers = fmt.Errorf("an object of more than %d fields", Members)
 )
 
-// Members that an object may have: several times what any of ours does, and few enough
-// to look at all of them.
+// Members limits the members of an object. It is several times what any request has, and keeps
+// checking them cheap.
 const Members = 256
 
-// nameShown bounds what an error repeats of a name that somebody sent.
+// nameShown limits how much of a client's field name an error repeats.
 const nameShown = 64
 
 // FieldError names the field at fault.
@@ -77,10 +77,10 @@ func Object(data []byte) ([]Member, error) {
 	return members, nil
 }
 
-// What follows reads only what json.Valid has passed: a long body costs one look of the
-// library and one of these, where its decoder would take four.
+// The helpers below assume input that json.Valid has accepted. That makes two passes over a
+// long body, where json.Decoder would make four.
 
-// skip white space, the byte where it comes next, and white space again.
+// skip skips white space, then c if it comes next, then white space again.
 func skip(data []byte, c byte) []byte {
 	data = bytes.TrimLeft(data, space)
 	if data[0] == c {
@@ -91,7 +91,7 @@ func skip(data []byte, c byte) []byte {
 
 const space = " \t\r\n"
 
-// valueEnd is how many bytes the value has that data begins with.
+// valueEnd returns the length of the value at the start of data.
 func valueEnd(data []byte) int {
 	depth := 0
 	for i := 0; i < len(data); i++ {
@@ -104,7 +104,7 @@ func valueEnd(data []byte) int {
 		case '{', '[':
 			depth++
 		case '}', ']':
-			if depth == 0 { // a number or a word stood last in its object
+			if depth == 0 { // a number or literal was the object's last value
 				return i
 			}
 			if depth--; depth == 0 {
@@ -119,8 +119,8 @@ func valueEnd(data []byte) int {
 	return len(data)
 }
 
-// StringEnd is where the quote stands that ends the string which begins at i, in any
-// text; len(data) where none does.
+// StringEnd returns the index of the quote that closes the string starting at i, or len(data)
+// if there is none. data need not be valid JSON.
 func StringEnd(data []byte, i int) int {
 	for from := i + 1; ; {
 		next := bytes.IndexByte(data[i+1:], '"')
@@ -143,7 +143,7 @@ func checkUTF8(data []byte, members []Member) error {
 		return nil
 	}
 	for _, m := range members {
-		// What a nested object holds is named when that object is taken apart.
+		// An error inside a nested object is reported when that object is split.
 		if !utf8.Valid(m.Value) && !IsObject(m.Value) && !isArray(m.Value) {
 			return &FieldError{Field: Shown(m.Name), Problem: "is not valid UTF-8"}
 		}
@@ -172,9 +172,8 @@ func first(value []byte) byte {
 // reads as left out.
 func IsNull(value []byte) bool { return string(bytes.TrimSpace(value)) == "null" }
 
-// Depth is how deeply arrays and objects nest. It reads anything, valid JSON
-// or not, in one pass without recursion, so that it can stand guard before
-// parsers that recurse.
+// Depth returns how deeply arrays and objects nest. It accepts any input and does not recurse,
+// so it can protect parsers that do.
 func Depth(data []byte) int {
 	depth, deepest, inString := 0, 0, false
 	for i := 0; i < len(data); i++ {
@@ -194,8 +193,8 @@ func Depth(data []byte) int {
 	return deepest
 }
 
-// Shown makes a name that a client sent fit for an error: bounded, and quoted
-// where it holds more than letters, digits, _ and -.
+// Shown formats a client's field name for an error. It truncates a long name, and quotes one
+// that holds anything but letters, digits, _ and -.
 func Shown(name string) string {
 	if len(name) > nameShown {
 		return strconv.QuoteToASCII(name[:nameShown]) + "..."
