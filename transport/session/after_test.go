@@ -12,9 +12,9 @@ import (
 func TestSendIsLaterThanWhatAnEarlierSessionGot(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
-	s.say(`{"ref":1,"hello":{"token":"good"}}`)
+	s.write(`{"ref":1,"hello":{"token":"good"}}`)
 	s.reply(&nodepb.Attached{Session: 5, Time: 1 << 40})
-	s.say(sendLine(1))
+	s.write(sendLine(1))
 	m, ok := s.told[len(s.told)-1].(*nodepb.Send)
 	if !ok || m.GetAfter() != 1<<40 {
 		t.Errorf("told %v, want a send after %d", s.told[len(s.told)-1], uint64(1)<<40)

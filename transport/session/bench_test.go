@@ -86,10 +86,8 @@ func pushed(seq uint64) *nodepb.Push {
 	}}}}
 }
 
-// hops are what a message costs a gateway: a send and its sent at the sender's,
-// a push and its ack at the recipient's, a receipt at the sender's again. The
-// words of the actors are not counted, nor is what one send or ack costs less
-// where several come in one message.
+// hops are the steps that a message costs the gateway: send and sent, push and ack, and the
+// receipt. They exclude the actors' work and the savings of batching.
 func hops(t testing.TB, enc frames.Encoding) map[string]func() {
 	t.Helper()
 	g, q := benchGateway(t, enc)
@@ -97,7 +95,7 @@ func hops(t testing.TB, enc frames.Encoding) map[string]func() {
 	sent := &nodepb.Sent{Order: 9, Time: 1 << 60}
 
 	acker, _ := benchGateway(t, enc)
-	s := acker.sessions[benchConn]
+	s := acker.table.byConn[benchConn]
 	ack := message(t, enc, &clientpb.ClientFrame{Body: &clientpb.ClientFrame_Ack{Ack: &clientpb.Ack{Seq: 7}}})
 
 	receiver, _ := benchGateway(t, enc)
@@ -106,7 +104,7 @@ func hops(t testing.TB, enc frames.Encoding) map[string]func() {
 		Peer: "bob", By: "bob", Delivered: 1 << 20, Read: 1 << 10,
 	}}}}
 	next := func(p *nodepb.Push) {
-		p.Previous = receiver.sessions[benchConn].written
+		p.Previous = receiver.table.byConn[benchConn].written
 		p.Entry.Seq = p.GetPrevious() + 1
 		receiver.Deliver(benchConn, p)
 		receiver.Flush()

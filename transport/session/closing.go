@@ -1,64 +1,123 @@
 package session
 
-import nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+import (
+	"time"
+
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/frames"
+)
+
+// Close codes, as docs/protocol.md lists them.
+const (
+	CloseRestart         = 1012
+	CloseUnavailable     = 1013
+	CloseMalformed       = 4100
+	CloseUnauthenticated = 4101
+	CloseUnlinked        = 4103
+)
 
 // Closed ends the session of a connection.
 func (g *Gateway) Closed(conn uint64) {
-	s := g.find(conn)
+	s := g.table.find(conn)
 	if s == nil {
 		return
 	}
-	g.look()
-	g.parts(s)
+	g.readClock()
+	g.table.remove(s)
 	g.metrics.Sessions.Dec()
-	g.becomeClosing(s)
-	g.recycle(s)
-	if s.busy != nil {
-		for user := range s.busy.watched {
+	g.markClosing(s)
+	g.output.recycle(s)
+	if s.active != nil {
+		for user := range s.active.watched {
 			g.tell(user, &nodepb.Unwatch{Origin: s.origin()})
 		}
-		g.dropRest(s)
-		g.leave(s.busy.allowance)
+		g.throttle.dropUndecoded(s)
+		g.rates.release(s.active.rateState)
 	}
 	if s.user != "" { // attached, or about to be
 		g.tell(s.user, &nodepb.Detach{Origin: s.origin(), Acked: s.cursor})
 	}
 }
 
-// close ends a session; what it was told before goes out first.
+// close ends a session. Frames already written go out first.
 func (g *Gateway) close(s *session, code uint16, reason string) {
 	if s.state == closing {
 		return
 	}
 	if code == CloseMalformed && s.user != "" {
-		g.blame(s, lostEffort) // judged in its device's next session, see restOn
+		g.throttle.penalize(s, malformedCost) // takes effect in the device's next session, see throttle.carryOver
 	}
-	g.send1(s)
-	g.becomeClosing(s)
+	g.output.sendNow(s)
+	g.markClosing(s)
 	g.conns.Close(s.conn, code, reason)
 }
 
-func (g *Gateway) becomeClosing(s *session) {
+func (g *Gateway) markClosing(s *session) {
 	if s.state == closing {
 		return
 	}
 	if s.leaving {
 		g.leavers--
 	}
-	g.keepWritten(s)
-	g.keepCursor(s) // the device may be back before this connection has ended
+	g.finalAcks.keep(s) // the device may reconnect before this connection has ended
 	s.state = closing
 }
 
-// kicked ends the session. Whoever unlinked its device is told at once that nothing more
-// is taken from it, also where it was closing already: the client may take its time.
+// kicked closes the session at its actor's request. For an unlinked device it sends Detach at
+// once, even if the session was already closing: the unlink waits for that, and the client may
+// be slow to close.
 func (g *Gateway) kicked(s *session, m *nodepb.Kick) {
 	if m.GetSession() != s.number {
 		return
 	}
-	g.look()
+	g.readClock()
 	g.close(s, uint16(m.GetCode()), m.GetReason()) //nolint:gosec // a close code
 	if m.GetCode() == CloseUnlinked {
 		g.tell(s.user, &nodepb.Detach{Origin: s.origin()})
 	}
 }
+
+// Unknown closes a session because the outcome of one of its requests is unknown.
+func (g *Gateway) Unknown(conn uint64) {
+	if s := g.table.find(conn); s != nil {
+		g.close(s, CloseUnavailable, "the outcome of a request is not known; reconnect and send again")
+	}
+}
+
+// GoAway writes goAway with the nodes to use instead, stops reading, and closes the connection
+// once its sends are answered.
+func (g *Gateway) GoAway(conn uint64, reconnectAfter time.Duration, alternates []string) {
+	s := g.table.find(conn)
+	if s == nil || s.state == closing {
+		return
+	}
+	if s.enc == frames.EventStream && s.state == attaching {
+		g.close(s, CloseRestart, "the node is restarting") // it has not begun, and is refused
+		return
+	}
+	g.output.write(s, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_GoAway{GoAway: &clientpb.GoAway{
+		Reason: "the node is restarting", ReconnectAfterMs: uint32(reconnectAfter.Milliseconds()), //nolint:gosec // seconds
+		Alternates: alternates,
+	}}})
+	if !s.leaving {
+		s.leaving = true
+		g.leavers++
+	}
+	if !g.closeIfLeaving(s) {
+		g.conns.Read(s.conn, Pause)
+	}
+}
+
+// closeIfLeaving closes a leaving session that has no send in flight.
+func (g *Gateway) closeIfLeaving(s *session) bool {
+	if !s.leaving || s.active != nil && len(s.active.pending) > 0 {
+		return false
+	}
+	g.close(s, CloseRestart, "the node is restarting")
+	return true
+}
+
+// Leaving returns how many sessions got GoAway and still have a send in flight. It is a
+// counter because a draining node polls it fifty times a second.
+func (g *Gateway) Leaving() int { return g.leavers }

@@ -11,7 +11,7 @@ import (
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
-// Rate is a token bucket: so many a second, so many at once.
+// Rate is the size of a token bucket.
 type Rate struct {
 	PerSecond float64
 	Burst     int
@@ -21,7 +21,7 @@ func (r Rate) proto() *clientpb.Rate {
 	return &clientpb.Rate{PerSecond: r.PerSecond, Burst: uint32(r.Burst)} //nolint:gosec // validated
 }
 
-// Limits that a session holds its device to.
+// Limits are the limits that a session enforces on its device.
 type Limits struct {
 	InFlightPerConversation int
 	InFlight                int
@@ -30,23 +30,24 @@ type Limits struct {
 	Watch                   Rate
 	Signals                 Rate
 	Frames                  Rate
-	Hellos                  Rate // of a device; sessions begun
+	Hellos                  Rate // new sessions of one device
 }
 
-// Config of a Gateway.
+// Config configures a Gateway.
 type Config struct {
 	Node   string
 	Limits Limits
-	// Heartbeats: what is given where nothing is wished, and the bounds of a wish.
+	// Heartbeat is the default; a client may ask for any between the other two.
 	Heartbeat, HeartbeatMin, HeartbeatMax time.Duration
-	// Answer is how long a send may be open before its connection is closed.
+	// Answer is how long a hello or a send may wait for its response before the connection is
+	// closed.
 	Answer time.Duration
-	// HighWater is the number of bytes pending at a connection past which
-	// nothing is pushed to it.
+	// HighWater is the number of unsent bytes at a connection above which no entries are pushed to
+	// it.
 	HighWater int
 }
 
-// DefaultConfig of a node's gateway.
+// DefaultConfig returns the default configuration.
 func DefaultConfig() Config {
 	return Config{
 		Limits: Limits{
@@ -66,13 +67,13 @@ func DefaultConfig() Config {
 	}
 }
 
-// Named is the configuration of the gateway of a node.
+// Named returns c with the node's name set.
 func (c Config) Named(node string) Config {
 	c.Node = node
 	return c
 }
 
-// Validate names every fault.
+// Validate reports every invalid setting.
 func (c Config) Validate() error {
 	var errs []error
 	check := func(ok bool, format string, args ...any) {
@@ -80,12 +81,12 @@ func (c Config) Validate() error {
 			errs = append(errs, fmt.Errorf("session: "+format, args...))
 		}
 	}
-	check(c.Limits.InFlight > 0, "in-flight sends: %d is not above 0", c.Limits.InFlight)
-	check(c.Limits.InFlightPerConversation > 0, "in-flight sends of a conversation: %d is not above 0", c.Limits.InFlightPerConversation)
+	check(c.Limits.InFlight > 0, "in-flight sends: %d must be above 0", c.Limits.InFlight)
+	check(c.Limits.InFlightPerConversation > 0, "in-flight sends of a conversation: %d must be above 0", c.Limits.InFlightPerConversation)
 	check(c.HeartbeatMin > 0 && c.HeartbeatMin <= c.Heartbeat && c.Heartbeat <= c.HeartbeatMax,
 		"heartbeat: %v is not between %v and %v", c.Heartbeat, c.HeartbeatMin, c.HeartbeatMax)
-	check(c.Answer > 0, "answer timeout: %v is not above 0", c.Answer)
-	check(c.HighWater > 0, "high water: %d is not above 0", c.HighWater)
+	check(c.Answer > 0, "answer timeout: %v must be above 0", c.Answer)
+	check(c.HighWater > 0, "high water: %d must be above 0", c.HighWater)
 	for name, r := range map[string]Rate{
 		"sends": c.Limits.Sends, "typing": c.Limits.Typing, "watch": c.Limits.Watch, "signals": c.Limits.Signals, "frames": c.Limits.Frames, "hellos": c.Limits.Hellos,
 	} {
@@ -94,7 +95,15 @@ func (c Config) Validate() error {
 	return errors.Join(errs...)
 }
 
-// welcome shows the limits in force.
+// heartbeat returns the requested heartbeat, kept within the bounds.
+func (c Config) heartbeat(wish *durationpb.Duration) time.Duration {
+	if wish == nil || wish.AsDuration() <= 0 {
+		return c.Heartbeat
+	}
+	return min(max(wish.AsDuration(), c.HeartbeatMin), c.HeartbeatMax)
+}
+
+// proto returns the limits as welcome shows them.
 func (l Limits) proto() *clientpb.Limits {
 	return &clientpb.Limits{
 		Payload: limits.Payload, DevicePayloads: limits.DevicePayloads, Message: limits.Message,
@@ -102,12 +111,4 @@ func (l Limits) proto() *clientpb.Limits {
 		Watched: limits.Watched, Signal: limits.Signal,
 		Sends: l.Sends.proto(), Typing: l.Typing.proto(), Watch: l.Watch.proto(), Signals: l.Signals.proto(), Frames: l.Frames.proto(),
 	}
-}
-
-// heartbeat grants a wish within the bounds.
-func (c Config) heartbeat(wish *durationpb.Duration) time.Duration {
-	if wish == nil || wish.AsDuration() <= 0 {
-		return c.Heartbeat
-	}
-	return min(max(wish.AsDuration(), c.HeartbeatMin), c.HeartbeatMax)
 }

@@ -1,35 +1,43 @@
-// Package session is what a connected device is: the client protocol between
-// a connection and the user actors. It runs on the loop goroutine, holds no
-// lock and starts no goroutine.
+// Package session implements the client protocol between a connection and the
+// user actors. It runs on the event loop, holds no lock and starts no goroutine.
 //
-// # A session
+// # States
 //
-//	Opened ─▶ greeting ─ hello ─▶ attaching ─ Attached ─▶ attached ─▶ closing
-//	                                                        │
-//	                       pulling ◀── gap, lag ── live ◀───┘ end of pages
+//	Opened ─▶ awaitingHello ─ hello ─▶ attaching ─ Attached ─▶ attached ─▶ closing
+//	                                                             │
+//	                            pulling ◀── gap, lag ── live ◀───┘ last page
 //
-// An attached and live session that nothing happens to sleeps after 2 s, as a
-// record without pointers; one that said a read a while later, see reads. Closed ends any of them. What is written to a
-// connection in one round of the loop goes out as one WebSocket message.
+// Closed ends a session in any state. A live session is hibernated after 2 s
+// without events, or later if it has sent a read (see reads). The frames written
+// to a connection in one round of the loop go out as one WebSocket message.
 //
 // # Sends
 //
-// A send is stamped with its number in the session and the number of the
-// session's previous send to the same user that was not finally refused, so
-// that the recipient's actor can tell when one before it is missing. After a
-// retryable refusal of an id, later sends to that user are refused here until
-// that id comes again. Past the bound of sends in flight nothing more is read,
-// nor between hello and welcome: what was read by then waits.
+// Each send carries its number in the session, and the number of the session's
+// previous send to the same user that was not permanently refused. So the
+// recipient's actor can tell when one is missing. After a retryable refusal, the
+// session refuses later sends to that user until the client repeats that id.
+// Reading pauses at the limit of sends in flight, and between hello and welcome;
+// frames that were already read wait.
 //
-// # The stream
+// # Delivery
 //
-// Each pushed entry names the one before it. Where that is not what was last
-// written, something was lost on the way: nothing is forwarded, and the session
-// pulls from the last it wrote. A session whose peer does not read is not
-// pushed to either; it pulls once there is room.
+// Each pushed entry names the one before it. If that is not the last entry
+// written, one was lost on the way: the session drops the push and pulls from the
+// last entry that it wrote. It also drops pushes while the client does not read,
+// and pulls once the connection has drained. An entry of an unknown kind closes
+// the session.
 //
 // # Acks
 //
-// An ack has no answer, and may end with its shard's term. A session says its
-// cursor when it attaches again; of one that has ended the gateway does, see farewell.
+// An ack has no response, and can be lost when its shard changes leader. A
+// session repeats its cursor when it attaches again. For a session that has
+// ended, finalAcks does.
+//
+// # Adding a frame
+//
+// dispatch.go routes both directions: Gateway.dispatch takes client frames and
+// Gateway.Deliver takes messages from actors. Give the feature a handler type
+// like presence, and add a case to each. State that must survive belongs in the
+// hibernated record, or must make session.canHibernate false.
 package session

@@ -26,7 +26,7 @@ func push(t *testing.T, previous, seq uint64) *nodepb.Push {
 func TestHello(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
-	s.say(`{"ref":1,"hello":{"token":"good","heartbeat":"1s","acked":"3"}}`)
+	s.write(`{"ref":1,"hello":{"token":"good","heartbeat":"1s","acked":"3"}}`)
 	s.expect("admit 10s", "alice: attach 1 acked 3")
 	s.reply(&nodepb.Attached{Session: 5, Cursor: 3, LastSeq: 4, Time: 9})
 	s.expect("alice: pull after 3", `< {"ref":1,"welcome":{"user":"alice","device":1,"session":"5","heartbeat":"10s","limits":{…`)
@@ -49,8 +49,8 @@ func TestHello(t *testing.T) {
 
 func TestBadBeginnings(t *testing.T) {
 	for name, test := range map[string]struct {
-		say  string
-		want []string
+		write string
+		want  []string
 	}{
 		"bad token":       {`{"hello":{"token":"bad"}}`, []string{"close 4101 the token is not valid"}},
 		"undecided token": {`{"hello":{"token":"undecided"}}`, []string{"close 1013 the token cannot be checked yet"}},
@@ -64,7 +64,7 @@ func TestBadBeginnings(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(t, nil)
 			s.open()
-			s.say(test.say)
+			s.write(test.write)
 			s.expect(test.want...)
 		})
 	}
@@ -86,7 +86,7 @@ func TestTokenOfTheUpgrade(t *testing.T) {
 	}
 	s := newScene(t, nil)
 	s.openWith("good")
-	s.say(`{"hello":{}}`)
+	s.write(`{"hello":{}}`)
 	s.expect("admit 30s", "alice: attach 1 acked 0")
 }
 
@@ -101,7 +101,7 @@ func TestMessageOfTheOtherSubprotocol(t *testing.T) {
 func TestFramesRightAfterHello(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
-	s.say(`{"ref":1,"hello":{"token":"good"}}`, sendLine(2), `{"ref":3,"ping":{}}`)
+	s.write(`{"ref":1,"hello":{"token":"good"}}`, sendLine(2), `{"ref":3,"ping":{}}`)
 	s.expect("admit 30s", "alice: attach 1 acked 0", "pause", "pause")
 	s.reply(&nodepb.Attached{Session: 5})
 	s.expect("alice: pull after 0", "bob: send 1 after 0 id 2 others []", "resume", `< {"ref":1,"welcome":{…`, `< {"ref":3,"pong":{}}`)
@@ -111,7 +111,7 @@ func TestFramesRightAfterHello(t *testing.T) {
 func TestFramesRightAfterRefusedHello(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
-	s.say(`{"hello":{"token":"good","acked":"9"}}`, `{"hello":{"token":"good"}}`, `{"ping":{}}`)
+	s.write(`{"hello":{"token":"good","acked":"9"}}`, `{"hello":{"token":"good"}}`, `{"ping":{}}`)
 	s.trace = nil
 	s.reply(&nodepb.Attached{Error: fault.New(fault.InvalidArgument, "", "hello.acked: beyond")})
 	s.expect("admit 30s", "alice: attach 1 acked 0", `< {"error":{…`)
@@ -122,7 +122,7 @@ func TestFramesRightAfterRefusedHello(t *testing.T) {
 func TestHelloWithoutAnswer(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
-	s.say(`{"hello":{"token":"good"}}`)
+	s.write(`{"hello":{"token":"good"}}`)
 	s.now = s.now.Add(3 * time.Second)
 	s.g.Sweep()
 	s.expect("admit 30s", "alice: attach 1 acked 0")
@@ -135,18 +135,18 @@ func TestHelloWithoutAnswer(t *testing.T) {
 func TestAttachRefused(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
-	s.say(`{"hello":{"token":"good"}}`)
+	s.write(`{"hello":{"token":"good"}}`)
 	s.trace = nil
 	s.reply(&nodepb.Attached{Error: fault.New(fault.Unauthenticated, fault.ReasonDeviceUnlinked, "not linked")})
 	s.expect("close 4101 not linked")
 }
 
 // A token that is good admits the connection for as long as it lives, though a
-// hello that was refused begins no session: it has to be said again soon.
-func TestRefusedHelloIsSaidAgainSoon(t *testing.T) {
+// hello that was refused begins no session: it has to be sent again soon.
+func TestRefusedHelloMustBeRepeatedSoon(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
-	s.say(`{"hello":{"token":"good","acked":"9"}}`)
+	s.write(`{"hello":{"token":"good","acked":"9"}}`)
 	s.reply(&nodepb.Attached{Error: fault.New(fault.InvalidArgument, "", "hello.acked: beyond")})
 	s.trace = nil
 	s.now = s.now.Add(3 * time.Second)
@@ -157,12 +157,12 @@ func TestRefusedHelloIsSaidAgainSoon(t *testing.T) {
 	s.expect("close 4101 …")
 }
 
-// Who was refused for the moment, and does not say it again, is not told that
-// anything is wrong with its token.
+// A client that does not repeat a hello after a retryable refusal is not told that its token
+// is bad.
 func TestRefusedForTheMoment(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
-	s.say(`{"hello":{"token":"good"}}`)
+	s.write(`{"hello":{"token":"good"}}`)
 	s.reply(&nodepb.Attached{Error: fault.New(fault.Unavailable, "", "the shard has moved; try again")})
 	s.trace = nil
 	s.now = s.now.Add(4 * time.Second)
@@ -170,29 +170,29 @@ func TestRefusedForTheMoment(t *testing.T) {
 	s.expect("close 1013 …")
 }
 
-// An acked beyond the mailbox changes nothing: hello can be said again.
+// An acked beyond the mailbox changes nothing: hello can be sent again.
 func TestHelloAgainAfterFault(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
-	s.say(`{"ref":1,"hello":{"token":"good","acked":"9"}}`)
+	s.write(`{"ref":1,"hello":{"token":"good","acked":"9"}}`)
 	s.reply(&nodepb.Attached{Error: fault.New(fault.InvalidArgument, "", "hello.acked: beyond")})
-	s.say(`{"ref":2,"hello":{"token":"good"}}`)
+	s.write(`{"ref":2,"hello":{"token":"good"}}`)
 	s.expect("admit 30s", "alice: attach 1 acked 9",
 		`< {"ref":1,"error":{"code":"invalid_argument","message":"hello.acked: beyond","retryable":false}}`,
 		"admit 30s", "alice: attach 1 acked 0")
 }
 
-// Three sends are under way when the second is finally refused. The third was
+// Three sends are under way when the second is permanently refused. The third was
 // stamped with the second as its predecessor; it is accepted, and the fourth
 // names it.
 func TestFinalRefusalLeavesNoGap(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	s.say(sendLine(1), sendLine(2), sendLine(3))
+	s.write(sendLine(1), sendLine(2), sendLine(3))
 	s.expect("bob: send 1 after 0 id 1 others []", "bob: send 2 after 1 id 2 others []", "bob: send 3 after 2 id 3 others []")
 	s.reply(&nodepb.Refused{Tag: s.tagOf(2), Fault: fault.New(fault.FailedPrecondition, fault.ReasonDevicesMismatch, "devices")})
 	s.reply(&nodepb.Sent{Tag: s.tagOf(3), Order: 2, Time: 8})
-	s.say(sendLine(4))
+	s.write(sendLine(4))
 	s.expect(`< {"ref":2,"error":{"id":"`+uuidOf(2)+`","code":"failed_precondition","reason":"devices_mismatch","message":"send.devices","retryable":false}}`,
 		`< {"ref":3,"sent":{"id":"`+uuidOf(3)+`","conversation":{"user":"bob"},"order":"2","time":"8"}}`,
 		"bob: send 4 after 3 id 4 others []")
@@ -200,14 +200,14 @@ func TestFinalRefusalLeavesNoGap(t *testing.T) {
 
 // The actor lost its memory of a final refusal: what was chained to it is out
 // of order, and comes again chained to the send before.
-func TestChainMendsAfterForgottenRefusal(t *testing.T) {
+func TestSequenceRecoversAfterForgottenRefusal(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	s.say(sendLine(1), sendLine(2), sendLine(3))
+	s.write(sendLine(1), sendLine(2), sendLine(3))
 	s.reply(&nodepb.Refused{Tag: s.tagOf(2), Fault: fault.New(fault.FailedPrecondition, fault.ReasonDevicesMismatch, "devices")})
 	s.reply(&nodepb.Refused{Tag: s.tagOf(3), Fault: fault.New(fault.FailedPrecondition, fault.ReasonOutOfOrder, "order")})
 	s.trace = nil
-	s.say(sendLine(3))
+	s.write(sendLine(3))
 	s.expect("bob: send 4 after 1 id 3 others []")
 }
 
@@ -216,9 +216,9 @@ func TestChainMendsAfterForgottenRefusal(t *testing.T) {
 func TestRetryableRefusalBlocks(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	s.say(sendLine(1))
+	s.write(sendLine(1))
 	s.reply(&nodepb.Refused{Tag: s.tagOf(1), Fault: fault.New(fault.MailboxFull, "", "full")})
-	s.say(sendLine(2), `{"send":{"id":"`+uuidOf(9)+`","to":{"user":"carol"}}}`, sendLine(1), sendLine(2))
+	s.write(sendLine(2), `{"send":{"id":"`+uuidOf(9)+`","to":{"user":"carol"}}}`, sendLine(1), sendLine(2))
 	s.expect("bob: send 1 after 0 id 1 others []",
 		`< {"ref":1,"error":{"id":"`+uuidOf(1)+`","code":"mailbox_full","message":"send.full","retryable":true}}`,
 		"carol: send 2 after 0 id 9 others []",
@@ -229,10 +229,10 @@ func TestRetryableRefusalBlocks(t *testing.T) {
 func TestNoLeaderIsRetryable(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	s.deaf = true
-	s.say(sendLine(1), sendLine(2))
-	s.deaf = false
-	s.say(sendLine(1))
+	s.noLeader = true
+	s.write(sendLine(1), sendLine(2))
+	s.noLeader = false
+	s.write(sendLine(1))
 	s.expect(`< {"ref":1,"error":{"id":"`+uuidOf(1)+`","code":"unavailable",…`,
 		`< {"ref":2,"error":{"id":"`+uuidOf(2)+`","code":"failed_precondition","reason":"out_of_order",…`,
 		"bob: send 2 after 0 id 1 others []")
@@ -241,11 +241,11 @@ func TestNoLeaderIsRetryable(t *testing.T) {
 func TestRateOfSends(t *testing.T) {
 	s := newScene(t, func(c *Config) { c.Limits.Sends = Rate{1, 1} })
 	s.attach()
-	s.say(sendLine(1), sendLine(2))
+	s.write(sendLine(1), sendLine(2))
 	s.expect("bob: send 1 after 0 id 1 others []",
 		`< {"ref":2,"error":{"id":"`+uuidOf(2)+`","code":"rate_limited","message":"sends: more than 1 a second","retryable":true,"retryAfterMs":1001}}`)
 	s.now = s.now.Add(time.Second)
-	s.say(sendLine(2))
+	s.write(sendLine(2))
 	s.expect("bob: send 2 after 1 id 2 others []")
 }
 
@@ -254,7 +254,7 @@ func TestRateOfSends(t *testing.T) {
 func TestInFlightBound(t *testing.T) {
 	s := newScene(t, func(c *Config) { c.Limits.InFlightPerConversation = 2 })
 	s.attach()
-	s.say(sendLine(1), sendLine(2), sendLine(3), `{"ref":99,"ping":{}}`)
+	s.write(sendLine(1), sendLine(2), sendLine(3), `{"ref":99,"ping":{}}`)
 	s.expect("bob: send 1 after 0 id 1 others []", "bob: send 2 after 1 id 2 others []", "pause", "pause")
 	s.reply(&nodepb.Sent{Tag: s.tagOf(1), Order: 1, Time: 1})
 	s.expect("bob: send 3 after 2 id 3 others []", "resume",
@@ -311,17 +311,17 @@ func TestAckBeyondDelivered(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
 	s.reply(push(t, 0, 1))
-	s.say(`{"ref":8,"ack":{"seq":"2"}}`, `{"ack":{"seq":"1"}}`, `{"ack":{"seq":"1"}}`)
+	s.write(`{"ref":8,"ack":{"seq":"2"}}`, `{"ack":{"seq":"1"}}`, `{"ack":{"seq":"1"}}`)
 	s.expect(`< {"deliver":{"seq":"1",…`, "alice: ack 1", `< {"ref":8,"error":{"code":"invalid_argument","message":"ack.seq: 2 …`)
 }
 
-// A new device is confirmed only once no send is open that was stamped without it.
+// A new device is confirmed only once no send is open that was numbered without it.
 func TestDevicesBarrier(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	s.say(sendLine(1))
+	s.write(sendLine(1))
 	s.reply(&nodepb.Devices{Session: 5, Epoch: 12, Others: []uint32{2}})
-	s.say(sendLine(2))
+	s.write(sendLine(2))
 	s.expect("bob: send 1 after 0 id 1 others []", "bob: send 2 after 1 id 2 others [2]")
 	s.reply(&nodepb.Sent{Tag: s.tagOf(1), Order: 1, Time: 1})
 	s.expect("alice: devices seen 12", `< {"ref":1,"sent":…`)
@@ -338,9 +338,9 @@ func TestDevicesBarrierWhenIdle(t *testing.T) {
 func TestOverdueSendEndsTheSession(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	s.say(sendLine(1))
+	s.write(sendLine(1))
 	s.now = s.now.Add(3 * time.Second)
-	s.say(sendLine(2))
+	s.write(sendLine(2))
 	s.reply(&nodepb.Sent{Tag: s.tagOf(1), Order: 1, Time: 1})
 	s.now = s.now.Add(3 * time.Second)
 	s.g.Sweep()
@@ -356,7 +356,7 @@ func TestOverdueSendEndsTheSession(t *testing.T) {
 func TestOverdueHeldSendEndsTheSession(t *testing.T) {
 	s := newScene(t, func(c *Config) { c.Limits.InFlight = 1 })
 	s.attach()
-	s.say(sendLine(1), sendLine(2))
+	s.write(sendLine(1), sendLine(2))
 	s.now = s.now.Add(3 * time.Second)
 	s.reply(&nodepb.Sent{Tag: s.tagOf(1), Order: 1, Time: 1})
 	s.trace = nil
@@ -368,16 +368,16 @@ func TestOverdueHeldSendEndsTheSession(t *testing.T) {
 }
 
 // A session remembers no conversation in which nothing is open.
-func TestChainsEndWithTheirSends(t *testing.T) {
+func TestSequencesEndWithTheirSends(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	s.say(sendLine(1))
+	s.write(sendLine(1))
 	s.reply(&nodepb.Sent{Tag: s.tagOf(1), Order: 1, Time: 1})
-	if a := s.g.find(7).busy; a != nil && a.chains.len() != 0 { // nil: it slept, which it may with no chain only
-		t.Errorf("%d conversations remembered", a.chains.len())
+	if a := s.g.table.find(7).active; a != nil && a.sequences.len() != 0 { // nil: it hibernated, which it may with no chain only
+		t.Errorf("%d conversations remembered", a.sequences.len())
 	}
 	s.trace = nil
-	s.say(sendLine(2))
+	s.write(sendLine(2))
 	s.expect("bob: send 2 after 0 id 2 others []")
 }
 
@@ -388,50 +388,50 @@ func TestKick(t *testing.T) {
 	s.expect()
 	s.reply(&nodepb.Kick{Session: 5, Code: 4102, Reason: "elsewhere"})
 	s.reply(push(t, 0, 1))
-	s.say(sendLine(1))
+	s.write(sendLine(1))
 	s.expect("close 4102 elsewhere")
 }
 
 func TestWatchIsReplacedAndEnded(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	s.say(`{"watch":{"users":["bob"]}}`, `{"watch":{"users":["carol"]}}`)
+	s.write(`{"watch":{"users":["bob"]}}`, `{"watch":{"users":["carol"]}}`)
 	s.expect("bob: watch", "bob: unwatch", "carol: watch")
 	s.g.Closed(7)
 	s.expect("carol: unwatch", "alice: detach")
 }
 
-// What a watch is shown at once answers it; what comes later does not. Where nobody
-// leads a user's shard for the moment it is said again.
+// Only the first presence answers a watch. A watch is retried while the user's shard has no
+// leader.
 func TestWatchIsAnswered(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	s.deaf = true
-	s.say(`{"ref":9,"watch":{"users":["bob"]}}`)
-	s.deaf = false
+	s.noLeader = true
+	s.write(`{"ref":9,"watch":{"users":["bob"]}}`)
+	s.noLeader = false
 	s.expect()
-	s.now = s.now.Add(renewAfter)
+	s.now = s.now.Add(retryRefused)
 	s.g.Flush()
 	s.expect("bob: watch 9")
 	s.trace = nil
 	s.reply(&nodepb.Presence{User: "bob", Online: true, Ref: 9})
 	s.reply(&nodepb.Presence{User: "bob"})
 	s.expect(`< {"ref":9,"presence":{"user":"bob","online":true}}`, `< {"presence":{"user":"bob"}}`)
-	// Whoever says it again and again has it wait once, and what was lost on its way keeps its ref.
-	s.deaf = true
+	// A repeated watch is queued once, and a lost one keeps its ref.
+	s.noLeader = true
 	for range 9 {
-		s.say(`{"ref":10,"watch":{"users":["bob"]}}`)
+		s.write(`{"ref":10,"watch":{"users":["bob"]}}`)
 		s.now = s.now.Add(time.Second)
 	}
-	if n := len(s.g.renewals.later); n != 1 {
-		t.Errorf("%d renewals of one watch", n)
+	if n := len(s.g.reattach.later); n != 1 {
+		t.Errorf("%d resubscriptions of one watch", n)
 	}
-	s.deaf = false
+	s.noLeader = false
 	s.trace = nil
 	s.g.Flush()
 	s.expect("bob: watch 10")
 	s.g.Lost(7, "bob")
-	s.now = s.now.Add(renewAfter)
+	s.now = s.now.Add(retryRefused)
 	s.g.Flush()
 	s.expect("bob: watch 10")
 }
@@ -455,7 +455,7 @@ func TestConfigNamesEveryFault(t *testing.T) {
 func TestGoAwayAnswersFirst(t *testing.T) {
 	s := newScene(t, func(c *Config) { c.Limits.InFlight = 1 })
 	s.attach()
-	s.say(sendLine(1), sendLine(2))
+	s.write(sendLine(1), sendLine(2))
 	s.g.GoAway(7, time.Second, nil)
 	s.g.Flush()
 	s.expect("bob: send 1 after 0 id 1 others []", "pause", "pause", `< {"goAway":{"reason":"the node is restarting","reconnectAfterMs":1000}}`)
@@ -469,12 +469,11 @@ func TestGoAwayAnswersFirst(t *testing.T) {
 	}
 }
 
-// Whoever waits for the last one to leave must not wait for one that broke off,
-// nor count one twice.
+// A draining node must not wait for a connection that broke, nor count one twice.
 func TestLeavingOneThatBreaksOff(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	s.say(sendLine(1))
+	s.write(sendLine(1))
 	s.g.GoAway(7, time.Second, nil)
 	s.g.GoAway(7, time.Second, nil)
 	if n := s.g.Leaving(); n != 1 {
@@ -493,13 +492,13 @@ func TestGoAwayWhenIdle(t *testing.T) {
 	s.expect(`< {"goAway":…`, "close 1012 the node is restarting")
 }
 
-// Whoever unlinked the device hears that its session is over when it takes nothing
-// more, and not when the client has closed its connection.
-func TestUnlinkedSaysSo(t *testing.T) {
+// The actor gets Detach as soon as the session accepts no more frames, not when the client
+// closes the connection.
+func TestUnlinkedSessionDetachesAtOnce(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
 	s.reply(&nodepb.Kick{Session: 5, Code: CloseUnlinked, Reason: "this device was unlinked"})
-	s.say(sendLine(1))
+	s.write(sendLine(1))
 	s.expect("close 4103 this device was unlinked", "alice: detach")
 
 	s = newScene(t, nil)
@@ -509,8 +508,8 @@ func TestUnlinkedSaysSo(t *testing.T) {
 	s.expect("close 4102 elsewhere", "alice: detach")
 }
 
-// Who has been told that no copies are taken says so with what needs one: whether it was
-// accepted before is for its recipient's actor to know.
+// A session that knows that copies are refused marks its sends. Only the recipient's actor
+// knows whether a send was accepted before.
 func TestCopiesFull(t *testing.T) {
 	devices := func(s *scene, full bool, others ...uint32) {
 		s.reply(&nodepb.Devices{Session: 5, Epoch: 3, Others: others, Full: full})
@@ -519,7 +518,7 @@ func TestCopiesFull(t *testing.T) {
 		"as it goes": func(s *scene) { s.attach(); devices(s, true, 4) },
 		"with welcome": func(s *scene) {
 			s.open()
-			s.say(`{"ref":1,"hello":{"token":"good"}}`)
+			s.write(`{"ref":1,"hello":{"token":"good"}}`)
 			s.reply(&nodepb.Attached{Session: 5, Others: []uint32{4}, Full: true})
 			s.reply(&nodepb.Page{Session: 5, End: true})
 		},
@@ -532,38 +531,38 @@ func TestCopiesFull(t *testing.T) {
 		"before a rest": func(s *scene) {
 			s.attach()
 			devices(s, true, 4)
-			s.doze()
+			s.hibernate()
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(t, nil)
 			told(s)
 			s.trace = nil
-			s.say(sendLine(1))
+			s.write(sendLine(1))
 			s.expect("bob: send 1 after 0 id 1 others [4] full")
 			s.reply(&nodepb.Refused{Tag: s.tagOf(1), Fault: fault.CopiesFull()})
 			s.expect(`< {"ref":1,"error":{"id":"` + uuidOf(1) + `","code":"mailbox_full","reason":"own_copies","message":"send.to: too many …`)
 			devices(s, false, 4)
 			s.trace = nil
-			s.say(sendLine(1))
+			s.write(sendLine(1))
 			s.expect("bob: send 2 after 0 id 1 others [4]")
 			s.reply(&nodepb.Sent{Tag: s.tagOf(1), Order: 1, Time: 1})
 			devices(s, true) // there is no other device
 			s.trace = nil
-			s.say(sendLine(2))
+			s.write(sendLine(2))
 			s.expect("bob: send 3 after 0 id 2 others []") // nothing is open
 		})
 	}
 }
 
-// A hello that is said again has as long for its answer as the first.
+// A hello that is sent again has as long for its answer as the first.
 func TestSecondHelloHasItsOwnTime(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
-	s.say(`{"ref":1,"hello":{"token":"good"}}`)
+	s.write(`{"ref":1,"hello":{"token":"good"}}`)
 	s.reply(&nodepb.Attached{Error: fault.New(fault.RateLimited, "", "later")})
 	s.now = s.now.Add(s.g.cfg.Answer - time.Second)
-	s.say(`{"ref":2,"hello":{"token":"good"}}`)
+	s.write(`{"ref":2,"hello":{"token":"good"}}`)
 	s.trace = nil
 	s.now = s.now.Add(s.g.cfg.Answer - time.Millisecond)
 	s.g.Sweep()

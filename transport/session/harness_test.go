@@ -15,19 +15,19 @@ import (
 	"github.com/rookery-im/rookery/transport/frames"
 )
 
-// scene is a gateway between a client that a test plays and actors that it
-// plays as well. Everything that happens is a line of the trace.
+// scene is a Gateway between a client and actors that the test plays. Every event is a line of
+// the trace.
 type scene struct {
-	t       *testing.T
-	g       *Gateway
-	now     time.Time
-	pending int
-	deaf    bool          // no actor takes anything
-	takes   time.Duration // that an actor takes to hear something
-	steps   int           // of the test; see nap
-	trace   []string
-	told    []proto.Message
-	users   []string
+	t        *testing.T
+	g        *Gateway
+	now      time.Time
+	pending  int
+	noLeader bool          // every Tell fails
+	takes    time.Duration // the duration of each Tell
+	steps    int           // see maybeHibernate
+	trace    []string
+	told     []proto.Message
+	users    []string
 }
 
 func newScene(t *testing.T, change func(*Config)) *scene {
@@ -68,7 +68,7 @@ func (s *scene) Close(_ uint64, code uint16, reason string) { s.note("close %d %
 // The actors.
 
 func (s *scene) Tell(user string, msg any) error {
-	if s.deaf {
+	if s.noLeader {
 		return errors.New("no leader")
 	}
 	s.now = s.now.Add(s.takes)
@@ -124,36 +124,36 @@ func (s *scene) open() { s.g.Opened(7, frames.JSON, "") }
 func (s *scene) openWith(bearer string) {
 	s.g.Opened(7, frames.JSON, bearer)
 	s.g.Flush()
-	s.nap()
+	s.maybeHibernate()
 }
 
-// say is the client's: JSON frames.
-func (s *scene) say(lines ...string) {
+// write sends JSON frames as the client.
+func (s *scene) write(lines ...string) {
 	s.g.Message(7, frames.JSON, []byte(strings.Join(lines, "\n")))
 	s.g.Flush()
-	s.nap()
+	s.maybeHibernate()
 }
 
-// reply is an actor's.
+// reply delivers a message as an actor.
 func (s *scene) reply(m proto.Message) {
 	s.g.Deliver(7, m)
 	s.g.Flush()
-	s.nap()
+	s.maybeHibernate()
 }
 
-// nap has the session sleep after two of three steps, if it may: nobody is to
+// maybeHibernate hibernates the session after two of three steps, if it can. No test may
 // notice.
-func (s *scene) nap() {
+func (s *scene) maybeHibernate() {
 	if s.steps++; s.steps%3 != 0 {
-		s.g.sweeps += drowsy
-		s.g.lull()
+		s.g.table.sweeps += idleSweeps
+		s.g.table.sweep()
 	}
 }
 
 // attach goes through hello to live, with the trace cleared.
 func (s *scene) attach() {
 	s.open()
-	s.say(`{"ref":1,"hello":{"token":"good"}}`)
+	s.write(`{"ref":1,"hello":{"token":"good"}}`)
 	s.reply(&nodepb.Attached{Session: 5})
 	s.reply(&nodepb.Page{Session: 5, End: true})
 	s.trace, s.told, s.users = nil, nil, nil
@@ -175,7 +175,7 @@ func (s *scene) expect(want ...string) {
 	}
 }
 
-// lastTag of a send that was told.
+// tagOf returns the tag of the last send with that id.
 func (s *scene) tagOf(id byte) uint32 {
 	s.t.Helper()
 	for i := len(s.told) - 1; i >= 0; i-- {

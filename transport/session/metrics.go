@@ -2,27 +2,26 @@ package session
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// Metrics of a Gateway.
+// Metrics are the metrics of a Gateway.
 type Metrics struct {
-	Sessions   prometheus.Gauge
-	Asleep     prometheus.Gauge
-	FramesIn   prometheus.Counter
-	FramesOut  prometheus.Counter
-	Sends      prometheus.Counter
-	Sents      prometheus.Counter
-	Delivers   prometheus.Counter
-	Faults     *prometheus.CounterVec // by code
-	Gaps       prometheus.Counter
-	Paced      prometheus.Counter
-	Lags       prometheus.Counter
-	Overdue    prometheus.Counter
-	Untaken    prometheus.Counter
-	Rests      prometheus.Counter
-	Unsaid     prometheus.Counter
-	TurnedAway prometheus.Counter
-	Adrift     prometheus.Counter
-	Resumed    prometheus.Counter
-	GivenUp    *prometheus.CounterVec // farewells, by reason
+	Sessions       prometheus.Gauge
+	Hibernated     prometheus.Gauge
+	FramesIn       prometheus.Counter
+	FramesOut      prometheus.Counter
+	Sends          prometheus.Counter
+	Sents          prometheus.Counter
+	Delivers       prometheus.Counter
+	Faults         *prometheus.CounterVec // by code
+	Gaps           prometheus.Counter
+	Lags           prometheus.Counter
+	Overdue        prometheus.Counter
+	RejectedInputs prometheus.Counter
+	Throttled      prometheus.Counter
+	DroppedEvents  prometheus.Counter
+	RejectedHellos prometheus.Counter
+	Detached       prometheus.Counter
+	Resumed        prometheus.Counter
+	AbandonedAcks  *prometheus.CounterVec // by reason
 	// SentSeconds is from a send being read to its sent being written,
 	// DeliverSeconds from its acceptance to its deliver being written live.
 	SentSeconds    prometheus.Histogram
@@ -31,7 +30,7 @@ type Metrics struct {
 	MailboxDepth prometheus.Histogram
 }
 
-// NewMetrics registers them, where reg is not nil.
+// NewMetrics creates the metrics, and registers them unless reg is nil.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	register := func(c ...prometheus.Collector) {
 		if reg != nil {
@@ -51,34 +50,34 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		return h
 	}
 	m := &Metrics{
-		Sessions:       prometheus.NewGauge(prometheus.GaugeOpts{Namespace: "rookery", Name: "sessions", Help: "Connections with a session, attached or about to."}),
-		Asleep:         prometheus.NewGauge(prometheus.GaugeOpts{Namespace: "rookery", Name: "sessions_asleep", Help: "Those of which only a record is in memory."}),
+		Sessions:       prometheus.NewGauge(prometheus.GaugeOpts{Namespace: "rookery", Name: "sessions", Help: "Sessions, including those that are not attached yet."}),
+		Hibernated:     prometheus.NewGauge(prometheus.GaugeOpts{Namespace: "rookery", Name: "sessions_asleep", Help: "Idle sessions that are hibernated as a compact record."}),
 		FramesIn:       counter("frames_in_total", "Frames read from clients."),
 		FramesOut:      counter("frames_out_total", "Frames written to clients."),
-		Sends:          counter("sends_total", "Sends read and put to a user's actor."),
+		Sends:          counter("sends_total", "Sends passed to the recipient's actor."),
 		Sents:          counter("sents_total", "Sends answered with sent."),
 		Delivers:       counter("delivers_total", "Messages written to devices."),
 		Gaps:           counter("stream_gaps_total", "Pushed entries that did not follow the last one written."),
-		Paced:          counter("redelivery_waits_total", "Times that a page waited because its device keeps leaving its backlog unacked."),
-		Lags:           counter("stream_lags_total", "Sessions that stopped being pushed to because their peer does not read."),
+		Lags:           counter("stream_lags_total", "Times that delivery to a session paused because the client was not reading."),
 		Overdue:        counter("sends_overdue_total", "Connections closed because the outcome of a send was not known in time."),
-		Rests:          counter("session_rests_total", "Sessions that were not read for a while because their frames took too much effort."),
-		Unsaid:         counter("unsaid_total", "Typing notices and signals dropped because much waits to be written to the device."),
-		TurnedAway:     counter("hellos_turned_away_total", "Hellos refused because their device connected too often."),
-		Adrift:         counter("sessions_adrift_total", "Sessions whose actor had forgotten them, so that they attach again."),
-		Resumed:        counter("sessions_resumed_total", "Those that attached again."),
-		Untaken:        counter("untaken_total", "Words to an actor that were not taken and need no answer."),
+		Throttled:      counter("session_rests_total", "Times that reading from a session paused because its cost budget was overdrawn."),
+		DroppedEvents:  counter("unsaid_total", "Typing notices and signals dropped because the device's write queue was long."),
+		RejectedHellos: counter("hellos_turned_away_total", "Hellos refused because their device connected too often."),
+		Detached:       counter("sessions_adrift_total", "Times that a session had to attach again, for example after a change of leader."),
+		Resumed:        counter("sessions_resumed_total", "Times that a session attached again successfully."),
+		RejectedInputs: counter("untaken_total", "Inputs without a response, such as acks and typing, that could not be passed to an actor."),
 		SentSeconds:    histogram("send_to_sent_seconds", "From a send being read to its sent being written."),
 		DeliverSeconds: histogram("send_to_deliver_seconds", "From acceptance to the deliver being written to a connected device."),
 		MailboxDepth: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Namespace: "rookery", Name: "mailbox_depth", Help: "Entries that waited in the mailbox for a device that attached.",
 			Buckets: append([]float64{0}, prometheus.ExponentialBuckets(1, 4, 8)...),
 		}),
-		GivenUp: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Namespace: "rookery", Name: "cursors_given_up_total", Help: "Cursors of ended sessions that are not said again, though not known to be durable."}, []string{"reason"}),
+		AbandonedAcks: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Namespace: "rookery", Name: "cursors_given_up_total", Help: "Final acks of ended sessions that were abandoned before they were known to be durable."}, []string{"reason"}),
 		Faults: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: "rookery", Name: "faults_total", Help: "Errors sent to clients, by code."}, []string{"code"}),
 	}
-	register(m.Sessions, m.Asleep, m.Faults, m.GivenUp, m.MailboxDepth)
+	counter("redelivery_waits_total", "Always 0: redelivery is no longer throttled.")
+	register(m.Sessions, m.Hibernated, m.Faults, m.AbandonedAcks, m.MailboxDepth)
 	return m
 }

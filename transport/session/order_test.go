@@ -18,30 +18,30 @@ func outOfOrder() *nodepb.Fault {
 func TestEarlierRefusalTakesTheBlock(t *testing.T) {
 	s := newScene(t, func(c *Config) { c.Limits.Sends = Rate{1, 2} })
 	s.attach()
-	s.say(sendLine(1), sendLine(2), sendLine(3)) // 3 is past the rate
+	s.write(sendLine(1), sendLine(2), sendLine(3)) // 3 is past the rate
 	s.reply(&nodepb.Refused{Tag: s.tagOf(1), Fault: full()})
 	s.reply(&nodepb.Refused{Tag: s.tagOf(2), Fault: outOfOrder()})
 	s.trace = nil
 	s.now = s.now.Add(1 << 33)
-	s.say(sendLine(3))
+	s.write(sendLine(3))
 	s.expect(`< {"ref":3,"error":{"id":"` + uuidOf(3) + `","code":"failed_precondition","reason":"out_of_order",…`)
-	s.say(sendLine(1), sendLine(2))
+	s.write(sendLine(1), sendLine(2))
 	s.expect("bob: send 3 after 0 id 1 others []", "bob: send 4 after 3 id 2 others []")
 }
 
-// What was stamped behind a refused send is refused as well, perhaps when all
-// of it was sent again already: that says nothing of what comes after.
-func TestLateRefusalsLeaveTheChain(t *testing.T) {
+// Sends behind a refused one are refused too, perhaps after the client has repeated them. That
+// must not affect later sends.
+func TestLateRefusalsAreIgnored(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	s.say(sendLine(1), sendLine(2), sendLine(3))
+	s.write(sendLine(1), sendLine(2), sendLine(3))
 	two, three := s.tagOf(2), s.tagOf(3)
 	s.reply(&nodepb.Refused{Tag: s.tagOf(1), Fault: full()})
-	s.say(sendLine(1), sendLine(2), sendLine(3))
+	s.write(sendLine(1), sendLine(2), sendLine(3))
 	s.reply(&nodepb.Refused{Tag: two, Fault: outOfOrder()})
 	s.reply(&nodepb.Refused{Tag: three, Fault: outOfOrder()})
 	s.trace = nil
-	s.say(sendLine(4))
+	s.write(sendLine(4))
 	s.expect("bob: send 7 after 6 id 4 others []")
 }
 
@@ -50,11 +50,11 @@ func TestLateRefusalsLeaveTheChain(t *testing.T) {
 func TestForgottenRefusalBlocks(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	s.say(sendLine(1), sendLine(2))
+	s.write(sendLine(1), sendLine(2))
 	s.reply(&nodepb.Refused{Tag: s.tagOf(1), Fault: fault.New(fault.FailedPrecondition, fault.ReasonDevicesMismatch, "devices")})
 	s.reply(&nodepb.Refused{Tag: s.tagOf(2), Fault: outOfOrder()})
 	s.trace = nil
-	s.say(sendLine(3), sendLine(2), sendLine(3))
+	s.write(sendLine(3), sendLine(2), sendLine(3))
 	s.expect("bob: send 3 after 0 id 2 others []", "bob: send 4 after 3 id 3 others []",
 		`< {"ref":3,"error":{"id":"`+uuidOf(3)+`","code":"failed_precondition","reason":"out_of_order",…`)
 }
@@ -64,11 +64,11 @@ func TestForgottenRefusalBlocks(t *testing.T) {
 func TestAcceptedIDBlocksNothing(t *testing.T) {
 	s := newScene(t, func(c *Config) { c.Limits.Sends = Rate{1, 1} })
 	s.attach()
-	s.say(sendLine(1), sendLine(1))
+	s.write(sendLine(1), sendLine(1))
 	s.reply(&nodepb.Sent{Tag: s.tagOf(1), Order: 1, Time: 1})
 	s.trace = nil
 	s.now = s.now.Add(1 << 33)
-	s.say(sendLine(2))
+	s.write(sendLine(2))
 	s.expect("bob: send 2 after 0 id 2 others []")
 }
 
@@ -76,7 +76,7 @@ func TestAcceptedIDBlocksNothing(t *testing.T) {
 func TestFramesAfterHelloThatWasNotTaken(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
-	s.say(`{"hello":{"token":"good"}}`, sendLine(1))
+	s.write(`{"hello":{"token":"good"}}`, sendLine(1))
 	s.trace = nil
 	s.reply(&nodepb.Attached{Error: fault.New(fault.Unavailable, "", "the shard has moved; try again")})
 	s.expect(`< {"error":{…`, "close 1013 …")

@@ -3,37 +3,39 @@ package session
 import (
 	"slices"
 
+	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/frames"
 )
 
-// A read has no answer, and a client says it once in a connection. The actor may
-// never hear it, or forget it with its term, and the connection lives on: so the
-// session keeps what it said lately, and says it again when it attaches again.
-// That changes nothing where it was taken: reads are cumulative.
+// reads holds a session's recent reads, one for each conversation.
 //
-// Lately is for longer than any word is under way to a leader that still counts:
-// one that nobody confirms for as long parts the session.
-
-// reads of a session, one for each conversation; nil where it said none lately.
+// A read has no response, and a client sends it once per connection. It can be lost on the way
+// or with the leader's term while the connection lives on. So the session repeats its recent
+// reads when it attaches again. Reads are cumulative, so a repetition is harmless.
+//
+// limits.ReadsKeptFor is longer than a request can be on its way to a valid leader: a session
+// whose shard has no confirmed leader for that long is closed.
 type reads struct {
-	list []readSaid
-	// dropped is when the last one had to go for want of room, or 0.
+	list []keptRead
+	// dropped is the time of the last read that was evicted because list was full, or 0.
 	dropped int64
 }
 
-type readSaid struct {
+type keptRead struct {
 	peer           string
 	order, written uint64
 	ref            uint32
-	at             int64 // see Gateway.clock
+	at             int64 // see env.clock
 }
 
-// keep a read, in the place of the one before it.
-func (r *reads) keep(said readSaid) {
-	at := slices.IndexFunc(r.list, func(k readSaid) bool { return k.peer == said.peer })
+// keep stores a read in place of the conversation's previous one.
+func (r *reads) keep(read keptRead) {
+	at := slices.IndexFunc(r.list, func(k keptRead) bool { return k.peer == read.peer })
 	switch {
-	case at >= 0 && r.list[at].order > said.order:
+	case at >= 0 && r.list[at].order > read.order:
 		return
 	case at >= 0:
 		r.list = slices.Delete(r.list, at, at+1) // it is the youngest now
@@ -41,27 +43,27 @@ func (r *reads) keep(said readSaid) {
 		r.dropped = r.list[0].at
 		r.list = slices.Delete(r.list, 0, 1)
 	}
-	r.list = append(r.list, said)
+	r.list = append(r.list, read)
 }
 
-// refused: the client was told that a read changed nothing.
+// refused removes a read for which the client got an error.
 func (r *reads) refused(ref uint32) {
 	if ref != 0 {
-		r.list = slices.DeleteFunc(r.list, func(k readSaid) bool { return k.ref == ref })
+		r.list = slices.DeleteFunc(r.list, func(k keptRead) bool { return k.ref == ref })
 	}
 }
 
-// forget those that were taken, or lost with the connection, by now.
+// forget drops the reads that are old enough to have been applied.
 func (r *reads) forget(now int64) {
 	before := now - limits.ReadsKeptFor.Microseconds()
-	r.list = slices.DeleteFunc(r.list, func(k readSaid) bool { return k.at < before })
+	r.list = slices.DeleteFunc(r.list, func(k keptRead) bool { return k.at < before })
 	if r.dropped < before {
 		r.dropped = 0
 	}
 }
 
-// renew them all: it is as if they were said now.
-func (r *reads) renew(now int64) {
+// refresh restarts the time for which all reads are kept.
+func (r *reads) refresh(now int64) {
 	for i := range r.list {
 		r.list[i].at = now
 	}
@@ -72,48 +74,60 @@ func (r *reads) renew(now int64) {
 
 func (r *reads) empty() bool { return r == nil || len(r.list) == 0 && r.dropped == 0 }
 
-// keepRead that is about to be said.
-func (g *Gateway) keepRead(s *session, m *nodepb.Read) {
-	a := g.activity(s)
+func (d *delivery) read(s *session, ref uint32, m *clientpb.Read) {
+	peer, f := frames.Peer(m.GetConversation(), "read.", "conversation")
+	if f == nil && m.GetOrder() == 0 {
+		f = fault.New(fault.InvalidArgument, "", "read.order: orders begin with 1")
+	}
+	if f != nil {
+		d.g.fault(s, ref, "", f)
+		return
+	}
+	read := &nodepb.Read{Origin: s.origin(), Ref: ref, Peer: peer, Order: m.GetOrder(), Written: s.written}
+	d.keepRead(s, read)
+	d.tellRead(s, read)
+}
+
+// keepRead stores a read that is about to be sent.
+func (d *delivery) keepRead(s *session, m *nodepb.Read) {
+	a := d.g.activity(s)
 	if a.reads == nil {
 		a.reads = &reads{}
 	}
-	a.reads.keep(readSaid{m.GetPeer(), m.GetOrder(), m.GetWritten(), m.GetRef(), g.clock()})
+	a.reads.keep(keptRead{m.GetPeer(), m.GetOrder(), m.GetWritten(), m.GetRef(), d.clock()})
 }
 
-// forgetReads of a session that were taken by now, as its actor has not forgotten it.
-func (g *Gateway) forgetReads(s *session) {
-	if s.bond != bound || s.busy == nil || s.busy.reads == nil {
+// expireReads drops old reads, but only while the actor knows the session.
+func (d *delivery) expireReads(s *session) {
+	if s.attachState != registered || s.active == nil || s.active.reads == nil {
 		return
 	}
-	if s.busy.reads.forget(g.clock()); s.busy.reads.empty() {
-		s.busy.reads = nil
-	}
-}
-
-// readAgain says what the actor may not know, to one that has just attached the
-// session again.
-func (g *Gateway) readAgain(s *session) {
-	if s.busy == nil || s.busy.reads == nil {
-		return
-	}
-	if s.busy.reads.dropped != 0 {
-		g.close(s, CloseUnavailable, "what became of many reads is not known; reconnect and say them again")
-		return
-	}
-	for _, k := range slices.Clone(s.busy.reads.list) { // an answer at once takes one out
-		g.tellRead(s, &nodepb.Read{Origin: s.origin(), Ref: k.ref, Peer: k.peer, Order: k.order, Written: k.written})
+	if s.active.reads.forget(d.clock()); s.active.reads.empty() {
+		s.active.reads = nil
 	}
 }
 
-// tellRead to an actor that knows the session; to another it is said with the
-// attachment.
-func (g *Gateway) tellRead(s *session, m *nodepb.Read) {
-	if s.bond == adrift {
+// resendReads repeats the recent reads after the session has attached again.
+func (d *delivery) resendReads(s *session) {
+	if s.active == nil || s.active.reads == nil {
 		return
 	}
-	if g.users.Tell(s.user, m) != nil {
-		g.metrics.Untaken.Inc()
-		g.loosen(s)
+	if s.active.reads.dropped != 0 {
+		d.g.close(s, CloseUnavailable, "recent reads may have been lost; reconnect and send them again")
+		return
+	}
+	for _, k := range slices.Clone(s.active.reads.list) { // a synchronous refusal removes one
+		d.tellRead(s, &nodepb.Read{Origin: s.origin(), Ref: k.ref, Peer: k.peer, Order: k.order, Written: k.written})
+	}
+}
+
+// tellRead sends a read. A detached session sends it after it has attached again.
+func (d *delivery) tellRead(s *session, m *nodepb.Read) {
+	if s.attachState == detached {
+		return
+	}
+	if d.users.Tell(s.user, m) != nil {
+		d.metrics.RejectedInputs.Inc()
+		d.g.reattach.detach(s)
 	}
 }

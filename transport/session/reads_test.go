@@ -24,25 +24,25 @@ func (s *scene) again() {
 	s.reply(&nodepb.Attached{Tag: s.lastAttach(), Session: 5})
 }
 
-// A read that was not taken, or was forgotten with its term, is said again to the
-// next leader, the newest of each conversation: its client believes it said.
-func TestReadsAreSaidAgain(t *testing.T) {
+// The newest read of each conversation is sent again to the next leader, because the client
+// will not repeat it.
+func TestReadsAreResent(t *testing.T) {
 	for _, how := range []string{"taken", "refused by the link", "adrift"} {
 		t.Run(how, func(t *testing.T) {
 			s := newScene(t, nil)
 			s.attach()
 			switch how {
 			case "refused by the link":
-				s.deaf = true
+				s.noLeader = true
 			case "adrift":
 				s.g.Moved(is("alice"))
 			}
 			s.trace = nil
-			s.say(readLine("bob", 1), readLine("carol", 2), readLine("bob", 3))
+			s.write(readLine("bob", 1), readLine("carol", 2), readLine("bob", 3))
 			if how == "taken" {
 				s.expect("alice: read 1 of bob", "alice: read 2 of carol", "alice: read 3 of bob")
 			}
-			s.deaf = false
+			s.noLeader = false
 			s.now = s.now.Add(5 * time.Second)
 			s.g.Moved(is("alice"))
 			s.again()
@@ -55,15 +55,15 @@ func TestReadsAreSaidAgain(t *testing.T) {
 	}
 }
 
-// However long nobody leads.
+// Reads are kept however long the shard has no leader.
 func TestReadsOutliveALongSearch(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	s.say(readLine("bob", 1))
+	s.write(readLine("bob", 1))
 	s.g.Moved(is("alice"))
-	s.say(readLine("carol", 2))
+	s.write(readLine("carol", 2))
 	s.now = s.now.Add(10 * limits.ReadsKeptFor)
-	s.g.look()
+	s.g.readClock()
 	s.again()
 	s.expect("alice: pull after 0", "alice: read 1 of bob", "alice: read 2 of carol")
 }
@@ -73,10 +73,10 @@ func TestReadsOutliveABusyLeader(t *testing.T) {
 	for taken := range 3 { // of the pull and the reads
 		s := newScene(t, nil)
 		s.attach()
-		s.say(readLine("bob", 1), readLine("carol", 2))
+		s.write(readLine("bob", 1), readLine("carol", 2))
 		s.g.Moved(is("alice"))
 		s.now = s.now.Add(limits.ReadsKeptFor + time.Second)
-		s.g.look()
+		s.g.readClock()
 		s.g.Flush()
 		users, n := s.g.users, taken
 		s.g.users = tell(func(user string, msg any) error {
@@ -87,34 +87,34 @@ func TestReadsOutliveABusyLeader(t *testing.T) {
 		})
 		s.reply(&nodepb.Attached{Tag: s.lastAttach(), Session: 5})
 		s.g.users = users
-		s.now = s.now.Add(renewAfter)
+		s.now = s.now.Add(retryRefused)
 		s.again()
 		s.expect("alice: pull after 0", "alice: read 1 of bob", "alice: read 2 of carol")
 	}
 }
 
-// A read that may have to be said again keeps its session awake, and no longer
+// A read that may have to be sent again keeps its session awake, and no longer
 // than that.
 func TestReadsKeepAwake(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
 	s.reply(&nodepb.Page{Session: 5, End: true})
-	s.say(readLine("bob", 1))
-	if s.doze() {
-		t.Error("asleep with a read")
+	s.write(readLine("bob", 1))
+	if s.hibernate() {
+		t.Error("hibernated with a read")
 	}
 	s.now = s.now.Add(limits.ReadsKeptFor + time.Second)
-	s.g.look()
-	if !s.doze() {
+	s.g.readClock()
+	if !s.hibernate() {
 		t.Error("awake without")
 	}
 }
 
-// What the client was told to have changed nothing is not said again.
-func TestRefusedReadIsNotSaidAgain(t *testing.T) {
+// A read for which the client got an error is not sent again.
+func TestRefusedReadIsNotResent(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	s.say(readLine("bob", 1), readLine("carol", 2))
+	s.write(readLine("bob", 1), readLine("carol", 2))
 	s.reply(&nodepb.Refused{Ref: 1, Fault: fault.New(fault.InvalidArgument, "", "beyond")})
 	s.g.Moved(is("alice"))
 	s.again()
@@ -127,25 +127,24 @@ func TestMoreReadsThanAreKept(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
 	for i := range limits.ReadsKept + 1 {
-		s.say(readLine(fmt.Sprintf("u%d", i), 1))
+		s.write(readLine(fmt.Sprintf("u%d", i), 1))
 	}
 	s.g.Moved(is("alice"))
 	s.again()
-	if last := s.trace[len(s.trace)-1]; last != "close 1013 what became of many reads is not known; reconnect and say them again" {
+	if last := s.trace[len(s.trace)-1]; last != "close 1013 recent reads may have been lost; reconnect and send them again" {
 		t.Error(s.trace)
 	}
 }
 
-// That all sends know of a new device is said until it is heard: who links one
-// waits for it.
-func TestDevicesSeenIsSaidAgain(t *testing.T) {
+// DevicesSeen is repeated until it is accepted: the request that links a device waits for it.
+func TestDevicesSeenIsResent(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	s.deaf, s.trace = true, nil
+	s.noLeader, s.trace = true, nil
 	s.reply(&nodepb.Devices{Session: 5, Epoch: 4, Others: []uint32{2}})
 	s.expect()
-	s.deaf = false
-	s.now = s.now.Add(renewAfter)
+	s.noLeader = false
+	s.now = s.now.Add(retryRefused)
 	s.g.Flush()
 	s.expect("alice: attach 1 acked 0 resumes 5")
 	s.reply(&nodepb.Attached{Tag: s.lastAttach(), Session: 5, Epoch: 4, Others: []uint32{2}})
@@ -156,7 +155,7 @@ func TestDevicesSeenIsSaidAgain(t *testing.T) {
 func TestReadsOnlyWhatItWasGiven(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
-	s.say(`{"ref":1,"hello":{"token":"good"}}`, `{"ref":2,"read":{"conversation":{"user":"bob"},"order":"3"}}`)
+	s.write(`{"ref":1,"hello":{"token":"good"}}`, `{"ref":2,"read":{"conversation":{"user":"bob"},"order":"3"}}`)
 	s.reply(&nodepb.Attached{Session: 5, Cursor: 4, LastSeq: 9})
 	m, ok := s.told[len(s.told)-1].(*nodepb.Read)
 	if !ok || m.GetWritten() != 4 {

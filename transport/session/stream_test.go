@@ -3,6 +3,7 @@ package session
 import (
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -67,7 +68,7 @@ func TestStreamsThatCannotBegin(t *testing.T) {
 		})
 	}
 	s := newScene(t, nil)
-	s.deaf = true
+	s.noLeader = true
 	s.stream(0)
 	s.expect("admit 20s", "close 1013 the user's shard has no leader")
 
@@ -101,17 +102,21 @@ func TestStreamGoesAway(t *testing.T) {
 	s.expect("alice: detach")
 }
 
-// Whatever an actor says, in whatever order, a stream hears what a WebSocket
-// would hear: the same frames, in the same order, and the actor is asked the same.
+// For any sequence of actor messages, a stream gets the same frames as a WebSocket, and sends
+// the same requests.
 func TestStreamIsTheWebSocket(t *testing.T) {
-	for seed := range uint64(200) {
+	seeds := uint64(50)
+	if os.Getenv("ROOKERY_TORTURE") == "1" {
+		seeds = 200
+	}
+	for seed := range seeds {
 		var traces [2][]string
 		for i := range traces {
 			rng := rand.New(rand.NewPCG(seed, 1))
 			s := newScene(t, nil)
 			if i == 0 {
 				s.open()
-				s.say(`{"hello":{"token":"good","heartbeat":"20s"}}`)
+				s.write(`{"hello":{"token":"good","heartbeat":"20s"}}`)
 			} else {
 				s.stream(0)
 			}
@@ -134,7 +139,7 @@ func (s *scene) somethingHappens(rng *rand.Rand) {
 	var m proto.Message
 	switch rng.IntN(10) {
 	case 0, 1, 2:
-		last := s.g.find(7)
+		last := s.g.table.find(7)
 		p := &nodepb.Page{Session: 5, After: seq(), End: rng.IntN(2) == 0}
 		if last != nil {
 			p.After = last.written
@@ -145,7 +150,7 @@ func (s *scene) somethingHappens(rng *rand.Rand) {
 		m = p
 	case 3, 4, 5:
 		previous := seq()
-		if last := s.g.find(7); last != nil && rng.IntN(4) > 0 {
+		if last := s.g.table.find(7); last != nil && rng.IntN(4) > 0 {
 			previous = last.written
 		}
 		m = &nodepb.Push{Session: 5, Previous: previous, Entry: someEntry(rng, previous+1)}
@@ -185,13 +190,13 @@ func someEntry(rng *rand.Rand, seq uint64) *storepb.Entry {
 // plain leaves of events their data.
 func plain(trace []string) (out []string) {
 	for _, line := range trace {
-		text, said := strings.CutPrefix(line, "< ")
-		if data, ok := strings.CutPrefix(text, "data: "); said && ok {
+		text, read := strings.CutPrefix(line, "< ")
+		if data, ok := strings.CutPrefix(text, "data: "); read && ok {
 			text = data
-		} else if said && !strings.HasPrefix(text, "{") {
+		} else if read && !strings.HasPrefix(text, "{") {
 			continue
 		}
-		if said {
+		if read {
 			line = "< " + text
 		}
 		out = append(out, line)

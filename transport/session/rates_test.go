@@ -15,7 +15,7 @@ func TestRatesOutliveConnections(t *testing.T) {
 	s := newScene(t, func(c *Config) { c.Limits.Signals = Rate{1, 5} })
 	signals := func(n int) (refused int) {
 		for i := range n {
-			s.say(fmt.Sprintf(`{"ref":%d,"signalTo":{"to":{"user":"bob"},"bytes":"AA=="}}`, i+1))
+			s.write(fmt.Sprintf(`{"ref":%d,"signalTo":{"to":{"user":"bob"},"bytes":"AA=="}}`, i+1))
 		}
 		return s.count("< {\"ref\":")
 	}
@@ -32,18 +32,18 @@ func TestRatesOutliveConnections(t *testing.T) {
 	s.g.Opened(8, frames.JSON, "")
 	s.g.Message(8, frames.JSON, []byte(`{"hello":{"token":"good"}}`+"\n"+`{"ping":{}}`))
 	s.g.Closed(7)
-	if n := len(s.g.allowances); n != 1 {
-		t.Errorf("%d allowances of one device", n)
+	if n := len(s.g.rates.byDevice); n != 1 {
+		t.Errorf("%d rate states of one device", n)
 	}
 	s.g.Closed(8)
 	s.g.Sweep()
-	if len(s.g.allowances) != 1 {
+	if len(s.g.rates.byDevice) != 1 {
 		t.Error("forgotten before it is full")
 	}
 	s.now = s.now.Add(time.Minute)
 	s.g.Sweep()
-	if len(s.g.allowances) != 0 || len(s.g.parted) != 0 {
-		t.Errorf("%d allowances and %d parted ones are kept for nobody", len(s.g.allowances), len(s.g.parted))
+	if len(s.g.rates.byDevice) != 0 || len(s.g.rates.unused) != 0 {
+		t.Errorf("%d rate states and %d unused ones are kept for nobody", len(s.g.rates.byDevice), len(s.g.rates.unused))
 	}
 	s.attach()
 	if n := signals(6); n != 1 {
@@ -51,54 +51,54 @@ func TestRatesOutliveConnections(t *testing.T) {
 	}
 }
 
-// A device that speaks again and again holds up nobody's going.
-func TestAllowancesGoBehindOneThatComesBack(t *testing.T) {
+// A device that is active again and again does not delay the expiry of other states.
+func TestActiveDeviceDoesNotDelayExpiry(t *testing.T) {
 	s := newScene(t, nil)
 	refill := s.g.cfg.Limits.refill()
-	lively := &allowance{of: owner{"alice", 1}}
-	s.g.allowances[lively.of] = lively
+	frequent := &rateState{of: deviceKey{"alice", 1}}
+	s.g.rates.byDevice[frequent.of] = frequent
 	for i := range 100 {
-		lively.users++
-		s.g.look()
-		s.g.leave(lively)
-		gone := &allowance{of: owner{"bob", uint32(i)}, users: 1}
-		s.g.allowances[gone.of] = gone
-		s.g.leave(gone)
+		frequent.users++
+		s.g.readClock()
+		s.g.rates.release(frequent)
+		gone := &rateState{of: deviceKey{"bob", uint32(i)}, users: 1}
+		s.g.rates.byDevice[gone.of] = gone
+		s.g.rates.release(gone)
 		s.now = s.now.Add(refill / 4)
 		s.g.Sweep()
 	}
-	if len(s.g.allowances) > 5 || len(s.g.parted) > 10 {
-		t.Errorf("%d allowances and %d partings are kept", len(s.g.allowances), len(s.g.parted))
+	if len(s.g.rates.byDevice) > 5 || len(s.g.rates.unused) > 10 {
+		t.Errorf("%d rate states and %d unused ones are kept", len(s.g.rates.byDevice), len(s.g.rates.unused))
 	}
 	s.now = s.now.Add(refill)
-	if s.g.Sweep(); len(s.g.allowances) != 0 || s.g.parted != nil {
+	if s.g.Sweep(); len(s.g.rates.byDevice) != 0 || s.g.rates.unused != nil {
 		t.Error("somebody is not forgotten")
 	}
 }
 
-// Those of a storm are all full again at one time: they go by and by, and all go.
-func TestAllowancesGoInParts(t *testing.T) {
+// After a storm all states expire together; they are dropped over several sweeps.
+func TestRateStatesExpireInSteps(t *testing.T) {
 	s := newScene(t, nil)
-	const many = 2*forgetMost + 1
+	const many = 2*expireAtOnce + 1
 	for i := range many {
-		a := &allowance{of: owner{"alice", uint32(i)}}
-		s.g.allowances[a.of] = a
-		s.g.parted = append(s.g.parted, disuse{allowance: a})
+		a := &rateState{of: deviceKey{"alice", uint32(i)}}
+		s.g.rates.byDevice[a.of] = a
+		s.g.rates.unused = append(s.g.rates.unused, unusedState{rateState: a})
 	}
-	s.g.allowed = many
+	s.g.rates.peak = many
 	for left := many; left > 0; {
 		s.g.Sweep()
-		went := left - len(s.g.allowances)
-		if went == 0 || went > forgetMost || len(s.g.parted) != len(s.g.allowances) {
-			t.Fatalf("%d went with one sweep, %d of %d are left", went, len(s.g.parted), len(s.g.allowances))
+		went := left - len(s.g.rates.byDevice)
+		if went == 0 || went > expireAtOnce || len(s.g.rates.unused) != len(s.g.rates.byDevice) {
+			t.Fatalf("%d went with one sweep, %d of %d are left", went, len(s.g.rates.unused), len(s.g.rates.byDevice))
 		}
 		left -= went
 	}
-	if s.g.parted != nil {
-		t.Errorf("room for %d is kept", cap(s.g.parted))
+	if s.g.rates.unused != nil {
+		t.Errorf("room for %d is kept", cap(s.g.rates.unused))
 	}
-	if s.g.allowed > fewAwake {
-		t.Errorf("the map has room for %d", s.g.allowed)
+	if s.g.rates.peak > shrinkMin {
+		t.Errorf("the map has room for %d", s.g.rates.peak)
 	}
 }
 

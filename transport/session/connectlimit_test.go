@@ -9,7 +9,7 @@ import (
 )
 
 // What a device may do, as gaps between its arrivals.
-func TestArrivals(t *testing.T) {
+func TestConnectRate(t *testing.T) {
 	type step struct {
 		after time.Duration // since the step before
 		times int
@@ -23,12 +23,12 @@ func TestArrivals(t *testing.T) {
 		"counted across the generations":                            {{0, 1, 1}, {19 * time.Second, 20, 20}, {2 * time.Second, 20, 2}, {20 * time.Second, 40, 20}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a, now := newArrivals(Rate{1, 20}), int64(1)
+			a, now := newConnectLimiter(Rate{1, 20}), int64(1)
 			for i, s := range steps {
 				now += s.after.Microseconds()
 				taken := 0
 				for range s.times {
-					if _, wait := a.take(owner{"alice", 1}, now); wait == 0 {
+					if _, wait := a.take(deviceKey{"alice", 1}, now); wait == 0 {
 						taken++
 					}
 				}
@@ -41,14 +41,14 @@ func TestArrivals(t *testing.T) {
 }
 
 // A device comes back after a moment away, and not again and again.
-func TestArrivalsTellWhoComesBack(t *testing.T) {
-	a, now := newArrivals(DefaultConfig().Limits.Hellos), int64(1)
+func TestRepeatedConnectsAreRecognised(t *testing.T) {
+	a, now := newConnectLimiter(DefaultConfig().Limits.Hellos), int64(1)
 	for i, s := range []struct {
 		after time.Duration
 		want  Arrival
 	}{{0, Back}, {4 * time.Second, Back}, {500 * time.Millisecond, Again}, {2 * time.Second, Again}, {4 * time.Second, Back}, {time.Hour, Back}} {
 		now += s.after.Microseconds()
-		if got, _ := a.take(owner{"alice", 1}, now); got != s.want {
+		if got, _ := a.take(deviceKey{"alice", 1}, now); got != s.want {
 			t.Errorf("arrival %d: %d, want %d", i, got, s.want)
 		}
 	}
@@ -56,10 +56,10 @@ func TestArrivalsTellWhoComesBack(t *testing.T) {
 
 // A storm of all devices at once is none of anybody's fault, and costs no
 // memory once it is over.
-func TestArrivalsOfAStorm(t *testing.T) {
-	a, now := newArrivals(Rate{1, 20}), int64(1)
+func TestConnectStorm(t *testing.T) {
+	a, now := newConnectLimiter(Rate{1, 20}), int64(1)
 	for i := range 19_000 {
-		if _, wait := a.take(owner{fmt.Sprint("u", i), 1}, now); wait != 0 {
+		if _, wait := a.take(deviceKey{fmt.Sprint("u", i), 1}, now); wait != 0 {
 			t.Fatalf("device %d has to wait %v", i, wait)
 		}
 	}
@@ -82,9 +82,9 @@ func TestHelloThatComesTooSoon(t *testing.T) {
 	}
 	s.trace = nil
 	s.open()
-	s.say(`{"ref":3,"hello":{"token":"good"}}`, `{"ping":{}}`)
+	s.write(`{"ref":3,"hello":{"token":"good"}}`, `{"ping":{}}`)
 	s.expect("pause", `< {"ref":3,"error":{"code":"rate_limited","message":"hello: this device connected too often, more than 0.5 times a second","retryable":true,"retryAfterMs":2001}}`)
-	s.say(`{"ref":4,"hello":{"token":"good"}}`, `{"ping":{}}`)
+	s.write(`{"ref":4,"hello":{"token":"good"}}`, `{"ping":{}}`)
 	s.now = s.now.Add(1900 * time.Millisecond)
 	s.g.Sweep()
 	s.expect()
@@ -94,13 +94,13 @@ func TestHelloThatComesTooSoon(t *testing.T) {
 	s.g.Closed(7)
 	s.expect() // nobody was told of it
 	s.open()
-	s.say(`{"ref":5,"hello":{"token":"good"}}`)
+	s.write(`{"ref":5,"hello":{"token":"good"}}`)
 	s.expect("admit 30s", "alice: attach 1 acked 0")
 }
 
 // A client that goes while it waits leaves nothing behind; nor does a node that
 // goes away.
-func TestTurnedAwayAndGone(t *testing.T) {
+func TestRejectedSessionThatCloses(t *testing.T) {
 	s := newScene(t, func(c *Config) { c.Limits.Hellos = Rate{1, 1} })
 	s.attach()
 	for conn := uint64(8); conn < 10; conn++ {
@@ -114,7 +114,7 @@ func TestTurnedAwayAndGone(t *testing.T) {
 	s.expect(`< {"goAway":{"reason":"the node is restarting","reconnectAfterMs":1000}}`, "close 1012 the node is restarting")
 	s.now = s.now.Add(time.Minute)
 	s.g.Sweep()
-	if len(s.g.partings) != 0 {
-		t.Errorf("%d sessions are to be closed that are closed", len(s.g.partings))
+	if len(s.g.handshake.rejected) != 0 {
+		t.Errorf("%d sessions are to be closed that are closed", len(s.g.handshake.rejected))
 	}
 }

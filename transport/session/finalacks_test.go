@@ -11,15 +11,15 @@ import (
 // endAt is a whole session, which ends with that cursor.
 func (s *scene) endAt(cursor uint64) {
 	s.open()
-	s.say(`{"hello":{"token":"good"}}`)
+	s.write(`{"hello":{"token":"good"}}`)
 	s.reply(&nodepb.Attached{Session: 5, Cursor: cursor})
 	s.g.Closed(7)
 	s.trace, s.told = nil, nil
 }
 
 func (s *scene) flushFor(d time.Duration) {
-	for range d / renewAfter {
-		s.now = s.now.Add(renewAfter)
+	for range d / retryRefused {
+		s.now = s.now.Add(retryRefused)
 		s.g.Flush()
 	}
 }
@@ -31,7 +31,7 @@ func TestCursorIsRepeatedUntilDurable(t *testing.T) {
 	s.endAt(4)
 	s.reply(&nodepb.Detached{User: "alice", Device: 1, Acked: 3})
 	s.expect()
-	s.flushFor(renewAfter)
+	s.flushFor(retryRefused)
 	s.expect("alice: detach")
 	s.g.Moved(func(string) bool { return true })
 	if !s.g.Due() {
@@ -49,19 +49,19 @@ func TestCursorIsRepeatedUntilDurable(t *testing.T) {
 	s.expect()
 }
 
-// Where nobody answers, cursors are kept neither for ever nor without number.
-func TestFarewellsAreBounded(t *testing.T) {
+// Without responses, final acks are bounded in time and in number.
+func TestFinalAcksAreBounded(t *testing.T) {
 	s := newScene(t, nil)
 	s.endAt(3)
 	s.flushFor(limits.FarewellFor)
 	if len(s.told) != 10 || s.g.Farewells() != 0 { // after 1/4, 1/2, 1 and 2 s, then every 2 s
-		t.Errorf("said again %d times, %d are left", len(s.told), s.g.Farewells())
+		t.Errorf("sent again %d times, %d are left", len(s.told), s.g.Farewells())
 	}
 	for device := range uint32(limits.Farewells + 1) {
-		s.g.becomeClosing(&session{user: "alice", device: device, cursor: 1})
+		s.g.markClosing(&session{user: "alice", device: device, cursor: 1})
 	}
 	s.told = nil
-	s.flushFor(renewAfter)
+	s.flushFor(retryRefused)
 	if len(s.told) != limits.Renewals || s.g.Farewells() != limits.Farewells {
 		t.Errorf("%d said in a round, %d are kept", len(s.told), s.g.Farewells())
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/rookery-im/rookery/transport/frames"
 )
 
-// dearSends are numbered from 1, and not plain.
-func dearSends(n byte) (lines []string) {
+// expensiveSends are numbered from 1, and need the slow JSON path.
+func expensiveSends(n byte) (lines []string) {
 	for id := range n {
 		lines = append(lines, strings.Replace(sendLine(id+1), `"payload"`, `"ttl":"60s","payload"`, 1))
 	}
@@ -22,14 +22,14 @@ func dearSends(n byte) (lines []string) {
 }
 
 // The message's turns, and the bound of sends in flight, cut it at different places.
-func TestDearMessageIsTakenInOrder(t *testing.T) {
+func TestExpensiveMessageStaysInOrder(t *testing.T) {
 	const sends = 250
 	s := newScene(t, nil)
 	s.attach()
-	data := []byte(strings.Join(dearSends(sends), "\n"))
+	data := []byte(strings.Join(expensiveSends(sends), "\n"))
 	s.g.Message(7, frames.JSON, data)
 	clear(data) // it was lent
-	if taken := len(s.told) + len(s.g.find(7).busy.held); taken > sends/2 {
+	if taken := len(s.told) + len(s.g.table.find(7).active.held); taken > sends/2 {
 		t.Fatalf("%d frames in one turn", taken)
 	}
 	if s.g.Flush(); !s.g.Due() {
@@ -44,43 +44,43 @@ func TestDearMessageIsTakenInOrder(t *testing.T) {
 		}
 		s.reply(&nodepb.Sent{Tag: s.tagOf(id + 1), Order: uint64(id) + 1, Time: 1})
 	}
-	if s.count("resume") != 1 || s.g.undecoded != 0 || s.g.Due() {
-		t.Errorf("not as before: %d bytes are kept", s.g.undecoded)
+	if s.count("resume") != 1 || s.g.throttle.undecoded != 0 || s.g.Due() {
+		t.Errorf("not as before: %d bytes are kept", s.g.throttle.undecoded)
 	}
 }
 
-func TestRestsOfMessagesAreBounded(t *testing.T) {
+func TestUndecodedBytesAreBounded(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	s.say(dearSends(250)...)
-	if s.back(); s.g.undecoded != 0 {
-		t.Errorf("%d bytes outlive their session", s.g.undecoded)
+	s.write(expensiveSends(250)...)
+	if s.reconnect(); s.g.throttle.undecoded != 0 {
+		t.Errorf("%d bytes outlive their session", s.g.throttle.undecoded)
 	}
-	s.g.undecoded = limits.Undecoded
-	if s.say(dearSends(250)...); s.count("close 1013") != 1 {
+	s.g.throttle.undecoded = limits.Undecoded
+	if s.write(expensiveSends(250)...); s.count("close 1013") != 1 {
 		t.Error("kept beyond the bound")
 	}
 }
 
-func TestStrangerGetsOneTurn(t *testing.T) {
+func TestMessageBeforeHelloGetsOneTurn(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
-	s.say(`{"watch":{"users":[` + strings.Repeat(`"a",`, strangerParts) + `1]}}`)
-	s.expect(`< {"error"…`, "close 4100 too much that is no hello")
+	s.write(`{"watch":{"users":[` + strings.Repeat(`"a",`, anonymousTokens) + `1]}}`)
+	s.expect(`< {"error"…`, "close 4100 the message is too long and holds no valid hello")
 }
 
-// offend has so many devices be wrong whenever they are read, and says how often that
-// was in the second of two minutes.
+// offend makes that many devices send bad acks whenever they are read, for two minutes. It
+// returns the number of reads in the second minute.
 func (s *scene) offend(devices uint64) (read int) {
 	wrong := []byte(strings.Repeat("{\"ack\":{\"seq\":\"9\"}}\n", 16))
 	for conn := range devices {
-		s.g.wakes(&session{conn: 100 + conn, enc: frames.JSON, state: attached, user: fmt.Sprint("u", conn), device: 1})
+		s.g.table.add(&session{conn: 100 + conn, enc: frames.JSON, state: attached, user: fmt.Sprint("u", conn), device: 1})
 	}
 	for step := range 1200 {
 		s.now = s.now.Add(100 * time.Millisecond)
 		s.g.Flush()
 		for conn := range devices {
-			if !s.g.find(100 + conn).resting {
+			if !s.g.table.find(100 + conn).throttled {
 				s.g.Message(100+conn, frames.JSON, wrong)
 				read += step / 600
 			}
@@ -97,40 +97,40 @@ func TestOffendersHaveOneShareTogether(t *testing.T) {
 		t.Errorf("one is read %d times a minute, sixteen %d times", one, many)
 	}
 	for range 100 {
-		s.say(`{"ack":{"seq":"9"}}`)
+		s.write(`{"ack":{"seq":"9"}}`)
 	}
 	if s.count("pause") != 0 {
 		t.Error("somebody else pays for them")
 	}
-	s.say(strings.Repeat("{\"ack\":{\"seq\":\"9\"}}\n", 200))
+	s.write(strings.Repeat("{\"ack\":{\"seq\":\"9\"}}\n", 200))
 	s.now = s.now.Add(time.Second)
-	if s.g.Flush(); s.g.find(7).resting {
+	if s.g.Flush(); s.g.table.find(7).throttled {
 		t.Error("who is overdrawn for the first time pays for them")
 	}
 }
 
-// overdrawing is a frame that takes more than 5 s to make up for.
+// overdrawing is a frame whose cost takes more than 5 s to repay.
 func overdrawing() string { return `{"x":"` + strings.Repeat("x", 400<<10) + `"}` }
 
-func TestSendThatIsPutOffIsAnsweredInTime(t *testing.T) {
+func TestPostponedSendIsAnsweredInTime(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	s.say(overdrawing(), sendLine(1))
+	s.write(overdrawing(), sendLine(1))
 	s.now = s.now.Add(DefaultConfig().Answer)
 	if s.g.Sweep(); s.count("close 1013") != 1 {
 		t.Error("neither answered nor closed")
 	}
 }
 
-func TestOverdrawnMakeRoomForOthers(t *testing.T) {
+func TestOverdrawnSessionsAreEvictedFirst(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
 	other := &session{conn: 8, enc: frames.JSON, state: attached, user: "mallory", device: 1}
-	s.g.wakes(other)
+	s.g.table.add(other)
 	s.g.Message(8, frames.JSON, []byte(overdrawing()+strings.Repeat("\n", 64<<10)))
-	s.g.undecoded = limits.Undecoded
-	if s.say(dearSends(100)...); other.state != closing || s.g.find(7).state != attached {
-		t.Errorf("the one is %v, the other %v", other.state, s.g.find(7).state)
+	s.g.throttle.undecoded = limits.Undecoded
+	if s.write(expensiveSends(100)...); other.state != closing || s.g.table.find(7).state != attached {
+		t.Errorf("the one is %v, the other %v", other.state, s.g.table.find(7).state)
 	}
 }
 
@@ -138,17 +138,17 @@ func TestBadHeartbeatsAreBrokenHellos(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
 	for range limits.BrokenHellos + 1 {
-		s.say(`{"hello":{"token":"good","heartbeat":"-1s"}}`)
+		s.write(`{"hello":{"token":"good","heartbeat":"-1s"}}`)
 	}
 	if s.count("close 4100") != 1 {
 		t.Error("answered without an end")
 	}
 }
 
-func TestWhatIsPutOffBehindARefusedHelloMayComeAgain(t *testing.T) {
+func TestPostponedFramesAfterARefusedHello(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
-	s.say(`{"hello":{"token":"good","client":"`+strings.Repeat("x", 300<<10)+`"}}`, sendLine(1))
+	s.write(`{"hello":{"token":"good","client":"`+strings.Repeat("x", 300<<10)+`"}}`, sendLine(1))
 	if s.reply(&nodepb.Attached{Error: fault.New(fault.Unavailable, "", "later")}); s.count("close 1013") != 1 {
 		t.Error("not told to reconnect")
 	}

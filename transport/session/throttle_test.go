@@ -24,7 +24,7 @@ func (s *scene) count(prefix string) (n int) {
 
 // A client that sends more frames than the rate allows is not read from until
 // the rate has caught up, and then goes on.
-func TestFloodRests(t *testing.T) {
+func TestFloodIsThrottled(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
 	flood := strings.Repeat("{\"ping\":{}}\n", limits.FrameCount)
@@ -33,10 +33,10 @@ func TestFloodRests(t *testing.T) {
 		if messages > 100 {
 			t.Fatal("it is read without an end")
 		}
-		s.say(flood)
+		s.write(flood)
 	}
 	if sent := messages * limits.FrameCount; sent < DefaultConfig().Limits.Frames.Burst {
-		t.Errorf("it rests after %d frames, fewer than its burst", sent)
+		t.Errorf("it is throttled after %d frames, fewer than its burst", sent)
 	}
 	s.g.Sweep()
 	s.g.Flush()
@@ -46,20 +46,20 @@ func TestFloodRests(t *testing.T) {
 	s.expect("resume")
 }
 
-// Who has used up most of the burst is in no hurry, until the rate has caught up.
-func TestHeavySendersAreUnhurried(t *testing.T) {
+// A device that has spent most of its burst sends at low priority until the budget recovers.
+func TestHeavySendersGetLowPriority(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
 	want := func(id byte, unhurried bool) {
 		t.Helper()
-		s.say(sendLine(id))
+		s.write(sendLine(id))
 		if m := s.told[len(s.told)-1].(*nodepb.Send); m.GetId()[15] != id || m.GetUnhurried() != unhurried {
 			t.Errorf("send %d: %v", id, m)
 		}
 	}
 	want(1, false)
 	for range DefaultConfig().Limits.Frames.Burst * 8 / 10 {
-		s.say(`{"ping":{}}`)
+		s.write(`{"ping":{}}`)
 	}
 	want(2, true)
 	s.now = s.now.Add(time.Second)
@@ -73,13 +73,13 @@ func TestBrokenFramesCountMore(t *testing.T) {
 	broken := `{"hello":{"token":"` + strings.Repeat("x", 400<<10) + `","x":1}}`
 	good := sendLine(1)
 	for range 8 {
-		s.say(good)
+		s.write(good)
 	}
 	if s.count("pause") != 0 {
-		t.Error("good frames rest")
+		t.Error("good frames are throttled")
 	}
 	for range 4 {
-		s.say(broken)
+		s.write(broken)
 	}
 	if s.count("pause") != 1 {
 		t.Error("1.6 MB of broken frames are read in a row")
@@ -95,7 +95,7 @@ func TestRefusedFramesCountMore(t *testing.T) {
 		if messages > 8 {
 			t.Fatal("thousands of acks of what was never delivered are read in a row")
 		}
-		s.say(strings.Repeat("{\"ack\":{\"seq\":\"9\"}}\n", limits.FrameCount))
+		s.write(strings.Repeat("{\"ack\":{\"seq\":\"9\"}}\n", limits.FrameCount))
 	}
 }
 
@@ -112,16 +112,16 @@ func TestWatchIsWork(t *testing.T) {
 		for i := range 64 {
 			users = append(users, fmt.Sprintf("%q", fmt.Sprintf("u%d-%d", rounds, i)))
 		}
-		s.say(`{"watch":{"users":[` + strings.Join(users, ",") + `]}}`)
+		s.write(`{"watch":{"users":[` + strings.Join(users, ",") + `]}}`)
 	}
 	if rounds < 4 {
-		t.Errorf("it rests after %d lists of 64", rounds)
+		t.Errorf("it is throttled after %d lists of 64", rounds)
 	}
 }
 
 // Messages of the largest size are not read as fast as they come.
-func TestLargeMessagesRest(t *testing.T) {
-	if l := DefaultConfig().Limits.effort(); l.PerSecond != 1<<20 || l.Burst != 4<<20 {
+func TestLargeMessagesAreThrottled(t *testing.T) {
+	if l := DefaultConfig().Limits.costLimit(); l.PerSecond != 1<<20 || l.Burst != 4<<20 {
 		t.Errorf("%.0f bytes a second, %.0f at once", l.PerSecond, l.Burst)
 	}
 	s := newScene(t, nil)
@@ -132,20 +132,20 @@ func TestLargeMessagesRest(t *testing.T) {
 		if messages > 32 {
 			t.Fatal("megabytes are read in a row")
 		}
-		s.say(strings.Repeat(signal, 32))
+		s.write(strings.Repeat(signal, 32))
 	}
 }
 
-// What rests and is held stays unread until both are over.
-func TestRestAndHold(t *testing.T) {
+// A session that is throttled and holds frames stays paused until both have ended.
+func TestThrottledAndHeld(t *testing.T) {
 	s := newScene(t, func(c *Config) { c.Limits.InFlight = 1; c.Limits.Frames = Rate{10, 100} })
 	s.attach()
-	s.say(sendLine(1), sendLine(2))
-	s.say(strings.Repeat("{\"ping\":{}}\n", 500), strings.Repeat("{\"nope\":{}}\n", 12))
+	s.write(sendLine(1), sendLine(2))
+	s.write(strings.Repeat("{\"ping\":{}}\n", 500), strings.Repeat("{\"nope\":{}}\n", 12))
 	s.g.Message(7, 0, []byte(`{"nope":"`+strings.Repeat("x", 400<<10)+`"}`))
 	s.g.Message(7, 0, []byte(`{"nope":"`+strings.Repeat("x", 400<<10)+`"}`))
-	if !s.g.find(7).resting {
-		t.Fatal("it does not rest")
+	if !s.g.table.find(7).throttled {
+		t.Fatal("it is not throttled")
 	}
 	s.trace = nil
 	s.now = s.now.Add(time.Hour)
@@ -162,12 +162,12 @@ func TestBrokenFramesBeforeHello(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
 	for range limits.BrokenHellos {
-		s.say(`{"hello":{"tokn":"good"}}`)
+		s.write(`{"hello":{"tokn":"good"}}`)
 	}
 	if n := s.count("< {\"error\""); n != limits.BrokenHellos {
 		t.Errorf("%d errors", n)
 	}
-	s.say(`{"hello":{"tokn":"good"}}`, `{"hello":{"tokn":"good"}}`)
+	s.write(`{"hello":{"tokn":"good"}}`, `{"hello":{"tokn":"good"}}`)
 	s.expect("close 4100 too many broken frames before hello")
 }
 
@@ -180,7 +180,7 @@ func TestWatchOfManyCountsMore(t *testing.T) {
 		for i := range limits.Watched {
 			users = append(users, fmt.Sprintf("%q", fmt.Sprintf("u%d-%d", round, i)))
 		}
-		s.say(`{"watch":{"users":[` + strings.Join(users, ",") + `]}}`)
+		s.write(`{"watch":{"users":[` + strings.Join(users, ",") + `]}}`)
 	}
 	for round := range 20 {
 		watch(round)
@@ -202,8 +202,8 @@ func TestWatchOfManyCountsMore(t *testing.T) {
 	}
 }
 
-// What strangers say does not pile up before a device that reads slowly.
-func TestMentionsAreDroppedBeforeTheyPileUp(t *testing.T) {
+// Typing and signals do not pile up for a device that reads slowly.
+func TestTypingAndSignalsAreDroppedForASlowReader(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
 	ring := &nodepb.Ring{From: &nodepb.Origin{User: "bob", Device: 1}, Bytes: []byte("x")}
@@ -221,25 +221,25 @@ func TestMentionsAreDroppedBeforeTheyPileUp(t *testing.T) {
 	s.expect(`< {"deliver":{"seq":"1"…`)
 }
 
-// back has the client connect once more, and says whether it is read from.
-func (s *scene) back() (read bool) {
+// reconnect connects the client again, and reports whether it is read.
+func (s *scene) reconnect() (read bool) {
 	s.g.Closed(7)
 	s.trace = nil
 	s.open()
-	s.say(`{"ref":1,"hello":{"token":"good"}}`)
+	s.write(`{"ref":1,"hello":{"token":"good"}}`)
 	s.reply(&nodepb.Attached{Session: 5})
 	s.reply(&nodepb.Page{Session: 5, End: true})
 	return s.count("pause") == 0
 }
 
-// A device that ends its connections within a message again and again makes up
-// for what was read of them, and one whose connection breaks now and then does not.
-func TestWasteIsMadeUpFor(t *testing.T) {
+// A device whose connections keep ending within a message is throttled; one whose connection
+// breaks now and then is not.
+func TestUnfinishedMessagesAreCharged(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
 	for range 20 {
 		s.g.Wasted(7)
-		if !s.back() {
+		if !s.reconnect() {
 			t.Fatal("a connection that breaks every other second keeps it from being read")
 		}
 		s.now = s.now.Add(2 * time.Second)
@@ -247,7 +247,7 @@ func TestWasteIsMadeUpFor(t *testing.T) {
 	for range 100 {
 		s.g.Wasted(7)
 	}
-	if s.back() {
+	if s.reconnect() {
 		t.Error("one beginning after the other is read")
 	}
 	s.now = s.now.Add(time.Minute)
@@ -255,35 +255,35 @@ func TestWasteIsMadeUpFor(t *testing.T) {
 	s.expect("resume")
 }
 
-// To connect anew is no way around what a message costs that was none.
-func TestMalformedMessagesAreMadeUpFor(t *testing.T) {
-	for name, say := range map[string]func(s *scene){
-		"not JSON":           func(s *scene) { s.say(strings.Repeat("[", 400<<10)) },
+// Reconnecting does not avoid the cost of a malformed message.
+func TestMalformedMessagesAreCharged(t *testing.T) {
+	for name, write := range map[string]func(s *scene){
+		"not JSON":           func(s *scene) { s.write(strings.Repeat("[", 400<<10)) },
 		"the other encoding": func(s *scene) { s.g.Message(7, frames.Protobuf, make([]byte, 400<<10)) },
 	} {
 		s := newScene(t, nil)
 		s.attach()
-		say(s)
+		write(s)
 		if s.count("close 4100") != 1 {
 			t.Errorf("%s: not closed", name)
 		}
-		if s.back() {
+		if s.reconnect() {
 			t.Errorf("%s: read again at once", name)
 		}
 	}
 }
 
-// A device whose sessions end for what it says, one after the other, makes up for
-// them; one that does it now and then does not.
-func TestLostSessionsAreMadeUpFor(t *testing.T) {
+// A device that causes one protocol error after another is throttled; an occasional error is
+// not.
+func TestProtocolErrorsAreCharged(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
 	for i := range 20 {
-		s.say(`{"hello":{"token":"good"}}`)
+		s.write(`{"hello":{"token":"good"}}`)
 		if n := s.count("close 4100"); n != 1 {
 			t.Fatalf("session %d was closed %d times", i, n)
 		}
-		if !s.back() {
+		if !s.reconnect() {
 			if i < 4 {
 				t.Errorf("not read after %d sessions", i+1)
 			}

@@ -41,7 +41,7 @@ func TestFragmentsAreChargedToTheDevice(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
 	s.floodUntilPaused()
-	if s.back() {
+	if s.reconnect() {
 		t.Error("a new connection is read at once")
 	}
 }
@@ -74,9 +74,9 @@ func TestOrdinaryFragmentsAreNotThrottled(t *testing.T) {
 func TestHeartbeatDoesNotWakeASession(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	s.g.sweeps += drowsy
-	s.g.lull()
-	if s.g.Overhead(7, 1); len(s.g.sessions) != 0 {
+	s.g.table.sweeps += idleSweeps
+	s.g.table.sweep()
+	if s.g.Overhead(7, 1); len(s.g.table.byConn) != 0 {
 		t.Error("the session is awake")
 	}
 }

@@ -9,61 +9,61 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
-// Buffers are kept up to a bound, and none once nobody has needed them for a while.
-func TestSpareIsBoundedAndGoes(t *testing.T) {
-	var p spare
+// The pools are bounded, and empty once they have been unused for a while.
+func TestPoolsAreBoundedAndShrink(t *testing.T) {
+	var p pools
 	for range 2 * limits.Spares {
-		p.keepBuffer(make([]byte, 5, 1024))
-		p.keepRoom(make([]pending, roomLen))
-		p.chains.give(&chain{blocked: [16]byte{1}, isBlocked: true})
+		p.putBuffer(make([]byte, 5, 1024))
+		p.putArray(make([]pending, arrayLen))
+		p.sequences.put(&sequence{blocked: [16]byte{1}, isBlocked: true})
 	}
-	p.keepBuffer(make([]byte, 0, limits.SpareBytes))
+	p.putBuffer(make([]byte, 0, limits.SpareBytes))
 	if got := len(p.out.free); got != limits.SpareBytes/1024 || p.bytes != limits.SpareBytes {
 		t.Errorf("%d buffers of %d bytes are kept", got, p.bytes)
 	}
-	if len(p.rooms.free) != limits.Spares || len(p.chains.free) != limits.Spares {
-		t.Errorf("%d and %d records are kept", len(p.rooms.free), len(p.chains.free))
+	if len(p.arrays.free) != limits.Spares || len(p.sequences.free) != limits.Spares {
+		t.Errorf("%d and %d records are kept", len(p.arrays.free), len(p.sequences.free))
 	}
-	if b := p.buffer(); len(b) != 0 || cap(b) != 1024 || p.bytes != limits.SpareBytes-1024 {
+	if b := p.getBuffer(); len(b) != 0 || cap(b) != 1024 || p.bytes != limits.SpareBytes-1024 {
 		t.Errorf("a buffer of %d bytes, room for %d; %d are left", len(b), cap(b), p.bytes)
 	}
-	if c := p.newChain(); *c != (chain{}) {
+	if c := p.getSequence(); *c != (sequence{}) {
 		t.Errorf("a chain that was used: %v", c)
 	}
 	// What every round needs stays.
 	for range 40 {
 		for range 100 {
-			p.rooms.take()
+			p.arrays.take()
 		}
 		for range 100 {
-			p.keepRoom(make([]pending, roomLen))
+			p.putArray(make([]pending, arrayLen))
 		}
 		p.trim()
 	}
-	if n := len(p.rooms.free); n != 100 {
+	if n := len(p.arrays.free); n != 100 {
 		t.Errorf("%d are kept of which 100 are needed", n)
 	}
-	if len(p.out.free) != 0 || p.bytes != 0 || len(p.chains.free) != 0 {
-		t.Errorf("%d buffers (%d bytes) and %d chains are kept for nobody", len(p.out.free), p.bytes, len(p.chains.free))
+	if len(p.out.free) != 0 || p.bytes != 0 || len(p.sequences.free) != 0 {
+		t.Errorf("%d buffers (%d bytes) and %d chains are kept for nobody", len(p.out.free), p.bytes, len(p.sequences.free))
 	}
 }
 
-// Sessions that take turns with the same rooms, and outgrow them, each keep their own sends.
+// Sessions that share pooled arrays, and outgrow them, each keep their own sends.
 func TestPendingSendsAreTheirSessions(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var p spare
+		var p pools
 		var sessions [3]activity
 		var want [3][]pending
 		var number uint64
 		for range 40 {
 			n := rapid.IntRange(0, 2).Draw(t, "session")
 			a := &sessions[n]
-			for range rapid.IntRange(0, 2*roomLen).Draw(t, "sends") {
+			for range rapid.IntRange(0, 2*arrayLen).Draw(t, "sends") {
 				number++
 				a.add(pending{number: number}, &p)
 				want[n] = append(want[n], pending{number: number})
 			}
-			for range min(len(want[n]), rapid.IntRange(0, 3*roomLen).Draw(t, "answers")) {
+			for range min(len(want[n]), rapid.IntRange(0, 3*arrayLen).Draw(t, "answers")) {
 				i := rapid.IntRange(0, len(want[n])-1).Draw(t, "which")
 				if got := a.take(i, &p); got != want[n][i] {
 					t.Fatalf("took %d for %d", got.number, want[n][i].number)

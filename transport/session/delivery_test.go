@@ -20,7 +20,7 @@ func TestUnknownEntryClosesTheSession(t *testing.T) {
 		},
 		"in a page": func(s *scene) {
 			s.open()
-			s.say(`{"hello":{"token":"good"}}`)
+			s.write(`{"hello":{"token":"good"}}`)
 			s.reply(&nodepb.Attached{Session: 5, LastSeq: 3})
 			s.trace = nil
 			s.reply(&nodepb.Page{Session: 5, End: true, Entries: []*storepb.Entry{push(t, 0, 1).GetEntry(), unknown, push(t, 2, 3).GetEntry()}})
@@ -29,9 +29,9 @@ func TestUnknownEntryClosesTheSession(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(t, nil)
 			deliver(s)
-			s.say(`{"ack":{"seq":"3"}}`)
+			s.write(`{"ack":{"seq":"3"}}`)
 			s.expect(`< {"deliver":{"seq":"1"…`, "close 1013 this node is too old…")
-			if written := s.g.find(7).written; written != 1 {
+			if written := s.g.table.find(7).written; written != 1 {
 				t.Errorf("written is %d", written)
 			}
 		})

@@ -31,7 +31,7 @@ func (s *scene) lastAttach() uint32 {
 	return 0
 }
 
-// Whether awake or asleep, a session whose actor has forgotten it attaches
+// Whether awake or hibernated, a session whose actor has forgotten it attaches
 // again with its number and what it acked, and goes on after the last entry that
 // it wrote. The client hears nothing of it.
 func TestSessionGoesOnElsewhere(t *testing.T) {
@@ -40,10 +40,10 @@ func TestSessionGoesOnElsewhere(t *testing.T) {
 			s := newScene(t, nil)
 			s.attach()
 			s.reply(aPush(0, 3))
-			s.say(`{"ack":{"seq":"3"}}`)
+			s.write(`{"ack":{"seq":"3"}}`)
 			s.reply(aPush(3, 4))
 			s.trace = nil
-			if how == "asleep" && !s.doze() {
+			if how == "asleep" && !s.hibernate() {
 				t.Fatal("awake")
 			}
 			if how == "lost" {
@@ -62,43 +62,43 @@ func TestSessionGoesOnElsewhere(t *testing.T) {
 			s.expect(`< {"deviceEvent":{"seq":"9"…`)
 			s.reply(aPush(9, 10))
 			s.expect(`< {"deviceEvent":{"seq":"10"…`)
-			s.say(sendLine(1))
+			s.write(sendLine(1))
 			s.expect("bob: send 1 after 0 id 1 others [2]")
 		})
 	}
 }
 
-// While nobody leads, the session asks again and again, and what it acks is
-// said when it is attached. Its sends ask for copies: it may not know of a device.
-func TestSessionAdrift(t *testing.T) {
+// Without a leader the session keeps trying to attach, and Attach carries its acks. Its sends
+// ask for copies, because it may not know of a new device.
+func TestDetachedSession(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
 	s.reply(aPush(0, 3))
-	s.trace, s.deaf = nil, true
+	s.trace, s.noLeader = nil, true
 	s.g.Moved(is("alice"))
 	s.g.Flush()
 	for range 20 {
-		s.now = s.now.Add(renewAfter)
+		s.now = s.now.Add(retryRefused)
 		s.g.Flush()
 	}
 	s.expect()
-	s.deaf = false
-	s.say(`{"ack":{"seq":"3"}}`, sendLine(1))
+	s.noLeader = false
+	s.write(`{"ack":{"seq":"3"}}`, sendLine(1))
 	s.expect("bob: send 1 after 0 id 1 others []")
 	if m := s.told[len(s.told)-1].(*nodepb.Send); !m.GetCopy() {
-		t.Error("a send of a session that is adrift asks for no copy")
+		t.Error("a send of a session that is detached asks for no copy")
 	}
-	s.now = s.now.Add(renewAfter)
+	s.now = s.now.Add(retryRefused)
 	s.g.Flush()
 	s.expect("alice: attach 1 acked 3 resumes 5")
 	// An answer that never comes is asked for again, one that says no as well.
-	s.now = s.now.Add(renewAgain)
+	s.now = s.now.Add(retryUnanswered)
 	s.g.Flush()
 	s.expect("alice: attach 1 acked 3 resumes 5")
 	s.reply(&nodepb.Attached{Tag: s.lastAttach() - 1, Session: 5})
 	s.expect()
 	s.reply(&nodepb.Attached{Tag: s.lastAttach(), Error: fault.New(fault.Unavailable, "", "busy")})
-	s.now = s.now.Add(renewAfter)
+	s.now = s.now.Add(retryRefused)
 	s.g.Flush()
 	s.expect("alice: attach 1 acked 3 resumes 5")
 	s.reply(&nodepb.Attached{Tag: s.lastAttach(), Error: fault.New(fault.Unauthenticated, "", "unlinked")})
@@ -114,7 +114,7 @@ func TestSlowAnswerAttaches(t *testing.T) {
 	s.g.Flush()
 	first := s.lastAttach()
 	for range 3 {
-		s.now = s.now.Add(renewAgain)
+		s.now = s.now.Add(retryUnanswered)
 		s.g.Flush()
 	}
 	s.trace = nil
@@ -134,7 +134,7 @@ func TestAckedBeforeALateAnswer(t *testing.T) {
 	asked := s.lastAttach()
 	s.reply(&nodepb.Attached{Tag: asked, Error: fault.New(fault.Unavailable, "", "busy")})
 	s.trace = nil
-	s.say(`{"ack":{"seq":"7"}}`)
+	s.write(`{"ack":{"seq":"7"}}`)
 	s.expect()
 	s.reply(&nodepb.Attached{Tag: asked, Session: 5, LastSeq: 7})
 	s.expect("alice: ack 7", "alice: pull after 7")
@@ -144,7 +144,7 @@ func TestAckedBeforeALateAnswer(t *testing.T) {
 func TestMovedWhileAttaching(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
-	s.say(`{"ref":1,"hello":{"token":"good"}}`)
+	s.write(`{"ref":1,"hello":{"token":"good"}}`)
 	s.trace = nil
 	s.g.Moved(is("alice"))
 	s.expect("close 1013 the attachment was lost; reconnect")
@@ -154,7 +154,7 @@ func TestMovedWhileAttaching(t *testing.T) {
 func TestWatchBeginsAgain(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	s.say(`{"watch":{"users":["bob","carol"]}}`)
+	s.write(`{"watch":{"users":["bob","carol"]}}`)
 	s.trace = nil
 	s.g.Moved(is("bob"))
 	s.g.Flush()
@@ -162,7 +162,7 @@ func TestWatchBeginsAgain(t *testing.T) {
 	s.g.Lost(7, "carol")
 	s.g.Flush()
 	s.expect()
-	s.now = s.now.Add(renewAfter)
+	s.now = s.now.Add(retryRefused)
 	s.g.Flush()
 	s.expect("carol: watch")
 }
@@ -172,7 +172,7 @@ func TestWatchBeginsAgain(t *testing.T) {
 func TestUnsure(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	s.say(sendLine(1))
+	s.write(sendLine(1))
 	moved := s.now.Add(time.Millisecond)
 	s.g.Unsure(is("carol"), moved)
 	s.g.Unsure(is("bob"), s.now)
@@ -182,7 +182,7 @@ func TestUnsure(t *testing.T) {
 }
 
 // Where an actor takes long a round asks few of them, and all have their turn.
-func TestSlowRenewalsArePaced(t *testing.T) {
+func TestSlowResubscriptionsArePaced(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
 	s.takes = limits.RenewFor / 4
@@ -205,9 +205,9 @@ func TestSlowRenewalsArePaced(t *testing.T) {
 }
 
 // However many there are, a round attaches some of them, and all have their turn.
-func TestRenewalsArePaced(t *testing.T) {
+func TestResubscriptionsArePaced(t *testing.T) {
 	const many = 3*limits.Renewals + limits.Passed
-	g := newCrowd(t, many)
+	g := hibernateMany(t, many)
 	told := 0
 	g.users = tell(func(_ string, msg any) error {
 		if _, ok := msg.(*nodepb.Attach); ok {
@@ -219,10 +219,10 @@ func TestRenewalsArePaced(t *testing.T) {
 	for g.Due() {
 		before := told
 		g.Flush()
-		if n := len(g.awake); n-told > limits.Renewals+1 {
+		if n := len(g.table.awake); n-told > limits.Renewals+1 {
 			t.Fatalf("%d are awake, and %d have attached", n, told)
 		}
-		if n := told - before; n > limits.Renewals || n == 0 && g.Due() && len(g.renewals.passing) == 0 {
+		if n := told - before; n > limits.Renewals || n == 0 && g.Due() && len(g.reattach.scans) == 0 {
 			t.Fatalf("%d in one round", n)
 		}
 	}
@@ -235,12 +235,12 @@ type tell func(user string, msg any) error
 
 func (f tell) Tell(user string, msg any) error { return f(user, msg) }
 
-// newCrowd is a gateway of sessions that sleep.
-func newCrowd(t *testing.T, many int) *Gateway {
+// hibernateMany returns a Gateway with that many hibernated records.
+func hibernateMany(t *testing.T, many int) *Gateway {
 	t.Helper()
 	g := newScene(t, nil).g
 	for i := range many {
-		g.sleepers.add(&session{conn: uint64(i + 1), user: fmt.Sprintf("u%d", i), device: 1, number: uint64(i + 1)})
+		g.table.hibernated.add(&session{conn: uint64(i + 1), user: fmt.Sprintf("u%d", i), device: 1, number: uint64(i + 1)})
 	}
 	return g
 }

@@ -1,0 +1,69 @@
+package session
+
+import (
+	"hash/maphash"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/limits"
+)
+
+// connectLimiter limits how often a device may start a session. That costs many times as much
+// as a send: an actor is called, the previous session ends, and rows are written.
+//
+// It stores only the time at which a device's bucket is full again, and only until then (the
+// generic cell rate algorithm, ITU-T I.371). A device that connects once and stays costs
+// nothing.
+type connectLimiter struct {
+	// Immutable; microseconds.
+	every int64 // between two connects
+	depth int64 // of the bucket
+
+	// Two generations: once young has lasted for the depth of the bucket, every bucket in old is
+	// full. The key is a hash of the device, because after a reconnect storm there is an entry for
+	// each and pointers would burden the collector. Devices whose hashes collide share a bucket.
+	young, old map[uint64]int64
+	seed       maphash.Seed
+	turn       int64 // when the young one becomes the old one
+}
+
+func newConnectLimiter(limit Rate) *connectLimiter {
+	every := max(1, int64(float64(time.Second.Microseconds())/limit.PerSecond))
+	return &connectLimiter{every: every, depth: every * int64(limit.Burst), young: map[uint64]int64{}, seed: maphash.MakeSeed()}
+}
+
+// backAfter is how many microseconds a device must stay away to count as Back. It is short, so
+// that a second mass reconnect is recognised as one too.
+const backAfter = 3_000_000
+
+// take counts a connect, or returns how long the device must wait.
+func (a *connectLimiter) take(of deviceKey, now int64) (which Arrival, wait time.Duration) {
+	a.forget(now)
+	key := maphash.Comparable(a.seed, of)
+	full, known := a.young[key]
+	if !known {
+		full = a.old[key]
+	}
+	if full != 0 && full > now-backAfter {
+		which = Again
+	}
+	full = max(full, now) + a.every
+	if over := full - now - a.depth; over > 0 {
+		return which, time.Duration(over) * time.Microsecond
+	}
+	if len(a.young) >= limits.Arrivals/2 {
+		a.turn = now // the oldest entries are dropped, which only favours their devices
+		a.forget(now)
+	}
+	a.young[key] = full
+	return which, 0
+}
+
+func (a *connectLimiter) forget(now int64) {
+	if now < a.turn {
+		return
+	}
+	a.turn = now + a.depth
+	if len(a.young)+len(a.old) > 0 {
+		a.old, a.young = a.young, map[uint64]int64{}
+	}
+}

@@ -1,0 +1,148 @@
+package session
+
+import (
+	"errors"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/limits"
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+	"github.com/rookery-im/rookery/transport/frames"
+)
+
+// delivery writes mailbox entries to a device, and passes its acks and reads to
+// the user's actor.
+type delivery struct{ part }
+
+// pull requests the entries after the last one written, unless the connection is above its
+// high water mark.
+func (d *delivery) pull(s *session) {
+	if s.attachState != registered {
+		return
+	}
+	if d.conns.Pending(s.conn)+len(s.out) > d.cfg.HighWater {
+		if s.stream != lagging {
+			d.metrics.Lags.Inc()
+		}
+		s.stream = lagging
+		return
+	}
+	s.stream = pulling
+	err := d.users.Tell(s.user, &nodepb.Pull{
+		Origin: s.origin(), After: s.written, MaxEntries: limits.PageEntries, MaxBytes: limits.PageBytes,
+	})
+	if err != nil {
+		d.g.reattach.detach(s)
+	}
+}
+
+// Drained resumes delivery to a connection that has written its queue.
+func (g *Gateway) Drained(conn uint64) {
+	if s := g.table.find(conn); s != nil && s.state == attached && s.stream == lagging {
+		g.delivery.pull(s)
+	}
+}
+
+// page writes the response to a Pull. After a change of leader two pages may be on their way,
+// and the first may hold fewer entries.
+func (d *delivery) page(s *session, m *nodepb.Page) {
+	if m.GetSession() != s.number || s.attachState != registered || m.GetAfter() > s.written {
+		return
+	}
+	asked := s.stream == pulling && m.GetAfter() == s.written
+	before := s.written
+	for _, e := range m.GetEntries() {
+		if e.GetSeq() > s.written {
+			d.entry(s, e)
+		}
+		if s.state == closing {
+			return
+		}
+	}
+	if !asked && s.written == before {
+		return
+	}
+	if !s.drained && (m.GetEnd() || s.written >= s.backlog) {
+		s.drained = true
+		d.metrics.MailboxDepth.Observe(float64(s.waited))
+		d.g.output.write(s, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Drained{Drained: &clientpb.Drained{Seq: s.written}}})
+	}
+	switch {
+	case !m.GetEnd():
+		d.pull(s)
+	case asked:
+		s.stream = live
+	}
+}
+
+// push writes a new entry to a live session.
+func (d *delivery) push(s *session, m *nodepb.Push) {
+	switch e := m.GetEntry(); {
+	case m.GetSession() != s.number || s.stream != live || e.GetSeq() <= s.written:
+		// If the session is not live, this page or the next one holds the entry.
+		return
+	case m.GetPrevious() != s.written && !mutantIgnoreGap:
+		d.metrics.Gaps.Inc()
+		d.pull(s)
+	case d.conns.Pending(s.conn)+len(s.out) > d.cfg.HighWater:
+		d.pull(s) // turns it to lagging
+	default:
+		d.entry(s, e)
+		if t := e.GetMessage().GetTime(); t != 0 {
+			d.metrics.DeliverSeconds.Observe(max(0, d.at.Sub(time.UnixMilli(int64(t>>16))).Seconds())) //nolint:gosec // 48 bits
+		}
+	}
+}
+
+// entry writes one entry of the mailbox.
+func (d *delivery) entry(s *session, e *storepb.Entry) {
+	d.g.output.begin(s)
+	out, ok, err := frames.AppendEntry(s.out, s.enc, e, s.device)
+	if errors.Is(err, frames.ErrUnknownEntry) {
+		// Acks are cumulative: if the entry were skipped, the next ack would delete it unseen.
+		d.log.Error("mailbox entry is of a kind that this version does not know; closing the session. Upgrade this node",
+			"user", s.user, "device", s.device, "seq", e.GetSeq())
+		d.g.close(s, CloseUnavailable, "this node is too old for an entry in the mailbox; reconnect to another node")
+		return
+	}
+	if err != nil || ok {
+		d.g.output.commit(s, out, err)
+	}
+	if s.state == closing {
+		return
+	}
+	s.written = e.GetSeq()
+	if !s.drained {
+		s.waited++
+	}
+	if m := e.GetMessage(); m != nil {
+		s.after = max(s.after, m.GetTime())
+		d.metrics.Delivers.Inc()
+	}
+}
+
+func (d *delivery) ack(s *session, ref uint32, m *clientpb.Ack) {
+	switch {
+	case m.GetSeq() > s.written:
+		d.g.fault(s, ref, "", fault.New(fault.InvalidArgument, "", "ack.seq: %d was not delivered to this device", m.GetSeq()))
+	case m.GetSeq() > s.cursor:
+		s.cursor = m.GetSeq()
+		if s.attachState == detached {
+			return // Attach will carry the cursor
+		}
+		d.tellAck(s)
+	}
+}
+
+// tellAck sends the cursor and reports whether it was accepted. If not, the next Attach
+// carries it.
+func (d *delivery) tellAck(s *session) bool {
+	if err := d.users.Tell(s.user, &nodepb.Ack{Origin: s.origin(), Seq: s.cursor}); err != nil {
+		d.metrics.RejectedInputs.Inc()
+		d.g.reattach.detach(s)
+		return false
+	}
+	return true
+}

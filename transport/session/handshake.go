@@ -1,0 +1,218 @@
+package session
+
+import (
+	"errors"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/limits"
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/frames"
+)
+
+// handshake takes a session from hello to welcome.
+type handshake struct {
+	part
+	limiter  *connectLimiter
+	rejected []rejection // not closed yet
+}
+
+// Opened starts a session for a new connection. The caller limits the time until Conns.Admit.
+func (g *Gateway) Opened(conn uint64, enc frames.Encoding, bearer string) {
+	s := &session{conn: conn, enc: enc, bearer: bearer}
+	g.table.add(s)
+	g.metrics.Sessions.Inc()
+	if bearer == "" {
+		return
+	}
+	// A browser cannot see why an upgrade failed, so a bad token is reported here. One that cannot
+	// be checked yet is checked again at hello.
+	if _, err := g.verifier.Identify(bearer); err != nil && !errors.Is(err, ErrUndecided) {
+		g.close(s, CloseUnauthenticated, err.Error())
+	}
+}
+
+// Stream starts a receive-only session for an authenticated device. Delivery starts after the
+// given seq, or after the device's cursor if that is higher. If the session cannot start, the
+// connection is closed before anything is sent.
+func (g *Gateway) Stream(conn uint64, who Identity, after uint64, heartbeat time.Duration) {
+	s := &session{conn: conn, enc: frames.EventStream, written: after}
+	g.table.add(s)
+	g.metrics.Sessions.Inc()
+	g.readClock()
+	arrival, wait := g.handshake.limiter.take(deviceKey{who.User, who.Device}, g.clock())
+	if wait > 0 {
+		g.metrics.RejectedHellos.Inc()
+		g.close(s, CloseUnavailable, "this device connected too often; back off")
+		return
+	}
+	g.handshake.attach(s, who, arrival, durationpb.New(heartbeat), &nodepb.Attach{After: after})
+}
+
+// frame handles a frame before welcome, where only hello is allowed.
+func (h *handshake) frame(s *session, f *clientpb.ClientFrame, broken *nodepb.Fault) {
+	hello := f.GetHello()
+	switch wish := hello.GetHeartbeat(); {
+	case broken != nil || wish == nil:
+	case wish.CheckValid() != nil:
+		broken = fault.New(fault.InvalidArgument, "", "hello.heartbeat: not a duration")
+	case wish.AsDuration() < 0:
+		broken = fault.New(fault.InvalidArgument, "", "hello.heartbeat: must not be negative")
+	}
+	switch {
+	case broken != nil && s.broken >= limits.BrokenHellos:
+		h.g.close(s, CloseMalformed, "too many broken frames before hello")
+	case broken != nil:
+		s.broken++
+		h.g.fault(s, f.GetRef(), "", broken)
+	case hello == nil:
+		h.g.close(s, CloseMalformed, "the first frame must be hello")
+	default:
+		h.hello(s, f.GetRef(), hello)
+	}
+}
+
+func (h *handshake) hello(s *session, ref uint32, m *clientpb.Hello) {
+	token := m.GetToken()
+	if token == "" {
+		token = s.bearer
+	}
+	if token == "" {
+		h.g.close(s, CloseUnauthenticated, "hello.token: missing")
+		return
+	}
+	who, err := h.verifier.Identify(token)
+	if errors.Is(err, ErrUndecided) {
+		// 4101 would make the client discard a token that may be valid.
+		h.g.close(s, CloseUnavailable, "the token cannot be checked yet")
+		return
+	}
+	if err != nil {
+		// The verifier's error never contains the token.
+		h.g.close(s, CloseUnauthenticated, err.Error())
+		return
+	}
+	s.ref = ref
+	arrival, wait := h.limiter.take(deviceKey{who.User, who.Device}, h.clock())
+	if wait > 0 {
+		h.reject(s, wait)
+		return
+	}
+	h.attach(s, who, arrival, m.GetHeartbeat(), &nodepb.Attach{Acked: m.GetAcked(), Client: strings.ToValidUTF8(m.GetClient()[:min(len(m.GetClient()), limits.Client)], "")})
+}
+
+// attach asks the user's actor to make the connection its device's session.
+func (h *handshake) attach(s *session, who Identity, a Arrival, heartbeat *durationpb.Duration, attach *nodepb.Attach) {
+	s.user, s.device = who.User, who.Device
+	s.state, s.helloAt = attaching, h.clock()
+	s.heartbeat = h.cfg.heartbeat(heartbeat)
+	h.conns.Admit(s.conn, s.heartbeat, who.Expires, a)
+	h.g.throttle.carryOver(s)
+
+	attach.Origin = s.origin()
+	if f := h.g.finalAcks.of[deviceKey{s.user, s.device}]; f != nil {
+		attach.Acked = max(attach.GetAcked(), f.cursor)
+	}
+	if err := h.users.Tell(s.user, attach); err != nil {
+		h.g.close(s, CloseUnavailable, "the user's shard has no leader")
+		return
+	}
+	h.g.deadlines.add(deadline{conn: s.conn, at: s.helloAt})
+}
+
+// attached handles the actor's response to Attach: it writes welcome and starts delivery.
+func (h *handshake) attached(s *session, m *nodepb.Attached) {
+	if s.state == attached {
+		h.g.reattach.resumed(s, m)
+		return
+	}
+	if s.state != attaching {
+		return
+	}
+	if f := m.GetError(); f != nil {
+		if s.enc == frames.EventStream {
+			h.g.close(s, closeOf(f), f.GetMessage())
+			return
+		}
+		if f.GetCode() == string(fault.Unauthenticated) {
+			h.g.close(s, CloseUnauthenticated, f.GetMessage())
+			return
+		}
+		s.state, s.retryHello, s.helloAt = awaitingHello, f.GetRetryable(), h.clock()
+		h.g.deadlines.add(deadline{conn: s.conn, tag: againTag, at: s.helloAt}) // Admit has lifted the hello timeout
+		h.g.fault(s, s.ref, "", f)
+		if f.GetRetryable() && s.active != nil && (len(s.active.held) > 0 || s.active.undecoded != nil) {
+			// The frames after hello were valid, so 4100 would be the wrong code.
+			h.g.close(s, CloseUnavailable, "hello was refused; reconnect")
+			return
+		}
+		h.g.releaseHeld(s)
+		return
+	}
+	s.state, s.number = attached, m.GetSession()
+	// Nothing delivered to an earlier session of the device is later than this. Sends must be
+	// later still, even on shards whose clocks are behind.
+	s.after = max(s.after, m.GetTime())
+	s.written, s.cursor, s.backlog, s.others = max(s.written, m.GetCursor()), m.GetCursor(), m.GetLastSeq(), m.GetOthers()
+	s.copiesFull = m.GetFull()
+	h.g.output.write(s, &clientpb.ServerFrame{Ref: s.ref, Body: &clientpb.ServerFrame_Welcome{Welcome: &clientpb.Welcome{
+		User: s.user, Device: s.device, Session: strconv.FormatUint(s.number, 10), Heartbeat: durationpb.New(s.heartbeat),
+		Limits: h.cfg.Limits.proto(), Time: m.GetTime(), Node: h.cfg.Node,
+	}}})
+	h.g.delivery.pull(s)
+	h.g.releaseHeld(s)
+}
+
+// closeOf returns the close code for a stream that could not start.
+func closeOf(f *nodepb.Fault) uint16 {
+	switch fault.Code(f.GetCode()) {
+	case fault.InvalidArgument:
+		return CloseMalformed
+	case fault.Unauthenticated:
+		return CloseUnlinked
+	default:
+		return CloseUnavailable
+	}
+}
+
+// rejection is a session that exceeded the connect rate, and the time to close it.
+type rejection struct {
+	conn uint64
+	at   int64 // see env.clock
+}
+
+// reject answers a hello that exceeds the connect rate. The close is delayed until another
+// hello could succeed, because a client that ignores the response would reconnect at once.
+func (h *handshake) reject(s *session, wait time.Duration) {
+	h.metrics.RejectedHellos.Inc()
+	f := fault.New(fault.RateLimited, "", "hello: this device connected too often, more than %g times a second", h.cfg.Limits.Hellos.PerSecond)
+	f.RetryAfterMs = uint32(min(wait.Milliseconds()+1, math.MaxUint32)) //nolint:gosec // bounded
+	h.g.fault(s, s.ref, "", f)
+	s.state = rejected
+	h.conns.Read(s.conn, Pause)
+	hold := min(max(wait, limits.TurnedAwayMin), limits.TurnedAwayMax)
+	h.rejected = append(h.rejected, rejection{s.conn, h.clock() + hold.Microseconds()})
+}
+
+// closeRejected closes the rejected sessions whose delay is over. They are few: an address may
+// have only limits.Unauthenticated.
+func (h *handshake) closeRejected() {
+	now, kept := h.clock(), h.rejected[:0]
+	for _, p := range h.rejected {
+		s := h.g.table.byConn[p.conn]
+		switch {
+		case s == nil || s.state == closing:
+		case p.at <= now:
+			h.g.close(s, CloseUnavailable, "this device connected too often; back off")
+		default:
+			kept = append(kept, p)
+		}
+	}
+	h.rejected = kept
+}

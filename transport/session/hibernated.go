@@ -1,0 +1,123 @@
+package session
+
+import (
+	"iter"
+
+	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/slab"
+	"github.com/rookery-im/rookery/transport/frames"
+)
+
+// hibernated is the record of an idle session. It holds no pointer.
+type hibernated struct {
+	conn    uint64
+	number  uint64
+	written uint64
+	cursor  uint64
+	after   uint64
+	sends   uint64 // the last number given to a send
+	device  uint32
+	others  uint32 // head of a list of siblings
+	id      [inlineUser]byte
+	size    uint8 // of the user's id; an id that is longer than inlineUser is in long
+	enc     frames.Encoding
+}
+
+const inlineUser = 22
+
+// sibling is one of the user's other devices.
+type sibling struct{ device, next uint32 }
+
+// hibernatedSet holds the hibernated sessions. That of a user with one device costs 80 bytes,
+// and 5 to 11 in the index; see TestHibernatedMemory.
+type hibernatedSet struct {
+	records  slab.Slab[hibernated]
+	index    *slab.Index // by conn
+	siblings slab.Slab[sibling]
+	long     slab.Slab[[limits.UserID]byte]
+}
+
+func newHibernatedSet() *hibernatedSet {
+	p := &hibernatedSet{records: slab.Of(&slab.Source[hibernated]{})}
+	p.index = slab.NewIndex(func(n uint32) uint32 { return hash(p.records.At(n).conn) })
+	return p
+}
+
+// hash needs no seed, because clients do not choose connection ids.
+func hash(conn uint64) uint32 { return uint32(conn * 0x9E3779B97F4A7C15 >> 32) }
+
+func (p *hibernatedSet) find(conn uint64) uint32 {
+	return p.index.Find(hash(conn), func(n uint32) bool { return p.records.At(n).conn == conn })
+}
+
+// add stores the record of a session.
+func (p *hibernatedSet) add(s *session) {
+	n, r := p.records.Take()
+	*r = hibernated{
+		conn: s.conn, number: s.number, written: s.written, cursor: s.cursor, after: s.after, sends: s.sends,
+		device: s.device, size: uint8(len(s.user)), enc: s.enc, //nolint:gosec // the length of an id
+	}
+	if len(s.user) > inlineUser {
+		at, id := p.long.Take()
+		copy(id[:], s.user)
+		r.id[0], r.id[1], r.id[2], r.id[3] = byte(at), byte(at>>8), byte(at>>16), byte(at>>24)
+	} else {
+		copy(r.id[:], s.user)
+	}
+	for i := len(s.others) - 1; i >= 0; i-- {
+		at, o := p.siblings.Take()
+		*o = sibling{s.others[i], r.others}
+		r.others = at
+	}
+	p.index.Add(n)
+}
+
+// user returns a copy of the record's user id.
+func (p *hibernatedSet) user(r *hibernated) string {
+	if r.size <= inlineUser {
+		return string(r.id[:r.size])
+	}
+	return string(p.long.At(r.longAt())[:r.size])
+}
+
+// take removes a record and rebuilds its session.
+func (p *hibernatedSet) take(n uint32) *session {
+	r := p.records.At(n)
+	s := &session{
+		conn: r.conn, enc: r.enc, state: attached, stream: live, drained: true,
+		user: p.user(r), device: r.device, number: r.number, sends: r.sends,
+		written: r.written, cursor: r.cursor, after: r.after,
+	}
+	for at := r.others; at != 0; {
+		o := *p.siblings.At(at)
+		s.others = append(s.others, o.device)
+		p.siblings.Give(at)
+		at = o.next
+	}
+	if r.size > inlineUser {
+		p.long.Give(r.longAt())
+	}
+	p.index.Remove(n)
+	p.records.Give(n)
+	return s
+}
+
+// each iterates over the records.
+func (p *hibernatedSet) each() iter.Seq[*hibernated] {
+	return func(yield func(*hibernated) bool) {
+		for n := uint32(1); n <= p.records.Last(); n++ {
+			if r := p.records.At(n); r.size != 0 && !yield(r) {
+				return
+			}
+		}
+	}
+}
+
+// bytes returns the memory in use.
+func (p *hibernatedSet) bytes() int {
+	return 80*p.records.Records() + 8*p.siblings.Records() + limits.UserID*p.long.Records() + p.index.Bytes()
+}
+
+func (r *hibernated) longAt() uint32 {
+	return uint32(r.id[0]) | uint32(r.id[1])<<8 | uint32(r.id[2])<<16 | uint32(r.id[3])<<24
+}

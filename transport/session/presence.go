@@ -1,0 +1,147 @@
+package session
+
+import (
+	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/limits"
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/frames"
+)
+
+// presence handles what is never stored: watches, typing and signals.
+type presence struct{ part }
+
+// watch is a session's subscription to a user's presence.
+type watch struct {
+	ref    uint32 // of the watch frame, until the first presence has answered it
+	queued bool   // it is in a queue of the reattacher
+}
+
+// watchedAtOnce is how many users a watch may name for one token of its rate. Each is a call
+// to an actor, which may have to be activated.
+const watchedAtOnce = 32
+
+// watch replaces the set of users that this session watches.
+func (pr *presence) watch(s *session, ref uint32, m *clientpb.Watch) {
+	want := make(map[string]watch, len(m.GetUsers()))
+	var f *nodepb.Fault
+	for i, user := range m.GetUsers() {
+		if err := ident.CheckUser(user); err != nil && f == nil {
+			f = fault.New(fault.InvalidArgument, "", "watch.users[%d]: %v", i, err)
+		}
+		want[user] = watch{ref: ref, queued: s.active.watched[user].queued}
+	}
+	switch {
+	case f != nil:
+	case len(want) > limits.Watched:
+		f = fault.New(fault.InvalidArgument, "", "watch.users: %d users, at most %d", len(want), limits.Watched)
+	case s.active.watch.take(pr.clock(), min(1+len(want)/watchedAtOnce, pr.cfg.Limits.Watch.Burst), pr.cfg.Limits.Watch) > 0:
+		f = fault.New(fault.RateLimited, "", "watch: more than %g a second, of %d users each", pr.cfg.Limits.Watch.PerSecond, watchedAtOnce)
+	}
+	if f != nil {
+		pr.g.fault(s, ref, "", f)
+		return
+	}
+	old := s.active.watched
+	s.active.watched = want
+	s.active.budget.Charge(pr.at, float64((len(old)+len(want))*watchCost), pr.cfg.Limits.costLimit()) // takes effect in throttle.charge
+	for user := range old {
+		if _, ok := want[user]; !ok {
+			pr.tell(user, &nodepb.Unwatch{Origin: s.origin()})
+		}
+	}
+	begun := 0
+	for user := range want {
+		switch {
+		case !s.queue(user):
+		case begun < watchedAtOnce:
+			pr.g.reattach.try(resubscription{conn: s.conn, watch: user})
+			begun++
+		default: // each may be an actor that has to be read from the disk
+			pr.g.reattach.first = append(pr.g.reattach.first, resubscription{conn: s.conn, watch: user})
+		}
+	}
+}
+
+// rewatch sends a Watch, and reports whether it must be retried.
+func (pr *presence) rewatch(s *session, user string) bool {
+	if s.active == nil {
+		return false
+	}
+	w, watched := s.active.watched[user]
+	if !watched {
+		return false
+	}
+	again := pr.users.Tell(user, &nodepb.Watch{Origin: s.origin(), Ref: w.ref}) != nil
+	w = s.active.watched[user] // it may have been answered at once
+	w.queued = again
+	s.active.watched[user] = w
+	return again
+}
+
+// queue marks a watch as queued, and reports whether the caller must queue it.
+func (s *session) queue(user string) bool {
+	w, watched := s.active.watched[user]
+	if !watched || w.queued {
+		return false
+	}
+	w.queued = true
+	s.active.watched[user] = w
+	return true
+}
+
+func (pr *presence) typing(s *session, ref uint32, m *clientpb.Typing) {
+	peer, f := frames.Peer(m.GetConversation(), "typing.", "conversation")
+	if f == nil && s.active.typing.take(pr.clock(), 1, pr.cfg.Limits.Typing) > 0 {
+		f = fault.New(fault.RateLimited, "", "typing: more than %g a second", pr.cfg.Limits.Typing.PerSecond)
+	}
+	if f != nil {
+		pr.g.fault(s, ref, "", f)
+		return
+	}
+	pr.tell(peer, &nodepb.Typing{Origin: s.origin(), On: m.GetOn()})
+}
+
+func (pr *presence) signal(s *session, ref uint32, m *clientpb.SignalTo) {
+	peer, f := frames.Peer(m.GetTo(), "signalTo.", "to")
+	switch {
+	case f != nil:
+	case len(m.GetBytes()) > limits.Signal:
+		f = fault.New(fault.PayloadTooLarge, "", "signalTo.bytes: %d bytes, at most %d", len(m.GetBytes()), limits.Signal)
+	case s.active.signals.take(pr.clock(), 1, pr.cfg.Limits.Signals) > 0:
+		f = fault.New(fault.RateLimited, "", "signals: more than %g a second", pr.cfg.Limits.Signals.PerSecond)
+	}
+	if f != nil {
+		pr.g.fault(s, ref, "", f)
+		return
+	}
+	pr.tell(peer, &nodepb.Signal{Origin: s.origin(), Bytes: m.GetBytes()})
+}
+
+func (pr *presence) update(s *session, m *nodepb.Presence) {
+	if s.active == nil {
+		return
+	}
+	w, watched := s.active.watched[m.GetUser()]
+	if !watched {
+		return // the actor sent it before it got Unwatch
+	}
+	if w.ref != 0 && w.ref == m.GetRef() {
+		w.ref = 0
+		s.active.watched[m.GetUser()] = w
+	}
+	p := &clientpb.Presence{User: m.GetUser(), Online: m.GetOnline()}
+	if t := m.GetLastSeen(); t != 0 && !m.GetOnline() {
+		p.LastSeen = timestamppb.New(time.UnixMilli(int64(t))) //nolint:gosec // a clock
+	}
+	pr.g.output.write(s, &clientpb.ServerFrame{Ref: m.GetRef(), Body: &clientpb.ServerFrame_Presence{Presence: p}})
+}
+
+func device(o *nodepb.Origin) *clientpb.Device {
+	return &clientpb.Device{User: o.GetUser(), Device: o.GetDevice()}
+}

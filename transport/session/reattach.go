@@ -1,0 +1,296 @@
+package session
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+)
+
+// reattacher restores attachments and watches after a shard has changed leader.
+//
+// Actors forget both when their term ends. The session attaches again under its old number, by
+// which recipients know its sends, and continues after the last entry that it wrote. When a
+// node dies this affects a third of all sessions at once, so the work is paced and hibernated
+// sessions are woken a few at a time.
+type reattacher struct {
+	part
+	first []resubscription // due at once, in order
+	later []resubscription // each due retryRefused after it was queued
+	scans []scan
+}
+
+// attachState says whether the user's actor still knows an attached session.
+type attachState uint8
+
+const (
+	registered  attachState = iota
+	detached                // the actor has forgotten it; it is queued to attach again
+	reattaching             // it has sent Attach
+)
+
+func (b attachState) String() string { return [...]string{"registered", "detached", "reattaching"}[b] }
+
+// resubscription is an attachment or a watch that must be sent again.
+type resubscription struct {
+	conn  uint64
+	watch string // the watched user; empty for the attachment
+	due   int64  // see env.clock
+	asked int64  // when Attach was last sent
+}
+
+const (
+	retryRefused    = 250 * time.Millisecond // after a rejection
+	retryUnanswered = 2 * time.Second        // without a response
+)
+
+// scan is a pass over the hibernated sessions, after shards have moved or become unreachable.
+type scan struct {
+	affected    func(user string) bool
+	next        uint32 // record
+	unreachable bool
+}
+
+// Moved restores the attachments and watches of the affected users, whose shards have a new
+// leader.
+func (g *Gateway) Moved(affected func(user string) bool) {
+	g.readClock()
+	g.finalAcks.moved(affected)
+	for _, s := range append([]*session(nil), g.table.awake...) {
+		g.reattach.moved(s, affected)
+	}
+	if g.table.hibernated.records.Len() > 0 {
+		g.reattach.scans = append(g.reattach.scans, scan{affected: affected, next: 1})
+	}
+}
+
+// Lost restores the session's attachment to user, or its watch of user, after the actor has
+// forgotten it or rejected the request.
+func (g *Gateway) Lost(conn uint64, user string) {
+	s := g.table.find(conn)
+	if s == nil || s.state == closing {
+		return
+	}
+	g.readClock()
+	if s.user == user {
+		g.reattach.detach(s)
+	}
+	if s.active == nil || s.state == closing {
+		return
+	}
+	if s.queue(user) {
+		g.reattach.later = append(g.reattach.later, resubscription{conn: conn, watch: user, due: g.clock() + retryRefused.Microseconds()})
+	}
+}
+
+// Parted closes the sessions of the affected users, whose shards have had no known leader for
+// a long time. Their devices may have been unlinked meanwhile.
+func (g *Gateway) Parted(affected func(user string) bool) {
+	g.readClock()
+	for _, s := range append([]*session(nil), g.table.awake...) {
+		if s.user != "" && affected(s.user) {
+			g.close(s, CloseUnavailable, "this node is cut off from the majority; reconnect elsewhere")
+		}
+	}
+	if g.table.hibernated.records.Len() > 0 {
+		g.reattach.scans = slices.Insert(g.reattach.scans, 0, scan{affected: affected, next: 1, unreachable: true})
+	}
+}
+
+// Unsure closes the sessions with an unanswered send to an affected user from before the given
+// time. No response will come.
+func (g *Gateway) Unsure(affected func(user string) bool, before time.Time) {
+	at := before.Sub(g.start).Microseconds() + 1
+	for _, s := range append([]*session(nil), g.table.awake...) {
+		if s.state == closing || s.active == nil {
+			continue
+		}
+		for _, p := range s.active.pending {
+			if p.at < at && affected(p.peer) {
+				g.Unknown(s.conn)
+				break
+			}
+		}
+	}
+}
+
+func (r *reattacher) moved(s *session, affected func(user string) bool) {
+	switch {
+	case s.state == closing || s.user == "":
+		return
+	case affected(s.user):
+		r.detach(s)
+	}
+	if s.active == nil || s.state == closing {
+		return
+	}
+	for _, user := range slices.Sorted(maps.Keys(s.active.watched)) {
+		if affected(user) && s.queue(user) {
+			r.first = append(r.first, resubscription{conn: s.conn, watch: user})
+		}
+	}
+}
+
+// detach queues a session that its actor has forgotten. One that is still attaching has got
+// nothing yet, and is told to reconnect.
+func (r *reattacher) detach(s *session) {
+	switch {
+	case s.state == attaching:
+		r.g.close(s, CloseUnavailable, "the attachment was lost; reconnect")
+	case s.state != attached || s.attachState == detached:
+	default:
+		if s.attachState == registered {
+			r.g.delivery.expireReads(s) // the remaining reads may be lost, so they are kept until it has attached
+			r.first = append(r.first, resubscription{conn: s.conn})
+		} // otherwise it is in later already
+		s.attachState, s.stream = detached, pulling
+		r.metrics.Detached.Inc()
+	}
+}
+
+// runDue sends a bounded number of the resubscriptions that are due.
+func (r *reattacher) runDue() {
+	if len(r.first)+len(r.later)+len(r.scans) == 0 {
+		return
+	}
+	r.readClock()
+	r.scanSome()
+	now, until := r.clock(), r.at.Add(limits.RenewFor)
+	for n := range limits.Renewals {
+		switch {
+		case n%8 == 7 && !r.now().Before(until):
+			return // an actor that has to be read from the disk takes long
+		case len(r.later) > 0 && r.later[0].due <= now:
+			r.try(pop(&r.later))
+		case len(r.first) > 0:
+			r.try(pop(&r.first))
+		default:
+			return
+		}
+	}
+}
+
+// try sends a resubscription, and queues it again if needed.
+func (r *reattacher) try(item resubscription) {
+	s := r.g.table.find(item.conn)
+	if s == nil || s.state != attached {
+		return
+	}
+	var again bool
+	if item.watch != "" {
+		again = r.g.presence.rewatch(s, item.watch)
+	} else {
+		again = r.attachAgain(s, &item)
+	}
+	if again {
+		item.due = r.clock() + retryRefused.Microseconds()
+		r.later = append(r.later, item)
+	}
+}
+
+// attachAgain sends Attach if it is time to, and reports whether the session must stay queued.
+func (r *reattacher) attachAgain(s *session, item *resubscription) bool {
+	switch {
+	case s.attachState == registered:
+		return false
+	case s.attachState == reattaching && r.clock() < item.asked+retryUnanswered.Microseconds():
+		return true
+	}
+	if s.attachState != reattaching {
+		s.reattaches++ // a repetition keeps the tag: a slow leader's response to any of them will do
+	}
+	attach := &nodepb.Attach{Origin: s.origin(), Tag: s.reattaches, Acked: s.cursor, Resumes: s.number}
+	if r.users.Tell(s.user, attach) == nil && s.attachState != registered { // otherwise the response was synchronous
+		s.attachState, item.asked = reattaching, r.clock()
+	}
+	return s.attachState != registered && s.state == attached
+}
+
+// resumed handles the response to attachAgain.
+func (r *reattacher) resumed(s *session, m *nodepb.Attached) {
+	if s.attachState == registered || m.GetTag() != s.reattaches {
+		return
+	}
+	f := m.GetError()
+	switch {
+	case f == nil:
+	case f.GetCode() == string(fault.Unauthenticated):
+		r.g.close(s, CloseUnlinked, f.GetMessage())
+		return
+	case f.GetRetryable():
+		s.attachState = detached
+		return
+	default:
+		r.g.close(s, CloseUnavailable, "the attachment was lost; reconnect")
+		return
+	}
+	r.metrics.Resumed.Inc()
+	if s.active != nil && s.active.reads != nil {
+		s.active.reads.refresh(r.clock()) // before anything that may detach the session again
+	}
+	s.attachState, s.cursor = registered, max(s.cursor, m.GetCursor())
+	s.written = max(s.written, s.cursor)
+	if !s.drained {
+		s.backlog = m.GetLastSeq()
+	}
+	r.g.sender.devices(s, &nodepb.Devices{Session: s.number, Epoch: m.GetEpoch(), Others: m.GetOthers(), Full: m.GetFull()})
+	if s.cursor > m.GetCursor() && !r.g.delivery.tellAck(s) { // acked since it asked
+		return
+	}
+	r.g.delivery.pull(s)
+	r.g.delivery.resendReads(s)
+}
+
+// scanSome continues the scans. It wakes sessions only as fast as they attach again, because
+// they take more memory awake and active clients should go first.
+func (r *reattacher) scanSome() {
+	for n := limits.Passed; n > 0 && len(r.scans) > 0; n-- {
+		p := &r.scans[0]
+		if !p.unreachable && len(r.first) >= limits.Renewals {
+			return
+		}
+		if p.next > r.g.table.hibernated.records.Last() {
+			if r.scans = r.scans[1:]; len(r.scans) == 0 {
+				r.scans = nil
+			}
+			continue
+		}
+		at := p.next
+		p.next++
+		if rec := r.g.table.hibernated.records.At(at); rec.size != 0 && p.affected(r.g.table.hibernated.user(rec)) {
+			r.apply(p, r.g.table.find(rec.conn))
+		}
+	}
+}
+
+// apply detaches or closes a session that the scan has found.
+func (r *reattacher) apply(p *scan, s *session) {
+	switch {
+	case s.state == closing:
+	case p.unreachable:
+		r.g.close(s, CloseUnavailable, "this node is cut off from the majority; reconnect elsewhere")
+	default:
+		r.detach(s)
+	}
+}
+
+// woke applies the scans that have not reached the record of a session that has just woken.
+func (r *reattacher) woke(s *session, record uint32) {
+	for i := range r.scans {
+		if p := &r.scans[i]; record >= p.next && p.affected(s.user) {
+			r.apply(p, s)
+		}
+	}
+}
+
+func pop[T any](list *[]T) T {
+	next := (*list)[0]
+	clear((*list)[:1])
+	if *list = (*list)[1:]; len(*list) == 0 {
+		*list = nil
+	}
+	return next
+}

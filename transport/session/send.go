@@ -1,0 +1,227 @@
+package session
+
+import (
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/limits"
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/frames"
+)
+
+// sender passes sends to the recipients' actors in order, and answers them.
+type sender struct{ part }
+
+// send validates a send and passes it to the recipient's actor. broken is set if the frame has
+// been refused already.
+func (sn *sender) send(s *session, ref uint32, m *clientpb.Send, broken *nodepb.Fault) {
+	refuse := func(f *nodepb.Fault) { sn.g.fault(s, ref, m.GetId(), f) }
+	var n *nodepb.Send
+	if broken == nil {
+		n, broken = frames.NewSend(m, "send.")
+	}
+	if broken != nil && !broken.GetRetryable() {
+		refuse(broken)
+		return
+	}
+	if n == nil {
+		// The frame rate refused it before validation. Only a valid send may block its sequence.
+		var invalid *nodepb.Fault
+		if n, invalid = frames.NewSend(m, "send."); invalid != nil {
+			refuse(invalid)
+			return
+		}
+	}
+	a := sn.g.activity(s)
+	c := a.sequences.get(n.GetTo())
+	if c == nil {
+		if a.sequences.len() >= limits.Chains {
+			sn.g.close(s, CloseUnavailable, "too many conversations have a refused send that was not repeated")
+			return
+		}
+		c = sn.g.pools.getSequence()
+		a.sequences.add(n.GetTo(), c)
+	}
+	id := [16]byte(n.GetId())
+	if c.isBlocked && c.blocked != id {
+		refuse(fault.New(fault.FailedPrecondition, fault.ReasonOutOfOrder, "send.id: an earlier send to this conversation was refused; send that again first"))
+		return
+	}
+	if broken == nil {
+		broken = sn.takeRate(a)
+	}
+	if broken != nil {
+		c.blocked, c.isBlocked = id, true
+		refuse(broken)
+		return
+	}
+	c.isBlocked = false
+	sn.forward(s, ref, c, n, id)
+}
+
+// takeRate takes one send from the device's rate, or returns the fault.
+func (sn *sender) takeRate(a *activity) *nodepb.Fault {
+	wait := a.sends.take(sn.clock(), 1, sn.cfg.Limits.Sends)
+	if wait == 0 {
+		return nil
+	}
+	f := fault.New(fault.RateLimited, "", "sends: more than %g a second", sn.cfg.Limits.Sends.PerSecond)
+	f.RetryAfterMs = uint32(wait.Milliseconds()) + 1 //nolint:gosec // at most the burst's time
+	return f
+}
+
+// atLimit reports whether the frame is a send that exceeds a limit on sends in flight.
+func (sn *sender) atLimit(s *session, f *clientpb.ClientFrame, broken *nodepb.Fault) bool {
+	if f.GetSend() == nil || broken != nil || s.active == nil {
+		return false
+	}
+	if len(s.active.pending) >= sn.cfg.Limits.InFlight {
+		return true
+	}
+	c := s.active.sequences.get(f.GetSend().GetTo().GetUser())
+	return c != nil && c.inFlight >= sn.cfg.Limits.InFlightPerConversation
+}
+
+// forward numbers the send and passes it to the recipient's actor.
+func (sn *sender) forward(s *session, ref uint32, c *sequence, n *nodepb.Send, id [16]byte) {
+	a := s.active
+	tag := s.next()
+	p := pending{ref: ref, id: id, peer: n.GetTo(), number: s.sends, previous: c.last, at: sn.clock()}
+	p.read = p.at
+	if sn.g.reading != 0 {
+		p.read = sn.g.reading
+	}
+	n.Origin, n.Tag, n.Number, n.Previous, n.After = s.origin(), tag, p.number, p.previous, s.after
+	// A detached session may not know of a device that was linked meanwhile.
+	n.Others, n.Copy = s.others, s.attachState != registered
+	n.CopiesFull = s.copiesFull && len(s.others) > 0
+	n.Unhurried = a.budget.NearlySpent(sn.at, sn.cfg.Limits.costLimit())
+	c.last = p.number
+	c.inFlight++
+	a.add(p, &sn.g.pools)
+	sn.g.deadlines.add(deadline{conn: s.conn, tag: tag, at: p.at})
+	sn.metrics.Sends.Inc()
+	if err := sn.users.Tell(p.peer, n); err != nil {
+		sn.refused(s, &nodepb.Refused{Tag: tag, Fault: fault.New(fault.Unavailable, "", "the recipient's shard has no leader; try again")})
+	}
+}
+
+// next numbers a send. The tag is the low half of the number; reserved tags are skipped.
+func (s *session) next() (tag uint32) {
+	s.sends++
+	for uint32(s.sends) == helloTag || uint32(s.sends) >= againTag {
+		s.sends++
+	}
+	return uint32(s.sends)
+}
+
+func (sn *sender) sent(s *session, m *nodepb.Sent) {
+	p, c := sn.takePending(s, m.GetTag())
+	if c == nil {
+		return
+	}
+	if c.blocked == p.id { // it was sent twice, and refused once
+		c.isBlocked = false
+	}
+	sn.metrics.Sents.Inc()
+	sn.metrics.SentSeconds.Observe(p.open(sn.clock()))
+	sn.g.output.begin(s)
+	out, err := frames.AppendSent(s.out, s.enc, p.ref, p.id, p.peer, m)
+	sn.g.output.commit(s, out, err)
+	sn.settle(s, &p)
+}
+
+func (sn *sender) refused(s *session, m *nodepb.Refused) {
+	if m.GetTag() == 0 {
+		if s.active != nil && s.active.reads != nil {
+			s.active.reads.refused(m.GetRef())
+		}
+		sn.g.fault(s, m.GetRef(), "", m.GetFault())
+		return
+	}
+	p, c := sn.takePending(s, m.GetTag())
+	if c == nil {
+		return
+	}
+	s.active.refused(c, &p, m.GetFault())
+	sn.g.fault(s, p.ref, ident.MessageIDString(p.id[:]), ofSend(m.GetFault()))
+	sn.settle(s, &p)
+}
+
+// ofSend puts "send." before the field that a fault names. The actor does not know whether the
+// send came in a frame or by REST.
+func ofSend(f *nodepb.Fault) *nodepb.Fault {
+	switch fault.Code(f.GetCode()) {
+	case fault.Unavailable, fault.Internal:
+		return f
+	}
+	f = proto.CloneOf(f)
+	f.Message = "send." + f.GetMessage()
+	return f
+}
+
+// takePending removes a send from those in flight. The sequence is nil if the tag is unknown.
+func (sn *sender) takePending(s *session, tag uint32) (pending, *sequence) {
+	if s.active == nil {
+		return pending{}, nil
+	}
+	i, ok := s.active.find(tag)
+	if !ok {
+		return pending{}, nil
+	}
+	p := s.active.take(i, &sn.g.pools)
+	c := s.active.sequences.get(p.peer)
+	c.inFlight--
+	return p, c
+}
+
+// settle continues whatever waited for the response to a send.
+func (sn *sender) settle(s *session, p *pending) {
+	// With nothing in flight, the next send needs no predecessor.
+	if c := s.active.sequences.get(p.peer); c != nil && c.inFlight == 0 && !c.isBlocked {
+		s.active.sequences.remove(p.peer)
+		sn.g.pools.sequences.put(c)
+	}
+	b := &s.active.barrier
+	if b.open > 0 && p.number <= b.upTo {
+		b.open--
+		sn.confirmDevices(s)
+	}
+	if !sn.g.closeIfLeaving(s) {
+		sn.g.releaseHeld(s)
+	}
+}
+
+// barrier is a device list that is confirmed once the open sends with numbers
+// up to upTo are answered.
+type barrier struct {
+	epoch uint64
+	upTo  uint64
+	open  int
+}
+
+// devices stores a new list of the user's other devices. It confirms the list once no send
+// that carries the old one is in flight.
+func (sn *sender) devices(s *session, m *nodepb.Devices) {
+	if m.GetSession() != s.number {
+		return
+	}
+	s.others, s.copiesFull = m.GetOthers(), m.GetFull()
+	a := sn.g.activity(s)
+	a.barrier = barrier{epoch: m.GetEpoch(), upTo: s.sends, open: len(a.pending)}
+	sn.confirmDevices(s)
+}
+
+func (sn *sender) confirmDevices(s *session) {
+	b := s.active.barrier
+	if b.open == 0 && b.epoch != 0 {
+		s.active.barrier = barrier{}
+		// A request to link a device waits for this, so a rejection must lead to a retry.
+		if sn.users.Tell(s.user, &nodepb.DevicesSeen{Origin: s.origin(), Epoch: b.epoch}) != nil {
+			sn.metrics.RejectedInputs.Inc()
+			sn.g.reattach.detach(s)
+		}
+	}
+}
