@@ -15,11 +15,10 @@ const (
 	Greeting          = 64 << 10  // one from somebody who has not said hello
 	BrokenHellos      = 16        // frames that break the schema, before hello
 	FrameCount        = 512       // protocol frames in one WebSocket message
-	FrameParts        = 1024      // of one frame: fields in protobuf, characters outside of strings in JSON
-	Undecoded         = 32 << 20  // rests of messages that wait for their turn, all sessions together; the overdrawn lose, then who comes
-	Spares            = 16_384    // of each thing that sessions use again; what is above goes to the collector
-	SpareBytes        = 8 << 20   // buffers among them, together
-	Names             = 4096      // user ids that the reading of frames remembers; the older lose
+	FrameTokens       = 1024      // of one frame: fields in protobuf, characters outside of strings in JSON
+	Undecoded         = 32 << 20  // postponed parts of messages, all sessions together; overdrawn sessions are closed first, then the new one
+	Pooled            = 16_384    // values in each pool of the sessions; more go to the garbage collector
+	PooledBytes       = 8 << 20   // pooled output buffers, together
 	Signal            = 8 << 10   // signalTo.bytes
 	Watched           = 256       // users one session watches
 	Watchers          = 4096      // sessions that watch one user
@@ -55,8 +54,8 @@ const (
 const (
 	InFlightPerConversation = 64
 	InFlight                = 256
-	Chains                  = 4096 // conversations in which a session has a send open, or owes one
-	ReadsKept               = 64   // conversations of a session with a read that is kept, see ReadsKeptFor
+	SendSequences           = 4096 // conversations in which a session has a send in flight, or must repeat one
+	ReadsKept               = 64   // conversations for which a session keeps its last read, see ReadsKeptFor
 	IdempotencyWindow       = 64   // results kept per sending device and conversation
 )
 
@@ -79,13 +78,6 @@ const (
 	PageBytes      = 256 << 10
 )
 
-// Bytes of entries that a device is written again, because it left them unacked.
-const (
-	Redelivery      = 128 << 10 // a second
-	RedeliveryBurst = 4 << 20
-	RedeliveryStart = 1 << 20 // of each session count; the rest comes at full speed
-)
-
 // Batches and queues of a shard.
 const (
 	BatchMutations = 4096
@@ -96,7 +88,6 @@ const (
 	OutboxRetry    = time.Second // until what found the outbox full is tried again
 	LazyDelay      = 25 * time.Millisecond
 	AckDelay       = time.Second            // at most, until an ack is taken in
-	ReceiptDelay   = 250 * time.Millisecond // at most, a receipt waits to be written where the node has much to do
 	AckBacklog     = 250 * time.Millisecond // at most, until an ack is looked at where the node has much to do
 	UnseenAcks     = 65_536                 // of a node, that wait for that; more are looked at as they come
 	HeldAcks       = 8192                   // of one shard, that are yet to be taken in
@@ -125,7 +116,7 @@ const (
 	LoadedRate            = 40        // messages a second from established sessions that count as load
 	PenalizedAddresses    = 65_536    // addresses whose failure score is remembered
 	Tarpitted             = 512       // handshakes and requests that are being delayed, see TarpitDelay
-	Arrivals              = 1 << 20   // devices of which it is known when they connected; the oldest lose their count
+	RecentConnects        = 1 << 20   // devices that the connect rate limit tracks; the oldest are forgotten
 )
 
 // Ids of connections. One is 2 bits of kind, 16 of the node's number, these of
@@ -144,9 +135,9 @@ const (
 	HandshakeTimeout = 10 * time.Second
 	HelloTimeout     = 10 * time.Second
 	AnswerTimeout    = 5 * time.Second
-	ReadsKeptFor     = 15 * time.Second // by a session, to say them again elsewhere; longer than it lives without a leader
-	TurnedAwayMin    = time.Second      // from a refused hello to the end of its connection
-	TurnedAwayMax    = 5 * time.Second  // below HelloTimeout
+	ReadsKeptFor     = 15 * time.Second // by a session, to resend them to a new leader; longer than a session lives without a leader
+	RejectedCloseMin = time.Second      // from a rate-limited hello to the close of its connection
+	RejectedCloseMax = 5 * time.Second  // below HelloTimeout
 	TarpitDelay      = time.Second      // for each request from a throttled address
 	HeartbeatMin     = 10 * time.Second
 	HeartbeatDefault = 30 * time.Second
@@ -187,21 +178,21 @@ const (
 
 // What nodes say to each other about users.
 const (
-	NodeNumber = 1<<16 - 1        // of a node, the highest
-	RouteBody  = 1 << 20          // one body of words, deliveries or mail, about
-	RouteOwed  = 65_536           // ends of attachments that one other node is still to hear of
-	Renewals   = 256              // attachments and watches that are begun again in one round of the loop
-	RenewFor   = time.Millisecond // and for how long
-	Passed     = 4096             // sleeping sessions looked at in one round after shards have moved
-	Disowned   = 512              // rows of one shard looked at in one tick for connections that have ended
-	Detached   = 32               // users of one shard whose attachments end so in one tick: an actor may have to be loaded
+	NodeNumber      = 1<<16 - 1        // of a node, the highest
+	RouteBody       = 1 << 20          // one body of words, deliveries or mail, about
+	RouteOwed       = 65_536           // ends of attachments that one other node is still to hear of
+	Resubscriptions = 256              // attachments and watches that are sent again in one round of the loop
+	ResubscribeTime = time.Millisecond // the time that a round spends on them
+	HibernatedScan  = 4096             // hibernated sessions scanned in one round after shards have moved
+	Disowned        = 512              // rows of one shard looked at in one tick for connections that have ended
+	Detached        = 32               // users of one shard whose attachments end so in one tick: an actor may have to be loaded
 )
 
 // Cursors of sessions that have ended, until they are known to be durable.
 const (
-	Farewells     = 65_536           // of a node; who comes then says its cursor once only
-	FarewellFor   = 15 * time.Second // for which one is said again
-	FarewellDrain = 3 * time.Second  // for which a node that ends waits for them: the others may be ending too
+	FinalAcks     = 65_536           // of a node; beyond it a session sends its cursor only once
+	FinalAckRetry = 15 * time.Second // how long one is retried
+	FarewellDrain = 3 * time.Second  // how long a draining node waits for them: other nodes may be draining too
 )
 
 // Membership.

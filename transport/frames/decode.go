@@ -45,7 +45,7 @@ func NewDecoder() *Decoder { return new(Decoder) }
 // Decode stops between two frames once it has read limits.FrameTokens expensive tokens, which
 // takes a few milliseconds. The rest stays in m for another call.
 func (d *Decoder) Decode(m *Message, fn func(*clientpb.ClientFrame, *nodepb.Fault) error) error {
-	for d.tokens = 0; len(m.Rest) > 0 && d.tokens < limits.FrameParts; {
+	for d.tokens = 0; len(m.Rest) > 0 && d.tokens < limits.FrameTokens; {
 		body, err := m.next()
 		if body == nil {
 			return err
@@ -107,14 +107,14 @@ const (
 )
 
 func (d *Decoder) protobufFrame(body []byte) (*clientpb.ClientFrame, *nodepb.Fault, error) {
-	left := limits.FrameParts
+	left := limits.FrameTokens
 	path, ok := clientFrame.count(body, &left)
-	d.tokens += max(0, limits.FrameParts-left-freeFields)
+	d.tokens += max(0, limits.FrameTokens-left-freeFields)
 	switch {
 	case !ok && len(body) > smallFrame:
 		return nil, nil, &MalformedError{Reason: "a frame holds a group, which proto3 does not have"}
 	case ok && path != "":
-		return wireStub(body), invalid(path, "is too long: more than %d fields in one frame", limits.FrameParts), nil
+		return wireStub(body), invalid(path, "is too long: more than %d fields in one frame", limits.FrameTokens), nil
 	}
 	f := &d.scratch.frame
 	f.Ref, f.Body = 0, nil
@@ -138,14 +138,14 @@ func (d *Decoder) jsonFrame(line []byte) (*clientpb.ClientFrame, *nodepb.Fault, 
 		return f, nil, nil
 	}
 	f, o := new(clientpb.ClientFrame), prescanOf(line)
-	d.tokens += min(o.tokens, limits.FrameParts) + len(line)/bytesPerToken
+	d.tokens += min(o.tokens, limits.FrameTokens) + len(line)/bytesPerToken
 	broken, err := o.unmarshal(line, f, "")
 	switch {
 	case err != nil:
 		return nil, nil, &MalformedError{Reason: "a frame is " + err.Error()}
 	case broken == nil:
 		return f, emptyFrame(f), nil
-	case len(line) > limits.FrameParts:
+	case len(line) > limits.FrameTokens:
 		return o.stub(), broken, nil
 	}
 	return jsonStub(line), broken, nil
@@ -166,9 +166,9 @@ func (o *prescan) unmarshal(data []byte, m proto.Message, path string) (*nodepb.
 	switch {
 	case !o.closed:
 		return nil, strictjson.ErrSyntax
-	case o.tokens > limits.FrameParts && !strictjson.IsObject(data):
+	case o.tokens > limits.FrameTokens && !strictjson.IsObject(data):
 		return nil, strictjson.ErrObject
-	case o.tokens > limits.FrameParts:
+	case o.tokens > limits.FrameTokens:
 		return o.refusal(m.ProtoReflect().Descriptor(), path), nil
 	// Deep nesting fails here too: no message contains itself, and protojson skips no unknown
 	// field.

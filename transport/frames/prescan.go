@@ -56,7 +56,7 @@ func prescanOf(data []byte) (o prescan) {
 				o.member(names, data[i+1:])
 			}
 		}
-		if o.tokens++; o.tokens == limits.FrameParts+1 {
+		if o.tokens++; o.tokens == limits.FrameTokens+1 {
 			o.overflow, o.head = names, data[:i]
 		}
 	}
@@ -84,7 +84,7 @@ func (o *prescan) refusal(md protoreflect.MessageDescriptor, path string) *nodep
 	if name := unknownName(o.head, md); name != nil {
 		return invalid(path, "is too long, and %s is an unknown field", strictjson.Shown(string(name)))
 	}
-	return invalid(path, "is too long or nested too deeply: more than %d characters outside of strings", limits.FrameParts)
+	return invalid(path, "is too long or nested too deeply: more than %d characters outside of strings", limits.FrameTokens)
 }
 
 // unknownName returns the first member name, at any depth, that no field has, or nil. The

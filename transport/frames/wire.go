@@ -164,7 +164,7 @@ const frameRef, frameSend, sendID = 1, 3, 1
 func wireStub(b []byte) *clientpb.ClientFrame {
 	stub := new(clientpb.ClientFrame)
 	var send []byte
-	for in, n := (fields{rest: b}), 0; n < limits.FrameParts && !in.atGroup() && in.next(); n++ {
+	for in, n := (fields{rest: b}), 0; n < limits.FrameTokens && !in.atGroup() && in.next(); n++ {
 		switch {
 		case in.number == frameRef && in.wire == protowire.VarintType:
 			stub.Ref = uint32(in.varint) //nolint:gosec // protobuf truncates too

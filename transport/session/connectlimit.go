@@ -50,7 +50,7 @@ func (a *connectLimiter) take(of deviceKey, now int64) (which Arrival, wait time
 	if over := full - now - a.depth; over > 0 {
 		return which, time.Duration(over) * time.Microsecond
 	}
-	if len(a.young) >= limits.Arrivals/2 {
+	if len(a.young) >= limits.RecentConnects/2 {
 		a.turn = now // the oldest entries are dropped, which only favours their devices
 		a.forget(now)
 	}

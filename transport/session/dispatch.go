@@ -55,7 +55,7 @@ func (g *Gateway) decode(s *session, m *frames.Message) (more bool) {
 
 // anonymousTokens bounds a message without a valid hello, for which no device can be charged.
 // It is many times the size of a hello.
-const anonymousTokens = limits.FrameParts / 4
+const anonymousTokens = limits.FrameTokens / 4
 
 // malformed closes a session whose message could not be decoded.
 func (g *Gateway) malformed(s *session, err error) {

@@ -44,7 +44,7 @@ func (w *finalAcks) keep(s *session) {
 		f.cursor, f.since = max(f.cursor, s.cursor), now
 		return
 	}
-	if len(w.first)+len(w.later) >= limits.Farewells {
+	if len(w.first)+len(w.later) >= limits.FinalAcks {
 		w.metrics.AbandonedAcks.WithLabelValues("full").Inc()
 		return
 	}
@@ -100,14 +100,14 @@ func (w *finalAcks) retryDue() {
 		return
 	}
 	w.readClock()
-	now, until := w.clock(), w.at.Add(limits.RenewFor)
-	for n := range limits.Renewals {
+	now, until := w.clock(), w.at.Add(limits.ResubscribeTime)
+	for n := range limits.Resubscriptions {
 		if !w.due(now) || n%8 == 7 && !w.now().Before(until) {
 			return
 		}
 		switch f := w.take(); {
 		case f.over:
-		case now-f.since >= limits.FarewellFor.Microseconds():
+		case now-f.since >= limits.FinalAckRetry.Microseconds():
 			w.metrics.AbandonedAcks.WithLabelValues("unanswered").Inc()
 			w.end(f)
 		default:

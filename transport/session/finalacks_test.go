@@ -45,7 +45,7 @@ func TestCursorIsRepeatedUntilDurable(t *testing.T) {
 		}
 	}
 	s.reply(&nodepb.Detached{User: "alice", Device: 1, Acked: 4})
-	s.flushFor(limits.FarewellFor)
+	s.flushFor(limits.FinalAckRetry)
 	s.expect()
 }
 
@@ -53,16 +53,16 @@ func TestCursorIsRepeatedUntilDurable(t *testing.T) {
 func TestFinalAcksAreBounded(t *testing.T) {
 	s := newScene(t, nil)
 	s.endAt(3)
-	s.flushFor(limits.FarewellFor)
+	s.flushFor(limits.FinalAckRetry)
 	if len(s.told) != 10 || s.g.Farewells() != 0 { // after 1/4, 1/2, 1 and 2 s, then every 2 s
 		t.Errorf("sent again %d times, %d are left", len(s.told), s.g.Farewells())
 	}
-	for device := range uint32(limits.Farewells + 1) {
+	for device := range uint32(limits.FinalAcks + 1) {
 		s.g.markClosing(&session{user: "alice", device: device, cursor: 1})
 	}
 	s.told = nil
 	s.flushFor(retryRefused)
-	if len(s.told) != limits.Renewals || s.g.Farewells() != limits.Farewells {
+	if len(s.told) != limits.Resubscriptions || s.g.Farewells() != limits.FinalAcks {
 		t.Errorf("%d said in a round, %d are kept", len(s.told), s.g.Farewells())
 	}
 }

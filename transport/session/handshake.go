@@ -196,7 +196,7 @@ func (h *handshake) reject(s *session, wait time.Duration) {
 	h.g.fault(s, s.ref, "", f)
 	s.state = rejected
 	h.conns.Read(s.conn, Pause)
-	hold := min(max(wait, limits.TurnedAwayMin), limits.TurnedAwayMax)
+	hold := min(max(wait, limits.RejectedCloseMin), limits.RejectedCloseMax)
 	h.rejected = append(h.rejected, rejection{s.conn, h.clock() + hold.Microseconds()})
 }
 

@@ -27,7 +27,7 @@ func (p *pools) getBuffer() []byte {
 }
 
 func (p *pools) putBuffer(b []byte) {
-	if p.bytes+cap(b) <= limits.SpareBytes && p.out.put(b[:0]) {
+	if p.bytes+cap(b) <= limits.PooledBytes && p.out.put(b[:0]) {
 		p.bytes += cap(b)
 	}
 }
@@ -84,7 +84,7 @@ func (s *freeList[T]) take() (v T, ok bool) {
 
 // put returns false if the list is full.
 func (s *freeList[T]) put(v T) bool {
-	if len(s.free) >= limits.Spares {
+	if len(s.free) >= limits.Pooled {
 		return false
 	}
 	s.free = append(s.free, v)

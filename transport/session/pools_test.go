@@ -12,19 +12,19 @@ import (
 // The pools are bounded, and empty once they have been unused for a while.
 func TestPoolsAreBoundedAndShrink(t *testing.T) {
 	var p pools
-	for range 2 * limits.Spares {
+	for range 2 * limits.Pooled {
 		p.putBuffer(make([]byte, 5, 1024))
 		p.putArray(make([]pending, arrayLen))
 		p.sequences.put(&sequence{blocked: [16]byte{1}, isBlocked: true})
 	}
-	p.putBuffer(make([]byte, 0, limits.SpareBytes))
-	if got := len(p.out.free); got != limits.SpareBytes/1024 || p.bytes != limits.SpareBytes {
+	p.putBuffer(make([]byte, 0, limits.PooledBytes))
+	if got := len(p.out.free); got != limits.PooledBytes/1024 || p.bytes != limits.PooledBytes {
 		t.Errorf("%d buffers of %d bytes are kept", got, p.bytes)
 	}
-	if len(p.arrays.free) != limits.Spares || len(p.sequences.free) != limits.Spares {
+	if len(p.arrays.free) != limits.Pooled || len(p.sequences.free) != limits.Pooled {
 		t.Errorf("%d and %d records are kept", len(p.arrays.free), len(p.sequences.free))
 	}
-	if b := p.getBuffer(); len(b) != 0 || cap(b) != 1024 || p.bytes != limits.SpareBytes-1024 {
+	if b := p.getBuffer(); len(b) != 0 || cap(b) != 1024 || p.bytes != limits.PooledBytes-1024 {
 		t.Errorf("a buffer of %d bytes, room for %d; %d are left", len(b), cap(b), p.bytes)
 	}
 	if c := p.getSequence(); *c != (sequence{}) {

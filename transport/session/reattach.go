@@ -158,8 +158,8 @@ func (r *reattacher) runDue() {
 	}
 	r.readClock()
 	r.scanSome()
-	now, until := r.clock(), r.at.Add(limits.RenewFor)
-	for n := range limits.Renewals {
+	now, until := r.clock(), r.at.Add(limits.ResubscribeTime)
+	for n := range limits.Resubscriptions {
 		switch {
 		case n%8 == 7 && !r.now().Before(until):
 			return // an actor that has to be read from the disk takes long
@@ -247,9 +247,9 @@ func (r *reattacher) resumed(s *session, m *nodepb.Attached) {
 // scanSome continues the scans. It wakes sessions only as fast as they attach again, because
 // they take more memory awake and active clients should go first.
 func (r *reattacher) scanSome() {
-	for n := limits.Passed; n > 0 && len(r.scans) > 0; n-- {
+	for n := limits.HibernatedScan; n > 0 && len(r.scans) > 0; n-- {
 		p := &r.scans[0]
-		if !p.unreachable && len(r.first) >= limits.Renewals {
+		if !p.unreachable && len(r.first) >= limits.Resubscriptions {
 			return
 		}
 		if p.next > r.g.table.hibernated.records.Last() {

@@ -185,7 +185,7 @@ func TestUnsure(t *testing.T) {
 func TestSlowResubscriptionsArePaced(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
-	s.takes = limits.RenewFor / 4
+	s.takes = limits.ResubscribeTime / 4
 	users := make([]string, 100)
 	for i := range users {
 		users[i] = fmt.Sprintf(`"u%d"`, i)
@@ -206,7 +206,7 @@ func TestSlowResubscriptionsArePaced(t *testing.T) {
 
 // However many there are, a round attaches some of them, and all have their turn.
 func TestResubscriptionsArePaced(t *testing.T) {
-	const many = 3*limits.Renewals + limits.Passed
+	const many = 3*limits.Resubscriptions + limits.HibernatedScan
 	g := hibernateMany(t, many)
 	told := 0
 	g.users = tell(func(_ string, msg any) error {
@@ -219,10 +219,10 @@ func TestResubscriptionsArePaced(t *testing.T) {
 	for g.Due() {
 		before := told
 		g.Flush()
-		if n := len(g.table.awake); n-told > limits.Renewals+1 {
+		if n := len(g.table.awake); n-told > limits.Resubscriptions+1 {
 			t.Fatalf("%d are awake, and %d have attached", n, told)
 		}
-		if n := told - before; n > limits.Renewals || n == 0 && g.Due() && len(g.reattach.scans) == 0 {
+		if n := told - before; n > limits.Resubscriptions || n == 0 && g.Due() && len(g.reattach.scans) == 0 {
 			t.Fatalf("%d in one round", n)
 		}
 	}

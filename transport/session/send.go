@@ -37,7 +37,7 @@ func (sn *sender) send(s *session, ref uint32, m *clientpb.Send, broken *nodepb.
 	a := sn.g.activity(s)
 	c := a.sequences.get(n.GetTo())
 	if c == nil {
-		if a.sequences.len() >= limits.Chains {
+		if a.sequences.len() >= limits.SendSequences {
 			sn.g.close(s, CloseUnavailable, "too many conversations have a refused send that was not repeated")
 			return
 		}

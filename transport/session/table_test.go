@@ -3,7 +3,6 @@ package session
 import (
 	"fmt"
 	"log/slog"
-	"os"
 	"reflect"
 	"runtime"
 	"slices"
@@ -178,10 +177,7 @@ func attachMany(t testing.TB, sessions int) *Gateway {
 
 // An idle session takes about 90 bytes, and the collector looks at none of them.
 func TestHibernatedMemory(t *testing.T) {
-	sessions := 12_500
-	if os.Getenv("ROOKERY_TORTURE") == "1" {
-		sessions = 50_000
-	}
+	const sessions = 50_000
 	attachMany(t, 1) // what is made once
 	var before, after runtime.MemStats
 	runtime.GC()
@@ -194,12 +190,12 @@ func TestHibernatedMemory(t *testing.T) {
 	g.handshake.limiter.young, g.handshake.limiter.old = nil, nil
 	runtime.GC()
 	runtime.ReadMemStats(&after)
-	bytes := float64(after.HeapAlloc-before.HeapAlloc) / float64(sessions)
-	objects := float64(after.HeapObjects-before.HeapObjects) / float64(sessions)
+	bytes := float64(after.HeapAlloc-before.HeapAlloc) / sessions
+	objects := float64(after.HeapObjects-before.HeapObjects) / sessions
 	if bytes > 100 || objects > 0.05 {
 		t.Errorf("%.0f bytes and %.3f objects for each session", bytes, objects)
 	}
-	if own := float64(g.table.hibernated.bytes()) / float64(sessions); own > 92 {
+	if own := float64(g.table.hibernated.bytes()) / sessions; own > 92 {
 		t.Errorf("%.0f bytes in the slabs for each session", own)
 	}
 	runtime.KeepAlive(g)
