@@ -41,7 +41,6 @@ type Core interface {
 // an ack to be taken in may stand in the way of a message.
 type Foreteller interface {
 	Foretell(ack *nodepb.Ack, steps []*storepb.Step) ([]*storepb.Step, bool)
-	Tight() bool
 }
 
 // Peers are the parts of a state that are loaded when a step needs them.

@@ -33,7 +33,6 @@ type live struct {
 	talks    bool        // it got more than visits, see timers.go
 	input    any         // of the step that runs
 	waiting  []any       // mail that came while busy or suspended
-	unseen   *nodepb.Ack // one that is yet to be looked at, see backlog.go
 	late     *late       // an ack that is yet to be taken in
 
 	failures []uint64 // milliseconds
@@ -78,7 +77,7 @@ func (s *Shard) forward(id string, in any) error {
 		l.waiting = append(l.waiting, in)
 		return nil
 	}
-	if a, ok := in.(*nodepb.Ack); ok && (s.keep(l, a) || l.unseen == nil && s.delay(l, a)) {
+	if a, ok := in.(*nodepb.Ack); ok && s.delay(l, a) {
 		return nil
 	}
 	s.pass(l, in)
@@ -176,14 +175,8 @@ func (s *Shard) step(l *live, in any) {
 		}
 	}
 	due := s.due(l.core, now)
-	unseen := l.unseen != nil && (due || l.waitsForAck(in))
-	if l.late != nil && (due || unseen || !passes(in)) {
+	if l.late != nil && (due || !passes(in)) {
 		s.takeIn(l, now)
-		due = s.due(l.core, now)
-	}
-	if a := l.unseen; unseen {
-		l.unseen = nil
-		s.turn(l, a, now)
 		due = s.due(l.core, now)
 	}
 	if due {
@@ -268,7 +261,7 @@ func (s *Shard) load(l *live) error {
 // The row is emptied first and the actor ended by its own mailbox, so that
 // mail that waits there is not overtaken.
 func (s *Shard) hibernate(l *live) bool {
-	if l.busy || l.state != running || l.batch > s.settled || l.late != nil || l.unseen != nil || (l.core != nil && !l.core.Idle()) {
+	if l.busy || l.state != running || l.batch > s.settled || l.late != nil || (l.core != nil && !l.core.Idle()) {
 		return false
 	}
 	if l.core == nil { // its first message is still to come, or failed to load
@@ -287,7 +280,7 @@ func (s *Shard) hibernate(l *live) bool {
 
 // vacate the actor's slot, and keep in its row what is volatile, if anything.
 func (s *Shard) vacate(l *live, keep []user.Attachment, deadline uint64) {
-	s.lives[l.slot], l.late, l.unseen = nil, nil, nil
+	s.lives[l.slot], l.late = nil, nil
 	s.vacant = append(s.vacant, l.slot)
 	s.rows.at(l.row).live = 0
 	s.rows.detach(l.row, nil)
@@ -297,7 +290,7 @@ func (s *Shard) vacate(l *live, keep []user.Attachment, deadline uint64) {
 
 // stop an actor at once; its mail is lost.
 func (s *Shard) stop(l *live) {
-	l.waiting, l.unseen = nil, nil
+	l.waiting = nil
 	s.root.Stop(l.pid)
 	s.cfg.System.renew()
 }

@@ -19,7 +19,6 @@ type System struct {
 	rooms  *rooms
 	ended  int // actors, since renew was due
 
-	backlog backlog
 	sources sources
 }
 

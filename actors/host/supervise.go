@@ -40,7 +40,7 @@ func (s *Shard) broken(l *live, guardian actor.Supervisor, reason any) {
 		out.refuse([]ask{a}, broke())
 	}
 	s.abandon(l, &out)
-	l.core, l.input, l.late, l.unseen = nil, nil, nil, nil
+	l.core, l.input, l.late = nil, nil, nil
 	s.scratch = &user.Scratch{} // the step had it, or one around it has it still
 	s.failing = append(s.failing, l)
 	out.send(s.cfg.Gateway)

@@ -40,11 +40,6 @@ func (s *State) Foretell(m *nodepb.Ack, steps []*storepb.Step) ([]*storepb.Step,
 	return steps, true
 }
 
-// Tight says that half of what one sender may have is in the mailbox. Entries that are
-// acked and not taken out count in the quotas.
-func (s *State) Tight() bool {
-	return s.entries > s.settings.MailboxEntries/(2*limits.SenderShare) || s.bytes > s.settings.MailboxBytes/(2*limits.SenderShare)
-}
 
 // foretell what follows from one more message that is acked; those before it
 // are in the steps from first on.
