@@ -7,21 +7,21 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/user"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
 // still is a core that does nothing but hand out what it was made with.
-type still struct{ out user.Output }
+type still struct{ out actor.Output }
 
-func (still) Needs(any) []string                                  { return nil }
-func (still) Has(string) bool                                     { return true }
-func (still) Adopt(string, user.Rows) error                       { return nil }
-func (s still) Step(user.Context, any) user.Output                { return s.out }
+func (still) Prepare(actor.Input, actor.Rows) error               { return nil }
+func (still) Empty() bool                                         { return false }
+func (s still) Step(actor.Context, actor.Input) actor.Output      { return s.out }
 func (still) Deadline() uint64                                    { return 0 }
 func (still) Idle() bool                                          { return true }
-func (still) Attachments() []user.Attachment                      { return nil }
+func (still) Attachments() []actor.Attachment                     { return nil }
 func (q *quiet) Deliver(uint64, proto.Message)                    {}
 func (q *quiet) Lost(uint64, string)                              {}
 func (q *quiet) Unknown(uint64)                                   {}
@@ -48,15 +48,15 @@ func quietShard(t testing.TB) (*Shard, *quiet) {
 	s.Bind(q)
 	msg := &storepb.Message{Id: make([]byte, 16), From: "alice", Payload: make([]byte, 100)}
 	e := &storepb.Entry{Seq: 1, Body: &storepb.Entry_Message{Message: msg}}
-	s.cfg.Load = func(id string, _ user.Rows, _ []user.Attachment) (Core, error) {
-		return still{user.Output{
+	s.cfg.Kinds[0].Load = func(id string, _ actor.Rows, _ []actor.Attachment) (actor.Core, error) {
+		return still{actor.Output{
 			Mutations: []*storepb.Mutation{{User: id, Op: &storepb.Mutation_Accept{Accept: &storepb.Accept{
 				Peer: "alice", Device: 1, Sender: &storepb.Sender{Session: 1, Number: 1, Accepted: 1, Order: 1},
 				Results: &storepb.Results{Ids: msg.GetId(), Orders: []uint64{1}}, Entry: e, Mailbox: &storepb.MailboxRow{LastSeq: 1},
 			}}}},
-			Effects: []user.Effect{
-				user.ToConn{Conn: 1, Msg: &nodepb.Sent{}},
-				user.ToConn{Conn: 2, Msg: &nodepb.Push{Entry: e}},
+			Effects: []actor.Effect{
+				actor.ToConn{Conn: 1, Msg: &nodepb.Sent{}},
+				actor.ToConn{Conn: 2, Msg: &nodepb.Push{Entry: e}},
 			},
 		}}, nil
 	}
@@ -97,7 +97,7 @@ func BenchmarkTell(b *testing.B) {
 // The same without the way into the store: what the host and protoactor add.
 func BenchmarkTellOnly(b *testing.B) {
 	s, _ := quietShard(b)
-	s.cfg.Load = func(string, user.Rows, []user.Attachment) (Core, error) { return still{}, nil }
+	s.cfg.Kinds[0].Load = func(string, actor.Rows, []actor.Attachment) (actor.Core, error) { return still{}, nil }
 	in := sendTo(1, 1, "hello")
 	b.ReportAllocs()
 	for range b.N {
@@ -112,7 +112,7 @@ func BenchmarkTellOnly(b *testing.B) {
 // the gateway cost nothing here; the store is a map.
 func BenchmarkReceiptHops(b *testing.B) {
 	w := newWorld(b)
-	w.load = func(id string, rows user.Rows, att []user.Attachment) (Core, error) { return user.Load(id, rows, att) }
+	w.load = user.Kind(user.DefaultSettings()).Load
 	hops := &hops{shards: map[uint32]*rig{1: w.shards[1], 2: w.shards[2]}}
 	for _, r := range w.each() {
 		r.cfg.Router, r.cfg.Gateway = hops, &quiet{}
@@ -230,7 +230,7 @@ func BenchmarkActivate(b *testing.B) {
 		}
 		s.Flush()
 		q.commit(s)
-		if !s.hibernate(s.lives[1]) {
+		if !s.actors.hibernate(s.actors.slots[1]) {
 			b.Fatal("awake")
 		}
 	}

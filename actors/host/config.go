@@ -8,96 +8,72 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/rookery-im/rookery/actors/user"
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/persistence/mailbox"
-	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// Why a Tell was not taken. None of them changed anything.
+// Reasons why a shard did not take an input. None of them changed anything.
 var (
-	ErrNotLeading = errors.New("host: this node does not hold the shard's term")
-	ErrBusy       = errors.New("host: the shard or the actor has all the work it may queue")
-	ErrFailed     = errors.New("host: the shard's store is broken")
-	ErrUser       = errors.New("host: not the id of a user")
+	ErrNotLeading  = errors.New("host: this node does not lead the shard")
+	ErrBusy        = errors.New("host: the queue of the shard or actor is full")
+	ErrFailed      = errors.New("host: the shard's store is damaged")
+	ErrID          = errors.New("host: the actor id is empty or too long")
+	ErrUnknownKind = errors.New("host: no kind of actor has this id prefix")
+	ErrUnknownStep = errors.New("host: the step was written by a newer version")
 )
 
-// Core is the pure half of a user actor: *user.State.
-type Core interface {
-	Peers
-	// Step changes the state and says what must follow.
-	Step(ctx user.Context, in any) user.Output
-	// Deadline is the time of the next user.Tick, Unix milliseconds; 0 for none.
-	Deadline() uint64
-	// Idle says that nothing but Attachments would be lost by hibernation.
-	Idle() bool
-	// Attachments of the user's devices.
-	Attachments() []user.Attachment
-}
+// Core is the logic of one actor.
+type Core = actor.Core
 
-// Foreteller is a Core that says what an ack will tell senders before it is
-// taken in. What it adds to steps is true from then on, whatever becomes of
-// the ack; false means that the ack must not wait. Tight says that what waits for
-// an ack to be taken in may stand in the way of a message.
-type Foreteller interface {
-	Foretell(ack *nodepb.Ack, steps []*storepb.Step) ([]*storepb.Step, bool)
-}
-
-// Peers are the parts of a state that are loaded when a step needs them.
-type Peers interface {
-	Needs(in any) []string
-	Has(peer string) bool
-	Adopt(peer string, rows user.Rows) error
-}
-
-// Raft is the shard's group. Propose and Read are answered by Committed,
-// Dropped, Confirmed or Follow; an error means that nothing was started. What is
-// proposed stays as it is until Committed, and for good where that never comes.
+// Raft is the shard's Raft group. It answers Propose and Read with Committed,
+// Confirmed, Dropped or Follow. An error means that nothing was started. Proposed
+// data stays unchanged until Committed, and for ever if that never comes.
 type Raft interface {
 	Propose(token uint64, data []byte) error
 	Read(token uint64) error
 }
 
-// Store holds the rows. What is put and what it hands out is valid during the
-// call.
+// Store holds the rows. Keys and values are valid during the call only.
 type Store interface {
 	mailbox.Writer
 	Get(key []byte) (value []byte, ok bool, err error)
 	Scan(prefix, from []byte, fn func(key, value []byte) bool) error
 }
 
-// Gateway is where sessions and REST requests are.
+// Gateway reaches sessions and REST requests, on any node.
 type Gateway interface {
-	// Deliver hands a nodepb message to a session or a REST request.
+	// Deliver sends a nodepb message to a session or a REST request.
 	Deliver(conn uint64, msg proto.Message)
-	// Lost says that what conn had with the actor of user, an attachment or a
-	// watch, is gone: attach or watch again, from the last seq that was written.
+	// Lost tells conn that its attachment to the user, or its watch, is gone. The
+	// session attaches or watches again.
 	Lost(conn uint64, user string)
-	// Unknown says that something conn asked for may or may not have happened.
+	// Unknown tells conn that a request may or may not have had its effect.
 	Unknown(conn uint64)
-	// Left says that the shard is no longer led here: Lost, for every session
-	// and watch of its users.
+	// Left reports that this node no longer leads the shard. It stands for a Lost
+	// to every session and watcher of the shard's actors.
 	Left(shard uint32)
 }
 
-// Router carries steps between shards. It queues: it never calls back.
+// Router carries steps between shards. It queues them and never calls back.
 type Router interface {
-	// Relay a step from src to the shard of its user, as number of that pair.
+	// Relay sends the step with this number from shard src to shard dst.
 	Relay(src, dst uint32, number uint64, step *storepb.Step)
-	// Confirm to src that dst has taken every step up to number.
+	// Confirm tells src that dst has taken every step up to number.
 	Confirm(src, dst uint32, number uint64)
-	// Resend asks src for the steps to dst again, beginning with from.
+	// Resend asks src to repeat its steps to dst, beginning with from.
 	Resend(src, dst uint32, from uint64)
-	// Tell the user of a step something beforehand. It may be lost, or overtake.
+	// Tell sends an early receipt. It may be lost, or overtake other steps.
 	Tell(src, dst uint32, step *storepb.Step)
-	// Told tells src that what the step says is durable in dst.
+	// Told tells src that its early receipt is durable in dst.
 	Told(src, dst uint32, step *storepb.Step)
 }
 
-// DefaultIdle is how long an actor without input stays live.
+// DefaultIdle is how long an actor without input stays active.
 const DefaultIdle = time.Minute
 
-// Config of a shard. What has no default must be set.
+// Config configures a shard. Fields without a default are required.
 type Config struct {
 	Shard   uint32
 	Space   mailbox.Space
@@ -105,29 +81,31 @@ type Config struct {
 	Store   Store
 	Gateway Gateway
 	Router  Router
-	// ShardOf says where a user lives.
-	ShardOf func(user string) uint32
-	// Load makes the state of a user from its rows.
-	Load func(id string, rows user.Rows, attachments []user.Attachment) (Core, error)
-	// Now is the wall clock, Unix milliseconds.
+	// Kinds are the kinds of actor that the shard hosts.
+	Kinds actor.Kinds
+	Load  func(id string, rows actor.Rows, attachments []actor.Attachment) (Core, error)
+	// ShardOf returns the shard of an actor.
+	ShardOf func(id string) uint32
+	// Now is the wall clock in Unix milliseconds.
 	Now func() uint64
-	// Silent, where set, says of a connection that the node that it is on is not heard.
-	Silent func(conn uint64) bool
-	// Expiry is the time up to which entries may be expired, no later than Now; 0 while
-	// the clock is not trusted. Default: Now.
-	Expiry func() uint64
-	// Fail is told once that the store is broken; the process should end.
+	// Fail is called once if the store is damaged. The process should then end.
 	Fail func(error)
 
-	// Idle is how long an actor without input stays live. DefaultIdle.
+	// Level is the cluster's active feature level. Default: feature.Base.
+	Level func() feature.Level
+	// Silent reports whether a connection's node has stopped answering. Optional.
+	Silent func(conn uint64) bool
+	// Expiry is the time up to which rows may expire: at most Now, and 0 while the
+	// clock is not trusted. Default: Now.
+	Expiry func() uint64
+	// Idle is how long an actor without input stays active. Default: DefaultIdle.
 	Idle time.Duration
-	// Live is how many actors may be live before idle ones make room. Default 16384.
+	// Live is the number of active actors above which idle ones hibernate early.
+	// Default: 16384.
 	Live int
-	// Resend is how long a step may be unconfirmed before it is sent again.
-	// Default 1 s.
+	// Resend is how long a step stays unconfirmed before it is repeated. Default: 1 s.
 	Resend time.Duration
-	// SweepEvery is the time between two passes over all mailboxes for
-	// deadlines. Default 12 h.
+	// SweepEvery is the time between searches of the store for deadlines. Default: 12 h.
 	SweepEvery time.Duration
 
 	Log     *slog.Logger // default: discards
@@ -135,6 +113,9 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
+	if c.Level == nil {
+		c.Level = func() feature.Level { return feature.Base }
+	}
 	if c.Expiry == nil {
 		c.Expiry = c.Now
 	}
@@ -174,12 +155,11 @@ func (c Config) Validate() error {
 	need(c.Gateway != nil, "Gateway: missing")
 	need(c.Router != nil, "Router: missing")
 	need(c.ShardOf != nil, "ShardOf: missing")
-	need(c.Load != nil, "Load: missing")
 	need(c.Now != nil, "Now: missing")
 	need(c.Fail != nil, "Fail: missing")
 	need(c.Idle >= 0, "Idle: %v is negative", c.Idle)
 	need(c.Live >= 0, "Live: %d is negative", c.Live)
 	need(c.Resend >= 0, "Resend: %v is negative", c.Resend)
 	need(c.SweepEvery >= 0, "SweepEvery: %v is negative", c.SweepEvery)
-	return errors.Join(errs...)
+	return errors.Join(append(errs, c.Kinds.Validate())...)
 }

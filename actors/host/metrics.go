@@ -2,7 +2,7 @@ package host
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// Metrics of all shards of a node together.
+// Metrics covers all shards of a node.
 type Metrics struct {
 	Live           prometheus.Gauge
 	Hibernated     prometheus.Gauge
@@ -20,7 +20,7 @@ type Metrics struct {
 	dropBatch, dropBusy, dropInput, dropStep, dropTerm, dropWatch prometheus.Counter
 }
 
-// NewMetrics registers them, unless with is nil.
+// NewMetrics creates the metrics, and registers them unless with is nil.
 func NewMetrics(with prometheus.Registerer) *Metrics {
 	gauge := func(name, help string) prometheus.Gauge {
 		return prometheus.NewGauge(prometheus.GaugeOpts{Namespace: "rookery", Subsystem: "host", Name: name, Help: help})
@@ -35,12 +35,12 @@ func NewMetrics(with prometheus.Registerer) *Metrics {
 		})
 	}
 	m := &Metrics{
-		Live:           gauge("live_actors", "Actors in memory."),
-		Hibernated:     gauge("hibernated_rows", "Users of whom only a row is in memory."),
-		RowBytes:       gauge("row_bytes", "Bytes of the slabs that hold the rows."),
+		Live:           gauge("live_actors", "Active actors."),
+		Hibernated:     gauge("hibernated_rows", "Hibernated actors that have an attachment or a deadline."),
+		RowBytes:       gauge("row_bytes", "Memory for the records of active and hibernated actors."),
 		OutboxDepth:    gauge("outbox_steps", "Steps to other shards that are not confirmed."),
 		Activations:    counter("activations_total", "Actors loaded from the store."),
-		Hibernations:   counter("hibernations_total", "Actors put to rest."),
+		Hibernations:   counter("hibernations_total", "Actors hibernated."),
 		Restarts:       counter("restarts_total", "Actors restarted after a panic."),
 		Reads:          counter("reads_total", "Batches that changed nothing and waited for a ReadIndex."),
 		Held:           counter("held_total", "Attempts to propose a batch that Raft refused."),
@@ -48,7 +48,7 @@ func NewMetrics(with prometheus.Registerer) *Metrics {
 		BatchBytes:     histogram("batch_bytes", "Bytes per proposed batch.", 64, 4),
 		Drops: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: "rookery", Subsystem: "host", Name: "drops_total",
-			Help: "What was dropped: batch (lost by Raft), busy (refused, a queue is full), input (set aside after a panic), step (of another shard, set aside after panics), term (log entry of another term than its batch), watch (too many watchers).",
+			Help: "Dropped work by reason: batch (lost by Raft), busy (queue full), input (actor panicked), step (actor kept panicking), term (batch from another term), watch (too many watchers).",
 		}, []string{"reason"}),
 	}
 	m.dropBatch = m.Drops.WithLabelValues("batch")
@@ -64,8 +64,7 @@ func NewMetrics(with prometheus.Registerer) *Metrics {
 	return m
 }
 
-// reported is what a shard has added to the node's gauges, so that it can
-// take it back.
+// reported is one shard's share of the node's gauges.
 type reported struct{ live, hibernated, bytes, outbox int }
 
 func (m *Metrics) report(last *reported, now reported) {

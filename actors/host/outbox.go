@@ -1,17 +1,14 @@
 package host
 
-import (
-	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
-)
+import storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 
-// outbox numbers the steps from this shard to each other one, and keeps those
-// that are not confirmed. Pure: it says what to send, it sends nothing.
+// outbox numbers the steps from this shard to each other one, and tracks those
+// that are not confirmed. It decides what to send, and does no I/O.
 //
-// Per pair, always: trimmed <= confirmed <= confirmed+len(window) <= committed
-// <= given. The rows of the store hold the steps after trimmed; memory holds
-// the window, at most outboxWindow steps, and whatever is beyond is read from
-// the rows as confirmations make room. So neither a slow shard nor one that is
-// gone fills this node's memory, and it is never sent more than a window.
+// For each pair: trimmed <= confirmed <= confirmed+len(window) <= committed <=
+// given. The store holds the steps after trimmed. Memory holds a window of at most
+// outboxWindow steps, refilled from the store as confirmations arrive. So a slow or
+// dead shard neither fills this node's memory nor is sent more than one window.
 type outbox struct {
 	pairs []*outPair // in the order of their first step
 	byTo  map[uint32]*outPair
@@ -45,8 +42,8 @@ func (o *outbox) pair(to uint32) *outPair {
 	return p
 }
 
-// restore a pair as the rows have it: the last number given, and the first
-// step still there (0 for none).
+// restore sets a pair from the store: the last number given, and the first step still
+// stored (0 for none).
 func (o *outbox) restore(to uint32, given, first uint64) {
 	p := o.pair(to)
 	p.given, p.committed = given, given
@@ -55,25 +52,26 @@ func (o *outbox) restore(to uint32, given, first uint64) {
 		p.confirmed = first - 1
 	}
 	p.trimming, p.trimmed = p.confirmed, p.confirmed
-	o.weigh(p)
+	o.recount(p)
 }
 
-// give the next number of a pair.
+// give returns the next number of a pair.
 func (o *outbox) give(to uint32) uint64 {
 	p := o.pair(to)
 	p.given++
-	o.weigh(p)
+	o.recount(p)
 	return p.given
 }
 
-// takeBack the last number given, whose step goes nowhere.
+// takeBack undoes the last give.
 func (o *outbox) takeBack(to uint32) {
 	p := o.pair(to)
 	p.given--
-	o.weigh(p)
+	o.recount(p)
 }
 
-// commit a step whose batch is applied; true says that it is to be sent now.
+// commit records that a step's batch is applied. It reports whether the step is to be sent
+// now.
 func (o *outbox) commit(to uint32, number uint64, step *storepb.Step, now uint64) bool {
 	p := o.pair(to)
 	p.committed = number
@@ -87,8 +85,8 @@ func (o *outbox) commit(to uint32, number uint64, step *storepb.Step, now uint64
 	return true
 }
 
-// confirm everything up to number; false where that says nothing new. It may
-// reach past the window, where an earlier leader had sent more.
+// confirm records a confirmation up to number, and reports whether that is new. It may
+// reach past the window if an earlier leader had sent more.
 func (o *outbox) confirm(to uint32, number, now uint64) bool {
 	p := o.pair(to)
 	if number <= p.confirmed || number > p.committed {
@@ -101,12 +99,12 @@ func (o *outbox) confirm(to uint32, number, now uint64) bool {
 		p.window = nil
 	}
 	p.confirmed, p.moved = number, now
-	o.weigh(p)
+	o.recount(p)
 	return true
 }
 
-// missing says which committed steps belong into the window and are not there:
-// n from number from. It waits until half the window is free.
+// missing returns the committed steps that the window has room for: n of them, starting at
+// from. It returns none until half the window is free.
 func (p *outPair) missing() (from uint64, n int) {
 	end := p.confirmed + uint64(len(p.window))
 	if end >= p.committed || len(p.window) > outboxWindow/2 {
@@ -115,13 +113,14 @@ func (p *outPair) missing() (from uint64, n int) {
 	return end + 1, int(min(p.committed-end, uint64(outboxWindow-len(p.window))))
 }
 
-// fill the window with steps read from the rows.
+// fill appends steps from the store to the window.
 func (p *outPair) fill(steps []*storepb.Step, now uint64) {
 	p.window = append(p.window, steps...)
 	p.moved = now
 }
 
-// trims are the ranges of rows that no batch deletes yet, as part of one that does.
+// trims returns the ranges of confirmed steps that no batch deletes yet, and marks them as
+// being deleted.
 func (o *outbox) trims() []*storepb.OutboxTrim {
 	var out []*storepb.OutboxTrim
 	for _, p := range o.pairs {
@@ -133,7 +132,7 @@ func (o *outbox) trims() []*storepb.OutboxTrim {
 	return out
 }
 
-// trimmable says whether trims would return anything.
+// trimmable reports whether trims would return anything.
 func (o *outbox) trimmable() bool {
 	for _, p := range o.pairs {
 		if p.confirmed > p.trimming {
@@ -143,14 +142,14 @@ func (o *outbox) trimmable() bool {
 	return false
 }
 
-// keepTrims forgets what trims returned last: the batch was not taken.
+// keepTrims undoes the last call of trims, whose batch Raft refused.
 func (o *outbox) keepTrims() {
 	for _, p := range o.pairs {
 		p.trimming = p.trimmed
 	}
 }
 
-// deleted says that the batch with these trims is applied.
+// deleted records that the batch with these trims is applied.
 func (o *outbox) deleted(trims []*storepb.OutboxTrim) {
 	for _, t := range trims {
 		o.pair(t.GetShard()).trimmed = t.GetLast()
@@ -161,7 +160,7 @@ func (o *outbox) deleted(trims []*storepb.OutboxTrim) {
 func (o *outbox) rollback() {
 	for _, p := range o.pairs {
 		p.given, p.trimming = p.committed, p.trimmed
-		o.weigh(p)
+		o.recount(p)
 	}
 }
 
@@ -176,7 +175,7 @@ func (o *outbox) depth() int {
 	return n
 }
 
-func (o *outbox) weigh(p *outPair) {
+func (o *outbox) recount(p *outPair) {
 	if over := p.given-p.confirmed >= o.limit; over != p.over {
 		p.over = over
 		if over {
@@ -187,7 +186,7 @@ func (o *outbox) weigh(p *outPair) {
 	}
 }
 
-// inbox knows how far the steps of each other shard were taken. Pure.
+// inbox tracks how far this shard has taken the steps of each other shard. It does no I/O.
 type inbox struct {
 	pairs map[uint32]*inPair
 }
@@ -199,6 +198,7 @@ type inPair struct {
 	askedAt   uint64
 	broken    uint64 // number of a step that failed, and how often
 	attempts  int
+	unknown   uint64 // number of the last step that was logged as being from a newer version
 }
 
 func newInbox() inbox { return inbox{pairs: make(map[uint32]*inPair)} }
@@ -212,7 +212,7 @@ func (i inbox) pair(src uint32) *inPair {
 	return p
 }
 
-// verdict on the number of a step that came in.
+// verdict classifies the number of an incoming step.
 type verdict uint8
 
 const (
@@ -223,7 +223,7 @@ const (
 
 func (v verdict) String() string { return [...]string{"next", "known", "gap"}[v] }
 
-func (p *inPair) judge(number uint64) verdict {
+func (p *inPair) classify(number uint64) verdict {
 	switch {
 	case number <= p.taken:
 		return verdictKnown
@@ -234,17 +234,18 @@ func (p *inPair) judge(number uint64) verdict {
 	}
 }
 
-// ask says whether to ask for the missing steps: once per gap and interval, or
-// each step behind the gap would have the whole window sent again.
-func (p *inPair) ask(now, interval uint64) bool {
-	if p.asked == p.taken+1 && !over(now, p.askedAt, interval) {
+// shouldRequest reports whether to ask for missing steps. It allows one request for each
+// gap and interval; otherwise every step behind the gap would have the whole window sent
+// again.
+func (p *inPair) shouldRequest(now, interval uint64) bool {
+	if p.asked == p.taken+1 && !elapsed(now, p.askedAt, interval) {
 		return false
 	}
 	p.asked, p.askedAt = p.taken+1, now
 	return true
 }
 
-// failed counts a failure of the step; true when it is to be set aside.
+// failed counts a panic caused by the step, and reports whether the step is to be dropped.
 func (p *inPair) failed(number uint64, limit int) bool {
 	if p.broken != number {
 		p.broken, p.attempts = number, 0

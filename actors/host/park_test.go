@@ -11,13 +11,7 @@ import (
 // parkingWorld has the real core, and bob2's device 1, who polls.
 func parkingWorld(t *testing.T) *world {
 	w := newWorld(t)
-	w.load = func(id string, rows user.Rows, att []user.Attachment) (Core, error) {
-		s, err := user.Load(id, rows, att)
-		if err != nil {
-			return nil, err
-		}
-		return s, nil
-	}
+	w.load = user.Kind(user.DefaultSettings()).Load
 	w.lead(1)
 	for _, a := range []*nodepb.Ask{
 		{Body: &nodepb.Ask_Register{Register: &nodepb.Register{Password: "x"}}},
@@ -54,7 +48,7 @@ func TestParkedWhileHibernated(t *testing.T) {
 	w.park(2, 0)
 	w.after(2 * time.Minute)
 	s := w.shards[2]
-	if len(s.lives)-1 != len(s.vacant) || s.rows.usedAtt != 2 {
+	if len(s.actors.slots)-1 != len(s.actors.vacant) || s.actors.records.usedAtt != 2 {
 		t.Errorf("%s, want 2 attachments and nobody live", s.counts())
 	}
 	w.expect("")
@@ -68,7 +62,7 @@ func TestParkedWhileHibernated(t *testing.T) {
 		1099511627777 < *nodepb.Woken
 	`)
 	w.after(2 * time.Minute)
-	if s.rows.usedAtt != 0 || s.rows.used != 0 {
+	if s.actors.records.usedAtt != 0 || s.actors.records.used != 0 {
 		t.Errorf("%s, want nothing kept", s.counts())
 	}
 }
@@ -135,7 +129,7 @@ func TestParkedWhenTheTermEnds(t *testing.T) {
 func TestParkedWhenTheActorBreaks(t *testing.T) {
 	w := parkingWorld(t)
 	w.park(1, 0)
-	w.tell("bob2", "not an input")
+	w.tell("bob2", foreignInput{})
 	w.settle()
 	w.expect("1099511627777 lost bob2")
 	w.park(2, 0)
@@ -147,3 +141,8 @@ func TestParkedWhenTheActorBreaks(t *testing.T) {
 		1099511627778 < *nodepb.Woken
 	`)
 }
+
+// foreignInput makes a user's core panic.
+type foreignInput struct{}
+
+func (foreignInput) Traits() nodepb.Traits { return nodepb.Traits{} }

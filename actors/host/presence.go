@@ -1,23 +1,26 @@
 package host
 
-import "slices"
+import (
+	"slices"
 
-// presence is who watches whom: for each watched user of the shard the
-// sessions that are told. It dies with the term.
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+)
+
+// presence holds, for each watched actor, the sessions that watch it. It ends with the
+// term.
 type presence struct {
+	shard    *Shard
 	watchers map[string][]watcher
 }
 
 type watcher struct {
 	conn  uint64
 	user  string
-	shown bool // it is told of changes
+	shown bool // it is notified of changes
 }
 
-func newPresence() presence { return presence{watchers: make(map[string][]watcher)} }
-
-// add a session; false where the user has as many as may be.
-func (p presence) add(of string, w watcher, limit int) bool {
+// add adds or updates a watcher. It returns false if the actor has limit watchers already.
+func (p *presence) add(of string, w watcher, limit int) bool {
 	list := p.watchers[of]
 	for i := range list {
 		if list[i].conn == w.conn {
@@ -32,14 +35,14 @@ func (p presence) add(of string, w watcher, limit int) bool {
 	return true
 }
 
-// watches says whether a session is among a user's.
-func (p presence) watches(of string, conn uint64) bool {
+// watches reports whether a session watches the actor.
+func (p *presence) watches(of string, conn uint64) bool {
 	return slices.ContainsFunc(p.watchers[of], func(w watcher) bool { return w.conn == conn })
 }
 
-// hide has a user's sessions, or all where user is empty, told of no change,
-// and returns them.
-func (p presence) hide(of, user string) []watcher {
+// hide stops notifying the sessions of a user, or all watchers if user is empty, and
+// returns them.
+func (p *presence) hide(of, user string) []watcher {
 	var out []watcher
 	list := p.watchers[of]
 	for i := range list {
@@ -51,23 +54,31 @@ func (p presence) hide(of, user string) []watcher {
 	return out
 }
 
-// drop takes out those that match, in their order, and returns them.
-func (p presence) drop(of string, match func(watcher) bool) []watcher {
-	var out []watcher
-	list := p.watchers[of]
-	kept := list[:0]
-	for _, w := range list {
-		if match(w) {
-			out = append(out, w)
-		} else {
-			kept = append(kept, w)
+// drop removes the watchers that match.
+func (p *presence) drop(of string, match func(watcher) bool) {
+	if kept := slices.DeleteFunc(p.watchers[of], match); len(kept) > 0 {
+		p.watchers[of] = kept
+	} else {
+		delete(p.watchers, of)
+	}
+}
+
+// announce sends an actor's presence to its watchers.
+func (p *presence) announce(id string, online bool, lastSeen uint64) {
+	for _, w := range p.watchers[id] {
+		if w.shown {
+			p.shard.cfg.Gateway.Deliver(w.conn, &nodepb.Presence{User: id, Online: online, LastSeen: lastSeen})
 		}
 	}
-	clear(list[len(kept):])
-	if len(kept) == 0 {
-		delete(p.watchers, of)
-	} else {
-		p.watchers[of] = kept
+}
+
+// rewatch asks the actor again what its watchers may see. They see nothing until
+// it has answered.
+func (p *presence) rewatch(id, user string) {
+	for _, w := range p.hide(id, user) {
+		again := &nodepb.Watch{Origin: &nodepb.Origin{Conn: w.conn, User: w.user}, Again: true}
+		if err := p.shard.Tell(id, again); err != nil {
+			p.shard.cfg.Metrics.dropWatch.Inc()
+		}
 	}
-	return out
 }

@@ -5,134 +5,158 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/invariant"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// TakeStep takes a step of another shard, or of this one. Taken or not, the
-// source learns by Confirm, Resend, or by time.
+// relay carries steps between this shard and all shards, itself included, exactly
+// once and in order. The source numbers each step, stores it, and repeats it until
+// the destination confirms that taking it is durable.
+type relay struct {
+	shard  *Shard
+	outbox *outbox
+	inbox  inbox
+}
+
+// TakeStep takes a step from a shard. The source learns the result by Confirm or
+// Resend, and otherwise repeats the step.
 func (s *Shard) TakeStep(src uint32, number uint64, step *storepb.Step) error {
-	if err := s.takes(step); err != nil {
+	if err := s.admit(actor.Relayed{Step: step}); err != nil {
 		return err
 	}
-	p, now := s.inbox.pair(src), s.cfg.Now()
-	switch p.judge(number) {
+	p := s.relay.inbox.pair(src)
+	switch p.classify(number) {
 	case verdictKnown:
 		if number <= p.committed {
 			s.cfg.Router.Confirm(src, s.cfg.Shard, p.committed)
 		}
 		return nil
 	case verdictGap:
-		if p.ask(now, uint64(s.cfg.Resend.Milliseconds())) {
+		if p.shouldRequest(s.cfg.Now(), uint64(s.cfg.Resend.Milliseconds())) {
 			s.cfg.Router.Resend(src, s.cfg.Shard, p.taken+1)
 		}
 		return nil
 	}
-	if err := s.tryStep(p, src, number, step); err != nil {
+	if err := s.relay.deliver(p, src, number, step); err != nil {
 		return err
 	}
 	p.taken = number
-	s.open.mark(src, number)
-	if s.open.since == 0 {
-		s.open.since = now
-	}
+	s.batches.begin().mark(src, number)
 	return nil
 }
 
-// errRepeat: a step was not taken; its source repeats it.
+// TakeConfirm notes that shard dst has taken this shard's steps up to number.
+func (s *Shard) TakeConfirm(dst uint32, number uint64) {
+	if r := &s.relay; s.Leading() && r.outbox.confirm(dst, number, s.cfg.Now()) {
+		r.refill(r.outbox.pair(dst))
+	}
+}
+
+// TakeResend repeats the steps that shard dst has missed.
+func (s *Shard) TakeResend(dst uint32, from uint64) {
+	if !s.Leading() {
+		return
+	}
+	if p := s.relay.outbox.pair(dst); from > p.confirmed {
+		s.relay.resend(p, from)
+	}
+}
+
+// errRepeat means that a step was not taken, and that its source will repeat it.
 var errRepeat = errors.New("host: the actor panicked on the step")
 
-// tryStep hands a step to its actor. One that keeps panicking is set aside: a
-// pair that is wedged by one step would lose all later ones.
-func (s *Shard) tryStep(p *inPair, src uint32, number uint64, step *storepb.Step) error {
-	to := step.GetTo()
-	if !s.ready(to) {
+// deliver gives a step to its actor. A step that keeps panicking is dropped,
+// because it would block all later steps from its shard. A step from a newer
+// version does block them: its source keeps it until a leader understands it.
+func (r *relay) deliver(p *inPair, src uint32, number uint64, step *storepb.Step) error {
+	s, to, in := r.shard, step.GetTo(), actor.Relayed{Step: step}
+	if !s.actors.ready(to) {
 		s.cfg.Metrics.dropBusy.Inc()
 		return ErrBusy
 	}
-	err := s.Tell(to, step)
+	err := ErrUnknownStep
+	if step.GetBody() != nil {
+		err = s.Tell(to, in)
+	}
 	switch {
-	case errors.Is(err, ErrUser):
+	case errors.Is(err, ErrUnknownStep), errors.Is(err, ErrUnknownKind):
+		if p.unknown != number {
+			p.unknown = number
+			s.log.Error("a step from a newer version is waiting; upgrade this node", "from", src, "number", number)
+		}
+		return err
+	case errors.Is(err, ErrID):
 	case err != nil:
 		return err
 	case s.failed != nil:
-		return s.takes(step)
-	case s.stepped:
+		return s.admit(in)
+	case s.actors.stepped:
 		return nil
 	case !p.failed(number, restartsAllowed):
 		return errRepeat
 	}
 	s.cfg.Metrics.dropStep.Inc()
-	s.log.Error("a step is set aside, no actor could take it", "from", src, "number", number, "user", to)
+	s.log.Error("dropping a step that its actor cannot take", "from", src, "number", number, "user", to)
 	return nil
 }
 
-// ready says whether the user's actor would take a message at once.
-func (s *Shard) ready(id string) bool {
-	n := s.rows.find(id)
-	if n == 0 {
-		return true
-	}
-	l := s.lives[s.rows.at(n).live]
-	return l == nil || (!l.busy && l.state == running)
+// enqueue numbers a step and adds it to the outbox, as part of batch b.
+func (r *relay) enqueue(b *batch, from string, e actor.Relay) error {
+	to := r.shard.cfg.ShardOf(e.Step.GetTo())
+	n := r.outbox.give(to)
+	b.effects = append(b.effects, pending{actor: from, effect: e, to: to, number: n})
+	return b.add(&storepb.Mutation{Op: &storepb.Mutation_OutboxPut{
+		OutboxPut: &storepb.OutboxPut{Shard: to, Number: n, Step: e.Step},
+	}})
 }
 
-// TakeConfirm notes that a shard has taken this one's steps up to number.
-func (s *Shard) TakeConfirm(dst uint32, number uint64) {
-	if !s.Leading() || !s.outbox.confirm(dst, number, s.cfg.Now()) {
-		return
-	}
-	s.refill(s.outbox.pair(dst))
-}
-
-// TakeResend sends steps to a shard again that it did not get.
-func (s *Shard) TakeResend(dst uint32, from uint64) {
-	if !s.Leading() {
-		return
-	}
-	p := s.outbox.pair(dst)
-	if from > p.confirmed {
-		s.resend(p, from)
-	}
-}
-
-// repeat what has been unconfirmed for too long.
-func (s *Shard) repeat(now uint64) {
-	for _, p := range s.outbox.pairs {
-		if len(p.window) > 0 && over(now, p.moved, uint64(s.cfg.Resend.Milliseconds())) {
-			p.moved = now
-			s.resend(p, p.confirmed+1)
+// takeBack returns the numbers that enqueue gave to these effects.
+func (r *relay) takeBack(effects []pending) {
+	for _, x := range effects {
+		if x.number != 0 {
+			r.outbox.takeBack(x.to)
 		}
 	}
 }
 
-func (s *Shard) resend(p *outPair, from uint64) {
-	for i := from - p.confirmed - 1; i < uint64(len(p.window)); i++ {
-		s.cfg.Router.Relay(s.cfg.Shard, p.to, p.confirmed+1+i, p.window[i])
+// repeat sends again the steps that have been unconfirmed for Config.Resend.
+func (r *relay) repeat(now uint64) {
+	for _, p := range r.outbox.pairs {
+		if len(p.window) > 0 && elapsed(now, p.moved, uint64(r.shard.cfg.Resend.Milliseconds())) {
+			p.moved = now
+			r.resend(p, p.confirmed+1)
+		}
 	}
 }
 
-// refill the window from the rows, and send what came in.
-func (s *Shard) refill(p *outPair) {
+func (r *relay) resend(p *outPair, from uint64) {
+	for i := from - p.confirmed - 1; i < uint64(len(p.window)); i++ {
+		r.shard.cfg.Router.Relay(r.shard.cfg.Shard, p.to, p.confirmed+1+i, p.window[i])
+	}
+}
+
+// refill reads further steps from the store into the window, and sends them.
+func (r *relay) refill(p *outPair) {
 	from, n := p.missing()
 	if n == 0 {
 		return
 	}
-	steps, err := s.stepsOf(p.to, from, n)
+	steps, err := r.stepsOf(p.to, from, n)
 	if err != nil {
-		s.fail(err)
+		r.shard.fail(err)
 		return
 	}
-	p.fill(steps, s.cfg.Now())
-	s.resend(p, from)
+	p.fill(steps, r.shard.cfg.Now())
+	r.resend(p, from)
 }
 
-func (s *Shard) stepsOf(to uint32, from uint64, n int) ([]*storepb.Step, error) {
+func (r *relay) stepsOf(to uint32, from uint64, n int) ([]*storepb.Step, error) {
 	steps := make([]*storepb.Step, 0, n)
 	var failed error
-	prefix := s.cfg.Space.Key("", mailbox.Outbox, mailbox.U32(to)...)
-	err := s.cfg.Store.Scan(prefix, mailbox.OutboxKey(s.cfg.Space, to, from), func(key, value []byte) bool {
+	prefix := r.shard.cfg.Space.Key("", mailbox.Outbox, mailbox.U32(to)...)
+	err := r.shard.cfg.Store.Scan(prefix, mailbox.OutboxKey(r.shard.cfg.Space, to, from), func(key, value []byte) bool {
 		number := binary.BigEndian.Uint64(key[len(prefix):])
 		if want := from + uint64(len(steps)); number != want {
 			failed = fmt.Errorf("outbox to shard %d: row %d where %d should be", to, number, want)
@@ -154,32 +178,32 @@ func (s *Shard) stepsOf(to uint32, from uint64, n int) ([]*storepb.Step, error) 
 	return steps, err
 }
 
-// ride adds to a batch that goes out anyway what was waiting for one: how far
-// other shards' steps are taken, and the deletion of confirmed ones.
-func (s *Shard) ride(b *batch) {
+// piggyback adds to an outgoing batch the inbox marks, and the deletion of confirmed
+// steps.
+func (r *relay) piggyback(b *batch) {
 	for _, m := range b.marks {
-		s.addOwn(b, &storepb.Mutation{Op: &storepb.Mutation_InboxMark{
+		r.addOwn(b, &storepb.Mutation{Op: &storepb.Mutation_InboxMark{
 			InboxMark: &storepb.InboxMark{Shard: m.src, Number: m.number},
 		}})
 	}
-	if b.count == 0 && len(b.effects)+len(b.heard) > 0 {
+	if b.count == 0 && len(b.effects)+len(b.early) > 0 {
 		return // a read stays a read
 	}
-	for _, t := range s.outbox.trims() {
+	for _, t := range r.outbox.trims() {
 		b.trims = append(b.trims, t)
-		s.addOwn(b, &storepb.Mutation{Op: &storepb.Mutation_OutboxTrim{OutboxTrim: t}})
+		r.addOwn(b, &storepb.Mutation{Op: &storepb.Mutation_OutboxTrim{OutboxTrim: t}})
 	}
 }
 
-func (s *Shard) addOwn(b *batch, m *storepb.Mutation) {
+func (r *relay) addOwn(b *batch, m *storepb.Mutation) {
 	err := b.add(m)
 	invariant.Check(err == nil, "host: encode %T: %v", m.GetOp(), err)
 }
 
-// restore outbox and inbox from the rows.
-func (s *Shard) restore() error {
+// restore reads the state of outbox and inbox from the store.
+func (r *relay) restore() error {
 	read := func(kind mailbox.Kind) (marks []mark, err error) {
-		err = s.rowsOf("", nil).Scan(byte(kind), nil, nil, func(_, value []byte) error {
+		err = r.shard.rowsOf("").Scan(byte(kind), nil, nil, func(_, value []byte) error {
 			var m storepb.InboxMark
 			err := m.UnmarshalVT(value)
 			marks = append(marks, mark{m.GetShard(), m.GetNumber()})
@@ -192,7 +216,7 @@ func (s *Shard) restore() error {
 		return fmt.Errorf("read the inbox: %w", err)
 	}
 	for _, m := range taken {
-		p := s.inbox.pair(m.src)
+		p := r.inbox.pair(m.src)
 		p.taken, p.committed = m.number, m.number
 	}
 	given, err := read(mailbox.OutboxNumber)
@@ -200,33 +224,30 @@ func (s *Shard) restore() error {
 		return fmt.Errorf("read the outbox: %w", err)
 	}
 	for _, m := range given {
-		if err := s.restorePair(m.src, m.number); err != nil {
+		if err := r.restorePair(m.src, m.number); err != nil {
 			return fmt.Errorf("read the outbox: %w", err)
 		}
 	}
 	return nil
 }
 
-func (s *Shard) restorePair(to uint32, given uint64) error {
+func (r *relay) restorePair(to uint32, given uint64) error {
 	var first uint64
 	prefix := mailbox.U32(to)
-	err := s.rowsOf("", nil).Scan(byte(mailbox.Outbox), prefix, nil, func(suffix, _ []byte) error {
+	err := r.shard.rowsOf("").Scan(byte(mailbox.Outbox), prefix, nil, func(suffix, _ []byte) error {
 		first = binary.BigEndian.Uint64(suffix[len(prefix):])
-		return errEnough
+		return actor.SkipRest
 	})
-	if err != nil && !errors.Is(err, errEnough) {
+	if err != nil {
 		return err
 	}
-	s.outbox.restore(to, given, first)
-	p := s.outbox.pair(to)
+	r.outbox.restore(to, given, first)
+	p := r.outbox.pair(to)
 	from, n := p.missing()
 	if n == 0 {
 		return nil
 	}
-	steps, err := s.stepsOf(to, from, n)
-	p.fill(steps, 0) // as if long ago: Lead sends them at once
+	steps, err := r.stepsOf(to, from, n)
+	p.fill(steps, 0) // time 0 makes Lead send them at once
 	return err
 }
-
-// errEnough ends a scan.
-var errEnough = errors.New("enough")

@@ -38,7 +38,7 @@ func TestStepBetweenShards(t *testing.T) {
 	w.after(100 * time.Millisecond)
 	w.expect(`-- shard 1: committed trim 1#1-1`)
 	for _, s := range w.each() {
-		if n := s.outbox.depth(); n != 0 {
+		if n := s.relay.outbox.depth(); n != 0 {
 			t.Errorf("shard %d: %d steps unconfirmed", s.cfg.Shard, n)
 		}
 	}
@@ -187,7 +187,7 @@ func TestOutboxIsBounded(t *testing.T) {
 	w.shards[1].Lead(1)
 	w.shards[1].term = 1
 	s := w.shards[1]
-	s.outbox.limit = 3 * outboxWindow
+	s.relay.outbox.limit = 3 * outboxWindow
 	for i := range 4 * outboxWindow {
 		if err := s.Tell("alice", sendTo(7, uint32(i), fmt.Sprint("copy bob2 ", i))); err != nil {
 			t.Fatal(err)
@@ -198,20 +198,20 @@ func TestOutboxIsBounded(t *testing.T) {
 		}
 	}
 	w.settle()
-	if got := s.outbox.depth(); got != 3*outboxWindow {
+	if got := s.relay.outbox.depth(); got != 3*outboxWindow {
 		t.Fatalf("%d steps in the outbox", got)
 	}
-	if got := len(s.outbox.pair(2).window); got != outboxWindow {
+	if got := len(s.relay.outbox.pair(2).window); got != outboxWindow {
 		t.Fatalf("%d steps in memory", got)
 	}
 	w.trace.Reset()
 	w.shards[2].term = 1
 	w.shards[2].Lead(1)
 	w.after(2 * time.Second)
-	if got := s.outbox.depth(); got != 0 {
+	if got := s.relay.outbox.depth(); got != 0 {
 		t.Errorf("%d steps left", got)
 	}
-	core, err := w.load("bob2", w.shards[2].rowsOf("bob2", nil), nil)
+	core, err := w.load("bob2", w.shards[2].rowsOf("bob2"), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -225,14 +225,14 @@ func TestOutboxIsBounded(t *testing.T) {
 	}
 }
 
-func TestInboxJudges(t *testing.T) {
+func TestInboxClassifies(t *testing.T) {
 	p := inPair{taken: 5, committed: 4}
 	for number, want := range map[uint64]verdict{1: verdictKnown, 5: verdictKnown, 6: verdictNext, 7: verdictGap} {
-		if got := p.judge(number); got != want {
+		if got := p.classify(number); got != want {
 			t.Errorf("#%d is %v, want %v", number, got, want)
 		}
 	}
-	asked := []bool{p.ask(0, 1000), p.ask(999, 1000), p.ask(1000, 1000)}
+	asked := []bool{p.shouldRequest(0, 1000), p.shouldRequest(999, 1000), p.shouldRequest(1000, 1000)}
 	if want := []bool{true, false, true}; !slices.Equal(asked, want) {
 		t.Errorf("asked %v, want %v", asked, want)
 	}
@@ -274,7 +274,7 @@ func TestUnencodableOutputTakesNothing(t *testing.T) {
 		-- shard 1: read confirmed
 		0 < answer 1
 	`)
-	if got := w.shards[1].outbox.pair(2).given; got != 0 {
+	if got := w.shards[1].relay.outbox.pair(2).given; got != 0 {
 		t.Errorf("%d numbers were given", got)
 	}
 }

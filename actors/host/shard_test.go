@@ -17,7 +17,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func TestEffectsWaitForCommit(t *testing.T) {
 	w := newWorld(t)
 	w.tell("bob", sendTo(7, 1, "too early"))
-	w.expect(`bob: host: this node does not hold the shard's term`)
+	w.expect(`bob: host: this node does not lead the shard`)
 
 	w.lead(3)
 	w.tell("bob", attachTo("bob", 20))
@@ -199,9 +199,9 @@ func TestFollowKeepsNothing(t *testing.T) {
 		all left shard 1
 	`)
 	w.tell("bob", sendTo(7, 3, "nobody home"))
-	w.expect(`bob: host: this node does not hold the shard's term`)
-	if s.rows.used != 0 || len(s.presence.watchers) != 0 || len(s.lives) != 1 {
-		t.Errorf("%d rows, %d watched, %d live slots are left", s.rows.used, len(s.presence.watchers), len(s.lives)-1)
+	w.expect(`bob: host: this node does not lead the shard`)
+	if s.actors.records.used != 0 || len(s.presence.watchers) != 0 || len(s.actors.slots) != 1 {
+		t.Errorf("%d rows, %d watched, %d live slots are left", s.actors.records.used, len(s.presence.watchers), len(s.actors.slots)-1)
 	}
 
 	s.apply() // it was committed after all, by whoever led
@@ -213,7 +213,7 @@ func TestFollowKeepsNothing(t *testing.T) {
 }
 
 // Leadership is lost with a send and an attachment in flight: that one is over with
-// the term in any case, so its outcome is known, and a hello has no id to send again.
+// the term in actor.Input case, so its outcome is known, and a hello has no id to send again.
 func TestFollowWithAnAttachmentInFlight(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -250,8 +250,8 @@ func TestBrokenStoreStopsTheShard(t *testing.T) {
 	w.lead(1)
 	w.shards[1].store.broken = errors.New("input/output error")
 	w.tell("bob", sendTo(7, 1, "one"))
-	w.expect(`FAIL host: shard 1: load an actor: input/output error`)
+	w.expect(`FAIL host: shard 1: load user "bob": input/output error`)
 	w.tell("bob", sendTo(7, 1, "one"))
 	w.after(time.Second)
-	w.expect(`bob: host: the shard's store is broken: host: shard 1: load an actor: input/output error`)
+	w.expect(`bob: host: the shard's store is damaged: host: shard 1: load user "bob": input/output error`)
 }

@@ -4,106 +4,76 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
-
-	"github.com/asynkron/protoactor-go/actor"
-
-	"github.com/rookery-im/rookery/actors/user"
+	"slices"
 )
 
-// Three restarts within restartWindow; the next failure stops the actor.
+// An actor is restarted up to restartsAllowed times within restartWindow. The
+// next panic stops it.
 const (
 	restartsAllowed = 3
 	restartWindow   = 10_000 // milliseconds
 )
 
-// broken takes in that a step panicked. It has said nothing, but its state may
-// be half changed: the state is thrown away, and so are the attachments, whose
-// sessions attach again. The input is set aside.
-func (s *Shard) broken(l *live, guardian actor.Supervisor, reason any) {
+// panicked suspends the actor whose step has just panicked. The step produced no
+// output, but may have changed the core in part. So the core is discarded with its
+// attachments, and the input is dropped.
+func (t *actorTable) panicked(reason any) {
+	s, a := t.shard, t.current
 	now := s.cfg.Now()
-	s.log.Error("an actor panicked", "user", l.id, "input", fmt.Sprintf("%T", l.input), "reason", sayable(reason), "stack", string(debug.Stack()))
+	s.log.Error("an actor panicked", "user", a.id, "input", fmt.Sprintf("%T", a.input), "reason", loggable(reason), "stack", string(debug.Stack()))
 	s.cfg.Metrics.dropInput.Inc()
 	s.cfg.Metrics.Restarts.Inc()
-	recent := l.failures[:0]
-	for _, at := range l.failures {
-		if at+restartWindow > now {
-			recent = append(recent, at)
-		}
-	}
-	l.failures = append(recent, now)
-	l.state, l.guardian = suspended, guardian
-	if len(l.failures) > restartsAllowed {
-		l.state = stopping
+	a.failures = append(slices.DeleteFunc(a.failures, func(at uint64) bool { return at+restartWindow <= now }), now)
+	a.state = suspended
+	if len(a.failures) > restartsAllowed {
+		a.state = stopping
 	}
 	var out notices
-	if a, ok := askOf(l.input); ok {
-		out.refuse([]ask{a}, broke())
+	if a.input != nil {
+		out.refuse(appendRequest(nil, a.id, a.input.Traits()), internalError())
 	}
-	s.abandon(l, &out)
-	l.core, l.input, l.late = nil, nil, nil
-	s.scratch = &user.Scratch{} // the step had it, or one around it has it still
-	s.failing = append(s.failing, l)
+	a.dropAttachments(&out)
+	a.core, a.input, a.deferred = nil, nil, nil
+	t.failing = append(t.failing, a)
 	out.send(s.cfg.Gateway)
 }
 
-// sayable is what of a panic may be logged: nothing that might quote a payload.
-func sayable(reason any) string {
+// loggable is the part of a panic value that cannot quote a payload.
+func loggable(reason any) string {
 	if err, ok := reason.(runtime.Error); ok {
 		return err.Error()
 	}
 	return fmt.Sprintf("%T", reason)
 }
 
-// abandon the attachments of a state that is thrown away. Those who watch are
-// told at once: if the devices do not come back, nobody would.
-func (s *Shard) abandon(l *live, out *notices) {
-	for _, conn := range l.conns {
-		out.lost(conn, l.id)
-	}
-	if l.sessions > 0 {
-		now := s.cfg.Now()
-		out.list = append(out.list, func(Gateway) { s.announce(l.id, false, now) })
-	}
-	l.conns, l.sessions = nil, 0
-}
-
-// revive the actors that panicked and whose batches are settled by now.
-func (s *Shard) revive() {
-	if len(s.failing) == 0 || s.current != nil {
+// revive restarts or stops the suspended actors whose batches are settled.
+func (t *actorTable) revive() {
+	if len(t.failing) == 0 || t.current != nil {
 		return
 	}
+	s := t.shard
 	var out notices
-	waiting := s.failing
-	s.failing = nil
-	for _, l := range waiting {
+	failing := t.failing
+	t.failing = nil
+	for _, a := range failing {
 		switch {
-		case l.batch > s.settled:
-			s.failing = append(s.failing, l)
-		case l.state == stopping:
-			s.log.Error("an actor is stopped, it panicked too often", "user", l.id)
-			out.refuse(asksOf(l.waiting), broke())
-			s.vacate(l, nil, 0)
-			l.waiting = nil
-			l.guardian.StopChildren(l.pid)
+		case a.batch > s.batches.settled:
+			t.failing = append(t.failing, a)
+		case a.state == stopping:
+			s.log.Error("stopping an actor that keeps panicking", "user", a.id)
+			out.refuse(a.waitingRequests(), internalError())
+			t.vacate(a, nil, 0)
+			a.waiting = nil
+			s.engine.stopFailed(a)
 		default:
-			s.restart(l)
+			a.state = running
+			s.engine.restart(a)
+			if len(a.waiting) > 0 {
+				t.run(a, shift(&a.waiting))
+			} else {
+				t.arm(a)
+			}
 		}
 	}
 	out.send(s.cfg.Gateway)
-}
-
-// restart an actor by its supervisor, and hand it the mail that waited. Its
-// state is loaded anew.
-func (s *Shard) restart(l *live) {
-	l.state = running
-	s.current = l // for incarnate
-	l.guardian.RestartChildren(l.pid)
-	s.current = nil
-	if len(l.waiting) > 0 {
-		in := l.waiting[0]
-		l.waiting = l.waiting[1:]
-		s.pass(l, in)
-	} else {
-		s.arm(l)
-	}
 }

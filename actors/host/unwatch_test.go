@@ -11,12 +11,12 @@ func TestEndOfAWatchWakesNobody(t *testing.T) {
 	s := w.shards[shardOf("bob2")]
 	w.tell("bob2", &nodepb.Watch{Origin: w.alice})
 	w.settle()
-	if !s.hibernate(s.lives[s.rows.at(s.rows.find("bob2")).live]) || !s.presence.watches("bob2", w.alice.GetConn()) {
+	if !s.actors.hibernate(s.actors.slots[s.actors.records.at(s.actors.records.find("bob2")).slot]) || !s.presence.watches("bob2", w.alice.GetConn()) {
 		t.Fatal("Bob is not watched in his sleep")
 	}
 	w.tell("bob2", &nodepb.Unwatch{Origin: w.alice})
 	w.settle()
-	if s.rows.at(s.rows.find("bob2")).live != 0 || s.presence.watches("bob2", w.alice.GetConn()) {
+	if s.actors.records.at(s.actors.records.find("bob2")).slot != 0 || s.presence.watches("bob2", w.alice.GetConn()) {
 		t.Error("he was woken, or is watched still")
 	}
 }

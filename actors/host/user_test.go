@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/user"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -18,13 +19,7 @@ import (
 // the receipt comes back. Both shards crash on the way.
 func TestRealUsers(t *testing.T) {
 	w := newWorld(t)
-	w.load = func(id string, rows user.Rows, att []user.Attachment) (Core, error) {
-		s, err := user.Load(id, rows, att)
-		if err != nil {
-			return nil, err
-		}
-		return s, nil
-	}
+	w.load = user.Kind(user.DefaultSettings()).Load
 	w.lead(1)
 	ask := func(id string, body func(*nodepb.Ask)) {
 		a := &nodepb.Ask{User: id, Request: 99}
@@ -54,7 +49,7 @@ func TestRealUsers(t *testing.T) {
 	attach("alice", 12, 2, 1<<32|2)
 	attach("bob2", 20, 1, 1<<32|1)
 	w.after(2 * time.Minute) // all hibernate, attached
-	if s := w.shards[1]; len(s.lives)-1 != len(s.vacant) || s.rows.usedAtt != 2 {
+	if s := w.shards[1]; len(s.actors.slots)-1 != len(s.actors.vacant) || s.actors.records.usedAtt != 2 {
 		t.Errorf("shard 1 has %s, want 2 attachments and nobody live", s.counts())
 	}
 	w.trace.Reset()
@@ -107,12 +102,12 @@ func TestReadingBeginsAtTheHead(t *testing.T) {
 	for seq := uint64(1); seq <= 300; seq++ {
 		put(mailbox.Entry, mailbox.U64(seq), &storepb.Entry{Seq: seq})
 	}
-	read := 0
-	state, err := user.Load("alice", s.rowsOf("alice", &read), nil)
-	if err != nil || read != 4+2 {
-		t.Fatalf("%d rows were read, want four and the last two entries: %v", read, err)
+	rows := s.rowsOf("alice")
+	state, err := user.Kind(user.DefaultSettings()).Load("alice", rows, nil)
+	if err != nil || rows.read != 4+2 {
+		t.Fatalf("%d rows were read, want four and the last two entries: %v", rows.read, err)
 	}
-	w.load = func(string, user.Rows, []user.Attachment) (Core, error) { return state, nil }
+	w.load = func(string, actor.Rows, []actor.Attachment) (actor.Core, error) { return state, nil }
 	w.lead(1)
 	w.tell("alice", &nodepb.Attach{Origin: &nodepb.Origin{User: "alice", Conn: 11, Device: 1}})
 	w.settle()

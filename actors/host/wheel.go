@@ -2,13 +2,13 @@ package host
 
 import "github.com/rookery-im/rookery/internal/slab"
 
-// A wheel holds the timers of a shard: one per row at most, a 24-byte record
+// A wheel holds the timers of a shard: one per record at most, 24 bytes
 // without pointers each, armed and cancelled in constant time. Level n has 64
 // slots of 64^n ticks; a timer moves down a level when its slot comes up, so a
 // timer in a week is looked at four times. A timer never fires early, unless the clock was
 // set back meanwhile.
 type wheel struct {
-	tick  uint64 // the last tick that was worked off
+	tick  uint64 // the last tick that was handled
 	heads [wheelLevels * wheelSlots]uint32
 	nodes slab.Slab[timer]
 	armed int
@@ -48,7 +48,7 @@ func (w *wheel) cancel(id uint32) {
 	w.release(id)
 }
 
-// due of an armed timer, milliseconds.
+// due is when an armed timer fires, in milliseconds.
 func (w *wheel) due(id uint32) uint64 { return w.nodes.At(id).due * wheelTick }
 
 func (w *wheel) release(id uint32) {
@@ -119,12 +119,13 @@ func (w *wheel) advance(now uint64, budget int, fire func(key uint32)) {
 	}
 }
 
-// wheelBack is by how much the clock may go back without the wheel following, ticks.
+// wheelBack is the number of ticks by which the clock may go back before the wheel
+// follows.
 const wheelBack = 1000
 
-// turnBack follows a clock that was set back. What was armed before it was ahead, and what
-// since then, cannot be told apart: each timer keeps the time that it had left, so that
-// none is late, and some fire early.
+// turnBack follows a clock that was set back. Timers armed before the clock ran ahead
+// cannot be told from later ones. So each keeps its remaining time: none is late, and some
+// fire early.
 func (w *wheel) turnBack(to uint64) {
 	by := w.tick - to
 	all := make([]uint32, 0, w.armed)

@@ -14,7 +14,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/rookery-im/rookery/actors/user"
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -25,12 +26,13 @@ import (
 type world struct {
 	t      testing.TB
 	now    uint64
+	level  feature.Level
 	trace  strings.Builder
 	system *System
 	shards map[uint32]*rig
 	mail   []func() // the router's queue
 	failed error
-	load   func(id string, rows user.Rows, att []user.Attachment) (Core, error)
+	load   func(id string, rows actor.Rows, att []actor.Attachment) (actor.Core, error)
 	onLost func(conn uint64, user string)
 }
 
@@ -53,7 +55,7 @@ const start = 1_750_000_000_000
 // shard, all others in shard 1.
 func newWorld(t testing.TB) *world {
 	w := &world{t: t, now: start, shards: map[uint32]*rig{}, system: NewSystem()}
-	w.load = func(id string, rows user.Rows, att []user.Attachment) (Core, error) {
+	w.load = func(id string, rows actor.Rows, att []actor.Attachment) (actor.Core, error) {
 		return loadFake(w, id, rows, att)
 	}
 	t.Cleanup(w.system.Close)
@@ -69,11 +71,15 @@ func (r *rig) open(id uint32) {
 	s, err := New(Config{
 		Shard: id, Space: mailbox.Space{Shard: id, Version: 1}, System: r.world.system, Store: r.store,
 		Gateway: r.world, Router: r.world, ShardOf: shardOf, Now: func() uint64 { return r.world.now },
-		Load: func(id string, rows user.Rows, att []user.Attachment) (Core, error) {
-			return r.world.load(id, rows, att)
+		Kinds: actor.Kinds{
+			{Name: "user", Load: func(id string, rows actor.Rows, att []actor.Attachment) (actor.Core, error) {
+				return r.world.load(id, rows, att)
+			}},
+			counterKind(),
 		},
-		Fail: func(err error) { r.world.failed = err; r.world.say("FAIL %v", err) },
-		Log:  slog.New(slog.DiscardHandler),
+		Level: func() feature.Level { return r.world.level },
+		Fail:  func(err error) { r.world.failed = err; r.world.say("FAIL %v", err) },
+		Log:   slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		r.world.t.Fatal(err)
@@ -92,7 +98,7 @@ func shardOf(id string) uint32 {
 func (w *world) say(format string, args ...any) { fmt.Fprintf(&w.trace, format+"\n", args...) }
 
 // tell an actor and flush, as a round of the loop would.
-func (w *world) tell(id string, in any) {
+func (w *world) tell(id string, in actor.Input) {
 	w.t.Helper()
 	s := w.shards[shardOf(id)]
 	if err := s.Tell(id, in); err != nil {
@@ -178,7 +184,7 @@ func (r *rig) lose() {
 func (r *rig) crash(term uint64) {
 	r.world.say("-- shard %d: crashes, leads term %d", r.cfg.Shard, term)
 	r.busy = false
-	delete(r.world.system.shards, Address(r.cfg.Shard))
+	delete(r.world.system.shards, address(r.cfg.Shard))
 	r.open(r.cfg.Shard)
 	r.term = term
 	r.Lead(term)
@@ -396,10 +402,10 @@ type fake struct {
 	id    string
 	seq   uint64
 	dues  map[uint64]uint64 // expiry by seq
-	att   []user.Attachment
+	att   []actor.Attachment
 }
 
-func loadFake(w *world, id string, rows user.Rows, att []user.Attachment) (Core, error) {
+func loadFake(w *world, id string, rows actor.Rows, att []actor.Attachment) (actor.Core, error) {
 	f := &fake{world: w, id: id, dues: map[uint64]uint64{}, att: slices.Clone(att)}
 	err := rows.Scan(byte(mailbox.Mailbox), nil, nil, func(_, v []byte) error {
 		var m storepb.MailboxRow
@@ -420,13 +426,11 @@ func loadFake(w *world, id string, rows user.Rows, att []user.Attachment) (Core,
 	})
 }
 
-func (f *fake) Needs(any) []string            { return nil }
-func (f *fake) Has(string) bool               { return true }
-func (f *fake) Adopt(string, user.Rows) error { return nil }
-func (f *fake) Idle() bool                    { return true }
-func (f *fake) Hollow() bool                  { return strings.HasPrefix(f.id, "nobody") }
+func (f *fake) Prepare(actor.Input, actor.Rows) error { return nil }
+func (f *fake) Idle() bool                            { return true }
+func (f *fake) Empty() bool                           { return strings.HasPrefix(f.id, "nobody") }
 
-func (f *fake) Attachments() []user.Attachment { return f.att }
+func (f *fake) Attachments() []actor.Attachment { return f.att }
 
 func (f *fake) Deadline() uint64 {
 	var d uint64
@@ -438,39 +442,39 @@ func (f *fake) Deadline() uint64 {
 	return d
 }
 
-func (f *fake) Step(ctx user.Context, in any) (out user.Output) {
+func (f *fake) Step(ctx actor.Context, in actor.Input) (out actor.Output) {
 	switch m := in.(type) {
 	case *nodepb.Send:
 		f.send(ctx, m, &out)
-	case *storepb.Step:
-		if string(m.GetCopy().GetPayload()) == "panic" {
+	case actor.Relayed:
+		if string(m.Step.GetCopy().GetPayload()) == "panic" {
 			panic("as it was told")
 		}
-		f.append(m.GetCopy(), 0, &out)
+		f.append(m.Step.GetCopy(), 0, &out)
 	case *nodepb.Attach:
-		f.att = append(f.att, user.Attachment{Conn: m.GetOrigin().GetConn(), Session: ctx.Session, Pushed: f.seq, Live: true})
-		out.Effects = append(out.Effects, user.ToConn{Conn: m.GetOrigin().GetConn(), Msg: &nodepb.Attached{Session: ctx.Session, LastSeq: f.seq}})
-		out.Effects = append(out.Effects, user.PresenceChanged{Online: true})
+		f.att = append(f.att, actor.Attachment{Conn: m.GetOrigin().GetConn(), Session: ctx.Session, Pushed: f.seq, Live: true})
+		out.Effects = append(out.Effects, actor.ToConn{Conn: m.GetOrigin().GetConn(), Msg: &nodepb.Attached{Session: ctx.Session, LastSeq: f.seq}})
+		out.Effects = append(out.Effects, actor.PresenceChanged{Online: true})
 	case *nodepb.Detach:
-		out.Laziness = user.Lazy
-		f.att = slices.DeleteFunc(f.att, func(a user.Attachment) bool { return a.Conn == m.GetOrigin().GetConn() })
-		out.Effects = append(out.Effects, user.PresenceChanged{LastSeen: ctx.Now})
+		out.Lazy = true
+		f.att = slices.DeleteFunc(f.att, func(a actor.Attachment) bool { return a.Conn == m.GetOrigin().GetConn() })
+		out.Effects = append(out.Effects, actor.PresenceChanged{LastSeen: ctx.Now})
 	case *nodepb.Pull:
-		out.Effects = append(out.Effects, user.ReadPage{Conn: m.GetOrigin().GetConn(), Device: 1, After: m.GetAfter(), UpTo: f.seq})
+		out.Effects = append(out.Effects, actor.ReadRows{Conn: m.GetOrigin().GetConn(), Query: storedEntries{m.GetAfter(), f.seq}})
 	case *nodepb.Ack:
-		out.Laziness = user.Lazy
+		out.Lazy = true
 		f.delete(m.GetSeq(), &out)
 	case *nodepb.Watch:
-		out.Effects = append(out.Effects, user.AddWatch{Conn: m.GetOrigin().GetConn(), Watcher: m.GetOrigin().GetUser(), Shown: true, Again: m.GetAgain()})
+		out.Effects = append(out.Effects, actor.AddWatch{Conn: m.GetOrigin().GetConn(), Watcher: m.GetOrigin().GetUser(), Shown: true, Again: m.GetAgain()})
 	case *nodepb.Unwatch:
-		out.Effects = append(out.Effects, user.DropWatch{Conn: m.GetOrigin().GetConn()})
+		out.Effects = append(out.Effects, actor.DropWatch{Conn: m.GetOrigin().GetConn()})
 	case *nodepb.Typing:
 		for _, a := range f.att {
-			out.Effects = append(out.Effects, user.Ephemeral{Conn: a.Conn, Msg: &nodepb.Notice{}})
+			out.Effects = append(out.Effects, actor.Ephemeral{Conn: a.Conn, Msg: &nodepb.Notice{}})
 		}
 	case *nodepb.Ask:
-		out.Effects = append(out.Effects, user.ToConn{Msg: &nodepb.Answer{Request: m.GetRequest()}})
-	case user.Tick:
+		out.Effects = append(out.Effects, actor.ToConn{Msg: &nodepb.Answer{Request: m.GetRequest()}})
+	case actor.Tick:
 		for _, seq := range slices.Sorted(maps.Keys(f.dues)) {
 			if f.dues[seq] <= m.Expiry {
 				f.delete(seq, &out)
@@ -480,7 +484,7 @@ func (f *fake) Step(ctx user.Context, in any) (out user.Output) {
 	return out
 }
 
-func (f *fake) send(ctx user.Context, m *nodepb.Send, out *user.Output) {
+func (f *fake) send(ctx actor.Context, m *nodepb.Send, out *actor.Output) {
 	verb, arg, _ := strings.Cut(string(m.GetPayload()), " ")
 	var expires uint64
 	switch verb {
@@ -494,17 +498,17 @@ func (f *fake) send(ctx user.Context, m *nodepb.Send, out *user.Output) {
 		expires = ctx.Now + uint64(d.Milliseconds())
 	case "copy":
 		if ctx.OutboxFull {
-			out.Effects = append(out.Effects, user.ToConn{Conn: m.GetOrigin().GetConn(), Msg: &nodepb.Refused{Tag: m.GetTag(), Fault: moved()}})
+			out.Effects = append(out.Effects, actor.ToConn{Conn: m.GetOrigin().GetConn(), Msg: &nodepb.Refused{Tag: m.GetTag(), Fault: moved()}})
 			return
 		}
 		to, text, _ := strings.Cut(arg, " ")
-		out.Effects = append(out.Effects, user.Relay{Step: &storepb.Step{To: to, Body: &storepb.Step_Copy{Copy: &storepb.Message{Payload: []byte(text)}}}})
+		out.Effects = append(out.Effects, actor.Relay{Step: &storepb.Step{To: to, Body: &storepb.Step_Copy{Copy: &storepb.Message{Payload: []byte(text)}}}})
 	}
 	f.append(&storepb.Message{Payload: m.GetPayload()}, expires, out)
-	out.Effects = append(out.Effects, user.ToConn{Conn: m.GetOrigin().GetConn(), Msg: &nodepb.Sent{Tag: m.GetTag(), Order: f.seq}})
+	out.Effects = append(out.Effects, actor.ToConn{Conn: m.GetOrigin().GetConn(), Msg: &nodepb.Sent{Tag: m.GetTag(), Order: f.seq}})
 }
 
-func (f *fake) append(m *storepb.Message, expires uint64, out *user.Output) {
+func (f *fake) append(m *storepb.Message, expires uint64, out *actor.Output) {
 	f.seq++
 	e := &storepb.Entry{Seq: f.seq, Expires: expires, Body: &storepb.Entry_Message{Message: m}}
 	if expires != 0 {
@@ -515,16 +519,32 @@ func (f *fake) append(m *storepb.Message, expires uint64, out *user.Output) {
 	}}})
 	for i := range f.att {
 		a := &f.att[i]
-		out.Effects = append(out.Effects, user.ToConn{Conn: a.Conn, Msg: &nodepb.Push{Session: a.Session, Previous: a.Pushed, Entry: e}})
+		out.Effects = append(out.Effects, actor.ToConn{Conn: a.Conn, Msg: &nodepb.Push{Session: a.Session, Previous: a.Pushed, Entry: e}})
 		a.Pushed = f.seq
 	}
 }
 
-func (f *fake) delete(seq uint64, out *user.Output) {
+func (f *fake) delete(seq uint64, out *actor.Output) {
 	delete(f.dues, seq)
 	out.Mutations = append(out.Mutations, &storepb.Mutation{User: f.id, Op: &storepb.Mutation_Progress{
 		Progress: &storepb.Progress{Deleted: []uint64{seq}},
 	}})
+}
+
+// storedEntries is a query for a range of entries.
+type storedEntries struct{ after, upTo uint64 }
+
+func (q storedEntries) Run(rows actor.Rows) (proto.Message, error) {
+	page := &nodepb.Page{After: q.after, UpTo: q.upTo}
+	return page, rows.Scan(byte(mailbox.Entry), nil, mailbox.U64(q.after+1), func(_, value []byte) error {
+		e := &storepb.Entry{}
+		err := e.UnmarshalVT(value)
+		if e.GetSeq() > q.upTo {
+			return actor.SkipRest
+		}
+		page.Entries = append(page.Entries, e)
+		return err
+	})
 }
 
 // Inputs.

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"testing"
 
+	"github.com/rookery-im/rookery/actors/actor"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -23,7 +24,7 @@ func BenchmarkSendAck(b *testing.B) {
 	origin := &nodepb.Origin{Conn: 9, User: "alice", Device: 1, Session: 1 << 40}
 	send := &nodepb.Send{Origin: origin, To: "bob", Kind: 1, Payload: make([]byte, 100)}
 	ack := &nodepb.Ack{Origin: c.origin()}
-	ctx := Context{Now: w.now, Scratch: &Scratch{}}
+	ctx := actor.Context{Now: w.now}
 	var previous uint64
 	b.ReportAllocs()
 	for i := uint64(1); b.Loop(); i++ {
@@ -53,7 +54,7 @@ func BenchmarkForetell(b *testing.B) {
 	var steps []*storepb.Step
 	b.ReportAllocs()
 	for b.Loop() {
-		steps, _ = s.Foretell(ack, steps[:0])
+		steps, _ = s.EarlyReceipts(ack, steps[:0])
 		if len(steps) != 1 {
 			b.Fatal(steps)
 		}
@@ -67,12 +68,12 @@ func BenchmarkReceipt(b *testing.B) {
 	w.attach("alice", 1, 0, 0)
 	w.settle()
 	s := w.state("alice")
-	ctx := Context{Now: w.now, Scratch: &Scratch{}}
+	ctx := actor.Context{Now: w.now}
 	b.ReportAllocs()
 	for i := uint64(10); b.Loop(); i++ {
 		step := &storepb.Step{To: "alice", Body: &storepb.Step_Watermark{Watermark: &storepb.Watermark{Peer: "bob", Delivered: i}}}
-		s.Needs(step)
-		if out := s.Step(ctx, step); len(out.Mutations) != 1 {
+		s.peersFor(actor.Relayed{Step: step})
+		if out := s.Step(ctx, actor.Relayed{Step: step}); len(out.Mutations) != 1 {
 			b.Fatalf("receipt: %v", out)
 		}
 	}

@@ -2,20 +2,19 @@ package user
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
 
+	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// conv is what this user keeps of one peer: the direction from the peer to
-// here, and the receipts in this user's mailbox. It is not copied: what most
-// conversations need lies in it, since each further piece of memory that a step
-// touches is one that the processor has to wait for.
+// conv is what this user keeps about one peer: the direction from the peer to this user,
+// and the receipts in this user's mailbox. It must not be copied, because its slices start
+// out in its own inline space, which saves cache misses.
 type conv struct {
 	peer      string
 	lastOrder uint64
@@ -33,7 +32,7 @@ type conv struct {
 	theirs      receipt // by the peer
 	ours        receipt // by this user, for its other devices
 
-	room struct {
+	inline struct {
 		open    [4]uint64
 		senders [1]sender
 	}
@@ -41,11 +40,11 @@ type conv struct {
 
 func newConv(peer string) *conv {
 	c := &conv{peer: peer}
-	c.open, c.senders = c.room.open[:0], c.room.senders[:0]
+	c.open, c.senders = c.inline.open[:0], c.inline.senders[:0]
 	return c
 }
 
-// receipt is what a storepb.ReceiptRow says.
+// receipt is the content of a storepb.ReceiptRow.
 type receipt struct {
 	seq             uint64 // of its entry; 0 where there never was one
 	delivered, read uint64
@@ -57,13 +56,13 @@ type sender struct {
 	device uint32
 	// As in storepb.Sender.
 	session, number, accepted, order uint64
-	// The last results, each at its place, shorter than the window while it fills;
-	// and a byte of the id of each, to find it by.
+	// results is a ring of the last sends, shorter than the window while it fills.
+	// tags holds one byte of each id, for a quick search.
 	results []result
 	tags    [limits.IdempotencyWindow]byte
 }
 
-// fill a row with what it says of the sender.
+// fill copies the sender's state into a row.
 func (snd *sender) fill(row *storepb.Sender) *storepb.Sender {
 	row.Session, row.Number, row.Accepted, row.Order = snd.session, snd.number, snd.accepted, snd.order
 	return row
@@ -75,10 +74,10 @@ type result struct {
 	time  uint64
 }
 
-// Has says whether the rows of the peer are in memory.
-func (s *State) Has(peer string) bool { return s.conv(peer) != nil }
+// hasPeer reports whether the conversation with a peer is in memory.
+func (s *State) hasPeer(peer string) bool { return s.conv(peer) != nil }
 
-// conv with a peer, where it is in memory.
+// conv returns the conversation with a peer, or nil if it is not in memory.
 func (s *State) conv(peer string) *conv {
 	if s.recent == nil || s.recent.peer != peer {
 		s.recent = s.convs[peer]
@@ -86,10 +85,10 @@ func (s *State) conv(peer string) *conv {
 	return s.recent
 }
 
-// Adopt reads the rows of one peer.
-func (s *State) Adopt(peer string, rows Rows) error {
+// loadPeer reads the conversation with one peer.
+func (s *State) loadPeer(peer string, rows actor.Rows) error {
 	c := newConv(peer)
-	if s.nobody && s.Hollow() {
+	if s.noRows && s.Empty() {
 		rows = noRows{}
 	}
 	l := loader{rows: rows}
@@ -109,7 +108,7 @@ func (s *State) Adopt(peer string, rows Rows) error {
 		return err
 	})
 	if l.err != nil {
-		return fmt.Errorf("user: adopt peer: %w", l.err)
+		return fmt.Errorf("user: load a conversation: %w", l.err)
 	}
 	var last uint64
 	for i := range s.index {
@@ -118,7 +117,7 @@ func (s *State) Adopt(peer string, rows Rows) error {
 			continue
 		}
 		if it.order <= last {
-			return fmt.Errorf("user: adopt peer: %w", damagedIf(true, "order %d after %d", it.order, last))
+			return fmt.Errorf("user: load a conversation: %w", damagedIf(true, "order %d after %d", it.order, last))
 		}
 		last = it.order
 		if _, gone := position(c.acked, it.order); gone || it.order <= c.delivered {
@@ -131,7 +130,7 @@ func (s *State) Adopt(peer string, rows Rows) error {
 		}
 	}
 	if last > c.lastOrder {
-		return fmt.Errorf("user: adopt peer: %w", damagedIf(true, "order %d stored, %d given", last, c.lastOrder))
+		return fmt.Errorf("user: load a conversation: %w", damagedIf(true, "order %d stored, %d given", last, c.lastOrder))
 	}
 	s.convs[c.peer], s.recent = c, c
 	return nil
@@ -152,7 +151,8 @@ func (c *conv) loadSender(suffix, v []byte) error {
 	return nil
 }
 
-// loadResults follows loadSender: which they are is told by how many sends were accepted.
+// loadResults must follow loadSender, whose count of accepted sends says which results a
+// row holds.
 func (c *conv) loadResults(suffix, v []byte) error {
 	var r storepb.Results
 	if err := r.UnmarshalVT(v); err != nil {
@@ -178,7 +178,7 @@ func (c *conv) loadResults(suffix, v []byte) error {
 	return nil
 }
 
-// sender finds a sending device, or begins one; it is good until the next call.
+// sender finds or adds a sending device. The pointer is valid until the next call.
 func (c *conv) sender(device uint32) *sender {
 	for i := range c.senders {
 		if c.senders[i].device == device {
@@ -189,7 +189,7 @@ func (c *conv) sender(device uint32) *sender {
 	return &c.senders[len(c.senders)-1]
 }
 
-// keep the result of the send with the number, counted from 1.
+// keep stores the result of the device's number-th accepted send, counted from 1.
 func (snd *sender) keep(number uint64, r result) {
 	at := place(number)
 	for len(snd.results) <= at {
@@ -198,13 +198,13 @@ func (snd *sender) keep(number uint64, r result) {
 	snd.results[at], snd.tags[at] = r, r.tag()
 }
 
-// place of a result in the window. Those of a row stand side by side.
+// place is the position of a result in the ring. The results of one row are adjacent.
 func place(number uint64) int { return int((number - 1) % limits.IdempotencyWindow) } //nolint:gosec // few
 
-// tag is of the part of an id that is random, also where the rest is a time.
+// tag is a byte of the id that is random even in a time-based UUID.
 func (r *result) tag() byte { return r.id[15] }
 
-// find a result kept for the id. Order 0 was never given.
+// find returns the stored result for an id. Order 0 marks an unused slot.
 func (snd *sender) find(id [16]byte) (result, bool) {
 	for i := 0; ; i++ {
 		n := bytes.IndexByte(snd.tags[i:len(snd.results)], id[15])
@@ -217,7 +217,7 @@ func (snd *sender) find(id [16]byte) (result, bool) {
 	}
 }
 
-// receipt by one of the two.
+// receipt returns the receipt by the peer, or by this user.
 func (c *conv) receipt(by string) *receipt {
 	if by == c.peer {
 		return &c.theirs
@@ -232,8 +232,8 @@ func (c *conv) settle(order uint64) {
 	}
 }
 
-// advance moves the delivered watermark up to the first open order. It says
-// whether it moved.
+// advance moves the delivered watermark up to the first open order, and reports whether it
+// moved.
 func (c *conv) advance() bool {
 	to := c.lastOrder
 	if len(c.open) > 0 {
@@ -247,96 +247,11 @@ func (c *conv) advance() bool {
 	return true
 }
 
-// remember that an order was acked by a device that is gone.
+// remember records that a device that is now unlinked acked an order.
 func (c *conv) remember(order uint64) { c.acked = insert(c.acked, order) }
 
-// lose names an order as undelivered. Past the bound the two closest ranges
-// become one: what lies between them is then called undelivered too, which
-// errs on the side of not claiming a delivery.
+// lose lists an order as undelivered. Past the limit the two closest ranges are merged,
+// which errs on the side of not claiming a delivery.
 func (c *conv) lose(order uint64) {
 	c.undelivered = bounded(insert(c.undelivered, order))
-}
-
-func bounded(r []*storepb.Range) []*storepb.Range {
-	for len(r) > limits.UndeliveredRanges {
-		r = mergeAt(r, closest(r), ^uint64(0))
-	}
-	return r
-}
-
-// union of ranges, which stay as they were: rows may hold them.
-func union(a, b []*storepb.Range) []*storepb.Range {
-	if len(b) == 0 {
-		return a
-	}
-	if len(a) == 0 {
-		return b
-	}
-	all := slices.Concat(a, b)
-	slices.SortFunc(all, func(x, y *storepb.Range) int { return cmp.Compare(x.GetFirst(), y.GetFirst()) })
-	out := all[:1]
-	for _, r := range all[1:] {
-		last := out[len(out)-1]
-		switch {
-		case r.GetFirst() > last.GetLast()+1:
-			out = append(out, r)
-		case r.GetLast() > last.GetLast():
-			out[len(out)-1] = &storepb.Range{First: last.GetFirst(), Last: r.GetLast()}
-		}
-	}
-	return bounded(out)
-}
-
-// position of the range that holds the order, or where one would stand.
-func position(r []*storepb.Range, order uint64) (int, bool) {
-	return slices.BinarySearchFunc(r, order, func(r *storepb.Range, o uint64) int {
-		switch {
-		case r.GetLast() < o:
-			return -1
-		case r.GetFirst() > o:
-			return 1
-		}
-		return 0
-	})
-}
-
-// insert an order into ranges, which stay as they were: rows may hold them.
-func insert(r []*storepb.Range, order uint64) []*storepb.Range {
-	i, found := position(r, order)
-	if found {
-		return r
-	}
-	r = slices.Insert(slices.Clone(r), i, &storepb.Range{First: order, Last: order})
-	return mergeAt(mergeAt(r, i, 1), i-1, 1)
-}
-
-// mergeAt makes ranges i and i+1 one where they are at most gap apart.
-func mergeAt(r []*storepb.Range, i int, gap uint64) []*storepb.Range {
-	if i < 0 || i+1 >= len(r) || r[i+1].GetFirst()-r[i].GetLast() > gap {
-		return r
-	}
-	r[i] = &storepb.Range{First: r[i].GetFirst(), Last: r[i+1].GetLast()}
-	return slices.Delete(r, i+1, i+2)
-}
-
-func closest(r []*storepb.Range) int {
-	best := 0
-	for i := 1; i+1 < len(r); i++ {
-		if r[i+1].GetFirst()-r[i].GetLast() < r[best+1].GetFirst()-r[best].GetLast() {
-			best = i
-		}
-	}
-	return best
-}
-
-// below are the ranges at or under the watermark, cut there.
-func below(r []*storepb.Range, delivered uint64) []*storepb.Range {
-	var out []*storepb.Range
-	for _, x := range r {
-		if x.GetFirst() > delivered {
-			break
-		}
-		out = append(out, &storepb.Range{First: x.GetFirst(), Last: min(x.GetLast(), delivered)})
-	}
-	return out
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/limits"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -166,7 +167,7 @@ func TestReceiptNeverDecreases(t *testing.T) {
 		{Peer: "alice", Delivered: 4, Read: 4},
 		{Peer: "alice", Delivered: 6, Read: 2},
 	} {
-		w.step("bob", &storepb.Step{To: "bob", Body: &storepb.Step_Watermark{Watermark: m}})
+		w.step("bob", actor.Relayed{Step: &storepb.Step{To: "bob", Body: &storepb.Step_Watermark{Watermark: m}}})
 		w.done()
 	}
 	r := w.state("bob").convs["alice"].receipt("alice")

@@ -3,6 +3,7 @@ package user
 import (
 	"testing"
 
+	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/fault"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -18,7 +19,7 @@ func TestCopiesFull(t *testing.T) {
 	step := uint64(1000)
 	take := func() map[uint64]any {
 		step++
-		told, _ := d.ask(&storepb.Step{Body: &storepb.Step_Copy{Copy: &storepb.Message{From: "bob", Device: 1, Peer: "alice", Order: step, Time: step}}})
+		told, _ := d.ask(actor.Relayed{Step: &storepb.Step{Body: &storepb.Step_Copy{Copy: &storepb.Message{From: "bob", Device: 1, Peer: "alice", Order: step, Time: step}}}})
 		return told
 	}
 	full := func(told map[uint64]any) (full, said bool) {

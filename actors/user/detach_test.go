@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/rookery-im/rookery/actors/actor"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -12,25 +13,25 @@ func TestDetachIsAnsweredOnceItsCursorIsWritten(t *testing.T) {
 	d := newDesk(t)
 	phone, last := d.state.devices[0], d.state.lastSeq
 	m := &nodepb.Detach{Origin: d.origin(5, 1), Acked: last, Again: true}
-	answered := func(ctx Context) bool {
+	answered := func(ctx actor.Context) bool {
 		ctx.Now = 1_750_000_000_000
-		return slices.ContainsFunc(d.state.Step(ctx, m).Effects, func(e Effect) bool {
-			to, _ := e.(ToConn)
+		return slices.ContainsFunc(d.state.Step(ctx, m).Effects, func(e actor.Effect) bool {
+			to, _ := e.(actor.ToConn)
 			a, _ := to.Msg.(*nodepb.Detached)
 			return to.Conn == 5 && a.GetAcked() == last
 		})
 	}
-	if answered(Context{OutboxFull: true}) {
+	if answered(actor.Context{OutboxFull: true}) {
 		t.Error("answered while the outbox is full")
 	}
-	if !answered(Context{}) || phone.cursor != last {
+	if !answered(actor.Context{}) || phone.cursor != last {
 		t.Errorf("no answer, or the cursor %d is not %d", phone.cursor, last)
 	}
-	if !answered(Context{OutboxFull: true}) {
+	if !answered(actor.Context{OutboxFull: true}) {
 		t.Error("no answer to what is written already")
 	}
 	m.Origin.Device = 99
-	if !answered(Context{}) {
+	if !answered(actor.Context{}) {
 		t.Error("no answer for a device that is not linked")
 	}
 }

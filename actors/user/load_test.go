@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -94,7 +95,7 @@ func FuzzLoad(f *testing.F) {
 		f.Add(encodeRows(slices.Delete(slices.Clone(rows), i, i+1)))
 	}
 	for _, k := range []mailbox.Kind{
-		mailbox.Account, mailbox.Block, mailbox.Cursor, mailbox.Device, mailbox.Entry, mailbox.Head,
+		mailbox.Account, blockRow, mailbox.Cursor, mailbox.Device, mailbox.Entry, mailbox.Head,
 		mailbox.Result, mailbox.Mailbox, mailbox.Receipt, mailbox.Sender, mailbox.Seen, mailbox.Watermark,
 	} {
 		if !kinds[byte(k)] {
@@ -103,27 +104,27 @@ func FuzzLoad(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		rows := decodeRows(b)
-		s, err := Load("bob", rows, []Attachment{{Conn: 1, Session: 1, Device: 1, Live: true}})
+		s, err := Load("bob", rows, []actor.Attachment{{Conn: 1, Session: 1, Device: 1, Live: true}})
 		if err != nil {
 			return
 		}
 		for _, peer := range []string{"alice", "bob"} {
-			if err := s.Adopt(peer, rows); err != nil {
+			if err := s.loadPeer(peer, rows); err != nil {
 				return
 			}
 		}
 		s.Check()
-		for _, in := range []any{
+		for _, in := range []actor.Input{
 			&nodepb.Ack{Origin: &nodepb.Origin{Conn: 1, User: "bob", Device: 1, Session: 1}, Seq: s.lastSeq},
 			&nodepb.Send{Origin: &nodepb.Origin{User: "alice", Device: 1}, To: "bob", Id: messageID("Z")},
-			Tick{Expiry: 1 << 62},
+			actor.Tick{Expiry: 1 << 62},
 		} {
-			for _, peer := range s.Needs(in) {
-				if !s.Has(peer) && s.Adopt(peer, rows) != nil {
+			for _, peer := range s.peersFor(in) {
+				if !s.hasPeer(peer) && s.loadPeer(peer, rows) != nil {
 					return
 				}
 			}
-			s.Step(Context{Now: epoch}, in)
+			s.Step(actor.Context{Now: epoch}, in)
 			if s.lastSeq == 0 {
 				return // wrapped around: a seq of 2^64-1
 			}
@@ -181,7 +182,7 @@ func TestDamagedRows(t *testing.T) {
 			slices.SortFunc(rows, func(a, b row) int { return bytes.Compare(a.key, b.key) })
 			s, err := Load("bob", rows, nil)
 			if err == nil {
-				err = s.Adopt("alice", rows)
+				err = s.loadPeer("alice", rows)
 			}
 			if err == nil {
 				t.Error("loaded without an error")
@@ -195,13 +196,13 @@ func TestDamagedRows(t *testing.T) {
 func TestMailboxFull(t *testing.T) {
 	w := lived(t)
 	s := w.state("bob")
-	if err := s.Adopt("dave", w.rowsOf("bob")); err != nil {
+	if err := s.loadPeer("dave", w.rowsOf("bob")); err != nil {
 		t.Fatal(err)
 	}
 	send := func(id string) *nodepb.Fault {
-		out := s.Step(Context{Now: w.now}, &nodepb.Send{Origin: &nodepb.Origin{Conn: 9, User: "dave", Device: 1}, To: "bob", Id: messageID(id)})
+		out := s.Step(actor.Context{Now: w.now}, &nodepb.Send{Origin: &nodepb.Origin{Conn: 9, User: "dave", Device: 1}, To: "bob", Id: messageID(id)})
 		for _, e := range out.Effects {
-			if r, ok := e.(ToConn).Msg.(*nodepb.Refused); ok {
+			if r, ok := e.(actor.ToConn).Msg.(*nodepb.Refused); ok {
 				return r.GetFault()
 			}
 		}

@@ -1,13 +1,14 @@
 package user
 
 import (
+	"github.com/rookery-im/rookery/actors/actor"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// shows says whether this user's presence and last seen are for another user.
-// One who is blocked sees what a stranger sees, so that it learns of no block.
-func (s *State) shows(user string) bool {
+// presenceVisibleTo reports whether another user may see this user's presence. An ignored
+// user sees what a stranger sees, so that a block cannot be detected.
+func (s *State) presenceVisibleTo(user string) bool {
 	if user == s.id {
 		return true
 	}
@@ -18,48 +19,52 @@ func (s *State) shows(user string) bool {
 	case storepb.Profile_EVERYONE:
 		return true
 	case storepb.Profile_CONTACTS:
-		return s.contact(user) && !s.blocked(user)
+		return s.contact(user) && !s.ignores(user)
 	}
 	return false
 }
 
-// contact says whether messages went both ways: one was accepted here, and a
-// receipt came back for one of this user's.
+// contact reports whether messages went both ways: this user accepted one from the peer,
+// and got a receipt for one of its own.
 func (s *State) contact(user string) bool {
 	c := s.conv(user)
 	return c != nil && c.lastOrder > 0 && c.theirs.seq != 0
 }
 
-func (t *turn) watch(m *nodepb.Watch) {
+func (t *stepper) watch(m *nodepb.Watch) {
 	o := m.GetOrigin()
 	p := &nodepb.Presence{User: t.id, Ref: m.GetRef()}
-	shown := t.shows(o.GetUser())
+	shown := t.presenceVisibleTo(o.GetUser())
 	if shown {
 		p.Online, p.LastSeen = t.online(), t.lastSeen()
 	}
-	t.effect(AddWatch{Conn: o.GetConn(), Watcher: o.GetUser(), Shown: shown, Again: m.GetAgain()})
-	t.effect(Ephemeral{Conn: o.GetConn(), Msg: p})
+	t.effect(actor.AddWatch{Conn: o.GetConn(), Watcher: o.GetUser(), Shown: shown, Again: m.GetAgain()})
+	t.effect(actor.Ephemeral{Conn: o.GetConn(), Msg: p})
 }
 
-// met has a peer's watches begin anew who has just become a contact.
-func (t *turn) met(peer string, before bool) {
+// noteContact renews the watches of a peer that has just become a contact.
+func (t *stepper) noteContact(peer string, before bool) {
 	if !before && t.account.GetProfile().GetLastSeen() == storepb.Profile_CONTACTS && t.contact(peer) {
-		t.effect(Rewatch{User: peer})
+		t.effect(actor.Rewatch{User: peer})
 	}
 }
 
-func (t *turn) typing(m *nodepb.Typing) {
-	t.passOn(m.GetOrigin(), func() Ephemeral { return Ephemeral{Msg: &nodepb.Notice{From: m.GetOrigin(), On: m.GetOn()}} })
+func (t *stepper) typing(m *nodepb.Typing) {
+	t.forwardEphemeral(m.GetOrigin(), func() actor.Ephemeral {
+		return actor.Ephemeral{Msg: &nodepb.Notice{From: m.GetOrigin(), On: m.GetOn()}}
+	})
 }
 
-func (t *turn) signal(m *nodepb.Signal) {
-	t.passOn(m.GetOrigin(), func() Ephemeral { return Ephemeral{Msg: &nodepb.Ring{From: m.GetOrigin(), Bytes: m.GetBytes()}} })
+func (t *stepper) signal(m *nodepb.Signal) {
+	t.forwardEphemeral(m.GetOrigin(), func() actor.Ephemeral {
+		return actor.Ephemeral{Msg: &nodepb.Ring{From: m.GetOrigin(), Bytes: m.GetBytes()}}
+	})
 }
 
-// passOn hands something that is never stored to the connected devices, but
-// the one that it comes from.
-func (t *turn) passOn(from *nodepb.Origin, make func() Ephemeral) {
-	if !t.exists() || t.blocked(from.GetUser()) {
+// forwardEphemeral sends typing or a signal to the connected devices, except the one it
+// came from.
+func (t *stepper) forwardEphemeral(from *nodepb.Origin, make func() actor.Ephemeral) {
+	if !t.exists() || t.ignores(from.GetUser()) {
 		return
 	}
 	for _, d := range t.devices {

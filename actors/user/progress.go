@@ -5,56 +5,55 @@ import (
 
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
 // ack moves a device's cursor.
-func (t *turn) ack(m *nodepb.Ack) {
-	t.out.Laziness = Lazy
+func (t *stepper) ack(m *nodepb.Ack) {
+	t.out.Lazy = true
 	d := t.device(m.GetOrigin().GetDevice())
 	if d == nil || d.att.Session != m.GetOrigin().GetSession() {
 		return
 	}
-	t.ackOrOwe(d, min(m.GetSeq(), t.lastSeq))
+	t.ackOrHold(d, min(m.GetSeq(), t.lastSeq))
 }
 
-// ackOrOwe takes an ack in, or holds it while the outbox is full: a device
-// says it once only.
-func (t *turn) ackOrOwe(d *device, seq uint64) {
+// ackOrHold applies an ack, or holds it while the outbox is full, because a device does
+// not repeat it.
+func (t *stepper) ackOrHold(d *device, seq uint64) {
 	if t.ctx.OutboxFull {
-		d.owed = max(d.owed, seq)
-		t.later()
+		d.heldAck = max(d.heldAck, seq)
+		t.retryLater()
 		return
 	}
 	t.ackUpTo(d, seq)
 }
 
-// settleOwed takes in the acks that were held.
-func (t *turn) settleOwed() {
+// applyHeldAcks applies the acks that a full outbox held up.
+func (t *stepper) applyHeldAcks() {
 	for _, d := range t.devices {
-		t.ackUpTo(d, d.owed)
+		t.ackUpTo(d, d.heldAck)
 	}
 }
 
-// later has a tick come once there may be room in the outbox.
-func (t *turn) later() {
+// retryLater schedules a tick for when the outbox may have space.
+func (t *stepper) retryLater() {
 	if t.retry == 0 {
 		t.retry = t.ctx.Now + uint64(limits.OutboxRetry.Milliseconds()) //nolint:gosec // positive
 		t.schedule()
 	}
 }
 
-// ackUpTo moves the cursor to seq, deletes what every device has, and tells
-// the senders how far their messages came.
-func (t *turn) ackUpTo(d *device, seq uint64) {
+// ackUpTo moves the cursor to seq, deletes the entries that every device has, and sends
+// receipts.
+func (t *stepper) ackUpTo(d *device, seq uint64) {
 	if seq <= d.cursor {
 		return
 	}
 	from := t.after(d.cursor)
 	d.cursor = seq
-	t.present(d)
+	t.refreshSeen(d)
 	moved := make([]string, 0, 1)
 	for i := from; i < len(t.index) && t.index[i].seq <= seq; i++ {
 		it := &t.index[i]
@@ -73,10 +72,9 @@ func (t *turn) ackUpTo(d *device, seq uint64) {
 	t.receipts(moved)
 }
 
-// sweep takes out of the index what every device has acked, from position
-// from on, up to seq; it returns the seqs, and the peers of messages that no
-// device had acked (an unlinked one was the last to wait for them).
-func (t *turn) sweep(from int, seq uint64) (gone []uint64, lost []string) {
+// sweep removes from the index the entries that no device waits for, from position from up
+// to seq. It returns their seqs, and the senders of those that no device had acked.
+func (t *stepper) sweep(from int, seq uint64) (gone []uint64, lost []string) {
 	kept := from
 	i := from
 	for ; i < len(t.index) && t.index[i].seq <= seq; i++ {
@@ -93,9 +91,9 @@ func (t *turn) sweep(from int, seq uint64) (gone []uint64, lost []string) {
 	return gone, lost
 }
 
-// discard forgets an entry. Where it is a message that no device acked, its
-// order is named as undelivered and its peer joins those of whom some were.
-func (t *turn) discard(it item, lost []string) []string {
+// discard forgets an entry. If it is a message that no device acked, its order is listed
+// as undelivered and its sender is added to lost.
+func (t *stepper) discard(it item, lost []string) []string {
 	t.forget(it)
 	if it.kind != itemInbound || it.acked {
 		return lost
@@ -106,9 +104,9 @@ func (t *turn) discard(it item, lost []string) []string {
 	return addPeer(lost, it)
 }
 
-// wanted says whether some device has still to ack the entry. With no device
-// linked, everything waits for the first.
-func (t *turn) wanted(it item) bool {
+// wanted reports whether some device has yet to ack the entry. If no device is linked,
+// everything waits for the first.
+func (t *stepper) wanted(it item) bool {
 	if len(t.devices) == 0 {
 		return true
 	}
@@ -117,8 +115,8 @@ func (t *turn) wanted(it item) bool {
 	})
 }
 
-// progressing is what a progress is written as, in one allocation.
-type progressing struct {
+// progressRows holds a Progress mutation in one allocation.
+type progressRows struct {
 	mutation storepb.Mutation
 	op       storepb.Mutation_Progress
 	progress storepb.Progress
@@ -129,8 +127,8 @@ type progressing struct {
 }
 
 // progress records a cursor, deletions and the watermarks of peers.
-func (t *turn) progress(gone []uint64, cursor *device, peers ...string) {
-	m := t.ctx.Scratch.progressing()
+func (t *stepper) progress(gone []uint64, cursor *device, peers ...string) {
+	m := t.kind.scratch.progressRows()
 	m.mutation.Op, m.op.Progress = &m.op, &m.progress
 	p := &m.progress
 	p.Deleted, p.Cursors, p.Watermarks = gone, m.cursors[:0], m.marks[:0]
@@ -152,18 +150,18 @@ func (t *turn) progress(gone []uint64, cursor *device, peers ...string) {
 	t.mutate(&m.mutation)
 }
 
-// watermark fills a row with what it says of the conversation.
+// watermark copies the conversation's watermarks into a row.
 func (c *conv) watermark(w *storepb.Watermark) *storepb.Watermark {
 	w.Peer, w.Delivered, w.Read, w.Undelivered, w.Acked = c.peer, c.delivered, c.read, slices.Clone(c.undelivered), slices.Clone(c.acked)
 	return w
 }
 
-// receipts tells peers how far their messages came; not those who are blocked,
-// nor where nothing came anywhere: a later message may expire before the first.
-func (t *turn) receipts(peers []string) {
+// receipts sends each peer its watermarks. It skips ignored peers, and watermarks that are
+// still 0, as when a later message expires before the first.
+func (t *stepper) receipts(peers []string) {
 	for _, peer := range peers {
 		c := t.conv(peer)
-		if t.blocked(peer) || c.delivered == 0 && c.read == 0 {
+		if t.ignores(peer) || c.delivered == 0 && c.read == 0 {
 			continue
 		}
 		step := t.watermarkStep(peer, c)
@@ -172,8 +170,7 @@ func (t *turn) receipts(peers []string) {
 	}
 }
 
-// watermarkStep tells a peer how far its messages came, the losses excepted,
-// in one allocation.
+// watermarkStep builds a receipt without its undelivered ranges, in one allocation.
 func (s *State) watermarkStep(peer string, c *conv) *storepb.Step {
 	var x struct {
 		step storepb.Step
@@ -186,16 +183,16 @@ func (s *State) watermarkStep(peer string, c *conv) *storepb.Step {
 }
 
 // markRead moves the read watermark of a conversation.
-func (t *turn) markRead(m *nodepb.Read) {
-	t.out.Laziness = Lazy
+func (t *stepper) markRead(m *nodepb.Read) {
+	t.out.Lazy = true
 	o := m.GetOrigin()
 	d := t.device(o.GetDevice())
 	if d == nil || d.att.Session != o.GetSession() {
 		return
 	}
 	c := t.conv(m.GetPeer())
-	if m.GetOrder() > c.lastOrder || t.unseen(d, m) {
-		t.tell(o.GetConn(), &nodepb.Refused{Ref: m.GetRef(), Fault: fault.New(fault.InvalidArgument, "",
+	if m.GetOrder() > c.lastOrder || t.readsUndelivered(d, m) {
+		t.reply(o.GetConn(), &nodepb.Refused{Ref: m.GetRef(), Fault: fault.New(fault.InvalidArgument, "",
 			"read.order: it is beyond what was delivered to this device")})
 		return
 	}
@@ -203,7 +200,7 @@ func (t *turn) markRead(m *nodepb.Read) {
 		return
 	}
 	if t.ctx.OutboxFull {
-		t.tell(o.GetConn(), &nodepb.Refused{Ref: m.GetRef(), Fault: outboxFull()})
+		t.reply(o.GetConn(), &nodepb.Refused{Ref: m.GetRef(), Fault: outboxFull()})
 		return
 	}
 	c.read = m.GetOrder()
@@ -214,8 +211,9 @@ func (t *turn) markRead(m *nodepb.Read) {
 	}
 }
 
-// unseen says whether the read covers a message that this session was not given.
-func (t *turn) unseen(d *device, m *nodepb.Read) bool {
+// readsUndelivered reports whether a read covers a message that this session was not
+// given.
+func (t *stepper) readsUndelivered(d *device, m *nodepb.Read) bool {
 	for i := t.after(max(m.GetWritten(), d.cursor)); i < len(t.index); i++ {
 		it := t.index[i]
 		if it.kind == itemInbound && it.peer == m.GetPeer() && it.order <= m.GetOrder() && it.skip != d.number() {
@@ -226,15 +224,15 @@ func (t *turn) unseen(d *device, m *nodepb.Read) bool {
 }
 
 // ownReceipt tells this user's other devices what one of them has read.
-func (t *turn) ownReceipt(peer string, reader uint32) {
+func (t *stepper) ownReceipt(peer string, reader uint32) {
 	c := t.conv(peer)
 	t.receive(c, t.id, receipt{delivered: c.delivered, read: c.read, undelivered: below(c.undelivered, c.delivered)}, reader)
 }
 
-// receive puts a receipt into the mailbox in the place of the one before it.
-func (t *turn) receive(c *conv, by string, r receipt, skip uint32) {
+// receive puts a receipt into the mailbox, replacing the previous one.
+func (t *stepper) receive(c *conv, by string, r receipt, skip uint32) {
 	was := c.receipt(by)
-	// What is told twice may come in either order.
+	// Receipts may arrive twice and in any order.
 	r.delivered, r.read, r.undelivered = max(r.delivered, was.delivered), max(r.read, was.read), union(r.undelivered, was.undelivered)
 	if was.seq != 0 && r.delivered == was.delivered && r.read == was.read && sameRanges(r.undelivered, was.undelivered) {
 		return
@@ -242,7 +240,7 @@ func (t *turn) receive(c *conv, by string, r receipt, skip uint32) {
 	knew, replaces := t.contact(c.peer), was.seq
 	r.seq = t.lastSeq + 1 // which append gives
 	*was = r
-	t.met(c.peer, knew)
+	t.noteContact(c.peer, knew)
 	var x struct { // one allocation
 		entry   storepb.Entry
 		body    storepb.Entry_Receipt
@@ -260,8 +258,8 @@ func sameRanges(a, b []*storepb.Range) bool {
 	})
 }
 
-// relayed takes in a step of another actor.
-func (t *turn) relayed(m *storepb.Step) {
+// takeRelayed applies a step from another actor.
+func (t *stepper) takeRelayed(m *storepb.Step) {
 	if !t.exists() {
 		return
 	}
@@ -274,83 +272,10 @@ func (t *turn) relayed(m *storepb.Step) {
 		t.append(&storepb.Entry{Skip: b.Copy.GetDevice(), Expires: m.GetExpires(), Body: &storepb.Entry_Message{Message: b.Copy}}, 0, nil)
 	case *storepb.Step_Watermark:
 		w := b.Watermark
-		t.out.Laziness = Lazy
+		t.out.Lazy = true
 		c := t.conv(w.GetPeer())
 		t.receive(c, c.peer, receipt{delivered: w.GetDelivered(), read: w.GetRead(), undelivered: w.GetUndelivered()}, 0)
 	}
 }
 
-func (t *turn) nextTimeSeen(time uint64) { t.lastTime = max(t.lastTime, time) }
-
-// tick expires entries that are due, and unlinks devices that stayed away for
-// too long, never the last one. While the outbox is full, what would tell a
-// sender waits for a later tick.
-func (t *turn) tick(m Tick) {
-	t.retry = 0
-	if t.ctx.OutboxFull {
-		t.later()
-	} else {
-		t.settleOwed()
-	}
-	var gone []uint64
-	var moved []string
-	t.index = slices.DeleteFunc(t.index, func(it item) bool {
-		if it.expires == 0 || it.expires > m.Expiry || t.ctx.OutboxFull && it.kind == itemInbound && !it.acked {
-			return false
-		}
-		gone = append(gone, it.seq)
-		moved = t.discard(it, moved)
-		return true
-	})
-	for _, peer := range moved {
-		t.conv(peer).advance()
-	}
-	if len(gone) > 0 {
-		t.progress(gone, nil, moved...)
-		t.receipts(moved)
-	}
-	for _, d := range t.devices {
-		if d.online() {
-			t.present(d)
-		}
-	}
-	if !t.ctx.OutboxFull {
-		t.unlinkAbsent(m.Expiry)
-	}
-	t.schedule()
-}
-
-func (t *turn) unlinkAbsent(now uint64) {
-	for d := t.absent(now); d != nil; d = t.absent(now) {
-		t.unlink(d)
-	}
-}
-
-// absent is the device that is away for longest, if for too long, or nil. The
-// last one never is.
-func (s *State) absent(now uint64) *device {
-	if len(s.devices) < 2 {
-		return nil
-	}
-	var longest *device
-	for _, d := range s.devices {
-		if !d.online() && d.seen+s.settings.ttl() <= now && (longest == nil || d.seen < longest.seen) {
-			longest = d
-		}
-	}
-	return longest
-}
-
-// present notes that a device is there, where the row is stale: by the row it
-// is judged when its session is gone with a term, and if it only ever polls.
-func (t *turn) present(d *device) {
-	if t.ctx.Now >= d.seen+t.settings.refresh() {
-		t.markSeen(d)
-	}
-}
-
-// markSeen records when a device was last online.
-func (t *turn) markSeen(d *device) {
-	d.seen = t.ctx.Now
-	t.put(mailbox.Seen, mailbox.U32(d.number()), &storepb.SeenRow{LastSeen: d.seen})
-}
+func (t *stepper) nextTimeSeen(time uint64) { t.lastTime = max(t.lastTime, time) }

@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/rookery-im/rookery/actors/actor"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -276,16 +277,16 @@ func (p *playing) ack(c *conn, own *client) {
 // a moment. What it tells when it is taken in may be no less.
 func (p *playing) foretell(c *conn, seq uint64) []*storepb.Step {
 	s, in := p.w.state(c.user), &nodepb.Ack{Origin: c.origin(), Seq: seq}
-	for _, peer := range s.Needs(in) {
-		if !s.Has(peer) {
+	for _, peer := range s.peersFor(in) {
+		if !s.hasPeer(peer) {
 			return nil
 		}
 	}
-	steps, ok := s.Foretell(in, nil)
+	steps, ok := s.EarlyReceipts(in, nil)
 	if !ok {
 		return nil
 	}
-	p.say("foretold: %v", steps)
+	p.say("sent early: %v", steps)
 	return steps
 }
 
@@ -300,7 +301,7 @@ func (p *playing) tell() {
 	p.say("tell %v", step)
 	d := direction{step.GetTo(), step.GetWatermark().GetPeer()}
 	p.m.told[d] = max(p.m.told[d], step.GetWatermark().GetDelivered())
-	p.w.todo = append(p.w.todo, func() { p.w.step(step.GetTo(), step) })
+	p.w.todo = append(p.w.todo, func() { p.w.step(step.GetTo(), actor.Relayed{Step: step}) })
 }
 
 func (p *playing) read(c *conn, own *client) {

@@ -3,6 +3,7 @@ package user
 import (
 	"testing"
 
+	"github.com/rookery-im/rookery/actors/actor"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -13,16 +14,16 @@ func TestResume(t *testing.T) {
 	w := lived(t)
 	said := func(conn uint64) (got []any) {
 		s := w.state("bob")
-		for _, e := range s.Step(Context{Now: 1_750_000_000_000, Session: 7<<32 | 1}, &nodepb.Attach{
+		for _, e := range s.Step(actor.Context{Now: 1_750_000_000_000, Session: 7<<32 | 1}, &nodepb.Attach{
 			Origin: &nodepb.Origin{Conn: conn, User: "bob", Device: 1, Session: conn << 32}, Tag: 3, Resumes: conn << 32,
 		}).Effects {
-			if c, ok := e.(ToConn); ok {
+			if c, ok := e.(actor.ToConn); ok {
 				got = append(got, c.Conn, c.Msg)
 			}
 		}
 		return got
 	}
-	w.state("bob").devices[0].att = Attachment{}
+	w.state("bob").devices[0].att = actor.Attachment{}
 	is := func(conn uint64, got []any) {
 		t.Helper()
 		if a, ok := got[len(got)-1].(*nodepb.Attached); !ok || a.GetSession() != conn<<32 || a.GetTag() != 3 || got[len(got)-2] != conn {

@@ -12,27 +12,26 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// send accepts a message for this user, or says why not. The order of the
-// questions is the protocol's: what was accepted before is answered before any
-// block or quota, and what comes out of turn before anything that would give
-// it an order.
-func (t *turn) send(m *nodepb.Send, ask *nodepb.Ask) {
+// send accepts or refuses a message for this user. The protocol fixes the order of the
+// checks: a duplicate is answered before any block or quota applies, and a send that is
+// out of order is refused before it could be given an order.
+func (t *stepper) send(m *nodepb.Send, ask *nodepb.Ask) {
 	o := m.GetOrigin()
 	c := t.conv(o.GetUser())
 	snd := c.sender(o.GetDevice())
-	if r, ok := snd.find([16]byte(m.GetId())); ok { // also where the account was deleted since
+	if r, ok := snd.find([16]byte(m.GetId())); ok { // even if the account has been deleted since
 		t.resolve(snd, m)
 		t.accepted(m, ask, &nodepb.Sent{Tag: m.GetTag(), Order: r.order, Time: r.time, Duplicate: true})
 		return
 	}
 	if !t.exists() {
-		if inTurn(snd, m) {
+		if inOrder(snd, m) {
 			t.noteRefused(snd, m)
 		}
 		t.refuse(m, ask, fault.New(fault.NotFound, "", "to.user: there is no such user"))
 		return
 	}
-	if !inTurn(snd, m) {
+	if !inOrder(snd, m) {
 		t.refuse(m, ask, fault.New(fault.FailedPrecondition, fault.ReasonOutOfOrder,
 			"id: an earlier send to this conversation was not accepted; send again from there"))
 		return
@@ -42,16 +41,16 @@ func (t *turn) send(m *nodepb.Send, ask *nodepb.Ask) {
 		t.refuse(m, ask, f)
 		return
 	}
-	if f := t.room(c, m); f != nil {
+	if f := t.checkQuota(c, m); f != nil {
 		t.refuse(m, ask, f)
 		return
 	}
 	t.accept(c, snd, m, ask)
 }
 
-// inTurn says whether everything that the sending session sent here before was
-// decided. A REST send has no session and no predecessor.
-func inTurn(snd *sender, m *nodepb.Send) bool {
+// inOrder reports whether all earlier sends of the session to this user are decided. A
+// REST send has no session and no predecessor.
+func inOrder(snd *sender, m *nodepb.Send) bool {
 	switch session := m.GetOrigin().GetSession(); {
 	case session == 0:
 		return true
@@ -63,21 +62,21 @@ func inTurn(snd *sender, m *nodepb.Send) bool {
 	return m.GetNumber() > snd.number && m.GetPrevious() <= snd.number
 }
 
-// noteRefused remembers, in memory, that a send was finally refused, so that
-// its successors are in turn. Were this lost, they are refused as out of order
-// and come again with another predecessor.
-func (t *turn) noteRefused(snd *sender, m *nodepb.Send) {
+// noteRefused records in memory that a send was finally refused, so that its successors
+// are in order. If that is lost, they are refused as out of order and sent again with
+// another predecessor.
+func (t *stepper) noteRefused(snd *sender, m *nodepb.Send) {
 	if s := m.GetOrigin().GetSession(); s != 0 {
 		snd.session, snd.number = s, m.GetNumber()
 	}
 }
 
-// resolve moves a sender on past a duplicate, durably, since later sends name
-// it. One that is out of turn is answered, but does not stand in for the
+// resolve durably moves a sender past a duplicate, since later sends name it as their
+// predecessor. A duplicate that is out of order is answered, but does not replace the
 // predecessor that was refused.
-func (t *turn) resolve(snd *sender, m *nodepb.Send) {
+func (t *stepper) resolve(snd *sender, m *nodepb.Send) {
 	s, n := m.GetOrigin().GetSession(), m.GetNumber()
-	if s == 0 || !inTurn(snd, m) {
+	if s == 0 || !inOrder(snd, m) {
 		return
 	}
 	snd.session, snd.number = s, n
@@ -86,7 +85,7 @@ func (t *turn) resolve(snd *sender, m *nodepb.Send) {
 
 // mismatch compares per-device payloads with the devices they are for: this
 // user's, and the sender's others.
-func (t *turn) mismatch(m *nodepb.Send) *nodepb.Fault {
+func (t *stepper) mismatch(m *nodepb.Send) *nodepb.Fault {
 	if len(m.GetPayloads()) == 0 {
 		return nil
 	}
@@ -119,15 +118,16 @@ func (t *turn) mismatch(m *nodepb.Send) *nodepb.Fault {
 	return f
 }
 
-// room asks the quotas; what a block discards needs none.
-func (t *turn) room(c *conv, m *nodepb.Send) *nodepb.Fault {
-	size := entryMost(m)
+// checkQuota returns the reason why there is no space for a message, or nil. A message
+// that will be discarded needs none.
+func (t *stepper) checkQuota(c *conv, m *nodepb.Send) *nodepb.Fault {
+	size := maxEntrySize(m)
 	switch {
 	case t.ctx.OutboxFull:
 		return outboxFull()
 	case m.GetCopiesFull():
 		return fault.CopiesFull()
-	case t.blocked(m.GetOrigin().GetUser()):
+	case t.ignores(m.GetOrigin().GetUser()):
 		return nil
 	case t.entries >= t.settings.MailboxEntries || t.bytes+size > t.settings.MailboxBytes:
 		return fault.New(fault.MailboxFull, "", "to.user: the mailbox is full")
@@ -137,8 +137,8 @@ func (t *turn) room(c *conv, m *nodepb.Send) *nodepb.Fault {
 	return nil
 }
 
-// entryMost is what the entry of a message takes at most.
-func entryMost(m *nodepb.Send) int {
+// maxEntrySize is an upper bound for the stored size of a message.
+func maxEntrySize(m *nodepb.Send) int {
 	const overhead, each = 112, 20 // tags, lengths, numbers, the id
 	size := overhead + 2*len(m.GetOrigin().GetUser()) + len(m.GetReplyTo()) + len(m.GetPayload())
 	for _, p := range m.GetPayloads() {
@@ -151,8 +151,8 @@ func outboxFull() *nodepb.Fault {
 	return fault.New(fault.Unavailable, "", "the shard is behind with its deliveries; try again")
 }
 
-// acceptance is what an accepted message is written as, in one allocation.
-type acceptance struct {
+// acceptRows holds an Accept mutation in one allocation.
+type acceptRows struct {
 	mutation storepb.Mutation
 	op       storepb.Mutation_Accept
 	accept   storepb.Accept
@@ -164,15 +164,15 @@ type acceptance struct {
 	times    [mailbox.ResultsInRow]uint64
 }
 
-// of a sender: how the parts hang together, the entry excepted.
-func (x *acceptance) of(snd *sender) *storepb.Accept {
+// of links the parts of the mutation, except the entry.
+func (x *acceptRows) of(snd *sender) *storepb.Accept {
 	x.mutation.Op, x.op.Accept = &x.op, &x.accept
 	x.accept.Sender, x.accept.Results, x.accept.Mailbox = snd.fill(&x.sender), &x.results, &x.mailbox
 	return &x.accept
 }
 
-// row puts the results together that share one, up to the last.
-func (x *acceptance) row(snd *sender) {
+// row fills in the row of results that holds the sender's last send.
+func (x *acceptRows) row(snd *sender) {
 	accepted := snd.accepted
 	first, n := mailbox.ResultsAt(mailbox.ResultRow(accepted), accepted)
 	var before result
@@ -185,7 +185,7 @@ func (x *acceptance) row(snd *sender) {
 	x.results.Ids, x.results.Orders, x.results.Times = x.ids[:16*n], x.orders[:n], x.times[:n]
 }
 
-// delivery is what goes out of an accepted message, in one allocation.
+// delivery holds the entry and the replies of an accepted message in one allocation.
 type delivery struct {
 	entry   storepb.Entry
 	body    storepb.Entry_Message
@@ -195,18 +195,18 @@ type delivery struct {
 }
 
 // accept gives the message its order, time and seq.
-func (t *turn) accept(c *conv, snd *sender, m *nodepb.Send, ask *nodepb.Ask) {
+func (t *stepper) accept(c *conv, snd *sender, m *nodepb.Send, ask *nodepb.Ask) {
 	o := m.GetOrigin()
 	knew := t.contact(o.GetUser())
 	c.lastOrder++
-	t.met(o.GetUser(), knew)
+	t.noteContact(o.GetUser(), knew)
 	res := result{id: [16]byte(m.GetId()), order: c.lastOrder, time: t.nextTime(m.GetAfter())}
 	snd.accepted, snd.order = snd.accepted+1, res.order
 	if o.GetSession() != 0 {
 		snd.session, snd.number = o.GetSession(), m.GetNumber()
 	}
 	snd.keep(snd.accepted, res)
-	x, out := t.ctx.Scratch.acceptance(), &delivery{}
+	x, out := t.kind.scratch.acceptRows(), &delivery{}
 	a, msg := x.of(snd), &out.message
 	a.Peer, a.Device = c.peer, o.GetDevice()
 	x.row(snd)
@@ -214,7 +214,7 @@ func (t *turn) accept(c *conv, snd *sender, m *nodepb.Send, ask *nodepb.Ask) {
 	msg.Order, msg.Time, msg.Kind, msg.ReplyTo = res.order, res.time, m.GetKind(), m.GetReplyTo()
 	msg.Payload, msg.Payloads = m.GetPayload(), payloadsOf(m, t.id)
 	expires := t.ttl(m.GetTtl())
-	discard := t.blocked(o.GetUser())
+	discard := t.ignores(o.GetUser())
 	if !discard {
 		a.Entry, out.body.Message = &out.entry, msg
 		a.Entry.Seq, a.Entry.Expires, a.Entry.Body = t.nextSeq(), expires, &out.body
@@ -231,7 +231,7 @@ func (t *turn) accept(c *conv, snd *sender, m *nodepb.Send, ask *nodepb.Ask) {
 		c.advance()
 		t.progress(nil, nil, o.GetUser())
 	} else {
-		t.enter(a.GetEntry(), &out.push)
+		t.addToIndex(a.GetEntry(), &out.push)
 		c.entries++
 		c.bytes += int(t.index[len(t.index)-1].size)
 		c.open = append(c.open, res.order)
@@ -242,9 +242,9 @@ func (t *turn) accept(c *conv, snd *sender, m *nodepb.Send, ask *nodepb.Ask) {
 	}
 }
 
-// dropUnwanted takes out an entry that nobody will ever ack: a note of a
-// user's only device to itself.
-func (t *turn) dropUnwanted(e *storepb.Entry) {
+// dropUnwanted deletes an entry that no device will ack: a note from a user's only device
+// to itself.
+func (t *stepper) dropUnwanted(e *storepb.Entry) {
 	if e.GetSkip() == 0 || len(t.devices) != 1 || t.devices[0].number() != e.GetSkip() {
 		return
 	}
@@ -272,18 +272,18 @@ func payloadsOf(m *nodepb.Send, user string) []*storepb.DevicePayload {
 	return out
 }
 
-func (t *turn) accepted(m *nodepb.Send, ask *nodepb.Ask, sent *nodepb.Sent) {
+func (t *stepper) accepted(m *nodepb.Send, ask *nodepb.Ask, sent *nodepb.Sent) {
 	if ask != nil {
 		t.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Sent{Sent: sent}})
 		return
 	}
-	t.tell(m.GetOrigin().GetConn(), sent)
+	t.reply(m.GetOrigin().GetConn(), sent)
 }
 
-func (t *turn) refuse(m *nodepb.Send, ask *nodepb.Ask, f *nodepb.Fault) {
+func (t *stepper) refuse(m *nodepb.Send, ask *nodepb.Ask, f *nodepb.Fault) {
 	if ask != nil {
 		t.fail(ask, f)
 		return
 	}
-	t.tell(m.GetOrigin().GetConn(), &nodepb.Refused{Tag: m.GetTag(), Fault: f})
+	t.reply(m.GetOrigin().GetConn(), &nodepb.Refused{Tag: m.GetTag(), Fault: f})
 }

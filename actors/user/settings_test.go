@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -31,7 +32,7 @@ func TestMailboxOfAnotherSize(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.account = &storepb.AccountRow{}
-		if err := s.Adopt("dave", userRows{}); err != nil {
+		if err := s.loadPeer("dave", userRows{}); err != nil {
 			t.Fatal(err)
 		}
 		return s
@@ -43,10 +44,10 @@ func TestMailboxOfAnotherSize(t *testing.T) {
 	}{"small": {small, 2}, "default": {DefaultSettings(), 5}} {
 		s, accepted := load(c.set), 0
 		for i := range 5 {
-			out := s.Step(Context{Now: 1000}, &nodepb.Send{Origin: &nodepb.Origin{Conn: 9, User: "dave", Device: 1}, To: "bob", Id: messageID(string(rune('a' + i)))})
+			out := s.Step(actor.Context{Now: 1000}, &nodepb.Send{Origin: &nodepb.Origin{Conn: 9, User: "dave", Device: 1}, To: "bob", Id: messageID(string(rune('a' + i)))})
 			accepted++
 			for _, e := range out.Effects {
-				if to, ok := e.(ToConn); ok {
+				if to, ok := e.(actor.ToConn); ok {
 					if r, ok := to.Msg.(*nodepb.Refused); ok {
 						accepted--
 						if r.GetFault().GetReason() != "sender_share" {
@@ -63,7 +64,7 @@ func TestMailboxOfAnotherSize(t *testing.T) {
 }
 
 // The room that is asked for is what the entry takes, or a little more.
-func TestEntryMost(t *testing.T) {
+func TestMaxEntrySize(t *testing.T) {
 	most, payload := uint64(math.MaxUint64), make([]byte, 300)
 	full := &nodepb.Send{
 		Origin: &nodepb.Origin{User: strings.Repeat("a", limits.UserID), Device: math.MaxUint32}, Id: payload[:16], Kind: math.MaxUint32, ReplyTo: payload[:16],
@@ -75,7 +76,7 @@ func TestEntryMost(t *testing.T) {
 			Id: m.GetId(), From: user, Device: m.GetOrigin().GetDevice(), Peer: user, Order: most, Time: most,
 			Kind: m.GetKind(), ReplyTo: m.GetReplyTo(), Payload: m.GetPayload(), Payloads: payloadsOf(m, "bob"),
 		}}}
-		if got, is := entryMost(m), e.SizeVT(); got < is || got > is+100 {
+		if got, is := maxEntrySize(m), e.SizeVT(); got < is || got > is+100 {
 			t.Errorf("room for %d bytes is asked for, it takes %d", got, is)
 		}
 	}

@@ -140,7 +140,7 @@ func traceRow(r *storepb.Row) string {
 		verb = "drop"
 	}
 	name := map[mailbox.Kind]string{
-		mailbox.Account: "account", mailbox.Block: "block", mailbox.Cursor: "cursor",
+		mailbox.Account: "account", blockRow: "block", mailbox.Cursor: "cursor",
 		mailbox.Device: "device", mailbox.Seen: "seen", mailbox.Sender: "sender", mailbox.Watermark: "watermark",
 	}[kind]
 	switch kind {
@@ -152,7 +152,7 @@ func traceRow(r *storepb.Row) string {
 			s += fmt.Sprintf(" start %d", d.GetStart())
 		}
 		return s
-	case mailbox.Block:
+	case blockRow:
 		return fmt.Sprintf("%s %s %s", verb, name, suffix)
 	case mailbox.Sender:
 		peer, rest, _ := mailbox.SplitPeer(suffix)

@@ -11,6 +11,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -28,10 +30,11 @@ type world struct {
 
 	now        uint64 // Unix milliseconds
 	outboxFull bool
+	level      feature.Level
 	unchecked  bool // skip the comparison with a reload, which is linear
 	touched    map[string]bool
 	counter    uint64
-	scratch    Scratch
+	kind       *kind
 
 	rows  map[string][]byte
 	ever  map[string]bool // keys of PutNew
@@ -55,7 +58,7 @@ type world struct {
 // pending is the output of one step in the open batch.
 type pending struct {
 	user    string
-	out     Output
+	out     actor.Output
 	encoded [][]byte
 }
 
@@ -65,7 +68,7 @@ const epoch = 1_000_000 // where the clock starts, milliseconds
 
 func newWorld(fail func(format string, args ...any)) *world {
 	return &world{
-		fail: fail, trace: func(string, ...any) {}, now: epoch,
+		fail: fail, trace: func(string, ...any) {}, now: epoch, kind: newKind(DefaultSettings(), features()),
 		rows: map[string][]byte{}, ever: map[string]bool{}, users: map[string]*State{},
 		touched: map[string]bool{}, conns: map[uint64]*conn{}, current: map[string]*conn{}, watchers: map[string]map[uint64]watching{},
 		answers: map[uint64]*nodepb.Answer{},
@@ -107,13 +110,34 @@ func (r userRows) Scan(kind byte, prefix, from []byte, fn func(suffix, value []b
 	for ; i < len(r) && bytes.HasPrefix(r[i].key, want); i++ {
 		// What is handed out is valid during the call only.
 		suffix, value := bytes.Clone(r[i].key[1:]), bytes.Clone(r[i].value)
-		if err := fn(suffix, value); err != nil {
+		if err := fn(suffix, value); err == actor.SkipRest {
+			break
+		} else if err != nil {
 			return err
 		}
 		fillWith(suffix, 0xAA)
 		fillWith(value, 0xAA)
 	}
 	return nil
+}
+
+// lazyRows collects a user's rows only if a step reads them.
+type lazyRows struct {
+	load func() userRows
+	rows userRows
+}
+
+func (r *lazyRows) get() userRows {
+	if r.load != nil {
+		r.rows, r.load = r.load(), nil
+	}
+	return r.rows
+}
+
+func (r *lazyRows) Any() (bool, error) { return r.get().Any() }
+
+func (r *lazyRows) Scan(kind byte, prefix, from []byte, fn func(suffix, value []byte) error) error {
+	return r.get().Scan(kind, prefix, from, fn)
 }
 
 func fillWith(b []byte, x byte) {
@@ -158,7 +182,7 @@ func (w *world) state(user string) *State {
 	if s := w.users[user]; s != nil {
 		return s
 	}
-	s, err := Load(user, w.rowsOf(user), nil)
+	s, err := w.kind.load(user, w.rowsOf(user), nil)
 	if err != nil {
 		w.fail("load %s: %v", user, err)
 	}
@@ -167,26 +191,22 @@ func (w *world) state(user string) *State {
 }
 
 // step runs one input, after the tick that may be due before it, as the host does.
-func (w *world) step(user string, in any) {
+func (w *world) step(user string, in actor.Input) {
 	s := w.state(user)
 	if d := s.Deadline(); d != 0 && d <= w.now {
-		w.step1(user, s, Tick{Expiry: w.now})
+		w.step1(user, s, actor.Tick{Expiry: w.now})
 	}
 	w.step1(user, s, in)
 }
 
-func (w *world) step1(user string, s *State, in any) {
-	for _, peer := range s.Needs(in) {
-		if !s.Has(peer) {
-			// From the applied rows: the open batch is not in the store yet.
-			if err := s.Adopt(peer, w.rowsOf(user)); err != nil {
-				w.fail("adopt: %v", err)
-			}
-		}
+func (w *world) step1(user string, s *State, in actor.Input) {
+	// From the applied rows: the open batch is not in the store yet.
+	if err := s.Prepare(in, &lazyRows{load: func() userRows { return w.rowsOf(user) }}); err != nil {
+		w.fail("prepare: %v", err)
 	}
 	w.counter++
-	out := s.Step(Context{Now: w.now, Session: w.counter, OutboxFull: w.outboxFull, Scratch: &w.scratch}, in)
-	p := pending{user: user, out: Output{Laziness: out.Laziness, Effects: slices.Clone(out.Effects)}}
+	out := s.Step(actor.Context{Now: w.now, Session: w.counter, Level: w.level, OutboxFull: w.outboxFull}, in)
+	p := pending{user: user, out: actor.Output{Lazy: out.Lazy, Effects: slices.Clone(out.Effects)}}
 	for _, m := range out.Mutations {
 		b, err := proto.MarshalOptions{Deterministic: true}.Marshal(m)
 		if err != nil {
@@ -198,9 +218,9 @@ func (w *world) step1(user string, s *State, in any) {
 	}
 	for _, e := range out.Effects {
 		switch e := e.(type) {
-		case Ephemeral:
+		case actor.Ephemeral:
 			w.toConn(e.Conn, e.Msg)
-		case Relay:
+		case actor.Relay:
 			if w.outboxFull {
 				w.fail("%s relays a step while the outbox is full: %v", user, e.Step)
 			}
@@ -225,13 +245,13 @@ func (w *world) check(user string) {
 		}
 	}
 	rows := w.rowsOf(user, muts...)
-	again, err := Load(user, rows, s.Attachments())
+	again, err := w.kind.load(user, rows, s.Attachments())
 	if err != nil {
 		w.fail("%s cannot be loaded again: %v", user, err)
 		return
 	}
 	for peer := range s.convs {
-		if err := again.Adopt(peer, rows); err != nil {
+		if err := again.loadPeer(peer, rows); err != nil {
 			w.fail("%s cannot adopt %s again: %v", user, peer, err)
 		}
 	}
@@ -287,22 +307,22 @@ func (w *world) done() {
 	clear(w.touched)
 }
 
-func (w *world) release(user string, e Effect) {
+func (w *world) release(user string, e actor.Effect) {
 	switch e := e.(type) {
-	case ToConn:
+	case actor.ToConn:
 		w.toConn(e.Conn, e.Msg)
-	case ReadPage:
-		w.readPage(user, e)
-	case Relay:
+	case actor.ReadRows:
+		w.readRows(user, e)
+	case actor.Relay:
 		step := proto.CloneOf(e.Step)
 		w.trace("%s ~> %s: %s", user, step.GetTo(), traceStep(step))
-		w.todo = append(w.todo, func() { w.step(step.GetTo(), step) })
-	case PresenceChanged:
+		w.todo = append(w.todo, func() { w.step(step.GetTo(), actor.Relayed{Step: step}) })
+	case actor.PresenceChanged:
 		w.trace("%s is now online=%t seen=%s", user, e.Online, since(e.LastSeen))
 		for _, c := range w.watching(user) {
 			w.toConn(c, &nodepb.Presence{User: user, Online: e.Online, LastSeen: e.LastSeen})
 		}
-	case AddWatch:
+	case actor.AddWatch:
 		if w.watchers[user] == nil {
 			w.watchers[user] = map[uint64]watching{}
 		}
@@ -310,9 +330,9 @@ func (w *world) release(user string, e Effect) {
 			return
 		}
 		w.watchers[user][e.Conn] = watching{e.Watcher, e.Shown}
-	case DropWatch:
+	case actor.DropWatch:
 		delete(w.watchers[user], e.Conn)
-	case Rewatch:
+	case actor.Rewatch:
 		for _, c := range slices.Sorted(maps.Keys(w.watchers[user])) {
 			by := w.watchers[user][c].by
 			if e.User == "" || e.User == by {
@@ -343,33 +363,17 @@ func (w *world) watching(user string) []uint64 {
 	return out
 }
 
-func (w *world) readPage(user string, e ReadPage) {
-	page := &nodepb.Page{Session: e.Session, After: e.After, End: e.End}
-	_ = w.rowsOf(user).Scan(byte(mailbox.Entry), nil, nil, func(_, v []byte) error {
-		x := &storepb.Entry{}
-		if err := proto.Unmarshal(v, x); err != nil {
-			w.fail("entry: %v", err)
-		}
-		m := x.GetMessage()
-		switch {
-		case x.GetSeq() <= max(e.After, e.Acked) || x.GetSeq() > e.UpTo || x.GetSkip() == e.Device:
-		case e.Peer != "" && m.GetPeer() != e.Peer && x.GetReceipt().GetPeer() != e.Peer:
-		case len(e.ID) > 0 && !bytes.Equal(e.ID, m.GetId()):
-		default:
-			page.Entries = append(page.Entries, x)
-		}
-		return nil
-	})
-	if e.Request != 0 {
-		w.toConn(0, &nodepb.Answer{Request: e.Request, Body: &nodepb.Answer_Page{Page: page}})
-		return
+func (w *world) readRows(user string, e actor.ReadRows) {
+	msg, err := e.Query.Run(w.rowsOf(user))
+	if err != nil {
+		w.fail("read rows: %v", err)
 	}
-	w.toConn(e.Conn, page)
+	w.toConn(e.Conn, msg)
 }
 
 // reload one user's state, as a hibernation does.
-func (w *world) reload(user string, att []Attachment) {
-	s, err := Load(user, w.rowsOf(user), att)
+func (w *world) reload(user string, att []actor.Attachment) {
+	s, err := w.kind.load(user, w.rowsOf(user), att)
 	if err != nil {
 		w.fail("load %s: %v", user, err)
 	}
@@ -401,7 +405,7 @@ func (w *world) clock(d time.Duration) {
 	}
 	slices.Sort(due)
 	for _, user := range due {
-		w.step1(user, w.users[user], Tick{Expiry: w.now})
+		w.step1(user, w.users[user], actor.Tick{Expiry: w.now})
 		if t := w.users[user].Deadline(); t != 0 && t <= w.now {
 			w.fail("%s: deadline %d is still past after the tick at %d", user, t, w.now)
 		}
@@ -424,7 +428,7 @@ func difference(a, b *State) string {
 	diff("head", a.head, b.head)
 	diff("bytes", a.bytes, b.bytes)
 	diff("copies", a.copies, b.copies)
-	diff("blocks", a.blocks, b.blocks)
+	diff("blocks", a.tables, b.tables)
 	if a.retry == 0 && b.deadline != 0 && (a.deadline == 0 || a.deadline > b.deadline) {
 		diff("deadline", a.deadline, b.deadline)
 	}
@@ -454,7 +458,7 @@ func describeIndex(s *State) (out []item) {
 	for _, it := range s.index {
 		// Whether an entry was acked is asked only of messages whose
 		// conversation is in memory.
-		if it.kind != itemInbound || !s.Has(it.peer) {
+		if it.kind != itemInbound || !s.hasPeer(it.peer) {
 			it.acked = false
 		}
 		out = append(out, it)

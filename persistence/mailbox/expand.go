@@ -51,7 +51,7 @@ func ReadBatch(data []byte) (Batch, error) {
 		case batchNow:
 			b.Now = f.n
 		case batchMutations:
-			if err := open(f.body()).sensible(); err != nil {
+			if err := open(f.body()).validate(); err != nil {
 				return Batch{}, err
 			}
 		}
@@ -59,8 +59,8 @@ func ReadBatch(data []byte) (Batch, error) {
 	return b, nil
 }
 
-// OwnBatch is ReadBatch without the checks, and without Now, for what was put
-// together on this node of mutations that each passed ReadMutation.
+// OwnBatch is ReadBatch without the checks and without Now. It is for a batch that this
+// node built from mutations that passed ReadMutation.
 func OwnBatch(term uint64, data []byte) Batch { return Batch{Term: term, data: data} }
 
 // Mutations of the batch, in order.
@@ -82,14 +82,14 @@ type Mutation struct {
 	op         []byte
 }
 
-// ReadMutation checks one mutation. What passes can be expanded, so that who
-// puts nothing else into the log never stops at what it wrote.
+// ReadMutation checks one mutation. A mutation that passes can be expanded, so a node that
+// proposes only those never stops on its own log.
 func ReadMutation(data []byte) (Mutation, error) {
 	if err := shapeMutation.check(data); err != nil {
 		return Mutation{}, fmt.Errorf("mailbox: %w", err)
 	}
 	m := open(data)
-	return m, m.sensible()
+	return m, m.validate()
 }
 
 // open a mutation whose shape was checked.
@@ -109,8 +109,8 @@ func open(data []byte) Mutation {
 // Bytes of the mutation, encoded.
 func (m Mutation) Bytes() []byte { return m.data }
 
-// sensible refuses what has the right shape, and no actor can have asked for.
-func (m Mutation) sensible() error {
+// validate refuses a well-formed mutation that no actor can have produced.
+func (m Mutation) validate() error {
 	if m.kind >= mutationOutboxPut && len(m.user) > 0 {
 		return errors.New("mailbox: mutation of a shard's own rows that names a user")
 	}
@@ -265,7 +265,7 @@ func (x *Expander) append(b []byte) {
 		}
 	}
 	x.entry(entry)
-	if mailbox != nil { // see Abridge
+	if mailbox != nil { // see Coalesce
 		x.w.Put(x.bare(Mailbox), mailbox)
 	}
 	if receipt != nil {

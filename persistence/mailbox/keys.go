@@ -1,9 +1,9 @@
-// Package mailbox names the rows that users and shards keep: their keys, and
+// Package mailbox names the rows that actors and shards keep: their keys, and
 // what a mutation of the log writes into them.
 //
 // A key is shard (4 bytes, big endian), version of the shard's key space (4),
-// length of the user id (1), user id, kind (1), suffix. The rows of one user
-// are therefore contiguous, and a shard's own rows, of the empty user, come
+// length of the actor's id (1), the id, kind (1), suffix. The rows of one actor
+// are therefore contiguous, and a shard's own rows, with the empty id, come
 // first. Numbers in suffixes are big endian, so that they sort.
 package mailbox
 
@@ -18,7 +18,6 @@ type Kind byte
 // Kinds of a user's rows, with their suffixes and values.
 const (
 	Account   Kind = 'a' // -: AccountRow
-	Block     Kind = 'b' // user: empty
 	Cursor    Kind = 'c' // device 4: Cursor
 	Device    Kind = 'd' // device 4: DeviceRow
 	Entry     Kind = 'e' // seq 8: Entry
@@ -37,6 +36,16 @@ const (
 	Outbox       Kind = 'o' // shard 4, number 8: Step
 	Inbox        Kind = 'x' // shard 4: InboxMark
 )
+
+// Reserved reports whether k is one of the kinds above. Features of an actor
+// choose their kinds from the other bytes.
+func (k Kind) Reserved() bool {
+	switch k {
+	case Account, Cursor, Device, Entry, Head, Result, Mailbox, Receipt, Sender, Seen, Watermark, OutboxNumber, Outbox, Inbox:
+		return true
+	}
+	return false
+}
 
 // Space is the key space of one shard: its number and version.
 type Space struct {

@@ -2,19 +2,21 @@ package mailbox
 
 import "github.com/rookery-im/rookery/internal/limits"
 
-// ResultsInRow results of a device's sends share a row: written with each of them, whole.
-// With one for each, they were most of what a checkpoint had to write. With more, the log
-// would have more to carry again.
+// ResultsInRow is how many results of a device's sends share a row, which each send
+// rewrites. With one row for each, they would be most of a checkpoint. With more in a row,
+// the log would grow.
 const ResultsInRow = 4
 
-// resultRows are used in turn: those that the window spans, and the one that fills.
+// resultRows is the size of the ring of rows: those that the window spans, and the one
+// that is filling.
 const resultRows = limits.IdempotencyWindow/ResultsInRow + 1
 
-// ResultRow is where the result of a device's n-th accepted send stands, counted from 1.
+// ResultRow is the row that holds the result of a device's n-th accepted send, counted
+// from 1.
 func ResultRow(n uint64) byte { return byte((n - 1) / ResultsInRow % resultRows) }
 
-// ResultsAt says whose results stand in a row once so many sends were accepted: those of
-// the first-th on, so many; none where the row was not written yet.
+// ResultsAt returns which results a row holds after this many accepted sends: count of
+// them, from number first. The count is 0 for a row that has not been written.
 func ResultsAt(row byte, accepted uint64) (first uint64, count int) {
 	if row >= resultRows || accepted == 0 {
 		return 0, 0

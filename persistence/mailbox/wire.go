@@ -9,13 +9,16 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
-// Batches stay encoded on their way from the log into rows: the value of a row
-// is the very bytes of a field. What decoding would have refused is refused
-// here, and more: a field that stands twice, which decoding would merge, so that
-// a key could be of one occurrence and the value of both; a field that is not of
-// this version; a number that does not fit into its type.
+// Batches are never decoded: the value of a row is the bytes of a field in the log.
+// Generated code would add at least 3.8 µs to the mutations of one message, a
+// quarter of its cost, to decode them and encode the rows (BenchmarkExpand,
+// BenchmarkEncode).
+//
+// The check below refuses all that decoding would, and also: a repeated singular
+// field, which could give a row its key from one occurrence and its value from
+// both; a field from a newer version; and a number that overflows its type.
 
-// form of a field.
+// form is the type of a field.
 type form uint8
 
 const (
@@ -47,7 +50,7 @@ type rule struct {
 	of    *shape // of a part
 }
 
-// shape is what a message of the schema may hold.
+// shape lists the fields that a message may have.
 type shape struct {
 	name  string
 	rules [maxField + 1]rule
@@ -59,7 +62,7 @@ func (s *shape) errorf(num byte, format string, args ...any) error {
 	return fmt.Errorf("%s: field %d: %w", s.name, num, fmt.Errorf(format, args...))
 }
 
-// check an encoded message, and all that is in it.
+// check validates an encoded message and everything in it.
 func (s *shape) check(b []byte) error {
 	var seen uint16
 	for at := 0; at < len(b); {
@@ -95,7 +98,7 @@ func (s *shape) check(b []byte) error {
 	return nil
 }
 
-// bit that stands for a field among those that were seen.
+// bit is the field's bit in the set of fields seen.
 func (c count) bit(num byte) uint16 {
 	switch c {
 	case many:
@@ -107,7 +110,7 @@ func (c count) bit(num byte) uint16 {
 	}
 }
 
-// number reads the varint at a position, and says where it ends: at 0 where there is none.
+// number reads a varint at a position, and returns where it ends, or 0 if it is malformed.
 func number(b []byte, at int) (n uint64, end int) {
 	for shift := uint(0); at < len(b); shift += 7 {
 		c := b[at]
@@ -128,7 +131,7 @@ const (
 	wireBytes  = 2
 )
 
-// check the body of a field that is no number.
+// check validates the body of a length-delimited field.
 func (r *rule) check(body []byte) error {
 	switch r.form {
 	case part:
@@ -152,8 +155,8 @@ func (r *rule) check(body []byte) error {
 	return nil
 }
 
-// fields goes through a checked message. It stays in one place: a field that is handed on as
-// a value is written in parts and read whole, for which the processor waits.
+// fields iterates over a checked message. It keeps the current field in itself, because
+// returning one by value causes a store-forwarding stall.
 type fields struct {
 	message []byte
 	end     int // of the field at hand
@@ -174,7 +177,7 @@ func (f *fields) next() bool {
 	return true
 }
 
-// body of a field that is no number; not nil, however short.
+// body returns the current length-delimited field. It is never nil.
 func (f *fields) body() []byte { return f.message[f.end-int(f.n) : f.end] }
 
 // numberOf returns a number in a checked message, and partOf anything else.

@@ -377,6 +377,17 @@ func BenchmarkExpand(b *testing.B) {
 		}
 		b.ReportMetric(float64(bytes), "log-B/op")
 	})
+	// A lower bound for expanding with generated code: it builds no key and no value.
+	b.Run("generated-decode-only", func(b *testing.B) {
+		b.ReportAllocs()
+		for b.Loop() {
+			for _, m := range list {
+				if err := new(storepb.Mutation).UnmarshalVT(m.Bytes()); err != nil {
+					b.Fatal(err)
+				}
+			}
+		}
+	})
 	b.Run("decoded", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {

@@ -14,7 +14,15 @@ import (
 	"github.com/rookery-im/rookery/transport/auth/webhook"
 )
 
-// limitAddress and limitUser count what is about accounts and passwords.
+func (a *API) accountRoutes() routes {
+	return routes{
+		"POST /v1/users":              a.register,
+		"DELETE /v1/users/{id}":       a.authenticated(a.deleteAccount),
+		"PUT /v1/users/{id}/password": a.authenticated(a.setPassword),
+	}
+}
+
+// limitAddress and limitUser apply the rate limits for logins and registrations.
 func (a *API) limitAddress(c *call) *nodepb.Fault {
 	if ok, wait := a.addresses.Allow(auth.Client(c.from)); !a.allowed(c, ok, wait) {
 		return limited(wait, "too many attempts from this address")
@@ -33,7 +41,7 @@ func (a *API) limitUser(user string) *nodepb.Fault {
 func (a *API) register(c *call) (reply, *nodepb.Fault) {
 	switch {
 	case a.cfg.Tokens.Outside():
-		return reply{}, outside("nobody registers here")
+		return reply{}, issuerOnly("registration is off")
 	case a.cfg.Mode == Closed:
 		return reply{}, fault.New(fault.PermissionDenied, fault.ReasonClosed, "registration is closed")
 	}
@@ -59,9 +67,8 @@ func (a *API) register(c *call) (reply, *nodepb.Fault) {
 	if f := a.limitUser(user); f != nil {
 		return reply{}, f
 	}
-	// Nobody without an invitation, or a word of the webhook's, gets as far as
-	// the costly hash, or learns whether a name is taken; and a name that is
-	// taken uses no invitation up.
+	// The invitation and the webhook come before the costly hash, and before the
+	// client can learn that a name is taken. A taken name spends no invitation.
 	if f := a.invited(c, a.checkInvite, invite, user); f != nil {
 		return reply{}, f
 	}
@@ -84,7 +91,7 @@ func (a *API) register(c *call) (reply, *nodepb.Fault) {
 	}{user})
 }
 
-// checkInvite finds an invitation good, and the name free.
+// checkInvite checks that the invitation is valid and the name is free.
 func (a *API) checkInvite(c *call, code, user string) (*nodepb.Fault, error) {
 	if err := a.cfg.Invites.Check(c.context(), code, user); err != nil {
 		return nil, err
@@ -98,13 +105,13 @@ func (a *API) checkInvite(c *call, code, user string) (*nodepb.Fault, error) {
 
 func nameTaken() *nodepb.Fault { return fault.New(fault.AlreadyExists, "", "user: the name is taken") }
 
-// taken says whether a user exists.
+// taken reports whether a user exists.
 func (a *API) taken(c *call, user string) (bool, *nodepb.Fault) {
 	_, exists, f := a.credentials(c, user)
 	return exists, f
 }
 
-// credentials is the PHC string of a user's password, and whether the user exists.
+// credentials returns a user's password hash, and whether the user exists.
 func (a *API) credentials(c *call, user string) (string, bool, *nodepb.Fault) {
 	answer, f := a.ask(c, reads, &nodepb.Ask{User: user, Body: &nodepb.Ask_GetCredentials{GetCredentials: &nodepb.GetCredentials{}}})
 	if f.GetCode() == string(fault.NotFound) {
@@ -117,7 +124,7 @@ func (a *API) redeemInvite(c *call, code, user string) (*nodepb.Fault, error) {
 	return nil, a.cfg.Invites.Redeem(c.context(), code, user)
 }
 
-// invited runs a step of what an invitation is needed for, where one is.
+// invited runs one step of the invitation check, if registration needs invitations.
 func (a *API) invited(c *call, step func(c *call, code, user string) (*nodepb.Fault, error), code, user string) *nodepb.Fault {
 	if a.cfg.Mode != Invite {
 		return nil
@@ -137,7 +144,7 @@ func (a *API) invited(c *call, step func(c *call, code, user string) (*nodepb.Fa
 	return f
 }
 
-// newPassword judges a password that is to be set.
+// newPassword validates a password that is to be set.
 func newPassword(field, password string) *nodepb.Fault {
 	if len(password) < limits.PasswordMin || len(password) > limits.PasswordMax {
 		return invalid(field, fmt.Sprintf("must be %d to %d bytes", limits.PasswordMin, limits.PasswordMax))
@@ -147,7 +154,7 @@ func newPassword(field, password string) *nodepb.Fault {
 
 // hash makes the PHC string of a password that is to be set.
 func (a *API) hash(c *call, password string) (string, *nodepb.Fault) {
-	ctx, cancel := c.turn()
+	ctx, cancel := c.passwordContext()
 	defer cancel()
 	hash, err := a.cfg.Passwords.Hash(ctx, c.from, password)
 	if err != nil {
@@ -156,7 +163,7 @@ func (a *API) hash(c *call, password string) (string, *nodepb.Fault) {
 	return hash, nil
 }
 
-// passwordFault is why a password was not looked at. Nothing has changed then.
+// passwordFault explains why a password was not checked. Nothing has changed.
 func (a *API) passwordFault(c *call, err error) *nodepb.Fault {
 	switch {
 	case errors.Is(err, auth.ErrClientBusy):
@@ -169,13 +176,13 @@ func (a *API) passwordFault(c *call, err error) *nodepb.Fault {
 	}
 }
 
-// notRight is the one answer to a login that fails, whichever part is wrong.
-func notRight() *nodepb.Fault {
+// loginFailed is the only answer to a failed login, whether user or password is wrong.
+func loginFailed() *nodepb.Fault {
 	return fault.New(fault.Unauthenticated, "", "user or password: not right")
 }
 
-// verify checks a login and gives the PHC string that the password fits. An
-// unknown user takes the same steps and the same time as a wrong password.
+// verify checks a login and returns the matching password hash. An unknown user takes the
+// same steps and time as a wrong password.
 func (a *API) verify(c *call, user, password string) (string, *nodepb.Fault) {
 	if err := ident.CheckUser(user); err != nil {
 		return "", invalid("user", err.Error())
@@ -193,115 +200,20 @@ func (a *API) verify(c *call, user, password string) (string, *nodepb.Fault) {
 	if f != nil {
 		return "", f
 	}
-	ctx, cancel := c.turn()
+	ctx, cancel := c.passwordContext()
 	defer cancel()
 	right, err := a.cfg.Passwords.Verify(ctx, c.from, hash, password)
 	if err != nil {
 		return "", a.passwordFault(c, err)
 	}
 	if !right {
-		return "", notRight()
+		return "", loginFailed()
 	}
 	return hash, nil
 }
 
-// issued is the reply that holds a token.
-func (a *API) issued(user string, device uint32) (reply, *nodepb.Fault) {
-	token, expires, err := a.cfg.Tokens.Issue(user, device)
-	switch {
-	case errors.Is(err, auth.ErrNoKey):
-		return reply{}, fault.New(fault.Unavailable, "", "there is no key to sign tokens with yet")
-	case err != nil:
-		a.cfg.Log.Error("token could not be issued", "err", err)
-		return reply{}, fault.New(fault.Internal, "", "the token could not be signed")
-	}
-	return object(http.StatusCreated, struct {
-		User      string    `json:"user"`
-		Device    uint32    `json:"device"`
-		Token     string    `json:"token"`
-		ExpiresAt time.Time `json:"expiresAt"`
-	}{user, device, token, expires})
-}
-
-// login: POST /v1/devices, by password or by a token of the outside issuer's.
-func (a *API) login(c *call) (reply, *nodepb.Fault) {
-	if err := a.cfg.Tokens.Ready(); err != nil { // else a device would be linked that gets no token
-		return reply{}, fault.New(fault.Unavailable, "", "%v", err)
-	}
-	if f := a.limitAddress(c); f != nil {
-		return reply{}, f
-	}
-	var user, password, name string
-	if f := c.read(fields{"user": &user, "password": &password, "deviceName": &name}); f != nil {
-		return reply{}, f
-	}
-	if f := atMost("deviceName", name, limits.DeviceName); f != nil {
-		return reply{}, f
-	}
-	var hash string
-	var f *nodepb.Fault
-	if a.cfg.Tokens.Outside() {
-		user, hash, f = a.admit(c, user, password)
-	} else {
-		hash, f = a.verify(c, user, password)
-	}
-	if f != nil {
-		return reply{}, f
-	}
-	answer, f := a.ask(c, writes, &nodepb.Ask{User: user, Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{Name: name, Password: hash}}})
-	if f != nil {
-		return reply{}, f
-	}
-	if answer.GetLinked() == nil {
-		return reply{}, a.unexpected(c, writes)
-	}
-	return a.issued(user, answer.GetLinked().GetDevice())
-}
-
-// token: POST /v1/tokens, by the old one, or where there is a body by password
-// or by a token of the outside issuer's.
-func (a *API) token(c *call) (reply, *nodepb.Fault) {
-	var user, password string
-	var device uint32
-	if c.r.ContentLength == 0 {
-		if f := a.authenticate(c, changeWeight); f != nil {
-			return reply{}, f
-		}
-	} else {
-		if f := a.limitAddress(c); f != nil {
-			return reply{}, f
-		}
-		if f := c.read(fields{"user": &user, "password": &password, "device": &device}); f != nil {
-			return reply{}, f
-		}
-		switch {
-		case user == "" && password == "" && device == 0: // {} is as good as nothing
-			if f := a.authenticate(c, changeWeight); f != nil {
-				return reply{}, f
-			}
-		case device == 0:
-			return reply{}, invalid("device", "must be given")
-		case a.cfg.Tokens.Outside():
-			proven, f := a.prove(c, user, password)
-			if f != nil {
-				return reply{}, f
-			}
-			c.asker = asker{user: proven, device: device}
-		default:
-			if _, f := a.verify(c, user, password); f != nil {
-				return reply{}, f
-			}
-			c.asker = asker{user: user, device: device}
-		}
-	}
-	if _, f := a.linked(c); f != nil {
-		return reply{}, f
-	}
-	return a.issued(c.asker.user, c.asker.device)
-}
-
-// reverify checks the password of somebody whose token is good already. A
-// wrong one is no reason to throw the token away, hence not unauthenticated.
+// reverify checks the password of a caller who has a valid token. A wrong password is not
+// reported as unauthenticated, because clients would then discard the token.
 func (a *API) reverify(c *call, field, password string) (string, *nodepb.Fault) {
 	if f := a.limitAddress(c); f != nil {
 		return "", f
@@ -312,7 +224,7 @@ func (a *API) reverify(c *call, field, password string) (string, *nodepb.Fault) 
 	if _, f := a.linked(c); f != nil {
 		return "", f
 	}
-	hash, f := a.verify(c, c.asker.user, password)
+	hash, f := a.verify(c, c.caller.user, password)
 	if f.GetCode() == string(fault.Unauthenticated) {
 		f = fault.New(fault.PermissionDenied, fault.ReasonWrongPassword, "%s: not right", field)
 	}
@@ -321,11 +233,11 @@ func (a *API) reverify(c *call, field, password string) (string, *nodepb.Fault) 
 
 // setPassword: PUT /v1/users/{id}/password.
 func (a *API) setPassword(c *call) (reply, *nodepb.Fault) {
-	if f := c.oneself(); f != nil {
+	if f := c.requireSelf(); f != nil {
 		return reply{}, f
 	}
 	if a.cfg.Tokens.Outside() {
-		return reply{}, outside("there are no passwords here")
+		return reply{}, issuerOnly("passwords are off")
 	}
 	var old, replacement string
 	if f := c.read(fields{"old": &old, "new": &replacement}); f != nil {
@@ -342,15 +254,15 @@ func (a *API) setPassword(c *call) (reply, *nodepb.Fault) {
 	if f != nil {
 		return reply{}, f
 	}
-	q := c.own()
+	q := c.ownRequest()
 	q.Body = &nodepb.Ask_SetPassword{SetPassword: &nodepb.SetPassword{Old: oldHash, New: newHash}}
 	return a.confirm(c, q)
 }
 
 // deleteAccount: DELETE /v1/users/{id}, with the password once more, or a token
-// of the outside issuer's.
+// of the external issuer.
 func (a *API) deleteAccount(c *call) (reply, *nodepb.Fault) {
-	if f := c.oneself(); f != nil {
+	if f := c.requireSelf(); f != nil {
 		return reply{}, f
 	}
 	var password, token string
@@ -364,16 +276,16 @@ func (a *API) deleteAccount(c *call) (reply, *nodepb.Fault) {
 	var f *nodepb.Fault
 	switch {
 	case a.cfg.Tokens.Outside():
-		hash, f = a.reprove(c, token, password)
+		hash, f = a.confirmWithIssuer(c, token, password)
 	case password == "" && token != "":
-		f = fault.New(fault.PermissionDenied, fault.ReasonWrongPassword, "token: no outside issuer signs tokens here")
+		f = fault.New(fault.PermissionDenied, fault.ReasonWrongPassword, "token: this server has no external identity provider")
 	default:
 		hash, f = a.reverify(c, "password", password)
 	}
 	if f != nil {
 		return reply{}, f
 	}
-	q := c.own()
+	q := c.ownRequest()
 	q.Body = &nodepb.Ask_DeleteAccount{DeleteAccount: &nodepb.DeleteAccount{Password: hash}}
 	return a.confirm(c, q)
 }

@@ -236,8 +236,8 @@ func TestRefusalsAreHeld(t *testing.T) {
 			t.Fatalf("%d %s", out.Code, out.Body)
 		}
 		refused(200 * time.Millisecond)
-		for range held {
-			w.api.held <- struct{}{}
+		for range maxTarpitted {
+			w.api.tarpit <- struct{}{}
 		}
 		refused(0)
 	})

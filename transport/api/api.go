@@ -13,6 +13,7 @@ import (
 	"github.com/rs/cors"
 
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/invariant"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/auth"
 )
@@ -23,33 +24,33 @@ type API struct {
 	cfg       Config
 	mux       *http.ServeMux
 	handler   http.Handler
-	addresses *auth.Limiter[netip.Prefix] // accounts: logins, registrations, password checks
-	users     *auth.Limiter[string]       // likewise, by the user they are about
-	devices   *auth.Limiter[asker]        // authenticated requests
-	places    chan struct{}
-	decoding  chan struct{}   // a place for each long body that is decoded at once
-	polls     chan struct{}   // those that wait; they have no place
-	held      chan struct{}   // a place for each refusal that is held back
+	addresses *auth.Limiter[netip.Prefix] // logins, registrations and password checks
+	users     *auth.Limiter[string]       // the same, by user
+	devices   *auth.Limiter[caller]       // authenticated requests
+	slots     chan struct{}
+	decoding  chan struct{}   // slots for decoding long bodies
+	polls     chan struct{}   // slots for long polls, which hold none of slots
+	tarpit    chan struct{}   // slots for delayed rate-limit errors
 	serving   context.Context // ended by Drain
 	drain     context.CancelFunc
 }
 
-// asker is who a token was issued to.
-type asker struct {
+// caller is the device that a token was issued to.
+type caller struct {
 	user   string
 	device uint32
 }
 
-// New makes an API.
+// New returns an API.
 func New(cfg Config) (*API, error) {
 	cfg.fill()
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
 	a := &API{
-		cfg: cfg, mux: http.NewServeMux(), places: make(chan struct{}, cfg.Concurrent),
+		cfg: cfg, mux: http.NewServeMux(), slots: make(chan struct{}, cfg.Concurrent),
 		decoding: make(chan struct{}, max(1, min(runtime.GOMAXPROCS(0), runtime.NumCPU())-1)), polls: make(chan struct{}, cfg.Waiting.polls()),
-		held: make(chan struct{}, held),
+		tarpit: make(chan struct{}, maxTarpitted),
 	}
 	a.serving, a.drain = context.WithCancel(context.Background())
 	limiter := func(name string) auth.LimiterConfig {
@@ -60,7 +61,7 @@ func New(cfg Config) (*API, error) {
 	var errs [3]error
 	a.addresses, errs[0] = auth.NewLimiter[netip.Prefix](limiter("api_address"))
 	a.users, errs[1] = auth.NewLimiter[string](limiter("api_user"))
-	a.devices, errs[2] = auth.NewLimiter[asker](requests)
+	a.devices, errs[2] = auth.NewLimiter[caller](requests)
 	if err := errors.Join(errs[:]...); err != nil {
 		return nil, fmt.Errorf("api: %w", err)
 	}
@@ -68,7 +69,7 @@ func New(cfg Config) (*API, error) {
 		a.mux.Handle(pattern, a.serve(pattern, h))
 	}
 	for pattern, h := range a.probes() {
-		a.mux.Handle(pattern, a.answer(pattern, h))
+		a.mux.Handle(pattern, a.serveProbe(pattern, h))
 	}
 	a.handler = http.HandlerFunc(a.route)
 	if len(cfg.Origins) > 0 {
@@ -83,39 +84,31 @@ func New(cfg Config) (*API, error) {
 	return a, nil
 }
 
-// routes is everything there is; docs/openapi.yaml describes the same.
-func (a *API) routes() map[string]handler {
-	return map[string]handler{
-		"POST /v1/users":   a.register,
-		"POST /v1/devices": a.login,
-		"POST /v1/tokens":  a.token,
-		"GET /v1/nodes":    a.nodes,
+// routes maps ServeMux patterns to handlers.
+type routes map[string]handler
 
-		"GET /v1/devices":         a.known(a.listDevices),
-		"DELETE /v1/devices/{id}": a.known(a.unlinkDevice),
-
-		"POST " + messagesPath:  a.known(a.send),
-		"GET /v1/messages":      a.known(a.listMessages),
-		"POST /v1/messages/ack": a.known(a.ack),
-		"GET /v1/events":        a.known(a.events),
-
-		"GET /v1/users/{id}":                  a.known(a.profile),
-		"PATCH /v1/users/{id}":                a.changes(a.patchProfile),
-		"DELETE /v1/users/{id}":               a.known(a.deleteAccount),
-		"PUT /v1/users/{id}/password":         a.known(a.setPassword),
-		"PUT /v1/users/{id}/blocks/{user}":    a.changes(a.block),
-		"DELETE /v1/users/{id}/blocks/{user}": a.changes(a.unblock),
+// routes collects the routes of every feature. docs/openapi.yaml must describe each.
+func (a *API) routes() routes {
+	all := routes{}
+	for _, feature := range []routes{
+		a.accountRoutes(), a.deviceRoutes(), a.profileRoutes(), a.messageRoutes(), a.nodeRoutes(), a.blockRoutes(),
+	} {
+		for pattern, h := range feature {
+			invariant.Check(all[pattern] == nil, "api: two handlers for %s", pattern)
+			all[pattern] = h
+		}
 	}
+	return all
 }
 
-// Drain ends requests that wait, with what they have: nothing, and the advice
-// to ask another node. Later ones do not wait.
+// Drain ends the waiting long polls, and advises their clients to ask another node. Later
+// polls do not wait.
 func (a *API) Drain() { a.drain() }
 
 // ServeHTTP answers everything under /v1 but the WebSocket, and the probes.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.handler.ServeHTTP(w, r) }
 
-// route is the mux, but that its own answers are problems as well.
+// route runs the mux, but turns its 404 and 405 into problem documents.
 func (a *API) route(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
@@ -124,47 +117,47 @@ func (a *API) route(w http.ResponseWriter, r *http.Request) {
 		a.mux.ServeHTTP(w, r)
 		return
 	}
-	var own verdict
+	var own headerRecorder
 	h.ServeHTTP(&own, r)
-	f := fault.New(fault.NotFound, "", "there is nothing at this path")
+	f := fault.New(fault.NotFound, "", "no such path")
 	status := http.StatusNotFound
 	if allow := own.Header().Get("Allow"); allow != "" {
 		status = http.StatusMethodNotAllowed
-		f.Message = fmt.Sprintf("%s is not among the methods of this path: %s", r.Method, allow)
+		f.Message = fmt.Sprintf("method %s is not allowed here; use one of: %s", r.Method, allow)
 		w.Header().Set("Allow", allow)
 	}
 	a.cfg.Metrics.requests.WithLabelValues("none", f.GetCode()).Inc()
 	writeProblem(w, f, status)
 }
 
-// verdict takes in what the mux would answer, for its headers.
-type verdict struct{ header http.Header }
+// headerRecorder keeps the headers of the mux's own response.
+type headerRecorder struct{ header http.Header }
 
-func (v *verdict) Header() http.Header {
+func (v *headerRecorder) Header() http.Header {
 	if v.header == nil {
 		v.header = make(http.Header)
 	}
 	return v.header
 }
-func (v *verdict) Write(b []byte) (int, error) { return len(b), nil }
-func (v *verdict) WriteHeader(int)             {}
+func (v *headerRecorder) Write(b []byte) (int, error) { return len(b), nil }
+func (v *headerRecorder) WriteHeader(int)             {}
 
-// call is one request on its way.
+// call is one request in progress.
 type call struct {
-	r      *http.Request
-	w      http.ResponseWriter
-	from   netip.Addr // where it comes from; not valid for a socket file
-	asker  asker      // set by known
-	until  time.Time  // when the asker's token expires; likewise
-	ctx    context.Context
-	cancel context.CancelFunc
-	long   chan struct{} // API.decoding
-	leave  func()        // gives up the place among those that are served at once
-	waited bool          // how long it took says nothing of the node
+	r           *http.Request
+	w           http.ResponseWriter
+	from        netip.Addr // not valid for a Unix socket
+	caller      caller     // set by authenticate
+	until       time.Time  // when the caller's token expires
+	ctx         context.Context
+	cancel      context.CancelFunc
+	decodeSlots chan struct{} // API.decoding
+	releaseSlot func()        // frees its slot among the concurrent requests
+	waited      bool          // a long poll or stream: left out of the latency metric
 }
 
-// reply is what a handler has to say; a nil body is none, and a status of 0
-// says that everything is said.
+// reply is a handler's response. A status of 0 means that the handler has written it
+// already.
 type reply struct {
 	status int
 	body   []byte
@@ -172,23 +165,23 @@ type reply struct {
 
 type handler func(*call) (reply, *nodepb.Fault)
 
-// serve is the frame of every route.
+// serve wraps a handler with the concurrency limit and metrics.
 func (a *API) serve(route string, h handler) http.Handler {
 	seconds := a.cfg.Metrics.seconds.WithLabelValues(route)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		begin := time.Now()
 		select {
-		case a.places <- struct{}{}:
+		case a.slots <- struct{}{}:
 		default:
 			a.finish(w, route, reply{}, fault.New(fault.Unavailable, "", "too many requests at once"))
 			return
 		}
 		a.cfg.Metrics.active.Inc()
-		c := &call{r: r, w: w, from: address(r), long: a.decoding, leave: sync.OnceFunc(func() {
-			<-a.places
+		c := &call{r: r, w: w, from: address(r), decodeSlots: a.decoding, releaseSlot: sync.OnceFunc(func() {
+			<-a.slots
 			a.cfg.Metrics.active.Dec()
 		})}
-		defer c.leave()
+		defer c.releaseSlot()
 		defer c.done()
 		out, f := h(c)
 		a.finish(w, route, out, f)
@@ -215,7 +208,7 @@ func (a *API) finish(w http.ResponseWriter, route string, out reply, f *nodepb.F
 	_, _ = w.Write(out.body) // a client that has gone needs no answer
 }
 
-// address of the client. What proxies say of it is not read.
+// address returns the client's address. It ignores proxy headers.
 func address(r *http.Request) netip.Addr {
 	ap, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {

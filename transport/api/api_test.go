@@ -203,10 +203,10 @@ func TestRefusals(t *testing.T) {
 		{"PUT", "/v1/users/carol/blocks/bob", ``, nil, 403, "id: is another user"},
 		{"PUT", "/v1/users/alice/blocks/g_x", ``, nil, 400, "user: must not begin with g_"},
 
-		{"GET", "/v1/nothing", ``, nil, 404, "there is nothing at this path"},
-		{"GET", "/", ``, nil, 404, "there is nothing at this path"},
-		{"GET", "/v1/users/", ``, nil, 404, "there is nothing at this path"},
-		{"PUT", "/v1/messages", ``, nil, 405, "PUT is not among the methods of this path: GET, HEAD, POST"},
+		{"GET", "/v1/nothing", ``, nil, 404, "no such path"},
+		{"GET", "/", ``, nil, 404, "no such path"},
+		{"GET", "/v1/users/", ``, nil, 404, "no such path"},
+		{"PUT", "/v1/messages", ``, nil, 405, "method PUT is not allowed here; use one of: GET, HEAD, POST"},
 	} {
 		out := w.do(c.method, c.path, c.body, c.headers...)
 		var p problem
@@ -360,6 +360,20 @@ func TestListMessages(t *testing.T) {
 	}
 }
 
+// A client acks what it was shown, cumulatively. If the page skipped an entry from
+// a newer version, that ack would delete it unseen.
+func TestUnknownEntryFailsTheList(t *testing.T) {
+	w := newWorld(t, nil)
+	w.script = func(*nodepb.Ask) (*nodepb.Answer, error) {
+		return &nodepb.Answer{Body: &nodepb.Answer_Page{Page: &nodepb.Page{UpTo: 4, End: true, Entries: []*storepb.Entry{{Seq: 4}}}}}, nil
+	}
+	for _, path := range []string{"/v1/messages", "/v1/messages?wait=30s"} {
+		if out := w.do("GET", path, ``); out.Code != 503 || !strings.Contains(out.Body.String(), "too old") {
+			t.Errorf("%s: %d %s", path, out.Code, out.Body)
+		}
+	}
+}
+
 func TestReadinessAndLoad(t *testing.T) {
 	notReady := &readiness{err: fmt.Errorf("shard 7 has no leader")}
 	w := newWorld(t, func(c *Config) { c.Ready, c.Concurrent = notReady, 1 })
@@ -367,7 +381,7 @@ func TestReadinessAndLoad(t *testing.T) {
 	if out.Code != 503 || !strings.Contains(out.Body.String(), "shard 7 has no leader") {
 		t.Errorf("%d %s", out.Code, out.Body)
 	}
-	w.api.places <- struct{}{}
+	w.api.slots <- struct{}{}
 	if out := w.do("GET", "/v1/devices", ``); out.Code != 503 || len(w.asked) != 0 {
 		t.Errorf("more requests than places: %d %s", out.Code, out.Body)
 	}
@@ -377,7 +391,7 @@ func TestReadinessAndLoad(t *testing.T) {
 	if out := w.do("GET", "/readyz", ``); !strings.Contains(out.Body.String(), "shard 7") {
 		t.Errorf("a busy node does not say whether it is ready: %d %s", out.Code, out.Body)
 	}
-	<-w.api.places
+	<-w.api.slots
 	if out := w.do("GET", "/v1/devices", ``); out.Code != 200 {
 		t.Errorf("after that: %d %s", out.Code, out.Body)
 	}

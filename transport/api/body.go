@@ -18,10 +18,10 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// body has the whole body read, which must be JSON; nil where none came. A long one
-// waits for its turn before it is looked at.
+// body reads the whole JSON body and passes it to read, or nil if there is none. A long
+// body first waits for a decode slot.
 func (c *call) body(read func(data []byte) *nodepb.Fault) (f *nodepb.Fault) {
-	c.inTurn(c.r.ContentLength, func() {
+	c.withDecodeSlot(c.r.ContentLength, func() {
 		var data []byte
 		if data, f = c.bytes(); f == nil {
 			f = read(data)
@@ -65,9 +65,9 @@ func (c *call) bytes() ([]byte, *nodepb.Fault) {
 	return data.Bytes(), c.contentType()
 }
 
-// contentType matters where a page of another origin may have sent the body: a browser
-// asks nobody before it posts what a form could be. Others, such as curl -d, call JSON
-// what they like.
+// contentType is checked only if the request has an Origin, since a browser posts form
+// content types across origins without a preflight. Other clients, such as curl -d, may
+// label JSON as they like.
 func (c *call) contentType() *nodepb.Fault {
 	if len(c.r.Header.Values("Origin")) == 0 {
 		return nil
@@ -100,19 +100,18 @@ func (c *call) read(into fields) *nodepb.Fault {
 	})
 }
 
-// longBody is the length past which to make sense of a body takes long enough
-// for the number at once to matter. A goroutine that computes has its processor
-// for ten milliseconds, and while there are as many as processors, the loop waits
-// for its turn behind all of them: so one processor is left to it.
+// longBody is the length above which decoding needs a slot. Go lets a goroutine compute
+// for 10 ms, so if every processor decodes, the event loop waits. The slots leave it one
+// processor.
 const longBody = 16 << 10
 
-// inTurn does what a body of so many bytes takes (below 0: that is not known), a long
-// one's in its turn. Nothing in it waits: package conns serves no request before its body
-// has come.
-func (c *call) inTurn(length int64, do func()) {
-	if (length > longBody || length < 0) && c.long != nil {
-		c.long <- struct{}{}
-		defer func() { <-c.long }()
+// withDecodeSlot runs do, within a decode slot if the length is large or unknown
+// (negative). Do never waits for the network, because the body has arrived before the
+// request is served.
+func (c *call) withDecodeSlot(length int64, do func()) {
+	if (length > longBody || length < 0) && c.decodeSlots != nil {
+		c.decodeSlots <- struct{}{}
+		defer func() { <-c.decodeSlots }()
 	}
 	do()
 }
@@ -189,7 +188,7 @@ func put(value json.RawMessage, to any, path string) *nodepb.Fault {
 	return nil
 }
 
-// atMost bounds the bytes of a field.
+// atMost limits the length of a field in bytes.
 func atMost(field, value string, n int) *nodepb.Fault {
 	if len(value) > n {
 		return invalid(field, fmt.Sprintf("must be at most %d bytes", n))

@@ -13,8 +13,8 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// context is the request's, with the deadline for the answer, which runs from
-// the first call of this: when the body has been read.
+// context is the request's context with the answer deadline, which starts at the first
+// call, after the body has been read.
 func (c *call) context() context.Context {
 	if c.ctx == nil {
 		c.ctx, c.cancel = context.WithTimeout(c.r.Context(), limits.AnswerTimeout)
@@ -28,27 +28,27 @@ func (c *call) done() {
 	}
 }
 
-// turn is the context in which a password waits for its turn. It ends while there is time
-// for the question behind it, so that who was not looked at is not told that the outcome is
-// unknown.
-func (c *call) turn() (context.Context, context.CancelFunc) {
+// passwordContext limits the wait for a password worker. It leaves time for the actor
+// request that follows, so that a busy node does not report an unknown outcome for a
+// request that it never began.
+func (c *call) passwordContext() (context.Context, context.CancelFunc) {
 	deadline, _ := c.context().Deadline()
 	return context.WithDeadline(c.ctx, deadline.Add(-limits.AnswerTimeout/5))
 }
 
-// known lets only those through who bring a valid token, and not too often.
-// Whether the device is still linked is for the user's actor to say.
-func (a *API) known(h handler) handler { return a.weighing(1, h) }
+// authenticated requires a valid token and applies the device's rate limit. The user's
+// actor checks that the device is still linked.
+func (a *API) authenticated(h handler) handler { return a.authenticatedAt(1, h) }
 
-// changeWeight is what a request counts in the device's rate that changes a profile or
-// blocks, or gets a token. Nobody has to do that often, and it is written or signed.
-// (To link, to unlink and to set a password take a password or are few by themselves.)
+// changeWeight is the cost, in the device's rate limit, of changing a profile or a block,
+// or of getting a token. These are rare, and each is written or signed. Linking, unlinking
+// and password changes are limited by the password check or by the number of devices.
 const changeWeight = 8
 
-// changes lets those through who may change their account now.
-func (a *API) changes(h handler) handler { return a.weighing(changeWeight, h) }
+// authenticatedChange is authenticated with changeWeight.
+func (a *API) authenticatedChange(h handler) handler { return a.authenticatedAt(changeWeight, h) }
 
-func (a *API) weighing(weight int, h handler) handler {
+func (a *API) authenticatedAt(weight int, h handler) handler {
 	return func(c *call) (reply, *nodepb.Fault) {
 		if f := a.authenticate(c, weight); f != nil {
 			return reply{}, f
@@ -66,33 +66,32 @@ func (a *API) authenticate(c *call, weight int) *nodepb.Fault {
 	if err != nil {
 		return tokenFault("Authorization", err)
 	}
-	c.asker, c.until = asker{user: claims.User, device: claims.Device}, claims.Expires
-	if ok, wait := a.devices.AllowN(c.asker, weight); !a.allowed(c, ok, wait) {
-		return limited(wait, "this device asks too often")
+	c.caller, c.until = caller{user: claims.User, device: claims.Device}, claims.Expires
+	if ok, wait := a.devices.AllowN(c.caller, weight); !a.allowed(c, ok, wait) {
+		return limited(wait, "too many requests from this device")
 	}
 	return nil
 }
 
-// A refusal for asking too often is held back while the time runs that the client should
-// wait, where that is not long and not too many are: who asks again at once would
-// otherwise be refused as fast as the node can, which costs it more than the client.
+// A rate-limit error is delayed by the retry time, up to tarpitDelay. A client that
+// retries at once would otherwise cost the node more than itself.
 const (
-	heldFor = 250 * time.Millisecond
-	held    = 64
+	tarpitDelay  = 250 * time.Millisecond
+	maxTarpitted = 64
 )
 
-// allowed says what a limiter said, a refusal not at once.
+// allowed returns ok, after a delay if it is false.
 func (a *API) allowed(c *call, ok bool, wait time.Duration) bool {
 	if ok {
 		return true
 	}
 	select {
-	case a.held <- struct{}{}:
+	case a.tarpit <- struct{}{}:
 	default:
 		return false
 	}
-	defer func() { <-a.held }()
-	timer := time.NewTimer(min(wait, heldFor))
+	defer func() { <-a.tarpit }()
+	timer := time.NewTimer(min(wait, tarpitDelay))
 	defer timer.Stop()
 	select {
 	case <-timer.C:
@@ -121,19 +120,19 @@ func limited(wait time.Duration, message string) *nodepb.Fault {
 	return f
 }
 
-// effect says what a question may do, and so what it means when no answer comes.
+// effect says whether a request can change state, which decides the error after a timeout.
 type effect uint8
 
 const (
-	reads  effect = iota // asking again is harmless
+	reads  effect = iota // safe to repeat
 	writes               // the outcome is not known
 )
 
-// ask puts a question and gives its answer, or the fault.
+// ask sends a request to an actor and returns its answer or fault.
 func (a *API) ask(c *call, e effect, q *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 	answer, err := a.cfg.Backend.Ask(c.context(), q)
 	if err != nil {
-		a.cfg.Log.Warn("question to a user was not answered", "route", c.r.Pattern, "err", err)
+		a.cfg.Log.Warn("a user's actor did not answer in time", "route", c.r.Pattern, "err", err)
 		if e == writes {
 			return nil, outcomeUnknown()
 		}
@@ -145,16 +144,16 @@ func (a *API) ask(c *call, e effect, q *nodepb.Ask) (*nodepb.Answer, *nodepb.Fau
 	return answer, nil
 }
 
-// own is a question of the asker to its own actor, which checks that the
-// device is linked before anything else.
-func (c *call) own() *nodepb.Ask {
-	return &nodepb.Ask{User: c.asker.user, Asker: c.asker.user, Device: c.asker.device}
+// ownRequest is a request to the caller's own actor, which first checks that the device is
+// linked.
+func (c *call) ownRequest() *nodepb.Ask {
+	return &nodepb.Ask{User: c.caller.user, Asker: c.caller.user, Device: c.caller.device}
 }
 
-// linked checks that the asker's device still is, where the question to come
-// goes to another user, and gives the asker's devices.
+// linked checks that the caller's device is linked, before a request to another user's
+// actor. It returns the caller's devices.
 func (a *API) linked(c *call) (*nodepb.DeviceList, *nodepb.Fault) {
-	q := c.own()
+	q := c.ownRequest()
 	q.Body = &nodepb.Ask_GetDevices{GetDevices: &nodepb.GetDevices{}}
 	answer, f := a.ask(c, reads, q)
 	if f != nil {
@@ -170,18 +169,17 @@ func outcomeUnknown() *nodepb.Fault {
 	return fault.New(fault.Unavailable, fault.ReasonOutcomeUnknown, "no answer in time: it may or may not have happened")
 }
 
-// unexpected is the fault of an answer to another question, which is a bug of
-// ours. Even then an error that is not outcome_unknown promises that nothing
-// has happened.
+// unexpected is the fault for an answer of the wrong type, which is a bug. Only
+// outcome_unknown admits that something may have changed.
 func (a *API) unexpected(c *call, e effect) *nodepb.Fault {
-	a.cfg.Log.Error("answer does not fit the question", "route", c.r.Pattern)
+	a.cfg.Log.Error("unexpected response from an actor", "route", c.r.Pattern)
 	if e == writes {
 		return outcomeUnknown()
 	}
-	return fault.New(fault.Internal, "", "the answer does not fit the question")
+	return fault.New(fault.Internal, "", "unexpected response from the actor")
 }
 
-// confirm puts a question whose answer is Done.
+// confirm sends a request whose answer is Done.
 func (a *API) confirm(c *call, q *nodepb.Ask) (reply, *nodepb.Fault) {
 	answer, f := a.ask(c, writes, q)
 	if f != nil {
@@ -193,17 +191,17 @@ func (a *API) confirm(c *call, q *nodepb.Ask) (reply, *nodepb.Fault) {
 	return reply{status: http.StatusNoContent}, nil
 }
 
-// oneself is the user in the path, where it must be the asker.
-func (c *call) oneself() *nodepb.Fault {
+// requireSelf checks that the user in the path is the caller.
+func (c *call) requireSelf() *nodepb.Fault {
 	id, f := c.pathUser("id")
-	if f == nil && id != c.asker.user {
+	if f == nil && id != c.caller.user {
 		f = fault.New(fault.PermissionDenied, "", "id: is another user")
 	}
 	return f
 }
 
-// pathUser reads a user id, with or without "user:" in front: browsers take a segment of
-// dots alone for a way up, escaped or not.
+// pathUser reads a user id from the path. It may have the prefix "user:", because browsers
+// resolve a segment of only dots even when it is escaped.
 func (c *call) pathUser(name string) (string, *nodepb.Fault) {
 	id := strings.TrimPrefix(c.r.PathValue(name), "user:")
 	if err := ident.CheckUser(id); err != nil {
@@ -212,7 +210,7 @@ func (c *call) pathUser(name string) (string, *nodepb.Fault) {
 	return id, nil
 }
 
-// object is a reply of plain fields.
+// object is a JSON reply.
 func object(status int, v any) (reply, *nodepb.Fault) {
 	body, err := json.Marshal(v)
 	if err != nil {

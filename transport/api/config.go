@@ -8,20 +8,19 @@ import (
 	"net/url"
 	"time"
 
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/auth"
 	"github.com/rookery-im/rookery/transport/auth/webhook"
-
-	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// Backend puts a question to a user's actor, on whichever node it is. It sets
-// ask.Request itself. An error, the context's included, means that the outcome
-// is not known; what is definitely refused comes as an Answer with a fault.
+// Backend sends a request to a user's actor on any node, and sets ask.Request. An error,
+// including the context's, means that the outcome is unknown. A definite refusal is an
+// Answer with a fault.
 type Backend interface {
 	Ask(ctx context.Context, ask *nodepb.Ask) (*nodepb.Answer, error)
 }
 
-// Invites are what registration asks for in mode Invite.
+// Invites checks invitations in mode Invite.
 type Invites interface {
 	// Check says whether Redeem would do, and changes nothing.
 	Check(ctx context.Context, code, user string) error
@@ -31,7 +30,7 @@ type Invites interface {
 	Redeem(ctx context.Context, code, user string) error
 }
 
-// ErrInvite says that an invitation is not good.
+// ErrInvite means that an invitation is unknown, used or expired.
 var ErrInvite = errors.New("invitation is not valid")
 
 // Registrar is asked who may register in mode Webhook. webhook.Webhook is one.
@@ -40,8 +39,7 @@ type Registrar interface {
 	Ask(ctx context.Context, r webhook.Registration) (webhook.Verdict, error)
 }
 
-// Readiness says whether the node serves, for GET /readyz; the error says why
-// not and is shown.
+// Readiness backs GET /readyz. The error is shown to the client.
 type Readiness interface {
 	Ready() error
 }
@@ -72,8 +70,8 @@ type Config struct {
 	Passwords *auth.Passwords
 	Ready     Readiness
 
-	// Mode of registration; Open where empty, and where the tokens are an
-	// outside issuer's: nobody registers then, accounts are made by first use.
+	// Mode of registration. Default: Open, which an external issuer requires; accounts
+	// are then created at first login.
 	Mode Mode
 	// Invites is needed in mode Invite.
 	Invites Invites
@@ -81,11 +79,11 @@ type Config struct {
 	Registrar Registrar
 
 	// Node is this node's name, URL where clients reach its WebSocket; derived
-	// from the request's Host where empty.
+	// from the request's Host if empty.
 	Node string
 	URL  string
-	// Nodes are those that take clients, this one among them, the one that should be
-	// tried first at the front; this one alone where nil. Any goroutine.
+	// Nodes lists the nodes that take clients, best first. Any goroutine may call it.
+	// Default: only this node.
 	Nodes func() []Place
 	// Origins of web pages that may call the API from a browser, such as
 	// https://chat.example.org; "*" is every page.
@@ -95,17 +93,17 @@ type Config struct {
 	// for each user; zero values are auth's defaults.
 	AccountsPerSecond float64
 	AccountsBurst     int
-	// Rate of authenticated requests, for each device; 64 and 512 where zero.
+	// Rate of authenticated requests, for each device; 64 and 512 if zero.
 	RequestsPerSecond float64
 	RequestsBurst     int
-	// Concurrent requests served at once; 512 where zero. Past it they are
+	// Concurrent requests served at once; 512 if zero. Past it they are
 	// refused as unavailable.
 	Concurrent int
-	// Waiting is for requests that wait for what is to come.
+	// Waiting configures long polls and event streams.
 	Waiting Waiting
 
-	Now         func() time.Time // time.Now where nil
-	Log         *slog.Logger     // discarded where nil
+	Now         func() time.Time // time.Now if nil
+	Log         *slog.Logger     // discarded if nil
 	Metrics     *Metrics
 	AuthMetrics *auth.Metrics // of the rate limiters
 }
@@ -137,7 +135,7 @@ func (c *Config) fill() {
 	}
 }
 
-// CheckOrigin says what is wrong with one of Config.Origins.
+// CheckOrigin validates one of Config.Origins.
 func CheckOrigin(origin string) error {
 	if u, err := url.Parse(origin); origin != "*" && (err != nil || u.Host == "" || u.Scheme+"://"+u.Host != origin) {
 		return fmt.Errorf("%q is not an origin such as https://chat.example.org, or *", origin)
@@ -174,7 +172,7 @@ func (c Config) Validate() error {
 		faults = append(faults, fmt.Errorf("api: Mode %q is none of open, invite, closed, webhook", c.Mode))
 	}
 	if c.Tokens != nil && c.Tokens.Outside() && c.Mode != Open {
-		faults = append(faults, fmt.Errorf("api: Mode %q has no meaning where an outside issuer signs the tokens", c.Mode))
+		faults = append(faults, fmt.Errorf("api: Mode %q cannot be used with an external issuer", c.Mode))
 	}
 	for _, origin := range c.Origins {
 		if err := CheckOrigin(origin); err != nil {

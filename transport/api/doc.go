@@ -1,28 +1,27 @@
-// Package api is the REST API: accounts, devices, tokens, profiles, blocks,
-// and messages for clients without a WebSocket. docs/openapi.yaml describes it.
+// Package api is the REST API: accounts, devices, tokens, profiles, blocks, and
+// messages for clients without a WebSocket. docs/openapi.yaml describes it. Each
+// feature has a file with its routes, which API.routes lists.
 //
-// It decides nothing about users: each request becomes one or two questions
-// (nodepb.Ask) to user actors, and their answers become replies. What it does
-// itself is what must not run in an actor: reading and judging bodies, checking
-// tokens and passwords, and limiting who may ask how often.
+// The package decides nothing about users. Each call becomes one or two requests
+// (nodepb.Ask) to user actors. It does only what must not run in an actor: reading
+// and validating bodies, checking tokens and passwords, and rate limiting.
 //
-// The order within a request, and why:
+// A call goes through these steps, cheapest first:
 //
-//	rate of the address    before anything that costs
-//	token                  before the body is read
-//	rate of the device     before the body is read
-//	body                   whole, bounded, strict; nothing has changed so far
-//	deadline               limits.AnswerTimeout begins, for all that follows
-//	device still linked    asked of the asker's own actor: by the question itself
-//	                       where it goes there, else by one more question before
-//	the question
+//	address rate limit
+//	token
+//	device rate limit
+//	body                 whole, bounded and strict
+//	deadline             limits.AnswerTimeout starts, for all that follows
+//	device is linked     checked by the caller's actor, with an extra request if
+//	                     the main one goes to another user
+//	the main request
 //
-// Logging in and registering have no token. An outside issuer's, where it stands
-// for the password, is judged where the password would be: behind the rate of the
-// address and the body. The registration webhook comes behind all that is cheap,
-// and before the costly hash.
+// Login and registration have no device token. An external issuer's token is
+// checked in place of the password, after the body. The registration webhook runs
+// after the cheap checks and before the password hash.
 //
-// An error is always application/problem+json with the protocol's code. Where
-// a question that may change something was put and not answered, the reply is
-// unavailable with reason outcome_unknown; a send can be repeated with its id.
+// Every error is application/problem+json with the protocol's code. If a request
+// that can change state gets no answer, the error is unavailable with the reason
+// outcome_unknown. A send can then be repeated with the same id.
 package api

@@ -15,8 +15,8 @@ import (
 	"github.com/rookery-im/rookery/transport/frames"
 )
 
-// events: GET /v1/events. What is wrong with the request is said before the
-// stream begins: later there is only its last event.
+// events: GET /v1/events. The request is validated first, because an error after
+// the stream has begun can only be its last event.
 func (a *API) events(c *call) (reply, *nodepb.Fault) {
 	heartbeat, f := heartbeatQuery(c.r.URL)
 	if f != nil {
@@ -38,15 +38,15 @@ func (a *API) events(c *call) (reply, *nodepb.Fault) {
 	case a.cfg.Waiting.Streams == nil:
 		return reply{}, fault.New(fault.Unavailable, "", "this node serves no event streams")
 	}
-	c.leave()
+	c.releaseSlot()
 	c.waited = true
 	f = a.cfg.Waiting.Streams.Serve(c.w, c.r, c.from, events.Hello{
-		User: c.asker.user, Device: c.asker.device, Expires: c.until, After: after, Heartbeat: heartbeat,
+		User: c.caller.user, Device: c.caller.device, Expires: c.until, After: after, Heartbeat: heartbeat,
 	})
 	return reply{}, f
 }
 
-// lastEventID is where the client wants to go on.
+// lastEventID returns the seq after which the client resumes.
 func lastEventID(h http.Header) (after uint64, displaced bool, f *nodepb.Fault) {
 	values := h.Values(frames.LastEventID)
 	switch {
@@ -85,7 +85,7 @@ func heartbeatQuery(u *url.URL) (time.Duration, *nodepb.Fault) {
 	return heartbeat, nil
 }
 
-// accepts says whether the Accept headers, if there are any, allow the media type.
+// accepts reports whether the Accept headers, if any, allow the media type.
 func accepts(h http.Header, media string) bool {
 	values := h.Values("Accept")
 	kind, _, _ := strings.Cut(media, "/")

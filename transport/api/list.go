@@ -29,17 +29,17 @@ func (a *API) listMessages(c *call) (reply, *nodepb.Fault) {
 	if wait > 0 && c.r.Method != http.MethodHead {
 		return a.poll(c, list, wait)
 	}
-	q := c.own()
+	q := c.ownRequest()
 	q.Body = &nodepb.Ask_List{List: list}
 	answer, f := a.ask(c, reads, q)
 	if f != nil {
 		return reply{}, f
 	}
-	p, f := a.listed(c, list, answer)
+	p, f := a.encodePage(c, list, answer)
 	return p.reply(), f
 }
 
-// listing is a page as it is written, without its end.
+// listing is an encoded page, without its closing fields.
 type listing struct {
 	body  []byte
 	empty bool
@@ -47,18 +47,22 @@ type listing struct {
 	end   bool
 }
 
-// listed writes the page of an answer to a list.
-func (a *API) listed(c *call, list *nodepb.List, answer *nodepb.Answer) (listing, *nodepb.Fault) {
+// encodePage encodes the answer to a list request.
+func (a *API) encodePage(c *call, list *nodepb.List, answer *nodepb.Answer) (listing, *nodepb.Fault) {
 	page := answer.GetPage()
 	if page == nil {
 		return listing{}, a.unexpected(c, reads)
 	}
-	// next is where the following page begins, also where a filter left
-	// everything of this one out.
+	// next moves on even if a filter left out every entry of this page.
 	out := listing{body: []byte(`{"messages":[`), empty: true, next: max(list.GetAfter(), page.GetAfter(), page.GetUpTo()), end: page.GetEnd()}
 	for _, e := range page.GetEntries() {
 		out.next = max(out.next, e.GetSeq())
-		frame := frames.FromEntry(e, c.asker.device)
+		frame, err := frames.EntryFrame(e, c.caller.device)
+		if err != nil {
+			// Skipping it would let the client's next ack delete it unseen.
+			a.cfg.Log.Error("a mailbox entry is from a newer version; upgrade this node", "user", c.caller.user, "seq", e.GetSeq())
+			return listing{}, fault.New(fault.Unavailable, "", "this node is too old for an entry in the mailbox; try another node")
+		}
 		if frame == nil {
 			continue
 		}
@@ -66,7 +70,6 @@ func (a *API) listed(c *call, list *nodepb.List, answer *nodepb.Answer) (listing
 			out.body = append(out.body, ',')
 		}
 		out.empty = false
-		var err error
 		if out.body, err = frames.AppendJSON(out.body, frame); err != nil {
 			return listing{}, fault.New(fault.Internal, "", "an entry cannot be written")
 		}
@@ -105,11 +108,10 @@ func listQuery(u *url.URL) (*nodepb.List, time.Duration, *nodepb.Fault) {
 	return list, wait, nil
 }
 
-// durationText is how a parameter says a duration: as protobuf's JSON mapping
-// has it (30s, 0.5s), or as Go does (1m30s).
+// durationText matches a duration in protobuf's JSON form (30s, 0.5s) or in Go's (1m30s).
 var durationText = regexp.MustCompile(`^(0|([0-9]+(\.[0-9]+)?(ms|s|m|h))+)$`)
 
-// duration of a parameter; one that is too long to be one is the longest.
+// duration parses a parameter. A value that overflows becomes the longest duration.
 func duration(value string) (time.Duration, bool) {
 	if !durationText.MatchString(value) {
 		return 0, false

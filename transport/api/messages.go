@@ -15,6 +15,15 @@ import (
 
 const messagesPath = "/v1/messages"
 
+func (a *API) messageRoutes() routes {
+	return routes{
+		"POST " + messagesPath:  a.authenticated(a.send),
+		"GET /v1/messages":      a.authenticated(a.listMessages),
+		"POST /v1/messages/ack": a.authenticated(a.ack),
+		"GET /v1/events":        a.authenticated(a.events),
+	}
+}
+
 // send: POST /v1/messages.
 func (a *API) send(c *call) (reply, *nodepb.Fault) {
 	s := new(clientpb.Send)
@@ -39,18 +48,17 @@ func (a *API) send(c *call) (reply, *nodepb.Fault) {
 	if f != nil {
 		return reply{}, f
 	}
-	m.Origin = &nodepb.Origin{User: c.asker.user, Device: c.asker.device}
+	m.Origin = &nodepb.Origin{User: c.caller.user, Device: c.caller.device}
 	m.After = devices.GetTime()
 	for _, d := range devices.GetDevices() {
-		if d.GetDevice() != c.asker.device {
+		if d.GetDevice() != c.caller.device {
 			m.Others = append(m.Others, d.GetDevice())
 		}
 	}
 	m.CopiesFull = devices.GetFull() && len(m.GetOthers()) > 0
-	// No session keeps the list of devices up to date here: one that was linked
-	// since it was asked for must get its copy all the same.
+	// Always ask for a copy: a device may have been linked since the list was read.
 	m.Copy = true
-	answer, f := a.ask(c, writes, &nodepb.Ask{User: m.GetTo(), Asker: c.asker.user, Device: c.asker.device, Body: &nodepb.Ask_Send{Send: m}})
+	answer, f := a.ask(c, writes, &nodepb.Ask{User: m.GetTo(), Asker: c.caller.user, Device: c.caller.device, Body: &nodepb.Ask_Send{Send: m}})
 	if f != nil {
 		return reply{}, f
 	}
@@ -64,8 +72,8 @@ func (a *API) send(c *call) (reply, *nodepb.Fault) {
 	})
 }
 
-// idempotencyKey takes the id from the header; given in both places, it must
-// be the same. The header may have quotes, as the IETF's draft wants it.
+// idempotencyKey takes the message id from the header, which must match an id in the body.
+// The header may be quoted, as the IETF draft specifies.
 func idempotencyKey(h http.Header, s *clientpb.Send) *nodepb.Fault {
 	const name = "Idempotency-Key"
 	values := h.Values(name)
@@ -106,7 +114,7 @@ func (a *API) ack(c *call) (reply, *nodepb.Fault) {
 	if seq == 0 {
 		return reply{}, invalid("seq", "must be given")
 	}
-	q := c.own()
+	q := c.ownRequest()
 	q.Body = &nodepb.Ask_AckUpTo{AckUpTo: &nodepb.AckUpTo{Seq: seq}}
 	return a.confirm(c, q)
 }

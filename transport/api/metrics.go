@@ -20,9 +20,9 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 			Name: "rookery_api_request_seconds", Help: "Time to answer REST requests, by route.",
 			Buckets: prometheus.ExponentialBuckets(0.0005, 2.5, 11)}, []string{"route"}),
 		active: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "rookery_api_requests_active", Help: "REST requests being served, those that wait excepted."}),
+			Name: "rookery_api_requests_active", Help: "REST requests in progress, without long polls and event streams."}),
 		parked: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "rookery_api_polls_parked", Help: "Long polls that wait."}),
+			Name: "rookery_api_polls_parked", Help: "Long polls that are waiting."}),
 		polls: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "rookery_api_polls_total", Help: "Long polls, by how they ended: entries, time, gone, drain, full or the error's code."}, []string{"end"}),
 	}

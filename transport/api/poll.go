@@ -12,17 +12,17 @@ import (
 	"github.com/rookery-im/rookery/transport/events"
 )
 
-// Waiting configures what waits for what is to come. None of it is among the
-// requests served at once.
+// Waiting configures long polls and event streams. They do not count as concurrent
+// requests.
 type Waiting struct {
-	// Polls that wait at once; limits.Parked where not above 0.
+	// Polls is the most concurrent long polls. Default: limits.Parked.
 	Polls int
-	// Streams of events; there are none where it is nil.
+	// Streams serves event streams. Nil turns them off.
 	Streams Streams
 }
 
-// Streams serves a stream of events for a device until it ends. The fault says
-// why there was none, and nothing was written.
+// Streams serves a device's event stream until it ends. A fault means that nothing was
+// written.
 type Streams interface {
 	Serve(w http.ResponseWriter, r *http.Request, from netip.Addr, hello events.Hello) *nodepb.Fault
 }
@@ -34,27 +34,24 @@ func (w Waiting) polls() int {
 	return limits.Parked
 }
 
-// poll is a list that waits, where nothing at all is stored after what it is
-// asked for, until something is or the time is over.
-//
-// It waits at the user's actor, which answers Woken once it is worth asking
-// again. That is no more than a hint: what is told comes from a list that was
-// asked afterwards, and the last one is asked when the time is over. So nothing
-// is told early, and a hint that was lost costs time only.
+// poll is a list request that waits until an entry is stored or the time is up. It is
+// parked at the user's actor, whose Woken is only a hint to ask again. The response always
+// comes from a later list request, and one more is made when the time is up. So nothing is
+// shown before it is durable, and a lost hint only costs time.
 func (a *API) poll(c *call, list *nodepb.List, wait time.Duration) (reply, *nodepb.Fault) {
 	select {
 	case a.polls <- struct{}{}:
 		defer func() { <-a.polls }()
 	default:
 		a.cfg.Metrics.polls.WithLabelValues("full").Inc()
-		return reply{}, fault.New(fault.Unavailable, "", "as many requests wait as may; ask without wait, or another node")
+		return reply{}, fault.New(fault.Unavailable, "", "too many long polls on this node; omit wait, or try another node")
 	}
-	c.leave()
+	c.releaseSlot()
 	c.waited = true
 	a.cfg.Metrics.parked.Inc()
 	defer a.cfg.Metrics.parked.Dec()
 
-	// Nothing is told past the end of the token.
+	// The poll ends when the token expires.
 	if !c.until.IsZero() {
 		wait = min(wait, c.until.Sub(a.cfg.Now()))
 	}
@@ -69,59 +66,59 @@ func (a *API) poll(c *call, list *nodepb.List, wait time.Duration) (reply, *node
 	return out, f
 }
 
-// await asks, and waits, until there is something or the context ends. It says
-// in a word how it went.
+// await repeats the request until there are entries or the context ends. The string is the
+// outcome for the metric.
 func (a *API) await(ctx context.Context, c *call, list *nodepb.List) (reply, string, *nodepb.Fault) {
 	list.Park = &nodepb.Park{}
 	for ctx.Err() == nil {
-		q := c.own()
+		q := c.ownRequest()
 		q.Body = &nodepb.Ask_List{List: list}
 		answer, err := a.cfg.Backend.Ask(ctx, q)
 		switch {
 		case err != nil && ctx.Err() != nil:
 			continue
 		case err != nil:
-			a.cfg.Log.Warn("question to a user was not answered", "route", c.r.Pattern, "err", err)
+			a.cfg.Log.Warn("a user's actor did not answer in time", "route", c.r.Pattern, "err", err)
 			return reply{}, "", fault.New(fault.Unavailable, "", "no answer in time")
 		case answer.GetFault() != nil:
 			return reply{}, "", answer.GetFault()
 		case answer.GetWoken() != nil:
 			continue
 		}
-		p, f := a.listed(c, list, answer)
+		p, f := a.encodePage(c, list, answer)
 		switch {
 		case f != nil:
 			return reply{}, "", f
 		case !p.empty || !p.end:
 			return p.reply(), "entries", nil
-		case p.next <= list.GetAfter(): // cannot be: it were parked
+		case p.next <= list.GetAfter(): // the actor should have parked it
 			return reply{}, "", a.unexpected(c, reads)
 		}
-		list.After = p.next // the filter fits nothing that is stored
+		list.After = p.next // no stored entry matches the filter
 	}
 	if c.r.Context().Err() != nil {
 		return reply{}, "gone", nil
 	}
-	return a.last(c, list)
+	return a.finalList(c, list)
 }
 
-// last asks once more, for what is there now.
-func (a *API) last(c *call, list *nodepb.List) (reply, string, *nodepb.Fault) {
+// finalList asks once more, without waiting.
+func (a *API) finalList(c *call, list *nodepb.List) (reply, string, *nodepb.Fault) {
 	list.Park = nil
-	q := c.own()
+	q := c.ownRequest()
 	q.Body = &nodepb.Ask_List{List: list}
 	answer, f := a.ask(c, reads, q)
 	if f != nil {
 		return reply{}, "", f
 	}
-	p, f := a.listed(c, list, answer)
+	p, f := a.encodePage(c, list, answer)
 	switch {
 	case f != nil:
 		return reply{}, "", f
 	case !p.empty || !p.end:
 		return p.reply(), "entries", nil
 	case a.serving.Err() != nil:
-		return reply{}, "drain", fault.New(fault.Unavailable, "", "the node is going away; nothing has come so far")
+		return reply{}, "drain", fault.New(fault.Unavailable, "", "the node is shutting down; no entries have arrived")
 	default:
 		return p.reply(), "time", nil
 	}

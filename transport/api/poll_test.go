@@ -104,8 +104,8 @@ func TestPollIsWoken(t *testing.T) {
 		w, p := pollWorld(t, nil)
 		out := w.begin(t.Context(), "GET", "/v1/messages?after=3&wait=30s")
 		synctest.Wait()
-		if p.parked != 1 || p.asked != 1 || len(w.api.places) != 0 {
-			t.Fatalf("%d parked, asked %d times, %d places taken", p.parked, p.asked, len(w.api.places))
+		if p.parked != 1 || p.asked != 1 || len(w.api.slots) != 0 {
+			t.Fatalf("%d parked, asked %d times, %d places taken", p.parked, p.asked, len(w.api.slots))
 		}
 		time.Sleep(10 * time.Second)
 		p.add(7, "bob")
@@ -204,7 +204,7 @@ func TestPollWhileDraining(t *testing.T) {
 		w.api.Drain()
 		for range 2 {
 			got := <-out
-			if time.Since(start) > 0 || got.Code != 503 || got.Header().Get("Retry-After") == "" || !strings.Contains(got.Body.String(), "going away") {
+			if time.Since(start) > 0 || got.Code != 503 || got.Header().Get("Retry-After") == "" || !strings.Contains(got.Body.String(), "shutting down") {
 				t.Errorf("after %v: %d %s", time.Since(start), got.Code, got.Body)
 			}
 			out = w.begin(t.Context(), "GET", "/v1/messages?wait=30s")
@@ -255,7 +255,7 @@ func TestPollsAreBounded(t *testing.T) {
 		if p.parked != 3 {
 			t.Fatalf("%d parked", p.parked)
 		}
-		if got := <-w.begin(ctx, "GET", "/v1/messages?wait=30s"); got.Code != 503 || !strings.Contains(got.Body.String(), "as many requests wait") {
+		if got := <-w.begin(ctx, "GET", "/v1/messages?wait=30s"); got.Code != 503 || !strings.Contains(got.Body.String(), "too many long polls") {
 			t.Errorf("one more: %d %s", got.Code, got.Body)
 		}
 		if got := <-w.begin(ctx, "GET", "/v1/messages"); got.Code != 200 {
@@ -288,7 +288,7 @@ type streams struct {
 }
 
 func (s *streams) Serve(w http.ResponseWriter, _ *http.Request, from netip.Addr, hello events.Hello) *nodepb.Fault {
-	s.from, s.hello, s.held = from, hello, len(s.api.places)
+	s.from, s.hello, s.held = from, hello, len(s.api.slots)
 	if s.fault != nil {
 		return s.fault
 	}

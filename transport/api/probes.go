@@ -4,10 +4,13 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// probes are asked by machines that end a node which does not answer. A node
-// with much to do must not be taken for a dead one, so they need no place.
+// probes are the health checks. They bypass the concurrency limit, so that a supervisor
+// does not take a busy node for a dead one.
 func (a *API) probes() map[string]handler {
 	return map[string]handler{
 		"GET /healthz": a.healthy,
@@ -15,19 +18,32 @@ func (a *API) probes() map[string]handler {
 	}
 }
 
-// answer is the frame of a probe.
-func (a *API) answer(route string, h handler) http.Handler {
+// serveProbe wraps the handler of a probe.
+func (a *API) serveProbe(route string, h handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		out, f := h(&call{r: r, w: w})
 		a.finish(w, route, out, f)
 	})
 }
 
-// redirected says whether a ServeMux would redirect from the path to one
-// without double slashes and dots. There is nothing at such a path; escaped,
-// as a user called ".." has to be, dots are a name like any other.
+// redirected reports whether a ServeMux would redirect the path to one without double
+// slashes and dot segments. Such a path is a 404. Escaped dots, as in a user named "..",
+// are an ordinary name.
 func redirected(r *http.Request) bool {
 	segments := strings.Split(r.URL.EscapedPath(), "/")
 	last := len(segments) - 1
 	return slices.Contains(segments, ".") || slices.Contains(segments, "..") || last > 0 && slices.Contains(segments[1:last], "")
+}
+
+// healthy: GET /healthz, the process runs.
+func (a *API) healthy(*call) (reply, *nodepb.Fault) {
+	return reply{status: http.StatusOK, body: []byte(`{"status":"ok"}`)}, nil
+}
+
+// ready: GET /readyz, the node serves.
+func (a *API) ready(*call) (reply, *nodepb.Fault) {
+	if err := a.cfg.Ready.Ready(); err != nil {
+		return reply{}, fault.New(fault.Unavailable, "", "not ready: %v", err)
+	}
+	return reply{status: http.StatusOK, body: []byte(`{"status":"ready"}`)}, nil
 }

@@ -9,10 +9,10 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// retryMs is said of 429 and 503 where nothing better is known.
+// retryMs is the default retry time of a 429 or 503.
 const retryMs = 1000
 
-// problem is an error as RFC 9457 has it, with the protocol's members.
+// problem is an RFC 9457 error with the protocol's extra members.
 type problem struct {
 	Type         string      `json:"type"`
 	Title        string      `json:"title"`
@@ -38,8 +38,8 @@ func refs(list []*nodepb.DeviceRef) (out []deviceRef) {
 	return out
 }
 
-// writeProblem writes the fault. status is the code's but for what only HTTP
-// knows: 405 is a not_found.
+// writeProblem writes a fault. The status follows from its code, except that a 405 has the
+// code not_found.
 func writeProblem(w http.ResponseWriter, f *nodepb.Fault, status int) {
 	p := problem{
 		Type: "about:blank", Title: http.StatusText(status), Status: status, Detail: f.GetMessage(),

@@ -75,8 +75,8 @@ func (Profile_Privacy) EnumDescriptor() ([]byte, []int) {
 }
 
 // Batch is the data of one Raft entry of a shard. It is never decoded: what is
-// embedded in a mutation becomes a row byte by byte. So a field may not stand
-// twice, nor one that is not named here; a batch with such a field is refused.
+// embedded in a mutation becomes a row byte by byte. So a field may not occur
+// twice, nor be missing from this schema; a batch with such a field is refused.
 // Fields of a batch and of what is in it have numbers up to 15.
 type Batch struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -719,7 +719,7 @@ func (x *OutboxTrim) GetLast() uint64 {
 	return 0
 }
 
-// InboxMark says how far the steps of another shard were taken in.
+// InboxMark says how far the steps of another shard were taken.
 type InboxMark struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Shard         uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
@@ -1169,7 +1169,7 @@ func (x *DevicePayload) GetPayload() []byte {
 	return nil
 }
 
-// Receipt as it stands in a mailbox.
+// Receipt as stored in a mailbox.
 type Receipt struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Peer          string                 `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`

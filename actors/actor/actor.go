@@ -1,0 +1,116 @@
+// Package actor is the contract between the host and every kind of actor.
+//
+// An actor's logic is a [Core]: a pure state machine that takes one [Input] and
+// returns an [Output]. The output holds mutations, which are rows with absolute
+// values, and effects, which the host carries out once the mutations are
+// durable. A core does no I/O and reads no clock.
+//
+// The host finds an actor's [Kind] by the prefix of its id. It knows nothing
+// else about a kind, so a new one needs no change to the host.
+package actor
+
+import (
+	"errors"
+
+	"github.com/rookery-im/rookery/internal/feature"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// Core is the state and logic of one actor.
+type Core interface {
+	// Prepare reads the rows that the input needs and that are not in memory yet.
+	// The store may lack this activation's own writes, so a core must keep in
+	// memory every row that it has written. An error means a damaged store.
+	Prepare(in Input, rows Rows) error
+	// Step applies one input. The output is valid until the next Step of any
+	// actor of the kind; messages in its effects stay valid.
+	Step(ctx Context, in Input) Output
+	// Deadline is the time of the next Tick in Unix milliseconds, or 0.
+	Deadline() uint64
+	// Idle reports whether the rows and Attachments hold the whole state, so that
+	// the actor may hibernate.
+	Idle() bool
+	// Empty reports whether the actor has never existed. It then hibernates early.
+	Empty() bool
+	// Attachments are the sessions and parked requests that outlive hibernation.
+	Attachments() []Attachment
+}
+
+// AckDeferrer is a Core whose acks the host may apply late.
+type AckDeferrer interface {
+	// EarlyReceipts appends to steps the receipts that applying the ack would
+	// relay, and changes nothing. They must stay true even if the ack is lost.
+	// False means that the ack must be applied now.
+	EarlyReceipts(ack *nodepb.Ack, steps []*storepb.Step) ([]*storepb.Step, bool)
+}
+
+// Context is all that a step knows of the world.
+type Context struct {
+	// Now is the leader's wall clock in Unix milliseconds.
+	Now uint64
+	// Level is the cluster's feature level. A step must not write or relay
+	// anything of a higher level.
+	Level feature.Level
+	// Session is set for an input that starts a session. The shard never gives
+	// a number twice: it is term<<32 | counter.
+	Session uint64
+	// OutboxFull is set while the shard's outbox takes no Relay.
+	OutboxFull bool
+	// Unreachable reports whether a connection's node has stopped answering. It
+	// may be nil.
+	Unreachable func(conn uint64) bool
+}
+
+// Input is a message from a gateway (see package nodepb), a Relayed or a Tick.
+type Input = nodepb.Input
+
+// Relayed is the input that another actor sent with a Relay effect.
+type Relayed struct{ Step *storepb.Step }
+
+// Traits implements Input.
+func (Relayed) Traits() nodepb.Traits { return nodepb.Traits{OvertakesAck: true} }
+
+// Tick is the input at an actor's deadline. It also precedes any other input
+// that arrives after the deadline.
+type Tick struct {
+	// Expiry is the time up to which rows may expire, in Unix milliseconds. It
+	// is 0 while the clock is not trusted.
+	Expiry uint64
+}
+
+// Traits implements Input.
+func (Tick) Traits() nodepb.Traits { return nodepb.Traits{Brief: true, ChangesAttachments: true} }
+
+// SkipRest is returned by the callback of Rows.Scan to end the scan early.
+var SkipRest = errors.New("skip the remaining rows") //nolint:staticcheck // a signal like fs.SkipAll, not a failure
+
+// Rows reads the stored rows of one actor.
+type Rows interface {
+	// Scan calls fn for each row of the kind whose suffix begins with prefix, in
+	// ascending order from the suffix from, until fn returns an error. The slices
+	// are valid during the call only. SkipRest ends the scan without an error.
+	Scan(kind byte, prefix, from []byte, fn func(suffix, value []byte) error) error
+	// Any reports whether the actor has a row.
+	Any() (bool, error)
+}
+
+// Attachment ties a connection to an actor. It survives hibernation and ends
+// with the Raft term.
+type Attachment struct {
+	Conn uint64
+	// Session is 0 for a parked long poll.
+	Session uint64
+	// Pushed is the last seq given to the session, or seen by the long poll.
+	Pushed uint64
+	Device uint32
+	// Live sessions have everything up to Pushed, and get new entries pushed.
+	// Other sessions pull.
+	Live bool
+	// Next marks a session that has not pulled yet, so that the device's previous
+	// session is still in force.
+	Next bool
+}
+
+// Parked reports whether the attachment is a long poll and not a session.
+func (a Attachment) Parked() bool { return a.Session == 0 }

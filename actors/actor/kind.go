@@ -1,0 +1,51 @@
+package actor
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// Kind is one sort of actor, such as a user.
+type Kind struct {
+	// Name appears in errors.
+	Name string
+	// Prefix begins the id of every actor of the kind. It may be empty.
+	Prefix string
+	// Load builds an actor from its rows, and from the attachments that it had
+	// when it hibernated. It must not keep the slice.
+	Load func(id string, rows Rows, attachments []Attachment) (Core, error)
+}
+
+// Kinds is the table of the kinds that a node hosts.
+type Kinds []Kind
+
+// Of returns the kind with the longest prefix of id, or nil.
+func (kinds Kinds) Of(id string) *Kind {
+	var best *Kind
+	for i := range kinds {
+		if k := &kinds[i]; strings.HasPrefix(id, k.Prefix) && (best == nil || len(k.Prefix) > len(best.Prefix)) {
+			best = k
+		}
+	}
+	return best
+}
+
+// Validate reports every fault of the table.
+func (kinds Kinds) Validate() error {
+	if len(kinds) == 0 {
+		return errors.New("actor: no kinds")
+	}
+	var errs []error
+	names := map[string]string{}
+	for _, k := range kinds {
+		if other, taken := names[k.Prefix]; taken {
+			errs = append(errs, fmt.Errorf("actor: kinds %q and %q have the same prefix %q", other, k.Name, k.Prefix))
+		}
+		if k.Load == nil {
+			errs = append(errs, fmt.Errorf("actor: kind %q has no Load", k.Name))
+		}
+		names[k.Prefix] = k.Name
+	}
+	return errors.Join(errs...)
+}

@@ -1,0 +1,157 @@
+package host
+
+import (
+	"fmt"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/invariant"
+)
+
+// activation is an actor in memory. It outlives restarts; only its core is
+// loaded again.
+type activation struct {
+	shard   *Shard
+	id      string
+	record  uint32
+	slot    uint32
+	rows    *actorRows
+	process process
+	state   activationState
+
+	core     actor.Core    // nil until the first input, and after a panic
+	conns    []uint64      // attached or parked before the current step
+	sessions int           // how many of conns are sessions
+	batch    uint64        // token of the last batch that a step joined
+	used     uint64        // time of the last input, in milliseconds
+	armed    uint64        // when its timer fires; 0 if not known
+	busy     bool          // a step is running
+	chatting bool          // it has had an input that is not Brief
+	input    actor.Input   // of the running step
+	waiting  []actor.Input // arrived while it was busy or suspended
+	deferred *deferredAck
+	failures []uint64 // times of recent panics, in milliseconds
+}
+
+// activationState has its transitions in the package comment.
+type activationState uint8
+
+const (
+	running   activationState = iota
+	suspended                 // panicked; restarts once its batches are settled
+	stopping                  // panicked too often; stops once they are
+)
+
+// receive handles one input. A deferred ack and a due tick run before it.
+func (a *activation) receive(in actor.Input) {
+	s := a.shard
+	if s.failed != nil {
+		return
+	}
+	now, traits := s.cfg.Now(), in.Traits()
+	a.used, a.input = now, in
+	a.chatting = a.chatting || !traits.Brief
+	if a.core == nil {
+		if err := a.load(); err != nil {
+			s.fail(err)
+			return
+		}
+	}
+	if a.deferred != nil && (!traits.OvertakesAck || a.due(now)) {
+		s.acks.apply(a, now)
+	}
+	if a.due(now) {
+		a.step(actor.Tick{Expiry: s.cfg.Expiry()}, now)
+	}
+	switch in.(type) {
+	case actor.Tick, applyAck: // done above
+	default:
+		a.step(in, now)
+	}
+	a.input = nil
+	if s.failed == nil {
+		s.actors.stepped = true
+		s.actors.arm(a)
+	}
+}
+
+// step runs the core once and adds its output to the open batch.
+func (a *activation) step(in actor.Input, now uint64) {
+	s := a.shard
+	if s.failed != nil {
+		return
+	}
+	if err := a.core.Prepare(in, a.rows); err != nil {
+		s.fail(fmt.Errorf("read the rows of %q: %w", a.id, err))
+		return
+	}
+	traits := in.Traits()
+	ctx := actor.Context{Now: now, Level: s.cfg.Level(), OutboxFull: s.relay.outbox.full(), Unreachable: s.cfg.Silent}
+	if traits.StartsSession {
+		ctx.Session = s.nextSession()
+	}
+	s.batches.collect(a, traits, a.core.Step(ctx, in))
+	if traits.ChangesAttachments {
+		a.noteAttachments(a.core.Attachments())
+	}
+}
+
+// load builds the core from the store, which holds all that the actor ever wrote.
+func (a *activation) load() error {
+	s, t := a.shard, &a.shard.actors
+	invariant.Check(a.batch <= s.batches.settled, "host: state loaded while its batch %d is not settled", a.batch)
+	t.scratch = t.records.detach(a.record, t.scratch[:0])
+	kind := s.cfg.Kinds.Of(a.id)
+	core, err := kind.Load(a.id, a.rows, t.scratch)
+	if err != nil {
+		return fmt.Errorf("load %s %q: %w", kind.Name, a.id, err)
+	}
+	a.core = core
+	a.noteAttachments(t.scratch)
+	return nil
+}
+
+// due reports whether the core needs a tick. Expiry waits for a trusted clock.
+// Work that was put off by a full outbox, during which the core is not idle, does not.
+func (a *activation) due(now uint64) bool {
+	d := a.core.Deadline()
+	return d != 0 && d <= now && (!a.core.Idle() || d <= a.shard.cfg.Expiry())
+}
+
+// noteAttachments records which connections must be told if the core is discarded.
+func (a *activation) noteAttachments(list []actor.Attachment) {
+	a.conns, a.sessions = a.conns[:0], 0
+	for _, att := range list {
+		a.conns = append(a.conns, att.Conn)
+		if !att.Parked() {
+			a.sessions++
+		}
+	}
+}
+
+// dropAttachments tells the connections of a discarded core to attach again. It
+// also tells watchers that the user is offline, in case no device comes back.
+func (a *activation) dropAttachments(out *notices) {
+	for _, conn := range a.conns {
+		out.lost(conn, a.id)
+	}
+	if a.sessions > 0 {
+		now := a.shard.cfg.Now()
+		out.list = append(out.list, func(Gateway) { a.shard.presence.announce(a.id, false, now) })
+	}
+	a.conns, a.sessions = nil, 0
+}
+
+// waitingRequests are the queued inputs whose senders wait for an answer.
+func (a *activation) waitingRequests() []request {
+	var list []request
+	for _, in := range a.waiting {
+		list = appendRequest(list, a.id, in.Traits())
+	}
+	return list
+}
+
+// stop ends the activation at once, and drops its queued inputs.
+func (a *activation) stop() {
+	a.waiting = nil
+	a.shard.engine.stop(a)
+}

@@ -1,0 +1,179 @@
+package host
+
+import (
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+)
+
+// actorTable holds the actors that are in memory: a record for each, and an
+// activation for those that are not hibernated.
+type actorTable struct {
+	shard   *Shard
+	records *records
+	wheel   *wheel
+	slots   []*activation // by record.slot; slot 0 is unused
+	vacant  []uint32
+	hand    uint32        // the slot at which evictOne looked last
+	failing []*activation // suspended by a panic, and waiting for their batches
+
+	// State of the call under way.
+	current *activation        // whose step is running
+	stepped bool               // the last input's step ran to its end
+	scratch []actor.Attachment // for reuse
+}
+
+func (t *actorTable) reset() {
+	cfg := &t.shard.cfg
+	t.records = newRecords(&cfg.System.sources)
+	t.wheel = newWheel(cfg.Now(), &cfg.System.sources.timers)
+	t.slots, t.vacant, t.failing, t.hand = make([]*activation, 1), nil, nil, 0
+}
+
+// active is the number of activations.
+func (t *actorTable) active() int { return len(t.slots) - 1 - len(t.vacant) }
+
+// of returns the activation of a record, or nil.
+func (t *actorTable) of(record uint32) *activation {
+	if record == 0 {
+		return nil
+	}
+	return t.slots[t.records.at(record).slot]
+}
+
+// find returns the activation of an actor, or nil.
+func (t *actorTable) find(id string) *activation { return t.of(t.records.find(id)) }
+
+// ready reports whether the actor would run an input at once.
+func (t *actorTable) ready(id string) bool {
+	a := t.find(id)
+	return a == nil || !a.busy && a.state == running
+}
+
+// forward gives an input to an actor, and activates it first if necessary.
+func (t *actorTable) forward(id string, in actor.Input) error {
+	s := t.shard
+	if !s.leading {
+		return ErrNotLeading
+	}
+	a := t.find(id)
+	if a == nil {
+		if traits := in.Traits(); traits.OnlyEndsWatch {
+			// A session that closes sends up to limits.Watched of these.
+			b := s.batches.open
+			b.effects, b.eager = append(b.effects, pending{actor: id, effect: actor.DropWatch{Conn: traits.Conn}}), true
+			return nil
+		}
+		if s.cfg.Kinds.Of(id) == nil {
+			return ErrUnknownKind
+		}
+		a = t.activate(id)
+	}
+	if a.busy || a.state != running {
+		if (len(a.waiting) >= limits.ActorMail || a.state == stopping) && !in.Traits().Essential {
+			s.cfg.Metrics.dropBusy.Inc()
+			return ErrBusy
+		}
+		a.waiting = append(a.waiting, in)
+		return nil
+	}
+	if ack, ok := in.(*nodepb.Ack); !ok || !s.acks.hold(a, ack) {
+		t.run(a, in)
+	}
+	return nil
+}
+
+// run gives an idle activation an input, then those that arrive during its step.
+func (t *actorTable) run(a *activation, in actor.Input) {
+	outer := t.current
+	a.busy = true
+	for {
+		t.current, t.stepped = a, false
+		a.process.post(in)
+		if a.state != running || len(a.waiting) == 0 {
+			break
+		}
+		in = shift(&a.waiting)
+	}
+	a.busy = false
+	t.current = outer
+	if outer == nil {
+		t.revive()
+	}
+}
+
+// activate creates the activation of an actor. Its first input loads its core.
+func (t *actorTable) activate(id string) *activation {
+	s := t.shard
+	if t.active() >= s.cfg.Live {
+		t.evictOne()
+	}
+	n := t.records.find(id)
+	if n == 0 {
+		n = t.records.add(id)
+	}
+	a := &activation{shard: s, id: id, record: n, rows: s.rowsOf(id), used: s.cfg.Now()}
+	if k := len(t.vacant); k > 0 {
+		a.slot, t.vacant = t.vacant[k-1], t.vacant[:k-1]
+		t.slots[a.slot] = a
+	} else {
+		a.slot = uint32(len(t.slots))
+		t.slots = append(t.slots, a)
+	}
+	t.records.at(n).slot = a.slot
+	s.engine.spawn(a)
+	s.cfg.Metrics.Activations.Inc()
+	t.arm(a)
+	return a
+}
+
+// evictOne hibernates one of the next few actors before its time. If all of them
+// are busy, the table grows past Config.Live.
+func (t *actorTable) evictOne() {
+	for range 8 {
+		t.hand = t.hand%uint32(len(t.slots)-1) + 1
+		if a := t.slots[t.hand]; a != nil && t.hibernate(a) {
+			return
+		}
+	}
+}
+
+// hibernate ends an activation, unless it has work under way or state that its
+// rows and attachments do not hold.
+func (t *actorTable) hibernate(a *activation) bool {
+	s := t.shard
+	if a.busy || a.state != running || a.batch > s.batches.settled || a.deferred != nil || (a.core != nil && !a.core.Idle()) {
+		return false
+	}
+	if a.core == nil { // not loaded since its activation or restart
+		t.vacate(a, t.records.detach(a.record, nil), 0)
+	} else {
+		t.vacate(a, a.core.Attachments(), a.core.Deadline())
+	}
+	s.engine.poison(a)
+	s.cfg.Metrics.Hibernations.Inc()
+	return true
+}
+
+// vacate frees an activation's slot. Its record keeps the attachments and the
+// deadline, or is removed if there are none.
+func (t *actorTable) vacate(a *activation, keep []actor.Attachment, deadline uint64) {
+	t.slots[a.slot], a.deferred = nil, nil
+	t.vacant = append(t.vacant, a.slot)
+	t.records.at(a.record).slot = 0
+	t.records.detach(a.record, nil)
+	t.records.attach(a.record, keep)
+	t.wakeAt(a.record, deadline)
+}
+
+// discardAfter stops the actors that touched a batch later than settled. Those
+// batches were lost, so their state in memory is ahead of the log.
+func (t *actorTable) discardAfter(settled uint64, out *notices) {
+	for _, a := range t.slots {
+		if a != nil && a.batch > settled && a.state == running {
+			a.dropAttachments(out)
+			a.stop()
+			t.vacate(a, nil, 0)
+		}
+	}
+}

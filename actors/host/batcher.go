@@ -1,0 +1,176 @@
+package host
+
+import (
+	"time"
+
+	"github.com/rookery-im/rookery/internal/limits"
+)
+
+// batcher moves a shard's batches through Raft, one at a time. The open batch
+// collects steps while the previous one is in flight.
+type batcher struct {
+	shard   *Shard
+	open    *batch
+	flight  *batch
+	spare   *batch // for reuse
+	settled uint64 // every batch up to this token is applied or lost; tokens never repeat
+	held    held
+	pushes  uint64 // for mutant_lostdeliver
+}
+
+// held describes a run of proposals that Raft refused.
+type held struct {
+	is     bool
+	since  uint64 // milliseconds
+	logged bool
+}
+
+// logHeldAfter keeps the short refusals during a leadership transfer out of the log.
+const logHeldAfter = 2 * time.Second
+
+// Pending reports whether there is something to flush, now or within limits.LazyDelay.
+func (s *Shard) Pending() bool { return !s.batches.open.empty() }
+
+// Due reports whether Flush would propose at once. A refused batch is not due: it
+// waits for the next tick, because a disk may stay full for a long time.
+func (s *Shard) Due() bool {
+	p := &s.batches
+	return p.flight == nil && !p.held.is && (p.open.eager || p.open.full()) && s.Leading()
+}
+
+// Flush proposes the open batch, unless one is in flight or all of it may wait.
+func (s *Shard) Flush() {
+	p := &s.batches
+	if !s.Leading() || p.flight != nil || p.open.empty() {
+		return
+	}
+	b, now := p.open, s.cfg.Now()
+	if !b.eager && !b.full() && !elapsed(now, b.since, uint64(limits.LazyDelay.Milliseconds())) {
+		return
+	}
+	data, count := len(b.data), b.count
+	s.relay.piggyback(b)
+	if b.count == 0 && len(b.effects) == 0 && len(b.early) == 0 {
+		b.reset(b.token)
+		return
+	}
+	if err := p.propose(b, now); err != nil {
+		// The batch stays open until Raft takes it or the term ends. Once it is
+		// full, Tell returns ErrBusy.
+		b.data, b.count, b.trims = b.data[:data], count, b.trims[:0]
+		s.relay.outbox.keepTrims()
+		p.hold(now, err)
+		return
+	}
+	p.held.is = false
+	p.flight, p.open = b, p.fresh(b.token+1)
+}
+
+// Join flushes low-priority sends. Call it in a round that syncs the log anyway.
+func (s *Shard) Join() {
+	if b := s.batches.open; b.joins {
+		b.eager = true
+		s.Flush()
+	}
+}
+
+// Committed reports that the batch in flight is applied.
+func (s *Shard) Committed(token uint64) { s.batches.settle(token) }
+
+// Confirmed reports that this node still led when the read in flight began.
+func (s *Shard) Confirmed(token uint64) { s.batches.settle(token) }
+
+// Dropped reports that the batch in flight is certainly not in the log. That
+// voids the open batch, and the state of every actor that touched either.
+func (s *Shard) Dropped(token uint64) {
+	p := &s.batches
+	if p.flight == nil || p.flight.token != token {
+		return
+	}
+	before := p.settled
+	flight, open := p.abandon()
+	var out notices
+	out.refuse(flight.requests, dropped())
+	out.refuse(open.requests, dropped())
+	if !mutantKeepState {
+		s.actors.discardAfter(before, &out)
+	}
+	p.lose(flight.effects, &out)
+	p.lose(open.effects, &out)
+	s.relay.outbox.rollback()
+	s.relay.inbox.rollback()
+	s.cfg.Metrics.dropBatch.Inc()
+	s.actors.revive()
+	out.send(s.cfg.Gateway)
+}
+
+// begin returns the open batch, and starts its lazy delay if that is not running.
+func (p *batcher) begin() *batch {
+	if p.open.since == 0 {
+		p.open.since = p.shard.cfg.Now()
+	}
+	return p.open
+}
+
+// newest is the token of the last batch that holds anything.
+func (p *batcher) newest() uint64 {
+	switch {
+	case !p.open.empty():
+		return p.open.token
+	case p.flight != nil:
+		return p.flight.token
+	}
+	return p.settled
+}
+
+func (p *batcher) fresh(token uint64) *batch {
+	if b := p.spare; b != nil {
+		p.spare, b.token = nil, token
+		return b
+	}
+	return &batch{token: token, buffers: p.shard.cfg.System.buffers}
+}
+
+func (p *batcher) propose(b *batch, now uint64) error {
+	s := p.shard
+	if b.count == 0 {
+		s.cfg.Metrics.Reads.Inc()
+		return s.raft.Read(b.token)
+	}
+	err := s.raft.Propose(b.token, b.finish(s.term, now))
+	if err == nil {
+		s.cfg.Metrics.BatchMutations.Observe(float64(b.count))
+		s.cfg.Metrics.BatchBytes.Observe(float64(len(b.data)))
+	}
+	return err
+}
+
+func (p *batcher) hold(now uint64, err error) {
+	p.shard.cfg.Metrics.Held.Inc()
+	switch h := &p.held; {
+	case !h.is:
+		*h = held{is: true, since: now}
+	case !h.logged && elapsed(now, h.since, uint64(logHeldAfter.Milliseconds())):
+		h.logged = true
+		p.shard.log.Warn("the shard cannot write; retrying", "err", err)
+	}
+}
+
+func (p *batcher) settle(token uint64) {
+	if p.flight == nil || p.flight.token != token || p.shard.failed != nil {
+		return
+	}
+	b := p.flight
+	p.flight, p.settled = nil, token
+	p.release(b)
+	p.spare = b.reset(0)
+	p.shard.actors.revive()
+}
+
+// abandon gives up the batch in flight and the open one, and returns them.
+func (p *batcher) abandon() (flight, open *batch) {
+	flight, open = p.flight, p.open
+	p.flight, p.spare, p.settled = nil, nil, open.token
+	p.open = p.fresh(open.token + 1)
+	return flight, open
+}

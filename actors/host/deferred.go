@@ -1,0 +1,201 @@
+package host
+
+import (
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// deferredAcks lets delivery receipts bypass the outbox, which would otherwise
+// store, confirm and trim one step for each ack.
+//
+// The host holds an ack back, and sends its receipts at once as early receipts,
+// which may be lost. When the senders' shards have made them durable, it applies
+// the ack and leaves those receipts out of the outbox. After limits.AckDelay it
+// applies the ack in any case, and unconfirmed receipts go through the outbox.
+//
+// This is safe because a held ack is like one that is late on the network: if it
+// is lost, the gateway or the device repeats it. A newer ack of the same session
+// replaces it. Only inputs with the trait OvertakesAck run before it.
+type deferredAcks struct {
+	shard    *Shard
+	queue    []ackTimer      // oldest first
+	applying *deferredAck    // the ack whose step is running
+	free     []*deferredAck  // for reuse
+	steps    []*storepb.Step // for reuse
+}
+
+// deferredAck is the ack that one actor has yet to apply.
+type deferredAck struct {
+	ack       nodepb.Ack
+	origin    nodepb.Origin
+	since     uint64          // milliseconds
+	steps     []*storepb.Step // early receipts, at most one for each sender
+	confirmed uint64          // bit n is set once steps[n] is durable
+}
+
+type ackTimer struct {
+	actor *activation
+	since uint64
+}
+
+// maxFreeAcks bounds deferredAcks.free.
+const maxFreeAcks = 64
+
+// applyAck is an input that only makes an actor apply its deferred ack.
+type applyAck struct{}
+
+func (applyAck) Traits() nodepb.Traits { return nodepb.Traits{} }
+
+// hold defers an ack. It returns false if the ack must be applied now.
+func (d *deferredAcks) hold(a *activation, ack *nodepb.Ack) bool {
+	s, o := d.shard, ack.GetOrigin()
+	core, ok := a.core.(actor.AckDeferrer)
+	if !ok || s.failed != nil || len(d.queue) >= limits.HeldAcks {
+		return false
+	}
+	if held := a.deferred; held != nil && (held.origin.GetSession() != o.GetSession() || held.origin.GetDevice() != o.GetDevice()) {
+		return false
+	}
+	steps, ok := core.EarlyReceipts(ack, d.steps[:0])
+	d.steps = steps[:0]
+	if !ok {
+		return false
+	}
+	a.used = s.cfg.Now()
+	if a.deferred == nil {
+		a.deferred = d.newAck(o, a.used)
+		d.queue = append(d.queue, ackTimer{a, a.used})
+	}
+	a.deferred.ack.Seq = ack.GetSeq()
+	for _, step := range steps {
+		if a.deferred.add(step) {
+			s.cfg.Router.Tell(s.cfg.Shard, s.cfg.ShardOf(step.GetTo()), step)
+		}
+	}
+	return true
+}
+
+func (d *deferredAcks) newAck(o *nodepb.Origin, now uint64) *deferredAck {
+	if len(d.free) == 0 {
+		d.free = append(d.free, &deferredAck{})
+	}
+	held := d.free[len(d.free)-1]
+	d.free = d.free[:len(d.free)-1]
+	held.since, held.confirmed, held.steps = now, 0, held.steps[:0]
+	held.origin.Conn, held.origin.User, held.origin.Device, held.origin.Session = o.GetConn(), o.GetUser(), o.GetDevice(), o.GetSession()
+	held.ack.Origin = &held.origin
+	return held
+}
+
+// add records an early receipt in place of the previous one for the same sender.
+// It reports whether the receipt is to be sent.
+func (held *deferredAck) add(step *storepb.Step) bool {
+	for i, was := range held.steps {
+		if was.GetTo() != step.GetTo() {
+			continue
+		}
+		if sameReceipt(was, step) {
+			return false
+		}
+		held.steps[i] = step
+		held.confirmed &^= 1 << i
+		return true
+	}
+	if len(held.steps) == limits.Foretold {
+		return false // the outbox will carry it
+	}
+	held.steps = append(held.steps, step)
+	return true
+}
+
+func sameReceipt(a, b *storepb.Step) bool {
+	x, y := a.GetWatermark(), b.GetWatermark()
+	return x != nil && y != nil && a.GetTo() == b.GetTo() && x.GetPeer() == y.GetPeer() &&
+		x.GetDelivered() == y.GetDelivered() && x.GetRead() == y.GetRead() &&
+		len(x.GetUndelivered()) == 0 && len(y.GetUndelivered()) == 0
+}
+
+// durable reports whether a step of the ack being applied has already arrived
+// as an early receipt, so that it needs no place in the outbox.
+func (d *deferredAcks) durable(step *storepb.Step) bool {
+	if d.applying == nil {
+		return false
+	}
+	for i, was := range d.applying.steps {
+		if d.applying.confirmed&(1<<i) != 0 && sameReceipt(was, step) {
+			return true
+		}
+	}
+	return false
+}
+
+// apply runs the deferred ack of an actor that is receiving an input.
+func (d *deferredAcks) apply(a *activation, now uint64) {
+	held := a.deferred
+	a.deferred, d.applying = nil, held
+	defer func() { d.applying = nil }()
+	a.step(&held.ack, now)
+	clear(held.steps)
+	if len(d.free) < maxFreeAcks {
+		d.free = append(d.free, held)
+	}
+}
+
+// release makes an idle actor apply its deferred ack.
+func (d *deferredAcks) release(a *activation) {
+	if !a.busy && a.state == running && a.deferred != nil {
+		d.shard.actors.run(a, applyAck{})
+	}
+}
+
+// applyOverdue applies the acks that have waited for limits.AckDelay.
+func (d *deferredAcks) applyOverdue(now uint64) {
+	for len(d.queue) > 0 && d.shard.Leading() {
+		first := d.queue[0]
+		waiting := first.actor.deferred != nil && first.actor.deferred.since == first.since
+		if waiting && !elapsed(now, first.since, uint64(limits.AckDelay.Milliseconds())) {
+			return
+		}
+		shift(&d.queue)
+		if waiting {
+			d.release(first.actor)
+		}
+	}
+}
+
+// TakeTell takes an early receipt from another shard. If the actor cannot take
+// it now, it is dropped and comes again through the outbox.
+func (s *Shard) TakeTell(src uint32, step *storepb.Step) {
+	in := actor.Relayed{Step: step}
+	if s.admit(in) != nil || !s.actors.ready(step.GetTo()) {
+		s.cfg.Metrics.dropBusy.Inc()
+		return
+	}
+	if step.GetBody() == nil || s.Tell(step.GetTo(), in) != nil || s.failed != nil || !s.actors.stepped {
+		return
+	}
+	b := s.batches.begin()
+	b.early = append(b.early, earlyReceipt{src, step})
+}
+
+// TakeTold notes that an early receipt from this shard is durable.
+func (s *Shard) TakeTold(step *storepb.Step) {
+	if !s.Leading() {
+		return
+	}
+	a := s.actors.find(step.GetWatermark().GetPeer())
+	if a == nil || a.deferred == nil {
+		return
+	}
+	held := a.deferred
+	for i, was := range held.steps {
+		if sameReceipt(was, step) {
+			held.confirmed |= 1 << i
+		}
+	}
+	if held.confirmed == 1<<len(held.steps)-1 {
+		s.acks.release(a)
+	}
+}

@@ -1,0 +1,77 @@
+package host
+
+import (
+	"slices"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+)
+
+// evictor removes the attachments of connections whose node has died. Those
+// connections never send a Detach.
+type evictor struct {
+	shard *Shard
+	ended func(conn uint64) bool // nil between passes
+	next  uint32                 // record
+	last  uint64                 // last batch that may hold effects for those connections
+}
+
+// Disown drops the watches of the connections for which ended is true. Later
+// ticks drop their attachments, a few at a time, since each takes a step.
+func (s *Shard) Disown(ended func(conn uint64) bool) {
+	if !s.Leading() {
+		return // nothing is attached
+	}
+	for id := range s.presence.watchers {
+		s.presence.drop(id, func(w watcher) bool { return ended(w.conn) })
+	}
+	s.evictor = evictor{shard: s, ended: ended, next: 1}
+}
+
+// Disowned reports whether eviction is complete, and no batch still holds an
+// effect for an evicted connection.
+func (s *Shard) Disowned() bool {
+	return !s.Leading() || s.evictor.ended == nil && s.batches.settled >= s.evictor.last && len(s.actors.failing) == 0
+}
+
+// advance continues the pass over the records.
+func (e *evictor) advance() {
+	t := &e.shard.actors
+	for looked, detached := 0, 0; e.ended != nil && looked < limits.Disowned && detached < limits.Detached; looked++ {
+		if e.next > t.records.list.Last() {
+			e.ended, e.last = nil, e.shard.batches.newest()
+			return
+		}
+		n := e.next
+		e.next++
+		if t.records.at(n).size != 0 && e.detach(n) {
+			detached++
+		}
+	}
+}
+
+// detach ends the stale attachments of one record, and reports whether it had any.
+func (e *evictor) detach(record uint32) bool {
+	t := &e.shard.actors
+	list := t.records.attached(record, nil)
+	if a := t.of(record); a != nil && a.core != nil {
+		list = slices.Clone(a.core.Attachments())
+	}
+	list = slices.DeleteFunc(list, func(att actor.Attachment) bool { return !e.ended(att.Conn) })
+	if len(list) == 0 {
+		return false
+	}
+	id := t.records.id(record)
+	for _, att := range list {
+		o := &nodepb.Origin{Conn: att.Conn, User: id, Device: att.Device, Session: att.Session}
+		var in actor.Input = &nodepb.Detach{Origin: o}
+		if att.Parked() {
+			in = &nodepb.Unpark{Origin: o}
+		}
+		if e.shard.Tell(id, in) != nil {
+			break // the term has ended, and every attachment with it
+		}
+	}
+	return true
+}

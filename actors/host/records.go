@@ -1,0 +1,175 @@
+package host
+
+import (
+	"encoding/binary"
+	"hash/maphash"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/invariant"
+	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/slab"
+)
+
+// records holds what the shard keeps in memory for each actor, active or hibernated. It
+// has no pointers, so the garbage collector does not scan it. The index compares ids
+// inside the records, because a Go map would need a string or a second copy of each id. An
+// idle session costs 40 bytes (record), 32 (attachment) and 5 to 11 (index): see
+// TestRowBudget.
+type records struct {
+	seed    maphash.Seed
+	index   *slab.Index
+	list    slab.Slab[record]
+	last    uint32 // the last one found; most lookups come in pairs
+	used    int
+	long    slab.Slab[[limits.UserID]byte] // ids that do not fit into a record
+	att     slab.Slab[attachment]
+	usedAtt int
+}
+
+const inlineID = 23
+
+// record describes one actor. Records are addressed by number, from 1.
+type record struct {
+	hash  uint32
+	first uint32 // attachment
+	slot  uint32 // of its activation; 0 if hibernated
+	timer uint32 // in the wheel
+	size  uint8  // of the id; 0 where the record is free
+	id    [inlineID]byte
+}
+
+// attachment is the stored form of an actor.Attachment.
+type attachment struct {
+	conn, session, pushed uint64
+	device                uint32
+	next                  uint32 // top bits: live, and not begun
+}
+
+const (
+	liveBit = 1 << 31
+	nextBit = 1 << 30
+	nextAt  = nextBit - 1
+)
+
+// sources supply the memory for the records of all shards, see slab.Source.
+type sources struct {
+	rows        slab.Source[record]
+	attachments slab.Source[attachment]
+	long        slab.Source[[limits.UserID]byte]
+	timers      slab.Source[timer]
+}
+
+func newRecords(from *sources) *records {
+	r := &records{seed: maphash.MakeSeed(), list: slab.Of(&from.rows), att: slab.Of(&from.attachments), long: slab.Of(&from.long)}
+	r.index = slab.NewIndex(func(n uint32) uint32 { return r.list.At(n).hash })
+	return r
+}
+
+func (r *records) hash(id string) uint32 { return uint32(maphash.String(r.seed, id)) }
+
+// at returns a record. The pointer is valid until the record is removed.
+func (r *records) at(n uint32) *record { return r.list.At(n) }
+
+// id returns a copy of a record's id.
+func (r *records) id(n uint32) string { return string(r.bytes(n)) }
+
+func (r *records) bytes(n uint32) []byte {
+	w := r.at(n)
+	if w.size > inlineID {
+		return r.long.At(w.longAt())[:w.size]
+	}
+	return w.id[:w.size]
+}
+
+// longAt is the position in records.long of an id that does not fit inline.
+func (w *record) longAt() uint32 { return binary.LittleEndian.Uint32(w.id[:]) }
+
+// find returns the record of an actor, or 0.
+func (r *records) find(id string) uint32 {
+	if r.last == 0 || string(r.bytes(r.last)) != id {
+		h := r.hash(id)
+		r.last = r.index.Find(h, func(n uint32) bool { return r.at(n).hash == h && string(r.bytes(n)) == id })
+	}
+	return r.last
+}
+
+// add creates the record of an actor that has none.
+func (r *records) add(id string) uint32 {
+	invariant.Check(id != "" && len(id) <= limits.UserID, "record for an id of %d bytes", len(id))
+	n, w := r.list.Take()
+	w.hash, w.size = r.hash(id), uint8(len(id))
+	if len(id) > inlineID {
+		at, long := r.long.Take()
+		copy(long[:], id)
+		binary.LittleEndian.PutUint32(w.id[:], at)
+	} else {
+		copy(w.id[:], id)
+	}
+	r.used++
+	r.index.Add(n)
+	return n
+}
+
+// remove deletes a record that has no attachment, activation or timer.
+func (r *records) remove(n uint32) {
+	w := r.at(n)
+	r.last = 0
+	invariant.Check(w.first == 0 && w.slot == 0 && w.timer == 0, "record removed while in use")
+	r.index.Remove(n)
+	if w.size > inlineID {
+		r.long.Give(w.longAt())
+	}
+	r.list.Give(n)
+	r.used--
+}
+
+// attach stores attachments in a record that has none.
+func (r *records) attach(n uint32, list []actor.Attachment) {
+	invariant.Check(r.at(n).first == 0, "attachments stored twice")
+	var next uint32
+	for i := len(list) - 1; i >= 0; i-- {
+		a := list[i]
+		at, place := r.att.Take()
+		*place = attachment{conn: a.Conn, session: a.Session, pushed: a.Pushed, device: a.Device, next: next}
+		if a.Live {
+			place.next |= liveBit
+		}
+		if a.Next {
+			place.next |= nextBit
+		}
+		next = at
+		r.usedAtt++
+	}
+	r.at(n).first = next
+}
+
+// attached appends the attachments of a record to list.
+func (r *records) attached(n uint32, list []actor.Attachment) []actor.Attachment {
+	for at := r.at(n).first; at != 0; {
+		a := r.att.At(at)
+		list = append(list, actor.Attachment{
+			Conn: a.conn, Session: a.session, Pushed: a.pushed, Device: a.device, Live: a.next&liveBit != 0, Next: a.next&nextBit != 0,
+		})
+		at = a.next & nextAt
+	}
+	return list
+}
+
+// detach removes the attachments of a record, and appends them to list.
+func (r *records) detach(n uint32, list []actor.Attachment) []actor.Attachment {
+	list = r.attached(n, list)
+	at := r.at(n).first
+	r.at(n).first = 0
+	for at != 0 {
+		next := r.att.At(at).next & nextAt
+		r.att.Give(at)
+		r.usedAtt--
+		at = next
+	}
+	return list
+}
+
+// size is the memory of the slabs and the index, in bytes.
+func (r *records) size() int {
+	return r.index.Bytes() + 40*r.list.Records() + 32*r.att.Records() + limits.UserID*r.long.Records()
+}

@@ -1,0 +1,91 @@
+package host
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/rookery-im/rookery/persistence/mailbox"
+)
+
+// sweeper scans the store for the deadlines of actors that have no timer. After
+// a change of leader no actor has one.
+type sweeper struct {
+	shard *Shard
+	at    []byte // key at which the pass continues; nil between passes
+	began uint64
+}
+
+// Sweep continues the search for deadlines by about budget rows. It reports
+// whether the pass has more to read.
+func (s *Shard) Sweep(budget int) (more bool) {
+	if !s.Leading() {
+		return false
+	}
+	more, err := s.sweeper.advance(budget)
+	if err != nil {
+		s.fail(err)
+	}
+	return more
+}
+
+func (w *sweeper) advance(budget int) (more bool, err error) {
+	cfg := &w.shard.cfg
+	now := cfg.Now()
+	w.began = min(w.began, now) // the clock may have been set back
+	if w.at == nil {
+		if w.began != 0 && now < w.began+uint64(cfg.SweepEvery.Milliseconds()) {
+			return false, nil
+		}
+		w.at, w.began = append(cfg.Space.User(""), 0xff), now // skip the shard's own rows
+	}
+	for budget > 0 {
+		id, err := w.nextActor()
+		if err != nil || id == "" {
+			w.at = nil
+			return false, err
+		}
+		w.at = append(cfg.Space.User(id), 0xff)
+		read, err := w.visit(id)
+		if err != nil {
+			return false, err
+		}
+		budget -= 1 + read
+	}
+	return true, nil
+}
+
+// nextActor returns the id of the next actor that has rows, or "".
+func (w *sweeper) nextActor() (id string, err error) {
+	cfg := &w.shard.cfg
+	var malformed error
+	err = cfg.Store.Scan(cfg.Space.Prefix(), w.at, func(key, _ []byte) bool {
+		_, id, _, _, malformed = mailbox.Split(key)
+		return false
+	})
+	return id, cmp.Or(err, malformed)
+}
+
+// visit sets a timer for an actor's deadline, and returns how many rows it read.
+func (w *sweeper) visit(id string) (read int, err error) {
+	s, t := w.shard, &w.shard.actors
+	n, kind := t.records.find(id), s.cfg.Kinds.Of(id)
+	if kind == nil || n != 0 && (t.records.at(n).slot != 0 || t.records.at(n).timer != 0) {
+		return 0, nil
+	}
+	t.scratch = t.scratch[:0]
+	if n != 0 {
+		t.scratch = t.records.attached(n, t.scratch)
+	}
+	rows := s.rowsOf(id)
+	core, err := kind.Load(id, rows, t.scratch)
+	if err != nil {
+		return 0, fmt.Errorf("load %s %q: %w", kind.Name, id, err)
+	}
+	if d := core.Deadline(); d != 0 && d < t.horizon() {
+		if n == 0 {
+			n = t.records.add(id)
+		}
+		t.wakeAt(n, d)
+	}
+	return rows.read, nil
+}

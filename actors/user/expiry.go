@@ -1,0 +1,81 @@
+package user
+
+import (
+	"slices"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// tick expires entries, and unlinks devices that have been away too long, except the last
+// one. While the outbox is full, work that would send a receipt waits for a later tick.
+func (t *stepper) tick(m actor.Tick) {
+	t.retry = 0
+	if t.ctx.OutboxFull {
+		t.retryLater()
+	} else {
+		t.applyHeldAcks()
+	}
+	var gone []uint64
+	var moved []string
+	t.index = slices.DeleteFunc(t.index, func(it item) bool {
+		if it.expires == 0 || it.expires > m.Expiry || t.ctx.OutboxFull && it.kind == itemInbound && !it.acked {
+			return false
+		}
+		gone = append(gone, it.seq)
+		moved = t.discard(it, moved)
+		return true
+	})
+	for _, peer := range moved {
+		t.conv(peer).advance()
+	}
+	if len(gone) > 0 {
+		t.progress(gone, nil, moved...)
+		t.receipts(moved)
+	}
+	for _, d := range t.devices {
+		if d.online() {
+			t.refreshSeen(d)
+		}
+	}
+	if !t.ctx.OutboxFull {
+		t.unlinkAbsent(m.Expiry)
+	}
+	t.schedule()
+}
+
+func (t *stepper) unlinkAbsent(now uint64) {
+	for d := t.absent(now); d != nil; d = t.absent(now) {
+		t.unlink(d)
+	}
+}
+
+// absent returns the device that has been away longest, if that is too long. A user's only
+// device is never absent.
+func (s *State) absent(now uint64) *device {
+	if len(s.devices) < 2 {
+		return nil
+	}
+	var longest *device
+	for _, d := range s.devices {
+		if !d.online() && d.seen+s.settings.ttl() <= now && (longest == nil || d.seen < longest.seen) {
+			longest = d
+		}
+	}
+	return longest
+}
+
+// refreshSeen updates a device's stored last-seen time if it is stale. That row decides
+// absence after a change of leader, and for a device that only polls.
+func (t *stepper) refreshSeen(d *device) {
+	if t.ctx.Now >= d.seen+t.settings.refresh() {
+		t.markSeen(d)
+	}
+}
+
+// markSeen records when a device was last online.
+func (t *stepper) markSeen(d *device) {
+	d.seen = t.ctx.Now
+	t.put(mailbox.Seen, mailbox.U32(d.number()), &storepb.SeenRow{LastSeen: d.seen})
+}

@@ -1,0 +1,164 @@
+package user
+
+import (
+	"slices"
+	"sort"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// item is what the index keeps of a stored entry.
+type item struct {
+	seq     uint64
+	expires uint64 // Unix milliseconds; 0 never
+	order   uint64
+	peer    string
+	size    uint32
+	skip    uint32
+	kind    itemKind
+	acked   bool // by any device
+}
+
+// itemKind says how the mailbox treats an entry.
+type itemKind uint8
+
+const (
+	itemInbound itemKind = iota + 1 // a message accepted here: counts in quotas, is receipted
+	itemCopy                        // what another device of this user sent
+	itemReceipt                     // never expires, counts in no quota
+	itemEvent
+)
+
+func (k itemKind) String() string {
+	return [...]string{"", "inbound", "copy", "receipt", "event"}[k]
+}
+
+func (s *State) itemOf(e *storepb.Entry) item {
+	it := item{seq: e.GetSeq(), expires: e.GetExpires(), skip: e.GetSkip(), size: uint32(e.SizeVT())} //nolint:gosec // bounded by limits.Message
+	switch b := e.GetBody().(type) {
+	case *storepb.Entry_Message:
+		it.peer, it.order, it.kind = b.Message.GetPeer(), b.Message.GetOrder(), itemCopy
+		if b.Message.GetFrom() != s.id || b.Message.GetPeer() == s.id {
+			it.kind = itemInbound
+		}
+	case *storepb.Entry_Receipt:
+		it.peer, it.kind = b.Receipt.GetPeer(), itemReceipt
+	default:
+		it.kind = itemEvent
+	}
+	return it
+}
+
+// sum of entries.
+type sum struct{ entries, bytes int }
+
+// count adds an entry to the quotas (by is 1), or subtracts it (by is -1).
+func (s *State) count(it item, by int) {
+	switch it.kind {
+	case itemReceipt:
+	case itemCopy:
+		s.copies.entries += by
+		s.copies.bytes += by * int(it.size)
+	default:
+		s.entries += by
+		s.bytes += by * int(it.size)
+	}
+}
+
+// copiesFull reports whether the quota for copies is used up. Copies have their own quota,
+// so that an absent device neither grows the mailbox without bound nor blocks messages
+// from others.
+func (s *State) copiesFull() bool {
+	return s.copies.entries >= s.settings.MailboxEntries || s.copies.bytes >= s.settings.MailboxBytes
+}
+
+func (s *State) ackedByAny(it item) bool {
+	return slices.ContainsFunc(s.devices, func(d *device) bool {
+		return d.number() != it.skip && d.start < it.seq && d.cursor >= it.seq
+	})
+}
+
+// addToIndex indexes an entry and pushes it to the live devices. If push is not nil, it is
+// the memory for the first push.
+func (t *stepper) addToIndex(e *storepb.Entry, push *nodepb.Push) {
+	it := t.itemOf(e)
+	t.index = append(t.index, it)
+	t.count(it, 1)
+	t.soonest(it.expires)
+	for _, d := range t.devices {
+		if !d.att.Live || d.number() == e.GetSkip() || d.start >= e.GetSeq() {
+			continue
+		}
+		if push == nil {
+			push = &nodepb.Push{}
+		}
+		push.Session, push.Previous, push.Entry = d.att.Session, d.att.Pushed, e
+		t.reply(d.att.Conn, push)
+		push = nil
+		d.att.Pushed = e.GetSeq()
+	}
+	if len(t.parked) > 0 { // each waits after a seq lower than this one
+		t.wake(func(p actor.Attachment) bool { return p.Device != e.GetSkip() })
+	}
+}
+
+// appendRows is what an entry is written as, in one allocation.
+type appendRows struct {
+	mutation storepb.Mutation
+	op       storepb.Mutation_Append
+	append   storepb.Append
+	mailbox  storepb.MailboxRow
+	receipt  storepb.ReceiptRow
+}
+
+// append adds an entry that is not an accepted message. See addToIndex for push.
+func (t *stepper) append(e *storepb.Entry, replaces uint64, push *nodepb.Push) {
+	e.Seq = t.nextSeq()
+	if replaces != 0 && !t.remove(replaces) {
+		replaces = 0
+	}
+	m := t.kind.scratch.appendRows()
+	m.mutation.Op, m.op.Append = &m.op, &m.append
+	m.append.Entry, m.append.Replaces, m.append.Mailbox = e, replaces, &m.mailbox
+	if r := e.GetReceipt(); r != nil {
+		m.append.ReceiptRow, m.receipt.Seq, m.receipt.Receipt = &m.receipt, e.GetSeq(), r
+	}
+	m.mailbox.LastSeq, m.mailbox.LastTime = t.lastSeq, t.lastTime
+	t.mutate(&m.mutation)
+	t.addToIndex(e, push)
+}
+
+// remove takes one entry out of the index.
+func (t *stepper) remove(seq uint64) bool {
+	i := t.after(seq - 1)
+	if i == len(t.index) || t.index[i].seq != seq {
+		return false
+	}
+	t.forget(t.index[i])
+	t.index = slices.Delete(t.index, i, i+1)
+	return true
+}
+
+// forget subtracts an entry that leaves the index from the quotas.
+func (t *stepper) forget(it item) {
+	t.count(it, -1)
+	if c := t.conv(it.peer); c != nil && it.kind == itemInbound {
+		c.entries--
+		c.bytes -= int(it.size)
+	}
+}
+
+// firstStored is the head: the lowest seq that may still be stored.
+func (t *stepper) firstStored() uint64 {
+	if len(t.index) > 0 {
+		return t.index[0].seq
+	}
+	return t.lastSeq + 1
+}
+
+// after is the position in the index of the first entry past seq.
+func (s *State) after(seq uint64) int {
+	return sort.Search(len(s.index), func(i int) bool { return s.index[i].seq > seq })
+}

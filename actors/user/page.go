@@ -1,0 +1,77 @@
+package user
+
+import (
+	"bytes"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// page returns the seq of the last entry of the page that follows after (or after itself
+// if the page is empty), and whether that is the end of the mailbox.
+func (t *stepper) page(d *device, after uint64, maxEntries, maxBytes int) (upTo uint64, end bool) {
+	maxEntries, maxBytes = min(maxEntries, limits.PageEntries), min(maxBytes, limits.PageBytes)
+	upTo = after
+	entries, bytes := 0, 0
+	for i := t.after(max(after, d.start)); i < len(t.index); i++ {
+		it := t.index[i]
+		if it.skip == d.number() {
+			continue
+		}
+		if entries > 0 && (entries >= maxEntries || bytes+int(it.size) > maxBytes) {
+			return upTo, false
+		}
+		entries, bytes, upTo = entries+1, bytes+int(it.size), it.seq
+	}
+	return upTo, true
+}
+
+// pageQuery reads the entries in (After, UpTo] from the store. It gives a Page for
+// a session, or an Answer if Request is set.
+type pageQuery struct {
+	Session uint64
+	Request uint64
+	Device  uint32 // entries that skip this device are left out
+	After   uint64
+	Acked   uint64 // entries up to here are left out
+	Head    uint64 // entries below it are deleted, so the scan starts here
+	UpTo    uint64
+	End     bool
+	Peer    string // optional filter
+	ID      []byte // optional filter
+}
+
+// Run implements actor.Query.
+func (q pageQuery) Run(rows actor.Rows) (proto.Message, error) {
+	page := &nodepb.Page{Session: q.Session, After: q.After, UpTo: q.UpTo, End: q.End}
+	err := rows.Scan(byte(mailbox.Entry), nil, mailbox.U64(max(q.After+1, q.Acked+1, q.Head)), func(_, value []byte) error {
+		entry := &storepb.Entry{}
+		if err := entry.UnmarshalVT(value); err != nil {
+			return err
+		}
+		if entry.GetSeq() > q.UpTo {
+			return actor.SkipRest
+		}
+		if entry.GetSkip() != q.Device && q.matches(entry) {
+			page.Entries = append(page.Entries, entry)
+		}
+		return nil
+	})
+	if q.Request != 0 {
+		return &nodepb.Answer{Request: q.Request, Body: &nodepb.Answer_Page{Page: page}}, err
+	}
+	return page, err
+}
+
+func (q pageQuery) matches(entry *storepb.Entry) bool {
+	m, r := entry.GetMessage(), entry.GetReceipt()
+	if len(q.ID) > 0 && !bytes.Equal(m.GetId(), q.ID) {
+		return false
+	}
+	return q.Peer == "" || m.GetPeer() == q.Peer || r.GetPeer() == q.Peer
+}

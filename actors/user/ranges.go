@@ -1,0 +1,93 @@
+package user
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/rookery-im/rookery/internal/limits"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+func bounded(r []*storepb.Range) []*storepb.Range {
+	for len(r) > limits.UndeliveredRanges {
+		r = mergeAt(r, closest(r), ^uint64(0))
+	}
+	return r
+}
+
+// union merges two lists of ranges. It changes neither, since rows may refer to them.
+func union(a, b []*storepb.Range) []*storepb.Range {
+	if len(b) == 0 {
+		return a
+	}
+	if len(a) == 0 {
+		return b
+	}
+	all := slices.Concat(a, b)
+	slices.SortFunc(all, func(x, y *storepb.Range) int { return cmp.Compare(x.GetFirst(), y.GetFirst()) })
+	out := all[:1]
+	for _, r := range all[1:] {
+		last := out[len(out)-1]
+		switch {
+		case r.GetFirst() > last.GetLast()+1:
+			out = append(out, r)
+		case r.GetLast() > last.GetLast():
+			out[len(out)-1] = &storepb.Range{First: last.GetFirst(), Last: r.GetLast()}
+		}
+	}
+	return bounded(out)
+}
+
+// position finds the range that holds an order, or the place where one would be inserted.
+func position(r []*storepb.Range, order uint64) (int, bool) {
+	return slices.BinarySearchFunc(r, order, func(r *storepb.Range, o uint64) int {
+		switch {
+		case r.GetLast() < o:
+			return -1
+		case r.GetFirst() > o:
+			return 1
+		}
+		return 0
+	})
+}
+
+// insert adds an order to ranges. It does not change them, since rows may refer to them.
+func insert(r []*storepb.Range, order uint64) []*storepb.Range {
+	i, found := position(r, order)
+	if found {
+		return r
+	}
+	r = slices.Insert(slices.Clone(r), i, &storepb.Range{First: order, Last: order})
+	return mergeAt(mergeAt(r, i, 1), i-1, 1)
+}
+
+// mergeAt makes ranges i and i+1 one where they are at most gap apart.
+func mergeAt(r []*storepb.Range, i int, gap uint64) []*storepb.Range {
+	if i < 0 || i+1 >= len(r) || r[i+1].GetFirst()-r[i].GetLast() > gap {
+		return r
+	}
+	r[i] = &storepb.Range{First: r[i].GetFirst(), Last: r[i+1].GetLast()}
+	return slices.Delete(r, i+1, i+2)
+}
+
+func closest(r []*storepb.Range) int {
+	best := 0
+	for i := 1; i+1 < len(r); i++ {
+		if r[i+1].GetFirst()-r[i].GetLast() < r[best+1].GetFirst()-r[best].GetLast() {
+			best = i
+		}
+	}
+	return best
+}
+
+// below returns the ranges up to the watermark, cut off there.
+func below(r []*storepb.Range, delivered uint64) []*storepb.Range {
+	var out []*storepb.Range
+	for _, x := range r {
+		if x.GetFirst() > delivered {
+			break
+		}
+		out = append(out, &storepb.Range{First: x.GetFirst(), Last: min(x.GetLast(), delivered)})
+	}
+	return out
+}

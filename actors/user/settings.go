@@ -1,0 +1,45 @@
+package user
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/limits"
+)
+
+// Settings apply to all users.
+type Settings struct {
+	// TimeToLive is the longest time that an entry waits, and that a device may stay away.
+	TimeToLive time.Duration
+	// MailboxEntries and MailboxBytes limit a mailbox. One sender may use
+	// 1/limits.SenderShare of each.
+	MailboxEntries, MailboxBytes int
+}
+
+// DefaultSettings returns the values of package limits.
+func DefaultSettings() Settings {
+	return Settings{TimeToLive: limits.TimeToLive, MailboxEntries: limits.MailboxEntries, MailboxBytes: limits.MailboxBytes}
+}
+
+// Validate reports every fault.
+func (set Settings) Validate() error {
+	var errs []error
+	check := func(ok bool, format string, args ...any) {
+		if !ok {
+			errs = append(errs, fmt.Errorf("user: "+format, args...))
+		}
+	}
+	check(set.TimeToLive >= time.Millisecond, "time to live: %v is below a millisecond", set.TimeToLive)
+	check(set.MailboxEntries >= limits.SenderShare, "mailbox: %d entries are too few: a sender's share would be 0", set.MailboxEntries)
+	check(set.MailboxBytes >= limits.SenderShare*limits.Message, "mailbox: with %d bytes a sender's share does not hold the largest message", set.MailboxBytes)
+	return errors.Join(errs...)
+}
+
+// ttl in milliseconds.
+func (set Settings) ttl() uint64 { return uint64(set.TimeToLive.Milliseconds()) } //nolint:gosec // positive
+
+// refresh is how stale a device's stored last-seen time may be, in milliseconds.
+func (set Settings) refresh() uint64 {
+	return min(uint64(limits.SeenWithin.Milliseconds()), set.ttl()/4) //nolint:gosec // positive
+}

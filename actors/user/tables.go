@@ -1,0 +1,96 @@
+package user
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/internal/invariant"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+)
+
+// table declares a kind of row that a feature owns. The actor loads these rows
+// and deletes them when their owner goes, so that none passes to the next owner
+// of the name.
+type table struct {
+	kind mailbox.Kind
+	// perDevice rows have keys that begin with devicePrefix, and go when that device
+	// is unlinked. All rows go when the account is deleted.
+	perDevice bool
+}
+
+// tables holds the rows of all features: encoded values by kind and key. It is
+// nil for a user without such rows.
+type tables map[mailbox.Kind]map[string][]byte
+
+func devicePrefix(device uint32) string { return string(mailbox.U32(device)) }
+
+// row returns the encoded value of a feature's row.
+func (s *State) row(kind mailbox.Kind, key string) (value []byte, ok bool) {
+	value, ok = s.tables[kind][key]
+	return value, ok
+}
+
+func (s *State) rowCount(kind mailbox.Kind) int { return len(s.tables[kind]) }
+
+func (s *State) cacheRow(kind mailbox.Kind, key string, value []byte) {
+	if s.tables == nil {
+		s.tables = tables{}
+	}
+	if s.tables[kind] == nil {
+		s.tables[kind] = map[string][]byte{}
+	}
+	s.tables[kind][key] = value
+}
+
+func (s *State) loadTables(l *loader) {
+	for _, tb := range s.kind.tables {
+		l.each(tb.kind, nil, func(key, value []byte) error {
+			s.cacheRow(tb.kind, string(key), bytes.Clone(value))
+			return nil
+		})
+	}
+}
+
+// setRow writes a feature's row.
+func (t *stepper) setRow(kind mailbox.Kind, key string, value proto.Message) {
+	declared := slices.ContainsFunc(t.kind.tables, func(tb table) bool { return tb.kind == kind })
+	invariant.Check(declared, "user: no feature declares row kind %q", rune(kind))
+	t.cacheRow(kind, key, t.writeRow(kind, []byte(key), value))
+}
+
+// deleteRow deletes a feature's row.
+func (t *stepper) deleteRow(kind mailbox.Kind, key string) {
+	t.writeRow(kind, []byte(key), nil)
+	delete(t.tables[kind], key)
+	if len(t.tables[kind]) == 0 {
+		delete(t.tables, kind)
+	}
+}
+
+// deleteDeviceRows deletes what features keep for one device.
+func (t *stepper) deleteDeviceRows(device uint32) {
+	for _, tb := range t.kind.tables {
+		if tb.perDevice {
+			t.deleteRows(tb.kind, devicePrefix(device))
+		}
+	}
+}
+
+// deleteAccountRows deletes everything that features keep.
+func (t *stepper) deleteAccountRows() {
+	for _, tb := range t.kind.tables {
+		t.deleteRows(tb.kind, "")
+	}
+}
+
+func (t *stepper) deleteRows(kind mailbox.Kind, prefix string) {
+	for _, key := range slices.Sorted(maps.Keys(t.tables[kind])) {
+		if strings.HasPrefix(key, prefix) {
+			t.deleteRow(kind, key)
+		}
+	}
+}

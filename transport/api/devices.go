@@ -1,0 +1,151 @@
+package api
+
+import (
+	"errors"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/auth"
+)
+
+func (a *API) deviceRoutes() routes {
+	return routes{
+		"POST /v1/devices":        a.login,
+		"POST /v1/tokens":         a.token,
+		"GET /v1/devices":         a.authenticated(a.listDevices),
+		"DELETE /v1/devices/{id}": a.authenticated(a.unlinkDevice),
+	}
+}
+
+// tokenReply issues a token for a device.
+func (a *API) tokenReply(user string, device uint32) (reply, *nodepb.Fault) {
+	token, expires, err := a.cfg.Tokens.Issue(user, device)
+	switch {
+	case errors.Is(err, auth.ErrNoKey):
+		return reply{}, fault.New(fault.Unavailable, "", "there is no key to sign tokens with yet")
+	case err != nil:
+		a.cfg.Log.Error("token could not be issued", "err", err)
+		return reply{}, fault.New(fault.Internal, "", "the token could not be signed")
+	}
+	return object(http.StatusCreated, struct {
+		User      string    `json:"user"`
+		Device    uint32    `json:"device"`
+		Token     string    `json:"token"`
+		ExpiresAt time.Time `json:"expiresAt"`
+	}{user, device, token, expires})
+}
+
+// login: POST /v1/devices, by password or by a token of the external issuer.
+func (a *API) login(c *call) (reply, *nodepb.Fault) {
+	if err := a.cfg.Tokens.Ready(); err != nil { // or the device would be linked without a token
+		return reply{}, fault.New(fault.Unavailable, "", "%v", err)
+	}
+	if f := a.limitAddress(c); f != nil {
+		return reply{}, f
+	}
+	var user, password, name string
+	if f := c.read(fields{"user": &user, "password": &password, "deviceName": &name}); f != nil {
+		return reply{}, f
+	}
+	if f := atMost("deviceName", name, limits.DeviceName); f != nil {
+		return reply{}, f
+	}
+	var hash string
+	var f *nodepb.Fault
+	if a.cfg.Tokens.Outside() {
+		user, hash, f = a.issuerLogin(c, user, password)
+	} else {
+		hash, f = a.verify(c, user, password)
+	}
+	if f != nil {
+		return reply{}, f
+	}
+	answer, f := a.ask(c, writes, &nodepb.Ask{User: user, Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{Name: name, Password: hash}}})
+	if f != nil {
+		return reply{}, f
+	}
+	if answer.GetLinked() == nil {
+		return reply{}, a.unexpected(c, writes)
+	}
+	return a.tokenReply(user, answer.GetLinked().GetDevice())
+}
+
+// token: POST /v1/tokens, by the old one, or where there is a body by password
+// or by a token of the external issuer.
+func (a *API) token(c *call) (reply, *nodepb.Fault) {
+	var user, password string
+	var device uint32
+	if c.r.ContentLength == 0 {
+		if f := a.authenticate(c, changeWeight); f != nil {
+			return reply{}, f
+		}
+	} else {
+		if f := a.limitAddress(c); f != nil {
+			return reply{}, f
+		}
+		if f := c.read(fields{"user": &user, "password": &password, "device": &device}); f != nil {
+			return reply{}, f
+		}
+		switch {
+		case user == "" && password == "" && device == 0: // {} counts as no body
+			if f := a.authenticate(c, changeWeight); f != nil {
+				return reply{}, f
+			}
+		case device == 0:
+			return reply{}, invalid("device", "must be given")
+		case a.cfg.Tokens.Outside():
+			proven, f := a.issuerUser(c, user, password)
+			if f != nil {
+				return reply{}, f
+			}
+			c.caller = caller{user: proven, device: device}
+		default:
+			if _, f := a.verify(c, user, password); f != nil {
+				return reply{}, f
+			}
+			c.caller = caller{user: user, device: device}
+		}
+	}
+	if _, f := a.linked(c); f != nil {
+		return reply{}, f
+	}
+	return a.tokenReply(c.caller.user, c.caller.device)
+}
+
+// listDevices: GET /v1/devices.
+func (a *API) listDevices(c *call) (reply, *nodepb.Fault) {
+	list, f := a.linked(c)
+	if f != nil {
+		return reply{}, f
+	}
+	type device struct {
+		Device   uint32    `json:"device"`
+		Name     string    `json:"name,omitempty"`
+		LinkedAt time.Time `json:"linkedAt"`
+		Current  bool      `json:"current,omitempty"`
+	}
+	devices := make([]device, len(list.GetDevices()))
+	for i, d := range list.GetDevices() {
+		devices[i] = device{Device: d.GetDevice(), Name: d.GetName(), LinkedAt: fromMillis(d.GetLinked()), Current: d.GetDevice() == c.caller.device}
+	}
+	return object(http.StatusOK, struct {
+		Devices []device `json:"devices"`
+	}{devices})
+}
+
+func fromMillis(ms uint64) time.Time { return time.UnixMilli(int64(ms)).UTC() }
+
+// unlinkDevice: DELETE /v1/devices/{id}.
+func (a *API) unlinkDevice(c *call) (reply, *nodepb.Fault) {
+	id, err := strconv.ParseUint(c.r.PathValue("id"), 10, 32)
+	if err != nil || id == 0 {
+		return reply{}, invalid("id", "must be a device id, from 1")
+	}
+	q := c.ownRequest()
+	q.Body = &nodepb.Ask_UnlinkDevice{UnlinkDevice: &nodepb.UnlinkDevice{Device: uint32(id)}}
+	return a.confirm(c, q)
+}

@@ -1,0 +1,99 @@
+package api
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+func (a *API) profileRoutes() routes {
+	return routes{
+		"GET /v1/users/{id}":   a.authenticated(a.profile),
+		"PATCH /v1/users/{id}": a.authenticatedChange(a.patchProfile),
+	}
+}
+
+// profileView is a profile as its reader may see it.
+type profileView struct {
+	User     string       `json:"user"`
+	Name     string       `json:"name,omitempty"`
+	Picture  string       `json:"picture,omitempty"`
+	About    string       `json:"about,omitempty"`
+	Online   bool         `json:"online,omitempty"`
+	LastSeen *time.Time   `json:"lastSeen,omitempty"`
+	Privacy  *privacyView `json:"privacy,omitempty"` // one's own only
+}
+
+type privacyView struct {
+	LastSeen string `json:"lastSeen"`
+}
+
+// profile: GET /v1/users/{id}.
+func (a *API) profile(c *call) (reply, *nodepb.Fault) {
+	user, f := c.pathUser("id")
+	if f != nil {
+		return reply{}, f
+	}
+	// Any linked device may read a profile, so check the caller's device first.
+	if _, f := a.linked(c); f != nil {
+		return reply{}, f
+	}
+	return a.showProfile(c, reads, user, &nodepb.Ask{
+		User: user, Asker: c.caller.user, Device: c.caller.device, Body: &nodepb.Ask_GetProfile{GetProfile: &nodepb.GetProfile{}},
+	})
+}
+
+func (a *API) showProfile(c *call, e effect, user string, q *nodepb.Ask) (reply, *nodepb.Fault) {
+	answer, f := a.ask(c, e, q)
+	if f != nil {
+		return reply{}, f
+	}
+	v := answer.GetProfile()
+	if v == nil {
+		return reply{}, a.unexpected(c, e)
+	}
+	p := v.GetProfile()
+	out := profileView{User: user, Name: p.GetName(), Picture: p.GetPicture(), About: p.GetAbout(), Online: v.GetOnline()}
+	if v.GetLastSeen() != 0 && !v.GetOnline() {
+		seen := fromMillis(v.GetLastSeen())
+		out.LastSeen = &seen
+	}
+	if user == c.caller.user {
+		out.Privacy = &privacyView{LastSeen: p.GetLastSeen().String()}
+	}
+	return object(http.StatusOK, out)
+}
+
+// patchProfile: PATCH /v1/users/{id}; what is left out stays.
+func (a *API) patchProfile(c *call) (reply, *nodepb.Fault) {
+	if f := c.requireSelf(); f != nil {
+		return reply{}, f
+	}
+	var patch nodepb.PatchProfile
+	var seen *string
+	if f := c.read(fields{"name": &patch.Name, "picture": &patch.Picture, "about": &patch.About, "privacy": fields{"lastSeen": &seen}}); f != nil {
+		return reply{}, f
+	}
+	for _, f := range []*nodepb.Fault{
+		atMost("name", patch.GetName(), limits.Name),
+		atMost("picture", patch.GetPicture(), limits.Picture),
+		atMost("about", patch.GetAbout(), limits.About),
+	} {
+		if f != nil {
+			return reply{}, f
+		}
+	}
+	if seen != nil {
+		choice, ok := storepb.Profile_Privacy_value[*seen]
+		if !ok {
+			return reply{}, invalid("privacy.lastSeen", "must be one of EVERYONE, CONTACTS, NOBODY")
+		}
+		patch.LastSeen = storepb.Profile_Privacy(choice).Enum()
+	}
+	q := c.ownRequest()
+	q.Body = &nodepb.Ask_PatchProfile{PatchProfile: &patch}
+	return a.showProfile(c, writes, c.caller.user, q)
+}
