@@ -35,7 +35,7 @@ func (x *Exchange) receiver(conn Conn) Gateway {
 }
 
 func (x *Exchange) notifyMoved(shards map[uint32]bool) {
-	affected := x.livedIn(shards)
+	affected := x.usersOf(shards)
 	x.cfg.Sessions.Moved(affected)
 	if x.requests != nil {
 		x.requests.Moved(affected)
@@ -43,7 +43,7 @@ func (x *Exchange) notifyMoved(shards map[uint32]bool) {
 }
 
 func (x *Exchange) notifyUnsure(shards map[uint32]bool, before time.Time) {
-	affected := x.livedIn(shards)
+	affected := x.usersOf(shards)
 	x.cfg.Sessions.Unsure(affected, before)
 	if x.requests != nil {
 		x.requests.Unsure(affected, before)

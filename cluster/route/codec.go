@@ -12,17 +12,17 @@ import (
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )
 
-// Bodies are made as what they hold comes up, each thing encoded once, where it
-// is to stand: what a session or an actor gives may be used again right after.
+// Each message is encoded straight into its batch, so that sessions and actors can
+// reuse it as soon as the call returns.
 
-// Fields of the wire's messages.
+// Field numbers in wire.proto.
 const (
 	incarnationField = 1
-	wordsField       = 2
-	lifeField        = 2
-	spellField       = 3
+	requestsField    = 2
+	receiverField    = 2
+	epochField       = 3
 	deliveriesField  = 3
-	lettersField     = 1
+	relayField       = 1
 )
 
 type encoder interface {
@@ -30,8 +30,7 @@ type encoder interface {
 	MarshalToSizedBufferVTStrict(b []byte) (int, error)
 }
 
-// errEncode: something that has no place on the wire.
-var errEncode = errors.New("route: there is no word for it")
+var errEncode = errors.New("route: this input cannot be sent to another node")
 
 func appendMessage(b []byte, field protowire.Number, m encoder) ([]byte, error) {
 	before, size := len(b), m.SizeVT()
@@ -49,78 +48,78 @@ func appendNumber(b []byte, field protowire.Number, n uint64) []byte {
 	return protowire.AppendVarint(protowire.AppendTag(b, field, protowire.VarintType), n)
 }
 
-// word that an input is; false where it is none.
-func word(user string, in any) (*wirepb.Word, bool) {
-	w := &wirepb.Word{User: user}
+// toRequest wraps an input for the wire. It returns false for an unknown type.
+func toRequest(user string, in any) (*wirepb.Request, bool) {
+	w := &wirepb.Request{User: user}
 	switch m := in.(type) {
 	case *nodepb.Send:
-		w.Body = &wirepb.Word_Send{Send: m}
+		w.Body = &wirepb.Request_Send{Send: m}
 	case *nodepb.Ack:
-		w.Body = &wirepb.Word_Ack{Ack: m}
+		w.Body = &wirepb.Request_Ack{Ack: m}
 	case *nodepb.Pull:
-		w.Body = &wirepb.Word_Pull{Pull: m}
+		w.Body = &wirepb.Request_Pull{Pull: m}
 	case *nodepb.Read:
-		w.Body = &wirepb.Word_Read{Read: m}
+		w.Body = &wirepb.Request_Read{Read: m}
 	case *nodepb.Attach:
-		w.Body = &wirepb.Word_Attach{Attach: m}
+		w.Body = &wirepb.Request_Attach{Attach: m}
 	case *nodepb.Detach:
-		w.Body = &wirepb.Word_Detach{Detach: m}
+		w.Body = &wirepb.Request_Detach{Detach: m}
 	case *nodepb.Typing:
-		w.Body = &wirepb.Word_Typing{Typing: m}
+		w.Body = &wirepb.Request_Typing{Typing: m}
 	case *nodepb.Signal:
-		w.Body = &wirepb.Word_Signal{Signal: m}
+		w.Body = &wirepb.Request_Signal{Signal: m}
 	case *nodepb.Watch:
-		w.Body = &wirepb.Word_Watch{Watch: m}
+		w.Body = &wirepb.Request_Watch{Watch: m}
 	case *nodepb.Unwatch:
-		w.Body = &wirepb.Word_Unwatch{Unwatch: m}
+		w.Body = &wirepb.Request_Unwatch{Unwatch: m}
 	case *nodepb.DevicesSeen:
-		w.Body = &wirepb.Word_DevicesSeen{DevicesSeen: m}
+		w.Body = &wirepb.Request_DevicesSeen{DevicesSeen: m}
 	case *nodepb.Ask:
-		w.Body = &wirepb.Word_Ask{Ask: m}
+		w.Body = &wirepb.Request_Ask{Ask: m}
 	case *nodepb.Unpark:
-		w.Body = &wirepb.Word_Unpark{Unpark: m}
+		w.Body = &wirepb.Request_Unpark{Unpark: m}
 	default:
 		return nil, false
 	}
 	return w, true
 }
 
-// input that a word is, and who says it; nil where it is of a kind that this
-// node does not know.
-func input(w *wirepb.Word) (in any, conn Conn) {
+// fromRequest returns a request's input and its sender. The input is nil if this
+// version does not know its kind.
+func fromRequest(w *wirepb.Request) (in any, conn Conn) {
 	switch b := w.GetBody().(type) {
-	case *wirepb.Word_Send:
+	case *wirepb.Request_Send:
 		return b.Send, b.Send.GetOrigin().GetConn()
-	case *wirepb.Word_Ack:
+	case *wirepb.Request_Ack:
 		return b.Ack, b.Ack.GetOrigin().GetConn()
-	case *wirepb.Word_Pull:
+	case *wirepb.Request_Pull:
 		return b.Pull, b.Pull.GetOrigin().GetConn()
-	case *wirepb.Word_Read:
+	case *wirepb.Request_Read:
 		return b.Read, b.Read.GetOrigin().GetConn()
-	case *wirepb.Word_Attach:
+	case *wirepb.Request_Attach:
 		return b.Attach, b.Attach.GetOrigin().GetConn()
-	case *wirepb.Word_Detach:
+	case *wirepb.Request_Detach:
 		return b.Detach, b.Detach.GetOrigin().GetConn()
-	case *wirepb.Word_Typing:
+	case *wirepb.Request_Typing:
 		return b.Typing, b.Typing.GetOrigin().GetConn()
-	case *wirepb.Word_Signal:
+	case *wirepb.Request_Signal:
 		return b.Signal, b.Signal.GetOrigin().GetConn()
-	case *wirepb.Word_Watch:
+	case *wirepb.Request_Watch:
 		return b.Watch, b.Watch.GetOrigin().GetConn()
-	case *wirepb.Word_Unwatch:
+	case *wirepb.Request_Unwatch:
 		return b.Unwatch, b.Unwatch.GetOrigin().GetConn()
-	case *wirepb.Word_DevicesSeen:
+	case *wirepb.Request_DevicesSeen:
 		return b.DevicesSeen, b.DevicesSeen.GetOrigin().GetConn()
-	case *wirepb.Word_Ask:
+	case *wirepb.Request_Ask:
 		return b.Ask, b.Ask.GetRequest()
-	case *wirepb.Word_Unpark:
+	case *wirepb.Request_Unpark:
 		return b.Unpark, b.Unpark.GetOrigin().GetConn()
 	}
 	return nil, 0
 }
 
-// place of what an actor says in a delivery; false where it has none.
-func place(d *wirepb.Delivery, msg proto.Message) bool {
+// setDelivery wraps an actor's output in d. It returns false for an unknown type.
+func setDelivery(d *wirepb.Delivery, msg proto.Message) bool {
 	switch m := msg.(type) {
 	case *nodepb.Sent:
 		d.Body = &wirepb.Delivery_Sent{Sent: m}
@@ -154,8 +153,8 @@ func place(d *wirepb.Delivery, msg proto.Message) bool {
 	return true
 }
 
-// message that a delivery has for a connection; nil where it is something else.
-func message(d *wirepb.Delivery) proto.Message {
+// fromDelivery returns the actor's output in d, or nil if d is something else.
+func fromDelivery(d *wirepb.Delivery) proto.Message {
 	switch b := d.GetBody().(type) {
 	case *wirepb.Delivery_Sent:
 		return b.Sent
@@ -187,35 +186,37 @@ func message(d *wirepb.Delivery) proto.Message {
 	return nil
 }
 
-// lasting says whether what a delivery says stays true when the term has ended:
-// an answer to what was asked of that very leader, and of nobody else. All
-// other things are about attachments and watches, which end with the term.
-func lasting(d *wirepb.Delivery) bool {
+// outlivesTerm reports whether a delivery stays true after its term has ended.
+// Responses do, because their request went to that leader only. The rest concerns
+// attachments and watches, which end with the term.
+func outlivesTerm(d *wirepb.Delivery) bool {
 	switch d.GetBody().(type) {
-	case *wirepb.Delivery_Sent, *wirepb.Delivery_Refused, *wirepb.Delivery_Answer, *wirepb.Delivery_Unknown, *wirepb.Delivery_NotTaken:
+	case *wirepb.Delivery_Sent, *wirepb.Delivery_Refused, *wirepb.Delivery_Answer, *wirepb.Delivery_Unknown, *wirepb.Delivery_Rejected:
 		return true
-	case *wirepb.Delivery_Detached: // what is durable stays so
+	case *wirepb.Delivery_Detached: // the cursor stays durable
 		return true
 	}
 	return false
 }
 
-// kindOf an input: how its refusal is said; false where nobody waits for that.
-func kindOf(in any) (kind wirepb.NotTaken_Kind, tag uint64, told bool) {
+// kindOf returns how to report the refusal of an input, and false if its sender does
+// not wait for that.
+func kindOf(in any) (kind wirepb.Rejected_Kind, tag uint64, told bool) {
 	switch m := in.(type) {
 	case *nodepb.Send:
-		return wirepb.NotTaken_SEND, uint64(m.GetTag()), true
+		return wirepb.Rejected_SEND, uint64(m.GetTag()), true
 	case *nodepb.Attach:
-		return wirepb.NotTaken_ATTACH, uint64(m.GetTag()), true
+		return wirepb.Rejected_ATTACH, uint64(m.GetTag()), true
 	case *nodepb.Ask:
-		return wirepb.NotTaken_ASK, m.GetRequest(), true
+		return wirepb.Rejected_ASK, m.GetRequest(), true
 	case *nodepb.Ack, *nodepb.Pull, *nodepb.Read, *nodepb.Watch, *nodepb.DevicesSeen:
-		return wirepb.NotTaken_OTHER, 0, true
+		return wirepb.Rejected_OTHER, 0, true
 	}
-	return wirepb.NotTaken_OTHER, 0, false
+	return wirepb.Rejected_OTHER, 0, false
 }
 
-// essential inputs end something at the actor, and nobody says them again.
+// essential reports whether an input ends something at the actor and is sent only
+// once.
 func essential(in any) bool {
 	switch m := in.(type) {
 	case *nodepb.Detach:

@@ -6,73 +6,74 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
-// Conn names a connection, a stream of events or a REST request, in the whole
+// Conn identifies a connection, an event stream or a REST request across the
 // cluster:
 //
-//	bit  63      a REST request
-//	bit  62      a stream of events
-//	bits 46..61  the number of the node that it is at
-//	bits 40..45  which of that node's lives
-//	bits 0..39   what the node calls it
+//	bit  63      set for a REST request
+//	bit  62      set for an event stream
+//	bits 46..61  the node's number
+//	bits 40..45  the low bits of the node's incarnation
+//	bits 0..39   the id within the node
 //
-// The life keeps an id of a node that has started anew apart from those of the
-// life before, so that what an owner still knows of that one can be forgotten
-// in its own time.
+// The incarnation keeps a restarted node's ids apart from its earlier ones, so that
+// leaders can evict those gradually.
 type Conn = uint64
 
 const (
-	ownBits  = limits.ConnGenerationBits + limits.ConnIndexBits
-	ownMask  = 1<<ownBits - 1
-	lifeMask = 1<<limits.ConnLifeBits - 1
-	nodeAt   = ownBits + limits.ConnLifeBits
+	localBits       = limits.ConnGenerationBits + limits.ConnIndexBits
+	localMask       = 1<<localBits - 1
+	incarnationMask = 1<<limits.ConnLifeBits - 1
+	nodeAt          = localBits + limits.ConnLifeBits
 
 	streamBit  = 1 << 62
 	requestBit = 1 << 63
 )
 
-// Lives of a node that its ids tell apart.
-const Lives = 1 << limits.ConnLifeBits
+// Incarnations is how many successive incarnations of a node have distinct ids.
+const Incarnations = 1 << limits.ConnLifeBits
 
-// Stamp makes a node's own numbers into ids that are the cluster's. The zero
-// Stamp is nobody's.
+// IDPrefix turns a node's local ids into cluster-wide ones. The zero value belongs
+// to no node.
 type Stamp struct{ bits uint64 }
 
-// NewStamp of a node in one of its lives.
+// NewIDPrefix returns the prefix of one incarnation of a node.
 func NewStamp(node uint16, incarnation uint64) Stamp {
-	return Stamp{uint64(node)<<nodeAt | (incarnation&lifeMask)<<ownBits}
+	return Stamp{uint64(node)<<nodeAt | (incarnation&incarnationMask)<<localBits}
 }
 
-// Node whose stamp it is.
+// Node returns the node's number.
 func (s Stamp) Node() uint16 { return Node(s.bits) }
 
-// Connection of this node.
-func (s Stamp) Connection(own uint64) Conn { return s.bits | own&ownMask }
+// Connection returns the id of a local WebSocket.
+func (s Stamp) Connection(local uint64) Conn { return s.bits | local&localMask }
 
-// Stream of this node.
-func (s Stamp) Stream(own uint64) Conn { return streamBit | s.bits | own&ownMask }
+// Stream returns the id of a local event stream.
+func (s Stamp) Stream(local uint64) Conn { return streamBit | s.bits | local&localMask }
 
-// Request of this node.
-func (s Stamp) Request(own uint64) Conn { return requestBit | s.bits | own&ownMask }
+// Request returns the id of a local REST request.
+func (s Stamp) Request(local uint64) Conn { return requestBit | s.bits | local&localMask }
 
-// Ours says whether an id is of this node, in this life.
-func (s Stamp) Ours(c Conn) bool { return c&^(streamBit|requestBit|ownMask) == s.bits }
+// Ours reports whether an id belongs to this node and incarnation.
+func (s Stamp) Ours(c Conn) bool { return c&^(streamBit|requestBit|localMask) == s.bits }
 
-// Node that an id is at.
-func Node(c Conn) uint16 { return uint16(c >> nodeAt) } //nolint:gosec // the two bits above are cut off below
+// Node returns the number of the node that an id belongs to.
+func Node(c Conn) uint16 { return uint16(c >> nodeAt) } //nolint:gosec // the conversion drops the two flag bits
 
-// Own is what the node calls it.
-func Own(c Conn) uint64 { return c & ownMask }
+// LocalID returns the id within its node.
+func Own(c Conn) uint64 { return c & localMask }
 
-// IsStream of events.
+// IsStream reports whether c is an event stream.
 func IsStream(c Conn) bool { return c&streamBit != 0 }
 
-// IsRequest of the REST API.
+// IsRequest reports whether c is a REST request.
 func IsRequest(c Conn) bool { return c&requestBit != 0 }
 
-// sameLife says whether an id may be of a life of its node.
-func sameLife(c Conn, incarnation uint64) bool { return c>>ownBits&lifeMask == incarnation&lifeMask }
+// sameIncarnation reports whether an id may belong to that incarnation of its node.
+func sameIncarnation(c Conn, incarnation uint64) bool {
+	return c>>localBits&incarnationMask == incarnation&incarnationMask
+}
 
-// Name is an id as logs show it.
+// Name formats an id for logs.
 func Name(c Conn) string {
 	kind := "connection"
 	switch {
@@ -81,5 +82,5 @@ func Name(c Conn) string {
 	case IsStream(c):
 		kind = "stream"
 	}
-	return fmt.Sprintf("%s %d at node %d, life %d", kind, Own(c), Node(c), c>>ownBits&lifeMask)
+	return fmt.Sprintf("%s %d at node %d, incarnation %d", kind, Own(c), Node(c), c>>localBits&incarnationMask)
 }

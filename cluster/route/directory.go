@@ -6,65 +6,63 @@ import (
 	"time"
 )
 
-// How long what is known of a shard's leader is good.
 const (
-	// Every so often each node says what it leads.
-	Every = 300 * time.Millisecond
-	// Doubt: who was not confirmed for so long is told nothing. Beacons may be
-	// lost; five in a row hardly are.
-	Doubt = 1500 * time.Millisecond
-	// Parting: the sessions of users whose shard nobody confirmed for so long end.
-	// It is longer than any failover, and an unlinked device cannot go on for
-	// longer through a gateway that is cut off.
-	Parting = 10 * time.Second
-	// Expelling: who said nothing for so long has nothing here any more. Its sessions
-	// have parted, or it does not run: it may have heard of this node for longer than it
-	// was heard, but not by more than it takes links to break.
-	Expelling = Parting + 5*time.Second
+	// HeartbeatEvery is how often each node announces what it leads.
+	HeartbeatEvery = 300 * time.Millisecond
+	// SuspectAfter is how long a leader may go unconfirmed and still get requests.
+	// Heartbeats may be lost, but rarely five in a row.
+	SuspectAfter = 1500 * time.Millisecond
+	// UnreachableAfter is how long a shard may have no confirmed leader before its
+	// users' sessions close. It is longer than any failover, and bounds how long an
+	// unlinked device can keep using a gateway that is cut off.
+	UnreachableAfter = 10 * time.Second
+	// ExpireAfter is how long a node may be silent before its connections are
+	// evicted. By then it has closed its sessions or is not running. The margin covers
+	// the time that links take to break, in which it may still hear this node.
+	ExpireAfter = UnreachableAfter + 5*time.Second
 )
 
-// Directory knows which node leads which shard. It belongs to one goroutine,
-// and is told the time, of a clock that is not set.
+// Directory tracks which node leads each shard. It belongs to one goroutine, which
+// passes in the monotonic time.
 //
-// Of each shard it keeps the highest term that it heard of, and who leads in
-// that: a term has one leader, so whatever comes later, from whomever, of an
-// earlier term is no news. Its invariants, checked by Check:
+// For each shard it keeps the highest term seen and that term's leader. A term has
+// one leader, so reports of earlier terms are ignored. Invariants:
 //
-//  1. a shard's term never falls.
-//  2. who leads is a node that was said to lead in that very term.
+//  1. A shard's term never decreases.
+//  2. Its leader was reported as the leader of exactly that term.
 type Directory struct {
-	shards []leadership // by shard; the first is no shard
+	shards []leadership // by shard; index 0 is unused
 	nodes  map[uint16]*node
 	dirty  bool // a shard moved since Moves
 }
 
-// leadership of a shard.
+// leadership is what is known about one shard's leader.
 type leadership struct {
-	term   uint64
-	at     time.Time // confirmed last; where it never was, when the directory began
-	node   uint16    // 0: nobody is known to lead in the term
-	ended  uint16    // who led in it, where its process is said to have ended
-	left   bool      // who led in it has said that it does no more: nobody will again
-	moved  bool      // since Moves
-	parted bool      // said by Parted, and not confirmed since
+	term        uint64
+	confirmed   time.Time // last confirmation, or the creation of the directory
+	node        uint16    // 0 if the term's leader is unknown
+	exited      uint16    // the term's leader, if its process was reported to have exited
+	left        bool      // the term's leader has stepped down, so the term stays leaderless
+	moved       bool      // since Moves
+	unreachable bool      // reported by Unreachable and not confirmed since
 }
 
-// node as its beacons show it.
+// node is what is known about one node.
 type node struct {
-	incarnation, beat uint64
-	spoke             time.Time // anything at all
-	broke             time.Time // the end of its last silence of Doubt
-	heard             time.Time // its last beacon
-	spell             uint32    // the latest that it spoke of
-	over              uint32    // spells up to this one ended with such a silence
-	load              Load
+	incarnation, seq uint64
+	lastMessage      time.Time
+	recovered        time.Time // the end of its last gap of SuspectAfter
+	lastHeartbeat    time.Time
+	epoch            uint32 // the highest that it has stated
+	fenced           uint32 // epochs up to this one ended with such a gap
+	load             Load
 }
 
-// Load of a node.
+// Load is how busy a node is.
 type Load struct {
 	Connections uint32
 	Lag         time.Duration // of its loop
-	Astray      bool          // its clock is not trusted, or its disk takes no more: others had better lead
+	Astray      bool          // its clock or disk is bad, so other nodes should lead
 }
 
 // Lead is a shard that a node leads.
@@ -73,92 +71,91 @@ type Lead struct {
 	Term  uint64
 }
 
-// Sign of life of a node: its beacon.
-type Sign struct {
-	Node              uint16
-	Incarnation, Beat uint64
-	Leads             []Lead
-	Load              Load
+// Heartbeat is a node's periodic announcement.
+type Heartbeat struct {
+	Node             uint16
+	Incarnation, Seq uint64
+	Leads            []Lead
+	Load             Load
 }
 
-// News is what a sign tells.
-type News uint8
+// Freshness classifies a message by its sender's incarnation.
+type Freshness uint8
 
-// What a sign may be.
 const (
-	Stale   News = iota // an earlier life's, or overtaken; nothing was taken in
-	Alive               // the life that is known
-	NewLife             // the node has started anew: what it had is gone
+	Stale     Freshness = iota // from an earlier incarnation, or reordered; it was ignored
+	Current                    // from the known incarnation
+	Restarted                  // from a new incarnation
 )
 
-func (n News) String() string { return [...]string{"stale", "alive", "new life"}[n] }
+func (n Freshness) String() string { return [...]string{"stale", "current", "restarted"}[n] }
 
-// NewDirectory of the shards from 1, of whose leaders nothing is known.
+// NewDirectory returns a directory of shards 1 to shards, with no known leaders.
 func NewDirectory(shards uint32, now time.Time) *Directory {
 	d := &Directory{shards: make([]leadership, shards+1), nodes: map[uint16]*node{}}
 	for i := range d.shards {
-		d.shards[i].at = now
+		d.shards[i].confirmed = now
 	}
 	return d
 }
 
 func (d *Directory) has(shard uint32) bool { return shard > 0 && int(shard) < len(d.shards) }
 
-// Confirm that a node leads a shard in a term: by that node's own word, or by
-// that of a replica that follows it.
+// Confirm records that a node leads a shard in a term, according to that node or to
+// a replica that follows it.
 func (d *Directory) Confirm(shard uint32, node uint16, term uint64, now time.Time) {
 	if d.learn(shard, node, term) {
 		l := &d.shards[shard]
-		l.at, l.parted = now, false
+		l.confirmed, l.unreachable = now, false
 	}
 }
 
-// Hint that a node leads a shard in a term, by somebody's word who may know no
-// better. It is believed where it says more than is known, and confirms nothing else.
+// Hint records a third party's report of a leader. It counts only if the term is
+// newer or no leader is known.
 func (d *Directory) Hint(shard uint32, node uint16, term uint64, now time.Time) {
 	if d.has(shard) && (term > d.shards[shard].term || d.shards[shard].node == 0) {
 		d.Confirm(shard, node, term, now)
 	}
 }
 
-// learn says whether the node leads the shard, as far as is known now.
+// learn records a leadership, and reports whether the node is now the known leader.
 func (d *Directory) learn(shard uint32, node uint16, term uint64) bool {
 	if !d.has(shard) || node == 0 || term < d.shards[shard].term {
 		return false
 	}
 	l := &d.shards[shard]
 	if term > l.term || l.node == 0 && !l.left {
-		if l.term != 0 { // else nobody here had anything there
+		if l.term != 0 { // otherwise no session can have attached yet
 			l.moved, d.dirty = true, true
 		}
-		l.node, l.term, l.ended, l.left = node, term, 0, false
+		l.node, l.term, l.exited, l.left = node, term, 0, false
 	}
 	return l.node == node
 }
 
-// Resign says that a node does not lead a shard in a term, or no longer.
+// Resign records that a node does not lead a shard in a term.
 func (d *Directory) Resign(shard uint32, node uint16, term uint64) {
 	if d.has(shard) && d.shards[shard].node == node && d.shards[shard].term <= term {
 		d.shards[shard].node = 0
 	}
 }
 
-// Left says that a node has led a shard in a term, and does no more. Whatever says
-// later that it does was said before: a heartbeat that waited for a slow disk, say.
+// Left records that a node has stepped down from a term. A later claim to that term
+// is stale, such as a heartbeat that waited for a slow disk.
 func (d *Directory) Left(shard uint32, node uint16, term uint64) {
 	if d.learn(shard, node, term) {
 		d.shards[shard].node, d.shards[shard].left = 0, true
 	}
 }
 
-// Hear a node's beacon.
-func (d *Directory) Hear(s Sign, now time.Time) News {
-	news := d.Live(s.Node, s.Incarnation, now)
+// Heartbeat records a node's heartbeat.
+func (d *Directory) Heartbeat(s Heartbeat, now time.Time) Freshness {
+	freshness := d.Seen(s.Node, s.Incarnation, now)
 	n := d.nodes[s.Node]
-	if news == Stale || news == Alive && s.Beat <= n.beat {
+	if freshness == Stale || freshness == Current && s.Seq <= n.seq {
 		return Stale
 	}
-	n.beat, n.heard, n.load = s.Beat, now, s.Load
+	n.seq, n.lastHeartbeat, n.load = s.Seq, now, s.Load
 	leads := make(map[uint32]bool, len(s.Leads))
 	for _, l := range s.Leads {
 		d.Confirm(l.Shard, s.Node, l.Term, now)
@@ -169,56 +166,56 @@ func (d *Directory) Hear(s Sign, now time.Time) News {
 			d.shards[i].node = 0
 		}
 	}
-	return news
+	return freshness
 }
 
-// Live says in which of its lives a node is heard. What it led in an earlier
-// one it leads no more.
-func (d *Directory) Live(of uint16, incarnation uint64, now time.Time) News {
-	n := d.nodes[of]
+// Seen records any message from a node. A new incarnation loses the leaderships of
+// the previous one.
+func (d *Directory) Seen(number uint16, incarnation uint64, now time.Time) Freshness {
+	n := d.nodes[number]
 	if n == nil {
 		n = &node{}
-		d.nodes[of] = n
+		d.nodes[number] = n
 	}
 	switch {
-	case of == 0 || incarnation < n.incarnation:
+	case number == 0 || incarnation < n.incarnation:
 		return Stale
 	case incarnation == n.incarnation:
-		if now.Sub(n.spoke) >= Doubt {
-			n.broke, n.over = now, n.spell
+		if now.Sub(n.lastMessage) >= SuspectAfter {
+			n.recovered, n.fenced = now, n.epoch
 		}
-		n.spoke = now
-		return Alive
+		n.lastMessage = now
+		return Current
 	}
 	first := n.incarnation == 0
-	*n = node{incarnation: incarnation, spoke: now}
+	*n = node{incarnation: incarnation, lastMessage: now}
 	if first {
-		return Alive
+		return Current
 	}
-	d.forsake(of)
-	return NewLife
+	d.forgetLeader(number)
+	return Restarted
 }
 
-// Remove a node that is no longer a member.
-func (d *Directory) Remove(of uint16) {
-	delete(d.nodes, of)
-	d.forsake(of)
+// Remove forgets a node that is no longer a member.
+func (d *Directory) Remove(number uint16) {
+	delete(d.nodes, number)
+	d.forgetLeader(number)
 }
 
-// Ended: a node's process is said to have ended, which may be a mistake. It gives what
-// the node led.
-func (d *Directory) Ended(of uint16) (led []uint32) {
-	led = d.forsake(of)
+// Exited records a report, possibly wrong, that a node's process has exited. It
+// returns the shards that the node led.
+func (d *Directory) Exited(number uint16) (led []uint32) {
+	led = d.forgetLeader(number)
 	for _, shard := range led {
-		d.shards[shard].ended = of
+		d.shards[shard].exited = number
 	}
 	return led
 }
 
-// forsake a node: it leads none of the shards that it led.
-func (d *Directory) forsake(of uint16) (led []uint32) {
+// forgetLeader clears a node's leaderships and returns their shards.
+func (d *Directory) forgetLeader(number uint16) (led []uint32) {
 	for i := range d.shards {
-		if d.shards[i].node == of && of != 0 {
+		if d.shards[i].node == number && number != 0 {
 			d.shards[i].node = 0
 			led = append(led, uint32(i)) //nolint:gosec // a shard
 		}
@@ -226,15 +223,15 @@ func (d *Directory) forsake(of uint16) (led []uint32) {
 	return led
 }
 
-// Incarnation of a node that was heard; 0 where it never was.
-func (d *Directory) Incarnation(of uint16) uint64 {
-	if n := d.nodes[of]; n != nil {
+// Incarnation returns a node's latest known incarnation, or 0.
+func (d *Directory) Incarnation(number uint16) uint64 {
+	if n := d.nodes[number]; n != nil {
 		return n.incarnation
 	}
 	return 0
 }
 
-// Term of a shard: the highest that was heard of.
+// Term returns a shard's highest known term.
 func (d *Directory) Term(shard uint32) uint64 {
 	if !d.has(shard) {
 		return 0
@@ -242,8 +239,7 @@ func (d *Directory) Term(shard uint32) uint64 {
 	return d.shards[shard].term
 }
 
-// Last is the node that leads a shard as far as is known, however long ago it was
-// confirmed; 0 where nobody does.
+// Last returns a shard's known leader, however old its confirmation, or 0.
 func (d *Directory) Last(shard uint32) uint16 {
 	if !d.has(shard) {
 		return 0
@@ -251,26 +247,26 @@ func (d *Directory) Last(shard uint32) uint16 {
 	return d.shards[shard].node
 }
 
-// LastOrEnded is Last, or who led the shard until its process was said to have ended.
-func (d *Directory) LastOrEnded(shard uint32) uint16 {
+// LastOrExited is like Last, but falls back to a leader reported as exited.
+func (d *Directory) LastOrExited(shard uint32) uint16 {
 	if !d.has(shard) {
 		return 0
 	}
-	return cmp.Or(d.shards[shard].node, d.shards[shard].ended)
+	return cmp.Or(d.shards[shard].node, d.shards[shard].exited)
 }
 
-// Leader of a shard, whom to tell now; false where nobody is known to lead, or
-// was not confirmed for Doubt.
+// Leader returns the node to send a shard's requests to. The result is false if the
+// leader is unknown or suspect.
 func (d *Directory) Leader(shard uint32, now time.Time) (node uint16, term uint64, ok bool) {
 	if !d.has(shard) {
 		return 0, 0, false
 	}
 	l := &d.shards[shard]
-	return l.node, l.term, l.node != 0 && now.Sub(l.at) < Doubt
+	return l.node, l.term, l.node != 0 && now.Sub(l.confirmed) < SuspectAfter
 }
 
-// Moves since the last call: the shards that have another leader, or another
-// term, so that nothing is left of what sessions had there.
+// Moves returns the shards whose leader or term changed since the last call. Their
+// actors have forgotten all attachments.
 func (d *Directory) Moves() (moved []uint32) {
 	if !d.dirty {
 		return nil
@@ -285,85 +281,84 @@ func (d *Directory) Moves() (moved []uint32) {
 	return moved
 }
 
-// Parted are the shards that nobody has confirmed for Parting, each said once
-// until it is confirmed again.
-func (d *Directory) Parted(now time.Time) (parted []uint32) {
+// Unreachable returns the shards that have been unconfirmed for UnreachableAfter. It
+// returns each once per outage.
+func (d *Directory) Unreachable(now time.Time) (shards []uint32) {
 	for i := range d.shards {
-		if l := &d.shards[i]; i > 0 && !l.parted && now.Sub(l.at) >= Parting {
-			parted = append(parted, uint32(i)) //nolint:gosec // a shard
-			l.parted = true
+		if l := &d.shards[i]; i > 0 && !l.unreachable && now.Sub(l.confirmed) >= UnreachableAfter {
+			shards = append(shards, uint32(i)) //nolint:gosec // a shard
+			l.unreachable = true
 		}
 	}
-	return parted
+	return shards
 }
 
-// Feel the load of a node that says no beacons to itself.
-func (d *Directory) Feel(of uint16, l Load, now time.Time) {
-	if d.nodes[of] == nil {
-		d.nodes[of] = &node{}
+// SetLoad records the load of this node, which gets no heartbeats from itself.
+func (d *Directory) SetLoad(number uint16, l Load, now time.Time) {
+	if d.nodes[number] == nil {
+		d.nodes[number] = &node{}
 	}
-	d.nodes[of].heard, d.nodes[of].load = now, l
+	d.nodes[number].lastHeartbeat, d.nodes[number].load = now, l
 }
 
-// Silent says whether a node was not heard for Doubt.
-func (d *Directory) Silent(of uint16, now time.Time) bool {
-	n := d.nodes[of]
-	return n == nil || now.Sub(n.heard) >= Doubt
+// Suspect reports whether a node has sent no heartbeat for SuspectAfter.
+func (d *Directory) Suspect(number uint16, now time.Time) bool {
+	n := d.nodes[number]
+	return n == nil || now.Sub(n.lastHeartbeat) >= SuspectAfter
 }
 
-// Mute are the nodes that have said nothing since then.
-func (d *Directory) Mute(since time.Time) (mute []uint16) {
+// SilentSince returns the nodes that have sent nothing since the given time.
+func (d *Directory) SilentSince(since time.Time) (silent []uint16) {
 	for number, n := range d.nodes {
-		if n.incarnation != 0 && n.spoke.Before(since) {
-			mute = append(mute, number)
+		if n.incarnation != 0 && n.lastMessage.Before(since) {
+			silent = append(silent, number)
 		}
 	}
-	return mute
+	return silent
 }
 
-// Awoke: the one that is told did not run for a while, so that it heard nobody says
-// nothing of them.
-func (d *Directory) Awoke(now time.Time) {
+// Resume records that this node was paused, so that the pause does not count as its
+// peers' silence.
+func (d *Directory) Resume(now time.Time) {
 	for _, n := range d.nodes {
-		n.spoke = now
+		n.lastMessage = now
 	}
 }
 
-// Spell takes in which spell a node speaks of.
-func (d *Directory) Spell(of uint16, spell uint32) {
-	if n := d.nodes[of]; n != nil {
-		n.spell = max(n.spell, spell)
+// SeenEpoch records the epoch that a node has stated.
+func (d *Directory) SeenEpoch(number uint16, epoch uint32) {
+	if n := d.nodes[number]; n != nil {
+		n.epoch = max(n.epoch, epoch)
 	}
 }
 
-// Over is the last spell of a node that is over: it was silent for Doubt since,
-// and what it said in that spell may be as old; 0 where it never was.
-func (d *Directory) Over(of uint16) uint32 {
-	if n := d.nodes[of]; n != nil {
-		return n.over
+// FencedEpoch returns a node's last epoch that ended with a gap, or 0.
+func (d *Directory) FencedEpoch(number uint16) uint32 {
+	if n := d.nodes[number]; n != nil {
+		return n.fenced
 	}
 	return 0
 }
 
-// Back says whether a node was silent for Doubt, and has been heard again for
-// less than Parting: it may not have heard yet what happened meanwhile.
-func (d *Directory) Back(of uint16, now time.Time) bool {
-	n := d.nodes[of]
-	return n != nil && !n.broke.IsZero() && now.Sub(n.broke) < Parting
+// Recovering reports whether a node returned from a gap less than UnreachableAfter
+// ago. It may not know yet what happened meanwhile.
+func (d *Directory) Recovering(number uint16, now time.Time) bool {
+	n := d.nodes[number]
+	return n != nil && !n.recovered.IsZero() && now.Sub(n.recovered) < UnreachableAfter
 }
 
-// Astray says whether a node has said so of itself.
-func (d *Directory) Astray(of uint16) bool {
-	n := d.nodes[of]
+// Degraded reports whether a node has announced a bad clock or disk.
+func (d *Directory) Degraded(number uint16) bool {
+	n := d.nodes[number]
 	return n != nil && n.load.Astray
 }
 
-// Nodes that were heard within Doubt, the one with the least load first: by the
-// lag of the loop in steps of 10 ms, which noise does not pass, then by connections.
+// Nodes returns the nodes that are not suspect, least loaded first. It compares loop
+// lag in steps of 10 ms, which hides noise, and then connections.
 func (d *Directory) Nodes(now time.Time) []uint16 {
 	var list []uint16
 	for number, n := range d.nodes {
-		if !n.heard.IsZero() && now.Sub(n.heard) < Doubt {
+		if !n.lastHeartbeat.IsZero() && now.Sub(n.lastHeartbeat) < SuspectAfter {
 			list = append(list, number)
 		}
 	}
@@ -376,5 +371,5 @@ func (l Load) compare(m Load) int {
 	return cmp.Or(cmp.Compare(l.Lag/step, m.Lag/step), cmp.Compare(l.Connections, m.Connections))
 }
 
-// Moved says whether Moves has shards to name.
+// Moved reports whether Moves would return any shard.
 func (d *Directory) Moved() bool { return d.dirty }

@@ -1,87 +1,74 @@
-// Package route joins gateways, user actors and shards that are on different
-// nodes.
+// Package route connects sessions, actors and shards, on one node or across nodes.
 //
-// A [Directory] knows which node leads which shard; it is pure. An [Exchange]
-// carries words from gateways to actors, deliveries back, and letters between
-// shards: what stays on its node by a plain call, the rest in one body for each
-// node, kind and round of the loop.
+// A [Router] carries requests from sessions to actors, deliveries back, and
+// messages between shards. Within a node that is a plain call. Everything else is
+// batched into one peer message per node, kind and round of the loop. The
+// [Directory] is the pure part that tracks which node leads each shard.
 //
-// # Who leads
+// # Finding the leader
 //
-//	replicas of this node, beacons of the others, hints in refusals --> Directory
+// The directory learns from local replicas, from heartbeats, and from hints in
+// rejections. Each node announces its leaderships every 300 ms, and at once when it
+// gains one. A node that does not lead a shard rejects its requests and names the
+// leader it knows, which corrects a stale entry.
 //
-// A node says what it leads every 300 ms, and at once when that becomes more. Of
-// one whose process is known to have ended nothing is waited for.
+//	leader unconfirmed for 1.5 s    suspect: requests are refused locally
+//	leader unconfirmed for 10 s     unreachable: its users' sessions close with 1013
+//	leader's process has exited     its shards have no leader, without any wait
+//	higher term                     sessions attach again at the new leader
+//	gateway silent for 15 s         its attachments are evicted; it resyncs if it returns
+//	this node paused for 10 s       it closes its sessions before it reads queued input
 //
-//	known      --1.5 s without a word--> doubted     refused at once, by nobody's answer
-//	doubted    --confirmed-->            known
-//	known      --higher term-->          known       sessions attach again there
-//	any        --10 s without a word-->  parted      sessions of its users end with 1013
+// After a node was silent for 1.5 s, its delayed sends are fenced, so that a device
+// unlinked in the meantime cannot keep sending. See epoch.go.
 //
-// A node that said nothing for 15 s has no sessions here any more: what they had
-// with actors is forgotten, and if it is heard again after all, they attach anew.
-// A node that did not run for 10 s ends its sessions, before it believes what was
-// said to it meanwhile.
+// # Outcomes of a request
 //
-// # Before and after a break
+// A request is definitely refused if the leader rejects it, the link is full, or no
+// leader is known. The session gets the same refusal as from the actor. Its later
+// sends in that conversation are then out of order, as on one node.
 //
-// A node counts its spells: times in which it ran, and was heard. Who did not hear
-// it for 1.5 s takes no send any more that was said in a spell of before, and for
-// 10 s none of a session that has not attached to its user's actor since: a device
-// that was unlinked meanwhile would send on (spell.go).
-//
-// A stale entry is corrected by the answer to what was sent because of it: who
-// does not lead says so, and whom it knows to lead.
-//
-// # What becomes of a word
-//
-// A word was not taken: the owner says so, or the link is full, or nobody is
-// known to lead. Then it definitely changed nothing, and the session is refused
-// as if by the actor; what it said behind that in the same conversation is out of
-// order there, as on one node.
-//
-// A word may have been taken: the owner's life has ended, the link lost it, or
-// its shard is led elsewhere and no answer came within half a second of that. Then its
-// connection is closed, or its request answered, as of unknown outcome. Nothing
-// is ever said twice on behalf of a client.
+// The outcome is unknown if the leader's process ended, the link lost the request,
+// or the shard moved and no response came within half a second. The connection is
+// then closed, or the REST request fails as outcome unknown. The router never
+// repeats a request for a client.
 //
 // The end of an attachment, a watch or a parked request is kept until the link
-// takes it: nobody would say it again. A Detach that only repeats a cursor is not:
-// its gateway says it until it is answered, and twice is the same as once.
+// accepts it, because nothing else would repeat it. A Detach that only repeats a
+// cursor is not kept: it is idempotent, and its session manager retries it.
 //
-// # What becomes of a delivery
+// # Deliveries
 //
-// A link keeps the order, so the stream to a device is as it is on one node. When
-// deliveries do not go into a link they are dropped, and the gateway is told that
-// something is missing: its sessions attach again to what that node leads, and
-// pull from the last entry that they wrote.
+// Links preserve order, so a device sees the same stream as on one node. Deliveries
+// that do not fit into a link are dropped, and the gateway is told to resync: its
+// sessions attach again and pull from the last entry that they wrote.
 //
-// # Why a deposed leader says nothing stale
+// # Why a deposed leader is harmless
 //
-// A leader that was paused does not know, when it wakes, that another leads. It
-// takes words, and its actors compute answers. But:
+// A leader that was paused does not know at first that it was replaced. It accepts
+// requests, and its actors compute responses. But:
 //
-//   - what a step says waits for the commit of its batch, or for a ReadIndex after
-//     it: rounds through a majority, which knows a higher term and confirms
-//     neither. So nothing is accepted, acked or answered.
-//   - what it said before the pause and comes late was committed or confirmed in
-//     its term, so it is true: `sent` and refusals answer words that went to that
-//     leader and to no other, and are passed on, as is that a cursor is durable.
-//   - everything else is about attachments and watches, which ended with the term.
-//     Each delivery names its shard and term, and a gateway that knows of a higher
-//     one drops it: typing, presence and signals as well, which wait for nothing.
-//   - a gateway that has not heard of the new leader may show such a thing for a
-//     moment more. It promises nothing, and 1.5 s later that gateway refuses.
-//   - letters between shards need no fence: steps are sent once they are durable
-//     and carry numbers that their receiver checks, and what is confirmed or told
-//     beforehand stays true whoever leads.
+//   - Effects wait for their batch to commit, or for a ReadIndex. Both need a
+//     majority, which knows a higher term. So nothing is accepted, acked or answered.
+//   - A response sent before the pause was committed or confirmed in its term, so
+//     it is true. `sent`, refusals and "cursor is durable" answer requests that went
+//     to that leader only, and are passed on however late they arrive.
+//   - Everything else concerns attachments and watches, which end with the term.
+//     Each delivery names its shard and term, and a gateway that knows a higher term
+//     drops it. This includes typing, presence and signals.
+//   - A gateway that does not know the new leader yet may still pass those on. They
+//     promise nothing, and 1.5 s later that gateway refuses requests.
+//   - Messages between shards need no fence. They are sent once durable and carry
+//     numbers that the receiver checks, so they stay true under any leader.
 //
-// # When a node starts anew
+// # Restarts
 //
-// Its incarnation is higher, and said in every body. The ids of its connections
-// say which life they are of, so that none is given twice; an owner forgets those
-// of the life before in its own time, and until then drops what its actors say to
-// them. A body for, or of, a life that has ended is dropped as a whole. A body says
-// the life in full, an id modulo [Lives]: until an owner has forgotten a life, it
-// takes no word of a later one whose ids look the same, and says nothing to them.
+// A restarted node has a higher incarnation, which every request batch, delivery
+// batch and heartbeat states. A batch from or for an earlier incarnation is dropped
+// whole. Connection ids contain the incarnation, so none is used twice. A leader
+// evicts the previous incarnation's connections gradually, and drops deliveries to
+// them meanwhile.
+//
+// An id holds the incarnation only modulo [Incarnations]. Until a leader has evicted
+// an incarnation, it exchanges nothing with a later one whose ids look the same.
 package route

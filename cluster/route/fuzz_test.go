@@ -12,70 +12,70 @@ import (
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )
 
-// stand plays everything around an exchange of node 1, in its life 3; node 2 is
-// the other one. It leads the odd shards of four.
-type stand struct {
-	now      time.Time
-	sent     map[Kind][][]byte
-	full     bool
-	told     []any
-	given    []proto.Message
-	lost     []string
-	cut      []Conn
-	moved    int
-	letter   int
-	deaf     bool
-	holds    bool // something of a life that has ended
-	unsure   func(user string) bool
-	parted   []func(user string) bool
-	disowned []func(Conn) bool
+// fakeNode is the environment of node 1's router, in incarnation 3. It leads the odd
+// shards of four, and node 2 is its peer.
+type fakeNode struct {
+	now       time.Time
+	sent      map[Kind][][]byte
+	full      bool
+	told      []any
+	delivered []proto.Message
+	lost      []string
+	unknown   []Conn
+	moved     int
+	relayed   int
+	deaf      bool
+	holds     bool // something of an incarnation that has ended
+	unsure    func(user string) bool
+	parted    []func(user string) bool
+	disowned  []func(Conn) bool
 }
 
-func newStand() (*stand, *Exchange) {
-	s := &stand{now: time.Unix(1_750_000_000, 0), sent: map[Kind][][]byte{}}
+func newFakeNode() (*fakeNode, *Exchange) {
+	s := &fakeNode{now: time.Unix(1_750_000_000, 0), sent: map[Kind][][]byte{}}
 	return s, New(Config{
 		Stamp: NewStamp(1, 3), Incarnation: 3, Shards: 4, ShardOf: func(user string) uint32 { return uint32(len(user)%4) + 1 },
-		Now: func() time.Time { return s.now }, Office: s, Members: s, Owners: s, Gateway: gate{s}, Sessions: s,
+		Now: func() time.Time { return s.now }, Office: s, Members: s, Owners: s, Gateway: fakeReceiver{s}, Sessions: s,
 	})
 }
 
-func (s *stand) Body(k Kind, _ int) []byte { return []byte{byte(k)} }
-func (s *stand) Send(_ string, body []byte) error {
+func (s *fakeNode) Body(k Kind, _ int) []byte { return []byte{byte(k)} }
+func (s *fakeNode) Send(_ string, batch []byte) error {
 	if s.full {
 		return errors.New("full")
 	}
-	s.sent[Kind(body[0])] = append(s.sent[Kind(body[0])], body[1:])
+	s.sent[Kind(batch[0])] = append(s.sent[Kind(batch[0])], batch[1:])
 	return nil
 }
-func (s *stand) Loose(to string, body []byte) { _ = s.Send(to, body) }
+func (s *fakeNode) Loose(to string, batch []byte) { _ = s.Send(to, batch) }
 
-func (s *stand) Number(node string) (uint16, bool) { return uint16(node[0] - '0'), node == "2" }
-func (s *stand) Node(number uint16) (string, bool) { return "2", number == 2 }
-func (s *stand) Others() []string                  { return []string{"2"} }
+func (s *fakeNode) Number(node string) (uint16, bool) { return uint16(node[0] - '0'), node == "2" }
+func (s *fakeNode) Node(number uint16) (string, bool) { return "2", number == 2 }
+func (s *fakeNode) Others() []string                  { return []string{"2"} }
 
-func (s *stand) Leads(shard uint32) (uint64, bool) { return 5, shard%2 == 1 }
-func (s *stand) Tell(_ uint32, _ string, in any) error {
+func (s *fakeNode) Leads(shard uint32) (uint64, bool) { return 5, shard%2 == 1 }
+func (s *fakeNode) Tell(_ uint32, _ string, in any) error {
 	if s.deaf {
 		return errors.New("busy")
 	}
 	s.told = append(s.told, in)
 	return nil
 }
-func (s *stand) Take(*wirepb.Letter)      { s.letter++ }
-func (s *stand) Disown(f func(Conn) bool) { s.disowned = append(s.disowned, f) }
-func (s *stand) Disowned() bool           { return !s.holds }
+func (s *fakeNode) Take(*wirepb.Letter)      { s.relayed++ }
+func (s *fakeNode) Disown(f func(Conn) bool) { s.disowned = append(s.disowned, f) }
+func (s *fakeNode) Disowned() bool           { return !s.holds }
 
-func (s *stand) Moved(func(string) bool)                     { s.moved++ }
-func (s *stand) Unsure(lived func(string) bool, _ time.Time) { s.unsure = lived }
-func (s *stand) Parted(lived func(string) bool)              { s.parted = append(s.parted, lived) }
+func (s *fakeNode) Moved(func(string) bool)                        { s.moved++ }
+func (s *fakeNode) Unsure(affected func(string) bool, _ time.Time) { s.unsure = affected }
+func (s *fakeNode) Parted(affected func(string) bool)              { s.parted = append(s.parted, affected) }
 
-type gate struct{ *stand }
+type fakeReceiver struct{ *fakeNode }
 
-func (g gate) Deliver(_ Conn, m proto.Message) { g.given = append(g.given, m) }
-func (g gate) Lost(_ Conn, user string)        { g.lost = append(g.lost, user) }
-func (g gate) Unknown(c Conn)                  { g.cut = append(g.cut, c) }
+func (g fakeReceiver) Deliver(_ Conn, m proto.Message) { g.delivered = append(g.delivered, m) }
+func (g fakeReceiver) Lost(_ Conn, user string)        { g.lost = append(g.lost, user) }
+func (g fakeReceiver) Unknown(c Conn)                  { g.unknown = append(g.unknown, c) }
 
-// inputs of every kind.
+// inputs returns one input of every kind.
 func inputs(o *nodepb.Origin) []any {
 	return []any{
 		&nodepb.Send{Origin: o, Tag: 1, Id: make([]byte, 16), Payload: []byte("hi")}, &nodepb.Ack{Origin: o, Seq: 3}, &nodepb.Pull{Origin: o},
@@ -85,7 +85,7 @@ func inputs(o *nodepb.Origin) []any {
 	}
 }
 
-// messages of every kind.
+// messages returns one output of every kind.
 func messages(conn Conn) []proto.Message {
 	return []proto.Message{
 		&nodepb.Sent{Tag: 1, Order: 2}, &nodepb.Push{Session: 1, Entry: &storepb.Entry{Seq: 4}}, &nodepb.Refused{Tag: 1}, &nodepb.Page{End: true},
@@ -94,70 +94,70 @@ func messages(conn Conn) []proto.Message {
 	}
 }
 
-// bodies of each kind, as the other node says them to this one.
-func bodies() map[Kind][][]byte {
-	s, x := newStand()
+// peerMessages returns batches of each kind, as the other node sends them.
+func peerMessages() map[Kind][][]byte {
+	s, x := newFakeNode()
 	x.cfg.Stamp, x.cfg.Incarnation = NewStamp(2, 7), 7
 	x.self = 2
-	x.directory.Live(1, 3, s.now)
+	x.directory.Seen(1, 3, s.now)
 	conn := NewStamp(1, 3).Connection(8)
 	own := x.cfg.Stamp.Connection(9)
 	for _, in := range inputs(&nodepb.Origin{Conn: own, User: "bob", Device: 1}) {
-		w, _ := word("bob", in)
-		_ = x.put(x.to(1), Words, wordsField, w)
+		w, _ := toRequest("bob", in)
+		_ = x.enqueue(x.peer(1), KindRequests, requestsField, w)
 	}
 	for _, m := range messages(conn) {
 		x.Deliver(1, conn, m)
 	}
 	x.Lost(1, conn, "bob")
 	x.Unknown(1, conn)
-	for k := range wirepb.NotTaken_Kind_name {
-		x.delivery.Body = &wirepb.Delivery_NotTaken{NotTaken: &wirepb.NotTaken{Kind: wirepb.NotTaken_Kind(k), Tag: 4, User: "bob", Leader: 2, Term: 9}}
+	for k := range wirepb.Rejected_Kind_name {
+		x.delivery.Body = &wirepb.Delivery_Rejected{Rejected: &wirepb.Rejected{Kind: wirepb.Rejected_Kind(k), Tag: 4, User: "bob", Leader: 2, Term: 9}}
 		x.deliverTo(1, 1, conn, 5)
 	}
 	for _, l := range []*wirepb.Letter{{Kind: wirepb.Letter_STEP, Src: 1, Dst: 2, Number: 3, Step: &storepb.Step{To: "bob"}}, {Kind: 9}} {
-		_ = x.put(x.to(1), Mail, lettersField, l)
+		_ = x.enqueue(x.peer(1), KindRelay, relayField, l)
 	}
-	x.announce(Beacon)
-	x.mend(x.to(1))
-	x.cfg.Members = stranger{s}
+	x.sendHeartbeat(KindHeartbeat)
+	x.sendResync(x.peer(1))
+	x.cfg.Members = oneName{s}
 	x.Flush()
 	return s.sent
 }
 
-// stranger calls everybody by one name.
-type stranger struct{ *stand }
+// oneName gives every node the same id.
+type oneName struct{ *fakeNode }
 
-func (stranger) Node(uint16) (string, bool) { return "1", true }
+func (oneName) Node(uint16) (string, bool) { return "1", true }
 
-// Whatever another node says, nothing breaks, and what is understood is as it
-// was meant: put on the wire again it says the same.
-func FuzzHear(f *testing.F) {
-	for k, list := range bodies() {
-		for _, body := range list {
-			f.Add(uint8(k), body)
-			f.Add(uint8(k), append(body, 0x9a, 0x06, 0x01, 0x00)) // a field of a newer node
+// No input from a peer breaks the router, and whatever it decodes encodes to the
+// same again.
+func FuzzReceive(f *testing.F) {
+	for k, list := range peerMessages() {
+		for _, batch := range list {
+			f.Add(uint8(k), batch)
+			f.Add(uint8(k), append(batch, 0x9a, 0x06, 0x01, 0x00)) // a field of a newer node
 		}
 	}
-	f.Fuzz(func(t *testing.T, kind uint8, body []byte) {
-		s, x := newStand()
-		x.directory.Hear(Sign{Node: 2, Incarnation: 7, Beat: 1, Leads: []Lead{{2, 5}, {4, 5}}}, s.now)
-		x.Hear(Kind(kind%4), "2", body)
-		x.Returned(Kind(kind%4), "2", [][]byte{body})
+	f.Fuzz(func(t *testing.T, kind uint8, batch []byte) {
+		s, x := newFakeNode()
+		x.directory.Heartbeat(Heartbeat{Node: 2, Incarnation: 7, Seq: 1, Leads: []Lead{{2, 5}, {4, 5}}}, s.now)
+		x.Hear(Kind(kind%4), "2", batch)
+		x.Returned(Kind(kind%4), "2", [][]byte{batch})
 		x.Tick()
 		x.Flush()
 		for _, in := range s.told {
-			w, ok := word("bob", in)
+			w, ok := toRequest("bob", in)
 			if !ok {
-				t.Fatalf("%T was told, and is no word", in)
+				t.Fatalf("%T was accepted but cannot be encoded", in)
 			}
-			b, err := appendMessage(nil, wordsField, w)
+			b, err := appendMessage(nil, requestsField, w)
 			if err != nil {
 				t.Fatal(err)
 			}
-			var again wirepb.Words
-			if err := again.UnmarshalVT(b); err != nil || !proto.Equal(again.GetWords()[0], w) {
-				t.Errorf("%v said again is %v, %v", w, &again, err)
+			var again wirepb.Requests
+			if err := again.UnmarshalVT(b); err != nil || !proto.Equal(again.GetRequests()[0], w) {
+				t.Errorf("%v encoded again is %v, %v", w, &again, err)
 			}
 		}
 	})

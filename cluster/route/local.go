@@ -11,7 +11,7 @@ type Shard interface {
 	Term() uint64
 	Leading() bool
 	Tell(user string, in any) error
-	Disown(ended func(conn Conn) bool)
+	Disown(stale func(conn Conn) bool)
 	Disowned() bool
 
 	TakeStep(src uint32, number uint64, step *storepb.Step) error
@@ -57,17 +57,17 @@ func (t *ShardTable) Tell(shard uint32, user string, in any) error {
 	return t.shards[shard].Tell(user, in)
 }
 
-// Take implements LocalShards.
+// Receive implements LocalShards.
 func (t *ShardTable) Take(m *wirepb.Letter) { t.relay.receive(m) }
 
-// Disown implements LocalShards.
-func (t *ShardTable) Disown(ended func(conn Conn) bool) {
+// EvictStale implements LocalShards.
+func (t *ShardTable) Disown(stale func(conn Conn) bool) {
 	for _, s := range t.shards {
-		s.Disown(ended)
+		s.Disown(stale)
 	}
 }
 
-// Disowned implements LocalShards.
+// Evicted implements LocalShards.
 func (t *ShardTable) Disowned() bool {
 	for _, s := range t.shards {
 		if !s.Disowned() {

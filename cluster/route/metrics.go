@@ -7,27 +7,27 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 )
 
-var errBeacon = errors.New("route: a beacon names shards without terms")
+var errHeartbeat = errors.New("route: a heartbeat has different numbers of shards and terms")
 
-// Why something is dropped.
+// Values of the reason label of rookery_route_dropped_total.
 const (
-	dropKind     = "kind"     // of a kind that is not known
-	dropFenced   = "fenced"   // said before a break of its node
-	dropBroken   = "broken"   // it cannot be read
-	dropStranger = "stranger" // from a node that is no member
-	dropStale    = "stale"    // from a life that has ended, or for one
-	dropEnded    = "ended"    // for a connection of a life that has ended
-	dropForeign  = "foreign"  // in the name of a connection that the node does not have
-	dropDeposed  = "deposed"  // from who leads no more
-	dropFull     = "full"     // bodies that the link did not take
-	dropOwed     = "owed"     // ends of attachments that the link did not take
-	dropMail     = "mail"     // letters to shards without a leader
+	dropKind      = "kind"     // of an unknown kind
+	dropFenced    = "fenced"   // sent before a gap in its node's liveness
+	dropMalformed = "broken"   // cannot be decoded
+	dropNonMember = "stranger" // from a node that is not a member
+	dropStale     = "stale"    // from or for an earlier incarnation
+	dropEnded     = "ended"    // for a connection of an earlier incarnation
+	dropForeign   = "foreign"  // names a connection that is not its sender's
+	dropDeposed   = "deposed"  // from a former leader
+	dropFull      = "full"     // a batch that the link did not accept
+	dropDetach    = "owed"     // a detach that could not be kept for retry
+	dropRelay     = "mail"     // a message to a shard without a leader
 )
 
-// Metrics of an Exchange.
+// Metrics are the counters of a Router.
 type Metrics struct {
-	Words, Deliveries, Refused prometheus.Counter
-	dropped                    *prometheus.CounterVec
+	Requests, Deliveries, Refused prometheus.Counter
+	dropped                       *prometheus.CounterVec
 }
 
 // NewMetrics registers with r, unless r is nil.
@@ -37,14 +37,14 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		return f.NewCounter(prometheus.CounterOpts{Namespace: "rookery", Subsystem: "route", Name: name, Help: help})
 	}
 	m := &Metrics{
-		Words:      counter("words_total", "Inputs of actors sent to other nodes."),
-		Deliveries: counter("deliveries_total", "What actors said to connections at other nodes."),
-		Refused:    counter("refused_total", "Inputs that the other node, or the link to it, did not take."),
+		Requests:   counter("words_total", "Actor inputs sent to other nodes."),
+		Deliveries: counter("deliveries_total", "Actor outputs sent to connections on other nodes."),
+		Refused:    counter("refused_total", "Actor inputs that another node, or the link to it, refused."),
 		dropped: f.NewCounterVec(prometheus.CounterOpts{
-			Namespace: "rookery", Subsystem: "route", Name: "dropped_total", Help: "What nodes said to each other and was not used, by reason.",
+			Namespace: "rookery", Subsystem: "route", Name: "dropped_total", Help: "Messages between nodes that were dropped, by reason.",
 		}, []string{"reason"}),
 	}
-	for _, reason := range []string{dropKind, dropBroken, dropStranger, dropStale, dropEnded, dropForeign, dropDeposed, dropFull, dropOwed, dropMail} {
+	for _, reason := range []string{dropKind, dropMalformed, dropNonMember, dropStale, dropEnded, dropForeign, dropDeposed, dropFull, dropDetach, dropRelay} {
 		m.dropped.WithLabelValues(reason)
 	}
 	return m

@@ -2,7 +2,7 @@ package route
 
 import "github.com/rookery-im/rookery/cluster/mux"
 
-var muxKinds = [...]mux.Kind{Words: mux.Requests, Deliveries: mux.Deliveries, Mail: mux.Relay, Beacon: mux.Heartbeat, Pulse: mux.HeartbeatIdle}
+var muxKinds = [...]mux.Kind{KindRequests: mux.Requests, KindDeliveries: mux.Deliveries, KindRelay: mux.Relay, KindHeartbeat: mux.Heartbeat, KindHeartbeatIdle: mux.HeartbeatIdle}
 
 // UseMux makes m the transport to and from other nodes.
 func (x *Exchange) UseMux(m *mux.Mux) {
@@ -13,7 +13,7 @@ func (x *Exchange) UseMux(m *mux.Mux) {
 			x.Hear(k, from, payload) // counts and logs its own errors
 			return nil
 		})
-		if k < Beacon { // the reliable kinds
+		if k < KindHeartbeat { // the reliable kinds
 			m.HandleLost(muxKind, func(to string, payloads [][]byte) { x.Returned(k, to, payloads) })
 		}
 	}

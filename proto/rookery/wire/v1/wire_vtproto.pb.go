@@ -21,7 +21,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-func (m *Words) MarshalVTStrict() (dAtA []byte, err error) {
+func (m *Requests) MarshalVTStrict() (dAtA []byte, err error) {
 	if m == nil {
 		return nil, nil
 	}
@@ -34,12 +34,12 @@ func (m *Words) MarshalVTStrict() (dAtA []byte, err error) {
 	return dAtA[:n], nil
 }
 
-func (m *Words) MarshalToVTStrict(dAtA []byte) (int, error) {
+func (m *Requests) MarshalToVTStrict(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVTStrict(dAtA[:size])
 }
 
-func (m *Words) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
+func (m *Requests) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	if m == nil {
 		return 0, nil
 	}
@@ -51,14 +51,14 @@ func (m *Words) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
-	if m.Spell != 0 {
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Spell))
+	if m.Epoch != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Epoch))
 		i--
 		dAtA[i] = 0x18
 	}
-	if len(m.Words) > 0 {
-		for iNdEx := len(m.Words) - 1; iNdEx >= 0; iNdEx-- {
-			size, err := m.Words[iNdEx].MarshalToSizedBufferVTStrict(dAtA[:i])
+	if len(m.Requests) > 0 {
+		for iNdEx := len(m.Requests) - 1; iNdEx >= 0; iNdEx-- {
+			size, err := m.Requests[iNdEx].MarshalToSizedBufferVTStrict(dAtA[:i])
 			if err != nil {
 				return 0, err
 			}
@@ -76,7 +76,7 @@ func (m *Words) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	return len(dAtA) - i, nil
 }
 
-func (m *Word) MarshalVTStrict() (dAtA []byte, err error) {
+func (m *Request) MarshalVTStrict() (dAtA []byte, err error) {
 	if m == nil {
 		return nil, nil
 	}
@@ -89,12 +89,12 @@ func (m *Word) MarshalVTStrict() (dAtA []byte, err error) {
 	return dAtA[:n], nil
 }
 
-func (m *Word) MarshalToVTStrict(dAtA []byte) (int, error) {
+func (m *Request) MarshalToVTStrict(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVTStrict(dAtA[:size])
 }
 
-func (m *Word) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
+func (m *Request) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	if m == nil {
 		return 0, nil
 	}
@@ -106,91 +106,91 @@ func (m *Word) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
-	if msg, ok := m.Body.(*Word_Unpark); ok {
+	if msg, ok := m.Body.(*Request_Unpark); ok {
 		size, err := msg.MarshalToSizedBufferVTStrict(dAtA[:i])
 		if err != nil {
 			return 0, err
 		}
 		i -= size
 	}
-	if msg, ok := m.Body.(*Word_Ask); ok {
+	if msg, ok := m.Body.(*Request_Ask); ok {
 		size, err := msg.MarshalToSizedBufferVTStrict(dAtA[:i])
 		if err != nil {
 			return 0, err
 		}
 		i -= size
 	}
-	if msg, ok := m.Body.(*Word_DevicesSeen); ok {
+	if msg, ok := m.Body.(*Request_DevicesSeen); ok {
 		size, err := msg.MarshalToSizedBufferVTStrict(dAtA[:i])
 		if err != nil {
 			return 0, err
 		}
 		i -= size
 	}
-	if msg, ok := m.Body.(*Word_Unwatch); ok {
+	if msg, ok := m.Body.(*Request_Unwatch); ok {
 		size, err := msg.MarshalToSizedBufferVTStrict(dAtA[:i])
 		if err != nil {
 			return 0, err
 		}
 		i -= size
 	}
-	if msg, ok := m.Body.(*Word_Watch); ok {
+	if msg, ok := m.Body.(*Request_Watch); ok {
 		size, err := msg.MarshalToSizedBufferVTStrict(dAtA[:i])
 		if err != nil {
 			return 0, err
 		}
 		i -= size
 	}
-	if msg, ok := m.Body.(*Word_Signal); ok {
+	if msg, ok := m.Body.(*Request_Signal); ok {
 		size, err := msg.MarshalToSizedBufferVTStrict(dAtA[:i])
 		if err != nil {
 			return 0, err
 		}
 		i -= size
 	}
-	if msg, ok := m.Body.(*Word_Typing); ok {
+	if msg, ok := m.Body.(*Request_Typing); ok {
 		size, err := msg.MarshalToSizedBufferVTStrict(dAtA[:i])
 		if err != nil {
 			return 0, err
 		}
 		i -= size
 	}
-	if msg, ok := m.Body.(*Word_Detach); ok {
+	if msg, ok := m.Body.(*Request_Detach); ok {
 		size, err := msg.MarshalToSizedBufferVTStrict(dAtA[:i])
 		if err != nil {
 			return 0, err
 		}
 		i -= size
 	}
-	if msg, ok := m.Body.(*Word_Attach); ok {
+	if msg, ok := m.Body.(*Request_Attach); ok {
 		size, err := msg.MarshalToSizedBufferVTStrict(dAtA[:i])
 		if err != nil {
 			return 0, err
 		}
 		i -= size
 	}
-	if msg, ok := m.Body.(*Word_Read); ok {
+	if msg, ok := m.Body.(*Request_Read); ok {
 		size, err := msg.MarshalToSizedBufferVTStrict(dAtA[:i])
 		if err != nil {
 			return 0, err
 		}
 		i -= size
 	}
-	if msg, ok := m.Body.(*Word_Pull); ok {
+	if msg, ok := m.Body.(*Request_Pull); ok {
 		size, err := msg.MarshalToSizedBufferVTStrict(dAtA[:i])
 		if err != nil {
 			return 0, err
 		}
 		i -= size
 	}
-	if msg, ok := m.Body.(*Word_Ack); ok {
+	if msg, ok := m.Body.(*Request_Ack); ok {
 		size, err := msg.MarshalToSizedBufferVTStrict(dAtA[:i])
 		if err != nil {
 			return 0, err
 		}
 		i -= size
 	}
-	if msg, ok := m.Body.(*Word_Send); ok {
+	if msg, ok := m.Body.(*Request_Send); ok {
 		size, err := msg.MarshalToSizedBufferVTStrict(dAtA[:i])
 		if err != nil {
 			return 0, err
@@ -207,12 +207,12 @@ func (m *Word) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	return len(dAtA) - i, nil
 }
 
-func (m *Word_Send) MarshalToVTStrict(dAtA []byte) (int, error) {
+func (m *Request_Send) MarshalToVTStrict(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVTStrict(dAtA[:size])
 }
 
-func (m *Word_Send) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
+func (m *Request_Send) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	i := len(dAtA)
 	if m.Send != nil {
 		if vtmsg, ok := interface{}(m.Send).(interface {
@@ -242,12 +242,12 @@ func (m *Word_Send) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-func (m *Word_Ack) MarshalToVTStrict(dAtA []byte) (int, error) {
+func (m *Request_Ack) MarshalToVTStrict(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVTStrict(dAtA[:size])
 }
 
-func (m *Word_Ack) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
+func (m *Request_Ack) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	i := len(dAtA)
 	if m.Ack != nil {
 		if vtmsg, ok := interface{}(m.Ack).(interface {
@@ -277,12 +277,12 @@ func (m *Word_Ack) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-func (m *Word_Pull) MarshalToVTStrict(dAtA []byte) (int, error) {
+func (m *Request_Pull) MarshalToVTStrict(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVTStrict(dAtA[:size])
 }
 
-func (m *Word_Pull) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
+func (m *Request_Pull) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	i := len(dAtA)
 	if m.Pull != nil {
 		if vtmsg, ok := interface{}(m.Pull).(interface {
@@ -312,12 +312,12 @@ func (m *Word_Pull) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-func (m *Word_Read) MarshalToVTStrict(dAtA []byte) (int, error) {
+func (m *Request_Read) MarshalToVTStrict(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVTStrict(dAtA[:size])
 }
 
-func (m *Word_Read) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
+func (m *Request_Read) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	i := len(dAtA)
 	if m.Read != nil {
 		if vtmsg, ok := interface{}(m.Read).(interface {
@@ -347,12 +347,12 @@ func (m *Word_Read) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-func (m *Word_Attach) MarshalToVTStrict(dAtA []byte) (int, error) {
+func (m *Request_Attach) MarshalToVTStrict(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVTStrict(dAtA[:size])
 }
 
-func (m *Word_Attach) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
+func (m *Request_Attach) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	i := len(dAtA)
 	if m.Attach != nil {
 		if vtmsg, ok := interface{}(m.Attach).(interface {
@@ -382,12 +382,12 @@ func (m *Word_Attach) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-func (m *Word_Detach) MarshalToVTStrict(dAtA []byte) (int, error) {
+func (m *Request_Detach) MarshalToVTStrict(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVTStrict(dAtA[:size])
 }
 
-func (m *Word_Detach) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
+func (m *Request_Detach) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	i := len(dAtA)
 	if m.Detach != nil {
 		if vtmsg, ok := interface{}(m.Detach).(interface {
@@ -417,12 +417,12 @@ func (m *Word_Detach) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-func (m *Word_Typing) MarshalToVTStrict(dAtA []byte) (int, error) {
+func (m *Request_Typing) MarshalToVTStrict(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVTStrict(dAtA[:size])
 }
 
-func (m *Word_Typing) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
+func (m *Request_Typing) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	i := len(dAtA)
 	if m.Typing != nil {
 		if vtmsg, ok := interface{}(m.Typing).(interface {
@@ -452,12 +452,12 @@ func (m *Word_Typing) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-func (m *Word_Signal) MarshalToVTStrict(dAtA []byte) (int, error) {
+func (m *Request_Signal) MarshalToVTStrict(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVTStrict(dAtA[:size])
 }
 
-func (m *Word_Signal) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
+func (m *Request_Signal) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	i := len(dAtA)
 	if m.Signal != nil {
 		if vtmsg, ok := interface{}(m.Signal).(interface {
@@ -487,12 +487,12 @@ func (m *Word_Signal) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-func (m *Word_Watch) MarshalToVTStrict(dAtA []byte) (int, error) {
+func (m *Request_Watch) MarshalToVTStrict(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVTStrict(dAtA[:size])
 }
 
-func (m *Word_Watch) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
+func (m *Request_Watch) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	i := len(dAtA)
 	if m.Watch != nil {
 		if vtmsg, ok := interface{}(m.Watch).(interface {
@@ -522,12 +522,12 @@ func (m *Word_Watch) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-func (m *Word_Unwatch) MarshalToVTStrict(dAtA []byte) (int, error) {
+func (m *Request_Unwatch) MarshalToVTStrict(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVTStrict(dAtA[:size])
 }
 
-func (m *Word_Unwatch) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
+func (m *Request_Unwatch) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	i := len(dAtA)
 	if m.Unwatch != nil {
 		if vtmsg, ok := interface{}(m.Unwatch).(interface {
@@ -557,12 +557,12 @@ func (m *Word_Unwatch) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-func (m *Word_DevicesSeen) MarshalToVTStrict(dAtA []byte) (int, error) {
+func (m *Request_DevicesSeen) MarshalToVTStrict(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVTStrict(dAtA[:size])
 }
 
-func (m *Word_DevicesSeen) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
+func (m *Request_DevicesSeen) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	i := len(dAtA)
 	if m.DevicesSeen != nil {
 		if vtmsg, ok := interface{}(m.DevicesSeen).(interface {
@@ -592,12 +592,12 @@ func (m *Word_DevicesSeen) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
-func (m *Word_Ask) MarshalToVTStrict(dAtA []byte) (int, error) {
+func (m *Request_Ask) MarshalToVTStrict(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVTStrict(dAtA[:size])
 }
 
-func (m *Word_Ask) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
+func (m *Request_Ask) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	i := len(dAtA)
 	if m.Ask != nil {
 		if vtmsg, ok := interface{}(m.Ask).(interface {
@@ -627,12 +627,12 @@ func (m *Word_Ask) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-func (m *Word_Unpark) MarshalToVTStrict(dAtA []byte) (int, error) {
+func (m *Request_Unpark) MarshalToVTStrict(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVTStrict(dAtA[:size])
 }
 
-func (m *Word_Unpark) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
+func (m *Request_Unpark) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	i := len(dAtA)
 	if m.Unpark != nil {
 		if vtmsg, ok := interface{}(m.Unpark).(interface {
@@ -704,8 +704,8 @@ func (m *Deliveries) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 			dAtA[i] = 0x1a
 		}
 	}
-	if m.Life != 0 {
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Life))
+	if m.ReceiverIncarnation != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ReceiverIncarnation))
 		i--
 		dAtA[i] = 0x10
 	}
@@ -754,14 +754,14 @@ func (m *Delivery) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		}
 		i -= size
 	}
-	if msg, ok := m.Body.(*Delivery_Torn); ok {
+	if msg, ok := m.Body.(*Delivery_Resync); ok {
 		size, err := msg.MarshalToSizedBufferVTStrict(dAtA[:i])
 		if err != nil {
 			return 0, err
 		}
 		i -= size
 	}
-	if msg, ok := m.Body.(*Delivery_NotTaken); ok {
+	if msg, ok := m.Body.(*Delivery_Rejected); ok {
 		size, err := msg.MarshalToSizedBufferVTStrict(dAtA[:i])
 		if err != nil {
 			return 0, err
@@ -1392,15 +1392,15 @@ func (m *Delivery_Left) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-func (m *Delivery_NotTaken) MarshalToVTStrict(dAtA []byte) (int, error) {
+func (m *Delivery_Rejected) MarshalToVTStrict(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVTStrict(dAtA[:size])
 }
 
-func (m *Delivery_NotTaken) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
+func (m *Delivery_Rejected) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	i := len(dAtA)
-	if m.NotTaken != nil {
-		size, err := m.NotTaken.MarshalToSizedBufferVTStrict(dAtA[:i])
+	if m.Rejected != nil {
+		size, err := m.Rejected.MarshalToSizedBufferVTStrict(dAtA[:i])
 		if err != nil {
 			return 0, err
 		}
@@ -1419,15 +1419,15 @@ func (m *Delivery_NotTaken) MarshalToSizedBufferVTStrict(dAtA []byte) (int, erro
 	}
 	return len(dAtA) - i, nil
 }
-func (m *Delivery_Torn) MarshalToVTStrict(dAtA []byte) (int, error) {
+func (m *Delivery_Resync) MarshalToVTStrict(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVTStrict(dAtA[:size])
 }
 
-func (m *Delivery_Torn) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
+func (m *Delivery_Resync) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	i := len(dAtA)
-	if m.Torn != nil {
-		size, err := m.Torn.MarshalToSizedBufferVTStrict(dAtA[:i])
+	if m.Resync != nil {
+		size, err := m.Resync.MarshalToSizedBufferVTStrict(dAtA[:i])
 		if err != nil {
 			return 0, err
 		}
@@ -1591,7 +1591,7 @@ func (m *Left) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	return len(dAtA) - i, nil
 }
 
-func (m *NotTaken) MarshalVTStrict() (dAtA []byte, err error) {
+func (m *Rejected) MarshalVTStrict() (dAtA []byte, err error) {
 	if m == nil {
 		return nil, nil
 	}
@@ -1604,12 +1604,12 @@ func (m *NotTaken) MarshalVTStrict() (dAtA []byte, err error) {
 	return dAtA[:n], nil
 }
 
-func (m *NotTaken) MarshalToVTStrict(dAtA []byte) (int, error) {
+func (m *Rejected) MarshalToVTStrict(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVTStrict(dAtA[:size])
 }
 
-func (m *NotTaken) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
+func (m *Rejected) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	if m == nil {
 		return 0, nil
 	}
@@ -1621,8 +1621,8 @@ func (m *NotTaken) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
-	if m.Spell != 0 {
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Spell))
+	if m.Epoch != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Epoch))
 		i--
 		dAtA[i] = 0x38
 	}
@@ -1666,7 +1666,7 @@ func (m *NotTaken) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	return len(dAtA) - i, nil
 }
 
-func (m *Torn) MarshalVTStrict() (dAtA []byte, err error) {
+func (m *Resync) MarshalVTStrict() (dAtA []byte, err error) {
 	if m == nil {
 		return nil, nil
 	}
@@ -1679,12 +1679,12 @@ func (m *Torn) MarshalVTStrict() (dAtA []byte, err error) {
 	return dAtA[:n], nil
 }
 
-func (m *Torn) MarshalToVTStrict(dAtA []byte) (int, error) {
+func (m *Resync) MarshalToVTStrict(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVTStrict(dAtA[:size])
 }
 
-func (m *Torn) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
+func (m *Resync) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	if m == nil {
 		return 0, nil
 	}
@@ -1699,7 +1699,7 @@ func (m *Torn) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	return len(dAtA) - i, nil
 }
 
-func (m *Mail) MarshalVTStrict() (dAtA []byte, err error) {
+func (m *RelayBatch) MarshalVTStrict() (dAtA []byte, err error) {
 	if m == nil {
 		return nil, nil
 	}
@@ -1712,12 +1712,12 @@ func (m *Mail) MarshalVTStrict() (dAtA []byte, err error) {
 	return dAtA[:n], nil
 }
 
-func (m *Mail) MarshalToVTStrict(dAtA []byte) (int, error) {
+func (m *RelayBatch) MarshalToVTStrict(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVTStrict(dAtA[:size])
 }
 
-func (m *Mail) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
+func (m *RelayBatch) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	if m == nil {
 		return 0, nil
 	}
@@ -1729,9 +1729,9 @@ func (m *Mail) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
-	if len(m.Letters) > 0 {
-		for iNdEx := len(m.Letters) - 1; iNdEx >= 0; iNdEx-- {
-			size, err := m.Letters[iNdEx].MarshalToSizedBufferVTStrict(dAtA[:i])
+	if len(m.Messages) > 0 {
+		for iNdEx := len(m.Messages) - 1; iNdEx >= 0; iNdEx-- {
+			size, err := m.Messages[iNdEx].MarshalToSizedBufferVTStrict(dAtA[:i])
 			if err != nil {
 				return 0, err
 			}
@@ -1819,7 +1819,7 @@ func (m *Letter) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	return len(dAtA) - i, nil
 }
 
-func (m *Beacon) MarshalVTStrict() (dAtA []byte, err error) {
+func (m *Heartbeat) MarshalVTStrict() (dAtA []byte, err error) {
 	if m == nil {
 		return nil, nil
 	}
@@ -1832,12 +1832,12 @@ func (m *Beacon) MarshalVTStrict() (dAtA []byte, err error) {
 	return dAtA[:n], nil
 }
 
-func (m *Beacon) MarshalToVTStrict(dAtA []byte) (int, error) {
+func (m *Heartbeat) MarshalToVTStrict(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVTStrict(dAtA[:size])
 }
 
-func (m *Beacon) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
+func (m *Heartbeat) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	if m == nil {
 		return 0, nil
 	}
@@ -1849,14 +1849,14 @@ func (m *Beacon) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
-	if m.Spell != 0 {
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Spell))
+	if m.Epoch != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Epoch))
 		i--
 		dAtA[i] = 0x40
 	}
-	if m.Astray {
+	if m.Degraded {
 		i--
-		if m.Astray {
+		if m.Degraded {
 			dAtA[i] = 1
 		} else {
 			dAtA[i] = 0
@@ -1914,8 +1914,8 @@ func (m *Beacon) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0x1a
 	}
-	if m.Beat != 0 {
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Beat))
+	if m.Seq != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Seq))
 		i--
 		dAtA[i] = 0x10
 	}
@@ -1927,7 +1927,7 @@ func (m *Beacon) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	return len(dAtA) - i, nil
 }
 
-func (m *Words) SizeVT() (n int) {
+func (m *Requests) SizeVT() (n int) {
 	if m == nil {
 		return 0
 	}
@@ -1936,20 +1936,20 @@ func (m *Words) SizeVT() (n int) {
 	if m.Incarnation != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Incarnation))
 	}
-	if len(m.Words) > 0 {
-		for _, e := range m.Words {
+	if len(m.Requests) > 0 {
+		for _, e := range m.Requests {
 			l = e.SizeVT()
 			n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 		}
 	}
-	if m.Spell != 0 {
-		n += 1 + protohelpers.SizeOfVarint(uint64(m.Spell))
+	if m.Epoch != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.Epoch))
 	}
 	n += len(m.unknownFields)
 	return n
 }
 
-func (m *Word) SizeVT() (n int) {
+func (m *Request) SizeVT() (n int) {
 	if m == nil {
 		return 0
 	}
@@ -1966,7 +1966,7 @@ func (m *Word) SizeVT() (n int) {
 	return n
 }
 
-func (m *Word_Send) SizeVT() (n int) {
+func (m *Request_Send) SizeVT() (n int) {
 	if m == nil {
 		return 0
 	}
@@ -1986,7 +1986,7 @@ func (m *Word_Send) SizeVT() (n int) {
 	}
 	return n
 }
-func (m *Word_Ack) SizeVT() (n int) {
+func (m *Request_Ack) SizeVT() (n int) {
 	if m == nil {
 		return 0
 	}
@@ -2006,7 +2006,7 @@ func (m *Word_Ack) SizeVT() (n int) {
 	}
 	return n
 }
-func (m *Word_Pull) SizeVT() (n int) {
+func (m *Request_Pull) SizeVT() (n int) {
 	if m == nil {
 		return 0
 	}
@@ -2026,7 +2026,7 @@ func (m *Word_Pull) SizeVT() (n int) {
 	}
 	return n
 }
-func (m *Word_Read) SizeVT() (n int) {
+func (m *Request_Read) SizeVT() (n int) {
 	if m == nil {
 		return 0
 	}
@@ -2046,7 +2046,7 @@ func (m *Word_Read) SizeVT() (n int) {
 	}
 	return n
 }
-func (m *Word_Attach) SizeVT() (n int) {
+func (m *Request_Attach) SizeVT() (n int) {
 	if m == nil {
 		return 0
 	}
@@ -2066,7 +2066,7 @@ func (m *Word_Attach) SizeVT() (n int) {
 	}
 	return n
 }
-func (m *Word_Detach) SizeVT() (n int) {
+func (m *Request_Detach) SizeVT() (n int) {
 	if m == nil {
 		return 0
 	}
@@ -2086,7 +2086,7 @@ func (m *Word_Detach) SizeVT() (n int) {
 	}
 	return n
 }
-func (m *Word_Typing) SizeVT() (n int) {
+func (m *Request_Typing) SizeVT() (n int) {
 	if m == nil {
 		return 0
 	}
@@ -2106,7 +2106,7 @@ func (m *Word_Typing) SizeVT() (n int) {
 	}
 	return n
 }
-func (m *Word_Signal) SizeVT() (n int) {
+func (m *Request_Signal) SizeVT() (n int) {
 	if m == nil {
 		return 0
 	}
@@ -2126,7 +2126,7 @@ func (m *Word_Signal) SizeVT() (n int) {
 	}
 	return n
 }
-func (m *Word_Watch) SizeVT() (n int) {
+func (m *Request_Watch) SizeVT() (n int) {
 	if m == nil {
 		return 0
 	}
@@ -2146,7 +2146,7 @@ func (m *Word_Watch) SizeVT() (n int) {
 	}
 	return n
 }
-func (m *Word_Unwatch) SizeVT() (n int) {
+func (m *Request_Unwatch) SizeVT() (n int) {
 	if m == nil {
 		return 0
 	}
@@ -2166,7 +2166,7 @@ func (m *Word_Unwatch) SizeVT() (n int) {
 	}
 	return n
 }
-func (m *Word_DevicesSeen) SizeVT() (n int) {
+func (m *Request_DevicesSeen) SizeVT() (n int) {
 	if m == nil {
 		return 0
 	}
@@ -2186,7 +2186,7 @@ func (m *Word_DevicesSeen) SizeVT() (n int) {
 	}
 	return n
 }
-func (m *Word_Ask) SizeVT() (n int) {
+func (m *Request_Ask) SizeVT() (n int) {
 	if m == nil {
 		return 0
 	}
@@ -2206,7 +2206,7 @@ func (m *Word_Ask) SizeVT() (n int) {
 	}
 	return n
 }
-func (m *Word_Unpark) SizeVT() (n int) {
+func (m *Request_Unpark) SizeVT() (n int) {
 	if m == nil {
 		return 0
 	}
@@ -2235,8 +2235,8 @@ func (m *Deliveries) SizeVT() (n int) {
 	if m.Incarnation != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Incarnation))
 	}
-	if m.Life != 0 {
-		n += 1 + protohelpers.SizeOfVarint(uint64(m.Life))
+	if m.ReceiverIncarnation != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.ReceiverIncarnation))
 	}
 	if len(m.Deliveries) > 0 {
 		for _, e := range m.Deliveries {
@@ -2552,28 +2552,28 @@ func (m *Delivery_Left) SizeVT() (n int) {
 	}
 	return n
 }
-func (m *Delivery_NotTaken) SizeVT() (n int) {
+func (m *Delivery_Rejected) SizeVT() (n int) {
 	if m == nil {
 		return 0
 	}
 	var l int
 	_ = l
-	if m.NotTaken != nil {
-		l = m.NotTaken.SizeVT()
+	if m.Rejected != nil {
+		l = m.Rejected.SizeVT()
 		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 	} else {
 		n += 3
 	}
 	return n
 }
-func (m *Delivery_Torn) SizeVT() (n int) {
+func (m *Delivery_Resync) SizeVT() (n int) {
 	if m == nil {
 		return 0
 	}
 	var l int
 	_ = l
-	if m.Torn != nil {
-		l = m.Torn.SizeVT()
+	if m.Resync != nil {
+		l = m.Resync.SizeVT()
 		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 	} else {
 		n += 3
@@ -2634,7 +2634,7 @@ func (m *Left) SizeVT() (n int) {
 	return n
 }
 
-func (m *NotTaken) SizeVT() (n int) {
+func (m *Rejected) SizeVT() (n int) {
 	if m == nil {
 		return 0
 	}
@@ -2659,14 +2659,14 @@ func (m *NotTaken) SizeVT() (n int) {
 	if m.Busy {
 		n += 2
 	}
-	if m.Spell != 0 {
-		n += 1 + protohelpers.SizeOfVarint(uint64(m.Spell))
+	if m.Epoch != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.Epoch))
 	}
 	n += len(m.unknownFields)
 	return n
 }
 
-func (m *Torn) SizeVT() (n int) {
+func (m *Resync) SizeVT() (n int) {
 	if m == nil {
 		return 0
 	}
@@ -2676,14 +2676,14 @@ func (m *Torn) SizeVT() (n int) {
 	return n
 }
 
-func (m *Mail) SizeVT() (n int) {
+func (m *RelayBatch) SizeVT() (n int) {
 	if m == nil {
 		return 0
 	}
 	var l int
 	_ = l
-	if len(m.Letters) > 0 {
-		for _, e := range m.Letters {
+	if len(m.Messages) > 0 {
+		for _, e := range m.Messages {
 			l = e.SizeVT()
 			n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 		}
@@ -2724,7 +2724,7 @@ func (m *Letter) SizeVT() (n int) {
 	return n
 }
 
-func (m *Beacon) SizeVT() (n int) {
+func (m *Heartbeat) SizeVT() (n int) {
 	if m == nil {
 		return 0
 	}
@@ -2733,8 +2733,8 @@ func (m *Beacon) SizeVT() (n int) {
 	if m.Incarnation != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Incarnation))
 	}
-	if m.Beat != 0 {
-		n += 1 + protohelpers.SizeOfVarint(uint64(m.Beat))
+	if m.Seq != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.Seq))
 	}
 	if len(m.Shards) > 0 {
 		l = 0
@@ -2756,17 +2756,17 @@ func (m *Beacon) SizeVT() (n int) {
 	if m.Lag != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Lag))
 	}
-	if m.Astray {
+	if m.Degraded {
 		n += 2
 	}
-	if m.Spell != 0 {
-		n += 1 + protohelpers.SizeOfVarint(uint64(m.Spell))
+	if m.Epoch != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.Epoch))
 	}
 	n += len(m.unknownFields)
 	return n
 }
 
-func (m *Words) UnmarshalVT(dAtA []byte) error {
+func (m *Requests) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
 	for iNdEx < l {
@@ -2789,10 +2789,10 @@ func (m *Words) UnmarshalVT(dAtA []byte) error {
 		fieldNum := int32(wire >> 3)
 		wireType := int(wire & 0x7)
 		if wireType == 4 {
-			return fmt.Errorf("proto: Words: wiretype end group for non-group")
+			return fmt.Errorf("proto: Requests: wiretype end group for non-group")
 		}
 		if fieldNum <= 0 {
-			return fmt.Errorf("proto: Words: illegal tag %d (wire type %d)", fieldNum, wire)
+			return fmt.Errorf("proto: Requests: illegal tag %d (wire type %d)", fieldNum, wire)
 		}
 		switch fieldNum {
 		case 1:
@@ -2816,7 +2816,7 @@ func (m *Words) UnmarshalVT(dAtA []byte) error {
 			}
 		case 2:
 			if wireType != 2 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Words", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field Requests", wireType)
 			}
 			var msglen int
 			for shift := uint(0); ; shift += 7 {
@@ -2843,16 +2843,16 @@ func (m *Words) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			m.Words = append(m.Words, &Word{})
-			if err := m.Words[len(m.Words)-1].UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
+			m.Requests = append(m.Requests, &Request{})
+			if err := m.Requests[len(m.Requests)-1].UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
 				return err
 			}
 			iNdEx = postIndex
 		case 3:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Spell", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field Epoch", wireType)
 			}
-			m.Spell = 0
+			m.Epoch = 0
 			for shift := uint(0); ; shift += 7 {
 				if shift >= 64 {
 					return protohelpers.ErrIntOverflow
@@ -2862,7 +2862,7 @@ func (m *Words) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.Spell |= uint32(b&0x7F) << shift
+				m.Epoch |= uint32(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
@@ -2889,7 +2889,7 @@ func (m *Words) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-func (m *Word) UnmarshalVT(dAtA []byte) error {
+func (m *Request) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
 	for iNdEx < l {
@@ -2912,10 +2912,10 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 		fieldNum := int32(wire >> 3)
 		wireType := int(wire & 0x7)
 		if wireType == 4 {
-			return fmt.Errorf("proto: Word: wiretype end group for non-group")
+			return fmt.Errorf("proto: Request: wiretype end group for non-group")
 		}
 		if fieldNum <= 0 {
-			return fmt.Errorf("proto: Word: illegal tag %d (wire type %d)", fieldNum, wire)
+			return fmt.Errorf("proto: Request: illegal tag %d (wire type %d)", fieldNum, wire)
 		}
 		switch fieldNum {
 		case 1:
@@ -2979,7 +2979,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			if oneof, ok := m.Body.(*Word_Send); ok {
+			if oneof, ok := m.Body.(*Request_Send); ok {
 				if unmarshal, ok := interface{}(oneof.Send).(interface {
 					UnmarshalVT([]byte) error
 				}); ok {
@@ -3004,7 +3004,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 						return err
 					}
 				}
-				m.Body = &Word_Send{Send: v}
+				m.Body = &Request_Send{Send: v}
 			}
 			iNdEx = postIndex
 		case 3:
@@ -3036,7 +3036,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			if oneof, ok := m.Body.(*Word_Ack); ok {
+			if oneof, ok := m.Body.(*Request_Ack); ok {
 				if unmarshal, ok := interface{}(oneof.Ack).(interface {
 					UnmarshalVT([]byte) error
 				}); ok {
@@ -3061,7 +3061,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 						return err
 					}
 				}
-				m.Body = &Word_Ack{Ack: v}
+				m.Body = &Request_Ack{Ack: v}
 			}
 			iNdEx = postIndex
 		case 4:
@@ -3093,7 +3093,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			if oneof, ok := m.Body.(*Word_Pull); ok {
+			if oneof, ok := m.Body.(*Request_Pull); ok {
 				if unmarshal, ok := interface{}(oneof.Pull).(interface {
 					UnmarshalVT([]byte) error
 				}); ok {
@@ -3118,7 +3118,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 						return err
 					}
 				}
-				m.Body = &Word_Pull{Pull: v}
+				m.Body = &Request_Pull{Pull: v}
 			}
 			iNdEx = postIndex
 		case 5:
@@ -3150,7 +3150,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			if oneof, ok := m.Body.(*Word_Read); ok {
+			if oneof, ok := m.Body.(*Request_Read); ok {
 				if unmarshal, ok := interface{}(oneof.Read).(interface {
 					UnmarshalVT([]byte) error
 				}); ok {
@@ -3175,7 +3175,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 						return err
 					}
 				}
-				m.Body = &Word_Read{Read: v}
+				m.Body = &Request_Read{Read: v}
 			}
 			iNdEx = postIndex
 		case 6:
@@ -3207,7 +3207,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			if oneof, ok := m.Body.(*Word_Attach); ok {
+			if oneof, ok := m.Body.(*Request_Attach); ok {
 				if unmarshal, ok := interface{}(oneof.Attach).(interface {
 					UnmarshalVT([]byte) error
 				}); ok {
@@ -3232,7 +3232,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 						return err
 					}
 				}
-				m.Body = &Word_Attach{Attach: v}
+				m.Body = &Request_Attach{Attach: v}
 			}
 			iNdEx = postIndex
 		case 7:
@@ -3264,7 +3264,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			if oneof, ok := m.Body.(*Word_Detach); ok {
+			if oneof, ok := m.Body.(*Request_Detach); ok {
 				if unmarshal, ok := interface{}(oneof.Detach).(interface {
 					UnmarshalVT([]byte) error
 				}); ok {
@@ -3289,7 +3289,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 						return err
 					}
 				}
-				m.Body = &Word_Detach{Detach: v}
+				m.Body = &Request_Detach{Detach: v}
 			}
 			iNdEx = postIndex
 		case 8:
@@ -3321,7 +3321,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			if oneof, ok := m.Body.(*Word_Typing); ok {
+			if oneof, ok := m.Body.(*Request_Typing); ok {
 				if unmarshal, ok := interface{}(oneof.Typing).(interface {
 					UnmarshalVT([]byte) error
 				}); ok {
@@ -3346,7 +3346,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 						return err
 					}
 				}
-				m.Body = &Word_Typing{Typing: v}
+				m.Body = &Request_Typing{Typing: v}
 			}
 			iNdEx = postIndex
 		case 9:
@@ -3378,7 +3378,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			if oneof, ok := m.Body.(*Word_Signal); ok {
+			if oneof, ok := m.Body.(*Request_Signal); ok {
 				if unmarshal, ok := interface{}(oneof.Signal).(interface {
 					UnmarshalVT([]byte) error
 				}); ok {
@@ -3403,7 +3403,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 						return err
 					}
 				}
-				m.Body = &Word_Signal{Signal: v}
+				m.Body = &Request_Signal{Signal: v}
 			}
 			iNdEx = postIndex
 		case 10:
@@ -3435,7 +3435,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			if oneof, ok := m.Body.(*Word_Watch); ok {
+			if oneof, ok := m.Body.(*Request_Watch); ok {
 				if unmarshal, ok := interface{}(oneof.Watch).(interface {
 					UnmarshalVT([]byte) error
 				}); ok {
@@ -3460,7 +3460,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 						return err
 					}
 				}
-				m.Body = &Word_Watch{Watch: v}
+				m.Body = &Request_Watch{Watch: v}
 			}
 			iNdEx = postIndex
 		case 11:
@@ -3492,7 +3492,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			if oneof, ok := m.Body.(*Word_Unwatch); ok {
+			if oneof, ok := m.Body.(*Request_Unwatch); ok {
 				if unmarshal, ok := interface{}(oneof.Unwatch).(interface {
 					UnmarshalVT([]byte) error
 				}); ok {
@@ -3517,7 +3517,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 						return err
 					}
 				}
-				m.Body = &Word_Unwatch{Unwatch: v}
+				m.Body = &Request_Unwatch{Unwatch: v}
 			}
 			iNdEx = postIndex
 		case 12:
@@ -3549,7 +3549,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			if oneof, ok := m.Body.(*Word_DevicesSeen); ok {
+			if oneof, ok := m.Body.(*Request_DevicesSeen); ok {
 				if unmarshal, ok := interface{}(oneof.DevicesSeen).(interface {
 					UnmarshalVT([]byte) error
 				}); ok {
@@ -3574,7 +3574,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 						return err
 					}
 				}
-				m.Body = &Word_DevicesSeen{DevicesSeen: v}
+				m.Body = &Request_DevicesSeen{DevicesSeen: v}
 			}
 			iNdEx = postIndex
 		case 13:
@@ -3606,7 +3606,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			if oneof, ok := m.Body.(*Word_Ask); ok {
+			if oneof, ok := m.Body.(*Request_Ask); ok {
 				if unmarshal, ok := interface{}(oneof.Ask).(interface {
 					UnmarshalVT([]byte) error
 				}); ok {
@@ -3631,7 +3631,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 						return err
 					}
 				}
-				m.Body = &Word_Ask{Ask: v}
+				m.Body = &Request_Ask{Ask: v}
 			}
 			iNdEx = postIndex
 		case 14:
@@ -3663,7 +3663,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			if oneof, ok := m.Body.(*Word_Unpark); ok {
+			if oneof, ok := m.Body.(*Request_Unpark); ok {
 				if unmarshal, ok := interface{}(oneof.Unpark).(interface {
 					UnmarshalVT([]byte) error
 				}); ok {
@@ -3688,7 +3688,7 @@ func (m *Word) UnmarshalVT(dAtA []byte) error {
 						return err
 					}
 				}
-				m.Body = &Word_Unpark{Unpark: v}
+				m.Body = &Request_Unpark{Unpark: v}
 			}
 			iNdEx = postIndex
 		default:
@@ -3763,9 +3763,9 @@ func (m *Deliveries) UnmarshalVT(dAtA []byte) error {
 			}
 		case 2:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Life", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field ReceiverIncarnation", wireType)
 			}
-			m.Life = 0
+			m.ReceiverIncarnation = 0
 			for shift := uint(0); ; shift += 7 {
 				if shift >= 64 {
 					return protohelpers.ErrIntOverflow
@@ -3775,7 +3775,7 @@ func (m *Deliveries) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.Life |= uint64(b&0x7F) << shift
+				m.ReceiverIncarnation |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
@@ -4731,7 +4731,7 @@ func (m *Delivery) UnmarshalVT(dAtA []byte) error {
 			iNdEx = postIndex
 		case 19:
 			if wireType != 2 {
-				return fmt.Errorf("proto: wrong wireType = %d for field NotTaken", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field Rejected", wireType)
 			}
 			var msglen int
 			for shift := uint(0); ; shift += 7 {
@@ -4758,21 +4758,21 @@ func (m *Delivery) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			if oneof, ok := m.Body.(*Delivery_NotTaken); ok {
-				if err := oneof.NotTaken.UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
+			if oneof, ok := m.Body.(*Delivery_Rejected); ok {
+				if err := oneof.Rejected.UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
 					return err
 				}
 			} else {
-				v := &NotTaken{}
+				v := &Rejected{}
 				if err := v.UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
 					return err
 				}
-				m.Body = &Delivery_NotTaken{NotTaken: v}
+				m.Body = &Delivery_Rejected{Rejected: v}
 			}
 			iNdEx = postIndex
 		case 20:
 			if wireType != 2 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Torn", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field Resync", wireType)
 			}
 			var msglen int
 			for shift := uint(0); ; shift += 7 {
@@ -4799,16 +4799,16 @@ func (m *Delivery) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			if oneof, ok := m.Body.(*Delivery_Torn); ok {
-				if err := oneof.Torn.UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
+			if oneof, ok := m.Body.(*Delivery_Resync); ok {
+				if err := oneof.Resync.UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
 					return err
 				}
 			} else {
-				v := &Torn{}
+				v := &Resync{}
 				if err := v.UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
 					return err
 				}
-				m.Body = &Delivery_Torn{Torn: v}
+				m.Body = &Delivery_Resync{Resync: v}
 			}
 			iNdEx = postIndex
 		case 21:
@@ -5075,7 +5075,7 @@ func (m *Left) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-func (m *NotTaken) UnmarshalVT(dAtA []byte) error {
+func (m *Rejected) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
 	for iNdEx < l {
@@ -5098,10 +5098,10 @@ func (m *NotTaken) UnmarshalVT(dAtA []byte) error {
 		fieldNum := int32(wire >> 3)
 		wireType := int(wire & 0x7)
 		if wireType == 4 {
-			return fmt.Errorf("proto: NotTaken: wiretype end group for non-group")
+			return fmt.Errorf("proto: Rejected: wiretype end group for non-group")
 		}
 		if fieldNum <= 0 {
-			return fmt.Errorf("proto: NotTaken: illegal tag %d (wire type %d)", fieldNum, wire)
+			return fmt.Errorf("proto: Rejected: illegal tag %d (wire type %d)", fieldNum, wire)
 		}
 		switch fieldNum {
 		case 1:
@@ -5118,7 +5118,7 @@ func (m *NotTaken) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.Kind |= NotTaken_Kind(b&0x7F) << shift
+				m.Kind |= Rejected_Kind(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
@@ -5234,9 +5234,9 @@ func (m *NotTaken) UnmarshalVT(dAtA []byte) error {
 			m.Busy = bool(v != 0)
 		case 7:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Spell", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field Epoch", wireType)
 			}
-			m.Spell = 0
+			m.Epoch = 0
 			for shift := uint(0); ; shift += 7 {
 				if shift >= 64 {
 					return protohelpers.ErrIntOverflow
@@ -5246,7 +5246,7 @@ func (m *NotTaken) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.Spell |= uint32(b&0x7F) << shift
+				m.Epoch |= uint32(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
@@ -5273,7 +5273,7 @@ func (m *NotTaken) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-func (m *Torn) UnmarshalVT(dAtA []byte) error {
+func (m *Resync) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
 	for iNdEx < l {
@@ -5296,10 +5296,10 @@ func (m *Torn) UnmarshalVT(dAtA []byte) error {
 		fieldNum := int32(wire >> 3)
 		wireType := int(wire & 0x7)
 		if wireType == 4 {
-			return fmt.Errorf("proto: Torn: wiretype end group for non-group")
+			return fmt.Errorf("proto: Resync: wiretype end group for non-group")
 		}
 		if fieldNum <= 0 {
-			return fmt.Errorf("proto: Torn: illegal tag %d (wire type %d)", fieldNum, wire)
+			return fmt.Errorf("proto: Resync: illegal tag %d (wire type %d)", fieldNum, wire)
 		}
 		switch fieldNum {
 		default:
@@ -5324,7 +5324,7 @@ func (m *Torn) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-func (m *Mail) UnmarshalVT(dAtA []byte) error {
+func (m *RelayBatch) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
 	for iNdEx < l {
@@ -5347,15 +5347,15 @@ func (m *Mail) UnmarshalVT(dAtA []byte) error {
 		fieldNum := int32(wire >> 3)
 		wireType := int(wire & 0x7)
 		if wireType == 4 {
-			return fmt.Errorf("proto: Mail: wiretype end group for non-group")
+			return fmt.Errorf("proto: RelayBatch: wiretype end group for non-group")
 		}
 		if fieldNum <= 0 {
-			return fmt.Errorf("proto: Mail: illegal tag %d (wire type %d)", fieldNum, wire)
+			return fmt.Errorf("proto: RelayBatch: illegal tag %d (wire type %d)", fieldNum, wire)
 		}
 		switch fieldNum {
 		case 1:
 			if wireType != 2 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Letters", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field Messages", wireType)
 			}
 			var msglen int
 			for shift := uint(0); ; shift += 7 {
@@ -5382,8 +5382,8 @@ func (m *Mail) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			m.Letters = append(m.Letters, &Letter{})
-			if err := m.Letters[len(m.Letters)-1].UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
+			m.Messages = append(m.Messages, &Letter{})
+			if err := m.Messages[len(m.Messages)-1].UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
 				return err
 			}
 			iNdEx = postIndex
@@ -5580,7 +5580,7 @@ func (m *Letter) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-func (m *Beacon) UnmarshalVT(dAtA []byte) error {
+func (m *Heartbeat) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
 	for iNdEx < l {
@@ -5603,10 +5603,10 @@ func (m *Beacon) UnmarshalVT(dAtA []byte) error {
 		fieldNum := int32(wire >> 3)
 		wireType := int(wire & 0x7)
 		if wireType == 4 {
-			return fmt.Errorf("proto: Beacon: wiretype end group for non-group")
+			return fmt.Errorf("proto: Heartbeat: wiretype end group for non-group")
 		}
 		if fieldNum <= 0 {
-			return fmt.Errorf("proto: Beacon: illegal tag %d (wire type %d)", fieldNum, wire)
+			return fmt.Errorf("proto: Heartbeat: illegal tag %d (wire type %d)", fieldNum, wire)
 		}
 		switch fieldNum {
 		case 1:
@@ -5630,9 +5630,9 @@ func (m *Beacon) UnmarshalVT(dAtA []byte) error {
 			}
 		case 2:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Beat", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field Seq", wireType)
 			}
-			m.Beat = 0
+			m.Seq = 0
 			for shift := uint(0); ; shift += 7 {
 				if shift >= 64 {
 					return protohelpers.ErrIntOverflow
@@ -5642,7 +5642,7 @@ func (m *Beacon) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.Beat |= uint64(b&0x7F) << shift
+				m.Seq |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
@@ -5839,7 +5839,7 @@ func (m *Beacon) UnmarshalVT(dAtA []byte) error {
 			}
 		case 7:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Astray", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field Degraded", wireType)
 			}
 			var v int
 			for shift := uint(0); ; shift += 7 {
@@ -5856,12 +5856,12 @@ func (m *Beacon) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
-			m.Astray = bool(v != 0)
+			m.Degraded = bool(v != 0)
 		case 8:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Spell", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field Epoch", wireType)
 			}
-			m.Spell = 0
+			m.Epoch = 0
 			for shift := uint(0); ; shift += 7 {
 				if shift >= 64 {
 					return protohelpers.ErrIntOverflow
@@ -5871,7 +5871,7 @@ func (m *Beacon) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.Spell |= uint32(b&0x7F) << shift
+				m.Epoch |= uint32(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

@@ -1,0 +1,181 @@
+package route
+
+import (
+	"time"
+
+	"github.com/rookery-im/rookery/internal/limits"
+	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
+)
+
+// outgoing is the pending output for one node.
+type outgoing struct {
+	number      uint16
+	batches     [KindRelay + 1][]byte
+	detaches    []*wirepb.Request // essential requests that the link did not accept
+	needsResync bool              // deliveries were dropped and the node has not been told
+	lastResync  time.Time
+}
+
+func (x *Exchange) peer(number uint16) *outgoing {
+	o := x.out[number]
+	if o == nil {
+		o = &outgoing{number: number}
+		x.out[number] = o
+		x.order = append(x.order, o)
+	}
+	return o
+}
+
+// enqueue appends m to a batch, which is sent when it is full or by Flush.
+func (x *Exchange) enqueue(o *outgoing, k Kind, field int, m encoder) error {
+	b := o.batches[k]
+	if b == nil {
+		b = x.newBatch(o, k)
+	}
+	b, err := appendMessage(b, protoField(field), m)
+	o.batches[k] = b
+	if err == nil && len(b) >= limits.RouteBody {
+		x.send(o, k)
+	}
+	return err
+}
+
+func (x *Exchange) newBatch(o *outgoing, k Kind) []byte {
+	b := x.cfg.Office.Body(k, 512)
+	switch k {
+	case KindRequests:
+		b = appendNumber(b, incarnationField, x.cfg.Incarnation)
+		b = appendNumber(b, epochField, uint64(x.epoch))
+	case KindDeliveries:
+		b = appendNumber(b, incarnationField, x.cfg.Incarnation)
+		b = appendNumber(b, receiverField, x.directory.Incarnation(o.number))
+	}
+	return b
+}
+
+// Pending reports whether Flush has something to send.
+func (x *Exchange) Waits() bool {
+	for _, o := range x.order {
+		for _, b := range o.batches {
+			if b != nil {
+				return true
+			}
+		}
+	}
+	return x.newLeadership
+}
+
+// Flush sends the round's output to other nodes.
+func (x *Exchange) Flush() {
+	x.reportMoves()
+	if x.newLeadership {
+		x.sendHeartbeat(KindHeartbeat)
+	}
+	for _, o := range x.order {
+		if o.needsResync {
+			x.sendResync(o)
+		}
+		if len(o.detaches) > 0 {
+			x.retryDetaches(o)
+			if requests := o.batches[KindRequests]; len(o.detaches) > 0 && requests != nil { // new requests must not overtake them
+				o.batches[KindRequests] = nil
+				x.refuseAll(o, requests[len(x.cfg.Office.Body(KindRequests, 0)):])
+			}
+		}
+		for k := range o.batches {
+			if o.batches[k] != nil {
+				x.send(o, Kind(k)) //nolint:gosec // one of three
+			}
+		}
+	}
+}
+
+func (x *Exchange) send(o *outgoing, k Kind) {
+	batch := o.batches[k]
+	o.batches[k] = nil
+	to, ok := x.cfg.Members.Node(o.number)
+	var err error
+	if ok {
+		err = x.cfg.Office.Send(to, batch)
+	}
+	if ok && err == nil {
+		return
+	}
+	x.cfg.Metrics.drop(dropFull)
+	head := len(x.cfg.Office.Body(k, 0))
+	switch k {
+	case KindRequests:
+		x.refuseAll(o, batch[head:])
+	case KindDeliveries:
+		o.needsResync = true
+	}
+}
+
+// refuseAll refuses the requests of a batch that the link did not accept.
+func (x *Exchange) refuseAll(o *outgoing, batch []byte) {
+	for _, req := range x.decodeOwn(batch) {
+		in, conn := fromRequest(req)
+		if essential(in) {
+			x.keepForRetry(o, req)
+			continue
+		}
+		if kind, tag, awaited := kindOf(in); awaited {
+			x.refuse(conn, kind, tag, req.GetUser())
+		}
+	}
+}
+
+// decodeOwn decodes a batch of requests that this node encoded.
+func (x *Exchange) decodeOwn(batch []byte) []*wirepb.Request {
+	var m wirepb.Requests
+	if err := m.UnmarshalVT(batch); err != nil {
+		x.cfg.Log.Error("cannot decode this node's own request batch", "err", err)
+		return nil
+	}
+	return m.GetRequests()
+}
+
+// keepForRetry keeps an essential request until the link accepts it.
+func (x *Exchange) keepForRetry(o *outgoing, req *wirepb.Request) {
+	if _, ok := x.cfg.Members.Node(o.number); !ok || len(o.detaches) >= limits.RouteOwed {
+		x.cfg.Metrics.drop(dropDetach)
+		return
+	}
+	o.detaches = append(o.detaches, req)
+}
+
+// retryDetaches sends one batch of kept requests, ahead of the round's new ones.
+func (x *Exchange) retryDetaches(o *outgoing) {
+	rest, b := o.detaches, x.newBatch(o, KindRequests)
+	for len(rest) > 0 && len(b) < limits.RouteBody {
+		next, err := appendMessage(b, requestsField, rest[0])
+		if err == nil {
+			b = next
+		}
+		rest = rest[1:]
+	}
+	if to, ok := x.cfg.Members.Node(o.number); ok && x.cfg.Office.Send(to, b) != nil {
+		return // retry with the next round
+	}
+	o.detaches = rest
+	if len(rest) == 0 {
+		o.detaches = nil
+	}
+}
+
+// resyncEvery is the minimum time between two Resyncs to a node. Each makes its
+// sessions attach again, and the node may already be overloaded.
+const resyncEvery = time.Second
+
+// sendResync tells a node that deliveries to it were dropped.
+func (x *Exchange) sendResync(o *outgoing) {
+	now := x.cfg.Now()
+	if now.Sub(o.lastResync) < resyncEvery {
+		return // a later Flush sends it
+	}
+	to, ok := x.cfg.Members.Node(o.number)
+	b, err := appendMessage(x.newBatch(o, KindDeliveries), deliveriesField, &wirepb.Delivery{Body: &wirepb.Delivery_Resync{Resync: &wirepb.Resync{}}})
+	if o.needsResync = ok && (err != nil || x.cfg.Office.Send(to, b) != nil); !o.needsResync {
+		o.lastResync = now
+	}
+}

@@ -1,0 +1,366 @@
+package route
+
+import (
+	"errors"
+	"log/slog"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
+)
+
+// ErrNoLeader means that a request was refused because its shard has no known
+// leader.
+var ErrNoLeader = errors.New("route: the shard has no known leader")
+
+// Kind is the type of a batch.
+type Kind uint8
+
+const (
+	KindRequests Kind = iota
+	KindDeliveries
+	KindRelay
+	KindHeartbeat
+	KindHeartbeatIdle // an unchanged heartbeat, which does not wake its receiver
+)
+
+func (k Kind) String() string {
+	return [...]string{"requests", "deliveries", "relay", "heartbeat", "idle heartbeat"}[k]
+}
+
+// Transport carries batches to other nodes.
+type Office interface {
+	// NewMessage starts a batch of a kind, with capacity for size bytes.
+	Body(k Kind, size int) []byte
+	// Send sends a batch that arrives once and in order while both nodes run, or else
+	// is passed to Router.Undelivered. An error means that it was not accepted.
+	Send(to string, batch []byte) error
+	// SendUnreliable sends a batch that may be lost.
+	Loose(to string, batch []byte)
+}
+
+// Members maps between node ids and node numbers.
+type Members interface {
+	Number(node string) (uint16, bool)
+	Node(number uint16) (string, bool)
+	// Others returns all members but this node. The caller does not change the slice.
+	Others() []string
+}
+
+// LocalShards are the shards that have a replica on this node.
+type Owners interface {
+	// Leads reports whether this node leads the shard, and its current or last term here.
+	Leads(shard uint32) (term uint64, leads bool)
+	// Tell passes an input to an actor. An error means that it was definitely refused.
+	Tell(shard uint32, user string, in any) error
+	// Receive accepts a message from a shard on another node.
+	Take(m *wirepb.Letter)
+	// EvictStale makes the shards gradually forget the connections that are stale.
+	Disown(stale func(conn Conn) bool)
+	// Evicted reports whether they have finished, and will send those connections
+	// nothing more.
+	Disowned() bool
+}
+
+// Receiver accepts deliveries for this node's connections.
+type Gateway interface {
+	Deliver(conn Conn, msg proto.Message)
+	// Lost means that the user's actor has forgotten or refused the connection's
+	// attachment or watch.
+	Lost(conn Conn, user string)
+	// Unknown means that a request of the connection may or may not have been applied.
+	Unknown(conn Conn)
+}
+
+// Sessions is notified of events that affect all users of some shards.
+type Sessions interface {
+	// Moved means that their actors have forgotten all attachments and watches, and may
+	// be on another node.
+	Moved(affected func(user string) bool)
+	// Unsure means that unanswered requests from before that time have an unknown outcome.
+	Unsure(affected func(user string) bool, before time.Time)
+	// Parted means that their shards have had no known leader for UnreachableAfter.
+	Parted(affected func(user string) bool)
+}
+
+// Config configures a Router. Follows, Load, Log and Metrics are optional. Open,
+// Bind and UseMux can supply the fields that are not known at first.
+type Config struct {
+	Stamp       Stamp
+	Incarnation uint64
+	Shards      uint32
+	ShardOf     func(user string) uint32
+	Now         func() time.Time
+	Office      Office
+	Members     Members
+	Owners      Owners
+	Gateway     Gateway
+	Sessions    Sessions
+	// Follows returns the leader and term that the local replica of a shard follows,
+	// if it has heard from that leader recently.
+	Follows func(shard uint32) (node uint16, term uint64, ok bool)
+	Load    func() Load
+	Log     *slog.Logger
+	Metrics *Metrics
+}
+
+// Router carries requests to actors, deliveries to connections and messages to
+// shards, on whichever node they are. It belongs to the loop.
+type Exchange struct {
+	cfg       Config
+	requests  Requests // if nil, the sessions' Receiver gets their deliveries
+	self      uint16
+	directory *Directory
+
+	// Output to other nodes.
+	out           map[uint16]*outgoing
+	order         []*outgoing     // the values of out, in a fixed order
+	delivery      wirepb.Delivery // reused for encoding
+	heartbeatSeq  uint64
+	lastHeartbeat time.Time
+	newLeadership bool // since the last heartbeat
+
+	// Liveness.
+	unevicted    map[uint16]uint64 // per node, a bit for each old incarnation that actors may still know
+	expired      map[uint16]bool   // nodes that have been silent for ExpireAfter
+	lastRun      time.Time         // when this node was last seen running
+	runningSince time.Time         // the end of its last pause of SuspectAfter
+	epoch        uint32            // see epoch.go
+
+	// Pending notifications for sessions.
+	moved  map[uint32]bool
+	unsure []pendingUnsure
+}
+
+// pendingUnsure is a delayed call of Sessions.Unsure, for requests sent before at.
+type pendingUnsure struct {
+	shards  map[uint32]bool
+	at, due time.Time
+}
+
+// responseGrace is how long responses from a leader that stepped down cleanly may
+// still be in transit. Giving up earlier would close connections needlessly.
+const responseGrace = 500 * time.Millisecond
+
+// New returns a Router that knows no leaders.
+func New(cfg Config) *Exchange {
+	if cfg.Log == nil {
+		cfg.Log = slog.New(slog.DiscardHandler)
+	}
+	if cfg.Metrics == nil {
+		cfg.Metrics = NewMetrics(nil)
+	}
+	now := cfg.Now()
+	return &Exchange{
+		cfg: cfg, self: cfg.Stamp.Node(), directory: NewDirectory(cfg.Shards, now),
+		out: map[uint16]*outgoing{}, unevicted: map[uint16]uint64{}, expired: map[uint16]bool{}, moved: map[uint32]bool{},
+		lastRun: now, runningSince: now, epoch: 1,
+	}
+}
+
+// Open sets the id prefix and shard count if Config lacked them. Until then the
+// Router does not talk to other nodes.
+func (x *Exchange) Open(stamp Stamp, shards uint32) {
+	x.cfg.Stamp, x.cfg.Shards, x.self = stamp, shards, stamp.Node()
+	x.directory = NewDirectory(shards, x.cfg.Now())
+}
+
+// Tell sends an input to a user's actor on any node. An error means that it was
+// definitely refused. A later rejection by another node is delivered as a refusal by
+// the actor. Essential inputs also go to a leader that is suspect or reported dead,
+// because nothing would repeat them if it is still leading.
+func (x *Exchange) Tell(user string, in any) error {
+	shard := x.cfg.ShardOf(user)
+	if term, leads := x.cfg.Owners.Leads(shard); leads {
+		if term != x.directory.Term(shard) {
+			x.directory.Confirm(shard, x.self, term, x.cfg.Now())
+			x.reportMoves() // before any request of the new term
+		}
+		return x.cfg.Owners.Tell(shard, user, in)
+	}
+	now := x.cfg.Now()
+	x.detectPause(now)
+	to, _, ok := x.directory.Leader(shard, now)
+	if !ok && essential(in) {
+		to, ok = x.directory.LastOrExited(shard), true
+	}
+	if to == 0 || to == x.self || !ok {
+		return ErrNoLeader
+	}
+	if m, ok := in.(*nodepb.Send); ok {
+		m.Term = x.senderTerm(m)
+	}
+	req, ok := toRequest(user, in)
+	if !ok {
+		return errEncode
+	}
+	x.cfg.Metrics.Requests.Inc()
+	return x.enqueue(x.peer(to), KindRequests, requestsField, req)
+}
+
+// senderTerm returns the known term of the sending user's own shard.
+func (x *Exchange) senderTerm(m *nodepb.Send) uint64 {
+	return x.directory.Term(x.cfg.ShardOf(m.GetOrigin().GetUser()))
+}
+
+// Deliver sends the output of a local actor to its connection.
+func (x *Exchange) Deliver(shard uint32, conn Conn, msg proto.Message) {
+	if a, ok := msg.(*nodepb.Answer); ok {
+		conn = a.GetRequest()
+	}
+	if x.cfg.Stamp.Ours(conn) {
+		x.receiver(conn).Deliver(conn, msg)
+		return
+	}
+	if !setDelivery(&x.delivery, msg) {
+		x.cfg.Metrics.drop(dropKind)
+		return
+	}
+	x.deliver(shard, conn)
+}
+
+// Lost tells a connection that the user's actor has forgotten it.
+func (x *Exchange) Lost(shard uint32, conn Conn, user string) {
+	if x.cfg.Stamp.Ours(conn) {
+		x.receiver(conn).Lost(conn, user)
+		return
+	}
+	x.delivery.Body = &wirepb.Delivery_Lost{Lost: &wirepb.Lost{User: user}}
+	x.deliver(shard, conn)
+}
+
+// Unknown tells a connection that the outcome of its request is unknown.
+func (x *Exchange) Unknown(shard uint32, conn Conn) {
+	if x.cfg.Stamp.Ours(conn) {
+		x.receiver(conn).Unknown(conn)
+		return
+	}
+	x.delivery.Body = &wirepb.Delivery_Unknown{Unknown: &wirepb.Unknown{}}
+	x.deliver(shard, conn)
+}
+
+// BecameLeader records that this node now leads the shard. The next Flush announces
+// it.
+func (x *Exchange) Led(shard uint32) {
+	if term, leads := x.cfg.Owners.Leads(shard); leads {
+		x.directory.Confirm(shard, x.self, term, x.cfg.Now())
+		x.newLeadership = true
+	}
+}
+
+// PeerExited records that a node's process has exited. Its shards have no leader,
+// and its open requests will get no response: everything it sent has been received.
+func (x *Exchange) Gone(node string) {
+	number, ok := x.cfg.Members.Number(node)
+	if !ok || number == x.self || x.cfg.Shards == 0 {
+		return
+	}
+	if led := x.directory.Exited(number); len(led) > 0 {
+		x.notifyUnsure(set(led), x.cfg.Now())
+	}
+}
+
+// Leaderless returns the number of shards without a known leader.
+func (x *Exchange) Unled() (n int) {
+	now := x.cfg.Now()
+	for shard := uint32(1); shard <= x.cfg.Shards; shard++ {
+		if _, _, ok := x.directory.Leader(shard, now); !ok {
+			n++
+		}
+	}
+	return n
+}
+
+// UnreachablePeers returns the number of other members without a recent heartbeat.
+func (x *Exchange) Hushed() (n int) {
+	now := x.cfg.Now()
+	for _, node := range x.cfg.Members.Others() {
+		if number, ok := x.cfg.Members.Number(node); !ok || x.directory.Suspect(number, now) {
+			n++
+		}
+	}
+	return n
+}
+
+// Left tells all nodes that the shard's term has ended here.
+func (x *Exchange) Left(shard uint32) {
+	term, _ := x.cfg.Owners.Leads(shard)
+	x.directory.Left(shard, x.self, term)
+	x.moved[shard] = true
+	for _, node := range x.cfg.Members.Others() {
+		if number, ok := x.cfg.Members.Number(node); ok {
+			x.delivery.Body = &wirepb.Delivery_Left{Left: &wirepb.Left{}}
+			x.deliverTo(number, shard, 0, term)
+		}
+	}
+}
+
+func (x *Exchange) deliver(shard uint32, conn Conn) {
+	term, _ := x.cfg.Owners.Leads(shard)
+	number := Node(conn)
+	if incarnation := x.directory.Incarnation(number); number == x.self || incarnation == 0 || !sameIncarnation(conn, incarnation) || x.ambiguous(number) {
+		x.cfg.Metrics.drop(dropEnded)
+		x.delivery.Body = nil
+		return
+	}
+	x.deliverTo(number, shard, conn, term)
+}
+
+func (x *Exchange) deliverTo(number uint16, shard uint32, conn Conn, term uint64) {
+	d := &x.delivery
+	d.Conn, d.Shard, d.Term = conn, shard, term
+	x.cfg.Metrics.Deliveries.Inc()
+	if err := x.enqueue(x.peer(number), KindDeliveries, deliveriesField, d); err != nil {
+		x.cfg.Log.Error("cannot encode a delivery", "err", err)
+		x.peer(number).needsResync = true
+	}
+	d.Body = nil
+}
+
+// Forward sends a message to a shard that another node leads. It may be lost, and
+// shards then repeat it.
+func (x *Exchange) Post(shard uint32, l *wirepb.Letter) {
+	to, _, ok := x.directory.Leader(shard, x.cfg.Now())
+	if !ok || to == x.self || x.enqueue(x.peer(to), KindRelay, relayField, l) != nil {
+		x.cfg.Metrics.drop(dropRelay)
+	}
+}
+
+// refuse tells a local connection that its request changed nothing.
+func (x *Exchange) refuse(conn Conn, kind wirepb.Rejected_Kind, tag uint64, user string) {
+	f := fault.New(fault.Unavailable, "", "the shard's leader is unreachable; try again")
+	x.cfg.Metrics.Refused.Inc()
+	switch kind {
+	case wirepb.Rejected_SEND:
+		x.receiver(conn).Deliver(conn, &nodepb.Refused{Tag: uint32(tag), Fault: f}) //nolint:gosec // a send's
+	case wirepb.Rejected_ATTACH:
+		x.receiver(conn).Deliver(conn, &nodepb.Attached{Tag: uint32(tag), Error: f}) //nolint:gosec // an attachment's
+	case wirepb.Rejected_ASK:
+		x.receiver(conn).Deliver(conn, &nodepb.Answer{Request: tag, Body: &nodepb.Answer_Fault{Fault: f}})
+	case wirepb.Rejected_OTHER:
+		x.receiver(conn).Lost(conn, user)
+	}
+}
+
+// Leader returns the shard's leader, as far as it is known.
+func (x *Exchange) Leader(shard uint32) (node uint16, term uint64, ok bool) {
+	if term, leads := x.cfg.Owners.Leads(shard); leads {
+		return x.self, term, true
+	}
+	return x.directory.Leader(shard, x.cfg.Now())
+}
+
+// Suspect reports whether a connection is on another node that has sent no heartbeat
+// for SuspectAfter.
+func (x *Exchange) Silent(conn Conn) bool {
+	return !x.cfg.Stamp.Ours(conn) && x.directory.Suspect(Node(conn), x.cfg.Now())
+}
+
+// Degraded reports whether a node has announced a bad clock or disk.
+func (x *Exchange) Astray(node uint16) bool { return x.directory.Degraded(node) }
+
+// LiveNodes returns the nodes with a recent heartbeat, least loaded first.
+func (x *Exchange) Nodes() []uint16 { return x.directory.Nodes(x.cfg.Now()) }
