@@ -133,8 +133,8 @@ func inWords(c *Call, p Problem, x *Exchange) bool {
 		"ack":          {"seq: it is beyond"},
 		"listMessages": {"after: it is beyond"},
 		"listen":       {"Last-Event-ID: it is beyond"},
-		"block":        {"user: one cannot block oneself"},
-		"unblock":      {"user: one cannot block oneself"},
+		"block":        {"user: you cannot block yourself"},
+		"unblock":      {"user: you cannot block yourself"},
 		"connect":      {"Upgrade: ", "Connection: ", "Sec-WebSocket-Key: ", "Sec-WebSocket-Version: "}, // RFC 6455's, which OpenAPI has no parameters for
 	}
 	return slices.ContainsFunc(allowed[c.Name], func(text string) bool { return strings.Contains(p.Detail, text) })
