@@ -1,5 +1,4 @@
-// Package ctl is `rookery ctl`: what an operator asks a running node on its admin
-// address.
+// Package ctl implements `rookery ctl`, the operator's client for the admin API.
 package ctl
 
 import (
@@ -11,50 +10,49 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/url"
-	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
-
-	"github.com/rookery-im/rookery/cmd/rookery/node"
 )
 
-// ErrUsage: it was called wrongly.
-var ErrUsage = errors.New("wrongly called")
+// ErrUsage means that the arguments are invalid.
+var ErrUsage = errors.New("invalid arguments")
 
-// Usage of it.
-const Usage = `Asks a running node, on its admin address.
+// Usage is the help text.
+const Usage = `Manages a cluster through the admin address of one of its nodes.
 
 Usage:
-  rookery ctl [--admin ADDR] status [--json]             members and replicas, and what losing a node would lose
-  rookery ctl [--admin ADDR] node list [--json]          the nodes of the cluster
-  rookery ctl [--admin ADDR] node remove ID|NUMBER       move a node's replicas away, then take it out, for good
-                             [--force] [--wait 10m]      --force: it is gone, and what only it had is lost
-  rookery ctl [--admin ADDR] invite                      an invitation for one user
-  rookery ctl [--admin ADDR] key                         sign new tokens with a new key; older ones stay valid
+  rookery ctl [--admin ADDR] COMMAND
 
-ADDR is an address or the path of a socket file; 127.0.0.1:9090 where it is not given.
+Commands:
+  status [--json]            show members, replicas, and what losing a node would lose
+  node list [--json]         list the nodes
+  node remove ID|NUMBER      move a node's replicas away, then remove it permanently
+       [--wait 10m]          how long to wait for that
+       [--force]             remove it at once; data that only it holds is lost
+  upgrade status [--json]    show the cluster's feature level and what each node supports
+  upgrade finalize [--json]  raise the feature level; nodes cannot be rolled back afterwards
+  invite                     create an invitation for one user
+  key                        sign new tokens with a new key; older tokens stay valid
+
+ADDR is host:port or the path of a socket file. The default is 127.0.0.1:9090.
 `
 
-// call is one call of the command.
+// call is one invocation of the command.
 type call struct {
 	admin string
 	json  bool
 	force bool
 	wait  time.Duration
-	pause time.Duration // between questions how far a removal is
+	pause time.Duration // between polls of a removal's progress
 	out   io.Writer
 	http  *http.Client
 }
 
-// Run does what the arguments say.
+// Run executes the command in args.
 func Run(ctx context.Context, args []string, out io.Writer) error {
 	return run(ctx, &call{out: out, pause: time.Second}, args)
 }
-
-// maxSilent is how often in a removal a node may not answer.
-const maxSilent = 10
 
 func run(ctx context.Context, c *call, args []string) error {
 	words, err := c.parse(args)
@@ -74,18 +72,22 @@ func run(ctx context.Context, c *call, args []string) error {
 		return c.list(ctx)
 	case len(words) == 3 && strings.HasPrefix(line, "node remove "):
 		return c.remove(ctx, words[2])
+	case line == "upgrade status":
+		return c.upgrade(ctx, http.MethodGet, "/v1/upgrade")
+	case line == "upgrade finalize":
+		return c.upgrade(ctx, http.MethodPost, "/v1/upgrade:finalize")
 	case line == "invite":
 		return c.invite(ctx)
 	case line == "key":
 		return c.ask(ctx, http.MethodPost, "/v1/keys", nil)
 	case line == "":
-		return fmt.Errorf("%w: what is to be done?\n\n%s", ErrUsage, Usage)
+		return fmt.Errorf("%w: a command is required\n\n%s", ErrUsage, Usage)
 	default:
-		return fmt.Errorf("%w: there is no command %q\n\n%s", ErrUsage, line, Usage)
+		return fmt.Errorf("%w: unknown command %q\n\n%s", ErrUsage, line, Usage)
 	}
 }
 
-// parse takes flags wherever they stand.
+// parse accepts flags before, between and after the command's words.
 func (c *call) parse(args []string) (words []string, err error) {
 	f := flag.NewFlagSet("rookery ctl", flag.ContinueOnError)
 	f.SetOutput(io.Discard)
@@ -116,7 +118,7 @@ func (c *call) dial() {
 	}, Timeout: 30 * time.Second}
 }
 
-// ask the node, and take its answer apart.
+// ask sends a request to the node and decodes the response into answer.
 func (c *call) ask(ctx context.Context, method, path string, answer any) error {
 	r, err := http.NewRequestWithContext(ctx, method, "http://admin"+path, nil)
 	if err != nil {
@@ -124,27 +126,38 @@ func (c *call) ask(ctx context.Context, method, path string, answer any) error {
 	}
 	a, err := c.http.Do(r)
 	if err != nil {
-		return fmt.Errorf("no node answers at %s (--admin says where): %w", c.admin, err)
+		return fmt.Errorf("no node responds at %s (set the address with --admin): %w", c.admin, err)
 	}
 	defer a.Body.Close()
 	body, err := io.ReadAll(a.Body)
 	if err != nil {
-		return fmt.Errorf("read the answer of %s: %w", c.admin, err)
+		return fmt.Errorf("read the response from %s: %w", c.admin, err)
 	}
 	if a.StatusCode/100 != 2 {
-		var said struct{ Error string }
-		if json.Unmarshal(body, &said) != nil || said.Error == "" {
-			said.Error = strings.TrimSpace(string(body))
+		var problem struct{ Error string }
+		if json.Unmarshal(body, &problem) != nil || problem.Error == "" {
+			problem.Error = strings.TrimSpace(string(body))
 		}
-		return fmt.Errorf("the node at %s says: %s (%d)", c.admin, said.Error, a.StatusCode)
+		return &responseError{c.admin, a.StatusCode, problem.Error}
 	}
 	if answer == nil {
 		return nil
 	}
 	if err := json.Unmarshal(body, answer); err != nil {
-		return fmt.Errorf("the answer of %s: %w", c.admin, err)
+		return fmt.Errorf("decode the response from %s: %w", c.admin, err)
 	}
 	return nil
+}
+
+// responseError is an error response of the admin API.
+type responseError struct {
+	admin   string
+	status  int
+	message string
+}
+
+func (e *responseError) Error() string {
+	return fmt.Sprintf("%s (HTTP %d from %s)", e.message, e.status, e.admin)
 }
 
 func (c *call) invite(ctx context.Context) error {
@@ -155,19 +168,7 @@ func (c *call) invite(ctx context.Context) error {
 	if err := c.ask(ctx, http.MethodPost, "/v1/invites", &made); err != nil {
 		return err
 	}
-	fmt.Fprintf(c.out, "%s  good until %s\n", made.Code, made.ExpiresAt.Format(time.RFC3339))
-	return nil
-}
-
-func (c *call) status(ctx context.Context) error {
-	var s node.Status
-	if err := c.ask(ctx, http.MethodGet, "/v1/status", &s); err != nil {
-		return err
-	}
-	if c.json {
-		return c.print(s)
-	}
-	show(c.out, s)
+	fmt.Fprintf(c.out, "%s  valid until %s\n", made.Code, made.ExpiresAt.Format(time.RFC3339))
 	return nil
 }
 
@@ -177,68 +178,10 @@ func (c *call) print(v any) error {
 	return e.Encode(v)
 }
 
-func (c *call) list(ctx context.Context) error {
-	var s node.Status
-	if err := c.ask(ctx, http.MethodGet, "/v1/status", &s); err != nil {
-		return err
-	}
-	if c.json {
-		return c.print(s.Members)
-	}
-	table(c.out, func(w io.Writer) {
-		fmt.Fprintln(w, "NUMBER\tNODE\tSTATE\tANSWERS\tROLES\tZONE\tGROUPS\tLEADS\tCLIENTS")
-		for _, m := range s.Members {
-			fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%d\t%d\t%s\n", m.Number, m.Node, m.State, yes(m.Answers), strings.Join(m.Roles, ","), m.Zone, m.Groups, m.Leads, m.Clients)
-		}
-	})
-	return nil
-}
-
-// show a status to a person.
-func show(out io.Writer, s node.Status) {
-	leaderless, short := 0, 0
-	var silent []string
-	for _, m := range s.Members {
-		if !m.Answers {
-			silent = append(silent, strconv.Itoa(int(m.Number)))
-		}
-	}
-	for _, g := range s.Groups {
-		if g.Leader == 0 {
-			leaderless++
-		} else if len(g.Replicas) < 3 {
-			short++
-		}
-	}
-	fmt.Fprintf(out, "Cluster %s, %d shards. ", s.Cluster, s.Shards)
-	switch {
-	case s.FullyReplicated:
-		fmt.Fprint(out, "Fully replicated: every group has its three replicas.\n\n")
-	case leaderless > 0:
-		fmt.Fprintf(out, "Of %d of %d groups nobody says that it leads.\n\n", leaderless, len(s.Groups))
-	case short > 0:
-		fmt.Fprintf(out, "Not fully replicated: %d of %d groups have less than three replicas.\n\n", short, len(s.Groups))
-	case len(silent) > 0:
-		fmt.Fprintf(out, "Not fully replicated: what is on node %s is not there now.\n\n", strings.Join(silent, " and "))
-	default:
-		fmt.Fprint(out, "Not fully replicated: replicas are on their way.\n\n")
-	}
-	table(out, func(w io.Writer) {
-		fmt.Fprintln(w, "NUMBER\tNODE\tSTATE\tANSWERS\tGROUPS\tLEADS")
-		for _, m := range s.Members {
-			fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%d\t%d\n", m.Number, m.Node, m.State, yes(m.Answers), m.Groups, m.Leads)
-		}
-	})
-	fmt.Fprint(out, "\nLosing a node now would lose\n")
-	for _, m := range s.Members {
-		fmt.Fprintf(out, "  node %d: %s.\n", m.Number, m.Loss)
-	}
-}
-
 func table(out io.Writer, fill func(io.Writer)) {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fill(w)
-	_ = w.Flush() // nobody may be reading
+	_ = w.Flush() // the reader may have gone
 }
 
 func yes(b bool) string {
@@ -246,62 +189,4 @@ func yes(b bool) string {
 		return "yes"
 	}
 	return "no"
-}
-
-// remove a node, and wait until it is out.
-func (c *call) remove(ctx context.Context, name string) error {
-	path := "/v1/nodes/" + url.PathEscape(name)
-	if c.force {
-		path += "?force=true"
-	}
-	var out struct {
-		Number  uint16
-		Node    string
-		Warning string
-	}
-	if err := c.ask(ctx, http.MethodDelete, path, &out); err != nil {
-		return err
-	}
-	if !c.force {
-		fmt.Fprintf(c.out, "node %d (%s) leaves; its replicas move away\n", out.Number, out.Node)
-	}
-	if out.Warning != "" {
-		fmt.Fprintf(c.out, "warning: %s\n", out.Warning)
-	}
-	ctx, cancel := context.WithTimeout(ctx, c.wait)
-	defer cancel()
-	tick := time.NewTicker(c.pause)
-	defer tick.Stop()
-	for said, silent := -1, 0; ; {
-		var s node.Status
-		err := c.ask(ctx, http.MethodGet, "/v1/status", &s)
-		left := groupsOf(s, out.Node)
-		switch {
-		case err != nil:
-			if silent++; silent == maxSilent {
-				return fmt.Errorf("it is not known whether node %d is out: if it is the one that was asked, it has ended, and another knows: %w", out.Number, err)
-			}
-		case left < 0:
-			fmt.Fprintf(c.out, "node %d is out of the cluster\n", out.Number)
-			return nil
-		case left != said:
-			said = left
-			fmt.Fprintf(c.out, "%d groups are left\n", left)
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("node %d is not out after %v; it goes on leaving, and `ctl status` says how far it is", out.Number, c.wait)
-		case <-tick.C:
-		}
-	}
-}
-
-// groupsOf a member; -1 where it is none any more.
-func groupsOf(s node.Status, id string) int {
-	for _, m := range s.Members {
-		if m.Node == id {
-			return m.Groups
-		}
-	}
-	return -1
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/rookery-im/rookery/cmd/rookery/node"
 )
 
-// fake is a node whose status is another each time it is asked; the last stays.
+// fake is a node that responds with each status in turn, and then repeats the last.
 type fake struct {
 	*httptest.Server
 	statuses []node.Status
@@ -57,11 +57,11 @@ func members(groups ...int) (s node.Status) {
 	return s
 }
 
-// A removal ends when the node is out, and says how far it is until then.
+// A removal shows its progress and returns when the node is no longer a member.
 func TestRemove(t *testing.T) {
 	f := newFake(t, members(5, 5, 5), members(5, 5, 2), members(5, 5, 2), members(5, 5))
 	text, err := f.call(t, "node", "remove", "3")
-	if err != nil || strings.Count(text, "2 groups are left") != 1 || !strings.Contains(text, "node 3 is out") {
+	if err != nil || strings.Count(text, "2 Raft groups are left") != 1 || !strings.Contains(text, "node 3 was removed") {
 		t.Errorf("%q, %v", text, err)
 	}
 	f = newFake(t, members(5, 5))
@@ -72,7 +72,7 @@ func TestRemove(t *testing.T) {
 
 func TestRemoveThatDoesNotEnd(t *testing.T) {
 	f := newFake(t, members(5, 5, 5))
-	if _, err := f.call(t, "node", "remove", "3", "--wait", "20ms"); err == nil || !strings.Contains(err.Error(), "goes on leaving") {
+	if _, err := f.call(t, "node", "remove", "3", "--wait", "20ms"); err == nil || !strings.Contains(err.Error(), "still leaving") {
 		t.Errorf("got %v", err)
 	}
 	f = newFake(t)
@@ -80,14 +80,14 @@ func TestRemoveThatDoesNotEnd(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	f.removal = http.StatusConflict
-	if _, err := f.call(t, "node", "remove", "3"); err == nil || !strings.Contains(err.Error(), "says: no (409)") {
+	if _, err := f.call(t, "node", "remove", "3"); err == nil || !strings.Contains(err.Error(), "no (HTTP 409") {
 		t.Errorf("got %v", err)
 	}
 }
 
 func TestCallsThatAreWrong(t *testing.T) {
 	f := newFake(t, members(1))
-	for _, args := range [][]string{nil, {"node"}, {"node", "remove"}, {"status", "now"}, {"status", "--jason"}} {
+	for _, args := range [][]string{nil, {"node"}, {"node", "remove"}, {"upgrade"}, {"status", "now"}, {"status", "--jason"}} {
 		if _, err := f.call(t, args...); !errors.Is(err, ErrUsage) {
 			t.Errorf("%v: %v", args, err)
 		}

@@ -1,0 +1,37 @@
+package ctl
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/rookery-im/rookery/cmd/rookery/node"
+)
+
+// The summary is what an operator reads during an outage: it must name the state,
+// the nodes at fault and the remedy.
+func TestSummary(t *testing.T) {
+	cluster := func(nodes, reachable int, leaders ...uint16) node.Status {
+		s := node.Status{Shards: uint32(len(leaders) - 1)}
+		for i := range nodes {
+			s.Members = append(s.Members, node.MemberStatus{Peer: fmt.Sprint("10.0.0.", i+1), Answers: i < reachable, Roles: []string{"data"}})
+		}
+		for i, leader := range leaders {
+			s.Groups = append(s.Groups, node.GroupStatus{Group: uint32(i), Leader: leader, Replicas: make([]node.ReplicaStatus, nodes)})
+		}
+		return s
+	}
+	for want, s := range map[string]node.Status{
+		"UNAVAILABLE: no shard has a leader. 2 of 3 nodes are unreachable (10.0.0.2, 10.0.0.3). Start at least one of them.": cluster(3, 1, 0, 0, 0),
+
+		"UNAVAILABLE: no leader for 1 of 2 shards. Every node is reachable":      cluster(3, 3, 1, 1, 0),
+		"DEGRADED: the meta group has no leader":                                 cluster(3, 3, 0, 1, 1),
+		"DEGRADED: some replicas are missing or behind. 1 of 3 nodes is unreach": cluster(3, 2, 1, 1, 1),
+		"NOT FULLY REPLICATED: three replicas need three data nodes":             cluster(1, 1, 1, 1, 1),
+		"OK: fully replicated": {FullyReplicated: true},
+	} {
+		if got := summary(s); !strings.HasPrefix(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
