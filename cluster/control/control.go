@@ -20,39 +20,39 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// Why an operation did not happen, as far as is known.
+// Errors of operations that were not decided.
 var (
-	// ErrUnavailable: it did not happen, and may later.
-	ErrUnavailable = errors.New("control: group 0 is not available")
-	// ErrUnknown: it may have happened. All operations can be repeated but
-	// CreateInvite, whose first code is then known to nobody.
-	ErrUnknown = errors.New("control: the leader of group 0 was lost; it is unknown whether it happened")
+	// ErrUnavailable means that the operation had no effect and can be retried.
+	ErrUnavailable = errors.New("control: the meta group (group 0) is not available")
+	// ErrUnknown means that the operation may have taken effect. Every operation is safe
+	// to repeat, but a repeated CreateInvite leaves an invite whose code is lost.
+	ErrUnknown = errors.New("control: the meta group (group 0) lost its leader; the operation may or may not have taken effect")
 )
 
-// Store is where the rows are.
+// Store holds the rows.
 type Store interface {
 	Put(key, value []byte)
 	Delete(key []byte)
 	Scan(prefix, from []byte, fn func(key, value []byte) bool) error
 }
 
-// Group is group 0, as package shard has it.
-type Group interface {
+// RaftGroup is the meta group's Raft replica, from package shard.
+type RaftGroup interface {
 	Propose(token uint64, data []byte) error
 	Read(token uint64) error
 }
 
-// MaxQueue is how many operations wait; later ones are refused.
+// MaxQueue is how many operations can wait. Further ones fail with ErrUnavailable.
 const MaxQueue = 1024
 
-// DefaultShards of a new cluster.
+// DefaultShards is the number of shards of a new cluster.
 const DefaultShards = 64
 
-// Config of a Control. Store is required.
+// Config configures a Control. Store, Cluster and Self are required.
 type Config struct {
 	Store Store
-	// Shards of the cluster if it has to be created; in any case the number
-	// that this node runs with. DefaultShards where zero.
+	// Shards is the number of shards that this node runs with, and that a new cluster
+	// gets. Zero means DefaultShards.
 	Shards uint32
 	// Cluster is the id of the cluster if it has to be created, a UUID.
 	Cluster string
@@ -61,17 +61,17 @@ type Config struct {
 	Level feature.Level
 	// Self is this node: the creator of the cluster if it has to be created.
 	Self Member
-	// Space is the version of the key space that the rows lie in.
+	// Space is the version of the key space that holds the rows.
 	Space uint32
-	// Changed is told each view that is committed, on the loop, and in New the one
-	// that the rows hold.
+	// Changed is called on the loop with each committed view, and by New with the stored
+	// one.
 	Changed func(*View)
 	Now     func() time.Time
 	Random  io.Reader
 	Logger  *slog.Logger
 }
 
-// Validate reports everything that is wrong.
+// Validate reports every fault in the configuration.
 func (c Config) Validate() error {
 	var errs []error
 	if c.Store == nil {
@@ -87,10 +87,10 @@ func (c Config) Validate() error {
 type operation struct {
 	decide func(*draft) error
 	done   func(error)
-	err    error // what decide said; the answer, if the decision holds
+	err    error // from decide; the result once the decision is committed
 }
 
-// Control is the machine of group 0. Its methods belong to the loop, except
+// Control is the meta group's state machine. Its methods belong to the loop, except
 // View, Ready and Err.
 type Control struct {
 	// immutable
@@ -98,14 +98,14 @@ type Control struct {
 	prefix []byte
 
 	// owned by the loop
-	group   Group
-	applied *state // what is committed, but for invites
-	term    uint64 // led; 0 while following
-	state   *state // ahead of the log; nil while following
-	queue   []operation
-	flying  []operation // decided, and waiting for token
-	token   uint64
-	entered bool // a cluster and a key are there, as of this term
+	group    RaftGroup
+	applied  *state // the committed state, without invites
+	term     uint64 // the term that this node leads; 0 while following
+	state    *state // ahead of the log; nil while following
+	queue    []operation
+	inFlight []operation // decided, and waiting for token
+	token    uint64
+	entered  bool // the cluster and a key are known to exist in this term
 
 	// atomic
 	view  atomic.Pointer[View]
@@ -113,8 +113,8 @@ type Control struct {
 	err   atomic.Pointer[error]
 }
 
-// New makes the machine. What the store has of an earlier life is to be seen at
-// once; it may be old until Ready.
+// New returns the machine. The stored state is visible at once, but may be out of date
+// until Ready.
 func New(config Config) (*Control, error) {
 	if err := config.Validate(); err != nil {
 		return nil, err
@@ -146,27 +146,28 @@ func New(config Config) (*Control, error) {
 	return c, nil
 }
 
-// Tick tries again what leading needs and what was refused. Call it now and then.
+// Tick retries the start of a term as leader, if it failed. Call it periodically.
 func (c *Control) Tick() {
-	if c.state != nil && !c.entered && len(c.flying) == 0 {
+	if c.state != nil && !c.entered && len(c.inFlight) == 0 {
 		c.enter()
 	}
 }
 
-// Attach gives it the group that it is the machine of.
-func (c *Control) Attach(g Group) { c.group = g }
+// Attach connects the machine to its Raft replica.
+func (c *Control) Attach(g RaftGroup) { c.group = g }
 
-// View is what is committed, as far as this node knows. Any goroutine.
+// View returns the state that this replica has applied. Any goroutine may call it.
 func (c *Control) View() *View { return c.view.Load() }
 
-// Leads says whether this node leads group 0, and operations are of use.
+// Leads reports whether this node leads the meta group and so can run operations.
 func (c *Control) Leads() bool { return c.state != nil }
 
-// Ready says whether there are a cluster and a key, and this node leads group
-// 0. Any goroutine.
+// Ready reports whether the cluster and a signing key exist and this node leads the
+// meta group. Any goroutine may call it.
 func (c *Control) Ready() bool { return c.ready.Load() }
 
-// Err says what is wrong with group 0's state, if anything. Any goroutine.
+// Err returns the fault that made the machine unusable, if any. Any goroutine may call
+// it.
 func (c *Control) Err() error {
 	if err := c.err.Load(); err != nil {
 		return *err
@@ -174,17 +175,17 @@ func (c *Control) Err() error {
 	return nil
 }
 
-// CreateInvite makes an invite with which one user can register. Life is
-// InviteLife where zero. The code is told to done and kept nowhere.
+// CreateInvite creates an invite with which one user can register. A zero life means
+// InviteLife. The code is passed to done and is not stored.
 func (c *Control) CreateInvite(life time.Duration, done func(code string, expires time.Time, err error)) {
 	if life == 0 {
 		life = InviteLife
 	}
 	if life < 0 || life > InviteLifeMax {
-		done("", time.Time{}, fmt.Errorf("control: an invite for %v; at most %v", life, InviteLifeMax))
+		done("", time.Time{}, fmt.Errorf("control: an invite cannot last %v; the maximum is %v", life, InviteLifeMax))
 		return
 	}
-	code, err := c.draw(15)
+	code, err := c.randomBytes(15)
 	if err != nil {
 		done("", time.Time{}, err)
 		return
@@ -203,29 +204,29 @@ func (c *Control) CreateInvite(life time.Duration, done func(code string, expire
 	})
 }
 
-// Redeem takes an invite for a user. The same user may do it again.
+// Redeem uses an invite for a user. The same user may repeat it.
 func (c *Control) Redeem(code, user string, done func(error)) {
 	code = strings.ToUpper(strings.TrimSpace(code))
 	if user == "" {
-		done(errors.New("control: redeem for nobody"))
+		done(errors.New("control: redeem needs a user"))
 		return
 	}
 	c.enqueue(operation{decide: func(d *draft) error { return d.redeem(code, user) }, done: done})
 }
 
-// CheckInvite says whether Redeem would do, and changes nothing.
+// CheckInvite reports whether Redeem would succeed, and changes nothing.
 func (c *Control) CheckInvite(code, user string, done func(error)) {
 	code = strings.ToUpper(strings.TrimSpace(code))
-	c.enqueue(operation{decide: func(d *draft) error { _, err := d.good(code, user); return err }, done: done})
+	c.enqueue(operation{decide: func(d *draft) error { _, err := d.validInvite(code, user); return err }, done: done})
 }
 
-// RotateKey makes a new signing key. Tokens of the older ones stay good.
+// RotateKey creates a new signing key. Tokens signed by older keys stay valid.
 func (c *Control) RotateKey(done func(error)) {
 	c.enqueue(operation{decide: c.newKey, done: done})
 }
 
-// Admit takes a node in, or takes over how it describes itself since its last
-// start. It can be said again. Done is told how the cluster knows the node.
+// Admit adds a node to the cluster, or updates its description after a restart. It is
+// safe to repeat. Done receives the member as the cluster stores it.
 func (c *Control) Admit(m Member, done func(Member, error)) {
 	var known Member
 	c.enqueue(operation{
@@ -234,28 +235,28 @@ func (c *Control) Admit(m Member, done func(Member, error)) {
 	})
 }
 
-// Vouch says that a node is a member, or that it is none, with ErrNoMember.
-func (c *Control) Vouch(node string, done func(error)) {
-	c.enqueue(operation{decide: func(d *draft) error { return d.vouch(node) }, done: done})
+// CheckMember confirms that a node is a member, or fails with ErrNoMember.
+func (c *Control) CheckMember(node string, done func(error)) {
+	c.enqueue(operation{decide: func(d *draft) error { return d.checkMember(node) }, done: done})
 }
 
-// MarkReady says of a member that it is up: replicas may be placed on it.
+// MarkReady records that a member is up, so that replicas may be placed on it.
 func (c *Control) MarkReady(node string, done func(error)) {
 	c.enqueue(operation{decide: func(d *draft) error { return d.ready(node) }, done: done})
 }
 
-// MarkLost says of a member that it has been gone for so long that others are to
-// take over what it holds.
+// MarkLost records that a member has been unreachable for so long that other nodes
+// should take over its replicas.
 func (c *Control) MarkLost(number uint16, done func(error)) {
 	c.enqueue(operation{decide: func(d *draft) error { return d.lose(number) }, done: done})
 }
 
-// Leave has a member go: the replicas that it holds move away.
+// Leave starts moving a member's replicas to other nodes.
 func (c *Control) Leave(number uint16, done func(error)) {
 	c.enqueue(operation{decide: func(d *draft) error { return d.leave(number) }, done: done})
 }
 
-// Remove takes a member out for good, whatever it holds.
+// Remove removes a member permanently, whatever it holds.
 func (c *Control) Remove(number uint16, done func(error)) {
 	c.enqueue(operation{decide: func(d *draft) error { return d.remove(number) }, done: done})
 }
@@ -269,26 +270,26 @@ func (c *Control) enqueue(op operation) {
 	c.flush()
 }
 
-// enter creates what a new cluster lacks, and opens for everybody.
+// enter begins a term as leader: it creates the cluster if needed, then sets Ready.
 func (c *Control) enter() {
-	c.enqueue(operation{decide: c.found, done: c.open})
+	c.enqueue(operation{decide: c.bootstrap, done: c.open})
 }
 
-// flush decides all that wait, unless something is in flight.
+// flush decides all waiting operations, unless a batch is in flight.
 func (c *Control) flush() {
-	if len(c.flying) > 0 || len(c.queue) == 0 || c.state == nil {
+	if len(c.inFlight) > 0 || len(c.queue) == 0 || c.state == nil {
 		return
 	}
-	c.flying, c.queue = c.queue, nil
+	c.inFlight, c.queue = c.queue, nil
 	d := &draft{state: c.state, now: uint64(c.config.Now().UnixMilli())}
-	for i := range c.flying {
-		op := &c.flying[i]
+	for i := range c.inFlight {
+		op := &c.inFlight[i]
 		op.err = op.decide(d)
 	}
 	d.finish()
 	c.token++
 	if err := c.submit(d); err != nil {
-		c.config.Logger.Warn("group 0 takes nothing", "error", err)
+		c.config.Logger.Warn("meta group rejected a proposal", "error", err)
 		c.abandon(ErrUnavailable)
 	}
 }
@@ -307,11 +308,11 @@ func (c *Control) submit(d *draft) error {
 	return c.group.Propose(c.token, data)
 }
 
-// abandon gives up what is in flight, and the state that was decided with it.
-// What waited behind it fails as well: it would most likely fail next.
+// abandon fails the operations in flight and discards the state that they changed. It
+// fails the queued operations too, because they would most likely fail next.
 func (c *Control) abandon(err error) {
-	flying, queue := c.flying, c.queue
-	c.flying, c.queue = nil, nil
+	flying, queue := c.inFlight, c.queue
+	c.inFlight, c.queue = nil, nil
 	if c.state != nil {
 		c.reload()
 	}
@@ -332,28 +333,28 @@ func (c *Control) reload() {
 	c.state = s
 }
 
-// fail makes group 0 unusable on this node, and says so.
+// fail makes the machine unusable on this node and logs the reason.
 func (c *Control) fail(err error) {
 	c.state = nil
 	c.ready.Store(false)
 	c.err.CompareAndSwap(nil, &err)
-	c.config.Logger.Error("group 0 is unusable", "error", err)
+	c.config.Logger.Error("meta group is unusable on this node", "error", err)
 }
 
-func (c *Control) draw(n int) ([]byte, error) {
+func (c *Control) randomBytes(n int) ([]byte, error) {
 	b := make([]byte, n)
 	if _, err := io.ReadFull(c.config.Random, b); err != nil {
-		return nil, fmt.Errorf("control: draw: %w", err)
+		return nil, fmt.Errorf("control: read random bytes: %w", err)
 	}
 	return b, nil
 }
 
 func (c *Control) newKey(d *draft) error {
-	id, err := c.draw(8)
+	id, err := c.randomBytes(8)
 	if err != nil {
 		return err
 	}
-	seed, err := c.draw(ed25519.SeedSize)
+	seed, err := c.randomBytes(ed25519.SeedSize)
 	if err != nil {
 		return err
 	}
@@ -361,10 +362,10 @@ func (c *Control) newKey(d *draft) error {
 	return nil
 }
 
-// found creates what a new cluster lacks.
-func (c *Control) found(d *draft) error {
+// bootstrap creates the cluster and its first signing key if they do not exist.
+func (c *Control) bootstrap(d *draft) error {
 	if d.cluster == nil {
-		if err := d.found(c.config.Cluster, c.config.Shards, c.config.Level, c.config.Self); err != nil {
+		if err := d.bootstrap(c.config.Cluster, c.config.Shards, c.config.Level, c.config.Self); err != nil {
 			return err
 		}
 	}
@@ -374,7 +375,7 @@ func (c *Control) found(d *draft) error {
 	return nil
 }
 
-// publish shows everybody what is committed.
+// publish makes the applied state the current view.
 func (c *Control) publish() error {
 	v, err := c.applied.view()
 	if err != nil {

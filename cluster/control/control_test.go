@@ -19,7 +19,7 @@ import (
 
 var (
 	_ shard.Machine = (*Control)(nil)
-	_ Group         = (*shard.Group)(nil)
+	_ RaftGroup     = (*shard.Group)(nil)
 )
 
 type rows map[string][]byte

@@ -1,24 +1,24 @@
-// Package control is the machine of group 0: what the whole cluster agrees on.
-// That is its id and number of shards, fixed at creation; its members, and which
-// of them ought to hold the replicas of each group; the keys that sign tokens;
-// invites. All of it but the invites is in the View, which its leader gives to
-// every node; most nodes have nothing else.
+// Package control is the state machine of the meta group (Raft group 0), which
+// holds what the whole cluster must agree on: its id, number of shards and feature
+// level, its members, the wanted placement of replicas, the keys that sign tokens,
+// and invites. Everything but the invites is in the View, which the meta group's
+// leader sends to every node. Most nodes have only the View.
 //
-// It lives on the loop like every machine. Operations wait in a bounded queue.
-// All that wait are decided together, in order, and become one proposal, or one
-// read where nothing changes; only when that is committed, or confirmed, is any
-// of them answered. The state they are decided on runs ahead of the log, so
-// when a proposal is dropped or leadership lost it is thrown away and read from
-// the store again.
+// The machine runs on the loop. Operations wait in a bounded queue. All waiting
+// operations are decided together, in order, and become one proposal, or one read
+// if nothing changes. None gets its result before that is committed or confirmed.
+// The state that they are decided on runs ahead of the log, so the machine reloads
+// it from the store when a proposal is dropped or leadership is lost.
 //
-// Rows lie in the store under shard 0, beside those of the shards:
+// The rows are stored under shard 0:
 //
 //	'c'               Cluster
 //	'k' key id        SigningKey
 //	'i' SHA-256(code) Invite
 //	'm' node id       Member
 //	'p' group         Placement
-//	'v'               Mark
+//	'v'               ViewVersion
 //
-// Applying only puts and deletes rows, in absolute values.
+// Applying an entry only puts and deletes rows, with absolute values. An unknown
+// row kind stops the node, so a new one needs a new feature level.
 package control

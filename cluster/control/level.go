@@ -42,6 +42,6 @@ func (d *draft) raise(level feature.Level, recorded []string, dryRun bool) error
 	d.cluster = proto.CloneOf(d.cluster)
 	d.cluster.Level = uint32(level)
 	d.put(kindCluster, nil, d.cluster)
-	d.seen = true
+	d.viewChanged = true
 	return nil
 }

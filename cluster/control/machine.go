@@ -9,23 +9,23 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// Apply writes the rows of a committed batch. A batch that was made in another
-// term than its entry's was decided on a state that may never have been, and
-// has no effect, on any replica.
+// Apply writes the rows of a committed batch. A batch that was built in another term
+// than its entry's may rest on state that was never committed, so every replica
+// ignores it.
 func (c *Control) Apply(index, term uint64, data []byte) error {
 	batch := &storepb.Batch{}
 	if err := proto.Unmarshal(data, batch); err != nil {
 		return fmt.Errorf("control: batch: %w", err)
 	}
 	if batch.GetTerm() != term {
-		c.config.Logger.Warn("batch refused", "index", index, "made", batch.GetTerm(), "term", term)
+		c.config.Logger.Warn("meta group batch ignored: it was built in another term", "index", index, "batchTerm", batch.GetTerm(), "term", term)
 		return nil
 	}
 	seen := false
 	for _, m := range batch.GetMutations() {
 		row := m.GetRow()
 		if m.GetUser() != "" || len(row.GetKey()) == 0 {
-			return fmt.Errorf("control: mutation that is no row of group 0: %T", m.GetOp())
+			return fmt.Errorf("control: mutation is not a meta group row: %T", m.GetOp())
 		}
 		key := append(slices.Clone(c.prefix), row.GetKey()...)
 		if row.Value == nil {
@@ -34,7 +34,7 @@ func (c *Control) Apply(index, term uint64, data []byte) error {
 			c.config.Store.Put(key, row.GetValue())
 		}
 		if row.GetKey()[0] == kindInvite {
-			continue // nobody sees them
+			continue // invites are not part of the view
 		}
 		if err := c.applied.take(row.GetKey(), row.GetValue()); err != nil {
 			return fmt.Errorf("control: row of a batch: %w", err)
@@ -47,7 +47,7 @@ func (c *Control) Apply(index, term uint64, data []byte) error {
 	return c.publish()
 }
 
-// Lead reads the state, and creates what a new cluster lacks.
+// Lead loads the state, and creates the cluster if it does not exist.
 func (c *Control) Lead(term uint64) {
 	c.term = term
 	c.reload()
@@ -57,11 +57,11 @@ func (c *Control) Lead(term uint64) {
 	c.enter()
 }
 
-// open says that group 0 can be used, this term.
+// open sets Ready once the term's first operation has succeeded.
 func (c *Control) open(err error) {
 	if err != nil {
 		// Tick tries again, unless leadership is lost.
-		c.config.Logger.Warn("group 0 could not be entered", "error", err)
+		c.config.Logger.Warn("meta group leader could not start its term; retrying", "error", err)
 		return
 	}
 	if k := c.View(); k.Shards != c.config.Shards {
@@ -72,32 +72,32 @@ func (c *Control) open(err error) {
 	c.ready.Store(true)
 }
 
-// Follow gives up everything in flight: its outcome is unknown.
+// Follow fails every operation in flight with ErrUnknown.
 func (c *Control) Follow() {
 	c.term, c.state, c.entered = 0, nil, false
 	c.ready.Store(false)
 	c.abandon(ErrUnknown)
 }
 
-// Committed answers what the batch was for.
+// Committed completes the operations of a batch.
 func (c *Control) Committed(token uint64) { c.finish(token) }
 
-// Confirmed answers what needed no rows.
+// Confirmed completes the operations that wrote no rows.
 func (c *Control) Confirmed(token uint64) { c.finish(token) }
 
-// Dropped says that the batch is not in the log.
+// Dropped fails the operations of a batch that never reached the log.
 func (c *Control) Dropped(token uint64) {
-	if token == c.token && len(c.flying) > 0 {
+	if token == c.token && len(c.inFlight) > 0 {
 		c.abandon(ErrUnavailable)
 	}
 }
 
 func (c *Control) finish(token uint64) {
-	if token != c.token || len(c.flying) == 0 {
+	if token != c.token || len(c.inFlight) == 0 {
 		return
 	}
-	flying := c.flying
-	c.flying = nil
+	flying := c.inFlight
+	c.inFlight = nil
 	for _, op := range flying {
 		op.done(op.err)
 	}

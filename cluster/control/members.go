@@ -15,32 +15,32 @@ import (
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
-// Why a node is not taken, finally.
+// Final refusals of membership operations.
 var (
-	ErrMember = errors.New("control: not a member as it should be")
-	// ErrRemoved: the node was removed. Its disk may come back as another node,
-	// in an empty folder.
-	ErrRemoved = errors.New("control: the node was removed from the cluster, for good")
-	// ErrStale: a later life of the node is known.
-	ErrStale = errors.New("control: the node has started again since, or its folder was copied")
+	ErrMember = errors.New("control: invalid member description")
+	// ErrRemoved means that the node was removed. Its machine can join again as a new
+	// node, with an empty data directory.
+	ErrRemoved = errors.New("control: the node was permanently removed from the cluster")
+	// ErrStale means that a later incarnation of the node is known.
+	ErrStale = errors.New("control: a later start of this node is known, or its data directory was copied")
 	// ErrOutdated means that the node's binary does not support the active feature level.
 	ErrOutdated = errors.New("control: the node is too old for the cluster")
-	// ErrNumbers: no more nodes.
-	ErrNumbers = errors.New("control: all numbers of nodes are given")
-	// ErrNoMember: there is no such node.
+	// ErrNumbers means that the cluster can admit no more nodes.
+	ErrNumbers = errors.New("control: all node numbers are used up")
+	// ErrNoMember means that there is no such node.
 	ErrNoMember = errors.New("control: no such member")
-	// ErrLastData: nobody else could hold what the node holds.
+	// ErrLastData means that no other node could take the node's replicas.
 	ErrLastData = errors.New("control: no other node is ready to hold data")
 )
 
-// Bounds of what a node says of itself.
+// Limits on a node's description of itself.
 const (
 	maxAddress = 255 // bytes
-	maxWord    = 64  // bytes of a zone or a version
+	maxLabel   = 64  // bytes of a zone or a version
 	maxURL     = 1024
 )
 
-// Validate names every fault of a node as it describes itself.
+// Validate reports every fault in a node's description of itself.
 func (m Member) Validate() error {
 	var errs []error
 	check := func(ok bool, format string, args ...any) {
@@ -52,8 +52,8 @@ func (m Member) Validate() error {
 	check(err == nil, "node %q is not a UUID", m.Node)
 	check(m.Incarnation > 0, "no incarnation")
 	check(len(m.Peer) <= maxAddress && len(m.Gossip) <= maxAddress, "an address is longer than %d bytes", maxAddress)
-	check(len(m.Clients) <= maxURL, "the URL of clients is longer than %d bytes", maxURL)
-	check(len(m.Zone) <= maxWord && len(m.Version) <= maxWord, "zone or version is longer than %d bytes", maxWord)
+	check(len(m.Clients) <= maxURL, "the client URL is longer than %d bytes", maxURL)
+	check(len(m.Zone) <= maxLabel && len(m.Version) <= maxLabel, "zone or version is longer than %d bytes", maxLabel)
 	check(len(m.Roles) > 0, "no roles")
 	for i, r := range m.Roles {
 		check(r == RoleData || r == RoleGateway, "role %q is neither %s nor %s", r, RoleData, RoleGateway)
@@ -62,7 +62,7 @@ func (m Member) Validate() error {
 	return errors.Join(errs...)
 }
 
-// Proto is the member as nodes send and keep it.
+// Proto returns the member in its stored and wire form.
 func (m Member) Proto() *controlpb.Member {
 	return &controlpb.Member{
 		Node: m.Node, Number: uint32(m.Number), Incarnation: m.Incarnation, Peer: m.Peer, Gossip: m.Gossip, Clients: m.Clients,
@@ -71,11 +71,11 @@ func (m Member) Proto() *controlpb.Member {
 	}
 }
 
-// MemberOf takes what Proto gave.
+// MemberOf is the inverse of Proto.
 func MemberOf(p *controlpb.Member) (Member, error) {
 	m := Member{
 		Node: p.GetNode(), Number: uint16(p.GetNumber()), Incarnation: p.GetIncarnation(), Peer: p.GetPeer(), Gossip: p.GetGossip(), Clients: p.GetClients(),
-		Roles: p.GetRoles(), Zone: p.GetZone(), Version: p.GetVersion(), State: MemberState(p.GetState()), Since: time.UnixMilli(int64(p.GetSince())), //nolint:gosec // looked at below
+		Roles: p.GetRoles(), Zone: p.GetZone(), Version: p.GetVersion(), State: MemberState(p.GetState()), Since: time.UnixMilli(int64(p.GetSince())), //nolint:gosec // checked below
 	}
 	if n := p.GetNumber(); n == 0 || n > math.MaxUint16 {
 		return m, fmt.Errorf("control: member with number %d", n)
@@ -86,8 +86,8 @@ func MemberOf(p *controlpb.Member) (Member, error) {
 	return m, m.Validate()
 }
 
-// Candidate takes what Proto gave of a node that asks to be admitted: nothing is
-// believed of its number and state.
+// Candidate decodes a node that asks for admission. It ignores the number and state
+// that the node claims.
 func Candidate(p *controlpb.Member) Member {
 	return Member{
 		Node: p.GetNode(), Incarnation: p.GetIncarnation(), Peer: p.GetPeer(), Gossip: p.GetGossip(), Clients: p.GetClients(),
@@ -114,7 +114,7 @@ func replicasOf(p *controlpb.Placement) ([]uint16, error) {
 	return replicas, nil
 }
 
-// members, by number.
+// ordered returns all members, sorted by number.
 func (s *state) ordered() []Member {
 	all := make([]Member, 0, len(s.members))
 	for _, m := range s.members {
@@ -137,17 +137,17 @@ func (d *draft) putMember(m Member) {
 	m.Supports = 0
 	d.members[m.Node] = m
 	d.put(kindMember, []byte(m.Node), m.Proto())
-	d.seen = true
+	d.viewChanged = true
 }
 
-// become puts a member into a state, and plans anew.
+// become changes a member's state and replans the placement.
 func (d *draft) become(m Member, s MemberState) {
-	m.State, m.Since = s, time.UnixMilli(int64(d.now)) //nolint:gosec // a clock's
+	m.State, m.Since = s, time.UnixMilli(int64(d.now)) //nolint:gosec // a Unix time
 	d.putMember(m)
 	d.replan()
 }
 
-// admit takes a node in, or takes over how it describes itself now.
+// admit adds a node, or updates its description.
 func (d *draft) admit(m Member) (Member, error) {
 	if err := m.Validate(); err != nil {
 		return Member{}, err
@@ -162,7 +162,7 @@ func (d *draft) admit(m Member) (Member, error) {
 		if m.Number == 0 {
 			return Member{}, ErrNumbers
 		}
-		m.State, m.Since = Joining, time.UnixMilli(int64(d.now)) //nolint:gosec // a clock's
+		m.State, m.Since = Joining, time.UnixMilli(int64(d.now)) //nolint:gosec // a Unix time
 		d.putMember(m)
 		return m, nil
 	}
@@ -171,9 +171,10 @@ func (d *draft) admit(m Member) (Member, error) {
 	case was.State == Removed:
 		return Member{}, fmt.Errorf("%w: it was node %d, until %s", ErrRemoved, was.Number, was.Since.UTC().Format(time.RFC3339))
 	case m.Incarnation < was.Incarnation,
-		// One life has one address: these are two. The creator's is told later.
+		// One incarnation has one address, so these are two processes. The creator's
+		// addresses are empty until its first admission.
 		m.Incarnation == was.Incarnation && (was.Peer != "" && m.Peer != was.Peer || was.Gossip != "" && m.Gossip != was.Gossip):
-		return Member{}, fmt.Errorf("%w: life %d of %s is known, and has links at %s", ErrStale, was.Incarnation, was.Node, was.Peer)
+		return Member{}, fmt.Errorf("%w: incarnation %d of %s is known, with peer address %s", ErrStale, was.Incarnation, was.Node, was.Peer)
 	case same(m, was):
 		return was, nil
 	}
@@ -190,7 +191,7 @@ func same(a, b Member) bool {
 		slices.Equal(a.Roles, b.Roles) && a.Zone == b.Zone && a.Version == b.Version
 }
 
-// nextNumber is one that no node ever had; 0 where there is none.
+// nextNumber returns a number that no node ever had, or 0 if none is left.
 func (d *draft) nextNumber() uint16 {
 	highest := uint16(0)
 	for _, m := range d.members {
@@ -199,15 +200,15 @@ func (d *draft) nextNumber() uint16 {
 	return highest + 1
 }
 
-// vouch that a node is a member.
-func (d *draft) vouch(node string) error {
+// checkMember fails unless the node is a member.
+func (d *draft) checkMember(node string) error {
 	if m, ok := d.members[node]; !ok || m.State == Removed {
 		return ErrNoMember
 	}
 	return nil
 }
 
-// ready counts a node in: it is up, and replicas may be placed on it.
+// ready marks a node as up, so that replicas may be placed on it.
 func (d *draft) ready(node string) error {
 	switch m, ok := d.members[node]; {
 	case !ok:
@@ -220,8 +221,8 @@ func (d *draft) ready(node string) error {
 	return nil
 }
 
-// lose counts out a node that is gone. Others take over what it holds, if there
-// are enough; it comes back by ready.
+// lose marks a node as lost. Other nodes take over its replicas, if there are enough
+// of them. The node returns through ready.
 func (d *draft) lose(number uint16) error {
 	m, ok := d.byNumber(number)
 	if !ok {
@@ -233,7 +234,7 @@ func (d *draft) lose(number uint16) error {
 	return nil
 }
 
-// leave has a node go: it gets no replicas, and those that it has move away.
+// leave marks a node as leaving: its replicas move away and it gets no new ones.
 func (d *draft) leave(number uint16) error {
 	m, ok := d.byNumber(number)
 	switch {
@@ -248,7 +249,7 @@ func (d *draft) leave(number uint16) error {
 	return nil
 }
 
-// remove a node for good, whatever it holds.
+// remove removes a node permanently, whatever it holds.
 func (d *draft) remove(number uint16) error {
 	m, ok := d.byNumber(number)
 	switch {
@@ -263,7 +264,7 @@ func (d *draft) remove(number uint16) error {
 	return nil
 }
 
-// othersThan says whether somebody else could hold data.
+// othersThan reports whether another node could hold data.
 func (d *draft) othersThan(m Member) bool {
 	for _, o := range d.members {
 		if o.Number != m.Number && o.State == Ready && o.Has(RoleData) {
@@ -273,14 +274,14 @@ func (d *draft) othersThan(m Member) bool {
 	return false
 }
 
-// replan has the map follow the members. Only groups that change are written.
+// replan fits the placement to the members. It writes only the groups that change.
 func (d *draft) replan() {
 	next, err := plan(d.cluster.GetShards(), d.ordered(), d.placed)
 	if err != nil {
 		d.err = errors.Join(d.err, err)
 		return
 	}
-	for len(d.placed) < len(next) { // nobody was there yet who could hold anything
+	for len(d.placed) < len(next) { // no node could hold data so far
 		d.placed = append(d.placed, nil)
 	}
 	for g, replicas := range next {
@@ -293,5 +294,5 @@ func (d *draft) replan() {
 func (d *draft) place(group uint32, replicas []uint16) {
 	d.placed[group] = replicas
 	d.put(kindPlacement, binary.BigEndian.AppendUint32(nil, group), placed(replicas))
-	d.seen = true
+	d.viewChanged = true
 }

@@ -7,20 +7,20 @@ import (
 	"github.com/rookery-im/rookery/cluster/placement"
 )
 
-// Replicas of every group, as soon as there are as many nodes for them.
+// Replicas is how many replicas each Raft group has once there are enough nodes.
 const Replicas = 3
 
-// plan says where the replicas of all groups ought to be, given the members and
-// where they are; group 0 is planned like a shard. It is pure.
+// plan returns the wanted placement of every Raft group, given the members and the
+// current placement. The meta group is planned like a shard. The function is pure.
 //
-//   - One replica, where it is, until three data nodes are ready: with two a
-//     group would stop when either of them dies. Then three.
-//   - Never one again: with fewer nodes than three there are as many replicas as
-//     nodes, so that what is stored twice stays so.
-//   - Only ready data nodes get replicas. Where they are too few for three, those
-//     that are lost keep what they have: they may come back, and a group that is
-//     counted down to two is no safer than one that misses its third.
-//   - Where nobody could hold anything, all stays as it is.
+//   - A group keeps its single replica until three data nodes are ready, because
+//     with two it would stop when either node dies. Then it gets three.
+//   - It never returns to one. With fewer than three nodes it has a replica on
+//     each, so that replicated data stays replicated.
+//   - Only ready data nodes get replicas. If fewer than three are ready, lost nodes
+//     keep theirs: they may return, and a group of two is no safer than a group of
+//     three with one replica down.
+//   - If no node can hold data, the placement stays as it is.
 func plan(shards uint32, members []Member, now [][]uint16) ([][]uint16, error) {
 	nodes := candidates(members, now)
 	if len(nodes) == 0 {
@@ -44,13 +44,13 @@ func plan(shards uint32, members []Member, now [][]uint16) ([][]uint16, error) {
 	out := make([][]uint16, len(next))
 	for g, all := range next {
 		for _, id := range all {
-			out[g] = append(out[g], uint16(id)) //nolint:gosec // it was one
+			out[g] = append(out[g], uint16(id)) //nolint:gosec // a node number
 		}
 	}
 	return out, nil
 }
 
-// candidates are the data nodes that may hold something.
+// candidates returns the data nodes that may hold replicas.
 func candidates(members []Member, now [][]uint16) []placement.Node {
 	var nodes []placement.Node
 	add := func(m Member) { nodes = append(nodes, placement.Node{ID: uint64(m.Number), Zone: m.Zone}) }
@@ -67,7 +67,7 @@ func candidates(members []Member, now [][]uint16) []placement.Node {
 	return nodes
 }
 
-// holders are those of the nodes that hold something, or all where none does.
+// holders returns the nodes that hold a replica, or all of them if none does.
 func holders(nodes []placement.Node, now [][]uint16) []placement.Node {
 	some := slices.DeleteFunc(slices.Clone(nodes), func(n placement.Node) bool {
 		return !holds(now, uint16(n.ID)) //nolint:gosec // a number
@@ -82,7 +82,7 @@ func holds(now [][]uint16, number uint16) bool {
 	return slices.ContainsFunc(now, func(r []uint16) bool { return slices.Contains(r, number) })
 }
 
-// replicated says whether anything was ever to be stored more than once.
+// replicated reports whether any group is placed on more than one node.
 func replicated(now [][]uint16) bool {
 	return slices.ContainsFunc(now, func(r []uint16) bool { return len(r) > 1 })
 }

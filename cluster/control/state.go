@@ -22,22 +22,22 @@ const (
 	kindKey     byte = 'k'
 	kindInvite  byte = 'i'
 	kindMember  byte = 'm'
-	// kindPlacement rows are the map, one a group.
-	kindPlacement byte = 'p'
-	kindMark      byte = 'v'
+	// kindPlacement rows hold the placement, one per Raft group.
+	kindPlacement   byte = 'p'
+	kindViewVersion byte = 'v'
 )
 
-// prefix of group 0's rows: shard (4), version of its key space (4), length of
-// the user (1). They are laid out as a shard's own rows, so that what copies a
-// shard can copy group 0.
+// prefix returns the key prefix of the meta group's rows: shard (4 bytes), key space
+// version (4), user length (1). The layout is that of a shard's own rows, so the same
+// snapshot code copies both.
 func prefix(version uint32) []byte {
 	return append(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(nil, 0), version), 0)
 }
 
-// Why an operation is refused, finally. The first stands for the three after it.
+// Final refusals of invite operations. The three after ErrInvite wrap it.
 var (
-	ErrInvite        = errors.New("control: the invite is not good")
-	ErrInviteUnknown = fmt.Errorf("%w: there is no such", ErrInvite)
+	ErrInvite        = errors.New("control: the invite is not valid")
+	ErrInviteUnknown = fmt.Errorf("%w: it does not exist", ErrInvite)
 	ErrInviteUsed    = fmt.Errorf("%w: another user has used it", ErrInvite)
 	ErrInviteExpired = fmt.Errorf("%w: it has expired", ErrInvite)
 
@@ -48,20 +48,20 @@ var (
 const (
 	maxInvites = 10_000
 	maxGroup   = 1 << 16        // far more than a cluster has
-	maxPrune   = 64             // rows that one operation clears away
-	keptUsed   = 24 * time.Hour // for the same user to redeem again, after expiry
+	maxPrune   = 64             // expired invites that one operation deletes
+	keptUsed   = 24 * time.Hour // after expiry, so that the same user can redeem again
 	// InviteLife is how long an invite can be used, unless it says otherwise.
 	InviteLife = 7 * 24 * time.Hour
 	// InviteLifeMax is the longest that one can be used.
 	InviteLifeMax = 365 * 24 * time.Hour
 )
 
-// state is what group 0 has decided, and what it is about to.
+// state is the meta group's rows, decoded.
 type state struct {
 	cluster *controlpb.Cluster
 	keys    map[string]*controlpb.SigningKey
 	invites map[[sha256.Size]byte]*controlpb.Invite
-	members map[string]Member // by UUID; those that were removed as well
+	members map[string]Member // by UUID, removed ones included
 	placed  [][]uint16        // by group
 	version uint64            // of the view
 }
@@ -75,10 +75,10 @@ func newState() *state {
 // draft collects the rows of operations that are decided together.
 type draft struct {
 	*state
-	now  uint64 // Unix milliseconds
-	rows []*storepb.Mutation
-	seen bool // the view changes
-	err  error
+	now         uint64 // Unix milliseconds
+	rows        []*storepb.Mutation
+	viewChanged bool // the view changes
+	err         error
 }
 
 // load reads the state from the rows.
@@ -118,7 +118,7 @@ func (s *state) take(key, value []byte) error {
 		return s.takeMember(string(suffix), value)
 	case kindPlacement:
 		return s.takePlacement(suffix, value)
-	case kindMark:
+	case kindViewVersion:
 		mark := &controlpb.Mark{}
 		err := proto.Unmarshal(value, mark)
 		s.version = mark.GetVersion()
@@ -161,7 +161,7 @@ func (s *state) takePlacement(suffix, value []byte) error {
 	return nil
 }
 
-// view is the part of the state that everybody may see.
+// view returns the part of the state that every member receives.
 func (s *state) view() (*View, error) {
 	v := &View{
 		Version: s.version, Cluster: s.cluster.GetId(), Shards: s.cluster.GetShards(), Level: s.level(),
@@ -194,26 +194,26 @@ func (d *draft) row(kind byte, suffix, value []byte) {
 	d.rows = append(d.rows, &storepb.Mutation{Op: &storepb.Mutation_Row{Row: row}})
 }
 
-// found creates the cluster. Its creator is node 1, ready at once, and holds
-// everything.
-func (d *draft) found(id string, shards uint32, level feature.Level, creator Member) error {
+// bootstrap creates the cluster. Its creator is node 1, is ready at once, and holds
+// every group.
+func (d *draft) bootstrap(id string, shards uint32, level feature.Level, creator Member) error {
 	if err := creator.Validate(); err != nil {
 		return err
 	}
 	d.cluster = &controlpb.Cluster{Id: id, Shards: shards, Created: d.now, Level: uint32(level)}
 	d.put(kindCluster, nil, d.cluster)
-	d.seen = true
+	d.viewChanged = true
 	d.placed = make([][]uint16, shards+1)
 	creator.Number = d.nextNumber()
 	d.become(creator, Ready)
 	return nil
 }
 
-// finish counts a change of the view, once for all operations of the draft.
+// finish raises the view's version once if any operation changed the view.
 func (d *draft) finish() {
-	if d.seen {
+	if d.viewChanged {
 		d.version++
-		d.put(kindMark, nil, &controlpb.Mark{Version: d.version})
+		d.put(kindViewVersion, nil, &controlpb.Mark{Version: d.version})
 	}
 }
 
@@ -226,7 +226,7 @@ func (d *draft) addKey(id string, seed []byte) {
 	k := &controlpb.SigningKey{Id: id, Seed: seed, Number: number, Created: d.now}
 	d.keys[id] = k
 	d.put(kindKey, []byte(id), k)
-	d.seen = true
+	d.viewChanged = true
 }
 
 func (d *draft) addInvite(code string, expires uint64) error {
@@ -241,7 +241,7 @@ func (d *draft) addInvite(code string, expires uint64) error {
 	return nil
 }
 
-// prune clears away some invites that can be used no more.
+// prune deletes some invites that can no longer be used.
 func (d *draft) prune() {
 	n := 0
 	for hash, i := range d.invites {
@@ -256,8 +256,8 @@ func (d *draft) prune() {
 	}
 }
 
-// good finds the invite with which a user can register, perhaps again.
-func (d *draft) good(code, user string) (*controlpb.Invite, error) {
+// validInvite returns the invite if the user can register with it, or already has.
+func (d *draft) validInvite(code, user string) (*controlpb.Invite, error) {
 	i := d.invites[sha256.Sum256([]byte(code))]
 	switch {
 	case i == nil:
@@ -274,7 +274,7 @@ func (d *draft) good(code, user string) (*controlpb.Invite, error) {
 
 // redeem gives an invite to a user; the same user may ask again.
 func (d *draft) redeem(code, user string) error {
-	i, err := d.good(code, user)
+	i, err := d.validInvite(code, user)
 	if err != nil || i.GetUser() == user {
 		return err
 	}

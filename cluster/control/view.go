@@ -14,17 +14,17 @@ import (
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
-// MemberState is how far a node has come in the cluster.
+// MemberState is a node's state in the cluster.
 type MemberState uint8
 
-// The states, and what leads from one to the next:
+// The states of a member:
 //
-//	Joining   it has a number; it holds nothing, and counts for nothing
-//	Ready     it has said that it is up: replicas may be placed on it
-//	Lost      it was gone for so long that others took its replicas over;
-//	          Ready again when it comes back
-//	Leaving   somebody has said that it goes: its replicas move away
-//	Removed   for good; it is in no View
+//	Joining   has a number, but holds no replicas
+//	Ready     has reported that it is up; replicas may be placed on it
+//	Lost      was unreachable for so long that other nodes took over its replicas;
+//	          becomes Ready again when it returns
+//	Leaving   is being removed by the operator; its replicas move away
+//	Removed   permanently; appears in no View
 const (
 	Joining MemberState = iota + 1
 	Ready
@@ -33,7 +33,7 @@ const (
 	Removed
 )
 
-// String is the state in a word.
+// String returns the state's name.
 func (s MemberState) String() string {
 	switch s {
 	case Joining:
@@ -53,13 +53,13 @@ func (s MemberState) String() string {
 // Roles of nodes.
 const (
 	RoleData    = "data"    // holds replicas
-	RoleGateway = "gateway" // takes clients
+	RoleGateway = "gateway" // serves clients
 )
 
-// Member is a node of the cluster, as group 0 knows it.
+// Member is a node of the cluster, as the meta group stores it.
 type Member struct {
 	Node string // UUID
-	// Number from 1, never given twice; the creator of the cluster is 1.
+	// Number is never reused. The creator of the cluster is 1.
 	Number uint16
 	// Incarnation is higher after each start of the node.
 	Incarnation uint64
@@ -68,19 +68,19 @@ type Member struct {
 	Clients     string // URL of its WebSocket
 	Roles       []string
 	Zone        string
-	Version     string // of the program, for people
+	Version     string // of the binary, for display
 	State       MemberState
-	Since       time.Time // of the state
+	Since       time.Time // when it entered the state
 	// Supports is the highest feature level of the node's binary. It is set only in
 	// a request for admission: a stored value would outlive a rollback.
 	Supports feature.Level
 }
 
-// Has says whether the node has a role.
+// Has reports whether the node has a role.
 func (m Member) Has(role string) bool { return slices.Contains(m.Roles, role) }
 
-// View is what group 0 has agreed on, as every node knows it. It is never
-// changed: of two of one cluster, the one with the higher Version is newer.
+// View is the meta group's state as every node knows it. It is immutable. Of two views
+// of one cluster, the one with the higher Version is newer.
 type View struct {
 	Version uint64
 	Cluster string // UUID; empty before there is a cluster
@@ -88,11 +88,11 @@ type View struct {
 	// Level is the active feature level. Every member has recorded it, or does so
 	// before it becomes Ready.
 	Level feature.Level
-	// Members but those that were removed, by number.
+	// Members are sorted by number. Removed ones are left out.
 	Members []Member
-	// Replicas are the numbers of the nodes that ought to hold each group, from
-	// group 0 to Shards, the one that should lead first. It is an intent: the
-	// committed configuration of each group rules.
+	// Replicas lists, for each Raft group from 0 to Shards, the numbers of the nodes that
+	// should hold it, the preferred leader first. It is only an intent: each group's
+	// committed configuration decides.
 	Replicas [][]uint16
 
 	signing string
@@ -116,7 +116,7 @@ func (v *View) Node(node string) (Member, bool) {
 	if v == nil {
 		return Member{}, false
 	}
-	for i := range v.Members { // no copies: it is asked of each shard in each tick
+	for i := range v.Members { // no copies: this runs for each shard in each tick
 		if m := &v.Members[i]; m.Node == node {
 			return *m, true
 		}
@@ -124,7 +124,7 @@ func (v *View) Node(node string) (Member, bool) {
 	return Member{}, false
 }
 
-// Of is the numbers of the nodes that ought to hold a group.
+// Of returns the numbers of the nodes that should hold a Raft group.
 func (v *View) Of(group uint32) []uint16 {
 	if v == nil || uint64(group) >= uint64(len(v.Replicas)) {
 		return nil
@@ -132,8 +132,9 @@ func (v *View) Of(group uint32) []uint16 {
 	return v.Replicas[group]
 }
 
-// WithKeysOf is the view, with the keys of an earlier one where it has none: for a node that is no
-// member any more, and is told no keys, yet has to know the tokens that it knew.
+// WithKeysOf returns the view, with the keys of an earlier one if it has none. A
+// removed node is sent no keys, but must still verify the tokens that it could verify
+// before.
 func (v *View) WithKeysOf(was *View) *View {
 	if len(v.keys) > 0 || was == nil {
 		return v
@@ -143,13 +144,14 @@ func (v *View) WithKeysOf(was *View) *View {
 	return &with
 }
 
-// Newer says whether the view replaces another of the same cluster, or none.
+// Newer reports whether the view replaces another of the same cluster, which may be
+// nil.
 func (v *View) Newer(than *View) bool { return than == nil || v.Version > than.Version }
 
-// ErrView: what should be a view is none.
-var ErrView = errors.New("control: not a view")
+// ErrView means that a view cannot be decoded.
+var ErrView = errors.New("control: invalid view")
 
-// Proto is the view as nodes send it. It holds private keys.
+// Proto returns the view in its wire form, private keys included.
 func (v *View) Proto() *controlpb.View {
 	p := &controlpb.View{Version: v.Version, Cluster: v.Cluster, Shards: v.Shards, Level: uint32(v.Level)}
 	for i := range v.Members {
@@ -167,7 +169,7 @@ func (v *View) Proto() *controlpb.View {
 	return p
 }
 
-// ViewOf takes what Proto gave.
+// ViewOf is the inverse of Proto.
 func ViewOf(p *controlpb.View) (*View, error) {
 	v := &View{Version: p.GetVersion(), Cluster: p.GetCluster(), Shards: p.GetShards(), Level: feature.Level(p.GetLevel()), keys: map[string]Key{}}
 	if v.Cluster == "" || v.Version == 0 || len(p.GetGroups()) != int(v.Shards)+1 {
@@ -198,7 +200,7 @@ func ViewOf(p *controlpb.View) (*View, error) {
 	return v, nil
 }
 
-// Encode is the view as nodes keep it. It holds private keys.
+// Encode returns the view in its stored form, private keys included.
 func (v *View) Encode() ([]byte, error) {
 	b, err := proto.MarshalOptions{Deterministic: true}.Marshal(v.Proto())
 	if err != nil {
@@ -207,7 +209,7 @@ func (v *View) Encode() ([]byte, error) {
 	return b, nil
 }
 
-// Decode what Encode gave.
+// Decode is the inverse of Encode.
 func Decode(b []byte) (*View, error) {
 	var p controlpb.View
 	if err := proto.Unmarshal(b, &p); err != nil {
@@ -226,7 +228,7 @@ type Key struct {
 	number uint64 // the highest signs
 }
 
-// Signing is the key that new tokens are signed with; false before there is one.
+// Signing returns the key that signs new tokens, or false if there is none yet.
 func (v *View) Signing() (Key, bool) {
 	if v == nil {
 		return Key{}, false
@@ -250,7 +252,7 @@ func (v *View) addKey(k *controlpb.SigningKey) error {
 	private := ed25519.NewKeyFromSeed(k.GetSeed())
 	v.keys[k.GetId()] = Key{
 		ID: k.GetId(), Private: private, Public: private.Public().(ed25519.PublicKey),
-		CreatedAt: time.UnixMilli(int64(k.GetCreated())), number: k.GetNumber(), //nolint:gosec // a time, whatever it is
+		CreatedAt: time.UnixMilli(int64(k.GetCreated())), number: k.GetNumber(), //nolint:gosec // any value is a valid time
 	}
 	if k.GetNumber() > v.keys[v.signing].number {
 		v.signing = k.GetId()

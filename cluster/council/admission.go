@@ -10,96 +10,96 @@ import (
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
-// The admission's times.
+// Timing of admission.
 const (
-	admitLife   = 5 * time.Second
-	admitPause  = 500 * time.Millisecond
-	admitRemind = 10 * time.Second // how often it is said that a node waits
+	admitTimeout     = 5 * time.Second
+	admitRetryDelay  = 500 * time.Millisecond
+	admitLogInterval = 10 * time.Second // between log lines about waiting
 )
 
-// stage of a node's admission, in each of its lives:
+// stage is the progress of admission, which a node goes through at each start:
 //
-//	silent    its own addresses are not known yet
-//	asking    it says who it is, and asks to be taken in, or that its addresses
-//	          be taken over; again and again until it is heard
-//	admitted  it has a number, and a view; it says that it is ready
-//	joined    the cluster knows that it is. Admitted again where the cluster
-//	          took it for lost
-//	refused   for good: the node ends
+//	starting    its own addresses are not known yet
+//	requesting  it sends its description until the leader responds
+//	admitted    it has a number and a view, and reports that it is ready
+//	joined      the cluster knows that it is ready; back to admitted if marked lost
+//	refused     permanently: the node stops
 type stage uint8
 
 const (
-	silent stage = iota
-	asking
+	starting stage = iota
+	requesting
 	admitted
 	joined
 	refused
 )
 
 func (s stage) String() string {
-	return [...]string{"silent", "asking", "admitted", "joined", "refused"}[s]
+	return [...]string{"starting", "requesting", "admitted", "joined", "refused"}[s]
 }
 
 // Admission takes a node into its cluster. It belongs to the loop.
 type Admission struct {
 	// Immutable.
 	ask    func(ask *controlpb.Ask, life time.Duration, done func(*controlpb.Answer, error))
-	take   func(v *control.View) error // the view that came with being admitted
+	take   func(v *control.View) error // receives the view from the admission response
 	refuse func(error)
 	log    *slog.Logger
 
-	stage stage
-	self  control.Member
-	busy  bool // a question is out
-	next  time.Time
-	now   time.Time
-	said  time.Time // that it waits
-	why   string    // it waits
+	stage  stage
+	self   control.Member
+	busy   bool // a request is in flight
+	next   time.Time
+	now    time.Time
+	logged time.Time // when waiting was last logged
+	why    string    // the reason that was logged
 }
 
-// NewAdmission asks by a council. Take is given the view that came with being
-// admitted, refuse why the node is not taken, for good.
+// NewAdmission returns an Admission that sends its requests through c. It calls take
+// with the view from the admission response, and refuse if the cluster permanently
+// refuses the node.
 func NewAdmission(c *Council, take func(*control.View) error, refuse func(error), log *slog.Logger) *Admission {
 	return &Admission{ask: c.Ask, take: take, refuse: refuse, log: log}
 }
 
-// Begin to ask, as the member that this node is.
+// Begin starts requesting admission for self.
 func (a *Admission) Begin(self control.Member) {
 	a.self = self
-	a.stage = asking
+	a.stage = requesting
 }
 
-// Again: the cluster took this node for lost, and it is not.
+// Rejoin reports this node ready again after the cluster marked it lost.
 func (a *Admission) Again() {
 	if a.stage == joined {
 		a.stage = admitted
 	}
 }
 
+// Tick sends the next request if one is due.
 func (a *Admission) Tick(now time.Time) {
 	a.now = now
 	if a.busy || now.Before(a.next) {
 		return
 	}
 	switch a.stage {
-	case asking:
+	case requesting:
 		a.busy = true
-		a.ask(&controlpb.Ask{Body: &controlpb.Ask_Admit{Admit: a.self.Proto()}}, admitLife, a.heard)
+		a.ask(&controlpb.Ask{Body: &controlpb.Ask_Admit{Admit: a.self.Proto()}}, admitTimeout, a.onAdmitted)
 	case admitted:
 		a.busy = true
-		a.ask(&controlpb.Ask{Body: &controlpb.Ask_Ready{Ready: &controlpb.Nothing{}}}, admitLife, a.counted)
-	case silent, joined, refused:
+		a.ask(&controlpb.Ask{Body: &controlpb.Ask_Ready{Ready: &controlpb.Nothing{}}}, admitTimeout, a.onReady)
+	case starting, joined, refused:
 	}
 }
 
-// heard what became of being admitted.
-func (a *Admission) heard(answer *controlpb.Answer, err error) {
-	if a.settle(answer, err) {
+// onAdmitted handles the response to the admission request.
+func (a *Admission) onAdmitted(answer *controlpb.Answer, err error) {
+	if a.failed(answer, err) {
 		return
 	}
 	v, err := control.ViewOf(answer.GetView())
 	if _, ok := v.Node(a.self.Node); err == nil && !ok {
-		a.Wait("it was taken out again since it was taken in") // the next answer says so for good
+		a.Wait("the node was removed right after its admission") // the next response is a refusal
 		return
 	}
 	if err == nil {
@@ -117,46 +117,46 @@ func (a *Admission) heard(answer *controlpb.Answer, err error) {
 	a.log.Info("this node is a member of the cluster", "cluster", v.Cluster, "number", m.Number, "state", m.State)
 }
 
-// counted in as ready.
-func (a *Admission) counted(answer *controlpb.Answer, err error) {
+// onReady handles the response to the report that the node is ready.
+func (a *Admission) onReady(answer *controlpb.Answer, err error) {
 	if why := Verdict(answer, err); errors.Is(why, control.ErrNoMember) || errors.Is(why, control.ErrRemoved) {
-		// It was taken out meanwhile. The view says that too, and for how long it is needed.
+		// The node was removed meanwhile. The view shows that too, and decides when it stops.
 		a.busy, a.stage = false, joined
 		return
 	}
-	if a.settle(answer, err) {
+	if a.failed(answer, err) {
 		return
 	}
 	a.stage = joined
 	a.log.Info("this node is ready in the cluster")
 }
 
-// settle says whether an answer leads no further.
-func (a *Admission) settle(answer *controlpb.Answer, err error) bool {
+// failed handles an error or refusal, and reports whether there was one.
+func (a *Admission) failed(answer *controlpb.Answer, err error) bool {
 	a.busy = false
 	switch err := Verdict(answer, err); {
 	case err == nil:
 		return false
 	case errors.Is(err, control.ErrUnavailable), errors.Is(err, control.ErrUnknown):
-		a.Wait("no node answers that leads group 0, or knows who does")
+		a.Wait("the meta group (group 0) has no reachable leader")
 	default:
 		a.Refuse(err)
 	}
 	return true
 }
 
-// Refuse this node a place, for good.
+// Refuse ends the admission permanently.
 func (a *Admission) Refuse(err error) {
 	a.stage = refused
-	a.refuse(fmt.Errorf("the cluster does not take this node: %w", err))
+	a.refuse(fmt.Errorf("the cluster refuses this node: %w", err))
 }
 
-// Wait for better times, and say so now and then.
+// Wait delays the next request and logs why, at a limited rate.
 func (a *Admission) Wait(why string) {
-	a.next = a.now.Add(admitPause)
-	if why == a.why && a.now.Sub(a.said) < admitRemind {
+	a.next = a.now.Add(admitRetryDelay)
+	if why == a.why && a.now.Sub(a.logged) < admitLogInterval {
 		return
 	}
-	a.why, a.said = why, a.now
-	a.log.Info("this node waits for its cluster", "stage", a.stage, "why", why)
+	a.why, a.logged = why, a.now
+	a.log.Info("waiting to join the cluster", "stage", a.stage, "why", why)
 }

@@ -8,9 +8,9 @@ import (
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
-// Decide what a node asks of group 0, this one among them: by the machine, where
-// this node leads it, and otherwise by saying who does as far as it knows. Done is
-// called once, perhaps before Decide returns, perhaps never where the loop ends.
+// Serve handles a request to the meta group from any node, this one included. If this
+// node does not lead the group, the response names the leader that it knows. Done is
+// called once, perhaps before Serve returns, or never if the loop ends.
 func Decide(m *control.Control, leader, from string, ask *controlpb.Ask, done func(*controlpb.Answer)) {
 	if m == nil || !m.Leads() {
 		done(&controlpb.Answer{Outcome: controlpb.Outcome_ELSEWHERE, Leader: leader})
@@ -20,10 +20,9 @@ func Decide(m *control.Control, leader, from string, ask *controlpb.Ask, done fu
 		perform(m, from, ask, done)
 		return
 	}
-	// One that was removed is told so when it says who it is. Another leader may
-	// have admitted the node, of which this one has not heard that it leads no more:
-	// so it is refused by what the group confirms, not by the view.
-	m.Vouch(from, func(err error) {
+	// This node may have been deposed without knowing it, and the next leader may have
+	// admitted the sender. So a refusal must rest on a confirmed read, not on the view.
+	m.CheckMember(from, func(err error) {
 		if err != nil {
 			done(Outcome(err))
 			return
@@ -32,7 +31,7 @@ func Decide(m *control.Control, leader, from string, ask *controlpb.Ask, done fu
 	})
 }
 
-// perform what was asked by a member, or by one that is to be admitted.
+// perform runs a request from a member, or a request for admission.
 func perform(m *control.Control, from string, ask *controlpb.Ask, done func(*controlpb.Answer)) {
 	simple := func(err error) { done(Outcome(err)) }
 	switch b := ask.GetBody().(type) {
@@ -59,12 +58,12 @@ func perform(m *control.Control, from string, ask *controlpb.Ask, done func(*con
 	case *controlpb.Ask_RaiseLevel:
 		m.RaiseLevel(feature.Level(b.RaiseLevel.GetLevel()), b.RaiseLevel.GetNodes(), b.RaiseLevel.GetDryRun(), simple)
 	default:
-		done(&controlpb.Answer{Outcome: controlpb.Outcome_REFUSED, Reason: "the node that leads group 0 does not know the question: is it of an older version?"})
+		done(&controlpb.Answer{Outcome: controlpb.Outcome_REFUSED, Reason: "the leader of the meta group does not know this request; it may run an older version"})
 	}
 }
 
-// Show the view that a node has; nil where it has none. Who asks and is no member learns
-// that, and no key.
+// ServeView responds with the view v, which may be nil. A sender that is not a member
+// gets it without the signing keys.
 func Show(v *control.View, from string, done func(*controlpb.Answer)) {
 	if v == nil {
 		done(&controlpb.Answer{Outcome: controlpb.Outcome_UNAVAILABLE})
@@ -81,18 +80,19 @@ func viewFor(node string, v *control.View) *controlpb.View {
 	return p
 }
 
-// number of a member; 0, which nobody has, for what cannot be one.
+// number converts a member's number. It returns 0, which no member has, if n is out of
+// range.
 func number(n uint32) uint16 {
 	if n > 1<<16-1 {
 		return 0
 	}
-	return uint16(n) //nolint:gosec // just looked at
+	return uint16(n) //nolint:gosec // checked above
 }
 
 func admit(m *control.Control, from string, p *controlpb.Member, done func(*controlpb.Answer)) {
 	candidate := control.Candidate(p)
 	if candidate.Node != from {
-		done(&controlpb.Answer{Outcome: controlpb.Outcome_REFUSED, Reason: "node " + from + " says that it is " + candidate.Node})
+		done(&controlpb.Answer{Outcome: controlpb.Outcome_REFUSED, Reason: "node " + from + " claims to be " + candidate.Node})
 		return
 	}
 	m.Admit(candidate, func(_ control.Member, err error) {

@@ -10,76 +10,77 @@ import (
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
-// The council's times.
+// Timing of requests.
 const (
-	askPatience = time.Second            // for one node's answer
-	askPause    = 100 * time.Millisecond // before a question is asked again
+	attemptTimeout = time.Second            // for one node's response
+	retryDelay     = 100 * time.Millisecond // before a request is retried
 )
 
-// Config of a Council. All of it is required.
+// Config configures a Client. Every field is required.
 type Config struct {
-	// Self is this node, Now the time at which it begins.
+	// Self is this node's id, and Now the time at the start.
 	Self string
 	Now  time.Time
-	// Send gives a word to another node, once and in order while both live. An
-	// error says that it never arrives.
+	// Send delivers a message to another node, once and in order while both run. An error
+	// means that the message will never arrive.
 	Send func(to string, w *controlpb.Word) error
-	// Answer what a node asks, this one among them. Done is called once, perhaps
-	// before Answer returns, perhaps never where the loop ends.
+	// Handler serves a request from any node, this one included. It calls done once,
+	// perhaps before it returns, or never if the loop ends.
 	Answer func(from string, ask *controlpb.Ask, done func(*controlpb.Answer))
-	// Leads says whether this node leads group 0, Leader who does as far as it
-	// knows; Others are those that may know, in the order in which to ask them.
+	// Leads reports whether this node leads the meta group, and Leader returns the leader
+	// that it knows. Others lists the nodes that may know the leader, in the order in
+	// which to try them.
 	Leads  func() bool
 	Leader func() string
 	Others func() []string
 }
 
-// Council is where questions to group 0 are asked, and answered by the node that
-// leads it. A question goes on until it is answered or its time is over: whoever
-// is asked and does not lead says who does. All questions can be asked again, so
-// one that is not answered is. It belongs to the loop.
+// Client sends requests to the meta group's leader, and passes incoming requests to
+// Config.Handler. Every request is safe to repeat, so the Client retries it until it
+// gets a response or times out. A node that does not lead responds with the leader
+// that it knows. The Client belongs to the loop.
 type Council struct {
 	config Config // immutable
 
 	now    time.Time
 	number uint64
-	open   map[uint64]*question
+	open   map[uint64]*request
 }
 
-// New council, which has asked nothing yet.
+// New returns a Client with no open requests.
 func New(config Config) *Council {
-	return &Council{config: config, now: config.Now, open: map[uint64]*question{}}
+	return &Council{config: config, now: config.Now, open: map[uint64]*request{}}
 }
 
 // Now is the time of the last Tick.
 func (c *Council) Now() time.Time { return c.now }
 
-// question that is not answered yet.
-type question struct {
-	ask    *controlpb.Ask
-	done   func(*controlpb.Answer, error)
-	only   string    // the one node that it is for; empty where it is for group 0's leader
-	until  time.Time // it is given up
-	next   time.Time // it is asked again
-	asked  string    // who was asked last; empty where nobody's answer is waited for
-	hint   string    // who leads, as the last one said
-	turn   int       // of others
-	doubts bool      // somebody was asked, and did not say what came of it
+// request is a call that has no final response yet.
+type request struct {
+	ask       *controlpb.Ask
+	done      func(*controlpb.Answer, error)
+	only      string    // the target node; empty for the meta group's leader
+	until     time.Time // deadline
+	next      time.Time // time of the next attempt
+	asked     string    // the node whose response is awaited, if any
+	hint      string    // the leader that the last response named
+	turn      int       // position in Config.Others
+	uncertain bool      // an attempt ended with an unknown outcome
 }
 
-// Ask group 0's leader. Done is called once, perhaps before Ask returns. An
-// error, control.ErrUnavailable or control.ErrUnknown, says that there was no
-// answer.
+// Call sends a request to the meta group's leader. Done is called once, perhaps before
+// Call returns. Its error, control.ErrUnavailable or control.ErrUnknown, means that no
+// final response came.
 func (c *Council) Ask(ask *controlpb.Ask, life time.Duration, done func(*controlpb.Answer, error)) {
-	c.put(&question{ask: ask, done: done}, life)
+	c.put(&request{ask: ask, done: done}, life)
 }
 
-// AskNode asks one node about itself.
+// CallNode is like Call for a request that one given node serves.
 func (c *Council) AskNode(node string, ask *controlpb.Ask, life time.Duration, done func(*controlpb.Answer, error)) {
-	c.put(&question{ask: ask, done: done, only: node}, life)
+	c.put(&request{ask: ask, done: done, only: node}, life)
 }
 
-func (c *Council) put(q *question, life time.Duration) {
+func (c *Council) put(q *request, life time.Duration) {
 	if len(c.open) >= limits.Questions {
 		q.done(nil, control.ErrUnavailable)
 		return
@@ -91,33 +92,33 @@ func (c *Council) put(q *question, life time.Duration) {
 	c.attempt(q)
 }
 
-// attempt asks the one who should know.
-func (c *Council) attempt(q *question) {
-	q.asked = c.whom(q)
+// attempt sends the request once.
+func (c *Council) attempt(q *request) {
+	q.asked = c.target(q)
 	q.hint = ""
 	switch q.asked {
 	case "":
-		q.next = c.now.Add(askPause)
+		q.next = c.now.Add(retryDelay)
 		return
 	case c.config.Self:
-		q.next = c.now.Add(q.until.Sub(c.now)) // its own answer comes for certain
+		q.next = c.now.Add(q.until.Sub(c.now)) // a local request always gets a response
 		number := q.ask.GetNumber()
 		c.config.Answer(c.config.Self, q.ask, func(a *controlpb.Answer) {
 			a.Number = number
-			c.Answered(c.config.Self, a)
+			c.HandleResponse(c.config.Self, a)
 		})
 		return
 	}
 	if err := c.config.Send(q.asked, &controlpb.Word{Body: &controlpb.Word_Ask{Ask: q.ask}}); err != nil {
 		q.asked = ""
-		q.next = c.now.Add(askPause)
+		q.next = c.now.Add(retryDelay)
 		return
 	}
-	q.next = c.now.Add(askPatience)
+	q.next = c.now.Add(attemptTimeout)
 }
 
-// whom to ask.
-func (c *Council) whom(q *question) string {
+// target picks the node for the next attempt.
+func (c *Council) target(q *request) string {
 	if q.only != "" {
 		return q.only
 	}
@@ -139,16 +140,16 @@ func (c *Council) whom(q *question) string {
 	return others[(q.turn-1)%len(others)]
 }
 
-// Asked answers what another node asks.
-func (c *Council) Asked(from string, ask *controlpb.Ask) {
+// HandleRequest serves a request from another node.
+func (c *Council) HandleRequest(from string, ask *controlpb.Ask) {
 	c.config.Answer(from, ask, func(a *controlpb.Answer) {
 		a.Number = ask.GetNumber()
-		_ = c.config.Send(from, &controlpb.Word{Body: &controlpb.Word_Answer{Answer: a}}) // it asks again
+		_ = c.config.Send(from, &controlpb.Word{Body: &controlpb.Word_Answer{Answer: a}}) // the sender retries
 	})
 }
 
-// Answered takes an answer; a late one is as good as any.
-func (c *Council) Answered(from string, a *controlpb.Answer) {
+// HandleResponse takes a response. One to an earlier attempt counts as well.
+func (c *Council) HandleResponse(from string, a *controlpb.Answer) {
 	q := c.open[a.GetNumber()]
 	if q == nil || q.only != "" && q.only != from {
 		return
@@ -159,20 +160,20 @@ func (c *Council) Answered(from string, a *controlpb.Answer) {
 		q.done(a, nil)
 		return
 	case controlpb.Outcome_UNKNOWN:
-		q.doubts = true
+		q.uncertain = true
 	}
 	if q.asked != from {
-		return // somebody else is being asked by now
+		return // a later attempt went to another node
 	}
 	q.asked = ""
 	if hint := a.GetLeader(); hint != "" && hint != from && q.hint != hint {
-		q.hint, q.next = hint, c.now // at the next tick: two that point at each other go no faster
+		q.hint, q.next = hint, c.now // at the next tick, so two nodes that name each other cause no busy loop
 		return
 	}
-	q.next = c.now.Add(askPause)
+	q.next = c.now.Add(retryDelay)
 }
 
-// Tick asks again what was not answered, and gives up what is too old.
+// Tick retries open requests and fails those past their deadline.
 func (c *Council) Tick(now time.Time) {
 	c.now = now
 	numbers := make([]uint64, 0, len(c.open))
@@ -187,18 +188,18 @@ func (c *Council) Tick(now time.Time) {
 		case !now.Before(q.until):
 			delete(c.open, number)
 			err := control.ErrUnavailable
-			if q.doubts || q.asked != "" {
+			if q.uncertain || q.asked != "" {
 				err = control.ErrUnknown
 			}
 			q.done(nil, err)
 		case !now.Before(q.next):
-			q.doubts = q.doubts || q.asked != ""
+			q.uncertain = q.uncertain || q.asked != ""
 			c.attempt(q)
 		}
 	}
 }
 
-// Refusals of group 0 and how they are called between nodes. Append only.
+// refusals maps the meta group's refusals to their codes on the wire. Append only.
 var refusals = []struct {
 	code string
 	err  error
@@ -209,7 +210,7 @@ var refusals = []struct {
 	{"outdated", control.ErrOutdated}, {"level", control.ErrLevel},
 }
 
-// Outcome of an operation as an answer.
+// Response converts the result of an operation to a response.
 func Outcome(err error) *controlpb.Answer {
 	switch {
 	case err == nil:
@@ -228,7 +229,7 @@ func Outcome(err error) *controlpb.Answer {
 	return a
 }
 
-// Refusal is what somebody else was refused for.
+// Refusal is a final refusal that came in a response.
 type Refusal struct {
 	reason string
 	err    error
@@ -237,7 +238,7 @@ type Refusal struct {
 func (r *Refusal) Error() string { return r.reason }
 func (r *Refusal) Unwrap() error { return r.err }
 
-// Verdict is the error of an answer, if it is one.
+// ResponseError returns the error of a call: err, or a *Refusal, or nil.
 func Verdict(a *controlpb.Answer, err error) error {
 	if err != nil || a.GetOutcome() == controlpb.Outcome_DONE {
 		return err

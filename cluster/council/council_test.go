@@ -47,14 +47,14 @@ func newChamber(t *testing.T) *chamber {
 
 // wait lets time pass, by tenths of a second.
 func (c *chamber) wait(d time.Duration) {
-	for range d / askPause {
-		c.at = c.at.Add(askPause)
+	for range d / retryDelay {
+		c.at = c.at.Add(retryDelay)
 		c.Tick(c.at)
 	}
 }
 
 func (c *chamber) says(from string, o controlpb.Outcome, leader string) {
-	c.Answered(from, &controlpb.Answer{Number: c.last.GetNumber(), Outcome: o, Leader: leader, Code: "removed", Reason: "because"})
+	c.HandleResponse(from, &controlpb.Answer{Number: c.last.GetNumber(), Outcome: o, Leader: leader, Code: "removed", Reason: "because"})
 }
 
 // put a question, and see what becomes of it.
@@ -98,7 +98,7 @@ func TestQuestionFindsTheLeader(t *testing.T) {
 		c := newChamber(t)
 		q := c.put()
 		c.says("b", controlpb.Outcome_ELSEWHERE, "d")
-		c.wait(askPause)
+		c.wait(retryDelay)
 		c.says("d", controlpb.Outcome_REFUSED, "")
 		c.expect("answer", q, control.ErrRemoved, "b", "d")
 	})
@@ -106,9 +106,9 @@ func TestQuestionFindsTheLeader(t *testing.T) {
 		c := newChamber(t)
 		q := c.put()
 		c.says("b", controlpb.Outcome_ELSEWHERE, "")
-		c.wait(askPause)
+		c.wait(retryDelay)
 		c.says("c", controlpb.Outcome_UNAVAILABLE, "")
-		c.wait(askPause)
+		c.wait(retryDelay)
 		c.says("b", controlpb.Outcome_DONE, "")
 		c.expect("answer", q, nil, "b", "c", "b")
 	})
@@ -118,7 +118,7 @@ func TestQuestionFindsTheLeader(t *testing.T) {
 		for range 10 {
 			c.says("b", controlpb.Outcome_ELSEWHERE, "c")
 			c.says("c", controlpb.Outcome_ELSEWHERE, "b")
-			c.wait(askPause)
+			c.wait(retryDelay)
 		}
 		if len(c.asked) > 11 {
 			t.Errorf("asked %d times in a second", len(c.asked))
@@ -131,7 +131,7 @@ func TestQuestionFindsTheLeader(t *testing.T) {
 func TestQuestionIsGivenUp(t *testing.T) {
 	c := newChamber(t)
 	q := c.put()
-	c.wait(askPatience)
+	c.wait(attemptTimeout)
 	c.expect("after a while", q, errUnansweredYet, "b", "c")
 	c.wait(5 * time.Second)
 	c.expect("in the end", q, control.ErrUnknown, "b", "c", "b", "c", "b")
@@ -153,7 +153,7 @@ func TestQuestionIsGivenUp(t *testing.T) {
 func TestLateAnswer(t *testing.T) {
 	c := newChamber(t)
 	q := c.put()
-	c.wait(askPatience)
+	c.wait(attemptTimeout)
 	c.says("b", controlpb.Outcome_DONE, "")
 	c.expect("answer", q, nil, "b", "c")
 	c.says("c", controlpb.Outcome_DONE, "")

@@ -1,6 +1,8 @@
-// Package council is how the nodes of a cluster speak with group 0's leader, and
-// it with them: questions that are asked until they are answered (Council), the
-// leader's answers (Decide), how a node is taken in (Admission), and how each
-// committed view gets to every node (Herald). Who carries the words is its user's
-// matter, and so is time, which comes with Tick. All of it belongs to the loop.
+// Package metarpc is the protocol between nodes and the leader of the meta group.
+// A Client retries requests until the leader responds, Serve handles them at the
+// leader, Admission takes a node into the cluster, and a Broadcaster brings each
+// committed view to every node.
+//
+// The caller supplies the transport, and the time through Tick. Everything here
+// belongs to the loop.
 package council

@@ -9,37 +9,38 @@ import (
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
-// PulseEvery is how often group 0's leader says which view is the newest.
+// HeartbeatInterval is how often the meta group's leader announces the newest view's
+// version.
 const PulseEvery = time.Second
 
-// HeraldConfig is what a Herald needs. All of it is required.
+// BroadcasterConfig configures a Broadcaster. Every field is required.
 type HeraldConfig struct {
 	Self    string
 	Council *Council
-	// View that the node knows; nil where it knows none.
+	// View returns the node's current view, or nil.
 	View func() *control.View
-	// Take over a view, unless it is older.
+	// Apply adopts a view, unless it is older than the current one.
 	Take func(*control.View)
-	// Confirm that the view is the newest, as of now.
+	// Confirm records that the current view is the newest at this moment.
 	Confirm func()
-	// Member says whether the node has been admitted.
+	// Admitted reports whether the node has been admitted.
 	Member func() bool
-	// Send is as the Council's. Loose gives a word that may be lost.
+	// Send is as in Config. SendUnreliable sends a message that may be lost.
 	Send  func(to string, w *controlpb.Word) error
 	Loose func(to string, w *controlpb.Word)
 	Log   *slog.Logger
 }
 
-// Herald carries views: group 0's leader tells each new one to all members, and
-// which is the newest by a pulse to everybody, every PulseEvery; who has an older
-// one then asks for it. It belongs to the loop.
+// Broadcaster distributes views. The meta group's leader sends each new view to all
+// members, and its version to all peers every HeartbeatInterval. A node with an older
+// view then requests the new one. The Broadcaster belongs to the loop.
 type Herald struct{ config HeraldConfig }
 
-// NewHerald has said nothing yet.
+// NewBroadcaster returns a Broadcaster.
 func NewHerald(config HeraldConfig) *Herald { return &Herald{config} }
 
-// Tell all members of a new view, those as well that are none any more. By the
-// leader only. Was is the view before it, or nil.
+// Broadcast sends a new view to its members and to those of the previous view was,
+// which may be nil. Only the leader calls it.
 func (h *Herald) Tell(was, v *control.View) {
 	h.config.Confirm()
 	var to []string
@@ -54,13 +55,13 @@ func (h *Herald) Tell(was, v *control.View) {
 		}
 	}
 	for _, node := range to {
-		if err := h.config.Send(node, &controlpb.Word{Body: &controlpb.Word_View{View: viewFor(node, v)}}); err != nil { // it asks, when it hears a pulse
-			h.config.Log.Debug("a view is not said", "to", node, "err", err)
+		if err := h.config.Send(node, &controlpb.Word{Body: &controlpb.Word_View{View: viewFor(node, v)}}); err != nil { // the node fetches it after the next heartbeat
+			h.config.Log.Debug("cluster view not sent", "to", node, "err", err)
 		}
 	}
 }
 
-// Beat says to these nodes which view is the newest. By the leader only.
+// Heartbeat sends the newest view's version to the nodes. Only the leader calls it.
 func (h *Herald) Beat(nodes []string) {
 	v := h.config.View()
 	if v == nil {
@@ -72,25 +73,25 @@ func (h *Herald) Beat(nodes []string) {
 	}
 }
 
-// Hear what another node says of the cluster.
+// Handle takes a control message from another node.
 func (h *Herald) Hear(from string, w *controlpb.Word) {
 	switch b := w.GetBody().(type) {
 	case *controlpb.Word_Ask:
-		h.config.Council.Asked(from, b.Ask)
+		h.config.Council.HandleRequest(from, b.Ask)
 	case *controlpb.Word_Answer:
-		h.config.Council.Answered(from, b.Answer)
+		h.config.Council.HandleResponse(from, b.Answer)
 	case *controlpb.Word_View:
-		h.heardView(from, b.View)
+		h.onView(from, b.View)
 	case *controlpb.Word_Pulse:
-		h.heardPulse(from, b.Pulse.GetVersion())
+		h.onHeartbeat(from, b.Pulse.GetVersion())
 	}
 }
 
-// heardView of who leads group 0, or has led it.
-func (h *Herald) heardView(from string, p *controlpb.View) {
+// onView takes a view from the meta group's current or former leader.
+func (h *Herald) onView(from string, p *controlpb.View) {
 	v, err := control.ViewOf(p)
 	if err != nil {
-		h.config.Log.Warn("another node has a view that cannot be read", "node", from, "err", err)
+		h.config.Log.Warn("peer sent a cluster view that cannot be decoded", "node", from, "err", err)
 		return
 	}
 	if was := h.config.View(); was == nil || v.Version >= was.Version {
@@ -99,18 +100,18 @@ func (h *Herald) heardView(from string, p *controlpb.View) {
 	h.config.Take(v)
 }
 
-func (h *Herald) heardPulse(from string, version uint64) {
+func (h *Herald) onHeartbeat(from string, version uint64) {
 	v := h.config.View()
 	if v != nil && v.Version >= version {
 		h.config.Confirm()
 		return
 	}
 	if !h.config.Member() {
-		return // it comes with being admitted
+		return // the admission response brings the view
 	}
 	h.config.Council.AskNode(from, &controlpb.Ask{Body: &controlpb.Ask_View{View: &controlpb.Nothing{}}}, PulseEvery, func(a *controlpb.Answer, err error) {
 		if Verdict(a, err) != nil {
-			return // the next pulse comes soon
+			return // the next heartbeat retries
 		}
 		if v, err := control.ViewOf(a.GetView()); err == nil {
 			h.config.Take(v)

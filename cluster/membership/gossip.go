@@ -8,21 +8,21 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// described is what memberlist asks about this node.
-type described struct{ m *Membership }
+// metaDelegate gives memberlist this node's description.
+type metaDelegate struct{ m *Membership }
 
-func (d described) NodeMeta(int) []byte {
+func (d metaDelegate) NodeMeta(int) []byte {
 	d.m.mu.Lock()
 	defer d.m.mu.Unlock()
 	return d.m.meta
 }
 
-func (described) NotifyMsg([]byte)                {}
-func (described) GetBroadcasts(int, int) [][]byte { return nil }
-func (described) LocalState(bool) []byte          { return nil }
-func (described) MergeRemoteState([]byte, bool)   {}
+func (metaDelegate) NotifyMsg([]byte)                {}
+func (metaDelegate) GetBroadcasts(int, int) [][]byte { return nil }
+func (metaDelegate) LocalState(bool) []byte          { return nil }
+func (metaDelegate) MergeRemoteState([]byte, bool)   {}
 
-// gate lets nodes in, or not.
+// gate decides which nodes may take part in gossip.
 type gate struct{ m *Membership }
 
 // NotifyAlive implements memberlist.AliveDelegate.
@@ -35,13 +35,13 @@ func (g gate) NotifyAlive(n *memberlist.Node) error {
 	}
 	if err != nil {
 		g.m.cfg.Metrics.Refused.Inc()
-		g.m.cfg.Logger.Warn("a node is not let in", "node", n.Name, "address", n.Address(), "err", err)
+		g.m.cfg.Logger.Warn("gossip refused a node", "node", n.Name, "address", n.Address(), "err", err)
 	}
 	return err
 }
 
-// NotifyMerge implements memberlist.MergeDelegate: one whose members are not all
-// welcome is not talked to.
+// NotifyMerge implements memberlist.MergeDelegate. It refuses a node that knows any
+// live member that the gate refuses.
 func (g gate) NotifyMerge(nodes []*memberlist.Node) error {
 	for _, n := range nodes {
 		if n.State != memberlist.StateAlive && n.State != memberlist.StateSuspect {
@@ -54,7 +54,7 @@ func (g gate) NotifyMerge(nodes []*memberlist.Node) error {
 	return nil
 }
 
-// events are what memberlist has found out. The gate has seen all of them.
+// events receives memberlist's joins, updates and departures, after the gate.
 type events struct{ m *Membership }
 
 func (e events) NotifyJoin(n *memberlist.Node)   { e.note(n, (*view).joined) }
@@ -64,7 +64,7 @@ func (e events) NotifyLeave(n *memberlist.Node)  { e.note(n, (*view).gone) }
 func (e events) note(n *memberlist.Node, change func(*view, Member)) {
 	member, err := decode(n.Name, n.Address(), n.Meta)
 	if err != nil {
-		e.m.cfg.Logger.Warn("gossip of a node that was not let in", "node", n.Name, "err", err)
+		e.m.cfg.Logger.Warn("ignoring gossip about a refused node", "node", n.Name, "err", err)
 		return
 	}
 	e.m.mu.Lock()
@@ -73,15 +73,15 @@ func (e events) note(n *memberlist.Node, change func(*view, Member)) {
 	e.m.changed()
 }
 
-// levels gives memberlist's lines, which begin with a level in brackets, theirs
-// of ours: what is an error of gossip is no error of the node.
-type levels struct{ slog.Handler }
+// logAdapter maps the bracketed level of memberlist's log lines to a lower slog level,
+// because a gossip error is not an error of the node.
+type logAdapter struct{ slog.Handler }
 
-// Enabled implements slog.Handler: only the line itself says its level.
-func (levels) Enabled(context.Context, slog.Level) bool { return true }
+// Enabled implements slog.Handler. The level is known only from the line itself.
+func (logAdapter) Enabled(context.Context, slog.Level) bool { return true }
 
 // Handle implements slog.Handler.
-func (l levels) Handle(ctx context.Context, r slog.Record) error {
+func (l logAdapter) Handle(ctx context.Context, r slog.Record) error {
 	level, text, ok := strings.Cut(r.Message, " ")
 	if ok {
 		r.Message = strings.TrimPrefix(text, "memberlist: ")

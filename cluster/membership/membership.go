@@ -17,38 +17,41 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
-// Profile names the timing of gossip: how soon a node that is gone is noticed,
-// against how seldom one that is only slow is suspected.
+// Profile selects gossip's timing. It trades how soon a failed node is noticed against
+// how often a slow one is suspected.
 type Profile string
 
 // The profiles.
 const (
-	Loopback Profile = "loopback" // one machine: gone after about 3 s
+	Loopback Profile = "loopback" // one machine: a failure shows after about 3 s
 	LAN      Profile = "lan"      // one site: about 5 s
-	WAN      Profile = "wan"      // several: about 30 s
+	WAN      Profile = "wan"      // several sites: about 30 s
 )
 
-// Config of a Membership.
+// Config configures a Membership.
 type Config struct {
 	Self Member // Gossip and Peer are the addresses that others should use
-	// Bind is the address to listen on, UDP and TCP; host as a number. Port 0 takes a free one.
+	// Bind is the IP address and port to listen on, for UDP and TCP. Port 0 picks a free
+	// one.
 	Bind string
-	// Seeds are gossip addresses of other nodes; the own one among them does no harm.
+	// Seeds are gossip addresses of other nodes. They may include this node's own.
 	Seeds []string
 	// Key encrypts and authenticates all gossip: 32 bytes, or none on loopback.
 	Key     []byte
 	Profile Profile
-	// Rejoin is how often those that are not there are called again.
+	// Rejoin is how often absent seeds and lost members are dialed.
 	Rejoin time.Duration
-	// Changed is told after each change, on a goroutine of this package. It may
-	// ask for Members, and does not wait.
+	// Changed is called after each change, on a goroutine of this package. It may call
+	// Members, and must not block.
 	Changed func()
 
 	Logger  *slog.Logger
 	Metrics *Metrics
+
+	probeEvery time.Duration // for tests: overrides the profile, to detect failures sooner
 }
 
-// DefaultRejoin of a Config.
+// DefaultRejoin is the default of Config.Rejoin.
 const DefaultRejoin = 10 * time.Second
 
 func (c Config) withDefaults() Config {
@@ -70,7 +73,7 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// Validate names every fault.
+// Validate reports every fault in the configuration.
 func (c Config) Validate() error {
 	var errs []error
 	check := func(ok bool, format string, args ...any) {
@@ -90,11 +93,11 @@ func (c Config) Validate() error {
 			continue // taken from the listener
 		}
 		_, _, err := splitPort(a)
-		check(err == nil, "address: %q is not one such as 10.0.0.7:7946", a)
+		check(err == nil, "address: %q is not an address such as 10.0.0.7:7946", a)
 	}
 	check(len(c.Key) == 32 || len(c.Key) == 0, "key: %d bytes, must be 32", len(c.Key))
 	if ip := net.ParseIP(host); len(c.Key) == 0 && ip != nil {
-		check(ip.IsLoopback(), "bind: %s is not loopback, which takes a key", c.Bind)
+		check(ip.IsLoopback(), "bind: %s is not a loopback address, so a key is required", c.Bind)
 	}
 	return errors.Join(errs...)
 }
@@ -108,7 +111,7 @@ func splitPort(address string) (host string, port int, err error) {
 	return host, int(port64), err
 }
 
-// Membership of one node in its cluster.
+// Membership is one node's part in gossip.
 type Membership struct {
 	cfg    Config
 	list   *memberlist.Memberlist
@@ -121,7 +124,7 @@ type Membership struct {
 	meta []byte
 }
 
-// New begins to gossip, with nobody until Join or another node's call.
+// New starts gossip. The node is alone until it joins another, or another joins it.
 func New(cfg Config) (*Membership, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.Validate(); err != nil {
@@ -139,14 +142,14 @@ func New(cfg Config) (*Membership, error) {
 	if m.list, err = memberlist.Create(conf); err != nil {
 		return nil, fmt.Errorf("membership: listen on %s: %w", cfg.Bind, err)
 	}
-	address := m.list.LocalNode().Address() // which may wait for somebody who waits for mu
+	address := m.list.LocalNode().Address() // outside mu: memberlist may hold its lock while it waits for mu
 	m.mu.Lock()
 	m.view.self.Gossip = address
 	m.mu.Unlock()
 	ctx, cancel := context.WithCancel(context.Background())
 	m.cancel = cancel
-	m.wg.Go(func() { m.tell(ctx) })
-	m.wg.Go(func() { m.call(ctx) })
+	m.wg.Go(func() { m.notifyLoop(ctx) })
+	m.wg.Go(func() { m.rejoinLoop(ctx) })
 	return m, nil
 }
 
@@ -154,6 +157,9 @@ func (m *Membership) configure() (*memberlist.Config, error) {
 	conf := map[Profile]func() *memberlist.Config{
 		Loopback: memberlist.DefaultLocalConfig, LAN: memberlist.DefaultLANConfig, WAN: memberlist.DefaultWANConfig,
 	}[m.cfg.Profile]()
+	if d := m.cfg.probeEvery; d != 0 {
+		conf.ProbeInterval, conf.ProbeTimeout = d, d/2
+	}
 	conf.Name = m.cfg.Self.name()
 	var err error
 	if conf.BindAddr, conf.BindPort, err = splitPort(m.cfg.Bind); err != nil {
@@ -168,34 +174,33 @@ func (m *Membership) configure() (*memberlist.Config, error) {
 	if len(m.cfg.Key) > 0 {
 		conf.SecretKey = m.cfg.Key
 	}
-	conf.Delegate, conf.Events, conf.Alive, conf.Merge = described{m}, events{m}, gate{m}, gate{m}
-	conf.Logger = slog.NewLogLogger(levels{m.cfg.Logger.Handler()}, slog.LevelDebug)
+	conf.Delegate, conf.Events, conf.Alive, conf.Merge = metaDelegate{m}, events{m}, gate{m}, gate{m}
+	conf.Logger = slog.NewLogLogger(logAdapter{m.cfg.Logger.Handler()}, slog.LevelDebug)
 	return conf, nil
 }
 
-// Members are the nodes that are there, this one among them, sorted by id.
+// Members returns the live nodes, this one included, sorted by id.
 func (m *Membership) Members() []Member {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.view.members()
 }
 
-// Cluster is this node's, or where it knows none, the one of those it met;
-// empty where they know none either.
+// Cluster returns this node's cluster id or, if it has none yet, that of the nodes
+// that it has met. It is empty if none of them has one.
 func (m *Membership) Cluster() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.view.cluster()
 }
 
-// Belong says which cluster this node belongs to, from now on, and waits until
-// it was heard.
+// SetCluster announces this node's cluster, and waits until that has been sent.
 func (m *Membership) Belong(cluster string, wait time.Duration) error {
-	return m.say(wait, func(self *Member) { self.Cluster = cluster })
+	return m.announce(wait, func(self *Member) { self.Cluster = cluster })
 }
 
-// say something new of this node, and wait until somebody has heard it.
-func (m *Membership) say(wait time.Duration, change func(self *Member)) error {
+// announce changes this node's description, and waits until that has been sent.
+func (m *Membership) announce(wait time.Duration, change func(self *Member)) error {
 	m.mu.Lock()
 	self := m.view.self
 	change(&self)
@@ -208,16 +213,16 @@ func (m *Membership) say(wait time.Duration, change func(self *Member)) error {
 		return err
 	}
 	if err := m.list.UpdateNode(wait); err != nil {
-		return fmt.Errorf("membership: tell the others: %w", err)
+		return fmt.Errorf("membership: announce: %w", err)
 	}
 	return nil
 }
 
-// Join calls the seeds once, and returns how many other nodes answered. Those
-// that did not are called again in the background.
+// Join dials the seeds once and returns how many other nodes responded. The rest are
+// retried in the background.
 func (m *Membership) Join() (int, error) {
 	m.mu.Lock()
-	calls := m.view.calls(m.cfg.Seeds)
+	calls := m.view.dialTargets(m.cfg.Seeds)
 	m.mu.Unlock()
 	if len(calls) == 0 {
 		return 0, nil
@@ -230,19 +235,19 @@ func (m *Membership) Join() (int, error) {
 	return n, nil
 }
 
-// Call is Join in the background, which Close does not wait for.
+// JoinAsync runs Join in the background.
 func (m *Membership) Call() {
 	m.wg.Go(func() {
 		if _, err := m.Join(); err != nil {
-			m.cfg.Logger.Info("nobody of those to join answers yet; they are called again", "err", err)
+			m.cfg.Logger.Info("no join address responds yet; retrying", "err", err)
 		}
 	})
 }
 
-// Leave says that this node goes for good, and waits until it was heard. Where
-// it was not, the others take the node for lost.
+// Leave announces that this node leaves permanently, and waits until that has been
+// sent. If the others miss it, they treat the node as lost.
 func (m *Membership) Leave(wait time.Duration) error {
-	if err := m.say(wait, func(self *Member) { self.Leaving = true }); err != nil {
+	if err := m.announce(wait, func(self *Member) { self.Leaving = true }); err != nil {
 		return err
 	}
 	if err := m.list.Leave(wait); err != nil {
@@ -251,11 +256,11 @@ func (m *Membership) Leave(wait time.Duration) error {
 	return nil
 }
 
-// hangUp bounds how long Close waits for calls to machines that do not answer: each takes
-// up to half a minute, and cannot be broken off.
-const hangUp = time.Second
+// closeTimeout bounds how long Close waits for dials to unresponsive machines. Each
+// takes up to half a minute and cannot be canceled.
+const closeTimeout = time.Second
 
-// Close ends gossip. Without Leave the others find out by themselves.
+// Close stops gossip. Without Leave, the others detect the absence themselves.
 func (m *Membership) Close() error {
 	m.cancel()
 	err := m.list.Shutdown()
@@ -266,7 +271,7 @@ func (m *Membership) Close() error {
 	}()
 	select {
 	case <-ended:
-	case <-time.After(hangUp):
+	case <-time.After(closeTimeout):
 	}
 	if err != nil {
 		return fmt.Errorf("membership: close: %w", err)
@@ -274,8 +279,8 @@ func (m *Membership) Close() error {
 	return nil
 }
 
-// call those that are not there, again and again.
-func (m *Membership) call(ctx context.Context) {
+// rejoinLoop dials absent seeds and lost members periodically.
+func (m *Membership) rejoinLoop(ctx context.Context) {
 	for {
 		pause := m.cfg.Rejoin/2 + rand.N(m.cfg.Rejoin)
 		select {
@@ -284,13 +289,13 @@ func (m *Membership) call(ctx context.Context) {
 		case <-time.After(pause):
 		}
 		if _, err := m.Join(); err != nil {
-			m.cfg.Logger.Debug("nobody answers", "err", err)
+			m.cfg.Logger.Debug("no seed or lost member responds", "err", err)
 		}
 	}
 }
 
-// tell of changes, several at once where they come quickly.
-func (m *Membership) tell(ctx context.Context) {
+// notifyLoop calls Config.Changed, once for several changes that come quickly.
+func (m *Membership) notifyLoop(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():

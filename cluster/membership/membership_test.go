@@ -17,24 +17,24 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode"))
 }
 
-// crowd wakes when any of its nodes sees a change.
-type crowd struct {
+// testNodes wakes a waiting test when any of its nodes sees a change.
+type testNodes struct {
 	t      *testing.T
 	mu     sync.Mutex
 	change *sync.Cond
 }
 
-func newCrowd(t *testing.T) *crowd {
-	c := &crowd{t: t}
+func newTestNodes(t *testing.T) *testNodes {
+	c := &testNodes{t: t}
 	c.change = sync.NewCond(&c.mu)
 	return c
 }
 
-func (c *crowd) start(node string, incarnation uint64, change func(*Config)) *Membership {
+func (c *testNodes) start(node string, incarnation uint64, change func(*Config)) *Membership {
 	c.t.Helper()
 	cfg := Config{
 		Self: Member{Node: node, Cluster: "c", Incarnation: incarnation}, Bind: "127.0.0.1:0", Profile: Loopback,
-		Rejoin: 20 * time.Millisecond,
+		Rejoin: 20 * time.Millisecond, probeEvery: 300 * time.Millisecond,
 		Changed: func() {
 			c.mu.Lock()
 			defer c.mu.Unlock()
@@ -52,7 +52,7 @@ func (c *crowd) start(node string, incarnation uint64, change func(*Config)) *Me
 	return m
 }
 
-func (c *crowd) until(fact func() bool) {
+func (c *testNodes) until(fact func() bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for !fact() {
@@ -60,7 +60,7 @@ func (c *crowd) until(fact func() bool) {
 	}
 }
 
-func (c *crowd) sees(m *Membership, want ...string) {
+func (c *testNodes) sees(m *Membership, want ...string) {
 	c.until(func() bool { return slices.Equal(names(m.Members()), want) })
 }
 
@@ -68,11 +68,11 @@ func address(m *Membership) string { return m.list.LocalNode().Address() }
 
 func at(seeds ...string) func(*Config) { return func(c *Config) { c.Seeds = seeds } }
 
-// Three find each other through one, which has itself among its seeds; one dies
-// and is missed; it comes back elsewhere under its id, and nobody had to be told.
+// Three nodes find each other through one. A node that dies is dropped, and is found
+// again when it returns at another address.
 func TestThreeMeet(t *testing.T) {
 	t.Parallel()
-	c := newCrowd(t)
+	c := newTestNodes(t)
 	a := c.start("a", 1, nil)
 	b := c.start("b", 1, at(address(a)))
 	d := c.start("d", 1, at(address(a), address(b)))
@@ -90,10 +90,10 @@ func TestThreeMeet(t *testing.T) {
 	}
 }
 
-// Who was lost is called again where it was, though neither end has seeds.
+// A lost node is dialed at its old address, even if neither side has seeds.
 func TestLostAreFound(t *testing.T) {
 	t.Parallel()
-	c := newCrowd(t)
+	c := newTestNodes(t)
 	a := c.start("a", 1, nil)
 	b := c.start("b", 1, at(address(a)))
 	c.sees(a, "a.1", "b.1")
@@ -106,10 +106,10 @@ func TestLostAreFound(t *testing.T) {
 	c.sees(again, "a.1", "b.2")
 }
 
-// Who leaves is gone at once, and is not called again.
+// A node that leaves is dropped at once and is not dialed again.
 func TestLeaves(t *testing.T) {
 	t.Parallel()
-	c := newCrowd(t)
+	c := newTestNodes(t)
 	a := c.start("a", 1, nil)
 	b := c.start("b", 1, at(address(a)))
 	c.sees(a, "a.1", "b.1")
@@ -120,15 +120,15 @@ func TestLeaves(t *testing.T) {
 	c.sees(a, "a.1")
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if calls := a.view.calls(nil); len(calls) != 0 {
+	if calls := a.view.dialTargets(nil); len(calls) != 0 {
 		t.Errorf("calls %v", calls)
 	}
 }
 
-// A node that belongs nowhere learns where it is, and says so from then on.
-func TestNewcomer(t *testing.T) {
+// A joining node learns the cluster's id and then announces it.
+func TestJoinerLearnsTheCluster(t *testing.T) {
 	t.Parallel()
-	c := newCrowd(t)
+	c := newTestNodes(t)
 	a := c.start("a", 1, nil)
 	b := c.start("b", 1, func(cfg *Config) { cfg.Self.Cluster = ""; cfg.Seeds = []string{address(a)} })
 	c.sees(b, "a.1", "b.1")
@@ -141,10 +141,10 @@ func TestNewcomer(t *testing.T) {
 	c.until(func() bool { m := a.Members(); return len(m) == 2 && m[1].Cluster == "c" })
 }
 
-// Those of another cluster, and those without the key, stay strangers.
-func TestStrangers(t *testing.T) {
+// Nodes of another cluster, and nodes without the key, are refused.
+func TestForeignNodesAreRefused(t *testing.T) {
 	t.Parallel()
-	c := newCrowd(t)
+	c := newTestNodes(t)
 	key := bytes.Repeat([]byte{7}, 32)
 	a := c.start("a", 1, func(cfg *Config) { cfg.Key = key; cfg.Rejoin = time.Hour })
 	for name, change := range map[string]func(*Config){

@@ -13,11 +13,11 @@ import (
 	gossippb "github.com/rookery-im/rookery/proto/rookery/gossip/v1"
 )
 
-// Protocol that nodes have to have in common. It changes when nodes of before
-// and after cannot be members together.
+// Protocol is the version that all members must share. Changing it rules out a rolling
+// upgrade: add a feature level instead.
 const Protocol = 2
 
-// metaLimit is what memberlist sends of it (MetaMaxSize).
+// metaLimit is memberlist's limit on a node's description (MetaMaxSize).
 const metaLimit = 512
 
 // Member is a node as it describes itself.
@@ -30,17 +30,17 @@ type Member struct {
 	Roles       []string
 	Gossip      string // address, host:port
 	Peer        string // address of its links, host:port
-	Leaving     bool   // for good: it is not looked for
+	Leaving     bool   // permanently, so it is not dialed again
 }
 
-// name under which one life of a node gossips.
+// name returns the name under which this incarnation gossips.
 func (m Member) name() string { return fmt.Sprintf("%s.%d", m.Node, m.Incarnation) }
 
-// Why a node is not let in.
+// Reasons for refusing a node.
 var (
-	ErrCluster  = errors.New("membership: of another cluster")
-	ErrProtocol = errors.New("membership: speaks another protocol")
-	ErrMeta     = errors.New("membership: describes itself wrongly")
+	ErrCluster  = errors.New("membership: the node belongs to another cluster")
+	ErrProtocol = errors.New("membership: the node uses another protocol version")
+	ErrMeta     = errors.New("membership: invalid node description")
 )
 
 func (m Member) encode() ([]byte, error) {
@@ -49,12 +49,12 @@ func (m Member) encode() ([]byte, error) {
 		Version: m.Version, Zone: m.Zone, Roles: m.Roles, Peer: m.Peer, Leaving: m.Leaving,
 	})
 	if err == nil && len(b) > metaLimit {
-		err = fmt.Errorf("%w: %d bytes, at most %d; are zone and version as short as they could be?", ErrMeta, len(b), metaLimit)
+		err = fmt.Errorf("%w: %d bytes, at most %d; shorten the zone or the version", ErrMeta, len(b), metaLimit)
 	}
 	return b, err
 }
 
-// decode what a node under a name and an address says.
+// decode parses the description of the node with that gossip name and address.
 func decode(name, address string, meta []byte) (Member, error) {
 	var p gossippb.Meta
 	if err := proto.Unmarshal(meta, &p); err != nil {
@@ -73,19 +73,19 @@ func decode(name, address string, meta []byte) (Member, error) {
 	return m, nil
 }
 
-// view is who is there, as far as gossip knows. It is pure.
+// view is the set of nodes that gossip knows. It is pure.
 type view struct {
-	self  Member
-	lives map[string]Member // alive, by name
-	lost  map[string]Member // by node: no life of it is alive, and the last did not say that it leaves
-	most  int               // lost ones that are remembered
+	self    Member
+	alive   map[string]Member // alive, by name
+	lost    map[string]Member // by node: no incarnation is alive, and the last did not announce leaving
+	maxLost int               // limit on lost
 }
 
 func newView(self Member, most int) *view {
-	return &view{self: self, lives: map[string]Member{}, lost: map[string]Member{}, most: most}
+	return &view{self: self, alive: map[string]Member{}, lost: map[string]Member{}, maxLost: most}
 }
 
-// admits says whether a node may be a member.
+// admits returns an error if the node belongs to another cluster.
 func (v *view) admits(m Member) error {
 	if m.Cluster != "" && v.self.Cluster != "" && m.Cluster != v.self.Cluster {
 		return fmt.Errorf("%w: node %s belongs to %s, this one to %s", ErrCluster, m.Node, m.Cluster, v.self.Cluster)
@@ -94,25 +94,25 @@ func (v *view) admits(m Member) error {
 }
 
 func (v *view) joined(m Member) {
-	v.lives[m.name()] = m
+	v.alive[m.name()] = m
 	delete(v.lost, m.Node)
 }
 
-// gone takes the end of one life in. Those that are lost, and not only leave,
-// are called again.
+// gone records the end of an incarnation. Unless the node announced that it leaves, it
+// counts as lost and is dialed again.
 func (v *view) gone(m Member) {
-	delete(v.lives, m.name())
+	delete(v.alive, m.name())
 	if m.Leaving || m.Node == v.self.Node {
 		return
 	}
-	if _, alive := v.last(m.Node); !alive && len(v.lost) < v.most {
+	if _, alive := v.last(m.Node); !alive && len(v.lost) < v.maxLost {
 		v.lost[m.Node] = m
 	}
 }
 
-// last life of a node that is alive.
+// last returns the node's latest live incarnation.
 func (v *view) last(node string) (last Member, ok bool) {
-	for _, m := range v.lives {
+	for _, m := range v.alive {
 		if m.Node == node && (!ok || m.Incarnation > last.Incarnation) {
 			last, ok = m, true
 		}
@@ -120,10 +120,11 @@ func (v *view) last(node string) (last Member, ok bool) {
 	return last, ok
 }
 
-// members are the last lives of all nodes, sorted by id; this one is among them.
+// members returns the latest incarnation of every live node, this one included, sorted
+// by id.
 func (v *view) members() []Member {
 	by := map[string]Member{v.self.Node: v.self}
-	for _, m := range v.lives {
+	for _, m := range v.alive {
 		if b, ok := by[m.Node]; !ok || m.Incarnation >= b.Incarnation && m.Node != v.self.Node {
 			by[m.Node] = m
 		}
@@ -131,8 +132,8 @@ func (v *view) members() []Member {
 	return slices.SortedFunc(maps.Values(by), func(a, b Member) int { return cmp.Compare(a.Node, b.Node) })
 }
 
-// cluster of the members that know theirs; the first in their order, should a
-// newcomer have met several.
+// cluster returns this node's cluster id, or else that of the first member that has
+// one.
 func (v *view) cluster() string {
 	if v.self.Cluster != "" {
 		return v.self.Cluster
@@ -145,11 +146,11 @@ func (v *view) cluster() string {
 	return ""
 }
 
-// calls are the addresses to call: seeds that no member stands behind, and
-// members that were lost.
-func (v *view) calls(seeds []string) []string {
+// dialTargets returns the addresses of seeds and lost members at which no node is
+// alive.
+func (v *view) dialTargets(seeds []string) []string {
 	there := map[string]bool{v.self.Gossip: true}
-	for _, m := range v.lives {
+	for _, m := range v.alive {
 		there[m.Gossip] = true
 	}
 	var calls []string

@@ -33,7 +33,7 @@ func TestLastLifeCounts(t *testing.T) {
 	if got := names(v.members()); !reflect.DeepEqual(got, []string{"a.1", "b.2"}) {
 		t.Errorf("members %v", got)
 	}
-	if calls := v.calls(nil); len(calls) != 0 {
+	if calls := v.dialTargets(nil); len(calls) != 0 {
 		t.Errorf("calls %v, though b is there", calls)
 	}
 }
@@ -50,11 +50,11 @@ func TestCalls(t *testing.T) {
 	v.gone(member("b", 1, "h:2"))
 	v.gone(leaving)
 	v.gone(member("d", 1, "h:4")) // one too many to be remembered
-	if calls := v.calls([]string{"h:1", "h:9"}); !reflect.DeepEqual(calls, []string{"h:2", "h:9"}) {
+	if calls := v.dialTargets([]string{"h:1", "h:9"}); !reflect.DeepEqual(calls, []string{"h:2", "h:9"}) {
 		t.Errorf("calls %v", calls)
 	}
 	v.joined(member("b", 2, "h:2"))
-	if calls := v.calls([]string{"h:2"}); len(calls) != 0 {
+	if calls := v.dialTargets([]string{"h:2"}); len(calls) != 0 {
 		t.Errorf("calls %v", calls)
 	}
 }

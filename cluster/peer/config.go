@@ -13,41 +13,40 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
-// Version of what is said on a link. A node that speaks another is refused.
+// Version is the link protocol's version. A node with another one is refused.
 const Version = 1
 
-// Handler is who listens. All of it is called on goroutines of this package,
-// one at a time per node.
+// Handler receives messages. Its methods are called on goroutines of this package, one
+// call at a time per peer.
 type Handler interface {
-	// Receive takes what a node sent, in order. It may wait, which holds back that
-	// node. An error leaves the bodies with the sender, to be sent again once the
-	// stream is made anew.
+	// Receive takes a peer's reliable messages, in order. It may block, which holds that
+	// peer back. After an error the peer sends them again on a new stream.
 	Receive(ctx context.Context, from string, bodies [][]byte) error
-	// Loose takes what promised nothing. It does not wait.
+	// ReceiveUnreliable takes a peer's unreliable messages. It must not block.
 	Loose(from string, bodies [][]byte)
-	// Lost returns what was sent to a life of a node that has ended, and was not
-	// acknowledged by it.
+	// Lost returns messages that will not be sent again. The peer restarted before it
+	// acknowledged them, or turned out to be outdated.
 	Lost(to string, bodies [][]byte)
 }
 
-// Limits of one link.
+// Limits bounds one link.
 type Limits struct {
-	Frames     int // that wait to be acknowledged
-	Bytes      int // of their bodies
-	LooseBytes int // that wait to be written
-	Body       int // of one
-	Batch      int // bytes written at once, about
+	Frames          int // reliable messages that await acknowledgement
+	Bytes           int // their total size
+	UnreliableBytes int // size of the unreliable messages that wait to be written
+	Body            int // size of one message
+	Batch           int // approximate size of one write
 }
 
-// Config of Links.
+// Config configures Links.
 type Config struct {
 	Cluster, Node string // UUIDs
 	Incarnation   uint64 // higher after each start of the node
 	Handler       Handler
-	// Gone, where set, is told once of a node that was linked to and whose process
-	// has ended, as far as can be told from outside: the stream to it broke, dialling
-	// it is refused, and no stream of its own is open, so that all it said was handed
-	// out. A link that merely broke says nothing. It does not wait.
+	// Gone, if set, is called once when a linked peer's process appears to have ended: the
+	// stream to it broke, it refuses connections, and no stream from it is open, so all
+	// its messages have been handled. A link that merely breaks does not count. Gone must
+	// not block.
 	Gone func(node string)
 
 	// Supports is the highest feature level of this binary, and Active returns the
@@ -58,17 +57,17 @@ type Config struct {
 	Active   func() feature.Level
 	Exempt   func(body []byte) bool
 
-	// TLS with the certificate of this node and the authority of the cluster, for
-	// both directions; nil for loopback.
+	// TLS has this node's certificate and the cluster's CA, for both directions. It is nil
+	// on loopback.
 	TLS *tls.Config
 	// Dial makes connections; nil for TCP.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 
-	// RetryMin and RetryMax bound the pause before a stream is made anew, which
-	// doubles each time and is cut at random to between half and all of itself.
+	// RetryMin and RetryMax bound the delay before a new stream. The delay doubles each
+	// time, and a random 50 to 100% of it is used.
 	RetryMin, RetryMax time.Duration
-	// Silence after which a node is asked for a sign of life, and the link breaks
-	// when there is none for as long again.
+	// Silence is the idle time after which a peer is pinged. The link breaks after as much
+	// again without a response.
 	Silence time.Duration
 	Limits  Limits
 
@@ -103,7 +102,7 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Limits == (Limits{}) {
 		c.Limits = Limits{
-			Frames: limits.PeerFrames, Bytes: limits.PeerBytes, LooseBytes: limits.PeerLoose,
+			Frames: limits.PeerFrames, Bytes: limits.PeerBytes, UnreliableBytes: limits.PeerLoose,
 			Body: limits.PeerBody, Batch: limits.PeerBatch,
 		}
 	}
@@ -116,7 +115,7 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// Validate names every fault.
+// Validate reports every fault in the configuration.
 func (c Config) Validate() error {
 	var errs []error
 	check := func(ok bool, format string, args ...any) {
@@ -131,8 +130,8 @@ func (c Config) Validate() error {
 	check(c.RetryMin > 0 && c.RetryMax >= c.RetryMin, "retry: %v to %v", c.RetryMin, c.RetryMax)
 	check(c.Silence >= minSilence, "silence: %v is below %v", c.Silence, minSilence)
 	l := c.Limits
-	check(l.Frames > 0 && l.Bytes > 0 && l.LooseBytes > 0 && l.Body > 0 && l.Batch > 0, "limits: %+v", l)
-	check(l.Body <= l.Bytes && l.Body <= l.LooseBytes, "limits: a body of %d bytes fits into no queue", l.Body)
+	check(l.Frames > 0 && l.Bytes > 0 && l.UnreliableBytes > 0 && l.Body > 0 && l.Batch > 0, "limits: %+v", l)
+	check(l.Body <= l.Bytes && l.Body <= l.UnreliableBytes, "limits: a message of %d bytes is larger than a queue", l.Body)
 	return errors.Join(errs...)
 }
 

@@ -1,36 +1,38 @@
-// Package peer keeps the links between the nodes of a cluster.
+// Package peer maintains the links between the nodes of a cluster.
 //
-// A link goes one way: from the node that has something to say to the one that
-// hears it, over one gRPC stream that the first of them keeps up for as long as
-// both are members. Two nodes that talk to each other have two.
+// A link is one-way: one gRPC stream from a sender to a receiver, which the sender
+// keeps open while both are peers. Two nodes that talk to each other have two links.
+// A link carries opaque message bodies.
 //
-// # What a link promises
+// # Delivery
 //
-// Bodies given to Send arrive in order, each once, for as long as both nodes
-// live and know each other: a stream that breaks is replaced by another, which
-// goes on where the last one ended. Acknowledged means received, never done. When the other node
-// comes back in a new life (its incarnation is higher), or has forgotten this
-// one meanwhile, what it had not acknowledged is given to Handler.Lost: it may
-// have been received or not.
-// When this node starts again, what it had not sent is gone with its memory.
+// Messages given to Send arrive once and in order, as long as both processes run and
+// know each other. A broken stream is replaced by one that resumes where it ended.
+// An acknowledgement means received, not processed. If the receiver restarts (its
+// incarnation rises) or has forgotten the sender, the unacknowledged messages go to
+// Handler.Lost; they may or may not have arrived. If the sender restarts, its queue
+// is gone.
 //
-// Bodies given to SendLoose promise nothing: Raft's messages, typing, presence.
+// Messages given to SendUnreliable may be lost: Raft messages, typing, presence.
 //
-// Both queues are bounded. When one is full the sender is told and keeps the
-// body; nothing waits in secret. A node that does not take what it is sent fills
-// its gRPC window, and so the queue at the other end.
+// Both queues are bounded, and a full one rejects new messages. A receiver that does
+// not keep up fills its gRPC window, and then the sender's queue.
 //
-// # Who is there
+// # Identity
 //
-// Each end names its cluster, its id and its incarnation, and the caller whom it
-// means to reach; whoever is called and is not that node, or knows no such
-// caller, refuses. With a TLS configuration the certificates say the same: a URI
-// as NodeURI makes it, checked at both ends. Without one nothing is checked but
-// the words, which is for loopback addresses.
+// The sender's greeting names its cluster, id and incarnation, and the node that it
+// wants to reach. The receiver refuses a greeting that is meant for another node or
+// comes from an unknown one. With TLS, both ends also check the other's certificate
+// against NodeURI. Without TLS the greeting is trusted, which suits loopback only.
 //
-// A node whose process has ended is told of at once, see Config.Gone: its kernel
-// ends the streams and refuses new ones. Of one that is stopped, or cut off, nothing
-// is known but its silence.
+// Both ends also state the highest feature level that they support. A peer that does
+// not support the cluster's active level gets no Raft messages, snapshots or other
+// data, and its own are dropped. Only the messages that Config.Exempt allows still
+// pass, so that the peer can be told why the cluster refuses it.
 //
-//	stream    dialling → greeting → open → broken → dialling
+// A peer whose process has ended is reported at once (Config.Gone), because its kernel
+// closes the streams and refuses new ones. A stopped or partitioned peer shows only
+// as silence.
+//
+//	stream    dialing → greeting → open → broken → dialing
 package peer

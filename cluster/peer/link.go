@@ -19,27 +19,27 @@ import (
 	peerpb "github.com/rookery-im/rookery/proto/rookery/peer/v1"
 )
 
-// link is what this node has to say to one other.
+// link is the sending side towards one peer.
 type link struct {
 	// immutable
-	links  *Links
-	node   string
-	ctx    context.Context
-	cancel context.CancelFunc
-	wake   chan struct{} // there is something to write, or another address
-	there  chan struct{} // the node has called here
+	links     *Links
+	node      string
+	ctx       context.Context
+	cancel    context.CancelFunc
+	wake      chan struct{} // there is something to write, or another address
+	connected chan struct{} // the peer has connected to this node
 
 	mu       sync.Mutex
 	sender   sender
 	supports feature.Level // the peer's, from its last welcome; unknownLevel before the first
 	address  string
-	refused  bool               // the last time that it was dialled
-	leave    context.CancelFunc // ends the stream to an address that is no longer right
+	refused  bool               // the last dial was refused
+	leave    context.CancelFunc // ends the stream when the address changes
 }
 
 func newLink(l *Links, node, address string) *link {
 	k := &link{
-		links: l, node: node, address: address, wake: make(chan struct{}, 1), there: make(chan struct{}, 1),
+		links: l, node: node, address: address, wake: make(chan struct{}, 1), connected: make(chan struct{}, 1),
 		sender: sender{limits: l.cfg.Limits, series: l.series.Add(1)}, supports: unknownLevel,
 	}
 	k.ctx, k.cancel = context.WithCancel(l.ctx)
@@ -63,9 +63,9 @@ func (k *link) send(body []byte) error {
 	return nil
 }
 
-func (k *link) sendLoose(body []byte) bool {
+func (k *link) sendUnreliable(body []byte) bool {
 	k.mu.Lock()
-	taken := k.links.passes(k.supports, body) && k.sender.putLoose(body)
+	taken := k.links.passes(k.supports, body) && k.sender.putUnreliable(body)
 	k.mu.Unlock()
 	if taken {
 		k.nudge()
@@ -73,10 +73,10 @@ func (k *link) sendLoose(body []byte) bool {
 	return taken
 }
 
-// called says that the node is there: it need not be waited for.
-func (k *link) called() {
+// peerConnected ends the retry delay, because the peer is evidently up.
+func (k *link) peerConnected() {
 	select {
-	case k.there <- struct{}{}:
+	case k.connected <- struct{}{}:
 	default:
 	}
 }
@@ -88,7 +88,7 @@ func (k *link) nudge() {
 	}
 }
 
-// move to another address of the same node.
+// move changes the peer's address.
 func (k *link) move(address string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -106,7 +106,7 @@ func (k *link) run() {
 	defer k.cancel()
 	cfg := &k.links.cfg
 	pause := cfg.RetryMin
-	met := false // since Gone was last told
+	met := false // since Gone was last called
 	var warned, told time.Time
 	for {
 		opened, err := k.stream()
@@ -125,7 +125,7 @@ func (k *link) run() {
 		}
 		if opened {
 			pause, met = cfg.RetryMin, true
-		} else if met && cfg.Gone != nil && k.isRefused() && !k.links.hears(k.node) {
+		} else if met && cfg.Gone != nil && k.isRefused() && !k.links.hasStreamFrom(k.node) {
 			met = false
 			cfg.Gone(k.node)
 		}
@@ -133,19 +133,20 @@ func (k *link) run() {
 		case <-k.ctx.Done():
 			return
 		case <-time.After(pause/2 + rand.N(pause/2+1)):
-		case <-k.there:
+		case <-k.connected:
 			pause = cfg.RetryMin
 		}
 		pause = min(2*pause, cfg.RetryMax)
 	}
 }
 
-// warnEvery is how often it is said of a link what somebody has to mend.
+// warnEvery limits how often a link's fault is logged.
 const warnEvery = time.Minute
 
-// advice is what to do about a link that does not mend itself; empty where it may.
-// What gRPC makes of an error, and what the other end says, is text. A node that was met
-// since it started is known to speak as this one does: it has just ended.
+// advice returns what the operator must do about a link error, or "" if the link may
+// recover by itself. It matches on text because gRPC and the peer report errors as
+// text. If met, the peer has already worked with this node's TLS setting, so a failed
+// handshake means only that it has just stopped.
 func advice(err error, tls, met bool) string {
 	if err == nil {
 		return ""
@@ -153,19 +154,19 @@ func advice(err error, tls, met bool) string {
 	text := err.Error()
 	switch {
 	case errors.Is(err, ErrStale):
-		return "this node has heard a later start of another one: the data directory of that one is an older copy, or runs twice; stop it, remove it from the cluster, and begin with an empty directory"
+		return "a later start of the peer is known: its data directory is an older copy, or runs twice; stop the peer, remove it from the cluster, and start it with an empty directory"
 	case status.Code(err) == codes.FailedPrecondition && strings.Contains(text, ErrStale.Error()):
-		return "another node has heard a later start of this node: its data directory is an older copy, or runs twice; stop it, remove it from the cluster, and begin with an empty directory"
+		return "a peer knows a later start of this node: this data directory is an older copy, or runs twice; stop this node, remove it from the cluster, and start it with an empty directory"
 	case tls && strings.Contains(text, "first record does not look like a TLS handshake"):
-		return "the other node's links do not use TLS, and this one's do: node-cert, node-key and node-ca are missing there"
+		return "this node uses TLS between nodes and the peer does not: node-cert, node-key and node-ca are missing there"
 	case !tls && !met && strings.Contains(text, "error reading server preface"):
-		return "the other node does not answer as one without TLS does: are node-cert, node-key and node-ca missing here?"
+		return "the peer seems to use TLS between nodes and this node does not: are node-cert, node-key and node-ca missing here?"
 	}
 	return ""
 }
 
-// stream makes one and lives with it until it breaks, and says whether the
-// other node ever answered.
+// stream opens a stream and serves it until it breaks. It reports whether the peer
+// responded at all.
 func (k *link) stream() (opened bool, err error) {
 	ctx, cancel := context.WithCancelCause(k.ctx)
 	defer cancel(nil)
@@ -179,7 +180,7 @@ func (k *link) stream() (opened bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	defer func() { _ = conn.Close() }() // there is nobody left to tell
+	defer func() { _ = conn.Close() }() // the stream has ended either way
 	calm := time.AfterFunc(k.links.cfg.Silence, func() { cancel(errSilent) })
 	defer calm.Stop()
 	up, err := k.greet(ctx, conn)
@@ -200,8 +201,8 @@ func (k *link) stream() (opened bool, err error) {
 }
 
 var (
-	errMoved  = errors.New("peer: the node has another address")
-	errSilent = errors.New("peer: the node is silent")
+	errMoved  = errors.New("peer: the node's address changed")
+	errSilent = errors.New("peer: the node does not respond")
 )
 
 func (k *link) dial(address string) (*grpc.ClientConn, error) {
@@ -218,7 +219,7 @@ func (k *link) dial(address string) (*grpc.ClientConn, error) {
 			return (&net.Dialer{}).DialContext(ctx, "tcp", address)
 		}
 	}
-	// What gRPC makes of an error is text.
+	// gRPC turns dial errors into text, so note a refusal here.
 	options = append(options, grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
 		conn, err := dial(ctx, address)
 		k.mu.Lock()
@@ -233,14 +234,14 @@ func (k *link) dial(address string) (*grpc.ClientConn, error) {
 	return conn, nil
 }
 
-// isRefused says whether nobody listens where the node was.
+// isRefused reports whether the last dial was refused.
 func (k *link) isRefused() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.refused
 }
 
-// greet calls the node, and takes in what it has already.
+// greet opens the stream and learns which frames the peer already has.
 func (k *link) greet(ctx context.Context, conn *grpc.ClientConn) (grpc.ClientStream, error) {
 	cfg := &k.links.cfg
 	up, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, linkMethod)
@@ -254,16 +255,16 @@ func (k *link) greet(ctx context.Context, conn *grpc.ClientConn) (grpc.ClientStr
 		Version: Version, Cluster: cfg.Cluster, From: cfg.Node, To: k.node, Incarnation: cfg.Incarnation, Series: series,
 		Heartbeat: uint32(cfg.Silence.Milliseconds()), SupportedLevel: uint32(cfg.Supports),
 	}
-	// An error of a send is told in full by the next receive.
+	// The next receive returns the full error of a failed send.
 	_ = up.SendMsg(&peerpb.Up{Greeting: greeting})
 	var down peerpb.Down
 	if err := up.RecvMsg(&down); err != nil {
 		return nil, fmt.Errorf("peer: greet: %w", err)
 	}
 	if down.GetWelcome() == nil {
-		return nil, errors.New("peer: greet: answered without a welcome")
+		return nil, errors.New("peer: greet: the response has no welcome")
 	}
-	if err := k.links.vouched(up.Context(), k.node); err != nil {
+	if err := k.links.checkCertificate(up.Context(), k.node); err != nil {
 		return nil, err
 	}
 	k.mu.Lock()
@@ -286,7 +287,7 @@ func (k *link) cut() {
 	k.sender.cut()
 }
 
-// read acknowledgements until the stream ends.
+// read receives acknowledgements until the stream ends.
 func (k *link) read(up grpc.ClientStream, calm *time.Timer) error {
 	for {
 		var down peerpb.Down
@@ -303,7 +304,7 @@ func (k *link) read(up grpc.ClientStream, calm *time.Timer) error {
 	}
 }
 
-// write what there is to say until the stream ends.
+// write sends queued messages until the stream ends.
 func (k *link) write(ctx context.Context, up grpc.ClientStream) error {
 	for {
 		k.mu.Lock()

@@ -14,30 +14,30 @@ import (
 	"google.golang.org/grpc/keepalive"
 )
 
-// linkMethod is what a node calls at another: see peer.proto.
+// linkMethod is the gRPC method of a link; see peer.proto.
 const linkMethod = "/rookery.peer.v1.Peer/Link"
 
-// Links of one node to and from all others.
+// Links is one node's links to and from all its peers.
 type Links struct {
 	cfg    Config
 	server *grpc.Server
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup // of the links
-	series atomic.Uint64  // the last one begun, of frames or of memories
+	series atomic.Uint64  // last number given to a frame series or to a source
 
-	mu      sync.Mutex // never held while one of a link or source is waited for
+	mu      sync.Mutex // never held while waiting for a link's or source's mutex
 	closed  bool
 	links   map[string]*link   // by node
 	sources map[string]*source // by node; they outlive their streams
 }
 
-// window of a stream and of its connection: a link is one stream, and has the
-// whole of it. One that is left to gRPC follows the bandwidth, for which each
-// message is measured by a ping and its answer, as much as many messages cost.
+// window is the flow-control window of a connection and of its only stream. It is
+// static because gRPC's adaptive window measures with pings, which cost as much as
+// many messages.
 const window = 4 << 20
 
-// New links, to nobody yet.
+// New returns Links without peers.
 func New(cfg Config) (*Links, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.Validate(); err != nil {
@@ -57,14 +57,15 @@ func New(cfg Config) (*Links, error) {
 		HandlerType: (*any)(nil),
 		Streams: []grpc.StreamDesc{{
 			StreamName: "Link", ClientStreams: true, ServerStreams: true,
-			Handler: func(_ any, stream grpc.ServerStream) error { return l.hear(stream) },
+			Handler: func(_ any, stream grpc.ServerStream) error { return l.serveStream(stream) },
 		}},
 		Metadata: "rookery/peer/v1/peer.proto",
 	}, nil)
 	return l, nil
 }
 
-// largest message: the last body of a batch may begin just below its bound.
+// largest returns the size limit of a gRPC message. The last body of a batch may begin
+// just below the batch limit.
 func (l *Links) largest() int { return l.cfg.Limits.Batch + 2*l.cfg.Limits.Body }
 
 func (l *Links) credentials() credentials.TransportCredentials {
@@ -74,7 +75,7 @@ func (l *Links) credentials() credentials.TransportCredentials {
 	return credentials.NewTLS(l.cfg.TLS)
 }
 
-// Serve other nodes' streams until Close; then it returns nil.
+// Serve accepts peers' streams. It returns nil after Close.
 func (l *Links) Serve(on net.Listener) error {
 	if err := l.server.Serve(on); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
 		return fmt.Errorf("peer: serve: %w", err)
@@ -82,9 +83,9 @@ func (l *Links) Serve(on net.Listener) error {
 	return nil
 }
 
-// SetPeers says which nodes there are, and where: addresses by id. Streams to
-// nodes that are not named end and what waited for them is forgotten, as is
-// what they said; a node under a new address is called there.
+// SetPeers sets the peers, as addresses by node id. Links with other nodes end, and
+// their queues and receive state are dropped. A peer with a new address is dialed
+// there.
 func (l *Links) SetPeers(peers map[string]string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -117,8 +118,9 @@ func (l *Links) SetPeers(peers map[string]string) {
 	}
 }
 
-// Send a body to a node. It is kept, not copied, until the node has it.
-// ErrUnknown, ErrFull and ErrBody say that nothing was taken.
+// Send queues a reliable message. It keeps body, without a copy, until the peer has
+// acknowledged it. After ErrUnknown, ErrFull, ErrTooLarge or ErrOutdated nothing was
+// queued.
 func (l *Links) Send(to string, body []byte) error {
 	k := l.to(to)
 	if k == nil {
@@ -127,11 +129,11 @@ func (l *Links) Send(to string, body []byte) error {
 	return k.send(body)
 }
 
-// SendLoose sends a body that may be lost.
+// SendUnreliable sends a message that may be lost.
 func (l *Links) SendLoose(to string, body []byte) {
 	k := l.to(to)
-	if k == nil || !k.sendLoose(body) {
-		l.cfg.Metrics.LooseLost.Inc()
+	if k == nil || !k.sendUnreliable(body) {
+		l.cfg.Metrics.UnreliableLost.Inc()
 	}
 }
 
@@ -141,20 +143,20 @@ func (l *Links) to(node string) *link {
 	return l.links[node]
 }
 
-// from is the memory of what a node said; nil where there is no such node.
+// from returns the receive state for a node, or nil if it is not a peer.
 func (l *Links) from(node string) *source {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.sources[node]
 }
 
-// hears says whether a stream of the node is open.
-func (l *Links) hears(node string) bool {
+// hasStreamFrom reports whether a stream from the node is open.
+func (l *Links) hasStreamFrom(node string) bool {
 	s := l.from(node)
 	return s != nil && s.streams.Load() > 0
 }
 
-// Close ends all streams, and returns when nothing of them runs any more.
+// Close ends all streams and waits for their goroutines.
 func (l *Links) Close() {
 	l.mu.Lock()
 	l.closed = true

@@ -26,8 +26,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// ear keeps what it hears, and may be told to wait.
-type ear struct {
+// recorder keeps what it hears, and may be told to wait.
+type recorder struct {
 	mu     sync.Mutex
 	change *sync.Cond
 	got    []int
@@ -36,13 +36,13 @@ type ear struct {
 	deaf   bool
 }
 
-func newEar() *ear {
-	e := &ear{}
+func newRecorder() *recorder {
+	e := &recorder{}
 	e.change = sync.NewCond(&e.mu)
 	return e
 }
 
-func (e *ear) Receive(ctx context.Context, _ string, bodies [][]byte) error {
+func (e *recorder) Receive(ctx context.Context, _ string, bodies [][]byte) error {
 	stop := context.AfterFunc(ctx, func() { e.mu.Lock(); defer e.mu.Unlock(); e.change.Broadcast() })
 	defer stop()
 	e.mu.Lock()
@@ -60,10 +60,10 @@ func (e *ear) Receive(ctx context.Context, _ string, bodies [][]byte) error {
 	return nil
 }
 
-func (e *ear) Loose(_ string, bodies [][]byte) { e.note(&e.loose, bodies) }
-func (e *ear) Lost(_ string, bodies [][]byte)  { e.note(&e.lost, bodies) }
+func (e *recorder) Loose(_ string, bodies [][]byte) { e.note(&e.loose, bodies) }
+func (e *recorder) Lost(_ string, bodies [][]byte)  { e.note(&e.lost, bodies) }
 
-func (e *ear) note(list *[]int, bodies [][]byte) {
+func (e *recorder) note(list *[]int, bodies [][]byte) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, b := range bodies {
@@ -73,7 +73,7 @@ func (e *ear) note(list *[]int, bodies [][]byte) {
 }
 
 // until waits for something to be true of it.
-func (e *ear) until(fact func() bool) {
+func (e *recorder) until(fact func() bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for !fact() {
@@ -81,7 +81,7 @@ func (e *ear) until(fact func() bool) {
 	}
 }
 
-func (e *ear) set(deaf bool) {
+func (e *recorder) set(deaf bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.deaf = deaf
@@ -91,7 +91,7 @@ func (e *ear) set(deaf bool) {
 // node is Links that listen on loopback.
 type node struct {
 	*Links
-	*ear
+	*recorder
 	address string
 	served  chan error
 	t       *testing.T
@@ -99,7 +99,7 @@ type node struct {
 
 func start(t *testing.T, name string, incarnation uint64, change func(*Config)) *node {
 	t.Helper()
-	e := newEar()
+	e := newRecorder()
 	cfg := Config{
 		Cluster: "cluster", Node: name, Incarnation: incarnation, Handler: e,
 		RetryMin: time.Millisecond, RetryMax: 10 * time.Millisecond,
@@ -115,7 +115,7 @@ func start(t *testing.T, name string, incarnation uint64, change func(*Config)) 
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &node{Links: links, ear: e, address: listener.Addr().String(), served: make(chan error, 1), t: t}
+	n := &node{Links: links, recorder: e, address: listener.Addr().String(), served: make(chan error, 1), t: t}
 	go func() { n.served <- links.Serve(listener) }()
 	t.Cleanup(n.stop)
 	return n
@@ -256,7 +256,7 @@ func TestANewLife(t *testing.T) {
 // Whoever left and is a member again goes on: nothing is taken for a repetition,
 // and what is in doubt is said to be.
 func TestLeavesAndComesBack(t *testing.T) {
-	e := newEar() // of both, to wait for either
+	e := newRecorder() // of both, to wait for either
 	same := func(c *Config) { c.Handler = e }
 	a, b := start(t, "a", 1, same), start(t, "b", 1, same)
 	meet(a, b)
@@ -296,7 +296,9 @@ func TestLeavesAndComesBack(t *testing.T) {
 // A node that takes nothing fills the queue, which says so; it is alive all the
 // same, and gets everything once it does.
 func TestBackPressure(t *testing.T) {
-	few := func(c *Config) { c.Limits = Limits{Frames: 10, Bytes: 1000, LooseBytes: 100, Body: 100, Batch: 30} }
+	few := func(c *Config) {
+		c.Limits = Limits{Frames: 10, Bytes: 1000, UnreliableBytes: 100, Body: 100, Batch: 30}
+	}
 	var d dials
 	a, b := start(t, "a", 1, func(c *Config) { few(c); c.Silence = time.Second; c.Dial = d.dial }), start(t, "b", 1, few)
 	b.set(true)
@@ -578,8 +580,8 @@ func TestAdvice(t *testing.T) {
 		from     *node
 		to, want string
 	}{
-		{older, "b", "a later start of this node: its data directory is an older copy"},
-		{b, "a", "a later start of another one"},
+		{older, "b", "a later start of this node: this data directory is an older copy"},
+		{b, "a", "a later start of the peer"},
 		{secret, "b", "node-cert, node-key and node-ca are missing there"},
 		{plain, "s", "are node-cert, node-key and node-ca missing here"},
 	} {

@@ -9,37 +9,36 @@ import (
 	peerpb "github.com/rookery-im/rookery/proto/rookery/peer/v1"
 )
 
-// Why a frame is not taken, or a link ends.
+// Reasons why a message is rejected or a stream ends.
 var (
-	// ErrFull: the other node has not acknowledged for long. Nothing was taken.
-	ErrFull = errors.New("peer: too much waits for the other node")
-	// ErrBody: larger than anything that nodes have to say.
-	ErrBody = errors.New("peer: body too large")
-	// ErrUnknown: no such node is among the peers.
+	// ErrFull means that too many messages await the peer's acknowledgement.
+	ErrFull = errors.New("peer: the queue to the other node is full")
+	// ErrTooLarge means that a message exceeds Limits.Body.
+	ErrTooLarge = errors.New("peer: message too large")
+	// ErrUnknown means that the node is not a peer.
 	ErrUnknown = errors.New("peer: unknown node")
 	// ErrOutdated means that the peer does not support the active feature level.
 	ErrOutdated = errors.New("peer: the other node does not support the cluster's feature level")
-	// ErrStale: the other end is an earlier life of that node.
+	// ErrStale means that the other end is an earlier incarnation of that node.
 	ErrStale = errors.New("peer: an earlier incarnation")
-	// errSeries: the other end does not know what it knew.
+	// errSeries means that the peer has lost its receive state.
 	errSeries = errors.New("peer: a new series begins")
-	// ErrNumber: the other end counts differently. Its memory is not what it was.
-	ErrNumber = errors.New("peer: frame number")
+	// ErrNumber means that the two ends disagree about frame numbers.
+	ErrNumber = errors.New("peer: unexpected frame number")
 )
 
-// life of a node, as another sees it: its incarnation, and which memory of that
-// other it has in it.
-type life struct{ incarnation, memory uint64 }
+// epoch identifies a peer's receive state: the peer's incarnation, and a number that
+// rises whenever the peer forgets this node.
+type epoch struct{ incarnation, memory uint64 }
 
-func (l life) compare(m life) int {
+func (l epoch) compare(m epoch) int {
 	return cmp.Or(cmp.Compare(l.incarnation, m.incarnation), cmp.Compare(l.memory, m.memory))
 }
 
-// sender is what one node has to say to another: pure, and single-threaded.
+// sender is the queue towards one peer. It is pure and single-threaded.
 //
-// A series of frames belongs to one life of the other end, which counts it too:
-// when the other end has come back in a new life, or has forgotten, the next
-// series begins.
+// Both ends count the frames of a series. A series belongs to one epoch of the peer:
+// when the peer restarts or forgets this node, the next series begins.
 //
 // Its invariants: unacked holds the frames base+1 to base+len(unacked), of which
 // the first written were given to the present stream; size sums up their bodies.
@@ -47,21 +46,21 @@ type sender struct {
 	limits Limits
 
 	series  uint64 // higher than any before to the same node
-	remote  life   // of the other end; none before its first welcome
+	remote  epoch  // the peer's; zero before its first welcome
 	base    uint64 // last number acknowledged
 	unacked [][]byte
 	written int
 	size    int
 
-	loose     [][]byte
-	looseSize int
-	open      bool // between a welcome and the end of its stream
+	unreliable     [][]byte
+	unreliableSize int
+	open           bool // between a welcome and the end of its stream
 }
 
-// put takes a body that is to arrive. It is not copied.
+// put queues a reliable message without copying it.
 func (s *sender) put(body []byte) error {
 	if len(body) > s.limits.Body {
-		return fmt.Errorf("%w: %d bytes", ErrBody, len(body))
+		return fmt.Errorf("%w: %d bytes", ErrTooLarge, len(body))
 	}
 	if len(s.unacked) >= s.limits.Frames || s.size+len(body) > s.limits.Bytes {
 		return ErrFull
@@ -71,32 +70,31 @@ func (s *sender) put(body []byte) error {
 	return nil
 }
 
-// putLoose takes a body that may be lost, and says whether it did: while there
-// is no stream, or too much waits, it is lost at once.
-func (s *sender) putLoose(body []byte) bool {
-	if !s.open || len(body) > s.limits.Body || len(s.loose) >= s.limits.Frames || s.looseSize+len(body) > s.limits.LooseBytes {
+// putUnreliable queues an unreliable message. It drops the message and returns false
+// if no stream is open or the queue is full.
+func (s *sender) putUnreliable(body []byte) bool {
+	if !s.open || len(body) > s.limits.Body || len(s.unreliable) >= s.limits.Frames || s.unreliableSize+len(body) > s.limits.UnreliableBytes {
 		return false
 	}
-	s.loose = append(s.loose, body)
-	s.looseSize += len(body)
+	s.unreliable = append(s.unreliable, body)
+	s.unreliableSize += len(body)
 	return true
 }
 
-// welcome begins a stream; next is the number of a series to go on with, should
-// that be necessary. Then what was sent in this one and never acknowledged is
-// returned, which may have been received or not, and with errSeries the stream
-// is of no use: the next one says the new series.
+// welcome begins a stream. If the peer's epoch has changed, it starts the series
+// next(), returns the unacknowledged messages, which may or may not have arrived, and
+// fails with errSeries. The next stream's greeting then names the new series.
 func (s *sender) welcome(w *peerpb.Welcome, next func() uint64) (lost [][]byte, err error) {
-	remote := life{w.GetIncarnation(), w.GetMemory()}
+	remote := epoch{w.GetIncarnation(), w.GetMemory()}
 	switch before := s.remote; {
 	case remote.compare(before) < 0:
 		return nil, fmt.Errorf("%w: %v after %v", ErrStale, remote, before)
-	case before != life{} && before != remote:
+	case before != epoch{} && before != remote:
 		lost = s.unacked
 		*s = sender{limits: s.limits, series: next(), remote: remote}
 		return lost, errSeries
 	}
-	// Nothing is written on this stream yet, but what the last one wrote counts.
+	// The peer may have received any frame on an earlier stream.
 	s.written = len(s.unacked)
 	if err := s.acked(w.GetReceived()); err != nil {
 		return nil, err
@@ -108,7 +106,7 @@ func (s *sender) welcome(w *peerpb.Welcome, next func() uint64) (lost [][]byte, 
 // withdraw removes and returns the queued bodies that fail keep. It acts only before
 // the first welcome: later the peer may know a body by its number.
 func (s *sender) withdraw(keep func(body []byte) bool) (withdrawn [][]byte) {
-	if s.remote != (life{}) {
+	if s.remote != (epoch{}) {
 		return nil
 	}
 	s.unacked = slices.DeleteFunc(s.unacked, func(body []byte) bool {
@@ -121,7 +119,7 @@ func (s *sender) withdraw(keep func(body []byte) bool) (withdrawn [][]byte) {
 	return withdrawn
 }
 
-// acked takes in that all frames up to a number were received.
+// acked records that the peer has received all frames up to a number.
 func (s *sender) acked(received uint64) error {
 	if received < s.base || received-s.base > uint64(s.written) {
 		return fmt.Errorf("%w: %d acknowledged, %d to %d were written", ErrNumber, received, s.base, s.base+uint64(s.written))
@@ -139,17 +137,17 @@ func (s *sender) acked(received uint64) error {
 	return nil
 }
 
-// take what is to be written next, at most one batch, or nil.
+// take returns the next batch to write, or nil.
 func (s *sender) take() *peerpb.Up {
 	if !s.open || s.idle() {
 		return nil
 	}
 	up, size, n := &peerpb.Up{}, 0, 0
-	for ; n < len(s.loose) && size < s.limits.Batch; n++ {
-		size += len(s.loose[n])
+	for ; n < len(s.unreliable) && size < s.limits.Batch; n++ {
+		size += len(s.unreliable[n])
 	}
-	up.Loose, s.loose = s.loose[:n:n], s.loose[n:]
-	s.looseSize -= size
+	up.Loose, s.unreliable = s.unreliable[:n:n], s.unreliable[n:]
+	s.unreliableSize -= size
 	for ; s.written < len(s.unacked) && size < s.limits.Batch; s.written++ {
 		body := s.unacked[s.written]
 		size += len(body)
@@ -158,21 +156,21 @@ func (s *sender) take() *peerpb.Up {
 	return up
 }
 
-func (s *sender) idle() bool { return s.written == len(s.unacked) && len(s.loose) == 0 }
+func (s *sender) idle() bool { return s.written == len(s.unacked) && len(s.unreliable) == 0 }
 
-// cut ends the stream: what is not acknowledged is written again on the next.
+// cut ends the stream. The next one writes the unacknowledged frames again.
 func (s *sender) cut() {
 	s.open, s.written = false, 0
-	s.loose, s.looseSize = nil, 0
+	s.unreliable, s.unreliableSize = nil, 0
 }
 
-// receiver is what one node has of another: pure, and single-threaded.
+// receiver counts the frames from one peer. It is pure and single-threaded.
 type receiver struct {
 	incarnation, series uint64 // of the other node
-	last                uint64 // frame taken over
+	last                uint64 // last frame handed to the Handler
 }
 
-// greet begins a stream, and says what there is already.
+// greet begins a stream and returns the last frame already received.
 func (r *receiver) greet(incarnation, series uint64) (received uint64, err error) {
 	switch c := cmp.Or(cmp.Compare(incarnation, r.incarnation), cmp.Compare(series, r.series)); {
 	case incarnation == 0 || series == 0 || c < 0:
@@ -183,7 +181,8 @@ func (r *receiver) greet(incarnation, series uint64) (received uint64, err error
 	return r.last, nil
 }
 
-// fresh drops the frames that are here already. The rest follow on what is here.
+// fresh drops the frames already received, and checks that the rest follow without a
+// gap.
 func (r *receiver) fresh(frames []*peerpb.Frame) ([]*peerpb.Frame, error) {
 	for len(frames) > 0 && frames[0].GetNumber() <= r.last {
 		frames = frames[1:]
@@ -196,5 +195,5 @@ func (r *receiver) fresh(frames []*peerpb.Frame) ([]*peerpb.Frame, error) {
 	return frames, nil
 }
 
-// took over so many of the frames that were fresh.
+// took records that n fresh frames were handled.
 func (r *receiver) took(n int) { r.last += uint64(n) }

@@ -11,7 +11,7 @@ import (
 	peerpb "github.com/rookery-im/rookery/proto/rookery/peer/v1"
 )
 
-var small = Limits{Frames: 8, Bytes: 80, LooseBytes: 16, Body: 16, Batch: 24}
+var small = Limits{Frames: 8, Bytes: 80, UnreliableBytes: 16, Body: 16, Batch: 24}
 
 func body(n int) []byte { return binary.BigEndian.AppendUint64(nil, uint64(n)) }
 
@@ -22,7 +22,7 @@ type wire struct {
 	t         *rapid.T
 	s         sender
 	r         receiver
-	life      life // of the receiver's node
+	life      epoch // of the receiver's node
 	series    uint64
 	up        []*peerpb.Up
 	down      []uint64
@@ -34,7 +34,7 @@ type wire struct {
 }
 
 func newWire(t *rapid.T) *wire {
-	return &wire{t: t, s: sender{limits: small, series: 1}, life: life{1, 1}, series: 1, last: -1, delivered: map[int]int{}, lost: map[int]bool{}}
+	return &wire{t: t, s: sender{limits: small, series: 1}, life: epoch{1, 1}, series: 1, last: -1, delivered: map[int]int{}, lost: map[int]bool{}}
 }
 
 func (w *wire) put() {
@@ -114,7 +114,7 @@ func TestFramesArriveOnce(t *testing.T) {
 			"put": func(*rapid.T) { w.put() }, "write": func(*rapid.T) { w.write() },
 			"hear": func(*rapid.T) { w.hear() }, "acked": func(*rapid.T) { w.acked() },
 			"cut": func(*rapid.T) { w.cut() }, "connect": func(*rapid.T) { w.connect() },
-			"new life": func(*rapid.T) { w.cut(); w.r = receiver{}; w.life = life{w.life.incarnation + 1, 0} },
+			"new life": func(*rapid.T) { w.cut(); w.r = receiver{}; w.life = epoch{w.life.incarnation + 1, 0} },
 			"forget":   func(*rapid.T) { w.cut(); w.r = receiver{}; w.life.memory++ },
 			"": func(t *rapid.T) {
 				size := 0
@@ -192,13 +192,13 @@ func TestReceiverRefuses(t *testing.T) {
 // What promises nothing waits for no stream, and goes before the frames.
 func TestLoose(t *testing.T) {
 	s := sender{limits: small, series: 1}
-	if s.putLoose(body(1)) {
+	if s.putUnreliable(body(1)) {
 		t.Error("taken without a stream")
 	}
 	if _, err := s.welcome(&peerpb.Welcome{Incarnation: 1}, nil); err != nil {
 		t.Fatal(err)
 	}
-	if !s.putLoose(body(1)) || !s.putLoose(body(2)) || s.putLoose(body(3)) {
+	if !s.putUnreliable(body(1)) || !s.putUnreliable(body(2)) || s.putUnreliable(body(3)) {
 		t.Error("the bound of 16 bytes does not hold")
 	}
 	if err := s.put(body(4)); err != nil {
@@ -208,7 +208,7 @@ func TestLoose(t *testing.T) {
 	if len(up.GetLoose()) != 2 || !bytes.Equal(up.GetLoose()[1], body(2)) || len(up.GetFrames()) != 1 {
 		t.Errorf("took %v", up)
 	}
-	if !s.putLoose(body(5)) {
+	if !s.putUnreliable(body(5)) {
 		t.Error("room is not given back")
 	}
 	s.cut()
@@ -221,8 +221,8 @@ func TestLoose(t *testing.T) {
 }
 
 func TestBounds(t *testing.T) {
-	s := sender{limits: Limits{Frames: 10, Bytes: 20, LooseBytes: 20, Body: 16, Batch: 8}, series: 1}
-	if err := s.put(make([]byte, 17)); !errors.Is(err, ErrBody) {
+	s := sender{limits: Limits{Frames: 10, Bytes: 20, UnreliableBytes: 20, Body: 16, Batch: 8}, series: 1}
+	if err := s.put(make([]byte, 17)); !errors.Is(err, ErrTooLarge) {
 		t.Errorf("a large body: %v", err)
 	}
 	if err := s.put(make([]byte, 16)); err != nil {

@@ -17,13 +17,13 @@ import (
 	peerpb "github.com/rookery-im/rookery/proto/rookery/peer/v1"
 )
 
-// source is what this node has heard of one other, whichever stream it came by.
-// At most one stream at a time adds to it: the one that was greeted last.
+// source is the receive state for one peer, across its streams. Only the stream that
+// was greeted last may add to it.
 type source struct {
-	memory  uint64       // immutable: which one of the node this is
+	memory  uint64       // immutable: this source's part of the epoch
 	streams atomic.Int32 // that are open
 
-	mu       sync.Mutex // held while a batch is taken over
+	mu       sync.Mutex // held while a batch is handled
 	receiver receiver
 	stream   uint64
 
@@ -35,7 +35,7 @@ type source struct {
 
 var errReplaced = errors.New("peer: another stream took over")
 
-// begin a stream in place of the present one.
+// begin replaces the current stream with a new one.
 func (s *source) begin(leave context.CancelFunc, g *peerpb.Greeting) (stream, received uint64, err error) {
 	s.turn.Lock()
 	if s.leave != nil {
@@ -52,7 +52,7 @@ func (s *source) begin(leave context.CancelFunc, g *peerpb.Greeting) (stream, re
 	return s.stream, received, nil
 }
 
-// forget the node: its stream ends, and takes nothing over any more.
+// forget ends the peer's stream, which then delivers nothing more.
 func (s *source) forget() {
 	s.turn.Lock()
 	defer s.turn.Unlock()
@@ -61,7 +61,7 @@ func (s *source) forget() {
 	}
 }
 
-// take a batch over, unless another stream has begun.
+// take hands a batch to the Handler, unless another stream has begun.
 func (s *source) take(ctx context.Context, h Handler, from string, stream uint64, up *peerpb.Up) (received uint64, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -88,8 +88,8 @@ func (s *source) take(ctx context.Context, h Handler, from string, stream uint64
 	return s.receiver.last, nil
 }
 
-// hear one stream of another node, until it ends.
-func (l *Links) hear(stream grpc.ServerStream) error {
+// serveStream receives one stream from a peer until it ends.
+func (l *Links) serveStream(stream grpc.ServerStream) error {
 	var first peerpb.Up
 	if err := stream.RecvMsg(&first); err != nil {
 		return err
@@ -98,7 +98,7 @@ func (l *Links) hear(stream grpc.ServerStream) error {
 	from, err := l.admit(stream.Context(), greeting)
 	if err != nil {
 		l.cfg.Metrics.Refused.Inc()
-		l.cfg.Logger.Warn("a node is refused", "from", greeting.GetFrom(), "err", err)
+		l.cfg.Logger.Warn("refused a link from another node", "from", greeting.GetFrom(), "err", err)
 		return status.Error(codes.FailedPrecondition, err.Error())
 	}
 	ctx, cancel := context.WithCancel(stream.Context())
@@ -110,7 +110,7 @@ func (l *Links) hear(stream grpc.ServerStream) error {
 		return status.Error(codes.FailedPrecondition, err.Error())
 	}
 	if k := l.to(greeting.GetFrom()); k != nil {
-		k.called()
+		k.peerConnected()
 	}
 	l.cfg.Metrics.In.Inc()
 	defer l.cfg.Metrics.In.Dec()
@@ -137,19 +137,19 @@ func (l *Links) hear(stream grpc.ServerStream) error {
 	}
 }
 
-// admit a caller that is who it should be.
+// admit checks a greeting and returns the peer's source.
 func (l *Links) admit(ctx context.Context, g *peerpb.Greeting) (*source, error) {
 	switch {
 	case g == nil:
 		return nil, errors.New("peer: no greeting")
 	case g.GetVersion() != Version:
-		return nil, fmt.Errorf("peer: version %d, this node speaks %d", g.GetVersion(), Version)
+		return nil, fmt.Errorf("peer: version %d, this node uses %d", g.GetVersion(), Version)
 	case g.GetCluster() != l.cfg.Cluster:
 		return nil, fmt.Errorf("peer: a node of cluster %q, this is %q", g.GetCluster(), l.cfg.Cluster)
 	case g.GetTo() != l.cfg.Node:
 		return nil, fmt.Errorf("peer: meant for node %q, this is %q", g.GetTo(), l.cfg.Node)
 	}
-	if err := l.vouched(ctx, g.GetFrom()); err != nil {
+	if err := l.checkCertificate(ctx, g.GetFrom()); err != nil {
 		return nil, err
 	}
 	from := l.from(g.GetFrom())
@@ -159,8 +159,8 @@ func (l *Links) admit(ctx context.Context, g *peerpb.Greeting) (*source, error) 
 	return from, nil
 }
 
-// vouched says whether the certificate at the other end names the node.
-func (l *Links) vouched(ctx context.Context, node string) error {
+// checkCertificate fails unless the other end's certificate names the node.
+func (l *Links) checkCertificate(ctx context.Context, node string) error {
 	if l.cfg.TLS == nil {
 		return nil
 	}
@@ -177,7 +177,7 @@ func (l *Links) vouched(ctx context.Context, node string) error {
 	return fmt.Errorf("peer: the certificate is not that of node %q", node)
 }
 
-// downstream is what goes back on a stream, after the welcome.
+// downstream sends acknowledgements and heartbeats after the welcome.
 type downstream struct {
 	stream   grpc.ServerStream
 	news     chan struct{} // there is something to acknowledge
@@ -190,13 +190,13 @@ func newDownstream(stream grpc.ServerStream, received uint64) *downstream {
 	return d
 }
 
-// ackDelay is for how long what is received waits to be acknowledged, together
-// with what comes meanwhile. Nothing hangs on it but the sender's memory: to
-// write an acknowledgement, and to be woken by it, costs more than most bodies.
+// ackDelay is how long acknowledgements are coalesced. The delay costs only the
+// sender's memory, and writing and reading an acknowledgement costs more than most
+// messages.
 const ackDelay = 5 * time.Millisecond
 
-// acked has it said soon that all frames up to a number were received. Loose
-// bodies are not acknowledged.
+// acked schedules an acknowledgement of all frames up to a number. Unreliable messages
+// are not acknowledged.
 func (d *downstream) acked(received uint64) {
 	if d.received.Swap(received) == received {
 		return
@@ -207,13 +207,12 @@ func (d *downstream) acked(received uint64) {
 	}
 }
 
-// heartbeat that the caller asked for, within reason.
+// heartbeat returns the interval that the peer asked for, but at least minSilence.
 func heartbeat(g *peerpb.Greeting) time.Duration {
 	return max(minSilence, time.Duration(g.GetHeartbeat())*time.Millisecond)
 }
 
-// run acknowledges what was received, and says every so often that this node is
-// there, also while a batch waits.
+// run sends acknowledgements, and heartbeats even while the Handler blocks.
 func (d *downstream) run(ctx context.Context, every time.Duration) {
 	beat, delay := time.NewTicker(every), time.NewTimer(ackDelay)
 	defer beat.Stop()
@@ -232,7 +231,7 @@ func (d *downstream) run(ctx context.Context, every time.Duration) {
 			}
 		}
 		if d.stream.SendMsg(&peerpb.Down{Received: d.received.Load()}) != nil {
-			return // the stream's receive says it as well
+			return // the stream's receive fails too
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 
 // A stream that was replaced adds nothing any more, whatever it still brings.
 func TestReplacedStreamIsDeaf(t *testing.T) {
-	e := newEar()
+	e := newRecorder()
 	s := &source{}
 	greeting := &peerpb.Greeting{Incarnation: 1, Series: 1}
 	up := &peerpb.Up{Frames: []*peerpb.Frame{{Number: 1, Body: body(0)}}}

@@ -12,23 +12,22 @@ import (
 	"github.com/rookery-im/rookery/internal/feature"
 )
 
-// viewName is a file that only its owner may read: it holds the keys that sign
-// tokens.
+// viewName is readable by its owner only, because it holds the keys that sign tokens.
 const viewName = "view"
 
 // Cluster is the id of the node's cluster, a UUID; empty until it is known.
 func (d *Dir) Cluster() string { return d.id.Load().Cluster }
 
-// Number of the node in its cluster; 0 until it is known.
+// Number returns the node's number in its cluster, or 0 until it is known.
 func (d *Dir) Number() uint16 { return d.id.Load().Number }
 
-// Shards of the cluster; 0 until it is known.
+// Shards returns the cluster's number of shards, or 0 until it is known.
 func (d *Dir) Shards() uint32 { return d.id.Load().Shards }
 
-// Origin of the node in its cluster; empty before Begin.
+// Origin returns how the node entered its cluster. It is empty before Begin.
 func (d *Dir) Origin() Origin { return d.id.Load().Origin }
 
-// Incarnation is which of its lives the node lives: how often Begin was called.
+// Incarnation returns how often Begin has been called on this directory.
 func (d *Dir) Incarnation() uint64 { return d.id.Load().Incarnation }
 
 // Level returns the highest feature level whose data the directory may hold.
@@ -46,22 +45,23 @@ func (d *Dir) RecordLevel(level feature.Level) error {
 	return d.change(func(id *identity) { id.setLevel(level) })
 }
 
-// Begin a life of the node, which is to create a cluster, or to join one. What
-// became of an earlier life rules: a node that is in a cluster stays there.
+// Begin records a start of the node, which is to create a cluster or to join one.
+// Earlier starts take precedence: a node that is in a cluster stays in it, at its
+// feature level. A new cluster starts at the newest level.
 func (d *Dir) Begin(o Origin) error {
 	id := *d.id.Load()
 	prepared := id.Prepared || id.Incarnation == 0 && id.Origin != ""
 	if d.undecided() {
-		// An earlier start that was cut short decided nothing.
+		// An interrupted first start decided nothing.
 		id.Cluster, id.Origin, id.Level = "", o, feature.Base
 		if o == Creates {
 			id.Cluster = uuid.NewString()
 		}
 	}
-	// One that has begun to create its cluster is in it, though it has no number yet.
+	// A node that has begun to create its cluster is in it, even without a number.
 	created := id.Origin == Creates && !d.New()
 	if id.Number == 0 && id.Origin != o && !created {
-		how := "start it with --join and the address of a node that is there"
+		how := "start it with --join and the address of a running node"
 		if id.Origin == Creates {
 			how = "start it without --join"
 		}
@@ -77,28 +77,28 @@ func (d *Dir) Begin(o Origin) error {
 	})
 }
 
-// undecided says whether nothing of an earlier life has to last: the folder was
-// not prepared, and it was never in use.
+// undecided reports whether earlier starts can be ignored: the directory was neither
+// prepared nor ever in use.
 func (d *Dir) undecided() bool {
 	id := d.id.Load()
 	return d.New() && id.Number == 0 && !id.Prepared && (id.Origin == "" || id.Incarnation > 0)
 }
 
-// Prepare a folder that no node has begun in for a cluster: to create the one of
-// that id, or to join it. One of a member of that cluster stays as it is.
+// Prepare assigns an unused directory to a cluster, which its node is to create or to
+// join. The directory of a member of that cluster stays as it is.
 func (d *Dir) Prepare(cluster string, o Origin) error {
 	id := d.id.Load()
 	if id.Cluster == cluster && (id.Number != 0 || id.Prepared && id.Origin == o) {
-		return nil // it is what it is
+		return nil // already prepared
 	}
 	if id.Incarnation > 0 || id.Origin != "" && (id.Origin != o || id.Cluster != cluster) {
-		return fmt.Errorf("%w: %s belongs to a node already", ErrOrigin, d.path)
+		return fmt.Errorf("%w: %s already belongs to a node", ErrOrigin, d.path)
 	}
 	return d.change(func(id *identity) { id.Cluster, id.Origin = cluster, o })
 }
 
-// Belong says which cluster has taken the node in, under which number. The number
-// of its shards is kept as well: without it no user is found.
+// SetMembership records which cluster admitted the node, and under which number. It
+// also records the number of shards, without which no user can be located.
 func (d *Dir) Belong(cluster string, number uint16, shards uint32) error {
 	if d.id.Load().Cluster == cluster && d.id.Load().Number == number {
 		return nil
@@ -109,7 +109,7 @@ func (d *Dir) Belong(cluster string, number uint16, shards uint32) error {
 	return d.change(func(id *identity) { id.Cluster, id.Number, id.Shards = cluster, number, shards })
 }
 
-// View is what SetView kept last; nil where it never did.
+// View returns what SetView last stored, or nil.
 func (d *Dir) View() ([]byte, error) {
 	data, err := os.ReadFile(filepath.Join(d.path, viewName))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -121,6 +121,6 @@ func (d *Dir) View() ([]byte, error) {
 	return data[:max(0, len(data)-1)], nil // a file ends with a newline
 }
 
-// SetView keeps what the node knows of its cluster. It waits for the disk; any
-// goroutine may call it, one at a time, until Close.
+// SetView stores the node's view of its cluster and waits for the disk. Any goroutine
+// may call it, one at a time, until Close.
 func (d *Dir) SetView(view []byte) error { return replace(d.path, viewName, view) }

@@ -12,17 +12,18 @@ import (
 )
 
 var (
-	// ErrInUse: another process holds the lock.
+	// ErrInUse means that another process holds the lock.
 	ErrInUse = errors.New("datadir: in use")
-	// ErrMissing: a part that must be there is not.
+	// ErrMissing means that a required part is absent.
 	ErrMissing = errors.New("datadir: missing")
-	// ErrNewer: the folder was written by a newer version.
+	// ErrNewer means that the format or feature level is too high for this binary.
 	ErrNewer = errors.New("datadir: the format is newer than this version of Rookery")
-	// ErrOlder: the folder was written by a version before this format.
+	// ErrOlder means that the format is too old for this binary.
 	ErrOlder = errors.New("datadir: the format is older than this version of Rookery")
-	// ErrOrigin: the folder was prepared for something else.
-	ErrOrigin = errors.New("datadir: prepared for something else")
-	// ErrDamaged: the identity cannot be read.
+	// ErrOrigin means that the directory belongs to another cluster, or was meant to
+	// create one rather than join one, or the reverse.
+	ErrOrigin = errors.New("datadir: wrong directory for this start")
+	// ErrDamaged means that the identity or the clock file cannot be parsed.
 	ErrDamaged = errors.New("datadir: damaged")
 )
 
@@ -34,19 +35,18 @@ const (
 	private = 0o700
 )
 
-// Dir is an open data directory. One goroutine changes it; any may ask who the
-// node is.
+// Dir is an open data directory. One goroutine changes its identity; any may read it.
 type Dir struct {
 	path string
 	lock *os.File
-	id   atomic.Pointer[identity] // what it points to is never changed
+	id   atomic.Pointer[identity] // the identity itself is immutable
 }
 
-// Open locks the folder, creates what a new one needs, and refuses one from
-// which something was lost.
+// Open locks the directory and creates what a new one needs. It refuses a directory
+// that has lost a part, or whose format or feature level this binary does not support.
 func Open(path string) (*Dir, error) {
 	if path == "" {
-		return nil, errors.New("datadir: no folder is named")
+		return nil, errors.New("datadir: no directory is given")
 	}
 	path, err := filepath.Abs(path)
 	if err != nil {
@@ -79,22 +79,22 @@ func (d *Dir) load() error {
 		return d.makeParts()
 	}
 	return errors.Join(
-		d.require(logName, "it holds what was acknowledged and is not in the store yet"),
+		d.require(logName, "it holds acknowledged data that is not in the store yet"),
 		d.require(storeName, "it holds the mailboxes and accounts"))
 }
 
-// create begins a folder, unless parts of an older one are there.
+// create initializes a directory, unless it holds parts of an older one.
 func (d *Dir) create() error {
 	for _, part := range []string{logName, storeName} {
 		if _, err := os.Lstat(d.part(part)); err == nil {
-			return fmt.Errorf("%w: %s has a folder %s/ but no %s. Where the folder was only moved, move the file as well; else name an empty one. An older copy must not be put back (docs/cluster.md)",
+			return fmt.Errorf("%w: %s has %s/ but no %s file. If you moved the directory, move that file too; otherwise use an empty directory. Never restore an older copy (docs/cluster.md)",
 				ErrMissing, d.path, part, identityName)
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("datadir: %w", err)
 		}
 	}
 	d.id.Store(&identity{Format: baseFormat, Node: uuid.NewString(), State: stateNew})
-	// First the identity: a start cut short after it finds a new folder.
+	// The identity comes first, so that an interrupted start is recognized as new.
 	if err := writeIdentity(d.path, *d.id.Load()); err != nil {
 		return err
 	}
@@ -110,7 +110,7 @@ func (d *Dir) makeParts() error {
 	return syncDir(d.path)
 }
 
-// require refuses a part that is not there or has nothing in it.
+// require fails if a part is absent or empty.
 func (d *Dir) require(part, why string) error {
 	entries, err := os.ReadDir(d.part(part))
 	if err == nil && len(entries) > 0 {
@@ -119,12 +119,12 @@ func (d *Dir) require(part, why string) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("datadir: %w", err)
 	}
-	return fmt.Errorf("%w: the %s is missing from %s: %s. Starting without it would lose that silently. Where it was only moved, move %s/ back. An older copy must not be put back: remove the node, and begin a new one in an empty folder (docs/cluster.md)",
+	return fmt.Errorf("%w: the %s is missing from %s: %s. Starting without it would silently lose that data. If you moved %s/, move it back. Never restore an older copy: remove the node from the cluster, and start a new one in an empty directory (docs/cluster.md)",
 		ErrMissing, part, d.path, why, part)
 }
 
-// Established says that log and store have been opened for the first time.
-// From here on they must be there. Call it before anything is acknowledged.
+// Established records that the log and the store exist, and must from now on. Call it
+// before anything is acknowledged.
 func (d *Dir) Established() error {
 	if !d.New() {
 		return nil
@@ -148,18 +148,18 @@ func (d *Dir) New() bool { return d.id.Load().State == stateNew }
 // Node is the id of the node, a UUID.
 func (d *Dir) Node() string { return d.id.Load().Node }
 
-// Path is the folder, absolute.
+// Path returns the directory's absolute path.
 func (d *Dir) Path() string { return d.path }
 
-// Log is the folder of the Raft log.
+// Log returns the Raft log's directory.
 func (d *Dir) Log() string { return d.part(logName) }
 
-// Store is the folder of Badger.
+// Store returns Badger's directory.
 func (d *Dir) Store() string { return d.part(storeName) }
 
 func (d *Dir) part(name string) string { return filepath.Join(d.path, name) }
 
-// Close gives the lock back.
+// Close releases the lock.
 func (d *Dir) Close() error {
 	if d.lock == nil {
 		return nil
@@ -172,12 +172,12 @@ func (d *Dir) Close() error {
 	return nil
 }
 
-// makeAll creates path, private, and makes every folder that it had to create
-// durable in its parent.
+// makeAll creates path with private permissions, and syncs the parent of every
+// directory that it creates.
 func makeAll(path string) error {
 	if info, err := os.Stat(path); err == nil {
 		if !info.IsDir() {
-			return fmt.Errorf("%s is not a folder", path)
+			return fmt.Errorf("%s is not a directory", path)
 		}
 		return nil
 	} else if !errors.Is(err, fs.ErrNotExist) {
@@ -204,15 +204,15 @@ func syncDir(path string) error {
 	return nil
 }
 
-// Resident is the node that is at home in a folder, as can be seen from outside.
+// Identity describes the node that owns a data directory.
 type Resident struct {
-	Node    string // UUID; empty where the folder is not there or belongs to nobody
+	Node    string // UUID; empty if the directory has no identity
 	Cluster string // UUID; empty until it is known
-	// Begun says that the node has been in use, or in a cluster.
+	// Begun is true if the node has been in use or in a cluster.
 	Begun bool
 }
 
-// Look who is at home in a folder, without a lock, and without making anything.
+// ReadIdentity reads a directory's identity. It takes no lock and creates nothing.
 func Look(path string) (Resident, error) {
 	id, err := readIdentity(path)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -1,14 +1,14 @@
-// Package datadir is the folder that a node's data lives in.
+// Package datadir manages a node's data directory.
 //
-//	LOCK       held (flock) while a node uses the folder; names its process
-//	identity   format of the folder, id of the node, whether it is in use; its cluster,
-//	           its number there, and how often it was started
-//	view       what the node knew last of its cluster, private keys included
+//	LOCK       locked (flock) while a node uses the directory; names its process
+//	identity   format and feature level, node id, cluster, node number, count of starts
+//	view       the last known view of the cluster, private keys included
+//	clock      the last known time of day
 //	log/       the Raft log
 //	store/     Badger
 //
-// A part that is lost is never taken for one that is empty: once Established
-// has been called, a folder without its log or store is refused, and so is one
-// that has them but no identity. Until then every part may be missing: nothing
-// was acknowledged yet, and a first start may have been cut short anywhere.
+// A lost part is never mistaken for an empty one. After Established, Open refuses a
+// directory without its log or store, and one that has them but no identity. Before
+// that any part may be missing: nothing was acknowledged yet, and a first start may
+// have been interrupted anywhere.
 package datadir

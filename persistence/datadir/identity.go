@@ -25,7 +25,7 @@ const (
 
 const identityName = "identity"
 
-// state of a folder: new, and, from Established on, in use.
+// state is stateNew until Established, and stateInUse afterwards.
 type state string
 
 const (
@@ -33,27 +33,27 @@ const (
 	stateInUse state = "in use"
 )
 
-// Origin of a node in its cluster.
+// Origin is how a node enters its cluster.
 type Origin string
 
 // The origins.
 const (
 	Creates Origin = "creates" // the cluster, as its first node
-	Joins   Origin = "joins"   // one that there is
+	Joins   Origin = "joins"   // an existing cluster
 )
 
-// identity is the file, as JSON. Check is over the other fields: a node that
-// takes a damaged id for its own would be another node.
+// identity is the JSON file. Check is a checksum of the other fields, because a node
+// with a damaged id would act as another node.
 type identity struct {
 	Format int    `json:"format"`
 	Node   string `json:"node"`
 	State  state  `json:"state"`
-	// Cluster is empty, as Origin is, until a node begins to create one, or is
-	// taken into one, unless it was prepared for one.
+	// Cluster and Origin are empty until the directory is prepared, or the node creates or
+	// joins a cluster.
 	Cluster string `json:"cluster"`
 	Origin  Origin `json:"origin"`
-	// Prepared: cluster and origin were there before the node began, and last. Not in
-	// Check, which versions from before it have to understand.
+	// Prepared means that Cluster and Origin were set before the first start, and are
+	// final. It is not in Check, which older binaries must be able to verify.
 	Prepared bool `json:"prepared,omitempty"`
 	// Number in the cluster; 0 until it is known.
 	Number uint16 `json:"number"`
@@ -84,8 +84,8 @@ func (id identity) check() uint32 {
 	return crc32.Checksum(text, crc32.MakeTable(crc32.Castagnoli))
 }
 
-// whole says whether it is one that a version of this format wrote.
-func (id identity) whole() bool {
+// valid reports whether the checksum matches and every field has a legal value.
+func (id identity) valid() bool {
 	if _, err := uuid.Parse(id.Node); err != nil || id.Format != formatAt(id.Level) || id.Check != id.check() {
 		return false
 	}
@@ -131,8 +131,8 @@ func readIdentity(dir string) (identity, error) {
 	if err := json.Unmarshal(data, &id); err != nil {
 		return id, fmt.Errorf("%w: %s: %w", ErrDamaged, path, err)
 	}
-	if !id.whole() {
-		return id, fmt.Errorf("%w: %s does not match its checksum or says what no version wrote", ErrDamaged, path)
+	if !id.valid() {
+		return id, fmt.Errorf("%w: %s does not match its checksum or has invalid values", ErrDamaged, path)
 	}
 	return id, nil
 }
@@ -147,7 +147,7 @@ func writeIdentity(dir string, id identity) error {
 	return replace(dir, identityName, data)
 }
 
-// replace writes a file: after a crash it is the old or the new one.
+// replace writes a file atomically: after a crash it is the old or the new one.
 func replace(dir, name string, data []byte) (err error) {
 	defer func() {
 		if err != nil {

@@ -8,7 +8,7 @@ import (
 	"os"
 )
 
-// acquire refuses: without a lock two nodes could write to one folder.
+// acquire refuses: without a lock two nodes could write to one directory.
 func acquire(path string) (*os.File, error) {
 	return nil, fmt.Errorf("datadir: lock %s: %w", path, errors.ErrUnsupported)
 }

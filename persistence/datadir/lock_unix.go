@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// acquire takes the lock, which ends with the process however that ends. What
-// the file says is only for the message to who comes second.
+// acquire takes the lock, which the kernel releases however the process ends. The
+// file's text serves only the error message of a second process.
 func acquire(path string) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
@@ -46,5 +46,6 @@ func holder(f *os.File) string {
 	return "another process"
 }
 
-// release leaves the file: removing it would let two hold a lock of that name.
+// release keeps the file: removing it would let two processes hold a lock of that
+// name.
 func release(f *os.File) error { return f.Close() }

@@ -10,12 +10,12 @@ import (
 	"time"
 )
 
-// seenName is a file with a time of day, as text.
-const seenName = "clock"
+// clockName is a file with a time of day, as text.
+const clockName = "clock"
 
-// Seen is the time of day that SetSeen kept last; zero where it never did.
+// LastTime returns the time that SetLastTime last stored, or the zero time.
 func (d *Dir) Seen() (time.Time, error) {
-	path := filepath.Join(d.path, seenName)
+	path := filepath.Join(d.path, clockName)
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return time.Time{}, nil
@@ -25,13 +25,13 @@ func (d *Dir) Seen() (time.Time, error) {
 	}
 	seen, err := time.Parse(time.RFC3339, strings.TrimSpace(string(data)))
 	if err != nil {
-		return time.Time{}, fmt.Errorf("%w: %s holds no time", ErrDamaged, path)
+		return time.Time{}, fmt.Errorf("%w: %s does not hold a valid time", ErrDamaged, path)
 	}
 	return seen, nil
 }
 
-// SetSeen keeps a time of day, to the second, for the next start. It waits for
-// the disk; any goroutine may call it, one at a time, until Close.
+// SetLastTime stores a time of day, to the second, for the next start. It waits for
+// the disk. Any goroutine may call it, one at a time, until Close.
 func (d *Dir) SetSeen(t time.Time) error {
-	return replace(d.path, seenName, []byte(t.UTC().Format(time.RFC3339)+"\n"))
+	return replace(d.path, clockName, []byte(t.UTC().Format(time.RFC3339)+"\n"))
 }
