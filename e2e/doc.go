@@ -21,6 +21,8 @@
 //     changes bits (package faultfs, by FUSE), and over a process that stood still.
 //   - TestCluster...: the same judge over several nodes that are killed, hang, are
 //     cut off, replaced and removed, and in TestClusterCampaign all of it at once.
+//     TestClusterUpgrade builds the released commit from the git history, and upgrades
+//     a cluster of it.
 //
 // `make torture` and `make torture-cluster` run the last three for much longer.
 package e2e

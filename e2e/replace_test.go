@@ -114,7 +114,7 @@ func TestClusterRemoves(t *testing.T) {
 	for _, s := range []*server{dead, living} {
 		s.start()
 		d.talkOn()
-		d.awaitEnd(s, 1, "the node was removed from the cluster, for good")
+		d.awaitEnd(s, 1, "the node was permanently removed from the cluster")
 		witness.ctlFails("there is no node", "node", "remove", "--force", ids[s])
 	}
 	d.judge("the removed came back")

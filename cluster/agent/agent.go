@@ -25,6 +25,8 @@ import (
 	"github.com/rookery-im/rookery/cluster/mux"
 	"github.com/rookery-im/rookery/cluster/peer"
 	"github.com/rookery-im/rookery/cluster/shard"
+	"github.com/rookery-im/rookery/cluster/upgrade"
+	"github.com/rookery-im/rookery/internal/feature"
 )
 
 const (
@@ -49,8 +51,10 @@ var (
 	errMetaNotReady = errors.New("the meta group (group 0) is not ready yet")
 )
 
-// Dir is the data directory, which stores the node's identity and last view.
+// Dir is the data directory, which stores the node's identity, feature level and
+// last view.
 type Dir interface {
+	upgrade.Dir
 	Node() string
 	Incarnation() uint64
 	// Cluster and Number are empty and 0 until Belong has been called.
@@ -115,6 +119,7 @@ type Agent struct {
 	admission     *council.Admission
 	broadcaster   *council.Herald
 	reconciler    reconciler
+	upgrade       *upgrade.Manager
 	links         *peer.Links
 	peers         map[string]string // link address by node
 	nextHeartbeat time.Time
@@ -147,6 +152,7 @@ func New(cfg Config) (*Agent, error) {
 		Send: a.send, Loose: a.sendUnreliable, Log: a.log,
 	})
 	a.reconciler = reconciler{agent: a, downSince: map[uint16]time.Time{}}
+	a.upgrade = upgrade.New(upgrade.Config{Dir: a.dir, RPC: a.rpc, Log: a.log, Metrics: cfg.Registry})
 	cfg.Mux.Handle(mux.Control, a.Receive)
 	if err := a.loadView(); err != nil {
 		return nil, err
@@ -183,8 +189,12 @@ func (a *Agent) DetachMeta(m *control.Control) {
 
 // Self describes this node, without its addresses. Any goroutine may call it.
 func (a *Agent) Self() control.Member {
-	return control.Member{Node: a.node, Incarnation: a.dir.Incarnation(), Version: a.cfg.Version, Zone: a.cfg.Zone, Roles: a.cfg.Roles}
+	return control.Member{Node: a.node, Incarnation: a.dir.Incarnation(), Version: a.cfg.Version, Zone: a.cfg.Zone, Roles: a.cfg.Roles, Supports: feature.Newest}
 }
+
+// Level returns the highest feature level that this node may write or send. Any
+// goroutine may call it.
+func (a *Agent) Level() feature.Level { return a.upgrade.Active() }
 
 // Join asks the cluster to admit this node, which serves clients at clientURL.
 func (a *Agent) Join(clientURL string) {

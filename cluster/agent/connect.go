@@ -11,6 +11,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/membership"
 	"github.com/rookery-im/rookery/cluster/peer"
+	"github.com/rookery-im/rookery/internal/feature"
 )
 
 const (
@@ -116,6 +117,7 @@ func (a *Agent) openLinks() bool {
 	}
 	cfg := peer.Config{
 		Cluster: id, Node: a.node, Incarnation: a.dir.Incarnation(), Handler: a.cfg.Mux, Gone: a.cfg.Mux.Exited, Logger: a.log, Metrics: a.linkMetrics,
+		Supports: feature.Newest, Active: a.Level, Exempt: isControl,
 	}
 	if a.tls != nil {
 		cfg.TLS = a.tls.Config

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/council"
 	"github.com/rookery-im/rookery/cluster/status"
+	"github.com/rookery-im/rookery/cluster/upgrade"
 	"github.com/rookery-im/rookery/internal/limits"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
@@ -62,6 +63,16 @@ func (a *Agent) Status(ctx context.Context) (status.Cluster, error) {
 			done(status.Cluster{}, ErrJoining)
 		})
 	})
+}
+
+// UpgradeStatus collects the feature levels of all members.
+func (a *Agent) UpgradeStatus(ctx context.Context) (upgrade.Status, error) {
+	return await(ctx, a, limits.AnswerTimeout, a.upgrade.Status)
+}
+
+// FinalizeUpgrade raises the feature level to the highest that the members support.
+func (a *Agent) FinalizeUpgrade(ctx context.Context) (upgrade.Status, error) {
+	return await(ctx, a, upgrade.Timeout+time.Second, a.upgrade.Finalize)
 }
 
 // Invite is a new invitation. The cluster cannot show its code again.

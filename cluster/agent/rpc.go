@@ -11,6 +11,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/council"
 	"github.com/rookery-im/rookery/cluster/mux"
 	"github.com/rookery-im/rookery/cluster/status"
+	"github.com/rookery-im/rookery/internal/feature"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
@@ -42,6 +43,10 @@ func (a *Agent) sendUnreliable(to string, m *controlpb.Word) {
 	}
 }
 
+// isControl reports whether a peer message is a control message. Those reach even a
+// node that is too old for the cluster, so that it learns why it is refused.
+func isControl(msg []byte) bool { return len(msg) > 0 && mux.Kind(msg[0]) == mux.Control }
+
 func encode(m *controlpb.Word) ([]byte, error) {
 	msg, err := proto.MarshalOptions{}.MarshalAppend(mux.NewMessage(mux.Control, proto.Size(m)), m)
 	if err != nil {
@@ -55,7 +60,11 @@ func encode(m *controlpb.Word) ([]byte, error) {
 func (a *Agent) serve(from string, req *controlpb.Ask, done func(*controlpb.Answer)) {
 	switch req.GetBody().(type) {
 	case *controlpb.Ask_Report:
-		done(&controlpb.Answer{Outcome: controlpb.Outcome_DONE, Report: status.Report(a.node, a.replicas)})
+		report := status.Report(a.node, a.replicas)
+		report.Levels = a.upgrade.Levels()
+		done(&controlpb.Answer{Outcome: controlpb.Outcome_DONE, Report: report})
+	case *controlpb.Ask_RecordLevel:
+		done(a.upgrade.Record(feature.Level(req.GetRecordLevel())))
 	case *controlpb.Ask_View:
 		council.Show(a.View(), from, done)
 	default:

@@ -48,6 +48,10 @@ func (a *Agent) adopt(v *control.View) {
 	if !v.Newer(old) {
 		return
 	}
+	if err := a.upgrade.Observe(v); err != nil {
+		a.cfg.Fail(err)
+		return
+	}
 	me, member := v.Node(a.node)
 	if !member {
 		v = v.WithKeysOf(old)
@@ -90,6 +94,10 @@ func (a *Agent) onAdmitted(v *control.View) error {
 	if err := a.dir.Belong(v.Cluster, me.Number, v.Shards); err != nil {
 		return err
 	}
+	// The node must not report ready, and so get replicas, before the level is on disk.
+	if err := a.dir.RecordLevel(v.Level); err != nil {
+		return err
+	}
 	a.markFresh() // the view came from the leader
 	a.adopt(v)
 	if a.gossip != nil {
@@ -117,7 +125,7 @@ func (a *Agent) loadView() error {
 		return nil
 	}
 	a.view.Store(v)
-	return nil
+	return a.upgrade.Observe(v)
 }
 
 // saveViews writes views to disk until Close.

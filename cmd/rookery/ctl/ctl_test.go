@@ -10,18 +10,18 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rookery-im/rookery/cmd/rookery/node"
+	"github.com/rookery-im/rookery/cluster/status"
 )
 
 // fake is a node that responds with each status in turn, and then repeats the last.
 type fake struct {
 	*httptest.Server
-	statuses []node.Status
+	statuses []status.Cluster
 	asked    []string
 	removal  int // its status code
 }
 
-func newFake(t *testing.T, statuses ...node.Status) *fake {
+func newFake(t *testing.T, statuses ...status.Cluster) *fake {
 	f := &fake{statuses: statuses, removal: http.StatusAccepted}
 	f.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodDelete {
@@ -50,9 +50,9 @@ func (f *fake) call(t *testing.T, args ...string) (string, error) {
 	return out.String(), err
 }
 
-func members(groups ...int) (s node.Status) {
+func members(groups ...int) (s status.Cluster) {
 	for i, n := range groups {
-		s.Members = append(s.Members, node.MemberStatus{Number: uint16(i + 1), Node: string(rune('a' + i)), Groups: n})
+		s.Members = append(s.Members, status.Member{Number: uint16(i + 1), Node: string(rune('a' + i)), Groups: n})
 	}
 	return s
 }

@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/rookery-im/rookery/cmd/rookery/node"
+	"github.com/rookery-im/rookery/cluster/status"
 )
 
 // maxFailedPolls is how many status requests may fail during a removal.
@@ -38,7 +38,7 @@ func (c *call) remove(ctx context.Context, name string) error {
 	tick := time.NewTicker(c.pause)
 	defer tick.Stop()
 	for shown, failed := -1, 0; ; {
-		var s node.Status
+		var s status.Cluster
 		err := c.ask(ctx, http.MethodGet, "/v1/status", &s)
 		left := groupsOf(s, out.Node)
 		switch {
@@ -62,7 +62,7 @@ func (c *call) remove(ctx context.Context, name string) error {
 }
 
 // groupsOf returns how many Raft groups a member holds, or -1 if it is not a member.
-func groupsOf(s node.Status, id string) int {
+func groupsOf(s status.Cluster, id string) int {
 	for _, m := range s.Members {
 		if m.Node == id {
 			return m.Groups

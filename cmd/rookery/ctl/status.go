@@ -10,11 +10,11 @@ import (
 	"strings"
 
 	"github.com/rookery-im/rookery/cluster/control"
-	"github.com/rookery-im/rookery/cmd/rookery/node"
+	"github.com/rookery-im/rookery/cluster/status"
 )
 
 func (c *call) status(ctx context.Context) error {
-	var s node.Status
+	var s status.Cluster
 	if err := c.ask(ctx, http.MethodGet, "/v1/status", &s); err != nil {
 		return err
 	}
@@ -26,7 +26,7 @@ func (c *call) status(ctx context.Context) error {
 }
 
 func (c *call) list(ctx context.Context) error {
-	var s node.Status
+	var s status.Cluster
 	if err := c.ask(ctx, http.MethodGet, "/v1/status", &s); err != nil {
 		return err
 	}
@@ -43,7 +43,7 @@ func (c *call) list(ctx context.Context) error {
 }
 
 // show prints a status for a person.
-func show(out io.Writer, s node.Status) {
+func show(out io.Writer, s status.Cluster) {
 	fmt.Fprintf(out, "Cluster %s, %d shards.\n%s\n\n", s.Cluster, s.Shards, summary(s))
 	table(out, func(w io.Writer) {
 		fmt.Fprintln(w, "NUMBER\tNODE\tSTATE\tREACHABLE\tGROUPS\tLEADS")
@@ -58,7 +58,7 @@ func show(out io.Writer, s node.Status) {
 }
 
 // summary states the cluster's health, the cause of a fault, and what to do about it.
-func summary(s node.Status) string {
+func summary(s status.Cluster) string {
 	var leaderless, underReplicated, dataNodes int
 	var unreachable []string
 	for _, m := range s.Members {

@@ -5,23 +5,23 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rookery-im/rookery/cmd/rookery/node"
+	"github.com/rookery-im/rookery/cluster/status"
 )
 
 // The summary is what an operator reads during an outage: it must name the state,
 // the nodes at fault and the remedy.
 func TestSummary(t *testing.T) {
-	cluster := func(nodes, reachable int, leaders ...uint16) node.Status {
-		s := node.Status{Shards: uint32(len(leaders) - 1)}
+	cluster := func(nodes, reachable int, leaders ...uint16) status.Cluster {
+		s := status.Cluster{Shards: uint32(len(leaders) - 1)}
 		for i := range nodes {
-			s.Members = append(s.Members, node.MemberStatus{Peer: fmt.Sprint("10.0.0.", i+1), Answers: i < reachable, Roles: []string{"data"}})
+			s.Members = append(s.Members, status.Member{Peer: fmt.Sprint("10.0.0.", i+1), Answers: i < reachable, Roles: []string{"data"}})
 		}
 		for i, leader := range leaders {
-			s.Groups = append(s.Groups, node.GroupStatus{Group: uint32(i), Leader: leader, Replicas: make([]node.ReplicaStatus, nodes)})
+			s.Groups = append(s.Groups, status.RaftGroup{Group: uint32(i), Leader: leader, Replicas: make([]status.Replica, nodes)})
 		}
 		return s
 	}
-	for want, s := range map[string]node.Status{
+	for want, s := range map[string]status.Cluster{
 		"UNAVAILABLE: no shard has a leader. 2 of 3 nodes are unreachable (10.0.0.2, 10.0.0.3). Start at least one of them.": cluster(3, 1, 0, 0, 0),
 
 		"UNAVAILABLE: no leader for 1 of 2 shards. Every node is reachable":      cluster(3, 3, 1, 1, 0),

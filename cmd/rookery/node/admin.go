@@ -10,6 +10,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/council"
+	"github.com/rookery-im/rookery/cluster/upgrade"
 	"github.com/rookery-im/rookery/transport/admin"
 )
 
@@ -45,6 +46,12 @@ func (n *Node) adminAPI() *admin.API {
 	cluster("DELETE /v1/nodes/{node}", http.StatusAccepted, func(r *http.Request) (any, error) {
 		return n.agent.RemoveNode(r.Context(), r.PathValue("node"), r.FormValue("force") == "true")
 	})
+	cluster("GET /v1/upgrade", http.StatusOK, func(r *http.Request) (any, error) {
+		return n.agent.UpgradeStatus(r.Context())
+	})
+	cluster("POST /v1/upgrade:finalize", http.StatusOK, func(r *http.Request) (any, error) {
+		return n.agent.FinalizeUpgrade(r.Context())
+	})
 	return a
 }
 
@@ -55,7 +62,7 @@ func withHTTPStatus(err error) error {
 	switch {
 	case errors.Is(err, agent.ErrUnknownNode), refused && errors.Is(err, control.ErrNoMember):
 		return admin.WithStatus(http.StatusNotFound, err)
-	case refused:
+	case refused, errors.Is(err, upgrade.ErrBlocked):
 		return admin.WithStatus(http.StatusConflict, err)
 	}
 	return err

@@ -92,7 +92,7 @@ func (n *Node) retire(group uint32, m shard.Machine) {
 func (n *Node) openControl(g *shard.Group, version uint32) (shard.Machine, error) {
 	m, err := control.New(control.Config{
 		Store: n.store, Space: version, Shards: n.shardCount.Load(), Cluster: n.dir.Cluster(), Self: n.agent.Self(), Changed: n.agent.Committed,
-		Now: n.clock.Earliest, Logger: n.cfg.Log.With("part", "control"),
+		Level: n.dir.Level(), Now: n.clock.Earliest, Logger: n.cfg.Log.With("part", "control"),
 	})
 	if err != nil {
 		return nil, err

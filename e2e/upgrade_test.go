@@ -1,0 +1,178 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// releasedCommit is the oldest version that can be upgraded without downtime.
+const releasedCommit = "db1db47"
+
+// buildReleased builds releasedCommit from the repository's history.
+func buildReleased(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	archive, program := filepath.Join(dir, "source.tar"), filepath.Join(dir, "rookery")
+	for _, step := range []struct {
+		dir  string
+		args []string
+	}{
+		{"..", []string{"git", "archive", "--output", archive, releasedCommit}},
+		{dir, []string{"tar", "xf", archive}},
+		{dir, []string{"go", "build", "-trimpath", "-buildvcs=false", "-o", program, "./cmd/rookery"}},
+	} {
+		cmd := exec.CommandContext(t.Context(), step.args[0], step.args[1:]...)
+		cmd.Dir, cmd.Env = step.dir, append(os.Environ(), "CGO_ENABLED=0") // as `make build`, whose cache it shares
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("build %s (a shallow clone needs `git fetch --unshallow`): %v: %v\n%s", releasedCommit, step.args, err, out)
+		}
+	}
+	return program
+}
+
+// running returns a server.begin that starts program in place of bin/rookery.
+func running(program string) func(*exec.Cmd) error {
+	return func(cmd *exec.Cmd) error {
+		cmd.Path = program
+		return cmd.Start()
+	}
+}
+
+// An operator upgrades three released nodes one by one while devices talk, rolls one
+// back, upgrades it again and finalizes. No message may be lost, repeated or reordered,
+// and afterwards the released binary must be kept out.
+func TestClusterUpgrade(t *testing.T) {
+	old, current := running(buildReleased(t)), running(binary(t))
+	c := &cluster{t: t, begin: old}
+	for range 3 {
+		// Frequent checkpoints make each binary read the other's Badger rows, not only its log.
+		c.add("--shards", "8", "--checkpoint-every", "500ms")
+	}
+	c.awaitReplicated()
+	c.people(1, "settled") // waits until leadership stops moving
+	d := &director{t: t, server: c.nodes[0], rng: rand.New(rand.NewPCG(envSeed(t), 4))}
+	d.cast(6, 2)
+	d.castListeners()
+	d.castOn(c)
+	stop := d.action()
+
+	restartAs := func(s *server, begin func(*exec.Cmd) error, end func(), whileDown func()) {
+		t.Helper()
+		d.talkOn()
+		end()
+		d.talkOn()
+		whileDown()
+		s.begin = begin
+		s.restart()
+		c.awaitReplicated()
+		d.talkOn()
+		d.judge("a restart")
+	}
+	first, second, third := c.nodes[0], c.nodes[1], c.nodes[2]
+	first.ctlFails("version without feature levels", "upgrade", "status")
+	for _, s := range c.nodes {
+		restartAs(s, current, s.stop, func() {})
+		if !strings.Contains(s.lastWords(), "rookery ctl upgrade finalize") {
+			t.Error("an upgraded node does not log that the level can be raised")
+		}
+	}
+	first.expectUpgradeStatus("Every node supports level")
+
+	// The second node has advertised the new level. That must count neither while it is
+	// down nor after its rollback, and the refusals must leave the rollback possible.
+	restartAs(second, old, second.kill, func() {
+		first.ctlFails(fmt.Sprintf("node 2 (%s) is unreachable", second.flag("--peer")), "upgrade", "finalize")
+	})
+	third.ctlFails(fmt.Sprintf("node 2 (%s) supports only level 0", second.flag("--peer")), "upgrade", "finalize")
+	third.expectUpgradeStatus("supports only level 0")
+	for _, s := range c.nodes {
+		s.expectFormat(3)
+	}
+	restartAs(second, current, second.stop, func() {})
+
+	// A gateway holds no data, and blocks the level all the same.
+	gateway := c.add("--roles", "gateway")
+	first.ctlFails(fmt.Sprintf("node 4 (%s) supports only level 0", gateway.flag("--peer")), "upgrade", "finalize")
+	restartAs(gateway, current, gateway.stop, func() {})
+
+	d.talkOn()
+	gateway.ctl("upgrade", "finalize")
+	for _, s := range c.nodes {
+		s.expectFormat(4)
+		s.awaitNewestLevel()
+	}
+	second.ctl("upgrade", "finalize")
+
+	restartAs(second, current, second.kill, func() {
+		identity := second.identity()
+		second.begin = old
+		second.start()
+		d.awaitEnd(second, 1, "the format is newer than this version of Rookery")
+		if !bytes.Equal(second.identity(), identity) {
+			t.Error("the released binary changed a directory that it refused")
+		}
+	})
+
+	joiner := newServer(t, "--join", c.seeds[0])
+	joiner.begin = old
+	joiner.start()
+	d.awaitEnd(joiner, 1, "the node is too old for the cluster")
+	if st, text, err := first.status(); err != nil || len(st.Members) != len(c.nodes) {
+		t.Errorf("after the refused joiner: %v %s", err, text)
+	}
+	joiner.begin = current
+	joiner.restart()
+	joiner.expectFormat(4)
+	joiner.awaitNewestLevel()
+
+	d.talkOn()
+	d.settle()
+	stop()
+	d.judgeAtRest()
+	t.Logf("%d sent, %d delivered, %d connections", d.count.sents.Load(), d.count.delivers.Load(), d.count.welcomes.Load())
+}
+
+func (s *server) flag(name string) string { return s.args[slices.Index(s.args, name)+1] }
+
+func (s *server) identity() []byte {
+	s.t.Helper()
+	data, err := os.ReadFile(filepath.Join(s.flag("--data"), "identity"))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return data
+}
+
+func (s *server) expectFormat(want int) {
+	s.t.Helper()
+	var id struct{ Format int }
+	if err := json.Unmarshal(s.identity(), &id); err != nil || id.Format != want {
+		s.t.Errorf("the data directory has format %d, want %d (%v)", id.Format, want, err)
+	}
+}
+
+func (s *server) expectUpgradeStatus(want string) {
+	s.t.Helper()
+	if text, err := s.operator([]string{"upgrade", "status"}); err != nil || !strings.Contains(text, want) {
+		s.t.Errorf("ctl upgrade status: %v, want %q in:\n%s", err, want, text)
+	}
+}
+
+func (s *server) awaitNewestLevel() {
+	s.t.Helper()
+	newest, err := s.measure("rookery_cluster_feature_level_supported")
+	if err != nil || newest == 0 {
+		s.t.Fatalf("supported level: %v, %v", newest, err)
+	}
+	eventually(s.t, "the newest level is active", func() error { return s.metric("rookery_cluster_feature_level", newest) })
+}
