@@ -54,8 +54,8 @@ func TestDrainCutsHalfARequest(t *testing.T) {
 	}
 }
 
-// upgrade opens a WebSocket.
-func upgrade(t *testing.T, n *Node, path string) (net.Conn, *bufio.Reader) {
+// openWebSocket opens a WebSocket.
+func openWebSocket(t *testing.T, n *Node, path string) (net.Conn, *bufio.Reader) {
 	t.Helper()
 	c, err := net.Dial("tcp", n.Addr())
 	if err != nil {
@@ -84,7 +84,7 @@ func TestDrainEndsWithTheLast(t *testing.T) {
 	leave := sync.OnceFunc(func() { close(gone) })
 	var running sync.WaitGroup
 	for range 40 {
-		c, r := upgrade(t, n, "/v1/ws")
+		c, r := openWebSocket(t, n, "/v1/ws")
 		running.Go(func() {
 			_, _ = r.ReadByte() // the first is told of the end, and all go
 			leave()
@@ -109,7 +109,7 @@ func TestDrainEndsTheEcho(t *testing.T) {
 	defer goleak.VerifyNone(t)
 	const timeout = 10 * time.Second
 	n := start(t, func(c *Config) { c.DrainTimeout, c.Echo = timeout, true })
-	c, r := upgrade(t, n, "/v1/ws/echo")
+	c, r := openWebSocket(t, n, "/v1/ws/echo")
 	// An echo shows that the loop has it.
 	if _, err := c.Write([]byte{0x81, 0x81, 0, 0, 0, 0, 'x'}); err != nil {
 		t.Fatal(err)

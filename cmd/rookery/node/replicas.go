@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/host"
 	"github.com/rookery-im/rookery/actors/user"
 	"github.com/rookery-im/rookery/cluster/control"
@@ -49,7 +50,7 @@ func (n *Node) openShards() error {
 func (n *Node) machines() func(*shard.Group, uint32) (shard.Machine, error) {
 	n.system = host.NewSystem()
 	metrics := host.NewMetrics(n.registry)
-	settings := n.cfg.users()
+	kinds := actor.Kinds{user.Kind(n.cfg.users())}
 	return func(g *shard.Group, version uint32) (shard.Machine, error) {
 		id := g.ID()
 		if id == placement.Control {
@@ -58,9 +59,7 @@ func (n *Node) machines() func(*shard.Group, uint32) (shard.Machine, error) {
 		s, err := host.New(host.Config{
 			Shard: id, Space: mailbox.Space{Shard: id, Version: version}, System: n.system, Store: n.store, Gateway: n.router.Output(id), Router: n.shards.Relay(),
 			ShardOf: n.shardOf,
-			Load: func(id string, rows user.Rows, att []user.Attachment) (host.Core, error) {
-				return settings.Load(id, rows, att)
-			},
+			Kinds:   kinds, Level: n.agent.Level,
 			Silent: n.router.Silent,
 			Now:    n.clock.LatestMillis, Expiry: n.clock.ExpiryMillis, Fail: n.fail, Idle: n.cfg.IdleActor,
 			Log: n.cfg.Log.With("part", "host"), Metrics: metrics,
