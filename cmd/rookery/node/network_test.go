@@ -13,6 +13,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protojson"
 
+	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/host"
 	"github.com/rookery-im/rookery/actors/user"
 	"github.com/rookery-im/rookery/cluster/peer"
@@ -123,6 +124,7 @@ func (i *fakeNode) start() {
 		Office: i, Members: i, Owners: i.table,
 	})
 	system := host.NewSystem()
+	kinds := actor.Kinds{user.Kind(user.DefaultSettings())}
 	t.Cleanup(system.Close)
 	for id, group := range i.network.groups {
 		r := i.replicas[id]
@@ -133,10 +135,8 @@ func (i *fakeNode) start() {
 		r.fakeNode, r.group, r.busy = i, group, false
 		s, err := host.New(host.Config{
 			Shard: id, Space: mailbox.Space{Shard: id}, System: system, Store: r, Gateway: i.router.Output(id), Router: i.table.Relay(), ShardOf: testShardOf,
-			Load: func(id string, rows user.Rows, att []user.Attachment) (host.Core, error) {
-				return user.Load(id, rows, att)
-			},
-			Now: func() uint64 { return uint64(i.network.now.UnixMilli()) }, Fail: func(err error) { t.Error(err) },
+			Kinds: kinds,
+			Now:   func() uint64 { return uint64(i.network.now.UnixMilli()) }, Fail: func(err error) { t.Error(err) },
 		})
 		if err != nil {
 			t.Fatal(err)
