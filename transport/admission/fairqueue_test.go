@@ -58,7 +58,7 @@ func TestEvictionVictim(t *testing.T) {
 		networks, each int
 		incomplete     bool // the victim is the incomplete connection
 	}{
-		{"a burst", 1, floodSize, true}, {"a crowd from everywhere", floodSize, 2, true},
+		{"a burst", 1, floodSize, true}, {"a mass reconnect", floodSize, 2, true},
 		{"a flood", 1, floodSize + 1, false}, {"a flood of several networks", 3, floodSize, false},
 	} {
 		q, incomplete := newFairQueue(), &queuedConn{}

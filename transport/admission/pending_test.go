@@ -277,6 +277,7 @@ func TestBodiesAreReadWhilePending(t *testing.T) {
 // The server does not wait for the rest of an oversized body: it answers and closes the
 // connection.
 func TestOversizedBodyEndsTheConnection(t *testing.T) {
+	t.Parallel()
 	h := newServer(t, 100, 100, 64<<20)
 	body := strings.Repeat("x", limits.Body+1)
 	for name, text := range map[string]string{

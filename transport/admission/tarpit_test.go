@@ -31,6 +31,7 @@ func ask(token string) string {
 
 // An address with many refused requests is delayed; other addresses are not.
 func TestRefusedRequestsThrottleAnAddress(t *testing.T) {
+	t.Parallel()
 	h, c := tarpitServer(t, 3)
 	for range 20 { // none of these is refused
 		h.answer(h.from(1, ask("Bearer good")), "yes")
@@ -64,6 +65,7 @@ func TestRefusedRequestsThrottleAnAddress(t *testing.T) {
 }
 
 func TestRefusedBodiesCountBySize(t *testing.T) {
+	t.Parallel()
 	h, c := tarpitServer(t, 20)
 	text := "POST /v1/x HTTP/1.1\r\nHost: here\r\nContent-Length: 524288\r\n\r\n" + strings.Repeat("x", 512<<10)
 	h.answer(h.from(1, text), "no")

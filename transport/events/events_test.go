@@ -512,7 +512,7 @@ func TestLingering(t *testing.T) {
 func TestBounds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, func(c *Config) { c.Streams, c.PerAddress = 3, 2 })
-		for _, from := range []string{"2001:db8::1", "2001:db8::2"} { // one household
+		for _, from := range []string{"2001:db8::1", "2001:db8::2"} { // one /64
 			w.begun(w.ask("?from=" + from))
 		}
 		refused := func(from, want string) {

@@ -128,7 +128,7 @@ func TestMuxBackPressure(t *testing.T) {
 	}
 	p.near.Flush()
 	if p.near.Queued() < streams*each/2 {
-		t.Fatalf("%d bytes wait: the trunk has no bound", p.near.Queued())
+		t.Fatalf("%d bytes wait: the mux has no limit", p.near.Queued())
 	}
 	for range 10_000 {
 		if p.near.Queued() == 0 {
@@ -209,19 +209,19 @@ func TestMuxEnds(t *testing.T) {
 		p.round()
 	}
 	if !errors.Is(p.farW.gone[p.opened[2]], errMuxHeld) {
-		t.Errorf("a stand-in that is not read may hold what it likes: %v", p.farW.gone)
+		t.Errorf("a paused virtual connection buffers without limit: %v", p.farW.gone)
 	}
 	if err := unix.Shutdown(p.far.mux.fd, unix.SHUT_WR); err != nil {
 		t.Fatal(err)
 	}
 	p.round()
 	if p.nearW.gone[d] == nil {
-		t.Errorf("the trunk has ended, and %v stands: %v", d, p.nearW.gone)
+		t.Errorf("the mux has ended, but %v is open: %v", d, p.nearW.gone)
 	}
 	if _, err := p.near.StandIn(); err == nil {
-		t.Error("a stand-in on a trunk that has ended")
+		t.Error("a virtual connection was opened on an ended mux")
 	}
 	if _, err := p.far.StandIn(); err == nil {
-		t.Error("both ends may open stand-ins, with the same numbers")
+		t.Error("both ends may open virtual connections, with the same numbers")
 	}
 }
