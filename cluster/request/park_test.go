@@ -14,7 +14,7 @@ import (
 func parkedTable(t *testing.T) (b *Table, told *[]any, answer chan *nodepb.Answer, stop context.CancelFunc) {
 	t.Helper()
 	told = new([]any)
-	b = NewTable(stamped(route.NewStamp(1, 0)), func(f func()) bool { f(); return true }, func(_ string, msg any) error {
+	b = NewTable(fixedPrefix(route.NewStamp(1, 0)), func(f func()) bool { f(); return true }, func(_ string, msg any) error {
 		*told = append(*told, msg)
 		return nil
 	})

@@ -21,9 +21,9 @@ var errUnknown = errors.New("the outcome of the request is unknown")
 // Table holds the requests that await a response. It implements route.Requests.
 // Ask is for any goroutine but the loop; all other methods are for the loop.
 type Table struct {
-	post  func(func()) bool
-	tell  func(user string, msg any) error
-	stamp func() *route.Stamp
+	post     func(func()) bool
+	tell     func(user string, msg any) error
+	idPrefix func() *route.Stamp
 
 	lastID  atomic.Uint64
 	waiting map[uint64]*waiter // owned by the loop
@@ -41,11 +41,11 @@ type waiter struct {
 	canceled atomic.Bool
 }
 
-// NewTable returns an empty Table. The function stamp returns nil until the node
+// NewTable returns an empty Table. The function idPrefix returns nil until the node
 // has joined its cluster, post runs a function on the loop, and tell sends an
 // input to an actor.
-func NewTable(stamp func() *route.Stamp, post func(func()) bool, tell func(string, any) error) *Table {
-	return &Table{stamp: stamp, post: post, tell: tell, waiting: map[uint64]*waiter{}}
+func NewTable(idPrefix func() *route.Stamp, post func(func()) bool, tell func(string, any) error) *Table {
+	return &Table{idPrefix: idPrefix, post: post, tell: tell, waiting: map[uint64]*waiter{}}
 }
 
 // Ask sends a request and waits for the response. A fault in the response is
@@ -53,12 +53,12 @@ func NewTable(stamp func() *route.Stamp, post func(func()) bool, tell func(strin
 // be answered by Woken, including when the actor has lost it.
 func (t *Table) Ask(ctx context.Context, ask *nodepb.Ask) (*nodepb.Answer, error) {
 	ask = proto.CloneOf(ask)
-	stamp := t.stamp()
-	if stamp == nil {
+	idPrefix := t.idPrefix()
+	if idPrefix == nil {
 		return unavailable(ask, "this node is waiting to join its cluster"), nil
 	}
 	// In an Origin, the request id takes the place of a connection id.
-	ask.Request = stamp.Request(t.lastID.Add(1))
+	ask.Request = idPrefix.Request(t.lastID.Add(1))
 	if o := ask.GetSend().GetOrigin(); o != nil {
 		o.Conn = ask.GetRequest()
 	}

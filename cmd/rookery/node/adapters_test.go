@@ -14,8 +14,8 @@ import (
 	"github.com/rookery-im/rookery/persistence/store"
 )
 
-// What one store's cut hands out, another's load puts where a mailbox of the new
-// version finds it, and erasing the old version leaves the rest alone.
+// A snapshot of one store loads into another under the new version's keys. Erasing
+// the old version leaves other shards alone.
 func TestRowsGoFromStoreToStore(t *testing.T) {
 	open := func() *store.Store {
 		s, err := store.Open(store.Config{

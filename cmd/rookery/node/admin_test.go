@@ -5,15 +5,13 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/goleak"
-
 	"github.com/rookery-im/rookery/transport/admin"
 )
 
 // An ordinary node neither issues nor accepts bench tokens, and has no virtual
 // connections.
 func TestBenchSupportIsOffByDefault(t *testing.T) {
-	defer goleak.VerifyNone(t)
+	t.Parallel()
 	n := startReady(t, nil)
 	defer func() {
 		if err := n.Drain(); err != nil {

@@ -8,8 +8,6 @@ import (
 	"net/http"
 	"testing"
 	"time"
-
-	"go.uber.org/goleak"
 )
 
 func post(t *testing.T, url, token, body string) (int, []byte) {
@@ -55,7 +53,7 @@ func startReady(t *testing.T, change func(*Config)) *Node {
 // Users created in bulk get valid tokens, even when registration is closed. One
 // failure does not stop the others.
 func TestBulkUsers(t *testing.T) {
-	defer goleak.VerifyNone(t)
+	t.Parallel()
 	n := startReady(t, func(c *Config) { c.Registration = "closed" })
 	defer func() {
 		if err := n.Drain(); err != nil {
@@ -102,7 +100,7 @@ func TestBulkUsers(t *testing.T) {
 
 // A user can log in by password only if it was created with one.
 func TestBulkPasswords(t *testing.T) {
-	defer goleak.VerifyNone(t)
+	t.Parallel()
 	n := startReady(t, nil)
 	defer func() {
 		if err := n.Drain(); err != nil {

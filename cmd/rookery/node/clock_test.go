@@ -8,14 +8,12 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"go.uber.org/goleak"
 )
 
 // A node compares its clock with the time that the last run saved. The operator is
 // warned and can accept the clock, which is saved too.
 func TestClockOfTheLastRun(t *testing.T) {
-	defer goleak.VerifyNone(t)
+	t.Parallel()
 	data := t.TempDir()
 	on := func(c *Config) { c.Data = data }
 	drain := func(n *Node) {

@@ -82,11 +82,11 @@ func (n *Node) Removed() <-chan struct{} { return n.agent.Removed() }
 func (n *Node) openRouter() {
 	n.router = route.New(route.Config{
 		Incarnation: n.dir.Incarnation(), ShardOf: n.shardOf, Now: time.Now,
-		Members: n.agent.Members(func() uint16 { return n.stamp.Node() }), Owners: n.shards, Load: n.load, Follows: n.followedLeader,
+		Members: n.agent.Members(func() uint16 { return n.idPrefix.Node() }), Owners: n.shards, Load: n.load, Follows: n.followedLeader,
 		Log: n.cfg.Log.With("part", "route"), Metrics: route.NewMetrics(n.registry),
 	})
 	n.router.UseMux(n.mux)
-	n.requests = request.NewTable(n.sharedStamp.Load, n.conns.Post, n.router.Tell)
+	n.requests = request.NewTable(n.sharedIDPrefix.Load, n.conns.Post, n.router.Tell)
 	n.mux.HandleExit(func(node string) {
 		n.cfg.Log.Info("peer process exited", "node", node)
 		n.replicas.Forsake(node)
@@ -102,12 +102,12 @@ func (n *Node) startRouting() {
 	if number == 0 && n.dir.Origin() == datadir.Creates {
 		number = firstNode
 	}
-	if n.sharedStamp.Load() != nil || number == 0 || shards == 0 {
+	if n.sharedIDPrefix.Load() != nil || number == 0 || shards == 0 {
 		return
 	}
-	n.stamp = route.NewStamp(number, n.dir.Incarnation())
-	n.router.Open(n.stamp, shards)
-	n.sharedStamp.Store(&n.stamp)
+	n.idPrefix = route.NewStamp(number, n.dir.Incarnation())
+	n.router.Open(n.idPrefix, shards)
+	n.sharedIDPrefix.Store(&n.idPrefix)
 }
 
 // followedLeader returns the leader that the local replica of a shard follows. The

@@ -19,15 +19,9 @@ import (
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
-// ignoreProbes ignores a memberlist probe, which runs until its own timeout after
-// Close.
-var ignoreProbes = goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode")
-
-// checkLeaks looks for leaked goroutines, unless the test has already failed.
-func checkLeaks(t *testing.T) {
-	if !t.Failed() {
-		goleak.VerifyNone(t, ignoreProbes)
-	}
+func TestMain(m *testing.M) {
+	// A memberlist probe runs until its own timeout after Close.
+	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode"))
 }
 
 // testCluster starts the nodes of a cluster on loopback.
@@ -123,7 +117,7 @@ func (w *testCluster) admin(n *Node, method, path string) (int, string) {
 // the meta group. It keeps its identity across a restart, and stops when it is
 // removed.
 func TestNodeJoins(t *testing.T) {
-	defer checkLeaks(t)
+	t.Parallel()
 	defer http.DefaultClient.CloseIdleConnections()
 	w := &testCluster{t: t}
 	one := w.start(t.TempDir(), nil)
@@ -183,7 +177,7 @@ func TestNodeJoins(t *testing.T) {
 
 // A joining node never creates a cluster. It waits until a join address answers.
 func TestNodeWaitsForItsCluster(t *testing.T) {
-	defer checkLeaks(t)
+	// Not parallel: another test could take the port between the two starts.
 	w := &testCluster{t: t}
 	one := w.start(t.TempDir(), nil)
 	seed, data := w.seed, one.cfg.Data
@@ -205,7 +199,7 @@ func TestNodeWaitsForItsCluster(t *testing.T) {
 
 // A member of another cluster is not admitted.
 func TestNodeOfAnotherCluster(t *testing.T) {
-	defer checkLeaks(t)
+	t.Parallel()
 	w := &testCluster{t: t}
 	one := w.start(t.TempDir(), nil)
 	stranger := w.start(t.TempDir(), func(c *Config) { c.Place.Gossip, c.Place.Join = "127.0.0.1:0", nil })
@@ -309,7 +303,7 @@ func TestClusterKeyIsRead(t *testing.T) {
 // A node that hung during its removal learns of it afterwards. Otherwise it would
 // run for ever without serving its clients.
 func TestRemovedNodeLearnsOfItLater(t *testing.T) {
-	defer checkLeaks(t)
+	t.Parallel()
 	defer http.DefaultClient.CloseIdleConnections()
 	w := &testCluster{t: t}
 	one, two := w.start(t.TempDir(), nil), w.start(t.TempDir(), nil)
@@ -328,7 +322,7 @@ func TestRemovedNodeLearnsOfItLater(t *testing.T) {
 
 // Restarting a removed node fails, even if a view arrives before the refusal does.
 func TestRemovedNodeIsRefusedByAView(t *testing.T) {
-	defer checkLeaks(t)
+	t.Parallel()
 	defer http.DefaultClient.CloseIdleConnections()
 	w := &testCluster{t: t}
 	data := t.TempDir()

@@ -10,8 +10,8 @@ import (
 // endNow is hangUp that does not wait for the next round.
 func (c *client) endNow() { c.fakeNode.sessions.Closed(c.conn) }
 
-// ackedTwoOfThree is bert, whose shard n2 leads, just after his ack. Anna's shard does
-// not hear of it, so that the ack is held for as long as any may be.
+// ackedTwoOfThree returns just after bert, whose shard n2 leads, has acked. The
+// receipt cannot reach anna's shard, so the ack is deferred for as long as possible.
 func ackedTwoOfThree(t *testing.T, at string) (s *network, anna, bert *client) {
 	s = threeNodes(t)
 	anna, bert = s.connect("n1", "anna/1"), s.connect(at, "bert/1")
@@ -25,7 +25,7 @@ func ackedTwoOfThree(t *testing.T, at string) (s *network, anna, bert *client) {
 	return s, anna, bert
 }
 
-// takeOver is lead, and the others hear of it with the next round.
+// takeOver is like lead, and announces the new leader in the next round.
 func (s *network) takeOver(shard uint32, name string) {
 	s.lead(shard, name)
 	s.nodes[name].router.Led(shard)
@@ -38,10 +38,10 @@ func (s *network) onlyTheThird(bert *client) {
 	}
 }
 
-// Nobody crashes, so nothing that was acked comes again: whenever in a hand-over the
-// connection ends, wherever it was, and wherever the device comes back as soon as all
-// have heard of the new leader.
+// Without a crash, an acked entry is never delivered again. That holds wherever in a
+// handover the connection ends, and at whichever node the device returns.
 func TestAckOutlivesHandOverAndConnection(t *testing.T) {
+	t.Parallel()
 	ends := map[string]func(*network, *client){
 		"detach is in the open batch": func(s *network, c *client) { c.endNow(); s.runUntilIdle(); s.depose(2, "n2") },
 		"detach is on its way":        func(s *network, c *client) { c.endNow(); s.depose(2, "n2") },
@@ -78,7 +78,7 @@ func TestAckOutlivesHandOverAndConnection(t *testing.T) {
 	}
 }
 
-// The device is back before its node has said the cursor again.
+// The device reconnects before its node has repeated the cursor.
 func TestHelloOvertakesTheRepeatedAck(t *testing.T) {
 	s, _, bert := ackedTwoOfThree(t, "n1")
 	bert.endNow()

@@ -48,8 +48,9 @@ func (n *Node) run() {
 	}
 }
 
-// standIn runs the loop on another goroutine while a slow sync blocks the first.
-func (n *Node) standIn(back func() bool) {
+// runLoopUntil is the loop handoff: it runs the loop on another goroutine while a
+// slow sync blocks the first.
+func (n *Node) runLoopUntil(back func() bool) {
 	for n.finish(); !back() && n.failed.Load() == nil; n.finish() {
 		n.round()
 	}
@@ -222,7 +223,7 @@ func (n *Node) updateReadiness() {
 	if err == nil {
 		err = n.agent.Ready()
 	}
-	if err == nil && (n.sharedStamp.Load() == nil || n.router.Unled() > 0) {
+	if err == nil && (n.sharedIDPrefix.Load() == nil || n.router.Unled() > 0) {
 		// A shard that has a leader, on any node, has also replayed its log.
 		err = errNotLeading
 	}

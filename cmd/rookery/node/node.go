@@ -100,7 +100,7 @@ type Node struct {
 	hosts    []*host.Shard // the same as shards, but quick to iterate
 	due      timers
 	ticked   int           // hosts that have had the current tick
-	stamp    route.Stamp   // the loop's copy of sharedStamp
+	idPrefix route.Stamp   // the loop's copy of sharedIDPrefix
 	lag      time.Duration // the longest recent round
 	served   bool          // the node has been ready at least once
 	replayed bool          // every replica has applied the log it started with
@@ -108,12 +108,12 @@ type Node struct {
 	scanned  int           // hosts that have finished a scan
 
 	// Shared with other goroutines.
-	shardCount  atomic.Uint32 // 0 until the cluster is known
-	readiness   atomic.Pointer[readiness]
-	failed      atomic.Pointer[readiness]
-	draining    atomic.Bool
-	liveNodes   atomic.Pointer[[]uint16]    // least loaded first
-	sharedStamp atomic.Pointer[route.Stamp] // prefix of connection ids; nil until the node has a number
+	shardCount     atomic.Uint32 // 0 until the cluster is known
+	readiness      atomic.Pointer[readiness]
+	failed         atomic.Pointer[readiness]
+	draining       atomic.Bool
+	liveNodes      atomic.Pointer[[]uint16]    // least loaded first
+	sharedIDPrefix atomic.Pointer[route.Stamp] // prefix of connection ids; nil until the node has a number
 }
 
 // Start opens the data directory, starts every shard and begins to serve. On error

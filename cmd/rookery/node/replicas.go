@@ -28,7 +28,7 @@ func (n *Node) openShards() error {
 	var err error
 	if n.replicas, err = shard.New(shard.Config{
 		Log: log, Store: storeAdapter{n.store}, Node: n.dir.Node(), Found: found, Machine: n.machines(), Retire: n.retire, Post: n.conns.Post,
-		Send: n.raftOut.Take, Ship: n.mux.Sender(mux.Snapshot), Rows: rowsAdapter{n.store}, Led: n.router.Led, StandIn: n.standIn,
+		Send: n.raftOut.Take, Ship: n.mux.Sender(mux.Snapshot), Rows: rowsAdapter{n.store}, Led: n.router.Led, StandIn: n.runLoopUntil,
 		Holders:         func(group uint32) []string { return rebalance.Wanted(n.agent.View(), group) },
 		CheckpointEvery: n.cfg.CheckpointEvery, CheckpointBytes: n.cfg.CheckpointBytes, CheckpointLog: n.cfg.CheckpointLog,
 		OverlayBound: overlayFactor * n.cfg.CheckpointBytes,

@@ -9,8 +9,8 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// threeNodes: shard 1 (anna) is led by n1, shard 2 (bert) by n2, shard 3
-// (carl) by n3, and each knows it.
+// threeNodes returns a network in which n1 leads shard 1 (anna), n2 shard 2 (bert)
+// and n3 shard 3 (carl).
 func threeNodes(t *testing.T) *network {
 	s := newNetwork(t, "n1", "n2", "n3")
 	for shard, name := range []string{1: "n1", 2: "n2", 3: "n3"} {
@@ -40,8 +40,8 @@ func ids(from, to int) (list []string) {
 	return list
 }
 
-// deliver until everything of a list has its sent: what a client does that is
-// refused, or cut off.
+// deliver retries and reconnects, as a client does, until every message is
+// confirmed.
 func (s *network) deliver(c *client, at, to string, from, upTo int) *client {
 	s.t.Helper()
 	for range 60 {
@@ -66,7 +66,7 @@ func (s *network) deliver(c *client, at, to string, from, upTo int) *client {
 	return nil
 }
 
-// inOrder: each once, in the order in which they were said, and numbered so.
+// inOrder checks that each message arrived once, in the order of sending.
 func (s *network) inOrder(c *client, from, upTo int) {
 	s.t.Helper()
 	if got := c.delivered(); !slices.Equal(got, ids(from, upTo)) {
@@ -79,7 +79,7 @@ func (s *network) inOrder(c *client, from, upTo int) {
 	}
 }
 
-// Neither sender nor recipient is where the shards are.
+// Neither sender nor recipient is connected to its shard's leader.
 func TestUsersAndShardsOnDifferentNodes(t *testing.T) {
 	s := threeNodes(t)
 	anna, bert := s.connect("n3", "anna/1"), s.connect("n1", "bert/1")
@@ -102,9 +102,9 @@ func TestUsersAndShardsOnDifferentNodes(t *testing.T) {
 	}
 }
 
-// The shard of the recipient moves while sends are on their way, by a leader
-// that steps down, and later back: nothing is lost, doubled or out of order, and
-// every send is answered or its connection closed. The recipient's session stays.
+// The recipient's shard moves away and back while sends are in flight. Nothing is
+// lost, duplicated or reordered, every send is answered or its connection closed,
+// and the recipient's session stays open.
 func TestLeaderMovesWhileSendsArePipelined(t *testing.T) {
 	for rounds := range 6 {
 		t.Run(fmt.Sprint(rounds), func(t *testing.T) {
@@ -138,8 +138,8 @@ func TestLeaderMovesWhileSendsArePipelined(t *testing.T) {
 	}
 }
 
-// The owner dies with words that it has received, or that were on their way to
-// it: their connection is closed, and what the client says again is taken once.
+// The leader dies with unanswered requests. Their connection is closed, and the
+// client's retries are accepted once.
 func TestLeaderDiesBetweenRequestAndResponse(t *testing.T) {
 	for rounds := range 4 {
 		t.Run(fmt.Sprint(rounds), func(t *testing.T) {
@@ -166,8 +166,8 @@ func TestLeaderDiesBetweenRequestAndResponse(t *testing.T) {
 	}
 }
 
-// A gateway starts again, and gives its first connection to somebody else: what
-// actors had for the one that it had before does not reach it, and is forgotten.
+// A restarted gateway reuses a local connection id. Output for the old connection
+// does not reach the new one.
 func TestGatewayStartsAgain(t *testing.T) {
 	s := threeNodes(t)
 	bert, watcher := s.connect("n3", "bert/1"), s.connect("n2", "carl/1")
@@ -203,8 +203,8 @@ func TestGatewayStartsAgain(t *testing.T) {
 	s.inOrder(again, 1, 1)
 }
 
-// Nothing more goes into a link: what is said is refused for certain, and what
-// actors said meanwhile is pulled once there is room.
+// While a link is full, requests are definitely refused. Dropped deliveries are
+// pulled afterwards.
 func TestLinkIsFull(t *testing.T) {
 	s := threeNodes(t)
 	anna, bert := s.connect("n3", "anna/1"), s.connect("n1", "bert/1")
@@ -228,8 +228,8 @@ func TestLinkIsFull(t *testing.T) {
 	s.inOrder(bert, 1, 9)
 }
 
-// A leader that was paused wakes, with words that were for it: it answers none
-// of them as if it led, and what it says without the others is not heard.
+// A deposed leader resumes with queued requests. It answers none as leader, and its
+// other output is ignored.
 func TestStaleLeaderWakes(t *testing.T) {
 	s := threeNodes(t)
 	anna, bert, carl := s.connect("n3", "anna/1"), s.connect("n1", "bert/1"), s.connect("n3", "carl/1")
@@ -263,8 +263,8 @@ func TestStaleLeaderWakes(t *testing.T) {
 	}
 }
 
-// A node that is cut off refuses within two seconds, and ends its sessions after
-// ten: those of users whose shards it still leads are not its business here.
+// A node that is cut off refuses requests within two seconds, and closes its
+// sessions after ten.
 func TestCutOff(t *testing.T) {
 	s := threeNodes(t)
 	anna := s.connect("n3", "anna/1")
@@ -290,12 +290,11 @@ func TestCutOff(t *testing.T) {
 	}
 }
 
-// hangUp: the client gives its connection up.
+// hangUp closes the connection from the client's side.
 func (c *client) hangUp() { c.fakeNode.ended = append(c.fakeNode.ended, c.conn) }
 
-// What a hello had said waits in a link that is cut, while the device gives up,
-// connects elsewhere and works there. It comes at last: before, or after, the
-// session has attached again to another leader, and the session that lives stays.
+// An attach waits in a broken link while the device reconnects elsewhere. Whenever
+// it arrives, it does not displace the newer session.
 func TestHelloComesLate(t *testing.T) {
 	for _, moved := range []bool{false, true} {
 		t.Run(fmt.Sprint("moved ", moved), func(t *testing.T) {
@@ -308,7 +307,7 @@ func TestHelloComesLate(t *testing.T) {
 			bert = s.connect("n3", "bert/1")
 			anna := s.deliver(s.connect("n3", "anna/1"), "n3", "bert", 1, 3)
 			if moved {
-				// The same node leads anew, and hears the word that was held up first.
+				// The same node leads again, and receives the delayed request first.
 				s.depose(2, "n2")
 				s.lead(2, "n2")
 			}
@@ -320,7 +319,7 @@ func TestHelloComesLate(t *testing.T) {
 				t.Errorf("closed with %d", bert.closed)
 			}
 			s.inOrder(bert, 1, 6)
-			// A hello that is not late takes one round trip, wherever it is said, and
+			// A hello that is not late takes one round trip, at any node, and
 			// the device has one session.
 			second := s.connect("n1", "bert/1")
 			if second.got[0].GetWelcome() == nil || bert.closed != 4102 {
@@ -334,8 +333,8 @@ func TestHelloComesLate(t *testing.T) {
 	}
 }
 
-// The owner dies with a read that it has not taken in, or that was on its way.
-// The reader's connection lives on, and the sender learns of it nevertheless.
+// The leader dies before it has applied a read. The reader's connection stays open,
+// and the sender still gets the receipt.
 func TestReadOutlivesOwner(t *testing.T) {
 	for rounds := range 4 {
 		t.Run(fmt.Sprint(rounds), func(t *testing.T) {

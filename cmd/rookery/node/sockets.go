@@ -74,7 +74,7 @@ func (s sockets) Close(conn uint64, code uint16, reason string) {
 type handler struct{ n *Node }
 
 func (h handler) Opened(id conns.ID, info conns.Info) {
-	if h.n.sharedStamp.Load() == nil {
+	if h.n.sharedIDPrefix.Load() == nil {
 		h.n.conns.Close(id, session.CloseUnavailable, agent.ErrJoining.Error())
 		return
 	}
@@ -82,7 +82,7 @@ func (h handler) Opened(id conns.ID, info conns.Info) {
 	if info.Subprotocol == ws.Protobuf {
 		enc = frames.Protobuf
 	}
-	h.n.sessions.Opened(h.n.stamp.Connection(uint64(id)), enc, info.Token)
+	h.n.sessions.Opened(h.n.idPrefix.Connection(uint64(id)), enc, info.Token)
 	h.n.conns.SetDeadline(id, time.Now().Add(h.n.cfg.HelloTimeout), session.CloseUnauthenticated)
 }
 
@@ -91,14 +91,14 @@ func (h handler) Message(id conns.ID, op conns.Opcode, data []byte) {
 	if op == ws.Binary {
 		enc = frames.Protobuf
 	}
-	h.n.sessions.Message(h.n.stamp.Connection(uint64(id)), enc, data)
+	h.n.sessions.Message(h.n.idPrefix.Connection(uint64(id)), enc, data)
 }
 
-func (h handler) Drained(id conns.ID) { h.n.sessions.Drained(h.n.stamp.Connection(uint64(id))) }
+func (h handler) Drained(id conns.ID) { h.n.sessions.Drained(h.n.idPrefix.Connection(uint64(id))) }
 
 // Overhead charges WebSocket fragments and control frames to the session's cost budget.
 func (h handler) Overhead(id conns.ID, frames int) {
-	h.n.sessions.Overhead(h.n.stamp.Connection(uint64(id)), frames)
+	h.n.sessions.Overhead(h.n.idPrefix.Connection(uint64(id)), frames)
 }
 
 func (h handler) Closed(id conns.ID, _ uint16, err error) {
@@ -107,7 +107,7 @@ func (h handler) Closed(id conns.ID, _ uint16, err error) {
 		return
 	default:
 	}
-	conn := h.n.stamp.Connection(uint64(id))
+	conn := h.n.idPrefix.Connection(uint64(id))
 	if errors.Is(err, conns.ErrUnfinished) {
 		h.n.sessions.Wasted(conn)
 	}
@@ -118,13 +118,13 @@ func (h handler) Closed(id conns.ID, _ uint16, err error) {
 type streamHandler struct{ n *Node }
 
 func (l streamHandler) Opened(id uint64, h events.Hello) {
-	if l.n.sharedStamp.Load() == nil {
+	if l.n.sharedIDPrefix.Load() == nil {
 		l.n.streams.Close(id, session.CloseUnavailable, agent.ErrJoining.Error())
 		return
 	}
-	l.n.sessions.Stream(l.n.stamp.Stream(id), session.Identity{User: h.User, Device: h.Device, Expires: h.Expires}, h.After, h.Heartbeat)
+	l.n.sessions.Stream(l.n.idPrefix.Stream(id), session.Identity{User: h.User, Device: h.Device, Expires: h.Expires}, h.After, h.Heartbeat)
 }
 
-func (l streamHandler) Drained(id uint64) { l.n.sessions.Drained(l.n.stamp.Stream(id)) }
+func (l streamHandler) Drained(id uint64) { l.n.sessions.Drained(l.n.idPrefix.Stream(id)) }
 
-func (l streamHandler) Closed(id uint64) { l.n.sessions.Closed(l.n.stamp.Stream(id)) }
+func (l streamHandler) Closed(id uint64) { l.n.sessions.Closed(l.n.idPrefix.Stream(id)) }
