@@ -24,7 +24,7 @@ type told struct {
 	by           int
 	life         int
 	kept         answered // Queue's answer
-	fates        []fateOf
+	results      []fateOf
 }
 
 type answered uint8
@@ -99,7 +99,7 @@ func (r *record) settled(_, n int, id string, sent client.Sent, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	m := r.messages[id]
-	m.fates = append(m.fates, fateOf{life: n, sent: sent, err: err})
+	m.results = append(m.results, fateOf{life: n, sent: sent, err: err})
 	r.last = time.Now()
 }
 
@@ -111,7 +111,7 @@ func (r *record) shown(phone, n int, m *client.Message) {
 	r.last = time.Now()
 }
 
-// receives says whether a phone is to be shown a message.
+// receives reports whether a phone is to be shown a message.
 func (p *phone) receives(m *told, by *phone) bool {
 	return p != by && (p.cfg.User == m.to || p.cfg.User == by.cfg.User)
 }
@@ -133,8 +133,8 @@ func (r *record) missing(phones []*phone) []string {
 		}
 	}
 	for _, m := range r.inOrder {
-		if m.kept == accepted && len(m.fates) == 0 {
-			list = append(list, fmt.Sprintf("%s of phone %d has no fate", m.id, m.by))
+		if m.kept == accepted && len(m.results) == 0 {
+			list = append(list, fmt.Sprintf("%s of phone %d has no result", m.id, m.by))
 		}
 		if !m.accepted() {
 			continue
@@ -148,9 +148,9 @@ func (r *record) missing(phones []*phone) []string {
 	return list
 }
 
-// accepted by the server, as a fate says.
+// accepted by the server, as a result says.
 func (m *told) accepted() bool {
-	return slices.ContainsFunc(m.fates, func(f fateOf) bool { return f.err == nil })
+	return slices.ContainsFunc(m.results, func(f fateOf) bool { return f.err == nil })
 }
 
 // judge the history.
@@ -161,7 +161,7 @@ func (w *world) judge() {
 	var total, shown int
 	for _, m := range r.inOrder {
 		total++
-		r.judgeFates(w, m)
+		r.judgeResults(w, m)
 	}
 	for _, p := range w.phones {
 		for _, l := range r.lives[p.n] {
@@ -184,25 +184,25 @@ func (w *world) judge() {
 	w.t.Logf("%d messages, shown %d times; lives that were closed %d, crashed %d, lost power %d; connections %v", total, shown, ends[byClose], ends[byCrash], ends[byPowerCut], counts)
 }
 
-// judgeFates: what was stored is decided, once, unless a crash kept the phone
+// judgeResults: what was stored is decided, once, unless a crash kept the phone
 // from remembering that it had been told.
-func (r *record) judgeFates(w *world, m *told) {
-	if m.kept == rejected && len(m.fates) > 0 {
-		w.t.Errorf("%s has fate %+v, but was never queued", m.id, m.fates[0])
+func (r *record) judgeResults(w *world, m *told) {
+	if m.kept == rejected && len(m.results) > 0 {
+		w.t.Errorf("%s has result %+v, but was never queued", m.id, m.results[0])
 	}
-	for i, f := range m.fates {
+	for i, f := range m.results {
 		if (f.err != nil) != (m.to == "nobody-is-called-this") {
 			w.t.Errorf("%s to %s: %v", m.id, m.to, f.err)
 		}
 		if i == 0 {
 			continue
 		}
-		before := m.fates[i-1]
+		before := m.results[i-1]
 		if f.sent.Order != before.sent.Order || f.sent.Time != before.sent.Time || (f.err == nil) != (before.err == nil) {
-			w.t.Errorf("%s has two fates: %+v and %+v", m.id, before, f)
+			w.t.Errorf("%s has two results: %+v and %+v", m.id, before, f)
 		}
 		if l := r.lives[m.by][before.life-1]; f.life == before.life || l.end == byClose {
-			w.t.Errorf("%s: its fate was told in life %d, which ended well, and again in life %d", m.id, before.life, f.life)
+			w.t.Errorf("%s: its result was told in life %d, which ended well, and again in life %d", m.id, before.life, f.life)
 		}
 	}
 }

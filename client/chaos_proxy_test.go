@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// proxy stands between clients and a node, and treats every connection by a
-// fate drawn from its seed.
+// proxy sits between clients and a node, and gives each connection a fault drawn
+// from its seed.
 type proxy struct {
 	t        testing.TB
 	listener net.Listener
@@ -24,13 +24,13 @@ type proxy struct {
 	mu     sync.Mutex
 	rng    *rand.Rand
 	tame   bool
-	script []fate // for the first connections
+	script []fault // for the first connections
 	open   map[*passage]bool
 	counts map[string]int
 }
 
-// fate is what becomes of one connection.
-type fate struct {
+// fault is what happens to one connection.
+type fault struct {
 	name     string
 	up, down int           // bytes after which it strikes, by direction; -1 for never
 	linger   time.Duration // how long a connection that swallows stays open
@@ -62,8 +62,8 @@ func (p *proxy) close() {
 	p.wg.Wait()
 }
 
-// only gives the first connections these fates, and leaves the rest alone.
-func (p *proxy) only(script ...fate) {
+// only gives the first connections these faults, and leaves the rest alone.
+func (p *proxy) only(script ...fault) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.tame, p.script = true, script
@@ -77,7 +77,7 @@ func (p *proxy) calm() {
 	p.cutAll()
 }
 
-// rest waits until nothing is on its way any more.
+// rest waits until no bytes are in transit.
 func (p *proxy) rest() {
 	eventually(p.t, "the proxy is at rest", func() error {
 		p.mu.Lock()
@@ -103,7 +103,7 @@ func (p *proxy) accept() {
 		if err != nil {
 			return
 		}
-		g := &passage{p: p, client: conn.(*net.TCPConn), fate: p.draw(), struck: make(chan struct{})}
+		g := &passage{p: p, client: conn.(*net.TCPConn), fault: p.draw(), struck: make(chan struct{})}
 		p.mu.Lock()
 		p.open[g] = true
 		p.mu.Unlock()
@@ -116,13 +116,13 @@ func (p *proxy) accept() {
 	}
 }
 
-// draw a fate. The bytes are chosen so that handshakes, hellos, frames and
+// draw a fault. The bytes are chosen so that handshakes, hellos, frames and
 // the calls for tokens are hit as well as long conversations.
-func (p *proxy) draw() fate {
+func (p *proxy) draw() fault {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	r := p.rng
-	f := fate{name: "clean", up: -1, down: -1}
+	f := fault{name: "clean", up: -1, down: -1}
 	if len(p.script) > 0 {
 		f, p.script = p.script[0], p.script[1:]
 		return f
@@ -158,9 +158,9 @@ func (p *proxy) draw() fate {
 type passage struct {
 	p              *proxy
 	client, server *net.TCPConn
-	fate           fate
+	fault          fault
 	once           sync.Once
-	struck         chan struct{} // closed when the fate has struck
+	struck         chan struct{} // closed when the fault has struck
 
 	mu   sync.Mutex
 	gone bool
@@ -168,7 +168,7 @@ type passage struct {
 
 func (g *passage) run() {
 	defer g.cut()
-	if g.fate.up == 0 {
+	if g.fault.up == 0 {
 		return
 	}
 	conn, err := (&net.Dialer{}).DialContext(g.p.ctx, "tcp", g.p.upstream)
@@ -185,13 +185,13 @@ func (g *passage) run() {
 	}
 	var both sync.WaitGroup
 	both.Go(func() {
-		if g.fate.late > 0 {
+		if g.fault.late > 0 {
 			g.copyLate(&both)
 			return
 		}
-		g.copy(g.server, g.client, g.fate.up, g.rng(1))
+		g.copy(g.server, g.client, g.fault.up, g.rng(1))
 	})
-	both.Go(func() { g.copy(g.client, g.server, g.fate.down, g.rng(2)) })
+	both.Go(func() { g.copy(g.client, g.server, g.fault.down, g.rng(2)) })
 	both.Wait()
 }
 
@@ -201,7 +201,7 @@ func (g *passage) rng(n uint64) *rand.Rand {
 	return rand.New(rand.NewPCG(g.p.rng.Uint64(), n))
 }
 
-// copy until the end, or until the fate strikes after so many bytes.
+// copy until the end, or until the fault strikes after so many bytes.
 func (g *passage) copy(to, from *net.TCPConn, strike int, rng *rand.Rand) {
 	buf := make([]byte, 8<<10)
 	passed := 0
@@ -214,8 +214,8 @@ func (g *passage) copy(to, from *net.TCPConn, strike int, rng *rand.Rand) {
 			return
 		}
 		passed += n
-		if g.fate.delay > 0 && n > 0 {
-			g.wait(time.Duration(rng.Int64N(int64(g.fate.delay))))
+		if g.fault.delay > 0 && n > 0 {
+			g.wait(time.Duration(rng.Int64N(int64(g.fault.delay))))
 		}
 		if n > 0 {
 			if _, err := to.Write(piece); err != nil {
@@ -225,7 +225,7 @@ func (g *passage) copy(to, from *net.TCPConn, strike int, rng *rand.Rand) {
 		}
 		if err != nil {
 			select {
-			case <-g.struck: // its end belongs to the fate
+			case <-g.struck: // its end belongs to the fault
 			default:
 				g.cut()
 			}
@@ -234,9 +234,9 @@ func (g *passage) copy(to, from *net.TCPConn, strike int, rng *rand.Rand) {
 	}
 }
 
-// copyLate brings what the client says later, and also when the client has
-// gone: so it arrives among what the client says on its next connection, and a
-// hello may come after the next one's.
+// copyLate delays the client's bytes, even past the end of its connection. They
+// arrive during the client's next connection, so an old hello may follow the new
+// one.
 func (g *passage) copyLate(both *sync.WaitGroup) {
 	type piece struct {
 		at    time.Time
@@ -257,13 +257,13 @@ func (g *passage) copyLate(both *sync.WaitGroup) {
 	for {
 		n, err := g.client.Read(buf)
 		if n > 0 {
-			queue <- piece{at: time.Now().Add(g.fate.late), bytes: bytes.Clone(buf[:n])}
+			queue <- piece{at: time.Now().Add(g.fault.late), bytes: bytes.Clone(buf[:n])}
 			pieces++
-			if g.fate.hellos > 0 && pieces > g.fate.hellos {
+			if g.fault.hellos > 0 && pieces > g.fault.hellos {
 				close(g.struck)
 				reset(g.client)
 				g.client.Close()
-				g.wait(2 * g.fate.late)
+				g.wait(2 * g.fault.late)
 				g.cut()
 				return
 			}
@@ -279,22 +279,22 @@ func (g *passage) copyLate(both *sync.WaitGroup) {
 	}
 }
 
-// strike does what the fate has in store.
+// strike injects the fault.
 func (g *passage) strike(from *net.TCPConn) {
 	close(g.struck)
 	switch {
-	case g.fate.linger > 0: // the one side is read on, and nobody hears of it
-		_ = from.SetReadDeadline(time.Now().Add(g.fate.linger))
+	case g.fault.linger > 0: // the one side is read on, and nobody hears of it
+		_ = from.SetReadDeadline(time.Now().Add(g.fault.linger))
 		sink := make([]byte, 4<<10)
 		for {
 			if _, err := from.Read(sink); err != nil {
 				break
 			}
 		}
-	case g.fate.late > 0: // the client sees an end; what it had said arrives later
+	case g.fault.late > 0: // the client sees an end; what it had said arrives later
 		reset(g.client)
 		g.client.Close()
-		g.wait(2 * g.fate.late)
+		g.wait(2 * g.fault.late)
 	}
 	g.cut()
 }

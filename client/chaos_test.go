@@ -25,7 +25,7 @@ import (
 // after the next one began, to a node that is killed, or stopped, and started
 // again, while the devices themselves are closed, or end in a crash or a power
 // cut, and come back from their files. In the end every message must have its
-// fate, and every device must have been shown each message once, in order.
+// result, and every device must have been shown each message once, in order.
 //
 // ROOKERY_CHAOS_SEED repeats a run's choices, ROOKERY_CHAOS_TIME is for how
 // long the faults last (5s, or 2m with ROOKERY_TORTURE=1).
@@ -58,9 +58,9 @@ func TestChaos(t *testing.T) {
 	goleak.VerifyNone(t)
 }
 
-// A hello on a connection that was given up comes after that of the next one,
-// and displaces it. The client does not take its own shadow for somebody else.
-func TestShadow(t *testing.T) {
+// A hello from an abandoned connection arrives late and displaces the next
+// connection. The client must not mistake it for another client.
+func TestOwnLateHello(t *testing.T) {
 	n := newNode(t)
 	cfg := n.person("alice")
 	n.person("bob")
@@ -75,7 +75,7 @@ func TestShadow(t *testing.T) {
 	}
 	p := newProxy(t, n.address, 1)
 	t.Cleanup(p.close)
-	p.only(fate{name: "shadow", up: -1, down: -1, hellos: 1, late: time.Second})
+	p.only(fault{name: "shadow", up: -1, down: -1, hellos: 1, late: time.Second})
 	cfg.URL, cfg.Backoff = p.url(), time.Millisecond
 	c = open(t, cfg)
 	welcomes := 0
@@ -132,7 +132,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 	return w
 }
 
-// run lets the faults rage.
+// run injects faults for the given time.
 func (w *world) run(length time.Duration) {
 	for _, p := range w.phones {
 		w.phoning.Go(p.run)
@@ -154,13 +154,13 @@ func (w *world) run(length time.Duration) {
 	}
 }
 
-// settle ends all faults and waits for everything to arrive.
+// settle ends all faults and waits foreverything to arrive.
 func (w *world) settle() {
 	w.calm.Store(true)
 	for _, p := range w.phones {
 		p.proxy.calm()
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
@@ -284,8 +284,8 @@ func (p *phone) live() {
 	both.Wait()
 	p.w.log.ended(p.n, p.life, end, store.cursor())
 	file.Close()
-	// A new process begins when the network has forgotten the old one: a hello
-	// of that which came later would displace it.
+	// Start a new process only once the old one's bytes are gone: a late hello would
+	// displace it.
 	p.proxy.rest()
 }
 
@@ -338,7 +338,7 @@ func (p *phone) say(ctx context.Context, c *client.Client, rng *rand.Rand) {
 	d := client.Text(p.peers[rng.IntN(len(p.peers))], fmt.Sprintf("%d.%d %s", p.n, p.made, strings.Repeat("x", rng.IntN(400))))
 	d.ID = uuid.NewString()
 	bad := rng.IntN(40) == 0
-	if bad { // refused for good, and nobody behind it may notice
+	if bad { // refused permanently, and nobody behind it may notice
 		d.To = client.With("nobody-is-called-this")
 	}
 	p.w.log.making(p.n, p.life, d)
@@ -373,8 +373,8 @@ func gone(err error) bool {
 	return errors.Is(err, client.ErrClosed) || errors.Is(err, client.ErrStore) || errors.Is(err, context.Canceled)
 }
 
-// frailStore is a file store whose process can die. With power, what was not
-// synced dies with it.
+// frailStore is a file store whose process can crash. A power cut also loses what
+// was not synced.
 type frailStore struct {
 	*client.FileStore
 	power bool
@@ -442,7 +442,7 @@ func (s *frailStore) die() {
 	s.dead = true
 }
 
-// cursor is how far the file says that was taken, of what this life wrote.
+// cursor returns the stored cursor, as far as this run wrote it.
 func (s *frailStore) cursor() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()

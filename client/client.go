@@ -19,7 +19,7 @@ import (
 type Client struct {
 	// immutable
 	cfg   Config
-	own   bool // the HTTP client is ours
+	own   bool // the client created cfg.HTTPClient
 	url   base
 	store Store
 	rest  *rest
@@ -30,22 +30,22 @@ type Client struct {
 
 	requests chan request
 	net      chan core.Input // from the link
-	results  chan core.Input // from those who get tokens
+	results  chan core.Input // from token and node-list requests
 	done     chan struct{}   // the loop has ended
 	wg       sync.WaitGroup
 
-	receiving chan struct{} // holds one: who is in Next or Receive
+	receiving chan struct{} // semaphore for Next and Receive
 	closing   sync.Once
 	closeErr  error
-	storeErr  error // of the loop; others may look once it has ended
+	storeErr  error // set by the loop; read only after it has ended
 
 	status atomic.Pointer[Status]
 }
 
-// Open opens a client. Where its store holds no device it logs in, which links
-// a new one and needs the server; otherwise, and with a TokenSource, it
-// succeeds offline. Connecting goes on beside it. The store is the client's
-// from then on, and is closed by Close, or by Open where that fails.
+// Open opens a client. If the store holds no device, Open logs in, which links a new
+// device and needs the server. Otherwise, and with a TokenSource, it succeeds
+// offline. The client connects in the background. It takes ownership of the store:
+// Close closes it, and so does a failed Open.
 func Open(ctx context.Context, cfg Config) (*Client, error) {
 	c, err := newClient(cfg)
 	if err != nil {
@@ -55,7 +55,7 @@ func Open(ctx context.Context, cfg Config) (*Client, error) {
 		return nil, fmt.Errorf("client: open: %w", err)
 	}
 	if err := c.start(ctx); err != nil {
-		c.hangUp()
+		c.closeIdle()
 		return nil, fmt.Errorf("client: open: %w", errors.Join(err, c.store.Close()))
 	}
 	return c, nil
@@ -68,7 +68,7 @@ func (c *Client) start(ctx context.Context) error {
 		return err
 	}
 	c.ctx, c.end = context.WithCancel(context.WithoutCancel(ctx))
-	l := &loop{c: c, machine: machine, calls: map[uint64]chan core.Fate{}}
+	l := &loop{c: c, machine: machine, calls: map[uint64]chan core.Result{}}
 	l.publish()
 	c.wg.Add(1)
 	go l.run(start)
@@ -113,7 +113,7 @@ func (c *Client) prepare(ctx context.Context) (*core.Machine, []core.Effect, err
 		return nil, nil, fmt.Errorf("%w: %w", ErrStoreDamaged, err)
 	}
 	if user := m.Status().User; c.cfg.User != "" && user != c.cfg.User {
-		return nil, nil, fmt.Errorf("%w: it is %s's", ErrOtherUser, user)
+		return nil, nil, fmt.Errorf("%w: its user is %s", ErrOtherUser, user)
 	}
 	var first []core.Effect
 	if m.NeedsLogin() {
@@ -128,10 +128,11 @@ func (c *Client) prepare(ctx context.Context) (*core.Machine, []core.Effect, err
 	return m, append(first, m.Start(time.Now(), rand.Float64())...), nil
 }
 
-// Close says what was taken, disconnects, closes the store and waits for
-// everything the client started. Unsent messages stay in the store. It does
-// not wait for a handler that Receive is in. An error is the store's: what was
-// taken last may not be written down. Later calls return ErrClosed.
+// Close acknowledges the events that were taken, disconnects, closes the store and
+// waits for the client's goroutines. Unsent messages stay in the store. It does not
+// wait for a running Receive handler. An error comes from the store, and means that
+// the last events may not be recorded as taken. Later calls of other methods return
+// ErrClosed.
 func (c *Client) Close() error {
 	c.closing.Do(func() {
 		reply := make(chan core.Effect, 1)
@@ -139,7 +140,7 @@ func (c *Client) Close() error {
 		<-c.done
 		c.end()
 		c.wg.Wait()
-		c.hangUp()
+		c.closeIdle()
 		if err := errors.Join(c.storeErr, c.store.Close()); err != nil {
 			c.closeErr = fmt.Errorf("client: close: %w", err)
 		}
@@ -147,14 +148,14 @@ func (c *Client) Close() error {
 	return c.closeErr
 }
 
-// hangUp ends connections that REST calls left open.
-func (c *Client) hangUp() {
+// closeIdle closes the connections that REST calls left open.
+func (c *Client) closeIdle() {
 	if c.own {
 		c.cfg.HTTPClient.CloseIdleConnections()
 	}
 }
 
-// request puts something to the loop and waits for the answer.
+// request sends r to the loop and waits for the reply.
 func (c *Client) request(ctx context.Context, r request) (core.Effect, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -170,7 +171,7 @@ func (c *Client) request(ctx context.Context, r request) (core.Effect, error) {
 		return nil, ctx.Err()
 	}
 	select {
-	case e := <-r.reply: // soon: the loop waits for the store at most
+	case e := <-r.reply: // soon: the loop only ever waits for the store
 		return e, nil
 	case <-c.done:
 		select {
@@ -182,11 +183,11 @@ func (c *Client) request(ctx context.Context, r request) (core.Effect, error) {
 	}
 }
 
-// said asks and gives the error of the answer.
-func (c *Client) said(ctx context.Context, what string, in core.Input) error {
+// submit sends an input to the loop and returns the error of its reply.
+func (c *Client) submit(ctx context.Context, what string, in core.Input) error {
 	e, err := c.request(ctx, request{in: in})
 	if err == nil {
-		if s, ok := e.(core.Said); ok {
+		if s, ok := e.(core.Done); ok {
 			err = c.translate(s.Err)
 		}
 	}
@@ -204,7 +205,7 @@ func (c *Client) stopErr() error {
 	return ErrClosed
 }
 
-// translate gives the core's errors the names of this package.
+// translate converts the core's errors to this package's.
 func (c *Client) translate(err error) error {
 	var refusal *core.Refusal
 	switch {
@@ -216,7 +217,7 @@ func (c *Client) translate(err error) error {
 		return ErrOffline
 	case errors.Is(err, core.ErrFull), errors.Is(err, core.ErrUnread):
 		return fmt.Errorf("%w: %w", ErrQueueFull, err)
-	case errors.Is(err, core.ErrTwice):
+	case errors.Is(err, core.ErrDuplicate):
 		return fmt.Errorf("%w: %w", ErrAlreadyExists, err)
 	case errors.As(err, &refusal):
 		return errorOf(refusal.Answer)
@@ -224,34 +225,34 @@ func (c *Client) translate(err error) error {
 	return err
 }
 
-// Send stores a message, sends it, as often as it takes, and waits for the
-// server's word. An *Error means that it was not accepted and will not be sent
-// again. Where ctx ends first, or the client stops, the message stays queued:
-// it will still go out, now or after the next Open of the store, and its fate
-// comes as a Settled event.
+// Send stores a message, sends it as often as needed, and waits for the server's
+// response. An *Error means that the message was not accepted and will not be sent
+// again. If ctx ends first, or the client stops, the message stays queued: it is
+// still sent, now or after the next Open of the store, and its result arrives as a
+// Settled event.
 func (c *Client) Send(ctx context.Context, d Draft) (Sent, error) {
-	fate := make(chan core.Fate, 1)
-	id, err := c.queue(ctx, d, fate)
+	result := make(chan core.Result, 1)
+	id, err := c.queue(ctx, d, result)
 	if err != nil {
 		return Sent{}, fmt.Errorf("client: send: %w", err)
 	}
 	select {
-	case f := <-fate:
+	case f := <-result:
 		return c.decided(f)
 	case <-ctx.Done():
 	}
-	if _, err := c.request(context.WithoutCancel(ctx), request{in: core.Abandon{}, fate: fate}); err != nil {
+	if _, err := c.request(context.WithoutCancel(ctx), request{in: core.Abandon{}, result: result}); err != nil {
 		return Sent{}, fmt.Errorf("client: send: %s stays queued: %w", id, err)
 	}
 	select {
-	case f := <-fate: // it came meanwhile
+	case f := <-result: // it came meanwhile
 		return c.decided(f)
 	default:
 		return Sent{}, fmt.Errorf("client: send: %s stays queued: %w", id, ctx.Err())
 	}
 }
 
-func (c *Client) decided(f core.Fate) (Sent, error) {
+func (c *Client) decided(f core.Result) (Sent, error) {
 	switch {
 	case f.Sent != nil:
 		return sentOf(f.Sent), nil
@@ -262,10 +263,10 @@ func (c *Client) decided(f core.Fate) (Sent, error) {
 	}
 }
 
-// Queue stores a message and returns its id: it is sent when it can be, also
-// by a later Open of the same store, in order with the others to that
-// conversation. Its fate comes as a Settled event; so a program that queues
-// must receive as well.
+// Queue stores a message and returns its id. The client sends it when it can, even
+// after a later Open of the same store, in order with the other messages of its
+// conversation. Its result arrives as a Settled event, so a program that queues must
+// also receive.
 func (c *Client) Queue(ctx context.Context, d Draft) (id string, err error) {
 	if id, err = c.queue(ctx, d, nil); err != nil {
 		return "", fmt.Errorf("client: queue: %w", err)
@@ -273,12 +274,12 @@ func (c *Client) Queue(ctx context.Context, d Draft) (id string, err error) {
 	return id, nil
 }
 
-func (c *Client) queue(ctx context.Context, d Draft, fate chan core.Fate) (string, error) {
+func (c *Client) queue(ctx context.Context, d Draft, result chan core.Result) (string, error) {
 	s, err := d.proto()
 	if err != nil {
 		return "", err
 	}
-	e, err := c.request(ctx, request{in: core.Queue{Send: s}, fate: fate})
+	e, err := c.request(ctx, request{in: core.Queue{Send: s}, result: result})
 	if err != nil {
 		return "", err
 	}
@@ -288,52 +289,53 @@ func (c *Client) queue(ctx context.Context, d Draft, fate chan core.Fate) (strin
 	return s.GetId(), nil
 }
 
-// Read says that everything up to order in the conversation was read. It is
-// stored, and said again until a connection has carried it for sure.
+// Read marks everything up to order in the conversation as read. The mark is stored,
+// and sent again until a connection has certainly delivered it.
 func (c *Client) Read(ctx context.Context, conv Conversation, order uint64) error {
 	if err := conv.check("read.conversation"); err != nil {
 		return fmt.Errorf("client: read: %w", err)
 	}
-	return c.said(ctx, "read", core.Read{Conversation: conv.proto(), Order: order})
+	return c.submit(ctx, "read", core.Read{Conversation: conv.proto(), Order: order})
 }
 
-// Typing says that the user types, or stopped. ErrOffline without a connection.
+// Typing reports that the user started or stopped typing. It returns ErrOffline
+// without a connection.
 func (c *Client) Typing(ctx context.Context, conv Conversation, on bool) error {
 	if err := conv.check("typing.conversation"); err != nil {
 		return fmt.Errorf("client: typing: %w", err)
 	}
-	return c.said(ctx, "typing", core.Typing{Conversation: conv.proto(), On: on})
+	return c.submit(ctx, "typing", core.Typing{Conversation: conv.proto(), On: on})
 }
 
-// Watch replaces the users whose presence is followed; what is known of each,
-// and every change, comes as a Presence event. It is said again on every connection.
+// Watch replaces the set of users whose presence is followed. Each user's current
+// state, and every change, arrives as a Presence event. The set is sent again on
+// every connection.
 func (c *Client) Watch(ctx context.Context, users ...string) error {
 	for i, u := range users {
 		if err := checkText(fmt.Sprintf("watch.users[%d]", i), u); err != nil {
 			return fmt.Errorf("client: watch: %w", err)
 		}
 	}
-	return c.said(ctx, "watch", core.Watch{Users: append([]string{}, users...)})
+	return c.submit(ctx, "watch", core.Watch{Users: append([]string{}, users...)})
 }
 
-// Signal passes bytes to whoever of the conversation is connected, at most
-// once. ErrOffline without a connection.
+// Signal sends bytes to the conversation's connected devices, at most once. It
+// returns ErrOffline without a connection.
 func (c *Client) Signal(ctx context.Context, to Conversation, b []byte) error {
 	if err := to.check("signalTo.to"); err != nil {
 		return fmt.Errorf("client: signal: %w", err)
 	}
-	return c.said(ctx, "signal", core.Signal{To: to.proto(), Bytes: append([]byte{}, b...)})
+	return c.submit(ctx, "signal", core.Signal{To: to.proto(), Bytes: append([]byte{}, b...)})
 }
 
-// Status says where the connection stands.
+// Status returns the current state of the connection.
 func (c *Client) Status() Status { return *c.status.Load() }
 
-// Unsent are the queued messages that have no fate yet, in the order they were
-// queued; nil after Close. After a restart it is how a program learns what it
-// had typed.
+// Unsent returns the queued messages that have no result yet, in queue order, or nil
+// after Close. A program can use it after a restart to show what is still pending.
 func (c *Client) Unsent() []Draft {
 	var drafts []Draft
-	_, err := c.request(context.Background(), request{look: func(m *core.Machine) {
+	_, err := c.request(context.Background(), request{inspect: func(m *core.Machine) {
 		for _, s := range m.Unsent() {
 			drafts = append(drafts, draft(s))
 		}
@@ -344,9 +346,9 @@ func (c *Client) Unsent() []Draft {
 	return drafts
 }
 
-// Wake is for when the network came back or changed, or the machine slept: it
-// ends the wait of StateWaiting, and sees within 5 s whether a connection that
-// seems to be there still is.
+// Wake tells the client that the network came back or changed, or that the machine
+// woke up. It ends the wait of StateWaiting, and checks within 5 s whether an open
+// connection still works.
 func (c *Client) Wake() {
 	select {
 	case c.requests <- request{in: core.Wake{}}:
@@ -354,7 +356,7 @@ func (c *Client) Wake() {
 	}
 }
 
-// post brings what a link has to say to the loop.
+// post passes an input from a link to the loop.
 func (c *Client) post(ctx context.Context, in core.Input) {
 	select {
 	case c.net <- in:

@@ -45,8 +45,8 @@ func (e Encoding) appendFrame(b []byte, f *clientpb.ClientFrame) ([]byte, error)
 	return buf.Bytes(), nil
 }
 
-// parse gives the frames of a message. Fields that are not known are passed
-// over: the server may be newer.
+// parse returns the frames of a message. It ignores unknown fields, because the
+// server may be newer.
 func (e Encoding) parse(data []byte) ([]*clientpb.ServerFrame, error) {
 	var frames []*clientpb.ServerFrame
 	if e == JSON {
@@ -65,7 +65,8 @@ func (e Encoding) parse(data []byte) ([]*clientpb.ServerFrame, error) {
 	r := bytes.NewReader(data)
 	for r.Len() > 0 {
 		f := &clientpb.ServerFrame{}
-		// No frame is longer than what is left of its message, whatever it says.
+		// A frame cannot be longer than the rest of its message, whatever its length
+		// prefix claims.
 		if err := (protodelim.UnmarshalOptions{MaxSize: int64(r.Len())}).UnmarshalFrom(r, f); err != nil {
 			return nil, fmt.Errorf("decode a frame: %w", err)
 		}

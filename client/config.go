@@ -19,60 +19,60 @@ type Config struct {
 	// before /v1, such as https://chat.example.org.
 	URL  string
 	User string
-	// Password logs in where the store holds no device yet, and gets a new
-	// token where the old one ran out. It is kept in memory only.
+	// Password logs in if the store holds no device yet, and gets a new token if the
+	// old one has expired. It is kept in memory only.
 	Password string
 	// DeviceName is what this device is called in the list of devices.
 	DeviceName string
-	// Invite is used by Register only, where the server asks for one.
+	// Invite is used only by Register, on servers that require an invitation.
 	Invite string
 
-	// TokenSource gives a token that is good now, for servers whose tokens come
-	// from an outside issuer. It is asked before a connection whenever the last
-	// token was refused or none is known, and stands instead of Password. An
-	// error that is ErrUnauthenticated stops the client; it tries again after
-	// others. Several goroutines may ask at once. It must heed its context:
-	// Close waits for it.
+	// TokenSource returns a currently valid token, for servers that use an external
+	// identity provider. It replaces Password. The client calls it before connecting
+	// if it has no token or the last one was refused. ErrUnauthenticated stops the
+	// client; other errors are retried. Several goroutines may call it at once. It
+	// must return when its context ends, because Close waits for it.
 	//
-	// The token must name a device that is linked already: the client links
-	// none by it. docs/accounts.md says how an issuer's token links one.
+	// The token must name a device that is already linked; the client does not link
+	// one. docs/accounts.md explains how to.
 	TokenSource func(context.Context) (string, error)
 
-	// Store remembers the device, the place in the mailbox and unsent messages.
-	// Nil is a new memory store: then every run is a new device. Close closes it.
+	// Store holds the device, the mailbox cursor and unsent messages. Nil means a
+	// new memory store, so that every run is a new device. Close closes it.
 	Store Store
 
-	// Encoding of frames; protobuf unless said otherwise.
+	// Encoding is the encoding of frames; the default is Protobuf.
 	Encoding Encoding
-	// HTTPClient is used for REST and for the WebSocket's upgrade; nil is a new
-	// one. Unless its CheckRedirect says otherwise, at most 10 redirects are
-	// followed, and none from https to http. Its Timeout must be 0: a WebSocket outlives it.
+	// HTTPClient is used for REST and for the WebSocket upgrade; nil means a new
+	// one. Unless it has a CheckRedirect, at most 10 redirects are followed, and
+	// none from https to http. Its Timeout must be 0, because a WebSocket would
+	// outlive it.
 	HTTPClient *http.Client
-	// Logger gets what a developer wants to know; nil logs nothing. Tokens,
-	// passwords and payloads are never logged.
+	// Logger receives diagnostics; nil logs nothing. Tokens, passwords and payloads
+	// are never logged.
 	Logger *slog.Logger
 	// ClientName is the program's name and version, such as "demo/1"; at most 64 bytes.
 	ClientName string
 
-	// Heartbeat asks the server for another heartbeat than its own: slower ones
-	// spare a phone's battery. The server bounds it.
+	// Heartbeat requests an interval other than the server's default. A longer one
+	// saves a phone's battery. The server limits the range.
 	Heartbeat time.Duration
-	// QueueLimit bounds the messages without a fate; 1024 unless given.
+	// QueueLimit limits the messages that have no result yet; the default is 1024.
 	QueueLimit int
-	// AckDelay bounds how long an ack may wait for company, such as the next message that is
-	// sent; 50 ms unless given. That of a receipt, which tells nobody anything, waits up to
-	// twenty times as long.
+	// AckDelay is how long an ack may wait to be batched with other frames; the
+	// default is 50 ms. The ack of a receipt has no effect on other users, and waits
+	// up to twenty times as long.
 	AckDelay time.Duration
-	// Backoff is how long to wait before the first attempt to reconnect, and
-	// MaxBackoff what doubling it ends at; 0.5 s and 30 s unless given. Each
-	// wait is drawn at random between nothing and that.
+	// Backoff limits the wait before the first reconnection attempt, and doubles up
+	// to MaxBackoff; the defaults are 0.5 s and 30 s. Each wait is random between
+	// zero and the current limit.
 	Backoff, MaxBackoff time.Duration
 }
 
 // Encoding of frames on the wire.
 type Encoding uint8
 
-// The encodings. JSON is for looking at what goes by.
+// The encodings. JSON is easier to inspect.
 const (
 	Protobuf Encoding = iota
 	JSON
@@ -106,7 +106,7 @@ func (cfg Config) withDefaults() Config {
 	return cfg
 }
 
-// validate names every fault.
+// validate reports every invalid field.
 func (cfg Config) validate() (base, error) {
 	u, err := parseBase(cfg.URL)
 	faults := []error{err}
@@ -120,7 +120,7 @@ func (cfg Config) validate() (base, error) {
 		fault(!utf8.ValidString(text.is), "%s: must be UTF-8", text.field)
 	}
 	fault(len(cfg.ClientName) > 64, "ClientName: %d bytes, at most 64", len(cfg.ClientName))
-	fault(cfg.Encoding > JSON, "Encoding: %d is none", cfg.Encoding)
+	fault(cfg.Encoding > JSON, "Encoding: unknown value %d", cfg.Encoding)
 	fault(cfg.HTTPClient.Timeout != 0, "HTTPClient.Timeout: must be 0, a WebSocket outlives it")
 	fault(cfg.QueueLimit < 0, "QueueLimit: must not be negative")
 	fault(cfg.Heartbeat < 0, "Heartbeat: must not be negative")
@@ -130,7 +130,7 @@ func (cfg Config) validate() (base, error) {
 	return u, errors.Join(faults...)
 }
 
-// base is where a server is: all URLs are made from it.
+// base is a server's base URL.
 type base struct{ url url.URL }
 
 func parseBase(text string) (base, error) {
@@ -144,7 +144,7 @@ func parseBase(text string) (base, error) {
 	case err != nil:
 		return base{}, fmt.Errorf("URL: %w", err)
 	case u.Host == "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil:
-		return base{}, errors.New("URL: must be a scheme, a host and perhaps a path")
+		return base{}, errors.New("URL: must be a scheme, a host and an optional path")
 	}
 	switch u.Scheme {
 	case "ws":
@@ -164,8 +164,8 @@ func (b base) rest(path string) string { return b.url.String() + path }
 
 func (b base) webSocket() string { return "ws" + strings.TrimPrefix(b.rest("/v1/ws"), "http") }
 
-// alternate is a URL that the server named. One in clear is not followed from
-// an encrypted one: the token goes there.
+// alternate checks a URL that the server named. It refuses a change from TLS to
+// plain text, because the token would be sent there.
 func (b base) alternate(text string) (string, error) {
 	u, err := url.Parse(text)
 	switch {

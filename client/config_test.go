@@ -61,13 +61,13 @@ func TestQueueIsBounded(t *testing.T) {
 		if n := len(c.Unsent()); n != 2 || c.Status().Unsent != 2 {
 			t.Errorf("%d unsent", n)
 		}
-		// Fates that nobody fetches count as well.
+		// Results that nobody fetches count as well.
 		s.setDown(false)
 		c.Wake()
 		conn := s.greet()
 		for range 2 {
 			for range 2 {
-				conn.say(sentFrame(conn.hear().GetSend().GetId()))
+				conn.send(sentFrame(conn.receive().GetSend().GetId()))
 			}
 			synctest.Wait()
 			for range 2 {
@@ -77,7 +77,7 @@ func TestQueueIsBounded(t *testing.T) {
 			}
 		}
 		if _, err := c.Queue(t.Context(), Text("bob", "more")); !errors.Is(err, ErrQueueFull) || !strings.Contains(err.Error(), "fetched") {
-			t.Error("fates that nobody fetched:", err)
+			t.Error("results that nobody fetched:", err)
 		}
 		nextOf[*Settled](t, c)
 		nextOf[*Settled](t, c)
@@ -94,11 +94,11 @@ func TestEphemeraAreBounded(t *testing.T) {
 		c := connectTo(t, s, Config{})
 		defer c.Close()
 		conn := s.greet()
-		conn.say(deliverFrame(1, "one"))
+		conn.send(deliverFrame(1, "one"))
 		for range 1000 {
-			conn.say(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Typing{Typing: &clientpb.TypingNotice{From: &clientpb.Device{User: "bob", Device: 1}}}})
+			conn.send(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Typing{Typing: &clientpb.TypingNotice{From: &clientpb.Device{User: "bob", Device: 1}}}})
 		}
-		conn.say(deliverFrame(2, "two"))
+		conn.send(deliverFrame(2, "two"))
 		synctest.Wait()
 		typing, messages := 0, 0
 		for messages < 2 {

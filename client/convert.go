@@ -22,7 +22,8 @@ func (c Conversation) proto() *clientpb.Conversation {
 	return &clientpb.Conversation{Peer: &clientpb.Conversation_User{User: c.User}}
 }
 
-// check refuses what no frame holds; field is what the server calls it.
+// check rejects a conversation that cannot be encoded; field is its name in the
+// protocol.
 func (c Conversation) check(field string) error {
 	if (c.User == "") == (c.Group == "") {
 		return fmt.Errorf("%w: a conversation has a user or a group", ErrInvalidArgument)
@@ -33,8 +34,8 @@ func (c Conversation) check(field string) error {
 	return checkText(field+".group", c.Group)
 }
 
-// checkText refuses what protobuf does not take for text: the frame could not
-// be encoded, and its connection would end each time it is said again.
+// checkText rejects invalid UTF-8. Protobuf could not encode the frame, and every
+// resend would end the connection.
 func checkText(field, text string) error {
 	if !utf8.ValidString(text) {
 		return fmt.Errorf("%w: %s: must be UTF-8", ErrInvalidArgument, field)
@@ -82,7 +83,7 @@ func (d Draft) proto() (*clientpb.Send, error) {
 	}
 	s := &clientpb.Send{
 		To: d.To.proto(), Kind: clientpb.Kind(d.Kind), Payload: bytes.Clone(d.Payload), ReplyTo: d.ReplyTo, Push: clientpb.Send_Push(d.Push),
-	} // payloads are copied: the caller may use its own again at once
+	} // payloads are copied, so the caller may reuse its buffers
 	if d.TTL != 0 {
 		s.Ttl = durationpb.New(d.TTL)
 	}
@@ -101,7 +102,7 @@ func (d Draft) proto() (*clientpb.Send, error) {
 	if err != nil || len(d.ID) != 36 {
 		return nil, fmt.Errorf("%w: send.id: %q is not a UUID", ErrInvalidArgument, d.ID)
 	}
-	if id == uuid.Nil { // an error about it could not name it, and it would wait for ever
+	if id == uuid.Nil { // the server's error could not name it, so it would wait forever
 		return nil, fmt.Errorf("%w: send.id: must not be the nil UUID", ErrInvalidArgument)
 	}
 	s.Id = id.String()
@@ -147,7 +148,7 @@ func sentOf(s *clientpb.Sent) Sent {
 func statusOf(s core.Status) Status {
 	err := s.Err
 	if s.Phase == core.Stopped {
-		err = stopError(s.Why, s.Err)
+		err = stopError(s.Reason, s.Err)
 	}
 	return Status{
 		State: State(s.Phase), Err: err, RetryAt: s.RetryAt, Self: Device{User: s.User, Device: s.Device}, Node: s.Node, Unsent: s.Unsent,
@@ -189,7 +190,7 @@ func eventOf(e core.Event) Event {
 		return &Signal{From: deviceOf(e.GetFrom()), Bytes: e.GetBytes()}
 	case *clientpb.Drained:
 		return &Drained{Seq: e.GetSeq()}
-	case *core.Fate:
+	case *core.Result:
 		return &Settled{ID: e.ID, To: conversation(e.To), Sent: sentOf(e.Sent), Err: errorOf(e.Refusal)}
 	case *core.Delay:
 		return &Delayed{ID: e.ID, To: conversation(e.To), Err: errorOf(e.Refusal), RetryAt: e.Until}
@@ -202,9 +203,9 @@ func eventOf(e core.Event) Event {
 	}
 }
 
-// stopError says why the machine stopped, as the sentinels have it.
-func stopError(w core.Why, err error) error {
-	why := map[core.Why]error{
+// stopError converts the machine's stop reason to a sentinel error.
+func stopError(w core.StopReason, err error) error {
+	why := map[core.StopReason]error{
 		core.Closed: ErrClosed, core.Displaced: ErrDisplaced, core.Unlinked: ErrUnlinked,
 		core.Unauthenticated: ErrUnauthenticated, core.Malformed: ErrProtocol, core.StoreBroken: ErrStore,
 	}[w]

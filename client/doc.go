@@ -18,74 +18,73 @@
 //		return nil
 //	})
 //
-// The user has to be there: Register makes one.
+// The user must exist; Register creates one.
 //
 // # A device and its store
 //
-// The first Open logs in by the password, which links a device, and puts its
-// token into Config.Store. Later ones find it there: they need neither the
-// password nor the server to begin. With the memory store, which is the
-// default, every run of a program is a new device, and a user can have ten; so
-// a program that runs more than once wants a file:
+// The first Open logs in with the password, which links a device, and saves its
+// token in Config.Store. Later calls find the token there and need neither the
+// password nor the server. With the default memory store, every run of a program is
+// a new device, and a user may have ten. A program that runs more than once
+// therefore needs a file store:
 //
 //	store, err := client.OpenFileStore("alice.store")
 //
-// The store also holds the place in the mailbox, the messages that were not
-// sent yet, and the fates that nobody has heard of yet. Tokens are renewed in
-// time; where they come from an outside issuer, Config.TokenSource gives them.
+// The store also holds the mailbox cursor, unsent messages, and results that the
+// program has not fetched. The client renews tokens before they expire.
+// Config.TokenSource supplies tokens from an external identity provider.
 //
 // # Sending
 //
-// Send waits until the message is on the server's disk. Queue does not wait:
-// the message is on this device's disk when it returns, and its fate comes as
-// a Settled event, at the latest after the next Open of the store. Either way
-// the message goes out as often as it takes, under one id, and is accepted
-// once; messages of one device to one conversation are accepted in the order in
-// which they were queued. While the server does not take one for now (the
-// recipient's mailbox is full, say), those behind it in its conversation wait,
-// a Delayed event says so, and other conversations go on.
+// Send waits until the message is on the server's disk. Queue returns once the
+// message is on this device's disk; its result arrives as a Settled event, at the
+// latest after the next Open of the store. Either way the client resends the message
+// under one id as often as needed, and the server accepts it once. Messages from one
+// device to one conversation are accepted in the order in which they were queued. If
+// the server refuses a message temporarily (the recipient's mailbox is full, for
+// example), later messages in that conversation wait and a Delayed event reports it.
+// Other conversations continue.
 //
-// At most Config.QueueLimit messages wait; beyond, ErrQueueFull. What a
-// program queues it must also hear the fate of: fates that are not fetched
-// stay in the store, and fill it up the same way.
+// At most Config.QueueLimit messages wait; after that, Send and Queue return
+// ErrQueueFull. A program that queues must also receive: unfetched results stay in
+// the store and fill the queue too.
 //
 // # Receiving
 //
-// Receive, or Next for those who want their own loop, hands over one event at
-// a time. An event is taken when its handler has returned nil, or when Next is
-// called again (or Ack). The client writes that down in the store before it
-// hands over the next event, and acknowledges it to the server within
-// Config.AckDelay, or with the next message that is sent, once the store has synced. So:
+// Receive, or Next for a program with its own loop, delivers one event at a time. An
+// event is taken when its handler returns nil, or when the program calls Next again
+// (or Ack). The client records that in the store before it delivers the next event.
+// Once the store has synced, it acknowledges the event to the server, within
+// Config.AckDelay or with the next message that it sends. So:
 //
-//   - each message is handed over once and in order, across reconnects, crashes
+//   - each message is delivered once and in order, across reconnects, crashes
 //     of the server and restarts of the program;
-//   - if the program ends, however it does, while it handles an event, that
-//     event comes again after the next Open, and no other. To be exact also
-//     then, a program keeps Message.ID with what it does, in one transaction;
-//   - after a power cut, events of the last moments may come again: those that
+//   - if the program ends for any reason while it handles an event, only that
+//     event is delivered again after the next Open. To handle it exactly once,
+//     store Message.ID in the same transaction as its effects;
+//   - after a power cut, the last few events may be delivered again: those that
 //     no sync of the store had covered, none of which had been acknowledged;
 //   - a sender learns "delivered" from events that were taken, never earlier.
 //
-// A program that does not fetch its events loses none of them and can still
-// send: past 1024 messages (or 8 MiB) the client leaves the rest at the server
-// until there is room again. Of events that are not stored (typing, presence,
-// signals, state changes) the oldest go when there are more than 256.
+// A program that does not fetch its events loses none of them and can still send.
+// Past 1024 messages (or 8 MiB) the client leaves the rest on the server until the
+// program catches up. Events that are not stored (typing, presence, signals, state
+// changes) are limited to 256; the oldest are dropped.
 //
 // # Connections
 //
-// The client connects by itself and again, with exponential backoff and full
-// jitter, obeying the server's goAway and close codes. Where the server has
-// several nodes it learns of them, and goes to another one where the node that it
-// is on says so, or nothing answers at Config.URL. So do its calls, but for one that
-// must not be made twice and may have reached a node.
-// Status tells where it stands, and a StateChanged event each change. It stops
-// for good, with an error of its own, where connecting again would not help:
-// ErrDisplaced, ErrUnlinked, ErrUnauthenticated, ErrProtocol, ErrStore. Next and
-// Receive return it once they have handed over what was there.
+// The client connects and reconnects by itself, with exponential backoff and full
+// jitter, and obeys the server's goAway and close codes. It learns the other nodes
+// of a cluster, and moves to one when its node tells it to or Config.URL is
+// unreachable. REST calls move too, unless the call is not idempotent and may have
+// reached a node. Status returns the connection's state, and a StateChanged event
+// reports each change. The client stops permanently when reconnecting would not
+// help, with ErrDisplaced, ErrUnlinked, ErrUnauthenticated, ErrProtocol or ErrStore.
+// Next and Receive return that error after the remaining events.
 //
 // # Errors
 //
-// What the server says is an *Error, with one of the codes ErrInvalidArgument
-// to ErrInternal inside: errors.Is(err, client.ErrMailboxFull). Errors of a
-// context are passed on, errors of the network too.
+// An error from the server is an *Error that wraps one of the codes
+// ErrInvalidArgument to ErrInternal: errors.Is(err, client.ErrMailboxFull). Context
+// and network errors are wrapped and returned.
 package client

@@ -24,9 +24,9 @@ func (s *gated) Apply(ctx context.Context, records []Record) error {
 	return s.MemoryStore.Apply(ctx, records)
 }
 
-// A Send that is given up in the very round in which its fate comes returns
-// that fate, or has an event tell it: it is never told by neither.
-func TestSendGivenUpAsItsFateComes(t *testing.T) {
+// If a Send is cancelled in the round in which its result arrives, either the call
+// or an event reports the result.
+func TestSendGivenUpAsItsResultComes(t *testing.T) {
 	for range 32 { // the loop takes the two in either order
 		synctest.Test(t, func(t *testing.T) {
 			s, store := newFakeServer(t), &gated{MemoryStore: linked(t)}
@@ -40,7 +40,7 @@ func TestSendGivenUpAsItsFateComes(t *testing.T) {
 				_, err := c.Send(ctx, Text("bob", "hello"))
 				result <- err
 			}()
-			id := conn.hear().GetSend().GetId()
+			id := conn.receive().GetSend().GetId()
 			gate := make(chan struct{})
 			store.gate.Store(&gate)
 			queued := make(chan error, 1)
@@ -49,7 +49,7 @@ func TestSendGivenUpAsItsFateComes(t *testing.T) {
 				queued <- err
 			}()
 			synctest.Wait()
-			conn.say(sentFrame(id))
+			conn.send(sentFrame(id))
 			cancel()
 			synctest.Wait()
 			store.gate.Store(nil)
@@ -67,7 +67,7 @@ func TestSendGivenUpAsItsFateComes(t *testing.T) {
 			for {
 				e, err := c.Next(ctx)
 				if err != nil {
-					t.Fatalf("nobody hears of the fate: %v", err)
+					t.Fatalf("nobody hears of the result: %v", err)
 				}
 				if f, ok := e.(*Settled); ok && f.ID == id {
 					return
@@ -77,9 +77,9 @@ func TestSendGivenUpAsItsFateComes(t *testing.T) {
 	}
 }
 
-// What cannot be put into a frame is refused where it is said. A connection
-// would break on it, each time it is said again.
-func TestWhatNoFrameHolds(t *testing.T) {
+// The call rejects a value that cannot be encoded. Otherwise every resend would
+// break the connection.
+func TestUnencodableValues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeServer(t)
 		c := connectTo(t, s, Config{})

@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// Code is the kind of an error that the server sent. Every code is itself an
-// error, so that errors.Is(err, client.ErrMailboxFull) tells it.
+// Code is the kind of an error that the server sent. Every code is itself an error,
+// so errors.Is(err, client.ErrMailboxFull) works.
 type Code string
 
 // The server's codes, as docs/protocol.md explains them. The list may grow.
 const (
 	ErrInvalidArgument    Code = "invalid_argument"
-	ErrUnauthenticated    Code = "unauthenticated" // also why a client stops that can get no token
+	ErrUnauthenticated    Code = "unauthenticated" // also when a client stops because it cannot get a token
 	ErrPermissionDenied   Code = "permission_denied"
 	ErrNotFound           Code = "not_found"
 	ErrAlreadyExists      Code = "already_exists"
@@ -40,22 +40,22 @@ const (
 	ReasonOutcomeUnknown     = "outcome_unknown"
 )
 
-// Error is an error that the server sent. Get at it by errors.As.
+// Error is an error that the server sent. Use errors.As to get it.
 type Error struct {
 	Code Code
 	// Reason narrows the code for programs; may be empty.
 	Reason string
 	// Message is for people, and names the field at fault.
 	Message string
-	// Retryable says whether the same request may succeed later, and
-	// RetryAfter, where known, the least to wait.
+	// Retryable reports whether the same request may succeed later. RetryAfter is
+	// the minimum wait, if known.
 	Retryable  bool
 	RetryAfter time.Duration
 	// Missing and Extra devices, with ReasonDevicesMismatch.
 	Missing, Extra []Device
 }
 
-// Error gives code, reason and message.
+// Error returns code, reason and message.
 func (e *Error) Error() string {
 	s := "server: " + e.Code.Error()
 	if e.Reason != "" {
@@ -67,31 +67,35 @@ func (e *Error) Error() string {
 	return s
 }
 
-// Unwrap gives the code, for errors.Is.
+// Unwrap returns the code, for errors.Is.
 func (e *Error) Unwrap() error { return e.Code }
 
-// What a client itself says.
+// Errors that originate in the client.
 var (
 	// ErrClosed: Close was called.
 	ErrClosed = errors.New("the client is closed")
-	// ErrDisplaced: this device connected elsewhere, and that connection is now the one (4102).
+	// ErrDisplaced: a newer connection of this device replaced this one (4102).
 	ErrDisplaced = errors.New("this device connected elsewhere")
-	// ErrUnlinked: the device was unlinked (4103). Opening the same store
-	// again with a password links a new one, which sends what was unsent.
+	// ErrUnlinked: the device was unlinked (4103). Opening the same store again with
+	// a password links a new device, which sends the unsent messages.
 	ErrUnlinked = errors.New("this device was unlinked")
-	// ErrProtocol: the server called a frame malformed (4100, or a 41xx that is not known), or what it answered cannot be understood.
-	ErrProtocol = errors.New("client and server do not understand each other")
-	// ErrQueueFull: Config.QueueLimit messages have no fate yet, or have one that nobody fetched by Next.
+	// ErrProtocol: the server rejected a frame as malformed (4100, or an unknown
+	// 41xx), or its response cannot be decoded.
+	ErrProtocol = errors.New("protocol error between client and server")
+	// ErrQueueFull: Config.QueueLimit messages have no result yet, or too many
+	// results have not been fetched with Next.
 	ErrQueueFull = errors.New("the queue of unsent messages is full")
-	// ErrOffline: what is never stored cannot be sent without a connection.
+	// ErrOffline: typing and signals are not stored, so they need a connection.
 	ErrOffline = errors.New("not connected")
 	// ErrReceiving: one Next or Receive at a time.
-	ErrReceiving = errors.New("another Next or Receive is under way")
-	// ErrStore: the store failed. The client stops rather than go on with what it could not write.
+	ErrReceiving = errors.New("another Next or Receive is running")
+	// ErrStore: the store failed. The client stops, because it cannot record its
+	// progress.
 	ErrStore = errors.New("the store failed")
-	// ErrStoreLocked: another process, or another client of this one, has the file.
+	// ErrStoreLocked: another process, or another client in this process, has the
+	// file open.
 	ErrStoreLocked = errors.New("the store is in use")
-	// ErrStoreDamaged: the file holds damage that is not the torn end of a last write.
+	// ErrStoreDamaged: the file is damaged other than by a torn last write.
 	ErrStoreDamaged = errors.New("the store is damaged")
 	// ErrOtherUser: the store belongs to another user than Config.User.
 	ErrOtherUser = errors.New("the store belongs to another user")

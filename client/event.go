@@ -2,20 +2,19 @@ package client
 
 import "time"
 
-// Event is what Next and Receive hand over: one of the pointer types of this
-// package that say so. Tell them apart by a type switch, and ignore those you
-// do not know: the list may grow.
+// Event is what Next and Receive deliver: a pointer to one of this package's event
+// types. Use a type switch and ignore unknown types, because the list may grow.
 type Event interface{ event() }
 
-// Message is an Event: a message for this user, or one that another device of
-// this user's sent (then From.User is oneself). Each is handed over once.
+// Message is an Event: a message for this user, or one that another of this user's
+// devices sent (then From.User is this user). Each is delivered once.
 type Message struct {
 	// Seq is the position in this user's mailbox, the same on all devices.
 	Seq uint64
 	ID  string
 	// From is the device that sent it.
 	From Device
-	// Conversation is the peer: whom to answer.
+	// Conversation is where a reply goes.
 	Conversation Conversation
 	// Order is the position in that direction of the conversation, from 1. Read takes it.
 	Order   uint64
@@ -25,14 +24,14 @@ type Message struct {
 	Payload []byte
 }
 
-// Receipt is an Event: how far a conversation has got. Both marks are orders
-// of the messages sent to By, or, where By is oneself, how far another device
-// of one's own has read. They never decrease, and 0 says nothing.
+// Receipt is an Event: how far a conversation has been delivered and read. Both
+// marks are orders of the messages sent to By. If By is this user, they show how far
+// another of the user's devices has read. They never decrease; 0 means unknown.
 type Receipt struct {
 	Seq          uint64
 	Conversation Conversation
 	By           string
-	// DeliveredUpTo and ReadUpTo are orders: everything up to them was.
+	// DeliveredUpTo and ReadUpTo are orders, and cover all earlier messages.
 	DeliveredUpTo, ReadUpTo uint64
 	// Undelivered are ranges below DeliveredUpTo that expired unseen.
 	Undelivered []OrderRange
@@ -48,7 +47,7 @@ type DevicesChanged struct {
 	Unlinked []uint32
 }
 
-// DeviceInfo describes a device of one's own.
+// DeviceInfo describes one of the user's devices.
 type DeviceInfo struct {
 	Device   uint32
 	Name     string
@@ -65,7 +64,7 @@ type Presence struct {
 	LastSeen time.Time
 }
 
-// Typing is an Event: somebody began or ceased to type.
+// Typing is an Event: a user started or stopped typing.
 type Typing struct {
 	From         Device
 	Conversation Conversation
@@ -78,13 +77,13 @@ type Signal struct {
 	Bytes []byte
 }
 
-// Drained is an Event: everything that waited at the server when this
-// connection began has been handed over.
+// Drained is an Event: everything that was waiting on the server when this
+// connection began has been delivered.
 type Drained struct{ Seq uint64 }
 
-// Settled is an Event: the fate of a message that was queued, or whose Send
-// was given up waiting. Err is nil and Sent is set where the server accepted
-// it; otherwise Err says why it never will, and the message is not accepted.
+// Settled is an Event: the result of a message that was queued, or whose Send
+// stopped waiting. If the server accepted the message, Err is nil and Sent is set.
+// Otherwise Err is the reason, and the message will never be accepted.
 type Settled struct {
 	ID   string
 	To   Conversation
@@ -92,8 +91,8 @@ type Settled struct {
 	Err  error
 }
 
-// Delayed is an Event: the server would not take a message yet, and it, with
-// all behind it in its conversation, goes out again at RetryAt.
+// Delayed is an Event: the server refused a message temporarily. The client sends it
+// again at RetryAt, followed by the later messages of its conversation.
 type Delayed struct {
 	ID      string
 	To      Conversation
@@ -101,30 +100,31 @@ type Delayed struct {
 	RetryAt time.Time
 }
 
-// Refused is an Event: the server refused something that is not a message and
-// that nobody waits for. What is "read", "typing", "watch", "signal" or "ack".
+// Refused is an Event: the server refused a frame that no call is waiting for. What
+// is "read", "typing", "watch", "signal" or "ack".
 type Refused struct {
 	What string
 	Err  error
 }
 
-// StateChanged is an Event: the connection came, went or ended. Of several in
-// a row that nobody fetched only the last is kept for sure.
+// StateChanged is an Event: the connection's state changed. Of several unfetched
+// changes in a row, only the last is sure to be kept.
 type StateChanged struct{ Status }
 
-// State is where a client's connection stands.
+// State is the state of a client's connection.
 type State uint8
 
-// The states. A client begins with StateConnecting and alternates between it,
-// StateOnline and StateWaiting until it is StateStopped, for good.
+// The states. A client begins in StateConnecting and moves between it, StateOnline
+// and StateWaiting. StateStopped is final.
 const (
 	// StateConnecting: dialling, or getting a token.
 	StateConnecting State = iota + 1
 	// StateOnline: the server has welcomed this device.
 	StateOnline
-	// StateWaiting: not connected; Status.RetryAt says when it tries again.
+	// StateWaiting: not connected; the next attempt is at Status.RetryAt.
 	StateWaiting
-	// StateStopped: closed, or an error that trying again would not mend. Status.Err says which.
+	// StateStopped: closed, or failed in a way that a retry would not fix. See
+	// Status.Err.
 	StateStopped
 )
 
@@ -144,7 +144,7 @@ func (s State) String() string {
 	}
 }
 
-// Status is a client at one moment.
+// Status is a snapshot of a client's state.
 type Status struct {
 	State State
 	// Err is why there is no connection; nil while there is one, and before the first.
@@ -155,7 +155,7 @@ type Status struct {
 	Self Device
 	// Node is the node that it is, or was last, connected to.
 	Node string
-	// Unsent counts the messages that have no fate yet.
+	// Unsent counts the messages that have no result yet.
 	Unsent int
 	// Limits are the server's; zero before the first welcome.
 	Limits Limits

@@ -106,7 +106,7 @@ func (c *fakeConn) closeBy(code int, reason string) {
 	c.end(websocket.CloseError{Code: websocket.StatusCode(code), Reason: reason})
 }
 
-func (c *fakeConn) say(frames ...*clientpb.ServerFrame) {
+func (c *fakeConn) send(frames ...*clientpb.ServerFrame) {
 	c.t.Helper()
 	var b strings.Builder
 	for _, f := range frames {
@@ -117,8 +117,8 @@ func (c *fakeConn) say(frames ...*clientpb.ServerFrame) {
 	c.toClient <- []byte(b.String())
 }
 
-// hear waits for the next frame.
-func (c *fakeConn) hear() *clientpb.ClientFrame {
+// receive waits for the next frame.
+func (c *fakeConn) receive() *clientpb.ClientFrame {
 	c.t.Helper()
 	for len(c.rest) == 0 {
 		select {
@@ -133,7 +133,7 @@ func (c *fakeConn) hear() *clientpb.ClientFrame {
 	return f
 }
 
-// quiet says that the client has said nothing more.
+// quiet reports that the client has said nothing more.
 func (c *fakeConn) quiet() {
 	c.t.Helper()
 	synctest.Wait()
@@ -152,10 +152,10 @@ func (s *fakeServer) greet() *fakeConn {
 	s.t.Helper()
 	select {
 	case c := <-s.dials:
-		if c.hello = c.hear().GetHello(); c.hello == nil {
+		if c.hello = c.receive().GetHello(); c.hello == nil {
 			s.t.Fatal("the first frame is not hello")
 		}
-		c.say(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Welcome{Welcome: &clientpb.Welcome{
+		c.send(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Welcome{Welcome: &clientpb.Welcome{
 			User: "alice", Device: 1, Heartbeat: durationpb.New(30 * time.Second), Node: "n1",
 			Limits: &clientpb.Limits{Payload: 64 << 10, Message: 512 << 10, DevicePayloads: 256 << 10, InFlight: 256, InFlightPerConversation: 64, Sends: &clientpb.Rate{PerSecond: 1000, Burst: 1000}},
 		}}}, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Drained{Drained: &clientpb.Drained{}}})

@@ -14,12 +14,12 @@ import (
 
 // FileStore is a Store in one file, for one client at a time.
 //
-// The file is a journal: Apply appends what changes, and when most of it is
-// out of date it is written anew beside the old one, which is then replaced.
-// Beside it lies an empty file with the ending .lock. The file holds the
-// device's token: it is readable by its owner only, and so should backups be.
-// A copy is no backup of a device, though: two devices in the place of one
-// displace each other, and an old copy says again what was said.
+// The file is a journal: Apply appends changes, and when most of the file is out of
+// date it is replaced by a compacted one. An empty file with the suffix .lock lies
+// beside it. The file holds the device's token, so only its owner may read it (on
+// Windows it inherits the folder's permissions); protect backups likewise. A copy is
+// not a usable backup of a device: two copies displace each other, and an old copy
+// resends old messages.
 type FileStore struct {
 	// immutable
 	path string
@@ -32,17 +32,17 @@ type FileStore struct {
 	live   int64 // bytes of the table's keys and values
 	size   int64 // of the file
 	synced int64 // how much of it is known to be on disk
-	broken error // a write that failed: what the file holds is not known
+	broken error // a failed write; the file's content is unknown
 }
 
 const (
 	compactAbove = 256 << 10 // bytes; a smaller file is left alone
-	compactTimes = 4         // by how much the file outgrows what is in force
+	compactTimes = 4         // compact when the file is this many times the live data
 )
 
-// OpenFileStore opens the file, or makes it (mode 0600) where there is none.
-// ErrStoreLocked where another process or client has it; ErrStoreDamaged where
-// its content was changed otherwise than by a crash in the middle of a write.
+// OpenFileStore opens the file, or creates it with mode 0600. It returns
+// ErrStoreLocked if another process or client has it open, and ErrStoreDamaged if it
+// is damaged other than by a crash during a write.
 func OpenFileStore(path string) (*FileStore, error) {
 	s, err := openFileStore(path)
 	if err != nil {
@@ -86,7 +86,8 @@ func (s *FileStore) recover() error {
 	if err != nil {
 		return err
 	}
-	// What is read now may have been in memory only: from here on it counts.
+	// The data just read may be only in the page cache. Sync it before relying on
+	// it.
 	err = f.Truncate(end)
 	if err == nil {
 		err = f.Sync()
@@ -111,7 +112,7 @@ func (s *FileStore) put(key string, value []byte) {
 	s.live += int64(len(key) + len(value))
 }
 
-// Load gives all records.
+// Load returns all records.
 func (s *FileStore) Load(context.Context) ([]Record, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -177,7 +178,7 @@ func (s *FileStore) syncLocked() error {
 	if s.synced == s.size {
 		return nil
 	}
-	// A sync that failed may have dropped what it could not write: never again.
+	// A failed sync may have dropped the unwritten pages, so it is never retried.
 	if err := s.file.Sync(); err != nil {
 		s.broken = fmt.Errorf("sync: %w", err)
 		return s.broken
@@ -209,7 +210,7 @@ func (s *FileStore) compactLocked() error {
 	return nil
 }
 
-// Close writes down that all is well, closes the file and lets go of its lock.
+// Close marks the file as cleanly closed, closes it and releases the lock.
 func (s *FileStore) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -219,7 +220,8 @@ func (s *FileStore) Close() error {
 	var err error
 	if s.broken == nil {
 		if err = s.syncLocked(); err == nil {
-			// From now on, a flaw anywhere before it is damage and no torn end.
+			// After this mark, any earlier bad checksum is damage and not a torn
+			// write.
 			err = s.appendLocked(journal.Batch{Synced: s.synced})
 		}
 	}

@@ -60,7 +60,7 @@ func FuzzParse(f *testing.F) {
 }
 
 // A newer server may say more than this client knows.
-func TestUnknownIsPassedOver(t *testing.T) {
+func TestUnknownFieldsAreIgnored(t *testing.T) {
 	for _, text := range []string{`{"ref":1,"newer":{"x":[1]}}`, `{"deliver":{"seq":"3","newer":true}}` + "\n\n" + `{"pong":{}}`} {
 		if _, err := JSON.parse([]byte(text)); err != nil {
 			t.Errorf("%s: %v", text, err)

@@ -15,15 +15,15 @@ import (
 )
 
 const (
-	readLimit    = 8 << 20          // one message of the server's; it writes at most 2 MiB at once
+	readLimit    = 8 << 20          // one message from the server, which writes at most 2 MiB at once
 	batchBytes   = 64 << 10         // frames that are put into one message
 	batchFrames  = 256              // and how many
-	linkQueue    = 4096             // frames that wait to be written; past it, what is not stored is dropped
+	linkQueue    = 4096             // queued frames; past it, typing and signals are dropped
 	dialTimeout  = 15 * time.Second // TCP, TLS and the upgrade
-	closeTimeout = 2 * time.Second  // for what was said last, and the closing handshake
+	closeTimeout = 2 * time.Second  // for the last frames and the closing handshake
 )
 
-// socket is a WebSocket as a link sees it. Tests have others.
+// socket is the part of a WebSocket that a link uses. Tests replace it.
 type socket interface {
 	Read(ctx context.Context) ([]byte, error)
 	Write(ctx context.Context, b []byte) error
@@ -46,8 +46,8 @@ type link struct {
 
 	mu      sync.Mutex
 	queue   []*clientpb.ClientFrame
-	leaving string      // close in good order once the queue is empty
-	limit   *time.Timer // ends what does not leave in time
+	leaving string      // if set, close gracefully once the queue is empty
+	limit   *time.Timer // cancels a graceful close that takes too long
 }
 
 func newLink(ctx context.Context, id uint64, enc Encoding, post func(context.Context, core.Input)) *link {
@@ -56,11 +56,11 @@ func newLink(ctx context.Context, id uint64, enc Encoding, post func(context.Con
 	return l
 }
 
-// run is the connection's life.
+// run dials, and serves the connection until it ends.
 func (l *link) run(dial dialer, url string) {
 	defer l.ended()
 	dialling, cancel := context.WithTimeout(l.ctx, dialTimeout)
-	s, err := dial(dialling, url, func() { l.post(l.ctx, core.Heard{Conn: l.id}) })
+	s, err := dial(dialling, url, func() { l.post(l.ctx, core.Pinged{Conn: l.id}) })
 	cancel()
 	if err != nil {
 		l.post(l.ctx, core.Lost{Conn: l.id, Err: fmt.Errorf("connect: %w", err)})
@@ -95,7 +95,7 @@ func (l *link) read(s socket) (int, error) {
 	}
 }
 
-// ended stops what was started for leaving.
+// ended cancels the link and stops its close timer.
 func (l *link) ended() {
 	l.cancel()
 	l.mu.Lock()
@@ -105,8 +105,8 @@ func (l *link) ended() {
 	}
 }
 
-// say queues a frame. It does not block.
-func (l *link) say(f *clientpb.ClientFrame) {
+// send queues a frame. It does not block.
+func (l *link) send(f *clientpb.ClientFrame) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.queue) >= linkQueue && (f.GetTyping() != nil || f.GetSignalTo() != nil) {
@@ -116,7 +116,7 @@ func (l *link) say(f *clientpb.ClientFrame) {
 	l.nudge()
 }
 
-// leave closes the connection once what was said is out, in bounded time.
+// leave closes the connection once the queue is written, or after closeTimeout.
 func (l *link) leave(reason string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -132,7 +132,7 @@ func (l *link) nudge() {
 	}
 }
 
-// write what is queued, as few messages as it takes.
+// write sends the queued frames in as few messages as possible.
 func (l *link) write(s socket) {
 	defer l.cancel() // the reader ends with the writer
 	for {
@@ -146,7 +146,7 @@ func (l *link) write(s socket) {
 		l.queue = nil
 		l.mu.Unlock()
 		if err := l.writeAll(l.ctx, s, batch); err != nil {
-			s.CloseNow() // the reader says why
+			s.CloseNow() // the reader reports the error
 			<-l.ctx.Done()
 			return
 		}
@@ -190,7 +190,7 @@ type webSocket struct {
 	typ  websocket.MessageType
 }
 
-// dialWebSocket is the dialer of all but tests.
+// dialWebSocket returns the real dialer.
 func dialWebSocket(enc Encoding, h *http.Client) dialer {
 	return func(ctx context.Context, url string, heard func()) (socket, error) {
 		conn, resp, err := websocket.Dial(ctx, url, &websocket.DialOptions{
@@ -206,7 +206,7 @@ func dialWebSocket(enc Encoding, h *http.Client) dialer {
 		}
 		if got := conn.Subprotocol(); got != enc.subprotocol() {
 			_ = conn.CloseNow()
-			return nil, fmt.Errorf("%w: asked for %s, and the answer is %q; what is between may have lost the header", ErrProtocol, enc.subprotocol(), got)
+			return nil, fmt.Errorf("%w: requested subprotocol %s, got %q; a proxy may have dropped the header", ErrProtocol, enc.subprotocol(), got)
 		}
 		conn.SetReadLimit(readLimit)
 		return &webSocket{conn: conn, typ: enc.messageType()}, nil

@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// lockFile takes the lock of a store, or says ErrStoreLocked. It ends with the
-// file, so also with the process.
+// lockFile takes a store's lock, or returns ErrStoreLocked. The kernel releases the
+// lock when the process ends.
 func lockFile(path string) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
@@ -25,8 +25,8 @@ func lockFile(path string) (*os.File, error) {
 	return f, nil
 }
 
-// unlockFile gives the lock back. Closing alone would leave it with a process
-// that is just being started, until that has closed what it inherited.
+// unlockFile releases the lock explicitly. A child process that is being started
+// holds a copy of the descriptor until it execs, so closing is not enough.
 func unlockFile(f *os.File) error {
 	return errors.Join(syscall.Flock(int(f.Fd()), syscall.LOCK_UN), f.Close())
 }

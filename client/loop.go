@@ -14,16 +14,16 @@ import (
 // round bounds how many inputs share one write to the store.
 const round = 256
 
-// request is something the application asks of the loop. Its answer is the
-// effect that the core answers it with: Queued, Said or Hand.
+// request is a call from the application to the loop. The reply is the core's
+// effect: Queued, Done or Deliver.
 type request struct {
-	in    core.Input
-	look  func(*core.Machine) // instead of in: reads the machine
-	fate  chan core.Fate      // of a Queue that waits for its fate
-	reply chan core.Effect
+	in      core.Input
+	inspect func(*core.Machine) // instead of in: reads the machine
+	result  chan core.Result    // of a Queue that waits for its result
+	reply   chan core.Effect
 }
 
-// answer is a reply that is held until what it rests on is written.
+// answer is a reply that is held until the round's writes are done.
 type answer struct {
 	to     chan core.Effect
 	effect core.Effect
@@ -37,15 +37,15 @@ type loop struct {
 	link    *link
 	held    bool // the link is not read
 	fetcher chan core.Effect
-	calls   map[uint64]chan core.Fate
+	calls   map[uint64]chan core.Result
 	call    uint64
 
 	// of one round
-	records []Record
-	sync    bool
-	todo    []core.Effect
-	answers []answer
-	given   []uint64 // calls that were given up
+	records   []Record
+	sync      bool
+	todo      []core.Effect
+	answers   []answer
+	abandoned []uint64 // calls whose callers stopped waiting
 
 	broken bool // the store failed
 	closed bool
@@ -89,7 +89,7 @@ func (l *loop) await() {
 	}
 }
 
-// more takes another input of the same round, if one is there.
+// more handles another input in the same round, if one is ready.
 func (l *loop) more() bool {
 	net := l.c.net
 	if l.held || l.holding() {
@@ -108,10 +108,11 @@ func (l *loop) more() bool {
 	return true
 }
 
-// holding: the machine asked for a pause that is not performed yet.
+// holding reports whether the machine has requested a read pause that is not yet in
+// effect.
 func (l *loop) holding() bool {
 	for _, e := range l.todo {
-		if h, ok := e.(core.Hold); ok && h.On {
+		if h, ok := e.(core.PauseReads); ok && h.On {
 			return true
 		}
 	}
@@ -122,24 +123,24 @@ func (l *loop) step(in core.Input) {
 	l.gather(l.machine.Step(time.Now(), rand.Float64(), in), nil)
 }
 
-// serve takes a request of the application's.
+// serve handles a request from the application.
 func (l *loop) serve(r request) {
-	if r.look != nil {
-		r.look(l.machine)
-		l.answers = append(l.answers, answer{to: r.reply, effect: core.Said{}})
+	if r.inspect != nil {
+		r.inspect(l.machine)
+		l.answers = append(l.answers, answer{to: r.reply, effect: core.Done{}})
 		return
 	}
 	switch in := r.in.(type) {
 	case core.Queue:
-		if r.fate != nil {
+		if r.result != nil {
 			l.call++
 			in.Call = l.call
-			l.calls[l.call] = r.fate
+			l.calls[l.call] = r.result
 			r.in = in
 		}
-	case core.Abandon: // an earlier input of this round may have answered it: that still goes out
-		in.Call = l.callOf(r.fate)
-		l.given = append(l.given, in.Call)
+	case core.Abandon: // a result from earlier in this round is still delivered
+		in.Call = l.callOf(r.result)
+		l.abandoned = append(l.abandoned, in.Call)
 		r.in = in
 	case core.Fetch:
 		l.fetcher = r.reply
@@ -148,30 +149,30 @@ func (l *loop) serve(r request) {
 	}
 	effects := l.machine.Step(time.Now(), rand.Float64(), r.in)
 	l.gather(effects, r.reply)
-	if q, ok := r.in.(core.Queue); ok && r.fate != nil && slices.ContainsFunc(effects, refusedAtOnce) {
+	if q, ok := r.in.(core.Queue); ok && r.result != nil && slices.ContainsFunc(effects, refusedAtOnce) {
 		delete(l.calls, q.Call)
 	}
 	if _, unfetch := r.in.(core.Unfetch); unfetch {
-		l.answers = append(l.answers, answer{to: r.reply, effect: core.Said{}})
+		l.answers = append(l.answers, answer{to: r.reply, effect: core.Done{}})
 	}
 }
 
-// refusedAtOnce: nobody will be told the fate of what was not queued.
+// refusedAtOnce reports whether a message was not queued, and so will get no result.
 func refusedAtOnce(e core.Effect) bool {
 	q, ok := e.(core.Queued)
 	return ok && q.Err != nil
 }
 
-func (l *loop) callOf(fate chan core.Fate) uint64 {
+func (l *loop) callOf(result chan core.Result) uint64 {
 	for call, ch := range l.calls {
-		if ch == fate {
+		if ch == result {
 			return call
 		}
 	}
 	return 0
 }
 
-// gather sorts effects: what is to be written, what is to be answered, the rest.
+// gather sorts effects into writes, replies and the rest.
 func (l *loop) gather(effects []core.Effect, reply chan core.Effect) {
 	for _, e := range effects {
 		switch e := e.(type) {
@@ -180,9 +181,9 @@ func (l *loop) gather(effects []core.Effect, reply chan core.Effect) {
 				l.records = append(l.records, Record{Key: r.Key, Value: r.Value})
 			}
 			l.sync = l.sync || e.Sync
-		case core.Queued, core.Said:
+		case core.Queued, core.Done:
 			l.answers = append(l.answers, answer{to: reply, effect: e})
-		case core.Hand:
+		case core.Deliver:
 			l.answers = append(l.answers, answer{to: l.fetcher, effect: e})
 			l.fetcher = nil
 		default:
@@ -195,7 +196,7 @@ func (l *loop) gather(effects []core.Effect, reply chan core.Effect) {
 func (l *loop) perform() {
 	err := l.store()
 	if err != nil {
-		l.breakDown(err)
+		l.failStore(err)
 	}
 	l.publish()
 	todo, answers := l.todo, l.answers
@@ -203,10 +204,10 @@ func (l *loop) perform() {
 	for _, e := range todo {
 		l.do(e)
 	}
-	for _, call := range l.given {
+	for _, call := range l.abandoned {
 		delete(l.calls, call)
 	}
-	l.given = l.given[:0]
+	l.abandoned = l.abandoned[:0]
 	for _, a := range answers {
 		if a.to != nil {
 			a.to <- a.effect // has room for its one answer
@@ -234,14 +235,14 @@ func (l *loop) store() error {
 	return nil
 }
 
-// breakDown: what was to be said or answered rests on what could not be written.
-func (l *loop) breakDown(err error) {
+// failStore cancels the frames and replies that depend on a failed write.
+func (l *loop) failStore(err error) {
 	l.broken = true
 	l.c.storeErr = fmt.Errorf("%w: %w", ErrStore, err)
 	kept := l.todo[:0]
 	for _, e := range l.todo {
 		switch e.(type) {
-		case core.Answer, core.Note, core.Stop, core.Hangup:
+		case core.Answer, core.Log, core.Stop, core.Hangup:
 			kept = append(kept, e)
 		}
 	}
@@ -250,44 +251,44 @@ func (l *loop) breakDown(err error) {
 		switch a.effect.(type) {
 		case core.Queued:
 			l.answers[i].effect = core.Queued{Err: core.ErrStopped}
-		case core.Said:
-			l.answers[i].effect = core.Said{Err: core.ErrStopped}
-		case core.Hand: // the one before is not known to be taken
-			l.answers[i].effect = core.Hand{}
+		case core.Done:
+			l.answers[i].effect = core.Done{Err: core.ErrStopped}
+		case core.Deliver: // the previous event may not be recorded as taken
+			l.answers[i].effect = core.Deliver{}
 		}
 	}
 	l.step(core.Broken{Err: err})
 	l.records, l.sync = nil, false
 }
 
-// do one effect.
+// do performs one effect.
 func (l *loop) do(e core.Effect) {
 	c := l.c
 	switch e := e.(type) {
-	case core.Ask:
-		c.wg.Go(func() { c.ask(e) })
+	case core.GetToken:
+		c.wg.Go(func() { c.getToken(e) })
 	case core.Dial:
 		l.dial(e)
-	case core.Look:
-		c.wg.Go(func() { c.look(e) })
-	case core.Say:
+	case core.ListNodes:
+		c.wg.Go(func() { c.listNodes(e) })
+	case core.SendFrame:
 		if l.link != nil && l.link.id == e.Conn {
-			l.link.say(e.Frame)
+			l.link.send(e.Frame)
 		}
 	case core.Hangup:
 		l.hangup(e)
-	case core.Hold:
+	case core.PauseReads:
 		l.held = e.On && l.link != nil && l.link.id == e.Conn
 	case core.Answer:
 		if ch := l.calls[e.Call]; ch != nil {
 			delete(l.calls, e.Call)
-			ch <- e.Fate // has room for its one answer
+			ch <- e.Result // has room for its one answer
 		}
 	case core.Stop:
-		if e.Why != core.Closed {
-			c.log.Error("stopped", "err", stopError(e.Why, e.Err))
+		if e.Reason != core.Closed {
+			c.log.Error("stopped", "err", stopError(e.Reason, e.Err))
 		}
-	case core.Note:
+	case core.Log:
 		c.log.Info(e.Text, slog.Any("err", e.Err), slog.Duration("wait", e.Wait))
 	}
 }
@@ -300,7 +301,7 @@ func (l *loop) dial(e core.Dial) {
 	url := c.url.webSocket()
 	if e.Alternate != "" {
 		if other, err := c.url.alternate(e.Alternate); err != nil {
-			c.log.Warn("an alternate is passed over", "err", err)
+			c.log.Warn("ignoring an alternate URL from the server", "err", err)
 		} else {
 			url = other
 		}
@@ -323,8 +324,8 @@ func (l *loop) hangup(e core.Hangup) {
 	l.link, l.held = nil, false
 }
 
-// publish makes the status visible without asking the loop; before anybody who waits
-// hears why it stopped.
+// publish makes the status readable without the loop. It runs before the replies, so
+// that a caller who gets an error can see why the client stopped.
 func (l *loop) publish() {
 	s := statusOf(l.machine.Status())
 	l.c.status.Store(&s)

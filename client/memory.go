@@ -13,10 +13,10 @@ type MemoryStore struct {
 	records map[string][]byte
 }
 
-// NewMemoryStore gives an empty one.
+// NewMemoryStore returns an empty one.
 func NewMemoryStore() *MemoryStore { return &MemoryStore{records: map[string][]byte{}} }
 
-// Load gives all records.
+// Load returns all records.
 func (s *MemoryStore) Load(context.Context) ([]Record, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -37,7 +37,7 @@ func (s *MemoryStore) Sync(context.Context) error { return nil }
 // Close does nothing; the records stay, for the next client of this process.
 func (s *MemoryStore) Close() error { return nil }
 
-// sorted gives copies of a table's records in ascending order of key.
+// sorted returns copies of a table's records in ascending order of key.
 func sorted(table map[string][]byte) []Record {
 	list := make([]Record, 0, len(table))
 	for k, v := range table {

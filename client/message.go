@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Conversation names whom one talks with: a user or, once the server has
-// them, a group. Exactly one of the two is set.
+// Conversation identifies the other party: a user or, once the server supports them,
+// a group. Exactly one field is set.
 type Conversation struct {
 	User  string
 	Group string
@@ -43,7 +43,7 @@ type Time uint64
 // Wall is the time of day, to the millisecond.
 func (t Time) Wall() time.Time { return time.UnixMilli(int64(t >> 16)) }
 
-// Kind says what a payload is. The server looks into none.
+// Kind is the type of a payload. The server never inspects payloads.
 type Kind uint8
 
 // The kinds of messages. Control stands for edits, deletions and reactions,
@@ -61,7 +61,7 @@ const (
 	KindControl
 )
 
-// Push says whether a recipient who is not connected is to be woken.
+// Push is the urgency of the notification for a recipient who is offline.
 type Push uint8
 
 // The urgencies; PushDefault leaves it to the server.
@@ -74,19 +74,19 @@ const (
 
 // Draft is a message to be sent. Only To is needed.
 type Draft struct {
-	// ID is the message's UUID. Left empty, one is made (version 7). Give one
-	// only to a message of its own: the same id is the same message, and
-	// ErrAlreadyExists while that is still queued.
+	// ID is the message's UUID and idempotency key. If it is empty, a version 7 UUID
+	// is generated. Reusing an id means the same message, and returns
+	// ErrAlreadyExists while that message is still queued.
 	ID string
 	To Conversation
 	// Kind is KindText where it is left out.
 	Kind Kind
 	// Payload reaches every device of the recipient, and the sender's others.
 	Payload []byte
-	// Payloads, one per device, stand for Payload where each device needs its
-	// own. They name the recipient's devices and the sender's others exactly;
-	// otherwise the send fails with an *Error whose Reason is
-	// ReasonDevicesMismatch and whose Missing and Extra say what to mend.
+	// Payloads replaces Payload when each device needs its own. It must name exactly
+	// the recipient's devices and the sender's other devices. Otherwise the send
+	// fails with an *Error whose Reason is ReasonDevicesMismatch and whose Missing
+	// and Extra list the differences.
 	Payloads []DevicePayload
 	// ReplyTo is the id of another message.
 	ReplyTo string
@@ -106,12 +106,12 @@ func Text(user, text string) Draft {
 	return Draft{To: With(user), Kind: KindText, Payload: []byte(text)}
 }
 
-// Sent is the server's word that a message is on disk.
+// Sent is the server's confirmation that a message is on disk.
 type Sent struct {
 	ID string
 	To Conversation
-	// Order is the message's position in its direction of the conversation,
-	// from 1 without gaps. Receipts speak of it.
+	// Order is the message's position in its direction of the conversation, from 1
+	// without gaps. Receipts refer to it.
 	Order uint64
 	Time  Time
 	// Duplicate is true where an earlier attempt had been accepted.

@@ -180,7 +180,7 @@ func devices(t *testing.T, n *node) {
 // stopsWith waits for the end of a client.
 func stopsWith(t *testing.T, c *client.Client, want error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	err := c.Receive(ctx, func(context.Context, client.Event) error { return nil })
 	if !errors.Is(err, want) {
@@ -392,7 +392,7 @@ func wrong(t *testing.T, n *node) {
 			"many devices":  {To: bob, Payloads: many},
 			"reply as long": {To: bob, ReplyTo: strings.Repeat("x", 600<<10)},
 		} {
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 			_, err := alice.Send(ctx, d)
 			cancel()
 			var refused *client.Error

@@ -22,8 +22,8 @@ import (
 	"github.com/rookery-im/rookery/client"
 )
 
-// patience is how long a test waits for what must come.
-const patience = 30 * time.Second
+// testTimeout is how long a test waits for what must come.
+const testTimeout = 30 * time.Second
 
 func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
@@ -68,7 +68,7 @@ func newNode(t testing.TB, more ...string) *node {
 		t.Fatal(err)
 	}
 	n := &node{t: t, path: path, address: freeAddress(t), dir: t.TempDir()}
-	n.args = append([]string{"serve", "--data", filepath.Join(n.dir, "data"), "--listen", n.address, "--admin", filepath.Join(n.dir, "admin.sock")}, more...)
+	n.args = append([]string{"serve", "--data", filepath.Join(n.dir, "data"), "--listen", n.address, "--shards", "4", "--admin", filepath.Join(n.dir, "admin.sock")}, more...)
 	n.start()
 	t.Cleanup(func() {
 		n.kill()
@@ -154,14 +154,14 @@ func (n *node) stop() {
 	}
 	select {
 	case <-n.ended:
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		n.t.Fatal("the server did not end when it was told to")
 	}
 }
 
 func eventually(t testing.TB, what string, try func() error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
@@ -172,7 +172,7 @@ func eventually(t testing.TB, what string, try func() error) {
 		}
 		select {
 		case <-ctx.Done():
-			t.Fatalf("not so within %v: %s: %v", patience, what, err)
+			t.Fatalf("not so within %v: %s: %v", testTimeout, what, err)
 		case <-tick.C:
 		}
 	}
@@ -205,7 +205,7 @@ func open(t testing.TB, cfg client.Config) *client.Client {
 // next waits for an event of a type, and passes over the others.
 func next[E client.Event](t testing.TB, c *client.Client) E {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	for {
 		e, err := c.Next(ctx)

@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	nodesTried   = 4               // for one call
-	nodePatience = 7 * time.Second // with one of them, where another may follow; it answers within 5 s
+	nodesTried  = 4               // for one call
+	nodeTimeout = 7 * time.Second // per node, if another remains; a node answers within 5 s
 )
 
-// nodes are where calls may go.
+// nodes are the nodes that REST calls may go to.
 type nodes struct {
 	configured base
 
@@ -27,7 +27,7 @@ type nodes struct {
 
 func newNodes(configured base) *nodes { return &nodes{configured: configured, last: configured} }
 
-// learn which nodes there are, by the URLs of their WebSockets.
+// learn replaces the known nodes, given by their WebSocket URLs.
 func (n *nodes) learn(urls []string) {
 	var list []base
 	for _, text := range urls {
@@ -40,8 +40,9 @@ func (n *nodes) learn(urls []string) {
 	n.other = list
 }
 
-// turns are the nodes to try: the one that answered last, the configured one, others.
-func (n *nodes) turns() []base {
+// candidates returns the nodes to try: the last that answered, the configured one,
+// then others.
+func (n *nodes) candidates() []base {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	turns := []base{n.last}
@@ -59,39 +60,39 @@ func (n *nodes) answered(b base) {
 	n.last = b
 }
 
-// each tries one node after the other until one answers. A call
-// that must not be made twice goes on only where it cannot have reached a node.
+// each tries the nodes in order until one answers. A call that is not idempotent
+// moves on only if it cannot have reached a node.
 func (n *nodes) each(ctx context.Context, twice bool, call func(ctx context.Context, b base) error) error {
-	turns := n.turns()
+	turns := n.candidates()
 	for i, b := range turns {
 		last := i == len(turns)-1
 		err := n.try(ctx, b, last, call)
-		if last || !another(err, twice) || ctx.Err() != nil {
+		if last || !tryAnother(err, twice) || ctx.Err() != nil {
 			return err
 		}
 	}
-	return nil // there is at least one turn
+	return nil // unreachable: there is at least one candidate
 }
 
 func (n *nodes) try(ctx context.Context, b base, last bool, call func(ctx context.Context, b base) error) error {
 	if !last {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, nodePatience)
+		ctx, cancel = context.WithTimeout(ctx, nodeTimeout)
 		defer cancel()
 	}
 	err := call(ctx, b)
-	if !another(err, true) {
+	if !tryAnother(err, true) {
 		n.answered(b)
 	}
 	return err
 }
 
-// another says whether it is worth to ask another node, and right. One that is cut
-// off from the others says that it cannot; one that says when to come again means it.
-func another(err error, twice bool) bool {
+// tryAnother reports whether trying another node is useful and safe. A node that is
+// cut off answers unavailable with no retry delay; a delay must be obeyed.
+func tryAnother(err error, twice bool) bool {
 	var none noAnswer
 	if errors.As(err, &none) {
-		return twice || undialled(err)
+		return twice || dialFailed(err)
 	}
 	var said *Error
 	return twice && errors.As(err, &said) && said.Code == ErrUnavailable && said.RetryAfter == 0
@@ -102,14 +103,14 @@ type noAnswer struct{ error }
 
 func (e noAnswer) Unwrap() error { return e.error }
 
-// undialled says that no connection came about.
-func undialled(err error) bool {
+// dialFailed reports whether no connection was established.
+func dialFailed(err error) bool {
 	var op *net.OpError
 	return errors.As(err, &op) && op.Op == "dial"
 }
 
-// repeatable calls have no other outcome when they are made twice: a token more
-// does no harm. A password is replaced by the old one, which is then no more.
+// repeatable reports whether a call may safely be made twice. An extra token is
+// harmless. A password change is not repeatable, because it needs the old password.
 func repeatable(method, path string) bool {
 	return method == http.MethodGet || method == http.MethodPut && !strings.HasSuffix(path, pathPassword) || path == pathTokens
 }

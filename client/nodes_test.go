@@ -55,15 +55,14 @@ func TestCallsFindAnotherNode(t *testing.T) {
 		if (err == nil) != c.found || (asked[c.path] == 1) != c.found || (out.Token == "t") != c.found {
 			t.Errorf("%s: %v, asked %v", c.name, err, asked)
 		}
-		if got := r.nodes.turns()[0] != configured; got != c.found {
-			t.Errorf("%s: the next call goes to %v first", c.name, r.nodes.turns())
+		if got := r.nodes.candidates()[0] != configured; got != c.found {
+			t.Errorf("%s: the next call goes to %v first", c.name, r.nodes.candidates())
 		}
 		r.http.CloseIdleConnections()
 	}
 }
 
-// An error that a node answers with is the answer, unless it cannot say anything
-// for the moment.
+// A node's error is final, unless the node is unavailable.
 func TestErrorsAreAnswers(t *testing.T) {
 	for _, c := range []struct {
 		method, problem string

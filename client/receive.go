@@ -8,12 +8,11 @@ import (
 	"github.com/rookery-im/rookery/client/internal/core"
 )
 
-// Next waits for an event. Calling it says that the event which it returned
-// before is taken: that is written down before the next one is handed over,
-// and acknowledged to the server soon after. So where the program ends in
-// between, however it ends, the last event comes again, and none but that; a
-// power cut may bring back those of the last moments. After Close, and once a
-// client that stopped has handed over what it had, the error says why.
+// Next waits for an event. Calling it marks the previous event as taken: the client
+// records that before it delivers the next one, and acknowledges it to the server
+// soon after. If the program ends in between, only the last event is delivered
+// again; a power cut may repeat the last few. Next returns an error after Close, and
+// when a stopped client has no events left.
 func (c *Client) Next(ctx context.Context) (Event, error) {
 	select {
 	case c.receiving <- struct{}{}:
@@ -38,39 +37,39 @@ func (c *Client) next(ctx context.Context) (Event, error) {
 	}
 	select {
 	case e := <-reply:
-		return c.handed(e)
+		return c.eventFrom(e)
 	case <-c.done:
 		return nil, fmt.Errorf("client: next: %w", ErrClosed)
 	case <-ctx.Done():
 	}
-	// What is handed over must not be lost: either the loop takes the question
-	// back, or its answer has come.
+	// An event must not be lost: either the loop cancels the fetch, or its reply has
+	// already arrived.
 	if _, err := c.request(context.WithoutCancel(ctx), request{in: core.Unfetch{}}); err != nil {
 		return nil, fmt.Errorf("client: next: %w", err)
 	}
 	select {
 	case e := <-reply:
-		return c.handed(e)
+		return c.eventFrom(e)
 	default:
 		return nil, fmt.Errorf("client: next: %w", ctx.Err())
 	}
 }
 
-func (c *Client) handed(e core.Effect) (Event, error) {
-	if h, ok := e.(core.Hand); ok && h.Event != nil {
+func (c *Client) eventFrom(e core.Effect) (Event, error) {
+	if h, ok := e.(core.Deliver); ok && h.Event != nil {
 		return eventOf(h.Event), nil
 	}
 	return nil, fmt.Errorf("client: next: %w", c.stopErr())
 }
 
-// Ack says that the event which Next returned last is taken, as the next Next
-// would. It is needed only before Close.
-func (c *Client) Ack(ctx context.Context) error { return c.said(ctx, "ack", core.Take{}) }
+// Ack marks the event that Next returned last as taken, as another Next would. It is
+// needed only before Close.
+func (c *Client) Ack(ctx context.Context) error { return c.submit(ctx, "ack", core.Take{}) }
 
-// Receive hands every event to handle, one after the other, until handle
-// returns an error, ctx ends or the client stops, and returns why. An event is
-// taken, as Next explains it, when handle has returned nil. One whose handler
-// failed, or panicked, is handed over again by the next Receive or Next.
+// Receive calls handle for each event in turn, until handle returns an error, ctx
+// ends or the client stops, and returns the reason. An event is taken (see Next)
+// when handle returns nil. If handle fails or panics, the next Receive or Next
+// delivers the event again.
 func (c *Client) Receive(ctx context.Context, handle func(context.Context, Event) error) error {
 	select {
 	case c.receiving <- struct{}{}:
@@ -86,20 +85,20 @@ func (c *Client) Receive(ctx context.Context, handle func(context.Context, Event
 			}
 			return err
 		}
-		if err := c.handOver(ctx, e, handle); err != nil {
+		if err := c.runHandler(ctx, e, handle); err != nil {
 			return err
 		}
 	}
 }
 
-// handOver gives an event back that was not handled, also where the handler panicked.
-func (c *Client) handOver(ctx context.Context, e Event, handle func(context.Context, Event) error) (err error) {
+// runHandler calls handle, and puts the event back if handle fails or panics.
+func (c *Client) runHandler(ctx context.Context, e Event, handle func(context.Context, Event) error) (err error) {
 	handled := false
 	defer func() {
 		if handled {
 			return
 		}
-		if e := c.said(context.WithoutCancel(ctx), "receive", core.Return{}); e != nil && !errors.Is(e, ErrClosed) {
+		if e := c.submit(context.WithoutCancel(ctx), "receive", core.Return{}); e != nil && !errors.Is(e, ErrClosed) {
 			err = errors.Join(err, e)
 		}
 	}()

@@ -6,14 +6,13 @@ import (
 )
 
 var (
-	errInClear   = errors.New("a redirect leads from https to http")
+	errDowngrade = errors.New("a redirect leads from https to http")
 	errRedirects = errors.New("more than 10 redirects")
 )
 
-// redirecting is a client that follows redirects as far as is wise, where the
-// application has not said how far. Without it the WebSocket's handshake would
-// follow them for ever, and passwords and tokens would go out in clear where a
-// server of https says so.
+// redirecting returns h with a safe redirect policy, unless the application has set
+// one. Without it the WebSocket handshake would follow redirects forever, and a
+// redirect from https to http would send passwords and tokens unencrypted.
 func redirecting(h *http.Client) *http.Client {
 	if h.CheckRedirect != nil {
 		return h
@@ -24,7 +23,7 @@ func redirecting(h *http.Client) *http.Client {
 		case len(via) >= 10:
 			return errRedirects
 		case via[len(via)-1].URL.Scheme == "https" && r.URL.Scheme != "https":
-			return errInClear
+			return errDowngrade
 		}
 		return nil
 	}

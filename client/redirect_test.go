@@ -30,7 +30,7 @@ func dialAt(t *testing.T, dial dialer, url string) (socket, error) {
 	return dial(ctx, url, func() {})
 }
 
-// A server that redirects for ever is given up, for the WebSocket too.
+// A server that redirects forever is given up, for the WebSocket too.
 func TestRedirectsEnd(t *testing.T) {
 	var asked atomic.Int64
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -63,10 +63,10 @@ func TestRedirectOutOfTLS(t *testing.T) {
 	}))
 	defer s.Close()
 	h, dial := trusting(t)
-	if err := Register(t.Context(), Config{URL: s.URL, User: "alice", Password: "correct horse", HTTPClient: h}, "Alice"); !errors.Is(err, errInClear) {
+	if err := Register(t.Context(), Config{URL: s.URL, User: "alice", Password: "correct horse", HTTPClient: h}, "Alice"); !errors.Is(err, errDowngrade) {
 		t.Errorf("register: %v", err)
 	}
-	if _, err := dialAt(t, dial, "ws"+strings.TrimPrefix(s.URL, "http")+"/v1/ws"); !errors.Is(err, errInClear) {
+	if _, err := dialAt(t, dial, "ws"+strings.TrimPrefix(s.URL, "http")+"/v1/ws"); !errors.Is(err, errDowngrade) {
 		t.Errorf("connect: %v", err)
 	}
 	if n := asked.Load(); n > 0 {

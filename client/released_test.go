@@ -59,7 +59,7 @@ func TestReleasedStoreOpens(t *testing.T) {
 		var sends []string
 		var read uint64
 		for range 3 {
-			f := conn.hear()
+			f := conn.receive()
 			if f.GetSend() != nil {
 				sends = append(sends, f.GetSend().GetId())
 			}
@@ -70,7 +70,7 @@ func TestReleasedStoreOpens(t *testing.T) {
 		}
 
 		// The store also remembers which ids were shown.
-		conn.say(deliverFrame(3, id+"b2"), deliverFrame(4, "new"))
+		conn.send(deliverFrame(3, id+"b2"), deliverFrame(4, "new"))
 		if m := nextOf[*Message](t, c); m.ID != "new" {
 			t.Errorf("message %s was shown again", m.ID)
 		}

@@ -22,13 +22,14 @@ const (
 	restBody    = 1 << 20          // bytes of an answer
 )
 
-// Paths that are told apart, see repeatable; that of the password is below the user's.
+// Paths that repeatable treats specially. pathPassword is relative to the user's
+// path.
 const (
 	pathTokens   = "/v1/tokens"
 	pathPassword = "/password"
 )
 
-// rest makes calls.
+// rest makes REST calls.
 type rest struct {
 	http  *http.Client
 	nodes *nodes
@@ -85,7 +86,7 @@ func (r *rest) at(ctx context.Context, b base, method, path, token string, in []
 	defer resp.Body.Close()
 	data, err := io.ReadAll(io.LimitReader(resp.Body, restBody))
 	if err != nil {
-		return noAnswer{fmt.Errorf("read the answer: %w", err)}
+		return noAnswer{fmt.Errorf("read the response: %w", err)}
 	}
 	if resp.StatusCode >= 300 {
 		return problemOf(resp, data)
@@ -106,11 +107,12 @@ func (r *rest) at(ctx context.Context, b base, method, path, token string, in []
 	return nil
 }
 
-// problemOf reads an error. What is between may answer instead of the server.
+// problemOf decodes an error response, which may come from a proxy instead of the
+// server.
 func problemOf(resp *http.Response, data []byte) error {
 	var p problem
 	if err := json.Unmarshal(data, &p); err != nil || p.Code == "" {
-		return fmt.Errorf("unexpected answer: %s", resp.Status)
+		return fmt.Errorf("unexpected response: %s", resp.Status)
 	}
 	e := &Error{Code: p.Code, Reason: p.Reason, Message: p.Detail, Retryable: p.Retryable, RetryAfter: time.Duration(p.RetryAfterMs) * time.Millisecond}
 	for _, d := range p.Missing {
@@ -130,8 +132,8 @@ type tokenAnswer struct {
 	now       time.Time // by the server
 }
 
-// dated are answers that must be read by the server's clock: this machine's
-// may be hours off.
+// dated is a response whose times must be read by the server's clock, because the
+// local clock may be hours off.
 type dated interface{ at(server time.Time) }
 
 func (t *tokenAnswer) at(server time.Time) { t.now = server }
@@ -154,40 +156,40 @@ func (r *rest) login(ctx context.Context, cfg Config) (core.Token, error) {
 	return t.core(), nil
 }
 
-// ask gets a token for the core, by the means it chose.
-func (c *Client) ask(e core.Ask) {
-	in := c.answerTo(e)
+// getToken gets a token for the core, by the method that the core chose.
+func (c *Client) getToken(e core.GetToken) {
+	in := c.requestToken(e)
 	select {
 	case c.results <- in:
 	case <-c.done:
 	}
 }
 
-// look asks a node which nodes there are, for the core. What cannot be followed
-// from here is left out. Where nobody says, nothing is lost.
-func (c *Client) look(e core.Look) {
+// listNodes fetches the node list for the core, without the URLs that this client
+// may not use. A failure is harmless.
+func (c *Client) listNodes(e core.ListNodes) {
 	at := c.url
 	if e.Alternate != "" {
 		var err error
 		if at, err = parseBase(e.Alternate); err != nil {
-			return // it was dialled, so it is one
+			return // cannot happen: the URL was dialled
 		}
 	}
 	var answer struct {
-		Nodes []core.Place `json:"nodes"`
+		Nodes []core.Endpoint `json:"nodes"`
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, restTimeout)
 	defer cancel()
 	if err := c.rest.at(ctx, at, http.MethodGet, "/v1/nodes", "", nil, &answer); err != nil {
-		c.log.Debug("which nodes there are is not known", "err", err)
+		c.log.Debug("cannot list the cluster's nodes", "err", err)
 		return
 	}
-	in := core.Nodes{Places: slices.DeleteFunc(answer.Nodes, func(p core.Place) bool {
+	in := core.Nodes{Endpoints: slices.DeleteFunc(answer.Nodes, func(p core.Endpoint) bool {
 		_, err := c.url.alternate(p.URL)
 		return err != nil
 	})}
-	urls := make([]string, len(in.Places))
-	for i, p := range in.Places {
+	urls := make([]string, len(in.Endpoints))
+	for i, p := range in.Endpoints {
 		urls[i] = p.URL
 	}
 	c.rest.nodes.learn(urls)
@@ -197,14 +199,14 @@ func (c *Client) look(e core.Look) {
 	}
 }
 
-func (c *Client) answerTo(e core.Ask) core.Input {
+func (c *Client) requestToken(e core.GetToken) core.Input {
 	var t tokenAnswer
 	var err error
-	switch e.Means {
+	switch e.Method {
 	case core.BySource:
 		t.Token, err = c.cfg.TokenSource(c.ctx)
 		if err == nil && t.Token == "" {
-			err = errors.New("the TokenSource gave an empty token")
+			err = errors.New("TokenSource returned an empty token")
 		}
 	case core.ByLogin:
 		var token core.Token
@@ -219,7 +221,7 @@ func (c *Client) answerTo(e core.Ask) core.Input {
 	if err == nil {
 		return t.core()
 	}
-	no := core.NoToken{Means: e.Means, Refused: errors.Is(err, ErrUnauthenticated), Err: fmt.Errorf("get a token: %w", err)}
+	no := core.NoToken{Method: e.Method, Refused: errors.Is(err, ErrUnauthenticated), Err: fmt.Errorf("get a token: %w", err)}
 	var said *Error
 	if errors.As(err, &said) {
 		no.Gone = said.Reason == ReasonDeviceUnlinked
@@ -228,8 +230,9 @@ func (c *Client) answerTo(e core.Ask) core.Input {
 	return no
 }
 
-// Register makes an account: of cfg it takes URL, User, Password, Invite and
-// HTTPClient. name is what others see. ErrAlreadyExists where the user is taken.
+// Register creates an account. It uses cfg's URL, User, Password, Invite and
+// HTTPClient; name is the display name. It returns ErrAlreadyExists if the user
+// exists.
 func Register(ctx context.Context, cfg Config, name string) error {
 	own := cfg.HTTPClient == nil
 	cfg = cfg.withDefaults()
@@ -253,7 +256,7 @@ func Register(ctx context.Context, cfg Config, name string) error {
 // call makes a call as this device.
 func (c *Client) call(ctx context.Context, what, method, path string, in, out any) error {
 	token := ""
-	_, err := c.request(ctx, request{look: func(m *core.Machine) { token = m.Bearer() }})
+	_, err := c.request(ctx, request{inspect: func(m *core.Machine) { token = m.Bearer() }})
 	if err == nil && token == "" && c.cfg.TokenSource != nil {
 		token, err = c.cfg.TokenSource(ctx)
 	}
@@ -269,7 +272,8 @@ func (c *Client) call(ctx context.Context, what, method, path string, in, out an
 	return nil
 }
 
-// segment of a path that names a user. One of dots alone would be a way up.
+// segment escapes a user id for a path. An id of only dots would mean a parent
+// directory.
 func segment(user string) string {
 	if strings.Trim(user, ".") == "" {
 		return "user:" + user
@@ -277,8 +281,8 @@ func segment(user string) string {
 	return url.PathEscape(user)
 }
 
-// self is the path of the user's own resources. With a TokenSource and no
-// User, who that is is known from the first welcome on.
+// self is the path of the user's own resources. With a TokenSource and no User, the
+// user is known only after the first welcome.
 func (c *Client) self() string { return "/v1/users/" + segment(c.Status().Self.User) }
 
 // Devices lists the user's devices.
@@ -301,8 +305,9 @@ func (c *Client) Devices(ctx context.Context) ([]DeviceInfo, error) {
 	return list, nil
 }
 
-// Unlink ends a device of the user: its tokens and sessions at once. Unlinking
-// the client's own is logging out: it stops with ErrUnlinked.
+// Unlink removes one of the user's devices, and ends its tokens and sessions at
+// once. Unlinking the client's own device logs out: the client stops with
+// ErrUnlinked.
 func (c *Client) Unlink(ctx context.Context, device uint32) error {
 	return c.call(ctx, "unlink", http.MethodDelete, "/v1/devices/"+strconv.FormatUint(uint64(device), 10), nil, nil)
 }
@@ -317,17 +322,18 @@ const (
 	Nobody   Privacy = "NOBODY"
 )
 
-// Profile is what one may see of a user.
+// Profile is the visible part of a user's account.
 type Profile struct {
 	User, Name, Picture, About string
 	Online                     bool
 	// LastSeen is zero where it is not shown.
 	LastSeen time.Time
-	// LastSeenFor is shown to oneself only.
+	// LastSeenFor is set only in the user's own profile.
 	LastSeenFor Privacy
 }
 
-// ProfileChange says what to change of one's own profile; nil stays as it is.
+// ProfileChange lists changes to the user's own profile; nil fields stay as they
+// are.
 type ProfileChange struct {
 	Name, Picture, About *string
 	LastSeenFor          *Privacy
@@ -349,14 +355,15 @@ func (p profileAnswer) profile() Profile {
 	return Profile{User: p.User, Name: p.Name, Picture: p.Picture, About: p.About, Online: p.Online, LastSeen: p.LastSeen, LastSeenFor: p.Privacy.LastSeen}
 }
 
-// Profile gets a user's profile. ErrNotFound where there is none that one may see.
+// Profile returns a user's profile, or ErrNotFound if the user does not exist or is
+// hidden.
 func (c *Client) Profile(ctx context.Context, user string) (Profile, error) {
 	var p profileAnswer
 	err := c.call(ctx, "profile", http.MethodGet, "/v1/users/"+segment(user), nil, &p)
 	return p.profile(), err
 }
 
-// UpdateProfile changes one's own profile and returns it.
+// UpdateProfile changes the user's own profile and returns it.
 func (c *Client) UpdateProfile(ctx context.Context, change ProfileChange) (Profile, error) {
 	in := map[string]any{}
 	for name, value := range map[string]*string{"name": change.Name, "picture": change.Picture, "about": change.About} {
@@ -372,7 +379,7 @@ func (c *Client) UpdateProfile(ctx context.Context, change ProfileChange) (Profi
 	return p.profile(), err
 }
 
-// Block hides oneself from a user, and drops what that user sends.
+// Block hides this user from another user, and drops that user's messages.
 func (c *Client) Block(ctx context.Context, user string) error {
 	return c.call(ctx, "block", http.MethodPut, c.self()+"/blocks/"+segment(user), nil, nil)
 }

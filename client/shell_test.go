@@ -49,8 +49,8 @@ func nextOf[E Event](t *testing.T, c *Client) E {
 	}
 }
 
-// A Send whose context ends leaves its message in the queue; whoever waited is
-// told by an event instead, and exactly one of the two.
+// A Send whose context ends leaves its message in the queue. Either the call or an
+// event reports the result, never both.
 func TestSendGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeServer(t)
@@ -66,8 +66,8 @@ func TestSendGivenUp(t *testing.T) {
 		if n := len(c.Unsent()); n != 1 {
 			t.Fatalf("%d unsent", n)
 		}
-		id := conn.hear().GetSend().GetId()
-		conn.say(sentFrame(id))
+		id := conn.receive().GetSend().GetId()
+		conn.send(sentFrame(id))
 		if e := nextOf[*Settled](t, c); e.ID != id || e.Err != nil || e.Sent.Order != 1 {
 			t.Errorf("%+v", e)
 		}
@@ -89,7 +89,7 @@ func TestNextGivenUp(t *testing.T) {
 		for seq := uint64(1); seq <= 200; seq++ {
 			ctx, cancel := context.WithCancel(t.Context())
 			var both sync.WaitGroup
-			both.Go(func() { conn.say(deliverFrame(seq, fmt.Sprint(seq))) })
+			both.Go(func() { conn.send(deliverFrame(seq, fmt.Sprint(seq))) })
 			both.Go(cancel)
 			if e, err := c.Next(ctx); err == nil {
 				if m := e.(*Message); m.Seq != want {
@@ -114,7 +114,7 @@ func TestHandlerFails(t *testing.T) {
 		c := connectTo(t, s, Config{})
 		defer c.Close()
 		conn := s.greet()
-		conn.say(deliverFrame(1, "one"), deliverFrame(2, "two"))
+		conn.send(deliverFrame(1, "one"), deliverFrame(2, "two"))
 		errDisk := errors.New("disk full")
 		var got []string
 		fail := true
@@ -135,7 +135,7 @@ func TestHandlerFails(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second)
-		if ack := conn.hear().GetAck().GetSeq(); ack != 1 {
+		if ack := conn.receive().GetAck().GetSeq(); ack != 1 {
 			t.Errorf("acked %d", ack)
 		}
 		conn.quiet()
@@ -155,7 +155,7 @@ func TestHandlerPanics(t *testing.T) {
 		c := connectTo(t, s, Config{})
 		defer c.Close()
 		conn := s.greet()
-		conn.say(deliverFrame(1, "one"))
+		conn.send(deliverFrame(1, "one"))
 		receive := func(then func()) (err error) {
 			defer func() {
 				if what := recover(); what != nil {
@@ -225,7 +225,7 @@ func TestStoreFails(t *testing.T) {
 		c := connectTo(t, s, Config{Store: store})
 		defer c.Close()
 		conn := s.greet()
-		conn.say(deliverFrame(1, "one"), deliverFrame(2, "two"))
+		conn.send(deliverFrame(1, "one"), deliverFrame(2, "two"))
 		nextOf[*Message](t, c)
 		synctest.Wait()
 		store.fail = true
@@ -252,14 +252,14 @@ func TestStoreFails(t *testing.T) {
 	})
 }
 
-// What Close could not write down it says.
+// Close reports a failed last write.
 func TestCloseReportsTheStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeServer(t)
 		store := &failing{MemoryStore: linked(t)}
 		c := connectTo(t, s, Config{Store: store})
 		conn := s.greet()
-		conn.say(deliverFrame(1, "one"))
+		conn.send(deliverFrame(1, "one"))
 		nextOf[*Message](t, c)
 		synctest.Wait()
 		store.fail = true
@@ -346,7 +346,7 @@ func TestStops(t *testing.T) {
 					_, err := c.Send(t.Context(), Text("bob", "hello"))
 					unsent <- err
 				}()
-				conn.hear()
+				conn.receive()
 				conn.closeBy(code, "because")
 				if err := <-unsent; !errors.Is(err, want) {
 					t.Error("send:", err)
@@ -405,7 +405,7 @@ func TestBackoff(t *testing.T) {
 	})
 }
 
-// Only what the server allows is followed: in clear, nothing but home.
+// The client follows only permitted alternates: none from TLS to plain text.
 func TestAlternates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeServer(t)
@@ -413,7 +413,7 @@ func TestAlternates(t *testing.T) {
 		defer c.Close()
 		for _, alternate := range []string{"wss://n2.example.org/v1/ws", "ws://n3.example.org/v1/ws"} {
 			conn := s.greet()
-			conn.say(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_GoAway{GoAway: &clientpb.GoAway{ReconnectAfterMs: 10, Alternates: []string{alternate}}}})
+			conn.send(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_GoAway{GoAway: &clientpb.GoAway{ReconnectAfterMs: 10, Alternates: []string{alternate}}}})
 			synctest.Wait()
 			conn.closeBy(1012, "restart")
 		}
@@ -427,8 +427,8 @@ func TestAlternates(t *testing.T) {
 	})
 }
 
-// A node that is cut off sends its clients away: to one that it named itself, while
-// it could, and that may be followed.
+// When its node is cut off, the client moves to a permitted node from the list that
+// it fetched earlier.
 func TestOtherNodesAreFound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeServer(t)
@@ -489,7 +489,7 @@ func TestRenewal(t *testing.T) {
 	})
 }
 
-// A slow application does not keep answers from those who send.
+// A slow application does not delay the answers to sends.
 func TestSlowApplication(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeServer(t)
@@ -498,11 +498,11 @@ func TestSlowApplication(t *testing.T) {
 		conn := s.greet()
 		const total = 1500
 		for seq := uint64(1); seq <= total; seq++ {
-			conn.say(deliverFrame(seq, fmt.Sprint(seq)))
+			conn.send(deliverFrame(seq, fmt.Sprint(seq)))
 		}
 		go func() {
-			id := conn.hear().GetSend().GetId()
-			conn.say(sentFrame(id))
+			id := conn.receive().GetSend().GetId()
+			conn.send(sentFrame(id))
 		}()
 		begin := time.Now()
 		if _, err := c.Send(t.Context(), Text("bob", "hello")); err != nil {
@@ -515,7 +515,7 @@ func TestSlowApplication(t *testing.T) {
 		go func() {
 			again := s.greet()
 			for seq := uint64(1); seq <= total; seq++ {
-				again.say(deliverFrame(seq, fmt.Sprint(seq)))
+				again.send(deliverFrame(seq, fmt.Sprint(seq)))
 			}
 		}()
 		for seq := uint64(1); seq <= total; seq++ {

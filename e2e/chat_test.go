@@ -435,7 +435,7 @@ func TestChatByLines(t *testing.T) {
 	arrives("bob", "hh:mm alice: by token")
 	arrives("alice", "hh:mm > bob: by token [✓ sent]", "hh:mm > bob: by token [✓✓ delivered]")
 	s.kill()
-	run("alice", "", "@bob later\n", hello("alice")+"* offline, again: nobody listens there\nhh:mm > bob: later [◷ queued]\n", "not everything was sent", 1, "--wait", "1s")
+	run("alice", "", "@bob later\n", hello("alice")+"* offline, again: connection refused\nhh:mm > bob: later [◷ queued]\n", "not everything was sent", 1, "--wait", "1s")
 	s.restart()
 	run("alice", "", "", hello("alice")+"* online\nhh:mm > bob: later [✓ sent]\n", "", 0)
 	arrives("bob", "hh:mm alice: later")

@@ -7,7 +7,7 @@
 //		})
 //	}
 //
-// What needs a power cut to be seen, that Sync makes durable, it cannot test.
+// It cannot test that Sync is durable, because that needs a power cut.
 package storetest
 
 import (

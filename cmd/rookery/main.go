@@ -1,12 +1,12 @@
-// Command rookery is the whole of Rookery in one binary.
+// Command rookery is the Rookery server, with its admin tools and a chat client.
 //
 //	rookery serve --data DIR --listen ADDR --admin ADDR    run a node
 //	rookery chat                                           chat in this terminal
-//	rookery ctl status                                     ask a running node
+//	rookery ctl status                                     query or manage a running node
 //	rookery tls init --data DIR                            certificates for a cluster
 //	rookery config                                         print the configuration in force
 //	rookery bench SCENARIO --self                          measure a node
-//	rookery version                                        say which this is
+//	rookery version                                        print the version
 package main
 
 import (
@@ -31,8 +31,7 @@ type streams struct {
 	out, err io.Writer
 }
 
-// command is what `rookery NAME` does. Whatever it is called wrongly by is a
-// usageError.
+// command is a subcommand. It returns a usageError for wrong arguments.
 type command struct {
 	name, args, doc string
 	run             func(ctx context.Context, args []string, std streams) error
@@ -44,8 +43,8 @@ func commands() []command {
 		{"chat", "[flags]", "chat in this terminal", func(ctx context.Context, args []string, std streams) error {
 			return runChat(ctx, args, std.in, std.out, std.err)
 		}},
-		{"ctl", "[--admin ADDR] COMMAND", "ask a running node: status, node list, node remove, invite, key", control},
-		{"tls", "init|node --data DIR", "make what nodes on several machines know each other by", tlsFiles},
+		{"ctl", "[--admin ADDR] COMMAND", "manage a running node (rookery ctl lists the commands)", control},
+		{"tls", "init|node --data DIR", "create the certificates that cluster nodes use", tlsFiles},
 		{"config", "[flags]", "print the configuration that serve would run with", config},
 		{"bench", "SCENARIO [flags]", "measure a node (rookery bench lists the scenarios)", measure},
 		{"version", "", "print the version", printVersion},
@@ -83,8 +82,8 @@ func main() {
 	os.Exit(run(ctx, os.Args[1:], streams{os.Stdin, os.Stdout, os.Stderr}))
 }
 
-// run is main without the process: the exit code is 2 for a wrong call and 1
-// for everything else that fails.
+// run is main, for tests. It returns exit code 2 for wrong arguments and 1 for any
+// other failure.
 func run(ctx context.Context, args []string, std streams) int {
 	if len(args) == 0 {
 		fmt.Fprint(std.err, usage())
@@ -109,7 +108,7 @@ func run(ctx context.Context, args []string, std streams) int {
 	return 2
 }
 
-// exitCode tells what a command ended with.
+// exitCode prints a command's error and returns its exit code.
 func exitCode(err error, stderr io.Writer) int {
 	var wrong *usageError
 	switch {
@@ -125,7 +124,7 @@ func exitCode(err error, stderr io.Writer) int {
 	return 0
 }
 
-// usageError is a fault in how the command was called.
+// usageError is an error in the command line.
 type usageError struct{ err error }
 
 func (e *usageError) Error() string { return e.err.Error() }

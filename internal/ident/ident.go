@@ -1,9 +1,8 @@
-// Package ident says what a well-formed identifier is: user and group ids,
-// message ids, and the cost-free conversions between their text and their
-// stored form. It knows nothing of whether the identified thing exists.
+// Package ident validates user, group and message ids, and converts message ids
+// between text and their stored form. It does not know whether an id exists.
 //
-// Errors complete a sentence that begins with the field's name, as in
-// "send.id: must be a UUID ...": the caller, who knows the field, puts it there.
+// Errors complete a sentence that begins with a field name, as in "send.id: must be
+// a UUID ...". The caller adds the name.
 package ident
 
 import (
@@ -26,7 +25,7 @@ const (
 	MessageIDText = 36
 )
 
-// The ways in which an identifier is not one.
+// Validation errors.
 var (
 	ErrUserEmpty   = errors.New("must not be empty")
 	ErrUserLong    = fmt.Errorf("must be at most %d bytes", limits.UserID)

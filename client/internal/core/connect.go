@@ -10,7 +10,7 @@ import (
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
-// Close codes of docs/protocol.md that are not all the same to a client.
+// The close codes of docs/protocol.md that the client treats specially.
 const (
 	codeGoingAway       = 1001
 	codeRestart         = 1012
@@ -21,7 +21,8 @@ const (
 	codeUnlinked        = 4103
 )
 
-// What a frame was, in the low bits of its ref: an error says no more.
+// The low bits of a ref hold the frame's kind, because an error frame carries only
+// the ref.
 const (
 	refHello uint32 = iota + 1
 	refSend
@@ -36,17 +37,17 @@ const (
 
 var refNames = [refKinds]string{refHello: "hello", refSend: "send", refAck: "ack", refRead: "read", refTyping: "typing", refWatch: "watch", refSignal: "signal", refPing: "ping"}
 
-// NeedsLogin says that there is no device yet, and a password to link one.
-func (m *Machine) NeedsLogin() bool { return m.means() == ByLogin }
+// NeedsLogin reports that there is no device yet, and a password to link one.
+func (m *Machine) NeedsLogin() bool { return m.authMethod() == ByLogin }
 
 // Bearer is the token in force; empty where none is known.
 func (m *Machine) Bearer() string { return m.device.Token }
 
 // connect takes the next step towards a connection.
 func (m *Machine) connect() {
-	switch means := m.means(); {
+	switch means := m.authMethod(); {
 	case means != 0:
-		m.ask(means)
+		m.getToken(means)
 		m.become(asking)
 	case m.device.Token == "":
 		m.stop(Unauthenticated, errors.New("there is neither a token nor a password"))
@@ -55,8 +56,8 @@ func (m *Machine) connect() {
 	}
 }
 
-// means says how to get the token that is missing, if one is.
-func (m *Machine) means() Means {
+// authMethod returns how to get a token, or 0 if none is needed or possible.
+func (m *Machine) authMethod() AuthMethod {
 	switch {
 	case m.device.Token != "":
 		return 0 // also when it seems to have run out: the server's clock decides, by 4101
@@ -71,16 +72,16 @@ func (m *Machine) means() Means {
 	}
 }
 
-func (m *Machine) ask(means Means) {
+func (m *Machine) getToken(means AuthMethod) {
 	m.asked = means
-	m.do(Ask{Means: means, Device: m.device.Device, Token: m.device.Token})
+	m.do(GetToken{Method: means, Device: m.device.Device, Token: m.device.Token})
 }
 
-// token takes a token up, for the next connection.
+// token stores a token for the next connection.
 func (m *Machine) token(in Token) {
 	fresh := in.Device != 0 && in.Device != m.device.Device
 	if fresh {
-		m.forgetPlace()
+		m.resetCursor()
 	}
 	if in.Device == 0 {
 		in.User, in.Device = m.device.User, m.device.Device
@@ -89,7 +90,7 @@ func (m *Machine) token(in Token) {
 	if in.Life > 0 {
 		m.device.Expires = m.now.Add(in.Life)
 	}
-	m.askedQuiet = false
+	m.renewing = false
 	m.planRenewal()
 	if !m.cfg.HasSource {
 		m.write(true, m.device.record())
@@ -99,10 +100,10 @@ func (m *Machine) token(in Token) {
 	}
 }
 
-// noToken rests, or stops where nobody will ever give one.
+// noToken backs off, or stops if the refusal is permanent.
 func (m *Machine) noToken(in NoToken) {
-	if in.Means == ByToken {
-		m.askedQuiet = false
+	if in.Method == ByToken {
+		m.renewing = false
 		m.renewAt = time.Time{}
 		if in.Gone {
 			m.unlinked(in.Err)
@@ -121,7 +122,7 @@ func (m *Machine) noToken(in NoToken) {
 		m.stop(Unauthenticated, in.Err)
 	default:
 		m.err = in.Err
-		m.rest(max(in.After, m.backoff()))
+		m.retryAfter(max(in.After, m.backoff()))
 	}
 }
 
@@ -140,20 +141,20 @@ func (m *Machine) planRenewal() {
 	}
 }
 
-// slept brings the renewal forward by the time that the machine was asleep: then only the
-// wall clock went on, and the token's time with it.
-func (m *Machine) slept() {
+// adjustRenewal moves the renewal earlier by the time that the computer was
+// suspended. The monotonic clock stopped meanwhile, but the token kept aging.
+func (m *Machine) adjustRenewal() {
 	if left := m.renewAt.Round(0).Sub(m.now); !m.renewAt.IsZero() && left < m.renewAt.Sub(m.now) {
 		m.renewAt = m.now.Add(max(left, renewPause))
 	}
 }
 
-// renew by the token that is still good, beside the connection.
+// renew uses the current token to get a new one, while the connection stays open.
 func (m *Machine) renew() {
 	m.renewAt = time.Time{}
-	if !m.askedQuiet {
-		m.askedQuiet = true
-		m.ask(ByToken)
+	if !m.renewing {
+		m.renewing = true
+		m.getToken(ByToken)
 	}
 }
 
@@ -166,7 +167,7 @@ func (m *Machine) dial() {
 	if len(m.alternates) > 0 {
 		alternate, m.alternates = m.alternates[0], m.alternates[1:]
 	}
-	m.places.at = alternate
+	m.endpoints.at = alternate
 	m.do(Dial{Conn: m.conn, Alternate: alternate})
 	m.become(dialling)
 }
@@ -179,15 +180,15 @@ func (m *Machine) hello() {
 	if m.cfg.Heartbeat > 0 {
 		hello.Heartbeat = durationpb.New(m.cfg.Heartbeat)
 	}
-	m.say(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Hello{Hello: hello}}, refHello)
+	m.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Hello{Hello: hello}}, refHello)
 	m.state = greeting
 }
 
-// say sends a frame and returns its ref.
-func (m *Machine) say(f *clientpb.ClientFrame, kind uint32) uint32 {
+// sendFrame sends a frame and returns its ref.
+func (m *Machine) sendFrame(f *clientpb.ClientFrame, kind uint32) uint32 {
 	m.session.ref++
 	f.Ref = m.session.ref*refKinds + kind
-	m.do(Say{Conn: m.conn, Frame: f})
+	m.do(SendFrame{Conn: m.conn, Frame: f})
 	return f.Ref
 }
 
@@ -196,31 +197,32 @@ func (m *Machine) welcome(w *clientpb.Welcome) {
 		return
 	}
 	s := &m.session
-	s.since, s.heard, s.filled = m.now, m.now, m.now
+	s.since, s.lastSeen, s.filled = m.now, m.now, m.now
 	s.heartbeat = w.GetHeartbeat().AsDuration()
 	s.bucket = float64(w.GetLimits().GetSends().GetBurst())
 	s.reads = map[uint32]string{}
 	m.limits, m.node = w.GetLimits(), w.GetNode()
 	if m.device.User != "" && m.device.User != w.GetUser() {
-		m.stop(Unauthenticated, fmt.Errorf("the token is of %s, and what is stored of %s", w.GetUser(), m.device.User))
+		m.stop(Unauthenticated, fmt.Errorf("the token belongs to %s, but the store belongs to %s", w.GetUser(), m.device.User))
 		return
 	}
 	if m.device.User != w.GetUser() || m.device.Device != w.GetDevice() {
-		m.known(w.GetUser(), w.GetDevice())
+		m.adoptDevice(w.GetUser(), w.GetDevice())
 	}
-	m.slept()
+	m.adjustRenewal()
 	m.refusals, m.err = 0, nil
 	m.awayUntil, m.alternates = time.Time{}, nil
 	m.become(online)
-	m.look()
-	m.sayWatch()
+	m.listNodes()
+	m.sendWatch()
 	m.outbox.ready(m.now)
 }
 
-// known: a token from outside did not say which device it is for.
-func (m *Machine) known(user string, number uint32) {
+// adoptDevice records the device that welcome names. An external token does not tell
+// the client which one it is.
+func (m *Machine) adoptDevice(user string, number uint32) {
 	if m.device.Device != 0 {
-		m.forgetPlace()
+		m.resetCursor()
 	}
 	m.device.User, m.device.Device = user, number
 	d := m.device
@@ -230,48 +232,48 @@ func (m *Machine) known(user string, number uint32) {
 	m.write(true, d.record())
 }
 
-func (m *Machine) heard() {
-	m.session.heard, m.session.pinged, m.session.probe = m.now, false, time.Time{}
+func (m *Machine) markAlive() {
+	m.session.lastSeen, m.session.pinged, m.session.probe = m.now, false, time.Time{}
 }
 
-// awake: the network may be another one. Connect now, or see at once whether
-// the connection is still there, which silence would tell much later.
-func (m *Machine) awake() {
+// wake handles a possible network change. It connects now, or probes the open
+// connection instead of waiting for a heartbeat timeout.
+func (m *Machine) wake() {
 	switch {
-	case m.state == resting:
+	case m.state == backoff:
 		m.connect()
 	case m.state == online && m.session.probe.IsZero() && !m.inbox.held:
 		m.session.pinged, m.session.probe = true, m.now.Add(probeLimit)
-		m.sayPing()
+		m.sendPing()
 	}
 }
 
-func (m *Machine) sayPing() {
-	m.say(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Ping{Ping: &clientpb.Ping{}}}, refPing)
+func (m *Machine) sendPing() {
+	m.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Ping{Ping: &clientpb.Ping{}}}, refPing)
 }
 
-// silence is when something must be done about a server that says nothing.
-func (m *Machine) silence() time.Time {
+// silenceDeadline is when to ping a silent server, or give up on it.
+func (m *Machine) silenceDeadline() time.Time {
 	s := &m.session
 	switch {
 	case s.heartbeat <= 0 || m.inbox.held:
 		return time.Time{}
 	case !s.pinged:
-		return s.heard.Add(s.heartbeat + s.heartbeat/4)
+		return s.lastSeen.Add(s.heartbeat + s.heartbeat/4)
 	case !s.probe.IsZero():
 		return s.probe
 	default:
-		return s.heard.Add(silentAfter * s.heartbeat)
+		return s.lastSeen.Add(silentAfter * s.heartbeat)
 	}
 }
 
-func (m *Machine) silent() {
+func (m *Machine) onSilence() {
 	if !m.session.pinged {
 		m.session.pinged = true
-		m.sayPing()
+		m.sendPing()
 		return
 	}
-	m.drop("the server was silent")
+	m.drop("the server missed its heartbeats")
 }
 
 // drop ends a connection that is of no use, and does not wait for its end.
@@ -280,7 +282,7 @@ func (m *Machine) drop(why string) {
 	m.lost(0, errors.New(why))
 }
 
-// goAway: say nothing new, and come back when told.
+// goAway stops new sends, and notes when and where to reconnect.
 func (m *Machine) goAway(g *clientpb.GoAway) {
 	if m.state != online {
 		return
@@ -288,19 +290,19 @@ func (m *Machine) goAway(g *clientpb.GoAway) {
 	m.awayUntil = m.now.Add(time.Duration(g.GetReconnectAfterMs()) * time.Millisecond)
 	m.alternates = g.GetAlternates()
 	m.deadline = m.now.Add(leaveLimit)
-	m.err = fmt.Errorf("the server goes away: %s", g.GetReason())
+	m.err = fmt.Errorf("the server sent goAway: %s", g.GetReason())
 	m.become(leaving)
 }
 
 // lost decides what follows the end of a connection.
 func (m *Machine) lost(code int, err error) {
 	lived := !m.session.since.IsZero()
-	if code == codeDisplaced && m.now.Before(m.ghostUntil) {
-		// A hello of this client's own, on a connection that it had given up,
-		// may have come only now, and counts as the newer one. Try once more.
-		m.ghostUntil, code = time.Time{}, 0
+	if code == codeDisplaced && m.now.Before(m.lateHelloUntil) {
+		// This client's own hello, from a connection that it abandoned, may have
+		// arrived late and displaced this one. Try once more.
+		m.lateHelloUntil, code = time.Time{}, 0
 	}
-	calm := lived && m.now.Sub(m.session.since) >= calmAfter
+	calm := lived && m.now.Sub(m.session.since) >= stableAfter
 	m.disconnected()
 	m.err = err
 	if calm || lived && code != codeUnavailable {
@@ -308,33 +310,33 @@ func (m *Machine) lost(code int, err error) {
 	}
 	switch {
 	case code == codeDisplaced:
-		m.state = resting
+		m.state = backoff
 		m.stop(Displaced, err)
 	case code == codeUnlinked:
-		m.state = resting
+		m.state = backoff
 		m.unlinked(err)
 	case code == codeUnauthenticated:
 		m.unauthenticated(err)
-	case code >= codeMalformed && code < codeMalformed+100: // or a newer one: 41xx is for good
-		m.state = resting
+	case code >= codeMalformed && code < codeMalformed+100: // including unknown ones: 41xx is permanent
+		m.state = backoff
 		m.stop(Malformed, err)
 	default:
-		m.elsewhere(code, lived)
-		m.rest(m.pause(code))
+		m.chooseNextNode(code, lived)
+		m.retryAfter(m.pause(code))
 	}
 }
 
 // disconnected forgets what ended with the connection.
 func (m *Machine) disconnected() {
 	if m.state == greeting {
-		m.ghostUntil = m.now.Add(ghostLife)
+		m.lateHelloUntil = m.now.Add(lateHelloTimeout)
 	}
 	m.inbox.unhold()
 	m.inbox.lagging = false // the next connection begins at the cursor
 	m.outbox.unanswered()
-	m.reads.unsaid(m)
+	m.reads.markUnsent(m)
 	m.session = session{}
-	m.conn++ // what this one still says is not heard
+	m.conn++ // ignore late input from the old connection
 }
 
 // pause is the time until the next attempt.
@@ -348,7 +350,8 @@ func (m *Machine) pause(code int) time.Duration {
 	return wait
 }
 
-// backoff with full jitter: doubling bounds the wait, chance chooses it.
+// backoff returns a random wait up to a limit that doubles with each attempt (full
+// jitter).
 func (m *Machine) backoff() time.Duration {
 	bound := m.cfg.MaxBackoff
 	if m.attempts < 30 {
@@ -358,13 +361,14 @@ func (m *Machine) backoff() time.Duration {
 	return time.Duration(float64(bound) * m.roll)
 }
 
-func (m *Machine) rest(d time.Duration) {
-	m.restUntil = m.now.Add(d)
-	m.become(resting)
-	m.do(Note{Text: "not connected", Err: m.err, Wait: d})
+func (m *Machine) retryAfter(d time.Duration) {
+	m.retryAt = m.now.Add(d)
+	m.become(backoff)
+	m.do(Log{Text: "not connected", Err: m.err, Wait: d})
 }
 
-// unauthenticated: with another token at once; else with a new one.
+// unauthenticated handles a refused token. It reconnects at once if it already has a
+// newer one, and otherwise gets one.
 func (m *Machine) unauthenticated(err error) {
 	m.err = err
 	m.refusals++
@@ -376,14 +380,15 @@ func (m *Machine) unauthenticated(err error) {
 		m.dial() // a fresh one came while the old one was in use
 	case m.cfg.HasSource || m.cfg.HasPassword:
 		m.device.Token = ""
-		m.rest(m.retoken())
+		m.retryAfter(m.tokenRetryDelay())
 	default:
 		m.stop(Unauthenticated, err)
 	}
 }
 
-// retoken: the first refusal is the end of a token's life and wants no wait.
-func (m *Machine) retoken() time.Duration {
+// tokenRetryDelay is 0 after the first refusal, which is normally just an expired
+// token.
+func (m *Machine) tokenRetryDelay() time.Duration {
 	if m.refusals == 1 {
 		return 0
 	}
@@ -392,14 +397,14 @@ func (m *Machine) retoken() time.Duration {
 
 // unlinked forgets the device, so that opening the store again links a new one.
 func (m *Machine) unlinked(err error) {
-	m.forgetPlace()
+	m.resetCursor()
 	m.device = device{User: m.device.User}
 	m.write(true, m.device.record())
 	m.stop(Unlinked, err)
 }
 
-// forgetPlace: another device has another place in the mailbox.
-func (m *Machine) forgetPlace() {
+// resetCursor drops the cursor and read marks, which belong to the previous device.
+func (m *Machine) resetCursor() {
 	m.inbox.forget(m)
 	m.reads.forget(m)
 }

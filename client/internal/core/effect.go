@@ -22,20 +22,21 @@ type Write struct {
 	Sync    bool
 }
 
-// Means of getting a token.
-type Means uint8
+// AuthMethod is a way to get a token.
+type AuthMethod uint8
 
-// The means: links a device; needs the password; needs a good token; outside.
+// The methods: link a new device; use the password; renew a valid token; call the
+// TokenSource.
 const (
-	ByLogin Means = iota + 1
+	ByLogin AuthMethod = iota + 1
 	ByPassword
 	ByToken
 	BySource
 )
 
-// Ask gets a token by some means. Token or NoToken answers.
-type Ask struct {
-	Means  Means
+// GetToken requests a token. The response is Token or NoToken.
+type GetToken struct {
+	Method AuthMethod
 	Device uint32
 	Token  string
 }
@@ -47,67 +48,68 @@ type Dial struct {
 	Alternate string
 }
 
-// Look asks the node at the URL that Dial went to which nodes there are. Nodes
-// answers, or nothing does.
-type Look struct{ Alternate string }
+// ListNodes requests the node list from the node that Dial went to. The response is
+// Nodes; a failure has none.
+type ListNodes struct{ Alternate string }
 
-// Say sends a frame.
-type Say struct {
+// SendFrame sends a frame.
+type SendFrame struct {
 	Conn  uint64
 	Frame *clientpb.ClientFrame
 }
 
-// Hangup ends the connection, with what was said before it still going out
-// where Orderly. What comes from it afterwards is not heard.
+// Hangup ends the connection. If Orderly, queued frames are written first. Later
+// input from the connection is ignored.
 type Hangup struct {
 	Conn    uint64
 	Orderly bool
 	Reason  string
 }
 
-// Hold stops reading from the connection, or goes on.
-type Hold struct {
+// PauseReads pauses or resumes reading from the connection.
+type PauseReads struct {
 	Conn uint64
 	On   bool
 }
 
-// Queued answers Queue. Err is ErrFull, ErrTwice or ErrStopped, or a *Refusal.
+// Queued answers Queue. Err is ErrFull, ErrUnread, ErrDuplicate, ErrStopped or a
+// *Refusal.
 type Queued struct {
 	ID  string
 	Err error
 }
 
-// Answer is the fate of a message that somebody waits for.
+// Answer is the result of a message that a caller is waiting for.
 type Answer struct {
-	Call uint64
-	Fate Fate
+	Call   uint64
+	Result Result
 }
 
-// Said answers Typing, Signal, Read and Watch.
-type Said struct{ Err error }
+// Done answers Typing, Signal, Read, Watch, Take, Return and Abandon.
+type Done struct{ Err error }
 
-// Hand answers Fetch. Event is nil once the machine has stopped.
-type Hand struct{ Event Event }
+// Deliver answers Fetch. Event is nil once the machine has stopped.
+type Deliver struct{ Event Event }
 
-// Note is for the log.
-type Note struct {
+// Log is a log line.
+type Log struct {
 	Text string
 	Err  error
 	Wait time.Duration
 }
 
-// Stop is the last effect, but for answers to those who ask later.
+// Stop is the last effect, except for replies to later calls.
 type Stop struct {
-	Why Why
-	Err error
+	Reason StopReason
+	Err    error
 }
 
-// Why the machine stopped.
-type Why uint8
+// StopReason is why the machine stopped.
+type StopReason uint8
 
 // The reasons.
 const (
-	Closed Why = iota + 1
+	Closed StopReason = iota + 1
 	Displaced
 	Unlinked
 	Unauthenticated
@@ -115,28 +117,28 @@ const (
 	StoreBroken
 )
 
-func (Write) effect()  {}
-func (Ask) effect()    {}
-func (Dial) effect()   {}
-func (Look) effect()   {}
-func (Say) effect()    {}
-func (Hangup) effect() {}
-func (Hold) effect()   {}
-func (Queued) effect() {}
-func (Answer) effect() {}
-func (Said) effect()   {}
-func (Hand) effect()   {}
-func (Note) effect()   {}
-func (Stop) effect()   {}
+func (Write) effect()      {}
+func (GetToken) effect()   {}
+func (Dial) effect()       {}
+func (ListNodes) effect()  {}
+func (SendFrame) effect()  {}
+func (Hangup) effect()     {}
+func (PauseReads) effect() {}
+func (Queued) effect()     {}
+func (Answer) effect()     {}
+func (Done) effect()       {}
+func (Deliver) effect()    {}
+func (Log) effect()        {}
+func (Stop) effect()       {}
 
 // Event is what the application gets: *clientpb.Deliver, *clientpb.Receipt,
 // *clientpb.DeviceEvent, *clientpb.Presence, *clientpb.TypingNotice,
-// *clientpb.Signal, *clientpb.Drained, *Fate, *Delay, *Refused or *Changed.
+// *clientpb.Signal, *clientpb.Drained, *Result, *Delay, *Refused or *Changed.
 type Event any
 
-// Fate of a message: Sent, or Refusal for good, or Err where the machine
-// stopped before it was known.
-type Fate struct {
+// Result is the outcome of a message: Sent, a permanent Refusal, or Err if the
+// machine stopped before the outcome was known.
+type Result struct {
 	ID      string
 	To      *clientpb.Conversation
 	Sent    *clientpb.Sent
@@ -144,7 +146,7 @@ type Fate struct {
 	Err     error
 }
 
-// Delay says that a message goes out again at Until.
+// Delay reports that a message goes out again at Until.
 type Delay struct {
 	ID      string
 	To      *clientpb.Conversation
@@ -152,16 +154,16 @@ type Delay struct {
 	Until   time.Time
 }
 
-// Refused says that the server refused a frame that nobody waits for.
+// Refused reports that the server refused a frame that no caller is waiting for.
 type Refused struct {
 	What    string
 	Refusal *clientpb.Error
 }
 
-// Changed says that the phase changed.
+// Changed reports that the phase changed.
 type Changed struct{ Status Status }
 
-// Phase is what the outside sees of the states.
+// Phase is the state as the application sees it.
 type Phase uint8
 
 // The phases, numbered as client.State is.
@@ -175,7 +177,7 @@ const (
 // Status of the machine.
 type Status struct {
 	Phase   Phase
-	Why     Why // with Stopped
+	Reason  StopReason // with Stopped
 	Err     error
 	RetryAt time.Time
 	User    string

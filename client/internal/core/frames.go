@@ -7,9 +7,9 @@ import (
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
-// frames takes one message's.
+// frames handles the frames of one WebSocket message.
 func (m *Machine) frames(list []*clientpb.ServerFrame) {
-	m.heard()
+	m.markAlive()
 	conn := m.conn
 	for _, f := range list {
 		if m.conn != conn || m.state == stopped {
@@ -17,7 +17,7 @@ func (m *Machine) frames(list []*clientpb.ServerFrame) {
 		}
 		m.frame(f)
 	}
-	m.flood()
+	m.pauseIfFull()
 }
 
 func (m *Machine) frame(f *clientpb.ServerFrame) {
@@ -45,7 +45,7 @@ func (m *Machine) frame(f *clientpb.ServerFrame) {
 		m.refused(f.GetRef(), b.Error)
 	case *clientpb.ServerFrame_GoAway:
 		m.goAway(b.GoAway)
-	default: // pong, and what a newer server says
+	default: // pong, and frames from a newer server
 	}
 }
 
@@ -57,7 +57,7 @@ func (m *Machine) drained(d *clientpb.Drained) {
 	m.keepReads()
 }
 
-// refused takes an error, by what it is about.
+// refused dispatches an error frame by the request that it answers.
 func (m *Machine) refused(ref uint32, e *clientpb.Error) {
 	switch kind := ref % refKinds; {
 	case e.GetId() != "":
@@ -73,14 +73,14 @@ func (m *Machine) refused(ref uint32, e *clientpb.Error) {
 		if name == "" {
 			name = "frame"
 		}
-		m.do(Note{Text: "refused: " + name, Err: fmt.Errorf("%s %s: %s", e.GetCode(), e.GetReason(), e.GetMessage())})
+		m.do(Log{Text: "refused: " + name, Err: fmt.Errorf("%s %s: %s", e.GetCode(), e.GetReason(), e.GetMessage())})
 		m.ephemeralEvent(&Refused{What: name, Refusal: e})
 	}
 }
 
-// helloRefused: a store that is ahead of its server is the one thing that a
-// client can mend. The server was set back, or is another one; the ids that
-// were seen still keep a message from being shown again.
+// helloRefused handles the one refusal that a client can fix: a cursor ahead of the
+// server, which was restored or replaced. The remembered ids still keep messages
+// from being shown twice.
 func (m *Machine) helloRefused(e *clientpb.Error) {
 	err := fmt.Errorf("hello: %s %s: %s", e.GetCode(), e.GetReason(), e.GetMessage())
 	if !e.GetRetryable() && e.GetCode() == "invalid_argument" && m.inbox.cursor > 0 {
@@ -93,17 +93,17 @@ func (m *Machine) helloRefused(e *clientpb.Error) {
 // ephemeral sends what is not stored, if there is a connection to carry it.
 func (m *Machine) ephemeral(f *clientpb.ClientFrame, kind uint32) {
 	if m.state != online {
-		m.do(Said{Err: ErrOffline})
+		m.do(Done{Err: ErrOffline})
 		return
 	}
-	m.say(f, kind)
-	m.do(Said{})
+	m.sendFrame(f, kind)
+	m.do(Done{})
 }
 
-func (m *Machine) sayWatch() {
+func (m *Machine) sendWatch() {
 	m.session.watchAt = time.Time{}
 	if m.state != online || m.watch == nil {
 		return
 	}
-	m.say(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Watch{Watch: &clientpb.Watch{Users: m.watch}}}, refWatch)
+	m.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Watch{Watch: &clientpb.Watch{Users: m.watch}}}, refWatch)
 }

@@ -14,14 +14,14 @@ func FuzzLoad(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	fate, err := pendingValue(&clientpb.Send{Id: "b"}, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Sent{Sent: &clientpb.Sent{Id: "b"}}})
+	result, err := pendingValue(&clientpb.Send{Id: "b"}, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Sent{Sent: &clientpb.Sent{Id: "b"}}})
 	if err != nil {
 		f.Fatal(err)
 	}
 	f.Add(keyDevice, []byte(`{"user":"alice","device":1,"token":"t"}`))
 	f.Add(keyCursor, []byte("17"))
 	f.Add(outKey(1), send)
-	f.Add(outKey(2), fate)
+	f.Add(outKey(2), result)
 	f.Add(keyRead+"u:bob", []byte("3"))
 	f.Add(keySeen+"001", []byte("bob\x00id"))
 	f.Add("newer/thing", []byte{1})

@@ -10,25 +10,25 @@ import (
 
 // item is one event on its way to the application.
 type item struct {
-	event Event
-	seq   uint64 // of an entry
-	size  int
-	id    string // key of a message's id
-	pos   uint64 // of the message in the outbox whose fate it is
-	light bool   // may go when there are too many
+	event     Event
+	seq       uint64 // of an entry
+	size      int
+	id        string // key of a message's id
+	pos       uint64 // of the message in the outbox whose result it is
+	droppable bool   // may be dropped when there are too many
 }
 
 // inbox is what the application has not taken yet.
 type inbox struct {
 	items    []item
-	handed   *item // returned by Fetch, not taken yet
+	current  *item // returned by Fetch, not taken yet
 	fetching bool
 
-	pending  int // entries in items
-	bytes    int // and their size
-	lights   int
-	cursor   uint64 // taken
-	received uint64 // highest seq that ever got into items
+	pending   int // entries in items
+	bytes     int // and their size
+	droppable int
+	cursor    uint64 // taken
+	received  uint64 // highest seq that ever got into items
 
 	ids  map[string]bool // of messages seen
 	ring [seenSlots]string
@@ -43,13 +43,13 @@ type inbox struct {
 	lagging  bool // this connection's entries are dropped until the inbox is empty
 }
 
-// idKey tells messages apart. The sender is part of it, so that nobody can
-// hide somebody else's message by using its id first.
+// idKey identifies a message. It includes the sender, so that one user cannot
+// suppress another's message by using its id first.
 func idKey(d *clientpb.Deliver) string {
 	return d.GetFrom().GetUser() + "\x00" + d.GetId()
 }
 
-// entry takes something with a seq. Its order is the mailbox's.
+// entry queues a mailbox entry. Entries arrive in seq order.
 func (m *Machine) entry(seq uint64, size int, id string, e Event) {
 	in := &m.inbox
 	if in.lagging {
@@ -57,8 +57,8 @@ func (m *Machine) entry(seq uint64, size int, id string, e Event) {
 	}
 	m.session.delivered = max(m.session.delivered, seq)
 	if seq <= in.received || seq <= in.cursor {
-		// It came before, by an earlier connection. If it was taken meanwhile,
-		// only now may this connection ack it.
+		// An earlier connection delivered it. If it has been taken since, this
+		// connection may ack it only now.
 		if in.ackAt.IsZero() && m.ackable() > m.session.acked {
 			in.ackAt = m.now.Add(m.cfg.AckDelay)
 		}
@@ -66,7 +66,7 @@ func (m *Machine) entry(seq uint64, size int, id string, e Event) {
 	}
 	in.received = seq
 	if id != "" && in.ids[id] {
-		e, id = nil, "" // shown under another seq: only the place is taken
+		e, id = nil, "" // already shown under another seq: only advance the cursor
 	}
 	if id != "" {
 		in.remember(id)
@@ -87,21 +87,21 @@ func (in *inbox) remember(id string) {
 // ephemeralEvent queues what may be lost. The oldest such event goes first.
 func (m *Machine) ephemeralEvent(e Event) {
 	in := &m.inbox
-	if in.lights >= ephemeralHigh {
+	if in.droppable >= ephemeralHigh {
 		for i := range in.items {
-			if in.items[i].light {
+			if in.items[i].droppable {
 				in.items = append(in.items[:i], in.items[i+1:]...)
-				in.lights--
+				in.droppable--
 				break
 			}
 		}
 	}
-	in.items = append(in.items, item{event: e, light: true})
-	in.lights++
+	in.items = append(in.items, item{event: e, droppable: true})
+	in.droppable++
 }
 
-// hand gives the next event to whoever waits for one.
-func (m *Machine) hand() {
+// deliver gives the next event to a waiting Fetch.
+func (m *Machine) deliver() {
 	in := &m.inbox
 	for in.fetching && len(in.items) > 0 {
 		it := in.items[0]
@@ -111,29 +111,29 @@ func (m *Machine) hand() {
 			in.pending--
 			in.bytes -= it.size
 		}
-		if it.light {
-			in.lights--
+		if it.droppable {
+			in.droppable--
 		}
-		in.handed = &it
-		if it.event == nil { // shown before: taken by nobody, but taken
+		in.current = &it
+		if it.event == nil { // a duplicate: take it without showing it
 			m.take()
 			continue
 		}
 		in.fetching = false
-		m.do(Hand{Event: it.event})
+		m.do(Deliver{Event: it.event})
 	}
 	if in.fetching && m.state == stopped {
 		in.fetching = false
-		m.do(Hand{})
+		m.do(Deliver{})
 	}
-	m.relax()
+	m.resumeIfDrained()
 }
 
 // take notes that the event handed over last is taken.
 func (m *Machine) take() {
 	in := &m.inbox
-	it := in.handed
-	in.handed = nil
+	it := in.current
+	in.current = nil
 	switch {
 	case it == nil:
 	case it.pos != 0:
@@ -156,18 +156,18 @@ func (m *Machine) take() {
 // giveBack makes the event handed over last the next one again.
 func (m *Machine) giveBack() {
 	in := &m.inbox
-	if it := in.handed; it != nil {
-		in.handed = nil
+	if it := in.current; it != nil {
+		in.current = nil
 		in.items = append([]item{*it}, in.items...)
 		if it.seq != 0 {
 			in.pending++
 			in.bytes += it.size
 		}
-		if it.light {
-			in.lights++
+		if it.droppable {
+			in.droppable++
 		}
 	}
-	m.do(Said{})
+	m.do(Done{})
 }
 
 // seenRecord writes an id into the slot that its seq gives it; slots wrap.
@@ -176,8 +176,8 @@ func (m *Machine) seenRecord(id string) Record {
 	return Record{Key: fmt.Sprintf("%s%03d", keySeen, slot), Value: []byte(id)}
 }
 
-// receiptWaits is how much longer the ack of a receipt may wait for company: nobody learns
-// anything by it. On its own it would wake a phone's radio and sync its store for nothing.
+// receiptWaits multiplies the ack delay for receipts, because no user sees that ack.
+// Sent alone, it would wake a phone's radio and sync its store for nothing.
 const receiptWaits = 20
 
 func (m *Machine) dueAck(wait time.Duration) {
@@ -195,17 +195,17 @@ func (m *Machine) dueAck(wait time.Duration) {
 	}
 }
 
-// ack says what was taken, once it is durable.
+// ack acknowledges the taken entries, after syncing the cursor.
 func (m *Machine) ack() {
 	m.inbox.ackAt = time.Time{}
 	m.inbox.taken = 0
 	if m.ackable() > m.session.acked {
 		m.write(true)
-		m.sayAck()
+		m.sendAck()
 	}
 }
 
-// ackable: what was taken, and delivered by this connection.
+// ackable is the highest seq that was both taken and delivered by this connection.
 func (m *Machine) ackable() uint64 {
 	if mutantEarlyAck {
 		return m.session.delivered
@@ -213,35 +213,35 @@ func (m *Machine) ackable() uint64 {
 	return min(m.inbox.cursor, m.session.delivered)
 }
 
-func (m *Machine) sayAck() {
+func (m *Machine) sendAck() {
 	if seq := m.ackable(); seq > m.session.acked {
 		m.session.acked = seq
-		m.say(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Ack{Ack: &clientpb.Ack{Seq: seq}}}, refAck)
+		m.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Ack{Ack: &clientpb.Ack{Seq: seq}}}, refAck)
 	}
 }
 
-// flood pauses reading while the application has much to take.
-func (m *Machine) flood() {
+// pauseIfFull pauses reading while the inbox is full.
+func (m *Machine) pauseIfFull() {
 	in := &m.inbox
 	if m.state < greeting || m.state == stopped || in.held || in.lagging {
 		return
 	}
 	if in.pending >= InboxHigh || in.bytes >= inboxBytes {
 		in.held, in.heldAt, in.heldWith = true, m.now.Add(holdLimit), in.pending
-		m.do(Hold{Conn: m.conn, On: true})
+		m.do(PauseReads{Conn: m.conn, On: true})
 	}
 }
 
-// relax reads on when the application has caught up, or connects anew where
-// entries were dropped meanwhile: they come again from the cursor.
-func (m *Machine) relax() {
+// resumeIfDrained resumes reading when the application has caught up. If entries
+// were dropped, it reconnects to fetch them again from the cursor.
+func (m *Machine) resumeIfDrained() {
 	in := &m.inbox
 	switch {
 	case in.held && in.pending <= InboxHigh/2 && in.bytes <= inboxBytes/2:
 		in.unhold()
-		m.heard()
-		m.do(Hold{Conn: m.conn, On: false})
-	case in.lagging && in.pending == 0 && (in.handed == nil || in.handed.seq == 0):
+		m.markAlive()
+		m.do(PauseReads{Conn: m.conn, On: false})
+	case in.lagging && in.pending == 0 && (in.current == nil || in.current.seq == 0):
 		m.do(Hangup{Conn: m.conn, Orderly: true, Reason: "fetching what was dropped"})
 		m.disconnected()
 		m.attempts = 0
@@ -249,42 +249,42 @@ func (m *Machine) relax() {
 	}
 }
 
-// lag: the application takes too long. Answers to sends must not wait for it,
-// so reading goes on, and entries are dropped for now. Where there are none to wait for,
-// and it goes on taking, the rest stays where it is.
-func (m *Machine) lag() {
+// pauseExpired handles a slow application. Answers to sends must not wait for it, so
+// reading resumes and entries are dropped for now. The pause continues instead if no
+// send is in flight and the application is making progress.
+func (m *Machine) pauseExpired() {
 	in := &m.inbox
-	if in.pending < in.heldWith && m.outbox.flying == 0 {
+	if in.pending < in.heldWith && m.outbox.inFlight == 0 {
 		in.heldAt, in.heldWith = m.now.Add(holdLimit), in.pending
 		return
 	}
 	in.unhold()
 	in.lagging = true
-	m.heard()
-	m.do(Hold{Conn: m.conn, On: false})
-	m.do(Note{Text: "the application is behind: entries are dropped, and fetched again when it has caught up"})
+	m.markAlive()
+	m.do(PauseReads{Conn: m.conn, On: false})
+	m.do(Log{Text: "the application is slow; dropping entries, to fetch them again when it catches up"})
 }
 
 func (in *inbox) unhold() { in.held, in.heldAt = false, time.Time{} }
 
-// clear drops what nobody will fetch any more. The server has it still.
-func (in *inbox) clear() { in.items, in.pending, in.bytes, in.lights = nil, 0, 0, 0 }
+// clear drops the unfetched events. The server still has the entries.
+func (in *inbox) clear() { in.items, in.pending, in.bytes, in.droppable = nil, 0, 0, 0 }
 
-// rewind goes back to the beginning of a mailbox that is not the one whose
-// seqs are known. What waits is still shown, but takes no place any more.
+// rewind resets the cursor, because the server's mailbox no longer matches it.
+// Queued events are still shown, but do not advance the cursor.
 func (in *inbox) rewind(m *Machine) {
 	in.cursor, in.received, in.ackAt = 0, 0, time.Time{}
 	for i := range in.items {
 		in.items[i].seq = 0
 	}
-	if in.handed != nil {
-		in.handed.seq = 0
+	if in.current != nil {
+		in.current.seq = 0
 	}
 	in.pending, in.bytes = 0, 0
 	m.write(true, Record{Key: keyCursor, Value: []byte("0")})
 }
 
-// forget the place in the mailbox, for a device that has another.
+// forget drops the cursor and the queued entries, for a new device.
 func (in *inbox) forget(m *Machine) {
 	kept := in.items[:0]
 	for _, it := range in.items {
@@ -293,8 +293,8 @@ func (in *inbox) forget(m *Machine) {
 		}
 	}
 	in.items, in.pending, in.bytes = kept, 0, 0
-	if in.handed != nil {
-		in.handed.seq = 0
+	if in.current != nil {
+		in.current.seq = 0
 	}
 	in.cursor, in.received, in.ackAt, in.lagging = 0, 0, time.Time{}, false
 	m.write(false, Record{Key: keyCursor})

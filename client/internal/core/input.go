@@ -9,32 +9,32 @@ import (
 // Input is something that happened. The types of this file are inputs.
 type Input interface{ input() }
 
-// Tick says that the time Next asked for has come.
+// Tick reports that the time Next asked for has come.
 type Tick struct{}
 
-// Queue puts a message into the outbox. Call is what Answer repeats: the
-// message's fate for one who waits; 0 where the fate is to be an event.
+// Queue puts a message into the outbox. If Call is not 0, the result comes as an
+// Answer with the same Call; otherwise it comes as an event.
 type Queue struct {
 	Send *clientpb.Send
 	Call uint64
 }
 
-// Abandon says that the caller no longer waits for the fate.
+// Abandon reports that the caller no longer waits for the result.
 type Abandon struct{ Call uint64 }
 
 // Fetch asks for the next event, and says that the one before is taken.
 type Fetch struct{}
 
-// Unfetch takes Fetch back.
+// Unfetch cancels Fetch.
 type Unfetch struct{}
 
-// Take says that the event handed over last is taken.
+// Take reports that the event handed over last is taken.
 type Take struct{}
 
-// Return gives the event handed over last back: it is the next again.
+// Return puts the last delivered event back at the head of the inbox.
 type Return struct{}
 
-// Read, Typing, Watch and Signal are to be said.
+// Read, Typing, Watch and Signal are frames that the application wants sent.
 type (
 	Read struct {
 		Conversation *clientpb.Conversation
@@ -51,30 +51,30 @@ type (
 	}
 )
 
-// Wake ends a rest.
+// Wake ends a backoff, or probes the connection.
 type Wake struct{}
 
-// Token is a token that was asked for by Ask.
+// Token is the response to GetToken.
 type Token struct {
 	User   string
 	Device uint32 // 0 where it is not known
 	Token  string
-	Life   time.Duration // by the clock of who gave it; 0 where it is not known
+	Life   time.Duration // by the issuer's clock; 0 if unknown
 }
 
-// NoToken says that Ask failed.
+// NoToken reports that GetToken failed.
 type NoToken struct {
-	Means   Means
-	Refused bool // whoever gives tokens said no, for good
+	Method  AuthMethod
+	Refused bool // the issuer refused permanently
 	Gone    bool // the device is not linked any more
 	After   time.Duration
 	Err     error
 }
 
-// Nodes are those that Look asked for, the best first.
-type Nodes struct{ Places []Place }
+// Nodes is the response to ListNodes, best node first.
+type Nodes struct{ Endpoints []Endpoint }
 
-// Dialled says that the connection is open; Frame and the like follow.
+// Dialled reports that the connection is open; Frame and the like follow.
 type Dialled struct{ Conn uint64 }
 
 // Frames came in one message.
@@ -83,10 +83,10 @@ type Frames struct {
 	Frames []*clientpb.ServerFrame
 }
 
-// Heard says that the server lives, by a ping.
-type Heard struct{ Conn uint64 }
+// Pinged reports a ping from the server.
+type Pinged struct{ Conn uint64 }
 
-// Lost says that the connection ended, or could not be opened. Code is the
+// Lost reports that the connection ended, or could not be opened. Code is the
 // close code, 0 where there was none.
 type Lost struct {
 	Conn uint64
@@ -94,10 +94,10 @@ type Lost struct {
 	Err  error
 }
 
-// Close ends the machine, in good order.
+// Close stops the machine gracefully.
 type Close struct{}
 
-// Broken says that a Write failed.
+// Broken reports that a Write failed.
 type Broken struct{ Err error }
 
 func (Tick) input()    {}
@@ -117,7 +117,7 @@ func (NoToken) input() {}
 func (Nodes) input()   {}
 func (Dialled) input() {}
 func (Frames) input()  {}
-func (Heard) input()   {}
+func (Pinged) input()  {}
 func (Lost) input()    {}
 func (Close) input()   {}
 func (Broken) input()  {}

@@ -8,25 +8,25 @@ import (
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
-// Bounds that are no setting.
+// Fixed limits.
 const (
-	InboxHigh     = 1024             // entries that wait for the application; past it, nothing more is read
-	inboxBytes    = 8 << 20          // and their payloads
-	ephemeralHigh = 256              // other events; past it, the oldest goes
-	window        = 32               // unanswered sends of a conversation, and fates that are not synced; see fly
-	holdLimit     = 3 * time.Second  // for how long nothing is read; then entries are dropped, and fetched again
-	ackEvery      = 64               // entries that an ack is late at most
-	probeLimit    = 5 * time.Second  // for a sign of life after Wake
-	greetLimit    = 15 * time.Second // from dialling to welcome
-	readKept      = 30 * time.Second // a read that was said is good once its connection lived so long
-	leaveLimit    = 10 * time.Second // for the server to close after goAway
-	tokenTries    = 3                // tokens refused in a row
-	renewPause    = time.Second      // between two renewals of a token
-	seenSlots     = 256              // ids remembered
-	readsKept     = 1024             // conversations with a read that may have to be said again
-	silentAfter   = 2                // heartbeats
-	ghostLife     = time.Minute      // for how long a hello that nobody answered may still arrive
-	calmAfter     = 5 * time.Second  // a connection that lived so long starts the backoff anew, whatever ended it
+	InboxHigh        = 1024             // entries that wait for the application; past it, nothing more is read
+	inboxBytes       = 8 << 20          // and their payloads
+	ephemeralHigh    = 256              // other events; past it, the oldest is dropped
+	window           = 32               // unanswered sends per conversation, and unsynced results; see transmit
+	holdLimit        = 3 * time.Second  // longest read pause; then entries are dropped and fetched again later
+	ackEvery         = 64               // most entries taken before an ack is sent
+	probeLimit       = 5 * time.Second  // for a sign of life after Wake
+	greetLimit       = 15 * time.Second // from dialling to welcome
+	readKept         = 30 * time.Second // a read mark counts as delivered if its connection lives this long
+	leaveLimit       = 10 * time.Second // for the server to close after goAway
+	tokenTries       = 3                // tokens refused in a row
+	renewPause       = time.Second      // between two renewals of a token
+	seenSlots        = 256              // ids remembered
+	readsKept        = 1024             // conversations with a read mark that may need resending
+	silentAfter      = 2                // heartbeats
+	lateHelloTimeout = time.Minute      // how long an unanswered hello may still reach the server
+	stableAfter      = 5 * time.Second  // a connection that lived this long resets the backoff
 )
 
 // Config of a machine.
@@ -43,11 +43,11 @@ type Config struct {
 
 // Errors of Queued and Said.
 var (
-	ErrFull    = errors.New("the outbox is full")
-	ErrUnread  = errors.New("fates of messages wait to be fetched")
-	ErrTwice   = errors.New("a message with this id is queued already")
-	ErrStopped = errors.New("stopped")
-	ErrOffline = errors.New("no connection")
+	ErrFull      = errors.New("the outbox is full")
+	ErrUnread    = errors.New("too many results are unfetched; call Next or Receive")
+	ErrDuplicate = errors.New("a message with this id is queued already")
+	ErrStopped   = errors.New("stopped")
+	ErrOffline   = errors.New("no connection")
 )
 
 // Refusal is an error that the server would send, found before it was asked.
@@ -58,7 +58,7 @@ func (r *Refusal) Error() string { return r.Answer.GetCode() + ": " + r.Answer.G
 type state uint8
 
 const (
-	resting state = iota
+	backoff state = iota
 	asking
 	dialling
 	greeting
@@ -68,10 +68,10 @@ const (
 )
 
 func (s state) String() string {
-	return [...]string{"resting", "asking", "dialling", "greeting", "online", "leaving", "stopped"}[s]
+	return [...]string{"backoff", "asking", "dialling", "greeting", "online", "leaving", "stopped"}[s]
 }
 
-// Machine is a client. Nobody but its owner may touch it.
+// Machine is a client's state. Only its owner's goroutine may use it.
 type Machine struct {
 	cfg  Config
 	now  time.Time
@@ -81,30 +81,30 @@ type Machine struct {
 	dirty bool // something was written and not synced
 
 	state state
-	why   Why
+	why   StopReason
 	err   error // why it is not online
-	phase Phase // as last told
+	phase Phase // as last reported
 
 	// identity and tokens
-	device     device
-	used       string // the token of this connection
-	asked      Means
-	refusals   int // tokens refused in a row
-	renewAt    time.Time
-	askedQuiet bool // a renewal is under way while online
+	device   device
+	used     string // the token of this connection
+	asked    AuthMethod
+	refusals int // tokens refused in a row
+	renewAt  time.Time
+	renewing bool // a renewal is under way while online
 
 	// connection
-	conn       uint64
-	restUntil  time.Time
-	deadline   time.Time // greeting, leaving
-	attempts   int
-	alternates []string
-	places     places
-	awayUntil  time.Time
-	node       string
-	ghostUntil time.Time
-	session    session
-	limits     *clientpb.Limits
+	conn           uint64
+	retryAt        time.Time
+	deadline       time.Time // greeting, leaving
+	attempts       int
+	alternates     []string
+	endpoints      endpoints
+	awayUntil      time.Time
+	node           string
+	lateHelloUntil time.Time
+	session        session
+	limits         *clientpb.Limits
 
 	outbox outbox
 	inbox  inbox
@@ -115,7 +115,7 @@ type Machine struct {
 // session is what is known of one connection after welcome.
 type session struct {
 	since     time.Time
-	heard     time.Time
+	lastSeen  time.Time
 	pinged    bool
 	probe     time.Time // Wake wants a sign of life until then
 	heartbeat time.Duration
@@ -125,13 +125,13 @@ type session struct {
 	ref       uint32
 	bucket    float64
 	filled    time.Time
-	watchAt   time.Time // say watch again
+	watchAt   time.Time // when to resend watch
 	reads     map[uint32]string
 }
 
 // New builds a machine from what its store holds. It does nothing before Start.
 func New(cfg Config, records []Record) (*Machine, error) {
-	m := &Machine{cfg: cfg, phase: Connecting, state: resting}
+	m := &Machine{cfg: cfg, phase: Connecting, state: backoff}
 	m.outbox.byID, m.outbox.lanes = map[string]*entry{}, map[string]*lane{}
 	m.inbox.ids = map[string]bool{}
 	m.reads.by = map[string]*read{}
@@ -155,7 +155,7 @@ func (m *Machine) end() []Effect {
 	if m.state != stopped {
 		m.pump()
 	}
-	m.hand()
+	m.deliver()
 	return m.out
 }
 
@@ -182,7 +182,7 @@ func (m *Machine) Step(now time.Time, roll float64, in Input) []Effect {
 		m.inbox.fetching = false
 	case Take:
 		m.take()
-		m.do(Said{})
+		m.do(Done{})
 	case Return:
 		m.giveBack()
 	case Read:
@@ -193,17 +193,17 @@ func (m *Machine) Step(now time.Time, roll float64, in Input) []Effect {
 		m.ephemeral(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_SignalTo{SignalTo: &clientpb.SignalTo{To: in.To, Bytes: in.Bytes}}}, refSignal)
 	case Watch:
 		m.watch = in.Users
-		m.sayWatch()
-		m.do(Said{})
+		m.sendWatch()
+		m.do(Done{})
 	case Wake:
-		m.awake()
+		m.wake()
 	default:
 		m.network(in)
 	}
 	return m.end()
 }
 
-// network takes what connections and tokens bring.
+// network handles inputs from connections and token requests.
 func (m *Machine) network(in Input) {
 	switch in := in.(type) {
 	case Token:
@@ -211,7 +211,7 @@ func (m *Machine) network(in Input) {
 	case NoToken:
 		m.noToken(in)
 	case Nodes:
-		m.nodes(in.Places)
+		m.nodes(in.Endpoints)
 	case Dialled:
 		if in.Conn == m.conn && m.state == dialling {
 			m.hello()
@@ -220,9 +220,9 @@ func (m *Machine) network(in Input) {
 		if in.Conn == m.conn && m.state >= greeting {
 			m.frames(in.Frames)
 		}
-	case Heard:
+	case Pinged:
 		if in.Conn == m.conn {
-			m.heard()
+			m.markAlive()
 		}
 	case Lost:
 		if in.Conn == m.conn && m.state >= dialling {
@@ -235,7 +235,7 @@ func (m *Machine) network(in Input) {
 	}
 }
 
-// afterStop answers those who come late.
+// afterStop answers calls that arrive after the machine stopped.
 func (m *Machine) afterStop(in Input) {
 	switch in := in.(type) {
 	case Queue:
@@ -247,11 +247,11 @@ func (m *Machine) afterStop(in Input) {
 		m.inbox.fetching = false
 	case Take:
 		m.take()
-		m.do(Said{})
+		m.do(Done{})
 	case Return:
 		m.giveBack()
 	case Read, Typing, Signal, Watch:
-		m.do(Said{Err: ErrStopped})
+		m.do(Done{Err: ErrStopped})
 	case Close:
 		m.do(Write{Sync: true})
 	default:
@@ -268,15 +268,15 @@ func (m *Machine) Next() time.Time {
 		}
 	}
 	switch m.state {
-	case resting:
-		sooner(m.restUntil)
+	case backoff:
+		sooner(m.retryAt)
 	case greeting, dialling:
 		sooner(m.deadline)
 	case online, leaving:
 		if m.state == leaving {
 			sooner(m.deadline)
 		}
-		sooner(m.silence())
+		sooner(m.silenceDeadline())
 		sooner(m.renewAt)
 		sooner(m.inbox.ackAt)
 		sooner(m.inbox.heldAt)
@@ -289,11 +289,11 @@ func (m *Machine) Next() time.Time {
 	return next
 }
 
-// tick does what the time has come for.
+// tick runs the timers that are due.
 func (m *Machine) tick() {
 	switch m.state {
-	case resting:
-		if !m.now.Before(m.restUntil) {
+	case backoff:
+		if !m.now.Before(m.retryAt) {
 			m.connect()
 		}
 	case dialling, greeting:
@@ -302,7 +302,7 @@ func (m *Machine) tick() {
 		}
 	case leaving:
 		if !m.now.Before(m.deadline) {
-			m.drop("the server went away and did not close")
+			m.drop("the server sent goAway but did not close the connection")
 			return
 		}
 		m.tickOnline()
@@ -312,14 +312,14 @@ func (m *Machine) tick() {
 }
 
 func (m *Machine) tickOnline() {
-	if due(m.now, m.silence()) {
-		m.silent()
+	if due(m.now, m.silenceDeadline()) {
+		m.onSilence()
 		if m.state < online {
 			return
 		}
 	}
 	if due(m.now, m.inbox.heldAt) {
-		m.lag()
+		m.pauseExpired()
 	}
 	if due(m.now, m.renewAt) {
 		m.renew()
@@ -328,7 +328,7 @@ func (m *Machine) tickOnline() {
 		m.ack()
 	}
 	if due(m.now, m.session.watchAt) {
-		m.sayWatch()
+		m.sendWatch()
 	}
 	m.keepReads()
 }
@@ -337,7 +337,7 @@ func due(now, at time.Time) bool { return !at.IsZero() && !now.Before(at) }
 
 // Status of the machine.
 func (m *Machine) Status() Status {
-	s := Status{Phase: m.phaseNow(), Why: m.why, User: m.device.User, Device: m.device.Device, Node: m.node, Unsent: m.outbox.undecided, Limits: m.limits}
+	s := Status{Phase: m.phaseNow(), Reason: m.why, User: m.device.User, Device: m.device.Device, Node: m.node, Unsent: m.outbox.undecided, Limits: m.limits}
 	if s.User == "" {
 		s.User = m.cfg.User
 	}
@@ -345,14 +345,14 @@ func (m *Machine) Status() Status {
 		s.Err = m.err
 	}
 	if s.Phase == Waiting {
-		s.RetryAt = m.restUntil
+		s.RetryAt = m.retryAt
 	}
 	return s
 }
 
 func (m *Machine) phaseNow() Phase {
 	switch m.state {
-	case resting:
+	case backoff:
 		return Waiting
 	case online, leaving:
 		return Online
@@ -372,8 +372,8 @@ func (m *Machine) become(s state) {
 	}
 }
 
-// stop for good. What waits in the inbox may still be fetched.
-func (m *Machine) stop(why Why, err error) {
+// stop stops the machine permanently. Events in the inbox may still be fetched.
+func (m *Machine) stop(why StopReason, err error) {
 	if m.state == stopped {
 		return
 	}
@@ -381,22 +381,22 @@ func (m *Machine) stop(why Why, err error) {
 		m.do(Hangup{Conn: m.conn, Orderly: why == Closed && m.state >= online, Reason: "closed"})
 	}
 	m.inbox.unhold()
-	m.inbox.lagging = false // what was dropped is for the next time
+	m.inbox.lagging = false // the next run fetches the dropped entries
 	if why == StoreBroken { // nothing can be noted as taken any more
 		m.inbox.clear()
-		m.inbox.handed = nil
+		m.inbox.current = nil
 	}
 	m.why, m.err = why, err
 	m.become(stopped)
 	m.release(fmt.Errorf("%w", ErrStopped))
-	m.do(Stop{Why: why, Err: err})
+	m.do(Stop{Reason: why, Err: err})
 }
 
-// close writes down what was taken and says so.
+// close syncs the cursor and acknowledges it.
 func (m *Machine) close() {
 	m.do(Write{Sync: true})
 	if m.state == online || m.state == leaving {
-		m.sayAck()
+		m.sendAck()
 	}
 	m.stop(Closed, nil)
 	m.inbox.clear()

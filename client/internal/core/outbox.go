@@ -11,38 +11,38 @@ import (
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
-// entry is a message from Queue until its fate is known and taken.
+// entry is a message from Queue until its result is known and taken.
 type entry struct {
-	pos     uint64 // place among all that were queued; its key in the store
-	send    *clientpb.Send
-	size    int
-	call    uint64 // who waits for its fate; 0: an event tells
-	flying  bool   // sent on this connection, not answered
-	settled bool   // its fate waits to be taken
+	pos      uint64 // position in the queue; its key in the store
+	send     *clientpb.Send
+	size     int
+	call     uint64 // the waiting caller; 0 if an event reports the result
+	inFlight bool   // sent on this connection, not answered
+	settled  bool   // its result waits to be taken
 }
 
 // lane is the undecided messages of one conversation, in order.
 type lane struct {
-	key    string
-	list   []*entry
-	flying int
-	held   bool      // a retryable error: all answers first, then from the beginning
-	resume time.Time // and not before
-	tries  int
-	queued bool // in outbox.turn
+	key      string
+	list     []*entry
+	inFlight int
+	held     bool      // after a retryable error: wait for all answers, then resend from the start
+	resume   time.Time // and not before
+	tries    int
+	queued   bool // in outbox.runnable
 }
 
-// outbox is every message without a fate, or with one that was not taken.
+// outbox is every message without a result, or with one that was not taken.
 type outbox struct {
 	next      uint64
 	byID      map[string]*entry
 	settled   map[uint64]string // pos -> id
 	lanes     map[string]*lane
-	turn      []*lane // those that may have something to send, each once
+	runnable  []*lane // lanes that may have something to send, each once
 	waiting   []*lane // those that are held
 	undecided int
-	loose     int // fates that were written and not synced
-	flying    int
+	unsynced  int // results that were written and not synced
+	inFlight  int
 }
 
 func laneKey(c *clientpb.Conversation) string {
@@ -57,7 +57,7 @@ func (m *Machine) queue(in Queue) {
 	o := &m.outbox
 	switch {
 	case o.byID[in.Send.GetId()] != nil:
-		m.do(Queued{ID: in.Send.GetId(), Err: ErrTwice})
+		m.do(Queued{ID: in.Send.GetId(), Err: ErrDuplicate})
 		return
 	case o.undecided >= m.cfg.QueueLimit:
 		m.do(Queued{ID: in.Send.GetId(), Err: ErrFull})
@@ -81,7 +81,7 @@ func (m *Machine) queue(in Queue) {
 	o.add(e)
 	m.do(Queued{ID: in.Send.GetId()})
 	if m.state == online {
-		m.ack() // it goes along: what it speaks of is synced with the message
+		m.ack() // piggybacked: the message's sync covers the cursor too
 	}
 }
 
@@ -101,13 +101,13 @@ func (o *outbox) add(e *entry) {
 func (o *outbox) enqueue(l *lane) {
 	if !l.queued {
 		l.queued = true
-		o.turn = append(o.turn, l)
+		o.runnable = append(o.runnable, l)
 	}
 }
 
-// tooLarge says by the server's limits that a message never will go through.
-// While they are not known it lets everything pass; they are when it is sent.
-// It matters: one above limits.message would end every connection that it is sent on.
+// tooLarge checks a message against the server's limits. Before the first welcome
+// they are unknown and everything passes, so transmit checks again. A message above
+// limits.message would end every connection that it is sent on.
 func (m *Machine) tooLarge(s *clientpb.Send) *clientpb.Error {
 	var parts int
 	for _, p := range s.GetPayloads() {
@@ -117,11 +117,11 @@ func (m *Machine) tooLarge(s *clientpb.Send) *clientpb.Error {
 	var text string
 	switch {
 	case payload > 0 && len(s.GetPayload()) > payload:
-		text = "send.payload: larger than the server takes"
+		text = "send.payload: larger than the server's limit"
 	case all > 0 && parts > all:
-		text = "send.payloads: together larger than the server takes"
+		text = "send.payloads: together larger than the server's limit"
 	case message > 0 && jsonSize(s, parts) > message:
-		text = "send: larger than a message may be"
+		text = "send: larger than the server's message limit"
 	default:
 		return nil
 	}
@@ -143,16 +143,16 @@ func (m *Machine) pump() {
 	}
 	m.refill()
 	o.resume(m.now)
-	for len(o.turn) > 0 {
-		if lim := int(m.limits.GetInFlight()); lim > 0 && o.flying >= lim || m.session.bucket < 1 {
+	for len(o.runnable) > 0 {
+		if lim := int(m.limits.GetInFlight()); lim > 0 && o.inFlight >= lim || m.session.bucket < 1 {
 			return
 		}
-		l := o.turn[0]
-		o.turn = o.turn[1:]
+		l := o.runnable[0]
+		o.runnable = o.runnable[1:]
 		l.queued = false
 		switch e := m.first(l); {
 		case e != nil:
-			m.fly(l, e)
+			m.transmit(l, e)
 			o.enqueue(l)
 		case len(l.list) == 0:
 			delete(o.lanes, l.key)
@@ -160,13 +160,13 @@ func (m *Machine) pump() {
 	}
 }
 
-// resume puts the lanes in turn that were held and are not any longer.
+// resume makes the lanes runnable whose hold has ended.
 func (o *outbox) resume(now time.Time) {
 	still := o.waiting[:0]
 	for _, l := range o.waiting {
 		switch {
 		case !l.held:
-		case l.flying > 0 || now.Before(l.resume):
+		case l.inFlight > 0 || now.Before(l.resume):
 			still = append(still, l)
 		default:
 			l.held = false
@@ -182,28 +182,28 @@ func (m *Machine) first(l *lane) *entry {
 	if theirs := int(m.limits.GetInFlightPerConversation()); theirs > 0 {
 		lim = min(lim, theirs)
 	}
-	if l.held || l.flying >= lim || l.flying >= len(l.list) {
+	if l.held || l.inFlight >= lim || l.inFlight >= len(l.list) {
 		return nil
 	}
-	return l.list[l.flying] // what flies comes first
+	return l.list[l.inFlight] // messages in flight come first
 }
 
-// fly sends a message. The server remembers 64 ids of a device and
-// conversation, so no more than that may ever be sent again: what flies, and
-// those whose fate a power cut would make this device forget.
-func (m *Machine) fly(l *lane, e *entry) {
+// transmit sends a message. The server remembers 64 ids per device and conversation,
+// so no more may ever be resent. That includes the messages in flight, and those
+// whose result a power cut would erase here.
+func (m *Machine) transmit(l *lane, e *entry) {
 	if refusal := m.tooLarge(e.send); refusal != nil {
 		m.settle(e, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Error{Error: refusal}})
 		return
 	}
-	e.flying = true
-	l.flying++
-	m.outbox.flying++
+	e.inFlight = true
+	l.inFlight++
+	m.outbox.inFlight++
 	m.session.bucket--
-	m.say(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Send{Send: e.send}}, refSend)
+	m.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Send{Send: e.send}}, refSend)
 }
 
-// refill the bucket that keeps this client below the server's rate.
+// refill refills the token bucket that keeps this client below the server's rate.
 func (m *Machine) refill() {
 	s := &m.session
 	r := m.limits.GetSends()
@@ -222,11 +222,11 @@ func (m *Machine) sendable() time.Time {
 		return next
 	}
 	for _, l := range m.outbox.waiting {
-		if l.held && l.flying == 0 && (next.IsZero() || l.resume.Before(next)) {
+		if l.held && l.inFlight == 0 && (next.IsZero() || l.resume.Before(next)) {
 			next = l.resume
 		}
 	}
-	if len(m.outbox.turn) > 0 && m.session.bucket < 1 {
+	if len(m.outbox.runnable) > 0 && m.session.bucket < 1 {
 		rate := m.limits.GetSends().GetPerSecond()
 		at := m.now.Add(time.Duration((1-m.session.bucket)/rate*float64(time.Second)) + time.Millisecond)
 		if next.IsZero() || at.Before(next) {
@@ -236,7 +236,7 @@ func (m *Machine) sendable() time.Time {
 	return next
 }
 
-// ready begins every lane anew on a new connection.
+// ready restarts every lane on a new connection.
 func (o *outbox) ready(now time.Time) {
 	lanes := slices.SortedFunc(maps.Values(o.lanes), func(a, b *lane) int { return cmp.Compare(a.oldest(), b.oldest()) })
 	for _, l := range lanes {
@@ -252,15 +252,15 @@ func (l *lane) oldest() uint64 {
 	return l.list[0].pos
 }
 
-// unanswered: the connection ended, so whatever flew is sent again.
+// unanswered marks all messages in flight for resending, after the connection ended.
 func (o *outbox) unanswered() {
 	for _, l := range o.lanes {
 		for _, e := range l.list {
-			e.flying = false
+			e.inFlight = false
 		}
-		l.flying, l.held = 0, false
+		l.inFlight, l.held = 0, false
 	}
-	o.flying, o.waiting = 0, nil
+	o.inFlight, o.waiting = 0, nil
 }
 
 func (m *Machine) sent(s *clientpb.Sent) {
@@ -271,8 +271,8 @@ func (m *Machine) sent(s *clientpb.Sent) {
 	m.settle(e, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Sent{Sent: s}})
 }
 
-// sendRefused: for good, or until its lane is empty of answers and some time
-// has passed.
+// sendRefused settles a permanently refused message. After a temporary refusal it
+// holds the lane until all answers are in and a delay has passed.
 func (m *Machine) sendRefused(x *clientpb.Error) {
 	e := m.outbox.byID[x.GetId()]
 	if e == nil || e.settled {
@@ -283,12 +283,12 @@ func (m *Machine) sendRefused(x *clientpb.Error) {
 		return
 	}
 	l := m.outbox.lanes[laneKey(e.send.GetTo())]
-	if !e.flying {
+	if !e.inFlight {
 		return
 	}
-	e.flying = false
-	l.flying--
-	m.outbox.flying--
+	e.inFlight = false
+	l.inFlight--
+	m.outbox.inFlight--
 	m.outbox.enqueue(l)
 	if x.GetReason() == "out_of_order" && l.held {
 		return // it follows from the one before
@@ -309,8 +309,8 @@ func (m *Machine) sendRefused(x *clientpb.Error) {
 	m.ephemeralEvent(&Delay{ID: x.GetId(), To: e.send.GetTo(), Refusal: x, Until: l.resume})
 }
 
-// settle takes a message out of its lane, with its fate.
-func (m *Machine) settle(e *entry, fate *clientpb.ServerFrame) {
+// settle takes a message out of its lane, with its result.
+func (m *Machine) settle(e *entry, result *clientpb.ServerFrame) {
 	o := &m.outbox
 	l := o.lanes[laneKey(e.send.GetTo())]
 	for i, other := range l.list {
@@ -319,75 +319,76 @@ func (m *Machine) settle(e *entry, fate *clientpb.ServerFrame) {
 			break
 		}
 	}
-	if e.flying {
-		e.flying = false
-		l.flying--
-		o.flying--
+	if e.inFlight {
+		e.inFlight = false
+		l.inFlight--
+		o.inFlight--
 	}
 	o.undecided--
-	if fate.GetSent() != nil {
+	if result.GetSent() != nil {
 		l.tries = 0
 	}
 	o.enqueue(l)
-	m.tell(e, fate)
+	m.report(e, result)
 }
 
-// tell the fate to who waits for it; else it is kept until its event is taken.
-func (m *Machine) tell(e *entry, frame *clientpb.ServerFrame) {
-	m.outbox.loose++
-	sync := m.outbox.loose >= window && !mutantNoWindow
-	fate := Fate{ID: e.send.GetId(), To: e.send.GetTo(), Sent: frame.GetSent(), Refusal: frame.GetError()}
+// report gives the result to the waiting caller, or stores it until its event is
+// taken.
+func (m *Machine) report(e *entry, frame *clientpb.ServerFrame) {
+	m.outbox.unsynced++
+	sync := m.outbox.unsynced >= window && !mutantNoWindow
+	result := Result{ID: e.send.GetId(), To: e.send.GetTo(), Sent: frame.GetSent(), Refusal: frame.GetError()}
 	if e.call != 0 {
-		delete(m.outbox.byID, fate.ID)
+		delete(m.outbox.byID, result.ID)
 		m.write(sync, Record{Key: outKey(e.pos)})
-		m.do(Answer{Call: e.call, Fate: fate})
+		m.do(Answer{Call: e.call, Result: result})
 		return
 	}
-	bare := &clientpb.Send{Id: fate.ID, To: fate.To}
+	bare := &clientpb.Send{Id: result.ID, To: result.To}
 	e.send, e.settled = bare, true
 	if value, err := pendingValue(bare, frame); err == nil {
 		m.write(sync, Record{Key: outKey(e.pos), Value: value})
 	}
-	m.settledEvent(e, fate)
+	m.settledEvent(e, result)
 }
 
-func (m *Machine) settledEvent(e *entry, fate Fate) {
-	m.outbox.byID[fate.ID] = e
+func (m *Machine) settledEvent(e *entry, result Result) {
+	m.outbox.byID[result.ID] = e
 	if m.outbox.settled == nil {
 		m.outbox.settled = map[uint64]string{}
 	}
-	m.outbox.settled[e.pos] = fate.ID
-	m.inbox.items = append(m.inbox.items, item{event: &fate, pos: e.pos})
+	m.outbox.settled[e.pos] = result.ID
+	m.inbox.items = append(m.inbox.items, item{event: &result, pos: e.pos})
 }
 
-// settledTaken: the application knows the fate; so nothing is left to keep.
+// settledTaken deletes a message whose result the application has taken.
 func (o *outbox) settledTaken(m *Machine, pos uint64) {
 	delete(o.byID, o.settled[pos])
 	delete(o.settled, pos)
 	m.write(false, Record{Key: outKey(pos)})
 }
 
-// abandon: nobody waits any longer; an event will tell.
+// abandon turns a caller's pending result into an event.
 func (m *Machine) abandon(call uint64) {
 	for _, e := range m.outbox.byID {
 		if e.call == call {
 			e.call = 0
 		}
 	}
-	m.do(Said{})
+	m.do(Done{})
 }
 
-// release answers everybody who waits, when the machine stops.
+// release answers all waiting callers when the machine stops.
 func (m *Machine) release(err error) {
 	for id, e := range m.outbox.byID {
 		if e.call != 0 {
-			m.do(Answer{Call: e.call, Fate: Fate{ID: id, To: e.send.GetTo(), Err: err}})
+			m.do(Answer{Call: e.call, Result: Result{ID: id, To: e.send.GetTo(), Err: err}})
 			e.call = 0
 		}
 	}
 }
 
-// Unsent are the messages without a fate, in the order they were queued.
+// Unsent are the messages without a result, in the order they were queued.
 func (m *Machine) Unsent() []*clientpb.Send {
 	var list []*entry
 	for _, e := range m.outbox.byID {

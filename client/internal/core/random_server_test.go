@@ -63,7 +63,7 @@ func (s *sim) greet(c *simConn, h *clientpb.Hello) {
 		if other != c && other.live && other.closed == 0 {
 			other.closed = codeDisplaced
 			if other.serial > c.serial && !other.lost {
-				// A late hello. That is scripted in ghost.txt; here the server is
+				// A late hello. That is scripted in late_hello.txt; here the server is
 				// taken to have cut the other off before it knew.
 				other.closed = codeUnavailable
 			}

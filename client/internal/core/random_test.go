@@ -74,7 +74,7 @@ type sim struct {
 	// what its application saw
 	made    []string // ids, in the order they were queued
 	lane    map[string]string
-	fates   map[string]string
+	results map[string]string
 	shown   map[string]bool
 	allowed map[string]bool // may be shown again: a power cut took its note
 	handed  uint64          // seq of the last event handed over, if it has one
@@ -95,7 +95,7 @@ func newSim(seed uint64, how tracing) *sim {
 		how: how,
 		rng: rand.New(rand.NewPCG(seed, 0)), now: epoch,
 		cfg:  Config{User: "alice", HasPassword: true, ClientName: "t", QueueLimit: 200, AckDelay: 50 * time.Millisecond, Backoff: 100 * time.Millisecond, MaxBackoff: time.Second},
-		disk: map[string][]byte{}, lane: map[string]string{}, fates: map[string]string{}, shown: map[string]bool{}, allowed: map[string]bool{},
+		disk: map[string][]byte{}, lane: map[string]string{}, results: map[string]string{}, shown: map[string]bool{}, allowed: map[string]bool{},
 		conns:  map[uint64]*simConn{},
 		server: simServer{accepted: map[string]uint64{}, recent: map[string][]string{}, orders: map[string]uint64{}},
 	}
@@ -168,7 +168,7 @@ func (s *sim) do(e Effect) {
 		c := &simConn{id: e.Conn, serial: len(s.all), blocked: map[string]string{}}
 		s.conns[e.Conn] = c
 		s.all = append(s.all, c)
-	case Say:
+	case SendFrame:
 		s.said(e)
 	case Hangup:
 		if c := s.conns[e.Conn]; c != nil {
@@ -183,24 +183,24 @@ func (s *sim) do(e Effect) {
 		}
 	case Answer:
 		id := s.calls[e.Call]
-		if e.Fate.ID != id {
-			s.fault("call %d was for %s, answered for %s", e.Call, id, e.Fate.ID)
+		if e.Result.ID != id {
+			s.fault("call %d was for %s, answered for %s", e.Call, id, e.Result.ID)
 		}
-		if e.Fate.Err == nil {
-			s.decided(&e.Fate)
+		if e.Result.Err == nil {
+			s.decided(&e.Result)
 		}
-	case Hand:
+	case Deliver:
 		s.waiting = false
 		s.hand(e.Event)
 	case Stop:
-		if e.Why != Closed {
-			s.fault("stopped: %d %v", e.Why, e.Err)
+		if e.Reason != Closed {
+			s.fault("stopped: %d %v", e.Reason, e.Err)
 		}
 	}
 }
 
 // said: what a frame promises must be on disk, whatever cuts the power.
-func (s *sim) said(e Say) {
+func (s *sim) said(e SendFrame) {
 	c := s.conns[e.Conn]
 	if c == nil || c.lost {
 		s.fault("said on connection %d, which is not open", e.Conn)
@@ -244,7 +244,7 @@ func (s *sim) hand(e Event) {
 		s.shown[e.GetId()] = true
 		s.handed = e.GetSeq()
 		s.notes = append(s.notes, noted{e.GetSeq(), e.GetId()})
-	case *Fate:
+	case *Result:
 		s.decided(e)
 		s.handed = 0
 	default:
@@ -252,18 +252,18 @@ func (s *sim) hand(e Event) {
 	}
 }
 
-func (s *sim) decided(f *Fate) {
+func (s *sim) decided(f *Result) {
 	what := "sent"
 	if f.Refusal != nil {
 		what = "refused"
 	}
-	if before, again := s.fates[f.ID]; again && before != what {
+	if before, again := s.results[f.ID]; again && before != what {
 		s.fault("%s was %s, and is %s", f.ID, before, what)
 	}
 	if _, ok := s.server.accepted[f.ID]; ok != (what == "sent") {
 		s.fault("%s is said to be %s; accepted: %v", f.ID, what, ok)
 	}
-	s.fates[f.ID] = what
+	s.results[f.ID] = what
 }
 
 // die: what was handed over and not noted may come again.
@@ -343,8 +343,8 @@ func (s *sim) settle() {
 
 func (s *sim) missing() string {
 	for _, id := range s.made {
-		if s.fates[id] == "" {
-			return id + " has no fate"
+		if s.results[id] == "" {
+			return id + " has no result"
 		}
 	}
 	for _, n := range s.server.mailbox {
@@ -394,7 +394,7 @@ func (s *sim) fetch() {
 		s.step(Take{})
 	case s.handed != 0 && s.rng.IntN(12) == 0: // its handler failed
 		last := s.notes[len(s.notes)-1]
-		if last.seq == s.handed && s.m.inbox.handed != nil {
+		if last.seq == s.handed && s.m.inbox.current != nil {
 			s.notes = s.notes[:len(s.notes)-1]
 			s.allowed[last.id] = true
 		}

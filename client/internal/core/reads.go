@@ -10,22 +10,22 @@ import (
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
-// read is how far a conversation was read. Nothing answers it, so it is said
-// again on the next connection unless its own lived on for a while.
+// read is a conversation's read mark. The server does not confirm it, so it is
+// resent on the next connection unless its own stayed open for readKept.
 type read struct {
-	order uint64
-	said  time.Time // on this connection
-	ref   uint32
-	again time.Time // refused, for now
+	order  uint64
+	sentAt time.Time // on this connection
+	ref    uint32
+	again  time.Time // when to retry after a temporary refusal
 }
 
-// reads are those that the server may not know of.
+// reads are the marks that the server may not have received.
 type reads struct {
 	by map[string]*read
 }
 
 func (m *Machine) read(in Read) {
-	m.do(Said{})
+	m.do(Done{})
 	key := laneKey(in.Conversation)
 	r := m.reads.by[key]
 	if r == nil {
@@ -43,7 +43,7 @@ func (m *Machine) read(in Read) {
 	m.keepReads()
 }
 
-// dropOne makes room: the reader's next read of that conversation will do.
+// dropOne evicts one mark. The next Read in that conversation replaces it.
 func (rs *reads) dropOne(m *Machine) {
 	for key := range rs.by {
 		rs.delete(m, key)
@@ -56,9 +56,9 @@ func (rs *reads) delete(m *Machine, key string) {
 	m.write(false, Record{Key: keyRead + key})
 }
 
-// keepReads says what is to be said, and forgets what was said long enough
-// ago. It waits for drained: before that the server may not have delivered to
-// this connection what was read.
+// keepReads sends the pending marks and deletes those sent long enough ago. It waits
+// for drained, because until then the server may not have delivered the marked
+// messages to this connection.
 func (m *Machine) keepReads() {
 	if m.state != online || !m.session.drained {
 		return
@@ -66,15 +66,15 @@ func (m *Machine) keepReads() {
 	for _, key := range slices.Sorted(maps.Keys(m.reads.by)) {
 		r := m.reads.by[key]
 		switch {
-		case due(m.now, r.again), r.said.IsZero() && r.again.IsZero():
-			r.said, r.again = m.now, time.Time{}
+		case due(m.now, r.again), r.sentAt.IsZero() && r.again.IsZero():
+			r.sentAt, r.again = m.now, time.Time{}
 			kind, id, _ := strings.Cut(key, ":")
 			conv := &clientpb.Conversation{Peer: &clientpb.Conversation_User{User: id}}
 			if kind == "g" {
 				conv.Peer = &clientpb.Conversation_Group{Group: id}
 			}
-			r.ref = m.say(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Read{Read: &clientpb.Read{Conversation: conv, Order: r.order}}}, refRead)
-		case !r.said.IsZero() && due(m.now, r.said.Add(readKept)):
+			r.ref = m.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Read{Read: &clientpb.Read{Conversation: conv, Order: r.order}}}, refRead)
+		case !r.sentAt.IsZero() && due(m.now, r.sentAt.Add(readKept)):
 			m.reads.delete(m, key)
 		}
 	}
@@ -86,7 +86,7 @@ func (m *Machine) readRefused(ref uint32, e *clientpb.Error) {
 			continue
 		}
 		if e.GetRetryable() {
-			r.said = time.Time{}
+			r.sentAt = time.Time{}
 			r.again = m.now.Add(max(time.Duration(e.GetRetryAfterMs())*time.Millisecond, m.cfg.Backoff))
 			return
 		}
@@ -95,13 +95,13 @@ func (m *Machine) readRefused(ref uint32, e *clientpb.Error) {
 	m.ephemeralEvent(&Refused{What: "read", Refusal: e})
 }
 
-// next is when a read must be said again, or may be forgotten.
+// next is when a mark must be resent, or may be deleted.
 func (rs *reads) next() time.Time {
 	var next time.Time
 	for _, r := range rs.by {
 		at := r.again
-		if at.IsZero() && !r.said.IsZero() {
-			at = r.said.Add(readKept)
+		if at.IsZero() && !r.sentAt.IsZero() {
+			at = r.sentAt.Add(readKept)
 		}
 		if !at.IsZero() && (next.IsZero() || at.Before(next)) {
 			next = at
@@ -110,14 +110,15 @@ func (rs *reads) next() time.Time {
 	return next
 }
 
-// unsaid: the connection ended; what it carried only just now may be lost.
-func (rs *reads) unsaid(m *Machine) {
+// markUnsent queues recent marks again, because the ended connection may have lost
+// them.
+func (rs *reads) markUnsent(m *Machine) {
 	for key, r := range rs.by {
-		if !r.said.IsZero() && due(m.now, r.said.Add(readKept)) {
+		if !r.sentAt.IsZero() && due(m.now, r.sentAt.Add(readKept)) {
 			rs.delete(m, key)
 			continue
 		}
-		r.said, r.again, r.ref = time.Time{}, time.Time{}, 0
+		r.sentAt, r.again, r.ref = time.Time{}, time.Time{}, 0
 	}
 }
 

@@ -19,7 +19,7 @@ import (
 const (
 	keyDevice = "device" // JSON of device
 	keyCursor = "cursor" // decimal seq
-	keyOut    = "out/"   // + 16 hex digits of the position: the send, and its fate once it is known; both delimited protobuf
+	keyOut    = "out/"   // + 16 hex digits of the position: the send, and its result once it is known; both delimited protobuf
 	keyRead   = "read/"  // + lane: decimal order
 	keySeen   = "seen/"  // + slot: sender, NUL, id
 )
@@ -35,7 +35,7 @@ type device struct {
 
 func (d device) record() Record {
 	value, err := json.Marshal(d)
-	if err != nil { // strings, a number and times of our own making
+	if err != nil { // cannot happen with these field types
 		value = []byte("{}")
 	}
 	return Record{Key: keyDevice, Value: value}
@@ -43,15 +43,15 @@ func (d device) record() Record {
 
 func outKey(pos uint64) string { return fmt.Sprintf("%s%016x", keyOut, pos) }
 
-// pendingValue is a send, and its fate where there is one.
-func pendingValue(s *clientpb.Send, fate *clientpb.ServerFrame) ([]byte, error) {
+// pendingValue is a send, and its result where there is one.
+func pendingValue(s *clientpb.Send, result *clientpb.ServerFrame) ([]byte, error) {
 	var b bytes.Buffer
 	if _, err := protodelim.MarshalTo(&b, s); err != nil {
 		return nil, fmt.Errorf("encode a message: %w", err)
 	}
-	if fate != nil {
-		if _, err := protodelim.MarshalTo(&b, fate); err != nil {
-			return nil, fmt.Errorf("encode a fate: %w", err)
+	if result != nil {
+		if _, err := protodelim.MarshalTo(&b, result); err != nil {
+			return nil, fmt.Errorf("encode a result: %w", err)
 		}
 	}
 	return b.Bytes(), nil
@@ -63,31 +63,32 @@ func parsePending(value []byte) (*clientpb.Send, *clientpb.ServerFrame, error) {
 	if err := protodelim.UnmarshalFrom(r, s); err != nil {
 		return nil, nil, fmt.Errorf("decode a message: %w", err)
 	}
-	fate := &clientpb.ServerFrame{}
-	err := protodelim.UnmarshalFrom(r, fate)
+	result := &clientpb.ServerFrame{}
+	err := protodelim.UnmarshalFrom(r, result)
 	if errors.Is(err, io.EOF) {
 		return s, nil, nil
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("decode a fate: %w", err)
+		return nil, nil, fmt.Errorf("decode a result: %w", err)
 	}
-	return s, fate, nil
+	return s, result, nil
 }
 
-// write records. With sync also without any: what was written before.
+// write emits a Write. With sync and no records, it syncs earlier writes if there
+// are any.
 func (m *Machine) write(sync bool, records ...Record) {
 	if sync && len(records) == 0 && !m.dirty {
 		return
 	}
 	m.dirty = !sync
 	if sync {
-		m.outbox.loose = 0
+		m.outbox.unsynced = 0
 	}
 	m.do(Write{Records: records, Sync: sync})
 }
 
-// load takes up what a store holds. Keys that are not known are left alone:
-// a newer version wrote them.
+// load restores the state from a store. It ignores unknown keys, which a newer
+// version wrote.
 func (m *Machine) load(records []Record) error {
 	for _, r := range records {
 		if err := m.loadRecord(r); err != nil {
@@ -125,17 +126,17 @@ func (m *Machine) loadPending(rest string, value []byte) error {
 	if err != nil {
 		return err
 	}
-	send, fate, err := parsePending(value)
+	send, result, err := parsePending(value)
 	if err != nil {
 		return err
 	}
 	e := &entry{pos: pos, send: send}
 	m.outbox.next = max(m.outbox.next, pos)
-	if fate == nil {
+	if result == nil {
 		m.outbox.add(e)
 		return nil
 	}
 	e.settled = true
-	m.settledEvent(e, Fate{ID: send.GetId(), To: send.GetTo(), Sent: fate.GetSent(), Refusal: fate.GetError()})
+	m.settledEvent(e, Result{ID: send.GetId(), To: send.GetTo(), Sent: result.GetSent(), Refusal: result.GetError()})
 	return nil
 }

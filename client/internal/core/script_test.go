@@ -160,7 +160,7 @@ func (p *player) fetchAll() {
 		more = false
 		for _, e := range p.m.Step(p.now, p.roll, Fetch{}) {
 			switch e.(type) {
-			case Hand:
+			case Deliver:
 				handed++
 				more = true
 			case Write:
@@ -169,7 +169,7 @@ func (p *player) fetchAll() {
 			}
 		}
 	}
-	fmt.Fprintf(&p.out, "  handed %d\n", handed)
+	fmt.Fprintf(&p.out, "  delivered %d\n", handed)
 	p.show(rest)
 }
 
@@ -231,18 +231,18 @@ func (p *player) input(word string, args []string, arg func(int) string) Input {
 	case "sourced":
 		return Token{Token: arg(0)}
 	case "notoken":
-		return NoToken{Means: p.m.asked, Refused: arg(0) == "refused", Gone: arg(0) == "gone", Err: errors.New("no token")}
+		return NoToken{Method: p.m.asked, Refused: arg(0) == "refused", Gone: arg(0) == "gone", Err: errors.New("no token")}
 	case "nodes": // node=url
-		var list []Place
+		var list []Endpoint
 		for _, a := range args {
 			node, url, _ := strings.Cut(a, "=")
-			list = append(list, Place{node, url})
+			list = append(list, Endpoint{node, url})
 		}
-		return Nodes{Places: list}
+		return Nodes{Endpoints: list}
 	case "dialled":
 		return Dialled{Conn: p.conn}
 	case "heard":
-		return Heard{Conn: p.conn}
+		return Pinged{Conn: p.conn}
 	case "lost":
 		code := 0
 		if arg(0) != "" {
@@ -294,7 +294,7 @@ func (p *player) frames(word string, args []string, arg func(int) string) []*cli
 		return one(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Presence{Presence: &clientpb.Presence{User: arg(0)}}})
 	case "pong":
 		return one(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Pong{Pong: &clientpb.Pong{}}})
-	case "refused": // id code; for good
+	case "refused": // id code; permanently
 		return one(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Error{Error: &clientpb.Error{Id: arg(0), Code: arg(1), Retryable: &no}}})
 	case "delayed": // id code ms reason
 		e := &clientpb.Error{Id: arg(0), Code: arg(1), Retryable: &yes, Reason: arg(3)}
@@ -350,39 +350,39 @@ func render(e Effect) string {
 			text += " sync"
 		}
 		return text
-	case Ask:
-		return "ask " + [...]string{"", "login", "password", "token", "source"}[e.Means]
+	case GetToken:
+		return "get token by " + [...]string{"", "login", "password", "token", "source"}[e.Method]
 	case Dial:
 		return strings.TrimSpace("dial " + e.Alternate)
-	case Look:
-		return strings.TrimSpace("look " + e.Alternate)
-	case Say:
-		return "say " + renderFrame(e.Frame)
+	case ListNodes:
+		return strings.TrimSpace("list nodes " + e.Alternate)
+	case SendFrame:
+		return "frame " + renderFrame(e.Frame)
 	case Hangup:
 		if e.Orderly {
-			return "hang up in good order: " + e.Reason
+			return "hang up gracefully: " + e.Reason
 		}
 		return "hang up: " + e.Reason
-	case Hold:
-		return map[bool]string{true: "stop reading", false: "read on"}[e.On]
+	case PauseReads:
+		return map[bool]string{true: "stop reading", false: "resume reading"}[e.On]
 	case Queued:
 		if e.Err != nil {
 			return "queued: " + e.Err.Error()
 		}
 		return "queued " + e.ID
 	case Answer:
-		return fmt.Sprintf("answer %d: %s", e.Call, renderFate(&e.Fate))
-	case Said:
+		return fmt.Sprintf("answer %d: %s", e.Call, renderResult(&e.Result))
+	case Done:
 		if e.Err != nil {
-			return "said: " + e.Err.Error()
+			return "done: " + e.Err.Error()
 		}
-		return "said"
-	case Hand:
-		return "hand " + renderEvent(e.Event)
-	case Note:
-		return fmt.Sprintf("note %s: %v, %v", e.Text, e.Err, e.Wait)
+		return "done"
+	case Deliver:
+		return "event " + renderEvent(e.Event)
+	case Log:
+		return fmt.Sprintf("log %s: %v, %v", e.Text, e.Err, e.Wait)
 	case Stop:
-		return fmt.Sprintf("stop %s: %v", [...]string{"", "closed", "displaced", "unlinked", "unauthenticated", "malformed", "store broken"}[e.Why], e.Err)
+		return fmt.Sprintf("stop %s: %v", [...]string{"", "closed", "displaced", "unlinked", "unauthenticated", "malformed", "store broken"}[e.Reason], e.Err)
 	}
 	return fmt.Sprintf("%T", e)
 }
@@ -392,11 +392,11 @@ func renderRecord(r Record) string {
 	case r.Value == nil:
 		return "-" + r.Key
 	case strings.HasPrefix(r.Key, keyOut):
-		s, fate, err := parsePending(r.Value)
+		s, result, err := parsePending(r.Value)
 		if err != nil {
 			return err.Error()
 		}
-		if fate != nil {
+		if result != nil {
 			return r.Key + "=" + s.GetId() + ",decided"
 		}
 		return r.Key + "=" + s.GetId()
@@ -427,7 +427,7 @@ func renderFrame(f *clientpb.ClientFrame) string {
 	return "?"
 }
 
-func renderFate(f *Fate) string {
+func renderResult(f *Result) string {
 	switch {
 	case f.Sent != nil:
 		return f.ID + " sent"
@@ -450,8 +450,8 @@ func renderEvent(e Event) string {
 		return "drained"
 	case *clientpb.Presence:
 		return "presence " + e.GetUser()
-	case *Fate:
-		return "fate of " + renderFate(e)
+	case *Result:
+		return "result of " + renderResult(e)
 	case *Delay:
 		return fmt.Sprintf("delay of %s by %s", e.ID, e.Refusal.GetCode())
 	case *Refused:
@@ -472,9 +472,9 @@ func (p *player) check(at string) {
 	for key, l := range m.outbox.lanes {
 		n := 0
 		for i, e := range l.list {
-			if e.flying {
+			if e.inFlight {
 				n++
-				if i >= l.flying && !l.held {
+				if i >= l.inFlight && !l.held {
 					p.t.Errorf("%s: lane %s: %s flies behind one that waits", at, key, e.send.GetId())
 				}
 			}
@@ -485,14 +485,14 @@ func (p *player) check(at string) {
 				p.t.Errorf("%s: %s is not stored", at, e.send.GetId())
 			}
 		}
-		if n != l.flying {
-			p.t.Errorf("%s: lane %s counts %d in flight, there are %d", at, key, l.flying, n)
+		if n != l.inFlight {
+			p.t.Errorf("%s: lane %s counts %d in flight, there are %d", at, key, l.inFlight, n)
 		}
 		flying += n
 		undecided += len(l.list)
 	}
-	if flying != m.outbox.flying || undecided != m.outbox.undecided {
-		p.t.Errorf("%s: counts %d flying, %d undecided; there are %d and %d", at, m.outbox.flying, m.outbox.undecided, flying, undecided)
+	if flying != m.outbox.inFlight || undecided != m.outbox.undecided {
+		p.t.Errorf("%s: counts %d flying, %d undecided; there are %d and %d", at, m.outbox.inFlight, m.outbox.undecided, flying, undecided)
 	}
 	if m.inbox.cursor > m.inbox.received && m.inbox.received != 0 {
 		p.t.Errorf("%s: cursor %d beyond received %d", at, m.inbox.cursor, m.inbox.received)

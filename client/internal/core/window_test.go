@@ -26,7 +26,7 @@ func TestWindow(t *testing.T) {
 	count := func(effects []Effect) {
 		for _, e := range effects {
 			switch e := e.(type) {
-			case Say:
+			case SendFrame:
 				unanswered++
 			case Write:
 				loose++

@@ -6,10 +6,10 @@
 //	body   = synced uint64, record*
 //	record = uvarint len(key), key, uvarint 0 (deleted) or 1+len(value), value
 //
-// A batch is one write. Its synced says how much of the file was on disk when
-// it was written. So a flaw can be judged: where a later batch says that the
-// place had been on disk, it is damage; else it is the end of a write that a
-// crash cut short, and the file ends before it.
+// A batch is one write. Its synced field is how much of the file was on disk at that
+// time. This tells damage from a torn write: a bad batch is damage if a later batch
+// shows that its offset had been synced. Otherwise a crash cut it short, and the
+// file ends before it.
 package journal
 
 import (
@@ -23,15 +23,15 @@ const (
 	header     = "rookery store 1\n"
 	batchHead  = 8       // length and checksum
 	bodyHead   = 8       // synced
-	batchLimit = 1 << 30 // a length above it is a flaw
+	batchLimit = 1 << 30 // a larger length is corrupt
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Errors of Read.
 var (
-	ErrNotOne  = errors.New("this is no store's file")
-	ErrDamaged = errors.New("a batch that had been on disk does not check")
+	ErrNotJournal = errors.New("not a store file")
+	ErrDamaged    = errors.New("a synced batch fails its checksum")
 )
 
 // Batch is records that are written together.
@@ -72,12 +72,12 @@ func Begin(first *Batch) []byte {
 	return out
 }
 
-// Read calls put for every record of a file and gives the offset at which to
-// go on writing: its end, but for the torn end of a last write. It puts
-// nothing where it returns an error.
+// Read calls put forevery record of a file, and returns the offset for the next
+// write: the end of the file, less any torn last write. It does not call put if it
+// returns an error.
 func Read(file []byte, put func(key string, value []byte)) (int64, error) {
 	if len(file) < len(header) || string(file[:len(header)]) != header {
-		return 0, ErrNotOne
+		return 0, ErrNotJournal
 	}
 	at := len(header)
 	var bodies [][]byte
@@ -93,7 +93,7 @@ func Read(file []byte, put func(key string, value []byte)) (int64, error) {
 		at += batchHead + len(body)
 	}
 	if by := witness(file, at); by > 0 {
-		return 0, fmt.Errorf("%w: at byte %d; the batch at %d says that it had been", ErrDamaged, at, by)
+		return 0, fmt.Errorf("%w: at byte %d, recorded as synced by the batch at byte %d", ErrDamaged, at, by)
 	}
 	for _, body := range bodies {
 		if err := records(body[bodyHead:], put); err != nil {
@@ -103,7 +103,7 @@ func Read(file []byte, put func(key string, value []byte)) (int64, error) {
 	return int64(at), nil
 }
 
-// batchAt gives the body of a whole batch, or nil.
+// batchAt returns the body of a whole batch, or nil.
 func batchAt(file []byte, at int) []byte {
 	rest := file[at:]
 	if len(rest) < batchHead+bodyHead {
@@ -120,12 +120,12 @@ func batchAt(file []byte, at int) []byte {
 	return body
 }
 
-// witness finds a batch behind a flaw which says that the flaw's place had
-// been on disk. 0 for none.
+// witness returns the offset of a later batch which shows that the bad offset had
+// been synced, or 0.
 func witness(file []byte, flaw int) int {
 	for at := flaw + 1; at+batchHead+bodyHead <= len(file); at++ {
 		synced := binary.LittleEndian.Uint64(file[at+batchHead:])
-		// Cheap first: most places are no batch, and most batches no witness.
+		// Do the cheap check first: most offsets do not start a batch.
 		if synced > uint64(flaw) && synced <= uint64(at) && batchAt(file, at) != nil {
 			return at
 		}

@@ -32,7 +32,7 @@ func read(file []byte) (map[string]string, int64, error) {
 	return got, end, err
 }
 
-// Whatever bit flips: what had been on disk is missed, what had not is cut off.
+// A flipped bit is reported if it was synced, and cut off if it was not.
 func TestFlips(t *testing.T) {
 	file, ends := sample()
 	for at := ends[0]; at < len(file); at++ {
@@ -71,7 +71,7 @@ func TestCuts(t *testing.T) {
 		}
 	}
 	for cut := range ends[0] {
-		if _, _, err := read(file[:cut]); !errors.Is(err, ErrNotOne) {
+		if _, _, err := read(file[:cut]); !errors.Is(err, ErrNotJournal) {
 			t.Errorf("cut at %d in the header: %v", cut, err)
 		}
 	}

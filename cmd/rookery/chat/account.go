@@ -14,7 +14,7 @@ import (
 	"github.com/rookery-im/rookery/internal/atomicfile"
 )
 
-// account is where one user's state of one server is kept.
+// account locates the state of one user on one server.
 type account struct {
 	Server string `json:"server"`
 	User   string `json:"user"`
@@ -22,13 +22,13 @@ type account struct {
 	dir string
 }
 
-// store is the SDK's file: token, place in the mailbox, what is not sent.
+// store is the SDK's file: token, cursor and unsent messages.
 func (a account) store() string { return filepath.Join(a.dir, "device") }
 
 // history is the scrollback.
 func (a account) history() string { return filepath.Join(a.dir, "history") }
 
-// known says whether this account was logged in here before.
+// known reports whether this account was logged in here before.
 func (a account) known() bool {
 	_, err := os.Stat(filepath.Join(a.dir, "account"))
 	return err == nil
@@ -37,15 +37,15 @@ func (a account) known() bool {
 // state is the directory of all accounts.
 type state struct{ dir string }
 
-// openState makes the directory where there is none. An empty dir is the
-// place for state that the XDG base directory specification gives.
+// openState creates the directory if needed. An empty dir means the XDG state
+// directory.
 func openState(dir string, getenv func(string) string) (state, error) {
 	if dir == "" {
 		base := getenv("XDG_STATE_HOME")
 		if !filepath.IsAbs(base) { // "relative paths are to be ignored"
 			home, err := os.UserHomeDir()
 			if err != nil {
-				return state{}, fmt.Errorf("find a place for state, which --state gives too: %w", err)
+				return state{}, fmt.Errorf("find the state directory (set one with --state): %w", err)
 			}
 			base = filepath.Join(home, ".local", "state")
 		}
@@ -73,12 +73,12 @@ func (s state) last() (account, error) {
 	return a, nil
 }
 
-// account gives the account of a user at a server.
+// account returns the account of a user at a server.
 func (s state) account(server, user string) account {
 	return account{Server: server, User: user, dir: filepath.Join(s.dir, fileName(strings.TrimPrefix(server, "http://")), fileName(user))}
 }
 
-// remember makes the account a known one, and the last used.
+// remember records the account as known, and as the last one used.
 func (s state) remember(a account) error {
 	b, err := json.Marshal(a)
 	if err != nil {
@@ -93,8 +93,8 @@ func (s state) remember(a account) error {
 	return nil
 }
 
-// fileName is a name for a file that no other id shares, and that means
-// nothing to a file system: "..", "a/b" and what differs only in case do.
+// fileName escapes an id into a unique, safe file name. It handles "..", "a/b" and
+// ids that differ only in case.
 func fileName(id string) string {
 	var b strings.Builder
 	for i := range len(id) {
@@ -111,8 +111,8 @@ func fileName(id string) string {
 // defaultServer is where `rookery serve` listens.
 const defaultServer = "http://127.0.0.1:8080"
 
-// serverURL reads an address as people give it: with or without a scheme.
-// Without one it is TLS, except to this machine.
+// serverURL parses an address with or without a scheme. The default is https, or
+// http for loopback.
 func serverURL(given string) (string, error) {
 	given = strings.TrimSpace(given)
 	if !strings.Contains(given, "://") {
@@ -139,7 +139,7 @@ func serverURL(given string) (string, error) {
 	}
 	u.Path = strings.TrimRight(u.Path, "/")
 	if u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
-		return "", fmt.Errorf("the server's address %q: want a host and perhaps a port, as in https://chat.example.org", given)
+		return "", fmt.Errorf("the server's address %q: want a host and an optional port, as in https://chat.example.org", given)
 	}
 	return u.String(), nil
 }

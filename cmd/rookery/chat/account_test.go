@@ -96,11 +96,11 @@ func TestExplain(t *testing.T) {
 		want string
 	}{
 		{nil, ""},
-		{fmt.Errorf("dial: %w", &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}), "nobody listens there"},
+		{fmt.Errorf("dial: %w", &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}), "connection refused"},
 		{fmt.Errorf("read: %w", io.EOF), "the connection broke"},
 		{fmt.Errorf("lookup: %w", &net.DNSError{Name: "no.such\x1b[2J", IsNotFound: true}), "there is no host called no.such"},
 		{fmt.Errorf("x: %w", client.ErrUnlinked), "this device was unlinked"},
-		{fmt.Errorf("send: %w", &client.Error{Code: client.ErrMailboxFull, Message: "full"}), "too many messages wait there already, or for a device of yours"},
+		{fmt.Errorf("send: %w", &client.Error{Code: client.ErrMailboxFull, Message: "full"}), "the recipient's mailbox, or your own, is full"},
 		{fmt.Errorf("send: %w", &client.Error{Code: client.ErrInvalidArgument, Message: "send.to:\n\x1b]0;x\abad"}), "send.to: / bad"},
 		{errors.New("odd \x1b[31mthing"), "odd thing"},
 	}
@@ -128,7 +128,7 @@ func TestTranslate(t *testing.T) {
 		{client.KindEncrypted, "x", "[encrypted message, 1 bytes]"},
 		{client.Kind(99), "\x1b[2J", "[message of a newer kind, 4 bytes]"},
 	} {
-		if got := message(c.kind, c.payload).Says(); string(got) != c.want {
+		if got := message(c.kind, c.payload).Display(); string(got) != c.want {
 			t.Errorf("%v %q: %q, want %q", c.kind, c.payload, got, c.want)
 		}
 	}

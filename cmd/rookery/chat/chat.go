@@ -15,10 +15,10 @@ import (
 	"github.com/rookery-im/rookery/cmd/rookery/chat/screen"
 )
 
-// ErrUsage is a fault in how the command was called.
+// ErrUsage marks an error in the command line.
 var ErrUsage = errors.New("rookery chat --help lists the flags")
 
-// options are the flags, and what the environment says in their stead.
+// options holds the flags and environment variables.
 type options struct {
 	server, user, state string
 	passwordFile        string
@@ -31,34 +31,34 @@ type options struct {
 
 // Run is `rookery chat` with these arguments. It ends with ctx, or when the
 // person leaves.
-func Run(ctx context.Context, args []string, in io.Reader, out, diagnose io.Writer) error {
-	o, err := parse(args, os.Getenv, diagnose)
+func Run(ctx context.Context, args []string, in io.Reader, out, stderr io.Writer) error {
+	o, err := parse(args, os.Getenv, stderr)
 	if err != nil {
 		return err
 	}
-	// A terminal that goes away, as ssh's do, is a reason to leave in order.
+	// Exit cleanly when the terminal closes, as it does when ssh disconnects.
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGHUP)
 	defer stop()
 	st, err := openState(o.state, os.Getenv)
 	if err != nil {
 		return err
 	}
-	c := newConsole(in, out, diagnose)
-	d := &door{console: c, state: st, given: o, password: o.password, invite: o.invite}
+	c := newConsole(in, out, stderr)
+	d := &loginFlow{console: c, state: st, given: o, password: o.password, invite: o.invite}
 	a, sdk, err := d.enter(ctx)
 	if err != nil {
 		if ctx.Err() != nil {
-			return nil // the person changed their mind
+			return nil // the user changed their mind
 		}
 		return err
 	}
-	k, err := openDesk(ctx, a, sdk)
+	k, err := openController(ctx, a, sdk)
 	if err != nil {
 		return errors.Join(err, sdk.Close())
 	}
 	signs := signsFor(os.Getenv)
 	if o.line || !c.screen() || os.Getenv("TERM") == "dumb" {
-		l := &lineMode{desk: k, console: c, signs: signs, stay: o.stay, wait: o.wait, server: a.Server}
+		l := &lineMode{controller: k, console: c, signs: signs, stay: o.stay, wait: o.wait, server: a.Server}
 		return l.run(ctx)
 	}
 	f, err := newFullScreen(k, c, a.Server, signs)
@@ -67,29 +67,29 @@ func Run(ctx context.Context, args []string, in io.Reader, out, diagnose io.Writ
 	}
 	err = f.run(ctx)
 	if n := k.model.Unsent(); n > 0 {
-		fmt.Fprintf(diagnose, "Not sent yet: %d. It is kept, and goes out when rookery chat runs again.\n", n)
+		fmt.Fprintf(stderr, "Not sent yet: %d. It is kept, and goes out when rookery chat runs again.\n", n)
 	}
 	return err
 }
 
-func parse(args []string, getenv func(string) string, diagnose io.Writer) (options, error) {
+func parse(args []string, getenv func(string) string, stderr io.Writer) (options, error) {
 	o := options{password: getenv("ROOKERY_PASSWORD"), invite: getenv("ROOKERY_INVITE")}
 	fs := flag.NewFlagSet("rookery chat", flag.ContinueOnError)
-	fs.SetOutput(diagnose)
+	fs.SetOutput(stderr)
 	fs.Usage = func() {
-		fmt.Fprint(diagnose, "Usage: rookery chat [flags]\n\nA chat in the terminal: full screen, or by lines in a pipe. docs/chat.md explains it.\n\n")
+		fmt.Fprint(stderr, "Usage: rookery chat [flags]\n\nA chat in the terminal: full screen, or line mode in a pipe. docs/chat.md explains it.\n\n")
 		fs.PrintDefaults()
-		fmt.Fprint(diagnose, "\nROOKERY_PASSWORD gives the password, ROOKERY_INVITE an invitation code.\n")
+		fmt.Fprint(stderr, "\nROOKERY_PASSWORD gives the password, ROOKERY_INVITE an invitation code.\n")
 	}
 	fs.StringVar(&o.server, "server", "", "address of the server (default: the last one, or "+defaultServer+")")
 	fs.StringVar(&o.user, "user", "", "name of the account (default: the last one)")
-	fs.BoolVar(&o.register, "register", false, "make the account first, where it is not there")
+	fs.BoolVar(&o.register, "register", false, "create the account if it does not exist")
 	fs.StringVar(&o.state, "state", "", "directory for logins and scrollback (default: $XDG_STATE_HOME/rookery/chat)")
 	fs.StringVar(&o.passwordFile, "password-file", "", "file whose first line is the password")
-	fs.StringVar(&o.tokenFile, "token-file", "", "file whose first line is the token, for servers whose tokens come from an outside issuer")
-	fs.BoolVar(&o.line, "line", false, "chat by lines, as in a pipe")
-	fs.BoolVar(&o.stay, "stay", false, "by lines: go on when the input has ended")
-	fs.DurationVar(&o.wait, "wait", 30*time.Second, "by lines: how long to wait, when the input has ended, for what is not sent")
+	fs.StringVar(&o.tokenFile, "token-file", "", "file whose first line is the token, for servers that use an external identity provider")
+	fs.BoolVar(&o.line, "line", false, "use line mode, as in a pipe")
+	fs.BoolVar(&o.stay, "stay", false, "line mode: keep running after the input ends")
+	fs.DurationVar(&o.wait, "wait", 30*time.Second, "line mode: how long to wait for unsent messages after the input ends")
 	if err := fs.Parse(args); err != nil {
 		if errors.Is(err, flag.ErrHelp) {
 			return o, err
@@ -109,8 +109,8 @@ func parse(args []string, getenv func(string) string, diagnose io.Writer) (optio
 	return o, nil
 }
 
-// signsFor chooses the ticks: ASCII where the locale says that there is
-// nothing else, or the terminal's font has none.
+// signsFor chooses the status signs: ASCII if the locale or the terminal's font has
+// no others.
 func signsFor(getenv func(string) string) screen.Signs {
 	locale := ""
 	for _, name := range []string{"LC_ALL", "LC_CTYPE", "LANG"} {

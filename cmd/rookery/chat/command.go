@@ -13,9 +13,9 @@ import (
 	"github.com/rookery-im/rookery/cmd/rookery/chat/talk"
 )
 
-// command does what both modes do alike. Quit, help, history and saying
-// something are the modes' own.
-func (d *desk) command(c talk.Command, now time.Time) ([]talk.Effect, error) {
+// command runs the commands that both modes share. Each mode handles quit, help,
+// history and sending itself.
+func (d *controller) command(c talk.Command, now time.Time) ([]talk.Effect, error) {
 	peer := c.To
 	if peer == "" {
 		peer = d.model.Open
@@ -25,7 +25,7 @@ func (d *desk) command(c talk.Command, now time.Time) ([]talk.Effect, error) {
 		return d.step(talk.Opened{Conversation: peer, At: now})
 	case "read":
 		if d.model.Conversation(peer) == nil {
-			return nil, errors.New("read what? /read bob")
+			return nil, errors.New("/read needs a conversation, as in /read bob")
 		}
 		return d.perform(d.model.Read(peer))
 	case "who":
@@ -34,26 +34,26 @@ func (d *desk) command(c talk.Command, now time.Time) ([]talk.Effect, error) {
 	case "back", "drop":
 		return d.refused(c.Name)
 	case "name":
-		d.aside(func(ctx context.Context) (string, error) {
+		d.background(func(ctx context.Context) (string, error) {
 			p, err := d.sdk.UpdateProfile(ctx, client.ProfileChange{Name: &c.Text})
 			return "others see you as " + string(plain.Name(p.Name)), err
 		})
 	case "block":
-		d.aside(func(ctx context.Context) (string, error) {
-			return "you hear nothing more of " + c.To + "; /unblock " + c.To + " ends it", d.sdk.Block(ctx, c.To)
+		d.background(func(ctx context.Context) (string, error) {
+			return "blocked " + c.To + "; /unblock " + c.To + " undoes it", d.sdk.Block(ctx, c.To)
 		})
 	case "unblock":
-		d.aside(func(ctx context.Context) (string, error) {
-			return "you hear from " + c.To + " again", d.sdk.Unblock(ctx, c.To)
+		d.background(func(ctx context.Context) (string, error) {
+			return "unblocked " + c.To, d.sdk.Unblock(ctx, c.To)
 		})
 	default:
-		return nil, fmt.Errorf("/%s is not for here", c.Name)
+		return nil, fmt.Errorf("/%s is not available in this mode", c.Name)
 	}
 	return nil, nil
 }
 
-// refused takes the newest refused line of the open conversation back, or away.
-func (d *desk) refused(verb string) ([]talk.Effect, error) {
+// refused moves the newest refused line back into the input, or drops it.
+func (d *controller) refused(verb string) ([]talk.Effect, error) {
 	c := d.model.Conversation(d.model.Open)
 	if c == nil || c.Failed() == nil {
 		return nil, errors.New("no line was refused here")
@@ -66,8 +66,8 @@ func (d *desk) refused(verb string) ([]talk.Effect, error) {
 	return d.perform([]talk.Effect{talk.Save{Event: talk.Dropped{Conversation: c.Peer, ID: id}}})
 }
 
-// who tells about one user, or about everyone in the list.
-func (d *desk) who(user string, now time.Time) {
+// who describes one user, or every user in the list.
+func (d *controller) who(user string, now time.Time) {
 	if user == "" {
 		for _, c := range d.model.List() {
 			what := []string{c.Peer}
@@ -84,7 +84,7 @@ func (d *desk) who(user string, now time.Time) {
 		}
 		return
 	}
-	d.aside(func(ctx context.Context) (string, error) {
+	d.background(func(ctx context.Context) (string, error) {
 		p, err := d.sdk.Profile(ctx, user)
 		if err != nil {
 			return "", err

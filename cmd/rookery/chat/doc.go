@@ -1,16 +1,16 @@
-// Package chat is `rookery chat`: a chat in the terminal, by lines or full
-// screen, on the Go SDK.
+// Package chat implements `rookery chat`, a terminal client built on the Go SDK,
+// with a line mode and a full-screen mode.
 //
-//	plain    what strangers wrote, made safe to print            pure
-//	talk     conversations, ticks, drafts: what is known         pure
+//	plain    makes untrusted text safe to print                 pure
+//	talk     the model: conversations, states, drafts           pure
 //	screen   a talk.Model as rows of text                        pure
 //	history  the scrollback, a file of talk.Events
 //	chat     accounts, logging in, and the loops that join these with the SDK
 //
-// One goroutine owns the model and the history: the loop of the line mode, or
-// Bubble Tea's. What the server says reaches it through desk.receive, which
-// waits until each event is in the history before it tells the SDK that it was
-// taken; only then does the SDK acknowledge. What a person types is in the
-// history and in the SDK's stored queue before it leaves the input. So a crash
-// at any moment shows at the next start what was there, and sends what was not sent.
+// One goroutine owns the model and the history: the line mode's loop, or Bubble
+// Tea's. Events from the server reach it through controller.receive, which tells the
+// SDK that an event is taken only once it is in the history. Only then does the SDK
+// acknowledge it. Typed text is in the history and in the SDK's stored queue before
+// it leaves the input. So after a crash at any moment, the next start shows the same
+// messages and sends the unsent ones.
 package chat

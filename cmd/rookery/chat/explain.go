@@ -13,8 +13,7 @@ import (
 	"github.com/rookery-im/rookery/cmd/rookery/chat/plain"
 )
 
-// reasons of errors, in the words of somebody who only wants to chat. The
-// first that matches is taken.
+// reasons gives errors a short text for the user. The first match wins.
 var reasons = []struct {
 	err  error
 	says string
@@ -25,20 +24,20 @@ var reasons = []struct {
 	{client.ErrStoreLocked, "this account is open in another rookery chat"},
 	{client.ErrStoreDamaged, "the stored device is damaged"},
 	{client.ErrStore, "the stored device cannot be written"},
-	{client.ErrQueueFull, "too many lines wait to be sent"},
+	{client.ErrQueueFull, "too many unsent messages"},
 	{client.ErrOtherUser, "the stored device belongs to another user"},
 	{client.ErrPayloadTooLarge, "too long"},
-	{client.ErrMailboxFull, "too many messages wait there already, or for a device of yours"},
-	{client.ErrRateLimited, "too many at once"},
+	{client.ErrMailboxFull, "the recipient's mailbox, or your own, is full"},
+	{client.ErrRateLimited, "rate limited; slow down"},
 	{client.ErrNotFound, "nobody has that name"},
-	{client.ErrUnauthenticated, "the login is not valid (any more)"},
-	{client.ErrInternal, "the server made a mistake"},
-	{client.ErrUnavailable, "the server cannot take it now"},
-	{syscall.ECONNREFUSED, "nobody listens there"},
+	{client.ErrUnauthenticated, "the login is not valid or has expired"},
+	{client.ErrInternal, "internal server error"},
+	{client.ErrUnavailable, "the server is unavailable"},
+	{syscall.ECONNREFUSED, "connection refused"},
 	{syscall.ECONNRESET, "the connection broke"},
 	{syscall.EPIPE, "the connection broke"},
 	{syscall.ENETUNREACH, "no network"},
-	{syscall.EHOSTUNREACH, "no way to the server"},
+	{syscall.EHOSTUNREACH, "no route to the server"},
 	{syscall.ENOSPC, "no space left on this disk"},
 	{io.EOF, "the connection broke"},
 	{io.ErrUnexpectedEOF, "the connection broke"},
@@ -47,7 +46,7 @@ var reasons = []struct {
 	{os.ErrDeadlineExceeded, "no answer in time"},
 }
 
-// explain says what an error means to a person, safe to print.
+// explain describes an error for the user. The result is safe to print.
 func explain(err error) string {
 	if err == nil {
 		return ""
@@ -68,19 +67,19 @@ func explain(err error) string {
 	return string(plain.Clean(strings.TrimSpace(err.Error())).OneLine())
 }
 
-// advice says what a person can do about an error that ends a client.
+// advice tells the user what to do about an error that stopped the client.
 func advice(err error) string {
 	switch {
 	case errors.Is(err, client.ErrUnlinked):
-		return "start rookery chat again to link this device anew"
+		return "start rookery chat again to relink this device"
 	case errors.Is(err, client.ErrUnauthenticated):
 		return "start rookery chat again, with the password or a new token"
 	case errors.Is(err, client.ErrDisplaced):
 		return "close the other one, then start this again"
 	case errors.Is(err, client.ErrProtocol):
-		return "one of the two may be too old"
+		return "upgrade rookery chat or the server"
 	case errors.Is(err, client.ErrStore):
-		return "make room, then start rookery chat again"
+		return "free some disk space, then start rookery chat again"
 	default:
 		return "start rookery chat again"
 	}

@@ -17,21 +17,21 @@ import (
 	"github.com/rookery-im/rookery/cmd/rookery/chat/talk"
 )
 
-// fullScreen is the chat on a whole terminal, as Bubble Tea's model: its
-// Update is the loop that owns the desk.
+// fullScreen is the full-screen mode, as a Bubble Tea model. Its Update is the loop
+// that owns the controller.
 type fullScreen struct {
-	*desk
+	*controller
 	out   *os.File
 	in    *os.File
 	input textarea.Model
 	view  screen.View
-	focus talk.Sight // AtNewest where the terminal has the focus, or does not say
-	until time.Time  // when a calm notice goes; zero: with the next key
+	focus talk.Focus // AtNewest if the terminal has the focus, or does not report focus
+	until time.Time  // when a normal notice expires; zero: at the next key
 	drawn tea.View
 	at    time.Time // when it was drawn
 }
 
-// tick is once a second: countdowns, and what ceases by itself.
+// tick arrives once a second, for countdowns and expiry.
 type tick time.Time
 
 const (
@@ -39,12 +39,12 @@ const (
 	inputRows   = 6
 )
 
-func newFullScreen(k *desk, c *console, server string, signs screen.Signs) (*fullScreen, error) {
+func newFullScreen(k *controller, c *console, server string, signs screen.Signs) (*fullScreen, error) {
 	out, ok := c.out.(*os.File)
 	if !ok || c.file == nil {
-		return nil, errors.New("there is no terminal to fill")
+		return nil, errors.New("full screen needs a terminal; use --line")
 	}
-	f := &fullScreen{desk: k, in: c.file, out: out, input: newInput(), focus: talk.AtNewest}
+	f := &fullScreen{controller: k, in: c.file, out: out, input: newInput(), focus: talk.AtNewest}
 	_, host, _ := strings.Cut(server, "://")
 	f.view = screen.View{Server: host, Signs: signs, Now: time.Now(), Width: 80, Height: 24}
 	f.tell = func(s string) { f.notify(s, screen.Calm) }
@@ -71,15 +71,15 @@ func newInput() textarea.Model {
 	return in
 }
 
-// run fills the screen until the person leaves, or ctx ends.
+// run fills the screen until the user leaves, or ctx ends.
 func (f *fullScreen) run(ctx context.Context) error {
 	p := tea.NewProgram(f, tea.WithContext(ctx), tea.WithoutSignalHandler(), tea.WithInput(f.in), tea.WithOutput(f.out))
-	f.deliver = func(_ context.Context, n news) { p.Send(n) }
+	f.deliver = func(_ context.Context, n update) { p.Send(n) }
 	f.rescue = p.Kill
 	if f.greeting != "" {
 		f.notify(f.greeting, screen.Urgent)
 	}
-	f.setInput(f.model.Draft("")) // typed before it was said to whom
+	f.setInput(f.model.Draft("")) // typed before a recipient was chosen
 	if all := f.model.List(); len(all) > 0 {
 		f.open(all[0].Peer)
 	}
@@ -98,12 +98,12 @@ func everySecond() tea.Cmd {
 	return tea.Tick(time.Second, func(t time.Time) tea.Msg { return tick(t) })
 }
 
-// Update takes what happened: keys, news, time.
+// Update handles keys, updates and ticks.
 func (f *fullScreen) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 	var cmd tea.Cmd
 	f.view.Now = time.Now()
 	switch msg := msg.(type) {
-	case news:
+	case update:
 		f.show(f.take(msg))
 	case tick:
 		f.steps(talk.Ticked{At: f.view.Now})
@@ -122,20 +122,20 @@ func (f *fullScreen) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 	default: // pasted text, above all
 		cmd = f.edit(msg)
 	}
-	f.look()
+	f.updateFocus()
 	return f, cmd
 }
 
-// look tells the model what the person sees now.
-func (f *fullScreen) look() {
+// updateFocus tells the model whether the user can see the newest line.
+func (f *fullScreen) updateFocus() {
 	sight := f.focus
 	if f.view.At.Line != nil || f.view.Help == screen.Shown {
 		sight = talk.Away
 	}
-	f.steps(talk.Looked{Sight: sight})
+	f.steps(talk.FocusChanged{Focus: sight})
 }
 
-// steps does a step whose failure the person is told of.
+// steps applies an event and shows any error.
 func (f *fullScreen) steps(e talk.Event) {
 	shown, err := f.step(e)
 	if err != nil {
@@ -144,7 +144,7 @@ func (f *fullScreen) steps(e talk.Event) {
 	f.show(shown)
 }
 
-// show does what effects ask of the screen, which is drawn anew anyway.
+// show performs the effects that concern the screen.
 func (f *fullScreen) show(effects []talk.Effect) {
 	for _, e := range effects {
 		if r, ok := e.(talk.Restore); ok && r.Conversation == f.model.Open {
@@ -159,7 +159,7 @@ func (f *fullScreen) resize(width, height int) {
 	f.input.SetWidth(max(4, screen.InputWidth(width)))
 }
 
-// key does what a key says.
+// key handles a key press.
 func (f *fullScreen) key(k tea.KeyPressMsg) tea.Cmd {
 	if f.view.Urgency == screen.Urgent && f.model.Link.State != talk.Refused {
 		f.notify("", screen.Calm)
@@ -189,7 +189,7 @@ func (f *fullScreen) key(k tea.KeyPressMsg) tea.Cmd {
 	case "pgdown":
 		f.view.At = screen.Scroll(f.model, f.view, screen.Page(f.view))
 	case "ctrl+t":
-		f.does(talk.Command{Name: "back"})
+		f.runCommand(talk.Command{Name: "back"})
 	case "enter":
 		return f.enter()
 	default:
@@ -221,7 +221,7 @@ func (f *fullScreen) keyInHelp(name string) tea.Cmd {
 	return nil
 }
 
-// edit lets the input have it.
+// edit passes a message to the input field.
 func (f *fullScreen) edit(msg tea.Msg) tea.Cmd {
 	var cmd tea.Cmd
 	f.input, cmd = f.input.Update(msg)
@@ -236,7 +236,7 @@ func (f *fullScreen) setInput(text string) {
 	f.steps(talk.Typed{Text: f.input.Value(), At: f.view.Now})
 }
 
-// open turns to a conversation, with what was half typed there.
+// open switches to a conversation and restores its draft.
 func (f *fullScreen) open(peer string) {
 	if peer == f.model.Open {
 		return
@@ -246,7 +246,7 @@ func (f *fullScreen) open(peer string) {
 	f.setInput(f.model.Draft(peer))
 }
 
-// next turns to another conversation of the list.
+// next switches to a neighbouring conversation in the list.
 func (f *fullScreen) next(by int) {
 	all := f.model.List()
 	if len(all) == 0 {
@@ -260,7 +260,7 @@ func (f *fullScreen) next(by int) {
 	f.open(all[(i+by+len(all))%len(all)].Peer)
 }
 
-// enter sends what is typed, or does it. What fails stays in the input.
+// enter sends the input or runs it as a command. Text that fails stays in the input.
 func (f *fullScreen) enter() tea.Cmd {
 	text := f.input.Value()
 	if strings.TrimSpace(text) == "" {
@@ -281,18 +281,18 @@ func (f *fullScreen) enter() tea.Cmd {
 	case "":
 		f.say(c.Text)
 	default:
-		f.setInput("") // a command that fails is quicker typed again than found in the way
-		f.does(c)
+		f.setInput("") // a failed command is quicker to retype than to delete
+		f.runCommand(c)
 	}
 	return nil
 }
 
 func (f *fullScreen) say(text string) {
 	if f.model.Open == "" {
-		f.notify("to whom? /to bob opens a conversation", screen.Urgent)
+		f.notify("no recipient: /to bob opens a conversation", screen.Urgent)
 		return
 	}
-	shown, err := f.desk.say(f.model.Open, text, f.view.Now)
+	shown, err := f.controller.say(f.model.Open, text, f.view.Now)
 	if err != nil {
 		f.notify(explain(err), screen.Urgent)
 		return
@@ -302,8 +302,8 @@ func (f *fullScreen) say(text string) {
 	f.show(shown)
 }
 
-// does a command.
-func (f *fullScreen) does(c talk.Command) {
+// runCommand runs a command.
+func (f *fullScreen) runCommand(c talk.Command) {
 	switch c.Name {
 	case "to":
 		f.open(c.To)
@@ -331,7 +331,7 @@ func (f *fullScreen) notify(s string, u screen.Urgency) {
 	}
 }
 
-// drawEvery is how often the screen is drawn while what waited pours in.
+// drawEvery limits redraws while the backlog arrives.
 const drawEvery = 50 * time.Millisecond
 
 // View is the screen. Bubble Tea asks for it after each message.

@@ -19,7 +19,7 @@ type keyboard struct {
 }
 
 func newKeyboard(s *sitting) *keyboard {
-	f := &fullScreen{desk: s.desk, input: newInput(), focus: talk.AtNewest}
+	f := &fullScreen{controller: s.controller, input: newInput(), focus: talk.AtNewest}
 	f.view = screen.View{Server: "x", Signs: screen.Ticks(), Now: time.Now()}
 	f.tell = func(line string) { f.notify(line, screen.Calm) }
 	k := &keyboard{f, s.t}
@@ -50,7 +50,7 @@ func (k *keyboard) turns(command string) {
 	if err != nil {
 		k.t.Fatal(err)
 	}
-	k.does(c)
+	k.runCommand(c)
 }
 
 // shows checks what is on the screen.
@@ -79,7 +79,7 @@ func TestKeys(t *testing.T) {
 	s.until("alice is online", s.settled)
 
 	k.enters("hello")
-	k.shows("to whom?")
+	k.shows("no recipient")
 	k.holds("hello")
 	k.press('u', tea.ModCtrl)
 	k.enters("/frob")
@@ -141,7 +141,7 @@ func TestKeys(t *testing.T) {
 }
 
 // Read is said of what is in sight, and of nothing else.
-func TestSight(t *testing.T) {
+func TestFocus(t *testing.T) {
 	url, _ := startNode(t)
 	alice, bob := newPerson(t, url, "alice").sit(), newPerson(t, url, "bob").sit()
 	k := newKeyboard(alice)

@@ -13,28 +13,28 @@ import (
 	"github.com/rookery-im/rookery/cmd/rookery/chat/talk"
 )
 
-// lineMode is the chat by lines: one printed line per event, one command or
-// message per line read. It works in a pipe.
+// lineMode prints one line per event, and reads one command or message per line. It
+// works in a pipe.
 type lineMode struct {
-	*desk
+	*controller
 	console *console
 	signs   screen.Signs
 	stay    bool // go on when the input ends
 	server  string
-	wait    time.Duration // otherwise, how long for what is not sent
+	wait    time.Duration // otherwise, how long to wait for unsent messages
 	refused int           // lines of this run
-	drained bool          // what waited at the server is here
+	drained bool          // the backlog from the server has arrived
 	told    talk.Link
 }
 
-// errUnsent is why a pipe's end is not a success.
+// errUnsent is returned if the input ended and messages are still unsent.
 var errUnsent = errors.New("not everything was sent; it is kept, and goes out when rookery chat runs again")
 
-// run talks until the input and what it asked for have ended, or ctx has.
+// run serves until ctx ends, or the input has ended and its messages are sent.
 func (l *lineMode) run(ctx context.Context) error {
 	l.model.ByLines = true
-	inbox := make(chan news)
-	l.deliver = func(ctx context.Context, n news) {
+	inbox := make(chan update)
+	l.deliver = func(ctx context.Context, n update) {
 		select {
 		case inbox <- n:
 		case <-ctx.Done():
@@ -45,9 +45,9 @@ func (l *lineMode) run(ctx context.Context) error {
 	if l.greeting != "" {
 		l.tell(l.greeting)
 	}
-	if l.console.asks() {
-		// Who sits in front of it reads what is printed; a pipe says /read.
-		if _, err := l.step(talk.Looked{Sight: talk.AtNewest}); err != nil {
+	if l.console.interactive() {
+		// A user at a terminal reads what is printed; a script sends /read.
+		if _, err := l.step(talk.FocusChanged{Focus: talk.AtNewest}); err != nil {
 			return err
 		}
 	}
@@ -77,14 +77,14 @@ func (l *lineMode) lines() <-chan string {
 	return lines
 }
 
-func (l *lineMode) loop(ctx context.Context, inbox <-chan news, lines <-chan string) error {
-	var patience <-chan time.Time // set once the input has ended
+func (l *lineMode) loop(ctx context.Context, inbox <-chan update, lines <-chan string) error {
+	var timeout <-chan time.Time // set once the input has ended
 	for {
 		if lines == nil && !l.stay && l.settled() {
 			return l.outcome()
 		}
 		open := lines
-		if !l.turn() {
+		if !l.readyForInput() {
 			open = nil
 		}
 		select {
@@ -96,7 +96,7 @@ func (l *lineMode) loop(ctx context.Context, inbox <-chan news, lines <-chan str
 			}
 		case s, more := <-open:
 			if !more {
-				lines, patience = nil, time.After(l.wait)
+				lines, timeout = nil, time.After(l.wait)
 				continue
 			}
 			quit, err := l.typed(s, time.Now())
@@ -107,7 +107,7 @@ func (l *lineMode) loop(ctx context.Context, inbox <-chan news, lines <-chan str
 			if quit {
 				return nil
 			}
-		case <-patience:
+		case <-timeout:
 			if l.stay {
 				continue
 			}
@@ -116,18 +116,19 @@ func (l *lineMode) loop(ctx context.Context, inbox <-chan news, lines <-chan str
 	}
 }
 
-// turn says whether it is the input's. A script finds what waited for it
-// printed, and each line's answer before the next; a person need not wait.
-func (l *lineMode) turn() bool {
+// readyForInput reports whether to read the next line. A script gets the backlog
+// first, and each line's result before the next line is read. A terminal never
+// waits.
+func (l *lineMode) readyForInput() bool {
 	switch {
-	case l.console.asks() || l.model.Link.State == talk.Offline:
+	case l.console.interactive() || l.model.Link.State == talk.Offline:
 		return true
 	default:
 		return l.drained && l.model.InFlight() == 0
 	}
 }
 
-// outcome is what a script learns: whether everything went.
+// outcome returns an error unless every message was sent.
 func (l *lineMode) outcome() error {
 	switch {
 	case l.model.Unsent() > 0:
@@ -139,14 +140,13 @@ func (l *lineMode) outcome() error {
 	}
 }
 
-// settled says whether everything typed has its fate, and everything that
-// waited was printed.
+// settled reports whether every message has a result and the backlog is printed.
 func (l *lineMode) settled() bool {
 	return l.drained && l.model.Unsent() == 0
 }
 
-// react prints what news changed.
-func (l *lineMode) react(n news) error {
+// react applies an update and prints what changed.
+func (l *lineMode) react(n update) error {
 	for _, f := range l.take(n) {
 		l.show(f)
 	}
@@ -160,18 +160,18 @@ func (l *lineMode) react(n news) error {
 			return fmt.Errorf("%s: %s", e.Link.Why, e.Link.Advice)
 		}
 	case talk.Typing:
-		if e.On && l.model.Conversation(e.Conversation) != nil && l.console.asks() {
+		if e.On && l.model.Conversation(e.Conversation) != nil && l.console.interactive() {
 			l.print("* " + e.From + " is typing")
 		}
 	case talk.Presence:
-		if s := screen.Presence(l.model, e.User, time.Now()); s != "" && l.console.asks() {
+		if s := screen.Presence(l.model, e.User, time.Now()); s != "" && l.console.interactive() {
 			l.print("* " + e.User + " is " + strings.Replace(s, "last seen", "away, last seen", 1))
 		}
 	}
 	return nil
 }
 
-// link prints how the connection stands, where that is news.
+// link prints the connection's state, if it changed.
 func (l *lineMode) link() {
 	now := l.model.Link
 	if now.State == talk.CatchingUp || now.State == talk.Connecting || now.State == l.told.State && now.Why == l.told.Why {
@@ -196,7 +196,7 @@ func (l *lineMode) show(f talk.Effect) {
 	}
 }
 
-// typed does what a line says.
+// typed handles one line of input.
 func (l *lineMode) typed(s string, now time.Time) (quit bool, err error) {
 	if strings.TrimSpace(s) == "" {
 		return false, nil
@@ -213,13 +213,13 @@ func (l *lineMode) typed(s string, now time.Time) (quit bool, err error) {
 			to = l.model.Open
 		}
 		if to == "" {
-			return false, errors.New("to whom? @bob hello, or /to bob and then the line")
+			return false, errors.New("no recipient: type @bob hello, or /to bob first")
 		}
 		shown, err = l.say(to, c.Text, now)
 	case "quit":
 		return true, nil
 	case "help":
-		l.print("* a line is sent to whom /to named, and @NAME LINE to NAME")
+		l.print("* a line goes to the user chosen with /to; @NAME LINE goes to NAME")
 		for _, h := range talk.Help() {
 			l.print("* " + h)
 		}
@@ -255,6 +255,6 @@ func (l *lineMode) history(peer string, now time.Time) {
 
 // print writes one line.
 func (l *lineMode) print(s string) {
-	// A reader that went away shows as an end of the input or a signal, too.
+	// A closed output also shows as the end of the input or as a signal.
 	_, _ = io.WriteString(l.console.out, s+"\n")
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/rookery-im/rookery/cmd/rookery/chat/talk"
 )
 
-// door is the way into an account: it asks for what is missing.
-type door struct {
+// loginFlow opens an account, and prompts for whatever is missing.
+type loginFlow struct {
 	console  *console
 	state    state
 	given    options
@@ -23,15 +23,15 @@ type door struct {
 	invite   string
 }
 
-// patience is how long a server may take for one answer.
-const patience = 20 * time.Second
+// requestTimeout limits one request to the server.
+const requestTimeout = 20 * time.Second
 
-// errNoPassword is for those whom nobody can ask.
+// errNoPassword is returned when there is no terminal to prompt on.
 var errNoPassword = errors.New("a password is needed: set ROOKERY_PASSWORD or give --password-file")
 
-// enter opens the account's client, and registers or logs in where needed. An
-// account that is open in another terminal is no reason not to use a second one.
-func (d *door) enter(ctx context.Context) (account, *client.Client, error) {
+// enter opens the account's client, and registers or logs in if needed. If the last
+// account is open in another terminal, it offers to use another.
+func (d *loginFlow) enter(ctx context.Context) (account, *client.Client, error) {
 	a, err := d.choose(ctx)
 	for {
 		if err != nil {
@@ -41,7 +41,7 @@ func (d *door) enter(ctx context.Context) (account, *client.Client, error) {
 		if opening == nil {
 			return a, sdk, nil
 		}
-		if !errors.Is(opening, client.ErrStoreLocked) || d.given.user != "" || !d.console.asks() {
+		if !errors.Is(opening, client.ErrStoreLocked) || d.given.user != "" || !d.console.interactive() {
 			return a, nil, opening
 		}
 		d.say("%s is open in another terminal already. Here you can be somebody else.\n", a.User)
@@ -51,7 +51,7 @@ func (d *door) enter(ctx context.Context) (account, *client.Client, error) {
 }
 
 // openKnown opens the client and makes the account a known one.
-func (d *door) openKnown(ctx context.Context, a account) (*client.Client, error) {
+func (d *loginFlow) openKnown(ctx context.Context, a account) (*client.Client, error) {
 	if err := os.MkdirAll(a.dir, 0o700); err != nil {
 		return nil, fmt.Errorf("make the account's directory: %w", err)
 	}
@@ -65,9 +65,8 @@ func (d *door) openKnown(ctx context.Context, a account) (*client.Client, error)
 	return sdk, nil
 }
 
-// choose finds server and user, from what was given, what was last, and what
-// the person says.
-func (d *door) choose(ctx context.Context) (account, error) {
+// choose picks the server and user from the flags, the last run or a prompt.
+func (d *loginFlow) choose(ctx context.Context) (account, error) {
 	last, err := d.state.last()
 	if err != nil {
 		return account{}, err
@@ -91,20 +90,20 @@ func (d *door) choose(ctx context.Context) (account, error) {
 			return account{}, err
 		}
 		a := d.state.account(server, user)
-		if a.known() || d.password != "" || d.given.tokenFile != "" || !d.console.asks() {
+		if a.known() || d.password != "" || d.given.tokenFile != "" || !d.console.interactive() {
 			return a, d.registerQuietly(ctx, a)
 		}
 		return a, d.introduce(ctx, a)
 	}
-	if !d.console.asks() {
-		return account{}, errors.New("who are you? give --user NAME")
+	if !d.console.interactive() {
+		return account{}, errors.New("a user name is needed: give --user NAME")
 	}
 	return d.welcome(ctx, server)
 }
 
-// registerQuietly registers where --register asks for it and nobody can be
-// asked. A name that is there already is one to log in with.
-func (d *door) registerQuietly(ctx context.Context, a account) error {
+// registerQuietly handles --register without prompts. If the name exists, the caller
+// logs in with it.
+func (d *loginFlow) registerQuietly(ctx context.Context, a account) error {
 	if !d.given.register || a.known() {
 		return nil
 	}
@@ -118,8 +117,8 @@ func (d *door) registerQuietly(ctx context.Context, a account) error {
 	return err
 }
 
-// welcome is the very first time.
-func (d *door) welcome(ctx context.Context, server string) (account, error) {
+// welcome prompts for a name on the first run.
+func (d *loginFlow) welcome(ctx context.Context, server string) (account, error) {
 	d.say("Rookery chat, on %s\n\nNew here? Pick a name, such as alice or +4915112345678.\nBeen here before? Give yours.", server)
 	for {
 		name, err := d.console.ask(ctx, "Name", "")
@@ -145,7 +144,7 @@ func (d *door) welcome(ctx context.Context, server string) (account, error) {
 }
 
 // introduce registers a name, if it is new.
-func (d *door) introduce(ctx context.Context, a account) error {
+func (d *loginFlow) introduce(ctx context.Context, a account) error {
 	isNew := d.given.register
 	if !isNew {
 		var err error
@@ -173,7 +172,7 @@ func (d *door) introduce(ctx context.Context, a account) error {
 			return err
 		}
 		if d.invite == "" {
-			return errors.New("without an invitation there is no account here: ask whoever runs the server")
+			return errors.New("this server requires an invitation: ask its operator for one")
 		}
 		err = d.register(ctx, a, shown)
 	}
@@ -185,7 +184,7 @@ func (d *door) introduce(ctx context.Context, a account) error {
 	return err
 }
 
-func (d *door) newPassword(ctx context.Context) (string, error) {
+func (d *loginFlow) newPassword(ctx context.Context) (string, error) {
 	for {
 		first, err := d.console.secret(ctx, "Choose a password (8 characters or more)")
 		if err != nil {
@@ -202,13 +201,13 @@ func (d *door) newPassword(ctx context.Context) (string, error) {
 		if first == second {
 			return first, nil
 		}
-		d.say("Those were two different ones.")
+		d.say("The passwords do not match.")
 	}
 }
 
 // register makes the account.
-func (d *door) register(ctx context.Context, a account, shown string) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+func (d *loginFlow) register(ctx context.Context, a account, shown string) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	err := client.Register(ctx, client.Config{URL: a.Server, User: a.User, Password: d.password, Invite: d.invite}, shown)
 	var server *client.Error
@@ -216,33 +215,33 @@ func (d *door) register(ctx context.Context, a account, shown string) error {
 	case err == nil:
 		return nil
 	case errors.As(err, &server) && server.Reason == client.ReasonRegistrationClosed:
-		return errors.New("this server takes no new accounts: ask whoever runs it")
+		return errors.New("this server takes no new accounts: ask its operator")
 	case errors.Is(err, client.ErrAlreadyExists):
 		return fmt.Errorf("the name %s is taken: %w", a.User, err)
 	case errors.As(err, &server):
-		return &doorError{"register " + a.User + ": " + explain(err), err}
+		return &loginError{"register " + a.User + ": " + explain(err), err}
 	default:
 		return unreachable(a, err)
 	}
 }
 
-// unreachable says which server, and what to do.
+// unreachable names the server that did not answer, and what to try.
 func unreachable(a account, err error) error {
-	return &doorError{fmt.Sprintf("no word from %s: %s. Is the address right? --server gives another; `rookery serve` starts a node here", a.Server, explain(err)), err}
+	return &loginError{fmt.Sprintf("cannot reach %s: %s. Check the address (--server), or start a local node with `rookery serve`", a.Server, explain(err)), err}
 }
 
-// doorError says in its own words what went wrong, and keeps the cause.
-type doorError struct {
-	says  string
-	cause error
+// loginError is a message for the user that wraps its cause.
+type loginError struct {
+	message string
+	cause   error
 }
 
-func (e *doorError) Error() string { return e.says }
-func (e *doorError) Unwrap() error { return e.cause }
+func (e *loginError) Error() string { return e.message }
+func (e *loginError) Unwrap() error { return e.cause }
 
-// open opens the client, and asks for the password where the device has none
-// or a login that has run out.
-func (d *door) open(ctx context.Context, a account) (*client.Client, error) {
+// open opens the client. It prompts for the password if the device has no token or
+// an expired one.
+func (d *loginFlow) open(ctx context.Context, a account) (*client.Client, error) {
 	if d.password == "" && d.given.tokenFile == "" && !a.known() {
 		if err := d.askPassword(ctx, a); err != nil {
 			return nil, err
@@ -251,7 +250,7 @@ func (d *door) open(ctx context.Context, a account) (*client.Client, error) {
 	for refused, linkAnew := 0, false; ; {
 		sdk, err := d.openOnce(ctx, a)
 		if err == nil {
-			err = settle(ctx, sdk)
+			err = awaitLogin(ctx, sdk)
 			if err == nil {
 				return sdk, nil
 			}
@@ -265,8 +264,8 @@ func (d *door) open(ctx context.Context, a account) (*client.Client, error) {
 		case errors.Is(err, client.ErrUnlinked) && d.password != "" && !linkAnew:
 			linkAnew = true // the store knows now that its device is gone, and the password links another
 		case again && d.given.tokenFile != "":
-			return nil, &doorError{"the token in " + d.given.tokenFile + " is not accepted, or not " + a.User + "'s", err}
-		case again && d.console.asks() && d.given.password == "":
+			return nil, &loginError{"the token in " + d.given.tokenFile + " is not accepted, or not " + a.User + "'s", err}
+		case again && d.console.interactive() && d.given.password == "":
 			d.say("%s", whyAgain(err, d.password != ""))
 			if d.password != "" {
 				refused++
@@ -276,7 +275,7 @@ func (d *door) open(ctx context.Context, a account) (*client.Client, error) {
 				if err := d.introduce(ctx, a); err != nil && !errors.Is(err, client.ErrAlreadyExists) {
 					return nil, err
 				} else if err != nil {
-					d.say("No: the name %s is there.", a.User)
+					d.say("The name %s already exists.", a.User)
 				}
 				if d.password != "" {
 					continue
@@ -286,11 +285,11 @@ func (d *door) open(ctx context.Context, a account) (*client.Client, error) {
 				return nil, err
 			}
 		case again:
-			return nil, &doorError{whyAgain(err, d.password != ""), err}
+			return nil, &loginError{whyAgain(err, d.password != ""), err}
 		case errors.Is(err, client.ErrStoreLocked):
-			return nil, &doorError{a.User + " is open in another rookery chat here; close that one, or give another --state", err}
+			return nil, &loginError{a.User + " is open in another rookery chat here; close that one, or give another --state", err}
 		case errors.As(err, &server):
-			return nil, &doorError{"open " + a.User + ": " + explain(err), err}
+			return nil, &loginError{"open " + a.User + ": " + explain(err), err}
 		case errors.Is(err, client.ErrStore), errors.Is(err, client.ErrStoreDamaged), errors.Is(err, client.ErrOtherUser), ctx.Err() != nil:
 			return nil, fmt.Errorf("open %s: %w", a.User, err)
 		default:
@@ -304,20 +303,20 @@ func whyAgain(err error, tried bool) string {
 	case tried && !errors.Is(err, client.ErrUnlinked):
 		return "There is no such name with that password."
 	default:
-		return "The login has run out, or this device was unlinked. The password mends both."
+		return "The login has expired, or this device was unlinked. Log in again with your password."
 	}
 }
 
-func (d *door) askPassword(ctx context.Context, a account) (err error) {
-	if !d.console.asks() {
+func (d *loginFlow) askPassword(ctx context.Context, a account) (err error) {
+	if !d.console.interactive() {
 		return errNoPassword
 	}
 	d.password, err = d.console.secret(ctx, "Password of "+a.User)
 	return err
 }
 
-// openOnce opens the client as things stand.
-func (d *door) openOnce(ctx context.Context, a account) (*client.Client, error) {
+// openOnce makes one attempt to open the client.
+func (d *loginFlow) openOnce(ctx context.Context, a account) (*client.Client, error) {
 	store, err := client.OpenFileStore(a.store())
 	if err != nil {
 		return nil, err
@@ -326,22 +325,23 @@ func (d *door) openOnce(ctx context.Context, a account) (*client.Client, error) 
 	if err != nil {
 		host = "a terminal"
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	cfg := client.Config{
 		URL: a.Server, User: a.User, Password: d.password, DeviceName: "chat on " + host,
 		Store: store, ClientName: "rookery-chat/1",
 	}
 	if path := d.given.tokenFile; path != "" {
-		// Read anew each time: whoever puts tokens there replaces them before they run out.
+		// Read the file each time, because another program replaces the token before
+		// it expires.
 		cfg.Password, cfg.TokenSource = "", func(context.Context) (string, error) { return readSecret(path) }
 	}
 	return client.Open(ctx, cfg)
 }
 
-// settle gives a new client a moment to find out whether its login is good, so
-// that a person is asked before the screen is full. Offline is no reason to wait.
-func settle(ctx context.Context, sdk *client.Client) error {
+// awaitLogin waits briefly to learn whether the token is valid, so that any prompt
+// comes before the full screen. It does not wait if the client is offline.
+func awaitLogin(ctx context.Context, sdk *client.Client) error {
 	const moment = 4 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, moment)
 	defer cancel()
@@ -362,9 +362,9 @@ func settle(ctx context.Context, sdk *client.Client) error {
 	}
 }
 
-// say tells the person something before there is a chat.
-func (d *door) say(format string, args ...any) {
-	fmt.Fprintf(d.console.diagnose, format+"\n", args...)
+// say prints a message before the chat starts.
+func (d *loginFlow) say(format string, args ...any) {
+	fmt.Fprintf(d.console.stderr, format+"\n", args...)
 }
 
 // readSecret reads the first line of --password-file or --token-file.

@@ -16,8 +16,8 @@ var kinds = map[client.Kind]string{
 	client.KindEncrypted: "encrypted message", client.KindControl: "change of a message",
 }
 
-// translate puts an event of the SDK into the chat's words; nil for what a
-// chat does not show. This is where what strangers wrote is made safe.
+// translate converts an SDK event to a talk.Event, or nil if the chat does not show
+// it. Text from other users is sanitized here.
 func translate(e client.Event, now time.Time) talk.Event {
 	switch e := e.(type) {
 	case *client.Message:
@@ -77,7 +77,7 @@ func link(s client.Status) talk.Link {
 	}
 }
 
-// over is the link of a client that stopped for good.
+// over returns the link state of a client that has stopped permanently.
 func over(err error) talk.LinkChanged {
 	return talk.LinkChanged{Link: talk.Link{State: talk.Refused, Why: explain(err), Advice: advice(err)}}
 }

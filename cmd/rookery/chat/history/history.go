@@ -1,10 +1,9 @@
-// Package history keeps the chat's scrollback in one file per account: the
-// events that talk.Model saved, one JSON object a line, appended as they
-// happen and rewritten whole when the file has grown well past what it says.
+// Package history stores the chat's scrollback in one file per account: the events
+// that talk.Model saved, one JSON object per line. Events are appended, and the file
+// is compacted when it has grown too large.
 //
-// The file is for one person's eyes and has mode 0600. An append that a crash
-// cut short is cut off at the next start. A damaged line is left out and
-// counted: a scrollback with a hole is better than none.
+// The file has mode 0600. A torn last line is cut off at the next start. A damaged
+// line is skipped and counted, because a scrollback with a gap is better than none.
 package history
 
 import (
@@ -33,12 +32,12 @@ type disk interface {
 	Sync() error
 }
 
-// File is an open history. One goroutine uses it at a time, and one process:
-// whoever opens it holds the account's lock.
+// File is an open history. Only one goroutine may use it at a time, and the caller
+// must hold the account's lock.
 type File struct {
 	path    string
 	f       disk
-	size    int64 // of what is whole
+	size    int64 // up to the end of the last complete line
 	compact int64 // size when it was last known to be compact
 	dirty   bool
 }
@@ -64,7 +63,7 @@ func (h *File) load(each func(talk.Event)) (damaged int, err error) {
 	for {
 		b, err := r.ReadBytes('\n')
 		if errors.Is(err, io.EOF) {
-			// b has no newline: torn. Unless it never was ours.
+			// b has no newline: a torn write, unless this is not a history file.
 			if h.size == 0 && !bytes.HasPrefix([]byte(headerLine), b) {
 				return 0, errForeign
 			}
@@ -88,7 +87,7 @@ func (h *File) load(each func(talk.Event)) (damaged int, err error) {
 		}
 		each(e)
 	}
-	if err := h.backToWhole(); err != nil {
+	if err := h.truncateTail(); err != nil {
 		return 0, err
 	}
 	if h.size > 0 {
@@ -108,8 +107,8 @@ func checkHeader(b []byte) error {
 	return nil
 }
 
-// backToWhole makes the file end where its last whole line does.
-func (h *File) backToWhole() error {
+// truncateTail cuts the file after its last complete line.
+func (h *File) truncateTail() error {
 	if err := h.f.Truncate(h.size); err != nil {
 		return err
 	}
@@ -120,7 +119,7 @@ func (h *File) backToWhole() error {
 // write appends a line, or nothing.
 func (h *File) write(b []byte) error {
 	if _, err := h.f.Write(b); err != nil {
-		return errors.Join(err, h.backToWhole())
+		return errors.Join(err, h.truncateTail())
 	}
 	h.size += int64(len(b))
 	h.dirty = true
@@ -151,7 +150,7 @@ func (h *File) Sync() error {
 	return nil
 }
 
-// Grown says whether a Rewrite is worth its while.
+// Grown reports whether a Rewrite is worthwhile.
 func (h *File) Grown() bool {
 	return h.size > rewriteFrom && h.size > 2*h.compact
 }

@@ -48,7 +48,7 @@ const (
 	isName    = "name"
 )
 
-// encode gives an event as a line.
+// encode returns an event as a line.
 func encode(e talk.Event) ([]byte, error) {
 	var r record
 	switch e := e.(type) {
@@ -73,14 +73,14 @@ func encode(e talk.Event) ([]byte, error) {
 	case talk.Named:
 		r = record{Is: isName, From: e.User, Text: string(e.Name)}
 	default:
-		return nil, fmt.Errorf("a history keeps no %T", e)
+		return nil, fmt.Errorf("a history cannot store %T", e)
 	}
 	b, err := json.Marshal(r)
 	return append(b, '\n'), err
 }
 
-// decode gives the event of a line. Texts of others are cleaned again: the file
-// may be older than the rules, or somebody else may have written into it.
+// decode parses a line. It sanitizes other users' text again, because the file may
+// predate the current rules or have been edited.
 func decode(b []byte) (talk.Event, error) {
 	var r record
 	if err := json.Unmarshal(b, &r); err != nil {

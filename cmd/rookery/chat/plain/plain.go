@@ -1,15 +1,13 @@
-// Package plain makes what strangers wrote safe to print on a terminal, and
-// says how much room it takes there.
+// Package plain makes untrusted text safe to print on a terminal, and measures its
+// width.
 //
-// A terminal obeys what it is sent: an escape sequence in a message could
-// rename the window, read the clipboard, or paint a second, false
-// conversation. So nothing of somebody else's reaches the screen but as a Text,
-// and only Clean and Name make one of foreign bytes.
+// An escape sequence in a message could rename the window, read the clipboard, or
+// draw a fake conversation. So untrusted text reaches the screen only as a Text, and
+// only Clean and Name create one from it.
 //
-// It is also where widths are made certain. Terminals disagree on how wide an
-// emoji is that is put together of several characters, and one column of
-// disagreement displaces the rest of the screen. Clean takes such signs to the
-// form that all agree on, and Width counts the wider of the opinions that are left.
+// Terminals disagree on the width of an emoji made of several characters, and one
+// column of difference shifts the rest of the screen. Clean reduces such emoji to a
+// form that all agree on, and Width takes the larger width where they still differ.
 package plain
 
 import (
@@ -74,8 +72,8 @@ func cleanLine(b *strings.Builder, line string) {
 	}
 }
 
-// printable says whether a rune may stay. It goes by what is forbidden, since
-// tables of what exists are always older than the newest emoji.
+// printable reports whether a rune is kept. It uses a deny list, because Unicode
+// tables are always older than the newest emoji.
 func printable(r rune) bool {
 	switch {
 	case unicode.In(r, unicode.Cc, unicode.Cf, unicode.Cs):
@@ -90,7 +88,7 @@ func printable(r rune) bool {
 	return true
 }
 
-// variation says whether a mark only chooses between pictures of a sign: the
+// variation reports whether a mark only chooses between pictures of a sign: the
 // choice of the wide one is what terminals disagree on.
 func variation(r rune) bool {
 	return unicode.Is(unicode.Variation_Selector, r)
@@ -98,7 +96,7 @@ func variation(r rune) bool {
 
 func wide(r rune) bool { return ansi.StringWidth(string(r)) > 1 }
 
-// Name is Clean for what must stay on one line and is nobody's essay.
+// Name is Clean for short, single-line text.
 func Name(s string) Text {
 	const most = 64
 	t := strings.Join(strings.Fields(string(Clean(s))), " ")

@@ -11,10 +11,9 @@
 //	                    │> what is typed                              input
 //	F1 help · Tab next conversation · Alt-Enter new line              foot
 //
-// What others wrote stands rightmost in its row, so that a terminal that
-// thinks an emoji wider than this program does displaces nothing.
+// Text from other users is rightmost in its row, so that nothing shifts if the
+// terminal draws an emoji wider than expected.
 //
-// Colours are the sixteen that every terminal has, as its owner chose them, so
-// they suit light and dark backgrounds; and each says only what a sign or a
-// word beside it says too.
+// Only the terminal's sixteen standard colours are used, so they suit light and dark
+// backgrounds. A colour never carries information that a sign or word does not.
 package screen

@@ -30,7 +30,7 @@ func HelpRows(signs Signs) []string {
 	row(signs.Failed, "not sent, or expired; the line below says why")
 	rows = append(rows, "")
 	rows = append(rows, talk.Help()...)
-	return append(rows, "//text             say something that begins with /")
+	return append(rows, "//text             send text that begins with /")
 }
 
 // help covers everything below the bar.

@@ -27,7 +27,7 @@ type View struct {
 	Notice string
 	Urgency
 	// Help, where it is not Hidden, covers all but the bar, scrolled down by HelpRow.
-	Help    Cover
+	Help    Overlay
 	HelpRow int
 	Signs   Signs
 }
@@ -41,12 +41,12 @@ const (
 	Urgent
 )
 
-// Cover says whether the help covers the conversation.
-type Cover uint8
+// Overlay is whether the help covers the conversation.
+type Overlay uint8
 
-// The covers.
+// The overlay states.
 const (
-	Hidden Cover = iota
+	Hidden Overlay = iota
 	Shown
 )
 
@@ -162,8 +162,8 @@ func Render(m *talk.Model, v View) Frame {
 	return f
 }
 
-// clip is for screens too small for any layout, and for the input's rows,
-// which somebody else measured.
+// clip cuts a row to the width. It is needed on tiny screens, and for the input's
+// rows, which the text area measured.
 func clip(row string, width int) string {
 	if ansi.StringWidth(row) > width {
 		row = ansi.Truncate(row, width, "")
@@ -177,7 +177,7 @@ func clip(row string, width int) string {
 // String is the frame as one text.
 func (f Frame) String() string { return strings.Join(f.Rows, "\n") }
 
-// bar is the first row: who one is, and how the connection stands.
+// bar is the first row: the user and the state of the connection.
 func bar(m *talk.Model, v View) string {
 	right := " " + Link(m.Link, v.Now) + " "
 	look := invert
@@ -250,7 +250,7 @@ func rule(v View, width int, word string) string {
 	return faint.paint(string(cut) + strings.Repeat(v.Signs.Rule, max(0, width-cut.Width())))
 }
 
-// head is the row that says whom one talks with.
+// head is the row that names the peer.
 func head(m *talk.Model, c *talk.Conversation, v View, l layout) string {
 	if c == nil {
 		return ""
@@ -330,7 +330,7 @@ func foot(v View) string {
 	return faint.paint(string(plain.Cut("F1 help · Tab next · PgUp back · Alt-Enter new line · Ctrl-C leave", v.Width)))
 }
 
-// empty is what stands where no conversation is open.
+// empty is shown when no conversation is open.
 func empty(m *talk.Model, v View, l layout) []string {
 	says := []string{"", "Nobody to talk with yet.", "", "/to bob    talk with bob", "F1         keys and commands"}
 	if len(m.List()) > 0 {

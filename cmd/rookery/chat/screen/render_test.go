@@ -41,7 +41,7 @@ func (w *world) says(from string, at time.Time, text string) {
 	w.m.Step(talk.Arrived{Conversation: from, ID: fmt.Sprint(from, w.orders[from]), From: from, Device: 1, Order: w.orders[from], Time: hlc(at), Body: talk.Body{Text: plain.Clean(text)}})
 }
 
-// writes lets Alice write; it has no fate yet.
+// writes lets Alice write; it has no result yet.
 func (w *world) writes(to, id string, at time.Time, text string) {
 	w.m.Step(talk.Submitted{Conversation: to, ID: id, Text: text, At: at})
 }
@@ -58,7 +58,7 @@ func busy() *talk.Model {
 	w.says("carol", noon.Add(-time.Hour), "hello??")
 	w.says("+4915112345678901234567890", noon.Add(-2*time.Hour), "a long id")
 	w.m.Step(talk.Opened{Conversation: "bob", At: noon})
-	w.m.Step(talk.Looked{Sight: talk.AtNewest})
+	w.m.Step(talk.FocusChanged{Focus: talk.AtNewest})
 	w.m.Step(talk.Named{User: "bob", Name: plain.Name("Bob 🦜 \x1b[31mBuilder")})
 	w.says("bob", yesterday, "see you tomorrow")
 	w.says("bob", noon.Add(-9*time.Minute), "good morning! This is a line that is so long that it has to be wrapped on most screens, though perhaps not on every one.")
@@ -90,7 +90,7 @@ func view(width, height int) View {
 
 func TestGolden(t *testing.T) {
 	offline := func(m *talk.Model, v *View) {
-		m.Step(talk.LinkChanged{Link: talk.Link{State: talk.Offline, Why: "nobody listens there", RetryAt: noon.Add(3 * time.Second)}})
+		m.Step(talk.LinkChanged{Link: talk.Link{State: talk.Offline, Why: "connection refused", RetryAt: noon.Add(3 * time.Second)}})
 	}
 	cases := []struct {
 		name          string
@@ -261,7 +261,7 @@ func TestAnySize(t *testing.T) {
 		v.Input = make([]string, rapid.IntRange(1, 20).Draw(rt, "input"))
 		v.CursorX, v.CursorY = rapid.IntRange(0, 80).Draw(rt, "x"), rapid.IntRange(0, len(v.Input)-1).Draw(rt, "y")
 		v.Notice = string(rapid.SliceOfN(rapid.SampledFrom(alphabet), 0, 100).Draw(rt, "notice"))
-		v.Help = Cover(rapid.IntRange(0, 1).Draw(rt, "help"))
+		v.Help = Overlay(rapid.IntRange(0, 1).Draw(rt, "help"))
 		v.At = Scroll(w.m, v, -rapid.IntRange(0, 50).Draw(rt, "scroll"))
 		checkFrame(rt, Render(w.m, v), v)
 	})

@@ -36,7 +36,7 @@ func all(c *talk.Conversation) []*talk.Line {
 	return append(append(make([]*talk.Line, 0, len(c.Lines)+len(c.Pending)), c.Lines...), c.Pending...)
 }
 
-// find gives the end of what is shown, and the rows cut off there. A line that
+// find returns the end of what is shown, and the rows cut off there. A line that
 // is gone is taken for the newest.
 func find(lines []*talk.Line, at Position) (end, cut int) {
 	if i := slices.Index(lines, at.Line); at.Line != nil && i >= 0 {
@@ -87,8 +87,8 @@ func Scroll(m *talk.Model, v View, rows int) Position {
 // Page is how many rows a page key scrolls.
 func Page(v View) int { return max(1, arrange(v).timeline-2) }
 
-// block is one line of the conversation: the day it begins, where that is
-// another, then who wrote what and when, then what became of it.
+// block renders one line: a date if the day changed, then sender, time and text,
+// then any failure or delay.
 func block(m *talk.Model, c *talk.Conversation, lines []*talk.Line, i int, v View, width int) []string {
 	l := lines[i]
 	var rows []string
@@ -100,18 +100,18 @@ func block(m *talk.Model, c *talk.Conversation, lines []*talk.Line, i int, v Vie
 	if l.From == m.Me {
 		who, look = "you", none
 	}
-	prefix, indent := stamp(l, state, who, look, v, nameWidth(m, c), width)
+	prefix, indent := prefix(l, state, who, look, v, nameWidth(m, c), width)
 	text := none
 	if l.Body.Kind != "" {
 		text = faint
 	}
-	for k, part := range plain.Wrap(l.Body.Says(), width-indent) {
+	for k, part := range plain.Wrap(l.Body.Display(), width-indent) {
 		if k > 0 {
 			prefix = strings.Repeat(" ", indent)
 		}
 		rows = append(rows, prefix+text.paint(string(part)))
 	}
-	for _, part := range plain.Wrap(plain.Clean(fate(l, state, v)), width-indent) {
+	for _, part := range plain.Wrap(plain.Clean(problem(l, state, v)), width-indent) {
 		if part != "" {
 			rows = append(rows, strings.Repeat(" ", indent)+tint(state).paint(string(part)))
 		}
@@ -128,13 +128,13 @@ func nameWidth(m *talk.Model, c *talk.Conversation) int {
 	return min(most, max(len("you"), len(c.Peer)))
 }
 
-// stamp is what stands before the text: time, sign, who.
-func stamp(l *talk.Line, state talk.State, who string, look style, v View, names, width int) (string, int) {
+// prefix renders the time, sign and sender before the text.
+func prefix(l *talk.Line, state talk.State, who string, look style, v View, names, width int) (string, int) {
 	const signs = 3
 	sign := v.Signs.Of(state)
 	colour := tint(state)
 	mark := colour.paint(sign) + strings.Repeat(" ", max(0, signs-plain.Text(sign).Width()))
-	if width < 24 { // who it is shows by the sign alone
+	if width < 24 { // the sign alone shows the sender
 		return mark + " ", signs + 1
 	}
 	name := look.paint(pad(plain.Cut(plain.Text(who), names), names))
@@ -158,8 +158,8 @@ func tint(s talk.State) style {
 	}
 }
 
-// fate is what there is to say of a line that did not simply go.
-func fate(l *talk.Line, state talk.State, v View) string {
+// problem describes why a line is delayed, refused or expired.
+func problem(l *talk.Line, state talk.State, v View) string {
 	switch state {
 	case talk.Failed:
 		return "not sent: " + l.Why + " (Ctrl-T takes it back)"

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Command is what a typed line asks for. Name is empty where it is to be said:
-// Text to To, or to the open conversation where To is empty.
+// Command is a parsed input line. Name is empty for a message: Text goes to To, or
+// to the open conversation if To is empty.
 type Command struct {
 	Name, To, Text string
 }
@@ -18,13 +18,13 @@ var verbs = []struct {
 }{
 	{"to", "NAME", "talk with somebody"},
 	{"read", "[NAME]", "mark as read"},
-	{"who", "[NAME]", "who somebody is, or whom you talk with"},
+	{"who", "[NAME]", "show a profile, or list your conversations"},
 	{"history", "[NAME]", "show the last lines again (line mode)"},
 	{"back", "", "take a refused line back into the input"},
 	{"drop", "", "remove a refused line"},
-	{"name", "NAME", "how others see you"},
-	{"block", "NAME", "hear nothing more of somebody"},
-	{"unblock", "NAME", "hear from them again"},
+	{"name", "NAME", "set your display name"},
+	{"block", "NAME", "block a user"},
+	{"unblock", "NAME", "unblock a user"},
 	{"help", "", "keys and commands"},
 	{"quit", "", "leave; what is not sent yet is kept"},
 }
@@ -38,8 +38,8 @@ func Help() []string {
 	return lines
 }
 
-// Parse reads a line that may begin with a command. A line that begins with //
-// is said, without one of them.
+// Parse parses a line that may be a command. A line that begins with // is a
+// message, with the first slash removed.
 func Parse(line string) (Command, error) {
 	if strings.HasPrefix(line, "//") {
 		return Command{Text: line[1:]}, nil
@@ -68,7 +68,7 @@ func Parse(line string) (Command, error) {
 		c := Command{Name: name, To: strings.TrimPrefix(rest, "@")}
 		switch {
 		case v.follows == "" && rest != "":
-			return Command{}, fmt.Errorf("/%s takes nothing", name)
+			return Command{}, fmt.Errorf("/%s takes no argument", name)
 		case v.follows == "NAME" && rest == "":
 			return Command{}, fmt.Errorf("/%s needs a name, as in /%s bob", name, name)
 		case rest != "":
@@ -79,8 +79,7 @@ func Parse(line string) (Command, error) {
 	return Command{}, fmt.Errorf("there is no command /%s; /help lists them, and a line that begins with // is sent as it is", name)
 }
 
-// ParseAddressed is Parse for a line that may also begin with @NAME, which
-// says to whom it goes.
+// ParseAddressed is Parse for a line that may also begin with @NAME, its recipient.
 func ParseAddressed(line string) (Command, error) {
 	if !strings.HasPrefix(line, "@") {
 		return Parse(line)
@@ -126,5 +125,5 @@ func checkLetters(id string) error {
 	return nil
 }
 
-// IsGroup says whether an id is a group's.
+// IsGroup reports whether an id is a group's.
 func IsGroup(id string) bool { return strings.HasPrefix(id, "g_") }

@@ -12,7 +12,7 @@ import (
 // State is how far a line has got.
 type State uint8
 
-// The states of a line. Received is a line of somebody else's.
+// The states of a line. Received marks a line from another user.
 const (
 	Received State = iota
 	WaitsHere
@@ -41,7 +41,7 @@ type Line struct {
 	Why     string
 	RetryAt time.Time
 
-	typed  string // as it was typed, while it has no fate
+	typed  string // as it was typed, while it has no result
 	failed bool
 }
 
@@ -65,8 +65,8 @@ func (l *Line) before(o *Line) bool {
 	}
 }
 
-// Says is the body as it is shown.
-func (b Body) Says() plain.Text {
+// Display returns the body as it is shown.
+func (b Body) Display() plain.Text {
 	switch {
 	case b.Kind == "":
 		return b.Text
@@ -81,9 +81,9 @@ func (b Body) Says() plain.Text {
 type Conversation struct {
 	// Peer is the user's or the group's id.
 	Peer string
-	// Lines that the server has a place for, in their order.
+	// Lines are the lines that the server accepted, in order.
 	Lines []*Line
-	// Pending are lines of one's own that it has none for, as they were typed.
+	// Pending are the outgoing lines that it has not accepted, in the order typed.
 	Pending []*Line
 
 	draft           draft
@@ -95,15 +95,15 @@ type Conversation struct {
 	known           map[lineKey]bool
 }
 
-// draft is what stands in an input, and what the history knows of it.
+// draft is the text of an input, and its last saved version.
 type draft struct{ text, saved string }
 
 // lineKey tells messages apart. The id alone would let one user hide another's
 // message by sending its id.
 type lineKey struct{ from, id string }
 
-// linesKept is how many lines of a conversation stay, at least; half as many
-// again may, so that not every new line costs an old one.
+// linesKept is the minimum number of lines kept per conversation. Up to half as many
+// again are allowed, so that trimming is rare.
 const linesKept = 1000
 
 // insert adds a line in its place, and says whether it was new.
@@ -124,7 +124,7 @@ func (c *Conversation) insert(l *Line) bool {
 	return true
 }
 
-// pending is the line without a place that has this id.
+// pending returns the pending line with this id.
 func (c *Conversation) pending(id string) (int, *Line) {
 	for i, l := range c.Pending {
 		if l.ID == id {
@@ -134,7 +134,7 @@ func (c *Conversation) pending(id string) (int, *Line) {
 	return -1, nil
 }
 
-// Unread counts what others wrote since one has read, me being oneself.
+// Unread counts the unread lines from users other than me.
 func (c *Conversation) Unread(me string) int {
 	n := 0
 	for _, l := range c.Lines {
@@ -156,7 +156,7 @@ func (c *Conversation) newest(me string) uint64 {
 	return top
 }
 
-// State of a line in this conversation, me being oneself.
+// State returns the state of a line, as user me sees it.
 func (c *Conversation) State(l *Line, me string) State {
 	switch {
 	case l.From != me:
@@ -217,7 +217,7 @@ func (c *Conversation) Failed() *Line {
 	return nil
 }
 
-// Unsettled are one's own lines that have no fate yet: id and text as typed.
+// Unsettled are one's own lines that have no result yet: id and text as typed.
 func (c *Conversation) Unsettled() []Post {
 	var posts []Post
 	for _, l := range c.Pending {
@@ -228,7 +228,7 @@ func (c *Conversation) Unsettled() []Post {
 	return posts
 }
 
-// Knows says whether a line of that user has this id, with or without a fate.
+// Knows reports whether a line of that user has this id, with or without a result.
 func (c *Conversation) Knows(user, id string) bool {
 	_, l := c.pending(id)
 	return l != nil && l.From == user || c.known[lineKey{user, id}]

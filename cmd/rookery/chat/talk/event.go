@@ -9,15 +9,15 @@ import (
 // Event is what Step takes: one of the types below.
 type Event interface{ event() }
 
-// Body is what a message says. Kind is empty for text; otherwise it names what
-// is there instead, and Size says how many bytes of it.
+// Body is a message's content. Kind is empty for text; otherwise it names the
+// content type, and Size is its length in bytes.
 type Body struct {
 	Text plain.Text
 	Kind string
 	Size int
 }
 
-// Arrived: a message, of others or from another device of one's own.
+// Arrived: a message from another user, or from another of the user's devices.
 type Arrived struct {
 	Conversation, ID, From string
 	Device                 uint32
@@ -25,13 +25,14 @@ type Arrived struct {
 	Body                   Body
 }
 
-// Queued: a line of one's own is to be sent. Text is as it was typed.
+// Queued: an outgoing line was queued. Text is as typed.
 type Queued struct {
 	Conversation, ID, Text string
 	At                     time.Time
 }
 
-// Settled: the server accepted a line, or, where Refusal says why, never will.
+// Settled: the server accepted a line, or refused it permanently for the reason in
+// Refusal.
 type Settled struct {
 	Conversation, ID string
 	Order, Time      uint64
@@ -47,8 +48,8 @@ type Delayed struct {
 // Range of orders, both ends included.
 type Range struct{ First, Last uint64 }
 
-// Receipt: how far a conversation has got at By. Where By is oneself, how far
-// another device of one's own has read.
+// Receipt: how far By has received and read. If By is this user, how far another of
+// the user's devices has read.
 type Receipt struct {
 	Conversation, By    string
 	Delivered, ReadUpTo uint64
@@ -61,13 +62,13 @@ type ReadHere struct {
 	Order        uint64
 }
 
-// Drafted: what stands in a conversation's input.
+// Drafted: the text in a conversation's input.
 type Drafted struct{ Conversation, Text string }
 
-// Dropped: a refused line was taken back, or away.
+// Dropped: a refused line was removed, or moved back into the input.
 type Dropped struct{ Conversation, ID string }
 
-// Named: how a user wants to be called.
+// Named: a user's display name.
 type Named struct {
 	User string
 	Name plain.Text
@@ -80,7 +81,7 @@ type Presence struct {
 	LastSeen time.Time
 }
 
-// Typing: somebody began or ceased to type.
+// Typing: a user started or stopped typing.
 type Typing struct {
 	Conversation, From string
 	On                 bool
@@ -93,21 +94,21 @@ type LinkChanged struct{ Link Link }
 // Drained: everything that waited at the server has arrived.
 type Drained struct{}
 
-// Opened: the person turned to a conversation.
+// Opened: the user switched to a conversation.
 type Opened struct {
 	Conversation string
 	At           time.Time
 }
 
-// Looked: whether the person can see the newest line of the open conversation.
-type Looked struct{ Sight Sight }
+// FocusChanged: whether the user can see the newest line of the open conversation.
+type FocusChanged struct{ Focus Focus }
 
-// Sight says what the person sees.
-type Sight uint8
+// Focus is whether the user can see the newest line.
+type Focus uint8
 
-// The sights: Away is another window, or scrolled back.
+// Away means that another window has the focus, or the view is scrolled back.
 const (
-	Away Sight = iota
+	Away Focus = iota
 	AtNewest
 )
 
@@ -117,42 +118,42 @@ type Typed struct {
 	At   time.Time
 }
 
-// Submitted: the person sent the input, or Text to whom Conversation names.
+// Submitted: the user sent Text to Conversation.
 type Submitted struct {
 	Conversation, ID, Text string
 	At                     time.Time
 }
 
-// TookBack: the person wants a refused line back in the input.
+// TookBack: the user wants a refused line back in the input.
 type TookBack struct{ Conversation, ID string }
 
-// Ticked: so late it is now. Once a second is enough.
+// Ticked: the current time. Once a second is enough.
 type Ticked struct{ At time.Time }
 
-func (Arrived) event()     {}
-func (Queued) event()      {}
-func (Settled) event()     {}
-func (Delayed) event()     {}
-func (Receipt) event()     {}
-func (ReadHere) event()    {}
-func (Drafted) event()     {}
-func (Dropped) event()     {}
-func (Named) event()       {}
-func (Presence) event()    {}
-func (Typing) event()      {}
-func (LinkChanged) event() {}
-func (Drained) event()     {}
-func (Opened) event()      {}
-func (Looked) event()      {}
-func (Typed) event()       {}
-func (Submitted) event()   {}
-func (TookBack) event()    {}
-func (Ticked) event()      {}
+func (Arrived) event()      {}
+func (Queued) event()       {}
+func (Settled) event()      {}
+func (Delayed) event()      {}
+func (Receipt) event()      {}
+func (ReadHere) event()     {}
+func (Drafted) event()      {}
+func (Dropped) event()      {}
+func (Named) event()        {}
+func (Presence) event()     {}
+func (Typing) event()       {}
+func (LinkChanged) event()  {}
+func (Drained) event()      {}
+func (Opened) event()       {}
+func (FocusChanged) event() {}
+func (Typed) event()        {}
+func (Submitted) event()    {}
+func (TookBack) event()     {}
+func (Ticked) event()       {}
 
-// LinkState is where the connection stands.
+// LinkState is the state of the connection.
 type LinkState uint8
 
-// The states of a connection. Refused is for good, until a person does something.
+// The states of a connection. Refused lasts until the user acts.
 const (
 	Connecting LinkState = iota
 	CatchingUp
@@ -179,8 +180,8 @@ func (s LinkState) String() string {
 	}
 }
 
-// Link is the connection: Why there is none, when it is tried again, and what
-// the person can do where trying again is no use.
+// Link describes the connection: why it is down, when it is retried, and what the
+// user can do if retrying will not help.
 type Link struct {
 	State   LinkState
 	Why     string
@@ -191,10 +192,10 @@ type Link struct {
 // Effect is what Step wants done: one of the types below.
 type Effect interface{ effect() }
 
-// Save writes an event to the history. What follows rests on it.
+// Save writes an event to the history. Later effects depend on it.
 type Save struct{ Event Event }
 
-// Post queues a line with the server's client.
+// Post queues a line with the SDK.
 type Post struct{ Conversation, ID, Text string }
 
 // MarkRead tells the server how far was read.
@@ -203,20 +204,19 @@ type MarkRead struct {
 	Order        uint64
 }
 
-// SayTyping tells the other side.
-type SayTyping struct {
+// SendTyping sends a typing notice.
+type SendTyping struct {
 	Conversation string
 	On           bool
 }
 
-// Watch follows the presence of users, and of nobody else.
+// Watch replaces the users whose presence is followed.
 type Watch struct{ Users []string }
 
-// Learn asks how a user wants to be called.
+// Learn fetches a user's display name.
 type Learn struct{ User string }
 
-// Moved: a line of one's own got so far, or one of others came. It is for
-// those who print as things happen.
+// Moved: an outgoing line changed state, or a line arrived. The line mode prints it.
 type Moved struct {
 	Conversation *Conversation
 	Line         *Line
@@ -226,11 +226,11 @@ type Moved struct {
 // Restore puts text back into the input.
 type Restore struct{ Conversation, Text string }
 
-func (Save) effect()      {}
-func (Post) effect()      {}
-func (MarkRead) effect()  {}
-func (SayTyping) effect() {}
-func (Watch) effect()     {}
-func (Learn) effect()     {}
-func (Moved) effect()     {}
-func (Restore) effect()   {}
+func (Save) effect()       {}
+func (Post) effect()       {}
+func (MarkRead) effect()   {}
+func (SendTyping) effect() {}
+func (Watch) effect()      {}
+func (Learn) effect()      {}
+func (Moved) effect()      {}
+func (Restore) effect()    {}

@@ -11,38 +11,38 @@ import (
 )
 
 const (
-	typingEvery = 3 * time.Second // how often typing is said while it goes on
-	typingIdle  = 5 * time.Second // without a key, it has ceased
-	typingShown = 8 * time.Second // without a word, the other side has ceased
-	watchedMost = 50              // whose presence is followed
+	typingEvery = 3 * time.Second // how often a typing notice is repeated
+	typingIdle  = 5 * time.Second // without a key press, the user has stopped typing
+	typingShown = 8 * time.Second // without a notice, the peer has stopped typing
+	watchedMost = 50              // most users whose presence is followed
 )
 
 // Model is all that the chat knows. One goroutine owns it.
 type Model struct {
 	// Me is the user.
 	Me string
-	// Link is how the connection stands.
+	// Link is the state of the connection.
 	Link Link
 	// Now is the time of the last event that had one.
 	Now time.Time
-	// Open is the conversation that the person has turned to; may be empty.
+	// Open is the conversation that the user has turned to; may be empty.
 	Open string
-	// ByLines says that what is sent did not stand in the input, so that drafts stay.
+	// ByLines is set in line mode, where sending must not clear the draft.
 	ByLines bool
 
 	conversations map[string]*Conversation
 	names         map[string]plain.Text
 	presence      map[string]Presence
 	watched       []string
-	sight         Sight
+	focus         Focus
 
-	loose       draft     // what stands in the input while no conversation is open
-	typingSaid  time.Time // zero: not typing, as far as the other side knows
+	loose       draft     // the input's text while no conversation is open
+	typingSent  time.Time // zero: not typing, as far as the other side knows
 	typedLast   time.Time
 	typingWhere string
 }
 
-// New is a model of nothing yet.
+// New returns an empty model.
 func New(me string) *Model {
 	return &Model{Me: me, conversations: map[string]*Conversation{}, names: map[string]plain.Text{}, presence: map[string]Presence{}}
 }
@@ -86,8 +86,8 @@ func (m *Model) Step(e Event) []Effect {
 		return m.watch()
 	case Opened:
 		return m.opened(e)
-	case Looked:
-		m.sight = e.Sight
+	case FocusChanged:
+		m.focus = e.Focus
 		return m.markRead()
 	case Typed:
 		return m.typed(e)
@@ -101,7 +101,7 @@ func (m *Model) Step(e Event) []Effect {
 	return nil
 }
 
-// at is the conversation with a peer, made where there is none.
+// at returns the conversation with a peer, and creates it if needed.
 func (m *Model) at(peer string) *Conversation {
 	c := m.conversations[peer]
 	if c == nil {
@@ -119,7 +119,7 @@ func (m *Model) draft(peer string) *draft {
 	return &m.at(peer).draft
 }
 
-// Draft is what stands in the input of a conversation, or of none.
+// Draft returns a conversation's draft; an empty peer means no open conversation.
 func (m *Model) Draft(peer string) string {
 	if c := m.conversations[peer]; c != nil {
 		return c.draft.text
@@ -228,8 +228,8 @@ func (m *Model) linkChanged(e LinkChanged) []Effect {
 	if e.Link.State == Online || e.Link.State == CatchingUp {
 		return m.watch()
 	}
-	// What was heard by a connection is not known without one.
-	m.typingSaid = time.Time{}
+	// Presence and typing are unknown without a connection.
+	m.typingSent = time.Time{}
 	clear(m.presence)
 	for _, c := range m.conversations {
 		clear(c.typing)
@@ -242,9 +242,9 @@ func (m *Model) opened(e Opened) []Effect {
 	if e.Conversation == m.Open {
 		return nil
 	}
-	out := m.ceaseTyping()
+	out := m.stopTyping()
 	if m.Open == "" && m.loose.text != "" {
-		// It was typed before it was said to whom.
+		// The text was typed before a recipient was chosen.
 		d := m.draft(e.Conversation)
 		d.text, m.loose.text = strings.TrimSuffix(m.loose.text+"\n"+d.text, "\n"), ""
 		out = append(out, m.saveDraft(e.Conversation)...)
@@ -275,26 +275,26 @@ func (m *Model) typed(e Typed) []Effect {
 		return nil
 	}
 	if strings.TrimSpace(e.Text) == "" || strings.HasPrefix(e.Text, "/") {
-		return m.ceaseTyping()
+		return m.stopTyping()
 	}
 	m.typedLast = e.At
 	if m.Link.State != Online && m.Link.State != CatchingUp {
 		return nil
 	}
-	if !m.typingSaid.IsZero() && e.At.Sub(m.typingSaid) < typingEvery {
+	if !m.typingSent.IsZero() && e.At.Sub(m.typingSent) < typingEvery {
 		return nil
 	}
-	m.typingSaid, m.typingWhere = e.At, m.Open
-	return []Effect{SayTyping{m.Open, true}}
+	m.typingSent, m.typingWhere = e.At, m.Open
+	return []Effect{SendTyping{m.Open, true}}
 }
 
-// ceaseTyping says so, where the other side believes otherwise.
-func (m *Model) ceaseTyping() []Effect {
-	if m.typingSaid.IsZero() {
+// stopTyping sends a stop notice, if the peer was told that the user is typing.
+func (m *Model) stopTyping() []Effect {
+	if m.typingSent.IsZero() {
 		return nil
 	}
-	m.typingSaid = time.Time{}
-	return []Effect{SayTyping{m.typingWhere, false}}
+	m.typingSent = time.Time{}
+	return []Effect{SendTyping{m.typingWhere, false}}
 }
 
 // saveDraft of a conversation, where it changed.
@@ -316,7 +316,7 @@ func (m *Model) submitted(e Submitted) []Effect {
 	out := []Effect{Save{q}, Post{Conversation: e.Conversation, ID: e.ID, Text: e.Text}, Moved{c, l, WaitsHere}}
 	if e.Conversation == m.Open && !m.ByLines {
 		c.draft.text = ""
-		out = append(out, m.ceaseTyping()...)
+		out = append(out, m.stopTyping()...)
 		out = append(out, m.saveDraft(m.Open)...)
 	}
 	return append(out, m.watch()...)
@@ -340,7 +340,8 @@ func (m *Model) tookBack(e TookBack) []Effect {
 		text += "\n" + c.draft.text
 	}
 	m.drop(Dropped(e))
-	// The draft is saved first: a crash between the two leaves the text twice, not nowhere.
+	// Save the draft first, so that a crash in between duplicates the text instead
+	// of losing it.
 	c.draft = draft{text, text}
 	return []Effect{Save{Drafted{e.Conversation, text}}, Save{Dropped(e)}, Restore{e.Conversation, text}}
 }
@@ -348,8 +349,8 @@ func (m *Model) tookBack(e TookBack) []Effect {
 func (m *Model) ticked(e Ticked) []Effect {
 	m.advance(e.At)
 	var out []Effect
-	if !m.typingSaid.IsZero() && e.At.Sub(m.typedLast) >= typingIdle {
-		out = m.ceaseTyping()
+	if !m.typingSent.IsZero() && e.At.Sub(m.typedLast) >= typingIdle {
+		out = m.stopTyping()
 	}
 	return append(out, m.saveDraft(m.Open)...)
 }
@@ -360,10 +361,10 @@ func (m *Model) advance(at time.Time) {
 	}
 }
 
-// markRead marks what the person sees.
+// markRead marks what the user sees.
 func (m *Model) markRead() []Effect {
 	c := m.conversations[m.Open]
-	if c == nil || m.sight != AtNewest {
+	if c == nil || m.focus != AtNewest {
 		return nil
 	}
 	return m.Read(m.Open)
@@ -383,7 +384,7 @@ func (m *Model) Read(peer string) []Effect {
 	return []Effect{Save{ReadHere{peer, top}}, MarkRead{peer, top}}
 }
 
-// watch follows those one talked with last, where they have changed.
+// watch follows the most recent peers, if that set changed.
 func (m *Model) watch() []Effect {
 	if m.Link.State != Online {
 		return nil // while much arrives, the list would change with each message
@@ -412,7 +413,7 @@ func (m *Model) List() []*Conversation {
 // Conversation with a peer, or nil.
 func (m *Model) Conversation(peer string) *Conversation { return m.conversations[peer] }
 
-// Name is how a user wants to be called, or empty.
+// Name returns a user's display name, or empty.
 func (m *Model) Name(user string) plain.Text { return m.names[user] }
 
 // Presence of a user, and whether it is known.
@@ -421,7 +422,7 @@ func (m *Model) Presence(user string) (Presence, bool) {
 	return p, ok
 }
 
-// Unsent counts the lines of one's own that have no fate yet.
+// Unsent counts the outgoing lines that have no result yet.
 func (m *Model) Unsent() int {
 	n := 0
 	for _, c := range m.conversations {
@@ -430,7 +431,7 @@ func (m *Model) Unsent() int {
 	return n
 }
 
-// InFlight counts those of them that nothing is known to hold up.
+// InFlight counts the unsent lines that are not delayed.
 func (m *Model) InFlight() int {
 	n := 0
 	for _, c := range m.conversations {
@@ -443,7 +444,7 @@ func (m *Model) InFlight() int {
 	return n
 }
 
-// Leave is what is to be done before the chat ends.
+// Leave returns the effects to perform before the chat exits.
 func (m *Model) Leave() []Effect {
-	return append(m.ceaseTyping(), m.saveDraft(m.Open)...)
+	return append(m.stopTyping(), m.saveDraft(m.Open)...)
 }

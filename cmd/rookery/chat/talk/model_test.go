@@ -32,7 +32,7 @@ func online() *Model {
 	m := New("alice")
 	m.Step(LinkChanged{Link{State: Online}})
 	m.Step(Opened{"bob", noon})
-	m.Step(Looked{AtNewest})
+	m.Step(FocusChanged{AtNewest})
 	return m
 }
 
@@ -57,7 +57,7 @@ func shows(m *Model) string {
 	var b strings.Builder
 	c := m.Conversation(m.Open)
 	for _, l := range append(append([]*Line{}, c.Lines...), c.Pending...) {
-		fmt.Fprintf(&b, "%s %s: %s", c.State(l, m.Me), l.From, l.Body.Says())
+		fmt.Fprintf(&b, "%s %s: %s", c.State(l, m.Me), l.From, l.Body.Display())
 		if l.Why != "" {
 			fmt.Fprintf(&b, " (%s)", l.Why)
 		}
@@ -167,13 +167,13 @@ func TestDelayed(t *testing.T) {
 func TestRead(t *testing.T) {
 	m := online()
 	does(t, m, fromBob(1, 1, "one"), Save{fromBob(1, 1, "one")}, Save{ReadHere{"bob", 1}}, MarkRead{"bob", 1})
-	does(t, m, Looked{Away})
+	does(t, m, FocusChanged{Away})
 	does(t, m, fromBob(2, 2, "two"), Save{fromBob(2, 2, "two")})
 	does(t, m, fromBob(3, 3, "three"), Save{fromBob(3, 3, "three")})
 	if n := m.Conversation("bob").Unread("alice"); n != 2 {
 		t.Errorf("%d unread", n)
 	}
-	does(t, m, Looked{AtNewest}, Save{ReadHere{"bob", 3}}, MarkRead{"bob", 3})
+	does(t, m, FocusChanged{AtNewest}, Save{ReadHere{"bob", 3}}, MarkRead{"bob", 3})
 	m.Step(ReadHere{"bob", 1})
 	if n := m.Conversation("bob").Unread("alice"); n != 0 {
 		t.Errorf("%d unread after an older mark", n)
@@ -190,18 +190,18 @@ func TestRead(t *testing.T) {
 // Typing is said now and then while it goes on, and its end is said.
 func TestTyping(t *testing.T) {
 	m := online()
-	does(t, m, Typed{"h", at(1)}, SayTyping{"bob", true})
+	does(t, m, Typed{"h", at(1)}, SendTyping{"bob", true})
 	does(t, m, Typed{"he", at(2)})
-	does(t, m, Typed{"hel", at(5)}, SayTyping{"bob", true})
+	does(t, m, Typed{"hel", at(5)}, SendTyping{"bob", true})
 	does(t, m, Ticked{at(8)}, Save{Drafted{"bob", "hel"}})
-	does(t, m, Ticked{at(10)}, SayTyping{"bob", false})
+	does(t, m, Ticked{at(10)}, SendTyping{"bob", false})
 	does(t, m, Ticked{at(11)})
-	does(t, m, Typed{"hell", at(12)}, SayTyping{"bob", true})
-	does(t, m, Typed{"", at(13)}, SayTyping{"bob", false})
+	does(t, m, Typed{"hell", at(12)}, SendTyping{"bob", true})
+	does(t, m, Typed{"", at(13)}, SendTyping{"bob", false})
 	does(t, m, Typed{"/to carol", at(14)}) // commands are nobody's business
 	m.Step(Typed{"x", at(15)})
 	does(t, m, Submitted{"bob", "a1", "x", at(16)},
-		Save{Queued{"bob", "a1", "x", at(16)}}, Post{"bob", "a1", "x"}, SayTyping{"bob", false}, Save{Drafted{"bob", ""}})
+		Save{Queued{"bob", "a1", "x", at(16)}}, Post{"bob", "a1", "x"}, SendTyping{"bob", false}, Save{Drafted{"bob", ""}})
 	m.Step(LinkChanged{Link{State: Offline}})
 	does(t, m, Typed{"offline", at(20)})
 }
@@ -218,7 +218,7 @@ func TestOthersType(t *testing.T) {
 		t.Errorf("typing: %v", got)
 	}
 	if got := c.Typing(at(10)); len(got) != 0 {
-		t.Errorf("typing for ever: %v", got)
+		t.Errorf("typing forever: %v", got)
 	}
 	m.Step(Typing{"bob", "bob", true, at(11)})
 	m.Step(fromBob(1, 11, "done"))
@@ -238,7 +238,7 @@ func TestOthersType(t *testing.T) {
 func TestDrafts(t *testing.T) {
 	m := online()
 	m.Step(Typed{"to bob", at(1)})
-	does(t, m, Opened{"carol", at(2)}, SayTyping{"bob", false}, Save{Drafted{"bob", "to bob"}}, Learn{"carol"})
+	does(t, m, Opened{"carol", at(2)}, SendTyping{"bob", false}, Save{Drafted{"bob", "to bob"}}, Learn{"carol"})
 	m.Step(Typed{"to carol", at(3)})
 	does(t, m, Ticked{at(4)}, Save{Drafted{"carol", "to carol"}})
 	does(t, m, Ticked{at(5)})
@@ -281,7 +281,7 @@ func TestBody(t *testing.T) {
 		b    Body
 		want plain.Text
 	}{{Body{Text: "x"}, "x"}, {Body{Kind: "image", Size: 12 << 10}, "[image, 12 KB]"}, {Body{Kind: "text that is not UTF-8", Size: 3}, "[text that is not UTF-8, 3 bytes]"}} {
-		if got := c.b.Says(); got != c.want {
+		if got := c.b.Display(); got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
 		}
 	}
@@ -301,7 +301,7 @@ func TestCommands(t *testing.T) {
 		{"/to b\x1bob", Command{}, "made of"},
 		{"/etc/passwd", Command{}, "no command"},
 		{"/q", Command{Name: "quit"}, ""},
-		{"/quit now", Command{}, "takes nothing"},
+		{"/quit now", Command{}, "takes no argument"},
 		{"/name Alice in W.", Command{Name: "name", Text: "Alice in W."}, ""},
 		{"@bob hello", Command{To: "bob", Text: "hello"}, ""},
 		{"@bob: hello", Command{To: "bob", Text: "hello"}, ""},

@@ -17,35 +17,36 @@ import (
 	"github.com/rookery-im/rookery/cmd/rookery/chat/talk"
 )
 
-// news is something for the loop: an event, or a line that tells the person
-// something. taken, where there is one, gets what came of it.
-type news struct {
+// update is an event or a notice for the loop. If taken is set, it receives the
+// outcome.
+type update struct {
 	event  talk.Event
 	notice string
 	taken  chan<- error
 }
 
-// desk joins the model with its history and the SDK. The loop owns it, except
-// where a comment says otherwise.
-type desk struct {
+// controller connects the model to its history and the SDK. The loop owns it, unless
+// a comment says otherwise.
+type controller struct {
 	ctx      context.Context
 	cancel   context.CancelFunc
 	sdk      *client.Client
 	model    *talk.Model
 	history  *history.File
 	posted   string // id of the last line that the SDK took
-	greeting string // what the person should know from the start
+	greeting string // a notice to show at startup
 	running  sync.WaitGroup
-	// deliver hands news to the loop, from any goroutine, and gives up when ctx ends.
-	deliver func(context.Context, news)
-	// tell shows the person a line, now.
+	// deliver passes an update to the loop, from any goroutine. It gives up when ctx
+	// ends.
+	deliver func(context.Context, update)
+	// tell shows a notice immediately.
 	tell func(string)
-	// rescue gives the terminal back before a panic of a goroutine is printed.
+	// rescue restores the terminal before a goroutine's panic is printed.
 	rescue func()
 }
 
-// beside runs f in a goroutine that close waits for.
-func (d *desk) beside(f func()) {
+// spawn runs f in a goroutine that close waits for.
+func (d *controller) spawn(f func()) {
 	d.running.Go(func() {
 		whole := false
 		defer func() {
@@ -58,11 +59,10 @@ func (d *desk) beside(f func()) {
 	})
 }
 
-// openDesk reads the history and brings it together with what the SDK still
-// has to send.
-func openDesk(ctx context.Context, a account, sdk *client.Client) (*desk, error) {
+// openController reads the history and reconciles it with the SDK's queue.
+func openController(ctx context.Context, a account, sdk *client.Client) (*controller, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	d := &desk{ctx: ctx, cancel: cancel, sdk: sdk, model: talk.New(a.User)}
+	d := &controller{ctx: ctx, cancel: cancel, sdk: sdk, model: talk.New(a.User)}
 	h, damaged, err := history.Open(a.history(), func(e talk.Event) { d.model.Step(e) })
 	if err != nil {
 		cancel()
@@ -79,11 +79,11 @@ func openDesk(ctx context.Context, a account, sdk *client.Client) (*desk, error)
 	return d, nil
 }
 
-// reconcile mends what a crash left between history and queue. A line that
-// only the history knows had not reached the queue, or its fate had not
-// reached the history; sending its id again settles both. A line that only the
-// queue knows is there where a history was deleted.
-func (d *desk) reconcile() error {
+// reconcile repairs differences that a crash left between history and queue. A line
+// that is only in the history either never reached the queue, or its result never
+// reached the history; resending its id fixes both. A line is only in the queue if
+// the history was deleted.
+func (d *controller) reconcile() error {
 	queued := map[string]bool{}
 	for _, m := range d.sdk.Unsent() {
 		queued[m.ID] = true
@@ -108,17 +108,17 @@ func (d *desk) reconcile() error {
 	return d.history.Sync()
 }
 
-// receive hands what the SDK says to the loop, one after the other, until the
-// desk or the client closes.
-func (d *desk) receive() {
-	d.beside(d.receiving)
+// receive passes the SDK's events to the loop one at a time, until the controller or
+// the client closes.
+func (d *controller) receive() {
+	d.spawn(d.receiving)
 }
 
-func (d *desk) receiving() {
+func (d *controller) receiving() {
 	ctx := d.ctx
 	err := d.sdk.Receive(ctx, func(ctx context.Context, e client.Event) error {
 		if r, ok := e.(*client.Refused); ok {
-			d.deliver(ctx, news{notice: "the server refused a " + r.What + ": " + explain(r.Err)})
+			d.deliver(ctx, update{notice: "the server refused a " + r.What + ": " + explain(r.Err)})
 			return nil
 		}
 		event := translate(e, time.Now())
@@ -126,7 +126,7 @@ func (d *desk) receiving() {
 			return nil
 		}
 		taken := make(chan error, 1)
-		d.deliver(ctx, news{event: event, taken: taken})
+		d.deliver(ctx, update{event: event, taken: taken})
 		select {
 		case err := <-taken:
 			return err
@@ -135,13 +135,12 @@ func (d *desk) receiving() {
 		}
 	})
 	if ctx.Err() == nil {
-		d.deliver(ctx, news{event: over(err)})
+		d.deliver(ctx, update{event: over(err)})
 	}
 }
 
-// take does what news asks for and answers it. It returns the effects that are
-// for the eyes.
-func (d *desk) take(n news) []talk.Effect {
+// take applies an update and reports the outcome. It returns the effects to display.
+func (d *controller) take(n update) []talk.Effect {
 	if n.event == nil {
 		d.tell(n.notice)
 		return nil
@@ -156,13 +155,13 @@ func (d *desk) take(n news) []talk.Effect {
 	return shown
 }
 
-// step lets the model take an event and does what it asks for. The history is
-// on disk when step returns, if the event changed it.
-func (d *desk) step(e talk.Event) ([]talk.Effect, error) {
+// step gives the model an event and performs its effects. Changes to the history are
+// on disk when step returns.
+func (d *controller) step(e talk.Event) ([]talk.Effect, error) {
 	return d.perform(d.model.Step(e))
 }
 
-func (d *desk) perform(effects []talk.Effect) (shown []talk.Effect, err error) {
+func (d *controller) perform(effects []talk.Effect) (shown []talk.Effect, err error) {
 	for _, f := range effects {
 		switch f := f.(type) {
 		case talk.Save:
@@ -170,7 +169,7 @@ func (d *desk) perform(effects []talk.Effect) (shown []talk.Effect, err error) {
 				return shown, err
 			}
 		case talk.Post:
-			// In the history first: reconcile mends the rest.
+			// Write the history first; reconcile repairs a crash in between.
 			if err := d.history.Sync(); err != nil {
 				return shown, err
 			}
@@ -184,11 +183,11 @@ func (d *desk) perform(effects []talk.Effect) (shown []talk.Effect, err error) {
 				}
 			}
 		case talk.MarkRead:
-			d.must("mark as read", d.sdk.Read(d.ctx, conversation(f.Conversation), f.Order))
-		case talk.SayTyping:
-			d.must("say typing", d.sdk.Typing(d.ctx, conversation(f.Conversation), f.On))
+			d.report("mark as read", d.sdk.Read(d.ctx, conversation(f.Conversation), f.Order))
+		case talk.SendTyping:
+			d.report("send a typing notice", d.sdk.Typing(d.ctx, conversation(f.Conversation), f.On))
 		case talk.Watch:
-			d.must("follow who is there", d.sdk.Watch(d.ctx, f.Users...))
+			d.report("follow presence", d.sdk.Watch(d.ctx, f.Users...))
 		case talk.Learn:
 			d.learn(f.User)
 		default:
@@ -204,9 +203,9 @@ func (d *desk) perform(effects []talk.Effect) (shown []talk.Effect, err error) {
 	return shown, nil
 }
 
-// must tells of errors that are no consequence of being offline, which shows
-// anyway.
-func (d *desk) must(what string, err error) {
+// report shows an error, unless it only follows from being offline, which is already
+// shown.
+func (d *controller) report(what string, err error) {
 	if err == nil || errors.Is(err, client.ErrOffline) || errors.Is(err, client.ErrClosed) || d.model.Link.State == talk.Refused || d.ctx.Err() != nil {
 		return
 	}
@@ -214,16 +213,16 @@ func (d *desk) must(what string, err error) {
 }
 
 // post queues a line with the SDK.
-func (d *desk) post(p talk.Post) error {
+func (d *controller) post(p talk.Post) error {
 	_, err := d.sdk.Queue(d.ctx, client.Draft{ID: p.ID, To: conversation(p.Conversation), Kind: client.KindText, Payload: []byte(p.Text)})
 	if errors.Is(err, client.ErrAlreadyExists) {
-		return nil // its fate is on its way
+		return nil // already queued; its result will arrive
 	}
 	return err
 }
 
-// say sends what was typed. An error means that it is nowhere but where it was typed.
-func (d *desk) say(to, text string, at time.Time) ([]talk.Effect, error) {
+// say sends typed text. After an error the text is only in the input.
+func (d *controller) say(to, text string, at time.Time) ([]talk.Effect, error) {
 	text = strings.TrimRight(strings.ToValidUTF8(text, "\uFFFD"), " \n")
 	if strings.TrimSpace(text) == "" {
 		return nil, errors.New("there is nothing to send")
@@ -241,7 +240,7 @@ func (d *desk) say(to, text string, at time.Time) ([]talk.Effect, error) {
 	shown, err := d.step(talk.Submitted{Conversation: to, ID: id.String(), Text: text, At: at})
 	if err == nil || d.posted == id.String() {
 		if err != nil {
-			d.tell(explain(err)) // it goes out all the same
+			d.tell(explain(err)) // it is sent anyway
 		}
 		return shown, nil
 	}
@@ -252,39 +251,39 @@ func (d *desk) say(to, text string, at time.Time) ([]talk.Effect, error) {
 	return nil, fmt.Errorf("not sent: %s", explain(err))
 }
 
-// aside does something that needs the server, apart from the loop, and tells
-// of what came of it.
-func (d *desk) aside(what func(context.Context) (string, error)) {
-	const patience = 10 * time.Second
-	d.beside(func() {
-		ctx, cancel := context.WithTimeout(d.ctx, patience)
+// background runs a server call off the loop, and shows its outcome.
+func (d *controller) background(what func(context.Context) (string, error)) {
+	const timeout = 10 * time.Second
+	d.spawn(func() {
+		ctx, cancel := context.WithTimeout(d.ctx, timeout)
 		defer cancel()
 		notice, err := what(ctx)
 		if err != nil {
 			notice = explain(err)
 		}
 		if notice != "" {
-			d.deliver(d.ctx, news{notice: notice})
+			d.deliver(d.ctx, update{notice: notice})
 		}
 	})
 }
 
-// learn asks how a user is called; a silent failure, since the id will do.
-func (d *desk) learn(user string) {
-	d.aside(func(ctx context.Context) (string, error) {
+// learn fetches a user's display name. Failures are ignored, because the id can be
+// shown instead.
+func (d *controller) learn(user string) {
+	d.background(func(ctx context.Context) (string, error) {
 		p, err := d.sdk.Profile(ctx, user)
 		if errors.Is(err, client.ErrNotFound) {
 			return "nobody here is called " + user + ", or they hide from you", nil
 		}
 		if err == nil {
-			d.deliver(ctx, news{event: talk.Named{User: user, Name: plain.Name(p.Name)}})
+			d.deliver(ctx, update{event: talk.Named{User: user, Name: plain.Name(p.Name)}})
 		}
 		return "", nil
 	})
 }
 
-// close writes down what is half typed and lets go of everything.
-func (d *desk) close() error {
+// close saves the drafts, and closes the SDK and the history.
+func (d *controller) close() error {
 	_, err := d.perform(d.model.Leave())
 	d.cancel()
 	d.running.Wait()

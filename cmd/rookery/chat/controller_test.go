@@ -19,7 +19,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-const testPatience = 20 * time.Second
+const testTimeout = 20 * time.Second
 
 // startNode starts a node in this process; its address stays when it is
 // started again.
@@ -69,7 +69,7 @@ func newPerson(t *testing.T, url, name string) *person {
 // enter logs in, as from a pipe.
 func (p *person) enter() (account, *client.Client) {
 	p.t.Helper()
-	d := &door{console: newConsole(strings.NewReader(""), nil, nil), state: p.state, given: p.o, password: p.o.password}
+	d := &loginFlow{console: newConsole(strings.NewReader(""), nil, nil), state: p.state, given: p.o, password: p.o.password}
 	a, sdk, err := d.enter(p.t.Context())
 	if err != nil {
 		p.t.Fatal(err)
@@ -77,23 +77,23 @@ func (p *person) enter() (account, *client.Client) {
 	return a, sdk
 }
 
-// sits at a desk whose news it takes when told to.
+// sits at a controller whose news it takes when told to.
 type sitting struct {
-	*desk
+	*controller
 	t     *testing.T
-	inbox chan news
+	inbox chan update
 	told  []string
 }
 
 func (p *person) sit() *sitting {
 	p.t.Helper()
 	a, sdk := p.enter()
-	d, err := openDesk(p.t.Context(), a, sdk)
+	d, err := openController(p.t.Context(), a, sdk)
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	s := &sitting{desk: d, t: p.t, inbox: make(chan news)}
-	s.deliver = func(ctx context.Context, n news) {
+	s := &sitting{controller: d, t: p.t, inbox: make(chan update)}
+	s.deliver = func(ctx context.Context, n update) {
 		select {
 		case s.inbox <- n:
 		case <-ctx.Done():
@@ -107,7 +107,7 @@ func (p *person) sit() *sitting {
 // until takes news until the condition holds.
 func (s *sitting) until(what string, is func() bool) {
 	s.t.Helper()
-	deadline := time.After(testPatience)
+	deadline := time.After(testTimeout)
 	for !is() {
 		select {
 		case n := <-s.inbox:
@@ -130,7 +130,7 @@ func (s *sitting) has(peer, text string) int {
 	n := 0
 	if c := s.model.Conversation(peer); c != nil {
 		for _, l := range append(c.Lines, c.Pending...) {
-			if string(l.Body.Says()) == text {
+			if string(l.Body.Display()) == text {
 				n++
 			}
 		}
@@ -160,17 +160,17 @@ func TestReconcile(t *testing.T) {
 		}
 	}
 	keep("01935b3e-7c1a-7000-8000-000000000001", "only in the history")
-	// Both have it, and it was sent; but its fate was never fetched.
-	keep("01935b3e-7c1a-7000-8000-000000000002", "fate unknown")
-	if _, err := sdk.Queue(t.Context(), client.Draft{ID: "01935b3e-7c1a-7000-8000-000000000002", To: client.With("bob"), Payload: []byte("fate unknown")}); err != nil {
+	// Both have it, and it was sent; but its result was never fetched.
+	keep("01935b3e-7c1a-7000-8000-000000000002", "result unknown")
+	if _, err := sdk.Queue(t.Context(), client.Draft{ID: "01935b3e-7c1a-7000-8000-000000000002", To: client.With("bob"), Payload: []byte("result unknown")}); err != nil {
 		t.Fatal(err)
 	}
-	b.until("it arrives", func() bool { return b.has("alice", "fate unknown") == 1 })
+	b.until("it arrives", func() bool { return b.has("alice", "result unknown") == 1 })
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
-	for deadline := time.Now().Add(testPatience); sdk.Status().Unsent > 0; <-tick.C {
+	for deadline := time.Now().Add(testTimeout); sdk.Status().Unsent > 0; <-tick.C {
 		if time.Now().After(deadline) {
-			t.Fatal("it has no fate")
+			t.Fatal("it has no result")
 		}
 	}
 	// Only the queue has it: the history was deleted, say.
@@ -183,7 +183,7 @@ func TestReconcile(t *testing.T) {
 
 	s := alice.sit()
 	s.until("everything is sent", s.settled)
-	for _, text := range []string{"only in the history", "fate unknown"} {
+	for _, text := range []string{"only in the history", "result unknown"} {
 		if n := s.has("bob", text); n != 1 {
 			t.Errorf("alice sees %q %d times", text, n)
 		}
@@ -249,7 +249,7 @@ func TestRefusals(t *testing.T) {
 	if _, err := a.say("nobody", " \n ", time.Now()); err == nil {
 		t.Error("an empty line was sent")
 	}
-	// Without a node it waits, and a second desk finds it waiting.
+	// Without a node it waits, and a second controller finds it waiting.
 	stop()
 	a.until("alice is offline", func() bool { return a.model.Link.State == talk.Offline })
 	if _, err := a.say("bob", "later", time.Now()); err != nil {

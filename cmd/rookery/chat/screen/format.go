@@ -12,7 +12,7 @@ import (
 // Clock is the time of day of a line, in now's time zone.
 func Clock(t, now time.Time) string { return t.In(now.Location()).Format("15:04") }
 
-// Day is a date as one says it.
+// Day formats a date relative to now.
 func Day(t, now time.Time) string {
 	t = t.In(now.Location())
 	y, m, d := now.Date()
@@ -29,7 +29,7 @@ func Day(t, now time.Time) string {
 	}
 }
 
-// When is a moment in the past as one says it.
+// When formats a past time relative to now.
 func When(t, now time.Time) string {
 	if d := Day(t, now); d != "today" {
 		return d + " " + Clock(t, now)
@@ -52,7 +52,7 @@ func Presence(m *talk.Model, user string, now time.Time) string {
 	}
 }
 
-// Link is how the connection stands, in words.
+// Link describes the state of the connection.
 func Link(l talk.Link, now time.Time) string {
 	switch l.State {
 	case talk.Offline:
@@ -89,7 +89,7 @@ func TypingLine(c *talk.Conversation, now time.Time) string {
 // Signs are the ticks. They tell the states apart without colour.
 type Signs struct{ Queued, Sent, Delivered, Read, Failed, Expired, Bar, Rule, Here string }
 
-// Ticks are the signs where UTF-8 is spoken.
+// Ticks returns the signs for UTF-8 terminals.
 func Ticks() Signs {
 	return Signs{Queued: "◷", Sent: "✓", Delivered: "✓✓", Read: "✓✓◉", Failed: "✗", Expired: "✗", Bar: "│", Rule: "─", Here: "•"}
 }
@@ -119,12 +119,12 @@ func (s Signs) Of(state talk.State) string {
 	}
 }
 
-// LineOf is a line of a conversation on one row, for the line mode: who wrote
-// it, to whom, what, and for one's own how far it has got.
+// LineOf formats a line for the line mode: sender, recipient, text, and the state of
+// an outgoing line.
 func LineOf(m *talk.Model, c *talk.Conversation, l *talk.Line, signs Signs, now time.Time) string {
 	state := c.State(l, m.Me)
 	clock := Clock(l.Wall(), now)
-	text := string(l.Body.Says().OneLine())
+	text := string(l.Body.Display().OneLine())
 	if state == talk.Received {
 		where := ""
 		if l.From != c.Peer {

@@ -50,7 +50,7 @@ func (p *pane) answers(question, answer string) {
 }
 
 // The ways in, and those that are shut: each says what to do.
-func TestChatDoors(t *testing.T) {
+func TestChatLogin(t *testing.T) {
 	s := startServer(t, "--registration", "invite")
 	x := startTmux(t)
 	dir := t.TempDir()
@@ -63,7 +63,7 @@ func TestChatDoors(t *testing.T) {
 	a.answers(`call you`, "")
 	a.answers(`Choose a password`, "correct horse")
 	a.answers(`Once more`, "wrong horse!")
-	a.shows(`two different ones`)
+	a.shows(`passwords do not match`)
 	a.answers(`Choose a password`, "correct horse")
 	a.answers(`Once more`, "correct horse")
 	a.shows(`by invitation`)
@@ -95,7 +95,7 @@ func TestChatDoors(t *testing.T) {
 	a.shows(`refused: this device was unlinked`, `start rookery chat again`)
 	a.typed("not lost")
 	a.key("Enter")
-	a.shows(`> not lost$`, `to whom\?`)
+	a.shows(`> not lost$`, `no recipient`)
 	a.key("C-c")
 	a.shows(`left with 0`)
 	a.again(chatCommand(t, s, state))
@@ -116,7 +116,7 @@ func TestChatDoors(t *testing.T) {
 
 	// Nobody listens, and no such name.
 	c := x.open("c", chatCommand(t, &server{t: t, address: "127.0.0.1:1"}, filepath.Join(dir, "c"), "--user", "carol"), "ROOKERY_PASSWORD=1234567890")
-	c.shows(`nobody listens there`, `rookery serve`, `left with 1`)
+	c.shows(`connection refused`, `rookery serve`, `left with 1`)
 	c = x.open("c2", chatCommand(t, s, filepath.Join(dir, "c"), "--user", "carol"))
 	c.answers(`new on this server`, "n")
 	c.answers(`Password of carol`, "1234567890")
@@ -188,13 +188,13 @@ func TestChatTokenRunsOut(t *testing.T) {
 		t.Fatalf("exit %d: %s", code, errs)
 	}
 	eventually(t, "the token runs out", func() error {
-		if _, errs, code := chatLines(t, s, state, "alice", "", "", "--wait", "0s"); code == 0 || !strings.Contains(errs, "login has run out") {
+		if _, errs, code := chatLines(t, s, state, "alice", "", "", "--wait", "0s"); code == 0 || !strings.Contains(errs, "login has expired") {
 			return fmt.Errorf("exit %d: %s", code, errs)
 		}
 		return nil
 	})
 	a := x.open("a", chatCommand(t, s, state))
-	a.shows(`login has run out`)
+	a.shows(`login has expired`)
 	a.answers(`Password of alice`, "correct horse")
 	a.shows(`online$`, `you +a note to myself$`)
 	token := linkDevice(t, s, "alice", "correct horse")

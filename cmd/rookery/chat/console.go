@@ -12,33 +12,33 @@ import (
 	"golang.org/x/term"
 )
 
-// console is where the person is.
+// console is the user's terminal, or the pipes that replace it.
 type console struct {
-	in       *bufio.Reader
-	file     *os.File // of in, where that is a terminal; otherwise nil
-	out      io.Writer
-	diagnose io.Writer // what is not output: questions, errors
+	in     *bufio.Reader
+	file   *os.File // of in, where that is a terminal; otherwise nil
+	out    io.Writer
+	stderr io.Writer // for prompts and errors
 }
 
-func newConsole(in io.Reader, out, diagnose io.Writer) *console {
-	c := &console{in: bufio.NewReader(in), out: out, diagnose: diagnose}
+func newConsole(in io.Reader, out, stderr io.Writer) *console {
+	c := &console{in: bufio.NewReader(in), out: out, stderr: stderr}
 	if f, ok := in.(*os.File); ok && term.IsTerminal(int(f.Fd())) { //nolint:gosec // a descriptor
 		c.file = f
 	}
 	return c
 }
 
-// asks says whether there is somebody to ask.
-func (c *console) asks() bool { return c.file != nil }
+// interactive reports whether the input is a terminal.
+func (c *console) interactive() bool { return c.file != nil }
 
-// screen says whether there is a screen to fill.
+// screen reports whether both input and output are terminals.
 func (c *console) screen() bool {
 	f, ok := c.out.(*os.File)
 	return c.file != nil && ok && term.IsTerminal(int(f.Fd())) //nolint:gosec // a descriptor
 }
 
-// line reads a line, until ctx ends. The reading itself cannot be ended: after
-// that the process is on its way out.
+// line reads a line, or returns when ctx ends. The read cannot be cancelled, but the
+// process is exiting by then.
 func (c *console) line(ctx context.Context) (string, error) {
 	return await(ctx, func() (string, error) {
 		s, err := c.in.ReadString('\n')
@@ -49,12 +49,12 @@ func (c *console) line(ctx context.Context) (string, error) {
 	})
 }
 
-// ask asks a question; an empty answer is the one offered, where one is.
+// ask prompts for a line. An empty answer means the offered default.
 func (c *console) ask(ctx context.Context, question, offered string) (string, error) {
 	if offered != "" {
 		question += " [" + offered + "]"
 	}
-	fmt.Fprint(c.diagnose, question+": ")
+	fmt.Fprint(c.stderr, question+": ")
 	s, err := c.line(ctx)
 	if err != nil {
 		return "", fmt.Errorf("no answer to %q: %w", question, err)
@@ -65,7 +65,7 @@ func (c *console) ask(ctx context.Context, question, offered string) (string, er
 	return s, nil
 }
 
-// yes asks a question that an empty answer agrees to.
+// yes asks a yes/no question; the default is yes.
 func (c *console) yes(ctx context.Context, question string) (bool, error) {
 	s, err := c.ask(ctx, question+" [Y/n]", "")
 	return s == "" || strings.HasPrefix(strings.ToLower(s), "y"), err
@@ -78,14 +78,14 @@ func (c *console) secret(ctx context.Context, question string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("ask for a password: %w", err)
 	}
-	fmt.Fprint(c.diagnose, question+": ")
+	fmt.Fprint(c.stderr, question+": ")
 	s, err := await(ctx, func() (string, error) {
 		b, err := term.ReadPassword(fd)
 		return string(b), err
 	})
-	fmt.Fprintln(c.diagnose)
+	fmt.Fprintln(c.stderr)
 	if err != nil {
-		// Where ctx ended the read goes on, and so does the missing echo.
+		// If ctx ended, the read is still running, so turn echo back on here.
 		return "", errors.Join(fmt.Errorf("no password: %w", err), term.Restore(fd, before))
 	}
 	return s, nil

@@ -1,0 +1,72 @@
+package core
+
+import (
+	"slices"
+	"time"
+)
+
+// The configured URL may be one node of a cluster, or a load balancer. The client
+// asks its node for the others, and moves to one if its node is cut off or
+// unreachable. Every second attempt goes to the configured URL, because the nodes'
+// own URLs may be unreachable from the client's network.
+
+// nodeListMaxAge is how old the list of nodes may be when a connection begins.
+const nodeListMaxAge = 5 * time.Minute
+
+// endpointsKept bounds how many nodes are remembered.
+const endpointsKept = 16
+
+// Endpoint is a node, and the URL of its WebSocket.
+type Endpoint struct{ Node, URL string }
+
+// endpoints are the nodes that a client knows of.
+type endpoints struct {
+	list      []Endpoint // the next to be tried first
+	fetchedAt time.Time
+	at        string // the URL that was dialled last, as Dial has it
+}
+
+// listNodes requests the node list, unless it is recent.
+func (m *Machine) listNodes() {
+	if p := &m.endpoints; p.fetchedAt.IsZero() || m.now.Sub(p.fetchedAt) >= nodeListMaxAge {
+		p.fetchedAt = m.now
+		m.do(ListNodes{Alternate: p.at})
+	}
+}
+
+// nodes stores the node list.
+func (m *Machine) nodes(list []Endpoint) {
+	m.endpoints.list = slices.Clone(list[:min(len(list), endpointsKept)])
+}
+
+// chooseNextNode directs the next attempt to another node, if the last node asked
+// for that or the configured URL is unreachable. It cycles through all nodes,
+// because one that failed may have been starting.
+func (m *Machine) chooseNextNode(code int, welcomed bool) {
+	p := &m.endpoints
+	if welcomed {
+		p.last(func(o Endpoint) bool { return o.Node == m.node || o.URL == p.at })
+	}
+	switch {
+	case !welcomed && p.at != "": // the configured URL's turn; others may not be reached from here
+		m.alternates = nil
+	case len(m.alternates) > 0, welcomed && code != codeUnavailable:
+	case len(p.list) > 0 && (!welcomed || p.list[0].Node != m.node && p.list[0].URL != p.at):
+		next := p.list[0]
+		p.last(func(o Endpoint) bool { return o == next })
+		m.alternates = []string{next.URL}
+	}
+}
+
+// last moves the matching endpoints to the end of the list.
+func (p *endpoints) last(is func(Endpoint) bool) {
+	var first, last []Endpoint
+	for _, o := range p.list {
+		if is(o) {
+			last = append(last, o)
+		} else {
+			first = append(first, o)
+		}
+	}
+	p.list = append(first, last...)
+}
