@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/cmd/rookery/node"
 	"github.com/rookery-im/rookery/persistence/datadir"
 )
@@ -58,14 +59,14 @@ func TestClusterUnderTLS(t *testing.T) {
 	first := start(place("1"))
 	until(t, func() bool { return first.Ready() == nil })
 	seed := ""
-	status := func(n *node.Node) (s node.Status) {
+	statusOf := func(n *node.Node) (s status.Cluster) {
 		t.Helper()
-		if err := json.Unmarshal([]byte(rookery(t, "ctl", "--admin", n.AdminAddr(), "status", "--json")), &s); err != nil {
+		if err := json.Unmarshal([]byte(rookery(t, "ctl", "--admin", n.AdminAddr(), "statusOf", "--json")), &s); err != nil {
 			t.Fatal(err)
 		}
 		return s
 	}
-	until(t, func() bool { s := status(first); seed = s.Members[0].Gossip; return seed != "" })
+	until(t, func() bool { s := statusOf(first); seed = s.Members[0].Gossip; return seed != "" })
 
 	if _, err := node.Start(place("2")); !errors.Is(err, datadir.ErrOrigin) {
 		t.Errorf("one that is to join creates a cluster: %v", err)
@@ -92,8 +93,8 @@ func TestClusterUnderTLS(t *testing.T) {
 		text := rookery(t, "ctl", "--admin", third.AdminAddr(), "node", "list")
 		return strings.Count(text, " ready ") == 3
 	})
-	if text := rookery(t, "ctl", "--admin", third.AdminAddr(), "status"); !strings.Contains(text, "Losing a node now would lose") {
-		t.Errorf("status: %s", text)
+	if text := rookery(t, "ctl", "--admin", third.AdminAddr(), "statusOf"); !strings.Contains(text, "Losing a node now would lose") {
+		t.Errorf("statusOf: %s", text)
 	}
 	if text := rookery(t, "ctl", "invite", "--admin", third.AdminAddr()); !strings.Contains(text, "good until") {
 		t.Errorf("invite: %s", text)
@@ -125,7 +126,7 @@ func TestTLSIsMadeOnce(t *testing.T) {
 		"nothing":              {"tls"},
 		"no folder":            {"tls", "init"},
 		"another":              {"tls", "more", "--data", "x"},
-		"ctl, nobody there":    {"ctl", "--admin", filepath.Join(root, "no.sock"), "status"},
+		"ctl, nobody there":    {"ctl", "--admin", filepath.Join(root, "no.sock"), "statusOf"},
 		"ctl, another command": {"ctl", "statue"},
 	} {
 		var out, faults bytes.Buffer

@@ -95,7 +95,7 @@
 // # What is not covered
 //
 // Invites; gossip, of which all is known at once; when group 0's leader takes a node for
-// lost, or finds that one that leaves holds nothing any more (cmd/rookery/node's guard),
+// lost, or finds that one that leaves holds nothing any more (cluster/agent's reconciler),
 // which the world does in its place; peer links, whose place an in-memory link with the
 // same promises takes; cmd/rookery/node, whose wiring council_test.go (its cluster, views
 // and roster), office_test.go and node_test.go repeat; the store below the overlay; REST

@@ -181,7 +181,7 @@ func (f *fence) settled(group uint32) bool {
 }
 
 // move takes each group that the node leads a step on to where it ought to be by
-// the view that it knows, as cmd/rookery/node's mover does.
+// the view that it knows, as cluster/rebalance does.
 func (n *node) move() {
 	w, v := n.world, n.seat.view
 	if v == nil {

@@ -122,7 +122,7 @@ const (
 // Ids of connections. One is 2 bits of kind, 16 of the node's number, these of
 // its life, generation and index: 64 in all.
 const (
-	ConnLifeBits       = 6  // lives of a node that are told apart
+	ConnLifeBits       = 6  // distinguish successive incarnations of a node
 	ConnGenerationBits = 18 // of one index: 131,072 connections in a life, after which it is used no more
 	ConnIndexBits      = 22 // 2,097,152 connections at once by epoll, and as many otherwise
 )
@@ -173,14 +173,14 @@ const (
 	PeerBody   = 8 << 20   // one body; an entry of BatchBytes has to fit
 	PeerBatch  = 256 << 10 // written at once, about
 
-	OfficeBytes = 32 << 20 // of what other nodes said and the loop has not taken
+	OfficeBytes = 32 << 20 // messages from peers that wait for the loop
 )
 
 // What nodes say to each other about users.
 const (
 	NodeNumber      = 1<<16 - 1        // of a node, the highest
-	RouteBody       = 1 << 20          // one body of words, deliveries or mail, about
-	RouteOwed       = 65_536           // ends of attachments that one other node is still to hear of
+	RouteBody       = 1 << 20          // approximate size of one batch to a peer
+	RouteOwed       = 65_536           // detaches kept for retry, per peer
 	Resubscriptions = 256              // attachments and watches that are sent again in one round of the loop
 	ResubscribeTime = time.Millisecond // the time that a round spends on them
 	HibernatedScan  = 4096             // hibernated sessions scanned in one round after shards have moved

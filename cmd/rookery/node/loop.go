@@ -17,7 +17,7 @@ const (
 	maintenanceEvery = time.Hour
 
 	// tickFor bounds the time that shards spend on timers in one round. After a
-	// failover they all have work at once, which is then spread elapsed several rounds.
+	// failover they all have work at once, which is then spread over several rounds.
 	tickFor = 2 * time.Millisecond
 )
 
