@@ -122,7 +122,7 @@ func tlsAndProxies() []Setting {
 }
 
 func cluster() []Setting {
-	place := func(c *Config) *node.Place { return &c.Node.Place }
+	place := func(c *Config) *node.ClusterConfig { return &c.Node.Place }
 	return []Setting{{
 		Name: "gossip", Doc: "UDP and TCP address for cluster discovery. Beyond loopback it requires cluster-key and node-cert (see docs/cluster.md). If empty, a node with join or peer picks a free loopback port; any other node runs alone",
 		kind: address(func(c *Config) *string { return &place(c).Gossip }, "an IP:port such as 127.0.0.1:7946", isEmpty),
@@ -215,10 +215,10 @@ func connections() []Setting {
 		kind: scalar(func(c *Config) *int { return &c.Node.Conns.Handshakes }, least(number[int](), 1)),
 	}, {
 		Name: "fruitless-per-address", Alias: "failures-per-address", Doc: "Failed connections per IP address before each new one is delayed by 1s. A protocol violation counts as 4, a rejected request as 1/16. The count drains in 30s",
-		kind: scalar(func(c *Config) *int { return &c.Node.Conns.Fruitless }, least(number[int](), 1)),
+		kind: scalar(func(c *Config) *int { return &c.Node.Conns.FailedAttempts }, least(number[int](), 1)),
 	}, {
 		Name: "newcomers", Alias: "accept-rate", Doc: "New connections accepted per second while established clients are sending. The rest queue by subnet; subnets without a queue share an extra 25%",
-		kind: scalar(func(c *Config) *int { return &c.Node.Conns.Newcomers }, least(number[int](), 1)),
+		kind: scalar(func(c *Config) *int { return &c.Node.Conns.AcceptRate }, least(number[int](), 1)),
 	}, {
 		Name: "handshake-timeout", Doc: "Time for a client to receive the handshake response",
 		kind: scalar(func(c *Config) *time.Duration { return &c.Node.Conns.Handshake }, within(duration(), time.Second, time.Hour)),
