@@ -25,12 +25,11 @@ import (
 // told what to do on its standard input.
 const WorkerCommand = "worker"
 
-// NodeCommand is the word by which the binary is started as a node that takes
-// stand-ins, with the flags of serve. It is none of serve's flags, so that no
-// node of somebody's does so by mistake.
+// NodeCommand is the subcommand that runs a node with the flags of serve and also accepts virtual
+// connections. It is not a flag of serve, so that no production node enables them by mistake.
 const NodeCommand = "node-with-stand-ins"
 
-// Program is the binary that runs this, as far as it must be known.
+// Program describes the running binary.
 type Program struct {
 	// Binary has the commands serve and `bench worker`.
 	Binary      string
@@ -41,14 +40,14 @@ type Program struct {
 	Out, Err    io.Writer
 }
 
-// UsageError is a fault in how the command was called.
+// UsageError means that the command was called incorrectly.
 type UsageError struct{ err error }
 
 func (e *UsageError) Error() string { return e.err.Error() }
 func (e *UsageError) Unwrap() error { return e.err }
 
-// ErrFailed says that messages were lost, doubled or out of order; ErrInvalid
-// that the measurement cannot be believed.
+// ErrFailed means that messages were lost, duplicated or reordered. ErrInvalid means that the
+// measurement is unreliable.
 var (
 	ErrFailed  = errors.New("the run FAILED")
 	ErrInvalid = errors.New("the run is NOT VALID")
@@ -60,8 +59,8 @@ Usage:
   rookery bench SCENARIO [flags]     rookery bench SCENARIO --help lists them
   rookery bench compare A.json B.json
 
-It measures a node that it starts itself, in a process of its own (--self), or
-one that runs: --addr HOST:PORT --admin ADDRESS.
+With --self it starts its own node as a child process. To measure a running
+node, use --addr HOST:PORT --admin ADDRESS.
 
 Scenarios:
 `
@@ -73,7 +72,7 @@ func Run(ctx context.Context, p Program, args []string) error {
 		for _, s := range scenario.All() {
 			fmt.Fprintf(p.Out, "  %-10s %s\n", s.Name(), s.Doc())
 		}
-		fmt.Fprint(p.Out, "\nWhat each one does, and how not to fool oneself, is in bench/README.md.\n")
+		fmt.Fprint(p.Out, "\nbench/README.md describes the scenarios and common measuring mistakes.\n")
 		return nil
 	}
 	switch args[0] {
@@ -86,7 +85,7 @@ func Run(ctx context.Context, p Program, args []string) error {
 	}
 	s, ok := scenario.Find(args[0])
 	if !ok {
-		return &UsageError{fmt.Errorf("bench: there is no scenario %q; rookery bench lists them", args[0])}
+		return &UsageError{fmt.Errorf("bench: unknown scenario %q; rookery bench lists them", args[0])}
 	}
 	o, err := parse(p, s, args[1:])
 	if err != nil {
@@ -122,27 +121,27 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 	o := &options{}
 	fs := flag.NewFlagSet("rookery bench "+s.Name(), flag.ContinueOnError)
 	fs.SetOutput(p.Err)
-	fs.BoolVar(&o.self, "self", false, "start a node for the run, in a process of its own with an empty data directory")
-	fs.IntVar(&o.nodes, "nodes", 1, "with --self: so many nodes, in a cluster; devices connect to them in turn, and what the server takes is what all of them take")
-	fs.StringVar(&o.address, "addr", "127.0.0.1:8080", "address of the node's clients, as numbers")
+	fs.BoolVar(&o.self, "self", false, "start a node for the run, as a child process with an empty data directory")
+	fs.IntVar(&o.nodes, "nodes", 1, "with --self: cluster size; devices connect round-robin, and server figures are summed over all nodes")
+	fs.StringVar(&o.address, "addr", "127.0.0.1:8080", "the node's client address, as IP:port")
 	fs.StringVar(&o.admin, "admin", "127.0.0.1:9090", "the node's admin address, or the path of its socket file")
-	fs.IntVar(&o.pid, "pid", 0, "the node's process, where it is not the one that it says itself")
-	fs.StringVar(&o.dir, "dir", "", "with --self: where its data is put, in a folder that is removed afterwards (default: the system's temporary folder)")
-	fs.BoolVar(&o.memory, "allow-tmpfs", false, "measure even where the data is in memory; the report says so")
-	fs.DurationVar(&o.checkpoints, "checkpoint-every", 12*time.Second, "with --self: the node's own setting; a node's default is longer and writes less")
-	fs.Func("serve-flag", "with --self: one more flag for rookery serve; may be repeated, and is printed", func(s string) error {
+	fs.IntVar(&o.pid, "pid", 0, "the node's process id, if it differs from the one that the node reports")
+	fs.StringVar(&o.dir, "dir", "", "with --self: parent of the temporary data directory (default: the system's temporary directory)")
+	fs.BoolVar(&o.memory, "allow-tmpfs", false, "allow a data directory in memory; the report notes it")
+	fs.DurationVar(&o.checkpoints, "checkpoint-every", 12*time.Second, "with --self: the node's checkpoint interval; its usual default is longer and writes less")
+	fs.Func("serve-flag", "with --self: extra flag for rookery serve, listed in the report; repeatable", func(s string) error {
 		o.serveFlags = append(o.serveFlags, s)
 		return nil
 	})
 	fs.StringVar(&o.json, "json", "", "write the result to this file")
 	fs.StringVar(&o.html, "html", "", "write a page with charts to this file")
-	fs.IntVar(&o.runs, "runs", 1, "how often; the figures are then medians, with their spread")
+	fs.IntVar(&o.runs, "runs", 1, "number of runs; with several, figures are medians with their spread")
 	fs.IntVar(&o.workers, "workers", 0, "processes that generate load (0: as few as descriptors allow)")
 	fs.IntVar(&o.payload, "payload", 100, "bytes of a message's payload")
-	fs.DurationVar(&o.ackDelay, "ack-delay", 50*time.Millisecond, "how long a device lets an ack wait for company, twenty times as long that of a receipt; the Go SDK's own")
+	fs.DurationVar(&o.ackDelay, "ack-delay", 50*time.Millisecond, "how long a device delays an ack to batch it (20 times as long for receipts), as the Go SDK does")
 	fs.BoolVar(&o.ackEach, "ack-each", false, "ack every message by itself, at once")
-	fs.IntVar(&o.atOnce, "at-once", 2000, "connections that are being opened at a time")
-	fs.Uint64Var(&o.seed, "seed", 1, "of the order in which users take turns")
+	fs.IntVar(&o.atOnce, "at-once", 2000, "concurrent connection attempts")
+	fs.Uint64Var(&o.seed, "seed", 1, "random seed for the order in which users send")
 	fs.StringVar(&o.profile, "client-profile", "", "write a CPU profile of this process, which generates the load unless there are several workers, to this file")
 	fs.DurationVar(&o.probe, "disk-probe", 2*time.Second, "how long the disk is probed before and after")
 	s.Flags(fs)
@@ -163,23 +162,23 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 		}
 	}
 	check(fs.NArg() == 0, "unexpected argument %q", fs.Arg(0))
-	check(o.runs >= 1 && o.runs <= 99, "runs: %d is not from 1 to 99", o.runs)
-	check(o.payload >= 16 && o.payload <= 64<<10, "payload: %d is not from 16 to 65536", o.payload)
-	check(o.ackDelay >= 0 && o.ackDelay <= time.Second, "ack-delay: %v is not from 0 to 1s", o.ackDelay)
-	check(o.atOnce >= 1, "at-once: %d is not above 0", o.atOnce)
+	check(o.runs >= 1 && o.runs <= 99, "runs: %d must be between 1 and 99", o.runs)
+	check(o.payload >= 16 && o.payload <= 64<<10, "payload: %d must be between 16 and 65536", o.payload)
+	check(o.ackDelay >= 0 && o.ackDelay <= time.Second, "ack-delay: %v must be between 0 and 1s", o.ackDelay)
+	check(o.atOnce >= 1, "at-once: %d must be greater than 0", o.atOnce)
 	fs.Visit(func(f *flag.Flag) {
 		switch f.Name {
 		case "dir", "checkpoint-every", "serve-flag", "nodes":
-			check(o.self, "%s: is for a node started by --self", f.Name)
+			check(o.self, "%s: requires --self", f.Name)
 		case "addr", "admin", "pid":
-			check(!o.self, "%s: is for a node that runs already, and not for one of --self", f.Name)
+			check(!o.self, "%s: cannot be combined with --self", f.Name)
 		}
 	})
-	check(o.nodes >= 1 && o.nodes <= 9, "nodes: %d is not from 1 to 9", o.nodes)
-	check(o.nodes == 1 || !scenario.NeedsStandIns(s), "nodes: there are no stand-ins with several")
-	check(o.checkpoints > 0, "checkpoint-every: %v is not above 0", o.checkpoints)
+	check(o.nodes >= 1 && o.nodes <= 9, "nodes: %d must be between 1 and 9", o.nodes)
+	check(o.nodes == 1 || !scenario.NeedsVirtual(s), "nodes: --stand-in supports only one node")
+	check(o.checkpoints > 0, "checkpoint-every: %v must be greater than 0", o.checkpoints)
 	errs = append(errs, s.Validate())
-	check(o.self || !scenario.NeedsStandIns(s), "stand-in: only a node started by --self takes them")
+	check(o.self || !scenario.NeedsVirtual(s), "stand-in: requires --self")
 	if err := errors.Join(errs...); err != nil {
 		return nil, &UsageError{err}
 	}
@@ -236,7 +235,8 @@ func (o *options) measure(ctx context.Context, p Program, s scenario.Scenario) e
 	return nil
 }
 
-// once is one run: a node, the disk's own latency, the scenario, the disk again.
+// once makes one run: it starts the node, probes the disk, runs the scenario and probes the disk
+// again.
 func (o *options) once(ctx context.Context, p Program, s scenario.Scenario) (_ *report.Result, err error) {
 	n, err := o.node(ctx, p, s)
 	if err != nil {
@@ -268,7 +268,7 @@ func (o *options) once(ctx context.Context, p Program, s scenario.Scenario) (_ *
 		if p, err := n.Placement(ctx); err != nil {
 			return nil, err
 		} else if len(p.Members) > 1 {
-			r.Note("the node is one of %d: what the server takes is what this one takes, for the messages of all", len(p.Members))
+			r.Note("the cluster has %d nodes: server figures cover only this node, but the messages of all", len(p.Members))
 		}
 	}
 	r.Command, r.Version, r.Machine, r.FileSystem = p.Command, p.Version, m, fs
@@ -287,20 +287,20 @@ func (o *options) node(ctx context.Context, p Program, s scenario.Scenario) (*ta
 	if dir == "" {
 		dir = os.TempDir()
 	}
-	// Before anything is started: a node that must not be measured need not run.
+	// Check the file system before starting a node on it.
 	if err := o.allowed(dir); err != nil {
 		return nil, err
 	}
 	cfg := target.SelfConfig{Binary: p.Binary, Dir: dir, CheckpointEvery: o.checkpoints, Extra: o.serveFlags, Nodes: o.nodes, Limited: scenario.NeedsLimits(s)}
-	if scenario.NeedsStandIns(s) {
-		cfg.StandIns = []string{"bench", NodeCommand}
+	if scenario.NeedsVirtual(s) {
+		cfg.VirtualCommand = []string{"bench", NodeCommand}
 		cfg.Extra = append([]string{"--hibernate-after=" + scenario.HibernateAfter.String()}, cfg.Extra...)
 	}
 	n, err := target.Self(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
-	fmt.Fprintf(p.Err, "a node of our own at %s, process %d\n", n.Address, n.About.PID)
+	fmt.Fprintf(p.Err, "started a node at %s, process %d\n", n.Address, n.About.PID)
 	for _, l := range n.Lifted {
 		fmt.Fprintf(p.Err, "  limit lifted: %s\n", l)
 	}
@@ -310,19 +310,19 @@ func (o *options) node(ctx context.Context, p Program, s scenario.Scenario) (*ta
 	return n, nil
 }
 
-// allowed refuses a file system that is memory.
+// allowed rejects an in-memory file system.
 func (o *options) allowed(dir string) error {
 	fs, err := machine.ReadFileSystem(dir)
 	if err != nil {
 		return err
 	}
 	if fs.Memory && !o.memory {
-		return fmt.Errorf("%s is on %s, which is memory: syncs cost nothing there. Choose another --dir, or say --allow-tmpfs", dir, fs.Name)
+		return fmt.Errorf("%s is on %s, an in-memory file system where syncs are free; choose another --dir, or pass --allow-tmpfs", dir, fs.Name)
 	}
 	return nil
 }
 
-// fileSystem is where the node's data lies, if that is on this machine.
+// fileSystem returns the file system of the node's data, if it is on this machine.
 func (o *options) fileSystem(n *target.Node) (*machine.FileSystem, string, error) {
 	dir := n.About.Data
 	if !n.Here {
@@ -338,18 +338,16 @@ func (o *options) fileSystem(n *target.Node) (*machine.FileSystem, string, error
 	return &fs, dir, err
 }
 
-// quiet is how many cores may be busy while the disk is probed, for what the
-// probe says to be the disk's own.
+// quiet is the number of cores that other processes may use without distorting the disk probe.
 const quiet = 0.3
 
-// probed is what a probe of the disk saw, and how busy others kept the machine
-// meanwhile.
+// probed is the result of a disk probe and the load of other processes during it.
 type probed struct {
 	sync *latency.Histogram
-	busy float64 // cores, the probe's own apart
+	busy float64 // cores, excluding the probe
 }
 
-// probeDisk gives nil where it is not to be, or not known where.
+// probeDisk returns nil if probing is off or the directory is unknown.
 func (o *options) probeDisk(ctx context.Context, p Program, dir string) (*probed, error) {
 	if dir == "" || o.probe <= 0 {
 		return nil, nil
@@ -368,12 +366,12 @@ func (o *options) probeDisk(ctx context.Context, p Program, dir string) (*probed
 		return nil, err
 	}
 	seen := &probed{h, max(0, (after-before).Seconds()/time.Since(began).Seconds())}
-	fmt.Fprintf(p.Err, "disk: 4 KiB are durable in %.2f ms (p50), %.2f ms (p99), others keep %.2f cores busy\n",
+	fmt.Fprintf(p.Err, "disk: a 4 KiB sync takes %.2f ms (p50), %.2f ms (p99); other processes use %.2f cores\n",
 		latency.Millis(h.Quantile(50)), latency.Millis(h.Quantile(99)), seen.busy)
 	return seen, nil
 }
 
-// othersCPU is the processor time that all but this process took so far.
+// othersCPU is the CPU time that all but this process took so far.
 func othersCPU() (time.Duration, error) {
 	all, err := machine.ReadSystem()
 	if err != nil {
@@ -383,8 +381,8 @@ func othersCPU() (time.Duration, error) {
 	return all.Busy - own.CPU, err
 }
 
-// diskSync puts the two probes into the result. One that was made while others
-// were busy is too long, which would make a node look good beside it.
+// diskSync adds the two probes to the result. It flags a probe on a busy machine, which reads too
+// high and would flatter the node.
 func diskSync(r *report.Result, before, after *probed) {
 	if before == nil || after == nil {
 		r.Note("the disk was not probed")
@@ -396,7 +394,7 @@ func diskSync(r *report.Result, before, after *probed) {
 	both.Add(after.sync)
 	r.DiskSyncMs.P50, r.DiskSyncMs.P99 = latency.Millis(both.Quantile(50)), latency.Millis(both.Quantile(99))
 	if r.DiskSyncMs.BusyCores > quiet {
-		r.Note("the machine was not quiet while the disk was probed, others kept %.2f cores busy: diskSyncMs is not the disk's own", r.DiskSyncMs.BusyCores)
+		r.Note("other processes used %.2f cores during the disk probe: diskSyncMs may be too high", r.DiskSyncMs.BusyCores)
 	}
 }
 
@@ -431,7 +429,7 @@ func writeHTML(path string, r *report.Result) error {
 // compare sets two results side by side.
 func compare(p Program, args []string) error {
 	if len(args) != 2 {
-		return &UsageError{errors.New("bench compare: two files are needed, the result of before and that of after")}
+		return &UsageError{errors.New("bench compare: two files are needed: BEFORE.json AFTER.json")}
 	}
 	var both [2]report.Result
 	for i, path := range args {

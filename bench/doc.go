@@ -1,10 +1,9 @@
-// Package bench is `rookery bench`: it measures a node by scenarios and says
-// what came out, with all that is needed to believe it or not. See README.md
-// beside this file for what each scenario does.
+// Package bench implements `rookery bench`. It measures a node in scenarios and
+// reports the results with their caveats. README.md describes each scenario.
 //
 //	load      generates load and accounts for every message
-//	scenario  what is measured
-//	target    the node that is measured
-//	machine   what it runs on
-//	report    what came out
+//	scenario  the scenarios
+//	target    the node under test
+//	machine   the machine that it runs on
+//	report    the results
 package bench

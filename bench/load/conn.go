@@ -39,7 +39,7 @@ type connState uint8
 const (
 	off       connState = iota
 	upgrading           // connected or about to be; 101 is awaited
-	greeting            // hello is said
+	greeting            // hello is sent
 	draining            // welcome came
 	live                // drained came
 )
@@ -122,7 +122,7 @@ func (e *Engine) cut(c Cut) {
 	}
 }
 
-// drop closes a connection without a word and forgets what was in flight on it.
+// drop closes a connection without a close frame and forgets what was in flight.
 func (e *Engine) drop(i int) {
 	c := &e.conns[i]
 	switch c.state {
@@ -151,7 +151,7 @@ func (e *Engine) drop(i int) {
 	}
 }
 
-// lose is a connection that ended unasked.
+// lose handles a connection that ended unexpectedly.
 func (e *Engine) lose(i int, why error) {
 	c := &e.conns[i]
 	state := c.state
@@ -218,10 +218,10 @@ func (e *Engine) dial(i int) {
 	if e.firstDial == 0 {
 		e.firstDial = e.now()
 	}
-	standIn := e.setup.StandIns != "" && c.user >= 0
+	standIn := e.setup.VirtualSocket != "" && c.user >= 0
 	var err error
 	if standIn {
-		c.id, err = e.standIn()
+		c.id, err = e.openVirtual()
 	} else {
 		c.id, err = e.attach(i)
 	}
@@ -266,7 +266,7 @@ func (e *Engine) key() string {
 	return base64.StdEncoding.EncodeToString(b[:])
 }
 
-// Data is the loop's: bytes that were read.
+// Data is the loop's callback for bytes read.
 func (e *Engine) Data(id poll.ID, b []byte) {
 	now := e.awakeOr()
 	e.event = now
@@ -295,7 +295,7 @@ func (e *Engine) Data(id poll.ID, b []byte) {
 		c.in = c.in[:0]
 	}
 	if c.lastSeq > c.acked {
-		e.owe(i, now)
+		e.deferAck(i, now)
 	}
 }
 
@@ -307,10 +307,10 @@ func (e *Engine) awakeOr() int64 {
 	return e.now()
 }
 
-// Wrote is the loop's.
+// Wrote is the loop's callback for a completed write.
 func (e *Engine) Wrote(poll.ID, int) {}
 
-// Gone is the loop's: the peer has ended the stream, or the connection failed.
+// Gone is the loop's callback for an ended or failed connection.
 func (e *Engine) Gone(id poll.ID, err error) {
 	e.awakeOr()
 	i := int(e.owner[id.Index()])
@@ -427,8 +427,8 @@ func (e *Engine) emit(i int) {
 	c.out = c.out[:0]
 }
 
-// say ends the round: acks, and one message for each connection that has something.
-func (e *Engine) say() {
+// flush ends the round: it adds due acks and writes one message per connection with output.
+func (e *Engine) flush() {
 	for k := 0; k < len(e.dirty); k++ {
 		i := int(e.dirty[k])
 		c := &e.conns[i]
@@ -456,7 +456,7 @@ func (e *Engine) ack(i int) {
 	e.acked(i)
 }
 
-// acked notes that the connection is about to say that it has all it was sent.
+// acked records that the connection is about to ack everything it has received.
 func (e *Engine) acked(i int) {
 	c := &e.conns[i]
 	c.acked, c.ackAt = c.lastSeq, 0

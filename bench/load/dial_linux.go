@@ -21,7 +21,7 @@ func dial(target string, source [4]byte) (int, error) {
 		return -1, fmt.Errorf("load: target: %w", err)
 	}
 	if !addr.Addr().Unmap().Is4() {
-		return -1, fmt.Errorf("load: target %s is no address of IPv4", target)
+		return -1, fmt.Errorf("load: target %s is not an IPv4 address", target)
 	}
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_NONBLOCK|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {

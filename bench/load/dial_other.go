@@ -8,7 +8,7 @@ import (
 )
 
 func dial(string, [4]byte) (int, error) {
-	return -1, errors.New("load: it needs Linux")
+	return -1, errors.New("load: Linux is required")
 }
 
 func processCPU() time.Duration { return 0 }

@@ -3,7 +3,7 @@
 //
 // # Parts
 //
-//	wire      frames, by hand                                   pure
+//	wire      frame codec                                       pure
 //	ledger    the account of every message                      pure
 //	pace      when an open loop sends                           pure
 //	latency   histograms                                        pure
@@ -11,7 +11,7 @@
 //	Fleet     engines in this process, or in others that it starts where one
 //	          process may not open enough descriptors
 //
-// An engine is told what to do by orders, each of which returns at once; how
+// An engine takes orders, each of which returns at once; how
 // far it is, [Status] says. Both are plain data, so that an engine in another
 // process is told the same by its standard input.
 //

@@ -21,16 +21,16 @@ type flow struct {
 	made     int    // by this drive
 	stalled  bool   // after an error that can be retried: nothing is sent until retryAt
 	retryAt  int64
-	readTo   uint64 // order of the reverse flow that was said to be read
+	readTo   uint64 // order of the reverse flow that was sent to be read
 }
 
 // begin starts sending.
 func (e *Engine) begin(d Drive) error {
 	switch {
 	case e.conns == nil:
-		return errors.New("load: there is nobody to send")
+		return errors.New("load: no senders")
 	case (d.Window > 0) == (d.Rate > 0):
-		return errors.New("load: a drive has a window or a rate")
+		return errors.New("load: a drive needs either a window or a rate")
 	}
 	if d.To == 0 || d.To > len(e.flows) {
 		d.To = len(e.flows)
@@ -224,7 +224,7 @@ func (e *Engine) ping() {
 func (e *Engine) onPong(ref uint32, now int64) {
 	at := &e.pings[ref%pingsOpen].at
 	if *at == 0 {
-		e.problem("a pong that nobody asked for: ref %d", ref)
+		e.problem("unexpected pong: ref %d", ref)
 		return
 	}
 	if *at >= e.mark {

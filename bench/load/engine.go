@@ -50,7 +50,7 @@ type Engine struct {
 	conns  []conn
 	owner  []int32 // of the poll table's slots, into conns
 	dirty  []int32 // conns that have something to say
-	owed   owed
+	owed   ackWheel
 	queue  []int32 // conns that are to be dialled
 	later  []redial
 	rng    *rand.Rand
@@ -58,7 +58,7 @@ type Engine struct {
 	packet []byte // scratch of one masked message
 	idText []byte
 
-	trunk bool // stands
+	muxOpen bool // the multiplexed connection is open
 
 	connect    Connect
 	handshakes int // under way
@@ -96,7 +96,7 @@ type Engine struct {
 	losses   []string
 }
 
-// ping is one that was said.
+// ping is one that was sent.
 type ping struct {
 	at    int64 // when it was to be sent; 0 once answered
 	probe int   // its conn
@@ -118,7 +118,7 @@ type call struct {
 // NewEngine makes one; Run runs it.
 func NewEngine() (*Engine, error) {
 	if !poll.Supported {
-		return nil, errors.New("load: it needs epoll, which this system has not")
+		return nil, errors.New("load: this system has no epoll")
 	}
 	e := &Engine{
 		calls: make(chan call, 1), ended: make(chan struct{}), start: time.Now(), inFlight: 64, pings: make([]ping, pingsOpen),
@@ -141,7 +141,7 @@ func newReport() Report {
 // errEnded says that the engine runs no more.
 var errEnded = errors.New("load: the engine has ended")
 
-// Do tells the engine something and waits for its word, from any goroutine.
+// Do sends the engine an order and waits for the reply. Any goroutine may call it.
 func (e *Engine) Do(ctx context.Context, o Order) (Reply, error) {
 	c := call{o, make(chan Reply, 1)}
 	select {
@@ -160,15 +160,15 @@ func (e *Engine) Do(ctx context.Context, o Order) (Reply, error) {
 		return Reply{}, ctx.Err()
 	}
 	select {
-	case r := <-c.reply: // its last word
+	case r := <-c.reply: // its final reply
 		return r, r.err()
 	default:
 		return Reply{}, errEnded
 	}
 }
 
-// wake makes the loop look at its orders. A loop that has gone is left alone:
-// its descriptors may be somebody else's by now.
+// wake makes the loop check its orders. It does nothing after the loop has ended, because its
+// descriptors may have been reused.
 func (e *Engine) wake() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -194,7 +194,7 @@ func (e *Engine) Run(ctx context.Context) (err error) {
 	for {
 		e.yield()
 		e.waitFrom = e.now()
-		if err := e.loop.Wait(e.patience()); err != nil {
+		if err := e.loop.Wait(e.pollTimeout()); err != nil {
 			return err
 		}
 		e.awake()
@@ -213,15 +213,15 @@ func (e *Engine) Run(ctx context.Context) (err error) {
 		e.upkeep()
 		e.take()
 		e.ping()
-		e.pay(e.now())
-		e.say()
+		e.sendDueAcks(e.now())
+		e.flush()
 		e.loop.Flush()
 	}
 }
 
-// yieldEvery is well within the 10 ms after which Go takes the processor from a goroutine that has
-// not given it up. Each time it has, its monitor wakes fifty times and more in a row: 2,000 times
-// a second, on a core that the node wants, and between a ping and its pong.
+// yieldEvery is well below the 10 ms after which Go preempts a goroutine. Each preemption wakes the
+// runtime's monitor 50 times or more, about 2,000 times a second, which takes CPU from the node and
+// delays pongs.
 const yieldEvery = 4 * time.Millisecond
 
 func (e *Engine) yield() {
@@ -241,8 +241,8 @@ func (e *Engine) awake() int64 {
 	return now
 }
 
-// patience is how long the loop may wait.
-func (e *Engine) patience() time.Duration {
+// pollTimeout returns how long the loop may wait.
+func (e *Engine) pollTimeout() time.Duration {
 	if len(e.calls) > 0 {
 		return 0
 	}
@@ -266,8 +266,8 @@ func (e *Engine) patience() time.Duration {
 	return max(wait, 0)
 }
 
-// grain is the shortest sleep until a send of an open loop. To wake for each of ten thousand a second
-// takes the processor from a node on the same machine as often. What a send is late by is in its latency.
+// grain is the shortest sleep in an open loop. Waking for each of 10,000 sends a second would take
+// CPU from a node on the same machine. The resulting delay counts as latency.
 const grain = 200 * time.Microsecond
 
 func inGrains(wait time.Duration) time.Duration {
@@ -314,10 +314,10 @@ func (e *Engine) obey(o Order) Reply {
 // prepare builds the world.
 func (e *Engine) prepare(s Setup) error {
 	if e.conns != nil {
-		return errors.New("load: it is set up already")
+		return errors.New("load: the engine is already set up")
 	}
 	if s.Payload < 16 {
-		return fmt.Errorf("load: a payload of %d bytes holds no number; 16 are needed", s.Payload)
+		return fmt.Errorf("load: a payload of %d bytes is below the minimum of 16", s.Payload)
 	}
 	e.setup = s
 	e.owed = newOwed(s.AckDelay)
@@ -347,7 +347,7 @@ func (e *Engine) prepareFlows() error {
 	back := map[[2]int]int{}
 	for i, f := range e.setup.Flows {
 		if f.User >= len(e.users) || f.To >= len(e.users) || f.User == f.To || f.Device >= e.users[f.User].n {
-			return fmt.Errorf("load: flow %d is from or to nobody", i)
+			return fmt.Errorf("load: flow %d names an unknown user or device", i)
 		}
 		from, to := e.users[f.User], e.users[f.To]
 		if from.n+to.n > ledger.ReceiversMax {

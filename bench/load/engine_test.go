@@ -18,7 +18,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const patience = 20 * time.Second
 
-// run has pairs send so many messages each and gives the audit and the status.
+// run has pairs send so many messages each and returns the audit and the status.
 func run(t *testing.T, n *fakeNode, users, each int) (ledger.Tally, Status, *Report) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)

@@ -24,7 +24,7 @@ type Worker interface {
 // Fleet is several workers as one. Spans and flows are each worker's own.
 type Fleet []Worker
 
-// Each tells every worker its order at the same time, and gives the replies.
+// Each tells every worker its order at the same time, and returns the replies.
 func (f Fleet) Each(ctx context.Context, order func(i int) Order) ([]Reply, error) {
 	replies := make([]Reply, len(f))
 	errs := make([]error, len(f))

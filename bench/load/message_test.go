@@ -64,12 +64,12 @@ func benchmarkMessage(b *testing.B, batch int) {
 			number = e.book.Send(0, now)
 			e.write(0, number, now)
 		}
-		e.say()
+		e.flush()
 		read(0, sents[0], now)
 		read(1, delivers[0], now)
-		e.say()
+		e.flush()
 		read(0, receipts[0], now)
-		e.say()
+		e.flush()
 		sents, delivers, receipts = sents[1:], delivers[1:], receipts[1:]
 		n += batch
 	}

@@ -23,13 +23,13 @@ type Setup struct {
 	// engines share one.
 	Subnet byte   `json:"subnet"`
 	Seed   uint64 `json:"seed"`
-	// AckDelay is how long an ack may wait for company, see owe. AckEach sends one for
-	// each message, at once.
+	// AckDelay is how long an ack may wait to be batched; see deferAck. AckEach acks every message
+	// at once.
 	AckDelay time.Duration `json:"ackDelay"`
 	AckEach  bool          `json:"ackEach"`
-	// StandIns is the path of the socket file where the node takes stand-ins,
-	// which all devices but the probes then are: connections without a descriptor.
-	StandIns string `json:"standIns,omitempty"`
+	// VirtualSocket is the node's admin socket. If set, all devices except the probes use virtual
+	// connections, which have no descriptor.
+	VirtualSocket string `json:"standIns,omitempty"`
 	// Probes are tokens of devices that only ping, in turn, one every ProbeEvery.
 	Probes     []string      `json:"probes,omitempty"`
 	ProbeEvery time.Duration `json:"probeEvery,omitempty"`
@@ -55,7 +55,7 @@ type Flow struct {
 	To     int `json:"to"`
 }
 
-// Span of users, from inclusive, to exclusive; all of them where To is 0.
+// Span of users, from inclusive, to exclusive; all of them if To is 0.
 type Span struct {
 	From int `json:"from"`
 	To   int `json:"to"`
@@ -84,9 +84,9 @@ type Drive struct {
 	Shed    bool `json:"shed,omitempty"`
 	Backlog int  `json:"backlog,omitempty"`
 	// Mix of what is done at each time of an open loop, as shares; only sends
-	// where it is empty.
+	// if it is empty.
 	Mix Mix `json:"mix"`
-	// From and To bound the flows that send; all where To is 0.
+	// From and To bound the flows that send; all if To is 0.
 	From int `json:"from,omitempty"`
 	To   int `json:"to,omitempty"`
 }
@@ -97,7 +97,7 @@ type Mix struct {
 	Read    float64 `json:"read"`
 	Typing  float64 `json:"typing"`
 	Watch   float64 `json:"watch"`
-	Restart float64 `json:"restart"` // hang up and connect anew
+	Restart float64 `json:"restart"` // hang up and connect again
 }
 
 func (m Mix) sum() float64 { return m.Send + m.Read + m.Typing + m.Watch + m.Restart }
@@ -120,8 +120,8 @@ type Order struct {
 	Report bool `json:"report,omitempty"`
 	// Status asks for nothing but the status, which every order answers with.
 	Status bool `json:"status,omitempty"`
-	// Yield has the worker's process run where no other wants to from now on. It is for
-	// workers that have one of their own, see Serve.
+	// Yield permanently moves the worker's process to idle priority. Only workers in their own
+	// process support it; see Serve.
 	Yield bool `json:"yield,omitempty"`
 	// Stop ends the engine.
 	Stop bool `json:"stop,omitempty"`
@@ -147,7 +147,7 @@ type Status struct {
 	Wanted  int   `json:"wanted"` // devices that are to be connected
 	Live    int   `json:"live"`   // that are, and drained
 	Dials   int   `json:"dials"`
-	Lost    int   `json:"lost"`    // connections that ended unasked
+	Lost    int   `json:"lost"`    // connections that ended unexpectedly
 	Retries int   `json:"retries"` // connections that had to be tried again
 	// FirstDial and LastDrained are of the newest Connect.
 	FirstDial   int64 `json:"firstDial"`

@@ -51,7 +51,7 @@ func (e *Engine) dispatch(i int, f *wire.Frame, now int64) {
 	case wire.Pong:
 		e.onPong(f.Ref, now)
 	case wire.GoAway:
-		e.problem("%s was sent away: %s", e.name(i), f.Reason)
+		e.problem("%s got goAway: %s", e.name(i), f.Reason)
 	case wire.Presence, wire.Typing, wire.Other:
 	}
 }
@@ -136,7 +136,7 @@ func (e *Engine) onDeliver(i int, f *wire.Frame, now int64) {
 	at, number, ok := e.flowOf(f.ID)
 	if !ok {
 		e.book.Stray()
-		e.problem("%s: a message %q of somebody else's", e.name(i), f.ID)
+		e.problem("%s: message %q is not from this run", e.name(i), f.ID)
 		return
 	}
 	fl := &e.flows[at]
@@ -231,7 +231,7 @@ func (e *Engine) onError(i int, f *wire.Frame, now int64) {
 	fl := &e.flows[at]
 	fl.inFlight--
 	if !f.Retryable {
-		e.problem("%s: message %d was refused for good: %s: %.100s", e.name(i), number, code, f.Message)
+		e.problem("%s: message %d was refused permanently: %s: %.100s", e.name(i), number, code, f.Message)
 		e.book.Refuse(at, number)
 		e.pump(at, now)
 		return

@@ -1,4 +1,3 @@
-// Package machine says on what a run was made: processors, kernel, file system,
-// what a process has used, and how long the disk takes to make 4 KiB durable. It also has a
-// process give way to the others there.
+// Package machine describes the machine of a run: CPUs, kernel, file system, the resources that a
+// process has used, and the time to sync 4 KiB.
 package machine

@@ -36,12 +36,11 @@ type Process struct {
 	Cancelled               int64
 }
 
-// System is what all processors together have done, and what a hypervisor kept
-// from them.
+// System is the CPU time of the whole machine, and the time stolen by the hypervisor.
 type System struct{ Busy, Steal time.Duration }
 
-// FileSystem is what a folder lies on. Memory says that it forgets everything:
-// syncs cost nothing there, so that no figure of it means anything.
+// FileSystem describes the file system of a directory. Memory means tmpfs or similar, where syncs
+// are free and results are meaningless.
 type FileSystem struct {
 	Name    string `json:"name"`
 	Device  string `json:"device"`
@@ -55,10 +54,9 @@ const (
 	probeFile  = 4 << 20
 )
 
-// ProbeDisk writes 4 KiB and syncs it, again and again for a time, in a file of
-// its own in the folder, and gives how long each took. It means something only
-// while nothing else writes. What others wrote before, a compiler say, goes to the disk first:
-// the kernel would write it half a minute later, in the midst of what is measured.
+// ProbeDisk repeatedly writes and syncs 4 KiB in a file of its own, and returns the latencies. They
+// are valid only while nothing else writes. It first flushes other processes' dirty pages, which
+// the kernel would otherwise write during the run.
 func ProbeDisk(ctx context.Context, dir string, during time.Duration) (_ *latency.Histogram, err error) {
 	flush()
 	f, err := os.CreateTemp(dir, ".disk-probe-*")

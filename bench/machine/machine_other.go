@@ -8,7 +8,7 @@ import (
 	"runtime"
 )
 
-var errLinux = errors.New("machine: this is read from Linux's /proc")
+var errLinux = errors.New("machine: Linux's /proc is required")
 
 // Describe reads what the machine is.
 func Describe() Machine {

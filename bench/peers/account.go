@@ -52,7 +52,7 @@ func newAccount(chats int, a answers) *account {
 	return acc
 }
 
-// send opens a message and gives its number.
+// send opens a message and returns its number.
 func (a *account) send(c int, intended int64) uint64 {
 	ch := &a.chats[c]
 	ch.messages = append(ch.messages, message{intended: intended})

@@ -46,7 +46,7 @@ func TestAccount(t *testing.T) {
 		{"refused", byServer, func(a *account) { a.send(0, 1); a.refuse(0, 1) }, ledger.Tally{Sent: 1, Refused: 1}, 0},
 		{"a receipt of what did not come", byServer, func(a *account) { a.send(0, 1); a.accept(0, 1); a.receipt(0, 1) },
 			ledger.Tally{Sent: 1, Accepted: 1, Receipts: 1, BadReceipts: 1, Missing: 1}, 1},
-		{"a receipt of nothing", byServer, func(a *account) { a.receipt(0, 7) }, ledger.Tally{Receipts: 1, BadReceipts: 1}, 0},
+		{"a receipt for no message", byServer, func(a *account) { a.receipt(0, 7) }, ledger.Tally{Receipts: 1, BadReceipts: 1}, 0},
 	} {
 		a := newAccount(1, c.answers)
 		c.events(a)

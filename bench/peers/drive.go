@@ -163,7 +163,7 @@ func (f *fleet) receipt(key []byte) {
 	from, number, ok := parseKey(key, f.tag)
 	if !ok || from >= len(f.made) {
 		f.book.tally.BadReceipts++
-		f.problem("a receipt of nothing: %.60q", key)
+		f.problem("a receipt for no message: %.60q", key)
 		return
 	}
 	if at, ok := f.book.receipt(from, number); ok {

@@ -224,7 +224,7 @@ func (f *fleet) drop(i int) {
 	f.protocol.forget(i)
 }
 
-// lose is a connection that ended unasked: it is made anew. What was open on it
+// lose is a connection that ended unexpectedly: it is made again. What was open on it
 // is not sent again: what becomes of it shows in the account.
 func (f *fleet) lose(i int, why error) {
 	c := &f.conns[i]

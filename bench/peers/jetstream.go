@@ -132,7 +132,7 @@ func prepareJetStream(target string, users []int) error {
 	return nil
 }
 
-// natsAnswer reads up to the next message, and gives the error in it.
+// natsAnswer reads up to the next message, and returns the error in it.
 func natsAnswer(in *bufio.Reader, out *bufio.Writer) error {
 	for {
 		line, err := in.ReadString('\n')

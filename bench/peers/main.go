@@ -1,7 +1,6 @@
-// Command peers measures what a user would pick instead of Rookery by the
-// scenarios of Rookery's own bench, and writes results of the same form. It
-// starts a peer with a configuration from conf and its data in a folder of its
-// own, plays its users, and ends it. run.sh runs it beside rookery bench.
+// Command peers runs the scenarios of Rookery's benchmark against other messaging servers and
+// writes results in the same format. It starts a server with a configuration from conf and a
+// temporary data directory, simulates its users, and stops it. run.sh runs it beside rookery bench.
 package main
 
 import (
@@ -74,29 +73,29 @@ func main() {
 func parse(args []string) (*options, error) {
 	o := &options{}
 	fs := flag.NewFlagSet("peers run", flag.ContinueOnError)
-	fs.StringVar(&o.peer, "peer", "", "who is measured: nats, jetstream, jetstream-sync, mosquitto, ejabberd")
+	fs.StringVar(&o.peer, "peer", "", "server to measure: nats, jetstream, jetstream-sync, mosquitto, ejabberd")
 	fs.StringVar(&o.scenario, "scenario", "pairs", "pairs, offline, idle or storm")
 	fs.StringVar(&o.tools.nats, "nats", "nats-server", "the binary")
 	fs.StringVar(&o.tools.mosquitto, "mosquitto", "/usr/sbin/mosquitto", "the binary")
-	fs.StringVar(&o.tools.erl, "erl", "/usr/bin/erl", "what starts ejabberd")
-	fs.StringVar(&o.dir, "dir", os.TempDir(), "where the server's data is put, in a folder that is removed afterwards")
+	fs.StringVar(&o.tools.erl, "erl", "/usr/bin/erl", "command that starts ejabberd")
+	fs.StringVar(&o.dir, "dir", os.TempDir(), "parent of the temporary data directory")
 	fs.StringVar(&o.json, "json", "", "write the result to this file")
-	fs.IntVar(&o.runs, "runs", 1, "how often; the figures are then medians, with their spread")
+	fs.IntVar(&o.runs, "runs", 1, "number of runs; with several, figures are medians with their spread")
 	fs.IntVar(&o.users, "users", 2000, "pairs: users")
 	fs.DurationVar(&o.warm, "warm", 3*time.Second, "pairs: warm-up before each phase")
-	fs.DurationVar(&o.during, "during", 20*time.Second, "pairs: how long each phase is measured")
+	fs.DurationVar(&o.during, "during", 20*time.Second, "pairs: duration of each phase")
 	fs.Float64Var(&o.open, "open", 0.5, "pairs: rate of the open loop, as a share of window 1's; 0 leaves it out")
-	fs.IntVar(&o.recipients, "recipients", 2000, "offline: users who are away; as many others send")
-	fs.IntVar(&o.messages, "messages", 100, "offline: messages for each of them")
-	fs.IntVar(&o.window, "window", 16, "offline: sends that a sender leaves unanswered")
-	closes := fs.String("closes", "receipt", "pairs: what makes room in a window: receipt, or sent, which is the server's own acknowledgement")
+	fs.IntVar(&o.recipients, "recipients", 2000, "offline: offline recipients, each with one sender")
+	fs.IntVar(&o.messages, "messages", 100, "offline: messages per recipient")
+	fs.IntVar(&o.window, "window", 16, "offline: unanswered sends per sender")
+	closes := fs.String("closes", "receipt", "pairs: what frees a slot in the window: receipt, or sent (the server's acknowledgement)")
 	kill := fs.Bool("kill", false, "offline: kill -9 the server when all is stored, and start it again")
 	fs.DurationVar(&o.killAfter, "kill-after", 0, "offline --kill: how long after the last acknowledgement")
 	fs.IntVar(&o.sessions, "sessions", 9500, "idle, storm: connections")
-	fs.DurationVar(&o.rest, "rest", 12*time.Second, "idle: how long the server is left alone before it is weighed")
+	fs.DurationVar(&o.rest, "rest", 12*time.Second, "idle: idle time before memory is measured")
 	fs.IntVar(&o.payload, "payload", 100, "bytes of a message's payload")
-	fs.IntVar(&o.atOnce, "at-once", 2000, "connections that are being opened at a time")
-	fs.Uint64Var(&o.seed, "seed", 1, "of the order in which users take turns")
+	fs.IntVar(&o.atOnce, "at-once", 2000, "concurrent connection attempts")
+	fs.Uint64Var(&o.seed, "seed", 1, "random seed for the order in which users send")
 	fs.DurationVar(&o.probe, "disk-probe", 2*time.Second, "how long the disk is probed before and after")
 	if err := fs.Parse(args); err != nil {
 		return nil, err
@@ -124,15 +123,15 @@ func (o *options) validate(rest []string) error {
 	}
 	_, err := findPeer(o.peer)
 	check(err == nil, "peer: %w", err)
-	check(scenarios()[o.scenario] != nil, "scenario: there is no %q", o.scenario)
+	check(scenarios()[o.scenario] != nil, "unknown scenario %q", o.scenario)
 	check(len(rest) == 0, "unexpected arguments %q", rest)
-	check(o.runs >= 1, "runs: %d is not above 0", o.runs)
-	check(o.users >= 2 && o.users%2 == 0, "users: %d is not an even number above 0", o.users)
-	check(o.sessions >= 2 && o.sessions%2 == 0, "sessions: %d is not an even number above 0", o.sessions)
-	check(o.recipients >= 1 && o.messages >= 1 && o.window >= 1, "recipients, messages, window: one is not above 0")
-	check(o.payload >= keySize && o.payload <= 64<<10, "payload: %d is not from %d to 65536", o.payload, keySize)
-	check(o.atOnce >= 1, "at-once: %d is not above 0", o.atOnce)
-	check(o.during > 0 && o.warm >= 0 && o.rest >= 0 && o.open >= 0, "during, warm, rest, open: one is below 0")
+	check(o.runs >= 1, "runs: %d must be greater than 0", o.runs)
+	check(o.users >= 2 && o.users%2 == 0, "users: %d must be a positive even number", o.users)
+	check(o.sessions >= 2 && o.sessions%2 == 0, "sessions: %d must be a positive even number", o.sessions)
+	check(o.recipients >= 1 && o.messages >= 1 && o.window >= 1, "recipients, messages, window: each must be greater than 0")
+	check(o.payload >= keySize && o.payload <= 64<<10, "payload: %d must be between %d and 65536", o.payload, keySize)
+	check(o.atOnce >= 1, "at-once: %d must be greater than 0", o.atOnce)
+	check(o.during > 0 && o.warm >= 0 && o.rest >= 0 && o.open >= 0, "during, warm, rest, open: none may be negative")
 	return errors.Join(errs...)
 }
 

@@ -108,7 +108,7 @@ func (b *bench) setMark() {
 	b.fleet.mark = b.fleet.now()
 }
 
-// firstPatience is how long a warm-up is drawn out for the first answer.
+// firstTimeout is how long a warm-up is drawn out for the first answer.
 const firstPatience = time.Minute
 
 // stretch runs a drive: warm-up, the measured part, and until all is settled.
@@ -176,7 +176,7 @@ type task struct {
 // stuck is how long nothing may come in a task before it is given up.
 const stuck = time.Minute
 
-// taskPatience bounds the slowest, which stores a thousand a second.
+// taskTimeout bounds the slowest, which stores a thousand a second.
 const taskPatience = 10 * time.Minute
 
 func (b *bench) do(ctx context.Context, t task) (p report.Phase, err error) {
@@ -229,13 +229,13 @@ func (b *bench) finish(r *report.Result) {
 			r.Invalidate("%s: the generator was late by %.1f ms at p99: its latencies are not the server's", p.Name, p.LateMs.P99)
 		}
 		if p.ClientBusy > 0.9 {
-			r.Note("%s: the generator was busy %.0f %% of the time: it may be what bounds the rate", p.Name, 100*p.ClientBusy)
+			r.Note("%s: the generator was busy %.0f %% of the time: it may be the bottleneck", p.Name, 100*p.ClientBusy)
 		}
 		if p.OtherCores > 0.1*float64(r.Machine.Cores) {
-			r.Note("%s: others used %.2f cores of the machine meanwhile", p.Name, p.OtherCores)
+			r.Note("%s: other processes used %.2f cores", p.Name, p.OtherCores)
 		}
 		if p.StealCores > 0.05 {
-			r.Note("%s: the hypervisor kept %.2f cores", p.Name, p.StealCores)
+			r.Note("%s: the hypervisor stole %.2f cores", p.Name, p.StealCores)
 		}
 	}
 }

@@ -39,7 +39,7 @@ const (
 	mqttSubscribes
 )
 
-var errMQTT = errors.New("not what an MQTT server says")
+var errMQTT = errors.New("invalid MQTT packet")
 
 func newMQTT(users int) *mqtt {
 	return &mqtt{next: make([]uint16, users), unacked: make([][]mqttPublish, users)}
@@ -113,7 +113,7 @@ func (p *mqtt) send(f *fleet, i int, number uint64) {
 	p.scratch = b
 }
 
-// mqttSplit takes the first packet off b; n is 0 where more is needed.
+// mqttSplit takes the first packet off b; n is 0 if more is needed.
 func mqttSplit(b []byte) (kind byte, body []byte, n int, err error) {
 	if len(b) < 2 {
 		return 0, nil, 0, nil
@@ -187,7 +187,7 @@ func (p *mqtt) acked(f *fleet, i int, packet uint16) {
 			return
 		}
 	}
-	f.stray(i, "a PUBACK of what is not open")
+	f.stray(i, "a PUBACK for no open message")
 }
 
 func (p *mqtt) published(f *fleet, i int, kind byte, body []byte) error {

@@ -68,7 +68,7 @@ var (
 	natsPongOut = []byte("PONG\r\n")
 )
 
-var errNATS = errors.New("not what a NATS server says")
+var errNATS = errors.New("invalid NATS message")
 
 // natsConsume reads whole operations, until more bytes are needed.
 func natsConsume(f *fleet, i int, b []byte, each func(natsMessage) error) (int, error) {

@@ -152,7 +152,7 @@ func TestAnswersThatAreNone(t *testing.T) {
 	}
 }
 
-// A window is closed by what it is said to be closed by.
+// A window is closed by what it is sent to be closed by.
 func TestWindow(t *testing.T) {
 	f := fleetOf(t, &jetStream{})
 	f.begin(drive{window: 2, closes: atSent}, 0)

@@ -168,7 +168,7 @@ func offline(ctx context.Context, b *bench, r *report.Result) error {
 	return f.settle(ctx, time.Minute)
 }
 
-// crash kills the server, starts it again, and has the senders connect anew.
+// crash kills the server, starts it again, and has the senders connect again.
 func (b *bench) crash(ctx context.Context, r *report.Result, senders int) error {
 	if err := b.fleet.rest(ctx, b.opts.killAfter); err != nil {
 		return err

@@ -36,7 +36,7 @@ type peer struct {
 	prepare func(s *server, users, recipients []int) error
 	// stores says what becomes of a message for somebody who is away.
 	stores storage
-	// introduced says whether a user must have connected once to have a mailbox.
+	// introduced reports whether a user must have connected once to have a mailbox.
 	introduced introduction
 }
 
@@ -100,12 +100,12 @@ func findPeer(name string) (peer, error) {
 		}
 		names = append(names, p.name)
 	}
-	return peer{}, fmt.Errorf("there is no peer %q; there are %s", name, strings.Join(names, ", "))
+	return peer{}, fmt.Errorf("unknown peer %q; choose from %s", name, strings.Join(names, ", "))
 }
 
 // ejabberd is started as its package's ejabberdctl does in the foreground, but
 // as the user who runs this, without a name on the network of Erlang nodes, and
-// with data and logs in a folder of the run's.
+// with data and logs in a directory of the run's.
 func ejabberd(t tools, config, data string) *exec.Cmd {
 	cmd := exec.Command(t.erl, "+K", "true", "+P", "250000", "+Q", "65536", "-noinput", "-mnesia", "dir", `"`+filepath.Join(data, "mnesia")+`"`, "-s", "ejabberd")
 	cmd.Env = append(os.Environ(), "HOME="+data, "EJABBERD_CONFIG_PATH="+config, "EJABBERD_LOG_PATH="+filepath.Join(data, "ejabberd.log"),
@@ -123,14 +123,14 @@ type server struct {
 	dir     string
 	config  string
 	address string // of clients
-	api     string // of administration, where there is one
+	api     string // of administration, if there is one
 	cmd     *exec.Cmd
 	gone    chan struct{} // closed when the process has ended
 }
 
 const startPatience = 90 * time.Second
 
-// startServer starts a peer with its data in a new folder within dir.
+// startServer starts a peer with its data in a new directory within dir.
 func startServer(ctx context.Context, p peer, t tools, dir string) (_ *server, err error) {
 	s := &server{peer: p, tools: t}
 	if s.dir, err = os.MkdirTemp(dir, "peer-"+p.name+"-"); err != nil {

@@ -48,7 +48,7 @@ const (
 	xmppStreamMgt = "urn:xmpp:sm:3"
 )
 
-var errXMPP = errors.New("not what an XMPP server says")
+var errXMPP = errors.New("invalid XMPP stanza")
 
 func newXMPP(host string, users int) *xmpp { return &xmpp{host: host, conns: make([]xmppConn, users)} }
 
@@ -141,7 +141,7 @@ func (p *xmpp) consume(f *fleet, i int, b []byte) (int, error) {
 	}
 }
 
-// begins says whether an element has a name.
+// begins reports whether an element has a name.
 func begins(b []byte, name string) bool {
 	return len(b) > len(name)+1 && b[0] == '<' && string(b[1:1+len(name)]) == name && (b[1+len(name)] == ' ' || b[1+len(name)] == '/' || b[1+len(name)] == '>')
 }

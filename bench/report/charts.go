@@ -17,8 +17,7 @@ import (
 	"github.com/rookery-im/rookery/bench/load/latency"
 )
 
-// The charts' size and colours, the latter told apart also by those who see
-// few (Okabe and Ito, 2008).
+// The charts' size and colours. The palette suits colour-blind readers (Okabe and Ito, 2008).
 const (
 	chartWidth  = 24 * vg.Centimeter
 	chartHeight = 9 * vg.Centimeter

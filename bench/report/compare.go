@@ -7,8 +7,7 @@ import (
 	"text/tabwriter"
 )
 
-// Compare writes two results side by side, and what there is between them that
-// makes the comparison unfair.
+// Compare writes two results side by side and lists differences in their setup.
 func Compare(w io.Writer, a, b *Result) error {
 	if a.Scenario != b.Scenario {
 		return fmt.Errorf("report: %s and %s are not the same scenario", a.Scenario, b.Scenario)
@@ -54,8 +53,7 @@ func cell(r *Result, f Figure) string {
 	return Number(f.Value)
 }
 
-// verdict calls a difference one only where the spreads do not overlap; of
-// single runs nothing is known but that.
+// verdict reports a difference only if the spreads do not overlap. Single runs have no spread.
 func verdict(a, b *Result, before, after Figure) string {
 	sa, okA := a.Spread[before.Name]
 	sb, okB := b.Spread[after.Name]
@@ -95,7 +93,7 @@ func unfair(a, b *Result) (out []string) {
 			out = append(out, name+" failed: "+err.Error())
 		}
 		if len(r.Runs) < 3 {
-			out = append(out, name+" is fewer than three runs: its spread is not known")
+			out = append(out, name+" has fewer than three runs: its spread is unknown")
 		}
 	}
 	return out

@@ -1,3 +1,3 @@
-// Package report is what a run says: a table for people, JSON for programs, a
-// page with charts, and two runs side by side.
+// Package report presents results as a table, as JSON, as an HTML page with charts, and as a
+// comparison of two runs.
 package report

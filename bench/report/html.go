@@ -28,8 +28,7 @@ type pageRow struct {
 	Cells []string
 }
 
-// HTML writes a page that needs nothing but itself: figures, phases, charts,
-// and what a reader must know to believe them.
+// HTML writes a self-contained page with figures, phases, charts and caveats.
 func HTML(w io.Writer, r *Result) error {
 	t, err := template.New("page").Funcs(template.FuncMap{
 		"number": Number,

@@ -7,9 +7,8 @@ import (
 	"github.com/rookery-im/rookery/bench/load/ledger"
 )
 
-// Median of several runs: a result whose figures are medians, each of its own,
-// with their spread. The phases are those of the run that is in the middle by
-// its first figure. One run is its own median.
+// Median combines runs into a result that holds the median and spread of each figure. The phases
+// come from the run whose first figure is the median.
 func Median(runs []Result) *Result {
 	if len(runs) == 1 {
 		return &runs[0]
@@ -28,7 +27,7 @@ func Median(runs []Result) *Result {
 	mid := clone(byFirst[(len(byFirst)-1)/2])
 	mid.Spread = map[string][2]float64{}
 	mid.Started, mid.Seconds = runs[0].Started, 0
-	// What is wrong in any run is wrong.
+	// A problem in any run applies to the result.
 	mid.Valid, mid.Invalid, mid.Notes, mid.Problems = true, nil, nil, nil
 	values := map[string][]float64{}
 	var t ledger.Tally

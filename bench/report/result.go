@@ -67,8 +67,8 @@ type Result struct {
 	// Attacks are of hostile, whose p99Ratio is the greatest of theirs.
 	Attacks []Attack `json:"attacks,omitempty"`
 
-	// LostConnections ended unasked; where a scenario has its clients come back,
-	// they did, and sent again what had no answer.
+	// LostConnections counts connections that ended unexpectedly. If the scenario reconnects, the
+	// clients resent their unanswered messages.
 	LostConnections int `json:"lostConnections"`
 
 	// Window1 and OpenLoop are phases of pairs and devices.
@@ -80,8 +80,8 @@ type Result struct {
 
 	// Tally is the account of all messages of the run.
 	Tally ledger.Tally `json:"tally"`
-	// Valid is false where the measurement itself is at fault, and Invalid says
-	// why; Notes are what a reader must know besides.
+	// Valid is false if the measurement is unreliable, and Invalid gives the reasons. Notes are
+	// further caveats.
 	Valid    bool     `json:"valid"`
 	Invalid  []string `json:"invalid,omitempty"`
 	Notes    []string `json:"notes,omitempty"`
@@ -93,7 +93,7 @@ type Result struct {
 	Machine    machine.Machine     `json:"machine"`
 	FileSystem *machine.FileSystem `json:"fileSystem,omitempty"`
 
-	// Runs are all runs, where there were several; the figures above are then
+	// Runs are all runs, if there were several; the figures above are then
 	// medians, and Spread the least and the most of each.
 	Runs   []Result              `json:"runs,omitempty"`
 	Spread map[string][2]float64 `json:"spread,omitempty"`
@@ -155,8 +155,7 @@ type Phase struct {
 	Messages uint64  `json:"messages"` // accepted in it
 	Rate     float64 `json:"rate"`
 	Offered  float64 `json:"offered,omitempty"` // a second, of an open loop
-	// Overload says that more was offered than can be done, on purpose: a
-	// generator that is late there flatters nobody.
+	// Overload marks a deliberate overload, in which a late generator is expected.
 	Overload bool `json:"overload,omitempty"`
 	// SettleSeconds is how long what was open took when the sending had ended.
 	SettleSeconds float64 `json:"settleSeconds,omitempty"`
@@ -203,9 +202,9 @@ type Phase struct {
 	Curves map[string][]latency.Point `json:"curves,omitempty"`
 }
 
-// Accepted is how long what was accepted waited for that: since it was to be sent,
-// or, where it had been refused, since it was said again. To be refused is an
-// answer, and how long the client then waits is its own choice.
+// Accepted returns the latency of accepted messages: from the scheduled time, or from the retry if
+// the message was refused first. A refusal is an answer, and the retry delay is the client's
+// choice.
 func (p *Phase) Accepted() *latency.Quantiles {
 	if p.AttemptMs != nil {
 		return p.AttemptMs
@@ -229,13 +228,13 @@ func New(scenario string) *Result {
 	return &Result{Format: Format, Scenario: scenario, Started: time.Now().UTC().Truncate(time.Second), Valid: true}
 }
 
-// Invalidate says why the figures must not be believed.
+// Invalidate records why the figures are unreliable.
 func (r *Result) Invalidate(format string, args ...any) {
 	r.Valid = false
 	r.Invalid = append(r.Invalid, fmt.Sprintf(format, args...))
 }
 
-// Note says something that a reader must know.
+// Note records a caveat.
 func (r *Result) Note(format string, args ...any) {
 	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
 }
@@ -246,7 +245,7 @@ func (r *Result) Account(t ledger.Tally) {
 	r.Missing, r.Duplicates, r.OutOfOrder = t.Missing, t.Duplicates, t.OutOfOrder
 }
 
-// Failed says what is wrong with the messages, which no figure makes good.
+// Failed returns an error if any message was lost, duplicated, reordered or corrupted.
 func (r *Result) Failed() error {
 	if r.Tally.Wrong() == 0 {
 		return nil

@@ -11,7 +11,7 @@ import (
 // SlowedMost is how much slower an attack may make the others.
 const SlowedMost = 1.2
 
-// Attack is what others felt of one.
+// Attack is the effect of one attack on other clients.
 type Attack struct {
 	Name string `json:"name"`
 	// Of the time from send to deliver, between people who are connected.
@@ -22,7 +22,8 @@ type Attack struct {
 	WelcomeP50 Slowed `json:"welcomeP50"`
 	// Of the time that it takes to register, where the attack has passwords hashed.
 	RegisterP50 Slowed `json:"registerP50,omitzero"`
-	// ShutOut is how many of both were not served in time, of Came, with the attack.
+	// ShutOut counts the connections and registrations, out of Came, that were not served in time
+	// during the attack.
 	ShutOut int `json:"shutOut"`
 	Came    int `json:"came"`
 	// Score is what the attacker of the last round did, and was answered.
@@ -32,14 +33,14 @@ type Attack struct {
 // Slowed compares a latency with an attack to the same with the control, round by round:
 // the two of a round follow each other, and share what the machine was like just then.
 type Slowed struct {
-	// Factor is the median of the rounds' factors; 0 where nothing could be compared.
+	// Factor is the median of the rounds' factors; 0 if nothing could be compared.
 	Factor float64 `json:"factor"`
 	// The median of endless rounds is above Low, and below High, each with a confidence of
 	// 95 % or more. Both are 0 where rounds are too few, which is below 5.
 	Low  float64 `json:"low"`
 	High float64 `json:"high"`
-	// Pooled is the factor between all that was timed with the one and with the other. A single
-	// stall decides it, on either side; what an attack does only now and then shows nowhere else.
+	// Pooled is the factor between all samples of attack and control. One stall can dominate it,
+	// but it alone shows effects that occur in few rounds.
 	Pooled float64 `json:"pooled"`
 	// WithMs and ControlMs are medians of the rounds.
 	WithMs    float64 `json:"withMs"`

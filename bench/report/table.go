@@ -73,7 +73,7 @@ func phases(b *strings.Builder, all []Phase) {
 // ending is the account, and what to think of it.
 func ending(b *strings.Builder, r *Result) {
 	t := r.Tally
-	fmt.Fprintf(b, "\n%d sent, %d accepted, %d refused for good, %d delivered, %d receipted by %d receipts\n",
+	fmt.Fprintf(b, "\n%d sent, %d accepted, %d refused permanently, %d delivered, %d receipted by %d receipts\n",
 		t.Sent, t.Accepted, t.Refused, t.Delivered, t.Receipted, t.Receipts)
 	fmt.Fprintf(b, "%d missing, %d duplicates, %d out of order, %d never sent, %d bad receipts, %d unanswered, %d without a receipt, %d corrupt\n",
 		t.Missing, t.Duplicates, t.OutOfOrder, t.Phantoms, t.BadReceipts, t.Unanswered, t.Unreceipted, t.Corrupt)

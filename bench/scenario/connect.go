@@ -9,10 +9,10 @@ import (
 	"github.com/rookery-im/rookery/bench/load"
 )
 
-// Who of a group.
+// Who selects users of a cohort.
 type Who uint8
 
-// Everybody, or, in a OneWay group, one side, or only the probes, who are in no group.
+// Senders and recipients are the two sides of a OneWay cohort. The probes belong to no cohort.
 const (
 	Everybody Who = iota
 	Senders
@@ -20,7 +20,7 @@ const (
 	Nobody
 )
 
-// span of a group's users at a worker.
+// span of a cohort's users at a worker.
 func (w *World) span(worker, group int, who Who) load.Span {
 	s := w.spans[worker][group]
 	half := (s.To - s.From) / 2
@@ -35,37 +35,37 @@ func (w *World) span(worker, group int, who Who) load.Span {
 	return s
 }
 
-// poll is how often workers are asked how far they are. What is measured are
-// the times that they note themselves.
+// poll is the interval between status requests to the workers. Measurements use the workers' own
+// timestamps.
 const poll = 50 * time.Millisecond
 
-// Lost connections, come back or not.
+// Lost is the policy for a connection that ends unexpectedly.
 type Return bool
 
-// What becomes of a connection that is lost unasked.
+// The policies for a lost connection.
 const (
 	StayAway Return = false
 	ComeBack Return = true
 )
 
-// Connect brings a group's devices up and waits until all are drained. It gives
-// the time from the first dial to the last drained.
+// Connect connects a cohort's devices and waits until all are drained. It returns the time from the
+// first dial to the last drained frame.
 func (w *World) Connect(ctx context.Context, group int, who Who, back Return) (time.Duration, error) {
 	if err := w.begin(ctx, group, who, back); err != nil {
 		return 0, err
 	}
-	st, err := w.wait(ctx, "connect", 2*time.Minute+time.Duration(w.devs)*connectPatience, func(s load.Status) bool { return s.Live == s.Wanted })
+	st, err := w.wait(ctx, "connect", 2*time.Minute+time.Duration(w.devs)*connectTimeout, func(s load.Status) bool { return s.Live == s.Wanted })
 	if err != nil {
 		return 0, err
 	}
 	w.rate = st.SendsPerSecond
 	took := time.Duration(st.LastDrained - st.FirstDial)
-	w.env.Say("%d connected in %.2f s, %d tries more than one each", st.Live, took.Seconds(), st.Retries)
+	w.env.Printf("%d connected in %.2f s, %d retries", st.Live, took.Seconds(), st.Retries)
 	return took, nil
 }
 
-// connectPatience is for each device, beside what all have.
-const connectPatience = 200 * time.Microsecond
+// connectTimeout is added to the overall timeout for each device.
+const connectTimeout = 200 * time.Microsecond
 
 // begin orders the connections without waiting for them.
 func (w *World) begin(ctx context.Context, group int, who Who, back Return) error {
@@ -77,13 +77,13 @@ func (w *World) begin(ctx context.Context, group int, who Who, back Return) erro
 	return err
 }
 
-// Cut closes a group's connections at once.
+// Cut closes a cohort's connections at once.
 func (w *World) Cut(ctx context.Context, group int, who Who) error {
 	_, err := w.fleet.Each(ctx, func(i int) load.Order { return load.Order{Cut: &load.Cut{Span: w.span(i, group, who)}} })
 	return err
 }
 
-// wait asks the workers until it is so.
+// wait polls the workers until the condition holds.
 func (w *World) wait(ctx context.Context, what string, patience time.Duration, so func(load.Status) bool) (load.Status, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("%s: not done within %v", what, patience))
 	defer cancel()
@@ -101,7 +101,7 @@ func (w *World) wait(ctx context.Context, what string, patience time.Duration, s
 		}
 		if time.Since(said) >= time.Second {
 			said = time.Now()
-			w.env.Say("  %s: %d of %d connected, %d messages open", what, st.Live, st.Wanted, st.Open)
+			w.env.Printf("  %s: %d of %d connected, %d messages open", what, st.Live, st.Wanted, st.Open)
 		}
 		select {
 		case <-ctx.Done():

@@ -1,13 +1,11 @@
-// Package scenario is what is measured: each file is one scenario, a small
-// story told with the same few steps.
+// Package scenario holds the benchmark scenarios, one per file. All use the same steps:
 //
-//	Env.Build       users over the admin address, workers, flows
-//	World.Connect   until all are drained
-//	World.Measure   warm-up, mark, the stretch itself, halt, settle
-//	World.Finish    the account of every message, into the result
+//	Env.Build       create users through the admin API, start workers
+//	World.Connect   connect devices and wait until they are drained
+//	World.Measure   warm up, measure, stop sending, wait for open messages
+//	World.Finish    audit every message and check that the run is valid
 //
-// A scenario says what it did in its Result and judges nothing: whether the
-// messages are all right and the measurement can be believed is found by the
-// steps, the same way for every scenario. To add one, write a type with the
-// methods of Scenario and list it in All.
+// A scenario only records figures. The shared steps decide whether the messages
+// are correct and the measurement is valid. To add a scenario, implement
+// Scenario and list it in All.
 package scenario

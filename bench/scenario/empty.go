@@ -9,8 +9,7 @@ import (
 	"github.com/rookery-im/rookery/bench/report"
 )
 
-// Empty weighs nodes to which nobody is connected: what they take for
-// themselves, and a cluster for its heartbeats.
+// Empty measures the CPU and memory of nodes without clients, including a cluster's heartbeats.
 type Empty struct {
 	Warm   time.Duration
 	During time.Duration
@@ -21,19 +20,19 @@ func (*Empty) Name() string { return "empty" }
 
 // Doc of the scenario.
 func (*Empty) Doc() string {
-	return "nobody is connected: what the node, or the cluster, takes by itself"
+	return "CPU and memory of a node or cluster without clients"
 }
 
 // Flags of the scenario.
 func (e *Empty) Flags(fs *flag.FlagSet) {
-	fs.DurationVar(&e.Warm, "warm", 10*time.Second, "how long it is left alone before")
-	fs.DurationVar(&e.During, "during", time.Minute, "how long it is measured")
+	fs.DurationVar(&e.Warm, "warm", 10*time.Second, "wait before measuring")
+	fs.DurationVar(&e.During, "during", time.Minute, "duration of the measurement")
 }
 
-// Validate names every fault of the parameters.
+// Validate reports every invalid parameter.
 func (e *Empty) Validate() error {
 	var f faults
-	f.check(e.During > 0 && e.Warm >= 0, "during, warm: %v, %v", e.During, e.Warm)
+	f.check(e.During > 0 && e.Warm >= 0, "during (%v) must be positive and warm (%v) must not be negative", e.During, e.Warm)
 	return f.err()
 }
 
@@ -66,7 +65,7 @@ func (e *Empty) Run(ctx context.Context, env *Env) (*report.Result, error) {
 	return r, nil
 }
 
-// look at the node without a load.
+// look samples the node.
 func (e *Env) look(ctx context.Context) (s sample, err error) {
 	if s.metrics, err = e.Node.Metrics(ctx); err != nil {
 		return s, err

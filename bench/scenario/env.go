@@ -21,11 +21,11 @@ type Env struct {
 	Node *target.Node
 	// Out takes progress, in lines.
 	Out io.Writer
-	// Descriptors that a process may open; Workers, where not 0, is how many
-	// processes generate load even if fewer could.
+	// Descriptors is the limit per process. Workers, if not 0, forces the number of load-generating
+	// processes.
 	Descriptors, Workers int
-	// Spawn makes the command of one more process that runs load.Serve. One
-	// worker is enough where nil.
+	// Spawn returns the command for another process that runs load.Serve. If nil, one worker must
+	// suffice.
 	Spawn func() *exec.Cmd
 	// Payload of a message, bytes.
 	Payload int
@@ -45,10 +45,10 @@ const probeEvery = 5 * time.Millisecond
 // reserved descriptors of a worker: pipes, epoll, its files.
 const reserved = 256
 
-// Say prints a line of progress.
-func (e *Env) Say(format string, args ...any) { fmt.Fprintf(e.Out, format+"\n", args...) }
+// Printf prints a line of progress.
+func (e *Env) Printf(format string, args ...any) { fmt.Fprintf(e.Out, format+"\n", args...) }
 
-// Pattern is who sends to whom in a group.
+// Pattern is who sends to whom in a cohort.
 type Pattern uint8
 
 const (
@@ -58,44 +58,44 @@ const (
 	OneWay
 )
 
-// Group of users who are alike.
-type Group struct {
+// Cohort is a set of users that behave alike.
+type Cohort struct {
 	Users, Devices int
 	Pattern        Pattern
 }
 
-// World is the users of a run, and the workers that play them.
+// World holds the users of a run and the workers that simulate them.
 type World struct {
 	env    *Env
 	fleet  load.Fleet
-	groups []Group
-	spans  [][]load.Span // by worker and group: users
+	groups []Cohort
+	spans  [][]load.Span // by worker and cohort: users
 	flows  [][]load.Span // the same: flows
 	total  int           // flows of all
 	devs   int
 	rate   float64 // of sends, as welcome states it
 }
 
-// Carriage is what the connections of a world stand on.
-type Carriage uint8
+// ConnKind selects the kind of connections.
+type ConnKind uint8
 
 const (
-	// Descriptors: each connection has one at both ends.
-	Descriptors Carriage = iota
-	// StandIns: none has, but for those of the probes.
-	StandIns
+	// Sockets: each connection is a real socket.
+	Sockets ConnKind = iota
+	// Virtual: only the probes use sockets; the other connections are virtual.
+	Virtual
 )
 
 // probes are the devices that ping: enough to be on several connections, and in
 // several shards.
 const probes = 4
 
-// Build makes the users, starts the workers, and tells them who they are.
-func (e *Env) Build(ctx context.Context, c Carriage, groups ...Group) (*World, error) {
+// Build creates the users, starts the workers and assigns the users to them.
+func (e *Env) Build(ctx context.Context, c ConnKind, groups ...Cohort) (*World, error) {
 	w := &World{env: e, groups: groups}
 	proof := target.Tokens
-	if c == StandIns {
-		proof = target.Passes
+	if c == Virtual {
+		proof = target.BenchTokens
 	}
 	for _, g := range groups {
 		w.devs += g.Users * g.Devices
@@ -115,7 +115,7 @@ func (e *Env) Build(ctx context.Context, c Carriage, groups ...Group) (*World, e
 	if err != nil {
 		return nil, err
 	}
-	e.Say("%d devices made in %.1f s", w.devs, time.Since(begin).Seconds())
+	e.Printf("%d devices made in %.1f s", w.devs, time.Since(begin).Seconds())
 	setups, err := w.setups(c, made)
 	if err != nil {
 		return nil, err
@@ -140,12 +140,12 @@ func (e *Env) Build(ctx context.Context, c Carriage, groups ...Group) (*World, e
 	return w, nil
 }
 
-// setups says who plays whom. A worker with all the stand-ins has a large heap
-// and much to do: the probes are another's then, so that what they see is the node.
-func (w *World) setups(c Carriage, made [][]target.User) ([]load.Setup, error) {
-	if c == StandIns {
+// setups assigns users to workers. A worker with all the virtual connections has a large heap and
+// is busy, so the probes then run in another worker and measure only the node.
+func (w *World) setups(c ConnKind, made [][]target.User) ([]load.Setup, error) {
+	if c == Virtual {
 		setups := append(w.divide(made, 1), load.Setup{})
-		setups[0].StandIns = w.env.Node.StandIns
+		setups[0].VirtualSocket = w.env.Node.VirtualSocket
 		w.spans = append(w.spans, make([]load.Span, len(w.groups)))
 		w.flows = append(w.flows, make([]load.Span, len(w.groups)))
 		return setups, nil
@@ -182,7 +182,7 @@ func (e *Env) workers(devices int) (int, error) {
 	return n, nil
 }
 
-// divide gives each worker its part of every group; those who talk stay together.
+// divide splits every cohort among the workers and keeps conversation partners together.
 func (w *World) divide(made [][]target.User, n int) []load.Setup {
 	setups := make([]load.Setup, n)
 	w.spans, w.flows = make([][]load.Span, n), make([][]load.Span, n)
@@ -238,7 +238,7 @@ func (e *Env) start(ctx context.Context, n int) (load.Fleet, error) {
 		}
 		f = append(f, worker)
 	}
-	e.Say("%d processes generate the load", n)
+	e.Printf("%d processes generate the load", n)
 	return f, nil
 }
 

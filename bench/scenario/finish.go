@@ -10,11 +10,11 @@ import (
 	"github.com/rookery-im/rookery/bench/report"
 )
 
-// Bounds within which the generator is believed.
+// Limits on the load generator itself. They decide whether a run is valid, not whether the node is
+// fast enough.
 const (
-	// Past both, the generator was too late for what it measures. A latency runs
-	// from the time in the schedule, so lateness is in it: one that is a small
-	// share of it makes the node look a little slower, and is no fault of the figure.
+	// A run is invalid if the generator's lateness exceeds both. Latency is measured from the
+	// scheduled time, so a little lateness only makes the node look slightly slower.
 	lateBound = 10.0 // ms, p99
 	lateShare = 0.1  // of the latencies to sent, p99
 	// offeredBound: an open loop that sends less than this share of what it was
@@ -39,7 +39,7 @@ func (w *World) Finish(ctx context.Context, r *report.Result) error {
 		r.Note("the node limits each device to %.0f sends a second: --self lifts that", w.rate)
 	}
 	if !w.env.Node.Here {
-		r.Note("the node's process is not on this machine: bytes written are not known, and the kernel's memory is that of here")
+		r.Note("the node runs on another machine: bytes written are unknown, and kernel memory is this machine's")
 	}
 	if r.LostConnections = st.Lost; st.Lost > 0 {
 		r.Note("%d connections were lost; %s", st.Lost, strings.Join(st.Losses, "; "))
@@ -50,32 +50,32 @@ func (w *World) Finish(ctx context.Context, r *report.Result) error {
 	return nil
 }
 
-// judge says what makes a phase's figures doubtful.
+// judge records anything that makes a phase's figures doubtful.
 func judge(r *report.Result, p *report.Phase) {
 	switch late := p.LateMs != nil && p.LateMs.P99 > lateBound; {
 	case late && p.Offered == 0:
-		r.Note("%s: the generator was late by %.1f ms at p99: the node can do more, and is quicker, than it says", p.Name, p.LateMs.P99)
+		r.Note("%s: the generator was late by %.1f ms at p99: the figures understate the node", p.Name, p.LateMs.P99)
 	case late && !p.Overload && p.SentMs != nil && p.LateMs.P99 <= lateShare*p.SentMs.P99:
-		r.Note("%s: the generator was late by %.1f ms at p99, up to %.0f %% of what its latencies show: the node is quicker than they say",
+		r.Note("%s: the generator was late by %.1f ms at p99, up to %.0f %% of the latencies: they understate the node",
 			p.Name, p.LateMs.P99, 100*p.LateMs.P99/p.SentMs.P99)
 	case late && !p.Overload:
-		r.Invalidate("%s: the generator was late by %.1f ms at p99, more than %.0f ms and a tenth of the latencies: they are not the node's",
+		r.Invalidate("%s: the generator was late by %.1f ms at p99, more than %.0f ms and a tenth of the latencies: they measure the generator, not the node",
 			p.Name, p.LateMs.P99, lateBound)
 	}
 	if p.Offered > 0 && p.LateMs != nil {
 		asked, made := p.Offered*p.Seconds, float64(p.LateMs.Count)
-		if made < offeredBound*asked-3*math.Sqrt(asked) { // the schedule's own chance, which is Poisson's
-			r.Invalidate("%s: the generator made %.0f turns a second of the %.0f that were asked for", p.Name, made/p.Seconds, p.Offered)
+		if made < offeredBound*asked-3*math.Sqrt(asked) { // allow for the Poisson schedule's variance
+			r.Invalidate("%s: the generator made %.0f actions a second of the %.0f requested", p.Name, made/p.Seconds, p.Offered)
 		}
 	}
 	if p.ClientBusy > busyBound {
-		r.Note("%s: the generator was busy %.0f %% of the time: it may be what bounds the rate, and the node can do more", p.Name, 100*p.ClientBusy)
+		r.Note("%s: the generator was busy %.0f %% of the time: it may be the bottleneck", p.Name, 100*p.ClientBusy)
 	}
 	if p.OtherCores > othersBound*float64(r.Machine.Cores) {
-		r.Note("%s: others used %.2f cores of the machine meanwhile", p.Name, p.OtherCores)
+		r.Note("%s: other processes used %.2f cores", p.Name, p.OtherCores)
 	}
 	if p.StealCores > 0.05 {
-		r.Note("%s: the hypervisor kept %.2f cores", p.Name, p.StealCores)
+		r.Note("%s: the hypervisor stole %.2f cores", p.Name, p.StealCores)
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 // A generator that is late in a closed loop makes the node look worse than it
-// is: that is said, and the rate stands.
+// is: that is sent, and the rate stands.
 func TestLateInAClosedLoop(t *testing.T) {
 	r := report.New("x")
 	r.Machine.Cores = 2

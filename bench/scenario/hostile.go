@@ -17,7 +17,7 @@ import (
 	"github.com/rookery-im/rookery/bench/target"
 )
 
-// Hostile is people who talk at a steady pace while others attack the node.
+// Hostile measures users who send at a steady rate while the node is under attack.
 type Hostile struct {
 	Users     int
 	Rate      float64
@@ -39,10 +39,10 @@ func (*Hostile) Name() string { return "hostile" }
 
 // Doc of the scenario.
 func (*Hostile) Doc() string {
-	return "users in pairs at a steady pace, with an attack and with a control that takes the same processor time: how much slower the node makes them, and those who connect meanwhile"
+	return "how much each attack slows other clients, against a control that uses the same CPU time"
 }
 
-// NeedsLimits says that none may be lifted: they are what is tried.
+// NeedsLimits keeps the default limits, because they are under test.
 func (*Hostile) NeedsLimits() bool { return true }
 
 // usualAttacks are one of each kind.
@@ -50,31 +50,31 @@ const usualAttacks = "slow-headers,slow-frame,tiny-fragments,never-reads,never-a
 
 // Flags of the scenario.
 func (h *Hostile) Flags(fs *flag.FlagSet) {
-	fs.IntVar(&h.Users, "users", 400, "users, two and two of whom talk")
-	fs.Float64Var(&h.Rate, "rate", 1000, "messages a second, of all together")
+	fs.IntVar(&h.Users, "users", 400, "number of users, who send in pairs")
+	fs.Float64Var(&h.Rate, "rate", 1000, "total messages per second")
 	fs.DurationVar(&h.Warm, "warm", 700*time.Millisecond, "warm-up before each phase, not counted")
-	fs.DurationVar(&h.During, "during", 2500*time.Millisecond, "how long each phase is measured")
-	fs.IntVar(&h.Rounds, "rounds", 13, "how often each attack is measured; below 5 chance cannot be told, and more tell it better")
-	fs.StringVar(&h.Attacks, "attack", usualAttacks, "attacks, with commas between them, or all; control measures the control itself, which ought to give x1")
-	fs.IntVar(&h.Attackers, "attackers", 64, "accounts of the attackers")
-	fs.IntVar(&h.Conns, "conns", 2000, "connections of an attack that only holds them")
-	fs.IntVar(&h.HalfOpen, "half-open", 10_000, "connections of the attacks of that name")
-	fs.DurationVar(&h.Settle, "settle", 8*time.Second, "how long the users talk before the first attack")
+	fs.DurationVar(&h.During, "during", 2500*time.Millisecond, "duration of each phase")
+	fs.IntVar(&h.Rounds, "rounds", 13, "rounds per attack; confidence bounds need at least 5")
+	fs.StringVar(&h.Attacks, "attack", usualAttacks, "comma-separated attacks, or all; control measures the control itself, which should give x1")
+	fs.IntVar(&h.Attackers, "attackers", 64, "number of attacker accounts")
+	fs.IntVar(&h.Conns, "conns", 2000, "connections for attacks that only hold them open")
+	fs.IntVar(&h.HalfOpen, "half-open", 10_000, "connections for the half-open attacks")
+	fs.DurationVar(&h.Settle, "settle", 8*time.Second, "how long the users send before the first attack")
 }
 
-// Validate names every fault of the parameters.
+// Validate reports every invalid parameter.
 func (h *Hostile) Validate() error {
 	var f faults
 	f.even("users", h.Users)
-	f.check(h.Rate > 0, "rate: %g is not above 0", h.Rate)
-	f.check(h.During > 0 && h.Warm >= 0, "during, warm: %v, %v", h.During, h.Warm)
-	f.check(h.Rounds > 0, "rounds: %d is not above 0", h.Rounds)
-	f.check(h.Attackers > 0 && h.Conns > 0 && h.HalfOpen > 0, "attackers, conns, half-open: %d, %d, %d are not above 0", h.Attackers, h.Conns, h.HalfOpen)
-	f.check(h.Settle > 0, "settle: %v is not above 0", h.Settle)
+	f.check(h.Rate > 0, "rate: %g must be greater than 0", h.Rate)
+	f.check(h.During > 0 && h.Warm >= 0, "during (%v) must be positive and warm (%v) must not be negative", h.During, h.Warm)
+	f.check(h.Rounds > 0, "rounds: %d must be greater than 0", h.Rounds)
+	f.check(h.Attackers > 0 && h.Conns > 0 && h.HalfOpen > 0, "attackers, conns, half-open: %d, %d, %d must be greater than 0", h.Attackers, h.Conns, h.HalfOpen)
+	f.check(h.Settle > 0, "settle: %v must be greater than 0", h.Settle)
 	for _, name := range h.attacks() {
 		_, ok := hostile.Find(name)
 		ok = ok || name == hostile.Control
-		f.check(ok, "attack: there is none called %q; they are %s", name, strings.Join(hostile.Names(), ", "))
+		f.check(ok, "attack: unknown attack %q; choose from %s", name, strings.Join(hostile.Names(), ", "))
 	}
 	return f.err()
 }
@@ -89,7 +89,7 @@ func (h *Hostile) attacks() []string {
 // Run measures once.
 func (h *Hostile) Run(ctx context.Context, env *Env) (_ *report.Result, err error) {
 	r := report.New(h.Name())
-	w, err := env.Build(ctx, Descriptors, Group{Users: h.Users, Devices: 1, Pattern: Both})
+	w, err := env.Build(ctx, Sockets, Cohort{Users: h.Users, Devices: 1, Pattern: Both})
 	if err != nil {
 		return nil, err
 	}
@@ -97,9 +97,9 @@ func (h *Hostile) Run(ctx context.Context, env *Env) (_ *report.Result, err erro
 	if _, err := w.Connect(ctx, 0, Everybody, StayAway); err != nil {
 		return nil, err
 	}
-	// Whoever has just come is one of a crowd to the node, and not yet of the people
-	// whom it keeps from one.
-	if _, err := w.Measure(ctx, Stretch{Name: "settling", Drive: load.Drive{Rate: h.Rate}, During: h.Settle}); err != nil {
+	// The node protects only established clients from a flood of new connections, so let ours
+	// become established.
+	if _, err := w.Measure(ctx, PhaseSpec{Name: "settling", Drive: load.Drive{Rate: h.Rate}, During: h.Settle}); err != nil {
 		return nil, err
 	}
 	if err := h.measure(ctx, env, w, r); err != nil {
@@ -112,8 +112,8 @@ func (h *Hostile) Run(ctx context.Context, env *Env) (_ *report.Result, err erro
 	return r, w.Finish(ctx, r)
 }
 
-// field makes the accounts of the n-th attack. They and its addresses are its own: it is not to
-// meet a node that holds them off already for what the attack before did.
+// field creates the accounts of the n-th attack. Each attack has its own accounts and addresses, so
+// that it is not penalized for the previous one.
 func (h *Hostile) field(ctx context.Context, env *Env, n int, attack string) (hostile.Field, error) {
 	f := hostile.Field{Address: env.Node.Address, Subnet: byte(attackSubnet + n%attackSubnets), Conns: h.Conns}
 	if strings.HasPrefix(attack, "half-open") {
@@ -127,7 +127,7 @@ func (h *Hostile) field(ctx context.Context, env *Env, n int, attack string) (ho
 	return f, nil
 }
 
-// newcomersOf makes the accounts of those who come during the attacks.
+// newcomersOf creates the accounts that connect during the attacks.
 func newcomersOf(ctx context.Context, env *Env) (*hostile.Newcomers, error) {
 	n := &hostile.Newcomers{Address: env.Node.Address, Subnet: attackSubnet + attackSubnets}
 	users, err := accounts(ctx, env, int(2*hostile.NewcomerPatience/hostile.NewcomerEvery))
@@ -160,7 +160,7 @@ func (h *Hostile) measure(ctx context.Context, env *Env, w *World, r *report.Res
 		return err
 	}
 	for i, name := range h.attacks() {
-		o := &ordeal{name: name, stretch: h.stretch(), newcomers: newcomers}
+		o := &attackTrial{name: name, stretch: h.stretch(), newcomers: newcomers}
 		if o.field, err = h.field(ctx, env, i, name); err != nil {
 			return err
 		}
@@ -171,7 +171,7 @@ func (h *Hostile) measure(ctx context.Context, env *Env, w *World, r *report.Res
 			r.Phases = append(r.Phases, o.with[k].Phase, o.control[k].Phase)
 		}
 		a := o.outcome()
-		env.Say("%s: deliver p50 %v, mean %v, p99 %v; welcome p50 %v", name, a.P50, a.Mean, a.P99, a.WelcomeP50)
+		env.Printf("%s: deliver p50 %v, mean %v, p99 %v; welcome p50 %v", name, a.P50, a.Mean, a.P99, a.WelcomeP50)
 		r.Note("%s: the last attacker: %s", name, a.Score)
 		r.Attacks, r.P99Ratio = append(r.Attacks, a), max(r.P99Ratio, a.P99.Factor)
 	}
@@ -181,7 +181,7 @@ func (h *Hostile) measure(ctx context.Context, env *Env, w *World, r *report.Res
 // attack starts an attacker in a process of its own; ended waits for its report.
 func (e *Env) attack(ctx context.Context, o hostile.Orders) (ended func() (hostile.Report, error), err error) {
 	if e.Spawn == nil {
-		return nil, errors.New("scenario: nothing says how to start an attacker")
+		return nil, errors.New("scenario: no command to start an attacker")
 	}
 	orders, err := json.Marshal(o)
 	if err != nil {

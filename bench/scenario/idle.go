@@ -14,11 +14,11 @@ import (
 	"github.com/rookery-im/rookery/bench/target"
 )
 
-// Idle holds many sessions that do nothing, and weighs them.
+// Idle measures the memory of many idle sessions.
 type Idle struct {
 	Sessions int
 	Rest     time.Duration
-	StandIn  bool
+	Virtual  bool
 	Sample   int
 }
 
@@ -27,20 +27,20 @@ func (*Idle) Name() string { return "idle" }
 
 // Doc of the scenario.
 func (*Idle) Doc() string {
-	return "authenticated sessions that do nothing: what each costs; then one message to each"
+	return "memory per idle session, then one message to each"
 }
 
-// HibernateAfter is when users of a node with stand-ins hibernate; a node's own
-// default is a minute, which would not be over within the run.
+// HibernateAfter shortens hibernate-after for runs with virtual connections; the default of a
+// minute would outlast the run.
 const HibernateAfter = 15 * time.Second
 
 // Defaults of idle.
 const (
 	idleSessions         = 19_000
-	idleStandIns         = 1_000_000
+	idleVirtual          = 1_000_000
 	idleSample           = 50_000
 	hibernated           = 0.01 // the share of users that may still be awake when the sessions are weighed
-	hibernatePatience    = 90 * time.Second
+	hibernateTimeout     = 90 * time.Second
 	collectionsForced    = 3
 	bytesPerMiB          = 1 << 20
 	metricLive           = "rookery_host_live_actors"
@@ -50,47 +50,46 @@ const (
 
 // Flags of the scenario.
 func (i *Idle) Flags(fs *flag.FlagSet) {
-	fs.IntVar(&i.Sessions, "sessions", 0, fmt.Sprintf("sessions, each of a user of its own; at most what descriptors allow (default %d; with --stand-in %d)", idleSessions, idleStandIns))
-	fs.DurationVar(&i.Rest, "rest", 12*time.Second, "how long the node is left alone before it is weighed, once its users hibernate")
-	fs.BoolVar(&i.StandIn, "stand-in", false, "with --self: put a stand-in in place of each session's descriptor, and of that alone, to go beyond what a process may open")
-	fs.IntVar(&i.Sample, "sample", idleSample, "with --stand-in: how many of them get a message in the end")
+	fs.IntVar(&i.Sessions, "sessions", 0, fmt.Sprintf("sessions, one per user, capped by the descriptor limit (default %d; with --stand-in %d)", idleSessions, idleVirtual))
+	fs.DurationVar(&i.Rest, "rest", 12*time.Second, "idle time between hibernation and the memory measurement")
+	fs.BoolVar(&i.Virtual, "stand-in", false, "with --self: use virtual connections, which have no socket, to exceed the descriptor limit")
+	fs.IntVar(&i.Sample, "sample", idleSample, "with --stand-in: sessions that get a message at the end")
 }
 
-// NeedsStandIns says that the node must take them.
-func (i *Idle) NeedsStandIns() bool { return i.StandIn }
+// NeedsVirtual reports whether the node must accept virtual connections.
+func (i *Idle) NeedsVirtual() bool { return i.Virtual }
 
-// Validate names every fault of the parameters.
+// Validate reports every invalid parameter.
 func (i *Idle) Validate() error {
 	if i.Sessions == 0 {
 		i.Sessions = idleSessions
-		if i.StandIn {
-			i.Sessions = idleStandIns
+		if i.Virtual {
+			i.Sessions = idleVirtual
 		}
 	}
 	var f faults
-	f.check(i.Sessions >= 2, "sessions: %d is below 2", i.Sessions)
-	f.check(i.Rest >= 0, "rest: %v is below 0", i.Rest)
+	f.check(i.Sessions >= 2, "sessions: %d must be at least 2", i.Sessions)
+	f.check(i.Rest >= 0, "rest: %v must not be negative", i.Rest)
 	f.even("sample", i.Sample)
 	return f.err()
 }
 
-// weight of the node, and of the kernel that serves it; bytes.
+// weight is the memory of the node and of the kernel, in bytes.
 type weight struct {
 	resident float64
 	kernel   float64
 	parts    report.Resident
 }
 
-// weigh reads the memory after two collections, as the runtime would do by itself
-// within some minutes of idling: garbage of the set-up is not the sessions', and
-// what pools keep goes with the second.
+// weigh reads the memory after two collections, which an idle runtime would run within minutes
+// anyway. The first drops the setup's garbage; the second empties the pools.
 func (e *Env) weigh(ctx context.Context, rest time.Duration) (weight, error) {
 	for range 2 {
 		if _, err := e.Node.Collect(ctx); err != nil {
 			return weight{}, err
 		}
 	}
-	if err := pass(ctx, rest); err != nil { // the runtime gives pages back by and by
+	if err := pass(ctx, rest); err != nil { // the runtime returns pages gradually
 		return weight{}, err
 	}
 	m, err := e.Node.Metrics(ctx)
@@ -137,38 +136,38 @@ func (e *Env) sessionsWithin(r *report.Result, n int) int {
 	return n / 2 * 2
 }
 
-// people says how many there are, and what they stand on.
-func (i *Idle) people(env *Env, r *report.Result) (n, sample int, c Carriage) {
-	if !i.StandIn {
+// size returns the number of sessions, the sample size and the kind of connections.
+func (i *Idle) size(env *Env, r *report.Result) (n, sample int, c ConnKind) {
+	if !i.Virtual {
 		n = env.sessionsWithin(r, i.Sessions)
-		return n, n, Descriptors
+		return n, n, Sockets
 	}
 	n = i.Sessions / 2 * 2
 	if sample = min(i.Sample, n); sample < n {
-		r.Note("a message was sent to %d of the %d sessions: to all would take too long", sample, n)
+		r.Note("a message was sent to %d of the %d sessions, to keep the run short", sample, n)
 	}
-	r.Note("descriptors are stand-ins: the kernel's bytes for a socket are not in kernelBytesPerSession, and what an opening handshake leaves behind is in no figure")
-	return n, sample, StandIns
+	r.Note("connections are virtual: kernelBytesPerSession has no socket memory, and no figure includes the WebSocket handshake")
+	return n, sample, Virtual
 }
 
 // Run measures once.
 func (i *Idle) Run(ctx context.Context, env *Env) (_ *report.Result, err error) {
 	if len(env.Node.Others) > 0 {
-		return nil, errors.New("idle weighs one node: leave --nodes out")
+		return nil, errors.New("idle measures one node: omit --nodes")
 	}
 	r := report.New(i.Name())
-	n, sample, carriage := i.people(env, r)
+	n, sample, carriage := i.size(env, r)
 	if !env.Node.Own() {
-		r.Note("the node is not fresh: what it held before is taken for its base")
+		r.Note("the node is not fresh: its earlier memory is the baseline")
 	}
-	if err := i.listen(ctx, env, r); err != nil {
+	if err := i.baseline(ctx, env, r); err != nil {
 		return nil, err
 	}
 	base, err := env.weigh(ctx, i.Rest/restShareBeforeUsers)
 	if err != nil {
 		return nil, err
 	}
-	w, err := env.Build(ctx, carriage, Group{Users: n, Devices: 1, Pattern: Both})
+	w, err := env.Build(ctx, carriage, Cohort{Users: n, Devices: 1, Pattern: Both})
 	if err != nil {
 		return nil, err
 	}
@@ -179,13 +178,14 @@ func (i *Idle) Run(ctx context.Context, env *Env) (_ *report.Result, err error) 
 	if err := env.hibernate(ctx, r, n); err != nil {
 		return nil, err
 	}
-	runtime.GC() // what the workers' orders have left here, and not while pings are counted
-	if i.StandIn {
-		// The first worker answers the pings of all of them, as phones elsewhere would. The probes are another's.
+	runtime.GC() // collect the setup's garbage before pings are timed
+	if i.Virtual {
+		// The first worker answers the pings of all sessions, which real phones would do on their
+		// own CPUs. The probes run in another worker.
 		if _, err := w.fleet[0].Do(ctx, load.Order{Yield: true}); err != nil {
 			return nil, err
 		}
-		r.Note("from then on the process of the stand-ins gave way to the node: the latencies of one message to each are more than the node's")
+		r.Note("the generator of the virtual connections ran at idle priority: the latencies of \"one to each\" understate the node")
 	}
 	standing, err := env.Node.Collect(ctx)
 	if err != nil {
@@ -210,8 +210,8 @@ func (i *Idle) Run(ctx context.Context, env *Env) (_ *report.Result, err error) 
 	return r, w.Finish(ctx, r)
 }
 
-// while measures for as long as the start of a task takes, in which nobody talks; it gives the longest
-// wait for a pong, in milliseconds.
+// while measures a task during which no messages are sent. It returns the longest wait for a pong,
+// in milliseconds.
 func (w *World) while(ctx context.Context, r *report.Result, t Task) (stall float64, err error) {
 	t.Done = func(load.Status) bool { return true }
 	t.Took = func(s load.Status) (int64, int64) { return s.LastDrained, s.Now }
@@ -221,7 +221,7 @@ func (w *World) while(ctx context.Context, r *report.Result, t Task) (stall floa
 		return 0, err
 	}
 	p.Seconds = time.Since(begun).Seconds()
-	p.MaxPauseMs = 0 // since the start, of what stands is in the result
+	p.MaxPauseMs = 0 // this counts from the node's start; the result has the figure for idle sessions
 	r.Phases = append(r.Phases, p)
 	if p.PingMs != nil {
 		stall = p.PingMs.Max
@@ -229,10 +229,10 @@ func (w *World) while(ctx context.Context, r *report.Result, t Task) (stall floa
 	return stall, nil
 }
 
-// listen pings the node while nobody is there: the machine has stalls of its own, and less than those
-// cannot be seen in what follows.
-func (i *Idle) listen(ctx context.Context, env *Env, r *report.Result) error {
-	w, err := env.Build(ctx, Descriptors, Group{Users: 2, Devices: 1, Pattern: Both})
+// baseline pings the node before any session exists. The machine's own stalls are the floor for
+// later measurements.
+func (i *Idle) baseline(ctx context.Context, env *Env, r *report.Result) error {
+	w, err := env.Build(ctx, Sockets, Cohort{Users: 2, Devices: 1, Pattern: Both})
 	if err != nil {
 		return err
 	}
@@ -242,8 +242,8 @@ func (i *Idle) listen(ctx context.Context, env *Env, r *report.Result) error {
 	return errors.Join(err, w.Close())
 }
 
-// hibernate waits until the node has put its users to rest: until then they cost
-// what busy ones do.
+// hibernate waits until the node's users have hibernated; until then they cost as much as active
+// ones.
 func (e *Env) hibernate(ctx context.Context, r *report.Result, n int) error {
 	begun := time.Now()
 	for {
@@ -253,11 +253,11 @@ func (e *Env) hibernate(ctx context.Context, r *report.Result, n int) error {
 		}
 		live := m[metricLive]
 		if live <= hibernated*float64(n) {
-			e.Say("its users hibernate, after %.0f s", time.Since(begun).Seconds())
+			e.Printf("users hibernated after %.0f s", time.Since(begun).Seconds())
 			return nil
 		}
-		if time.Since(begun) > hibernatePatience {
-			r.Note("%.0f users were still awake when the sessions were weighed, and cost more than they will", live)
+		if time.Since(begun) > hibernateTimeout {
+			r.Note("%.0f users had not hibernated when memory was measured, so the figure is too high", live)
 			return nil
 		}
 		if err := pass(ctx, time.Second/2); err != nil {
@@ -266,7 +266,7 @@ func (e *Env) hibernate(ctx context.Context, r *report.Result, n int) error {
 	}
 }
 
-// collect has the collector run again and again, for the pings to see.
+// collect forces several collections while the pings are timed.
 func (e *Env) collect(ctx context.Context, r *report.Result, since target.Collections) error {
 	var last target.Collections
 	for range collectionsForced {
@@ -291,18 +291,18 @@ func (i *Idle) weigh(ctx context.Context, env *Env, r *report.Result, n int, bas
 	r.HeapBytesPerSession, r.Resident = parts.Heap, &parts
 	r.OtherBytesPerSession = r.BytesPerSession - r.HeapBytesPerSession
 	r.KernelBytesPerSession = (full.kernel - base.kernel) / each
-	if !i.StandIn { // both ends of each connection are in this kernel
+	if !i.Virtual { // both ends of each connection are in this kernel
 		r.KernelBytesPerSession /= 2
 	}
-	env.Say("resident %s MiB before, %s MiB with %d sessions", report.Number(base.resident/bytesPerMiB), report.Number(full.resident/bytesPerMiB), n)
+	env.Printf("resident %s MiB before, %s MiB with %d sessions", report.Number(base.resident/bytesPerMiB), report.Number(full.resident/bytesPerMiB), n)
 	return nil
 }
 
 // wave is how many send at the same moment: an answer is due within seconds.
 const wave = 20_000
 
-// oneToEach has the first users of a group of pairs send one message, and waits
-// for all of them: a session that answers pings may still be deaf.
+// oneToEach makes the first users of a cohort of pairs send one message each, and waits for
+// delivery. A session that answers pings could still fail to deliver.
 func (w *World) oneToEach(ctx context.Context, group, users int) (report.Phase, error) {
 	st, err := w.fleet.Status(ctx)
 	if err != nil {
@@ -315,11 +315,11 @@ func (w *World) oneToEach(ctx context.Context, group, users int) (report.Phase, 
 		}
 	}
 	p, err := w.Do(ctx, Task{
-		Name: "one to each", Patience: 2 * time.Minute, Done: arrived(users),
+		Name: "one to each", Timeout: 2 * time.Minute, Done: arrived(users),
 		Start: func(ctx context.Context) error {
 			for from := 0; from < users; from += wave {
 				to := min(from+wave, users)
-				s := Stretch{Name: "drive", Group: group, Drive: load.Drive{Window: 1, Limit: 1}, Part: load.Span{From: from, To: to}}
+				s := PhaseSpec{Name: "drive", Group: group, Drive: load.Drive{Window: 1, Limit: 1}, Part: load.Span{From: from, To: to}}
 				if err := w.driveAll(ctx, s); err != nil {
 					return err
 				}

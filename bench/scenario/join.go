@@ -14,7 +14,7 @@ import (
 
 // Join has one more node join a cluster that holds messages, while pairs talk.
 type Join struct {
-	laden
+	preloaded
 	Warm     time.Duration
 	During   time.Duration
 	Patience time.Duration
@@ -36,11 +36,11 @@ func (j *Join) Flags(fs *flag.FlagSet) {
 	fs.DurationVar(&j.Patience, "patience", 2*time.Minute, "how long the move may take")
 }
 
-// Validate names every fault of the parameters.
+// Validate reports every invalid parameter.
 func (j *Join) Validate() error {
 	var f faults
 	j.check(&f)
-	f.check(j.During > 0 && j.Warm >= 0 && j.Patience >= j.During, "during, warm, patience: %v, %v, %v", j.During, j.Warm, j.Patience)
+	f.check(j.During > 0 && j.Warm >= 0 && j.Patience >= j.During, "during (%v), warm (%v) or patience (%v) is out of range", j.During, j.Warm, j.Patience)
 	return f.err()
 }
 
@@ -120,8 +120,8 @@ func (j *Join) move(ctx context.Context, w *World, r *report.Result) error {
 	return nil
 }
 
-func (j *Join) stretch(name string) Stretch {
-	return Stretch{Name: name, Drive: load.Drive{Rate: j.Rate}, Warm: j.Warm, During: j.During}
+func (j *Join) stretch(name string) PhaseSpec {
+	return PhaseSpec{Name: name, Drive: load.Drive{Rate: j.Rate}, Warm: j.Warm, During: j.During}
 }
 
 // settled waits for a cluster in which nothing is to be moved.

@@ -12,13 +12,13 @@ import (
 	"github.com/rookery-im/rookery/bench/target"
 )
 
-// Stretch is one phase that is to be measured.
-type Stretch struct {
+// PhaseSpec describes one phase to measure.
+type PhaseSpec struct {
 	Name string
 	// Drive of all workers together; From and To are set by Group.
 	Drive load.Drive
 	Group int
-	// Part of each worker's flows, by number; all of them where empty.
+	// Part of each worker's flows, by number; all of them if empty.
 	Part   load.Span
 	Warm   time.Duration
 	During time.Duration
@@ -26,17 +26,17 @@ type Stretch struct {
 	// up to Most.
 	Checkpoints int
 	Most        time.Duration
-	// Begin, where set, is what the measured part begins with; it goes on until
+	// Begin, if set, is what the measured part begins with; it goes on until
 	// Until, asked each second, says so, up to Most.
 	Begin func(ctx context.Context) error
 	Until func(ctx context.Context) (bool, error)
-	// Settle is how long what is open may take when the sending has ended.
+	// Settle is how long open messages may take after sending has stopped.
 	Settle time.Duration
 	// Overload says that the drive offers more than can be done.
 	Overload bool
 }
 
-// sample is a moment, as seen by everybody.
+// sample holds the counters of node, workers and machine at one moment.
 type sample struct {
 	at      time.Time
 	load    load.Status
@@ -56,10 +56,9 @@ func (w *World) sample(ctx context.Context) (s sample, err error) {
 	return s, err
 }
 
-// Measure runs a stretch: warm-up, the measured part, halt, and until all is
-// settled. What it gives are the figures of the measured part; the latencies are
-// of all messages that were to be sent in it, however late their answers came.
-func (w *World) Measure(ctx context.Context, s Stretch) (report.Phase, error) {
+// Measure runs a phase: warm up, measure, stop sending, and wait for open messages. Latencies cover
+// every message scheduled in the measured part, however late its answer.
+func (w *World) Measure(ctx context.Context, s PhaseSpec) (report.Phase, error) {
 	was, err := w.fleet.Status(ctx)
 	if err != nil {
 		return report.Phase{}, err
@@ -115,19 +114,19 @@ func (w *World) Measure(ctx context.Context, s Stretch) (report.Phase, error) {
 		return p, err
 	}
 	latencies(&p, load.Merge(replies))
-	w.env.Say("%s: %s/s, server %s and client %s CPU s per million", s.Name, report.Number(p.Rate), report.Number(p.ServerCPUPerMillion), report.Number(p.ClientCPUPerMillion))
+	w.env.Printf("%s: %s/s, server %s and client %s CPU s per million", s.Name, report.Number(p.Rate), report.Number(p.ServerCPUPerMillion), report.Number(p.ClientCPUPerMillion))
 	return p, nil
 }
 
 // driveAll gives every worker its share.
-func (w *World) driveAll(ctx context.Context, s Stretch) error {
+func (w *World) driveAll(ctx context.Context, s PhaseSpec) error {
 	flows := 0
 	for i := range w.fleet {
 		f := w.flows[i][s.Group]
 		flows += f.To - f.From
 	}
 	if flows == 0 {
-		return fmt.Errorf("scenario: %s: nobody sends", s.Name)
+		return fmt.Errorf("scenario: %s: no senders", s.Name)
 	}
 	_, err := w.fleet.Each(ctx, func(i int) load.Order {
 		d, f := s.Drive, w.flows[i][s.Group]
@@ -190,7 +189,7 @@ func (w *World) watch(ctx context.Context, name string, during time.Duration, en
 		second.At = time.Since(begin).Seconds()
 		seen.series = append(seen.series, second)
 		last = now
-		w.env.Say("  %-20s %3.0f s  %8s/s  server %.2f, client %.2f cores  %d open", name, second.At, report.Number(second.Rate), second.ServerCores, second.ClientCores, now.load.Open)
+		w.env.Printf("  %-20s %3.0f s  %8s/s  server %.2f, client %.2f cores  %d open", name, second.At, report.Number(second.Rate), second.ServerCores, second.ClientCores, now.load.Open)
 	}
 }
 
@@ -267,18 +266,18 @@ func latencies(p *report.Phase, r load.Report) {
 	}
 }
 
-// settle waits until no more is open than was before. What stays open for too long
-// is no error here: the account will say what it is.
+// settle waits until no more messages are open than before. A timeout is not an error here; the
+// ledger reports what is missing.
 func (w *World) settle(ctx context.Context, name string, before int, patience time.Duration) error {
 	if patience == 0 {
 		patience = 30 * time.Second
 	}
 	_, err := w.wait(ctx, name+", settling", patience, func(s load.Status) bool {
-		// Nothing has come for long: nothing will.
+		// Give up after a long silence.
 		return s.Open <= before || s.LastEvent > 0 && s.Live == 0 && s.Now-s.LastEvent > int64(5*time.Second)
 	})
 	if err != nil && ctx.Err() == nil {
-		w.env.Say("  %v", err)
+		w.env.Printf("  %v", err)
 		return nil
 	}
 	return err

@@ -10,8 +10,7 @@ import (
 	"github.com/rookery-im/rookery/bench/report"
 )
 
-// Offline stores messages for users who are not there, and lets them all come
-// at once.
+// Offline stores messages for offline users and then connects them all at once.
 type Offline struct {
 	Users    int
 	Messages int
@@ -24,23 +23,23 @@ func (*Offline) Name() string { return "offline" }
 
 // Doc of the scenario.
 func (*Offline) Doc() string {
-	return "messages for users who are away: stored, then all drained; with --kill the node is killed in between"
+	return "store messages for offline users, then drain them; --kill kills the node in between"
 }
 
 // Flags of the scenario.
 func (o *Offline) Flags(fs *flag.FlagSet) {
-	fs.IntVar(&o.Users, "users", 2000, "users who are away; as many others send, one to each")
-	fs.IntVar(&o.Messages, "messages", 100, "messages for each of them")
-	fs.IntVar(&o.Window, "window", 16, "sends that a sender leaves unanswered")
+	fs.IntVar(&o.Users, "users", 2000, "offline recipients, each with one sender")
+	fs.IntVar(&o.Messages, "messages", 100, "messages per recipient")
+	fs.IntVar(&o.Window, "window", 16, "unanswered sends per sender")
 	fs.BoolVar(&o.Kill, "kill", false, "kill -9 the node when all is stored, and start it again (with --self)")
 }
 
-// Validate names every fault of the parameters.
+// Validate reports every invalid parameter.
 func (o *Offline) Validate() error {
 	var f faults
-	f.check(o.Users >= 1, "users: %d is not above 0", o.Users)
-	f.check(o.Messages >= 1 && o.Messages <= 5000, "messages: %d is not from 1 to 5000, which is what one sender may fill of a mailbox", o.Messages)
-	f.check(o.Window >= 1, "window: %d is not above 0", o.Window)
+	f.check(o.Users >= 1, "users: %d must be greater than 0", o.Users)
+	f.check(o.Messages >= 1 && o.Messages <= 5000, "messages: %d must be between 1 and 5000, one sender's mailbox quota", o.Messages)
+	f.check(o.Window >= 1, "window: %d must be greater than 0", o.Window)
 	return f.err()
 }
 
@@ -50,7 +49,7 @@ func (o *Offline) Run(ctx context.Context, env *Env) (_ *report.Result, err erro
 		return nil, errors.New("kill: only a node that the bench has started may be killed: use --self")
 	}
 	r := report.New(o.Name())
-	w, err := env.Build(ctx, Descriptors, Group{Users: 2 * o.Users, Devices: 1, Pattern: OneWay})
+	w, err := env.Build(ctx, Sockets, Cohort{Users: 2 * o.Users, Devices: 1, Pattern: OneWay})
 	if err != nil {
 		return nil, err
 	}
@@ -119,18 +118,18 @@ func (w *World) drain(ctx context.Context, group, messages int) (report.Phase, e
 	})
 }
 
-// crash kills the node, starts it again, and gives the time from the start of
+// crash kills the node, starts it again, and returns the time from the start of
 // the process to ready.
 func (w *World) crash(ctx context.Context) (float64, error) {
 	if err := w.env.Node.Kill(); err != nil {
 		return 0, err
 	}
-	w.env.Say("killed")
+	w.env.Printf("killed")
 	began := time.Now()
 	if err := w.env.Node.Start(ctx); err != nil {
 		return 0, err
 	}
 	took := time.Since(began).Seconds()
-	w.env.Say("ready again %.2f s after its start", took)
+	w.env.Printf("ready again %.2f s after its start", took)
 	return took, nil
 }

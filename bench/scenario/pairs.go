@@ -37,23 +37,23 @@ func (*Pairs) Doc() string {
 func (p *Pairs) Flags(fs *flag.FlagSet) { p.flags(fs, 1, 20*time.Second) }
 
 func (p *Pairs) flags(fs *flag.FlagSet, devices int, during time.Duration) {
-	fs.IntVar(&p.Users, "users", 2000, "users, two and two of whom talk")
+	fs.IntVar(&p.Users, "users", 2000, "number of users, who send in pairs")
 	fs.IntVar(&p.Devices, "devices", devices, "devices of each user, all connected")
 	fs.DurationVar(&p.Warm, "warm", 3*time.Second, "warm-up before each phase, not counted")
-	fs.DurationVar(&p.During, "during", during, "how long each phase is measured")
+	fs.DurationVar(&p.During, "during", during, "duration of each phase")
 	fs.StringVar(&p.Windows, "windows", "both", "closed loops: 1, 8, both or none")
 	fs.Float64Var(&p.Open, "open", 0.5, "open loop: messages a second, or up to 1 the share of window 1's rate; 0 leaves it out")
-	fs.IntVar(&p.Checkpoints, "checkpoints", 3, "checkpoints that window 8 spans at least, if it takes longer")
+	fs.IntVar(&p.Checkpoints, "checkpoints", 3, "minimum checkpoints in the window 8 phase; extends it if needed")
 }
 
-// Validate names every fault of the parameters.
+// Validate reports every invalid parameter.
 func (p *Pairs) Validate() error {
 	var f faults
 	f.even("users", p.Users)
-	f.check(p.Devices >= 1 && p.Devices <= 10, "devices: %d is not from 1 to 10", p.Devices)
-	f.check(p.During > 0 && p.Warm >= 0, "during, warm: %v, %v", p.During, p.Warm)
-	f.check(p.Windows == "1" || p.Windows == "8" || p.Windows == "both" || p.Windows == "none", "windows: %q is none of 1, 8, both, none", p.Windows)
-	f.check(p.Open >= 0, "open: %g is below 0", p.Open)
+	f.check(p.Devices >= 1 && p.Devices <= 10, "devices: %d must be between 1 and 10", p.Devices)
+	f.check(p.During > 0 && p.Warm >= 0, "during (%v) must be positive and warm (%v) must not be negative", p.During, p.Warm)
+	f.check(p.Windows == "1" || p.Windows == "8" || p.Windows == "both" || p.Windows == "none", "windows: %q is not one of 1, 8, both, none", p.Windows)
+	f.check(p.Open >= 0, "open: %g must not be negative", p.Open)
 	f.check(p.Open > 1 || p.Open == 0 || p.Windows == "1" || p.Windows == "both", "open: a share of window 1's rate needs window 1")
 	f.check(p.Open > 0 || p.Windows != "none", "there is nothing to measure")
 	return f.err()
@@ -66,7 +66,7 @@ func (p *Pairs) Run(ctx context.Context, env *Env) (*report.Result, error) {
 
 func (p *Pairs) run(ctx context.Context, env *Env, name string) (_ *report.Result, err error) {
 	r := report.New(name)
-	w, err := env.Build(ctx, Descriptors, Group{Users: p.Users, Devices: p.Devices, Pattern: Both})
+	w, err := env.Build(ctx, Sockets, Cohort{Users: p.Users, Devices: p.Devices, Pattern: Both})
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +79,7 @@ func (p *Pairs) run(ctx context.Context, env *Env, name string) (_ *report.Resul
 			return nil, err
 		}
 	}
-	// Right behind the phase that its rate is a share of: a shared machine does not keep its speed for long.
+	// Run this right after window 1, whose rate it uses: a shared machine's speed drifts.
 	if err := p.open(ctx, w, r); err != nil {
 		return nil, err
 	}
@@ -96,7 +96,7 @@ func (p *Pairs) run(ctx context.Context, env *Env, name string) (_ *report.Resul
 }
 
 func (p *Pairs) closed(ctx context.Context, w *World, r *report.Result, window, checkpoints int) (*report.Phase, error) {
-	ph, err := w.Measure(ctx, Stretch{
+	ph, err := w.Measure(ctx, PhaseSpec{
 		Name: fmt.Sprintf("window %d", window), Drive: load.Drive{Window: window}, Warm: p.Warm, During: p.During,
 		Checkpoints: checkpoints, Most: max(p.During, 45*time.Second),
 	})
@@ -104,7 +104,7 @@ func (p *Pairs) closed(ctx context.Context, w *World, r *report.Result, window, 
 		return nil, err
 	}
 	if ph.Checkpoints < float64(checkpoints) {
-		r.Note("%s: %.0f checkpoints in it, not %d: what is written for a message is not all seen", ph.Name, ph.Checkpoints, checkpoints)
+		r.Note("%s: %.0f checkpoints instead of %d: bytes written per message are too low", ph.Name, ph.Checkpoints, checkpoints)
 	}
 	r.Phases = append(r.Phases, ph)
 	return &ph, nil
@@ -118,7 +118,7 @@ func (p *Pairs) open(ctx context.Context, w *World, r *report.Result) error {
 	if rate <= 1 {
 		rate *= r.Window1.Rate
 	}
-	ph, err := w.Measure(ctx, Stretch{
+	ph, err := w.Measure(ctx, PhaseSpec{
 		Name: fmt.Sprintf("open loop, %s/s", report.Number(rate)), Drive: load.Drive{Rate: rate}, Warm: p.Warm, During: p.During,
 	})
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 
 // Recover kills a node that holds many messages, under load.
 type Recover struct {
-	laden
+	preloaded
 	During time.Duration
 }
 
@@ -28,14 +28,14 @@ func (*Recover) Doc() string {
 // Flags of the scenario.
 func (c *Recover) Flags(fs *flag.FlagSet) {
 	c.flags(fs, 1_000_000)
-	fs.DurationVar(&c.During, "during", 5*time.Second, "how long they do before the kill, and after the node is ready again")
+	fs.DurationVar(&c.During, "during", 5*time.Second, "how long they send before the kill, and again after the restart")
 }
 
-// Validate names every fault of the parameters.
+// Validate reports every invalid parameter.
 func (c *Recover) Validate() error {
 	var f faults
 	c.check(&f)
-	f.check(c.During > 0, "during: %v", c.During)
+	f.check(c.During > 0, "during: %v must be greater than 0", c.During)
 	return f.err()
 }
 
@@ -106,7 +106,7 @@ func (c *Recover) underLoad(ctx context.Context, w *World, r *report.Result) err
 		return s.Tally.Accepted+s.Tally.Refused == s.Tally.Sent
 	})
 	if err != nil && ctx.Err() == nil {
-		w.env.Say("  %v", err) // the account will say what has no answer
+		w.env.Printf("  %v", err) // the account will say what has no answer
 		return nil
 	}
 	return err

@@ -17,23 +17,23 @@ type Scenario interface {
 	Doc() string
 	// Flags adds the parameters.
 	Flags(fs *flag.FlagSet)
-	// Validate names every fault of the parameters, before anything is started.
+	// Validate reports every invalid parameter, before anything is started.
 	Validate() error
-	// Run measures once. An error means that there is no result; what is wrong
-	// with the messages or the measurement is in the result.
+	// Run measures once. An error means that there is no result. Lost messages and invalid
+	// measurements are reported in the result.
 	Run(ctx context.Context, env *Env) (*report.Result, error)
 }
 
-// StandInUser is a scenario that may need a node that takes stand-ins.
-type StandInUser interface{ NeedsStandIns() bool }
+// VirtualUser is a scenario that may need virtual connections.
+type VirtualUser interface{ NeedsVirtual() bool }
 
-// NeedsStandIns says whether the scenario does, as its parameters are.
-func NeedsStandIns(s Scenario) bool {
-	u, ok := s.(StandInUser)
-	return ok && u.NeedsStandIns()
+// NeedsVirtual reports whether s, with its parameters, needs virtual connections.
+func NeedsVirtual(s Scenario) bool {
+	u, ok := s.(VirtualUser)
+	return ok && u.NeedsVirtual()
 }
 
-// NeedsLimits says whether the scenario needs a node with the limits that it has by default.
+// NeedsLimits reports whether the scenario needs a node with the limits that it has by default.
 func NeedsLimits(s Scenario) bool {
 	u, ok := s.(interface{ NeedsLimits() bool })
 	return ok && u.NeedsLimits()
@@ -54,7 +54,7 @@ func Find(name string) (Scenario, bool) {
 	return nil, false
 }
 
-// faults of parameters, all of them at once.
+// faults collects parameter errors.
 type faults []error
 
 func (f *faults) check(ok bool, format string, args ...any) {
@@ -64,7 +64,7 @@ func (f *faults) check(ok bool, format string, args ...any) {
 }
 
 func (f *faults) even(name string, n int) {
-	f.check(n >= 2 && n%2 == 0, "%s: %d is not an even number above 0", name, n)
+	f.check(n >= 2 && n%2 == 0, "%s: %d must be a positive even number", name, n)
 }
 
 func (f faults) err() error { return errors.Join(f...) }

@@ -18,7 +18,7 @@ import (
 // Whatever the number of workers, everybody is somewhere once, those who talk
 // are together, and no flow has another's number.
 func TestDivide(t *testing.T) {
-	groups := []Group{{Users: 10, Devices: 2, Pattern: Both}, {Users: 14, Devices: 1, Pattern: OneWay}}
+	groups := []Cohort{{Users: 10, Devices: 2, Pattern: Both}, {Users: 14, Devices: 1, Pattern: OneWay}}
 	var made [][]target.User
 	for i, g := range groups {
 		var users []target.User
@@ -82,7 +82,7 @@ func TestWorkers(t *testing.T) {
 	}
 }
 
-// What makes a measurement doubtful is said; what makes it worthless makes it
+// What makes a measurement doubtful is sent; what makes it worthless makes it
 // not valid.
 func TestJudge(t *testing.T) {
 	late := func(ms float64, turns int64) *latency.Quantiles { return &latency.Quantiles{P99: ms, Count: turns} }
@@ -95,11 +95,11 @@ func TestJudge(t *testing.T) {
 		{"all is well", report.Phase{Seconds: 10, Offered: 100, LateMs: late(1, 1000), ClientBusy: 0.3}, "", ""},
 		{"late", report.Phase{Seconds: 10, Offered: 100, LateMs: late(11, 1000)}, "late by 11.0 ms", ""},
 		{"late when overloaded on purpose", report.Phase{Seconds: 10, Offered: 100, LateMs: late(50, 1000), Overload: true}, "", ""},
-		{"too few turns", report.Phase{Seconds: 100, Offered: 100, LateMs: late(1, 9000)}, "90 turns a second of the 100", ""},
-		{"too few turns when overloaded", report.Phase{Seconds: 100, Offered: 100, LateMs: late(1, 9000), Overload: true}, "90 turns", ""},
+		{"too few turns", report.Phase{Seconds: 100, Offered: 100, LateMs: late(1, 9000)}, "90 actions a second of the 100", ""},
+		{"too few turns when overloaded", report.Phase{Seconds: 100, Offered: 100, LateMs: late(1, 9000), Overload: true}, "90 actions", ""},
 		{"a schedule with fewer turns than most", report.Phase{Seconds: 6, Offered: 1000, LateMs: late(1, 5780)}, "", ""},
 		{"busy", report.Phase{Seconds: 10, ClientBusy: 0.95}, "", "busy 95 %"},
-		{"others", report.Phase{Seconds: 10, OtherCores: 0.5}, "", "others used 0.50"},
+		{"others", report.Phase{Seconds: 10, OtherCores: 0.5}, "", "other processes used 0.50"},
 		{"stolen", report.Phase{Seconds: 10, StealCores: 0.2}, "", "hypervisor"},
 	} {
 		r := report.New("x")

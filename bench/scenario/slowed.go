@@ -13,19 +13,19 @@ import (
 	"github.com/rookery-im/rookery/bench/report"
 )
 
-// ordeal is an attack that is measured: what the others felt in each round with
-// it, and with a control that takes the same processor time.
-type ordeal struct {
+// attackTrial holds the rounds of one attack. Each round has a phase with the attack and one with a
+// control that uses the same CPU time.
+type attackTrial struct {
 	name      string
-	stretch   Stretch
+	stretch   PhaseSpec
 	field     hostile.Field
 	newcomers *hostile.Newcomers
 
-	with, control []felt
+	with, control []trialPhase
 }
 
-// felt is one phase.
-type felt struct {
+// trialPhase is the latencies of one phase.
+type trialPhase struct {
 	report.Phase
 	welcomed, registered []time.Duration
 	attacker             hostile.Report
@@ -34,21 +34,20 @@ type felt struct {
 const (
 	// overtime is how much longer an attacker goes on than the phase ought to last, which begins later.
 	overtime = 100 * time.Millisecond
-	// recovery is what the node gets to be itself again after an attack.
+	// recovery is the pause for the node after an attack.
 	recovery = 300 * time.Millisecond
 	// calmCores is what the control takes where it is measured itself, in place of an attack.
 	calmCores = 0.5
 )
 
-func (h *Hostile) stretch() Stretch {
-	// Overload: who attacks takes the generator's processor as well.
-	return Stretch{Drive: load.Drive{Rate: h.Rate}, Warm: h.Warm, During: h.During, Overload: true}
+func (h *Hostile) stretch() PhaseSpec {
+	// Overload: the attacker also takes CPU from the generator.
+	return PhaseSpec{Drive: load.Drive{Rate: h.Rate}, Warm: h.Warm, During: h.During, Overload: true}
 }
 
-// round measures both, one right after the other. The first control comes last,
-// since it has to know what the attacker took; from then on the order turns round
-// each time, so that what changes by and by is shared.
-func (o *ordeal) round(ctx context.Context, w *World) error {
+// round measures attack and control back to back. The first control runs second, because it needs
+// the attacker's CPU time. After that the order alternates, so that drift affects both alike.
+func (o *attackTrial) round(ctx context.Context, w *World) error {
 	parts := []func(context.Context, *World) error{o.attack, o.calm}
 	if len(o.with)%2 == 1 {
 		slices.Reverse(parts)
@@ -61,25 +60,27 @@ func (o *ordeal) round(ctx context.Context, w *World) error {
 	return nil
 }
 
-func (o *ordeal) lasts() time.Duration { return o.stretch.Warm + o.stretch.During + overtime }
+func (o *attackTrial) lasts() time.Duration { return o.stretch.Warm + o.stretch.During + overtime }
 
 // cores that the attacker of a phase took.
-func (o *ordeal) cores(f felt) float64 { return f.attacker.CPU.Seconds() / o.lasts().Seconds() }
+func (o *attackTrial) cores(f trialPhase) float64 {
+	return f.attacker.CPU.Seconds() / o.lasts().Seconds()
+}
 
-func (o *ordeal) attack(ctx context.Context, w *World) error {
+func (o *attackTrial) attack(ctx context.Context, w *World) error {
 	f, err := o.feel(ctx, w, o.name, hostile.Orders{Attack: o.name, Cores: calmCores})
 	if err != nil {
 		return err
 	}
 	o.with = append(o.with, f)
-	// A control that met what the attack has left would make it look harmless.
+	// After-effects of the attack during the control would make the attack look harmless.
 	if err := o.newcomers.Await(ctx); err != nil {
 		return err
 	}
 	return pass(ctx, recovery)
 }
 
-func (o *ordeal) calm(ctx context.Context, w *World) error {
+func (o *attackTrial) calm(ctx context.Context, w *World) error {
 	f, err := o.feel(ctx, w, "control "+o.name, hostile.Orders{Attack: hostile.Control, Cores: o.cores(o.with[len(o.with)-1])})
 	if err != nil {
 		return err
@@ -88,8 +89,8 @@ func (o *ordeal) calm(ctx context.Context, w *World) error {
 	return nil
 }
 
-// feel measures a phase while an attacker does as it is told.
-func (o *ordeal) feel(ctx context.Context, w *World, name string, orders hostile.Orders) (f felt, err error) {
+// feel measures one phase while the attacker process runs.
+func (o *attackTrial) feel(ctx context.Context, w *World, name string, orders hostile.Orders) (f trialPhase, err error) {
 	orders.Field, orders.During = o.field, o.lasts()
 	ended, err := w.env.attack(ctx, orders)
 	if err != nil {
@@ -108,12 +109,12 @@ func (o *ordeal) feel(ctx context.Context, w *World, name string, orders hostile
 	f.Phase, err = w.Measure(ctx, s)
 	f.attacker, failed = ended()
 	coming.Wait()
-	f.OtherCores = max(0, f.OtherCores-o.cores(f)) // the attacker is no news
+	f.OtherCores = max(0, f.OtherCores-o.cores(f)) // the attacker's load is expected
 	return f, errors.Join(err, failed)
 }
 
 // outcome of the rounds so far, one at least.
-func (o *ordeal) outcome() report.Attack {
+func (o *attackTrial) outcome() report.Attack {
 	p50 := func(h *latency.Histogram) time.Duration { return h.Quantile(50) }
 	p99 := func(h *latency.Histogram) time.Duration { return h.Quantile(99) }
 	a := report.Attack{
@@ -132,11 +133,11 @@ func (o *ordeal) outcome() report.Attack {
 	return a
 }
 
-func deliveries(f felt) *latency.Histogram { return f.Delivered }
+func deliveries(f trialPhase) *latency.Histogram { return f.Delivered }
 
-func welcomes(f felt) *latency.Histogram { return histogramOf(f.welcomed) }
+func welcomes(f trialPhase) *latency.Histogram { return histogramOf(f.welcomed) }
 
-func registrations(f felt) *latency.Histogram { return histogramOf(f.registered) }
+func registrations(f trialPhase) *latency.Histogram { return histogramOf(f.registered) }
 
 func histogramOf(waits []time.Duration) *latency.Histogram {
 	h := latency.New()
@@ -147,8 +148,8 @@ func histogramOf(waits []time.Duration) *latency.Histogram {
 }
 
 // slowed compares one figure of what was timed.
-func (o *ordeal) slowed(timed func(felt) *latency.Histogram, figure func(*latency.Histogram) time.Duration) report.Slowed {
-	of := func(phases []felt) (each []float64, pooled float64) {
+func (o *attackTrial) slowed(timed func(trialPhase) *latency.Histogram, figure func(*latency.Histogram) time.Duration) report.Slowed {
+	of := func(phases []trialPhase) (each []float64, pooled float64) {
 		all := latency.New()
 		for _, f := range phases {
 			h := timed(f)

@@ -10,7 +10,7 @@ import (
 )
 
 // phasesOf is a phase for each p99 in ms, in which most messages take a tenth of it, and one newcomer all.
-func phasesOf(p99 ...int64) (phases []felt) {
+func phasesOf(p99 ...int64) (phases []trialPhase) {
 	for _, ms := range p99 {
 		h := latency.New()
 		for i := range 1000 {
@@ -20,7 +20,7 @@ func phasesOf(p99 ...int64) (phases []felt) {
 			}
 			h.Record(took)
 		}
-		phases = append(phases, felt{Phase: report.Phase{Delivered: h}, welcomed: []time.Duration{time.Duration(ms) * time.Millisecond}})
+		phases = append(phases, trialPhase{Phase: report.Phase{Delivered: h}, welcomed: []time.Duration{time.Duration(ms) * time.Millisecond}})
 	}
 	return phases
 }
@@ -28,7 +28,7 @@ func phasesOf(p99 ...int64) (phases []felt) {
 // What the attacker's process takes from the machine is not the node's doing,
 // and what the node does shows nevertheless.
 func TestSlowedIsWhatTheNodeDoes(t *testing.T) {
-	a := (&ordeal{with: phasesOf(26, 26, 26), control: phasesOf(20, 20, 20)}).outcome()
+	a := (&attackTrial{with: phasesOf(26, 26, 26), control: phasesOf(20, 20, 20)}).outcome()
 	for _, s := range []report.Slowed{a.P50, a.Mean, a.P99, a.WelcomeP50} {
 		if s.Factor < 1.29 || s.Factor > 1.31 || s.Pooled < 1.29 || s.Pooled > 1.31 {
 			t.Errorf("%#v, want x1.3", s)
@@ -39,14 +39,14 @@ func TestSlowedIsWhatTheNodeDoes(t *testing.T) {
 // One bad round of three is a third of the messages, and is not forgotten as it
 // is by the median of the rounds.
 func TestSlowedPoolsRounds(t *testing.T) {
-	a := (&ordeal{with: phasesOf(10, 90, 10), control: phasesOf(10, 10, 10)}).outcome()
+	a := (&attackTrial{with: phasesOf(10, 90, 10), control: phasesOf(10, 10, 10)}).outcome()
 	if a.P99.Factor != 1 || a.P50.Pooled != 1 || a.P99.Pooled < 8 || a.Mean.Pooled < 3 {
 		t.Errorf("%#v", a)
 	}
 }
 
 func TestWhoIsShutOutIsCounted(t *testing.T) {
-	a := (&ordeal{with: phasesOf(10, hostile.NewcomerPatience.Milliseconds(), 10), control: phasesOf(10, 10, 10)}).outcome()
+	a := (&attackTrial{with: phasesOf(10, hostile.NewcomerPatience.Milliseconds(), 10), control: phasesOf(10, 10, 10)}).outcome()
 	if a.ShutOut != 1 || a.Came != 3 {
 		t.Errorf("%d of %d", a.ShutOut, a.Came)
 	}

@@ -22,13 +22,13 @@ func (*Storm) Doc() string {
 
 // Flags of the scenario.
 func (s *Storm) Flags(fs *flag.FlagSet) {
-	fs.IntVar(&s.Sessions, "sessions", 19_000, "connections, each of a user of its own; at most what descriptors allow")
+	fs.IntVar(&s.Sessions, "sessions", 19_000, "connections, one per user, capped by the descriptor limit")
 }
 
-// Validate names every fault of the parameters.
+// Validate reports every invalid parameter.
 func (s *Storm) Validate() error {
 	var f faults
-	f.check(s.Sessions >= 2, "sessions: %d is below 2", s.Sessions)
+	f.check(s.Sessions >= 2, "sessions: %d must be at least 2", s.Sessions)
 	return f.err()
 }
 
@@ -36,7 +36,7 @@ func (s *Storm) Validate() error {
 func (s *Storm) Run(ctx context.Context, env *Env) (_ *report.Result, err error) {
 	r := report.New(s.Name())
 	n := env.sessionsWithin(r, s.Sessions)
-	w, err := env.Build(ctx, Descriptors, Group{Users: n, Devices: 1, Pattern: Both})
+	w, err := env.Build(ctx, Sockets, Cohort{Users: n, Devices: 1, Pattern: Both})
 	if err != nil {
 		return nil, err
 	}
@@ -44,7 +44,7 @@ func (s *Storm) Run(ctx context.Context, env *Env) (_ *report.Result, err error)
 	if _, err := w.Connect(ctx, 0, Everybody, StayAway); err != nil {
 		return nil, err
 	}
-	// So that everybody has a mailbox that was used, and acks to be remembered.
+	// Give every user a used mailbox and acks to store.
 	if _, err := w.oneToEach(ctx, 0, n); err != nil {
 		return nil, err
 	}
@@ -72,7 +72,7 @@ func (s *Storm) Run(ctx context.Context, env *Env) (_ *report.Result, err error)
 		return nil, err
 	}
 	if again := after.Retries - before.Retries; again > 0 {
-		r.Note("%d connections had to be tried again", again)
+		r.Note("%d connections were retried", again)
 	}
 	each, err := w.oneToEach(ctx, 0, n)
 	if err != nil {

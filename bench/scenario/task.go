@@ -11,11 +11,11 @@ import (
 // Task is a phase that ends when something is done, such as storing so many
 // messages, and whose time is taken from the workers' own notes.
 type Task struct {
-	Name     string
-	Start    func(ctx context.Context) error
-	Done     func(s load.Status) bool
-	Took     func(s load.Status) (from, to int64) // Unix ns
-	Patience time.Duration
+	Name    string
+	Start   func(ctx context.Context) error
+	Done    func(s load.Status) bool
+	Took    func(s load.Status) (from, to int64) // Unix ns
+	Timeout time.Duration
 	// Of says what the phase counts: what CPU, bytes and rate are of.
 	Of Counted
 }
@@ -51,12 +51,12 @@ func (w *World) Do(ctx context.Context, t Task) (report.Phase, error) {
 	if err := t.Start(ctx); err != nil {
 		return report.Phase{}, err
 	}
-	if t.Patience == 0 {
-		t.Patience = 3 * time.Minute
+	if t.Timeout == 0 {
+		t.Timeout = 3 * time.Minute
 	}
 	began := time.Now().UnixNano()
-	st, err := w.wait(ctx, t.Name, t.Patience, func(s load.Status) bool {
-		// Where nothing moves any more the account says what is missing.
+	st, err := w.wait(ctx, t.Name, t.Timeout, func(s load.Status) bool {
+		// If progress stops, the ledger reports what is missing.
 		moved := max(began, s.LastAnswered, s.LastDelivered, s.LastDrained)
 		return t.Done(s) || s.Now-moved > int64(stuck)
 	})
@@ -85,14 +85,14 @@ func (w *World) Do(ctx context.Context, t Task) (report.Phase, error) {
 	if st.LastDrained > before.load.LastDrained {
 		p.HelloMs = r.Hello.Quantiles()
 	}
-	w.env.Say("%s: %.2f s, %d messages", t.Name, p.Seconds, p.Messages)
+	w.env.Printf("%s: %.2f s, %d messages", t.Name, p.Seconds, p.Messages)
 	return p, nil
 }
 
-// drive makes a group's flows send, as the start of a task.
+// drive makes a cohort's flows send, as the start of a task.
 func (w *World) drive(group int, d load.Drive) func(context.Context) error {
 	return func(ctx context.Context) error {
-		return w.driveAll(ctx, Stretch{Name: "drive", Group: group, Drive: d})
+		return w.driveAll(ctx, PhaseSpec{Name: "drive", Group: group, Drive: d})
 	}
 }
 

@@ -94,7 +94,7 @@ func (a *Admin) About(ctx context.Context) (about About, err error) {
 	return about, err
 }
 
-// Ready says whether the node serves; the error says why not.
+// Ready reports whether the node serves; the error says why not.
 func (a *Admin) Ready(ctx context.Context) error {
 	return a.do(ctx, http.MethodGet, "/readyz", nil, nil)
 }
@@ -116,7 +116,7 @@ func (c Collections) Longest(since Collections) time.Duration {
 	return longest
 }
 
-// Collect has the node collect its garbage.
+// Collect forces a garbage collection in the node.
 func (a *Admin) Collect(ctx context.Context) (c Collections, err error) {
 	err = a.do(ctx, http.MethodPost, "/debug/gc", nil, &c)
 	return c, err
@@ -144,10 +144,10 @@ const bulkAtOnce = 4
 // Proof is what a device of a user that is made shows in its hello.
 type Proof string
 
-// The proofs: a token, or what serves a stand-in as one.
+// The proofs: a token, or the bench token of a virtual connection.
 const (
-	Tokens Proof = ""
-	Passes Proof = "?proof=stand-in"
+	Tokens      Proof = ""
+	BenchTokens Proof = "?proof=stand-in"
 )
 
 // MakeUsers makes n users called prefix and a number, with some devices each.
@@ -186,8 +186,7 @@ func (a *Admin) MakeUsers(ctx context.Context, prefix string, n, devices int, pr
 	return users, errors.Join(errs...)
 }
 
-// A node that is asked for a million may have to write some out before it takes
-// more: it is asked again for those that it refused.
+// A node that creates a million users may refuse some until it has checkpointed. Retry those.
 const (
 	bulkTries = 60
 	bulkPause = 500 * time.Millisecond
@@ -203,7 +202,7 @@ func (a *Admin) makeSome(ctx context.Context, prefix string, from int, users []U
 		names := make([]string, len(wanted))
 		for k, i := range wanted {
 			names[k] = fmt.Sprintf("%s%d", prefix, from+i)
-			if try > 0 { // the first may be taken: what was refused was not always not done
+			if try > 0 { // a refused request may still have created the user
 				names[k] += fmt.Sprintf("-%d", try)
 			}
 		}

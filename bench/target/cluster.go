@@ -12,9 +12,9 @@ import (
 	"github.com/rookery-im/rookery/bench/machine"
 )
 
-// replicatedPatience is how long a new cluster may take to have all its replicas:
+// replicatedTimeout is how long a new cluster may take to have all its replicas:
 // with a node's 64 shards a few seconds, with 256 up to a minute.
-const replicatedPatience = 2 * time.Minute
+const replicatedTimeout = 2 * time.Minute
 
 // Placement is where a cluster's replicas are, as its status says.
 type Placement struct {
@@ -22,12 +22,12 @@ type Placement struct {
 	Members         []struct {
 		Number uint16 `json:"number"`
 	} `json:"members"`
-	Groups []Group `json:"groups"`
+	Groups []RaftGroup `json:"groups"`
 }
 
-// Group is a Raft group; nodes are told apart by their numbers. Number 0 is the
-// cluster's own, the others are shards.
-type Group struct {
+// RaftGroup is one Raft group's placement, by node number. Group 0 is the meta group; the others
+// are shards.
+type RaftGroup struct {
 	Group    uint32   `json:"group"`
 	Leader   uint16   `json:"leader"`
 	Wanted   []uint16 `json:"wanted"` // who ought to hold it, the first to lead
@@ -37,13 +37,13 @@ type Group struct {
 	} `json:"replicas"`
 }
 
-// Settled says whether every group is where it ought to be, and nowhere else, and
+// Settled reports whether every group is where it ought to be, and nowhere else, and
 // whether the one leads it that ought to.
 func (p Placement) Settled() bool {
-	return p.FullyReplicated && !slices.ContainsFunc(p.Groups, func(g Group) bool { return !g.settled() })
+	return p.FullyReplicated && !slices.ContainsFunc(p.Groups, func(g RaftGroup) bool { return !g.settled() })
 }
 
-func (g Group) settled() bool {
+func (g RaftGroup) settled() bool {
 	for _, r := range g.Replicas {
 		if r.Learner || !slices.Contains(g.Wanted, r.Number) {
 			return false
@@ -54,7 +54,7 @@ func (g Group) settled() bool {
 
 // Shards is the number of them.
 func (p Placement) Shards() int {
-	return len(slices.DeleteFunc(slices.Clone(p.Groups), func(g Group) bool { return g.Group == 0 }))
+	return len(slices.DeleteFunc(slices.Clone(p.Groups), func(g RaftGroup) bool { return g.Group == 0 }))
 }
 
 // Moved counts the replicas of shards that are where none was before.
@@ -109,7 +109,7 @@ func (n *Node) grow(ctx context.Context, cfg SelfConfig, gossip string) error {
 		}
 	}
 	n.Set = append(n.Set, fmt.Sprintf("%d nodes", cfg.Nodes))
-	ctx, cancel := context.WithTimeout(ctx, replicatedPatience)
+	ctx, cancel := context.WithTimeout(ctx, replicatedTimeout)
 	defer cancel()
 	for {
 		p, err := n.Placement(ctx)

@@ -17,7 +17,7 @@ func TestSettled(t *testing.T) {
 		`{"group":1,"leader":2,"wanted":[2,1,4],"replicas":[{"number":1},{"number":2},{"number":3}]}`:                             false,
 		`{"group":1,"leader":2,"wanted":[2,1,3],"replicas":[{"number":1},{"number":2},{"number":3},{"number":0,"learner":true}]}`: false,
 	} {
-		p := Placement{FullyReplicated: true, Groups: make([]Group, 1)}
+		p := Placement{FullyReplicated: true, Groups: make([]RaftGroup, 1)}
 		if err := json.Unmarshal([]byte(text), &p.Groups[0]); err != nil {
 			t.Fatal(err)
 		}

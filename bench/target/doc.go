@@ -1,5 +1,4 @@
-// Package target is the node that is measured: one that runs already, or one
-// that is started for the run in a process of its own. It makes users over the
-// admin address, reads the node's metrics, and kills and restarts a node of its
-// own where a scenario asks for that.
+// Package target controls the node under test: either a running node, or one started for the run as
+// a child process. It creates users through the admin API, reads metrics, and kills and restarts
+// its own node when a scenario asks.
 package target

@@ -23,11 +23,10 @@ type Node struct {
 	// Address of clients.
 	Address string
 	About   About
-	// Lifted are the limits that a node of our own runs without, in words; Set
-	// is what else it was told.
+	// Lifted describes the limits disabled on our own node; Set describes its other settings.
 	Lifted, Set []string
-	// StandIns is the socket file of the admin address where the node takes them.
-	StandIns string
+	// VirtualSocket is the admin socket, if the node accepts virtual connections.
+	VirtualSocket string
 	// Here says that About.PID is a process of this machine.
 	Here bool
 	// Others are the further nodes of the cluster that is measured. What Metrics
@@ -46,11 +45,11 @@ type own struct {
 	known   bool // to the caller, that the process has ended: by Kill, or in Start
 	process *exec.Cmd
 	ended   chan struct{}
-	next    SelfConfig // of a node that joins; none where there is no cluster
+	next    SelfConfig // of a node that joins; none if there is no cluster
 }
 
-// Given is a node that runs. A pid of 0 is asked of it; whether that is a
-// process of this machine is found out.
+// Given attaches to a running node. With pid 0 it asks the node, and checks whether that process is
+// on this machine.
 func Given(ctx context.Context, address, admin string, pid int) (*Node, error) {
 	n := &Node{Admin: NewAdmin(admin), Address: address, Here: pid != 0}
 	var err error
@@ -69,9 +68,8 @@ func Given(ctx context.Context, address, admin string, pid int) (*Node, error) {
 	return n, n.Ready(ctx)
 }
 
-// same compares what the node says that it has used with what the process of
-// that number here has. In a container, or on another machine, the number is
-// somebody else's.
+// same compares the usage that the node reports with that of the local process with its pid. In a
+// container or on another machine, that pid is a different process.
 func same(pid int, m Metrics) bool {
 	const apart = time.Second
 	p, err := machine.ReadProcess(pid)
@@ -100,14 +98,13 @@ func (n *Node) Process(m Metrics) (machine.Process, error) {
 // SelfConfig says how a node of our own is started.
 type SelfConfig struct {
 	Binary string // which has the command serve
-	Dir    string // in which a folder of its own is made, and removed
+	Dir    string // in which a directory of its own is made, and removed
 	// CheckpointEvery is stricter than what a node does by itself, so that a
 	// short run spans several checkpoints.
 	CheckpointEvery time.Duration
-	// StandIns is the command, in place of serve, that takes them as well; none
-	// where empty.
-	StandIns []string
-	Extra    []string // flags of serve
+	// VirtualCommand, if set, replaces serve with a command that accepts virtual connections.
+	VirtualCommand []string
+	Extra          []string // flags of serve
 	// Nodes of the cluster; alone where not above 1.
 	Nodes int
 	// Limited leaves it the rate of sends, and the open registration, that it has by default.
@@ -130,8 +127,8 @@ func Self(ctx context.Context, cfg SelfConfig) (*Node, error) {
 	}
 	admin := filepath.Join(dir, "admin.sock")
 	command := []string{"serve"}
-	if len(cfg.StandIns) > 0 {
-		command = slices.Clone(cfg.StandIns)
+	if len(cfg.VirtualCommand) > 0 {
+		command = slices.Clone(cfg.VirtualCommand)
 	}
 	var lifted []string
 	command = append(command, "--data", filepath.Join(dir, "data"), "--listen", address, "--admin", admin, "--checkpoint-every", cfg.CheckpointEvery.String())
@@ -144,11 +141,11 @@ func Self(ctx context.Context, cfg SelfConfig) (*Node, error) {
 		Set: []string{fmt.Sprintf("checkpoint every %v", cfg.CheckpointEvery)},
 		own: &own{binary: cfg.Binary, dir: dir, log: log, args: append(command, cfg.Extra...)},
 	}
-	if len(cfg.StandIns) > 0 {
-		n.StandIns = admin
+	if len(cfg.VirtualCommand) > 0 {
+		n.VirtualSocket = admin
 		n.Lifted = append(n.Lifted,
-			"descriptors and max-connections: sessions stand on stand-ins, which come over the admin address",
-			"tokens of stand-ins: they show a pass of the node's instead, which is quicker made and checked")
+			"descriptors and max-connections: sessions use virtual connections through the admin socket",
+			"JWTs: virtual connections use cheaper bench tokens")
 	}
 	n.Set = append(n.Set, cfg.Extra...)
 	if err := n.begin(ctx, cfg); err != nil {
@@ -189,7 +186,7 @@ func freeAddress() (string, error) {
 	return address, nil
 }
 
-// Own says whether the node was started here, so that it may be killed.
+// Own reports whether the node was started here, so that it may be killed.
 func (n *Node) Own() bool { return n.own != nil }
 
 // errNotOwn says that a node is somebody else's.
@@ -225,7 +222,7 @@ func (n *Node) Start(ctx context.Context) error {
 func (o *own) start() error {
 	cmd := exec.Command(o.binary, o.args...)
 	cmd.Stdout, cmd.Stderr = o.log, o.log
-	// What is measured is said by flags alone, which are printed.
+	// What is measured is sent by flags alone, which are printed.
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ROOKERY_") })
 	dieWithUs(cmd)
 	if err := cmd.Start(); err != nil {
@@ -240,7 +237,7 @@ func (o *own) start() error {
 	return nil
 }
 
-// lastWords are the end of the node's log, or the beginning of what Go says of a crash.
+// lastWords returns the end of the node's log, or the start of a Go crash report.
 func (o *own) lastWords() string {
 	text, err := os.ReadFile(o.log.Name())
 	if err != nil {
@@ -269,11 +266,11 @@ func (n *Node) Kill() error {
 	return nil
 }
 
-// endPatience is how long a node may take to end: it may have had a million sessions.
-const endPatience = 3 * time.Minute
+// endTimeout is how long a node may take to end: it may have had a million sessions.
+const stopTimeout = 3 * time.Minute
 
-// Close ends a node of our own and removes its folder; another is left alone. One that has
-// failed, now or before, is an error with its last words.
+// Close stops our own node and removes its directory; it leaves any other node alone. If the node
+// has failed, the error quotes its log.
 func (n *Node) Close() error {
 	n.Admin.http.CloseIdleConnections()
 	if n.own == nil {
@@ -287,10 +284,10 @@ func (n *Node) Close() error {
 		_ = n.own.process.Process.Signal(os.Interrupt) // it may have ended
 		select {
 		case <-n.own.ended:
-			if state := n.own.process.ProcessState; !state.Success() && !n.own.known { // the log goes with the folder
+			if state := n.own.process.ProcessState; !state.Success() && !n.own.known { // the log goes with the directory
 				errs = append(errs, fmt.Errorf("target: the node ended with %v: %s", state, n.own.lastWords()))
 			}
-		case <-time.After(endPatience):
+		case <-time.After(stopTimeout):
 			errs = append(errs, errors.New("target: the node did not end when asked to"), n.Kill())
 		}
 	}

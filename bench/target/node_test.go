@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// The log of a node goes with its folder, so that Close is the last who can say why it failed.
+// The log of a node goes with its directory, so that Close is the last who can say why it failed.
 func TestCloseTellsOfAFailure(t *testing.T) {
 	for name, c := range map[string]struct {
 		script string

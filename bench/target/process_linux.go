@@ -5,9 +5,8 @@ import (
 	"syscall"
 )
 
-// dieWithUs ends the process when this one does, however that comes. The kernel
-// looks at the end of the thread that started it; Go ends none that no goroutine
-// has locked.
+// dieWithUs makes the child exit when this process does. The kernel watches the thread that started
+// the child, and Go only ends threads that a goroutine has locked.
 func dieWithUs(cmd *exec.Cmd) {
 	// A group of its own: a Ctrl-C at the terminal is for the bench, which then
 	// ends the node in order.

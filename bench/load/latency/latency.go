@@ -1,6 +1,5 @@
-// Package latency keeps latencies to the tail in bounded memory, and adds up
-// those of several workers without losing any of the tail: histograms are
-// merged, never percentiles.
+// Package latency records latencies in bounded memory. It combines workers by merging histograms,
+// never percentiles, so the tail stays accurate.
 package latency
 
 import (
@@ -87,7 +86,7 @@ type Quantiles struct {
 	Count int64   `json:"count"`
 }
 
-// Quantiles of h; nil where nothing was recorded.
+// Quantiles of h; nil if nothing was recorded.
 func (h *Histogram) Quantiles() *Quantiles {
 	if h == nil || h.Count() == 0 {
 		return nil

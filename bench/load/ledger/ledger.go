@@ -12,7 +12,7 @@ const ReceiversMax = 32
 type Tally struct {
 	Sent       uint64 `json:"sent"`      // given a number
 	Accepted   uint64 `json:"accepted"`  // answered with sent
-	Refused    uint64 `json:"refused"`   // answered with an error for good
+	Refused    uint64 `json:"refused"`   // answered with an error permanently
 	Delivered  uint64 `json:"delivered"` // to a device
 	Receipted  uint64 `json:"receipted"` // covered by a receipt at the sender
 	Receipts   uint64 `json:"receipts"`  // that came to the sender
@@ -57,7 +57,7 @@ type entryState uint8
 
 const (
 	answered entryState = 1 << iota // by sent
-	refused                         // by an error for good
+	refused                         // by an error permanently
 	receipted
 	repeated // sent more than once, by right
 	deferred // refused for now, and not sent since
@@ -123,7 +123,7 @@ func (l *Ledger) Last(f int) uint64 {
 	return fl.first + uint64(len(fl.entries)-fl.head) - 1
 }
 
-// Send opens a message that was to be sent at a time, and gives its number.
+// Send opens a message that was to be sent at a time, and returns its number.
 func (l *Ledger) Send(f int, intended int64) uint64 {
 	fl := &l.flows[f]
 	if fl.head > 64 && fl.head*2 > len(fl.entries) {
@@ -198,7 +198,7 @@ func (l *Ledger) known(f int, number uint64) (e *entry, gone bool) {
 	return e, e == nil
 }
 
-// Sent is the answer that accepts. It gives when the message was to be sent,
+// Sent is the answer that accepts. It returns when the message was to be sent,
 // and when it was last sent again, the same where it was not; false where this
 // was not the first answer to it.
 func (l *Ledger) Sent(f int, number, order uint64, duplicate bool) (intended, last int64, first bool) {
@@ -236,7 +236,7 @@ func (l *Ledger) setOrder(e *entry, order uint64) {
 	}
 }
 
-// Refuse is an error for good.
+// Refuse is an error permanently.
 func (l *Ledger) Refuse(f int, number uint64) {
 	e, gone := l.known(f, number)
 	switch {
@@ -256,7 +256,7 @@ func (l *Ledger) Refuse(f int, number uint64) {
 	l.settle(f)
 }
 
-// Deliver is a message at a receiver. It gives when it was to be sent; false
+// Deliver is a message at a receiver. It returns when it was to be sent; false
 // where it should not have come.
 func (l *Ledger) Deliver(f int, r int, number, order uint64) (int64, bool) {
 	fl := &l.flows[f]

@@ -1,7 +1,6 @@
-// Package pace says when an open loop is to send. It is pure: a schedule is
-// fixed before the first answer comes, so that a slow server cannot slow it
-// down, and every latency is counted from the time that stands in it. That is
-// what keeps coordinated omission out.
+// Package pace schedules the sends of an open loop. The schedule is fixed in advance, so a slow
+// server cannot slow it down, and latency counts from the scheduled time. This avoids coordinated
+// omission. The package is pure.
 package pace
 
 import (
@@ -12,7 +11,7 @@ import (
 
 // Schedule gives times of a Poisson process, as many independent senders make
 // one together, and who is to send at each: all in turn, in an order that is
-// shuffled anew each round, so that nobody sends far more often than others.
+// shuffled again each round, so that nobody sends far more often than others.
 type Schedule struct {
 	rng   *rand.Rand
 	mean  float64 // ns between two

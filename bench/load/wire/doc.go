@@ -1,5 +1,4 @@
-// Package wire writes client frames and reads server frames of the protobuf
-// subprotocol with as little work as possible, so that the load generator
-// leaves the processors to what it measures. It is written by hand against
-// client.proto; its tests hold it to the generated code.
+// Package wire encodes client frames and decodes server frames of the protobuf subprotocol as
+// cheaply as possible, to leave the CPU to the node. It follows client.proto without generated
+// code; its tests compare the two.
 package wire

@@ -68,7 +68,7 @@ func appendHead(dst []byte, field protowire.Number, n int) []byte {
 	return protowire.AppendVarint(dst, uint64(n))
 }
 
-// AppendHello appends a hello; acked is left out where zero.
+// AppendHello appends a hello; acked is left out if zero.
 func AppendHello(dst []byte, token, client string, acked uint64) []byte {
 	n := sizeBytes(len(token)) + sizeBytes(len(client))
 	if acked > 0 {

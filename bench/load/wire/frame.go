@@ -15,7 +15,7 @@ var ErrServerFrame = errors.New("wire: not a frame that a server may send")
 const messageMax = 16 << 20
 
 // Split takes the first WebSocket frame off b: its opcode and payload, and how
-// many bytes it is in all. n is 0 where more bytes are needed. The node sends
+// many bytes it is in all. n is 0 if more bytes are needed. The node sends
 // every message as one frame, so that a fragment is an error here.
 func Split(b []byte) (op ws.Opcode, payload []byte, n int, err error) {
 	if len(b) < 2 {

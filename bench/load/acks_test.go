@@ -17,7 +17,7 @@ func TestOwed(t *testing.T) {
 	at := func(d time.Duration) int64 { return start + int64(d) }
 	said := func(now int64, want ...int32) {
 		t.Helper()
-		e.pay(now)
+		e.sendDueAcks(now)
 		if !slices.Equal(e.dirty, want) {
 			t.Errorf("after %v: %v ack, not %v", time.Duration(now-start), e.dirty, want)
 		}
@@ -26,8 +26,8 @@ func TestOwed(t *testing.T) {
 		}
 		e.dirty = nil
 	}
-	message := func(i int, now int64) { e.conns[i].touched = []int32{0}; e.owe(i, now) }
-	receipt := func(i int, now int64) { e.conns[i].touched = nil; e.owe(i, now) }
+	message := func(i int, now int64) { e.conns[i].touched = []int32{0}; e.deferAck(i, now) }
+	receipt := func(i int, now int64) { e.conns[i].touched = nil; e.deferAck(i, now) }
 
 	if _, some := e.owed.until(start); some {
 		t.Error("something is owed at the start")
@@ -58,7 +58,7 @@ func TestOwed(t *testing.T) {
 	}
 }
 
-// What was owed on a connection that has gone is said by the next one's hello, and not
+// What was owed on a connection that has gone is sent by the next one's hello, and not
 // before it: a node closes who begins with anything else.
 func TestNothingIsOwedBeforeHello(t *testing.T) {
 	if !poll.Supported {
@@ -78,17 +78,17 @@ func TestNothingIsOwedBeforeHello(t *testing.T) {
 	for _, between := range []string{"rounds", "a round's beginning and its end"} {
 		e.conns = []conn{{state: live, lastSeq: 7}}
 		now := e.now()
-		e.owe(0, now)
+		e.deferAck(0, now)
 		if between == "rounds" {
 			e.drop(0)
 			e.conns[0].state = upgrading // dialled again
-			e.pay(now + int64(receiptWaits*delay))
+			e.sendDueAcks(now + int64(receiptWaits*delay))
 		} else {
-			e.pay(now + int64(receiptWaits*delay))
+			e.sendDueAcks(now + int64(receiptWaits*delay))
 			e.drop(0)
 			e.conns[0].state = upgrading
 		}
-		e.say()
+		e.flush()
 		if c := &e.conns[0]; c.acked != 0 || e.counts.acks != 0 {
 			t.Errorf("lost between %s: seq %d was acked before hello", between, c.acked)
 		}
