@@ -113,8 +113,8 @@ const leaderlessElections = 5
 // checkRemoved asks the other nodes whether this replica was removed, once it has been without
 // a leader for long.
 func (g *Group) checkRemoved() {
-	heard := g.role != Follower || g.election.silent <= g.set.config.ElectionTicks // a learner never forgets its leader
-	if g.leader != 0 && g.configured() && heard {
+	inContact := g.role != Follower || g.election.silent <= g.set.config.ElectionTicks // a learner never forgets its leader
+	if g.leader != 0 && g.configured() && inContact {
 		g.leaderless = 0
 		return
 	}
