@@ -37,8 +37,8 @@ func (r rows) Scan(prefix, from []byte, fn func(key, value []byte) bool) error {
 
 const clusterID = "0d3f2a52-64b9-4dfb-9f0f-3a5a2c1f7f10"
 
-// member is a node as it describes itself; i is not its number, unless it joins
-// in turn.
+// member returns a node's description. Its number is i only if the nodes join in
+// order.
 func member(i int) Member {
 	return Member{
 		Node: fmt.Sprintf("00000000-0000-4000-8000-%012d", i), Incarnation: 1, Roles: []string{RoleData, RoleGateway},
@@ -46,7 +46,7 @@ func member(i int) Member {
 	}
 }
 
-// node is a Control with a group that does what the test says.
+// node is a Control whose Raft group the test drives.
 type node struct {
 	t        *testing.T
 	c        *Control
@@ -160,7 +160,7 @@ func want(t *testing.T, what string, got *error, want error) {
 	}
 }
 
-// The first leader founds the cluster; none after it may do so again.
+// The first leader creates the cluster, and no later one may do so again.
 func TestClusterIsFoundedOnce(t *testing.T) {
 	n := newNode(t, rows{})
 	n.c.Lead(1)
@@ -188,8 +188,8 @@ func TestClusterIsFoundedOnce(t *testing.T) {
 	}
 }
 
-// Every user's place hangs on the number of shards: a node that thinks
-// otherwise must not serve.
+// The number of shards decides each user's shard, so a node with another number must
+// not serve.
 func TestOtherNumberOfShards(t *testing.T) {
 	n := newNode(t, rows{})
 	n.lead()
@@ -323,7 +323,7 @@ func TestBatchOfAnotherTermIsRefused(t *testing.T) {
 	}
 }
 
-// What was written by keys before the last stays valid until it expires.
+// Tokens signed by older keys stay valid until they expire.
 func TestRotatedKeyStillVerifies(t *testing.T) {
 	n := newNode(t, rows{})
 	n.lead()
@@ -369,7 +369,7 @@ func TestReplayGivesTheSameRows(t *testing.T) {
 	}
 }
 
-// Leading cannot be entered while the group takes nothing; later it can.
+// A leader whose first proposal is rejected retries on a later tick.
 func TestTickEntersLater(t *testing.T) {
 	n := newNode(t, rows{})
 	n.refuse = shard.ErrOverloaded

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// admit a node, and say how it is known.
+// admit admits a node and returns the stored member.
 func (n *node) admit(m Member) (Member, error) {
 	n.t.Helper()
 	var known Member
@@ -17,7 +17,7 @@ func (n *node) admit(m Member) (Member, error) {
 	return known, err
 }
 
-// join a node and have it ready.
+// join admits a node and marks it ready.
 func (n *node) join(m Member) Member {
 	n.t.Helper()
 	known, err := n.admit(m)
@@ -28,7 +28,7 @@ func (n *node) join(m Member) Member {
 	return known
 }
 
-// do an operation that succeeds.
+// do runs an operation that must succeed.
 func (n *node) do(op func(done func(error))) {
 	n.t.Helper()
 	if err := n.try(op); err != nil {
@@ -70,7 +70,7 @@ func TestCreatorHoldsEverything(t *testing.T) {
 	}
 }
 
-// A cluster whose creator could hold nothing is held by it once it can.
+// A creator without the data role gets the replicas once it has that role.
 func TestCreatorWithoutData(t *testing.T) {
 	r := rows{}
 	n := newNode(t, r)
@@ -134,9 +134,8 @@ func TestAdmission(t *testing.T) {
 	}
 }
 
-// A number is never given twice, and whoever was removed stays so, under any
-// leader.
-func TestRemovedForGood(t *testing.T) {
+// A number is never reused, and a removed node stays removed under any leader.
+func TestRemovalIsPermanent(t *testing.T) {
 	n := newNode(t, rows{})
 	n.lead()
 	n.join(member(2))
@@ -225,7 +224,7 @@ func TestMapFollowsMembers(t *testing.T) {
 	width(2)
 }
 
-// A node that is gone for long is replaced where there is another, and only there.
+// A lost node is replaced only if another node can take its replicas.
 func TestLostIsReplaced(t *testing.T) {
 	n := newNode(t, rows{})
 	n.lead()

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// crew of data nodes in some states, numbered from 1: r is ready, l lost, j
+// dataNodes returns members numbered from 1, one per letter: r is ready, l lost, j
 // joining, g leaving, x removed.
-func crew(states string) (members []Member) {
+func dataNodes(states string) (members []Member) {
 	for i, s := range states {
 		m := member(i + 1)
 		m.Number = uint16(i + 1)
@@ -28,8 +28,8 @@ func mustPlan(t *testing.T, shards uint32, members []Member, now [][]uint16) [][
 	return next
 }
 
-// who holds anything.
-func who(groups [][]uint16) (numbers []uint16) {
+// holderNumbers returns the nodes that hold any replica.
+func holderNumbers(groups [][]uint16) (numbers []uint16) {
 	for _, g := range groups {
 		for _, n := range g {
 			if !slices.Contains(numbers, n) {
@@ -43,8 +43,8 @@ func who(groups [][]uint16) (numbers []uint16) {
 
 func TestPlanner(t *testing.T) {
 	const shards = 12
-	one := mustPlan(t, shards, crew("r"), make([][]uint16, shards+1))
-	three := mustPlan(t, shards, crew("rrr"), one)
+	one := mustPlan(t, shards, dataNodes("r"), make([][]uint16, shards+1))
+	three := mustPlan(t, shards, dataNodes("rrr"), one)
 	for _, c := range []struct {
 		states string
 		now    [][]uint16
@@ -67,8 +67,8 @@ func TestPlanner(t *testing.T) {
 		{"ggg", three, []uint16{1, 2, 3}, 3},
 	} {
 		t.Run(fmt.Sprintf("%s of %d", c.states, len(c.now[0])), func(t *testing.T) {
-			next := mustPlan(t, shards, crew(c.states), c.now)
-			if got := who(next); !slices.Equal(got, c.who) {
+			next := mustPlan(t, shards, dataNodes(c.states), c.now)
+			if got := holderNumbers(next); !slices.Equal(got, c.who) {
 				t.Errorf("on %v, want %v", got, c.who)
 			}
 			for g, r := range next {
@@ -76,7 +76,7 @@ func TestPlanner(t *testing.T) {
 					t.Errorf("group %d on %v, want %d", g, r, c.want)
 				}
 			}
-			if again := mustPlan(t, shards, crew(c.states), next); !reflect.DeepEqual(next, again) {
+			if again := mustPlan(t, shards, dataNodes(c.states), next); !reflect.DeepEqual(next, again) {
 				t.Errorf("it does not rest: %v became %v", next, again)
 			}
 		})
@@ -88,11 +88,11 @@ func TestPlanner(t *testing.T) {
 // thousand, and by tens, it is placement's test.)
 func TestJoinsMoveLittle(t *testing.T) {
 	const shards = 256
-	now := mustPlan(t, shards, crew("rrr"), make([][]uint16, shards+1))
+	now := mustPlan(t, shards, dataNodes("rrr"), make([][]uint16, shards+1))
 	states := "rrr"
 	for len(states) < 100 {
 		states += "r"
-		next := mustPlan(t, shards, crew(states), now)
+		next := mustPlan(t, shards, dataNodes(states), now)
 		moved, holds, leads := 0, map[uint16]int{}, map[uint16]int{}
 		for g := range next {
 			leads[next[g][0]]++

@@ -50,7 +50,7 @@ const (
 	maxGroup   = 1 << 16        // far more than a cluster has
 	maxPrune   = 64             // expired invites that one operation deletes
 	keptUsed   = 24 * time.Hour // after expiry, so that the same user can redeem again
-	// InviteLife is how long an invite can be used, unless it says otherwise.
+	// InviteLife is how long an invite can be used, by default.
 	InviteLife = 7 * 24 * time.Hour
 	// InviteLifeMax is the longest that one can be used.
 	InviteLifeMax = 365 * 24 * time.Hour

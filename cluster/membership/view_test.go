@@ -22,9 +22,9 @@ func names(members []Member) (names []string) {
 	return names
 }
 
-// A node that comes back before its earlier life is noticed to be over is one
-// member, and the end of the earlier life takes nothing from the later.
-func TestLastLifeCounts(t *testing.T) {
+// A node that restarts before its old incarnation is found dead is one member, and
+// stays one when the old incarnation is dropped.
+func TestLatestIncarnationCounts(t *testing.T) {
 	v := newView(member("a", 1, "h:1"), 10)
 	v.joined(v.self)
 	v.joined(member("b", 1, "h:2"))
@@ -38,9 +38,9 @@ func TestLastLifeCounts(t *testing.T) {
 	}
 }
 
-// Whoever is lost is called again, whoever left is not; seeds are, while nobody
-// is there behind them.
-func TestCalls(t *testing.T) {
+// Lost nodes are dialed again, and nodes that left are not. A seed is dialed while no
+// node is alive at its address.
+func TestDialTargets(t *testing.T) {
 	v := newView(member("a", 1, "h:1"), 1)
 	for _, m := range []Member{member("b", 1, "h:2"), member("c", 1, "h:3"), member("d", 1, "h:4")} {
 		v.joined(m)

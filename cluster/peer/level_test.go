@@ -71,7 +71,7 @@ func TestQueuedBodiesAreWithdrawnOnlyFromAnOutdatedPeer(t *testing.T) {
 	old.SetPeers(peers)
 	current.SetPeers(peers)
 	if got := sendAll(t, a, old, exemptFrom); slices.Contains(got, 1) {
-		t.Errorf("the outdated peer received %v", got)
+		t.Fatalf("the outdated peer received %v", got)
 	}
 	if got := sendAll(t, a, current, 3); got[0] != 2 {
 		t.Errorf("the current peer received %v", got)

@@ -26,7 +26,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// recorder keeps what it hears, and may be told to wait.
+// recorder is a Handler that stores what it receives, and can be made to block.
 type recorder struct {
 	mu     sync.Mutex
 	change *sync.Cond
@@ -72,7 +72,7 @@ func (e *recorder) note(list *[]int, bodies [][]byte) {
 	e.change.Broadcast()
 }
 
-// until waits for something to be true of it.
+// until waits until fact is true.
 func (e *recorder) until(fact func() bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -155,7 +155,7 @@ func (d *dials) dial(ctx context.Context, address string) (net.Conn, error) {
 	return m, nil
 }
 
-// each connection that there is, and forget it.
+// each calls do for every connection, and then forgets them.
 func (d *dials) each(do func(*mutable)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -189,9 +189,9 @@ func (m *mutable) Read(b []byte) (int, error) {
 	}
 }
 
-// All the while connections are cut, everything arrives once and in order, both
-// ways.
-func TestBreaksAreNotFelt(t *testing.T) {
+// Messages arrive once and in order, in both directions, while connections keep
+// breaking.
+func TestDeliverySurvivesBrokenStreams(t *testing.T) {
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	random := mrand.New(mrand.NewPCG(seed, 0))
@@ -227,9 +227,9 @@ func TestBreaksAreNotFelt(t *testing.T) {
 	}
 }
 
-// A node that dies has what it acknowledged; its successor is told nothing of
-// it, and the sender learns what is in doubt.
-func TestANewLife(t *testing.T) {
+// A restarted receiver gets none of the old messages, and the sender learns which are
+// in doubt.
+func TestReceiverRestarts(t *testing.T) {
 	a, b := start(t, "a", 1, nil), start(t, "b", 1, nil)
 	meet(a, b)
 	send := func(n int) {
@@ -253,8 +253,8 @@ func TestANewLife(t *testing.T) {
 	}
 }
 
-// Whoever left and is a member again goes on: nothing is taken for a repetition,
-// and what is in doubt is said to be.
+// A peer that was dropped and added again works: no message is mistaken for a repeat,
+// and those in doubt are reported.
 func TestLeavesAndComesBack(t *testing.T) {
 	e := newRecorder() // of both, to wait for either
 	same := func(c *Config) { c.Handler = e }
@@ -293,8 +293,8 @@ func TestLeavesAndComesBack(t *testing.T) {
 	}
 }
 
-// A node that takes nothing fills the queue, which says so; it is alive all the
-// same, and gets everything once it does.
+// A blocked receiver fills the queue, which then rejects messages. The link stays up,
+// and everything arrives once the receiver continues.
 func TestBackPressure(t *testing.T) {
 	few := func(c *Config) {
 		c.Limits = Limits{Frames: 10, Bytes: 1000, UnreliableBytes: 100, Body: 100, Batch: 30}
@@ -318,7 +318,7 @@ func TestBackPressure(t *testing.T) {
 	b.until(func() bool { return len(b.got) == sent })
 }
 
-// A network that swallows everything is noticed, and left.
+// A connection that drops all traffic is detected and replaced.
 func TestSilence(t *testing.T) {
 	var d dials
 	a, b := start(t, "a", 1, func(c *Config) { c.Dial = d.dial; c.Silence = 200 * time.Millisecond }), start(t, "b", 1, func(c *Config) { c.Silence = time.Minute })
@@ -334,8 +334,8 @@ func TestSilence(t *testing.T) {
 	b.until(func() bool { return len(b.got) == 2 })
 }
 
-// Loose messages arrive while there is a stream.
-func TestLooseMessages(t *testing.T) {
+// Unreliable messages arrive while a stream is open.
+func TestUnreliableMessages(t *testing.T) {
 	a, b := start(t, "a", 1, nil), start(t, "b", 1, nil)
 	meet(a, b)
 	if err := a.Send("b", body(0)); err != nil {
@@ -347,9 +347,9 @@ func TestLooseMessages(t *testing.T) {
 	a.SendLoose("nobody", body(8)) // counted, and nothing else
 }
 
-// Those of another cluster, those who mean another node, and strangers are
-// refused, and each learns why.
-func TestStrangersAreRefused(t *testing.T) {
+// A node of another cluster, one that dials the wrong node, and an unknown node are
+// refused, each with its reason.
+func TestUnknownNodesAreRefused(t *testing.T) {
 	b := start(t, "b", 1, nil)
 	for name, change := range map[string]func(*Config){
 		"cluster":  func(c *Config) { c.Cluster = "other" },
@@ -423,7 +423,7 @@ func (a *authority) node(name string) *tls.Config {
 	}
 }
 
-// With certificates, a node is who its certificate says, at both ends.
+// With TLS, both ends check the other's certificate against its node id.
 func TestCertificates(t *testing.T) {
 	ca := newAuthority(t)
 	with := func(name string) func(*Config) { return func(c *Config) { c.TLS = ca.node(name) } }
@@ -466,8 +466,8 @@ func TestConfigNamesFaults(t *testing.T) {
 	}
 }
 
-// A node whose process has ended is told of, once; one whose connections broke is
-// not, nor one that never was there.
+// Gone is called once for a peer whose process has ended, and never for one whose
+// connections merely broke or that was never reached.
 func TestGone(t *testing.T) {
 	var d dials
 	gone := make(chan string, 8)
@@ -499,8 +499,8 @@ func TestGone(t *testing.T) {
 	}
 }
 
-// Where nobody listens any more, but the node still speaks, it is not gone.
-func TestSpeakerIsNotGone(t *testing.T) {
+// A peer that refuses connections but still has an open stream is not gone.
+func TestPeerWithOpenStreamIsNotGone(t *testing.T) {
 	gone := make(chan string, 8)
 	refusing := make(chan struct{}, 1000)
 	var d dials
@@ -542,7 +542,7 @@ func TestSpeakerIsNotGone(t *testing.T) {
 	}
 }
 
-// Whoever calls is called back at once, however long the pause would be.
+// A peer that connects is dialed back at once, however long the retry delay.
 func TestCallerIsCalledBack(t *testing.T) {
 	long := func(c *Config) { c.RetryMin, c.RetryMax = time.Hour, time.Hour }
 	a, b := start(t, "a", 1, long), start(t, "b", 1, nil)
@@ -554,7 +554,7 @@ func TestCallerIsCalledBack(t *testing.T) {
 	b.until(func() bool { return len(b.got) == 1 })
 }
 
-// A link that does not mend itself says what to do about it, at both ends.
+// A link that cannot recover logs what to do, at both ends.
 func TestAdvice(t *testing.T) {
 	later := start(t, "a", 5, nil)
 	b := start(t, "b", 1, nil)

@@ -73,7 +73,7 @@ func (w *wire) write() {
 	}
 }
 
-// hear the oldest batch.
+// hear delivers the oldest batch.
 func (w *wire) hear() {
 	if len(w.up) == 0 {
 		return
@@ -105,8 +105,8 @@ func (w *wire) acked() {
 	w.down = w.down[1:]
 }
 
-// Streams that break, a receiver that begins a new life or forgets: whatever
-// was taken arrives once and in order, or is known to be in doubt.
+// Streams break and the receiver restarts or forgets. Every queued message arrives
+// once and in order, or is reported as in doubt.
 func TestFramesArriveOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWire(t)
@@ -189,8 +189,8 @@ func TestReceiverRefuses(t *testing.T) {
 	}
 }
 
-// What promises nothing waits for no stream, and goes before the frames.
-func TestLoose(t *testing.T) {
+// Unreliable messages are dropped without a stream, and are written before the frames.
+func TestUnreliableQueue(t *testing.T) {
 	s := sender{limits: small, series: 1}
 	if s.putUnreliable(body(1)) {
 		t.Error("taken without a stream")

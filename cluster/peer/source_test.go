@@ -12,8 +12,8 @@ import (
 	peerpb "github.com/rookery-im/rookery/proto/rookery/peer/v1"
 )
 
-// A stream that was replaced adds nothing any more, whatever it still brings.
-func TestReplacedStreamIsDeaf(t *testing.T) {
+// A replaced stream delivers nothing more.
+func TestReplacedStreamDeliversNothing(t *testing.T) {
 	e := newRecorder()
 	s := &source{}
 	greeting := &peerpb.Greeting{Incarnation: 1, Series: 1}
@@ -49,9 +49,8 @@ func (s *sink) SendMsg(m any) error {
 	return nil
 }
 
-// Signs of life come as often as the caller asked, whether anything is taken
-// over or not.
-func TestBeats(t *testing.T) {
+// Heartbeats come at the requested interval, with or without traffic.
+func TestHeartbeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		s := &sink{}
@@ -68,8 +67,8 @@ func TestBeats(t *testing.T) {
 	}
 }
 
-// What is received within a moment is acknowledged once, and what promises
-// nothing is not acknowledged at all.
+// Frames that arrive close together are acknowledged once, and unreliable messages not
+// at all.
 func TestAcknowledgementsWaitForEachOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())

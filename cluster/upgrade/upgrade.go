@@ -22,7 +22,7 @@ type Dir interface {
 	RecordLevel(feature.Level) error
 }
 
-// RPC sends requests to the meta group's leader (Ask) or to one node (AskNode).
+// RPC sends requests to the meta group's leader (Call) or to one node (CallNode).
 type RPC interface {
 	Ask(request *controlpb.Ask, timeout time.Duration, done func(*controlpb.Answer, error))
 	AskNode(node string, request *controlpb.Ask, timeout time.Duration, done func(*controlpb.Answer, error))

@@ -19,7 +19,7 @@ func reopen(t *testing.T, d *Dir) *Dir {
 	return open(t, d.Path())
 }
 
-// inUse makes the folder one whose node has run.
+// inUse makes the directory look as if its node has run.
 func inUse(t *testing.T, d *Dir) {
 	t.Helper()
 	for _, part := range []string{d.Log(), d.Store()} {
@@ -28,8 +28,8 @@ func inUse(t *testing.T, d *Dir) {
 	done(t, d.Established())
 }
 
-// Each start is a life of its own, in the same cluster, under the same number.
-func TestLives(t *testing.T) {
+// Each start is a new incarnation, in the same cluster and under the same number.
+func TestIncarnations(t *testing.T) {
 	d := open(t, filepath.Join(t.TempDir(), "data"))
 	done(t, d.Begin(Creates))
 	cluster := d.Cluster()
@@ -58,8 +58,8 @@ func TestLives(t *testing.T) {
 	}
 }
 
-// A folder that was in use without being admitted never becomes a creator's.
-func TestWhoJoinsNeverCreates(t *testing.T) {
+// A directory that was used to join, even without admission, never creates a cluster.
+func TestJoinerNeverCreates(t *testing.T) {
 	d := open(t, filepath.Join(t.TempDir(), "data"))
 	done(t, d.Begin(Joins))
 	if d.Cluster() != "" {
@@ -73,8 +73,7 @@ func TestWhoJoinsNeverCreates(t *testing.T) {
 	done(t, d.Begin(Joins))
 }
 
-// A first start that was cut short decides nothing, unless the folder was
-// prepared: then only what it was prepared for.
+// An interrupted first start decides nothing. A prepared directory keeps its purpose.
 func TestPrepared(t *testing.T) {
 	d := open(t, filepath.Join(t.TempDir(), "data"))
 	done(t, d.Begin(Creates))

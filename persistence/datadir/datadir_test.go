@@ -27,7 +27,7 @@ func done(t *testing.T, err error) {
 	}
 }
 
-// used makes a folder as a node leaves it that has run.
+// used returns a directory as a node leaves it after a run.
 func used(t *testing.T) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "data")
@@ -56,8 +56,8 @@ func refused(t *testing.T, path string, want error, words ...string) {
 	}
 }
 
-// The time of the last run is found again; one that cannot be read is said so.
-func TestSeen(t *testing.T) {
+// The time of the last run is read back, and a damaged one is reported.
+func TestLastTime(t *testing.T) {
 	d := open(t, used(t))
 	if seen, err := d.Seen(); err != nil || !seen.IsZero() {
 		t.Errorf("before any: %v, %v", seen, err)
@@ -107,7 +107,7 @@ func TestNewFolderIsPrivateAndKeepsItsNode(t *testing.T) {
 	}
 }
 
-func TestSecondProcessIsTurnedAway(t *testing.T) {
+func TestSecondProcessIsRefused(t *testing.T) {
 	path := used(t)
 	d := open(t, path)
 	refused(t, path, ErrInUse, fmt.Sprintf("process %d since", os.Getpid()))

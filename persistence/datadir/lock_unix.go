@@ -39,8 +39,8 @@ func acquire(path string) (*os.File, error) {
 }
 
 func holder(f *os.File) string {
-	said, err := io.ReadAll(io.NewSectionReader(f, 0, 256))
-	if who := strings.TrimSpace(string(said)); err == nil && who != "" {
+	text, err := io.ReadAll(io.NewSectionReader(f, 0, 256))
+	if who := strings.TrimSpace(string(text)); err == nil && who != "" {
 		return who
 	}
 	return "another process"

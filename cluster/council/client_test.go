@@ -12,8 +12,8 @@ import (
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
-// chamber is a council at node a, and a record of whom it asks.
-type chamber struct {
+// harness is a Client at node a, with a record of the nodes that it sends to.
+type harness struct {
 	*Council
 	t     *testing.T
 	leads bool
@@ -24,8 +24,8 @@ type chamber struct {
 	at    time.Time
 }
 
-func newChamber(t *testing.T) *chamber {
-	c := &chamber{t: t, at: time.UnixMilli(1_700_000_000_000), deaf: map[string]bool{}}
+func newHarness(t *testing.T) *harness {
+	c := &harness{t: t, at: time.UnixMilli(1_700_000_000_000), deaf: map[string]bool{}}
 	c.Council = New(Config{
 		Self: "a", Now: c.at,
 		Leads: func() bool { return c.leads }, Leader: func() string { return c.hint }, Others: func() []string { return []string{"b", "c"} },
@@ -46,19 +46,19 @@ func newChamber(t *testing.T) *chamber {
 }
 
 // wait lets time pass, by tenths of a second.
-func (c *chamber) wait(d time.Duration) {
+func (c *harness) wait(d time.Duration) {
 	for range d / retryDelay {
 		c.at = c.at.Add(retryDelay)
 		c.Tick(c.at)
 	}
 }
 
-func (c *chamber) says(from string, o controlpb.Outcome, leader string) {
+func (c *harness) says(from string, o controlpb.Outcome, leader string) {
 	c.HandleResponse(from, &controlpb.Answer{Number: c.last.GetNumber(), Outcome: o, Leader: leader, Code: "removed", Reason: "because"})
 }
 
-// put a question, and see what becomes of it.
-func (c *chamber) put() *error {
+// put starts a request and returns where its result will be stored.
+func (c *harness) put() *error {
 	got := errUnansweredYet
 	c.Ask(&controlpb.Ask{Body: &controlpb.Ask_Rotate{Rotate: &controlpb.Nothing{}}}, 5*time.Second, func(a *controlpb.Answer, err error) {
 		if !errors.Is(got, errUnansweredYet) {
@@ -71,7 +71,7 @@ func (c *chamber) put() *error {
 
 var errUnansweredYet = errors.New("no answer yet")
 
-func (c *chamber) expect(what string, got *error, want error, asked ...string) {
+func (c *harness) expect(what string, got *error, want error, asked ...string) {
 	c.t.Helper()
 	if !errors.Is(*got, want) || (want == nil) != (*got == nil) {
 		c.t.Errorf("%s: %v, want %v", what, *got, want)
@@ -81,21 +81,21 @@ func (c *chamber) expect(what string, got *error, want error, asked ...string) {
 	}
 }
 
-func TestQuestionFindsTheLeader(t *testing.T) {
+func TestRequestFindsTheLeader(t *testing.T) {
 	t.Run("it is here", func(t *testing.T) {
-		c := newChamber(t)
+		c := newHarness(t)
 		c.leads = true
 		c.expect("answer", c.put(), nil, "a")
 	})
 	t.Run("it is known", func(t *testing.T) {
-		c := newChamber(t)
+		c := newHarness(t)
 		c.hint = "c"
 		q := c.put()
 		c.says("c", controlpb.Outcome_DONE, "")
 		c.expect("answer", q, nil, "c")
 	})
 	t.Run("somebody knows it", func(t *testing.T) {
-		c := newChamber(t)
+		c := newHarness(t)
 		q := c.put()
 		c.says("b", controlpb.Outcome_ELSEWHERE, "d")
 		c.wait(retryDelay)
@@ -103,7 +103,7 @@ func TestQuestionFindsTheLeader(t *testing.T) {
 		c.expect("answer", q, control.ErrRemoved, "b", "d")
 	})
 	t.Run("nobody knows it yet", func(t *testing.T) {
-		c := newChamber(t)
+		c := newHarness(t)
 		q := c.put()
 		c.says("b", controlpb.Outcome_ELSEWHERE, "")
 		c.wait(retryDelay)
@@ -113,7 +113,7 @@ func TestQuestionFindsTheLeader(t *testing.T) {
 		c.expect("answer", q, nil, "b", "c", "b")
 	})
 	t.Run("two point at each other", func(t *testing.T) {
-		c := newChamber(t)
+		c := newHarness(t)
 		c.put()
 		for range 10 {
 			c.says("b", controlpb.Outcome_ELSEWHERE, "c")
@@ -126,10 +126,10 @@ func TestQuestionFindsTheLeader(t *testing.T) {
 	})
 }
 
-// One that says nothing is asked once in a while, and others are; what came of it
-// is not known in the end.
-func TestQuestionIsGivenUp(t *testing.T) {
-	c := newChamber(t)
+// A request to an unresponsive node is retried there and at other nodes, and ends with
+// an unknown outcome.
+func TestRequestTimesOut(t *testing.T) {
+	c := newHarness(t)
 	q := c.put()
 	c.wait(attemptTimeout)
 	c.expect("after a while", q, errUnansweredYet, "b", "c")
@@ -137,7 +137,7 @@ func TestQuestionIsGivenUp(t *testing.T) {
 	c.expect("in the end", q, control.ErrUnknown, "b", "c", "b", "c", "b")
 	c.says("b", controlpb.Outcome_DONE, "") // too late
 
-	c = newChamber(t)
+	c = newHarness(t)
 	c.deaf["b"], c.deaf["c"] = true, true
 	q = c.put()
 	c.wait(5 * time.Second)
@@ -149,9 +149,9 @@ func TestQuestionIsGivenUp(t *testing.T) {
 	}
 }
 
-// A late answer counts, whoever is being asked by then.
-func TestLateAnswer(t *testing.T) {
-	c := newChamber(t)
+// A response to an earlier attempt counts, even after a retry at another node.
+func TestLateResponse(t *testing.T) {
+	c := newHarness(t)
 	q := c.put()
 	c.wait(attemptTimeout)
 	c.says("b", controlpb.Outcome_DONE, "")
@@ -159,8 +159,8 @@ func TestLateAnswer(t *testing.T) {
 	c.says("c", controlpb.Outcome_DONE, "")
 }
 
-func TestQuestionsAreBounded(t *testing.T) {
-	c := newChamber(t)
+func TestRequestsAreBounded(t *testing.T) {
+	c := newHarness(t)
 	for range limits.Questions {
 		c.put()
 	}
@@ -169,7 +169,7 @@ func TestQuestionsAreBounded(t *testing.T) {
 	}
 }
 
-// What was refused at one node is refused for the same reason at another.
+// A refusal keeps its reason on the way to another node.
 func TestRefusalsTravel(t *testing.T) {
 	for _, r := range refusals {
 		err := Verdict(Outcome(fmt.Errorf("wrapped: %w", r.err)), nil)

@@ -8,7 +8,7 @@ import (
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
-// rows are a store of group 0.
+// rows is the meta group's store.
 type rows map[string][]byte
 
 func (r rows) Put(key, value []byte) { r[string(key)] = value }
@@ -22,7 +22,7 @@ func (r rows) Scan(_, _ []byte, fn func(key, value []byte) bool) error {
 	return nil
 }
 
-// group is group 0, which confirms what it is given when the test says so.
+// group is a meta group that confirms an operation when the test calls confirm.
 type group struct {
 	machine *control.Control
 	confirm func()
@@ -60,9 +60,8 @@ func leader(t *testing.T) *group {
 	return g
 }
 
-// A leader that was deposed and has not heard of it does not know whom the next one
-// has admitted. It must not refuse that node: what is refused is refused for good.
-// (Found by e2e/sim.)
+// A leader that does not know it was deposed cannot know which nodes its successor has
+// admitted. It must not refuse one, because a refusal is final.
 func TestDeposedLeaderRefusesNobody(t *testing.T) {
 	g := leader(t)
 	var got *controlpb.Answer
@@ -88,8 +87,8 @@ func TestDeposedLeaderRefusesNobody(t *testing.T) {
 	}
 }
 
-// Who is no member is shown that, and no key that signs tokens.
-func TestStrangersAreShownNoKeys(t *testing.T) {
+// A node that is not a member gets the view without the signing keys.
+func TestNonMembersGetNoKeys(t *testing.T) {
 	v := leader(t).machine.View()
 	for asker, want := range map[string]int{node(1): 1, node(2): 0} {
 		Show(v, asker, func(a *controlpb.Answer) {
