@@ -103,22 +103,23 @@ func (d *Decoder) frame(enc Encoding, body []byte) (*clientpb.ClientFrame, *node
 
 const (
 	freeFields = 16  // so many fields of a protobuf frame count as no tokens
-	smallFrame = 256 // bytes of a frame in which a group is cheap enough to skip
+	smallFrame = 256 // a frame of so many bytes is cheap to check, whatever it holds
 )
 
 func (d *Decoder) protobufFrame(body []byte) (*clientpb.ClientFrame, *nodepb.Fault, error) {
-	left := limits.FrameTokens
-	path, ok := clientFrame.count(body, &left)
-	d.tokens += max(0, limits.FrameTokens-left-freeFields)
-	switch {
-	case !ok && len(body) > smallFrame:
-		return nil, nil, &MalformedError{Reason: "a frame holds a group, which proto3 does not have"}
-	case ok && path != "":
-		return wireStub(body), invalid(path, "is too long: more than %d fields in one frame", limits.FrameTokens), nil
+	if left := limits.FrameTokens; len(body) > smallFrame {
+		if path, ok := clientFrame.count(body, &left); !ok || path != "" {
+			d.tokens += max(0, limits.FrameTokens-left-freeFields)
+			if !ok {
+				return nil, nil, &MalformedError{Reason: "a frame holds a group, which proto3 does not have"}
+			}
+			return wireStub(body), invalid(path, "is too long: more than %d fields in one frame", limits.FrameTokens), nil
+		}
 	}
-	f := &d.scratch.frame
+	f, fields := &d.scratch.frame, 0
 	f.Ref, f.Body = 0, nil
-	bad, ok := clientFrame.check(body)
+	bad, ok := clientFrame.check(body, &fields)
+	d.tokens += max(0, fields-freeFields)
 	if ok && bad == nil && f.UnmarshalVT(body) == nil {
 		d.tokens += len(f.GetWatch().GetUsers()) + len(f.GetSend().GetPayloads())
 		return f, emptyFrame(f), nil

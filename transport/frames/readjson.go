@@ -11,8 +11,8 @@ import (
 )
 
 // This is the fast path for reading JSON: the frames that a client may send at the full frame
-// rate, written without escapes. Measured: it reads a send and an ack in 1.6 µs of CPU and
-// protojson in 13.6 µs, where a whole message took 22 µs.
+// rate, written without escapes. Measured: it reads a send and an ack in 1.7 µs of CPU and
+// protojson in 13.8 µs, about as long as a whole message takes.
 //
 // It refuses nothing. Any other input, and any that may be wrong, goes to protojson.
 // TestReadJSONAgrees and FuzzReadJSONAgrees check that both read the same.

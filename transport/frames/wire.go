@@ -95,10 +95,11 @@ type mismatch struct {
 }
 
 // check returns the first field that does not fit the schema, or nil. ok is
-// false if b is not a protobuf message.
-func (s schema) check(b []byte) (first *mismatch, ok bool) {
+// false if b is not a protobuf message. It adds the fields that it reads to checked.
+func (s schema) check(b []byte, checked *int) (first *mismatch, ok bool) {
 	in := fields{rest: b}
 	for in.next() {
+		*checked++
 		switch f := s.field(in.number); {
 		case first != nil: // read on: the rest may be malformed
 		case f == nil:
@@ -109,7 +110,7 @@ func (s schema) check(b []byte) (first *mismatch, ok bool) {
 		case f.text && !utf8.Valid(in.value):
 			first = &mismatch{f.name, "is not valid UTF-8"}
 		case f.message != nil:
-			if first, ok = f.message.check(in.value); !ok {
+			if first, ok = f.message.check(in.value, checked); !ok {
 				return nil, false
 			}
 			if first != nil {

@@ -13,8 +13,8 @@ import (
 
 // This is the fast path for the three frames that go out for every message: sent, deliver and
 // receipt. It builds no ServerFrame and does not allocate. Measured: it writes the three in
-// 0.5 µs of CPU, vtprotobuf in 1.9 µs and the protobuf library in 5.6 µs, where a whole
-// message takes 13 to 22 µs. TestAppendEntryAgrees and TestAppendSentAgrees compare it with
+// 0.5 µs of CPU, vtprotobuf in 2.0 µs and the protobuf library in 5.5 µs, where a whole
+// message takes 13 to 17 µs. TestAppendEntryAgrees and TestAppendSentAgrees compare it with
 // the library.
 
 // AppendEntry appends the frame that EntryFrame returns, and reports whether there was one.
