@@ -39,12 +39,6 @@ func EntryFrame(e *storepb.Entry, device uint32) (*clientpb.ServerFrame, error) 
 	}
 }
 
-// FromEntry is EntryFrame with nil in place of the error.
-func FromEntry(e *storepb.Entry, device uint32) *clientpb.ServerFrame {
-	f, _ := EntryFrame(e, device)
-	return f
-}
-
 func deliver(seq uint64, m *storepb.Message, device uint32) *clientpb.Deliver {
 	return &clientpb.Deliver{
 		Seq:          seq,
