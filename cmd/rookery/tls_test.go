@@ -61,7 +61,7 @@ func TestClusterUnderTLS(t *testing.T) {
 	seed := ""
 	statusOf := func(n *node.Node) (s status.Cluster) {
 		t.Helper()
-		if err := json.Unmarshal([]byte(rookery(t, "ctl", "--admin", n.AdminAddr(), "statusOf", "--json")), &s); err != nil {
+		if err := json.Unmarshal([]byte(rookery(t, "ctl", "--admin", n.AdminAddr(), "status", "--json")), &s); err != nil {
 			t.Fatal(err)
 		}
 		return s
@@ -93,8 +93,8 @@ func TestClusterUnderTLS(t *testing.T) {
 		text := rookery(t, "ctl", "--admin", third.AdminAddr(), "node", "list")
 		return strings.Count(text, " ready ") == 3
 	})
-	if text := rookery(t, "ctl", "--admin", third.AdminAddr(), "statusOf"); !strings.Contains(text, "Losing a node now would lose") {
-		t.Errorf("statusOf: %s", text)
+	if text := rookery(t, "ctl", "--admin", third.AdminAddr(), "status"); !strings.Contains(text, "Losing a node now would lose") {
+		t.Errorf("status: %s", text)
 	}
 	if text := rookery(t, "ctl", "invite", "--admin", third.AdminAddr()); !strings.Contains(text, "good until") {
 		t.Errorf("invite: %s", text)
@@ -126,7 +126,7 @@ func TestTLSIsMadeOnce(t *testing.T) {
 		"nothing":              {"tls"},
 		"no folder":            {"tls", "init"},
 		"another":              {"tls", "more", "--data", "x"},
-		"ctl, nobody there":    {"ctl", "--admin", filepath.Join(root, "no.sock"), "statusOf"},
+		"ctl, nobody there":    {"ctl", "--admin", filepath.Join(root, "no.sock"), "status"},
 		"ctl, another command": {"ctl", "statue"},
 	} {
 		var out, faults bytes.Buffer
