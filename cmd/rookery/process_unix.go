@@ -20,12 +20,12 @@ func raiseDescriptorLimit() (uint64, error) {
 		return 0, fmt.Errorf("read the descriptor limit: %w", err)
 	}
 	if l.Cur == l.Max {
-		return l.Cur, nil
+		return uint64(l.Cur), nil
 	}
-	was := l.Cur
+	was := uint64(l.Cur) // the limits are signed on FreeBSD
 	l.Cur = l.Max
 	if err := unix.Setrlimit(unix.RLIMIT_NOFILE, &l); err != nil {
 		return was, fmt.Errorf("raise the descriptor limit: %w", err)
 	}
-	return l.Cur, nil
+	return uint64(l.Cur), nil
 }
