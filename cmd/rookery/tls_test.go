@@ -96,7 +96,7 @@ func TestClusterUnderTLS(t *testing.T) {
 	if text := rookery(t, "ctl", "--admin", third.AdminAddr(), "status"); !strings.Contains(text, "Losing a node now would lose") {
 		t.Errorf("status: %s", text)
 	}
-	if text := rookery(t, "ctl", "invite", "--admin", third.AdminAddr()); !strings.Contains(text, "good until") {
+	if text := rookery(t, "ctl", "invite", "--admin", third.AdminAddr()); !strings.Contains(text, "valid until") {
 		t.Errorf("invite: %s", text)
 	}
 }
