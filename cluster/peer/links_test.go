@@ -347,8 +347,7 @@ func TestUnreliableMessages(t *testing.T) {
 	a.SendLoose("nobody", body(8)) // counted, and nothing else
 }
 
-// A node of another cluster, one that dials the wrong node, and an unknown node are
-// refused, each with its reason.
+// A node of another cluster, a misdirected one and an unknown one are each refused with a reason.
 func TestUnknownNodesAreRefused(t *testing.T) {
 	b := start(t, "b", 1, nil)
 	for name, change := range map[string]func(*Config){
@@ -466,8 +465,7 @@ func TestConfigNamesFaults(t *testing.T) {
 	}
 }
 
-// Gone is called once for a peer whose process has ended, and never for one whose
-// connections merely broke or that was never reached.
+// Gone is called once for a peer that ended, and never after a mere break or before any contact.
 func TestGone(t *testing.T) {
 	var d dials
 	gone := make(chan string, 8)
