@@ -11,12 +11,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"time"
 
-	"github.com/google/renameio/v2"
 	"github.com/google/uuid"
 
 	"github.com/rookery-im/rookery/cmd/rookery/certs"
+	"github.com/rookery-im/rookery/internal/atomicfile"
 	"github.com/rookery-im/rookery/persistence/datadir"
 )
 
@@ -154,23 +155,17 @@ func writeFiles(dir string, files map[string][]byte) error {
 		return fmt.Errorf("create %s: %w", dir, err)
 	}
 	for name, data := range files {
-		if err := renameio.WriteFile(filepath.Join(dir, name), data, 0o600); err != nil {
+		if err := atomicfile.Write(filepath.Join(dir, name), data); err != nil {
 			return fmt.Errorf("write %s: %w", name, err)
 		}
 	}
-	// Sync the directories too: a node that loses its certificate in a power cut cannot start.
-	for _, folder := range []string{dir, filepath.Dir(dir)} {
-		if err := syncFolder(folder); err != nil {
-			return fmt.Errorf("sync %s: %w", folder, err)
-		}
+	if runtime.GOOS == "windows" {
+		return nil // it cannot sync a directory
 	}
-	return nil
-}
-
-func syncFolder(path string) error {
-	folder, err := os.Open(path)
+	// dir may be new, and a node that loses its certificate in a power cut cannot start.
+	parent, err := os.Open(filepath.Dir(dir))
 	if err != nil {
 		return err
 	}
-	return errors.Join(folder.Sync(), folder.Close())
+	return errors.Join(parent.Sync(), parent.Close())
 }
