@@ -1,7 +1,16 @@
 package mailbox
 
-// The numbers of the fields that are read here; a test holds them and the shapes
-// to the schema.
+import (
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/rookery-im/rookery/internal/invariant"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// The numbers of the fields that are read here. TestExpandIsDecodeAndEncode checks them.
 const (
 	batchTerm, batchNow, batchMutations = 1, 2, 3
 
@@ -31,67 +40,57 @@ const (
 	headHead               = 1
 )
 
+// The shapes follow from the schema, so a new field needs no code here.
 var (
-	shapeBatch = shape{"batch", [maxField + 1]rule{
-		batchTerm: {form: number64}, batchNow: {form: number64}, batchMutations: {part, many, &shapeMutation},
-	}}
-	shapeMutation = shape{"mutation", [maxField + 1]rule{
-		mutationUser:       {form: id},
-		mutationAccept:     {part, choice, &shapeAccept},
-		mutationAppend:     {part, choice, &shapeAppend},
-		mutationProgress:   {part, choice, &shapeProgress},
-		mutationRow:        {part, choice, &shapeRow},
-		mutationOutboxPut:  {part, choice, &shapeOutboxPut},
-		mutationOutboxTrim: {part, choice, &shapeOutboxTrim},
-		mutationInboxMark:  {part, choice, &shapeInboxMark},
-	}}
-	shapeAccept = shape{"accept", [maxField + 1]rule{
-		acceptPeer: {form: id}, acceptDevice: {form: number32}, acceptSender: {part, once, &shapeSender},
-		acceptResults: {part, once, &shapeResults}, acceptEntry: {part, once, &shapeEntry}, acceptMailbox: {part, once, &shapeMailboxRow},
-	}}
-	shapeAppend = shape{"append", [maxField + 1]rule{
-		appendEntry: {part, once, &shapeEntry}, appendReplaces: {form: number64},
-		appendReceiptRow: {part, once, &shapeReceiptRow}, appendMailbox: {part, once, &shapeMailboxRow},
-	}}
-	shapeProgress = shape{"progress", [maxField + 1]rule{
-		progressCursors: {part, many, &shapeCursor}, progressHead: {form: number64},
-		progressDeleted: {form: packed}, progressWatermarks: {part, many, &shapeWatermark},
-	}}
-	shapeRow       = shape{"row", [maxField + 1]rule{rowKey: {form: raw}, rowValue: {form: raw}}}
-	shapeOutboxPut = shape{"outbox_put", [maxField + 1]rule{
-		putShard: {form: number32}, putNumber: {form: number64}, putStep: {part, once, &shapeStep},
-	}}
-	shapeOutboxTrim = shape{"outbox_trim", [maxField + 1]rule{
-		trimShard: {form: number32}, trimFirst: {form: number64}, trimLast: {form: number64},
-	}}
-	shapeInboxMark = shape{"inbox_mark", [maxField + 1]rule{markShard: {form: number32}, markNumber: {form: number64}}}
-
-	shapeStep = shape{"step", [maxField + 1]rule{
-		1: {form: text}, 2: {part, choice, &shapeMessage}, 3: {part, choice, &shapeWatermark}, 4: {form: number64},
-	}}
-	shapeEntry = shape{"entry", [maxField + 1]rule{
-		entrySeq: {form: number64}, 2: {form: number32}, 3: {form: number64},
-		4: {part, choice, &shapeMessage}, 5: {part, choice, &shapeReceipt}, 6: {part, choice, &shapeDeviceEvent},
-	}}
-	shapeMessage = shape{"message", [maxField + 1]rule{
-		1: {form: raw}, 2: {form: text}, 3: {form: number32}, 4: {form: text}, 5: {form: number64}, 6: {form: number64},
-		7: {form: number32}, 8: {form: raw}, 9: {form: raw}, 10: {part, many, &shapeDevicePayload},
-	}}
-	shapeDevicePayload = shape{"device_payload", [maxField + 1]rule{1: {form: number32}, 2: {form: raw}}}
-	shapeReceipt       = shape{"receipt", [maxField + 1]rule{
-		receiptPeer: {form: id}, receiptBy: {form: id}, 3: {form: number64}, 4: {form: number64}, 5: {part, many, &shapeRange},
-	}}
-	shapeRange       = shape{"range", [maxField + 1]rule{1: {form: number64}, 2: {form: number64}}}
-	shapeDeviceEvent = shape{"device_event", [maxField + 1]rule{1: {part, many, &shapeDeviceRow}, 2: {form: packed}}}
-	shapeDeviceRow   = shape{"device_row", [maxField + 1]rule{1: {form: number32}, 2: {form: text}, 3: {form: number64}, 4: {form: number64}}}
-	shapeMailboxRow  = shape{"mailbox", [maxField + 1]rule{1: {form: number64}, 2: {form: number64}}}
-	shapeSender      = shape{"sender", [maxField + 1]rule{
-		1: {form: number64}, 2: {form: number64}, senderAccepted: {form: number64}, 4: {form: number64},
-	}}
-	shapeResults   = shape{"results", [maxField + 1]rule{1: {form: raw}, 2: {form: packed}, 3: {form: packed}}}
-	shapeWatermark = shape{"watermark", [maxField + 1]rule{
-		watermarkPeer: {form: id}, 2: {form: number64}, 3: {form: number64}, 4: {part, many, &shapeRange}, 5: {part, many, &shapeRange},
-	}}
-	shapeReceiptRow = shape{"receipt_row", [maxField + 1]rule{1: {form: number64}, receiptRowReceipt: {part, once, &shapeReceipt}}}
-	shapeCursor     = shape{"cursor", [maxField + 1]rule{cursorDevice: {form: number32}, 2: {form: number64}}}
+	shapeBatch    = shapeOf((&storepb.Batch{}).ProtoReflect().Descriptor())
+	shapeMutation = shapeBatch.rules[batchMutations].of
 )
+
+// keyFields are the strings that become part of a key, where their length takes one byte.
+var keyFields = []protoreflect.FullName{
+	"rookery.store.v1.Mutation.user", "rookery.store.v1.Accept.peer", "rookery.store.v1.Watermark.peer",
+	"rookery.store.v1.Receipt.peer", "rookery.store.v1.Receipt.by",
+}
+
+// shapeOf panics if the message uses something that the reader cannot check.
+func shapeOf(message protoreflect.MessageDescriptor) *shape {
+	s := &shape{name: strings.ToLower(string(message.Name()))}
+	for i := range message.Fields().Len() {
+		f := message.Fields().Get(i)
+		invariant.Check(f.Number() <= maxField, "mailbox: %s has a number above %d", f.FullName(), maxField)
+		r := rule{form: formOf(f)}
+		switch oneof := f.ContainingOneof(); {
+		case f.IsList() && !f.IsPacked():
+			r.count = many
+		case oneof != nil && !oneof.IsSynthetic():
+			invariant.Check(oneof.Index() == 0, "mailbox: %s has a second oneof", message.FullName())
+			r.count = choice
+		}
+		if r.form == part {
+			r.of = shapeOf(f.Message())
+		}
+		s.rules[f.Number()] = r
+	}
+	return s
+}
+
+func formOf(f protoreflect.FieldDescriptor) form {
+	switch kind := f.Kind(); {
+	case kind == protoreflect.MessageKind:
+		return part
+	case kind == protoreflect.BytesKind:
+		return raw
+	case kind == protoreflect.StringKind && slices.Contains(keyFields, f.FullName()):
+		return id
+	case kind == protoreflect.StringKind:
+		return text
+	case f.IsPacked() && (kind == protoreflect.Uint32Kind || kind == protoreflect.Uint64Kind):
+		return packed
+	case kind == protoreflect.Uint64Kind:
+		return number64
+	default:
+		known := !f.IsList() && (kind == protoreflect.Uint32Kind || kind == protoreflect.BoolKind || kind == protoreflect.EnumKind)
+		invariant.Check(known, "mailbox: %s has a type that the reader cannot check", f.FullName())
+		return number32
+	}
+}
