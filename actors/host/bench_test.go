@@ -206,7 +206,7 @@ func (h *hops) round() {
 func (h *hops) connect(w *world, id string) *nodepb.Origin {
 	s := w.shards[shardOf(id)]
 	o := &nodepb.Origin{User: id, Conn: 1, Device: 1}
-	for _, in := range []any{
+	for _, in := range []nodepb.Input{
 		&nodepb.Ask{User: id, Body: &nodepb.Ask_Register{Register: &nodepb.Register{Name: id, Password: "x"}}},
 		&nodepb.Ask{User: id, Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{Password: "x"}}},
 		&nodepb.Attach{Origin: o},

@@ -24,8 +24,6 @@ var (
 	ErrUnknownStep = errors.New("host: the step was written by a newer version")
 )
 
-// Core is the logic of one actor.
-type Core = actor.Core
 
 // Raft is the shard's Raft group. It answers Propose and Read with Committed,
 // Confirmed, Dropped or Follow. An error means that nothing was started. Proposed
@@ -83,7 +81,6 @@ type Config struct {
 	Router  Router
 	// Kinds are the kinds of actor that the shard hosts.
 	Kinds actor.Kinds
-	Load  func(id string, rows actor.Rows, attachments []actor.Attachment) (Core, error)
 	// ShardOf returns the shard of an actor.
 	ShardOf func(id string) uint32
 	// Now is the wall clock in Unix milliseconds.

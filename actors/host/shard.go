@@ -40,9 +40,6 @@ type Shard struct {
 
 // New returns a shard that does not lead yet. The caller must call Bind next.
 func New(cfg Config) (*Shard, error) {
-	if cfg.Load != nil {
-		cfg.Kinds = actor.Kinds{{Name: "user", Load: cfg.Load}}
-	}
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
@@ -79,8 +76,7 @@ func (s *Shard) Term() uint64 { return s.term }
 // Tell gives an actor an input. The step runs before Tell returns, unless the
 // actor is in a step already or waits for a restart. An error means that the
 // input was not taken and changed nothing.
-func (s *Shard) Tell(id string, msg any) error {
-	in := msg.(actor.Input)
+func (s *Shard) Tell(id string, in actor.Input) error {
 	if err := s.admit(in); err != nil {
 		return err
 	}

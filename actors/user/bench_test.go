@@ -93,7 +93,7 @@ func BenchmarkLoad1000(b *testing.B) {
 	rows := w.rowsOf("bob")
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := Load("bob", rows, nil); err != nil {
+		if _, err := load("bob", rows, nil); err != nil {
 			b.Fatal(err)
 		}
 	}

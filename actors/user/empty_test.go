@@ -10,7 +10,7 @@ import (
 // Hollow is who never was; whoever was deleted has numbers to go on with.
 func TestEmpty(t *testing.T) {
 	w := newWorld(t.Fatalf)
-	s, err := Load("bob", userRows(nil), nil)
+	s, err := load("bob", userRows(nil), nil)
 	if err != nil || !s.Empty() {
 		t.Fatalf("of no rows: %v", err)
 	}
@@ -51,7 +51,7 @@ func TestUnknownUserIsCheap(t *testing.T) {
 	w.settle()
 	for user, want := range map[string]int{"nobody": 2, "bob": 12} {
 		rows := &looks{Rows: w.rowsOf(user)}
-		s, err := Load(user, rows, nil)
+		s, err := load(user, rows, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

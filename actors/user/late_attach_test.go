@@ -282,7 +282,7 @@ func TestNotBegunAtRest(t *testing.T) {
 	next, _, _ := d.attach(6)
 	w.open = nil
 	list := d.state.Attachments()
-	again, err := Load("bob", w.rowsOf("bob"), list)
+	again, err := load("bob", w.rowsOf("bob"), list)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -104,7 +104,7 @@ func FuzzLoad(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		rows := decodeRows(b)
-		s, err := Load("bob", rows, []actor.Attachment{{Conn: 1, Session: 1, Device: 1, Live: true}})
+		s, err := load("bob", rows, []actor.Attachment{{Conn: 1, Session: 1, Device: 1, Live: true}})
 		if err != nil {
 			return
 		}
@@ -180,7 +180,7 @@ func TestDamagedRows(t *testing.T) {
 				rows = append(rows, row{sender, encode(&storepb.Sender{Accepted: 2, Order: 2})})
 			}
 			slices.SortFunc(rows, func(a, b row) int { return bytes.Compare(a.key, b.key) })
-			s, err := Load("bob", rows, nil)
+			s, err := load("bob", rows, nil)
 			if err == nil {
 				err = s.loadPeer("alice", rows)
 			}

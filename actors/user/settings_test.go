@@ -27,7 +27,7 @@ func TestSettingsNameEveryFault(t *testing.T) {
 // What may wait is what the settings say, a quarter of it from one sender.
 func TestMailboxOfAnotherSize(t *testing.T) {
 	load := func(set Settings) *State {
-		s, err := set.Load("bob", userRows{}, nil)
+		s, err := newKind(set, features()).load("bob", userRows{}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -489,3 +489,8 @@ func messageID(name string) []byte {
 }
 
 var defaultTTL = uint64(limits.TimeToLive.Milliseconds())
+
+// load reads a user's rows with the default settings.
+func load(id string, rows actor.Rows, attachments []actor.Attachment) (*State, error) {
+	return newKind(DefaultSettings(), features()).load(id, rows, attachments)
+}

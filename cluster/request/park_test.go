@@ -11,10 +11,10 @@ import (
 )
 
 // parkedTable parks one request of alice. Told collects the inputs to her actor.
-func parkedTable(t *testing.T) (b *Table, told *[]any, answer chan *nodepb.Answer, stop context.CancelFunc) {
+func parkedTable(t *testing.T) (b *Table, told *[]nodepb.Input, answer chan *nodepb.Answer, stop context.CancelFunc) {
 	t.Helper()
-	told = new([]any)
-	b = NewTable(fixedPrefix(route.NewStamp(1, 0)), func(f func()) bool { f(); return true }, func(_ string, msg any) error {
+	told = new([]nodepb.Input)
+	b = NewTable(fixedPrefix(route.NewStamp(1, 0)), func(f func()) bool { f(); return true }, func(_ string, msg nodepb.Input) error {
 		*told = append(*told, msg)
 		return nil
 	})

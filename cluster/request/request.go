@@ -22,7 +22,7 @@ var errUnknown = errors.New("the outcome of the request is unknown")
 // Ask is for any goroutine but the loop; all other methods are for the loop.
 type Table struct {
 	post     func(func()) bool
-	tell     func(user string, msg any) error
+	tell     func(user string, msg nodepb.Input) error
 	idPrefix func() *route.Stamp
 
 	lastID  atomic.Uint64
@@ -44,7 +44,7 @@ type waiter struct {
 // NewTable returns an empty Table. The function idPrefix returns nil until the node
 // has joined its cluster, post runs a function on the loop, and tell sends an
 // input to an actor.
-func NewTable(idPrefix func() *route.Stamp, post func(func()) bool, tell func(string, any) error) *Table {
+func NewTable(idPrefix func() *route.Stamp, post func(func()) bool, tell func(string, nodepb.Input) error) *Table {
 	return &Table{idPrefix: idPrefix, post: post, tell: tell, waiting: map[uint64]*waiter{}}
 }
 

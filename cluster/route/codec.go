@@ -49,7 +49,7 @@ func appendNumber(b []byte, field protowire.Number, n uint64) []byte {
 }
 
 // toRequest wraps an input for the wire. It returns false for an unknown type.
-func toRequest(user string, in any) (*wirepb.Request, bool) {
+func toRequest(user string, in nodepb.Input) (*wirepb.Request, bool) {
 	w := &wirepb.Request{User: user}
 	switch m := in.(type) {
 	case *nodepb.Send:
@@ -84,38 +84,37 @@ func toRequest(user string, in any) (*wirepb.Request, bool) {
 	return w, true
 }
 
-// fromRequest returns a request's input and its sender. The input is nil if this
-// version does not know its kind.
-func fromRequest(w *wirepb.Request) (in any, conn Conn) {
+// fromRequest returns a request's input, or nil if this version does not know its kind.
+func fromRequest(w *wirepb.Request) nodepb.Input {
 	switch b := w.GetBody().(type) {
 	case *wirepb.Request_Send:
-		return b.Send, b.Send.GetOrigin().GetConn()
+		return b.Send
 	case *wirepb.Request_Ack:
-		return b.Ack, b.Ack.GetOrigin().GetConn()
+		return b.Ack
 	case *wirepb.Request_Pull:
-		return b.Pull, b.Pull.GetOrigin().GetConn()
+		return b.Pull
 	case *wirepb.Request_Read:
-		return b.Read, b.Read.GetOrigin().GetConn()
+		return b.Read
 	case *wirepb.Request_Attach:
-		return b.Attach, b.Attach.GetOrigin().GetConn()
+		return b.Attach
 	case *wirepb.Request_Detach:
-		return b.Detach, b.Detach.GetOrigin().GetConn()
+		return b.Detach
 	case *wirepb.Request_Typing:
-		return b.Typing, b.Typing.GetOrigin().GetConn()
+		return b.Typing
 	case *wirepb.Request_Signal:
-		return b.Signal, b.Signal.GetOrigin().GetConn()
+		return b.Signal
 	case *wirepb.Request_Watch:
-		return b.Watch, b.Watch.GetOrigin().GetConn()
+		return b.Watch
 	case *wirepb.Request_Unwatch:
-		return b.Unwatch, b.Unwatch.GetOrigin().GetConn()
+		return b.Unwatch
 	case *wirepb.Request_DevicesSeen:
-		return b.DevicesSeen, b.DevicesSeen.GetOrigin().GetConn()
+		return b.DevicesSeen
 	case *wirepb.Request_Ask:
-		return b.Ask, b.Ask.GetRequest()
+		return b.Ask
 	case *wirepb.Request_Unpark:
-		return b.Unpark, b.Unpark.GetOrigin().GetConn()
+		return b.Unpark
 	}
-	return nil, 0
+	return nil
 }
 
 // setDelivery wraps an actor's output in d. It returns false for an unknown type.
@@ -199,30 +198,16 @@ func outlivesTerm(d *wirepb.Delivery) bool {
 	return false
 }
 
-// kindOf returns how to report the refusal of an input, and false if its sender does
-// not wait for that.
-func kindOf(in any) (kind wirepb.Rejected_Kind, tag uint64, told bool) {
-	switch m := in.(type) {
-	case *nodepb.Send:
-		return wirepb.Rejected_SEND, uint64(m.GetTag()), true
-	case *nodepb.Attach:
-		return wirepb.Rejected_ATTACH, uint64(m.GetTag()), true
-	case *nodepb.Ask:
-		return wirepb.Rejected_ASK, m.GetRequest(), true
-	case *nodepb.Ack, *nodepb.Pull, *nodepb.Read, *nodepb.Watch, *nodepb.DevicesSeen:
-		return wirepb.Rejected_OTHER, 0, true
+// kindOf returns how to report the refusal of an input, and false if it is dropped
+// silently.
+func kindOf(t nodepb.Traits) (kind wirepb.Rejected_Kind, tag uint64, reported bool) {
+	switch t.Refusal {
+	case nodepb.RefuseSend:
+		return wirepb.Rejected_SEND, uint64(t.Tag), true
+	case nodepb.RefuseAttach:
+		return wirepb.Rejected_ATTACH, uint64(t.Tag), true
+	case nodepb.RefuseRequest:
+		return wirepb.Rejected_ASK, t.Conn, true
 	}
-	return wirepb.Rejected_OTHER, 0, false
-}
-
-// essential reports whether an input ends something at the actor and is sent only
-// once.
-func essential(in any) bool {
-	switch m := in.(type) {
-	case *nodepb.Detach:
-		return !m.GetAgain()
-	case *nodepb.Unwatch, *nodepb.Unpark:
-		return true
-	}
-	return false
+	return wirepb.Rejected_OTHER, 0, t.Refusal == nodepb.RefuseReattach
 }

@@ -18,7 +18,7 @@ type fakeNode struct {
 	now       time.Time
 	sent      map[Kind][][]byte
 	full      bool
-	told      []any
+	told      []nodepb.Input
 	delivered []proto.Message
 	lost      []string
 	unknown   []Conn
@@ -54,7 +54,7 @@ func (s *fakeNode) Node(number uint16) (string, bool) { return "2", number == 2 
 func (s *fakeNode) Others() []string                  { return []string{"2"} }
 
 func (s *fakeNode) Leads(shard uint32) (uint64, bool) { return 5, shard%2 == 1 }
-func (s *fakeNode) Tell(_ uint32, _ string, in any) error {
+func (s *fakeNode) Tell(_ uint32, _ string, in nodepb.Input) error {
 	if s.deaf {
 		return errors.New("busy")
 	}
@@ -76,8 +76,8 @@ func (g fakeReceiver) Lost(_ Conn, user string)        { g.lost = append(g.lost,
 func (g fakeReceiver) Unknown(c Conn)                  { g.unknown = append(g.unknown, c) }
 
 // inputs returns one input of every kind.
-func inputs(o *nodepb.Origin) []any {
-	return []any{
+func inputs(o *nodepb.Origin) []nodepb.Input {
+	return []nodepb.Input{
 		&nodepb.Send{Origin: o, Tag: 1, Id: make([]byte, 16), Payload: []byte("hi")}, &nodepb.Ack{Origin: o, Seq: 3}, &nodepb.Pull{Origin: o},
 		&nodepb.Read{Origin: o}, &nodepb.Attach{Origin: o, Tag: 2, Resumes: 9}, &nodepb.Detach{Origin: o}, &nodepb.Typing{Origin: o, On: true},
 		&nodepb.Signal{Origin: o, Bytes: []byte{1}}, &nodepb.Watch{Origin: o}, &nodepb.Unwatch{Origin: o}, &nodepb.DevicesSeen{Origin: o, Epoch: 2},

@@ -1,6 +1,7 @@
 package route
 
 import (
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )
@@ -10,7 +11,7 @@ import (
 type Shard interface {
 	Term() uint64
 	Leading() bool
-	Tell(user string, in any) error
+	Tell(user string, in nodepb.Input) error
 	Disown(stale func(conn Conn) bool)
 	Disowned() bool
 
@@ -53,7 +54,7 @@ func (t *ShardTable) Leads(shard uint32) (term uint64, leads bool) {
 }
 
 // Tell implements LocalShards.
-func (t *ShardTable) Tell(shard uint32, user string, in any) error {
+func (t *ShardTable) Tell(shard uint32, user string, in nodepb.Input) error {
 	return t.shards[shard].Tell(user, in)
 }
 

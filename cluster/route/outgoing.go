@@ -114,13 +114,13 @@ func (x *Exchange) send(o *outgoing, k Kind) {
 // refuseAll refuses the requests of a batch that the link did not accept.
 func (x *Exchange) refuseAll(o *outgoing, batch []byte) {
 	for _, req := range x.decodeOwn(batch) {
-		in, conn := fromRequest(req)
-		if essential(in) {
+		t := fromRequest(req).Traits()
+		if t.Essential {
 			x.keepForRetry(o, req)
 			continue
 		}
-		if kind, tag, awaited := kindOf(in); awaited {
-			x.refuse(conn, kind, tag, req.GetUser())
+		if kind, tag, awaited := kindOf(t); awaited {
+			x.refuse(t.Conn, kind, tag, req.GetUser())
 		}
 	}
 }

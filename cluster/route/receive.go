@@ -48,13 +48,12 @@ func (x *Exchange) receiveRequests(from uint16, batch []byte) error {
 	}
 	x.directory.SeenEpoch(from, m.GetEpoch())
 	for _, req := range m.GetRequests() {
-		in, conn := fromRequest(req)
-		switch {
-		case in == nil:
+		in := fromRequest(req)
+		if in == nil {
 			x.cfg.Metrics.drop(dropKind)
-		case Node(conn) != from || !sameIncarnation(conn, m.GetIncarnation()):
+		} else if conn := in.Traits().Conn; Node(conn) != from || !sameIncarnation(conn, m.GetIncarnation()) {
 			x.cfg.Metrics.drop(dropForeign)
-		default:
+		} else {
 			x.receiveRequest(from, m.GetEpoch(), req.GetUser(), in, conn)
 		}
 	}
@@ -62,7 +61,7 @@ func (x *Exchange) receiveRequests(from uint16, batch []byte) error {
 }
 
 // receiveRequest passes another node's request to its actor, or rejects it.
-func (x *Exchange) receiveRequest(from uint16, epoch uint32, user string, in any, conn Conn) {
+func (x *Exchange) receiveRequest(from uint16, epoch uint32, user string, in nodepb.Input, conn Conn) {
 	shard := x.cfg.ShardOf(user)
 	if over, fenced := x.fenced(from, epoch, in); fenced {
 		x.cfg.Metrics.drop(dropFenced)
@@ -84,8 +83,8 @@ func (x *Exchange) receiveRequest(from uint16, epoch uint32, user string, in any
 }
 
 // reject reports a rejection, if the request's sender waits for a response.
-func (x *Exchange) reject(from uint16, shard uint32, in any, conn Conn, rejection *wirepb.Rejected) {
-	kind, tag, awaited := kindOf(in)
+func (x *Exchange) reject(from uint16, shard uint32, in nodepb.Input, conn Conn, rejection *wirepb.Rejected) {
+	kind, tag, awaited := kindOf(in.Traits())
 	if !awaited {
 		return
 	}
@@ -224,16 +223,13 @@ func (x *Exchange) Returned(k Kind, to string, batches [][]byte) {
 
 func (x *Exchange) lostRequests(o *outgoing, batch []byte) {
 	for _, req := range x.decodeOwn(batch) {
-		in, conn := fromRequest(req)
-		kind, _, awaited := kindOf(in)
-		switch {
-		case essential(in):
+		switch t := fromRequest(req).Traits(); {
+		case t.Essential:
 			x.keepForRetry(o, req)
-		case !awaited:
-		case kind == wirepb.Rejected_SEND, kind == wirepb.Rejected_ASK:
-			x.receiver(conn).Unknown(conn)
-		default:
-			x.receiver(conn).Lost(conn, req.GetUser())
+		case t.Refusal == nodepb.RefuseSend, t.Refusal == nodepb.RefuseRequest:
+			x.receiver(t.Conn).Unknown(t.Conn)
+		case t.Refusal != nodepb.RefuseSilently:
+			x.receiver(t.Conn).Lost(t.Conn, req.GetUser())
 		}
 	}
 }

@@ -55,7 +55,7 @@ type Owners interface {
 	// Leads reports whether this node leads the shard, and its current or last term here.
 	Leads(shard uint32) (term uint64, leads bool)
 	// Tell passes an input to an actor. An error means that it was definitely refused.
-	Tell(shard uint32, user string, in any) error
+	Tell(shard uint32, user string, in nodepb.Input) error
 	// Receive accepts a message from a shard on another node.
 	Take(m *wirepb.Letter)
 	// EvictStale makes the shards gradually forget the connections that are stale.
@@ -172,7 +172,7 @@ func (x *Exchange) Open(stamp Stamp, shards uint32) {
 // definitely refused. A later rejection by another node is delivered as a refusal by
 // the actor. Essential inputs also go to a leader that is suspect or reported dead,
 // because nothing would repeat them if it is still leading.
-func (x *Exchange) Tell(user string, in any) error {
+func (x *Exchange) Tell(user string, in nodepb.Input) error {
 	shard := x.cfg.ShardOf(user)
 	if term, leads := x.cfg.Owners.Leads(shard); leads {
 		if term != x.directory.Term(shard) {
@@ -184,7 +184,7 @@ func (x *Exchange) Tell(user string, in any) error {
 	now := x.cfg.Now()
 	x.detectPause(now)
 	to, _, ok := x.directory.Leader(shard, now)
-	if !ok && essential(in) {
+	if !ok && in.Traits().Essential {
 		to, ok = x.directory.LastOrExited(shard), true
 	}
 	if to == 0 || to == x.self || !ok {

@@ -489,3 +489,15 @@ func TestResyncIsRateLimited(t *testing.T) {
 		t.Errorf("sent %d times, needs resync: %v", said, x.peer(2).needsResync)
 	}
 }
+
+// The compiler does not notice an input in the schema that the codec lacks.
+func TestEveryInputHasACodec(t *testing.T) {
+	bodies := (&wirepb.Request{}).ProtoReflect().Descriptor().Oneofs().ByName("body").Fields()
+	for i := range bodies.Len() {
+		req := &wirepb.Request{User: "bob"}
+		req.ProtoReflect().Mutable(bodies.Get(i))
+		if again, ok := toRequest("bob", fromRequest(req)); !ok || !proto.Equal(again, req) {
+			t.Errorf("%s comes back as %v", bodies.Get(i).Name(), again)
+		}
+	}
+}

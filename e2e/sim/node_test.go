@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/host"
 	"github.com/rookery-im/rookery/actors/user"
 	"github.com/rookery-im/rookery/cluster/control"
@@ -397,14 +398,11 @@ func newReplica(n *node, g *shard.Group, version uint32) (*replica, error) {
 	if id == placement.Control {
 		return r, n.seat.open(r, g, version)
 	}
-	settings := user.DefaultSettings()
 	var err error
 	r.host, err = host.New(host.Config{
 		Shard: id, Space: mailbox.Space{Shard: id, Version: version}, System: n.system, Store: n.rows, Gateway: shardGateway{r}, Router: router{n.office},
 		ShardOf: w.shardOf,
-		Load: func(id string, rows user.Rows, att []user.Attachment) (host.Core, error) {
-			return settings.Load(id, rows, att)
-		},
+		Kinds: actor.Kinds{user.Kind(user.DefaultSettings())},
 		Now: n.wall, Fail: func(err error) { w.fault("n%d: %w", n.number, err) }, Idle: 3 * time.Second,
 		Metrics: w.fence.metrics.host,
 	})

@@ -107,7 +107,7 @@ func (o owners) Leads(shard uint32) (term uint64, leads bool) {
 	return 0, false
 }
 
-func (o owners) Tell(shard uint32, user string, in any) error {
+func (o owners) Tell(shard uint32, user string, in nodepb.Input) error {
 	return o.node.shards[shard].host.Tell(user, in)
 }
 
@@ -128,7 +128,7 @@ func (o owners) Disowned() bool {
 // users implements session.Users: the exchange, and what it takes is looked at.
 type users struct{ *node }
 
-func (u users) Tell(user string, msg any) error {
+func (u users) Tell(user string, msg nodepb.Input) error {
 	err := u.office.exchange.Tell(user, msg)
 	if m, ok := msg.(*nodepb.Send); ok && err == nil {
 		u.world.bounds.told(u.node, m)

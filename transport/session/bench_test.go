@@ -29,7 +29,7 @@ func (*quiet) Identify(string) (Identity, error) {
 	return Identity{User: "alice", Device: 1, Expires: time.Now().Add(time.Hour)}, nil
 }
 
-func (q *quiet) Tell(_ string, msg any) error {
+func (q *quiet) Tell(_ string, msg nodepb.Input) error {
 	if m, ok := msg.(*nodepb.Send); ok {
 		q.tag = m.GetTag()
 	}

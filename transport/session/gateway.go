@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"time"
 
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/frames"
 )
 
@@ -53,7 +54,7 @@ func (e *env) clock() int64 { return e.at.Sub(e.start).Microseconds() + 1 }
 func (e *env) readClock() { e.at = e.now() }
 
 // tell sends an input that needs no response. A rejection is only counted.
-func (e *env) tell(user string, msg any) {
+func (e *env) tell(user string, msg nodepb.Input) {
 	if err := e.users.Tell(user, msg); err != nil {
 		e.metrics.RejectedInputs.Inc()
 	}

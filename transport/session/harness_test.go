@@ -67,7 +67,7 @@ func (s *scene) Close(_ uint64, code uint16, reason string) { s.note("close %d %
 
 // The actors.
 
-func (s *scene) Tell(user string, msg any) error {
+func (s *scene) Tell(user string, msg nodepb.Input) error {
 	if s.noLeader {
 		return errors.New("no leader")
 	}

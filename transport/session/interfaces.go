@@ -3,6 +3,8 @@ package session
 import (
 	"errors"
 	"time"
+
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
 // Conns are the connections, by id.
@@ -41,7 +43,7 @@ const (
 // Users are the user actors, wherever they are. An error means that the
 // message was definitely not taken.
 type Users interface {
-	Tell(user string, msg any) error
+	Tell(user string, msg nodepb.Input) error
 }
 
 // Identity is the device that a token authenticates.

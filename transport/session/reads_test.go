@@ -79,7 +79,7 @@ func TestReadsOutliveABusyLeader(t *testing.T) {
 		s.g.readClock()
 		s.g.Flush()
 		users, n := s.g.users, taken
-		s.g.users = tell(func(user string, msg any) error {
+		s.g.users = tell(func(user string, msg nodepb.Input) error {
 			if n--; n < 0 {
 				return errors.New("busy")
 			}

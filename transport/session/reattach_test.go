@@ -209,7 +209,7 @@ func TestResubscriptionsArePaced(t *testing.T) {
 	const many = 3*limits.Resubscriptions + limits.HibernatedScan
 	g := hibernateMany(t, many)
 	told := 0
-	g.users = tell(func(_ string, msg any) error {
+	g.users = tell(func(_ string, msg nodepb.Input) error {
 		if _, ok := msg.(*nodepb.Attach); ok {
 			told++
 		}
@@ -231,9 +231,9 @@ func TestResubscriptionsArePaced(t *testing.T) {
 	}
 }
 
-type tell func(user string, msg any) error
+type tell func(user string, msg nodepb.Input) error
 
-func (f tell) Tell(user string, msg any) error { return f(user, msg) }
+func (f tell) Tell(user string, msg nodepb.Input) error { return f(user, msg) }
 
 // hibernateMany returns a Gateway with that many hibernated records.
 func hibernateMany(t *testing.T, many int) *Gateway {

@@ -145,7 +145,7 @@ func (silent) Pending(uint64) int                              { return 0 }
 func (silent) Read(uint64, Reading)                            {}
 func (silent) Admit(uint64, time.Duration, time.Time, Arrival) {}
 func (silent) Close(uint64, uint16, string)                    {}
-func (silent) Tell(string, any) error                          { return nil }
+func (silent) Tell(string, nodepb.Input) error                 { return nil }
 func (silent) Identify(token string) (Identity, error)         { return Identity{User: token, Device: 1}, nil }
 
 // attachMany returns a Gateway with that many hibernated sessions, each of a different user.
