@@ -243,7 +243,7 @@ func TestSenderFillsItsShare(t *testing.T) {
 // While passwords are guessed from many addresses, somebody at another
 // registers and logs in, and hashing takes no more memory than its workers'.
 func TestLoginFloodLeavesOthersTheirLogin(t *testing.T) {
-	s := startServer(t, "--heap-floor", "32MiB") // what the heap may grow to anyhow is not the flood's
+	s := startServer(t)
 	f := &Field{Address: s.address, Subnet: 4, Victim: "victim", Attackers: s.users("attacker", 4, 1)}
 	score := &Score{}
 	ctx, cancel := context.WithCancel(t.Context())

@@ -95,7 +95,7 @@ func start(t *testing.T, args ...string) (base string, stop func() (int, string)
 func TestServeTakesItsConfigurationFromEverywhere(t *testing.T) {
 	folder := t.TempDir()
 	file := filepath.Join(folder, "rookery.yaml")
-	text := "registration: closed\nlog-format: json\npublic-url: wss://chat.example.org/v1/ws\nshards: 2\n"
+	text := "registration: closed\nlog-format: json\npublic-url: wss://chat.example.org/v1/ws\nshards: 2\nheap-floor: 1GiB\n"
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -113,6 +113,9 @@ func TestServeTakesItsConfigurationFromEverywhere(t *testing.T) {
 	code, logs := stop()
 	if code != 0 {
 		t.Errorf("exit code %d: %s", code, logs)
+	}
+	if !strings.Contains(logs, `"deprecated setting has no effect","setting":"heap-floor"`) {
+		t.Errorf("no warning about heap-floor: %s", logs)
 	}
 	first, _, _ := strings.Cut(logs, "\n")
 	for _, want := range []string{`"settings":"config=` + file, "registration=closed", "listen=127.0.0.1:0", "public-url=wss://chat.example.org/v1/ws"} {

@@ -10,9 +10,7 @@ import (
 	"math"
 	"os"
 	"strings"
-	"sync"
 
-	"github.com/rookery-im/rookery/cmd/rookery/heap"
 	"github.com/rookery-im/rookery/cmd/rookery/node"
 	"github.com/rookery-im/rookery/cmd/rookery/settings"
 )
@@ -67,6 +65,9 @@ func runNode(ctx context.Context, args []string, std streams, kinds connectionKi
 	cfg.Version = version()
 	cfg.Log = logger(std.err, e.Config)
 	cfg.Log.Info("starting", "version", cfg.Version, "settings", strings.Join(e.Changed(), " "))
+	for _, s := range e.Ignored() {
+		cfg.Log.Warn("deprecated setting has no effect", "setting", s.Name, "help", s.Doc)
+	}
 	keepPrivate()
 	allowed, err := raiseDescriptorLimit()
 	if err != nil {
@@ -85,11 +86,6 @@ func runNode(ctx context.Context, args []string, std streams, kinds connectionKi
 	if err != nil {
 		return err
 	}
-	background, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	var running sync.WaitGroup
-	running.Go(func() { heap.Keep(background, e.Config.HeapFloor) })
-	defer running.Wait()
-	defer cancel()
 	greet(std.out, n, allowed, cfg)
 	select {
 	case <-ctx.Done():

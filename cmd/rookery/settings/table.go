@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/control"
-	"github.com/rookery-im/rookery/cmd/rookery/heap"
 	"github.com/rookery-im/rookery/cmd/rookery/node"
 	"github.com/rookery-im/rookery/transport/session"
 )
@@ -16,15 +15,15 @@ type Config struct {
 	Node      node.Config
 	LogLevel  slog.Level
 	LogFormat string
-	// HeapFloor is the heap size in bytes below which a loaded node does not collect garbage.
-	HeapFloor int64
 	// File is the configuration file that was read, or empty.
 	File string
+
+	ignored ignored
 }
 
 // Default returns the configuration with no setting given.
 func Default() Config {
-	c := Config{Node: node.DefaultConfig(), LogFormat: "text", HeapFloor: heap.DefaultFloor}
+	c := Config{Node: node.DefaultConfig(), LogFormat: "text", ignored: ignored{heapFloor: 256 << 20}}
 	c.Node.Data, c.Node.Listen, c.Node.Admin = "./data", "127.0.0.1:8080", "127.0.0.1:9090"
 	return c
 }
@@ -70,6 +69,7 @@ func Topics() []Topic {
 		{"Limits", rates()},
 		{"Storage", storage()},
 		{"Logging", logging()},
+		{"Deprecated", deprecated()},
 	}
 }
 
@@ -301,9 +301,6 @@ func rates() []Setting {
 	}, {
 		Name: "mailbox-size", Doc: "Bytes per mailbox, with the same rules",
 		kind: scalar(func(c *Config) *int { return &c.Node.MailboxBytes }, within(size[int](), 2<<20, 1<<30)),
-	}, {
-		Name: "heap-floor", Doc: "Under sustained load, garbage is not collected until the heap reaches this size. Lower values cost CPU. An idle node returns the memory. GOGC overrides it",
-		kind: scalar(func(c *Config) *int64 { return &c.HeapFloor }, within(size[int64](), 1<<20, 1<<40)),
 	}}
 }
 
