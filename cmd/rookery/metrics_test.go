@@ -150,7 +150,8 @@ func scrape(t *testing.T, socket string) string {
 		return new(net.Dialer).DialContext(ctx, "unix", socket)
 	}}
 	defer transport.CloseIdleConnections()
-	for range 100 {
+	poll, deadline := time.Tick(50*time.Millisecond), time.After(time.Minute)
+	for {
 		answer, err := (&http.Client{Transport: transport}).Get("http://admin/metrics")
 		if err != nil {
 			t.Fatal(err)
@@ -163,10 +164,12 @@ func scrape(t *testing.T, socket string) string {
 		if strings.Contains(string(text), "\nrookery_cluster_shards_unled 0\n") {
 			return string(text)
 		}
-		time.Sleep(100 * time.Millisecond)
+		select {
+		case <-poll:
+		case <-deadline:
+			t.Fatal("the node never reports rookery_cluster_shards_unled 0")
+		}
 	}
-	t.Fatal("the node never reports rookery_cluster_shards_unled 0")
-	return ""
 }
 
 // registered returns the name and labels of each of a node's own metrics. A scrape
