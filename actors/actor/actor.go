@@ -22,6 +22,7 @@ type Core interface {
 	// Prepare reads the rows that the input needs and that are not in memory yet.
 	// The store may lack this activation's own writes, so a core must keep in
 	// memory every row that it has written. An error means a damaged store.
+	// The first call may run off the loop, like Kind.Load.
 	Prepare(in Input, rows Rows) error
 	// Step applies one input. The output is valid until the next Step of any
 	// actor of the kind; messages in its effects stay valid.

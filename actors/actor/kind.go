@@ -13,7 +13,8 @@ type Kind struct {
 	// Prefix begins the id of every actor of the kind. It may be empty.
 	Prefix string
 	// Load builds an actor from its rows, and from the attachments that it had
-	// when it hibernated. It must not keep the slice.
+	// when it hibernated. It must not keep the slice or the rows. It may run off
+	// the loop, so it must not change anything that actors share.
 	Load func(id string, rows Rows, attachments []Attachment) (Core, error)
 }
 

@@ -18,16 +18,17 @@ type activation struct {
 	process process
 	state   activationState
 
-	core     actor.Core    // nil until the first input, and after a panic
-	conns    []uint64      // attached or parked before the current step
-	sessions int           // how many of conns are sessions
-	batch    uint64        // token of the last batch that a step joined
-	used     uint64        // time of the last input, in milliseconds
-	armed    uint64        // when its timer fires; 0 if not known
-	busy     bool          // a step is running
-	chatting bool          // it has had an input that is not Brief
-	input    actor.Input   // of the running step
-	waiting  []actor.Input // arrived while it was busy or suspended
+	core     actor.Core     // nil until it is loaded, and after a panic
+	conns    []uint64       // attached or parked before the current step
+	sessions int            // how many of conns are sessions
+	batch    uint64         // token of the last batch that a step joined
+	used     uint64         // time of the last input, in milliseconds
+	armed    uint64         // when its timer fires; 0 if not known
+	busy     bool           // a step is running
+	chatting bool           // it has had an input that is not Brief
+	input    actor.Input    // of the running step
+	waiting  []actor.Input  // arrived while it was loading, busy or suspended
+	early    []earlyReceipt // arrived while it was loading
 	deferred *deferredAck
 	failures []uint64 // times of recent panics, in milliseconds
 }
@@ -37,6 +38,7 @@ type activationState uint8
 
 const (
 	running   activationState = iota
+	loading                   // a Loader is reading its rows
 	suspended                 // panicked; restarts once its batches are settled
 	stopping                  // panicked too often; stops once they are
 )
@@ -152,6 +154,6 @@ func (a *activation) waitingRequests() []request {
 
 // stop ends the activation at once, and drops its queued inputs.
 func (a *activation) stop() {
-	a.waiting = nil
+	a.state, a.waiting = stopping, nil
 	a.shard.engine.stop(a)
 }

@@ -67,14 +67,20 @@ func (t *actorTable) forward(id string, in actor.Input) error {
 		if s.cfg.Kinds.Of(id) == nil {
 			return ErrUnknownKind
 		}
-		a = t.activate(id)
+		if s.cfg.Loader != nil {
+			in = retain(in) // the Loader reads it too
+		}
+		if a = t.activate(id, in); a.state == loading {
+			a.waiting = append(a.waiting, in)
+			return nil
+		}
 	}
 	if a.busy || a.state != running {
 		if (len(a.waiting) >= limits.ActorMail || a.state == stopping) && !in.Traits().Essential {
 			s.cfg.Metrics.dropBusy.Inc()
 			return ErrBusy
 		}
-		a.waiting = append(a.waiting, in)
+		a.waiting = append(a.waiting, retain(in))
 		return nil
 	}
 	if ack, ok := in.(*nodepb.Ack); !ok || !s.acks.hold(a, ack) {
@@ -102,8 +108,8 @@ func (t *actorTable) run(a *activation, in actor.Input) {
 	}
 }
 
-// activate creates the activation of an actor. Its first input loads its core.
-func (t *actorTable) activate(id string) *activation {
+// activate creates the activation of an actor. First is the input that needs it.
+func (t *actorTable) activate(id string, first actor.Input) *activation {
 	s := t.shard
 	if t.active() >= s.cfg.Live {
 		t.evictOne()
@@ -124,6 +130,7 @@ func (t *actorTable) activate(id string) *activation {
 	s.engine.spawn(a)
 	s.cfg.Metrics.Activations.Inc()
 	t.arm(a)
+	a.startLoad(first)
 	return a
 }
 

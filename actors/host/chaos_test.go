@@ -50,6 +50,9 @@ func TestChaos(t *testing.T) {
 			r.cfg.Gateway = c
 			r.store.strict = func(key []byte) { c.fault = fmt.Sprintf("written twice: %q", key) }
 		}
+		if rapid.Bool().Draw(rt, "load off the loop") {
+			w.loadOffTheLoop().limit = 3
+		}
 		w.lead(1)
 		shard := func(t *rapid.T) *rig { return w.shards[rapid.Uint32Range(1, 2).Draw(t, "shard")] }
 		rt.Repeat(map[string]func(*rapid.T){
@@ -63,6 +66,7 @@ func TestChaos(t *testing.T) {
 				id := rapid.SampledFrom(chaosUsers).Draw(t, "user")
 				c.tell(id, attachTo(id, 1<<32+c.next))
 			},
+			"loaded": func(t *rapid.T) { w.loader.finish(rapid.IntRange(0, 2).Draw(t, "which")) },
 			"commit": func(t *rapid.T) { shard(t).commit() },
 			"drop": func(t *rapid.T) {
 				if s := shard(t); s.busy {

@@ -88,6 +88,8 @@ type Config struct {
 	// Fail is called once if the store is damaged. The process should then end.
 	Fail func(error)
 
+	// Loader activates actors off the loop. Default: the loop reads their rows itself.
+	Loader Loader
 	// Level is the cluster's active feature level. Default: feature.Base.
 	Level func() feature.Level
 	// Silent reports whether a connection's node has stopped answering. Optional.

@@ -169,7 +169,14 @@ func (d *deferredAcks) applyOverdue(now uint64) {
 // it now, it is dropped and comes again through the outbox.
 func (s *Shard) TakeTell(src uint32, step *storepb.Step) {
 	in := actor.Relayed{Step: step}
-	if s.admit(in) != nil || !s.actors.ready(step.GetTo()) {
+	admitted := s.admit(in) == nil
+	if admitted {
+		if a := s.actors.waitsForLoad(in); a != nil && len(a.early) < limits.ActorMail {
+			a.early = append(a.early, earlyReceipt{src, step})
+			return
+		}
+	}
+	if !admitted || !s.actors.ready(step.GetTo()) {
 		s.cfg.Metrics.dropBusy.Inc()
 		return
 	}

@@ -19,11 +19,12 @@
 //
 // # States of an actor
 //
-//	none        input          -> running     loaded from the store
+//	none        input          -> loading     a worker reads its rows; inputs wait
+//	loading     rows read      -> running
 //	running     idle           -> hibernated  a record without pointers keeps its
 //	                                          attachments and deadline
 //	running     idle           -> none        if there is neither
-//	hibernated  input          -> running
+//	hibernated  input          -> loading
 //	running     panic          -> suspended   state discarded; inputs wait
 //	suspended   batch settled  -> running     loaded again
 //	suspended   4th panic in 10 s -> none

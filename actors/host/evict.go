@@ -44,6 +44,9 @@ func (e *evictor) advance() {
 			return
 		}
 		n := e.next
+		if a := t.of(n); a != nil && a.state == loading {
+			return // an Attach may be among its waiting inputs
+		}
 		e.next++
 		if t.records.at(n).size != 0 && e.detach(n) {
 			detached++

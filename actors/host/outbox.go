@@ -192,9 +192,10 @@ type inbox struct {
 }
 
 type inPair struct {
-	taken     uint64 // last number taken, in whatever batch
-	committed uint64 // last number whose taking is durable
-	asked     uint64 // number last asked for again, and when
+	taken     uint64          // last number taken, in whatever batch
+	committed uint64          // last number whose taking is durable
+	queue     []*storepb.Step // those after taken, while the first one's actor is loading
+	asked     uint64          // number last asked for again, and when
 	askedAt   uint64
 	broken    uint64 // number of a step that failed, and how often
 	attempts  int
@@ -216,18 +217,24 @@ func (i inbox) pair(src uint32) *inPair {
 type verdict uint8
 
 const (
-	verdictNext  verdict = iota // take it
-	verdictKnown                // taken before
-	verdictGap                  // steps before it are missing
+	verdictNext   verdict = iota // take it
+	verdictKnown                 // taken before
+	verdictQueued                // waiting in the queue
+	verdictGap                   // steps before it are missing
 )
 
-func (v verdict) String() string { return [...]string{"next", "known", "gap"}[v] }
+func (v verdict) String() string { return [...]string{"next", "known", "queued", "gap"}[v] }
+
+// next is the number of the step that should arrive next.
+func (p *inPair) next() uint64 { return p.taken + uint64(len(p.queue)) + 1 }
 
 func (p *inPair) classify(number uint64) verdict {
 	switch {
 	case number <= p.taken:
 		return verdictKnown
-	case number == p.taken+1:
+	case number < p.next():
+		return verdictQueued
+	case number == p.next():
 		return verdictNext
 	default:
 		return verdictGap
@@ -238,10 +245,10 @@ func (p *inPair) classify(number uint64) verdict {
 // gap and interval; otherwise every step behind the gap would have the whole window sent
 // again.
 func (p *inPair) shouldRequest(now, interval uint64) bool {
-	if p.asked == p.taken+1 && !elapsed(now, p.askedAt, interval) {
+	if p.asked == p.next() && !elapsed(now, p.askedAt, interval) {
 		return false
 	}
-	p.asked, p.askedAt = p.taken+1, now
+	p.asked, p.askedAt = p.next(), now
 	return true
 }
 
@@ -256,6 +263,6 @@ func (p *inPair) failed(number uint64, limit int) bool {
 
 func (i inbox) rollback() {
 	for _, p := range i.pairs {
-		p.taken = p.committed
+		p.taken, p.queue = p.committed, nil
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/invariant"
@@ -18,6 +19,8 @@ type relay struct {
 	shard  *Shard
 	outbox *outbox
 	inbox  inbox
+	// queued lists the shards whose steps may be waiting for an actor to load.
+	queued []uint32
 }
 
 // TakeStep takes a step from a shard. The source learns the result by Confirm or
@@ -33,18 +36,50 @@ func (s *Shard) TakeStep(src uint32, number uint64, step *storepb.Step) error {
 			s.cfg.Router.Confirm(src, s.cfg.Shard, p.committed)
 		}
 		return nil
+	case verdictQueued:
+		return nil
 	case verdictGap:
 		if p.shouldRequest(s.cfg.Now(), uint64(s.cfg.Resend.Milliseconds())) {
-			s.cfg.Router.Resend(src, s.cfg.Shard, p.taken+1)
+			s.cfg.Router.Resend(src, s.cfg.Shard, p.next())
 		}
 		return nil
 	}
-	if err := s.relay.deliver(p, src, number, step); err != nil {
+	// Steps are taken in order, but their actors load side by side.
+	if s.actors.waitsForLoad(actor.Relayed{Step: step}) == nil && len(p.queue) == 0 {
+		return s.relay.take(p, src, step)
+	}
+	if len(p.queue) >= outboxWindow {
+		return ErrBusy
+	}
+	if len(p.queue) == 0 && !slices.Contains(s.relay.queued, src) {
+		s.relay.queued = append(s.relay.queued, src)
+	}
+	p.queue = append(p.queue, step)
+	return nil
+}
+
+// take applies the next step of a shard as part of the open batch.
+func (r *relay) take(p *inPair, src uint32, step *storepb.Step) error {
+	if err := r.deliver(p, src, p.taken+1, step); err != nil {
 		return err
 	}
-	p.taken = number
-	s.batches.begin().mark(src, number)
+	p.taken++
+	r.shard.batches.begin().mark(src, p.taken)
 	return nil
+}
+
+// resume takes the queued steps whose actors have loaded. If one is refused, the
+// queue behind it is dropped, and the source repeats them all.
+func (r *relay) resume() {
+	r.queued = slices.DeleteFunc(r.queued, func(src uint32) bool {
+		p := r.inbox.pair(src)
+		for len(p.queue) > 0 && r.shard.actors.waitsForLoad(actor.Relayed{Step: p.queue[0]}) == nil {
+			if r.take(p, src, shift(&p.queue)) != nil {
+				p.queue = nil
+			}
+		}
+		return len(p.queue) == 0
+	})
 }
 
 // TakeConfirm notes that shard dst has taken this shard's steps up to number.

@@ -7,16 +7,19 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 )
 
+// ScanFunc has the signature of Store.Scan.
+type ScanFunc = func(prefix, from []byte, fn func(key, value []byte) bool) error
+
 // actorRows implements actor.Rows for one actor. The rows of the empty id are
 // the shard's own.
 type actorRows struct {
-	store Store
-	base  []byte
-	read  int // rows scanned
+	scan ScanFunc
+	base []byte
+	read int // rows scanned
 }
 
 func (s *Shard) rowsOf(id string) *actorRows {
-	return &actorRows{store: s.cfg.Store, base: s.cfg.Space.User(id)}
+	return &actorRows{scan: s.cfg.Store.Scan, base: s.cfg.Space.User(id)}
 }
 
 func (r *actorRows) key(kind byte, suffix []byte) []byte {
@@ -24,7 +27,7 @@ func (r *actorRows) key(kind byte, suffix []byte) []byte {
 }
 
 func (r *actorRows) Any() (found bool, err error) {
-	err = r.store.Scan(r.base, nil, func(_, _ []byte) bool { found = true; return false })
+	err = r.scan(r.base, nil, func(_, _ []byte) bool { found = true; return false })
 	return found, err
 }
 
@@ -33,7 +36,7 @@ func (r *actorRows) Scan(kind byte, prefix, from []byte, fn func(suffix, value [
 		from = r.key(kind, from)
 	}
 	var failed error
-	err := r.store.Scan(r.key(kind, prefix), from, func(k, v []byte) bool {
+	err := r.scan(r.key(kind, prefix), from, func(k, v []byte) bool {
 		r.read++
 		failed = fn(k[len(r.base)+1:], v)
 		return failed == nil

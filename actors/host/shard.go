@@ -74,17 +74,19 @@ func (s *Shard) Leading() bool { return s.leading && s.failed == nil }
 func (s *Shard) Term() uint64 { return s.term }
 
 // Tell gives an actor an input. The step runs before Tell returns, unless the
-// actor is in a step already or waits for a restart. An error means that the
-// input was not taken and changed nothing.
+// actor is loading, is in a step already, or waits for a restart. An error means
+// that the input was not taken and changed nothing.
 func (s *Shard) Tell(id string, in actor.Input) error {
 	if err := s.admit(in); err != nil {
 		return err
 	}
-	if id == "" || len(id) > limits.UserID {
+	if !validID(id) {
 		return ErrID
 	}
 	return s.engine.send(id, in)
 }
+
+func validID(id string) bool { return id != "" && len(id) <= limits.UserID }
 
 // admit returns the reason why the shard cannot take an input now, or nil.
 func (s *Shard) admit(in actor.Input) error {

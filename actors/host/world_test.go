@@ -33,6 +33,7 @@ type world struct {
 	mail   []func() // the router's queue
 	failed error
 	load   func(id string, rows actor.Rows, att []actor.Attachment) (actor.Core, error)
+	loader *slowLoader // nil: shards load on the loop
 	onLost func(conn uint64, user string)
 }
 
@@ -83,6 +84,9 @@ func (r *rig) open(id uint32) {
 	})
 	if err != nil {
 		r.world.t.Fatal(err)
+	}
+	if r.world.loader != nil {
+		s.cfg.Loader = shardLoader{r.world.loader, r.store}
 	}
 	r.Shard = s
 	s.Bind(r)
@@ -194,6 +198,9 @@ func (r *rig) crash(term uint64) {
 func (w *world) settle() {
 	for range 10_000 {
 		moved := len(w.mail) > 0
+		for w.loader.finish(0) {
+			moved = true
+		}
 		mail := w.mail
 		w.mail = nil
 		for _, f := range mail {

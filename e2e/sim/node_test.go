@@ -402,7 +402,7 @@ func newReplica(n *node, g *shard.Group, version uint32) (*replica, error) {
 	r.host, err = host.New(host.Config{
 		Shard: id, Space: mailbox.Space{Shard: id, Version: version}, System: n.system, Store: n.rows, Gateway: shardGateway{r}, Router: router{n.office},
 		ShardOf: w.shardOf,
-		Kinds: actor.Kinds{user.Kind(user.DefaultSettings())},
+		Loader:  loader{n}, Kinds: actor.Kinds{user.Kind(user.DefaultSettings())},
 		Now: n.wall, Fail: func(err error) { w.fault("n%d: %w", n.number, err) }, Idle: 3 * time.Second,
 		Metrics: w.fence.metrics.host,
 	})
@@ -411,6 +411,31 @@ func newReplica(n *node, g *shard.Group, version uint32) (*replica, error) {
 	}
 	r.machine = r.host
 	return r, err
+}
+
+// loader activates actors after a delay, in any order. It reads at the start or at
+// the end of that delay, since a worker may do either.
+type loader struct{ node *node }
+
+// Read implements host.Loader.
+func (l loader) Read(_ []byte, work func(host.ScanFunc), done func()) bool {
+	n, w := l.node, l.node.world
+	if w.chance(8) {
+		return false
+	}
+	incarnation, early := n.incarnation, w.chance(2)
+	if early {
+		work(n.rows.Scan)
+	}
+	w.after(n.slow+w.between(10*microsecond, 20*millisecond), func() {
+		if n.up && n.incarnation == incarnation {
+			if !early {
+				work(n.rows.Scan)
+			}
+			n.post(done)
+		}
+	})
+	return true
 }
 
 // leads says whether its machine leads, and in which term.

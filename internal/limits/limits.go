@@ -84,6 +84,8 @@ const (
 	BatchRooms     = 8 << 20     // pooled batch buffers, all shards together
 	OutboxSteps    = 65_536      // unconfirmed outbox messages from one shard to another
 	ActorMail      = 256         // inputs that wait for one actor while it restarts
+	Loaders        = 2           // goroutines that read the rows of actors being activated
+	Loads          = 4096        // activations that wait for them; the loop does further ones itself
 	OutboxRetry    = time.Second // delay before retrying work that found the outbox full
 	LazyDelay      = 25 * time.Millisecond
 	AckDelay       = time.Second // the longest that an ack is deferred

@@ -35,13 +35,18 @@ type merge struct {
 	below        *badger.Iterator // nil: nothing is there
 }
 
+// first returns the overlay cursor with the lower key, the live one if both are equal.
+func (m *merge) first() *cursor {
+	if m.lower.ok && (!m.upper.ok || bytes.Compare(m.lower.key, m.upper.key) < 0) {
+		return &m.lower
+	}
+	return &m.upper
+}
+
 func (s *Store) scanMerged(m *merge, fn func(key, value []byte) bool) error {
 	var buf []byte
 	for {
-		c := &m.upper
-		if m.lower.ok && (!c.ok || bytes.Compare(m.lower.key, c.key) < 0) {
-			c = &m.lower
-		}
+		c := m.first()
 		if m.below != nil && m.below.Valid() {
 			item := m.below.Item()
 			if !c.ok || bytes.Compare(item.Key(), c.key) < 0 {

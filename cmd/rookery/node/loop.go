@@ -64,6 +64,7 @@ func (n *Node) round() {
 	n.streams.Round()
 	n.mux.Dispatch()
 	n.requests.DropCanceled()
+	n.readers.Finish()
 	n.due.now = time.Now()
 	n.tick()
 	n.shards.Relay().Deliver(n.router)

@@ -62,6 +62,7 @@ type Node struct {
 	dir      *datadir.Dir
 	log      *raftlog.Log
 	store    *store.Store
+	readers  *store.Readers
 	replicas *shard.Set
 	system   *host.System
 
@@ -295,6 +296,9 @@ func (n *Node) close() error {
 	}
 	n.running.Wait()
 	n.saveTime()
+	if n.readers != nil {
+		n.readers.Close()
+	}
 	if n.conns != nil {
 		errs = append(errs, wrap("close connections", n.conns.Stop()))
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/placement"
 	"github.com/rookery-im/rookery/cluster/rebalance"
 	"github.com/rookery-im/rookery/cluster/shard"
+	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/datadir"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 )
@@ -49,6 +50,7 @@ func (n *Node) openShards() error {
 // and an actor host for each shard.
 func (n *Node) machines() func(*shard.Group, uint32) (shard.Machine, error) {
 	n.system = host.NewSystem()
+	n.readers = n.store.NewReaders(limits.Loaders, limits.Loads, func() { n.conns.Post(func() {}) })
 	metrics := host.NewMetrics(n.registry)
 	kinds := actor.Kinds{user.Kind(n.cfg.users())}
 	return func(g *shard.Group, version uint32) (shard.Machine, error) {
@@ -59,7 +61,7 @@ func (n *Node) machines() func(*shard.Group, uint32) (shard.Machine, error) {
 		s, err := host.New(host.Config{
 			Shard: id, Space: mailbox.Space{Shard: id, Version: version}, System: n.system, Store: n.store, Gateway: n.router.Output(id), Router: n.shards.Relay(),
 			ShardOf: n.shardOf,
-			Kinds:   kinds, Level: n.agent.Level,
+			Kinds:   kinds, Loader: n.readers, Level: n.agent.Level,
 			Silent: n.router.Silent,
 			Now:    n.clock.LatestMillis, Expiry: n.clock.ExpiryMillis, Fail: n.fail, Idle: n.cfg.IdleActor,
 			Log: n.cfg.Log.With("part", "host"), Metrics: metrics,

@@ -1,0 +1,86 @@
+package store
+
+import "sync"
+
+// ScanFunc has the signature and the rules of Store.Scan.
+type ScanFunc = func(prefix, from []byte, fn func(key, value []byte) bool) error
+
+// Readers runs reads on worker goroutines, so that the loop never waits for the
+// disk or spends its time on them.
+type Readers struct {
+	// Immutable.
+	s       *Store
+	wake    func()
+	todo    chan read
+	workers sync.WaitGroup
+
+	// Owned by the loop.
+	started int // reads whose done has not run
+
+	mu       sync.Mutex
+	finished []func()
+}
+
+type read struct {
+	rows *excerpt
+	work func(ScanFunc)
+	done func()
+}
+
+// NewReaders starts workers that take up to limit reads at a time. A worker calls
+// wake when the loop should call Finish.
+func (s *Store) NewReaders(workers, limit int, wake func()) *Readers {
+	r := &Readers{s: s, wake: wake, todo: make(chan read, limit)}
+	for range workers {
+		r.workers.Go(r.run)
+	}
+	return r
+}
+
+// Read runs work on a worker, where it may scan the rows under prefix. A later
+// Finish then runs done. Until then the caller must not write such a row. Read
+// returns false, and does nothing, if the limit is reached. Call it on the loop.
+func (r *Readers) Read(prefix []byte, work func(ScanFunc), done func()) bool {
+	if r.started == cap(r.todo) {
+		return false
+	}
+	r.started++
+	r.todo <- read{r.s.excerpt(prefix), work, done}
+	return true
+}
+
+// Finish runs done for the reads that have ended. Call it on the loop.
+func (r *Readers) Finish() {
+	if r.started == 0 {
+		return
+	}
+	r.mu.Lock()
+	finished := r.finished
+	r.finished = nil
+	r.mu.Unlock()
+	r.started -= len(finished)
+	for _, done := range finished {
+		done()
+	}
+}
+
+// Close waits for the reads under way. Call it after the loop has ended, and before
+// the Store's Close.
+func (r *Readers) Close() {
+	close(r.todo)
+	r.workers.Wait()
+}
+
+func (r *Readers) run() {
+	for job := range r.todo {
+		job.work(job.rows.Scan)
+		job.rows.close()
+		r.mu.Lock()
+		r.finished = append(r.finished, job.done)
+		first := len(r.finished) == 1
+		r.mu.Unlock()
+		if first {
+			r.wake()
+		}
+	}
+}
