@@ -83,8 +83,8 @@ type director struct {
 	rest    []*restPhone
 	devices []history.Device
 	seen    history.Recorder
-	judged  *history.Judge // once the cast is complete
-	heard   int            // events that it has heard
+	judged  *history.Checker // once the cast is complete
+	heard   int              // events that it has heard
 
 	checkpoints int // lives that were seen to write one
 
@@ -295,10 +295,10 @@ func (d *director) atRest() bool {
 // broken returns the promises that are broken by now.
 func (d *director) broken() []error {
 	if d.judged == nil {
-		d.judged = history.NewJudge(d.devices)
+		d.judged = history.NewChecker(d.devices)
 	}
 	events := d.seen.Events()
-	faults := d.judged.Hear(events[d.heard:])
+	faults := d.judged.Check(events[d.heard:])
 	d.heard = len(events)
 	return faults
 }
@@ -306,7 +306,7 @@ func (d *director) broken() []error {
 // missing returns those, and what is missing if all is at rest.
 func (d *director) missing() []error {
 	d.broken()
-	return d.judged.Rest()
+	return d.judged.CheckAtRest()
 }
 
 // judge ends the test where a promise is broken.

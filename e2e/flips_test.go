@@ -112,9 +112,9 @@ func (h harm) damage(d *faultfs.Disk, random *rand.Rand) string {
 		switch {
 		case h.how == removed && d.Delete(f.Path):
 			return name + " removed"
-		case h.how == emptied && d.Cut(f.Path, 0):
+		case h.how == emptied && d.Truncate(f.Path, 0):
 			return name + " emptied"
-		case h.how == shortened && d.Cut(f.Path, at):
+		case h.how == shortened && d.Truncate(f.Path, at):
 			return fmt.Sprintf("%s cut to %d bytes", name, at)
 		case h.how == flipped && d.Flip(f.Path, at, bit):
 			return fmt.Sprintf("bit %d of byte %d of %s", bit, at, name)

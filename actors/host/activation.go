@@ -87,7 +87,7 @@ func (a *activation) step(in actor.Input, now uint64) {
 		return
 	}
 	traits := in.Traits()
-	ctx := actor.Context{Now: now, Level: s.cfg.Level(), OutboxFull: s.relay.outbox.full(), Unreachable: s.cfg.Silent}
+	ctx := actor.Context{Now: now, Level: s.cfg.Level(), OutboxFull: s.relay.outbox.full(), Unreachable: s.cfg.Unreachable}
 	if traits.StartsSession {
 		ctx.Session = s.nextSession()
 	}

@@ -76,7 +76,7 @@ func (t *actorTable) forward(id string, in actor.Input) error {
 		}
 	}
 	if a.busy || a.state != running {
-		if (len(a.waiting) >= limits.ActorMail || a.state == stopping) && !in.Traits().Essential {
+		if (len(a.waiting) >= limits.ActorQueue || a.state == stopping) && !in.Traits().Essential {
 			s.cfg.Metrics.dropBusy.Inc()
 			return ErrBusy
 		}

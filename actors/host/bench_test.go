@@ -174,12 +174,12 @@ func (h *hops) Confirm(src, dst uint32, number uint64) {
 
 func (h *hops) Resend(uint32, uint32, uint64) {}
 
-func (h *hops) Tell(src, dst uint32, step *storepb.Step) {
-	h.add(hop{src, dst, 0, step, func(h *hops, m hop) { h.shards[m.dst].TakeTell(m.src, m.step) }})
+func (h *hops) RelayEarly(src, dst uint32, step *storepb.Step) {
+	h.add(hop{src, dst, 0, step, func(h *hops, m hop) { h.shards[m.dst].TakeEarlyReceipt(m.src, m.step) }})
 }
 
-func (h *hops) Told(src, dst uint32, step *storepb.Step) {
-	h.add(hop{src, dst, 0, step, func(h *hops, m hop) { h.shards[m.src].TakeTold(m.step) }})
+func (h *hops) ConfirmEarly(src, dst uint32, step *storepb.Step) {
+	h.add(hop{src, dst, 0, step, func(h *hops, m hop) { h.shards[m.src].TakeEarlyConfirm(m.step) }})
 }
 
 // round as the loop has it.

@@ -55,7 +55,7 @@ func (p *bufferPool) release(data []byte) []byte {
 	if cap(data) <= smallBuffer {
 		return data
 	}
-	if p.bytes+cap(data) <= limits.BatchRooms {
+	if p.bytes+cap(data) <= limits.BatchBuffers {
 		p.free = append(p.free, data)
 		p.bytes += cap(data)
 	}

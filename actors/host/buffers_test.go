@@ -32,9 +32,9 @@ func TestBufferPool(t *testing.T) {
 	}
 	r = bufferPool{taken: true}
 	for range 10 {
-		r.release(make([]byte, limits.BatchRooms/3))
+		r.release(make([]byte, limits.BatchBuffers/3))
 	}
-	if r.bytes > limits.BatchRooms || len(r.free) != 3 {
+	if r.bytes > limits.BatchBuffers || len(r.free) != 3 {
 		t.Errorf("%d bytes kept in %d rooms", r.bytes, len(r.free))
 	}
 	r.expire(5000)

@@ -24,7 +24,6 @@ var (
 	ErrUnknownStep = errors.New("host: the step was written by a newer version")
 )
 
-
 // Raft is the shard's Raft group. It answers Propose and Read with Committed,
 // Confirmed, Dropped or Follow. An error means that nothing was started. Proposed
 // data stays unchanged until Committed, and for ever if that never comes.
@@ -62,10 +61,10 @@ type Router interface {
 	Confirm(src, dst uint32, number uint64)
 	// Resend asks src to repeat its steps to dst, beginning with from.
 	Resend(src, dst uint32, from uint64)
-	// Tell sends an early receipt. It may be lost, or overtake other steps.
-	Tell(src, dst uint32, step *storepb.Step)
-	// Told tells src that its early receipt is durable in dst.
-	Told(src, dst uint32, step *storepb.Step)
+	// RelayEarly sends an early receipt. It may be lost, or overtake other steps.
+	RelayEarly(src, dst uint32, step *storepb.Step)
+	// ConfirmEarly tells src that its early receipt is durable in dst.
+	ConfirmEarly(src, dst uint32, step *storepb.Step)
 }
 
 // DefaultIdle is how long an actor without input stays active.
@@ -92,8 +91,8 @@ type Config struct {
 	Loader Loader
 	// Level is the cluster's active feature level. Default: feature.Base.
 	Level func() feature.Level
-	// Silent reports whether a connection's node has stopped answering. Optional.
-	Silent func(conn uint64) bool
+	// Unreachable reports whether a connection's node has stopped answering. Optional.
+	Unreachable func(conn uint64) bool
 	// Expiry is the time up to which rows may expire: at most Now, and 0 while the
 	// clock is not trusted. Default: Now.
 	Expiry func() uint64

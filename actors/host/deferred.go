@@ -52,7 +52,7 @@ func (applyAck) Traits() nodepb.Traits { return nodepb.Traits{} }
 func (d *deferredAcks) hold(a *activation, ack *nodepb.Ack) bool {
 	s, o := d.shard, ack.GetOrigin()
 	core, ok := a.core.(actor.AckDeferrer)
-	if !ok || s.failed != nil || len(d.queue) >= limits.HeldAcks {
+	if !ok || s.failed != nil || len(d.queue) >= limits.DeferredAcks {
 		return false
 	}
 	if held := a.deferred; held != nil && (held.origin.GetSession() != o.GetSession() || held.origin.GetDevice() != o.GetDevice()) {
@@ -71,7 +71,7 @@ func (d *deferredAcks) hold(a *activation, ack *nodepb.Ack) bool {
 	a.deferred.ack.Seq = ack.GetSeq()
 	for _, step := range steps {
 		if a.deferred.add(step) {
-			s.cfg.Router.Tell(s.cfg.Shard, s.cfg.ShardOf(step.GetTo()), step)
+			s.cfg.Router.RelayEarly(s.cfg.Shard, s.cfg.ShardOf(step.GetTo()), step)
 		}
 	}
 	return true
@@ -103,7 +103,7 @@ func (held *deferredAck) add(step *storepb.Step) bool {
 		held.confirmed &^= 1 << i
 		return true
 	}
-	if len(held.steps) == limits.Foretold {
+	if len(held.steps) == limits.EarlyReceipts {
 		return false // the outbox will carry it
 	}
 	held.steps = append(held.steps, step)
@@ -165,13 +165,13 @@ func (d *deferredAcks) applyOverdue(now uint64) {
 	}
 }
 
-// TakeTell takes an early receipt from another shard. If the actor cannot take
+// TakeEarlyReceipt takes an early receipt from another shard. If the actor cannot take
 // it now, it is dropped and comes again through the outbox.
-func (s *Shard) TakeTell(src uint32, step *storepb.Step) {
+func (s *Shard) TakeEarlyReceipt(src uint32, step *storepb.Step) {
 	in := actor.Relayed{Step: step}
 	admitted := s.admit(in) == nil
 	if admitted {
-		if a := s.actors.waitsForLoad(in); a != nil && len(a.early) < limits.ActorMail {
+		if a := s.actors.waitsForLoad(in); a != nil && len(a.early) < limits.ActorQueue {
 			a.early = append(a.early, earlyReceipt{src, step})
 			return
 		}
@@ -187,8 +187,8 @@ func (s *Shard) TakeTell(src uint32, step *storepb.Step) {
 	b.early = append(b.early, earlyReceipt{src, step})
 }
 
-// TakeTold notes that an early receipt from this shard is durable.
-func (s *Shard) TakeTold(step *storepb.Step) {
+// TakeEarlyConfirm notes that an early receipt from this shard is durable.
+func (s *Shard) TakeEarlyConfirm(step *storepb.Step) {
 	if !s.Leading() {
 		return
 	}

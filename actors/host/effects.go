@@ -70,7 +70,7 @@ func (p *batcher) release(b *batch) {
 	}
 	s.relay.outbox.deleted(b.trims)
 	for _, r := range b.early {
-		s.cfg.Router.Told(r.src, s.cfg.Shard, r.step)
+		s.cfg.Router.ConfirmEarly(r.src, s.cfg.Shard, r.step)
 	}
 	for _, m := range b.marks {
 		s.relay.inbox.pair(m.src).committed = m.number

@@ -17,9 +17,9 @@ type evictor struct {
 	last  uint64                 // last batch that may hold effects for those connections
 }
 
-// Disown drops the watches of the connections for which ended is true. Later
+// EvictSessions drops the watches of the connections for which ended is true. Later
 // ticks drop their attachments, a few at a time, since each takes a step.
-func (s *Shard) Disown(ended func(conn uint64) bool) {
+func (s *Shard) EvictSessions(ended func(conn uint64) bool) {
 	if !s.Leading() {
 		return // nothing is attached
 	}
@@ -29,16 +29,16 @@ func (s *Shard) Disown(ended func(conn uint64) bool) {
 	s.evictor = evictor{shard: s, ended: ended, next: 1}
 }
 
-// Disowned reports whether eviction is complete, and no batch still holds an
+// SessionsEvicted reports whether eviction is complete, and no batch still holds an
 // effect for an evicted connection.
-func (s *Shard) Disowned() bool {
+func (s *Shard) SessionsEvicted() bool {
 	return !s.Leading() || s.evictor.ended == nil && s.batches.settled >= s.evictor.last && len(s.actors.failing) == 0
 }
 
 // advance continues the pass over the records.
 func (e *evictor) advance() {
 	t := &e.shard.actors
-	for looked, detached := 0, 0; e.ended != nil && looked < limits.Disowned && detached < limits.Detached; looked++ {
+	for looked, detached := 0, 0; e.ended != nil && looked < limits.EvictScan && detached < limits.EvictDetach; looked++ {
 		if e.next > t.records.list.Last() {
 			e.ended, e.last = nil, e.shard.batches.newest()
 			return

@@ -22,16 +22,16 @@ func TestEvictSessions(t *testing.T) {
 		w.after(idle)
 		w.trace.Reset()
 		s := w.shards[2]
-		s.Disown(func(conn uint64) bool { return conn == 5 || conn == 6 })
-		if s.Disowned() {
+		s.EvictSessions(func(conn uint64) bool { return conn == 5 || conn == 6 })
+		if s.SessionsEvicted() {
 			t.Error("before it has begun")
 		}
 		s.evictor.advance()
-		if s.Disowned() {
+		if s.SessionsEvicted() {
 			t.Error("before it is committed")
 		}
 		w.after(time.Second)
-		if !s.Disowned() {
+		if !s.SessionsEvicted() {
 			t.Error("not at its end")
 		}
 		w.expect("-- shard 2: committed *storepb.Mutation_Row\n7 < presence of bob2: online false")

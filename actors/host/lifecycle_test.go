@@ -275,8 +275,8 @@ func TestWaitingMailIsBounded(t *testing.T) {
 	for s.Tell("bob", sendTo(7, 1, "x")) == nil {
 		taken++
 	}
-	if taken != limits.ActorMail {
-		t.Errorf("%d messages wait, want %d", taken, limits.ActorMail)
+	if taken != limits.ActorQueue {
+		t.Errorf("%d messages wait, want %d", taken, limits.ActorQueue)
 	}
 	if err := s.Tell("bob", &nodepb.Detach{Origin: origin(20)}); err != nil {
 		t.Error(err)

@@ -59,7 +59,7 @@ func (a *activation) finishLoad(core actor.Core) {
 	}
 	for len(a.early) > 0 {
 		r := shift(&a.early)
-		s.TakeTell(r.src, r.step)
+		s.TakeEarlyReceipt(r.src, r.step)
 	}
 	s.relay.resume()
 }

@@ -116,7 +116,7 @@ func TestEarlyReceiptWaitsForTheLoad(t *testing.T) {
 	w := newWorld(t)
 	w.loadOffTheLoop()
 	w.lead(1)
-	w.shards[2].TakeTell(1, copyTo("bob2", "x"))
+	w.shards[2].TakeEarlyReceipt(1, copyTo("bob2", "x"))
 	w.after(100 * time.Millisecond)
 	w.expect(`
 		-- shard 2: committed append bob2/1
@@ -158,8 +158,8 @@ func TestEvictionWaitsForTheLoad(t *testing.T) {
 	w.lead(1)
 	s := w.shards[1]
 	w.tell("bob", attachTo("bob", 9))
-	s.Disown(func(uint64) bool { return true })
-	if s.Tick(); s.Disowned() {
+	s.EvictSessions(func(uint64) bool { return true })
+	if s.Tick(); s.SessionsEvicted() {
 		t.Error("eviction is complete before the Attach has run")
 	}
 	w.after(time.Minute)

@@ -284,16 +284,16 @@ func (w *world) Resend(src, dst uint32, from uint64) {
 	w.mail = append(w.mail, func() { w.shards[src].TakeResend(dst, from) })
 }
 
-// Tell implements Router.
-func (w *world) Tell(src, dst uint32, step *storepb.Step) {
+// RelayEarly implements Router.
+func (w *world) RelayEarly(src, dst uint32, step *storepb.Step) {
 	w.say("tell %d>%d", src, dst)
-	w.mail = append(w.mail, func() { w.shards[dst].TakeTell(src, step) })
+	w.mail = append(w.mail, func() { w.shards[dst].TakeEarlyReceipt(src, step) })
 }
 
-// Told implements Router.
-func (w *world) Told(src, dst uint32, step *storepb.Step) {
+// ConfirmEarly implements Router.
+func (w *world) ConfirmEarly(src, dst uint32, step *storepb.Step) {
 	w.say("told %d>%d", src, dst)
-	w.mail = append(w.mail, func() { w.shards[src].TakeTold(step) })
+	w.mail = append(w.mail, func() { w.shards[src].TakeEarlyConfirm(step) })
 }
 
 func told(msg proto.Message) string {

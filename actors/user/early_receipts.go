@@ -62,7 +62,7 @@ func (s *State) addEarlyReceipt(it *item, steps []*storepb.Step, first int) ([]*
 	switch {
 	case next == len(c.open) || c.open[next] != it.order:
 		return steps, true // the watermark does not get there
-	case len(c.undelivered) > 0 && c.undelivered[0].GetFirst() <= it.order, len(steps)-first >= limits.Foretold:
+	case len(c.undelivered) > 0 && c.undelivered[0].GetFirst() <= it.order, len(steps)-first >= limits.EarlyReceipts:
 		return steps, false
 	case w != nil:
 		w.Delivered = it.order

@@ -11,17 +11,17 @@ import (
 
 // How often an honest client connects or registers, and how long it waits.
 const (
-	NewcomerEvery    = 40 * time.Millisecond
-	RegisterEvery    = 350 * time.Millisecond
-	NewcomerPatience = 2 * time.Second
+	ConnectEvery   = 40 * time.Millisecond
+	RegisterEvery  = 350 * time.Millisecond
+	ConnectTimeout = 2 * time.Second
 )
 
 // registerSubnets follow Newcomers.Subnet, and are used for registrations.
 const registerSubnets = 4
 
-// Newcomers are honest clients that connect, send hello and disconnect, each from its own
+// NewClients are honest clients that connect, send hello and disconnect, each from its own
 // subnet.
-type Newcomers struct {
+type NewClients struct {
 	// Address of the node, host and port.
 	Address string
 	// Subnet is the second byte of their addresses.
@@ -33,25 +33,25 @@ type Newcomers struct {
 	registered atomic.Int64
 }
 
-// Come connects clients on a fixed schedule, and returns each one's time from dial to welcome,
+// Connect connects clients on a fixed schedule, and returns each one's time from dial to welcome,
 // or ConnectTimeout.
-func (n *Newcomers) Come(ctx context.Context, during time.Duration) []time.Duration {
-	return paced(ctx, during, NewcomerEvery, func(i int) time.Duration { return n.come(ctx, i%len(n.Tokens)) })
+func (n *NewClients) Connect(ctx context.Context, during time.Duration) []time.Duration {
+	return paced(ctx, during, ConnectEvery, func(i int) time.Duration { return n.come(ctx, i%len(n.Tokens)) })
 }
 
 // Register is like Connect for clients that create an account, which hashes a password.
-func (n *Newcomers) Register(ctx context.Context, during time.Duration) []time.Duration {
+func (n *NewClients) Register(ctx context.Context, during time.Duration) []time.Duration {
 	return paced(ctx, during, RegisterEvery, func(int) time.Duration {
-		ctx, cancel := context.WithTimeout(ctx, NewcomerPatience)
+		ctx, cancel := context.WithTimeout(ctx, ConnectTimeout)
 		defer cancel()
 		i := int(n.registered.Add(1))
 		f := Field{Address: n.Address, Subnet: n.Subnet + 1 + byte(i/perNetwork%registerSubnets)}
 		c, begin := f.caller(i%perNetwork*perNetwork, &Score{}), time.Now()
 		defer c.http.CloseIdleConnections()
 		if c.register(ctx, unknownUser()) != http.StatusCreated {
-			return NewcomerPatience
+			return ConnectTimeout
 		}
-		return min(NewcomerPatience, time.Since(begin))
+		return min(ConnectTimeout, time.Since(begin))
 	})
 }
 
@@ -67,21 +67,21 @@ func paced(ctx context.Context, during, every time.Duration, wait func(i int) ti
 }
 
 // Await returns once a client has been welcomed, or fails after a minute.
-func (n *Newcomers) Await(ctx context.Context) error {
+func (n *NewClients) Await(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	for ; ctx.Err() == nil; sleep(ctx, NewcomerEvery) {
-		if n.come(ctx, 0) < NewcomerPatience {
+	for ; ctx.Err() == nil; sleep(ctx, ConnectEvery) {
+		if n.come(ctx, 0) < ConnectTimeout {
 			return nil
 		}
 	}
 	return fmt.Errorf("hostile: the node no longer welcomes new clients: %w", ctx.Err())
 }
 
-func (n *Newcomers) come(ctx context.Context, i int) time.Duration {
-	ctx, cancel := context.WithTimeout(ctx, NewcomerPatience)
+func (n *NewClients) come(ctx context.Context, i int) time.Duration {
+	ctx, cancel := context.WithTimeout(ctx, ConnectTimeout)
 	defer cancel()
-	f, begin, wait := Field{Address: n.Address, Subnet: n.Subnet}, time.Now(), NewcomerPatience
+	f, begin, wait := Field{Address: n.Address, Subnet: n.Subnet}, time.Now(), ConnectTimeout
 	// Any failure counts as the timeout.
 	_ = f.open(ctx, i*perNetwork, &Score{}, n.Tokens[i], func(*peer) error {
 		wait = min(wait, time.Since(begin))

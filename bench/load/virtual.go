@@ -21,12 +21,12 @@ func (e *Engine) openVirtual() (poll.ID, error) {
 		if err != nil {
 			return 0, err
 		}
-		if err := e.loop.Carry(fd, nil); err != nil {
+		if err := e.loop.AttachMux(fd, nil); err != nil {
 			return 0, fmt.Errorf("load: %w", err)
 		}
 		e.muxOpen = true
 	}
-	return e.loop.StandIn()
+	return e.loop.OpenVirtual()
 }
 
 // dialMux opens the admin connection that multiplexes all virtual connections.

@@ -128,9 +128,9 @@ func (h *Hostile) field(ctx context.Context, env *Env, n int, attack string) (ho
 }
 
 // newcomersOf creates the accounts that connect during the attacks.
-func newcomersOf(ctx context.Context, env *Env) (*hostile.Newcomers, error) {
-	n := &hostile.Newcomers{Address: env.Node.Address, Subnet: attackSubnet + attackSubnets}
-	users, err := accounts(ctx, env, int(2*hostile.NewcomerPatience/hostile.NewcomerEvery))
+func newcomersOf(ctx context.Context, env *Env) (*hostile.NewClients, error) {
+	n := &hostile.NewClients{Address: env.Node.Address, Subnet: attackSubnet + attackSubnets}
+	users, err := accounts(ctx, env, int(2*hostile.ConnectTimeout/hostile.ConnectEvery))
 	for _, u := range users {
 		n.Tokens = append(n.Tokens, u.Tokens...)
 	}

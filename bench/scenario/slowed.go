@@ -19,7 +19,7 @@ type attackTrial struct {
 	name      string
 	stretch   PhaseSpec
 	field     hostile.Field
-	newcomers *hostile.Newcomers
+	newcomers *hostile.NewClients
 
 	with, control []trialPhase
 }
@@ -99,7 +99,7 @@ func (o *attackTrial) feel(ctx context.Context, w *World, name string, orders ho
 	var coming sync.WaitGroup
 	s := o.stretch
 	s.Name, s.Begin = name, func(ctx context.Context) error {
-		coming.Go(func() { f.welcomed = o.newcomers.Come(ctx, o.stretch.During) })
+		coming.Go(func() { f.welcomed = o.newcomers.Connect(ctx, o.stretch.During) })
 		if hostile.Hashes(o.name) {
 			coming.Go(func() { f.registered = o.newcomers.Register(ctx, o.stretch.During) })
 		}
@@ -125,7 +125,7 @@ func (o *attackTrial) outcome() report.Attack {
 	for _, f := range o.with {
 		for _, wait := range slices.Concat(f.welcomed, f.registered) {
 			a.Came++
-			if wait >= hostile.NewcomerPatience {
+			if wait >= hostile.ConnectTimeout {
 				a.ShutOut++
 			}
 		}

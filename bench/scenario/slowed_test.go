@@ -46,7 +46,7 @@ func TestSlowedPoolsRounds(t *testing.T) {
 }
 
 func TestWhoIsShutOutIsCounted(t *testing.T) {
-	a := (&attackTrial{with: phasesOf(10, hostile.NewcomerPatience.Milliseconds(), 10), control: phasesOf(10, 10, 10)}).outcome()
+	a := (&attackTrial{with: phasesOf(10, hostile.ConnectTimeout.Milliseconds(), 10), control: phasesOf(10, 10, 10)}).outcome()
 	if a.ShutOut != 1 || a.Came != 3 {
 		t.Errorf("%d of %d", a.ShutOut, a.Came)
 	}

@@ -20,8 +20,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rookery-im/rookery/cluster/control"
-	"github.com/rookery-im/rookery/cluster/council"
 	"github.com/rookery-im/rookery/cluster/membership"
+	"github.com/rookery-im/rookery/cluster/metarpc"
 	"github.com/rookery-im/rookery/cluster/mux"
 	"github.com/rookery-im/rookery/cluster/peer"
 	"github.com/rookery-im/rookery/cluster/shard"
@@ -30,7 +30,7 @@ import (
 )
 
 const (
-	heartbeatEvery = council.PulseEvery
+	heartbeatEvery = metarpc.HeartbeatInterval
 	// freshFor is how long a view counts as current after the leader confirmed it.
 	freshFor = 3 * heartbeatEvery
 	// maxLinger is how long a removed node waits for others to take over its
@@ -57,10 +57,10 @@ type Dir interface {
 	upgrade.Dir
 	Node() string
 	Incarnation() uint64
-	// Cluster and Number are empty and 0 until Belong has been called.
+	// Cluster and Number are empty and 0 until SetMembership has been called.
 	Cluster() string
 	Number() uint16
-	Belong(cluster string, number uint16, shards uint32) error
+	SetMembership(cluster string, number uint16, shards uint32) error
 	View() ([]byte, error)
 	SetView(data []byte) error
 }
@@ -115,9 +115,9 @@ type Agent struct {
 	// Owned by the loop.
 	meta          *control.Control // nil without a local replica of the meta group
 	metaLeader    func() string    // according to that replica
-	rpc           *council.Council
-	admission     *council.Admission
-	broadcaster   *council.Herald
+	rpc           *metarpc.Client
+	admission     *metarpc.Admission
+	broadcaster   *metarpc.Broadcaster
 	reconciler    reconciler
 	upgrade       *upgrade.Manager
 	links         *peer.Links
@@ -143,13 +143,13 @@ func New(cfg Config) (*Agent, error) {
 		linkMetrics: peer.NewMetrics(cfg.Registry), removed: make(chan struct{}), metaLeader: noLeader, unsaved: make(chan *control.View, 1),
 	}
 	a.markRemoved = sync.OnceFunc(func() { close(a.removed) })
-	a.rpc = council.New(council.Config{
-		Self: a.node, Now: a.start, Send: a.send, Answer: a.serve, Leads: a.leadsMeta, Leader: func() string { return a.metaLeader() }, Others: a.leaderCandidates,
+	a.rpc = metarpc.New(metarpc.Config{
+		Self: a.node, Now: a.start, Send: a.send, Handler: a.serve, Leads: a.leadsMeta, Leader: func() string { return a.metaLeader() }, Others: a.leaderCandidates,
 	})
-	a.admission = council.NewAdmission(a.rpc, a.onAdmitted, cfg.Fail, a.log)
-	a.broadcaster = council.NewHerald(council.HeraldConfig{
-		Self: a.node, Council: a.rpc, View: a.View, Take: a.adopt, Confirm: a.markFresh, Member: func() bool { return a.dir.Number() != 0 },
-		Send: a.send, Loose: a.sendUnreliable, Log: a.log,
+	a.admission = metarpc.NewAdmission(a.rpc, a.onAdmitted, cfg.Fail, a.log)
+	a.broadcaster = metarpc.NewBroadcaster(metarpc.BroadcasterConfig{
+		Self: a.node, Client: a.rpc, View: a.View, Apply: a.adopt, Confirm: a.markFresh, Admitted: func() bool { return a.dir.Number() != 0 },
+		Send: a.send, SendUnreliable: a.sendUnreliable, Log: a.log,
 	})
 	a.reconciler = reconciler{agent: a, downSince: map[uint16]time.Time{}}
 	a.upgrade = upgrade.New(upgrade.Config{Dir: a.dir, RPC: a.rpc, Log: a.log, Metrics: cfg.Registry})
@@ -207,7 +207,7 @@ func (a *Agent) Join(clientURL string) {
 				self.Gossip = m.Gossip
 			}
 		}
-		a.gossip.Call()
+		a.gossip.JoinAsync()
 	}
 	a.cfg.Go(a.saveViews)
 	a.admission.Begin(self)
@@ -220,7 +220,7 @@ func (a *Agent) Tick(now time.Time) {
 		a.meta.Tick()
 	}
 	a.updateLinks()
-	if !a.removedAt.IsZero() && mayExit(now.Sub(a.removedAt), len(a.replicas.Groups())) {
+	if !a.removedAt.IsZero() && mayExit(now.Sub(a.removedAt), len(a.replicas.RaftGroups())) {
 		if a.admitted {
 			a.markRemoved()
 		} else { // restarted after its removal, and a view arrived before the refusal
@@ -238,7 +238,7 @@ func (a *Agent) Tick(now time.Time) {
 	}
 	if a.meta.Ready() {
 		// All peers get it, so that a node removed while it was down finds out.
-		a.broadcaster.Beat(slices.Sorted(maps.Keys(a.peers)))
+		a.broadcaster.Heartbeat(slices.Sorted(maps.Keys(a.peers)))
 	}
 	a.reconciler.run(now)
 }

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/rookery-im/rookery/cluster/council"
+	"github.com/rookery-im/rookery/cluster/metarpc"
 	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/cluster/upgrade"
 	"github.com/rookery-im/rookery/internal/limits"
@@ -46,9 +46,9 @@ func await[T any](ctx context.Context, a *Agent, timeout time.Duration, start fu
 }
 
 // Call sends a request to the meta group's leader and returns its response.
-func (a *Agent) Call(ctx context.Context, req *controlpb.Ask) (*controlpb.Answer, error) {
-	return await(ctx, a, limits.AnswerTimeout+time.Second, func(done func(*controlpb.Answer, error)) {
-		a.rpc.Ask(req, limits.AnswerTimeout, func(resp *controlpb.Answer, err error) { done(resp, council.Verdict(resp, err)) })
+func (a *Agent) Call(ctx context.Context, req *controlpb.Request) (*controlpb.Response, error) {
+	return await(ctx, a, limits.AnswerTimeout+time.Second, func(done func(*controlpb.Response, error)) {
+		a.rpc.Call(req, limits.AnswerTimeout, func(resp *controlpb.Response, err error) { done(resp, metarpc.ResponseError(resp, err)) })
 	})
 }
 
@@ -83,7 +83,7 @@ type Invite struct {
 
 // CreateInvite creates an invitation that is valid for ttl.
 func (a *Agent) CreateInvite(ctx context.Context, ttl time.Duration) (Invite, error) {
-	resp, err := a.Call(ctx, &controlpb.Ask{Body: &controlpb.Ask_Invite{Invite: &controlpb.NewInvite{Life: uint64(ttl.Milliseconds())}}}) //nolint:gosec // positive
+	resp, err := a.Call(ctx, &controlpb.Request{Body: &controlpb.Request_Invite{Invite: &controlpb.NewInvite{Life: uint64(ttl.Milliseconds())}}}) //nolint:gosec // positive
 	if err != nil {
 		return Invite{}, err
 	}
@@ -92,19 +92,19 @@ func (a *Agent) CreateInvite(ctx context.Context, ttl time.Duration) (Invite, er
 
 // CheckInvite returns the error that RedeemInvite would, and changes nothing.
 func (a *Agent) CheckInvite(ctx context.Context, code, user string) error {
-	_, err := a.Call(ctx, &controlpb.Ask{Body: &controlpb.Ask_Check{Check: &controlpb.Redemption{Code: code, User: user}}})
+	_, err := a.Call(ctx, &controlpb.Request{Body: &controlpb.Request_Check{Check: &controlpb.Redemption{Code: code, User: user}}})
 	return err
 }
 
 // RedeemInvite uses up an invitation for a user.
 func (a *Agent) RedeemInvite(ctx context.Context, code, user string) error {
-	_, err := a.Call(ctx, &controlpb.Ask{Body: &controlpb.Ask_Redeem{Redeem: &controlpb.Redemption{Code: code, User: user}}})
+	_, err := a.Call(ctx, &controlpb.Request{Body: &controlpb.Request_Redeem{Redeem: &controlpb.Redemption{Code: code, User: user}}})
 	return err
 }
 
 // RotateKey creates the next token signing key.
 func (a *Agent) RotateKey(ctx context.Context) error {
-	_, err := a.Call(ctx, &controlpb.Ask{Body: &controlpb.Ask_Rotate{Rotate: &controlpb.Nothing{}}})
+	_, err := a.Call(ctx, &controlpb.Request{Body: &controlpb.Request_Rotate{Rotate: &controlpb.Empty{}}})
 	return err
 }
 
@@ -126,9 +126,9 @@ func (a *Agent) RemoveNode(ctx context.Context, name string, force bool) (Remova
 	if !ok {
 		return Removal{}, fmt.Errorf("%w %q", ErrUnknownNode, name)
 	}
-	req := &controlpb.Ask{Body: &controlpb.Ask_Leave{Leave: uint32(m.Number)}}
+	req := &controlpb.Request{Body: &controlpb.Request_Leave{Leave: uint32(m.Number)}}
 	if force {
-		req = &controlpb.Ask{Body: &controlpb.Ask_Remove{Remove: uint32(m.Number)}}
+		req = &controlpb.Request{Body: &controlpb.Request_Remove{Remove: uint32(m.Number)}}
 	}
 	if _, err := a.Call(ctx, req); err != nil {
 		return Removal{}, err

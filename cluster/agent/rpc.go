@@ -8,7 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/rookery-im/rookery/cluster/council"
+	"github.com/rookery-im/rookery/cluster/metarpc"
 	"github.com/rookery-im/rookery/cluster/mux"
 	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/internal/feature"
@@ -21,15 +21,15 @@ const reportTimeout, deadReportTimeout = 2 * time.Second, 250 * time.Millisecond
 
 // Receive handles a control message from another node.
 func (a *Agent) Receive(from string, payload []byte) error {
-	m := &controlpb.Word{}
+	m := &controlpb.Message{}
 	if err := proto.Unmarshal(payload, m); err != nil {
 		return err
 	}
-	a.broadcaster.Hear(from, m)
+	a.broadcaster.Handle(from, m)
 	return nil
 }
 
-func (a *Agent) send(to string, m *controlpb.Word) error {
+func (a *Agent) send(to string, m *controlpb.Message) error {
 	msg, err := encode(m)
 	if err != nil {
 		return err
@@ -37,7 +37,7 @@ func (a *Agent) send(to string, m *controlpb.Word) error {
 	return a.cfg.Mux.Send(to, msg)
 }
 
-func (a *Agent) sendUnreliable(to string, m *controlpb.Word) {
+func (a *Agent) sendUnreliable(to string, m *controlpb.Message) {
 	if msg, err := encode(m); err == nil {
 		a.cfg.Mux.SendUnreliable(to, msg)
 	}
@@ -47,7 +47,7 @@ func (a *Agent) sendUnreliable(to string, m *controlpb.Word) {
 // node that is too old for the cluster, so that it learns why it is refused.
 func isControl(msg []byte) bool { return len(msg) > 0 && mux.Kind(msg[0]) == mux.Control }
 
-func encode(m *controlpb.Word) ([]byte, error) {
+func encode(m *controlpb.Message) ([]byte, error) {
 	msg, err := proto.MarshalOptions{}.MarshalAppend(mux.NewMessage(mux.Control, proto.Size(m)), m)
 	if err != nil {
 		return nil, fmt.Errorf("encode a control message: %w", err)
@@ -57,22 +57,22 @@ func encode(m *controlpb.Word) ([]byte, error) {
 
 // serve answers a request from any node, this one included. It calls done at most
 // once, possibly before it returns, and never if the loop ends first.
-func (a *Agent) serve(from string, req *controlpb.Ask, done func(*controlpb.Answer)) {
+func (a *Agent) serve(from string, req *controlpb.Request, done func(*controlpb.Response)) {
 	switch req.GetBody().(type) {
-	case *controlpb.Ask_Report:
+	case *controlpb.Request_Report:
 		report := status.Report(a.node, a.replicas)
 		report.Levels = a.upgrade.Levels()
-		done(&controlpb.Answer{Outcome: controlpb.Outcome_DONE, Report: report})
-	case *controlpb.Ask_RecordLevel:
+		done(&controlpb.Response{Outcome: controlpb.Outcome_DONE, Report: report})
+	case *controlpb.Request_RecordLevel:
 		done(a.upgrade.Record(feature.Level(req.GetRecordLevel())))
-	case *controlpb.Ask_View:
-		council.Show(a.View(), from, done)
+	case *controlpb.Request_View:
+		metarpc.ServeView(a.View(), from, done)
 	default:
 		leader := a.metaLeader()
 		if leader == a.node {
 			leader = "" // this node is about to lead, or has just stepped down
 		}
-		council.Decide(a.meta, leader, from, req, done)
+		metarpc.Serve(a.meta, leader, from, req, done)
 	}
 }
 
@@ -109,9 +109,9 @@ func (a *Agent) gatherReports(done func(status.Reports)) {
 		if a.gossip != nil && !alive[m.Node] {
 			timeout = deadReportTimeout
 		}
-		req := &controlpb.Ask{Body: &controlpb.Ask_Report{Report: &controlpb.Nothing{}}}
-		a.rpc.AskNode(m.Node, req, timeout, func(resp *controlpb.Answer, err error) {
-			if council.Verdict(resp, err) == nil {
+		req := &controlpb.Request{Body: &controlpb.Request_Report{Report: &controlpb.Empty{}}}
+		a.rpc.CallNode(m.Node, req, timeout, func(resp *controlpb.Response, err error) {
+			if metarpc.ResponseError(resp, err) == nil {
 				reports[m.Node] = resp.GetReport()
 			}
 			if pending--; pending == 0 {

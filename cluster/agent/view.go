@@ -32,7 +32,7 @@ func (a *Agent) Committed(v *control.View) {
 	old := a.View()
 	a.adopt(v)
 	if a.leadsMeta() {
-		a.broadcaster.Tell(old, v)
+		a.broadcaster.Broadcast(old, v)
 	}
 }
 
@@ -71,7 +71,7 @@ func (a *Agent) adopt(v *control.View) {
 			a.removedAt = time.Now()
 		}
 	case member && me.State == control.Lost:
-		a.admission.Again()
+		a.admission.Rejoin()
 	}
 	a.cfg.OnView(v)
 	if !a.leaving && number != 0 && (!member || me.State == control.Leaving) {
@@ -91,7 +91,7 @@ func (a *Agent) onAdmitted(v *control.View) error {
 		return fmt.Errorf("%w: this node belongs to %s, its peers to %s", membership.ErrCluster, known, v.Cluster)
 	}
 	// This syncs a file on the loop, but only once, before the node has any work.
-	if err := a.dir.Belong(v.Cluster, me.Number, v.Shards); err != nil {
+	if err := a.dir.SetMembership(v.Cluster, me.Number, v.Shards); err != nil {
 		return err
 	}
 	// The node must not report ready, and so get replicas, before the level is on disk.
@@ -102,7 +102,7 @@ func (a *Agent) onAdmitted(v *control.View) error {
 	a.adopt(v)
 	if a.gossip != nil {
 		a.cfg.Go(func() {
-			if err := a.gossip.Belong(v.Cluster, gossipWait); err != nil {
+			if err := a.gossip.SetCluster(v.Cluster, gossipWait); err != nil {
 				a.log.Debug("gossip has not yet told any peer that this node joined", "err", err)
 			}
 		})

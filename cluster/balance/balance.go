@@ -35,7 +35,7 @@ type Replica struct {
 }
 
 // RaftGroup is a group as its leader sees it.
-type Group struct {
+type RaftGroup struct {
 	Self uint64 // the leader
 	Last uint64 // the last committed index
 	// Changing is true while the previous change is in progress.
@@ -61,7 +61,7 @@ func (k Kind) String() string {
 }
 
 // Change is what the leader should do next.
-type Step struct {
+type Change struct {
 	Kind    Kind
 	Node    string // the affected node
 	Replica uint64 // the affected replica; 0 for Add
@@ -79,35 +79,35 @@ const (
 // lead. It adds no replica on a node that is not alive. If the leader's own node is neither
 // wanted nor alive, it has left the cluster and gets no more updates, so it transfers
 // leadership without waiting.
-func Next(g Group, wanted []string, alive func(node string) bool) Step {
-	p := &plan{Group: g, wanted: wanted}
+func Next(g RaftGroup, wanted []string, alive func(node string) bool) Change {
+	p := &plan{RaftGroup: g, wanted: wanted}
 	p.self, _ = p.byID(g.Self)
 	switch {
 	case g.Changing:
-		return Step{Kind: Wait}
+		return Change{Kind: Wait}
 	case len(wanted) == 0 || p.self.ID == 0:
-		return Step{Kind: Done}
+		return Change{Kind: Done}
 	}
 	for _, r := range g.Replicas {
 		if r.Learner && !p.wants(r.Node) {
-			return Step{Remove, r.Node, r.ID}
+			return Change{Remove, r.Node, r.ID}
 		}
 	}
-	evicted := func() (Step, bool) { return p.transferIfEvicted(alive) }
-	add := func() (Step, bool) { return p.add(alive) }
-	for _, try := range []func() (Step, bool){p.remove, p.promote, evicted, p.transferIfUnwanted, add} {
+	evicted := func() (Change, bool) { return p.transferIfEvicted(alive) }
+	add := func() (Change, bool) { return p.add(alive) }
+	for _, try := range []func() (Change, bool){p.remove, p.promote, evicted, p.transferIfUnwanted, add} {
 		if s, ok := try(); ok {
 			return s
 		}
 	}
 	if len(p.missing()) > 0 || len(p.voters()) != len(p.nodes()) {
-		return Step{Kind: Wait}
+		return Change{Kind: Wait}
 	}
 	return p.prefer()
 }
 
 type plan struct {
-	Group
+	RaftGroup
 	wanted []string
 	self   Replica
 }
@@ -185,7 +185,7 @@ func (p *plan) noLessSafe(after []Replica) bool {
 }
 
 // remove removes an unwanted voter, dead ones first.
-func (p *plan) remove() (Step, bool) {
+func (p *plan) remove() (Change, bool) {
 	voters := p.voters()
 	for _, dead := range []bool{true, false} {
 		for i, v := range voters {
@@ -194,11 +194,11 @@ func (p *plan) remove() (Step, bool) {
 			}
 			after := slices.Delete(slices.Clone(voters), i, i+1)
 			if p.dispensable(v, after) && (p.noLessSafe(after) || p.shrinks(after)) {
-				return Step{Remove, v.Node, v.ID}, true
+				return Change{Remove, v.Node, v.ID}, true
 			}
 		}
 	}
-	return Step{}, false
+	return Change{}, false
 }
 
 // shrinks reports whether the remaining voters include a healthy one on every wanted node.
@@ -235,7 +235,7 @@ func (p *plan) countReady(all []Replica) (n int) {
 }
 
 // promote promotes a learner that has caught up.
-func (p *plan) promote() (Step, bool) {
+func (p *plan) promote() (Change, bool) {
 	missing, voters := p.missing(), p.voters()
 	for _, r := range missing {
 		if !p.ready(r) {
@@ -243,65 +243,65 @@ func (p *plan) promote() (Step, bool) {
 		}
 		r.Learner = false
 		if p.noLessSafe(append(slices.Clone(voters), r)) || len(voters) == 1 && p.countReady(missing) >= min(2, len(missing)) {
-			return Step{Promote, r.Node, r.ID}, true
+			return Change{Promote, r.Node, r.ID}, true
 		}
 	}
-	return Step{}, false
+	return Change{}, false
 }
 
 // transferIfEvicted transfers leadership if the leader's node has left the cluster.
-func (p *plan) transferIfEvicted(alive func(node string) bool) (Step, bool) {
+func (p *plan) transferIfEvicted(alive func(node string) bool) (Change, bool) {
 	if p.wants(p.self.Node) || alive(p.self.Node) {
-		return Step{}, false
+		return Change{}, false
 	}
 	return p.transfer(p.voters())
 }
 
 // transferIfUnwanted transfers leadership once an unwanted leader is dispensable.
-func (p *plan) transferIfUnwanted() (Step, bool) {
+func (p *plan) transferIfUnwanted() (Change, bool) {
 	if p.wants(p.self.Node) {
-		return Step{}, false
+		return Change{}, false
 	}
 	voters := p.voters()
 	after := slices.DeleteFunc(slices.Clone(voters), func(r Replica) bool { return r.ID == p.Self })
 	if !p.dispensable(p.self, after) || !p.survives(after, 0) {
-		return Step{}, false
+		return Change{}, false
 	}
 	return p.transfer(after)
 }
 
 // transfer transfers leadership to the first wanted voter that is ready.
-func (p *plan) transfer(voters []Replica) (Step, bool) {
+func (p *plan) transfer(voters []Replica) (Change, bool) {
 	for _, node := range p.wanted {
 		for _, r := range voters {
 			if r.Node == node && p.ready(r) && !r.InCooldown {
-				return Step{Transfer, r.Node, r.ID}, true
+				return Change{Transfer, r.Node, r.ID}, true
 			}
 		}
 	}
-	return Step{}, false
+	return Change{}, false
 }
 
 // add adds a learner.
-func (p *plan) add(alive func(node string) bool) (Step, bool) {
+func (p *plan) add(alive func(node string) bool) (Change, bool) {
 	filling := len(p.Replicas) - len(p.voters())
 	for _, r := range p.missing() {
 		if r.ID == 0 && filling < maxLearners && alive(r.Node) {
-			return Step{Kind: Add, Node: r.Node}, true
+			return Change{Kind: Add, Node: r.Node}, true
 		}
 	}
-	return Step{}, false
+	return Change{}, false
 }
 
 // prefer transfers leadership to the first wanted node.
-func (p *plan) prefer() Step {
+func (p *plan) prefer() Change {
 	if p.self.Node == p.wanted[0] {
-		return Step{Kind: Done}
+		return Change{Kind: Done}
 	}
 	for _, r := range p.voters() {
 		if r.Node == p.wanted[0] && p.ready(r) && !r.InCooldown {
-			return Step{Transfer, r.Node, r.ID}
+			return Change{Transfer, r.Node, r.ID}
 		}
 	}
-	return Step{Kind: Wait}
+	return Change{Kind: Wait}
 }

@@ -11,8 +11,8 @@ import (
 
 // group is made of words such as "a! b c- +d +e?": the first that ends in "!" leads,
 // "+" is a learner, "-" is dead, "?" is behind, "~" did not take over a moment ago.
-func group(text string) Group {
-	g := Group{Last: 1000}
+func group(text string) RaftGroup {
+	g := RaftGroup{Last: 1000}
 	for i, word := range strings.Fields(text) {
 		r := Replica{ID: uint64(i + 1), Active: true, Match: 1000}
 		node := strings.Trim(word, "+!-?~")
@@ -91,7 +91,7 @@ func TestNext(t *testing.T) {
 
 // world runs groups through steps, intents and crashes.
 type world struct {
-	Group
+	RaftGroup
 	dead map[string]bool
 	out  map[string]bool // no members any more
 	next uint64
@@ -137,7 +137,7 @@ func (w *world) elect() {
 	}
 }
 
-func (w *world) take(s Step) {
+func (w *world) take(s Change) {
 	i := slices.IndexFunc(w.Replicas, func(r Replica) bool { return r.ID == s.Replica })
 	switch s.Kind {
 	case Add:
@@ -166,7 +166,7 @@ func (w *world) String() string {
 func TestStepsKeepTheGroup(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		nodes := []string{"a", "b", "c", "d", "e", "f"}
-		w := &world{Group: Group{Self: 1, Last: 1000, Replicas: []Replica{{ID: 1, Node: "a", Match: 1000}}}, dead: map[string]bool{}, out: map[string]bool{}, next: 1}
+		w := &world{RaftGroup: RaftGroup{Self: 1, Last: 1000, Replicas: []Replica{{ID: 1, Node: "a", Match: 1000}}}, dead: map[string]bool{}, out: map[string]bool{}, next: 1}
 		alive := func(n string) bool { return !w.dead[n] && !w.out[n] }
 		wanted := []string{"a"}
 		step := func() Kind {
@@ -185,7 +185,7 @@ func TestStepsKeepTheGroup(t *testing.T) {
 					voters++
 				}
 			}
-			s := Next(w.Group, wanted, alive)
+			s := Next(w.RaftGroup, wanted, alive)
 			was := w.String()
 			w.take(s)
 			for n, worked := range before {
@@ -195,7 +195,7 @@ func TestStepsKeepTheGroup(t *testing.T) {
 			}
 			if s.Kind == Promote && voters == 1 && len(wanted) > 2 {
 				w.look()
-				if then := Next(w.Group, wanted, alive); then.Kind != Promote {
+				if then := Next(w.RaftGroup, wanted, alive); then.Kind != Promote {
 					rt.Fatalf("two voters, and then %v\n%v", then, w)
 				}
 			}
@@ -250,7 +250,7 @@ func TestStepsKeepTheGroup(t *testing.T) {
 		}
 		slices.Sort(have)
 		want := slices.Sorted(slices.Values(wanted))
-		if leads, _ := (&plan{Group: w.Group}).byID(w.Self); !slices.Equal(have, want) || leads.Node != wanted[0] {
+		if leads, _ := (&plan{RaftGroup: w.RaftGroup}).byID(w.Self); !slices.Equal(have, want) || leads.Node != wanted[0] {
 			rt.Fatalf("wanted %v, and there is %v", wanted, w)
 		}
 	})

@@ -19,7 +19,7 @@ import (
 
 var (
 	_ shard.Machine = (*Control)(nil)
-	_ RaftGroup     = (*shard.Group)(nil)
+	_ RaftGroup     = (*shard.RaftGroup)(nil)
 )
 
 type rows map[string][]byte

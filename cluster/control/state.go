@@ -119,7 +119,7 @@ func (s *state) take(key, value []byte) error {
 	case kindPlacement:
 		return s.takePlacement(suffix, value)
 	case kindViewVersion:
-		mark := &controlpb.Mark{}
+		mark := &controlpb.ViewVersion{}
 		err := proto.Unmarshal(value, mark)
 		s.version = mark.GetVersion()
 		return err
@@ -213,7 +213,7 @@ func (d *draft) bootstrap(id string, shards uint32, level feature.Level, creator
 func (d *draft) finish() {
 	if d.viewChanged {
 		d.version++
-		d.put(kindViewVersion, nil, &controlpb.Mark{Version: d.version})
+		d.put(kindViewVersion, nil, &controlpb.ViewVersion{Version: d.version})
 	}
 }
 

@@ -195,7 +195,7 @@ func (m *Membership) Cluster() string {
 }
 
 // SetCluster announces this node's cluster, and waits until that has been sent.
-func (m *Membership) Belong(cluster string, wait time.Duration) error {
+func (m *Membership) SetCluster(cluster string, wait time.Duration) error {
 	return m.announce(wait, func(self *Member) { self.Cluster = cluster })
 }
 
@@ -236,7 +236,7 @@ func (m *Membership) Join() (int, error) {
 }
 
 // JoinAsync runs Join in the background.
-func (m *Membership) Call() {
+func (m *Membership) JoinAsync() {
 	m.wg.Go(func() {
 		if _, err := m.Join(); err != nil {
 			m.cfg.Logger.Info("no join address responds yet; retrying", "err", err)

@@ -135,7 +135,7 @@ func TestJoinerLearnsTheCluster(t *testing.T) {
 	if got := b.Cluster(); got != "c" {
 		t.Errorf("the cluster is %q", got)
 	}
-	if err := b.Belong("c", 5*time.Second); err != nil {
+	if err := b.SetCluster("c", 5*time.Second); err != nil {
 		t.Fatal(err)
 	}
 	c.until(func() bool { m := a.Members(); return len(m) == 2 && m[1].Cluster == "c" })

@@ -109,7 +109,7 @@ func (m *Mux) Send(to string, msg []byte) error {
 // SendUnreliable sends a message that may be lost.
 func (m *Mux) SendUnreliable(to string, msg []byte) {
 	if l := m.currentLinks(); l != nil {
-		l.SendLoose(to, msg)
+		l.SendUnreliable(to, msg)
 	}
 }
 
@@ -130,7 +130,7 @@ func (m *Mux) Receive(ctx context.Context, from string, msgs [][]byte) error {
 	})
 	defer stop()
 	m.mu.Lock()
-	for m.bytes >= limits.OfficeBytes && !m.closed && ctx.Err() == nil {
+	for m.bytes >= limits.PeerQueueBytes && !m.closed && ctx.Err() == nil {
 		m.notFull.Wait()
 	}
 	switch {
@@ -145,10 +145,10 @@ func (m *Mux) Receive(ctx context.Context, from string, msgs [][]byte) error {
 	return nil
 }
 
-// Loose queues unreliable messages, or drops them if the queue is full.
-func (m *Mux) Loose(from string, msgs [][]byte) {
+// ReceiveUnreliable queues unreliable messages, or drops them if the queue is full.
+func (m *Mux) ReceiveUnreliable(from string, msgs [][]byte) {
 	m.mu.Lock()
-	if m.closed || m.bytes >= limits.OfficeBytes {
+	if m.closed || m.bytes >= limits.PeerQueueBytes {
 		m.mu.Unlock()
 		for _, msg := range msgs {
 			m.dropped.WithLabelValues(kindOf(msg).String()).Inc()

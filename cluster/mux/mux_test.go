@@ -42,7 +42,7 @@ func TestDispatchInOrder(t *testing.T) {
 	m, got := newTestMux(func() { woken++ })
 	for _, step := range []func() error{
 		func() error { return m.Receive(t.Context(), "b", messages(Relay, "1", "2")) },
-		func() error { m.Loose("c", messages(Raft, "3")); return nil },
+		func() error { m.ReceiveUnreliable("c", messages(Raft, "3")); return nil },
 		func() error {
 			return m.Receive(t.Context(), "b", [][]byte{{byte(Heartbeat)}, {99}, {}, {byte(Relay), '4'}})
 		},
@@ -74,12 +74,12 @@ func TestIdleHeartbeatsDoNotWake(t *testing.T) {
 		return nil
 	})
 	for range 2 {
-		m.Loose("b", messages(RaftIdle, "1"))
+		m.ReceiveUnreliable("b", messages(RaftIdle, "1"))
 		if woken != 0 || len(m.queue) == 0 {
 			t.Errorf("woken %d times, %d queued", woken, len(m.queue))
 		}
-		m.Loose("b", append(messages(RaftIdle, "2"), messages(Raft, "3")...))
-		m.Loose("b", messages(Raft, "4"))
+		m.ReceiveUnreliable("b", append(messages(RaftIdle, "2"), messages(Raft, "3")...))
+		m.ReceiveUnreliable("b", messages(Raft, "4"))
 		if woken != 1 {
 			t.Errorf("woken %d times", woken)
 		}
@@ -96,12 +96,12 @@ func TestIdleHeartbeatsDoNotWake(t *testing.T) {
 func TestQueueIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, got := newTestMux(func() {})
-		big := make([]byte, limits.OfficeBytes)
+		big := make([]byte, limits.PeerQueueBytes)
 		big[0] = byte(Relay)
 		if err := m.Receive(t.Context(), "b", [][]byte{big}); err != nil {
 			t.Fatal(err)
 		}
-		m.Loose("c", messages(Raft, "dropped"))
+		m.ReceiveUnreliable("c", messages(Raft, "dropped"))
 		taken := make(chan error, 1)
 		go func() { taken <- m.Receive(t.Context(), "b", messages(Relay, "after")) }()
 		given, cancel := context.WithTimeout(t.Context(), time.Second)

@@ -23,7 +23,7 @@ type Handler interface {
 	// peer back. After an error the peer sends them again on a new stream.
 	Receive(ctx context.Context, from string, bodies [][]byte) error
 	// ReceiveUnreliable takes a peer's unreliable messages. It must not block.
-	Loose(from string, bodies [][]byte)
+	ReceiveUnreliable(from string, bodies [][]byte)
 	// Lost returns messages that will not be sent again. The peer restarted before it
 	// acknowledged them, or turned out to be outdated.
 	Lost(to string, bodies [][]byte)
@@ -102,8 +102,8 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Limits == (Limits{}) {
 		c.Limits = Limits{
-			Frames: limits.PeerFrames, Bytes: limits.PeerBytes, UnreliableBytes: limits.PeerLoose,
-			Body: limits.PeerBody, Batch: limits.PeerBatch,
+			Frames: limits.PeerFrames, Bytes: limits.PeerBytes, UnreliableBytes: limits.PeerUnreliableBytes,
+			Body: limits.PeerMessageBytes, Batch: limits.PeerBatch,
 		}
 	}
 	if c.Logger == nil {

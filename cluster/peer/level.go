@@ -49,8 +49,8 @@ func (f levelFilter) Receive(ctx context.Context, from string, bodies [][]byte) 
 	return f.Handler.Receive(ctx, from, bodies)
 }
 
-func (f levelFilter) Loose(from string, bodies [][]byte) {
+func (f levelFilter) ReceiveUnreliable(from string, bodies [][]byte) {
 	if bodies = f.filter(bodies); len(bodies) > 0 {
-		f.Handler.Loose(from, bodies)
+		f.Handler.ReceiveUnreliable(from, bodies)
 	}
 }

@@ -25,7 +25,7 @@ func startNew(t *testing.T, name string, incarnation uint64, active *atomic.Uint
 func sendAll(t *testing.T, from, to *node, numbers ...int) (got []int) {
 	t.Helper()
 	for _, n := range numbers {
-		from.SendLoose(to.cfg.Node, body(n))
+		from.SendUnreliable(to.cfg.Node, body(n))
 		if err := from.Send(to.cfg.Node, body(n)); err != nil && !errors.Is(err, ErrOutdated) {
 			t.Fatal(err)
 		}

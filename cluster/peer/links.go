@@ -130,7 +130,7 @@ func (l *Links) Send(to string, body []byte) error {
 }
 
 // SendUnreliable sends a message that may be lost.
-func (l *Links) SendLoose(to string, body []byte) {
+func (l *Links) SendUnreliable(to string, body []byte) {
 	k := l.to(to)
 	if k == nil || !k.sendUnreliable(body) {
 		l.cfg.Metrics.UnreliableLost.Inc()

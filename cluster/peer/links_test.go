@@ -60,8 +60,8 @@ func (e *recorder) Receive(ctx context.Context, _ string, bodies [][]byte) error
 	return nil
 }
 
-func (e *recorder) Loose(_ string, bodies [][]byte) { e.note(&e.loose, bodies) }
-func (e *recorder) Lost(_ string, bodies [][]byte)  { e.note(&e.lost, bodies) }
+func (e *recorder) ReceiveUnreliable(_ string, bodies [][]byte) { e.note(&e.loose, bodies) }
+func (e *recorder) Lost(_ string, bodies [][]byte)              { e.note(&e.lost, bodies) }
 
 func (e *recorder) note(list *[]int, bodies [][]byte) {
 	e.mu.Lock()
@@ -342,9 +342,9 @@ func TestUnreliableMessages(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.until(func() bool { return len(b.got) == 1 })
-	a.SendLoose("b", body(7))
+	a.SendUnreliable("b", body(7))
 	b.until(func() bool { return len(b.loose) == 1 && b.loose[0] == 7 })
-	a.SendLoose("nobody", body(8)) // counted, and nothing else
+	a.SendUnreliable("nobody", body(8)) // counted, and nothing else
 }
 
 // A node of another cluster, a misdirected one and an unknown one are each refused with a reason.

@@ -69,7 +69,7 @@ func (s *source) take(ctx context.Context, h Handler, from string, stream uint64
 		return 0, errReplaced
 	}
 	if len(up.GetLoose()) > 0 {
-		h.Loose(from, up.GetLoose())
+		h.ReceiveUnreliable(from, up.GetLoose())
 	}
 	frames, err := s.receiver.fresh(up.GetFrames())
 	if err != nil {

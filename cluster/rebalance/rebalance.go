@@ -53,8 +53,8 @@ func (r *Rebalancer) Tick(v *control.View) {
 		}
 	}
 	moving := 0
-	var idle []*shard.Group
-	for _, g := range r.replicas.Groups() {
+	var idle []*shard.RaftGroup
+	for _, g := range r.replicas.RaftGroups() {
 		if !g.Leading() || r.placed[g.ID()] == r.inputsOf(g, v) {
 			continue
 		}
@@ -76,18 +76,18 @@ func (r *Rebalancer) Tick(v *control.View) {
 	r.first++
 }
 
-func (r *Rebalancer) inputsOf(g *shard.Group, v *control.View) inputs {
+func (r *Rebalancer) inputsOf(g *shard.RaftGroup, v *control.View) inputs {
 	return inputs{v.Version, g.Term(), g.Changes(), r.degradedNodes}
 }
 
 // advance starts the group's next change and reports whether there was one.
-func (r *Rebalancer) advance(g *shard.Group, v *control.View) bool {
+func (r *Rebalancer) advance(g *shard.RaftGroup, v *control.View) bool {
 	alive := func(node string) bool {
 		member, ok := v.Node(node)
 		// This node counts as alive while it is a member, even if it is leaving.
 		return ok && (member.State == control.Ready || node == r.self)
 	}
-	s, err := g.Toward(nodesOf(v, healthyFirst(v.Of(g.ID()), r.degraded)), alive)
+	s, err := g.Rebalance(nodesOf(v, healthyFirst(v.Of(g.ID()), r.degraded)), alive)
 	switch s.Kind {
 	case balance.Done:
 		r.placed[g.ID()] = r.inputsOf(g, v)

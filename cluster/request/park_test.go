@@ -14,7 +14,7 @@ import (
 func parkedTable(t *testing.T) (b *Table, told *[]nodepb.Input, answer chan *nodepb.Answer, stop context.CancelFunc) {
 	t.Helper()
 	told = new([]nodepb.Input)
-	b = NewTable(fixedPrefix(route.NewStamp(1, 0)), func(f func()) bool { f(); return true }, func(_ string, msg nodepb.Input) error {
+	b = NewTable(fixedPrefix(route.NewIDPrefix(1, 0)), func(f func()) bool { f(); return true }, func(_ string, msg nodepb.Input) error {
 		*told = append(*told, msg)
 		return nil
 	})

@@ -23,7 +23,7 @@ var errUnknown = errors.New("the outcome of the request is unknown")
 type Table struct {
 	post     func(func()) bool
 	tell     func(user string, msg nodepb.Input) error
-	idPrefix func() *route.Stamp
+	idPrefix func() *route.IDPrefix
 
 	lastID  atomic.Uint64
 	waiting map[uint64]*waiter // owned by the loop
@@ -44,7 +44,7 @@ type waiter struct {
 // NewTable returns an empty Table. The function idPrefix returns nil until the node
 // has joined its cluster, post runs a function on the loop, and tell sends an
 // input to an actor.
-func NewTable(idPrefix func() *route.Stamp, post func(func()) bool, tell func(string, nodepb.Input) error) *Table {
+func NewTable(idPrefix func() *route.IDPrefix, post func(func()) bool, tell func(string, nodepb.Input) error) *Table {
 	return &Table{idPrefix: idPrefix, post: post, tell: tell, waiting: map[uint64]*waiter{}}
 }
 

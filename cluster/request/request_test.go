@@ -14,7 +14,7 @@ import (
 // If the actor panics, its response arrives before Tell returns.
 func TestAnswerWithinTell(t *testing.T) {
 	var b *Table
-	b = NewTable(fixedPrefix(route.NewStamp(1, 0)), func(f func()) bool { f(); return true }, func(_ string, msg nodepb.Input) error {
+	b = NewTable(fixedPrefix(route.NewIDPrefix(1, 0)), func(f func()) bool { f(); return true }, func(_ string, msg nodepb.Input) error {
 		b.Deliver(0, &nodepb.Answer{Request: msg.(*nodepb.Ask).GetRequest()})
 		return nil
 	})
@@ -29,7 +29,7 @@ func TestAnswerWithinTell(t *testing.T) {
 }
 
 func TestAskThatIsNotTaken(t *testing.T) {
-	b := NewTable(fixedPrefix(route.NewStamp(1, 0)), func(f func()) bool { f(); return true }, func(string, nodepb.Input) error { return errors.New("no leader") })
+	b := NewTable(fixedPrefix(route.NewIDPrefix(1, 0)), func(f func()) bool { f(); return true }, func(string, nodepb.Input) error { return errors.New("no leader") })
 	a, err := b.Ask(t.Context(), &nodepb.Ask{User: "alice"})
 	if err != nil || a.GetFault().GetCode() != string(fault.Unavailable) {
 		t.Fatalf("got %v, %v", a, err)
@@ -39,4 +39,6 @@ func TestAskThatIsNotTaken(t *testing.T) {
 	}
 }
 
-func fixedPrefix(s route.Stamp) func() *route.Stamp { return func() *route.Stamp { return &s } }
+func fixedPrefix(s route.IDPrefix) func() *route.IDPrefix {
+	return func() *route.IDPrefix { return &s }
+}

@@ -8,33 +8,33 @@ import (
 
 // SessionManager receives everything that concerns this node's sessions.
 type SessionManager interface {
-	Gateway
+	Receiver
 	Sessions
 }
 
 // Requests receives everything that concerns this node's REST requests. Its methods
 // mean the same as those of Sessions.
 type Requests interface {
-	Gateway
+	Receiver
 	Moved(affected func(user string) bool)
 	Unsure(affected func(user string) bool, before time.Time)
 }
 
 // Bind sets the receivers of deliveries. They are not part of Config because they
 // need the router to be constructed.
-func (x *Exchange) Bind(sessions SessionManager, requests Requests) {
-	x.cfg.Gateway, x.cfg.Sessions, x.requests = sessions, sessions, requests
+func (x *Router) Bind(sessions SessionManager, requests Requests) {
+	x.cfg.Receiver, x.cfg.Sessions, x.requests = sessions, sessions, requests
 }
 
 // receiver returns the receiver of deliveries for a local connection or request.
-func (x *Exchange) receiver(conn Conn) Gateway {
+func (x *Router) receiver(conn Conn) Receiver {
 	if IsRequest(conn) && x.requests != nil {
 		return x.requests
 	}
-	return x.cfg.Gateway
+	return x.cfg.Receiver
 }
 
-func (x *Exchange) notifyMoved(shards map[uint32]bool) {
+func (x *Router) notifyMoved(shards map[uint32]bool) {
 	affected := x.usersOf(shards)
 	x.cfg.Sessions.Moved(affected)
 	if x.requests != nil {
@@ -42,7 +42,7 @@ func (x *Exchange) notifyMoved(shards map[uint32]bool) {
 	}
 }
 
-func (x *Exchange) notifyUnsure(shards map[uint32]bool, before time.Time) {
+func (x *Router) notifyUnsure(shards map[uint32]bool, before time.Time) {
 	affected := x.usersOf(shards)
 	x.cfg.Sessions.Unsure(affected, before)
 	if x.requests != nil {
@@ -53,12 +53,12 @@ func (x *Exchange) notifyUnsure(shards map[uint32]bool, before time.Time) {
 // Output routes what the actors of one shard send to clients. It implements
 // host.Gateway.
 type Output struct {
-	router *Exchange
+	router *Router
 	shard  uint32
 }
 
 // Output returns the Output of a local shard.
-func (x *Exchange) Output(shard uint32) *Output { return &Output{x, shard} }
+func (x *Router) Output(shard uint32) *Output { return &Output{x, shard} }
 
 // Deliver sends msg to a connection or request on any node.
 func (o *Output) Deliver(conn Conn, msg proto.Message) { o.router.Deliver(o.shard, conn, msg) }

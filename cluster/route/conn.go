@@ -22,45 +22,45 @@ type Conn = uint64
 const (
 	localBits       = limits.ConnGenerationBits + limits.ConnIndexBits
 	localMask       = 1<<localBits - 1
-	incarnationMask = 1<<limits.ConnLifeBits - 1
-	nodeAt          = localBits + limits.ConnLifeBits
+	incarnationMask = 1<<limits.ConnIncarnationBits - 1
+	nodeAt          = localBits + limits.ConnIncarnationBits
 
 	streamBit  = 1 << 62
 	requestBit = 1 << 63
 )
 
 // Incarnations is how many successive incarnations of a node have distinct ids.
-const Incarnations = 1 << limits.ConnLifeBits
+const Incarnations = 1 << limits.ConnIncarnationBits
 
 // IDPrefix turns a node's local ids into cluster-wide ones. The zero value belongs
 // to no node.
-type Stamp struct{ bits uint64 }
+type IDPrefix struct{ bits uint64 }
 
 // NewIDPrefix returns the prefix of one incarnation of a node.
-func NewStamp(node uint16, incarnation uint64) Stamp {
-	return Stamp{uint64(node)<<nodeAt | (incarnation&incarnationMask)<<localBits}
+func NewIDPrefix(node uint16, incarnation uint64) IDPrefix {
+	return IDPrefix{uint64(node)<<nodeAt | (incarnation&incarnationMask)<<localBits}
 }
 
 // Node returns the node's number.
-func (s Stamp) Node() uint16 { return Node(s.bits) }
+func (s IDPrefix) Node() uint16 { return Node(s.bits) }
 
 // Connection returns the id of a local WebSocket.
-func (s Stamp) Connection(local uint64) Conn { return s.bits | local&localMask }
+func (s IDPrefix) Connection(local uint64) Conn { return s.bits | local&localMask }
 
 // Stream returns the id of a local event stream.
-func (s Stamp) Stream(local uint64) Conn { return streamBit | s.bits | local&localMask }
+func (s IDPrefix) Stream(local uint64) Conn { return streamBit | s.bits | local&localMask }
 
 // Request returns the id of a local REST request.
-func (s Stamp) Request(local uint64) Conn { return requestBit | s.bits | local&localMask }
+func (s IDPrefix) Request(local uint64) Conn { return requestBit | s.bits | local&localMask }
 
 // Ours reports whether an id belongs to this node and incarnation.
-func (s Stamp) Ours(c Conn) bool { return c&^(streamBit|requestBit|localMask) == s.bits }
+func (s IDPrefix) Ours(c Conn) bool { return c&^(streamBit|requestBit|localMask) == s.bits }
 
 // Node returns the number of the node that an id belongs to.
 func Node(c Conn) uint16 { return uint16(c >> nodeAt) } //nolint:gosec // the conversion drops the two flag bits
 
 // LocalID returns the id within its node.
-func Own(c Conn) uint64 { return c & localMask }
+func LocalID(c Conn) uint64 { return c & localMask }
 
 // IsStream reports whether c is an event stream.
 func IsStream(c Conn) bool { return c&streamBit != 0 }
@@ -82,5 +82,5 @@ func Name(c Conn) string {
 	case IsStream(c):
 		kind = "stream"
 	}
-	return fmt.Sprintf("%s %d at node %d, incarnation %d", kind, Own(c), Node(c), c>>localBits&incarnationMask)
+	return fmt.Sprintf("%s %d at node %d, incarnation %d", kind, LocalID(c), Node(c), c>>localBits&incarnationMask)
 }

@@ -8,17 +8,17 @@ func TestConnOfEveryKind(t *testing.T) {
 		incarnation uint64
 		own         uint64
 	}{{1, 1, 0}, {1, 1, 1}, {0xffff, 63, localMask}, {0x8001, 0xffff_ffff_ffff_ffff, 5}, {2, 64, localMask + 7}} {
-		s := NewStamp(c.node, c.incarnation)
+		s := NewIDPrefix(c.node, c.incarnation)
 		if s.Node() != c.node {
 			t.Errorf("stamp of node %d is of %d", c.node, s.Node())
 		}
 		seen := map[Conn]bool{}
 		for _, id := range []Conn{s.Connection(c.own), s.Stream(c.own), s.Request(c.own)} {
-			if Node(id) != c.node || Own(id) != c.own&localMask || !s.Ours(id) || seen[id] || !sameIncarnation(id, c.incarnation) {
+			if Node(id) != c.node || LocalID(id) != c.own&localMask || !s.Ours(id) || seen[id] || !sameIncarnation(id, c.incarnation) {
 				t.Errorf("%s of %+v", Name(id), c)
 			}
 			seen[id] = true
-			for _, other := range []Stamp{NewStamp(c.node+1, c.incarnation), NewStamp(c.node, c.incarnation+1), {}} {
+			for _, other := range []IDPrefix{NewIDPrefix(c.node+1, c.incarnation), NewIDPrefix(c.node, c.incarnation+1), {}} {
 				if other.Ours(id) {
 					t.Errorf("%s is taken for one of node %d", Name(id), other.Node())
 				}

@@ -62,7 +62,7 @@ type node struct {
 type Load struct {
 	Connections uint32
 	Lag         time.Duration // of its loop
-	Astray      bool          // its clock or disk is bad, so other nodes should lead
+	Degraded    bool          // its clock or disk is bad, so other nodes should lead
 }
 
 // Lead is a shard that a node leads.
@@ -350,7 +350,7 @@ func (d *Directory) Recovering(number uint16, now time.Time) bool {
 // Degraded reports whether a node has announced a bad clock or disk.
 func (d *Directory) Degraded(number uint16) bool {
 	n := d.nodes[number]
-	return n != nil && n.load.Astray
+	return n != nil && n.load.Degraded
 }
 
 // Nodes returns the nodes that are not suspect, least loaded first. It compares loop

@@ -19,11 +19,11 @@ import nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 // from the rejection.
 
 // advanceEpoch starts an epoch after one that has ended.
-func (x *Exchange) advanceEpoch(ended uint32) { x.epoch = max(x.epoch, ended+1) }
+func (x *Router) advanceEpoch(ended uint32) { x.epoch = max(x.epoch, ended+1) }
 
 // fenced reports whether a request must be rejected because of a gap, and which
 // epoch that gap ended.
-func (x *Exchange) fenced(from uint16, epoch uint32, in nodepb.Input) (ended uint32, fenced bool) {
+func (x *Router) fenced(from uint16, epoch uint32, in nodepb.Input) (ended uint32, fenced bool) {
 	ended = x.directory.FencedEpoch(from)
 	switch m := in.(type) {
 	case *nodepb.Send:

@@ -46,12 +46,12 @@ func TestSendsThatWereHeldUp(t *testing.T) {
 				batch := appendNumber(nil, incarnationField, incarnation)
 				batch = appendNumber(batch, epochField, uint64(w.epoch))
 				batch, err := appendMessage(batch, requestsField, &wirepb.Request{User: "bob", Body: &wirepb.Request_Send{
-					Send: &nodepb.Send{Origin: &nodepb.Origin{Conn: NewStamp(2, incarnation).Connection(9), User: "alice"}, Tag: 1, Term: w.term, Copy: w.detached},
+					Send: &nodepb.Send{Origin: &nodepb.Origin{Conn: NewIDPrefix(2, incarnation).Connection(9), User: "alice"}, Tag: 1, Term: w.term, Copy: w.detached},
 				}})
 				if err != nil {
 					t.Fatal(err)
 				}
-				x.Hear(KindRequests, "2", batch)
+				x.Receive(KindRequests, "2", batch)
 			}
 			first := min(c.word.epoch, 1)
 			if receive(7, word{epoch: first, term: known}); len(s.told) != 1 {
@@ -106,7 +106,7 @@ func TestEpochs(t *testing.T) {
 	epoch := func() uint32 {
 		t.Helper()
 		s.sent = map[Kind][][]byte{}
-		if err := x.Tell("bob", &nodepb.Send{Origin: &nodepb.Origin{Conn: NewStamp(1, 3).Connection(9), User: "alice"}, To: "bob"}); err != nil {
+		if err := x.Tell("bob", &nodepb.Send{Origin: &nodepb.Origin{Conn: NewIDPrefix(1, 3).Connection(9), User: "alice"}, To: "bob"}); err != nil {
 			t.Fatal(err)
 		}
 		x.Flush()
@@ -131,7 +131,7 @@ func TestEpochs(t *testing.T) {
 	if got := epoch(); got != 2 {
 		t.Errorf("%d after a break", got)
 	}
-	over := &wirepb.Delivery{Shard: 4, Term: 5, Conn: NewStamp(1, 3).Connection(9), Body: &wirepb.Delivery_Rejected{Rejected: &wirepb.Rejected{Busy: true, Epoch: 2}}}
+	over := &wirepb.Delivery{Shard: 4, Term: 5, Conn: NewIDPrefix(1, 3).Connection(9), Body: &wirepb.Delivery_Rejected{Rejected: &wirepb.Rejected{Busy: true, Epoch: 2}}}
 	for range 2 {
 		x.receiveDelivery(2, over)
 		if got := epoch(); got != 3 {

@@ -31,15 +31,15 @@ type fakeNode struct {
 	disowned  []func(Conn) bool
 }
 
-func newFakeNode() (*fakeNode, *Exchange) {
+func newFakeNode() (*fakeNode, *Router) {
 	s := &fakeNode{now: time.Unix(1_750_000_000, 0), sent: map[Kind][][]byte{}}
 	return s, New(Config{
-		Stamp: NewStamp(1, 3), Incarnation: 3, Shards: 4, ShardOf: func(user string) uint32 { return uint32(len(user)%4) + 1 },
-		Now: func() time.Time { return s.now }, Office: s, Members: s, Owners: s, Gateway: fakeReceiver{s}, Sessions: s,
+		Prefix: NewIDPrefix(1, 3), Incarnation: 3, Shards: 4, ShardOf: func(user string) uint32 { return uint32(len(user)%4) + 1 },
+		Now: func() time.Time { return s.now }, Transport: s, Members: s, Local: s, Receiver: fakeReceiver{s}, Sessions: s,
 	})
 }
 
-func (s *fakeNode) Body(k Kind, _ int) []byte { return []byte{byte(k)} }
+func (s *fakeNode) NewMessage(k Kind, _ int) []byte { return []byte{byte(k)} }
 func (s *fakeNode) Send(_ string, batch []byte) error {
 	if s.full {
 		return errors.New("full")
@@ -47,7 +47,7 @@ func (s *fakeNode) Send(_ string, batch []byte) error {
 	s.sent[Kind(batch[0])] = append(s.sent[Kind(batch[0])], batch[1:])
 	return nil
 }
-func (s *fakeNode) Loose(to string, batch []byte) { _ = s.Send(to, batch) }
+func (s *fakeNode) SendUnreliable(to string, batch []byte) { _ = s.Send(to, batch) }
 
 func (s *fakeNode) Number(node string) (uint16, bool) { return uint16(node[0] - '0'), node == "2" }
 func (s *fakeNode) Node(number uint16) (string, bool) { return "2", number == 2 }
@@ -61,13 +61,13 @@ func (s *fakeNode) Tell(_ uint32, _ string, in nodepb.Input) error {
 	s.told = append(s.told, in)
 	return nil
 }
-func (s *fakeNode) Take(*wirepb.Letter)      { s.relayed++ }
-func (s *fakeNode) Disown(f func(Conn) bool) { s.disowned = append(s.disowned, f) }
-func (s *fakeNode) Disowned() bool           { return !s.holds }
+func (s *fakeNode) Receive(*wirepb.RelayMessage) { s.relayed++ }
+func (s *fakeNode) EvictStale(f func(Conn) bool) { s.disowned = append(s.disowned, f) }
+func (s *fakeNode) Evicted() bool                { return !s.holds }
 
 func (s *fakeNode) Moved(func(string) bool)                        { s.moved++ }
 func (s *fakeNode) Unsure(affected func(string) bool, _ time.Time) { s.unsure = affected }
-func (s *fakeNode) Parted(affected func(string) bool)              { s.parted = append(s.parted, affected) }
+func (s *fakeNode) Unreachable(affected func(string) bool)         { s.parted = append(s.parted, affected) }
 
 type fakeReceiver struct{ *fakeNode }
 
@@ -97,11 +97,11 @@ func messages(conn Conn) []proto.Message {
 // peerMessages returns batches of each kind, as the other node sends them.
 func peerMessages() map[Kind][][]byte {
 	s, x := newFakeNode()
-	x.cfg.Stamp, x.cfg.Incarnation = NewStamp(2, 7), 7
+	x.cfg.Prefix, x.cfg.Incarnation = NewIDPrefix(2, 7), 7
 	x.self = 2
 	x.directory.Seen(1, 3, s.now)
-	conn := NewStamp(1, 3).Connection(8)
-	own := x.cfg.Stamp.Connection(9)
+	conn := NewIDPrefix(1, 3).Connection(8)
+	own := x.cfg.Prefix.Connection(9)
 	for _, in := range inputs(&nodepb.Origin{Conn: own, User: "bob", Device: 1}) {
 		w, _ := toRequest("bob", in)
 		_ = x.enqueue(x.peer(1), KindRequests, requestsField, w)
@@ -115,7 +115,7 @@ func peerMessages() map[Kind][][]byte {
 		x.delivery.Body = &wirepb.Delivery_Rejected{Rejected: &wirepb.Rejected{Kind: wirepb.Rejected_Kind(k), Tag: 4, User: "bob", Leader: 2, Term: 9}}
 		x.deliverTo(1, 1, conn, 5)
 	}
-	for _, l := range []*wirepb.Letter{{Kind: wirepb.Letter_STEP, Src: 1, Dst: 2, Number: 3, Step: &storepb.Step{To: "bob"}}, {Kind: 9}} {
+	for _, l := range []*wirepb.RelayMessage{{Kind: wirepb.RelayMessage_STEP, Src: 1, Dst: 2, Number: 3, Step: &storepb.Step{To: "bob"}}, {Kind: 9}} {
 		_ = x.enqueue(x.peer(1), KindRelay, relayField, l)
 	}
 	x.sendHeartbeat(KindHeartbeat)
@@ -142,8 +142,8 @@ func FuzzReceive(f *testing.F) {
 	f.Fuzz(func(t *testing.T, kind uint8, batch []byte) {
 		s, x := newFakeNode()
 		x.directory.Heartbeat(Heartbeat{Node: 2, Incarnation: 7, Seq: 1, Leads: []Lead{{2, 5}, {4, 5}}}, s.now)
-		x.Hear(Kind(kind%4), "2", batch)
-		x.Returned(Kind(kind%4), "2", [][]byte{batch})
+		x.Receive(Kind(kind%4), "2", batch)
+		x.Undelivered(Kind(kind%4), "2", [][]byte{batch})
 		x.Tick()
 		x.Flush()
 		for _, in := range s.told {

@@ -8,14 +8,14 @@ import (
 
 // checkIncarnation records a message from a node. It returns false if that
 // incarnation has ended.
-func (x *Exchange) checkIncarnation(number uint16, incarnation uint64) bool {
+func (x *Router) checkIncarnation(number uint16, incarnation uint64) bool {
 	previous := x.directory.Incarnation(number)
 	return x.notePeer(number, previous, x.directory.Seen(number, incarnation, x.cfg.Now()))
 }
 
 // notePeer acts on the freshness of a node's message. After a restart it evicts the
 // connections of the previous incarnation.
-func (x *Exchange) notePeer(number uint16, previous uint64, freshness Freshness) bool {
+func (x *Router) notePeer(number uint16, previous uint64, freshness Freshness) bool {
 	switch freshness {
 	case Stale:
 		x.cfg.Metrics.drop(dropStale)
@@ -24,7 +24,7 @@ func (x *Exchange) notePeer(number uint16, previous uint64, freshness Freshness)
 		x.unevicted[number] |= 1 << (previous & incarnationMask)
 		x.resetOutgoing(number)
 		delete(x.expired, number)
-		x.cfg.Owners.Disown(x.stale)
+		x.cfg.Local.EvictStale(x.stale)
 	case Current:
 		if x.expired[number] {
 			delete(x.expired, number)
@@ -37,7 +37,7 @@ func (x *Exchange) notePeer(number uint16, previous uint64, freshness Freshness)
 // expireSilentPeers evicts the connections of nodes that have been silent for so
 // long that their sessions must have closed. Only time in which this node ran
 // counts.
-func (x *Exchange) expireSilentPeers(now time.Time) {
+func (x *Router) expireSilentPeers(now time.Time) {
 	if now.Sub(x.runningSince) < ExpireAfter {
 		return
 	}
@@ -49,14 +49,14 @@ func (x *Exchange) expireSilentPeers(now time.Time) {
 		}
 	}
 	if more {
-		x.cfg.Owners.Disown(x.stale)
+		x.cfg.Local.EvictStale(x.stale)
 	}
 }
 
 // detectPause notices that this node was paused, before it acts on input that queued
 // up meanwhile. After UnreachableAfter it closes all sessions: their actors have
 // moved and forgotten them, and may have unlinked their devices.
-func (x *Exchange) detectPause(now time.Time) {
+func (x *Router) detectPause(now time.Time) {
 	gap := now.Sub(x.lastRun)
 	x.lastRun = now
 	if gap < SuspectAfter {
@@ -67,12 +67,12 @@ func (x *Exchange) detectPause(now time.Time) {
 	x.advanceEpoch(x.epoch)
 	if gap >= UnreachableAfter && len(x.cfg.Members.Others()) > 0 {
 		x.cfg.Log.Warn("this node was paused too long; closing its sessions", "for", gap)
-		x.cfg.Sessions.Parted(func(string) bool { return true })
+		x.cfg.Sessions.Unreachable(func(string) bool { return true })
 	}
 }
 
 // resetOutgoing discards the output for a restarted node, and refuses its requests.
-func (x *Exchange) resetOutgoing(number uint16) {
+func (x *Router) resetOutgoing(number uint16) {
 	o := x.out[number]
 	if o == nil {
 		return
@@ -80,16 +80,16 @@ func (x *Exchange) resetOutgoing(number uint16) {
 	requests := o.batches[KindRequests]
 	*o = outgoing{number: number}
 	if requests != nil {
-		x.refuseAll(o, requests[len(x.cfg.Office.Body(KindRequests, 0)):])
+		x.refuseAll(o, requests[len(x.cfg.Transport.NewMessage(KindRequests, 0)):])
 		o.detaches = nil
 	}
 }
 
 // stale reports whether a connection's node has restarted, expired or been removed.
-func (x *Exchange) stale(c Conn) bool {
+func (x *Router) stale(c Conn) bool {
 	number := Node(c)
 	if number == x.self {
-		return !x.cfg.Stamp.Ours(c)
+		return !x.cfg.Prefix.Ours(c)
 	}
 	if _, member := x.cfg.Members.Node(number); !member || x.expired[number] {
 		return true
@@ -100,25 +100,25 @@ func (x *Exchange) stale(c Conn) bool {
 
 // ambiguous reports whether a node's current ids look like those of an earlier
 // incarnation that is not fully evicted.
-func (x *Exchange) ambiguous(number uint16) bool {
+func (x *Router) ambiguous(number uint16) bool {
 	return x.unevicted[number]>>(x.directory.Incarnation(number)&incarnationMask)&1 != 0
 }
 
 // noteEvicted forgets the old incarnations once the shards have evicted them all.
-func (x *Exchange) noteEvicted() {
-	if len(x.unevicted) > 0 && x.cfg.Owners.Disowned() {
+func (x *Router) noteEvicted() {
+	if len(x.unevicted) > 0 && x.cfg.Local.Evicted() {
 		clear(x.unevicted)
 	}
 }
 
 // Tick records this node's leaderships, sends heartbeats and handles timeouts. Call
 // it about every 100 ms.
-func (x *Exchange) Tick() {
+func (x *Router) Tick() {
 	now := x.cfg.Now()
 	x.detectPause(now)
 	x.expireSilentPeers(now)
 	for shard := uint32(1); shard <= x.cfg.Shards; shard++ {
-		if term, leads := x.cfg.Owners.Leads(shard); leads {
+		if term, leads := x.cfg.Local.Leads(shard); leads {
 			x.directory.Confirm(shard, x.self, term, now)
 			continue
 		}
@@ -134,7 +134,7 @@ func (x *Exchange) Tick() {
 	changed := x.directory.Moved()
 	x.reportMoves()
 	if unreachable := x.directory.Unreachable(now); len(unreachable) > 0 {
-		x.cfg.Sessions.Parted(x.usersOf(set(unreachable)))
+		x.cfg.Sessions.Unreachable(x.usersOf(set(unreachable)))
 	}
 	for len(x.unsure) > 0 && !now.Before(x.unsure[0].due) {
 		d := x.unsure[0]
@@ -150,7 +150,7 @@ func (x *Exchange) Tick() {
 
 // Piggyback sends the heartbeat early if it is nearly due. Call it when other
 // messages go out anyway: wake-ups are the main cost of an idle node.
-func (x *Exchange) Along() {
+func (x *Router) Piggyback() {
 	if x.cfg.Now().Sub(x.lastHeartbeat) > HeartbeatEvery/2 {
 		x.sendHeartbeat(KindHeartbeatIdle)
 	}
@@ -158,7 +158,7 @@ func (x *Exchange) Along() {
 
 // reportMoves tells the sessions which shards have moved, before they get any
 // further delivery.
-func (x *Exchange) reportMoves() {
+func (x *Router) reportMoves() {
 	if !x.directory.Moved() && len(x.moved) == 0 {
 		return
 	}
@@ -173,7 +173,7 @@ func (x *Exchange) reportMoves() {
 	x.notifyMoved(shards)
 }
 
-func (x *Exchange) usersOf(shards map[uint32]bool) func(string) bool {
+func (x *Router) usersOf(shards map[uint32]bool) func(string) bool {
 	return func(user string) bool { return shards[x.cfg.ShardOf(user)] }
 }
 
@@ -186,7 +186,7 @@ func set(list []uint32) map[uint32]bool {
 }
 
 // sendHeartbeat announces this node's leaderships and load.
-func (x *Exchange) sendHeartbeat(as Kind) {
+func (x *Router) sendHeartbeat(as Kind) {
 	x.lastHeartbeat, x.newLeadership = x.cfg.Now(), false
 	others := x.cfg.Members.Others()
 	if len(others) == 0 {
@@ -197,22 +197,22 @@ func (x *Exchange) sendHeartbeat(as Kind) {
 	if x.cfg.Load != nil {
 		l := x.cfg.Load()
 		x.directory.SetLoad(x.self, l, x.cfg.Now())
-		b.Connections, b.Degraded = l.Connections, l.Astray
+		b.Connections, b.Degraded = l.Connections, l.Degraded
 		b.Lag = uint32(min(l.Lag, time.Minute).Microseconds()) //nolint:gosec // bounded
 	}
 	for shard := uint32(1); shard <= x.cfg.Shards; shard++ {
-		if term, leads := x.cfg.Owners.Leads(shard); leads {
+		if term, leads := x.cfg.Local.Leads(shard); leads {
 			b.Shards, b.Terms = append(b.GetShards(), shard), append(b.GetTerms(), term)
 		}
 	}
 	for _, node := range others {
-		batch := x.cfg.Office.Body(as, b.SizeVT())
+		batch := x.cfg.Transport.NewMessage(as, b.SizeVT())
 		at := len(batch)
 		batch = append(batch, make([]byte, b.SizeVT())...)
 		if _, err := b.MarshalToSizedBufferVTStrict(batch[at:]); err != nil {
 			x.cfg.Log.Error("cannot encode a heartbeat", "err", err)
 			return
 		}
-		x.cfg.Office.Loose(node, batch)
+		x.cfg.Transport.SendUnreliable(node, batch)
 	}
 }

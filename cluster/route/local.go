@@ -12,14 +12,14 @@ type Shard interface {
 	Term() uint64
 	Leading() bool
 	Tell(user string, in nodepb.Input) error
-	Disown(stale func(conn Conn) bool)
-	Disowned() bool
+	EvictSessions(stale func(conn Conn) bool)
+	SessionsEvicted() bool
 
 	TakeStep(src uint32, number uint64, step *storepb.Step) error
 	TakeConfirm(dst uint32, number uint64)
 	TakeResend(dst uint32, from uint64)
-	TakeTell(src uint32, step *storepb.Step)
-	TakeTold(step *storepb.Step)
+	TakeEarlyReceipt(src uint32, step *storepb.Step)
+	TakeEarlyConfirm(step *storepb.Step)
 }
 
 // ShardTable holds the shards that have a replica on this node. It implements
@@ -59,19 +59,19 @@ func (t *ShardTable) Tell(shard uint32, user string, in nodepb.Input) error {
 }
 
 // Receive implements LocalShards.
-func (t *ShardTable) Take(m *wirepb.Letter) { t.relay.receive(m) }
+func (t *ShardTable) Receive(m *wirepb.RelayMessage) { t.relay.receive(m) }
 
 // EvictStale implements LocalShards.
-func (t *ShardTable) Disown(stale func(conn Conn) bool) {
+func (t *ShardTable) EvictStale(stale func(conn Conn) bool) {
 	for _, s := range t.shards {
-		s.Disown(stale)
+		s.EvictSessions(stale)
 	}
 }
 
 // Evicted implements LocalShards.
-func (t *ShardTable) Disowned() bool {
+func (t *ShardTable) Evicted() bool {
 	for _, s := range t.shards {
-		if !s.Disowned() {
+		if !s.SessionsEvicted() {
 			return false
 		}
 	}

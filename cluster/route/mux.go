@@ -5,22 +5,22 @@ import "github.com/rookery-im/rookery/cluster/mux"
 var muxKinds = [...]mux.Kind{KindRequests: mux.Requests, KindDeliveries: mux.Deliveries, KindRelay: mux.Relay, KindHeartbeat: mux.Heartbeat, KindHeartbeatIdle: mux.HeartbeatIdle}
 
 // UseMux makes m the transport to and from other nodes.
-func (x *Exchange) UseMux(m *mux.Mux) {
-	x.cfg.Office = muxTransport{m}
+func (x *Router) UseMux(m *mux.Mux) {
+	x.cfg.Transport = muxTransport{m}
 	for i, muxKind := range muxKinds {
 		k := Kind(i) //nolint:gosec // a small index
 		m.Handle(muxKind, func(from string, payload []byte) error {
-			x.Hear(k, from, payload) // counts and logs its own errors
+			x.Receive(k, from, payload) // counts and logs its own errors
 			return nil
 		})
 		if k < KindHeartbeat { // the reliable kinds
-			m.HandleLost(muxKind, func(to string, payloads [][]byte) { x.Returned(k, to, payloads) })
+			m.HandleLost(muxKind, func(to string, payloads [][]byte) { x.Undelivered(k, to, payloads) })
 		}
 	}
 }
 
 type muxTransport struct{ mux *mux.Mux }
 
-func (t muxTransport) Body(k Kind, size int) []byte     { return mux.NewMessage(muxKinds[k], size) }
-func (t muxTransport) Send(to string, msg []byte) error { return t.mux.Send(to, msg) }
-func (t muxTransport) Loose(to string, msg []byte)      { t.mux.SendUnreliable(to, msg) }
+func (t muxTransport) NewMessage(k Kind, size int) []byte   { return mux.NewMessage(muxKinds[k], size) }
+func (t muxTransport) Send(to string, msg []byte) error     { return t.mux.Send(to, msg) }
+func (t muxTransport) SendUnreliable(to string, msg []byte) { t.mux.SendUnreliable(to, msg) }

@@ -16,7 +16,7 @@ type outgoing struct {
 	lastResync  time.Time
 }
 
-func (x *Exchange) peer(number uint16) *outgoing {
+func (x *Router) peer(number uint16) *outgoing {
 	o := x.out[number]
 	if o == nil {
 		o = &outgoing{number: number}
@@ -27,21 +27,21 @@ func (x *Exchange) peer(number uint16) *outgoing {
 }
 
 // enqueue appends m to a batch, which is sent when it is full or by Flush.
-func (x *Exchange) enqueue(o *outgoing, k Kind, field int, m encoder) error {
+func (x *Router) enqueue(o *outgoing, k Kind, field int, m encoder) error {
 	b := o.batches[k]
 	if b == nil {
 		b = x.newBatch(o, k)
 	}
 	b, err := appendMessage(b, protoField(field), m)
 	o.batches[k] = b
-	if err == nil && len(b) >= limits.RouteBody {
+	if err == nil && len(b) >= limits.RouteBatchBytes {
 		x.send(o, k)
 	}
 	return err
 }
 
-func (x *Exchange) newBatch(o *outgoing, k Kind) []byte {
-	b := x.cfg.Office.Body(k, 512)
+func (x *Router) newBatch(o *outgoing, k Kind) []byte {
+	b := x.cfg.Transport.NewMessage(k, 512)
 	switch k {
 	case KindRequests:
 		b = appendNumber(b, incarnationField, x.cfg.Incarnation)
@@ -54,7 +54,7 @@ func (x *Exchange) newBatch(o *outgoing, k Kind) []byte {
 }
 
 // Pending reports whether Flush has something to send.
-func (x *Exchange) Waits() bool {
+func (x *Router) Pending() bool {
 	for _, o := range x.order {
 		for _, b := range o.batches {
 			if b != nil {
@@ -66,7 +66,7 @@ func (x *Exchange) Waits() bool {
 }
 
 // Flush sends the round's output to other nodes.
-func (x *Exchange) Flush() {
+func (x *Router) Flush() {
 	x.reportMoves()
 	if x.newLeadership {
 		x.sendHeartbeat(KindHeartbeat)
@@ -79,7 +79,7 @@ func (x *Exchange) Flush() {
 			x.retryDetaches(o)
 			if requests := o.batches[KindRequests]; len(o.detaches) > 0 && requests != nil { // new requests must not overtake them
 				o.batches[KindRequests] = nil
-				x.refuseAll(o, requests[len(x.cfg.Office.Body(KindRequests, 0)):])
+				x.refuseAll(o, requests[len(x.cfg.Transport.NewMessage(KindRequests, 0)):])
 			}
 		}
 		for k := range o.batches {
@@ -90,19 +90,19 @@ func (x *Exchange) Flush() {
 	}
 }
 
-func (x *Exchange) send(o *outgoing, k Kind) {
+func (x *Router) send(o *outgoing, k Kind) {
 	batch := o.batches[k]
 	o.batches[k] = nil
 	to, ok := x.cfg.Members.Node(o.number)
 	var err error
 	if ok {
-		err = x.cfg.Office.Send(to, batch)
+		err = x.cfg.Transport.Send(to, batch)
 	}
 	if ok && err == nil {
 		return
 	}
 	x.cfg.Metrics.drop(dropFull)
-	head := len(x.cfg.Office.Body(k, 0))
+	head := len(x.cfg.Transport.NewMessage(k, 0))
 	switch k {
 	case KindRequests:
 		x.refuseAll(o, batch[head:])
@@ -112,7 +112,7 @@ func (x *Exchange) send(o *outgoing, k Kind) {
 }
 
 // refuseAll refuses the requests of a batch that the link did not accept.
-func (x *Exchange) refuseAll(o *outgoing, batch []byte) {
+func (x *Router) refuseAll(o *outgoing, batch []byte) {
 	for _, req := range x.decodeOwn(batch) {
 		t := fromRequest(req).Traits()
 		if t.Essential {
@@ -126,7 +126,7 @@ func (x *Exchange) refuseAll(o *outgoing, batch []byte) {
 }
 
 // decodeOwn decodes a batch of requests that this node encoded.
-func (x *Exchange) decodeOwn(batch []byte) []*wirepb.Request {
+func (x *Router) decodeOwn(batch []byte) []*wirepb.Request {
 	var m wirepb.Requests
 	if err := m.UnmarshalVT(batch); err != nil {
 		x.cfg.Log.Error("cannot decode this node's own request batch", "err", err)
@@ -136,8 +136,8 @@ func (x *Exchange) decodeOwn(batch []byte) []*wirepb.Request {
 }
 
 // keepForRetry keeps an essential request until the link accepts it.
-func (x *Exchange) keepForRetry(o *outgoing, req *wirepb.Request) {
-	if _, ok := x.cfg.Members.Node(o.number); !ok || len(o.detaches) >= limits.RouteOwed {
+func (x *Router) keepForRetry(o *outgoing, req *wirepb.Request) {
+	if _, ok := x.cfg.Members.Node(o.number); !ok || len(o.detaches) >= limits.PendingDetaches {
 		x.cfg.Metrics.drop(dropDetach)
 		return
 	}
@@ -145,16 +145,16 @@ func (x *Exchange) keepForRetry(o *outgoing, req *wirepb.Request) {
 }
 
 // retryDetaches sends one batch of kept requests, ahead of the round's new ones.
-func (x *Exchange) retryDetaches(o *outgoing) {
+func (x *Router) retryDetaches(o *outgoing) {
 	rest, b := o.detaches, x.newBatch(o, KindRequests)
-	for len(rest) > 0 && len(b) < limits.RouteBody {
+	for len(rest) > 0 && len(b) < limits.RouteBatchBytes {
 		next, err := appendMessage(b, requestsField, rest[0])
 		if err == nil {
 			b = next
 		}
 		rest = rest[1:]
 	}
-	if to, ok := x.cfg.Members.Node(o.number); ok && x.cfg.Office.Send(to, b) != nil {
+	if to, ok := x.cfg.Members.Node(o.number); ok && x.cfg.Transport.Send(to, b) != nil {
 		return // retry with the next round
 	}
 	o.detaches = rest
@@ -168,14 +168,14 @@ func (x *Exchange) retryDetaches(o *outgoing) {
 const resyncEvery = time.Second
 
 // sendResync tells a node that deliveries to it were dropped.
-func (x *Exchange) sendResync(o *outgoing) {
+func (x *Router) sendResync(o *outgoing) {
 	now := x.cfg.Now()
 	if now.Sub(o.lastResync) < resyncEvery {
 		return // a later Flush sends it
 	}
 	to, ok := x.cfg.Members.Node(o.number)
 	b, err := appendMessage(x.newBatch(o, KindDeliveries), deliveriesField, &wirepb.Delivery{Body: &wirepb.Delivery_Resync{Resync: &wirepb.Resync{}}})
-	if o.needsResync = ok && (err != nil || x.cfg.Office.Send(to, b) != nil); !o.needsResync {
+	if o.needsResync = ok && (err != nil || x.cfg.Transport.Send(to, b) != nil); !o.needsResync {
 		o.lastResync = now
 	}
 }

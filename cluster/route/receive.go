@@ -13,7 +13,7 @@ import (
 func protoField(n int) protowire.Number { return protowire.Number(n) } //nolint:gosec // a constant
 
 // Receive handles a batch from another node.
-func (x *Exchange) Hear(k Kind, from string, batch []byte) {
+func (x *Router) Receive(k Kind, from string, batch []byte) {
 	number, ok := x.cfg.Members.Number(from)
 	if !ok || number == x.self || x.cfg.Shards == 0 {
 		x.cfg.Metrics.drop(dropNonMember)
@@ -38,7 +38,7 @@ func (x *Exchange) Hear(k Kind, from string, batch []byte) {
 	x.reportMoves()
 }
 
-func (x *Exchange) receiveRequests(from uint16, batch []byte) error {
+func (x *Router) receiveRequests(from uint16, batch []byte) error {
 	var m wirepb.Requests
 	if err := m.UnmarshalVT(batch); err != nil {
 		return err
@@ -61,7 +61,7 @@ func (x *Exchange) receiveRequests(from uint16, batch []byte) error {
 }
 
 // receiveRequest passes another node's request to its actor, or rejects it.
-func (x *Exchange) receiveRequest(from uint16, epoch uint32, user string, in nodepb.Input, conn Conn) {
+func (x *Router) receiveRequest(from uint16, epoch uint32, user string, in nodepb.Input, conn Conn) {
 	shard := x.cfg.ShardOf(user)
 	if over, fenced := x.fenced(from, epoch, in); fenced {
 		x.cfg.Metrics.drop(dropFenced)
@@ -71,10 +71,10 @@ func (x *Exchange) receiveRequest(from uint16, epoch uint32, user string, in nod
 	if m, ok := in.(*nodepb.Send); ok && m.GetTerm() < x.senderTerm(m) {
 		m.Copy = true // the session has not attached in the term that is known here
 	}
-	if _, leads := x.cfg.Owners.Leads(shard); leads && !x.ambiguous(from) && x.cfg.Owners.Tell(shard, user, in) == nil {
+	if _, leads := x.cfg.Local.Leads(shard); leads && !x.ambiguous(from) && x.cfg.Local.Tell(shard, user, in) == nil {
 		return
 	}
-	_, leads := x.cfg.Owners.Leads(shard)
+	_, leads := x.cfg.Local.Leads(shard)
 	rejection := &wirepb.Rejected{User: user, Busy: leads}
 	if to, known, ok := x.directory.Leader(shard, x.cfg.Now()); ok && !leads && to != x.self {
 		rejection.Leader, rejection.Term = uint32(to), known
@@ -83,18 +83,18 @@ func (x *Exchange) receiveRequest(from uint16, epoch uint32, user string, in nod
 }
 
 // reject reports a rejection, if the request's sender waits for a response.
-func (x *Exchange) reject(from uint16, shard uint32, in nodepb.Input, conn Conn, rejection *wirepb.Rejected) {
+func (x *Router) reject(from uint16, shard uint32, in nodepb.Input, conn Conn, rejection *wirepb.Rejected) {
 	kind, tag, awaited := kindOf(in.Traits())
 	if !awaited {
 		return
 	}
 	rejection.Kind, rejection.Tag = kind, tag
-	term, _ := x.cfg.Owners.Leads(shard)
+	term, _ := x.cfg.Local.Leads(shard)
 	x.delivery.Body = &wirepb.Delivery_Rejected{Rejected: rejection}
 	x.deliverTo(from, shard, conn, max(term, x.directory.Term(shard)))
 }
 
-func (x *Exchange) receiveDeliveries(from uint16, batch []byte) error {
+func (x *Router) receiveDeliveries(from uint16, batch []byte) error {
 	var m wirepb.Deliveries
 	if err := m.UnmarshalVT(batch); err != nil {
 		return err
@@ -113,7 +113,7 @@ func (x *Exchange) receiveDeliveries(from uint16, batch []byte) error {
 }
 
 // receiveDelivery passes a delivery to its connection.
-func (x *Exchange) receiveDelivery(from uint16, d *wirepb.Delivery) {
+func (x *Router) receiveDelivery(from uint16, d *wirepb.Delivery) {
 	shard, term := d.GetShard(), d.GetTerm()
 	switch b := d.GetBody().(type) {
 	case *wirepb.Delivery_Left:
@@ -130,7 +130,7 @@ func (x *Exchange) receiveDelivery(from uint16, d *wirepb.Delivery) {
 		return
 	}
 	switch msg := fromDelivery(d); {
-	case !x.cfg.Stamp.Ours(d.GetConn()):
+	case !x.cfg.Prefix.Ours(d.GetConn()):
 		x.cfg.Metrics.drop(dropEnded)
 	case term < x.directory.Term(shard) && !outlivesTerm(d):
 		x.cfg.Metrics.drop(dropDeposed)
@@ -147,7 +147,7 @@ func (x *Exchange) receiveDelivery(from uint16, d *wirepb.Delivery) {
 
 // resync makes sessions attach again to the shards that a node leads. That includes
 // a suspect node, because a link that stays full was often down.
-func (x *Exchange) resync(from uint16) {
+func (x *Router) resync(from uint16) {
 	for shard := uint32(1); shard <= x.cfg.Shards; shard++ {
 		if x.directory.Last(shard) == from {
 			x.moved[shard] = true
@@ -156,7 +156,7 @@ func (x *Exchange) resync(from uint16) {
 }
 
 // receiveRejection corrects the directory and refuses the request.
-func (x *Exchange) receiveRejection(from uint16, d *wirepb.Delivery, rejection *wirepb.Rejected) {
+func (x *Router) receiveRejection(from uint16, d *wirepb.Delivery, rejection *wirepb.Rejected) {
 	now := x.cfg.Now()
 	x.advanceEpoch(rejection.GetEpoch())
 	if !rejection.GetBusy() {
@@ -166,23 +166,23 @@ func (x *Exchange) receiveRejection(from uint16, d *wirepb.Delivery, rejection *
 		x.directory.Hint(d.GetShard(), uint16(rejection.GetLeader()), rejection.GetTerm(), now) //nolint:gosec // checked
 	}
 	x.reportMoves() // before the session retries
-	if x.cfg.Stamp.Ours(d.GetConn()) {
+	if x.cfg.Prefix.Ours(d.GetConn()) {
 		x.refuse(d.GetConn(), rejection.GetKind(), rejection.GetTag(), rejection.GetUser())
 	}
 }
 
-func (x *Exchange) receiveRelay(batch []byte) error {
+func (x *Router) receiveRelay(batch []byte) error {
 	var m wirepb.RelayBatch
 	if err := m.UnmarshalVT(batch); err != nil {
 		return err
 	}
 	for _, l := range m.GetMessages() {
-		x.cfg.Owners.Take(l)
+		x.cfg.Local.Receive(l)
 	}
 	return nil
 }
 
-func (x *Exchange) receiveHeartbeat(from uint16, batch []byte) error {
+func (x *Router) receiveHeartbeat(from uint16, batch []byte) error {
 	var m wirepb.Heartbeat
 	if err := m.UnmarshalVT(batch); err != nil {
 		return err
@@ -191,7 +191,7 @@ func (x *Exchange) receiveHeartbeat(from uint16, batch []byte) error {
 		return errHeartbeat
 	}
 	s := Heartbeat{Node: from, Incarnation: m.GetIncarnation(), Seq: m.GetSeq(), Load: Load{
-		Connections: m.GetConnections(), Lag: time.Duration(m.GetLag()) * time.Microsecond, Astray: m.GetDegraded(),
+		Connections: m.GetConnections(), Lag: time.Duration(m.GetLag()) * time.Microsecond, Degraded: m.GetDegraded(),
 	}}
 	for i, shard := range m.GetShards() {
 		s.Leads = append(s.Leads, Lead{shard, m.GetTerms()[i]})
@@ -206,7 +206,7 @@ func (x *Exchange) receiveHeartbeat(from uint16, batch []byte) error {
 
 // Undelivered handles batches that may not have arrived, because their receiver
 // restarted or dropped its link to this node.
-func (x *Exchange) Returned(k Kind, to string, batches [][]byte) {
+func (x *Router) Undelivered(k Kind, to string, batches [][]byte) {
 	number, ok := x.cfg.Members.Number(to)
 	if !ok || x.cfg.Shards == 0 {
 		return
@@ -221,7 +221,7 @@ func (x *Exchange) Returned(k Kind, to string, batches [][]byte) {
 	}
 }
 
-func (x *Exchange) lostRequests(o *outgoing, batch []byte) {
+func (x *Router) lostRequests(o *outgoing, batch []byte) {
 	for _, req := range x.decodeOwn(batch) {
 		switch t := fromRequest(req).Traits(); {
 		case t.Essential:

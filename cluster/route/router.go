@@ -32,14 +32,14 @@ func (k Kind) String() string {
 }
 
 // Transport carries batches to other nodes.
-type Office interface {
+type Transport interface {
 	// NewMessage starts a batch of a kind, with capacity for size bytes.
-	Body(k Kind, size int) []byte
+	NewMessage(k Kind, size int) []byte
 	// Send sends a batch that arrives once and in order while both nodes run, or else
 	// is passed to Router.Undelivered. An error means that it was not accepted.
 	Send(to string, batch []byte) error
 	// SendUnreliable sends a batch that may be lost.
-	Loose(to string, batch []byte)
+	SendUnreliable(to string, batch []byte)
 }
 
 // Members maps between node ids and node numbers.
@@ -51,22 +51,22 @@ type Members interface {
 }
 
 // LocalShards are the shards that have a replica on this node.
-type Owners interface {
+type LocalShards interface {
 	// Leads reports whether this node leads the shard, and its current or last term here.
 	Leads(shard uint32) (term uint64, leads bool)
 	// Tell passes an input to an actor. An error means that it was definitely refused.
 	Tell(shard uint32, user string, in nodepb.Input) error
 	// Receive accepts a message from a shard on another node.
-	Take(m *wirepb.Letter)
+	Receive(m *wirepb.RelayMessage)
 	// EvictStale makes the shards gradually forget the connections that are stale.
-	Disown(stale func(conn Conn) bool)
+	EvictStale(stale func(conn Conn) bool)
 	// Evicted reports whether they have finished, and will send those connections
 	// nothing more.
-	Disowned() bool
+	Evicted() bool
 }
 
 // Receiver accepts deliveries for this node's connections.
-type Gateway interface {
+type Receiver interface {
 	Deliver(conn Conn, msg proto.Message)
 	// Lost means that the user's actor has forgotten or refused the connection's
 	// attachment or watch.
@@ -82,22 +82,22 @@ type Sessions interface {
 	Moved(affected func(user string) bool)
 	// Unsure means that unanswered requests from before that time have an unknown outcome.
 	Unsure(affected func(user string) bool, before time.Time)
-	// Parted means that their shards have had no known leader for UnreachableAfter.
-	Parted(affected func(user string) bool)
+	// Unreachable means that their shards have had no known leader for UnreachableAfter.
+	Unreachable(affected func(user string) bool)
 }
 
 // Config configures a Router. Follows, Load, Log and Metrics are optional. Open,
 // Bind and UseMux can supply the fields that are not known at first.
 type Config struct {
-	Stamp       Stamp
+	Prefix      IDPrefix
 	Incarnation uint64
 	Shards      uint32
 	ShardOf     func(user string) uint32
 	Now         func() time.Time
-	Office      Office
+	Transport   Transport
 	Members     Members
-	Owners      Owners
-	Gateway     Gateway
+	Local       LocalShards
+	Receiver    Receiver
 	Sessions    Sessions
 	// Follows returns the leader and term that the local replica of a shard follows,
 	// if it has heard from that leader recently.
@@ -109,7 +109,7 @@ type Config struct {
 
 // Router carries requests to actors, deliveries to connections and messages to
 // shards, on whichever node they are. It belongs to the loop.
-type Exchange struct {
+type Router struct {
 	cfg       Config
 	requests  Requests // if nil, the sessions' Receiver gets their deliveries
 	self      uint16
@@ -146,7 +146,7 @@ type pendingUnsure struct {
 const responseGrace = 500 * time.Millisecond
 
 // New returns a Router that knows no leaders.
-func New(cfg Config) *Exchange {
+func New(cfg Config) *Router {
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
@@ -154,8 +154,8 @@ func New(cfg Config) *Exchange {
 		cfg.Metrics = NewMetrics(nil)
 	}
 	now := cfg.Now()
-	return &Exchange{
-		cfg: cfg, self: cfg.Stamp.Node(), directory: NewDirectory(cfg.Shards, now),
+	return &Router{
+		cfg: cfg, self: cfg.Prefix.Node(), directory: NewDirectory(cfg.Shards, now),
 		out: map[uint16]*outgoing{}, unevicted: map[uint16]uint64{}, expired: map[uint16]bool{}, moved: map[uint32]bool{},
 		lastRun: now, runningSince: now, epoch: 1,
 	}
@@ -163,8 +163,8 @@ func New(cfg Config) *Exchange {
 
 // Open sets the id prefix and shard count if Config lacked them. Until then the
 // Router does not talk to other nodes.
-func (x *Exchange) Open(stamp Stamp, shards uint32) {
-	x.cfg.Stamp, x.cfg.Shards, x.self = stamp, shards, stamp.Node()
+func (x *Router) Open(stamp IDPrefix, shards uint32) {
+	x.cfg.Prefix, x.cfg.Shards, x.self = stamp, shards, stamp.Node()
 	x.directory = NewDirectory(shards, x.cfg.Now())
 }
 
@@ -172,14 +172,14 @@ func (x *Exchange) Open(stamp Stamp, shards uint32) {
 // definitely refused. A later rejection by another node is delivered as a refusal by
 // the actor. Essential inputs also go to a leader that is suspect or reported dead,
 // because nothing would repeat them if it is still leading.
-func (x *Exchange) Tell(user string, in nodepb.Input) error {
+func (x *Router) Tell(user string, in nodepb.Input) error {
 	shard := x.cfg.ShardOf(user)
-	if term, leads := x.cfg.Owners.Leads(shard); leads {
+	if term, leads := x.cfg.Local.Leads(shard); leads {
 		if term != x.directory.Term(shard) {
 			x.directory.Confirm(shard, x.self, term, x.cfg.Now())
 			x.reportMoves() // before any request of the new term
 		}
-		return x.cfg.Owners.Tell(shard, user, in)
+		return x.cfg.Local.Tell(shard, user, in)
 	}
 	now := x.cfg.Now()
 	x.detectPause(now)
@@ -202,16 +202,16 @@ func (x *Exchange) Tell(user string, in nodepb.Input) error {
 }
 
 // senderTerm returns the known term of the sending user's own shard.
-func (x *Exchange) senderTerm(m *nodepb.Send) uint64 {
+func (x *Router) senderTerm(m *nodepb.Send) uint64 {
 	return x.directory.Term(x.cfg.ShardOf(m.GetOrigin().GetUser()))
 }
 
 // Deliver sends the output of a local actor to its connection.
-func (x *Exchange) Deliver(shard uint32, conn Conn, msg proto.Message) {
+func (x *Router) Deliver(shard uint32, conn Conn, msg proto.Message) {
 	if a, ok := msg.(*nodepb.Answer); ok {
 		conn = a.GetRequest()
 	}
-	if x.cfg.Stamp.Ours(conn) {
+	if x.cfg.Prefix.Ours(conn) {
 		x.receiver(conn).Deliver(conn, msg)
 		return
 	}
@@ -223,8 +223,8 @@ func (x *Exchange) Deliver(shard uint32, conn Conn, msg proto.Message) {
 }
 
 // Lost tells a connection that the user's actor has forgotten it.
-func (x *Exchange) Lost(shard uint32, conn Conn, user string) {
-	if x.cfg.Stamp.Ours(conn) {
+func (x *Router) Lost(shard uint32, conn Conn, user string) {
+	if x.cfg.Prefix.Ours(conn) {
 		x.receiver(conn).Lost(conn, user)
 		return
 	}
@@ -233,8 +233,8 @@ func (x *Exchange) Lost(shard uint32, conn Conn, user string) {
 }
 
 // Unknown tells a connection that the outcome of its request is unknown.
-func (x *Exchange) Unknown(shard uint32, conn Conn) {
-	if x.cfg.Stamp.Ours(conn) {
+func (x *Router) Unknown(shard uint32, conn Conn) {
+	if x.cfg.Prefix.Ours(conn) {
 		x.receiver(conn).Unknown(conn)
 		return
 	}
@@ -244,8 +244,8 @@ func (x *Exchange) Unknown(shard uint32, conn Conn) {
 
 // BecameLeader records that this node now leads the shard. The next Flush announces
 // it.
-func (x *Exchange) Led(shard uint32) {
-	if term, leads := x.cfg.Owners.Leads(shard); leads {
+func (x *Router) BecameLeader(shard uint32) {
+	if term, leads := x.cfg.Local.Leads(shard); leads {
 		x.directory.Confirm(shard, x.self, term, x.cfg.Now())
 		x.newLeadership = true
 	}
@@ -253,7 +253,7 @@ func (x *Exchange) Led(shard uint32) {
 
 // PeerExited records that a node's process has exited. Its shards have no leader,
 // and its open requests will get no response: everything it sent has been received.
-func (x *Exchange) Gone(node string) {
+func (x *Router) PeerExited(node string) {
 	number, ok := x.cfg.Members.Number(node)
 	if !ok || number == x.self || x.cfg.Shards == 0 {
 		return
@@ -264,7 +264,7 @@ func (x *Exchange) Gone(node string) {
 }
 
 // Leaderless returns the number of shards without a known leader.
-func (x *Exchange) Unled() (n int) {
+func (x *Router) Leaderless() (n int) {
 	now := x.cfg.Now()
 	for shard := uint32(1); shard <= x.cfg.Shards; shard++ {
 		if _, _, ok := x.directory.Leader(shard, now); !ok {
@@ -275,7 +275,7 @@ func (x *Exchange) Unled() (n int) {
 }
 
 // UnreachablePeers returns the number of other members without a recent heartbeat.
-func (x *Exchange) Hushed() (n int) {
+func (x *Router) UnreachablePeers() (n int) {
 	now := x.cfg.Now()
 	for _, node := range x.cfg.Members.Others() {
 		if number, ok := x.cfg.Members.Number(node); !ok || x.directory.Suspect(number, now) {
@@ -286,8 +286,8 @@ func (x *Exchange) Hushed() (n int) {
 }
 
 // Left tells all nodes that the shard's term has ended here.
-func (x *Exchange) Left(shard uint32) {
-	term, _ := x.cfg.Owners.Leads(shard)
+func (x *Router) Left(shard uint32) {
+	term, _ := x.cfg.Local.Leads(shard)
 	x.directory.Left(shard, x.self, term)
 	x.moved[shard] = true
 	for _, node := range x.cfg.Members.Others() {
@@ -298,8 +298,8 @@ func (x *Exchange) Left(shard uint32) {
 	}
 }
 
-func (x *Exchange) deliver(shard uint32, conn Conn) {
-	term, _ := x.cfg.Owners.Leads(shard)
+func (x *Router) deliver(shard uint32, conn Conn) {
+	term, _ := x.cfg.Local.Leads(shard)
 	number := Node(conn)
 	if incarnation := x.directory.Incarnation(number); number == x.self || incarnation == 0 || !sameIncarnation(conn, incarnation) || x.ambiguous(number) {
 		x.cfg.Metrics.drop(dropEnded)
@@ -309,7 +309,7 @@ func (x *Exchange) deliver(shard uint32, conn Conn) {
 	x.deliverTo(number, shard, conn, term)
 }
 
-func (x *Exchange) deliverTo(number uint16, shard uint32, conn Conn, term uint64) {
+func (x *Router) deliverTo(number uint16, shard uint32, conn Conn, term uint64) {
 	d := &x.delivery
 	d.Conn, d.Shard, d.Term = conn, shard, term
 	x.cfg.Metrics.Deliveries.Inc()
@@ -322,7 +322,7 @@ func (x *Exchange) deliverTo(number uint16, shard uint32, conn Conn, term uint64
 
 // Forward sends a message to a shard that another node leads. It may be lost, and
 // shards then repeat it.
-func (x *Exchange) Post(shard uint32, l *wirepb.Letter) {
+func (x *Router) Forward(shard uint32, l *wirepb.RelayMessage) {
 	to, _, ok := x.directory.Leader(shard, x.cfg.Now())
 	if !ok || to == x.self || x.enqueue(x.peer(to), KindRelay, relayField, l) != nil {
 		x.cfg.Metrics.drop(dropRelay)
@@ -330,7 +330,7 @@ func (x *Exchange) Post(shard uint32, l *wirepb.Letter) {
 }
 
 // refuse tells a local connection that its request changed nothing.
-func (x *Exchange) refuse(conn Conn, kind wirepb.Rejected_Kind, tag uint64, user string) {
+func (x *Router) refuse(conn Conn, kind wirepb.Rejected_Kind, tag uint64, user string) {
 	f := fault.New(fault.Unavailable, "", "the shard's leader is unreachable; try again")
 	x.cfg.Metrics.Refused.Inc()
 	switch kind {
@@ -346,8 +346,8 @@ func (x *Exchange) refuse(conn Conn, kind wirepb.Rejected_Kind, tag uint64, user
 }
 
 // Leader returns the shard's leader, as far as it is known.
-func (x *Exchange) Leader(shard uint32) (node uint16, term uint64, ok bool) {
-	if term, leads := x.cfg.Owners.Leads(shard); leads {
+func (x *Router) Leader(shard uint32) (node uint16, term uint64, ok bool) {
+	if term, leads := x.cfg.Local.Leads(shard); leads {
 		return x.self, term, true
 	}
 	return x.directory.Leader(shard, x.cfg.Now())
@@ -355,12 +355,12 @@ func (x *Exchange) Leader(shard uint32) (node uint16, term uint64, ok bool) {
 
 // Suspect reports whether a connection is on another node that has sent no heartbeat
 // for SuspectAfter.
-func (x *Exchange) Silent(conn Conn) bool {
-	return !x.cfg.Stamp.Ours(conn) && x.directory.Suspect(Node(conn), x.cfg.Now())
+func (x *Router) Suspect(conn Conn) bool {
+	return !x.cfg.Prefix.Ours(conn) && x.directory.Suspect(Node(conn), x.cfg.Now())
 }
 
 // Degraded reports whether a node has announced a bad clock or disk.
-func (x *Exchange) Astray(node uint16) bool { return x.directory.Degraded(node) }
+func (x *Router) Degraded(node uint16) bool { return x.directory.Degraded(node) }
 
 // LiveNodes returns the nodes with a recent heartbeat, least loaded first.
-func (x *Exchange) Nodes() []uint16 { return x.directory.Nodes(x.cfg.Now()) }
+func (x *Router) LiveNodes() []uint16 { return x.directory.Nodes(x.cfg.Now()) }

@@ -15,16 +15,16 @@ func TestEverythingCrosses(t *testing.T) {
 	s, x := newFakeNode()
 	sent := peerMessages()
 	for _, batch := range sent[KindRequests] {
-		x.Hear(KindRequests, "2", batch)
+		x.Receive(KindRequests, "2", batch)
 	}
-	want := inputs(&nodepb.Origin{Conn: NewStamp(2, 7).Connection(9), User: "bob", Device: 1})
+	want := inputs(&nodepb.Origin{Conn: NewIDPrefix(2, 7).Connection(9), User: "bob", Device: 1})
 	// bob lives in shard 4, which is not led here: all that is waited for comes back.
 	if len(s.told) != 0 {
 		t.Fatalf("told %v", s.told)
 	}
 	x.cfg.ShardOf = func(string) uint32 { return 1 }
 	for _, batch := range sent[KindRequests] {
-		x.Hear(KindRequests, "2", batch)
+		x.Receive(KindRequests, "2", batch)
 	}
 	if len(s.told) != len(want) {
 		t.Fatalf("told %d of %d", len(s.told), len(want))
@@ -35,14 +35,14 @@ func TestEverythingCrosses(t *testing.T) {
 		}
 	}
 	s.delivered, s.moved = nil, 0
-	x.Hear(KindHeartbeat, "2", sent[KindHeartbeat][0])
+	x.Receive(KindHeartbeat, "2", sent[KindHeartbeat][0])
 	if to, _, ok := x.directory.Leader(3, s.now); !ok || to != 2 {
 		t.Error("a heartbeat was not understood")
 	}
 	for _, batch := range sent[KindDeliveries] {
-		x.Hear(KindDeliveries, "2", batch)
+		x.Receive(KindDeliveries, "2", batch)
 	}
-	for i, m := range messages(NewStamp(1, 3).Connection(8)) {
+	for i, m := range messages(NewIDPrefix(1, 3).Connection(8)) {
 		if !proto.Equal(s.delivered[i], m) {
 			t.Errorf("given %v, want %v", s.delivered[i], m)
 		}
@@ -51,7 +51,7 @@ func TestEverythingCrosses(t *testing.T) {
 		t.Errorf("lost %v, cut %v, moved %d", s.lost, s.unknown, s.moved)
 	}
 	for _, batch := range sent[KindRelay] {
-		x.Hear(KindRelay, "2", batch)
+		x.Receive(KindRelay, "2", batch)
 	}
 	if s.relayed != 2 {
 		t.Errorf("%d letters", s.relayed)
@@ -63,16 +63,16 @@ func TestIncarnations(t *testing.T) {
 	sent := peerMessages()
 	for _, c := range []struct {
 		name string
-		do   func(x *Exchange)
+		do   func(x *Router)
 	}{
-		{"the sender's has ended", func(x *Exchange) { x.directory.Seen(2, 8, x.cfg.Now()) }},
-		{"this node's has ended", func(x *Exchange) { x.cfg.Incarnation, x.cfg.Stamp = 4, NewStamp(1, 4) }},
-		{"a stranger", func(x *Exchange) { x.cfg.Members = noMembers{x.cfg.Members} }},
+		{"the sender's has ended", func(x *Router) { x.directory.Seen(2, 8, x.cfg.Now()) }},
+		{"this node's has ended", func(x *Router) { x.cfg.Incarnation, x.cfg.Prefix = 4, NewIDPrefix(1, 4) }},
+		{"a stranger", func(x *Router) { x.cfg.Members = noMembers{x.cfg.Members} }},
 	} {
 		s, x := newFakeNode()
 		c.do(x)
 		for _, batch := range sent[KindDeliveries] {
-			x.Hear(KindDeliveries, "2", batch)
+			x.Receive(KindDeliveries, "2", batch)
 		}
 		if len(s.delivered)+len(s.lost)+len(s.unknown) > 0 {
 			t.Errorf("%s: given %v, lost %v, cut %v", c.name, s.delivered, s.lost, s.unknown)
@@ -90,7 +90,7 @@ func TestDeposed(t *testing.T) {
 	s, x := newFakeNode()
 	x.directory.Confirm(1, 1, 6, s.now)
 	for _, batch := range peerMessages()[KindDeliveries] {
-		x.Hear(KindDeliveries, "2", batch)
+		x.Receive(KindDeliveries, "2", batch)
 	}
 	for _, m := range s.delivered {
 		switch m := m.(type) {
@@ -113,7 +113,7 @@ func TestDetachesAreRetried(t *testing.T) {
 	s, x := newFakeNode()
 	x.directory.Heartbeat(Heartbeat{Node: 2, Incarnation: 7, Seq: 1, Leads: []Lead{{4, 5}}}, s.now)
 	s.full = true
-	for _, in := range inputs(&nodepb.Origin{Conn: NewStamp(1, 3).Connection(9), User: "bob"}) {
+	for _, in := range inputs(&nodepb.Origin{Conn: NewIDPrefix(1, 3).Connection(9), User: "bob"}) {
 		if err := x.Tell("bob", in); err != nil {
 			t.Fatal(err)
 		}
@@ -136,7 +136,7 @@ func TestDetachesAreRetried(t *testing.T) {
 func TestHint(t *testing.T) {
 	s, x := newFakeNode()
 	x.directory.Heartbeat(Heartbeat{Node: 2, Incarnation: 7, Seq: 1, Leads: []Lead{{4, 5}}}, s.now)
-	no := &wirepb.Delivery{Conn: NewStamp(1, 3).Connection(9), Shard: 4, Term: 5, Body: &wirepb.Delivery_Rejected{
+	no := &wirepb.Delivery{Conn: NewIDPrefix(1, 3).Connection(9), Shard: 4, Term: 5, Body: &wirepb.Delivery_Rejected{
 		Rejected: &wirepb.Rejected{Kind: wirepb.Rejected_SEND, Tag: 1, Leader: 3, Term: 6},
 	}}
 	x.receiveDelivery(2, no)
@@ -164,11 +164,11 @@ func TestHint(t *testing.T) {
 // A connection is suspect while its node is, unless that is this node.
 func TestSilent(t *testing.T) {
 	s, x := newFakeNode()
-	here, there := NewStamp(1, 3).Connection(9), NewStamp(2, 7).Connection(9)
+	here, there := NewIDPrefix(1, 3).Connection(9), NewIDPrefix(2, 7).Connection(9)
 	silent := func(want bool) {
 		t.Helper()
-		if x.Silent(here) || x.Silent(there) != want {
-			t.Errorf("silent are %v here and %v there", x.Silent(here), x.Silent(there))
+		if x.Suspect(here) || x.Suspect(there) != want {
+			t.Errorf("silent are %v here and %v there", x.Suspect(here), x.Suspect(there))
 		}
 	}
 	x.directory.Heartbeat(Heartbeat{Node: 2, Incarnation: 7, Seq: 1}, s.now)
@@ -185,7 +185,7 @@ func TestSendsOfAnEarlierTerm(t *testing.T) {
 	s, from := newFakeNode()
 	from.directory.Confirm(1, 1, 4, s.now) // alice's shard, and bob's
 	from.directory.Confirm(4, 2, 5, s.now)
-	send := &nodepb.Send{Origin: &nodepb.Origin{Conn: NewStamp(1, 3).Connection(9), User: "alice@x.", Device: 1}, To: "bob"}
+	send := &nodepb.Send{Origin: &nodepb.Origin{Conn: NewIDPrefix(1, 3).Connection(9), User: "alice@x.", Device: 1}, To: "bob"}
 	if err := from.Tell("bob", send); err != nil {
 		t.Fatal(err)
 	}
@@ -207,7 +207,7 @@ func TestSendsOfAnEarlierTerm(t *testing.T) {
 // The cost of a request and a delivery between nodes. The local path is measured in
 // actors/host and transport/session.
 func BenchmarkRouter(b *testing.B) {
-	run := func(name string, do func(x *Exchange)) {
+	run := func(name string, do func(x *Router)) {
 		b.Run(name, func(b *testing.B) {
 			s, x := newFakeNode()
 			x.directory.Heartbeat(Heartbeat{Node: 2, Incarnation: 7, Seq: 1, Leads: []Lead{{4, 5}}}, s.now)
@@ -222,12 +222,12 @@ func BenchmarkRouter(b *testing.B) {
 			}
 		})
 	}
-	send := &nodepb.Send{Origin: &nodepb.Origin{Conn: NewStamp(1, 3).Connection(9), User: "alice", Device: 1}, To: "bob", Id: make([]byte, 16), Payload: make([]byte, 100)}
-	sent, far, near := &nodepb.Sent{Tag: 1, Order: 2, Time: 3 << 40}, NewStamp(2, 7).Connection(9), NewStamp(1, 3).Connection(9)
-	run("request/here", func(x *Exchange) { _ = x.Tell("alice@x.", send) })
-	run("request/there", func(x *Exchange) { _ = x.Tell("bob", send) })
-	run("delivery/here", func(x *Exchange) { x.Deliver(1, near, sent) })
-	run("delivery/there", func(x *Exchange) { x.Deliver(1, far, sent) })
+	send := &nodepb.Send{Origin: &nodepb.Origin{Conn: NewIDPrefix(1, 3).Connection(9), User: "alice", Device: 1}, To: "bob", Id: make([]byte, 16), Payload: make([]byte, 100)}
+	sent, far, near := &nodepb.Sent{Tag: 1, Order: 2, Time: 3 << 40}, NewIDPrefix(2, 7).Connection(9), NewIDPrefix(1, 3).Connection(9)
+	run("request/here", func(x *Router) { _ = x.Tell("alice@x.", send) })
+	run("request/there", func(x *Router) { _ = x.Tell("bob", send) })
+	run("delivery/here", func(x *Router) { x.Deliver(1, near, sent) })
+	run("delivery/there", func(x *Router) { x.Deliver(1, far, sent) })
 }
 
 // Requests to an exited node may have been applied. Sends and REST requests have an
@@ -235,13 +235,13 @@ func BenchmarkRouter(b *testing.B) {
 func TestUndelivered(t *testing.T) {
 	s, x := newFakeNode()
 	x.directory.Heartbeat(Heartbeat{Node: 2, Incarnation: 7, Seq: 1, Leads: []Lead{{4, 5}}}, s.now)
-	for _, in := range inputs(&nodepb.Origin{Conn: NewStamp(1, 3).Connection(9), User: "bob"}) {
+	for _, in := range inputs(&nodepb.Origin{Conn: NewIDPrefix(1, 3).Connection(9), User: "bob"}) {
 		if err := x.Tell("bob", in); err != nil {
 			t.Fatal(err)
 		}
 	}
 	x.Flush()
-	x.Returned(KindRequests, "2", s.sent[KindRequests])
+	x.Undelivered(KindRequests, "2", s.sent[KindRequests])
 	if len(s.unknown) != 2 || len(s.lost) != 6 || len(s.delivered) != 0 || len(x.peer(2).detaches) != 3 {
 		t.Errorf("unknown %v, lost %v, delivered %v, detaches %v", s.unknown, s.lost, s.delivered, x.peer(2).detaches)
 	}
@@ -253,13 +253,13 @@ func TestNewLeadershipIsAnnouncedAtOnce(t *testing.T) {
 	x.Tick()
 	x.Flush()
 	s.sent = map[Kind][][]byte{}
-	x.Led(2) // not led here: the host has failed meanwhile
+	x.BecameLeader(2) // not led here: the host has failed meanwhile
 	x.Flush()
 	if len(s.sent[KindHeartbeat]) != 0 {
 		t.Error("sent a heartbeat without news")
 	}
-	x.Led(3)
-	if !x.Waits() {
+	x.BecameLeader(3)
+	if !x.Pending() {
 		t.Error("the heartbeat is not sent at once")
 	}
 	x.Flush()
@@ -283,11 +283,11 @@ func TestHeartbeatsPiggyback(t *testing.T) {
 		t.Fatalf("%d heartbeats at first", n)
 	}
 	s.now = s.now.Add(HeartbeatEvery / 2)
-	if n := heartbeats(x.Along); n != 0 {
+	if n := heartbeats(x.Piggyback); n != 0 {
 		t.Errorf("%d go along so soon", n)
 	}
 	s.now = s.now.Add(HeartbeatEvery / 6)
-	if n := heartbeats(x.Along); n != 1 {
+	if n := heartbeats(x.Piggyback); n != 1 {
 		t.Errorf("%d go along", n)
 	}
 	s.now = s.now.Add(HeartbeatEvery - time.Millisecond)
@@ -302,15 +302,15 @@ func TestPeerExited(t *testing.T) {
 	s, x := newFakeNode()
 	x.directory.Heartbeat(Heartbeat{Node: 2, Incarnation: 7, Seq: 1, Leads: []Lead{{2, 5}, {4, 5}}}, s.now)
 	x.Tick()
-	if x.Unled() != 0 {
+	if x.Leaderless() != 0 {
 		t.Fatal("every shard is led")
 	}
-	x.Gone("3")
-	if x.Unled() != 0 || s.unsure != nil {
+	x.PeerExited("3")
+	if x.Leaderless() != 0 || s.unsure != nil {
 		t.Error("a stranger led something")
 	}
-	x.Gone("2")
-	if x.Unled() != 2 || s.unsure == nil || !s.unsure("bob") || s.unsure("four") {
+	x.PeerExited("2")
+	if x.Leaderless() != 2 || s.unsure == nil || !s.unsure("bob") || s.unsure("four") {
 		t.Error("node 2 has ended, and is waited for")
 	}
 	if err := x.Tell("bob", &nodepb.Send{Origin: &nodepb.Origin{}}); err == nil {
@@ -325,7 +325,7 @@ func TestPeerExited(t *testing.T) {
 	}
 	x.directory.Confirm(2, 3, 6, s.now)
 	x.directory.Confirm(4, 3, 6, s.now)
-	if x.Unled() != 0 {
+	if x.Leaderless() != 0 {
 		t.Error("every shard is led again")
 	}
 }
@@ -336,7 +336,7 @@ func TestAmbiguousIncarnations(t *testing.T) {
 	for _, after := range []uint64{1, Incarnations - 1, Incarnations, Incarnations + 1, 3 * Incarnations} {
 		s, x := newFakeNode()
 		x.cfg.ShardOf = func(string) uint32 { return 1 }
-		was, is := NewStamp(2, 7).Connection(9), NewStamp(2, 7+after).Connection(9)
+		was, is := NewIDPrefix(2, 7).Connection(9), NewIDPrefix(2, 7+after).Connection(9)
 		receive := func(incarnation uint64, conn Conn) int {
 			batch := appendNumber(nil, incarnationField, incarnation)
 			batch, err := appendMessage(batch, requestsField, &wirepb.Request{User: "bob", Body: &wirepb.Request_Send{
@@ -346,7 +346,7 @@ func TestAmbiguousIncarnations(t *testing.T) {
 				t.Fatal(err)
 			}
 			before := len(s.told)
-			x.Hear(KindRequests, "2", batch)
+			x.Receive(KindRequests, "2", batch)
 			return len(s.told) - before
 		}
 		deliver := func(conn Conn) int {
@@ -396,7 +396,7 @@ func TestResyncFromSuspectLeader(t *testing.T) {
 }
 
 // run ticks the router for the given time.
-func (s *fakeNode) run(x *Exchange, during time.Duration) {
+func (s *fakeNode) run(x *Router, during time.Duration) {
 	for end := s.now.Add(during); s.now.Before(end); {
 		s.now = s.now.Add(100 * time.Millisecond)
 		x.Tick()
@@ -408,11 +408,11 @@ func (s *fakeNode) run(x *Exchange, during time.Duration) {
 // must attach again.
 func TestSilentNodesExpire(t *testing.T) {
 	s, x := newFakeNode()
-	here, there := NewStamp(1, 3).Connection(9), NewStamp(2, 7).Connection(9)
+	here, there := NewIDPrefix(1, 3).Connection(9), NewIDPrefix(2, 7).Connection(9)
 	heartbeat := func(beat uint64) {
 		b := appendNumber(nil, incarnationField, 7)
 		b = appendNumber(b, 2, beat)
-		x.Hear(KindHeartbeat, "2", b)
+		x.Receive(KindHeartbeat, "2", b)
 	}
 	heartbeat(1)
 	s.run(x, ExpireAfter-time.Second)
@@ -445,15 +445,15 @@ func TestSilentNodesExpire(t *testing.T) {
 func TestPause(t *testing.T) {
 	for name, c := range map[string]struct {
 		gap time.Duration
-		say func(x *Exchange)
+		say func(x *Router)
 		end bool
 	}{
-		"for a moment":        {SuspectAfter, (*Exchange).Tick, false},
-		"for long, ticks":     {ExpireAfter * 2, (*Exchange).Tick, true},
-		"for long, hears":     {UnreachableAfter, func(x *Exchange) { x.Hear(KindHeartbeat, "2", nil) }, true},
-		"for long, is asked":  {UnreachableAfter, func(x *Exchange) { _ = x.Tell("bob", &nodepb.Ack{}) }, true},
-		"for almost as long":  {UnreachableAfter - 1, (*Exchange).Tick, false},
-		"not at all, is late": {100 * time.Millisecond, (*Exchange).Tick, false},
+		"for a moment":        {SuspectAfter, (*Router).Tick, false},
+		"for long, ticks":     {ExpireAfter * 2, (*Router).Tick, true},
+		"for long, hears":     {UnreachableAfter, func(x *Router) { x.Receive(KindHeartbeat, "2", nil) }, true},
+		"for long, is asked":  {UnreachableAfter, func(x *Router) { _ = x.Tell("bob", &nodepb.Ack{}) }, true},
+		"for almost as long":  {UnreachableAfter - 1, (*Router).Tick, false},
+		"not at all, is late": {100 * time.Millisecond, (*Router).Tick, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, x := newFakeNode()

@@ -14,7 +14,7 @@ import (
 // Batcher packs the Raft messages of one round into one batch per node. Each message is
 // encoded as group, length and protobuf bytes, the numbers as varints. Batches may be lost:
 // Raft retransmits. A Batcher belongs to the loop.
-type Courier struct {
+type Batcher struct {
 	send            func(node string, batch []byte)
 	prefix          byte
 	heartbeatPrefix byte
@@ -25,8 +25,8 @@ type Courier struct {
 // NewBatcher returns a Batcher that passes ownership of each batch to send. A batch starts
 // with the byte prefix, or with heartbeatPrefix if it holds only idle heartbeats, which the
 // receiver may leave until its next tick.
-func NewCourier(prefix, heartbeatPrefix byte, send func(node string, batch []byte)) *Courier {
-	return &Courier{send: send, prefix: prefix, heartbeatPrefix: heartbeatPrefix, batches: map[string][]byte{}, urgent: map[string]bool{}}
+func NewBatcher(prefix, heartbeatPrefix byte, send func(node string, batch []byte)) *Batcher {
+	return &Batcher{send: send, prefix: prefix, heartbeatPrefix: heartbeatPrefix, batches: map[string][]byte{}, urgent: map[string]bool{}}
 }
 
 // isIdleHeartbeat reports whether m is a heartbeat, or a response to one, that can wait for a
@@ -41,7 +41,7 @@ const batchBytes = 256 << 10
 
 // Add encodes a group's messages for a node. It keeps no reference to them, because their
 // entries belong to the log.
-func (c *Courier) Take(node string, group uint32, messages []*raftpb.Message) {
+func (c *Batcher) Add(node string, group uint32, messages []*raftpb.Message) {
 	batch := c.batches[node]
 	for _, m := range messages {
 		size := proto.Size(m)
@@ -63,7 +63,7 @@ func (c *Courier) Take(node string, group uint32, messages []*raftpb.Message) {
 	}
 }
 
-func (c *Courier) flushNode(node string, batch []byte) {
+func (c *Batcher) flushNode(node string, batch []byte) {
 	if c.urgent[node] {
 		batch[0] = c.prefix
 	}
@@ -72,7 +72,7 @@ func (c *Courier) flushNode(node string, batch []byte) {
 }
 
 // Flush sends everything added since the last Flush.
-func (c *Courier) Flush() {
+func (c *Batcher) Flush() {
 	for node, batch := range c.batches {
 		if len(batch) > 0 {
 			c.flushNode(node, batch)
@@ -109,7 +109,7 @@ func ReadBatch(batch []byte, take func(group uint32, m *raftpb.Message)) error {
 
 // ReceiveRaft handles a batch from another node. A message that no group accepts is counted
 // and dropped, as if it had been lost.
-func (s *Set) Hear(node string, batch []byte) error {
+func (s *Set) ReceiveRaft(node string, batch []byte) error {
 	return ReadBatch(batch, func(group uint32, m *raftpb.Message) {
 		if s.Step(node, group, m) != nil {
 			s.drop(dropMessage, 1)

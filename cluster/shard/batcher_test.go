@@ -21,11 +21,11 @@ func messageFor(to, index uint64, data string) *raftpb.Message {
 // The messages of one round reach the other node as one batch, in each group's order.
 func TestBatcher(t *testing.T) {
 	sent := map[string][][]byte{}
-	c := NewCourier(7, 8, func(node string, body []byte) { sent[node] = append(sent[node], body) })
+	c := NewBatcher(7, 8, func(node string, body []byte) { sent[node] = append(sent[node], body) })
 	for round := range uint64(2) {
-		c.Take("b", 1, []*raftpb.Message{messageFor(1, round, "x"), messageFor(1, round+1, "y")})
-		c.Take("c", 1, []*raftpb.Message{messageFor(2, round, "x")})
-		c.Take("b", 300, []*raftpb.Message{messageFor(3, round, "z")})
+		c.Add("b", 1, []*raftpb.Message{messageFor(1, round, "x"), messageFor(1, round+1, "y")})
+		c.Add("c", 1, []*raftpb.Message{messageFor(2, round, "x")})
+		c.Add("b", 300, []*raftpb.Message{messageFor(3, round, "z")})
 		c.Flush()
 		c.Flush()
 	}
@@ -60,7 +60,7 @@ func TestBatcherMarksIdleHeartbeats(t *testing.T) {
 		return m
 	}
 	var first []byte
-	c := NewCourier(7, 8, func(_ string, body []byte) { first = append(first, body[0]) })
+	c := NewBatcher(7, 8, func(_ string, body []byte) { first = append(first, body[0]) })
 	for _, round := range [][]*raftpb.Message{
 		{beat(raftpb.MsgHeartbeat, ""), beat(raftpb.MsgHeartbeatResp, "")},
 		{beat(raftpb.MsgHeartbeat, ""), messageFor(1, 1, "x")},
@@ -69,7 +69,7 @@ func TestBatcherMarksIdleHeartbeats(t *testing.T) {
 		{beat(raftpb.MsgPreVote, "")},
 		{beat(raftpb.MsgHeartbeatResp, "")},
 	} {
-		c.Take("b", 1, round)
+		c.Add("b", 1, round)
 		c.Flush()
 	}
 	if want := []byte{8, 7, 7, 7, 7, 8}; !bytes.Equal(first, want) {
@@ -79,9 +79,9 @@ func TestBatcherMarksIdleHeartbeats(t *testing.T) {
 
 func TestBatcherLimitsBatchSize(t *testing.T) {
 	var sizes []int
-	c := NewCourier(7, 8, func(_ string, body []byte) { sizes = append(sizes, len(body)) })
+	c := NewBatcher(7, 8, func(_ string, body []byte) { sizes = append(sizes, len(body)) })
 	for range 5 {
-		c.Take("b", 1, []*raftpb.Message{messageFor(1, 1, string(make([]byte, batchBytes*2/3)))})
+		c.Add("b", 1, []*raftpb.Message{messageFor(1, 1, string(make([]byte, batchBytes*2/3)))})
 	}
 	c.Flush()
 	if len(sizes) != 3 || sizes[0] > batchBytes*3/2 {
@@ -92,8 +92,8 @@ func TestBatcherLimitsBatchSize(t *testing.T) {
 // FuzzReadBatch checks that any input is decoded or refused, and that decoded messages survive
 // a round trip.
 func FuzzReadBatch(f *testing.F) {
-	c := NewCourier(7, 8, func(_ string, body []byte) { f.Add(body[1:]) })
-	c.Take("b", 1, []*raftpb.Message{messageFor(1, 1, "x"), {}})
+	c := NewBatcher(7, 8, func(_ string, body []byte) { f.Add(body[1:]) })
+	c.Add("b", 1, []*raftpb.Message{messageFor(1, 1, "x"), {}})
 	c.Flush()
 	f.Add([]byte{1, 200, 1})
 	f.Add([]byte{255, 255, 255, 255, 255, 1, 0})
@@ -107,13 +107,13 @@ func FuzzReadBatch(f *testing.F) {
 		if err != nil && !errors.Is(err, ErrBadBatch) {
 			t.Fatal(err)
 		}
-		again := NewCourier(7, 8, func(_ string, body []byte) {
+		again := NewBatcher(7, 8, func(_ string, body []byte) {
 			if err := ReadBatch(body[1:], func(group uint32, m *raftpb.Message) { second = append(second, said{group, m}) }); err != nil {
 				t.Fatal(err)
 			}
 		})
 		for _, s := range first {
-			again.Take("b", s.group, []*raftpb.Message{s.m})
+			again.Add("b", s.group, []*raftpb.Message{s.m})
 		}
 		again.Flush()
 		if !slices.EqualFunc(first, second, func(a, b said) bool { return a.group == b.group && proto.Equal(a.m, b.m) }) {

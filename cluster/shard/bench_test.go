@@ -23,7 +23,7 @@ func BenchmarkRound(b *testing.B) {
 			for id := range groups {
 				machines[id] = idle{}
 			}
-			set, err := New(Config{Log: SegmentLog{log}, Store: newMemStore(&trace{}), Found: slices.Collect(maps.Keys(machines)), Machine: among(machines),
+			set, err := New(Config{Log: SegmentLog{log}, Store: newMemStore(&trace{}), InitialGroups: slices.Collect(maps.Keys(machines)), Machine: among(machines),
 				Post: func(func()) bool { return false }})
 			if err != nil {
 				b.Fatal(err)
@@ -71,19 +71,19 @@ func BenchmarkIdleTick(b *testing.B) {
 	}
 	var queue []body
 	names := []string{"a", "b", "c"}
-	sets, batchers := map[string]*Set{}, map[string]*Courier{}
+	sets, batchers := map[string]*Set{}, map[string]*Batcher{}
 	for i, name := range names {
 		c := newClock()
-		batchers[name] = NewCourier(7, 8, func(node string, b []byte) { queue = append(queue, body{name, node, b[1:]}) })
+		batchers[name] = NewBatcher(7, 8, func(node string, b []byte) { queue = append(queue, body{name, node, b[1:]}) })
 		var found []uint32
 		for id := range uint32(groups) {
 			found = append(found, id)
 		}
 		set, err := New(Config{
-			Log: newMemLog(&trace{}, c), Store: newMemStore(&trace{}), Node: name, Found: found, Machine: always(idle{}), Now: c.Now,
-			Post: func(func()) bool { return false }, SyncWait: time.Hour, Send: batchers[name].Take,
-			Bootstrap: func(uint32) (First, error) {
-				return First{uint64(i + 1), map[uint64]string{1: "a", 2: "b", 3: "c"}}, nil
+			Log: newMemLog(&trace{}, c), Store: newMemStore(&trace{}), Node: name, InitialGroups: found, Machine: always(idle{}), Now: c.Now,
+			Post: func(func()) bool { return false }, SyncWait: time.Hour, Send: batchers[name].Add,
+			Bootstrap: func(uint32) (InitialConfig, error) {
+				return InitialConfig{uint64(i + 1), map[uint64]string{1: "a", 2: "b", 3: "c"}}, nil
 			},
 		})
 		if err != nil {
@@ -103,7 +103,7 @@ func BenchmarkIdleTick(b *testing.B) {
 			now := queue
 			queue = nil
 			for _, l := range now {
-				if err := sets[l.to].Hear(l.from, l.body); err != nil {
+				if err := sets[l.to].ReceiveRaft(l.from, l.body); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -111,13 +111,13 @@ func BenchmarkIdleTick(b *testing.B) {
 		}
 	}
 	for id := range uint32(groups) {
-		if err := sets[names[id%3]].Group(id).Campaign(); err != nil {
+		if err := sets[names[id%3]].RaftGroup(id).Campaign(); err != nil {
 			b.Fatal(err)
 		}
 	}
 	settle()
 	for id := range uint32(groups) {
-		if g := sets[names[id%3]].Group(id); !g.Leading() {
+		if g := sets[names[id%3]].RaftGroup(id); !g.Leading() {
 			b.Fatalf("group %d is %v", id, g.Role())
 		}
 	}

@@ -33,7 +33,7 @@ func Shards(log Log) uint32 {
 // before anything else, because a replica id must never be forgotten.
 func bootstrap(c *Config) error {
 	var fresh []Checkpoint
-	for _, id := range slices.Backward(slices.Sorted(slices.Values(c.Found))) {
+	for _, id := range slices.Backward(slices.Sorted(slices.Values(c.InitialGroups))) {
 		if _, ok := c.Log.Checkpoint(id); ok {
 			continue
 		}
@@ -56,12 +56,12 @@ func bootstrap(c *Config) error {
 	return nil
 }
 
-func (f First) checkpoint(group uint32) (Checkpoint, error) {
-	voters := slices.Sorted(maps.Keys(f.Members))
+func (f InitialConfig) checkpoint(group uint32) (Checkpoint, error) {
+	voters := slices.Sorted(maps.Keys(f.Replicas))
 	if f.Replica == raft.None || !slices.Contains(voters, f.Replica) {
 		return Checkpoint{}, fmt.Errorf("replica %x is not among the voters %x", f.Replica, voters)
 	}
-	data, err := descriptor{id: f.Replica, replicas: f.Members}.encode()
+	data, err := descriptor{id: f.Replica, replicas: f.Replicas}.encode()
 	return Checkpoint{
 		Group: group, Index: firstIndex, Term: firstTerm, ConfState: &raftpb.ConfState{Voters: voters}, Data: data,
 	}, err
@@ -101,7 +101,7 @@ func (bootStorage) Snapshot() (*raftpb.Snapshot, error) {
 }
 
 // open starts a group at its checkpoint. It returns nil if this node's replica was removed.
-func open(s *Set, id uint32) (*Group, error) {
+func open(s *Set, id uint32) (*RaftGroup, error) {
 	cp, ok := s.config.Log.Checkpoint(id)
 	if !ok {
 		return nil, fmt.Errorf("shard: group %d has no checkpoint after bootstrap", id)
@@ -125,7 +125,7 @@ func open(s *Set, id uint32) (*Group, error) {
 }
 
 // openAt starts a group that has applied everything up to cp. The caller sets its machine.
-func openAt(s *Set, id uint32, cp Checkpoint) (g *Group, err error) {
+func openAt(s *Set, id uint32, cp Checkpoint) (g *RaftGroup, err error) {
 	c := &s.config
 	desc, err := decodeDescriptor(cp.Data, c.Node)
 	if err != nil {
@@ -174,7 +174,7 @@ func openAt(s *Set, id uint32, cp Checkpoint) (g *Group, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("shard: group %d: open: %w", id, err)
 	}
-	return &Group{
+	return &RaftGroup{
 		id: id, set: s, node: node, descriptor: desc, data: cp.Data,
 		term: hs.GetTerm(), applied: cp.Index, appliedTerm: cp.Term, checkpointed: cp.Index,
 		conf: cp.ConfState, reads: map[uint64][]uint64{},

@@ -37,7 +37,7 @@ type checkpointer struct {
 
 // snapshotPoint is a group's position at Freeze. Snapshots are sent as of that position.
 type snapshotPoint struct {
-	group   *Group
+	group   *RaftGroup
 	version uint32
 	at      Checkpoint
 }
@@ -83,7 +83,7 @@ func (s *Set) checkpointUrgent(c *checkpointer) bool {
 func (s *Set) maybeCheckpoint() {
 	c, now := &s.checkpoint, s.config.Now()
 	if c.frozen != nil && (c.forced || s.checkpointUrgent(c)) {
-		c.frozen.Hurry()
+		c.frozen.Expedite()
 	}
 	if !s.checkpointDue(now) {
 		return

@@ -57,7 +57,7 @@ func newTestCluster(t *testing.T, names ...string) *testCluster {
 // join starts a node with an empty disk.
 func (n *testCluster) join(name string) *testNode {
 	p := &testNode{name: name, log: newMemLog(&trace{}, n.clock), store: newMemStore(&trace{})}
-	p.rows = &memRows{s: p.store, unsynced: map[string]bool{}, erased: map[Space]bool{}}
+	p.rows = &memRows{s: p.store, unsynced: map[string]bool{}, erased: map[KeySpace]bool{}}
 	n.nodes[name] = p
 	n.start(p)
 	n.t.Cleanup(func() { p.set.Close() })
@@ -71,8 +71,8 @@ func (n *testCluster) start(p *testNode) {
 	life := p.life
 	config := Config{
 		Log: p.log, Store: completing{p.store, p.rows}, Node: p.name, Now: n.clock.Now,
-		Machine: func(g *Group, version uint32) (Machine, error) {
-			return &spaceMachine{n: n, p: p, space: Space{g.ID(), version}}, nil
+		Machine: func(g *RaftGroup, version uint32) (Machine, error) {
+			return &spaceMachine{n: n, p: p, space: KeySpace{g.ID(), version}}, nil
 		},
 		Post: func(func()) bool { return true },
 		Offload: func(_ Work, run func()) {
@@ -84,7 +84,7 @@ func (n *testCluster) start(p *testNode) {
 				n.queue = append(n.queue, envelope{from: p.name, to: node, message: proto.Clone(m).(*raftpb.Message)})
 			}
 		},
-		Ship: func(node string, body []byte) error {
+		SendSnapshot: func(node string, body []byte) error {
 			if p.life == life {
 				n.queue = append(n.queue, envelope{from: p.name, to: node, payload: body})
 			}
@@ -92,7 +92,7 @@ func (n *testCluster) start(p *testNode) {
 		},
 	}
 	if p.name == "a" {
-		config.Found = []uint32{1}
+		config.InitialGroups = []uint32{1}
 	}
 	var err error
 	if p.set, err = New(config); err != nil {
@@ -108,7 +108,7 @@ func (n *testCluster) crash(name string, kept bool) {
 	if !kept {
 		maps.DeleteFunc(p.store.base, func(k, _ string) bool { return p.rows.unsynced[k] })
 	}
-	p.rows = &memRows{s: p.store, unsynced: map[string]bool{}, erased: map[Space]bool{}}
+	p.rows = &memRows{s: p.store, unsynced: map[string]bool{}, erased: map[KeySpace]bool{}}
 	n.queue = slices.DeleteFunc(n.queue, func(l envelope) bool { return l.from == name })
 	n.start(p)
 }
@@ -130,7 +130,7 @@ func (s completing) Thaw(f Frozen, err error) {
 type spaceMachine struct {
 	n     *testCluster
 	p     *testNode
-	space Space
+	space KeySpace
 }
 
 func (m *spaceMachine) Apply(index, _ uint64, data []byte) error {
@@ -149,7 +149,7 @@ func (m *spaceMachine) Committed(token uint64) { m.p.told = append(m.p.told, tok
 func (m *spaceMachine) Dropped(uint64)         {}
 func (m *spaceMachine) Confirmed(uint64)       {}
 
-func (n *testCluster) at(name string) *Group { return n.nodes[name].set.Group(1) }
+func (n *testCluster) at(name string) *RaftGroup { return n.nodes[name].set.RaftGroup(1) }
 
 func (n *testCluster) event(node, what string) {
 	if n.before != nil {
@@ -185,7 +185,7 @@ func (n *testCluster) settle() {
 			moved = true
 			n.event(l.to, "envelope")
 			if l.payload != nil {
-				must(n.nodes[l.to].set.Take(l.from, l.payload))
+				must(n.nodes[l.to].set.ReceiveSnapshot(l.from, l.payload))
 			} else {
 				// What a replica that is no more says is refused.
 				_ = n.nodes[l.to].set.Step(l.from, 1, l.message)
@@ -224,9 +224,9 @@ func (n *testCluster) until(what string, ok func() bool) {
 }
 
 // leader of the highest term: one that was cut off may not know of the next.
-func (n *testCluster) leader() (leader *Group) {
+func (n *testCluster) leader() (leader *RaftGroup) {
 	for _, p := range n.nodes {
-		if g := p.set.Group(1); g != nil && g.Leading() && !n.cut[p.name] && (leader == nil || g.Term() > leader.Term()) {
+		if g := p.set.RaftGroup(1); g != nil && g.Leading() && !n.cut[p.name] && (leader == nil || g.Term() > leader.Term()) {
 			leader = g
 		}
 	}
@@ -252,7 +252,7 @@ func (n *testCluster) rowsOf(name string) map[string]string {
 	if g == nil {
 		return nil
 	}
-	prefix := Space{1, g.version}.prefix()
+	prefix := KeySpace{1, g.version}.prefix()
 	rows := map[string]string{}
 	for k, v := range n.nodes[name].store.rows() {
 		if key, ok := strings.CutPrefix(k, prefix); ok {

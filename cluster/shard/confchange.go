@@ -20,20 +20,20 @@ var (
 	ErrChanging = errors.New("shard: another change of the Raft group is in progress")
 	// ErrInvalidChange means that the replica does not exist or the change does not apply to
 	// it.
-	ErrMember = errors.New("shard: invalid replica change")
+	ErrInvalidChange = errors.New("shard: invalid replica change")
 	// ErrUnsafe means that too few of the resulting voters have responded recently.
 	ErrUnsafe = errors.New("shard: the change would leave the Raft group without a quorum")
 )
 
 // AddLearner proposes a non-voting replica on a node and returns its id. As with every change,
 // only Status shows whether it took effect: the leader may change meanwhile.
-func (g *Group) AddLearner(node string) (uint64, error) {
+func (g *RaftGroup) AddLearner(node string) (uint64, error) {
 	if err := g.changeable(); err != nil {
 		return 0, err
 	}
 	for id, at := range g.replicas {
 		if at == node {
-			return 0, fmt.Errorf("%w: group %d already has replica %x on %s", ErrMember, g.id, id, node)
+			return 0, fmt.Errorf("%w: group %d already has replica %x on %s", ErrInvalidChange, g.id, id, node)
 		}
 	}
 	id, err := NewReplica()
@@ -53,12 +53,12 @@ func (g *Group) AddLearner(node string) (uint64, error) {
 }
 
 // Promote proposes to make a learner a voter.
-func (g *Group) Promote(replica uint64) error {
+func (g *RaftGroup) Promote(replica uint64) error {
 	if err := g.changeable(); err != nil {
 		return err
 	}
 	if !slices.Contains(g.conf.GetLearners(), replica) {
-		return fmt.Errorf("%w: replica %x of group %d is not a learner", ErrMember, replica, g.id)
+		return fmt.Errorf("%w: replica %x of group %d is not a learner", ErrInvalidChange, replica, g.id)
 	}
 	if err := g.checkQuorum(append(slices.Clone(g.conf.GetVoters()), replica)); err != nil {
 		return err
@@ -68,12 +68,12 @@ func (g *Group) Promote(replica uint64) error {
 
 // Remove proposes to remove a replica permanently. The leader cannot remove itself; it must
 // transfer leadership first.
-func (g *Group) Remove(replica uint64) error {
+func (g *RaftGroup) Remove(replica uint64) error {
 	if err := g.changeable(); err != nil {
 		return err
 	}
 	if _, ok := g.replicas[replica]; !ok || replica == g.Replica() {
-		return fmt.Errorf("%w: replica %x of group %d is unknown or is the leader", ErrMember, replica, g.id)
+		return fmt.Errorf("%w: replica %x of group %d is unknown or is the leader", ErrInvalidChange, replica, g.id)
 	}
 	if voters := g.conf.GetVoters(); slices.Contains(voters, replica) {
 		left := slices.DeleteFunc(slices.Clone(voters), func(id uint64) bool { return id == replica })
@@ -87,12 +87,12 @@ func (g *Group) Remove(replica uint64) error {
 // Transfer starts a leadership transfer to a voter. Proposals are refused until it succeeds or
 // an election timeout passes. The proposal in flight commits first, so that its outcome is
 // known.
-func (g *Group) Transfer(replica uint64) error {
+func (g *RaftGroup) Transfer(replica uint64) error {
 	if err := g.changeable(); err != nil {
 		return err
 	}
 	if !slices.Contains(g.conf.GetVoters(), replica) || replica == g.Replica() {
-		return fmt.Errorf("%w: replica %x of group %d is not a voter or already leads", ErrMember, replica, g.id)
+		return fmt.Errorf("%w: replica %x of group %d is not a voter or already leads", ErrInvalidChange, replica, g.id)
 	}
 	if g.inCooldown(replica) {
 		return fmt.Errorf("%w: a recent transfer to replica %x failed", ErrChanging, replica)
@@ -111,10 +111,10 @@ type cooldown struct{ until, ticks uint64 }
 // short because some nodes may be unable to reach this leader and be waiting for the next.
 const cooldownFirst, cooldownMax = 4, 16
 
-func (g *Group) inCooldown(replica uint64) bool { return g.set.ticks < g.cooldowns[replica].until }
+func (g *RaftGroup) inCooldown(replica uint64) bool { return g.set.ticks < g.cooldowns[replica].until }
 
 // startCooldown starts the cooldown of a transferee that failed to take over.
-func (g *Group) startCooldown(replica uint64) {
+func (g *RaftGroup) startCooldown(replica uint64) {
 	if g.cooldowns == nil {
 		g.cooldowns = map[uint64]cooldown{}
 	}
@@ -125,7 +125,7 @@ func (g *Group) startCooldown(replica uint64) {
 
 // advanceTransfer passes a pending transfer to Raft once no proposal is in flight, and ends it
 // when Raft has given up.
-func (g *Group) advanceTransfer() {
+func (g *RaftGroup) advanceTransfer() {
 	switch {
 	case !g.transferring:
 	case g.transferee == raft.None:
@@ -140,9 +140,9 @@ func (g *Group) advanceTransfer() {
 }
 
 // Changing reports whether a configuration change or a leadership transfer is in progress.
-func (g *Group) Changing() bool { return g.changing || g.transferring || !g.barrierApplied() }
+func (g *RaftGroup) Changing() bool { return g.changing || g.transferring || !g.barrierApplied() }
 
-func (g *Group) changeable() error {
+func (g *RaftGroup) changeable() error {
 	switch {
 	case g.set.err != nil:
 		return fmt.Errorf("%w: %w", ErrBroken, g.set.err)
@@ -155,7 +155,7 @@ func (g *Group) changeable() error {
 }
 
 // checkQuorum returns ErrUnsafe unless a majority of voters is active.
-func (g *Group) checkQuorum(voters []uint64) error {
+func (g *RaftGroup) checkQuorum(voters []uint64) error {
 	active := 0
 	for _, id := range voters {
 		if g.active(id) {
@@ -168,7 +168,7 @@ func (g *Group) checkQuorum(voters []uint64) error {
 	return nil
 }
 
-func (g *Group) change(kind raftpb.ConfChangeType, replica uint64, context []byte) error {
+func (g *RaftGroup) change(kind raftpb.ConfChangeType, replica uint64, context []byte) error {
 	g.unquiesce()
 	err := g.node.ProposeConfChange(&raftpb.ConfChange{Type: kind.Enum(), NodeId: &replica, Context: context})
 	if err != nil {
@@ -181,7 +181,7 @@ func (g *Group) change(kind raftpb.ConfChangeType, replica uint64, context []byt
 
 // observeChange finds the entry of the pending change. Raft replaces a change that it rejects
 // with an empty entry, and nothing else proposes an empty entry meanwhile.
-func (g *Group) observeChange(entries []*raftpb.Entry) {
+func (g *RaftGroup) observeChange(entries []*raftpb.Entry) {
 	if !g.changing || g.changeIndex != 0 {
 		return
 	}
@@ -194,7 +194,7 @@ func (g *Group) observeChange(entries []*raftpb.Entry) {
 
 // applyConf applies a committed configuration change. The entry's context names the node of an
 // added replica.
-func (g *Group) applyConf(e *raftpb.Entry) error {
+func (g *RaftGroup) applyConf(e *raftpb.Entry) error {
 	var change raftpb.ConfChangeI
 	switch e.GetType() {
 	case raftpb.EntryConfChange:
@@ -218,7 +218,7 @@ func (g *Group) applyConf(e *raftpb.Entry) error {
 }
 
 // applyReplicas updates the map of replicas after a configuration change.
-func (g *Group) applyReplicas(change *raftpb.ConfChangeV2) error {
+func (g *RaftGroup) applyReplicas(change *raftpb.ConfChangeV2) error {
 	var added shardpb.ReplicaLocation
 	if err := proto.Unmarshal(change.GetContext(), &added); err != nil {
 		return fmt.Errorf("configuration change: context: %w", err)

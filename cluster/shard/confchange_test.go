@@ -22,12 +22,12 @@ func TestChangesAreRefused(t *testing.T) {
 	_, err := n.nodes[2].g.AddLearner("node-4")
 	n.refused(err, ErrNotLeading)
 	_, err = one.g.AddLearner("node-2")
-	n.refused(err, ErrMember)
-	n.refused(one.g.Promote(2), ErrMember)
-	n.refused(one.g.Remove(1), ErrMember)
-	n.refused(one.g.Remove(9), ErrMember)
-	n.refused(one.g.Transfer(1), ErrMember)
-	n.refused(one.g.Transfer(9), ErrMember)
+	n.refused(err, ErrInvalidChange)
+	n.refused(one.g.Promote(2), ErrInvalidChange)
+	n.refused(one.g.Remove(1), ErrInvalidChange)
+	n.refused(one.g.Remove(9), ErrInvalidChange)
+	n.refused(one.g.Transfer(1), ErrInvalidChange)
+	n.refused(one.g.Transfer(9), ErrInvalidChange)
 
 	if _, err = one.g.AddLearner("node-4"); err != nil {
 		t.Fatal(err)
@@ -39,10 +39,10 @@ func TestChangesAreRefused(t *testing.T) {
 		t.Fatal("the change never ends")
 	}
 	st := one.g.Status()
-	if len(st.Members) != 4 || st.Leader != 1 || st.LeaderNode != "node-1" {
+	if len(st.Replicas) != 4 || st.Leader != 1 || st.LeaderNode != "node-1" {
 		t.Fatalf("status %+v", st)
 	}
-	for _, p := range st.Members {
+	for _, p := range st.Replicas {
 		if p.Learner != (p.Node == "node-4") || !p.Active {
 			t.Errorf("member %+v", p)
 		}
@@ -56,12 +56,12 @@ func TestChangesAreRefused(t *testing.T) {
 	n.refused(one.g.Remove(2), ErrUnsafe)
 	must(one.g.Remove(3))
 	n.settle()
-	if len(one.g.Members()) != 3 {
-		t.Errorf("members %v", one.g.Members())
+	if len(one.g.Replicas()) != 3 {
+		t.Errorf("members %v", one.g.Replicas())
 	}
 	n.tick(3) // node 2 hears of the commit
-	if len(n.nodes[2].g.Members()) != 3 {
-		t.Errorf("node 2 knows of %v", n.nodes[2].g.Members())
+	if len(n.nodes[2].g.Replicas()) != 3 {
+		t.Errorf("node 2 knows of %v", n.nodes[2].g.Replicas())
 	}
 }
 
@@ -78,8 +78,8 @@ func TestTransfer(t *testing.T) {
 	must(two.g.Remove(1))
 	n.settle()
 	n.tick(3)
-	if len(n.nodes[3].g.Members()) != 2 {
-		t.Errorf("members %v", n.nodes[3].g.Members())
+	if len(n.nodes[3].g.Replicas()) != 2 {
+		t.Errorf("members %v", n.nodes[3].g.Replicas())
 	}
 }
 
@@ -136,7 +136,7 @@ func TestReplicasSurviveRestart(t *testing.T) {
 	}
 	n.round()
 	for range 2 {
-		if got := n.g.Members(); len(got) != 2 || got[id] != "there" || got[n.g.Replica()] != "here" {
+		if got := n.g.Replicas(); len(got) != 2 || got[id] != "there" || got[n.g.Replica()] != "here" {
 			t.Fatalf("members %v", got)
 		}
 		n.crash(0)

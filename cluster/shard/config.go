@@ -64,7 +64,7 @@ type Log interface {
 type SegmentLog struct{ *raftlog.Log }
 
 // Storage returns the group of the log.
-func (l SegmentLog) Storage(group uint32) raft.Storage { return l.Group(group) }
+func (l SegmentLog) Storage(group uint32) raft.Storage { return l.RaftGroup(group) }
 
 // Store is where machines put their rows.
 type Store interface {
@@ -88,7 +88,7 @@ type Frozen interface {
 	Spread(over time.Duration)
 	// Expedite makes Write finish without pauses. It is called on the loop, possibly more than
 	// once.
-	Hurry()
+	Expedite()
 }
 
 // Work is a kind of work that runs off the loop.
@@ -123,9 +123,9 @@ const (
 
 // InitialConfig is a new group's configuration: this node's replica id, and the node of each
 // voter, this one included.
-type First struct {
-	Replica uint64
-	Members map[uint64]string
+type InitialConfig struct {
+	Replica  uint64
+	Replicas map[uint64]string
 }
 
 // Config configures a Set. Log, Store, Machine and Post are required.
@@ -136,15 +136,15 @@ type Config struct {
 	Node string
 	// InitialGroups are created if the log does not have them yet. Every other group arrives
 	// from another node as a snapshot.
-	Found []uint32
+	InitialGroups []uint32
 	// Machine creates a replica's state machine, whose rows are in that version of the group's
 	// key space. It is called from New, and on the loop when a snapshot is installed.
-	Machine func(g *Group, version uint32) (Machine, error)
+	Machine func(g *RaftGroup, version uint32) (Machine, error)
 	// Retire, if set, is called when a machine is no longer used.
 	Retire func(group uint32, m Machine)
 
 	// OnLead, if set, is called after a machine's Lead.
-	Led func(group uint32)
+	OnLead func(group uint32)
 
 	// Send queues messages for the group's replica on that node, without blocking. It may lose
 	// them. It may keep the messages but not the slice. Within a round it is called group by
@@ -156,8 +156,8 @@ type Config struct {
 	// Rows is the source and destination of snapshots. SendSnapshot sends a message to another
 	// node's Set.ReceiveSnapshot without blocking; messages to one node arrive in order or not
 	// at all. Both are nil if there are no other replicas.
-	Rows Rows
-	Ship func(node string, body []byte) error
+	Rows         Rows
+	SendSnapshot func(node string, body []byte) error
 	// Holders, if set, returns further nodes that are thought to hold a group. A replica that
 	// missed its own removal may know no node that still holds it.
 	Holders func(group uint32) []string
@@ -166,7 +166,7 @@ type Config struct {
 	Transfers int
 	// Bootstrap returns the configuration of one of the InitialGroups. The default is a single
 	// voter on this node, with a random id.
-	Bootstrap func(group uint32) (First, error)
+	Bootstrap func(group uint32) (InitialConfig, error)
 	// Now times syncs and checkpoints. Raft's clock is Set.Tick.
 	Now func() time.Time
 	// Offload replaces the Set's own goroutines in simulations. It may run the work before it
@@ -177,7 +177,7 @@ type Config struct {
 	// RunLoop runs the event loop on another goroutine while the loop's own goroutine is
 	// blocked in a sync. It starts at the point after a Round, and returns between two rounds
 	// soon after back returns true. If it is nil, a stalled sync blocks the loop.
-	StandIn func(back func() bool)
+	RunLoop func(back func() bool)
 
 	ElectionTicks, HeartbeatTicks int
 
@@ -261,9 +261,9 @@ func (c Config) Validate() error {
 }
 
 // singleVoter is the default Bootstrap.
-func (c Config) singleVoter(uint32) (First, error) {
+func (c Config) singleVoter(uint32) (InitialConfig, error) {
 	id, err := NewReplica()
-	return First{id, map[uint64]string{id: c.Node}}, err
+	return InitialConfig{id, map[uint64]string{id: c.Node}}, err
 }
 
 // NewReplica returns a random id for a new replica.

@@ -40,7 +40,7 @@ func (c *electionTimer) reset() { c.silent, c.tries = 0, 0 }
 // LiveLeader returns the node and term of the leader that this replica follows. ok is true
 // only if that leader sent a message recently and has committed an entry of its term, so that
 // it accepts proposals.
-func (g *Group) Follows() (node string, term uint64, ok bool) {
+func (g *RaftGroup) LiveLeader() (node string, term uint64, ok bool) {
 	c := &g.set.config
 	if g.leader == raft.None || g.leader == g.Replica() || g.election.tries > 0 || g.election.silent > c.HeartbeatTicks+1 || g.appliedTerm != g.term {
 		return "", 0, false
@@ -53,7 +53,7 @@ func (g *Group) Follows() (node string, term uint64, ok bool) {
 // groups that it led do not wait for an election timeout. They campaign on the next tick, by
 // which time the other nodes have the same evidence. If the evidence was wrong, the leader's
 // next heartbeat is accepted as usual.
-func (s *Set) Forsake(node string) {
+func (s *Set) ForgetLeader(node string) {
 	if s.err != nil {
 		return
 	}
@@ -75,7 +75,7 @@ func (s *Set) Forsake(node string) {
 
 // cancelTransferTo cancels a leadership transfer to that node, because the group accepts no
 // proposals during a transfer.
-func (g *Group) cancelTransferTo(node string) {
+func (g *RaftGroup) cancelTransferTo(node string) {
 	if g.role != Leading || !g.transferring {
 		return
 	}
@@ -90,7 +90,7 @@ func (g *Group) cancelTransferTo(node string) {
 }
 
 // maybeCampaign starts an election if this replica's delay has passed.
-func (g *Group) maybeCampaign() {
+func (g *RaftGroup) maybeCampaign() {
 	g.election.silent++
 	if g.state == raft.StateLeader || !g.votes(g.Replica()) || g.election.silent < g.campaignDelay() {
 		return
@@ -103,7 +103,7 @@ func (g *Group) maybeCampaign() {
 }
 
 // campaignDelay returns the ticks to wait before the next campaign.
-func (g *Group) campaignDelay() int {
+func (g *RaftGroup) campaignDelay() int {
 	election := g.set.config.ElectionTicks
 	if g.election.tries == 0 {
 		return election + 1 + staggerTicks*g.rank()
@@ -123,7 +123,7 @@ func (g *Group) campaignDelay() int {
 }
 
 // rank orders the voters by id, with the lost leader last.
-func (g *Group) rank() (rank int) {
+func (g *RaftGroup) rank() (rank int) {
 	self := g.Replica()
 	for _, id := range g.conf.GetVoters() {
 		if id != g.election.last && (id < self || self == g.election.last) && id != self {
@@ -135,12 +135,12 @@ func (g *Group) rank() (rank int) {
 
 // jitter returns a number below n that differs by term and replica, so that two replicas which
 // compute the same rank do not collide forever.
-func (g *Group) jitter(n int) int {
+func (g *RaftGroup) jitter(n int) int {
 	const odd = 0x9e3779b97f4a7c15 // 2^64 divided by the golden ratio
 	h := (g.Replica() ^ g.term*odd) * odd
 	return int(h >> 33 % uint64(n)) //nolint:gosec // below n
 }
 
-func (g *Group) votes(id uint64) bool {
+func (g *RaftGroup) votes(id uint64) bool {
 	return slices.Contains(g.conf.GetVoters(), id) || slices.Contains(g.conf.GetVotersOutgoing(), id)
 }

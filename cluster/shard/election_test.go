@@ -123,7 +123,7 @@ func (n *trio) deliver() {
 
 // Two replicas that compute the same rank stop colliding, because their jitter differs.
 func TestJitterDiffers(t *testing.T) {
-	a, b := &Group{descriptor: descriptor{id: 1}}, &Group{descriptor: descriptor{id: 2}}
+	a, b := &RaftGroup{descriptor: descriptor{id: 1}}, &RaftGroup{descriptor: descriptor{id: 2}}
 	same := 0
 	for term := range uint64(1000) {
 		a.term, b.term = term, term
@@ -143,7 +143,7 @@ func TestForgottenLeaderIsReplacedAtOnce(t *testing.T) {
 	n.tick(5)
 	n.cut[1] = true
 	for _, m := range n.nodes[2:] {
-		m.set.Forsake(nodeName(1))
+		m.set.ForgetLeader(nodeName(1))
 	}
 	if ticks, leader := n.untilElected(40); ticks > 1 || leader.id != 2 {
 		t.Errorf("node %d is elected after %d ticks", leader.id, ticks)
@@ -158,7 +158,7 @@ func TestEvidenceOfOneIsNotEnough(t *testing.T) {
 		term := one.g.Term()
 		n.tick(3)
 		m := n.nodes[of]
-		m.set.Forsake(nodeName(1))
+		m.set.ForgetLeader(nodeName(1))
 		n.tick(4 * DefaultElectionTicks)
 		if !one.g.Leading() || one.g.Term() != term || m.g.Leader() != 1 {
 			t.Errorf("node %d forsook the leader of term %d: it is %v in term %d now", of, term, one.g.Role(), one.g.Term())
@@ -175,7 +175,7 @@ func TestHeartbeatAfterEvidence(t *testing.T) {
 	one := n.elect(1)
 	n.tick(3)
 	two := n.nodes[2]
-	two.set.Forsake(nodeName(1))
+	two.set.ForgetLeader(nodeName(1))
 	n.step(two, &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), From: new(uint64(1)), To: new(uint64(2)), Term: new(one.g.Term())})
 	n.settle()
 	if two.g.Leader() != 1 || two.g.election != (electionTimer{last: 1}) {
@@ -193,12 +193,12 @@ func TestTransferToDeadNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.settle()
-	one.set.Forsake("node-9")
+	one.set.ForgetLeader("node-9")
 	if !one.g.Changing() {
 		t.Error("that was about another")
 	}
-	one.set.Forsake(nodeName(2))
-	for _, p := range one.g.Status().Members {
+	one.set.ForgetLeader(nodeName(2))
+	for _, p := range one.g.Status().Replicas {
 		if p.Active != (p.Replica != 2) {
 			t.Errorf("member %+v", p)
 		}
@@ -212,7 +212,7 @@ func TestTransferToDeadNode(t *testing.T) {
 	if err := one.set.Step(nodeName(2), 1, answer); err != nil {
 		t.Fatal(err)
 	}
-	for _, p := range one.g.Status().Members {
+	for _, p := range one.g.Status().Replicas {
 		if !p.Active {
 			t.Errorf("member %+v", p)
 		}
@@ -225,7 +225,7 @@ func TestWrongEvidence(t *testing.T) {
 	n.elect(1)
 	n.tick(3)
 	for _, m := range n.nodes[2:] {
-		m.set.Forsake(nodeName(1))
+		m.set.ForgetLeader(nodeName(1))
 	}
 	n.tick(DefaultHeartbeatTicks + retryTicks)
 	leading := 0
@@ -245,17 +245,17 @@ func TestLiveLeader(t *testing.T) {
 	one := n.elect(1)
 	n.tick(3)
 	two := n.nodes[2]
-	if node, term, ok := two.g.Follows(); !ok || node != nodeName(1) || term != one.g.Term() {
+	if node, term, ok := two.g.LiveLeader(); !ok || node != nodeName(1) || term != one.g.Term() {
 		t.Errorf("node 2 follows %q in term %d, %v", node, term, ok)
 	}
-	if _, _, ok := one.g.Follows(); ok {
+	if _, _, ok := one.g.LiveLeader(); ok {
 		t.Error("the leader follows itself")
 	}
 	n.cut[1] = true
 	for range 2 * DefaultHeartbeatTicks {
 		two.set.Tick()
 	}
-	if _, _, ok := two.g.Follows(); ok {
+	if _, _, ok := two.g.LiveLeader(); ok {
 		t.Error("node 2 says that it follows a leader of which it hears nothing")
 	}
 }

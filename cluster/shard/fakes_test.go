@@ -261,7 +261,7 @@ type memFrozen struct {
 }
 
 func (f *memFrozen) Spread(over time.Duration) { f.s.spread = over }
-func (f *memFrozen) Hurry()                    { f.s.trace.add("expedite") }
+func (f *memFrozen) Expedite()                 { f.s.trace.add("expedite") }
 
 func (f *memFrozen) Write(ctx context.Context) error {
 	if f.s.gate != nil {
@@ -290,7 +290,7 @@ type recorder struct {
 	t     testing.TB
 	fail  error
 
-	group     *Group
+	group     *RaftGroup
 	committed []uint64
 	onCommit  func(token uint64)
 }
@@ -350,7 +350,7 @@ type solo struct {
 	seen   map[uint64]string
 	m      *recorder
 	set    *Set
-	g      *Group
+	g      *RaftGroup
 	posted chan func()
 	tweak  func(*Config)
 }
@@ -369,7 +369,7 @@ func (n *solo) start() {
 	n.m = &recorder{trace: n.trace, store: n.store, seen: n.seen, t: n.t}
 	posted := n.posted
 	config := Config{
-		Log: n.log, Store: n.store, Found: []uint32{1}, Machine: always(n.m),
+		Log: n.log, Store: n.store, InitialGroups: []uint32{1}, Machine: always(n.m),
 		Now: n.clock.Now, Post: func(f func()) bool { posted <- f; return true }, SyncWait: time.Hour,
 	}
 	if n.tweak != nil {
@@ -379,7 +379,7 @@ func (n *solo) start() {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	n.set, n.g = set, set.Group(1)
+	n.set, n.g = set, set.RaftGroup(1)
 	n.m.group = n.g
 }
 
@@ -430,11 +430,11 @@ func must(err error) {
 }
 
 // always makes the same machine.
-func always(m Machine) func(*Group, uint32) (Machine, error) {
-	return func(*Group, uint32) (Machine, error) { return m, nil }
+func always(m Machine) func(*RaftGroup, uint32) (Machine, error) {
+	return func(*RaftGroup, uint32) (Machine, error) { return m, nil }
 }
 
 // among makes the machine of each group.
-func among(machines map[uint32]Machine) func(*Group, uint32) (Machine, error) {
-	return func(g *Group, _ uint32) (Machine, error) { return machines[g.ID()], nil }
+func among(machines map[uint32]Machine) func(*RaftGroup, uint32) (Machine, error) {
+	return func(g *RaftGroup, _ uint32) (Machine, error) { return machines[g.ID()], nil }
 }

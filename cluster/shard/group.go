@@ -74,7 +74,7 @@ type confirmedReads struct {
 }
 
 // RaftGroup is this node's replica of one Raft group. All methods belong to the loop.
-type Group struct {
+type RaftGroup struct {
 	// immutable
 	id      uint32
 	machine Machine
@@ -125,29 +125,29 @@ type Group struct {
 }
 
 // ID returns the group's number.
-func (g *Group) ID() uint32 { return g.id }
+func (g *RaftGroup) ID() uint32 { return g.id }
 
 // Replica returns this replica's id.
-func (g *Group) Replica() uint64 { return g.descriptor.id }
+func (g *RaftGroup) Replica() uint64 { return g.descriptor.id }
 
 // Term returns the highest term that this replica knows.
-func (g *Group) Term() uint64 { return g.term }
+func (g *RaftGroup) Term() uint64 { return g.term }
 
 // Role returns this replica's role.
-func (g *Group) Role() Role { return g.role }
+func (g *RaftGroup) Role() Role { return g.role }
 
 // Leading reports whether the replica accepts proposals and reads.
-func (g *Group) Leading() bool { return g.role == Leading }
+func (g *RaftGroup) Leading() bool { return g.role == Leading }
 
 // Leader returns the leader's replica id, or 0 if it is unknown.
-func (g *Group) Leader() uint64 { return g.leader }
+func (g *RaftGroup) Leader() uint64 { return g.leader }
 
 // Applied returns the index of the last applied entry.
-func (g *Group) Applied() uint64 { return g.applied }
+func (g *RaftGroup) Applied() uint64 { return g.applied }
 
 // Propose queues data as the next entry. The caller may modify data again after the machine's
 // Committed, but never after any other outcome. A group has at most one proposal in flight.
-func (g *Group) Propose(token uint64, data []byte) error {
+func (g *RaftGroup) Propose(token uint64, data []byte) error {
 	switch {
 	case g.set.err != nil:
 		return fmt.Errorf("%w: %w", ErrBroken, g.set.err)
@@ -171,7 +171,7 @@ func (g *Group) Propose(token uint64, data []byte) error {
 
 // Read asks for confirmation that this replica still leads. All reads of a round share one
 // ReadIndex request.
-func (g *Group) Read(token uint64) error {
+func (g *RaftGroup) Read(token uint64) error {
 	switch {
 	case g.set.err != nil:
 		return fmt.Errorf("%w: %w", ErrBroken, g.set.err)
@@ -187,7 +187,7 @@ func (g *Group) Read(token uint64) error {
 }
 
 // Campaign starts an election now.
-func (g *Group) Campaign() error {
+func (g *RaftGroup) Campaign() error {
 	g.unquiesce()
 	err := g.node.Campaign()
 	g.markDirty()
@@ -197,12 +197,12 @@ func (g *Group) Campaign() error {
 	return nil
 }
 
-func (g *Group) tickRaft() {
+func (g *RaftGroup) tickRaft() {
 	g.node.Tick()
 	g.quorumTicks = (g.quorumTicks + 1) % g.set.config.ElectionTicks
 }
 
-func (g *Group) tick() {
+func (g *RaftGroup) tick() {
 	if g.skipTicks > 0 && g.role == Leading {
 		g.skipTicks--
 	} else {
@@ -228,7 +228,7 @@ func (g *Group) tick() {
 
 // maybeResign steps down while a sync is running, when observe cannot. A slow disk must not
 // prolong the term of a leader that has lost its quorum.
-func (g *Group) maybeResign() {
+func (g *RaftGroup) maybeResign() {
 	if g.set.syncing && g.role != Follower && g.node.BasicStatus().RaftState != raft.StateLeader {
 		g.becomeFollower(dropNotLeading)
 	}
@@ -237,7 +237,7 @@ func (g *Group) maybeResign() {
 // alignHeartbeats makes all idle leaders on this node send heartbeats on the same tick, so
 // that they share one batch, as do the responses. A leader that is out of phase skips ticks.
 // If an idle leader has a Ready after a tick, it holds heartbeats.
-func (g *Group) alignHeartbeats() {
+func (g *RaftGroup) alignHeartbeats() {
 	every := uint64(g.set.config.HeartbeatTicks) //nolint:gosec // positive
 	if off := g.set.ticks % every; off != 0 && g.role == Leading {
 		g.skipTicks = every - off
@@ -245,7 +245,7 @@ func (g *Group) alignHeartbeats() {
 }
 
 // markDirty makes the next pass of a round check the group for a Ready.
-func (g *Group) markDirty() {
+func (g *RaftGroup) markDirty() {
 	if !g.dirty {
 		g.dirty = true
 		g.set.dirty = append(g.set.dirty, g)
@@ -253,7 +253,7 @@ func (g *Group) markDirty() {
 }
 
 // enqueue makes the next round pass the group's queued requests to Raft.
-func (g *Group) enqueue() {
+func (g *RaftGroup) enqueue() {
 	g.unquiesce()
 	if !g.queuedWork {
 		g.queuedWork = true
@@ -261,7 +261,7 @@ func (g *Group) enqueue() {
 	}
 }
 
-func (g *Group) pendingReads() int {
+func (g *RaftGroup) pendingReads() int {
 	n := len(g.queued)
 	for _, tokens := range g.reads {
 		n += len(tokens)
@@ -272,10 +272,10 @@ func (g *Group) pendingReads() int {
 	return n
 }
 
-func (g *Group) idle() bool { return g.proposal.stage == nothing && g.pendingReads() == 0 }
+func (g *RaftGroup) idle() bool { return g.proposal.stage == nothing && g.pendingReads() == 0 }
 
 // feed passes the queued proposal and reads to Raft.
-func (g *Group) feed() {
+func (g *RaftGroup) feed() {
 	g.queuedWork = false
 	if g.proposal.stage == queued {
 		// Raft refuses before it appends, so that a refusal is definite.
@@ -297,7 +297,7 @@ func (g *Group) feed() {
 
 // observe tracks leadership. It runs when a Ready is collected, before its sync: it is always
 // safe to step down early.
-func (g *Group) observe(rd *raft.Ready) {
+func (g *RaftGroup) observe(rd *raft.Ready) {
 	if rd.SoftState != nil || !raft.IsEmptyHardState(rd.HardState) || len(rd.Entries)+len(rd.CommittedEntries)+len(rd.ReadStates) > 0 {
 		g.lastActivity = g.set.ticks
 	}
@@ -329,21 +329,21 @@ func (g *Group) observe(rd *raft.Ready) {
 	}
 }
 
-func (g *Group) becomeElected() {
+func (g *RaftGroup) becomeElected() {
 	g.role, g.leadTerm, g.lastResponse = Elected, g.term, map[uint64]uint64{}
 	g.barrier, g.removed, g.quorumTicks = 0, nil, 0
 }
 
-func (g *Group) becomeLeading() {
+func (g *RaftGroup) becomeLeading() {
 	g.role = Leading
 	g.set.config.Metrics.Leading.Inc()
 	g.machine.Lead(g.leadTerm)
-	if g.set.config.Led != nil {
-		g.set.config.Led(g.id)
+	if g.set.config.OnLead != nil {
+		g.set.config.OnLead(g.id)
 	}
 }
 
-func (g *Group) becomeFollower(reason string) {
+func (g *RaftGroup) becomeFollower(reason string) {
 	was := g.role
 	g.role, g.changing, g.transferring, g.transferee, g.skipTicks, g.cooldowns = Follower, false, false, raft.None, 0, nil
 	switch g.proposal.stage {
@@ -360,20 +360,20 @@ func (g *Group) becomeFollower(reason string) {
 	}
 }
 
-func (g *Group) endProposal() uint64 {
+func (g *RaftGroup) endProposal() uint64 {
 	token := g.proposal.token
 	g.proposal = proposal{}
 	g.set.config.Metrics.Proposals.Dec()
 	return token
 }
 
-func (g *Group) dropProposal(reason string) {
+func (g *RaftGroup) dropProposal(reason string) {
 	g.set.drop(reason, 1)
 	g.machine.Dropped(g.endProposal())
 }
 
 // apply handles the committed entries and confirmed reads of a synced Ready.
-func (g *Group) apply(rd *raft.Ready) error {
+func (g *RaftGroup) apply(rd *raft.Ready) error {
 	for _, e := range rd.CommittedEntries {
 		if err := g.applyEntry(e); err != nil {
 			return fmt.Errorf("shard: group %d: apply entry %d: %w", g.id, e.GetIndex(), err)
@@ -390,7 +390,7 @@ func (g *Group) apply(rd *raft.Ready) error {
 	return nil
 }
 
-func (g *Group) applyEntry(e *raftpb.Entry) error {
+func (g *RaftGroup) applyEntry(e *raftpb.Entry) error {
 	invariant.Check(e.GetIndex() == g.applied+1, "group %d applies entry %d after %d", g.id, e.GetIndex(), g.applied)
 	switch e.GetType() {
 	case raftpb.EntryNormal:
@@ -421,7 +421,7 @@ func (g *Group) applyEntry(e *raftpb.Entry) error {
 }
 
 // confirm releases the reads up to the applied index.
-func (g *Group) confirm() {
+func (g *RaftGroup) confirm() {
 	kept := g.confirmed[:0]
 	var ready []uint64
 	for _, w := range g.confirmed {
@@ -438,16 +438,16 @@ func (g *Group) confirm() {
 }
 
 // checkpoint is what a checkpoint begun now would save.
-func (g *Group) checkpoint() Checkpoint {
+func (g *RaftGroup) checkpoint() Checkpoint {
 	return Checkpoint{Group: g.id, Index: g.applied, Term: g.appliedTerm, ConfState: g.conf, Data: g.data}
 }
 
 // exact reports whether the store matches the applied index. After a restart the store may be
 // ahead until replay catches up.
-func (g *Group) exact() bool { return g.applied >= g.ahead }
+func (g *RaftGroup) exact() bool { return g.applied >= g.ahead }
 
 // singleton reports whether this replica is the only voter.
-func (g *Group) singleton() bool {
+func (g *RaftGroup) singleton() bool {
 	return len(g.conf.GetVoters()) == 1 && g.conf.GetVoters()[0] == g.Replica() && len(g.conf.GetVotersOutgoing()) == 0
 }
 

@@ -15,7 +15,7 @@ func TestFirstStallLeavesTheLoop(t *testing.T) {
 		stalls := 0
 		n = newSolo(t, func(c *Config) {
 			c.SyncWait = 10 * time.Millisecond
-			c.StandIn = func(back func() bool) {
+			c.RunLoop = func(back func() bool) {
 				stalls++
 				n.want("append 1")
 				if back() || n.set.Idle() || n.set.Pending() {

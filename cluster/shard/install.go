@@ -15,9 +15,9 @@ import (
 // replica. It takes effect atomically, when the log saves its checkpoint.
 type change struct {
 	install *incoming
-	retire  *Group
+	retire  *RaftGroup
 
-	was *Group // the replica that the snapshot replaces, if any; out of the Set meanwhile
+	was *RaftGroup // the replica that the snapshot replaces, if any; out of the Set meanwhile
 	cp  Checkpoint
 }
 
@@ -34,7 +34,7 @@ func (s *Set) changePending(group uint32) bool {
 }
 
 // retire queues the deletion of a replica that its group has removed.
-func (s *Set) retire(g *Group) {
+func (s *Set) retire(g *RaftGroup) {
 	if g.leaving {
 		return
 	}
@@ -49,7 +49,7 @@ func (s *Set) maybeChange() {
 		return
 	}
 	if f := s.checkpoint.frozen; f != nil {
-		f.Hurry()
+		f.Expedite()
 		return
 	}
 	var now, later []change
@@ -109,10 +109,10 @@ func (s *Set) prepare(c *change) bool {
 }
 
 // remove stops ticking a group and delivering messages to it. No sync may be running.
-func (s *Set) remove(g *Group) {
+func (s *Set) remove(g *RaftGroup) {
 	g.becomeFollower(dropNotLeading)
 	delete(s.groups, g.id)
-	is := func(other *Group) bool { return other == g }
+	is := func(other *RaftGroup) bool { return other == g }
 	s.order = slices.DeleteFunc(s.order, is)
 	s.dirty = slices.DeleteFunc(s.dirty, is)
 	s.intake = slices.DeleteFunc(s.intake, is)
@@ -140,7 +140,7 @@ func (s *Set) changesSaved(n int, err error) {
 	for _, c := range done {
 		if c.retire != nil {
 			s.config.Logger.Info("replica removed from this node", "group", c.retire.id, "replica", c.retire.Replica())
-			s.discard(Space{c.retire.id, c.retire.version}, afterCheckpoint)
+			s.discard(KeySpace{c.retire.id, c.retire.version}, afterCheckpoint)
 			continue
 		}
 		if err := s.openInstalled(c); err != nil {
@@ -158,7 +158,7 @@ func (s *Set) openInstalled(c change) error {
 		return err
 	}
 	if c.was != nil {
-		s.discard(Space{id, c.was.version}, afterCheckpoint)
+		s.discard(KeySpace{id, c.was.version}, afterCheckpoint)
 		*c.was = *g // machines keep pointers to their groups
 		g = c.was
 	}
@@ -191,16 +191,16 @@ const (
 
 // garbage is a key space that is no longer used.
 type garbage struct {
-	Space
+	KeySpace
 	after   uint64    // number of the checkpoint that must complete first
 	retryAt time.Time // set after a failed attempt
 }
 
 // discard queues a key space for erasing in the background. Its version is never used again,
 // or the erasure would delete the new rows.
-func (s *Set) discard(space Space, at eraseTime) {
+func (s *Set) discard(space KeySpace, at eraseTime) {
 	s.versions[space.Group] = max(s.versions[space.Group], space.Version)
-	w := garbage{Space: space}
+	w := garbage{KeySpace: space}
 	if at == afterCheckpoint {
 		// Both a running checkpoint and the next one may write rows of this space.
 		w.after = s.checkpoint.begun + 1
@@ -223,7 +223,7 @@ func (s *Set) maybeErase() {
 	s.garbage = slices.Delete(s.garbage, i, i+1)
 	s.erasing = true
 	s.job(WorkErase, func() func() {
-		err := s.config.Rows.Erase(s.ctx, w.Space)
+		err := s.config.Rows.Erase(s.ctx, w.KeySpace)
 		return func() {
 			s.erasing = false
 			if err != nil && s.ctx.Err() == nil {

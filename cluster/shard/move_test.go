@@ -16,7 +16,7 @@ func (n *testCluster) step(wanted []string) balance.Kind {
 		return balance.Wait
 	}
 	// What is refused is tried again.
-	s, _ := g.Toward(wanted, func(node string) bool { return !n.cut[node] && n.nodes[node] != nil })
+	s, _ := g.Rebalance(wanted, func(node string) bool { return !n.cut[node] && n.nodes[node] != nil })
 	return s.Kind
 }
 

@@ -18,7 +18,7 @@ import (
 func (c *Config) maxSilence() int { return 2 * c.HeartbeatTicks }
 
 // maybeQuiesce makes the group quiescent after an election timeout of nothing but heartbeats.
-func (g *Group) maybeQuiesce() {
+func (g *RaftGroup) maybeQuiesce() {
 	c := &g.set.config
 	still := g.set.ticks-g.lastActivity >= uint64(c.ElectionTicks) && !g.queuedWork && !g.set.syncing && g.skipTicks == 0 && g.idle() //nolint:gosec // positive
 	switch {
@@ -34,7 +34,7 @@ func (g *Group) maybeQuiesce() {
 }
 
 // followersCaughtUp reports whether every other replica is an active voter with the full log.
-func (g *Group) followersCaughtUp() bool {
+func (g *RaftGroup) followersCaughtUp() bool {
 	all, last := true, uint64(0)
 	g.node.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
 		last = max(last, pr.Match)
@@ -44,7 +44,7 @@ func (g *Group) followersCaughtUp() bool {
 }
 
 // followerSilent reports whether any follower has not responded for too long.
-func (g *Group) followerSilent() bool {
+func (g *RaftGroup) followerSilent() bool {
 	for _, id := range g.conf.GetVoters() {
 		if id != g.Replica() && g.set.ticks-g.lastResponse[id] > uint64(g.set.config.maxSilence()) { //nolint:gosec // positive
 			return true
@@ -54,7 +54,7 @@ func (g *Group) followerSilent() bool {
 }
 
 // tickQuiescent is the tick of a quiescent group.
-func (g *Group) tickQuiescent() {
+func (g *RaftGroup) tickQuiescent() {
 	if g.role == Follower {
 		g.election.silent++
 	} else {
@@ -64,7 +64,7 @@ func (g *Group) tickQuiescent() {
 	case g.role == Follower && g.election.silent <= g.set.config.maxSilence():
 	case g.role == Follower, g.followerSilent():
 		g.unquiesce()
-	case g.set.Beats():
+	case g.set.HeartbeatTick():
 		for _, id := range g.conf.GetVoters() {
 			if id != g.Replica() {
 				g.sendHeartbeat(raftpb.MsgHeartbeat, id)
@@ -74,7 +74,7 @@ func (g *Group) tickQuiescent() {
 }
 
 // sendHeartbeat sends a heartbeat or a heartbeat response, bypassing Raft.
-func (g *Group) sendHeartbeat(kind raftpb.MessageType, to uint64) {
+func (g *RaftGroup) sendHeartbeat(kind raftpb.MessageType, to uint64) {
 	m := &raftpb.Message{Type: kind.Enum(), From: new(g.Replica()), To: &to, Term: new(g.term)}
 	if kind == raftpb.MsgHeartbeat {
 		m.Commit = new(g.applied)
@@ -84,7 +84,7 @@ func (g *Group) sendHeartbeat(kind raftpb.MessageType, to uint64) {
 
 // handleHeartbeat handles an idle heartbeat without Raft. It returns false if Raft must see
 // the message.
-func (g *Group) handleHeartbeat(m *raftpb.Message) bool {
+func (g *RaftGroup) handleHeartbeat(m *raftpb.Message) bool {
 	if !isIdleHeartbeat(m) || m.GetTerm() != g.term || g.set.syncing {
 		return false
 	}
@@ -100,7 +100,7 @@ func (g *Group) handleHeartbeat(m *raftpb.Message) bool {
 }
 
 // unquiesce gives Raft the ticks that it missed. Call it before any other use of the RawNode.
-func (g *Group) unquiesce() {
+func (g *RaftGroup) unquiesce() {
 	if !g.quiescent {
 		return
 	}

@@ -39,12 +39,12 @@ func TestQuiescent(t *testing.T) {
 			t.Errorf("node %d follows %d in term %d, quiescent: %v", m.id, m.g.Leader(), m.g.Term(), m.set.Quiescent())
 		}
 		if m != one {
-			if node, _, ok := m.g.Follows(); !ok || node != nodeName(1) {
+			if node, _, ok := m.g.LiveLeader(); !ok || node != nodeName(1) {
 				t.Errorf("node %d follows %q, %v", m.id, node, ok)
 			}
 		}
 	}
-	for _, p := range one.g.Status().Members {
+	for _, p := range one.g.Status().Replicas {
 		if !p.Active {
 			t.Errorf("node %d is not active", p.Replica)
 		}

@@ -5,7 +5,7 @@ import "github.com/rookery-im/rookery/cluster/balance"
 // Rebalance makes the leader start the next single change toward replicas on the wanted nodes,
 // the first of which should lead. It returns that change; Done and Wait start nothing. After
 // an error, such as ErrChanging, the caller may simply call it again.
-func (g *Group) Toward(wanted []string, alive func(node string) bool) (s balance.Step, err error) {
+func (g *RaftGroup) Rebalance(wanted []string, alive func(node string) bool) (s balance.Change, err error) {
 	s = balance.Next(g.balanceState(), wanted, alive)
 	switch s.Kind {
 	case balance.Add:
@@ -23,12 +23,12 @@ func (g *Group) Toward(wanted []string, alive func(node string) bool) (s balance
 
 // balanceState returns the input of balance.Next. A replica that is receiving a snapshot does
 // not count as active.
-func (g *Group) balanceState() balance.Group {
+func (g *RaftGroup) balanceState() balance.RaftGroup {
 	st := g.Status()
-	now := balance.Group{Self: st.Replica, Last: st.Applied, Changing: st.Changing}
-	for _, p := range st.Members {
+	now := balance.RaftGroup{Self: st.Replica, Last: st.Applied, Changing: st.Changing}
+	for _, p := range st.Replicas {
 		now.Replicas = append(now.Replicas, balance.Replica{
-			ID: p.Replica, Node: p.Node, Learner: p.Learner, Active: p.Active && !p.Filling, Match: p.Match, InCooldown: g.inCooldown(p.Replica),
+			ID: p.Replica, Node: p.Node, Learner: p.Learner, Active: p.Active && !p.Snapshotting, Match: p.Match, InCooldown: g.inCooldown(p.Replica),
 		})
 	}
 	return now

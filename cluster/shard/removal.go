@@ -19,7 +19,7 @@ import (
 
 // remove records a replica's removal. A follower needs no barrier: if it becomes leader, the
 // first entry of its term serves as one.
-func (g *Group) remove(id uint64, node string) {
+func (g *RaftGroup) remove(id uint64, node string) {
 	delete(g.lastResponse, id)
 	if g.role == Follower {
 		return
@@ -34,13 +34,13 @@ func (g *Group) remove(id uint64, node string) {
 }
 
 // lastAppended returns the leader's last log index.
-func (g *Group) lastAppended() uint64 { return g.node.Status().Progress[g.Replica()].Next - 1 }
+func (g *RaftGroup) lastAppended() uint64 { return g.node.Status().Progress[g.Replica()].Next - 1 }
 
 // barrierApplied reports whether an entry appended after the last removal is applied.
-func (g *Group) barrierApplied() bool { return g.applied >= g.barrier }
+func (g *RaftGroup) barrierApplied() bool { return g.applied >= g.barrier }
 
 // proposeBarrier proposes the barrier if a removal needs one.
-func (g *Group) proposeBarrier() {
+func (g *RaftGroup) proposeBarrier() {
 	if g.role != Leading || g.barrierApplied() || g.lastAppended() >= g.barrier {
 		return
 	}
@@ -50,7 +50,7 @@ func (g *Group) proposeBarrier() {
 }
 
 // notifyAllRemoved notifies the removed replicas once the barrier is applied.
-func (g *Group) notifyAllRemoved() {
+func (g *RaftGroup) notifyAllRemoved() {
 	if len(g.removed) == 0 || !g.barrierApplied() {
 		return
 	}
@@ -64,7 +64,7 @@ func (g *Group) notifyAllRemoved() {
 // needed. Raft never sends it that entry, and it does not retire by itself. A leader that has
 // applied an entry of its own term knows every replica ever added, because a replica only
 // starts after its addition was applied.
-func (g *Group) notifyRemoved(node string, replica uint64) {
+func (g *RaftGroup) notifyRemoved(node string, replica uint64) {
 	if _, ok := g.replicas[replica]; ok || g.role != Leading || !g.barrierApplied() {
 		return
 	}
@@ -102,7 +102,7 @@ func (s *Set) handleRemoved(p *shardpb.SnapshotMessage, r *shardpb.Removed) {
 
 // configured reports whether this replica is a voter or learner in its configuration. A
 // snapshot may predate the change that added its recipient.
-func (g *Group) configured() bool {
+func (g *RaftGroup) configured() bool {
 	return slices.Contains(g.conf.GetVoters(), g.Replica()) || slices.Contains(g.conf.GetLearners(), g.Replica())
 }
 
@@ -112,7 +112,7 @@ const leaderlessElections = 5
 
 // checkRemoved asks the other nodes whether this replica was removed, once it has been without
 // a leader for long.
-func (g *Group) checkRemoved() {
+func (g *RaftGroup) checkRemoved() {
 	inContact := g.role != Follower || g.election.silent <= g.set.config.ElectionTicks // a learner never forgets its leader
 	if g.leader != 0 && g.configured() && inContact {
 		g.leaderless = 0

@@ -182,7 +182,7 @@ func (s *Set) finish() {
 }
 
 // send passes each node its messages, in Raft's order.
-func (s *Set) send(g *Group, messages []*raftpb.Message) {
+func (s *Set) send(g *RaftGroup, messages []*raftpb.Message) {
 	if len(messages) == 0 {
 		return
 	}

@@ -5,23 +5,23 @@ import (
 )
 
 // KeySpace identifies the rows of a replica: one version of its group's keys.
-type Space struct{ Group, Version uint32 }
+type KeySpace struct{ Group, Version uint32 }
 
 // Rows gives snapshots access to the machines' rows in the store.
 type Rows interface {
 	// Snapshot opens the rows as of the last completed checkpoint, or returns false if there
 	// is none yet. It is called on the loop.
-	Cut(Space) (Cut, bool)
+	Snapshot(KeySpace) (Snapshot, bool)
 	// Load starts loading rows into an unused key space. It is called on the loop.
-	Load(Space) Load
+	Load(KeySpace) Load
 	// Erase deletes a key space that is no longer written. It is called off the loop.
-	Erase(context.Context, Space) error
+	Erase(context.Context, KeySpace) error
 	// Spaces returns the key spaces that have rows on disk. It is called on the loop.
-	Spaces() []Space
+	Spaces() []KeySpace
 }
 
 // Snapshot is a consistent view of a replica's rows. Scan is called off the loop.
-type Cut interface {
+type Snapshot interface {
 	// Scan calls fn for each row from a key on, in ascending order, until fn returns false.
 	// Key and value are valid only during the call.
 	Scan(from []byte, fn func(key, value []byte) bool) error

@@ -15,15 +15,15 @@ type memRows struct {
 	unsynced map[string]bool // loaded
 	asOf     map[string]string
 	open     int // cuts
-	erased   map[Space]bool
+	erased   map[KeySpace]bool
 }
 
-func (s Space) prefix() string { return fmt.Sprintf("%d.%d/", s.Group, s.Version) }
+func (s KeySpace) prefix() string { return fmt.Sprintf("%d.%d/", s.Group, s.Version) }
 
 // completed is told of each checkpoint that has completed.
 func (r *memRows) completed() { r.asOf = maps.Clone(r.s.base) }
 
-func (r *memRows) Cut(space Space) (Cut, bool) {
+func (r *memRows) Snapshot(space KeySpace) (Snapshot, bool) {
 	if r.asOf == nil {
 		return nil, false
 	}
@@ -50,7 +50,7 @@ func (c *memCut) Scan(from []byte, fn func(key, value []byte) bool) error {
 	return nil
 }
 
-func (r *memRows) Load(space Space) Load {
+func (r *memRows) Load(space KeySpace) Load {
 	if r.erased[space] { // the store may still be at it
 		panic(fmt.Sprintf("%v is erased and used again", space))
 	}
@@ -80,7 +80,7 @@ func (l *memLoad) Write(_ context.Context, rows []Row) error {
 
 func (l *memLoad) Sync() error { clear(l.r.unsynced); return nil }
 
-func (r *memRows) Erase(_ context.Context, space Space) error {
+func (r *memRows) Erase(_ context.Context, space KeySpace) error {
 	for _, layer := range []map[string]string{r.s.live, r.s.frozen} {
 		for k := range layer {
 			if strings.HasPrefix(k, space.prefix()) {
@@ -93,10 +93,10 @@ func (r *memRows) Erase(_ context.Context, space Space) error {
 	return nil
 }
 
-func (r *memRows) Spaces() []Space {
-	found := map[Space]bool{}
+func (r *memRows) Spaces() []KeySpace {
+	found := map[KeySpace]bool{}
 	for k := range r.s.base {
-		var space Space
+		var space KeySpace
 		if _, err := fmt.Sscanf(k, "%d.%d/", &space.Group, &space.Version); err == nil {
 			found[space] = true
 		}

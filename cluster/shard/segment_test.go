@@ -28,14 +28,14 @@ func TestOverSegmentLog(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		set, err := New(Config{Log: SegmentLog{log}, Store: store, Found: []uint32{0, 1, 2}, Machine: among(machines),
+		set, err := New(Config{Log: SegmentLog{log}, Store: store, InitialGroups: []uint32{0, 1, 2}, Machine: among(machines),
 			Post: func(f func()) bool { posted <- f; return true }, SyncWait: time.Hour, SlowSync: time.Hour})
 		if err != nil {
 			t.Fatal(err)
 		}
 		round(t, set)
 		for id := range uint32(3) {
-			g := set.Group(id)
+			g := set.RaftGroup(id)
 			if !g.Leading() {
 				t.Fatalf("life %d: group %d is %v", life, id, g.Role())
 			}

@@ -20,15 +20,15 @@ type Set struct {
 	ctx    context.Context
 
 	// owned by the loop
-	order   []*Group // by id
-	groups  map[uint32]*Group
+	order   []*RaftGroup // by id
+	groups  map[uint32]*RaftGroup
 	retired map[uint32]descriptor // groups whose replica here was removed
 
 	gone    map[string]bool // nodes passed to ForgetLeader that have sent nothing since
 	err     error
 	closed  bool
-	dirty   []*Group // may have a Ready
-	intake  []*Group // have proposals or reads for the next round
+	dirty   []*RaftGroup // may have a Ready
+	intake  []*RaftGroup // have proposals or reads for the next round
 	batch   []ready
 	updates []Update
 	average time.Duration // of recent syncs
@@ -36,7 +36,7 @@ type Set struct {
 	syncs   uint64        // number of the last one
 	handoff *handoff      // watches the loop's inline syncs
 
-	spare, spareIntake []*Group // buffers swapped with dirty and intake
+	spare, spareIntake []*RaftGroup // buffers swapped with dirty and intake
 
 	ticks    uint64
 	outgoing []*outgoing // snapshots
@@ -63,7 +63,7 @@ type Set struct {
 
 // ready is a Ready and its group.
 type ready struct {
-	group *Group
+	group *RaftGroup
 	raft.Ready
 }
 
@@ -79,7 +79,7 @@ func New(config Config) (*Set, error) {
 	}
 	s := &Set{
 		config:   config.withDefaults(),
-		groups:   map[uint32]*Group{},
+		groups:   map[uint32]*RaftGroup{},
 		retired:  map[uint32]descriptor{},
 		gone:     map[string]bool{},
 		versions: map[uint32]uint32{},
@@ -105,7 +105,7 @@ func New(config Config) (*Set, error) {
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.checkpoint.last = s.config.Now()
-	s.handoff = newHandoff(s.config.SyncWait, s.config.StandIn)
+	s.handoff = newHandoff(s.config.SyncWait, s.config.RunLoop)
 	if s.config.Offload == nil {
 		s.running.Go(s.commitLoop)
 	}
@@ -113,9 +113,9 @@ func New(config Config) (*Set, error) {
 }
 
 // add starts ticking a group.
-func (s *Set) add(g *Group) {
+func (s *Set) add(g *RaftGroup) {
 	s.groups[g.id] = g
-	at, _ := slices.BinarySearchFunc(s.order, g.id, func(g *Group, id uint32) int { return cmp.Compare(g.id, id) })
+	at, _ := slices.BinarySearchFunc(s.order, g.id, func(g *RaftGroup, id uint32) int { return cmp.Compare(g.id, id) })
 	s.order = slices.Insert(s.order, at, g)
 }
 
@@ -141,7 +141,7 @@ func (s *Set) Resume() error {
 	if s.closed || s.syncing || !errors.Is(s.err, ErrLog) {
 		return s.err
 	}
-	fresh := make([]*Group, len(s.order))
+	fresh := make([]*RaftGroup, len(s.order))
 	for i, g := range s.order {
 		var err error
 		if fresh[i], err = openAt(s, g.id, g.checkpoint()); err != nil {
@@ -165,11 +165,11 @@ func (s *Set) Resume() error {
 }
 
 // RaftGroup returns this node's replica of a group, or nil.
-func (s *Set) Group(id uint32) *Group { return s.groups[id] }
+func (s *Set) RaftGroup(id uint32) *RaftGroup { return s.groups[id] }
 
 // RaftGroups returns this node's replicas, ordered by group. The caller must not modify the
 // slice.
-func (s *Set) Groups() []*Group { return s.order }
+func (s *Set) RaftGroups() []*RaftGroup { return s.order }
 
 // Replayed reports whether every group has replayed as far as the store may have been ahead at
 // startup.
@@ -225,11 +225,11 @@ func (s *Set) Tick() {
 
 // Quiescent reports whether all groups are quiescent.
 func (s *Set) Quiescent() bool {
-	return !slices.ContainsFunc(s.order, func(g *Group) bool { return !g.quiescent })
+	return !slices.ContainsFunc(s.order, func(g *RaftGroup) bool { return !g.quiescent })
 }
 
 // HeartbeatTick reports whether idle leaders sent heartbeats on the last tick.
-func (s *Set) Beats() bool {
+func (s *Set) HeartbeatTick() bool {
 	return s.ticks%uint64(s.config.HeartbeatTicks) == 0 //nolint:gosec // positive
 }
 

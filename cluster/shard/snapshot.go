@@ -20,12 +20,12 @@ const (
 // sendSnapshot sends a snapshot or removal message. Loss is tolerated: transfers time out and
 // start again.
 func (s *Set) sendSnapshot(node string, p *shardpb.SnapshotMessage) {
-	if s.config.Ship == nil {
+	if s.config.SendSnapshot == nil {
 		return
 	}
 	body, err := proto.Marshal(p)
 	if err == nil {
-		err = s.config.Ship(node, body)
+		err = s.config.SendSnapshot(node, body)
 	}
 	if err != nil {
 		s.drop(dropSnapshot, 1)
@@ -33,7 +33,7 @@ func (s *Set) sendSnapshot(node string, p *shardpb.SnapshotMessage) {
 }
 
 // ReceiveSnapshot handles a message that another node passed to its Config.SendSnapshot.
-func (s *Set) Take(node string, body []byte) error {
+func (s *Set) ReceiveSnapshot(node string, body []byte) error {
 	p := &shardpb.SnapshotMessage{}
 	if err := proto.Unmarshal(body, p); err != nil {
 		return fmt.Errorf("shard: decode snapshot message: %w", err)

@@ -16,7 +16,7 @@ type incoming struct {
 	message *shardpb.SnapshotMessage // the offer
 	offer   *shardpb.Offer
 	conf    *raftpb.ConfState
-	space   Space
+	space   KeySpace
 	load    Load
 	writing bool // a job has the load
 
@@ -75,7 +75,7 @@ func (s *Set) evaluateOffer(node string, p *shardpb.SnapshotMessage, o *shardpb.
 
 // hasEntry reports whether the log has that entry. The log's length is not enough: its tail
 // may never have been committed.
-func (g *Group) hasEntry(index, term uint64) bool {
+func (g *RaftGroup) hasEntry(index, term uint64) bool {
 	at, err := g.set.config.Log.Storage(g.id).Term(index)
 	return err == nil && term != 0 && at == term
 }
@@ -89,7 +89,7 @@ func (s *Set) accept(node string, p *shardpb.SnapshotMessage, o *shardpb.Offer) 
 	if len(s.incoming) >= s.config.Transfers || proto.Unmarshal(o.GetConfState(), conf) != nil || len(conf.GetVoters()) == 0 {
 		return false
 	}
-	space := Space{p.GetGroup(), s.freshVersion(p.GetGroup())}
+	space := KeySpace{p.GetGroup(), s.freshVersion(p.GetGroup())}
 	s.versions[space.Group] = space.Version
 	s.incoming = append(s.incoming, &incoming{node: node, message: p, offer: o, conf: conf, space: space, load: s.config.Rows.Load(space)})
 	return true
@@ -150,7 +150,7 @@ func (s *Set) write(in *incoming) {
 	in.queue = in.queue[1:]
 	in.writing = true
 	if s.checkpoint.frozen != nil {
-		s.checkpoint.frozen.Hurry() // the write waits for this checkpoint
+		s.checkpoint.frozen.Expedite() // the write waits for this checkpoint
 	}
 	s.job(WorkSnapshot, func() func() {
 		rows, err := readRows(c.GetRows())

@@ -16,12 +16,12 @@ import (
 // outgoing is a snapshot being sent to a replica that is too far behind for the log.
 type outgoing struct {
 	// immutable
-	group    *Group
+	group    *RaftGroup
 	term     uint64 // in which this replica leads
 	replica  uint64
 	node     string
 	number   uint64 // of the transfer
-	snapshot Cut
+	snapshot Snapshot
 	at       Checkpoint
 
 	// owned by the loop
@@ -36,7 +36,7 @@ type outgoing struct {
 // offerSnapshots offers a snapshot to each follower whose log is not known to reach the start
 // of this one. A leader that has committed nothing in its term does so too: it may need that
 // follower to commit its first entry.
-func (g *Group) offerSnapshots() {
+func (g *RaftGroup) offerSnapshots() {
 	if g.role == Follower || len(g.replicas) < 2 || g.set.config.Rows == nil {
 		return
 	}
@@ -52,7 +52,7 @@ func (g *Group) offerSnapshots() {
 }
 
 // offer offers a snapshot, unless the replica is receiving one or its node is at the limit.
-func (s *Set) offer(g *Group, replica, first uint64) {
+func (s *Set) offer(g *RaftGroup, replica, first uint64) {
 	node, ok := g.replicas[replica]
 	to := 0
 	for _, o := range s.outgoing {
@@ -67,7 +67,7 @@ func (s *Set) offer(g *Group, replica, first uint64) {
 		s.Checkpoint() // the next offer can use it
 		return
 	}
-	snapshot, ok := s.config.Rows.Cut(Space{g.id, g.version})
+	snapshot, ok := s.config.Rows.Snapshot(KeySpace{g.id, g.version})
 	if !ok {
 		s.Checkpoint()
 		return
@@ -87,7 +87,7 @@ func (s *Set) offer(g *Group, replica, first uint64) {
 }
 
 // sending finds the snapshot that is on its way to a replica.
-func (s *Set) sending(g *Group, replica uint64) *outgoing {
+func (s *Set) sending(g *RaftGroup, replica uint64) *outgoing {
 	for _, o := range s.outgoing {
 		if o.group == g && o.replica == replica {
 			return o
@@ -179,7 +179,7 @@ func (s *Set) read(o *outgoing) {
 
 // readChunk encodes rows starting at the key from. next is the first key of the next chunk, or
 // nil after the last.
-func readChunk(snapshot Cut, from []byte) (rows, next []byte, err error) {
+func readChunk(snapshot Snapshot, from []byte) (rows, next []byte, err error) {
 	last := 0 // where the last row begins
 	err = snapshot.Scan(from, func(key, value []byte) bool {
 		if len(rows) >= chunkBytes {

@@ -125,7 +125,7 @@ func TestAnswerOfALaterTerm(t *testing.T) {
 	must(g.Propose(9, []byte("lost=1")))
 	n.settle()
 	o := a.set.outgoing[0]
-	must(a.set.Take("c", mustMarshal(&shardpb.SnapshotMessage{Group: 1, Replica: o.replica, Transfer: o.number, Body: &shardpb.SnapshotMessage_Response{
+	must(a.set.ReceiveSnapshot("c", mustMarshal(&shardpb.SnapshotMessage{Group: 1, Replica: o.replica, Transfer: o.number, Body: &shardpb.SnapshotMessage_Response{
 		Response: &shardpb.OfferResponse{Verdict: shardpb.Verdict_VERDICT_NEEDS_NOTHING, Index: g.applied + 1},
 	}})))
 	n.settle()
@@ -230,7 +230,7 @@ func TestRemovedReplicaIsRetired(t *testing.T) {
 			Term: 99, Index: 99, IndexTerm: 99, First: 99, ConfState: mustMarshal(&raftpb.ConfState{Voters: []uint64{1, id}}),
 		}}})
 		must(err)
-		must(n.nodes["b"].set.Take("a", late))
+		must(n.nodes["b"].set.ReceiveSnapshot("a", late))
 		if len(n.nodes["b"].set.incoming) != 0 {
 			t.Fatal("a late offer would resurrect the replica")
 		}
@@ -264,7 +264,7 @@ func TestStaleLeaderRetiresNoReplica(t *testing.T) {
 		t.Fatal("nothing was said")
 	}
 	for _, l := range letters {
-		must(n.nodes["d"].set.Take("a", l.payload))
+		must(n.nodes["d"].set.ReceiveSnapshot("a", l.payload))
 	}
 	n.at("a").role = Follower
 	n.settle()
@@ -296,8 +296,8 @@ func TestLeaderChangesDuringTransfer(t *testing.T) {
 	n.clean("c")
 }
 
-func other(g *Group) uint64 {
-	for id := range g.Members() {
+func other(g *RaftGroup) uint64 {
+	for id := range g.Replicas() {
 		if id != g.Replica() && slices.Contains(g.conf.GetVoters(), id) {
 			return id
 		}
@@ -320,7 +320,7 @@ func TestWipedDisk(t *testing.T) {
 	n.write("c=1")
 	n.tick(3)
 	n.want("a", "b", "c2")
-	if got := len(n.leader().Members()); got != 3 {
+	if got := len(n.leader().Replicas()); got != 3 {
 		t.Errorf("%d members", got)
 	}
 }
@@ -335,7 +335,7 @@ func TestSnapshotIsExactlyTheCheckpoint(t *testing.T) {
 	at := *g.snapshotAt
 	want := n.rowsOf("a")
 	n.write("a=2", "b="+deleted, "c=1")
-	cut, ok := n.nodes["a"].rows.Cut(Space{1, g.version})
+	cut, ok := n.nodes["a"].rows.Snapshot(KeySpace{1, g.version})
 	if !ok || at.Index >= g.Applied() {
 		t.Fatal("no cut")
 	}

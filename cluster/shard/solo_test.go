@@ -124,7 +124,7 @@ func TestLogThatLostItsEndIsRefused(t *testing.T) {
 	hs := &raftpb.HardState{Term: new(uint64(2)), Vote: new(n.g.Replica()), Commit: new(uint64(9))}
 	n.log.durable = append(n.log.durable, Update{Group: 1, HardState: hs})
 	_, err := New(Config{Log: n.log.crash(0), Store: n.store, Post: func(func()) bool { return true },
-		Found: []uint32{1}, Machine: always(n.m)})
+		InitialGroups: []uint32{1}, Machine: always(n.m)})
 	if err == nil || !strings.Contains(err.Error(), "lost entries") {
 		t.Errorf("open: %v", err)
 	}
@@ -266,7 +266,7 @@ func newSyncing(t *testing.T) *solo {
 	other := &recorder{name: "2: ", seen: map[uint64]string{}, t: t}
 	n := newSolo(t, func(c *Config) {
 		first, _ := c.Machine(nil, 0)
-		c.Found, c.Machine = []uint32{1, 2}, among(map[uint32]Machine{1: first, 2: other})
+		c.InitialGroups, c.Machine = []uint32{1, 2}, among(map[uint32]Machine{1: first, 2: other})
 	})
 	other.trace, other.store = n.trace, n.store
 	n.lead()
@@ -281,7 +281,7 @@ func newSyncing(t *testing.T) *solo {
 // the sync fails, that is not in the log for certain, the rest is unknown.
 func TestQueuedProposalIsDroppedWhenTheLogBreaks(t *testing.T) {
 	n := newSyncing(t)
-	if err := n.set.Group(2).Propose(2, []byte("b=1")); err != nil {
+	if err := n.set.RaftGroup(2).Propose(2, []byte("b=1")); err != nil {
 		t.Fatal(err)
 	}
 	n.round()
@@ -297,7 +297,7 @@ func TestQueuedProposalIsDroppedWhenTheLogBreaks(t *testing.T) {
 // syncs: until it has, there is no checkpoint.
 func TestChangeBeginsUnderLoad(t *testing.T) {
 	n := newSyncing(t)
-	n.set.retire(n.set.Group(2))
+	n.set.retire(n.set.RaftGroup(2))
 	close(n.log.gate)
 	wake := <-n.posted
 	n.log.gate = make(chan struct{})
@@ -306,7 +306,7 @@ func TestChangeBeginsUnderLoad(t *testing.T) {
 	n.g.proposal = proposal{stage: queued, token: 2, data: []byte("a=2")}
 	wake()
 	n.round()
-	if n.set.Group(2) != nil {
+	if n.set.RaftGroup(2) != nil {
 		t.Error("the change waits for a moment without a sync")
 	}
 }
@@ -383,7 +383,7 @@ func TestReplicaIDIsSavedFirstAndKept(t *testing.T) {
 
 // A creation that was cut short leaves the groups that were saved first.
 func TestShardsAreCountedOnceAllAreThere(t *testing.T) {
-	n := newSolo(t, func(c *Config) { c.Found = []uint32{2, 0, 1, 3} })
+	n := newSolo(t, func(c *Config) { c.InitialGroups = []uint32{2, 0, 1, 3} })
 	if got := Shards(n.log); got != 3 {
 		t.Errorf("%d shards", got)
 	}

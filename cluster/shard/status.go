@@ -19,7 +19,7 @@ type Status struct {
 	Applied    uint64
 	// Changing is true during a configuration change or leadership transfer. Leader only.
 	Changing bool
-	Members  []Peer // by replica id
+	Replicas []Peer // by replica id
 }
 
 // Peer is a replica of a group, this one included.
@@ -32,29 +32,29 @@ type Peer struct {
 	Match, Next uint64
 	Active      bool
 	// Snapshotting is true while the replica is being sent a snapshot. Leader only.
-	Filling bool
+	Snapshotting bool
 }
 
 // Status returns a copy of the group's state.
-func (g *Group) Status() Status {
+func (g *RaftGroup) Status() Status {
 	st := Status{
 		Group: g.id, Replica: g.Replica(), Role: g.role, Term: g.term, Leader: g.leader, LeaderNode: g.LeaderNode(),
 		Applied: g.applied, Changing: g.Changing(),
 	}
 	learners := g.conf.GetLearners()
 	for _, id := range slices.Sorted(maps.Keys(g.replicas)) {
-		st.Members = append(st.Members, Peer{Replica: id, Node: g.replicas[id], Learner: slices.Contains(learners, id)})
+		st.Replicas = append(st.Replicas, Peer{Replica: id, Node: g.replicas[id], Learner: slices.Contains(learners, id)})
 	}
 	if g.role != Leading {
 		return st
 	}
 	g.node.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
-		i := slices.IndexFunc(st.Members, func(p Peer) bool { return p.Replica == id })
+		i := slices.IndexFunc(st.Replicas, func(p Peer) bool { return p.Replica == id })
 		if i < 0 {
 			return
 		}
-		p := &st.Members[i]
-		p.Filling = g.set.sending(g, id) != nil
+		p := &st.Replicas[i]
+		p.Snapshotting = g.set.sending(g, id) != nil
 		p.Match, p.Next, p.Active = pr.Match, pr.Next, g.active(id)
 	})
 	return st
@@ -62,16 +62,16 @@ func (g *Group) Status() Status {
 
 // Replicas maps the group's replicas to their nodes. The caller must not modify the map; a
 // configuration change replaces it.
-func (g *Group) Members() map[uint64]string { return g.replicas }
+func (g *RaftGroup) Replicas() map[uint64]string { return g.replicas }
 
 // Learners returns the number of non-voting replicas.
-func (g *Group) Learners() int { return len(g.conf.GetLearners()) }
+func (g *RaftGroup) Learners() int { return len(g.conf.GetLearners()) }
 
 // Changes counts the configuration changes that this replica has applied since it was opened.
-func (g *Group) Changes() uint64 { return g.changes }
+func (g *RaftGroup) Changes() uint64 { return g.changes }
 
 // LeaderNode returns the leader's node, or "" if it is unknown.
-func (g *Group) LeaderNode() string {
+func (g *RaftGroup) LeaderNode() string {
 	if g.leader == raft.None {
 		return ""
 	}

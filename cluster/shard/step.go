@@ -34,7 +34,7 @@ func (s *Set) Step(node string, group uint32, m *raftpb.Message) error {
 const followerOverlayFactor = 2
 
 // Step handles a message from another replica.
-func (g *Group) Step(m *raftpb.Message) error {
+func (g *RaftGroup) Step(m *raftpb.Message) error {
 	if g.set.err != nil {
 		return fmt.Errorf("%w: %w", ErrBroken, g.set.err)
 	}
@@ -69,7 +69,7 @@ func (g *Group) Step(m *raftpb.Message) error {
 
 // active reports whether a replica responded within an election timeout. Raft's RecentActive
 // cannot be used, because every quorum check resets it.
-func (g *Group) active(id uint64) bool {
+func (g *RaftGroup) active(id uint64) bool {
 	at, ok := g.lastResponse[id]
 	node, _ := g.nodeOf(id)
 	return id == g.Replica() || ok && g.set.ticks-at <= uint64(g.set.config.ElectionTicks) && !g.set.gone[node] //nolint:gosec // positive
@@ -81,7 +81,7 @@ const maxUnlisted = 16
 // acceptSender reports whether the replica can be on that node, and remembers where to send
 // responses. A replica that is behind gets messages from replicas whose addition it has not
 // applied yet.
-func (g *Group) acceptSender(node string, replica uint64) bool {
+func (g *RaftGroup) acceptSender(node string, replica uint64) bool {
 	if known, ok := g.replicas[replica]; ok {
 		return known == node
 	}
@@ -96,7 +96,7 @@ func (g *Group) acceptSender(node string, replica uint64) bool {
 }
 
 // nodeOf returns the node that holds a replica.
-func (g *Group) nodeOf(replica uint64) (string, bool) {
+func (g *RaftGroup) nodeOf(replica uint64) (string, bool) {
 	if node, ok := g.replicas[replica]; ok {
 		return node, true
 	}

@@ -31,7 +31,7 @@ type member struct {
 	store *memStore
 	m     *recorder
 	set   *Set
-	g     *Group
+	g     *RaftGroup
 }
 
 func nodeName(id uint64) string { return fmt.Sprint("node-", id) }
@@ -53,11 +53,11 @@ func newTrio(t *testing.T) *trio {
 func (n *trio) start(m *member) {
 	n.t.Helper()
 	set, err := New(Config{
-		Log: m.log, Store: m.store, Found: []uint32{1}, Machine: always(m.m), Node: nodeName(m.id), Now: n.clock.Now,
+		Log: m.log, Store: m.store, InitialGroups: []uint32{1}, Machine: always(m.m), Node: nodeName(m.id), Now: n.clock.Now,
 		Post:     func(func()) bool { return false },
 		SyncWait: time.Hour,
-		Bootstrap: func(uint32) (First, error) {
-			return First{m.id, map[uint64]string{1: nodeName(1), 2: nodeName(2), 3: nodeName(3)}}, nil
+		Bootstrap: func(uint32) (InitialConfig, error) {
+			return InitialConfig{m.id, map[uint64]string{1: nodeName(1), 2: nodeName(2), 3: nodeName(3)}}, nil
 		},
 		Send: func(node string, _ uint32, ms []*raftpb.Message) {
 			for _, m := range ms {
@@ -71,7 +71,7 @@ func (n *trio) start(m *member) {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	m.set, m.g = set, set.Group(1)
+	m.set, m.g = set, set.RaftGroup(1)
 }
 
 // settle runs rounds and delivers messages until nothing moves.
@@ -469,7 +469,7 @@ func TestActive(t *testing.T) {
 	one := n.elect(1)
 	n.tick(2)
 	active := func() (ids []uint64) {
-		for _, p := range one.g.Status().Members {
+		for _, p := range one.g.Status().Replicas {
 			if p.Active {
 				ids = append(ids, p.Replica)
 			}

@@ -12,16 +12,16 @@ import (
 // it leads. Only the loop calls it.
 func Report(self string, replicas *shard.Set) *controlpb.Report {
 	r := &controlpb.Report{}
-	for _, g := range replicas.Groups() {
+	for _, g := range replicas.RaftGroups() {
 		st := g.Status()
 		r.Holds = append(r.Holds, st.Group)
 		if st.Role != shard.Leading {
 			continue
 		}
-		led := &controlpb.Group{Group: st.Group, Term: st.Term, Leader: self}
-		for _, p := range st.Members {
+		led := &controlpb.RaftGroup{Group: st.Group, Term: st.Term, Leader: self}
+		for _, p := range st.Replicas {
 			led.Last = max(led.Last, p.Match)
-			led.Replicas = append(led.Replicas, &controlpb.Replica{Node: p.Node, Learner: p.Learner, Active: p.Active && !p.Filling, Match: p.Match})
+			led.Replicas = append(led.Replicas, &controlpb.Replica{Node: p.Node, Learner: p.Learner, Active: p.Active && !p.Snapshotting, Match: p.Match})
 		}
 		r.Leads = append(r.Leads, led)
 	}
@@ -32,8 +32,8 @@ func Report(self string, replicas *shard.Set) *controlpb.Report {
 type Reports map[string]*controlpb.Report
 
 // latest returns each group as the leader with the highest term reported it.
-func (rs Reports) latest() map[uint32]*controlpb.Group {
-	groups := map[uint32]*controlpb.Group{}
+func (rs Reports) latest() map[uint32]*controlpb.RaftGroup {
+	groups := map[uint32]*controlpb.RaftGroup{}
 	for _, r := range rs {
 		for _, g := range r.GetLeads() {
 			if old := groups[g.GetGroup()]; old == nil || old.GetTerm() < g.GetTerm() {

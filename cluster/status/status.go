@@ -85,7 +85,7 @@ func Of(v *control.View, reports Reports) Cluster {
 	return s
 }
 
-func groupOf(v *control.View, id uint32, g *controlpb.Group) RaftGroup {
+func groupOf(v *control.View, id uint32, g *controlpb.RaftGroup) RaftGroup {
 	st := RaftGroup{Group: id, Term: g.GetTerm(), Wanted: slices.Clone(v.Of(id)), Replicas: []Replica{}}
 	if leader, ok := v.Node(g.GetLeader()); ok {
 		st.Leader = leader.Number

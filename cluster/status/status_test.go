@@ -23,8 +23,8 @@ func viewOf(nodes string, groups ...[]uint16) *control.View {
 
 // led returns a leader's report of a group. Each letter is a replica and the first
 // one leads. Upper case means unreachable.
-func led(group uint32, term uint64, replicas string) *controlpb.Group {
-	g := &controlpb.Group{Group: group, Term: term, Leader: strings.ToLower(replicas[:1]), Last: 100}
+func led(group uint32, term uint64, replicas string) *controlpb.RaftGroup {
+	g := &controlpb.RaftGroup{Group: group, Term: term, Leader: strings.ToLower(replicas[:1]), Last: 100}
 	for _, r := range replicas {
 		name := strings.ToLower(string(r))
 		g.Replicas = append(g.Replicas, &controlpb.Replica{Node: name, Active: name == string(r), Match: 100})
@@ -42,31 +42,31 @@ func TestStatus(t *testing.T) {
 		loss    map[string]string // part of it, by node
 	}{{
 		name: "alone", view: viewOf("a", []uint16{1}, []uint16{1}),
-		reports: Reports{"a": {Leads: []*controlpb.Group{led(0, 1, "a"), led(1, 1, "a")}}},
+		reports: Reports{"a": {Leads: []*controlpb.RaftGroup{led(0, 1, "a"), led(1, 1, "a")}}},
 		loss:    map[string]string{"a": "2 groups would be lost"},
 	}, {
 		name: "three", view: viewOf("abc", three, three), full: true,
-		reports: Reports{"a": {Leads: []*controlpb.Group{led(0, 1, "abc")}}, "b": {Leads: []*controlpb.Group{led(1, 3, "bac")}}},
+		reports: Reports{"a": {Leads: []*controlpb.RaftGroup{led(0, 1, "abc")}}, "b": {Leads: []*controlpb.RaftGroup{led(1, 3, "bac")}}},
 		loss:    map[string]string{"a": "nothing: other nodes have complete copies of its 2 groups", "c": "nothing: other nodes"},
 	}, {
 		name: "one is silent", view: viewOf("abc", three, three),
-		reports: Reports{"a": {Leads: []*controlpb.Group{led(0, 1, "abC"), led(1, 1, "abC")}}},
+		reports: Reports{"a": {Leads: []*controlpb.RaftGroup{led(0, 1, "abC"), led(1, 1, "abC")}}},
 		loss:    map[string]string{"a": "2 groups would stop", "b": "2 groups would stop", "c": "nothing"},
 	}, {
 		name: "an old leader speaks as well", view: viewOf("abc", three, three), full: true,
-		reports: Reports{"a": {Leads: []*controlpb.Group{led(0, 1, "abc"), led(1, 1, "aBC")}}, "b": {Leads: []*controlpb.Group{led(1, 2, "bac")}}},
+		reports: Reports{"a": {Leads: []*controlpb.RaftGroup{led(0, 1, "abc"), led(1, 1, "aBC")}}, "b": {Leads: []*controlpb.RaftGroup{led(1, 2, "bac")}}},
 		loss:    map[string]string{"a": "nothing"},
 	}, {
 		name: "nobody leads", view: viewOf("abc", three, three),
-		reports: Reports{"a": {Leads: []*controlpb.Group{led(0, 1, "abc")}}},
+		reports: Reports{"a": {Leads: []*controlpb.RaftGroup{led(0, 1, "abc")}}},
 		loss:    map[string]string{"a": "not known"},
 	}, {
 		name: "on the way to another node", view: viewOf("abcd", three, []uint16{1, 2, 4}),
-		reports: Reports{"a": {Leads: []*controlpb.Group{led(0, 1, "abc"), led(1, 1, "abc")}}},
+		reports: Reports{"a": {Leads: []*controlpb.RaftGroup{led(0, 1, "abc"), led(1, 1, "abc")}}},
 		loss:    map[string]string{"d": "nothing: it holds no data"},
 	}, {
 		name: "two replicas", view: viewOf("ab", []uint16{1, 2}, []uint16{1, 2}),
-		reports: Reports{"a": {Leads: []*controlpb.Group{led(0, 1, "ab"), led(1, 1, "ab")}}},
+		reports: Reports{"a": {Leads: []*controlpb.RaftGroup{led(0, 1, "ab"), led(1, 1, "ab")}}},
 		loss:    map[string]string{"a": "2 groups would stop"},
 	}} {
 		t.Run(c.name, func(t *testing.T) {
@@ -96,7 +96,7 @@ func TestUnhealthyReplicas(t *testing.T) {
 			r.Match = g.Last
 		}
 		change(g.Replicas[2])
-		s := Of(viewOf("abc", three), Reports{"a": {Leads: []*controlpb.Group{g}}})
+		s := Of(viewOf("abc", three), Reports{"a": {Leads: []*controlpb.RaftGroup{g}}})
 		if s.FullyReplicated {
 			t.Errorf("%s: fully replicated", name)
 		}
@@ -106,7 +106,7 @@ func TestUnhealthyReplicas(t *testing.T) {
 // A leaving node is removed only when it certainly holds no replica.
 func TestHoldsNothing(t *testing.T) {
 	v := viewOf("abcd", []uint16{1, 2, 3}, []uint16{1, 2, 3})
-	all := []*controlpb.Group{led(0, 2, "abc"), led(1, 2, "abc")}
+	all := []*controlpb.RaftGroup{led(0, 2, "abc"), led(1, 2, "abc")}
 	for _, c := range []struct {
 		name    string
 		reports Reports
@@ -116,8 +116,8 @@ func TestHoldsNothing(t *testing.T) {
 		{"it is gone itself", Reports{"a": {Leads: all}}, true},
 		{"it holds one that nobody counts", Reports{"a": {Leads: all}, "d": {Holds: []uint32{1}}}, false},
 		{"a group says nothing", Reports{"a": {Leads: all[:1]}, "d": {}}, false},
-		{"it is a replica", Reports{"a": {Leads: []*controlpb.Group{all[0], led(1, 2, "abcd")}}, "d": {}}, false},
-		{"it was one, says an old leader", Reports{"a": {Leads: all}, "b": {Leads: []*controlpb.Group{led(1, 1, "bad")}}}, true},
+		{"it is a replica", Reports{"a": {Leads: []*controlpb.RaftGroup{all[0], led(1, 2, "abcd")}}, "d": {}}, false},
+		{"it was one, says an old leader", Reports{"a": {Leads: all}, "b": {Leads: []*controlpb.RaftGroup{led(1, 1, "bad")}}}, true},
 	} {
 		if got := c.reports.HoldsNothing(v, "d"); got != c.want {
 			t.Errorf("%s: %v", c.name, got)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/control"
-	"github.com/rookery-im/rookery/cluster/council"
+	"github.com/rookery-im/rookery/cluster/metarpc"
 	"github.com/rookery-im/rookery/internal/feature"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
@@ -66,8 +66,8 @@ func (m *Manager) Status(done func(Status, error)) {
 		done(Status{}, fmt.Errorf("this node has not joined a cluster yet: %w", control.ErrUnavailable))
 		return
 	}
-	report := func() *controlpb.Ask {
-		return &controlpb.Ask{Body: &controlpb.Ask_Report{Report: &controlpb.Nothing{}}}
+	report := func() *controlpb.Request {
+		return &controlpb.Request{Body: &controlpb.Request_Report{Report: &controlpb.Empty{}}}
 	}
 	s := Status{Target: feature.Newest}
 	for _, member := range v.Members {
@@ -123,11 +123,11 @@ func (m *Manager) Finalize(done func(Status, error)) {
 // recordAndRaise makes the two steps that cannot be undone.
 func (m *Manager) recordAndRaise(s Status, done func(Status, error)) {
 	const unfinished = "some nodes can no longer be rolled back, so run `rookery ctl upgrade finalize` again"
-	record := func() *controlpb.Ask {
-		return &controlpb.Ask{Body: &controlpb.Ask_RecordLevel{RecordLevel: uint32(s.Target)}}
+	record := func() *controlpb.Request {
+		return &controlpb.Request{Body: &controlpb.Request_RecordLevel{RecordLevel: uint32(s.Target)}}
 	}
 	check := func(member *MemberStatus, err error) {
-		var refusal *council.Refusal
+		var refusal *metarpc.Refusal
 		switch {
 		case errors.As(err, &refusal):
 			member.Blocks = "could not record the level: " + err.Error()
@@ -157,22 +157,22 @@ func (m *Manager) raise(s Status, dryRun bool, done func(error)) {
 	for _, member := range s.Members {
 		request.Nodes = append(request.Nodes, member.Node)
 	}
-	m.config.RPC.Ask(&controlpb.Ask{Body: &controlpb.Ask_RaiseLevel{RaiseLevel: request}}, stepTimeout, func(a *controlpb.Answer, err error) {
-		done(council.Verdict(a, err))
+	m.config.RPC.Call(&controlpb.Request{Body: &controlpb.Request_RaiseLevel{RaiseLevel: request}}, stepTimeout, func(a *controlpb.Response, err error) {
+		done(metarpc.ResponseError(a, err))
 	})
 }
 
 // askAll sends a request to each member and updates the member from the response. It
 // calls each after every response or timeout, and done after the last.
-func (m *Manager) askAll(members []MemberStatus, request func() *controlpb.Ask, timeout time.Duration, each func(*MemberStatus, error), done func()) {
+func (m *Manager) askAll(members []MemberStatus, request func() *controlpb.Request, timeout time.Duration, each func(*MemberStatus, error), done func()) {
 	left := len(members) // never 0: the last data node cannot be removed
 	for i := range members {
 		member := &members[i]
-		m.config.RPC.AskNode(member.Node, request(), timeout, func(a *controlpb.Answer, err error) {
+		m.config.RPC.CallNode(member.Node, request(), timeout, func(a *controlpb.Response, err error) {
 			levels := a.GetReport().GetLevels()
 			member.Reachable = err == nil
 			member.Supported, member.Recorded = feature.Level(levels.GetSupported()), feature.Level(levels.GetRecorded())
-			each(member, council.Verdict(a, err))
+			each(member, metarpc.ResponseError(a, err))
 			if left--; left == 0 {
 				done()
 			}

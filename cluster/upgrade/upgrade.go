@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/rookery-im/rookery/cluster/control"
-	"github.com/rookery-im/rookery/cluster/council"
+	"github.com/rookery-im/rookery/cluster/metarpc"
 	"github.com/rookery-im/rookery/internal/feature"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
@@ -24,8 +24,8 @@ type Dir interface {
 
 // RPC sends requests to the meta group's leader (Call) or to one node (CallNode).
 type RPC interface {
-	Ask(request *controlpb.Ask, timeout time.Duration, done func(*controlpb.Answer, error))
-	AskNode(node string, request *controlpb.Ask, timeout time.Duration, done func(*controlpb.Answer, error))
+	Call(request *controlpb.Request, timeout time.Duration, done func(*controlpb.Response, error))
+	CallNode(node string, request *controlpb.Request, timeout time.Duration, done func(*controlpb.Response, error))
 }
 
 // Config configures a Manager. Only Metrics may be nil.
@@ -89,8 +89,8 @@ func (m *Manager) Levels() *controlpb.Levels {
 
 // Record serves a request to record a level. It makes the loop wait for the disk,
 // once per upgrade.
-func (m *Manager) Record(level feature.Level) *controlpb.Answer {
-	response := council.Outcome(m.record(level))
+func (m *Manager) Record(level feature.Level) *controlpb.Response {
+	response := metarpc.Response(m.record(level))
 	response.Report = &controlpb.Report{Levels: m.Levels()}
 	return response
 }

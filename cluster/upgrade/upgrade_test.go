@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/control"
-	"github.com/rookery-im/rookery/cluster/council"
+	"github.com/rookery-im/rookery/cluster/metarpc"
 	"github.com/rookery-im/rookery/internal/feature"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
@@ -68,7 +68,7 @@ func (c *fakeCluster) publish(level feature.Level) {
 	}
 }
 
-func (c *fakeCluster) Ask(request *controlpb.Ask, _ time.Duration, done func(*controlpb.Answer, error)) {
+func (c *fakeCluster) Call(request *controlpb.Request, _ time.Duration, done func(*controlpb.Response, error)) {
 	raise := request.GetRaiseLevel()
 	if err := c.meta(raise.GetDryRun()); err != nil {
 		done(nil, err)
@@ -77,17 +77,17 @@ func (c *fakeCluster) Ask(request *controlpb.Ask, _ time.Duration, done func(*co
 	if !raise.GetDryRun() {
 		c.publish(feature.Level(raise.GetLevel()))
 	}
-	done(council.Outcome(nil), nil)
+	done(metarpc.Response(nil), nil)
 }
 
-func (c *fakeCluster) AskNode(node string, request *controlpb.Ask, _ time.Duration, done func(*controlpb.Answer, error)) {
+func (c *fakeCluster) CallNode(node string, request *controlpb.Request, _ time.Duration, done func(*controlpb.Response, error)) {
 	switch n, isReport := c.nodes[node], request.GetReport() != nil; {
 	case n.down, n.old && !isReport:
 		done(nil, control.ErrUnknown)
 	case n.old:
-		done(&controlpb.Answer{Outcome: controlpb.Outcome_DONE, Report: &controlpb.Report{}}, nil)
+		done(&controlpb.Response{Outcome: controlpb.Outcome_DONE, Report: &controlpb.Report{}}, nil)
 	case isReport:
-		done(&controlpb.Answer{Outcome: controlpb.Outcome_DONE, Report: &controlpb.Report{Levels: n.Levels()}}, nil)
+		done(&controlpb.Response{Outcome: controlpb.Outcome_DONE, Report: &controlpb.Report{Levels: n.Levels()}}, nil)
 	default:
 		done(n.Record(feature.Level(request.GetRecordLevel())), nil)
 	}

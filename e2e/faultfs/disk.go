@@ -399,7 +399,7 @@ func (d *Disk) Flip(path []string, at int64, bit uint) bool {
 }
 
 // Truncate shortens a file, durably.
-func (d *Disk) Cut(path []string, size int64) bool {
+func (d *Disk) Truncate(path []string, size int64) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	i := d.findLocked(path)

@@ -8,7 +8,7 @@ import (
 )
 
 // Check reads the next events. It returns every violation so far that no later event can undo.
-func (j *Judge) Hear(events []Event) []error {
+func (j *Checker) Check(events []Event) []error {
 	for _, e := range events {
 		j.check(e)
 		j.at++
@@ -19,7 +19,7 @@ func (j *Judge) Hear(events []Event) []error {
 // CheckAtRest returns the violations, and everything that is missing. The system must be at
 // rest: every outbox empty, every device connected and drained, everything acked and read, and
 // every receipt awaited. Check may be called again afterwards.
-func (j *Judge) Rest() []error {
+func (j *Checker) CheckAtRest() []error {
 	broken := len(j.faults)
 	j.complete()
 	all := slices.Clone(j.faults)
@@ -72,7 +72,7 @@ type lane struct {
 }
 
 // Checker checks a history of events against the guarantees.
-type Judge struct {
+type Checker struct {
 	devices  []Device
 	at       int
 	faults   []error
@@ -87,8 +87,8 @@ type Judge struct {
 
 // NewChecker returns a Checker for the devices, which must all be linked before the first
 // event.
-func NewJudge(devices []Device) *Judge {
-	j := &Judge{
+func NewChecker(devices []Device) *Checker {
+	j := &Checker{
 		devices:  devices,
 		messages: map[string]*message{},
 		lanes:    map[lane][]*message{},
@@ -105,7 +105,7 @@ func NewJudge(devices []Device) *Judge {
 	return j
 }
 
-func (j *Judge) check(e Event) {
+func (j *Checker) check(e Event) {
 	switch e := e.(type) {
 	case Connecting:
 		j.begin(e.Device, e.Conn, e.Acked)
@@ -138,11 +138,11 @@ func (j *Judge) check(e Event) {
 	}
 }
 
-func (j *Judge) fault(format string, args ...any) {
+func (j *Checker) fault(format string, args ...any) {
 	j.faults = append(j.faults, fmt.Errorf("event %d: %s", j.at, fmt.Sprintf(format, args...)))
 }
 
-func (j *Judge) message(id string) *message {
+func (j *Checker) message(id string) *message {
 	m := j.messages[id]
 	if m == nil {
 		m = &message{id: id, seqs: map[string]uint64{}, acked: map[string]bool{}, delivered: map[Device]Delivered{}, stored: map[string]int{}}
@@ -151,13 +151,13 @@ func (j *Judge) message(id string) *message {
 	return m
 }
 
-func (j *Judge) begin(d Device, conn int, floor uint64) {
+func (j *Checker) begin(d Device, conn int, floor uint64) {
 	m := j.states[d]
 	m.conn, m.began, m.floor, m.last = conn, j.at, floor, floor
 }
 
 // store records that the message is in the user's mailbox.
-func (j *Judge) store(m *message, user string) {
+func (j *Checker) store(m *message, user string) {
 	if _, ok := m.stored[user]; ok {
 		return
 	}
@@ -171,7 +171,7 @@ func (j *Judge) store(m *message, user string) {
 
 // drained checks that this connection delivered everything that was stored for the device when
 // it began.
-func (j *Judge) drained(e Drained) {
+func (j *Checker) drained(e Drained) {
 	mk := j.states[e.Device]
 	if e.Conn != mk.conn {
 		j.fault("%s: drained on connection %d while %d is the newest", e.Device, e.Conn, mk.conn)
@@ -186,7 +186,7 @@ func (j *Judge) drained(e Drained) {
 	}
 }
 
-func (j *Judge) sending(e Sending) {
+func (j *Checker) sending(e Sending) {
 	m := j.message(e.ID)
 	if m.attempts == 0 {
 		m.by, m.to, m.payload = e.Device, e.To, e.Payload
@@ -198,7 +198,7 @@ func (j *Judge) sending(e Sending) {
 }
 
 // checkOrderAndTime compares an order and a time with those seen earlier for the id.
-func (j *Judge) checkOrderAndTime(m *message, order, time uint64) {
+func (j *Checker) checkOrderAndTime(m *message, order, time uint64) {
 	if !m.known {
 		m.known, m.order, m.time = true, order, time
 		dir := direction{m.by.User, m.to}
@@ -221,7 +221,7 @@ func (j *Judge) checkOrderAndTime(m *message, order, time uint64) {
 	}
 }
 
-func (j *Judge) sent(e Sent) {
+func (j *Checker) sent(e Sent) {
 	m := j.message(e.ID)
 	if m.attempts == 0 {
 		j.fault("sent for %s, which nobody sent", e.ID)
@@ -243,7 +243,7 @@ func (j *Judge) sent(e Sent) {
 	j.store(m, m.to)
 }
 
-func (j *Judge) delivered(e Delivered) {
+func (j *Checker) delivered(e Delivered) {
 	mk := j.states[e.Device]
 	j.advance(e.Device, e.Conn, e.Seq, "deliver")
 	m := j.messages[e.ID]
@@ -269,7 +269,7 @@ func (j *Judge) delivered(e Delivered) {
 }
 
 // advance checks a seq against what this connection had before.
-func (j *Judge) advance(d Device, conn int, seq uint64, what string) {
+func (j *Checker) advance(d Device, conn int, seq uint64, what string) {
 	mk := j.states[d]
 	switch {
 	case conn != mk.conn:
@@ -285,7 +285,7 @@ func (j *Judge) advance(d Device, conn int, seq uint64, what string) {
 }
 
 // consistent compares a delivery with the send.
-func (j *Judge) consistent(m *message, e Delivered) {
+func (j *Checker) consistent(m *message, e Delivered) {
 	peer := m.by.User
 	if e.Device.User == m.by.User {
 		peer = m.to
@@ -306,7 +306,7 @@ func (j *Judge) consistent(m *message, e Delivered) {
 	}
 }
 
-func (j *Judge) firstDelivery(mk *deviceState, m *message, e Delivered) {
+func (j *Checker) firstDelivery(mk *deviceState, m *message, e Delivered) {
 	if e.Seq <= mk.first {
 		j.fault("%s got %s with seq %d for the first time, after seq %d", e.Device, m.id, e.Seq, mk.first)
 	}
@@ -333,7 +333,7 @@ func (j *Judge) firstDelivery(mk *deviceState, m *message, e Delivered) {
 }
 
 // acking records an ack or a hello.acked up to seq.
-func (j *Judge) acking(d Device, seq uint64) {
+func (j *Checker) acking(d Device, seq uint64) {
 	mk := j.states[d]
 	kept := mk.unacked[:0]
 	for _, m := range mk.unacked {
@@ -350,13 +350,13 @@ func (j *Judge) acking(d Device, seq uint64) {
 	})
 }
 
-func (j *Judge) reading(e Reading) {
+func (j *Checker) reading(e Reading) {
 	j.read[e.Device][e.Peer] = max(j.read[e.Device][e.Peer], e.Order)
 }
 
 // readBy returns the highest order in the conversation with peer that a device of user, other
 // than except, has marked as read.
-func (j *Judge) readBy(user, peer string, except Device) uint64 {
+func (j *Checker) readBy(user, peer string, except Device) uint64 {
 	var highest uint64
 	for _, d := range j.devices {
 		if d.User == user && d != except {
@@ -366,7 +366,7 @@ func (j *Judge) readBy(user, peer string, except Device) uint64 {
 	return highest
 }
 
-func (j *Judge) receipt(e Receipt) {
+func (j *Checker) receipt(e Receipt) {
 	j.advance(e.Device, e.Conn, e.Seq, "receipt")
 	mk := j.states[e.Device]
 	key := e.Peer + " by " + e.By
@@ -399,7 +399,7 @@ func (j *Judge) receipt(e Receipt) {
 }
 
 // inLane checks FIFO order per sending device, now that one more message's order is known.
-func (j *Judge) inLane(m *message) {
+func (j *Checker) inLane(m *message) {
 	l := lane{m.by, m.to}
 	known := j.lanes[l]
 	at, _ := slices.BinarySearchFunc(known, m, func(a, b *message) int { return cmp.Compare(a.position, b.position) })
@@ -414,7 +414,7 @@ func (j *Judge) inLane(m *message) {
 
 // inTime checks that time rises with order. Orders have no gaps at rest, so by then each
 // message has been compared with its neighbours.
-func (j *Judge) inTime(dir direction, m *message) {
+func (j *Checker) inTime(dir direction, m *message) {
 	for _, o := range []uint64{m.order, m.order + 1} {
 		p, n := j.byOrder[dir][o-1], j.byOrder[dir][o]
 		if p != nil && n != nil && n.time <= p.time {
@@ -424,7 +424,7 @@ func (j *Judge) inTime(dir direction, m *message) {
 }
 
 // complete checks what must have happened once the system is at rest.
-func (j *Judge) complete() {
+func (j *Checker) complete() {
 	for _, m := range j.inOrder {
 		if m.over {
 			continue

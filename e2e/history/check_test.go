@@ -71,21 +71,21 @@ func later() []Event {
 
 // complete judges events as of a history at rest.
 func complete(events []Event) []error {
-	j := NewJudge(all)
-	j.Hear(events)
-	return j.Rest()
+	j := NewChecker(all)
+	j.Check(events)
+	return j.CheckAtRest()
 }
 
 func TestSoundHistory(t *testing.T) {
 	for _, events := range [][]Event{sound(), later()} {
-		j := NewJudge(all)
+		j := NewChecker(all)
 		for n := range events { // whatever has happened so far breaks nothing either
-			j.Rest()
-			if faults := j.Hear(events[n : n+1]); len(faults) > 0 {
+			j.CheckAtRest()
+			if faults := j.Check(events[n : n+1]); len(faults) > 0 {
 				t.Fatalf("after %d events: %v", n, faults)
 			}
 		}
-		for _, fault := range j.Rest() {
+		for _, fault := range j.CheckAtRest() {
 			t.Error(fault)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/cluster/control"
-	"github.com/rookery-im/rookery/cluster/council"
+	"github.com/rookery-im/rookery/cluster/metarpc"
 	"github.com/rookery-im/rookery/cluster/placement"
 	"github.com/rookery-im/rookery/cluster/shard"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
@@ -18,12 +18,12 @@ import (
 
 // seat is a node's place in its cluster: what one of its lives knows of it, and how
 // it speaks with the others about it. It stands for cluster and views of
-// cmd/rookery/node; what those have of cluster/council is here the same.
+// cmd/rookery/node; what those have of cluster/metarpc is here the same.
 type seat struct {
 	node      *node
-	council   *council.Council
-	admission *council.Admission
-	herald    *council.Herald
+	metarpc   *metarpc.Client
+	admission *metarpc.Admission
+	herald    *metarpc.Broadcaster
 	machine   *control.Control // nil where there is no replica of group 0
 	lead      func() string    // who leads group 0, as the replica here knows
 	view      *control.View    // nil where nothing is known
@@ -32,14 +32,14 @@ type seat struct {
 
 func newSeat(n *node) *seat {
 	s := &seat{node: n, lead: func() string { return "" }}
-	s.council = council.New(council.Config{
-		Self: n.name, Now: n.world.mono(), Send: s.say, Answer: s.answer, Leads: s.leads, Leader: func() string { return s.lead() }, Others: s.others,
+	s.metarpc = metarpc.New(metarpc.Config{
+		Self: n.name, Now: n.world.mono(), Send: s.say, Handler: s.answer, Leads: s.leads, Leader: func() string { return s.lead() }, Others: s.others,
 	})
 	log := slog.New(slog.DiscardHandler)
-	s.admission = council.NewAdmission(s.council, s.admitted, s.refused, log)
-	s.herald = council.NewHerald(council.HeraldConfig{
-		Self: n.name, Council: s.council, View: func() *control.View { return s.view }, Take: s.take, Confirm: func() {},
-		Member: func() bool { return n.belongs }, Send: s.say, Loose: s.sayLoosely, Log: log,
+	s.admission = metarpc.NewAdmission(s.metarpc, s.admitted, s.refused, log)
+	s.herald = metarpc.NewBroadcaster(metarpc.BroadcasterConfig{
+		Self: n.name, Client: s.metarpc, View: func() *control.View { return s.view }, Apply: s.take, Confirm: func() {},
+		Admitted: func() bool { return n.belongs }, Send: s.say, SendUnreliable: s.sayLoosely, Log: log,
 	})
 	s.recall()
 	s.admission.Begin(n.member())
@@ -71,14 +71,14 @@ func (s *seat) tick() {
 		s.machine.Tick()
 	}
 	now := s.node.world.mono()
-	s.council.Tick(now)
+	s.metarpc.Tick(now)
 	s.admission.Tick(now)
 	if s.node.world.now < s.pulse {
 		return
 	}
-	s.pulse = s.node.world.now + council.PulseEvery.Microseconds()
+	s.pulse = s.node.world.now + metarpc.HeartbeatInterval.Microseconds()
 	if s.leads() && s.machine.Ready() {
-		s.herald.Beat(s.linked())
+		s.herald.Heartbeat(s.linked())
 	}
 }
 
@@ -119,20 +119,20 @@ func wanted(v *control.View, group uint32) (nodes []string) {
 	return nodes
 }
 
-func (s *seat) answer(from string, ask *controlpb.Ask, done func(*controlpb.Answer)) {
+func (s *seat) answer(from string, ask *controlpb.Request, done func(*controlpb.Response)) {
 	if ask.GetView() != nil {
-		council.Show(s.view, from, done)
+		metarpc.ServeView(s.view, from, done)
 		return
 	}
 	leader := s.lead()
 	if leader == s.node.name {
 		leader = ""
 	}
-	council.Decide(s.machine, leader, from, ask, done)
+	metarpc.Serve(s.machine, leader, from, ask, done)
 }
 
 // open makes the machine of group 0.
-func (s *seat) open(r *replica, g *shard.Group, version uint32) (err error) {
+func (s *seat) open(r *replica, g *shard.RaftGroup, version uint32) (err error) {
 	n := s.node
 	if r.control, err = control.New(control.Config{
 		Store: n.rows, Space: version, Shards: uint32(n.world.shape.shards), Cluster: clusterID, Self: n.member(), Changed: s.committed, //nolint:gosec // small
@@ -156,7 +156,7 @@ func (s *seat) committed(v *control.View) {
 	was := s.view
 	s.take(v)
 	if s.leads() {
-		s.herald.Tell(was, v)
+		s.herald.Broadcast(was, v)
 	}
 }
 
@@ -171,7 +171,7 @@ func (s *seat) take(v *control.View) {
 	n.world.fence.charter.taken(n, v)
 	n.world.after(n.slow+n.world.between(millisecond, 60*millisecond), s.keep)
 	if me, ok := v.Node(n.name); ok && me.State == control.Lost {
-		s.admission.Again()
+		s.admission.Rejoin()
 	}
 }
 
@@ -213,7 +213,7 @@ func (s *seat) refused(err error) {
 	n.world.after(0, n.lose)
 }
 
-func (s *seat) say(to string, w *controlpb.Word) error {
+func (s *seat) say(to string, w *controlpb.Message) error {
 	world, other := s.node.world, s.node.world.named[to]
 	data, err := proto.Marshal(w)
 	if err != nil {
@@ -225,7 +225,7 @@ func (s *seat) say(to string, w *controlpb.Word) error {
 	return nil
 }
 
-func (s *seat) sayLoosely(to string, w *controlpb.Word) {
+func (s *seat) sayLoosely(to string, w *controlpb.Message) {
 	world, other := s.node.world, s.node.world.named[to]
 	data, err := proto.Marshal(w)
 	if err != nil {
@@ -236,10 +236,10 @@ func (s *seat) sayLoosely(to string, w *controlpb.Word) {
 }
 
 func (s *seat) hear(from string, data []byte) {
-	w := &controlpb.Word{}
+	w := &controlpb.Message{}
 	if err := proto.Unmarshal(data, w); err != nil {
 		s.node.world.fault("n%d: decode a word: %w", s.node.number, err)
 		return
 	}
-	s.herald.Hear(from, w)
+	s.herald.Handle(from, w)
 }

@@ -1,7 +1,7 @@
 // Package sim runs a cluster of Rookery in one goroutine, from a seed: the real
 // Raft groups (cluster/shard) over the real log (persistence/raftlog) on a disk
 // that forgets, group 0 (cluster/control) and what nodes say to its leader
-// (cluster/council), the real actors (actors/host, actors/user), sessions
+// (cluster/metarpc), the real actors (actors/host, actors/user), sessions
 // (transport/session) and the exchange that joins them (cluster/route), between a
 // network, disks and clocks that are simulated. It holds tests only.
 //

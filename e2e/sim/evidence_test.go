@@ -47,8 +47,8 @@ func (n *network) evident(of, to *node, after micros) {
 		}
 		to.post(func() {
 			to.note("n%d's process has ended, it seems", of.number)
-			to.set.Forsake(of.name)
-			to.office.exchange.Gone(of.name)
+			to.set.ForgetLeader(of.name)
+			to.office.exchange.PeerExited(of.name)
 		})
 	})
 }

@@ -109,7 +109,7 @@ func (w *world) planTransfer(from, to micros) {
 				if r == nil {
 					return
 				}
-				members := r.group.Status().Members
+				members := r.group.Status().Replicas
 				if to := members[pick%uint64(len(members))]; r.group.Transfer(to.Replica) == nil {
 					n.note("shard %d is to be led by %s", id, to.Node)
 					w.stats.transfers++

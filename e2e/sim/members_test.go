@@ -158,7 +158,7 @@ func (f *fence) conforms(r *replica) {
 	a := f.groups[r.shard]
 	c := a.configs[a.at(r.group.Applied())]
 	mine := configuration{members: map[uint64]member{}}
-	for _, p := range r.group.Status().Members {
+	for _, p := range r.group.Status().Replicas {
 		mine.members[p.Replica] = member{p.Node, !p.Learner}
 	}
 	if !maps.Equal(mine.members, c.members) {
@@ -191,11 +191,11 @@ func (n *node) move() {
 		m, ok := v.Node(node)
 		return ok && (m.State == control.Ready || node == n.name)
 	}
-	for _, g := range slices.Clone(n.set.Groups()) {
+	for _, g := range slices.Clone(n.set.RaftGroups()) {
 		if !g.Leading() || n.set.Err() != nil {
 			continue
 		}
-		s, err := g.Toward(w.wanted(v, g.ID()), alive)
+		s, err := g.Rebalance(w.wanted(v, g.ID()), alive)
 		if s.Kind == balance.Done || s.Kind == balance.Wait {
 			continue
 		}
@@ -203,7 +203,7 @@ func (n *node) move() {
 		if s.Kind == balance.Transfer && err == nil {
 			n.lately.handed(g.ID(), w.now)
 		}
-		if errors.Is(err, shard.ErrMember) {
+		if errors.Is(err, shard.ErrInvalidChange) {
 			w.fault("n%d: shard %d cannot %v %s: %w", n.number, g.ID(), s.Kind, s.Node, err)
 		}
 	}
@@ -290,7 +290,7 @@ func (w *world) expendable(n *node) bool {
 // applied a change it goes by the members before.
 func (n *node) applied(group uint32) uint64 {
 	if n.up {
-		if g := n.set.Group(group); g != nil {
+		if g := n.set.RaftGroup(group); g != nil {
 			return g.Applied()
 		}
 	}

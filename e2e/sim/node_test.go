@@ -125,8 +125,8 @@ func (n *node) open() (err error) {
 		}
 	}
 	if n.set, err = shard.New(shard.Config{
-		Log: n.durable, Store: n.rows, Node: n.name, Found: found, Post: func(f func()) bool { n.post(f); return true },
-		Machine: func(g *shard.Group, version uint32) (shard.Machine, error) {
+		Log: n.durable, Store: n.rows, Node: n.name, InitialGroups: found, Post: func(f func()) bool { n.post(f); return true },
+		Machine: func(g *shard.RaftGroup, version uint32) (shard.Machine, error) {
 			r, err := newReplica(n, g, version)
 			if err != nil {
 				return nil, err
@@ -136,7 +136,7 @@ func (n *node) open() (err error) {
 			n.durable.opened(r.shard, g.Replica())
 			return r, nil
 		},
-		Bootstrap: n.bootstrap, Send: n.send, Rows: snapshots{n.rows}, Ship: n.ship, Retire: n.retire, Led: n.office.exchange.Led, Holders: func(id uint32) []string { return wanted(n.seat.view, id) }, Now: w.mono, Offload: n.offload,
+		Bootstrap: n.bootstrap, Send: n.send, Rows: snapshots{n.rows}, SendSnapshot: n.ship, Retire: n.retire, OnLead: n.office.exchange.BecameLeader, Holders: func(id uint32) []string { return wanted(n.seat.view, id) }, Now: w.mono, Offload: n.offload,
 		CheckpointEvery: 1500 * time.Millisecond,
 		Metrics:         w.fence.metrics.shard,
 	}); err != nil {
@@ -149,10 +149,10 @@ func (n *node) open() (err error) {
 // replicaID names a node's replica of a group.
 func replicaID(node int, group uint32) uint64 { return uint64(node)<<16 | uint64(group) } //nolint:gosec // small
 
-func (n *node) bootstrap(group uint32) (shard.First, error) {
-	first := shard.First{Replica: replicaID(n.number, group), Members: map[uint64]string{}}
+func (n *node) bootstrap(group uint32) (shard.InitialConfig, error) {
+	first := shard.InitialConfig{Replica: replicaID(n.number, group), Replicas: map[uint64]string{}}
 	for _, m := range n.world.places[group] {
-		first.Members[replicaID(int(m), group)] = n.world.nodes[m].name //nolint:gosec // small
+		first.Replicas[replicaID(int(m), group)] = n.world.nodes[m].name //nolint:gosec // small
 	}
 	return first, nil
 }
@@ -272,8 +272,8 @@ func (n *node) tick() {
 	}
 	if over(&n.raft, raftTick) {
 		n.set.Tick()
-		if n.set.Beats() {
-			n.office.exchange.Along()
+		if n.set.HeartbeatTick() {
+			n.office.exchange.Piggyback()
 		}
 		n.office.exchange.Tick()
 		n.seat.tick()
@@ -374,8 +374,8 @@ type replica struct {
 	machine shard.Machine // one of the next two
 	host    *host.Shard
 	control *control.Control // of group 0
-	group   *shard.Group
-	space   shard.Space // of its rows
+	group   *shard.RaftGroup
+	space   shard.KeySpace // of its rows
 
 	term      uint64 // that it leads; 0 while it does not
 	releasing bool   // a commit or a confirmation is being told
@@ -391,9 +391,9 @@ type replica struct {
 	changes   uint64 // of the configuration that were looked at, and one
 }
 
-func newReplica(n *node, g *shard.Group, version uint32) (*replica, error) {
+func newReplica(n *node, g *shard.RaftGroup, version uint32) (*replica, error) {
 	id := g.ID()
-	r := &replica{node: n, shard: id, group: g, space: shard.Space{Group: id, Version: version}}
+	r := &replica{node: n, shard: id, group: g, space: shard.KeySpace{Group: id, Version: version}}
 	w := n.world
 	if id == placement.Control {
 		return r, n.seat.open(r, g, version)

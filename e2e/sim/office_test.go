@@ -18,16 +18,16 @@ import (
 // cmd/rookery/node does: the real exchange between them.
 type office struct {
 	node     *node
-	stamp    route.Stamp
-	exchange *route.Exchange
-	mail     []*wirepb.Letter
+	stamp    route.IDPrefix
+	exchange *route.Router
+	mail     []*wirepb.RelayMessage
 }
 
 func newOffice(n *node) *office {
 	o := &office{node: n}
 	o.exchange = route.New(route.Config{
 		Incarnation: uint64(n.incarnation), ShardOf: n.world.shardOf, //nolint:gosec // small
-		Now: n.world.mono, Office: carrier{n}, Members: roster{n}, Owners: owners{o}, Gateway: gate{n}, Sessions: gate{n}, Follows: n.follows,
+		Now: n.world.mono, Transport: carrier{n}, Members: roster{n}, Local: owners{o}, Receiver: gate{n}, Sessions: gate{n}, Follows: n.follows,
 	})
 	if n.belongs {
 		o.open()
@@ -38,15 +38,15 @@ func newOffice(n *node) *office {
 // open for connections and other nodes, as the cluster knows the node now.
 func (o *office) open() {
 	n := o.node
-	o.stamp = route.NewStamp(uint16(n.number), uint64(n.incarnation)) //nolint:gosec // small
-	o.exchange.Open(o.stamp, uint32(n.world.shape.shards))            //nolint:gosec // small
+	o.stamp = route.NewIDPrefix(uint16(n.number), uint64(n.incarnation)) //nolint:gosec // small
+	o.exchange.Open(o.stamp, uint32(n.world.shape.shards))               //nolint:gosec // small
 }
 
 // carrier implements route.Office.
 type carrier struct{ *node }
 
-// Body begins one, by its kind.
-func (carrier) Body(k route.Kind, room int) []byte {
+// NewMessage begins one, by its kind.
+func (carrier) NewMessage(k route.Kind, room int) []byte {
 	return append(make([]byte, 0, 1+room), byte(k))
 }
 
@@ -54,16 +54,16 @@ var errFull = errors.New("sim: the link is full")
 
 func (c carrier) Send(to string, body []byte) error {
 	other, kind := c.world.named[to], route.Kind(body[0])
-	if !c.world.net.reliable(c.number, other.number, func() { other.office.exchange.Hear(kind, c.name, body[1:]) },
-		func() { c.office.exchange.Returned(kind, to, [][]byte{body[1:]}) }) {
+	if !c.world.net.reliable(c.number, other.number, func() { other.office.exchange.Receive(kind, c.name, body[1:]) },
+		func() { c.office.exchange.Undelivered(kind, to, [][]byte{body[1:]}) }) {
 		return errFull
 	}
 	return nil
 }
 
-func (c carrier) Loose(to string, body []byte) {
+func (c carrier) SendUnreliable(to string, body []byte) {
 	other := c.world.named[to]
-	c.world.net.loose(c.number, other.number, func() { other.office.exchange.Hear(route.Kind(body[0]), c.name, body[1:]) })
+	c.world.net.loose(c.number, other.number, func() { other.office.exchange.Receive(route.Kind(body[0]), c.name, body[1:]) })
 }
 
 // roster implements route.Members: the view that the node knows.
@@ -111,18 +111,18 @@ func (o owners) Tell(shard uint32, user string, in nodepb.Input) error {
 	return o.node.shards[shard].host.Tell(user, in)
 }
 
-func (o owners) Take(l *wirepb.Letter) { o.mail = append(o.mail, l) }
+func (o owners) Receive(l *wirepb.RelayMessage) { o.mail = append(o.mail, l) }
 
-func (o owners) Disown(ended func(conn route.Conn) bool) {
+func (o owners) EvictStale(ended func(conn route.Conn) bool) {
 	for _, r := range o.node.order {
 		if r.host != nil {
-			r.host.Disown(ended)
+			r.host.EvictSessions(ended)
 		}
 	}
 }
 
-func (o owners) Disowned() bool {
-	return !slices.ContainsFunc(o.node.order, func(r *replica) bool { return r.host != nil && !r.host.Disowned() })
+func (o owners) Evicted() bool {
+	return !slices.ContainsFunc(o.node.order, func(r *replica) bool { return r.host != nil && !r.host.SessionsEvicted() })
 }
 
 // users implements session.Users: the exchange, and what it takes is looked at.
@@ -141,7 +141,7 @@ func (n *node) follows(shard uint32) (number uint16, term uint64, ok bool) {
 	if n.shards[shard] == nil {
 		return 0, 0, false
 	}
-	leader, term, ok := n.shards[shard].group.Follows()
+	leader, term, ok := n.shards[shard].group.LiveLeader()
 	if !ok {
 		return 0, 0, false
 	}
@@ -172,10 +172,10 @@ func (g gate) Unsure(lived func(user string) bool, before time.Time) {
 	g.sessions.Unsure(lived, before)
 }
 
-func (g gate) Parted(lived func(user string) bool) {
+func (g gate) Unreachable(lived func(user string) bool) {
 	g.note("is cut off from some shards")
 	g.world.stats.partings++
-	g.sessions.Parted(lived)
+	g.sessions.Unreachable(lived)
 }
 
 // mine: this life of the node has opened the connection.
@@ -204,32 +204,32 @@ func (o *office) toConn(shard uint32, conn uint64, msg proto.Message) {
 // out between their turns.
 type router struct{ *office }
 
-func (o *office) post(kind wirepb.Letter_Kind, src, dst uint32, number uint64, step *storepb.Step) {
+func (o *office) post(kind wirepb.RelayMessage_Kind, src, dst uint32, number uint64, step *storepb.Step) {
 	if step != nil {
 		step = proto.CloneOf(step)
 	}
-	o.mail = append(o.mail, &wirepb.Letter{Kind: kind, Src: src, Dst: dst, Number: number, Step: step})
+	o.mail = append(o.mail, &wirepb.RelayMessage{Kind: kind, Src: src, Dst: dst, Number: number, Step: step})
 }
 
 // Relay implements host.Router, as those that follow.
 func (r router) Relay(src, dst uint32, number uint64, step *storepb.Step) {
-	r.post(wirepb.Letter_STEP, src, dst, number, step)
+	r.post(wirepb.RelayMessage_STEP, src, dst, number, step)
 }
 
 func (r router) Confirm(src, dst uint32, number uint64) {
-	r.post(wirepb.Letter_CONFIRM, src, dst, number, nil)
+	r.post(wirepb.RelayMessage_CONFIRM, src, dst, number, nil)
 }
 
 func (r router) Resend(src, dst uint32, from uint64) {
-	r.post(wirepb.Letter_RESEND, src, dst, from, nil)
+	r.post(wirepb.RelayMessage_RESEND, src, dst, from, nil)
 }
 
-func (r router) Tell(src, dst uint32, step *storepb.Step) {
-	r.post(wirepb.Letter_TELL, src, dst, 0, step)
+func (r router) RelayEarly(src, dst uint32, step *storepb.Step) {
+	r.post(wirepb.RelayMessage_TELL, src, dst, 0, step)
 }
 
-func (r router) Told(src, dst uint32, step *storepb.Step) {
-	r.post(wirepb.Letter_TOLD, src, dst, 0, step)
+func (r router) ConfirmEarly(src, dst uint32, step *storepb.Step) {
+	r.post(wirepb.RelayMessage_TOLD, src, dst, 0, step)
 }
 
 // deliver hands out the mail: here, or to where the shard is led.
@@ -238,29 +238,29 @@ func (o *office) deliver() {
 	o.mail = nil
 	for _, l := range mail {
 		to := l.GetSrc()
-		if l.GetKind() == wirepb.Letter_STEP || l.GetKind() == wirepb.Letter_TELL {
+		if l.GetKind() == wirepb.RelayMessage_STEP || l.GetKind() == wirepb.RelayMessage_TELL {
 			to = l.GetDst()
 		}
 		if r := o.node.shards[to]; r != nil && r.host.Leading() {
 			hand(r.host, l)
 			continue
 		}
-		o.exchange.Post(to, l)
+		o.exchange.Forward(to, l)
 	}
 }
 
-func hand(s *host.Shard, l *wirepb.Letter) {
+func hand(s *host.Shard, l *wirepb.RelayMessage) {
 	switch l.GetKind() {
-	case wirepb.Letter_STEP:
+	case wirepb.RelayMessage_STEP:
 		_ = s.TakeStep(l.GetSrc(), l.GetNumber(), l.GetStep()) // what is not taken comes again
-	case wirepb.Letter_CONFIRM:
+	case wirepb.RelayMessage_CONFIRM:
 		s.TakeConfirm(l.GetDst(), l.GetNumber())
-	case wirepb.Letter_RESEND:
+	case wirepb.RelayMessage_RESEND:
 		s.TakeResend(l.GetDst(), l.GetNumber())
-	case wirepb.Letter_TELL:
-		s.TakeTell(l.GetSrc(), l.GetStep())
-	case wirepb.Letter_TOLD:
-		s.TakeTold(l.GetStep())
+	case wirepb.RelayMessage_TELL:
+		s.TakeEarlyReceipt(l.GetSrc(), l.GetStep())
+	case wirepb.RelayMessage_TOLD:
+		s.TakeEarlyConfirm(l.GetStep())
 	default:
 	}
 }

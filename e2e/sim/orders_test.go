@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/control"
-	"github.com/rookery-im/rookery/cluster/council"
+	"github.com/rookery-im/rookery/cluster/metarpc"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
@@ -14,7 +14,7 @@ import (
 type order struct {
 	world *world
 	what  string
-	ask   func() *controlpb.Ask
+	ask   func() *controlpb.Request
 	then  func()
 	tries int
 	over  bool
@@ -23,7 +23,7 @@ type order struct {
 // orderLife is how long a node tries to get an answer.
 const orderLife = 5 * time.Second
 
-func (w *world) order(what string, ask func() *controlpb.Ask, then func()) {
+func (w *world) order(what string, ask func() *controlpb.Request, then func()) {
 	o := &order{world: w, what: what, ask: ask, then: then}
 	w.orders++
 	o.try()
@@ -43,7 +43,7 @@ func (o *order) try() {
 	try := o.tries
 	w.note(0, "asks n%d: %s", n.number, o.what)
 	n.post(func() {
-		n.seat.council.Ask(o.ask(), orderLife, func(a *controlpb.Answer, err error) { o.answered(try, council.Verdict(a, err)) })
+		n.seat.metarpc.Call(o.ask(), orderLife, func(a *controlpb.Response, err error) { o.answered(try, metarpc.ResponseError(a, err)) })
 	})
 	// The node may end, or sleep.
 	w.after(orderLife.Microseconds()+second, func() {
@@ -76,8 +76,8 @@ func (o *order) answered(try int, err error) {
 
 // remove a node for good.
 func (w *world) remove(n *node, then func()) {
-	w.order("remove "+n.String(), func() *controlpb.Ask {
-		return &controlpb.Ask{Body: &controlpb.Ask_Remove{Remove: uint32(n.number)}} //nolint:gosec // small
+	w.order("remove "+n.String(), func() *controlpb.Request {
+		return &controlpb.Request{Body: &controlpb.Request_Remove{Remove: uint32(n.number)}} //nolint:gosec // small
 	}, func() {
 		w.fence.charter.hasGone(n)
 		then()
@@ -86,8 +86,8 @@ func (w *world) remove(n *node, then func()) {
 
 // letLeave has a node leave.
 func (w *world) letLeave(n *node, then func()) {
-	w.order(n.String()+" leaves", func() *controlpb.Ask {
-		return &controlpb.Ask{Body: &controlpb.Ask_Leave{Leave: uint32(n.number)}} //nolint:gosec // small
+	w.order(n.String()+" leaves", func() *controlpb.Request {
+		return &controlpb.Request{Body: &controlpb.Request_Leave{Leave: uint32(n.number)}} //nolint:gosec // small
 	}, func() {
 		w.fence.charter.hasLeft(n)
 		then()
@@ -96,8 +96,8 @@ func (w *world) letLeave(n *node, then func()) {
 
 // rotate the keys.
 func (w *world) rotate() {
-	w.order("rotate keys", func() *controlpb.Ask {
-		return &controlpb.Ask{Body: &controlpb.Ask_Rotate{Rotate: &controlpb.Nothing{}}}
+	w.order("rotate keys", func() *controlpb.Request {
+		return &controlpb.Request{Body: &controlpb.Request_Rotate{Rotate: &controlpb.Empty{}}}
 	}, func() {})
 }
 

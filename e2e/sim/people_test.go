@@ -34,7 +34,7 @@ func (w *world) populate() bool {
 			w.devices = append(w.devices, newDevice(w, me, peers))
 		}
 	}
-	w.judge = history.NewJudge(all)
+	w.judge = history.NewChecker(all)
 	return true
 }
 

@@ -22,12 +22,12 @@ type rows struct {
 	live   table
 	frozen *table // while a checkpoint is under way
 	disk   table
-	asOf   table                  // as the last completed checkpoint left it; nil before the first
-	sums   map[shard.Space]uint64 // of the live rows, in no order
-	bytes  int                    // since the last freeze
-	fail   func() bool            // whether the next write fails
-	began  func()                 // told of a freeze
-	parts  int                    // writes that were cut short
+	asOf   table                     // as the last completed checkpoint left it; nil before the first
+	sums   map[shard.KeySpace]uint64 // of the live rows, in no order
+	bytes  int                       // since the last freeze
+	fail   func() bool               // whether the next write fails
+	began  func()                    // told of a freeze
+	parts  int                       // writes that were cut short
 }
 
 // table holds rows by what their keys begin with, up to the user's id.
@@ -38,7 +38,7 @@ type bucket struct {
 	values map[string][]byte
 }
 
-func newRows() *rows { return &rows{live: table{}, disk: table{}, sums: map[shard.Space]uint64{}} }
+func newRows() *rows { return &rows{live: table{}, disk: table{}, sums: map[shard.KeySpace]uint64{}} }
 
 var rowSeed = maphash.MakeSeed()
 
@@ -55,11 +55,11 @@ func sumOf(key string, value []byte) uint64 {
 // replicas of a shard may have theirs under different versions.
 const spaceBytes = 8
 
-func spaceOf(key string) shard.Space {
-	return shard.Space{Group: binary.BigEndian.Uint32([]byte(key[:4])), Version: binary.BigEndian.Uint32([]byte(key[4:8]))}
+func spaceOf(key string) shard.KeySpace {
+	return shard.KeySpace{Group: binary.BigEndian.Uint32([]byte(key[:4])), Version: binary.BigEndian.Uint32([]byte(key[4:8]))}
 }
 
-func prefixOf(s shard.Space) string {
+func prefixOf(s shard.KeySpace) string {
 	return string(mailbox.Space{Shard: s.Group, Version: s.Version}.Prefix())
 }
 
@@ -198,7 +198,7 @@ var errStore = errors.New("sim: the store could not write")
 type frozenRows struct{ r *rows }
 
 func (f frozenRows) Spread(time.Duration) {}
-func (f frozenRows) Hurry()               {}
+func (f frozenRows) Expedite()            {}
 
 func (f frozenRows) Write(context.Context) error {
 	if f.r.fail != nil && f.r.fail() {

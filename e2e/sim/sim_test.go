@@ -106,7 +106,7 @@ func (w *world) standing() (text string) {
 	for _, n := range w.nodes[1:] {
 		for _, r := range n.order {
 			st := r.group.Status()
-			text += fmt.Sprintf("%s shard %d: %v of term %d behind %s, applied %d, %+v\n", n.name, r.shard, st.Role, st.Term, st.LeaderNode, st.Applied, st.Members)
+			text += fmt.Sprintf("%s shard %d: %v of term %d behind %s, applied %d, %+v\n", n.name, r.shard, st.Role, st.Term, st.LeaderNode, st.Applied, st.Replicas)
 		}
 	}
 	return text

@@ -12,8 +12,8 @@ import (
 // snapshots are a node's rows as snapshots see them.
 type snapshots struct{ *rows }
 
-// Cut implements shard.Rows.
-func (s snapshots) Cut(space shard.Space) (shard.Cut, bool) {
+// Snapshot implements shard.Rows.
+func (s snapshots) Snapshot(space shard.KeySpace) (shard.Snapshot, bool) {
 	if s.asOf == nil {
 		return nil, false
 	}
@@ -37,7 +37,7 @@ func (c cut) Scan(from []byte, fn func(key, value []byte) bool) error {
 }
 
 // Load implements shard.Rows.
-func (s snapshots) Load(space shard.Space) shard.Load { return &load{s.rows, prefixOf(space), nil} }
+func (s snapshots) Load(space shard.KeySpace) shard.Load { return &load{s.rows, prefixOf(space), nil} }
 
 type load struct {
 	rows     *rows
@@ -72,7 +72,7 @@ func (l *load) Sync() error {
 }
 
 // Erase implements shard.Rows.
-func (s snapshots) Erase(_ context.Context, space shard.Space) error {
+func (s snapshots) Erase(_ context.Context, space shard.KeySpace) error {
 	list := []table{s.live, s.disk, s.asOf}
 	if s.frozen != nil {
 		list = append(list, *s.frozen)
@@ -85,7 +85,7 @@ func (s snapshots) Erase(_ context.Context, space shard.Space) error {
 }
 
 // Spaces implements shard.Rows.
-func (s snapshots) Spaces() (list []shard.Space) {
+func (s snapshots) Spaces() (list []shard.KeySpace) {
 	for _, name := range slices.Sorted(maps.Keys(s.disk)) {
 		if space := spaceOf(name); !slices.Contains(list, space) {
 			list = append(list, space)
@@ -98,7 +98,7 @@ func (s snapshots) Spaces() (list []shard.Space) {
 func (n *node) ship(node string, body []byte) error {
 	to := n.world.named[node]
 	if !n.world.net.reliable(n.number, to.number, func() {
-		if err := to.set.Take(n.name, body); err != nil {
+		if err := to.set.ReceiveSnapshot(n.name, body); err != nil {
 			n.world.fault("n%d: %w", to.number, err)
 		}
 	}, nil) {

@@ -53,7 +53,7 @@ type world struct {
 	bounds   *bounds
 	places   placement.Map
 	devices  []*device
-	judge    *history.Judge
+	judge    *history.Checker
 	script   []string
 	skip     map[int]bool // faults of the script that do not happen
 	theme    theme
@@ -194,7 +194,7 @@ func (w *world) see(e history.Event) {
 	if w.judge == nil {
 		return
 	}
-	if faults := w.judge.Hear([]history.Event{e}); len(faults) > 0 {
+	if faults := w.judge.Check([]history.Event{e}); len(faults) > 0 {
 		for _, err := range faults {
 			w.fault("%w", err)
 		}
@@ -265,7 +265,7 @@ func (w *world) run() {
 func (w *world) rest() {
 	var missing []error
 	for range 30 {
-		if missing = w.judge.Rest(); len(missing) == 0 || !w.until(second, nil) {
+		if missing = w.judge.CheckAtRest(); len(missing) == 0 || !w.until(second, nil) {
 			break
 		}
 	}

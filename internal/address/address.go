@@ -6,7 +6,7 @@ import "net/netip"
 
 // ClientPrefix returns the prefix that one client typically controls: a single IPv4 address or
 // an IPv6 /64.
-func Household(a netip.Addr) netip.Prefix { return within(a, 32, 64) }
+func ClientPrefix(a netip.Addr) netip.Prefix { return within(a, 32, 64) }
 
 // Network returns the smallest separately routed prefix, which one party may control: a /24 or
 // a /48.

@@ -45,8 +45,8 @@ const (
 
 // Password hasher processes. After a timeout or a failure, the node hashes in its own process.
 const (
-	HasherPatience = 150 * time.Millisecond // for one hash, which normally takes a sixth of that
-	HasherRetry    = time.Minute            // delay before a failed process is replaced
+	HasherTimeout = 150 * time.Millisecond // for one hash, which normally takes a sixth of that
+	HasherRetry   = time.Minute            // delay before a failed process is replaced
 )
 
 // Sends in flight.
@@ -81,16 +81,16 @@ const (
 const (
 	BatchMutations = 4096
 	BatchBytes     = 4 << 20
-	BatchRooms     = 8 << 20     // pooled batch buffers, all shards together
+	BatchBuffers   = 8 << 20     // pooled batch buffers, all shards together
 	OutboxSteps    = 65_536      // unconfirmed outbox messages from one shard to another
-	ActorMail      = 256         // inputs that wait for one actor while it restarts
+	ActorQueue     = 256         // inputs that wait for one actor while it restarts
 	Loaders        = 2           // goroutines that read the rows of actors being activated
 	Loads          = 4096        // activations that wait for them; the loop does further ones itself
 	OutboxRetry    = time.Second // delay before retrying work that found the outbox full
 	LazyDelay      = 25 * time.Millisecond
 	AckDelay       = time.Second // the longest that an ack is deferred
-	HeldAcks       = 8192        // deferred acks of one shard
-	Foretold       = 16          // senders that get an early receipt for one deferred ack; the rest get theirs when it is applied
+	DeferredAcks   = 8192        // deferred acks of one shard
+	EarlyReceipts  = 16          // senders that get an early receipt for one deferred ack; the rest get theirs when it is applied
 )
 
 // Sockets. PendingLow, PendingHigh and PendingMax bound the pending output of one connection.
@@ -120,9 +120,9 @@ const (
 
 // Connection ids have 64 bits: 2 for the kind, 16 for the node number, and the following.
 const (
-	ConnLifeBits       = 6  // distinguish successive incarnations of a node
-	ConnGenerationBits = 18 // 131,072 connections per index and incarnation; then the index is retired
-	ConnIndexBits      = 22 // 2,097,152 concurrent connections on epoll, and as many on the other backend
+	ConnIncarnationBits = 6  // distinguish successive incarnations of a node
+	ConnGenerationBits  = 18 // 131,072 connections per index and incarnation; then the index is retired
+	ConnIndexBits       = 22 // 2,097,152 concurrent connections on epoll, and as many on the other backend
 )
 
 // Times.
@@ -164,32 +164,32 @@ const (
 
 // Links between nodes, each direction of a pair.
 const (
-	PeerFrames = 65_536    // frames that wait to be acknowledged
-	PeerBytes  = 32 << 20  // total size of those frames
-	PeerLoose  = 16 << 20  // queued unreliable messages
-	PeerBody   = 8 << 20   // one message; an entry of BatchBytes must fit
-	PeerBatch  = 256 << 10 // approximate size of one write
+	PeerFrames          = 65_536    // frames that wait to be acknowledged
+	PeerBytes           = 32 << 20  // total size of those frames
+	PeerUnreliableBytes = 16 << 20  // queued unreliable messages
+	PeerMessageBytes    = 8 << 20   // one message; an entry of BatchBytes must fit
+	PeerBatch           = 256 << 10 // approximate size of one write
 
-	OfficeBytes = 32 << 20 // messages from peers that wait for the loop
+	PeerQueueBytes = 32 << 20 // messages from peers that wait for the loop
 )
 
 // Routing between nodes.
 const (
 	NodeNumber      = 1<<16 - 1        // the highest node number
-	RouteBody       = 1 << 20          // approximate size of one batch to a peer
-	RouteOwed       = 65_536           // detaches kept for retry, per peer
+	RouteBatchBytes = 1 << 20          // approximate size of one batch to a peer
+	PendingDetaches = 65_536           // detaches kept for retry, per peer
 	Resubscriptions = 256              // attachments and watches that are sent again in one round of the loop
 	ResubscribeTime = time.Millisecond // the time that a round spends on them
 	HibernatedScan  = 4096             // hibernated sessions scanned in one round after shards have moved
-	Disowned        = 512              // hibernated actors of one shard scanned per tick for stale sessions
-	Detached        = 32               // actors of one shard whose stale sessions are evicted per tick; each may need loading
+	EvictScan       = 512              // hibernated actors of one shard scanned per tick for stale sessions
+	EvictDetach     = 32               // actors of one shard whose stale sessions are evicted per tick; each may need loading
 )
 
 // Final acks: the cursors of ended sessions, kept until they are known to be durable.
 const (
 	FinalAcks     = 65_536           // per node; beyond it a session sends its cursor only once
 	FinalAckRetry = 15 * time.Second // how long one is retried
-	FarewellDrain = 3 * time.Second  // how long a draining node waits for them: other nodes may be draining too
+	FinalAckDrain = 3 * time.Second  // how long a draining node waits for them: other nodes may be draining too
 )
 
 // Membership.
@@ -198,5 +198,5 @@ const (
 	LostMembers = 1024 // unreachable nodes that are still retried
 	// ReplaceAfter is how long a member may be unreachable before its replicas are moved.
 	ReplaceAfter = 10 * time.Minute
-	Questions    = 1024 // a node's open requests to the meta group; more are refused
+	MetaRequests = 1024 // a node's open requests to the meta group; more are refused
 )

@@ -14,7 +14,7 @@ import (
 const clockName = "clock"
 
 // LastTime returns the time that SetLastTime last stored, or the zero time.
-func (d *Dir) Seen() (time.Time, error) {
+func (d *Dir) LastTime() (time.Time, error) {
 	path := filepath.Join(d.path, clockName)
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -32,6 +32,6 @@ func (d *Dir) Seen() (time.Time, error) {
 
 // SetLastTime stores a time of day, to the second, for the next start. It waits for
 // the disk. Any goroutine may call it, one at a time, until Close.
-func (d *Dir) SetSeen(t time.Time) error {
+func (d *Dir) SetLastTime(t time.Time) error {
 	return replace(d.path, clockName, []byte(t.UTC().Format(time.RFC3339)+"\n"))
 }

@@ -99,7 +99,7 @@ func (d *Dir) Prepare(cluster string, o Origin) error {
 
 // SetMembership records which cluster admitted the node, and under which number. It
 // also records the number of shards, without which no user can be located.
-func (d *Dir) Belong(cluster string, number uint16, shards uint32) error {
+func (d *Dir) SetMembership(cluster string, number uint16, shards uint32) error {
 	if d.id.Load().Cluster == cluster && d.id.Load().Number == number {
 		return nil
 	}

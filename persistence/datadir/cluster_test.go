@@ -39,8 +39,8 @@ func TestIncarnations(t *testing.T) {
 	inUse(t, d)
 	d = reopen(t, d)
 	done(t, d.Begin(Joins)) // it was stopped before it had its number
-	done(t, d.Belong(cluster, 1, 64))
-	done(t, d.Belong(cluster, 1, 64))
+	done(t, d.SetMembership(cluster, 1, 64))
+	done(t, d.SetMembership(cluster, 1, 64))
 	for life := uint64(3); life < 5; life++ {
 		d = reopen(t, d)
 		done(t, d.Begin(Joins)) // it may be started with --join, and stays what it is
@@ -52,7 +52,7 @@ func TestIncarnations(t *testing.T) {
 		cluster string
 		number  uint16
 	}{{elsewhere, 1}, {cluster, 2}} {
-		if err := d.Belong(c.cluster, c.number, 64); !errors.Is(err, ErrOrigin) {
+		if err := d.SetMembership(c.cluster, c.number, 64); !errors.Is(err, ErrOrigin) {
 			t.Errorf("belongs to %+v: %v", c, err)
 		}
 	}

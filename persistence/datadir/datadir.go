@@ -205,7 +205,7 @@ func syncDir(path string) error {
 }
 
 // Identity describes the node that owns a data directory.
-type Resident struct {
+type Identity struct {
 	Node    string // UUID; empty if the directory has no identity
 	Cluster string // UUID; empty until it is known
 	// Begun is true if the node has been in use or in a cluster.
@@ -213,13 +213,13 @@ type Resident struct {
 }
 
 // ReadIdentity reads a directory's identity. It takes no lock and creates nothing.
-func Look(path string) (Resident, error) {
+func ReadIdentity(path string) (Identity, error) {
 	id, err := readIdentity(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return Resident{}, nil
+		return Identity{}, nil
 	}
 	if err != nil {
-		return Resident{}, err
+		return Identity{}, err
 	}
-	return Resident{Node: id.Node, Cluster: id.Cluster, Begun: id.State != stateNew || id.Number != 0}, nil
+	return Identity{Node: id.Node, Cluster: id.Cluster, Begun: id.State != stateNew || id.Number != 0}, nil
 }

@@ -59,19 +59,19 @@ func refused(t *testing.T, path string, want error, words ...string) {
 // The time of the last run is read back, and a damaged one is reported.
 func TestLastTime(t *testing.T) {
 	d := open(t, used(t))
-	if seen, err := d.Seen(); err != nil || !seen.IsZero() {
+	if seen, err := d.LastTime(); err != nil || !seen.IsZero() {
 		t.Errorf("before any: %v, %v", seen, err)
 	}
 	at := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
 	for range 2 {
-		done(t, d.SetSeen(at))
-		if seen, err := d.Seen(); err != nil || !seen.Equal(at) {
+		done(t, d.SetLastTime(at))
+		if seen, err := d.LastTime(); err != nil || !seen.Equal(at) {
 			t.Errorf("%v, %v", seen, err)
 		}
 		at = at.Add(time.Hour)
 	}
 	done(t, os.WriteFile(filepath.Join(d.Path(), "clock"), []byte("noon"), 0o600))
-	if _, err := d.Seen(); !errors.Is(err, ErrDamaged) {
+	if _, err := d.LastTime(); !errors.Is(err, ErrDamaged) {
 		t.Errorf("noon: %v", err)
 	}
 }

@@ -102,7 +102,7 @@ func (l *Log) stageCheckpoints(checkpoints []Checkpoint) ([]savedCheckpoint, err
 }
 
 // own returns a deep copy of c that always has a ConfState.
-func (g *Group) own(c Checkpoint) Checkpoint {
+func (g *RaftGroup) own(c Checkpoint) Checkpoint {
 	c.Data = slices.Clone(c.Data)
 	switch {
 	case c.ConfState != nil:
@@ -128,7 +128,7 @@ func (l *Log) dropSegments(entries uint32) error {
 		needed-- // nothing was written to the newest yet
 	}
 	needed = min(needed, entries)
-	shared := slices.ContainsFunc(l.order, (*Group).shared)
+	shared := slices.ContainsFunc(l.order, (*RaftGroup).shared)
 	n := slices.IndexFunc(l.segments, func(s *segment) bool { return s.seq >= needed })
 	if shared {
 		for budget := l.cfg.RetainBytes - int(l.segments[max(n-1, 0)].size); n > 0 && budget >= 0 && l.segments[n-1].seq > l.unreadable; budget -= int(l.segments[max(n-1, 0)].size) {
@@ -175,7 +175,7 @@ func (l *Log) drop(s *segment) error {
 }
 
 // ReleaseSpace removes the files that are kept for reuse, to free disk space.
-func (l *Log) Shed() error {
+func (l *Log) ReleaseSpace() error {
 	l.saving.Lock()
 	defer l.saving.Unlock()
 	l.mu.Lock()

@@ -50,8 +50,8 @@ func TestConcurrentUse(t *testing.T) {
 	wg.Wait()
 	for range 2 {
 		for id := uint32(1); id <= groups; id++ {
-			first, _ := l.Group(id).FirstIndex()
-			wantEntries(t, l.Group(id), entries(id, first, rounds, 1))
+			first, _ := l.RaftGroup(id).FirstIndex()
+			wantEntries(t, l.RaftGroup(id), entries(id, first, rounds, 1))
 		}
 		must(t, l.Close())
 		l = mustOpen(t, cfg)
@@ -62,8 +62,8 @@ func TestConcurrentUse(t *testing.T) {
 func checkpointHalf(l *raftlog.Log, groups uint32) error {
 	var all []raftlog.Checkpoint
 	for id := uint32(1); id <= groups; id++ {
-		first, _ := l.Group(id).FirstIndex()
-		last, _ := l.Group(id).LastIndex()
+		first, _ := l.RaftGroup(id).FirstIndex()
+		last, _ := l.RaftGroup(id).LastIndex()
 		if index := (first + last) / 2; index >= first {
 			all = append(all, raftlog.Checkpoint{Group: id, Index: index, Term: 1})
 		}
@@ -73,9 +73,9 @@ func checkpointHalf(l *raftlog.Log, groups uint32) error {
 
 func readSome(l *raftlog.Log, groups uint32) error {
 	for id := uint32(1); id <= groups; id++ {
-		first, _ := l.Group(id).FirstIndex()
-		last, _ := l.Group(id).LastIndex()
-		ents, err := l.Group(id).Entries(first, last+1, noLimit)
+		first, _ := l.RaftGroup(id).FirstIndex()
+		last, _ := l.RaftGroup(id).LastIndex()
+		ents, err := l.RaftGroup(id).Entries(first, last+1, noLimit)
 		if errors.Is(err, raft.ErrCompacted) || errors.Is(err, raft.ErrUnavailable) {
 			continue
 		}

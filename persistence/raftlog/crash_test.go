@@ -95,7 +95,7 @@ func (m *model) differs(l *raftlog.Log) string {
 }
 
 func (g *modelGroup) differs(id uint32, l *raftlog.Log) string {
-	s := l.Group(id)
+	s := l.RaftGroup(id)
 	hs, _, _ := s.InitialState()
 	term, vote, commit := g.term, g.vote, max(g.commit, g.index)
 	if g.indexTerm > term {
@@ -130,7 +130,7 @@ func (g *modelGroup) differs(id uint32, l *raftlog.Log) string {
 
 // retainedDiffers checks the entries before the checkpoint. Any number may be retained, but
 // they must be correct.
-func (g *modelGroup) retainedDiffers(s *raftlog.Group) string {
+func (g *modelGroup) retainedDiffers(s *raftlog.RaftGroup) string {
 	first, _ := s.FirstIndex()
 	n := g.index + 1 - first
 	if first > g.index+1 || n > uint64(len(g.below)) {
@@ -487,7 +487,7 @@ func TestEmptySegmentHoldsNoState(t *testing.T) {
 	for range 2 {
 		l = mustOpen(t, small(d))
 		must(t, l.SaveCheckpoints(nil))
-		if hs, _, _ := l.Group(2).InitialState(); hs.GetTerm() != 5 || hs.GetVote() != 6 {
+		if hs, _, _ := l.RaftGroup(2).InitialState(); hs.GetTerm() != 5 || hs.GetVote() != 6 {
 			t.Fatalf("hard state %v", hs)
 		}
 		d.Kill()

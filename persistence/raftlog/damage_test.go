@@ -206,13 +206,13 @@ func TestTornTail(t *testing.T) {
 	unwritten(d, firstSegment, begin, end-512)
 	for range 2 {
 		l = mustOpen(t, small(d))
-		wantEntries(t, l.Group(1), entries(1, 1, 1, 1))
+		wantEntries(t, l.RaftGroup(1), entries(1, 1, 1, 1))
 		if n := used(d, firstSegment); n > begin {
 			t.Fatalf("%d bytes left after the end", n-begin)
 		}
 		must(t, l.Append([]raftlog.Update{{Group: 1, Entries: entries(1, 2, 3, 7)}}))
 		must(t, l.Append([]raftlog.Update{{Group: 1, Entries: entries(1, 2, 2, 8)}}))
-		wantEntries(t, l.Group(1), append(entries(1, 1, 1, 1), entries(1, 2, 2, 8)...))
+		wantEntries(t, l.RaftGroup(1), append(entries(1, 1, 1, 1), entries(1, 2, 2, 8)...))
 		d.PowerCut(faultdisk.Nothing)
 	}
 }
@@ -306,7 +306,7 @@ func TestDiskFull(t *testing.T) {
 	d.SetCapacity(0)
 	l = mustOpen(t, small(d))
 	defer l.Close()
-	wantEntries(t, l.Group(1), entries(1, 1, i-1, 1))
+	wantEntries(t, l.RaftGroup(1), entries(1, 1, i-1, 1))
 }
 
 // After a failed sync the kernel may hold as clean what the disk does not
@@ -336,10 +336,10 @@ func TestSyncFails(t *testing.T) {
 	// what Open shows is durable all the same.
 	d.Kill()
 	l = mustOpen(t, small(d))
-	last, _ := l.Group(1).LastIndex()
+	last, _ := l.RaftGroup(1).LastIndex()
 	d.PowerCut(faultdisk.Nothing)
 	l = mustOpen(t, small(d))
-	wantEntries(t, l.Group(1), entries(1, 1, last, 1))
+	wantEntries(t, l.RaftGroup(1), entries(1, 1, last, 1))
 }
 
 // What is read back is checked again.
@@ -349,9 +349,9 @@ func TestReadBackChecked(t *testing.T) {
 	cfg.GroupTailBytes = 1
 	l := mustOpen(t, cfg)
 	must(t, l.Append([]raftlog.Update{{Group: 1, Entries: entries(1, 1, 9, 1)}}))
-	wantEntries(t, l.Group(1), entries(1, 1, 9, 1))
+	wantEntries(t, l.RaftGroup(1), entries(1, 1, 9, 1))
 	d.Bytes(firstSegment)[used(d, firstSegment)-20] ^= 1
-	if _, err := l.Group(1).Entries(1, 10, noLimit); !errors.Is(err, raftlog.ErrDamaged) {
+	if _, err := l.RaftGroup(1).Entries(1, 10, noLimit); !errors.Is(err, raftlog.ErrDamaged) {
 		t.Fatal(err)
 	}
 	if err := l.Append(nil); !errors.Is(err, raftlog.ErrDamaged) {

@@ -32,8 +32,8 @@ func Example() {
 		log.Print(err)
 		return
 	}
-	last, _ := l.Group(1).LastIndex()
-	read, _ := l.Group(1).Entries(1, last+1, 1<<20)
+	last, _ := l.RaftGroup(1).LastIndex()
+	read, _ := l.RaftGroup(1).Entries(1, last+1, 1<<20)
 	for _, e := range read {
 		fmt.Printf("%s\n", e.GetData())
 	}

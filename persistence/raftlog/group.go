@@ -13,7 +13,7 @@ import (
 //
 // It keeps working after the log has failed, because its content is still what was written and
 // Raft panics on storage errors. Append and Sync report the failure.
-type Group struct {
+type RaftGroup struct {
 	// Immutable.
 	id  uint32
 	log *Log
@@ -30,7 +30,7 @@ type Group struct {
 	round      uint64
 }
 
-var _ raft.Storage = (*Group)(nil)
+var _ raft.Storage = (*RaftGroup)(nil)
 
 // span locates the frame that holds the entries from index up to the next span.
 type span struct {
@@ -44,7 +44,7 @@ type termStart struct{ index, term uint64 }
 // InitialState returns the hard state and the checkpoint's ConfState.
 // A checkpoint implies a commit index and a term, so that one that begins a
 // group, or was received from a leader, needs no hard state of its own.
-func (g *Group) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
+func (g *RaftGroup) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
 	g.log.mu.Lock()
 	defer g.log.mu.Unlock()
 	conf := new(raftpb.ConfState)
@@ -58,7 +58,7 @@ func (g *Group) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
 	return hs.message(), conf, nil
 }
 
-func (g *Group) effectiveHardState() hardState {
+func (g *RaftGroup) effectiveHardState() hardState {
 	hs := g.hardState
 	if hs.term < g.checkpoint.Term {
 		hs.term, hs.vote = g.checkpoint.Term, 0
@@ -69,7 +69,7 @@ func (g *Group) effectiveHardState() hardState {
 
 // Entries returns entries lo to hi-1, at least one, and no more than maxSize
 // encoded bytes of them.
-func (g *Group) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
+func (g *RaftGroup) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	g.log.mu.Lock()
 	defer g.log.mu.Unlock()
 	switch {
@@ -88,7 +88,7 @@ func (g *Group) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 }
 
 // Term returns the term of entry i, from the one before the first to the last.
-func (g *Group) Term(i uint64) (uint64, error) {
+func (g *RaftGroup) Term(i uint64) (uint64, error) {
 	g.log.mu.Lock()
 	defer g.log.mu.Unlock()
 	switch {
@@ -100,7 +100,7 @@ func (g *Group) Term(i uint64) (uint64, error) {
 	return g.term(i), nil
 }
 
-func (g *Group) term(i uint64) uint64 {
+func (g *RaftGroup) term(i uint64) uint64 {
 	if i == g.checkpoint.Index {
 		return g.checkpoint.Term
 	}
@@ -112,7 +112,7 @@ func (g *Group) term(i uint64) uint64 {
 }
 
 // LastIndex returns the index of the last entry, or the checkpoint's.
-func (g *Group) LastIndex() (uint64, error) {
+func (g *RaftGroup) LastIndex() (uint64, error) {
 	g.log.mu.Lock()
 	defer g.log.mu.Unlock()
 	return g.last, nil
@@ -120,7 +120,7 @@ func (g *Group) LastIndex() (uint64, error) {
 
 // FirstIndex returns the index after the checkpoint, or an earlier one if entries are
 // retained.
-func (g *Group) FirstIndex() (uint64, error) {
+func (g *RaftGroup) FirstIndex() (uint64, error) {
 	g.log.mu.Lock()
 	defer g.log.mu.Unlock()
 	return g.first(), nil
@@ -128,7 +128,7 @@ func (g *Group) FirstIndex() (uint64, error) {
 
 // first returns the first readable index. Raft also asks for the term of the entry before it,
 // which must be the checkpoint or a retained entry.
-func (g *Group) first() uint64 {
+func (g *RaftGroup) first() uint64 {
 	if len(g.spans) == 0 || g.spans[0].index > g.checkpoint.Index || !g.shared() {
 		return g.checkpoint.Index + 1
 	}
@@ -136,13 +136,13 @@ func (g *Group) first() uint64 {
 }
 
 // shared reports whether the group has replicas elsewhere, which may be behind.
-func (g *Group) shared() bool {
+func (g *RaftGroup) shared() bool {
 	c := g.checkpoint.ConfState
 	return len(c.GetVoters())+len(c.GetLearners())+len(c.GetVotersOutgoing()) > 1
 }
 
 // Snapshot returns the checkpoint's metadata, without data.
-func (g *Group) Snapshot() (*raftpb.Snapshot, error) {
+func (g *RaftGroup) Snapshot() (*raftpb.Snapshot, error) {
 	g.log.mu.Lock()
 	defer g.log.mu.Unlock()
 	conf := new(raftpb.ConfState)
@@ -157,15 +157,15 @@ func (g *Group) Snapshot() (*raftpb.Snapshot, error) {
 }
 
 // tailFirst is the index of the first entry in memory, last+1 if none is.
-func (g *Group) tailFirst() uint64 { return g.last + 1 - uint64(len(g.tail)) }
+func (g *RaftGroup) tailFirst() uint64 { return g.last + 1 - uint64(len(g.tail)) }
 
 // findSpan returns the span that holds entry i.
-func (g *Group) findSpan(i uint64) int {
+func (g *RaftGroup) findSpan(i uint64) int {
 	return sort.Search(len(g.spans), func(n int) bool { return g.spans[n].index > i }) - 1
 }
 
 // spanEnd returns the first index after span i.
-func (g *Group) spanEnd(i int) uint64 {
+func (g *RaftGroup) spanEnd(i int) uint64 {
 	if i+1 < len(g.spans) {
 		return g.spans[i+1].index
 	}
@@ -174,7 +174,7 @@ func (g *Group) spanEnd(i int) uint64 {
 
 // beginEntries records that entries from first on are at that position, replacing any that the
 // log held. The caller then calls addTerm for each entry.
-func (g *Group) beginEntries(first uint64, at position) {
+func (g *RaftGroup) beginEntries(first uint64, at position) {
 	if first <= g.last {
 		g.dropTail(first)
 		n := sort.Search(len(g.spans), func(n int) bool { return g.spans[n].index >= first })
@@ -187,7 +187,7 @@ func (g *Group) beginEntries(first uint64, at position) {
 }
 
 // addTerm records one more entry.
-func (g *Group) addTerm(term uint64) {
+func (g *RaftGroup) addTerm(term uint64) {
 	g.last++
 	if n := len(g.terms); n == 0 || g.terms[n-1].term != term {
 		g.terms = append(g.terms, termStart{g.last, term})
@@ -196,7 +196,7 @@ func (g *Group) addTerm(term uint64) {
 
 // dropTail drops the cached entries from first on. Raft holds slices of the tail, so elements
 // are never overwritten: the next append copies.
-func (g *Group) dropTail(first uint64) {
+func (g *RaftGroup) dropTail(first uint64) {
 	keep := uint64(0)
 	if from := g.tailFirst(); first > from {
 		keep = min(first-from, uint64(len(g.tail)))
@@ -206,13 +206,13 @@ func (g *Group) dropTail(first uint64) {
 }
 
 // addTail caches entries that follow the tail.
-func (g *Group) addTail(ents []*raftpb.Entry) {
+func (g *RaftGroup) addTail(ents []*raftpb.Entry) {
 	g.tail = append(g.tail, ents...)
 	g.account(ents, 1)
 }
 
 // evict drops the oldest entries from memory until at most keep bytes are left.
-func (g *Group) evict(keep int) {
+func (g *RaftGroup) evict(keep int) {
 	n, left := 0, g.tailBytes
 	for ; n < len(g.tail) && left > keep; n++ {
 		left -= memorySize(g.tail[n])
@@ -221,7 +221,7 @@ func (g *Group) evict(keep int) {
 	g.tail = slices.Clone(g.tail[n:])
 }
 
-func (g *Group) account(ents []*raftpb.Entry, sign int) {
+func (g *RaftGroup) account(ents []*raftpb.Entry, sign int) {
 	for _, e := range ents {
 		g.tailBytes += sign * memorySize(e)
 		g.log.tailBytes += sign * memorySize(e)
@@ -229,7 +229,7 @@ func (g *Group) account(ents []*raftpb.Entry, sign int) {
 }
 
 // install moves the group's beginning to the checkpoint.
-func (g *Group) install(s savedCheckpoint) {
+func (g *RaftGroup) install(s savedCheckpoint) {
 	c := s.Checkpoint
 	if c.Reset {
 		g.hardState = hardState{}
@@ -257,14 +257,14 @@ func (g *Group) install(s savedCheckpoint) {
 }
 
 // trim forgets what is in segments before that one.
-func (g *Group) trim(oldest uint32) {
+func (g *RaftGroup) trim(oldest uint32) {
 	if len(g.spans) > 0 && g.spans[0].at.seg < oldest {
 		g.forget(sort.Search(len(g.spans), func(n int) bool { return g.spans[n].at.seg >= oldest }))
 	}
 }
 
 // forget drops the first n spans and their terms.
-func (g *Group) forget(n int) {
+func (g *RaftGroup) forget(n int) {
 	if n <= 0 {
 		return
 	}
@@ -280,12 +280,12 @@ func (g *Group) forget(n int) {
 
 // replaces reports whether the checkpoint replaces the log, because the log ends before it or
 // has another term there.
-func (g *Group) replaces(c Checkpoint) bool {
+func (g *RaftGroup) replaces(c Checkpoint) bool {
 	return c.Index > g.last || c.Index > g.checkpoint.Index && g.term(c.Index) != c.Term
 }
 
 // state returns the group's record for a state frame.
-func (g *Group) state() groupState {
+func (g *RaftGroup) state() groupState {
 	return groupState{
 		group:      g.id,
 		hardState:  g.hardState,

@@ -34,8 +34,8 @@ type Log struct {
 
 	mu         sync.Mutex
 	failed     error // guarded by mu, as is all that follows
-	groups     map[uint32]*Group
-	order      []*Group
+	groups     map[uint32]*RaftGroup
+	order      []*RaftGroup
 	segments   []*segment // ascending; the last one is written to
 	synced     position
 	spare      *spare   // the next segment, from half of the current one on
@@ -51,22 +51,22 @@ type Log struct {
 
 // stagedUpdate is an update that is encoded and not yet written.
 type stagedUpdate struct {
-	group  *Group
+	group  *RaftGroup
 	update *Update
 	off    int // of its frame in buf
 }
 
 // RaftGroup returns the storage of a group. A new group is empty.
-func (l *Log) Group(id uint32) *Group {
+func (l *Log) RaftGroup(id uint32) *RaftGroup {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.group(id)
 }
 
-func (l *Log) group(id uint32) *Group {
+func (l *Log) group(id uint32) *RaftGroup {
 	g := l.groups[id]
 	if g == nil {
-		g = &Group{id: id, log: l}
+		g = &RaftGroup{id: id, log: l}
 		l.groups[id] = g
 		l.order = append(l.order, g)
 	}
@@ -133,7 +133,7 @@ func (l *Log) stage(updates []Update) error {
 // check refuses entries that leave a gap, start at or before the checkpoint or are not
 // consecutive, and a commit index beyond the last entry. Open would report any of these as
 // damage.
-func (g *Group) check(u *Update) error {
+func (g *RaftGroup) check(u *Update) error {
 	if err := g.checkEntries(u.Entries); err != nil {
 		return err
 	}
@@ -143,7 +143,7 @@ func (g *Group) check(u *Update) error {
 	return nil
 }
 
-func (g *Group) checkEntries(ents []*raftpb.Entry) error {
+func (g *RaftGroup) checkEntries(ents []*raftpb.Entry) error {
 	if len(ents) == 0 {
 		return nil
 	}
@@ -161,7 +161,7 @@ func (g *Group) checkEntries(ents []*raftpb.Entry) error {
 	return nil
 }
 
-func (l *Log) apply(g *Group, u *Update, at position) {
+func (l *Log) apply(g *RaftGroup, u *Update, at position) {
 	if hs := u.HardState; hs != nil {
 		g.hardState = hardState{hs.GetTerm(), hs.GetVote(), hs.GetCommit()}
 	}

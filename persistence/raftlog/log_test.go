@@ -59,7 +59,7 @@ func must(t testing.TB, err error) {
 }
 
 // wantEntries asserts what the storage returns for its whole range.
-func wantEntries(t testing.TB, g *raftlog.Group, want []*raftpb.Entry) {
+func wantEntries(t testing.TB, g *raftlog.RaftGroup, want []*raftpb.Entry) {
 	t.Helper()
 	first, _ := g.FirstIndex()
 	last, _ := g.LastIndex()
@@ -97,14 +97,14 @@ func TestLogReopens(t *testing.T) {
 	must(t, l.Append([]raftlog.Update{{Group: 2, HardState: hardState(3, 9, 3)}}))
 	must(t, l.Sync())
 	for range 2 {
-		wantEntries(t, l.Group(1), append(entries(1, 1, 3, 1), entries(1, 4, 7, 2)...))
-		wantEntries(t, l.Group(2), entries(2, 1, 3, 1))
-		hs, conf, err := l.Group(1).InitialState()
+		wantEntries(t, l.RaftGroup(1), append(entries(1, 1, 3, 1), entries(1, 4, 7, 2)...))
+		wantEntries(t, l.RaftGroup(2), entries(2, 1, 3, 1))
+		hs, conf, err := l.RaftGroup(1).InitialState()
 		must(t, err)
 		if !proto.Equal(hs, hardState(2, 0, 2)) || conf == nil {
 			t.Fatalf("hard state %v", hs)
 		}
-		if hs, _, _ := l.Group(3).InitialState(); hs != nil {
+		if hs, _, _ := l.RaftGroup(3).InitialState(); hs != nil {
 			t.Fatalf("an empty group has the hard state %v", hs)
 		}
 		must(t, l.Close())
@@ -116,7 +116,7 @@ func TestLogReopens(t *testing.T) {
 func TestStorageRange(t *testing.T) {
 	l := mustOpen(t, raftlog.Config{Dir: t.TempDir(), SegmentBytes: 64 << 10})
 	defer l.Close()
-	g := l.Group(1)
+	g := l.RaftGroup(1)
 	must(t, l.Append([]raftlog.Update{{Group: 1, Entries: entries(1, 1, 9, 1)}}))
 	conf := &raftpb.ConfState{Voters: []uint64{7}} // alone: nothing is retained
 	must(t, l.SaveCheckpoints([]raftlog.Checkpoint{{Group: 1, Index: 4, Term: 1, ConfState: conf, Data: []byte("x")}}))
@@ -163,7 +163,7 @@ func TestCheckpointBeginsGroup(t *testing.T) {
 	must(t, l.Close())
 	l = mustOpen(t, cfg)
 	defer l.Close()
-	node, err := raft.NewRawNode(&raft.Config{ID: 3, ElectionTick: 10, HeartbeatTick: 1, Storage: l.Group(5),
+	node, err := raft.NewRawNode(&raft.Config{ID: 3, ElectionTick: 10, HeartbeatTick: 1, Storage: l.RaftGroup(5),
 		Logger:        &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)},
 		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 8, Applied: 1, PreVote: true, CheckQuorum: true})
 	must(t, err)
@@ -197,7 +197,7 @@ func TestAppendRefuses(t *testing.T) {
 		}
 	}
 	must(t, l.Append([]raftlog.Update{{Group: 1, Entries: entries(1, 4, 4, 1)}, {Group: 1, Entries: entries(1, 5, 5, 1)}}))
-	wantEntries(t, l.Group(1), entries(1, 1, 5, 1))
+	wantEntries(t, l.RaftGroup(1), entries(1, 1, 5, 1))
 }
 
 // Segments go when every group's entries in them are checkpointed, and hard
@@ -227,8 +227,8 @@ func TestSegmentsDropped(t *testing.T) {
 	must(t, l.Close())
 	l = mustOpen(t, cfg)
 	defer l.Close()
-	wantEntries(t, l.Group(1), entries(1, 491, 500, 1))
-	if hs, _, _ := l.Group(9).InitialState(); !proto.Equal(hs, hardState(4, 2, 0)) {
+	wantEntries(t, l.RaftGroup(1), entries(1, 491, 500, 1))
+	if hs, _, _ := l.RaftGroup(9).InitialState(); !proto.Equal(hs, hardState(4, 2, 0)) {
 		t.Fatalf("hard state %v", hs)
 	}
 	if c, ok := l.Checkpoint(8); !ok || c.Index != 11 || c.Term != 3 || string(c.Data) != "kept" {
@@ -256,8 +256,8 @@ func TestTailBounded(t *testing.T) {
 		for i := uint64(1); i <= 300; i++ {
 			want = append(want, entries(id, i, i, 1+i/100)...)
 		}
-		wantEntries(t, l.Group(id), want)
-		some, err := l.Group(id).Entries(200, 301, 500)
+		wantEntries(t, l.RaftGroup(id), want)
+		some, err := l.RaftGroup(id).Entries(200, 301, 500)
 		must(t, err)
 		size := 0
 		for _, e := range want[199 : 199+len(some)+1] {
@@ -279,7 +279,7 @@ func TestTailOfALoneGroup(t *testing.T) {
 		for i := uint64(1); i <= 300; i++ {
 			must(t, l.Append([]raftlog.Update{{Group: 1, Entries: entries(1, i, i, 1)}}))
 		}
-		wantEntries(t, l.Group(1), entries(1, 1, 300, 1))
+		wantEntries(t, l.RaftGroup(1), entries(1, 1, 300, 1))
 		return l.Stats().Tail
 	}
 	if lone, shared := tail(1), tail(1, 2, 3); lone == 0 || lone > shared/8 {
@@ -304,7 +304,7 @@ func TestLargeUpdate(t *testing.T) {
 	must(t, l.Close())
 	l = mustOpen(t, cfg)
 	defer l.Close()
-	wantEntries(t, l.Group(1), want)
+	wantEntries(t, l.RaftGroup(1), want)
 }
 
 // A directory that a log was in is not begun again.

@@ -8,7 +8,7 @@ import (
 )
 
 // readEntries reads entries from the segments, and then from the cached tail.
-func (g *Group) readEntries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
+func (g *RaftGroup) readEntries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	var ents []*raftpb.Entry
 	var size uint64
 	first := g.tailFirst()

@@ -23,7 +23,7 @@ func (l *Log) Repair() error {
 	}
 	// Close errors do not matter: the files are read again.
 	_ = l.closeFiles()
-	l.groups, l.order = make(map[uint32]*Group), nil
+	l.groups, l.order = make(map[uint32]*RaftGroup), nil
 	l.tailBytes, l.nextEvict = 0, 0
 	// A log existed, so it must not be created again.
 	if err := l.open(Refuse); err != nil {

@@ -40,7 +40,7 @@ func TestFullDiskIsOutlived(t *testing.T) {
 	}
 	d.SetCapacity(0)
 	must(t, l.Repair())
-	wantEntries(t, l.Group(1), want)
+	wantEntries(t, l.RaftGroup(1), want)
 	next := uint64(len(want)) + 1
 	for i := next; i < next+200; i++ {
 		must(t, l.Append([]raftlog.Update{{Group: 1, Entries: entries(1, i, i, 1)}}))
@@ -49,7 +49,7 @@ func TestFullDiskIsOutlived(t *testing.T) {
 	must(t, l.Close())
 	d.Kill()
 	l = mustOpen(t, small(d))
-	wantEntries(t, l.Group(1), want)
+	wantEntries(t, l.RaftGroup(1), want)
 	must(t, l.Close())
 }
 
@@ -99,7 +99,7 @@ func TestRepairBeginsNothing(t *testing.T) {
 	must(t, l.Append([]raftlog.Update{{Group: 1, Entries: entries(1, 1, 3, 1)}}))
 	must(t, l.Sync())
 	must(t, l.Repair())
-	wantEntries(t, l.Group(1), entries(1, 1, 3, 1))
+	wantEntries(t, l.RaftGroup(1), entries(1, 1, 3, 1))
 	d.SetFault(func(op faultdisk.Op, _ string) error {
 		if op == faultdisk.Sync {
 			return syscall.EIO

@@ -45,23 +45,23 @@ func TestEntriesAreRetained(t *testing.T) {
 			if n := l.Stats().Segments; n > c.most || n < c.least {
 				t.Errorf("%d segments, want %d to %d", n, c.least, c.most)
 			}
-			before, err := l.Group(1).FirstIndex()
+			before, err := l.RaftGroup(1).FirstIndex()
 			must(t, err)
 			for range 2 {
-				first, err := l.Group(1).FirstIndex()
+				first, err := l.RaftGroup(1).FirstIndex()
 				must(t, err)
 				if kept := int(last + 1 - first); c.least > 1 && (kept < 30 || first != before) || c.least == 1 && kept > 16 {
 					t.Errorf("first entry %d of %d", first, last)
 				}
-				if _, err := l.Group(1).Entries(first-1, last+1, noLimit); !errors.Is(err, raft.ErrCompacted) {
+				if _, err := l.RaftGroup(1).Entries(first-1, last+1, noLimit); !errors.Is(err, raft.ErrCompacted) {
 					t.Errorf("entry %d: %v", first-1, err)
 				}
 				if first <= last {
-					ents, err := l.Group(1).Entries(first, last+1, noLimit)
+					ents, err := l.RaftGroup(1).Entries(first, last+1, noLimit)
 					if must(t, err); len(ents) != int(last-first+1) {
 						t.Errorf("%d entries from %d on", len(ents), first)
 					}
-					if term, err := l.Group(1).Term(first - 1); term != 1 || err != nil {
+					if term, err := l.RaftGroup(1).Term(first - 1); term != 1 || err != nil {
 						t.Errorf("term before the first: %d, %v", term, err)
 					}
 				}
@@ -97,7 +97,7 @@ func retainedCannotBeRead(t *testing.T, more int) {
 	for range 10 {
 		write(10)
 	}
-	first, err := l.Group(1).FirstIndex()
+	first, err := l.RaftGroup(1).FirstIndex()
 	must(t, err)
 	names, err := d.List()
 	must(t, err)
@@ -106,14 +106,14 @@ func retainedCannotBeRead(t *testing.T, more int) {
 	for i := 600; i < 16<<10; i += 512 {
 		d.Bytes(oldest)[i]++
 	}
-	if _, err := l.Group(1).Entries(first, last+1, noLimit); !errors.Is(err, raft.ErrCompacted) {
+	if _, err := l.RaftGroup(1).Entries(first, last+1, noLimit); !errors.Is(err, raft.ErrCompacted) {
 		t.Fatal(err)
 	}
-	now, err := l.Group(1).FirstIndex()
+	now, err := l.RaftGroup(1).FirstIndex()
 	if must(t, err); now <= first || now > last-20 {
 		t.Errorf("the first entry is %d, and was %d of %d", now, first, last)
 	}
-	ents, err := l.Group(1).Entries(now, last+1, noLimit)
+	ents, err := l.RaftGroup(1).Entries(now, last+1, noLimit)
 	if must(t, err); len(ents) != int(last+1-now) {
 		t.Errorf("%d entries from %d on", len(ents), now)
 	}
@@ -140,17 +140,17 @@ func TestGroupIsReset(t *testing.T) {
 		if !ok || c.Index != 0 || c.Reset || string(c.Data) != "gone" || len(c.ConfState.GetVoters()) != 0 {
 			t.Errorf("checkpoint %+v, %v", c, ok)
 		}
-		if hs, _, _ := l.Group(3).InitialState(); hs != nil {
+		if hs, _, _ := l.RaftGroup(3).InitialState(); hs != nil {
 			t.Errorf("hard state %v", hs)
 		}
-		if last, _ := l.Group(3).LastIndex(); last != 0 || !slices.Equal(l.Groups(), []uint32{3}) {
+		if last, _ := l.RaftGroup(3).LastIndex(); last != 0 || !slices.Equal(l.Groups(), []uint32{3}) {
 			t.Errorf("last %d, groups %d", last, l.Groups())
 		}
 		must(t, l.Close())
 		l = mustOpen(t, cfg)
 	}
 	must(t, l.SaveCheckpoints([]raftlog.Checkpoint{{Group: 3, Index: 4, Term: 2, ConfState: &raftpb.ConfState{Voters: []uint64{8}}}}))
-	if hs, _, _ := l.Group(3).InitialState(); hs.GetTerm() != 2 || hs.GetVote() != 0 || hs.GetCommit() != 4 {
+	if hs, _, _ := l.RaftGroup(3).InitialState(); hs.GetTerm() != 2 || hs.GetVote() != 0 || hs.GetCommit() != 4 {
 		t.Errorf("hard state %v", hs)
 	}
 	must(t, l.Close())
@@ -206,6 +206,6 @@ func TestReplacedEntriesAreKept(t *testing.T) {
 	must(t, l.SaveCheckpoints([]raftlog.Checkpoint{{Group: 2, Index: last, Term: 1}}))
 	fault.PowerCut(faultdisk.Nothing)
 	l = mustOpen(t, cfg)
-	wantEntries(t, l.Group(1), entries(1, 1, 3, 1))
+	wantEntries(t, l.RaftGroup(1), entries(1, 1, 3, 1))
 	must(t, l.Close())
 }

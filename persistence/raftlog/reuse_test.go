@@ -20,7 +20,7 @@ func TestSegmentsAreUsedAgain(t *testing.T) {
 		}
 		return nil
 	})
-	next, _ := l.Group(3).LastIndex()
+	next, _ := l.RaftGroup(3).LastIndex()
 	for i := next + 1; i < next+200; i++ {
 		u := raftlog.Update{Group: 3, Entries: entries(1, i, i, 1)}
 		c := []raftlog.Checkpoint{{Group: 3, Index: i, Term: 1}}
@@ -51,7 +51,7 @@ func TestShed(t *testing.T) {
 		return slices.ContainsFunc(d.Names(), func(name string) bool { return strings.HasSuffix(name, ".old") })
 	}
 	grow := func() (last uint64) {
-		next, _ := l.Group(3).LastIndex()
+		next, _ := l.RaftGroup(3).LastIndex()
 		for last = next + 1; ; last++ {
 			u := raftlog.Update{Group: 3, Entries: entries(1, last, last, 1)}
 			must(t, l.Append([]raftlog.Update{u}))
@@ -66,10 +66,10 @@ func TestShed(t *testing.T) {
 	if !kept() {
 		t.Fatalf("nothing to shed among %q", d.Names())
 	}
-	if must(t, l.Shed()); kept() {
+	if must(t, l.ReleaseSpace()); kept() {
 		t.Errorf("files %q", d.Names())
 	}
-	must(t, l.Shed()) // it has forgotten them
+	must(t, l.ReleaseSpace()) // it has forgotten them
 	grow()
 	must(t, l.Close())
 	l = mustOpen(t, small(d))

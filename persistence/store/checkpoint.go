@@ -56,7 +56,7 @@ func (f *Frozen) Spread(over time.Duration) { f.over = over }
 
 // Expedite ends the pauses of Write. Call it when the live overlay grows large or other work
 // waits for the checkpoint.
-func (f *Frozen) Hurry() { f.expediteOnce.Do(func() { close(f.expedite) }) }
+func (f *Frozen) Expedite() { f.expediteOnce.Do(func() { close(f.expedite) }) }
 
 // Write writes the generation to Badger and syncs every file. If it returns nil, the
 // checkpoint may be recorded in the log. It does not modify the overlay, and any goroutine may
@@ -266,8 +266,8 @@ func (s *Store) ensureSpace(need int64) error { return s.ensureReserve(s.cfg.Res
 
 func (s *Store) ensureReserve(reserve, need int64) error {
 	err := s.checkFree(reserve, need)
-	if errors.Is(err, ErrNoSpace) && s.cfg.Shed != nil {
-		if shed := s.cfg.Shed(); shed != nil {
+	if errors.Is(err, ErrNoSpace) && s.cfg.ReleaseSpace != nil {
+		if shed := s.cfg.ReleaseSpace(); shed != nil {
 			return errors.Join(err, shed)
 		}
 		return s.checkFree(reserve, need)

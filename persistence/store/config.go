@@ -34,7 +34,7 @@ type Config struct {
 
 	// ReleaseSpace, if set, is called to free disk space before a write is refused for lack of
 	// it. Open never calls it.
-	Shed func() error
+	ReleaseSpace func() error
 
 	Reserve     int64 // free bytes a checkpoint leaves on the file system; DefaultReserve
 	ChunkBytes  int   // bytes written between two syncs, and at most between two pauses; default 512 KiB

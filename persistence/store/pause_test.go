@@ -25,8 +25,8 @@ func TestPauses(t *testing.T) {
 		if d := took(ended); d != 0 {
 			t.Errorf("paused for %v after the end", d)
 		}
-		f.Hurry()
-		f.Hurry()
+		f.Expedite()
+		f.Expedite()
 		if d := took(t.Context()); d != 0 {
 			t.Errorf("paused for %v in a hurry", d)
 		}
@@ -60,7 +60,7 @@ func TestSpread(t *testing.T) {
 	if took := write(over, func(*Frozen) {}); took < over/2 {
 		t.Errorf("it was given %v and took %v", over, took)
 	}
-	write(24*time.Hour, (*Frozen).Hurry) // or this test does not end
+	write(24*time.Hour, (*Frozen).Expedite) // or this test does not end
 }
 
 func TestWritten(t *testing.T) {

@@ -262,7 +262,7 @@ func TestNoSpace(t *testing.T) {
 // ReleaseSpace is called before a checkpoint is refused for lack of space, and only then.
 func TestSpaceIsReleasedOnDemand(t *testing.T) {
 	s, asked := open(t, small(fastDir(t))), 0
-	s.cfg.Shed = func() error { asked++; return nil }
+	s.cfg.ReleaseSpace = func() error { asked++; return nil }
 	s.Put(key("a"), []byte("1"))
 	checkpoint(t, s)
 	s.cfg.Reserve = 1 << 60

@@ -48,7 +48,7 @@ func newClientTable(cfg Config) *clientTable {
 }
 
 // clientKey is the address that a client is counted under.
-func clientKey(a netip.Addr) netip.Addr { return address.Household(a).Addr() }
+func clientKey(a netip.Addr) netip.Addr { return address.ClientPrefix(a).Addr() }
 
 // begin counts a handshake. A client without an address is not limited.
 func (ct *clientTable) begin(addr netip.Addr) (Ticket, verdict) {

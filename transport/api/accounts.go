@@ -40,7 +40,7 @@ func (a *API) limitUser(user string) *nodepb.Fault {
 // register: POST /v1/users.
 func (a *API) register(c *call) (reply, *nodepb.Fault) {
 	switch {
-	case a.cfg.Tokens.Outside():
+	case a.cfg.Tokens.External():
 		return reply{}, issuerOnly("registration is off")
 	case a.cfg.Mode == Closed:
 		return reply{}, fault.New(fault.PermissionDenied, fault.ReasonClosed, "registration is closed")
@@ -236,7 +236,7 @@ func (a *API) setPassword(c *call) (reply, *nodepb.Fault) {
 	if f := c.requireSelf(); f != nil {
 		return reply{}, f
 	}
-	if a.cfg.Tokens.Outside() {
+	if a.cfg.Tokens.External() {
 		return reply{}, issuerOnly("passwords are off")
 	}
 	var old, replacement string
@@ -275,7 +275,7 @@ func (a *API) deleteAccount(c *call) (reply, *nodepb.Fault) {
 	var hash string
 	var f *nodepb.Fault
 	switch {
-	case a.cfg.Tokens.Outside():
+	case a.cfg.Tokens.External():
 		hash, f = a.confirmWithIssuer(c, token, password)
 	case password == "" && token != "":
 		f = fault.New(fault.PermissionDenied, fault.ReasonWrongPassword, "token: this server has no external identity provider")

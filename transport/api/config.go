@@ -171,7 +171,7 @@ func (c Config) Validate() error {
 	default:
 		faults = append(faults, fmt.Errorf("api: Mode %q is none of open, invite, closed, webhook", c.Mode))
 	}
-	if c.Tokens != nil && c.Tokens.Outside() && c.Mode != Open {
+	if c.Tokens != nil && c.Tokens.External() && c.Mode != Open {
 		faults = append(faults, fmt.Errorf("api: Mode %q cannot be used with an external issuer", c.Mode))
 	}
 	for _, origin := range c.Origins {

@@ -56,7 +56,7 @@ func (a *API) login(c *call) (reply, *nodepb.Fault) {
 	}
 	var hash string
 	var f *nodepb.Fault
-	if a.cfg.Tokens.Outside() {
+	if a.cfg.Tokens.External() {
 		user, hash, f = a.issuerLogin(c, user, password)
 	} else {
 		hash, f = a.verify(c, user, password)
@@ -97,7 +97,7 @@ func (a *API) token(c *call) (reply, *nodepb.Fault) {
 			}
 		case device == 0:
 			return reply{}, invalid("device", "must be given")
-		case a.cfg.Tokens.Outside():
+		case a.cfg.Tokens.External():
 			proven, f := a.issuerUser(c, user, password)
 			if f != nil {
 				return reply{}, f

@@ -148,4 +148,4 @@ func (l *Limiter[K]) Len() int {
 
 // Client returns the prefix that identifies one client: an IPv4 address or an IPv6 /64, because one
 // host gets a whole /64. All unknown addresses (Unix sockets) count as one client.
-func Client(addr netip.Addr) netip.Prefix { return address.Household(addr) }
+func Client(addr netip.Addr) netip.Prefix { return address.ClientPrefix(addr) }

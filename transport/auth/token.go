@@ -201,7 +201,7 @@ func (t *Tokens) Issue(user string, device uint32) (string, time.Time, error) {
 }
 
 // External reports whether an external issuer manages accounts and passwords.
-func (t *Tokens) Outside() bool { return t.external != nil }
+func (t *Tokens) External() bool { return t.external != nil }
 
 // Verify returns the user and device of a token. The error is ErrTokenExpired, ErrUndecided or
 // ErrNoDevice, or wraps ErrTokenInvalid. Its text is safe to show to the client and quotes nothing

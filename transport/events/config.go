@@ -29,8 +29,8 @@ type Hello struct {
 	Heartbeat time.Duration // as requested, or 0
 }
 
-// Seats counts streams toward the node's connection limit.
-type Seats interface {
+// Slots counts streams toward the node's connection limit.
+type Slots interface {
 	// AcquireSlot counts one more connection, or returns why it is refused.
 	AcquireSlot() error
 	ReleaseSlot()
@@ -43,7 +43,7 @@ type Seats interface {
 // limits.
 type Config struct {
 	Sessions Sessions
-	Seats    Seats
+	Slots    Slots
 	// Post runs a function on the loop soon, or returns false if the loop is overloaded.
 	Post func(func()) bool
 
@@ -92,7 +92,7 @@ func (c Config) Validate() error {
 		}
 	}
 	fault(c.Sessions == nil, "Sessions are missing")
-	fault(c.Seats == nil, "Seats are missing")
+	fault(c.Slots == nil, "Seats are missing")
 	fault(c.Post == nil, "Post is missing")
 	fault(c.Streams < 1, "Streams is %d", c.Streams)
 	fault(c.PerAddress < 1, "PerAddress is %d", c.PerAddress)

@@ -49,7 +49,7 @@ func newWorld(t *testing.T, change func(*Config)) *world {
 		w.s.Admit(id, 30*time.Second, time.Now().Add(w.expires))
 		w.s.Send(id, []byte("event: welcome\n\n"))
 	}
-	cfg := Config{Sessions: w, Seats: w, Post: w.post}
+	cfg := Config{Sessions: w, Slots: w, Post: w.post}
 	if change != nil {
 		change(&cfg)
 	}

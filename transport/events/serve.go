@@ -37,9 +37,9 @@ func (s *Streams) Serve(w http.ResponseWriter, r *http.Request, from netip.Addr,
 	}
 	// A peer that has vanished does not acknowledge the heartbeats.
 	heartbeat, _ := st.times()
-	s.cfg.Seats.SetUserTimeout(r, 2*heartbeat)
+	s.cfg.Slots.SetUserTimeout(r, 2*heartbeat)
 	end := newWriter(s, st, w, r).run()
-	s.cfg.Seats.SetUserTimeout(r, 0)
+	s.cfg.Slots.SetUserTimeout(r, 0)
 	s.cfg.Metrics.ended.WithLabelValues(end).Inc()
 	s.cfg.Log.Debug("event stream ended", "user", hello.User, "device", hello.Device, "end", end)
 	return nil

@@ -158,18 +158,18 @@ func (s *Streams) acquire(from netip.Addr) *nodepb.Fault {
 		s.cfg.Metrics.refused.WithLabelValues(reason).Inc()
 		return fault.New(code, "", "%s", detail)
 	}
-	if err := s.cfg.Seats.AcquireSlot(); err != nil {
+	if err := s.cfg.Slots.AcquireSlot(); err != nil {
 		return refuse(refusedNode, fault.Unavailable, err.Error())
 	}
-	from = address.Household(from).Addr()
+	from = address.ClientPrefix(from).Addr()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case s.open >= s.cfg.Streams:
-		s.cfg.Seats.ReleaseSlot()
+		s.cfg.Slots.ReleaseSlot()
 		return refuse(refusedFull, fault.Unavailable, "the node has reached its limit of event streams")
 	case from.IsValid() && s.from[from] >= s.cfg.PerAddress:
-		s.cfg.Seats.ReleaseSlot()
+		s.cfg.Slots.ReleaseSlot()
 		return refuse(refusedAddress, fault.RateLimited, "too many event streams from this address")
 	}
 	s.open++
@@ -179,7 +179,7 @@ func (s *Streams) acquire(from netip.Addr) *nodepb.Fault {
 }
 
 func (s *Streams) release(from netip.Addr) {
-	from = address.Household(from).Addr()
+	from = address.ClientPrefix(from).Addr()
 	s.mu.Lock()
 	s.open--
 	if s.from[from]--; s.from[from] == 0 {
@@ -187,5 +187,5 @@ func (s *Streams) release(from netip.Addr) {
 	}
 	s.mu.Unlock()
 	s.cfg.Metrics.open.Dec()
-	s.cfg.Seats.ReleaseSlot()
+	s.cfg.Slots.ReleaseSlot()
 }

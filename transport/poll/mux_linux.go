@@ -55,10 +55,10 @@ var (
 	errMuxHeld   = errors.New("poll: too much data for a paused virtual connection")
 )
 
-// Carry makes a connected, non-blocking descriptor the loop's only mux. The loop owns it even
+// AttachMux makes a connected, non-blocking descriptor the loop's only mux. The loop owns it even
 // after an error. When the peer opens a virtual connection, opened is called before any other
 // event for it.
-func (l *Loop) Carry(fd int, opened func(ID)) error {
+func (l *Loop) AttachMux(fd int, opened func(ID)) error {
 	if l.mux != nil {
 		return errors.Join(errMuxExists, unix.Close(fd))
 	}
@@ -70,8 +70,8 @@ func (l *Loop) Carry(fd int, opened func(ID)) error {
 	return nil
 }
 
-// StandIn opens a virtual connection. The peer learns of it with the first bytes.
-func (l *Loop) StandIn() (ID, error) {
+// OpenVirtual opens a virtual connection. The peer learns of it with the first bytes.
+func (l *Loop) OpenVirtual() (ID, error) {
 	t := l.mux
 	switch {
 	case t == nil:

@@ -30,7 +30,7 @@ func newMuxPair(t *testing.T) *muxPair {
 		t.Fatal(err)
 	}
 	opened := func(id ID) { p.opened = append(p.opened, id) }
-	if err := errors.Join(p.near.Carry(fds[0], nil), p.far.Carry(fds[1], opened)); err != nil {
+	if err := errors.Join(p.near.AttachMux(fds[0], nil), p.far.AttachMux(fds[1], opened)); err != nil {
 		t.Fatal(err)
 	}
 	return p
@@ -38,7 +38,7 @@ func newMuxPair(t *testing.T) *muxPair {
 
 func (p *muxPair) open() ID {
 	p.t.Helper()
-	id, err := p.near.StandIn()
+	id, err := p.near.OpenVirtual()
 	if err != nil {
 		p.t.Fatal(err)
 	}
@@ -218,10 +218,10 @@ func TestMuxEnds(t *testing.T) {
 	if p.nearW.gone[d] == nil {
 		t.Errorf("the mux has ended, but %v is open: %v", d, p.nearW.gone)
 	}
-	if _, err := p.near.StandIn(); err == nil {
+	if _, err := p.near.OpenVirtual(); err == nil {
 		t.Error("a virtual connection was opened on an ended mux")
 	}
-	if _, err := p.far.StandIn(); err == nil {
+	if _, err := p.far.OpenVirtual(); err == nil {
 		t.Error("both ends may open virtual connections, with the same numbers")
 	}
 }

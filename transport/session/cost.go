@@ -76,7 +76,7 @@ func (g *Gateway) Overhead(conn uint64, frames int) {
 
 // Unfinished charges a device whose connection ends within a message, or with invalid data,
 // that had to be read. The charge takes effect in its next session. Closed follows.
-func (g *Gateway) Wasted(conn uint64) {
+func (g *Gateway) Unfinished(conn uint64) {
 	if s := g.table.find(conn); s != nil && s.user != "" {
 		g.readClock()
 		g.throttle.penalize(s, unfinishedCost)

@@ -32,7 +32,7 @@ type finalAcks struct {
 }
 
 // PendingFinalAcks returns how many ended sessions have acks that are not known to be durable.
-func (g *Gateway) Farewells() int { return len(g.finalAcks.of) }
+func (g *Gateway) PendingFinalAcks() int { return len(g.finalAcks.of) }
 
 // keep stores the cursor of a session that accepts no more acks.
 func (w *finalAcks) keep(s *session) {

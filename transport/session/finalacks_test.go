@@ -54,15 +54,15 @@ func TestFinalAcksAreBounded(t *testing.T) {
 	s := newScene(t, nil)
 	s.endAt(3)
 	s.flushFor(limits.FinalAckRetry)
-	if len(s.told) != 10 || s.g.Farewells() != 0 { // after 1/4, 1/2, 1 and 2 s, then every 2 s
-		t.Errorf("sent again %d times, %d are left", len(s.told), s.g.Farewells())
+	if len(s.told) != 10 || s.g.PendingFinalAcks() != 0 { // after 1/4, 1/2, 1 and 2 s, then every 2 s
+		t.Errorf("sent again %d times, %d are left", len(s.told), s.g.PendingFinalAcks())
 	}
 	for device := range uint32(limits.FinalAcks + 1) {
 		s.g.markClosing(&session{user: "alice", device: device, cursor: 1})
 	}
 	s.told = nil
 	s.flushFor(retryRefused)
-	if len(s.told) != limits.Resubscriptions || s.g.Farewells() != limits.FinalAcks {
-		t.Errorf("%d said in a round, %d are kept", len(s.told), s.g.Farewells())
+	if len(s.told) != limits.Resubscriptions || s.g.PendingFinalAcks() != limits.FinalAcks {
+		t.Errorf("%d said in a round, %d are kept", len(s.told), s.g.PendingFinalAcks())
 	}
 }

@@ -86,9 +86,9 @@ func (g *Gateway) Lost(conn uint64, user string) {
 	}
 }
 
-// Parted closes the sessions of the affected users, whose shards have had no known leader for
+// Unreachable closes the sessions of the affected users, whose shards have had no known leader for
 // a long time. Their devices may have been unlinked meanwhile.
-func (g *Gateway) Parted(affected func(user string) bool) {
+func (g *Gateway) Unreachable(affected func(user string) bool) {
 	g.readClock()
 	for _, s := range append([]*session(nil), g.table.awake...) {
 		if s.user != "" && affected(s.user) {

@@ -115,8 +115,8 @@ func TestHibernatedSessionsClose(t *testing.T) {
 		do   func(s *scene)
 		want []string
 	}{
-		"parted":  {func(s *scene) { s.g.Parted(func(u string) bool { return u == "alice" }); s.g.Flush() }, []string{"close 1013 this node is cut off from the majority; reconnect elsewhere"}},
-		"kept":    {func(s *scene) { s.g.Parted(func(u string) bool { return u != "alice" }); s.g.Flush() }, nil},
+		"parted":  {func(s *scene) { s.g.Unreachable(func(u string) bool { return u == "alice" }); s.g.Flush() }, []string{"close 1013 this node is cut off from the majority; reconnect elsewhere"}},
+		"kept":    {func(s *scene) { s.g.Unreachable(func(u string) bool { return u != "alice" }); s.g.Flush() }, nil},
 		"kick":    {func(s *scene) { s.reply(&nodepb.Kick{Session: 5, Code: 4102, Reason: "elsewhere"}) }, []string{"close 4102 elsewhere"}},
 		"unknown": {func(s *scene) { s.g.Unknown(7) }, []string{"close 1013 the outcome of a request is not known; reconnect and send again"}},
 		"closed":  {func(s *scene) { s.g.Closed(7) }, []string{"alice: detach"}},

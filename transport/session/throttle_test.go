@@ -238,14 +238,14 @@ func TestUnfinishedMessagesAreCharged(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
 	for range 20 {
-		s.g.Wasted(7)
+		s.g.Unfinished(7)
 		if !s.reconnect() {
 			t.Fatal("a connection that breaks every other second keeps it from being read")
 		}
 		s.now = s.now.Add(2 * time.Second)
 	}
 	for range 100 {
-		s.g.Wasted(7)
+		s.g.Unfinished(7)
 	}
 	if s.reconnect() {
 		t.Error("one beginning after the other is read")

@@ -49,11 +49,11 @@ func wrap(op string, err error) error {
 // version of one Raft group's rows.
 type rowsAdapter struct{ store *store.Store }
 
-func prefixOf(s shard.Space) []byte {
+func prefixOf(s shard.KeySpace) []byte {
 	return mailbox.Space{Shard: s.Group, Version: s.Version}.Prefix()
 }
 
-func (a rowsAdapter) Cut(s shard.Space) (shard.Cut, bool) {
+func (a rowsAdapter) Snapshot(s shard.KeySpace) (shard.Snapshot, bool) {
 	v, ok := a.store.View()
 	if !ok {
 		return nil, false
@@ -61,18 +61,18 @@ func (a rowsAdapter) Cut(s shard.Space) (shard.Cut, bool) {
 	return cutAdapter{v, prefixOf(s)}, true
 }
 
-func (a rowsAdapter) Load(s shard.Space) shard.Load {
+func (a rowsAdapter) Load(s shard.KeySpace) shard.Load {
 	return loadAdapter{a.store.Load(), prefixOf(s)}
 }
 
-func (a rowsAdapter) Erase(ctx context.Context, s shard.Space) error {
+func (a rowsAdapter) Erase(ctx context.Context, s shard.KeySpace) error {
 	return wrap("erase rows", a.store.Erase(ctx, prefixOf(s)))
 }
 
-func (a rowsAdapter) Spaces() []shard.Space {
-	var spaces []shard.Space
-	for _, p := range a.store.Prefixes(nil, len(prefixOf(shard.Space{}))) {
-		spaces = append(spaces, shard.Space{Group: binary.BigEndian.Uint32(p), Version: binary.BigEndian.Uint32(p[4:])})
+func (a rowsAdapter) Spaces() []shard.KeySpace {
+	var spaces []shard.KeySpace
+	for _, p := range a.store.Prefixes(nil, len(prefixOf(shard.KeySpace{}))) {
+		spaces = append(spaces, shard.KeySpace{Group: binary.BigEndian.Uint32(p), Version: binary.BigEndian.Uint32(p[4:])})
 	}
 	return spaces
 }

@@ -40,12 +40,12 @@ func TestRowsGoFromStoreToStore(t *testing.T) {
 	f, _ := from.Freeze()
 	from.Thaw(f, f.Write(t.Context()))
 
-	cut, ok := rowsAdapter{from}.Cut(shard.Space{Group: 3})
+	cut, ok := rowsAdapter{from}.Snapshot(shard.KeySpace{Group: 3})
 	if !ok {
 		t.Fatal("no cut after a checkpoint")
 	}
 	defer cut.Close()
-	load := rowsAdapter{to}.Load(shard.Space{Group: 3, Version: 7})
+	load := rowsAdapter{to}.Load(shard.KeySpace{Group: 3, Version: 7})
 	var next []byte
 	for more := true; more; {
 		var rows []shard.Row

@@ -9,7 +9,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/control"
-	"github.com/rookery-im/rookery/cluster/council"
+	"github.com/rookery-im/rookery/cluster/metarpc"
 	"github.com/rookery-im/rookery/cluster/upgrade"
 	"github.com/rookery-im/rookery/transport/admin"
 )
@@ -19,7 +19,7 @@ func (n *Node) adminAPI() *admin.API {
 	a := admin.New(admin.Config{Metrics: n.registry, Ready: n.Ready, Warning: n.clock.Warning})
 	a.HandleBulkUsers(admin.Accounts{Actors: n.requests, Tokens: n.tokens, HashPassword: n.password.HashForOperator, Bench: n.benchTokens})
 	if n.benchTokens != nil {
-		a.HandleVirtualConns(n.conns.CarryStandIns, n.cfg.Log)
+		a.HandleVirtualConns(n.conns.ServeVirtual, n.cfg.Log)
 	}
 	a.Handle("GET /v1/about", http.StatusOK, n.about)
 	a.Handle("POST /v1/clock:accept", http.StatusNoContent, func(*http.Request) (any, error) {
@@ -57,7 +57,7 @@ func (n *Node) adminAPI() *admin.API {
 
 // withHTTPStatus attaches a status to the errors that are definite refusals.
 func withHTTPStatus(err error) error {
-	var refusal *council.Refusal
+	var refusal *metarpc.Refusal
 	refused := errors.As(err, &refusal)
 	switch {
 	case errors.Is(err, agent.ErrUnknownNode), refused && errors.Is(err, control.ErrNoMember):

@@ -82,15 +82,15 @@ func (n *Node) Removed() <-chan struct{} { return n.agent.Removed() }
 func (n *Node) openRouter() {
 	n.router = route.New(route.Config{
 		Incarnation: n.dir.Incarnation(), ShardOf: n.shardOf, Now: time.Now,
-		Members: n.agent.Members(func() uint16 { return n.idPrefix.Node() }), Owners: n.shards, Load: n.load, Follows: n.followedLeader,
+		Members: n.agent.Members(func() uint16 { return n.idPrefix.Node() }), Local: n.shards, Load: n.load, Follows: n.followedLeader,
 		Log: n.cfg.Log.With("part", "route"), Metrics: route.NewMetrics(n.registry),
 	})
 	n.router.UseMux(n.mux)
 	n.requests = request.NewTable(n.sharedIDPrefix.Load, n.conns.Post, n.router.Tell)
 	n.mux.HandleExit(func(node string) {
 		n.cfg.Log.Info("peer process exited", "node", node)
-		n.replicas.Forsake(node)
-		n.router.Gone(node)
+		n.replicas.ForgetLeader(node)
+		n.router.PeerExited(node)
 	})
 	n.startRouting()
 }
@@ -105,7 +105,7 @@ func (n *Node) startRouting() {
 	if n.sharedIDPrefix.Load() != nil || number == 0 || shards == 0 {
 		return
 	}
-	n.idPrefix = route.NewStamp(number, n.dir.Incarnation())
+	n.idPrefix = route.NewIDPrefix(number, n.dir.Incarnation())
 	n.router.Open(n.idPrefix, shards)
 	n.sharedIDPrefix.Store(&n.idPrefix)
 }
@@ -113,11 +113,11 @@ func (n *Node) startRouting() {
 // followedLeader returns the leader that the local replica of a shard follows. The
 // router trusts that as much as the leader's own heartbeat.
 func (n *Node) followedLeader(shard uint32) (number uint16, term uint64, ok bool) {
-	g := n.replicas.Group(shard)
+	g := n.replicas.RaftGroup(shard)
 	if g == nil {
 		return 0, 0, false
 	}
-	node, term, ok := g.Follows()
+	node, term, ok := g.LiveLeader()
 	if !ok {
 		return 0, 0, false
 	}

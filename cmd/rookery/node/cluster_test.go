@@ -142,7 +142,7 @@ func TestNodeJoins(t *testing.T) {
 		t.Errorf("a key: %d %s", status, text)
 	}
 	w.until(two, "the new key has not come", func(v *control.View) bool { k, _ := v.Signing(); return k.ID != a.ID })
-	if _, err := two.agent.Call(t.Context(), &controlpb.Ask{Body: &controlpb.Ask_Redeem{Redeem: &controlpb.Redemption{Code: "NONE", User: "bob"}}}); !errors.Is(err, control.ErrInviteUnknown) {
+	if _, err := two.agent.Call(t.Context(), &controlpb.Request{Body: &controlpb.Request_Redeem{Redeem: &controlpb.Redemption{Code: "NONE", User: "bob"}}}); !errors.Is(err, control.ErrInviteUnknown) {
 		t.Errorf("an unknown invite: %v", err)
 	}
 
@@ -153,7 +153,7 @@ func TestNodeJoins(t *testing.T) {
 		t.Errorf("members %+v", v.Members)
 	}
 	w.until(two, "it does not know that it is back", func(o *control.View) bool { return o.Version >= v.Version })
-	if _, err := one.agent.Call(t.Context(), &controlpb.Ask{Body: &controlpb.Ask_Remove{Remove: 2}}); err != nil {
+	if _, err := one.agent.Call(t.Context(), &controlpb.Request{Body: &controlpb.Request_Remove{Remove: 2}}); err != nil {
 		t.Fatal(err)
 	}
 	select {
@@ -308,8 +308,8 @@ func TestRemovedNodeLearnsOfItLater(t *testing.T) {
 	w := &testCluster{t: t}
 	one, two := w.start(t.TempDir(), nil), w.start(t.TempDir(), nil)
 	w.until(two, "it is not ready", ready(2))
-	w.dropControl(two, func(m *controlpb.Word) bool { return m.GetView() != nil })
-	if _, err := one.agent.Call(t.Context(), &controlpb.Ask{Body: &controlpb.Ask_Remove{Remove: 2}}); err != nil {
+	w.dropControl(two, func(m *controlpb.Message) bool { return m.GetView() != nil })
+	if _, err := one.agent.Call(t.Context(), &controlpb.Request{Body: &controlpb.Request_Remove{Remove: 2}}); err != nil {
 		t.Fatal(err)
 	}
 	select {
@@ -329,8 +329,8 @@ func TestRemovedNodeIsRefusedByAView(t *testing.T) {
 	one, two := w.start(t.TempDir(), nil), w.start(data, nil)
 	w.until(two, "it is not ready", ready(2))
 	w.end(two)
-	w.dropControl(one, func(m *controlpb.Word) bool { return m.GetAsk().GetAdmit() != nil })
-	if _, err := one.agent.Call(t.Context(), &controlpb.Ask{Body: &controlpb.Ask_Remove{Remove: 2}}); err != nil {
+	w.dropControl(one, func(m *controlpb.Message) bool { return m.GetAsk().GetAdmit() != nil })
+	if _, err := one.agent.Call(t.Context(), &controlpb.Request{Body: &controlpb.Request_Remove{Remove: 2}}); err != nil {
 		t.Fatal(err)
 	}
 	two = w.start(data, nil)
@@ -347,12 +347,12 @@ func TestRemovedNodeIsRefusedByAView(t *testing.T) {
 }
 
 // dropControl makes a node ignore the control messages that match.
-func (w *testCluster) dropControl(n *Node, match func(*controlpb.Word) bool) {
+func (w *testCluster) dropControl(n *Node, match func(*controlpb.Message) bool) {
 	w.t.Helper()
 	done := make(chan struct{})
 	if !n.conns.Post(func() {
 		n.mux.Handle(mux.Control, func(from string, payload []byte) error {
-			if m := new(controlpb.Word); proto.Unmarshal(payload, m) == nil && match(m) {
+			if m := new(controlpb.Message); proto.Unmarshal(payload, m) == nil && match(m) {
 				return nil
 			}
 			return n.agent.Receive(from, payload)

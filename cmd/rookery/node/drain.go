@@ -92,8 +92,8 @@ func (n *Node) redirectClients(until time.Time) {
 // waits briefly for their final acks to become durable on other nodes.
 func (n *Node) awaitIdle(until time.Time) {
 	n.await(until, func() bool { return n.conns.Len() == 0 && n.sessions.Len() == 0 && n.idle() })
-	soon := time.Now().Add(min(time.Until(until), limits.FarewellDrain))
-	n.await(soon, func() bool { return n.sessions.Farewells() == 0 && n.idle() })
+	soon := time.Now().Add(min(time.Until(until), limits.FinalAckDrain))
+	n.await(soon, func() bool { return n.sessions.PendingFinalAcks() == 0 && n.idle() })
 }
 
 // await polls cond on the loop until it is true or the time is up.

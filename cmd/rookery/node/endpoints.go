@@ -16,13 +16,13 @@ func (n *Node) load() route.Load {
 	jump := n.clock.Jump() // on a node that leads nothing, only this call detects a jump
 	// A node whose checkpoints fail will soon refuse writes.
 	degraded := jump != 0 || n.replicas.CheckpointErr() != nil
-	return route.Load{Connections: uint32(n.conns.Len()), Lag: n.lag, Astray: degraded} //nolint:gosec // bounded by the slots
+	return route.Load{Connections: uint32(n.conns.Len()), Lag: n.lag, Degraded: degraded} //nolint:gosec // bounded by the slots
 }
 
 // publishLiveNodes copies the router's list for other goroutines. Only the loop
 // calls it.
 func (n *Node) publishLiveNodes() {
-	live := n.router.Nodes()
+	live := n.router.LiveNodes()
 	n.liveNodes.Store(&live)
 }
 

@@ -28,7 +28,7 @@ func ackedTwoOfThree(t *testing.T, at string) (s *network, anna, bert *client) {
 // takeOver is like lead, and announces the new leader in the next round.
 func (s *network) takeOver(shard uint32, name string) {
 	s.lead(shard, name)
-	s.nodes[name].router.Led(shard)
+	s.nodes[name].router.BecameLeader(shard)
 }
 
 func (s *network) onlyTheThird(bert *client) {
@@ -66,7 +66,7 @@ func TestAckOutlivesHandOverAndConnection(t *testing.T) {
 					s.round()
 					s.onlyTheThird(s.connect(back, "bert/1"))
 					s.after(time.Second)
-					if n := bert.fakeNode.sessions.Farewells(); n != 0 {
+					if n := bert.fakeNode.sessions.PendingFinalAcks(); n != 0 {
 						t.Errorf("%d cursors are still kept", n)
 					}
 					if r := anna.got[len(anna.got)-1].GetReceipt(); r.GetDeliveredUpTo() != 2 {

@@ -159,7 +159,7 @@ func (n *Node) saveTime() {
 	n.saveTimeMu.Lock()
 	defer n.saveTimeMu.Unlock()
 	if seen, ok := n.clock.ToSave(); ok {
-		if err := n.dir.SetSeen(seen); err != nil {
+		if err := n.dir.SetLastTime(seen); err != nil {
 			n.cfg.Log.Warn("cannot save the current time; the next start will compare its clock with an older one", "err", err)
 		}
 	}

@@ -122,14 +122,14 @@ func (n *Node) tick() {
 		beats := false
 		for range max(1, min(late, due.pace)/raftTick) {
 			n.replicas.Tick()
-			beats = beats || n.replicas.Beats()
+			beats = beats || n.replicas.HeartbeatTick()
 		}
 		due.pace = n.tickInterval()
 		n.rebalancer.Tick(n.agent.View())
 		n.agent.Tick(due.now)
 		n.startRouting()
 		if beats {
-			n.router.Along()
+			n.router.Piggyback()
 		}
 		n.router.Tick()
 	}
@@ -224,7 +224,7 @@ func (n *Node) updateReadiness() {
 	if err == nil {
 		err = n.agent.Ready()
 	}
-	if err == nil && (n.sharedIDPrefix.Load() == nil || n.router.Unled() > 0) {
+	if err == nil && (n.sharedIDPrefix.Load() == nil || n.router.Leaderless() > 0) {
 		// A shard that has a leader, on any node, has also replayed its log.
 		err = errNotLeading
 	}

@@ -12,7 +12,7 @@ import (
 func (n *Node) registerMetrics() {
 	source := status.Source{View: n.agent.View, Post: n.conns.Post, Count: func(v *control.View) status.Counts {
 		return status.Counts{
-			Unreachable: n.router.Hushed(), Leaderless: n.router.Unled(),
+			Unreachable: n.router.UnreachablePeers(), Leaderless: n.router.Leaderless(),
 			UnderReplicated: status.UnderReplicated(v, status.Report(n.dir.Node(), n.replicas)),
 		}
 	}}

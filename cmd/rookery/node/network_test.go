@@ -56,11 +56,11 @@ type fakeNode struct {
 	number      uint16
 	incarnation uint64
 	paused      bool
-	stamp       route.Stamp
+	stamp       route.IDPrefix
 	shards      map[uint32]*host.Shard
 	replicas    map[uint32]*replica
 	table       *route.ShardTable
-	router      *route.Exchange
+	router      *route.Router
 	sessions    *session.Gateway
 	inbox       []packet
 	clients     map[uint64]*client // by connection, in this incarnation
@@ -117,11 +117,11 @@ func (i *fakeNode) start() {
 	t := i.network.t
 	i.incarnation++
 	i.inbox, i.clients, i.shards, i.opened, i.ended = nil, map[uint64]*client{}, map[uint32]*host.Shard{}, 0, nil
-	i.stamp = route.NewStamp(i.number, i.incarnation)
+	i.stamp = route.NewIDPrefix(i.number, i.incarnation)
 	i.table = route.NewShardTable()
 	i.router = route.New(route.Config{
-		Stamp: i.stamp, Incarnation: i.incarnation, Shards: testShards, ShardOf: testShardOf, Now: func() time.Time { return i.network.now },
-		Office: i, Members: i, Owners: i.table,
+		Prefix: i.stamp, Incarnation: i.incarnation, Shards: testShards, ShardOf: testShardOf, Now: func() time.Time { return i.network.now },
+		Transport: i, Members: i, Local: i.table,
 	})
 	system := host.NewSystem()
 	kinds := actor.Kinds{user.Kind(user.DefaultSettings())}
@@ -251,8 +251,8 @@ func (i *fakeNode) Others() (others []string) {
 
 // Transport.
 
-// Body of a kind, which is its first byte.
-func (i *fakeNode) Body(k route.Kind, _ int) []byte { return []byte{byte(k)} }
+// NewMessage of a kind, which is its first byte.
+func (i *fakeNode) NewMessage(k route.Kind, _ int) []byte { return []byte{byte(k)} }
 
 func (i *fakeNode) Send(to string, body []byte) error {
 	if i.network.full[[2]string{i.name, to}] {
@@ -263,7 +263,7 @@ func (i *fakeNode) Send(to string, body []byte) error {
 	return nil
 }
 
-func (i *fakeNode) Loose(to string, body []byte) {
+func (i *fakeNode) SendUnreliable(to string, body []byte) {
 	if !i.network.cut[[2]string{i.name, to}] && !i.network.nodes[to].paused {
 		_ = i.Send(to, body)
 	}
@@ -280,7 +280,7 @@ func (s *network) crash(name string) {
 	lost := i.inbox
 	i.start()
 	for _, b := range lost {
-		s.nodes[b.from].router.Returned(b.kind, name, [][]byte{b.body})
+		s.nodes[b.from].router.Undelivered(b.kind, name, [][]byte{b.body})
 	}
 }
 
@@ -299,7 +299,7 @@ func (s *network) round() (moved bool) {
 				continue
 			}
 			moved = true
-			i.router.Hear(b.kind, b.from, b.body)
+			i.router.Receive(b.kind, b.from, b.body)
 		}
 		i.inbox = append(kept, i.inbox...)
 		moved = i.table.Relay().Pending() || moved
@@ -314,7 +314,7 @@ func (s *network) round() (moved bool) {
 		}
 		i.ended = nil
 		i.sessions.Flush()
-		moved = i.router.Waits() || i.sessions.Due() || moved
+		moved = i.router.Pending() || i.sessions.Due() || moved
 		i.router.Flush()
 	}
 	return moved

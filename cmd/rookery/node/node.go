@@ -69,11 +69,11 @@ type Node struct {
 	cert       *certs.Pair // nil without TLS between nodes
 	mux        *mux.Mux
 	agent      *agent.Agent
-	raftOut    *shard.Courier
+	raftOut    *shard.Batcher
 	rebalancer *rebalance.Rebalancer
 	repairer   *logrepair.Repairer
 	shards     *route.ShardTable
-	router     *route.Exchange
+	router     *route.Router
 	requests   *request.Table
 
 	conns       *conns.Conns
@@ -100,21 +100,21 @@ type Node struct {
 	// Owned by the loop.
 	hosts    []*host.Shard // the same as shards, but quick to iterate
 	due      timers
-	ticked   int           // hosts that have had the current tick
-	idPrefix route.Stamp   // the loop's copy of sharedIDPrefix
-	lag      time.Duration // the longest recent round
-	served   bool          // the node has been ready at least once
-	replayed bool          // every replica has applied the log it started with
-	scanning bool          // a deadline scan is in progress
-	scanned  int           // hosts that have finished a scan
+	ticked   int            // hosts that have had the current tick
+	idPrefix route.IDPrefix // the loop's copy of sharedIDPrefix
+	lag      time.Duration  // the longest recent round
+	served   bool           // the node has been ready at least once
+	replayed bool           // every replica has applied the log it started with
+	scanning bool           // a deadline scan is in progress
+	scanned  int            // hosts that have finished a scan
 
 	// Shared with other goroutines.
 	shardCount     atomic.Uint32 // 0 until the cluster is known
 	readiness      atomic.Pointer[readiness]
 	failed         atomic.Pointer[readiness]
 	draining       atomic.Bool
-	liveNodes      atomic.Pointer[[]uint16]    // least loaded first
-	sharedIDPrefix atomic.Pointer[route.Stamp] // prefix of connection ids; nil until the node has a number
+	liveNodes      atomic.Pointer[[]uint16]       // least loaded first
+	sharedIDPrefix atomic.Pointer[route.IDPrefix] // prefix of connection ids; nil until the node has a number
 }
 
 // Start opens the data directory, starts every shard and begins to serve. On error
@@ -166,7 +166,7 @@ func (n *Node) openData() error {
 	if err := n.dir.Begin(origin); err != nil {
 		return err
 	}
-	seen, err := n.dir.Seen()
+	seen, err := n.dir.LastTime()
 	if err != nil { // not worth refusing to start
 		n.cfg.Log.Warn("cannot read the time of the last run; trusting the clock", "err", err)
 	}
@@ -185,7 +185,7 @@ func (n *Node) openData() error {
 	})
 	n.store, storeErr = store.Open(store.Config{
 		Dir: n.dir.Store(), Presence: presence, Split: mailbox.Part, Reserve: n.cfg.DiskReserve,
-		Shed: func() error { return n.log.Shed() }, Metrics: store.NewMetrics(n.registry), Logger: n.cfg.Log.With("part", "store"),
+		ReleaseSpace: func() error { return n.log.ReleaseSpace() }, Metrics: store.NewMetrics(n.registry), Logger: n.cfg.Log.With("part", "store"),
 	})
 	opening.Wait()
 	return errors.Join(logErr, storeErr)
@@ -204,7 +204,7 @@ func (n *Node) openTransport() error {
 	}
 	n.mux = mux.New(n.wake, n.cfg.Log.With("part", "mux"), n.registry)
 	n.streams, err = events.New(events.Config{
-		Sessions: streamHandler{n}, Seats: n.conns.Gate, Post: n.conns.Post,
+		Sessions: streamHandler{n}, Slots: n.conns.Gate, Post: n.conns.Post,
 		Streams: n.cfg.Streams, PerAddress: n.cfg.StreamsPerAddress,
 		PendingLow: cfg.PendingLow, PendingMax: cfg.PendingMax, Slow: cfg.Slow, Linger: cfg.Linger,
 		Log: n.cfg.Log.With("part", "events"), Metrics: events.NewMetrics(n.registry),

@@ -34,7 +34,7 @@ func (c Config) Look() error {
 			fault(setting, "%v", err)
 		}
 	}
-	at, err := datadir.Look(c.Data)
+	at, err := datadir.ReadIdentity(c.Data)
 	if err != nil {
 		return errors.Join(errs...) // Start reports this with more detail
 	}

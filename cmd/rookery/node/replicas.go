@@ -25,11 +25,11 @@ func (n *Node) openShards() error {
 	}
 	found := n.countShards(log)
 	n.openRouter()
-	n.raftOut = shard.NewCourier(byte(mux.Raft), byte(mux.RaftIdle), n.mux.SendUnreliable)
+	n.raftOut = shard.NewBatcher(byte(mux.Raft), byte(mux.RaftIdle), n.mux.SendUnreliable)
 	var err error
 	if n.replicas, err = shard.New(shard.Config{
-		Log: log, Store: storeAdapter{n.store}, Node: n.dir.Node(), Found: found, Machine: n.machines(), Retire: n.retire, Post: n.conns.Post,
-		Send: n.raftOut.Take, Ship: n.mux.Sender(mux.Snapshot), Rows: rowsAdapter{n.store}, Led: n.router.Led, StandIn: n.runLoopUntil,
+		Log: log, Store: storeAdapter{n.store}, Node: n.dir.Node(), InitialGroups: found, Machine: n.machines(), Retire: n.retire, Post: n.conns.Post,
+		Send: n.raftOut.Add, SendSnapshot: n.mux.Sender(mux.Snapshot), Rows: rowsAdapter{n.store}, OnLead: n.router.BecameLeader, RunLoop: n.runLoopUntil,
 		Holders:         func(group uint32) []string { return rebalance.Wanted(n.agent.View(), group) },
 		CheckpointEvery: n.cfg.CheckpointEvery, CheckpointBytes: n.cfg.CheckpointBytes, CheckpointLog: n.cfg.CheckpointLog,
 		OverlayBound: overlayFactor * n.cfg.CheckpointBytes,
@@ -37,23 +37,23 @@ func (n *Node) openShards() error {
 	}); err != nil {
 		return err
 	}
-	n.mux.Handle(mux.Raft, n.replicas.Hear)
-	n.mux.Handle(mux.RaftIdle, n.replicas.Hear)
-	n.mux.Handle(mux.Snapshot, n.replicas.Take)
+	n.mux.Handle(mux.Raft, n.replicas.ReceiveRaft)
+	n.mux.Handle(mux.RaftIdle, n.replicas.ReceiveRaft)
+	n.mux.Handle(mux.Snapshot, n.replicas.ReceiveSnapshot)
 	n.agent.SetReplicas(n.replicas)
-	n.rebalancer = rebalance.New(n.dir.Node(), n.replicas, n.router.Astray, n.cfg.Log.With("part", "rebalance"))
+	n.rebalancer = rebalance.New(n.dir.Node(), n.replicas, n.router.Degraded, n.cfg.Log.With("part", "rebalance"))
 	n.repairer = &logrepair.Repairer{Replicas: n.replicas, Repair: n.log.Repair, Go: n.running.Go, Log: n.cfg.Log}
 	return n.dir.Established()
 }
 
 // machines returns the factory of Raft state machines: control for the meta group,
 // and an actor host for each shard.
-func (n *Node) machines() func(*shard.Group, uint32) (shard.Machine, error) {
+func (n *Node) machines() func(*shard.RaftGroup, uint32) (shard.Machine, error) {
 	n.system = host.NewSystem()
 	n.readers = n.store.NewReaders(limits.Loaders, limits.Loads, func() { n.conns.Post(func() {}) })
 	metrics := host.NewMetrics(n.registry)
 	kinds := actor.Kinds{user.Kind(n.cfg.users())}
-	return func(g *shard.Group, version uint32) (shard.Machine, error) {
+	return func(g *shard.RaftGroup, version uint32) (shard.Machine, error) {
 		id := g.ID()
 		if id == placement.Control {
 			return n.openControl(g, version)
@@ -62,8 +62,8 @@ func (n *Node) machines() func(*shard.Group, uint32) (shard.Machine, error) {
 			Shard: id, Space: mailbox.Space{Shard: id, Version: version}, System: n.system, Store: n.store, Gateway: n.router.Output(id), Router: n.shards.Relay(),
 			ShardOf: n.shardOf,
 			Kinds:   kinds, Loader: n.readers, Level: n.agent.Level,
-			Silent: n.router.Silent,
-			Now:    n.clock.LatestMillis, Expiry: n.clock.ExpiryMillis, Fail: n.fail, Idle: n.cfg.IdleActor,
+			Unreachable: n.router.Suspect,
+			Now:         n.clock.LatestMillis, Expiry: n.clock.ExpiryMillis, Fail: n.fail, Idle: n.cfg.IdleActor,
 			Log: n.cfg.Log.With("part", "host"), Metrics: metrics,
 		})
 		if err != nil {
@@ -90,7 +90,7 @@ func (n *Node) retire(group uint32, m shard.Machine) {
 }
 
 // openControl builds the state machine of the meta group.
-func (n *Node) openControl(g *shard.Group, version uint32) (shard.Machine, error) {
+func (n *Node) openControl(g *shard.RaftGroup, version uint32) (shard.Machine, error) {
 	m, err := control.New(control.Config{
 		Store: n.store, Space: version, Shards: n.shardCount.Load(), Cluster: n.dir.Cluster(), Self: n.agent.Self(), Changed: n.agent.Committed,
 		Level: n.dir.Level(), Now: n.clock.Earliest, Logger: n.cfg.Log.With("part", "control"),

@@ -24,26 +24,26 @@ type sockets struct {
 
 func (s sockets) Send(conn uint64, data []byte) {
 	if route.IsStream(conn) {
-		s.streams.Send(route.Own(conn), data)
+		s.streams.Send(route.LocalID(conn), data)
 		return
 	}
-	s.conns.Send(conns.ID(route.Own(conn)), data)
+	s.conns.Send(conns.ID(route.LocalID(conn)), data)
 }
 
 func (s sockets) Pending(conn uint64) int {
 	if route.IsStream(conn) {
-		return s.streams.Pending(route.Own(conn))
+		return s.streams.Pending(route.LocalID(conn))
 	}
-	return s.conns.Pending(conns.ID(route.Own(conn)))
+	return s.conns.Pending(conns.ID(route.LocalID(conn)))
 }
 
 func (s sockets) Read(conn uint64, r session.Reading) {
 	switch {
 	case route.IsStream(conn): // a stream has no input
 	case r == session.Pause:
-		s.conns.Pause(conns.ID(route.Own(conn)))
+		s.conns.Pause(conns.ID(route.LocalID(conn)))
 	default:
-		s.conns.Resume(conns.ID(route.Own(conn)))
+		s.conns.Resume(conns.ID(route.LocalID(conn)))
 	}
 }
 
@@ -53,10 +53,10 @@ func (s sockets) Admit(conn uint64, heartbeat time.Duration, expires time.Time, 
 		s.conns.Gate.Returned()
 	}
 	if route.IsStream(conn) {
-		s.streams.Admit(route.Own(conn), heartbeat, expires)
+		s.streams.Admit(route.LocalID(conn), heartbeat, expires)
 		return
 	}
-	id := conns.ID(route.Own(conn))
+	id := conns.ID(route.LocalID(conn))
 	s.conns.Authenticated(id)
 	s.conns.SetHeartbeat(id, heartbeat)
 	s.conns.SetDeadline(id, expires, session.CloseUnauthenticated)
@@ -64,10 +64,10 @@ func (s sockets) Admit(conn uint64, heartbeat time.Duration, expires time.Time, 
 
 func (s sockets) Close(conn uint64, code uint16, reason string) {
 	if route.IsStream(conn) {
-		s.streams.Close(route.Own(conn), code, reason)
+		s.streams.Close(route.LocalID(conn), code, reason)
 		return
 	}
-	s.conns.Close(conns.ID(route.Own(conn)), code, reason)
+	s.conns.Close(conns.ID(route.LocalID(conn)), code, reason)
 }
 
 // handler passes WebSocket events to the sessions.
@@ -109,7 +109,7 @@ func (h handler) Closed(id conns.ID, _ uint16, err error) {
 	}
 	conn := h.n.idPrefix.Connection(uint64(id))
 	if errors.Is(err, conns.ErrUnfinished) {
-		h.n.sessions.Wasted(conn)
+		h.n.sessions.Unfinished(conn)
 	}
 	h.n.sessions.Closed(conn)
 }

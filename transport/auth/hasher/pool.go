@@ -57,7 +57,7 @@ func (p *Pool) Try(j Job) (Result, bool) {
 	select {
 	case r, ok := <-done:
 		return r, ok
-	case <-time.After(limits.HasherPatience):
+	case <-time.After(limits.HasherTimeout):
 		return Result{}, false
 	}
 }

@@ -78,7 +78,7 @@ func TestLateResultGoesToNoOtherCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c children
 		p := c.pool(t, 1)
-		declines(t, p, limits.HasherPatience)
+		declines(t, p, limits.HasherTimeout)
 		declines(t, p, 0)
 		close(c.may)
 		synctest.Wait()
@@ -89,7 +89,7 @@ func TestLateResultGoesToNoOtherCaller(t *testing.T) {
 func TestCloseEndsAChildThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := new(children).pool(t, 2)
-		declines(t, p, limits.HasherPatience)
+		declines(t, p, limits.HasherTimeout)
 		p.Close()
 		declines(t, p, 0)
 	})

@@ -546,27 +546,27 @@ func (x *Placement) GetReplicas() []uint32 {
 }
 
 // ViewVersion counts the changes of the View.
-type Mark struct {
+type ViewVersion struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Version       uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Mark) Reset() {
-	*x = Mark{}
+func (x *ViewVersion) Reset() {
+	*x = ViewVersion{}
 	mi := &file_rookery_control_v1_control_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Mark) String() string {
+func (x *ViewVersion) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Mark) ProtoMessage() {}
+func (*ViewVersion) ProtoMessage() {}
 
-func (x *Mark) ProtoReflect() protoreflect.Message {
+func (x *ViewVersion) ProtoReflect() protoreflect.Message {
 	mi := &file_rookery_control_v1_control_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -578,12 +578,12 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Mark.ProtoReflect.Descriptor instead.
-func (*Mark) Descriptor() ([]byte, []int) {
+// Deprecated: Use ViewVersion.ProtoReflect.Descriptor instead.
+func (*ViewVersion) Descriptor() ([]byte, []int) {
 	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{5}
 }
 
-func (x *Mark) GetVersion() uint64 {
+func (x *ViewVersion) GetVersion() uint64 {
 	if x != nil {
 		return x.Version
 	}
@@ -686,33 +686,33 @@ func (x *View) GetLevel() uint32 {
 }
 
 // Message is a control message between two nodes.
-type Word struct {
+type Message struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Body:
 	//
-	//	*Word_Ask
-	//	*Word_Answer
-	//	*Word_View
-	//	*Word_Pulse
-	Body          isWord_Body `protobuf_oneof:"body"`
+	//	*Message_Ask
+	//	*Message_Answer
+	//	*Message_View
+	//	*Message_Pulse
+	Body          isMessage_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Word) Reset() {
-	*x = Word{}
+func (x *Message) Reset() {
+	*x = Message{}
 	mi := &file_rookery_control_v1_control_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Word) String() string {
+func (x *Message) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Word) ProtoMessage() {}
+func (*Message) ProtoMessage() {}
 
-func (x *Word) ProtoReflect() protoreflect.Message {
+func (x *Message) ProtoReflect() protoreflect.Message {
 	mi := &file_rookery_control_v1_control_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -724,107 +724,107 @@ func (x *Word) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Word.ProtoReflect.Descriptor instead.
-func (*Word) Descriptor() ([]byte, []int) {
+// Deprecated: Use Message.ProtoReflect.Descriptor instead.
+func (*Message) Descriptor() ([]byte, []int) {
 	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{7}
 }
 
-func (x *Word) GetBody() isWord_Body {
+func (x *Message) GetBody() isMessage_Body {
 	if x != nil {
 		return x.Body
 	}
 	return nil
 }
 
-func (x *Word) GetAsk() *Ask {
+func (x *Message) GetAsk() *Request {
 	if x != nil {
-		if x, ok := x.Body.(*Word_Ask); ok {
+		if x, ok := x.Body.(*Message_Ask); ok {
 			return x.Ask
 		}
 	}
 	return nil
 }
 
-func (x *Word) GetAnswer() *Answer {
+func (x *Message) GetAnswer() *Response {
 	if x != nil {
-		if x, ok := x.Body.(*Word_Answer); ok {
+		if x, ok := x.Body.(*Message_Answer); ok {
 			return x.Answer
 		}
 	}
 	return nil
 }
 
-func (x *Word) GetView() *View {
+func (x *Message) GetView() *View {
 	if x != nil {
-		if x, ok := x.Body.(*Word_View); ok {
+		if x, ok := x.Body.(*Message_View); ok {
 			return x.View
 		}
 	}
 	return nil
 }
 
-func (x *Word) GetPulse() *Pulse {
+func (x *Message) GetPulse() *Heartbeat {
 	if x != nil {
-		if x, ok := x.Body.(*Word_Pulse); ok {
+		if x, ok := x.Body.(*Message_Pulse); ok {
 			return x.Pulse
 		}
 	}
 	return nil
 }
 
-type isWord_Body interface {
-	isWord_Body()
+type isMessage_Body interface {
+	isMessage_Body()
 }
 
-type Word_Ask struct {
-	Ask *Ask `protobuf:"bytes,1,opt,name=ask,proto3,oneof"`
+type Message_Ask struct {
+	Ask *Request `protobuf:"bytes,1,opt,name=ask,proto3,oneof"`
 }
 
-type Word_Answer struct {
-	Answer *Answer `protobuf:"bytes,2,opt,name=answer,proto3,oneof"`
+type Message_Answer struct {
+	Answer *Response `protobuf:"bytes,2,opt,name=answer,proto3,oneof"`
 }
 
-type Word_View struct {
+type Message_View struct {
 	// view is a newly committed view.
 	View *View `protobuf:"bytes,3,opt,name=view,proto3,oneof"`
 }
 
-type Word_Pulse struct {
+type Message_Pulse struct {
 	// pulse comes from the meta group's leader every second, unreliably.
-	Pulse *Pulse `protobuf:"bytes,4,opt,name=pulse,proto3,oneof"`
+	Pulse *Heartbeat `protobuf:"bytes,4,opt,name=pulse,proto3,oneof"`
 }
 
-func (*Word_Ask) isWord_Body() {}
+func (*Message_Ask) isMessage_Body() {}
 
-func (*Word_Answer) isWord_Body() {}
+func (*Message_Answer) isMessage_Body() {}
 
-func (*Word_View) isWord_Body() {}
+func (*Message_View) isMessage_Body() {}
 
-func (*Word_Pulse) isWord_Body() {}
+func (*Message_Pulse) isMessage_Body() {}
 
 // Heartbeat announces the newest view's version. A node with an older view requests
 // it.
-type Pulse struct {
+type Heartbeat struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Version       uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Pulse) Reset() {
-	*x = Pulse{}
+func (x *Heartbeat) Reset() {
+	*x = Heartbeat{}
 	mi := &file_rookery_control_v1_control_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Pulse) String() string {
+func (x *Heartbeat) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Pulse) ProtoMessage() {}
+func (*Heartbeat) ProtoMessage() {}
 
-func (x *Pulse) ProtoReflect() protoreflect.Message {
+func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 	mi := &file_rookery_control_v1_control_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -836,12 +836,12 @@ func (x *Pulse) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Pulse.ProtoReflect.Descriptor instead.
-func (*Pulse) Descriptor() ([]byte, []int) {
+// Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
+func (*Heartbeat) Descriptor() ([]byte, []int) {
 	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{8}
 }
 
-func (x *Pulse) GetVersion() uint64 {
+func (x *Heartbeat) GetVersion() uint64 {
 	if x != nil {
 		return x.Version
 	}
@@ -850,43 +850,43 @@ func (x *Pulse) GetVersion() uint64 {
 
 // Request goes to the meta group's leader, or to one given node. Every request is safe
 // to repeat.
-type Ask struct {
+type Request struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// number identifies the request at its sender.
 	Number uint64 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
 	// Types that are valid to be assigned to Body:
 	//
-	//	*Ask_Admit
-	//	*Ask_Ready
-	//	*Ask_View
-	//	*Ask_Leave
-	//	*Ask_Remove
-	//	*Ask_Invite
-	//	*Ask_Redeem
-	//	*Ask_Check
-	//	*Ask_Rotate
-	//	*Ask_Report
-	//	*Ask_RecordLevel
-	//	*Ask_RaiseLevel
-	Body          isAsk_Body `protobuf_oneof:"body"`
+	//	*Request_Admit
+	//	*Request_Ready
+	//	*Request_View
+	//	*Request_Leave
+	//	*Request_Remove
+	//	*Request_Invite
+	//	*Request_Redeem
+	//	*Request_Check
+	//	*Request_Rotate
+	//	*Request_Report
+	//	*Request_RecordLevel
+	//	*Request_RaiseLevel
+	Body          isRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Ask) Reset() {
-	*x = Ask{}
+func (x *Request) Reset() {
+	*x = Request{}
 	mi := &file_rookery_control_v1_control_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Ask) String() string {
+func (x *Request) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Ask) ProtoMessage() {}
+func (*Request) ProtoMessage() {}
 
-func (x *Ask) ProtoReflect() protoreflect.Message {
+func (x *Request) ProtoReflect() protoreflect.Message {
 	mi := &file_rookery_control_v1_control_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -898,213 +898,213 @@ func (x *Ask) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Ask.ProtoReflect.Descriptor instead.
-func (*Ask) Descriptor() ([]byte, []int) {
+// Deprecated: Use Request.ProtoReflect.Descriptor instead.
+func (*Request) Descriptor() ([]byte, []int) {
 	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{9}
 }
 
-func (x *Ask) GetNumber() uint64 {
+func (x *Request) GetNumber() uint64 {
 	if x != nil {
 		return x.Number
 	}
 	return 0
 }
 
-func (x *Ask) GetBody() isAsk_Body {
+func (x *Request) GetBody() isRequest_Body {
 	if x != nil {
 		return x.Body
 	}
 	return nil
 }
 
-func (x *Ask) GetAdmit() *Member {
+func (x *Request) GetAdmit() *Member {
 	if x != nil {
-		if x, ok := x.Body.(*Ask_Admit); ok {
+		if x, ok := x.Body.(*Request_Admit); ok {
 			return x.Admit
 		}
 	}
 	return nil
 }
 
-func (x *Ask) GetReady() *Nothing {
+func (x *Request) GetReady() *Empty {
 	if x != nil {
-		if x, ok := x.Body.(*Ask_Ready); ok {
+		if x, ok := x.Body.(*Request_Ready); ok {
 			return x.Ready
 		}
 	}
 	return nil
 }
 
-func (x *Ask) GetView() *Nothing {
+func (x *Request) GetView() *Empty {
 	if x != nil {
-		if x, ok := x.Body.(*Ask_View); ok {
+		if x, ok := x.Body.(*Request_View); ok {
 			return x.View
 		}
 	}
 	return nil
 }
 
-func (x *Ask) GetLeave() uint32 {
+func (x *Request) GetLeave() uint32 {
 	if x != nil {
-		if x, ok := x.Body.(*Ask_Leave); ok {
+		if x, ok := x.Body.(*Request_Leave); ok {
 			return x.Leave
 		}
 	}
 	return 0
 }
 
-func (x *Ask) GetRemove() uint32 {
+func (x *Request) GetRemove() uint32 {
 	if x != nil {
-		if x, ok := x.Body.(*Ask_Remove); ok {
+		if x, ok := x.Body.(*Request_Remove); ok {
 			return x.Remove
 		}
 	}
 	return 0
 }
 
-func (x *Ask) GetInvite() *NewInvite {
+func (x *Request) GetInvite() *NewInvite {
 	if x != nil {
-		if x, ok := x.Body.(*Ask_Invite); ok {
+		if x, ok := x.Body.(*Request_Invite); ok {
 			return x.Invite
 		}
 	}
 	return nil
 }
 
-func (x *Ask) GetRedeem() *Redemption {
+func (x *Request) GetRedeem() *Redemption {
 	if x != nil {
-		if x, ok := x.Body.(*Ask_Redeem); ok {
+		if x, ok := x.Body.(*Request_Redeem); ok {
 			return x.Redeem
 		}
 	}
 	return nil
 }
 
-func (x *Ask) GetCheck() *Redemption {
+func (x *Request) GetCheck() *Redemption {
 	if x != nil {
-		if x, ok := x.Body.(*Ask_Check); ok {
+		if x, ok := x.Body.(*Request_Check); ok {
 			return x.Check
 		}
 	}
 	return nil
 }
 
-func (x *Ask) GetRotate() *Nothing {
+func (x *Request) GetRotate() *Empty {
 	if x != nil {
-		if x, ok := x.Body.(*Ask_Rotate); ok {
+		if x, ok := x.Body.(*Request_Rotate); ok {
 			return x.Rotate
 		}
 	}
 	return nil
 }
 
-func (x *Ask) GetReport() *Nothing {
+func (x *Request) GetReport() *Empty {
 	if x != nil {
-		if x, ok := x.Body.(*Ask_Report); ok {
+		if x, ok := x.Body.(*Request_Report); ok {
 			return x.Report
 		}
 	}
 	return nil
 }
 
-func (x *Ask) GetRecordLevel() uint32 {
+func (x *Request) GetRecordLevel() uint32 {
 	if x != nil {
-		if x, ok := x.Body.(*Ask_RecordLevel); ok {
+		if x, ok := x.Body.(*Request_RecordLevel); ok {
 			return x.RecordLevel
 		}
 	}
 	return 0
 }
 
-func (x *Ask) GetRaiseLevel() *RaiseLevel {
+func (x *Request) GetRaiseLevel() *RaiseLevel {
 	if x != nil {
-		if x, ok := x.Body.(*Ask_RaiseLevel); ok {
+		if x, ok := x.Body.(*Request_RaiseLevel); ok {
 			return x.RaiseLevel
 		}
 	}
 	return nil
 }
 
-type isAsk_Body interface {
-	isAsk_Body()
+type isRequest_Body interface {
+	isRequest_Body()
 }
 
-type Ask_Admit struct {
+type Request_Admit struct {
 	// admit asks for admission of the sender, with its description.
 	Admit *Member `protobuf:"bytes,2,opt,name=admit,proto3,oneof"`
 }
 
-type Ask_Ready struct {
+type Request_Ready struct {
 	// ready reports that the sender is up.
-	Ready *Nothing `protobuf:"bytes,3,opt,name=ready,proto3,oneof"`
+	Ready *Empty `protobuf:"bytes,3,opt,name=ready,proto3,oneof"`
 }
 
-type Ask_View struct {
-	View *Nothing `protobuf:"bytes,4,opt,name=view,proto3,oneof"`
+type Request_View struct {
+	View *Empty `protobuf:"bytes,4,opt,name=view,proto3,oneof"`
 }
 
-type Ask_Leave struct {
+type Request_Leave struct {
 	Leave uint32 `protobuf:"varint,5,opt,name=leave,proto3,oneof"` // the member's number
 }
 
-type Ask_Remove struct {
+type Request_Remove struct {
 	Remove uint32 `protobuf:"varint,6,opt,name=remove,proto3,oneof"` // the member's number
 }
 
-type Ask_Invite struct {
+type Request_Invite struct {
 	Invite *NewInvite `protobuf:"bytes,7,opt,name=invite,proto3,oneof"`
 }
 
-type Ask_Redeem struct {
+type Request_Redeem struct {
 	Redeem *Redemption `protobuf:"bytes,8,opt,name=redeem,proto3,oneof"`
 }
 
-type Ask_Check struct {
+type Request_Check struct {
 	Check *Redemption `protobuf:"bytes,9,opt,name=check,proto3,oneof"`
 }
 
-type Ask_Rotate struct {
-	Rotate *Nothing `protobuf:"bytes,10,opt,name=rotate,proto3,oneof"`
+type Request_Rotate struct {
+	Rotate *Empty `protobuf:"bytes,10,opt,name=rotate,proto3,oneof"`
 }
 
-type Ask_Report struct {
+type Request_Report struct {
 	// report asks the node itself, whether or not it leads the meta group.
-	Report *Nothing `protobuf:"bytes,11,opt,name=report,proto3,oneof"`
+	Report *Empty `protobuf:"bytes,11,opt,name=report,proto3,oneof"`
 }
 
-type Ask_RecordLevel struct {
+type Request_RecordLevel struct {
 	// record_level asks the node itself to record a feature level in its data
 	// directory, and to respond with a report.
 	RecordLevel uint32 `protobuf:"varint,12,opt,name=record_level,json=recordLevel,proto3,oneof"`
 }
 
-type Ask_RaiseLevel struct {
+type Request_RaiseLevel struct {
 	RaiseLevel *RaiseLevel `protobuf:"bytes,13,opt,name=raise_level,json=raiseLevel,proto3,oneof"`
 }
 
-func (*Ask_Admit) isAsk_Body() {}
+func (*Request_Admit) isRequest_Body() {}
 
-func (*Ask_Ready) isAsk_Body() {}
+func (*Request_Ready) isRequest_Body() {}
 
-func (*Ask_View) isAsk_Body() {}
+func (*Request_View) isRequest_Body() {}
 
-func (*Ask_Leave) isAsk_Body() {}
+func (*Request_Leave) isRequest_Body() {}
 
-func (*Ask_Remove) isAsk_Body() {}
+func (*Request_Remove) isRequest_Body() {}
 
-func (*Ask_Invite) isAsk_Body() {}
+func (*Request_Invite) isRequest_Body() {}
 
-func (*Ask_Redeem) isAsk_Body() {}
+func (*Request_Redeem) isRequest_Body() {}
 
-func (*Ask_Check) isAsk_Body() {}
+func (*Request_Check) isRequest_Body() {}
 
-func (*Ask_Rotate) isAsk_Body() {}
+func (*Request_Rotate) isRequest_Body() {}
 
-func (*Ask_Report) isAsk_Body() {}
+func (*Request_Report) isRequest_Body() {}
 
-func (*Ask_RecordLevel) isAsk_Body() {}
+func (*Request_RecordLevel) isRequest_Body() {}
 
-func (*Ask_RaiseLevel) isAsk_Body() {}
+func (*Request_RaiseLevel) isRequest_Body() {}
 
 // RaiseLevel makes a feature level the active one.
 type RaiseLevel struct {
@@ -1169,26 +1169,26 @@ func (x *RaiseLevel) GetDryRun() bool {
 	return false
 }
 
-type Nothing struct {
+type Empty struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Nothing) Reset() {
-	*x = Nothing{}
+func (x *Empty) Reset() {
+	*x = Empty{}
 	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Nothing) String() string {
+func (x *Empty) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Nothing) ProtoMessage() {}
+func (*Empty) ProtoMessage() {}
 
-func (x *Nothing) ProtoReflect() protoreflect.Message {
+func (x *Empty) ProtoReflect() protoreflect.Message {
 	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -1200,8 +1200,8 @@ func (x *Nothing) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Nothing.ProtoReflect.Descriptor instead.
-func (*Nothing) Descriptor() ([]byte, []int) {
+// Deprecated: Use Empty.ProtoReflect.Descriptor instead.
+func (*Empty) Descriptor() ([]byte, []int) {
 	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{11}
 }
 
@@ -1302,7 +1302,7 @@ func (x *Redemption) GetUser() string {
 }
 
 // Response answers a Request.
-type Answer struct {
+type Response struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Number  uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
 	Outcome Outcome                `protobuf:"varint,2,opt,name=outcome,proto3,enum=rookery.control.v1.Outcome" json:"outcome,omitempty"`
@@ -1318,20 +1318,20 @@ type Answer struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Answer) Reset() {
-	*x = Answer{}
+func (x *Response) Reset() {
+	*x = Response{}
 	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Answer) String() string {
+func (x *Response) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Answer) ProtoMessage() {}
+func (*Response) ProtoMessage() {}
 
-func (x *Answer) ProtoReflect() protoreflect.Message {
+func (x *Response) ProtoReflect() protoreflect.Message {
 	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -1343,68 +1343,68 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Answer.ProtoReflect.Descriptor instead.
-func (*Answer) Descriptor() ([]byte, []int) {
+// Deprecated: Use Response.ProtoReflect.Descriptor instead.
+func (*Response) Descriptor() ([]byte, []int) {
 	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{14}
 }
 
-func (x *Answer) GetNumber() uint64 {
+func (x *Response) GetNumber() uint64 {
 	if x != nil {
 		return x.Number
 	}
 	return 0
 }
 
-func (x *Answer) GetOutcome() Outcome {
+func (x *Response) GetOutcome() Outcome {
 	if x != nil {
 		return x.Outcome
 	}
 	return Outcome_OUTCOME_NONE
 }
 
-func (x *Answer) GetCode() string {
+func (x *Response) GetCode() string {
 	if x != nil {
 		return x.Code
 	}
 	return ""
 }
 
-func (x *Answer) GetReason() string {
+func (x *Response) GetReason() string {
 	if x != nil {
 		return x.Reason
 	}
 	return ""
 }
 
-func (x *Answer) GetLeader() string {
+func (x *Response) GetLeader() string {
 	if x != nil {
 		return x.Leader
 	}
 	return ""
 }
 
-func (x *Answer) GetView() *View {
+func (x *Response) GetView() *View {
 	if x != nil {
 		return x.View
 	}
 	return nil
 }
 
-func (x *Answer) GetInvite() string {
+func (x *Response) GetInvite() string {
 	if x != nil {
 		return x.Invite
 	}
 	return ""
 }
 
-func (x *Answer) GetExpires() uint64 {
+func (x *Response) GetExpires() uint64 {
 	if x != nil {
 		return x.Expires
 	}
 	return 0
 }
 
-func (x *Answer) GetReport() *Report {
+func (x *Response) GetReport() *Report {
 	if x != nil {
 		return x.Report
 	}
@@ -1414,7 +1414,7 @@ func (x *Answer) GetReport() *Report {
 // Report lists the Raft groups that a node leads and those that it holds.
 type Report struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Leads []*Group               `protobuf:"bytes,1,rep,name=leads,proto3" json:"leads,omitempty"`
+	Leads []*RaftGroup           `protobuf:"bytes,1,rep,name=leads,proto3" json:"leads,omitempty"`
 	Holds []uint32               `protobuf:"varint,2,rep,packed,name=holds,proto3" json:"holds,omitempty"`
 	// levels is absent where the node's binary supports level 0 only.
 	Levels        *Levels `protobuf:"bytes,3,opt,name=levels,proto3" json:"levels,omitempty"`
@@ -1452,7 +1452,7 @@ func (*Report) Descriptor() ([]byte, []int) {
 	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{15}
 }
 
-func (x *Report) GetLeads() []*Group {
+func (x *Report) GetLeads() []*RaftGroup {
 	if x != nil {
 		return x.Leads
 	}
@@ -1526,7 +1526,7 @@ func (x *Levels) GetRecorded() uint32 {
 	return 0
 }
 
-type Group struct {
+type RaftGroup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Group         uint32                 `protobuf:"varint,1,opt,name=group,proto3" json:"group,omitempty"`
 	Term          uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`
@@ -1537,20 +1537,20 @@ type Group struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Group) Reset() {
-	*x = Group{}
+func (x *RaftGroup) Reset() {
+	*x = RaftGroup{}
 	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Group) String() string {
+func (x *RaftGroup) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Group) ProtoMessage() {}
+func (*RaftGroup) ProtoMessage() {}
 
-func (x *Group) ProtoReflect() protoreflect.Message {
+func (x *RaftGroup) ProtoReflect() protoreflect.Message {
 	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -1562,40 +1562,40 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Group.ProtoReflect.Descriptor instead.
-func (*Group) Descriptor() ([]byte, []int) {
+// Deprecated: Use RaftGroup.ProtoReflect.Descriptor instead.
+func (*RaftGroup) Descriptor() ([]byte, []int) {
 	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{17}
 }
 
-func (x *Group) GetGroup() uint32 {
+func (x *RaftGroup) GetGroup() uint32 {
 	if x != nil {
 		return x.Group
 	}
 	return 0
 }
 
-func (x *Group) GetTerm() uint64 {
+func (x *RaftGroup) GetTerm() uint64 {
 	if x != nil {
 		return x.Term
 	}
 	return 0
 }
 
-func (x *Group) GetLeader() string {
+func (x *RaftGroup) GetLeader() string {
 	if x != nil {
 		return x.Leader
 	}
 	return ""
 }
 
-func (x *Group) GetLast() uint64 {
+func (x *RaftGroup) GetLast() uint64 {
 	if x != nil {
 		return x.Last
 	}
 	return 0
 }
 
-func (x *Group) GetReplicas() []*Replica {
+func (x *RaftGroup) GetReplicas() []*Replica {
 	if x != nil {
 		return x.Replicas
 	}
@@ -1706,8 +1706,8 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x05since\x18\v \x01(\x04R\x05since\x12'\n" +
 	"\x0fsupported_level\x18\f \x01(\rR\x0esupportedLevel\"'\n" +
 	"\tPlacement\x12\x1a\n" +
-	"\breplicas\x18\x01 \x03(\rR\breplicas\" \n" +
-	"\x04Mark\x12\x18\n" +
+	"\breplicas\x18\x01 \x03(\rR\breplicas\"'\n" +
+	"\vViewVersion\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\"\x89\x02\n" +
 	"\x04View\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x18\n" +
@@ -1716,28 +1716,28 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\amembers\x18\x04 \x03(\v2\x1a.rookery.control.v1.MemberR\amembers\x125\n" +
 	"\x06groups\x18\x05 \x03(\v2\x1d.rookery.control.v1.PlacementR\x06groups\x122\n" +
 	"\x04keys\x18\x06 \x03(\v2\x1e.rookery.control.v1.SigningKeyR\x04keys\x12\x14\n" +
-	"\x05level\x18\a \x01(\rR\x05level\"\xd4\x01\n" +
-	"\x04Word\x12+\n" +
-	"\x03ask\x18\x01 \x01(\v2\x17.rookery.control.v1.AskH\x00R\x03ask\x124\n" +
-	"\x06answer\x18\x02 \x01(\v2\x1a.rookery.control.v1.AnswerH\x00R\x06answer\x12.\n" +
-	"\x04view\x18\x03 \x01(\v2\x18.rookery.control.v1.ViewH\x00R\x04view\x121\n" +
-	"\x05pulse\x18\x04 \x01(\v2\x19.rookery.control.v1.PulseH\x00R\x05pulseB\x06\n" +
-	"\x04body\"!\n" +
-	"\x05Pulse\x12\x18\n" +
-	"\aversion\x18\x01 \x01(\x04R\aversion\"\xf4\x04\n" +
-	"\x03Ask\x12\x16\n" +
+	"\x05level\x18\a \x01(\rR\x05level\"\xe1\x01\n" +
+	"\aMessage\x12/\n" +
+	"\x03ask\x18\x01 \x01(\v2\x1b.rookery.control.v1.RequestH\x00R\x03ask\x126\n" +
+	"\x06answer\x18\x02 \x01(\v2\x1c.rookery.control.v1.ResponseH\x00R\x06answer\x12.\n" +
+	"\x04view\x18\x03 \x01(\v2\x18.rookery.control.v1.ViewH\x00R\x04view\x125\n" +
+	"\x05pulse\x18\x04 \x01(\v2\x1d.rookery.control.v1.HeartbeatH\x00R\x05pulseB\x06\n" +
+	"\x04body\"%\n" +
+	"\tHeartbeat\x12\x18\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\"\xf0\x04\n" +
+	"\aRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x122\n" +
-	"\x05admit\x18\x02 \x01(\v2\x1a.rookery.control.v1.MemberH\x00R\x05admit\x123\n" +
-	"\x05ready\x18\x03 \x01(\v2\x1b.rookery.control.v1.NothingH\x00R\x05ready\x121\n" +
-	"\x04view\x18\x04 \x01(\v2\x1b.rookery.control.v1.NothingH\x00R\x04view\x12\x16\n" +
+	"\x05admit\x18\x02 \x01(\v2\x1a.rookery.control.v1.MemberH\x00R\x05admit\x121\n" +
+	"\x05ready\x18\x03 \x01(\v2\x19.rookery.control.v1.EmptyH\x00R\x05ready\x12/\n" +
+	"\x04view\x18\x04 \x01(\v2\x19.rookery.control.v1.EmptyH\x00R\x04view\x12\x16\n" +
 	"\x05leave\x18\x05 \x01(\rH\x00R\x05leave\x12\x18\n" +
 	"\x06remove\x18\x06 \x01(\rH\x00R\x06remove\x127\n" +
 	"\x06invite\x18\a \x01(\v2\x1d.rookery.control.v1.NewInviteH\x00R\x06invite\x128\n" +
 	"\x06redeem\x18\b \x01(\v2\x1e.rookery.control.v1.RedemptionH\x00R\x06redeem\x126\n" +
-	"\x05check\x18\t \x01(\v2\x1e.rookery.control.v1.RedemptionH\x00R\x05check\x125\n" +
+	"\x05check\x18\t \x01(\v2\x1e.rookery.control.v1.RedemptionH\x00R\x05check\x123\n" +
 	"\x06rotate\x18\n" +
-	" \x01(\v2\x1b.rookery.control.v1.NothingH\x00R\x06rotate\x125\n" +
-	"\x06report\x18\v \x01(\v2\x1b.rookery.control.v1.NothingH\x00R\x06report\x12#\n" +
+	" \x01(\v2\x19.rookery.control.v1.EmptyH\x00R\x06rotate\x123\n" +
+	"\x06report\x18\v \x01(\v2\x19.rookery.control.v1.EmptyH\x00R\x06report\x12#\n" +
 	"\frecord_level\x18\f \x01(\rH\x00R\vrecordLevel\x12A\n" +
 	"\vraise_level\x18\r \x01(\v2\x1e.rookery.control.v1.RaiseLevelH\x00R\n" +
 	"raiseLevelB\x06\n" +
@@ -1746,15 +1746,15 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"RaiseLevel\x12\x14\n" +
 	"\x05level\x18\x01 \x01(\rR\x05level\x12\x14\n" +
 	"\x05nodes\x18\x02 \x03(\tR\x05nodes\x12\x17\n" +
-	"\adry_run\x18\x03 \x01(\bR\x06dryRun\"\t\n" +
-	"\aNothing\"\x1f\n" +
+	"\adry_run\x18\x03 \x01(\bR\x06dryRun\"\a\n" +
+	"\x05Empty\"\x1f\n" +
 	"\tNewInvite\x12\x12\n" +
 	"\x04life\x18\x01 \x01(\x04R\x04life\"4\n" +
 	"\n" +
 	"Redemption\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
-	"\x04user\x18\x02 \x01(\tR\x04user\"\xaf\x02\n" +
-	"\x06Answer\x12\x16\n" +
+	"\x04user\x18\x02 \x01(\tR\x04user\"\xb1\x02\n" +
+	"\bResponse\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x125\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x1b.rookery.control.v1.OutcomeR\aoutcome\x12\x12\n" +
 	"\x04code\x18\x03 \x01(\tR\x04code\x12\x16\n" +
@@ -1763,15 +1763,15 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x04view\x18\x06 \x01(\v2\x18.rookery.control.v1.ViewR\x04view\x12\x16\n" +
 	"\x06invite\x18\a \x01(\tR\x06invite\x12\x18\n" +
 	"\aexpires\x18\b \x01(\x04R\aexpires\x122\n" +
-	"\x06report\x18\t \x01(\v2\x1a.rookery.control.v1.ReportR\x06report\"\x83\x01\n" +
-	"\x06Report\x12/\n" +
-	"\x05leads\x18\x01 \x03(\v2\x19.rookery.control.v1.GroupR\x05leads\x12\x14\n" +
+	"\x06report\x18\t \x01(\v2\x1a.rookery.control.v1.ReportR\x06report\"\x87\x01\n" +
+	"\x06Report\x123\n" +
+	"\x05leads\x18\x01 \x03(\v2\x1d.rookery.control.v1.RaftGroupR\x05leads\x12\x14\n" +
 	"\x05holds\x18\x02 \x03(\rR\x05holds\x122\n" +
 	"\x06levels\x18\x03 \x01(\v2\x1a.rookery.control.v1.LevelsR\x06levels\"B\n" +
 	"\x06Levels\x12\x1c\n" +
 	"\tsupported\x18\x01 \x01(\rR\tsupported\x12\x1a\n" +
-	"\brecorded\x18\x02 \x01(\rR\brecorded\"\x96\x01\n" +
-	"\x05Group\x12\x14\n" +
+	"\brecorded\x18\x02 \x01(\rR\brecorded\"\x9a\x01\n" +
+	"\tRaftGroup\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\rR\x05group\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x16\n" +
 	"\x06leader\x18\x03 \x01(\tR\x06leader\x12\x12\n" +
@@ -1812,52 +1812,52 @@ func file_rookery_control_v1_control_proto_rawDescGZIP() []byte {
 var file_rookery_control_v1_control_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
 var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_rookery_control_v1_control_proto_goTypes = []any{
-	(MemberState)(0),   // 0: rookery.control.v1.MemberState
-	(Outcome)(0),       // 1: rookery.control.v1.Outcome
-	(*Cluster)(nil),    // 2: rookery.control.v1.Cluster
-	(*SigningKey)(nil), // 3: rookery.control.v1.SigningKey
-	(*Invite)(nil),     // 4: rookery.control.v1.Invite
-	(*Member)(nil),     // 5: rookery.control.v1.Member
-	(*Placement)(nil),  // 6: rookery.control.v1.Placement
-	(*Mark)(nil),       // 7: rookery.control.v1.Mark
-	(*View)(nil),       // 8: rookery.control.v1.View
-	(*Word)(nil),       // 9: rookery.control.v1.Word
-	(*Pulse)(nil),      // 10: rookery.control.v1.Pulse
-	(*Ask)(nil),        // 11: rookery.control.v1.Ask
-	(*RaiseLevel)(nil), // 12: rookery.control.v1.RaiseLevel
-	(*Nothing)(nil),    // 13: rookery.control.v1.Nothing
-	(*NewInvite)(nil),  // 14: rookery.control.v1.NewInvite
-	(*Redemption)(nil), // 15: rookery.control.v1.Redemption
-	(*Answer)(nil),     // 16: rookery.control.v1.Answer
-	(*Report)(nil),     // 17: rookery.control.v1.Report
-	(*Levels)(nil),     // 18: rookery.control.v1.Levels
-	(*Group)(nil),      // 19: rookery.control.v1.Group
-	(*Replica)(nil),    // 20: rookery.control.v1.Replica
+	(MemberState)(0),    // 0: rookery.control.v1.MemberState
+	(Outcome)(0),        // 1: rookery.control.v1.Outcome
+	(*Cluster)(nil),     // 2: rookery.control.v1.Cluster
+	(*SigningKey)(nil),  // 3: rookery.control.v1.SigningKey
+	(*Invite)(nil),      // 4: rookery.control.v1.Invite
+	(*Member)(nil),      // 5: rookery.control.v1.Member
+	(*Placement)(nil),   // 6: rookery.control.v1.Placement
+	(*ViewVersion)(nil), // 7: rookery.control.v1.ViewVersion
+	(*View)(nil),        // 8: rookery.control.v1.View
+	(*Message)(nil),     // 9: rookery.control.v1.Message
+	(*Heartbeat)(nil),   // 10: rookery.control.v1.Heartbeat
+	(*Request)(nil),     // 11: rookery.control.v1.Request
+	(*RaiseLevel)(nil),  // 12: rookery.control.v1.RaiseLevel
+	(*Empty)(nil),       // 13: rookery.control.v1.Empty
+	(*NewInvite)(nil),   // 14: rookery.control.v1.NewInvite
+	(*Redemption)(nil),  // 15: rookery.control.v1.Redemption
+	(*Response)(nil),    // 16: rookery.control.v1.Response
+	(*Report)(nil),      // 17: rookery.control.v1.Report
+	(*Levels)(nil),      // 18: rookery.control.v1.Levels
+	(*RaftGroup)(nil),   // 19: rookery.control.v1.RaftGroup
+	(*Replica)(nil),     // 20: rookery.control.v1.Replica
 }
 var file_rookery_control_v1_control_proto_depIdxs = []int32{
 	0,  // 0: rookery.control.v1.Member.state:type_name -> rookery.control.v1.MemberState
 	5,  // 1: rookery.control.v1.View.members:type_name -> rookery.control.v1.Member
 	6,  // 2: rookery.control.v1.View.groups:type_name -> rookery.control.v1.Placement
 	3,  // 3: rookery.control.v1.View.keys:type_name -> rookery.control.v1.SigningKey
-	11, // 4: rookery.control.v1.Word.ask:type_name -> rookery.control.v1.Ask
-	16, // 5: rookery.control.v1.Word.answer:type_name -> rookery.control.v1.Answer
-	8,  // 6: rookery.control.v1.Word.view:type_name -> rookery.control.v1.View
-	10, // 7: rookery.control.v1.Word.pulse:type_name -> rookery.control.v1.Pulse
-	5,  // 8: rookery.control.v1.Ask.admit:type_name -> rookery.control.v1.Member
-	13, // 9: rookery.control.v1.Ask.ready:type_name -> rookery.control.v1.Nothing
-	13, // 10: rookery.control.v1.Ask.view:type_name -> rookery.control.v1.Nothing
-	14, // 11: rookery.control.v1.Ask.invite:type_name -> rookery.control.v1.NewInvite
-	15, // 12: rookery.control.v1.Ask.redeem:type_name -> rookery.control.v1.Redemption
-	15, // 13: rookery.control.v1.Ask.check:type_name -> rookery.control.v1.Redemption
-	13, // 14: rookery.control.v1.Ask.rotate:type_name -> rookery.control.v1.Nothing
-	13, // 15: rookery.control.v1.Ask.report:type_name -> rookery.control.v1.Nothing
-	12, // 16: rookery.control.v1.Ask.raise_level:type_name -> rookery.control.v1.RaiseLevel
-	1,  // 17: rookery.control.v1.Answer.outcome:type_name -> rookery.control.v1.Outcome
-	8,  // 18: rookery.control.v1.Answer.view:type_name -> rookery.control.v1.View
-	17, // 19: rookery.control.v1.Answer.report:type_name -> rookery.control.v1.Report
-	19, // 20: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.Group
+	11, // 4: rookery.control.v1.Message.ask:type_name -> rookery.control.v1.Request
+	16, // 5: rookery.control.v1.Message.answer:type_name -> rookery.control.v1.Response
+	8,  // 6: rookery.control.v1.Message.view:type_name -> rookery.control.v1.View
+	10, // 7: rookery.control.v1.Message.pulse:type_name -> rookery.control.v1.Heartbeat
+	5,  // 8: rookery.control.v1.Request.admit:type_name -> rookery.control.v1.Member
+	13, // 9: rookery.control.v1.Request.ready:type_name -> rookery.control.v1.Empty
+	13, // 10: rookery.control.v1.Request.view:type_name -> rookery.control.v1.Empty
+	14, // 11: rookery.control.v1.Request.invite:type_name -> rookery.control.v1.NewInvite
+	15, // 12: rookery.control.v1.Request.redeem:type_name -> rookery.control.v1.Redemption
+	15, // 13: rookery.control.v1.Request.check:type_name -> rookery.control.v1.Redemption
+	13, // 14: rookery.control.v1.Request.rotate:type_name -> rookery.control.v1.Empty
+	13, // 15: rookery.control.v1.Request.report:type_name -> rookery.control.v1.Empty
+	12, // 16: rookery.control.v1.Request.raise_level:type_name -> rookery.control.v1.RaiseLevel
+	1,  // 17: rookery.control.v1.Response.outcome:type_name -> rookery.control.v1.Outcome
+	8,  // 18: rookery.control.v1.Response.view:type_name -> rookery.control.v1.View
+	17, // 19: rookery.control.v1.Response.report:type_name -> rookery.control.v1.Report
+	19, // 20: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
 	18, // 21: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
-	20, // 22: rookery.control.v1.Group.replicas:type_name -> rookery.control.v1.Replica
+	20, // 22: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
 	23, // [23:23] is the sub-list for method output_type
 	23, // [23:23] is the sub-list for method input_type
 	23, // [23:23] is the sub-list for extension type_name
@@ -1871,24 +1871,24 @@ func file_rookery_control_v1_control_proto_init() {
 		return
 	}
 	file_rookery_control_v1_control_proto_msgTypes[7].OneofWrappers = []any{
-		(*Word_Ask)(nil),
-		(*Word_Answer)(nil),
-		(*Word_View)(nil),
-		(*Word_Pulse)(nil),
+		(*Message_Ask)(nil),
+		(*Message_Answer)(nil),
+		(*Message_View)(nil),
+		(*Message_Pulse)(nil),
 	}
 	file_rookery_control_v1_control_proto_msgTypes[9].OneofWrappers = []any{
-		(*Ask_Admit)(nil),
-		(*Ask_Ready)(nil),
-		(*Ask_View)(nil),
-		(*Ask_Leave)(nil),
-		(*Ask_Remove)(nil),
-		(*Ask_Invite)(nil),
-		(*Ask_Redeem)(nil),
-		(*Ask_Check)(nil),
-		(*Ask_Rotate)(nil),
-		(*Ask_Report)(nil),
-		(*Ask_RecordLevel)(nil),
-		(*Ask_RaiseLevel)(nil),
+		(*Request_Admit)(nil),
+		(*Request_Ready)(nil),
+		(*Request_View)(nil),
+		(*Request_Leave)(nil),
+		(*Request_Remove)(nil),
+		(*Request_Invite)(nil),
+		(*Request_Redeem)(nil),
+		(*Request_Check)(nil),
+		(*Request_Rotate)(nil),
+		(*Request_Report)(nil),
+		(*Request_RecordLevel)(nil),
+		(*Request_RaiseLevel)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -79,20 +79,20 @@ func (Rejected_Kind) EnumDescriptor() ([]byte, []int) {
 	return file_rookery_wire_v1_wire_proto_rawDescGZIP(), []int{7, 0}
 }
 
-type Letter_Kind int32
+type RelayMessage_Kind int32
 
 const (
-	Letter_NONE    Letter_Kind = 0
-	Letter_STEP    Letter_Kind = 1
-	Letter_CONFIRM Letter_Kind = 2
-	Letter_RESEND  Letter_Kind = 3
-	Letter_TELL    Letter_Kind = 4
-	Letter_TOLD    Letter_Kind = 5
+	RelayMessage_NONE    RelayMessage_Kind = 0
+	RelayMessage_STEP    RelayMessage_Kind = 1
+	RelayMessage_CONFIRM RelayMessage_Kind = 2
+	RelayMessage_RESEND  RelayMessage_Kind = 3
+	RelayMessage_TELL    RelayMessage_Kind = 4
+	RelayMessage_TOLD    RelayMessage_Kind = 5
 )
 
-// Enum value maps for Letter_Kind.
+// Enum value maps for RelayMessage_Kind.
 var (
-	Letter_Kind_name = map[int32]string{
+	RelayMessage_Kind_name = map[int32]string{
 		0: "NONE",
 		1: "STEP",
 		2: "CONFIRM",
@@ -100,7 +100,7 @@ var (
 		4: "TELL",
 		5: "TOLD",
 	}
-	Letter_Kind_value = map[string]int32{
+	RelayMessage_Kind_value = map[string]int32{
 		"NONE":    0,
 		"STEP":    1,
 		"CONFIRM": 2,
@@ -110,30 +110,30 @@ var (
 	}
 )
 
-func (x Letter_Kind) Enum() *Letter_Kind {
-	p := new(Letter_Kind)
+func (x RelayMessage_Kind) Enum() *RelayMessage_Kind {
+	p := new(RelayMessage_Kind)
 	*p = x
 	return p
 }
 
-func (x Letter_Kind) String() string {
+func (x RelayMessage_Kind) String() string {
 	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
 }
 
-func (Letter_Kind) Descriptor() protoreflect.EnumDescriptor {
+func (RelayMessage_Kind) Descriptor() protoreflect.EnumDescriptor {
 	return file_rookery_wire_v1_wire_proto_enumTypes[1].Descriptor()
 }
 
-func (Letter_Kind) Type() protoreflect.EnumType {
+func (RelayMessage_Kind) Type() protoreflect.EnumType {
 	return &file_rookery_wire_v1_wire_proto_enumTypes[1]
 }
 
-func (x Letter_Kind) Number() protoreflect.EnumNumber {
+func (x RelayMessage_Kind) Number() protoreflect.EnumNumber {
 	return protoreflect.EnumNumber(x)
 }
 
-// Deprecated: Use Letter_Kind.Descriptor instead.
-func (Letter_Kind) EnumDescriptor() ([]byte, []int) {
+// Deprecated: Use RelayMessage_Kind.Descriptor instead.
+func (RelayMessage_Kind) EnumDescriptor() ([]byte, []int) {
 	return file_rookery_wire_v1_wire_proto_rawDescGZIP(), []int{10, 0}
 }
 
@@ -1156,7 +1156,7 @@ func (*Resync) Descriptor() ([]byte, []int) {
 // only when what it states is durable, so it stays true under any later leader.
 type RelayBatch struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Messages      []*Letter              `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"`
+	Messages      []*RelayMessage        `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1191,7 +1191,7 @@ func (*RelayBatch) Descriptor() ([]byte, []int) {
 	return file_rookery_wire_v1_wire_proto_rawDescGZIP(), []int{9}
 }
 
-func (x *RelayBatch) GetMessages() []*Letter {
+func (x *RelayBatch) GetMessages() []*RelayMessage {
 	if x != nil {
 		return x.Messages
 	}
@@ -1200,9 +1200,9 @@ func (x *RelayBatch) GetMessages() []*Letter {
 
 // RelayMessage is an outbox message, an optimistic receipt, or a reply to
 // either.
-type Letter struct {
+type RelayMessage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Kind  Letter_Kind            `protobuf:"varint,1,opt,name=kind,proto3,enum=rookery.wire.v1.Letter_Kind" json:"kind,omitempty"`
+	Kind  RelayMessage_Kind      `protobuf:"varint,1,opt,name=kind,proto3,enum=rookery.wire.v1.RelayMessage_Kind" json:"kind,omitempty"`
 	// The shards that the step comes from and goes to. Replies keep both.
 	Src           uint32    `protobuf:"varint,2,opt,name=src,proto3" json:"src,omitempty"`
 	Dst           uint32    `protobuf:"varint,3,opt,name=dst,proto3" json:"dst,omitempty"`
@@ -1212,20 +1212,20 @@ type Letter struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Letter) Reset() {
-	*x = Letter{}
+func (x *RelayMessage) Reset() {
+	*x = RelayMessage{}
 	mi := &file_rookery_wire_v1_wire_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Letter) String() string {
+func (x *RelayMessage) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Letter) ProtoMessage() {}
+func (*RelayMessage) ProtoMessage() {}
 
-func (x *Letter) ProtoReflect() protoreflect.Message {
+func (x *RelayMessage) ProtoReflect() protoreflect.Message {
 	mi := &file_rookery_wire_v1_wire_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -1237,40 +1237,40 @@ func (x *Letter) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Letter.ProtoReflect.Descriptor instead.
-func (*Letter) Descriptor() ([]byte, []int) {
+// Deprecated: Use RelayMessage.ProtoReflect.Descriptor instead.
+func (*RelayMessage) Descriptor() ([]byte, []int) {
 	return file_rookery_wire_v1_wire_proto_rawDescGZIP(), []int{10}
 }
 
-func (x *Letter) GetKind() Letter_Kind {
+func (x *RelayMessage) GetKind() RelayMessage_Kind {
 	if x != nil {
 		return x.Kind
 	}
-	return Letter_NONE
+	return RelayMessage_NONE
 }
 
-func (x *Letter) GetSrc() uint32 {
+func (x *RelayMessage) GetSrc() uint32 {
 	if x != nil {
 		return x.Src
 	}
 	return 0
 }
 
-func (x *Letter) GetDst() uint32 {
+func (x *RelayMessage) GetDst() uint32 {
 	if x != nil {
 		return x.Dst
 	}
 	return 0
 }
 
-func (x *Letter) GetNumber() uint64 {
+func (x *RelayMessage) GetNumber() uint64 {
 	if x != nil {
 		return x.Number
 	}
 	return 0
 }
 
-func (x *Letter) GetStep() *v11.Step {
+func (x *RelayMessage) GetStep() *v11.Step {
 	if x != nil {
 		return x.Step
 	}
@@ -1458,12 +1458,12 @@ const file_rookery_wire_v1_wire_proto_rawDesc = "" +
 	"\n" +
 	"\x06ATTACH\x10\x02\x12\a\n" +
 	"\x03ASK\x10\x03\"\b\n" +
-	"\x06Resync\"A\n" +
+	"\x06Resync\"G\n" +
 	"\n" +
-	"RelayBatch\x123\n" +
-	"\bmessages\x18\x01 \x03(\v2\x17.rookery.wire.v1.LetterR\bmessages\"\xeb\x01\n" +
-	"\x06Letter\x120\n" +
-	"\x04kind\x18\x01 \x01(\x0e2\x1c.rookery.wire.v1.Letter.KindR\x04kind\x12\x10\n" +
+	"RelayBatch\x129\n" +
+	"\bmessages\x18\x01 \x03(\v2\x1d.rookery.wire.v1.RelayMessageR\bmessages\"\xf7\x01\n" +
+	"\fRelayMessage\x126\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\".rookery.wire.v1.RelayMessage.KindR\x04kind\x12\x10\n" +
 	"\x03src\x18\x02 \x01(\rR\x03src\x12\x10\n" +
 	"\x03dst\x18\x03 \x01(\rR\x03dst\x12\x16\n" +
 	"\x06number\x18\x04 \x01(\x04R\x06number\x12*\n" +
@@ -1502,7 +1502,7 @@ var file_rookery_wire_v1_wire_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
 var file_rookery_wire_v1_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_rookery_wire_v1_wire_proto_goTypes = []any{
 	(Rejected_Kind)(0),     // 0: rookery.wire.v1.Rejected.Kind
-	(Letter_Kind)(0),       // 1: rookery.wire.v1.Letter.Kind
+	(RelayMessage_Kind)(0), // 1: rookery.wire.v1.RelayMessage.Kind
 	(*Requests)(nil),       // 2: rookery.wire.v1.Requests
 	(*Request)(nil),        // 3: rookery.wire.v1.Request
 	(*Deliveries)(nil),     // 4: rookery.wire.v1.Deliveries
@@ -1513,7 +1513,7 @@ var file_rookery_wire_v1_wire_proto_goTypes = []any{
 	(*Rejected)(nil),       // 9: rookery.wire.v1.Rejected
 	(*Resync)(nil),         // 10: rookery.wire.v1.Resync
 	(*RelayBatch)(nil),     // 11: rookery.wire.v1.RelayBatch
-	(*Letter)(nil),         // 12: rookery.wire.v1.Letter
+	(*RelayMessage)(nil),   // 12: rookery.wire.v1.RelayMessage
 	(*Heartbeat)(nil),      // 13: rookery.wire.v1.Heartbeat
 	(*v1.Send)(nil),        // 14: rookery.node.v1.Send
 	(*v1.Ack)(nil),         // 15: rookery.node.v1.Ack
@@ -1578,9 +1578,9 @@ var file_rookery_wire_v1_wire_proto_depIdxs = []int32{
 	10, // 31: rookery.wire.v1.Delivery.resync:type_name -> rookery.wire.v1.Resync
 	39, // 32: rookery.wire.v1.Delivery.detached:type_name -> rookery.node.v1.Detached
 	0,  // 33: rookery.wire.v1.Rejected.kind:type_name -> rookery.wire.v1.Rejected.Kind
-	12, // 34: rookery.wire.v1.RelayBatch.messages:type_name -> rookery.wire.v1.Letter
-	1,  // 35: rookery.wire.v1.Letter.kind:type_name -> rookery.wire.v1.Letter.Kind
-	40, // 36: rookery.wire.v1.Letter.step:type_name -> rookery.store.v1.Step
+	12, // 34: rookery.wire.v1.RelayBatch.messages:type_name -> rookery.wire.v1.RelayMessage
+	1,  // 35: rookery.wire.v1.RelayMessage.kind:type_name -> rookery.wire.v1.RelayMessage.Kind
+	40, // 36: rookery.wire.v1.RelayMessage.step:type_name -> rookery.store.v1.Step
 	37, // [37:37] is the sub-list for method output_type
 	37, // [37:37] is the sub-list for method input_type
 	37, // [37:37] is the sub-list for extension type_name

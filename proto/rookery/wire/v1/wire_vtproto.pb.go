@@ -1744,7 +1744,7 @@ func (m *RelayBatch) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	return len(dAtA) - i, nil
 }
 
-func (m *Letter) MarshalVTStrict() (dAtA []byte, err error) {
+func (m *RelayMessage) MarshalVTStrict() (dAtA []byte, err error) {
 	if m == nil {
 		return nil, nil
 	}
@@ -1757,12 +1757,12 @@ func (m *Letter) MarshalVTStrict() (dAtA []byte, err error) {
 	return dAtA[:n], nil
 }
 
-func (m *Letter) MarshalToVTStrict(dAtA []byte) (int, error) {
+func (m *RelayMessage) MarshalToVTStrict(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVTStrict(dAtA[:size])
 }
 
-func (m *Letter) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
+func (m *RelayMessage) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	if m == nil {
 		return 0, nil
 	}
@@ -2692,7 +2692,7 @@ func (m *RelayBatch) SizeVT() (n int) {
 	return n
 }
 
-func (m *Letter) SizeVT() (n int) {
+func (m *RelayMessage) SizeVT() (n int) {
 	if m == nil {
 		return 0
 	}
@@ -5382,7 +5382,7 @@ func (m *RelayBatch) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			m.Messages = append(m.Messages, &Letter{})
+			m.Messages = append(m.Messages, &RelayMessage{})
 			if err := m.Messages[len(m.Messages)-1].UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
 				return err
 			}
@@ -5409,7 +5409,7 @@ func (m *RelayBatch) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-func (m *Letter) UnmarshalVT(dAtA []byte) error {
+func (m *RelayMessage) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
 	for iNdEx < l {
@@ -5432,10 +5432,10 @@ func (m *Letter) UnmarshalVT(dAtA []byte) error {
 		fieldNum := int32(wire >> 3)
 		wireType := int(wire & 0x7)
 		if wireType == 4 {
-			return fmt.Errorf("proto: Letter: wiretype end group for non-group")
+			return fmt.Errorf("proto: RelayMessage: wiretype end group for non-group")
 		}
 		if fieldNum <= 0 {
-			return fmt.Errorf("proto: Letter: illegal tag %d (wire type %d)", fieldNum, wire)
+			return fmt.Errorf("proto: RelayMessage: illegal tag %d (wire type %d)", fieldNum, wire)
 		}
 		switch fieldNum {
 		case 1:
@@ -5452,7 +5452,7 @@ func (m *Letter) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.Kind |= Letter_Kind(b&0x7F) << shift
+				m.Kind |= RelayMessage_Kind(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

@@ -1,4 +1,4 @@
-package council
+package metarpc
 
 import (
 	"errors"
@@ -23,10 +23,10 @@ type Config struct {
 	Now  time.Time
 	// Send delivers a message to another node, once and in order while both run. An error
 	// means that the message will never arrive.
-	Send func(to string, w *controlpb.Word) error
+	Send func(to string, w *controlpb.Message) error
 	// Handler serves a request from any node, this one included. It calls done once,
 	// perhaps before it returns, or never if the loop ends.
-	Answer func(from string, ask *controlpb.Ask, done func(*controlpb.Answer))
+	Handler func(from string, ask *controlpb.Request, done func(*controlpb.Response))
 	// Leads reports whether this node leads the meta group, and Leader returns the leader
 	// that it knows. Others lists the nodes that may know the leader, in the order in
 	// which to try them.
@@ -39,7 +39,7 @@ type Config struct {
 // Config.Handler. Every request is safe to repeat, so the Client retries it until it
 // gets a response or times out. A node that does not lead responds with the leader
 // that it knows. The Client belongs to the loop.
-type Council struct {
+type Client struct {
 	config Config // immutable
 
 	now    time.Time
@@ -48,17 +48,17 @@ type Council struct {
 }
 
 // New returns a Client with no open requests.
-func New(config Config) *Council {
-	return &Council{config: config, now: config.Now, open: map[uint64]*request{}}
+func New(config Config) *Client {
+	return &Client{config: config, now: config.Now, open: map[uint64]*request{}}
 }
 
 // Now is the time of the last Tick.
-func (c *Council) Now() time.Time { return c.now }
+func (c *Client) Now() time.Time { return c.now }
 
 // request is a call that has no final response yet.
 type request struct {
-	ask       *controlpb.Ask
-	done      func(*controlpb.Answer, error)
+	ask       *controlpb.Request
+	done      func(*controlpb.Response, error)
 	only      string    // the target node; empty for the meta group's leader
 	until     time.Time // deadline
 	next      time.Time // time of the next attempt
@@ -71,17 +71,17 @@ type request struct {
 // Call sends a request to the meta group's leader. Done is called once, perhaps before
 // Call returns. Its error, control.ErrUnavailable or control.ErrUnknown, means that no
 // final response came.
-func (c *Council) Ask(ask *controlpb.Ask, life time.Duration, done func(*controlpb.Answer, error)) {
+func (c *Client) Call(ask *controlpb.Request, life time.Duration, done func(*controlpb.Response, error)) {
 	c.put(&request{ask: ask, done: done}, life)
 }
 
 // CallNode is like Call for a request that one given node serves.
-func (c *Council) AskNode(node string, ask *controlpb.Ask, life time.Duration, done func(*controlpb.Answer, error)) {
+func (c *Client) CallNode(node string, ask *controlpb.Request, life time.Duration, done func(*controlpb.Response, error)) {
 	c.put(&request{ask: ask, done: done, only: node}, life)
 }
 
-func (c *Council) put(q *request, life time.Duration) {
-	if len(c.open) >= limits.Questions {
+func (c *Client) put(q *request, life time.Duration) {
+	if len(c.open) >= limits.MetaRequests {
 		q.done(nil, control.ErrUnavailable)
 		return
 	}
@@ -93,7 +93,7 @@ func (c *Council) put(q *request, life time.Duration) {
 }
 
 // attempt sends the request once.
-func (c *Council) attempt(q *request) {
+func (c *Client) attempt(q *request) {
 	q.asked = c.target(q)
 	q.hint = ""
 	switch q.asked {
@@ -103,13 +103,13 @@ func (c *Council) attempt(q *request) {
 	case c.config.Self:
 		q.next = c.now.Add(q.until.Sub(c.now)) // a local request always gets a response
 		number := q.ask.GetNumber()
-		c.config.Answer(c.config.Self, q.ask, func(a *controlpb.Answer) {
+		c.config.Handler(c.config.Self, q.ask, func(a *controlpb.Response) {
 			a.Number = number
 			c.HandleResponse(c.config.Self, a)
 		})
 		return
 	}
-	if err := c.config.Send(q.asked, &controlpb.Word{Body: &controlpb.Word_Ask{Ask: q.ask}}); err != nil {
+	if err := c.config.Send(q.asked, &controlpb.Message{Body: &controlpb.Message_Ask{Ask: q.ask}}); err != nil {
 		q.asked = ""
 		q.next = c.now.Add(retryDelay)
 		return
@@ -118,7 +118,7 @@ func (c *Council) attempt(q *request) {
 }
 
 // target picks the node for the next attempt.
-func (c *Council) target(q *request) string {
+func (c *Client) target(q *request) string {
 	if q.only != "" {
 		return q.only
 	}
@@ -141,15 +141,15 @@ func (c *Council) target(q *request) string {
 }
 
 // HandleRequest serves a request from another node.
-func (c *Council) HandleRequest(from string, ask *controlpb.Ask) {
-	c.config.Answer(from, ask, func(a *controlpb.Answer) {
+func (c *Client) HandleRequest(from string, ask *controlpb.Request) {
+	c.config.Handler(from, ask, func(a *controlpb.Response) {
 		a.Number = ask.GetNumber()
-		_ = c.config.Send(from, &controlpb.Word{Body: &controlpb.Word_Answer{Answer: a}}) // the sender retries
+		_ = c.config.Send(from, &controlpb.Message{Body: &controlpb.Message_Answer{Answer: a}}) // the sender retries
 	})
 }
 
 // HandleResponse takes a response. One to an earlier attempt counts as well.
-func (c *Council) HandleResponse(from string, a *controlpb.Answer) {
+func (c *Client) HandleResponse(from string, a *controlpb.Response) {
 	q := c.open[a.GetNumber()]
 	if q == nil || q.only != "" && q.only != from {
 		return
@@ -174,7 +174,7 @@ func (c *Council) HandleResponse(from string, a *controlpb.Answer) {
 }
 
 // Tick retries open requests and fails those past their deadline.
-func (c *Council) Tick(now time.Time) {
+func (c *Client) Tick(now time.Time) {
 	c.now = now
 	numbers := make([]uint64, 0, len(c.open))
 	for number := range c.open {
@@ -211,16 +211,16 @@ var refusals = []struct {
 }
 
 // Response converts the result of an operation to a response.
-func Outcome(err error) *controlpb.Answer {
+func Response(err error) *controlpb.Response {
 	switch {
 	case err == nil:
-		return &controlpb.Answer{Outcome: controlpb.Outcome_DONE}
+		return &controlpb.Response{Outcome: controlpb.Outcome_DONE}
 	case errors.Is(err, control.ErrUnavailable):
-		return &controlpb.Answer{Outcome: controlpb.Outcome_UNAVAILABLE}
+		return &controlpb.Response{Outcome: controlpb.Outcome_UNAVAILABLE}
 	case errors.Is(err, control.ErrUnknown):
-		return &controlpb.Answer{Outcome: controlpb.Outcome_UNKNOWN}
+		return &controlpb.Response{Outcome: controlpb.Outcome_UNKNOWN}
 	}
-	a := &controlpb.Answer{Outcome: controlpb.Outcome_REFUSED, Reason: err.Error()}
+	a := &controlpb.Response{Outcome: controlpb.Outcome_REFUSED, Reason: err.Error()}
 	for _, r := range refusals {
 		if errors.Is(err, r.err) {
 			a.Code = r.code
@@ -239,7 +239,7 @@ func (r *Refusal) Error() string { return r.reason }
 func (r *Refusal) Unwrap() error { return r.err }
 
 // ResponseError returns the error of a call: err, or a *Refusal, or nil.
-func Verdict(a *controlpb.Answer, err error) error {
+func ResponseError(a *controlpb.Response, err error) error {
 	if err != nil || a.GetOutcome() == controlpb.Outcome_DONE {
 		return err
 	}

@@ -1,4 +1,4 @@
-package council
+package metarpc
 
 import (
 	"fmt"
@@ -64,10 +64,10 @@ func leader(t *testing.T) *group {
 // admitted. It must not refuse one, because a refusal is final.
 func TestDeposedLeaderRefusesNobody(t *testing.T) {
 	g := leader(t)
-	var got *controlpb.Answer
+	var got *controlpb.Response
 	ask := func() {
 		got = nil
-		Decide(g.machine, "", node(2), &controlpb.Ask{Body: &controlpb.Ask_Ready{Ready: &controlpb.Nothing{}}}, func(a *controlpb.Answer) { got = a })
+		Serve(g.machine, "", node(2), &controlpb.Request{Body: &controlpb.Request_Ready{Ready: &controlpb.Empty{}}}, func(a *controlpb.Response) { got = a })
 	}
 	ask()
 	if got != nil {
@@ -91,7 +91,7 @@ func TestDeposedLeaderRefusesNobody(t *testing.T) {
 func TestNonMembersGetNoKeys(t *testing.T) {
 	v := leader(t).machine.View()
 	for asker, want := range map[string]int{node(1): 1, node(2): 0} {
-		Show(v, asker, func(a *controlpb.Answer) {
+		ServeView(v, asker, func(a *controlpb.Response) {
 			if got := len(a.GetView().GetKeys()); got != want || len(a.GetView().GetMembers()) != 1 {
 				t.Errorf("%s is shown %d keys, want %d", asker, got, want)
 			}

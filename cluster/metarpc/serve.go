@@ -1,4 +1,4 @@
-package council
+package metarpc
 
 import (
 	"time"
@@ -11,9 +11,9 @@ import (
 // Serve handles a request to the meta group from any node, this one included. If this
 // node does not lead the group, the response names the leader that it knows. Done is
 // called once, perhaps before Serve returns, or never if the loop ends.
-func Decide(m *control.Control, leader, from string, ask *controlpb.Ask, done func(*controlpb.Answer)) {
+func Serve(m *control.Control, leader, from string, ask *controlpb.Request, done func(*controlpb.Response)) {
 	if m == nil || !m.Leads() {
-		done(&controlpb.Answer{Outcome: controlpb.Outcome_ELSEWHERE, Leader: leader})
+		done(&controlpb.Response{Outcome: controlpb.Outcome_ELSEWHERE, Leader: leader})
 		return
 	}
 	if _, known := m.View().Node(from); known || ask.GetAdmit() != nil {
@@ -24,7 +24,7 @@ func Decide(m *control.Control, leader, from string, ask *controlpb.Ask, done fu
 	// admitted the sender. So a refusal must rest on a confirmed read, not on the view.
 	m.CheckMember(from, func(err error) {
 		if err != nil {
-			done(Outcome(err))
+			done(Response(err))
 			return
 		}
 		perform(m, from, ask, done)
@@ -32,44 +32,44 @@ func Decide(m *control.Control, leader, from string, ask *controlpb.Ask, done fu
 }
 
 // perform runs a request from a member, or a request for admission.
-func perform(m *control.Control, from string, ask *controlpb.Ask, done func(*controlpb.Answer)) {
-	simple := func(err error) { done(Outcome(err)) }
+func perform(m *control.Control, from string, ask *controlpb.Request, done func(*controlpb.Response)) {
+	simple := func(err error) { done(Response(err)) }
 	switch b := ask.GetBody().(type) {
-	case *controlpb.Ask_Admit:
+	case *controlpb.Request_Admit:
 		admit(m, from, b.Admit, done)
-	case *controlpb.Ask_Ready:
+	case *controlpb.Request_Ready:
 		m.MarkReady(from, simple)
-	case *controlpb.Ask_Leave:
+	case *controlpb.Request_Leave:
 		m.Leave(number(b.Leave), simple)
-	case *controlpb.Ask_Remove:
+	case *controlpb.Request_Remove:
 		m.Remove(number(b.Remove), simple)
-	case *controlpb.Ask_Invite:
+	case *controlpb.Request_Invite:
 		m.CreateInvite(time.Duration(b.Invite.GetLife())*time.Millisecond, func(code string, expires time.Time, err error) { //nolint:gosec // bounded there
-			a := Outcome(err)
+			a := Response(err)
 			a.Invite, a.Expires = code, uint64(expires.UnixMilli()) //nolint:gosec // after 1970
 			done(a)
 		})
-	case *controlpb.Ask_Redeem:
+	case *controlpb.Request_Redeem:
 		m.Redeem(b.Redeem.GetCode(), b.Redeem.GetUser(), simple)
-	case *controlpb.Ask_Check:
+	case *controlpb.Request_Check:
 		m.CheckInvite(b.Check.GetCode(), b.Check.GetUser(), simple)
-	case *controlpb.Ask_Rotate:
+	case *controlpb.Request_Rotate:
 		m.RotateKey(simple)
-	case *controlpb.Ask_RaiseLevel:
+	case *controlpb.Request_RaiseLevel:
 		m.RaiseLevel(feature.Level(b.RaiseLevel.GetLevel()), b.RaiseLevel.GetNodes(), b.RaiseLevel.GetDryRun(), simple)
 	default:
-		done(&controlpb.Answer{Outcome: controlpb.Outcome_REFUSED, Reason: "the leader of the meta group does not know this request; it may run an older version"})
+		done(&controlpb.Response{Outcome: controlpb.Outcome_REFUSED, Reason: "the leader of the meta group does not know this request; it may run an older version"})
 	}
 }
 
 // ServeView responds with the view v, which may be nil. A sender that is not a member
 // gets it without the signing keys.
-func Show(v *control.View, from string, done func(*controlpb.Answer)) {
+func ServeView(v *control.View, from string, done func(*controlpb.Response)) {
 	if v == nil {
-		done(&controlpb.Answer{Outcome: controlpb.Outcome_UNAVAILABLE})
+		done(&controlpb.Response{Outcome: controlpb.Outcome_UNAVAILABLE})
 		return
 	}
-	done(&controlpb.Answer{Outcome: controlpb.Outcome_DONE, View: viewFor(from, v)})
+	done(&controlpb.Response{Outcome: controlpb.Outcome_DONE, View: viewFor(from, v)})
 }
 
 func viewFor(node string, v *control.View) *controlpb.View {
@@ -89,14 +89,14 @@ func number(n uint32) uint16 {
 	return uint16(n) //nolint:gosec // checked above
 }
 
-func admit(m *control.Control, from string, p *controlpb.Member, done func(*controlpb.Answer)) {
+func admit(m *control.Control, from string, p *controlpb.Member, done func(*controlpb.Response)) {
 	candidate := control.Candidate(p)
 	if candidate.Node != from {
-		done(&controlpb.Answer{Outcome: controlpb.Outcome_REFUSED, Reason: "node " + from + " claims to be " + candidate.Node})
+		done(&controlpb.Response{Outcome: controlpb.Outcome_REFUSED, Reason: "node " + from + " claims to be " + candidate.Node})
 		return
 	}
 	m.Admit(candidate, func(_ control.Member, err error) {
-		a := Outcome(err)
+		a := Response(err)
 		if err == nil {
 			a.View = m.View().Proto()
 		}

@@ -5,4 +5,4 @@
 //
 // The caller supplies the transport, and the time through Tick. Everything here
 // belongs to the loop.
-package council
+package metarpc

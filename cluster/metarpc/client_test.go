@@ -1,4 +1,4 @@
-package council
+package metarpc
 
 import (
 	"errors"
@@ -14,22 +14,22 @@ import (
 
 // harness is a Client at node a, with a record of the nodes that it sends to.
 type harness struct {
-	*Council
+	*Client
 	t     *testing.T
 	leads bool
 	hint  string // who leads, as a's own replica of group 0 knows
 	deaf  map[string]bool
 	asked []string
-	last  *controlpb.Ask
+	last  *controlpb.Request
 	at    time.Time
 }
 
 func newHarness(t *testing.T) *harness {
 	c := &harness{t: t, at: time.UnixMilli(1_700_000_000_000), deaf: map[string]bool{}}
-	c.Council = New(Config{
+	c.Client = New(Config{
 		Self: "a", Now: c.at,
 		Leads: func() bool { return c.leads }, Leader: func() string { return c.hint }, Others: func() []string { return []string{"b", "c"} },
-		Send: func(to string, w *controlpb.Word) error {
+		Send: func(to string, w *controlpb.Message) error {
 			c.asked = append(c.asked, to)
 			if c.deaf[to] {
 				return errors.New("no link")
@@ -37,9 +37,9 @@ func newHarness(t *testing.T) *harness {
 			c.last = w.GetAsk()
 			return nil
 		},
-		Answer: func(from string, _ *controlpb.Ask, done func(*controlpb.Answer)) {
+		Handler: func(from string, _ *controlpb.Request, done func(*controlpb.Response)) {
 			c.asked = append(c.asked, from)
-			done(&controlpb.Answer{Outcome: controlpb.Outcome_DONE})
+			done(&controlpb.Response{Outcome: controlpb.Outcome_DONE})
 		},
 	})
 	return c
@@ -54,17 +54,17 @@ func (c *harness) wait(d time.Duration) {
 }
 
 func (c *harness) says(from string, o controlpb.Outcome, leader string) {
-	c.HandleResponse(from, &controlpb.Answer{Number: c.last.GetNumber(), Outcome: o, Leader: leader, Code: "removed", Reason: "because"})
+	c.HandleResponse(from, &controlpb.Response{Number: c.last.GetNumber(), Outcome: o, Leader: leader, Code: "removed", Reason: "because"})
 }
 
 // put starts a request and returns where its result will be stored.
 func (c *harness) put() *error {
 	got := errUnansweredYet
-	c.Ask(&controlpb.Ask{Body: &controlpb.Ask_Rotate{Rotate: &controlpb.Nothing{}}}, 5*time.Second, func(a *controlpb.Answer, err error) {
+	c.Call(&controlpb.Request{Body: &controlpb.Request_Rotate{Rotate: &controlpb.Empty{}}}, 5*time.Second, func(a *controlpb.Response, err error) {
 		if !errors.Is(got, errUnansweredYet) {
 			c.t.Error("answered twice")
 		}
-		got = Verdict(a, err)
+		got = ResponseError(a, err)
 	})
 	return &got
 }
@@ -161,7 +161,7 @@ func TestLateResponse(t *testing.T) {
 
 func TestRequestsAreBounded(t *testing.T) {
 	c := newHarness(t)
-	for range limits.Questions {
+	for range limits.MetaRequests {
 		c.put()
 	}
 	if q := c.put(); !errors.Is(*q, control.ErrUnavailable) {
@@ -172,15 +172,15 @@ func TestRequestsAreBounded(t *testing.T) {
 // A refusal keeps its reason on the way to another node.
 func TestRefusalsTravel(t *testing.T) {
 	for _, r := range refusals {
-		err := Verdict(Outcome(fmt.Errorf("wrapped: %w", r.err)), nil)
+		err := ResponseError(Response(fmt.Errorf("wrapped: %w", r.err)), nil)
 		if !errors.Is(err, r.err) || err.Error() != "wrapped: "+r.err.Error() {
 			t.Errorf("%v became %v", r.err, err)
 		}
 	}
-	if err := Verdict(Outcome(errors.New("new")), nil); err == nil || err.Error() != "new" {
+	if err := ResponseError(Response(errors.New("new")), nil); err == nil || err.Error() != "new" {
 		t.Errorf("became %v", err)
 	}
-	if err := Verdict(Outcome(nil), nil); err != nil {
+	if err := ResponseError(Response(nil), nil); err != nil {
 		t.Error(err)
 	}
 }

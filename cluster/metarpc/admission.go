@@ -1,4 +1,4 @@
-package council
+package metarpc
 
 import (
 	"errors"
@@ -41,7 +41,7 @@ func (s stage) String() string {
 // Admission takes a node into its cluster. It belongs to the loop.
 type Admission struct {
 	// Immutable.
-	ask    func(ask *controlpb.Ask, life time.Duration, done func(*controlpb.Answer, error))
+	ask    func(ask *controlpb.Request, life time.Duration, done func(*controlpb.Response, error))
 	take   func(v *control.View) error // receives the view from the admission response
 	refuse func(error)
 	log    *slog.Logger
@@ -58,8 +58,8 @@ type Admission struct {
 // NewAdmission returns an Admission that sends its requests through c. It calls take
 // with the view from the admission response, and refuse if the cluster permanently
 // refuses the node.
-func NewAdmission(c *Council, take func(*control.View) error, refuse func(error), log *slog.Logger) *Admission {
-	return &Admission{ask: c.Ask, take: take, refuse: refuse, log: log}
+func NewAdmission(c *Client, take func(*control.View) error, refuse func(error), log *slog.Logger) *Admission {
+	return &Admission{ask: c.Call, take: take, refuse: refuse, log: log}
 }
 
 // Begin starts requesting admission for self.
@@ -69,7 +69,7 @@ func (a *Admission) Begin(self control.Member) {
 }
 
 // Rejoin reports this node ready again after the cluster marked it lost.
-func (a *Admission) Again() {
+func (a *Admission) Rejoin() {
 	if a.stage == joined {
 		a.stage = admitted
 	}
@@ -84,16 +84,16 @@ func (a *Admission) Tick(now time.Time) {
 	switch a.stage {
 	case requesting:
 		a.busy = true
-		a.ask(&controlpb.Ask{Body: &controlpb.Ask_Admit{Admit: a.self.Proto()}}, admitTimeout, a.onAdmitted)
+		a.ask(&controlpb.Request{Body: &controlpb.Request_Admit{Admit: a.self.Proto()}}, admitTimeout, a.onAdmitted)
 	case admitted:
 		a.busy = true
-		a.ask(&controlpb.Ask{Body: &controlpb.Ask_Ready{Ready: &controlpb.Nothing{}}}, admitTimeout, a.onReady)
+		a.ask(&controlpb.Request{Body: &controlpb.Request_Ready{Ready: &controlpb.Empty{}}}, admitTimeout, a.onReady)
 	case starting, joined, refused:
 	}
 }
 
 // onAdmitted handles the response to the admission request.
-func (a *Admission) onAdmitted(answer *controlpb.Answer, err error) {
+func (a *Admission) onAdmitted(answer *controlpb.Response, err error) {
 	if a.failed(answer, err) {
 		return
 	}
@@ -118,8 +118,8 @@ func (a *Admission) onAdmitted(answer *controlpb.Answer, err error) {
 }
 
 // onReady handles the response to the report that the node is ready.
-func (a *Admission) onReady(answer *controlpb.Answer, err error) {
-	if why := Verdict(answer, err); errors.Is(why, control.ErrNoMember) || errors.Is(why, control.ErrRemoved) {
+func (a *Admission) onReady(answer *controlpb.Response, err error) {
+	if why := ResponseError(answer, err); errors.Is(why, control.ErrNoMember) || errors.Is(why, control.ErrRemoved) {
 		// The node was removed meanwhile. The view shows that too, and decides when it stops.
 		a.busy, a.stage = false, joined
 		return
@@ -132,9 +132,9 @@ func (a *Admission) onReady(answer *controlpb.Answer, err error) {
 }
 
 // failed handles an error or refusal, and reports whether there was one.
-func (a *Admission) failed(answer *controlpb.Answer, err error) bool {
+func (a *Admission) failed(answer *controlpb.Response, err error) bool {
 	a.busy = false
-	switch err := Verdict(answer, err); {
+	switch err := ResponseError(answer, err); {
 	case err == nil:
 		return false
 	case errors.Is(err, control.ErrUnavailable), errors.Is(err, control.ErrUnknown):
