@@ -50,6 +50,8 @@ type AckDeferrer interface {
 type Context struct {
 	// Now is the leader's wall clock in Unix milliseconds.
 	Now uint64
+	// Expiry is the time up to which rows may expire. It is 0 while the clock is not trusted.
+	Expiry uint64
 	// Level is the cluster's feature level. A step must not write or relay
 	// anything of a higher level.
 	Level feature.Level
@@ -63,10 +65,11 @@ type Context struct {
 	Unreachable func(conn uint64) bool
 }
 
-// Input is a message from a gateway (see package nodepb), a Relayed or a Tick.
+// Input is a message from a gateway (see package nodepb), or one that the host
+// or another actor makes.
 type Input = nodepb.Input
 
-// Relayed is the input that another actor sent with a Relay effect.
+// Relayed is the input that another actor sent with a Relay or Post effect.
 type Relayed struct{ Step *storepb.Step }
 
 // Traits implements Input.
@@ -83,6 +86,13 @@ type Tick struct {
 // Traits implements Input.
 func (Tick) Traits() nodepb.Traits { return nodepb.Traits{Brief: true, ChangesAttachments: true} }
 
+// Resume is the input for an actor whose kind sets Resumes, and that may have lost
+// its state in memory: after a change of leader, a lost batch or a panic.
+type Resume struct{}
+
+// Traits implements Input.
+func (Resume) Traits() nodepb.Traits { return nodepb.Traits{Essential: true, Brief: true} }
+
 // SkipRest is returned by the callback of Rows.Scan to end the scan early.
 var SkipRest = errors.New("skip the remaining rows") //nolint:staticcheck // a signal like fs.SkipAll, not a failure
 
@@ -94,6 +104,9 @@ type Rows interface {
 	Scan(kind byte, prefix, from []byte, fn func(suffix, value []byte) error) error
 	// Any reports whether the actor has a row.
 	Any() (bool, error)
+	// Local returns the durable rows of another actor in this shard, or nil if the caller
+	// is not on the loop.
+	Local(id string) Rows
 }
 
 // Attachment ties a connection to an actor. It survives hibernation and ends

@@ -3,6 +3,7 @@ package actor
 import (
 	"google.golang.org/protobuf/proto"
 
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
@@ -48,6 +49,44 @@ type Relay struct {
 	Step *storepb.Step
 }
 
+// Post sends a step to an actor in the given shard without storing it, so it may be
+// lost, repeated or reordered. The step is Step, or else the result of Query.
+type Post struct {
+	Shard uint32
+	Step  *storepb.Step
+	Query Query
+}
+
+// Notify gives an input to another actor of this shard, whose kind sets Resumes. If
+// the input is lost, that actor gets a Resume.
+type Notify struct {
+	To    string
+	Input Input
+}
+
+// Broadcast gives an input to those of the listed actors of this shard that are active
+// or have an attachment. It is lost if the term ends. To must not change afterwards.
+type Broadcast struct {
+	To    []string
+	Input Input
+}
+
+// Acceptance is the answer to a send that came from a session, or in the REST request ask.
+func Acceptance(m *nodepb.Send, ask *nodepb.Ask, sent *nodepb.Sent) ToConn {
+	if ask != nil {
+		return ToConn{Msg: &nodepb.Answer{Request: ask.GetRequest(), Body: &nodepb.Answer_Sent{Sent: sent}}}
+	}
+	return ToConn{Conn: m.GetOrigin().GetConn(), Msg: sent}
+}
+
+// Refusal is like Acceptance, for a send that is refused.
+func Refusal(m *nodepb.Send, ask *nodepb.Ask, f *nodepb.Fault) ToConn {
+	if ask != nil {
+		return ToConn{Msg: &nodepb.Answer{Request: ask.GetRequest(), Body: &nodepb.Answer_Fault{Fault: f}}}
+	}
+	return ToConn{Conn: m.GetOrigin().GetConn(), Msg: &nodepb.Refused{Tag: m.GetTag(), Fault: f}}
+}
+
 // PresenceChanged notifies the sessions that watch this actor.
 type PresenceChanged struct {
 	Online   bool
@@ -74,6 +113,9 @@ type Rewatch struct{ User string }
 func (ToConn) effect()          {}
 func (Ephemeral) effect()       {}
 func (ReadRows) effect()        {}
+func (Post) effect()            {}
+func (Notify) effect()          {}
+func (Broadcast) effect()       {}
 func (Relay) effect()           {}
 func (PresenceChanged) effect() {}
 func (AddWatch) effect()        {}

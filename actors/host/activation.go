@@ -12,6 +12,7 @@ import (
 type activation struct {
 	shard   *Shard
 	id      string
+	kind    *actor.Kind
 	record  uint32
 	slot    uint32
 	rows    *actorRows
@@ -87,7 +88,7 @@ func (a *activation) step(in actor.Input, now uint64) {
 		return
 	}
 	traits := in.Traits()
-	ctx := actor.Context{Now: now, Level: s.cfg.Level(), OutboxFull: s.relay.outbox.full(), Unreachable: s.cfg.Unreachable}
+	ctx := actor.Context{Now: now, Expiry: s.cfg.Expiry(), Level: s.cfg.Level(), OutboxFull: s.relay.outbox.full(), Unreachable: s.cfg.Unreachable}
 	if traits.StartsSession {
 		ctx.Session = s.nextSession()
 	}
@@ -102,10 +103,9 @@ func (a *activation) load() error {
 	s, t := a.shard, &a.shard.actors
 	invariant.Check(a.batch <= s.batches.settled, "host: state loaded while its batch %d is not settled", a.batch)
 	t.scratch = t.records.detach(a.record, t.scratch[:0])
-	kind := s.cfg.Kinds.Of(a.id)
-	core, err := kind.Load(a.id, a.rows, t.scratch)
+	core, err := a.kind.Load(a.id, a.rows, t.scratch)
 	if err != nil {
-		return fmt.Errorf("load %s %q: %w", kind.Name, a.id, err)
+		return fmt.Errorf("load %s %q: %w", a.kind.Name, a.id, err)
 	}
 	a.core = core
 	a.noteAttachments(t.scratch)

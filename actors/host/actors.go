@@ -118,7 +118,7 @@ func (t *actorTable) activate(id string, first actor.Input) *activation {
 	if n == 0 {
 		n = t.records.add(id)
 	}
-	a := &activation{shard: s, id: id, record: n, rows: s.rowsOf(id), used: s.cfg.Now()}
+	a := &activation{shard: s, id: id, kind: s.cfg.Kinds.Of(id), record: n, rows: s.rowsOf(id), used: s.cfg.Now()}
 	if k := len(t.vacant); k > 0 {
 		a.slot, t.vacant = t.vacant[k-1], t.vacant[:k-1]
 		t.slots[a.slot] = a
@@ -156,6 +156,9 @@ func (t *actorTable) hibernate(a *activation) bool {
 		t.vacate(a, t.records.detach(a.record, nil), 0)
 	} else {
 		t.vacate(a, a.core.Attachments(), a.core.Deadline())
+	}
+	if a.kind.Resumes {
+		s.resumes.remove(a.id)
 	}
 	s.engine.poison(a)
 	s.cfg.Metrics.Hibernations.Inc()

@@ -70,6 +70,11 @@ func (b *batch) full() bool {
 	return b.count >= limits.BatchMutations || len(b.data) >= limits.BatchBytes || len(b.effects)+len(b.early) >= limits.BatchMutations
 }
 
+// halfFull batches keep the rest of their space for clients.
+func (b *batch) halfFull() bool {
+	return 2*max(b.count, len(b.effects)) >= limits.BatchMutations || 2*len(b.data) >= limits.BatchBytes
+}
+
 func (b *batch) add(m *storepb.Mutation) error {
 	before, size := len(b.data), m.SizeVT()
 	b.data = b.buffers.grow(b.data, 1+binary.MaxVarintLen64+size)

@@ -31,16 +31,18 @@ const logHeldAfter = 2 * time.Second
 // Pending reports whether there is something to flush, now or within limits.LazyDelay.
 func (s *Shard) Pending() bool { return !s.batches.open.empty() }
 
-// Due reports whether Flush would propose at once. A refused batch is not due: it
+// Due reports whether Flush has work to do at once. A refused batch is not due: it
 // waits for the next tick, because a disk may stay full for a long time.
 func (s *Shard) Due() bool {
 	p := &s.batches
-	return p.flight == nil && !p.held.is && (p.open.eager || p.open.full()) && s.Leading()
+	return (s.broadcasts.due() || p.flight == nil && !p.held.is && (p.open.eager || p.open.full())) && s.Leading()
 }
 
-// Flush proposes the open batch, unless one is in flight or all of it may wait.
+// Flush continues the broadcasts. Then it proposes the open batch, unless one is in
+// flight or all of it may wait.
 func (s *Shard) Flush() {
 	p := &s.batches
+	s.broadcasts.advance()
 	if !s.Leading() || p.flight != nil || p.open.empty() {
 		return
 	}
@@ -99,6 +101,9 @@ func (s *Shard) Dropped(token uint64) {
 	p.lose(open.effects, &out)
 	s.relay.outbox.rollback()
 	s.relay.inbox.rollback()
+	if err := s.resumes.restore(); err != nil {
+		s.fail(err)
+	}
 	s.cfg.Metrics.dropBatch.Inc()
 	s.actors.revive()
 	out.send(s.cfg.Gateway)

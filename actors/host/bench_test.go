@@ -174,8 +174,8 @@ func (h *hops) Confirm(src, dst uint32, number uint64) {
 
 func (h *hops) Resend(uint32, uint32, uint64) {}
 
-func (h *hops) RelayEarly(src, dst uint32, step *storepb.Step) {
-	h.add(hop{src, dst, 0, step, func(h *hops, m hop) { h.shards[m.dst].TakeEarlyReceipt(m.src, m.step) }})
+func (h *hops) Post(src, dst uint32, step *storepb.Step) {
+	h.add(hop{src, dst, 0, step, func(h *hops, m hop) { h.shards[m.dst].TakePosted(m.src, m.step) }})
 }
 
 func (h *hops) ConfirmEarly(src, dst uint32, step *storepb.Step) {

@@ -61,8 +61,8 @@ type Router interface {
 	Confirm(src, dst uint32, number uint64)
 	// Resend asks src to repeat its steps to dst, beginning with from.
 	Resend(src, dst uint32, from uint64)
-	// RelayEarly sends an early receipt. It may be lost, or overtake other steps.
-	RelayEarly(src, dst uint32, step *storepb.Step)
+	// Post sends an early receipt or the step of an actor.Post. It may be lost, or overtake other steps.
+	Post(src, dst uint32, step *storepb.Step)
 	// ConfirmEarly tells src that its early receipt is durable in dst.
 	ConfirmEarly(src, dst uint32, step *storepb.Step)
 }

@@ -71,7 +71,7 @@ func (d *deferredAcks) hold(a *activation, ack *nodepb.Ack) bool {
 	a.deferred.ack.Seq = ack.GetSeq()
 	for _, step := range steps {
 		if a.deferred.add(step) {
-			s.cfg.Router.RelayEarly(s.cfg.Shard, s.cfg.ShardOf(step.GetTo()), step)
+			s.cfg.Router.Post(s.cfg.Shard, s.cfg.ShardOf(step.GetTo()), step)
 		}
 	}
 	return true
@@ -165,11 +165,11 @@ func (d *deferredAcks) applyOverdue(now uint64) {
 	}
 }
 
-// TakeEarlyReceipt takes an early receipt from another shard. If the actor cannot take
-// it now, it is dropped and comes again through the outbox.
-func (s *Shard) TakeEarlyReceipt(src uint32, step *storepb.Step) {
+// TakePosted takes an early receipt, or the step of a Post, from another shard. If the actor
+// cannot take it now, it is dropped.
+func (s *Shard) TakePosted(src uint32, step *storepb.Step) {
 	in := actor.Relayed{Step: step}
-	admitted := s.admit(in) == nil
+	admitted := s.admit(in) == nil && !s.broadcasts.full()
 	if admitted {
 		if a := s.actors.waitsForLoad(in); a != nil && len(a.early) < limits.ActorQueue {
 			a.early = append(a.early, earlyReceipt{src, step})
@@ -183,8 +183,10 @@ func (s *Shard) TakeEarlyReceipt(src uint32, step *storepb.Step) {
 	if step.GetBody() == nil || s.Tell(step.GetTo(), in) != nil || s.failed != nil || !s.actors.stepped {
 		return
 	}
-	b := s.batches.begin()
-	b.early = append(b.early, earlyReceipt{src, step})
+	if step.GetWatermark() != nil {
+		b := s.batches.begin()
+		b.early = append(b.early, earlyReceipt{src, step})
+	}
 }
 
 // TakeEarlyConfirm notes that an early receipt from this shard is durable.

@@ -3,10 +3,13 @@ package host
 import (
 	"fmt"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/invariant"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
 // collect adds the output of a step to the open batch. If any of it cannot be
@@ -41,6 +44,14 @@ func (p *batcher) collect(a *activation, traits nodepb.Traits, out actor.Output)
 	}
 	if b.count == count+1 && len(out.Mutations) == 1 && out.Mutations[0].GetAccept() != nil {
 		b.coalesce(a, data)
+	}
+	if a.kind.Resumes && b.count > count {
+		s.resumes.add(a.id, false)
+	}
+	for _, x := range b.effects[effects:] {
+		if n, ok := x.effect.(actor.Notify); ok {
+			s.resumes.add(n.To, true)
+		}
 	}
 	if wrote := b.count > count; wrote || len(b.effects) > effects {
 		a.batch = p.begin().token
@@ -86,12 +97,20 @@ func (p *batcher) perform(x *pending) {
 			s.cfg.Gateway.Deliver(e.Conn, e.Msg)
 		}
 	case actor.ReadRows:
-		msg, err := e.Query.Run(s.rowsOf(x.actor))
-		if err != nil {
-			s.fail(fmt.Errorf("read the rows of %q: %w", x.actor, err))
-			return
+		if msg := p.query(x.actor, e.Query); msg != nil {
+			s.cfg.Gateway.Deliver(e.Conn, msg)
 		}
-		s.cfg.Gateway.Deliver(e.Conn, msg)
+	case actor.Post:
+		if e.Step == nil {
+			e.Step, _ = p.query(x.actor, e.Query).(*storepb.Step)
+		}
+		if e.Step != nil {
+			s.cfg.Router.Post(s.cfg.Shard, e.Shard, e.Step)
+		}
+	case actor.Notify:
+		_ = s.Tell(e.To, e.Input) // if it is refused, the resume list has the actor
+	case actor.Broadcast:
+		s.broadcasts.add(broadcast{to: e.To, input: e.Input})
 	case actor.Relay:
 		if s.relay.outbox.commit(x.to, x.number, e.Step, s.cfg.Now()) {
 			s.cfg.Router.Relay(s.cfg.Shard, x.to, x.number, e.Step)
@@ -112,6 +131,16 @@ func (p *batcher) perform(x *pending) {
 	default:
 		invariant.Check(false, "host: effect of type %T", e)
 	}
+}
+
+// query runs a query on an actor's rows. It returns nil if the store is damaged.
+func (p *batcher) query(id string, q actor.Query) proto.Message {
+	msg, err := q.Run(p.shard.rowsOf(id))
+	if err != nil {
+		p.shard.fail(fmt.Errorf("read the rows of %q: %w", id, err))
+		return nil
+	}
+	return msg
 }
 
 // lose handles the effects of a dropped batch: each session that would have had

@@ -115,7 +115,7 @@ func TestUnknownStepStaysUnconfirmed(t *testing.T) {
 		if err := s.TakeStep(1, 1, newer); !errors.Is(err, ErrUnknownStep) {
 			t.Fatalf("got %v", err)
 		}
-		s.TakeEarlyReceipt(1, newer)
+		s.TakePosted(1, newer)
 		w.after(time.Second)
 	}
 	w.expect("")

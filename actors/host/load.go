@@ -24,14 +24,14 @@ func (a *activation) startLoad(first actor.Input) {
 	if s.cfg.Loader == nil {
 		return
 	}
-	kind, attachments := s.cfg.Kinds.Of(a.id), s.actors.records.attached(a.record, nil)
+	attachments := s.actors.records.attached(a.record, nil)
 	var core actor.Core
 	work := func(scan ScanFunc) {
 		// After an error or a panic the core stays nil. The first step then repeats
 		// the load on the loop, which reports the one and supervises the other.
 		defer func() { _ = recover() }()
 		rows := &actorRows{scan: scan, base: a.rows.base}
-		if c, err := kind.Load(a.id, rows, attachments); err == nil && c.Prepare(first, rows) == nil {
+		if c, err := a.kind.Load(a.id, rows, attachments); err == nil && c.Prepare(first, rows) == nil {
 			core = c
 		}
 	}
@@ -59,7 +59,7 @@ func (a *activation) finishLoad(core actor.Core) {
 	}
 	for len(a.early) > 0 {
 		r := shift(&a.early)
-		s.TakeEarlyReceipt(r.src, r.step)
+		s.TakePosted(r.src, r.step)
 	}
 	s.relay.resume()
 }

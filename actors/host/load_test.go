@@ -116,11 +116,10 @@ func TestEarlyReceiptWaitsForTheLoad(t *testing.T) {
 	w := newWorld(t)
 	w.loadOffTheLoop()
 	w.lead(1)
-	w.shards[2].TakeEarlyReceipt(1, copyTo("bob2", "x"))
+	w.shards[2].TakePosted(1, copyTo("bob2", "x"))
 	w.after(100 * time.Millisecond)
 	w.expect(`
 		-- shard 2: committed append bob2/1
-		told 1>2
 	`)
 }
 

@@ -13,17 +13,25 @@ type ScanFunc = func(prefix, from []byte, fn func(key, value []byte) bool) error
 // actorRows implements actor.Rows for one actor. The rows of the empty id are
 // the shard's own.
 type actorRows struct {
-	scan ScanFunc
-	base []byte
-	read int // rows scanned
+	scan  ScanFunc
+	shard *Shard // nil off the loop
+	base  []byte
+	read  int // rows scanned
 }
 
 func (s *Shard) rowsOf(id string) *actorRows {
-	return &actorRows{scan: s.cfg.Store.Scan, base: s.cfg.Space.User(id)}
+	return &actorRows{scan: s.cfg.Store.Scan, shard: s, base: s.cfg.Space.User(id)}
 }
 
 func (r *actorRows) key(kind byte, suffix []byte) []byte {
 	return slices.Concat(r.base, []byte{kind}, suffix)
+}
+
+func (r *actorRows) Local(id string) actor.Rows {
+	if r.shard == nil {
+		return nil
+	}
+	return r.shard.rowsOf(id)
 }
 
 func (r *actorRows) Any() (found bool, err error) {

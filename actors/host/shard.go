@@ -2,6 +2,7 @@ package host
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"log/slog"
 
@@ -25,14 +26,16 @@ type Shard struct {
 	leading bool
 
 	// Parts whose state ends with the term.
-	sessions uint32 // counter of the last Context.Session
-	actors   actorTable
-	acks     deferredAcks
-	relay    relay
-	presence presence
-	sweeper  sweeper
-	evictor  evictor
-	batches  batcher
+	sessions   uint32 // counter of the last Context.Session
+	actors     actorTable
+	acks       deferredAcks
+	relay      relay
+	presence   presence
+	sweeper    sweeper
+	evictor    evictor
+	batches    batcher
+	broadcasts broadcasts
+	resumes    resumeList
 
 	reported reported
 	checked  uint64 // when Tick last did its less urgent work
@@ -64,6 +67,7 @@ func (s *Shard) reset() {
 	s.acks.shard, s.acks.queue = s, nil
 	s.relay = relay{shard: s, outbox: newOutbox(limits.OutboxSteps), inbox: newInbox()}
 	s.presence = presence{shard: s, watchers: map[string][]watcher{}}
+	s.broadcasts, s.resumes = broadcasts{shard: s}, resumeList{shard: s}
 	s.sweeper, s.evictor = sweeper{shard: s}, evictor{shard: s}
 }
 
@@ -141,7 +145,7 @@ func (s *Shard) Lead(term uint64) {
 		return
 	}
 	s.reset()
-	if err := s.relay.restore(); err != nil {
+	if err := errors.Join(s.relay.restore(), s.resumes.restore()); err != nil {
 		s.fail(err)
 		return
 	}

@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"runtime/debug"
 	"slices"
+
+	"github.com/rookery-im/rookery/actors/actor"
 )
 
 // An actor is restarted up to restartsAllowed times within restartWindow. The
@@ -68,6 +70,9 @@ func (t *actorTable) revive() {
 		default:
 			a.state = running
 			s.engine.restart(a)
+			if a.kind.Resumes {
+				a.waiting = append(a.waiting, actor.Resume{})
+			}
 			if len(a.waiting) > 0 {
 				t.run(a, shift(&a.waiting))
 			} else {

@@ -284,10 +284,10 @@ func (w *world) Resend(src, dst uint32, from uint64) {
 	w.mail = append(w.mail, func() { w.shards[src].TakeResend(dst, from) })
 }
 
-// RelayEarly implements Router.
-func (w *world) RelayEarly(src, dst uint32, step *storepb.Step) {
+// Post implements Router.
+func (w *world) Post(src, dst uint32, step *storepb.Step) {
 	w.say("tell %d>%d", src, dst)
-	w.mail = append(w.mail, func() { w.shards[dst].TakeEarlyReceipt(src, step) })
+	w.mail = append(w.mail, func() { w.shards[dst].TakePosted(src, step) })
 }
 
 // ConfirmEarly implements Router.

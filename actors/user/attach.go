@@ -50,7 +50,7 @@ func (t *stepper) attach(m *nodepb.Attach) {
 	}
 	t.refreshSeen(d)
 	t.reply(o.GetConn(), &nodepb.Attached{
-		Tag: m.GetTag(), Session: a.Session, Cursor: d.acked(), LastSeq: t.lastSeq,
+		Tag: m.GetTag(), Account: t.account.GetCreated(), Session: a.Session, Cursor: d.acked(), LastSeq: t.lastSeq,
 		Others: t.others(d.number()), Epoch: t.lastSeq, Full: t.full, Time: max(t.lastTime, t.ctx.Now<<16),
 	})
 	if !wasOnline {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/ranges"
 	"github.com/rookery-im/rookery/internal/limits"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -39,14 +40,14 @@ func TestLose(t *testing.T) {
 		{spans(1, 2, 6, 9, 12, 12), 10, " undelivered 1-2,6-10,12"},
 		{spans(1, 2, 6, 9, 11, 12), 10, " undelivered 1-2,6-12"},
 	} {
-		before := ranges(c.before)
+		before := showRanges(c.before)
 		v := conv{undelivered: c.before}
 		v.lose(c.order)
-		if got := ranges(v.undelivered); got != c.want {
+		if got := showRanges(v.undelivered); got != c.want {
 			t.Errorf("%s and %d: %s, want %s", before, c.order, got, c.want)
 		}
-		if ranges(c.before) != before {
-			t.Errorf("%s and %d: the ranges before became %s, and a row may hold them", before, c.order, ranges(c.before))
+		if showRanges(c.before) != before {
+			t.Errorf("%s and %d: the ranges before became %s, and a row may hold them", before, c.order, showRanges(c.before))
 		}
 	}
 }
@@ -68,8 +69,8 @@ func TestLoseIsBounded(t *testing.T) {
 		}
 	}
 	for _, order := range lost {
-		if _, ok := position(v.undelivered, order); !ok {
-			t.Errorf("order %d is not named any more in %s", order, ranges(v.undelivered))
+		if !ranges.Contains(v.undelivered, order) {
+			t.Errorf("order %d is not named any more in %s", order, showRanges(v.undelivered))
 		}
 	}
 	v = conv{}
@@ -77,53 +78,8 @@ func TestLoseIsBounded(t *testing.T) {
 		v.lose(1 + i*10)
 	}
 	v.lose(34)
-	if got := ranges(v.undelivered); len(v.undelivered) != limits.UndeliveredRanges || !strings.HasPrefix(got, " undelivered 1,11,21,31-34,41") {
+	if got := showRanges(v.undelivered); len(v.undelivered) != limits.UndeliveredRanges || !strings.HasPrefix(got, " undelivered 1,11,21,31-34,41") {
 		t.Errorf("the closest two did not merge: %s", got)
-	}
-}
-
-func TestMergeAt(t *testing.T) {
-	for _, c := range []struct {
-		r    []*storepb.Range
-		i    int
-		gap  uint64
-		want string
-	}{
-		{spans(1, 1, 2, 2), 0, 1, " undelivered 1-2"},
-		{spans(1, 1, 3, 3), 0, 1, " undelivered 1,3"},
-		{spans(1, 1, 3, 3), 0, 2, " undelivered 1-3"},
-		{spans(1, 1, 3, 3), 1, 9, " undelivered 1,3"},
-		{spans(1, 1, 3, 3), -1, 9, " undelivered 1,3"},
-		{spans(1, 5, 6, 9, 20, 30), 1, ^uint64(0), " undelivered 1-5,6-30"},
-		{nil, 0, 1, ""},
-	} {
-		before := ranges(c.r)
-		if got := ranges(mergeAt(c.r, c.i, c.gap)); got != c.want {
-			t.Errorf("%s at %d with gap %d: %s, want %s", before, c.i, c.gap, got, c.want)
-		}
-	}
-}
-
-func TestBelow(t *testing.T) {
-	for _, c := range []struct {
-		r         []*storepb.Range
-		delivered uint64
-		want      string
-	}{
-		{nil, 5, ""},
-		{spans(1, 3), 0, ""},
-		{spans(1, 3), 2, " undelivered 1-2"},
-		{spans(1, 3), 3, " undelivered 1-3"},
-		{spans(1, 3, 5, 9), 4, " undelivered 1-3"},
-		{spans(1, 3, 5, 9), 5, " undelivered 1-3,5"},
-	} {
-		before := ranges(c.r)
-		if got := ranges(below(c.r, c.delivered)); got != c.want {
-			t.Errorf("%s below %d: %s, want %s", before, c.delivered, got, c.want)
-		}
-		if ranges(c.r) != before {
-			t.Errorf("%s below %d changed its argument", before, c.delivered)
-		}
 	}
 }
 
@@ -142,8 +98,8 @@ func TestAdvance(t *testing.T) {
 		{conv{lastOrder: 9, open: []uint64{8}, delivered: 2, acked: spans(3, 5, 9, 9)}, true, 7, " undelivered 9"},
 	} {
 		before := fmt.Sprint(c.conv.lastOrder, c.conv.open, c.conv.delivered)
-		if moved := c.conv.advance(); moved != c.moved || c.conv.delivered != c.want || ranges(c.conv.acked) != c.acked {
-			t.Errorf("%s: moved=%t to %d acked%s, want %t %d%s", before, moved, c.conv.delivered, ranges(c.conv.acked), c.moved, c.want, c.acked)
+		if moved := c.conv.advance(); moved != c.moved || c.conv.delivered != c.want || showRanges(c.conv.acked) != c.acked {
+			t.Errorf("%s: moved=%t to %d acked%s, want %t %d%s", before, moved, c.conv.delivered, showRanges(c.conv.acked), c.moved, c.want, c.acked)
 		}
 	}
 }

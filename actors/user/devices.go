@@ -23,7 +23,7 @@ func deviceFeature() userFeature {
 }
 
 func (t *stepper) listDevices(ask *nodepb.Ask) {
-	list := &nodepb.DeviceList{Time: t.lastTime, Full: t.full}
+	list := &nodepb.DeviceList{Time: t.lastTime, Full: t.full, Account: t.account.GetCreated()}
 	for _, d := range t.devices {
 		list.Devices = append(list.Devices, d.row)
 	}

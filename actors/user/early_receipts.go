@@ -28,6 +28,9 @@ func (s *State) EarlyReceipts(m *nodepb.Ack, steps []*storepb.Step) ([]*storepb.
 		if it.kind != itemInbound || it.acked || it.skip == d.number() {
 			continue
 		}
+		if it.group {
+			return steps[:first], false // a group's receipts wait for the ack itself
+		}
 		var ok bool
 		if steps, ok = s.addEarlyReceipt(it, steps, first); !ok {
 			return steps[:first], false

@@ -91,32 +91,8 @@ func TestReceiptsComeInAnyOrder(t *testing.T) {
 			w.settle()
 		}
 		r := w.state("alice").convs["bob"].receipt("bob")
-		if r.delivered != 9 || r.read != 3 || ranges(r.undelivered) != " undelivered 2,4-7" {
+		if r.delivered != 9 || r.read != 3 || showRanges(r.undelivered) != " undelivered 2,4-7" {
 			t.Errorf("in the order %v they end in %v", order, r)
-		}
-	}
-}
-
-func TestUnion(t *testing.T) {
-	for _, c := range []struct {
-		a, b []*storepb.Range
-		want string
-	}{
-		{nil, nil, ""},
-		{spans(1, 2), nil, " undelivered 1-2"},
-		{nil, spans(1, 2), " undelivered 1-2"},
-		{spans(1, 2), spans(3, 3), " undelivered 1-3"},
-		{spans(1, 9), spans(2, 3, 5, 6), " undelivered 1-9"},
-		{spans(1, 1, 5, 6), spans(3, 3, 6, 8, 10, 10), " undelivered 1,3,5-8,10"},
-	} {
-		a, b := ranges(c.a), ranges(c.b)
-		for _, got := range []string{ranges(union(c.a, c.b)), ranges(union(c.b, c.a))} {
-			if got != c.want {
-				t.Errorf("%s and %s: %s, want %s", a, b, got, c.want)
-			}
-		}
-		if ranges(c.a) != a || ranges(c.b) != b {
-			t.Errorf("%s and %s were changed, and rows may hold them", a, b)
 		}
 	}
 }

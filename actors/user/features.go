@@ -13,7 +13,7 @@ import (
 
 // features lists what a user can do by REST. Each feature has a file of its own.
 func features() []userFeature {
-	return []userFeature{accountFeature(), deviceFeature(), profileFeature(), messageFeature(), blockFeature()}
+	return []userFeature{accountFeature(), deviceFeature(), profileFeature(), messageFeature(), blockFeature(), groupFeature()}
 }
 
 // userFeature is what one feature adds to the user actor.
@@ -24,6 +24,8 @@ type userFeature struct {
 	// messages are accepted and discarded. It gets no receipts, its typing and
 	// signals are dropped, and it is not a contact.
 	ignores func(s *State, peer string) bool
+	// accountDeleted, if set, runs before the account and its rows are deleted.
+	accountDeleted func(t *stepper)
 }
 
 // handler answers one type of REST request.
@@ -45,6 +47,7 @@ type kind struct {
 	tables   []table
 	handlers map[reflect.Type]handler
 	ignores  []func(s *State, peer string) bool
+	deleted  []func(t *stepper)
 	scratch  scratch
 }
 
@@ -73,6 +76,9 @@ func newKind(set Settings, list []userFeature) *kind {
 			_, taken := k.handlers[reflect.TypeOf(h.body)]
 			invariant.Check(!taken, "user: two handlers for %T", h.body)
 			k.handlers[reflect.TypeOf(h.body)] = h
+		}
+		if f.accountDeleted != nil {
+			k.deleted = append(k.deleted, f.accountDeleted)
 		}
 		if f.ignores != nil {
 			k.ignores = append(k.ignores, f.ignores)

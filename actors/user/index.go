@@ -19,6 +19,7 @@ type item struct {
 	skip    uint32
 	kind    itemKind
 	acked   bool // by any device
+	group   bool // a reference into the log of the group peer; it counts only in the quota for those
 }
 
 // itemKind says how the mailbox treats an entry.
@@ -43,6 +44,11 @@ func (s *State) itemOf(e *storepb.Entry) item {
 		if b.Message.GetFrom() != s.id || b.Message.GetPeer() == s.id {
 			it.kind = itemInbound
 		}
+	case *storepb.Entry_GroupRef:
+		it.peer, it.order, it.size, it.group, it.kind = b.GroupRef.GetGroup(), b.GroupRef.GetOrder(), b.GroupRef.GetSize(), true, itemEvent
+		if b.GroupRef.GetReceipted() {
+			it.kind = itemInbound
+		}
 	case *storepb.Entry_Receipt:
 		it.peer, it.kind = b.Receipt.GetPeer(), itemReceipt
 	default:
@@ -56,9 +62,11 @@ type sum struct{ entries, bytes int }
 
 // count adds an entry to the quotas (by is 1), or subtracts it (by is -1).
 func (s *State) count(it item, by int) {
-	switch it.kind {
-	case itemReceipt:
-	case itemCopy:
+	switch {
+	case it.group:
+		s.groups.refs += by
+	case it.kind == itemReceipt:
+	case it.kind == itemCopy:
 		s.copies.entries += by
 		s.copies.bytes += by * int(it.size)
 	default:
@@ -80,9 +88,9 @@ func (s *State) ackedByAny(it item) bool {
 	})
 }
 
-// addToIndex indexes an entry and pushes it to the live devices. If push is not nil, it is
-// the memory for the first push.
-func (t *stepper) addToIndex(e *storepb.Entry, push *nodepb.Push) {
+// addToIndex indexes an entry, and pushes it to the live devices in the form shown. If
+// push is not nil, it is the memory for the first push.
+func (t *stepper) addToIndex(e, shown *storepb.Entry, push *nodepb.Push) {
 	it := t.itemOf(e)
 	t.index = append(t.index, it)
 	t.count(it, 1)
@@ -94,7 +102,7 @@ func (t *stepper) addToIndex(e *storepb.Entry, push *nodepb.Push) {
 		if push == nil {
 			push = &nodepb.Push{}
 		}
-		push.Session, push.Previous, push.Entry = d.att.Session, d.att.Pushed, e
+		push.Session, push.Previous, push.Entry = d.att.Session, d.att.Pushed, shown
 		t.reply(d.att.Conn, push)
 		push = nil
 		d.att.Pushed = e.GetSeq()
@@ -115,6 +123,18 @@ type appendRows struct {
 
 // append adds an entry that is not an accepted message. See addToIndex for push.
 func (t *stepper) append(e *storepb.Entry, replaces uint64, push *nodepb.Push) {
+	t.store(e, replaces)
+	t.addToIndex(e, e, push)
+}
+
+// appendRef adds a reference to an entry of a group's log.
+func (t *stepper) appendRef(ref, content *storepb.Entry) {
+	t.store(ref, 0)
+	t.addToIndex(ref, resolve(ref, content), nil)
+}
+
+// store gives an entry its seq and writes it.
+func (t *stepper) store(e *storepb.Entry, replaces uint64) {
 	e.Seq = t.nextSeq()
 	if replaces != 0 && !t.remove(replaces) {
 		replaces = 0
@@ -127,7 +147,6 @@ func (t *stepper) append(e *storepb.Entry, replaces uint64, push *nodepb.Push) {
 	}
 	m.mailbox.LastSeq, m.mailbox.LastTime = t.lastSeq, t.lastTime
 	t.mutate(&m.mutation)
-	t.addToIndex(e, push)
 }
 
 // remove takes one entry out of the index.
@@ -144,7 +163,9 @@ func (t *stepper) remove(seq uint64) bool {
 // forget subtracts an entry that leaves the index from the quotas.
 func (t *stepper) forget(it item) {
 	t.count(it, -1)
-	if c := t.conv(it.peer); c != nil && it.kind == itemInbound {
+	if it.group {
+		t.forgetRef(it)
+	} else if c := t.conv(it.peer); c != nil && it.kind == itemInbound {
 		c.entries--
 		c.bytes -= int(it.size)
 	}

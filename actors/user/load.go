@@ -71,6 +71,9 @@ func (k *kind) load(id string, rows actor.Rows, attachments []actor.Attachment) 
 			d.att = a
 		}
 	}
+	if s.groupSpace() <= 0 {
+		s.syncGroups() // entries may be waiting for space
+	}
 	s.full = s.copiesFull()
 	s.schedule()
 	return s, nil
@@ -163,4 +166,5 @@ func (s *State) loadEntry(k, v []byte) error {
 type noRows struct{}
 
 func (noRows) Scan(byte, []byte, []byte, func(_, _ []byte) error) error { return nil }
+func (noRows) Local(string) actor.Rows                                  { return nil }
 func (noRows) Any() (bool, error)                                       { return false, nil }

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/actors/ranges"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -181,7 +182,7 @@ func (m *model) first(k deviceKey) {
 func (m *model) accept(to string, a *storepb.Accept) {
 	d := direction{a.GetPeer(), to}
 	r := lastResult(a.GetResults())
-	id := idName(r.id[:])
+	id := idName(r.ID[:])
 	out := m.position[id]
 	list := m.messages[d]
 	switch {
@@ -189,12 +190,12 @@ func (m *model) accept(to string, a *storepb.Accept) {
 		m.w.fail("%s was never sent to %s", id, to)
 	case m.byID[id] != nil:
 		m.w.fail("%s was accepted twice", id)
-	case r.order != uint64(len(list))+1:
-		m.w.fail("%v: order %d after %d", d, r.order, len(list))
-	case r.time <= out.after:
-		m.w.fail("%s has time %d, and was sent after %d was delivered", id, r.time, out.after)
-	case len(list) > 0 && list[len(list)-1].time >= r.time:
-		m.w.fail("%v: time %d after %d", d, r.time, list[len(list)-1].time)
+	case r.Order != uint64(len(list))+1:
+		m.w.fail("%v: order %d after %d", d, r.Order, len(list))
+	case r.Time <= out.after:
+		m.w.fail("%s has time %d, and was sent after %d was delivered", id, r.Time, out.after)
+	case len(list) > 0 && list[len(list)-1].time >= r.Time:
+		m.w.fail("%v: time %d after %d", d, r.Time, list[len(list)-1].time)
 	}
 	c := m.client(deviceKey{d.from, a.GetDevice()})
 	if !out.rest {
@@ -204,7 +205,7 @@ func (m *model) accept(to string, a *storepb.Accept) {
 		c.accepted[to] = out.number
 	}
 	msg := &accepted{
-		id: id, device: a.GetDevice(), order: r.order, time: r.time, seq: a.GetEntry().GetSeq(),
+		id: id, device: a.GetDevice(), order: r.Order, time: r.Time, seq: a.GetEntry().GetSeq(),
 		expires: a.GetEntry().GetExpires(), lost: a.GetEntry() == nil, due: map[uint32]bool{}, copies: map[uint32]bool{},
 	}
 	self := d.from == d.to
@@ -336,7 +337,7 @@ func (m *model) receipt(c *client, r *storepb.Receipt) {
 		m.w.fail("%v: receipt %v of %d messages", c.key, r, len(list))
 	}
 	for _, a := range list[:r.GetDelivered()] {
-		_, undelivered := position(r.GetUndelivered(), a.order)
+		undelivered := ranges.Contains(r.GetUndelivered(), a.order)
 		switch {
 		case d.from == d.to && len(a.due) == 0: // a note that was for no other device
 		case undelivered && !a.lost:
@@ -442,7 +443,7 @@ func (m *model) known(d direction, list []*accepted) {
 		}
 		want = a.order
 		if !a.acked {
-			lost = insert(lost, a.order)
+			lost = ranges.Insert(lost, a.order)
 		}
 	}
 	var got storepb.ReceiptRow
@@ -452,8 +453,8 @@ func (m *model) known(d direction, list []*accepted) {
 	if r := got.GetReceipt().GetDelivered(); r > want && r <= m.told[d] {
 		want = r // the device that said so is gone, and had said it in vain
 	}
-	if got.GetReceipt().GetDelivered() != want || ranges(got.GetReceipt().GetUndelivered()) != ranges(lost) {
-		m.w.fail("%v: delivered up to %d%s, the sender knows %v", d, want, ranges(lost), got.GetReceipt())
+	if got.GetReceipt().GetDelivered() != want || showRanges(got.GetReceipt().GetUndelivered()) != showRanges(lost) {
+		m.w.fail("%v: delivered up to %d%s, the sender knows %v", d, want, showRanges(lost), got.GetReceipt())
 	}
 }
 

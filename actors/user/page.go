@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -57,6 +58,13 @@ func (q pageQuery) Run(rows actor.Rows) (proto.Message, error) {
 		if entry.GetSeq() > q.UpTo {
 			return actor.SkipRest
 		}
+		if ref := entry.GetGroupRef(); ref != nil && entry.GetSkip() != q.Device {
+			content, err := group.ReadEntry(rows.Local(group.BranchID(ref.GetGroup())), ref.GetOrder())
+			if content == nil {
+				return err // it expired while a full outbox delayed the expiry of the reference
+			}
+			entry = resolve(entry, content)
+		}
 		if entry.GetSkip() != q.Device && q.matches(entry) {
 			page.Entries = append(page.Entries, entry)
 		}
@@ -73,5 +81,5 @@ func (q pageQuery) matches(entry *storepb.Entry) bool {
 	if len(q.ID) > 0 && !bytes.Equal(m.GetId(), q.ID) {
 		return false
 	}
-	return q.Peer == "" || m.GetPeer() == q.Peer || r.GetPeer() == q.Peer
+	return q.Peer == "" || m.GetPeer() == q.Peer || r.GetPeer() == q.Peer || entry.GetGroupEvent().GetGroup() == q.Peer
 }

@@ -4,20 +4,25 @@ import (
 	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/group"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
 // Prepare implements actor.Core. It loads the conversations that the input needs.
 func (s *State) Prepare(in actor.Input, rows actor.Rows) error {
 	for _, peer := range s.peersFor(in) {
-		if s.hasPeer(peer) {
-			continue
-		}
-		if err := s.loadPeer(peer, rows); err != nil {
+		if err := s.needPeer(peer, rows); err != nil {
 			return err
 		}
 	}
-	return nil
+	return s.prepareGroups(in, rows)
+}
+
+func (s *State) needPeer(peer string, rows actor.Rows) error {
+	if s.hasPeer(peer) {
+		return nil
+	}
+	return s.loadPeer(peer, rows)
 }
 
 // peersFor names the conversations that an input touches. The list is valid until the next
@@ -32,6 +37,8 @@ func (s *State) peersFor(in actor.Input) []string {
 		if w := m.Step.GetWatermark(); w != nil {
 			return s.needsOne(w.GetPeer())
 		}
+	case group.Push:
+		return s.needsOne(m.Group)
 	case *nodepb.Read:
 		return s.needsOne(m.GetPeer())
 	case *nodepb.Attach:
@@ -91,7 +98,7 @@ func (s *State) peersExpiring(now uint64) []string {
 }
 
 func addPeer(peers []string, it item) []string {
-	if it.kind != itemInbound || slices.Contains(peers, it.peer) {
+	if it.kind != itemInbound && !it.group || slices.Contains(peers, it.peer) {
 		return peers
 	}
 	return append(peers, it.peer)

@@ -3,6 +3,7 @@ package user
 import (
 	"slices"
 
+	"github.com/rookery-im/rookery/actors/ranges"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -145,27 +146,31 @@ func (t *stepper) progress(gone []uint64, cursor *device, peers ...string) {
 		if i > 0 {
 			w = &storepb.Watermark{}
 		}
-		p.Watermarks = append(p.Watermarks, t.conv(peer).watermark(w))
+		c := t.conv(peer)
+		if c.watermark(w); c.group != nil {
+			t.groupWatermark(c, w)
+		}
+		p.Watermarks = append(p.Watermarks, w)
 	}
 	t.mutate(&m.mutation)
 }
 
 // watermark copies the conversation's watermarks into a row.
-func (c *conv) watermark(w *storepb.Watermark) *storepb.Watermark {
+func (c *conv) watermark(w *storepb.Watermark) {
 	w.Peer, w.Delivered, w.Read, w.Undelivered, w.Acked = c.peer, c.delivered, c.read, slices.Clone(c.undelivered), slices.Clone(c.acked)
-	return w
 }
 
-// receipts sends each peer its watermarks. It skips ignored peers, and watermarks that are
-// still 0, as when a later message expires before the first.
+// receipts sends each peer its watermarks. It skips groups, which progress informs,
+// ignored peers, and watermarks that are still 0, as when a later message expires before
+// the first.
 func (t *stepper) receipts(peers []string) {
 	for _, peer := range peers {
 		c := t.conv(peer)
-		if t.ignores(peer) || c.delivered == 0 && c.read == 0 {
+		if c.group != nil || t.ignores(peer) || c.delivered == 0 && c.read == 0 {
 			continue
 		}
 		step := t.watermarkStep(peer, c)
-		step.GetWatermark().Undelivered = below(c.undelivered, c.delivered)
+		step.GetWatermark().Undelivered = ranges.Within(c.undelivered, 0, c.delivered)
 		t.relay(step)
 	}
 }
@@ -191,6 +196,10 @@ func (t *stepper) markRead(m *nodepb.Read) {
 		return
 	}
 	c := t.conv(m.GetPeer())
+	if c.group != nil && c.lastOrder == 0 {
+		t.reply(o.GetConn(), &nodepb.Refused{Ref: m.GetRef(), Fault: fault.New(fault.PermissionDenied, "", "read.conversation.group: you are not a member")})
+		return
+	}
 	if m.GetOrder() > c.lastOrder || t.readsUndelivered(d, m) {
 		t.reply(o.GetConn(), &nodepb.Refused{Ref: m.GetRef(), Fault: fault.New(fault.InvalidArgument, "",
 			"read.order: it is beyond what was delivered to this device")})
@@ -226,14 +235,14 @@ func (t *stepper) readsUndelivered(d *device, m *nodepb.Read) bool {
 // ownReceipt tells this user's other devices what one of them has read.
 func (t *stepper) ownReceipt(peer string, reader uint32) {
 	c := t.conv(peer)
-	t.receive(c, t.id, receipt{delivered: c.delivered, read: c.read, undelivered: below(c.undelivered, c.delivered)}, reader)
+	t.receive(c, t.id, receipt{delivered: c.delivered, read: c.read, undelivered: ranges.Within(c.undelivered, 0, c.delivered)}, reader)
 }
 
 // receive puts a receipt into the mailbox, replacing the previous one.
 func (t *stepper) receive(c *conv, by string, r receipt, skip uint32) {
 	was := c.receipt(by)
 	// Receipts may arrive twice and in any order.
-	r.delivered, r.read, r.undelivered = max(r.delivered, was.delivered), max(r.read, was.read), union(r.undelivered, was.undelivered)
+	r.delivered, r.read, r.undelivered = max(r.delivered, was.delivered), max(r.read, was.read), ranges.Union(r.undelivered, was.undelivered)
 	if was.seq != 0 && r.delivered == was.delivered && r.read == was.read && sameRanges(r.undelivered, was.undelivered) {
 		return
 	}
@@ -260,6 +269,9 @@ func sameRanges(a, b []*storepb.Range) bool {
 
 // takeRelayed applies a step from another actor.
 func (t *stepper) takeRelayed(m *storepb.Step) {
+	if change := m.GetMembershipChange(); change != nil {
+		t.changeMembership(change)
+	}
 	if !t.exists() {
 		return
 	}

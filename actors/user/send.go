@@ -5,9 +5,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/dedup"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
-	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -18,69 +19,33 @@ import (
 func (t *stepper) send(m *nodepb.Send, ask *nodepb.Ask) {
 	o := m.GetOrigin()
 	c := t.conv(o.GetUser())
-	snd := c.sender(o.GetDevice())
-	if r, ok := snd.find([16]byte(m.GetId())); ok { // even if the account has been deleted since
-		t.resolve(snd, m)
-		t.accepted(m, ask, &nodepb.Sent{Tag: m.GetTag(), Order: r.order, Time: r.time, Duplicate: true})
-		return
-	}
-	if !t.exists() {
-		if inOrder(snd, m) {
-			t.noteRefused(snd, m)
+	snd := c.sender.Device(o.GetDevice())
+	if r, ok := snd.Find(m); ok { // even if the account has been deleted since
+		if row := snd.PassDuplicate(t.id, m); row != nil {
+			t.mutate(row)
 		}
-		t.refuse(m, ask, fault.New(fault.NotFound, "", "to.user: there is no such user"))
+		t.effect(actor.Acceptance(m, ask, &nodepb.Sent{Tag: m.GetTag(), Order: r.Order, Time: r.Time, Duplicate: true}))
 		return
 	}
-	if !inOrder(snd, m) {
-		t.refuse(m, ask, fault.New(fault.FailedPrecondition, fault.ReasonOutOfOrder,
-			"id: an earlier send to this conversation was not accepted; send again from there"))
-		return
+	var f *nodepb.Fault
+	switch {
+	case !t.exists():
+		f = fault.New(fault.NotFound, "", "to.user: there is no such user")
+		snd.Pass(m)
+	case !snd.InOrder(m):
+		f = dedup.OutOfOrder()
+	default:
+		if f = t.mismatch(m); f != nil {
+			snd.Pass(m)
+		} else {
+			f = t.checkQuota(c, m)
+		}
 	}
-	if f := t.mismatch(m); f != nil {
-		t.noteRefused(snd, m)
-		t.refuse(m, ask, f)
-		return
-	}
-	if f := t.checkQuota(c, m); f != nil {
-		t.refuse(m, ask, f)
+	if f != nil {
+		t.effect(actor.Refusal(m, ask, f))
 		return
 	}
 	t.accept(c, snd, m, ask)
-}
-
-// inOrder reports whether all earlier sends of the session to this user are decided. A
-// REST send has no session and no predecessor.
-func inOrder(snd *sender, m *nodepb.Send) bool {
-	switch session := m.GetOrigin().GetSession(); {
-	case session == 0:
-		return true
-	case session > snd.session:
-		return m.GetPrevious() == 0
-	case session < snd.session:
-		return false
-	}
-	return m.GetNumber() > snd.number && m.GetPrevious() <= snd.number
-}
-
-// noteRefused records in memory that a send was finally refused, so that its successors
-// are in order. If that is lost, they are refused as out of order and sent again with
-// another predecessor.
-func (t *stepper) noteRefused(snd *sender, m *nodepb.Send) {
-	if s := m.GetOrigin().GetSession(); s != 0 {
-		snd.session, snd.number = s, m.GetNumber()
-	}
-}
-
-// resolve durably moves a sender past a duplicate, since later sends name it as their
-// predecessor. A duplicate that is out of order is answered, but does not replace the
-// predecessor that was refused.
-func (t *stepper) resolve(snd *sender, m *nodepb.Send) {
-	s, n := m.GetOrigin().GetSession(), m.GetNumber()
-	if s == 0 || !inOrder(snd, m) {
-		return
-	}
-	snd.session, snd.number = s, n
-	t.put(mailbox.Sender, mailbox.SenderSuffix(m.GetOrigin().GetUser(), snd.device), snd.fill(&storepb.Sender{}))
 }
 
 // mismatch compares per-device payloads with the devices they are for: this
@@ -151,40 +116,6 @@ func outboxFull() *nodepb.Fault {
 	return fault.New(fault.Unavailable, "", "the shard is behind with its deliveries; try again")
 }
 
-// acceptRows holds an Accept mutation in one allocation.
-type acceptRows struct {
-	mutation storepb.Mutation
-	op       storepb.Mutation_Accept
-	accept   storepb.Accept
-	sender   storepb.Sender
-	mailbox  storepb.MailboxRow
-	results  storepb.Results
-	ids      [16 * mailbox.ResultsInRow]byte
-	orders   [mailbox.ResultsInRow]uint64
-	times    [mailbox.ResultsInRow]uint64
-}
-
-// of links the parts of the mutation, except the entry.
-func (x *acceptRows) of(snd *sender) *storepb.Accept {
-	x.mutation.Op, x.op.Accept = &x.op, &x.accept
-	x.accept.Sender, x.accept.Results, x.accept.Mailbox = snd.fill(&x.sender), &x.results, &x.mailbox
-	return &x.accept
-}
-
-// row fills in the row of results that holds the sender's last send.
-func (x *acceptRows) row(snd *sender) {
-	accepted := snd.accepted
-	first, n := mailbox.ResultsAt(mailbox.ResultRow(accepted), accepted)
-	var before result
-	for i := range n {
-		r := &snd.results[place(first)+i]
-		copy(x.ids[16*i:], r.id[:])
-		x.orders[i], x.times[i] = r.order-before.order, r.time-before.time
-		before = *r
-	}
-	x.results.Ids, x.results.Orders, x.results.Times = x.ids[:16*n], x.orders[:n], x.times[:n]
-}
-
 // delivery holds the entry and the replies of an accepted message in one allocation.
 type delivery struct {
 	entry   storepb.Entry
@@ -195,23 +126,17 @@ type delivery struct {
 }
 
 // accept gives the message its order, time and seq.
-func (t *stepper) accept(c *conv, snd *sender, m *nodepb.Send, ask *nodepb.Ask) {
+func (t *stepper) accept(c *conv, snd *dedup.Device, m *nodepb.Send, ask *nodepb.Ask) {
 	o := m.GetOrigin()
 	knew := t.contact(o.GetUser())
 	c.lastOrder++
 	t.noteContact(o.GetUser(), knew)
-	res := result{id: [16]byte(m.GetId()), order: c.lastOrder, time: t.nextTime(m.GetAfter())}
-	snd.accepted, snd.order = snd.accepted+1, res.order
-	if o.GetSession() != 0 {
-		snd.session, snd.number = o.GetSession(), m.GetNumber()
-	}
-	snd.keep(snd.accepted, res)
+	order, time := c.lastOrder, t.nextTime(m.GetAfter())
 	x, out := t.kind.scratch.acceptRows(), &delivery{}
-	a, msg := x.of(snd), &out.message
-	a.Peer, a.Device = c.peer, o.GetDevice()
-	x.row(snd)
+	snd.Accept(m, order, time, x)
+	a, msg := &x.Accept, &out.message
 	msg.Id, msg.From, msg.Device, msg.Peer = m.GetId(), c.peer, o.GetDevice(), c.peer
-	msg.Order, msg.Time, msg.Kind, msg.ReplyTo = res.order, res.time, m.GetKind(), m.GetReplyTo()
+	msg.Order, msg.Time, msg.Kind, msg.ReplyTo = order, time, m.GetKind(), m.GetReplyTo()
 	msg.Payload, msg.Payloads = m.GetPayload(), payloadsOf(m, t.id)
 	expires := t.ttl(m.GetTtl())
 	discard := t.ignores(o.GetUser())
@@ -222,19 +147,19 @@ func (t *stepper) accept(c *conv, snd *sender, m *nodepb.Send, ask *nodepb.Ask) 
 			a.Entry.Skip = o.GetDevice()
 		}
 	}
-	x.mailbox.LastSeq, x.mailbox.LastTime = t.lastSeq, t.lastTime
-	t.mutate(&x.mutation)
-	out.sent.Tag, out.sent.Order, out.sent.Time = m.GetTag(), res.order, res.time
-	t.accepted(m, ask, &out.sent)
+	x.Mailbox.LastSeq, x.Mailbox.LastTime = t.lastSeq, t.lastTime
+	t.mutate(&x.Mutation)
+	out.sent.Tag, out.sent.Order, out.sent.Time = m.GetTag(), order, time
+	t.effect(actor.Acceptance(m, ask, &out.sent))
 	if discard {
-		c.lose(res.order)
+		c.lose(order)
 		c.advance()
 		t.progress(nil, nil, o.GetUser())
 	} else {
-		t.addToIndex(a.GetEntry(), &out.push)
+		t.addToIndex(a.GetEntry(), a.GetEntry(), &out.push)
 		c.entries++
 		c.bytes += int(t.index[len(t.index)-1].size)
-		c.open = append(c.open, res.order)
+		c.open = append(c.open, order)
 		t.dropUnwanted(a.GetEntry())
 	}
 	if o.GetUser() != t.id && (m.GetCopy() || len(m.GetOthers()) > 0) {
@@ -270,20 +195,4 @@ func payloadsOf(m *nodepb.Send, user string) []*storepb.DevicePayload {
 		}
 	}
 	return out
-}
-
-func (t *stepper) accepted(m *nodepb.Send, ask *nodepb.Ask, sent *nodepb.Sent) {
-	if ask != nil {
-		t.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Sent{Sent: sent}})
-		return
-	}
-	t.reply(m.GetOrigin().GetConn(), sent)
-}
-
-func (t *stepper) refuse(m *nodepb.Send, ask *nodepb.Ask, f *nodepb.Fault) {
-	if ask != nil {
-		t.fail(ask, f)
-		return
-	}
-	t.reply(m.GetOrigin().GetConn(), &nodepb.Refused{Tag: m.GetTag(), Fault: f})
 }

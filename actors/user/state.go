@@ -13,8 +13,8 @@ import (
 //  1. index is sorted by seq, without repeats, and every seq in it is between head
 //     and lastSeq.
 //  2. devices is sorted by number. A cursor is between the device's start and lastSeq.
-//  3. entries and bytes sum up the index without receipts and copies. Copies have
-//     their own sums.
+//  3. entries and bytes sum up the index without receipts, copies and group
+//     references. The last two have their own sums.
 //  4. open of a loaded conversation is sorted, and holds exactly the orders of that
 //     peer's indexed messages that no device has acked.
 type State struct {
@@ -49,6 +49,8 @@ type State struct {
 	ending  []actor.Attachment // sessions of unlinked devices that have not closed yet
 	parked  []actor.Attachment // long polls, oldest first
 	retry   uint64             // when to retry work that found the outbox full, or 0
+
+	groups groupInbox
 
 	// inline holds the first device, to save a cache miss in each step.
 	inline struct {
@@ -140,10 +142,15 @@ func (s *State) others(n uint32) []uint32 {
 }
 
 // Deadline implements actor.Core.
-func (s *State) Deadline() uint64 { return s.deadline }
+func (s *State) Deadline() uint64 {
+	if s.catchingUp() {
+		return 1 // at once
+	}
+	return s.deadline
+}
 
 // Idle implements actor.Core.
-func (s *State) Idle() bool { return len(s.answers) == 0 && s.retry == 0 }
+func (s *State) Idle() bool { return len(s.answers) == 0 && s.retry == 0 && !s.catchingUp() }
 
 // Empty implements actor.Core.
 func (s *State) Empty() bool { return s.account == nil && s.lastSeq == 0 && len(s.devices) == 0 }
@@ -201,20 +208,23 @@ func (s *State) soonest(expires uint64) {
 
 // Check panics if an invariant is broken.
 func (s *State) Check() {
-	var entries, bytes int
+	var entries, bytes, refs int
 	var copies sum
 	for i, it := range s.index {
 		invariant.Check(it.seq >= s.head && it.seq <= s.lastSeq, "user: seq %d outside %d to %d", it.seq, s.head, s.lastSeq)
 		invariant.Check(i == 0 || s.index[i-1].seq < it.seq, "user: seq %d after %d", it.seq, s.index[max(0, i-1)].seq)
-		switch it.kind {
-		case itemReceipt:
-		case itemCopy:
+		switch {
+		case it.group:
+			refs++
+		case it.kind == itemReceipt:
+		case it.kind == itemCopy:
 			copies = sum{copies.entries + 1, copies.bytes + int(it.size)}
 		default:
 			entries++
 			bytes += int(it.size)
 		}
 	}
+	invariant.Check(refs == s.groups.refs, "user: %d group references in the index, %d counted", refs, s.groups.refs)
 	invariant.Check(copies == s.copies, "user: %v copies in the index, %v counted", copies, s.copies)
 	invariant.Check(entries == s.entries && bytes == s.bytes, "user: index of %d entries, %d bytes; %d, %d counted", entries, bytes, s.entries, s.bytes)
 	for i, d := range s.devices {

@@ -4,6 +4,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/dedup"
+	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/internal/invariant"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -25,7 +27,7 @@ type stepper struct {
 // steps and messages to sessions are never in it.
 type scratch struct {
 	current  stepper
-	accept   acceptRows
+	accept   dedup.Rows
 	progress progressRows
 	append   appendRows
 
@@ -54,8 +56,8 @@ func (s *scratch) appendRows() *appendRows {
 	return &s.append
 }
 
-func (s *scratch) acceptRows() *acceptRows {
-	s.accept = acceptRows{}
+func (s *scratch) acceptRows() *dedup.Rows {
+	s.accept = dedup.Rows{}
 	return &s.accept
 }
 
@@ -64,7 +66,12 @@ func (s *State) Step(ctx actor.Context, in actor.Input) actor.Output {
 	t := s.kind.scratch.begin()
 	t.State, t.ctx = s, ctx
 	t.out.Mutations, t.out.Effects = t.mutations[:0], t.effects[:0]
+	t.takeFetched()
 	switch m := in.(type) {
+	case group.Push:
+		t.takePush(m)
+	case group.Typing:
+		t.groupTyping(m)
 	case *nodepb.Send:
 		t.send(m, nil)
 	case *nodepb.Ack:
@@ -98,6 +105,7 @@ func (s *State) Step(ctx actor.Context, in actor.Input) actor.Output {
 	default:
 		invariant.Check(false, "user: input of type %T", in)
 	}
+	t.saveGroups()
 	if t.full != t.copiesFull() {
 		t.full = !t.full
 		t.tellDevices()

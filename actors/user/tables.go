@@ -36,6 +36,9 @@ func (s *State) row(kind mailbox.Kind, key string) (value []byte, ok bool) {
 
 func (s *State) rowCount(kind mailbox.Kind) int { return len(s.tables[kind]) }
 
+// rowKeys returns the sorted keys of a feature's rows.
+func (s *State) rowKeys(kind mailbox.Kind) []string { return slices.Sorted(maps.Keys(s.tables[kind])) }
+
 func (s *State) cacheRow(kind mailbox.Kind, key string, value []byte) {
 	if s.tables == nil {
 		s.tables = tables{}
@@ -82,13 +85,16 @@ func (t *stepper) deleteDeviceRows(device uint32) {
 
 // deleteAccountRows deletes everything that features keep.
 func (t *stepper) deleteAccountRows() {
+	for _, deleted := range t.kind.deleted {
+		deleted(t)
+	}
 	for _, tb := range t.kind.tables {
 		t.deleteRows(tb.kind, "")
 	}
 }
 
 func (t *stepper) deleteRows(kind mailbox.Kind, prefix string) {
-	for _, key := range slices.Sorted(maps.Keys(t.tables[kind])) {
+	for _, key := range t.rowKeys(kind) {
 		if strings.HasPrefix(key, prefix) {
 			t.deleteRow(kind, key)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/actors/dedup"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -27,7 +28,7 @@ func clockOf(t uint64) string { return fmt.Sprintf("%s.%d", since(t>>16), t&0xFF
 
 func idName(id []byte) string { return strings.TrimRight(string(id), "\x00") }
 
-func ranges(r []*storepb.Range) string {
+func showRanges(r []*storepb.Range) string {
 	var s []string
 	for _, x := range r {
 		if x.GetFirst() == x.GetLast() {
@@ -56,7 +57,7 @@ func traceEntry(e *storepb.Entry) string {
 		}
 	case *storepb.Entry_Receipt:
 		r := b.Receipt
-		s += fmt.Sprintf("receipt with %s by %s delivered %d read %d%s", r.GetPeer(), r.GetBy(), r.GetDelivered(), r.GetRead(), ranges(r.GetUndelivered()))
+		s += fmt.Sprintf("receipt with %s by %s delivered %d read %d%s", r.GetPeer(), r.GetBy(), r.GetDelivered(), r.GetRead(), showRanges(r.GetUndelivered()))
 	case *storepb.Entry_DeviceEvent:
 		s += "devices"
 		for _, d := range b.DeviceEvent.GetLinked() {
@@ -76,10 +77,10 @@ func traceEntry(e *storepb.Entry) string {
 }
 
 // lastResult is that of the send which the row was written for.
-func lastResult(row *storepb.Results) result {
-	var r result
+func lastResult(row *storepb.Results) dedup.Result {
+	var r dedup.Result
 	for i := range row.GetOrders() {
-		r = result{[16]byte(row.GetIds()[16*i:]), r.order + row.GetOrders()[i], r.time + row.GetTimes()[i]}
+		r = dedup.Result{ID: [16]byte(row.GetIds()[16*i:]), Order: r.Order + row.GetOrders()[i], Time: r.Time + row.GetTimes()[i]}
 	}
 	return r
 }
@@ -91,7 +92,7 @@ func traceMutation(m *storepb.Mutation) string {
 		snd := fmt.Sprintf("%s/%d session %d number %d count %d", a.GetPeer(), a.GetDevice(), a.GetSender().GetSession(), a.GetSender().GetNumber(), a.GetSender().GetAccepted())
 		if a.GetEntry() == nil {
 			r := lastResult(a.GetResults())
-			return fmt.Sprintf("discard %s order %d; %s", idName(r.id[:]), r.order, snd)
+			return fmt.Sprintf("discard %s order %d; %s", idName(r.ID[:]), r.Order, snd)
 		}
 		return "accept " + traceEntry(a.GetEntry()) + "; " + snd
 	case *storepb.Mutation_Append:
@@ -126,8 +127,8 @@ func traceProgress(p *storepb.Progress) string {
 }
 
 func traceWatermark(m *storepb.Watermark) string {
-	s := fmt.Sprintf("watermark %s delivered %d read %d%s", m.GetPeer(), m.GetDelivered(), m.GetRead(), ranges(m.GetUndelivered()))
-	if a := ranges(m.GetAcked()); a != "" {
+	s := fmt.Sprintf("watermark %s delivered %d read %d%s", m.GetPeer(), m.GetDelivered(), m.GetRead(), showRanges(m.GetUndelivered()))
+	if a := showRanges(m.GetAcked()); a != "" {
 		s += strings.Replace(a, "undelivered", "acked", 1)
 	}
 	return s

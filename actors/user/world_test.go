@@ -2,7 +2,6 @@ package user
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -101,6 +100,8 @@ func (w *world) rowsOf(user string, also ...*storepb.Mutation) userRows {
 	return out
 }
 
+func (userRows) Local(string) actor.Rows { return nil }
+
 func (r userRows) Any() (bool, error) { return len(r) > 0, nil }
 
 func (r userRows) Scan(kind byte, prefix, from []byte, fn func(suffix, value []byte) error) error {
@@ -133,6 +134,8 @@ func (r *lazyRows) get() userRows {
 	}
 	return r.rows
 }
+
+func (*lazyRows) Local(string) actor.Rows { return nil }
 
 func (r *lazyRows) Any() (bool, error) { return r.get().Any() }
 
@@ -437,11 +440,8 @@ func difference(a, b *State) string {
 	diff("parked", a.parked, b.parked)
 	for peer, c := range a.convs {
 		diff("conversation with "+peer, describeConv(c), describeConv(b.convs[peer]))
-		for _, snd := range c.senders {
-			was := b.convs[peer].sender(snd.device)
-			if snd.session < was.session || snd.session == was.session && snd.number < was.number {
-				diff("sender", snd, *was)
-			}
+		if c.sender.Behind(&b.convs[peer].sender) {
+			d = append(d, "a sender is behind its row")
 		}
 	}
 	return strings.Join(d, "; ")
@@ -467,14 +467,7 @@ func describeIndex(s *State) (out []item) {
 }
 
 func describeConv(c *conv) string {
-	senders := slices.Clone(c.senders)
-	slices.SortFunc(senders, func(a, b sender) int { return cmp.Compare(a.device, b.device) })
-	var out []string
-	for _, snd := range senders {
-		if snd.accepted > 0 {
-			out = append(out, fmt.Sprint(snd.device, snd.accepted, snd.order, snd.results))
-		}
-	}
+	out := []string{c.sender.String()}
 	for _, r := range []receipt{c.theirs, c.ours} {
 		out = append(out, fmt.Sprint(r.seq, r.delivered, r.read, r.undelivered))
 	}

@@ -18,7 +18,7 @@ type Shard interface {
 	TakeStep(src uint32, number uint64, step *storepb.Step) error
 	TakeConfirm(dst uint32, number uint64)
 	TakeResend(dst uint32, from uint64)
-	TakeEarlyReceipt(src uint32, step *storepb.Step)
+	TakePosted(src uint32, step *storepb.Step)
 	TakeEarlyConfirm(step *storepb.Step)
 }
 

@@ -45,8 +45,8 @@ func (r *Relay) Resend(src, dst uint32, from uint64) {
 	r.queue = append(r.queue, relayed{wirepb.RelayMessage_RESEND, src, dst, from, nil})
 }
 
-// RelayEarly queues an optimistic receipt from src to dst.
-func (r *Relay) RelayEarly(src, dst uint32, step *storepb.Step) {
+// Post queues an optimistic receipt from src to dst.
+func (r *Relay) Post(src, dst uint32, step *storepb.Step) {
 	r.queue = append(r.queue, relayed{wirepb.RelayMessage_TELL, src, dst, 0, step})
 }
 
@@ -87,7 +87,7 @@ func (r *Relay) Deliver(x *Router) {
 		case wirepb.RelayMessage_RESEND:
 			s.TakeResend(m.dst, m.number)
 		case wirepb.RelayMessage_TELL:
-			s.TakeEarlyReceipt(m.src, m.step)
+			s.TakePosted(m.src, m.step)
 		case wirepb.RelayMessage_TOLD:
 			s.TakeEarlyConfirm(m.step)
 		}

@@ -224,7 +224,7 @@ func (r router) Resend(src, dst uint32, from uint64) {
 	r.post(wirepb.RelayMessage_RESEND, src, dst, from, nil)
 }
 
-func (r router) RelayEarly(src, dst uint32, step *storepb.Step) {
+func (r router) Post(src, dst uint32, step *storepb.Step) {
 	r.post(wirepb.RelayMessage_TELL, src, dst, 0, step)
 }
 
@@ -258,7 +258,7 @@ func hand(s *host.Shard, l *wirepb.RelayMessage) {
 	case wirepb.RelayMessage_RESEND:
 		s.TakeResend(l.GetDst(), l.GetNumber())
 	case wirepb.RelayMessage_TELL:
-		s.TakeEarlyReceipt(l.GetSrc(), l.GetStep())
+		s.TakePosted(l.GetSrc(), l.GetStep())
 	case wirepb.RelayMessage_TOLD:
 		s.TakeEarlyConfirm(l.GetStep())
 	default:

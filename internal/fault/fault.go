@@ -43,6 +43,8 @@ const (
 	ReasonOutsideIssuer   = "outside_issuer"       // permission_denied: an external identity provider manages accounts
 	ReasonSenderShare     = "sender_share"         // mailbox_full: the sender's share of the recipient's mailbox is full
 	ReasonOwnCopies       = "own_copies"           // mailbox_full: the sender's own mailbox is full of copies for an offline device
+	ReasonMemberLimit     = "too_many_members"     // failed_precondition
+	ReasonGroupLimit      = "too_many_groups"      // failed_precondition
 	ReasonNoDevice        = "no_device"            // unauthenticated: the token is valid, but names no device
 )
 

@@ -26,6 +26,8 @@ const (
 	// Levels means that every member records and checks the feature level. It
 	// adds nothing for clients.
 	Levels
+	// Groups adds group actors, their branches, and their entries in mailboxes.
+	Groups
 
 	end // new levels go above this line
 )

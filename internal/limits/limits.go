@@ -200,3 +200,20 @@ const (
 	ReplaceAfter = 10 * time.Minute
 	MetaRequests = 1024 // a node's open requests to the meta group; more are refused
 )
+
+// Groups.
+const (
+	GroupMembers     = 1024    // default
+	GroupMembersMax  = 4096    // the most that can be configured
+	GroupsPerUser    = 1024    // reservations included
+	GroupDeliveries  = 100_000 // default: messages times members, a second, for one group
+	GroupInvites     = 64      // unexpired invitations of one group
+	GroupInviteLife  = 7 * 24 * time.Hour
+	GroupReservation = 10 * time.Minute // a place kept in a user's groups for an addition under way
+	GroupCatchUp     = 2048             // group entries that one step adds to a mailbox
+	GroupCatchUpSize = 4 << 20          // bytes of log that it reads for them
+	FanoutEntries    = 64               // in one transfer to a shard; PageBytes bounds its size
+	FanoutRetry      = time.Second
+	BroadcastsQueued = 65_536 // inputs that wait for a shard's actors; further transfers are repeated later
+	BroadcastRound   = 128    // of those, in one round of one shard
+)

@@ -34,6 +34,7 @@ const (
 const (
 	OutboxNumber Kind = 'n' // shard 4: InboxMark (the last number given)
 	Outbox       Kind = 'o' // shard 4, number 8: Step
+	Resume       Kind = 'u' // actor id: empty
 	Inbox        Kind = 'x' // shard 4: InboxMark
 )
 
@@ -41,7 +42,7 @@ const (
 // choose their kinds from the other bytes.
 func (k Kind) Reserved() bool {
 	switch k {
-	case Account, Cursor, Device, Entry, Head, Result, Mailbox, Receipt, Sender, Seen, Watermark, OutboxNumber, Outbox, Inbox:
+	case Account, Cursor, Device, Entry, Head, Result, Mailbox, Receipt, Sender, Seen, Watermark, OutboxNumber, Outbox, Resume, Inbox:
 		return true
 	}
 	return false

@@ -69,6 +69,9 @@ type Config struct {
 	DiskReserve int64
 	// MailboxEntries and MailboxBytes limit one user's mailbox.
 	MailboxEntries, MailboxBytes int
+	// GroupMembers is the most members of a group. GroupDeliveries limits a group's
+	// messages times its members, per second. 0 means the default.
+	GroupMembers, GroupDeliveries int
 	// IdleActor is how long a user's actor stays in memory without input.
 	IdleActor time.Duration
 	// InviteLife is how long an invitation is valid.
@@ -101,6 +104,7 @@ func DefaultConfig() Config {
 		CheckpointEvery: shard.DefaultCheckpointEvery, CheckpointBytes: shard.DefaultCheckpointBytes, CheckpointLog: shard.DefaultCheckpointLog,
 		DiskReserve:    store.DefaultReserve,
 		MailboxEntries: limits.MailboxEntries, MailboxBytes: limits.MailboxBytes,
+		GroupMembers: limits.GroupMembers, GroupDeliveries: limits.GroupDeliveries,
 		IdleActor: host.DefaultIdle, InviteLife: control.InviteLife, PasswordWorkers: auth.PasswordWorkers,
 		Requests: session.Rate{PerSecond: api.RequestsPerSecond, Burst: api.RequestsBurst}, ConcurrentRequests: api.Concurrent,
 		Polls: limits.Parked, Streams: limits.Streams, StreamsPerAddress: limits.StreamsPerAddress,
@@ -143,6 +147,8 @@ func (c Config) Validate() error {
 	check(c.CheckpointBytes > 0, "checkpoint-memory", "%d is not above 0", c.CheckpointBytes)
 	check(c.CheckpointLog > 0, "checkpoint-log", "%d is not above 0", c.CheckpointLog)
 	check(c.DiskReserve > 0, "disk-reserve", "%d is not above 0", c.DiskReserve)
+	check(c.GroupMembers >= 0 && c.GroupMembers <= limits.GroupMembersMax, "group-members", "%d is not between 1 and %d", c.GroupMembers, limits.GroupMembersMax)
+	check(c.GroupDeliveries >= 0, "group-deliveries", "%d is negative", c.GroupDeliveries)
 	check(c.IdleActor > 0, "hibernate-after", "%v is not above 0", c.IdleActor)
 	check(c.InviteLife > 0 && c.InviteLife <= control.InviteLifeMax, "invite-life", "%v is not above 0 and up to %v", c.InviteLife, control.InviteLifeMax)
 	check(c.PasswordWorkers > 0, "password-workers", "%d is not above 0", c.PasswordWorkers)

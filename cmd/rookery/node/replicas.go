@@ -1,10 +1,11 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
-	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/host"
 	"github.com/rookery-im/rookery/actors/user"
 	"github.com/rookery-im/rookery/cluster/control"
@@ -52,7 +53,10 @@ func (n *Node) machines() func(*shard.RaftGroup, uint32) (shard.Machine, error) 
 	n.system = host.NewSystem()
 	n.readers = n.store.NewReaders(limits.Loaders, limits.Loads, func() { n.conns.Post(func() {}) })
 	metrics := host.NewMetrics(n.registry)
-	kinds := actor.Kinds{user.Kind(n.cfg.users())}
+	kinds := append(group.Kinds(group.Settings{
+		TimeToLive: n.cfg.TimeToLive, ShardOf: n.shardOf,
+		Members: cmp.Or(n.cfg.GroupMembers, limits.GroupMembers), DeliveriesPerSecond: cmp.Or(n.cfg.GroupDeliveries, limits.GroupDeliveries),
+	}), user.Kind(n.cfg.users()))
 	return func(g *shard.RaftGroup, version uint32) (shard.Machine, error) {
 		id := g.ID()
 		if id == placement.Control {

@@ -454,7 +454,7 @@ func (x *Read) GetWritten() uint64 {
 type Send struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Origin *Origin                `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"`
-	// to is the recipient.
+	// to is the recipient, a user or a group.
 	To  string `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`
 	Tag uint32 `protobuf:"varint,3,opt,name=tag,proto3" json:"tag,omitempty"`
 	// number of this send in its session, and of the session's previous one to
@@ -481,7 +481,9 @@ type Send struct {
 	CopiesFull bool `protobuf:"varint,16,opt,name=copies_full,json=copiesFull,proto3" json:"copies_full,omitempty"`
 	// unhurried: the device is near its rate limit, so the send waits briefly to
 	// share a log sync with others.
-	Unhurried     bool `protobuf:"varint,17,opt,name=unhurried,proto3" json:"unhurried,omitempty"`
+	Unhurried bool `protobuf:"varint,17,opt,name=unhurried,proto3" json:"unhurried,omitempty"`
+	// account of the sender, see Attached. Set for a group only.
+	Account       uint64 `protobuf:"varint,18,opt,name=account,proto3" json:"account,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -635,6 +637,13 @@ func (x *Send) GetUnhurried() bool {
 	return false
 }
 
+func (x *Send) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
 type TargetPayload struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	User          string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
@@ -697,9 +706,11 @@ func (x *TargetPayload) GetPayload() []byte {
 
 // Typing is forwarded to the recipient's connected devices.
 type Typing struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Origin        *Origin                `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"`
-	On            bool                   `protobuf:"varint,2,opt,name=on,proto3" json:"on,omitempty"`
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Origin *Origin                `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"`
+	On     bool                   `protobuf:"varint,2,opt,name=on,proto3" json:"on,omitempty"`
+	// account of the sender, see Attached. Set for a group only.
+	Account       uint64 `protobuf:"varint,3,opt,name=account,proto3" json:"account,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -746,6 +757,13 @@ func (x *Typing) GetOn() bool {
 		return x.On
 	}
 	return false
+}
+
+func (x *Typing) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
 }
 
 // Signal is forwarded like Typing.
@@ -967,7 +985,7 @@ type Ask struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// request is the id that comes back in the Answer.
 	Request uint64 `protobuf:"varint,1,opt,name=request,proto3" json:"request,omitempty"`
-	// user whose actor takes the request.
+	// user, or group, whose actor takes the request.
 	User string `protobuf:"bytes,2,opt,name=user,proto3" json:"user,omitempty"`
 	// asker is the authenticated user, or empty; device its device.
 	Asker  string `protobuf:"bytes,3,opt,name=asker,proto3" json:"asker,omitempty"`
@@ -987,6 +1005,9 @@ type Ask struct {
 	//	*Ask_Send
 	//	*Ask_List
 	//	*Ask_AckUpTo
+	//	*Ask_ReserveGroup
+	//	*Ask_ListGroups
+	//	*Ask_Group
 	Body          isAsk_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1174,6 +1195,33 @@ func (x *Ask) GetAckUpTo() *AckUpTo {
 	return nil
 }
 
+func (x *Ask) GetReserveGroup() *ReserveGroup {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_ReserveGroup); ok {
+			return x.ReserveGroup
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetListGroups() *ListGroups {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_ListGroups); ok {
+			return x.ListGroups
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetGroup() *GroupRequest {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_Group); ok {
+			return x.Group
+		}
+	}
+	return nil
+}
+
 type isAsk_Body interface {
 	isAsk_Body()
 }
@@ -1230,6 +1278,19 @@ type Ask_AckUpTo struct {
 	AckUpTo *AckUpTo `protobuf:"bytes,22,opt,name=ack_up_to,json=ackUpTo,proto3,oneof"`
 }
 
+type Ask_ReserveGroup struct {
+	// From feature level Groups on.
+	ReserveGroup *ReserveGroup `protobuf:"bytes,23,opt,name=reserve_group,json=reserveGroup,proto3,oneof"`
+}
+
+type Ask_ListGroups struct {
+	ListGroups *ListGroups `protobuf:"bytes,24,opt,name=list_groups,json=listGroups,proto3,oneof"`
+}
+
+type Ask_Group struct {
+	Group *GroupRequest `protobuf:"bytes,25,opt,name=group,proto3,oneof"` // only this and send go to a group
+}
+
 func (*Ask_Register) isAsk_Body() {}
 
 func (*Ask_GetCredentials) isAsk_Body() {}
@@ -1255,6 +1316,12 @@ func (*Ask_Send) isAsk_Body() {}
 func (*Ask_List) isAsk_Body() {}
 
 func (*Ask_AckUpTo) isAsk_Body() {}
+
+func (*Ask_ReserveGroup) isAsk_Body() {}
+
+func (*Ask_ListGroups) isAsk_Body() {}
+
+func (*Ask_Group) isAsk_Body() {}
 
 type Register struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1963,7 +2030,9 @@ type Attached struct {
 	Time   uint64   `protobuf:"varint,7,opt,name=time,proto3" json:"time,omitempty"`
 	Error  *Fault   `protobuf:"bytes,8,opt,name=error,proto3" json:"error,omitempty"`
 	// full, see Devices.
-	Full          bool `protobuf:"varint,9,opt,name=full,proto3" json:"full,omitempty"`
+	Full bool `protobuf:"varint,9,opt,name=full,proto3" json:"full,omitempty"`
+	// account tells this owner of the name from earlier and later ones.
+	Account       uint64 `protobuf:"varint,10,opt,name=account,proto3" json:"account,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2059,6 +2128,13 @@ func (x *Attached) GetFull() bool {
 		return x.Full
 	}
 	return false
+}
+
+func (x *Attached) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
 }
 
 // Page answers Pull: the entries after `after`, in order.
@@ -2548,9 +2624,11 @@ func (x *Presence) GetRef() uint32 {
 
 // Notice passes typing on, Ring a signal.
 type Notice struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	From          *Origin                `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
-	On            bool                   `protobuf:"varint,2,opt,name=on,proto3" json:"on,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	From  *Origin                `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
+	On    bool                   `protobuf:"varint,2,opt,name=on,proto3" json:"on,omitempty"`
+	// group is set if the typing is in one.
+	Group         string `protobuf:"bytes,3,opt,name=group,proto3" json:"group,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2597,6 +2675,13 @@ func (x *Notice) GetOn() bool {
 		return x.On
 	}
 	return false
+}
+
+func (x *Notice) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
 }
 
 type Ring struct {
@@ -2896,6 +2981,12 @@ type Answer struct {
 	//	*Answer_Sent
 	//	*Answer_Page
 	//	*Answer_Woken
+	//	*Answer_Reserved
+	//	*Answer_GroupIds
+	//	*Answer_Group
+	//	*Answer_GroupMembers
+	//	*Answer_GroupReceipts
+	//	*Answer_NeedsAccount
 	Body          isAnswer_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3026,6 +3117,60 @@ func (x *Answer) GetWoken() *Woken {
 	return nil
 }
 
+func (x *Answer) GetReserved() *Reserved {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_Reserved); ok {
+			return x.Reserved
+		}
+	}
+	return nil
+}
+
+func (x *Answer) GetGroupIds() *GroupIDs {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_GroupIds); ok {
+			return x.GroupIds
+		}
+	}
+	return nil
+}
+
+func (x *Answer) GetGroup() *GroupView {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_Group); ok {
+			return x.Group
+		}
+	}
+	return nil
+}
+
+func (x *Answer) GetGroupMembers() *GroupMembers {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_GroupMembers); ok {
+			return x.GroupMembers
+		}
+	}
+	return nil
+}
+
+func (x *Answer) GetGroupReceipts() *GroupReceipts {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_GroupReceipts); ok {
+			return x.GroupReceipts
+		}
+	}
+	return nil
+}
+
+func (x *Answer) GetNeedsAccount() *NeedsAccount {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_NeedsAccount); ok {
+			return x.NeedsAccount
+		}
+	}
+	return nil
+}
+
 type isAnswer_Body interface {
 	isAnswer_Body()
 }
@@ -3066,6 +3211,30 @@ type Answer_Woken struct {
 	Woken *Woken `protobuf:"bytes,10,opt,name=woken,proto3,oneof"`
 }
 
+type Answer_Reserved struct {
+	Reserved *Reserved `protobuf:"bytes,11,opt,name=reserved,proto3,oneof"`
+}
+
+type Answer_GroupIds struct {
+	GroupIds *GroupIDs `protobuf:"bytes,12,opt,name=group_ids,json=groupIds,proto3,oneof"`
+}
+
+type Answer_Group struct {
+	Group *GroupView `protobuf:"bytes,13,opt,name=group,proto3,oneof"`
+}
+
+type Answer_GroupMembers struct {
+	GroupMembers *GroupMembers `protobuf:"bytes,14,opt,name=group_members,json=groupMembers,proto3,oneof"`
+}
+
+type Answer_GroupReceipts struct {
+	GroupReceipts *GroupReceipts `protobuf:"bytes,15,opt,name=group_receipts,json=groupReceipts,proto3,oneof"`
+}
+
+type Answer_NeedsAccount struct {
+	NeedsAccount *NeedsAccount `protobuf:"bytes,16,opt,name=needs_account,json=needsAccount,proto3,oneof"`
+}
+
 func (*Answer_Fault) isAnswer_Body() {}
 
 func (*Answer_Done) isAnswer_Body() {}
@@ -3083,6 +3252,18 @@ func (*Answer_Sent) isAnswer_Body() {}
 func (*Answer_Page) isAnswer_Body() {}
 
 func (*Answer_Woken) isAnswer_Body() {}
+
+func (*Answer_Reserved) isAnswer_Body() {}
+
+func (*Answer_GroupIds) isAnswer_Body() {}
+
+func (*Answer_Group) isAnswer_Body() {}
+
+func (*Answer_GroupMembers) isAnswer_Body() {}
+
+func (*Answer_GroupReceipts) isAnswer_Body() {}
+
+func (*Answer_NeedsAccount) isAnswer_Body() {}
 
 type Done struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3214,7 +3395,9 @@ type DeviceList struct {
 	// time is the highest in the asker's mailbox; a send of its comes after it.
 	Time uint64 `protobuf:"varint,2,opt,name=time,proto3" json:"time,omitempty"`
 	// full, see Devices.
-	Full          bool `protobuf:"varint,3,opt,name=full,proto3" json:"full,omitempty"`
+	Full bool `protobuf:"varint,3,opt,name=full,proto3" json:"full,omitempty"`
+	// account, see Attached.
+	Account       uint64 `protobuf:"varint,4,opt,name=account,proto3" json:"account,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3268,6 +3451,13 @@ func (x *DeviceList) GetFull() bool {
 		return x.Full
 	}
 	return false
+}
+
+func (x *DeviceList) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
 }
 
 // ProfileView is a profile as the asker may see it.
@@ -3331,6 +3521,1289 @@ func (x *ProfileView) GetLastSeen() uint64 {
 	return 0
 }
 
+// ReserveGroup asks whether Ask.asker may add the user to a group, and keeps a
+// place in the user's list of groups. Answered by Reserved.
+type ReserveGroup struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Group         string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReserveGroup) Reset() {
+	*x = ReserveGroup{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[48]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReserveGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReserveGroup) ProtoMessage() {}
+
+func (x *ReserveGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[48]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReserveGroup.ProtoReflect.Descriptor instead.
+func (*ReserveGroup) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{48}
+}
+
+func (x *ReserveGroup) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+type Reserved struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Account       uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Reserved) Reset() {
+	*x = Reserved{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[49]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Reserved) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Reserved) ProtoMessage() {}
+
+func (x *Reserved) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[49]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Reserved.ProtoReflect.Descriptor instead.
+func (*Reserved) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{49}
+}
+
+func (x *Reserved) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
+// ListGroups lists the asker's groups by id. Answered by GroupIDs, which may name
+// groups that the user has just left or has not joined after all.
+type ListGroups struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	After         string                 `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"`
+	Limit         uint32                 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListGroups) Reset() {
+	*x = ListGroups{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[50]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListGroups) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListGroups) ProtoMessage() {}
+
+func (x *ListGroups) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[50]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListGroups.ProtoReflect.Descriptor instead.
+func (*ListGroups) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{50}
+}
+
+func (x *ListGroups) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *ListGroups) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+type GroupIDs struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Groups        []string               `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"`
+	End           bool                   `protobuf:"varint,2,opt,name=end,proto3" json:"end,omitempty"`
+	Account       uint64                 `protobuf:"varint,3,opt,name=account,proto3" json:"account,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupIDs) Reset() {
+	*x = GroupIDs{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[51]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupIDs) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupIDs) ProtoMessage() {}
+
+func (x *GroupIDs) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[51]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupIDs.ProtoReflect.Descriptor instead.
+func (*GroupIDs) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{51}
+}
+
+func (x *GroupIDs) GetGroups() []string {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+func (x *GroupIDs) GetEnd() bool {
+	if x != nil {
+		return x.End
+	}
+	return false
+}
+
+func (x *GroupIDs) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
+// GroupRequest is a REST call by Ask.asker. The API has validated its fields, and
+// that the asker's device is linked.
+type GroupRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// account of the asker, from DeviceList.
+	Account uint64 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
+	// Types that are valid to be assigned to Body:
+	//
+	//	*GroupRequest_Create
+	//	*GroupRequest_Get
+	//	*GroupRequest_Update
+	//	*GroupRequest_Delete
+	//	*GroupRequest_ListMembers
+	//	*GroupRequest_SetMember
+	//	*GroupRequest_RemoveMember
+	//	*GroupRequest_CreateInvite
+	//	*GroupRequest_RevokeInvite
+	//	*GroupRequest_Join
+	//	*GroupRequest_History
+	//	*GroupRequest_Receipts
+	Body          isGroupRequest_Body `protobuf_oneof:"body"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupRequest) Reset() {
+	*x = GroupRequest{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupRequest) ProtoMessage() {}
+
+func (x *GroupRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupRequest.ProtoReflect.Descriptor instead.
+func (*GroupRequest) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *GroupRequest) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
+func (x *GroupRequest) GetBody() isGroupRequest_Body {
+	if x != nil {
+		return x.Body
+	}
+	return nil
+}
+
+func (x *GroupRequest) GetCreate() *CreateGroup {
+	if x != nil {
+		if x, ok := x.Body.(*GroupRequest_Create); ok {
+			return x.Create
+		}
+	}
+	return nil
+}
+
+func (x *GroupRequest) GetGet() *GetGroup {
+	if x != nil {
+		if x, ok := x.Body.(*GroupRequest_Get); ok {
+			return x.Get
+		}
+	}
+	return nil
+}
+
+func (x *GroupRequest) GetUpdate() *UpdateGroup {
+	if x != nil {
+		if x, ok := x.Body.(*GroupRequest_Update); ok {
+			return x.Update
+		}
+	}
+	return nil
+}
+
+func (x *GroupRequest) GetDelete() *DeleteGroup {
+	if x != nil {
+		if x, ok := x.Body.(*GroupRequest_Delete); ok {
+			return x.Delete
+		}
+	}
+	return nil
+}
+
+func (x *GroupRequest) GetListMembers() *ListMembers {
+	if x != nil {
+		if x, ok := x.Body.(*GroupRequest_ListMembers); ok {
+			return x.ListMembers
+		}
+	}
+	return nil
+}
+
+func (x *GroupRequest) GetSetMember() *SetMember {
+	if x != nil {
+		if x, ok := x.Body.(*GroupRequest_SetMember); ok {
+			return x.SetMember
+		}
+	}
+	return nil
+}
+
+func (x *GroupRequest) GetRemoveMember() *RemoveMember {
+	if x != nil {
+		if x, ok := x.Body.(*GroupRequest_RemoveMember); ok {
+			return x.RemoveMember
+		}
+	}
+	return nil
+}
+
+func (x *GroupRequest) GetCreateInvite() *CreateInvite {
+	if x != nil {
+		if x, ok := x.Body.(*GroupRequest_CreateInvite); ok {
+			return x.CreateInvite
+		}
+	}
+	return nil
+}
+
+func (x *GroupRequest) GetRevokeInvite() *RevokeInvite {
+	if x != nil {
+		if x, ok := x.Body.(*GroupRequest_RevokeInvite); ok {
+			return x.RevokeInvite
+		}
+	}
+	return nil
+}
+
+func (x *GroupRequest) GetJoin() *JoinGroup {
+	if x != nil {
+		if x, ok := x.Body.(*GroupRequest_Join); ok {
+			return x.Join
+		}
+	}
+	return nil
+}
+
+func (x *GroupRequest) GetHistory() *GroupHistory {
+	if x != nil {
+		if x, ok := x.Body.(*GroupRequest_History); ok {
+			return x.History
+		}
+	}
+	return nil
+}
+
+func (x *GroupRequest) GetReceipts() *GetReceipts {
+	if x != nil {
+		if x, ok := x.Body.(*GroupRequest_Receipts); ok {
+			return x.Receipts
+		}
+	}
+	return nil
+}
+
+type isGroupRequest_Body interface {
+	isGroupRequest_Body()
+}
+
+type GroupRequest_Create struct {
+	Create *CreateGroup `protobuf:"bytes,2,opt,name=create,proto3,oneof"` // GroupView
+}
+
+type GroupRequest_Get struct {
+	Get *GetGroup `protobuf:"bytes,3,opt,name=get,proto3,oneof"` // GroupView
+}
+
+type GroupRequest_Update struct {
+	Update *UpdateGroup `protobuf:"bytes,4,opt,name=update,proto3,oneof"` // GroupView
+}
+
+type GroupRequest_Delete struct {
+	Delete *DeleteGroup `protobuf:"bytes,5,opt,name=delete,proto3,oneof"` // Done
+}
+
+type GroupRequest_ListMembers struct {
+	ListMembers *ListMembers `protobuf:"bytes,6,opt,name=list_members,json=listMembers,proto3,oneof"` // GroupMembers
+}
+
+type GroupRequest_SetMember struct {
+	SetMember *SetMember `protobuf:"bytes,7,opt,name=set_member,json=setMember,proto3,oneof"` // Done or NeedsAccount
+}
+
+type GroupRequest_RemoveMember struct {
+	RemoveMember *RemoveMember `protobuf:"bytes,8,opt,name=remove_member,json=removeMember,proto3,oneof"` // Done
+}
+
+type GroupRequest_CreateInvite struct {
+	CreateInvite *CreateInvite `protobuf:"bytes,9,opt,name=create_invite,json=createInvite,proto3,oneof"` // Done
+}
+
+type GroupRequest_RevokeInvite struct {
+	RevokeInvite *RevokeInvite `protobuf:"bytes,10,opt,name=revoke_invite,json=revokeInvite,proto3,oneof"` // Done
+}
+
+type GroupRequest_Join struct {
+	Join *JoinGroup `protobuf:"bytes,11,opt,name=join,proto3,oneof"` // Done or NeedsAccount
+}
+
+type GroupRequest_History struct {
+	History *GroupHistory `protobuf:"bytes,12,opt,name=history,proto3,oneof"` // Page, whose entries have no seq
+}
+
+type GroupRequest_Receipts struct {
+	Receipts *GetReceipts `protobuf:"bytes,13,opt,name=receipts,proto3,oneof"` // GroupReceipts
+}
+
+func (*GroupRequest_Create) isGroupRequest_Body() {}
+
+func (*GroupRequest_Get) isGroupRequest_Body() {}
+
+func (*GroupRequest_Update) isGroupRequest_Body() {}
+
+func (*GroupRequest_Delete) isGroupRequest_Body() {}
+
+func (*GroupRequest_ListMembers) isGroupRequest_Body() {}
+
+func (*GroupRequest_SetMember) isGroupRequest_Body() {}
+
+func (*GroupRequest_RemoveMember) isGroupRequest_Body() {}
+
+func (*GroupRequest_CreateInvite) isGroupRequest_Body() {}
+
+func (*GroupRequest_RevokeInvite) isGroupRequest_Body() {}
+
+func (*GroupRequest_Join) isGroupRequest_Body() {}
+
+func (*GroupRequest_History) isGroupRequest_Body() {}
+
+func (*GroupRequest_Receipts) isGroupRequest_Body() {}
+
+// CreateGroup makes the asker the owner. If the group exists, the request is a
+// retry, because ids derive from the creator's account.
+type CreateGroup struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Settings *v1.GroupSettings      `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
+	// members, with user and account, are distinct and do not include the asker.
+	Members       []*v1.GroupMember `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CreateGroup) Reset() {
+	*x = CreateGroup{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CreateGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CreateGroup) ProtoMessage() {}
+
+func (x *CreateGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CreateGroup.ProtoReflect.Descriptor instead.
+func (*CreateGroup) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *CreateGroup) GetSettings() *v1.GroupSettings {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+func (x *CreateGroup) GetMembers() []*v1.GroupMember {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+type GetGroup struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetGroup) Reset() {
+	*x = GetGroup{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetGroup) ProtoMessage() {}
+
+func (x *GetGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetGroup.ProtoReflect.Descriptor instead.
+func (*GetGroup) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{54}
+}
+
+type UpdateGroup struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          *string                `protobuf:"bytes,1,opt,name=name,proto3,oneof" json:"name,omitempty"`
+	Description   *string                `protobuf:"bytes,2,opt,name=description,proto3,oneof" json:"description,omitempty"`
+	Icon          *string                `protobuf:"bytes,3,opt,name=icon,proto3,oneof" json:"icon,omitempty"`
+	WhoMaySend    *v1.GroupSettings_Who  `protobuf:"varint,4,opt,name=who_may_send,json=whoMaySend,proto3,enum=rookery.store.v1.GroupSettings_Who,oneof" json:"who_may_send,omitempty"`
+	WhoMayAdd     *v1.GroupSettings_Who  `protobuf:"varint,5,opt,name=who_may_add,json=whoMayAdd,proto3,enum=rookery.store.v1.GroupSettings_Who,oneof" json:"who_may_add,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpdateGroup) Reset() {
+	*x = UpdateGroup{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdateGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdateGroup) ProtoMessage() {}
+
+func (x *UpdateGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdateGroup.ProtoReflect.Descriptor instead.
+func (*UpdateGroup) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{55}
+}
+
+func (x *UpdateGroup) GetName() string {
+	if x != nil && x.Name != nil {
+		return *x.Name
+	}
+	return ""
+}
+
+func (x *UpdateGroup) GetDescription() string {
+	if x != nil && x.Description != nil {
+		return *x.Description
+	}
+	return ""
+}
+
+func (x *UpdateGroup) GetIcon() string {
+	if x != nil && x.Icon != nil {
+		return *x.Icon
+	}
+	return ""
+}
+
+func (x *UpdateGroup) GetWhoMaySend() v1.GroupSettings_Who {
+	if x != nil && x.WhoMaySend != nil {
+		return *x.WhoMaySend
+	}
+	return v1.GroupSettings_Who(0)
+}
+
+func (x *UpdateGroup) GetWhoMayAdd() v1.GroupSettings_Who {
+	if x != nil && x.WhoMayAdd != nil {
+		return *x.WhoMayAdd
+	}
+	return v1.GroupSettings_Who(0)
+}
+
+type DeleteGroup struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteGroup) Reset() {
+	*x = DeleteGroup{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[56]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteGroup) ProtoMessage() {}
+
+func (x *DeleteGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[56]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteGroup.ProtoReflect.Descriptor instead.
+func (*DeleteGroup) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{56}
+}
+
+type ListMembers struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	After         string                 `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"`
+	Limit         uint32                 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListMembers) Reset() {
+	*x = ListMembers{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[57]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListMembers) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListMembers) ProtoMessage() {}
+
+func (x *ListMembers) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[57]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListMembers.ProtoReflect.Descriptor instead.
+func (*ListMembers) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{57}
+}
+
+func (x *ListMembers) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *ListMembers) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+// SetMember adds a user or changes a role.
+type SetMember struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	User  string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	Role  *v1.GroupMember_Role   `protobuf:"varint,2,opt,name=role,proto3,enum=rookery.store.v1.GroupMember_Role,oneof" json:"role,omitempty"`
+	// account is from Reserved, or 0 in the first attempt.
+	Account       uint64 `protobuf:"varint,3,opt,name=account,proto3" json:"account,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetMember) Reset() {
+	*x = SetMember{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetMember) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetMember) ProtoMessage() {}
+
+func (x *SetMember) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetMember.ProtoReflect.Descriptor instead.
+func (*SetMember) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *SetMember) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *SetMember) GetRole() v1.GroupMember_Role {
+	if x != nil && x.Role != nil {
+		return *x.Role
+	}
+	return v1.GroupMember_Role(0)
+}
+
+func (x *SetMember) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
+type RemoveMember struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	User          string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RemoveMember) Reset() {
+	*x = RemoveMember{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[59]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemoveMember) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemoveMember) ProtoMessage() {}
+
+func (x *RemoveMember) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[59]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemoveMember.ProtoReflect.Descriptor instead.
+func (*RemoveMember) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{59}
+}
+
+func (x *RemoveMember) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+type CreateInvite struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Hash          []byte                 `protobuf:"bytes,1,opt,name=hash,proto3" json:"hash,omitempty"`        // SHA-256 of the code
+	Expires       uint64                 `protobuf:"varint,2,opt,name=expires,proto3" json:"expires,omitempty"` // Unix milliseconds
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CreateInvite) Reset() {
+	*x = CreateInvite{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[60]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CreateInvite) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CreateInvite) ProtoMessage() {}
+
+func (x *CreateInvite) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[60]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CreateInvite.ProtoReflect.Descriptor instead.
+func (*CreateInvite) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{60}
+}
+
+func (x *CreateInvite) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
+func (x *CreateInvite) GetExpires() uint64 {
+	if x != nil {
+		return x.Expires
+	}
+	return 0
+}
+
+type RevokeInvite struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Hash          []byte                 `protobuf:"bytes,1,opt,name=hash,proto3" json:"hash,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RevokeInvite) Reset() {
+	*x = RevokeInvite{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[61]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RevokeInvite) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RevokeInvite) ProtoMessage() {}
+
+func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[61]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RevokeInvite.ProtoReflect.Descriptor instead.
+func (*RevokeInvite) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{61}
+}
+
+func (x *RevokeInvite) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
+type JoinGroup struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Hash  []byte                 `protobuf:"bytes,1,opt,name=hash,proto3" json:"hash,omitempty"`
+	// reserved is set once the asker's own actor has answered ReserveGroup.
+	Reserved      bool `protobuf:"varint,2,opt,name=reserved,proto3" json:"reserved,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JoinGroup) Reset() {
+	*x = JoinGroup{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[62]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JoinGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JoinGroup) ProtoMessage() {}
+
+func (x *JoinGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[62]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JoinGroup.ProtoReflect.Descriptor instead.
+func (*JoinGroup) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{62}
+}
+
+func (x *JoinGroup) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
+func (x *JoinGroup) GetReserved() bool {
+	if x != nil {
+		return x.Reserved
+	}
+	return false
+}
+
+type GroupHistory struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	After         uint64                 `protobuf:"varint,1,opt,name=after,proto3" json:"after,omitempty"`
+	Limit         uint32                 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupHistory) Reset() {
+	*x = GroupHistory{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[63]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupHistory) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupHistory) ProtoMessage() {}
+
+func (x *GroupHistory) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[63]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupHistory.ProtoReflect.Descriptor instead.
+func (*GroupHistory) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{63}
+}
+
+func (x *GroupHistory) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *GroupHistory) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+type GetReceipts struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Order         uint64                 `protobuf:"varint,1,opt,name=order,proto3" json:"order,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetReceipts) Reset() {
+	*x = GetReceipts{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[64]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetReceipts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetReceipts) ProtoMessage() {}
+
+func (x *GetReceipts) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[64]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetReceipts.ProtoReflect.Descriptor instead.
+func (*GetReceipts) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{64}
+}
+
+func (x *GetReceipts) GetOrder() uint64 {
+	if x != nil {
+		return x.Order
+	}
+	return 0
+}
+
+// NeedsAccount says that the user may be added. The API sends ReserveGroup to the
+// user, and then repeats the request.
+type NeedsAccount struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NeedsAccount) Reset() {
+	*x = NeedsAccount{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[65]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NeedsAccount) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NeedsAccount) ProtoMessage() {}
+
+func (x *NeedsAccount) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[65]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NeedsAccount.ProtoReflect.Descriptor instead.
+func (*NeedsAccount) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{65}
+}
+
+type GroupView struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Settings    *v1.GroupSettings      `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
+	MemberCount uint32                 `protobuf:"varint,2,opt,name=member_count,json=memberCount,proto3" json:"member_count,omitempty"`
+	// order is the last in the group's log.
+	Order uint64 `protobuf:"varint,3,opt,name=order,proto3" json:"order,omitempty"`
+	// role of the asker.
+	Role          v1.GroupMember_Role `protobuf:"varint,4,opt,name=role,proto3,enum=rookery.store.v1.GroupMember_Role" json:"role,omitempty"`
+	Created       uint64              `protobuf:"varint,5,opt,name=created,proto3" json:"created,omitempty"` // Unix milliseconds
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupView) Reset() {
+	*x = GroupView{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[66]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupView) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupView) ProtoMessage() {}
+
+func (x *GroupView) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[66]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupView.ProtoReflect.Descriptor instead.
+func (*GroupView) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{66}
+}
+
+func (x *GroupView) GetSettings() *v1.GroupSettings {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+func (x *GroupView) GetMemberCount() uint32 {
+	if x != nil {
+		return x.MemberCount
+	}
+	return 0
+}
+
+func (x *GroupView) GetOrder() uint64 {
+	if x != nil {
+		return x.Order
+	}
+	return 0
+}
+
+func (x *GroupView) GetRole() v1.GroupMember_Role {
+	if x != nil {
+		return x.Role
+	}
+	return v1.GroupMember_Role(0)
+}
+
+func (x *GroupView) GetCreated() uint64 {
+	if x != nil {
+		return x.Created
+	}
+	return 0
+}
+
+type GroupMembers struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Members       []*v1.GroupMember      `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
+	End           bool                   `protobuf:"varint,2,opt,name=end,proto3" json:"end,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupMembers) Reset() {
+	*x = GroupMembers{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[67]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupMembers) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupMembers) ProtoMessage() {}
+
+func (x *GroupMembers) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[67]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupMembers.ProtoReflect.Descriptor instead.
+func (*GroupMembers) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{67}
+}
+
+func (x *GroupMembers) GetMembers() []*v1.GroupMember {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *GroupMembers) GetEnd() bool {
+	if x != nil {
+		return x.End
+	}
+	return false
+}
+
+type GroupReceipts struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Delivered     []string               `protobuf:"bytes,1,rep,name=delivered,proto3" json:"delivered,omitempty"`
+	Read          []string               `protobuf:"bytes,2,rep,name=read,proto3" json:"read,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupReceipts) Reset() {
+	*x = GroupReceipts{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[68]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupReceipts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupReceipts) ProtoMessage() {}
+
+func (x *GroupReceipts) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[68]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupReceipts.ProtoReflect.Descriptor instead.
+func (*GroupReceipts) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{68}
+}
+
+func (x *GroupReceipts) GetDelivered() []string {
+	if x != nil {
+		return x.Delivered
+	}
+	return nil
+}
+
+func (x *GroupReceipts) GetRead() []string {
+	if x != nil {
+		return x.Read
+	}
+	return nil
+}
+
 var File_rookery_node_v1_node_proto protoreflect.FileDescriptor
 
 const file_rookery_node_v1_node_proto_rawDesc = "" +
@@ -3366,7 +4839,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x03ref\x18\x02 \x01(\rR\x03ref\x12\x12\n" +
 	"\x04peer\x18\x03 \x01(\tR\x04peer\x12\x14\n" +
 	"\x05order\x18\x04 \x01(\x04R\x05order\x12\x18\n" +
-	"\awritten\x18\x05 \x01(\x04R\awritten\"\xc9\x03\n" +
+	"\awritten\x18\x05 \x01(\x04R\awritten\"\xe3\x03\n" +
 	"\x04Send\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x10\n" +
@@ -3386,14 +4859,16 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x04term\x18\x0f \x01(\x04R\x04term\x12\x1f\n" +
 	"\vcopies_full\x18\x10 \x01(\bR\n" +
 	"copiesFull\x12\x1c\n" +
-	"\tunhurried\x18\x11 \x01(\bR\tunhurried\"U\n" +
+	"\tunhurried\x18\x11 \x01(\bR\tunhurried\x12\x18\n" +
+	"\aaccount\x18\x12 \x01(\x04R\aaccount\"U\n" +
 	"\rTargetPayload\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\rR\x06device\x12\x18\n" +
-	"\apayload\x18\x03 \x01(\fR\apayload\"I\n" +
+	"\apayload\x18\x03 \x01(\fR\apayload\"c\n" +
 	"\x06Typing\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x0e\n" +
-	"\x02on\x18\x02 \x01(\bR\x02on\"O\n" +
+	"\x02on\x18\x02 \x01(\bR\x02on\x12\x18\n" +
+	"\aaccount\x18\x03 \x01(\x04R\aaccount\"O\n" +
 	"\x06Signal\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\fR\x05bytes\"`\n" +
@@ -3405,7 +4880,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\"T\n" +
 	"\vDevicesSeen\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x14\n" +
-	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\x92\a\n" +
+	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xcf\b\n" +
 	"\x03Ask\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\x04R\arequest\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x14\n" +
@@ -3427,7 +4902,11 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\tset_block\x18\x13 \x01(\v2\x19.rookery.node.v1.SetBlockH\x00R\bsetBlock\x12+\n" +
 	"\x04send\x18\x14 \x01(\v2\x15.rookery.node.v1.SendH\x00R\x04send\x12+\n" +
 	"\x04list\x18\x15 \x01(\v2\x15.rookery.node.v1.ListH\x00R\x04list\x126\n" +
-	"\tack_up_to\x18\x16 \x01(\v2\x18.rookery.node.v1.AckUpToH\x00R\aackUpToB\x06\n" +
+	"\tack_up_to\x18\x16 \x01(\v2\x18.rookery.node.v1.AckUpToH\x00R\aackUpTo\x12D\n" +
+	"\rreserve_group\x18\x17 \x01(\v2\x1d.rookery.node.v1.ReserveGroupH\x00R\freserveGroup\x12>\n" +
+	"\vlist_groups\x18\x18 \x01(\v2\x1b.rookery.node.v1.ListGroupsH\x00R\n" +
+	"listGroups\x125\n" +
+	"\x05group\x18\x19 \x01(\v2\x1d.rookery.node.v1.GroupRequestH\x00R\x05groupB\x06\n" +
 	"\x04body\":\n" +
 	"\bRegister\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
@@ -3473,7 +4952,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\aAckUpTo\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\"9\n" +
 	"\x06Unpark\x12/\n" +
-	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\"\xed\x01\n" +
+	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\"\x87\x02\n" +
 	"\bAttached\x12\x10\n" +
 	"\x03tag\x18\x01 \x01(\rR\x03tag\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12\x16\n" +
@@ -3483,7 +4962,9 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x05epoch\x18\x06 \x01(\x04R\x05epoch\x12\x12\n" +
 	"\x04time\x18\a \x01(\x04R\x04time\x12,\n" +
 	"\x05error\x18\b \x01(\v2\x16.rookery.node.v1.FaultR\x05error\x12\x12\n" +
-	"\x04full\x18\t \x01(\bR\x04full\"\x90\x01\n" +
+	"\x04full\x18\t \x01(\bR\x04full\x12\x18\n" +
+	"\aaccount\x18\n" +
+	" \x01(\x04R\aaccount\"\x90\x01\n" +
 	"\x04Page\x12\x18\n" +
 	"\asession\x18\x01 \x01(\x04R\asession\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x121\n" +
@@ -3518,10 +4999,11 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06online\x18\x02 \x01(\bR\x06online\x12\x1b\n" +
 	"\tlast_seen\x18\x03 \x01(\x04R\blastSeen\x12\x10\n" +
-	"\x03ref\x18\x04 \x01(\rR\x03ref\"E\n" +
+	"\x03ref\x18\x04 \x01(\rR\x03ref\"[\n" +
 	"\x06Notice\x12+\n" +
 	"\x04from\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x04from\x12\x0e\n" +
-	"\x02on\x18\x02 \x01(\bR\x02on\"I\n" +
+	"\x02on\x18\x02 \x01(\bR\x02on\x12\x14\n" +
+	"\x05group\x18\x03 \x01(\tR\x05group\"I\n" +
 	"\x04Ring\x12+\n" +
 	"\x04from\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x04from\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\fR\x05bytes\"L\n" +
@@ -3538,7 +5020,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x16\n" +
 	"\x06others\x18\x03 \x03(\rR\x06others\x12\x12\n" +
 	"\x04full\x18\x04 \x01(\bR\x04full\"\a\n" +
-	"\x05Woken\"\xf9\x03\n" +
+	"\x05Woken\"\xf5\x06\n" +
 	"\x06Answer\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\x04R\arequest\x12.\n" +
 	"\x05fault\x18\x02 \x01(\v2\x16.rookery.node.v1.FaultH\x00R\x05fault\x12+\n" +
@@ -3550,22 +5032,112 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x04sent\x18\b \x01(\v2\x15.rookery.node.v1.SentH\x00R\x04sent\x12+\n" +
 	"\x04page\x18\t \x01(\v2\x15.rookery.node.v1.PageH\x00R\x04page\x12.\n" +
 	"\x05woken\x18\n" +
-	" \x01(\v2\x16.rookery.node.v1.WokenH\x00R\x05wokenB\x06\n" +
+	" \x01(\v2\x16.rookery.node.v1.WokenH\x00R\x05woken\x127\n" +
+	"\breserved\x18\v \x01(\v2\x19.rookery.node.v1.ReservedH\x00R\breserved\x128\n" +
+	"\tgroup_ids\x18\f \x01(\v2\x19.rookery.node.v1.GroupIDsH\x00R\bgroupIds\x122\n" +
+	"\x05group\x18\r \x01(\v2\x1a.rookery.node.v1.GroupViewH\x00R\x05group\x12D\n" +
+	"\rgroup_members\x18\x0e \x01(\v2\x1d.rookery.node.v1.GroupMembersH\x00R\fgroupMembers\x12G\n" +
+	"\x0egroup_receipts\x18\x0f \x01(\v2\x1e.rookery.node.v1.GroupReceiptsH\x00R\rgroupReceipts\x12D\n" +
+	"\rneeds_account\x18\x10 \x01(\v2\x1d.rookery.node.v1.NeedsAccountH\x00R\fneedsAccountB\x06\n" +
 	"\x04body\"\x06\n" +
 	"\x04Done\")\n" +
 	"\vCredentials\x12\x1a\n" +
 	"\bpassword\x18\x01 \x01(\tR\bpassword\" \n" +
 	"\x06Linked\x12\x16\n" +
-	"\x06device\x18\x01 \x01(\rR\x06device\"k\n" +
+	"\x06device\x18\x01 \x01(\rR\x06device\"\x85\x01\n" +
 	"\n" +
 	"DeviceList\x125\n" +
 	"\adevices\x18\x01 \x03(\v2\x1b.rookery.store.v1.DeviceRowR\adevices\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x04R\x04time\x12\x12\n" +
-	"\x04full\x18\x03 \x01(\bR\x04full\"w\n" +
+	"\x04full\x18\x03 \x01(\bR\x04full\x12\x18\n" +
+	"\aaccount\x18\x04 \x01(\x04R\aaccount\"w\n" +
 	"\vProfileView\x123\n" +
 	"\aprofile\x18\x01 \x01(\v2\x19.rookery.store.v1.ProfileR\aprofile\x12\x16\n" +
 	"\x06online\x18\x02 \x01(\bR\x06online\x12\x1b\n" +
-	"\tlast_seen\x18\x03 \x01(\x04R\blastSeenB<Z:github.com/rookery-im/rookery/proto/rookery/node/v1;nodepbb\x06proto3"
+	"\tlast_seen\x18\x03 \x01(\x04R\blastSeen\"$\n" +
+	"\fReserveGroup\x12\x14\n" +
+	"\x05group\x18\x01 \x01(\tR\x05group\"$\n" +
+	"\bReserved\x12\x18\n" +
+	"\aaccount\x18\x01 \x01(\x04R\aaccount\"8\n" +
+	"\n" +
+	"ListGroups\x12\x14\n" +
+	"\x05after\x18\x01 \x01(\tR\x05after\x12\x14\n" +
+	"\x05limit\x18\x02 \x01(\rR\x05limit\"N\n" +
+	"\bGroupIDs\x12\x16\n" +
+	"\x06groups\x18\x01 \x03(\tR\x06groups\x12\x10\n" +
+	"\x03end\x18\x02 \x01(\bR\x03end\x12\x18\n" +
+	"\aaccount\x18\x03 \x01(\x04R\aaccount\"\x82\x06\n" +
+	"\fGroupRequest\x12\x18\n" +
+	"\aaccount\x18\x01 \x01(\x04R\aaccount\x126\n" +
+	"\x06create\x18\x02 \x01(\v2\x1c.rookery.node.v1.CreateGroupH\x00R\x06create\x12-\n" +
+	"\x03get\x18\x03 \x01(\v2\x19.rookery.node.v1.GetGroupH\x00R\x03get\x126\n" +
+	"\x06update\x18\x04 \x01(\v2\x1c.rookery.node.v1.UpdateGroupH\x00R\x06update\x126\n" +
+	"\x06delete\x18\x05 \x01(\v2\x1c.rookery.node.v1.DeleteGroupH\x00R\x06delete\x12A\n" +
+	"\flist_members\x18\x06 \x01(\v2\x1c.rookery.node.v1.ListMembersH\x00R\vlistMembers\x12;\n" +
+	"\n" +
+	"set_member\x18\a \x01(\v2\x1a.rookery.node.v1.SetMemberH\x00R\tsetMember\x12D\n" +
+	"\rremove_member\x18\b \x01(\v2\x1d.rookery.node.v1.RemoveMemberH\x00R\fremoveMember\x12D\n" +
+	"\rcreate_invite\x18\t \x01(\v2\x1d.rookery.node.v1.CreateInviteH\x00R\fcreateInvite\x12D\n" +
+	"\rrevoke_invite\x18\n" +
+	" \x01(\v2\x1d.rookery.node.v1.RevokeInviteH\x00R\frevokeInvite\x120\n" +
+	"\x04join\x18\v \x01(\v2\x1a.rookery.node.v1.JoinGroupH\x00R\x04join\x129\n" +
+	"\ahistory\x18\f \x01(\v2\x1d.rookery.node.v1.GroupHistoryH\x00R\ahistory\x12:\n" +
+	"\breceipts\x18\r \x01(\v2\x1c.rookery.node.v1.GetReceiptsH\x00R\breceiptsB\x06\n" +
+	"\x04body\"\x83\x01\n" +
+	"\vCreateGroup\x12;\n" +
+	"\bsettings\x18\x01 \x01(\v2\x1f.rookery.store.v1.GroupSettingsR\bsettings\x127\n" +
+	"\amembers\x18\x02 \x03(\v2\x1d.rookery.store.v1.GroupMemberR\amembers\"\n" +
+	"\n" +
+	"\bGetGroup\"\xbf\x02\n" +
+	"\vUpdateGroup\x12\x17\n" +
+	"\x04name\x18\x01 \x01(\tH\x00R\x04name\x88\x01\x01\x12%\n" +
+	"\vdescription\x18\x02 \x01(\tH\x01R\vdescription\x88\x01\x01\x12\x17\n" +
+	"\x04icon\x18\x03 \x01(\tH\x02R\x04icon\x88\x01\x01\x12J\n" +
+	"\fwho_may_send\x18\x04 \x01(\x0e2#.rookery.store.v1.GroupSettings.WhoH\x03R\n" +
+	"whoMaySend\x88\x01\x01\x12H\n" +
+	"\vwho_may_add\x18\x05 \x01(\x0e2#.rookery.store.v1.GroupSettings.WhoH\x04R\twhoMayAdd\x88\x01\x01B\a\n" +
+	"\x05_nameB\x0e\n" +
+	"\f_descriptionB\a\n" +
+	"\x05_iconB\x0f\n" +
+	"\r_who_may_sendB\x0e\n" +
+	"\f_who_may_add\"\r\n" +
+	"\vDeleteGroup\"9\n" +
+	"\vListMembers\x12\x14\n" +
+	"\x05after\x18\x01 \x01(\tR\x05after\x12\x14\n" +
+	"\x05limit\x18\x02 \x01(\rR\x05limit\"\x7f\n" +
+	"\tSetMember\x12\x12\n" +
+	"\x04user\x18\x01 \x01(\tR\x04user\x12;\n" +
+	"\x04role\x18\x02 \x01(\x0e2\".rookery.store.v1.GroupMember.RoleH\x00R\x04role\x88\x01\x01\x12\x18\n" +
+	"\aaccount\x18\x03 \x01(\x04R\aaccountB\a\n" +
+	"\x05_role\"\"\n" +
+	"\fRemoveMember\x12\x12\n" +
+	"\x04user\x18\x01 \x01(\tR\x04user\"<\n" +
+	"\fCreateInvite\x12\x12\n" +
+	"\x04hash\x18\x01 \x01(\fR\x04hash\x12\x18\n" +
+	"\aexpires\x18\x02 \x01(\x04R\aexpires\"\"\n" +
+	"\fRevokeInvite\x12\x12\n" +
+	"\x04hash\x18\x01 \x01(\fR\x04hash\";\n" +
+	"\tJoinGroup\x12\x12\n" +
+	"\x04hash\x18\x01 \x01(\fR\x04hash\x12\x1a\n" +
+	"\breserved\x18\x02 \x01(\bR\breserved\":\n" +
+	"\fGroupHistory\x12\x14\n" +
+	"\x05after\x18\x01 \x01(\x04R\x05after\x12\x14\n" +
+	"\x05limit\x18\x02 \x01(\rR\x05limit\"#\n" +
+	"\vGetReceipts\x12\x14\n" +
+	"\x05order\x18\x01 \x01(\x04R\x05order\"\x0e\n" +
+	"\fNeedsAccount\"\xd3\x01\n" +
+	"\tGroupView\x12;\n" +
+	"\bsettings\x18\x01 \x01(\v2\x1f.rookery.store.v1.GroupSettingsR\bsettings\x12!\n" +
+	"\fmember_count\x18\x02 \x01(\rR\vmemberCount\x12\x14\n" +
+	"\x05order\x18\x03 \x01(\x04R\x05order\x126\n" +
+	"\x04role\x18\x04 \x01(\x0e2\".rookery.store.v1.GroupMember.RoleR\x04role\x12\x18\n" +
+	"\acreated\x18\x05 \x01(\x04R\acreated\"Y\n" +
+	"\fGroupMembers\x127\n" +
+	"\amembers\x18\x01 \x03(\v2\x1d.rookery.store.v1.GroupMemberR\amembers\x12\x10\n" +
+	"\x03end\x18\x02 \x01(\bR\x03end\"A\n" +
+	"\rGroupReceipts\x12\x1c\n" +
+	"\tdelivered\x18\x01 \x03(\tR\tdelivered\x12\x12\n" +
+	"\x04read\x18\x02 \x03(\tR\x04readB<Z:github.com/rookery-im/rookery/proto/rookery/node/v1;nodepbb\x06proto3"
 
 var (
 	file_rookery_node_v1_node_proto_rawDescOnce sync.Once
@@ -3579,60 +5151,85 @@ func file_rookery_node_v1_node_proto_rawDescGZIP() []byte {
 	return file_rookery_node_v1_node_proto_rawDescData
 }
 
-var file_rookery_node_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
+var file_rookery_node_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 69)
 var file_rookery_node_v1_node_proto_goTypes = []any{
-	(*Origin)(nil),          // 0: rookery.node.v1.Origin
-	(*Attach)(nil),          // 1: rookery.node.v1.Attach
-	(*Detach)(nil),          // 2: rookery.node.v1.Detach
-	(*Pull)(nil),            // 3: rookery.node.v1.Pull
-	(*Ack)(nil),             // 4: rookery.node.v1.Ack
-	(*Read)(nil),            // 5: rookery.node.v1.Read
-	(*Send)(nil),            // 6: rookery.node.v1.Send
-	(*TargetPayload)(nil),   // 7: rookery.node.v1.TargetPayload
-	(*Typing)(nil),          // 8: rookery.node.v1.Typing
-	(*Signal)(nil),          // 9: rookery.node.v1.Signal
-	(*Watch)(nil),           // 10: rookery.node.v1.Watch
-	(*Unwatch)(nil),         // 11: rookery.node.v1.Unwatch
-	(*DevicesSeen)(nil),     // 12: rookery.node.v1.DevicesSeen
-	(*Ask)(nil),             // 13: rookery.node.v1.Ask
-	(*Register)(nil),        // 14: rookery.node.v1.Register
-	(*GetCredentials)(nil),  // 15: rookery.node.v1.GetCredentials
-	(*LinkDevice)(nil),      // 16: rookery.node.v1.LinkDevice
-	(*GetDevices)(nil),      // 17: rookery.node.v1.GetDevices
-	(*UnlinkDevice)(nil),    // 18: rookery.node.v1.UnlinkDevice
-	(*GetProfile)(nil),      // 19: rookery.node.v1.GetProfile
-	(*PatchProfile)(nil),    // 20: rookery.node.v1.PatchProfile
-	(*SetPassword)(nil),     // 21: rookery.node.v1.SetPassword
-	(*DeleteAccount)(nil),   // 22: rookery.node.v1.DeleteAccount
-	(*SetBlock)(nil),        // 23: rookery.node.v1.SetBlock
-	(*List)(nil),            // 24: rookery.node.v1.List
-	(*Park)(nil),            // 25: rookery.node.v1.Park
-	(*AckUpTo)(nil),         // 26: rookery.node.v1.AckUpTo
-	(*Unpark)(nil),          // 27: rookery.node.v1.Unpark
-	(*Attached)(nil),        // 28: rookery.node.v1.Attached
-	(*Page)(nil),            // 29: rookery.node.v1.Page
-	(*Push)(nil),            // 30: rookery.node.v1.Push
-	(*Sent)(nil),            // 31: rookery.node.v1.Sent
-	(*Refused)(nil),         // 32: rookery.node.v1.Refused
-	(*Fault)(nil),           // 33: rookery.node.v1.Fault
-	(*DeviceRef)(nil),       // 34: rookery.node.v1.DeviceRef
-	(*Presence)(nil),        // 35: rookery.node.v1.Presence
-	(*Notice)(nil),          // 36: rookery.node.v1.Notice
-	(*Ring)(nil),            // 37: rookery.node.v1.Ring
-	(*Detached)(nil),        // 38: rookery.node.v1.Detached
-	(*Kick)(nil),            // 39: rookery.node.v1.Kick
-	(*Devices)(nil),         // 40: rookery.node.v1.Devices
-	(*Woken)(nil),           // 41: rookery.node.v1.Woken
-	(*Answer)(nil),          // 42: rookery.node.v1.Answer
-	(*Done)(nil),            // 43: rookery.node.v1.Done
-	(*Credentials)(nil),     // 44: rookery.node.v1.Credentials
-	(*Linked)(nil),          // 45: rookery.node.v1.Linked
-	(*DeviceList)(nil),      // 46: rookery.node.v1.DeviceList
-	(*ProfileView)(nil),     // 47: rookery.node.v1.ProfileView
-	(v1.Profile_Privacy)(0), // 48: rookery.store.v1.Profile.Privacy
-	(*v1.Entry)(nil),        // 49: rookery.store.v1.Entry
-	(*v1.DeviceRow)(nil),    // 50: rookery.store.v1.DeviceRow
-	(*v1.Profile)(nil),      // 51: rookery.store.v1.Profile
+	(*Origin)(nil),            // 0: rookery.node.v1.Origin
+	(*Attach)(nil),            // 1: rookery.node.v1.Attach
+	(*Detach)(nil),            // 2: rookery.node.v1.Detach
+	(*Pull)(nil),              // 3: rookery.node.v1.Pull
+	(*Ack)(nil),               // 4: rookery.node.v1.Ack
+	(*Read)(nil),              // 5: rookery.node.v1.Read
+	(*Send)(nil),              // 6: rookery.node.v1.Send
+	(*TargetPayload)(nil),     // 7: rookery.node.v1.TargetPayload
+	(*Typing)(nil),            // 8: rookery.node.v1.Typing
+	(*Signal)(nil),            // 9: rookery.node.v1.Signal
+	(*Watch)(nil),             // 10: rookery.node.v1.Watch
+	(*Unwatch)(nil),           // 11: rookery.node.v1.Unwatch
+	(*DevicesSeen)(nil),       // 12: rookery.node.v1.DevicesSeen
+	(*Ask)(nil),               // 13: rookery.node.v1.Ask
+	(*Register)(nil),          // 14: rookery.node.v1.Register
+	(*GetCredentials)(nil),    // 15: rookery.node.v1.GetCredentials
+	(*LinkDevice)(nil),        // 16: rookery.node.v1.LinkDevice
+	(*GetDevices)(nil),        // 17: rookery.node.v1.GetDevices
+	(*UnlinkDevice)(nil),      // 18: rookery.node.v1.UnlinkDevice
+	(*GetProfile)(nil),        // 19: rookery.node.v1.GetProfile
+	(*PatchProfile)(nil),      // 20: rookery.node.v1.PatchProfile
+	(*SetPassword)(nil),       // 21: rookery.node.v1.SetPassword
+	(*DeleteAccount)(nil),     // 22: rookery.node.v1.DeleteAccount
+	(*SetBlock)(nil),          // 23: rookery.node.v1.SetBlock
+	(*List)(nil),              // 24: rookery.node.v1.List
+	(*Park)(nil),              // 25: rookery.node.v1.Park
+	(*AckUpTo)(nil),           // 26: rookery.node.v1.AckUpTo
+	(*Unpark)(nil),            // 27: rookery.node.v1.Unpark
+	(*Attached)(nil),          // 28: rookery.node.v1.Attached
+	(*Page)(nil),              // 29: rookery.node.v1.Page
+	(*Push)(nil),              // 30: rookery.node.v1.Push
+	(*Sent)(nil),              // 31: rookery.node.v1.Sent
+	(*Refused)(nil),           // 32: rookery.node.v1.Refused
+	(*Fault)(nil),             // 33: rookery.node.v1.Fault
+	(*DeviceRef)(nil),         // 34: rookery.node.v1.DeviceRef
+	(*Presence)(nil),          // 35: rookery.node.v1.Presence
+	(*Notice)(nil),            // 36: rookery.node.v1.Notice
+	(*Ring)(nil),              // 37: rookery.node.v1.Ring
+	(*Detached)(nil),          // 38: rookery.node.v1.Detached
+	(*Kick)(nil),              // 39: rookery.node.v1.Kick
+	(*Devices)(nil),           // 40: rookery.node.v1.Devices
+	(*Woken)(nil),             // 41: rookery.node.v1.Woken
+	(*Answer)(nil),            // 42: rookery.node.v1.Answer
+	(*Done)(nil),              // 43: rookery.node.v1.Done
+	(*Credentials)(nil),       // 44: rookery.node.v1.Credentials
+	(*Linked)(nil),            // 45: rookery.node.v1.Linked
+	(*DeviceList)(nil),        // 46: rookery.node.v1.DeviceList
+	(*ProfileView)(nil),       // 47: rookery.node.v1.ProfileView
+	(*ReserveGroup)(nil),      // 48: rookery.node.v1.ReserveGroup
+	(*Reserved)(nil),          // 49: rookery.node.v1.Reserved
+	(*ListGroups)(nil),        // 50: rookery.node.v1.ListGroups
+	(*GroupIDs)(nil),          // 51: rookery.node.v1.GroupIDs
+	(*GroupRequest)(nil),      // 52: rookery.node.v1.GroupRequest
+	(*CreateGroup)(nil),       // 53: rookery.node.v1.CreateGroup
+	(*GetGroup)(nil),          // 54: rookery.node.v1.GetGroup
+	(*UpdateGroup)(nil),       // 55: rookery.node.v1.UpdateGroup
+	(*DeleteGroup)(nil),       // 56: rookery.node.v1.DeleteGroup
+	(*ListMembers)(nil),       // 57: rookery.node.v1.ListMembers
+	(*SetMember)(nil),         // 58: rookery.node.v1.SetMember
+	(*RemoveMember)(nil),      // 59: rookery.node.v1.RemoveMember
+	(*CreateInvite)(nil),      // 60: rookery.node.v1.CreateInvite
+	(*RevokeInvite)(nil),      // 61: rookery.node.v1.RevokeInvite
+	(*JoinGroup)(nil),         // 62: rookery.node.v1.JoinGroup
+	(*GroupHistory)(nil),      // 63: rookery.node.v1.GroupHistory
+	(*GetReceipts)(nil),       // 64: rookery.node.v1.GetReceipts
+	(*NeedsAccount)(nil),      // 65: rookery.node.v1.NeedsAccount
+	(*GroupView)(nil),         // 66: rookery.node.v1.GroupView
+	(*GroupMembers)(nil),      // 67: rookery.node.v1.GroupMembers
+	(*GroupReceipts)(nil),     // 68: rookery.node.v1.GroupReceipts
+	(v1.Profile_Privacy)(0),   // 69: rookery.store.v1.Profile.Privacy
+	(*v1.Entry)(nil),          // 70: rookery.store.v1.Entry
+	(*v1.DeviceRow)(nil),      // 71: rookery.store.v1.DeviceRow
+	(*v1.Profile)(nil),        // 72: rookery.store.v1.Profile
+	(*v1.GroupSettings)(nil),  // 73: rookery.store.v1.GroupSettings
+	(*v1.GroupMember)(nil),    // 74: rookery.store.v1.GroupMember
+	(v1.GroupSettings_Who)(0), // 75: rookery.store.v1.GroupSettings.Who
+	(v1.GroupMember_Role)(0),  // 76: rookery.store.v1.GroupMember.Role
 }
 var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	0,  // 0: rookery.node.v1.Attach.origin:type_name -> rookery.node.v1.Origin
@@ -3660,33 +5257,62 @@ var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	6,  // 22: rookery.node.v1.Ask.send:type_name -> rookery.node.v1.Send
 	24, // 23: rookery.node.v1.Ask.list:type_name -> rookery.node.v1.List
 	26, // 24: rookery.node.v1.Ask.ack_up_to:type_name -> rookery.node.v1.AckUpTo
-	48, // 25: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	25, // 26: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
-	0,  // 27: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
-	33, // 28: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
-	49, // 29: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
-	49, // 30: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
-	33, // 31: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
-	34, // 32: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
-	34, // 33: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
-	0,  // 34: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
-	0,  // 35: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
-	33, // 36: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
-	43, // 37: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
-	44, // 38: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
-	45, // 39: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
-	46, // 40: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
-	47, // 41: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
-	31, // 42: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
-	29, // 43: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
-	41, // 44: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
-	50, // 45: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
-	51, // 46: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
-	47, // [47:47] is the sub-list for method output_type
-	47, // [47:47] is the sub-list for method input_type
-	47, // [47:47] is the sub-list for extension type_name
-	47, // [47:47] is the sub-list for extension extendee
-	0,  // [0:47] is the sub-list for field type_name
+	48, // 25: rookery.node.v1.Ask.reserve_group:type_name -> rookery.node.v1.ReserveGroup
+	50, // 26: rookery.node.v1.Ask.list_groups:type_name -> rookery.node.v1.ListGroups
+	52, // 27: rookery.node.v1.Ask.group:type_name -> rookery.node.v1.GroupRequest
+	69, // 28: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	25, // 29: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
+	0,  // 30: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
+	33, // 31: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
+	70, // 32: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
+	70, // 33: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
+	33, // 34: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
+	34, // 35: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
+	34, // 36: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
+	0,  // 37: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
+	0,  // 38: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
+	33, // 39: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
+	43, // 40: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
+	44, // 41: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
+	45, // 42: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
+	46, // 43: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
+	47, // 44: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
+	31, // 45: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
+	29, // 46: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
+	41, // 47: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
+	49, // 48: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
+	51, // 49: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
+	66, // 50: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
+	67, // 51: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
+	68, // 52: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
+	65, // 53: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
+	71, // 54: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
+	72, // 55: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
+	53, // 56: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
+	54, // 57: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
+	55, // 58: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
+	56, // 59: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
+	57, // 60: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
+	58, // 61: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
+	59, // 62: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
+	60, // 63: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
+	61, // 64: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
+	62, // 65: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
+	63, // 66: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
+	64, // 67: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
+	73, // 68: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
+	74, // 69: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
+	75, // 70: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	75, // 71: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	76, // 72: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	73, // 73: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
+	76, // 74: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
+	74, // 75: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
+	76, // [76:76] is the sub-list for method output_type
+	76, // [76:76] is the sub-list for method input_type
+	76, // [76:76] is the sub-list for extension type_name
+	76, // [76:76] is the sub-list for extension extendee
+	0,  // [0:76] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_node_proto_init() }
@@ -3708,6 +5334,9 @@ func file_rookery_node_v1_node_proto_init() {
 		(*Ask_Send)(nil),
 		(*Ask_List)(nil),
 		(*Ask_AckUpTo)(nil),
+		(*Ask_ReserveGroup)(nil),
+		(*Ask_ListGroups)(nil),
+		(*Ask_Group)(nil),
 	}
 	file_rookery_node_v1_node_proto_msgTypes[20].OneofWrappers = []any{}
 	file_rookery_node_v1_node_proto_msgTypes[42].OneofWrappers = []any{
@@ -3720,14 +5349,36 @@ func file_rookery_node_v1_node_proto_init() {
 		(*Answer_Sent)(nil),
 		(*Answer_Page)(nil),
 		(*Answer_Woken)(nil),
+		(*Answer_Reserved)(nil),
+		(*Answer_GroupIds)(nil),
+		(*Answer_Group)(nil),
+		(*Answer_GroupMembers)(nil),
+		(*Answer_GroupReceipts)(nil),
+		(*Answer_NeedsAccount)(nil),
 	}
+	file_rookery_node_v1_node_proto_msgTypes[52].OneofWrappers = []any{
+		(*GroupRequest_Create)(nil),
+		(*GroupRequest_Get)(nil),
+		(*GroupRequest_Update)(nil),
+		(*GroupRequest_Delete)(nil),
+		(*GroupRequest_ListMembers)(nil),
+		(*GroupRequest_SetMember)(nil),
+		(*GroupRequest_RemoveMember)(nil),
+		(*GroupRequest_CreateInvite)(nil),
+		(*GroupRequest_RevokeInvite)(nil),
+		(*GroupRequest_Join)(nil),
+		(*GroupRequest_History)(nil),
+		(*GroupRequest_Receipts)(nil),
+	}
+	file_rookery_node_v1_node_proto_msgTypes[55].OneofWrappers = []any{}
+	file_rookery_node_v1_node_proto_msgTypes[58].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_node_v1_node_proto_rawDesc), len(file_rookery_node_v1_node_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   48,
+			NumMessages:   69,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

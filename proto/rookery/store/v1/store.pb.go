@@ -74,6 +74,162 @@ func (Profile_Privacy) EnumDescriptor() ([]byte, []int) {
 	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{24, 0}
 }
 
+type GroupSettings_Who int32
+
+const (
+	GroupSettings_EVERYONE GroupSettings_Who = 0
+	GroupSettings_ADMINS   GroupSettings_Who = 1
+)
+
+// Enum value maps for GroupSettings_Who.
+var (
+	GroupSettings_Who_name = map[int32]string{
+		0: "EVERYONE",
+		1: "ADMINS",
+	}
+	GroupSettings_Who_value = map[string]int32{
+		"EVERYONE": 0,
+		"ADMINS":   1,
+	}
+)
+
+func (x GroupSettings_Who) Enum() *GroupSettings_Who {
+	p := new(GroupSettings_Who)
+	*p = x
+	return p
+}
+
+func (x GroupSettings_Who) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (GroupSettings_Who) Descriptor() protoreflect.EnumDescriptor {
+	return file_rookery_store_v1_store_proto_enumTypes[1].Descriptor()
+}
+
+func (GroupSettings_Who) Type() protoreflect.EnumType {
+	return &file_rookery_store_v1_store_proto_enumTypes[1]
+}
+
+func (x GroupSettings_Who) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use GroupSettings_Who.Descriptor instead.
+func (GroupSettings_Who) EnumDescriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{28, 0}
+}
+
+type GroupMember_Role int32
+
+const (
+	GroupMember_MEMBER GroupMember_Role = 0
+	GroupMember_ADMIN  GroupMember_Role = 1
+	GroupMember_OWNER  GroupMember_Role = 2
+)
+
+// Enum value maps for GroupMember_Role.
+var (
+	GroupMember_Role_name = map[int32]string{
+		0: "MEMBER",
+		1: "ADMIN",
+		2: "OWNER",
+	}
+	GroupMember_Role_value = map[string]int32{
+		"MEMBER": 0,
+		"ADMIN":  1,
+		"OWNER":  2,
+	}
+)
+
+func (x GroupMember_Role) Enum() *GroupMember_Role {
+	p := new(GroupMember_Role)
+	*p = x
+	return p
+}
+
+func (x GroupMember_Role) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (GroupMember_Role) Descriptor() protoreflect.EnumDescriptor {
+	return file_rookery_store_v1_store_proto_enumTypes[2].Descriptor()
+}
+
+func (GroupMember_Role) Type() protoreflect.EnumType {
+	return &file_rookery_store_v1_store_proto_enumTypes[2]
+}
+
+func (x GroupMember_Role) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use GroupMember_Role.Descriptor instead.
+func (GroupMember_Role) EnumDescriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{29, 0}
+}
+
+type GroupEvent_Change int32
+
+const (
+	GroupEvent_CHANGE_UNSPECIFIED GroupEvent_Change = 0
+	GroupEvent_CREATED            GroupEvent_Change = 1 // settings, members
+	GroupEvent_ADDED              GroupEvent_Change = 2 // members
+	GroupEvent_REMOVED            GroupEvent_Change = 3 // members
+	GroupEvent_ROLE_CHANGED       GroupEvent_Change = 4 // members, with their new roles
+	GroupEvent_UPDATED            GroupEvent_Change = 5 // settings, whole
+	GroupEvent_DELETED            GroupEvent_Change = 6
+)
+
+// Enum value maps for GroupEvent_Change.
+var (
+	GroupEvent_Change_name = map[int32]string{
+		0: "CHANGE_UNSPECIFIED",
+		1: "CREATED",
+		2: "ADDED",
+		3: "REMOVED",
+		4: "ROLE_CHANGED",
+		5: "UPDATED",
+		6: "DELETED",
+	}
+	GroupEvent_Change_value = map[string]int32{
+		"CHANGE_UNSPECIFIED": 0,
+		"CREATED":            1,
+		"ADDED":              2,
+		"REMOVED":            3,
+		"ROLE_CHANGED":       4,
+		"UPDATED":            5,
+		"DELETED":            6,
+	}
+)
+
+func (x GroupEvent_Change) Enum() *GroupEvent_Change {
+	p := new(GroupEvent_Change)
+	*p = x
+	return p
+}
+
+func (x GroupEvent_Change) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (GroupEvent_Change) Descriptor() protoreflect.EnumDescriptor {
+	return file_rookery_store_v1_store_proto_enumTypes[3].Descriptor()
+}
+
+func (GroupEvent_Change) Type() protoreflect.EnumType {
+	return &file_rookery_store_v1_store_proto_enumTypes[3]
+}
+
+func (x GroupEvent_Change) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use GroupEvent_Change.Descriptor instead.
+func (GroupEvent_Change) EnumDescriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{30, 0}
+}
+
 // Batch is the data of one Raft entry of a shard. It is never decoded: what is
 // embedded in a mutation becomes a row byte by byte. So a field may not occur
 // twice, nor be missing from this schema; a batch with such a field is refused.
@@ -775,12 +931,18 @@ func (x *InboxMark) GetNumber() uint64 {
 // Step is one numbered step between two actors.
 type Step struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// to is the user it is for.
+	// to is the actor it is for.
 	To string `protobuf:"bytes,1,opt,name=to,proto3" json:"to,omitempty"`
 	// Types that are valid to be assigned to Body:
 	//
 	//	*Step_Copy
 	//	*Step_Watermark
+	//	*Step_Fanout
+	//	*Step_FanoutAck
+	//	*Step_GroupProgress
+	//	*Step_MembershipChange
+	//	*Step_AccountDeleted
+	//	*Step_GroupTyping
 	Body isStep_Body `protobuf_oneof:"body"`
 	// expires, Unix milliseconds, of a copy.
 	Expires       uint64 `protobuf:"varint,4,opt,name=expires,proto3" json:"expires,omitempty"`
@@ -850,6 +1012,60 @@ func (x *Step) GetWatermark() *Watermark {
 	return nil
 }
 
+func (x *Step) GetFanout() *Fanout {
+	if x != nil {
+		if x, ok := x.Body.(*Step_Fanout); ok {
+			return x.Fanout
+		}
+	}
+	return nil
+}
+
+func (x *Step) GetFanoutAck() *FanoutAck {
+	if x != nil {
+		if x, ok := x.Body.(*Step_FanoutAck); ok {
+			return x.FanoutAck
+		}
+	}
+	return nil
+}
+
+func (x *Step) GetGroupProgress() *GroupProgress {
+	if x != nil {
+		if x, ok := x.Body.(*Step_GroupProgress); ok {
+			return x.GroupProgress
+		}
+	}
+	return nil
+}
+
+func (x *Step) GetMembershipChange() *MembershipChange {
+	if x != nil {
+		if x, ok := x.Body.(*Step_MembershipChange); ok {
+			return x.MembershipChange
+		}
+	}
+	return nil
+}
+
+func (x *Step) GetAccountDeleted() *AccountDeleted {
+	if x != nil {
+		if x, ok := x.Body.(*Step_AccountDeleted); ok {
+			return x.AccountDeleted
+		}
+	}
+	return nil
+}
+
+func (x *Step) GetGroupTyping() *GroupTyping {
+	if x != nil {
+		if x, ok := x.Body.(*Step_GroupTyping); ok {
+			return x.GroupTyping
+		}
+	}
+	return nil
+}
+
 func (x *Step) GetExpires() uint64 {
 	if x != nil {
 		return x.Expires
@@ -869,11 +1085,48 @@ type Step_Watermark struct {
 	Watermark *Watermark `protobuf:"bytes,3,opt,name=watermark,proto3,oneof"`
 }
 
+type Step_Fanout struct {
+	// From feature level Groups on.
+	Fanout *Fanout `protobuf:"bytes,5,opt,name=fanout,proto3,oneof"`
+}
+
+type Step_FanoutAck struct {
+	FanoutAck *FanoutAck `protobuf:"bytes,6,opt,name=fanout_ack,json=fanoutAck,proto3,oneof"`
+}
+
+type Step_GroupProgress struct {
+	GroupProgress *GroupProgress `protobuf:"bytes,7,opt,name=group_progress,json=groupProgress,proto3,oneof"`
+}
+
+type Step_MembershipChange struct {
+	MembershipChange *MembershipChange `protobuf:"bytes,8,opt,name=membership_change,json=membershipChange,proto3,oneof"`
+}
+
+type Step_AccountDeleted struct {
+	AccountDeleted *AccountDeleted `protobuf:"bytes,9,opt,name=account_deleted,json=accountDeleted,proto3,oneof"`
+}
+
+type Step_GroupTyping struct {
+	GroupTyping *GroupTyping `protobuf:"bytes,10,opt,name=group_typing,json=groupTyping,proto3,oneof"`
+}
+
 func (*Step_Copy) isStep_Body() {}
 
 func (*Step_Watermark) isStep_Body() {}
 
-// Entry is one entry of a mailbox.
+func (*Step_Fanout) isStep_Body() {}
+
+func (*Step_FanoutAck) isStep_Body() {}
+
+func (*Step_GroupProgress) isStep_Body() {}
+
+func (*Step_MembershipChange) isStep_Body() {}
+
+func (*Step_AccountDeleted) isStep_Body() {}
+
+func (*Step_GroupTyping) isStep_Body() {}
+
+// Entry is one entry of a mailbox, or of a group's log, where seq is the order.
 type Entry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Seq   uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
@@ -886,6 +1139,8 @@ type Entry struct {
 	//	*Entry_Message
 	//	*Entry_Receipt
 	//	*Entry_DeviceEvent
+	//	*Entry_GroupRef
+	//	*Entry_GroupEvent
 	Body          isEntry_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -976,6 +1231,24 @@ func (x *Entry) GetDeviceEvent() *DeviceEvent {
 	return nil
 }
 
+func (x *Entry) GetGroupRef() *GroupRef {
+	if x != nil {
+		if x, ok := x.Body.(*Entry_GroupRef); ok {
+			return x.GroupRef
+		}
+	}
+	return nil
+}
+
+func (x *Entry) GetGroupEvent() *GroupEvent {
+	if x != nil {
+		if x, ok := x.Body.(*Entry_GroupEvent); ok {
+			return x.GroupEvent
+		}
+	}
+	return nil
+}
+
 type isEntry_Body interface {
 	isEntry_Body()
 }
@@ -992,11 +1265,24 @@ type Entry_DeviceEvent struct {
 	DeviceEvent *DeviceEvent `protobuf:"bytes,6,opt,name=device_event,json=deviceEvent,proto3,oneof"`
 }
 
+type Entry_GroupRef struct {
+	// From feature level Groups on.
+	GroupRef *GroupRef `protobuf:"bytes,7,opt,name=group_ref,json=groupRef,proto3,oneof"`
+}
+
+type Entry_GroupEvent struct {
+	GroupEvent *GroupEvent `protobuf:"bytes,8,opt,name=group_event,json=groupEvent,proto3,oneof"`
+}
+
 func (*Entry_Message) isEntry_Body() {}
 
 func (*Entry_Receipt) isEntry_Body() {}
 
 func (*Entry_DeviceEvent) isEntry_Body() {}
+
+func (*Entry_GroupRef) isEntry_Body() {}
+
+func (*Entry_GroupEvent) isEntry_Body() {}
 
 // Message as stored: once, for all devices.
 type Message struct {
@@ -1004,7 +1290,7 @@ type Message struct {
 	Id     []byte                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // 16 bytes
 	From   string                 `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`
 	Device uint32                 `protobuf:"varint,3,opt,name=device,proto3" json:"device,omitempty"`
-	// peer is the other user of the conversation as the owner of the mailbox sees it.
+	// peer is the other user as the owner of the mailbox sees it, or the group.
 	Peer          string           `protobuf:"bytes,4,opt,name=peer,proto3" json:"peer,omitempty"`
 	Order         uint64           `protobuf:"varint,5,opt,name=order,proto3" json:"order,omitempty"`
 	Time          uint64           `protobuf:"varint,6,opt,name=time,proto3" json:"time,omitempty"`
@@ -1595,7 +1881,9 @@ type Watermark struct {
 	Undelivered []*Range `protobuf:"bytes,4,rep,name=undelivered,proto3" json:"undelivered,omitempty"`
 	// acked, in a row, are orders above delivered that devices acked which are
 	// no longer linked: their cursors are gone.
-	Acked         []*Range `protobuf:"bytes,5,rep,name=acked,proto3" json:"acked,omitempty"`
+	Acked []*Range `protobuf:"bytes,5,rep,name=acked,proto3" json:"acked,omitempty"`
+	// done, for a group, is the order up to which the mailbox holds no GroupRef.
+	Done          uint64 `protobuf:"varint,6,opt,name=done,proto3" json:"done,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1663,6 +1951,13 @@ func (x *Watermark) GetAcked() []*Range {
 		return x.Acked
 	}
 	return nil
+}
+
+func (x *Watermark) GetDone() uint64 {
+	if x != nil {
+		return x.Done
+	}
+	return 0
 }
 
 // ReceiptRow: the newest receipt of a conversation, by one user.
@@ -2031,6 +2326,1085 @@ func (x *DeviceRow) GetStart() uint64 {
 	return 0
 }
 
+// GroupRef stands in a member's mailbox for an entry of a group's log. Devices
+// are given that entry instead, from the group's branch in the member's shard.
+type GroupRef struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Group string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
+	Order uint64                 `protobuf:"varint,2,opt,name=order,proto3" json:"order,omitempty"`
+	// size of the log entry, for the limit of a page.
+	Size uint32 `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`
+	// receipted is set for the messages of other members.
+	Receipted     bool `protobuf:"varint,4,opt,name=receipted,proto3" json:"receipted,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupRef) Reset() {
+	*x = GroupRef{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupRef) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupRef) ProtoMessage() {}
+
+func (x *GroupRef) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupRef.ProtoReflect.Descriptor instead.
+func (*GroupRef) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *GroupRef) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *GroupRef) GetOrder() uint64 {
+	if x != nil {
+		return x.Order
+	}
+	return 0
+}
+
+func (x *GroupRef) GetSize() uint32 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *GroupRef) GetReceipted() bool {
+	if x != nil {
+		return x.Receipted
+	}
+	return false
+}
+
+type GroupSettings struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Description   string                 `protobuf:"bytes,2,opt,name=description,proto3" json:"description,omitempty"`
+	Icon          string                 `protobuf:"bytes,3,opt,name=icon,proto3" json:"icon,omitempty"`
+	WhoMaySend    GroupSettings_Who      `protobuf:"varint,4,opt,name=who_may_send,json=whoMaySend,proto3,enum=rookery.store.v1.GroupSettings_Who" json:"who_may_send,omitempty"`
+	WhoMayAdd     GroupSettings_Who      `protobuf:"varint,5,opt,name=who_may_add,json=whoMayAdd,proto3,enum=rookery.store.v1.GroupSettings_Who" json:"who_may_add,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupSettings) Reset() {
+	*x = GroupSettings{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupSettings) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupSettings) ProtoMessage() {}
+
+func (x *GroupSettings) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupSettings.ProtoReflect.Descriptor instead.
+func (*GroupSettings) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *GroupSettings) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *GroupSettings) GetDescription() string {
+	if x != nil {
+		return x.Description
+	}
+	return ""
+}
+
+func (x *GroupSettings) GetIcon() string {
+	if x != nil {
+		return x.Icon
+	}
+	return ""
+}
+
+func (x *GroupSettings) GetWhoMaySend() GroupSettings_Who {
+	if x != nil {
+		return x.WhoMaySend
+	}
+	return GroupSettings_EVERYONE
+}
+
+func (x *GroupSettings) GetWhoMayAdd() GroupSettings_Who {
+	if x != nil {
+		return x.WhoMayAdd
+	}
+	return GroupSettings_EVERYONE
+}
+
+// GroupMember is an account, not a name: a deleted name can be registered again.
+type GroupMember struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	User  string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	// account is AccountRow.created.
+	Account uint64           `protobuf:"varint,2,opt,name=account,proto3" json:"account,omitempty"`
+	Role    GroupMember_Role `protobuf:"varint,3,opt,name=role,proto3,enum=rookery.store.v1.GroupMember_Role" json:"role,omitempty"`
+	// shard of the user.
+	Shard         uint32 `protobuf:"varint,4,opt,name=shard,proto3" json:"shard,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupMember) Reset() {
+	*x = GroupMember{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupMember) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupMember) ProtoMessage() {}
+
+func (x *GroupMember) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupMember.ProtoReflect.Descriptor instead.
+func (*GroupMember) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *GroupMember) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *GroupMember) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
+func (x *GroupMember) GetRole() GroupMember_Role {
+	if x != nil {
+		return x.Role
+	}
+	return GroupMember_MEMBER
+}
+
+func (x *GroupMember) GetShard() uint32 {
+	if x != nil {
+		return x.Shard
+	}
+	return 0
+}
+
+// GroupEvent is a change of a group, in the same order as its messages.
+type GroupEvent struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Group string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
+	Order uint64                 `protobuf:"varint,2,opt,name=order,proto3" json:"order,omitempty"`
+	Time  uint64                 `protobuf:"varint,3,opt,name=time,proto3" json:"time,omitempty"`
+	// by is the user who made the change; empty for a change of owner after the
+	// owner has left.
+	By            string            `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
+	Change        GroupEvent_Change `protobuf:"varint,5,opt,name=change,proto3,enum=rookery.store.v1.GroupEvent_Change" json:"change,omitempty"`
+	Settings      *GroupSettings    `protobuf:"bytes,6,opt,name=settings,proto3" json:"settings,omitempty"`
+	Members       []*GroupMember    `protobuf:"bytes,7,rep,name=members,proto3" json:"members,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupEvent) Reset() {
+	*x = GroupEvent{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupEvent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupEvent) ProtoMessage() {}
+
+func (x *GroupEvent) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupEvent.ProtoReflect.Descriptor instead.
+func (*GroupEvent) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *GroupEvent) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *GroupEvent) GetOrder() uint64 {
+	if x != nil {
+		return x.Order
+	}
+	return 0
+}
+
+func (x *GroupEvent) GetTime() uint64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
+func (x *GroupEvent) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *GroupEvent) GetChange() GroupEvent_Change {
+	if x != nil {
+		return x.Change
+	}
+	return GroupEvent_CHANGE_UNSPECIFIED
+}
+
+func (x *GroupEvent) GetSettings() *GroupSettings {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+func (x *GroupEvent) GetMembers() []*GroupMember {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+// GroupRow is a group. It stays after deletion, so that the id is never reused.
+type GroupRow struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Settings      *GroupSettings         `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
+	Created       uint64                 `protobuf:"varint,2,opt,name=created,proto3" json:"created,omitempty"` // Unix milliseconds
+	Deleted       bool                   `protobuf:"varint,3,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupRow) Reset() {
+	*x = GroupRow{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupRow) ProtoMessage() {}
+
+func (x *GroupRow) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupRow.ProtoReflect.Descriptor instead.
+func (*GroupRow) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *GroupRow) GetSettings() *GroupSettings {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+func (x *GroupRow) GetCreated() uint64 {
+	if x != nil {
+		return x.Created
+	}
+	return 0
+}
+
+func (x *GroupRow) GetDeleted() bool {
+	if x != nil {
+		return x.Deleted
+	}
+	return false
+}
+
+// GroupMemberRow is a current member, as the group keeps it.
+type GroupMemberRow struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Member *GroupMember           `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
+	// joined is the order of the event that added the member.
+	Joined uint64 `protobuf:"varint,2,opt,name=joined,proto3" json:"joined,omitempty"`
+	// progress is what the member has received and read, as last reported.
+	Progress *Watermark `protobuf:"bytes,3,opt,name=progress,proto3" json:"progress,omitempty"`
+	// last_sent is the order of the member's last message. The member is owed no
+	// receipt for orders up to delivered_told and read_told.
+	LastSent      uint64 `protobuf:"varint,4,opt,name=last_sent,json=lastSent,proto3" json:"last_sent,omitempty"`
+	DeliveredTold uint64 `protobuf:"varint,5,opt,name=delivered_told,json=deliveredTold,proto3" json:"delivered_told,omitempty"`
+	ReadTold      uint64 `protobuf:"varint,6,opt,name=read_told,json=readTold,proto3" json:"read_told,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupMemberRow) Reset() {
+	*x = GroupMemberRow{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupMemberRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupMemberRow) ProtoMessage() {}
+
+func (x *GroupMemberRow) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupMemberRow.ProtoReflect.Descriptor instead.
+func (*GroupMemberRow) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *GroupMemberRow) GetMember() *GroupMember {
+	if x != nil {
+		return x.Member
+	}
+	return nil
+}
+
+func (x *GroupMemberRow) GetJoined() uint64 {
+	if x != nil {
+		return x.Joined
+	}
+	return 0
+}
+
+func (x *GroupMemberRow) GetProgress() *Watermark {
+	if x != nil {
+		return x.Progress
+	}
+	return nil
+}
+
+func (x *GroupMemberRow) GetLastSent() uint64 {
+	if x != nil {
+		return x.LastSent
+	}
+	return 0
+}
+
+func (x *GroupMemberRow) GetDeliveredTold() uint64 {
+	if x != nil {
+		return x.DeliveredTold
+	}
+	return 0
+}
+
+func (x *GroupMemberRow) GetReadTold() uint64 {
+	if x != nil {
+		return x.ReadTold
+	}
+	return 0
+}
+
+// GroupInviteRow is keyed by the hash of its code.
+type GroupInviteRow struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	By            string                 `protobuf:"bytes,1,opt,name=by,proto3" json:"by,omitempty"`
+	Expires       uint64                 `protobuf:"varint,2,opt,name=expires,proto3" json:"expires,omitempty"` // Unix milliseconds
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupInviteRow) Reset() {
+	*x = GroupInviteRow{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupInviteRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupInviteRow) ProtoMessage() {}
+
+func (x *GroupInviteRow) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupInviteRow.ProtoReflect.Descriptor instead.
+func (*GroupInviteRow) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *GroupInviteRow) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *GroupInviteRow) GetExpires() uint64 {
+	if x != nil {
+		return x.Expires
+	}
+	return 0
+}
+
+// FanoutRow says how far each shard with members has stored the group's log.
+type FanoutRow struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Cursors       []*FanoutCursor        `protobuf:"bytes,1,rep,name=cursors,proto3" json:"cursors,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FanoutRow) Reset() {
+	*x = FanoutRow{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FanoutRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FanoutRow) ProtoMessage() {}
+
+func (x *FanoutRow) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FanoutRow.ProtoReflect.Descriptor instead.
+func (*FanoutRow) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *FanoutRow) GetCursors() []*FanoutCursor {
+	if x != nil {
+		return x.Cursors
+	}
+	return nil
+}
+
+type FanoutCursor struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Shard uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
+	Acked uint64                 `protobuf:"varint,2,opt,name=acked,proto3" json:"acked,omitempty"`
+	// until is the order at which the shard's last member left; 0 while it has one.
+	Until         uint64 `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FanoutCursor) Reset() {
+	*x = FanoutCursor{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FanoutCursor) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FanoutCursor) ProtoMessage() {}
+
+func (x *FanoutCursor) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FanoutCursor.ProtoReflect.Descriptor instead.
+func (*FanoutCursor) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *FanoutCursor) GetShard() uint32 {
+	if x != nil {
+		return x.Shard
+	}
+	return 0
+}
+
+func (x *FanoutCursor) GetAcked() uint64 {
+	if x != nil {
+		return x.Acked
+	}
+	return 0
+}
+
+func (x *FanoutCursor) GetUntil() uint64 {
+	if x != nil {
+		return x.Until
+	}
+	return 0
+}
+
+// BranchMemberRow is a current or former member, as its shard's branch keeps it.
+type BranchMemberRow struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Account uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
+	// spans are the orders that the account may read, from the event that added it
+	// to the one that removed it. last is 0 while it is a member.
+	Spans         []*Range `protobuf:"bytes,2,rep,name=spans,proto3" json:"spans,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BranchMemberRow) Reset() {
+	*x = BranchMemberRow{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BranchMemberRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BranchMemberRow) ProtoMessage() {}
+
+func (x *BranchMemberRow) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BranchMemberRow.ProtoReflect.Descriptor instead.
+func (*BranchMemberRow) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *BranchMemberRow) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
+func (x *BranchMemberRow) GetSpans() []*Range {
+	if x != nil {
+		return x.Spans
+	}
+	return nil
+}
+
+// MembershipRow lists a group in a user's own rows.
+type MembershipRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// confirmed is set once the branch has reported that the user joined.
+	Confirmed bool `protobuf:"varint,1,opt,name=confirmed,proto3" json:"confirmed,omitempty"`
+	// until is the order of the removal; the row stays until the mailbox has it.
+	Until uint64 `protobuf:"varint,2,opt,name=until,proto3" json:"until,omitempty"`
+	// reserved_until, Unix milliseconds, keeps a place for an addition under way.
+	ReservedUntil uint64 `protobuf:"varint,3,opt,name=reserved_until,json=reservedUntil,proto3" json:"reserved_until,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MembershipRow) Reset() {
+	*x = MembershipRow{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MembershipRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MembershipRow) ProtoMessage() {}
+
+func (x *MembershipRow) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MembershipRow.ProtoReflect.Descriptor instead.
+func (*MembershipRow) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *MembershipRow) GetConfirmed() bool {
+	if x != nil {
+		return x.Confirmed
+	}
+	return false
+}
+
+func (x *MembershipRow) GetUntil() uint64 {
+	if x != nil {
+		return x.Until
+	}
+	return 0
+}
+
+func (x *MembershipRow) GetReservedUntil() uint64 {
+	if x != nil {
+		return x.ReservedUntil
+	}
+	return 0
+}
+
+// Fanout carries log entries from a group to its branch in one shard. It may be
+// lost or repeated.
+type Fanout struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Shard   uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
+	Entries []*Entry               `protobuf:"bytes,2,rep,name=entries,proto3" json:"entries,omitempty"`
+	// after is the shard's cursor. The branch needs nothing up to there.
+	After         uint64 `protobuf:"varint,3,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Fanout) Reset() {
+	*x = Fanout{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Fanout) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Fanout) ProtoMessage() {}
+
+func (x *Fanout) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Fanout.ProtoReflect.Descriptor instead.
+func (*Fanout) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *Fanout) GetShard() uint32 {
+	if x != nil {
+		return x.Shard
+	}
+	return 0
+}
+
+func (x *Fanout) GetEntries() []*Entry {
+	if x != nil {
+		return x.Entries
+	}
+	return nil
+}
+
+func (x *Fanout) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+// FanoutAck says that a branch has durably stored the log up to order.
+type FanoutAck struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Shard         uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
+	Order         uint64                 `protobuf:"varint,2,opt,name=order,proto3" json:"order,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FanoutAck) Reset() {
+	*x = FanoutAck{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FanoutAck) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FanoutAck) ProtoMessage() {}
+
+func (x *FanoutAck) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FanoutAck.ProtoReflect.Descriptor instead.
+func (*FanoutAck) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *FanoutAck) GetShard() uint32 {
+	if x != nil {
+		return x.Shard
+	}
+	return 0
+}
+
+func (x *FanoutAck) GetOrder() uint64 {
+	if x != nil {
+		return x.Order
+	}
+	return 0
+}
+
+// GroupProgress reports members' watermarks to their group. peer is the member.
+type GroupProgress struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Members       []*Watermark           `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupProgress) Reset() {
+	*x = GroupProgress{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupProgress) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupProgress) ProtoMessage() {}
+
+func (x *GroupProgress) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupProgress.ProtoReflect.Descriptor instead.
+func (*GroupProgress) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *GroupProgress) GetMembers() []*Watermark {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+// MembershipChange tells a user that its account joined or left a group.
+type MembershipChange struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Group   string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
+	Account uint64                 `protobuf:"varint,2,opt,name=account,proto3" json:"account,omitempty"`
+	// until is the order of the removal, or 0 for joining.
+	Until         uint64 `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MembershipChange) Reset() {
+	*x = MembershipChange{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MembershipChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MembershipChange) ProtoMessage() {}
+
+func (x *MembershipChange) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MembershipChange.ProtoReflect.Descriptor instead.
+func (*MembershipChange) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *MembershipChange) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *MembershipChange) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
+func (x *MembershipChange) GetUntil() uint64 {
+	if x != nil {
+		return x.Until
+	}
+	return 0
+}
+
+// AccountDeleted tells a group to remove a member.
+type AccountDeleted struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	User          string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	Account       uint64                 `protobuf:"varint,2,opt,name=account,proto3" json:"account,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AccountDeleted) Reset() {
+	*x = AccountDeleted{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AccountDeleted) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AccountDeleted) ProtoMessage() {}
+
+func (x *AccountDeleted) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AccountDeleted.ProtoReflect.Descriptor instead.
+func (*AccountDeleted) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{42}
+}
+
+func (x *AccountDeleted) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *AccountDeleted) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
+// GroupTyping carries a member's typing to a branch.
+type GroupTyping struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	User          string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	Device        uint32                 `protobuf:"varint,2,opt,name=device,proto3" json:"device,omitempty"`
+	On            bool                   `protobuf:"varint,3,opt,name=on,proto3" json:"on,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupTyping) Reset() {
+	*x = GroupTyping{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupTyping) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupTyping) ProtoMessage() {}
+
+func (x *GroupTyping) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupTyping.ProtoReflect.Descriptor instead.
+func (*GroupTyping) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *GroupTyping) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *GroupTyping) GetDevice() uint32 {
+	if x != nil {
+		return x.Device
+	}
+	return 0
+}
+
+func (x *GroupTyping) GetOn() bool {
+	if x != nil {
+		return x.On
+	}
+	return false
+}
+
 var File_rookery_store_v1_store_proto protoreflect.FileDescriptor
 
 const file_rookery_store_v1_store_proto_rawDesc = "" +
@@ -2088,20 +3462,31 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x04last\x18\x03 \x01(\x04R\x04last\"9\n" +
 	"\tInboxMark\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x16\n" +
-	"\x06number\x18\x02 \x01(\x04R\x06number\"\xa6\x01\n" +
+	"\x06number\x18\x02 \x01(\x04R\x06number\"\xc6\x04\n" +
 	"\x04Step\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\tR\x02to\x12/\n" +
 	"\x04copy\x18\x02 \x01(\v2\x19.rookery.store.v1.MessageH\x00R\x04copy\x12;\n" +
-	"\twatermark\x18\x03 \x01(\v2\x1b.rookery.store.v1.WatermarkH\x00R\twatermark\x12\x18\n" +
+	"\twatermark\x18\x03 \x01(\v2\x1b.rookery.store.v1.WatermarkH\x00R\twatermark\x122\n" +
+	"\x06fanout\x18\x05 \x01(\v2\x18.rookery.store.v1.FanoutH\x00R\x06fanout\x12<\n" +
+	"\n" +
+	"fanout_ack\x18\x06 \x01(\v2\x1b.rookery.store.v1.FanoutAckH\x00R\tfanoutAck\x12H\n" +
+	"\x0egroup_progress\x18\a \x01(\v2\x1f.rookery.store.v1.GroupProgressH\x00R\rgroupProgress\x12Q\n" +
+	"\x11membership_change\x18\b \x01(\v2\".rookery.store.v1.MembershipChangeH\x00R\x10membershipChange\x12K\n" +
+	"\x0faccount_deleted\x18\t \x01(\v2 .rookery.store.v1.AccountDeletedH\x00R\x0eaccountDeleted\x12B\n" +
+	"\fgroup_typing\x18\n" +
+	" \x01(\v2\x1d.rookery.store.v1.GroupTypingH\x00R\vgroupTyping\x12\x18\n" +
 	"\aexpires\x18\x04 \x01(\x04R\aexpiresB\x06\n" +
-	"\x04body\"\x81\x02\n" +
+	"\x04body\"\xfd\x02\n" +
 	"\x05Entry\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x12\n" +
 	"\x04skip\x18\x02 \x01(\rR\x04skip\x12\x18\n" +
 	"\aexpires\x18\x03 \x01(\x04R\aexpires\x125\n" +
 	"\amessage\x18\x04 \x01(\v2\x19.rookery.store.v1.MessageH\x00R\amessage\x125\n" +
 	"\areceipt\x18\x05 \x01(\v2\x19.rookery.store.v1.ReceiptH\x00R\areceipt\x12B\n" +
-	"\fdevice_event\x18\x06 \x01(\v2\x1d.rookery.store.v1.DeviceEventH\x00R\vdeviceEventB\x06\n" +
+	"\fdevice_event\x18\x06 \x01(\v2\x1d.rookery.store.v1.DeviceEventH\x00R\vdeviceEvent\x129\n" +
+	"\tgroup_ref\x18\a \x01(\v2\x1a.rookery.store.v1.GroupRefH\x00R\bgroupRef\x12?\n" +
+	"\vgroup_event\x18\b \x01(\v2\x1c.rookery.store.v1.GroupEventH\x00R\n" +
+	"groupEventB\x06\n" +
 	"\x04body\"\x89\x02\n" +
 	"\aMessage\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
@@ -2144,13 +3529,14 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\aResults\x12\x10\n" +
 	"\x03ids\x18\x01 \x01(\fR\x03ids\x12\x16\n" +
 	"\x06orders\x18\x02 \x03(\x04R\x06orders\x12\x14\n" +
-	"\x05times\x18\x03 \x03(\x04R\x05times\"\xbb\x01\n" +
+	"\x05times\x18\x03 \x03(\x04R\x05times\"\xcf\x01\n" +
 	"\tWatermark\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x1c\n" +
 	"\tdelivered\x18\x02 \x01(\x04R\tdelivered\x12\x12\n" +
 	"\x04read\x18\x03 \x01(\x04R\x04read\x129\n" +
 	"\vundelivered\x18\x04 \x03(\v2\x17.rookery.store.v1.RangeR\vundelivered\x12-\n" +
-	"\x05acked\x18\x05 \x03(\v2\x17.rookery.store.v1.RangeR\x05acked\"S\n" +
+	"\x05acked\x18\x05 \x03(\v2\x17.rookery.store.v1.RangeR\x05acked\x12\x12\n" +
+	"\x04done\x18\x06 \x01(\x04R\x04done\"S\n" +
 	"\n" +
 	"ReceiptRow\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x123\n" +
@@ -2182,7 +3568,97 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x06device\x18\x01 \x01(\rR\x06device\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
 	"\x06linked\x18\x03 \x01(\x04R\x06linked\x12\x14\n" +
-	"\x05start\x18\x04 \x01(\x04R\x05startB>Z<github.com/rookery-im/rookery/proto/rookery/store/v1;storepbb\x06proto3"
+	"\x05start\x18\x04 \x01(\x04R\x05start\"h\n" +
+	"\bGroupRef\x12\x14\n" +
+	"\x05group\x18\x01 \x01(\tR\x05group\x12\x14\n" +
+	"\x05order\x18\x02 \x01(\x04R\x05order\x12\x12\n" +
+	"\x04size\x18\x03 \x01(\rR\x04size\x12\x1c\n" +
+	"\treceipted\x18\x04 \x01(\bR\treceipted\"\x86\x02\n" +
+	"\rGroupSettings\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
+	"\vdescription\x18\x02 \x01(\tR\vdescription\x12\x12\n" +
+	"\x04icon\x18\x03 \x01(\tR\x04icon\x12E\n" +
+	"\fwho_may_send\x18\x04 \x01(\x0e2#.rookery.store.v1.GroupSettings.WhoR\n" +
+	"whoMaySend\x12C\n" +
+	"\vwho_may_add\x18\x05 \x01(\x0e2#.rookery.store.v1.GroupSettings.WhoR\twhoMayAdd\"\x1f\n" +
+	"\x03Who\x12\f\n" +
+	"\bEVERYONE\x10\x00\x12\n" +
+	"\n" +
+	"\x06ADMINS\x10\x01\"\xb3\x01\n" +
+	"\vGroupMember\x12\x12\n" +
+	"\x04user\x18\x01 \x01(\tR\x04user\x12\x18\n" +
+	"\aaccount\x18\x02 \x01(\x04R\aaccount\x126\n" +
+	"\x04role\x18\x03 \x01(\x0e2\".rookery.store.v1.GroupMember.RoleR\x04role\x12\x14\n" +
+	"\x05shard\x18\x04 \x01(\rR\x05shard\"(\n" +
+	"\x04Role\x12\n" +
+	"\n" +
+	"\x06MEMBER\x10\x00\x12\t\n" +
+	"\x05ADMIN\x10\x01\x12\t\n" +
+	"\x05OWNER\x10\x02\"\x82\x03\n" +
+	"\n" +
+	"GroupEvent\x12\x14\n" +
+	"\x05group\x18\x01 \x01(\tR\x05group\x12\x14\n" +
+	"\x05order\x18\x02 \x01(\x04R\x05order\x12\x12\n" +
+	"\x04time\x18\x03 \x01(\x04R\x04time\x12\x0e\n" +
+	"\x02by\x18\x04 \x01(\tR\x02by\x12;\n" +
+	"\x06change\x18\x05 \x01(\x0e2#.rookery.store.v1.GroupEvent.ChangeR\x06change\x12;\n" +
+	"\bsettings\x18\x06 \x01(\v2\x1f.rookery.store.v1.GroupSettingsR\bsettings\x127\n" +
+	"\amembers\x18\a \x03(\v2\x1d.rookery.store.v1.GroupMemberR\amembers\"q\n" +
+	"\x06Change\x12\x16\n" +
+	"\x12CHANGE_UNSPECIFIED\x10\x00\x12\v\n" +
+	"\aCREATED\x10\x01\x12\t\n" +
+	"\x05ADDED\x10\x02\x12\v\n" +
+	"\aREMOVED\x10\x03\x12\x10\n" +
+	"\fROLE_CHANGED\x10\x04\x12\v\n" +
+	"\aUPDATED\x10\x05\x12\v\n" +
+	"\aDELETED\x10\x06\"{\n" +
+	"\bGroupRow\x12;\n" +
+	"\bsettings\x18\x01 \x01(\v2\x1f.rookery.store.v1.GroupSettingsR\bsettings\x12\x18\n" +
+	"\acreated\x18\x02 \x01(\x04R\acreated\x12\x18\n" +
+	"\adeleted\x18\x03 \x01(\bR\adeleted\"\xf9\x01\n" +
+	"\x0eGroupMemberRow\x125\n" +
+	"\x06member\x18\x01 \x01(\v2\x1d.rookery.store.v1.GroupMemberR\x06member\x12\x16\n" +
+	"\x06joined\x18\x02 \x01(\x04R\x06joined\x127\n" +
+	"\bprogress\x18\x03 \x01(\v2\x1b.rookery.store.v1.WatermarkR\bprogress\x12\x1b\n" +
+	"\tlast_sent\x18\x04 \x01(\x04R\blastSent\x12%\n" +
+	"\x0edelivered_told\x18\x05 \x01(\x04R\rdeliveredTold\x12\x1b\n" +
+	"\tread_told\x18\x06 \x01(\x04R\breadTold\":\n" +
+	"\x0eGroupInviteRow\x12\x0e\n" +
+	"\x02by\x18\x01 \x01(\tR\x02by\x12\x18\n" +
+	"\aexpires\x18\x02 \x01(\x04R\aexpires\"E\n" +
+	"\tFanoutRow\x128\n" +
+	"\acursors\x18\x01 \x03(\v2\x1e.rookery.store.v1.FanoutCursorR\acursors\"P\n" +
+	"\fFanoutCursor\x12\x14\n" +
+	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x14\n" +
+	"\x05acked\x18\x02 \x01(\x04R\x05acked\x12\x14\n" +
+	"\x05until\x18\x03 \x01(\x04R\x05until\"Z\n" +
+	"\x0fBranchMemberRow\x12\x18\n" +
+	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12-\n" +
+	"\x05spans\x18\x02 \x03(\v2\x17.rookery.store.v1.RangeR\x05spans\"j\n" +
+	"\rMembershipRow\x12\x1c\n" +
+	"\tconfirmed\x18\x01 \x01(\bR\tconfirmed\x12\x14\n" +
+	"\x05until\x18\x02 \x01(\x04R\x05until\x12%\n" +
+	"\x0ereserved_until\x18\x03 \x01(\x04R\rreservedUntil\"g\n" +
+	"\x06Fanout\x12\x14\n" +
+	"\x05shard\x18\x01 \x01(\rR\x05shard\x121\n" +
+	"\aentries\x18\x02 \x03(\v2\x17.rookery.store.v1.EntryR\aentries\x12\x14\n" +
+	"\x05after\x18\x03 \x01(\x04R\x05after\"7\n" +
+	"\tFanoutAck\x12\x14\n" +
+	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x14\n" +
+	"\x05order\x18\x02 \x01(\x04R\x05order\"F\n" +
+	"\rGroupProgress\x125\n" +
+	"\amembers\x18\x01 \x03(\v2\x1b.rookery.store.v1.WatermarkR\amembers\"X\n" +
+	"\x10MembershipChange\x12\x14\n" +
+	"\x05group\x18\x01 \x01(\tR\x05group\x12\x18\n" +
+	"\aaccount\x18\x02 \x01(\x04R\aaccount\x12\x14\n" +
+	"\x05until\x18\x03 \x01(\x04R\x05until\">\n" +
+	"\x0eAccountDeleted\x12\x12\n" +
+	"\x04user\x18\x01 \x01(\tR\x04user\x12\x18\n" +
+	"\aaccount\x18\x02 \x01(\x04R\aaccount\"I\n" +
+	"\vGroupTyping\x12\x12\n" +
+	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
+	"\x06device\x18\x02 \x01(\rR\x06device\x12\x0e\n" +
+	"\x02on\x18\x03 \x01(\bR\x02onB>Z<github.com/rookery-im/rookery/proto/rookery/store/v1;storepbb\x06proto3"
 
 var (
 	file_rookery_store_v1_store_proto_rawDescOnce sync.Once
@@ -2196,75 +3672,116 @@ func file_rookery_store_v1_store_proto_rawDescGZIP() []byte {
 	return file_rookery_store_v1_store_proto_rawDescData
 }
 
-var file_rookery_store_v1_store_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_rookery_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_rookery_store_v1_store_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
+var file_rookery_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
 var file_rookery_store_v1_store_proto_goTypes = []any{
-	(Profile_Privacy)(0),  // 0: rookery.store.v1.Profile.Privacy
-	(*Batch)(nil),         // 1: rookery.store.v1.Batch
-	(*Mutation)(nil),      // 2: rookery.store.v1.Mutation
-	(*Accept)(nil),        // 3: rookery.store.v1.Accept
-	(*Append)(nil),        // 4: rookery.store.v1.Append
-	(*Progress)(nil),      // 5: rookery.store.v1.Progress
-	(*Row)(nil),           // 6: rookery.store.v1.Row
-	(*OutboxPut)(nil),     // 7: rookery.store.v1.OutboxPut
-	(*OutboxTrim)(nil),    // 8: rookery.store.v1.OutboxTrim
-	(*InboxMark)(nil),     // 9: rookery.store.v1.InboxMark
-	(*Step)(nil),          // 10: rookery.store.v1.Step
-	(*Entry)(nil),         // 11: rookery.store.v1.Entry
-	(*Message)(nil),       // 12: rookery.store.v1.Message
-	(*DevicePayload)(nil), // 13: rookery.store.v1.DevicePayload
-	(*Receipt)(nil),       // 14: rookery.store.v1.Receipt
-	(*Range)(nil),         // 15: rookery.store.v1.Range
-	(*DeviceEvent)(nil),   // 16: rookery.store.v1.DeviceEvent
-	(*MailboxRow)(nil),    // 17: rookery.store.v1.MailboxRow
-	(*HeadRow)(nil),       // 18: rookery.store.v1.HeadRow
-	(*Sender)(nil),        // 19: rookery.store.v1.Sender
-	(*Results)(nil),       // 20: rookery.store.v1.Results
-	(*Watermark)(nil),     // 21: rookery.store.v1.Watermark
-	(*ReceiptRow)(nil),    // 22: rookery.store.v1.ReceiptRow
-	(*Cursor)(nil),        // 23: rookery.store.v1.Cursor
-	(*AccountRow)(nil),    // 24: rookery.store.v1.AccountRow
-	(*Profile)(nil),       // 25: rookery.store.v1.Profile
-	(*SeenRow)(nil),       // 26: rookery.store.v1.SeenRow
-	(*DeviceRow)(nil),     // 27: rookery.store.v1.DeviceRow
+	(Profile_Privacy)(0),     // 0: rookery.store.v1.Profile.Privacy
+	(GroupSettings_Who)(0),   // 1: rookery.store.v1.GroupSettings.Who
+	(GroupMember_Role)(0),    // 2: rookery.store.v1.GroupMember.Role
+	(GroupEvent_Change)(0),   // 3: rookery.store.v1.GroupEvent.Change
+	(*Batch)(nil),            // 4: rookery.store.v1.Batch
+	(*Mutation)(nil),         // 5: rookery.store.v1.Mutation
+	(*Accept)(nil),           // 6: rookery.store.v1.Accept
+	(*Append)(nil),           // 7: rookery.store.v1.Append
+	(*Progress)(nil),         // 8: rookery.store.v1.Progress
+	(*Row)(nil),              // 9: rookery.store.v1.Row
+	(*OutboxPut)(nil),        // 10: rookery.store.v1.OutboxPut
+	(*OutboxTrim)(nil),       // 11: rookery.store.v1.OutboxTrim
+	(*InboxMark)(nil),        // 12: rookery.store.v1.InboxMark
+	(*Step)(nil),             // 13: rookery.store.v1.Step
+	(*Entry)(nil),            // 14: rookery.store.v1.Entry
+	(*Message)(nil),          // 15: rookery.store.v1.Message
+	(*DevicePayload)(nil),    // 16: rookery.store.v1.DevicePayload
+	(*Receipt)(nil),          // 17: rookery.store.v1.Receipt
+	(*Range)(nil),            // 18: rookery.store.v1.Range
+	(*DeviceEvent)(nil),      // 19: rookery.store.v1.DeviceEvent
+	(*MailboxRow)(nil),       // 20: rookery.store.v1.MailboxRow
+	(*HeadRow)(nil),          // 21: rookery.store.v1.HeadRow
+	(*Sender)(nil),           // 22: rookery.store.v1.Sender
+	(*Results)(nil),          // 23: rookery.store.v1.Results
+	(*Watermark)(nil),        // 24: rookery.store.v1.Watermark
+	(*ReceiptRow)(nil),       // 25: rookery.store.v1.ReceiptRow
+	(*Cursor)(nil),           // 26: rookery.store.v1.Cursor
+	(*AccountRow)(nil),       // 27: rookery.store.v1.AccountRow
+	(*Profile)(nil),          // 28: rookery.store.v1.Profile
+	(*SeenRow)(nil),          // 29: rookery.store.v1.SeenRow
+	(*DeviceRow)(nil),        // 30: rookery.store.v1.DeviceRow
+	(*GroupRef)(nil),         // 31: rookery.store.v1.GroupRef
+	(*GroupSettings)(nil),    // 32: rookery.store.v1.GroupSettings
+	(*GroupMember)(nil),      // 33: rookery.store.v1.GroupMember
+	(*GroupEvent)(nil),       // 34: rookery.store.v1.GroupEvent
+	(*GroupRow)(nil),         // 35: rookery.store.v1.GroupRow
+	(*GroupMemberRow)(nil),   // 36: rookery.store.v1.GroupMemberRow
+	(*GroupInviteRow)(nil),   // 37: rookery.store.v1.GroupInviteRow
+	(*FanoutRow)(nil),        // 38: rookery.store.v1.FanoutRow
+	(*FanoutCursor)(nil),     // 39: rookery.store.v1.FanoutCursor
+	(*BranchMemberRow)(nil),  // 40: rookery.store.v1.BranchMemberRow
+	(*MembershipRow)(nil),    // 41: rookery.store.v1.MembershipRow
+	(*Fanout)(nil),           // 42: rookery.store.v1.Fanout
+	(*FanoutAck)(nil),        // 43: rookery.store.v1.FanoutAck
+	(*GroupProgress)(nil),    // 44: rookery.store.v1.GroupProgress
+	(*MembershipChange)(nil), // 45: rookery.store.v1.MembershipChange
+	(*AccountDeleted)(nil),   // 46: rookery.store.v1.AccountDeleted
+	(*GroupTyping)(nil),      // 47: rookery.store.v1.GroupTyping
 }
 var file_rookery_store_v1_store_proto_depIdxs = []int32{
-	2,  // 0: rookery.store.v1.Batch.mutations:type_name -> rookery.store.v1.Mutation
-	3,  // 1: rookery.store.v1.Mutation.accept:type_name -> rookery.store.v1.Accept
-	4,  // 2: rookery.store.v1.Mutation.append:type_name -> rookery.store.v1.Append
-	5,  // 3: rookery.store.v1.Mutation.progress:type_name -> rookery.store.v1.Progress
-	6,  // 4: rookery.store.v1.Mutation.row:type_name -> rookery.store.v1.Row
-	7,  // 5: rookery.store.v1.Mutation.outbox_put:type_name -> rookery.store.v1.OutboxPut
-	8,  // 6: rookery.store.v1.Mutation.outbox_trim:type_name -> rookery.store.v1.OutboxTrim
-	9,  // 7: rookery.store.v1.Mutation.inbox_mark:type_name -> rookery.store.v1.InboxMark
-	19, // 8: rookery.store.v1.Accept.sender:type_name -> rookery.store.v1.Sender
-	20, // 9: rookery.store.v1.Accept.results:type_name -> rookery.store.v1.Results
-	11, // 10: rookery.store.v1.Accept.entry:type_name -> rookery.store.v1.Entry
-	17, // 11: rookery.store.v1.Accept.mailbox:type_name -> rookery.store.v1.MailboxRow
-	11, // 12: rookery.store.v1.Append.entry:type_name -> rookery.store.v1.Entry
-	22, // 13: rookery.store.v1.Append.receipt_row:type_name -> rookery.store.v1.ReceiptRow
-	17, // 14: rookery.store.v1.Append.mailbox:type_name -> rookery.store.v1.MailboxRow
-	23, // 15: rookery.store.v1.Progress.cursors:type_name -> rookery.store.v1.Cursor
-	21, // 16: rookery.store.v1.Progress.watermarks:type_name -> rookery.store.v1.Watermark
-	10, // 17: rookery.store.v1.OutboxPut.step:type_name -> rookery.store.v1.Step
-	12, // 18: rookery.store.v1.Step.copy:type_name -> rookery.store.v1.Message
-	21, // 19: rookery.store.v1.Step.watermark:type_name -> rookery.store.v1.Watermark
-	12, // 20: rookery.store.v1.Entry.message:type_name -> rookery.store.v1.Message
-	14, // 21: rookery.store.v1.Entry.receipt:type_name -> rookery.store.v1.Receipt
-	16, // 22: rookery.store.v1.Entry.device_event:type_name -> rookery.store.v1.DeviceEvent
-	13, // 23: rookery.store.v1.Message.payloads:type_name -> rookery.store.v1.DevicePayload
-	15, // 24: rookery.store.v1.Receipt.undelivered:type_name -> rookery.store.v1.Range
-	27, // 25: rookery.store.v1.DeviceEvent.linked:type_name -> rookery.store.v1.DeviceRow
-	15, // 26: rookery.store.v1.Watermark.undelivered:type_name -> rookery.store.v1.Range
-	15, // 27: rookery.store.v1.Watermark.acked:type_name -> rookery.store.v1.Range
-	14, // 28: rookery.store.v1.ReceiptRow.receipt:type_name -> rookery.store.v1.Receipt
-	25, // 29: rookery.store.v1.AccountRow.profile:type_name -> rookery.store.v1.Profile
-	0,  // 30: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	31, // [31:31] is the sub-list for method output_type
-	31, // [31:31] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	5,  // 0: rookery.store.v1.Batch.mutations:type_name -> rookery.store.v1.Mutation
+	6,  // 1: rookery.store.v1.Mutation.accept:type_name -> rookery.store.v1.Accept
+	7,  // 2: rookery.store.v1.Mutation.append:type_name -> rookery.store.v1.Append
+	8,  // 3: rookery.store.v1.Mutation.progress:type_name -> rookery.store.v1.Progress
+	9,  // 4: rookery.store.v1.Mutation.row:type_name -> rookery.store.v1.Row
+	10, // 5: rookery.store.v1.Mutation.outbox_put:type_name -> rookery.store.v1.OutboxPut
+	11, // 6: rookery.store.v1.Mutation.outbox_trim:type_name -> rookery.store.v1.OutboxTrim
+	12, // 7: rookery.store.v1.Mutation.inbox_mark:type_name -> rookery.store.v1.InboxMark
+	22, // 8: rookery.store.v1.Accept.sender:type_name -> rookery.store.v1.Sender
+	23, // 9: rookery.store.v1.Accept.results:type_name -> rookery.store.v1.Results
+	14, // 10: rookery.store.v1.Accept.entry:type_name -> rookery.store.v1.Entry
+	20, // 11: rookery.store.v1.Accept.mailbox:type_name -> rookery.store.v1.MailboxRow
+	14, // 12: rookery.store.v1.Append.entry:type_name -> rookery.store.v1.Entry
+	25, // 13: rookery.store.v1.Append.receipt_row:type_name -> rookery.store.v1.ReceiptRow
+	20, // 14: rookery.store.v1.Append.mailbox:type_name -> rookery.store.v1.MailboxRow
+	26, // 15: rookery.store.v1.Progress.cursors:type_name -> rookery.store.v1.Cursor
+	24, // 16: rookery.store.v1.Progress.watermarks:type_name -> rookery.store.v1.Watermark
+	13, // 17: rookery.store.v1.OutboxPut.step:type_name -> rookery.store.v1.Step
+	15, // 18: rookery.store.v1.Step.copy:type_name -> rookery.store.v1.Message
+	24, // 19: rookery.store.v1.Step.watermark:type_name -> rookery.store.v1.Watermark
+	42, // 20: rookery.store.v1.Step.fanout:type_name -> rookery.store.v1.Fanout
+	43, // 21: rookery.store.v1.Step.fanout_ack:type_name -> rookery.store.v1.FanoutAck
+	44, // 22: rookery.store.v1.Step.group_progress:type_name -> rookery.store.v1.GroupProgress
+	45, // 23: rookery.store.v1.Step.membership_change:type_name -> rookery.store.v1.MembershipChange
+	46, // 24: rookery.store.v1.Step.account_deleted:type_name -> rookery.store.v1.AccountDeleted
+	47, // 25: rookery.store.v1.Step.group_typing:type_name -> rookery.store.v1.GroupTyping
+	15, // 26: rookery.store.v1.Entry.message:type_name -> rookery.store.v1.Message
+	17, // 27: rookery.store.v1.Entry.receipt:type_name -> rookery.store.v1.Receipt
+	19, // 28: rookery.store.v1.Entry.device_event:type_name -> rookery.store.v1.DeviceEvent
+	31, // 29: rookery.store.v1.Entry.group_ref:type_name -> rookery.store.v1.GroupRef
+	34, // 30: rookery.store.v1.Entry.group_event:type_name -> rookery.store.v1.GroupEvent
+	16, // 31: rookery.store.v1.Message.payloads:type_name -> rookery.store.v1.DevicePayload
+	18, // 32: rookery.store.v1.Receipt.undelivered:type_name -> rookery.store.v1.Range
+	30, // 33: rookery.store.v1.DeviceEvent.linked:type_name -> rookery.store.v1.DeviceRow
+	18, // 34: rookery.store.v1.Watermark.undelivered:type_name -> rookery.store.v1.Range
+	18, // 35: rookery.store.v1.Watermark.acked:type_name -> rookery.store.v1.Range
+	17, // 36: rookery.store.v1.ReceiptRow.receipt:type_name -> rookery.store.v1.Receipt
+	28, // 37: rookery.store.v1.AccountRow.profile:type_name -> rookery.store.v1.Profile
+	0,  // 38: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	1,  // 39: rookery.store.v1.GroupSettings.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	1,  // 40: rookery.store.v1.GroupSettings.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	2,  // 41: rookery.store.v1.GroupMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	3,  // 42: rookery.store.v1.GroupEvent.change:type_name -> rookery.store.v1.GroupEvent.Change
+	32, // 43: rookery.store.v1.GroupEvent.settings:type_name -> rookery.store.v1.GroupSettings
+	33, // 44: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
+	32, // 45: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
+	33, // 46: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
+	24, // 47: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
+	39, // 48: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
+	18, // 49: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
+	14, // 50: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
+	24, // 51: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
+	52, // [52:52] is the sub-list for method output_type
+	52, // [52:52] is the sub-list for method input_type
+	52, // [52:52] is the sub-list for extension type_name
+	52, // [52:52] is the sub-list for extension extendee
+	0,  // [0:52] is the sub-list for field type_name
 }
 
 func init() { file_rookery_store_v1_store_proto_init() }
@@ -2285,19 +3802,27 @@ func file_rookery_store_v1_store_proto_init() {
 	file_rookery_store_v1_store_proto_msgTypes[9].OneofWrappers = []any{
 		(*Step_Copy)(nil),
 		(*Step_Watermark)(nil),
+		(*Step_Fanout)(nil),
+		(*Step_FanoutAck)(nil),
+		(*Step_GroupProgress)(nil),
+		(*Step_MembershipChange)(nil),
+		(*Step_AccountDeleted)(nil),
+		(*Step_GroupTyping)(nil),
 	}
 	file_rookery_store_v1_store_proto_msgTypes[10].OneofWrappers = []any{
 		(*Entry_Message)(nil),
 		(*Entry_Receipt)(nil),
 		(*Entry_DeviceEvent)(nil),
+		(*Entry_GroupRef)(nil),
+		(*Entry_GroupEvent)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_store_v1_store_proto_rawDesc), len(file_rookery_store_v1_store_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   27,
+			NumEnums:      4,
+			NumMessages:   44,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

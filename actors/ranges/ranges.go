@@ -1,4 +1,6 @@
-package user
+// Package ranges handles sorted, disjoint lists of orders. No function changes its
+// arguments, since rows and messages may refer to them.
+package ranges
 
 import (
 	"cmp"
@@ -8,6 +10,8 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
+// bounded merges the closest ranges until at most limits.UndeliveredRanges are left. It
+// may change r, which must be a fresh list.
 func bounded(r []*storepb.Range) []*storepb.Range {
 	for len(r) > limits.UndeliveredRanges {
 		r = mergeAt(r, closest(r), ^uint64(0))
@@ -15,8 +19,8 @@ func bounded(r []*storepb.Range) []*storepb.Range {
 	return r
 }
 
-// union merges two lists of ranges. It changes neither, since rows may refer to them.
-func union(a, b []*storepb.Range) []*storepb.Range {
+// Union merges two lists. The result is bounded.
+func Union(a, b []*storepb.Range) []*storepb.Range {
 	if len(b) == 0 {
 		return a
 	}
@@ -51,8 +55,8 @@ func position(r []*storepb.Range, order uint64) (int, bool) {
 	})
 }
 
-// insert adds an order to ranges. It does not change them, since rows may refer to them.
-func insert(r []*storepb.Range, order uint64) []*storepb.Range {
+// Insert adds an order.
+func Insert(r []*storepb.Range, order uint64) []*storepb.Range {
 	i, found := position(r, order)
 	if found {
 		return r
@@ -80,14 +84,24 @@ func closest(r []*storepb.Range) int {
 	return best
 }
 
-// below returns the ranges up to the watermark, cut off there.
-func below(r []*storepb.Range, delivered uint64) []*storepb.Range {
+// InsertBounded is Insert, but past the limit it merges the two closest ranges.
+func InsertBounded(r []*storepb.Range, order uint64) []*storepb.Range {
+	return bounded(Insert(r, order))
+}
+
+// Contains reports whether an order is in one of the ranges.
+func Contains(r []*storepb.Range, order uint64) bool {
+	_, found := position(r, order)
+	return found
+}
+
+// Within returns the parts of the ranges from first to last.
+func Within(r []*storepb.Range, first, last uint64) []*storepb.Range {
 	var out []*storepb.Range
 	for _, x := range r {
-		if x.GetFirst() > delivered {
-			break
+		if from, to := max(x.GetFirst(), first), min(x.GetLast(), last); from <= to {
+			out = append(out, &storepb.Range{First: from, Last: to})
 		}
-		out = append(out, &storepb.Range{First: x.GetFirst(), Last: min(x.GetLast(), delivered)})
 	}
 	return out
 }

@@ -1,0 +1,254 @@
+package group
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+const (
+	// reportDelay lets the acks of many members share one report to the group.
+	reportDelay = 100 * time.Millisecond
+	// reportSize is the most members in one step of a report.
+	reportSize = 128
+	// keptSpans is how many memberships of one account a branch remembers. A user who
+	// leaves and returns more often while offline misses the messages of the earliest.
+	keptSpans = 64
+)
+
+// branch is the core of a group's copy in one shard.
+type branch struct {
+	id, group string
+	set       *Settings
+
+	log     log
+	members map[string]*branchMember // current, and former ones that still need entries
+
+	// Volatile.
+	current   []string // names of the current members, sorted; replaced, never changed
+	refreshed bool     // the members' watermarks have been read
+	reportAt  uint64   // when to report progress and trim, or 0
+}
+
+type branchMember struct {
+	row *storepb.BranchMemberRow
+	// The member's watermark, and whether the group has yet to hear of it.
+	progress   *storepb.Watermark
+	unreported bool
+}
+
+// open returns the span of a current member, or nil.
+func (m *branchMember) open() *storepb.Range {
+	if spans := m.row.GetSpans(); len(spans) > 0 && spans[len(spans)-1].GetLast() == 0 {
+		return spans[len(spans)-1]
+	}
+	return nil
+}
+
+func loadBranch(id string, set *Settings, rows actor.Rows) (actor.Core, error) {
+	b := &branch{id: id, group: strings.TrimPrefix(id, branchPrefix), set: set, members: map[string]*branchMember{}}
+	err := errors.Join(b.log.load(rows), scan(rows, memberRow, nil, nil, func(user []byte, row *storepb.BranchMemberRow) error {
+		b.members[string(user)] = &branchMember{row: row}
+		return nil
+	}))
+	b.listCurrent()
+	return b, err
+}
+
+func (b *branch) names() []string { return slices.Sorted(maps.Keys(b.members)) }
+
+func (b *branch) listCurrent() {
+	b.current = slices.DeleteFunc(b.names(), func(user string) bool { return b.members[user].open() == nil })
+}
+
+// Prepare implements actor.Core. Once for each activation it reads the members'
+// watermarks, since a Progress may have been lost with an earlier one.
+func (b *branch) Prepare(in actor.Input, rows actor.Rows) error {
+	if !b.refreshed && rows.Local(b.id) != nil {
+		for user, m := range b.members {
+			w, err := get[storepb.Watermark](rows.Local(user), mailbox.Watermark, mailbox.Peer(b.group))
+			if err != nil {
+				return err
+			}
+			m.progress, m.unreported = w, w != nil
+		}
+		b.refreshed, b.reportAt = true, atOnce
+	}
+	if tick, ok := in.(actor.Tick); ok {
+		return b.log.prepareTrim(rows, tick.Expiry)
+	}
+	return nil
+}
+
+// Step implements actor.Core.
+func (b *branch) Step(ctx actor.Context, in actor.Input) actor.Output {
+	o := &output{id: b.id, ctx: ctx}
+	switch m := in.(type) {
+	case Progress:
+		if member := b.members[m.User]; member != nil {
+			member.progress, member.unreported = m.Watermark, true
+			b.reportSoon(o)
+		}
+	case actor.Relayed:
+		if typing := m.Step.GetGroupTyping(); typing != nil {
+			o.effect(actor.Broadcast{To: b.current, Input: Typing{Group: b.group, Typing: typing}})
+		} else if f := m.Step.GetFanout(); f != nil {
+			b.store(o, f)
+		}
+	case actor.Tick:
+		o.out.Lazy = true
+		b.log.trimExpired(o, b.log.last)
+		b.report(o)
+		b.trimDone(o)
+	}
+	return o.out
+}
+
+func (b *branch) reportSoon(o *output) {
+	b.reportAt = earliest(b.reportAt, o.ctx.Now+millis(reportDelay))
+}
+
+// store appends the entries of a transfer that are new, and pushes each run of messages
+// to the members who are in the group at that point.
+func (b *branch) store(o *output, f *storepb.Fanout) {
+	var push Push
+	flush := func() {
+		if len(push.Entries) > 0 {
+			o.effect(actor.Broadcast{To: b.current, Input: push})
+		}
+		push = Push{Group: b.group}
+	}
+	flush()
+	for _, e := range f.GetEntries() {
+		if e.GetSeq() <= b.log.last {
+			continue
+		}
+		if changesMembers(e.GetGroupEvent(), f.GetShard()) {
+			if o.ctx.OutboxFull {
+				break // the group repeats the rest
+			}
+			flush()
+			b.log.append(o, e)
+			b.applyEvent(o, e.GetGroupEvent(), f.GetShard())
+			push.Entries = []*storepb.Entry{e}
+			continue
+		}
+		b.log.append(o, e)
+		push.Entries = append(push.Entries, e)
+	}
+	flush()
+	o.effect(actor.Post{Shard: b.set.ShardOf(b.group), Step: &storepb.Step{To: b.group, Body: &storepb.Step_FanoutAck{
+		FanoutAck: &storepb.FanoutAck{Shard: f.GetShard(), Order: b.log.last},
+	}}})
+}
+
+func changesMembers(e *storepb.GroupEvent, shard uint32) bool {
+	switch e.GetChange() {
+	case storepb.GroupEvent_CREATED, storepb.GroupEvent_ADDED, storepb.GroupEvent_REMOVED:
+		return slices.ContainsFunc(e.GetMembers(), func(m *storepb.GroupMember) bool { return m.GetShard() == shard })
+	}
+	return e.GetChange() == storepb.GroupEvent_DELETED
+}
+
+// applyEvent opens and closes the spans of this shard's members.
+func (b *branch) applyEvent(o *output, e *storepb.GroupEvent, shard uint32) {
+	if e.GetChange() == storepb.GroupEvent_DELETED {
+		for _, user := range b.current {
+			b.endSpan(o, user, e.GetOrder())
+		}
+	}
+	for _, m := range e.GetMembers() {
+		switch {
+		case m.GetShard() != shard:
+		case e.GetChange() == storepb.GroupEvent_REMOVED:
+			b.endSpan(o, m.GetUser(), e.GetOrder())
+		default:
+			b.beginSpan(o, m, e.GetOrder())
+		}
+	}
+	b.listCurrent()
+	b.reportSoon(o)
+}
+
+func (b *branch) beginSpan(o *output, who *storepb.GroupMember, order uint64) {
+	m := b.members[who.GetUser()]
+	if m == nil || m.row.GetAccount() != who.GetAccount() {
+		m = &branchMember{row: &storepb.BranchMemberRow{Account: who.GetAccount()}}
+		b.members[who.GetUser()] = m
+	}
+	m.row.Spans = append(m.row.Spans[max(0, len(m.row.Spans)-keptSpans+1):], &storepb.Range{First: order})
+	b.saveMember(o, who.GetUser(), 0)
+}
+
+func (b *branch) endSpan(o *output, user string, order uint64) {
+	b.members[user].open().Last = order
+	b.saveMember(o, user, order)
+}
+
+// saveMember stores a member's spans, and tells the user that it joined (until is 0) or left.
+func (b *branch) saveMember(o *output, user string, until uint64) {
+	row := b.members[user].row
+	o.put(memberRow, user, row)
+	o.effect(actor.Relay{Step: &storepb.Step{To: user, Body: &storepb.Step_MembershipChange{
+		MembershipChange: &storepb.MembershipChange{Group: b.group, Account: row.GetAccount(), Until: until},
+	}}})
+}
+
+// report sends the group the watermarks that have changed.
+func (b *branch) report(o *output) {
+	b.reportAt = 0
+	if o.ctx.OutboxFull {
+		b.reportAt = o.ctx.Now + millis(limits.OutboxRetry)
+		return
+	}
+	var changed []*storepb.Watermark
+	for _, user := range b.current {
+		if m := b.members[user]; m.unreported {
+			m.unreported = false
+			p := m.progress
+			changed = append(changed, &storepb.Watermark{Peer: user, Delivered: p.GetDelivered(), Read: p.GetRead(), Undelivered: p.GetUndelivered()})
+		}
+	}
+	for part := range slices.Chunk(changed, reportSize) {
+		o.effect(actor.Relay{Step: &storepb.Step{To: b.group, Body: &storepb.Step_GroupProgress{GroupProgress: &storepb.GroupProgress{Members: part}}}})
+	}
+}
+
+// trimDone deletes the entries that no member needs any more, and the former members
+// that need none.
+func (b *branch) trimDone(o *output) {
+	floor := b.log.last
+	for _, user := range b.names() {
+		m := b.members[user]
+		done := max(m.progress.GetDone(), b.log.head-1)
+		i := slices.IndexFunc(m.row.GetSpans(), func(span *storepb.Range) bool { return span.GetLast() == 0 || span.GetLast() > done })
+		if i < 0 {
+			delete(b.members, user)
+			o.put(memberRow, user, nil)
+			continue
+		}
+		floor = min(floor, max(done, m.row.GetSpans()[i].GetFirst()-1))
+	}
+	if b.log.trim(o, floor) {
+		b.reportSoon(o)
+	}
+}
+
+// Deadline implements actor.Core.
+func (b *branch) Deadline() uint64 { return earliest(b.reportAt, b.log.trimAt) }
+
+// Idle implements actor.Core.
+func (b *branch) Idle() bool { return b.reportAt == 0 }
+
+// Empty implements actor.Core.
+func (b *branch) Empty() bool { return len(b.members) == 0 }
+
+// Attachments implements actor.Core. Sessions attach to users only.
+func (b *branch) Attachments() []actor.Attachment { return nil }

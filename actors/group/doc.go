@@ -1,0 +1,30 @@
+// Package group holds the two pure cores of a group chat: the group itself, and
+// its branches.
+//
+// The group's actor ("g_...") owns the members and one log of messages and events,
+// which gives every member the same order. A message is sent once it is in that log.
+//
+// Each shard that has a member also has a branch of the group (see [BranchID]). It
+// stores the log once for all of that shard's members, with the orders that each of
+// them may read. Members' mailboxes refer to the branch's entries.
+//
+//	group  -- Fanout ------------>  branch  -- Push ------------->  member
+//	       <- FanoutAck ----------          -- MembershipChange ->
+//	       <- GroupProgress ------          <- Progress -----------
+//
+// Fanout and FanoutAck may be lost or repeated. The group keeps one cursor for each
+// branch, has one transfer in flight, and repeats it until it is acked. The branch
+// ignores the orders that it has.
+//
+// Push is only a shortcut, for members that are connected or active. Nothing is
+// written for any other member: when it next connects, it reads the branch itself
+// with [ReadBacklog]. So does a member that missed a Push or had no space for it.
+//
+// Progress is a hint too. A member's watermarks are in its own rows, and a branch
+// reads them again whenever it is activated. Both kinds set actor.Kind.Resumes, so a
+// new leader activates those that were active, and they finish their work.
+//
+// MembershipChange, GroupProgress, receipts and AccountDeleted go through the outbox.
+//
+// docs/adr/0011-groups.md gives the reasons for this design.
+package group

@@ -1,0 +1,158 @@
+package group
+
+import (
+	"cmp"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/limits"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// fanout copies a group's log to its branches.
+type fanout struct {
+	cursors []*cursor
+	// saveAt is when to store cursors that have moved, or 0. An old stored cursor only
+	// causes a repeated transfer. New and ended cursors are stored at once.
+	saveAt uint64
+}
+
+// cursor is the progress of one shard's branch.
+type cursor struct {
+	shard   uint32
+	acked   uint64
+	until   uint64 // the order at which the shard's last member left, or 0
+	retryAt uint64 // set while a transfer is in flight
+}
+
+// target is the last order that the branch needs.
+func (c *cursor) target(last uint64) uint64 { return cmp.Or(c.until, last) }
+
+func (f *fanout) load(rows actor.Rows) error {
+	row, err := get[storepb.FanoutRow](rows, fanoutRow, nil)
+	for _, c := range row.GetCursors() {
+		f.cursors = append(f.cursors, &cursor{shard: c.GetShard(), acked: c.GetAcked(), until: c.GetUntil()})
+	}
+	return err
+}
+
+// resume schedules the transfers that were unfinished when the cursors were stored.
+func (f *fanout) resume(last uint64) {
+	for _, c := range f.cursors {
+		if mutantLostFanout {
+			c.acked = last
+		}
+		if c.acked < c.target(last) {
+			c.retryAt = atOnce
+		}
+	}
+}
+
+// save stores the cursors.
+func (f *fanout) save(o *output) {
+	row := &storepb.FanoutRow{}
+	for _, c := range f.cursors {
+		row.Cursors = append(row.Cursors, &storepb.FanoutCursor{Shard: c.shard, Acked: c.acked, Until: c.until})
+	}
+	o.put(fanoutRow, "", row)
+	f.saveAt = 0
+}
+
+func (f *fanout) find(shard uint32) *cursor {
+	if i := slices.IndexFunc(f.cursors, func(c *cursor) bool { return c.shard == shard }); i >= 0 {
+		return f.cursors[i]
+	}
+	return nil
+}
+
+// include makes a shard receive the entries after an order. The caller saves.
+func (f *fanout) include(shard uint32, after uint64) {
+	if c := f.find(shard); c != nil {
+		c.until = 0
+		return
+	}
+	f.cursors = append(f.cursors, &cursor{shard: shard, acked: after})
+}
+
+// send starts a transfer to each branch that is behind and has none in flight.
+func (f *fanout) send(o *output, last uint64) {
+	for _, c := range f.cursors {
+		if c.retryAt == 0 {
+			c.transfer(o, last)
+		}
+	}
+}
+
+func (c *cursor) transfer(o *output, last uint64) {
+	c.retryAt = 0
+	if c.acked < c.target(last) {
+		c.retryAt = o.ctx.Now + millis(limits.FanoutRetry)
+		o.effect(actor.Post{Shard: c.shard, Query: transfer{group: o.id, shard: c.shard, after: c.acked, upTo: c.target(last)}})
+	}
+}
+
+// acked moves a cursor, and starts the next transfer.
+func (f *fanout) acked(o *output, ack *storepb.FanoutAck, last uint64) {
+	c := f.find(ack.GetShard())
+	if c == nil || ack.GetOrder() <= c.acked {
+		return
+	}
+	c.acked = ack.GetOrder()
+	c.transfer(o, last)
+	if c.until != 0 && c.acked >= c.until {
+		f.cursors = slices.DeleteFunc(f.cursors, func(other *cursor) bool { return other == c })
+		f.save(o)
+	} else if f.saveAt == 0 {
+		f.saveAt = o.ctx.Now + millis(limits.FanoutRetry)
+	}
+}
+
+// tick repeats the transfers that are overdue, and stores the cursors when that is due.
+func (f *fanout) tick(o *output, last uint64) {
+	for _, c := range f.cursors {
+		if c.retryAt != 0 && c.retryAt <= o.ctx.Now {
+			c.transfer(o, last)
+		}
+	}
+	if f.saveAt != 0 && f.saveAt <= o.ctx.Now {
+		f.save(o)
+	}
+}
+
+func (f *fanout) deadline() uint64 {
+	at := f.saveAt
+	for _, c := range f.cursors {
+		at = earliest(at, c.retryAt)
+	}
+	return at
+}
+
+// lowest is the order up to which every branch has the log.
+func (f *fanout) lowest(last uint64) uint64 {
+	for _, c := range f.cursors {
+		last = min(last, c.acked)
+	}
+	return last
+}
+
+// transfer reads the next entries for one branch, once they are durable.
+type transfer struct {
+	group       string
+	shard       uint32
+	after, upTo uint64
+}
+
+// Run implements actor.Query.
+func (q transfer) Run(rows actor.Rows) (proto.Message, error) {
+	out, size := &storepb.Fanout{Shard: q.shard, After: q.after}, 0
+	err := readLog(rows, q.after, func(e *storepb.Entry) error {
+		out.Entries, size = append(out.Entries, e), size+e.SizeVT()
+		if e.GetSeq() >= q.upTo || len(out.Entries) == limits.FanoutEntries || size >= limits.PageBytes {
+			return actor.SkipRest
+		}
+		return nil
+	})
+	return &storepb.Step{To: BranchID(q.group), Body: &storepb.Step_Fanout{Fanout: out}}, err
+}

@@ -1,0 +1,166 @@
+package group
+
+import (
+	"cmp"
+	"errors"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/dedup"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// group is the core of a group.
+type group struct {
+	id  string
+	set *Settings
+
+	// Stored.
+	row     *storepb.GroupRow         // nil if the group was never created
+	members []*storepb.GroupMemberRow // sorted by user
+	invites map[string]*storepb.GroupInviteRow
+	senders map[string]*dedup.Sender // loaded on demand
+	log     log
+	fanout  fanout
+
+	// Volatile.
+	receiptsAt uint64 // when to look for receipts that are owed, or 0
+	budgetAt   uint64 // when the delivery budget is full again, in microseconds
+}
+
+// step is one step of a group.
+type step struct {
+	*group
+	output output
+}
+
+func loadGroup(id string, set *Settings, rows actor.Rows) (actor.Core, error) {
+	g := &group{id: id, set: set, invites: map[string]*storepb.GroupInviteRow{}, senders: map[string]*dedup.Sender{}, log: log{head: 1}}
+	var err error
+	if g.row, err = get[storepb.GroupRow](rows, groupRow, nil); err != nil || g.row == nil {
+		return g, err
+	}
+	err = errors.Join(
+		g.log.load(rows),
+		scan(rows, memberRow, nil, nil, func(_ []byte, m *storepb.GroupMemberRow) error {
+			g.members = append(g.members, m)
+			return nil
+		}),
+		scan(rows, inviteRow, nil, nil, func(hash []byte, invite *storepb.GroupInviteRow) error {
+			g.invites[string(hash)] = invite
+			return nil
+		}),
+		g.fanout.load(rows),
+	)
+	g.fanout.resume(g.log.last)
+	return g, err
+}
+
+// Prepare implements actor.Core.
+func (g *group) Prepare(in actor.Input, rows actor.Rows) error {
+	switch m := in.(type) {
+	case *nodepb.Send:
+		return g.loadSender(m.GetOrigin().GetUser(), rows)
+	case *nodepb.Ask:
+		if m.GetSend() != nil {
+			return g.Prepare(m.GetSend(), rows)
+		}
+	case actor.Tick:
+		return g.log.prepareTrim(rows, m.Expiry)
+	}
+	return nil
+}
+
+// Step implements actor.Core.
+func (g *group) Step(ctx actor.Context, in actor.Input) actor.Output {
+	t := &step{group: g, output: output{id: g.id, ctx: ctx}}
+	switch m := in.(type) {
+	case *nodepb.Send:
+		t.send(m, nil)
+	case *nodepb.Ask:
+		t.request(m)
+	case *nodepb.Typing:
+		t.typing(m)
+	case actor.Relayed:
+		t.takeStep(m.Step)
+	case actor.Resume:
+		t.receiptsSoon()
+	case actor.Tick:
+		t.tick()
+	}
+	return t.output.out
+}
+
+func (t *step) takeStep(m *storepb.Step) {
+	switch b := m.GetBody().(type) {
+	case *storepb.Step_FanoutAck:
+		t.fanout.acked(&t.output, b.FanoutAck, t.log.last)
+	case *storepb.Step_GroupProgress:
+		t.takeProgress(b.GroupProgress)
+	case *storepb.Step_AccountDeleted:
+		if m := t.memberOf(b.AccountDeleted.GetUser(), b.AccountDeleted.GetAccount()); m != nil {
+			t.leave(m, m.GetMember().GetUser())
+		}
+	}
+}
+
+func (t *step) tick() {
+	o := &t.output
+	o.out.Lazy = true
+	t.fanout.tick(o, t.log.last)
+	if t.receiptsAt != 0 && t.receiptsAt <= o.ctx.Now {
+		t.sendReceipts()
+	}
+	// An entry stays until every branch has it.
+	if t.log.keepFrom != 0 {
+		t.fanout.save(o)
+		t.log.trimExpired(o, t.fanout.lowest(t.log.last))
+	}
+	if t.erasable() {
+		t.log.trim(o, t.log.last)
+	}
+}
+
+// erasable reports whether the group is deleted, and only its log is left to delete.
+func (g *group) erasable() bool {
+	return g.row.GetDeleted() && g.log.head <= g.log.last && len(g.fanout.cursors) == 0 && g.fanout.saveAt == 0
+}
+
+// Deadline implements actor.Core.
+func (g *group) Deadline() uint64 {
+	if g.erasable() {
+		return atOnce
+	}
+	return earliest(g.fanout.deadline(), g.receiptsAt, g.log.trimAt)
+}
+
+// Idle implements actor.Core.
+func (g *group) Idle() bool { return g.fanout.deadline() == 0 && g.receiptsAt == 0 && !g.erasable() }
+
+// Empty implements actor.Core.
+func (g *group) Empty() bool { return g.row == nil }
+
+// Attachments implements actor.Core. Sessions attach to users only.
+func (g *group) Attachments() []actor.Attachment { return nil }
+
+func (g *group) exists() bool { return g.row != nil && !g.row.GetDeleted() }
+
+// next returns an entry with the next order, which expires after ttl milliseconds (0:
+// the longest time), and its time, which is later than after. Times are those of the
+// users' hybrid logical clock.
+func (t *step) next(ttl, after uint64) (e *storepb.Entry, time uint64) {
+	now, longest := t.output.ctx.Now, millis(t.set.TimeToLive)
+	t.log.lastTime = max(now<<16, t.log.lastTime+1, after+1)
+	return &storepb.Entry{Seq: t.log.last + 1, Expires: now + min(cmp.Or(ttl, longest), longest)}, t.log.lastTime
+}
+
+// event appends an event to the log, and returns its order.
+func (t *step) event(by string, change storepb.GroupEvent_Change, settings *storepb.GroupSettings, members ...*storepb.GroupMember) uint64 {
+	e, time := t.next(0, 0)
+	e.Body = &storepb.Entry_GroupEvent{GroupEvent: &storepb.GroupEvent{
+		Group: t.id, Order: e.GetSeq(), Time: time, By: by, Change: change, Settings: settings, Members: members,
+	}}
+	t.log.append(&t.output, e)
+	t.fanout.send(&t.output, t.log.last)
+	return e.GetSeq()
+}

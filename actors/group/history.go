@@ -1,0 +1,51 @@
+package group
+
+import (
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// history answers with the log entries that a member may read: those from its joining on.
+func (t *step) history(me *storepb.GroupMemberRow, request uint64, m *nodepb.GroupHistory) *nodepb.Fault {
+	if m.GetAfter() > t.log.last {
+		return fault.New(fault.InvalidArgument, "", "after: it is beyond the last entry of the group")
+	}
+	t.output.effect(actor.ReadRows{Query: historyQuery{
+		request: request, after: max(m.GetAfter(), me.GetJoined()-1, t.log.head-1), upTo: t.log.last,
+		limit: min(int(m.GetLimit()), limits.PageEntries), expiry: t.output.ctx.Expiry,
+	}})
+	return nil
+}
+
+// historyQuery reads up to the order at which the membership was checked. A later entry
+// of the same batch could follow the member's removal.
+type historyQuery struct {
+	request     uint64
+	after, upTo uint64
+	limit       int
+	expiry      uint64
+}
+
+// Run implements actor.Query.
+func (q historyQuery) Run(rows actor.Rows) (proto.Message, error) {
+	page := &nodepb.Page{After: q.after, UpTo: q.after}
+	count, size := 0, 0
+	err := readLog(rows, q.after, func(e *storepb.Entry) error {
+		if size += e.SizeVT(); e.GetSeq() > q.upTo || count > 0 && (count >= q.limit || size > limits.PageBytes) {
+			return actor.SkipRest
+		}
+		count++
+		page.UpTo = e.GetSeq()
+		if e.GetExpires() > q.expiry {
+			page.Entries = append(page.Entries, &storepb.Entry{Body: e.GetBody()})
+		}
+		return nil
+	})
+	page.End = page.GetUpTo() == q.upTo
+	return &nodepb.Answer{Request: q.request, Body: &nodepb.Answer_Page{Page: page}}, err
+}

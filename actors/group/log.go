@@ -1,0 +1,128 @@
+package group
+
+import (
+	"time"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+const (
+	// trimMargin keeps an expired entry for so long that every reference to it has expired first.
+	trimMargin = 10 * time.Minute
+	// trimBatch is the most entries that one step deletes.
+	trimBatch = 1024
+)
+
+// log is the state of a group's log, or of a branch's copy. It keeps no entries in
+// memory. Entries are deleted from the head only, so one with a short time to live
+// stays stored, but unreadable, until those before it are gone.
+type log struct {
+	head     uint64 // the lowest order that may be stored
+	last     uint64
+	lastTime uint64
+	trimAt   uint64 // when to look for expired entries; 0 if there are no entries
+
+	// What prepareTrim has found: the first order that has not expired, and its time.
+	keepFrom, nextTrim uint64
+}
+
+func (l *log) load(rows actor.Rows) error {
+	counters, err := get[storepb.MailboxRow](rows, mailbox.Mailbox, nil)
+	if err != nil {
+		return err
+	}
+	head, err := get[storepb.HeadRow](rows, mailbox.Head, nil)
+	l.head, l.last, l.lastTime = max(1, head.GetHead()), counters.GetLastSeq(), counters.GetLastTime()
+	if err != nil || l.head > l.last {
+		return err
+	}
+	return l.read(rows, 0, func(e *storepb.Entry) error {
+		l.trimAt = e.GetExpires() + millis(trimMargin)
+		return actor.SkipRest
+	})
+}
+
+// read calls fn for the stored entries after an order.
+func (l *log) read(rows actor.Rows, after uint64, fn func(*storepb.Entry) error) error {
+	return readLog(rows, max(after, l.head-1), fn)
+}
+
+func readLog(rows actor.Rows, after uint64, fn func(*storepb.Entry) error) error {
+	return scan(rows, mailbox.Entry, nil, mailbox.U64(after+1), func(_ []byte, e *storepb.Entry) error { return fn(e) })
+}
+
+// ReadEntry returns one entry of a group's or branch's log, or nil.
+func ReadEntry(rows actor.Rows, order uint64) (*storepb.Entry, error) {
+	return get[storepb.Entry](rows, mailbox.Entry, mailbox.U64(order))
+}
+
+// added notes an entry whose mutation the caller writes.
+func (l *log) added(e *storepb.Entry) {
+	l.last = e.GetSeq()
+	if l.trimAt == 0 {
+		l.head, l.trimAt = e.GetSeq(), e.GetExpires()+millis(trimMargin)
+	}
+}
+
+func (l *log) append(o *output, e *storepb.Entry) {
+	l.added(e)
+	o.mutate(&storepb.Mutation{Op: &storepb.Mutation_Append{Append: &storepb.Append{
+		Entry: e, Mailbox: &storepb.MailboxRow{LastSeq: l.last, LastTime: l.lastTime},
+	}}})
+}
+
+// prepareTrim finds the entries that have expired by a time, for the next trimExpired.
+func (l *log) prepareTrim(rows actor.Rows, expiry uint64) error {
+	l.keepFrom, l.nextTrim = 0, 0
+	if l.trimAt == 0 || l.trimAt > expiry {
+		return nil
+	}
+	// Look again in a minute at the earliest, so that one step deletes many entries.
+	l.keepFrom, l.nextTrim = l.head, expiry+millis(time.Minute)
+	count := 0
+	return l.read(rows, 0, func(e *storepb.Entry) error {
+		if at := e.GetExpires() + millis(trimMargin); at > expiry {
+			l.keepFrom, l.nextTrim = e.GetSeq(), max(l.nextTrim, at)
+			return actor.SkipRest
+		}
+		l.keepFrom = e.GetSeq() + 1
+		if count++; count == trimBatch {
+			l.nextTrim = atOnce
+			return actor.SkipRest
+		}
+		return nil
+	})
+}
+
+// trimExpired deletes what prepareTrim has found, up to the order limit.
+func (l *log) trimExpired(o *output, limit uint64) {
+	if l.keepFrom == 0 {
+		return
+	}
+	l.trimAt = l.nextTrim
+	if limit < l.keepFrom-1 {
+		l.trimAt = o.ctx.Now + millis(time.Minute)
+	} else if l.keepFrom-l.head > trimBatch {
+		l.trimAt = atOnce
+	}
+	l.trim(o, min(limit, l.keepFrom-1))
+	l.keepFrom = 0
+}
+
+// trim deletes up to trimBatch entries up to an order. It reports whether more are left to delete.
+func (l *log) trim(o *output, upTo uint64) (more bool) {
+	p := &storepb.Progress{}
+	for ; l.head <= upTo && len(p.Deleted) < trimBatch; l.head++ {
+		p.Deleted = append(p.Deleted, l.head)
+	}
+	if len(p.Deleted) > 0 {
+		p.Head = l.head
+		o.mutate(&storepb.Mutation{Op: &storepb.Mutation_Progress{Progress: p}})
+	}
+	if l.head > l.last {
+		l.trimAt = 0
+	}
+	return l.head <= upTo
+}

@@ -1,0 +1,142 @@
+package group
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+const (
+	roleMember = storepb.GroupMember_MEMBER
+	roleAdmin  = storepb.GroupMember_ADMIN
+	roleOwner  = storepb.GroupMember_OWNER
+)
+
+func roleOf(m *storepb.GroupMemberRow) storepb.GroupMember_Role { return m.GetMember().GetRole() }
+
+// may reports whether a member is among those whom a setting allows something.
+func may(m *storepb.GroupMemberRow, who storepb.GroupSettings_Who) bool {
+	return who == storepb.GroupSettings_EVERYONE || roleOf(m) >= roleAdmin
+}
+
+func notMember(field string) *nodepb.Fault {
+	return fault.New(fault.PermissionDenied, "", "%s: you are not a member", field)
+}
+
+// position finds a user in members, or the place where it would be inserted.
+func (g *group) position(user string) (int, bool) {
+	return slices.BinarySearchFunc(g.members, user, func(m *storepb.GroupMemberRow, user string) int {
+		return strings.Compare(m.GetMember().GetUser(), user)
+	})
+}
+
+// named returns the member with this name, or nil.
+func (g *group) named(user string) *storepb.GroupMemberRow {
+	if i, ok := g.position(user); ok {
+		return g.members[i]
+	}
+	return nil
+}
+
+// memberOf returns the member with this name if it is this account, or nil.
+func (g *group) memberOf(user string, account uint64) *storepb.GroupMemberRow {
+	if m := g.named(user); m != nil && m.GetMember().GetAccount() == account {
+		return m
+	}
+	return nil
+}
+
+func (t *step) putMember(m *storepb.GroupMemberRow) {
+	t.output.put(memberRow, m.GetMember().GetUser(), m)
+}
+
+// newMember returns a member that is not added yet. Events share members with rows,
+// so a member is never changed, only replaced.
+func (g *group) newMember(user string, account uint64, role storepb.GroupMember_Role) *storepb.GroupMember {
+	return &storepb.GroupMember{User: user, Account: account, Role: role, Shard: g.set.ShardOf(user)}
+}
+
+// add adds members with one event. None of their names is in use.
+func (t *step) add(by string, change storepb.GroupEvent_Change, settings *storepb.GroupSettings, members ...*storepb.GroupMember) {
+	for _, m := range members {
+		t.fanout.include(m.GetShard(), t.log.last)
+	}
+	t.fanout.save(&t.output)
+	order := t.event(by, change, settings, members...)
+	for _, m := range members {
+		row := &storepb.GroupMemberRow{Member: m, Joined: order}
+		i, _ := t.position(m.GetUser())
+		t.members = slices.Insert(t.members, i, row)
+		t.putMember(row)
+	}
+}
+
+// leave removes a member. If that is the owner, the longest-standing admin or else
+// member takes over. A group without members is deleted.
+func (t *step) leave(m *storepb.GroupMemberRow, by string) {
+	if len(t.members) == 1 {
+		t.delete(by)
+		return
+	}
+	t.remove(m, by)
+	if roleOf(m) == roleOwner {
+		successor := slices.MinFunc(t.members, func(a, b *storepb.GroupMemberRow) int {
+			return cmp.Or(cmp.Compare(roleOf(b), roleOf(a)), cmp.Compare(a.GetJoined(), b.GetJoined()))
+		})
+		t.event("", storepb.GroupEvent_ROLE_CHANGED, nil, t.setRole(successor, roleOwner))
+	}
+}
+
+// remove removes a member, and revokes its invitations so that it cannot return with one.
+func (t *step) remove(m *storepb.GroupMemberRow, by string) {
+	who := m.GetMember()
+	order := t.event(by, storepb.GroupEvent_REMOVED, nil, who)
+	t.members = slices.DeleteFunc(t.members, func(other *storepb.GroupMemberRow) bool { return other == m })
+	t.output.put(memberRow, who.GetUser(), nil)
+	t.dropInvites(func(invite *storepb.GroupInviteRow) bool { return invite.GetBy() == who.GetUser() })
+	if !slices.ContainsFunc(t.members, func(other *storepb.GroupMemberRow) bool { return other.GetMember().GetShard() == who.GetShard() }) {
+		t.fanout.find(who.GetShard()).until = order
+		t.fanout.save(&t.output)
+	}
+	t.receiptsSoon() // the others may have waited for this member only
+}
+
+// setRole stores a member's new role, and returns the member for the event.
+func (t *step) setRole(m *storepb.GroupMemberRow, role storepb.GroupMember_Role) *storepb.GroupMember {
+	m.Member = proto.CloneOf(m.GetMember())
+	m.Member.Role = role
+	t.putMember(m)
+	return m.GetMember()
+}
+
+// delete ends the group. Its log goes once every branch has the last event.
+func (t *step) delete(by string) {
+	order := t.event(by, storepb.GroupEvent_DELETED, nil)
+	for _, m := range t.members {
+		t.output.put(memberRow, m.GetMember().GetUser(), nil)
+	}
+	t.members = nil
+	t.dropInvites(func(*storepb.GroupInviteRow) bool { return true })
+	for _, c := range t.fanout.cursors {
+		c.until = cmp.Or(c.until, order)
+	}
+	t.fanout.save(&t.output)
+	t.row = &storepb.GroupRow{Deleted: true}
+	t.output.put(groupRow, "", t.row)
+}
+
+func (t *step) dropInvites(match func(*storepb.GroupInviteRow) bool) {
+	for _, hash := range slices.Sorted(maps.Keys(t.invites)) {
+		if match(t.invites[hash]) {
+			delete(t.invites, hash)
+			t.output.put(inviteRow, hash, nil)
+		}
+	}
+}

@@ -1,0 +1,5 @@
+//go:build !mutant_lostfanout
+
+package group
+
+const mutantLostFanout = false

@@ -1,0 +1,168 @@
+package group
+
+import (
+	"math"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/ranges"
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// receiptDelay lets the reports of several branches share one round of receipts.
+const receiptDelay = 50 * time.Millisecond
+
+// awaitReceipts notes a member's message. If the member is owed no receipt for an earlier
+// one, or no other member could receive it, nothing below it needs a receipt.
+func (t *step) awaitReceipts(m *storepb.GroupMemberRow, order uint64) {
+	if m.GetDeliveredTold() >= m.GetLastSent() {
+		m.DeliveredTold = order - 1
+	}
+	if m.GetReadTold() >= m.GetLastSent() {
+		m.ReadTold = order - 1
+	}
+	if len(t.members) == 1 {
+		m.DeliveredTold, m.ReadTold = order, order
+	}
+	m.LastSent = order
+	t.putMember(m)
+}
+
+// takeProgress stores the watermarks that a branch reports.
+func (t *step) takeProgress(report *storepb.GroupProgress) {
+	t.output.out.Lazy = true
+	for _, w := range report.GetMembers() {
+		m := t.named(w.GetPeer())
+		if m == nil {
+			continue
+		}
+		was := m.GetProgress()
+		// A branch may report an earlier membership of the name, which ended below joined.
+		progress := &storepb.Watermark{
+			Delivered: max(w.GetDelivered(), was.GetDelivered()), Read: max(w.GetRead(), was.GetRead()),
+			Undelivered: ranges.Union(was.GetUndelivered(), ranges.Within(w.GetUndelivered(), m.GetJoined(), w.GetDelivered())),
+		}
+		if !proto.Equal(progress, was) {
+			m.Progress = progress
+			t.putMember(m)
+			t.receiptsSoon()
+		}
+	}
+}
+
+func (t *step) receiptsSoon() {
+	if t.receiptsAt == 0 && len(t.members) > 0 {
+		t.receiptsAt = t.output.ctx.Now + millis(receiptDelay)
+	}
+}
+
+// slowest finds the lowest of a value among all members but any one.
+type slowest struct {
+	first, second uint64
+	who           *storepb.GroupMemberRow // has first
+}
+
+func (s *slowest) add(m *storepb.GroupMemberRow, order uint64) {
+	order = max(order, m.GetJoined()) // earlier messages were not for this member
+	if order < s.first {
+		s.first, s.second, s.who = order, s.first, m
+	} else {
+		s.second = min(s.second, order)
+	}
+}
+
+func (s *slowest) without(m *storepb.GroupMemberRow) uint64 {
+	if m == s.who {
+		return s.second
+	}
+	return s.first
+}
+
+// sendReceipts tells each sender how far all other members have come with its messages.
+func (t *step) sendReceipts() {
+	t.receiptsAt = 0
+	if t.output.ctx.OutboxFull {
+		t.receiptsAt = t.output.ctx.Now + millis(limits.OutboxRetry)
+		return
+	}
+	if len(t.members) < 2 {
+		return
+	}
+	delivered := slowest{first: math.MaxUint64, second: math.MaxUint64}
+	read := delivered
+	var missing []*storepb.GroupMemberRow
+	for _, m := range t.members {
+		delivered.add(m, m.GetProgress().GetDelivered())
+		read.add(m, m.GetProgress().GetRead())
+		if len(m.GetProgress().GetUndelivered()) > 0 {
+			missing = append(missing, m)
+		}
+	}
+	for _, m := range t.members {
+		w := storepb.Watermark{Peer: t.id, Delivered: min(delivered.without(m), m.GetLastSent()), Read: min(read.without(m), m.GetLastSent())}
+		if w.GetDelivered() <= m.GetDeliveredTold() && w.GetRead() <= m.GetReadTold() {
+			continue
+		}
+		t.sendReceipt(m, proto.CloneOf(&w), missing)
+	}
+}
+
+// sendReceipt adds the orders that any of the other members has missed. The sender's
+// mailbox merges receipts, so ranges that it has been told need no repeating.
+func (t *step) sendReceipt(m *storepb.GroupMemberRow, w *storepb.Watermark, missing []*storepb.GroupMemberRow) {
+	for _, other := range missing {
+		if other != m {
+			w.Undelivered = ranges.Union(w.GetUndelivered(), ranges.Within(other.GetProgress().GetUndelivered(), m.GetDeliveredTold()+1, w.GetDelivered()))
+		}
+	}
+	m.DeliveredTold, m.ReadTold = max(m.GetDeliveredTold(), w.GetDelivered()), max(m.GetReadTold(), w.GetRead())
+	t.putMember(m)
+	t.output.effect(actor.Relay{Step: &storepb.Step{To: m.GetMember().GetUser(), Body: &storepb.Step_Watermark{Watermark: w}}})
+}
+
+// whoReceived lists the current members that have received, and read, one of the asker's messages.
+func (t *step) whoReceived(me *storepb.GroupMemberRow, request, order uint64) *nodepb.Fault {
+	if order < me.GetJoined() || order > me.GetLastSent() {
+		return notOwnMessage()
+	}
+	lists := &nodepb.GroupReceipts{}
+	for _, m := range t.members {
+		p := m.GetProgress()
+		if m == me || m.GetJoined() > order || ranges.Contains(p.GetUndelivered(), order) {
+			continue
+		}
+		if max(p.GetDelivered(), p.GetRead()) >= order {
+			lists.Delivered = append(lists.Delivered, m.GetMember().GetUser())
+		}
+		if p.GetRead() >= order {
+			lists.Read = append(lists.Read, m.GetMember().GetUser())
+		}
+	}
+	t.output.effect(actor.ReadRows{Query: receiptsQuery{request: request, order: order, sender: me.GetMember().GetUser(), lists: lists}})
+	return nil
+}
+
+func notOwnMessage() *nodepb.Fault {
+	return fault.New(fault.NotFound, "", "order: it is not a stored message of yours")
+}
+
+// receiptsQuery gives the lists only if the entry is a message of the sender.
+type receiptsQuery struct {
+	request, order uint64
+	sender         string
+	lists          *nodepb.GroupReceipts
+}
+
+// Run implements actor.Query.
+func (q receiptsQuery) Run(rows actor.Rows) (proto.Message, error) {
+	e, err := ReadEntry(rows, q.order)
+	if e.GetMessage().GetFrom() != q.sender {
+		return &nodepb.Answer{Request: q.request, Body: &nodepb.Answer_Fault{Fault: notOwnMessage()}}, err
+	}
+	return &nodepb.Answer{Request: q.request, Body: &nodepb.Answer_GroupReceipts{GroupReceipts: q.lists}}, err
+}

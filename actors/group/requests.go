@@ -1,0 +1,252 @@
+package group
+
+import (
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// request answers a REST call.
+func (t *step) request(ask *nodepb.Ask) {
+	if ask.GetSend() != nil {
+		t.send(ask.GetSend(), ask)
+		return
+	}
+	a, f := t.handle(ask)
+	if f != nil {
+		a = &nodepb.Answer{Body: &nodepb.Answer_Fault{Fault: f}}
+	}
+	if a != nil { // otherwise a query answers
+		a.Request = ask.GetRequest()
+		t.output.effect(actor.ToConn{Msg: a})
+	}
+}
+
+func (t *step) handle(ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
+	r := ask.GetGroup()
+	if r.GetCreate() != nil && t.row == nil {
+		return t.create(ask.GetAsker(), r.GetAccount(), r.GetCreate())
+	}
+	if !t.exists() {
+		return nil, fault.New(fault.NotFound, "", "group: there is no such group")
+	}
+	me := t.memberOf(ask.GetAsker(), r.GetAccount())
+	if r.GetJoin() != nil && me == nil {
+		return t.join(ask.GetAsker(), r.GetAccount(), r.GetJoin())
+	}
+	if me == nil {
+		return nil, notMember("group")
+	}
+	switch b := r.GetBody().(type) {
+	case *nodepb.GroupRequest_Create, *nodepb.GroupRequest_Get:
+		return t.view(me), nil
+	case *nodepb.GroupRequest_Join:
+		return done(), nil
+	case *nodepb.GroupRequest_Update:
+		return t.update(me, b.Update)
+	case *nodepb.GroupRequest_Delete:
+		if roleOf(me) != roleOwner {
+			return nil, denied("group: only the owner may delete the group")
+		}
+		t.delete(ask.GetAsker())
+		return done(), nil
+	case *nodepb.GroupRequest_ListMembers:
+		return t.listMembers(b.ListMembers), nil
+	case *nodepb.GroupRequest_SetMember:
+		return t.setMember(me, b.SetMember)
+	case *nodepb.GroupRequest_RemoveMember:
+		return t.removeMember(me, b.RemoveMember.GetUser())
+	case *nodepb.GroupRequest_CreateInvite:
+		return t.createInvite(me, b.CreateInvite)
+	case *nodepb.GroupRequest_RevokeInvite:
+		return t.revokeInvite(me, string(b.RevokeInvite.GetHash()))
+	case *nodepb.GroupRequest_History:
+		return nil, t.history(me, ask.GetRequest(), b.History)
+	case *nodepb.GroupRequest_Receipts:
+		return nil, t.whoReceived(me, ask.GetRequest(), b.Receipts.GetOrder())
+	}
+	return nil, fault.New(fault.Internal, "", "the node that holds this group does not know the request")
+}
+
+func done() *nodepb.Answer { return &nodepb.Answer{Body: &nodepb.Answer_Done{Done: &nodepb.Done{}}} }
+
+func needsAccount() *nodepb.Answer {
+	return &nodepb.Answer{Body: &nodepb.Answer_NeedsAccount{NeedsAccount: &nodepb.NeedsAccount{}}}
+}
+
+func denied(message string) *nodepb.Fault {
+	return fault.New(fault.PermissionDenied, "", "%s", message)
+}
+
+func (g *group) memberLimit(field string) *nodepb.Fault {
+	return fault.New(fault.FailedPrecondition, fault.ReasonMemberLimit, "%s: a group can have at most %d members", field, g.set.Members)
+}
+
+func (g *group) view(me *storepb.GroupMemberRow) *nodepb.Answer {
+	return &nodepb.Answer{Body: &nodepb.Answer_Group{Group: &nodepb.GroupView{
+		Settings: g.row.GetSettings(), MemberCount: uint32(len(g.members)), Order: g.log.last, Role: roleOf(me), Created: g.row.GetCreated(),
+	}}}
+}
+
+func (t *step) create(owner string, account uint64, m *nodepb.CreateGroup) (*nodepb.Answer, *nodepb.Fault) {
+	if f := t.output.ctx.Level.Require(feature.Groups, "creating a group"); f != nil {
+		return nil, f
+	}
+	if 1+len(m.GetMembers()) > t.set.Members {
+		return nil, t.memberLimit("members")
+	}
+	members := []*storepb.GroupMember{t.newMember(owner, account, roleOwner)}
+	for _, other := range m.GetMembers() {
+		members = append(members, t.newMember(other.GetUser(), other.GetAccount(), roleMember))
+	}
+	t.row = &storepb.GroupRow{Settings: m.GetSettings(), Created: t.output.ctx.Now}
+	t.output.put(groupRow, "", t.row)
+	t.add(owner, storepb.GroupEvent_CREATED, m.GetSettings(), members...)
+	return t.view(t.named(owner)), nil
+}
+
+func (t *step) update(me *storepb.GroupMemberRow, m *nodepb.UpdateGroup) (*nodepb.Answer, *nodepb.Fault) {
+	if roleOf(me) < roleAdmin {
+		return nil, denied("group: only admins may change the group")
+	}
+	was := t.row.GetSettings()
+	settings := &storepb.GroupSettings{
+		Name: or(m.Name, was.GetName()), Description: or(m.Description, was.GetDescription()), Icon: or(m.Icon, was.GetIcon()),
+		WhoMaySend: or(m.WhoMaySend, was.GetWhoMaySend()), WhoMayAdd: or(m.WhoMayAdd, was.GetWhoMayAdd()),
+	}
+	if !proto.Equal(settings, was) {
+		t.row.Settings = settings
+		t.output.put(groupRow, "", t.row)
+		t.event(me.GetMember().GetUser(), storepb.GroupEvent_UPDATED, settings)
+	}
+	return t.view(me), nil
+}
+
+// or returns the value of an optional field, or otherwise if it is not set.
+func or[T any](field *T, otherwise T) T {
+	if field != nil {
+		return *field
+	}
+	return otherwise
+}
+
+func (g *group) listMembers(m *nodepb.ListMembers) *nodepb.Answer {
+	first, found := g.position(m.GetAfter())
+	if found {
+		first++
+	}
+	end := min(first+int(m.GetLimit()), len(g.members))
+	list := &nodepb.GroupMembers{End: end == len(g.members)}
+	for _, row := range g.members[first:end] {
+		list.Members = append(list.Members, row.GetMember())
+	}
+	return &nodepb.Answer{Body: &nodepb.Answer_GroupMembers{GroupMembers: list}}
+}
+
+// setMember adds a user, or changes a member's role. Adding a member again changes nothing.
+func (t *step) setMember(me *storepb.GroupMemberRow, m *nodepb.SetMember) (*nodepb.Answer, *nodepb.Fault) {
+	if other := t.named(m.GetUser()); other != nil && (m.GetAccount() == 0 || m.GetAccount() == other.GetMember().GetAccount()) {
+		return done(), t.changeRole(me, other, or(m.Role, roleOf(other)))
+	}
+	switch role := m.GetRole(); {
+	case !may(me, t.row.GetSettings().GetWhoMayAdd()):
+		return nil, denied("group: only admins may add members")
+	case role == roleOwner:
+		return nil, fault.New(fault.FailedPrecondition, "", "role: only a member can be made the owner; add the user first")
+	case role > roleOf(me):
+		return nil, denied("role: only admins may appoint admins")
+	}
+	return t.admit(me.GetMember().GetUser(), m.GetUser(), m.GetAccount(), m.GetRole())
+}
+
+// admit adds a user who may be added, once its own actor has given its account.
+func (t *step) admit(by, user string, account uint64, role storepb.GroupMember_Role) (*nodepb.Answer, *nodepb.Fault) {
+	switch {
+	case len(t.members) >= t.set.Members:
+		return nil, t.memberLimit("group")
+	case account == 0:
+		return needsAccount(), nil
+	case t.named(user) != nil:
+		// An account with this name was deleted, and its AccountDeleted is on the way.
+		return nil, fault.New(fault.Unavailable, "", "user: the previous owner of the name is being removed; try again")
+	}
+	t.add(by, storepb.GroupEvent_ADDED, nil, t.newMember(user, account, role))
+	return done(), nil
+}
+
+// changeRole lets admins appoint admins and step down, and the owner change any role.
+// A new owner makes the previous one an admin.
+func (t *step) changeRole(me, other *storepb.GroupMemberRow, role storepb.GroupMember_Role) *nodepb.Fault {
+	switch {
+	case role == roleOf(other):
+		return nil
+	case roleOf(me) < roleAdmin:
+		return denied("role: only admins may change roles")
+	case roleOf(me) != roleOwner && (role == roleOwner || other != me && roleOf(other) != roleMember):
+		return denied("role: only the owner may appoint an owner or change an admin's role")
+	case roleOf(other) == roleOwner:
+		return fault.New(fault.FailedPrecondition, "", "role: the group needs an owner; make another member the owner")
+	}
+	changed := []*storepb.GroupMember{t.setRole(other, role)}
+	if role == roleOwner {
+		changed = append(changed, t.setRole(me, roleAdmin))
+	}
+	t.event(me.GetMember().GetUser(), storepb.GroupEvent_ROLE_CHANGED, nil, changed...)
+	return nil
+}
+
+// removeMember lets a member leave, or remove one of a lower role. Removing a user who is
+// not a member changes nothing.
+func (t *step) removeMember(me *storepb.GroupMemberRow, user string) (*nodepb.Answer, *nodepb.Fault) {
+	other := t.named(user)
+	switch {
+	case other != me && roleOf(me) < roleAdmin:
+		return nil, denied("user: only admins may remove members")
+	case other == nil:
+	case other != me && roleOf(other) >= roleOf(me):
+		return nil, denied("user: only the owner may remove an admin, and the owner cannot be removed")
+	default:
+		t.leave(other, me.GetMember().GetUser())
+	}
+	return done(), nil
+}
+
+func (t *step) createInvite(me *storepb.GroupMemberRow, m *nodepb.CreateInvite) (*nodepb.Answer, *nodepb.Fault) {
+	if !may(me, t.row.GetSettings().GetWhoMayAdd()) {
+		return nil, denied("group: only admins may invite")
+	}
+	t.dropInvites(func(invite *storepb.GroupInviteRow) bool { return invite.GetExpires() <= t.output.ctx.Expiry })
+	if len(t.invites) >= limits.GroupInvites {
+		return nil, fault.New(fault.FailedPrecondition, "", "group: it has %d invitations, which is the limit; revoke one", limits.GroupInvites)
+	}
+	invite := &storepb.GroupInviteRow{By: me.GetMember().GetUser(), Expires: m.GetExpires()}
+	t.invites[string(m.GetHash())] = invite
+	t.output.put(inviteRow, string(m.GetHash()), invite)
+	return done(), nil
+}
+
+func (t *step) revokeInvite(me *storepb.GroupMemberRow, hash string) (*nodepb.Answer, *nodepb.Fault) {
+	invite := t.invites[hash]
+	if invite != nil && roleOf(me) < roleAdmin && invite.GetBy() != me.GetMember().GetUser() {
+		return nil, denied("code: only admins may revoke the invitation of another member")
+	}
+	t.dropInvites(func(other *storepb.GroupInviteRow) bool { return other == invite })
+	return done(), nil
+}
+
+// join adds the holder of an invitation, if its author may still add members.
+func (t *step) join(user string, account uint64, m *nodepb.JoinGroup) (*nodepb.Answer, *nodepb.Fault) {
+	invite := t.invites[string(m.GetHash())]
+	if invite == nil || invite.GetExpires() <= t.output.ctx.Now || !may(t.named(invite.GetBy()), t.row.GetSettings().GetWhoMayAdd()) {
+		return nil, fault.New(fault.PermissionDenied, fault.ReasonInvite, "code: the invitation is unknown, expired or revoked")
+	}
+	if !m.GetReserved() {
+		account = 0
+	}
+	return t.admit(user, user, account, roleMember)
+}

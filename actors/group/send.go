@@ -1,0 +1,113 @@
+package group
+
+import (
+	"time"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/dedup"
+	"github.com/rookery-im/rookery/internal/fault"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+func (g *group) loadSender(user string, rows actor.Rows) error {
+	if g.row == nil || g.senders[user] != nil {
+		return nil
+	}
+	s := &dedup.Sender{}
+	if _, err := s.Load(rows, user); err != nil {
+		return err
+	}
+	g.senders[user] = s
+	return nil
+}
+
+// send accepts or refuses a message. As for a user, a duplicate is answered first, even
+// if its sender has been removed since.
+func (t *step) send(m *nodepb.Send, ask *nodepb.Ask) {
+	o := m.GetOrigin()
+	if t.row == nil {
+		t.output.effect(actor.Refusal(m, ask, notMember("to.group")))
+		return
+	}
+	d := t.senders[o.GetUser()].Device(o.GetDevice())
+	if r, ok := d.Find(m); ok {
+		if row := d.PassDuplicate(t.id, m); row != nil {
+			t.output.mutate(row)
+		}
+		t.output.effect(actor.Acceptance(m, ask, &nodepb.Sent{Tag: m.GetTag(), Order: r.Order, Time: r.Time, Duplicate: true}))
+		return
+	}
+	member := t.memberOf(o.GetUser(), m.GetAccount())
+	f := t.forbidden(member, m)
+	switch {
+	case f != nil:
+		d.Pass(m)
+	case !d.InOrder(m):
+		f = dedup.OutOfOrder()
+	default:
+		f = t.spendBudget()
+	}
+	if f != nil {
+		t.output.effect(actor.Refusal(m, ask, f))
+		return
+	}
+
+	e, time := t.next(m.GetTtl(), m.GetAfter())
+	e.Body = &storepb.Entry_Message{Message: &storepb.Message{
+		Id: m.GetId(), From: o.GetUser(), Device: o.GetDevice(), Peer: t.id, Order: e.GetSeq(), Time: time,
+		Kind: m.GetKind(), ReplyTo: m.GetReplyTo(), Payload: m.GetPayload(),
+	}}
+	x := &dedup.Rows{}
+	d.Accept(m, e.GetSeq(), time, x)
+	x.Accept.Entry, x.Mailbox.LastSeq, x.Mailbox.LastTime = e, e.GetSeq(), time
+	t.log.added(e)
+	t.output.mutate(&x.Mutation)
+	t.awaitReceipts(member, e.GetSeq())
+	t.output.effect(actor.Acceptance(m, ask, &nodepb.Sent{Tag: m.GetTag(), Order: e.GetSeq(), Time: time}))
+	t.fanout.send(&t.output, t.log.last)
+}
+
+// forbidden returns the final refusal of a send, or nil.
+func (g *group) forbidden(member *storepb.GroupMemberRow, m *nodepb.Send) *nodepb.Fault {
+	switch {
+	case member == nil:
+		return notMember("to.group")
+	case !may(member, g.row.GetSettings().GetWhoMaySend()):
+		return fault.New(fault.PermissionDenied, "", "to.group: only admins may send to this group")
+	case len(m.GetPayloads()) > 0:
+		return fault.New(fault.InvalidArgument, "", "payloads: a message to a group has one payload for all devices")
+	}
+	return nil
+}
+
+// budgetBurst is how far a group may run ahead of its delivery rate.
+const budgetBurst = 2 * time.Second
+
+// spendBudget takes one delivery for each member from the group's rate limit.
+func (t *step) spendBudget() *nodepb.Fault {
+	now, burst := t.output.ctx.Now*1000, uint64(budgetBurst.Microseconds())
+	cost := uint64(len(t.members)) * 1_000_000 / uint64(t.set.DeliveriesPerSecond)
+	t.budgetAt = min(max(t.budgetAt, now), now+burst+cost) // the clock may have been set back
+	if t.budgetAt > now+burst {
+		f := fault.New(fault.RateLimited, "", "to.group: the group is at its limit of %d deliveries a second", t.set.DeliveriesPerSecond)
+		f.RetryAfterMs = uint32((t.budgetAt-now-burst)/1000) + 1
+		return f
+	}
+	t.budgetAt += cost
+	return nil
+}
+
+// typing forwards a member's typing to the branches. Any of it may be lost.
+func (t *step) typing(m *nodepb.Typing) {
+	o := m.GetOrigin()
+	if member := t.memberOf(o.GetUser(), m.GetAccount()); member == nil || !may(member, t.row.GetSettings().GetWhoMaySend()) {
+		return
+	}
+	typing := &storepb.Step{To: BranchID(t.id), Body: &storepb.Step_GroupTyping{
+		GroupTyping: &storepb.GroupTyping{User: o.GetUser(), Device: o.GetDevice(), On: m.GetOn()},
+	}}
+	for _, c := range t.fanout.cursors {
+		t.output.effect(actor.Post{Shard: c.shard, Step: typing})
+	}
+}

@@ -1,0 +1,47 @@
+package host
+
+import (
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/limits"
+)
+
+// broadcasts gives one input to many actors of the shard, a few in each round, so that a
+// large group neither stalls the loop nor fills the batch that direct messages need.
+type broadcasts struct {
+	shard  *Shard
+	queue  []broadcast
+	queued int // inputs in queue
+}
+
+type broadcast struct {
+	to    []string
+	input actor.Input
+	wake  bool // also give it to actors that are neither active nor attached
+}
+
+func (q *broadcasts) add(b broadcast) {
+	if len(b.to) > 0 {
+		q.queue, q.queued = append(q.queue, b), q.queued+len(b.to)
+	}
+}
+
+// full reports whether the shard should take no step that leads to further broadcasts.
+func (q *broadcasts) full() bool { return q.queued >= limits.BroadcastsQueued }
+
+// due reports whether advance would do anything.
+func (q *broadcasts) due() bool { return len(q.queue) > 0 && !q.shard.batches.open.halfFull() }
+
+// advance runs the next limits.BroadcastRound steps.
+func (q *broadcasts) advance() {
+	s, t := q.shard, &q.shard.actors
+	for steps := 0; steps < limits.BroadcastRound && q.due() && s.Leading(); {
+		b := q.queue[0]
+		if q.queue[0].to, q.queued = b.to[1:], q.queued-1; len(b.to) == 1 {
+			shift(&q.queue)
+		}
+		if n := t.records.find(b.to[0]); b.wake || n != 0 && (t.records.at(n).slot != 0 || t.records.at(n).first != 0) {
+			steps++
+			_ = s.Tell(b.to[0], b.input) // only an input that may be lost is refused
+		}
+	}
+}

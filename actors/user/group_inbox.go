@@ -1,0 +1,227 @@
+package user
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/group"
+	"github.com/rookery-im/rookery/actors/ranges"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// groupInbox brings the entries of the user's groups into the mailbox, as references to
+// the groups' branches in this shard.
+//
+// A group is a conversation like any other, so acks, expiry and watermarks work as for
+// direct messages. Its lastOrder is the user's cursor in the group's log. That needs no
+// row: it is the highest stored reference, or else the delivered watermark.
+//
+// Entries are added only for a user who is connected, or is asking for them, and only
+// while the mailbox has space. Otherwise they wait in the branch.
+type groupInbox struct {
+	refs int // references in the mailbox; they have a quota of their own
+
+	// behind lists the groups whose branch may have entries that the mailbox lacks. It is
+	// complete once synced is set, because an active user gets every Push.
+	behind []string
+	synced bool
+
+	fetched []fetched // by Prepare, for the next Step
+	changed []*conv   // in this step; their watermarks are written at its end
+}
+
+type fetched struct {
+	group string
+	group.Backlog
+}
+
+// groupConv is the part of a conv that only a group has.
+type groupConv struct {
+	refs  []uint64 // orders of the references in the mailbox, ascending
+	dirty bool     // the watermark has changed in this step
+}
+
+func (s *State) markBehind(id string) {
+	if !slices.Contains(s.groups.behind, id) {
+		s.groups.behind = append(s.groups.behind, id)
+	}
+}
+
+// syncGroups marks every group as behind, once for each activation.
+func (s *State) syncGroups() {
+	if !s.groups.synced {
+		s.groups.synced = true
+		for _, id := range s.rowKeys(membershipRow) {
+			s.markBehind(id)
+		}
+	}
+}
+
+// groupSpace is how many more references the mailbox takes.
+func (s *State) groupSpace() int { return s.settings.MailboxEntries - s.groups.refs }
+
+func (s *State) listening() bool { return len(s.parked) > 0 || s.online() }
+
+// catchingUp reports whether a tick should go on adding entries.
+func (s *State) catchingUp() bool {
+	return len(s.groups.behind) > 0 && s.groupSpace() > 0 && s.listening()
+}
+
+// takesPush reports whether a Push continues the mailbox, so that the branch need not be read.
+func (s *State) takesPush(m group.Push) bool {
+	return s.listening() && s.groupSpace() >= len(m.Entries) && m.Entries[0].GetSeq() <= s.conv(m.Group).lastOrder+1 && s.isMember(m.Group)
+}
+
+// prepareGroups reads the branches of the groups that are behind, if the user can use
+// their entries now.
+func (s *State) prepareGroups(in actor.Input, rows actor.Rows) error {
+	s.groups.fetched = nil
+	wanted := false
+	switch m := in.(type) {
+	case *nodepb.Attach:
+		wanted = true
+	case *nodepb.Ask:
+		wanted = m.GetList() != nil || m.GetLinkDevice() != nil // what waits now is not for a new device
+	case group.Push:
+		if !s.takesPush(m) {
+			s.markBehind(m.Group)
+		}
+	case actor.Relayed:
+		if change := m.Step.GetMembershipChange(); change != nil {
+			s.markBehind(change.GetGroup())
+			return s.fetchGroups(rows, change.GetGroup())
+		}
+	}
+	if wanted {
+		s.syncGroups()
+	}
+	if len(s.groups.behind) == 0 || !wanted && !s.catchingUp() {
+		return nil
+	}
+	return s.fetchGroups(rows, s.groups.behind...)
+}
+
+func (s *State) fetchGroups(rows actor.Rows, ids ...string) error {
+	budget := group.Budget{Entries: min(limits.GroupCatchUp, s.groupSpace()), Bytes: limits.GroupCatchUpSize}
+	for _, id := range ids {
+		if err := s.needPeer(id, rows); err != nil {
+			return err
+		}
+		branch := rows.Local(group.BranchID(id))
+		if branch == nil {
+			continue // off the loop; Prepare runs again before the step
+		}
+		backlog := group.Backlog{}
+		if s.exists() {
+			var err error
+			if backlog, err = group.ReadBacklog(branch, s.id, s.account.GetCreated(), s.conv(id).lastOrder, &budget); err != nil {
+				return fmt.Errorf("user: read group %s: %w", id, err)
+			}
+		}
+		s.groups.fetched = append(s.groups.fetched, fetched{id, backlog})
+	}
+	return nil
+}
+
+// takeFetched adds what Prepare has read.
+func (t *stepper) takeFetched() {
+	for _, f := range t.groups.fetched {
+		c := t.conv(f.group)
+		if !f.More {
+			t.groups.behind = slices.DeleteFunc(t.groups.behind, func(id string) bool { return id == f.group })
+		}
+		t.addGroupEntries(c, f.Entries)
+		if f.UpTo > c.lastOrder || len(f.Missed) > 0 {
+			c.lastOrder, c.undelivered = max(c.lastOrder, f.UpTo), ranges.Union(c.undelivered, f.Missed)
+			t.groupChanged(c)
+		}
+		t.endMembership(c)
+	}
+	t.groups.fetched = nil
+}
+
+func (t *stepper) takePush(m group.Push) {
+	if t.takesPush(m) {
+		t.addGroupEntries(t.conv(m.Group), m.Entries)
+	} else if m.Entries[len(m.Entries)-1].GetSeq() > t.conv(m.Group).lastOrder && t.isMember(m.Group) {
+		t.markBehind(m.Group)
+	}
+}
+
+// addGroupEntries adds the entries after the cursor.
+func (t *stepper) addGroupEntries(c *conv, entries []*storepb.Entry) {
+	for _, e := range entries {
+		if e.GetSeq() <= c.lastOrder {
+			continue
+		}
+		c.lastOrder = e.GetSeq()
+		m := e.GetMessage()
+		ref := &storepb.GroupRef{Group: c.peer, Order: e.GetSeq(), Size: uint32(e.SizeVT()), Receipted: m != nil && m.GetFrom() != t.id}
+		var skip uint32
+		if m.GetFrom() == t.id {
+			skip = m.GetDevice()
+		}
+		switch {
+		case e.GetExpires() <= t.ctx.Expiry:
+			if ref.GetReceipted() {
+				c.lose(e.GetSeq())
+			}
+		case len(t.devices) == 1 && t.devices[0].number() == skip: // no device would ack it
+		default:
+			t.nextTimeSeen(max(m.GetTime(), e.GetGroupEvent().GetTime()))
+			t.appendRef(&storepb.Entry{Skip: skip, Expires: e.GetExpires(), Body: &storepb.Entry_GroupRef{GroupRef: ref}}, e)
+			c.group.refs = append(c.group.refs, e.GetSeq())
+			if ref.GetReceipted() {
+				c.open = append(c.open, e.GetSeq())
+				continue // the watermark waits for its ack
+			}
+		}
+		t.groupChanged(c)
+	}
+}
+
+// resolve returns a mailbox entry with the content of the log entry that it refers to.
+func resolve(ref, content *storepb.Entry) *storepb.Entry {
+	return &storepb.Entry{Seq: ref.GetSeq(), Skip: ref.GetSkip(), Expires: ref.GetExpires(), Body: content.GetBody()}
+}
+
+// forgetRef notes that a reference has left the mailbox.
+func (t *stepper) forgetRef(it item) {
+	c := t.conv(it.peer)
+	if i, ok := slices.BinarySearch(c.group.refs, it.order); ok {
+		c.group.refs = slices.Delete(c.group.refs, i, i+1)
+	}
+	t.groupChanged(c)
+}
+
+func (t *stepper) groupChanged(c *conv) {
+	if !c.group.dirty {
+		c.group.dirty = true
+		t.groups.changed = append(t.groups.changed, c)
+	}
+}
+
+// groupWatermark completes a group's watermark row, and tells the branch of it.
+func (t *stepper) groupWatermark(c *conv, w *storepb.Watermark) {
+	c.advance()
+	c.group.dirty = false
+	w.Delivered, w.Done = c.delivered, c.lastOrder
+	if len(c.group.refs) > 0 {
+		w.Done = c.group.refs[0] - 1
+	}
+	report := &storepb.Watermark{Delivered: w.GetDelivered(), Read: w.GetRead(), Undelivered: w.GetUndelivered(), Done: w.GetDone()}
+	t.effect(actor.Notify{To: group.BranchID(c.peer), Input: group.Progress{User: t.id, Watermark: report}})
+}
+
+// saveGroups writes the watermarks that the step has changed and not written.
+func (t *stepper) saveGroups() {
+	for _, c := range t.groups.changed {
+		if c.group.dirty {
+			t.progress(nil, nil, c.peer)
+		}
+	}
+	t.groups.changed = t.groups.changed[:0]
+}
