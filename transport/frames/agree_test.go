@@ -74,7 +74,7 @@ func FuzzJudgeSend(f *testing.F) {
 	f.Add(idText, "bob", "", int32(1), []byte("x"), uint32(2), int64(1), int32(5e8), int32(1), idText)
 	f.Add("", "g_", "g_1", int32(-1), []byte{}, uint32(0), int64(-1<<62), int32(-5), int32(9), "not-an-id")
 	f.Fuzz(func(t *testing.T, id, user, group string, kind int32, payload []byte, device uint32, seconds int64, nanos, push int32, reply string) {
-		to := With(user)
+		to := &clientpb.Conversation{Peer: &clientpb.Conversation_User{User: user}}
 		if group != "" {
 			to = &clientpb.Conversation{Peer: &clientpb.Conversation_Group{Group: group}}
 		}
@@ -93,7 +93,7 @@ func FuzzJudgeSend(f *testing.F) {
 			}
 			return
 		}
-		if group != "" || n.GetTo() != user || len(n.GetId()) != 16 || n.GetKind() == 0 || n.GetTtl() == 0 || !bytes.Equal(n.GetPayload(), payload) {
+		if !proto.Equal(With(n.GetTo()), to) || len(n.GetId()) != 16 || n.GetKind() == 0 || n.GetTtl() == 0 || !bytes.Equal(n.GetPayload(), payload) {
 			t.Fatalf("%v is taken for %v", s, n)
 		}
 	})

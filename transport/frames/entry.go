@@ -34,6 +34,8 @@ func EntryFrame(e *storepb.Entry, device uint32) (*clientpb.ServerFrame, error) 
 		return &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Receipt{Receipt: receipt(e.GetSeq(), b.Receipt)}}, nil
 	case *storepb.Entry_DeviceEvent:
 		return &clientpb.ServerFrame{Body: &clientpb.ServerFrame_DeviceEvent{DeviceEvent: deviceEvent(e.GetSeq(), b.DeviceEvent)}}, nil
+	case *storepb.Entry_GroupEvent:
+		return groupEventFrame(e.GetSeq(), b.GroupEvent)
 	default:
 		return nil, ErrUnknownEntry
 	}
@@ -95,7 +97,10 @@ func DeviceInfo(row *storepb.DeviceRow) *clientpb.DeviceInfo {
 	}
 }
 
-// With names the conversation with another user.
+// With names the conversation with a peer: another user, or a group.
 func With(peer string) *clientpb.Conversation {
+	if IsGroup(peer) {
+		return &clientpb.Conversation{Peer: &clientpb.Conversation_Group{Group: peer}}
+	}
 	return &clientpb.Conversation{Peer: &clientpb.Conversation_User{User: peer}}
 }

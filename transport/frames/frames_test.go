@@ -261,7 +261,7 @@ func TestNewSend(t *testing.T) {
 		{"no id", &clientpb.Send{To: bob}, "invalid_argument send.id: must be a UUID"},
 		{"no to", &clientpb.Send{Id: idText}, "invalid_argument send.to: must name a user or a group"},
 		{"bad user", &clientpb.Send{Id: idText, To: With("b b")}, "invalid_argument send.to.user: may hold only"},
-		{"group", &clientpb.Send{Id: idText, To: &clientpb.Conversation{Peer: &clientpb.Conversation_Group{Group: "g_1"}}}, "permission_denied send.to.group: you are not a member"},
+		{"group", &clientpb.Send{Id: idText, To: &clientpb.Conversation{Peer: &clientpb.Conversation_Group{Group: "g_1"}}}, ""},
 		{"bad group", &clientpb.Send{Id: idText, To: &clientpb.Conversation{Peer: &clientpb.Conversation_Group{Group: "x"}}}, "invalid_argument send.to.group: must begin with g_"},
 		{"kind", &clientpb.Send{Id: idText, To: bob, Kind: 99}, "invalid_argument send.kind: must be one of TEXT"},
 		{"push", &clientpb.Send{Id: idText, To: bob, Push: 99}, "invalid_argument send.push: must be one of"},

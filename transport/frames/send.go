@@ -55,8 +55,8 @@ func NewSend(s *clientpb.Send, path string) (*nodepb.Send, *nodepb.Fault) {
 	return out, nil
 }
 
-// Peer returns the other user of a conversation. A fault names path+field, such as "send.to".
-// A group is refused: only members may send to one, and no group has members.
+// Peer returns the other user of a conversation, or its group. A fault names path+field, such
+// as "send.to". The caller checks the feature level for a group: see [RefuseGroup].
 func Peer(c *clientpb.Conversation, path, field string) (string, *nodepb.Fault) {
 	switch p := c.GetPeer().(type) {
 	case *clientpb.Conversation_User:
@@ -68,7 +68,7 @@ func Peer(c *clientpb.Conversation, path, field string) (string, *nodepb.Fault) 
 		if err := ident.CheckGroup(p.Group); err != nil {
 			return "", invalid(path+field+".group", "%v", err)
 		}
-		return "", fault.New(fault.PermissionDenied, "", "%s%s.group: you are not a member", path, field)
+		return p.Group, nil
 	default:
 		return "", invalid(path+field, "must name a user or a group")
 	}

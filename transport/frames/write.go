@@ -90,7 +90,8 @@ const (
 
 	rangeFirst, rangeLast    = 1, 2
 	deviceUser, deviceDevice = 1, 2
-	conversationUser         = 1
+
+	conversationUser, conversationGroup = 1, 2
 )
 
 // oneTag is the size of a tag whose number is below 16, as all here are.
@@ -159,14 +160,17 @@ func appendReceipt(dst []byte, seq uint64, r *storepb.Receipt) []byte {
 
 func sizeRange(g *storepb.Range) int { return sizeVarint(g.GetFirst()) + sizeVarint(g.GetLast()) }
 
-// sizePeer and appendPeer encode a conversation with a user as a field. A oneof is written
-// even when it is empty.
+// sizePeer and appendPeer encode a conversation as a field. A oneof is written even
+// when it is empty.
 func sizePeer(peer string) int {
 	return oneTag + protowire.SizeBytes(oneTag+protowire.SizeBytes(len(peer)))
 }
 
 func appendPeer(dst []byte, field protowire.Number, peer string) []byte {
 	dst = appendHead(dst, field, oneTag+protowire.SizeBytes(len(peer)))
+	if IsGroup(peer) {
+		return append(appendHead(dst, conversationGroup, len(peer)), peer...)
+	}
 	return append(appendHead(dst, conversationUser, len(peer)), peer...)
 }
 

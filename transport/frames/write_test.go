@@ -47,7 +47,7 @@ type values struct{ *rand.Rand }
 func (v values) number() uint64 { return v.Uint64() >> v.IntN(64) * uint64(v.IntN(2)) }
 
 func (v values) user() string {
-	return []string{"", "alice", "+4915112345678", "a\"b", "a\\b", "\x1f\x7f", "жук"}[v.IntN(7)]
+	return []string{"", "alice", "+4915112345678", "a\"b", "a\\b", "\x1f\x7f", "жук", "g_01h"}[v.IntN(8)]
 }
 
 func (v values) id(t *testing.T) []byte { return id(t)[:16*v.IntN(2)] }

@@ -95,11 +95,15 @@ func (o *object) from(user string, device uint32) {
 	o.close()
 }
 
-// peer writes the conversation with a user. A oneof is written even when it is empty.
-func (o *object) peer(user string) {
+// peer writes the conversation with a user or a group. A oneof is written even when it is empty.
+func (o *object) peer(peer string) {
 	o.open("conversation")
-	o.name("user")
-	o.dst = append(append(append(o.dst, '"'), user...), '"')
+	if IsGroup(peer) {
+		o.name("group")
+	} else {
+		o.name("user")
+	}
+	o.dst = append(append(append(o.dst, '"'), peer...), '"')
 	o.close()
 }
 

@@ -105,6 +105,109 @@ func (Kind) EnumDescriptor() ([]byte, []int) {
 	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{0}
 }
 
+// Role of a member. A group has one owner.
+type Role int32
+
+const (
+	Role_ROLE_UNSPECIFIED Role = 0
+	Role_OWNER            Role = 1
+	Role_ADMIN            Role = 2
+	Role_MEMBER           Role = 3
+)
+
+// Enum value maps for Role.
+var (
+	Role_name = map[int32]string{
+		0: "ROLE_UNSPECIFIED",
+		1: "OWNER",
+		2: "ADMIN",
+		3: "MEMBER",
+	}
+	Role_value = map[string]int32{
+		"ROLE_UNSPECIFIED": 0,
+		"OWNER":            1,
+		"ADMIN":            2,
+		"MEMBER":           3,
+	}
+)
+
+func (x Role) Enum() *Role {
+	p := new(Role)
+	*p = x
+	return p
+}
+
+func (x Role) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Role) Descriptor() protoreflect.EnumDescriptor {
+	return file_rookery_client_v1_client_proto_enumTypes[1].Descriptor()
+}
+
+func (Role) Type() protoreflect.EnumType {
+	return &file_rookery_client_v1_client_proto_enumTypes[1]
+}
+
+func (x Role) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Role.Descriptor instead.
+func (Role) EnumDescriptor() ([]byte, []int) {
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{1}
+}
+
+// Who names the members that may do something. ADMINS includes the owner.
+type Who int32
+
+const (
+	Who_WHO_UNSPECIFIED Who = 0
+	Who_EVERYONE        Who = 1
+	Who_ADMINS          Who = 2
+)
+
+// Enum value maps for Who.
+var (
+	Who_name = map[int32]string{
+		0: "WHO_UNSPECIFIED",
+		1: "EVERYONE",
+		2: "ADMINS",
+	}
+	Who_value = map[string]int32{
+		"WHO_UNSPECIFIED": 0,
+		"EVERYONE":        1,
+		"ADMINS":          2,
+	}
+)
+
+func (x Who) Enum() *Who {
+	p := new(Who)
+	*p = x
+	return p
+}
+
+func (x Who) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Who) Descriptor() protoreflect.EnumDescriptor {
+	return file_rookery_client_v1_client_proto_enumTypes[2].Descriptor()
+}
+
+func (Who) Type() protoreflect.EnumType {
+	return &file_rookery_client_v1_client_proto_enumTypes[2]
+}
+
+func (x Who) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Who.Descriptor instead.
+func (Who) EnumDescriptor() ([]byte, []int) {
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{2}
+}
+
 type Send_Push int32
 
 const (
@@ -141,11 +244,11 @@ func (x Send_Push) String() string {
 }
 
 func (Send_Push) Descriptor() protoreflect.EnumDescriptor {
-	return file_rookery_client_v1_client_proto_enumTypes[1].Descriptor()
+	return file_rookery_client_v1_client_proto_enumTypes[3].Descriptor()
 }
 
 func (Send_Push) Type() protoreflect.EnumType {
-	return &file_rookery_client_v1_client_proto_enumTypes[1]
+	return &file_rookery_client_v1_client_proto_enumTypes[3]
 }
 
 func (x Send_Push) Number() protoreflect.EnumNumber {
@@ -356,6 +459,7 @@ type ServerFrame struct {
 	//	*ServerFrame_Sent
 	//	*ServerFrame_Deliver
 	//	*ServerFrame_Receipt
+	//	*ServerFrame_GroupEvent
 	//	*ServerFrame_DeviceEvent
 	//	*ServerFrame_Presence
 	//	*ServerFrame_Typing
@@ -444,6 +548,15 @@ func (x *ServerFrame) GetReceipt() *Receipt {
 	if x != nil {
 		if x, ok := x.Body.(*ServerFrame_Receipt); ok {
 			return x.Receipt
+		}
+	}
+	return nil
+}
+
+func (x *ServerFrame) GetGroupEvent() *GroupEvent {
+	if x != nil {
+		if x, ok := x.Body.(*ServerFrame_GroupEvent); ok {
+			return x.GroupEvent
 		}
 	}
 	return nil
@@ -541,6 +654,10 @@ type ServerFrame_Receipt struct {
 	Receipt *Receipt `protobuf:"bytes,5,opt,name=receipt,proto3,oneof"`
 }
 
+type ServerFrame_GroupEvent struct {
+	GroupEvent *GroupEvent `protobuf:"bytes,6,opt,name=group_event,json=groupEvent,proto3,oneof"`
+}
+
 type ServerFrame_DeviceEvent struct {
 	DeviceEvent *DeviceEvent `protobuf:"bytes,7,opt,name=device_event,json=deviceEvent,proto3,oneof"`
 }
@@ -580,6 +697,8 @@ func (*ServerFrame_Sent) isServerFrame_Body() {}
 func (*ServerFrame_Deliver) isServerFrame_Body() {}
 
 func (*ServerFrame_Receipt) isServerFrame_Body() {}
+
+func (*ServerFrame_GroupEvent) isServerFrame_Body() {}
 
 func (*ServerFrame_DeviceEvent) isServerFrame_Body() {}
 
@@ -1788,12 +1907,13 @@ func (x *Range) GetLast() uint64 {
 
 // Receipt carries watermarks of order; they never decrease.
 type Receipt struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Seq           uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
-	Conversation  *Conversation          `protobuf:"bytes,2,opt,name=conversation,proto3" json:"conversation,omitempty"`
-	By            string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
-	DeliveredUpTo uint64                 `protobuf:"varint,4,opt,name=delivered_up_to,json=deliveredUpTo,proto3" json:"delivered_up_to,omitempty"`
-	ReadUpTo      uint64                 `protobuf:"varint,5,opt,name=read_up_to,json=readUpTo,proto3" json:"read_up_to,omitempty"`
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Seq          uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
+	Conversation *Conversation          `protobuf:"bytes,2,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	// by is a user, or the id of a group for all of its other members.
+	By            string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
+	DeliveredUpTo uint64 `protobuf:"varint,4,opt,name=delivered_up_to,json=deliveredUpTo,proto3" json:"delivered_up_to,omitempty"`
+	ReadUpTo      uint64 `protobuf:"varint,5,opt,name=read_up_to,json=readUpTo,proto3" json:"read_up_to,omitempty"`
 	// undelivered are the orders at or below delivered_up_to that no device acked.
 	Undelivered   []*Range `protobuf:"bytes,6,rep,name=undelivered,proto3" json:"undelivered,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1872,6 +1992,250 @@ func (x *Receipt) GetUndelivered() []*Range {
 	return nil
 }
 
+// GroupEvent reports a change of a group. Events and messages share the
+// group's order.
+type GroupEvent struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// seq is absent in a group's history.
+	Seq   uint64 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
+	Group string `protobuf:"bytes,2,opt,name=group,proto3" json:"group,omitempty"`
+	Order uint64 `protobuf:"varint,3,opt,name=order,proto3" json:"order,omitempty"`
+	Time  uint64 `protobuf:"varint,4,opt,name=time,proto3" json:"time,omitempty"`
+	// by is the user who made the change. It is absent when the server chose a
+	// new owner.
+	By string `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`
+	// Types that are valid to be assigned to Change:
+	//
+	//	*GroupEvent_Created_
+	//	*GroupEvent_Added_
+	//	*GroupEvent_Removed_
+	//	*GroupEvent_RoleChanged_
+	//	*GroupEvent_Updated_
+	//	*GroupEvent_Deleted_
+	Change        isGroupEvent_Change `protobuf_oneof:"change"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupEvent) Reset() {
+	*x = GroupEvent{}
+	mi := &file_rookery_client_v1_client_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupEvent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupEvent) ProtoMessage() {}
+
+func (x *GroupEvent) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_client_v1_client_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupEvent.ProtoReflect.Descriptor instead.
+func (*GroupEvent) Descriptor() ([]byte, []int) {
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *GroupEvent) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *GroupEvent) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *GroupEvent) GetOrder() uint64 {
+	if x != nil {
+		return x.Order
+	}
+	return 0
+}
+
+func (x *GroupEvent) GetTime() uint64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
+func (x *GroupEvent) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *GroupEvent) GetChange() isGroupEvent_Change {
+	if x != nil {
+		return x.Change
+	}
+	return nil
+}
+
+func (x *GroupEvent) GetCreated() *GroupEvent_Created {
+	if x != nil {
+		if x, ok := x.Change.(*GroupEvent_Created_); ok {
+			return x.Created
+		}
+	}
+	return nil
+}
+
+func (x *GroupEvent) GetAdded() *GroupEvent_Added {
+	if x != nil {
+		if x, ok := x.Change.(*GroupEvent_Added_); ok {
+			return x.Added
+		}
+	}
+	return nil
+}
+
+func (x *GroupEvent) GetRemoved() *GroupEvent_Removed {
+	if x != nil {
+		if x, ok := x.Change.(*GroupEvent_Removed_); ok {
+			return x.Removed
+		}
+	}
+	return nil
+}
+
+func (x *GroupEvent) GetRoleChanged() *GroupEvent_RoleChanged {
+	if x != nil {
+		if x, ok := x.Change.(*GroupEvent_RoleChanged_); ok {
+			return x.RoleChanged
+		}
+	}
+	return nil
+}
+
+func (x *GroupEvent) GetUpdated() *GroupEvent_Updated {
+	if x != nil {
+		if x, ok := x.Change.(*GroupEvent_Updated_); ok {
+			return x.Updated
+		}
+	}
+	return nil
+}
+
+func (x *GroupEvent) GetDeleted() *GroupEvent_Deleted {
+	if x != nil {
+		if x, ok := x.Change.(*GroupEvent_Deleted_); ok {
+			return x.Deleted
+		}
+	}
+	return nil
+}
+
+type isGroupEvent_Change interface {
+	isGroupEvent_Change()
+}
+
+type GroupEvent_Created_ struct {
+	Created *GroupEvent_Created `protobuf:"bytes,6,opt,name=created,proto3,oneof"`
+}
+
+type GroupEvent_Added_ struct {
+	Added *GroupEvent_Added `protobuf:"bytes,7,opt,name=added,proto3,oneof"`
+}
+
+type GroupEvent_Removed_ struct {
+	Removed *GroupEvent_Removed `protobuf:"bytes,8,opt,name=removed,proto3,oneof"`
+}
+
+type GroupEvent_RoleChanged_ struct {
+	RoleChanged *GroupEvent_RoleChanged `protobuf:"bytes,9,opt,name=role_changed,json=roleChanged,proto3,oneof"`
+}
+
+type GroupEvent_Updated_ struct {
+	Updated *GroupEvent_Updated `protobuf:"bytes,10,opt,name=updated,proto3,oneof"`
+}
+
+type GroupEvent_Deleted_ struct {
+	Deleted *GroupEvent_Deleted `protobuf:"bytes,11,opt,name=deleted,proto3,oneof"`
+}
+
+func (*GroupEvent_Created_) isGroupEvent_Change() {}
+
+func (*GroupEvent_Added_) isGroupEvent_Change() {}
+
+func (*GroupEvent_Removed_) isGroupEvent_Change() {}
+
+func (*GroupEvent_RoleChanged_) isGroupEvent_Change() {}
+
+func (*GroupEvent_Updated_) isGroupEvent_Change() {}
+
+func (*GroupEvent_Deleted_) isGroupEvent_Change() {}
+
+// GroupMember is a member of a group.
+type GroupMember struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	User          string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	Role          Role                   `protobuf:"varint,2,opt,name=role,proto3,enum=rookery.client.v1.Role" json:"role,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupMember) Reset() {
+	*x = GroupMember{}
+	mi := &file_rookery_client_v1_client_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupMember) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupMember) ProtoMessage() {}
+
+func (x *GroupMember) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_client_v1_client_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupMember.ProtoReflect.Descriptor instead.
+func (*GroupMember) Descriptor() ([]byte, []int) {
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *GroupMember) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *GroupMember) GetRole() Role {
+	if x != nil {
+		return x.Role
+	}
+	return Role_ROLE_UNSPECIFIED
+}
+
 // DeviceEvent reports that this user's devices changed.
 type DeviceEvent struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1884,7 +2248,7 @@ type DeviceEvent struct {
 
 func (x *DeviceEvent) Reset() {
 	*x = DeviceEvent{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[20]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1896,7 +2260,7 @@ func (x *DeviceEvent) String() string {
 func (*DeviceEvent) ProtoMessage() {}
 
 func (x *DeviceEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[20]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1909,7 +2273,7 @@ func (x *DeviceEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceEvent.ProtoReflect.Descriptor instead.
 func (*DeviceEvent) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{20}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DeviceEvent) GetSeq() uint64 {
@@ -1945,7 +2309,7 @@ type DeviceInfo struct {
 
 func (x *DeviceInfo) Reset() {
 	*x = DeviceInfo{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[21]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1957,7 +2321,7 @@ func (x *DeviceInfo) String() string {
 func (*DeviceInfo) ProtoMessage() {}
 
 func (x *DeviceInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[21]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1970,7 +2334,7 @@ func (x *DeviceInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceInfo.ProtoReflect.Descriptor instead.
 func (*DeviceInfo) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{21}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DeviceInfo) GetDevice() uint32 {
@@ -2007,7 +2371,7 @@ type Presence struct {
 
 func (x *Presence) Reset() {
 	*x = Presence{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[22]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2019,7 +2383,7 @@ func (x *Presence) String() string {
 func (*Presence) ProtoMessage() {}
 
 func (x *Presence) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[22]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2032,7 +2396,7 @@ func (x *Presence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Presence.ProtoReflect.Descriptor instead.
 func (*Presence) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{22}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Presence) GetUser() string {
@@ -2068,7 +2432,7 @@ type TypingNotice struct {
 
 func (x *TypingNotice) Reset() {
 	*x = TypingNotice{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[23]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2080,7 +2444,7 @@ func (x *TypingNotice) String() string {
 func (*TypingNotice) ProtoMessage() {}
 
 func (x *TypingNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[23]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2093,7 +2457,7 @@ func (x *TypingNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TypingNotice.ProtoReflect.Descriptor instead.
 func (*TypingNotice) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{23}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *TypingNotice) GetFrom() *Device {
@@ -2128,7 +2492,7 @@ type Signal struct {
 
 func (x *Signal) Reset() {
 	*x = Signal{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[24]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2140,7 +2504,7 @@ func (x *Signal) String() string {
 func (*Signal) ProtoMessage() {}
 
 func (x *Signal) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[24]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2153,7 +2517,7 @@ func (x *Signal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signal.ProtoReflect.Descriptor instead.
 func (*Signal) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{24}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Signal) GetFrom() *Device {
@@ -2181,7 +2545,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[25]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2193,7 +2557,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[25]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2206,7 +2570,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{25}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Drained) GetSeq() uint64 {
@@ -2225,7 +2589,7 @@ type Pong struct {
 
 func (x *Pong) Reset() {
 	*x = Pong{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[26]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2237,7 +2601,7 @@ func (x *Pong) String() string {
 func (*Pong) ProtoMessage() {}
 
 func (x *Pong) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[26]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2250,7 +2614,7 @@ func (x *Pong) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pong.ProtoReflect.Descriptor instead.
 func (*Pong) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{26}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{28}
 }
 
 // Error answers one frame. A send that gets one was definitely not accepted.
@@ -2275,7 +2639,7 @@ type Error struct {
 
 func (x *Error) Reset() {
 	*x = Error{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[27]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2287,7 +2651,7 @@ func (x *Error) String() string {
 func (*Error) ProtoMessage() {}
 
 func (x *Error) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[27]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2300,7 +2664,7 @@ func (x *Error) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Error.ProtoReflect.Descriptor instead.
 func (*Error) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{27}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Error) GetId() string {
@@ -2371,7 +2735,7 @@ type GoAway struct {
 
 func (x *GoAway) Reset() {
 	*x = GoAway{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[28]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2383,7 +2747,7 @@ func (x *GoAway) String() string {
 func (*GoAway) ProtoMessage() {}
 
 func (x *GoAway) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[28]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2396,7 +2760,7 @@ func (x *GoAway) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GoAway.ProtoReflect.Descriptor instead.
 func (*GoAway) Descriptor() ([]byte, []int) {
-	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{28}
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *GoAway) GetReason() string {
@@ -2420,6 +2784,350 @@ func (x *GoAway) GetAlternates() []string {
 	return nil
 }
 
+// Created is the first entry of every group.
+type GroupEvent_Created struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Name        string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Description string                 `protobuf:"bytes,2,opt,name=description,proto3" json:"description,omitempty"`
+	Icon        string                 `protobuf:"bytes,3,opt,name=icon,proto3" json:"icon,omitempty"`
+	WhoMaySend  Who                    `protobuf:"varint,4,opt,name=who_may_send,json=whoMaySend,proto3,enum=rookery.client.v1.Who" json:"who_may_send,omitempty"`
+	WhoMayAdd   Who                    `protobuf:"varint,5,opt,name=who_may_add,json=whoMayAdd,proto3,enum=rookery.client.v1.Who" json:"who_may_add,omitempty"`
+	// members include the owner.
+	Members       []*GroupMember `protobuf:"bytes,6,rep,name=members,proto3" json:"members,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupEvent_Created) Reset() {
+	*x = GroupEvent_Created{}
+	mi := &file_rookery_client_v1_client_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupEvent_Created) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupEvent_Created) ProtoMessage() {}
+
+func (x *GroupEvent_Created) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_client_v1_client_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupEvent_Created.ProtoReflect.Descriptor instead.
+func (*GroupEvent_Created) Descriptor() ([]byte, []int) {
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{20, 0}
+}
+
+func (x *GroupEvent_Created) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *GroupEvent_Created) GetDescription() string {
+	if x != nil {
+		return x.Description
+	}
+	return ""
+}
+
+func (x *GroupEvent_Created) GetIcon() string {
+	if x != nil {
+		return x.Icon
+	}
+	return ""
+}
+
+func (x *GroupEvent_Created) GetWhoMaySend() Who {
+	if x != nil {
+		return x.WhoMaySend
+	}
+	return Who_WHO_UNSPECIFIED
+}
+
+func (x *GroupEvent_Created) GetWhoMayAdd() Who {
+	if x != nil {
+		return x.WhoMayAdd
+	}
+	return Who_WHO_UNSPECIFIED
+}
+
+func (x *GroupEvent_Created) GetMembers() []*GroupMember {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+// Added names users who were added or joined by invitation.
+type GroupEvent_Added struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Users []string               `protobuf:"bytes,1,rep,name=users,proto3" json:"users,omitempty"`
+	// roles holds those of the users whose role is not MEMBER.
+	Roles         map[string]Role `protobuf:"bytes,2,rep,name=roles,proto3" json:"roles,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value,enum=rookery.client.v1.Role"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupEvent_Added) Reset() {
+	*x = GroupEvent_Added{}
+	mi := &file_rookery_client_v1_client_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupEvent_Added) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupEvent_Added) ProtoMessage() {}
+
+func (x *GroupEvent_Added) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_client_v1_client_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupEvent_Added.ProtoReflect.Descriptor instead.
+func (*GroupEvent_Added) Descriptor() ([]byte, []int) {
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{20, 1}
+}
+
+func (x *GroupEvent_Added) GetUsers() []string {
+	if x != nil {
+		return x.Users
+	}
+	return nil
+}
+
+func (x *GroupEvent_Added) GetRoles() map[string]Role {
+	if x != nil {
+		return x.Roles
+	}
+	return nil
+}
+
+// Removed names users who were removed or left.
+type GroupEvent_Removed struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Users         []string               `protobuf:"bytes,1,rep,name=users,proto3" json:"users,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupEvent_Removed) Reset() {
+	*x = GroupEvent_Removed{}
+	mi := &file_rookery_client_v1_client_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupEvent_Removed) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupEvent_Removed) ProtoMessage() {}
+
+func (x *GroupEvent_Removed) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_client_v1_client_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupEvent_Removed.ProtoReflect.Descriptor instead.
+func (*GroupEvent_Removed) Descriptor() ([]byte, []int) {
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{20, 2}
+}
+
+func (x *GroupEvent_Removed) GetUsers() []string {
+	if x != nil {
+		return x.Users
+	}
+	return nil
+}
+
+// RoleChanged names members with their new roles.
+type GroupEvent_RoleChanged struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Members       []*GroupMember         `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupEvent_RoleChanged) Reset() {
+	*x = GroupEvent_RoleChanged{}
+	mi := &file_rookery_client_v1_client_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupEvent_RoleChanged) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupEvent_RoleChanged) ProtoMessage() {}
+
+func (x *GroupEvent_RoleChanged) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_client_v1_client_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupEvent_RoleChanged.ProtoReflect.Descriptor instead.
+func (*GroupEvent_RoleChanged) Descriptor() ([]byte, []int) {
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{20, 3}
+}
+
+func (x *GroupEvent_RoleChanged) GetMembers() []*GroupMember {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+// Updated holds all settings after the change. An absent text is empty.
+type GroupEvent_Updated struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Description   string                 `protobuf:"bytes,2,opt,name=description,proto3" json:"description,omitempty"`
+	Icon          string                 `protobuf:"bytes,3,opt,name=icon,proto3" json:"icon,omitempty"`
+	WhoMaySend    Who                    `protobuf:"varint,4,opt,name=who_may_send,json=whoMaySend,proto3,enum=rookery.client.v1.Who" json:"who_may_send,omitempty"`
+	WhoMayAdd     Who                    `protobuf:"varint,5,opt,name=who_may_add,json=whoMayAdd,proto3,enum=rookery.client.v1.Who" json:"who_may_add,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupEvent_Updated) Reset() {
+	*x = GroupEvent_Updated{}
+	mi := &file_rookery_client_v1_client_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupEvent_Updated) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupEvent_Updated) ProtoMessage() {}
+
+func (x *GroupEvent_Updated) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_client_v1_client_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupEvent_Updated.ProtoReflect.Descriptor instead.
+func (*GroupEvent_Updated) Descriptor() ([]byte, []int) {
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{20, 4}
+}
+
+func (x *GroupEvent_Updated) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *GroupEvent_Updated) GetDescription() string {
+	if x != nil {
+		return x.Description
+	}
+	return ""
+}
+
+func (x *GroupEvent_Updated) GetIcon() string {
+	if x != nil {
+		return x.Icon
+	}
+	return ""
+}
+
+func (x *GroupEvent_Updated) GetWhoMaySend() Who {
+	if x != nil {
+		return x.WhoMaySend
+	}
+	return Who_WHO_UNSPECIFIED
+}
+
+func (x *GroupEvent_Updated) GetWhoMayAdd() Who {
+	if x != nil {
+		return x.WhoMayAdd
+	}
+	return Who_WHO_UNSPECIFIED
+}
+
+// Deleted is the last entry of a group.
+type GroupEvent_Deleted struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupEvent_Deleted) Reset() {
+	*x = GroupEvent_Deleted{}
+	mi := &file_rookery_client_v1_client_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupEvent_Deleted) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupEvent_Deleted) ProtoMessage() {}
+
+func (x *GroupEvent_Deleted) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_client_v1_client_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupEvent_Deleted.ProtoReflect.Descriptor instead.
+func (*GroupEvent_Deleted) Descriptor() ([]byte, []int) {
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{20, 5}
+}
+
 var File_rookery_client_v1_client_proto protoreflect.FileDescriptor
 
 const file_rookery_client_v1_client_proto_rawDesc = "" +
@@ -2436,13 +3144,15 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\tsignal_to\x18\t \x01(\v2\x1b.rookery.client.v1.SignalToH\x00R\bsignalTo\x12-\n" +
 	"\x04ping\x18\n" +
 	" \x01(\v2\x17.rookery.client.v1.PingH\x00R\x04pingB\x06\n" +
-	"\x04bodyJ\x04\b\b\x10\t\"\xc9\x05\n" +
+	"\x04bodyJ\x04\b\b\x10\t\"\x85\x06\n" +
 	"\vServerFrame\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\rR\x03ref\x126\n" +
 	"\awelcome\x18\x02 \x01(\v2\x1a.rookery.client.v1.WelcomeH\x00R\awelcome\x12-\n" +
 	"\x04sent\x18\x03 \x01(\v2\x17.rookery.client.v1.SentH\x00R\x04sent\x126\n" +
 	"\adeliver\x18\x04 \x01(\v2\x1a.rookery.client.v1.DeliverH\x00R\adeliver\x126\n" +
-	"\areceipt\x18\x05 \x01(\v2\x1a.rookery.client.v1.ReceiptH\x00R\areceipt\x12C\n" +
+	"\areceipt\x18\x05 \x01(\v2\x1a.rookery.client.v1.ReceiptH\x00R\areceipt\x12@\n" +
+	"\vgroup_event\x18\x06 \x01(\v2\x1d.rookery.client.v1.GroupEventH\x00R\n" +
+	"groupEvent\x12C\n" +
 	"\fdevice_event\x18\a \x01(\v2\x1e.rookery.client.v1.DeviceEventH\x00R\vdeviceEvent\x129\n" +
 	"\bpresence\x18\b \x01(\v2\x1b.rookery.client.v1.PresenceH\x00R\bpresence\x129\n" +
 	"\x06typing\x18\t \x01(\v2\x1f.rookery.client.v1.TypingNoticeH\x00R\x06typing\x123\n" +
@@ -2452,7 +3162,7 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x04pong\x18\f \x01(\v2\x17.rookery.client.v1.PongH\x00R\x04pong\x120\n" +
 	"\x05error\x18\r \x01(\v2\x18.rookery.client.v1.ErrorH\x00R\x05error\x124\n" +
 	"\ago_away\x18\x0e \x01(\v2\x19.rookery.client.v1.GoAwayH\x00R\x06goAwayB\x06\n" +
-	"\x04bodyJ\x04\b\x06\x10\aJ\x04\b\x0f\x10\x10\"D\n" +
+	"\x04bodyJ\x04\b\x0f\x10\x10\"D\n" +
 	"\fConversation\x12\x14\n" +
 	"\x04user\x18\x01 \x01(\tH\x00R\x04user\x12\x16\n" +
 	"\x05group\x18\x02 \x01(\tH\x00R\x05groupB\x06\n" +
@@ -2551,7 +3261,53 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x0fdelivered_up_to\x18\x04 \x01(\x04R\rdeliveredUpTo\x12\x1c\n" +
 	"\n" +
 	"read_up_to\x18\x05 \x01(\x04R\breadUpTo\x12:\n" +
-	"\vundelivered\x18\x06 \x03(\v2\x18.rookery.client.v1.RangeR\vundelivered\"r\n" +
+	"\vundelivered\x18\x06 \x03(\v2\x18.rookery.client.v1.RangeR\vundelivered\"\x89\n" +
+	"\n" +
+	"\n" +
+	"GroupEvent\x12\x10\n" +
+	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x14\n" +
+	"\x05group\x18\x02 \x01(\tR\x05group\x12\x14\n" +
+	"\x05order\x18\x03 \x01(\x04R\x05order\x12\x12\n" +
+	"\x04time\x18\x04 \x01(\x04R\x04time\x12\x0e\n" +
+	"\x02by\x18\x05 \x01(\tR\x02by\x12A\n" +
+	"\acreated\x18\x06 \x01(\v2%.rookery.client.v1.GroupEvent.CreatedH\x00R\acreated\x12;\n" +
+	"\x05added\x18\a \x01(\v2#.rookery.client.v1.GroupEvent.AddedH\x00R\x05added\x12A\n" +
+	"\aremoved\x18\b \x01(\v2%.rookery.client.v1.GroupEvent.RemovedH\x00R\aremoved\x12N\n" +
+	"\frole_changed\x18\t \x01(\v2).rookery.client.v1.GroupEvent.RoleChangedH\x00R\vroleChanged\x12A\n" +
+	"\aupdated\x18\n" +
+	" \x01(\v2%.rookery.client.v1.GroupEvent.UpdatedH\x00R\aupdated\x12A\n" +
+	"\adeleted\x18\v \x01(\v2%.rookery.client.v1.GroupEvent.DeletedH\x00R\adeleted\x1a\xff\x01\n" +
+	"\aCreated\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
+	"\vdescription\x18\x02 \x01(\tR\vdescription\x12\x12\n" +
+	"\x04icon\x18\x03 \x01(\tR\x04icon\x128\n" +
+	"\fwho_may_send\x18\x04 \x01(\x0e2\x16.rookery.client.v1.WhoR\n" +
+	"whoMaySend\x126\n" +
+	"\vwho_may_add\x18\x05 \x01(\x0e2\x16.rookery.client.v1.WhoR\twhoMayAdd\x128\n" +
+	"\amembers\x18\x06 \x03(\v2\x1e.rookery.client.v1.GroupMemberR\amembers\x1a\xb6\x01\n" +
+	"\x05Added\x12\x14\n" +
+	"\x05users\x18\x01 \x03(\tR\x05users\x12D\n" +
+	"\x05roles\x18\x02 \x03(\v2..rookery.client.v1.GroupEvent.Added.RolesEntryR\x05roles\x1aQ\n" +
+	"\n" +
+	"RolesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12-\n" +
+	"\x05value\x18\x02 \x01(\x0e2\x17.rookery.client.v1.RoleR\x05value:\x028\x01\x1a\x1f\n" +
+	"\aRemoved\x12\x14\n" +
+	"\x05users\x18\x01 \x03(\tR\x05users\x1aG\n" +
+	"\vRoleChanged\x128\n" +
+	"\amembers\x18\x01 \x03(\v2\x1e.rookery.client.v1.GroupMemberR\amembers\x1a\xc5\x01\n" +
+	"\aUpdated\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
+	"\vdescription\x18\x02 \x01(\tR\vdescription\x12\x12\n" +
+	"\x04icon\x18\x03 \x01(\tR\x04icon\x128\n" +
+	"\fwho_may_send\x18\x04 \x01(\x0e2\x16.rookery.client.v1.WhoR\n" +
+	"whoMaySend\x126\n" +
+	"\vwho_may_add\x18\x05 \x01(\x0e2\x16.rookery.client.v1.WhoR\twhoMayAdd\x1a\t\n" +
+	"\aDeletedB\b\n" +
+	"\x06change\"N\n" +
+	"\vGroupMember\x12\x12\n" +
+	"\x04user\x18\x01 \x01(\tR\x04user\x12+\n" +
+	"\x04role\x18\x02 \x01(\x0e2\x17.rookery.client.v1.RoleR\x04role\"r\n" +
 	"\vDeviceEvent\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x125\n" +
 	"\x06linked\x18\x02 \x03(\v2\x1d.rookery.client.v1.DeviceInfoR\x06linked\x12\x1a\n" +
@@ -2605,7 +3361,18 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x06STATUS\x10\b\x12\r\n" +
 	"\tENCRYPTED\x10\t\x12\v\n" +
 	"\aCONTROL\x10\n" +
-	"B@Z>github.com/rookery-im/rookery/proto/rookery/client/v1;clientpbb\x06proto3"
+	"*>\n" +
+	"\x04Role\x12\x14\n" +
+	"\x10ROLE_UNSPECIFIED\x10\x00\x12\t\n" +
+	"\x05OWNER\x10\x01\x12\t\n" +
+	"\x05ADMIN\x10\x02\x12\n" +
+	"\n" +
+	"\x06MEMBER\x10\x03*4\n" +
+	"\x03Who\x12\x13\n" +
+	"\x0fWHO_UNSPECIFIED\x10\x00\x12\f\n" +
+	"\bEVERYONE\x10\x01\x12\n" +
+	"\n" +
+	"\x06ADMINS\x10\x02B@Z>github.com/rookery-im/rookery/proto/rookery/client/v1;clientpbb\x06proto3"
 
 var (
 	file_rookery_client_v1_client_proto_rawDescOnce sync.Once
@@ -2619,99 +3386,126 @@ func file_rookery_client_v1_client_proto_rawDescGZIP() []byte {
 	return file_rookery_client_v1_client_proto_rawDescData
 }
 
-var file_rookery_client_v1_client_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_rookery_client_v1_client_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
+var file_rookery_client_v1_client_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
+var file_rookery_client_v1_client_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
 var file_rookery_client_v1_client_proto_goTypes = []any{
-	(Kind)(0),                     // 0: rookery.client.v1.Kind
-	(Send_Push)(0),                // 1: rookery.client.v1.Send.Push
-	(*ClientFrame)(nil),           // 2: rookery.client.v1.ClientFrame
-	(*ServerFrame)(nil),           // 3: rookery.client.v1.ServerFrame
-	(*Conversation)(nil),          // 4: rookery.client.v1.Conversation
-	(*Device)(nil),                // 5: rookery.client.v1.Device
-	(*Hello)(nil),                 // 6: rookery.client.v1.Hello
-	(*Send)(nil),                  // 7: rookery.client.v1.Send
-	(*DevicePayload)(nil),         // 8: rookery.client.v1.DevicePayload
-	(*Ack)(nil),                   // 9: rookery.client.v1.Ack
-	(*Read)(nil),                  // 10: rookery.client.v1.Read
-	(*Typing)(nil),                // 11: rookery.client.v1.Typing
-	(*Watch)(nil),                 // 12: rookery.client.v1.Watch
-	(*SignalTo)(nil),              // 13: rookery.client.v1.SignalTo
-	(*Ping)(nil),                  // 14: rookery.client.v1.Ping
-	(*Welcome)(nil),               // 15: rookery.client.v1.Welcome
-	(*Rate)(nil),                  // 16: rookery.client.v1.Rate
-	(*Limits)(nil),                // 17: rookery.client.v1.Limits
-	(*Sent)(nil),                  // 18: rookery.client.v1.Sent
-	(*Deliver)(nil),               // 19: rookery.client.v1.Deliver
-	(*Range)(nil),                 // 20: rookery.client.v1.Range
-	(*Receipt)(nil),               // 21: rookery.client.v1.Receipt
-	(*DeviceEvent)(nil),           // 22: rookery.client.v1.DeviceEvent
-	(*DeviceInfo)(nil),            // 23: rookery.client.v1.DeviceInfo
-	(*Presence)(nil),              // 24: rookery.client.v1.Presence
-	(*TypingNotice)(nil),          // 25: rookery.client.v1.TypingNotice
-	(*Signal)(nil),                // 26: rookery.client.v1.Signal
-	(*Drained)(nil),               // 27: rookery.client.v1.Drained
-	(*Pong)(nil),                  // 28: rookery.client.v1.Pong
-	(*Error)(nil),                 // 29: rookery.client.v1.Error
-	(*GoAway)(nil),                // 30: rookery.client.v1.GoAway
-	(*durationpb.Duration)(nil),   // 31: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 32: google.protobuf.Timestamp
+	(Kind)(0),                      // 0: rookery.client.v1.Kind
+	(Role)(0),                      // 1: rookery.client.v1.Role
+	(Who)(0),                       // 2: rookery.client.v1.Who
+	(Send_Push)(0),                 // 3: rookery.client.v1.Send.Push
+	(*ClientFrame)(nil),            // 4: rookery.client.v1.ClientFrame
+	(*ServerFrame)(nil),            // 5: rookery.client.v1.ServerFrame
+	(*Conversation)(nil),           // 6: rookery.client.v1.Conversation
+	(*Device)(nil),                 // 7: rookery.client.v1.Device
+	(*Hello)(nil),                  // 8: rookery.client.v1.Hello
+	(*Send)(nil),                   // 9: rookery.client.v1.Send
+	(*DevicePayload)(nil),          // 10: rookery.client.v1.DevicePayload
+	(*Ack)(nil),                    // 11: rookery.client.v1.Ack
+	(*Read)(nil),                   // 12: rookery.client.v1.Read
+	(*Typing)(nil),                 // 13: rookery.client.v1.Typing
+	(*Watch)(nil),                  // 14: rookery.client.v1.Watch
+	(*SignalTo)(nil),               // 15: rookery.client.v1.SignalTo
+	(*Ping)(nil),                   // 16: rookery.client.v1.Ping
+	(*Welcome)(nil),                // 17: rookery.client.v1.Welcome
+	(*Rate)(nil),                   // 18: rookery.client.v1.Rate
+	(*Limits)(nil),                 // 19: rookery.client.v1.Limits
+	(*Sent)(nil),                   // 20: rookery.client.v1.Sent
+	(*Deliver)(nil),                // 21: rookery.client.v1.Deliver
+	(*Range)(nil),                  // 22: rookery.client.v1.Range
+	(*Receipt)(nil),                // 23: rookery.client.v1.Receipt
+	(*GroupEvent)(nil),             // 24: rookery.client.v1.GroupEvent
+	(*GroupMember)(nil),            // 25: rookery.client.v1.GroupMember
+	(*DeviceEvent)(nil),            // 26: rookery.client.v1.DeviceEvent
+	(*DeviceInfo)(nil),             // 27: rookery.client.v1.DeviceInfo
+	(*Presence)(nil),               // 28: rookery.client.v1.Presence
+	(*TypingNotice)(nil),           // 29: rookery.client.v1.TypingNotice
+	(*Signal)(nil),                 // 30: rookery.client.v1.Signal
+	(*Drained)(nil),                // 31: rookery.client.v1.Drained
+	(*Pong)(nil),                   // 32: rookery.client.v1.Pong
+	(*Error)(nil),                  // 33: rookery.client.v1.Error
+	(*GoAway)(nil),                 // 34: rookery.client.v1.GoAway
+	(*GroupEvent_Created)(nil),     // 35: rookery.client.v1.GroupEvent.Created
+	(*GroupEvent_Added)(nil),       // 36: rookery.client.v1.GroupEvent.Added
+	(*GroupEvent_Removed)(nil),     // 37: rookery.client.v1.GroupEvent.Removed
+	(*GroupEvent_RoleChanged)(nil), // 38: rookery.client.v1.GroupEvent.RoleChanged
+	(*GroupEvent_Updated)(nil),     // 39: rookery.client.v1.GroupEvent.Updated
+	(*GroupEvent_Deleted)(nil),     // 40: rookery.client.v1.GroupEvent.Deleted
+	nil,                            // 41: rookery.client.v1.GroupEvent.Added.RolesEntry
+	(*durationpb.Duration)(nil),    // 42: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),  // 43: google.protobuf.Timestamp
 }
 var file_rookery_client_v1_client_proto_depIdxs = []int32{
-	6,  // 0: rookery.client.v1.ClientFrame.hello:type_name -> rookery.client.v1.Hello
-	7,  // 1: rookery.client.v1.ClientFrame.send:type_name -> rookery.client.v1.Send
-	9,  // 2: rookery.client.v1.ClientFrame.ack:type_name -> rookery.client.v1.Ack
-	10, // 3: rookery.client.v1.ClientFrame.read:type_name -> rookery.client.v1.Read
-	11, // 4: rookery.client.v1.ClientFrame.typing:type_name -> rookery.client.v1.Typing
-	12, // 5: rookery.client.v1.ClientFrame.watch:type_name -> rookery.client.v1.Watch
-	13, // 6: rookery.client.v1.ClientFrame.signal_to:type_name -> rookery.client.v1.SignalTo
-	14, // 7: rookery.client.v1.ClientFrame.ping:type_name -> rookery.client.v1.Ping
-	15, // 8: rookery.client.v1.ServerFrame.welcome:type_name -> rookery.client.v1.Welcome
-	18, // 9: rookery.client.v1.ServerFrame.sent:type_name -> rookery.client.v1.Sent
-	19, // 10: rookery.client.v1.ServerFrame.deliver:type_name -> rookery.client.v1.Deliver
-	21, // 11: rookery.client.v1.ServerFrame.receipt:type_name -> rookery.client.v1.Receipt
-	22, // 12: rookery.client.v1.ServerFrame.device_event:type_name -> rookery.client.v1.DeviceEvent
-	24, // 13: rookery.client.v1.ServerFrame.presence:type_name -> rookery.client.v1.Presence
-	25, // 14: rookery.client.v1.ServerFrame.typing:type_name -> rookery.client.v1.TypingNotice
-	26, // 15: rookery.client.v1.ServerFrame.signal:type_name -> rookery.client.v1.Signal
-	27, // 16: rookery.client.v1.ServerFrame.drained:type_name -> rookery.client.v1.Drained
-	28, // 17: rookery.client.v1.ServerFrame.pong:type_name -> rookery.client.v1.Pong
-	29, // 18: rookery.client.v1.ServerFrame.error:type_name -> rookery.client.v1.Error
-	30, // 19: rookery.client.v1.ServerFrame.go_away:type_name -> rookery.client.v1.GoAway
-	31, // 20: rookery.client.v1.Hello.heartbeat:type_name -> google.protobuf.Duration
-	4,  // 21: rookery.client.v1.Send.to:type_name -> rookery.client.v1.Conversation
-	0,  // 22: rookery.client.v1.Send.kind:type_name -> rookery.client.v1.Kind
-	8,  // 23: rookery.client.v1.Send.payloads:type_name -> rookery.client.v1.DevicePayload
-	31, // 24: rookery.client.v1.Send.ttl:type_name -> google.protobuf.Duration
-	1,  // 25: rookery.client.v1.Send.push:type_name -> rookery.client.v1.Send.Push
-	4,  // 26: rookery.client.v1.Read.conversation:type_name -> rookery.client.v1.Conversation
-	4,  // 27: rookery.client.v1.Typing.conversation:type_name -> rookery.client.v1.Conversation
-	4,  // 28: rookery.client.v1.SignalTo.to:type_name -> rookery.client.v1.Conversation
-	31, // 29: rookery.client.v1.Welcome.heartbeat:type_name -> google.protobuf.Duration
-	17, // 30: rookery.client.v1.Welcome.limits:type_name -> rookery.client.v1.Limits
-	16, // 31: rookery.client.v1.Limits.sends:type_name -> rookery.client.v1.Rate
-	16, // 32: rookery.client.v1.Limits.typing:type_name -> rookery.client.v1.Rate
-	16, // 33: rookery.client.v1.Limits.watch:type_name -> rookery.client.v1.Rate
-	16, // 34: rookery.client.v1.Limits.signals:type_name -> rookery.client.v1.Rate
-	16, // 35: rookery.client.v1.Limits.frames:type_name -> rookery.client.v1.Rate
-	4,  // 36: rookery.client.v1.Sent.conversation:type_name -> rookery.client.v1.Conversation
-	5,  // 37: rookery.client.v1.Deliver.from:type_name -> rookery.client.v1.Device
-	4,  // 38: rookery.client.v1.Deliver.conversation:type_name -> rookery.client.v1.Conversation
-	0,  // 39: rookery.client.v1.Deliver.kind:type_name -> rookery.client.v1.Kind
-	4,  // 40: rookery.client.v1.Receipt.conversation:type_name -> rookery.client.v1.Conversation
-	20, // 41: rookery.client.v1.Receipt.undelivered:type_name -> rookery.client.v1.Range
-	23, // 42: rookery.client.v1.DeviceEvent.linked:type_name -> rookery.client.v1.DeviceInfo
-	32, // 43: rookery.client.v1.DeviceInfo.linked_at:type_name -> google.protobuf.Timestamp
-	32, // 44: rookery.client.v1.Presence.last_seen:type_name -> google.protobuf.Timestamp
-	5,  // 45: rookery.client.v1.TypingNotice.from:type_name -> rookery.client.v1.Device
-	4,  // 46: rookery.client.v1.TypingNotice.conversation:type_name -> rookery.client.v1.Conversation
-	5,  // 47: rookery.client.v1.Signal.from:type_name -> rookery.client.v1.Device
-	5,  // 48: rookery.client.v1.Error.missing:type_name -> rookery.client.v1.Device
-	5,  // 49: rookery.client.v1.Error.extra:type_name -> rookery.client.v1.Device
-	50, // [50:50] is the sub-list for method output_type
-	50, // [50:50] is the sub-list for method input_type
-	50, // [50:50] is the sub-list for extension type_name
-	50, // [50:50] is the sub-list for extension extendee
-	0,  // [0:50] is the sub-list for field type_name
+	8,  // 0: rookery.client.v1.ClientFrame.hello:type_name -> rookery.client.v1.Hello
+	9,  // 1: rookery.client.v1.ClientFrame.send:type_name -> rookery.client.v1.Send
+	11, // 2: rookery.client.v1.ClientFrame.ack:type_name -> rookery.client.v1.Ack
+	12, // 3: rookery.client.v1.ClientFrame.read:type_name -> rookery.client.v1.Read
+	13, // 4: rookery.client.v1.ClientFrame.typing:type_name -> rookery.client.v1.Typing
+	14, // 5: rookery.client.v1.ClientFrame.watch:type_name -> rookery.client.v1.Watch
+	15, // 6: rookery.client.v1.ClientFrame.signal_to:type_name -> rookery.client.v1.SignalTo
+	16, // 7: rookery.client.v1.ClientFrame.ping:type_name -> rookery.client.v1.Ping
+	17, // 8: rookery.client.v1.ServerFrame.welcome:type_name -> rookery.client.v1.Welcome
+	20, // 9: rookery.client.v1.ServerFrame.sent:type_name -> rookery.client.v1.Sent
+	21, // 10: rookery.client.v1.ServerFrame.deliver:type_name -> rookery.client.v1.Deliver
+	23, // 11: rookery.client.v1.ServerFrame.receipt:type_name -> rookery.client.v1.Receipt
+	24, // 12: rookery.client.v1.ServerFrame.group_event:type_name -> rookery.client.v1.GroupEvent
+	26, // 13: rookery.client.v1.ServerFrame.device_event:type_name -> rookery.client.v1.DeviceEvent
+	28, // 14: rookery.client.v1.ServerFrame.presence:type_name -> rookery.client.v1.Presence
+	29, // 15: rookery.client.v1.ServerFrame.typing:type_name -> rookery.client.v1.TypingNotice
+	30, // 16: rookery.client.v1.ServerFrame.signal:type_name -> rookery.client.v1.Signal
+	31, // 17: rookery.client.v1.ServerFrame.drained:type_name -> rookery.client.v1.Drained
+	32, // 18: rookery.client.v1.ServerFrame.pong:type_name -> rookery.client.v1.Pong
+	33, // 19: rookery.client.v1.ServerFrame.error:type_name -> rookery.client.v1.Error
+	34, // 20: rookery.client.v1.ServerFrame.go_away:type_name -> rookery.client.v1.GoAway
+	42, // 21: rookery.client.v1.Hello.heartbeat:type_name -> google.protobuf.Duration
+	6,  // 22: rookery.client.v1.Send.to:type_name -> rookery.client.v1.Conversation
+	0,  // 23: rookery.client.v1.Send.kind:type_name -> rookery.client.v1.Kind
+	10, // 24: rookery.client.v1.Send.payloads:type_name -> rookery.client.v1.DevicePayload
+	42, // 25: rookery.client.v1.Send.ttl:type_name -> google.protobuf.Duration
+	3,  // 26: rookery.client.v1.Send.push:type_name -> rookery.client.v1.Send.Push
+	6,  // 27: rookery.client.v1.Read.conversation:type_name -> rookery.client.v1.Conversation
+	6,  // 28: rookery.client.v1.Typing.conversation:type_name -> rookery.client.v1.Conversation
+	6,  // 29: rookery.client.v1.SignalTo.to:type_name -> rookery.client.v1.Conversation
+	42, // 30: rookery.client.v1.Welcome.heartbeat:type_name -> google.protobuf.Duration
+	19, // 31: rookery.client.v1.Welcome.limits:type_name -> rookery.client.v1.Limits
+	18, // 32: rookery.client.v1.Limits.sends:type_name -> rookery.client.v1.Rate
+	18, // 33: rookery.client.v1.Limits.typing:type_name -> rookery.client.v1.Rate
+	18, // 34: rookery.client.v1.Limits.watch:type_name -> rookery.client.v1.Rate
+	18, // 35: rookery.client.v1.Limits.signals:type_name -> rookery.client.v1.Rate
+	18, // 36: rookery.client.v1.Limits.frames:type_name -> rookery.client.v1.Rate
+	6,  // 37: rookery.client.v1.Sent.conversation:type_name -> rookery.client.v1.Conversation
+	7,  // 38: rookery.client.v1.Deliver.from:type_name -> rookery.client.v1.Device
+	6,  // 39: rookery.client.v1.Deliver.conversation:type_name -> rookery.client.v1.Conversation
+	0,  // 40: rookery.client.v1.Deliver.kind:type_name -> rookery.client.v1.Kind
+	6,  // 41: rookery.client.v1.Receipt.conversation:type_name -> rookery.client.v1.Conversation
+	22, // 42: rookery.client.v1.Receipt.undelivered:type_name -> rookery.client.v1.Range
+	35, // 43: rookery.client.v1.GroupEvent.created:type_name -> rookery.client.v1.GroupEvent.Created
+	36, // 44: rookery.client.v1.GroupEvent.added:type_name -> rookery.client.v1.GroupEvent.Added
+	37, // 45: rookery.client.v1.GroupEvent.removed:type_name -> rookery.client.v1.GroupEvent.Removed
+	38, // 46: rookery.client.v1.GroupEvent.role_changed:type_name -> rookery.client.v1.GroupEvent.RoleChanged
+	39, // 47: rookery.client.v1.GroupEvent.updated:type_name -> rookery.client.v1.GroupEvent.Updated
+	40, // 48: rookery.client.v1.GroupEvent.deleted:type_name -> rookery.client.v1.GroupEvent.Deleted
+	1,  // 49: rookery.client.v1.GroupMember.role:type_name -> rookery.client.v1.Role
+	27, // 50: rookery.client.v1.DeviceEvent.linked:type_name -> rookery.client.v1.DeviceInfo
+	43, // 51: rookery.client.v1.DeviceInfo.linked_at:type_name -> google.protobuf.Timestamp
+	43, // 52: rookery.client.v1.Presence.last_seen:type_name -> google.protobuf.Timestamp
+	7,  // 53: rookery.client.v1.TypingNotice.from:type_name -> rookery.client.v1.Device
+	6,  // 54: rookery.client.v1.TypingNotice.conversation:type_name -> rookery.client.v1.Conversation
+	7,  // 55: rookery.client.v1.Signal.from:type_name -> rookery.client.v1.Device
+	7,  // 56: rookery.client.v1.Error.missing:type_name -> rookery.client.v1.Device
+	7,  // 57: rookery.client.v1.Error.extra:type_name -> rookery.client.v1.Device
+	2,  // 58: rookery.client.v1.GroupEvent.Created.who_may_send:type_name -> rookery.client.v1.Who
+	2,  // 59: rookery.client.v1.GroupEvent.Created.who_may_add:type_name -> rookery.client.v1.Who
+	25, // 60: rookery.client.v1.GroupEvent.Created.members:type_name -> rookery.client.v1.GroupMember
+	41, // 61: rookery.client.v1.GroupEvent.Added.roles:type_name -> rookery.client.v1.GroupEvent.Added.RolesEntry
+	25, // 62: rookery.client.v1.GroupEvent.RoleChanged.members:type_name -> rookery.client.v1.GroupMember
+	2,  // 63: rookery.client.v1.GroupEvent.Updated.who_may_send:type_name -> rookery.client.v1.Who
+	2,  // 64: rookery.client.v1.GroupEvent.Updated.who_may_add:type_name -> rookery.client.v1.Who
+	1,  // 65: rookery.client.v1.GroupEvent.Added.RolesEntry.value:type_name -> rookery.client.v1.Role
+	66, // [66:66] is the sub-list for method output_type
+	66, // [66:66] is the sub-list for method input_type
+	66, // [66:66] is the sub-list for extension type_name
+	66, // [66:66] is the sub-list for extension extendee
+	0,  // [0:66] is the sub-list for field type_name
 }
 
 func init() { file_rookery_client_v1_client_proto_init() }
@@ -2734,6 +3528,7 @@ func file_rookery_client_v1_client_proto_init() {
 		(*ServerFrame_Sent)(nil),
 		(*ServerFrame_Deliver)(nil),
 		(*ServerFrame_Receipt)(nil),
+		(*ServerFrame_GroupEvent)(nil),
 		(*ServerFrame_DeviceEvent)(nil),
 		(*ServerFrame_Presence)(nil),
 		(*ServerFrame_Typing)(nil),
@@ -2747,14 +3542,22 @@ func file_rookery_client_v1_client_proto_init() {
 		(*Conversation_User)(nil),
 		(*Conversation_Group)(nil),
 	}
-	file_rookery_client_v1_client_proto_msgTypes[27].OneofWrappers = []any{}
+	file_rookery_client_v1_client_proto_msgTypes[20].OneofWrappers = []any{
+		(*GroupEvent_Created_)(nil),
+		(*GroupEvent_Added_)(nil),
+		(*GroupEvent_Removed_)(nil),
+		(*GroupEvent_RoleChanged_)(nil),
+		(*GroupEvent_Updated_)(nil),
+		(*GroupEvent_Deleted_)(nil),
+	}
+	file_rookery_client_v1_client_proto_msgTypes[29].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_client_v1_client_proto_rawDesc), len(file_rookery_client_v1_client_proto_rawDesc)),
-			NumEnums:      2,
-			NumMessages:   29,
+			NumEnums:      4,
+			NumMessages:   38,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
