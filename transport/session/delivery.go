@@ -120,6 +120,9 @@ func (d *delivery) entry(s *session, e *storepb.Entry) {
 	if m := e.GetMessage(); m != nil {
 		s.after = max(s.after, m.GetTime())
 		d.metrics.Delivers.Inc()
+		if frames.IsGroup(m.GetPeer()) {
+			d.metrics.GroupDelivers.Inc()
+		}
 	}
 }
 

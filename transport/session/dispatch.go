@@ -191,7 +191,7 @@ func (g *Gateway) Deliver(conn uint64, msg proto.Message) {
 		g.presence.update(s, m)
 	case *nodepb.Notice:
 		g.output.writeOrDrop(s, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Typing{Typing: &clientpb.TypingNotice{
-			From: device(m.GetFrom()), Conversation: frames.With(m.GetFrom().GetUser()), On: m.GetOn(),
+			From: device(m.GetFrom()), Conversation: frames.With(cmp.Or(m.GetGroup(), m.GetFrom().GetUser())), On: m.GetOn(),
 		}}})
 	case *nodepb.Ring:
 		g.output.writeOrDrop(s, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Signal{Signal: &clientpb.Signal{

@@ -4,6 +4,8 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/rookery-im/rookery/internal/feature"
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/frames"
 )
@@ -42,6 +44,7 @@ type env struct {
 	verifier Verifier
 	log      *slog.Logger
 	metrics  *Metrics
+	level    func() feature.Level
 	now      func() time.Time
 	start    time.Time // the zero of clock
 	at       time.Time // the time of the current call, see readClock
@@ -60,6 +63,22 @@ func (e *env) tell(user string, msg nodepb.Input) {
 	}
 }
 
+// peer is frames.Peer at the cluster's feature level.
+func (e *env) peer(c *clientpb.Conversation, path, field string) (string, *nodepb.Fault) {
+	if e.level() < feature.Groups {
+		return directPeer(c, path, field)
+	}
+	return frames.Peer(c, path, field)
+}
+
+// directPeer is frames.Peer for a frame that cannot go to a group.
+func directPeer(c *clientpb.Conversation, path, field string) (string, *nodepb.Fault) {
+	if f := frames.RefuseGroup(c, path, field); f != nil {
+		return "", f
+	}
+	return frames.Peer(c, path, field)
+}
+
 // part is embedded by the parts that call other parts.
 type part struct {
 	*env
@@ -72,6 +91,7 @@ func New(cfg Config, conns Conns, users Users, verifier Verifier, now func() tim
 		return nil, err
 	}
 	e := &env{cfg: cfg, conns: conns, users: users, verifier: verifier, now: now, log: log, metrics: m, start: now()}
+	e.level = func() feature.Level { return feature.Base }
 	g := &Gateway{env: e, decoder: frames.NewDecoder()}
 	p := part{e, g}
 	g.table = table{part: p, byConn: map[uint64]*session{}, hibernated: newHibernatedSet()}
@@ -82,6 +102,10 @@ func New(cfg Config, conns Conns, users Users, verifier Verifier, now func() tim
 	g.sender.part, g.delivery.part, g.presence.part = p, p, p
 	return g, nil
 }
+
+// UseLevel sets the source of the cluster's feature level. Until then the level is feature.Base.
+// It is no field of Config, which has to stay comparable.
+func (g *Gateway) UseLevel(level func() feature.Level) { g.level = level }
 
 // Flush does a bounded step of background work, and sends the frames written in this round.
 // The loop calls it at the end of each round.

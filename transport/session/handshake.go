@@ -155,7 +155,7 @@ func (h *handshake) attached(s *session, m *nodepb.Attached) {
 		h.g.releaseHeld(s)
 		return
 	}
-	s.state, s.number = attached, m.GetSession()
+	s.state, s.number, s.account = attached, m.GetSession(), m.GetAccount()
 	// Nothing delivered to an earlier session of the device is later than this. Sends must be
 	// later still, even on shards whose clocks are behind.
 	s.after = max(s.after, m.GetTime())

@@ -12,6 +12,7 @@ import (
 type hibernated struct {
 	conn    uint64
 	number  uint64
+	account uint64
 	written uint64
 	cursor  uint64
 	after   uint64
@@ -28,7 +29,7 @@ const inlineUser = 22
 // sibling is one of the user's other devices.
 type sibling struct{ device, next uint32 }
 
-// hibernatedSet holds the hibernated sessions. That of a user with one device costs 80 bytes,
+// hibernatedSet holds the hibernated sessions. That of a user with one device costs 88 bytes,
 // and 5 to 11 in the index; see TestHibernatedMemory.
 type hibernatedSet struct {
 	records  slab.Slab[hibernated]
@@ -54,7 +55,7 @@ func (p *hibernatedSet) find(conn uint64) uint32 {
 func (p *hibernatedSet) add(s *session) {
 	n, r := p.records.Take()
 	*r = hibernated{
-		conn: s.conn, number: s.number, written: s.written, cursor: s.cursor, after: s.after, sends: s.sends,
+		conn: s.conn, number: s.number, account: s.account, written: s.written, cursor: s.cursor, after: s.after, sends: s.sends,
 		device: s.device, size: uint8(len(s.user)), enc: s.enc, //nolint:gosec // the length of an id
 	}
 	if len(s.user) > inlineUser {
@@ -85,7 +86,7 @@ func (p *hibernatedSet) take(n uint32) *session {
 	r := p.records.At(n)
 	s := &session{
 		conn: r.conn, enc: r.enc, state: attached, stream: live, drained: true,
-		user: p.user(r), device: r.device, number: r.number, sends: r.sends,
+		user: p.user(r), device: r.device, number: r.number, account: r.account, sends: r.sends,
 		written: r.written, cursor: r.cursor, after: r.after,
 	}
 	for at := r.others; at != 0; {
@@ -115,7 +116,7 @@ func (p *hibernatedSet) each() iter.Seq[*hibernated] {
 
 // bytes returns the memory in use.
 func (p *hibernatedSet) bytes() int {
-	return 80*p.records.Records() + 8*p.siblings.Records() + limits.UserID*p.long.Records() + p.index.Bytes()
+	return 88*p.records.Records() + 8*p.siblings.Records() + limits.UserID*p.long.Records() + p.index.Bytes()
 }
 
 func (r *hibernated) longAt() uint32 {

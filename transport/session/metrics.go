@@ -11,6 +11,8 @@ type Metrics struct {
 	Sends          prometheus.Counter
 	Sents          prometheus.Counter
 	Delivers       prometheus.Counter
+	GroupSends     prometheus.Counter     // also counted in Sends
+	GroupDelivers  prometheus.Counter     // also counted in Delivers
 	Faults         *prometheus.CounterVec // by code
 	Gaps           prometheus.Counter
 	Lags           prometheus.Counter
@@ -57,6 +59,8 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		Sends:          counter("sends_total", "Sends passed to the recipient's actor."),
 		Sents:          counter("sents_total", "Sends answered with sent."),
 		Delivers:       counter("delivers_total", "Messages written to devices."),
+		GroupSends:     counter("group_sends_total", "Sends passed to a group's actor. They count in rookery_sends_total too."),
+		GroupDelivers:  counter("group_delivers_total", "Group messages written to devices. They count in rookery_delivers_total too."),
 		Gaps:           counter("stream_gaps_total", "Pushed entries that did not follow the last one written."),
 		Lags:           counter("stream_lags_total", "Times that delivery to a session paused because the client was not reading."),
 		Overdue:        counter("sends_overdue_total", "Connections closed because the outcome of a send was not known in time."),

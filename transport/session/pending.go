@@ -57,7 +57,7 @@ func (a *activity) take(i int, to *pools) pending {
 	return p
 }
 
-// sequence tracks the order of a session's sends to one user.
+// sequence tracks the order of a session's sends to one user or group.
 type sequence struct {
 	last     uint64 // number of the last send that was not permanently refused
 	inFlight int

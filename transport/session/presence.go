@@ -96,7 +96,7 @@ func (s *session) queue(user string) bool {
 }
 
 func (pr *presence) typing(s *session, ref uint32, m *clientpb.Typing) {
-	peer, f := frames.Peer(m.GetConversation(), "typing.", "conversation")
+	peer, f := pr.peer(m.GetConversation(), "typing.", "conversation")
 	if f == nil && s.active.typing.take(pr.clock(), 1, pr.cfg.Limits.Typing) > 0 {
 		f = fault.New(fault.RateLimited, "", "typing: more than %g a second", pr.cfg.Limits.Typing.PerSecond)
 	}
@@ -104,11 +104,15 @@ func (pr *presence) typing(s *session, ref uint32, m *clientpb.Typing) {
 		pr.g.fault(s, ref, "", f)
 		return
 	}
-	pr.tell(peer, &nodepb.Typing{Origin: s.origin(), On: m.GetOn()})
+	typing := &nodepb.Typing{Origin: s.origin(), On: m.GetOn()}
+	if frames.IsGroup(peer) {
+		typing.Account = s.account
+	}
+	pr.tell(peer, typing)
 }
 
 func (pr *presence) signal(s *session, ref uint32, m *clientpb.SignalTo) {
-	peer, f := frames.Peer(m.GetTo(), "signalTo.", "to")
+	peer, f := directPeer(m.GetTo(), "signalTo.", "to")
 	switch {
 	case f != nil:
 	case len(m.GetBytes()) > limits.Signal:

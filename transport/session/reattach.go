@@ -233,6 +233,7 @@ func (r *reattacher) resumed(s *session, m *nodepb.Attached) {
 	}
 	s.attachState, s.cursor = registered, max(s.cursor, m.GetCursor())
 	s.written = max(s.written, s.cursor)
+	s.account = m.GetAccount() // the previous leader may have been too old to report it
 	if !s.drained {
 		s.backlog = m.GetLastSeq()
 	}

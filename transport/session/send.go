@@ -1,9 +1,12 @@
 package session
 
 import (
+	"cmp"
+
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
@@ -20,7 +23,7 @@ func (sn *sender) send(s *session, ref uint32, m *clientpb.Send, broken *nodepb.
 	refuse := func(f *nodepb.Fault) { sn.g.fault(s, ref, m.GetId(), f) }
 	var n *nodepb.Send
 	if broken == nil {
-		n, broken = frames.NewSend(m, "send.")
+		n, broken = sn.newSend(m)
 	}
 	if broken != nil && !broken.GetRetryable() {
 		refuse(broken)
@@ -29,7 +32,7 @@ func (sn *sender) send(s *session, ref uint32, m *clientpb.Send, broken *nodepb.
 	if n == nil {
 		// The frame rate refused it before validation. Only a valid send may block its sequence.
 		var invalid *nodepb.Fault
-		if n, invalid = frames.NewSend(m, "send."); invalid != nil {
+		if n, invalid = sn.newSend(m); invalid != nil {
 			refuse(invalid)
 			return
 		}
@@ -61,6 +64,14 @@ func (sn *sender) send(s *session, ref uint32, m *clientpb.Send, broken *nodepb.
 	sn.forward(s, ref, c, n, id)
 }
 
+// newSend validates a send at the cluster's feature level.
+func (sn *sender) newSend(m *clientpb.Send) (*nodepb.Send, *nodepb.Fault) {
+	if sn.level() < feature.Groups {
+		return frames.NewDirectSend(m, "send.")
+	}
+	return frames.NewSend(m, "send.")
+}
+
 // takeRate takes one send from the device's rate, or returns the fault.
 func (sn *sender) takeRate(a *activity) *nodepb.Fault {
 	wait := a.sends.take(sn.clock(), 1, sn.cfg.Limits.Sends)
@@ -80,7 +91,8 @@ func (sn *sender) atLimit(s *session, f *clientpb.ClientFrame, broken *nodepb.Fa
 	if len(s.active.pending) >= sn.cfg.Limits.InFlight {
 		return true
 	}
-	c := s.active.sequences.get(f.GetSend().GetTo().GetUser())
+	to := f.GetSend().GetTo()
+	c := s.active.sequences.get(cmp.Or(to.GetUser(), to.GetGroup()))
 	return c != nil && c.inFlight >= sn.cfg.Limits.InFlightPerConversation
 }
 
@@ -94,9 +106,15 @@ func (sn *sender) forward(s *session, ref uint32, c *sequence, n *nodepb.Send, i
 		p.read = sn.g.reading
 	}
 	n.Origin, n.Tag, n.Number, n.Previous, n.After = s.origin(), tag, p.number, p.previous, s.after
-	// A detached session may not know of a device that was linked meanwhile.
-	n.Others, n.Copy = s.others, s.attachState != registered
-	n.CopiesFull = s.copiesFull && len(s.others) > 0
+	if frames.IsGroup(p.peer) {
+		// The user's other devices get the message from the group's log, so there is no copy.
+		n.Account = s.account
+		sn.metrics.GroupSends.Inc()
+	} else {
+		// A detached session may not know of a device that was linked meanwhile.
+		n.Others, n.Copy = s.others, s.attachState != registered
+		n.CopiesFull = s.copiesFull && len(s.others) > 0
+	}
 	n.Unhurried = a.budget.NearlySpent(sn.at, sn.cfg.Limits.costLimit())
 	c.last = p.number
 	c.inFlight++

@@ -64,6 +64,7 @@ type session struct {
 	device     uint32
 	reattaches uint32         // attempts to attach again; the tag of the latest
 	number     uint64         // assigned by the user's actor
+	account    uint64         // proves the user to groups, see nodepb.Attached
 	from       *nodepb.Origin // cached, see origin
 	sends      uint64         // the last number given to a send
 	ref        uint32         // of hello

@@ -28,7 +28,7 @@ func TestHibernationKeepsTheSession(t *testing.T) {
 		for _, others := range [][]uint32{nil, {3}, {9, 8, 1 << 31}} {
 			s := session{
 				conn: 1<<40 | 7, enc: frames.EventStream, state: attached, stream: live, drained: true, user: user, device: 4,
-				number: 1<<33 | 5, sends: 6, written: 1 << 50, cursor: 1<<50 - 1, after: 1<<63 | 1, others: others,
+				number: 1<<33 | 5, account: 1<<62 | 2, sends: 6, written: 1 << 50, cursor: 1<<50 - 1, after: 1<<63 | 1, others: others,
 			}
 			p := newHibernatedSet()
 			p.add(&s)
@@ -46,7 +46,7 @@ func TestHibernationKeepsTheSession(t *testing.T) {
 // A new field of session must be added to one of these lists, after deciding whether the
 // record needs it.
 func TestHibernationCoversEveryField(t *testing.T) {
-	kept := []string{"conn", "enc", "user", "device", "number", "sends", "written", "cursor", "after", "others"}
+	kept := []string{"conn", "enc", "user", "device", "number", "account", "sends", "written", "cursor", "after", "others"}
 	same := []string{"state", "attachState", "stream", "leaving", "drained", "throttled", "copiesFull", "out", "dirty", "active"}                                 // equal for all sessions that can hibernate
 	past := []string{"bearer", "anonymous", "broken", "ref", "heartbeat", "waited", "backlog", "index", "touched", "from", "reattaches", "retryHello", "helloAt"} // unused after drained, or set on waking
 	all := slices.Concat(kept, same, past)
@@ -56,7 +56,7 @@ func TestHibernationCoversEveryField(t *testing.T) {
 			t.Errorf("does session.%s survive hibernation?", name)
 		}
 	}
-	if n := reflect.TypeFor[hibernated]().Size(); n != 80 {
+	if n := reflect.TypeFor[hibernated]().Size(); n != 88 {
 		t.Errorf("a record takes %d bytes", n)
 	}
 }
@@ -192,10 +192,10 @@ func TestHibernatedMemory(t *testing.T) {
 	runtime.ReadMemStats(&after)
 	bytes := float64(after.HeapAlloc-before.HeapAlloc) / sessions
 	objects := float64(after.HeapObjects-before.HeapObjects) / sessions
-	if bytes > 100 || objects > 0.05 {
+	if bytes > 108 || objects > 0.05 {
 		t.Errorf("%.0f bytes and %.3f objects for each session", bytes, objects)
 	}
-	if own := float64(g.table.hibernated.bytes()) / sessions; own > 92 {
+	if own := float64(g.table.hibernated.bytes()) / sessions; own > 100 {
 		t.Errorf("%.0f bytes in the slabs for each session", own)
 	}
 	runtime.KeepAlive(g)

@@ -216,8 +216,12 @@ func (n *Node) openSessions() error {
 	var err error
 	n.sessions, err = session.New(n.cfg.Session.Named(n.dir.Node()), sockets{n.conns, n.streams, n.clock}, n.router, n, time.Now,
 		n.cfg.Log.With("part", "session"), session.NewMetrics(n.registry))
+	if err != nil {
+		return err
+	}
+	n.sessions.UseLevel(n.agent.Level)
 	n.router.Bind(n.sessions, n.requests)
-	return err
+	return nil
 }
 
 // wake interrupts the loop's wait for sockets.
