@@ -19,7 +19,7 @@ const (
 	// reportSize is the most members in one step of a report.
 	reportSize = 128
 	// keptSpans is how many memberships of one account a branch remembers. A user who
-	// leaves and returns more often while offline misses the messages of the earliest.
+	// leaves and returns more often while its mailbox is full misses the messages of the earliest.
 	keptSpans = 64
 )
 

@@ -79,7 +79,7 @@ func (f *fanout) include(shard uint32, after uint64) {
 // send starts a transfer to each branch that is behind and has none in flight.
 func (f *fanout) send(o *output, last uint64) {
 	for _, c := range f.cursors {
-		if c.retryAt == 0 {
+		if c.retryAt == 0 || c.retryAt > o.ctx.Now+millis(limits.FanoutRetry) { // or the clock was set back
 			c.transfer(o, last)
 		}
 	}

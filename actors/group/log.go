@@ -39,7 +39,7 @@ func (l *log) load(rows actor.Rows) error {
 		return err
 	}
 	return l.read(rows, 0, func(e *storepb.Entry) error {
-		l.trimAt = e.GetExpires() + millis(trimMargin)
+		l.head, l.trimAt = e.GetSeq(), e.GetExpires()+millis(trimMargin) // a branch need not begin at 1
 		return actor.SkipRest
 	})
 }

@@ -46,7 +46,7 @@ func (t *step) send(m *nodepb.Send, ask *nodepb.Ask) {
 	case !d.InOrder(m):
 		f = dedup.OutOfOrder()
 	default:
-		f = t.spendBudget()
+		f = t.spendBudget(budgetBurst)
 	}
 	if f != nil {
 		t.output.effect(actor.Refusal(m, ask, f))
@@ -84,11 +84,12 @@ func (g *group) forbidden(member *storepb.GroupMemberRow, m *nodepb.Send) *nodep
 // budgetBurst is how far a group may run ahead of its delivery rate.
 const budgetBurst = 2 * time.Second
 
-// spendBudget takes one delivery for each member from the group's rate limit.
-func (t *step) spendBudget() *nodepb.Fault {
-	now, burst := t.output.ctx.Now*1000, uint64(budgetBurst.Microseconds())
+// spendBudget takes one delivery for each member from the group's rate limit, unless the
+// group is already further ahead of its rate than allowed.
+func (t *step) spendBudget(ahead time.Duration) *nodepb.Fault {
+	now, burst := t.output.ctx.Now*1000, uint64(ahead.Microseconds())
 	cost := uint64(len(t.members)) * 1_000_000 / uint64(t.set.DeliveriesPerSecond)
-	t.budgetAt = min(max(t.budgetAt, now), now+burst+cost) // the clock may have been set back
+	t.budgetAt = min(max(t.budgetAt, now), now+uint64(budgetBurst.Microseconds())+cost) // the clock may have been set back
 	if t.budgetAt > now+burst {
 		f := fault.New(fault.RateLimited, "", "to.group: the group is at its limit of %d deliveries a second", t.set.DeliveriesPerSecond)
 		f.RetryAfterMs = uint32((t.budgetAt-now-burst)/1000) + 1
@@ -103,6 +104,9 @@ func (t *step) typing(m *nodepb.Typing) {
 	o := m.GetOrigin()
 	if member := t.memberOf(o.GetUser(), m.GetAccount()); member == nil || !may(member, t.row.GetSettings().GetWhoMaySend()) {
 		return
+	}
+	if t.spendBudget(budgetBurst/4) != nil {
+		return // the rest is for messages
 	}
 	typing := &storepb.Step{To: BranchID(t.id), Body: &storepb.Step_GroupTyping{
 		GroupTyping: &storepb.GroupTyping{User: o.GetUser(), Device: o.GetDevice(), On: m.GetOn()},

@@ -33,7 +33,8 @@ type world struct {
 	mail   []func() // the router's queue
 	failed error
 	load   func(id string, rows actor.Rows, att []actor.Attachment) (actor.Core, error)
-	loader *slowLoader // nil: shards load on the loop
+	loader *slowLoader   // nil: shards load on the loop
+	adjust func(*Config) // applied to each shard that is opened
 	onLost func(conn uint64, user string)
 }
 
@@ -87,6 +88,9 @@ func (r *rig) open(id uint32) {
 	}
 	if r.world.loader != nil {
 		s.cfg.Loader = shardLoader{r.world.loader, r.store}
+	}
+	if r.world.adjust != nil {
+		r.world.adjust(&s.cfg)
 	}
 	r.Shard = s
 	s.Bind(r)
