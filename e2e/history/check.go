@@ -19,15 +19,18 @@ func (j *Checker) Check(events []Event) []error {
 // CheckAtRest returns the violations, and everything that is missing. The system must be at
 // rest: every outbox empty, every device connected and drained, everything acked and read, and
 // every receipt awaited. Check may be called again afterwards.
-func (j *Checker) CheckAtRest() []error {
+func (j *Checker) CheckAtRest() []error { return j.tentatively(j.complete) }
+
+// tentatively returns the violations, and those of a check that later events may undo.
+func (j *Checker) tentatively(check func()) []error {
 	broken := len(j.faults)
-	j.complete()
+	check()
 	all := slices.Clone(j.faults)
 	j.faults = j.faults[:broken]
 	return all
 }
 
-// direction is what one user sends another.
+// direction is what one user sends another, or what all members send a group.
 type direction struct{ from, to string }
 
 // message is what is known of one id.
@@ -47,6 +50,18 @@ type message struct {
 	acked       map[string]bool // users with a device that acked it
 	delivered   map[Device]Delivered
 	stored      map[string]int // users in whose mailbox it is known to be, and since which event
+
+	// In a group.
+	top    uint64 // the group's highest known order before the first attempt
+	change Change // set for an event
+	users  []string
+}
+
+func (m *message) direction() direction {
+	if IsGroup(m.to) {
+		return direction{anyMember, m.to}
+	}
+	return direction{m.by.User, m.to}
 }
 
 // deviceState is the state of one device.
@@ -65,7 +80,7 @@ type deviceState struct {
 	receipts map[string]Receipt
 }
 
-// lane is what one device sends one user.
+// lane is what one device sends one user or group.
 type lane struct {
 	by Device
 	to string
@@ -83,6 +98,7 @@ type Checker struct {
 	seqs     map[string]map[uint64]string // user -> seq -> id
 	byOrder  map[direction]map[uint64]*message
 	read     map[Device]map[string]uint64 // device -> peer -> order
+	groups   map[string]*group
 }
 
 // NewChecker returns a Checker for the devices, which must all be linked before the first
@@ -96,6 +112,7 @@ func NewChecker(devices []Device) *Checker {
 		seqs:     map[string]map[uint64]string{},
 		byOrder:  map[direction]map[uint64]*message{},
 		read:     map[Device]map[string]uint64{},
+		groups:   map[string]*group{},
 	}
 	for _, d := range devices {
 		j.states[d] = &deviceState{seen: map[uint64]*message{}, order: map[direction]uint64{}, receipts: map[string]Receipt{}}
@@ -119,12 +136,7 @@ func (j *Checker) check(e Event) {
 	case Sent:
 		j.sent(e)
 	case Refused:
-		m := j.message(e.ID)
-		m.refusals++
-		m.over = !e.Retryable
-		if m.refusals >= m.attempts && m.order != 0 {
-			j.fault("%s was accepted, though every attempt was refused", e.ID)
-		}
+		j.refused(e)
 	case Delivered:
 		j.delivered(e)
 	case Acking:
@@ -135,6 +147,29 @@ func (j *Checker) check(e Event) {
 		j.reading(e)
 	case Receipt:
 		j.receipt(e)
+	case GroupEvent:
+		j.groupEvent(e)
+	case ChangingMember:
+		g := j.group(e.Group)
+		g.asked[e.Device] = g.top
+	case ChangedMember:
+		g := j.group(e.Group)
+		j.answered(g, fmt.Sprintf("the change of member %s was confirmed", e.User), e.User, e.Member, g.asked[e.Device])
+	}
+}
+
+func (j *Checker) refused(e Refused) {
+	m := j.message(e.ID)
+	m.refusals++
+	m.over = !e.Retryable
+	switch {
+	case m.known && m.refusals >= m.attempts:
+		j.fault("%s was accepted, though every attempt was refused", e.ID)
+	case m.known && m.over:
+		j.fault("%s was accepted, though it was refused for good", e.ID)
+	}
+	if IsGroup(m.to) && e.Code == "permission_denied" {
+		j.answered(j.group(m.to), fmt.Sprintf("%s was refused as a non-member's", e.ID), m.by.User, false, m.top)
 	}
 }
 
@@ -192,6 +227,9 @@ func (j *Checker) sending(e Sending) {
 		m.by, m.to, m.payload = e.Device, e.To, e.Payload
 		m.position, m.after = len(j.inOrder), j.states[e.Device].time
 		j.inOrder = append(j.inOrder, m)
+		if IsGroup(m.to) {
+			m.top = j.group(m.to).top
+		}
 	}
 	m.attempts++
 	m.before = m.known
@@ -201,19 +239,27 @@ func (j *Checker) sending(e Sending) {
 func (j *Checker) checkOrderAndTime(m *message, order, time uint64) {
 	if !m.known {
 		m.known, m.order, m.time = true, order, time
-		dir := direction{m.by.User, m.to}
+		if m.over {
+			j.fault("%s was accepted, though it was refused for good", m.id)
+		}
+		dir := m.direction()
 		if j.byOrder[dir] == nil {
 			j.byOrder[dir] = map[uint64]*message{}
 		}
 		if other := j.byOrder[dir][order]; other != nil {
-			j.fault("order %d from %s to %s given to %s and to %s", order, m.by.User, m.to, other.id, m.id)
+			j.fault("order %d from %s to %s given to %s and to %s", order, dir.from, dir.to, other.id, m.id)
 		}
 		j.byOrder[dir][order] = m
 		if time <= m.after {
 			j.fault("%s has time %d, not later than %d, which its sender had been delivered before", m.id, time, m.after)
 		}
-		j.inLane(m)
+		if m.change == "" {
+			j.inLane(m)
+		}
 		j.inTime(dir, m)
+		if IsGroup(m.to) {
+			j.extendLog(j.group(m.to), order)
+		}
 		return
 	}
 	if order != m.order || time != m.time {
@@ -240,7 +286,9 @@ func (j *Checker) sent(e Sent) {
 	}
 	j.checkOrderAndTime(m, e.Order, e.Time)
 	m.sent = true
-	j.store(m, m.to)
+	if !IsGroup(m.to) { // members' mailboxes get it later
+		j.store(m, m.to)
+	}
 }
 
 func (j *Checker) delivered(e Delivered) {
@@ -262,7 +310,9 @@ func (j *Checker) delivered(e Delivered) {
 		j.firstDelivery(mk, m, e)
 	}
 	m.delivered[e.Device] = e
-	mk.time = max(mk.time, e.Time)
+	if m.change == "" {
+		mk.time = max(mk.time, e.Time)
+	}
 	if e.Seq > mk.floor {
 		mk.unacked = append(mk.unacked, m)
 	}
@@ -287,7 +337,7 @@ func (j *Checker) advance(d Device, conn int, seq uint64, what string) {
 // consistent compares a delivery with the send.
 func (j *Checker) consistent(m *message, e Delivered) {
 	peer := m.by.User
-	if e.Device.User == m.by.User {
+	if e.Device.User == m.by.User || IsGroup(m.to) {
 		peer = m.to
 	}
 	switch {
@@ -295,7 +345,7 @@ func (j *Checker) consistent(m *message, e Delivered) {
 		j.fault("%s got %s from %s, it was sent by %s", e.Device, m.id, e.From, m.by)
 	case e.Device == m.by:
 		j.fault("%s got its own %s", e.Device, m.id)
-	case e.Device.User != m.to && e.Device.User != m.by.User:
+	case e.Device.User != m.to && e.Device.User != m.by.User && !IsGroup(m.to):
 		j.fault("%s got %s, which is for %s", e.Device, m.id, m.to)
 	case e.Peer != peer:
 		j.fault("%s got %s in conversation %s, not %s", e.Device, m.id, e.Peer, peer)
@@ -322,12 +372,15 @@ func (j *Checker) firstDelivery(mk *deviceState, m *message, e Delivered) {
 		j.fault("seq %d of %s is %s and %s", e.Seq, user, before, m.id)
 	}
 	j.seqs[user][e.Seq] = m.id
-	dir := direction{m.by.User, m.to}
+	dir := m.direction()
 	if e.Order <= mk.order[dir] {
 		j.fault("%s got order %d from %s to %s after order %d", e.Device, e.Order, dir.from, dir.to, mk.order[dir])
 	}
 	if user == m.to && e.Order != mk.order[dir]+1 {
 		j.fault("%s got order %d from %s right after %d: a gap", e.Device, e.Order, dir.from, mk.order[dir])
+	}
+	if IsGroup(m.to) {
+		j.firstInGroup(e.Device, m, mk.order[dir])
 	}
 	mk.order[dir] = max(mk.order[dir], e.Order)
 }
@@ -339,6 +392,9 @@ func (j *Checker) acking(d Device, seq uint64) {
 	for _, m := range mk.unacked {
 		if m.delivered[d].Seq <= seq {
 			m.acked[d.User] = true
+			if g := j.groups[m.to]; g != nil {
+				g.acked[d.User] = max(g.acked[d.User], m.order)
+			}
 		} else {
 			kept = append(kept, m)
 		}
@@ -384,6 +440,10 @@ func (j *Checker) receipt(e Receipt) {
 		if most := j.readBy(e.By, e.Peer, Device{}); e.Read > most {
 			j.fault("%s: receipt says own devices read up to %d of %s, they said %d", e.Device, e.Read, e.Peer, most)
 		}
+		return
+	}
+	if IsGroup(e.Peer) {
+		j.groupReceipt(e)
 		return
 	}
 	if most := j.readBy(e.By, e.Device.User, Device{}); e.Read > most {
@@ -434,7 +494,7 @@ func (j *Checker) complete() {
 			continue
 		}
 		for _, d := range j.devices {
-			if d == m.by || (d.User != m.to && d.User != m.by.User) {
+			if d == m.by || IsGroup(m.to) || (d.User != m.to && d.User != m.by.User) {
 				continue
 			}
 			if _, ok := m.delivered[d]; !ok {
@@ -453,10 +513,13 @@ func (j *Checker) complete() {
 				break
 			}
 		}
+		if IsGroup(dir.to) {
+			continue
+		}
 		read := j.readBy(dir.to, dir.from, Device{})
 		for _, d := range j.devices {
-			if had := max(j.read[d][dir.from], j.states[d].receipts[dir.from+" by "+dir.to].Read); d.User == dir.to && had < read {
-				j.fault("%s: another device of its user read up to %d of %s, and it knows of %d", d, read, dir.from, had)
+			if d.User == dir.to {
+				j.ownReadMark(d, dir.from)
 			}
 			if d.User != dir.from {
 				continue
@@ -465,5 +528,16 @@ func (j *Checker) complete() {
 				j.fault("%s: last receipt of %s says delivered %d, read %d; it should be %d, %d", d, dir.to, r.Delivered, r.Read, top, read)
 			}
 		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(j.groups)) {
+		j.completeGroup(j.groups[id])
+	}
+}
+
+// ownReadMark checks that a device knows how far its user has read a conversation.
+func (j *Checker) ownReadMark(d Device, peer string) {
+	read := j.readBy(d.User, peer, Device{})
+	if had := max(j.read[d][peer], j.states[d].receipts[peer+" by "+d.User].Read); had < read {
+		j.fault("%s: another device of its user read up to %d of %s, and it knows of %d", d, read, peer, had)
 	}
 }

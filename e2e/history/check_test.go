@@ -1,6 +1,8 @@
 package history
 
 import (
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -9,7 +11,8 @@ import (
 var (
 	a1, a2 = Device{"alice", 1}, Device{"alice", 2}
 	b1, b2 = Device{"bob", 1}, Device{"bob", 2}
-	all    = []Device{a1, a2, b1, b2}
+	c1     = Device{"carol", 1}
+	all    = []Device{a1, a2, b1, b2, c1}
 )
 
 // sound is a short history that breaks nothing. Alice's phone sends two
@@ -77,7 +80,7 @@ func complete(events []Event) []error {
 }
 
 func TestSoundHistory(t *testing.T) {
-	for _, events := range [][]Event{sound(), later()} {
+	for _, events := range [][]Event{sound(), later(), soundGroup()} {
 		j := NewChecker(all)
 		for n := range events { // whatever has happened so far breaks nothing either
 			j.CheckAtRest()
@@ -154,14 +157,13 @@ func TestBrokenHistories(t *testing.T) {
 		{"frames on a connection that was replaced", with(21, Delivered{b1, 1, 6, "m2", a1, "alice", 2, 110, "two"}), "while 2 is the newest"},
 	}
 	for _, c := range cases {
-		t.Run(c.name, func(t *testing.T) {
-			var all []string
-			for _, fault := range complete(c.events) {
-				all = append(all, fault.Error())
-			}
-			if got := strings.Join(all, "\n"); !strings.Contains(got, c.want) {
-				t.Errorf("want a fault with %q, got:\n%s", c.want, got)
-			}
-		})
+		t.Run(c.name, func(t *testing.T) { wantFault(t, complete(c.events), c.want) })
+	}
+}
+
+func wantFault(t *testing.T, faults []error, want string) {
+	t.Helper()
+	if got := fmt.Sprint(errors.Join(faults...)); !strings.Contains(got, want) {
+		t.Errorf("want a fault with %q, got:\n%s", want, got)
 	}
 }

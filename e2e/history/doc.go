@@ -27,4 +27,16 @@
 //     had been delivered before
 //   - receipts (6): not before the ack or read they report, never
 //     decreasing, and at rest at their final marks
+//
+// A group has one order for its messages and events, and the events say who was a member
+// at each order. In addition to the above:
+//
+//   - an order is the same message or event on every device of every member
+//   - a device gets the entries from the event that added its user to the one that removed
+//     it, without gaps but for its own messages, and no others
+//   - only members' messages are accepted, and only those of non-members are refused with
+//     permission_denied, so the tests must let every member send
+//   - a confirmed addition or removal is in the log before any message that was begun later
+//   - a group's receipt covers a message only when every other user who was a member at
+//     its order has acked or read it, or has been removed
 package history

@@ -17,7 +17,7 @@ func (d Device) String() string { return fmt.Sprintf("%s/%d", d.User, d.N) }
 // Event is something that a device did or received.
 type Event interface{ device() Device }
 
-// The events. Conn numbers a device's connections.
+// The events. Conn numbers a device's connections. To and Peer name a user or a group.
 type (
 	// Connecting is recorded before a hello with this hello.acked.
 	Connecting struct {
@@ -92,6 +92,39 @@ type (
 		Peer, By        string
 		Delivered, Read uint64
 	}
+	// GroupEvent means that a change of a group arrived. Users are those added or removed.
+	GroupEvent struct {
+		Device      Device
+		Conn        int
+		Seq         uint64
+		Group       string
+		Order, Time uint64
+		Change      Change
+		Users       []string
+	}
+	// ChangingMember is recorded before the first attempt to add or remove a member. A device
+	// makes one such change of a group at a time.
+	ChangingMember struct {
+		Device Device
+		Group  string
+	}
+	// ChangedMember means that the server confirmed that User is, or is not, a member.
+	ChangedMember struct {
+		Device      Device
+		Group, User string
+		Member      bool
+	}
+)
+
+// Change is what a GroupEvent does to the members.
+type Change string
+
+// The changes.
+const (
+	Added   Change = "added" // also by creating the group
+	Removed Change = "removed"
+	Deleted Change = "deleted"
+	Updated Change = "updated" // settings or roles
 )
 
 func (e Connecting) device() Device { return e.Device }
@@ -105,6 +138,10 @@ func (e Acking) device() Device     { return e.Device }
 func (e Acked) device() Device      { return e.Device }
 func (e Reading) device() Device    { return e.Device }
 func (e Receipt) device() Device    { return e.Device }
+
+func (e GroupEvent) device() Device     { return e.Device }
+func (e ChangingMember) device() Device { return e.Device }
+func (e ChangedMember) device() Device  { return e.Device }
 
 // Recorder collects the events of all devices; safe for concurrent use.
 type Recorder struct {
