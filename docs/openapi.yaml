@@ -4,12 +4,12 @@ info:
   version: "1"
   summary: The REST calls of a Rookery node.
   description: |
-    Accounts, devices, tokens, profiles and blocks, and messages for clients
+    Accounts, devices, tokens, profiles, blocks and groups, and messages for clients
     without a WebSocket. docs/protocol.md describes the WebSocket, which shares
     this port and schema, and defines the terms.
 
     - Bodies are JSON with `Content-Type: application/json` (enforced only for browsers),
-      at most 64 KiB (512 KiB for a message) and 32 levels deep. A field that is unknown,
+      at most 64 KiB (512 KiB for a message or a new group) and 32 levels deep. A field that is unknown,
       repeated, of the wrong type or not UTF-8 is refused by name, and nothing changes.
     - 64-bit numbers (`seq`, `order`, `time`) are strings; numbers are accepted too.
       `null` is the same as an omitted field. Other forms of protobuf's JSON mapping, such as
@@ -27,7 +27,9 @@ info:
     - After 503 with reason `outcome_unknown`, the request may or may not have taken effect.
       A message is always safe to resend with its id; for other calls, check before repeating.
     - By default a device may make 64 requests a second, with a burst of 512. A request that
-      changes a profile or a block, or gets a token, counts as 8. A refusal may take 250 ms.
+      changes a profile, a block or a group, or gets a token, counts as 8. A group's members,
+      messages or receipts count as 4. Every 4 members of a new group, and every 4 listed
+      groups, add 1. A refusal may take 250 ms.
       Registration and calls that take a password are also limited per address (or
       IPv6 /64) and per user, to 5 a second with a burst of 50.
     - The response comes within 5 s of the request's last byte, or of the end of `wait`.
@@ -40,6 +42,10 @@ tags:
   - { name: accounts }
   - { name: devices }
   - { name: messages }
+  - name: groups
+    description: |
+      docs/groups.md explains roles, events and receipts. Until the cluster is at feature level 2,
+      every one of these calls gets 409 `failed_precondition`.
   - { name: users }
   - { name: node }
 
@@ -382,7 +388,7 @@ paths:
           content: { application/json: { schema: { $ref: "#/components/schemas/Sent" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "You are not a member of that group.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "You are not a member of that group, or only its admins may send.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
         "409": { description: "Reason `devices_mismatch`, with `missing` and `extra`.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
@@ -395,7 +401,7 @@ paths:
       operationId: listMessages
       summary: List the entries waiting for this device
       description: |
-        Returns the frames that the WebSocket would deliver, including receipts and device
+        Returns the frames that the WebSocket would deliver, including receipts and
         events, in `seq` order, starting after this device's last ack. While `end` is false,
         ask again with `after` set to `next`. With a filter, a page may be empty before the
         end. Only an ack removes entries.
@@ -410,7 +416,7 @@ paths:
           schema: { type: integer, minimum: 1, maximum: 256, default: 100 }
         - name: conversation
           in: query
-          description: "Only messages and receipts of this conversation: `user:bob`, or `bob`. A plus sign need not be escaped: a space is read as a plus."
+          description: "Only messages, receipts and group events of this conversation: `bob`, `user:bob` or `group:g_...`. A plus sign need not be escaped: a space is read as a plus."
           schema:
             type: string
             pattern: "^(user:)?([A-Za-fh-z0-9+_.@ -][A-Za-z0-9+_.@ -]{0,63}|g([A-Za-z0-9+.@ -][A-Za-z0-9+_.@ -]{0,62})?)$|^group:g_[A-Za-z0-9+_.@ -]{1,62}$"
@@ -440,7 +446,7 @@ paths:
                   end: { type: boolean, description: Nothing more is stored. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "You are not a member of that group.", $ref: "#/components/responses/PermissionDenied" }
+        "403": { description: "A group is named, and the cluster is below feature level 2.", $ref: "#/components/responses/PermissionDenied" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -505,6 +511,417 @@ paths:
         "400": { description: "`seq` is missing, not a number, or beyond the last entry; nothing changed.", $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/groups:
+    post:
+      tags: [groups]
+      operationId: createGroup
+      summary: Create a group
+      description: |
+        You become the owner. Your own id and repeated ids in `members` are ignored. Users who
+        cannot be added are listed in `notAdded`, and the group is created without them.
+      parameters:
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: |
+            Any text, optionally in double quotes. A later call of your account with the same key
+            changes nothing and returns the same group as it is then, whatever its body says.
+          schema: { type: string, minLength: 1, maxLength: 256, format: max-256-bytes, not: { const: '""' } }
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                name: { $ref: "#/components/schemas/Name" }
+                description: { $ref: "#/components/schemas/GroupDescription" }
+                icon: { $ref: "#/components/schemas/GroupIcon" }
+                whoMaySend: { $ref: "#/components/schemas/Who" }
+                whoMayAdd: { $ref: "#/components/schemas/Who" }
+                members: { type: array, items: { $ref: "#/components/schemas/UserId" } }
+                type: { type: string, enum: [GROUP], default: GROUP, description: "`CHANNEL` is not supported yet." }
+            example: { name: Climbing, members: [bob, carol] }
+      responses:
+        "201":
+          description: The group.
+          content:
+            application/json:
+              schema:
+                allOf:
+                  - { $ref: "#/components/schemas/Group" }
+                  - { required: [notAdded] }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "The key names a group that you have left.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "The key names a group that was deleted.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "Reason `too_many_members`, or `too_many_groups` for yourself.", $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/PayloadTooLarge" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+    get:
+      tags: [groups]
+      operationId: listGroups
+      summary: List your groups
+      description: In order of id. While `end` is false, ask again with `after` set to `next`. A page may be short or empty before the end.
+      parameters:
+        - name: after
+          in: query
+          description: Only groups with a higher id.
+          allowEmptyValue: true
+          schema: { type: string, pattern: "^(g_[A-Za-z0-9+_.@ -]{1,62})?$" }
+        - name: limit
+          in: query
+          schema: { type: integer, minimum: 1, maximum: 256, default: 100 }
+      responses:
+        "200":
+          description: A page.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [groups, next, end]
+                properties:
+                  groups: { type: array, items: { $ref: "#/components/schemas/Group" } }
+                  next: { type: string, description: The `after` of the next page. }
+                  end: { type: boolean, description: This is the last page. }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "409": { description: "The cluster is below feature level 2.", $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/groups/{group}:
+    parameters:
+      - { $ref: "#/components/parameters/GroupPath" }
+    get:
+      tags: [groups]
+      operationId: getGroup
+      summary: Read a group
+      responses:
+        "200":
+          description: The group.
+          content: { application/json: { schema: { $ref: "#/components/schemas/Group" } } }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "You are not a member.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The cluster is below feature level 2.", $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+    patch:
+      tags: [groups]
+      operationId: updateGroup
+      summary: Change a group's settings
+      description: For admins. What is left out stays; an empty text clears a field.
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                name: { $ref: "#/components/schemas/Name" }
+                description: { $ref: "#/components/schemas/GroupDescription" }
+                icon: { $ref: "#/components/schemas/GroupIcon" }
+                whoMaySend: { $ref: "#/components/schemas/Who" }
+                whoMayAdd: { $ref: "#/components/schemas/Who" }
+            example: { name: Bouldering, whoMayAdd: ADMINS }
+      responses:
+        "200":
+          description: The group after the change.
+          content: { application/json: { schema: { $ref: "#/components/schemas/Group" } } }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "You are not an admin.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The cluster is below feature level 2.", $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/PayloadTooLarge" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+    delete:
+      tags: [groups]
+      operationId: deleteGroup
+      summary: Delete a group
+      description: For the owner. Members still get the entries up to the `deleted` event.
+      responses:
+        "204": { description: "Deleted." }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "You are not the owner.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The cluster is below feature level 2.", $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/groups/{group}/members:
+    parameters:
+      - { $ref: "#/components/parameters/GroupPath" }
+    get:
+      tags: [groups]
+      operationId: listMembers
+      summary: List the members of a group
+      description: In byte order of user id.
+      parameters:
+        - name: after
+          in: query
+          description: Only users with a higher id. A space is read as a plus sign.
+          allowEmptyValue: true
+          schema: { type: string, pattern: "^([A-Za-fh-z0-9+_.@ -][A-Za-z0-9+_.@ -]{0,63}|g([A-Za-z0-9+.@ -][A-Za-z0-9+_.@ -]{0,62})?)?$" }
+        - name: limit
+          in: query
+          schema: { type: integer, minimum: 1, maximum: 1024, default: 1024 }
+      responses:
+        "200":
+          description: A page.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [members, next, end]
+                properties:
+                  members: { type: array, items: { $ref: "#/components/schemas/Member" } }
+                  next: { type: string, description: The `after` of the next page. }
+                  end: { type: boolean, description: This is the last page. }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "You are not a member.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The cluster is below feature level 2.", $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/groups/{group}/members/{user}:
+    parameters:
+      - { $ref: "#/components/parameters/GroupPath" }
+      - name: user
+        in: path
+        required: true
+        description: A user id, optionally with the prefix `user:`.
+        schema: { $ref: "#/components/schemas/UserId" }
+    put:
+      tags: [groups]
+      operationId: setMember
+      summary: Add a member, or change a role
+      description: |
+        Without `role`, a new member becomes a `MEMBER` and an existing one is unchanged.
+        `OWNER` hands the group over to a member, and makes you an admin.
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                role: { $ref: "#/components/schemas/Role" }
+            example: { role: ADMIN }
+      responses:
+        "204": { description: "The user is a member with that role." }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "Your role does not allow it, or the user has blocked you.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such group or user.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "Reason `too_many_members` or `too_many_groups`. Without a reason: the group would have no owner, or the new owner is not a member.", $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/PayloadTooLarge" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+    delete:
+      tags: [groups]
+      operationId: removeMember
+      summary: Remove a member, or leave
+      description: Admins remove members, and the owner also admins. Anyone may leave, by naming themselves.
+      responses:
+        "204": { description: "The user is not a member." }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "You are not a member, or your role does not allow it.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The cluster is below feature level 2.", $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/groups/{group}/invites:
+    parameters:
+      - { $ref: "#/components/parameters/GroupPath" }
+    post:
+      tags: [groups]
+      operationId: createGroupInvite
+      summary: Create an invitation
+      description: |
+        For those who may add members. Anyone who has the group's id and the code can join, until the
+        code expires or is revoked, or you can no longer add members. The server stores only its hash.
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                ttl:
+                  type: string
+                  description: How long the code is valid; above 0 and at most 90 days (`2160h`).
+                  pattern: "^([0-9]+(\\.[0-9]+)?(ms|s|m|h))+$"
+                  not: { pattern: "^[0.smh]+$" }
+                  format: duration-up-to-2160h
+                  default: 168h
+            example: { ttl: 3600s }
+      responses:
+        "201":
+          description: The invitation.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [code, expiresAt]
+                properties:
+                  code: { type: string }
+                  expiresAt: { type: string, format: date-time }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "You may not add members.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The group has 64 valid invitations; revoke one.", $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/PayloadTooLarge" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/groups/{group}/invites/{code}:
+    parameters:
+      - { $ref: "#/components/parameters/GroupPath" }
+      - name: code
+        in: path
+        required: true
+        schema: { type: string, minLength: 1 }
+    delete:
+      tags: [groups]
+      operationId: revokeGroupInvite
+      summary: Revoke an invitation
+      responses:
+        "204": { description: "The code is not valid." }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "You are neither its author nor an admin.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The cluster is below feature level 2.", $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/groups/{group}/join:
+    parameters:
+      - { $ref: "#/components/parameters/GroupPath" }
+    post:
+      tags: [groups]
+      operationId: joinGroup
+      summary: Join a group by invitation
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [code]
+              properties:
+                code: { type: string, minLength: 1, description: Case and surrounding white space are ignored. }
+            example: { code: k3v7q2xw5nfh6d4jzr2tmy7cba }
+      responses:
+        "204": { description: "You are a member." }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "Reason `invite_required`: the code is unknown, expired or revoked.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "Reason `too_many_members` or `too_many_groups`.", $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/PayloadTooLarge" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/groups/{group}/messages:
+    parameters:
+      - { $ref: "#/components/parameters/GroupPath" }
+    get:
+      tags: [groups]
+      operationId: groupHistory
+      summary: Read a group's messages and events
+      description: |
+        Returns the stored entries since you last joined, your own included, by `order`. They have no
+        `seq`, and reading them acks nothing. While `end` is false, ask again with `after` set to `next`.
+      parameters:
+        - name: after
+          in: query
+          description: Only entries with a higher order. It may not be beyond the group's last.
+          schema: { type: string, pattern: "^[0-9]+$", format: uint64 }
+        - name: limit
+          in: query
+          description: The most entries to examine. Expiry and the page size limit may give fewer.
+          schema: { type: integer, minimum: 1, maximum: 256, default: 100 }
+      responses:
+        "200":
+          description: A page.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [messages, next, end]
+                properties:
+                  messages: { type: array, items: { $ref: "#/components/schemas/HistoryFrame" } }
+                  next: { $ref: "#/components/schemas/Number64", description: The `after` of the next page. }
+                  end: { type: boolean, description: Nothing more is stored. }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "You are not a member.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The cluster is below feature level 2.", $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/groups/{group}/receipts:
+    parameters:
+      - { $ref: "#/components/parameters/GroupPath" }
+    get:
+      tags: [groups]
+      operationId: groupReceipts
+      summary: List who received and read one of your messages
+      parameters:
+        - name: order
+          in: query
+          required: true
+          schema: { type: string, pattern: "^0*[1-9][0-9]*$", format: uint64 }
+      responses:
+        "200":
+          description: Other current members who had joined before the message. Everyone in `read` is in `delivered` too.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [delivered, read]
+                properties:
+                  delivered: { type: array, items: { $ref: "#/components/schemas/UserId" } }
+                  read: { type: array, items: { $ref: "#/components/schemas/UserId" } }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "You are not a member.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such group, or the order is not a stored message of yours.", $ref: "#/components/responses/NotFound" }
+        "409": { description: "The cluster is below feature level 2.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -596,6 +1013,11 @@ components:
       required: true
       description: "A user id; your own, except for GET. Write the ids `.` and `..` with `%2E`. Browsers undo that escape, so use the prefix form `user:..` there, which works for any id."
       schema: { $ref: "#/components/schemas/UserId" }
+    GroupPath:
+      name: group
+      in: path
+      required: true
+      schema: { $ref: "#/components/schemas/GroupId" }
 
   responses:
     Status:
@@ -772,7 +1194,7 @@ components:
         payload: { $ref: "#/components/schemas/Bytes", description: Opaque; at most 64 KiB before base64. }
         payloads:
           type: array
-          description: One payload per device instead of `payload`, 256 KiB in all. Must name exactly the recipient's devices and your other devices.
+          description: One payload per device instead of `payload`, 256 KiB in all. Must name exactly the recipient's devices and your other devices. Not for groups.
           items:
             type: object
             additionalProperties: false
@@ -805,9 +1227,22 @@ components:
         - type: object
           required: [deviceEvent]
           properties: { deviceEvent: { $ref: "#/components/schemas/DeviceEvent" } }
-    Deliver:
+        - type: object
+          required: [groupEvent]
+          properties: { groupEvent: { allOf: [{ $ref: "#/components/schemas/GroupEvent" }, { required: [seq] }] } }
+    HistoryFrame:
+      description: An entry of a group's log, as a server frame without `seq`.
+      oneOf:
+        - type: object
+          required: [deliver]
+          properties: { deliver: { $ref: "#/components/schemas/Message" } }
+        - type: object
+          required: [groupEvent]
+          properties: { groupEvent: { $ref: "#/components/schemas/GroupEvent" } }
+    Deliver: { allOf: [{ $ref: "#/components/schemas/Message" }, { required: [seq] }] }
+    Message:
       type: object
-      required: [seq, id, from, conversation, order, time, kind]
+      required: [id, from, conversation, order, time, kind]
       properties:
         seq: { $ref: "#/components/schemas/Number64" }
         id: { $ref: "#/components/schemas/MessageId" }
@@ -825,7 +1260,9 @@ components:
       properties:
         seq: { $ref: "#/components/schemas/Number64" }
         conversation: { $ref: "#/components/schemas/Conversation" }
-        by: { $ref: "#/components/schemas/UserId" }
+        by:
+          description: A user, or the id of a group for all of its other members.
+          oneOf: [{ $ref: "#/components/schemas/UserId" }, { $ref: "#/components/schemas/GroupId" }]
         deliveredUpTo: { $ref: "#/components/schemas/Number64" }
         readUpTo: { $ref: "#/components/schemas/Number64" }
         undelivered:
@@ -850,6 +1287,80 @@ components:
               name: { type: string }
               linkedAt: { type: string, format: date-time }
         unlinked: { type: array, items: { $ref: "#/components/schemas/DeviceId" } }
+    GroupDescription: { type: string, maxLength: 2048, format: max-2048-bytes }
+    GroupIcon: { type: string, maxLength: 256, format: max-256-bytes, description: The server stores it and does not interpret it. }
+    Who: { type: string, enum: [EVERYONE, ADMINS], description: "`ADMINS` includes the owner. A new group has `EVERYONE`." }
+    Role: { type: string, enum: [OWNER, ADMIN, MEMBER] }
+    Member:
+      type: object
+      required: [user, role]
+      properties:
+        user: { $ref: "#/components/schemas/UserId" }
+        role: { $ref: "#/components/schemas/Role" }
+    Group:
+      type: object
+      required: [group, name, description, icon, type, whoMaySend, whoMayAdd, memberCount, order, role]
+      properties:
+        group: { $ref: "#/components/schemas/GroupId" }
+        name: { $ref: "#/components/schemas/Name" }
+        description: { $ref: "#/components/schemas/GroupDescription" }
+        icon: { $ref: "#/components/schemas/GroupIcon" }
+        type: { type: string, enum: [GROUP] }
+        whoMaySend: { $ref: "#/components/schemas/Who" }
+        whoMayAdd: { $ref: "#/components/schemas/Who" }
+        memberCount: { type: integer, minimum: 1 }
+        order: { $ref: "#/components/schemas/Number64", description: The order of the last message or event. }
+        role: { $ref: "#/components/schemas/Role", description: Your own. }
+        notAdded:
+          type: array
+          description: Only in the response that creates the group. The requested users who are not members.
+          items:
+            type: object
+            required: [user]
+            properties:
+              user: { $ref: "#/components/schemas/UserId" }
+              code:
+                type: string
+                enum: [not_found, permission_denied, failed_precondition]
+                description: The error that adding the user would get. A repeated call omits it.
+              reason: { type: string, examples: [too_many_groups] }
+    GroupSettings:
+      type: object
+      description: All settings of a group. An empty text is omitted.
+      required: [whoMaySend, whoMayAdd]
+      properties:
+        name: { $ref: "#/components/schemas/Name" }
+        description: { $ref: "#/components/schemas/GroupDescription" }
+        icon: { $ref: "#/components/schemas/GroupIcon" }
+        whoMaySend: { $ref: "#/components/schemas/Who" }
+        whoMayAdd: { $ref: "#/components/schemas/Who" }
+        members: { type: array, items: { $ref: "#/components/schemas/Member" }, description: Only in `created`. }
+    GroupEvent:
+      type: object
+      description: A change of a group. It has one of `created`, `added`, `removed`, `roleChanged`, `updated` and `deleted`.
+      required: [group, order, time]
+      properties:
+        seq: { $ref: "#/components/schemas/Number64" }
+        group: { $ref: "#/components/schemas/GroupId" }
+        order: { $ref: "#/components/schemas/Number64" }
+        time: { $ref: "#/components/schemas/Number64" }
+        by: { $ref: "#/components/schemas/UserId", description: Who made the change. Omitted when the server chose a new owner. }
+        created: { $ref: "#/components/schemas/GroupSettings" }
+        added:
+          type: object
+          properties:
+            users: { type: array, items: { $ref: "#/components/schemas/UserId" } }
+            roles: { type: object, additionalProperties: { $ref: "#/components/schemas/Role" }, description: "By user, for roles other than `MEMBER`." }
+        removed:
+          type: object
+          properties:
+            users: { type: array, items: { $ref: "#/components/schemas/UserId" } }
+        roleChanged:
+          type: object
+          properties:
+            members: { type: array, items: { $ref: "#/components/schemas/Member" } }
+        updated: { $ref: "#/components/schemas/GroupSettings" }
+        deleted: { type: object }
     Problem:
       type: object
       description: RFC 9457, with the protocol's error fields.
@@ -866,7 +1377,7 @@ components:
         reason:
           type: string
           description: Narrows the code.
-          examples: [unknown_field, token_expired, device_unlinked, invite_required, registration_closed, registration_refused, outside_issuer, no_device, wrong_password, too_many_devices, devices_mismatch, outcome_unknown, sender_share, own_copies]
+          examples: [unknown_field, token_expired, device_unlinked, invite_required, registration_closed, registration_refused, outside_issuer, no_device, wrong_password, too_many_devices, devices_mismatch, outcome_unknown, sender_share, own_copies, too_many_members, too_many_groups]
         retryable: { type: boolean }
         retryAfterMs: { type: integer }
         missing: { type: array, items: { $ref: "#/components/schemas/Device" } }

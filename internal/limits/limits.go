@@ -22,7 +22,7 @@ const (
 	Watched           = 256       // users one session watches
 	Watchers          = 4096      // sessions that watch one user
 	Body              = 512 << 10 // one REST body
-	Form              = 64 << 10  // a REST body that is not a message
+	Form              = 64 << 10  // a REST body that is not a message or a new group
 	JSONDepth         = 32        // nesting of a JSON frame or body
 	UndeliveredRanges = 64        // ranges one receipt names; past it the closest two merge
 )
@@ -216,4 +216,14 @@ const (
 	FanoutRetry      = time.Second
 	BroadcastsQueued = 65_536 // inputs that wait for a shard's actors; further transfers are repeated later
 	BroadcastRound   = 128    // of those, in one round of one shard
+)
+
+// REST calls for groups.
+const (
+	GroupName          = 128  // bytes
+	GroupDescription   = 2048 // bytes
+	GroupIcon          = 256  // bytes
+	GroupInviteLifeMax = 90 * 24 * time.Hour
+	MembersPage        = 1024 // members in one page
+	IdempotencyKey     = 256  // bytes of the key that creates a group
 )

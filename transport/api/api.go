@@ -18,7 +18,7 @@ import (
 	"github.com/rookery-im/rookery/transport/auth"
 )
 
-// API serves the REST calls. It starts no goroutine.
+// API serves the REST calls. No goroutine of it outlives its call.
 type API struct {
 	// immutable
 	cfg       Config
@@ -91,7 +91,7 @@ type routes map[string]handler
 func (a *API) routes() routes {
 	all := routes{}
 	for _, feature := range []routes{
-		a.accountRoutes(), a.deviceRoutes(), a.profileRoutes(), a.messageRoutes(), a.nodeRoutes(), a.blockRoutes(),
+		a.accountRoutes(), a.deviceRoutes(), a.profileRoutes(), a.messageRoutes(), a.nodeRoutes(), a.blockRoutes(), a.groupRoutes(),
 	} {
 		for pattern, h := range feature {
 			invariant.Check(all[pattern] == nil, "api: two handlers for %s", pattern)
@@ -149,6 +149,7 @@ type call struct {
 	from        netip.Addr // not valid for a Unix socket
 	caller      caller     // set by authenticate
 	until       time.Time  // when the caller's token expires
+	weight      int        // what authenticate charged to the device's rate limit
 	ctx         context.Context
 	cancel      context.CancelFunc
 	decodeSlots chan struct{} // API.decoding

@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"mime"
 	"net/http"
+	"strings"
 	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/rookery-im/rookery/internal/fault"
@@ -32,7 +34,7 @@ func (c *call) body(read func(data []byte) *nodepb.Fault) (f *nodepb.Fault) {
 
 // BodyMax is how many bytes a request's body may have.
 func BodyMax(r *http.Request) int {
-	if r.Method == http.MethodPost && r.URL.Path == messagesPath {
+	if r.Method == http.MethodPost && (r.URL.Path == messagesPath || r.URL.Path == groupsPath) {
 		return limits.Body
 	}
 	return limits.Form
@@ -87,7 +89,7 @@ func (c *call) contentType() *nodepb.Fault {
 }
 
 // fields names what an object may hold and where to put it: *string, **string
-// (nil where left out), *uint32, *uint64, or fields for an object within.
+// (nil where left out), *[]string, *uint32, *uint64, or fields for an object within.
 type fields map[string]any
 
 // read reads the body into the fields; a missing body is an empty object.
@@ -172,6 +174,18 @@ func put(value json.RawMessage, to any, path string) *nodepb.Fault {
 		} else if optional, ok := to.(**string); ok {
 			*optional = &v.Value
 		}
+	case *[]string:
+		var items []json.RawMessage
+		if json.Unmarshal(value, &items) != nil {
+			return invalid(path, "must be an array of strings")
+		}
+		for i, item := range items {
+			var s string
+			if f := put(item, &s, fmt.Sprintf("%s[%d]", path, i)); f != nil {
+				return f
+			}
+			*to = append(*to, s)
+		}
 	case *uint32:
 		var v wrapperspb.UInt32Value
 		if protojson.Unmarshal(value, &v) != nil {
@@ -194,4 +208,23 @@ func atMost(field, value string, n int) *nodepb.Fault {
 		return invalid(field, fmt.Sprintf("must be at most %d bytes", n))
 	}
 	return nil
+}
+
+// enum returns the value that an optional field names, or nil if the field is left out.
+func enum[E interface {
+	~int32
+	protoreflect.Enum
+}](field string, name *string) (*E, *nodepb.Fault) {
+	if name == nil {
+		return nil, nil
+	}
+	values := E(0).Descriptor().Values()
+	names := make([]string, values.Len())
+	for i := range names {
+		if names[i] = string(values.Get(i).Name()); names[i] == *name {
+			value := E(values.Get(i).Number())
+			return &value, nil
+		}
+	}
+	return nil, invalid(field, "must be one of "+strings.Join(names, ", "))
 }

@@ -40,9 +40,9 @@ func (c *call) passwordContext() (context.Context, context.CancelFunc) {
 // actor checks that the device is still linked.
 func (a *API) authenticated(h handler) handler { return a.authenticatedAt(1, h) }
 
-// changeWeight is the cost, in the device's rate limit, of changing a profile or a block,
-// or of getting a token. These are rare, and each is written or signed. Linking, unlinking
-// and password changes are limited by the password check or by the number of devices.
+// changeWeight is the cost, in the device's rate limit, of changing a profile, a block or a
+// group, or of getting a token. These are rare, and each is written or signed. Linking,
+// unlinking and password changes are limited by the password check or by the number of devices.
 const changeWeight = 8
 
 // authenticatedChange is authenticated with changeWeight.
@@ -66,7 +66,7 @@ func (a *API) authenticate(c *call, weight int) *nodepb.Fault {
 	if err != nil {
 		return tokenFault("Authorization", err)
 	}
-	c.caller, c.until = caller{user: claims.User, device: claims.Device}, claims.Expires
+	c.caller, c.until, c.weight = caller{user: claims.User, device: claims.Device}, claims.Expires, weight
 	if ok, wait := a.devices.AllowN(c.caller, weight); !a.allowed(c, ok, wait) {
 		return limited(wait, "too many requests from this device")
 	}
@@ -132,7 +132,7 @@ const (
 func (a *API) ask(c *call, e effect, q *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 	answer, err := a.cfg.Backend.Ask(c.context(), q)
 	if err != nil {
-		a.cfg.Log.Warn("a user's actor did not answer in time", "route", c.r.Pattern, "err", err)
+		a.cfg.Log.Warn("an actor did not answer in time", "route", c.r.Pattern, "err", err)
 		if e == writes {
 			return nil, outcomeUnknown()
 		}
@@ -185,6 +185,11 @@ func (a *API) confirm(c *call, q *nodepb.Ask) (reply, *nodepb.Fault) {
 	if f != nil {
 		return reply{}, f
 	}
+	return a.noContent(c, answer)
+}
+
+// noContent turns the answer Done into a 204.
+func (a *API) noContent(c *call, answer *nodepb.Answer) (reply, *nodepb.Fault) {
 	if answer.GetDone() == nil {
 		return reply{}, a.unexpected(c, writes)
 	}

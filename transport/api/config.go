@@ -8,12 +8,14 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/auth"
 	"github.com/rookery-im/rookery/transport/auth/webhook"
 )
 
-// Backend sends a request to a user's actor on any node, and sets ask.Request. An error,
+// Backend sends a request to an actor on any node, and sets ask.Request. An error,
 // including the context's, means that the outcome is unknown. A definite refusal is an
 // Answer with a fault.
 type Backend interface {
@@ -102,6 +104,12 @@ type Config struct {
 	// Waiting configures long polls and event streams.
 	Waiting Waiting
 
+	// Level returns the cluster's active feature level. Any goroutine may call it.
+	// Default: feature.Base.
+	Level func() feature.Level
+	// GroupMembers is the most members of a new group; limits.GroupMembers if zero.
+	GroupMembers int
+
 	Now         func() time.Time // time.Now if nil
 	Log         *slog.Logger     // discarded if nil
 	Metrics     *Metrics
@@ -120,6 +128,12 @@ func (c *Config) fill() {
 	}
 	if c.Concurrent == 0 {
 		c.Concurrent = Concurrent
+	}
+	if c.Level == nil {
+		c.Level = func() feature.Level { return feature.Base }
+	}
+	if c.GroupMembers == 0 {
+		c.GroupMembers = limits.GroupMembers
 	}
 	if c.Now == nil {
 		c.Now = time.Now

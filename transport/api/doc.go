@@ -1,10 +1,11 @@
-// Package api is the REST API: accounts, devices, tokens, profiles, blocks, and
+// Package api is the REST API: accounts, devices, tokens, profiles, blocks, groups, and
 // messages for clients without a WebSocket. docs/openapi.yaml describes it. Each
 // feature has a file with its routes, which API.routes lists.
 //
-// The package decides nothing about users. Each call becomes one or two requests
-// (nodepb.Ask) to user actors. It does only what must not run in an actor: reading
-// and validating bodies, checking tokens and passwords, and rate limiting.
+// The package decides nothing about users or groups. Each call becomes a few requests
+// (nodepb.Ask) to their actors, or one for each member of a new group. It does only what
+// must not run in an actor: reading and validating bodies, checking tokens and passwords,
+// drawing random ids, and rate limiting.
 //
 // A call goes through these steps, cheapest first:
 //
@@ -14,7 +15,7 @@
 //	body                 whole, bounded and strict
 //	deadline             limits.AnswerTimeout starts, for all that follows
 //	device is linked     checked by the caller's actor, with an extra request if
-//	                     the main one goes to another user
+//	                     the main one goes to another actor
 //	the main request
 //
 // Login and registration have no device token. An external issuer's token is

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
@@ -17,12 +18,12 @@ import (
 	"github.com/rookery-im/rookery/transport/frames"
 )
 
-// listDefault is how many entries a page of GET /v1/messages has.
+// listDefault is how many entries a page has by default.
 const listDefault = 100
 
 // listMessages: GET /v1/messages.
 func (a *API) listMessages(c *call) (reply, *nodepb.Fault) {
-	list, wait, f := listQuery(c.r.URL)
+	list, wait, f := a.listQuery(c.r.URL)
 	if f != nil {
 		return reply{}, f
 	}
@@ -35,7 +36,7 @@ func (a *API) listMessages(c *call) (reply, *nodepb.Fault) {
 	if f != nil {
 		return reply{}, f
 	}
-	p, f := a.encodePage(c, list, answer)
+	p, f := a.encodePage(c, list.GetAfter(), answer)
 	return p.reply(), f
 }
 
@@ -47,14 +48,14 @@ type listing struct {
 	end   bool
 }
 
-// encodePage encodes the answer to a list request.
-func (a *API) encodePage(c *call, list *nodepb.List, answer *nodepb.Answer) (listing, *nodepb.Fault) {
+// encodePage encodes the answer to a request for a mailbox's or a group's entries.
+func (a *API) encodePage(c *call, after uint64, answer *nodepb.Answer) (listing, *nodepb.Fault) {
 	page := answer.GetPage()
 	if page == nil {
 		return listing{}, a.unexpected(c, reads)
 	}
 	// next moves on even if a filter left out every entry of this page.
-	out := listing{body: []byte(`{"messages":[`), empty: true, next: max(list.GetAfter(), page.GetAfter(), page.GetUpTo()), end: page.GetEnd()}
+	out := listing{body: []byte(`{"messages":[`), empty: true, next: max(after, page.GetAfter(), page.GetUpTo()), end: page.GetEnd()}
 	for _, e := range page.GetEntries() {
 		out.next = max(out.next, e.GetSeq())
 		frame, err := frames.EntryFrame(e, c.caller.device)
@@ -85,27 +86,29 @@ func (l listing) reply() reply {
 	return reply{status: http.StatusOK, body: append(body, '}')}
 }
 
-func listQuery(u *url.URL) (*nodepb.List, time.Duration, *nodepb.Fault) {
-	query, err := url.ParseQuery(u.RawQuery)
-	if err != nil {
-		return nil, 0, invalid("query", "is not well-formed")
-	}
+func (a *API) listQuery(u *url.URL) (*nodepb.List, time.Duration, *nodepb.Fault) {
 	list, wait := &nodepb.List{Limit: listDefault}, time.Duration(0)
-	for name, values := range query {
-		if len(values) != 1 {
-			return nil, 0, invalid(name[:min(len(name), limits.UserID)], "is given twice")
-		}
-		var f *nodepb.Fault
-		if name == "wait" {
-			wait, f = waitParameter(values[0])
-		} else {
-			f = listParameter(list, name, values[0])
-		}
-		if f != nil {
-			return nil, 0, f
-		}
-	}
-	return list, wait, nil
+	f := readQuery(u, parameters{
+		"after": numberParameter(&list.After, "a seq"),
+		"limit": limitParameter(&list.Limit, limits.PageEntries),
+		"wait": func(_, value string) (f *nodepb.Fault) {
+			wait, f = waitParameter(value)
+			return f
+		},
+		"conversation": func(_, value string) (f *nodepb.Fault) {
+			list.Peer, f = a.conversation(restorePlus(value))
+			return f
+		},
+		"id": func(name, value string) *nodepb.Fault {
+			id, err := ident.ParseMessageID(value)
+			if err != nil {
+				return invalid(name, err.Error())
+			}
+			list.Id = id[:]
+			return nil
+		},
+	})
+	return list, wait, f
 }
 
 // durationText matches a duration in protobuf's JSON form (30s, 0.5s) or in Go's (1m30s).
@@ -131,45 +134,14 @@ func waitParameter(value string) (time.Duration, *nodepb.Fault) {
 	return wait, nil
 }
 
-func listParameter(list *nodepb.List, name, value string) *nodepb.Fault {
-	switch name {
-	case "after":
-		after, err := strconv.ParseUint(value, 10, 64)
-		if err != nil {
-			return invalid(name, "must be a seq")
-		}
-		list.After = after
-	case "limit":
-		limit, err := strconv.ParseUint(value, 10, 32)
-		if err != nil || limit < 1 || limit > limits.PageEntries {
-			return invalid(name, "must be 1 to "+strconv.Itoa(limits.PageEntries))
-		}
-		list.Limit = uint32(limit)
-	case "conversation":
-		peer, f := conversation(value)
-		if f != nil {
-			return f
-		}
-		list.Peer = peer
-	case "id":
-		id, err := ident.ParseMessageID(value)
-		if err != nil {
-			return invalid(name, err.Error())
-		}
-		list.Id = id[:]
-	default:
-		return fault.New(fault.InvalidArgument, fault.ReasonUnknownField, "%q: unknown parameter", name[:min(len(name), limits.UserID)])
-	}
-	return nil
-}
-
-// conversation reads user:bob or bob. A space is a plus sign that a form
-// encoder would have escaped: ids hold no spaces, and many begin with +.
-func conversation(value string) (string, *nodepb.Fault) {
-	value = strings.ReplaceAll(value, " ", "+")
-	c := frames.With(strings.TrimPrefix(value, "user:"))
+// conversation reads bob, user:bob or group:g_x.
+func (a *API) conversation(value string) (string, *nodepb.Fault) {
+	c := &clientpb.Conversation{Peer: &clientpb.Conversation_User{User: strings.TrimPrefix(value, "user:")}}
 	if group, ok := strings.CutPrefix(value, "group:"); ok {
 		c = &clientpb.Conversation{Peer: &clientpb.Conversation_Group{Group: group}}
+	}
+	if f := frames.RefuseGroup(c, "", "conversation"); f != nil && a.cfg.Level() < feature.Groups {
+		return "", f
 	}
 	return frames.Peer(c, "", "conversation")
 }

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/ident"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -40,7 +41,11 @@ func (a *API) send(c *call) (reply, *nodepb.Fault) {
 	if f := idempotencyKey(c.r.Header, s); f != nil {
 		return reply{}, f
 	}
-	m, f := frames.NewSend(s, "")
+	newSend := frames.NewSend
+	if a.cfg.Level() < feature.Groups {
+		newSend = frames.NewDirectSend
+	}
+	m, f := newSend(s, "")
 	if f != nil {
 		return reply{}, f
 	}
@@ -50,14 +55,11 @@ func (a *API) send(c *call) (reply, *nodepb.Fault) {
 	}
 	m.Origin = &nodepb.Origin{User: c.caller.user, Device: c.caller.device}
 	m.After = devices.GetTime()
-	for _, d := range devices.GetDevices() {
-		if d.GetDevice() != c.caller.device {
-			m.Others = append(m.Others, d.GetDevice())
-		}
+	if frames.IsGroup(m.GetTo()) {
+		m.Account = devices.GetAccount() // the sender's other devices read the group's log
+	} else {
+		askForCopy(m, devices)
 	}
-	m.CopiesFull = devices.GetFull() && len(m.GetOthers()) > 0
-	// Always ask for a copy: a device may have been linked since the list was read.
-	m.Copy = true
 	answer, f := a.ask(c, writes, &nodepb.Ask{User: m.GetTo(), Asker: c.caller.user, Device: c.caller.device, Body: &nodepb.Ask_Send{Send: m}})
 	if f != nil {
 		return reply{}, f
@@ -72,26 +74,48 @@ func (a *API) send(c *call) (reply, *nodepb.Fault) {
 	})
 }
 
-// idempotencyKey takes the message id from the header, which must match an id in the body.
-// The header may be quoted, as the IETF draft specifies.
-func idempotencyKey(h http.Header, s *clientpb.Send) *nodepb.Fault {
-	const name = "Idempotency-Key"
-	values := h.Values(name)
-	if len(values) == 0 {
-		return nil
+// askForCopy has a direct message copied to the sender's other devices.
+func askForCopy(m *nodepb.Send, devices *nodepb.DeviceList) {
+	for _, d := range devices.GetDevices() {
+		if d.GetDevice() != m.GetOrigin().GetDevice() {
+			m.Others = append(m.Others, d.GetDevice())
+		}
 	}
-	key := values[0]
+	m.CopiesFull = devices.GetFull() && len(m.GetOthers()) > 0
+	// Always ask for a copy: a device may have been linked since the list was read.
+	m.Copy = true
+}
+
+const idempotencyName = "Idempotency-Key"
+
+// idempotencyHeader returns the Idempotency-Key. It may be quoted, as the IETF draft
+// specifies.
+func idempotencyHeader(h http.Header) (key string, given bool, f *nodepb.Fault) {
+	values := h.Values(idempotencyName)
+	if len(values) == 0 {
+		return "", false, nil
+	}
+	if len(values) > 1 {
+		return "", false, invalid(idempotencyName, "is given twice")
+	}
+	key = values[0]
 	if n := len(key); n > 1 && key[0] == '"' && key[n-1] == '"' {
 		key = key[1 : n-1]
 	}
-	if len(values) > 1 {
-		return invalid(name, "is given twice")
+	return key, true, nil
+}
+
+// idempotencyKey takes the message id from the header, which must match an id in the body.
+func idempotencyKey(h http.Header, s *clientpb.Send) *nodepb.Fault {
+	key, given, f := idempotencyHeader(h)
+	if !given {
+		return f
 	}
 	if _, err := ident.ParseMessageID(key); err != nil {
-		return invalid(name, err.Error())
+		return invalid(idempotencyName, err.Error())
 	}
 	if s.GetId() != "" && !strings.EqualFold(s.GetId(), key) {
-		return invalid("id", "is not the "+name)
+		return invalid("id", "is not the "+idempotencyName)
 	}
 	s.Id = key
 	return nil

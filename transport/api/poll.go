@@ -85,7 +85,7 @@ func (a *API) await(ctx context.Context, c *call, list *nodepb.List) (reply, str
 		case answer.GetWoken() != nil:
 			continue
 		}
-		p, f := a.encodePage(c, list, answer)
+		p, f := a.encodePage(c, list.GetAfter(), answer)
 		switch {
 		case f != nil:
 			return reply{}, "", f
@@ -111,7 +111,7 @@ func (a *API) finalList(c *call, list *nodepb.List) (reply, string, *nodepb.Faul
 	if f != nil {
 		return reply{}, "", f
 	}
-	p, f := a.encodePage(c, list, answer)
+	p, f := a.encodePage(c, list.GetAfter(), answer)
 	switch {
 	case f != nil:
 		return reply{}, "", f

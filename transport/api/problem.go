@@ -3,6 +3,7 @@ package api
 import (
 	"encoding/json"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/rookery-im/rookery/internal/fault"
@@ -68,4 +69,9 @@ func writeProblem(w http.ResponseWriter, f *nodepb.Fault, status int) {
 // invalid is the fault of a field.
 func invalid(field, problem string) *nodepb.Fault {
 	return fault.New(fault.InvalidArgument, "", "%s: %s", field, problem)
+}
+
+// hasCode reports whether f is a fault with one of the codes.
+func hasCode(f *nodepb.Fault, codes ...fault.Code) bool {
+	return slices.Contains(codes, fault.Code(f.GetCode()))
 }

@@ -86,12 +86,9 @@ func (a *API) patchProfile(c *call) (reply, *nodepb.Fault) {
 			return reply{}, f
 		}
 	}
-	if seen != nil {
-		choice, ok := storepb.Profile_Privacy_value[*seen]
-		if !ok {
-			return reply{}, invalid("privacy.lastSeen", "must be one of EVERYONE, CONTACTS, NOBODY")
-		}
-		patch.LastSeen = storepb.Profile_Privacy(choice).Enum()
+	var f *nodepb.Fault
+	if patch.LastSeen, f = enum[storepb.Profile_Privacy]("privacy.lastSeen", seen); f != nil {
+		return reply{}, f
 	}
 	q := c.ownRequest()
 	q.Body = &nodepb.Ask_PatchProfile{PatchProfile: &patch}

@@ -30,6 +30,7 @@ func (n *Node) openHTTP(metrics *auth.Metrics) error {
 		Node: n.dir.Node(), URL: n.cfg.PublicURL, Nodes: n.endpoints, Origins: n.cfg.Origins, AccountsPerSecond: n.cfg.Login.PerSecond, AccountsBurst: n.cfg.Login.Burst,
 		RequestsPerSecond: n.cfg.Requests.PerSecond, RequestsBurst: n.cfg.Requests.Burst, Concurrent: n.cfg.ConcurrentRequests,
 		Waiting: api.Waiting{Polls: n.cfg.Polls, Streams: n.streams}, Now: n.clock.Earliest,
+		Level: n.agent.Level, GroupMembers: n.cfg.GroupMembers,
 		Log: n.cfg.Log.With("part", "api"), Metrics: api.NewMetrics(n.registry), AuthMetrics: metrics,
 	})
 	if err != nil {

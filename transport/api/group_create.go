@@ -1,0 +1,170 @@
+package api
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base32"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// The values of a group's type.
+const (
+	typeGroup   = "GROUP"
+	typeChannel = "CHANNEL"
+)
+
+// newGroup is a validated POST /v1/groups.
+type newGroup struct {
+	settings *storepb.GroupSettings
+	members  []string // distinct, and without the caller
+	key      string   // the Idempotency-Key, or empty
+}
+
+// createdView is the response to POST /v1/groups.
+type createdView struct {
+	*groupView
+	NotAdded []notAdded `json:"notAdded"`
+}
+
+// notAdded is a requested member who is not in the new group.
+type notAdded struct {
+	User   string `json:"user"`
+	Code   string `json:"code,omitempty"`
+	Reason string `json:"reason,omitempty"`
+}
+
+// createGroup: POST /v1/groups.
+func (a *API) createGroup(c *call) (reply, *nodepb.Fault) {
+	n, f := a.readNewGroup(c)
+	if f != nil {
+		return reply{}, f
+	}
+	devices, f := a.linked(c)
+	if f != nil {
+		return reply{}, f
+	}
+	g := &groupCall{call: c, group: groupID(c.caller.user, devices.GetAccount(), n.key), account: devices.GetAccount()}
+	if n.key != "" {
+		switch view, f := a.readGroup(g); {
+		case f == nil:
+			return a.createdEarlier(g, view, n.members)
+		case !hasCode(f, fault.NotFound):
+			return reply{}, f
+		}
+	}
+	if _, f := a.reserve(g, c.caller.user); f != nil {
+		return reply{}, f
+	}
+	members, refused, f := a.reserveAll(g, n.members)
+	if f != nil {
+		return reply{}, f
+	}
+	view, f := a.viewGroup(g, writes, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Create{
+		Create: &nodepb.CreateGroup{Settings: n.settings, Members: members},
+	}})
+	if f != nil {
+		return reply{}, f
+	}
+	return object(http.StatusCreated, createdView{view, refused})
+}
+
+func (a *API) readNewGroup(c *call) (newGroup, *nodepb.Fault) {
+	var n newGroup
+	var users []string
+	kind := typeGroup
+	s, f := readSettings(c, fields{"members": &users, "type": &kind})
+	switch {
+	case f != nil:
+		return n, f
+	case kind == typeChannel:
+		return n, invalid("type", "channels are not supported yet; use a GROUP with whoMaySend set to ADMINS")
+	case kind != typeGroup:
+		return n, invalid("type", "must be GROUP")
+	}
+	n.settings = &storepb.GroupSettings{
+		Name: s.GetName(), Description: s.GetDescription(), Icon: s.GetIcon(), WhoMaySend: s.GetWhoMaySend(), WhoMayAdd: s.GetWhoMayAdd(),
+	}
+	seen := map[string]bool{c.caller.user: true}
+	for i, user := range users {
+		if err := ident.CheckUser(user); err != nil {
+			return n, invalid(fmt.Sprintf("members[%d]", i), err.Error())
+		}
+		if !seen[user] {
+			seen[user], n.members = true, append(n.members, user)
+		}
+		if len(seen) > a.cfg.GroupMembers {
+			return n, fault.New(fault.FailedPrecondition, fault.ReasonMemberLimit, "members: a group can have at most %d members, including you", a.cfg.GroupMembers)
+		}
+	}
+	key, given, f := idempotencyHeader(c.r.Header)
+	if given && (key == "" || len(key) > limits.IdempotencyKey) {
+		return n, invalid(idempotencyName, fmt.Sprintf("must be 1 to %d bytes", limits.IdempotencyKey))
+	}
+	n.key = key
+	return n, f
+}
+
+// groupID returns a random id, or the one that an Idempotency-Key stands for. The account
+// keeps a later owner of the same name from reaching the group. The derivation must never
+// change, or a retry across an upgrade would create a second group.
+func groupID(user string, account uint64, key string) string {
+	if key == "" {
+		key = rand.Text()
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s\x00%d\x00%s", user, account, key))
+	return ident.GroupPrefix + strings.ToLower(base32.StdEncoding.EncodeToString(sum[:])[:26])
+}
+
+// reserveAll returns the users who may be added, with their accounts, and those who may not.
+// If any user's actor gives no definite answer, the whole call fails and can be repeated.
+func (a *API) reserveAll(g *groupCall, users []string) ([]*storepb.GroupMember, []notAdded, *nodepb.Fault) {
+	accounts, refusals := make([]uint64, len(users)), make([]*nodepb.Fault, len(users))
+	if f := a.forEach(g.call, len(users), func(i int) (f *nodepb.Fault) {
+		accounts[i], f = a.reserve(g, users[i])
+		if hasCode(f, fault.NotFound, fault.PermissionDenied) || f.GetReason() == fault.ReasonGroupLimit {
+			refusals[i] = f
+			return nil
+		}
+		return f
+	}); f != nil {
+		return nil, nil, f
+	}
+	var members []*storepb.GroupMember
+	refused := []notAdded{}
+	for i, user := range users {
+		if f := refusals[i]; f != nil {
+			refused = append(refused, notAdded{User: user, Code: f.GetCode(), Reason: f.GetReason()})
+		} else {
+			members = append(members, &storepb.GroupMember{User: user, Account: accounts[i]})
+		}
+	}
+	return members, refused, nil
+}
+
+// createdEarlier answers a retry. The first call's refusals are not stored, so it names the
+// requested users who are not members now, without a code.
+func (a *API) createdEarlier(g *groupCall, view *groupView, users []string) (reply, *nodepb.Fault) {
+	list, f := a.members(g, &nodepb.ListMembers{Limit: limits.GroupMembersMax})
+	if f != nil {
+		return reply{}, f
+	}
+	isMember := map[string]bool{}
+	for _, m := range list.GetMembers() {
+		isMember[m.GetUser()] = true
+	}
+	missing := []notAdded{}
+	for _, user := range users {
+		if !isMember[user] {
+			missing = append(missing, notAdded{User: user})
+		}
+	}
+	return object(http.StatusCreated, createdView{view, missing})
+}
