@@ -197,14 +197,14 @@ func TestGroupReceiptNamesExpiredMessages(t *testing.T) {
 	c := newChat(t, 100)
 	phones := c.team("alice", "bob2")
 	alice, bob := phones[0], phones[1]
-	c.must(c.ask(team, alice.message("brief", time.Minute)))
-	c.jump(2 * time.Minute)
 	c.must(alice.send("old"))
 	c.jump(limits.TimeToLive + time.Hour)
 	c.jump(time.Hour)
 	if n := c.stored(1, team, mailbox.Entry) + c.stored(2, group.BranchID(team), mailbox.Entry); n != 0 {
 		t.Errorf("%d expired entries are stored", n)
 	}
+	c.must(c.ask(team, alice.message("brief", time.Minute))) // expires, but is still stored
+	c.jump(2 * time.Minute)
 	c.must(alice.send("new"))
 	connect(c, alice, bob)
 	bob.expect("new")
