@@ -138,8 +138,9 @@ func TestLoadFromAnEarlierTermIsIgnored(t *testing.T) {
 	w.shards[1].term = 2
 	w.shards[1].Lead(2)
 	w.tell("bob", attachTo("bob", 9))
-	loader.finish(1)
-	w.after(time.Minute) // the first load ends here, and Bob hibernates
+	stale := shift(&loader.reads)
+	w.after(time.Minute) // Bob hibernates
+	stale()
 	w.trace.Reset()
 	w.tell("bob", sendTo(7, 2, "x"))
 	w.settle()
