@@ -20,6 +20,12 @@
 // Reading pauses at the limit of sends in flight, and between hello and welcome;
 // frames that were already read wait.
 //
+// # Groups
+//
+// From feature.Groups on, sends and typing may name a group. They go to the group's
+// actor with the user's account, and a group has a send sequence as a user does.
+// Reads go to the user's own actor, and group entries arrive in its mailbox.
+//
 // # Delivery
 //
 // Each pushed entry names the one before it. If that is not the last entry

@@ -104,7 +104,7 @@ func New(cfg Config, conns Conns, users Users, verifier Verifier, now func() tim
 }
 
 // UseLevel sets the source of the cluster's feature level. Until then the level is feature.Base.
-// It is no field of Config, which has to stay comparable.
+// It is not a field of Config, which must stay comparable.
 func (g *Gateway) UseLevel(level func() feature.Level) { g.level = level }
 
 // Flush does a bounded step of background work, and sends the frames written in this round.

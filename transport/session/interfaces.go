@@ -40,8 +40,8 @@ const (
 	Again
 )
 
-// Users are the user actors, wherever they are. An error means that the
-// message was definitely not taken.
+// Users are the actors of users and groups, wherever they are. An error means that
+// the message was definitely not taken.
 type Users interface {
 	Tell(user string, msg nodepb.Input) error
 }

@@ -106,14 +106,15 @@ func (sn *sender) forward(s *session, ref uint32, c *sequence, n *nodepb.Send, i
 		p.read = sn.g.reading
 	}
 	n.Origin, n.Tag, n.Number, n.Previous, n.After = s.origin(), tag, p.number, p.previous, s.after
+	// A detached session may not know that a device was linked meanwhile, or its own was unlinked.
+	// The router fences sends by this mark, so a send to a group carries it too.
+	n.Copy = s.attachState != registered
 	if frames.IsGroup(p.peer) {
-		// The user's other devices get the message from the group's log, so there is no copy.
+		// The user's other devices get the message from the group's log, so no copy quota applies.
 		n.Account = s.account
 		sn.metrics.GroupSends.Inc()
 	} else {
-		// A detached session may not know of a device that was linked meanwhile.
-		n.Others, n.Copy = s.others, s.attachState != registered
-		n.CopiesFull = s.copiesFull && len(s.others) > 0
+		n.Others, n.CopiesFull = s.others, s.copiesFull && len(s.others) > 0
 	}
 	n.Unhurried = a.budget.NearlySpent(sn.at, sn.cfg.Limits.costLimit())
 	c.last = p.number
