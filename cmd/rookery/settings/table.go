@@ -7,6 +7,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cmd/rookery/node"
+	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/transport/session"
 )
 
@@ -203,7 +204,7 @@ func accounts() []Setting {
 }
 
 func connections() []Setting {
-	limits := func(c *Config) *session.Config { return &c.Node.Session }
+	sessions := func(c *Config) *session.Config { return &c.Node.Session }
 	return []Setting{{
 		Name: "max-connections", Doc: "Open connections, capped by the file descriptor limit. 0 means that cap",
 		kind: scalar(func(c *Config) *int { return &c.Node.Connections }, least(number[int](), 0)),
@@ -239,13 +240,13 @@ func connections() []Setting {
 		kind: scalar(func(c *Config) *int { return &c.Node.Conns.Unread }, within(size[int](), 4<<20, 1<<30)),
 	}, {
 		Name: "heartbeat", Doc: "Heartbeat interval unless the client requests one. A client that is silent for two intervals is disconnected",
-		kind: scalar(func(c *Config) *time.Duration { return &limits(c).Heartbeat }, within(duration(), time.Second, day)),
+		kind: scalar(func(c *Config) *time.Duration { return &sessions(c).Heartbeat }, within(duration(), time.Second, day)),
 	}, {
 		Name: "heartbeat-min", Doc: "Shortest interval that a client may request",
-		kind: scalar(func(c *Config) *time.Duration { return &limits(c).HeartbeatMin }, within(duration(), time.Second, day)),
+		kind: scalar(func(c *Config) *time.Duration { return &sessions(c).HeartbeatMin }, within(duration(), time.Second, day)),
 	}, {
 		Name: "heartbeat-max", Doc: "Longest interval that a client may request",
-		kind: scalar(func(c *Config) *time.Duration { return &limits(c).HeartbeatMax }, within(duration(), time.Second, day)),
+		kind: scalar(func(c *Config) *time.Duration { return &sessions(c).HeartbeatMax }, within(duration(), time.Second, day)),
 	}, {
 		Name: "drain-timeout", Doc: "Time for a graceful shutdown: disconnect clients, finish requests, close storage",
 		kind: scalar(func(c *Config) *time.Duration { return &c.Node.DrainTimeout }, positive(duration())),
@@ -255,25 +256,25 @@ func connections() []Setting {
 const day = 24 * time.Hour
 
 func rates() []Setting {
-	limits := func(c *Config) *session.Limits { return &c.Node.Session.Limits }
+	perDevice := func(c *Config) *session.Limits { return &c.Node.Session.Limits }
 	return []Setting{{
 		Name: "rate-sends", Doc: "Messages per device",
-		kind: rate(func(c *Config) *session.Rate { return &limits(c).Sends }),
+		kind: rate(func(c *Config) *session.Rate { return &perDevice(c).Sends }),
 	}, {
 		Name: "rate-frames", Doc: "Frames of any kind per device",
-		kind: rate(func(c *Config) *session.Rate { return &limits(c).Frames }),
+		kind: rate(func(c *Config) *session.Rate { return &perDevice(c).Frames }),
 	}, {
 		Name: "rate-hello", Doc: "New sessions per device. Above it, hello gets rate_limited",
-		kind: rate(func(c *Config) *session.Rate { return &limits(c).Hellos }),
+		kind: rate(func(c *Config) *session.Rate { return &perDevice(c).Hellos }),
 	}, {
 		Name: "rate-typing", Doc: "Typing frames per device",
-		kind: rate(func(c *Config) *session.Rate { return &limits(c).Typing }),
+		kind: rate(func(c *Config) *session.Rate { return &perDevice(c).Typing }),
 	}, {
 		Name: "rate-watch", Doc: "Watch frames per device",
-		kind: rate(func(c *Config) *session.Rate { return &limits(c).Watch }),
+		kind: rate(func(c *Config) *session.Rate { return &perDevice(c).Watch }),
 	}, {
 		Name: "rate-signals", Doc: "Signals per device",
-		kind: rate(func(c *Config) *session.Rate { return &limits(c).Signals }),
+		kind: rate(func(c *Config) *session.Rate { return &perDevice(c).Signals }),
 	}, {
 		Name: "rate-requests", Doc: "Authenticated REST requests per device. Getting a token or changing a profile or block counts as 8",
 		kind: rate(func(c *Config) *session.Rate { return &c.Node.Requests }),
@@ -291,16 +292,22 @@ func rates() []Setting {
 		kind: scalar(func(c *Config) *int { return &c.Node.StreamsPerAddress }, least(number[int](), 1)),
 	}, {
 		Name: "in-flight", Doc: "Unanswered sends per connection. At the limit the server stops reading it",
-		kind: scalar(func(c *Config) *int { return &limits(c).InFlight }, within(number[int](), 1, 65536)),
+		kind: scalar(func(c *Config) *int { return &perDevice(c).InFlight }, within(number[int](), 1, 65536)),
 	}, {
 		Name: "in-flight-per-conversation", Doc: "Unanswered sends per connection and conversation",
-		kind: scalar(func(c *Config) *int { return &limits(c).InFlightPerConversation }, within(number[int](), 1, 65536)),
+		kind: scalar(func(c *Config) *int { return &perDevice(c).InFlightPerConversation }, within(number[int](), 1, 65536)),
 	}, {
 		Name: "mailbox-entries", Doc: "Entries per mailbox; further sends get mailbox_full. One sender may use a quarter. Copies of the user's own sends have a second quota of this size. Large mailboxes load slowly",
 		kind: scalar(func(c *Config) *int { return &c.Node.MailboxEntries }, within(number[int](), 4, 1_000_000)),
 	}, {
 		Name: "mailbox-size", Doc: "Bytes per mailbox, with the same rules",
 		kind: scalar(func(c *Config) *int { return &c.Node.MailboxBytes }, within(size[int](), 2<<20, 1<<30)),
+	}, {
+		Name: "group-members", Doc: "Members per group. Lowering it removes nobody. Set the same value on every node",
+		kind: scalar(func(c *Config) *int { return &c.Node.GroupMembers }, within(number[int](), 1, limits.GroupMembersMax)),
+	}, {
+		Name: "group-deliveries", Doc: "Deliveries per second and group, counted as messages times members. Further sends get rate_limited",
+		kind: scalar(func(c *Config) *int { return &c.Node.GroupDeliveries }, least(number[int](), 1)),
 	}}
 }
 
