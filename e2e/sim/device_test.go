@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"maps"
@@ -10,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/e2e/history"
+	"github.com/rookery-im/rookery/internal/fault"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
@@ -23,6 +25,7 @@ type device struct {
 	outbox   []*outgoing
 	made     int
 	settling bool
+	away     micros // it stays offline until then
 
 	// of the connection
 	socket  *socket
@@ -67,7 +70,7 @@ func (d *device) connect() {
 	}
 	w := d.world
 	n := w.nodes[1+w.random.IntN(len(w.nodes)-1)]
-	if !n.up || !n.belongs {
+	if !n.up || !n.belongs || w.now < d.away && !w.healed {
 		w.after(w.between(20*millisecond, 200*millisecond), d.connect)
 		return
 	}
@@ -195,21 +198,30 @@ func (d *device) hear(f *clientpb.ServerFrame) {
 		m := b.Sent
 		w.stats.sents++
 		d.answered(m.GetId())
-		d.see(history.Sent{Device: d.me, ID: m.GetId(), To: m.GetConversation().GetUser(), Order: m.GetOrder(), Time: m.GetTime(), Duplicate: m.GetDuplicate()})
+		d.see(history.Sent{Device: d.me, ID: m.GetId(), To: peerOf(m.GetConversation()), Order: m.GetOrder(), Time: m.GetTime(), Duplicate: m.GetDuplicate()})
 		d.outbox = slices.DeleteFunc(d.outbox, func(o *outgoing) bool { return o.id == m.GetId() })
 	case *clientpb.ServerFrame_Deliver:
 		m := b.Deliver
 		w.stats.delivers++
 		d.see(history.Delivered{Device: d.me, Conn: d.conns, Seq: m.GetSeq(), ID: m.GetId(), From: history.Device{User: m.GetFrom().GetUser(), N: m.GetFrom().GetDevice()},
-			Peer: m.GetConversation().GetUser(), Order: m.GetOrder(), Time: m.GetTime(), Payload: string(m.GetPayload())})
+			Peer: peerOf(m.GetConversation()), Order: m.GetOrder(), Time: m.GetTime(), Payload: string(m.GetPayload())})
 		d.stored = max(d.stored, m.GetSeq())
-		if from := m.GetFrom().GetUser(); from != d.me.User {
-			d.tops[from] = max(d.tops[from], m.GetOrder())
-			d.ever[from] = max(d.ever[from], m.GetOrder())
+		if peer := peerOf(m.GetConversation()); m.GetFrom().GetUser() != d.me.User {
+			d.tops[peer] = max(d.tops[peer], m.GetOrder())
+			d.ever[peer] = max(d.ever[peer], m.GetOrder())
 		}
+		if m.GetConversation().GetGroup() != "" {
+			w.stats.fanned++
+		}
+	case *clientpb.ServerFrame_GroupEvent:
+		d.see(d.groupEvent(b.GroupEvent))
+		d.stored = max(d.stored, b.GroupEvent.GetSeq())
 	case *clientpb.ServerFrame_Receipt:
 		m := b.Receipt
-		d.see(history.Receipt{Device: d.me, Conn: d.conns, Seq: m.GetSeq(), Peer: m.GetConversation().GetUser(), By: m.GetBy(), Delivered: m.GetDeliveredUpTo(), Read: m.GetReadUpTo()})
+		d.see(history.Receipt{Device: d.me, Conn: d.conns, Seq: m.GetSeq(), Peer: peerOf(m.GetConversation()), By: m.GetBy(), Delivered: m.GetDeliveredUpTo(), Read: m.GetReadUpTo()})
+		if history.IsGroup(m.GetBy()) {
+			w.stats.receipts++
+		}
 		d.stored = max(d.stored, m.GetSeq())
 	case *clientpb.ServerFrame_DeviceEvent:
 		d.stored = max(d.stored, b.DeviceEvent.GetSeq())
@@ -224,9 +236,15 @@ func (d *device) hear(f *clientpb.ServerFrame) {
 func (d *device) refused(e *clientpb.Error) {
 	w := d.world
 	w.stats.refusals++
+	toGroup := func(o *outgoing) bool { return o.id == e.GetId() && history.IsGroup(o.to) }
 	switch {
 	case e.GetId() == "" && e.GetRetryable():
 		d.hangUp("refused: " + e.GetMessage())
+	case fault.Code(e.GetCode()) == fault.PermissionDenied && slices.ContainsFunc(d.outbox, toGroup):
+		w.stats.denied++
+		d.see(history.Refused{Device: d.me, ID: e.GetId(), Code: e.GetCode()})
+		d.answered(e.GetId())
+		d.outbox = slices.DeleteFunc(d.outbox, toGroup)
 	case e.GetId() == "" || !e.GetRetryable():
 		w.fault("%s: unexpected error %s %s: %s", d.me, e.GetCode(), e.GetReason(), e.GetMessage())
 	default:
@@ -253,7 +271,7 @@ func (d *device) act() {
 	if d.socket == nil || !d.ready {
 		return
 	}
-	if !d.settling && w.chance(400) {
+	if !w.healed && w.chance(400) {
 		d.hangUp("it walks off")
 		return
 	}
@@ -261,11 +279,11 @@ func (d *device) act() {
 		d.hangUp("to hear all that it may have missed")
 		return
 	}
-	if !d.settling && w.chance(25) {
+	if !w.healed && len(d.peers) > 0 && w.chance(25) {
 		d.say(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Watch{Watch: &clientpb.Watch{Users: []string{d.peers[w.random.IntN(len(d.peers))]}}}})
 	}
-	if !d.settling && w.chance(25) {
-		d.say(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Typing{Typing: &clientpb.Typing{Conversation: with(d.peers[w.random.IntN(len(d.peers))]), On: true}}})
+	if to := d.pick(25); to != "" {
+		d.say(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Typing{Typing: &clientpb.Typing{Conversation: with(to), On: true}}})
 	}
 	d.sendSome()
 	if d.stored > d.acked && (d.settling || w.chance(3)) {
@@ -288,7 +306,25 @@ func (d *device) act() {
 	}
 }
 
+// pick returns a user or group to write to, once in n times at most, and otherwise "".
+func (d *device) pick(n int) string {
+	switch w := d.world; {
+	case w.healed || !w.chance(n):
+		return ""
+	case len(d.peers) > 0 && w.chance(2):
+		return d.peers[w.random.IntN(len(d.peers))]
+	case len(d.peers) > 0 || w.chance(10):
+		return w.pickChat(d.me.User)
+	}
+	return ""
+}
+
+func peerOf(c *clientpb.Conversation) string { return cmp.Or(c.GetUser(), c.GetGroup()) }
+
 func with(peer string) *clientpb.Conversation {
+	if history.IsGroup(peer) {
+		return &clientpb.Conversation{Peer: &clientpb.Conversation_Group{Group: peer}}
+	}
 	return &clientpb.Conversation{Peer: &clientpb.Conversation_User{User: peer}}
 }
 
@@ -328,11 +364,12 @@ func (d *device) next() *outgoing {
 			return o
 		}
 	}
-	if d.settling || !d.world.chance(d.world.quiet) {
+	to := d.pick(d.world.quiet)
+	if to == "" {
 		return nil
 	}
 	d.made++
-	o := &outgoing{id: d.world.newID(), to: d.peers[d.world.random.IntN(len(d.peers))], payload: fmt.Sprintf("%s-%d", d.me, d.made)}
+	o := &outgoing{id: d.world.newID(), to: to, payload: fmt.Sprintf("%s-%d", d.me, d.made)}
 	d.outbox = append(d.outbox, o)
 	return o
 }

@@ -11,9 +11,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/host"
-	"github.com/rookery-im/rookery/actors/user"
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/placement"
 	"github.com/rookery-im/rookery/cluster/shard"
@@ -143,6 +141,9 @@ func (n *node) open() (err error) {
 		return err
 	}
 	n.sessions, err = session.New(gatewayConfig(n.number), n.sockets, users{n}, tokens{}, w.mono, slog.New(slog.DiscardHandler), w.fence.metrics.session)
+	if err == nil {
+		n.sessions.UseLevel(newestLevel)
+	}
 	return err
 }
 
@@ -402,7 +403,7 @@ func newReplica(n *node, g *shard.RaftGroup, version uint32) (*replica, error) {
 	r.host, err = host.New(host.Config{
 		Shard: id, Space: mailbox.Space{Shard: id, Version: version}, System: n.system, Store: n.rows, Gateway: shardGateway{r}, Router: router{n.office},
 		ShardOf: w.shardOf,
-		Loader:  loader{n}, Kinds: actor.Kinds{user.Kind(user.DefaultSettings())},
+		Loader:  loader{n}, Kinds: w.kinds(), Level: newestLevel,
 		Now: n.wall, Fail: func(err error) { w.fault("n%d: %w", n.number, err) }, Idle: 3 * time.Second,
 		Metrics: w.fence.metrics.host,
 	})

@@ -2,20 +2,28 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/e2e/history"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// populate registers the users and links their devices, before any fault.
+// lurker is a user who has no direct conversations and seldom sends, so that its actor
+// hibernates while its groups go on.
+const lurker = "lurker"
+
+// populate registers the users, links their devices and creates their groups, before any fault.
 func (w *world) populate() bool {
 	var users []string
 	for i := range w.shape.users {
 		users = append(users, fmt.Sprintf("user%d", i))
 	}
+	everyone := append(slices.Clone(users), lurker)
 	var all []history.Device
-	for i, user := range users {
+	for i, user := range everyone {
 		if !w.ask(&nodepb.Ask{User: user, Body: &nodepb.Ask_Register{Register: &nodepb.Register{Name: user, Password: "p"}}}) {
 			return false
 		}
@@ -27,45 +35,70 @@ func (w *world) populate() bool {
 			all = append(all, me)
 			var peers []string
 			for j, peer := range users {
-				if j != i {
+				if j != i && user != lurker {
 					peers = append(peers, peer)
 				}
 			}
 			w.devices = append(w.devices, newDevice(w, me, peers))
 		}
+		if !w.ask(&nodepb.Ask{User: user, Asker: user, Device: 1, Body: &nodepb.Ask_GetDevices{GetDevices: &nodepb.GetDevices{}}}) {
+			return false
+		}
 	}
 	w.judge = history.NewChecker(all)
-	return true
+	return w.createChats(everyone)
 }
 
-// ask puts a question until it is answered well.
+// ask runs the world until a request is answered, and reports whether it succeeded.
 func (w *world) ask(ask *nodepb.Ask) bool {
-	end := w.now + 60*second
-	for w.now < end && len(w.faults) == 0 {
-		n := w.leads(w.shardOf(ask.GetUser()))
-		if n == nil {
-			w.until(50*millisecond, nil)
-			continue
-		}
-		w.asked++
-		ask.Request = w.asked
-		w.answer = nil
-		n.post(func() {
-			if err := n.shards[w.shardOf(ask.GetUser())].host.Tell(ask.GetUser(), ask); err != nil {
-				w.note(n.number, "%v", err)
-			}
-		})
-		if w.until(2*second, func() bool { return w.answer != nil }) && w.answer.GetFault() == nil {
-			return true
-		}
+	var answer *nodepb.Answer
+	w.call(ask, func(a *nodepb.Answer) { answer = a })
+	if w.until(60*second, func() bool { return answer != nil }) && answer.GetFault() != nil {
+		w.fault("%v: %v", ask, answer)
 	}
-	return false
+	if list := answer.GetDevices(); list != nil {
+		w.accounts[ask.GetUser()] = list.GetAccount()
+	}
+	return answer != nil && answer.GetFault() == nil
 }
 
-// answered takes the answer to an ask.
+// call repeats a request until it has a final answer, which then gets.
+func (w *world) call(ask *nodepb.Ask, then func(*nodepb.Answer)) {
+	shard := w.shardOf(ask.GetUser())
+	n := w.leads(shard)
+	if n == nil {
+		w.after(50*millisecond, func() { w.call(ask, then) })
+		return
+	}
+	w.asked++
+	attempt := proto.CloneOf(ask)
+	attempt.Request = w.asked
+	w.calls[w.asked] = func(a *nodepb.Answer) {
+		delete(w.calls, attempt.GetRequest())
+		if a == nil || a.GetFault().GetRetryable() {
+			w.after(50*millisecond, func() { w.call(ask, then) })
+			return
+		}
+		w.after(0, func() { then(a) }) // not within the node's turn
+	}
+	n.post(func() {
+		if r := n.shards[shard]; r != nil {
+			if err := r.host.Tell(attempt.GetUser(), attempt); err != nil {
+				n.note("%v", err)
+			}
+		}
+	})
+	w.after(2*second, func() {
+		if timeOut := w.calls[attempt.GetRequest()]; timeOut != nil {
+			timeOut(nil)
+		}
+	})
+}
+
+// answered takes the answer to a request.
 func (w *world) answered(a *nodepb.Answer) {
-	if a.GetRequest() == w.asked {
-		w.answer = a
+	if take := w.calls[a.GetRequest()]; take != nil {
+		take(a)
 	}
 }
 

@@ -91,8 +91,8 @@ func (w *world) report(t *testing.T) {
 	}
 	var text strings.Builder
 	w.trace.write(&text, len(w.nodes)-1)
-	t.Logf("seed %d: %d nodes, %d shards on %v, %d devices\n%s\nlast events:\n%s",
-		w.seed, w.shape.nodes, w.shape.shards, w.places, len(w.devices), strings.Join(w.script, "\n"), text.String())
+	t.Logf("seed %d: %d nodes, %d shards on %v, %d devices, mailboxes of %d\n%s\nlast events:\n%s",
+		w.seed, w.shape.nodes, w.shape.shards, w.places, len(w.devices), w.shape.mailbox, strings.Join(w.script, "\n"), text.String())
 	t.Logf("in the end:\n%s", w.standing())
 	var skip []string
 	for _, n := range slices.Sorted(maps.Keys(w.skip)) {
@@ -214,12 +214,17 @@ func (s *stats) add(o stats) {
 	s.views += o.views
 	s.orders += o.orders
 	s.lost += o.lost
+	s.fanned += o.fanned
+	s.changes += o.changes
+	s.denied += o.denied
+	s.receipts += o.receipts
 	s.mended = max(s.mended, o.mended)
 }
 
 // idle says whether something never happened.
 func (s *stats) idle() bool {
-	return min(s.sents, s.delivers, s.refusals, s.crashes, s.pauses, s.cuts, s.leaders, s.reads, s.syncs, s.checkpoints, s.drops, s.ghosts, s.gaps, s.transfers, s.snapshots, s.promotions, s.removals, s.wipes, s.returned, s.gone, s.alive, s.views, s.orders, s.lost) == 0
+	return min(s.sents, s.delivers, s.refusals, s.crashes, s.pauses, s.cuts, s.leaders, s.reads, s.syncs, s.checkpoints, s.drops, s.ghosts, s.gaps, s.transfers, s.snapshots, s.promotions, s.removals, s.wipes, s.returned, s.gone, s.alive, s.views, s.orders, s.lost,
+		s.fanned, s.changes, s.denied, s.receipts) == 0
 }
 
 // What a seed does it does again, to the last event: or a failure could not be

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/placement"
 	"github.com/rookery-im/rookery/e2e/history"
+	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -29,6 +30,8 @@ type shape struct {
 	nodes, shards, users, devices int
 	// chaos is how long faults come and go.
 	chaos micros
+	// mailbox is a user's quota of entries, and deliveries a group's rate limit.
+	mailbox, deliveries int
 }
 
 // world is one run.
@@ -53,6 +56,8 @@ type world struct {
 	bounds   *bounds
 	places   placement.Map
 	devices  []*device
+	chats    []*chat
+	accounts map[string]uint64 // by user
 	judge    *history.Checker
 	script   []string
 	skip     map[int]bool // faults of the script that do not happen
@@ -64,13 +69,15 @@ type world struct {
 	dropping, gaps int
 	haunted        bool // batches of earlier terms come up again
 	stats          stats
-	asked          uint64 // requests
-	answer         *nodepb.Answer
+	asked          uint64                          // requests
+	calls          map[uint64]func(*nodepb.Answer) // that wait for an answer, by request
 }
 
 // stats are what a run has been put to; a run in which nothing happened proves nothing.
 type stats struct {
 	steps, sents, delivers, refusals, crashes, pauses, cuts, leaders, reads, syncs, checkpoints, drops, ghosts, gaps, transfers, snapshots, promotions, removals, wipes, partings, returned, full, gone, alive, parted, mended, views, orders, lost int
+	// Of groups: messages delivered, members changed, sends refused, and receipts.
+	fanned, changes, denied, receipts int
 }
 
 // timed is something that happens at a time.
@@ -100,8 +107,16 @@ func newWorld(seed uint64, all bool) *world {
 	w := &world{seed: seed, random: rand.New(rand.NewPCG(seed, 0x5eed)), trace: newTrace(all), named: map[string]*node{}, moved: map[uint32]detour{}, quiet: 5}
 	w.shape = shape{
 		nodes: 3 + w.random.IntN(3), shards: 2 + w.random.IntN(3), users: 3 + w.random.IntN(3), devices: 2,
-		chaos: 8*second + w.random.Int64N(12*second),
+		chaos:   8*second + w.random.Int64N(12*second),
+		mailbox: limits.MailboxEntries, deliveries: limits.GroupDeliveries,
 	}
+	if w.chance(3) {
+		w.shape.mailbox = 16 + w.random.IntN(48)
+	}
+	if w.chance(5) {
+		w.shape.deliveries = 20 + w.random.IntN(40)
+	}
+	w.accounts, w.calls = map[string]uint64{}, map[uint64]func(*nodepb.Answer){}
 	w.net, w.fence, w.bounds = newNetwork(w), newFence(w), &bounds{world: w}
 	w.nodes = append(w.nodes, nil)
 	for i := range w.shape.nodes {
@@ -236,16 +251,21 @@ func (w *world) run() {
 	for _, d := range w.devices {
 		w.after(w.between(0, second), d.connect)
 	}
+	for _, c := range w.chats {
+		c.changeLater()
+	}
+	w.planAbsences()
 	w.plan()
 	if !w.until(w.shape.chaos, nil) {
 		return
 	}
 	w.heal()
+	w.bounds.accept()
+	if w.awaitFanout(); len(w.faults) > 0 {
+		return
+	}
 	for _, d := range w.devices {
 		d.settle()
-	}
-	if w.bounds.accept(); len(w.faults) > 0 {
-		return
 	}
 	const patience = 90 * second
 	rested := w.until(patience, func() bool {
