@@ -24,6 +24,7 @@ type scratch struct {
 	ack      clientpb.Ack
 	peer     clientpb.Conversation
 	user     clientpb.Conversation_User
+	group    clientpb.Conversation_Group
 	sendBody clientpb.ClientFrame_Send
 	ackBody  clientpb.ClientFrame_Ack
 }
@@ -220,9 +221,15 @@ func (d *Decoder) readReadJSON(m *members, read *clientpb.Read) {
 func (d *Decoder) readConversationJSON(m *members, c *clientpb.Conversation) {
 	m.open()
 	for m.next() {
-		m.slow = c.Peer != nil || string(m.name) != "user"
-		d.scratch.user.User = string(m.text())
-		c.Peer = &d.scratch.user
+		m.slow = c.Peer != nil
+		switch string(m.name) {
+		case "user":
+			d.scratch.user.User, c.Peer = string(m.text()), &d.scratch.user
+		case "group":
+			d.scratch.group.Group, c.Peer = string(m.text()), &d.scratch.group
+		default:
+			m.slow = true
+		}
 	}
 }
 

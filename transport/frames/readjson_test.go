@@ -37,7 +37,7 @@ func TestReadJSONAgrees(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	d := NewDecoder()
 	pieces := []string{
-		`{`, `}`, `"`, `:`, `,`, ` `, `"ref":`, `"send":{`, `"ack":{`, `"seq":`, `"id":`, `"to":{"user":"bob"}`, `"to":{}`, `null`, `0`, `1`, `"7"`, `01`, `-1`, `1.0`, `1e2`,
+		`{`, `}`, `"`, `:`, `,`, ` `, `"ref":`, `"send":{`, `"ack":{`, `"seq":`, `"id":`, `"to":{"user":"bob"}`, `"to":{"group":"g_1"}`, `"to":{}`, `null`, `0`, `1`, `"7"`, `01`, `-1`, `1.0`, `1e2`,
 		`18446744073709551615`, `"9999999999999999999"`, `4294967296`, `"kind":"TEXT"`, `"kind":1`, `"payload":"aGk="`, `"payload":"aGk"`, `"payload":"_-8="`, `"reply_to":`, `\u0061`, `true`, `false`, "\t", "\x7f", `é`, `"group":"g_1"`,
 	}
 	taken, frames := 0, 0
@@ -70,6 +70,7 @@ func TestReadJSONTakesWhatIsPlain(t *testing.T) {
 		` { "send" : { "to" : { "user" : "bob" } } , "ref" : "3" } `,
 		`{"ack":{"seq":"5"}}`, `{"ack":{"seq":5}}`,
 		`{"read":{"conversation":{"user":"bob"},"order":"1"}}`,
+		`{"send":{"to":{"group":"g_1"}}}`, `{"read":{"conversation":{"group":"g_1"},"order":"1"}}`,
 		`{"ref":1,"ping":{}}`,
 	} {
 		if !readJSONAgrees(t, d, []byte(line)) {
