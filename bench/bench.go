@@ -118,7 +118,8 @@ type options struct {
 }
 
 func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
-	o := &options{}
+	settings := scenario.SettingsOf(s)
+	o := &options{serveFlags: settings.ServeFlags}
 	fs := flag.NewFlagSet("rookery bench "+s.Name(), flag.ContinueOnError)
 	fs.SetOutput(p.Err)
 	fs.BoolVar(&o.self, "self", false, "start a node for the run, as a child process with an empty data directory")
@@ -128,7 +129,7 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 	fs.IntVar(&o.pid, "pid", 0, "the node's process id, if it differs from the one that the node reports")
 	fs.StringVar(&o.dir, "dir", "", "with --self: parent of the temporary data directory (default: the system's temporary directory)")
 	fs.BoolVar(&o.memory, "allow-tmpfs", false, "allow a data directory in memory; the report notes it")
-	fs.DurationVar(&o.checkpoints, "checkpoint-every", 12*time.Second, "with --self: the node's checkpoint interval; its usual default is longer and writes less")
+	fs.DurationVar(&o.checkpoints, "checkpoint-every", settings.CheckpointEvery, "with --self: the node's checkpoint interval; its usual default is longer and writes less")
 	fs.Func("serve-flag", "with --self: extra flag for rookery serve, listed in the report; repeatable", func(s string) error {
 		o.serveFlags = append(o.serveFlags, s)
 		return nil

@@ -2,9 +2,9 @@ package load
 
 import "time"
 
-// Acks are delayed as in the Go SDK: by up to Setup.AckDelay, or twenty times as long if only
-// receipts arrived. Any frame that the device sends earlier carries the ack along.
-const receiptWaits = 20
+// ReceiptWaits is how many times Setup.AckDelay an ack may wait if only receipts arrived, as in the
+// Go SDK. Any frame that the device sends earlier carries the ack along.
+const ReceiptWaits = 20
 
 // ackStep is the timer resolution; acks due in one step go out in one round.
 const ackStep = 5 * time.Millisecond
@@ -17,7 +17,7 @@ type ackWheel struct {
 }
 
 func newOwed(delay time.Duration) ackWheel {
-	return ackWheel{steps: make([][]int32, receiptWaits*delay/ackStep+2)}
+	return ackWheel{steps: make([][]int32, ReceiptWaits*delay/ackStep+2)}
 }
 
 // deferAck schedules an ack for what a connection has just received.
@@ -29,7 +29,7 @@ func (e *Engine) deferAck(i int, now int64) {
 		return
 	}
 	if len(c.touched) == 0 { // receipts
-		wait *= receiptWaits
+		wait *= ReceiptWaits
 	}
 	if o.count == 0 {
 		o.next = now / int64(ackStep)

@@ -44,8 +44,8 @@ func TestOwed(t *testing.T) {
 	e.conns[1].touched = nil
 	receipt(1, at(2*delay))
 	said(at(3*delay), 1)
-	said(at(receiptWaits*delay - 1))
-	said(at(receiptWaits*delay), 0)
+	said(at(ReceiptWaits*delay - 1))
+	said(at(ReceiptWaits*delay), 0)
 
 	receipt(3, at(time.Minute)) // nobody has looked meanwhile
 	message(2, at(time.Minute))
@@ -82,9 +82,9 @@ func TestNothingIsOwedBeforeHello(t *testing.T) {
 		if between == "rounds" {
 			e.drop(0)
 			e.conns[0].state = upgrading // dialled again
-			e.sendDueAcks(now + int64(receiptWaits*delay))
+			e.sendDueAcks(now + int64(ReceiptWaits*delay))
 		} else {
-			e.sendDueAcks(now + int64(receiptWaits*delay))
+			e.sendDueAcks(now + int64(ReceiptWaits*delay))
 			e.drop(0)
 			e.conns[0].state = upgrading
 		}

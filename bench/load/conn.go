@@ -461,7 +461,7 @@ func (e *Engine) acked(i int) {
 	c := &e.conns[i]
 	c.acked, c.ackAt = c.lastSeq, 0
 	for _, f := range c.touched {
-		e.book.Acked(int(f), int(c.slot))
+		e.book.Acked(int(f), e.flows[f].receiver(c))
 	}
 	c.touched = c.touched[:0]
 }

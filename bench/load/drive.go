@@ -8,12 +8,13 @@ import (
 	"github.com/rookery-im/rookery/bench/load/wire"
 )
 
-// flow is how far a device is with what it sends to a user.
+// flow is how far a device is with what it sends to a user or group.
 type flow struct {
 	// Immutable after Setup.
 	conn     int32
 	user, to int32
 	reverse  int32 // the flow that comes back, or -1
+	members  int32 // of a group, without the sender; see Flow
 
 	inFlight int
 	written  uint64 // highest number on this connection
@@ -22,6 +23,17 @@ type flow struct {
 	stalled  bool   // after an error that can be retried: nothing is sent until retryAt
 	retryAt  int64
 	readTo   uint64 // order of the reverse flow that was sent to be read
+}
+
+// receiver returns the ledger's index of a device that the flow is addressed to, or -1.
+func (fl *flow) receiver(c *conn) int {
+	switch {
+	case c.user == fl.to:
+		return int(c.slot)
+	case c.user > fl.user && c.user <= fl.user+fl.members:
+		return int(c.user - fl.user - 1)
+	}
+	return -1
 }
 
 // begin starts sending.
@@ -86,10 +98,15 @@ func (e *Engine) act(f int, intended, now int64) {
 			return
 		}
 	}
+	fl := &e.flows[f]
+	if e.drive.Limit > 0 && fl.made >= e.drive.Limit {
+		return
+	}
 	if e.drive.Shed && e.book.Unanswered(f) >= e.drive.Backlog {
 		e.counts.shed++
 		return
 	}
+	fl.made++
 	e.book.Send(f, intended)
 	e.pump(f, now)
 }

@@ -134,7 +134,7 @@ func NewEngine() (*Engine, error) {
 func newReport() Report {
 	return Report{
 		Sent: latency.New(), Delivered: latency.New(), Receipted: latency.New(), Attempt: latency.New(), Late: latency.New(),
-		PingLate: latency.New(), Hello: latency.New(), Ping: latency.New(), Codes: map[string]uint64{},
+		PingLate: latency.New(), Hello: latency.New(), Ping: latency.New(), Last: latency.New(), Codes: map[string]uint64{},
 	}
 }
 
@@ -346,16 +346,20 @@ func (e *Engine) prepare(s Setup) error {
 func (e *Engine) prepareFlows() error {
 	back := map[[2]int]int{}
 	for i, f := range e.setup.Flows {
-		if f.User >= len(e.users) || f.To >= len(e.users) || f.User == f.To || f.Device >= e.users[f.User].n {
+		if f.User >= len(e.users) || f.To >= len(e.users) || f.User+f.Members >= len(e.users) || f.User == f.To || f.Device >= e.users[f.User].n {
 			return fmt.Errorf("load: flow %d names an unknown user or device", i)
 		}
 		from, to := e.users[f.User], e.users[f.To]
 		if from.n+to.n > ledger.ReceiversMax {
 			return fmt.Errorf("load: flow %d is for %d devices, more than %d", i, from.n+to.n, ledger.ReceiversMax)
 		}
-		e.book.AddFlow(to.n, from.n, f.Device)
+		if f.Members > 0 {
+			e.book.AddGroupFlow(f.Members, f.Created)
+		} else {
+			e.book.AddFlow(to.n, from.n, f.Device)
+		}
 		c := from.first + f.Device
-		e.flows = append(e.flows, flow{conn: int32(c), user: int32(f.User), to: int32(f.To), reverse: -1})
+		e.flows = append(e.flows, flow{conn: int32(c), user: int32(f.User), to: int32(f.To), reverse: -1, members: int32(f.Members)})
 		for slot := range from.n {
 			e.conns[from.first+slot].flows = append(e.conns[from.first+slot].flows, int32(i))
 		}

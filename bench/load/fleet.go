@@ -106,6 +106,7 @@ func Merge(replies []Reply) Report {
 		}
 		t.Sent.Add(r.Report.Sent)
 		t.Delivered.Add(r.Report.Delivered)
+		t.Last.Add(r.Report.Last)
 		t.Receipted.Add(r.Report.Receipted)
 		t.Attempt.Add(r.Report.Attempt)
 		t.Late.Add(r.Report.Late)

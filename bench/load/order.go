@@ -49,10 +49,16 @@ type Device struct {
 
 // Flow is what one device sends to one user; both are indices into Users and
 // their Devices.
+//
+// If Members is set, To is a group: a User with the group's id and no devices. The other members
+// are the Members users after the sender, with one device each. Created is the group's order
+// before the first message.
 type Flow struct {
-	User   int `json:"user"`
-	Device int `json:"device"`
-	To     int `json:"to"`
+	User    int    `json:"user"`
+	Device  int    `json:"device"`
+	To      int    `json:"to"`
+	Members int    `json:"members,omitempty"`
+	Created uint64 `json:"created,omitempty"`
 }
 
 // Span of users, from inclusive, to exclusive; all of them if To is 0.
@@ -75,7 +81,7 @@ type Connect struct {
 type Drive struct {
 	// Window keeps that many sends of each flow unanswered: a closed loop.
 	Window int `json:"window,omitempty"`
-	// Limit is how many each flow sends in a closed loop; 0 sets none.
+	// Limit is how many each flow sends; 0 sets none.
 	Limit int `json:"limit,omitempty"`
 	// Rate a second over all flows of the engine: an open loop.
 	Rate float64 `json:"rate,omitempty"`
@@ -183,6 +189,7 @@ type Status struct {
 type Report struct {
 	Sent      *latency.Histogram `json:"sent"`      // intended to sent
 	Delivered *latency.Histogram `json:"delivered"` // intended to deliver at each device
+	Last      *latency.Histogram `json:"last"`      // intended to deliver at the last member of a group
 	Receipted *latency.Histogram `json:"receipted"` // intended to the receipt that covers it
 	Attempt   *latency.Histogram `json:"attempt"`   // the last writing to sent, where a message was refused before
 	Late      *latency.Histogram `json:"late"`      // intended to written: the generator's own fault

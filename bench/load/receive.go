@@ -44,7 +44,7 @@ func (e *Engine) dispatch(i int, f *wire.Frame, now int64) {
 	case wire.Receipt:
 		e.seen(i, f)
 		e.onReceipt(i, f, now)
-	case wire.DeviceEvent:
+	case wire.DeviceEvent, wire.GroupEvent:
 		e.seen(i, f)
 	case wire.Error:
 		e.onError(i, f, now)
@@ -141,11 +141,13 @@ func (e *Engine) onDeliver(i int, f *wire.Frame, now int64) {
 	}
 	fl := &e.flows[at]
 	from, to := &e.users[fl.user], &e.users[fl.to]
-	r, peer := int(c.slot), from.name
-	switch c.user {
-	case fl.to:
-	case fl.user:
-		r, peer = to.n+r, to.name
+	r, peer := fl.receiver(c), to.name
+	switch {
+	case c.user == fl.to:
+		peer = from.name
+	case r >= 0: // a member
+	case c.user == fl.user && fl.members == 0:
+		r = to.n + int(c.slot)
 	default:
 		e.book.Stray()
 		e.problem("%s: a message from %s to %s", e.name(i), from.name, to.name)
@@ -163,8 +165,11 @@ func (e *Engine) onDeliver(i int, f *wire.Frame, now int64) {
 	e.arrived = now
 	if intended >= e.mark {
 		e.report.Delivered.Record(time.Duration(now - intended))
+		if fl.members > 0 && e.book.ReachedAll(at, number) {
+			e.report.Last.Record(time.Duration(now - intended))
+		}
 	}
-	if c.user == fl.to {
+	if c.user != fl.user {
 		if n := len(c.touched); n == 0 || c.touched[n-1] != int32(at) {
 			c.touched = append(c.touched, int32(at))
 		}

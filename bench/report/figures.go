@@ -51,6 +51,10 @@ func figures(r *Result) []place {
 		add(name+".p999", &q.P999, "ms", Lower)
 		add(name+".p9999", &q.P9999, "ms", Lower)
 	}
+	member := func(name string, m *MemberCPU) {
+		add(name+".cpuMicros", &m.Micros, "µs", Lower)
+		add(name+".pairs", &m.Pairs, "pairs", Lower)
+	}
 	add("rate", &r.Rate, "messages/s", Higher)
 	add("serverCpuPerMillion", &r.ServerCPUPerMillion, "s", Lower)
 	add("clientCpuPerMillion", &r.ClientCPUPerMillion, "s", Neither)
@@ -70,6 +74,15 @@ func figures(r *Result) []place {
 	add("moveSeconds", &r.MoveSeconds, "s", Lower)
 	add("movedReplicas", &r.MovedReplicas, "", Lower)
 	add("movedRatio", &r.MovedRatio, "times the least", Lower)
+	add("coldExtraMicros", &r.ColdExtraMicros, "µs/message", Lower)
+	add("coldCpuMicros", &r.ColdCPUMicros, "µs/message", Lower)
+	add("hotCpuMicros", &r.HotCPUMicros, "µs/message", Lower)
+	member("activeMember", &r.ActiveMember)
+	member("hibernatingMember", &r.HibernatingMember)
+	member("offlineMember", &r.OfflineMember)
+	add("pairCpuMicros", &r.PairCPUMicros, "µs/message", Lower)
+	add("bytesWrittenPerDelivery", &r.BytesWrittenPerDelivery, "B", Lower)
+	quantiles("lastMemberMs", r.LastMemberMs)
 	add("bytesPerSession", &r.BytesPerSession, "B", Lower)
 	add("heapBytesPerSession", &r.HeapBytesPerSession, "B", Lower)
 	add("otherBytesPerSession", &r.OtherBytesPerSession, "B", Lower)
@@ -127,6 +140,7 @@ func phaseNumbers() []phaseNumber {
 		{"syncs", func(p *Phase) float64 { return p.Syncs }},
 		{"sync mean ms", func(p *Phase) float64 { return p.SyncMeanMs }},
 		{"checkpoints", func(p *Phase) float64 { return p.Checkpoints }},
+		{"activations", func(p *Phase) float64 { return p.Activations }},
 		{"collections", func(p *Phase) float64 { return p.Collections }},
 		{"longest pause ms", func(p *Phase) float64 { return p.MaxPauseMs }},
 		{"refused", func(p *Phase) float64 { return float64(p.Refused) }},
@@ -140,6 +154,7 @@ func phaseQuantiles() []phaseQuantile {
 		{"sent", func(p *Phase) *latency.Quantiles { return p.SentMs }},
 		{"last attempt", func(p *Phase) *latency.Quantiles { return p.AttemptMs }},
 		{"deliver", func(p *Phase) *latency.Quantiles { return p.DeliverMs }},
+		{"last member", func(p *Phase) *latency.Quantiles { return p.LastMemberMs }},
 		{"receipt", func(p *Phase) *latency.Quantiles { return p.ReceiptMs }},
 		{"hello to drained", func(p *Phase) *latency.Quantiles { return p.HelloMs }},
 		{"ping", func(p *Phase) *latency.Quantiles { return p.PingMs }},

@@ -67,6 +67,7 @@ func clone(r Result) Result {
 	copyOf(&r.SentMs)
 	copyOf(&r.DeliverMs)
 	copyOf(&r.ReceiptMs)
+	copyOf(&r.LastMemberMs)
 	copyOf(&r.DiskSyncMs)
 	copyOf(&r.Window1)
 	copyOf(&r.Resident)

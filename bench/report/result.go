@@ -64,6 +64,19 @@ type Result struct {
 	MovedReplicas float64 `json:"movedReplicas,omitempty"` // of shards, that are where none was before
 	MovedRatio    float64 `json:"movedRatio,omitempty"`    // to the least that evens out the load
 
+	// cold: server CPU per message
+	ColdCPUMicros   float64 `json:"coldCpuMicros,omitempty"`
+	HotCPUMicros    float64 `json:"hotCpuMicros,omitempty"`
+	ColdExtraMicros float64 `json:"coldExtraMicros,omitempty"` // the difference
+
+	// groups
+	PairCPUMicros           float64            `json:"pairCpuMicros,omitempty"` // per message of pairs with window 8
+	ActiveMember            MemberCPU          `json:"activeMember,omitzero"`
+	HibernatingMember       MemberCPU          `json:"hibernatingMember,omitzero"`
+	OfflineMember           MemberCPU          `json:"offlineMember,omitzero"`
+	LastMemberMs            *latency.Quantiles `json:"lastMemberMs,omitempty"` // at 10 messages/s
+	BytesWrittenPerDelivery float64            `json:"bytesWrittenPerDelivery,omitempty"`
+
 	// Attacks are of hostile, whose p99Ratio is the greatest of theirs.
 	Attacks []Attack `json:"attacks,omitempty"`
 
@@ -97,6 +110,12 @@ type Result struct {
 	// medians, and Spread the least and the most of each.
 	Runs   []Result              `json:"runs,omitempty"`
 	Spread map[string][2]float64 `json:"spread,omitempty"`
+}
+
+// MemberCPU is the server CPU that one group message takes for one member.
+type MemberCPU struct {
+	Micros float64 `json:"cpuMicros"`
+	Pairs  float64 `json:"pairs"` // Micros over Result.PairCPUMicros
 }
 
 // Resident memory by what it is, bytes of each session.
@@ -164,13 +183,14 @@ type Phase struct {
 	ClientCPUPerMillion float64 `json:"clientCpuPerMillion,omitempty"`
 	DeliveriesPerSecond float64 `json:"deliveriesPerSecond,omitempty"`
 
-	SentMs    *latency.Quantiles `json:"sentMs,omitempty"`
-	DeliverMs *latency.Quantiles `json:"deliverMs,omitempty"`
-	ReceiptMs *latency.Quantiles `json:"receiptMs,omitempty"`
-	AttemptMs *latency.Quantiles `json:"attemptMs,omitempty"`
-	Delivered *latency.Histogram `json:"-"` // what DeliverMs is of, to be added to that of other phases
-	PingMs    *latency.Quantiles `json:"pingMs,omitempty"`
-	HelloMs   *latency.Quantiles `json:"helloMs,omitempty"`
+	SentMs       *latency.Quantiles `json:"sentMs,omitempty"`
+	DeliverMs    *latency.Quantiles `json:"deliverMs,omitempty"`
+	ReceiptMs    *latency.Quantiles `json:"receiptMs,omitempty"`
+	LastMemberMs *latency.Quantiles `json:"lastMemberMs,omitempty"`
+	AttemptMs    *latency.Quantiles `json:"attemptMs,omitempty"`
+	Delivered    *latency.Histogram `json:"-"` // what DeliverMs is of, to be added to that of other phases
+	PingMs       *latency.Quantiles `json:"pingMs,omitempty"`
+	HelloMs      *latency.Quantiles `json:"helloMs,omitempty"`
 	// LateMs is how late the generator itself was.
 	LateMs *latency.Quantiles `json:"lateMs,omitempty"`
 
@@ -189,6 +209,7 @@ type Phase struct {
 	Syncs                  float64 `json:"syncs,omitempty"`
 	SyncMeanMs             float64 `json:"syncMeanMs,omitempty"`
 	Checkpoints            float64 `json:"checkpoints"`
+	Activations            float64 `json:"activations,omitempty"` // actors loaded from the store
 	Collections            float64 `json:"collections"`
 	PauseMs                float64 `json:"pauseMs"` // all collections together
 	MaxPauseMs             float64 `json:"maxPauseMs,omitempty"`

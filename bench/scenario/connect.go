@@ -12,11 +12,13 @@ import (
 // Who selects users of a cohort.
 type Who uint8
 
-// Senders and recipients are the two sides of a OneWay cohort. The probes belong to no cohort.
+// Senders and recipients are the two sides of a OneWay cohort. UpToFirst is the cohort's first
+// user and all earlier cohorts. The probes belong to no cohort.
 const (
 	Everybody Who = iota
 	Senders
 	Recipients
+	UpToFirst
 	Nobody
 )
 
@@ -29,6 +31,8 @@ func (w *World) span(worker, group int, who Who) load.Span {
 		s.To = s.From + half
 	case Recipients:
 		s.From += half
+	case UpToFirst:
+		s = load.Span{To: s.From + 1}
 	case Nobody:
 		s = load.Span{From: 1, To: 1} // to 0 would be to the end
 	}

@@ -56,12 +56,15 @@ const (
 	Both Pattern = iota
 	// OneWay: the first half sends to the second, one to one.
 	OneWay
+	// InGroups: each run of Cohort.Members users is a group, to which the first of them sends.
+	InGroups
 )
 
 // Cohort is a set of users that behave alike.
 type Cohort struct {
 	Users, Devices int
 	Pattern        Pattern
+	Members        int // of each group, with InGroups
 }
 
 // World holds the users of a run and the workers that simulate them.
@@ -122,6 +125,9 @@ func (e *Env) Build(ctx context.Context, c ConnKind, groups ...Cohort) (*World, 
 	}
 	for i := range setups {
 		s := &setups[i]
+		if err := e.createGroups(ctx, s); err != nil {
+			return nil, err
+		}
 		s.Targets, s.Run, s.Payload, s.Seed = e.Node.Addresses(), run, e.Payload, e.Seed+uint64(i)
 		s.AckDelay, s.AckEach = e.AckDelay, e.AckEach
 		s.Subnet = byte(1 + i)
@@ -193,12 +199,15 @@ func (w *World) divide(made [][]target.User, n int) []load.Setup {
 			pairs := g.Users / 2
 			from, to := pairs*i/n, pairs*(i+1)/n
 			at, flow := len(s.Users), len(s.Flows)
-			if g.Pattern == Both {
+			switch g.Pattern {
+			case InGroups: // Groups.Run allows only one worker
+				addGroups(s, made[k], g.Members)
+			case Both:
 				s.Users = appendUsers(s.Users, made[k][2*from:2*to])
 				for u := at; u < len(s.Users); u += 2 {
 					s.Flows = append(s.Flows, load.Flow{User: u, To: u + 1}, load.Flow{User: u + 1, To: u})
 				}
-			} else {
+			case OneWay:
 				s.Users = appendUsers(s.Users, made[k][from:to])
 				s.Users = appendUsers(s.Users, made[k][pairs+from:pairs+to])
 				for u := range to - from {

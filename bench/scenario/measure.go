@@ -143,6 +143,8 @@ func (w *World) driveAll(ctx context.Context, s PhaseSpec) error {
 // Names of the node's metrics.
 const (
 	metricCheckpoints = "rookery_shard_checkpoints_total"
+	metricActivations = "rookery_host_activations_total"
+	metricOverlay     = "rookery_store_overlay_bytes"
 	metricSyncs       = "rookery_raftlog_sync_seconds_count"
 	metricSyncTime    = "rookery_raftlog_sync_seconds_sum"
 	metricFileSyncs   = "rookery_store_files_synced_total"
@@ -219,7 +221,7 @@ func phase(a, b sample, seen sample) report.Phase {
 		ClientBusy: 1 - (b.load.Idle-a.load.Idle).Seconds()/(b.load.Run-a.load.Run).Seconds(),
 
 		ResidentBytes: b.process.Resident, BytesWritten: written, LogBytes: diff(metricLogBytes),
-		Syncs: diff(metricSyncs) + diff(metricFileSyncs), Checkpoints: diff(metricCheckpoints),
+		Syncs: diff(metricSyncs) + diff(metricFileSyncs), Checkpoints: diff(metricCheckpoints), Activations: diff(metricActivations),
 		Collections: diff(metricPauses), PauseMs: 1000 * diff(metricPauseSum), MaxPauseMs: 1000 * seen.pause,
 
 		Refused: b.load.Errors - a.load.Errors, Shed: b.load.Shed - a.load.Shed, Series: seen.series,
@@ -247,7 +249,7 @@ func perMessage(p *report.Phase, a, b sample) {
 // latencies puts a report's histograms into a phase.
 func latencies(p *report.Phase, r load.Report) {
 	p.SentMs, p.DeliverMs, p.ReceiptMs = r.Sent.Quantiles(), r.Delivered.Quantiles(), r.Receipted.Quantiles()
-	p.Delivered = r.Delivered
+	p.Delivered, p.LastMemberMs = r.Delivered, r.Last.Quantiles()
 	p.PingMs, p.LateMs = r.Ping.Quantiles(), r.Late.Quantiles()
 	if p.Offered == 0 { // a closed loop has no schedule but that of the pings
 		p.LateMs = r.PingLate.Quantiles()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"time"
 
 	"github.com/rookery-im/rookery/bench/report"
 )
@@ -39,9 +40,26 @@ func NeedsLimits(s Scenario) bool {
 	return ok && u.NeedsLimits()
 }
 
+// Settings are what a scenario needs of a node that the bench starts. The user's flags override them.
+type Settings struct {
+	CheckpointEvery time.Duration
+	ServeFlags      []string
+}
+
+// checkpointEvery is shorter than a node's default, so that a run spans several checkpoints.
+const checkpointEvery = 12 * time.Second
+
+// SettingsOf returns the settings that s needs.
+func SettingsOf(s Scenario) Settings {
+	if u, ok := s.(interface{ Settings() Settings }); ok {
+		return u.Settings()
+	}
+	return Settings{CheckpointEvery: checkpointEvery}
+}
+
 // All scenarios, each new, in the order they are listed.
 func All() []Scenario {
-	return []Scenario{&Empty{}, &Idle{}, &Pairs{}, &Devices{}, &Offline{}, &Storm{}, &Mixed{}, &Saturate{}, &Recover{}, &Join{}, &Hostile{}}
+	return []Scenario{&Empty{}, &Idle{}, &Pairs{}, &Devices{}, &Offline{}, &Storm{}, &Mixed{}, &Saturate{}, &Recover{}, &Join{}, &Cold{}, &Groups{}, &Hostile{}}
 }
 
 // Find a scenario by its name.

@@ -172,7 +172,7 @@ func TestParameters(t *testing.T) {
 			}
 		}
 	}
-	if len(names) != 11 {
+	if len(names) != 13 {
 		t.Errorf("%d scenarios: %v", len(names), names)
 	}
 }

@@ -18,14 +18,15 @@ import (
 
 // Admin talks to a node's admin address.
 type Admin struct {
-	base string
-	http *http.Client
+	base  string
+	token string // sent as the bearer token, if set
+	http  *http.Client
 }
 
 // NewAdmin takes host:port, or the path of a socket file.
 func NewAdmin(address string) *Admin {
 	t := &http.Transport{DisableCompression: true} // it would cost the node that is being timed
-	a := &Admin{"http://" + address, &http.Client{Transport: t, Timeout: 2 * time.Minute}}
+	a := &Admin{base: "http://" + address, http: &http.Client{Transport: t, Timeout: 2 * time.Minute}}
 	if strings.ContainsRune(address, '/') {
 		a.base = "http://admin"
 		t.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -66,6 +67,10 @@ func (a *Admin) do(ctx context.Context, method, path string, body, into any) err
 	req, err := http.NewRequestWithContext(ctx, method, a.base+path, r)
 	if err != nil {
 		return fmt.Errorf("target: %s: %w", path, err)
+	}
+	if a.token != "" {
+		req.Header.Set("Authorization", "Bearer "+a.token)
+		req.Header.Set("Content-Type", "application/json")
 	}
 	resp, err := a.http.Do(req)
 	if err != nil {

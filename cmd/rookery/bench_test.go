@@ -138,6 +138,37 @@ func TestBenchMixed(t *testing.T) {
 	}
 }
 
+// The cold round activates every recipient, and the hot round activates nobody.
+func TestBenchCold(t *testing.T) {
+	t.Parallel()
+	r, _ := benchRun(t, "cold", "--users", "500", "--rate", "2000", "--ack-delay", "5ms", "--checkpoint-every", "300ms", "--serve-flag", "--hibernate-after=2s")
+	if n := r.Tally; n.Sent != 1500 || n.Delivered != 1500 || n.Receipted != 1500 {
+		t.Errorf("the account: %+v", n)
+	}
+	if cold, hot := r.Phases[0], r.Phases[1]; cold.Messages != 500 || hot.Messages != 500 || cold.Activations < 500 || hot.Activations >= cold.Activations {
+		t.Errorf("cold: %+v\nhot: %+v", cold, hot)
+	}
+	if r.ColdCPUMicros == 0 || r.ColdExtraMicros != r.ColdCPUMicros-r.HotCPUMicros {
+		t.Errorf("figures are missing: %+v", r)
+	}
+}
+
+// Every member gets every message, whether it was active, hibernating or offline.
+func TestBenchGroups(t *testing.T) {
+	t.Parallel()
+	r, _ := benchRun(t, "groups", "--members", "100", "--groups", "2", "--hibernating", "3", "--rate", "100", "--pair-users", "20",
+		"--warm", "100ms", "--during", "500ms", "--checkpoints", "0", "--checkpoint-every", "300ms", "--serve-flag", "--hibernate-after=1s")
+	if n := r.Tally; n.Receipted != n.Sent || n.Delivered < n.Sent+98*(3+50) || (n.Delivered-n.Sent)%98 != 0 {
+		t.Errorf("a group message has 99 deliveries, and a direct one has 1: %+v", n)
+	}
+	if p := r.Phases[0]; p.Messages != 3 || p.Activations < 3*99 {
+		t.Errorf("hibernating: %+v", p)
+	}
+	if r.PairCPUMicros == 0 || r.ActiveMember.Pairs == 0 || r.LastMemberMs == nil || r.LastMemberMs.P50 == 0 {
+		t.Errorf("figures are missing: %+v", r)
+	}
+}
+
 // Wrong calls are refused before anything is started.
 func TestBenchCalls(t *testing.T) {
 	for _, c := range []struct {

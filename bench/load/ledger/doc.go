@@ -21,4 +21,8 @@
 // that must happen to it has happened; what is left when a run is over is what
 // is missing. Entries leave in the order of their numbers, and must then have
 // contiguous orders from 1: refused ones have none.
+//
+// A group flow is what one member sends to a group in which nobody else sends.
+// Its orders follow that of the group's creation, and its receipts must wait for
+// the acks of all other members.
 package ledger

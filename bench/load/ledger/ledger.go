@@ -48,7 +48,7 @@ func (t Tally) Wrong() uint64 {
 type entry struct {
 	intended int64  // when it was to be sent, ns
 	order    uint64 // 0 until known
-	got      uint32 // receivers that have it
+	got      uint32 // receivers that have it: their bits, or in a group flow their count
 	again    uint32 // us from intended to when it was sent last, where it had been refused for now
 	state    entryState
 }
@@ -67,6 +67,7 @@ const (
 type receiver struct {
 	number  uint64 // highest delivered
 	order   uint64 // the same
+	acked   uint64 // highest order acked, in a group flow
 	receipt uint64 // watermark that it was told, of its own user's flow
 	read    uint64
 }
@@ -82,10 +83,19 @@ type flow struct {
 	acked   uint64 // highest order that a device of the recipient has acked
 	shown   uint64 // highest order that the recipient has said it read
 	covered uint64 // number up to which entries are receipted
-	want    uint32 // the receivers' bits
+	want    uint32 // entry.got once every receiver has the message
 	open    uint32 // entries that are neither answered nor refused
 	base    uint32 // of the receivers, in Ledger.receivers
 	devices uint8  // of the recipient: the first receivers
+	group   bool
+}
+
+// count returns the number of receivers in an entry's got.
+func (fl *flow) count(got uint32) uint64 {
+	if fl.group {
+		return uint64(got)
+	}
+	return uint64(bits.OnesCount32(got))
 }
 
 // Ledger is the account of some flows.
@@ -251,7 +261,7 @@ func (l *Ledger) Refuse(f int, number uint64) {
 	l.flows[f].open--
 	e.state |= refused
 	if e.got != 0 {
-		l.tally.Phantoms += uint64(bits.OnesCount32(e.got))
+		l.tally.Phantoms += l.flows[f].count(e.got)
 	}
 	l.settle(f)
 }
@@ -260,6 +270,9 @@ func (l *Ledger) Refuse(f int, number uint64) {
 // where it should not have come.
 func (l *Ledger) Deliver(f int, r int, number, order uint64) (int64, bool) {
 	fl := &l.flows[f]
+	if fl.group {
+		return l.deliverToMember(f, r, number, order)
+	}
 	bit := uint32(1) << r
 	if r >= ReceiversMax || fl.want&bit == 0 {
 		l.tally.Phantoms++
@@ -296,6 +309,11 @@ func (l *Ledger) Stray() { l.tally.Phantoms++ }
 // Acked says that a receiver acks all that it was delivered, before it does.
 func (l *Ledger) Acked(f int, r int) {
 	fl := &l.flows[f]
+	if fl.group {
+		to := &l.receivers[int(fl.base)+r]
+		to.acked = to.order
+		return
+	}
 	if r >= int(fl.devices) {
 		return // a copy of the sender's own: its ack is no receipt
 	}
@@ -327,6 +345,9 @@ func (l *Ledger) Marks(f int) Marks {
 func (l *Ledger) Receipt(f int, delivered, read uint64, undelivered int, each func(intended int64)) {
 	fl := &l.flows[f]
 	l.tally.Receipts++
+	if fl.group {
+		fl.acked = max(fl.acked, l.ackedByAll(fl))
+	}
 	if delivered < fl.mark || read < fl.read || delivered > fl.acked || read > fl.shown || undelivered > 0 {
 		l.tally.BadReceipts++
 	}
@@ -392,7 +413,7 @@ func (l *Ledger) Audit() Tally {
 			case e.state&answered == 0:
 				t.Unanswered++
 			default:
-				t.Missing += uint64(bits.OnesCount32(fl.want &^ e.got))
+				t.Missing += fl.count(fl.want) - fl.count(e.got)
 				if e.state&receipted == 0 && e.got == fl.want {
 					t.Unreceipted++
 				}

@@ -17,6 +17,7 @@ const (
 	Sent
 	Deliver
 	Receipt
+	GroupEvent
 	DeviceEvent
 	Presence
 	Typing
@@ -26,7 +27,7 @@ const (
 	GoAway
 )
 
-var kinds = [...]string{"other", "welcome", "sent", "deliver", "receipt", "deviceEvent", "presence", "typing", "drained", "pong", "error", "goAway"}
+var kinds = [...]string{"other", "welcome", "sent", "deliver", "receipt", "groupEvent", "deviceEvent", "presence", "typing", "drained", "pong", "error", "goAway"}
 
 // String is the frame's name on the wire.
 func (k Kind) String() string { return kinds[k] }
@@ -38,8 +39,8 @@ type Frame struct {
 	Ref  uint32
 
 	ID           []byte // sent, deliver, error: text
-	Conversation []byte // sent, deliver, receipt: the user
-	Seq          uint64 // deliver, receipt, deviceEvent, drained
+	Conversation []byte // sent, deliver, receipt: the user or group
+	Seq          uint64 // deliver, receipt, groupEvent, deviceEvent, drained
 	Order        uint64 // sent, deliver
 	Time         uint64 // sent, deliver
 	Duplicate    bool   // sent
@@ -95,6 +96,9 @@ func Decode(body []byte, f *Frame) error {
 		case 5:
 			f.Kind = Receipt
 			return each(b, f.receipt)
+		case 6:
+			f.Kind = GroupEvent
+			return each(b, f.seqFirst)
 		case 7:
 			f.Kind = DeviceEvent
 			return each(b, f.seqFirst)
@@ -156,9 +160,9 @@ func (f *Frame) seqFirst(field protowire.Number, v uint64, _ []byte) error {
 	return nil
 }
 
-// peer reads a Conversation; a group's is left empty.
+// peer reads a Conversation.
 func (f *Frame) peer(field protowire.Number, _ uint64, b []byte) error {
-	if field == conversationUser {
+	if field == conversationUser || field == conversationGroup {
 		f.Conversation = b
 	}
 	return nil

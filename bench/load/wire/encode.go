@@ -1,7 +1,11 @@
 package wire
 
 import (
+	"strings"
+
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/rookery-im/rookery/internal/ident"
 )
 
 // Fields of ClientFrame and of what is in it; see client.proto.
@@ -34,7 +38,8 @@ const (
 
 	watchUsers = 1
 
-	conversationUser = 1
+	conversationUser  = 1
+	conversationGroup = 2
 )
 
 // kindText is Kind TEXT.
@@ -83,7 +88,7 @@ func AppendHello(dst []byte, token, client string, acked uint64) []byte {
 	return dst
 }
 
-// AppendSend appends a send of a text to a user; id is a UUID as text.
+// AppendSend appends a send of a text to a user or group; id is a UUID as text.
 func AppendSend(dst, id []byte, to string, payload []byte) []byte {
 	conv := sizeBytes(len(to))
 	n := sizeBytes(len(id)) + sizeBytes(conv) + sizeVarint(kindText) + sizeBytes(len(payload))
@@ -91,7 +96,11 @@ func AppendSend(dst, id []byte, to string, payload []byte) []byte {
 	dst = appendBytes(dst, sendID, id)
 	dst = appendTag(dst, sendTo, protowire.BytesType)
 	dst = protowire.AppendVarint(dst, uint64(conv))
-	dst = appendString(dst, conversationUser, to)
+	if strings.HasPrefix(to, ident.GroupPrefix) {
+		dst = appendString(dst, conversationGroup, to)
+	} else {
+		dst = appendString(dst, conversationUser, to)
+	}
 	dst = appendVarint(dst, sendKind, kindText)
 	return appendBytes(dst, sendPayload, payload)
 }

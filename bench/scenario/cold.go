@@ -1,0 +1,136 @@
+package scenario
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"time"
+
+	"github.com/rookery-im/rookery/bench/load"
+	"github.com/rookery-im/rookery/bench/report"
+)
+
+// Cold compares direct messages between hibernating users with those between active users.
+type Cold struct {
+	Users int
+	Rate  float64
+}
+
+// Name of the scenario.
+func (*Cold) Name() string { return "cold" }
+
+// Doc of the scenario.
+func (*Cold) Doc() string {
+	return "one message to each of many hibernating users, then another at the same rate while they are active"
+}
+
+// Flags of the scenario.
+func (c *Cold) Flags(fs *flag.FlagSet) {
+	fs.IntVar(&c.Users, "users", 9000, "recipients, each with one sender; all are connected")
+	fs.Float64Var(&c.Rate, "rate", 2000, "messages a second; both rounds must fit into the node's hibernate-after")
+}
+
+// Settings keep users active through both rounds. With frequent checkpoints each round pays for its
+// own rows; a rare one would fall into only one of them.
+func (*Cold) Settings() Settings {
+	return Settings{CheckpointEvery: time.Second, ServeFlags: []string{"--hibernate-after=" + HibernateAfter.String()}}
+}
+
+// Validate reports every invalid parameter.
+func (c *Cold) Validate() error {
+	var f faults
+	f.check(c.Users >= 1, "users: %d must be greater than 0", c.Users)
+	f.check(c.Rate > 0, "rate: %g must be greater than 0", c.Rate)
+	return f.err()
+}
+
+// Run measures once.
+func (c *Cold) Run(ctx context.Context, env *Env) (_ *report.Result, err error) {
+	r := report.New(c.Name())
+	n := env.sessionsWithin(r, 2*c.Users) / 2
+	w, err := env.Build(ctx, Sockets, Cohort{Users: 2 * n, Devices: 1, Pattern: OneWay})
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, w.Close()) }()
+	if _, err := w.Connect(ctx, 0, Everybody, StayAway); err != nil {
+		return nil, err
+	}
+	// A first message gives every user the rows of a conversation.
+	if _, err := w.oneToEach(ctx, 0, n); err != nil {
+		return nil, err
+	}
+	if err := w.cool(ctx); err != nil {
+		return nil, err
+	}
+	for _, name := range []string{"cold", "hot"} {
+		p, err := w.round(ctx, name, 0, n, load.Drive{Rate: c.Rate, Limit: 1}, load.ReceiptWaits*env.AckDelay)
+		if err != nil {
+			return nil, err
+		}
+		r.Phases = append(r.Phases, p)
+	}
+	cold, hot := r.Phases[0], r.Phases[1]
+	checkCold(r, cold, n)
+	if hot.Activations > hibernated*float64(n) {
+		r.Invalidate("hot: %.0f users had hibernated again: raise --rate or the node's hibernate-after", hot.Activations)
+	}
+	r.ColdCPUMicros, r.HotCPUMicros = cold.ServerCPUPerMillion, hot.ServerCPUPerMillion
+	r.ColdExtraMicros = r.ColdCPUMicros - r.HotCPUMicros
+	r.SentMs, r.DeliverMs = cold.SentMs, cold.DeliverMs
+	if err := w.settle(ctx, "hot", 0, 0); err != nil {
+		return nil, err
+	}
+	return r, w.Finish(ctx, r)
+}
+
+// checkCold invalidates a result if a phase had fewer activations than recipients.
+func checkCold(r *report.Result, p report.Phase, recipients int) {
+	if p.Activations < float64(recipients) {
+		r.Invalidate("%s: %.0f activations for %d recipients: some were not hibernating", p.Name, p.Activations, recipients)
+	}
+}
+
+// coolTimeout allows for two checkpoints of a node with default settings.
+const coolTimeout = 3 * time.Minute
+
+// cool waits until no actor is active and a checkpoint has moved every row to the store.
+func (w *World) cool(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, coolTimeout)
+	defer cancel()
+	w.env.Printf("waiting for hibernation and a checkpoint")
+	first, err := w.env.Node.Metrics(ctx)
+	for m := first; err == nil; m, err = w.env.Node.Metrics(ctx) {
+		// The node sets the overlay's gauge only at checkpoints, so an earlier value proves nothing.
+		if m[metricLive] == 0 && m[metricCheckpoints] > first[metricCheckpoints] && m[metricOverlay] == 0 {
+			return nil
+		}
+		if err = pass(ctx, time.Second/4); err != nil {
+			break
+		}
+	}
+	return fmt.Errorf("scenario: wait for hibernation and a checkpoint, which needs an otherwise idle node: %w", err)
+}
+
+// roundTail is how long a round goes on after its last ack is due, for the work that the ack causes.
+const roundTail = 250 * time.Millisecond
+
+// round measures a drive with a Limit, which sends that many messages in all. It includes the acks
+// that follow within ackDelay of the last answer or delivery.
+func (w *World) round(ctx context.Context, name string, cohort, messages int, d load.Drive, ackDelay time.Duration) (report.Phase, error) {
+	was, err := w.fleet.Status(ctx)
+	if err != nil {
+		return report.Phase{}, err
+	}
+	last := func(s load.Status) int64 { return max(s.LastAnswered, s.LastDelivered) }
+	p, err := w.Do(ctx, Task{
+		Name: name, Start: w.drive(cohort, d),
+		Done: func(s load.Status) bool {
+			answers := s.Tally.Accepted + s.Tally.Refused - was.Tally.Accepted - was.Tally.Refused
+			return answers >= uint64(messages) && s.Now-last(s) > int64(ackDelay+roundTail)
+		},
+		Took: func(s load.Status) (int64, int64) { return s.Driven, last(s) },
+	})
+	return p, errors.Join(err, w.halt(ctx))
+}

@@ -1,0 +1,203 @@
+package scenario
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/rookery-im/rookery/bench/load"
+	"github.com/rookery-im/rookery/bench/report"
+	"github.com/rookery-im/rookery/bench/target"
+)
+
+// Groups measures the cost of a group message for active, hibernating and offline members.
+type Groups struct {
+	Members     int
+	Groups      int
+	Hibernating int
+	Rate        float64
+	PairUsers   int
+	Warm        time.Duration
+	During      time.Duration
+	Checkpoints int
+}
+
+// The cohorts of Groups.
+const (
+	activeCohort = iota
+	hibernatingCohort
+	pairCohort
+	offlineCohort
+)
+
+// slowRate is the messages a second at which the time to the last member is measured.
+const slowRate = 10
+
+// Name of the scenario.
+func (*Groups) Name() string { return "groups" }
+
+// Doc of the scenario.
+func (*Groups) Doc() string {
+	return "messages to groups of hibernating, active and offline members, compared with pairs"
+}
+
+// Flags of the scenario.
+func (g *Groups) Flags(fs *flag.FlagSet) {
+	fs.IntVar(&g.Members, "members", 1000, "members of each group, one of whom sends; at most the node's group-members")
+	fs.IntVar(&g.Groups, "groups", 1, "groups of active members")
+	fs.IntVar(&g.Hibernating, "hibernating", 5, "groups of hibernating members; each gets one message")
+	fs.Float64Var(&g.Rate, "rate", 50, "messages a second to each active group, and to the offline group")
+	fs.IntVar(&g.PairUsers, "pair-users", 2000, "users of the pairs phase")
+	fs.DurationVar(&g.Warm, "warm", 2*time.Second, "warm-up before the active and pairs phases, not counted")
+	fs.DurationVar(&g.During, "during", 10*time.Second, "duration of each phase but the hibernating one")
+	fs.IntVar(&g.Checkpoints, "checkpoints", 3, "minimum checkpoints in the active phase; extends it if needed")
+}
+
+// Settings shorten the wait for hibernation, and lift the limit on a group's deliveries.
+func (*Groups) Settings() Settings {
+	return Settings{CheckpointEvery: checkpointEvery, ServeFlags: []string{"--hibernate-after=3s", "--group-deliveries=1000000000"}}
+}
+
+// Validate reports every invalid parameter.
+func (g *Groups) Validate() error {
+	var f faults
+	f.check(g.Members >= 2, "members: %d must be at least 2", g.Members)
+	f.check(g.Groups >= 1, "groups: %d must be greater than 0", g.Groups)
+	f.check(g.Hibernating >= 1, "hibernating: %d must be greater than 0", g.Hibernating)
+	f.check(g.Rate > 0, "rate: %g must be greater than 0", g.Rate)
+	f.even("pair-users", g.PairUsers)
+	f.check(g.During > 0 && g.Warm >= 0, "during (%v) must be positive and warm (%v) must not be negative", g.During, g.Warm)
+	return f.err()
+}
+
+// Run measures once.
+func (g *Groups) Run(ctx context.Context, env *Env) (_ *report.Result, err error) {
+	if n, err := env.workers((g.Groups+g.Hibernating+1)*g.Members + g.PairUsers); err != nil || n > 1 {
+		return nil, errors.New("all users must fit into one worker: omit --workers, or lower --groups, --hibernating or --members")
+	}
+	r := report.New(g.Name())
+	cohort := func(groups int) Cohort {
+		return Cohort{Users: groups * g.Members, Devices: 1, Pattern: InGroups, Members: g.Members}
+	}
+	w, err := env.Build(ctx, Sockets, cohort(g.Groups), cohort(g.Hibernating), Cohort{Users: g.PairUsers, Devices: 1, Pattern: Both}, cohort(1))
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, w.Close()) }()
+	// Connect all but the offline members at once: a node that has traffic accepts slowly.
+	if _, err := w.Connect(ctx, offlineCohort, UpToFirst, StayAway); err != nil {
+		return nil, err
+	}
+	// Pairs come last, so that their large checkpoints fall into no other phase.
+	for _, measure := range []func(context.Context, *World, *report.Result) error{g.hibernating, g.active, g.offline, g.pairs} {
+		if err := measure(ctx, w, r); err != nil {
+			return nil, err
+		}
+	}
+	for _, p := range r.Phases {
+		if p.Refused > 0 {
+			r.Invalidate("%s: the node refused %d sends %v: lower --rate, or raise its group-deliveries and rate-sends", p.Name, p.Refused, p.Codes)
+		}
+	}
+	return r, w.Finish(ctx, r)
+}
+
+// perMember divides a figure per message among the members who receive the message.
+func (g *Groups) perMember(v float64) float64 { return v / float64(g.Members-1) }
+
+func (g *Groups) hibernating(ctx context.Context, w *World, r *report.Result) error {
+	if err := w.cool(ctx); err != nil {
+		return err
+	}
+	p, err := w.round(ctx, "hibernating", hibernatingCohort, g.Hibernating, load.Drive{Rate: slowRate, Limit: 1}, w.env.AckDelay)
+	if err != nil {
+		return err
+	}
+	checkCold(r, p, g.Hibernating*(g.Members-1))
+	r.Phases = append(r.Phases, p)
+	r.HibernatingMember.Micros = g.perMember(p.ServerCPUPerMillion)
+	return w.settle(ctx, p.Name, 0, 0)
+}
+
+func (g *Groups) active(ctx context.Context, w *World, r *report.Result) error {
+	p, err := w.Measure(ctx, PhaseSpec{
+		Name: "active", Group: activeCohort, Drive: load.Drive{Rate: g.Rate * float64(g.Groups)}, Warm: g.Warm, During: g.During,
+		Checkpoints: g.Checkpoints, Most: max(g.During, 45*time.Second),
+	})
+	if err != nil {
+		return err
+	}
+	if p.Checkpoints < float64(g.Checkpoints) {
+		r.Note("%s: %.0f checkpoints instead of %d: bytes written per delivery are too low", p.Name, p.Checkpoints, g.Checkpoints)
+	}
+	// Count what arrived: a node that falls behind has accepted more than it has delivered.
+	if deliveries := p.DeliveriesPerSecond * p.Seconds; deliveries > 0 {
+		r.ActiveMember.Micros = 1e6 * p.ServerCores * p.Seconds / deliveries
+		r.BytesWrittenPerDelivery = float64(p.BytesWritten) / deliveries
+	}
+	r.DeliveriesPerSecond = p.DeliveriesPerSecond
+	slow, err := w.Measure(ctx, PhaseSpec{
+		Name: "active, 10/s", Group: activeCohort, Drive: load.Drive{Rate: slowRate * float64(g.Groups)}, During: g.During,
+	})
+	r.Phases = append(r.Phases, p, slow)
+	r.LastMemberMs = slow.LastMemberMs
+	return err
+}
+
+// offline sends while only the sender is connected. The members then connect, so that the ledger
+// sees their deliveries.
+func (g *Groups) offline(ctx context.Context, w *World, r *report.Result) error {
+	n := int(math.Ceil(g.Rate * g.During.Seconds()))
+	p, err := w.round(ctx, "offline", offlineCohort, n, load.Drive{Rate: g.Rate, Limit: n}, 0)
+	if err != nil {
+		return err
+	}
+	r.Phases = append(r.Phases, p)
+	r.OfflineMember.Micros = g.perMember(p.ServerCPUPerMillion)
+	if _, err := w.Connect(ctx, offlineCohort, Everybody, StayAway); err != nil {
+		return err
+	}
+	return w.settle(ctx, p.Name, 0, 0)
+}
+
+// pairs measures the unit in which the other figures are also given.
+func (g *Groups) pairs(ctx context.Context, w *World, r *report.Result) error {
+	p, err := w.Measure(ctx, PhaseSpec{Name: "pairs", Group: pairCohort, Drive: load.Drive{Window: 8}, Warm: g.Warm, During: g.During})
+	r.Phases = append(r.Phases, p)
+	if r.PairCPUMicros = p.ServerCPUPerMillion; r.PairCPUMicros > 0 {
+		for _, m := range []*report.MemberCPU{&r.ActiveMember, &r.HibernatingMember, &r.OfflineMember} {
+			m.Pairs = m.Micros / r.PairCPUMicros
+		}
+	}
+	return err
+}
+
+// addGroups adds users to a setup as groups of a size, with one flow each. createGroups fills in the ids.
+func addGroups(s *load.Setup, users []target.User, size int) {
+	for members := range slices.Chunk(users, size) {
+		s.Flows = append(s.Flows, load.Flow{User: len(s.Users), To: len(s.Users) + size, Members: size - 1})
+		s.Users = append(appendUsers(s.Users, members), load.User{})
+	}
+}
+
+// createGroups has the sender of each group flow create its group.
+func (e *Env) createGroups(ctx context.Context, s *load.Setup) error {
+	for i, f := range s.Flows {
+		if f.Members == 0 {
+			continue
+		}
+		var names []string
+		for _, u := range s.Users[f.User+1 : f.To] {
+			names = append(names, u.Name)
+		}
+		g, err := e.Node.CreateGroup(ctx, s.Users[f.User].Devices[0].Token, names)
+		if err != nil {
+			return err
+		}
+		s.Users[f.To].Name, s.Flows[i].Created = g.ID, g.Order
+	}
+	return nil
+}
