@@ -530,7 +530,7 @@ paths:
           description: |
             Any text, optionally in double quotes. A later call of your account with the same key
             changes nothing and returns the same group as it is then, whatever its body says.
-          schema: { type: string, minLength: 1, maxLength: 256, format: max-256-bytes, not: { const: '""' } }
+          schema: { type: string, minLength: 1, maxLength: 256, format: max-256-bytes }
       requestBody:
         required: false
         content:
