@@ -176,6 +176,8 @@ func eventOf(e core.Event) Event {
 			r.Undelivered = append(r.Undelivered, OrderRange{First: u.GetFirst(), Last: u.GetLast()})
 		}
 		return r
+	case *clientpb.GroupEvent:
+		return groupEventOf(e)
 	case *clientpb.DeviceEvent:
 		d := &DevicesChanged{Seq: e.GetSeq(), Unlinked: e.GetUnlinked()}
 		for _, l := range e.GetLinked() {

@@ -71,6 +71,25 @@
 // program catches up. Events that are not stored (typing, presence, signals, state
 // changes) are limited to 256; the oldest are dropped.
 //
+// # Groups
+//
+// CreateGroup returns a group's id. InGroup makes a Conversation of it for Send, Queue,
+// Read and Typing; a group takes no signals and no per-device payloads.
+//
+//	g, notAdded, err := c.CreateGroup(ctx, client.GroupDraft{Name: "Book club", Members: []string{"bob"}})
+//	...
+//	sent, err := c.Send(ctx, client.GroupText(g.ID, "hello"))
+//
+// A group has one order for the messages of all members and for its changes, and every
+// device receives them in that order. A change arrives as a GroupEvent, with the same
+// guarantees as a Message. A device does not receive its own messages; Sent.Order is
+// their place. A member receives nothing from before it was added or after it was
+// removed. A Receipt whose By is the group's id covers all other members.
+//
+// The calls that manage groups, members and invitations are REST calls: they need the
+// server, and are not queued. A new device learns its groups from Groups, and their
+// earlier messages from GroupHistory.
+//
 // # Connections
 //
 // The client connects and reconnects by itself, with exponential backoff and full

@@ -37,6 +37,8 @@ const (
 	ReasonWrongPassword      = "wrong_password"
 	ReasonRegistrationClosed = "registration_closed"
 	ReasonInviteRequired     = "invite_required"
+	ReasonTooManyMembers     = "too_many_members"
+	ReasonTooManyGroups      = "too_many_groups"
 	ReasonOutcomeUnknown     = "outcome_unknown"
 )
 

@@ -16,7 +16,8 @@ type Message struct {
 	From Device
 	// Conversation is where a reply goes.
 	Conversation Conversation
-	// Order is the position in that direction of the conversation, from 1. Read takes it.
+	// Order is the position in that direction of the conversation, from 1. In a group
+	// it is the position among all members' messages and the group's events. Read takes it.
 	Order   uint64
 	Time    Time
 	Kind    Kind
@@ -27,13 +28,17 @@ type Message struct {
 // Receipt is an Event: how far a conversation has been delivered and read. Both
 // marks are orders of the messages sent to By. If By is this user, they show how far
 // another of the user's devices has read. They never decrease; 0 means unknown.
+//
+// In a group, By is the group's id, and the marks say how far all other members have
+// come with this user's messages. Client.GroupReceipts says who has.
 type Receipt struct {
 	Seq          uint64
 	Conversation Conversation
 	By           string
 	// DeliveredUpTo and ReadUpTo are orders, and cover all earlier messages.
 	DeliveredUpTo, ReadUpTo uint64
-	// Undelivered are ranges below DeliveredUpTo that expired unseen.
+	// Undelivered are ranges below DeliveredUpTo that expired unseen; in a group,
+	// unseen by at least one member. A group may report each range only once.
 	Undelivered []OrderRange
 }
 

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Conversation identifies the other party: a user or, once the server supports them,
-// a group. Exactly one field is set.
+// Conversation identifies the other party: a user or a group. Exactly one field is
+// set.
 type Conversation struct {
 	User  string
 	Group string
@@ -86,7 +86,7 @@ type Draft struct {
 	// Payloads replaces Payload when each device needs its own. It must name exactly
 	// the recipient's devices and the sender's other devices. Otherwise the send
 	// fails with an *Error whose Reason is ReasonDevicesMismatch and whose Missing
-	// and Extra list the differences.
+	// and Extra list the differences. A group refuses Payloads.
 	Payloads []DevicePayload
 	// ReplyTo is the id of another message.
 	ReplyTo string
@@ -106,12 +106,18 @@ func Text(user, text string) Draft {
 	return Draft{To: With(user), Kind: KindText, Payload: []byte(text)}
 }
 
+// GroupText is a draft of a text message to a group.
+func GroupText(group, text string) Draft {
+	return Draft{To: InGroup(group), Kind: KindText, Payload: []byte(text)}
+}
+
 // Sent is the server's confirmation that a message is on disk.
 type Sent struct {
 	ID string
 	To Conversation
 	// Order is the message's position in its direction of the conversation, from 1
-	// without gaps. Receipts refer to it.
+	// without gaps. In a group it is the position among all members' messages and the
+	// group's events. Receipts refer to it.
 	Order uint64
 	Time  Time
 	// Duplicate is true where an earlier attempt had been accepted.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -51,8 +52,23 @@ type deviceRef struct {
 	Device uint32 `json:"device"`
 }
 
+// keyed is a request body with an Idempotency-Key, which makes its call repeatable.
+type keyed struct {
+	key  string
+	body any
+}
+
 // do makes one call, at another node where one does not answer. in and out may be nil.
 func (r *rest) do(ctx context.Context, method, path, token string, in, out any) error {
+	header := http.Header{}
+	if token != "" {
+		header.Set("Authorization", "Bearer "+token)
+	}
+	k, hasKey := in.(keyed)
+	if hasKey {
+		in = k.body
+		header.Set("Idempotency-Key", k.key)
+	}
 	var body []byte
 	if in != nil {
 		var err error
@@ -62,13 +78,13 @@ func (r *rest) do(ctx context.Context, method, path, token string, in, out any) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, restTimeout)
 	defer cancel()
-	return r.nodes.each(ctx, repeatable(method, path), func(ctx context.Context, b base) error {
-		return r.at(ctx, b, method, path, token, body, out)
+	return r.nodes.each(ctx, hasKey || repeatable(method, path), func(ctx context.Context, b base) error {
+		return r.at(ctx, b, method, path, header, body, out)
 	})
 }
 
 // at makes a call at one node.
-func (r *rest) at(ctx context.Context, b base, method, path, token string, in []byte, out any) error {
+func (r *rest) at(ctx context.Context, b base, method, path string, header http.Header, in []byte, out any) error {
 	req, err := http.NewRequestWithContext(ctx, method, b.rest(path), bytes.NewReader(in))
 	if err != nil {
 		return err
@@ -76,9 +92,7 @@ func (r *rest) at(ctx context.Context, b base, method, path, token string, in []
 	if in != nil {
 		req.Header.Set("Content-Type", "application/json")
 	}
-	if token != "" {
-		req.Header.Set("Authorization", "Bearer "+token)
-	}
+	maps.Copy(req.Header, header)
 	resp, err := r.http.Do(req)
 	if err != nil {
 		return noAnswer{err}
@@ -180,7 +194,7 @@ func (c *Client) listNodes(e core.ListNodes) {
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, restTimeout)
 	defer cancel()
-	if err := c.rest.at(ctx, at, http.MethodGet, "/v1/nodes", "", nil, &answer); err != nil {
+	if err := c.rest.at(ctx, at, http.MethodGet, "/v1/nodes", nil, nil, &answer); err != nil {
 		c.log.Debug("cannot list the cluster's nodes", "err", err)
 		return
 	}

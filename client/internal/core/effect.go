@@ -132,8 +132,9 @@ func (Log) effect()        {}
 func (Stop) effect()       {}
 
 // Event is what the application gets: *clientpb.Deliver, *clientpb.Receipt,
-// *clientpb.DeviceEvent, *clientpb.Presence, *clientpb.TypingNotice,
-// *clientpb.Signal, *clientpb.Drained, *Result, *Delay, *Refused or *Changed.
+// *clientpb.GroupEvent, *clientpb.DeviceEvent, *clientpb.Presence,
+// *clientpb.TypingNotice, *clientpb.Signal, *clientpb.Drained, *Result, *Delay,
+// *Refused or *Changed.
 type Event any
 
 // Result is the outcome of a message: Sent, a permanent Refusal, or Err if the

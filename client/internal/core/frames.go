@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
@@ -31,6 +33,8 @@ func (m *Machine) frame(f *clientpb.ServerFrame) {
 		m.entry(d.GetSeq(), len(d.GetPayload()), idKey(d), d)
 	case *clientpb.ServerFrame_Receipt:
 		m.entry(b.Receipt.GetSeq(), 0, "", b.Receipt)
+	case *clientpb.ServerFrame_GroupEvent:
+		m.entry(b.GroupEvent.GetSeq(), proto.Size(b.GroupEvent), eventKey(b.GroupEvent), b.GroupEvent)
 	case *clientpb.ServerFrame_DeviceEvent:
 		m.entry(b.DeviceEvent.GetSeq(), 0, "", b.DeviceEvent)
 	case *clientpb.ServerFrame_Presence:

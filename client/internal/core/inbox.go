@@ -44,9 +44,21 @@ type inbox struct {
 }
 
 // idKey identifies a message. It includes the sender, so that one user cannot
-// suppress another's message by using its id first.
+// suppress another's message by using its id first. It includes the group, because
+// the server accepts an id once in each conversation, and one sender can reach this user
+// through several.
 func idKey(d *clientpb.Deliver) string {
-	return d.GetFrom().GetUser() + "\x00" + d.GetId()
+	key := d.GetFrom().GetUser() + "\x00" + d.GetId()
+	if group := d.GetConversation().GetGroup(); group != "" {
+		key += "\x00" + group
+	}
+	return key
+}
+
+// eventKey identifies a group event. It includes the time, because a server that was
+// restored from a backup uses orders again.
+func eventKey(e *clientpb.GroupEvent) string {
+	return fmt.Sprintf("%s\x00%d.%d", e.GetGroup(), e.GetOrder(), e.GetTime())
 }
 
 // entry queues a mailbox entry. Entries arrive in seq order.

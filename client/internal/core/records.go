@@ -21,7 +21,7 @@ const (
 	keyCursor = "cursor" // decimal seq
 	keyOut    = "out/"   // + 16 hex digits of the position: the send, and its result once it is known; both delimited protobuf
 	keyRead   = "read/"  // + lane: decimal order
-	keySeen   = "seen/"  // + slot: sender, NUL, id
+	keySeen   = "seen/"  // + slot: an idKey or an eventKey
 )
 
 // device is the identity of a store.

@@ -282,6 +282,16 @@ func (p *player) frames(word string, args []string, arg func(int) string) []*cli
 			}}})
 		}
 		return list
+	case "group": // seq, group, and a message's id or an event's order
+		if order, ok := strings.CutPrefix(arg(2), "event"); ok {
+			return one(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_GroupEvent{GroupEvent: &clientpb.GroupEvent{
+				Seq: p.number(arg(0)), Group: arg(1), Order: p.number(order), Time: 9,
+			}}})
+		}
+		return one(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Deliver{Deliver: &clientpb.Deliver{
+			Seq: p.number(arg(0)), Id: arg(2), From: &clientpb.Device{User: "bob", Device: 1},
+			Conversation: &clientpb.Conversation{Peer: &clientpb.Conversation_Group{Group: arg(1)}},
+		}}})
 	case "flood": // from to
 		var list []*clientpb.ServerFrame
 		for seq := p.number(arg(0)); seq <= p.number(arg(1)); seq++ {
@@ -446,6 +456,8 @@ func renderEvent(e Event) string {
 		return fmt.Sprintf("deliver %d %s", e.GetSeq(), e.GetId())
 	case *clientpb.Receipt:
 		return fmt.Sprintf("receipt %d", e.GetSeq())
+	case *clientpb.GroupEvent:
+		return fmt.Sprintf("group event %d %s/%d", e.GetSeq(), e.GetGroup(), e.GetOrder())
 	case *clientpb.Drained:
 		return "drained"
 	case *clientpb.Presence:

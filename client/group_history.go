@@ -1,0 +1,71 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+
+	"google.golang.org/protobuf/encoding/protojson"
+
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
+)
+
+// HistoryPage is a part of a group's history.
+type HistoryPage struct {
+	// Events are *Message and *GroupEvent values in the group's order. Their Seq is 0.
+	// A page before the end may be empty, if all of its entries have expired.
+	Events []Event
+	// Next is the after of the next page.
+	Next uint64
+	// End is true if the group had no later entry.
+	End bool
+}
+
+// GroupHistory returns the messages and events of a group that follow the order after,
+// this device's own included. The history begins with the event that added the user,
+// and lacks what has expired. A limit of 0 leaves the page size to the server. Reading
+// it acknowledges nothing, and does not affect what Next and Receive deliver.
+func (c *Client) GroupHistory(ctx context.Context, group string, after uint64, limit int) (HistoryPage, error) {
+	below := fmt.Sprintf("/messages?after=%d", after)
+	if limit != 0 {
+		below += fmt.Sprintf("&limit=%d", limit)
+	}
+	var out struct {
+		Messages []json.RawMessage `json:"messages"`
+		Next     uint64            `json:"next,string"`
+		End      bool              `json:"end"`
+	}
+	if err := c.groupCall(ctx, "group history", http.MethodGet, group, below, nil, &out); err != nil {
+		return HistoryPage{}, err
+	}
+	p := HistoryPage{Next: out.Next, End: out.End}
+	for _, raw := range out.Messages {
+		f := &clientpb.ServerFrame{}
+		if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(raw, f); err != nil {
+			return HistoryPage{}, fmt.Errorf("client: group history: %w: %w", ErrProtocol, err)
+		}
+		switch b := f.GetBody().(type) { // a newer server may have other frames
+		case *clientpb.ServerFrame_Deliver:
+			p.Events = append(p.Events, eventOf(b.Deliver))
+		case *clientpb.ServerFrame_GroupEvent:
+			p.Events = append(p.Events, groupEventOf(b.GroupEvent))
+		}
+	}
+	return p, nil
+}
+
+// GroupReceipts lists the current members who have received a message, and those of
+// them who have read it.
+type GroupReceipts struct {
+	Delivered []string `json:"delivered"`
+	Read      []string `json:"read"`
+}
+
+// GroupReceipts returns who has received and read one of this user's messages, given by
+// its order. For any other order it returns ErrNotFound.
+func (c *Client) GroupReceipts(ctx context.Context, group string, order uint64) (GroupReceipts, error) {
+	var out GroupReceipts
+	err := c.groupCall(ctx, "group receipts", http.MethodGet, group, fmt.Sprintf("/receipts?order=%d", order), nil, &out)
+	return out, err
+}

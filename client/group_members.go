@@ -1,0 +1,96 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"time"
+)
+
+// Member is a user in a group.
+type Member struct {
+	User string `json:"user"`
+	Role Role   `json:"role"`
+}
+
+// Invite lets anybody who has its code join a group, until it expires or is revoked.
+type Invite struct {
+	Code      string    `json:"code"`
+	ExpiresAt time.Time `json:"expiresAt"`
+}
+
+// Members lists all members of a group, by user id.
+func (c *Client) Members(ctx context.Context, group string) ([]Member, error) {
+	var members []Member
+	err := c.readPages(ctx, func(query string) (page, error) {
+		var out struct {
+			page
+			Members []Member `json:"members"`
+		}
+		err := c.groupCall(ctx, "members", http.MethodGet, group, "/members"+query, nil, &out)
+		members = append(members, out.Members...)
+		return out.page, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return members, nil
+}
+
+func (c *Client) memberCall(ctx context.Context, what, method, group, user string, in any) error {
+	if user == "" {
+		return fmt.Errorf("client: %s: %w: user: must not be empty", what, ErrInvalidArgument)
+	}
+	return c.groupCall(ctx, what, method, group, "/members/"+segment(user), in, nil)
+}
+
+// AddMember adds a user to a group. Adding a member again changes nothing, not even
+// the role. A user who has blocked this one is refused with ErrPermissionDenied, and
+// can still join by invitation.
+func (c *Client) AddMember(ctx context.Context, group, user string) error {
+	return c.memberCall(ctx, "add member", http.MethodPut, group, user, nil)
+}
+
+// SetRole changes a member's role, or adds a user with that role. Only a member can be
+// given RoleOwner, which makes the previous owner an admin.
+func (c *Client) SetRole(ctx context.Context, group, user string, role Role) error {
+	return c.memberCall(ctx, "set role", http.MethodPut, group, user, map[string]Role{"role": role})
+}
+
+// RemoveMember removes a member and revokes its invitations. Removing a user who is
+// not a member changes nothing.
+func (c *Client) RemoveMember(ctx context.Context, group, user string) error {
+	return c.memberCall(ctx, "remove member", http.MethodDelete, group, user, nil)
+}
+
+// LeaveGroup removes this user from a group. If the owner leaves, the longest-standing
+// admin, or else member, becomes the owner. The last member's leaving deletes the group.
+func (c *Client) LeaveGroup(ctx context.Context, group string) error {
+	return c.memberCall(ctx, "leave group", http.MethodDelete, group, c.Status().Self.User, nil)
+}
+
+// CreateInvite makes an invitation to a group. Its holder also needs the group's id. A
+// ttl of 0 leaves its lifetime to the server.
+func (c *Client) CreateInvite(ctx context.Context, group string, ttl time.Duration) (Invite, error) {
+	in := map[string]string{}
+	if ttl != 0 {
+		in["ttl"] = fmt.Sprintf("%.3fs", ttl.Seconds())
+	}
+	var out Invite
+	err := c.groupCall(ctx, "create invite", http.MethodPost, group, "/invites", in, &out)
+	return out, err
+}
+
+// RevokeInvite ends an invitation. It is for the invitation's author and for admins.
+func (c *Client) RevokeInvite(ctx context.Context, group, code string) error {
+	if code == "" {
+		return fmt.Errorf("client: revoke invite: %w: code: must not be empty", ErrInvalidArgument)
+	}
+	return c.groupCall(ctx, "revoke invite", http.MethodDelete, group, "/invites/"+segment(code), nil, nil)
+}
+
+// JoinGroup joins a group by invitation. It returns ErrPermissionDenied if the code is
+// unknown, expired or revoked. For a member it changes nothing.
+func (c *Client) JoinGroup(ctx context.Context, group, code string) error {
+	return c.groupCall(ctx, "join group", http.MethodPost, group, "/join", map[string]string{"code": code}, nil)
+}
