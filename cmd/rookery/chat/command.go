@@ -28,6 +28,8 @@ func (d *controller) command(c talk.Command, now time.Time) ([]talk.Effect, erro
 			return nil, errors.New("/read needs a conversation, as in /read bob")
 		}
 		return d.perform(d.model.Read(peer))
+	case "group", "groups", "members", "add", "remove", "invite", "join", "leave":
+		return nil, d.groupCommand(c, now)
 	case "who":
 		d.who(c.To, now)
 		return nil, nil
@@ -66,12 +68,14 @@ func (d *controller) refused(verb string) ([]talk.Effect, error) {
 	return d.perform([]talk.Effect{talk.Save{Event: talk.Dropped{Conversation: c.Peer, ID: id}}})
 }
 
-// who describes one user, or every user in the list.
+// who describes one user, a group's members, or every conversation in the list.
 func (d *controller) who(user string, now time.Time) {
 	if user == "" {
 		for _, c := range d.model.List() {
 			what := []string{c.Peer}
-			if n := d.model.Name(c.Peer); n != "" && string(n) != c.Peer {
+			if n := d.model.Name(c.Peer); n != "" && talk.IsGroup(c.Peer) {
+				what = append(what, string(d.model.Title(c.Peer)))
+			} else if n != "" && string(n) != c.Peer {
 				what = append(what, "("+string(n)+")")
 			}
 			if s := screen.Presence(d.model, c.Peer, now); s != "" {
@@ -82,6 +86,10 @@ func (d *controller) who(user string, now time.Time) {
 			}
 			d.tell(strings.Join(what, " "))
 		}
+		return
+	}
+	if talk.IsGroup(user) {
+		d.startGroupCall(func(ctx context.Context) groupResult { return d.listMembers(ctx, user) })
 		return
 	}
 	d.background(func(ctx context.Context) (string, error) {

@@ -17,11 +17,15 @@ import (
 	"github.com/rookery-im/rookery/cmd/rookery/chat/talk"
 )
 
-// update is an event or a notice for the loop. If taken is set, it receives the
-// outcome.
+// callTimeout bounds a server call that a command makes.
+const callTimeout = 10 * time.Second
+
+// update is an event, a notice or a group command's result for the loop. If taken is
+// set, it receives the event's outcome.
 type update struct {
 	event  talk.Event
 	notice string
+	result *groupResult
 	taken  chan<- error
 }
 
@@ -36,6 +40,8 @@ type controller struct {
 	posted   string // id of the last line that the SDK took
 	greeting string // a notice to show at startup
 	running  sync.WaitGroup
+	// groupCalls counts the group commands that have no result yet.
+	groupCalls int
 	// deliver passes an update to the loop, from any goroutine. It gives up when ctx
 	// ends.
 	deliver func(context.Context, update)
@@ -111,36 +117,48 @@ func (d *controller) reconcile() error {
 // receive passes the SDK's events to the loop one at a time, until the controller or
 // the client closes.
 func (d *controller) receive() {
-	d.spawn(d.receiving)
+	names := newGroupNames(d.sdk, d.model)
+	d.spawn(func() { d.receiving(names) })
 }
 
-func (d *controller) receiving() {
+func (d *controller) receiving(names *groupNames) {
 	ctx := d.ctx
 	err := d.sdk.Receive(ctx, func(ctx context.Context, e client.Event) error {
 		if r, ok := e.(*client.Refused); ok {
 			d.deliver(ctx, update{notice: "the server refused a " + r.What + ": " + explain(r.Err)})
 			return nil
 		}
-		event := translate(e, time.Now())
-		if event == nil {
-			return nil
-		}
-		taken := make(chan error, 1)
-		d.deliver(ctx, update{event: event, taken: taken})
-		select {
-		case err := <-taken:
+		if err := d.apply(ctx, names.before(ctx, e)); err != nil {
 			return err
-		case <-ctx.Done():
-			return ctx.Err()
 		}
+		return d.apply(ctx, translate(e, time.Now()))
 	})
 	if ctx.Err() == nil {
 		d.deliver(ctx, update{event: over(err)})
 	}
 }
 
+// apply passes an event to the loop, unless it is nil, and waits until it is stored.
+func (d *controller) apply(ctx context.Context, e talk.Event) error {
+	if e == nil {
+		return nil
+	}
+	taken := make(chan error, 1)
+	d.deliver(ctx, update{event: e, taken: taken})
+	select {
+	case err := <-taken:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
 // take applies an update and reports the outcome. It returns the effects to display.
 func (d *controller) take(n update) []talk.Effect {
+	if n.result != nil {
+		d.finishGroupCall(n.result)
+		return nil
+	}
 	if n.event == nil {
 		d.tell(n.notice)
 		return nil
@@ -253,9 +271,8 @@ func (d *controller) say(to, text string, at time.Time) ([]talk.Effect, error) {
 
 // background runs a server call off the loop, and shows its outcome.
 func (d *controller) background(what func(context.Context) (string, error)) {
-	const timeout = 10 * time.Second
 	d.spawn(func() {
-		ctx, cancel := context.WithTimeout(d.ctx, timeout)
+		ctx, cancel := context.WithTimeout(d.ctx, callTimeout)
 		defer cancel()
 		notice, err := what(ctx)
 		if err != nil {

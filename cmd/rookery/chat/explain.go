@@ -62,9 +62,26 @@ func explain(err error) string {
 	}
 	var server *client.Error
 	if errors.As(err, &server) && server.Message != "" {
-		return string(plain.Clean(server.Message).OneLine())
+		return string(plain.Clean(strings.TrimPrefix(server.Message, "send.to.group: ")).OneLine())
 	}
 	return string(plain.Clean(strings.TrimSpace(err.Error())).OneLine())
+}
+
+// explainGroup is explain for group calls. The server's own text says whether the
+// group or the user is at fault, and needs only its leading field name removed.
+func explainGroup(err error) string {
+	var server *client.Error
+	if !errors.As(err, &server) || server.Retryable || errors.Is(err, client.ErrUnauthenticated) {
+		return explain(err)
+	}
+	text := server.Message
+	if field, rest, ok := strings.Cut(text, ": "); ok && (field == "group" || field == "user" || field == "code") {
+		text = rest
+	}
+	if text == "" {
+		return explain(err)
+	}
+	return string(plain.Clean(text).OneLine())
 }
 
 // advice tells the user what to do about an error that stopped the client.

@@ -105,6 +105,9 @@ func (f *fullScreen) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 	switch msg := msg.(type) {
 	case update:
 		f.show(f.take(msg))
+		if msg.result != nil {
+			f.showResult(msg.result)
+		}
 	case tick:
 		f.steps(talk.Ticked{At: f.view.Now})
 		if !f.until.IsZero() && f.view.Now.After(f.until) {
@@ -153,6 +156,24 @@ func (f *fullScreen) show(effects []talk.Effect) {
 	}
 }
 
+// showResult shows the outcome of a group command.
+func (f *fullScreen) showResult(r *groupResult) {
+	if r.open != "" {
+		f.open(r.open)
+	}
+	if r.rows != nil {
+		f.cover(r.rows)
+	}
+	if r.err != nil {
+		f.notify(explain(r.err), screen.Urgent)
+	}
+}
+
+// cover shows a list in place of the conversation, or the help if rows is nil.
+func (f *fullScreen) cover(rows []string) {
+	f.view.Help, f.view.HelpRow, f.view.Listing = screen.Shown, 0, rows
+}
+
 func (f *fullScreen) resize(width, height int) {
 	f.view.Width, f.view.Height = width, height
 	f.input.MaxHeight = max(1, min(inputRows, height/3))
@@ -176,7 +197,7 @@ func (f *fullScreen) key(k tea.KeyPressMsg) tea.Cmd {
 	case "ctrl+l":
 		return tea.ClearScreen
 	case "f1":
-		f.view.Help, f.view.HelpRow = screen.Shown, 0
+		f.cover(nil)
 	case "esc":
 		f.notify("", screen.Calm)
 		f.view.At = screen.Position{}
@@ -194,7 +215,7 @@ func (f *fullScreen) key(k tea.KeyPressMsg) tea.Cmd {
 		return f.enter()
 	default:
 		if name == "?" && f.input.Value() == "" {
-			f.view.Help, f.view.HelpRow = screen.Shown, 0
+			f.cover(nil)
 			return nil
 		}
 		if name == "end" && f.view.At.Line != nil {
@@ -207,7 +228,7 @@ func (f *fullScreen) key(k tea.KeyPressMsg) tea.Cmd {
 }
 
 func (f *fullScreen) keyInHelp(name string) tea.Cmd {
-	most := max(0, len(screen.HelpRows(f.view.Signs))-f.view.Height+1)
+	most := max(0, len(screen.OverlayRows(f.view))-f.view.Height+1)
 	switch name {
 	case "ctrl+c":
 		return tea.Quit
@@ -267,6 +288,9 @@ func (f *fullScreen) enter() tea.Cmd {
 		return nil
 	}
 	c, err := talk.Parse(text)
+	if err == nil {
+		c.To, err = f.model.Resolve(c.To)
+	}
 	if err != nil {
 		f.notify(err.Error(), screen.Urgent)
 		return nil
@@ -277,7 +301,7 @@ func (f *fullScreen) enter() tea.Cmd {
 		return tea.Quit
 	case "help":
 		f.setInput("")
-		f.view.Help, f.view.HelpRow = screen.Shown, 0
+		f.cover(nil)
 	case "":
 		f.say(c.Text)
 	default:

@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -117,10 +118,12 @@ func (l *lineMode) loop(ctx context.Context, inbox <-chan update, lines <-chan s
 }
 
 // readyForInput reports whether to read the next line. A script gets the backlog
-// first, and each line's result before the next line is read. A terminal never
-// waits.
+// first, and each line's result before the next line is read. A terminal waits only
+// for group commands, which may change the open conversation.
 func (l *lineMode) readyForInput() bool {
 	switch {
+	case l.groupCalls > 0:
+		return false
 	case l.console.interactive() || l.model.Link.State == talk.Offline:
 		return true
 	default:
@@ -150,6 +153,9 @@ func (l *lineMode) react(n update) error {
 	for _, f := range l.take(n) {
 		l.show(f)
 	}
+	if n.result != nil {
+		return l.showResult(n.result)
+	}
 	switch e := n.event.(type) {
 	case talk.Drained:
 		l.drained = true
@@ -161,7 +167,7 @@ func (l *lineMode) react(n update) error {
 		}
 	case talk.Typing:
 		if e.On && l.model.Conversation(e.Conversation) != nil && l.console.interactive() {
-			l.print("* " + e.From + " is typing")
+			l.print("* " + e.From + " is typing" + screen.InGroup(l.model, e.Conversation))
 		}
 	case talk.Presence:
 		if s := screen.Presence(l.model, e.User, time.Now()); s != "" && l.console.interactive() {
@@ -169,6 +175,23 @@ func (l *lineMode) react(n update) error {
 		}
 	}
 	return nil
+}
+
+// showResult prints the outcome of a group command.
+func (l *lineMode) showResult(r *groupResult) error {
+	for _, row := range r.rows {
+		l.tell(string(plain.Clean(row).OneLine()))
+	}
+	if r.err != nil {
+		l.print("! " + explain(r.err))
+		l.refused++
+	}
+	if r.open == "" {
+		return nil
+	}
+	l.tell("talking" + screen.InGroup(l.model, r.open))
+	_, err := l.step(talk.Opened{Conversation: r.open, At: time.Now()})
+	return err
 }
 
 // link prints the connection's state, if it changed.
@@ -205,6 +228,9 @@ func (l *lineMode) typed(s string, now time.Time) (quit bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	if c.To, err = l.model.Resolve(c.To); err != nil {
+		return false, err
+	}
 	var shown []talk.Effect
 	switch c.Name {
 	case "":
@@ -219,7 +245,7 @@ func (l *lineMode) typed(s string, now time.Time) (quit bool, err error) {
 	case "quit":
 		return true, nil
 	case "help":
-		l.print("* a line goes to the user chosen with /to; @NAME LINE goes to NAME")
+		l.print("* a line goes to the user or group chosen with /to; @NAME LINE goes to NAME")
 		for _, h := range talk.Help() {
 			l.print("* " + h)
 		}
@@ -227,7 +253,7 @@ func (l *lineMode) typed(s string, now time.Time) (quit bool, err error) {
 		l.history(c.To, now)
 	default:
 		if shown, err = l.command(c, now); err == nil && c.Name == "to" {
-			l.print("* talking with " + c.To)
+			l.print("* talking" + cmp.Or(screen.InGroup(l.model, c.To), " with "+c.To))
 		}
 	}
 	for _, f := range shown {

@@ -23,6 +23,8 @@ func translate(e client.Event, now time.Time) talk.Event {
 	case *client.Message:
 		return talk.Arrived{Conversation: e.Conversation.String(), ID: e.ID, From: e.From.User, Device: e.From.Device,
 			Order: e.Order, Time: uint64(e.Time), Body: body(e.Kind, e.Payload)}
+	case *client.GroupEvent:
+		return eventLine(e)
 	case *client.Receipt:
 		r := talk.Receipt{Conversation: e.Conversation.String(), By: e.By, Delivered: e.DeliveredUpTo, ReadUpTo: e.ReadUpTo}
 		for _, u := range e.Undelivered {

@@ -119,22 +119,29 @@ func (s Signs) Of(state talk.State) string {
 	}
 }
 
+// InGroup returns " in #name" for a group, and nothing for a user.
+func InGroup(m *talk.Model, peer string) string {
+	if !talk.IsGroup(peer) {
+		return ""
+	}
+	return " in " + string(m.Title(peer))
+}
+
 // LineOf formats a line for the line mode: sender, recipient, text, and the state of
 // an outgoing line.
 func LineOf(m *talk.Model, c *talk.Conversation, l *talk.Line, signs Signs, now time.Time) string {
 	state := c.State(l, m.Me)
 	clock := Clock(l.Wall(), now)
 	text := string(l.Body.Display().OneLine())
+	if l.IsEvent() {
+		return fmt.Sprintf("%s * %s: %s", clock, m.Title(c.Peer), text)
+	}
 	if state == talk.Received {
-		where := ""
-		if l.From != c.Peer {
-			where = " in " + c.Peer
-		}
-		return fmt.Sprintf("%s %s%s: %s", clock, l.From, where, text)
+		return fmt.Sprintf("%s %s%s: %s", clock, l.From, InGroup(m, c.Peer), text)
 	}
 	how := signs.Of(state) + " " + state.String()
 	if l.Why != "" {
 		how += ": " + string(plain.Text(l.Why).OneLine())
 	}
-	return fmt.Sprintf("%s > %s: %s [%s]", clock, c.Peer, text, how)
+	return fmt.Sprintf("%s > %s: %s [%s]", clock, m.Title(c.Peer), text, how)
 }

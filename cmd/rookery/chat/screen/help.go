@@ -33,9 +33,23 @@ func HelpRows(signs Signs) []string {
 	return append(rows, "//text             send text that begins with /")
 }
 
+// OverlayRows is what covers the conversation: the listing, or else the help.
+func OverlayRows(v View) []string {
+	if v.Listing == nil {
+		return HelpRows(v.Signs)
+	}
+	var rows []string
+	for _, line := range v.Listing {
+		for _, part := range plain.Wrap(plain.Clean(line), max(1, v.Width-1)) {
+			rows = append(rows, string(part))
+		}
+	}
+	return append(rows, "", "Esc closes this")
+}
+
 // help covers everything below the bar.
 func help(v View) []string {
-	all := HelpRows(v.Signs)
+	all := OverlayRows(v)
 	first := max(0, min(v.HelpRow, len(all)-(v.Height-1)))
 	var rows []string
 	if last := first + v.Height - 2; last > first && last < len(all)-1 {

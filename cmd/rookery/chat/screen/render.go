@@ -29,6 +29,8 @@ type View struct {
 	// Help, where it is not Hidden, covers all but the bar, scrolled down by HelpRow.
 	Help    Overlay
 	HelpRow int
+	// Listing, if it is not nil, is shown in place of the help.
+	Listing []string
 	Signs   Signs
 }
 
@@ -255,9 +257,9 @@ func head(m *talk.Model, c *talk.Conversation, v View, l layout) string {
 	if c == nil {
 		return ""
 	}
-	peer := plain.Cut(plain.Text(c.Peer), l.main)
+	peer := plain.Cut(m.Title(c.Peer), l.main)
 	rest := ""
-	if n := m.Name(c.Peer); n != "" && string(n) != c.Peer {
+	if n := m.Name(c.Peer); n != "" && string(n) != c.Peer && !talk.IsGroup(c.Peer) {
 		rest += " · " + string(n)
 	}
 	switch typing, presence := TypingLine(c, v.Now), Presence(m, c.Peer, v.Now); {
@@ -313,7 +315,7 @@ func entry(m *talk.Model, c *talk.Conversation, v View, width int) string {
 	case c.Unread(m.Me) > 0:
 		look = bold
 	}
-	name := plain.Cut(plain.Text(c.Peer), width-2-len([]rune(right)))
+	name := plain.Cut(m.Title(c.Peer), width-2-len([]rune(right)))
 	row := sign + " " + string(name)
 	return look.paint(pad(plain.Text(row), width-len([]rune(right))) + right)
 }

@@ -95,6 +95,9 @@ func block(m *talk.Model, c *talk.Conversation, lines []*talk.Line, i int, v Vie
 	if day := Day(l.Wall(), v.Now); i == 0 || day != Day(lines[i-1].Wall(), v.Now) {
 		rows = append(rows, faint.paint(string(plain.Cut(plain.Text(strings.Repeat(v.Signs.Rule, 2)+" "+day+" "+strings.Repeat(v.Signs.Rule, 2)), width))))
 	}
+	if l.IsEvent() {
+		return append(rows, eventRows(l, v, width)...)
+	}
 	state := c.State(l, m.Me)
 	who, look := l.From, green
 	if l.From == m.Me {
@@ -111,10 +114,26 @@ func block(m *talk.Model, c *talk.Conversation, lines []*talk.Line, i int, v Vie
 		}
 		rows = append(rows, prefix+text.paint(string(part)))
 	}
-	for _, part := range plain.Wrap(plain.Clean(problem(l, state, v)), width-indent) {
+	for _, part := range plain.Wrap(plain.Clean(problem(c, l, state, v)), width-indent) {
 		if part != "" {
 			rows = append(rows, strings.Repeat(" ", indent)+tint(state).paint(string(part)))
 		}
+	}
+	return rows
+}
+
+// eventRows renders a change of a group. It begins in the column of the signs, where
+// no text of a user can stand.
+func eventRows(l *talk.Line, v View, width int) []string {
+	prefix := strings.Repeat(v.Signs.Rule, 2) + " "
+	if width >= 40 {
+		prefix = Clock(l.Wall(), v.Now) + " " + prefix
+	}
+	indent := plain.Text(prefix).Width()
+	var rows []string
+	for _, part := range plain.Wrap(l.Body.Display(), max(1, width-indent)) {
+		rows = append(rows, faint.paint(prefix+string(part)))
+		prefix = strings.Repeat(" ", indent)
 	}
 	return rows
 }
@@ -159,7 +178,7 @@ func tint(s talk.State) style {
 }
 
 // problem describes why a line is delayed, refused or expired.
-func problem(l *talk.Line, state talk.State, v View) string {
+func problem(c *talk.Conversation, l *talk.Line, state talk.State, v View) string {
 	switch state {
 	case talk.Failed:
 		return "not sent: " + l.Why + " (Ctrl-T takes it back)"
@@ -170,6 +189,9 @@ func problem(l *talk.Line, state talk.State, v View) string {
 		}
 		return s
 	case talk.Expired:
+		if talk.IsGroup(c.Peer) {
+			return "expired before every member got it"
+		}
 		return "expired before anybody got it"
 	default:
 		return ""

@@ -16,7 +16,7 @@ type Command struct {
 var verbs = []struct {
 	name, follows, what string
 }{
-	{"to", "NAME", "talk with somebody"},
+	{"to", "NAME", "talk with somebody, or in a #group"},
 	{"read", "[NAME]", "mark as read"},
 	{"who", "[NAME]", "show a profile, or list your conversations"},
 	{"history", "[NAME]", "show the last lines again (line mode)"},
@@ -25,6 +25,14 @@ var verbs = []struct {
 	{"name", "NAME", "set your display name"},
 	{"block", "NAME", "block a user"},
 	{"unblock", "NAME", "unblock a user"},
+	{"group", "NAME @USER", "create a group, with any number of @USERs"},
+	{"groups", "", "list your groups"},
+	{"members", "", "list the members of the open group"},
+	{"add", "NAME", "add a user to the open group"},
+	{"remove", "NAME", "remove a user from the open group"},
+	{"invite", "", "show an invitation to the open group"},
+	{"join", "INVITATION", "join a group"},
+	{"leave", "", "leave the open group"},
 	{"help", "", "keys and commands"},
 	{"quit", "", "leave; what is not sent yet is kept"},
 }
@@ -54,6 +62,10 @@ func Parse(line string) (Command, error) {
 		name = "quit"
 	case "?":
 		name = "help"
+	case "group":
+		return parseNewGroup(rest)
+	case "join":
+		return parseJoin(rest)
 	}
 	for _, v := range verbs {
 		if v.name != name {
@@ -71,8 +83,12 @@ func Parse(line string) (Command, error) {
 			return Command{}, fmt.Errorf("/%s takes no argument", name)
 		case v.follows == "NAME" && rest == "":
 			return Command{}, fmt.Errorf("/%s needs a name, as in /%s bob", name, name)
-		case rest != "":
+		case name == "add" || name == "remove":
+			return c, CheckUser(c.To)
+		case name == "block" || name == "unblock":
 			return c, CheckPeer(c.To)
+		case rest != "":
+			return c, checkRecipient(c.To)
 		}
 		return c, nil
 	}
@@ -86,13 +102,21 @@ func ParseAddressed(line string) (Command, error) {
 	}
 	to, text, _ := strings.Cut(line[1:], " ")
 	to = strings.TrimRight(to, ":,")
-	if err := CheckPeer(to); err != nil {
+	if err := checkRecipient(to); err != nil {
 		return Command{}, err
 	}
 	if text = strings.TrimSpace(text); text == "" {
 		return Command{Name: "to", To: to}, nil
 	}
 	return Command{To: to, Text: text}, nil
+}
+
+// checkRecipient is CheckPeer, and also accepts a #name for Model.Resolve.
+func checkRecipient(to string) error {
+	if strings.HasPrefix(to, groupSign) {
+		return nil
+	}
+	return CheckPeer(to)
 }
 
 // CheckUser says what is wrong with a user id, as docs/protocol.md has it.
@@ -124,6 +148,3 @@ func checkLetters(id string) error {
 	}
 	return nil
 }
-
-// IsGroup reports whether an id is a group's.
-func IsGroup(id string) bool { return strings.HasPrefix(id, "g_") }

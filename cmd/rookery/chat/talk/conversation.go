@@ -68,7 +68,7 @@ func (l *Line) before(o *Line) bool {
 // Display returns the body as it is shown.
 func (b Body) Display() plain.Text {
 	switch {
-	case b.Kind == "":
+	case b.Kind == "" || b.Kind == KindEvent:
 		return b.Text
 	case b.Size < 1<<10:
 		return plain.Text(fmt.Sprintf("[%s, %d bytes]", b.Kind, b.Size))
@@ -138,7 +138,7 @@ func (c *Conversation) pending(id string) (int, *Line) {
 func (c *Conversation) Unread(me string) int {
 	n := 0
 	for _, l := range c.Lines {
-		if l.From != me && l.Order > c.read {
+		if l.From != me && !l.IsEvent() && l.Order > c.read {
 			n++
 		}
 	}
@@ -149,7 +149,7 @@ func (c *Conversation) Unread(me string) int {
 func (c *Conversation) newest(me string) uint64 {
 	var top uint64
 	for _, l := range c.Lines {
-		if l.From != me {
+		if l.From != me && !l.IsEvent() {
 			top = max(top, l.Order)
 		}
 	}

@@ -68,7 +68,7 @@ type Drafted struct{ Conversation, Text string }
 // Dropped: a refused line was removed, or moved back into the input.
 type Dropped struct{ Conversation, ID string }
 
-// Named: a user's display name.
+// Named: a user's display name, or a group's name.
 type Named struct {
 	User string
 	Name plain.Text

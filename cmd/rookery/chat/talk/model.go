@@ -194,7 +194,11 @@ func (m *Model) receipt(e Receipt) []Effect {
 	}
 	c.delivered = max(c.delivered, e.Delivered)
 	c.seen = max(c.seen, e.ReadUpTo)
-	c.undelivered = e.Undelivered
+	if IsGroup(c.Peer) {
+		c.addUndelivered(e.Undelivered)
+	} else {
+		c.undelivered = e.Undelivered
+	}
 	for i, l := range c.Lines {
 		if s := c.State(l, m.Me); s != before[i] {
 			out = append(out, Moved{c, l, s})
