@@ -25,7 +25,7 @@ func Attacks() []Attack {
 		{"keep-alive", "limits.PendingHTTP", keepAlive},
 		{"no-hello", "limits.HelloTimeout and limits.Unauthenticated", noHello},
 		{"slow-frame", "limits.HelloTimeout", slowFrame},
-		{"slow-payload-stranger", "limits.Greeting", slowPayload(nobody)},
+		{"slow-payload-stranger", "limits.Greeting", slowPayload(noToken)},
 		{"slow-payload", "limits.Unfinished and limits.PartialTimeout", slowPayload(device)},
 		{"tiny-fragments", "limits.Message and the cost budget", tinyFragments},
 		{"endless-message", "limits.Message", endless},

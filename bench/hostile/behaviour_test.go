@@ -21,7 +21,7 @@ import (
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
-// session is a polite client of a test's: one goroutine, frames in turn.
+// session is a well-behaved client that handles one frame at a time on one goroutine.
 type session struct {
 	t *testing.T
 	*peer
@@ -46,7 +46,7 @@ func connect(t *testing.T, s *server, token string) *session {
 	return &session{t: t, peer: p}
 }
 
-// next gives the next frame that has one of the members, and passes over others.
+// next returns the next frame that has one of the JSON members, and skips the others.
 func (s *session) next(members ...string) map[string]json.RawMessage {
 	s.t.Helper()
 	if err := s.SetReadDeadline(time.Now().Add(20 * time.Second)); err != nil {
@@ -86,7 +86,7 @@ func (s *session) say(format string, args ...any) {
 	}
 }
 
-// send gives the code of the refusal, or "" for sent.
+// send returns the error code, or "" if the message was accepted.
 func (s *session) send(to string) string {
 	s.t.Helper()
 	s.say("%s", sendText(to, []byte("hello")))
@@ -98,8 +98,8 @@ func (s *session) send(to string) string {
 	return e.Code
 }
 
-// A token opens nothing that is not its device's, at hello and in REST; and
-// what is refused says nothing of others.
+// A token gives access only to its own device, in hello and in REST, and a rejection reveals
+// nothing about other users.
 func TestTokensOfOthers(t *testing.T) {
 	s, elsewhere := startServer(t), startServer(t)
 	alice, mallory := s.users("alice", 1, 1)[0], s.users("mallory", 1, 1)[0]
@@ -131,7 +131,7 @@ func TestTokensOfOthers(t *testing.T) {
 			t.Errorf("%s: at hello: %v", name, err)
 		}
 		if strings.ContainsAny(tokens[name], "\n") {
-			continue // no header may hold it
+			continue // not valid in a header
 		}
 		for _, call := range []string{"GET /v1/messages", "GET /v1/devices", "GET /v1/users/" + alice.Name, "DELETE /v1/devices/1"} {
 			method, path, _ := strings.Cut(call, " ")
@@ -140,7 +140,7 @@ func TestTokensOfOthers(t *testing.T) {
 			}
 		}
 	}
-	// A good token does not act for another either.
+	// Nor can a valid token act for another user.
 	for _, call := range []string{"PATCH /v1/users/" + alice.Name, "DELETE /v1/users/" + alice.Name, "PUT /v1/users/" + alice.Name + "/password", "PUT /v1/users/" + alice.Name + "/blocks/" + mallory.Name} {
 		method, path, _ := strings.Cut(call, " ")
 		if status, answer := f.caller(0, &Score{}).ask(t.Context(), method, path, mallory.Tokens[0], map[string]any{}); status != http.StatusForbidden && status != http.StatusBadRequest {
@@ -152,8 +152,8 @@ func TestTokensOfOthers(t *testing.T) {
 	}
 }
 
-// Acks and reads of what was never delivered, and of others' conversations,
-// change nothing: no receipt comes of them, and what waits goes on waiting.
+// Acks and reads of undelivered messages, or in other users' conversations, change nothing: they
+// produce no receipt, and waiting messages stay in the mailbox.
 func TestAcksAndReadsOfOthers(t *testing.T) {
 	s := startServer(t)
 	u := s.users("user", 3, 1)
@@ -191,7 +191,7 @@ func TestAcksAndReadsOfOthers(t *testing.T) {
 		}
 		order++
 	}
-	// Had any of it counted, a receipt would stand in alice's mailbox before this.
+	// If any of them had counted, alice's mailbox would hold a receipt before this message.
 	if code := a.send(mallory.Name); code != "" {
 		t.Fatal(code)
 	}
@@ -201,8 +201,8 @@ func TestAcksAndReadsOfOthers(t *testing.T) {
 	}
 }
 
-// One sender fills a share of a mailbox and no more: others go on, and when the
-// owner has taken everything the sender goes on as well.
+// One sender can fill only its share of a mailbox. Other senders are unaffected, and the sender can
+// continue once the owner has acked everything.
 func TestSenderFillsItsShare(t *testing.T) {
 	s := startServer(t, "--rate-sends", "1000000/1000000")
 	u := s.users("user", 3, 1)
@@ -232,7 +232,7 @@ func TestSenderFillsItsShare(t *testing.T) {
 	}
 	b.say(`{"ack":{"seq":%q}}`, last)
 	s.eventually("the spammer may send again", func() error {
-		again := connect(t, s, spammer.Tokens[0]) // a new session owes nothing
+		again := connect(t, s, spammer.Tokens[0]) // a new session has no rate-limit debt
 		if code := again.send(bob.Name); code != "" {
 			return fmt.Errorf("refused: %s", code)
 		}
@@ -240,9 +240,9 @@ func TestSenderFillsItsShare(t *testing.T) {
 	})
 }
 
-// While passwords are guessed from many addresses, somebody at another
-// registers and logs in, and hashing takes no more memory than its workers'.
-func TestLoginFloodLeavesOthersTheirLogin(t *testing.T) {
+// During a login flood from many addresses, a user at another address can register and log in, and
+// hashing uses only the memory of its workers.
+func TestLoginWorksDuringLoginFlood(t *testing.T) {
 	s := startServer(t)
 	f := &Field{Address: s.address, Subnet: 4, Victim: "victim", Attackers: s.users("attacker", 4, 1)}
 	score := &Score{}
@@ -286,8 +286,7 @@ func TestLoginFloodLeavesOthersTheirLogin(t *testing.T) {
 	})
 }
 
-// Devices that are linked and unlinked without an end never get a number
-// twice, and leave nothing behind that grows.
+// Linking and unlinking devices repeatedly never reuses a device number, and accumulates no state.
 func TestDeviceChurn(t *testing.T) {
 	s := startServer(t, "--rate-login", "10000/10000", "--password-workers", "2")
 	f := &Field{Address: s.address, Subnet: 6}
@@ -323,7 +322,7 @@ func TestDeviceChurn(t *testing.T) {
 	if list, _ := answer["devices"].([]any); status != http.StatusOK || len(list) != 1 {
 		t.Errorf("%d %v", status, answer)
 	}
-	// The events of all of it wait for the one device that is left.
+	// All the device events are waiting for the one remaining device.
 	status, answer = c.ask(t.Context(), "GET", "/v1/messages?after=0&limit=256", keep, nil)
 	if list, _ := answer["messages"].([]any); status != http.StatusOK || len(list) > 2*rounds {
 		t.Errorf("%d, %d entries", status, len(list))
@@ -336,8 +335,8 @@ func TestDeviceChurn(t *testing.T) {
 	}
 }
 
-// A send past what may be in flight is not refused: the server reads no more
-// until there is room, and does not take that for silence.
+// A send beyond the in-flight limit is not refused: the server stops reading until a slot is free,
+// and does not treat the client as idle meanwhile.
 func TestSendsPastInFlight(t *testing.T) {
 	s := startServer(t, "--rate-sends", "1000000/1000000")
 	u := s.users("user", 2, 1)

@@ -21,7 +21,7 @@ const Control = "control"
 // would hide the node's part.
 const controlStep = time.Millisecond
 
-// control keeps a process at so many cores.
+// control keeps the process using the given number of cores.
 func control(cores float64) Attack {
 	return Attack{Name: Control, Run: func(ctx context.Context, f *Field, s *Score) error {
 		// One exchange keeps less than a core busy: its ends wait for each other.
@@ -50,7 +50,7 @@ func (f *Field) exchange(ctx context.Context, cores float64, s *Score) error {
 	return errors.Join(err, near.Close(), ignoreClosed(<-echoed), far.Close())
 }
 
-// pipe is a connection over loopback, both ends of it.
+// pipe returns both ends of a loopback connection.
 func (f *Field) pipe(ctx context.Context) (near, far net.Conn, err error) {
 	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, f.Subnet, 0, 1)})
 	if err != nil {

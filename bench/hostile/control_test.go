@@ -10,9 +10,9 @@ import (
 	"github.com/rookery-im/rookery/internal/processor"
 )
 
-// A control that took more than the attack would hide what the node does, and
-// one that took next to nothing would blame the node for the attacker.
-func TestControlTakesWhatItIsTold(t *testing.T) {
+// A control that used more CPU than the attack would hide the node's share of the slowdown. One
+// that used almost none would blame the node for the attacker's CPU.
+func TestControlUsesTheRequestedCPU(t *testing.T) {
 	const cores, during = 0.2, time.Second
 	ctx, cancel := context.WithTimeout(t.Context(), during)
 	defer cancel()
@@ -22,7 +22,7 @@ func TestControlTakesWhatItIsTold(t *testing.T) {
 		t.Fatal(err)
 	}
 	took := (processor.Time() - before).Seconds() / during.Seconds()
-	// Little is had of a machine that others use; more than asked for never.
+	// A busy machine may give much less than requested, but the control must never use more.
 	if took > 1.25*cores || s.Frames.Load() == 0 {
 		t.Errorf("%.3f cores of %.1f, %v", took, cores, s)
 	}

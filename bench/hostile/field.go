@@ -68,7 +68,7 @@ func (s *Score) Code(format string, args ...any) {
 	}
 }
 
-// String is the score for people.
+// String formats the score for display.
 func (s *Score) String() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

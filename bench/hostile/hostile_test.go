@@ -50,7 +50,7 @@ func TestMemoryStaysBounded(t *testing.T) {
 		t.Run(a.Name, func(t *testing.T) { withstand(t, a, b) })
 	}
 	for name := range attacks {
-		t.Errorf("nothing says how much memory %s may cost", name)
+		t.Errorf("no memory bound is defined for %s", name)
 	}
 }
 
@@ -114,7 +114,7 @@ func withstand(t *testing.T, a Attack, b bound) {
 	t.Logf("rss %.0f MB, at most %.0f; heap in use %.0f MB, goroutines %.0f; %v", rss, most, m["go_memstats_heap_inuse_bytes"]/(1<<20), m["go_goroutines"], score)
 	t.Logf("before: %v; during: %v; p50 x%.2f p99 x%.2f", before, during, float64(during.P50)/float64(before.P50), float64(during.P99)/float64(before.P99))
 	if opened := int(score.Opened.Load()); opened < b.conns/2 || opened == 0 && score.Frames.Load() == 0 {
-		t.Errorf("that was no attack: %v", score)
+		t.Errorf("the attacker did nothing: %v", score)
 	}
 	if most-rss > b.rss {
 		t.Errorf("the process grew by %.0f MB, more than %.0f", most-rss, b.rss)

@@ -31,7 +31,7 @@ type Pair struct {
 	longest time.Duration   // of all
 	count   int
 	err     error
-	arrived chan struct{} // told of each delivery
+	arrived chan struct{} // signalled on each delivery
 }
 
 // Lap is a pair's latencies since the previous lap.
@@ -40,7 +40,7 @@ type Lap struct {
 	P50, P99, Max time.Duration
 }
 
-// String is a lap for people.
+// String formats the lap for display.
 func (l Lap) String() string {
 	return fmt.Sprintf("%d messages, p50 %v p99 %v max %v", l.Messages, l.P50.Round(10*time.Microsecond), l.P99.Round(10*time.Microsecond), l.Max.Round(10*time.Microsecond))
 }
@@ -160,7 +160,7 @@ func (p *Pair) delivered(id string, now time.Time) {
 	defer p.mu.Unlock()
 	at, waits := p.sent[id]
 	if !waits {
-		return // again
+		return // a duplicate
 	}
 	delete(p.sent, id)
 	took := now.Sub(at)

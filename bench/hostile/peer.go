@@ -16,7 +16,7 @@ import (
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
-// peer is a WebSocket connection that speaks JSON and may lie.
+// peer is a WebSocket connection that uses JSON and may violate the protocol.
 type peer struct {
 	net.Conn
 	in    *bufio.Reader
@@ -48,8 +48,7 @@ func upgrade(c net.Conn, s *Score, more string) (*peer, error) {
 	return &peer{Conn: c, in: in, score: s}, nil
 }
 
-// open runs use with a WebSocket from the i-th address; the token, where there
-// is one, is said in hello first.
+// open calls use with a WebSocket from the i-th address. If there is a token, it sends hello first.
 func (f *Field) open(ctx context.Context, i int, s *Score, token string, use func(p *peer) error) error {
 	return f.raw(ctx, i, s, func(c net.Conn) error {
 		p, err := upgrade(c, s, "")
@@ -65,7 +64,7 @@ func (f *Field) open(ctx context.Context, i int, s *Score, token string, use fun
 	})
 }
 
-// hello says hello and waits for welcome.
+// hello sends hello and waits for welcome.
 func (p *peer) hello(token string) error {
 	if err := p.text(fmt.Sprintf(`{"ref":1,"hello":{"token":%q,"client":"hostile/1"}}`, token)); err != nil {
 		return err
@@ -80,7 +79,7 @@ func (p *peer) hello(token string) error {
 	return nil
 }
 
-// write queues nothing: it blocks until the kernel has it.
+// write is unbuffered: it blocks until the kernel has accepted b.
 func (p *peer) write(b []byte) error {
 	n, err := p.Write(b)
 	p.score.Sent.Add(int64(n))
@@ -97,7 +96,7 @@ func (p *peer) message(op ws.Opcode, payload []byte) error {
 
 func (p *peer) text(s string) error { return p.message(ws.Text, []byte(s)) }
 
-// fragment is a frame that may be one of many, and one that claims a length.
+// fragment appends a frame that may be one fragment of a message.
 func fragment(dst []byte, op ws.Opcode, final bool, payload []byte) []byte {
 	at := len(dst)
 	dst = ws.AppendMasked(dst, op, payload, mask)
@@ -113,7 +112,7 @@ func claim(n int) []byte {
 	return append(b, mask[:]...)
 }
 
-// frame reads one frame of the node's.
+// frame reads one frame from the node.
 func (p *peer) frame() (ws.Opcode, []byte, error) {
 	var head [2]byte
 	if _, err := io.ReadFull(p.in, head[:]); err != nil {
@@ -189,8 +188,8 @@ func (p *peer) count(b []byte) {
 	}
 }
 
-// beside runs work while read reads; when read ends, so does the connection,
-// and then work. A write that fails leaves read to say why.
+// beside runs work and read concurrently. When read returns, the connection is closed and work
+// ends. If a write fails, read reports the reason.
 func beside(ctx context.Context, c net.Conn, work func(context.Context) error, read func() error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	worked := make(chan error, 1)

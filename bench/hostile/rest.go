@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// caller asks the REST API from one address.
+// caller is a REST client with one source address.
 type caller struct {
 	f    *Field
 	s    *Score
@@ -28,7 +28,7 @@ func (f *Field) caller(i int, s *Score) *caller {
 	}}
 }
 
-// ask gives the status and the answer, nil where there is none.
+// ask returns the status and the decoded response, which is nil if there is none.
 func (c *caller) ask(ctx context.Context, method, path, token string, body any) (int, map[string]any) {
 	var text []byte
 	switch b := body.(type) {
@@ -73,7 +73,7 @@ func (c *caller) ask(ctx context.Context, method, path, token string, body any) 
 	return res.StatusCode, answer
 }
 
-// calls has n callers do a thing again and again.
+// calls has n callers run do in a loop.
 func calls(n int, do func(ctx context.Context, c *caller, i, round int)) func(context.Context, *Field, *Score) error {
 	return func(ctx context.Context, f *Field, s *Score) error {
 		return f.hold(ctx, n, s, func(ctx context.Context, i int) error {
@@ -87,7 +87,7 @@ func calls(n int, do func(ctx context.Context, c *caller, i, round int)) func(co
 	}
 }
 
-// registrations registers new users as fast as it is let.
+// registrations registers new users as fast as the node allows.
 func registrations(ctx context.Context, c *caller, _, _ int) {
 	c.register(ctx, "flood-"+unknownUser())
 }
@@ -97,7 +97,7 @@ func (c *caller) register(ctx context.Context, user string) (status int) {
 	return status
 }
 
-// logins guesses passwords, of the victim and of nobody.
+// logins tries wrong passwords, for the victim and for unknown users.
 func logins(ctx context.Context, c *caller, i, round int) {
 	user := c.f.Victim
 	if round%2 == 0 {
@@ -118,7 +118,7 @@ func deviceChurn(ctx context.Context, c *caller, i, round int) {
 	}
 }
 
-// refreshes asks for fresh tokens without an end.
+// refreshes requests a new token.
 func refreshes(ctx context.Context, c *caller, i, _ int) {
 	c.ask(ctx, "POST", "/v1/tokens", device(c.f, i), nil)
 }
@@ -129,13 +129,13 @@ func profiles(ctx context.Context, c *caller, i, round int) {
 	c.ask(ctx, "PATCH", "/v1/users/"+u.Name, u.Tokens[0], map[string]any{"name": fmt.Sprint("n", round), "about": strings.Repeat("a", 512)})
 }
 
-// blocks blocks another stranger each time.
+// blocks blocks a different unknown user each time.
 func blocks(ctx context.Context, c *caller, i, _ int) {
 	u := c.f.Attackers[i%len(c.f.Attackers)]
 	c.ask(ctx, "PUT", "/v1/users/"+u.Name+"/blocks/"+unknownUser(), u.Tokens[0], nil)
 }
 
-// giants posts bodies as large as they may be, that mean nothing.
+// giants posts meaningless bodies of the maximum size.
 func giants(ctx context.Context, c *caller, i, round int) {
 	c.ask(ctx, "POST", []string{"/v1/users", "/v1/devices", "/v1/messages"}[round%3], device(c.f, i), badJSON(c.f, i, round))
 }

@@ -24,7 +24,7 @@ type Orders struct {
 type Report struct {
 	Score string        `json:"score"`
 	Error string        `json:"error,omitempty"`
-	CPU   time.Duration `json:"cpu"` // that it took itself
+	CPU   time.Duration `json:"cpu"` // used by the attacker process
 }
 
 // Command is the subcommand that starts an attacker process.
@@ -48,9 +48,9 @@ func Find(name string) (Attack, bool) {
 	return Attack{}, false
 }
 
-// Serve is an attacker's process: it reads its orders, attacks, and reports.
-// It yields the processor to everybody else on the machine, which an attacker
-// elsewhere would not take.
+// Serve is the main function of an attacker process: it reads its orders, runs the attack, and
+// reports. It runs at the lowest priority, because a remote attacker would not use this machine's
+// CPU.
 func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	var o Orders
 	if err := json.NewDecoder(in).Decode(&o); err != nil {

@@ -83,7 +83,7 @@ func startServer(t *testing.T, more ...string) *server {
 	return s
 }
 
-// end is an orderly one: a server that an attack has broken cannot.
+// end shuts the server down gracefully, which fails if an attack has broken it.
 func (s *server) end() {
 	s.admin.CloseIdleConnections()
 	if err := s.process.Process.Signal(syscall.SIGTERM); err != nil {
@@ -106,7 +106,7 @@ func (s *server) end() {
 	_ = s.log.Close()
 }
 
-// eventually tries until it gets nil, or patience ends.
+// eventually retries until try returns nil, and fails the test on timeout.
 func (s *server) eventually(what string, try func() error) {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), 30*time.Second)
@@ -118,12 +118,12 @@ func (s *server) eventually(what string, try func() error) {
 		}
 		sleep(ctx, 20*time.Millisecond)
 		if ctx.Err() != nil {
-			s.t.Fatalf("not so in time: %s: %v", what, err)
+			s.t.Fatalf("timed out waiting until %s: %v", what, err)
 		}
 	}
 }
 
-// users makes n users with devices each, past every rate.
+// users creates n users with the given number of devices each, without rate limits.
 func (s *server) users(prefix string, n, devices int) (all []User) {
 	s.t.Helper()
 	for from := 0; from < n; from += limits.BulkUsers {
@@ -189,7 +189,7 @@ func (s *server) descriptors() int {
 	return len(list)
 }
 
-// metric adds up a metric over its labels.
+// metrics returns each metric, summed over its labels.
 func (s *server) metrics() map[string]float64 {
 	s.t.Helper()
 	res, err := s.admin.Get("http://admin/metrics")

@@ -19,8 +19,8 @@ func sendText(to string, payload []byte) string {
 	return fmt.Sprintf(`{"send":{"id":%q,"to":{"user":%q},"payload":%q}}`, uuid.NewString(), to, base64.StdEncoding.EncodeToString(payload))
 }
 
-// flood has n devices write what next makes, as fast as it is taken, and read
-// what comes.
+// flood has n devices write the output of next as fast as the node reads it, while they read the
+// responses.
 func flood(n int, next func(f *Field, i, round int) string) func(context.Context, *Field, *Score) error {
 	return func(ctx context.Context, f *Field, s *Score) error {
 		return f.hold(ctx, n, s, func(ctx context.Context, i int) error {
@@ -50,8 +50,8 @@ func lines(n int, frame func(i int) string) string {
 
 func unknownUser() string { return "nobody-" + number(rand.IntN(1<<30)) } //nolint:gosec // no secret
 
-// neverReads connects devices that take nothing from their sockets, while
-// others of theirs send them messages, typing and signals.
+// neverReads connects devices that never read their sockets, while the attackers' other devices
+// send them messages, typing events and signals.
 func neverReads(ctx context.Context, f *Field, s *Score) error {
 	deaf := max(len(f.Attackers)/2, 1)
 	payload := make([]byte, 4<<10)
@@ -83,8 +83,8 @@ func neverReads(ctx context.Context, f *Field, s *Score) error {
 	return err
 }
 
-// neverAcks has devices fill each other's mailboxes, and come for them again and again
-// without taking anything: a hello costs them nothing, and the node a backlog.
+// neverAcks has devices fill each other's mailboxes and reconnect repeatedly without acking. A
+// hello is cheap for the client, but makes the node resend the backlog.
 func neverAcks(ctx context.Context, f *Field, s *Score) error {
 	const backlog = 4 // payloads
 	n, payload := min(len(f.Attackers), 16), make([]byte, limits.Payload)
@@ -103,8 +103,7 @@ func neverAcks(ctx context.Context, f *Field, s *Score) error {
 	})
 }
 
-// badJSON sends what decodes badly, one kind after the other, as large as a
-// message may be.
+// badJSON cycles through malformed JSON messages of the maximum size.
 func badJSON(f *Field, i, round int) string {
 	const most = limits.Message - 64
 	kinds := []func() string{
@@ -130,7 +129,7 @@ func badJSON(f *Field, i, round int) string {
 	return kinds[(i+round)%len(kinds)]()
 }
 
-// badProtobuf sends what decodes badly in the other encoding.
+// badProtobuf sends malformed protobuf messages.
 func badProtobuf(ctx context.Context, f *Field, s *Score) error {
 	const most = limits.Message - 16
 	varint := func(n int) []byte {
@@ -148,7 +147,7 @@ func badProtobuf(ctx context.Context, f *Field, s *Score) error {
 		framed(repeat("\xa2\x06\x00", most/3)),             // unknown fields
 		framed(repeat("\x08\xff\xff\xff\xff\x0f", most/6)), // the same field, again and again
 		framed(repeat("\x1a\x00", most/2)),                 // bodies that replace each other
-		repeat("\x00", 400),                                // frames of nothing
+		repeat("\x00", 400),                                // empty frames
 		repeat("\x80", most),                               // a varint without an end
 		append([]byte{0xff, 0xff, 0xff, 0xff, 0x7f}, 8, 1), // a length past the end
 		framed(append([]byte{0x1a, 0xff, 0xff, 0xff, 0xff, 0x0f}, 1)),
@@ -208,18 +207,17 @@ func typingFlood(f *Field, i, _ int) string {
 	})
 }
 
-// watchFlood watches as many users as it may, others each time, among whom the
-// victim is.
+// watchFlood watches the maximum number of users: the victim, and different users each time.
 func watchFlood(f *Field, _, _ int) string {
 	return `{"watch":{"users":["` + f.Victim + `"` + strings.ReplaceAll(lines(limits.Watched-1, func(int) string { return `,"` + unknownUser() + `"` }), "\n", "") + `]}}`
 }
 
-// manyConversations sends to somebody else each time, most of whom do not exist.
+// manyConversations sends to a different user each time. Most of them do not exist.
 func manyConversations(_ *Field, _, _ int) string {
 	return lines(64, func(int) string { return sendText(unknownUser(), []byte("x")) })
 }
 
-// sendFlood sends to the victim past what may be in flight.
+// sendFlood sends to the victim beyond the in-flight limit.
 func sendFlood(f *Field, _, _ int) string {
 	return lines(128, func(int) string { return sendText(f.Victim, []byte("buy")) })
 }
@@ -231,7 +229,7 @@ func beyond(f *Field, _, round int) string {
 	})
 }
 
-// helloAgain says hello a second time.
+// helloAgain sends a second hello.
 func helloAgain(f *Field, i, _ int) string {
 	return fmt.Sprintf(`{"hello":{"token":%q}}`, device(f, i))
 }
@@ -246,7 +244,7 @@ func takeover(ctx context.Context, f *Field, s *Score) error {
 	})
 }
 
-// foreignTokens says hello with tokens that are not good.
+// foreignTokens sends hello with invalid tokens.
 func foreignTokens(ctx context.Context, f *Field, s *Score) error {
 	return f.hold(ctx, 16, s, func(ctx context.Context, i int) error {
 		for n := 0; ctx.Err() == nil; n++ {

@@ -27,7 +27,7 @@ func slowHTTP(begin, rest string) func(context.Context, *Field, *Score) error {
 	}
 }
 
-// halfOpen connects and says nothing, from many addresses or one.
+// halfOpen connects and sends nothing, from many addresses or one.
 func halfOpen(address func(i int) int) func(context.Context, *Field, *Score) error {
 	return func(ctx context.Context, f *Field, s *Score) error {
 		return f.hold(ctx, f.Conns, s, func(ctx context.Context, i int) error {
@@ -39,7 +39,7 @@ func halfOpen(address func(i int) int) func(context.Context, *Field, *Score) err
 func manyAddresses(i int) int { return i }
 func oneAddress(int) int      { return 0 }
 
-// keepAlive asks for something small, and stays.
+// keepAlive makes a small request and keeps the connection open.
 func keepAlive(ctx context.Context, f *Field, s *Score) error {
 	return f.hold(ctx, f.Conns, s, func(ctx context.Context, i int) error {
 		return f.raw(ctx, i, s, func(c net.Conn) error {
@@ -51,7 +51,7 @@ func keepAlive(ctx context.Context, f *Field, s *Score) error {
 	})
 }
 
-// noHello opens WebSockets and does not say who it is.
+// noHello opens WebSockets and never authenticates.
 func noHello(ctx context.Context, f *Field, s *Score) error {
 	return f.hold(ctx, f.Conns, s, func(ctx context.Context, i int) error {
 		return f.open(ctx, i/64, s, "", (*peer).drain)
@@ -91,7 +91,7 @@ func slowPayload(token func(f *Field, i int) string) func(context.Context, *Fiel
 	}
 }
 
-func nobody(*Field, int) string { return "" }
+func noToken(*Field, int) string { return "" }
 
 // device is the i-th of all the attackers' devices.
 func device(f *Field, i int) string {
@@ -187,7 +187,7 @@ func violations(ctx context.Context, f *Field, s *Score) error {
 	})
 }
 
-// churn connects and goes, politely or not, at once.
+// churn connects and disconnects at once, with or without a close handshake.
 func churn(ctx context.Context, f *Field, s *Score) error {
 	return f.hold(ctx, 16, s, func(ctx context.Context, i int) error {
 		for n := 0; ctx.Err() == nil; n++ {

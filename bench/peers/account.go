@@ -2,17 +2,17 @@ package main
 
 import "github.com/rookery-im/rookery/bench/load/ledger"
 
-// answers says what tells a sender that its message was taken.
+// answers is how a sender learns that its message was accepted.
 type answers uint8
 
 const (
 	byServer  answers = iota // an acknowledgement of the server
-	byReceipt                // nothing but the recipient's own receipt
+	byReceipt                // only the recipient's receipt
 )
 
-// message is one that is not done yet.
+// message is a message that is not done yet.
 type message struct {
-	intended int64 // when it was to be sent, ns
+	intended int64 // scheduled send time, ns
 	state    messageState
 }
 
@@ -29,14 +29,14 @@ const (
 type chat struct {
 	messages []message // numbers from first on
 	first    uint64
-	highest  uint64 // number delivered
+	highest  uint64 // highest number delivered
 	inFlight int    // sent, and neither accepted nor refused
-	undone   int    // sent, and not refused, and something of it is still to come
+	undone   int    // sent, not refused, and still missing an ack, a delivery or a receipt
 }
 
-// account knows of every message whether it was accepted, delivered once, in
-// order, and receipted once. Unlike the node's, a peer's receipts are of one
-// message each, and its messages have no order but their numbers.
+// account tracks whether each message was accepted, delivered once and in order, and receipted
+// once. Unlike Rookery's, a peer's receipts cover one message each, and its messages are ordered
+// only by their numbers.
 type account struct {
 	answers answers
 	chats   []chat
@@ -63,8 +63,8 @@ func (a *account) send(c int, intended int64) uint64 {
 	return ch.first + uint64(len(ch.messages)) - 1
 }
 
-// find gives nil for one that is done, and for one that was never sent; known
-// tells them apart.
+// find returns nil both for a message that is done and for one that was never sent; known tells
+// them apart.
 func (a *account) find(c int, number uint64) (m *message, known bool) {
 	if c < 0 || c >= len(a.chats) || number == 0 {
 		return nil, false
@@ -79,8 +79,8 @@ func (a *account) find(c int, number uint64) (m *message, known bool) {
 	return nil, false
 }
 
-// accept is the server's acknowledgement; it gives when the message was to be
-// sent, and false where this is not the first.
+// accept records the server's acknowledgement. It returns the scheduled send time, or false if this
+// is not the first acknowledgement.
 func (a *account) accept(c int, number uint64) (int64, bool) {
 	m, known := a.find(c, number)
 	switch {
@@ -101,7 +101,7 @@ func (a *account) accept(c int, number uint64) (int64, bool) {
 	return at, true
 }
 
-// refuse is a definite no.
+// refuse records that the server definitely rejected a message.
 func (a *account) refuse(c int, number uint64) {
 	m, known := a.find(c, number)
 	switch {
@@ -119,7 +119,7 @@ func (a *account) refuse(c int, number uint64) {
 	a.settle(c)
 }
 
-// deliver is the message at its recipient.
+// deliver records that a message reached its recipient.
 func (a *account) deliver(c int, number uint64) (int64, bool) {
 	m, known := a.find(c, number)
 	switch {
@@ -141,8 +141,8 @@ func (a *account) deliver(c int, number uint64) (int64, bool) {
 	return at, true
 }
 
-// receipt is the recipient's word at the sender. Where nothing else answers it
-// is what accepts, too.
+// receipt records that the recipient's receipt reached the sender. If the server sends no
+// acknowledgements, the receipt also marks the message accepted.
 func (a *account) receipt(c int, number uint64) (int64, bool) {
 	m, known := a.find(c, number)
 	a.tally.Receipts++
@@ -165,10 +165,10 @@ func (a *account) receipt(c int, number uint64) (int64, bool) {
 	return at, true
 }
 
-// done is the state of a message of which nothing more is to come.
+// done is the state of a message that expects no further events.
 const done = accepted | delivered | receipted
 
-// enter gives a message one more state, which it has not yet.
+// enter adds a state that the message does not have yet.
 func (a *account) enter(c int, m *message, s messageState) {
 	m.state |= s
 	if m.state&done == done {
@@ -177,7 +177,7 @@ func (a *account) enter(c int, m *message, s messageState) {
 	a.settle(c)
 }
 
-// settle lets go of what is done, in the order of numbers.
+// settle drops the finished messages at the front of a chat.
 func (a *account) settle(c int) {
 	ch := &a.chats[c]
 	n := 0
@@ -193,7 +193,8 @@ func (a *account) settle(c int) {
 	ch.messages = ch.messages[n:]
 }
 
-// audit is the tally with what is missing now: for when nothing more comes.
+// audit returns the tally, counting everything still outstanding as missing. Call it when no more
+// events are expected.
 func (a *account) audit() ledger.Tally {
 	t := a.tally
 	for i := range a.chats {

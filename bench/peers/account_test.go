@@ -6,8 +6,7 @@ import (
 	"github.com/rookery-im/rookery/bench/load/ledger"
 )
 
-// Every breach is counted under its own name, and a message that went well
-// under none.
+// Each violation increments its own counter, and a correctly handled message increments none.
 func TestAccount(t *testing.T) {
 	for _, c := range []struct {
 		name    string
@@ -72,10 +71,10 @@ func TestKeys(t *testing.T) {
 			t.Errorf("%+v: %s is %d, %d, %v", c, b, chat, number, ok)
 		}
 		if _, _, ok := parseKey(b, 0xa6); ok {
-			t.Errorf("%s is of another run, and was taken", b)
+			t.Errorf("%s belongs to another run, but was accepted", b)
 		}
 		if _, _, ok := parseKey(b[1:], 0xa5); ok {
-			t.Errorf("%s is cut short, and was taken", b[1:])
+			t.Errorf("%s is truncated, but was accepted", b[1:])
 		}
 	}
 }

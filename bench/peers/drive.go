@@ -9,7 +9,7 @@ import (
 	"github.com/rookery-im/rookery/bench/load/pace"
 )
 
-// closing says what makes room in a window.
+// closing is the event that frees a slot in a sender's window.
 type closing uint8
 
 const (
@@ -17,8 +17,8 @@ const (
 	atSent                   // accepted, or refused
 )
 
-// drive is how users send: a closed loop of a window, or an open loop of a
-// rate. Limit ends it for a user who has sent so many.
+// drive is how users send: a closed loop with a window, or an open loop at a rate. A user stops
+// after limit messages, if limit is set.
 type drive struct {
 	window int
 	closes closing
@@ -27,7 +27,7 @@ type drive struct {
 	began  int64
 }
 
-// begin makes all who have a chat send.
+// begin starts every sender.
 func (f *fleet) begin(d drive, seed uint64) {
 	d.began = f.now()
 	f.drive, f.schedule = &d, nil
@@ -44,7 +44,7 @@ func (f *fleet) begin(d drive, seed uint64) {
 // halt ends sending.
 func (f *fleet) halt() { f.drive, f.schedule = nil, nil }
 
-// take does what the schedule of an open loop says is due.
+// take sends the messages that are due on an open loop's schedule.
 func (f *fleet) take() {
 	if f.schedule == nil {
 		return
@@ -75,7 +75,7 @@ func (f *fleet) pump(i int) {
 	}
 }
 
-// open is how many messages of a user stand in its window.
+// open returns the number of messages in a user's window.
 func (f *fleet) open(i int) int {
 	if f.drive.closes == atSent {
 		return f.book.chats[i].inFlight
@@ -89,18 +89,18 @@ func (f *fleet) post(i int, intended int64) {
 		f.protocol.send(f, i, number)
 		return
 	}
-	// Its connection is lost: there is nobody to say it.
+	// The connection is lost, so the message cannot be sent.
 	f.book.refuse(i, number)
 }
 
-// measured records a latency of what was to be sent since the mark.
+// measured records the latency of a message, unless it was scheduled before the mark.
 func (f *fleet) measured(h *latency.Histogram, intended int64) {
 	if intended >= f.mark {
 		h.Record(time.Duration(f.now() - intended))
 	}
 }
 
-// ready says that a connection's hello is over.
+// ready marks a connection's handshake as complete.
 func (f *fleet) ready(i int) {
 	c := &f.conns[i]
 	if c.step == live {
@@ -114,7 +114,7 @@ func (f *fleet) ready(i int) {
 	f.pump(i)
 }
 
-// accepted says that the server has taken a message of user i.
+// accepted records that the server accepted a message from user i.
 func (f *fleet) accepted(i int, number uint64) {
 	if at, ok := f.book.accept(i, number); ok {
 		f.lastAccepted = f.now()
@@ -123,15 +123,15 @@ func (f *fleet) accepted(i int, number uint64) {
 	}
 }
 
-// refused says that it has not.
+// refused records that the server rejected a message from user i.
 func (f *fleet) refused(i int, number uint64, why string) {
 	f.book.refuse(i, number)
 	f.problem("%s, message %d: refused: %.160s", user(i), number, why)
 	f.pump(i)
 }
 
-// returned says that the server gives up a message that it may have accepted:
-// it stays in the account, where it will be missing.
+// returned records that the server bounced a message that it may have accepted. The message stays
+// in the account, and will be counted as missing.
 func (f *fleet) returned(i int, number uint64, why string) {
 	f.problem("%s, message %d: given back: %.300s", user(i), number, why)
 }
@@ -141,8 +141,8 @@ func (f *fleet) stray(i int, what string) {
 	f.problem("%s: %s", user(i), what)
 }
 
-// delivered is a message at user i. It says who sent it, and whether a receipt
-// is due.
+// delivered records a message that reached user i. It returns the sender, and whether a receipt is
+// due.
 func (f *fleet) delivered(i int, payload []byte) (from int, fresh bool) {
 	from, number, ok := parseKey(payload, f.tag)
 	if !ok || from >= len(f.made) || len(payload) != len(f.filler) || string(payload[keySize:]) != string(f.filler[keySize:]) || int(f.partner[from]) != i {
@@ -158,7 +158,7 @@ func (f *fleet) delivered(i int, payload []byte) (from int, fresh bool) {
 	return from, fresh
 }
 
-// receipt is the recipient's word at the sender.
+// receipt records a recipient's receipt that reached the sender.
 func (f *fleet) receipt(key []byte) {
 	from, number, ok := parseKey(key, f.tag)
 	if !ok || from >= len(f.made) {
@@ -175,20 +175,20 @@ func (f *fleet) receipt(key []byte) {
 	}
 }
 
-// connected waits until all that are wanted are live.
-func (f *fleet) connected(ctx context.Context, patience time.Duration) error {
-	ok, err := f.until(ctx, patience, func() bool { return f.live == f.wanted && f.handshakes == 0 })
+// connected waits until every wanted connection is live.
+func (f *fleet) connected(ctx context.Context, timeout time.Duration) error {
+	ok, err := f.until(ctx, timeout, func() bool { return f.live == f.wanted && f.handshakes == 0 })
 	if err == nil && !ok {
-		err = fmt.Errorf("only %d of %d connected within %v; %v", f.live, f.wanted, patience, f.losses)
+		err = fmt.Errorf("only %d of %d connected within %v; %v", f.live, f.wanted, timeout, f.losses)
 	}
 	return err
 }
 
-// settle waits until nothing is open, or nothing comes any more.
-func (f *fleet) settle(ctx context.Context, patience time.Duration) error {
+// settle waits until no message is open, or the server has gone quiet.
+func (f *fleet) settle(ctx context.Context, timeout time.Duration) error {
 	const quiet = 30 * time.Second
 	began := f.now()
-	_, err := f.until(ctx, patience, func() bool {
+	_, err := f.until(ctx, timeout, func() bool {
 		return f.book.open == 0 || f.now()-max(f.event, began) > int64(quiet)
 	})
 	return err

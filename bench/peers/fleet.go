@@ -20,7 +20,7 @@ import (
 const (
 	tick        = 10 * time.Millisecond
 	problemsMax = 12
-	takesMax    = 4096 // of a schedule, before sockets are looked at again
+	takesMax    = 4096 // scheduled sends before the sockets are polled again
 	perSource   = 200  // connections of one source address
 	keepBuffer  = 4 << 10
 )
@@ -28,7 +28,7 @@ const (
 // conn is one user's connection.
 type conn struct {
 	id    poll.ID
-	step  stepOf
+	step  handshakeStep
 	up    bool // there is a descriptor
 	want  bool
 	dirty bool
@@ -36,8 +36,8 @@ type conn struct {
 	in    []byte
 }
 
-// fleet is all clients on one loop. Everything is called on one goroutine,
-// which runs the loop in until.
+// fleet is all the clients, on one event loop. Every method is called on one goroutine, which runs
+// the loop in until.
 type fleet struct {
 	// Immutable.
 	protocol protocol
@@ -53,7 +53,7 @@ type fleet struct {
 	book  *account
 	conns []conn
 	owner []int32 // of the loop's slots, into conns
-	dirty []int32 // conns whose round is to be ended
+	dirty []int32 // conns that need protocol.round
 	queue []int32 // conns to be dialled
 	later []redial
 
@@ -65,7 +65,7 @@ type fleet struct {
 
 	drive    *drive
 	schedule *pace.Schedule
-	made     []int // messages of each user, by this drive
+	made     []int // messages sent by each user in this drive
 
 	mark      int64
 	latencies latencies
@@ -87,7 +87,7 @@ func newLatencies() latencies {
 	return latencies{latency.New(), latency.New(), latency.New(), latency.New(), latency.New()}
 }
 
-// newFleet makes clients of users who are not connected yet.
+// newFleet creates a client for each user, without connecting it.
 func newFleet(p protocol, target string, partner []int32, senders, payload, atOnce int, seed uint64) (*fleet, error) {
 	f := &fleet{
 		protocol: p, target: target, partner: partner, filler: make([]byte, payload), atOnce: atOnce, start: time.Now(),
@@ -108,7 +108,7 @@ func newFleet(p protocol, target string, partner []int32, senders, payload, atOn
 
 func (f *fleet) close() error { return f.loop.Stop() }
 
-// now never goes back.
+// now is monotonic.
 func (f *fleet) now() int64 { return f.start.UnixNano() + int64(time.Since(f.start)) }
 
 func (f *fleet) problem(format string, args ...any) {
@@ -127,10 +127,10 @@ func (f *fleet) appendPayload(dst []byte, chat int, number uint64) []byte {
 	return append(appendKey(dst, f.tag, chat, number), f.filler[keySize:]...)
 }
 
-// turn runs the loop once.
-func (f *fleet) turn(patience time.Duration) error {
+// runOnce runs one iteration of the loop.
+func (f *fleet) runOnce(timeout time.Duration) error {
 	f.waitFrom = f.now()
-	if err := f.loop.Wait(max(patience, 0)); err != nil {
+	if err := f.loop.Wait(max(timeout, 0)); err != nil {
 		return fmt.Errorf("fleet: %w", err)
 	}
 	f.awake()
@@ -148,11 +148,11 @@ func (f *fleet) turn(patience time.Duration) error {
 	return nil
 }
 
-// until runs the loop until it is so, or time is up; it says which.
-func (f *fleet) until(ctx context.Context, patience time.Duration, so func() bool) (bool, error) {
-	end := f.now() + int64(patience)
+// until runs the loop until cond holds or the timeout passes, and reports whether cond held.
+func (f *fleet) until(ctx context.Context, timeout time.Duration, cond func() bool) (bool, error) {
+	end := f.now() + int64(timeout)
 	for {
-		if so() {
+		if cond() {
 			return true, nil
 		}
 		now := f.now()
@@ -163,19 +163,20 @@ func (f *fleet) until(ctx context.Context, patience time.Duration, so func() boo
 		if f.schedule != nil {
 			wait = min(wait, time.Duration(f.drive.began-now)+f.schedule.Next())
 		}
-		if err := errors.Join(ctx.Err(), f.turn(wait)); err != nil {
+		if err := errors.Join(ctx.Err(), f.runOnce(wait)); err != nil {
 			return false, err
 		}
 	}
 }
 
-// rest runs the loop for a time.
-func (f *fleet) rest(ctx context.Context, d time.Duration) error {
+// runFor runs the loop for d.
+func (f *fleet) runFor(ctx context.Context, d time.Duration) error {
 	_, err := f.until(ctx, d, func() bool { return false })
 	return err
 }
 
-// awake ends the time that counts as idle: at the first event, or with none.
+// awake stops counting idle time. It is called at the first event of a wait, or after a wait
+// without events.
 func (f *fleet) awake() int64 {
 	now := f.now()
 	if f.waitFrom != 0 {
@@ -185,7 +186,7 @@ func (f *fleet) awake() int64 {
 	return now
 }
 
-// want orders connections of users from (included) to (not).
+// want queues connections for the users in [from, to).
 func (f *fleet) want(from, to int) {
 	f.firstDial, f.lastReady = 0, 0
 	f.latencies.hello = latency.New()
@@ -224,8 +225,8 @@ func (f *fleet) drop(i int) {
 	f.protocol.forget(i)
 }
 
-// lose is a connection that ended unexpectedly: it is made again. What was open on it
-// is not sent again: what becomes of it shows in the account.
+// lose handles a connection that ended unexpectedly, and schedules a redial. Its open messages are
+// not resent: the account shows what happened to them.
 func (f *fleet) lose(i int, why error) {
 	c := &f.conns[i]
 	wasLive := c.up && c.step == live
@@ -326,15 +327,15 @@ func dial(target string, source [4]byte) (int, error) {
 // write queues bytes; they are copied.
 func (f *fleet) write(i int, b []byte) { f.loop.Write(f.conns[i].id, b, nil) }
 
-// soil has the connection's round ended.
-func (f *fleet) soil(i int) {
+// markDirty schedules protocol.round for the connection.
+func (f *fleet) markDirty(i int) {
 	if c := &f.conns[i]; !c.dirty {
 		c.dirty = true
 		f.dirty = append(f.dirty, int32(i))
 	}
 }
 
-// Data is the loop's: bytes that were read.
+// Data is called by the loop with the bytes that it read.
 func (f *fleet) Data(id poll.ID, b []byte) {
 	f.event = f.awake()
 	i := int(f.owner[id.Index()])
@@ -364,10 +365,10 @@ func (f *fleet) Data(id poll.ID, b []byte) {
 	}
 }
 
-// Wrote is the loop's.
+// Wrote is called by the loop after a write.
 func (f *fleet) Wrote(poll.ID, int) {}
 
-// Gone is the loop's.
+// Gone is called by the loop when a connection has ended.
 func (f *fleet) Gone(id poll.ID, err error) {
 	f.awake()
 	if i := int(f.owner[id.Index()]); f.conns[i].id == id {

@@ -74,8 +74,8 @@ func (p *jetStream) consume(f *fleet, i int, b []byte) (int, error) {
 	})
 }
 
-// prepareJetStream makes the stream and a durable consumer for each of some
-// users, many requests under way at once.
+// prepareJetStream creates the stream and a durable consumer for each of the users, with pipelined
+// requests.
 func prepareJetStream(target string, users []int) error {
 	c, err := net.Dial("tcp", target)
 	if err != nil {

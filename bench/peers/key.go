@@ -5,11 +5,11 @@ import (
 	"fmt"
 )
 
-// keySize is how many characters of a payload say which message it is.
+// keySize is the length of the payload prefix that identifies a message.
 const keySize = 24
 
-// key of a message: a tag that tells runs apart, its chat and its number, as
-// hexadecimal text, since one of the peers carries nothing but text.
+// appendKey appends a message's key: a tag that tells runs apart, its chat and its number. The key
+// is hexadecimal because one of the peers carries only text.
 func appendKey(dst []byte, tag byte, chat int, number uint64) []byte {
 	return fmt.Appendf(dst, "%02x%06x%016x", tag, chat, number)
 }

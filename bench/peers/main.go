@@ -25,11 +25,11 @@ const usage = `Usage:
   peers table [--html FILE] [SECTION:]LABEL=FILE.json...    results side by side
 `
 
-// crashing says what becomes of the server when all is stored.
+// crashing is whether the server is killed once everything is stored.
 type crashing uint8
 
 const (
-	spared crashing = iota
+	keptRunning crashing = iota
 	killed
 )
 
@@ -173,7 +173,7 @@ func run(ctx context.Context, args []string) error {
 	return r.Failed()
 }
 
-// once is one run with a server of its own.
+// once does one run on a fresh server.
 func (o *options) once(ctx context.Context) (_ *report.Result, err error) {
 	p, err := findPeer(o.peer)
 	if err != nil {
@@ -198,7 +198,7 @@ func (o *options) once(ctx context.Context) (_ *report.Result, err error) {
 	}
 	defer func() { err = errors.Join(err, s.close()) }()
 	b := &bench{server: s, out: os.Stderr, opts: o}
-	b.say("%s at %s, process %d: %s", p.name, s.address, s.pid(), p.doc)
+	b.logf("%s at %s, process %d: %s", p.name, s.address, s.pid(), p.doc)
 	err = scenarios()[o.scenario](ctx, b, r)
 	if b.fleet != nil {
 		b.finish(r)

@@ -15,16 +15,16 @@ import (
 
 // bench is one run: a server, and the clients that play its users.
 type bench struct {
-	server *server
-	fleet  *fleet
-	out    io.Writer
-	opts   *options
-	doubts []string // why figures must not be believed
+	server  *server
+	fleet   *fleet
+	out     io.Writer
+	opts    *options
+	invalid []string // reasons why the figures are invalid
 }
 
-func (b *bench) say(format string, args ...any) { fmt.Fprintf(b.out, format+"\n", args...) }
+func (b *bench) logf(format string, args ...any) { fmt.Fprintf(b.out, format+"\n", args...) }
 
-// sample is a moment.
+// sample is a snapshot of the counters.
 type sample struct {
 	at      int64
 	tally   ledger.Tally
@@ -50,7 +50,7 @@ func (b *bench) sample() (s sample, err error) {
 	return s, nil
 }
 
-// counted is what a phase's messages are.
+// counted selects which messages a phase counts.
 type counted uint8
 
 const (
@@ -58,7 +58,7 @@ const (
 	ofDelivered
 )
 
-// phase is what lies between two samples; took is its time, in nanoseconds.
+// phase computes the figures between two samples; took is the duration in nanoseconds.
 func (b *bench) phase(name string, from, to sample, took int64, of counted) report.Phase {
 	seconds := time.Duration(took).Seconds()
 	wall := time.Duration(to.at - from.at).Seconds()
@@ -100,7 +100,7 @@ func (b *bench) latencies(p *report.Phase) {
 	}
 }
 
-// setMark begins what is measured.
+// setMark starts the measurement.
 func (b *bench) setMark() {
 	hello := b.fleet.latencies.hello
 	b.fleet.latencies = newLatencies()
@@ -108,18 +108,18 @@ func (b *bench) setMark() {
 	b.fleet.mark = b.fleet.now()
 }
 
-// firstTimeout is how long a warm-up is drawn out for the first answer.
-const firstPatience = time.Minute
+// firstTimeout is how long a warm-up is extended to wait for the first response.
+const firstTimeout = time.Minute
 
-// stretch runs a drive: warm-up, the measured part, and until all is settled.
-func (b *bench) stretch(ctx context.Context, name string, d drive) (p report.Phase, err error) {
+// runDrive runs a drive: it warms up, measures, and waits for the open messages.
+func (b *bench) runDrive(ctx context.Context, name string, d drive) (p report.Phase, err error) {
 	f := b.fleet
 	f.begin(d, b.opts.seed)
-	if err := f.rest(ctx, b.opts.warm); err != nil {
+	if err := f.runFor(ctx, b.opts.warm); err != nil {
 		return p, err
 	}
-	// A server that answers in bursts may not have begun to.
-	if _, err := f.until(ctx, firstPatience, func() bool { return f.lastAccepted >= f.drive.began }); err != nil {
+	// A server that responds in bursts may not have responded yet.
+	if _, err := f.until(ctx, firstTimeout, func() bool { return f.lastAccepted >= f.drive.began }); err != nil {
 		return p, err
 	}
 	b.setMark()
@@ -129,7 +129,7 @@ func (b *bench) stretch(ctx context.Context, name string, d drive) (p report.Pha
 	}
 	last, series := from, []report.Second(nil)
 	for end := from.at + int64(b.opts.during); last.at < end && ctx.Err() == nil; {
-		if err := f.rest(ctx, min(time.Second, time.Duration(end-last.at))); err != nil {
+		if err := f.runFor(ctx, min(time.Second, time.Duration(end-last.at))); err != nil {
 			return p, err
 		}
 		now, err := b.sample()
@@ -141,7 +141,7 @@ func (b *bench) stretch(ctx context.Context, name string, d drive) (p report.Pha
 			At: time.Duration(now.at - from.at).Seconds(), Rate: second.Rate, Deliveries: second.DeliveriesPerSecond,
 			ServerCores: second.ServerCores, ClientCores: second.ClientCores, Resident: second.ResidentBytes,
 		})
-		b.say("  %-20s %3.0f s  %8s/s  server %.2f, client %.2f cores  %d open", name, series[len(series)-1].At, report.Number(second.Rate), second.ServerCores, second.ClientCores, f.book.open)
+		b.logf("  %-20s %3.0f s  %8s/s  server %.2f, client %.2f cores  %d open", name, series[len(series)-1].At, report.Number(second.Rate), second.ServerCores, second.ClientCores, f.book.open)
 		last = now
 	}
 	if err := ctx.Err(); err != nil {
@@ -155,11 +155,11 @@ func (b *bench) stretch(ctx context.Context, name string, d drive) (p report.Pha
 		return p, err
 	}
 	if f.book.open > 0 {
-		b.doubts = append(b.doubts, fmt.Sprintf("%s: %d messages were still open when it had to end", name, f.book.open))
+		b.invalid = append(b.invalid, fmt.Sprintf("%s: %d messages were still open when it had to end", name, f.book.open))
 	}
 	p.SettleSeconds = time.Duration(f.now() - halted).Seconds()
 	b.latencies(&p)
-	b.say("%s: %s/s, server %s and client %s CPU s per million, %d open", name, report.Number(p.Rate), report.Number(p.ServerCPUPerMillion), report.Number(p.ClientCPUPerMillion), f.book.open)
+	b.logf("%s: %s/s, server %s and client %s CPU s per million, %d open", name, report.Number(p.Rate), report.Number(p.ServerCPUPerMillion), report.Number(p.ClientCPUPerMillion), f.book.open)
 	return p, nil
 }
 
@@ -168,16 +168,16 @@ type task struct {
 	name  string
 	start func()
 	done  func() bool
-	// took gives when it began and ended, by the clients' own notes.
+	// took returns the start and end times that the clients recorded.
 	took func() (from, to int64)
 	of   counted
 }
 
-// stuck is how long nothing may come in a task before it is given up.
+// stuck is how long a task may go without an event before it is abandoned.
 const stuck = time.Minute
 
-// taskTimeout bounds the slowest, which stores a thousand a second.
-const taskPatience = 10 * time.Minute
+// taskTimeout allows for the slowest peer, which stores a thousand messages a second.
+const taskTimeout = 10 * time.Minute
 
 func (b *bench) do(ctx context.Context, t task) (p report.Phase, err error) {
 	f := b.fleet
@@ -188,7 +188,7 @@ func (b *bench) do(ctx context.Context, t task) (p report.Phase, err error) {
 	}
 	began := f.now()
 	t.start()
-	if _, err := f.until(ctx, taskPatience, func() bool { return t.done() || f.now()-max(f.event, began) > int64(stuck) }); err != nil {
+	if _, err := f.until(ctx, taskTimeout, func() bool { return t.done() || f.now()-max(f.event, began) > int64(stuck) }); err != nil {
 		return p, err
 	}
 	to, err := b.sample()
@@ -198,11 +198,11 @@ func (b *bench) do(ctx context.Context, t task) (p report.Phase, err error) {
 	first, last := t.took()
 	p = b.phase(t.name, from, to, max(0, last-first), t.of)
 	b.latencies(&p)
-	b.say("%s: %.2f s, %d messages", t.name, p.Seconds, p.Messages)
+	b.logf("%s: %.2f s, %d messages", t.name, p.Seconds, p.Messages)
 	return p, nil
 }
 
-// finish audits every message and says what makes the figures doubtful.
+// finish audits every message and notes anything that makes the figures doubtful.
 func (b *bench) finish(r *report.Result) {
 	f := b.fleet
 	r.Account(f.book.audit())
@@ -211,7 +211,7 @@ func (b *bench) finish(r *report.Result) {
 	if r.LostConnections = f.lost; f.lost+f.retries > 0 {
 		r.Note("%d connections were lost and %d had to be tried again; %v", f.lost, f.retries, f.losses)
 	}
-	for _, d := range b.doubts {
+	for _, d := range b.invalid {
 		r.Invalidate("%s", d)
 	}
 	for i := range r.Phases {

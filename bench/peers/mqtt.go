@@ -35,7 +35,7 @@ const (
 )
 
 const (
-	mqttWaits stepOf = iota // for CONNACK
+	mqttWaits handshakeStep = iota // for CONNACK
 	mqttSubscribes
 )
 
@@ -51,7 +51,7 @@ func (p *mqtt) forget(i int) { p.unacked[i] = nil }
 
 func (*mqtt) round(*fleet, int) {}
 
-// appendPacket frames a body by its type and length (section 2.2.3).
+// mqttAppend appends a packet's type and body length (section 2.2.3).
 func mqttAppend(dst []byte, kind byte, size int) []byte {
 	dst = append(dst, kind)
 	for {
@@ -103,7 +103,7 @@ func (p *mqtt) publish(dst []byte, kind byte, box byte, to int, packet uint16, s
 func (p *mqtt) send(f *fleet, i int, number uint64) {
 	p.next[i]++
 	if p.next[i] <= 1 {
-		p.next[i] = 2 // 0 is no identifier, and 1 is of the subscription
+		p.next[i] = 2 // 0 is invalid, and the subscription uses 1
 	}
 	packet := p.next[i]
 	p.unacked[i] = append(p.unacked[i], mqttPublish{packet, number})
@@ -155,7 +155,7 @@ func (p *mqtt) packet(f *fleet, i int, kind byte, body []byte) error {
 		if len(body) != 2 || body[1] != 0 {
 			return fmt.Errorf("%w: connect was refused: %x", errMQTT, body)
 		}
-		if body[0]&1 != 0 { // the session is known, its subscriptions with it
+		if body[0]&1 != 0 { // the server still has the session and its subscriptions
 			f.ready(i)
 			return nil
 		}

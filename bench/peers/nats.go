@@ -7,8 +7,8 @@ import (
 	"strconv"
 )
 
-// natsCore is NATS without JetStream: nothing is stored, and nobody says that a
-// message was taken. A message is a request, and its receipt is the reply.
+// natsCore is NATS without JetStream: the server neither stores nor acknowledges messages. A
+// message is a request, and its receipt is the reply.
 //
 // Subjects: u.N is user N's, r.N takes the receipts for what N has sent.
 type natsCore struct{ scratch []byte }

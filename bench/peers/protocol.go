@@ -2,28 +2,27 @@ package main
 
 import "fmt"
 
-// protocol is how one peer is spoken to. What it holds is owned by the fleet's
-// goroutine.
+// protocol is the client side of one peer's protocol. The fleet's goroutine owns its state.
 type protocol interface {
-	// answers says what accepts a message.
+	// answers returns how a sender learns that a message was accepted.
 	answers() answers
-	// hello begins the conversation on a connection that is about to stand.
+	// hello starts the handshake on a connection that is still being established.
 	hello(f *fleet, i int)
-	// consume takes what is whole off b, and says how much that was.
+	// consume handles the complete packets at the start of b, and returns their length.
 	consume(f *fleet, i int, b []byte) (int, error)
 	// send writes one message of the chat of user i to its partner.
 	send(f *fleet, i int, number uint64)
-	// round ends a round for a connection that has sent or received something.
+	// round is called at the end of a loop iteration for a connection that was marked dirty.
 	round(f *fleet, i int)
-	// forget drops what was of a connection that has gone.
+	// forget drops the state of a closed connection.
 	forget(i int)
 }
 
-// stepOf a connection's hello; every protocol has its own.
-type stepOf uint8
+// handshakeStep is a connection's progress through its handshake. Each protocol defines its own.
+type handshakeStep uint8
 
-// live is the last step of every protocol: messages come and go.
-const live stepOf = 255
+// live is the last step of every protocol: the connection carries messages.
+const live handshakeStep = 255
 
 // user is the name of a user at every peer.
 func user(i int) string { return fmt.Sprintf("u%d", i) }

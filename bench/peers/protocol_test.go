@@ -10,7 +10,7 @@ import (
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
-// fleetOf two users, who talk, and whose connections lead nowhere.
+// fleetOf returns two users who send to each other, with no real connections.
 func fleetOf(t *testing.T, p protocol) *fleet {
 	t.Helper()
 	f, err := newFleet(p, "127.0.0.1:1", inPairs(2), 2, 100, 1, 1)
@@ -25,7 +25,7 @@ func fleetOf(t *testing.T, p protocol) *fleet {
 	return f
 }
 
-// read gives a connection what the server says, a few bytes at a time.
+// read feeds the server's output to a connection, a few bytes at a time.
 func read(f *fleet, i int, text []byte, step int) error {
 	var in []byte
 	for len(text) > 0 {
@@ -63,41 +63,41 @@ func mqttMessage(kind byte, topic string, packet uint16, payload []byte) []byte 
 	return append(b, payload...)
 }
 
-// One message of user 0 to user 1 and its receipt, as each server would tell,
-// however the bytes are cut up.
+// Each protocol decodes one message from user 0 to user 1 and its receipt, however the bytes are
+// split.
 func TestOneMessage(t *testing.T) {
-	type told struct {
+	type incoming struct {
 		user int
 		text []byte
 	}
 	for _, c := range []struct {
-		name  string
-		speak func() protocol
-		story func(f *fleet, payload, key []byte) []told
+		name        string
+		newProtocol func() protocol
+		story       func(f *fleet, payload, key []byte) []incoming
 	}{
-		{"nats", func() protocol { return &natsCore{} }, func(_ *fleet, payload, key []byte) []told {
-			return []told{
+		{"nats", func() protocol { return &natsCore{} }, func(_ *fleet, payload, key []byte) []incoming {
+			return []incoming{
 				{1, fmt.Appendf(nil, "PING\r\nMSG u.1 1 r.0 %d\r\n%s\r\n", len(payload), payload)},
 				{0, fmt.Appendf(nil, "MSG r.0 2 %d\r\n%s\r\nPONG\r\n", len(key), key)},
 			}
 		}},
-		{"jetstream", func() protocol { return &jetStream{} }, func(_ *fleet, payload, key []byte) []told {
+		{"jetstream", func() protocol { return &jetStream{} }, func(_ *fleet, payload, key []byte) []incoming {
 			const ack = `{"stream":"box", "seq":1}`
-			return []told{
+			return []incoming{
 				{0, fmt.Appendf(nil, "MSG a.0.1 3 %d\r\n%s\r\n", len(ack), ack)},
 				{1, fmt.Appendf(nil, "MSG u.1 1 $JS.ACK.box.c1.1.1.1.1.0 %d\r\n%s\r\n", len(payload), payload)},
 				{0, fmt.Appendf(nil, "MSG r.0 2 %d\r\n%s\r\n", len(key), key)},
 			}
 		}},
-		{"mqtt", func() protocol { return newMQTT(2) }, func(_ *fleet, payload, key []byte) []told {
-			return []told{
+		{"mqtt", func() protocol { return newMQTT(2) }, func(_ *fleet, payload, key []byte) []incoming {
+			return []incoming{
 				{1, mqttMessage(mqttPublish1, "u/1", 9, payload)},
 				{0, mqttMessage(mqttPublish0, "r/0", 0, key)},
 				{0, []byte{mqttPubAck, 2, 0, 2}},
 			}
 		}},
-		{"xmpp", func() protocol { return newXMPP("h", 2) }, func(f *fleet, payload, key []byte) []told {
-			return []told{
+		{"xmpp", func() protocol { return newXMPP("h", 2) }, func(f *fleet, payload, key []byte) []incoming {
+			return []incoming{
 				{0, websocket("<a h='1' xmlns='urn:xmpp:sm:3'/>")},
 				{1, websocket("<message to='u1@h' from='u0@h/bench' type='chat' id='"+string(key)+"'><request xmlns='urn:xmpp:receipts'/><body>"+string(payload)+"</body></message>", "<r xmlns='urn:xmpp:sm:3'/>")},
 				{0, websocket("<message to='u0@h' from='u1@h/bench' type='chat'><received xmlns='urn:xmpp:receipts' id='" + string(key) + "'/></message>")},
@@ -105,7 +105,7 @@ func TestOneMessage(t *testing.T) {
 		}},
 	} {
 		for _, step := range []int{1, 7, 1 << 20} {
-			f := fleetOf(t, c.speak())
+			f := fleetOf(t, c.newProtocol())
 			f.post(0, f.now())
 			payload := f.appendPayload(nil, 0, 1)
 			for _, s := range c.story(f, payload, payload[:keySize]) {
@@ -121,13 +121,13 @@ func TestOneMessage(t *testing.T) {
 	}
 }
 
-// What a server must not say, or says no by, is not passed over.
-func TestAnswersThatAreNone(t *testing.T) {
+// Invalid responses and rejections from a server are not ignored.
+func TestBadResponsesAreNoticed(t *testing.T) {
 	for _, c := range []struct {
-		name  string
-		speak func() protocol
-		text  []byte
-		want  error // nil where the account must say it
+		name        string
+		newProtocol func() protocol
+		text        []byte
+		want        error // nil if the account must show it instead
 	}{
 		{"nats: an error", func() protocol { return &natsCore{} }, []byte("-ERR 'Slow Consumer'\r\n"), errNATS},
 		{"nats: no size", func() protocol { return &natsCore{} }, []byte("MSG u.0 1 x\r\n"), errNATS},
@@ -140,19 +140,19 @@ func TestAnswersThatAreNone(t *testing.T) {
 		{"xmpp: closed", func() protocol { return newXMPP("h", 2) }, []byte{0x88, 0}, errXMPP},
 		{"xmpp: a stream error", func() protocol { return newXMPP("h", 2) }, websocket("<stream:error><conflict/></stream:error>"), errXMPP},
 	} {
-		f := fleetOf(t, c.speak())
+		f := fleetOf(t, c.newProtocol())
 		f.post(0, f.now())
 		err := read(f, 0, c.text, 1)
 		if !errors.Is(err, c.want) {
 			t.Errorf("%s: got error %v, want %v", c.name, err, c.want)
 		}
 		if c.want == nil && f.book.audit().Refused+f.book.audit().Wrong() < 1+f.book.audit().Unanswered {
-			t.Errorf("%s: nobody has noticed: %+v", c.name, f.book.audit())
+			t.Errorf("%s: the account does not show it: %+v", c.name, f.book.audit())
 		}
 	}
 }
 
-// A window is closed by what it is sent to be closed by.
+// A window slot is freed only by the configured event.
 func TestWindow(t *testing.T) {
 	f := fleetOf(t, &jetStream{})
 	f.begin(drive{window: 2, closes: atSent}, 0)
@@ -161,7 +161,7 @@ func TestWindow(t *testing.T) {
 	}
 	f.accepted(0, 1)
 	if got := f.book.tally.Sent; got != 5 {
-		t.Errorf("an acknowledgement made %d of 4", got)
+		t.Errorf("%d sent after an acknowledgement, want 5", got)
 	}
 	g := fleetOf(t, &jetStream{})
 	g.begin(drive{window: 2, closes: atReceipt}, 0)
@@ -169,16 +169,15 @@ func TestWindow(t *testing.T) {
 	payload := g.appendPayload(nil, 0, 1)
 	g.delivered(1, payload)
 	if got := g.book.tally.Sent; got != 4 {
-		t.Errorf("without a receipt there are %d of 4", got)
+		t.Errorf("%d sent before the receipt, want 4", got)
 	}
 	g.receipt(payload)
 	if got := g.book.tally.Sent; got != 5 {
-		t.Errorf("a receipt made %d of 4", got)
+		t.Errorf("%d sent after the receipt, want 5", got)
 	}
 }
 
-// What was changed on its way, or came to somebody else, is not taken for the
-// message whose number it bears.
+// A message that was altered or reached the wrong user does not count as delivered.
 func TestCorrupt(t *testing.T) {
 	for name, spoil := range map[string]func(f *fleet, payload []byte) (int, []byte){
 		"another text":      func(_ *fleet, b []byte) (int, []byte) { b[len(b)-1]++; return 1, b },
@@ -190,7 +189,7 @@ func TestCorrupt(t *testing.T) {
 		f.post(0, f.now())
 		who, payload := spoil(f, f.appendPayload(nil, 0, 1))
 		if _, fresh := f.delivered(who, payload); fresh || f.book.audit().Corrupt != 1 || f.book.audit().Delivered != 0 {
-			t.Errorf("%s: taken, %+v", name, f.book.audit())
+			t.Errorf("%s: counted as delivered: %+v", name, f.book.audit())
 		}
 	}
 }

@@ -10,13 +10,13 @@ import (
 	"github.com/rookery-im/rookery/bench/report"
 )
 
-// errStoresNothing says that a scenario makes no sense for a peer.
+// errStoresNothing means that a scenario needs storage, which the peer lacks.
 var errStoresNothing = errors.New("it stores nothing")
 
 const (
-	connectPatience = 3 * time.Minute
-	drainQuiet      = 20 * time.Second // after which no more is to come
-	noticePatience  = time.Second      // for a server to see that a client has gone
+	connectTimeout = 3 * time.Minute
+	drainQuiet     = 20 * time.Second // a drain ends after this long without a delivery
+	noticeDelay    = time.Second      // for a server to see that a client has gone
 )
 
 // inPairs: users 2i and 2i+1 send to each other.
@@ -45,9 +45,9 @@ func upTo(from, to int) []int {
 	return out
 }
 
-// people makes the clients, and the users at the server. The last of them, from
-// recipients on, get messages.
-func (b *bench) people(partner []int32, senders, recipients int) (err error) {
+// createUsers creates the clients, and their accounts on the server. The users from index
+// recipients on receive messages.
+func (b *bench) createUsers(partner []int32, senders, recipients int) (err error) {
 	p := b.server.peer
 	began := time.Now()
 	if p.prepare != nil {
@@ -55,36 +55,36 @@ func (b *bench) people(partner []int32, senders, recipients int) (err error) {
 			return err
 		}
 	}
-	b.say("%d users made in %.1f s", len(partner), time.Since(began).Seconds())
-	b.fleet, err = newFleet(p.speak(len(partner)), b.server.address, partner, senders, b.opts.payload, b.opts.atOnce, b.opts.seed)
+	b.logf("%d users made in %.1f s", len(partner), time.Since(began).Seconds())
+	b.fleet, err = newFleet(p.newProtocol(len(partner)), b.server.address, partner, senders, b.opts.payload, b.opts.atOnce, b.opts.seed)
 	return err
 }
 
 func (b *bench) connect(ctx context.Context, from, to int) error {
 	b.fleet.want(from, to)
-	if err := b.fleet.connected(ctx, connectPatience); err != nil {
+	if err := b.fleet.connected(ctx, connectTimeout); err != nil {
 		return err
 	}
-	b.say("%d connected in %.2f s", to-from, time.Duration(b.fleet.lastReady-b.fleet.firstDial).Seconds())
+	b.logf("%d connected in %.2f s", to-from, time.Duration(b.fleet.lastReady-b.fleet.firstDial).Seconds())
 	return nil
 }
 
 // pairs is the scenario of that name.
 func pairs(ctx context.Context, b *bench, r *report.Result) error {
 	n := b.opts.users
-	if err := b.people(inPairs(n), n, 0); err != nil {
+	if err := b.createUsers(inPairs(n), n, 0); err != nil {
 		return err
 	}
 	if err := b.connect(ctx, 0, n); err != nil {
 		return err
 	}
-	one, err := b.stretch(ctx, "window 1", drive{window: 1, closes: b.opts.closes})
+	one, err := b.runDrive(ctx, "window 1", drive{window: 1, closes: b.opts.closes})
 	if err != nil {
 		return err
 	}
 	r.Phases, r.Window1 = append(r.Phases, one), &one
 	if rate := b.opts.open * one.Rate; rate > 0 {
-		open, err := b.stretch(ctx, fmt.Sprintf("open loop, %s/s", report.Number(rate)), drive{rate: rate})
+		open, err := b.runDrive(ctx, fmt.Sprintf("open loop, %s/s", report.Number(rate)), drive{rate: rate})
 		if err != nil {
 			return err
 		}
@@ -92,7 +92,7 @@ func pairs(ctx context.Context, b *bench, r *report.Result) error {
 		r.OpenLoop = &open
 		r.SentMs, r.DeliverMs, r.ReceiptMs = open.SentMs, open.DeliverMs, open.ReceiptMs
 	}
-	eight, err := b.stretch(ctx, "window 8", drive{window: 8, closes: b.opts.closes})
+	eight, err := b.runDrive(ctx, "window 8", drive{window: 8, closes: b.opts.closes})
 	if err != nil {
 		return err
 	}
@@ -102,14 +102,14 @@ func pairs(ctx context.Context, b *bench, r *report.Result) error {
 	return nil
 }
 
-// offline stores messages for users who are away, and lets them come; where it
-// is asked for the server is killed in between.
+// offline stores messages for offline users and then connects them. With --kill, the server is
+// killed in between.
 func offline(ctx context.Context, b *bench, r *report.Result) error {
 	if b.server.peer.stores == storesNothing {
 		return fmt.Errorf("offline: %s: %w", b.server.peer.name, errStoresNothing)
 	}
 	n := b.opts.recipients
-	if err := b.people(oneWay(n), n, n); err != nil {
+	if err := b.createUsers(oneWay(n), n, n); err != nil {
 		return err
 	}
 	if b.server.peer.introduced == bySession {
@@ -117,7 +117,7 @@ func offline(ctx context.Context, b *bench, r *report.Result) error {
 			return err
 		}
 		b.fleet.cut(n, 2*n)
-		if err := b.fleet.rest(ctx, noticePatience); err != nil {
+		if err := b.fleet.runFor(ctx, noticeDelay); err != nil {
 			return err
 		}
 	}
@@ -163,14 +163,14 @@ func offline(ctx context.Context, b *bench, r *report.Result) error {
 		r.Note("%d of %d accepted messages were left after kill -9, %v after the last was acknowledged", f.book.tally.Delivered, f.book.tally.Accepted, b.opts.killAfter)
 	}
 	if b.opts.crash == killed {
-		return nil // what is open now is lost: it was waited for
+		return nil // the drain has already waited, so open messages are lost
 	}
 	return f.settle(ctx, time.Minute)
 }
 
 // crash kills the server, starts it again, and has the senders connect again.
 func (b *bench) crash(ctx context.Context, r *report.Result, senders int) error {
-	if err := b.fleet.rest(ctx, b.opts.killAfter); err != nil {
+	if err := b.fleet.runFor(ctx, b.opts.killAfter); err != nil {
 		return err
 	}
 	if err := b.server.kill(); err != nil {
@@ -182,40 +182,40 @@ func (b *bench) crash(ctx context.Context, r *report.Result, senders int) error 
 		return err
 	}
 	r.RecoverSeconds = time.Since(began).Seconds()
-	b.say("killed; it takes connections again %.2f s after its start", r.RecoverSeconds)
+	b.logf("killed; it takes connections again %.2f s after its start", r.RecoverSeconds)
 	return b.connect(ctx, 0, senders)
 }
 
-// weight of the server, and of the kernel that serves it.
-type weight struct{ resident, kernel float64 }
+// memoryUse is the memory of the server and of the kernel.
+type memoryUse struct{ resident, kernel float64 }
 
-func (b *bench) weigh() (weight, error) {
+func (b *bench) readMemory() (memoryUse, error) {
 	p, err := machine.ReadProcess(b.server.pid())
-	return weight{float64(p.Resident), float64(machine.KernelMemory())}, err
+	return memoryUse{float64(p.Resident), float64(machine.KernelMemory())}, err
 }
 
-// idle holds sessions that do nothing, and weighs them.
+// idle holds idle sessions and measures their memory.
 func idle(ctx context.Context, b *bench, r *report.Result) error {
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-time.After(b.opts.rest / 4):
 	}
-	base, err := b.weigh()
+	base, err := b.readMemory()
 	if err != nil {
 		return err
 	}
 	n := b.opts.sessions
-	if err := b.people(inPairs(n), n, 0); err != nil {
+	if err := b.createUsers(inPairs(n), n, 0); err != nil {
 		return err
 	}
 	if err := b.connect(ctx, 0, n); err != nil {
 		return err
 	}
-	if err := b.fleet.rest(ctx, b.opts.rest); err != nil {
+	if err := b.fleet.runFor(ctx, b.opts.rest); err != nil {
 		return err
 	}
-	full, err := b.weigh()
+	full, err := b.readMemory()
 	if err != nil {
 		return err
 	}
@@ -223,7 +223,7 @@ func idle(ctx context.Context, b *bench, r *report.Result) error {
 	r.BytesPerSession = (full.resident - base.resident) / float64(n)
 	// Both ends of each connection are in this kernel.
 	r.KernelBytesPerSession = (full.kernel - base.kernel) / float64(n) / 2
-	b.say("resident %s MiB before, %s MiB with %d sessions", report.Number(base.resident/(1<<20)), report.Number(full.resident/(1<<20)), n)
+	b.logf("resident %s MiB before, %s MiB with %d sessions", report.Number(base.resident/(1<<20)), report.Number(full.resident/(1<<20)), n)
 	each, err := b.oneToEach(ctx, n)
 	if err != nil {
 		return err
@@ -233,7 +233,7 @@ func idle(ctx context.Context, b *bench, r *report.Result) error {
 	return nil
 }
 
-// oneToEach has everybody send one message and get one.
+// oneToEach has every user send one message and receive one.
 func (b *bench) oneToEach(ctx context.Context, n int) (report.Phase, error) {
 	f := b.fleet
 	var began int64
@@ -251,7 +251,7 @@ func (b *bench) oneToEach(ctx context.Context, n int) (report.Phase, error) {
 // storm cuts all connections at once and has all of them come back.
 func storm(ctx context.Context, b *bench, r *report.Result) error {
 	n := b.opts.sessions
-	if err := b.people(inPairs(n), n, 0); err != nil {
+	if err := b.createUsers(inPairs(n), n, 0); err != nil {
 		return err
 	}
 	if err := b.connect(ctx, 0, n); err != nil {

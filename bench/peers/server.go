@@ -22,19 +22,19 @@ import (
 //go:embed conf
 var configs embed.FS
 
-// peer is one that is measured.
+// peer is a messaging server to compare with.
 type peer struct {
 	name   string
 	config string // in conf
 	doc    string
-	// command of the server in the foreground.
+	// command runs the server in the foreground.
 	command func(tools tools, config, data string) *exec.Cmd
-	// version is a command that prints it.
-	version func(tools tools) *exec.Cmd
-	speak   func(users int) protocol
+	// version is a command that prints the server's version.
+	version     func(tools tools) *exec.Cmd
+	newProtocol func(users int) protocol
 	// prepare makes users that exist before they connect.
 	prepare func(s *server, users, recipients []int) error
-	// stores says what becomes of a message for somebody who is away.
+	// stores is whether the server keeps messages for offline users.
 	stores storage
 	// introduced reports whether a user must have connected once to have a mailbox.
 	introduced introduction
@@ -54,7 +54,7 @@ const (
 	bySession
 )
 
-// tools are where the servers are.
+// tools are the paths of the servers' binaries.
 type tools struct{ nats, mosquitto, erl string }
 
 const xmppHost = "localhost"
@@ -66,28 +66,28 @@ func peers() []peer {
 	return []peer{
 		{
 			name: "nats", config: "nats.conf", doc: "NATS core: requests and replies, nothing stored",
-			command: natsCommand, version: natsVersion, speak: func(int) protocol { return &natsCore{} },
+			command: natsCommand, version: natsVersion, newProtocol: func(int) protocol { return &natsCore{} },
 		},
 		{
 			name: "jetstream", config: "jetstream.conf", doc: "NATS JetStream, a durable consumer per user, synced every two minutes (the default)",
-			command: natsCommand, version: natsVersion, speak: func(int) protocol { return &jetStream{} }, prepare: streams, stores: storesMessages,
+			command: natsCommand, version: natsVersion, newProtocol: func(int) protocol { return &jetStream{} }, prepare: streams, stores: storesMessages,
 		},
 		{
 			name: "jetstream-sync", config: "jetstream-sync.conf", doc: "the same with sync_interval: always",
-			command: natsCommand, version: natsVersion, speak: func(int) protocol { return &jetStream{} }, prepare: streams, stores: storesMessages,
+			command: natsCommand, version: natsVersion, newProtocol: func(int) protocol { return &jetStream{} }, prepare: streams, stores: storesMessages,
 		},
 		{
 			name: "mosquitto", config: "mosquitto.conf", doc: "MQTT 3.1.1, QoS 1, persistent sessions",
-			command: func(t tools, config, _ string) *exec.Cmd { return exec.Command(t.mosquitto, "-c", config) },
-			version: func(t tools) *exec.Cmd { return exec.Command(t.mosquitto, "-h") },
-			speak:   func(users int) protocol { return newMQTT(users) }, stores: storesMessages, introduced: bySession,
+			command:     func(t tools, config, _ string) *exec.Cmd { return exec.Command(t.mosquitto, "-c", config) },
+			version:     func(t tools) *exec.Cmd { return exec.Command(t.mosquitto, "-h") },
+			newProtocol: func(users int) protocol { return newMQTT(users) }, stores: storesMessages, introduced: bySession,
 		},
 		{
 			name: "ejabberd", config: "ejabberd.yml", doc: "XMPP over WebSocket, stream management, receipts, offline storage in Mnesia",
 			command: ejabberd, version: func(tools) *exec.Cmd {
 				return exec.Command("dpkg-query", "-W", "-f", "ejabberd ${Version}", "ejabberd")
 			},
-			speak: func(users int) protocol { return newXMPP(xmppHost, users) }, prepare: register, stores: storesMessages,
+			newProtocol: func(users int) protocol { return newXMPP(xmppHost, users) }, prepare: register, stores: storesMessages,
 		},
 	}
 }
@@ -116,7 +116,7 @@ func ejabberd(t tools, config, data string) *exec.Cmd {
 	return cmd
 }
 
-// server is a peer that runs.
+// server is a running peer.
 type server struct {
 	peer    peer
 	tools   tools
@@ -128,7 +128,7 @@ type server struct {
 	gone    chan struct{} // closed when the process has ended
 }
 
-const startPatience = 90 * time.Second
+const startTimeout = 90 * time.Second
 
 // startServer starts a peer with its data in a new directory within dir.
 func startServer(ctx context.Context, p peer, t tools, dir string) (_ *server, err error) {
@@ -180,10 +180,10 @@ func (s *server) start(ctx context.Context) error {
 	}
 	s.gone = make(chan struct{})
 	go func() {
-		_ = s.cmd.Wait() // how it ended is seen by whoever waits for gone
+		_ = s.cmd.Wait() // callers wait on gone, and do not need the exit status
 		close(s.gone)
 	}()
-	ctx, cancel := context.WithTimeout(ctx, startPatience)
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for {
 		c, err := net.DialTimeout("tcp", s.address, time.Second)
@@ -192,15 +192,15 @@ func (s *server) start(ctx context.Context) error {
 		}
 		select {
 		case <-s.gone:
-			return fmt.Errorf("server: %s has ended: %s", s.peer.name, s.lastWords())
+			return fmt.Errorf("server: %s has ended: %s", s.peer.name, s.logTail())
 		case <-ctx.Done():
-			return fmt.Errorf("server: %s takes no connections: %w; %s", s.peer.name, err, s.lastWords())
+			return fmt.Errorf("server: %s takes no connections: %w; %s", s.peer.name, err, s.logTail())
 		case <-time.After(20 * time.Millisecond):
 		}
 	}
 }
 
-func (s *server) lastWords() string {
+func (s *server) logTail() string {
 	b, err := os.ReadFile(filepath.Join(s.dir, "output.log"))
 	if err != nil {
 		return err.Error()
@@ -250,7 +250,7 @@ func (s *server) settings() (out []string) {
 	return out
 }
 
-// versionOf is the first line that the peer says of itself.
+// versionOf returns the first line of the peer's version output.
 func versionOf(p peer, t tools) string {
 	out, err := p.version(t).CombinedOutput()
 	if len(out) == 0 && err != nil {

@@ -32,8 +32,7 @@ type section struct {
 	Notes    []string
 }
 
-// table sets results side by side, as text; with --html FILE in the first place
-// also as a page.
+// table prints results side by side. If args start with --html FILE, it also writes a page.
 func table(w io.Writer, args []string) error {
 	page := ""
 	if len(args) > 1 && args[0] == "--html" {
@@ -163,7 +162,7 @@ table { border-collapse: collapse; } td, th { padding: .2rem .9rem .2rem 0; text
 td:first-child, th:first-child { text-align: left; }
 </style>
 <h1>Rookery beside its peers</h1>
-<p>What each receipt is, what is stored, and what is not comparable, stands in bench/peers/README.md.</p>
+<p>bench/peers/README.md explains what each receipt means, what is stored, and what is not comparable.</p>
 {{range .}}<h2>{{.Scenario}}</h2>
 <table><tr><th></th>{{range .Labels}}<th>{{.}}</th>{{end}}</tr>
 {{range .Rows}}<tr><td>{{.Name}}</td>{{range .Cells}}<td>{{.}}</td>{{end}}</tr>

@@ -30,15 +30,15 @@ type xmppConn struct {
 	asks    bool     // there is a message that no <r/> followed
 }
 
-// Steps of the hello, each waiting for what it is named by.
+// Handshake steps, each named after what it waits for.
 const (
-	xmppSwitch   stepOf = iota // 101
-	xmppFeatures               // of the first stream
-	xmppSuccess                // of SASL
-	xmppAgain                  // features of the second stream
-	xmppBound                  // the result of bind
-	xmppEnabled                // stream management
-	xmppPresent                // the ack of our presence: it has been handled
+	xmppSwitch   handshakeStep = iota // 101
+	xmppFeatures                      // of the first stream
+	xmppSuccess                       // of SASL
+	xmppAgain                         // features of the second stream
+	xmppBound                         // the result of bind
+	xmppEnabled                       // stream management
+	xmppPresent                       // the ack of our presence: it has been handled
 )
 
 const (
@@ -62,8 +62,8 @@ func (p *xmpp) hello(f *fleet, i int) {
 		base64.StdEncoding.EncodeToString(fmt.Appendf(nil, "%016d", i))))
 }
 
-// say writes one element as one WebSocket message, as RFC 7395 asks.
-func (p *xmpp) say(f *fleet, i int, element []byte) {
+// write sends one element as one WebSocket message, as RFC 7395 requires.
+func (p *xmpp) write(f *fleet, i int, element []byte) {
 	p.scratch = ws.AppendMasked(p.scratch[:0], ws.Text, element, f.maskKey())
 	f.write(i, p.scratch)
 }
@@ -71,11 +71,11 @@ func (p *xmpp) say(f *fleet, i int, element []byte) {
 // stanza is an element that stream management counts.
 func (p *xmpp) stanza(f *fleet, i int, number uint64, element []byte) {
 	p.conns[i].sent = append(p.conns[i].sent, number)
-	p.say(f, i, element)
+	p.write(f, i, element)
 }
 
 func (p *xmpp) open(f *fleet, i int) {
-	p.say(f, i, fmt.Appendf(nil, "<open xmlns='%s' to='%s' version='1.0'/>", xmppFraming, p.host))
+	p.write(f, i, fmt.Appendf(nil, "<open xmlns='%s' to='%s' version='1.0'/>", xmppFraming, p.host))
 }
 
 func (p *xmpp) send(f *fleet, i int, number uint64) {
@@ -87,12 +87,12 @@ func (p *xmpp) send(f *fleet, i int, number uint64) {
 	p.text = b
 	p.stanza(f, i, number, b)
 	p.conns[i].asks = true
-	f.soil(i)
+	f.markDirty(i)
 }
 
 func (p *xmpp) ask(f *fleet, i int) {
 	p.conns[i].asks = false
-	p.say(f, i, []byte("<r xmlns='"+xmppStreamMgt+"'/>"))
+	p.write(f, i, []byte("<r xmlns='"+xmppStreamMgt+"'/>"))
 }
 
 func (p *xmpp) round(f *fleet, i int) {
@@ -141,7 +141,7 @@ func (p *xmpp) consume(f *fleet, i int, b []byte) (int, error) {
 	}
 }
 
-// begins reports whether an element has a name.
+// begins reports whether b starts an element with that name.
 func begins(b []byte, name string) bool {
 	return len(b) > len(name)+1 && b[0] == '<' && string(b[1:1+len(name)]) == name && (b[1+len(name)] == ' ' || b[1+len(name)] == '/' || b[1+len(name)] == '>')
 }
@@ -168,7 +168,7 @@ func (p *xmpp) element(f *fleet, i int, b []byte) error {
 	case begins(b, "a"):
 		return p.ack(f, i, b)
 	case begins(b, "r"):
-		p.say(f, i, fmt.Appendf(p.text[:0], "<a xmlns='%s' h='%d'/>", xmppStreamMgt, c.handled))
+		p.write(f, i, fmt.Appendf(p.text[:0], "<a xmlns='%s' h='%d'/>", xmppStreamMgt, c.handled))
 		return nil
 	case begins(b, "presence"):
 		c.handled++
@@ -189,16 +189,16 @@ func (p *xmpp) greet(f *fleet, i int, b []byte) error {
 	case *step == xmppFeatures && begins(b, "stream:features"):
 		*step = xmppSuccess
 		secret := base64.StdEncoding.EncodeToString([]byte("\x00" + user(i) + "\x00" + xmppPassword))
-		p.say(f, i, []byte("<auth xmlns='urn:ietf:params:xml:ns:xmpp-sasl' mechanism='PLAIN'>"+secret+"</auth>"))
+		p.write(f, i, []byte("<auth xmlns='urn:ietf:params:xml:ns:xmpp-sasl' mechanism='PLAIN'>"+secret+"</auth>"))
 	case *step == xmppSuccess && begins(b, "success"):
 		*step = xmppAgain
 		p.open(f, i)
 	case *step == xmppAgain && begins(b, "stream:features"):
 		*step = xmppBound
-		p.say(f, i, []byte("<iq xmlns='jabber:client' type='set' id='bind'><bind xmlns='urn:ietf:params:xml:ns:xmpp-bind'><resource>"+xmppResource+"</resource></bind></iq>"))
+		p.write(f, i, []byte("<iq xmlns='jabber:client' type='set' id='bind'><bind xmlns='urn:ietf:params:xml:ns:xmpp-bind'><resource>"+xmppResource+"</resource></bind></iq>"))
 	case *step == xmppBound && begins(b, "iq") && bytes.Equal(attribute(b, "type"), []byte("result")):
 		*step = xmppEnabled
-		p.say(f, i, []byte("<enable xmlns='"+xmppStreamMgt+"'/>"))
+		p.write(f, i, []byte("<enable xmlns='"+xmppStreamMgt+"'/>"))
 	case *step == xmppEnabled && begins(b, "enabled"):
 		*step = xmppPresent
 		p.conns[i] = xmppConn{}
@@ -243,7 +243,7 @@ func (p *xmpp) message(f *fleet, i int, b []byte) error {
 	}
 	at := bytes.Index(b, bodyFrom)
 	if bytes.Equal(attribute(b, "type"), []byte("error")) {
-		// The server gives a message back: it was taken, and is now refused.
+		// The server bounced a message that it had accepted.
 		if at >= 0 {
 			if _, number, ok := parseKey(b[at+len(bodyFrom):], f.tag); ok {
 				f.returned(i, number, string(b))

@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// spot is one place in a body.
+// spot is one position in a request body.
 type spot struct {
 	path   string // as errors name it: to.user, payloads[1].device
 	value  *Value
@@ -31,13 +31,13 @@ func spots(v *Value, at spot) []spot {
 	return list
 }
 
-// damage is a way to break a body in one place. It is false where it cannot.
+// damage is a way to make a body invalid at one spot. It reports false if it does not apply there.
 type damage struct {
 	name string
 	do   func(t *rapid.T, r *Request, at spot) bool
 }
 
-// Damaged draws a request that is sound but for one place.
+// Damaged draws a request that is valid except in one place.
 func (s *Spec) Damaged(t *rapid.T, c *Call, pools Pools) *Request {
 	r := s.Sound(t, c, pools)
 	ways := slices.Clone(parameterDamages)
@@ -51,19 +51,19 @@ func (s *Spec) Damaged(t *rapid.T, c *Call, pools Pools) *Request {
 		at = rapid.SampledFrom(spots(r.Body, spot{value: r.Body})).Draw(t, "spot")
 	}
 	if !way.do(t, r, at) {
-		return r // sound, then
+		return r // still valid
 	}
 	r.Fault = way.name
 	return r
 }
 
-// How draws are shown.
+// GoString is how rapid prints a drawn call.
 func (c *Call) GoString() string  { return c.Name }
 func (d damage) GoString() string { return d.name }
 func (s spot) GoString() string   { return s.path }
 
-// values of another type than anything there is in the document's bodies.
-var strangers = map[string][]string{
+// wrongTypes lists, for each type in the spec's bodies, values of other types.
+var wrongTypes = map[string][]string{
 	// Not 7: protobuf's JSON mapping reads an enum by its number as well.
 	"string": {`true`, `{}`, `[]`, `-1`, `1.5`, `1e400`},
 	"number": {`true`, `{}`, `[]`, `"x"`, `1.5`, `-1`, `1e400`, `99999999999999999999999`, `""`, `" 1"`, `"1x"`},
@@ -93,7 +93,7 @@ var bodyDamages = []damage{
 		if at.name == "seq" {
 			kind = "number" // which may be written as a string
 		}
-		*at.value = Value{Raw: rapid.SampledFrom(strangers[kind]).Draw(t, "instead")}
+		*at.value = Value{Raw: rapid.SampledFrom(wrongTypes[kind]).Draw(t, "instead")}
 		r.Field = at.path
 		return true
 	}},
@@ -120,7 +120,7 @@ var bodyDamages = []damage{
 			return false
 		}
 		at.parent.Members = slices.DeleteFunc(at.parent.Members, func(m Member) bool { return m.Name == at.name })
-		return true // perhaps it was not needed
+		return true // it may have been optional
 	}},
 	{"null", func(_ *rapid.T, _ *Request, at spot) bool {
 		if at.parent == nil || at.name == "" {
@@ -135,15 +135,15 @@ var bodyDamages = []damage{
 		}
 		n := rapid.SampledFrom([]int{65, 129, 257, 513, 2000, 70_000}).Draw(t, "length")
 		*at.value = *String(strings.Repeat(rapid.SampledFrom([]string{"x", "ß", "😀", "\x00"}).Draw(t, "of"), n))
-		return true // perhaps it may be so long
+		return true // the length may be allowed
 	}},
 	{"an awkward string", func(t *rapid.T, _ *Request, at spot) bool {
-		// An empty id is one that is left out.
+		// An empty id counts as absent.
 		if kindOf(at.value) != "string" || at.name == "id" || at.name == "replyTo" {
 			return false
 		}
 		*at.value = *String(rapid.SampledFrom(awkward).Draw(t, "string"))
-		return true // perhaps it is none here
+		return true // it may be valid here
 	}},
 	{"no UTF-8", func(t *rapid.T, r *Request, at spot) bool {
 		if kindOf(at.value) != "string" {
@@ -177,7 +177,7 @@ var bodyDamages = []damage{
 	}},
 }
 
-// textDamages are done to the body as text.
+// textDamages are applied to the serialized body.
 var textDamages = []damage{
 	{"no JSON", func(t *rapid.T, r *Request, _ spot) bool {
 		text := r.Body.String()
@@ -187,7 +187,7 @@ var textDamages = []damage{
 			strings.Repeat("[", 200_000), strings.Repeat(`{"a":`, 100_000), "/* */" + text,
 		}).Draw(t, "text")
 		r.Field = "body"
-		if r.Text == text { // of {} there is little to replace
+		if r.Text == text { // {} has nothing to replace
 			r.Text, r.Field = "", ""
 			return false
 		}
@@ -204,7 +204,7 @@ var textDamages = []damage{
 		}).Draw(t, "types") {
 			r.Header = append(r.Header, [2]string{"Content-Type", v})
 		}
-		r.Header = append(r.Header, [2]string{"Origin", "https://a.example"}) // a page's; from others it may be anything
+		r.Header = append(r.Header, [2]string{"Origin", "https://a.example"}) // as a browser sends it; other clients may send anything
 		r.Field = "Content-Type"
 		return true
 	}},
@@ -253,5 +253,5 @@ var parameterDamages = []damage{
 	}},
 }
 
-// dropped as a header's value keeps whoever sends the request from adding it.
+// dropped is a header value that tells the sender to omit the header.
 const dropped = "\x00dropped"

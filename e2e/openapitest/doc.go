@@ -1,12 +1,10 @@
-// Package openapitest holds exchanges with a running server to
-// docs/openapi.yaml, and makes requests from it: sound ones, and ones that are
-// broken in one place.
+// Package openapitest checks HTTP exchanges with a running server against docs/openapi.yaml. It
+// also generates requests from that spec: valid ones, and ones that are invalid in one place.
 //
-// The document is read as a stranger's tool reads it, by kin-openapi, and then
-// more strictly than a client should: a member of an answer that the document
-// does not have is a fault, and so is a status that the call does not list,
-// default or not. Beside the schemas stand the rules that the document gives
-// in words, because no schema can say them; see Broken.
+// The spec is read with kin-openapi, as a third-party tool would read it, and is then applied more
+// strictly than a client should. A response member that the spec does not list is an error, and so
+// is a status that the call does not list, even if it has a default response. The package also
+// checks the rules that the spec gives in prose because no schema can express them; see Broken.
 //
-// The package imports nothing of ours: it knows what the document says.
+// The package imports no other Rookery package, so it knows only what the spec states.
 package openapitest

@@ -12,8 +12,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Request is one to be sent. The body's Value is kept beside its text, so that
-// it can be broken in one place.
+// Request is a request to send. It keeps the body as a Value as well as text, so that one place in
+// it can be made invalid.
 type Request struct {
 	Call   *Call
 	Method string
@@ -23,8 +23,8 @@ type Request struct {
 	Body   *Value
 	Text   string // the body as sent; Body's where Body is given
 
-	// Fault is what was done to it; Field what an answer has to name. Both are
-	// empty where the request is sound.
+	// Fault describes how the request was made invalid, and Field is the field that the error
+	// response must name. Both are empty for a valid request.
 	Fault, Field string
 }
 
@@ -40,13 +40,12 @@ func (r *Request) Target() string {
 	return r.Path + "?" + strings.Join(parts, "&")
 }
 
-// Pools are the values that mean something to the server: without them every
-// request would be about users that do not exist. By the name of a parameter
-// or member, "call.name" before "name".
+// Pools holds values that the server knows. Without them, every request would refer to users that
+// do not exist. The key is the name of a parameter or member; "call.name" takes precedence over
+// "name".
 type Pools map[string][]string
 
-// One in five values is drawn from the schema all the same, but for those
-// whose name has a ! before it.
+// One value in five is still drawn from the schema, unless the key starts with "!".
 func (p Pools) draw(t *rapid.T, call, name string) (string, bool) {
 	list, always := p["!"+name]
 	if !always {
@@ -61,7 +60,7 @@ func (p Pools) draw(t *rapid.T, call, name string) (string, bool) {
 	return rapid.SampledFrom(list).Draw(t, name), true
 }
 
-// Sound draws a request that fits the document.
+// Sound draws a request that is valid under the spec.
 func (s *Spec) Sound(t *rapid.T, c *Call, pools Pools) *Request {
 	r := &Request{Call: c, Method: c.Method}
 	segments := slices.Clone(c.segments)
@@ -92,8 +91,8 @@ func (s *Spec) Sound(t *rapid.T, c *Call, pools Pools) *Request {
 	return r
 }
 
-// identify: the id of a message stands in the body, in the header, or the same
-// in both. No schema can say so.
+// identify puts a message's id in the body, in the header, or in both. No schema can express that
+// rule.
 func (r *Request) identify(t *rapid.T) {
 	const name = "Idempotency-Key"
 	if r.Body == nil || !slices.ContainsFunc(r.Call.Parameters(), func(p *openapi3.Parameter) bool { return p.Name == name }) {
@@ -160,8 +159,8 @@ func (s *Spec) value(t *rapid.T, c *Call, name string, schema *openapi3.Schema, 
 	}
 }
 
-// object has what is required, and of the rest what is drawn; what depends on
-// each other comes together.
+// object draws the required members and some optional ones. Members that depend on each other
+// appear together.
 func (s *Spec) object(t *rapid.T, c *Call, schema *openapi3.Schema, pools Pools) *Value {
 	v := &Value{Kind: Object}
 	var names []string
@@ -186,7 +185,7 @@ func unquote(raw string) (string, bool) {
 	return text, err == nil
 }
 
-// scalar is the text as the schema wants it: a number where one is wanted.
+// scalar converts text to the schema's type: a number if the schema requires one.
 func scalar(text string, schema *openapi3.Schema) *Value {
 	if schema.Type.Is("integer") || schema.Type.Is("boolean") {
 		return &Value{Raw: text}
@@ -197,8 +196,8 @@ func scalar(text string, schema *openapi3.Schema) *Value {
 // awkward strings, all of them UTF-8.
 var awkward = []string{"", " ", "\x00", "\u202e", "e\u0301", "😀", "ß", "\ufeff", "\u2028", "'; --", "<b>", "%00", "null", "\r\n", `\`, `"`, "\x7f", "\U0010FFFF"}
 
-// str draws a string: by its pattern, or within its bounds in bytes, the
-// bounds themselves more often than chance would.
+// str draws a string that matches the schema's pattern or its length limits in bytes. It favours
+// the limits themselves.
 func (s *Spec) str(t *rapid.T, name string, schema *openapi3.Schema) string {
 	fits := func(text string) bool { return s.Fits(schema, text) == nil }
 	switch {

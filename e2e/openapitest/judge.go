@@ -19,7 +19,7 @@ import (
 	"github.com/getkin/kin-openapi/openapi3filter"
 )
 
-// Exchange is one request and its answer.
+// Exchange is one request and its response.
 type Exchange struct {
 	Method string
 	Target string // path and query, as sent
@@ -31,7 +31,7 @@ type Exchange struct {
 	Answer       []byte
 }
 
-// Problem is what an error says.
+// Problem is the body of an error response.
 type Problem struct {
 	Status       int    `json:"status"`
 	Code         string `json:"code"`
@@ -41,7 +41,7 @@ type Problem struct {
 	RetryAfterMs int    `json:"retryAfterMs"`
 }
 
-// Problem reads the answer as one; it is false where it is none.
+// Problem decodes the response as a Problem, and reports whether it is one.
 func (x *Exchange) Problem() (p Problem, ok bool) {
 	err := json.Unmarshal(x.Answer, &p)
 	return p, err == nil && x.Status >= http.StatusBadRequest
@@ -68,14 +68,14 @@ func shorten(b []byte) string {
 	return fmt.Sprintf("%q", b)
 }
 
-// Call that the exchange is about, or nil.
+// CallOf returns the call that the exchange belongs to, or nil.
 func (s *Spec) CallOf(x *Exchange) *Call {
 	path, _, _ := strings.Cut(x.Target, "?")
 	call, _, _ := s.find(x.Method, path)
 	return call
 }
 
-// Judge returns everything in which the exchange departs from the document.
+// Judge returns every way in which the exchange violates the spec.
 func (s *Spec) Judge(ctx context.Context, x *Exchange) []error {
 	path, _, _ := strings.Cut(x.Target, "?")
 	call, params, methods := s.find(x.Method, path)
@@ -83,7 +83,7 @@ func (s *Spec) Judge(ctx context.Context, x *Exchange) []error {
 		return nil
 	}
 	if call == nil {
-		return s.judgeNowhere(x, methods)
+		return s.judgeUnknownRoute(x, methods)
 	}
 	faults := judgeHeader(x, call)
 	r, err := x.request(ctx)
@@ -99,7 +99,7 @@ func (s *Spec) Judge(ctx context.Context, x *Exchange) []error {
 	switch {
 	case x.Status < http.StatusMultipleChoices && broken != nil:
 		faults = append(faults, fmt.Errorf("accepted, though it does not fit: %w", broken))
-	case isProblem && p.Code == "invalid_argument" && broken == nil && !inWords(call, p, x):
+	case isProblem && p.Code == "invalid_argument" && broken == nil && !refusedByProse(call, p, x):
 		faults = append(faults, fmt.Errorf("refused, though it fits: %s", p.Detail))
 	case isProblem && p.Code == "invalid_argument" && !namesField.MatchString(p.Detail):
 		faults = append(faults, fmt.Errorf("refused, but the detail names no field: %s", p.Detail))
@@ -107,19 +107,17 @@ func (s *Spec) Judge(ctx context.Context, x *Exchange) []error {
 	return faults
 }
 
-// preflight is a browser's question of CORS that is answered; it is about a
-// call and none itself.
+// preflight reports whether the exchange is an answered CORS preflight, which is not itself a call.
 func preflight(x *Exchange) bool {
 	return x.Method == http.MethodOptions && x.Header.Get("Access-Control-Request-Method") != "" && x.Header.Get("Origin") != "" &&
 		x.Status == http.StatusNoContent && len(x.Answer) == 0
 }
 
-// namesField: every refusal begins with what is at fault. A name that is not
-// a plain one is quoted.
+// namesField matches the field name that must begin every rejection. Unusual names are quoted.
 var namesField = regexp.MustCompile(`^([\pL_][\w-]*(\[\d+\])?(\.[\w-]+(\[\d+\])?)*(\.?"[^\n]*"(\.\.\.)?)?|"[^\n]*"(\.\.\.)?|a field's name)(:| is nested deeper)`)
 
-// inWords: what calls refuse for reasons that stand beside the schema.
-func inWords(c *Call, p Problem, x *Exchange) bool {
+// refusedByProse reports whether the rejection follows from a rule that the spec gives in prose.
+func refusedByProse(c *Call, p Problem, x *Exchange) bool {
 	allowed := map[string][]string{
 		"send": {
 			"id: is not the Idempotency-Key",                  // "where `id` is given as well, the same"
@@ -127,7 +125,7 @@ func inWords(c *Call, p Problem, x *Exchange) bool {
 			"the nil UUID", "Idempotency-Key: is given twice", // one header, one value
 			"id: must be a UUID such as 01935b3e-6f2c-7a4e-9d1b-", // in neither place
 		},
-		// A token of an outside issuer's would stand for them.
+		// A token from an external identity provider could replace these fields.
 		"login":        {"user: must not be empty", "password: must be given"},
 		"renewToken":   {"user: must not be empty", "password: must be given"},
 		"ack":          {"seq: it is beyond"},
@@ -140,8 +138,8 @@ func inWords(c *Call, p Problem, x *Exchange) bool {
 	return slices.ContainsFunc(allowed[c.Name], func(text string) bool { return strings.Contains(p.Detail, text) })
 }
 
-// judgeNowhere: no call has this path, or this method of it.
-func (s *Spec) judgeNowhere(x *Exchange, methods []string) []error {
+// judgeUnknownRoute checks the response to a path or method that the spec does not have.
+func (s *Spec) judgeUnknownRoute(x *Exchange, methods []string) []error {
 	faults := judgeHeader(x, nil)
 	want := http.StatusNotFound
 	if len(methods) > 0 {
@@ -176,8 +174,7 @@ func (s *Spec) judgeNowhere(x *Exchange, methods []string) []error {
 	return faults
 }
 
-// request is the exchange's, for openapi3filter. Members that are null are
-// left out.
+// request rebuilds the exchange's request for openapi3filter, without null members.
 func (x *Exchange) request(ctx context.Context) (*http.Request, error) {
 	body := x.Body
 	if v, err := strict(body); err == nil && bytes.Contains(body, []byte("null")) {
@@ -198,7 +195,7 @@ func (x *Exchange) request(ctx context.Context) (*http.Request, error) {
 	return r, nil
 }
 
-// Broken says in which way the request does not fit the document, or nil.
+// Broken returns how the request violates the spec, or nil.
 func (s *Spec) Broken(ctx context.Context, x *Exchange) error {
 	path, _, _ := strings.Cut(x.Target, "?")
 	call, params, _ := s.find(x.Method, path)
@@ -219,7 +216,7 @@ func (s *Spec) broken(x *Exchange, in *openapi3filter.RequestValidationInput) er
 	if err := openapi3filter.ValidateRequest(in.Request.Context(), in); err != nil {
 		return err
 	}
-	// What a schema cannot say.
+	// Rules that a schema cannot express.
 	if in.Route.Operation.RequestBody != nil && len(x.Body) > 0 {
 		if _, err := strict(x.Body); err != nil {
 			return fmt.Errorf("body: %w", err)
@@ -231,7 +228,7 @@ func (s *Spec) broken(x *Exchange, in *openapi3filter.RequestValidationInput) er
 	return unknownQuery(in)
 }
 
-// unknownQuery: calls that have parameters in the query refuse others.
+// unknownQuery applies the rule that a call with query parameters rejects unknown ones.
 func unknownQuery(in *openapi3filter.RequestValidationInput) error {
 	known := map[string]bool{}
 	for _, p := range in.Route.Operation.Parameters {
@@ -264,10 +261,10 @@ func mediaType(h http.Header) error {
 	return nil
 }
 
-// judgeAnswer holds status, headers and body to the call.
+// judgeAnswer checks the status, headers and body against the call.
 func (s *Spec) judgeAnswer(ctx context.Context, x *Exchange, c *Call, in *openapi3filter.RequestValidationInput) error {
 	if !slices.Contains(c.Statuses(), x.Status) {
-		return fmt.Errorf("status %d, of which %s says nothing", x.Status, c.Name)
+		return fmt.Errorf("status %d is not listed for %s", x.Status, c.Name)
 	}
 	content := c.Op.Responses.Status(x.Status).Value.Content
 	if len(content) == 0 || x.Method == http.MethodHead {
@@ -277,7 +274,7 @@ func (s *Spec) judgeAnswer(ctx context.Context, x *Exchange, c *Call, in *openap
 		return nil
 	}
 	if _, streams := content[stream]; streams && x.Status == http.StatusOK {
-		// It has no end that could be waited for; what is in it is the frames' affair.
+		// A stream has no end to wait for, and the frame tests check its content.
 		if got := x.AnswerHeader.Get("Content-Type"); got != stream {
 			return fmt.Errorf("a stream as %q", got)
 		}
@@ -297,12 +294,12 @@ var headers = []string{
 	"Vary", "Access-Control-Allow-Origin", "Access-Control-Expose-Headers", "Access-Control-Allow-Credentials",
 }
 
-// particular headers belong to a status, whichever call it is of.
-var particular = map[string][]int{
+// statusHeaders are allowed with certain statuses, for any call.
+var statusHeaders = map[string][]int{
 	"Allow": {405}, "Upgrade": {101}, "Sec-Websocket-Accept": {101}, "Sec-Websocket-Protocol": {101},
 }
 
-// judgeHeader: what holds for all answers. The call may describe more.
+// judgeHeader checks the rules for all responses. The call may describe further headers.
 func judgeHeader(x *Exchange, call *Call) (faults []error) {
 	described := map[string]bool{}
 	if call != nil {
@@ -314,7 +311,7 @@ func judgeHeader(x *Exchange, call *Call) (faults []error) {
 	}
 	for name := range x.AnswerHeader {
 		name = textproto.CanonicalMIMEHeaderKey(name)
-		if !slices.Contains(headers, name) && !slices.Contains(particular[name], x.Status) && !described[name] {
+		if !slices.Contains(headers, name) && !slices.Contains(statusHeaders[name], x.Status) && !described[name] {
 			faults = append(faults, fmt.Errorf("header %s: %q was not to be expected", name, x.AnswerHeader.Get(name)))
 		}
 	}

@@ -16,7 +16,7 @@ func spec(t *testing.T) *Spec {
 	return s
 }
 
-// sound is an exchange as the document wants it, with what a test changes.
+// sound returns a valid exchange with the test's changes applied.
 func sound(change ...func(*Exchange)) *Exchange {
 	x := &Exchange{
 		Method: "POST", Target: "/v1/messages", Status: 200,
@@ -34,7 +34,7 @@ func sound(change ...func(*Exchange)) *Exchange {
 func body(text string) func(*Exchange)   { return func(x *Exchange) { x.Body = []byte(text) } }
 func answer(text string) func(*Exchange) { return func(x *Exchange) { x.Answer = []byte(text) } }
 
-// problem is an answer that is an error.
+// problem makes the response an error.
 func problem(status int, code, detail string) func(*Exchange) {
 	return func(x *Exchange) {
 		x.Status = status
@@ -51,8 +51,8 @@ func list(target string) func(*Exchange) {
 	}
 }
 
-// A judge that finds nothing looks just like a server without fault: each
-// rule against an exchange that breaks it.
+// A checker that finds nothing is indistinguishable from a correct server, so each rule is tested
+// with an exchange that violates it.
 func TestJudge(t *testing.T) {
 	s := spec(t)
 	for name, c := range map[string]struct {
@@ -114,7 +114,7 @@ func TestJudge(t *testing.T) {
 			got := errors.Join(s.Judge(t.Context(), c.x)...)
 			switch {
 			case c.want == "" && got != nil:
-				t.Errorf("sound, but judged: %v", got)
+				t.Errorf("valid, but reported: %v", got)
 			case c.want != "" && (got == nil || !strings.Contains(got.Error(), c.want)):
 				t.Errorf("want a fault with %q, got %v", c.want, got)
 			}
@@ -122,11 +122,11 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-func TestHalves(t *testing.T) {
+func TestLoneSurrogates(t *testing.T) {
 	for text, want := range map[string]bool{
 		`"\ud83d\ude00"`: false, `"\ud83d"`: true, `"\ude00"`: true, `"\\ud83d"`: false, `"\ud83d\\ude00"`: true, `"\u00e4\n"`: false, `"\ud83d\ud83d"`: true,
 	} {
-		if got := halves([]byte(text)); got != want {
+		if got := hasLoneSurrogate([]byte(text)); got != want {
 			t.Errorf("%s: %v", text, got)
 		}
 	}

@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// Line sends requests as they stand, byte for byte, on a connection that it
-// keeps while it can. It is for one goroutine.
+// Line sends requests byte for byte, and reuses its connection where it can. It is not safe for
+// concurrent use.
 type Line struct {
 	Address  string
 	Patience time.Duration // for an answer, from the last byte of the request
@@ -26,7 +26,7 @@ type Line struct {
 // Close ends the connection, if there is one.
 func (l *Line) Close() {
 	if l.conn != nil {
-		_ = l.conn.Close() // what was wanted of it is here
+		_ = l.conn.Close() // the response has been read
 		l.conn = nil
 	}
 }
@@ -43,7 +43,7 @@ func (l *Line) dial() error {
 	return nil
 }
 
-// Text is the request with the token, where it has none of its own.
+// Text serializes the request, adding the token unless the request has its own.
 func (l *Line) Text(r *Request, token string) []byte {
 	text, _ := l.write(r, token)
 	return text
@@ -85,7 +85,7 @@ func (l *Line) Exchange(r *Request, token string) (*Exchange, error) {
 	text, x := l.write(r, token)
 	for again := l.conn != nil; ; again = false {
 		err := l.exchange(text, x)
-		// A connection that had been kept may have been closed meanwhile.
+		// The server may have closed the reused connection.
 		if err == nil || !again || errors.Is(err, ErrSilent) {
 			return x, err
 		}
@@ -96,8 +96,7 @@ func has(header [][2]string, name string) bool {
 	return slices.ContainsFunc(header, func(h [2]string) bool { return h[0] == name })
 }
 
-// Raw sends bytes on a connection of their own, and takes them for a request
-// of that method when it reads the answer.
+// Raw sends bytes on a new connection, and reads the response as one to the given method.
 func (l *Line) Raw(text []byte, method string, then After) (*Exchange, error) {
 	l.Close()
 	defer l.Close()
@@ -115,23 +114,23 @@ func (l *Line) Raw(text []byte, method string, then After) (*Exchange, error) {
 	}()
 	err := l.read(x)
 	l.conn.Close()
-	// Writing may have failed: who answers early need not read the rest.
+	// The write may have failed: a server that responds early need not read the rest.
 	if wrote := <-written; wrote != nil && x.Status == 0 && err == nil {
 		err = wrote
 	}
 	return x, err
 }
 
-// After is what follows the last byte.
+// After is what the client does after it has sent the last byte.
 type After uint8
 
-// The ways to go on.
+// The values of After.
 const (
 	Wait After = iota
 	HangUp
 )
 
-// ErrSilent says that Patience has ended.
+// ErrSilent means that no response arrived in time.
 var ErrSilent = errors.New("no answer in time")
 
 func (l *Line) exchange(text []byte, x *Exchange) error {
@@ -154,7 +153,7 @@ func (l *Line) exchange(text []byte, x *Exchange) error {
 	return err
 }
 
-// open says that the answer has no end to wait for.
+// open reports whether the response has no end to wait for.
 func (x *Exchange) open() bool {
 	return x.Status == http.StatusSwitchingProtocols || x.AnswerHeader.Get("Content-Type") == stream
 }

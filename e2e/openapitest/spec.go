@@ -16,7 +16,7 @@ import (
 	"github.com/getkin/kin-openapi/routers"
 )
 
-// Spec is the document.
+// Spec is the OpenAPI document.
 type Spec struct {
 	doc     *openapi3.T
 	Calls   []*Call // by path and method
@@ -47,7 +47,7 @@ func Load(ctx context.Context, file string) (*Spec, error) {
 	s := &Spec{doc: doc, formats: map[string]openapi3.StringFormatValidator{}}
 	err = doc.WalkSchemas(func(at string, schema *openapi3.SchemaRef) error {
 		v := schema.Value
-		// A part of an allOf speaks of some members and leaves the rest to others.
+		// A part of an allOf describes only some members, so it must stay open.
 		if v.Type.Is("object") && v.AdditionalProperties.Has == nil && v.AdditionalProperties.Schema == nil {
 			no := false
 			v.AdditionalProperties.Has = &no
@@ -71,7 +71,7 @@ func (s *Spec) addFormat(at, format string) error {
 	var low, high int
 	switch {
 	case format == "", format == "date-time", format == "int64", format == "uri", format == "uuid":
-		return nil // kin-openapi's own, or a pattern stands beside it
+		return nil // built into kin-openapi, or the schema also has a pattern
 	case format == "uint64":
 		s.formats[format] = openapi3.NewCallbackValidator(number64)
 		return nil
@@ -191,7 +191,7 @@ func (c *Call) match(path string) (map[string]string, bool) {
 	return params, true
 }
 
-// dots are a path's own business, unless they are escaped.
+// dots reports whether a segment is a dot segment, which belongs to the path syntax unless escaped.
 func dots(segment string) bool { return segment == "." || segment == ".." }
 
 var errNoToken = errors.New("no bearer token")
@@ -204,7 +204,7 @@ func (s *Spec) input(r *http.Request, c *Call, params map[string]string) *openap
 		Options: &openapi3filter.Options{
 			IncludeResponseStatus: true,
 			SkipSettingDefaults:   true,
-			// Whether the token is any good is for the server to say.
+			// Only the server can tell whether the token is valid.
 			AuthenticationFunc: func(_ context.Context, in *openapi3filter.AuthenticationInput) error {
 				if token, ok := strings.CutPrefix(in.RequestValidationInput.Request.Header.Get("Authorization"), "Bearer "); !ok || token == "" {
 					return errNoToken
@@ -220,7 +220,7 @@ func (s *Spec) options() []openapi3.SchemaValidationOption {
 	return []openapi3.SchemaValidationOption{openapi3.WithStringFormatValidators(s.formats)}
 }
 
-// Fits says whether a JSON value fits a schema of the document.
+// Fits validates a JSON value against a schema of the spec.
 func (s *Spec) Fits(schema *openapi3.Schema, value any) error {
 	return schema.VisitJSON(value, append(s.options(), openapi3.EnableJSONSchema2020())...)
 }

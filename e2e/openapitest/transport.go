@@ -9,8 +9,7 @@ import (
 	"sync"
 )
 
-// Witness sees exchanges, judges them and remembers which answers of which
-// calls there were.
+// Witness checks exchanges against the spec, and records which statuses each call has returned.
 type Witness struct {
 	// immutable
 	Spec   *Spec
@@ -20,12 +19,12 @@ type Witness struct {
 	seen map[string]map[int]int
 }
 
-// NewWitness tells report of every exchange that departs from the document.
+// NewWitness returns a Witness that calls report for every exchange that violates the spec.
 func NewWitness(s *Spec, report func(x *Exchange, faults []error)) *Witness {
 	return &Witness{Spec: s, Report: report, seen: map[string]map[int]int{}}
 }
 
-// See judges an exchange.
+// See checks and records an exchange.
 func (w *Witness) See(r *http.Request, x *Exchange) {
 	if faults := w.Spec.Judge(r.Context(), x); len(faults) > 0 {
 		w.Report(x, faults)
@@ -42,14 +41,14 @@ func (w *Witness) See(r *http.Request, x *Exchange) {
 	w.seen[call.Name][x.Status]++
 }
 
-// Seen is how often the call was answered so.
+// Seen returns how often the call returned that status.
 func (w *Witness) Seen(call string, status int) int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.seen[call][status]
 }
 
-// Missing lists the answers of the document that were never seen.
+// Missing lists the responses in the spec that were never seen.
 func (w *Witness) Missing() (list []string) {
 	for _, c := range w.Spec.Calls {
 		for _, status := range c.Statuses() {
@@ -62,7 +61,7 @@ func (w *Witness) Missing() (list []string) {
 	return list
 }
 
-// Through is a RoundTripper that shows the witness what goes through it.
+// Through returns a RoundTripper that passes every exchange to the witness.
 func (w *Witness) Through(base http.RoundTripper) http.RoundTripper { return &through{w, base} }
 
 type through struct {

@@ -36,10 +36,10 @@ const (
 	Array
 )
 
-// String is a scalar that says text.
+// String returns a JSON string.
 func String(text string) *Value {
 	raw, err := json.Marshal(text)
-	if err != nil { // cannot be: it is a string
+	if err != nil { // cannot happen for a string
 		return &Value{}
 	}
 	return &Value{Raw: string(raw)}
@@ -115,7 +115,7 @@ func (v *Value) write(b *strings.Builder) {
 	}
 }
 
-// What the document says in words of every body.
+// depth is the nesting limit that the spec gives in prose for every body.
 const depth = 32
 
 var errTwice = errors.New("a member is given twice")
@@ -127,7 +127,7 @@ func strict(data []byte) (map[string]any, error) {
 	switch {
 	case !utf8.Valid(data):
 		return nil, errors.New("not UTF-8")
-	case halves(data):
+	case hasLoneSurrogate(data):
 		return nil, errors.New("half of a surrogate pair")
 	}
 	dec := json.NewDecoder(bytes.NewReader(data))
@@ -193,8 +193,8 @@ func read(dec *json.Decoder, deeper int) (any, error) {
 	return list, nil
 }
 
-// halves says whether an escaped surrogate stands alone.
-func halves(data []byte) bool {
+// hasLoneSurrogate reports whether data has an unpaired escaped surrogate.
+func hasLoneSurrogate(data []byte) bool {
 	unit := func(i int) (uint64, bool) {
 		if i+6 > len(data) || data[i] != '\\' || data[i+1] != 'u' {
 			return 0, false

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// Each ban against the fault it is for: a rule that never fires looks just
-// like a house in order.
+// A rule that never fires is indistinguishable from clean code, so each ban is tested with a
+// violation.
 func TestBansFire(t *testing.T) {
 	cases := []struct {
 		name, path, text string

@@ -1,9 +1,8 @@
-// Package lint holds no code, only tests that read the repository's Go files
-// and keep the house rules that a compiler cannot: which folder imports what,
-// which engine is known to one folder only, and a few habits that cost others
-// dearly. Every ban stands in a table with its reason and with what to do
-// instead, and the failure prints both.
+// Package lint has only tests. They read the repository's Go files and enforce rules that the
+// compiler cannot: which folder may import what, which dependencies are confined to one folder, and
+// a few banned practices. Each ban is listed in a table with its reason and the alternative, and a
+// failure prints both.
 //
-// The files are parsed, not loaded: so files of every operating system and
-// every build tag are judged, and no dependency has to be there.
+// The files are parsed but not type-checked, so the tests cover every operating system and build
+// tag, and need no dependencies.
 package lint

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// banned standard packages: where they may not be imported, and what instead.
+// banned lists standard packages, where they may not be imported, and what to use instead.
 var banned = []struct {
 	prefix  string
 	applies func(*source) bool
@@ -68,7 +68,7 @@ func checkStdlib(s *source, p string) []string {
 	return nil
 }
 
-// checkHabits returns what a file does against the rules, its imports aside.
+// checkHabits returns a file's violations, other than its imports.
 func checkHabits(s *source) []string {
 	var faults []string
 	report := func(n ast.Node, format string, args ...any) {

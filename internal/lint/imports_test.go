@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// direction says what of ours a folder may import. The folder itself is
-// always allowed; the first row that matches rules.
+// direction lists the Rookery packages that a folder may import. The folder itself is always
+// allowed, and the first matching row applies.
 type direction struct {
 	folder string
 	may    []string
@@ -31,8 +31,7 @@ var directions = []direction{
 	{"examples", nil, "examples are clients without any code of ours"},
 }
 
-// bridges are the imports across folders that the table above forbids and
-// that are wanted all the same, each with its reason.
+// bridges are the exceptions to the table above, each with its reason.
 var bridges = []struct{ from, to, why string }{
 	{"cluster/shard", "persistence/raftlog", "the Raft loop hands whole updates and checkpoints to the log; copying its types would only rename them"},
 	{"client", "internal/atomicfile", "the file store replaces its file as the commands do, and that package pulls in no server code"},
@@ -43,9 +42,8 @@ var bridges = []struct{ from, to, why string }{
 // import proto, internal and each other.
 var cores = []string{"actors/actor", "actors/dedup", "actors/ranges", "actors/user", "actors/group", "client/internal/core", "cluster/placement", "persistence/mailbox", "cmd/rookery/chat/plain", "cmd/rookery/chat/talk", "cmd/rookery/chat/screen"}
 
-// confined third parties: prefix of the import path, the folders that may
-// know it, and why. Longest prefix rules. A third party that is not here may
-// not be imported at all.
+// confined lists third-party modules: an import path prefix, the folders that may import it, and
+// why. The longest prefix applies. An unlisted module may not be imported at all.
 var confined = []struct {
 	prefix  string
 	folders []string
@@ -96,7 +94,7 @@ func stdlib(p string) bool {
 	return !strings.Contains(first, ".")
 }
 
-// checkImports returns what a file imports against the rules.
+// checkImports returns a file's forbidden imports.
 func checkImports(s *source) []string {
 	var faults []string
 	for _, p := range s.imports() {
@@ -168,7 +166,7 @@ func TestImports(t *testing.T) {
 	}
 }
 
-// A dependency without its reason is one that nobody can drop.
+// A dependency is hard to remove unless its reason is recorded.
 func TestEveryDependencyIsExplained(t *testing.T) {
 	mod, err := os.ReadFile("../../go.mod")
 	if err != nil {

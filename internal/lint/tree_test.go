@@ -37,7 +37,7 @@ func (s *source) imports() []string {
 	return paths
 }
 
-// at is where a node stands, for people.
+// at formats a node's position.
 func (s *source) at(n ast.Node) string {
 	pos := s.fset.Position(n.Pos())
 	return s.path + ":" + strconv.Itoa(pos.Line)
@@ -92,7 +92,7 @@ func parseSource(name string, text []byte) (*source, error) {
 	}, nil
 }
 
-// skipped are folders that hold no code of ours, or none that is kept.
+// skipped are folders with no Rookery code, or none that is committed.
 var skipped = map[string]bool{"bin": true, "data": true, "zz": true, "testdata": true, "node_modules": true}
 
 // tree parses every Go file of the repository.

@@ -16,7 +16,7 @@ const (
 	ConnectTimeout = 2 * time.Second
 )
 
-// registerSubnets follow Newcomers.Subnet, and are used for registrations.
+// registerSubnets is how many subnets after NewClients.Subnet are used for registrations.
 const registerSubnets = 4
 
 // NewClients are honest clients that connect, send hello and disconnect, each from its own
