@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// agent is a process that lends somebody else's WebSocket library to the test.
+// agent is a child process through which the test uses a third-party WebSocket library.
 type agent struct {
 	t     *testing.T
 	name  string
@@ -84,25 +84,25 @@ func startAgent(t *testing.T, name string, command ...string) *agent {
 		a.listen(stdout)
 	}()
 	t.Cleanup(func() {
-		stdin.Close() // both end with their input
+		stdin.Close() // both agents exit at the end of their input
 		<-read
 		if err := cmd.Wait(); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 		if text, _ := os.ReadFile(stderr.Name()); t.Failed() && len(text) > 0 {
-			t.Logf("%s said:\n%s", name, text)
+			t.Logf("%s stderr:\n%s", name, text)
 		}
 		stderr.Close()
 	})
 	return a
 }
 
-// listen hands what the process says to whom it concerns.
+// listen dispatches the process's output to devices and pending HTTP calls.
 func (a *agent) listen(stdout io.Reader) {
 	lines := bufio.NewScanner(stdout)
 	lines.Buffer(nil, 4<<20)
 	for lines.Scan() {
-		var said struct {
+		var out struct {
 			Conn     string `json:"conn"`
 			Event    string `json:"event"`
 			Protocol string `json:"protocol"`
@@ -113,22 +113,22 @@ func (a *agent) listen(stdout io.Reader) {
 			Call     int    `json:"call"`
 			httpAnswer
 		}
-		if err := json.Unmarshal(lines.Bytes(), &said); err != nil {
-			a.t.Errorf("%s said %q: %v", a.name, lines.Text(), err)
+		if err := json.Unmarshal(lines.Bytes(), &out); err != nil {
+			a.t.Errorf("%s printed %q: %v", a.name, lines.Text(), err)
 			continue
 		}
 		a.mu.Lock()
-		d, answer := a.devices[said.Conn], a.answers[said.Call]
+		d, answer := a.devices[out.Conn], a.answers[out.Call]
 		a.mu.Unlock()
-		switch said.Event {
+		switch out.Event {
 		case "open":
-			d.opened(said.Conn, said.Protocol)
+			d.opened(out.Conn, out.Protocol)
 		case "message":
-			d.heard(said.Conn, said.Data, said.Binary)
+			d.received(out.Conn, out.Data, out.Binary)
 		case "close":
-			d.closed(said.Conn, said.Code, said.Reason)
+			d.closed(out.Conn, out.Code, out.Reason)
 		default:
-			answer <- said.httpAnswer
+			answer <- out.httpAnswer
 		}
 	}
 }
@@ -198,7 +198,7 @@ type device struct {
 	trace    []string
 	ref      int
 	stored   uint64 // what hello.acked says
-	highest  uint64 // highest seq heard
+	highest  uint64 // highest seq received
 }
 
 func (d *device) String() string { return fmt.Sprintf("%s/%d", d.user, d.n) }
@@ -223,7 +223,7 @@ func (a *agent) login(s *server, user, password, name string) *device {
 	return d
 }
 
-// twin is the same device a second time, as a copied token makes it.
+// twin returns a second client for the same device, as if its token had been copied.
 func (d *device) twin() *device {
 	return &device{agent: d.agent, user: d.user, n: d.n, token: d.token, changed: make(chan struct{})}
 }
@@ -238,8 +238,8 @@ func (d *device) note(format string, args ...any) {
 	d.trace = append(d.trace, fmt.Sprintf(format, args...))
 }
 
-// opened, heard and closed take what the agent says of a connection; what it
-// says of an earlier one no longer matters.
+// opened, received and closed handle the agent's events for a connection. Events of an earlier
+// connection are ignored.
 
 func (d *device) opened(conn, protocol string) {
 	d.mu.Lock()
@@ -252,7 +252,7 @@ func (d *device) opened(conn, protocol string) {
 	d.notifyLocked()
 }
 
-func (d *device) heard(conn, message string, binary bool) {
+func (d *device) received(conn, message string, binary bool) {
 	frames, err := parseFrames(message)
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -292,14 +292,14 @@ func (d *device) until(what string, ready func() bool) {
 		select {
 		case <-changed:
 		case <-deadline:
-			d.fail("waited in vain for %s", what)
+			d.fail("timed out waiting for %s", what)
 		}
 		d.mu.Lock()
 	}
 	d.mu.Unlock()
 }
 
-// fail ends the test and shows what this device said and heard.
+// fail ends the test and shows the frames that this device sent and received.
 func (d *device) fail(format string, args ...any) {
 	d.agent.t.Helper()
 	d.mu.Lock()
@@ -312,7 +312,7 @@ func (d *device) fail(format string, args ...any) {
 	d.agent.t.Fatalf("%s by %s: %s\n  %s", d, d.agent.name, fmt.Sprintf(format, args...), text)
 }
 
-// dial opens a connection and does not say hello.
+// dial opens a connection without sending hello.
 func (d *device) dial(s *server, protocols ...string) {
 	d.agent.t.Helper()
 	d.agent.mu.Lock()
@@ -327,7 +327,7 @@ func (d *device) dial(s *server, protocols ...string) {
 	d.until("the connection to open", func() bool { return d.open || d.code != 0 })
 }
 
-// connect opens a connection, says hello and returns the welcome.
+// connect opens a connection, sends hello and returns the welcome.
 func (d *device) connect(s *server) *welcomeFrame {
 	d.agent.t.Helper()
 	d.dial(s, "rookery.v1.json")
@@ -421,7 +421,7 @@ func (d *device) send(id, to, text string) *sentFrame {
 	return f.Sent
 }
 
-// refused says something and waits for its error.
+// refused sends a frame and waits for its error.
 func (d *device) refused(ref int, text, code, reason string) *errorFrame {
 	d.agent.t.Helper()
 	d.say(text)
@@ -432,13 +432,13 @@ func (d *device) refused(ref int, text, code, reason string) *errorFrame {
 	return f.Error
 }
 
-// ack says that everything up to seq is stored here.
+// ack acknowledges everything up to seq.
 func (d *device) ack(seq uint64) {
 	d.stored = seq
 	d.say(ackText(0, seq))
 }
 
-// barrier waits for everything the server had to say before a pong.
+// barrier sends a ping and waits for the pong, so that all earlier frames have arrived.
 func (d *device) barrier() {
 	d.agent.t.Helper()
 	ref := d.nextRef()
@@ -454,7 +454,7 @@ func (d *device) drained() uint64 {
 	return d.expect("drained", func(f *frame) bool { return f.Drained != nil }).Drained.Seq
 }
 
-// catchUp takes everything that has come so far for seen, and acks it.
+// catchUp discards and acks everything received so far.
 func (d *device) catchUp() {
 	d.agent.t.Helper()
 	d.barrier()
@@ -467,7 +467,7 @@ func (d *device) catchUp() {
 	}
 }
 
-// nothing fails where the inbox holds, after a barrier, a frame that matches.
+// nothing fails the test if, after a barrier, the inbox holds a matching frame.
 func (d *device) nothing(what string, match func(*frame) bool) {
 	d.agent.t.Helper()
 	d.barrier()

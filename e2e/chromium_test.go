@@ -41,7 +41,7 @@ func openPage(t *testing.T, address string) *page {
 		t.Fatal(err)
 	}
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // it starts many; they end together
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Chromium starts many processes; they are killed as a group
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +49,7 @@ func openPage(t *testing.T, address string) *page {
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 		_ = cmd.Wait()
 		if text, _ := os.ReadFile(log.Name()); t.Failed() {
-			t.Logf("chromium said:\n%s", text)
+			t.Logf("chromium output:\n%s", text)
 		}
 		log.Close()
 		// Its last processes may still write while the folder is removed.

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// waiting are the ids of all messages that wait for the device, and the last seq.
+// waiting returns the ids of all messages in the device's mailbox, and the last seq.
 func waiting(t *testing.T, device *rest) (ids []string, last uint64) {
 	t.Helper()
 	for end := false; !end; {
@@ -30,16 +30,15 @@ func waiting(t *testing.T, device *rest) (ids []string, last uint64) {
 			}
 		}
 		if end = page.End; !end && page.Next <= last {
-			t.Fatalf("a page after %d leads nowhere, and is not the last", last)
+			t.Fatalf("the page after %d makes no progress, but is not the last", last)
 		}
 		last = page.Next
 	}
 	return ids, last
 }
 
-// The clock of the node is set a day forward and back, and a day back and
-// forward, while devices talk: every promise holds, and what waits for somebody
-// who is away, an hour at most, has not expired after it.
+// The node's clock is set a day forward and a day back while devices send. Every guarantee holds,
+// and messages with a one-hour TTL that wait for an offline user do not expire.
 func TestClockIsSet(t *testing.T) {
 	rounds, seed := envInt(t, "E2E_CLOCK_ROUNDS", 1), envSeed(t)
 	const day = 24 * time.Hour
@@ -82,8 +81,8 @@ func TestClockIsSet(t *testing.T) {
 	d.settle()
 	stop()
 	d.judgeAtRest()
-	if said := strings.Count(s.logged(), "the wall clock jumped"); said < rounds {
-		t.Errorf("the node noticed %d leaps", said)
+	if jumps := strings.Count(s.logged(), "the wall clock jumped"); jumps < rounds {
+		t.Errorf("the node logged %d clock jumps", jumps)
 	}
 	d.t.Logf("%d times seven settings of the clock: %d sent, %d delivered", rounds, d.count.sents.Load(), d.count.delivers.Load())
 }

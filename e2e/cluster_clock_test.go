@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// A node whose wall clock was set leads nothing that others can, until it is set back.
+// A node whose wall clock is wrong gives up every leadership that another node can take, until the
+// clock is corrected.
 func TestClusterLeadsByRightClocks(t *testing.T) {
 	c, clocks := &cluster{t: t}, []*wallClock{}
 	for range 3 {

@@ -25,7 +25,7 @@ type cluster struct {
 	t     *testing.T
 	nodes []*server
 	seeds []string              // gossip addresses
-	begin func(*exec.Cmd) error // of the next that is added, where set
+	begin func(*exec.Cmd) error // if set, starts the next node that is added
 }
 
 // startCluster starts n nodes and waits until each shard has three replicas.
@@ -56,7 +56,7 @@ func (c *cluster) add(more ...string) *server {
 	return s
 }
 
-// clusterStatus is what `rookery ctl status --json` says, as far as it matters here.
+// clusterStatus is the part of `rookery ctl status --json` that the tests use.
 type clusterStatus struct {
 	FullyReplicated bool           `json:"fullyReplicated"`
 	Members         []memberStatus `json:"members"`
@@ -77,7 +77,7 @@ type groupStatus struct {
 	} `json:"replicas"`
 }
 
-// state of a node; none where it is no member.
+// state returns a node's state, or "" if it is not a member.
 func (st clusterStatus) state(node string) string {
 	for _, m := range st.Members {
 		if m.Node == node {
@@ -87,7 +87,7 @@ func (st clusterStatus) state(node string) string {
 	return ""
 }
 
-// replicas are the most that any group has.
+// replicas returns the largest replica count of any Raft group.
 func (st clusterStatus) replicas() (most int) {
 	for _, g := range st.Groups {
 		most = max(most, len(g.Replicas))
@@ -95,12 +95,12 @@ func (st clusterStatus) replicas() (most int) {
 	return most
 }
 
-// holds says whether a node has a replica of anything.
+// holds reports whether a node has any replica.
 func (st clusterStatus) holds(node string) bool {
 	return slices.ContainsFunc(st.Members, func(m memberStatus) bool { return m.Node == node && m.Groups > 0 })
 }
 
-// status as an operator asks for it.
+// status runs `rookery ctl status`.
 func (s *server) status() (st clusterStatus, text string, err error) {
 	out, err := exec.Command(binary(s.t), "ctl", "--admin", s.adminAddress(), "status", "--json").CombinedOutput()
 	if err != nil {
@@ -111,8 +111,7 @@ func (s *server) status() (st clusterStatus, text string, err error) {
 
 func (s *server) adminAddress() string { return s.args[slices.Index(s.args, "--admin")+1] }
 
-// awaitReplicated waits until a node that lives says that every shard has all
-// its replicas.
+// awaitReplicated waits until a running node reports that every shard is fully replicated.
 func (c *cluster) awaitReplicated() time.Duration {
 	c.t.Helper()
 	began := time.Now()
@@ -127,13 +126,14 @@ func (c *cluster) awaitReplicated() time.Duration {
 			}
 			return err
 		}
-		return errors.New("no node lives")
+		return errors.New("no node is running")
 	})
 	return time.Since(began)
 }
 
-// people are made by the first node once every group is led by who ought to lead it. Replicas
-// are all there sooner, and a shard that is being handed over may refuse a user or a device.
+// people creates users through the first node, once every Raft group has its intended leader.
+// Replication finishes earlier, and a shard may refuse a new user or device during a leadership
+// transfer.
 func (c *cluster) people(devices int, users ...string) map[string]string {
 	c.t.Helper()
 	eventually(c.t, "leadership has been handed over", func() error {
@@ -146,7 +146,7 @@ func (c *cluster) people(devices int, users ...string) map[string]string {
 	return c.nodes[0].people(devices, users...)
 }
 
-// A third node makes three replicas of everything, and that soon.
+// Soon after a third node joins, every shard has three replicas.
 func TestClusterForms(t *testing.T) {
 	c := &cluster{t: t}
 	for range 3 {
@@ -159,30 +159,30 @@ func TestClusterForms(t *testing.T) {
 	}
 	tokens := c.people(1, "alice", "bob")
 
-	// A node for clients alone keeps nothing; one for data alone takes none.
-	gate, keeper := c.add("--roles", "gateway"), c.add("--roles", "data")
+	// A gateway-only node stores nothing, and a data-only node accepts no clients.
+	gate, dataNode := c.add("--roles", "gateway"), c.add("--roles", "data")
 	if sent := gate.client(tokens["alice/1"]).send(t, "bob", "hello"); sent.Order != 1 {
 		t.Errorf("through the gateway: %+v", sent)
 	}
-	if code, answer := keeper.rest("GET /v1/users/alice", tokens["alice/1"], ""); code != http.StatusServiceUnavailable || !strings.Contains(fmt.Sprint(answer["detail"]), "takes no clients") {
-		t.Errorf("REST at the node for data: %d %v", code, answer)
+	if code, answer := dataNode.rest("GET /v1/users/alice", tokens["alice/1"], ""); code != http.StatusServiceUnavailable || !strings.Contains(fmt.Sprint(answer["detail"]), "takes no clients") {
+		t.Errorf("REST on the data node: %d %v", code, answer)
 	}
-	if _, _, err := keeper.hello(tokens["alice/1"]); err == nil || !strings.Contains(err.Error(), "503") {
-		t.Errorf("a socket at the node for data: %v", err)
+	if _, _, err := dataNode.hello(tokens["alice/1"]); err == nil || !strings.Contains(err.Error(), "503") {
+		t.Errorf("WebSocket on the data node: %v", err)
 	}
-	eventually(t, "all but the node for data are named to clients", func() error {
-		_, answer := keeper.rest("GET /v1/nodes", tokens["alice/1"], "")
-		if named := fmt.Sprint(answer); !strings.Contains(named, gate.address) || strings.Contains(named, keeper.address) {
+	eventually(t, "/v1/nodes lists the gateway but not the data node", func() error {
+		_, answer := dataNode.rest("GET /v1/nodes", tokens["alice/1"], "")
+		if named := fmt.Sprint(answer); !strings.Contains(named, gate.address) || strings.Contains(named, dataNode.address) {
 			return errors.New(named)
 		}
 		return nil
 	})
 	st, _, err := gate.status()
 	if err != nil || st.holds(gate.nodeID()) {
-		t.Errorf("the node for clients holds groups: %v", err)
+		t.Errorf("the gateway node holds replicas: %v", err)
 	}
-	eventually(t, "the node for data holds groups", func() error {
-		if st, _, err := gate.status(); err != nil || !st.holds(keeper.nodeID()) {
+	eventually(t, "the data node holds replicas", func() error {
+		if st, _, err := gate.status(); err != nil || !st.holds(dataNode.nodeID()) {
 			return fmt.Errorf("none yet, %w", err)
 		}
 		return nil
@@ -200,9 +200,8 @@ func (d *director) castOn(c *cluster) {
 	}
 }
 
-// One of three nodes is killed or stopped, again and again, while devices talk
-// through any of them: nothing acknowledged lost, nothing twice, nothing out of
-// order, no receipt early or lost.
+// One of three nodes is repeatedly killed or paused while devices send through any node. No
+// acknowledged message is lost, duplicated or reordered, and no receipt is early or lost.
 func TestClusterLosesNodes(t *testing.T) {
 	seed, rounds := envSeed(t), envInt(t, "E2E_CLUSTER_ROUNDS", 4) // three kills and one pause
 	rng := rand.New(rand.NewPCG(seed, 1))
@@ -224,19 +223,19 @@ func TestClusterLosesNodes(t *testing.T) {
 	every.report(t)
 }
 
-// unlimitedSends is for where somebody writes to everybody at once, again and again
-// until it is accepted: who does that is told to wait, and soon not listened to, which
-// is not what is measured.
+// unlimitedSends lifts the send rate limit, for tests in which one client sends to every user at
+// once and retries until accepted. That client would otherwise be throttled, and the test would
+// measure the throttle.
 const unlimitedSends = "--rate-sends=1000000/1000000"
 
-// everywhere is users in all shards, and who writes to each of them.
+// everywhere is a set of users that covers all shards, and one sender who writes to each of them.
 type everywhere struct {
 	users  []string
 	tokens map[string]string
 	took   map[string][]time.Duration
 }
 
-// castEverywhere makes so many users that hardly a shard is without any.
+// castEverywhere creates enough users that almost every shard has one.
 func castEverywhere(c *cluster) *everywhere {
 	e := &everywhere{took: map[string][]time.Duration{}}
 	for i := range 400 {
@@ -247,7 +246,7 @@ func castEverywhere(c *cluster) *everywhere {
 	return e
 }
 
-// recover waits until every shard has accepted a message that a node passes on.
+// recover waits until every shard has accepted a message sent through s, and records the time.
 func (e *everywhere) recover(t *testing.T, how string, began time.Time, s *server) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -268,8 +267,7 @@ func (e *everywhere) report(t *testing.T) {
 	}
 }
 
-// accepted sends a message to each of the users by a node, each again until it
-// is accepted.
+// accepted sends a message to each user through s, and retries until all are accepted.
 func (e *everywhere) accepted(ctx context.Context, s *server) error {
 	open := map[string]string{} // user by message
 	for _, u := range e.users {
@@ -287,15 +285,15 @@ func (e *everywhere) accepted(ctx context.Context, s *server) error {
 	return nil
 }
 
-// write what is open on one connection, and strike out what is accepted, until
-// all of it is, or the connection ends.
+// write sends the open messages on one connection and deletes each from open when it is accepted.
+// It returns when none is left or the connection ends.
 func (e *everywhere) write(ctx context.Context, s *server, open map[string]string) error {
 	conn, _, err := websocket.Dial(ctx, s.ws(), &websocket.DialOptions{Subprotocols: []string{"rookery.v1.json"}})
 	if err != nil {
 		return err
 	}
 	defer conn.CloseNow()
-	conn.SetReadLimit(1 << 20) // all refusals at once
+	conn.SetReadLimit(1 << 20) // all the errors may arrive in one message
 	text := helloText(e.tokens["writer/1"], 0)
 	for id, user := range open {
 		text += "\n" + sendText(2, id, user, "all well?")
@@ -334,11 +332,11 @@ func (e *everywhere) write(ctx context.Context, s *server, open map[string]strin
 	}
 }
 
-// pauseProbe before what was refused is tried again.
+// pauseProbe waits before a retry.
 func pauseProbe() { <-time.NewTimer(30 * time.Millisecond).C }
 
-// loseNode gives every phone something to say and takes one node away in the
-// middle of it; the others have to go on without.
+// loseNode has every phone send messages, and kills or pauses one node meanwhile. The other nodes
+// must continue without it.
 func (d *director) loseNode(c *cluster, round int, every *everywhere) {
 	d.t.Helper()
 	total, sents := 0, d.count.sents.Load()
@@ -382,7 +380,7 @@ func (d *director) signalNode(s *server, sig syscall.Signal) {
 	}
 }
 
-// Anybody can connect to any node and talk to anybody, wherever the actors are.
+// A user can connect to any node and send to any user, wherever the actors are.
 func TestClusterFromAnyNode(t *testing.T) {
 	c := startHosts(t, newNetwork(t, 3), 3)
 	var users []string
@@ -398,7 +396,7 @@ func TestClusterFromAnyNode(t *testing.T) {
 			send := sendText(2, newID(), users[(i+1)%len(users)], "hello")
 			p.say(ctx, send)
 			p.until(ctx, func(f frame) bool {
-				if f.Error != nil && f.Error.Retryable { // the last leaders are still being handed over
+				if f.Error != nil && f.Error.Retryable { // the last leadership transfers are still running
 					t.Logf("sent again after %+v", f.Error)
 					p.say(ctx, send)
 				}
@@ -409,7 +407,7 @@ func TestClusterFromAnyNode(t *testing.T) {
 	}
 }
 
-// ask the admin address for an object.
+// ask decodes the JSON at a path of the admin API.
 func (s *server) ask(path string, into any) error {
 	response, err := s.admin().Get("http://admin" + path)
 	if err != nil {
@@ -419,7 +417,7 @@ func (s *server) ask(path string, into any) error {
 	return json.NewDecoder(response.Body).Decode(into)
 }
 
-// nodeID is what a node calls itself.
+// nodeID returns the node's id.
 func (s *server) nodeID() string {
 	s.t.Helper()
 	var about struct{ Node string }

@@ -15,8 +15,8 @@ import (
 	"github.com/coder/websocket"
 )
 
-// startHosts starts a cluster whose nodes are hosts of a network, so that they
-// need the cluster's key and certificates.
+// startHosts starts a cluster with each node on its own host of w. Such nodes need the cluster key
+// and certificates.
 func startHosts(t *testing.T, w *network, n int, more ...string) *cluster {
 	t.Helper()
 	c := &cluster{t: t}
@@ -31,8 +31,7 @@ func startHosts(t *testing.T, w *network, n int, more ...string) *cluster {
 	return c
 }
 
-// settle prepares a server to be the node on a host; the one on the first host
-// makes the cluster.
+// settle configures a server as the node on host i. The node on the first host creates the cluster.
 func (w *network) settle(s *server, i int, ca string) {
 	w.t.Helper()
 	data := s.args[slices.Index(s.args, "--data")+1]
@@ -52,9 +51,9 @@ func (w *network) settle(s *server, i int, ca string) {
 	w.live(s, i)
 }
 
-// Cuts of every shape, under devices that talk through all nodes: who is with
-// the majority goes on, who is not refuses and sends its clients away, and after
-// healing all agree.
+// The network is partitioned in every shape while devices send through all nodes. The majority
+// continues, the minority refuses sends and disconnects its clients, and all nodes agree after the
+// partition heals.
 func TestClusterIsCut(t *testing.T) {
 	seed, rounds := envSeed(t), envInt(t, "E2E_CUT_ROUNDS", 4)
 	rng := rand.New(rand.NewPCG(seed, 2))
@@ -94,11 +93,11 @@ func (d *director) cutRound(w *network, c *cluster, round int, token string, eve
 		w.cut(a, b)
 		d.goOn()
 	case 2:
-		d.t.Logf("round %d: what %d says does not reach %d", round, a, b)
+		d.t.Logf("round %d: packets from %d do not reach %d", round, a, b)
 		w.mute(a, b)
 		d.goOn()
 	case 3:
-		d.t.Logf("round %d: %d is heard by nobody", round, a)
+		d.t.Logf("round %d: packets from %d reach no other node", round, a)
 		w.mute(a, b)
 		w.mute(a, last)
 		d.goOn()
@@ -110,8 +109,8 @@ func (d *director) cutRound(w *network, c *cluster, round int, token string, eve
 	c.awaitReplicated()
 }
 
-// goOn has everybody say more, and waits until that many are accepted as those
-// can say who are not in a minority.
+// goOn has every phone send more, and waits for as many accepted messages as the phones on the
+// majority side can produce.
 func (d *director) goOn() {
 	d.t.Helper()
 	sents := d.count.sents.Load()
@@ -121,7 +120,7 @@ func (d *director) goOn() {
 	d.await("sents in spite of the cut", &d.count.sents, sents+int64(2*len(d.phones)))
 }
 
-// isolate a node from both others, until it has sent its clients away.
+// isolate cuts a node off from both others, until it has disconnected its clients.
 func (d *director) isolate(w *network, c *cluster, i int, token string, every *everywhere) {
 	d.t.Helper()
 	ctx, cancel := context.WithTimeout(d.t.Context(), 2*patience)
@@ -137,7 +136,7 @@ func (d *director) isolate(w *network, c *cluster, i int, token string, every *e
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		// What is said before this may still have got through, or nobody knows.
+		// An earlier send may still get through, or have an unknown outcome.
 		quiet := time.NewTimer(time.Until(cut.Add(2 * time.Second)))
 		<-quiet.C
 		first, code = p.refusedUntilClosed(ctx)
@@ -155,7 +154,7 @@ func (d *director) isolate(w *network, c *cluster, i int, token string, every *e
 	}
 }
 
-// probe is a client that says one thing after the other.
+// probe is a simple synchronous client.
 type probe struct {
 	t    *testing.T
 	conn *websocket.Conn
@@ -180,7 +179,7 @@ func (p *probe) say(ctx context.Context, text string) {
 	}
 }
 
-// until a frame comes; others are passed over.
+// until reads frames until one matches.
 func (p *probe) until(ctx context.Context, is func(frame) bool) {
 	p.t.Helper()
 	for {
@@ -210,7 +209,7 @@ func (p *probe) refusedUntilClosed(ctx context.Context) (first time.Duration, co
 	pace := time.NewTicker(100 * time.Millisecond)
 	defer pace.Stop()
 	for ref := 2; ; ref++ {
-		said := time.Now()
+		sentAt := time.Now()
 		err := p.conn.Write(ctx, websocket.MessageText, []byte(sendText(ref, newID(), "probed", "still there?")))
 		for answered := false; err == nil && !answered; {
 			var frames []frame
@@ -223,7 +222,7 @@ func (p *probe) refusedUntilClosed(ctx context.Context) (first time.Duration, co
 			}
 		}
 		if ref == 2 {
-			first = time.Since(said)
+			first = time.Since(sentAt)
 		}
 		if err != nil {
 			return first, websocket.CloseStatus(err)

@@ -19,11 +19,11 @@ import (
 	"github.com/rookery-im/rookery/e2e/faultfs"
 )
 
-// diskFaults are how a disk may fail.
+// diskFaults are the ways in which a disk may fail.
 var diskFaults = []struct {
 	name    string
 	begin   func(*faultDisk)
-	restart bool // the node has to start anew
+	restart bool // the node needs a restart to recover
 }{
 	{"no-room", func(f *faultDisk) { f.SetCapacity(f.Used() + 1<<20) }, false},
 	{"log-sync", fails(faultfs.Sync, inLog, syscall.EIO), false},
@@ -35,10 +35,10 @@ var diskFaults = []struct {
 func inLog(name string) bool   { return strings.HasSuffix(name, ".seg") || name == "LOG" }
 func inStore(name string) bool { return !inLog(name) }
 
-// A disk that is full, or fails, for a while: the node refuses, stays up, says so
-// in /readyz and in a metric, and serves again once the disk is well; without a restart, but where
-// a sync of Badger's files failed. Nothing acknowledged is lost, then or over a
-// power cut right after.
+// While its disk is full or failing, the node refuses sends, stays up, and reports the fault in
+// /readyz and in a metric. It serves again once the disk is repaired, and needs a restart only if a
+// sync of Badger's files failed. Nothing acknowledged is lost, even if the power is cut right
+// afterwards.
 func TestDiskFails(t *testing.T) {
 	for _, c := range diskFaults {
 		t.Run(c.name, func(t *testing.T) {
@@ -54,7 +54,7 @@ func TestDiskFails(t *testing.T) {
 				if d.status("/healthz") != http.StatusOK || !d.server.alive() {
 					t.Fatal("the node did not stay up")
 				}
-				d.unwell()
+				d.checkDiskErrors()
 				disk.mend()
 				if c.restart {
 					d.server.kill()
@@ -88,19 +88,19 @@ func fails(op faultfs.Op, on func(name string) bool, errno syscall.Errno) func(*
 	}
 }
 
-// mend ends whatever is wrong with the disk.
+// repair removes every fault from the disk.
 func (f *faultDisk) mend() {
 	f.SetFault(nil)
 	f.SetCapacity(0)
 }
 
-// more says whether a counter has grown since it was called.
+// more returns a function that reports whether the counter has grown since this call.
 func (d *director) more(counter *atomic.Int64) func() bool {
 	was := counter.Load()
 	return func() bool { return counter.Load() > was }
 }
 
-// talkUntil gives the phones something to say until it is so.
+// talkUntil keeps the phones sending until the condition holds.
 func (d *director) talkUntil(what string, is func() bool) {
 	d.t.Helper()
 	eventually(d.t, what, func() error {
@@ -123,9 +123,9 @@ func (d *director) status(path string) int {
 	return response.StatusCode
 }
 
-// Each sync takes 300 ms, then 2 s: what is sent is late and nothing else, and a
-// ping is answered all the while. Where one takes 12 s, as on a dying disk, the
-// sender is told within 5 s that nobody knows yet.
+// When each sync takes 300 ms, and then 2 s, sends are only delayed, and pings are answered
+// throughout. When a sync takes 12 s, as on a dying disk, the sender learns within 5 s that the
+// outcome is unknown.
 func TestSlowDisk(t *testing.T) {
 	d, disk := onFaultDisk(t)
 	stop := d.action()
@@ -141,14 +141,14 @@ func TestSlowDisk(t *testing.T) {
 	})
 	worst := pingsWhile(t, d.server, func() {
 		d.life(0)
-		slow.Store(int64(2 * time.Second)) // a send waits for two at most, and is given up after 5 s
+		slow.Store(int64(2 * time.Second)) // a send waits for two syncs at most, and times out after 5 s
 		sents := d.count.sents.Load()
 		for _, p := range d.phones {
 			p.more(2)
 		}
 		d.await("sents", &d.count.sents, sents+1)
 		slow.Store(int64(12 * time.Second))
-		d.toldInTime(tokens, func() { slow.Store(0) })
+		d.checkStalledSend(tokens, func() { slow.Store(0) })
 	})
 	disk.mend()
 	if worst > time.Second {
@@ -161,14 +161,14 @@ func TestSlowDisk(t *testing.T) {
 	d.judgeAtRest()
 }
 
-// toldInTime wants an answer in the middle of a sync that does not end, and the
-// message to be accepted once, when the disk is well.
-func (d *director) toldInTime(tokens map[string]string, mend func()) {
+// checkStalledSend checks that a send gets a response during a stalled sync, and that the message
+// is accepted exactly once after the disk is repaired.
+func (d *director) checkStalledSend(tokens map[string]string, mend func()) {
 	d.t.Helper()
 	late := d.server.client(tokens["late/1"])
 	body := fmt.Sprintf(`{"id":%q,"to":{"user":"other"},"payload":"aGk="}`, newID())
 	ids := 1
-	for range 2 { // the first may have been just in time for a sync that has ended
+	for range 2 { // the first send may have just caught a sync that completed
 		began := time.Now()
 		err := late.call(d.t.Context(), "POST", "/v1/messages", body, nil)
 		if took := time.Since(began); took > 8*time.Second {
@@ -194,8 +194,8 @@ func (d *director) toldInTime(tokens map[string]string, mend func()) {
 	}
 }
 
-// pingsWhile says how long the slowest ping took while f ran. A connection that the
-// server ends is followed by another.
+// pingsWhile returns the slowest ping while f ran. It reconnects if the server closes the
+// connection.
 func pingsWhile(t *testing.T, s *server, f func()) time.Duration {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -209,7 +209,7 @@ func pingsWhile(t *testing.T, s *server, f func()) time.Duration {
 		for ctx.Err() == nil {
 			n, slowest := pings(ctx, s, token)
 			count, most = count+n, max(most, slowest)
-			pause := time.NewTimer(1500 * time.Millisecond) // sooner is too often
+			pause := time.NewTimer(1500 * time.Millisecond) // stays within the connect rate limit
 			<-pause.C
 		}
 	}()
@@ -222,7 +222,7 @@ func pingsWhile(t *testing.T, s *server, f func()) time.Duration {
 	return most
 }
 
-// pings over one connection, as long as it lasts.
+// pings sends pings on one connection until it ends.
 func pings(ctx context.Context, s *server, token string) (count int, slowest time.Duration) {
 	conn, _, err := websocket.Dial(ctx, s.ws(), nil)
 	if err != nil {
@@ -232,7 +232,7 @@ func pings(ctx context.Context, s *server, token string) (count int, slowest tim
 	if conn.Write(ctx, websocket.MessageText, []byte(helloText(token, 0))) != nil {
 		return 0, 0
 	}
-	go func() { // answers to pings are found by whoever reads
+	go func() { // the library sees pongs only while something reads
 		for {
 			if _, _, err := conn.Read(ctx); err != nil {
 				return
@@ -267,7 +267,7 @@ func login(t *testing.T, s *server, user string) string {
 	return device.Token
 }
 
-// A process that was stopped for a while goes on as if nothing had been.
+// A process that was paused for a while continues normally.
 func TestPausedProcess(t *testing.T) {
 	d, _ := onFaultDisk(t)
 	stop := d.action()

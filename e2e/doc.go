@@ -1,26 +1,26 @@
-// Package e2e runs the real binary against clients of other people's making:
-// npm's ws, Python's websockets, a browser, and github.com/coder/websocket.
-// It imports nothing of ours: it knows what docs/protocol.md says.
+// Package e2e tests the real binary with third-party clients: npm's ws, Python's websockets, a
+// browser, and github.com/coder/websocket. It imports no server code, and relies only on
+// docs/protocol.md.
 //
-// Its tests have the build tag e2e; `make e2e` builds and installs what they
-// need. They wait for conditions, never for time, and every wait has an end.
-// The server's log goes to a file and is shown when a test fails.
+// The tests have the build tag e2e; `make e2e` builds and installs what they need. They wait for
+// conditions rather than for fixed times, and every wait has a timeout. The server's log goes to a
+// file and is shown when a test fails.
 //
-//   - TestForeignClients: one scenario, told in Go and acted out by processes
-//     in agents/, with the parts given to either library in turn.
-//   - TestExamples: what stands in examples/, as a stranger would start it.
-//   - TestChat, TestChatByLines: two people in two terminals (tmux), held
-//     against a recorded session; and the same by lines through pipes.
+//   - TestForeignClients: one scenario, written in Go and run by the processes
+//     in agents/, with each library in each role.
+//   - TestExamples: the programs in examples/, started as a new user would.
+//   - TestChat, TestChatByLines: two users in two terminals (tmux), compared
+//     with a recorded session; and the same in line mode through pipes.
 //   - TestOpenAPIWalk, TestOpenAPIFuzz, TestHTTPFuzz, TestHandshakeFuzz: REST as
-//     docs/openapi.yaml has it, and requests that nobody would write by hand;
-//     package openapitest judges these, and all that other tests say in REST.
-//   - TestCrashes: kill -9, again and again, while devices send, read, ack and
-//     reconnect; package history judges what the clients saw.
+//     docs/openapi.yaml specifies it, and malformed requests. Package openapitest
+//     checks these, and the REST exchanges of the other tests.
+//   - TestCrashes: repeated kill -9 while devices send, read, ack and
+//     reconnect; package history checks what the clients saw.
 //   - TestPowerCuts, TestDiskFails, TestSlowDisk, TestPausedProcess, TestFlips:
-//     the same judge over a disk that forgets, fills up, fails, is slow and
-//     changes bits (package faultfs, by FUSE), and over a process that stood still.
-//   - TestCluster...: the same judge over several nodes that are killed, hang, are
-//     cut off, replaced and removed, and in TestClusterCampaign all of it at once.
+//     the same checks on a disk that loses unsynced data, fills up, fails, stalls
+//     and flips bits (package faultfs, using FUSE), and on a paused process.
+//   - TestCluster...: the same checks on several nodes that are killed, paused,
+//     partitioned, replaced and removed. TestClusterCampaign combines these faults.
 //     TestClusterUpgrade builds the released commit from the git history, and upgrades
 //     a cluster of it.
 //

@@ -17,8 +17,8 @@ import (
 	"testing"
 )
 
-// What stands in examples/, started as its README says: Alice in a terminal
-// with Python, Bob in a browser, and a crash of the server between them.
+// The programs in examples/ work as their README describes: Alice uses Python in a terminal, Bob
+// uses a browser, and the server crashes in between.
 func TestExamples(t *testing.T) {
 	requireWebsockets(t)
 	pages := httptest.NewServer(http.FileServer(http.Dir("../examples/browser")))
@@ -67,7 +67,7 @@ func TestExamples(t *testing.T) {
 		inOrder(t, who, lines)
 	}
 
-	// Started again, they are the devices that they were.
+	// After a restart, each client is the same device as before.
 	startAlice().shows("connected as device 1")
 	alice.shows("closed: 4102")
 	bob.page.eval(`location.reload(); ''`)

@@ -20,9 +20,9 @@ import (
 	"github.com/rookery-im/rookery/e2e/faultfs"
 )
 
-// One flipped bit, a file cut short, emptied or removed, in each kind of file,
-// anywhere: the node names it and does not start, or says that it cannot read, or
-// everything is there unchanged. Nothing is ever missing without a word.
+// Each kind of file has a bit flipped at a random position, or is truncated, emptied or removed.
+// The node must refuse to start and name the damage, or report that it cannot read the data, or
+// serve everything unchanged. It never loses data silently.
 func TestFlips(t *testing.T) {
 	flips := envInt(t, "E2E_FLIPS", 100)
 	seed := envSeed(t)
@@ -48,13 +48,13 @@ func TestFlips(t *testing.T) {
 			t.Fatal(err)
 		}
 		f.Disk = undamaged.Clone(random.Uint64())
-		h := nextHarm(f.Disk, n)
+		h := nextCorruption(f.Disk, n)
 		what := h.damage(f.Disk, random)
 		f.mount()
-		outcome := kept.look(t, s, what)
+		outcome := kept.startAndClassify(t, s, what)
 		outcomes.add(h, outcome)
 		if outcome == "" {
-			t.Errorf("%s: messages are missing, and nobody said so", what)
+			t.Errorf("%s: messages are missing, and the node reported no error", what)
 		}
 		if s.alive() {
 			s.kill()
@@ -64,9 +64,9 @@ func TestFlips(t *testing.T) {
 	outcomes.report(t, flips)
 }
 
-// harm is what one file of a kind suffers.
-type harm struct {
-	kind string // the end of the name, or the name where it has none
+// corruption is one kind of damage to one kind of file.
+type corruption struct {
+	kind string // the extension, or the name if there is none
 	how  string
 }
 
@@ -77,9 +77,9 @@ const (
 	removed   = "removed"
 )
 
-// nextHarm is the n-th: each kind of file in turn, and five bits flipped for every
-// three of the rest.
-func nextHarm(d *faultfs.Disk, n int) harm {
+// nextCorruption returns the n-th corruption. It cycles through the kinds of file, and five out of
+// eight corruptions are bit flips.
+func nextCorruption(d *faultfs.Disk, n int) corruption {
 	kinds := map[string]bool{}
 	for _, f := range d.Files() {
 		if f.Size > 0 {
@@ -88,7 +88,7 @@ func nextHarm(d *faultfs.Disk, n int) harm {
 	}
 	sorted := slices.Sorted(maps.Keys(kinds))
 	hows := []string{flipped, shortened, flipped, emptied, flipped, removed, flipped, flipped}
-	return harm{sorted[n%len(sorted)], hows[n/len(sorted)%len(hows)]}
+	return corruption{sorted[n%len(sorted)], hows[n/len(sorted)%len(hows)]}
 }
 
 func kindOf(f faultfs.File) string {
@@ -96,12 +96,12 @@ func kindOf(f faultfs.File) string {
 	if end := path.Ext(name); end != "" {
 		return "*" + end
 	}
-	return strings.Join(f.Path[1:], "/") // without the folder that holds all
+	return strings.Join(f.Path[1:], "/") // without the data directory
 }
 
-// damage does it to one such file, where there is something, mostly, and says so:
-// logs are long, and zeros for the greater part.
-func (h harm) damage(d *faultfs.Disk, random *rand.Rand) string {
+// damage corrupts one file of the kind and describes what it did. It mostly picks a position that
+// holds data, because log files are long and mostly zeros.
+func (h corruption) damage(d *faultfs.Disk, random *rand.Rand) string {
 	files := slices.DeleteFunc(d.Files(), func(f faultfs.File) bool { return f.Size == 0 || kindOf(f) != h.kind })
 	for {
 		f := files[random.IntN(len(files))]
@@ -122,17 +122,17 @@ func (h harm) damage(d *faultfs.Disk, random *rand.Rand) string {
 	}
 }
 
-// tally counts what came of each harm.
-type tally map[harm]map[string]int
+// tally counts the outcomes of each corruption.
+type tally map[corruption]map[string]int
 
-func (c tally) add(h harm, outcome string) {
+func (c tally) add(h corruption, outcome string) {
 	if c[h] == nil {
 		c[h] = map[string]int{}
 	}
 	c[h][outcome]++
 }
 
-// report says it, and fails the test where it proves nothing.
+// report logs the tally, and fails the test if the run proved nothing.
 func (c tally) report(t *testing.T, n int) {
 	t.Helper()
 	total, lines := map[string]int{}, []string{}
@@ -145,23 +145,23 @@ func (c tally) report(t *testing.T, n int) {
 	slices.Sort(lines)
 	t.Logf("%d flips and cuts: %v\n%s", n, total, strings.Join(lines, "\n"))
 	for _, kind := range []string{"*.seg", "log/LOG", "*.mem", "*.sst", "store/MANIFEST", "identity"} {
-		if c[harm{kind, flipped}] == nil {
+		if c[corruption{kind, flipped}] == nil {
 			t.Errorf("no bit of a %s was flipped", kind)
 		}
 	}
 	if total["refused"] == 0 || total["unchanged"] == 0 {
-		t.Error("every one ended alike: nothing was proved")
+		t.Error("every corruption had the same outcome: nothing was proved")
 	}
 }
 
-// keptMessages are what an account that is never connected has to find.
+// keptMessages are the messages that an offline account must find in its mailbox.
 type keptMessages struct {
 	token  string
 	bodies []string
 }
 
-// keepMessages stores some, over several checkpoints, before and after a start
-// that makes a table of what there is, and after the last.
+// keepMessages stores messages across several checkpoints, before and after a restart that flushes
+// them to a table, and after the last checkpoint.
 func keepMessages(t *testing.T, s *server, f *faultDisk) *keptMessages {
 	t.Helper()
 	sender := login(t, s, "alice")
@@ -240,10 +240,10 @@ func (k *keptMessages) call(s *server, method, path, token, body string) ([]byte
 	return answer, nil
 }
 
-// look starts the server and says what it makes of its data: refused (it ended
-// and said damaged), unavailable (it runs and does not serve this), unchanged;
-// nothing where it serves something else.
-func (k *keptMessages) look(t *testing.T, s *server, what string) string {
+// startAndClassify starts the server and returns the outcome: "refused" if it exited and reported
+// damage, "unavailable" if it runs but does not serve these messages, "unchanged", or "" if it
+// serves something else.
+func (k *keptMessages) startAndClassify(t *testing.T, s *server, what string) string {
 	t.Helper()
 	mark := s.logged()
 	s.start()
@@ -257,18 +257,18 @@ func (k *keptMessages) look(t *testing.T, s *server, what string) string {
 			}
 			return ""
 		}
-		if said := s.logged()[len(mark):]; strings.Contains(said, "damaged") && strings.Contains(failed.Error(), "503") {
+		if output := s.logged()[len(mark):]; strings.Contains(output, "damaged") && strings.Contains(failed.Error(), "503") {
 			return "unavailable"
 		}
 		tick := time.NewTimer(20 * time.Millisecond)
 		<-tick.C
 	}
-	said := s.logged()[len(mark):]
+	output := s.logged()[len(mark):]
 	for _, word := range []string{"damaged", "is missing", "no identity", "lost", "the format is newer"} {
-		if !s.alive() && strings.Contains(said, word) {
+		if !s.alive() && strings.Contains(output, word) {
 			return "refused"
 		}
 	}
-	t.Errorf("%s: neither served nor refused by name: %v\n%s", what, failed, said)
+	t.Errorf("%s: the node neither served the data nor named the damage: %v\n%s", what, failed, output)
 	return "unnamed"
 }

@@ -20,17 +20,17 @@ import (
 	"time"
 )
 
-// A file system that really is full, where a store to a mapped page of which there
-// is no more ends a process by SIGBUS: the node refuses as unavailable, stays up,
-// says so, and serves again when there is room, without a restart. Whether it comes
-// to it by what waits for a checkpoint, or by the end of its log.
+// The file system really fills up, so that a write to an unbacked mapped page would kill the
+// process with SIGBUS. The node refuses sends as unavailable, stays up, reports the fault, and
+// serves again without a restart once there is space. The rounds alternate between running out of
+// space at a checkpoint and at the end of the log.
 func TestFullDisk(t *testing.T) {
 	seed := envSeed(t)
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=640m"); err != nil {
 		t.Fatalf("mount: %v (this test needs root)", err)
 	}
-	t.Cleanup(func() { // after the server's, which comes later
+	t.Cleanup(func() { // runs after the server's cleanup, which is registered later
 		if err := syscall.Unmount(dir, 0); err != nil {
 			t.Error(err)
 		}
@@ -41,7 +41,7 @@ func TestFullDisk(t *testing.T) {
 	d := &director{t: t, server: s, rng: rand.New(rand.NewPCG(seed, 0))}
 	d.cast(6, 2)
 	d.castListeners()
-	hoards := newHoards(t, s, 20)
+	backlogs := newBacklogs(t, s, 20)
 	stop := d.action()
 	for round := range envInt(t, "E2E_DISK_ROUNDS", 2) {
 		s.kill()
@@ -49,12 +49,12 @@ func TestFullDisk(t *testing.T) {
 		s.restart()
 		d.talkUntil("something is sent", d.more(&d.count.sents))
 		fill(t, filepath.Join(dir, "ballast"))
-		stored := hoards.untilRefused(t)
+		stored := backlogs.untilRefused(t)
 		d.talkUntil("the node is not ready", func() bool { return d.status("/readyz") == http.StatusServiceUnavailable })
 		if d.status("/healthz") != http.StatusOK || !s.alive() {
 			t.Fatal("the node did not stay up")
 		}
-		d.unwell()
+		d.checkDiskErrors()
 		if err := os.Remove(filepath.Join(dir, "ballast")); err != nil {
 			t.Fatal(err)
 		}
@@ -64,7 +64,7 @@ func TestFullDisk(t *testing.T) {
 		s.kill()
 		s.restart()
 		d.judge(fmt.Sprintf("round %d, started again", round))
-		hoards.check(t)
+		backlogs.check(t)
 		t.Logf("round %d: refused after %d large messages", round, stored)
 	}
 	d.settle()
@@ -72,16 +72,16 @@ func TestFullDisk(t *testing.T) {
 	d.judgeAtRest()
 }
 
-// unwell wants the metrics to say that something is wrong with the disk.
-func (d *director) unwell() {
+// checkDiskErrors checks that the metrics report a disk fault.
+func (d *director) checkDiskErrors() {
 	d.t.Helper()
-	if d.server.ailments() == 0 {
-		d.t.Error("no metric tells of it")
+	if d.server.diskErrors() == 0 {
+		d.t.Error("no metric reports the disk fault")
 	}
 }
 
-// ailments that the metrics tell of: a log that is broken now, and checkpoints that failed.
-func (s *server) ailments() float64 {
+// diskErrors sums two metrics: whether the log is broken now, and the failed checkpoints.
+func (s *server) diskErrors() float64 {
 	s.t.Helper()
 	total := 0.0
 	for _, name := range []string{"rookery_raftlog_broken", "rookery_shard_checkpoint_errors_total"} {
@@ -94,7 +94,7 @@ func (s *server) ailments() float64 {
 	return total
 }
 
-// fill a file until there is no room.
+// fill writes to a file until the disk is full.
 func fill(t *testing.T, path string) {
 	t.Helper()
 	f, err := os.Create(path)
@@ -112,32 +112,32 @@ func fill(t *testing.T, path string) {
 	}
 }
 
-// hoard is a user who is away, and one who writes to it.
-type hoard struct {
+// backlog is an offline user and a sender who writes to it.
+type backlog struct {
 	user         string
 	away, writer *rest
 	kept         []string // ids
 }
 
-type hoards []*hoard
+type backlogs []*backlog
 
-func newHoards(t *testing.T, s *server, n int) hoards {
+func newBacklogs(t *testing.T, s *server, n int) backlogs {
 	t.Helper()
 	var users []string
 	for i := range n {
 		users = append(users, fmt.Sprint("away", i), fmt.Sprint("writer", i))
 	}
 	tokens := s.people(1, users...)
-	var out hoards
+	var out backlogs
 	for i := range n {
 		user := fmt.Sprint("away", i)
-		out = append(out, &hoard{user: user, away: s.client(tokens[user+"/1"]), writer: s.client(tokens[fmt.Sprint("writer", i)+"/1"])})
+		out = append(out, &backlog{user: user, away: s.client(tokens[user+"/1"]), writer: s.client(tokens[fmt.Sprint("writer", i)+"/1"])})
 	}
 	return out
 }
 
-// untilRefused has all write until one is told that it cannot be.
-func (all hoards) untilRefused(t *testing.T) int64 {
+// untilRefused has every sender write until one gets "unavailable".
+func (all backlogs) untilRefused(t *testing.T) int64 {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*patience)
 	defer cancel()
@@ -173,7 +173,7 @@ func (all hoards) untilRefused(t *testing.T) int64 {
 	return stored.Load()
 }
 
-func (h *hoard) write(ctx context.Context) error {
+func (h *backlog) write(ctx context.Context) error {
 	id := newID()
 	payload := base64.StdEncoding.EncodeToString([]byte(strings.Repeat(id, 1200)))
 	err := h.writer.call(ctx, "POST", "/v1/messages", fmt.Sprintf(`{"id":%q,"to":{"user":%q},"payload":%q}`, id, h.user, payload), nil)
@@ -183,9 +183,9 @@ func (h *hoard) write(ctx context.Context) error {
 	return err
 }
 
-// check that all is there, and take it away. What was answered as not known may
-// be there as well.
-func (all hoards) check(t *testing.T) {
+// check verifies that every accepted message is in its mailbox, and acks them. Messages with an
+// unknown outcome may be there too.
+func (all backlogs) check(t *testing.T) {
 	t.Helper()
 	for _, h := range all {
 		got, last := waiting(t, h.away)

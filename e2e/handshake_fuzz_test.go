@@ -20,9 +20,9 @@ import (
 	"github.com/rookery-im/rookery/e2e/openapitest"
 )
 
-// Requests that are broken as HTTP: framing, request lines, headers, and bytes
-// that are flipped or missing. Whoever reads HTTP may answer in its own words,
-// but always, in time, and never as if the server had failed.
+// Requests are malformed as HTTP: in framing, request line or headers, or with bytes changed or
+// missing. The HTTP library may send its own error text, but the server always responds in time,
+// and never with an internal error.
 func TestHTTPFuzz(t *testing.T) {
 	f := newMangling(t)
 	before := f.load()
@@ -41,9 +41,10 @@ func TestHandshakeFuzz(t *testing.T) {
 	f.calm(before)
 }
 
-var manglingChecks sync.Once // rapid's flags are those of the process
+var manglingChecks sync.Once // rapid's flags are global
 
-// newMangling runs beside the other tests that mostly wait, when all the rest is done.
+// newMangling makes the test run in parallel with the others that mostly wait, after the sequential
+// tests.
 func newMangling(t *testing.T) *fuzz {
 	t.Parallel()
 	f := newFuzz(t)
@@ -51,9 +52,8 @@ func newMangling(t *testing.T) *fuzz {
 	return f
 }
 
-// A handshake that never ends, and a WebSocket on which nothing sensible comes:
-// the server waits 10 s for either, and not for ever.
-func TestHandshakeIsNotWaitedForLong(t *testing.T) {
+// The server waits only 10 s for an unfinished handshake, or for a valid frame on a new WebSocket.
+func TestHandshakeTimesOut(t *testing.T) {
 	t.Parallel()
 	f := newFuzz(t)
 	before := f.load()
@@ -82,7 +82,7 @@ func TestHandshakeIsNotWaitedForLong(t *testing.T) {
 	f.calm(before)
 }
 
-// rest draws a sound REST request, as text.
+// rest draws a valid REST request, as text.
 func (f *fuzz) rest(t *rapid.T) string {
 	r := f.spec.Sound(t, rapid.SampledFrom(f.spec.Calls).Draw(t, "call"), f.pools)
 	// A wait that is mangled may become a long one.
@@ -109,15 +109,15 @@ func (f *fuzz) mangled(t *rapid.T, text string) {
 	r, whole, behind := parse(text)
 	then, method := openapitest.HangUp, http.MethodGet
 	if whole {
-		then, method = openapitest.Wait, r.Method // who hangs up on a whole request wants no answer
+		then, method = openapitest.Wait, r.Method // a client that hangs up after a complete request gets no response
 	} else if r != nil {
 		method = r.Method
 	}
 	x, err := f.line.Raw([]byte(text), method, then)
 	text = strings.ReplaceAll(text, f.alice, "TOKEN")
 	if err != nil {
-		// Half a request may be answered by closing, and an answer may be lost
-		// to a reset where bytes came that nobody read.
+		// The server may just close on an incomplete request. A response may also be lost to a
+		// reset, if the server left bytes unread.
 		if (!whole || behind) && !errors.Is(err, openapitest.ErrSilent) {
 			return
 		}
@@ -144,8 +144,7 @@ func (f *fuzz) mangled(t *rapid.T, text string) {
 	}
 }
 
-// parse says whether Go's reader of HTTP takes the text for a whole request,
-// and whether something is behind it.
+// parse reports whether net/http reads the text as a complete request, and whether bytes follow it.
 func parse(text string) (r *http.Request, whole, behind bool) {
 	in := bufio.NewReaderSize(strings.NewReader(text), len(text)+16)
 	r, err := http.ReadRequest(in)
@@ -153,7 +152,7 @@ func parse(text string) (r *http.Request, whole, behind bool) {
 		return nil, false, true
 	}
 	_, err = io.Copy(io.Discard, r.Body)
-	// Where the head is refused nobody reads more than net/http's buffer.
+	// If the head is rejected, the server reads no more than net/http's buffer.
 	const buffer = 4 << 10
 	return r, err == nil && r.Header.Get("Expect") == "", in.Buffered() > 0 || len(text) > buffer || r.ProtoMajor != 1
 }

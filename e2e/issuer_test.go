@@ -20,8 +20,7 @@ import (
 	"github.com/coder/websocket"
 )
 
-// issuer is an outside issuer of tokens: a server with its key set, and a hand
-// that signs.
+// issuer is an external identity provider: it serves a key set and signs tokens.
 type issuer struct {
 	t    *testing.T
 	keys *httptest.Server
@@ -32,7 +31,7 @@ type issuer struct {
 	down    bool
 }
 
-// key of the issuer's.
+// key is one of the issuer's signing keys.
 type key struct {
 	id      string
 	private ed25519.PrivateKey
@@ -93,7 +92,7 @@ func (i *issuer) flags() []string {
 	return []string{"--issuer", "https://login.example.org", "--issuer-audience", "chat", "--issuer-keys", i.keys.URL + "/certs"}
 }
 
-// token for a user, and a device where it is not 0.
+// token signs a token for a user, and for a device unless device is 0.
 func (i *issuer) token(k key, user string, device int, life time.Duration) string {
 	i.t.Helper()
 	claims := map[string]any{"iss": "https://login.example.org", "aud": []string{"account", "chat"}, "sub": user, "iat": time.Now().Unix(), "exp": time.Now().Add(life).Unix()}
@@ -109,7 +108,7 @@ func (i *issuer) token(k key, user string, device int, life time.Duration) strin
 	return text + "." + b64(ed25519.Sign(k.private, []byte(text)))
 }
 
-// rest makes a request with a token, and gives status and members of the answer.
+// rest makes a request with a token, and returns the status and the decoded response.
 func (s *server) rest(call, token, body string) (int, map[string]any) {
 	s.t.Helper()
 	method, path, _ := strings.Cut(call, " ")
@@ -137,7 +136,7 @@ func (s *server) rest(call, token, body string) (int, map[string]any) {
 	return answer.StatusCode, out
 }
 
-// hello connects with a token; it gives the welcome, or the close code and reason.
+// hello connects with a token. It returns the welcome, or an error with the close code and reason.
 func (s *server) hello(token string) (*websocket.Conn, *welcomeFrame, error) {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), 20*time.Second)
@@ -170,13 +169,13 @@ func closed(t *testing.T, what string, err error, code websocket.StatusCode, rea
 	}
 }
 
-// Accounts, devices and sessions by an outside issuer's tokens alone; its keys
-// change while the server runs, and its server fails.
+// Accounts, devices and sessions work with only an external issuer's tokens, while its keys rotate
+// and its server fails.
 func TestOutsideIssuer(t *testing.T) {
 	t.Parallel()
 	one, two, three := newKey(t, "one"), newKey(t, "two"), newKey(t, "three")
 	i := newIssuer(t, one)
-	// It says hello in vain until a key is known, more often than an address may.
+	// The test retries hello until a key is known, which exceeds the default failure limit.
 	s := startServer(t, append(i.flags(), "--fruitless-per-address", "100000")...)
 
 	for _, call := range []string{"POST /v1/users", "POST /v1/devices"} {
@@ -217,9 +216,10 @@ func TestOutsideIssuer(t *testing.T) {
 	for err == nil {
 		_, _, err = conn.Read(t.Context())
 	}
-	closed(t, "after its token's end", err, 4101, "")
+	closed(t, "after the token expired", err, 4101, "")
 
-	// A new key: its first token makes the server look, and is never called bad.
+	// The first token with a new key makes the server fetch the key set, and is never rejected as
+	// invalid.
 	i.publish(one, two)
 	fresh := i.token(two, "alice", 1, time.Hour)
 	eventually(t, "a new key is known", func() error {
@@ -232,7 +232,7 @@ func TestOutsideIssuer(t *testing.T) {
 	if _, _, err := s.hello(old); err != nil {
 		t.Errorf("the older key: %v", err)
 	}
-	// The old one is withdrawn, which the server sees when it looks next.
+	// The old key is withdrawn, which the server sees at its next fetch.
 	i.publish(two, three)
 	eventually(t, "a third key is known", func() error {
 		_, _, err := s.hello(i.token(three, "alice", 1, time.Hour))
@@ -249,8 +249,8 @@ func TestOutsideIssuer(t *testing.T) {
 		t.Errorf("Rookery's own token: %v", err)
 	}
 
-	// Without the issuer's server all goes on, for known keys. After a restart
-	// there are none: its tokens wait, and Rookery's own are good.
+	// While the issuer is down, known keys keep working. After a restart no keys are known: the
+	// issuer's tokens must be retried later, and Rookery's own tokens still work.
 	i.fail(true)
 	if _, _, err := s.hello(i.token(two, "alice", 1, time.Hour)); err != nil {
 		t.Errorf("while the issuer is down: %v", err)
@@ -283,12 +283,12 @@ func TestOutsideIssuer(t *testing.T) {
 		t.Fatal(err)
 	}
 	if strings.Contains(string(text), "eyJ") {
-		t.Error("a token stands in the log")
+		t.Error("the log contains a token")
 	}
 	t.Logf("%d fetches of the key set", i.fetched())
 }
 
-// issued brings about the answers that only a server with an issuer gives.
+// issued provokes the responses that only a server with an issuer returns.
 func (w *walk) issued(t *testing.T) {
 	one := newKey(t, "one")
 	i := newIssuer(t, one)

@@ -16,9 +16,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// network is hosts of the test's own, each a network namespace, all joined by a
-// router in another, which can be told to drop what one says to another. It
-// needs root and iproute2, and touches nothing outside of its namespaces.
+// network is a set of private hosts, each a network namespace. A router in another namespace
+// connects them, and can drop the packets from one host to another. It needs root and iproute2, and
+// changes nothing outside its namespaces.
 type network struct {
 	t    *testing.T
 	name string
@@ -61,7 +61,7 @@ func (w *network) ip(args ...string) {
 
 func (w *network) quietly(args ...string) { _ = exec.Command("ip", args...).Run() }
 
-// mute drops what one host says to another: a cut of one direction.
+// mute drops the packets from one host to another: a one-way partition.
 func (w *network) mute(from, to int) {
 	w.t.Helper()
 	rule := fmt.Sprintf("from %s to %s blackhole", w.address(from), w.address(to))
@@ -87,9 +87,8 @@ func (w *network) heal() {
 	clear(w.cuts)
 }
 
-// live has a server run on a host. Its clients' address stays one of the
-// machine's loopback: what connects there comes out at the same address on the
-// host, so that clients reach a node whatever it is cut off from.
+// live makes a server run on a host. Its client address stays on the machine's loopback and is
+// forwarded to the same address on the host, so clients can reach the node during any partition.
 func (w *network) live(s *server, i int) {
 	w.t.Helper()
 	begin := s.begin
@@ -121,7 +120,7 @@ func (w *network) forward(front net.Conn, i int, address string) {
 	defer front.Close()
 	back, err := w.dial(i, address)
 	if err != nil {
-		return // as if nobody listened
+		return // like a closed port
 	}
 	defer back.Close()
 	var half sync.WaitGroup
@@ -141,7 +140,8 @@ func (w *network) dial(i int, address string) (conn net.Conn, err error) {
 	return conn, err
 }
 
-// within has f called on a host: what it opens and starts is there.
+// within calls f in a host's namespace, so the sockets and processes that f creates belong to that
+// host.
 func (w *network) within(i int, f func() error) error {
 	ns, err := os.Open("/var/run/netns/" + w.host(i))
 	if err != nil {

@@ -12,10 +12,9 @@ import (
 	"github.com/rookery-im/rookery/e2e/faultfs"
 )
 
-// The power is cut again and again while devices talk: of what the node wrote
-// and did not sync, pages, sizes and names are lost at random, in its log, in
-// Badger's mapped files, everywhere. What was acknowledged is there all the same.
-// E2E_CUTS makes it longer, E2E_SEED replays the choices.
+// The power is cut repeatedly while devices send. Unsynced pages, file sizes and names are lost at
+// random, in the log, in Badger's mapped files and everywhere else. Every acknowledged message
+// survives. E2E_CUTS sets the number of cuts, and E2E_SEED replays a run.
 func TestPowerCuts(t *testing.T) {
 	cuts := envInt(t, "E2E_CUTS", 60)
 	d, disk := onFaultDisk(t)
@@ -31,7 +30,7 @@ func TestPowerCuts(t *testing.T) {
 	stop()
 	d.judgeAtRest()
 	if d.report(cuts); d.checkpoints == 0 && cuts >= 20 {
-		t.Error("no life is known to have written a checkpoint: nothing was proved of Badger's files")
+		t.Error("no run is known to have written a checkpoint, so Badger's files were not tested")
 	}
 }
 
@@ -52,7 +51,7 @@ func (f *faultDisk) mount() {
 	f.unmount = unmount
 }
 
-// cut is a power cut under a process that has ended.
+// cut simulates a power cut. The server must have exited.
 func (f *faultDisk) cut(keep faultfs.Keep) {
 	f.t.Helper()
 	f.PowerCut(keep)
@@ -62,14 +61,13 @@ func (f *faultDisk) cut(keep faultfs.Keep) {
 	f.mount()
 }
 
-// onFaultDisk is a cast of devices and a server that keeps its data on a disk
-// that does as it is told.
+// onFaultDisk starts a server whose data is on a faultDisk, and creates its devices.
 func onFaultDisk(t *testing.T) (*director, *faultDisk) {
 	t.Helper()
 	seed := envSeed(t)
 	f := &faultDisk{Disk: faultfs.New(seed), t: t, dir: t.TempDir()}
 	f.mount()
-	t.Cleanup(func() { // after the server's, which came later
+	t.Cleanup(func() { // runs after the server's cleanup, which is registered later
 		f.SetFault(nil)
 		if err := f.unmount(); err != nil {
 			t.Error(err)
@@ -83,13 +81,12 @@ func onFaultDisk(t *testing.T) (*director, *faultDisk) {
 	return d, f
 }
 
-// life is what goes on between two faults: everybody has something to say, and
-// the fault comes at a moment of the seed's choice.
+// life is the activity between two faults: every phone sends, and life returns at a random moment.
 func (d *director) life(int) {
 	d.t.Helper()
 	writes := d.writesCheckpoints()
 	d.server.extra = []string{"--checkpoint-every", []string{"50ms", "400ms", "10m"}[d.rng.IntN(3)]}
-	if d.rng.IntN(3) == 0 { // some lives refuse sends for a while
+	if d.rng.IntN(3) == 0 { // some runs hit the send rate limit
 		d.server.extra = append(d.server.extra, "--rate-sends", "30/5")
 	}
 	total, sents := 0, d.count.sents.Load()
@@ -100,7 +97,7 @@ func (d *director) life(int) {
 	}
 	d.await("sents", &d.count.sents, sents+1+d.rng.Int64N(int64(total*3/4)))
 	if writes && d.rng.IntN(2) == 0 {
-		d.awaitCheckpoint() // what it wrote has to be there, and no log any more
+		d.awaitCheckpoint() // the data must survive without the log
 	}
 	moment := time.NewTimer(time.Duration(d.rng.IntN(60)) * time.Millisecond)
 	<-moment.C

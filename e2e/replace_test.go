@@ -13,12 +13,12 @@ import (
 	"time"
 )
 
-// movePatience is for what a node holds to be moved to others.
-const movePatience = 3 * patience
+// moveTimeout is how long a node's replicas may take to move to other nodes.
+const moveTimeout = 3 * patience
 
-// A node that dies for good is replaced after replace-after, without a word of an
-// operator: then it stops nothing where another one hangs. Both get their share
-// when they are back, and nothing of what they still had is ever told.
+// A node that dies permanently is replaced automatically after replace-after, so the cluster stays
+// available when a second node hangs. Both get replicas again when they return, and their stale
+// data is never served.
 func TestClusterReplaces(t *testing.T) {
 	seed := envSeed(t)
 	c := startCluster(t, 4, "--shards", "16", "--replace-after", "3s")
@@ -42,15 +42,15 @@ func TestClusterReplaces(t *testing.T) {
 	witness.awaitAlerts(map[string]float64{"members_silent": 1, `members{state="lost"}`: 1, "groups_short": 0, "shards_unled": 0})
 	d.judge("replaced")
 
-	// Two of four are gone now: what only seemed to be replaced stands still.
+	// Two of four nodes are down now, so a shard that was not really re-replicated would stall.
 	d.pauseNode(second)
 	d.talkOn()
 	d.acceptedEverywhere(every, witness)
-	d.awaitStatus(witness, "the one that hangs is missed", func(st clusterStatus) bool { return st.state(other) == "lost" })
+	d.awaitStatus(witness, "the paused node is marked lost", func(st clusterStatus) bool { return st.state(other) == "lost" })
 	witness.awaitAlerts(map[string]float64{"members_silent": 2, `members{state="lost"}`: 2, "shards_unled": 0})
 	eventually(t, "groups are short of replicas", func() error {
 		if n, err := witness.measure("rookery_cluster_groups_short"); err != nil || n == 0 {
-			return fmt.Errorf("%v are, %w", n, err)
+			return fmt.Errorf("%v are under-replicated, %w", n, err)
 		}
 		return nil
 	})
@@ -70,7 +70,7 @@ func TestClusterReplaces(t *testing.T) {
 	t.Logf("%d sent, %d delivered, %d connections", d.count.sents.Load(), d.count.delivers.Load(), d.count.welcomes.Load())
 }
 
-// awaitAlerts waits until the node says so of its cluster in its metrics.
+// awaitAlerts waits until the node's cluster metrics have these values.
 func (s *server) awaitAlerts(want map[string]float64) {
 	s.t.Helper()
 	eventually(s.t, fmt.Sprint(want), func() error {
@@ -83,10 +83,10 @@ func (s *server) awaitAlerts(want map[string]float64) {
 	})
 }
 
-// A living node that is removed by force serves as long as the others cannot do
-// without its votes, as where a dead one leaves no majority but with it. A dead one goes
-// once others hold what it held, or by force at once, whether it knows or not. None of
-// them is ever taken in again.
+// A running node that is removed by force keeps serving while the others need its votes, for
+// example when a dead node leaves no majority without it. A dead node is removed once others hold
+// its replicas, or at once by force, whether or not it learns of it. A removed node can never
+// rejoin.
 func TestClusterRemoves(t *testing.T) {
 	seed := envSeed(t)
 	c := startCluster(t, 5, "--shards", "16")
@@ -109,7 +109,7 @@ func TestClusterRemoves(t *testing.T) {
 	d.acceptedEverywhere(every, witness)
 	witness.ctl("node", "remove", ids[dead])
 	d.awaitEnd(living, 0, "this node was permanently removed from the cluster")
-	d.awaitStatus(witness, "the others have all", func(st clusterStatus) bool { return st.FullyReplicated })
+	d.awaitStatus(witness, "the remaining nodes are fully replicated", func(st clusterStatus) bool { return st.FullyReplicated })
 	d.judge("two are removed")
 	for _, s := range []*server{dead, living} {
 		s.start()
@@ -122,14 +122,14 @@ func TestClusterRemoves(t *testing.T) {
 	d.pauseNode(hung)
 	d.awaitStatus(witness, "another leads group 0", func(st clusterStatus) bool { return st.Groups[0].Leader != 0 })
 	witness.ctl("node", "remove", "--force", ids[hung])
-	d.awaitStatus(witness, "two have all", func(st clusterStatus) bool { return len(st.Members) == 2 && st.replicas() == 2 })
+	d.awaitStatus(witness, "two nodes hold every replica", func(st clusterStatus) bool { return len(st.Members) == 2 && st.replicas() == 2 })
 	d.acceptedEverywhere(every, witness)
-	for _, s := range []*server{witness, last} { // nothing waits for it any more
-		s.awaitThere(2)
+	for _, s := range []*server{witness, last} { // nothing waits for the removed node any more
+		s.awaitMembers(2)
 	}
 	d.resumeNode(hung)
 	d.awaitEnd(hung, 0, "this node was permanently removed from the cluster")
-	d.judge("a node goes on that was removed")
+	d.judge("a removed node resumes")
 
 	last.kill() // and one of two is no majority
 	d.awaitStatus(witness, "group 0 has no leader", func(st clusterStatus) bool { return st.Groups[0].Leader == 0 })
@@ -137,7 +137,7 @@ func TestClusterRemoves(t *testing.T) {
 	last.restart()
 	d.acceptedEverywhere(every, last)
 	if st, text, err := witness.status(); err != nil || st.state(ids[last]) != "ready" {
-		t.Errorf("what was refused was done: %v %s", err, text)
+		t.Errorf("the refused removal took effect: %v %s", err, text)
 	}
 	d.settle()
 	stop()
@@ -145,7 +145,7 @@ func TestClusterRemoves(t *testing.T) {
 	t.Logf("%d sent, %d delivered, %d connections", d.count.sents.Load(), d.count.delivers.Load(), d.count.welcomes.Load())
 }
 
-// A node that is alone has nobody to leave its users to.
+// The last node cannot be removed, because no other node could take its users.
 func TestLastNodeStays(t *testing.T) {
 	s := startServer(t)
 	for _, more := range [][]string{nil, {"--force"}} {
@@ -155,7 +155,7 @@ func TestLastNodeStays(t *testing.T) {
 	s.people(1, "alice")
 }
 
-// talkOn has everybody say something, and waits until the first of it is accepted.
+// talkOn has every phone send, and waits until the first messages are accepted.
 func (d *director) talkOn() {
 	d.t.Helper()
 	sents := d.count.sents.Load()
@@ -165,10 +165,10 @@ func (d *director) talkOn() {
 	d.await("sents", &d.count.sents, sents+1+d.rng.Int64N(int64(len(d.phones))))
 }
 
-// awaitStatus waits until a node says of the cluster that it is so, while everybody talks.
+// awaitStatus keeps the phones sending until the node's cluster status satisfies is.
 func (d *director) awaitStatus(s *server, what string, is func(clusterStatus) bool) {
 	d.t.Helper()
-	within(d.t, movePatience, what, func() error {
+	within(d.t, moveTimeout, what, func() error {
 		for _, p := range d.phones {
 			p.more(1)
 		}
@@ -180,33 +180,33 @@ func (d *director) awaitStatus(s *server, what string, is func(clusterStatus) bo
 	})
 }
 
-// awaitThere waits until a node believes that so many are there.
-func (s *server) awaitThere(nodes float64) {
+// awaitMembers waits until the node sees the given number of members.
+func (s *server) awaitMembers(nodes float64) {
 	s.t.Helper()
-	within(s.t, movePatience, "so many nodes are there", func() error {
+	within(s.t, moveTimeout, "the node sees the expected number of members", func() error {
 		n, err := s.measure("rookery_membership_members")
 		if err == nil && n != nodes {
-			err = fmt.Errorf("%v are", n)
+			err = fmt.Errorf("it sees %v", n)
 		}
 		return err
 	})
 }
 
-// awaitEnd waits until a process ends by itself, for a reason that it gives.
+// awaitEnd waits until the process exits by itself, and checks its exit code and logged reason.
 func (d *director) awaitEnd(s *server, code int, why string) {
 	d.t.Helper()
-	within(d.t, movePatience, "the process ends", func() error {
+	within(d.t, moveTimeout, "the process ends", func() error {
 		if s.alive() {
-			return errors.New("it is there")
+			return errors.New("still running")
 		}
 		return nil
 	})
-	if said := s.lastWords(); s.process.ProcessState.ExitCode() != code || !strings.Contains(said, why) {
-		d.t.Errorf("it ended with %v, and said %q; it should with %d, and say that %s", s.process.ProcessState, said, code, why)
+	if output := s.lastWords(); s.process.ProcessState.ExitCode() != code || !strings.Contains(output, why) {
+		d.t.Errorf("the process ended with %v and logged %q; want exit code %d and: %s", s.process.ProcessState, output, code, why)
 	}
 }
 
-// lastWords of a process that has ended: what its last start has logged.
+// lastRunLog returns what the server has logged since its last start.
 func (s *server) lastWords() string {
 	text := s.logged()
 	return text[max(0, strings.LastIndex(text, "==== start ")):]
@@ -221,27 +221,27 @@ func (d *director) acceptedEverywhere(every *everywhere, s *server) {
 	}
 }
 
-// ctl has an operator say something to a node, which does it.
-func (s *server) ctl(words ...string) {
+// ctl runs a `rookery ctl` command, which must succeed.
+func (s *server) ctl(args ...string) {
 	s.t.Helper()
-	if said, err := s.operator(words); err != nil {
-		s.t.Fatalf("ctl %s: %v: %s", strings.Join(words, " "), err, said)
+	if output, err := s.operator(args); err != nil {
+		s.t.Fatalf("ctl %s: %v: %s", strings.Join(args, " "), err, output)
 	}
 }
 
-// ctlFails has it refused, for a reason that is named.
-func (s *server) ctlFails(why string, words ...string) {
+// ctlFails runs a `rookery ctl` command, which must fail with the given reason.
+func (s *server) ctlFails(why string, args ...string) {
 	s.t.Helper()
-	said, err := s.operator(words)
-	if exit := (*exec.ExitError)(nil); !errors.As(err, &exit) || !strings.Contains(said, why) {
-		s.t.Errorf("ctl %s: %v, %q; it should fail with %q", strings.Join(words, " "), err, said, why)
+	output, err := s.operator(args)
+	if exit := (*exec.ExitError)(nil); !errors.As(err, &exit) || !strings.Contains(output, why) {
+		s.t.Errorf("ctl %s: %v, %q; it should fail with %q", strings.Join(args, " "), err, output, why)
 	}
-	s.t.Logf("refused: %s", strings.TrimSpace(said))
+	s.t.Logf("refused: %s", strings.TrimSpace(output))
 }
 
-func (s *server) operator(words []string) (said string, err error) {
-	ctx, cancel := context.WithTimeout(s.t.Context(), movePatience)
+func (s *server) operator(args []string) (output string, err error) {
+	ctx, cancel := context.WithTimeout(s.t.Context(), moveTimeout)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, binary(s.t), append([]string{"ctl", "--admin", s.adminAddress()}, words...)...).CombinedOutput()
+	out, err := exec.CommandContext(ctx, binary(s.t), append([]string{"ctl", "--admin", s.adminAddress()}, args...)...).CombinedOutput()
 	return string(out), err
 }

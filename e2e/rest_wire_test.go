@@ -13,14 +13,13 @@ import (
 	"strings"
 )
 
-// event is one of a stream, as the specification of server-sent events has it.
+// event is one server-sent event.
 type event struct {
 	name, id, data string
 	retry          string
 }
 
-// readEvents hands out the events of a stream that are whole; what a cut
-// leaves of the last is none.
+// readEvents calls fn for each complete event of a stream. A truncated last event is dropped.
 func readEvents(r io.Reader, fn func(event) error) error {
 	lines := bufio.NewReaderSize(r, 64<<10)
 	var e event
@@ -55,7 +54,7 @@ func readEvents(r io.Reader, fn func(event) error) error {
 	}
 }
 
-// frame that an event carries. Its name and id say what the data says.
+// frame returns the event's frame, and checks that the event's name and id match it.
 func (e event) frame() (frame, error) {
 	list, err := parseFrames(e.data)
 	if err != nil || len(list) != 1 {
@@ -110,8 +109,8 @@ func (c *rest) request(ctx context.Context, method, path, body string, headers .
 	return c.http.Do(r)
 }
 
-// call reads the whole answer into out, where that is not nil; a problem is an
-// error.
+// call decodes the response into out, unless out is nil. An error response is returned as a
+// problem.
 func (c *rest) call(ctx context.Context, method, path, body string, out any) error {
 	response, err := c.request(ctx, method, path, body)
 	if err != nil {
@@ -148,7 +147,7 @@ func (p problem) Error() string {
 	return fmt.Sprintf("%d %s %s: %s", p.status, p.Code, p.Reason, p.Detail)
 }
 
-// code of a problem, or nothing.
+// problemCode returns the code of a problem, or "" for any other error.
 func problemCode(err error) string {
 	var p problem
 	if errors.As(err, &p) {
@@ -187,8 +186,8 @@ func (c *rest) ack(ctx context.Context, seq uint64) error {
 	return c.call(ctx, "POST", "/v1/messages/ack", fmt.Sprintf(`{"seq":"%d"}`, seq), nil)
 }
 
-// events asks for a stream, and hands out its events until it ends. after is
-// the Last-Event-ID, where there is one.
+// events opens a stream and calls fn for each event until it ends. If after is not empty, it is
+// sent as Last-Event-ID.
 func (c *rest) events(ctx context.Context, after string, fn func(event) error) error {
 	var headers []string
 	if after != "" {

@@ -14,23 +14,22 @@ import (
 	"github.com/google/uuid"
 )
 
-// Two libraries that know nothing of us play two users with two devices each,
-// each library in each part.
+// Two third-party libraries act as two users with two devices each. Each library takes each role.
 func TestForeignClients(t *testing.T) {
-	castings := []struct {
+	roles := []struct {
 		name       string
 		alice, bob func(*testing.T) *agent
 	}{
 		{"alice=ws,bob=websockets", nodeAgent, pythonAgent},
 		{"alice=websockets,bob=ws", pythonAgent, nodeAgent},
 	}
-	for _, c := range castings {
+	for _, c := range roles {
 		t.Run(c.name, func(t *testing.T) {
-			p := &play{t: t, server: startServer(t)}
-			p.enter(c.alice(t), c.bob(t))
+			p := &scenario{t: t, server: startServer(t)}
+			p.setUp(c.alice(t), c.bob(t))
 			for _, act := range []func(){
 				p.talk, p.crash, p.duplicates, p.ephemeral, p.mistakes,
-				p.perDevicePayloads, p.pipelined, p.hasty, p.replaced, p.shutdown, p.unlink,
+				p.perDevicePayloads, p.pipelined, p.earlyRead, p.replaced, p.shutdown, p.unlink,
 			} {
 				for _, d := range p.all() {
 					d.catchUp()
@@ -41,8 +40,8 @@ func TestForeignClients(t *testing.T) {
 	}
 }
 
-// play is the scene: the server and everybody's devices.
-type play struct {
+// scenario holds the server and both users' devices.
+type scenario struct {
 	t              *testing.T
 	server         *server
 	a1, a2, b1, b2 *device
@@ -53,8 +52,8 @@ const password = "correct horse battery"
 
 func newID() string { return uuid.Must(uuid.NewV7()).String() }
 
-// enter: both register, log in on two devices each and connect.
-func (p *play) enter(alice, bob *agent) {
+// setUp registers both users, logs each in on two devices, and connects them.
+func (p *scenario) setUp(alice, bob *agent) {
 	p.t.Helper()
 	for _, who := range []struct {
 		user  string
@@ -83,11 +82,11 @@ func (p *play) enter(alice, bob *agent) {
 	}
 }
 
-func (p *play) all() []*device { return []*device{p.a1, p.a2, p.b1, p.b2} }
+func (p *scenario) all() []*device { return []*device{p.a1, p.a2, p.b1, p.b2} }
 
 // delivered checks that every device gets exactly this message next, under one
 // seq per user, and returns the seqs.
-func (p *play) delivered(from *device, sent *sentFrame, text string, to ...*device) map[string]uint64 {
+func (p *scenario) delivered(from *device, sent *sentFrame, text string, to ...*device) map[string]uint64 {
 	p.t.Helper()
 	seqs := map[string]uint64{}
 	for _, d := range to {
@@ -108,9 +107,9 @@ func (p *play) delivered(from *device, sent *sentFrame, text string, to ...*devi
 	return seqs
 }
 
-// talk: both ways, the sender's other device included; acks and reads come
-// back as receipts, on all devices of the sender.
-func (p *play) talk() {
+// talk: messages go both ways, and to the sender's other device. Acks and reads come back as
+// receipts on all of the sender's devices.
+func (p *scenario) talk() {
 	sent := p.a1.send(newID(), "bob", "hello")
 	p.toBob++
 	if sent.Order != p.toBob || sent.Duplicate {
@@ -145,7 +144,7 @@ func (p *play) talk() {
 
 // crash: bob is away, alice sends, and the server is killed right after the
 // last sent. Nothing of it may be lost, on either device, in order.
-func (p *play) crash() {
+func (p *scenario) crash() {
 	p.b1.close()
 	p.b2.close()
 	var sents []*sentFrame
@@ -191,7 +190,7 @@ func (p *play) crash() {
 
 // duplicates: the same id again, from the same connection, after a reconnect
 // and after a crash, is answered as the first time and delivered never again.
-func (p *play) duplicates() {
+func (p *scenario) duplicates() {
 	id := newID()
 	first := p.a1.send(id, "bob", "once")
 	p.toBob++
@@ -232,8 +231,8 @@ func (p *play) duplicates() {
 	p.a2.expect("the sender's copy", func(f *frame) bool { return f.Deliver != nil && f.Deliver.ID == next.ID })
 }
 
-// ephemeral: typing, signals and presence reach whoever is there.
-func (p *play) ephemeral() {
+// ephemeral: typing, signals and presence reach the connected devices.
+func (p *scenario) ephemeral() {
 	p.a1.say(`{"typing":{"conversation":{"user":"bob"},"on":true}}`)
 	typing := p.b1.expect("typing", func(f *frame) bool { return f.Typing != nil }).Typing
 	if typing.From.User != "alice" || typing.Conversation.User != "alice" || !typing.On {
@@ -261,8 +260,8 @@ func (p *play) ephemeral() {
 	presence(true)
 }
 
-// mistakes of clients are answered clearly, name the field and change nothing.
-func (p *play) mistakes() {
+// mistakes: invalid frames get a clear error that names the field, and change nothing.
+func (p *scenario) mistakes() {
 	refuse := func(d *device, format, code, reason, names string) {
 		p.t.Helper()
 		ref := d.nextRef()
@@ -325,9 +324,8 @@ func (p *play) mistakes() {
 	p.unknownProtocol()
 }
 
-// unknownProtocol: a client that offers only what we do not speak is told what
-// we do.
-func (p *play) unknownProtocol() {
+// unknownProtocol: a client that offers only unsupported subprotocols is told the supported ones.
+func (p *scenario) unknownProtocol() {
 	p.t.Helper()
 	request, err := http.NewRequestWithContext(p.t.Context(), "GET", p.server.url("/v1/ws"), nil)
 	if err != nil {
@@ -350,7 +348,7 @@ func (p *play) unknownProtocol() {
 
 // perDevicePayloads: a stale list of devices is refused with what is wrong
 // with it; the right one gives each device its own payload.
-func (p *play) perDevicePayloads() {
+func (p *scenario) perDevicePayloads() {
 	send := func(ref int, id string, to ...deviceID) string {
 		var list []string
 		for _, d := range to {
@@ -387,7 +385,7 @@ func (p *play) perDevicePayloads() {
 
 // pipelined: many sends in one WebSocket message are answered and delivered in
 // order.
-func (p *play) pipelined() {
+func (p *scenario) pipelined() {
 	var texts, ids []string
 	for i := range 40 {
 		ids = append(ids, newID())
@@ -414,9 +412,9 @@ func (p *play) pipelined() {
 	p.b1.receipt("alice", p.toAlice, 0)
 }
 
-// hasty: what waits for a device is not read because it says so together with its
-// hello, before it was given any of it.
-func (p *play) hasty() {
+// earlyRead: a read sent together with hello, before the messages were delivered, does not mark
+// them read.
+func (p *scenario) earlyRead() {
 	const chunks, each = 12, 50
 	p.a2.close()
 	for range chunks {
@@ -437,16 +435,16 @@ func (p *play) hasty() {
 	ref := p.a2.nextRef()
 	p.a2.say(helloText(p.a2.token, p.a2.stored) + "\n" + read(ref))
 	if f := p.a2.answer(ref); f.Error == nil || f.Error.Code != "invalid_argument" {
-		p.a2.fail("a read of what was not given yet: %s", f.text)
+		p.a2.fail("a read of undelivered messages: %s", f.text)
 	}
-	p.b1.nothing("read, by nobody", func(f *frame) bool { return f.Receipt != nil && f.Receipt.ReadUpTo >= p.toAlice })
+	p.b1.nothing("a receipt for the refused read", func(f *frame) bool { return f.Receipt != nil && f.Receipt.ReadUpTo >= p.toAlice })
 	p.a2.drained()
 	p.a2.say(read(0))
 	p.b1.receipt("alice", 0, p.toAlice)
 }
 
-// replaced: the newer connection of a device is the one.
-func (p *play) replaced() {
+// replaced: a device's newer connection replaces the older one.
+func (p *scenario) replaced() {
 	twin := p.a2.twin()
 	twin.stored = p.a2.stored
 	twin.connect(p.server)
@@ -457,8 +455,8 @@ func (p *play) replaced() {
 	p.a2.drained()
 }
 
-// shutdown by SIGTERM says goodbye and loses nothing.
-func (p *play) shutdown() {
+// shutdown: SIGTERM closes every connection with a close code, and loses nothing.
+func (p *scenario) shutdown() {
 	sent := p.a1.send(newID(), "bob", "good night")
 	p.toBob++
 	seq := p.delivered(p.a1, sent, "good night", p.b1, p.b2)["bob"]
@@ -481,9 +479,9 @@ func (p *play) shutdown() {
 	p.a1.receipt("bob", p.toBob, 0)
 }
 
-// unlink: a device that is unlinked is out at once, its token is dead, the
-// others learn it, and nothing waits for it any more.
-func (p *play) unlink() {
+// unlink: an unlinked device is disconnected at once, its token is invalid, the other devices are
+// notified, and receipts no longer wait for it.
+func (p *scenario) unlink() {
 	var list struct {
 		Devices []struct {
 			Device uint32 `json:"device"`

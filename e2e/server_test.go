@@ -26,9 +26,9 @@ import (
 type server struct {
 	t       *testing.T
 	address string
-	front   string // where REST goes through the witness of docs/openapi.yaml
+	front   string // proxy that checks REST exchanges against docs/openapi.yaml
 	args    []string
-	extra   []string // flags of the next start alone
+	extra   []string // flags for the next start only
 	begin   func(*exec.Cmd) error
 	log     *os.File
 	process *exec.Cmd
@@ -41,7 +41,7 @@ func newServer(t *testing.T, more ...string) *server {
 	return newServerIn(t, filepath.Join(t.TempDir(), "data"), more...)
 }
 
-// newServerIn does so with a data directory that is the caller's.
+// newServerIn is newServer with a given data directory.
 func newServerIn(t *testing.T, data string, more ...string) *server {
 	t.Helper()
 	if _, err := os.Stat(binary(t)); err != nil {
@@ -67,7 +67,7 @@ func newServerIn(t *testing.T, data string, more ...string) *server {
 	return s
 }
 
-// startServer starts one and waits until it is ready.
+// startServer starts a server and waits until it is ready.
 func startServer(t *testing.T, more ...string) *server {
 	t.Helper()
 	s := newServer(t, more...)
@@ -103,10 +103,11 @@ func freeAddress(t *testing.T) string {
 	}
 }
 
-// givenAddresses are those that a test has and may not listen on yet: the kernel may name one twice.
+// givenAddresses holds the addresses already handed out. A test may not be listening on its address
+// yet, so the kernel can return the same port twice.
 var givenAddresses sync.Map
 
-// url is for whoever speaks REST: what is said there is held to docs/openapi.yaml.
+// url returns a REST URL whose exchanges are checked against docs/openapi.yaml.
 func (s *server) url(path string) string { return s.front + path }
 func (s *server) ws() string             { return "ws://" + s.address + "/v1/ws" }
 
@@ -143,8 +144,7 @@ func (s *server) alive() bool {
 	}
 }
 
-// waitReady waits for /readyz. A server that does not come to it leaves its
-// goroutines in the log.
+// waitReady waits for /readyz. On timeout it makes the server dump its goroutines to the log.
 func (s *server) waitReady() {
 	s.t.Helper()
 	ready := false
@@ -174,7 +174,7 @@ func (s *server) waitReady() {
 	ready = true
 }
 
-// kill -9, as a crash.
+// kill simulates a crash with SIGKILL.
 func (s *server) kill() {
 	s.t.Helper()
 	if !s.alive() {
@@ -187,7 +187,7 @@ func (s *server) kill() {
 	<-s.ended
 }
 
-// stop by SIGTERM, as an operator does.
+// stop shuts the server down with SIGTERM, as an operator does.
 func (s *server) stop() {
 	s.t.Helper()
 	if err := s.process.Process.Signal(syscall.SIGTERM); err != nil {
@@ -207,7 +207,7 @@ func (s *server) restart() {
 	s.waitReady()
 }
 
-// logged is what the server has said so far.
+// logged returns the server's log so far.
 func (s *server) logged() string {
 	text, err := os.ReadFile(s.log.Name())
 	if err != nil {
@@ -227,7 +227,7 @@ func (s *server) showLog() {
 		text = append([]byte("...\n"), text[len(text)-most:]...)
 	}
 	s.t.Logf("server log:\n%s", bytes.TrimSpace(text))
-	// A whole copy outlives the temporary directory where CI wants it.
+	// If CI asks for it, keep a full copy outside the temporary directory.
 	if dir := os.Getenv("E2E_LOGS"); dir != "" {
 		if whole, err := os.ReadFile(s.log.Name()); err == nil {
 			_ = os.WriteFile(filepath.Join(dir, strings.ReplaceAll(s.t.Name(), "/", "-")+".log"), whole, 0o600)
@@ -235,13 +235,13 @@ func (s *server) showLog() {
 	}
 }
 
-// eventually tries until it gets nil, or the patience ends.
+// eventually retries until try returns nil, and fails the test after the default timeout.
 func eventually(t *testing.T, what string, try func() error) {
 	t.Helper()
 	within(t, patience, what, try)
 }
 
-// within tries until it gets nil, or that time is over.
+// within is eventually with a given timeout.
 func within(t *testing.T, most time.Duration, what string, try func() error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), most)
@@ -255,7 +255,7 @@ func within(t *testing.T, most time.Duration, what string, try func() error) {
 		}
 		select {
 		case <-ctx.Done():
-			t.Fatalf("not so within %v: %s: %v", most, what, err)
+			t.Fatalf("timed out after %v waiting for: %s: %v", most, what, err)
 		case <-tick.C:
 		}
 	}

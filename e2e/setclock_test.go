@@ -18,15 +18,15 @@ import (
 	"time"
 )
 
-// wallClock is the time of day of one process, which a test sets; the machine's,
-// and the process's monotonic clock, go on. A static binary asks the kernel's
-// vDSO, a page of code in its own memory: there clock_gettime is written over,
-// before the first instruction of the process runs, by one that adds an offset.
+// wallClock lets a test set the wall clock of one process. The machine's clock and the process's
+// monotonic clock are unaffected. A static binary reads the time through the vDSO, a page of kernel
+// code in its own memory. Before the process runs its first instruction, wallClock overwrites
+// clock_gettime there with a version that adds an offset.
 type wallClock struct {
 	t      *testing.T
 	offset time.Duration
 	memory string // /proc/PID/mem
-	at     int64  // of the offset, in seconds, there
+	at     int64  // address of the offset, which is in seconds
 }
 
 // gettime is what takes the place of clock_gettime(edi clock, rsi *timespec).
@@ -54,11 +54,11 @@ func (w *wallClock) start(cmd *exec.Cmd) error {
 	if _, err := syscall.Wait4(pid, &status, 0, nil); err != nil || !status.Stopped() {
 		return fmt.Errorf("the process did not stop at its start: %v %#x", err, status)
 	}
-	return errors.Join(w.take(pid), syscall.PtraceDetach(pid))
+	return errors.Join(w.patch(pid), syscall.PtraceDetach(pid))
 }
 
-// take writes over the clock of a process that is stopped.
-func (w *wallClock) take(pid int) error {
+// patch overwrites clock_gettime in a stopped process.
+func (w *wallClock) patch(pid int) error {
 	maps, err := os.ReadFile(fmt.Sprintf("/proc/%d/maps", pid))
 	if err != nil {
 		return err
@@ -103,7 +103,7 @@ func (w *wallClock) seconds() []byte {
 	return endian.LittleEndian.AppendUint64(nil, uint64(w.offset/time.Second)) //nolint:gosec // negative is meant
 }
 
-// set the clock so far from the machine's, now and over restarts.
+// set moves the clock to an offset from the machine's. The offset survives restarts.
 func (w *wallClock) set(offset time.Duration) {
 	w.t.Helper()
 	w.offset = offset

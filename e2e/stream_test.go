@@ -20,9 +20,8 @@ import (
 	"github.com/coder/websocket"
 )
 
-// Nothing is lost and nothing comes twice for a client that goes on from the
-// last event that it has whole, wherever in an event its connection is cut, and
-// whenever the server is killed.
+// A client that resumes from its last complete event misses nothing and sees nothing twice,
+// wherever its connection is cut and whenever the server is killed.
 func TestStreamAcrossCutsAndCrashes(t *testing.T) {
 	seed := envSeed(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -43,11 +42,11 @@ func TestStreamAcrossCutsAndCrashes(t *testing.T) {
 			s.restart()
 		}
 		for round == rounds-1 && len(got) < len(want) || round < rounds-1 && rng.IntN(3) > 0 {
-			room := int64(700 + rng.IntN(4000))
+			size := int64(700 + rng.IntN(4000))
 			if round == rounds-1 {
-				room = 1 << 20
+				size = 1 << 20
 			}
-			texts, id := s.cutAfter(t, tokens["bob/1"], last, room, len(want)-len(got))
+			texts, id := s.cutAfter(t, tokens["bob/1"], last, size, len(want)-len(got))
 			got, last = append(got, texts...), id
 			cuts++
 			if round < rounds-1 && rng.IntN(4) == 0 && last != "" {
@@ -59,15 +58,15 @@ func TestStreamAcrossCutsAndCrashes(t *testing.T) {
 		}
 	}
 	if !slices.Equal(got, want) {
-		t.Errorf("of %d, %d came, or not in their order", len(want), len(got))
+		t.Errorf("sent %d, received %d, or out of order", len(want), len(got))
 	}
 	t.Logf("%d messages over %d streams, cut, and %d kills", len(want), cuts, rounds/4)
 }
 
-// cutAfter reads so many bytes of a stream, however few an event has, and cuts
-// the connection; or until most texts have come. It gives the texts of the
-// events that were whole, and the id of the last.
-func (s *server) cutAfter(t *testing.T, token, last string, room int64, most int) (texts []string, id string) {
+// cutAfter reads a stream until it has read size bytes, even in the middle of an event, or received
+// most messages. It then closes the connection, and returns the texts of the complete events and
+// the last id.
+func (s *server) cutAfter(t *testing.T, token, last string, size int64, most int) (texts []string, id string) {
 	t.Helper()
 	id = last
 	c := s.client(token)
@@ -85,7 +84,7 @@ func (s *server) cutAfter(t *testing.T, token, last string, room int64, most int
 		t.Fatalf("%s %s", response.Status, text)
 	}
 	enough := errors.New("enough")
-	err = readEvents(io.LimitReader(response.Body, room), func(e event) error {
+	err = readEvents(io.LimitReader(response.Body, size), func(e event) error {
 		f, err := e.frame()
 		if err != nil {
 			return err
@@ -107,8 +106,8 @@ func (s *server) cutAfter(t *testing.T, token, last string, room int64, most int
 	return texts, id
 }
 
-// A reader that does not read costs the server a bounded piece of memory, and
-// is cut; the mailbox keeps everything, and a slow reader gets all of it.
+// A client that stops reading costs the server bounded memory and is disconnected. The mailbox
+// keeps everything, and a slow reader receives all of it.
 func TestStreamOfASlowReader(t *testing.T) {
 	s := startServer(t, "--rate-sends", "100000/100000", "--rate-requests", "100000/100000")
 	senders := []string{"s1", "s2", "s3", "s4"}
@@ -138,12 +137,12 @@ func TestStreamOfASlowReader(t *testing.T) {
 		most = max(most, s.live()-before)
 		return s.metric("rookery_events_streams", 0)
 	})
-	t.Logf("one that does not read: %d bytes more on the heap at most", most)
+	t.Logf("a client that does not read: the heap grew by %d bytes at most", most)
 	if most > 12<<20 { // 20,000 entries of an actor's index, a page or two, what waits for the stream
-		t.Errorf("that is not bounded")
+		t.Errorf("the heap grew beyond the bound")
 	}
-	// What had been written by then is read, and cut off in the middle; now one
-	// that reads slowly goes on from there, and from wherever it is cut itself.
+	// That stream was cut off in the middle. Now a slow reader reads the mailbox, and resumes
+	// whenever it is disconnected too.
 	seen, last := 0, ""
 	eventually(t, "everything came", func() error {
 		c := s.client(tokens["bob/1"])
@@ -226,8 +225,8 @@ func (s *server) pipeline(t *testing.T, token, to string, count, size int) {
 	}
 }
 
-// Of one device there is one session, whichever way it listens; who is
-// displaced is told so in a way that a browser repeats, and stays away.
+// A device has one session, whatever the transport. A displaced stream gets an event id that a
+// browser sends back on reconnect, and that reconnect is turned down.
 func TestOneStreamOfADevice(t *testing.T) {
 	s := startServer(t)
 	tokens := s.people(1, "alice", "bob")
@@ -271,9 +270,8 @@ func TestOneStreamOfADevice(t *testing.T) {
 	third.stop()
 }
 
-// Acks of REST count for the stream: the sender hears of it, and a later
-// stream begins there. Where a client says that it has more than it acked, it
-// goes on there, and nothing is acked by that.
+// REST acks apply to the stream: the sender gets a receipt, and a later stream starts after the
+// ack. If Last-Event-ID is beyond the ack, the stream resumes there, but that acks nothing.
 func TestStreamAndAcks(t *testing.T) {
 	s := startServer(t)
 	tokens := s.people(1, "alice", "bob")
@@ -318,7 +316,7 @@ func TestStreamAndAcks(t *testing.T) {
 	}
 	p, err := alice.poll(t.Context(), next, "200ms")
 	if err != nil || len(p.Messages) > 0 {
-		t.Errorf("what the streams said was taken for an ack: %+v, %v", p, err)
+		t.Errorf("Last-Event-ID was treated as an ack: %+v, %v", p, err)
 	}
 	if err := bob.ack(t.Context(), 6); err != nil {
 		t.Fatal(err)

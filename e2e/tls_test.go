@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// selfSigned makes a certificate for a test, and gives its files.
+// selfSigned creates a certificate for a test, and returns its files.
 func selfSigned(t *testing.T) (cert, key string) {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -52,6 +52,6 @@ func (s *server) dialer(secure bool) func() (net.Conn, error) {
 		return func() (net.Conn, error) { return net.Dial("tcp", s.address) }
 	}
 	return func() (net.Conn, error) {
-		return tls.Dial("tcp", s.address, &tls.Config{InsecureSkipVerify: true}) // its own certificate, of this moment
+		return tls.Dial("tcp", s.address, &tls.Config{InsecureSkipVerify: true}) // the test has just created the certificate
 	}
 }

@@ -22,7 +22,7 @@ type terminals struct {
 	env    []string
 }
 
-// startTmux starts one. It dies with the test, and its panes are hung up on.
+// startTmux starts a tmux server. It exits with the test, and its panes get SIGHUP.
 func startTmux(t *testing.T) *terminals {
 	t.Helper()
 	if _, err := exec.LookPath("tmux"); err != nil {
@@ -54,7 +54,7 @@ func startTmux(t *testing.T) *terminals {
 		if out, err := x.try("kill-server"); err != nil {
 			t.Errorf("tmux kill-server: %v: %s", err, out)
 		}
-		_ = cmd.Wait() // killed: its error says no more
+		_ = cmd.Wait() // it was killed, so the error is expected
 		os.RemoveAll(dir)
 	})
 	eventually(t, "tmux answers", func() error {
@@ -103,7 +103,7 @@ func (x *terminals) open(name, command string, env ...string) *pane {
 	return p
 }
 
-// again runs another command in the same terminal, whose own has ended.
+// again runs another command in the same terminal, after the previous one has ended.
 func (p *pane) again(command string, env ...string) {
 	p.t.Helper()
 	args := []string{"respawn-pane", "-k", "-t", p.name}
@@ -113,19 +113,19 @@ func (p *pane) again(command string, env ...string) {
 	p.tmux(append(args, command)...)
 }
 
-// typed are keys as from a keyboard, literally.
+// typed types text literally.
 func (p *pane) typed(text string) {
 	p.t.Helper()
 	p.tmux("send-keys", "-t", p.name, "-l", text)
 }
 
-// key is a key by tmux's name for it.
+// key presses keys, given by their tmux names.
 func (p *pane) key(names ...string) {
 	p.t.Helper()
 	p.tmux(append([]string{"send-keys", "-t", p.name}, names...)...)
 }
 
-// paste as from a clipboard: in brackets, where the program asked for them.
+// paste pastes text, with bracketed paste if the program has enabled it.
 func (p *pane) paste(text string) {
 	p.t.Helper()
 	p.tmux("set-buffer", "-b", "clip", text)
@@ -137,7 +137,7 @@ func (p *pane) resize(width, height int) {
 	p.tmux("resize-window", "-t", p.name, "-x", fmt.Sprint(width), "-y", fmt.Sprint(height))
 }
 
-// screen is what is on it, a row a line, without blanks at the ends.
+// screen returns the pane's rows as lines, without trailing blanks.
 func (p *pane) screen() string {
 	rows := strings.Split(p.tmux("capture-pane", "-p", "-t", p.name), "\n")
 	for i := range rows {
@@ -164,7 +164,7 @@ func (p *pane) shows(patterns ...string) {
 	})
 }
 
-// hides waits until the screen matches none of these.
+// hides waits until the screen no longer matches the pattern.
 func (p *pane) hides(pattern string) {
 	p.t.Helper()
 	r := regexp.MustCompile("(?m)" + pattern)
@@ -176,7 +176,7 @@ func (p *pane) hides(pattern string) {
 	})
 }
 
-// is gives a format of tmux's, such as #{pane_pid}.
+// is expands a tmux format, such as #{pane_pid}.
 func (p *pane) is(format string) string {
 	p.t.Helper()
 	return strings.TrimSpace(p.tmux("display-message", "-p", "-t", p.name, format))

@@ -30,7 +30,7 @@ func (s *server) admin() *http.Client {
 	}}}
 }
 
-// ready asks at the admin socket, which speaks no TLS.
+// ready checks /readyz on the admin socket, which does not use TLS.
 func (s *server) ready() error {
 	response, err := s.admin().Get("http://admin/readyz")
 	if err != nil {
@@ -43,8 +43,8 @@ func (s *server) ready() error {
 	return nil
 }
 
-// people makes users over the admin address, each with so many devices; the
-// tokens are by user/device.
+// people creates users through the admin API, each with the given number of devices. It returns the
+// tokens, keyed by "user/device".
 func (s *server) people(devices int, users ...string) map[string]string {
 	s.t.Helper()
 	type one struct {
@@ -164,7 +164,7 @@ func (st *stream) text() string {
 	return string(f.Deliver.Payload)
 }
 
-// closed wants the last event, and the end of the stream after it.
+// closed expects a close event with the code, and then the end of the stream.
 func (st *stream) closed(code int) event {
 	st.t.Helper()
 	e := st.next("close")
@@ -180,7 +180,7 @@ func (st *stream) closed(code int) event {
 	return e
 }
 
-// begun is past welcome and drained.
+// begun consumes the welcome and drained events.
 func (st *stream) begun() *stream {
 	st.t.Helper()
 	st.next("welcome")
@@ -214,11 +214,11 @@ func TestPollIsWokenAtOnce(t *testing.T) {
 	}
 	t.Logf("at the latest %v after the sender had its answer", slowest)
 	if slowest > time.Second {
-		t.Error("that is not at once")
+		t.Error("the poll was not woken promptly")
 	}
 }
 
-// metric wants a value of one of the server's.
+// metric returns an error unless the server's metric has the wanted value.
 func (s *server) metric(name string, want float64) error {
 	got, err := s.measure(name)
 	if err == nil && got != want {
@@ -256,7 +256,7 @@ func (s *server) resident() int {
 	return pages * os.Getpagesize()
 }
 
-// live is what of the server's heap is in use, in bytes: it collects first.
+// live forces a garbage collection and returns the server's heap in use, in bytes.
 func (s *server) live() int {
 	s.t.Helper()
 	response, err := s.admin().Get("http://admin/debug/pprof/heap?gc=1")
@@ -273,9 +273,8 @@ func (s *server) live() int {
 	return int(bytes)
 }
 
-// A thousand polls wait at once, then hundreds of streams: what each costs,
-// that requests which do not wait are served meanwhile, and that all of it is
-// given back when the clients go without a word.
+// With a thousand waiting polls, or hundreds of streams, the memory for each is bounded and other
+// requests are still served. All are released when the clients disconnect abruptly.
 func TestThousandWait(t *testing.T) {
 	for kind, gauge := range map[string]string{"poll": "rookery_api_polls_parked", "stream": "rookery_events_streams"} {
 		t.Run(kind, func(t *testing.T) {
@@ -318,8 +317,8 @@ func TestThousandWait(t *testing.T) {
 	}
 }
 
-// What ends a device ends what waits for it.
-func TestWaitingOfWhoIsUnlinked(t *testing.T) {
+// Unlinking a device ends its polls and streams.
+func TestUnlinkEndsPollsAndStreams(t *testing.T) {
 	s := startServer(t)
 	tokens := s.people(2, "alice", "bob")
 	parked := func(token string) chan error {
@@ -332,8 +331,8 @@ func TestWaitingOfWhoIsUnlinked(t *testing.T) {
 		return out
 	}
 	alice, bob := s.client(tokens["alice/1"]), s.client(tokens["bob/2"])
-	// Blocked: nothing comes, nobody is told.
-	if err := bob.ack(t.Context(), 1); problemCode(err) != "" { // of the devices' event
+	// A blocked sender's message does not arrive, and neither side is told.
+	if err := bob.ack(t.Context(), 1); problemCode(err) != "" { // acks the device event
 		t.Fatal(err)
 	}
 	unlinked := parked(tokens["bob/2"])
@@ -367,8 +366,8 @@ func TestWaitingOfWhoIsUnlinked(t *testing.T) {
 	}
 }
 
-// An account that goes takes its waiters along.
-func TestWaitingOfADeletedAccount(t *testing.T) {
+// Deleting an account ends its polls and streams.
+func TestAccountDeletionEndsPollsAndStreams(t *testing.T) {
 	s := startServer(t)
 	base := "http://" + s.address
 	post := func(path string, body any) (out struct{ Token string }) {
@@ -406,8 +405,8 @@ func TestWaitingOfADeletedAccount(t *testing.T) {
 	}
 }
 
-// A drain ends what waits, at once and with a word.
-func TestDrainOfWhatWaits(t *testing.T) {
+// A drain ends polls and streams at once, and tells the clients why.
+func TestDrainEndsPollsAndStreams(t *testing.T) {
 	s := startServer(t)
 	tokens := s.people(1, "alice", "bob")
 	polled := make(chan error, 1)
@@ -429,13 +428,13 @@ func TestDrainOfWhatWaits(t *testing.T) {
 	st.closed(1012)
 	t.Logf("ended after %v", took)
 	if took > 5*time.Second {
-		t.Error("the drain waited for them")
+		t.Error("the drain waited for the poll and the stream")
 	}
 }
 
-// The time that a server has for reading a request is none for waiting, in
-// plain and in TLS, and clients of every kind are served.
-func TestWaitingIsLong(t *testing.T) {
+// The request read timeout does not cut short a poll or a stream, with or without TLS. Pipelining
+// and HTTP/1.0 clients are served too.
+func TestPollsAndStreamsOutlastReadTimeout(t *testing.T) {
 	cert, key := selfSigned(t)
 	for name, flags := range map[string][]string{"plain": nil, "TLS": {"--tls-cert", cert, "--tls-key", key}} {
 		t.Run(name, func(t *testing.T) {

@@ -17,8 +17,8 @@ import (
 	"time"
 )
 
-// Registration asked of a service: it decides by the proof, it is asked with a
-// signature and never sees the password, and nobody waits for it above 5 s.
+// A webhook decides each registration from the proof. The request is signed and never contains the
+// password, and the client waits no more than 5 s for it.
 func TestRegistrationWebhook(t *testing.T) {
 	secret := []byte("01234567890123456789012345678901")
 	path := filepath.Join(t.TempDir(), "secret")
@@ -26,7 +26,7 @@ func TestRegistrationWebhook(t *testing.T) {
 		t.Fatal(err)
 	}
 	release := make(chan struct{})
-	ids := map[string]string{} // of questions, by user and proof; one is asked after the other
+	ids := map[string]string{} // webhook ids by user and proof; the requests are sequential
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
@@ -73,7 +73,7 @@ func TestRegistrationWebhook(t *testing.T) {
 		t.Errorf("the same again: %d %v", status, out)
 	}
 	if status, out := register("alice", ""); status != 403 {
-		t.Errorf("a stranger, about a taken name: %d %v", status, out)
+		t.Errorf("no proof, for a name that is taken: %d %v", status, out)
 	}
 	begin := time.Now()
 	if status, out := register("bob", "silence"); status != 503 || out["retryable"] != true || time.Since(begin) > 5*time.Second {
@@ -92,7 +92,7 @@ func TestRegistrationWebhook(t *testing.T) {
 	}
 	for _, hidden := range []string{"123456", "654321", "whsec_", service.URL + "/"} {
 		if strings.Contains(string(text), hidden) {
-			t.Errorf("%q stands in the log", hidden)
+			t.Errorf("the log contains %q", hidden)
 		}
 	}
 }

@@ -10,10 +10,9 @@ import (
 	"github.com/rookery-im/rookery/e2e/faultfs"
 )
 
-// The disk of one node of three fails in every way there is: that node says so and
-// stays up, the others go on without it, and once the disk is well it is one of them
-// again; without a restart, but where a sync of Badger's files failed. In the end the power
-// of all is cut at once.
+// The disk of one node out of three fails in each possible way. That node reports the failure and
+// stays up, and the others continue without it. Once the disk is repaired the node rejoins; it
+// needs a restart only if a sync of Badger's files failed. Finally, all nodes lose power at once.
 func TestClusterDiskFails(t *testing.T) {
 	c := newCampaign(t, envSeed(t), 3, 3)
 	c.cast(6, 2)
@@ -22,29 +21,29 @@ func TestClusterDiskFails(t *testing.T) {
 	stop := c.action()
 	for _, f := range diskFaults {
 		m := c.members()
-		sick, witness := m[0], m[1]
+		failing, witness := m[0], m[1]
 		c.talkOn()
-		was := sick.server.ailments()
-		f.begin(sick.disk)
+		was := failing.server.diskErrors()
+		f.begin(failing.disk)
 		began := time.Now()
-		c.director.server = sick.server
+		c.director.server = failing.server
 		c.talkUntil(f.name+": the node is not ready, and says why", func() bool {
-			return c.director.status("/readyz") == http.StatusServiceUnavailable && sick.server.ailments() > was
+			return c.director.status("/readyz") == http.StatusServiceUnavailable && failing.server.diskErrors() > was
 		})
 		noticed := time.Since(began)
 		c.acceptedEverywhere(every, witness.server)
 		t.Logf("%s: noticed after %v, every shard accepted %v after it began", f.name, noticed.Round(time.Millisecond), time.Since(began).Round(time.Millisecond))
-		if c.director.status("/healthz") != http.StatusOK || !sick.server.alive() {
+		if c.director.status("/healthz") != http.StatusOK || !failing.server.alive() {
 			t.Fatal("the node did not stay up")
 		}
-		sick.disk.mend()
+		failing.disk.mend()
 		if f.restart {
-			sick.server.kill()
-			sick.server.start()
+			failing.server.kill()
+			failing.server.start()
 		}
-		sick.server.waitReady()
+		failing.server.waitReady()
 		c.cluster.awaitReplicated()
-		c.acceptedEverywhere(every, sick.server)
+		c.acceptedEverywhere(every, failing.server)
 		c.judge(f.name)
 	}
 	c.talkOn()
