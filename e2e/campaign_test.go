@@ -46,9 +46,11 @@ func TestClusterCampaign(t *testing.T) {
 	c := newCampaign(t, seed, 3, 5)
 	c.cast(6, 2)
 	var urls []string
+	var servers []*server
 	for _, h := range c.hosts {
-		urls = append(urls, h.server.ws())
+		urls, servers = append(urls, h.server.ws()), append(servers, h.server)
 	}
+	c.castGroup(servers...)
 	for _, p := range c.phones {
 		p.urls = urls
 	}
@@ -61,6 +63,7 @@ func TestClusterCampaign(t *testing.T) {
 	stop()
 	c.judgeAtRest()
 	t.Logf("%d faults (%v): %d sent, %d delivered, %d connections", faults, c.done, c.count.sents.Load(), c.count.delivers.Load(), c.count.welcomes.Load())
+	c.reportGroup()
 }
 
 // newCampaign starts a cluster of so many nodes, on the first of so many hosts.

@@ -24,9 +24,9 @@ import (
 )
 
 // kill -9, again and again, while devices send, read, ack, hang up and come
-// back: nothing acknowledged lost, nothing twice, nothing out of order, no
-// receipt early or lost. E2E_SEED replays the choices of a run (the machine's
-// timing stays its own), E2E_ROUNDS makes it longer.
+// back, and users join and leave a group: nothing acknowledged lost, nothing
+// twice, nothing out of order, no receipt early or lost. E2E_SEED replays the
+// choices of a run (the machine's timing stays its own), E2E_ROUNDS makes it longer.
 func TestCrashes(t *testing.T) {
 	seed, rounds := envSeed(t), envInt(t, "E2E_ROUNDS", 30)
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -35,6 +35,7 @@ func TestCrashes(t *testing.T) {
 	d := &director{t: t, server: s, rng: rng}
 	d.cast(6, 2)
 	d.castListeners()
+	d.castGroup(s)
 	stop := d.action()
 	for round := range rounds {
 		d.round(round)
@@ -44,6 +45,7 @@ func TestCrashes(t *testing.T) {
 	stop()
 	d.judgeAtRest()
 	d.report(rounds)
+	d.reportGroup()
 }
 
 // envSeed is E2E_SEED, or one of this moment; it is printed.
@@ -81,6 +83,7 @@ type director struct {
 	rng     *rand.Rand
 	phones  []*phone
 	rest    []*restPhone
+	owner   *groupOwner // nil without a group
 	devices []history.Device
 	seen    history.Recorder
 	judged  *history.Checker // once the cast is complete
@@ -173,6 +176,9 @@ func (d *director) action() (stop func()) {
 	for _, p := range d.rest {
 		running.Go(func() { p.run(ctx) })
 	}
+	if d.owner != nil {
+		running.Go(func() { d.owner.run(ctx) })
+	}
 	stop = func() {
 		cancel()
 		running.Wait()
@@ -264,6 +270,9 @@ func (d *director) settle() {
 	for _, p := range d.rest {
 		p.settle()
 	}
+	if d.owner != nil {
+		d.owner.settling.Store(true)
+	}
 	deadline, quiet := time.NewTimer(10*patience), time.NewTimer(patience)
 	defer deadline.Stop()
 	defer quiet.Stop()
@@ -288,7 +297,8 @@ func (d *director) settle() {
 }
 
 func (d *director) atRest() bool {
-	return !slices.ContainsFunc(d.phones, func(p *phone) bool { return !p.rested.Load() }) &&
+	return (d.owner == nil || d.owner.rested.Load()) &&
+		!slices.ContainsFunc(d.phones, func(p *phone) bool { return !p.rested.Load() }) &&
 		!slices.ContainsFunc(d.rest, func(p *restPhone) bool { return !p.rested.Load() })
 }
 

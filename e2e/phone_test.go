@@ -10,6 +10,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -205,23 +206,26 @@ func (p *phone) hear(f *frame) error {
 		p.seen.Add(history.Drained{Device: p.me, Conn: p.conns})
 	case f.Sent != nil:
 		p.answered(f.Sent.ID)
-		p.seen.Add(history.Sent{Device: p.me, ID: f.Sent.ID, To: f.Sent.Conversation.User, Order: f.Sent.Order, Time: f.Sent.Time, Duplicate: f.Sent.Duplicate})
+		p.seen.Add(history.Sent{Device: p.me, ID: f.Sent.ID, To: f.Sent.Conversation.peer(), Order: f.Sent.Order, Time: f.Sent.Time, Duplicate: f.Sent.Duplicate})
 		p.remove(f.Sent.ID)
 		p.count.sents.Add(1)
 	case f.Deliver != nil:
 		d := f.Deliver
 		p.seen.Add(history.Delivered{Device: p.me, Conn: p.conns, Seq: d.Seq, ID: d.ID, From: history.Device{User: d.From.User, N: d.From.Device},
-			Peer: d.Conversation.User, Order: d.Order, Time: d.Time, Payload: string(d.Payload)})
+			Peer: d.Conversation.peer(), Order: d.Order, Time: d.Time, Payload: string(d.Payload)})
 		p.stored = max(p.stored, d.Seq)
-		if d.From.User != p.me.User {
-			p.tops[d.From.User] = max(p.tops[d.From.User], d.Order)
-			p.ever[d.From.User] = max(p.ever[d.From.User], d.Order)
+		if peer := d.Conversation.peer(); d.From.User != p.me.User {
+			p.tops[peer] = max(p.tops[peer], d.Order)
+			p.ever[peer] = max(p.ever[peer], d.Order)
 		}
 		p.count.delivers.Add(1)
 	case f.Receipt != nil:
 		r := f.Receipt
-		p.seen.Add(history.Receipt{Device: p.me, Conn: p.conns, Seq: r.Seq, Peer: r.Conversation.User, By: r.By, Delivered: r.DeliveredUpTo, Read: r.ReadUpTo})
+		p.seen.Add(history.Receipt{Device: p.me, Conn: p.conns, Seq: r.Seq, Peer: r.Conversation.peer(), By: r.By, Delivered: r.DeliveredUpTo, Read: r.ReadUpTo})
 		p.stored = max(p.stored, r.Seq)
+	case f.GroupEvent != nil:
+		p.seen.Add(f.GroupEvent.recorded(p.me, p.conns))
+		p.stored = max(p.stored, f.GroupEvent.Seq)
 	case f.Error != nil:
 		return p.refused(f.Error)
 	case f.DeviceEvent != nil:
@@ -240,6 +244,13 @@ func (p *phone) refused(e *errorFrame) error {
 	}
 	if e.ID == "" && e.Code == "unavailable" && e.Retryable {
 		return errors.New("an ack or a read was refused for now: said again on the next connection")
+	}
+	if e.Code == "permission_denied" && slices.ContainsFunc(p.outbox, func(o *outgoing) bool { return o.id == e.ID && history.IsGroup(o.to) }) {
+		p.seen.Add(history.Refused{Device: p.me, ID: e.ID, Code: e.Code})
+		p.answered(e.ID)
+		p.remove(e.ID)
+		p.budget.Add(1) // the director waits for a number of sents
+		return nil
 	}
 	if e.ID == "" || !e.Retryable {
 		p.problem("%s: unexpected error %+v", p.me, e)

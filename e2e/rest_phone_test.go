@@ -203,11 +203,13 @@ func (p *restPhone) hear(f *frame) {
 	case f.Deliver != nil:
 		d := f.Deliver
 		p.seen.Add(history.Delivered{Device: p.me, Conn: p.conns, Seq: d.Seq, ID: d.ID, From: history.Device{User: d.From.User, N: d.From.Device},
-			Peer: d.Conversation.User, Order: d.Order, Time: d.Time, Payload: string(d.Payload)})
+			Peer: d.Conversation.peer(), Order: d.Order, Time: d.Time, Payload: string(d.Payload)})
 		p.count.delivers.Add(1)
 	case f.Receipt != nil:
 		r := f.Receipt
-		p.seen.Add(history.Receipt{Device: p.me, Conn: p.conns, Seq: r.Seq, Peer: r.Conversation.User, By: r.By, Delivered: r.DeliveredUpTo, Read: r.ReadUpTo})
+		p.seen.Add(history.Receipt{Device: p.me, Conn: p.conns, Seq: r.Seq, Peer: r.Conversation.peer(), By: r.By, Delivered: r.DeliveredUpTo, Read: r.ReadUpTo})
+	case f.GroupEvent != nil:
+		p.seen.Add(f.GroupEvent.recorded(p.me, p.conns))
 	case f.Welcome != nil, f.Drained != nil, f.DeviceEvent != nil, f.GoAway != nil:
 	default:
 		p.problem("%s: unexpected frame %s", p.me, f.text)
@@ -258,11 +260,16 @@ func (p *restPhone) sendOne(ctx context.Context) error {
 	o := p.outbox[0]
 	p.seen.Add(history.Sending{Device: p.me, ID: o.id, To: o.to, Payload: o.payload})
 	var sent sentFrame
-	body := fmt.Sprintf(`{"id":%q,"to":{"user":%q},"kind":"TEXT","payload":%q}`, o.id, o.to, base64.StdEncoding.EncodeToString([]byte(o.payload)))
-	if err := p.api.call(ctx, "POST", "/v1/messages", body, &sent); err != nil {
+	body := fmt.Sprintf(`{"id":%q,"to":%s,"kind":"TEXT","payload":%q}`, o.id, conversationText(o.to), base64.StdEncoding.EncodeToString([]byte(o.payload)))
+	switch err := p.api.call(ctx, "POST", "/v1/messages", body, &sent); {
+	case problemCode(err) == "permission_denied" && history.IsGroup(o.to):
+		p.seen.Add(history.Refused{Device: p.me, ID: o.id, Code: problemCode(err)})
+		p.outbox = p.outbox[1:]
+		return nil
+	case err != nil:
 		return err
 	}
-	p.seen.Add(history.Sent{Device: p.me, ID: sent.ID, To: sent.Conversation.User, Order: sent.Order, Time: sent.Time, Duplicate: sent.Duplicate})
+	p.seen.Add(history.Sent{Device: p.me, ID: sent.ID, To: sent.Conversation.peer(), Order: sent.Order, Time: sent.Time, Duplicate: sent.Duplicate})
 	p.outbox = p.outbox[1:]
 	p.count.sents.Add(1)
 	return nil

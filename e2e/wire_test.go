@@ -3,21 +3,25 @@
 package e2e
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/rookery-im/rookery/e2e/history"
 )
 
 // frame is what the server sends, in JSON, as docs/protocol.md has it.
 type frame struct {
-	Ref      uint32        `json:"ref"`
-	Welcome  *welcomeFrame `json:"welcome"`
-	Sent     *sentFrame    `json:"sent"`
-	Deliver  *deliverFrame `json:"deliver"`
-	Receipt  *receiptFrame `json:"receipt"`
-	Presence *struct {
+	Ref        uint32           `json:"ref"`
+	Welcome    *welcomeFrame    `json:"welcome"`
+	Sent       *sentFrame       `json:"sent"`
+	Deliver    *deliverFrame    `json:"deliver"`
+	Receipt    *receiptFrame    `json:"receipt"`
+	GroupEvent *groupEventFrame `json:"groupEvent"`
+	Presence   *struct {
 		User     string `json:"user"`
 		Online   bool   `json:"online"`
 		LastSeen string `json:"lastSeen"`
@@ -48,8 +52,12 @@ type frame struct {
 }
 
 type conversation struct {
-	User string `json:"user"`
+	User  string `json:"user"`
+	Group string `json:"group"`
 }
+
+// peer is the user or the group.
+func (c conversation) peer() string { return cmp.Or(c.User, c.Group) }
 
 type deviceID struct {
 	User   string `json:"user"`
@@ -93,6 +101,24 @@ type receiptFrame struct {
 	ReadUpTo      uint64       `json:"readUpTo,string"`
 }
 
+type groupEventFrame struct {
+	Seq     uint64 `json:"seq,string"`
+	Group   string `json:"group"`
+	Order   uint64 `json:"order,string"`
+	Time    uint64 `json:"time,string"`
+	Created *struct {
+		Members []struct {
+			User string `json:"user"`
+		} `json:"members"`
+	} `json:"created"`
+	Added   *userList `json:"added"`
+	Removed *userList `json:"removed"`
+}
+
+type userList struct {
+	Users []string `json:"users"`
+}
+
 type errorFrame struct {
 	ID           string     `json:"id"`
 	Code         string     `json:"code"`
@@ -128,6 +154,8 @@ func (f *frame) seq() uint64 {
 		return f.Deliver.Seq
 	case f.Receipt != nil:
 		return f.Receipt.Seq
+	case f.GroupEvent != nil:
+		return f.GroupEvent.Seq
 	case f.DeviceEvent != nil:
 		return f.DeviceEvent.Seq
 	}
@@ -137,12 +165,19 @@ func (f *frame) seq() uint64 {
 // What a client sends. The texts stand here once, so that they can be
 // compared with docs/protocol.md.
 
+func conversationText(peer string) string {
+	if history.IsGroup(peer) {
+		return fmt.Sprintf(`{"group":%q}`, peer)
+	}
+	return fmt.Sprintf(`{"user":%q}`, peer)
+}
+
 func helloText(token string, acked uint64) string {
 	return fmt.Sprintf(`{"ref":1,"hello":{"token":%q,"client":"e2e/1","acked":"%d"}}`, token, acked)
 }
 
 func sendText(ref int, id, to, text string) string {
-	return fmt.Sprintf(`{"ref":%d,"send":{"id":%q,"to":{"user":%q},"kind":"TEXT","payload":%q}}`, ref, id, to, base64.StdEncoding.EncodeToString([]byte(text)))
+	return fmt.Sprintf(`{"ref":%d,"send":{"id":%q,"to":%s,"kind":"TEXT","payload":%q}}`, ref, id, conversationText(to), base64.StdEncoding.EncodeToString([]byte(text)))
 }
 
 func ackText(ref int, seq uint64) string {
@@ -150,7 +185,7 @@ func ackText(ref int, seq uint64) string {
 }
 
 func readText(ref int, peer string, order uint64) string {
-	return fmt.Sprintf(`{"ref":%d,"read":{"conversation":{"user":%q},"order":"%d"}}`, ref, peer, order)
+	return fmt.Sprintf(`{"ref":%d,"read":{"conversation":%s,"order":"%d"}}`, ref, conversationText(peer), order)
 }
 
 // longest that any single condition may take on a busy two-core machine.
