@@ -13,15 +13,15 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// still is a core that does nothing but hand out what it was made with.
-type still struct{ out actor.Output }
+// fixedCore is a core that always returns the same output.
+type fixedCore struct{ out actor.Output }
 
-func (still) Prepare(actor.Input, actor.Rows) error               { return nil }
-func (still) Empty() bool                                         { return false }
-func (s still) Step(actor.Context, actor.Input) actor.Output      { return s.out }
-func (still) Deadline() uint64                                    { return 0 }
-func (still) Idle() bool                                          { return true }
-func (still) Attachments() []actor.Attachment                     { return nil }
+func (fixedCore) Prepare(actor.Input, actor.Rows) error           { return nil }
+func (fixedCore) Empty() bool                                     { return false }
+func (s fixedCore) Step(actor.Context, actor.Input) actor.Output  { return s.out }
+func (fixedCore) Deadline() uint64                                { return 0 }
+func (fixedCore) Idle() bool                                      { return true }
+func (fixedCore) Attachments() []actor.Attachment                 { return nil }
 func (q *quiet) Deliver(uint64, proto.Message)                    {}
 func (q *quiet) Lost(uint64, string)                              {}
 func (q *quiet) Unknown(uint64)                                   {}
@@ -34,7 +34,7 @@ func (q *quiet) Propose(token uint64, d []byte) error             { q.token, q.d
 func (q *quiet) Read(token uint64) error                          { q.token, q.data = token, nil; return nil }
 func (q *quiet) Scan(_, _ []byte, _ func(_, _ []byte) bool) error { return nil }
 
-// quiet is a world that costs nothing.
+// quiet is a no-op environment, so that it adds nothing to a benchmark.
 type quiet struct {
 	token uint64
 	data  []byte
@@ -49,7 +49,7 @@ func quietShard(t testing.TB) (*Shard, *quiet) {
 	msg := &storepb.Message{Id: make([]byte, 16), From: "alice", Payload: make([]byte, 100)}
 	e := &storepb.Entry{Seq: 1, Body: &storepb.Entry_Message{Message: msg}}
 	s.cfg.Kinds[0].Load = func(id string, _ actor.Rows, _ []actor.Attachment) (actor.Core, error) {
-		return still{actor.Output{
+		return fixedCore{actor.Output{
 			Mutations: []*storepb.Mutation{{User: id, Op: &storepb.Mutation_Accept{Accept: &storepb.Accept{
 				Peer: "alice", Device: 1, Sender: &storepb.Sender{Session: 1, Number: 1, Accepted: 1, Order: 1},
 				Results: &storepb.Results{Ids: msg.GetId(), Orders: []uint64{1}}, Entry: e, Mailbox: &storepb.MailboxRow{LastSeq: 1},
@@ -94,10 +94,10 @@ func BenchmarkTell(b *testing.B) {
 	}
 }
 
-// The same without the way into the store: what the host and protoactor add.
+// The same without applying to the store: the cost of the host and protoactor.
 func BenchmarkTellOnly(b *testing.B) {
 	s, _ := quietShard(b)
-	s.cfg.Kinds[0].Load = func(string, actor.Rows, []actor.Attachment) (actor.Core, error) { return still{}, nil }
+	s.cfg.Kinds[0].Load = func(string, actor.Rows, []actor.Attachment) (actor.Core, error) { return fixedCore{}, nil }
 	in := sendTo(1, 1, "hello")
 	b.ReportAllocs()
 	for range b.N {
@@ -107,9 +107,9 @@ func BenchmarkTellOnly(b *testing.B) {
 	}
 }
 
-// A message and its receipt through two shards with the real core, in batches
-// of 64 pairs of users: send, ack, told, taken in, ack of the receipt. Raft and
-// the gateway cost nothing here; the store is a map.
+// A message and its receipt through two shards with the real core, in batches of 64 pairs of users:
+// send, ack, early receipt, applied ack, ack of the receipt. Raft and the gateway cost nothing
+// here; the store is a map.
 func BenchmarkReceiptHops(b *testing.B) {
 	w := newWorld(b)
 	w.load = user.Kind(user.DefaultSettings()).Load
@@ -149,7 +149,7 @@ func BenchmarkReceiptHops(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*pairs), "ns/message")
 }
 
-// hops is a router that hands out at the end of a round.
+// hops is a router that delivers at the end of a round.
 type hops struct {
 	shards map[uint32]*rig
 	queue  []hop
@@ -182,7 +182,7 @@ func (h *hops) ConfirmEarly(src, dst uint32, step *storepb.Step) {
 	h.add(hop{src, dst, 0, step, func(h *hops, m hop) { h.shards[m.src].TakeEarlyConfirm(m.step) }})
 }
 
-// round as the loop has it.
+// round does what one iteration of the event loop does.
 func (h *hops) round() {
 	now := h.queue
 	h.queue = nil

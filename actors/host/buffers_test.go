@@ -7,7 +7,8 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
-// What a batch left is taken by the next, within the bound, until nobody needs it.
+// A batch's buffer is reused by the next batch. The pool is bounded, and releases buffers that go
+// unused.
 func TestBufferPool(t *testing.T) {
 	var r bufferPool
 	small := r.release(r.grow(nil, smallBuffer))
@@ -17,7 +18,7 @@ func TestBufferPool(t *testing.T) {
 	data := bytes.Repeat([]byte("x"), smallBuffer)
 	big := r.grow(data, 1)
 	if !bytes.Equal(big, data) || cap(big) < 2*smallBuffer {
-		t.Errorf("%d bytes became %d with room for %d", len(data), len(big), cap(big))
+		t.Errorf("%d bytes became %d with capacity %d", len(data), len(big), cap(big))
 	}
 	size := cap(big)
 	if left := r.release(big); left != nil || r.bytes != size {
@@ -25,30 +26,30 @@ func TestBufferPool(t *testing.T) {
 	}
 	again := r.grow(data, 1)
 	if &again[0] != &big[0] || r.bytes != 0 || len(r.free) != 0 {
-		t.Error("the room was not used again")
+		t.Error("the buffer was not reused")
 	}
 	if more := r.grow(again, size); cap(more) < 2*size || !bytes.Equal(more, data) || r.bytes != size {
-		t.Errorf("%d bytes with room for %d, %d kept", len(more), cap(more), r.bytes)
+		t.Errorf("%d bytes with capacity %d, %d kept", len(more), cap(more), r.bytes)
 	}
 	r = bufferPool{taken: true}
 	for range 10 {
 		r.release(make([]byte, limits.BatchBuffers/3))
 	}
 	if r.bytes > limits.BatchBuffers || len(r.free) != 3 {
-		t.Errorf("%d bytes kept in %d rooms", r.bytes, len(r.free))
+		t.Errorf("%d bytes kept in %d buffers", r.bytes, len(r.free))
 	}
 	r.expire(5000)
 	r.expire(5000 + poolIdle)
 	if len(r.free) != 3 {
-		t.Error("given back while in use")
+		t.Error("released while in use")
 	}
 	if r.expire(5001 + poolIdle); r.bytes != 0 || r.free != nil {
-		t.Errorf("%d bytes kept for nobody", r.bytes)
+		t.Errorf("%d unused bytes are kept", r.bytes)
 	}
 }
 
-// A batch that is in flight, or came to nothing, lends its memory to nobody: Raft
-// may still have it.
+// The buffer of a batch that is in flight or was dropped is never reused, because Raft may still
+// refer to it.
 func TestLostBatchKeepsItsMemory(t *testing.T) {
 	for _, end := range []func(*rig){(*rig).drop, (*rig).lose} {
 		w := newWorld(t)

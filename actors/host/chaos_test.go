@@ -15,8 +15,8 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// chaos drives two shards through commits, drops, lost terms, crashes, panics,
-// lost mail and time, and checks after every step what may never happen:
+// chaos drives two shards through commits, drops, lost terms, crashes, panics, lost relay messages
+// and time. After every step it checks that none of these has happened:
 //
 //   - an entry's key is written twice (a seq given twice);
 //   - a send has two outcomes;
@@ -37,7 +37,7 @@ type chaos struct {
 
 type chaosSession struct {
 	pushed uint64
-	lost   bool // what was under way for it may still come, a gateway drops it
+	lost   bool // messages in transit may still arrive, and a gateway drops them
 }
 
 var chaosUsers = []string{"alice", "bob", "bob2", "eve2"}
@@ -163,8 +163,8 @@ func (c *chaos) quiet(t *rapid.T) {
 			c.fault = fmt.Sprintf("send %d (%s): outcome %q, stored %d times", n, c.said[n], what, times)
 		}
 	}
-	// Whatever is in a source's mailbox as "copy X ..." is in X's, once, and per
-	// pair of users in the same order.
+	// Every "copy X ..." in a source's mailbox is in X's mailbox once, in the same order for each
+	// pair of users.
 	for _, to := range chaosUsers {
 		for _, from := range chaosUsers {
 			var sent []string

@@ -11,7 +11,7 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// cost counts what goes into a group's log and a shard's rows.
+// cost counts what is written to a shard's Raft log and rows.
 type cost struct {
 	*rig
 	Store
@@ -44,9 +44,9 @@ func (c *cost) Delete(k []byte) {
 	c.Store.Delete(k)
 }
 
-// What one message costs where each waits for the one before: 100 messages of
-// Alice's, each acked by Bob, each receipt acked by Alice, one every 200 ms.
-// docs/performance.md has these figures; one that grows is to be explained there.
+// The cost of a message when each waits for the previous one: Alice sends 100 messages, one every
+// 200 ms, Bob acks each, and Alice acks each receipt. docs/performance.md lists these figures;
+// explain any increase there.
 func TestCostOfOneMessage(t *testing.T) {
 	w := newTalk(t)
 	var costs []*cost
@@ -88,8 +88,8 @@ func TestCostOfOneMessage(t *testing.T) {
 	}
 }
 
-// Of sends that come in a row only those write more than their entries that fill a row of
-// results, or are the last; and each is known for a duplicate after a crash.
+// In a run of consecutive sends, only the last and those that fill a results row write more than
+// their entries. Each is still recognised as a duplicate after a crash.
 func TestSendsInARow(t *testing.T) {
 	w := newTalk(t)
 	send := func(n uint64) {

@@ -10,8 +10,8 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// talk is a world with the real core, where Alice in shard 1 and Bob in shard 2
-// are connected, a device each, and have met.
+// talk is a world with the real core. Alice in shard 1 and Bob in shard 2 are each connected with
+// one device, and already have a conversation.
 type talk struct {
 	*world
 	alice, bob *nodepb.Origin
@@ -67,8 +67,8 @@ func (w *talk) ack(o *nodepb.Origin, seq uint64) {
 	w.tell(o.GetUser(), &nodepb.Ack{Origin: o, Seq: seq})
 }
 
-// A send that is in no hurry goes with another shard's sync, or alone after a moment.
-func TestUnhurriedSendJoins(t *testing.T) {
+// A low-priority send shares another shard's sync, or is proposed alone after a short delay.
+func TestLowPrioritySendSharesASync(t *testing.T) {
 	w := newTalk(t)
 	for _, company := range []func(){w.shards[2].Join, func() { w.now += uint64(limits.LazyDelay.Milliseconds()) }} {
 		w.numbers++
@@ -88,9 +88,9 @@ func TestUnhurriedSendJoins(t *testing.T) {
 	}
 }
 
-// Bob's ack is told to Alice beforehand. When that is durable the ack is taken
-// in, and no outbox was needed. Alice's ack of the receipt tells nobody
-// anything: it waits for company, and goes in with her next one.
+// Bob's ack sends Alice an early receipt. Once that is durable the ack is applied, without using
+// the outbox. Alice's ack of the receipt produces no receipts, so it is deferred and committed with
+// her next ack.
 func TestEarlyReceipt(t *testing.T) {
 	w := newTalk(t)
 	w.send()
@@ -120,8 +120,8 @@ func TestEarlyReceipt(t *testing.T) {
 	`) // 2 was replaced
 }
 
-// What was told beforehand is lost on the way: after a while the ack is taken
-// in all the same, and the outbox sees to it.
+// If the early receipt is lost in transit, the ack is applied after a timeout and the outbox
+// delivers the receipt.
 func TestEarlyReceiptIsLost(t *testing.T) {
 	w := newTalk(t)
 	w.send()
@@ -141,8 +141,8 @@ func TestEarlyReceiptIsLost(t *testing.T) {
 	`)
 }
 
-// The word that it was told is lost: the outbox tells it again, which changes
-// nothing.
+// If the confirmation of an early receipt is lost, the outbox sends the receipt again, which
+// changes nothing.
 func TestEarlyReceiptTwice(t *testing.T) {
 	w := newTalk(t)
 	w.send()
@@ -165,8 +165,8 @@ func TestEarlyReceiptTwice(t *testing.T) {
 	`)
 }
 
-// Alice's shard loses the batch that took what she was told beforehand:
-// nothing says that it is durable.
+// If Alice's shard loses the batch with the early receipt, it does not confirm the receipt as
+// durable.
 func TestEarlyReceiptInALostBatch(t *testing.T) {
 	w := newTalk(t)
 	w.send()
@@ -193,9 +193,8 @@ func TestEarlyReceiptInALostBatch(t *testing.T) {
 	`)
 }
 
-// Bob's shard crashes with his ack in memory. Alice knows what is true: he has
-// said it. He is given the message again, says so again, and she is told
-// nothing new.
+// Bob's shard crashes with his ack in memory. Alice's early receipt is still true, because Bob did
+// ack. He gets the message again and acks it again, and she gets no new receipt.
 func TestAckIsForgotten(t *testing.T) {
 	w := newTalk(t)
 	w.send()
@@ -225,9 +224,9 @@ func TestAckIsForgotten(t *testing.T) {
 	`)
 }
 
-// What the device itself says or asks comes after its ack; what others say
-// does not hurry it, newer acks replace it, and no actor rests while one waits.
-func TestWhatPassesAnAck(t *testing.T) {
+// A device's own later inputs are handled after its deferred ack. Inputs from others do not flush
+// the ack, newer acks replace it, and the actor does not hibernate while it waits.
+func TestInputsAroundADeferredAck(t *testing.T) {
 	w := newTalk(t)
 	w.send()
 	w.send()
@@ -242,7 +241,7 @@ func TestWhatPassesAnAck(t *testing.T) {
 		t.Fatalf("late is %v", l.deferred)
 	}
 	if s.actors.hibernate(l) {
-		t.Error("the actor rests, and its ack is lost")
+		t.Error("the actor hibernated, and its ack is lost")
 	}
 	w.trace.Reset()
 	w.tell("bob2", &nodepb.Detach{Origin: w.bob})

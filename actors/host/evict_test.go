@@ -7,8 +7,8 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// What connections had with actors that have ended without a word is forgotten,
-// whether its actor is live or hibernated; what others have stays.
+// The attachments of connections that vanished without detaching are dropped, from live and from
+// hibernated actors. Other connections keep theirs.
 func TestEvictSessions(t *testing.T) {
 	for _, idle := range []time.Duration{0, 2 * time.Minute} {
 		w := parkingWorld(t)
@@ -24,15 +24,15 @@ func TestEvictSessions(t *testing.T) {
 		s := w.shards[2]
 		s.EvictSessions(func(conn uint64) bool { return conn == 5 || conn == 6 })
 		if s.SessionsEvicted() {
-			t.Error("before it has begun")
+			t.Error("eviction is complete before it has started")
 		}
 		s.evictor.advance()
 		if s.SessionsEvicted() {
-			t.Error("before it is committed")
+			t.Error("eviction is complete before it is committed")
 		}
 		w.after(time.Second)
 		if !s.SessionsEvicted() {
-			t.Error("not at its end")
+			t.Error("eviction is not complete after the commit")
 		}
 		w.expect("-- shard 2: committed *storepb.Mutation_Row\n7 < presence of bob2: online false")
 		w.after(2 * time.Minute)

@@ -11,9 +11,8 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// FuzzApply: a batch that is garbage is refused or writes rows of its own
-// shard's space, the same when it is replayed; and leading over what it left
-// is refused or works, but does not panic.
+// FuzzApply: a garbage batch is refused, or writes only rows of its own shard, and the same rows on
+// replay. Becoming leader over those rows may fail, but does not panic.
 func FuzzApply(f *testing.F) {
 	f.Add(encode(f, 1, accept("bob", "alice", 1), accept("bob", "alice", 2)), uint64(1))
 	f.Add(encode(f, 3, accept("carol", "alice", 1)), uint64(2))

@@ -14,8 +14,8 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// Actors of users who do not exist make room soon, or names that are made up
-// would fill the memory for a minute each.
+// Actors of nonexistent users are evicted early. Otherwise each made-up name would hold memory for
+// a minute.
 func TestEmptyActorsLeaveEarly(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -33,8 +33,8 @@ func TestEmptyActorsLeaveEarly(t *testing.T) {
 	s.is("1 live, 1 rows, 0 attachments, 1 timers")
 }
 
-// Whoever was only visited makes room soon, however many come at once; who
-// talks stays, also when a visit comes last.
+// An actor that only had a brief input hibernates early, however many there are. An actor that is
+// exchanging messages stays, even if its last input was a brief one.
 func TestBriefInputsHibernateEarly(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -56,7 +56,7 @@ func TestBriefInputsHibernateEarly(t *testing.T) {
 	s.is("0 live, 1 rows, 1 attachments, 0 timers")
 }
 
-// The registry in one bucket knows what it knew before, the library's own too.
+// The single-bucket registry keeps its earlier entries, including the library's own.
 func TestOneBucket(t *testing.T) {
 	y := NewSystem()
 	defer y.Close()
@@ -80,8 +80,8 @@ func TestOneBucket(t *testing.T) {
 	}
 }
 
-// Once many actors have gone, the registry knows those who stayed and has given back
-// the room of the others.
+// After many actors have stopped, the registry still has the remaining ones and has released the
+// memory of the others.
 func TestRegistryIsRenewed(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -96,7 +96,7 @@ func TestRegistryIsRenewed(t *testing.T) {
 	w.after(2 * time.Second)
 	w.shards[1].is("1 live, 1 rows, 0 attachments, 1 timers")
 	if first[0] == w.system.system.ProcessRegistry.LocalPIDs.LocalPIDs[0][0] {
-		t.Error("its maps are those that many were in")
+		t.Error("the registry still uses its oversized maps")
 	}
 	if n := registered(w.system); n != 1 {
 		t.Errorf("%d actors are registered with protoactor", n)
@@ -110,7 +110,7 @@ func TestRegistryIsRenewed(t *testing.T) {
 	`)
 }
 
-// Of an actor that rests only its row is left, also where its step was the last.
+// Only the row of a hibernated actor remains, even if that actor ran the most recent step.
 func TestHibernationFreesTheCore(t *testing.T) {
 	w := newTalk(t)
 	w.send()
@@ -118,10 +118,10 @@ func TestHibernationFreesTheCore(t *testing.T) {
 	state := weak.Make(s.actors.slots[1].core.(*user.State))
 	w.after(2 * time.Minute)
 	if s.actors.slots[1] != nil {
-		t.Fatal("it does not rest")
+		t.Fatal("the actor did not hibernate")
 	}
 	runtime.GC()
 	if state.Value() != nil {
-		t.Error("somebody holds it")
+		t.Error("the core is still referenced")
 	}
 }

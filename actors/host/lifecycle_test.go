@@ -24,9 +24,9 @@ func (r *rig) is(want string) {
 	}
 }
 
-// Bob is attached and falls silent: what stays is his row. A message brings him
-// back with his attachment, where the stream goes on as if nothing had been.
-// Carol is not attached: of her nothing stays.
+// Bob is attached and goes idle, so only his row remains. A message reactivates him with his
+// attachment, and his stream continues where it was. Carol is not attached, so nothing of hers
+// remains.
 func TestHibernation(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -72,8 +72,8 @@ func registered(y *System) int {
 	return n
 }
 
-// An actor does not go to rest while a batch of its is in flight: the store
-// that it would be loaded from does not have it yet.
+// An actor does not hibernate while one of its batches is in flight, because the store that it
+// would be reloaded from does not have that batch yet.
 func TestNoHibernationAheadOfTheStore(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -94,8 +94,8 @@ func TestNoHibernationAheadOfTheStore(t *testing.T) {
 	`)
 }
 
-// Short times to live are kept: by a live actor, by a hibernated one, and by one
-// that nobody has asked for since the node restarted.
+// Short TTLs are honoured by a live actor, by a hibernated one, and by one that has not been
+// activated since the node restarted.
 func TestDeadlines(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -131,7 +131,7 @@ func TestDeadlines(t *testing.T) {
 	w.expect(`-- shard 1: committed delete dan/[1]`)
 }
 
-// A clock that is not trusted expires nothing, and is not asked in a hurry.
+// An untrusted clock expires nothing, and is not polled in a busy loop.
 func TestUntrustedClockExpiresNothing(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -153,9 +153,9 @@ func TestUntrustedClockExpiresNothing(t *testing.T) {
 	w.expect(`-- shard 1: committed delete ann/[1]`)
 }
 
-// The step breaks Bob's actor while a batch of his is in flight. What it had
-// said before stands; it is loaded again only when the store has that, and mail
-// waits in order until then. His sessions attach again.
+// A step panics in Bob's actor while one of his batches is in flight. His earlier output remains
+// valid. The actor is reloaded only once the store has that batch, and its inputs wait in order
+// until then. His sessions attach again.
 func TestPanicRehydratesFromTheStore(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -188,8 +188,8 @@ func TestPanicRehydratesFromTheStore(t *testing.T) {
 	`)
 }
 
-// The batch in flight is dropped while the actor waits: it is loaded from what
-// there is, and the mail that waited is not lost with the batch.
+// The batch in flight is dropped while the actor waits. The actor is reloaded from the store, and
+// its queued inputs are not lost with the batch.
 func TestPanicThenDrop(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -231,8 +231,8 @@ func TestPanicTooOften(t *testing.T) {
 	`)
 }
 
-// While an actor that is to be stopped waits for its batch, nothing is taken.
-func TestStoppingTakesNothing(t *testing.T) {
+// While an actor that is to be stopped waits for its batch, it accepts no input.
+func TestStoppingActorRefusesInput(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
 	w.tell("bob", sendTo(7, 1, "one"))
@@ -250,7 +250,7 @@ func TestStoppingTakesNothing(t *testing.T) {
 	w.shards[1].is("0 live, 0 rows, 0 attachments, 0 timers")
 }
 
-// An actor that is told something from within its own step does it next.
+// An input sent to an actor from within its own step is handled next.
 func TestTellFromWithinAStep(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -263,9 +263,8 @@ func TestTellFromWithinAStep(t *testing.T) {
 	`)
 }
 
-// Mail for an actor that waits for its restart is bounded; a Detach is not mail
-// that may be refused.
-func TestWaitingMailIsBounded(t *testing.T) {
+// The queue of an actor that waits for its restart is bounded, but a Detach is never refused.
+func TestRestartQueueIsBounded(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
 	s := w.shards[1]
@@ -283,8 +282,8 @@ func TestWaitingMailIsBounded(t *testing.T) {
 	}
 }
 
-// Raft takes no proposal: nothing is void, the batch waits. When it is taken
-// the answers come, and what rode with it rides again.
+// If Raft refuses a proposal, the batch is kept and waits. Once it is accepted the responses come,
+// and whatever was piggybacked on it is included again.
 func TestRefusedProposalIsHeld(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -306,7 +305,7 @@ func TestRefusedProposalIsHeld(t *testing.T) {
 	`)
 }
 
-// Strangers' names are tried one after the other: idle actors make room.
+// Many different names are tried in turn: idle actors are evicted.
 func TestLiveActorsAreBounded(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -317,7 +316,7 @@ func TestLiveActorsAreBounded(t *testing.T) {
 		w.settle()
 	}
 	if n := len(s.actors.slots) - 1 - len(s.actors.vacant); n > 11 {
-		t.Errorf("%d actors live, 10 may", n)
+		t.Errorf("%d actors are live, want at most 10", n)
 	}
 }
 
@@ -358,7 +357,8 @@ func TestEveryPushIsDelivered(t *testing.T) {
 	w.expect(want)
 }
 
-// Who watches is told once the batch is out; who may no longer is told so.
+// A watcher is notified once the batch is released. A watcher that has lost permission is notified
+// of that.
 func TestPresence(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -379,7 +379,7 @@ func TestPresence(t *testing.T) {
 	s.presence.hide("bob", "user of 30")
 	s.presence.announce("bob", false, 0)
 	w.expect(`31 < presence of bob: online false`)
-	// What the actor is asked anew may not bring back a watch that has ended.
+	// A rewatch must not revive a watch that has ended.
 	s.batches.perform(&pending{actor: "bob", effect: actor.Rewatch{}})
 	w.trace.Reset()
 	s.batches.perform(&pending{actor: "bob", effect: actor.DropWatch{Conn: 30}})
@@ -390,12 +390,12 @@ func TestPresence(t *testing.T) {
 		t.Error("watchers are left")
 	}
 	if s.presence.add("bob", watcher{conn: 1}, 1); s.presence.add("bob", watcher{conn: 2}, 1) {
-		t.Error("more watchers than may be")
+		t.Error("more watchers than the limit")
 	}
 }
 
-// While a shard takes nothing new, watches still end, as connections do, and
-// what was hidden to be asked anew does not stay hidden.
+// While a shard accepts no new input, watches still end when their connections do, and a watch that
+// was hidden for a rewatch does not stay hidden.
 func TestWatchesWhileBusy(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -419,8 +419,8 @@ func TestWatchesWhileBusy(t *testing.T) {
 	w.expect(`31 < presence of bob: online true`)
 }
 
-// A clock that was a day ahead, and is set right, holds nobody awake for that day.
-func TestClockSetBackHoldsNobodyAwake(t *testing.T) {
+// Correcting a clock that was a day ahead does not delay hibernation by that day.
+func TestClockSetBackDoesNotDelayHibernation(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
 	s := w.shards[1]
@@ -433,6 +433,6 @@ func TestClockSetBackHoldsNobodyAwake(t *testing.T) {
 	w.now -= day
 	w.after(3 * time.Minute)
 	if live := len(s.actors.slots) - 1 - len(s.actors.vacant); live != 0 {
-		t.Errorf("%d are awake", live)
+		t.Errorf("%d actors are still live", live)
 	}
 }

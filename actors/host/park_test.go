@@ -40,8 +40,8 @@ func (w *world) write(id byte) {
 	})
 }
 
-// What is parked costs its actor's row one attachment, and is woken from there
-// once the entry has committed. Nothing is proposed or read for it meanwhile.
+// A parked request costs one attachment in its hibernated actor's row, and is woken from there once
+// an entry commits. Nothing is proposed or read for it meanwhile.
 func TestParkedWhileHibernated(t *testing.T) {
 	w := parkingWorld(t)
 	w.park(1, 0)
@@ -49,7 +49,7 @@ func TestParkedWhileHibernated(t *testing.T) {
 	w.after(2 * time.Minute)
 	s := w.shards[2]
 	if len(s.actors.slots)-1 != len(s.actors.vacant) || s.actors.records.usedAtt != 2 {
-		t.Errorf("%s, want 2 attachments and nobody live", s.counts())
+		t.Errorf("%s, want 2 attachments and no live actor", s.counts())
 	}
 	w.expect("")
 	w.tell("bob2", &nodepb.Unpark{Origin: &nodepb.Origin{Conn: parked + 2, User: "bob2", Device: 1}})
@@ -67,13 +67,13 @@ func TestParkedWhileHibernated(t *testing.T) {
 	}
 }
 
-// A batch that is dropped takes the word with it that it would have given:
-// whoever is parked is told that it is not any more. Where the user is watched
-// that is no news: a poll is not a session.
+// A dropped batch also loses the wake-up that it would have sent, so parked requests are notified
+// that they are no longer parked. Watchers of the user see no change, because a poll is not a
+// session.
 func TestParkedWhenTheBatchIsDropped(t *testing.T) {
 	for name, between := range map[string]func(w *world){
 		"parked before": func(*world) {},
-		// The park of another is what the actor's attachments were last noted for.
+		// The actor's attachments were last saved for another parked request.
 		"another parked since": func(w *world) { w.park(3, 1) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -99,7 +99,7 @@ func TestParkedWhenTheBatchIsDropped(t *testing.T) {
 	}
 }
 
-// Taking back what is parked is never refused: nobody repeats it.
+// An unpark is never refused, because the caller does not retry it.
 func TestUnparkOfABusyShard(t *testing.T) {
 	w := parkingWorld(t)
 	w.park(1, 0)
@@ -112,7 +112,7 @@ func TestUnparkOfABusyShard(t *testing.T) {
 	}
 }
 
-// With the term everything parked is gone.
+// The end of a term drops every parked request.
 func TestParkedWhenTheTermEnds(t *testing.T) {
 	w := parkingWorld(t)
 	w.park(1, 0)
@@ -125,7 +125,7 @@ func TestParkedWhenTheTermEnds(t *testing.T) {
 	w.expect("bob2: " + ErrNotLeading.Error())
 }
 
-// An actor that breaks is loaded anew without what was parked with it.
+// An actor that panics is reloaded without its parked requests.
 func TestParkedWhenTheActorBreaks(t *testing.T) {
 	w := parkingWorld(t)
 	w.park(1, 0)

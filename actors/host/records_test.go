@@ -12,8 +12,8 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 )
 
-// Against a Go map: rows come and go, with short ids, long ones and
-// attachments, and the index finds exactly those that are there.
+// Compared with a Go map: rows with short ids, long ids and attachments are added and removed, and
+// the index finds exactly those that exist.
 func TestRowsModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := newRecords(&sources{})
@@ -73,7 +73,7 @@ func TestRowsModel(t *testing.T) {
 	})
 }
 
-// What an idle session costs here.
+// The memory that an idle session costs in the host.
 func TestRowBudget(t *testing.T) {
 	if got := unsafe.Sizeof(record{}); got != 40 {
 		t.Errorf("row of %d bytes", got)

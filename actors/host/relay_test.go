@@ -11,8 +11,8 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// Alice's message has a copy for a user in shard 2. It is in the outbox of the
-// same commit, leaves after it, is taken once, and its row goes with the next batch.
+// Alice's message has a copy for a user in shard 2. The step enters the outbox in the same commit,
+// is sent after that commit and applied once, and its row is deleted with the next batch.
 func TestStepBetweenShards(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -44,9 +44,9 @@ func TestStepBetweenShards(t *testing.T) {
 	}
 }
 
-// Shard 1 crashes after its commit, before the step got anywhere. Its successor
-// finds the step in the rows. Then shard 2 crashes after taking it: the step
-// comes again, and is known.
+// Shard 1 crashes after its commit, before the step is delivered. Its successor finds the step in
+// the rows. Then shard 2 crashes after applying it: the step arrives again, and is recognised as a
+// duplicate.
 func TestStepsSurviveCrashes(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -80,8 +80,8 @@ func TestStepsSurviveCrashes(t *testing.T) {
 	`)
 }
 
-// A number that was given in a dropped batch is given again: a hole would stop
-// the pair for good.
+// A number assigned in a dropped batch is assigned again, because a gap would block the pair of
+// shards permanently.
 func TestDroppedStepsGiveTheirNumbersBack(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -102,8 +102,8 @@ func TestDroppedStepsGiveTheirNumbersBack(t *testing.T) {
 	`)
 }
 
-// The same at the receiver: what it had taken in a dropped batch it takes again.
-func TestDroppedTakingIsTakenAgain(t *testing.T) {
+// The same at the receiver: a step that it accepted in a dropped batch is accepted again.
+func TestStepInADroppedBatchIsAcceptedAgain(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
 	w.tell("alice", sendTo(7, 1, "copy bob2 hello"))
@@ -127,8 +127,8 @@ func TestDroppedTakingIsTakenAgain(t *testing.T) {
 	`)
 }
 
-// Steps are lost on the way: the receiver asks once for what is missing, and
-// nothing is taken out of turn.
+// When steps are lost in transit, the receiver requests the missing ones once, and applies nothing
+// out of order.
 func TestGapIsAskedForOnce(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -151,8 +151,8 @@ func TestGapIsAskedForOnce(t *testing.T) {
 	`)
 }
 
-// An actor panics on a step every time. Others' mail to it passes, the pair goes
-// on after three attempts, and the step is set aside.
+// An actor panics on one step every time. Its other inputs still get through. After three attempts
+// the step is set aside, and the pair of shards continues.
 func TestStepThatBreaksItsActorIsSetAside(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -180,8 +180,8 @@ func TestStepThatBreaksItsActorIsSetAside(t *testing.T) {
 	`)
 }
 
-// Shard 2 is gone. The outbox takes what it may, then says that it is full;
-// memory holds a window of it. When the shard is back, everything comes, in order.
+// Shard 2 is down. The outbox fills to its limit and then reports that it is full; only a window of
+// it is in memory. When the shard returns, every step arrives in order.
 func TestOutboxIsBounded(t *testing.T) {
 	w := newWorld(t)
 	w.shards[1].Lead(1)
@@ -275,6 +275,6 @@ func TestUnencodableOutputTakesNothing(t *testing.T) {
 		0 < answer 1
 	`)
 	if got := w.shards[1].relay.outbox.pair(2).given; got != 0 {
-		t.Errorf("%d numbers were given", got)
+		t.Errorf("%d numbers were assigned", got)
 	}
 }

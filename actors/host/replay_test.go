@@ -32,9 +32,8 @@ func encode(t interface{ Fatal(...any) }, term uint64, list ...*storepb.Mutation
 	return data
 }
 
-// After a crash the store may hold any of the rows of any later moment, row by
-// row. Replaying the log over them ends in the rows that the log says, because
-// applying decides from nothing that it reads.
+// After a crash, each row in the store may be from any later moment. Replaying the log over them
+// still gives the right rows, because applying a batch never depends on what is stored.
 func TestReplayDecidesFromTheLogAlone(t *testing.T) {
 	w := newWorld(t)
 	s := w.shards[1]
@@ -44,7 +43,7 @@ func TestReplayDecidesFromTheLogAlone(t *testing.T) {
 	}
 	want := maps.Clone(s.store.rows)
 	key := string(s.cfg.Space.Key("bob", mailbox.Entry, mailbox.U64(1)...))
-	s.store.rows = map[string][]byte{key: want[key]} // the entry, of all rows, is on disk
+	s.store.rows = map[string][]byte{key: want[key]} // only the entry's row is on disk
 	if err := s.Apply(1, 1, data); err != nil {
 		t.Fatal(err)
 	}

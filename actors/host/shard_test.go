@@ -12,8 +12,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// Nothing an actor says leaves before its batch is committed; while one is in
-// flight the next collects.
+// An actor's effects are not released before its batch commits. While one batch is in flight, the
+// next one collects.
 func TestEffectsWaitForCommit(t *testing.T) {
 	w := newWorld(t)
 	w.tell("bob", sendTo(7, 1, "too early"))
@@ -47,8 +47,8 @@ func TestEffectsWaitForCommit(t *testing.T) {
 	w.expect(`20 < typing`)
 }
 
-// A page is read when its batch is applied: with what was accepted before the
-// pull, without what came after, and the answer to a read waits like any other.
+// A page is read when its batch is applied, so it has what was accepted before the pull and nothing
+// later. The response to a read waits for the commit like any other.
 func TestPageIsOfItsBatch(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -73,7 +73,7 @@ func TestPageIsOfItsBatch(t *testing.T) {
 	`)
 }
 
-// Acks wait for company for LazyDelay; anything eager takes them along.
+// Acks wait up to LazyDelay for a batch to join, and any eager write takes them along.
 func TestLazyRidesAlong(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -95,8 +95,8 @@ func TestLazyRidesAlong(t *testing.T) {
 	w.expect("-- shard 1: committed delete carol/[1]")
 }
 
-// While Raft takes nothing, which may be for as long as a disk is full, the loop
-// must not be told to come back at once.
+// While Raft refuses proposals, which can last as long as a disk is full, the batch must not be
+// due, or the loop would spin.
 func TestHeldBatchIsNotDue(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -112,7 +112,7 @@ func TestHeldBatchIsNotDue(t *testing.T) {
 	w.expect("-- shard 1: committed append alice/1\n7 < sent 1 order 1")
 }
 
-// Nor does an ack wait for a clock that was set back to be where it was.
+// Setting the clock back does not delay a lazy ack.
 func TestLazyWhenTheClockIsSetBack(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -125,9 +125,9 @@ func TestLazyWhenTheClockIsSetBack(t *testing.T) {
 	w.expect("-- shard 1: committed delete bob/[1]")
 }
 
-// Raft drops a batch. Bob's state gave seq 1 on it, and on the open batch seq
-// 2: both are void, so that seq 1 is given again, to a message that lasts. Carol
-// was not touched and stays as she is.
+// Raft drops a batch. Bob's state assigned seq 1 in it, and seq 2 in the open batch. Both are
+// discarded, so seq 1 is assigned again, to a message that commits. Carol was in neither batch and
+// is unaffected.
 func TestDroppedBatchDiscardsState(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -156,7 +156,7 @@ func TestDroppedBatchDiscardsState(t *testing.T) {
 	`)
 }
 
-// A gateway that answers Lost at once finds an actor that was loaded anew.
+// A gateway that re-attaches from within Lost finds a freshly loaded actor.
 func TestAttachFromWithinLost(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -176,8 +176,8 @@ func TestAttachFromWithinLost(t *testing.T) {
 	`)
 }
 
-// Leadership is lost with a batch in flight: nobody knows whether bob/1 was
-// accepted, but bob/2 was never proposed.
+// Leadership is lost with a batch in flight. The outcome of bob/1 is unknown, but bob/2 was never
+// proposed.
 func TestFollowKeepsNothing(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -204,7 +204,7 @@ func TestFollowKeepsNothing(t *testing.T) {
 		t.Errorf("%d rows, %d watched, %d live slots are left", s.actors.records.used, len(s.presence.watchers), len(s.actors.slots)-1)
 	}
 
-	s.apply() // it was committed after all, by whoever led
+	s.apply() // another leader committed it after all
 	s.term = 3
 	s.Lead(3)
 	w.tell("bob", sendTo(7, 4, "next"))
@@ -212,8 +212,8 @@ func TestFollowKeepsNothing(t *testing.T) {
 	w.expect("-- shard 1: committed append bob/2\n7 < sent 4 order 2")
 }
 
-// Leadership is lost with a send and an attachment in flight: that one is over with
-// the term in actor.Input case, so its outcome is known, and a hello has no id to send again.
+// Leadership is lost with a send and an attach in flight. The attach ends with the term in any
+// case, so its outcome is known, and a hello has no id to resend.
 func TestFollowWithAnAttachmentInFlight(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -244,7 +244,7 @@ func TestApplyRefusesAnotherTerm(t *testing.T) {
 	}
 }
 
-// The store breaks under an activation: the shard says so once, and answers nothing.
+// The store fails during an activation: the shard reports it once, and sends no responses.
 func TestBrokenStoreStopsTheShard(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)

@@ -6,17 +6,17 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-func TestEndOfAWatchWakesNobody(t *testing.T) {
+func TestUnwatchActivatesNoActor(t *testing.T) {
 	w := newTalk(t)
 	s := w.shards[shardOf("bob2")]
 	w.tell("bob2", &nodepb.Watch{Origin: w.alice})
 	w.settle()
 	if !s.actors.hibernate(s.actors.slots[s.actors.records.at(s.actors.records.find("bob2")).slot]) || !s.presence.watches("bob2", w.alice.GetConn()) {
-		t.Fatal("Bob is not watched in his sleep")
+		t.Fatal("Bob is not watched while hibernated")
 	}
 	w.tell("bob2", &nodepb.Unwatch{Origin: w.alice})
 	w.settle()
 	if s.actors.records.at(s.actors.records.find("bob2")).slot != 0 || s.presence.watches("bob2", w.alice.GetConn()) {
-		t.Error("he was woken, or is watched still")
+		t.Error("Bob was activated, or is still watched")
 	}
 }

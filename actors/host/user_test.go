@@ -50,7 +50,7 @@ func TestRealUsers(t *testing.T) {
 	attach("bob2", 20, 1, 1<<32|1)
 	w.after(2 * time.Minute) // all hibernate, attached
 	if s := w.shards[1]; len(s.actors.slots)-1 != len(s.actors.vacant) || s.actors.records.usedAtt != 2 {
-		t.Errorf("shard 1 has %s, want 2 attachments and nobody live", s.counts())
+		t.Errorf("shard 1 has %s, want 2 attachments and no live actor", s.counts())
 	}
 	w.trace.Reset()
 	w.tell("bob2", &nodepb.Send{
@@ -82,9 +82,9 @@ func TestRealUsers(t *testing.T) {
 	`)
 }
 
-// Entries that were deleted are tombstones to Badger until it compacts: to pass 10,000 of them
-// took the loop 7 ms, each time that their user woke. So nothing below the head is asked for,
-// neither then nor for a device whose cursor stands before entries that have expired.
+// Deleted entries are tombstones in Badger until it compacts. Skipping 10,000 of them took the loop
+// 7 ms each time their user was activated. So nothing below the head is read, neither on activation
+// nor for a device whose cursor is before expired entries.
 func TestReadingBeginsAtTheHead(t *testing.T) {
 	w := newWorld(t)
 	s := w.shards[1].Shard
@@ -123,7 +123,7 @@ func TestReadingBeginsAtTheHead(t *testing.T) {
 	`)
 }
 
-// What a live actor costs here and in protoactor, its core aside. Bytes.
+// The bytes that a live actor costs in the host and in protoactor, without its core.
 func TestLiveBudget(t *testing.T) {
 	const actors = 2000
 	s, q := quietShard(t)

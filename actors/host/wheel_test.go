@@ -18,7 +18,7 @@ func TestWheelEdges(t *testing.T) {
 		w.arm(start+after, 9)
 		fired := uint64(0)
 		for now := uint64(start); fired == 0 && now < start+after+10*wheelTick; {
-			if now+2*wheelTick < start+after { // jump close, as a loop that was away
+			if now+2*wheelTick < start+after { // jump close to it, like a loop that stalled
 				now = start + after - 2*wheelTick
 			}
 			now++
@@ -103,7 +103,7 @@ func TestWheelModel(t *testing.T) {
 	})
 }
 
-// After a clock that was a day ahead is set back nothing waits for that day.
+// After a clock that was a day ahead is corrected, no timer waits for that day.
 func TestWheelTurnsBack(t *testing.T) {
 	const start, day, minute = 1_750_000_000_000, 86_400_000, 60_000
 	w := newWheel(start, nil)

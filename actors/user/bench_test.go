@@ -14,7 +14,7 @@ import (
 // counted as work of the core, but is part of the allocations: 1 per input and
 // what protobuf needs.
 func BenchmarkSendAck(b *testing.B) {
-	w := lived(b)
+	w := populatedWorld(b)
 	w.attach("bob", 1, 0, 0)
 	w.settle()
 	c := w.current["bob/1"]
@@ -42,9 +42,9 @@ func BenchmarkSendAck(b *testing.B) {
 	}
 }
 
-// BenchmarkForetell is what an ack is asked before it is taken in.
-func BenchmarkForetell(b *testing.B) {
-	w := lived(b)
+// BenchmarkEarlyReceipts measures computing an ack's receipts before the ack is applied.
+func BenchmarkEarlyReceipts(b *testing.B) {
+	w := populatedWorld(b)
 	bob, alice := w.attach("bob", 1, 0, 0), w.attach("alice", 1, 0, 0)
 	w.settle()
 	w.send(alice, &nodepb.Send{To: "bob", Id: messageID("a"), Payload: make([]byte, 100)})
@@ -61,10 +61,9 @@ func BenchmarkForetell(b *testing.B) {
 	}
 }
 
-// BenchmarkReceipt is the sender's side of an ack: a receipt that takes the
-// place of the one before it.
+// BenchmarkReceipt is the sender's side of an ack: a receipt that replaces the previous one.
 func BenchmarkReceipt(b *testing.B) {
-	w := lived(b)
+	w := populatedWorld(b)
 	w.attach("alice", 1, 0, 0)
 	w.settle()
 	s := w.state("alice")
@@ -81,7 +80,7 @@ func BenchmarkReceipt(b *testing.B) {
 
 // BenchmarkLoad1000 loads a mailbox in which 1,000 messages wait.
 func BenchmarkLoad1000(b *testing.B) {
-	w := lived(b)
+	w := populatedWorld(b)
 	w.unchecked = true
 	w.attach("alice", 1, 0, 0)
 	w.settle()

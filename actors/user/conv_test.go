@@ -12,7 +12,7 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// spans makes ranges of pairs of first and last.
+// spans builds ranges from pairs of first and last.
 func spans(pairs ...uint64) []*storepb.Range {
 	var r []*storepb.Range
 	for i := 0; i < len(pairs); i += 2 {
@@ -52,8 +52,8 @@ func TestLose(t *testing.T) {
 	}
 }
 
-// Past the bound the two closest ranges merge: everything lost stays named,
-// and of what is between as little as possible.
+// Beyond the limit, the two closest ranges merge. Every lost order stays covered, along with as few
+// others as possible.
 func TestLoseIsBounded(t *testing.T) {
 	var v conv
 	var lost []uint64
@@ -70,7 +70,7 @@ func TestLoseIsBounded(t *testing.T) {
 	}
 	for _, order := range lost {
 		if !ranges.Contains(v.undelivered, order) {
-			t.Errorf("order %d is not named any more in %s", order, showRanges(v.undelivered))
+			t.Errorf("order %d is no longer covered by %s", order, showRanges(v.undelivered))
 		}
 	}
 	v = conv{}
@@ -114,9 +114,9 @@ func TestSettle(t *testing.T) {
 	}
 }
 
-// Whatever an old watermark says when it comes late, a receipt goes up only.
+// A receipt never decreases, even if an old watermark arrives late.
 func TestReceiptNeverDecreases(t *testing.T) {
-	w := lived(t)
+	w := populatedWorld(t)
 	for _, m := range []*storepb.Watermark{
 		{Peer: "alice", Delivered: 5, Read: 3},
 		{Peer: "alice", Delivered: 4, Read: 1},

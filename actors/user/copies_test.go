@@ -9,59 +9,59 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// Where as many copies wait for a device as may, its user's sessions are told that
-// no more are taken, and again when some are; what others send does not mind.
+// When a device has the maximum number of copies waiting, the user's sessions are notified that no
+// more are accepted, and again when there is space. Messages from other users are unaffected.
 func TestCopiesFull(t *testing.T) {
-	d := newDesk(t)
+	d := newDriver(t)
 	d.state.settings.MailboxEntries = d.state.copies.entries + 2
 	live, _, _ := d.attach(5)
 	d.pull(5, live)
 	step := uint64(1000)
 	take := func() map[uint64]any {
 		step++
-		told, _ := d.ask(actor.Relayed{Step: &storepb.Step{Body: &storepb.Step_Copy{Copy: &storepb.Message{From: "bob", Device: 1, Peer: "alice", Order: step, Time: step}}}})
-		return told
+		replies, _ := d.ask(actor.Relayed{Step: &storepb.Step{Body: &storepb.Step_Copy{Copy: &storepb.Message{From: "bob", Device: 1, Peer: "alice", Order: step, Time: step}}}})
+		return replies
 	}
-	full := func(told map[uint64]any) (full, said bool) {
-		m, said := told[5].(*nodepb.Devices)
+	full := func(replies map[uint64]any) (full, said bool) {
+		m, said := replies[5].(*nodepb.Devices)
 		return m.GetFull(), said
 	}
 	if _, said := full(take()); said {
-		t.Error("told of the last but one")
+		t.Error("notified one copy before the limit")
 	}
 	entries := d.state.entries
 	if f, said := full(take()); !f || !said {
-		t.Errorf("told %v, full %v, of the last", said, f)
+		t.Errorf("at the limit: notified %v, full %v", said, f)
 	}
 	if d.state.entries != entries {
-		t.Error("copies count among what others send")
+		t.Error("copies count against the limit for other users' messages")
 	}
 	if _, said := full(take()); said {
 		t.Error("told twice")
 	}
-	if told, _ := d.ask(&nodepb.Ask{Request: 7, User: "bob", Asker: "bob", Device: 1, Body: &nodepb.Ask_GetDevices{GetDevices: &nodepb.GetDevices{}}}); !told[0].(*nodepb.Answer).GetDevices().GetFull() {
-		t.Errorf("REST is told %v", told)
+	if replies, _ := d.ask(&nodepb.Ask{Request: 7, User: "bob", Asker: "bob", Device: 1, Body: &nodepb.Ask_GetDevices{GetDevices: &nodepb.GetDevices{}}}); !replies[0].(*nodepb.Answer).GetDevices().GetFull() {
+		t.Errorf("REST is told %v", replies)
 	}
-	_, told, _ := d.attach(6)
-	if !told[6].(*nodepb.Attached).GetFull() {
-		t.Errorf("a new session is told %v", told[6])
+	_, replies, _ := d.attach(6)
+	if !replies[6].(*nodepb.Attached).GetFull() {
+		t.Errorf("a new session receives %v", replies[6])
 	}
 	d.ask(&nodepb.Detach{Origin: d.origin(6, 0)})
-	// The device that the copies wait for takes some.
-	told, _ = d.ask(&nodepb.Ask{Request: 8, User: "bob", Asker: "bob", Device: 2, Body: &nodepb.Ask_AckUpTo{AckUpTo: &nodepb.AckUpTo{Seq: d.state.lastSeq}}})
-	if f, said := full(told); f || !said {
-		t.Errorf("told %v, full %v, when it has them", said, f)
+	// The device that the copies wait for acks them.
+	replies, _ = d.ask(&nodepb.Ask{Request: 8, User: "bob", Asker: "bob", Device: 2, Body: &nodepb.Ask_AckUpTo{AckUpTo: &nodepb.AckUpTo{Seq: d.state.lastSeq}}})
+	if f, said := full(replies); f || !said {
+		t.Errorf("after the ack: notified %v, full %v", said, f)
 	}
 }
 
 // A message that would need such a copy is refused, unless it was accepted before.
 func TestCopiesFullAtTheSender(t *testing.T) {
-	d := newDesk(t)
+	d := newDriver(t)
 	send := func(id string, full bool) any {
-		told, _ := d.ask(&nodepb.Send{
+		replies, _ := d.ask(&nodepb.Send{
 			Origin: &nodepb.Origin{Conn: 9, User: "alice", Device: 1}, To: "bob", Id: messageID(id), Others: []uint32{2}, CopiesFull: full,
 		})
-		return told[9]
+		return replies[9]
 	}
 	if m, ok := send("x", false).(*nodepb.Sent); !ok || m.GetDuplicate() {
 		t.Errorf("at first %v", m)

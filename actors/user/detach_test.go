@@ -8,9 +8,10 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// A gateway forgets a cursor that is answered: so none is that is only owed.
+// A gateway forgets a cursor once its detach is answered, so the answer must wait until the cursor
+// is written.
 func TestDetachIsAnsweredOnceItsCursorIsWritten(t *testing.T) {
-	d := newDesk(t)
+	d := newDriver(t)
 	phone, last := d.state.devices[0], d.state.lastSeq
 	m := &nodepb.Detach{Origin: d.origin(5, 1), Acked: last, Again: true}
 	answered := func(ctx actor.Context) bool {
@@ -28,7 +29,7 @@ func TestDetachIsAnsweredOnceItsCursorIsWritten(t *testing.T) {
 		t.Errorf("no answer, or the cursor %d is not %d", phone.cursor, last)
 	}
 	if !answered(actor.Context{OutboxFull: true}) {
-		t.Error("no answer to what is written already")
+		t.Error("no answer for a cursor that is already written")
 	}
 	m.Origin.Device = 99
 	if !answered(actor.Context{}) {

@@ -11,7 +11,7 @@ import (
 // Early receipts must equal what applying the ack relays later. Orders that the ack does not cover,
 // and acks that may not wait, give none.
 func TestEarlyReceipts(t *testing.T) {
-	w := lived(t)
+	w := populatedWorld(t)
 	w.attach("bob", 1, 0, 0)
 	w.settle()
 	bob, alice := w.current["bob/1"], w.attach("alice", 1, 0, 0)
@@ -58,10 +58,10 @@ func TestEarlyReceipts(t *testing.T) {
 	}
 }
 
-// An ack that waits covers an order above which others are spent by a batch
-// that may yet be lost: those are not sent early.
+// A deferred ack covers one order. Higher orders belong to a batch that may still be lost, so their
+// receipts are not sent early.
 func TestEarlyReceiptsStopsAtWhatIsAcked(t *testing.T) {
-	w := lived(t)
+	w := populatedWorld(t)
 	w.attach("bob", 1, 0, 0)
 	alice := w.attach("alice", 1, 0, 0)
 	w.settle()
@@ -77,14 +77,14 @@ func TestEarlyReceiptsStopsAtWhatIsAcked(t *testing.T) {
 	}
 }
 
-// A receipt may be told twice, and the older one come last, with fewer losses.
+// A receipt may be relayed twice, and the older one, which lists fewer losses, may arrive last.
 func TestReceiptsComeInAnyOrder(t *testing.T) {
 	steps := []*storepb.Watermark{
 		{Peer: "bob", Delivered: 1}, {Peer: "bob", Delivered: 3, Undelivered: spans(2, 2)},
 		{Peer: "bob", Delivered: 5, Read: 3, Undelivered: spans(2, 2, 4, 5)}, {Peer: "bob", Delivered: 9, Read: 3, Undelivered: spans(2, 2, 4, 7)},
 	}
 	for _, order := range [][]int{{0, 1, 2, 3}, {3, 2, 1, 0}, {1, 3, 0, 2, 3}, {2, 0, 3, 1}} {
-		w := lived(t)
+		w := populatedWorld(t)
 		for _, i := range order {
 			step := &storepb.Step{To: "alice", Body: &storepb.Step_Watermark{Watermark: steps[i]}}
 			w.step("alice", actor.Relayed{Step: step})

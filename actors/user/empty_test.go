@@ -7,7 +7,7 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// Hollow is who never was; whoever was deleted has numbers to go on with.
+// Only a user who never existed is empty. A deleted user keeps its counters.
 func TestEmpty(t *testing.T) {
 	w := newWorld(t.Fatalf)
 	s, err := load("bob", userRows(nil), nil)
@@ -17,7 +17,7 @@ func TestEmpty(t *testing.T) {
 	w.ask(&nodepb.Ask{User: "bob", Body: &nodepb.Ask_Register{Register: &nodepb.Register{Name: "bob", Password: "pw"}}})
 	w.settle()
 	if w.state("bob").Empty() {
-		t.Error("bob is nobody")
+		t.Error("bob is reported as empty")
 	}
 	w.ask(&nodepb.Ask{User: "bob", Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{Name: "phone", Password: "pw"}}})
 	w.ask(&nodepb.Ask{User: "bob", Asker: "bob", Device: 1, Body: &nodepb.Ask_DeleteAccount{DeleteAccount: &nodepb.DeleteAccount{}}})
@@ -28,29 +28,30 @@ func TestEmpty(t *testing.T) {
 	w.done()
 }
 
-// looks counts what is asked of the store.
-type looks struct {
+// countingRows counts the reads from the store.
+type countingRows struct {
 	actor.Rows
 	n int
 }
 
-func (l *looks) Scan(kind byte, prefix, from []byte, fn func(suffix, value []byte) error) error {
+func (l *countingRows) Scan(kind byte, prefix, from []byte, fn func(suffix, value []byte) error) error {
 	l.n++
 	return l.Rows.Scan(kind, prefix, from, fn)
 }
 
-func (l *looks) Any() (bool, error) {
+func (l *countingRows) Any() (bool, error) {
 	l.n++
 	return l.Rows.Any()
 }
 
-// A message to nobody takes two looks at the store, whoever sends it; of somebody all is read.
+// A message to an unknown user costs two store reads, whoever sends it. An existing user is loaded
+// in full.
 func TestUnknownUserIsCheap(t *testing.T) {
 	w := newWorld(t.Fatalf)
 	w.ask(&nodepb.Ask{User: "bob", Body: &nodepb.Ask_Register{Register: &nodepb.Register{Name: "bob", Password: "pw"}}})
 	w.settle()
 	for user, want := range map[string]int{"nobody": 2, "bob": 13} {
-		rows := &looks{Rows: w.rowsOf(user)}
+		rows := &countingRows{Rows: w.rowsOf(user)}
 		s, err := load(user, rows, nil)
 		if err != nil {
 			t.Fatal(err)
@@ -59,7 +60,7 @@ func TestUnknownUserIsCheap(t *testing.T) {
 			t.Fatal(err)
 		}
 		if rows.n != want {
-			t.Errorf("%s: %d looks, want %d", user, rows.n, want)
+			t.Errorf("%s: %d reads, want %d", user, rows.n, want)
 		}
 	}
 	w.done()

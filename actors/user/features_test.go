@@ -86,7 +86,7 @@ func TestFeatureRowsGoWithTheirOwner(t *testing.T) {
 	expect()
 }
 
-// A handler must not run for a stranger, or write rows that older nodes cannot read.
+// A handler must not run for an unlinked device, or write rows that older nodes cannot read.
 func TestHandlersAreGuarded(t *testing.T) {
 	w := notesWorld(t)
 	if f := w.request(3, writeNote()); f.GetReason() != fault.ReasonDeviceUnlinked {

@@ -9,8 +9,8 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// conn is a connection as its gateway knows it: which session it is, what was
-// written to it, and the chain of its sends to each user.
+// conn is the gateway's state of a connection: its session, what was written to it, and the
+// sequence of its sends to each user.
 type conn struct {
 	id      uint64
 	user    string
@@ -76,7 +76,7 @@ func (w *world) detach(c *conn) {
 	w.step(c.user, &nodepb.Detach{Origin: c.origin()})
 }
 
-// send stamps a message as transport/session does.
+// send numbers a message as transport/session does.
 func (w *world) send(c *conn, m *nodepb.Send) {
 	ch := c.chain(m.GetTo())
 	c.numbers++
@@ -97,7 +97,7 @@ func (w *world) send(c *conn, m *nodepb.Send) {
 	w.step(m.GetTo(), m)
 }
 
-// settled takes an answer to a send into the chain, as transport/session does.
+// settled applies the response to a send to the send sequence, as transport/session does.
 func (c *conn) settled(tag uint32, f *nodepb.Fault) *sent {
 	p := c.sends[tag]
 	delete(c.sends, tag)
@@ -123,7 +123,7 @@ func (c *conn) settled(tag uint32, f *nodepb.Fault) *sent {
 	return p
 }
 
-// toConn is what a gateway, or with 0 the REST API, is told.
+// toConn delivers a message to a connection's gateway, or to the REST API if id is 0.
 func (w *world) toConn(id uint64, m proto.Message) {
 	if a, ok := m.(*nodepb.Answer); ok {
 		w.trace("rest <- %s", traceMessage(m))
@@ -240,7 +240,7 @@ func (w *world) ack(c *conn, seq uint64) {
 	w.step(c.user, &nodepb.Ack{Origin: c.origin(), Seq: seq})
 }
 
-// ask puts a question of the REST API; the answer comes with the batch.
+// ask makes a REST request. The response comes when the batch commits.
 func (w *world) ask(a *nodepb.Ask) uint64 {
 	w.requests++
 	a.Request = w.requests

@@ -7,187 +7,188 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// desk is bob's actor, asked one thing at a time.
-type desk struct {
+// driver runs bob's actor one input at a time.
+type driver struct {
 	t     *testing.T
 	state *State
 	given uint64 // sessions
 }
 
-func newDesk(t *testing.T) *desk {
-	w := lived(t)
-	d := &desk{t: t, state: w.state("bob"), given: 9 << 32}
+func newDriver(t *testing.T) *driver {
+	w := populatedWorld(t)
+	d := &driver{t: t, state: w.state("bob"), given: 9 << 32}
 	d.state.devices[0].att = actor.Attachment{}
 	return d
 }
 
-// ask says what is told to connections, and whether the user was said to be online or not.
-func (d *desk) ask(in actor.Input) (told map[uint64]any, presence []bool) {
-	told = map[uint64]any{}
+// ask runs one input, and returns the messages for each connection and the presence changes.
+func (d *driver) ask(in actor.Input) (replies map[uint64]any, presence []bool) {
+	replies = map[uint64]any{}
 	d.given++
 	for _, e := range d.state.Step(actor.Context{Now: 1_750_000_000_000, Session: d.given}, in).Effects {
 		switch e := e.(type) {
 		case actor.ToConn:
-			told[e.Conn] = e.Msg
+			replies[e.Conn] = e.Msg
 		case actor.PresenceChanged:
 			presence = append(presence, e.Online)
 		case actor.ReadRows:
-			told[e.Conn] = e
+			replies[e.Conn] = e
 		}
 	}
 	d.state.Check()
-	return told, presence
+	return replies, presence
 }
 
-func (d *desk) origin(conn, session uint64) *nodepb.Origin {
+func (d *driver) origin(conn, session uint64) *nodepb.Origin {
 	return &nodepb.Origin{Conn: conn, User: "bob", Device: 1, Session: session}
 }
 
-func (d *desk) attach(conn uint64) (session uint64, told map[uint64]any, presence []bool) {
-	told, presence = d.ask(&nodepb.Attach{Origin: d.origin(conn, 0), Tag: 1})
-	a, ok := told[conn].(*nodepb.Attached)
+func (d *driver) attach(conn uint64) (session uint64, replies map[uint64]any, presence []bool) {
+	replies, presence = d.ask(&nodepb.Attach{Origin: d.origin(conn, 0), Tag: 1})
+	a, ok := replies[conn].(*nodepb.Attached)
 	if !ok || a.GetError() != nil {
-		d.t.Fatalf("attach of %d: %v", conn, told)
+		d.t.Fatalf("attach of %d: %v", conn, replies)
 	}
-	return a.GetSession(), told, presence
+	return a.GetSession(), replies, presence
 }
 
-func (d *desk) pull(conn, session uint64) (told map[uint64]any, presence []bool) {
+func (d *driver) pull(conn, session uint64) (replies map[uint64]any, presence []bool) {
 	return d.ask(&nodepb.Pull{Origin: d.origin(conn, session), MaxEntries: 9, MaxBytes: 1 << 20})
 }
 
-func kicked(told map[uint64]any, conn uint64) uint32 {
-	k, _ := told[conn].(*nodepb.Kick)
+func kicked(replies map[uint64]any, conn uint64) uint32 {
+	k, _ := replies[conn].(*nodepb.Kick)
 	return k.GetCode()
 }
 
-// The word with a hello was held up on its way, while its connection was given
-// up and the device connected elsewhere. It comes, and the end of its connection
-// behind it: the session that lives does not notice.
-func TestLateAttachDisplacesNobody(t *testing.T) {
-	d := newDesk(t)
+// An attach is delayed in transit. Meanwhile the device abandons that connection and connects
+// elsewhere. The late attach then arrives, followed by its detach, and the live session is
+// unaffected.
+func TestLateAttachKeepsLiveSession(t *testing.T) {
+	d := newDriver(t)
 	live, _, presence := d.attach(5)
 	if len(presence) != 1 || !presence[0] {
 		t.Errorf("presence %v", presence)
 	}
 	d.pull(5, live)
-	late, told, presence := d.attach(6)
-	if late <= live || len(told) != 1 || len(presence) != 0 {
-		t.Errorf("session %d after %d, told %v, presence %v", late, live, told, presence)
+	late, replies, presence := d.attach(6)
+	if late <= live || len(replies) != 1 || len(presence) != 0 {
+		t.Errorf("session %d after %d, told %v, presence %v", late, live, replies, presence)
 	}
-	if told, _ = d.pull(5, live); told[5] == nil {
-		t.Error("the session that lives is not answered")
+	if replies, _ = d.pull(5, live); replies[5] == nil {
+		t.Error("the live session gets no response")
 	}
-	if told, presence = d.ask(&nodepb.Detach{Origin: d.origin(6, 0)}); len(told)+len(presence) != 0 {
-		t.Errorf("told %v, presence %v", told, presence)
+	if replies, presence = d.ask(&nodepb.Detach{Origin: d.origin(6, 0)}); len(replies)+len(presence) != 0 {
+		t.Errorf("told %v, presence %v", replies, presence)
 	}
 	if a := d.state.Attachments(); len(a) != 1 || a[0].Conn != 5 || !a[0].Live {
 		t.Errorf("attached: %+v", a)
 	}
-	if told, _ = d.pull(6, late); len(told) != 0 {
-		t.Errorf("one that has ended pulls: %v", told)
+	if replies, _ = d.pull(6, late); len(replies) != 0 {
+		t.Errorf("a closed session can pull: %v", replies)
 	}
 	if _, presence = d.ask(&nodepb.Detach{Origin: d.origin(5, 0)}); len(presence) != 1 || presence[0] {
 		t.Errorf("presence %v", presence)
 	}
 }
 
-// A session displaces the one before it with its first pull, and once: the device
-// has one, and what the earlier one says afterwards is nobody's.
+// A session displaces the previous one at its first pull, and only once. The device has one
+// session, and later inputs from the old one are ignored.
 func TestFirstPullDisplaces(t *testing.T) {
-	d := newDesk(t)
+	d := newDriver(t)
 	before, _, _ := d.attach(5)
 	d.pull(5, before)
 	next, _, _ := d.attach(6)
-	told, _ := d.pull(6, next)
-	if kicked(told, 5) != closeReplaced || told[6] == nil {
-		t.Errorf("told %v", told)
+	replies, _ := d.pull(6, next)
+	if kicked(replies, 5) != closeReplaced || replies[6] == nil {
+		t.Errorf("told %v", replies)
 	}
-	if told, _ = d.pull(5, before); len(told) != 0 {
-		t.Errorf("the one before pulls: %v", told)
+	if replies, _ = d.pull(5, before); len(replies) != 0 {
+		t.Errorf("the displaced session can pull: %v", replies)
 	}
-	if told, presence := d.ask(&nodepb.Detach{Origin: d.origin(5, 0)}); len(told)+len(presence) != 0 {
-		t.Errorf("told %v, presence %v", told, presence)
+	if replies, presence := d.ask(&nodepb.Detach{Origin: d.origin(5, 0)}); len(replies)+len(presence) != 0 {
+		t.Errorf("told %v, presence %v", replies, presence)
 	}
-	if told, _ = d.pull(6, next); told[6] == nil || told[5] != nil {
-		t.Errorf("told %v", told)
+	if replies, _ = d.pull(6, next); replies[6] == nil || replies[5] != nil {
+		t.Errorf("told %v", replies)
 	}
 }
 
-// A device's connection ends while the next one is about to begin: it was never offline.
+// If a device's connection ends while its next session is about to start, the device never appears
+// offline.
 func TestOnlineBetweenSessions(t *testing.T) {
-	d := newDesk(t)
+	d := newDriver(t)
 	before, _, _ := d.attach(5)
 	d.pull(5, before)
 	next, _, _ := d.attach(6)
 	if _, presence := d.ask(&nodepb.Detach{Origin: d.origin(5, 0)}); len(presence) != 0 {
 		t.Errorf("presence %v", presence)
 	}
-	if told, presence := d.pull(6, next); told[6] == nil || len(presence) != 0 {
-		t.Errorf("told %v, presence %v", told, presence)
+	if replies, presence := d.pull(6, next); replies[6] == nil || len(presence) != 0 {
+		t.Errorf("told %v, presence %v", replies, presence)
 	}
 }
 
-// The late one comes before the live session has attached again to a new
-// leader: that one is older by its number, and lives on nevertheless.
+// The late attach arrives before the live session has re-attached to a new leader. The live session
+// has the lower number, but survives.
 func TestLateAttachBeforeResumption(t *testing.T) {
-	d := newDesk(t)
+	d := newDriver(t)
 	late, _, _ := d.attach(6)
 	const live = 4 << 32
 	resume := &nodepb.Attach{Origin: d.origin(5, live), Tag: 2, Resumes: live}
-	told, _ := d.ask(resume)
-	if a, ok := told[5].(*nodepb.Attached); !ok || a.GetSession() != live || kicked(told, 6) != 0 {
-		t.Fatalf("told %v", told)
+	replies, _ := d.ask(resume)
+	if a, ok := replies[5].(*nodepb.Attached); !ok || a.GetSession() != live || kicked(replies, 6) != 0 {
+		t.Fatalf("told %v", replies)
 	}
-	// Had it lived after all, it would be the newer one.
-	told, _ = d.pull(6, late)
-	if kicked(told, 5) != closeReplaced {
-		t.Errorf("told %v", told)
+	// If the late session turns out to be alive, it is the newer one.
+	replies, _ = d.pull(6, late)
+	if kicked(replies, 5) != closeReplaced {
+		t.Errorf("told %v", replies)
 	}
-	if told, _ = d.ask(resume); kicked(told, 5) != closeReplaced {
-		t.Errorf("told %v", told)
+	if replies, _ = d.ask(resume); kicked(replies, 5) != closeReplaced {
+		t.Errorf("told %v", replies)
 	}
 }
 
-// Of two that have not begun the later is kept; the other may come again.
-func TestTwoThatHaveNotBegun(t *testing.T) {
-	d := newDesk(t)
+// Of two sessions that have not pulled yet, the later is kept. The other may attach again.
+func TestTwoPendingSessions(t *testing.T) {
+	d := newDriver(t)
 	d.attach(5)
-	next, told, _ := d.attach(6)
-	if kicked(told, 5) != closeUnavailable {
-		t.Errorf("told %v", told)
+	next, replies, _ := d.attach(6)
+	if kicked(replies, 5) != closeUnavailable {
+		t.Errorf("told %v", replies)
 	}
-	if told, _ := d.pull(6, next); told[6] == nil {
-		t.Errorf("told %v", told)
+	if replies, _ := d.pull(6, next); replies[6] == nil {
+		t.Errorf("told %v", replies)
 	}
 }
 
-// One that has not begun stamps sends as soon as it has: it is told of devices,
-// and a device is linked once it has seen them, or is gone.
-func TestDevicesOfOneThatHasNotBegun(t *testing.T) {
-	d := newDesk(t)
+// A session that has not pulled yet can send as soon as it does, so it is notified of device
+// changes. A new device is linked once that session has confirmed the change or ended.
+func TestPendingSessionConfirmsDevices(t *testing.T) {
+	d := newDriver(t)
 	live, _, _ := d.attach(5)
 	d.pull(5, live)
 	next, _, _ := d.attach(6)
-	told, _ := d.ask(&nodepb.Ask{Request: 77, User: "bob", Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{Name: "tablet", Password: "pw"}}})
+	replies, _ := d.ask(&nodepb.Ask{Request: 77, User: "bob", Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{Name: "tablet", Password: "pw"}}})
 	for conn, session := range map[uint64]uint64{5: live, 6: next} {
-		if m, ok := told[conn].(*nodepb.Devices); !ok || m.GetSession() != session {
-			t.Errorf("%d is told %v", conn, told[conn])
+		if m, ok := replies[conn].(*nodepb.Devices); !ok || m.GetSession() != session {
+			t.Errorf("conn %d receives %v", conn, replies[conn])
 		}
 	}
-	epoch := told[6].(*nodepb.Devices).GetEpoch()
-	if told, _ = d.ask(&nodepb.DevicesSeen{Origin: d.origin(5, live), Epoch: epoch}); len(told) != 0 {
-		t.Errorf("answered before all have seen it: %v", told)
+	epoch := replies[6].(*nodepb.Devices).GetEpoch()
+	if replies, _ = d.ask(&nodepb.DevicesSeen{Origin: d.origin(5, live), Epoch: epoch}); len(replies) != 0 {
+		t.Errorf("answered before all have seen it: %v", replies)
 	}
-	if told, _ = d.ask(&nodepb.Detach{Origin: d.origin(6, next)}); len(told) != 1 {
-		t.Errorf("not answered when all that are left have: %v", told)
+	if replies, _ = d.ask(&nodepb.Detach{Origin: d.origin(6, next)}); len(replies) != 1 {
+		t.Errorf("not answered after all remaining sessions confirmed: %v", replies)
 	}
 }
 
-// Where a session is on a node that is not heard, a link request is refused before
-// anything is done: its answer would wait, and each try would leave a device.
+// If a session is on an unreachable node, a link request is refused before it changes anything.
+// Otherwise its response would wait, and each retry would leave a device behind.
 func TestLinkIsRefusedWhileASessionIsUnreachable(t *testing.T) {
-	d := newDesk(t)
+	d := newDriver(t)
 	live, _, _ := d.attach(5)
 	d.pull(5, live)
 	link := &nodepb.Ask{Request: 77, User: "bob", Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{Name: "tablet", Password: "pw"}}}
@@ -196,7 +197,7 @@ func TestLinkIsRefusedWhileASessionIsUnreachable(t *testing.T) {
 		want := devices + int(silent-5)
 		out := d.state.Step(actor.Context{Now: 1_750_000_000_000, Unreachable: func(conn uint64) bool { return conn == silent }}, link)
 		if got := len(d.state.devices); got != want || (len(out.Mutations) == 0) != (want == devices) {
-			t.Errorf("%d is not heard: %d devices of %d, and %d mutations", silent, got, devices, len(out.Mutations))
+			t.Errorf("%d is unreachable: %d devices of %d, and %d mutations", silent, got, devices, len(out.Mutations))
 		}
 		if silent == 5 && len(out.Effects) != 1 {
 			t.Errorf("not refused at once: %v", out.Effects)
@@ -204,30 +205,30 @@ func TestLinkIsRefusedWhileASessionIsUnreachable(t *testing.T) {
 	}
 }
 
-// Unlinked, a device has no session, begun or not.
-func TestUnlinkEndsOneThatHasNotBegun(t *testing.T) {
-	d := newDesk(t)
+// Unlinking a device ends its session, even one that has not pulled yet.
+func TestUnlinkEndsPendingSession(t *testing.T) {
+	d := newDriver(t)
 	live, _, _ := d.attach(5)
 	d.pull(5, live)
 	next, _, _ := d.attach(6)
-	told, _ := d.ask(&nodepb.Ask{Request: 77, User: "bob", Asker: "bob", Device: 2, Body: &nodepb.Ask_UnlinkDevice{UnlinkDevice: &nodepb.UnlinkDevice{Device: 1}}})
-	if kicked(told, 5) != closeUnlinked || kicked(told, 6) != closeUnlinked {
-		t.Errorf("told %v", told)
+	replies, _ := d.ask(&nodepb.Ask{Request: 77, User: "bob", Asker: "bob", Device: 2, Body: &nodepb.Ask_UnlinkDevice{UnlinkDevice: &nodepb.UnlinkDevice{Device: 1}}})
+	if kicked(replies, 5) != closeUnlinked || kicked(replies, 6) != closeUnlinked {
+		t.Errorf("told %v", replies)
 	}
-	if told, _ = d.pull(6, next); len(told) != 0 {
-		t.Errorf("told %v", told)
+	if replies, _ = d.pull(6, next); len(replies) != 0 {
+		t.Errorf("told %v", replies)
 	}
 }
 
-// What ends devices is answered when their sessions have said that they are over:
-// the gateway of one may not have heard of it for a while, and sends on.
+// A request that removes devices is answered only once their sessions have confirmed that they
+// ended. A gateway may learn of the removal late, and keeps sending until then.
 func TestUnlinkWaitsForSessions(t *testing.T) {
 	unlink := &nodepb.Ask{Request: 77, User: "bob", Asker: "bob", Device: 2, Body: &nodepb.Ask_UnlinkDevice{UnlinkDevice: &nodepb.UnlinkDevice{Device: 1}}}
 	erase := &nodepb.Ask{Request: 77, User: "bob", Asker: "bob", Device: 2, Body: &nodepb.Ask_DeleteAccount{DeleteAccount: &nodepb.DeleteAccount{Password: "pw"}}}
 	link := &nodepb.Ask{Request: 78, User: "bob", Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{Name: "tablet", Password: "pw"}}}
 	for name, ask := range map[string]*nodepb.Ask{"unlink": unlink, "delete": erase} {
 		t.Run(name, func(t *testing.T) {
-			d := newDesk(t)
+			d := newDriver(t)
 			live, _, _ := d.attach(5)
 			d.pull(5, live)
 			next, _, _ := d.attach(6)
@@ -251,11 +252,11 @@ func TestUnlinkWaitsForSessions(t *testing.T) {
 				t.Errorf("answered %v, and may be forgotten %v, while two sessions may go on", done, d.state.Idle())
 			}
 			if n := len(d.state.Attachments()); n < 2 {
-				t.Errorf("%d attachments: should their node end, nobody would end them", n)
+				t.Errorf("%d attachments: if their node died, nothing would end the sessions", n)
 			}
 			for conn, session := range map[uint64]uint64{5: live, 6: next} {
 				if done, _ := answers(&nodepb.DevicesSeen{Origin: d.origin(conn, session), Epoch: 1}); done {
-					t.Error("a session that has seen the devices is not over")
+					t.Error("a session that has confirmed the device list still counts as open")
 				}
 			}
 			if done, linked := answers(&nodepb.Detach{Origin: d.origin(5, live)}); done || linked {
@@ -272,10 +273,10 @@ func TestUnlinkWaitsForSessions(t *testing.T) {
 	}
 }
 
-// Both survive that the actor rests.
-func TestNotBegunAtRest(t *testing.T) {
-	w := lived(t)
-	d := &desk{t: t, state: w.state("bob"), given: 9 << 32}
+// Both sessions survive hibernation.
+func TestPendingSessionSurvivesHibernation(t *testing.T) {
+	w := populatedWorld(t)
+	d := &driver{t: t, state: w.state("bob"), given: 9 << 32}
 	d.state.devices[0].att = actor.Attachment{}
 	live, _, _ := d.attach(5)
 	d.pull(5, live)
@@ -290,7 +291,7 @@ func TestNotBegunAtRest(t *testing.T) {
 	if a := again.Attachments(); len(a) != 2 || a[0] != list[0] || a[1] != list[1] {
 		t.Fatalf("at rest %+v, then %+v", list, a)
 	}
-	if told, _ := d.pull(6, next); kicked(told, 5) != closeReplaced {
-		t.Errorf("told %v", told)
+	if replies, _ := d.pull(6, next); kicked(replies, 5) != closeReplaced {
+		t.Errorf("told %v", replies)
 	}
 }

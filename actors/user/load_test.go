@@ -15,8 +15,8 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// lived is a world in which bob has rows of every kind.
-func lived(tb testing.TB) *world {
+// populatedWorld is a world in which bob has rows of every kind.
+func populatedWorld(tb testing.TB) *world {
 	w := newWorld(tb.Fatalf)
 	for _, user := range []string{"alice", "bob"} {
 		w.ask(&nodepb.Ask{User: user, Body: &nodepb.Ask_Register{Register: &nodepb.Register{Name: user, Password: "pw"}}})
@@ -51,8 +51,8 @@ func encodeRows(rows userRows) []byte {
 	return b
 }
 
-// decodeRows takes anything for rows, as a store would hand them out: ascending
-// and each key once.
+// decodeRows turns arbitrary bytes into rows as a store would return them: ascending, with unique
+// keys.
 func decodeRows(b []byte) userRows {
 	part := func() []byte {
 		n, used := binary.Uvarint(b)
@@ -76,7 +76,7 @@ func decodeRows(b []byte) userRows {
 // FuzzLoad: rows that are damaged give an error, or a state that keeps its own
 // invariants and does not panic at the next input.
 func FuzzLoad(f *testing.F) {
-	rows := lived(f).rowsOf("bob")
+	rows := populatedWorld(f).rowsOf("bob")
 	kinds := map[byte]bool{}
 	f.Add(encodeRows(rows))
 	for i, r := range rows {
@@ -133,7 +133,7 @@ func FuzzLoad(f *testing.F) {
 	})
 }
 
-// Load and Adopt say what is wrong with a row.
+// Load and Adopt report what is wrong with a row.
 func TestDamagedRows(t *testing.T) {
 	encode := func(m proto.Message) []byte {
 		b, err := proto.Marshal(m)
@@ -191,10 +191,10 @@ func TestDamagedRows(t *testing.T) {
 	}
 }
 
-// A mailbox is full by its entries and by its bytes, whoever sent them; a
-// receipt never counts and always fits, and copies count apart.
+// A mailbox is limited in entries and in bytes, whoever sent them. A receipt never counts and
+// always fits, and copies are counted separately.
 func TestMailboxFull(t *testing.T) {
-	w := lived(t)
+	w := populatedWorld(t)
 	s := w.state("bob")
 	if err := s.loadPeer("dave", w.rowsOf("bob")); err != nil {
 		t.Fatal(err)

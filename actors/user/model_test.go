@@ -14,9 +14,8 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// model is what the promises of docs/protocol.md say about a world, kept from
-// what is committed, written to devices and said by them, and from nothing
-// that the cores think.
+// model tracks what the guarantees of docs/protocol.md require of a world. It is built from
+// committed rows and from the traffic to and from devices, never from the cores' own state.
 type model struct {
 	w *world
 
@@ -29,7 +28,7 @@ type model struct {
 	clients   map[deviceKey]*client
 	position  map[string]*outgoing // by id
 	ackedBy   map[deviceKey]uint64 // cursor, committed
-	told      map[direction]uint64 // delivered, told beforehand of acks that may since be forgotten
+	told      map[direction]uint64 // delivered order from early receipts, whose acks may have been lost since
 }
 
 type direction struct{ from, to string }
@@ -49,8 +48,8 @@ type accepted struct {
 	expires uint64
 	due     map[uint32]bool // devices of the recipient that must get it
 	copies  map[uint32]bool // devices of the sender that must
-	said    bool            // some device said that it has it
-	acked   bool            // the same, committed
+	ackSent bool            // a device has sent an ack for it
+	acked   bool            // that ack is committed
 	lost    bool            // it was deleted before that, or discarded
 	deleted bool
 }
@@ -77,7 +76,7 @@ type client struct {
 	counts   map[string]int
 	accepted map[string]int // the number of the last one accepted, by recipient
 	receipts map[string]*storepb.Receipt
-	read     map[string]uint64 // highest order said to be read, by peer
+	read     map[string]uint64 // highest order reported as read, by peer
 	orders   map[string]uint64 // highest order written, by peer
 }
 
@@ -104,7 +103,7 @@ func (m *model) client(k deviceKey) *client {
 	return c
 }
 
-// devices linked of a user, ascending.
+// devices returns a user's linked devices, ascending.
 func (m *model) devices(user string) []uint32 {
 	var out []uint32
 	for k := range m.linked {
@@ -116,7 +115,7 @@ func (m *model) devices(user string) []uint32 {
 	return out
 }
 
-// committed follows the rows.
+// committed updates the model from a committed mutation.
 func (m *model) committed(mut *storepb.Mutation) {
 	user := mut.GetUser()
 	switch op := mut.GetOp().(type) {
@@ -165,7 +164,7 @@ func (m *model) highest(user string) uint64 {
 	return seq
 }
 
-// first: what waits while nobody is linked is for the first device.
+// first assigns the messages that arrived while no device was linked to the first device.
 func (m *model) first(k deviceKey) {
 	if len(m.devices(k.user)) > 1 {
 		return
@@ -223,7 +222,7 @@ func (m *model) accept(to string, a *storepb.Accept) {
 	m.byID[id] = msg
 }
 
-// cursor: a device's ack is durable.
+// cursor records that a device's ack is durable.
 func (m *model) cursor(k deviceKey, seq uint64) {
 	if seq < m.ackedBy[k] {
 		m.w.fail("cursor of %v went from %d to %d", k, m.ackedBy[k], seq)
@@ -232,8 +231,8 @@ func (m *model) cursor(k deviceKey, seq uint64) {
 	m.each(k, seq, func(a *accepted) { a.acked = !a.lost })
 }
 
-// deleted: acked by all, or lost, with reason: by now it has expired, or
-// nobody is linked any more who was when it came.
+// deleted checks that an entry was deleted for a valid reason: all devices acked it, it expired, or
+// none of the devices that it was for is still linked.
 func (m *model) deleted(user string, seq uint64) {
 	for d, list := range m.messages {
 		for _, a := range list {
@@ -255,7 +254,7 @@ func (m *model) deleted(user string, seq uint64) {
 	}
 }
 
-// each message that was written to the device, up to seq.
+// each calls fn for every message that was written to the device, up to seq.
 func (m *model) each(k deviceKey, seq uint64, fn func(a *accepted)) {
 	for d, list := range m.messages {
 		for _, a := range list {
@@ -266,14 +265,14 @@ func (m *model) each(k deviceKey, seq uint64, fn func(a *accepted)) {
 	}
 }
 
-// said: a device says that it has everything up to seq.
-func (m *model) said(k deviceKey, seq uint64) {
+// ackSent records that a device has sent an ack for everything up to seq.
+func (m *model) ackSent(k deviceKey, seq uint64) {
 	c := m.client(k)
 	c.acked = max(c.acked, seq)
-	m.each(k, c.acked, func(a *accepted) { a.said = true })
+	m.each(k, c.acked, func(a *accepted) { a.ackSent = true })
 }
 
-// written: an entry was given to a device.
+// written records that an entry was delivered to a device.
 func (m *model) written(conn *conn, e *storepb.Entry) {
 	c := m.client(deviceKey{conn.user, conn.device})
 	if e.GetSeq() <= c.acked {
@@ -319,8 +318,8 @@ func (m *model) delivered(c *client, seq uint64, msg *storepb.Message) {
 	}
 }
 
-// receipt: never early, never less than before, and undelivered is what no
-// device has acked.
+// receipt checks that a receipt is never early and never decreases, and that it lists as
+// undelivered only what no device has acked.
 func (m *model) receipt(c *client, r *storepb.Receipt) {
 	key := r.GetPeer() + " " + r.GetBy()
 	was := c.receipts[key]
@@ -342,7 +341,7 @@ func (m *model) receipt(c *client, r *storepb.Receipt) {
 		case d.from == d.to && len(a.due) == 0: // a note that was for no other device
 		case undelivered && !a.lost:
 			m.w.fail("%v: receipt %v, but %v order %d was acked", c.key, r, d, a.order)
-		case !undelivered && !a.said:
+		case !undelivered && !a.ackSent:
 			m.w.fail("%v: receipt %v is early for %v order %d", c.key, r, d, a.order)
 		}
 	}
@@ -357,7 +356,7 @@ func (m *model) receipt(c *client, r *storepb.Receipt) {
 	}
 }
 
-// answered: a session heard what became of a send.
+// answered records the response that a session received to a send.
 func (m *model) answered(conn *conn, msg proto.Message) {
 	switch msg := msg.(type) {
 	case *nodepb.Sent:
@@ -396,8 +395,8 @@ func (m *model) sent(k deviceKey, to, id string, s *nodepb.Sent) {
 	c.outbox[to] = slices.DeleteFunc(c.outbox[to], func(o *outgoing) bool { return o.id == id })
 }
 
-// complete: once everything settled, and every device has pulled, nothing may
-// be missing, and every sender knows how far its messages came.
+// complete runs once everything has settled and every device has pulled. No message may be missing,
+// and every sender must have its final receipts.
 func (m *model) complete() {
 	for d, list := range m.messages {
 		for _, a := range list {
@@ -420,8 +419,7 @@ func (m *model) arrived(user string, a *accepted, devices map[uint32]bool) {
 	}
 }
 
-// known: the receipt that waits for the sender is the newest there could be,
-// or what a device said beforehand.
+// known checks that the sender's waiting receipt is the newest possible one, or an early receipt.
 func (m *model) known(d direction, list []*accepted) {
 	if m.w.state(d.to).blocked(d.from) {
 		return
@@ -451,14 +449,14 @@ func (m *model) known(d direction, list []*accepted) {
 		return proto.Unmarshal(v, &got)
 	})
 	if r := got.GetReceipt().GetDelivered(); r > want && r <= m.told[d] {
-		want = r // the device that said so is gone, and had said it in vain
+		want = r // the device was unlinked before its ack was committed
 	}
 	if got.GetReceipt().GetDelivered() != want || showRanges(got.GetReceipt().GetUndelivered()) != showRanges(lost) {
 		m.w.fail("%v: delivered up to %d%s, the sender knows %v", d, want, showRanges(lost), got.GetReceipt())
 	}
 }
 
-// sortedClients in an order that a seed repeats.
+// sortedClients returns the clients in a deterministic order.
 func (m *model) sortedClients() []*client {
 	return slices.SortedFunc(maps.Values(m.clients), func(a, b *client) int {
 		return bytes.Compare([]byte(fmt.Sprint(a.key)), []byte(fmt.Sprint(b.key)))

@@ -14,10 +14,9 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// TestPromises lets three users with up to three devices each do what they
-// like, in a world that hibernates, restarts, loses batches and fills its
-// outbox, and holds what they see against the promises of the protocol. A
-// failure is shrunk, and printed as a list of what was done.
+// TestPromises has three users with up to three devices each act at random, in a world that
+// hibernates, restarts, loses batches and fills its outbox. It checks what they see against the
+// protocol's guarantees. A failure is shrunk, and printed as a list of actions.
 func TestPromises(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := newPlay(t)
@@ -29,19 +28,19 @@ func TestPromises(t *testing.T) {
 	})
 }
 
-// playing is one run of the property test.
-type playing struct {
+// propertyRun is one run of the property test.
+type propertyRun struct {
 	t   *rapid.T
 	w   *world
 	m   *model
 	log []string
 	ids int
-	// told beforehand, and still on its way.
+	// Early receipts that are still in transit.
 	told []*storepb.Step
 }
 
-func newPlay(t *rapid.T) *playing {
-	p := &playing{t: t}
+func newPlay(t *rapid.T) *propertyRun {
+	p := &propertyRun{t: t}
 	p.w = newWorld(func(format string, args ...any) {
 		t.Fatalf("%s\nafter:\n%s", fmt.Sprintf(format, args...), strings.Join(p.log, "\n"))
 	})
@@ -56,18 +55,20 @@ func newPlay(t *rapid.T) *playing {
 	return p
 }
 
-func (p *playing) say(format string, args ...any) {
+func (p *propertyRun) say(format string, args ...any) {
 	p.log = append(p.log, "  "+fmt.Sprintf(format, args...))
 }
 
-func (p *playing) user() string {
+func (p *propertyRun) user() string {
 	return rapid.SampledFrom([]string{"alice", "bob", "carol"}).Draw(p.t, "user")
 }
 
-func (p *playing) number(most int, name string) int { return rapid.IntRange(0, most).Draw(p.t, name) }
+func (p *propertyRun) number(most int, name string) int {
+	return rapid.IntRange(0, most).Draw(p.t, name)
+}
 
-// note what the REST API answered to link requests.
-func (p *playing) note() {
+// note records the REST responses to link requests.
+func (p *propertyRun) note() {
 	for id, a := range p.w.answers {
 		delete(p.w.answers, id)
 		if l := a.GetLinked(); l != nil {
@@ -80,19 +81,19 @@ func (p *playing) note() {
 	}
 }
 
-// requestOf says whose link a request was: requests are numbered by user.
-func (p *playing) requestOf(id uint64) string { return []string{"alice", "bob", "carol"}[id%3] }
+// requestOf returns the user who made a link request. Request numbers encode the user.
+func (p *propertyRun) requestOf(id uint64) string { return []string{"alice", "bob", "carol"}[id%3] }
 
 // ask numbers a request so that requestOf knows it.
-func (p *playing) ask(a *nodepb.Ask) {
+func (p *propertyRun) ask(a *nodepb.Ask) {
 	for p.requestOf(p.w.requests+1) != a.GetUser() {
 		p.w.requests++
 	}
 	p.w.ask(a)
 }
 
-// conn of a connected device, or nil.
-func (p *playing) conn() *conn {
+// conn returns the connection of a connected device, or nil.
+func (p *propertyRun) conn() *conn {
 	var live []*conn
 	for _, c := range p.m.sortedClients() {
 		if x := p.w.current[fmt.Sprintf("%s/%d", c.key.user, c.key.device)]; x != nil && x.session != 0 && !x.closed {
@@ -105,7 +106,7 @@ func (p *playing) conn() *conn {
 	return live[p.number(len(live)-1, "conn")]
 }
 
-func (p *playing) act() {
+func (p *propertyRun) act() {
 	defer p.note()
 	if len(p.told) > 0 && p.number(2, "tell") > 0 {
 		p.tell()
@@ -142,7 +143,7 @@ func (p *playing) act() {
 	}
 }
 
-func (p *playing) circumstance(n int) {
+func (p *propertyRun) circumstance(n int) {
 	switch {
 	case n < 91:
 		p.say("hold")
@@ -174,8 +175,8 @@ func (p *playing) circumstance(n int) {
 	}
 }
 
-// lose all sessions, and the open batch.
-func (p *playing) lose() {
+// lose drops all sessions and the open batch.
+func (p *propertyRun) lose() {
 	p.w.restart()
 	for _, c := range p.m.clients {
 		for _, list := range c.outbox {
@@ -186,14 +187,14 @@ func (p *playing) lose() {
 	}
 }
 
-func (p *playing) withConn(fn func(c *conn, own *client)) {
+func (p *propertyRun) withConn(fn func(c *conn, own *client)) {
 	if c := p.conn(); c != nil {
 		fn(c, p.m.client(deviceKey{c.user, c.device}))
 	}
 }
 
 // send sends again what was refused or never answered, in order, or something new.
-func (p *playing) send(c *conn, own *client) {
+func (p *propertyRun) send(c *conn, own *client) {
 	to := p.user()
 	for _, out := range own.outbox[to] {
 		if !out.inFlight {
@@ -210,14 +211,14 @@ func (p *playing) send(c *conn, own *client) {
 	own.outbox[to] = append(own.outbox[to], out)
 	p.m.position[out.id] = out
 	if p.number(9, "wrong") == 9 {
-		// Payloads for a device that is not there: finally refused.
+		// Payloads for a device that does not exist are refused permanently.
 		out.payloads = []*nodepb.TargetPayload{{User: to, Device: 99}}
 	}
 	p.put(c, out)
 }
 
-// sendAgain is what the protocol asks of a client: in order, with the same ids.
-func (p *playing) sendAgain(c *conn, own *client, to string) {
+// sendAgain resends as the protocol requires: in order, with the same ids.
+func (p *propertyRun) sendAgain(c *conn, own *client, to string) {
 	for _, out := range slices.Clone(own.outbox[to]) {
 		if out.inFlight || !slices.Contains(own.outbox[to], out) {
 			continue
@@ -233,14 +234,14 @@ func (p *playing) sendAgain(c *conn, own *client, to string) {
 	}
 }
 
-func (p *playing) put(c *conn, out *outgoing) {
+func (p *propertyRun) put(c *conn, out *outgoing) {
 	p.say("send %s %s %s number %d ttl %d %v", c.name(), out.to, out.id, out.number, out.ttl, out.payloads)
 	out.inFlight = true
 	p.w.send(c, &nodepb.Send{To: out.to, Id: messageID(out.id), Kind: 1, Payload: out.payload, Ttl: out.ttl, Payloads: out.payloads})
 }
 
 // sendByRest has no session and no order of its own; it may repeat an id.
-func (p *playing) sendByRest(from, to string) {
+func (p *propertyRun) sendByRest(from, to string) {
 	devices := p.m.devices(from)
 	if len(devices) == 0 {
 		return
@@ -255,27 +256,27 @@ func (p *playing) sendByRest(from, to string) {
 	}}})
 }
 
-func (p *playing) ack(c *conn, own *client) {
+func (p *propertyRun) ack(c *conn, own *client) {
 	if c.written <= own.acked {
 		return
 	}
 	seq := own.acked + 1 + uint64(p.number(int(c.written-own.acked)-1, "seq"))
 	p.say("ack %s %d", c.name(), seq)
-	p.m.said(own.key, seq)
+	p.m.ackSent(own.key, seq)
 	switch p.number(3, "beforehand") {
-	case 0: // told beforehand, now or any time later
-		p.told = append(p.told, p.foretell(c, seq)...)
-	case 1: // and then forgotten: the device says it again when it attaches
-		p.told = append(p.told, p.foretell(c, seq)...)
+	case 0: // the early receipt arrives now or at any later time
+		p.told = append(p.told, p.earlyReceipts(c, seq)...)
+	case 1: // the ack is then lost, and the device repeats it when it attaches
+		p.told = append(p.told, p.earlyReceipts(c, seq)...)
 		p.say("it is forgotten")
 		return
 	}
 	p.w.ack(c, seq)
 }
 
-// foretell what an ack will tell, as the host does where it keeps the ack for
-// a moment. What it tells when it is taken in may be no less.
-func (p *playing) foretell(c *conn, seq uint64) []*storepb.Step {
+// earlyReceipts computes an ack's early receipts, as the host does when it defers the ack. The
+// receipts from applying the ack later must not be lower.
+func (p *propertyRun) earlyReceipts(c *conn, seq uint64) []*storepb.Step {
 	s, in := p.w.state(c.user), &nodepb.Ack{Origin: c.origin(), Seq: seq}
 	for _, peer := range s.peersFor(in) {
 		if !s.hasPeer(peer) {
@@ -290,8 +291,8 @@ func (p *playing) foretell(c *conn, seq uint64) []*storepb.Step {
 	return steps
 }
 
-// tell one of the steps that were told beforehand, or lose it.
-func (p *playing) tell() {
+// tell delivers or loses one of the early receipts in transit.
+func (p *propertyRun) tell() {
 	i := p.number(len(p.told)-1, "told")
 	step := p.told[i]
 	p.told = slices.Delete(p.told, i, i+1)
@@ -304,7 +305,7 @@ func (p *playing) tell() {
 	p.w.todo = append(p.w.todo, func() { p.w.step(step.GetTo(), actor.Relayed{Step: step}) })
 }
 
-func (p *playing) read(c *conn, own *client) {
+func (p *propertyRun) read(c *conn, own *client) {
 	peer := p.user()
 	if own.orders[peer] == 0 {
 		return
@@ -315,7 +316,7 @@ func (p *playing) read(c *conn, own *client) {
 	p.w.step(c.user, &nodepb.Read{Origin: c.origin(), Peer: peer, Order: order, Written: c.written})
 }
 
-func (p *playing) attach(user string) {
+func (p *propertyRun) attach(user string) {
 	devices := p.m.devices(user)
 	if len(devices) == 0 {
 		return
@@ -324,7 +325,7 @@ func (p *playing) attach(user string) {
 	p.connect(k)
 }
 
-func (p *playing) connect(k deviceKey) {
+func (p *propertyRun) connect(k deviceKey) {
 	own := p.m.client(k)
 	p.say("attach %s/%d acked %d", k.user, k.device, own.acked)
 	for _, list := range own.outbox {
@@ -338,7 +339,7 @@ func (p *playing) connect(k deviceKey) {
 	p.w.attach(k.user, k.device, own.acked, 0)
 }
 
-func (p *playing) detach(c *conn, own *client) {
+func (p *propertyRun) detach(c *conn, own *client) {
 	p.say("detach %s", c.name())
 	for _, list := range own.outbox {
 		for _, out := range list {
@@ -348,21 +349,21 @@ func (p *playing) detach(c *conn, own *client) {
 	p.w.detach(c)
 }
 
-func (p *playing) seen(c *conn, _ *client) {
+func (p *propertyRun) seen(c *conn, _ *client) {
 	if c.epoch != 0 {
 		p.say("seen %s", c.name())
 		p.w.step(c.user, &nodepb.DevicesSeen{Origin: c.origin(), Epoch: c.epoch})
 	}
 }
 
-func (p *playing) link(user string) {
+func (p *propertyRun) link(user string) {
 	if len(p.m.devices(user)) < 3 {
 		p.say("link %s", user)
 		p.ask(&nodepb.Ask{User: user, Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{Name: "x", Password: "pw"}}})
 	}
 }
 
-func (p *playing) unlink(user string) {
+func (p *propertyRun) unlink(user string) {
 	devices := p.m.devices(user)
 	if len(devices) == 0 {
 		return
@@ -372,7 +373,7 @@ func (p *playing) unlink(user string) {
 	p.ask(&nodepb.Ask{User: user, Asker: user, Device: asker, Body: &nodepb.Ask_UnlinkDevice{UnlinkDevice: &nodepb.UnlinkDevice{Device: gone}}})
 }
 
-func (p *playing) block(user, peer string) {
+func (p *propertyRun) block(user, peer string) {
 	devices := p.m.devices(user)
 	if len(devices) == 0 {
 		return
@@ -382,15 +383,14 @@ func (p *playing) block(user, peer string) {
 	p.ask(&nodepb.Ask{User: user, Asker: user, Device: devices[0], Body: &nodepb.Ask_SetBlock{SetBlock: &nodepb.SetBlock{User: peer, Blocked: blocked}}})
 }
 
-func (p *playing) clock() {
+func (p *propertyRun) clock() {
 	d := []time.Duration{time.Second, 2 * time.Second, time.Minute, 26 * time.Hour, 400 * time.Hour}[p.number(4, "clock")]
 	p.say("clock +%v", d)
 	p.w.clock(d)
 }
 
-// finish lets everything come to rest: devices attach, send again what has no
-// answer, and pull everything.
-func (p *playing) finish() {
+// finish settles everything: devices attach, resend their unanswered messages, and pull everything.
+func (p *propertyRun) finish() {
 	p.say("finish")
 	p.w.holding, p.w.outboxFull = false, false
 	p.w.done()

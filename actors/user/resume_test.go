@@ -7,11 +7,11 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// A session that its actor has forgotten goes on under its number, so that its
-// sends stay in one chain. It gives way to one that began later, whichever of
-// them comes first, and displaces an earlier one.
+// A session that its actor has forgotten resumes under its old number, so that its sends stay in
+// one sequence. It displaces an earlier session and yields to a later one, whichever attaches
+// first.
 func TestResume(t *testing.T) {
-	w := lived(t)
+	w := populatedWorld(t)
 	said := func(conn uint64) (got []any) {
 		s := w.state("bob")
 		for _, e := range s.Step(actor.Context{Now: 1_750_000_000_000, Session: 7<<32 | 1}, &nodepb.Attach{
@@ -31,7 +31,7 @@ func TestResume(t *testing.T) {
 		}
 	}
 	is(4, said(4))
-	is(4, said(4)) // again: what it heard was lost
+	is(4, said(4)) // again, because the response was lost
 	later := said(5)
 	is(5, later)
 	if k, ok := later[1].(*nodepb.Kick); !ok || later[0] != uint64(4) || k.GetCode() != closeReplaced {

@@ -16,9 +16,9 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "write what testdata/*.txt say anew, for a person to read")
 
-// TestScenarios plays testdata/*.txt. A line that is indented is output: what
-// the commands before it wrote (user| row), relayed (user ~> user) and said
-// (user/device <- ...). Everything else is a command or, with #, a comment.
+// TestScenarios runs testdata/*.txt. An indented line is output: what the preceding commands wrote
+// (user| row), relayed (user ~> user) and sent (user/device <- ...). Every other line is a command
+// or, with #, a comment.
 func TestScenarios(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
@@ -38,7 +38,7 @@ func TestScenarios(t *testing.T) {
 				return
 			}
 			if got != string(text) {
-				t.Errorf("%s reads otherwise now (go test -rewrite, and look at the diff):\n%s", file, firstDifference(string(text), got))
+				t.Errorf("the output of %s has changed (run go test -rewrite, and review the diff):\n%s", file, firstDifference(string(text), got))
 			}
 		})
 	}
@@ -191,7 +191,7 @@ func (s *script) run() {
 	}
 }
 
-// circumstance is what happens to the world rather than in it.
+// circumstance runs a command that changes the environment rather than acting as a client.
 func (s *script) circumstance() {
 	w := s.w
 	switch s.fields[0] {
@@ -265,14 +265,14 @@ func (s *script) send() {
 	}
 	c := s.conn(1)
 	m.Number, m.Previous = s.optNumber("n"), s.optNumber("prev")
-	if v := s.optNumber("session"); v != 0 { // of a gateway that was left behind
+	if v := s.optNumber("session"); v != 0 { // as from the gateway of an old session
 		m.Origin = c.origin()
 		m.Origin.Session = v
 	}
 	s.w.send(c, m)
 }
 
-// ask is a command of the REST API.
+// ask runs a REST command.
 func (s *script) ask() {
 	a := &nodepb.Ask{}
 	if strings.Contains(s.word(1), "/") {

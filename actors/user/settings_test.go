@@ -11,20 +11,20 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// A setting that leaves no room for a message would refuse all of them, later.
-func TestSettingsNameEveryFault(t *testing.T) {
+// A setting too small for one message would only show later, by refusing every message.
+func TestSettingsReportEveryError(t *testing.T) {
 	if err := DefaultSettings().Validate(); err != nil {
 		t.Errorf("the defaults: %v", err)
 	}
 	err := Settings{TimeToLive: 1, MailboxEntries: limits.SenderShare - 1, MailboxBytes: limits.SenderShare*limits.Message - 1}.Validate()
 	for _, want := range []string{"time to live", "entries", "bytes"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("nothing is said of %s: %v", want, err)
+			t.Errorf("the error does not mention %s: %v", want, err)
 		}
 	}
 }
 
-// What may wait is what the settings say, a quarter of it from one sender.
+// The settings determine the mailbox size, and one sender may fill a quarter of it.
 func TestMailboxOfAnotherSize(t *testing.T) {
 	load := func(set Settings) *State {
 		s, err := newKind(set, features()).load("bob", userRows{}, nil)
@@ -63,7 +63,7 @@ func TestMailboxOfAnotherSize(t *testing.T) {
 	}
 }
 
-// The room that is asked for is what the entry takes, or a little more.
+// The space reserved for an entry is its size, or a little more.
 func TestMaxEntrySize(t *testing.T) {
 	most, payload := uint64(math.MaxUint64), make([]byte, 300)
 	full := &nodepb.Send{
@@ -77,7 +77,7 @@ func TestMaxEntrySize(t *testing.T) {
 			Kind: m.GetKind(), ReplyTo: m.GetReplyTo(), Payload: m.GetPayload(), Payloads: payloadsOf(m, "bob"),
 		}}}
 		if got, is := maxEntrySize(m), e.SizeVT(); got < is || got > is+100 {
-			t.Errorf("room for %d bytes is asked for, it takes %d", got, is)
+			t.Errorf("%d bytes are reserved, but the entry takes %d", got, is)
 		}
 	}
 }

@@ -14,8 +14,8 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// How the traces in testdata read: times count from the start of the world,
-// and what has its default is left out.
+// In the traces in testdata, times count from the start of the world, and default values are left
+// out.
 
 func since(ms uint64) string {
 	if ms == 0 {
@@ -76,7 +76,7 @@ func traceEntry(e *storepb.Entry) string {
 	return s
 }
 
-// lastResult is that of the send which the row was written for.
+// lastResult returns the result of the send that the row was written for.
 func lastResult(row *storepb.Results) dedup.Result {
 	var r dedup.Result
 	for i := range row.GetOrders() {

@@ -18,11 +18,10 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// world is everything around the cores of several users, in miniature: rows
-// that only change when a batch commits, effects that wait for that, relayed
-// steps that arrive in order, and for each connection the few things that a
-// gateway remembers. After every step it checks the state's invariants, after
-// every command that loading the rows gives the same state again.
+// world is a miniature host for the cores of several users. Rows change only when a batch commits,
+// effects wait for the commit, relayed steps arrive in order, and each connection has the state
+// that a gateway keeps. The world checks the state's invariants after every step. After every
+// command it checks that loading the rows gives the same state.
 type world struct {
 	fail  func(format string, args ...any)
 	trace func(format string, args ...any)
@@ -48,7 +47,7 @@ type world struct {
 	holding  bool
 	requests uint64
 
-	// What the property test listens to; may be nil.
+	// Hooks for the property test; may be nil.
 	onMutation func(m *storepb.Mutation)
 	onEntry    func(c *conn, e *storepb.Entry)
 	onAnswer   func(c *conn, m proto.Message)
@@ -109,7 +108,7 @@ func (r userRows) Scan(kind byte, prefix, from []byte, fn func(suffix, value []b
 	first := append([]byte{kind}, max(string(prefix), string(from))...)
 	i, _ := slices.BinarySearchFunc(r, first, func(x row, k []byte) int { return bytes.Compare(x.key, k) })
 	for ; i < len(r) && bytes.HasPrefix(r[i].key, want); i++ {
-		// What is handed out is valid during the call only.
+		// The slices are valid only during the call.
 		suffix, value := bytes.Clone(r[i].key[1:]), bytes.Clone(r[i].value)
 		if err := fn(suffix, value); err == actor.SkipRest {
 			break
@@ -168,7 +167,7 @@ func (w mapWriter) PutNew(k, v []byte) {
 	w.rows[string(k)] = bytes.Clone(v)
 }
 
-// expand a mutation as it would stand in the log.
+// expand expands a mutation in the form that it has in the log.
 func (w *world) expand(m *storepb.Mutation, into mapWriter) {
 	data, err := proto.Marshal(m)
 	if err != nil {
@@ -353,7 +352,7 @@ type watching struct {
 	shown bool
 }
 
-// watching are the sessions that are told of changes of a user.
+// watching returns the sessions that are notified of a user's changes.
 func (w *world) watching(user string) []uint64 {
 	var out []uint64
 	for c, x := range w.watchers[user] {
@@ -384,7 +383,7 @@ func (w *world) reload(user string, att []actor.Attachment) {
 	w.check(user)
 }
 
-// restart loses everything that is not in the rows; with it the open batch.
+// restart loses everything that is not in the rows, including the open batch.
 func (w *world) restart() {
 	w.open, w.todo = nil, nil
 	for user := range w.users {
@@ -397,7 +396,7 @@ func (w *world) restart() {
 	clear(w.watchers)
 }
 
-// clock moves on, and the deadlines that it passes are ticked.
+// clock advances the time, and ticks each deadline that it passes.
 func (w *world) clock(d time.Duration) {
 	w.now += uint64(d.Milliseconds())
 	var due []string
@@ -456,8 +455,7 @@ func describeDevices(s *State) (out []string) {
 
 func describeIndex(s *State) (out []item) {
 	for _, it := range s.index {
-		// Whether an entry was acked is asked only of messages whose
-		// conversation is in memory.
+		// An entry's acked flag matters only if its conversation is in memory.
 		if it.kind != itemInbound || !s.hasPeer(it.peer) {
 			it.acked = false
 		}
