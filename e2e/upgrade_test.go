@@ -4,15 +4,20 @@ package e2e
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/coder/websocket"
 )
 
 // releasedCommit is the oldest version that can be upgraded without downtime.
@@ -50,7 +55,7 @@ func running(program string) func(*exec.Cmd) error {
 
 // An operator upgrades three released nodes one by one while devices talk, rolls one
 // back, upgrades it again and finalizes. No message may be lost, repeated or reordered,
-// and afterwards the released binary must be kept out.
+// groups must work only after finalize, and then the released binary must be kept out.
 func TestClusterUpgrade(t *testing.T) {
 	old, current := running(buildReleased(t)), running(binary(t))
 	c := &cluster{t: t, begin: old}
@@ -59,7 +64,7 @@ func TestClusterUpgrade(t *testing.T) {
 		c.add("--shards", "8", "--checkpoint-every", "500ms")
 	}
 	c.awaitReplicated()
-	c.people(1, "settled") // waits until leadership stops moving
+	tokens := c.people(1, "founder", "member") // waits until leadership stops moving
 	d := &director{t: t, server: c.nodes[0], rng: rand.New(rand.NewPCG(envSeed(t), 4))}
 	d.cast(6, 2)
 	d.castListeners()
@@ -105,6 +110,18 @@ func TestClusterUpgrade(t *testing.T) {
 	first.ctlFails(fmt.Sprintf("node 4 (%s) supports only level 0", gateway.flag("--peer")), "upgrade", "finalize")
 	restartAs(gateway, current, gateway.stop, func() {})
 
+	// Every node supports groups now, but any of them may still be rolled back.
+	eventually(t, "creating a group is refused", func() error {
+		status, body := gateway.rest("POST /v1/groups", tokens["founder/1"], newGroup)
+		if status == http.StatusCreated {
+			t.Fatal("a group was created before finalize")
+		}
+		if status != http.StatusConflict || !strings.Contains(fmt.Sprint(body["detail"]), "rookery ctl upgrade finalize") {
+			return fmt.Errorf("%d %v", status, body)
+		}
+		return nil
+	})
+
 	d.talkOn()
 	gateway.ctl("upgrade", "finalize")
 	for _, s := range c.nodes {
@@ -112,6 +129,7 @@ func TestClusterUpgrade(t *testing.T) {
 		s.awaitNewestLevel()
 	}
 	second.ctl("upgrade", "finalize")
+	expectGroupChat(gateway, third, tokens["founder/1"], tokens["member/1"])
 
 	restartAs(second, current, second.kill, func() {
 		identity := second.identity()
@@ -140,6 +158,47 @@ func TestClusterUpgrade(t *testing.T) {
 	stop()
 	d.judgeAtRest()
 	t.Logf("%d sent, %d delivered, %d connections", d.count.sents.Load(), d.count.delivers.Load(), d.count.welcomes.Load())
+}
+
+const newGroup = `{"name":"Upgraded","members":["member"]}`
+
+// expectGroupChat creates a group and sends to it over a WebSocket. The message must reach
+// the member, who asks another node.
+func expectGroupChat(s, other *server, founder, member string) {
+	t := s.t
+	t.Helper()
+	var group string
+	eventually(t, "a group is created", func() error {
+		status, body := s.rest("POST /v1/groups", founder, newGroup)
+		if status != http.StatusCreated || body["memberCount"] != 2.0 {
+			return fmt.Errorf("%d %v", status, body)
+		}
+		group, _ = body["group"].(string)
+		return nil
+	})
+	id := newID()
+	eventually(t, "a send to the group is accepted", func() error {
+		conn, _, err := s.hello(founder)
+		if err != nil {
+			return err
+		}
+		defer conn.CloseNow()
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		defer cancel()
+		err = conn.Write(ctx, websocket.MessageText, fmt.Appendf(nil, `{"send":{"id":%q,"to":{"group":%q}}}`, id, group))
+		for text := []byte(nil); err == nil && !bytes.Contains(text, []byte(`{"sent":`)); {
+			if _, text, err = conn.Read(ctx); bytes.Contains(text, []byte(`{"error":`)) {
+				return errors.New(string(text))
+			}
+		}
+		return err
+	})
+	eventually(t, "the member has the message", func() error {
+		if status, body := other.rest("GET /v1/messages", member, ""); !strings.Contains(fmt.Sprint(body["messages"]), id) {
+			return fmt.Errorf("%d %v", status, body)
+		}
+		return nil
+	})
 }
 
 func (s *server) flag(name string) string { return s.args[slices.Index(s.args, name)+1] }
