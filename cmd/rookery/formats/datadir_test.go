@@ -177,7 +177,7 @@ func (s *server) login(user string, device int) string {
 	return login.Token
 }
 
-// expectMailbox compares the messages and receipts that wait for a device.
+// expectMailbox compares the messages, receipts and group events that wait for a device.
 func (s *server) expectMailbox(token string, want ...string) {
 	s.t.Helper()
 	var page struct {
@@ -187,7 +187,8 @@ func (s *server) expectMailbox(token string, want ...string) {
 				Order   string
 				Payload []byte
 			}
-			Receipt *struct{ By, DeliveredUpTo string }
+			Receipt    *struct{ By, DeliveredUpTo string }
+			GroupEvent *struct{ By, Order string }
 		}
 	}
 	check(s.t, json.Unmarshal(s.expect(token, "GET /v1/messages", ""), &page))
@@ -198,6 +199,8 @@ func (s *server) expectMailbox(token string, want ...string) {
 			got = append(got, fmt.Sprintf("%s %s: %s", m.Deliver.From.User, m.Deliver.Order, m.Deliver.Payload))
 		case m.Receipt != nil:
 			got = append(got, fmt.Sprintf("%s has %s", m.Receipt.By, m.Receipt.DeliveredUpTo))
+		case m.GroupEvent != nil:
+			got = append(got, fmt.Sprintf("%s %s: an event", m.GroupEvent.By, m.GroupEvent.Order))
 		default:
 			got = append(got, "another entry")
 		}

@@ -22,8 +22,10 @@ call() { # token method path [body]
 }
 register() { call "" POST /users "{\"user\":\"$1\",\"name\":\"$1\",\"password\":\"correct horse\"}" >/dev/null; }
 link() { call "" POST /devices "{\"user\":\"$1\",\"password\":\"correct horse\",\"deviceName\":\"$2\"}" | jq -r .token; }
-send() { # token recipient digit text
-	call "$1" POST /messages "{\"id\":\"01935b3e-6f2c-7a4e-9d1b-00000000000$3\",\"to\":{\"user\":\"$2\"},\"payload\":\"$(printf %s "$4" | base64)\"}" >/dev/null
+send() { # token user-or-group digit text
+	local kind=user
+	[[ $2 != g_* ]] || kind=group
+	call "$1" POST /messages "{\"id\":\"01935b3e-6f2c-7a4e-9d1b-00000000000$3\",\"to\":{\"$kind\":\"$2\"},\"payload\":\"$(printf %s "$4" | base64)\"}" >/dev/null
 }
 ack() { call "$1" POST /messages/ack "{\"seq\":\"$(call "$1" GET /messages | jq -r .next)\"}"; }
 settle() { sleep 2; } # for receipts, which follow the response, and for a checkpoint
@@ -38,6 +40,18 @@ call "$bob" PUT /users/bob/blocks/mallory
 send "$alice" bob 1 "acked by the phone"
 ack "$bob"
 send "$alice" bob 2 "waits in Badger"
+
+# The group has users of its own, so that the other mailboxes are the same in every fixture.
+for user in erin frank grace; do register $user; done
+erin=$(link erin phone) frank=$(link frank phone)
+link grace phone >/dev/null
+group=$(call "$erin" POST /groups '{"name":"Tea party","members":["frank","grace"],"whoMayAdd":"ADMINS"}' | jq -r .group)
+settle
+ack "$frank"
+send "$erin" "$group" 1 "waits in Badger"
+call "$erin" PUT "/groups/$group/members/frank" '{"role":"ADMIN"}'
+settle
+call "$frank" GET /messages >/dev/null # frank's mailbox refers to these entries; grace's does not yet
 settle
 kill $pid
 wait $pid
@@ -49,6 +63,8 @@ call "$dave" PUT /users/dave/blocks/mallory
 send "$alice" bob 3 "waits in the log"
 send "$alice" carol 4 "acked in the log"
 ack "$carol"
+call "$frank" DELETE "/groups/$group/members/grace"
+send "$erin" "$group" 2 "waits in the log"
 settle
 kill -9 $pid
 wait $pid || true
