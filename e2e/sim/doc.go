@@ -1,7 +1,7 @@
 // Package sim runs a cluster of Rookery in one goroutine, from a seed: the real
 // Raft groups (cluster/shard) over the real log (persistence/raftlog) on a disk
 // that forgets, group 0 (cluster/control) and what nodes say to its leader
-// (cluster/metarpc), the real actors (actors/host, actors/user), sessions
+// (cluster/metarpc), the real actors (actors/host, user, group), sessions
 // (transport/session) and the exchange that joins them (cluster/route), between a
 // network, disks and clocks that are simulated. It holds tests only.
 //
@@ -17,8 +17,12 @@
 // makes repeat. A run takes a quarter of a second, about 10,000 seeds an hour and
 // processor.
 //
-// A run has three parts: users register and their devices link; devices talk
-// while faults come and go; everything is healed and comes to rest.
+// A run has three parts: users register, link their devices and create chat groups;
+// devices talk while faults come and go; everything is healed and comes to rest.
+//
+// During the faults (group_test.go), members are added and removed, and some stay
+// offline until their actors hibernate. Some seeds have small mailboxes, or a low
+// delivery rate for chat groups. Elsewhere in this package, "group" means a Raft group.
 //
 // # Faults
 //
@@ -74,6 +78,9 @@
 // asked of group 0 is answered, its members are those that are there, all of them
 // know its newest view, and every group is where that wants it.
 //
+// Before any device reconnects to settle, every member must have all entries of its
+// chat groups, unless the run lost a push.
+//
 // And what is promised in time (bounds_test.go), counted while a node is awake:
 //
 //   - a leader that no majority can answer leads for no longer than 2 s and two
@@ -99,7 +106,8 @@
 // which the world does in its place; peer links, whose place an in-memory link with the
 // same promises takes; cmd/rookery/node, whose wiring council_test.go (its cluster, views
 // and roster), office_test.go and node_test.go repeat; the store below the overlay; REST
-// requests and streams but for registering; TTLs.
+// requests and streams but for registering and changing members; TTLs; roles, invitations
+// and deletion of chat groups.
 //
 // # To repeat a failure
 //
