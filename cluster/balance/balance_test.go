@@ -9,8 +9,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// group is made of words such as "a! b c- +d +e?": the first that ends in "!" leads,
-// "+" is a learner, "-" is dead, "?" is behind, "~" did not take over a moment ago.
+// group parses replicas such as "a! b c- +d +e?". The first that ends in "!" leads. "+" is a
+// learner, "-" is dead, "?" is behind, and "~" has just failed to take over leadership.
 func group(text string) RaftGroup {
 	g := RaftGroup{Last: 1000}
 	for i, word := range strings.Fields(text) {
@@ -38,8 +38,8 @@ func TestNext(t *testing.T) {
 		{"a!", "", "done"},
 		{"a!", "a b c", "add b"},
 		{"a! +b?", "a b c", "add c"},
-		{"a! +b +c?", "a b c", "wait"}, // with b alone either would stop it
-		{"a! +b", "a b", "promote b"},  // even numbers are not wanted, but can be had
+		{"a! +b +c?", "a b c", "wait"}, // with two voters, losing either would stop the group
+		{"a! +b", "a b", "promote b"},  // even counts are undesirable, but allowed
 		{"a! +b +c", "a b c", "promote b"},
 		{"a! b +c", "a b c", "promote c"},
 		{"a! b c", "a b c", "done"},
@@ -53,12 +53,12 @@ func TestNext(t *testing.T) {
 		{"a! b c +d", "a b d", "promote d"},
 		{"a! b c d", "a b d", "remove c"},
 		{"a! b c- +d?", "a b d", "wait"},    // it may come back
-		{"a! b c- +d", "a b d", "remove c"}, // before d comes: else all three would be needed
+		{"a! b c- +d", "a b d", "remove c"}, // before d is promoted, or all three live voters would be needed
 		{"a! b +d", "a b d", "promote d"},
-		{"a! b- c +d", "a b d", "wait"}, // four, of which three are needed and three are there
+		{"a! b- c +d", "a b d", "wait"}, // four voters: three are needed, and only three are alive
 		{"a! b- c-", "a d e", "add d"},
 		{"a! b c d", "b c d", "transfer b"},
-		{"a! b- c d", "b c d", "wait"}, // healthy are three, and one would go
+		{"a! b- c d", "b c d", "wait"}, // three are healthy, and one of them would be removed
 		{"b! a c d", "b c d", "remove a"},
 		{"a! b c +d", "a b c", "remove d"},
 		{"a! b c +d- +e?", "a d e", "wait"},
@@ -70,11 +70,11 @@ func TestNext(t *testing.T) {
 		{"a! b c", "a a b c", "done"},
 		{"a! b c", "a b x", "wait"}, // x is not alive
 		{"a! b c", "a x y", "add y"},
-		{"x! a b-", "a b d", "transfer a"}, // nobody tells x anything
-		{"x! a? b", "a d e", "add d"},      // but nobody could lead in its place
+		{"x! a b-", "a b d", "transfer a"}, // x is no longer a member, so it gets no updates
+		{"x! a? b", "a d e", "add d"},      // no other replica could lead
 		{"x! a? c", "a d c", "transfer c"},
-		{"x! a +b", "a b c", "promote b"}, // no longer two than must be
-		{"x! a b", "x a d", "add d"},      // it is wanted: it is about to be one of them
+		{"x! a +b", "a b c", "promote b"}, // stay at two voters as briefly as possible
+		{"x! a b", "x a d", "add d"},      // x is wanted, so it is about to be a member
 	} {
 		s := Next(group(c.group), strings.Fields(c.wanted), func(node string) bool { return node != "x" })
 		got := strings.TrimSpace(s.Kind.String() + " " + s.Node)
@@ -93,7 +93,7 @@ func TestNext(t *testing.T) {
 type world struct {
 	RaftGroup
 	dead map[string]bool
-	out  map[string]bool // no members any more
+	out  map[string]bool // nodes that are no longer members
 	next uint64
 }
 
@@ -116,7 +116,7 @@ func (w *world) works(dies string) bool {
 	return n > all/2
 }
 
-// elect somebody where the leader is gone.
+// elect picks a new leader if the leader is gone.
 func (w *world) elect() {
 	at := func(id uint64) *Replica {
 		for i := range w.Replicas {
@@ -160,9 +160,9 @@ func (w *world) String() string {
 	return fmt.Sprintf("led by %d, dead %v: %s", w.Self, w.dead, b.String())
 }
 
-// Over any intents and crashes: a step never stops a group that works, nor makes
-// it one that another crash would stop and would not have stopped before, but in
-// passing from one voter through two; and once all wanted nodes are there it ends.
+// For any wanted placements and crashes, a step never stops a working group. Nor does it make the
+// group vulnerable to a crash that it would have survived, except while growing from one voter
+// through two. Once all wanted nodes are up, the steps end.
 func TestStepsKeepTheGroup(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		nodes := []string{"a", "b", "c", "d", "e", "f"}
@@ -214,7 +214,7 @@ func TestStepsKeepTheGroup(t *testing.T) {
 			case "write":
 				if w.works("") {
 					w.Last += 100
-					for i := range w.Replicas { // all that vote and live, for simplicity
+					for i := range w.Replicas { // all live voters, for simplicity
 						if r := &w.Replicas[i]; !r.Learner && !w.dead[r.Node] {
 							r.Match = w.Last
 						}

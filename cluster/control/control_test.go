@@ -90,7 +90,7 @@ func (n *node) Read(token uint64) error {
 	return nil
 }
 
-// commit does what is in flight, and what follows from it.
+// commit commits the proposal in flight, and any that follow from it.
 func (n *node) commit() {
 	n.t.Helper()
 	for n.proposed != nil || n.reading {
@@ -123,7 +123,7 @@ func (n *node) lead() {
 	}
 }
 
-// errUnanswered is an error that no operation gives.
+// errUnanswered is an error that no operation returns.
 var errUnanswered = errors.New("no answer")
 
 func (n *node) redeem(code, user string) *error {
@@ -161,7 +161,7 @@ func want(t *testing.T, what string, got *error, want error) {
 }
 
 // The first leader creates the cluster, and no later one may do so again.
-func TestClusterIsFoundedOnce(t *testing.T) {
+func TestClusterIsCreatedOnce(t *testing.T) {
 	n := newNode(t, rows{})
 	n.c.Lead(1)
 	if n.c.Ready() {
@@ -216,7 +216,7 @@ func TestInviteIsForOneName(t *testing.T) {
 			t.Error("the code itself is stored")
 		}
 	}
-	// Decided together, in order: the second name must see the first one's claim
+	// These are decided in one batch, in order: the second name must see the first one's claim
 	// before it is committed.
 	blocker := n.redeem("NONE", "zoe")
 	alice, bob, twice := n.redeem(code, "alice"), n.redeem(code, "bob"), n.redeem(strings.ToLower(code)+" ", "alice")
@@ -252,7 +252,7 @@ func TestInviteExpires(t *testing.T) {
 	var err error
 	n.c.CreateInvite(InviteLifeMax+1, func(_ string, _ time.Time, e error) { err = e })
 	if err == nil {
-		t.Error("an invite for ever")
+		t.Error("an invite that never expires")
 	}
 }
 

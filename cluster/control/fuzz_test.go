@@ -24,8 +24,8 @@ func rowMutation(key string, value []byte) *storepb.Mutation {
 	return &storepb.Mutation{Op: &storepb.Mutation_Row{Row: &storepb.Row{Key: []byte(key), Value: value}}}
 }
 
-// FuzzApply: a batch of group 0 that is garbage is refused, or leaves rows that
-// are read or refused, and never a key that could not sign.
+// FuzzApply: a garbage batch of the meta group is refused, or leaves rows that are either readable
+// or refused, and never an unusable signing key.
 func FuzzApply(f *testing.F) {
 	cluster := encoded(f, &controlpb.Cluster{Id: "c1", Shards: 64, Created: 1})
 	key := encoded(f, &controlpb.SigningKey{Id: "k1", Seed: make([]byte, 32), Number: 1})

@@ -104,7 +104,7 @@ func TestAdmission(t *testing.T) {
 		name   string
 		change func(*Member)
 		want   error
-		newer  bool // the view is another
+		newer  bool // the view changes
 	}{
 		{"the same again", func(*Member) {}, nil, false},
 		{"elsewhere, in the same life", func(m *Member) { m.Peer = "10.9.9.9:1" }, ErrStale, false},
@@ -141,7 +141,7 @@ func TestRemovalIsPermanent(t *testing.T) {
 	n.join(member(2))
 	n.do(func(done func(error)) { n.c.Remove(2, done) })
 	if _, ok := n.c.View().Member(2); ok {
-		t.Error("it is still to be seen")
+		t.Error("the removed node is still in the view")
 	}
 	later := newNode(t, n.rows)
 	later.term = 2
@@ -266,7 +266,7 @@ func TestLastDataNodeStays(t *testing.T) {
 	n.do(func(done func(error)) { n.c.Leave(1, done) })
 }
 
-// What is decided together is one change of the view.
+// Operations that are decided in one batch make one new view.
 func TestViewsAreCounted(t *testing.T) {
 	n := newNode(t, rows{})
 	n.lead()

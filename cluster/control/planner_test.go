@@ -56,7 +56,7 @@ func TestPlanner(t *testing.T) {
 		{"rrj", one, []uint16{1}, 1},
 		{"rrr", one, []uint16{1, 2, 3}, 3},
 		{"gr", one, []uint16{2}, 1},
-		{"lr", one, []uint16{1}, 1}, // the other would have to be given what is not there
+		{"lr", one, []uint16{1}, 1}, // the other node has no source to copy from
 		{"rrl", three, []uint16{1, 2, 3}, 3},
 		{"rll", three, []uint16{1, 2, 3}, 3},
 		{"rrlr", three, []uint16{1, 2, 4}, 3},
@@ -77,15 +77,15 @@ func TestPlanner(t *testing.T) {
 				}
 			}
 			if again := mustPlan(t, shards, dataNodes(c.states), next); !reflect.DeepEqual(next, again) {
-				t.Errorf("it does not rest: %v became %v", next, again)
+				t.Errorf("the plan is not stable: %v became %v", next, again)
 			}
 		})
 	}
 }
 
-// Nodes join one by one, up to a hundred: what moves is what the new one has to
-// hold, and no node holds or leads two groups more than another. (Up to a
-// thousand, and by tens, it is placement's test.)
+// Nodes join one by one, up to a hundred. Only the new node's share moves, and no node holds or
+// leads two groups more than another. The tests of package placement cover a thousand nodes and
+// larger steps.
 func TestJoinsMoveLittle(t *testing.T) {
 	const shards = 256
 	now := mustPlan(t, shards, dataNodes("rrr"), make([][]uint16, shards+1))

@@ -70,7 +70,7 @@ func at(seeds ...string) func(*Config) { return func(c *Config) { c.Seeds = seed
 
 // Three nodes find each other through one. A node that dies is dropped, and is found
 // again when it returns at another address.
-func TestThreeMeet(t *testing.T) {
+func TestThreeNodesDiscoverEachOther(t *testing.T) {
 	t.Parallel()
 	c := newTestNodes(t)
 	a := c.start("a", 1, nil)
@@ -113,7 +113,7 @@ func TestLeaves(t *testing.T) {
 	a := c.start("a", 1, nil)
 	b := c.start("b", 1, at(address(a)))
 	c.sees(a, "a.1", "b.1")
-	c.sees(b, "a.1", "b.1") // or it would leave without a word
+	c.sees(b, "a.1", "b.1") // otherwise b would not learn that it left
 	if err := b.Leave(5 * time.Second); err != nil {
 		t.Fatal(err)
 	}

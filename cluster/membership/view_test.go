@@ -72,10 +72,10 @@ func TestGate(t *testing.T) {
 		t.Errorf("a newcomer: %v", err)
 	}
 	if v.self.Cluster = ""; v.admits(other) != nil {
-		t.Error("a newcomer lets nobody in")
+		t.Error("a joining node admits no other node")
 	}
 	if v.joined(other); v.cluster() != "x" {
-		t.Errorf("the newcomer's cluster is %q", v.cluster())
+		t.Errorf("the joining node's cluster is %q", v.cluster())
 	}
 }
 

@@ -17,7 +17,7 @@ type harness struct {
 	*Client
 	t     *testing.T
 	leads bool
-	hint  string // who leads, as a's own replica of group 0 knows
+	hint  string // the leader, according to a's own replica of the meta group
 	deaf  map[string]bool
 	asked []string
 	last  *controlpb.Request
@@ -142,7 +142,7 @@ func TestRequestTimesOut(t *testing.T) {
 	q = c.put()
 	c.wait(5 * time.Second)
 	if !errors.Is(*q, control.ErrUnavailable) {
-		t.Errorf("nobody was reached: %v", *q)
+		t.Errorf("no node was reached: %v", *q)
 	}
 	if len(c.open) != 0 {
 		t.Errorf("%d are kept", len(c.open))

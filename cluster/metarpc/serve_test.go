@@ -62,7 +62,7 @@ func leader(t *testing.T) *group {
 
 // A leader that does not know it was deposed cannot know which nodes its successor has
 // admitted. It must not refuse one, because a refusal is final.
-func TestDeposedLeaderRefusesNobody(t *testing.T) {
+func TestDeposedLeaderRefusesNoNode(t *testing.T) {
 	g := leader(t)
 	var got *controlpb.Response
 	ask := func() {
@@ -83,7 +83,7 @@ func TestDeposedLeaderRefusesNobody(t *testing.T) {
 	ask()
 	g.confirm()
 	if got.GetOutcome() != controlpb.Outcome_REFUSED || got.GetCode() != "no_member" {
-		t.Errorf("a stranger is answered %v", got)
+		t.Errorf("a non-member is answered %v", got)
 	}
 }
 

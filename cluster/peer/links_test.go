@@ -167,7 +167,7 @@ func (d *dials) each(do func(*mutable)) {
 
 func (d *dials) cut() { d.each(func(c *mutable) { _ = c.Close() }) }
 
-// mutable is a connection whose network can be made to swallow everything.
+// mutable is a connection that can be made to drop all traffic.
 type mutable struct {
 	net.Conn
 	mute atomic.Bool
@@ -249,7 +249,7 @@ func TestReceiverRestarts(t *testing.T) {
 	send(3)
 	again.until(func() bool { return len(again.got) == 1 })
 	if last := len(a.lost); a.lost[last-1] != 2 || a.lost[last-2] != 1 || again.got[0] != 3 {
-		t.Errorf("lost %v, the new life got %v", a.lost, again.got)
+		t.Errorf("lost %v, the new incarnation got %v", a.lost, again.got)
 	}
 }
 
@@ -269,7 +269,7 @@ func TestLeavesAndComesBack(t *testing.T) {
 	e.until(func() bool { return len(e.got) == before })
 	a.SetPeers(nil)
 	if err := a.Send("b", body(9)); !errors.Is(err, ErrUnknown) {
-		t.Errorf("sent to a stranger: %v", err)
+		t.Errorf("sent to an unknown peer: %v", err)
 	}
 	meet(a, b)
 	if err := a.Send("b", body(10)); err != nil {
@@ -312,7 +312,7 @@ func TestBackPressure(t *testing.T) {
 		}
 	}
 	if sent != 10 {
-		t.Errorf("%d were taken", sent)
+		t.Errorf("%d were accepted", sent)
 	}
 	b.set(false)
 	b.until(func() bool { return len(b.got) == sent })
@@ -364,7 +364,7 @@ func TestUnknownNodesAreRefused(t *testing.T) {
 	b.SetPeers(map[string]string{"y": y.address})
 	y.SetPeers(map[string]string{"c": b.address})
 	if _, err := y.to("c").stream(); err == nil {
-		t.Error("one who means another node: taken")
+		t.Error("a connection meant for another node was accepted")
 	}
 }
 
@@ -433,27 +433,27 @@ func TestCertificates(t *testing.T) {
 	}
 	b.until(func() bool { return len(b.got) == 1 })
 
-	// c says that it is a; b does not believe it.
+	// c claims to be a, and b rejects it.
 	c := start(t, "a", 9, with("c"))
 	c.SetPeers(map[string]string{"b": b.address})
 	if _, err := c.to("b").stream(); err == nil {
-		t.Error("a caller under another's name was taken")
+		t.Error("a caller with a false name was accepted")
 	}
-	// d answers in the name of b; a does not believe it.
+	// d responds as b, and a rejects it.
 	d := start(t, "b", 9, with("d"))
 	d.SetPeers(map[string]string{"a": a.address})
 	a.SetPeers(map[string]string{"b": d.address})
 	if _, err := a.to("b").stream(); err == nil {
-		t.Error("an answer under another's name was taken")
+		t.Error("a response with a false name was accepted")
 	}
 	if len(d.got) != 0 {
-		t.Error("the impostor heard something")
+		t.Error("the impostor received something")
 	}
 	// e has a certificate of another authority.
 	e := start(t, "a", 9, func(c *Config) { c.TLS = newAuthority(t).node("a") })
 	e.SetPeers(map[string]string{"b": b.address})
 	if _, err := e.to("b").stream(); err == nil {
-		t.Error("a stranger's certificate was taken")
+		t.Error("a certificate from another authority was accepted")
 	}
 }
 
@@ -484,16 +484,16 @@ func TestGone(t *testing.T) {
 	}
 	select {
 	case node := <-gone:
-		t.Fatalf("%s is called gone", node)
+		t.Fatalf("%s is reported as gone", node)
 	default:
 	}
 	b.stop()
 	if node := <-gone; node != "b" {
-		t.Errorf("%s is called gone", node)
+		t.Errorf("%s is reported as gone", node)
 	}
 	a.stop()
 	if len(gone) > 0 {
-		t.Errorf("%s is called gone", <-gone)
+		t.Errorf("%s is reported as gone", <-gone)
 	}
 }
 
@@ -532,11 +532,11 @@ func TestPeerWithOpenStreamIsNotGone(t *testing.T) {
 		<-refusing
 	}
 	if len(gone) > 0 {
-		t.Errorf("%s is called gone", <-gone)
+		t.Errorf("%s is reported as gone", <-gone)
 	}
 	b.stop()
 	if node := <-gone; node != "b" {
-		t.Errorf("%s is called gone", node)
+		t.Errorf("%s is reported as gone", node)
 	}
 }
 
@@ -589,11 +589,11 @@ func TestAdvice(t *testing.T) {
 		}
 	}
 	if _, err := plain.to("s").stream(); advice(err, false, true) != "" {
-		t.Errorf("one that was met has ended: %v", err)
+		t.Errorf("a peer that was connected has exited: %v", err)
 	}
 	plain.SetPeers(map[string]string{"n": "127.0.0.1:1"})
 	_, err := plain.to("n").stream()
 	if got := advice(err, false, false); err == nil || got != "" {
-		t.Errorf("where nobody is: %q of %v", got, err)
+		t.Errorf("nothing listens at the address: %q of %v", got, err)
 	}
 }

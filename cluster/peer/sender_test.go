@@ -17,7 +17,7 @@ func body(n int) []byte { return binary.BigEndian.AppendUint64(nil, uint64(n)) }
 
 func number(b []byte) int { return int(binary.BigEndian.Uint64(b)) }
 
-// wire is a sender and a receiver, and what is between them.
+// wire is a sender, a receiver and the stream between them.
 type wire struct {
 	t         *rapid.T
 	s         sender
@@ -45,7 +45,7 @@ func (w *wire) put() {
 	}
 }
 
-// cut the stream: what is on its way is gone.
+// cut breaks the stream, losing whatever is in transit.
 func (w *wire) cut() {
 	w.s.cut()
 	w.up, w.down, w.open = nil, nil, false
@@ -73,8 +73,8 @@ func (w *wire) write() {
 	}
 }
 
-// hear delivers the oldest batch.
-func (w *wire) hear() {
+// deliverNext delivers the oldest batch.
+func (w *wire) deliverNext() {
 	if len(w.up) == 0 {
 		return
 	}
@@ -112,7 +112,7 @@ func TestFramesArriveOnce(t *testing.T) {
 		w := newWire(t)
 		t.Repeat(map[string]func(*rapid.T){
 			"put": func(*rapid.T) { w.put() }, "write": func(*rapid.T) { w.write() },
-			"hear": func(*rapid.T) { w.hear() }, "acked": func(*rapid.T) { w.acked() },
+			"hear": func(*rapid.T) { w.deliverNext() }, "acked": func(*rapid.T) { w.acked() },
 			"cut": func(*rapid.T) { w.cut() }, "connect": func(*rapid.T) { w.connect() },
 			"new life": func(*rapid.T) { w.cut(); w.r = receiver{}; w.life = epoch{w.life.incarnation + 1, 0} },
 			"forget":   func(*rapid.T) { w.cut(); w.r = receiver{}; w.life.memory++ },
@@ -131,7 +131,7 @@ func TestFramesArriveOnce(t *testing.T) {
 		}
 		for len(w.s.unacked) > 0 {
 			w.write()
-			w.hear()
+			w.deliverNext()
 			w.acked()
 		}
 		for n := range w.next {
@@ -167,7 +167,7 @@ func TestWrongAcknowledgements(t *testing.T) {
 		}
 	}
 	if _, err := s.welcome(&peerpb.Welcome{Incarnation: 6, Received: 2}, nil); !errors.Is(err, ErrStale) {
-		t.Errorf("an earlier life: %v", err)
+		t.Errorf("an earlier incarnation: %v", err)
 	}
 }
 
@@ -193,7 +193,7 @@ func TestReceiverRefuses(t *testing.T) {
 func TestUnreliableQueue(t *testing.T) {
 	s := sender{limits: small, series: 1}
 	if s.putUnreliable(body(1)) {
-		t.Error("taken without a stream")
+		t.Error("accepted without a stream")
 	}
 	if _, err := s.welcome(&peerpb.Welcome{Incarnation: 1}, nil); err != nil {
 		t.Fatal(err)
@@ -209,7 +209,7 @@ func TestUnreliableQueue(t *testing.T) {
 		t.Errorf("took %v", up)
 	}
 	if !s.putUnreliable(body(5)) {
-		t.Error("room is not given back")
+		t.Error("the queue's space is not released")
 	}
 	s.cut()
 	if _, err := s.welcome(&peerpb.Welcome{Incarnation: 1}, nil); err != nil {

@@ -28,13 +28,13 @@ func TestReplacedStreamDeliversNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	if ctx.Err() == nil {
-		t.Error("the stream that was replaced is not told")
+		t.Error("the replaced stream is not notified")
 	}
 	if _, err := s.take(t.Context(), e, "x", old, up); !errors.Is(err, errReplaced) {
 		t.Errorf("the old stream: %v", err)
 	}
 	if received, err := s.take(t.Context(), e, "x", now, up); err != nil || received != 1 || len(e.got) != 1 {
-		t.Errorf("the new one: %d, %v, heard %v", received, err, e.got)
+		t.Errorf("the new stream: %d, %v, received %v", received, err, e.got)
 	}
 }
 
@@ -75,11 +75,11 @@ func TestAcknowledgementsWaitForEachOther(t *testing.T) {
 		s := &sink{}
 		d := newDownstream(s, 3)
 		go d.run(ctx, time.Minute)
-		d.acked(3) // loose bodies came
+		d.acked(3) // unreliable messages arrived
 		time.Sleep(time.Second)
 		synctest.Wait()
 		if len(s.sent) != 0 {
-			t.Errorf("nothing was received, and said %v", s.sent)
+			t.Errorf("nothing was received, but it sent %v", s.sent)
 		}
 		for n := range uint64(50) {
 			d.acked(4 + n)

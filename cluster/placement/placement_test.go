@@ -7,8 +7,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// These values are on disks: a hash or a formula that changes would look for
-// every user in a shard where the user's rows are not.
+// Data on disk depends on these values. If the hash or the formula changed, every user would be
+// looked up in the wrong shard.
 func TestShardOfNeverChanges(t *testing.T) {
 	for _, c := range []struct {
 		identity string
@@ -33,8 +33,8 @@ func TestShardOfStaysAmongShards(t *testing.T) {
 	})
 }
 
-// 64,000 names on 64 shards: none may be far from its thousand, or one shard's
-// log is everybody's bottleneck.
+// With 64,000 names on 64 shards, each shard must get close to a thousand, or one shard's log
+// becomes the bottleneck.
 func TestShardOfSpreadsNames(t *testing.T) {
 	const shards, each = 64, 1000
 	var counts [shards + 1]int

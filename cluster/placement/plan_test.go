@@ -28,7 +28,7 @@ func mustPlan(t testing.TB, shards uint32, replicas int, nodes []Node, now Map) 
 	return m
 }
 
-// loads are the replicas and the leads of each node.
+// loads returns how many replicas each node holds and leads.
 func loads(nodes []Node, m Map) (replicas, leads map[uint64]int) {
 	replicas, leads = map[uint64]int{}, map[uint64]int{}
 	for _, n := range nodes {
@@ -125,8 +125,7 @@ func TestLosesANode(t *testing.T) {
 	}
 }
 
-// Asked again with its own answer, it has nothing to change, in whatever order
-// the nodes are named.
+// Planning from its own result changes nothing, whatever the order of the nodes.
 func TestPlanIsStable(t *testing.T) {
 	nodes := []Node{{1, "a"}, {2, "a"}, {3, "b"}, {4, "b"}, {5, "c"}}
 	m := mustPlan(t, 64, 3, nodes, nil)
@@ -135,12 +134,12 @@ func TestPlanIsStable(t *testing.T) {
 		t.Errorf("%v became %v", m, again)
 	}
 	if other := mustPlan(t, 64, 3, nodes, nil); !reflect.DeepEqual(m, other) {
-		t.Error("the order of the nodes decides")
+		t.Error("the result depends on the order of the nodes")
 	}
 }
 
-// All that was placed stood in one zone; others come: every shard goes out into
-// three, and the nodes stay level.
+// All replicas start in one zone, and other zones are added. Every shard spreads over three zones,
+// and the nodes stay balanced.
 func TestSpreadsIntoZones(t *testing.T) {
 	const shards = 60
 	nodes := []Node{{1, "a"}, {2, "a"}, {3, "a"}}
@@ -149,7 +148,7 @@ func TestSpreadsIntoZones(t *testing.T) {
 	next := mustPlan(t, shards, 3, nodes, m)
 	for s, r := range next {
 		if got := zonesOf(nodes, r); got != 3 {
-			t.Errorf("shard %d: %v stands in %d zones", s+1, r, got)
+			t.Errorf("shard %d: %v is in %d zones", s+1, r, got)
 		}
 	}
 	if all, leads := loads(nodes, next); width(all) > 1 || width(leads) > 1 {
@@ -178,7 +177,7 @@ func TestReplicasComeAndGo(t *testing.T) {
 	}
 }
 
-// Any members, zones and past: every shard is where it should be.
+// For any members, zones and earlier plan, every shard is placed correctly.
 func TestPlanHolds(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		shards := rapid.Uint32Range(1, 96).Draw(t, "shards")
@@ -221,7 +220,7 @@ func holds(t *rapid.T, shards uint32, replicas int, nodes []Node, m Map) {
 			t.Fatalf("shard %d has %v, want %d nodes", s+1, r, want)
 		}
 		if got := zonesOf(nodes, r); got != min(want, len(all)) {
-			t.Fatalf("shard %d stands in %d zones, could be in %d", s+1, got, min(want, len(all)))
+			t.Fatalf("shard %d is in %d zones, could be in %d", s+1, got, min(want, len(all)))
 		}
 	}
 	counts, leads := loads(nodes, m)

@@ -10,7 +10,7 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// parkedTable parks one request of alice. Told collects the inputs to her actor.
+// parkedTable parks one request of alice. told collects the inputs to her actor.
 func parkedTable(t *testing.T) (b *Table, told *[]nodepb.Input, answer chan *nodepb.Answer, stop context.CancelFunc) {
 	t.Helper()
 	told = new([]nodepb.Input)
@@ -53,7 +53,7 @@ func TestParkedIsWoken(t *testing.T) {
 					t.Errorf("answered %v", a)
 				}
 				if len(b.waiting) > 0 {
-					t.Error("it waits still")
+					t.Error("the request is still waiting")
 				}
 				wake(b, conn) // too late, and no harm
 			})

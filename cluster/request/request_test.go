@@ -28,7 +28,7 @@ func TestAnswerWithinTell(t *testing.T) {
 	}
 }
 
-func TestAskThatIsNotTaken(t *testing.T) {
+func TestRejectedAsk(t *testing.T) {
 	b := NewTable(fixedPrefix(route.NewIDPrefix(1, 0)), func(f func()) bool { f(); return true }, func(string, nodepb.Input) error { return errors.New("no leader") })
 	a, err := b.Ask(t.Context(), &nodepb.Ask{User: "alice"})
 	if err != nil || a.GetFault().GetCode() != string(fault.Unavailable) {

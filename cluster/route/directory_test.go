@@ -31,7 +31,7 @@ func TestDirectory(t *testing.T) {
 		name  string
 		acts  []act
 		at    int
-		node  uint16 // 0: nobody is to be told
+		node  uint16 // 0: no leader is known
 		term  uint64
 		moved int // times
 	}{
@@ -114,7 +114,7 @@ func TestDirectoryNodes(t *testing.T) {
 		d.Heartbeat(Heartbeat{Node: uint16(i + 1), Incarnation: 1, Seq: 1, Load: l}, now)
 	}
 	d.Heartbeat(Heartbeat{Node: 9, Incarnation: 1, Seq: 1}, now.Add(-SuspectAfter))
-	d.Seen(8, 1, now) // it spoke, and said nothing of its load
+	d.Seen(8, 1, now) // it sent a message, but no load report
 	d.SetLoad(7, Load{Connections: 850}, now)
 	if got, want := d.Nodes(now), []uint16{3, 7, 2, 1}; !slices.Equal(got, want) {
 		t.Errorf("nodes %v, want %v", got, want)

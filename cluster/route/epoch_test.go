@@ -11,7 +11,7 @@ import (
 // A send from before its node's gap is rejected, as is one from a session that may
 // have missed what happened during the gap.
 func TestSendsThatWereHeldUp(t *testing.T) {
-	type word struct {
+	type request struct {
 		epoch    uint32
 		detached bool   // the session has not attached again
 		term     uint64 // of alice's shard, as its node knew it
@@ -20,28 +20,28 @@ func TestSendsThatWereHeldUp(t *testing.T) {
 	for name, c := range map[string]struct {
 		silent, after time.Duration
 		incarnation   uint64
-		deaf          bool // this node did not run meanwhile
-		word          word
+		paused        bool // this node was paused meanwhile
+		request       request
 		taken         bool
-		over          uint32 // epoch that the refusal says is over
+		over          uint32 // the epoch that the refusal declares ended
 	}{
-		"a moment":                       {silent: SuspectAfter - 1, word: word{epoch: 1, term: known}, taken: true},
-		"a break":                        {silent: SuspectAfter, word: word{epoch: 1, term: known}, over: 1},
-		"a break, and still":             {silent: SuspectAfter, after: time.Hour, word: word{epoch: 1, term: known}, over: 1},
-		"the next epoch":                 {silent: SuspectAfter, word: word{epoch: 2, term: known}, taken: true},
-		"the next, detached":             {silent: SuspectAfter, word: word{epoch: 2, term: known, detached: true}, over: 1},
-		"the next, detached, long after": {silent: SuspectAfter, after: UnreachableAfter, word: word{epoch: 2, term: known, detached: true}, taken: true},
-		"the next, an earlier term":      {silent: SuspectAfter, word: word{epoch: 2, term: known - 1}, over: 1},
-		"no break, an earlier term":      {word: word{epoch: 1, term: known - 1}, taken: true},
-		"another incarnation":            {silent: ExpireAfter, incarnation: 8, word: word{epoch: 1, term: known}, taken: true},
-		"a break of this node's":         {silent: ExpireAfter, deaf: true, word: word{epoch: 1, term: known}, taken: true},
-		"a node that counts none, break": {silent: SuspectAfter, word: word{term: known}, taken: true},
+		"a moment":                       {silent: SuspectAfter - 1, request: request{epoch: 1, term: known}, taken: true},
+		"a break":                        {silent: SuspectAfter, request: request{epoch: 1, term: known}, over: 1},
+		"a break, and still":             {silent: SuspectAfter, after: time.Hour, request: request{epoch: 1, term: known}, over: 1},
+		"the next epoch":                 {silent: SuspectAfter, request: request{epoch: 2, term: known}, taken: true},
+		"the next, detached":             {silent: SuspectAfter, request: request{epoch: 2, term: known, detached: true}, over: 1},
+		"the next, detached, long after": {silent: SuspectAfter, after: UnreachableAfter, request: request{epoch: 2, term: known, detached: true}, taken: true},
+		"the next, an earlier term":      {silent: SuspectAfter, request: request{epoch: 2, term: known - 1}, over: 1},
+		"no break, an earlier term":      {request: request{epoch: 1, term: known - 1}, taken: true},
+		"another incarnation":            {silent: ExpireAfter, incarnation: 8, request: request{epoch: 1, term: known}, taken: true},
+		"a break of this node's":         {silent: ExpireAfter, paused: true, request: request{epoch: 1, term: known}, taken: true},
+		"a node that counts none, break": {silent: SuspectAfter, request: request{term: known}, taken: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, x := newFakeNode()
 			x.cfg.ShardOf = func(user string) uint32 { return map[string]uint32{"bob": 1, "alice": 4}[user] }
 			x.directory.Confirm(4, 3, known, s.now)
-			receive := func(incarnation uint64, w word) {
+			receive := func(incarnation uint64, w request) {
 				s.told = nil
 				batch := appendNumber(nil, incarnationField, incarnation)
 				batch = appendNumber(batch, epochField, uint64(w.epoch))
@@ -53,9 +53,9 @@ func TestSendsThatWereHeldUp(t *testing.T) {
 				}
 				x.Receive(KindRequests, "2", batch)
 			}
-			first := min(c.word.epoch, 1)
-			if receive(7, word{epoch: first, term: known}); len(s.told) != 1 {
-				t.Fatal("the first is not taken")
+			first := min(c.request.epoch, 1)
+			if receive(7, request{epoch: first, term: known}); len(s.told) != 1 {
+				t.Fatal("the first send is not accepted")
 			}
 			run := func(d time.Duration) { // of both
 				for ; d > 0; d -= time.Second {
@@ -66,7 +66,7 @@ func TestSendsThatWereHeldUp(t *testing.T) {
 			}
 			for end := s.now.Add(c.silent); s.now.Before(end); { // of that one
 				step := min(end.Sub(s.now), time.Second)
-				if c.deaf {
+				if c.paused {
 					step = c.silent
 				}
 				s.now = s.now.Add(step)
@@ -78,12 +78,12 @@ func TestSendsThatWereHeldUp(t *testing.T) {
 				x.directory.Seen(2, max(c.incarnation, 7), s.now)
 				run(c.after)
 			}
-			receive(max(c.incarnation, 7), c.word)
+			receive(max(c.incarnation, 7), c.request)
 			if taken := len(s.told) == 1; taken != c.taken {
 				t.Fatalf("taken %v", taken)
 			}
 			if c.taken {
-				if got, want := s.told[0].(*nodepb.Send).GetCopy(), c.word.detached || c.word.term < known; got != want {
+				if got, want := s.told[0].(*nodepb.Send).GetCopy(), c.request.detached || c.request.term < known; got != want {
 					t.Errorf("copied %v", got)
 				}
 				return
@@ -135,7 +135,7 @@ func TestEpochs(t *testing.T) {
 	for range 2 {
 		x.receiveDelivery(2, over)
 		if got := epoch(); got != 3 {
-			t.Errorf("%d after it heard that 2 is over", got)
+			t.Errorf("%d after it learned that epoch 2 has ended", got)
 		}
 	}
 }

@@ -24,11 +24,11 @@ type fakeNode struct {
 	unknown   []Conn
 	moved     int
 	relayed   int
-	deaf      bool
-	holds     bool // something of an incarnation that has ended
+	paused    bool
+	holds     bool // holds state from an incarnation that has ended
 	unsure    func(user string) bool
 	parted    []func(user string) bool
-	disowned  []func(Conn) bool
+	evicted   []func(Conn) bool
 }
 
 func newFakeNode() (*fakeNode, *Router) {
@@ -55,14 +55,14 @@ func (s *fakeNode) Others() []string                  { return []string{"2"} }
 
 func (s *fakeNode) Leads(shard uint32) (uint64, bool) { return 5, shard%2 == 1 }
 func (s *fakeNode) Tell(_ uint32, _ string, in nodepb.Input) error {
-	if s.deaf {
+	if s.paused {
 		return errors.New("busy")
 	}
 	s.told = append(s.told, in)
 	return nil
 }
 func (s *fakeNode) Receive(*wirepb.RelayMessage) { s.relayed++ }
-func (s *fakeNode) EvictStale(f func(Conn) bool) { s.disowned = append(s.disowned, f) }
+func (s *fakeNode) EvictStale(f func(Conn) bool) { s.evicted = append(s.evicted, f) }
 func (s *fakeNode) Evicted() bool                { return !s.holds }
 
 func (s *fakeNode) Moved(func(string) bool)                        { s.moved++ }

@@ -18,7 +18,7 @@ func TestEverythingCrosses(t *testing.T) {
 		x.Receive(KindRequests, "2", batch)
 	}
 	want := inputs(&nodepb.Origin{Conn: NewIDPrefix(2, 7).Connection(9), User: "bob", Device: 1})
-	// bob lives in shard 4, which is not led here: all that is waited for comes back.
+	// bob is in shard 4, which is not led here, so every input that expects a response is returned.
 	if len(s.told) != 0 {
 		t.Fatalf("told %v", s.told)
 	}
@@ -145,13 +145,14 @@ func TestHint(t *testing.T) {
 	}
 	x.receiveDelivery(3, &wirepb.Delivery{Conn: no.GetConn(), Shard: 4, Term: 6, Body: &wirepb.Delivery_Rejected{Rejected: &wirepb.Rejected{Busy: true}}})
 	if to, _, ok := x.Leader(4); !ok || to != 3 {
-		t.Error("who is busy leads no more")
+		t.Error("a busy leader is no longer treated as the leader")
 	}
 	s.now = s.now.Add(SuspectAfter)
 	if err := x.Tell("bob", &nodepb.Ack{}); err == nil {
 		t.Error("sent to an unconfirmed leader")
 	}
-	// The end of something is: should it lead on, it would never hear of it.
+	// A detach is sent anyway: if that node is still the leader, it would otherwise never learn of
+	// it.
 	if err := x.Tell("bob", &nodepb.Detach{Origin: &nodepb.Origin{Conn: no.GetConn()}}); err != nil {
 		t.Error(err)
 	}
@@ -307,16 +308,16 @@ func TestPeerExited(t *testing.T) {
 	}
 	x.PeerExited("3")
 	if x.Leaderless() != 0 || s.unsure != nil {
-		t.Error("a stranger led something")
+		t.Error("an unknown node led a shard")
 	}
 	x.PeerExited("2")
 	if x.Leaderless() != 2 || s.unsure == nil || !s.unsure("bob") || s.unsure("four") {
-		t.Error("node 2 has ended, and is waited for")
+		t.Error("node 2 has exited, but is still waited for")
 	}
 	if err := x.Tell("bob", &nodepb.Send{Origin: &nodepb.Origin{}}); err == nil {
 		t.Error("accepted a request without a leader")
 	}
-	// That it has ended may be a mistake: nobody would tell it later.
+	// The exit report may be wrong, and the detach would not be sent again later.
 	if err := x.Tell("bob", &nodepb.Detach{Origin: &nodepb.Origin{}}); err != nil {
 		t.Error("the end of an attachment is lost:", err)
 	}
@@ -357,12 +358,12 @@ func TestAmbiguousIncarnations(t *testing.T) {
 			return len(s.sent[KindDeliveries])
 		}
 		if receive(7, was) != 1 || deliver(was) != 1 {
-			t.Fatal("the first incarnation is not heard")
+			t.Fatal("the first incarnation is ignored")
 		}
 		s.holds = true
 		alike := after%Incarnations == 0
 		if n := receive(7+after, is); (n == 0) != alike {
-			t.Errorf("incarnation %d: %d requests are taken while the first is not forgotten", 7+after, n)
+			t.Errorf("incarnation %d: %d requests are accepted before the first is evicted", 7+after, n)
 		}
 		if !x.stale(was) || x.stale(is) != alike {
 			t.Errorf("incarnation %d: ended %v, %v", 7+after, x.stale(was), x.stale(is))
@@ -373,7 +374,7 @@ func TestAmbiguousIncarnations(t *testing.T) {
 		s.holds = false
 		x.Tick()
 		if receive(7+after, is) != 1 || deliver(is) != 1 || x.stale(is) {
-			t.Errorf("incarnation %d is not heard", 7+after)
+			t.Errorf("incarnation %d is ignored", 7+after)
 		}
 	}
 }
@@ -389,7 +390,7 @@ func TestResyncFromSuspectLeader(t *testing.T) {
 			x.resync(2)
 			x.reportMoves()
 			if s.moved == 0 {
-				t.Error("no session heard of it")
+				t.Error("no session was notified")
 			}
 		})
 	}
@@ -416,26 +417,26 @@ func TestSilentNodesExpire(t *testing.T) {
 	}
 	heartbeat(1)
 	s.run(x, ExpireAfter-time.Second)
-	if len(s.disowned) != 0 || x.stale(there) {
-		t.Fatalf("expired too early: %d times", len(s.disowned))
+	if len(s.evicted) != 0 || x.stale(there) {
+		t.Fatalf("expired too early: %d times", len(s.evicted))
 	}
 	s.run(x, 2*time.Second)
-	if len(s.disowned) != 1 || !s.disowned[0](there) || s.disowned[0](here) {
-		t.Fatalf("disowned %d times; there %v, here %v", len(s.disowned), x.stale(there), x.stale(here))
+	if len(s.evicted) != 1 || !s.evicted[0](there) || s.evicted[0](here) {
+		t.Fatalf("disowned %d times; there %v, here %v", len(s.evicted), x.stale(there), x.stale(here))
 	}
 	s.run(x, ExpireAfter)
-	if len(s.disowned) != 1 {
-		t.Errorf("disowned %d times", len(s.disowned))
+	if len(s.evicted) != 1 {
+		t.Errorf("disowned %d times", len(s.evicted))
 	}
 	clear(s.sent)
 	heartbeat(2)
 	x.Flush()
 	var m wirepb.Deliveries
 	if x.stale(there) || len(s.sent[KindDeliveries]) != 1 || m.UnmarshalVT(s.sent[KindDeliveries][0]) != nil || m.GetDeliveries()[0].GetResync() == nil {
-		t.Errorf("heard again it is ended %v, and is told %v", x.stale(there), &m)
+		t.Errorf("after it returns: stale %v, and it is sent %v", x.stale(there), &m)
 	}
 	s.run(x, ExpireAfter+time.Second)
-	if len(s.disowned) != 2 {
+	if len(s.evicted) != 2 {
 		t.Error("not expired once more")
 	}
 }
@@ -462,12 +463,12 @@ func TestPause(t *testing.T) {
 			s.now = s.now.Add(c.gap)
 			c.say(x)
 			ended := len(s.parted) > 0 && s.parted[0]("bob") && s.parted[0]("alice@x.")
-			if ended != c.end || len(s.disowned) != 0 {
-				t.Errorf("sessions ended %v, want %v; disowned %d times", ended, c.end, len(s.disowned))
+			if ended != c.end || len(s.evicted) != 0 {
+				t.Errorf("sessions ended %v, want %v; disowned %d times", ended, c.end, len(s.evicted))
 			}
 			s.run(x, ExpireAfter-time.Second)
-			if c.gap >= SuspectAfter && len(s.disowned) != 0 {
-				t.Error("expired for the time in which this node did not listen")
+			if c.gap >= SuspectAfter && len(s.evicted) != 0 {
+				t.Error("a peer expired during this node's own pause")
 			}
 		})
 	}

@@ -98,17 +98,17 @@ func FuzzReadBatch(f *testing.F) {
 	f.Add([]byte{1, 200, 1})
 	f.Add([]byte{255, 255, 255, 255, 255, 1, 0})
 	f.Fuzz(func(t *testing.T, body []byte) {
-		type said struct {
+		type sent struct {
 			group uint32
 			m     *raftpb.Message
 		}
-		var first, second []said
-		err := ReadBatch(bytes.Clone(body), func(group uint32, m *raftpb.Message) { first = append(first, said{group, m}) })
+		var first, second []sent
+		err := ReadBatch(bytes.Clone(body), func(group uint32, m *raftpb.Message) { first = append(first, sent{group, m}) })
 		if err != nil && !errors.Is(err, ErrBadBatch) {
 			t.Fatal(err)
 		}
 		again := NewBatcher(7, 8, func(_ string, body []byte) {
-			if err := ReadBatch(body[1:], func(group uint32, m *raftpb.Message) { second = append(second, said{group, m}) }); err != nil {
+			if err := ReadBatch(body[1:], func(group uint32, m *raftpb.Message) { second = append(second, sent{group, m}) }); err != nil {
 				t.Fatal(err)
 			}
 		})
@@ -116,7 +116,7 @@ func FuzzReadBatch(f *testing.F) {
 			again.Add("b", s.group, []*raftpb.Message{s.m})
 		}
 		again.Flush()
-		if !slices.EqualFunc(first, second, func(a, b said) bool { return a.group == b.group && proto.Equal(a.m, b.m) }) {
+		if !slices.EqualFunc(first, second, func(a, b sent) bool { return a.group == b.group && proto.Equal(a.m, b.m) }) {
 			t.Errorf("%v came back as %v", first, second)
 		}
 	})

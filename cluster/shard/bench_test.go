@@ -9,8 +9,8 @@ import (
 	"github.com/rookery-im/rookery/persistence/raftlog"
 )
 
-// What one entry costs on the loop, with as many groups sharing a sync, over
-// the real log. The machines apply nothing.
+// The cost of one entry on the loop, with a varying number of groups sharing a sync, on the real
+// log. The machines apply nothing.
 func BenchmarkRound(b *testing.B) {
 	for name, groups := range map[string]uint32{"1 group": 1, "64 groups": 64} {
 		b.Run(name, func(b *testing.B) {
@@ -60,9 +60,8 @@ func (idle) Committed(uint64)                   {}
 func (idle) Dropped(uint64)                     {}
 func (idle) Confirmed(uint64)                   {}
 
-// What three nodes with 256 groups cost when nobody says anything: one tick of
-// all of them, with heartbeats and their answers encoded, carried and decoded. At
-// ten ticks a second, 10 ms are a tenth of a core.
+// The cost of three idle nodes with 256 groups: one tick of all of them, with heartbeats and
+// responses encoded, delivered and decoded. At ten ticks a second, 10 ms is a tenth of a core.
 func BenchmarkIdleTick(b *testing.B) {
 	const groups = 256
 	type body struct {

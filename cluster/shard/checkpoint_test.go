@@ -68,7 +68,7 @@ func TestCheckpointBySize(t *testing.T) {
 	}
 }
 
-// A checkpoint may take its time until what comes meanwhile piles up, in memory or in the log.
+// A checkpoint is paced until new writes pile up in memory or in the log, and is then expedited.
 func TestCheckpointIsExpedited(t *testing.T) {
 	for name, tweak := range map[string]func(*Config){
 		"memory": func(c *Config) { c.CheckpointBytes = 200 },
@@ -83,7 +83,7 @@ func TestCheckpointIsExpedited(t *testing.T) {
 			n.propose(2, "b=1")
 			n.round()
 			if trace := n.trace.take(); !n.set.Checkpointing() || strings.Contains(trace, "expedite") {
-				t.Fatalf("hurried too early, or no checkpoint:\n%s", trace)
+				t.Fatalf("expedited too early, or no checkpoint:\n%s", trace)
 			}
 			n.propose(3, "c="+strings.Repeat("x", 200/spreadDivisor))
 			n.round()
@@ -124,7 +124,7 @@ func TestCheckpointIsSpread(t *testing.T) {
 	(<-n.posted)()
 }
 
-// What goes on while the checkpoint is being written belongs to the next one.
+// Entries applied while a checkpoint is being written belong to the next checkpoint.
 func TestProposalsDuringCheckpoint(t *testing.T) {
 	n := newSolo(t, nil)
 	n.lead()
@@ -148,7 +148,7 @@ func TestProposalsDuringCheckpoint(t *testing.T) {
 	}
 }
 
-// The log may not forget what the store does not have for certain.
+// The log must keep everything that is not durable in the store.
 func TestFailedCheckpointIsTriedAgain(t *testing.T) {
 	n := newSolo(t, nil)
 	n.lead()
@@ -168,7 +168,7 @@ func TestFailedCheckpointIsTriedAgain(t *testing.T) {
 		t.Errorf("a is %q after the failure", got)
 	}
 	if err := n.set.CheckpointErr(); !errors.Is(err, errDisk) {
-		t.Errorf("the failure is told as %v", err)
+		t.Errorf("the failure is reported as %v", err)
 	}
 	n.trace.take()
 	n.round()
@@ -182,11 +182,11 @@ func TestFailedCheckpointIsTriedAgain(t *testing.T) {
 		t.Errorf("checkpoint at %d, applied %d", cp.Index, n.g.Applied())
 	}
 	if err := n.set.CheckpointErr(); err != nil {
-		t.Errorf("still told after a success: %v", err)
+		t.Errorf("still reported after a success: %v", err)
 	}
 }
 
-// A store that is broken for good would let memory and log grow until they are full.
+// With a permanently broken store, memory and the log would grow until they are full.
 func TestBrokenStoreStopsTheNode(t *testing.T) {
 	n := newSolo(t, nil)
 	n.lead()
@@ -196,10 +196,10 @@ func TestBrokenStoreStopsTheNode(t *testing.T) {
 	n.round()
 	(<-n.posted)()
 	if err := n.set.Err(); !errors.Is(err, ErrStoreBroken) {
-		t.Fatalf("the node goes on: %v", err)
+		t.Fatalf("the node keeps running: %v", err)
 	}
 	if err := n.g.Propose(2, []byte("a=2")); !errors.Is(err, ErrBroken) {
-		t.Errorf("a proposal is taken: %v", err)
+		t.Errorf("a proposal is accepted: %v", err)
 	}
 }
 
@@ -229,10 +229,9 @@ func TestCloseDuringCheckpoint(t *testing.T) {
 	n.set.Close()
 }
 
-// Whatever the order of proposals, checkpoints that succeed, fail half way or
-// are interrupted, and crashes that keep more or less of the unsynced tail: the
-// rows are those that applying every entry once, in order, gives; and nothing
-// that was committed is lost.
+// Proposals, checkpoints (successful, failed or interrupted) and crashes that keep any part of the
+// unsynced tail come in any order. The rows always equal the result of applying every entry once,
+// in order, and nothing committed is lost.
 func TestReplayFromCheckpointEqualsNoCrash(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		n := newSolo(t, nil)
@@ -304,8 +303,8 @@ func (n *solo) checkpoint(err error, rows int) {
 	n.store.fail = nil
 }
 
-// checkpointCut crashes after the store has written some rows, before the log
-// has heard of it.
+// checkpointCut crashes after the store has written some rows, before the log records the
+// checkpoint.
 func (n *solo) checkpointCut(rows int) {
 	n.store.fail, n.store.partial = errDisk, rows
 	n.clock.advance(retryMax)

@@ -20,7 +20,7 @@ type testCluster struct {
 	queue []envelope
 	cut   map[string]bool
 	seen  map[uint64]string // entries, all replicas
-	// before, where set, is told of each delivery and each job, and may crash nodes.
+	// before, if set, is called before each delivery and each job, and may crash nodes.
 	before func(node, what string)
 }
 
@@ -100,7 +100,7 @@ func (n *testCluster) start(p *testNode) {
 	}
 }
 
-// crash a node and start it again. What was loaded and not synced is there or not.
+// crash crashes a node and restarts it. kept is whether loaded but unsynced rows survive.
 func (n *testCluster) crash(name string, kept bool) {
 	p := n.nodes[name]
 	p.set.Close()
@@ -113,7 +113,7 @@ func (n *testCluster) crash(name string, kept bool) {
 	n.start(p)
 }
 
-// completing tells the rows of completed checkpoints.
+// completing notifies the rows of each completed checkpoint.
 type completing struct {
 	*memStore
 	rows *memRows
@@ -157,7 +157,7 @@ func (n *testCluster) event(node, what string) {
 	}
 }
 
-// settle until nothing moves.
+// settle runs until there is nothing left to do.
 func (n *testCluster) settle() {
 	n.t.Helper()
 	for range 3000 {
@@ -187,7 +187,7 @@ func (n *testCluster) settle() {
 			if l.payload != nil {
 				must(n.nodes[l.to].set.ReceiveSnapshot(l.from, l.payload))
 			} else {
-				// What a replica that is no more says is refused.
+				// Messages from a removed replica are refused.
 				_ = n.nodes[l.to].set.Step(l.from, 1, l.message)
 			}
 			if len(n.queue) == 0 {
@@ -198,7 +198,7 @@ func (n *testCluster) settle() {
 			return
 		}
 	}
-	n.t.Fatal("the nodes never come to rest")
+	n.t.Fatal("the nodes never settle")
 }
 
 func (n *testCluster) tick(times int) {
@@ -211,7 +211,7 @@ func (n *testCluster) tick(times int) {
 	}
 }
 
-// until ticks until something is so.
+// until ticks until ok returns true.
 func (n *testCluster) until(what string, ok func() bool) {
 	n.t.Helper()
 	for range 1500 {
@@ -223,7 +223,8 @@ func (n *testCluster) until(what string, ok func() bool) {
 	n.t.Fatalf("never: %s", what)
 }
 
-// leader of the highest term: one that was cut off may not know of the next.
+// leader returns the leader of the highest term, because a partitioned leader may not know of its
+// successor.
 func (n *testCluster) leader() (leader *RaftGroup) {
 	for _, p := range n.nodes {
 		if g := p.set.RaftGroup(1); g != nil && g.Leading() && !n.cut[p.name] && (leader == nil || g.Term() > leader.Term()) {
@@ -246,7 +247,7 @@ func (n *testCluster) checkpoint(name string) {
 	n.settle()
 }
 
-// rowsOf a node in the space that its group uses.
+// rowsOf returns a node's rows in the space that its group uses.
 func (n *testCluster) rowsOf(name string) map[string]string {
 	g := n.at(name)
 	if g == nil {
@@ -262,7 +263,7 @@ func (n *testCluster) rowsOf(name string) map[string]string {
 	return rows
 }
 
-// want that nodes have the rows that all entries give, and nothing else.
+// want checks that the nodes have exactly the rows that all the entries produce.
 func (n *testCluster) want(names ...string) {
 	n.t.Helper()
 	want := map[string]string{}
@@ -279,7 +280,7 @@ func (n *testCluster) want(names ...string) {
 	}
 }
 
-// clean wants that a node has no rows but those of its group's space.
+// clean checks that a node has no rows outside its group's space.
 func (n *testCluster) clean(name string) {
 	n.t.Helper()
 	n.checkpoint(name)
@@ -291,7 +292,7 @@ func (n *testCluster) clean(name string) {
 		}
 	}
 	if len(p.set.outgoing) == 0 && p.rows.open != 0 {
-		n.t.Errorf("node %s has %d cuts open", name, p.rows.open)
+		n.t.Errorf("node %s has %d snapshots open", name, p.rows.open)
 	}
 }
 

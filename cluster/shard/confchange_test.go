@@ -48,7 +48,7 @@ func TestChangesAreRefused(t *testing.T) {
 		}
 	}
 
-	// Node 3 is not heard of any more: without node 2 nobody would be left.
+	// Node 3 is unreachable, so removing node 2 would leave no quorum.
 	n.cut[3] = true
 	for range 2 * DefaultElectionTicks {
 		n.tick(1)
@@ -59,7 +59,7 @@ func TestChangesAreRefused(t *testing.T) {
 	if len(one.g.Replicas()) != 3 {
 		t.Errorf("members %v", one.g.Replicas())
 	}
-	n.tick(3) // node 2 hears of the commit
+	n.tick(3) // node 2 learns of the commit
 	if len(n.nodes[2].g.Replicas()) != 3 {
 		t.Errorf("node 2 knows of %v", n.nodes[2].g.Replicas())
 	}
@@ -83,7 +83,7 @@ func TestTransfer(t *testing.T) {
 	}
 }
 
-// What is in flight when leadership is handed over is decided before.
+// A proposal in flight is decided before leadership is transferred.
 func TestTransferWaitsForTheProposal(t *testing.T) {
 	n := newTrio(t)
 	one := n.elect(1)
@@ -109,12 +109,12 @@ func TestFailedTransfer(t *testing.T) {
 	if one.g.Changing() {
 		t.Error("it is still being handed over")
 	}
-	n.refused(one.g.Transfer(2), ErrChanging) // at once again, and nothing would ever be accepted
+	n.refused(one.g.Transfer(2), ErrChanging) // with immediate retries, no proposal would ever be accepted
 	n.propose(one, 8, "a=1")
 	n.settle()
 	n.want(1, n.trace.take(), "apply a=1", "committed 8")
 	n.tick(cooldownFirst * DefaultElectionTicks)
-	must(one.g.Transfer(2)) // which fails again, and the rest is longer
+	must(one.g.Transfer(2)) // this fails again, and the back-off grows
 	n.tick(cooldownFirst*DefaultElectionTicks + DefaultElectionTicks + 1)
 	n.refused(one.g.Transfer(2), ErrChanging)
 	n.cut[2] = false
@@ -147,7 +147,8 @@ func TestReplicasSurviveRestart(t *testing.T) {
 	}
 }
 
-// A message counts only from where its sender can be, and only for whom it is for.
+// A message is accepted only from a node where its sender can be, and only by the replica that it
+// is addressed to.
 func TestStepIsForTheReplica(t *testing.T) {
 	n := newTrio(t)
 	n.elect(1)
@@ -164,7 +165,8 @@ func TestStepIsForTheReplica(t *testing.T) {
 		odd.Type = kind.Enum()
 		n.refused(two.set.Step("node-1", 1, odd), ErrMessage)
 	}
-	// From a replica that this one has not heard of yet, with an answer to where it is.
+	// A message from a replica that this one does not know yet. The response goes to the sender's
+	// node.
 	other := proto.Clone(beat).(*raftpb.Message)
 	other.From, other.Term = new(uint64(9)), new(two.g.Term()+1)
 	must(two.set.Step("node-9", 1, other))
@@ -174,8 +176,8 @@ func TestStepIsForTheReplica(t *testing.T) {
 	}
 }
 
-// What a leader that nobody followed wrote was not applied, so it is in no store,
-// and not waited for.
+// Entries from a leader that had no followers were never applied. They are in no store, so replay
+// does not wait for them.
 func TestReplayedDoesNotWaitForATail(t *testing.T) {
 	n := newTrio(t)
 	one := n.elect(1)

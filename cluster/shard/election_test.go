@@ -6,7 +6,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// silence node 1, and tick the others until one leads.
+// untilElected disconnects node 1, and ticks the others until one leads.
 func (n *trio) untilElected(limit int) (ticks int, leader *member) {
 	n.t.Helper()
 	for ticks = 0; ticks < limit; ticks++ {
@@ -22,7 +22,7 @@ func (n *trio) untilElected(limit int) (ticks int, leader *member) {
 		}
 		n.settle()
 	}
-	n.t.Fatalf("nobody leads after %d ticks", limit)
+	n.t.Fatalf("no leader after %d ticks", limit)
 	return 0, nil
 }
 
@@ -81,12 +81,12 @@ func TestSplitVoteIsSoonOver(t *testing.T) {
 	}
 }
 
-// An election that takes longer than a try must not be begun anew for ever.
+// An election that takes longer than the retry interval must not be restarted forever.
 func TestSlowElectionEnds(t *testing.T) {
 	n := newTrio(t)
 	n.elect(1)
 	n.cut[1] = true
-	const late = retryTicks + 1 // so that there and back takes longer than two tries
+	const late = retryTicks + 1 // so that a round trip takes longer than two retries
 	var kept []*raftpb.Message
 	n.filter = func(m *raftpb.Message) bool { kept = append(kept, m); return false }
 	for tick := 0; ; tick++ {
@@ -110,7 +110,7 @@ func TestSlowElectionEnds(t *testing.T) {
 	}
 }
 
-// deliver what is in the queue, and nothing that comes of it.
+// deliver delivers the queued messages, but not the responses to them.
 func (n *trio) deliver() {
 	queue := n.queue
 	n.queue = nil
@@ -161,7 +161,7 @@ func TestEvidenceOfOneIsNotEnough(t *testing.T) {
 		m.set.ForgetLeader(nodeName(1))
 		n.tick(4 * DefaultElectionTicks)
 		if !one.g.Leading() || one.g.Term() != term || m.g.Leader() != 1 {
-			t.Errorf("node %d forsook the leader of term %d: it is %v in term %d now", of, term, one.g.Role(), one.g.Term())
+			t.Errorf("node %d forgot the leader of term %d: it is %v in term %d now", of, term, one.g.Role(), one.g.Term())
 		}
 		if tries := m.g.election.tries; tries != 0 {
 			t.Errorf("node %d still counts %d tries", of, tries)
@@ -169,7 +169,7 @@ func TestEvidenceOfOneIsNotEnough(t *testing.T) {
 	}
 }
 
-// The leader's next message may come in the very round: then it was never lost.
+// If the leader's next message arrives in the same round, the leader is not forgotten.
 func TestHeartbeatAfterEvidence(t *testing.T) {
 	n := newTrio(t)
 	one := n.elect(1)
@@ -195,7 +195,7 @@ func TestTransferToDeadNode(t *testing.T) {
 	n.settle()
 	one.set.ForgetLeader("node-9")
 	if !one.g.Changing() {
-		t.Error("that was about another")
+		t.Error("the evidence was about another node")
 	}
 	one.set.ForgetLeader(nodeName(2))
 	for _, p := range one.g.Status().Replicas {
@@ -207,7 +207,7 @@ func TestTransferToDeadNode(t *testing.T) {
 	n.settle()
 	n.want(1, n.trace.take(), "apply a=1", "committed 7")
 
-	// It is back as soon as it says something.
+	// The node counts as alive again as soon as it sends a message.
 	answer := &raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), From: new(uint64(2)), To: new(uint64(1)), Term: new(one.g.Term())}
 	if err := one.set.Step(nodeName(2), 1, answer); err != nil {
 		t.Fatal(err)
@@ -219,7 +219,7 @@ func TestTransferToDeadNode(t *testing.T) {
 	}
 }
 
-// Even where both were wrong there is a leader again, at most one election later.
+// Even if both followers' evidence was wrong, there is a leader again after at most one election.
 func TestWrongEvidence(t *testing.T) {
 	n := newTrio(t)
 	n.elect(1)
@@ -239,7 +239,8 @@ func TestWrongEvidence(t *testing.T) {
 	}
 }
 
-// Follows tells of a leader that is heard, and that has begun to commit.
+// A follower reports a leader only if it receives from that leader, and the leader has started to
+// commit.
 func TestLiveLeader(t *testing.T) {
 	n := newTrio(t)
 	one := n.elect(1)
@@ -256,6 +257,6 @@ func TestLiveLeader(t *testing.T) {
 		two.set.Tick()
 	}
 	if _, _, ok := two.g.LiveLeader(); ok {
-		t.Error("node 2 says that it follows a leader of which it hears nothing")
+		t.Error("node 2 reports a leader from which it receives nothing")
 	}
 }

@@ -17,7 +17,7 @@ import (
 
 var errDisk = errors.New("disk on fire")
 
-// trace is what happened, in order, for people and for assertions.
+// trace records what happened, in order, for debugging and for assertions.
 type trace struct {
 	mu    sync.Mutex
 	lines []string
@@ -52,7 +52,7 @@ type memLog struct {
 	appendErr, syncErr, saveErr error
 	syncTakes                   time.Duration
 	gate                        chan struct{} // where set, Sync waits for it
-	entered                     chan struct{} // where set, Sync says that it is in
+	entered                     chan struct{} // if set, Sync signals here when it is entered
 }
 
 type memGroup struct {
@@ -182,8 +182,8 @@ func (l *memLog) crash(kept int) *memLog {
 	defer l.mu.Unlock()
 	after := newMemLog(l.trace, l.clock)
 	after.durable = slices.Concat(l.durable, l.pending[:min(kept, len(l.pending))])
-	// A checkpoint that was saved while something unsynced stood before it in
-	// memory is later on the disk than it: replay in that order.
+	// A checkpoint that was saved after unsynced updates also follows them on the disk, so replay
+	// in that order.
 	for _, op := range after.durable {
 		after.apply(op)
 	}
@@ -286,7 +286,7 @@ type recorder struct {
 	trace *trace
 	name  string
 	store *memStore
-	seen  map[uint64]string // index to data, over all lives of the machine
+	seen  map[uint64]string // index to data, across all restarts of the machine
 	t     testing.TB
 	fail  error
 
@@ -415,7 +415,7 @@ func (n *solo) propose(token uint64, data string) {
 	}
 }
 
-// want compares the trace since the last look.
+// want compares the trace since the last call.
 func (n *solo) want(lines ...string) {
 	n.t.Helper()
 	if got, want := n.trace.take(), strings.Join(lines, "\n"); got != want {
@@ -429,12 +429,12 @@ func must(err error) {
 	}
 }
 
-// always makes the same machine.
+// always returns a factory that gives every group the same machine.
 func always(m Machine) func(*RaftGroup, uint32) (Machine, error) {
 	return func(*RaftGroup, uint32) (Machine, error) { return m, nil }
 }
 
-// among makes the machine of each group.
+// among returns a factory that looks up each group's machine.
 func among(machines map[uint32]Machine) func(*RaftGroup, uint32) (Machine, error) {
 	return func(g *RaftGroup, _ uint32) (Machine, error) { return machines[g.ID()], nil }
 }

@@ -25,22 +25,22 @@ func TestFirstStallLeavesTheLoop(t *testing.T) {
 				if err := n.g.Read(2); err != nil {
 					t.Error(err)
 				}
-				n.round() // comes back, though the sync does not
+				n.round() // returns, though the sync has not
 				n.want()
 				close(n.log.gate)
-				(<-n.posted)() // whoever waited asks for the loop
+				(<-n.posted)() // the goroutine that waited for the sync reclaims the loop
 				if !back() {
 					t.Error("woken, but the loop is not wanted back")
 				}
 				n.round()
-				n.want("sync") // what depends on it is for whoever made it
+				n.want("sync") // the goroutine that made the sync handles what depends on it
 			}
 		})
 		n.lead()
 		for len(n.posted) > 0 {
 			<-n.posted
 		}
-		for life := range 2 { // the watch comes again after a rest as well
+		for life := range 2 { // the stall timer also restarts after an idle period
 			n.set.average = 0
 			n.log.gate, n.log.entered = make(chan struct{}), nil
 			n.propose(1, "a=1")
@@ -51,7 +51,7 @@ func TestFirstStallLeavesTheLoop(t *testing.T) {
 			n.round()
 			n.want("confirmed 2")
 			if stalls != life+1 || took < 10*time.Millisecond || took > 20*time.Millisecond {
-				t.Errorf("%d stalls, the loop stood still for %v", stalls, took)
+				t.Errorf("%d stalls, the loop was blocked for %v", stalls, took)
 			}
 			time.Sleep(time.Second)
 		}

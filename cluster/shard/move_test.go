@@ -31,8 +31,8 @@ func (n *testCluster) moved(wanted ...string) {
 	}
 }
 
-// From one to three, to other nodes, and back, by single steps and without a pause
-// for who writes.
+// A group moves from one node to three, to other nodes, and back, in single steps and without
+// pausing writes.
 func TestGroupMoves(t *testing.T) {
 	n := newTestCluster(t, "a", "b", "c", "d", "e")
 	n.write("a=1", big("x"))
@@ -48,8 +48,8 @@ func TestGroupMoves(t *testing.T) {
 	}
 }
 
-// The same while nodes crash, are cut off and come back in between, one at a time:
-// nothing that was acknowledged is lost, and in the end everybody has the same.
+// The same while nodes crash, are partitioned and return, one at a time. Nothing acknowledged is
+// lost, and all replicas end with the same rows.
 func TestGroupMovesThroughCrashes(t *testing.T) {
 	names := []string{"a", "b", "c", "d", "e"}
 	for seed := range uint64(25) {

@@ -2,10 +2,9 @@ package shard
 
 import "testing"
 
-// A simulation has neither goroutine nor timer: what the Set does not do on the
-// loop waits until the simulation runs it, and what it runs at once is as good
-// as a fast disk.
-func TestOffloadedWorkRunsWhenTheSimulationSaysSo(t *testing.T) {
+// A simulation has no goroutines or timers. Work that the Set offloads from the loop waits until
+// the simulation runs it, and running it at once is like a fast disk.
+func TestSimulationRunsOffloadedWork(t *testing.T) {
 	var works []func()
 	var inline bool
 	n := newSolo(t, func(c *Config) {

@@ -59,8 +59,8 @@ func TestQuiescent(t *testing.T) {
 	n.quiet(0)
 }
 
-// From whatever moment on a quiescent leader is cut off, it steps down, and others
-// take over, as soon as they would have.
+// Whenever a quiescent leader is partitioned, it steps down and another takes over as quickly as in
+// an active group.
 func TestQuiescentLeaderIsCutOff(t *testing.T) {
 	for phase := range 3 * DefaultElectionTicks {
 		n := newTrio(t)
@@ -91,8 +91,8 @@ func TestQuiescentLeaderIsCutOff(t *testing.T) {
 	}
 }
 
-// Messages that are lost, a follower that was away, one that starts anew: nobody is
-// elected for that, and there is rest again.
+// Lost messages, a follower that was unreachable and one that restarts cause no election, and the
+// group becomes quiescent again.
 func TestQuiescentGroupKeepsItsLeader(t *testing.T) {
 	for name, trouble := range map[string]func(n *trio){
 		"a beat is lost": func(n *trio) {
@@ -143,7 +143,7 @@ func TestQuiescentLeaderWithoutDisk(t *testing.T) {
 	n.nodes[1].set.syncing = true // for another group
 	n.tick(2 * DefaultElectionTicks)
 	if !n.nodes[2].g.Leading() && !n.nodes[3].g.Leading() {
-		t.Error("nobody has taken over")
+		t.Error("no node has taken over")
 	}
 	n.nodes[1].set.syncing = false
 }

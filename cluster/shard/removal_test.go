@@ -2,8 +2,8 @@ package shard
 
 import "testing"
 
-// All lose power as soon as a replica that was removed is gone, and one loses its
-// disk as well: the others are a majority of what the group is by then, and know it.
+// All nodes lose power right after a replica is removed, and one also loses its disk. The others
+// are a majority of the new configuration, and know it.
 func TestPowerCutAfterARemoval(t *testing.T) {
 	n := newTestCluster(t, "a", "b", "c", "d")
 	n.write("a=1")

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// The log breaks with a proposal in flight and is repaired: the node goes on in
-// a new term, with all that it had applied and without applying it again; the
-// proposal is in the log or not, as the disk had it.
+// The log breaks with a proposal in flight and is repaired. The node continues in a new term, keeps
+// what it had applied, and does not apply it again. Whether the proposal survives depends on what
+// reached the disk.
 func TestResumeAfterRepair(t *testing.T) {
 	for _, c := range []struct {
 		name    string
@@ -80,8 +80,8 @@ func TestResumeRefuses(t *testing.T) {
 	}
 }
 
-// At every moment the rows are what the entries say that were committed, over
-// breaks, repairs, crashes and checkpoints in any order.
+// The rows always match the committed entries, across log failures, repairs, crashes and
+// checkpoints in any order.
 func TestResumeEqualsRestart(t *testing.T) {
 	for seed := range uint64(200) {
 		random := rand.New(rand.NewPCG(seed, 7))

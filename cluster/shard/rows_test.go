@@ -14,13 +14,13 @@ type memRows struct {
 	s        *memStore
 	unsynced map[string]bool // loaded
 	asOf     map[string]string
-	open     int // cuts
+	open     int // open snapshots
 	erased   map[KeySpace]bool
 }
 
 func (s KeySpace) prefix() string { return fmt.Sprintf("%d.%d/", s.Group, s.Version) }
 
-// completed is told of each checkpoint that has completed.
+// completed is called for each completed checkpoint.
 func (r *memRows) completed() { r.asOf = maps.Clone(r.s.base) }
 
 func (r *memRows) Snapshot(space KeySpace) (Snapshot, bool) {

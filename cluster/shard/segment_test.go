@@ -8,8 +8,8 @@ import (
 	"github.com/rookery-im/rookery/persistence/raftlog"
 )
 
-// The same over the log that is really used: what was acknowledged is there
-// after a restart, whether a checkpoint came in between or not.
+// On the real log, everything acknowledged survives a restart, with or without a checkpoint in
+// between.
 func TestOverSegmentLog(t *testing.T) {
 	dir := t.TempDir()
 	tr, store := &trace{}, newMemStore(&trace{})

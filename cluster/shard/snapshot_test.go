@@ -12,7 +12,7 @@ import (
 	shardpb "github.com/rookery-im/rookery/proto/rookery/shard/v1"
 )
 
-// The first path: a group of one becomes three, by snapshots of several chunks.
+// A group of one grows to three, through snapshots of several chunks.
 func TestGroupGrows(t *testing.T) {
 	n := newTestCluster(t, "a", "b", "c")
 	n.write("a=1", "b=1", "a="+deleted, "c=2")
@@ -40,8 +40,8 @@ func TestGroupGrows(t *testing.T) {
 	n.want("b")
 }
 
-// A follower that the log does not reach any more gets the rows beside the old
-// ones, and keeps none of the old.
+// A follower that is too far behind for the log loads a snapshot beside its old rows, and then
+// keeps none of the old ones.
 func TestFollowerBehindTheLog(t *testing.T) {
 	n := newTestCluster(t, "a", "b", "c")
 	n.write("a=1", "b=1", "old=1")
@@ -86,8 +86,8 @@ func TestElectedLeaderSendsSnapshot(t *testing.T) {
 	n.want("b", "c")
 }
 
-// A log that is as long as the leader's beginning may end in what was never
-// committed: that it reaches so far is not enough to go on from there.
+// A follower's log may reach the start of the leader's log but end in uncommitted entries. Its
+// length alone does not show that it can continue from there.
 func TestTailThatWasNeverCommitted(t *testing.T) {
 	n := newTestCluster(t, "a", "b", "c")
 	n.write("a=1")
@@ -130,12 +130,12 @@ func TestAnswerOfALaterTerm(t *testing.T) {
 	}})))
 	n.settle()
 	if len(a.told) != told {
-		t.Error("committed, by two of three who do not have it")
+		t.Error("committed, though two of three replicas do not have it")
 	}
 }
 
-// Whenever a crash comes while a snapshot is received, the node has what it had
-// or what it was sent, gets there in the end, and leaves nothing behind.
+// After a crash at any point of receiving a snapshot, the node has either its old rows or the
+// snapshot. It catches up eventually, and leaves no garbage.
 func TestCrashWhileReceiving(t *testing.T) {
 	for _, behind := range []bool{false, true} {
 		for _, kept := range []bool{false, true} {
@@ -195,8 +195,8 @@ func TestCrashWhileReceiving(t *testing.T) {
 	}
 }
 
-// A removed replica is told so, forgets everything but that it was there, and
-// does not come back; its node may hold another.
+// A removed replica is notified, keeps only a tombstone, and never returns. Its node may hold a new
+// replica.
 func TestRemovedReplicaIsRetired(t *testing.T) {
 	n := newTestCluster(t, "a", "b", "c")
 	n.write("a=1")
@@ -206,13 +206,13 @@ func TestRemovedReplicaIsRetired(t *testing.T) {
 		if life > 0 {
 			n.cut["b"] = true // and misses it
 		}
-		if life == 2 { // and has stood for election, in a term that nobody else has heard of
+		if life == 2 { // it has campaigned, in a term that no other node has seen
 			g := n.at("b")
 			kind, from, to, term := raftpb.MsgTimeoutNow, n.at("a").Replica(), g.Replica(), g.Term()
 			must(g.Step(&raftpb.Message{Type: &kind, From: &from, To: &to, Term: &term}))
 			n.settle()
 			if g.Term() == term {
-				t.Fatal("it has not stood")
+				t.Fatal("the replica has not campaigned")
 			}
 			n.tick(3 * DefaultElectionTicks)
 		}
@@ -261,7 +261,7 @@ func TestStaleLeaderRetiresNoReplica(t *testing.T) {
 	letters := n.queue
 	n.queue = nil
 	if len(letters) == 0 {
-		t.Fatal("nothing was said")
+		t.Fatal("no message was sent")
 	}
 	for _, l := range letters {
 		must(n.nodes["d"].set.ReceiveSnapshot("a", l.payload))
@@ -269,7 +269,7 @@ func TestStaleLeaderRetiresNoReplica(t *testing.T) {
 	n.at("a").role = Follower
 	n.settle()
 	if n.at("d") == nil {
-		t.Error("retired by a leader of the past")
+		t.Error("retired by a deposed leader")
 	}
 }
 
@@ -325,7 +325,7 @@ func TestWipedDisk(t *testing.T) {
 	}
 }
 
-// What the view says is what stood at the index, though more was applied since.
+// A snapshot has exactly the rows at its index, even if more entries were applied since.
 func TestSnapshotIsExactlyTheCheckpoint(t *testing.T) {
 	n := newTestCluster(t, "a", "b")
 	n.write("a=1", "b=1")
@@ -363,12 +363,12 @@ func TestNoSnapshotBeforeReplay(t *testing.T) {
 	g.snapshotAt, g.ahead = nil, g.applied+1
 	n.checkpoint("a")
 	if g.snapshotAt != nil {
-		t.Error("a cut that the store may be ahead of")
+		t.Error("offered a snapshot that the store may be ahead of")
 	}
 	g.ahead = g.applied
 	n.checkpoint("a")
 	if g.snapshotAt == nil || g.snapshotAt.Index != g.applied {
-		t.Error("no cut after the replay")
+		t.Error("no snapshot after the replay")
 	}
 }
 

@@ -12,8 +12,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// The order of a round is the promise: nothing is applied or answered before
-// the sync, and the commit index alone costs no second one.
+// The order within a round is the guarantee: nothing is applied or answered before the sync, and a
+// change of only the commit index needs no second sync.
 func TestRoundTripOfOneReplica(t *testing.T) {
 	n := newSolo(t, nil)
 	n.round()
@@ -65,8 +65,8 @@ func TestRoundEndsThoughMachineProposes(t *testing.T) {
 	n.want("append 1", "sync", "apply a=1", "committed 2")
 }
 
-// What was acknowledged is there after a power cut; what was appended and not
-// synced may be there, or not, and both are right.
+// Acknowledged entries survive a power cut. Entries that were appended but not synced may survive
+// or not.
 func TestCrashBetweenAppendAndSync(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -116,8 +116,8 @@ func TestLeadsAfterReplay(t *testing.T) {
 	n.want("append 1", "sync", "append 1", "sync", "apply a=1", "apply b=1", "lead 3")
 }
 
-// The log says how far was committed, and ends before it: to vote with what is
-// left would lose what was acknowledged.
+// A log that ends before its own commit index is refused, because voting with it could lose
+// acknowledged entries.
 func TestLogThatLostItsEndIsRefused(t *testing.T) {
 	n := newSolo(t, nil)
 	n.lead()
@@ -200,14 +200,14 @@ func TestLargeSyncLeavesTheLoop(t *testing.T) {
 	}
 }
 
-// A disk that stalls must not stall the sockets: the round comes back, and
-// nothing is released until the sync does.
+// A stalled disk must not stall the sockets: the round returns, and nothing is released until the
+// sync completes.
 func TestSlowSyncLeavesTheLoop(t *testing.T) {
 	n := newSolo(t, nil)
 	n.lead()
 	n.slow()
 	n.propose(1, "a=1")
-	n.round() // comes back, though the sync does not
+	n.round() // returns, though the sync has not
 	<-n.log.entered
 	if err := n.g.Read(2); err != nil {
 		t.Fatal(err)
@@ -260,7 +260,7 @@ func TestSlowSyncThatFails(t *testing.T) {
 	}
 }
 
-// newSyncing is a node with two groups, whose disk is slow: a sync is out.
+// newSyncing returns a node with two groups and a slow disk, with a sync in progress.
 func newSyncing(t *testing.T) *solo {
 	t.Helper()
 	other := &recorder{name: "2: ", seen: map[uint64]string{}, t: t}
@@ -277,8 +277,8 @@ func newSyncing(t *testing.T) *solo {
 	return n
 }
 
-// What a machine handed in while the sync was out has not reached Raft: when
-// the sync fails, that is not in the log for certain, the rest is unknown.
+// A proposal made during a sync has not reached Raft. If the sync fails, that proposal is certainly
+// not in the log, and the outcome of the others is unknown.
 func TestQueuedProposalIsDroppedWhenTheLogBreaks(t *testing.T) {
 	n := newSyncing(t)
 	if err := n.set.RaftGroup(2).Propose(2, []byte("b=1")); err != nil {
@@ -293,8 +293,8 @@ func TestQueuedProposalIsDroppedWhenTheLogBreaks(t *testing.T) {
 	n.want("append 1", "sync failed", "follow", "2: dropped 2", "2: follow")
 }
 
-// Where a slow disk is always at it, a change of what the node holds begins between two
-// syncs: until it has, there is no checkpoint.
+// On a slow disk that is always syncing, a change to the node's replicas starts between two syncs.
+// No checkpoint is made until it has started.
 func TestChangeBeginsUnderLoad(t *testing.T) {
 	n := newSyncing(t)
 	n.set.retire(n.set.RaftGroup(2))
@@ -302,7 +302,7 @@ func TestChangeBeginsUnderLoad(t *testing.T) {
 	wake := <-n.posted
 	n.log.gate = make(chan struct{})
 	defer close(n.log.gate)
-	n.g.enqueue() // the next proposal is there with the end of the sync
+	n.g.enqueue() // the next proposal is ready when the sync ends
 	n.g.proposal = proposal{stage: queued, token: 2, data: []byte("a=2")}
 	wake()
 	n.round()
@@ -390,7 +390,7 @@ func TestShardsAreCountedOnceAllAreThere(t *testing.T) {
 	saved := n.log.durable[0].([]Checkpoint)
 	n.log.durable[0] = saved[:3]
 	if got := Shards(n.log.crash(0)); got != 0 {
-		t.Errorf("%d shards in a log without group 0", got)
+		t.Errorf("%d shards in a log without the meta group", got)
 	}
 }
 

@@ -21,7 +21,7 @@ type trio struct {
 	nodes [4]*member // 1 to 3
 	queue []*raftpb.Message
 	cut   map[uint64]bool
-	// filter, where set, says which messages pass.
+	// filter, if set, selects the messages that are delivered.
 	filter func(*raftpb.Message) bool
 }
 
@@ -92,11 +92,11 @@ func (n *trio) settle() {
 			if m.GetTo() > 3 || n.cut[m.GetFrom()] || n.cut[m.GetTo()] || (n.filter != nil && !n.filter(m)) {
 				continue
 			}
-			// What an unknown term or a removed replica says is refused; no test cares.
+			// Messages from an unknown term or a removed replica are refused, which no test checks.
 			_ = n.nodes[m.GetTo()].g.Step(proto.Clone(m).(*raftpb.Message))
 		}
 	}
-	n.t.Fatal("the network never comes to rest")
+	n.t.Fatal("the network never settles")
 }
 
 func (n *trio) tick(times int) {
@@ -153,21 +153,21 @@ func TestThreeReplicasAgree(t *testing.T) {
 	one := n.elect(1)
 	n.propose(one, 7, "a=1")
 	n.settle()
-	n.tick(3) // followers hear of the commit with the next heartbeat at the latest
+	n.tick(3) // followers learn of the commit by the next heartbeat
 	trace := n.trace.take()
 	n.want(1, trace, "apply a=1", "committed 7")
 	n.want(2, trace, "apply a=1")
 	n.want(3, trace, "apply a=1")
 	if err := n.nodes[2].g.Propose(8, []byte("b=1")); err == nil {
-		t.Error("a follower took a proposal")
+		t.Error("a follower accepted a proposal")
 	}
 	if got := n.nodes[2].g.Leader(); got != 1 {
 		t.Errorf("node 2 thinks that %d leads", got)
 	}
 }
 
-// A replica whose store does not keep up takes no more entries than it has room for,
-// and the others go on without it.
+// A replica whose store falls behind accepts only the entries that it has space for, and the others
+// continue without it.
 func TestOverloadedFollowerFallsBehind(t *testing.T) {
 	n := newTrio(t)
 	one := n.elect(1)
@@ -184,8 +184,8 @@ func TestOverloadedFollowerFallsBehind(t *testing.T) {
 	n.same()
 }
 
-// The batch was sent by a leader that a cut then deposed: it must hear that the
-// batch is void, and nothing else, for the new leader may know nothing of it.
+// A leader proposes a batch and is then deposed by a partition. Its machine must be notified that
+// the batch is void, and of nothing else, because the new leader may never have seen it.
 func TestLeadershipLostWithProposalInFlight(t *testing.T) {
 	n := newTrio(t)
 	one := n.elect(1)
@@ -206,9 +206,9 @@ func TestLeadershipLostWithProposalInFlight(t *testing.T) {
 	n.same()
 }
 
-// The other way round: the batch reached one follower, which becomes the leader
-// and commits it. The old leader applies it like any entry, and still must not
-// say Committed, because whoever asked has been told that the outcome is unknown.
+// The opposite case: the batch reached one follower, which becomes the leader and commits it. The
+// old leader applies it like any entry, but must not call Committed, because the client was already
+// told that the outcome is unknown.
 func TestLostProposalCommitsUnderTheNextTerm(t *testing.T) {
 	n := newTrio(t)
 	one := n.elect(1)
@@ -230,8 +230,8 @@ func TestLostProposalCommitsUnderTheNextTerm(t *testing.T) {
 	n.same()
 }
 
-// elect2 is elect while another node still thinks that it leads. Node id must
-// not have heard of that one for an election timeout to get its votes.
+// elect2 is elect while another node still believes that it leads. Node id gets its votes only
+// after an election timeout without messages from that leader.
 func (n *trio) elect2(id uint64) *member {
 	n.t.Helper()
 	for range 3 * DefaultElectionTicks {
@@ -274,8 +274,8 @@ func (n *trio) same() {
 	}
 }
 
-// A leader that is cut off may answer no read, however long it believes in
-// itself: the others may have moved on.
+// A partitioned leader must confirm no read, even while it believes that it leads, because the
+// others may have moved on.
 func TestStaleLeaderConfirmsNoRead(t *testing.T) {
 	n := newTrio(t)
 	one := n.elect(1)
@@ -319,7 +319,7 @@ func TestLeaderAloneStepsDown(t *testing.T) {
 	}
 }
 
-// Nor does it wait for a sync that takes for ever, of a batch that is in its log then.
+// Nor does it wait for a stalled sync of a batch that is already in its log.
 func TestIsolatedLeaderDoesNotWaitForItsDisk(t *testing.T) {
 	n := newTrio(t)
 	one := n.elect(1)
@@ -343,7 +343,7 @@ func TestIsolatedLeaderDoesNotWaitForItsDisk(t *testing.T) {
 	}
 }
 
-// While leadership is handed over Raft takes nothing: that is a definite no.
+// Raft refuses proposals during a leadership transfer, so the proposal is definitely dropped.
 func TestProposalDroppedByRaft(t *testing.T) {
 	n := newTrio(t)
 	one := n.elect(1)
@@ -354,8 +354,8 @@ func TestProposalDroppedByRaft(t *testing.T) {
 	n.want(1, n.trace.take(), "dropped 7")
 }
 
-// Deposed before Raft saw the proposal: it is dropped for certain, not handed on
-// to the new leader, which may commit it when its maker has long given up.
+// If the leader is deposed before Raft sees a proposal, the proposal is definitely dropped. It is
+// not forwarded to the new leader, which could commit it long after the proposer has given up.
 func TestProposalQueuedAtDeposedLeader(t *testing.T) {
 	n := newTrio(t)
 	one := n.elect(1)
@@ -367,7 +367,7 @@ func TestProposalQueuedAtDeposedLeader(t *testing.T) {
 	n.want(1, n.trace.take(), "dropped 7", "follow")
 	for _, m := range n.queue {
 		if m.GetType() == raftpb.MsgProp {
-			t.Error("the proposal was handed on")
+			t.Error("the proposal was forwarded")
 		}
 	}
 }
@@ -404,7 +404,7 @@ func TestSnapshotMessageIsRefused(t *testing.T) {
 	}
 }
 
-// A follower that fell over with a broken log stays silent; the others go on.
+// A follower whose log has broken sends nothing, and the others continue.
 func TestNodeWithBrokenLogLeavesTheOthers(t *testing.T) {
 	n := newTrio(t)
 	one := n.elect(1)
@@ -435,8 +435,8 @@ func TestNodeWithBrokenLogLeavesTheOthers(t *testing.T) {
 	n.want(1, n.trace.take(), "apply a=1", "committed 7")
 }
 
-// Whenever a leader was elected, its heartbeats go with those of all others of
-// its node, and as often.
+// Whenever a leader was elected, its heartbeats are sent together with those of the node's other
+// groups, and as often.
 func TestHeartbeatsAreAligned(t *testing.T) {
 	for late := range DefaultHeartbeatTicks {
 		n := newTrio(t)
@@ -481,7 +481,7 @@ func TestActive(t *testing.T) {
 			m.set.Tick()
 		}
 		if got := active(); len(got) != 3 {
-			t.Fatalf("active are %v, and all are there", got)
+			t.Fatalf("active replicas are %v, but all are reachable", got)
 		}
 		n.settle()
 	}

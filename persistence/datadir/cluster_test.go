@@ -38,12 +38,12 @@ func TestIncarnations(t *testing.T) {
 	}
 	inUse(t, d)
 	d = reopen(t, d)
-	done(t, d.Begin(Joins)) // it was stopped before it had its number
+	done(t, d.Begin(Joins)) // the node was stopped before it got its number
 	done(t, d.SetMembership(cluster, 1, 64))
 	done(t, d.SetMembership(cluster, 1, 64))
 	for life := uint64(3); life < 5; life++ {
 		d = reopen(t, d)
-		done(t, d.Begin(Joins)) // it may be started with --join, and stays what it is
+		done(t, d.Begin(Joins)) // starting it with --join changes nothing
 		if d.Cluster() != cluster || d.Number() != 1 || d.Shards() != 64 || d.Incarnation() != life {
 			t.Errorf("cluster %q, number %d, life %d, want %d", d.Cluster(), d.Number(), d.Incarnation(), life)
 		}
@@ -98,7 +98,7 @@ func TestPrepared(t *testing.T) {
 			t.Errorf("it is for one that %s: %v", c.for_, err)
 		}
 		done(t, d.Begin(c.for_))
-		// That life ends before it has done anything, and the next is for the same.
+		// That run ends before it has done anything, and the next has the same purpose.
 		d = reopen(t, d)
 		if err := d.Begin(c.not); !errors.Is(err, ErrOrigin) {
 			t.Errorf("later it is for one that %s: %v", c.for_, err)

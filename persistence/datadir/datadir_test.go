@@ -115,7 +115,7 @@ func TestSecondProcessIsRefused(t *testing.T) {
 	open(t, path)
 }
 
-// What is lost must not look like what is empty.
+// Lost data must not look like an empty store.
 func TestLostPartIsRefused(t *testing.T) {
 	for _, part := range []string{"log", "store"} {
 		for _, how := range []string{"folder", "content"} {

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// Whatever the identity says, it is what a version wrote or it is refused.
+// An identity file is either one that some version wrote, or is refused.
 func FuzzIdentity(f *testing.F) {
 	f.Add([]byte(`{"format":3,"node":"6e0d52a2-3f57-4c4e-8a3f-0b7f1a0c9d11","state":"in use","check":1}`))
 	f.Add([]byte(`{"format":99}`))

@@ -14,7 +14,7 @@ import (
 
 type fataler interface{ Fatalf(string, ...any) }
 
-// anAccept is the n-th send of a device of a peer, and each of its rows says so.
+// anAccept is the mutation for the n-th send from a peer's device. Each of its rows records n.
 func anAccept(user, peer string, device uint32, n uint64, payload int) *storepb.Mutation {
 	return &storepb.Mutation{User: user, Op: &storepb.Mutation_Accept{Accept: &storepb.Accept{
 		Peer: peer, Device: device, Sender: &storepb.Sender{Accepted: n}, Results: &storepb.Results{Orders: []uint64{n}},
@@ -62,7 +62,7 @@ func TestCoalesce(t *testing.T) {
 			t.Errorf("%s: %d bytes saved", name, saved)
 		}
 	}
-	// No encoder of ours puts the user last; to write it in front would be to write over the entry.
+	// Our encoder never puts the user last. Moving it to the front would overwrite the entry.
 	first.User = ""
 	backwards := append(partOf(batchOf(t, first), batchMutations), mutationUser<<3|wireBytes, 3, 'b', 'o', 'b')
 	both := slices.Concat(appendHead(nil, batchMutations, len(backwards)), backwards, batchOf(t, anAccept("bob", "alice", 1, 2, 100)))
@@ -71,7 +71,8 @@ func TestCoalesce(t *testing.T) {
 	}
 }
 
-// Whatever two mutations are, the batch writes the same rows, and ends with the second as it was.
+// For any two mutations, the coalesced batch writes the same rows and ends with the second mutation
+// unchanged.
 func TestCoalescedWritesTheSameRows(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		draw := func() *storepb.Mutation {

@@ -9,8 +9,8 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// decodedExpand is the plain way to do what Expand does: it decodes a mutation
-// into its messages, and encodes those that become rows. Tests hold Expand to it.
+// decodedExpand is the reference implementation of Expand: it decodes a mutation into its messages,
+// and encodes those that become rows.
 func decodedExpand(space Space, m *storepb.Mutation, w Writer) error {
 	x := decoded{space: space, user: m.GetUser(), w: w}
 	x.checkID(x.user)

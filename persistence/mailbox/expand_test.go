@@ -21,7 +21,7 @@ func (r rows) Delete(k []byte)    { delete(r, string(k)) }
 
 var testSpace = Space{Shard: 3, Version: 9}
 
-// expand through the encoding, as a log does.
+// expand encodes the mutations and expands them, as the log does.
 func expand(tb interface{ Fatalf(string, ...any) }, r rows, muts []*storepb.Mutation) {
 	for _, m := range muts {
 		b, err := proto.Marshal(m)
@@ -100,9 +100,8 @@ func history(t *rapid.T) []*storepb.Mutation {
 	return muts
 }
 
-// A replay starts at a checkpoint, over rows of which some are ahead of it: of
-// all later mutations any may have reached the disk in part. It must end in
-// the same rows.
+// A replay starts at a checkpoint, over rows that may be ahead of it, because any later mutation
+// may have partly reached the disk. It must end with the same rows.
 func TestExpandReplay(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		muts := history(t)

@@ -10,7 +10,7 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// written is what a mutation wrote, in order.
+// written records what a mutation wrote, in order.
 type written struct {
 	keys [][]byte
 	log  bytes.Buffer
@@ -81,7 +81,7 @@ func FuzzExpand(f *testing.F) {
 	})
 }
 
-// FuzzPeer: peers come apart as they were put together, whatever they are.
+// FuzzPeer: any peer that is encoded into a key decodes to the same peer.
 func FuzzPeer(f *testing.F) {
 	f.Add("alice", "bob", uint32(1), byte(63))
 	f.Add("", "", uint32(0), byte(0))

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A key comes apart into what it was made of.
+// A key splits into the parts that it was built from.
 func TestKeyRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		space := Space{Shard: rapid.Uint32().Draw(t, "shard"), Version: rapid.Uint32().Draw(t, "version")}
@@ -27,7 +27,7 @@ func TestKeyRoundTrip(t *testing.T) {
 	})
 }
 
-// A peer's suffixes come apart, and no peer's rows stand among another's.
+// A peer's suffixes split back into their parts, and the rows of two peers never interleave.
 func TestPeerSuffixes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		id := rapid.StringMatching(`[a-c]{1,4}`)
@@ -45,8 +45,8 @@ func TestPeerSuffixes(t *testing.T) {
 	})
 }
 
-// One user's rows are never among another's, even where one id begins the
-// other, and entries sort by seq.
+// The rows of two users never interleave, even if one id is a prefix of the other, and entries sort
+// by seq.
 func TestKeyOrder(t *testing.T) {
 	s := Space{Shard: 7, Version: 1}
 	for _, other := range []string{"ann", "bo", "bobb", "bob\x00", ""} {

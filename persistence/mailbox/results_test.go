@@ -6,8 +6,8 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
-// However many sends were accepted, the rows hold the results of the whole window, each of
-// them where it was written, and none for two.
+// After any number of accepted sends, the rows hold the results of the whole window, each where it
+// was written, and no slot serves two sends.
 func TestResultRows(t *testing.T) {
 	type row struct {
 		first uint64

@@ -58,8 +58,8 @@ func scalar(t *rapid.T, f protoreflect.FieldDescriptor) protoreflect.Value {
 	}
 }
 
-// Whatever a mutation holds, its rows are those that decoding it and encoding
-// its messages one by one would write; and what is refused is so on both ways.
+// For any mutation, Expand writes the same rows as decoding it and encoding its messages one by
+// one, and both ways refuse the same input.
 func TestExpandIsDecodeAndEncode(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := &storepb.Mutation{}
@@ -84,14 +84,14 @@ func TestExpandIsDecodeAndEncode(t *testing.T) {
 	})
 }
 
-// written rows, with what became of each.
+// outcome maps each written row to its result.
 type outcome map[string]string
 
 func (o outcome) Put(k, v []byte)    { o[string(k)] = "put " + string(normal(k, v)) }
 func (o outcome) PutNew(k, v []byte) { o[string(k)] = "new " + string(normal(k, v)) }
 func (o outcome) Delete(k []byte)    { o[string(k)] = "delete" }
 
-// normal is a value in the order and shortness that our encoder writes it in.
+// normal re-encodes a value in our encoder's field order and shortest form.
 func normal(key, value []byte) []byte {
 	_, _, kind, _, _ := Split(key)
 	var m proto.Message
@@ -126,8 +126,8 @@ func normal(key, value []byte) []byte {
 	return b
 }
 
-// compareRows expands data in both ways. Expand may refuse more, but not what
-// our encoder makes of it.
+// compareRows expands data in both ways. Expand may refuse more inputs, but never our encoder's
+// output.
 func compareRows(t interface{ Fatalf(string, ...any) }, data []byte) {
 	var m storepb.Mutation
 	bad := proto.Unmarshal(data, &m)
@@ -145,7 +145,7 @@ func compareRows(t interface{ Fatalf(string, ...any) }, data []byte) {
 	canonical, _ := known.MarshalVTStrict()
 	switch {
 	case err == nil && bad != nil:
-		t.Fatalf("%x is taken; decoded it is %v: %v", data, &m, bad)
+		t.Fatalf("%x is accepted; decoded it is %v: %v", data, &m, bad)
 	case err != nil && bad == nil && bytes.Equal(canonical, data) && tolerated(&m):
 		t.Fatalf("%x of %v is refused: %v", data, &m, err)
 	case err == nil && !maps.Equal(got, want):
@@ -153,7 +153,7 @@ func compareRows(t interface{ Fatalf(string, ...any) }, data []byte) {
 	}
 }
 
-// tolerated says whether a mutation is within what only the encoded way bounds.
+// tolerated reports whether a mutation is within the limits that only Expand enforces.
 func tolerated(m *storepb.Mutation) bool {
 	peers := []string{m.GetAppend().GetEntry().GetReceipt().GetPeer(), m.GetAppend().GetEntry().GetReceipt().GetBy(),
 		m.GetAccept().GetEntry().GetReceipt().GetPeer(), m.GetAccept().GetEntry().GetReceipt().GetBy(),
@@ -163,8 +163,8 @@ func tolerated(m *storepb.Mutation) bool {
 		len(m.GetRow().GetKey()) <= maxRowKey
 }
 
-// What decoding would take and our encoder never writes is refused: where a
-// field stands twice, a key could be of one and the value of both.
+// Input that a protobuf decoder accepts but our encoder never writes is refused. With a repeated
+// field, the key could come from one occurrence and the value from both.
 func TestReadRefuses(t *testing.T) {
 	encode := func(m interface{ MarshalVTStrict() ([]byte, error) }) []byte {
 		b, err := m.MarshalVTStrict()
@@ -183,7 +183,7 @@ func TestReadRefuses(t *testing.T) {
 	cursor := encode(&storepb.Cursor{Device: 1, Seq: 5})
 	for name, c := range map[string]struct {
 		data []byte
-		want string // "" where it is taken
+		want string // "" if it is accepted
 	}{
 		"good":                        {field(mutationInboxMark, mark), ""},
 		"nothing":                     {nil, "no kind"},
@@ -228,7 +228,7 @@ func TestReadRefuses(t *testing.T) {
 		}
 	}
 	if _, err := ReadBatch(append(number(batchTerm, 3), number(batchTerm, 3)...)); err == nil {
-		t.Error("a batch with two terms is taken")
+		t.Error("a batch with two terms is accepted")
 	}
 }
 

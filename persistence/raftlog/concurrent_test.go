@@ -12,8 +12,8 @@ import (
 	"github.com/rookery-im/rookery/persistence/raftlog"
 )
 
-// One goroutine appends, one syncs, one saves checkpoints, one reads, as a node
-// with a slow disk does. It is for the race detector; and the end is right.
+// Four goroutines append, sync, save checkpoints and read, as on a node with a slow disk. The test
+// is mainly for the race detector, and also checks the final state.
 func TestConcurrentUse(t *testing.T) {
 	const rounds, groups = 400, 4
 	cfg := raftlog.Config{Dir: t.TempDir(), SegmentBytes: 16 << 10, TailBytes: 4 << 10, GroupTailBytes: 1 << 10}
@@ -98,7 +98,7 @@ func BenchmarkRound(b *testing.B) {
 	}
 }
 
-// BenchmarkAppend leaves the sync out: what a round costs of processor.
+// BenchmarkAppend leaves out the sync, to measure the CPU cost of a round.
 func BenchmarkAppend(b *testing.B) {
 	noSync := func(*raftlog.Log) error { return nil }
 	for _, batch := range []int{1, 16, 128} {

@@ -84,7 +84,7 @@ func (m model) after(e event) model {
 	return m
 }
 
-// differs says how the log differs from the model, "" if not at all.
+// differs describes how the log differs from the model, or returns "".
 func (m *model) differs(l *raftlog.Log) string {
 	for id := uint32(1); id <= crashGroups; id++ {
 		if d := m[id].differs(id, l); d != "" {
@@ -164,7 +164,7 @@ type crashRun struct {
 	log    *raftlog.Log
 	models []model // after each event; 0 is the beginning
 	synced int     // models[synced] is durable
-	fuse   int     // disk operations until something happens, 0: none
+	failIn int     // disk operations until the injected failure, 0: none
 }
 
 var (
@@ -205,14 +205,14 @@ func (r *crashRun) step() {
 	case n < 85:
 		r.save()
 	case n < 90:
-		r.burn(errFuse, 12)
+		r.failAfter(errFuse, 12)
 	case n < 92:
-		r.burn(errDisk, 12)
+		r.failAfter(errDisk, 12)
 	case n < 96:
 		r.crash()
 	case n < 98:
 		r.close()
-	case r.fuse > 0: // reading would break the log
+	case r.failIn > 0: // reading would break the log
 	default:
 		m := r.models[len(r.models)-1]
 		if d := m.differs(r.log); d != "" {
@@ -221,18 +221,18 @@ func (r *crashRun) step() {
 	}
 }
 
-// burn makes the disk fail after some operations, whatever they are.
-func (r *crashRun) burn(err error, most int) {
-	r.fuse = 1 + r.random.IntN(most)
+// failAfter makes the disk fail after some operations, whatever they are.
+func (r *crashRun) failAfter(err error, most int) {
+	r.failIn = 1 + r.random.IntN(most)
 	r.disk.SetFault(func(op faultdisk.Op, _ string) error {
-		if r.fuse--; r.fuse > 0 || err == errDisk && op != faultdisk.Write && op != faultdisk.Sync {
-			r.fuse = max(r.fuse, 1)
+		if r.failIn--; r.failIn > 0 || err == errDisk && op != faultdisk.Write && op != faultdisk.Sync {
+			r.failIn = max(r.failIn, 1)
 			return nil
 		}
 		if err == errFuse {
-			r.fuse = 1 // nothing works any more
+			r.failIn = 1 // nothing works any more
 		} else {
-			r.fuse = 1 << 30
+			r.failIn = 1 << 30
 		}
 		return err
 	})
@@ -240,7 +240,7 @@ func (r *crashRun) burn(err error, most int) {
 
 func (r *crashRun) unburn() {
 	r.disk.SetFault(nil)
-	r.fuse = 0
+	r.failIn = 0
 }
 
 func (r *crashRun) update(m *model) *raftlog.Update {
@@ -279,7 +279,7 @@ func (r *crashRun) append() {
 		models = append(models, m)
 		updates = append(updates, *u)
 	}
-	// What failed may be on the disk all the same.
+	// A failed append may still have reached the disk.
 	err := r.log.Append(updates)
 	r.models = models
 	r.check(err)
@@ -347,8 +347,8 @@ func (r *crashRun) checkpoint(id uint32, g *modelGroup) raftlog.Checkpoint {
 	return c
 }
 
-// check crashes after an error, or has the log repaired where only the disk
-// failed, having seen that it stays broken.
+// check handles an error with a crash. If only the disk failed, it may instead verify that the log
+// stays broken and then repair it.
 func (r *crashRun) check(err error) {
 	if err == nil {
 		return
@@ -368,10 +368,10 @@ func (r *crashRun) check(err error) {
 	r.crash()
 }
 
-// repair goes on with the same log, on a disk that fails a few times more.
+// repair repairs the same log, on a disk that fails a few more times.
 func (r *crashRun) repair() {
 	for range r.random.IntN(3) {
-		r.burn(errDisk, 12)
+		r.failAfter(errDisk, 12)
 		err := r.log.Repair()
 		r.unburn()
 		if err == nil {
@@ -402,7 +402,7 @@ func (r *crashRun) crash() {
 func (r *crashRun) reopen() {
 	r.unburn()
 	for range r.random.IntN(3) {
-		r.burn(errFuse, 12)
+		r.failAfter(errFuse, 12)
 		l, err := raftlog.Open(r.config())
 		r.unburn()
 		if err == nil {
@@ -436,8 +436,8 @@ func (r *crashRun) found(l *raftlog.Log) {
 	r.Fatalf("lost: not even what was synced is there: %s", d)
 }
 
-// A process that crashes again and again while it opens the log, and clears a
-// torn tail, finds the same each time.
+// A process that crashes repeatedly while it opens the log and clears a torn tail finds the same
+// content each time.
 func TestCrashesWhileOpening(t *testing.T) {
 	for seed := range scale[uint64](50, 300) {
 		r := &crashRun{T: t, random: rand.New(rand.NewPCG(seed, 1)), disk: faultdisk.New(seed), models: make([]model, 1)}
@@ -451,7 +451,7 @@ func TestCrashesWhileOpening(t *testing.T) {
 		must(t, r.log.Append([]raftlog.Update{{Group: 9, Entries: []*raftpb.Entry{entry(1, 1, string(make([]byte, size)))}}}))
 		r.disk.PowerCut(faultdisk.Some)
 		for range 10 {
-			r.burn(errFuse, 30)
+			r.failAfter(errFuse, 30)
 			l, err := raftlog.Open(r.config())
 			for i := 0; err == nil && i < 5; i++ {
 				if err = l.Append([]raftlog.Update{{Group: 9, HardState: hardState(1, 1, 0)}}); err == nil {
@@ -472,8 +472,8 @@ func TestCrashesWhileOpening(t *testing.T) {
 	}
 }
 
-// The newest segment is empty after a crash; the one before it says what the
-// groups' hard states are and stays.
+// After a crash the newest segment is empty. The previous one holds the groups' hard states, and is
+// kept.
 func TestEmptySegmentHoldsNoState(t *testing.T) {
 	d := faultdisk.New(1)
 	l := mustOpen(t, small(d))

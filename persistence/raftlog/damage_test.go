@@ -45,7 +45,7 @@ func agedLog(t testing.TB, d *faultdisk.Disk) (*raftlog.Log, model) {
 	return l, filled(t, l, m)
 }
 
-// aged is a log with no segment that was not one before.
+// aged returns a log whose segments are all reused files.
 func aged(t testing.TB, d *faultdisk.Disk) (*raftlog.Log, model) {
 	l := mustOpen(t, small(d))
 	var m model
@@ -74,8 +74,8 @@ func filled(t testing.TB, l *raftlog.Log, m model) model {
 	return m
 }
 
-// exactOrDamaged opens the log and asserts that it is refused as damaged, or
-// that nothing is missing and nothing came to it.
+// exactOrDamaged opens the log and checks that it is refused as damaged, or has nothing missing and
+// nothing extra.
 func exactOrDamaged(d *faultdisk.Disk, m *model) error {
 	l, err := raftlog.Open(small(d))
 	if err != nil {
@@ -162,9 +162,9 @@ func TestTruncatedFiles(t *testing.T) {
 	})
 }
 
-// Sectors, or runs of them, that turn to zeros or to noise in the synced part.
-// After a power cut that took the last mark with it, a synced end that turns to
-// zeros looks like one that never arrived: nothing can be promised then.
+// Sectors in the synced part turn to zeros or noise, singly or in runs. If a power cut also lost
+// the last mark, a zeroed synced end looks like one that was never written, so that case has no
+// guarantee.
 func TestLostSectors(t *testing.T) {
 	eachLog(t, func(t *testing.T, begin func(testing.TB, *faultdisk.Disk) (*raftlog.Log, model)) {
 		for _, name := range []string{"closed", "killed"} {
@@ -190,9 +190,8 @@ func TestLostSectors(t *testing.T) {
 	})
 }
 
-// Alice's entry is synced, Bob's and Carol's are written after it, and the
-// power goes: of Bob's nothing is left, Carol's arrived. Nobody was promised
-// either, so the log ends with Alice's.
+// Alice's entry is synced, Bob's and Carol's are written after it, and the power fails. Bob's entry
+// is lost and Carol's reaches the disk. Neither was acknowledged, so the log ends with Alice's.
 func TestTornTail(t *testing.T) {
 	d := faultdisk.New(1)
 	l := mustOpen(t, small(d))
@@ -244,8 +243,7 @@ func unwritten(d *faultdisk.Disk, file string, from, to int) {
 	}
 }
 
-// The marks are lost, as a power cut may lose them, but the third record says
-// that the second one was synced.
+// The marks are lost, as in a power cut, but the third record proves that the second was synced.
 func TestLaterRecordProvesDamage(t *testing.T) {
 	d := faultdisk.New(1)
 	l := mustOpen(t, small(d))
@@ -271,7 +269,7 @@ func TestLaterRecordProvesDamage(t *testing.T) {
 	}
 }
 
-// What a newer program wrote is not damage to be cut off.
+// Records in a newer format are not damage, and must not be truncated.
 func TestNewerFormat(t *testing.T) {
 	d := faultdisk.New(1)
 	must(t, mustOpen(t, small(d)).Close())
@@ -309,8 +307,8 @@ func TestDiskFull(t *testing.T) {
 	wantEntries(t, l.RaftGroup(1), entries(1, 1, i-1, 1))
 }
 
-// After a failed sync the kernel may hold as clean what the disk does not
-// have: the next sync would succeed over it.
+// After a failed sync the kernel may mark unwritten pages as clean, so the next sync would succeed
+// without them.
 func TestSyncFails(t *testing.T) {
 	d := faultdisk.New(1)
 	l := mustOpen(t, small(d))
@@ -332,8 +330,8 @@ func TestSyncFails(t *testing.T) {
 			t.Errorf("after %v: %v", err, again)
 		}
 	}
-	// The process starts again on the same machine and finds the page cache:
-	// what Open shows is durable all the same.
+	// The process restarts on the same machine and reads from the page cache. What Open returns
+	// must still be durable.
 	d.Kill()
 	l = mustOpen(t, small(d))
 	last, _ := l.RaftGroup(1).LastIndex()

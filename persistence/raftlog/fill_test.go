@@ -10,7 +10,7 @@ import (
 // tally is a file that counts.
 type tally struct {
 	File
-	written, synced, most int64 // the last: that one sync had to write
+	written, synced, most int64 // most is the largest amount that one sync had to write
 }
 
 func (f *tally) WriteAt(p []byte, _ int64) (int, error) {

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// A frame checks in its place, segment and log, and nowhere else.
+// A frame's checksum is valid only at its own position, segment and log.
 func TestFramePlace(t *testing.T) {
 	f := frames{log: 7}
 	at := position{3, 512}
@@ -48,8 +48,8 @@ func seedBodies(f *testing.F) {
 	f.Add(appendSeal(nil, 1<<31))
 }
 
-// Whatever a body holds, reading it does not fail but by saying so, and what
-// was read, written again, reads the same.
+// Reading any body either succeeds or returns an error, and a body that was read survives a round
+// trip.
 func FuzzBody(f *testing.F) {
 	seedBodies(f)
 	f.Fuzz(func(t *testing.T, body []byte) {
@@ -95,7 +95,7 @@ func FuzzBody(f *testing.F) {
 	})
 }
 
-// A frame that lacks what stood in any one sector is torn, wherever in the segment.
+// A frame that lacks any one of its sectors is torn, at any position in the segment.
 func TestTornInEverySector(t *testing.T) {
 	f, seg := frames{log: 7}, make([]byte, 300*payload)
 	for n := 1; n < 297; n++ {
@@ -109,11 +109,11 @@ func TestTornInEverySector(t *testing.T) {
 		clear(seg)
 		copy(seg[at:], frame)
 		if f.torn(seg, at, 1) {
-			t.Errorf("sector %d: whole, and called torn", n)
+			t.Errorf("sector %d: the frame is complete, but is reported as torn", n)
 		}
 		clear(seg[n*payload : (n+1)*payload])
 		if !f.torn(seg, at, 1) {
-			t.Errorf("sector %d is missing, and the frame not called torn", n)
+			t.Errorf("sector %d is missing, but the frame is not reported as torn", n)
 		}
 	}
 }

@@ -236,7 +236,7 @@ func TestSegmentsDropped(t *testing.T) {
 	}
 }
 
-// Memory holds only so much; what it does not is read from the segments.
+// The in-memory tail is bounded, and older entries are read from the segments.
 func TestTailBounded(t *testing.T) {
 	cfg := raftlog.Config{Dir: t.TempDir(), SegmentBytes: 16 << 10, TailBytes: 8 << 10, GroupTailBytes: 4 << 10}
 	l := mustOpen(t, cfg)
@@ -307,7 +307,7 @@ func TestLargeUpdate(t *testing.T) {
 	wantEntries(t, l.RaftGroup(1), want)
 }
 
-// A directory that a log was in is not begun again.
+// A directory that once held a log does not get a new, empty one.
 func TestMissingLog(t *testing.T) {
 	dir := t.TempDir()
 	if _, err := raftlog.Open(raftlog.Config{Dir: dir, Missing: raftlog.Refuse}); !errors.Is(err, raftlog.ErrLost) {
@@ -344,7 +344,7 @@ func TestClosed(t *testing.T) {
 	}
 }
 
-// A round costs no memory but what holds its entries.
+// A round allocates only the memory for its entries.
 func TestAppendAllocates(t *testing.T) {
 	l := mustOpen(t, raftlog.Config{Dir: t.TempDir(), SegmentBytes: 1 << 20, GroupTailBytes: 16 << 10})
 	defer l.Close()

@@ -9,8 +9,8 @@ import (
 	"github.com/rookery-im/rookery/persistence/raftlog/faultdisk"
 )
 
-// grown is a log that was killed with something written and not yet synced,
-// and what it may be found to hold: from what was synced to all of it.
+// grown returns a log that was killed with unsynced writes, and the states that it may recover to:
+// from the synced part to everything.
 func grown(t testing.TB) (*faultdisk.Disk, []model) {
 	disk := faultdisk.New(1)
 	l, m := smallLog(t, disk)
@@ -30,8 +30,8 @@ func grown(t testing.TB) (*faultdisk.Disk, []model) {
 	return disk, may
 }
 
-// damage does to a file what the script says: each step is an operation, two
-// places and a length, of bytes, or of sectors where the operation is odd.
+// damage changes a file as the script directs. Each step is an operation, two positions and a
+// length. They count bytes, or sectors if the operation is odd.
 func damage(b []byte, script []byte) []byte {
 	const step = 8
 	for ; len(script) >= step && len(b) > 0; script = script[step:] {
@@ -64,9 +64,8 @@ func damage(b []byte, script []byte) []byte {
 	return b
 }
 
-// FuzzRecover: whatever is done to one file of a log that was killed, opening
-// it finds what was synced and no more than was written, or says that it is
-// damaged. It never finds less, or something else.
+// FuzzRecover: after any damage to one file of a killed log, Open reports damage, or finds
+// everything that was synced and nothing that was not written.
 func FuzzRecover(f *testing.F) {
 	disk, may := grown(f)
 	names := disk.Names()

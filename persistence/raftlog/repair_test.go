@@ -11,9 +11,9 @@ import (
 	"github.com/rookery-im/rookery/persistence/raftlog/faultdisk"
 )
 
-// A disk without room breaks the log where a segment is full. While there is
-// none Repair fails; once there is, the log goes on with all that was synced.
-func TestFullDiskIsOutlived(t *testing.T) {
+// A full disk breaks the log when a segment fills up. Repair fails until there is space, and the
+// log then continues with everything that was synced.
+func TestRepairAfterFullDisk(t *testing.T) {
 	d := faultdisk.New(1)
 	l := mustOpen(t, small(d))
 	d.SetCapacity(16 << 10) // LOG and one segment
@@ -35,7 +35,7 @@ func TestFullDiskIsOutlived(t *testing.T) {
 			t.Fatalf("repaired on a full disk: %v", err)
 		}
 		if err := l.Append(nil); !errors.Is(err, syscall.ENOSPC) {
-			t.Fatalf("a log that is not repaired says %v", err)
+			t.Fatalf("an unrepaired log returns %v", err)
 		}
 	}
 	d.SetCapacity(0)
@@ -53,8 +53,8 @@ func TestFullDiskIsOutlived(t *testing.T) {
 	must(t, l.Close())
 }
 
-// A disk that is full while the next segment is made, and not any more when it is
-// needed, breaks nothing.
+// If the disk is full while the next segment is prepared, but no longer when it is needed, nothing
+// breaks.
 func TestDiskIsFullForAMoment(t *testing.T) {
 	d := faultdisk.New(1)
 	l := mustOpen(t, small(d))

@@ -13,9 +13,8 @@ import (
 	"github.com/rookery-im/rookery/persistence/raftlog/faultdisk"
 )
 
-// A follower that was away for a while is served from before the checkpoint, as
-// far back as the bound goes, also after a restart; with nobody elsewhere nothing
-// is kept.
+// A follower that was offline for a while is served entries from before the checkpoint, up to the
+// retention limit, also after a restart. A group with no other replica retains nothing.
 func TestEntriesAreRetained(t *testing.T) {
 	const segment, retained = 16 << 10, 64 << 10
 	for _, c := range []struct {
@@ -124,8 +123,7 @@ func retainedCannotBeRead(t *testing.T, more int) {
 	must(t, mustOpen(t, cfg).Close())
 }
 
-// A replica that was removed leaves nothing but the data of its tombstone; the
-// next one of the group begins without its votes.
+// A removed replica leaves only its tombstone. The group's next replica starts without its votes.
 func TestGroupIsReset(t *testing.T) {
 	cfg := raftlog.Config{Dir: t.TempDir(), SegmentBytes: 64 << 10}
 	l := mustOpen(t, cfg)
@@ -156,7 +154,7 @@ func TestGroupIsReset(t *testing.T) {
 	must(t, l.Close())
 }
 
-// afterSync is a disk on which something happens behind a file's sync.
+// afterSync is a disk that runs a hook after a file's sync.
 type afterSync struct {
 	raftlog.Disk
 	then func()
@@ -186,8 +184,8 @@ func (f *syncedFile) Sync() error {
 	return err
 }
 
-// Entries that others replace while a checkpoint is synced are needed until those are
-// durable as well: a power cut would leave neither.
+// Entries that are replaced while a checkpoint is being synced must be kept until their
+// replacements are durable. Otherwise a power cut would lose both.
 func TestReplacedEntriesAreKept(t *testing.T) {
 	fault := faultdisk.New(1)
 	d := &afterSync{Disk: fault}

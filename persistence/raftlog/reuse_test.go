@@ -39,11 +39,11 @@ func TestSegmentsAreUsedAgain(t *testing.T) {
 		t.Error(diff)
 	}
 	if slices.ContainsFunc(d.Names(), func(name string) bool { return strings.HasSuffix(name, ".old") }) {
-		t.Errorf("files %q: what another process kept is not to be trusted", d.Names())
+		t.Errorf("files %q: spare files from another process must not be trusted", d.Names())
 	}
 }
 
-// Files that wait to be used again give way where the disk is full, and the log goes on without them.
+// Spare files are deleted when the disk is full, and the log continues without them.
 func TestShed(t *testing.T) {
 	d := faultdisk.New(1)
 	l, m := aged(t, d)

@@ -41,7 +41,7 @@ func benchStoreIn(b *testing.B, dir string) *Store {
 
 const benchUsers = 2000
 
-// resting fills the overlay with what nobody has fetched yet.
+// resting fills the overlay with unfetched messages.
 func resting(s *Store, rows int) {
 	for i := range rows {
 		s.PutNew(benchKey(i%benchUsers, 'e', uint64(i/benchUsers)), make([]byte, 150))
@@ -130,7 +130,8 @@ func BenchmarkScan(b *testing.B) {
 	}
 }
 
-// The few rows of one of 200,000 users, as when it wakes: they have long left Badger's memory for its tables.
+// Scans the few rows of one of 200,000 users, as an activation does. The rows are in Badger's
+// tables, no longer in its memory.
 func BenchmarkColdScan(b *testing.B) {
 	const users, rows = 200_000, 4
 	dir := b.TempDir()
@@ -190,9 +191,9 @@ func BenchmarkCheckpoint(b *testing.B) {
 	}
 }
 
-// One message between two of many mailboxes that have long been at it: 64
-// results of the sender's device, and a few rows that are overwritten each
-// time; an entry that comes and goes; a step in the shard's outbox.
+// One message between two of many long-used mailboxes. It writes the sender device's 64 results, a
+// few rows that every message overwrites, an entry that is soon deleted, and a step in the shard's
+// outbox.
 func BenchmarkMailboxes(b *testing.B) {
 	s := benchStore(b)
 	s.Put(benchKey(0, 'x', 0), nil)

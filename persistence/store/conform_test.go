@@ -45,7 +45,7 @@ func openSubject(t storetest.Cleaner, dir string) storetest.Subject {
 	}
 	s := &subject{Store: st, t: t}
 	t.Cleanup(func() {
-		_ = st.Close() // a second Close of a crashed one says nothing new
+		_ = st.Close() // closing a crashed store again reports nothing new
 		os.RemoveAll(dir)
 	})
 	return storetest.Subject{Rows: s, Life: s}
@@ -92,9 +92,9 @@ func (s *subject) Crash() storetest.Subject {
 	return openSubject(s.t, dir)
 }
 
-// snapshot copies the files as a kill -9 would leave them. Whatever Badger does
-// by itself to other files than its logs it writes into its manifest, so the
-// copy is of one moment when that and the names are the same after it.
+// snapshot copies the files as a kill -9 would leave them. Badger records its background changes to
+// files other than its logs in the manifest, so the copy is consistent if the manifest and the file
+// names are unchanged afterwards.
 func snapshot(from, to string) error {
 	for {
 		before, err := copyFiles(from, to)

@@ -31,10 +31,10 @@ func filled(t *testing.T, dir string) map[string]string {
 		}
 		frozen(t, s)
 	}
-	// Badger makes its tables when it likes.
+	// Badger writes its tables in the background.
 	for len(s.db.Tables()) == 0 {
 		if t.Context().Err() != nil {
-			t.Fatal("no table came")
+			t.Fatal("no table was written")
 		}
 		runtime.Gosched()
 	}
@@ -44,8 +44,8 @@ func filled(t *testing.T, dir string) map[string]string {
 	return rows
 }
 
-// reopen is a copy of the files with marks of its own: they name files by what
-// a copy does not keep.
+// reopen copies the files and gives the copy its own marks, because marks identify files by
+// attributes that a copy does not keep.
 func reopen(t *testing.T, from string) string {
 	t.Helper()
 	dir := fastDir(t)
@@ -58,8 +58,7 @@ func reopen(t *testing.T, from string) string {
 	return dir
 }
 
-// settled is the order of a folder that nobody has open: no table is made of what
-// is there.
+// settled returns the logOrder of a closed database, where no log is being flushed to a table.
 func settled(dir string) *logOrder {
 	o := &logOrder{known: true, first: -1 << 30, manifest: 1 << 40}
 	o.inode, _, _ = identify(filepath.Join(dir, manifestName))
@@ -82,8 +81,8 @@ func readAll(t *testing.T, dir string) (map[string]string, error) {
 	return rows, err
 }
 
-// One flipped bit, anywhere: what was checkpointed is read as it was written, or
-// there is an error. By itself Badger drops rows and says nothing.
+// After one flipped bit anywhere, checkpointed rows are read back unchanged or there is an error.
+// Badger alone would drop rows silently.
 func TestFlippedBitIsNeverSilent(t *testing.T) {
 	if _, _, ok := identify("."); !ok {
 		t.Skip("files cannot be told apart here")
@@ -123,7 +122,7 @@ func TestFlippedBitIsNeverSilent(t *testing.T) {
 	}
 }
 
-// flip changes a bit of a file with that suffix, within what is used of it.
+// flip flips a bit in the used part of a file with that suffix.
 func flip(t *testing.T, rng *rand.Rand, dir, suffix string) string {
 	t.Helper()
 	paths, err := filepath.Glob(filepath.Join(dir, "*"+suffix))
@@ -199,14 +198,14 @@ func TestCopiesAndFlushesAreNoDamage(t *testing.T) {
 	if err := snapshot(marked, dir); err != nil {
 		t.Fatal(err)
 	}
-	for range 3 { // each start and end makes tables of logs
+	for range 3 { // each start and stop flushes logs to tables
 		if got, err := readAll(t, dir); err != nil || !maps.Equal(got, rows) {
 			t.Fatalf("%d rows of %d, %v", len(got), len(rows), err)
 		}
 	}
 }
 
-// What is after the marks was not synced: a torn end of a log is no damage.
+// Data after the marks was not synced, so a torn end of a log is not damage.
 func TestTornTailIsNoDamage(t *testing.T) {
 	base := fastDir(t)
 	rows := filled(t, base)
@@ -258,8 +257,8 @@ func TestMissingTableIsDamage(t *testing.T) {
 	}
 }
 
-// A table that goes bad while it is in use is found by maintenance, before a
-// compaction drops its rows for good.
+// Maintenance finds a table that is corrupted while in use, before a compaction drops its rows
+// permanently.
 func TestMaintainFindsDamage(t *testing.T) {
 	dir := fastDir(t)
 	filled(t, dir)
@@ -289,7 +288,7 @@ func TestMaintainFlattens(t *testing.T) {
 	}
 	frozen(t, s)
 	var all Maintenance
-	// Badger makes its tables when it likes, and may flatten them itself.
+	// Badger writes its tables in the background, and may flatten them itself.
 	for try := 0; !all.Flattened && try < 100; try++ {
 		for i := range 400 {
 			s.Put(key("y%03d", i), make([]byte, 3000))

@@ -79,8 +79,8 @@ func TestExcerptEqualsScan(t *testing.T) {
 	}
 }
 
-// The loop must learn of each finished read, and must be told when the queue is
-// full, so that it never blocks on the workers.
+// The loop must learn of each finished read and of a full queue, so that it never blocks on the
+// workers.
 func TestReaders(t *testing.T) {
 	s := open(t, small(fastDir(t)))
 	s.Put(key("u/a"), []byte("1"))
@@ -96,7 +96,7 @@ func TestReaders(t *testing.T) {
 		}, func() { results = append(results, value) })
 	}
 	if taken := []bool{read(), read(), read()}; !slices.Equal(taken, []bool{true, true, false}) {
-		t.Errorf("with a limit of 2, reads were taken: %v", taken)
+		t.Errorf("with a limit of 2, reads accepted: %v", taken)
 	}
 	if r.Finish(); len(results) > 0 {
 		t.Error("done ran before the work")
@@ -107,6 +107,6 @@ func TestReaders(t *testing.T) {
 		r.Finish()
 	}
 	if !slices.Equal(results, []string{"1", "1"}) || !read() {
-		t.Errorf("results %q, or no further read is taken", results)
+		t.Errorf("results %q, or no further read is accepted", results)
 	}
 }

@@ -16,9 +16,8 @@ type held struct {
 	state state
 }
 
-// An overlay in buckets must be in the same order as a sorted map, wherever a
-// scan begins, must hold what was put last, and must know its size: in one leaf
-// as in many.
+// With one leaf or many, an overlay iterates like a sorted map from any starting key, holds the
+// last value put, and knows its size.
 func TestOverlayIsAnOrderedMap(t *testing.T) {
 	splits := map[string]func([]byte) int{
 		"one bucket": func([]byte) int { return 0 },
@@ -56,8 +55,8 @@ func TestOverlayIsAnOrderedMap(t *testing.T) {
 	}
 }
 
-// change the overlay and the model; what stands for a state, and above them for
-// a delete, first one of a row that is nowhere below.
+// change applies one change to the overlay and the model. what is a row state, or a higher value
+// for a delete; the first such value deletes a row that is in no lower layer.
 func change(o *overlay, model map[string]held, key, value string, what state) {
 	old, ok := model[key]
 	if what <= fresh {
@@ -114,7 +113,7 @@ func compareOverlay(r *rapid.T, o *overlay, model map[string]held, prefix, from 
 	}
 }
 
-// What becomes of a row when a failed generation goes back below the live one.
+// The state of a row after a failed generation is merged back below the live one.
 func TestLay(t *testing.T) {
 	const absent = state(9)
 	for _, c := range []struct{ below, above, want state }{
@@ -155,7 +154,7 @@ func TestLay(t *testing.T) {
 	}
 }
 
-// checkLeaf holds a leaf to its invariants, and to not keeping much more than its rows need.
+// checkLeaf checks a leaf's invariants, and that it holds little more memory than its rows need.
 func checkLeaf(r *rapid.T, l *leaf) {
 	used, all := 0, 0
 	for i, s := range l.slots {
@@ -192,7 +191,7 @@ func TestLeafOfEqualTags(t *testing.T) {
 	}
 }
 
-// In whichever order keys come, and somebody may choose it, leaves are half full.
+// Leaves are at least half full for any order of keys, even an adversarial one.
 func TestLeavesFill(t *testing.T) {
 	const rows = 5000
 	for name, key := range map[string]func(i int) int{
@@ -209,7 +208,7 @@ func TestLeavesFill(t *testing.T) {
 	}
 }
 
-// Entries that come and go take each other's place.
+// Short-lived entries reuse each other's space.
 func TestPassingRowsAllocateNothing(t *testing.T) {
 	o := newOverlay(func([]byte) int { return 0 })
 	key, old, other, value := []byte("e0"), []byte("e0"), []byte("m"), make([]byte, 200)

@@ -28,7 +28,7 @@ func TestPauses(t *testing.T) {
 		f.Expedite()
 		f.Expedite()
 		if d := took(t.Context()); d != 0 {
-			t.Errorf("paused for %v in a hurry", d)
+			t.Errorf("paused for %v though expedited", d)
 		}
 	})
 }
@@ -99,6 +99,6 @@ func TestPacedCheckpointUsesSmallChunks(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) { chunks[i], syncs[i] = count(t, over) })
 	}
 	if chunks[1] < chunks[0]*pacedChunkDivisor/2 || syncs[1] > syncs[0] {
-		t.Errorf("in a hurry and at leisure: %d chunks, %d syncs", chunks, syncs)
+		t.Errorf("expedited and paced: %d chunks, %d syncs", chunks, syncs)
 	}
 }

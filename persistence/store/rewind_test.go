@@ -8,12 +8,12 @@ import (
 	"testing"
 )
 
-// Badger made tables of its logs and noted them, and the power was cut before
-// their names were durable: the logs are there, and so is every row. Without the
-// logs, or where the checkpoint's own tables are missing, it is damage.
-func TestTableThatAPowerCutTook(t *testing.T) {
+// Badger flushed its logs to tables and recorded them in the manifest, and the power failed before
+// the tables' names were durable. The logs still exist, so no row is lost. If the logs or the
+// checkpoint's own tables are missing too, that is damage.
+func TestTableLostInAPowerCut(t *testing.T) {
 	if _, _, ok := identify("."); !ok {
-		t.Skip("no marks without the time of a file's birth")
+		t.Skip("marks need the file creation time")
 	}
 	from := fastDir(t)
 	rows := filled(t, from)
@@ -33,7 +33,7 @@ func TestTableThatAPowerCutTook(t *testing.T) {
 			t.Fatal(err)
 		}
 		if len(before) >= len(manifest) {
-			t.Fatal("nothing was noted")
+			t.Fatal("the manifest recorded nothing")
 		}
 		if err := os.WriteFile(path, manifest, 0o600); err != nil { // the same file
 			t.Fatal(err)

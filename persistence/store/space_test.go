@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Badger dies by SIGBUS where it opens on a disk without room.
+// Badger dies with SIGBUS if it opens on a full disk.
 func TestOpenOnAFullDisk(t *testing.T) {
 	cfg := Config{
 		Dir: t.TempDir(), Logger: slog.New(slog.NewTextHandler(io.Discard, nil)), Metrics: NewMetrics(prometheus.NewRegistry()),

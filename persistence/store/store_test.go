@@ -12,8 +12,8 @@ import (
 	"testing"
 )
 
-// fastDir is in memory where the system has a folder for that: most tests here
-// sync a lot and are not about it.
+// fastDir returns a directory in memory if the system has one. Most tests here sync often but do
+// not test syncing.
 func fastDir(t testing.TB) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("/dev/shm", "store-")
@@ -93,7 +93,7 @@ func TestElision(t *testing.T) {
 	expect(s, 0, "from here on it is sure")
 }
 
-// The loop goes on while a checkpoint is written. Run it with -race.
+// The loop continues while a checkpoint is written. Run this with -race.
 func TestWriteBesideTheLoop(t *testing.T) {
 	s := open(t, small(fastDir(t)))
 	for round := range 5 {
@@ -146,7 +146,7 @@ func TestEveryFileIsSynced(t *testing.T) {
 		synced = append(synced, filepath.Base(path))
 		return syncFile(path)
 	}
-	// How long a full log stays is up to Badger. This one, of which it knows nothing, does.
+	// Badger decides how long a full log stays. It does not know this file, so the file stays.
 	full := filepath.Join(dir, "00000"+memSuffix)
 	if err := os.WriteFile(full, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -174,8 +174,7 @@ func TestEveryFileIsSynced(t *testing.T) {
 	}
 }
 
-// A log that goes while files are being synced was replaced by a table, which
-// has to be found.
+// A log that disappears during the sync was replaced by a table, which must be synced instead.
 func TestSyncFindsReplacements(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name string) {
@@ -238,8 +237,8 @@ func TestFailedSyncBreaksTheStore(t *testing.T) {
 	}
 }
 
-// A full disk kills Badger, so it must not get there; with room again nothing
-// has happened, and what was new is still known to be.
+// A full disk kills Badger, so the store must refuse the checkpoint first. Once there is space
+// nothing has changed, and new rows are still known to be new.
 func TestNoSpace(t *testing.T) {
 	s := open(t, small(fastDir(t)))
 	s.Put(key("x"), []byte("1"))

@@ -37,7 +37,7 @@ func TestNoViewBeforeACheckpoint(t *testing.T) {
 	f, _ := s.Freeze()
 	err := f.Write(context.Background())
 	if _, ok := s.View(); ok {
-		t.Error("a view before the log has heard of the checkpoint")
+		t.Error("a view before the log has recorded the checkpoint")
 	}
 	s.Thaw(f, err)
 	v, ok := s.View()
@@ -53,9 +53,9 @@ func TestNoViewBeforeACheckpoint(t *testing.T) {
 	}
 }
 
-// A view shows one checkpoint's rows, to the last tombstone, whatever later
-// checkpoints, failed ones, loads, erasures and compactions do to them.
-func TestViewStandsStill(t *testing.T) {
+// A view shows exactly one checkpoint's rows, including its deletes, despite later checkpoints,
+// failed ones, loads, erasures and compactions.
+func TestViewIsStable(t *testing.T) {
 	s := open(t, small(fastDir(t)))
 	random := rand.New(rand.NewPCG(1, 2))
 	type open struct {
@@ -149,7 +149,7 @@ func TestLoadAndErase(t *testing.T) {
 		t.Errorf("prefixes %s", p)
 	}
 	if err := s.Load().Write(context.Background(), []Row{{nil, nil}}); err == nil {
-		t.Error("a row without a key was taken")
+		t.Error("a row without a key was accepted")
 	}
 }
 
