@@ -145,7 +145,7 @@ func TestGroupLife(t *testing.T) {
 
 // A receipt by the group comes only when every other member has come that far.
 func TestGroupReceiptsAndTyping(t *testing.T) {
-	n, ctx := newNode(t), t.Context()
+	n, ctx := newNode(t, "--rate-requests", "10000/10000"), t.Context()
 	alice, bob, carol := open(t, n.person("alice")), open(t, n.person("bob")), open(t, n.person("carol"))
 	group := createGroup(t, alice, "bob", "carol")
 	to := client.InGroup(group)
@@ -162,7 +162,6 @@ func TestGroupReceiptsAndTyping(t *testing.T) {
 	eventually(t, "only bob has read", func() error {
 		r, err := alice.GroupReceipts(ctx, group, sent.Order)
 		if err == nil && !reflect.DeepEqual(r, client.GroupReceipts{Delivered: []string{"bob"}, Read: []string{"bob"}}) {
-			time.Sleep(100 * time.Millisecond) // stay below the rate limit
 			return fmt.Errorf("%+v", r)
 		}
 		return err

@@ -5,15 +5,13 @@ package e2e
 import (
 	"bufio"
 	"context"
+	"encoding/base64"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/rookery-im/rookery/client"
 )
 
 // buildReleasedEcho builds testdata/echo against the SDK in source, a copy of releasedCommit.
@@ -31,65 +29,91 @@ func buildReleasedEcho(t *testing.T, source string) string {
 	return program
 }
 
-// asker is a current SDK that talks to released clients.
+// asker talks to released clients by REST.
 type asker struct {
-	*client.Client
-	t   *testing.T
-	ctx context.Context
+	t     *testing.T
+	s     *server
+	token string
+	after string // the seq up to which it has read its mailbox
 }
 
-func newAsker(t *testing.T, s *server, user string) asker {
+func newAsker(t *testing.T, s *server, user string) *asker {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	t.Cleanup(cancel)
 	register(t, s, user, "correct horse")
-	c, err := client.Open(ctx, client.Config{URL: s.url(""), User: user, Password: "correct horse"})
-	a := asker{c, t, ctx}
-	a.check(err)
-	t.Cleanup(func() { a.check(c.Close()) })
-	return a
+	return &asker{t, s, linkDevice(t, s, user, "correct horse"), "0"}
 }
 
-func (a asker) check(err error) {
+// call makes a call that must succeed.
+func (a *asker) call(call, body string) map[string]any {
 	a.t.Helper()
-	if err != nil {
-		a.t.Fatal(err)
+	status, answer := a.s.rest(call, a.token, body)
+	if status >= 300 {
+		a.t.Fatalf("%s: %d %v", call, status, answer)
 	}
+	return answer
+}
+
+func (a *asker) createGroup(member string) string {
+	a.t.Helper()
+	return fmt.Sprint(a.call("POST /v1/groups", fmt.Sprintf(`{"name":"club","members":[%q]}`, member))["group"])
+}
+
+// send returns the message's order. kind is "user" or "group".
+func (a *asker) send(kind, peer, text string) any {
+	a.t.Helper()
+	payload := base64.StdEncoding.EncodeToString([]byte(text))
+	return a.call("POST /v1/messages", fmt.Sprintf(`{"id":%q,"to":{%q:%q},"payload":%q}`, newID(), kind, peer, payload))["order"]
 }
 
 // ask sends a text, and waits for echo's one answer and for the receipt that its ack causes.
-func (a asker) ask(to client.Conversation, text string) {
+func (a *asker) ask(kind, peer, text string) {
 	a.t.Helper()
-	sent, err := a.Send(a.ctx, client.Draft{To: to, Payload: []byte(text)})
-	a.check(err)
-	for answered, delivered := false, false; !answered || !delivered; {
-		e, err := a.Next(a.ctx)
-		if err != nil {
-			a.t.Fatalf("%q: answered %v, delivered %v: %v", text, answered, delivered, err)
-		}
-		switch e := e.(type) {
-		case *client.Message:
-			if answered || e.Conversation != to || string(e.Payload) != "re: "+text {
-				a.t.Fatalf("waiting for one answer to %q, got %q in %s", text, e.Payload, e.Conversation)
+	order, want := a.send(kind, peer, text), base64.StdEncoding.EncodeToString([]byte("re: "+text))
+	answered, delivered := false, false
+	eventually(a.t, text+" is answered and acked", func() error {
+		page := a.call("GET /v1/messages?wait=1s&after="+a.after, "")
+		a.after = fmt.Sprint(page["next"])
+		frames, _ := page["messages"].([]any)
+		for _, frame := range frames {
+			if d, ok := frame.(map[string]any)["deliver"].(map[string]any); ok {
+				if answered || d["payload"] != want || d["conversation"].(map[string]any)[kind] != peer {
+					a.t.Fatalf("waiting for one answer to %q, got %v", text, d)
+				}
+				answered = true
 			}
-			answered = true
-		case *client.Receipt:
-			delivered = delivered || e.Conversation == to && e.By == to.String() && e.DeliveredUpTo >= sent.Order
+			if r, ok := frame.(map[string]any)["receipt"].(map[string]any); ok && r["by"] == peer && r["deliveredUpTo"] == order {
+				delivered = true
+			}
 		}
-	}
+		if !answered || !delivered {
+			return fmt.Errorf("answered %v, delivered %v", answered, delivered)
+		}
+		return nil
+	})
 }
 
 // startEcho returns once the program has its backlog. wait waits for its exit.
-func startEcho(a asker, program string, args ...string) (wait func()) {
-	a.t.Helper()
-	cmd := exec.CommandContext(a.ctx, program, args...)
+func startEcho(t *testing.T, program string, args ...string) (wait func()) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	t.Cleanup(cancel)
+	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
-	a.check(err)
-	a.check(cmd.Start())
-	_, err = bufio.NewReader(out).ReadString('\n')
-	a.check(err)
-	return func() { a.check(cmd.Wait()) }
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err == nil {
+		_, err = bufio.NewReader(out).ReadString('\n')
+	}
+	if err != nil {
+		t.Fatalf("start echo: %v", err)
+	}
+	return func() {
+		if err := cmd.Wait(); err != nil {
+			t.Fatalf("echo: %v", err)
+		}
+	}
 }
 
 // The released SDK does not know the groupEvent frame. When its user is added to a
@@ -104,26 +128,23 @@ func TestReleasedSDKInGroup(t *testing.T) {
 			register(t, s, bob, "battery staple")
 			alice := newAsker(t, s, "alice-"+encoding)
 			args := []string{s.url(""), bob, "battery staple", filepath.Join(t.TempDir(), "store"), encoding}
-			wait := startEcho(alice, echo, args...)
-			g, _, err := alice.CreateGroup(alice.ctx, client.GroupDraft{Name: "club", Members: []string{bob}})
-			alice.check(err)
-			group, direct := client.InGroup(g.ID), client.With(bob)
-			alice.ask(group, "after created")
-			alice.check(alice.SetRole(alice.ctx, g.ID, bob, client.RoleAdmin))
-			alice.ask(direct, "after roleChanged")
-			alice.ask(group, "bye")
+			wait := startEcho(t, echo, args...)
+			group := alice.createGroup(bob)
+			path := "/v1/groups/" + group
+			alice.ask("group", group, "after created")
+			alice.call("PUT "+path+"/members/"+bob, `{"role":"ADMIN"}`)
+			alice.ask("user", bob, "after roleChanged")
+			alice.ask("group", group, "bye")
 			wait()
 
 			// The next backlog holds nothing but events.
-			alice.check(alice.RemoveMember(alice.ctx, g.ID, bob))
-			alice.check(alice.AddMember(alice.ctx, g.ID, bob))
-			name := "renamed"
-			_, err = alice.UpdateGroup(alice.ctx, g.ID, client.GroupUpdate{Name: &name})
-			alice.check(err)
-			wait = startEcho(alice, echo, args...)
-			alice.ask(group, "after a restart")
-			alice.check(alice.DeleteGroup(alice.ctx, g.ID))
-			alice.ask(direct, "bye")
+			alice.call("DELETE "+path+"/members/"+bob, "")
+			alice.call("PUT "+path+"/members/"+bob, "{}")
+			alice.call("PATCH "+path, `{"name":"renamed"}`)
+			wait = startEcho(t, echo, args...)
+			alice.ask("group", group, "after a restart")
+			alice.call("DELETE "+path, "")
+			alice.ask("user", bob, "bye")
 			wait()
 		})
 	}
@@ -142,17 +163,15 @@ func TestReleasedSDKInGroup(t *testing.T) {
 		current := binary(t)
 		chat(released, "")
 		alice := newAsker(t, s, "alice")
-		g, _, err := alice.CreateGroup(alice.ctx, client.GroupDraft{Name: "club", Members: []string{"carol"}})
-		alice.check(err)
-		_, err = alice.Send(alice.ctx, client.GroupText(g.ID, "hello"))
-		alice.check(err)
+		group := alice.createGroup("carol")
+		alice.send("group", group, "hello")
 		eventually(t, "the released chat prints the message", func() error {
-			if out := chat(released, ""); !strings.Contains(out, "alice in "+g.ID+": hello\n") {
+			if out := chat(released, ""); !strings.Contains(out, "alice in "+group+": hello\n") {
 				return fmt.Errorf("it printed %q", out)
 			}
 			return nil
 		})
-		if out := chat(released, "@"+g.ID+" hi\n"); strings.Contains(out, "hello") || !strings.Contains(out, "hi [✓ sent]") {
+		if out := chat(released, "@"+group+" hi\n"); strings.Contains(out, "hello") || !strings.Contains(out, "hi [✓ sent]") {
 			t.Errorf("the released chat printed %q", out)
 		}
 		// The current chat continues with the same files, and leaves them readable.
@@ -163,7 +182,7 @@ func TestReleasedSDKInGroup(t *testing.T) {
 			chat(current, "")
 			return fileHolds(t, state, "carol left")
 		})
-		if out := chat(released, "/history "+g.ID+"\n"); strings.Contains(out, "damaged") || !strings.Contains(out, "hello") {
+		if out := chat(released, "/history "+group+"\n"); strings.Contains(out, "damaged") || !strings.Contains(out, "hello") {
 			t.Errorf("after a downgrade, the released chat printed %q", out)
 		}
 	})
