@@ -91,7 +91,7 @@ func TestBenchPairs(t *testing.T) {
 		t.Errorf("of the node: %+v", w)
 	}
 	if !strings.Contains(progress, "limit lifted: rate of sends") {
-		t.Errorf("what was lifted is not said:\n%s", progress)
+		t.Errorf("the output does not list the lifted limits:\n%s", progress)
 	}
 }
 
@@ -122,10 +122,10 @@ func TestBenchVirtualConnections(t *testing.T) {
 		t.Errorf("the parts are %v, the whole %v", sum, r.BytesPerSession)
 	}
 	if !strings.Contains(progress, "limit lifted: descriptors") || !slices.ContainsFunc(r.Node.Lifted, func(s string) bool { return strings.Contains(s, "virtual connections") }) {
-		t.Errorf("what was lifted is not said: %v\n%s", r.Node.Lifted, progress)
+		t.Errorf("the report does not list the lifted limits: %v\n%s", r.Node.Lifted, progress)
 	}
 	if !slices.ContainsFunc(r.Notes, func(s string) bool { return strings.Contains(s, "400 of the 600") }) {
-		t.Errorf("that it was a sample is not said: %v", r.Notes)
+		t.Errorf("the notes do not mention the sampling: %v", r.Notes)
 	}
 }
 
@@ -138,7 +138,7 @@ func TestBenchMixed(t *testing.T) {
 	}
 }
 
-// The cold round activates every recipient, and the hot round activates nobody.
+// The cold round activates every recipient, and the hot round activates none.
 func TestBenchCold(t *testing.T) {
 	t.Parallel()
 	r, _ := benchRun(t, "cold", "--users", "500", "--rate", "2000", "--ack-delay", "5ms", "--checkpoint-every", "300ms", "--serve-flag", "--hibernate-after=2s")

@@ -81,7 +81,7 @@ func start(t *testing.T, args ...string) (base string, stop func() (int, string)
 	n, err := out.Read(greeting)
 	if err != nil {
 		cancel()
-		t.Fatalf("it does not come up: exit code %d\n%s", <-ended, logs.String())
+		t.Fatalf("the node did not start: exit code %d\n%s", <-ended, logs.String())
 	}
 	_, rest, _ := strings.Cut(string(greeting[:n]), "REST  ")
 	base, _, _ = strings.Cut(rest, " ")
@@ -124,12 +124,12 @@ func TestServeTakesItsConfigurationFromEverywhere(t *testing.T) {
 		}
 	}
 	if strings.Contains(first, "drain-timeout") {
-		t.Errorf("the first line tells of a default: %s", first)
+		t.Errorf("the first line mentions a default: %s", first)
 	}
 }
 
 // A trusted proxy must send a PROXY header; other peers must not.
-func TestProxiesAreBelievedWhereConfigured(t *testing.T) {
+func TestProxiesAreTrustedWhereConfigured(t *testing.T) {
 	for networks, c := range map[string]struct{ bare, header string }{
 		"127.0.0.0/8":  {bare: "HTTP/1.1 400 Bad Request", header: "HTTP/1.1 200 OK"},
 		"192.0.2.0/24": {bare: "HTTP/1.1 200 OK", header: "HTTP/1.1 400 Bad Request"},
@@ -149,7 +149,7 @@ func TestProxiesAreBelievedWhereConfigured(t *testing.T) {
 	}
 }
 
-// exchange sends a text and gives the first line of the answer, or "".
+// exchange sends text and returns the first line of the response, or "".
 func exchange(t *testing.T, address, text string) string {
 	t.Helper()
 	c, err := net.Dial("tcp", address)
@@ -180,7 +180,7 @@ func TestConnectionsKeepToDescriptors(t *testing.T) {
 }
 
 // Both serve and config report all missing files by setting, before creating a data directory.
-func TestConfigLooksAtThisMachine(t *testing.T) {
+func TestMissingFilesAreReported(t *testing.T) {
 	folder := t.TempDir()
 	data, nowhere := filepath.Join(folder, "data"), filepath.Join(folder, "nowhere")
 	for _, c := range []struct {

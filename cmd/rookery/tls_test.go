@@ -69,13 +69,13 @@ func TestClusterUnderTLS(t *testing.T) {
 	until(t, func() bool { s := statusOf(first); seed = s.Members[0].Gossip; return seed != "" })
 
 	if _, err := node.Start(place("2")); !errors.Is(err, datadir.ErrOrigin) {
-		t.Errorf("one that is to join creates a cluster: %v", err)
+		t.Errorf("a node that should join created a cluster: %v", err)
 	}
 	wrong := place("2", seed)
 	wrong.Place.Cert, wrong.Place.CertKey = place("3").Place.Cert, place("3").Place.CertKey
 	var fault *node.Fault
 	if _, err := node.Start(wrong); !errors.As(err, &fault) {
-		t.Errorf("with the certificate of another: %v", err)
+		t.Errorf("with another node's certificate: %v", err)
 	}
 	wiped := place("2", seed)
 	wiped.Data = data("wiped")
@@ -83,7 +83,7 @@ func TestClusterUnderTLS(t *testing.T) {
 		t.Errorf("in a folder that was emptied: %v", err)
 	}
 	if _, err := os.Lstat(wiped.Data); err == nil {
-		t.Error("what is refused for its certificate has an identity")
+		t.Error("a node that was refused for its certificate has an identity")
 	}
 
 	start(place("2", seed))
@@ -109,7 +109,7 @@ func until(t *testing.T, is func() bool) {
 	for !is() {
 		select {
 		case <-deadline:
-			t.Fatal("it never comes to that")
+			t.Fatal("timed out")
 		case <-tick.C:
 		}
 	}

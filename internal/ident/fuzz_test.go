@@ -8,7 +8,7 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
-// FuzzMessageID: what is taken has one text besides its case, and comes back.
+// FuzzMessageID: an accepted id has only one spelling, apart from case, and survives a round trip.
 func FuzzMessageID(f *testing.F) {
 	f.Add("01935b3e-6f2c-7a4e-9d1b-2c3d4e5f6a7b")
 	f.Add("01935B3E-6F2C-7A4E-9D1B-2C3D4E5F6A7B")
@@ -31,8 +31,8 @@ func FuzzMessageID(f *testing.F) {
 	})
 }
 
-// FuzzCheckUser: no id is both a user's and a group's, and what is taken is
-// printable, short and safe in a path, a header and a log.
+// FuzzCheckUser: no id is both a user's and a group's, and an accepted id is printable, short, and
+// safe in a path, a header and a log.
 func FuzzCheckUser(f *testing.F) {
 	for _, id := range []string{"alice", "+4915112345678", "a@b.example", "g_1", "g_", "", "a/b", "a b", "\xff", strings.Repeat("x", limits.UserID+1)} {
 		f.Add(id)
@@ -43,7 +43,7 @@ func FuzzCheckUser(f *testing.F) {
 			t.Fatalf("%q is a user and a group", id)
 		}
 		if (user || group) && (id == "" || len(id) > limits.UserID || strings.ContainsAny(id, "/\\ %?#&=\"'<>:;,\r\n\x00") || strings.ToValidUTF8(id, "") != id) {
-			t.Fatalf("%q is taken", id)
+			t.Fatalf("%q is accepted", id)
 		}
 	})
 }

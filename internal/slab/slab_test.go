@@ -13,7 +13,7 @@ type record struct{ key, value uint64 }
 type table struct {
 	Slab[record]
 	index *Index
-	bits  uint // of the hash that are not always 0
+	bits  uint // hash bits that are not forced to 0
 }
 
 func newTable(bits uint) *table {
@@ -41,8 +41,7 @@ func (t *table) drop(n uint32) {
 	t.Give(n)
 }
 
-// Whatever is put, found and dropped, a table is what a map is; also where most
-// hashes are the same.
+// A table behaves like a map under any puts, lookups and deletes, even if most hashes collide.
 func TestLikeAMap(t *testing.T) {
 	for _, bits := range []uint{32, 12, 3, 1} {
 		seed := uint64(time.Now().UnixNano())
@@ -80,8 +79,7 @@ func TestLikeAMap(t *testing.T) {
 	}
 }
 
-// A record that was given back comes again zero, and pointers stay good while
-// others come.
+// A freed record is zero when it is reused, and pointers stay valid while other records are added.
 func TestRecordsStay(t *testing.T) {
 	var s Slab[record]
 	n, first := s.Take()
@@ -98,7 +96,7 @@ func TestRecordsStay(t *testing.T) {
 	}
 }
 
-// What a record costs beside itself, and that no call moves more than a part.
+// The index's overhead for each record is bounded, and no call moves more than one part.
 func TestIndexBudget(t *testing.T) {
 	tab := newTable(32)
 	for i := range uint64(200_000) {
@@ -109,12 +107,12 @@ func TestIndexBudget(t *testing.T) {
 	}
 	for _, p := range tab.index.parts {
 		if len(p.slots) > partLen {
-			t.Fatalf("a part has %d places", len(p.slots))
+			t.Fatalf("a part has %d slots", len(p.slots))
 		}
 	}
 }
 
-// The longest call while a million records come.
+// The slowest call while a million records are added.
 func BenchmarkIndexGrow(b *testing.B) {
 	for range b.N {
 		tab, longest := newTable(32), time.Duration(0)
@@ -140,7 +138,7 @@ func BenchmarkFind(b *testing.B) {
 	}
 }
 
-// The list of numbers given back shrinks with them.
+// The free list shrinks as its numbers are reused.
 func TestSlabForgetsWhatWasFree(t *testing.T) {
 	var s Slab[int]
 	const n = 10*pageLen + 3
@@ -160,7 +158,7 @@ func TestSlabForgetsWhatWasFree(t *testing.T) {
 	}
 }
 
-// What comes and goes while a slab grows leaves no holes around its pages.
+// Short-lived allocations while a slab grows leave no holes around its pages.
 func TestPagesLieApart(t *testing.T) {
 	const pages, pageBytes = 2000, 32 * pageLen
 	inUse := func() uint64 {
@@ -187,14 +185,14 @@ func TestPagesLieApart(t *testing.T) {
 	runtime.KeepAlive(&s)
 }
 
-// Slabs that share a source share no record, whether in pages, pieces or blocks of several; and
-// what they cost the collector and waste is bounded.
+// Slabs that share a source never share a record, whether in pages, pieces or blocks of several.
+// Their cost to the garbage collector and their wasted memory are bounded.
 func TestSlabsShareASource(t *testing.T) {
 	const slabs, records, size = 64, 1_100_000, 40
 	var before, after runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&before)
-	all := crowd(slabs, records)
+	all := grownSlabs(slabs, records)
 	runtime.GC()
 	runtime.ReadMemStats(&after)
 	for i := range records {
@@ -213,8 +211,9 @@ func TestSlabsShareASource(t *testing.T) {
 	}
 }
 
-// crowd is slabs that share a source and have grown side by side, as those of a node's shards do.
-func crowd(slabs, records int) []Slab[[5]uint64] {
+// grownSlabs returns slabs that share a source and have grown side by side, like those of a node's
+// shards.
+func grownSlabs(slabs, records int) []Slab[[5]uint64] {
 	source, all := &Source[[5]uint64]{}, make([]Slab[[5]uint64], slabs)
 	for i := range all {
 		all[i] = Of(source)
@@ -226,9 +225,9 @@ func crowd(slabs, records int) []Slab[[5]uint64] {
 	return all
 }
 
-// A collection while a million records stand.
+// A garbage collection with a million live records.
 func BenchmarkCollect(b *testing.B) {
-	all := crowd(64, 1_000_000)
+	all := grownSlabs(64, 1_000_000)
 	for b.Loop() {
 		runtime.GC()
 	}

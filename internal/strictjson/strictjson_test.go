@@ -84,8 +84,8 @@ func TestShown(t *testing.T) {
 	}
 }
 
-// FuzzObject compares with encoding/json, which is lenient where this is not:
-// what is taken there and refused here is named twice, no object, or not UTF-8.
+// FuzzObject compares with encoding/json, which is more lenient. Input that it accepts and this
+// package refuses has a duplicate name, is not an object, or is not UTF-8.
 func FuzzObject(f *testing.F) {
 	f.Add([]byte(`{"a":1,"b":[{"c":"\ud800"}]}`))
 	f.Add([]byte("{\"\xff\":{}}"))
@@ -120,7 +120,7 @@ func FuzzObject(f *testing.F) {
 	})
 }
 
-// nesting of a document that is valid.
+// nesting returns the depth of a valid document.
 func nesting(t *testing.T, data []byte) (most int) {
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.UseNumber()
@@ -142,7 +142,8 @@ func nesting(t *testing.T, data []byte) (most int) {
 	}
 }
 
-// To look at all names of a long object costs more than its reader has use for.
+// The number of members is bounded, because checking every name of a huge object would cost more
+// than any caller needs.
 func TestMembersAreBounded(t *testing.T) {
 	object := func(n int) []byte {
 		text := "{"

@@ -13,7 +13,7 @@ func TestBenchTokens(t *testing.T) {
 	token, expires, err := p.Issue("+49.30:1", 7)
 	if err == nil { // a colon is in no user id
 		if _, ok := p.Verify(token); ok {
-			t.Error("a token of nobody is taken")
+			t.Error("a token without a user is accepted")
 		}
 	}
 	token, _, _ = p.Issue("bob.b@example", 7)
@@ -31,7 +31,7 @@ func TestBenchTokens(t *testing.T) {
 		"another spelling": strings.Replace(token, ":7:", ":07:", 1),
 	} {
 		if _, ok := p.Verify(bad); ok {
-			t.Errorf("%s: %q is taken", name, bad)
+			t.Errorf("%s: %q is accepted", name, bad)
 		}
 	}
 }

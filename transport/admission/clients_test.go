@@ -18,7 +18,7 @@ func TestClientTable(t *testing.T) {
 	a, _ := g.begin(addr("2001:db8::1"))
 	b, _ := g.begin(addr("2001:db8::ffff:1"))
 	if a != b {
-		t.Error("two of one /64 count apart")
+		t.Error("two addresses of one /64 are counted separately")
 	}
 	if _, v := g.begin(addr("2001:db8::2")); v != tooMany {
 		t.Error("a third handshake")
@@ -28,7 +28,7 @@ func TestClientTable(t *testing.T) {
 	}
 	v4, _ := g.begin(addr("192.0.2.1"))
 	if mapped, _ := g.begin(addr("::ffff:192.0.2.1")); mapped != v4 {
-		t.Error("an IPv4 address counts apart when it is mapped")
+		t.Error("an IPv4-mapped address is counted separately")
 	}
 	g.update(a, -1, 0, 0)
 	g.update(b, -1, +1, 0)

@@ -48,7 +48,7 @@ func TestFirstOfASubnetHasPriority(t *testing.T) {
 	}
 	q.addReady(4, "198.51.100.1")
 	if got := q.drain(priorityLane); got != nil {
-		t.Errorf("to come one at a time is a way ahead: %v", got)
+		t.Errorf("connecting one at a time jumps the queue: %v", got)
 	}
 }
 
@@ -86,7 +86,7 @@ func TestQueueIsBoundedInBytesAndTime(t *testing.T) {
 		t.Errorf("room for them: %v", got)
 	}
 	if later := (time.Time{}).Add(2 * time.Second); q.overdue(later, time.Second) == nil || q.overdue(later, time.Second+1) != nil {
-		t.Error("they may wait for longer, or shorter")
+		t.Error("the queue's timeout is too long or too short")
 	}
 	if q.drain(normalLane); q.bytes != 0 {
 		t.Errorf("%d bytes are left", q.bytes)
@@ -123,7 +123,7 @@ func TestEveryReadyConnectionIsServedOnce(t *testing.T) {
 		}
 		q.addReady(0, "192.0.2.1")
 		if q.drain(normalLane); len(q.subnets) != 1 || q.rotation.Len() != 1 {
-			t.Fatalf("%d lines are left", len(q.subnets))
+			t.Fatalf("%d subnets are left", len(q.subnets))
 		}
 	})
 }

@@ -9,11 +9,11 @@ func TestHeadIsCompleteWithItsLastByte(t *testing.T) {
 	} {
 		for n := range len(received) {
 			if headComplete([]byte(received[:n])) {
-				t.Errorf("%q is already", received[:n])
+				t.Errorf("%q counts as complete too early", received[:n])
 			}
 		}
 		if !headComplete([]byte(received)) || !headComplete([]byte(received+"more")) {
-			t.Errorf("%q is not", received)
+			t.Errorf("%q does not count as complete", received)
 		}
 	}
 }

@@ -297,7 +297,7 @@ func TestOversizedBodyEndsTheConnection(t *testing.T) {
 	}
 }
 
-// What a handler reads is what was sent, and how it ended.
+// A handler reads exactly the body that was sent, and sees how it ended.
 func TestBodiesArriveAsTheyAre(t *testing.T) {
 	h := newServer(t, 100, 100, 64<<20)
 	for _, n := range []int{0, 1, 4095, 4096, 512 << 10} {

@@ -53,7 +53,7 @@ func TestCacheKeepsWhatWasProved(t *testing.T) {
 	}
 }
 
-// Times external the record's range are clamped.
+// Times outside the record's range are clamped.
 func TestPackedTimeIsClamped(t *testing.T) {
 	for _, c := range []struct{ at, want time.Time }{
 		{time.Time{}, time.Time{}}, {time.Unix(-1, 5), time.Time{}}, {time.Unix(1, 999_999_999), time.Unix(1, 999_999_999)},

@@ -398,8 +398,7 @@ func TestIssuerFaults(t *testing.T) {
 	}
 }
 
-// Whatever comes as a token: no panic, and nothing is accepted but what the
-// issuer signed, as it signed it.
+// No input panics, and only unaltered tokens that the issuer signed are accepted.
 func FuzzOutsideToken(f *testing.F) {
 	tokens, o, c, claims := externalTokens(f, nil)
 	ed := o.private["ed"].(ed25519.PrivateKey)
@@ -415,7 +414,7 @@ func FuzzOutsideToken(f *testing.F) {
 		if got, err := tokens.Verify(token); err == nil && got.Device == 0 {
 			t.Fatalf("%+v", got)
 		}
-		// Signed, so that all behind the signature is reached.
+		// The token is signed, so that the checks after the signature are reached.
 		signed := raw(ed, header, body)
 		user, errProof := tokens.Prove(signed)
 		got, err := tokens.Verify(signed)
@@ -447,8 +446,7 @@ func FuzzOutsideToken(f *testing.F) {
 	})
 }
 
-// What a token costs where connections are served: the first time, and when it
-// is cached.
+// The cost of a token on the event loop: the first time, and when it is cached.
 func BenchmarkOutsideToken(b *testing.B) {
 	tokens, o, _, claims := externalTokens(b, nil)
 	for _, method := range []jwt.SigningMethod{jwt.SigningMethodEdDSA, jwt.SigningMethodES256, jwt.SigningMethodES384, jwt.SigningMethodES512, jwt.SigningMethodRS256, jwt.SigningMethodPS256} {

@@ -235,7 +235,7 @@ func ExampleTokens() {
 	// Output: alice 1 <nil>
 }
 
-// Before a node knows all keys, a token of an unknown one may well be good.
+// Until a node knows all keys, a token with an unknown key may still be valid.
 func TestTokenIsNotRefusedBeforeAllKeysAreKnown(t *testing.T) {
 	ring := &keyring{signing: "k1", keys: map[string]Key{"k1": key(t, "k1")}}
 	complete := true

@@ -29,12 +29,12 @@ func TestUnauthenticatedAreLimited(t *testing.T) {
 	}
 	refused()
 	n.on(func() { n.conns.Authenticated(ids[0]); n.conns.Authenticated(ids[0]) })
-	n.open() // one place, not two
+	n.open() // one slot, not two
 	refused()
 	_ = clients[1].conn.Close()
 	n.next("closed")
 	n.open()
-	_ = clients[0].conn.Close() // gives no place: it had given it before
+	_ = clients[0].conn.Close() // frees no slot: it released its slot earlier
 	n.next("closed")
 	refused()
 }

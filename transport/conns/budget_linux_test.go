@@ -46,7 +46,7 @@ func dialBare(t testing.TB, addr *net.TCPAddr, req []byte) int {
 }
 
 func heap() int {
-	for range 3 { // what pools keep goes in the second
+	for range 3 { // sync.Pool frees its contents in the second collection
 		runtime.GC()
 	}
 	var m runtime.MemStats
@@ -89,7 +89,7 @@ func TestIdleConnectionBudget(t *testing.T) {
 	}
 }
 
-// rig is connections without a server: socket pairs, and the loop turned by hand.
+// rig is connections without a server: socket pairs, and a loop that the test steps.
 type rig struct {
 	conns *Conns
 	ids   []ID
@@ -177,7 +177,7 @@ func TestMessagesDoNotAllocate(t *testing.T) {
 			t.Errorf("%s: %v allocations in a round", name, got)
 		}
 		if h.messages == 0 {
-			t.Errorf("%s: nothing was heard", name)
+			t.Errorf("%s: nothing was received", name)
 		}
 		if r.conns.counts.open != 4 {
 			t.Errorf("%s: %d connections are open", name, r.conns.counts.open)
@@ -202,7 +202,7 @@ func BenchmarkExchange(b *testing.B) {
 	}
 }
 
-// A sweep over many idle connections must not be felt.
+// A sweep over many idle connections must be cheap.
 func BenchmarkSweep(b *testing.B) {
 	c, err := New(Config{}, &answering{})
 	if err != nil {

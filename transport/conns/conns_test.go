@@ -103,8 +103,7 @@ func TestCloseByTheNode(t *testing.T) {
 	})
 }
 
-// A peer that has sent what we have not read must see the code all the same,
-// not a reset.
+// A peer with data that the server has not read must still see the close code, not a reset.
 func TestCloseCodeIsNotOvertakenByAReset(t *testing.T) {
 	backends(t, func(t *testing.T, cfg Config) {
 		n := start(t, cfg, &recorder{})
@@ -154,8 +153,8 @@ func TestLostConnection(t *testing.T) {
 	})
 }
 
-// A slot and a descriptor are used again at once; what was meant for the first
-// holder must not reach the second.
+// Slots and descriptors are reused at once. Output for the old connection must not reach the new
+// one.
 func TestStaleIDs(t *testing.T) {
 	backends(t, func(t *testing.T, cfg Config) {
 		n := start(t, cfg, &recorder{})
@@ -257,7 +256,7 @@ func TestDrain(t *testing.T) {
 			c, _ := n.open()
 			clients = append(clients, c)
 		}
-		// The echo endpoint tells nobody that it opened.
+		// The echo endpoint does not report its connections to the handler.
 		n.eventually("all are open", func() bool { return n.conns.counts.open == len(clients) })
 		waiting := n.dialRaw() // a connection that net/http has accepted
 		waiting.raw([]byte("GET /nothing HTTP/1.1\r\nHost: here\r\n\r\n"))
@@ -295,7 +294,7 @@ func TestStop(t *testing.T) {
 			t.Errorf("%+v", got)
 		}
 		if n.conns.Post(func() {}) {
-			t.Error("a call was taken that nobody will run")
+			t.Error("a call was accepted that will never run")
 		}
 	})
 }

@@ -160,7 +160,7 @@ func (n *node) on(f func()) {
 	<-done
 }
 
-// pass lets time pass, and the loop see it.
+// pass advances the clock and lets the loop see it.
 func (n *node) pass(d time.Duration) {
 	n.clock.advance(d)
 	for range 3 {
@@ -178,7 +178,7 @@ func (n *node) next(what string) event {
 		}
 		return ev
 	case <-time.After(testTimeout):
-		n.t.Fatalf("%s was not heard", what)
+		n.t.Fatalf("no %s event arrived", what)
 		return event{}
 	}
 }

@@ -88,7 +88,7 @@ func TestUnreadIsBounded(t *testing.T) {
 		}
 		send(first, 14)
 		send(third, 1)
-		quick.expect(ws.Text, text(million)) // it waited before the second, and does no more
+		quick.expect(ws.Text, text(million)) // its output waited before the second's, but has been written now
 		send(second, 14)
 		if got := n.next("closed"); got.id != first || got.code != ws.CloseSlow {
 			t.Errorf("%+v, not %v", got, first)
@@ -115,7 +115,7 @@ func TestEvictionListIsCompacted(t *testing.T) {
 		last[id] = q.add(id)
 		q.compact(len(last), counts)
 		if len(q.entries) > 1100 {
-			t.Fatalf("%d places of 10", len(q.entries))
+			t.Fatalf("%d entries for 10", len(q.entries))
 		}
 	}
 	for want := range ID(10) {

@@ -18,7 +18,7 @@ import (
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
-// bound is a connection whose descriptor cannot be had.
+// bound is a connection that does not expose its descriptor.
 type bound struct{ net.Conn }
 
 func (bound) SyscallConn() (syscall.RawConn, error) { return nil, syscall.EMFILE }

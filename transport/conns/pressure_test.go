@@ -10,8 +10,7 @@ import (
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
-// A paused connection is not read, loses nothing, keeps its order, and is not
-// taken for silent however long it takes.
+// A paused connection is not read, loses nothing, keeps its order, and never times out as idle.
 func TestPause(t *testing.T) {
 	backends(t, func(t *testing.T, cfg Config) {
 		s := &recorder{}
@@ -46,7 +45,7 @@ func TestPause(t *testing.T) {
 				t.Errorf("%+v, want %s", got, want)
 			}
 		}
-		// Silence counts from the resumption on.
+		// The idle timeout restarts when reading resumes.
 		n.pass(1900 * time.Millisecond)
 		n.silent()
 		n.pass(200 * time.Millisecond)
@@ -81,7 +80,7 @@ func TestPauseOfAnother(t *testing.T) {
 	})
 }
 
-// Silence counts from the resumption on even where nothing had come.
+// The idle timeout restarts on resume even if nothing had arrived.
 func TestPauseIsNotSilence(t *testing.T) {
 	backends(t, func(t *testing.T, cfg Config) {
 		cfg.Heartbeat = time.Second
@@ -100,7 +99,7 @@ func TestPauseIsNotSilence(t *testing.T) {
 	})
 }
 
-// A message that came in fragments is let go of although reading pauses with it.
+// A fragmented message's buffer is released even if reading pauses at that message.
 func TestPauseHoldsNoMoreThanWhatFollows(t *testing.T) {
 	s := &recorder{}
 	n := start(t, Config{}, s)
@@ -137,8 +136,8 @@ func TestPauseWithinOpened(t *testing.T) {
 	})
 }
 
-// The peer of a paused connection vanishes: nobody may spin, and the node hears
-// of it at the latest when it resumes.
+// The peer of a paused connection vanishes. The loop must not spin, and the node learns of it no
+// later than when it resumes.
 func TestPausedPeerGoesAway(t *testing.T) {
 	backends(t, func(t *testing.T, cfg Config) {
 		n := start(t, cfg, &recorder{})
@@ -180,8 +179,8 @@ func TestShortWrites(t *testing.T) {
 	})
 }
 
-// unbounded lets a test have more waiting than the kernel's buffers on both ends
-// may ever take (some 10 MiB), so that it does wait.
+// unbounded lets a test queue more than the kernel's buffers at both ends can hold (about 10 MiB),
+// so that output does wait.
 const unbounded = 1 << 30
 
 // fill sends that much.
@@ -196,8 +195,8 @@ func (n *node) fill(id ID) {
 	n.silent()
 }
 
-// Above the high-water mark a connection is not read, and says when it has
-// drained; that time is not silence.
+// Above the high-water mark a connection is not read, and reports when it has drained. That time
+// does not count as idle.
 func TestPressure(t *testing.T) {
 	backends(t, func(t *testing.T, cfg Config) {
 		cfg.Heartbeat = time.Second
@@ -230,8 +229,8 @@ func TestPressure(t *testing.T) {
 	})
 }
 
-// cut has the time pass until a slow consumer is cut. The kernels take what they have room
-// for in a time of their own.
+// cut advances the time until a slow consumer is closed. The kernel fills its buffers at its own
+// pace.
 func (n *node) cut() event {
 	n.t.Helper()
 	for deadline := time.Now().Add(testTimeout); time.Now().Before(deadline); {
@@ -245,7 +244,7 @@ func (n *node) cut() event {
 		default:
 		}
 	}
-	n.t.Fatal("nobody was cut")
+	n.t.Fatal("no connection was closed")
 	return event{}
 }
 
@@ -312,7 +311,7 @@ func TestSlowButSteady(t *testing.T) {
 	})
 }
 
-// Between the marks a connection goes on being read, and says when it has drained.
+// Between the marks a connection is still read, and reports when it has drained.
 func TestDrainedBelowTheHighMark(t *testing.T) {
 	backends(t, func(t *testing.T, cfg Config) {
 		n := start(t, cfg, &recorder{})
@@ -364,7 +363,7 @@ func TestPingFlood(t *testing.T) {
 	n.eventually("the ping is read", func() bool { return n.conns.Pending(id) <= before })
 }
 
-// A loop that does nothing gives back the buffers of when it did.
+// An idle loop releases the buffers from its busy period.
 func TestIdleLoopKeepsNoBuffers(t *testing.T) {
 	n := start(t, Config{}, &recorder{})
 	n.open() // or nothing is swept
@@ -393,7 +392,7 @@ func TestHeartbeat(t *testing.T) {
 		n.pass(9 * time.Second)
 		n.pass(time.Second)
 		c.expect(ws.Ping, "")
-		c.raw(frame(ws.Pong, "")) // counts as life
+		c.raw(frame(ws.Pong, "")) // counts as activity
 		n.eventually("the pong is read", func() bool { return n.conns.table.find(id).seen == n.conns.now })
 		n.pass(19 * time.Second)
 		c.expect(ws.Ping, "")
@@ -434,8 +433,8 @@ func TestSlowLoris(t *testing.T) {
 	})
 }
 
-// The bound is on one message: a peer whose reads always end within one may go
-// on for ever.
+// The timeout applies to each message, so a peer whose reads always end in the middle of one can
+// continue indefinitely.
 func TestPartialStartsAnewWithEachMessage(t *testing.T) {
 	backends(t, func(t *testing.T, cfg Config) {
 		cfg.Heartbeat = time.Hour

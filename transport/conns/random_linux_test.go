@@ -12,28 +12,28 @@ import (
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
-// world plays seeded random lives of connections, with the loop turned by hand,
-// and checks after every step what must always hold.
+// world runs seeded random connection lifetimes on a loop that the test steps, and checks the
+// invariants after every step.
 type world struct {
 	t     *testing.T
 	rng   *rand.Rand
 	clock clock
 	conns *Conns
 	peers map[ID]*peer // open, as the handler knows it
-	ghost []*peer      // those the handler has heard Closed of
+	ghost []*peer      // already reported to the handler as Closed
 	dead  []ID
 	trace []string
 }
 
 // peer is the other end of a connection.
 type peer struct {
-	id      ID
-	fd      int
-	out     []byte // frames not written yet
-	sent    int    // messages in frames
-	heard   int    // by the handler
-	paused  bool
-	closing bool // the node called Close
+	id       ID
+	fd       int
+	out      []byte // frames not written yet
+	sent     int    // messages in frames
+	received int    // messages that the handler received
+	paused   bool
+	closing  bool // the node called Close
 }
 
 func (w *world) fail(format string, args ...any) {
@@ -65,10 +65,10 @@ func (w *world) Message(id ID, _ Opcode, data []byte) {
 	if p.paused || p.closing {
 		w.fail("%v: a message while paused (%v) or closing (%v)", id, p.paused, p.closing)
 	}
-	if want := fmt.Sprintf("%d:", p.heard); !strings.HasPrefix(string(data), want) {
+	if want := fmt.Sprintf("%d:", p.received); !strings.HasPrefix(string(data), want) {
 		w.fail("%v: message %.20q, want %s", id, data, want)
 	}
-	p.heard++
+	p.received++
 	w.act(p) // as handlers do, from inside
 }
 
@@ -110,7 +110,7 @@ func (w *world) act(p *peer) {
 		w.conns.SetDeadline(p.id, w.clock.now().Add(time.Duration(w.rng.IntN(1000))*time.Second), 4101)
 	case 11:
 		w.conns.Authenticated(p.id)
-	case 12: // the dead are not to be disturbed
+	case 12: // calls on a closed connection must have no effect
 		if len(w.dead) > 0 {
 			id := w.dead[w.rng.IntN(len(w.dead))]
 			w.conns.Send(id, []byte("x"))

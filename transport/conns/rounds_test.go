@@ -71,7 +71,7 @@ func closesAreReported(t *testing.T, most int) {
 		}
 		n := len(s.events)
 		if n == 0 || n > most {
-			t.Fatalf("%d were told in one round, which has time for %d", n, most)
+			t.Fatalf("%d were reported in one round, which has time for %d", n, most)
 		}
 		for ; n > 0; n-- {
 			if ev := <-s.events; ev.id != ID(reported) {
@@ -81,27 +81,27 @@ func closesAreReported(t *testing.T, most int) {
 		}
 	}
 	if c.closed != nil || c.reported != 0 {
-		t.Errorf("room for %d is kept, %d told", cap(c.closed), c.reported)
+		t.Errorf("capacity for %d is kept, %d reported", cap(c.closed), c.reported)
 	}
 }
 
 // due creates records without sockets that are all due for a ping in a second. pinged counts
 // those that got it.
-func due(t *testing.T, c *Conns, people uint32) (s *side, pinged func() int) {
+func due(t *testing.T, c *Conns, count uint32) (s *side, pinged func() int) {
 	t.Helper()
 	s = &c.table[0]
-	s.records.Reach(people - 1)
-	s.due.Reach(people - 1)
-	s.used = people
+	s.records.Reach(count - 1)
+	s.due.Reach(count - 1)
+	s.used = count
 	c.Gate.ForceSlot()               // the sweep skips a node without connections
 	t.Cleanup(func() { s.used = 0 }) // these records have no socket for Stop to close
 	c.setTime(c.cfg.Clock())
-	for i := range people {
+	for i := range count {
 		*s.records.At(i) = record{generation: 1, state: open, heartbeat: ticks(time.Second), seen: c.now, pinged: c.now}
 		*s.due.At(i) = c.now
 	}
 	return s, func() (n int) {
-		for i := range people {
+		for i := range count {
 			if s.records.At(i).flags&wasPinged != 0 {
 				n++
 			}
@@ -115,14 +115,14 @@ func due(t *testing.T, c *Conns, people uint32) (s *side, pinged func() int) {
 func TestSweepCatchesUp(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
 	c := still(t, &recorder{}, func() time.Time { return now })
-	const people = 10 * sweepChecks * sweepPart
-	s, pinged := due(t, c, people)
+	const count = 10 * sweepChecks * sweepPart
+	s, pinged := due(t, c, count)
 	now = now.Add(time.Second)
 	c.setTime(now)
-	s.ahead = people
+	s.ahead = count
 	c.sweepSide(0)
-	if n := pinged(); n != people/sweepPart {
-		t.Errorf("%d of %d were pinged in a round, want %d", n, people, people/sweepPart)
+	if n := pinged(); n != count/sweepPart {
+		t.Errorf("%d of %d were pinged in a round, want %d", n, count, count/sweepPart)
 	}
 }
 
@@ -131,10 +131,10 @@ func TestSweepCatchesUp(t *testing.T) {
 func TestPingsGoOutInRounds(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
 	c := still(t, &recorder{}, func() time.Time { return now })
-	const people = 10 * sweepChecks
-	side, pinged := due(t, c, people)
+	const count = 10 * sweepChecks
+	side, pinged := due(t, c, count)
 	now = now.Add(time.Second)
-	for round := range people / sweepChecks {
+	for round := range count / sweepChecks {
 		if err := c.Poll(time.Minute); err != nil { // the test would not end
 			t.Fatal(err)
 		}
@@ -142,7 +142,7 @@ func TestPingsGoOutInRounds(t *testing.T) {
 			t.Fatalf("%d were pinged after round %d, want %d", got, round, want)
 		}
 	}
-	for i := range uint32(people) {
+	for i := range uint32(count) {
 		if due := *side.due.At(i); due.reached(c.now) || due == never {
 			t.Fatalf("connection %d is due at %d, now is %d", i, due, c.now)
 		}

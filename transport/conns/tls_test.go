@@ -60,7 +60,7 @@ func writePair(t *testing.T, dir string, serial int64) (certFile, keyFile string
 
 func quietLog() *slog.Logger { return slog.New(slog.NewTextHandler(io.Discard, nil)) }
 
-// TLS connections take the goroutines, and behave the same to their last frame.
+// TLS connections use the goroutine backend, and behave the same up to their last frame.
 func TestExchangeOverTLS(t *testing.T) {
 	n := start(t, Config{}, &recorder{})
 	certFile, keyFile := writePair(t, t.TempDir(), 1)
@@ -91,7 +91,7 @@ func TestExchangeOverTLS(t *testing.T) {
 	}
 	id := n.next("opened").id
 	if !isNetConn(id) {
-		t.Error("TLS is carried by epoll?")
+		t.Error("a TLS connection uses the epoll backend")
 	}
 	n.on(func() { n.conns.Authenticated(id) })
 	big := text(200_000)
@@ -125,13 +125,13 @@ func TestCertificateIsReloaded(t *testing.T) {
 	serial() // the files are looked at
 	writePair(t, dir, 2)
 	if got := serial(); got != 1 {
-		t.Errorf("%d: looked at again within a second", got)
+		t.Errorf("%d: the files were checked again within a second", got)
 	}
 	now = now.Add(time.Second)
 	if got := serial(); got != 2 {
 		t.Errorf("%d: not reloaded", got)
 	}
-	// Half of a new pair: the old one goes on, until the rest has come.
+	// With only half of a new pair, the old pair stays in use until the other half arrives.
 	other := t.TempDir()
 	newCert, newKey := writePair(t, other, 3)
 	for _, move := range []struct {
@@ -157,6 +157,6 @@ func TestCertificateIsReloaded(t *testing.T) {
 
 func TestTLSWithoutFiles(t *testing.T) {
 	if _, err := TLS("/nowhere/cert.pem", "/nowhere/key.pem", quietLog()); err == nil {
-		t.Error("made of nothing")
+		t.Error("a TLS config was created without files")
 	}
 }

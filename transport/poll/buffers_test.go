@@ -2,7 +2,7 @@ package poll
 
 import "testing"
 
-// What every round needs stays, what nobody needs goes.
+// Buffers that every round needs are kept, and unused ones are released.
 func TestBuffersAreGivenBack(t *testing.T) {
 	b := Buffers{Keep: 1 << 20}
 	for _, size := range []int{1 << 10, 64 << 10} {
@@ -21,6 +21,6 @@ func TestBuffersAreGivenBack(t *testing.T) {
 		b.Trim()
 	}
 	if got, large := len(b.free[0]), len(b.free[class(64<<10)]); got != len(taken) || large != 0 {
-		t.Errorf("%d buffers are kept of which %d are needed, and %d that nobody needs", got, len(taken), large)
+		t.Errorf("%d buffers are kept of which %d are needed, and %d unused large ones", got, len(taken), large)
 	}
 }

@@ -193,7 +193,7 @@ func TestShortWritesAndDiscard(t *testing.T) {
 	l.Flush()
 	pending := l.Pending(id)
 	if pending == 0 || w.left[id] != pending || l.Stats().ShortOut != 1 {
-		t.Fatalf("%d bytes wait, %d were told, %+v", pending, w.left[id], l.Stats())
+		t.Fatalf("%d bytes wait, %d were reported, %+v", pending, w.left[id], l.Stats())
 	}
 	calls := l.Stats().Writes
 	l.Write(id, nil, []byte("x"))
@@ -287,7 +287,7 @@ func TestGone(t *testing.T) {
 	}
 }
 
-func TestWriteToTheGone(t *testing.T) {
+func TestWriteToClosedPeer(t *testing.T) {
 	l, w := newLoop(t, Config{})
 	id, peer := pair(t, l)
 	if err := unix.Shutdown(peer, unix.SHUT_RD); err != nil {
@@ -299,7 +299,7 @@ func TestWriteToTheGone(t *testing.T) {
 		t.Errorf("%v", w.gone[id])
 	}
 	if got := l.Write(id, nil, []byte("x")); got != 0 {
-		t.Errorf("%d bytes wait for nobody", got)
+		t.Errorf("%d bytes are queued for a closed connection", got)
 	}
 }
 
@@ -348,7 +348,7 @@ func TestWake(t *testing.T) {
 	}
 }
 
-// To look whether there is more takes nothing from the next Wait.
+// Checking for more input does not consume the events of the next Wait.
 func TestMore(t *testing.T) {
 	l, w := newLoop(t, Config{})
 	id, fd := pair(t, l)
@@ -366,7 +366,7 @@ func TestMore(t *testing.T) {
 	}
 	l.Wake()
 	if l.More() {
-		t.Error("a call is nothing to read")
+		t.Error("a posted call counts as input")
 	}
 	began := time.Now()
 	if err := l.Wait(time.Minute); err != nil || time.Since(began) > 30*time.Second {

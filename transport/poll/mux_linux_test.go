@@ -111,7 +111,7 @@ func TestMux(t *testing.T) {
 	}
 	for id, b := range said {
 		if p.nearW.got[id] != b.String() {
-			t.Errorf("%v: %d bytes were said, %d came back", id, b.Len(), len(p.nearW.got[id]))
+			t.Errorf("%v: %d bytes were sent, %d came back", id, b.Len(), len(p.nearW.got[id]))
 		}
 	}
 	if p.near.Queued() != 0 || p.far.Queued() != 0 {

@@ -25,7 +25,7 @@ func (e *farEnd) listen(t *testing.T) {
 		}
 		var ok bool
 		if e.owed, ok = bytes.CutPrefix(e.owed, b[:n]); !ok {
-			t.Fatalf("%v heard what was not next", e.id)
+			t.Fatalf("%v received bytes out of order", e.id)
 		}
 	}
 }
@@ -79,7 +79,7 @@ func TestOffloadedWritesArrive(t *testing.T) {
 	}
 }
 
-// A loop that has nothing else to do comes back to tell the handler.
+// An otherwise idle loop is woken to notify the handler.
 func TestWriterWakesTheLoop(t *testing.T) {
 	l, w := newLoop(t, Config{Helped: 1})
 	id, fd := pair(t, l)
@@ -89,7 +89,7 @@ func TestWriterWakesTheLoop(t *testing.T) {
 	const testTimeout = 20 * time.Second
 	for begin := time.Now(); len(e.owed) > 0; e.listen(t) {
 		if err := l.Wait(testTimeout); err != nil || time.Since(begin) >= testTimeout {
-			t.Fatal("nobody woke it:", err)
+			t.Fatal("the loop was not woken:", err)
 		}
 	}
 	if l.Flush(); len(w.left) != 1 || l.Pending(id) != 0 {

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// slowLoop is a loop in which every piece of data takes a millisecond; order
-// is who was read, in turn.
+// slowLoop returns a loop in which each read takes a millisecond. order lists the connections as
+// they are read.
 func slowLoop(t *testing.T) (l *Loop, w *recorder, order *[]ID, sleep func(time.Duration)) {
 	now := time.Unix(1_700_000_000, 0)
 	l, w = newLoop(t, Config{Round: 4 * time.Millisecond, Clock: func() time.Time { return now }})
@@ -23,8 +23,8 @@ func slowLoop(t *testing.T) (l *Loop, w *recorder, order *[]ID, sleep func(time.
 	return l, w, order, func(d time.Duration) { now = now.Add(d) }
 }
 
-// A round reads for as long as it may, however many have something to say, and
-// the next goes on where it stopped.
+// A round reads only for its time budget, however many connections have input, and the next round
+// continues where it stopped.
 func TestRoundsAreBounded(t *testing.T) {
 	l, _, order, _ := slowLoop(t)
 	const conns = 40
@@ -61,8 +61,7 @@ func TestRoundsAreBounded(t *testing.T) {
 	}
 }
 
-// The same by bytes: time that others took of the processor is no reason to
-// read less.
+// The same in bytes: CPU time lost to other processes must not make a round read less.
 func TestRoundsAreBoundedInBytes(t *testing.T) {
 	l, w := newLoop(t, Config{RoundBytes: 10 * turnCost, Round: time.Second})
 	for range 40 {
@@ -215,8 +214,8 @@ func TestManyBusyGetMoreOfARound(t *testing.T) {
 	}
 }
 
-// However many quiet ones there are, the busy go on.
-func TestBusyGoOn(t *testing.T) {
+// Busy connections make progress however many quiet ones there are.
+func TestBusyConnectionsMakeProgress(t *testing.T) {
 	l, _, order, sleep := slowLoop(t)
 	busy, busyPeer := pair(t, l)
 	var crowd []int
@@ -238,8 +237,8 @@ func TestBusyGoOn(t *testing.T) {
 	}
 }
 
-// The kernel tells of the end of a stream once, together with what came before
-// it: neither is to be missed, at whatever time it comes.
+// The kernel reports the end of a stream once, together with the data before it. Neither may be
+// missed, whenever it arrives.
 func TestEndBehindData(t *testing.T) {
 	for name, when := range map[string]func(l *Loop, id ID, end func()){
 		"with the data":  func(l *Loop, _ ID, end func()) { end(); _ = l.Wait(0) },
@@ -278,8 +277,8 @@ func TestEndBehindData(t *testing.T) {
 	}
 }
 
-// More than the kernel is given at once reaches a peer that reads all the time.
-func TestLongWritesGoOn(t *testing.T) {
+// A write larger than one system call takes reaches a peer that keeps reading.
+func TestLongWritesComplete(t *testing.T) {
 	l, _ := newLoop(t, Config{})
 	id, peer := pair(t, l)
 	fd := int(l.get(id).fd)

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// However it waits, a loop hears what is said and is woken, before it waits or while
-// it does, and ends when the time is over.
+// In each way of waiting, a loop sees input and wake-ups that come before or during the wait, and
+// returns at the timeout.
 func TestWaits(t *testing.T) {
 	for name, usual := range map[string]time.Duration{"a thread": 0, "parked": longestWait} {
 		t.Run(name, func(t *testing.T) {
@@ -43,14 +43,14 @@ func TestWaits(t *testing.T) {
 	}
 }
 
-// accustom the loop to waits that are so long.
+// accustom makes the loop expect waits of the given length.
 func accustom(l *Loop, usual time.Duration) {
 	l.epoll.usual = usual
 	l.epoll.record(usual)
 }
 
-// The runtime watches a loop that sleeps, and not one that has something to do: it
-// would wake a thread for whatever comes.
+// The runtime's poller watches a sleeping loop, but not a busy one, for which it would wake a
+// thread on every event.
 func TestWatchedWhileItSleeps(t *testing.T) {
 	l, _ := newLoop(t, Config{})
 	watched := func(want bool, of string) {

@@ -48,7 +48,8 @@ func TestTrim(t *testing.T) {
 	}
 }
 
-// Pings to a million are one burst after the other: what they need again and again stays.
+// Pinging a million connections is a series of bursts, so the queues that each burst needs are
+// kept.
 func TestTrimKeepsWhatIsNeeded(t *testing.T) {
 	l, _, ids, _ := withConns(t, several)
 	for _, c := range []struct{ writers, kept int }{
@@ -77,7 +78,7 @@ func TestDataMayChangeOtherConnections(t *testing.T) {
 	}
 	wait(t, l)
 	if len(w.got[ids[1]])+len(w.got[ids[2]]) > 0 {
-		t.Error("heard of one that is closed, or gone")
+		t.Error("an event for a connection that is closed or gone")
 	}
 	if got := w.got[ids[3]]; got != "" {
 		t.Errorf("read in the pause: %q", got)

@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-// autobahnCase is one case of the Autobahn test suite (or several that differ
-// in nothing a parser sees), by the bytes it sends and what they must be taken
-// for. An echo server that answers each event passes.
+// autobahnCase is one case of the Autobahn test suite (or several that look the same to a parser):
+// the bytes that it sends and the events that they must produce. An echo server that answers each
+// event passes.
 type autobahnCase struct {
 	cases string
 	send  []frame
@@ -145,7 +145,7 @@ func utf8Cases(add adder) {
 	bad := greek + "\xed\xa0\x80edited"
 	add("6.3.1", []frame{text(bad)}, "fault 1007")
 	add("6.3.2", []frame{part(Text, bad[:12]), last(bad[12:])}, "fault 1007")
-	// Fail fast: the wrong byte stands in a fragment that is not the last.
+	// Fail fast: the invalid byte is in a fragment that is not the last.
 	add("6.4.1, 6.4.3", []frame{part(Text, greek), part(Continuation, "\xf4\x90\x80\x80")}, "fault 1007")
 	add("6.4.2, 6.4.4", []frame{part(Text, greek+"\xf4"), part(Continuation, "\x90")}, "fault 1007")
 	for i, s := range validTexts {

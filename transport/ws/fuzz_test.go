@@ -18,8 +18,7 @@ import (
 	gobwas "github.com/gobwas/ws"
 )
 
-// Whatever the bytes and wherever they are cut in two, the events are those of
-// the whole.
+// For any bytes, splitting them in two anywhere gives the same events as the whole.
 func FuzzSplit(f *testing.F) {
 	f.Add(wire(part(Text, "\xce"), ping("p"), last("\xba!")))
 	f.Add(wire(part(Binary, ""), part(Continuation, ""), pong("q"), last("")))
@@ -52,7 +51,7 @@ func FuzzOracle(f *testing.F) {
 		o := &oracle{in: bytes.NewReader(b), limit: limit}
 		for o.frame() {
 		}
-		// Of a header that is not complete the parser may already know better.
+		// The parser may already detect a fault in an incomplete header.
 		if o.header && len(got) == len(o.trace)+1 && strings.HasPrefix(got[len(got)-1], "fault ") {
 			got = got[:len(got)-1]
 		}
@@ -82,7 +81,7 @@ func (o *oracle) fault(code uint16) bool {
 	return false
 }
 
-// frame says whether to go on.
+// frame reads one frame, and reports whether to continue.
 func (o *oracle) frame() bool {
 	before := o.in.Len()
 	h, err := gobwas.ReadHeader(o.in)
@@ -115,7 +114,7 @@ func (o *oracle) frame() bool {
 	return o.data(h, payload)
 }
 
-// torn is a frame that the input ends in: only text can be wrong by then.
+// torn handles a frame in which the input ends. Only its text can be invalid by then.
 func (o *oracle) torn(h gobwas.Header, payload []byte) bool {
 	op := o.op
 	if h.OpCode != gobwas.OpContinuation {
@@ -167,7 +166,7 @@ func (o *oracle) control(op gobwas.OpCode, payload []byte) bool {
 	return false
 }
 
-// begins says whether b is UTF-8 that may go on.
+// begins reports whether b is a prefix of valid UTF-8.
 func begins(b []byte) bool {
 	for len(b) > 0 {
 		r, n := utf8.DecodeRune(b)
@@ -201,8 +200,8 @@ func (h *hijacked) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return h.out, bufio.NewReadWriter(h.in, bufio.NewWriter(h.out)), nil
 }
 
-// FuzzHandshake: whatever the request, it is upgraded as RFC 6455 has it, with
-// every byte behind it kept, or refused with a status that says so.
+// FuzzHandshake: any request is either upgraded as RFC 6455 specifies, keeping every byte after it,
+// or refused with an error status.
 func FuzzHandshake(f *testing.F) {
 	f.Add("GET /v1/ws HTTP/1.1\r\nHost: here\r\n" + wanted + "Sec-WebSocket-Protocol: mqtt, rookery.v1.protobuf\r\nAuthorization: Bearer t\r\n\r\n\x82\x80\x00\x00\x00\x00")
 	f.Add("GET / HTTP/1.1\r\nHost: here\r\n" + wanted + "Sec-WebSocket-Extensions: permessage-deflate; client_max_window_bits, x; a=\"b\r\n\r\n")

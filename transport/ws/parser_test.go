@@ -8,7 +8,7 @@ import (
 	"unsafe"
 )
 
-// A million of them stand in a slab: growth must be noticed.
+// A slab holds a million parsers, so any growth must be noticed.
 func TestParserSize(t *testing.T) {
 	if got := unsafe.Sizeof(Parser{}); got > 28 {
 		t.Errorf("a parser takes %d bytes", got)

@@ -86,7 +86,7 @@ func TestUpgrade(t *testing.T) {
 		t.Fatalf("%v %v", res.Status, res.Header)
 	}
 	if _, named := res.Header["Sec-Websocket-Protocol"]; named {
-		t.Error("a subprotocol is named that nobody offered")
+		t.Error("the response names a subprotocol that the client did not offer")
 	}
 	if hs.Subprotocol != JSON || hs.Token != "tok" {
 		t.Errorf("%+v", hs)
@@ -105,8 +105,8 @@ func TestUpgradeNamesTheSubprotocol(t *testing.T) {
 	}
 }
 
-// Whatever is wrong with a handshake is said as a problem, by us: the engine
-// below would say it in plain text, and some of it as an error of its own.
+// This package reports every invalid handshake as a problem document. The underlying library would
+// use plain text, and report some as its own errors.
 func TestUpgradeRefusals(t *testing.T) {
 	const key = "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n"
 	for name, c := range map[string]struct {
@@ -144,7 +144,7 @@ func TestUpgradeRefusals(t *testing.T) {
 				t.Errorf("%s: %s", ct, body)
 			}
 			if c.status == 426 && (res.Header.Get("Upgrade") != "websocket" || res.Header.Get("Sec-WebSocket-Version") != "13") {
-				t.Errorf("what is wanted is not said: %v", res.Header)
+				t.Errorf("the response does not state what is required: %v", res.Header)
 			}
 			if res.Header.Get("X-Content-Type-Options") != "nosniff" || res.Header.Get("Cache-Control") != "no-store" {
 				t.Errorf("%v", res.Header)
@@ -153,7 +153,7 @@ func TestUpgradeRefusals(t *testing.T) {
 	}
 }
 
-// A subprotocol that is known is found beside ones that are no tokens.
+// A known subprotocol is found among malformed ones.
 func TestUpgradeAmongMalformedSubprotocols(t *testing.T) {
 	res, got := dial(t, wanted+"Sec-WebSocket-Protocol: \"(\r\nSec-WebSocket-Protocol: rookery.v1.json\r\n", nil)
 	if hs := <-got; hs == nil || res.StatusCode != http.StatusSwitchingProtocols || res.Header.Get("Sec-WebSocket-Protocol") != NameJSON {
@@ -161,8 +161,8 @@ func TestUpgradeAmongMalformedSubprotocols(t *testing.T) {
 	}
 }
 
-// REST and the handshake say alike how long to wait.
-func TestRefuseSaysWhenToComeBack(t *testing.T) {
+// The handshake reports the retry delay in the same way as REST.
+func TestRefuseSetsRetryAfter(t *testing.T) {
 	for code, want := range map[fault.Code]string{fault.Unavailable: "1", fault.RateLimited: "1", fault.NotFound: ""} {
 		w := httptest.NewRecorder()
 		Refuse(w, 0, code, "x")

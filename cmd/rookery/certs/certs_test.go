@@ -105,17 +105,17 @@ func TestNodesOfOneCluster(t *testing.T) {
 		t.Errorf("heard %q, %v", who, err)
 	}
 	if who, err := handshake(t, load(t, stranger), load(t, two)); err == nil {
-		t.Errorf("heard %q of another authority", who)
+		t.Errorf("identified %q from another authority", who)
 	}
 }
 
-func TestCertificatesThatAreNotVouchedFor(t *testing.T) {
+func TestUntrustedCertificates(t *testing.T) {
 	here, elsewhere := authority(t, "c1"), authority(t, "c1")
 	if _, err := pair(t, elsewhere, here, "n1"); err == nil {
-		t.Error("another authority's was taken")
+		t.Error("a certificate from another authority was accepted")
 	}
 	if _, err := pair(t, here, here, ""); !errors.Is(err, ErrCert) {
-		t.Errorf("one that names nobody: %v", err)
+		t.Errorf("a certificate that names no node: %v", err)
 	}
 }
 

@@ -42,7 +42,7 @@ func TestRowsGoFromStoreToStore(t *testing.T) {
 
 	cut, ok := rowsAdapter{from}.Snapshot(shard.KeySpace{Group: 3})
 	if !ok {
-		t.Fatal("no cut after a checkpoint")
+		t.Fatal("no snapshot after a checkpoint")
 	}
 	defer cut.Close()
 	load := rowsAdapter{to}.Load(shard.KeySpace{Group: 3, Version: 7})

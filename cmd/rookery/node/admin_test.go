@@ -28,6 +28,6 @@ func TestBenchSupportIsOffByDefault(t *testing.T) {
 	p := admin.NewBenchTokens(time.Hour)
 	token, _, _ := p.Issue("a", 1)
 	if _, err := n.Identify(token); err == nil {
-		t.Error("a token is taken")
+		t.Error("a bench token is accepted")
 	}
 }

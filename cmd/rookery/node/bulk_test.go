@@ -80,7 +80,7 @@ func TestBulkUsers(t *testing.T) {
 	if len(made.Users) != 3 || len(made.Users[1].Devices) != 3 || made.Users[1].Error != nil {
 		t.Fatalf("got %s", answer)
 	}
-	// Which of the two that want the name gets it is open; only one does.
+	// Either of the two requests for the name may win, but only one does.
 	first, second := made.Users[0], made.Users[2]
 	if first.Error != nil {
 		first, second = second, first

@@ -62,7 +62,7 @@ func TestClockOfTheLastRun(t *testing.T) {
 		t.Errorf("behind the last run: %s", ready)
 	}
 	if metrics := get(n, "/metrics"); !strings.Contains(metrics, "\nrookery_clock_expiry_stopped 1\n") {
-		t.Error("no metric says so")
+		t.Error("no metric reports it")
 	}
 	drain(n)
 	if kept, err := os.ReadFile(file); err != nil || strings.TrimSpace(string(kept)) != tomorrow {

@@ -159,17 +159,17 @@ func TestNodeJoins(t *testing.T) {
 	select {
 	case <-two.Removed():
 	case <-time.After(10 * time.Second):
-		t.Fatal("it goes on")
+		t.Fatal("the node keeps running")
 	}
 	w.end(two)
 	two = w.start(data, nil)
 	select {
 	case <-two.Done():
 	case <-time.After(10 * time.Second):
-		t.Fatal("it goes on, in another life")
+		t.Fatal("the node keeps running after a restart")
 	}
 	if !errors.Is(two.Err(), control.ErrRemoved) {
-		t.Errorf("it ended by %v", two.Err())
+		t.Errorf("the node stopped with %v", two.Err())
 	}
 	w.end(two)
 	w.end(one)
@@ -187,12 +187,12 @@ func TestNodeWaitsForItsCluster(t *testing.T) {
 		t.Error("ready without a cluster")
 	}
 	if two.dir.Cluster() != "" || two.agent.View() != nil {
-		t.Errorf("it is of cluster %q", two.dir.Cluster())
+		t.Errorf("the node is in cluster %q", two.dir.Cluster())
 	}
 	one = w.start(data, func(c *Config) { c.Place.Gossip, c.Place.Join = seed, nil })
 	w.until(two, "it is not taken in", ready(2))
 	if got := two.agent.View().Cluster; got != one.dir.Cluster() {
-		t.Errorf("it is of %s, the other of %s", got, one.dir.Cluster())
+		t.Errorf("the node is in cluster %s, the other in %s", got, one.dir.Cluster())
 	}
 	w.end(two, one)
 }
@@ -211,7 +211,7 @@ func TestNodeOfAnotherCluster(t *testing.T) {
 		t.Errorf("it has met %d, %v", n, err)
 	}
 	if v := stranger.agent.View(); v.Cluster != cluster || len(v.Members) != 1 || len(one.agent.View().Members) != 1 {
-		t.Errorf("it is of %s, with %d members", v.Cluster, len(v.Members))
+		t.Errorf("the node is in cluster %s, with %d members", v.Cluster, len(v.Members))
 	}
 	w.end(stranger, one)
 }
@@ -226,7 +226,7 @@ func TestFirstNodeKeepsData(t *testing.T) {
 	cfg.Place.Roles = DefaultConfig().Place.Roles
 	n, err := Start(cfg)
 	if err != nil {
-		t.Fatalf("and not as it ought to: %v", err)
+		t.Fatalf("refused with the wrong error: %v", err)
 	}
 	if err := n.Drain(); err != nil {
 		t.Error(err)
@@ -253,7 +253,7 @@ func TestClusterConfigFaults(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		change func(*ClusterConfig)
-		want   string // the settings; empty where it is good
+		want   string // the settings at fault; empty if the config is valid
 	}{
 		{"alone", func(*ClusterConfig) {}, ""},
 		{"join on this machine", func(p *ClusterConfig) { p.Join = []string{"127.0.0.1:7946", "localhost:1"} }, ""},
@@ -315,7 +315,7 @@ func TestRemovedNodeLearnsOfItLater(t *testing.T) {
 	select {
 	case <-two.Removed():
 	case <-time.After(10 * time.Second):
-		t.Error("it goes on")
+		t.Error("the node keeps running")
 	}
 	w.end(two, one)
 }
@@ -338,10 +338,10 @@ func TestRemovedNodeIsRefusedByAView(t *testing.T) {
 	case <-two.Done():
 	case <-two.Removed():
 	case <-time.After(10 * time.Second):
-		t.Error("it goes on")
+		t.Error("the node keeps running")
 	}
 	if !errors.Is(two.Err(), control.ErrRemoved) {
-		t.Errorf("it ended by %v", two.Err())
+		t.Errorf("the node stopped with %v", two.Err())
 	}
 	w.end(two, one)
 }

@@ -104,7 +104,7 @@ func TestDrainEndsTheEcho(t *testing.T) {
 	const timeout = 10 * time.Second
 	n := start(t, func(c *Config) { c.DrainTimeout, c.Echo = timeout, true })
 	c, r := openWebSocket(t, n, "/v1/ws/echo")
-	// An echo shows that the loop has it.
+	// The echo shows that the loop has taken over the connection.
 	if _, err := c.Write([]byte{0x81, 0x81, 0, 0, 0, 0, 'x'}); err != nil {
 		t.Fatal(err)
 	}

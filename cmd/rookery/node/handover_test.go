@@ -34,7 +34,7 @@ func (s *network) takeOver(shard uint32, name string) {
 func (s *network) onlyTheThird(bert *client) {
 	s.t.Helper()
 	if got := bert.delivered(); !slices.Equal(got, ids(3, 3)) {
-		s.t.Errorf("bert acked two of three, and is given %v; closed with %d", got, bert.closed)
+		s.t.Errorf("bert acked two of three, and receives %v; closed with %d", got, bert.closed)
 	}
 }
 

@@ -183,8 +183,8 @@ func (r *replica) begin(token uint64, data []byte) error {
 	return nil
 }
 
-// round of a replica: it applies what is committed and, where it leads for the
-// others as well, commits what it proposed.
+// round applies what is committed. If the other nodes also see this replica as the leader, it
+// commits what it proposed.
 func (r *replica) round() {
 	s := r.fakeNode.shards[r.group.shard]
 	leads := r.group.leader == r.fakeNode.name && s.Term() == r.group.term
@@ -328,7 +328,7 @@ func (s *network) runUntilIdle() {
 			return
 		}
 	}
-	s.t.Fatal("it never ends")
+	s.t.Fatal("the network never becomes idle")
 }
 
 // after lets time pass.
@@ -364,7 +364,7 @@ type client struct {
 	errors   map[string]string // code by id
 }
 
-// connect a device that is linked already: it is the token that it gives.
+// connect connects a linked device. who serves as its token.
 func (s *network) connect(at, who string) *client {
 	s.t.Helper()
 	i := s.nodes[at]
@@ -392,7 +392,7 @@ func (c *client) send(to string, ids ...int) {
 	}
 }
 
-// delivered are the ids of the messages that it got, in their order.
+// delivered returns the ids of the messages that the client received, in order.
 func (c *client) delivered() (ids []string) {
 	for _, f := range c.got {
 		if d := f.GetDeliver(); d != nil {
@@ -432,7 +432,7 @@ func (q fakeConns) Close(conn uint64, code uint16, _ string) {
 
 var errToken = errors.New("not a token")
 
-// Identify takes "alice/1" for a token.
+// Identify accepts tokens such as "alice/1".
 func (i *fakeNode) Identify(token string) (session.Identity, error) {
 	name, device, ok := strings.Cut(token, "/")
 	if !ok {

@@ -258,7 +258,7 @@ func TestStaleLeaderWakes(t *testing.T) {
 	s.inOrder(bert, 1, 10)
 	for _, f := range append(carl.got[before:], bert.got...) {
 		if p := f.GetPresence(); p != nil && !p.GetOnline() || f.GetTyping() != nil {
-			t.Errorf("from a leader that is none: %v", f)
+			t.Errorf("from a deposed leader: %v", f)
 		}
 	}
 }

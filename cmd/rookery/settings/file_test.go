@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// refused files, and what is said of them.
+// refused lists invalid files and their error messages.
 var refused = []struct{ name, file, want string }{
 	{"empty", "", "f: is empty"},
 	{"blank", " \n\t\n", "f: is empty"},
@@ -43,7 +43,7 @@ var refused = []struct{ name, file, want string }{
 	{"itself", "config: a", "f:1: config: cannot be set in a file; use --config or ROOKERY_CONFIG"},
 }
 
-// What people write by mistake is told in words that help, with the line.
+// Common mistakes get a helpful message with the line number.
 func TestFilesThatAreRefused(t *testing.T) {
 	for _, c := range refused {
 		t.Run(c.name, func(t *testing.T) {
@@ -67,8 +67,8 @@ func TestFilesThatSetNothing(t *testing.T) {
 	}
 }
 
-// What is built to take long or much is bounded by the size of a file.
-func TestFilesThatAreBuiltToHurt(t *testing.T) {
+// The file size limit bounds the time and memory that a malicious file can cost.
+func TestMaliciousFiles(t *testing.T) {
 	bomb := "a0: &a0 [x,x,x,x,x,x,x,x,x]\n"
 	for i := 1; i < 30; i++ {
 		bomb += fmt.Sprintf("a%d: &a%d [%s]\n", i, i, strings.TrimSuffix(strings.Repeat(fmt.Sprintf("*a%d,", i-1), 9), ","))
@@ -91,7 +91,7 @@ func TestFilesThatAreBuiltToHurt(t *testing.T) {
 			}
 			if len(faults) == 0 {
 				if name != "comments" {
-					t.Error("nothing is wrong with it")
+					t.Error("the file is accepted")
 				}
 			}
 			if text := faults.Error(); len(text) > 64<<10 {
@@ -101,11 +101,10 @@ func TestFilesThatAreBuiltToHurt(t *testing.T) {
 	}
 }
 
-// The reader never fails in another way than by faults, and what it takes is
-// what the file says, whichever of its settings are looked at.
+// The reader never panics, and every setting that it accepts has the value that the file gives.
 func FuzzFile(f *testing.F) {
 	for _, c := range refused {
-		if len(c.file) < 100 { // minimising what is long takes minutes
+		if len(c.file) < 100 { // minimising long inputs takes minutes
 			f.Add([]byte(c.file))
 		}
 	}
@@ -119,25 +118,25 @@ func FuzzFile(f *testing.F) {
 		values, faults := parseFile("f", data, Settings())
 		for _, fault := range faults {
 			if !strings.HasPrefix(fault.Error(), "f:") {
-				t.Errorf("%q does not say where", fault.Error())
+				t.Errorf("%q gives no position", fault.Error())
 			}
 		}
 		lines := bytes.Count(data, []byte("\n")) + bytes.Count(data, []byte("\r")) + 2
 		seen := map[string]bool{}
 		for _, v := range values {
 			if seen[v.setting.Name] {
-				t.Errorf("%s is taken twice", v.setting.Name)
+				t.Errorf("%s is accepted twice", v.setting.Name)
 			}
 			seen[v.setting.Name] = true
 			if v.where.line < 1 || v.where.line > lines {
-				t.Errorf("%s stands in line %d of %d", v.setting.Name, v.where.line, lines)
+				t.Errorf("%s is on line %d of %d", v.setting.Name, v.where.line, lines)
 			}
 			if !v.setting.kind.list && len(v.texts) != 1 {
 				t.Errorf("%s has %d values", v.setting.Name, len(v.texts))
 			}
 		}
-		// As a whole it must not fail otherwise either; and what is accepted
-		// prints as a file that gives the same.
+		// Loading the whole configuration must not panic either, and an accepted one prints as a
+		// file that reproduces it.
 		path := filepath.Join(t.TempDir(), "f")
 		if err := os.WriteFile(path, data, 0o600); err != nil {
 			t.Fatal(err)

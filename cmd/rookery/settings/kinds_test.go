@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// try reads a text as a setting and gives how it is then shown, or the fault.
+// try parses text as a setting, and returns the formatted value or the error.
 func try(t *testing.T, name, text string) string {
 	t.Helper()
 	for _, s := range Settings() {
@@ -126,7 +126,7 @@ func TestValues(t *testing.T) {
 	}
 }
 
-// What is shown must be read as what it was.
+// A formatted value must parse back to the same value.
 func TestDurationsAndSizesReadBack(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		unit := rapid.SampledFrom([]time.Duration{1, time.Millisecond, time.Second, time.Minute, time.Hour, day}).Draw(t, "unit")

@@ -218,7 +218,7 @@ func TestEverySettingHasAFieldOfItsOwn(t *testing.T) {
 	}
 }
 
-// samples are words of what a setting says of its values.
+// samples returns words from a setting's description of its values.
 func samples(s Setting) []string {
 	return strings.FieldsFunc(s.kind.values, func(r rune) bool { return r == ' ' || r == ',' })
 }

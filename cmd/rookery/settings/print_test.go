@@ -30,7 +30,7 @@ func readsBack(t interface {
 	if err != nil {
 		t.Fatalf("what was printed is refused: %v\n%s", err, text)
 	}
-	again.Config.File = e.Config.File // where it was read is not part of what it says
+	again.Config.File = e.Config.File // the file's path is not part of the configuration
 	if !reflect.DeepEqual(again.Config, e.Config) {
 		t.Fatalf("what was printed gives\n%+v\nand was\n%+v\n%s", again.Config, e.Config, text)
 	}
@@ -38,7 +38,7 @@ func readsBack(t interface {
 
 var bounds = regexp.MustCompile(`, (\S+) to (\S+)$`)
 
-// candidates are texts that some setting takes, or nearly does.
+// candidates generates texts that are valid or almost valid for some setting.
 func candidates(s Setting) *rapid.Generator[string] {
 	fixed := []string{
 		"", "0", "1", "-1", "64", "0x40", "4096", "2147483647", "2147483648", "1e3", "true", "false", "yes", "null", "~", "open", "invite", "json",
@@ -94,7 +94,7 @@ func TestAnyConfigurationReadsBack(t *testing.T) {
 				}
 			}
 			if len(given) == before {
-				rt.Fatalf("%v is about nothing that was given", err)
+				rt.Fatalf("%v refers to no setting that was given", err)
 			}
 		}
 	})
@@ -131,7 +131,7 @@ func TestTemplate(t *testing.T) {
 }
 
 // The printed configuration names the source of each value.
-func TestPrintedSaysWhereFrom(t *testing.T) {
+func TestPrintedConfigNamesSources(t *testing.T) {
 	file := write(t, "# mine\nshards: 3\n")
 	e, err := Load([]string{"--config", file, "--listen=:1"}, []string{"ROOKERY_DRAIN_TIMEOUT=9s"})
 	if err != nil {

@@ -26,14 +26,14 @@ func TestAddresses(t *testing.T) {
 		"http://2130706433/", "https://u@issuer.example/", "https://u:p@issuer.example/", "https://issuer.example/#x", "https://issuer.example/%zz",
 	} {
 		if _, err := Parse(bad); err == nil {
-			t.Errorf("%q is taken", bad)
+			t.Errorf("%q is accepted", bad)
 		} else if bad != "" && strings.Contains(err.Error(), bad) {
 			t.Errorf("%q: the error repeats it", bad)
 		}
 	}
 }
 
-// http goes to this machine even where a name leads elsewhere.
+// Plain http connects only to this machine, even if the name resolves elsewhere.
 func TestPlainStaysHere(t *testing.T) {
 	u := &url.URL{Scheme: "http", Host: "192.0.2.1:80"}
 	request, err := http.NewRequestWithContext(t.Context(), "GET", u.String(), nil)
@@ -45,7 +45,7 @@ func TestPlainStaysHere(t *testing.T) {
 	}
 }
 
-// A server that is not who it says is not talked to.
+// A server with an invalid certificate is refused.
 func TestCertificates(t *testing.T) {
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "x") }))
 	server.Config.ErrorLog = nil

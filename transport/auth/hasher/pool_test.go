@@ -34,7 +34,7 @@ func job(password string) Job {
 	return Job{Password: []byte(password), Salt: []byte("saltsalt"), Memory: 8, Time: 1, Threads: 1, Length: 32}
 }
 
-// children are goroutines, which begin to serve once they may.
+// children are goroutines that stand in for child processes, and serve once they are released.
 type children struct {
 	may     chan struct{}
 	started []net.Conn

@@ -156,8 +156,8 @@ func TestSetsRefused(t *testing.T) {
 	}
 }
 
-// Whatever a set says: no panic, and every key that comes out of it is strong,
-// named, and fits asymmetric algorithms only.
+// No key set causes a panic, and every key that is accepted is strong, has an id, and allows only
+// asymmetric algorithms.
 func FuzzParse(f *testing.F) {
 	f.Add([]byte(`{"keys":[{"kty":"oct","kid":"x","k":"AAAA"}]}`))
 	f.Fuzz(func(t *testing.T, data []byte) {

@@ -128,19 +128,19 @@ func TestRotation(t *testing.T) {
 		synctest.Wait()
 		lookup(t, s, "one", ErrUnknown)
 
-		r.set(set(two, okp(t, "one", "")), nil) // the id again, with other numbers
+		r.set(set(two, okp(t, "one", "")), nil) // the same id with different key material
 		time.Sleep(urlEvery + 3*time.Second)
 		synctest.Wait()
 		if s.Trusts(first) {
-			t.Error("a key is trusted for its id")
+			t.Error("a key is trusted by its id alone")
 		}
 		lookup(t, s, "one", nil)
 		second := lookup(t, s, "two", nil)
-		r.set(set(okp(t, "two", "")), nil) // other numbers in place of those that were there
+		r.set(set(okp(t, "two", "")), nil) // different key material replaces the old
 		time.Sleep(urlEvery + 3*time.Second)
 		synctest.Wait()
 		if s.Trusts(second) || lookup(t, s, "two", nil).same(second) {
-			t.Error("a key stays trusted for its id")
+			t.Error("a key stays trusted by its id alone")
 		}
 	})
 }
@@ -155,7 +155,7 @@ func TestFloodOfUnknownKeys(t *testing.T) {
 		for i := range seconds * 10 {
 			for j := range 50 {
 				if _, err := s.Lookup(fmt.Sprint("stranger", i, j)); err == nil {
-					t.Fatal("a stranger is known")
+					t.Fatal("an unknown key id is accepted")
 				}
 			}
 			if i == 300 {
@@ -179,7 +179,7 @@ func TestFloodOfUnknownKeys(t *testing.T) {
 			}
 		}
 		if len(s.unknown) > unknownMax {
-			t.Errorf("%d strangers remembered", len(s.unknown))
+			t.Errorf("%d unknown key ids are remembered", len(s.unknown))
 		}
 	})
 }
@@ -340,7 +340,7 @@ func TestServers(t *testing.T) {
 	}
 }
 
-// A server that answers nothing, or a byte now and then, is given up.
+// A request to a server that responds slowly or not at all times out.
 func TestSlowServer(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -37,7 +37,7 @@ func secretFile(t testing.TB, text string) string {
 	return path
 }
 
-// newWebhook is a Webhook of a service that a test plays.
+// newWebhook returns a Webhook that calls the test's handler.
 func newWebhook(t testing.TB, serve http.HandlerFunc, change func(*Config)) *Webhook {
 	t.Helper()
 	server := httptest.NewServer(serve)
@@ -53,7 +53,7 @@ func newWebhook(t testing.TB, serve http.HandlerFunc, change func(*Config)) *Web
 	return w
 }
 
-// genuine checks a question as the specification says, without any of our code.
+// genuine verifies a request as the specification describes, without using the code under test.
 func genuine(r *http.Request, body []byte, secret string, now time.Time) error {
 	key, err := base64.StdEncoding.DecodeString(strings.Split(secret, "_")[1])
 	if err != nil {
@@ -87,7 +87,7 @@ func TestSignature(t *testing.T) {
 	}
 }
 
-func TestQuestion(t *testing.T) {
+func TestRequest(t *testing.T) {
 	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	second := "whsec_" + base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{7}, 32))
 	var ids []string
@@ -100,7 +100,7 @@ func TestQuestion(t *testing.T) {
 			}
 		}
 		if genuine(r, append(body, ' '), secretText, now) == nil || genuine(r, body, secretText, now.Add(time.Hour)) == nil {
-			t.Error("a changed or old question is genuine")
+			t.Error("an altered or expired request is accepted as genuine")
 		}
 		var got map[string]any
 		if err := json.Unmarshal(body, &got); err != nil || r.Method != "POST" || r.Header.Get("Content-Type") != "application/json" || r.URL.RawQuery != "key=hush" {
@@ -249,12 +249,12 @@ func TestAtOnce(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := w.Ask(ctx, Registration{}); !errors.Is(err, ErrUnavailable) {
-		t.Errorf("nobody waits for it any more: %v", err)
+		t.Errorf("after the caller gave up: %v", err)
 	}
 }
 
-// The secret can be replaced while the node runs; what is no secret is refused
-// at the start, and never shown.
+// The secret can be replaced while the node runs. An invalid secret is refused at startup, and is
+// never shown.
 func TestSecretFile(t *testing.T) {
 	for name, text := range map[string]string{
 		"empty": "", "blank": " \n", "bare": "MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw", "short": "whsec_AAAA", "not base64": "whsec_!!!!KQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw",
