@@ -102,6 +102,8 @@ func (b *branch) Step(ctx actor.Context, in actor.Input) actor.Output {
 		} else if f := m.Step.GetFanout(); f != nil {
 			b.store(o, f)
 		}
+	case actor.Resume:
+		b.reportAt = atOnce
 	case actor.Tick:
 		o.out.Lazy = true
 		b.log.trimExpired(o, b.log.last)

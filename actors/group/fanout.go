@@ -50,6 +50,14 @@ func (f *fanout) resume(last uint64) {
 	}
 }
 
+// hurry makes every wait end now, since the clock may have been set back.
+func (f *fanout) hurry() {
+	f.saveAt = min(f.saveAt, atOnce)
+	for _, c := range f.cursors {
+		c.retryAt = min(c.retryAt, atOnce)
+	}
+}
+
 // save stores the cursors.
 func (f *fanout) save(o *output) {
 	row := &storepb.FanoutRow{}
@@ -79,7 +87,7 @@ func (f *fanout) include(shard uint32, after uint64) {
 // send starts a transfer to each branch that is behind and has none in flight.
 func (f *fanout) send(o *output, last uint64) {
 	for _, c := range f.cursors {
-		if c.retryAt == 0 || c.retryAt > o.ctx.Now+millis(limits.FanoutRetry) { // or the clock was set back
+		if c.retryAt == 0 {
 			c.transfer(o, last)
 		}
 	}

@@ -84,7 +84,9 @@ func (g *group) Step(ctx actor.Context, in actor.Input) actor.Output {
 	case actor.Relayed:
 		t.takeStep(m.Step)
 	case actor.Resume:
+		t.receiptsAt = 0
 		t.receiptsSoon()
+		t.fanout.hurry()
 	case actor.Tick:
 		t.tick()
 	}

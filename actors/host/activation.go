@@ -51,6 +51,7 @@ func (a *activation) receive(in actor.Input) {
 		return
 	}
 	now, traits := s.cfg.Now(), in.Traits()
+	setBack := now < a.used
 	a.used, a.input = now, in
 	a.chatting = a.chatting || !traits.Brief
 	if a.core == nil {
@@ -58,6 +59,9 @@ func (a *activation) receive(in actor.Input) {
 			s.fail(err)
 			return
 		}
+	}
+	if setBack && a.kind.Resumes {
+		a.step(actor.Resume{}, now) // its deadlines are by the earlier clock
 	}
 	if a.deferred != nil && (!traits.OvertakesAck || a.due(now)) {
 		s.acks.apply(a, now)

@@ -40,8 +40,11 @@ func (t *actorTable) fire(record uint32, now uint64) {
 		return
 	}
 	a.armed = 0
-	a.used = min(a.used, now) // the clock may have been set back
-	ticked := a.core != nil && a.state == running && a.due(now) && s.Tell(a.id, actor.Tick{}) == nil && t.slots[a.slot] == a
+	setBack := now < a.used
+	if !a.kind.Resumes { // otherwise receive has to notice it
+		a.used = min(a.used, now)
+	}
+	ticked := a.core != nil && a.state == running && (a.due(now) || setBack && a.kind.Resumes) && s.Tell(a.id, actor.Tick{}) == nil && t.slots[a.slot] == a
 	if ticked || now < a.used+a.idleTime() || !t.hibernate(a) {
 		t.armAfter(a, now)
 	}
