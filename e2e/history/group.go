@@ -5,12 +5,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/rookery-im/rookery/internal/ident"
 )
 
 // IsGroup reports whether the name of a conversation is that of a group.
-func IsGroup(peer string) bool { return strings.HasPrefix(peer, ident.GroupPrefix) }
+func IsGroup(peer string) bool { return strings.HasPrefix(peer, "g_") }
 
 // anyMember is the sender in a group's one direction.
 const anyMember = "any member"
