@@ -21,8 +21,8 @@ import (
 	"github.com/rookery-im/rookery/bench/target"
 )
 
-// WorkerCommand is the word by which the binary is started as a worker: it is
-// told what to do on its standard input.
+// WorkerCommand is the subcommand that starts the binary as a worker, which reads its orders from
+// standard input.
 const WorkerCommand = "worker"
 
 // NodeCommand is the subcommand that runs a node with the flags of serve and also accepts virtual

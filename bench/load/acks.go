@@ -12,7 +12,7 @@ const ackStep = 5 * time.Millisecond
 // ackWheel is a timer wheel of connections that owe an ack.
 type ackWheel struct {
 	steps [][]int32
-	next  int64 // step that was not looked at yet, counted from the beginning of time
+	next  int64 // first step not checked yet, counted from the Unix epoch
 	count int   // in all steps
 }
 
@@ -48,7 +48,7 @@ func (e *Engine) sendDueAcks(now int64) {
 	for o := &e.owed; o.count > 0 && o.next <= now/int64(ackStep); o.next++ {
 		due := &o.steps[o.next%int64(len(o.steps))]
 		for _, i := range *due {
-			if e.conns[i].ackAt == o.next { // else it went along with something
+			if e.conns[i].ackAt == o.next { // otherwise it was sent with another frame
 				e.soil(int(i))
 			}
 		}
@@ -57,7 +57,7 @@ func (e *Engine) sendDueAcks(now int64) {
 	}
 }
 
-// until says how long it is to the next that is due, if any is.
+// until returns the time until the next ack is due, if there is one.
 func (o *ackWheel) until(now int64) (time.Duration, bool) {
 	if o.count == 0 {
 		return 0, false

@@ -9,8 +9,8 @@ import (
 	"github.com/rookery-im/rookery/transport/poll"
 )
 
-// Acks wait as long as they may and no longer, and none is forgotten.
-func TestOwed(t *testing.T) {
+// Each ack is deferred for its full delay and no longer, and none is lost.
+func TestDeferredAcks(t *testing.T) {
 	const delay = 50 * time.Millisecond
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano()
 	e := &Engine{setup: Setup{AckDelay: delay}, owed: newOwed(delay), conns: make([]conn, 4)}
@@ -40,14 +40,14 @@ func TestOwed(t *testing.T) {
 	}
 	said(at(delay - 1))
 	said(at(delay), 2)
-	message(1, at(2*delay)) // what it owes for the receipt is due sooner now
+	message(1, at(2*delay)) // the deferred ack of the receipt is due sooner now
 	e.conns[1].touched = nil
 	receipt(1, at(2*delay))
 	said(at(3*delay), 1)
 	said(at(ReceiptWaits*delay - 1))
 	said(at(ReceiptWaits*delay), 0)
 
-	receipt(3, at(time.Minute)) // nobody has looked meanwhile
+	receipt(3, at(time.Minute)) // the wheel was not checked meanwhile
 	message(2, at(time.Minute))
 	said(at(2*time.Minute), 2, 3)
 	receipt(0, at(2*time.Minute))
@@ -58,9 +58,9 @@ func TestOwed(t *testing.T) {
 	}
 }
 
-// What was owed on a connection that has gone is sent by the next one's hello, and not
-// before it: a node closes who begins with anything else.
-func TestNothingIsOwedBeforeHello(t *testing.T) {
+// The deferred ack of a closed connection is sent in the next connection's hello, and not before
+// it: a node closes a connection that starts with any other frame.
+func TestNoAckBeforeHello(t *testing.T) {
 	if !poll.Supported {
 		t.Skip("no epoll here")
 	}

@@ -15,20 +15,20 @@ import (
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
-// clientName is what hello says.
+// clientName identifies this client in hello.
 const clientName = "rookery-bench/1"
 
 // Times of connections.
 const (
 	redialFirst = 50 * time.Millisecond
 	redialMost  = time.Second
-	// perSource bounds the connections of one source address, well below what a
-	// node takes from one address that has not said hello.
+	// perSource bounds the connections from one source address, well below a node's limit on
+	// unauthenticated connections from one address.
 	perSource = 200
 	// framesPerMessage stays below what a node reads in one WebSocket message.
 	framesPerMessage = 256
 	bytesPerMessage  = 256 << 10
-	keepBuffer       = 4 << 10 // of one connection, while it has nothing in it
+	keepBuffer       = 4 << 10 // capacity that a connection's empty buffer may keep
 )
 
 // connState is where a connection is.
@@ -135,7 +135,7 @@ func (e *Engine) drop(i int) {
 	}
 	e.loop.Close(c.id)
 	c.state, c.id, c.in, c.out, c.frames = off, 0, nil, nil, 0
-	c.ackAt = 0 // the next hello says it
+	c.ackAt = 0 // the next hello carries the ack
 	for _, f := range c.flows {
 		if fl := &e.flows[f]; fl.conn == int32(i) {
 			fl.inFlight, fl.stalled = 0, false
@@ -240,7 +240,7 @@ func (e *Engine) dial(i int) {
 		e.greet(i, e.now())
 		return
 	}
-	// RFC 6455, section 4.1. It is written once the connection stands.
+	// RFC 6455, section 4.1. It is written once the connection is established.
 	e.packet = fmt.Appendf(e.packet[:0], "GET /v1/ws HTTP/1.1\r\nHost: %s\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"+
 		"Sec-WebSocket-Key: %s\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Protocol: %s\r\n\r\n", e.target(i), e.key(), ws.NameProtobuf)
 	e.loop.Write(c.id, e.packet, nil)
@@ -299,7 +299,7 @@ func (e *Engine) Data(id poll.ID, b []byte) {
 	}
 }
 
-// awakeOr is the time, with what was waited counted at the first event.
+// awakeOr returns the current time. At the first event of a wait it also counts the idle time.
 func (e *Engine) awakeOr() int64 {
 	if e.waitFrom != 0 {
 		return e.awake()
@@ -328,7 +328,7 @@ var (
 	switching = []byte("HTTP/1.1 101 ")
 )
 
-// consume takes what is whole off b, and says how much that was.
+// consume handles the complete messages at the start of b, and returns their length.
 func (e *Engine) consume(i int, b []byte, now int64) (int, error) {
 	c := &e.conns[i]
 	n := 0
@@ -359,13 +359,13 @@ func (e *Engine) consume(i int, b []byte, now int64) (int, error) {
 	}
 }
 
-// greet says hello.
+// greet sends hello.
 func (e *Engine) greet(i int, now int64) {
 	c := &e.conns[i]
 	c.state, c.helloAt = greeting, now
 	e.frames(i, 1)
 	c.out = wire.AppendHello(c.out, c.token, clientName, c.lastSeq)
-	e.acked(i) // hello says so
+	e.acked(i) // hello carries the ack
 }
 
 func (e *Engine) message(i int, op ws.Opcode, payload []byte, now int64) error {
@@ -393,8 +393,8 @@ func (e *Engine) maskKey() (k [4]byte) {
 	return k
 }
 
-// frames makes room for n frames more in this round's message; the caller
-// appends them to the connection's out.
+// frames reserves space for n more frames in this round's message. The caller appends them to the
+// connection's out.
 func (e *Engine) frames(i, n int) {
 	c := &e.conns[i]
 	if c.frames+n > framesPerMessage || len(c.out) > bytesPerMessage {
@@ -434,7 +434,7 @@ func (e *Engine) flush() {
 		c := &e.conns[i]
 		c.dirty = false
 		if c.state < greeting {
-			continue // nothing comes before hello, which says what is acked as well
+			continue // hello must come first, and carries the ack
 		}
 		if c.lastSeq > c.acked {
 			e.ack(i)

@@ -12,9 +12,8 @@ import (
 // end is known, so that many connections share one (IP_BIND_ADDRESS_NO_PORT).
 const bindNoPort = 24
 
-// dial begins a connection from a source address and does not wait for it:
-// what is written is taken once it stands. The source is used only where the
-// target is a loopback address too.
+// dial starts a connection from a source address without waiting for it. Writes are accepted once
+// it is established. The source is used only if the target is also a loopback address.
 func dial(target string, source [4]byte) (int, error) {
 	addr, err := netip.ParseAddrPort(target)
 	if err != nil {

@@ -11,17 +11,15 @@
 //	Fleet     engines in this process, or in others that it starts where one
 //	          process may not open enough descriptors
 //
-// An engine takes orders, each of which returns at once; how
-// far it is, [Status] says. Both are plain data, so that an engine in another
-// process is told the same by its standard input.
+// An engine takes orders, each of which returns at once, and reports its progress in a [Status].
+// Both are plain data, so an engine in another process takes the same orders on its standard input.
 //
 // # What a device does
 //
-// It acks what it was sent with what it sends next, or after Setup.AckDelay; it
-// answers pings; and after a retryable error, or a lost connection where it is
-// told to come back, it sends again in order what has no answer, with the same
-// ids. A message is counted from the time it was to be sent, not from when it
-// could be.
+// A device acks with its next send, or after Setup.AckDelay, and answers pings. After a retryable
+// error, or a lost connection if it is set to reconnect, it resends its unanswered messages in
+// order, with the same ids. A message's latency counts from its scheduled time, not from when it
+// could be sent.
 //
 // # One message in the engine
 //

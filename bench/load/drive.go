@@ -8,7 +8,7 @@ import (
 	"github.com/rookery-im/rookery/bench/load/wire"
 )
 
-// flow is how far a device is with what it sends to a user or group.
+// flow is the state of a device's sends to one user or group.
 type flow struct {
 	// Immutable after Setup.
 	conn     int32
@@ -69,7 +69,7 @@ func (e *Engine) begin(d Drive) error {
 	return nil
 }
 
-// take does what the schedule of an open loop says is due.
+// take runs the actions that are due on an open loop's schedule.
 func (e *Engine) take() {
 	if e.schedule == nil {
 		return
@@ -88,7 +88,7 @@ func (e *Engine) take() {
 	}
 }
 
-// act is one turn of a flow.
+// act runs one scheduled action of a flow.
 func (e *Engine) act(f int, intended, now int64) {
 	m := e.drive.Mix
 	if m.Send < m.sum() {
@@ -111,7 +111,7 @@ func (e *Engine) act(f int, intended, now int64) {
 	e.pump(f, now)
 }
 
-// other is a turn that does not send; x says which.
+// other runs an action other than a send; x selects which.
 func (e *Engine) other(f int, x float64) {
 	m := e.drive.Mix
 	fl := &e.flows[f]
@@ -148,8 +148,8 @@ func (e *Engine) other(f int, x float64) {
 	e.queue = append(e.queue, int32(i))
 }
 
-// pump writes what a flow may send now: first what is made and not written on
-// this connection, then, in a closed loop, what its window allows.
+// pump writes what a flow may send now: first the messages not yet written on this connection,
+// then, in a closed loop, new ones as far as its window allows.
 func (e *Engine) pump(f int, now int64) {
 	fl := &e.flows[f]
 	c := &e.conns[fl.conn]
@@ -185,8 +185,8 @@ func (e *Engine) write(f int, number uint64, now int64) {
 	c.out = wire.AppendSend(c.out, e.idText, e.users[fl.to].name, e.payload(f, number))
 }
 
-// upkeep is what waits for a time: connections to be opened, flows that go on
-// after an error once all they sent is answered.
+// upkeep does the timed work: it opens connections, and resumes stalled flows once all their sends
+// are answered.
 func (e *Engine) upkeep() {
 	if len(e.queue)+len(e.later)+len(e.stalled) == 0 {
 		return
@@ -250,8 +250,8 @@ func (e *Engine) onPong(ref uint32, now int64) {
 	*at = 0
 }
 
-// overdue counts the pings that have no answer yet as long as they have waited:
-// a stall that goes on is one.
+// overdue records each unanswered ping with the time that it has waited, so that a stall still in
+// progress is counted.
 func (e *Engine) overdue() {
 	for _, p := range e.pings {
 		if p.at != 0 {

@@ -20,11 +20,11 @@ import (
 
 // Bounds of an engine.
 const (
-	tick        = 10 * time.Millisecond // of what is looked at now and then
+	tick        = 10 * time.Millisecond // interval of periodic work
 	quiet       = 100 * time.Millisecond
 	problemsMax = 12
 	lossesMax   = 3
-	takesMax    = 4096 // of a schedule, before sockets are looked at again
+	takesMax    = 4096 // scheduled actions before the sockets are polled again
 	pingsOpen   = 1 << 14
 )
 
@@ -49,7 +49,7 @@ type Engine struct {
 	book   ledger.Ledger
 	conns  []conn
 	owner  []int32 // of the poll table's slots, into conns
-	dirty  []int32 // conns that have something to say
+	dirty  []int32 // conns with output
 	owed   ackWheel
 	queue  []int32 // conns that are to be dialled
 	later  []redial
@@ -73,7 +73,7 @@ type Engine struct {
 	drive    *Drive
 	driven   int64 // when the drive began
 	schedule *pace.Schedule
-	stalled  []int32 // flows that wait to go on after an error
+	stalled  []int32 // flows that wait to resume after an error
 	inFlight int     // limit of a conversation, from welcome
 	sendRate float64 // from welcome
 
@@ -138,7 +138,7 @@ func newReport() Report {
 	}
 }
 
-// errEnded says that the engine runs no more.
+// errEnded means that the engine has stopped.
 var errEnded = errors.New("load: the engine has ended")
 
 // Do sends the engine an order and waits for the reply. Any goroutine may call it.
@@ -231,7 +231,8 @@ func (e *Engine) yield() {
 	}
 }
 
-// awake ends the time that counts as idle: at the first event, or with none.
+// awake stops counting idle time. It is called at the first event of a wait, or after a wait
+// without events.
 func (e *Engine) awake() int64 {
 	now := e.now()
 	if e.waitFrom != 0 {
@@ -302,7 +303,7 @@ func (e *Engine) obey(o Order) Reply {
 		rep := e.report
 		rep.Tally = e.book.Audit()
 		r.Report = &rep
-		e.report = newReport() // the old one is the asker's now
+		e.report = newReport() // the caller owns the old one now
 		e.report.Hello.Add(rep.Hello)
 	}
 	if err != nil {
@@ -371,8 +372,8 @@ func (e *Engine) prepareFlows() error {
 	return nil
 }
 
-// payload of a message: its flow and number, so that what comes back can be
-// told from what was sent, and filler.
+// payload returns a message's payload: its flow and number, so that a delivery can be matched to
+// its send, followed by filler.
 func (e *Engine) payload(f int, number uint64) []byte {
 	binary.BigEndian.PutUint64(e.filler, uint64(e.setup.FirstFlow)+uint64(f))
 	binary.BigEndian.PutUint64(e.filler[8:], number)

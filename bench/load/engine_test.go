@@ -16,12 +16,12 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-const patience = 20 * time.Second
+const timeout = 20 * time.Second
 
 // run has pairs send so many messages each and returns the audit and the status.
 func run(t *testing.T, n *fakeNode, users, each int) (ledger.Tally, Status, *Report) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	w, err := StartLocal(ctx)
 	if err != nil {
@@ -73,7 +73,7 @@ func run(t *testing.T, n *fakeNode, users, each int) (ledger.Tally, Status, *Rep
 	return rep.Tally, st, rep
 }
 
-// A node that keeps its promises is found right, to the last message.
+// A correct node passes the audit, for every message.
 func TestAnHonestNode(t *testing.T) {
 	if !poll.Supported {
 		t.Skip("no epoll here")
@@ -90,7 +90,7 @@ func TestAnHonestNode(t *testing.T) {
 	}
 }
 
-// A node that breaks one promise, once, is found out.
+// A single violation of any guarantee is detected.
 func TestADishonestNode(t *testing.T) {
 	if !poll.Supported {
 		t.Skip("no epoll here")
@@ -163,14 +163,14 @@ func TestADishonestNode(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			tally, st, _ := run(t, startFake(t, c.harm), 4, 100)
 			if c.found(tally) == 0 || tally.Wrong() == 0 {
-				t.Errorf("it went unseen: %+v\n%q", tally, st.Problems)
+				t.Errorf("the violation was not detected: %+v\n%q", tally, st.Problems)
 			}
 		})
 	}
 }
 
-// After an error that can be retried everything behind it is sent again, in
-// order; what a message waited for that is in its latency.
+// After a retryable error, all later messages are resent in order, and the wait counts toward their
+// latency.
 func TestSendingAgain(t *testing.T) {
 	if !poll.Supported {
 		t.Skip("no epoll here")
@@ -203,7 +203,7 @@ func TestSendingAgain(t *testing.T) {
 	}
 }
 
-// Orders that make no sense change nothing.
+// Invalid orders change nothing.
 func TestWrongOrders(t *testing.T) {
 	if !poll.Supported {
 		t.Skip("no epoll here")
@@ -227,11 +227,11 @@ func TestWrongOrders(t *testing.T) {
 		t.Error(err)
 	}
 	if _, err := w.Do(t.Context(), Order{Status: true}); err == nil {
-		t.Error("it has ended, and answers")
+		t.Error("a stopped engine responds")
 	}
 }
 
-// A send that is due waits for no grain, and one that is far off for no more than its time.
+// A due send does not wait for a grain, and the loop never sleeps past a distant one.
 func TestGrains(t *testing.T) {
 	for until, want := range map[time.Duration]time.Duration{-1: 0, 0: 0, 1: grain, grain - 1: grain, grain + 1: grain + 1, time.Second: time.Second} {
 		if got := inGrains(until); got != want {

@@ -15,15 +15,14 @@ import (
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
-// fakeNode speaks just enough of the protocol for pairs of users, by the
-// generated code, and breaks its promises where told to. Users are their
-// tokens; each has one device.
+// fakeNode implements just enough of the protocol for pairs of users, with the generated code, and
+// can be made to violate its guarantees. A user's token is its name, and each user has one device.
 type fakeNode struct {
 	t      *testing.T
 	listen net.Listener
-	// harm may change what is about to be sent to a user: nothing, once, twice.
+	// harm may change, drop or duplicate a frame that is about to be sent to a user.
 	harm func(user string, f *clientpb.ServerFrame) []*clientpb.ServerFrame
-	// refuse says which sends get an error that can be retried, where given.
+	// refuse, if set, selects the sends that get a retryable error.
 	refuse func(id string) bool
 
 	mu    sync.Mutex

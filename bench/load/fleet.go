@@ -24,7 +24,7 @@ type Worker interface {
 // Fleet is several workers as one. Spans and flows are each worker's own.
 type Fleet []Worker
 
-// Each tells every worker its order at the same time, and returns the replies.
+// Each sends every worker its own order concurrently, and returns the replies.
 func (f Fleet) Each(ctx context.Context, order func(i int) Order) ([]Reply, error) {
 	replies := make([]Reply, len(f))
 	errs := make([]error, len(f))
@@ -36,7 +36,7 @@ func (f Fleet) Each(ctx context.Context, order func(i int) Order) ([]Reply, erro
 	return replies, errors.Join(errs...)
 }
 
-// All tells every worker the same.
+// All sends every worker the same order.
 func (f Fleet) All(ctx context.Context, o Order) ([]Reply, error) {
 	return f.Each(ctx, func(int) Order { return o })
 }
@@ -56,7 +56,7 @@ func (f Fleet) Close() error {
 	return errors.Join(errs...)
 }
 
-// Sum adds up what workers say; times are the earliest and the latest.
+// Sum adds up the workers' statuses. For times it takes the earliest or the latest.
 func Sum(replies []Reply) Status {
 	var t Status
 	for _, r := range replies {
@@ -89,7 +89,7 @@ func Sum(replies []Reply) Status {
 	return t
 }
 
-// earliest of two times, of which 0 is none.
+// earliest returns the earlier of two times; 0 means unset.
 func earliest(a, b int64) int64 {
 	if a == 0 || b != 0 && b < a {
 		return b
@@ -145,7 +145,7 @@ func (l *local) Close() error {
 	return <-l.done
 }
 
-// remote is an engine in a process of its own, told by JSON lines.
+// remote is an engine in another process, controlled through JSON lines.
 type remote struct {
 	cmd *exec.Cmd
 	in  io.WriteCloser
@@ -201,8 +201,7 @@ func (r *remote) Close() error {
 	return errors.Join(err, r.cmd.Wait())
 }
 
-// Serve runs an engine that is told by lines on in and answers on out, until in
-// ends.
+// Serve runs an engine that reads orders from in and replies on out, one per line, until in ends.
 func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	w, err := StartLocal(ctx)
 	if err != nil {

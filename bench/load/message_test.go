@@ -37,7 +37,7 @@ func benchmarkMessage(b *testing.B, batch int) {
 	}); err != nil {
 		b.Fatal(err)
 	}
-	for i := range e.conns { // connected, to nobody
+	for i := range e.conns { // marked as connected, without a server
 		e.conns[i].state = live
 	}
 	const cycle = 512 // of answers made beforehand

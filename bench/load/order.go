@@ -8,7 +8,7 @@ import (
 	"github.com/rookery-im/rookery/bench/load/ledger"
 )
 
-// Setup is the world of an engine. It is given once.
+// Setup describes an engine's users and flows. It is sent once.
 type Setup struct {
 	// Targets are the nodes' addresses, host and port; devices take them in turn.
 	Targets []string `json:"targets"`
@@ -111,7 +111,7 @@ func (m Mix) sum() float64 { return m.Send + m.Read + m.Typing + m.Watch + m.Res
 // Cut closes the connections of a span of users at once.
 type Cut struct{ Span }
 
-// Order is one of the things an engine can be told; exactly one is set.
+// Order is a command to an engine. Exactly one field is set.
 type Order struct {
 	Setup   *Setup   `json:"setup,omitempty"`
 	Connect *Connect `json:"connect,omitempty"`
@@ -147,7 +147,7 @@ func (r Reply) err() error {
 	return errors.New(r.Error)
 }
 
-// Status is how far an engine is. Times are Unix nanoseconds.
+// Status is an engine's progress. Times are Unix nanoseconds.
 type Status struct {
 	Now     int64 `json:"now"`
 	Wanted  int   `json:"wanted"` // devices that are to be connected
@@ -165,7 +165,7 @@ type Status struct {
 	LastAnswered  int64 `json:"lastAnswered"`
 	LastDelivered int64 `json:"lastDelivered"`
 
-	Open      int           `json:"open"` // messages that something is still to come of
+	Open      int           `json:"open"` // messages that still expect an event
 	LastEvent int64         `json:"lastEvent"`
 	Tally     ledger.Tally  `json:"tally"`
 	Shed      uint64        `json:"shed"`    // not sent, by Drive.Shed

@@ -143,7 +143,7 @@ const (
 	ramfsMagic = 0x858458f6
 )
 
-// ReadFileSystem says on what a directory lies.
+// ReadFileSystem returns the file system of a directory.
 func ReadFileSystem(dir string) (FileSystem, error) {
 	var s syscall.Statfs_t
 	if err := syscall.Statfs(dir, &s); err != nil {

@@ -22,8 +22,8 @@ func TestReading(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// The kernel counts in hundredths of a second; how long it takes to be given
-	// one depends on who else runs.
+	// The kernel counts in hundredths of a second. How long it takes to use one depends on the
+	// machine's load.
 	after, later := before, total
 	for begin := time.Now(); (after.CPU <= before.CPU || later.Busy <= total.Busy) && time.Since(begin) < 20*time.Second; {
 		if after, err = ReadProcess(os.Getpid()); err != nil {
@@ -54,7 +54,7 @@ func TestFileSystems(t *testing.T) {
 		t.Errorf("%+v", fs)
 	}
 	if fs, err := ReadFileSystem("/dev/shm"); err == nil && fs.Name == "tmpfs" && !fs.Memory {
-		t.Errorf("a tmpfs is not told: %+v", fs)
+		t.Errorf("a tmpfs is not recognised: %+v", fs)
 	}
 	h, err := ProbeDisk(t.Context(), dir, 20*time.Millisecond)
 	if err != nil || h.Count() == 0 {

@@ -2,10 +2,10 @@ package report
 
 import "github.com/rookery-im/rookery/bench/load/latency"
 
-// Better says which way a figure is better.
+// Better is the direction in which a figure improves.
 type Better int8
 
-// The ways.
+// The directions.
 const (
 	Neither Better = iota
 	Higher
@@ -20,7 +20,7 @@ type Figure struct {
 	Better Better
 }
 
-// place is a figure and where it stands.
+// place is a figure and a reference to its field.
 type place struct {
 	Figure
 	at *float64

@@ -54,7 +54,7 @@ func Median(runs []Result) *Result {
 	return &mid
 }
 
-// numbered says of which run each text is.
+// numbered labels each text with its run.
 func numbered(i int, texts []string) (out []string) {
 	for _, t := range texts {
 		out = append(out, fmt.Sprintf("run %d: %s", i+1, t))

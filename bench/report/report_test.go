@@ -72,9 +72,9 @@ func TestNames(t *testing.T) {
 		}
 	}
 	if got["missing"] != 0.0 {
-		t.Error("missing is said also where it is 0")
+		t.Error("missing must be present even when it is 0")
 	}
-	// A run without messages says nothing of rates.
+	// A run without messages reports no rates.
 	text, err = json.Marshal(New("idle"))
 	if err != nil || strings.Contains(string(text), `"rate"`) || !strings.Contains(string(text), `"outOfOrder":0`) {
 		t.Errorf("got %s, %v", text, err)
@@ -197,11 +197,11 @@ func TestCompare(t *testing.T) {
 		t.Errorf("the disk is neither better nor worse: %s", l)
 	}
 	if l := row(say(side(1), side(1.01)), "rate"); !strings.Contains(l, " ~") {
-		t.Errorf("within the spread nothing is said: %s", l)
+		t.Errorf("a difference within the spread gets a verdict: %s", l)
 	}
 	single := say(example(1), example(2))
 	if l := row(single, "rate"); strings.Contains(l, "better") {
-		t.Errorf("of single runs nothing is known: %s", l)
+		t.Errorf("single runs get a verdict: %s", l)
 	}
 	if !strings.Contains(single, "fewer than three runs") {
 		t.Errorf("got %s", single)

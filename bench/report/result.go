@@ -48,7 +48,7 @@ type Result struct {
 
 	MaxPauseMs             float64 `json:"maxPauseMs,omitempty"`
 	MaxStallMs             float64 `json:"maxStallMs,omitempty"`
-	EmptyStallMs           float64 `json:"emptyStallMs,omitempty"` // the same while nobody was there
+	EmptyStallMs           float64 `json:"emptyStallMs,omitempty"` // the same without any sessions
 	BytesWrittenPerMessage float64 `json:"bytesWrittenPerMessage,omitempty"`
 	RecoverSeconds         float64 `json:"recoverSeconds,omitempty"`
 
@@ -121,7 +121,7 @@ type MemberCPU struct {
 // Resident memory by what it is, bytes of each session.
 type Resident struct {
 	Heap     float64 `json:"heap"`     // Go's, in use
-	FreeHeap float64 `json:"freeHeap"` // Go's, in no use and not given back
+	FreeHeap float64 `json:"freeHeap"` // Go's, unused but not returned to the system
 	Stacks   float64 `json:"stacks"`
 	Runtime  float64 `json:"runtime"` // what Go's runtime needs for itself
 	Files    float64 `json:"files"`   // mapped: the program and what the store reads
@@ -162,8 +162,8 @@ type DiskSync struct {
 	P99    float64            `json:"p99"`
 	Before *latency.Quantiles `json:"before,omitempty"`
 	After  *latency.Quantiles `json:"after,omitempty"`
-	// BusyCores is how busy others than the probe kept the machine meanwhile:
-	// near 0, or it was not quiet.
+	// BusyCores is the CPU that other processes used during the probe. It is near 0 on a quiet
+	// machine.
 	BusyCores float64 `json:"busyCores"`
 }
 
@@ -176,7 +176,7 @@ type Phase struct {
 	Offered  float64 `json:"offered,omitempty"` // a second, of an open loop
 	// Overload marks a deliberate overload, in which a late generator is expected.
 	Overload bool `json:"overload,omitempty"`
-	// SettleSeconds is how long what was open took when the sending had ended.
+	// SettleSeconds is how long the open messages took after sending stopped.
 	SettleSeconds float64 `json:"settleSeconds,omitempty"`
 
 	ServerCPUPerMillion float64 `json:"serverCpuPerMillion,omitempty"`
@@ -188,7 +188,7 @@ type Phase struct {
 	ReceiptMs    *latency.Quantiles `json:"receiptMs,omitempty"`
 	LastMemberMs *latency.Quantiles `json:"lastMemberMs,omitempty"`
 	AttemptMs    *latency.Quantiles `json:"attemptMs,omitempty"`
-	Delivered    *latency.Histogram `json:"-"` // what DeliverMs is of, to be added to that of other phases
+	Delivered    *latency.Histogram `json:"-"` // the histogram behind DeliverMs, for merging with other phases
 	PingMs       *latency.Quantiles `json:"pingMs,omitempty"`
 	HelloMs      *latency.Quantiles `json:"helloMs,omitempty"`
 	// LateMs is how late the generator itself was.
@@ -197,7 +197,7 @@ type Phase struct {
 	// Cores used, of Cores in the machine.
 	ServerCores float64 `json:"serverCores"`
 	ClientCores float64 `json:"clientCores"`
-	OtherCores  float64 `json:"otherCores"` // by anybody else
+	OtherCores  float64 `json:"otherCores"` // by other processes
 	StealCores  float64 `json:"stealCores"`
 	// ClientBusy is the share of time in which the generator's loops had work.
 	ClientBusy float64 `json:"clientBusy"`

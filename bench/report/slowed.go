@@ -14,29 +14,29 @@ const SlowedMost = 1.2
 // Attack is the effect of one attack on other clients.
 type Attack struct {
 	Name string `json:"name"`
-	// Of the time from send to deliver, between people who are connected.
+	// Time from send to deliver, between connected users.
 	P50  Slowed `json:"p50"`
 	Mean Slowed `json:"mean"`
 	P99  Slowed `json:"p99"`
-	// Of the time from dialling to welcome, for people who come meanwhile.
+	// Time from dial to welcome, for clients that connect during the attack.
 	WelcomeP50 Slowed `json:"welcomeP50"`
-	// Of the time that it takes to register, where the attack has passwords hashed.
+	// Time to register, if the attack makes the node hash passwords.
 	RegisterP50 Slowed `json:"registerP50,omitzero"`
 	// ShutOut counts the connections and registrations, out of Came, that were not served in time
 	// during the attack.
 	ShutOut int `json:"shutOut"`
 	Came    int `json:"came"`
-	// Score is what the attacker of the last round did, and was answered.
+	// Score summarizes the last round's attack and the node's responses.
 	Score string `json:"score"`
 }
 
-// Slowed compares a latency with an attack to the same with the control, round by round:
-// the two of a round follow each other, and share what the machine was like just then.
+// Slowed compares a latency under an attack with the same under the control, round by round. The
+// two phases of a round run back to back, so they share the machine's conditions.
 type Slowed struct {
 	// Factor is the median of the rounds' factors; 0 if nothing could be compared.
 	Factor float64 `json:"factor"`
-	// The median of endless rounds is above Low, and below High, each with a confidence of
-	// 95 % or more. Both are 0 where rounds are too few, which is below 5.
+	// The true median is above Low, and below High, each with a confidence of at least 95 %. Both
+	// are 0 with fewer than 5 rounds.
 	Low  float64 `json:"low"`
 	High float64 `json:"high"`
 	// Pooled is the factor between all samples of attack and control. One stall can dominate it,
@@ -47,8 +47,8 @@ type Slowed struct {
 	ControlMs float64 `json:"controlMs"`
 }
 
-// SlowedBy compares rounds, in milliseconds; one in which nothing was timed, 0, leaves
-// nothing to say. Pooled is left to the caller.
+// SlowedBy compares the rounds' latencies, in milliseconds. If a round timed nothing (0), there is
+// no result. The caller sets Pooled.
 func SlowedBy(with, control []float64) Slowed {
 	if len(with) == 0 || slices.Contains(with, 0) || slices.Contains(control, 0) {
 		return Slowed{}

@@ -8,7 +8,7 @@ import (
 	"text/tabwriter"
 )
 
-// Table writes a result for people.
+// Table writes a result in readable form.
 func Table(w io.Writer, r *Result) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "\n%s\n%s\n\n", strings.ToUpper(r.Scenario), strings.Repeat("=", len(r.Scenario)))
@@ -70,7 +70,7 @@ func phases(b *strings.Builder, all []Phase) {
 	_ = t.Flush() // into a string
 }
 
-// ending is the account, and what to think of it.
+// ending writes the message tally and the verdict.
 func ending(b *strings.Builder, r *Result) {
 	t := r.Tally
 	fmt.Fprintf(b, "\n%d sent, %d accepted, %d refused permanently, %d delivered, %d receipted by %d receipts\n",

@@ -19,7 +19,7 @@ const (
 	Senders
 	Recipients
 	UpToFirst
-	Nobody
+	NoUsers
 )
 
 // span of a cohort's users at a worker.
@@ -33,7 +33,7 @@ func (w *World) span(worker, group int, who Who) load.Span {
 		s.From += half
 	case UpToFirst:
 		s = load.Span{To: s.From + 1}
-	case Nobody:
+	case NoUsers:
 		s = load.Span{From: 1, To: 1} // to 0 would be to the end
 	}
 	return s
@@ -43,7 +43,7 @@ func (w *World) span(worker, group int, who Who) load.Span {
 // timestamps.
 const poll = 50 * time.Millisecond
 
-// Lost is the policy for a connection that ends unexpectedly.
+// Return is the policy for a connection that ends unexpectedly.
 type Return bool
 
 // The policies for a lost connection.
@@ -88,8 +88,8 @@ func (w *World) Cut(ctx context.Context, group int, who Who) error {
 }
 
 // wait polls the workers until the condition holds.
-func (w *World) wait(ctx context.Context, what string, patience time.Duration, so func(load.Status) bool) (load.Status, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("%s: not done within %v", what, patience))
+func (w *World) wait(ctx context.Context, what string, timeout time.Duration, so func(load.Status) bool) (load.Status, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("%s: not done within %v", what, timeout))
 	defer cancel()
 	var last load.Status
 	said := time.Now()

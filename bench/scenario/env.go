@@ -48,7 +48,7 @@ const reserved = 256
 // Printf prints a line of progress.
 func (e *Env) Printf(format string, args ...any) { fmt.Fprintf(e.Out, format+"\n", args...) }
 
-// Pattern is who sends to whom in a cohort.
+// Pattern is which users of a cohort send to which.
 type Pattern uint8
 
 const (

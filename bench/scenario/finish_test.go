@@ -8,8 +8,8 @@ import (
 	"github.com/rookery-im/rookery/bench/report"
 )
 
-// A generator that is late in a closed loop makes the node look worse than it
-// is: that is sent, and the rate stands.
+// In a closed loop, a late generator only makes the node look worse than it is. That is noted, and
+// the rate stays valid.
 func TestLateInAClosedLoop(t *testing.T) {
 	r := report.New("x")
 	r.Machine.Cores = 2
@@ -19,8 +19,7 @@ func TestLateInAClosedLoop(t *testing.T) {
 	}
 }
 
-// In an open loop lateness is part of the latencies. They are believed while it
-// is a small one.
+// In an open loop, lateness is part of the latencies. They are valid while it is a small part.
 func TestLateInAnOpenLoop(t *testing.T) {
 	for _, c := range []struct {
 		late, sent float64 // ms, p99

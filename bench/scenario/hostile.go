@@ -105,7 +105,7 @@ func (h *Hostile) Run(ctx context.Context, env *Env) (_ *report.Result, err erro
 	if err := h.measure(ctx, env, w, r); err != nil {
 		return nil, err
 	}
-	last := &r.Phases[len(r.Phases)-2] // with an attack; behind it stands its control
+	last := &r.Phases[len(r.Phases)-2] // with an attack; its control follows it
 	r.Rate, r.ServerCPUPerMillion, r.ClientCPUPerMillion = last.Rate, last.ServerCPUPerMillion, last.ClientCPUPerMillion
 	r.SentMs, r.DeliverMs, r.ReceiptMs = last.SentMs, last.DeliverMs, last.ReceiptMs
 	worst(r)
@@ -127,8 +127,8 @@ func (h *Hostile) field(ctx context.Context, env *Env, n int, attack string) (ho
 	return f, nil
 }
 
-// newcomersOf creates the accounts that connect during the attacks.
-func newcomersOf(ctx context.Context, env *Env) (*hostile.NewClients, error) {
+// newClientsOf creates the accounts that connect during the attacks.
+func newClientsOf(ctx context.Context, env *Env) (*hostile.NewClients, error) {
 	n := &hostile.NewClients{Address: env.Node.Address, Subnet: attackSubnet + attackSubnets}
 	users, err := accounts(ctx, env, int(2*hostile.ConnectTimeout/hostile.ConnectEvery))
 	for _, u := range users {
@@ -137,7 +137,7 @@ func newcomersOf(ctx context.Context, env *Env) (*hostile.NewClients, error) {
 	return n, err
 }
 
-// accounts makes some, with a device each.
+// accounts creates n accounts with one device each.
 func accounts(ctx context.Context, env *Env, n int) (users []hostile.User, err error) {
 	prefix, _, err := newRun()
 	if err != nil {
@@ -155,12 +155,12 @@ func accounts(ctx context.Context, env *Env, n int) (users []hostile.User, err e
 
 // measure every attack, as often as asked.
 func (h *Hostile) measure(ctx context.Context, env *Env, w *World, r *report.Result) error {
-	newcomers, err := newcomersOf(ctx, env)
+	newClients, err := newClientsOf(ctx, env)
 	if err != nil {
 		return err
 	}
 	for i, name := range h.attacks() {
-		o := &attackTrial{name: name, stretch: h.stretch(), newcomers: newcomers}
+		o := &attackTrial{name: name, stretch: h.stretch(), newClients: newClients}
 		if o.field, err = h.field(ctx, env, i, name); err != nil {
 			return err
 		}

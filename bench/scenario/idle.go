@@ -109,7 +109,7 @@ func pass(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// residentParts splits what is resident, by what the runtime says of its own.
+// residentParts splits the resident memory by kind, using the Go runtime's metrics.
 func residentParts(m target.Metrics, p machine.Process) report.Resident {
 	r := report.Resident{
 		Heap:     m["go_memstats_heap_inuse_bytes"],
@@ -236,7 +236,7 @@ func (i *Idle) baseline(ctx context.Context, env *Env, r *report.Result) error {
 	if err != nil {
 		return err
 	}
-	if _, err = w.Connect(ctx, 0, Nobody, StayAway); err == nil {
+	if _, err = w.Connect(ctx, 0, NoUsers, StayAway); err == nil {
 		r.EmptyStallMs, err = w.while(ctx, r, Task{Name: "nobody there", Start: func(ctx context.Context) error { return pass(ctx, i.Rest) }})
 	}
 	return errors.Join(err, w.Close())

@@ -112,7 +112,7 @@ func (j *Join) move(ctx context.Context, w *World, r *report.Result) error {
 	if r.MoveSeconds == 0 {
 		return fmt.Errorf("the move was not over after %v", j.Patience)
 	}
-	// Every shard has three replicas; the newcomer's even share is what must move.
+	// Every shard has three replicas; the new node's even share is what must move.
 	least := float64(3*to.Shards()) / float64(nodes+1)
 	r.MovedReplicas = float64(to.Moved(from))
 	r.MovedRatio = r.MovedReplicas / least

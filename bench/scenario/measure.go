@@ -22,17 +22,17 @@ type PhaseSpec struct {
 	Part   load.Span
 	Warm   time.Duration
 	During time.Duration
-	// Checkpoints that the node must have made meanwhile; it goes on for that,
-	// up to Most.
+	// Checkpoints is how many the node must make during the phase, which is extended for that, up
+	// to Most.
 	Checkpoints int
 	Most        time.Duration
-	// Begin, if set, is what the measured part begins with; it goes on until
-	// Until, asked each second, says so, up to Most.
+	// Begin, if set, runs at the start of the measured part. The phase then continues until Until,
+	// polled each second, returns true, up to Most.
 	Begin func(ctx context.Context) error
 	Until func(ctx context.Context) (bool, error)
 	// Settle is how long open messages may take after sending has stopped.
 	Settle time.Duration
-	// Overload says that the drive offers more than can be done.
+	// Overload means that the drive offers more than the node can handle.
 	Overload bool
 }
 
@@ -154,8 +154,8 @@ const (
 	metricPauses      = "go_gc_duration_seconds_count"
 )
 
-// watch prints a line a second, keeps the series, and returns when the time is
-// over and enough, asked each second, says so.
+// watch prints a line each second and records the series. It returns once the time is over and
+// enough, polled each second, returns true.
 func (w *World) watch(ctx context.Context, name string, during time.Duration, enough func(target.Metrics) (bool, error)) (seen sample, err error) {
 	begin := time.Now()
 	last, err := w.sample(ctx)
@@ -185,7 +185,7 @@ func (w *World) watch(ctx context.Context, name string, during time.Duration, en
 		if err != nil {
 			return seen, err
 		}
-		// The node's quantile is of its last 256 collections: asked each second it misses none.
+		// The node's quantile covers its last 256 collections, so polling each second misses none.
 		seen.pause = max(seen.pause, now.metrics[metricPauseMax])
 		second := between(last, now)
 		second.At = time.Since(begin).Seconds()
@@ -270,11 +270,11 @@ func latencies(p *report.Phase, r load.Report) {
 
 // settle waits until no more messages are open than before. A timeout is not an error here; the
 // ledger reports what is missing.
-func (w *World) settle(ctx context.Context, name string, before int, patience time.Duration) error {
-	if patience == 0 {
-		patience = 30 * time.Second
+func (w *World) settle(ctx context.Context, name string, before int, timeout time.Duration) error {
+	if timeout == 0 {
+		timeout = 30 * time.Second
 	}
-	_, err := w.wait(ctx, name+", settling", patience, func(s load.Status) bool {
+	_, err := w.wait(ctx, name+", settling", timeout, func(s load.Status) bool {
 		// Give up after a long silence.
 		return s.Open <= before || s.LastEvent > 0 && s.Live == 0 && s.Now-s.LastEvent > int64(5*time.Second)
 	})

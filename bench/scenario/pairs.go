@@ -17,7 +17,7 @@ type Pairs struct {
 	Devices int
 	Warm    time.Duration
 	During  time.Duration
-	// Windows says which closed loops run: 1, 8 or both.
+	// Windows selects the closed loops to run: 1, 8 or both.
 	Windows string
 	// Open is the rate of the open loop, or, below or at 1, its share of the
 	// maximum of window 1; 0 leaves it out.

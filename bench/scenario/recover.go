@@ -66,7 +66,7 @@ func (c *Recover) Run(ctx context.Context, env *Env) (_ *report.Result, err erro
 	return r, w.Finish(ctx, r)
 }
 
-// underLoad kills the node while pairs talk, and lets them go on.
+// underLoad kills the node while pairs are sending, and lets them continue.
 func (c *Recover) underLoad(ctx context.Context, w *World, r *report.Result) error {
 	if err := w.drive(talking, load.Drive{Rate: c.Rate})(ctx); err != nil {
 		return err
@@ -106,7 +106,7 @@ func (c *Recover) underLoad(ctx context.Context, w *World, r *report.Result) err
 		return s.Tally.Accepted+s.Tally.Refused == s.Tally.Sent
 	})
 	if err != nil && ctx.Err() == nil {
-		w.env.Printf("  %v", err) // the account will say what has no answer
+		w.env.Printf("  %v", err) // the ledger reports the unanswered messages
 		return nil
 	}
 	return err

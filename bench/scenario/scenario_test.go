@@ -15,8 +15,8 @@ import (
 	"github.com/rookery-im/rookery/bench/target"
 )
 
-// Whatever the number of workers, everybody is somewhere once, those who talk
-// are together, and no flow has another's number.
+// With any number of workers, each user is in exactly one, conversation partners are in the same
+// one, and flow numbers are unique.
 func TestDivide(t *testing.T) {
 	groups := []Cohort{{Users: 10, Devices: 2, Pattern: Both}, {Users: 14, Devices: 1, Pattern: OneWay}}
 	var made [][]target.User
@@ -82,8 +82,7 @@ func TestWorkers(t *testing.T) {
 	}
 }
 
-// What makes a measurement doubtful is sent; what makes it worthless makes it
-// not valid.
+// A doubtful measurement gets a note, and a worthless one is marked invalid.
 func TestJudge(t *testing.T) {
 	late := func(ms float64, turns int64) *latency.Quantiles { return &latency.Quantiles{P99: ms, Count: turns} }
 	for _, c := range []struct {
@@ -138,7 +137,7 @@ func TestPhase(t *testing.T) {
 	}
 }
 
-// Every scenario has defaults that it takes itself, and says what is wrong with others.
+// Every scenario accepts its own defaults, and reports invalid parameters.
 func TestParameters(t *testing.T) {
 	names := map[string]bool{}
 	for _, s := range All() {
@@ -149,7 +148,7 @@ func TestParameters(t *testing.T) {
 			t.Errorf("%s: its defaults: %v", s.Name(), err)
 		}
 		if names[s.Name()] || s.Doc() == "" {
-			t.Errorf("%s is there twice, or says nothing", s.Name())
+			t.Errorf("%s is listed twice, or has no description", s.Name())
 		}
 		names[s.Name()] = true
 		for _, bad := range []string{"users", "sessions", "during", "messages", "rate"} {

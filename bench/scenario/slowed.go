@@ -16,10 +16,10 @@ import (
 // attackTrial holds the rounds of one attack. Each round has a phase with the attack and one with a
 // control that uses the same CPU time.
 type attackTrial struct {
-	name      string
-	stretch   PhaseSpec
-	field     hostile.Field
-	newcomers *hostile.NewClients
+	name       string
+	stretch    PhaseSpec
+	field      hostile.Field
+	newClients *hostile.NewClients
 
 	with, control []trialPhase
 }
@@ -32,7 +32,7 @@ type trialPhase struct {
 }
 
 const (
-	// overtime is how much longer an attacker goes on than the phase ought to last, which begins later.
+	// overtime is how much longer the attacker runs than the phase, which starts later.
 	overtime = 100 * time.Millisecond
 	// recovery is the pause for the node after an attack.
 	recovery = 300 * time.Millisecond
@@ -68,20 +68,20 @@ func (o *attackTrial) cores(f trialPhase) float64 {
 }
 
 func (o *attackTrial) attack(ctx context.Context, w *World) error {
-	f, err := o.feel(ctx, w, o.name, hostile.Orders{Attack: o.name, Cores: calmCores})
+	f, err := o.measurePhase(ctx, w, o.name, hostile.Orders{Attack: o.name, Cores: calmCores})
 	if err != nil {
 		return err
 	}
 	o.with = append(o.with, f)
 	// After-effects of the attack during the control would make the attack look harmless.
-	if err := o.newcomers.Await(ctx); err != nil {
+	if err := o.newClients.Await(ctx); err != nil {
 		return err
 	}
 	return pass(ctx, recovery)
 }
 
 func (o *attackTrial) calm(ctx context.Context, w *World) error {
-	f, err := o.feel(ctx, w, "control "+o.name, hostile.Orders{Attack: hostile.Control, Cores: o.cores(o.with[len(o.with)-1])})
+	f, err := o.measurePhase(ctx, w, "control "+o.name, hostile.Orders{Attack: hostile.Control, Cores: o.cores(o.with[len(o.with)-1])})
 	if err != nil {
 		return err
 	}
@@ -89,8 +89,8 @@ func (o *attackTrial) calm(ctx context.Context, w *World) error {
 	return nil
 }
 
-// feel measures one phase while the attacker process runs.
-func (o *attackTrial) feel(ctx context.Context, w *World, name string, orders hostile.Orders) (f trialPhase, err error) {
+// measurePhase measures one phase while the attacker process runs.
+func (o *attackTrial) measurePhase(ctx context.Context, w *World, name string, orders hostile.Orders) (f trialPhase, err error) {
 	orders.Field, orders.During = o.field, o.lasts()
 	ended, err := w.env.attack(ctx, orders)
 	if err != nil {
@@ -99,9 +99,9 @@ func (o *attackTrial) feel(ctx context.Context, w *World, name string, orders ho
 	var coming sync.WaitGroup
 	s := o.stretch
 	s.Name, s.Begin = name, func(ctx context.Context) error {
-		coming.Go(func() { f.welcomed = o.newcomers.Connect(ctx, o.stretch.During) })
+		coming.Go(func() { f.welcomed = o.newClients.Connect(ctx, o.stretch.During) })
 		if hostile.Hashes(o.name) {
-			coming.Go(func() { f.registered = o.newcomers.Register(ctx, o.stretch.During) })
+			coming.Go(func() { f.registered = o.newClients.Register(ctx, o.stretch.During) })
 		}
 		return nil
 	}

@@ -9,7 +9,8 @@ import (
 	"github.com/rookery-im/rookery/bench/report"
 )
 
-// phasesOf is a phase for each p99 in ms, in which most messages take a tenth of it, and one newcomer all.
+// phasesOf returns a phase for each p99 in ms. Most messages take a tenth of that time, and one new
+// client takes all of it.
 func phasesOf(p99 ...int64) (phases []trialPhase) {
 	for _, ms := range p99 {
 		h := latency.New()
@@ -25,8 +26,8 @@ func phasesOf(p99 ...int64) (phases []trialPhase) {
 	return phases
 }
 
-// What the attacker's process takes from the machine is not the node's doing,
-// and what the node does shows nevertheless.
+// The CPU that the attacker's process uses is not blamed on the node, but the node's own slowdown
+// still shows.
 func TestSlowedIsWhatTheNodeDoes(t *testing.T) {
 	a := (&attackTrial{with: phasesOf(26, 26, 26), control: phasesOf(20, 20, 20)}).outcome()
 	for _, s := range []report.Slowed{a.P50, a.Mean, a.P99, a.WelcomeP50} {
@@ -36,8 +37,8 @@ func TestSlowedIsWhatTheNodeDoes(t *testing.T) {
 	}
 }
 
-// One bad round of three is a third of the messages, and is not forgotten as it
-// is by the median of the rounds.
+// One bad round of three is a third of the messages. The pooled figure shows it, although the
+// median of the rounds does not.
 func TestSlowedPoolsRounds(t *testing.T) {
 	a := (&attackTrial{with: phasesOf(10, 90, 10), control: phasesOf(10, 10, 10)}).outcome()
 	if a.P99.Factor != 1 || a.P50.Pooled != 1 || a.P99.Pooled < 8 || a.Mean.Pooled < 3 {
@@ -45,7 +46,7 @@ func TestSlowedPoolsRounds(t *testing.T) {
 	}
 }
 
-func TestWhoIsShutOutIsCounted(t *testing.T) {
+func TestShutOutClientsAreCounted(t *testing.T) {
 	a := (&attackTrial{with: phasesOf(10, hostile.ConnectTimeout.Milliseconds(), 10), control: phasesOf(10, 10, 10)}).outcome()
 	if a.ShutOut != 1 || a.Came != 3 {
 		t.Errorf("%d of %d", a.ShutOut, a.Came)

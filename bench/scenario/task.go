@@ -8,15 +8,15 @@ import (
 	"github.com/rookery-im/rookery/bench/report"
 )
 
-// Task is a phase that ends when something is done, such as storing so many
-// messages, and whose time is taken from the workers' own notes.
+// Task is a phase that ends when some work is done, such as storing a number of messages. Its
+// duration comes from the workers' own timestamps.
 type Task struct {
 	Name    string
 	Start   func(ctx context.Context) error
 	Done    func(s load.Status) bool
 	Took    func(s load.Status) (from, to int64) // Unix ns
 	Timeout time.Duration
-	// Of says what the phase counts: what CPU, bytes and rate are of.
+	// Of selects the messages that CPU, bytes and rate refer to.
 	Of Counted
 }
 
@@ -36,10 +36,10 @@ func (c Counted) of(a, b load.Status) uint64 {
 	return b.Tally.Accepted - a.Tally.Accepted
 }
 
-// stuck is how long nothing may move in a task before it is given up.
+// stuck is how long a task may make no progress before it is abandoned.
 const stuck = 20 * time.Second
 
-// Do runs a task. Latencies are of what was to be sent since it began.
+// Do runs a task. Latencies cover the messages scheduled since it began.
 func (w *World) Do(ctx context.Context, t Task) (report.Phase, error) {
 	if _, err := w.fleet.All(ctx, load.Order{Mark: true}); err != nil {
 		return report.Phase{}, err

@@ -37,7 +37,7 @@ func NewAdmin(address string) *Admin {
 	return a
 }
 
-// About is what a node says of itself.
+// About is a node's description of itself.
 type About struct {
 	Node            string          `json:"node"`
 	Version         string          `json:"version"`
@@ -112,7 +112,7 @@ type Collections struct {
 	Pauses []time.Duration `json:"pausesNs"`
 }
 
-// Longest pause of those since an earlier look, of which the last 256 are known.
+// Longest returns the longest pause since an earlier sample. Only the last 256 pauses are known.
 func (c Collections) Longest(since Collections) time.Duration {
 	longest := time.Duration(0)
 	for i := max(since.Count, c.Count-len(c.Pauses)); i < c.Count; i++ {
@@ -139,14 +139,14 @@ type Device struct {
 	Token  string
 }
 
-// bulkMost is how many users one request makes; a node takes so many.
+// bulkMost is how many users one request creates, which is the node's limit.
 const bulkMost = 1000
 
-// bulkAtOnce is how many such requests are under way: a node works on a part of
-// the users of each at a time, and waits for its disk between.
+// bulkAtOnce is how many such requests run concurrently. A node handles each request's users in
+// parts, and waits for its disk in between.
 const bulkAtOnce = 4
 
-// Proof is what a device of a user that is made shows in its hello.
+// Proof is the credential that a new user's device presents in its hello.
 type Proof string
 
 // The proofs: a token, or the bench token of a virtual connection.
@@ -235,8 +235,7 @@ func (a *Admin) makeSome(ctx context.Context, prefix string, from int, users []U
 	return fmt.Errorf("target: the node is unavailable: %d users are not made after %d tries", len(wanted), bulkTries)
 }
 
-// askFor makes users by one request; those are nil for which the node was
-// unavailable.
+// askFor creates users in one request. A user is nil if the node was unavailable for it.
 func (a *Admin) askFor(ctx context.Context, names []string, devices int, proof Proof) ([]*User, error) {
 	type want struct {
 		User    string `json:"user"`

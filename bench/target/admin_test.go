@@ -36,11 +36,11 @@ spaced{label="a b"} 3
 		}
 	}
 	if _, err := ParseMetrics(strings.NewReader("a b c\n")); err == nil {
-		t.Error("a value that is no number is taken")
+		t.Error("a value that is not a number is accepted")
 	}
 }
 
-// Collections before are told from those since.
+// Collections before a sample are told apart from those after it.
 func TestCollections(t *testing.T) {
 	ring := Collections{Count: 5, Pauses: []time.Duration{5, 2, 3, 4}} // the fifth has taken the first's place
 	if got := ring.Longest(Collections{Count: 3}); got != 5 {
@@ -125,7 +125,7 @@ func TestMakeUsers(t *testing.T) {
 	}
 }
 
-// A node of somebody else's is never killed.
+// A node that the bench did not start is never killed.
 func TestGiven(t *testing.T) {
 	ready := http.StatusOK
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -146,7 +146,7 @@ func TestGiven(t *testing.T) {
 	}
 	// This process is not the one that has used so much.
 	if n.Here {
-		t.Error("somebody else's process is taken for the node's")
+		t.Error("another process is mistaken for the node's")
 	}
 	m, err := n.Metrics(t.Context())
 	if err != nil {
@@ -156,7 +156,7 @@ func TestGiven(t *testing.T) {
 		t.Errorf("%+v, %v", p, err)
 	}
 	if told, err := Given(t.Context(), "127.0.0.1:1", admin, os.Getpid()); err != nil || !told.Here {
-		t.Errorf("who says which process it is, knows: %v", err)
+		t.Errorf("an explicit pid is not trusted: %v", err)
 	}
 	if err := n.Kill(); !errors.Is(err, errNotOwn) {
 		t.Errorf("kill: %v", err)

@@ -16,7 +16,7 @@ import (
 // with a node's 64 shards a few seconds, with 256 up to a minute.
 const replicatedTimeout = 2 * time.Minute
 
-// Placement is where a cluster's replicas are, as its status says.
+// Placement is where a cluster's replicas are, according to its status.
 type Placement struct {
 	FullyReplicated bool `json:"fullyReplicated"`
 	Members         []struct {
@@ -30,15 +30,14 @@ type Placement struct {
 type RaftGroup struct {
 	Group    uint32   `json:"group"`
 	Leader   uint16   `json:"leader"`
-	Wanted   []uint16 `json:"wanted"` // who ought to hold it, the first to lead
+	Wanted   []uint16 `json:"wanted"` // the nodes that should hold it; the first should lead
 	Replicas []struct {
 		Number  uint16 `json:"number"`
 		Learner bool   `json:"learner"`
 	} `json:"replicas"`
 }
 
-// Settled reports whether every group is where it ought to be, and nowhere else, and
-// whether the one leads it that ought to.
+// Settled reports whether every group has exactly its wanted replicas and its wanted leader.
 func (p Placement) Settled() bool {
 	return p.FullyReplicated && !slices.ContainsFunc(p.Groups, func(g RaftGroup) bool { return !g.settled() })
 }
@@ -133,7 +132,7 @@ func (n *Node) Addresses() []string {
 	return all
 }
 
-// Metrics of all nodes: sums, but for quantiles, of which it is the highest.
+// Metrics returns the metrics of all nodes: sums, except for quantiles, where it takes the highest.
 func (n *Node) Metrics(ctx context.Context) (Metrics, error) {
 	sum, err := n.Admin.Metrics(ctx)
 	if err != nil {

@@ -27,10 +27,9 @@ type Node struct {
 	Lifted, Set []string
 	// VirtualSocket is the admin socket, if the node accepts virtual connections.
 	VirtualSocket string
-	// Here says that About.PID is a process of this machine.
+	// Here is whether About.PID is a process on this machine.
 	Here bool
-	// Others are the further nodes of the cluster that is measured. What Metrics
-	// and Process say is then of all together.
+	// Others are the other nodes of the cluster. Metrics and Process then cover all nodes together.
 	Others []*Node
 
 	own *own
@@ -42,7 +41,7 @@ type own struct {
 	args    []string
 	dir     string
 	log     *os.File
-	known   bool // to the caller, that the process has ended: by Kill, or in Start
+	known   bool // the caller knows that the process has ended, from Kill or Start
 	process *exec.Cmd
 	ended   chan struct{}
 	next    SelfConfig // of a node that joins; none if there is no cluster
@@ -80,14 +79,14 @@ func same(pid int, m Metrics) bool {
 	return m[metricCPU] > 0 && d > -apart && d < apart
 }
 
-// What a node says of its own process.
+// The node's metrics about its own process.
 const (
 	metricCPU      = "process_cpu_seconds_total"
 	metricResident = "process_resident_memory_bytes"
 )
 
-// Process is what the node's process has used: as this machine says where it
-// runs here, as the node says otherwise; then nothing is known of its disk.
+// Process returns the resources that the node's process has used. For a local node it asks the
+// operating system. Otherwise it uses the node's metrics, which have no disk figures.
 func (n *Node) Process(m Metrics) (machine.Process, error) {
 	if n.Here {
 		return n.processes()
@@ -95,7 +94,7 @@ func (n *Node) Process(m Metrics) (machine.Process, error) {
 	return machine.Process{CPU: time.Duration(m[metricCPU] * float64(time.Second)), Resident: int64(m[metricResident])}, nil
 }
 
-// SelfConfig says how a node of our own is started.
+// SelfConfig configures a node that the bench starts.
 type SelfConfig struct {
 	Binary string // which has the command serve
 	Dir    string // in which a directory of its own is made, and removed
@@ -107,7 +106,7 @@ type SelfConfig struct {
 	Extra          []string // flags of serve
 	// Nodes of the cluster; alone where not above 1.
 	Nodes int
-	// Limited leaves it the rate of sends, and the open registration, that it has by default.
+	// Limited keeps the node's default send rate limit and open registration.
 	Limited bool
 }
 
@@ -189,7 +188,7 @@ func freeAddress() (string, error) {
 // Own reports whether the node was started here, so that it may be killed.
 func (n *Node) Own() bool { return n.own != nil }
 
-// errNotOwn says that a node is somebody else's.
+// errNotOwn means that the bench did not start the node.
 var errNotOwn = errors.New("target: only a node started by the bench itself may be killed: use --self")
 
 // Start starts a node of our own and waits until it is ready.
@@ -211,7 +210,7 @@ func (n *Node) Start(ctx context.Context) error {
 		select {
 		case <-n.own.ended:
 			n.own.known = true
-			return fmt.Errorf("target: the node ended: %s", n.own.lastWords())
+			return fmt.Errorf("target: the node ended: %s", n.own.logTail())
 		case <-ctx.Done():
 			return fmt.Errorf("target: the node did not get ready: %w", err)
 		case <-time.After(2 * time.Millisecond):
@@ -222,7 +221,7 @@ func (n *Node) Start(ctx context.Context) error {
 func (o *own) start() error {
 	cmd := exec.Command(o.binary, o.args...)
 	cmd.Stdout, cmd.Stderr = o.log, o.log
-	// What is measured is sent by flags alone, which are printed.
+	// Only flags configure the measured node, because they are printed in the report.
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ROOKERY_") })
 	dieWithUs(cmd)
 	if err := cmd.Start(); err != nil {
@@ -237,8 +236,8 @@ func (o *own) start() error {
 	return nil
 }
 
-// lastWords returns the end of the node's log, or the start of a Go crash report.
-func (o *own) lastWords() string {
+// logTail returns the end of the node's log, or the start of a Go crash report.
+func (o *own) logTail() string {
 	text, err := os.ReadFile(o.log.Name())
 	if err != nil {
 		return err.Error()
@@ -266,7 +265,7 @@ func (n *Node) Kill() error {
 	return nil
 }
 
-// endTimeout is how long a node may take to end: it may have had a million sessions.
+// stopTimeout is how long a node may take to stop: it may have had a million sessions.
 const stopTimeout = 3 * time.Minute
 
 // Close stops our own node and removes its directory; it leaves any other node alone. If the node
@@ -285,7 +284,7 @@ func (n *Node) Close() error {
 		select {
 		case <-n.own.ended:
 			if state := n.own.process.ProcessState; !state.Success() && !n.own.known { // the log goes with the directory
-				errs = append(errs, fmt.Errorf("target: the node ended with %v: %s", state, n.own.lastWords()))
+				errs = append(errs, fmt.Errorf("target: the node ended with %v: %s", state, n.own.logTail()))
 			}
 		case <-time.After(stopTimeout):
 			errs = append(errs, errors.New("target: the node did not end when asked to"), n.Kill())

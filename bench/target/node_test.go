@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// The log of a node goes with its directory, so that Close is the last who can say why it failed.
-func TestCloseTellsOfAFailure(t *testing.T) {
+// A node's log is removed with its directory, so Close is the last chance to report why it failed.
+func TestCloseReportsAFailure(t *testing.T) {
 	for name, c := range map[string]struct {
 		script string
 		killed bool

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// naive is a file as one array, and as it was at the last sync.
+// naive models a file as one array, plus its content at the last sync.
 type naive struct {
 	now, synced []byte
 	shortened   bool // since the last sync: zeros may show in between
@@ -34,10 +34,9 @@ func content(i *inode) []byte {
 	return p[:i.read(p, 0)]
 }
 
-// Writes, truncations, syncs and cuts in any order: what is read is what was
-// written, a cut that keeps nothing is back at the last sync, and one that keeps
-// some has in each sector what was synced, or what was written, or where a
-// truncation came between, a part of either and zeros.
+// Writes, truncations, syncs and power cuts come in any order. Reads return what was written. A cut
+// that keeps nothing returns to the last sync. After a cut that keeps some, each sector has the
+// synced or the written data, or, after a truncation, part of either followed by zeros.
 func TestFileForgetsExactlyWhatWasNotSynced(t *testing.T) {
 	for seed := range uint64(400) {
 		random := rand.New(rand.NewPCG(seed, 1))
@@ -91,7 +90,7 @@ func TestFileForgetsExactlyWhatWasNotSynced(t *testing.T) {
 	}
 }
 
-// explains says whether a cut may leave p at off, a sector.
+// explains reports whether a power cut may leave the sector p at off.
 func (n *naive) explains(p []byte, off int) bool {
 	now, was := padded(n.now, off, len(p)), padded(n.synced, off, len(p))
 	if bytes.Equal(p, now) || bytes.Equal(p, was) {
@@ -105,7 +104,7 @@ func (n *naive) explains(p []byte, off int) bool {
 	return true
 }
 
-// padded is n bytes of p from off, zeros where it ends before.
+// padded returns n bytes of p from off, padded with zeros.
 func padded(p []byte, off, n int) []byte {
 	out := make([]byte, n)
 	if off < len(p) {
@@ -114,9 +113,8 @@ func padded(p []byte, off, n int) []byte {
 	return out
 }
 
-// Of the names of a folder a beginning of what was done survives, and what was
-// synced at least.
-func TestFolderKeepsABeginning(t *testing.T) {
+// A prefix of the changes to a folder's names survives, including at least the synced ones.
+func TestFolderKeepsAPrefix(t *testing.T) {
 	outcomes := map[int]int{}
 	for seed := range uint64(200) {
 		d := New(seed)
@@ -136,11 +134,11 @@ func TestFolderKeepsABeginning(t *testing.T) {
 		}
 		at := bytes.Index([]byte("ab abc bcd cd "), []byte(got+" "))
 		if at < 0 {
-			t.Fatalf("seed %d: %q is no beginning", seed, got)
+			t.Fatalf("seed %d: %q is not a prefix", seed, got)
 		}
 		outcomes[at]++
 	}
 	if len(outcomes) != 4 {
-		t.Errorf("only %d of 4 beginnings were ever seen", len(outcomes))
+		t.Errorf("only %d of 4 prefixes were ever seen", len(outcomes))
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// A mount ends with the process that serves it, whatever others it has started.
-func TestNobodyInheritsTheMount(t *testing.T) {
+// A mount ends with the process that serves it, even if that process has started children.
+func TestChildrenDoNotInheritTheMount(t *testing.T) {
 	unmount, err := New(1).Mount(t.TempDir())
 	if err != nil {
 		t.Fatal(err)

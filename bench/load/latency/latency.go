@@ -10,8 +10,8 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// The span of what is told apart, at three digits: from a microsecond on. What
-// is longer than Max counts as Max.
+// The recorded range, with three significant digits: from a microsecond to Max. Longer values count
+// as Max.
 const (
 	unit   = time.Microsecond
 	Max    = 2 * time.Minute

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Two workers' histograms together are the histogram of all, by way of another
-// process too; the mean of their percentiles would be far off.
+// Merging two workers' histograms gives the histogram of all samples, also after serialization. The
+// mean of their percentiles would be far off.
 func TestMerging(t *testing.T) {
 	fast, slow, all := New(), New(), New()
 	for i := range 10_000 {
@@ -49,7 +49,7 @@ func TestBounds(t *testing.T) {
 		t.Errorf("count %d, longest %v, least %v", h.Count(), h.Longest(), h.Quantile(1))
 	}
 	if New().Quantiles() != nil || New().Curve() != nil {
-		t.Error("nothing has no percentiles")
+		t.Error("an empty histogram has percentiles")
 	}
 	h = New()
 	for range 100 {

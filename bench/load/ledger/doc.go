@@ -1,7 +1,7 @@
-// Package ledger accounts for every message of a run by its id: sent once,
-// answered once, delivered once to each device that it is for, in order, and
-// covered by a receipt that does not come early. It is pure: it is told what
-// was written and read, and says what is wrong.
+// Package ledger accounts for every message of a run by its id. Each must be sent once, answered
+// once, delivered once and in order to each of its devices, and covered by a receipt that is not
+// early. The package is pure: the caller reports what was written and read, and the ledger counts
+// the violations.
 //
 // # What is counted against whom
 //
@@ -16,13 +16,12 @@
 //
 // # How
 //
-// A flow is what one device sends to one user. Its messages are numbered from
-// 1; the number is in the id. An entry stands for a message until everything
-// that must happen to it has happened; what is left when a run is over is what
-// is missing. Entries leave in the order of their numbers, and must then have
-// contiguous orders from 1: refused ones have none.
+// A flow is what one device sends to one user. Its messages are numbered from 1, and the number is
+// part of the id. A message has an entry until everything that must happen to it has happened, so
+// the entries left after a run are the missing messages. Entries are removed in the order of their
+// numbers, and must then have contiguous orders from 1. Refused messages have no order.
 //
-// A group flow is what one member sends to a group in which nobody else sends.
-// Its orders follow that of the group's creation, and its receipts must wait for
-// the acks of all other members.
+// A group flow is what one member sends to a group in which no other member sends. Its orders
+// follow that of the group's creation, and its receipts must wait for the acks of all other
+// members.
 package ledger

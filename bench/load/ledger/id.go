@@ -8,7 +8,7 @@ import (
 // IDLen is the length of an id as text.
 const IDLen = 36
 
-// The sizes of what an id says.
+// The sizes of an id's fields.
 const (
 	flowBits   = 26
 	numberBits = 36
@@ -24,9 +24,9 @@ type Run struct {
 	Tag   uint16
 }
 
-// AppendID appends the id of a message: a UUID of version 7 (RFC 9562, section
-// 5.7) whose random bits are the flow and the message's number in it. So an id
-// that comes back says which message it is without a table.
+// AppendID appends the id of a message: a version 7 UUID (RFC 9562, section 5.7) whose random bits
+// hold the flow and the message's number in it. An id in a response therefore identifies its
+// message without a table.
 func (r Run) AppendID(dst []byte, flow uint32, number uint64) []byte {
 	var b [16]byte
 	binary.BigEndian.PutUint64(b[:8], r.Start<<16|0x7000|uint64(r.Tag&0xfff))
@@ -43,7 +43,7 @@ func (r Run) AppendID(dst []byte, flow uint32, number uint64) []byte {
 	return append(dst, text[:]...)
 }
 
-// ParseID says which message of this run an id is of.
+// ParseID returns the flow and number of an id from this run.
 func (r Run) ParseID(text []byte) (flow uint32, number uint64, ok bool) {
 	if len(text) != IDLen || text[8] != '-' || text[13] != '-' || text[18] != '-' || text[23] != '-' {
 		return 0, 0, false

@@ -8,7 +8,7 @@ import (
 // ReceiversMax bounds the devices that the messages of one flow are for.
 const ReceiversMax = 32
 
-// Tally is what was counted; all but the first group must be zero at the end.
+// Tally holds the counters. All but the first group must be zero at the end.
 type Tally struct {
 	Sent       uint64 `json:"sent"`      // given a number
 	Accepted   uint64 `json:"accepted"`  // answered with sent
@@ -39,7 +39,7 @@ func (t Tally) Plus(o Tally) Tally {
 	}
 }
 
-// Wrong is how much is not as it must be.
+// Wrong returns the total number of violations.
 func (t Tally) Wrong() uint64 {
 	return t.Missing + t.Duplicates + t.OutOfOrder + t.Phantoms + t.BadReceipts + t.Unanswered + t.Unreceipted + t.Corrupt
 }
@@ -49,7 +49,7 @@ type entry struct {
 	intended int64  // when it was to be sent, ns
 	order    uint64 // 0 until known
 	got      uint32 // receivers that have it: their bits, or in a group flow their count
-	again    uint32 // us from intended to when it was sent last, where it had been refused for now
+	again    uint32 // microseconds from intended to the last resend, after a retryable refusal
 	state    entryState
 }
 
@@ -59,8 +59,8 @@ const (
 	answered entryState = 1 << iota // by sent
 	refused                         // by an error permanently
 	receipted
-	repeated // sent more than once, by right
-	deferred // refused for now, and not sent since
+	repeated // legitimately sent more than once
+	deferred // refused with a retryable error, and not resent yet
 )
 
 // receiver is one device that a flow's messages are for.
@@ -68,7 +68,7 @@ type receiver struct {
 	number  uint64 // highest delivered
 	order   uint64 // the same
 	acked   uint64 // highest order acked, in a group flow
-	receipt uint64 // watermark that it was told, of its own user's flow
+	receipt uint64 // watermark that it received, for its own user's flow
 	read    uint64
 }
 
@@ -78,10 +78,10 @@ type flow struct {
 	head    int
 	first   uint64 // number of entries[head]
 	order   uint64 // of the last accepted entry that has gone
-	mark    uint64 // delivered watermark told to the sender
-	read    uint64 // read watermark told to the sender
+	mark    uint64 // delivered watermark that the sender received
+	read    uint64 // read watermark that the sender received
 	acked   uint64 // highest order that a device of the recipient has acked
-	shown   uint64 // highest order that the recipient has said it read
+	shown   uint64 // highest order that the recipient has marked as read
 	covered uint64 // number up to which entries are receipted
 	want    uint32 // entry.got once every receiver has the message
 	open    uint32 // entries that are neither answered nor refused
@@ -106,9 +106,9 @@ type Ledger struct {
 	stale     int // entries that are not done, all flows
 }
 
-// AddFlow opens a flow and says its index. Its messages are for the recipient's
-// devices, receivers 0 to devices-1, and for those of the sender's user, which
-// come next, save the one that sends: self, counted from 0 among its own.
+// AddFlow opens a flow and returns its index. Its receivers are the recipient's devices, numbered
+// from 0, followed by the devices of the sender's user. The sending device, self, counted from 0
+// among its user's, receives nothing.
 func (l *Ledger) AddFlow(devices, own, self int) int {
 	n := devices + own
 	l.flows = append(l.flows, flow{
@@ -118,10 +118,10 @@ func (l *Ledger) AddFlow(devices, own, self int) int {
 	return len(l.flows) - 1
 }
 
-// Tally so far. Missing, Unanswered and Unreceipted are Audit's alone.
+// Tally returns the counters so far. Only Audit sets Missing, Unanswered and Unreceipted.
 func (l *Ledger) Tally() Tally { return l.tally }
 
-// Open is how many messages are not done: something is still to come of them.
+// Open returns how many messages still expect an event.
 func (l *Ledger) Open() int { return l.stale }
 
 // Unanswered is how many messages of a flow have no answer.
@@ -147,9 +147,8 @@ func (l *Ledger) Send(f int, intended int64) uint64 {
 	return l.Last(f)
 }
 
-// Again says that a message is sent once more, as the protocol asks for after a
-// lost connection or an error that can be retried. It is false where the
-// message is answered, so that it must not be.
+// Again records that a message is resent, as the protocol requires after a lost connection or a
+// retryable error. It returns false if the message is already answered and must not be resent.
 func (l *Ledger) Again(f int, number uint64, now int64) bool {
 	e := l.at(f, number)
 	if e == nil || e.state&(answered|refused) != 0 {
@@ -163,8 +162,8 @@ func (l *Ledger) Again(f int, number uint64, now int64) bool {
 	return true
 }
 
-// Defer says that a message was refused for now. From when it is sent again it counts as
-// accepted late; one that is sent again after a lost connection waited all the time.
+// Defer records that a message got a retryable refusal. Its last attempt is then timed from the
+// resend. A message that is resent after a lost connection counts as having waited the whole time.
 func (l *Ledger) Defer(f int, number uint64) {
 	if e := l.at(f, number); e != nil {
 		e.state |= deferred
@@ -199,7 +198,7 @@ func (l *Ledger) at(f int, number uint64) *entry {
 	return &fl.entries[fl.head+int(i)]
 }
 
-// known judges a number that came back: gone is one that was done before.
+// known classifies a number from a response. gone means that the message was already done.
 func (l *Ledger) known(f int, number uint64) (e *entry, gone bool) {
 	if number == 0 || number > l.Last(f) {
 		return nil, false
@@ -208,9 +207,9 @@ func (l *Ledger) known(f int, number uint64) (e *entry, gone bool) {
 	return e, e == nil
 }
 
-// Sent is the answer that accepts. It returns when the message was to be sent,
-// and when it was last sent again, the same where it was not; false where this
-// was not the first answer to it.
+// Sent records the response that accepts a message. It returns the scheduled time and the time of
+// the last resend, which are equal if there was none. It returns false if this is not the first
+// response.
 func (l *Ledger) Sent(f int, number, order uint64, duplicate bool) (intended, last int64, first bool) {
 	e, gone := l.known(f, number)
 	switch {
@@ -235,7 +234,7 @@ func (l *Ledger) Sent(f int, number, order uint64, duplicate bool) (intended, la
 	return intended, last, true
 }
 
-// setOrder notes a message's order, which whoever says it must agree on.
+// setOrder records a message's order, on which every frame that carries it must agree.
 func (l *Ledger) setOrder(e *entry, order uint64) {
 	switch e.order {
 	case 0:
@@ -246,7 +245,7 @@ func (l *Ledger) setOrder(e *entry, order uint64) {
 	}
 }
 
-// Refuse is an error permanently.
+// Refuse records a permanent error.
 func (l *Ledger) Refuse(f int, number uint64) {
 	e, gone := l.known(f, number)
 	switch {
@@ -266,8 +265,8 @@ func (l *Ledger) Refuse(f int, number uint64) {
 	l.settle(f)
 }
 
-// Deliver is a message at a receiver. It returns when it was to be sent; false
-// where it should not have come.
+// Deliver records that a message reached a receiver. It returns the scheduled time, or false if the
+// delivery is a violation.
 func (l *Ledger) Deliver(f int, r int, number, order uint64) (int64, bool) {
 	fl := &l.flows[f]
 	if fl.group {
@@ -303,10 +302,10 @@ func (l *Ledger) Deliver(f int, r int, number, order uint64) (int64, bool) {
 // Corrupt counts a delivery that is not what was sent.
 func (l *Ledger) Corrupt() { l.tally.Corrupt++ }
 
-// Stray counts what came back and was never sent.
+// Stray counts a response or delivery for a message that was never sent.
 func (l *Ledger) Stray() { l.tally.Phantoms++ }
 
-// Acked says that a receiver acks all that it was delivered, before it does.
+// Acked records that a receiver is about to ack everything that it has received.
 func (l *Ledger) Acked(f int, r int) {
 	fl := &l.flows[f]
 	if fl.group {
@@ -325,13 +324,13 @@ func (l *Ledger) Delivered(f int, r int) uint64 {
 	return l.receivers[int(l.flows[f].base)+r].order
 }
 
-// Shown says that a receiver reads up to an order, before it does.
+// Shown records that a receiver is about to mark messages as read, up to an order.
 func (l *Ledger) Shown(f int, order uint64) {
 	l.flows[f].shown = max(l.flows[f].shown, order)
 }
 
-// Marks of a flow, all of them orders: what the sender was told, and what the
-// recipient has said.
+// Marks are a flow's watermarks, as orders: the receipts that the sender got, and the acks and
+// reads that the recipient sent.
 type Marks struct{ Delivered, Read, Acked, Shown uint64 }
 
 // Marks of a flow now.
@@ -378,7 +377,7 @@ func (l *Ledger) Copy(f int, r int, delivered, read uint64) {
 	to.receipt, to.read = max(to.receipt, delivered), max(to.read, read)
 }
 
-// settle lets go of what is done, in order.
+// settle drops the finished entries at the front of a flow.
 func (l *Ledger) settle(f int) {
 	fl := &l.flows[f]
 	for fl.head < len(fl.entries) {
@@ -399,8 +398,8 @@ func (l *Ledger) settle(f int) {
 	fl.entries, fl.head = fl.entries[:0], 0
 }
 
-// Audit is the tally with what is missing now; it is for when nothing more is
-// to come.
+// Audit returns the tally, counting everything still outstanding as missing. Call it when no more
+// events are expected.
 func (l *Ledger) Audit() Tally {
 	t := l.tally
 	for i := range l.flows {

@@ -25,12 +25,12 @@ func TestIDs(t *testing.T) {
 			t.Errorf("%v came back as %d, %d, %v", c, flow, number, ok)
 		}
 		if _, _, ok := (Run{Start: run.Start, Tag: 0xabd}).ParseID(text); ok {
-			t.Error("an id of another run is taken")
+			t.Error("an id of another run is accepted")
 		}
 	}
 	for _, text := range []string{"", "x", strings.Repeat("x", IDLen), "01a1f0c9-b07b-7abc-8000-0000000000zz"} {
 		if _, _, ok := run.ParseID([]byte(text)); ok {
-			t.Errorf("%q is taken", text)
+			t.Errorf("%q is accepted", text)
 		}
 	}
 }
@@ -144,8 +144,8 @@ func TestWhatIsWrongIsCounted(t *testing.T) {
 	}
 }
 
-// A right history of any interleaving is right, and leaves nothing open; with
-// one delivery dropped or doubled it is wrong.
+// Any interleaving of a correct history passes and leaves nothing open. With one delivery dropped
+// or duplicated it fails.
 func TestAnyHistory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		devices := rapid.IntRange(1, 3).Draw(t, "devices")
@@ -190,10 +190,10 @@ func TestAnyHistory(t *testing.T) {
 		l.Receipt(f, top, 0, 0, func(int64) {})
 		wrong := l.Audit().Wrong() > 0
 		if harm == "none" && (wrong || l.Open() != 0) {
-			t.Fatalf("a right history is called wrong: %+v, %d open", l.Audit(), l.Open())
+			t.Fatalf("a correct history is rejected: %+v, %d open", l.Audit(), l.Open())
 		}
 		if harm != "none" && !wrong {
-			t.Fatalf("%s went unseen: %+v", harm, l.Audit())
+			t.Fatalf("%s was not detected: %+v", harm, l.Audit())
 		}
 	})
 }
@@ -216,8 +216,8 @@ func left(queues [][]uint64) (n int) {
 	return n
 }
 
-// A message that was refused for now, and sent again, counts from both times; one whose
-// connection was lost from the first.
+// A message that was resent after a retryable refusal is timed from both sends. One whose
+// connection was lost is timed from the first.
 func TestSentAgain(t *testing.T) {
 	var l Ledger
 	f := l.AddFlow(1, 1, 0)

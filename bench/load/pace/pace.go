@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// Schedule gives times of a Poisson process, as many independent senders make
-// one together, and who is to send at each: all in turn, in an order that is
-// shuffled again each round, so that nobody sends far more often than others.
+// Schedule yields the times of a Poisson process, which models many independent senders, and the
+// sender for each time. Senders take turns in an order that is reshuffled each round, so that all
+// send about equally often.
 type Schedule struct {
 	rng   *rand.Rand
 	mean  float64 // ns between two
@@ -35,8 +35,8 @@ func New(perSecond float64, n int, seed uint64) *Schedule {
 // Next is when the next is due, since the start.
 func (s *Schedule) Next() time.Duration { return time.Duration(s.at) }
 
-// Take gives the next, if it is due at now: when it was to be sent, and by
-// whom. What is overdue is given one after the other with the time it was due.
+// Take returns the next send if it is due at now: its scheduled time and its sender. Overdue sends
+// are returned one by one, each with its original time.
 func (s *Schedule) Take(now time.Duration) (at time.Duration, sender int, ok bool) {
 	at = s.Next()
 	if at > now || len(s.order) == 0 {

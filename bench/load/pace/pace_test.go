@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// The server stalls for a second: what was due meanwhile is still sent, and
-// each of it is as late as it is. A generator that waits for answers would send
-// one message in that second and call the rest quick.
+// The server stalls for a second. The messages that were due meanwhile are still sent, and each
+// counts its full delay. A generator that waits for responses would send one message in that second
+// and report the rest as fast.
 func TestAStallIsSeenByAllThatWasDue(t *testing.T) {
 	const rate = 10_000
 	s := New(rate, 100, 1)
@@ -75,7 +75,7 @@ func TestTheScheduleIsFixed(t *testing.T) {
 	}
 }
 
-// In any round everybody is due once; gaps are exponential.
+// Every sender is due once in each round, and the gaps are exponential.
 func TestTurnsAndGaps(t *testing.T) {
 	const n, rounds, rate = 50, 400, 1000
 	s := New(rate, n, 3)
@@ -103,7 +103,7 @@ func TestTurnsAndGaps(t *testing.T) {
 	for _, g := range gaps {
 		variance += (g - mean) * (g - mean) / float64(len(gaps))
 	}
-	// Of an exponential distribution the deviation is the mean.
+	// An exponential distribution's standard deviation equals its mean.
 	if ratio := math.Sqrt(variance) / mean; ratio < 0.95 || ratio > 1.05 {
 		t.Errorf("deviation over mean is %.3f", ratio)
 	}
@@ -114,6 +114,6 @@ func TestTurnsAndGaps(t *testing.T) {
 
 func TestNobodyToSend(t *testing.T) {
 	if _, _, ok := New(1, 0, 1).Take(time.Hour); ok {
-		t.Error("nobody is due")
+		t.Error("no sender is due")
 	}
 }

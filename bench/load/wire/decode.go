@@ -32,8 +32,8 @@ var kinds = [...]string{"other", "welcome", "sent", "deliver", "receipt", "group
 // String is the frame's name on the wire.
 func (k Kind) String() string { return kinds[k] }
 
-// Frame is a server frame. Slices alias the bytes that were decoded. Which
-// fields are set is the kind's affair.
+// Frame is a server frame. Its slices alias the decoded bytes. Its kind determines which fields are
+// set.
 type Frame struct {
 	Kind Kind
 	Ref  uint32
@@ -64,7 +64,7 @@ type Frame struct {
 	RetryAfterMs uint64 // error; goAway: when to reconnect
 }
 
-// errFrame says that bytes are no server frame.
+// errFrame means that the bytes are not a server frame.
 var errFrame = errors.New("wire: not a server frame")
 
 // Next splits the first of the length-prefixed frames off.

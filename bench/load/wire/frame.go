@@ -8,10 +8,10 @@ import (
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
-// ErrServerFrame says that the server sent what no server may.
+// ErrServerFrame means that the server sent an invalid WebSocket frame.
 var ErrServerFrame = errors.New("wire: not a frame that a server may send")
 
-// messageMax bounds what is believed of a frame's length.
+// messageMax is the largest frame length that is accepted.
 const messageMax = 16 << 20
 
 // Split takes the first WebSocket frame off b: its opcode and payload, and how

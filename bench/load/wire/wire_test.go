@@ -18,7 +18,7 @@ func user(u string) *clientpb.Conversation {
 	return &clientpb.Conversation{Peer: &clientpb.Conversation_User{User: u}}
 }
 
-// What is written by hand is what the generated code reads.
+// The generated code decodes what this package encodes.
 func TestFramesWritten(t *testing.T) {
 	long := strings.Repeat("x", 300)
 	for _, c := range []struct {
@@ -46,7 +46,7 @@ func TestFramesWritten(t *testing.T) {
 	}
 }
 
-// What the generated code writes is read by hand, unknown fields skipped.
+// This package decodes what the generated code encodes, and skips unknown fields.
 func TestFramesRead(t *testing.T) {
 	yes := true
 	limits := &clientpb.Limits{Payload: 9, InFlightPerConversation: 64, InFlight: 256, Sends: &clientpb.Rate{PerSecond: 128, Burst: 9}, Frames: &clientpb.Rate{PerSecond: 5}}
@@ -158,7 +158,7 @@ func FuzzDecode(f *testing.F) {
 		ours := Decode(b, &frame)
 		var theirs clientpb.ServerFrame
 		if err := proto.Unmarshal(b, &theirs); err == nil && ours != nil {
-			t.Fatalf("the generated code reads it, we say %v", ours)
+			t.Fatalf("the generated code decodes it, but Decode returns %v", ours)
 		}
 	})
 }

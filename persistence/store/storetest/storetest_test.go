@@ -2,7 +2,7 @@ package storetest
 
 import "testing"
 
-// The reference has to keep the contract it is the measure of.
+// The reference store must itself meet the contract.
 func TestMemoryConforms(t *testing.T) {
 	Conform(t, func(Cleaner) Subject {
 		m := new(Memory)
