@@ -13,6 +13,7 @@ const (
 	everything   theme = iota
 	staleLeaders       // that wake late
 	islands            // nodes that are cut off for long
+	clocks             // that leap, with no change of leader
 )
 
 // plan draws the faults of the run: what, when, and for how long. The script is
@@ -28,6 +29,8 @@ func (w *world) plan() {
 		kinds = []func(from, to micros){w.planStale}
 	case islands:
 		kinds = []func(from, to micros){w.planIsland, w.planIsland, w.planIsland, w.planIsland, w.planIsland, w.planCrash, w.planEvidence, w.planSlowDisk}
+	case clocks:
+		kinds = []func(from, to micros){w.planClock, w.planClock, w.planClock, w.planLoss}
 	}
 	for range 5 + w.random.IntN(9) {
 		from := w.now + w.between(200*millisecond, w.shape.chaos-second)

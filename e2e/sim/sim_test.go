@@ -165,6 +165,20 @@ func TestStaleLeaders(t *testing.T) {
 	}
 }
 
+// An actor that waits for a time must not stall when the clock is set back. Other faults
+// would hide that, since a new leader loads the actor again.
+func TestClocksLeap(t *testing.T) {
+	for seed := uint64(1); seed <= max(2, seedCount(t)/4); seed++ {
+		cryptotest.SetGlobalRandom(t, seed)
+		w := newWorld(seed, false)
+		w.theme, w.shape.chaos = clocks, 8*second
+		if w.guarded(); len(w.faults) > 0 {
+			w.report(t)
+			return
+		}
+	}
+}
+
 // Nodes are cut off for long: they refuse, and end their sessions, in time.
 func TestIslands(t *testing.T) {
 	var all stats
