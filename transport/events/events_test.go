@@ -21,8 +21,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// world is Streams under net/http, over connections in memory whose buffers
-// hold nothing, and a loop that a test runs by hand. All times are a bubble's.
+// world is Streams under net/http, over unbuffered in-memory connections, with a loop that the test
+// steps. Time is that of a synctest bubble.
 type world struct {
 	t      *testing.T
 	s      *Streams
@@ -39,7 +39,7 @@ type world struct {
 	giveUp  []time.Duration
 	trace   []string
 	hellos  map[uint64]Hello
-	answer  func(id uint64, h Hello) // what the sessions do with one opened
+	answer  func(id uint64, h Hello) // what the sessions do when a stream opens
 	expires time.Duration
 }
 
@@ -139,7 +139,7 @@ func (w *world) setFull(is bool) {
 	w.full = is
 }
 
-// round of the loop, and of all that it set going.
+// round runs the loop once, and everything that it starts.
 func (w *world) round() {
 	synctest.Wait()
 	for {
@@ -174,7 +174,7 @@ func (w *world) Closed(id uint64)  { w.trace = append(w.trace, fmt.Sprintf("clos
 func (w *world) expect(want ...string) {
 	w.t.Helper()
 	if !slices.Equal(w.trace, want) {
-		w.t.Errorf("the sessions heard %q, want %q", w.trace, want)
+		w.t.Errorf("the sessions received %q, want %q", w.trace, want)
 	}
 	w.trace = nil
 }
@@ -186,7 +186,7 @@ type client struct {
 	res  *http.Response
 }
 
-// ask for a stream; the answer is read by begun.
+// ask requests a stream; begun reads the response.
 func (w *world) ask(query string) *client {
 	w.t.Helper()
 	mine, theirs := net.Pipe()
@@ -215,7 +215,7 @@ func (w *world) begun(c *client) *http.Response {
 	return c.res
 }
 
-// listen collects what comes until the end; the error is that of reading on.
+// listen collects the body until it ends, and reports the read error that ended it.
 func (c *client) listen() (text *strings.Builder, end chan error) {
 	text, end = new(strings.Builder), make(chan error, 1)
 	go func() {
@@ -249,7 +249,7 @@ func TestStream(t *testing.T) {
 		time.Sleep(29 * time.Second)
 		w.s.Send(first, []byte("event: a\n\n"))
 		w.s.Send(first, []byte("event: b\n\n"))
-		time.Sleep(61 * time.Second) // two comments after the last words
+		time.Sleep(61 * time.Second) // two heartbeat comments after the last event
 		w.s.Close(first, 4103, "unlinked")
 		w.s.Send(first, []byte("event: c\n\n"))
 		w.round()
@@ -267,7 +267,7 @@ func TestStream(t *testing.T) {
 		if want := []time.Duration{time.Minute, 0}; !slices.Equal(w.giveUp, want) {
 			t.Errorf("the connection was to be given up after %v, want %v", w.giveUp, want)
 		}
-		// The connection serves on: the time to write was the stream's.
+		// The connection can be reused: the write deadline applied only to the stream.
 		time.Sleep(500 * time.Millisecond)
 		if _, err := io.WriteString(c.conn, "GET / HTTP/1.1\r\nHost: x\r\n\r\n"); err != nil {
 			t.Fatal(err)
@@ -318,7 +318,7 @@ func TestStreamThatCannotBegin(t *testing.T) {
 	}
 }
 
-// A request that has gone before the loop came to it opens nothing.
+// A request that ends before the loop handles it opens no stream.
 func TestStreamThatIsOverBeforeItBegins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, nil)
@@ -361,7 +361,7 @@ func TestStreamEndsWithItsToken(t *testing.T) {
 	})
 }
 
-func TestClientThatGoes(t *testing.T) {
+func TestClientDisconnects(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, nil)
 		c := w.ask("")
@@ -376,7 +376,7 @@ func TestClientThatGoes(t *testing.T) {
 		w.round()
 		w.expect()
 		if w.seated() != 0 {
-			t.Error("the seat is taken still")
+			t.Error("the connection slot was not released")
 		}
 	})
 }
@@ -407,8 +407,8 @@ func TestClientThatIsStuck(t *testing.T) {
 	})
 }
 
-// Past the bound a client is cut with 4001: what waits is dropped, but for the
-// block that is being written, so that the last event stands by itself.
+// Beyond the limit a client is closed with 4001. Its queue is dropped, except for the block being
+// written, so that the close event is not mixed into another.
 func TestSlowClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, func(c *Config) { c.PendingLow, c.PendingMax = 16<<10, 64<<10 })
@@ -435,8 +435,8 @@ func TestSlowClient(t *testing.T) {
 	})
 }
 
-// A slow reader takes its time, as long as it takes a piece in it; the sessions
-// hear when there is room again, and not before.
+// A slow reader may take as long as it likes while it keeps making progress. The sessions are
+// notified when there is space again, and not before.
 func TestSlowButSteady(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, func(c *Config) { c.PendingLow = 16 << 10 })
@@ -547,7 +547,7 @@ func TestConfig(t *testing.T) {
 	}
 }
 
-// The loop is never held up by a client, nor a client by the loop's end.
+// A client never blocks the loop, and a loop that has ended never blocks a client.
 func TestLoopThatHasEnded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, nil)
@@ -555,7 +555,7 @@ func TestLoopThatHasEnded(t *testing.T) {
 		c := w.ask("")
 		w.begun(c)
 		_, end := c.listen()
-		w.setFull(true) // nobody takes anything any more
+		w.setFull(true) // the loop accepts no more calls
 		time.Sleep(10 * time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -570,7 +570,7 @@ func TestLoopThatHasEnded(t *testing.T) {
 		}
 		synctest.Wait()
 		if w.seated() != 0 {
-			t.Error("the stream goes on")
+			t.Error("the stream is still open")
 		}
 	})
 }

@@ -27,7 +27,7 @@ func read(t *testing.T, d *Decoder, enc Encoding, data []byte) (list []*clientpb
 	return list
 }
 
-// mappable says whether JSON can write the duration.
+// mappable reports whether JSON can represent the duration.
 func mappable(d *durationpb.Duration) bool { return d == nil || d.CheckValid() == nil }
 
 // FuzzEncodingsAgree: a frame that is good in one encoding is good in the
@@ -68,8 +68,8 @@ func FuzzEncodingsAgree(f *testing.F) {
 	})
 }
 
-// FuzzJudgeSend: whatever a send holds, what is made of it can be put to an
-// actor, and what is wrong with it names a field.
+// FuzzJudgeSend: any send is either converted to a valid actor input, or refused with a fault that
+// names a field.
 func FuzzJudgeSend(f *testing.F) {
 	f.Add(idText, "bob", "", int32(1), []byte("x"), uint32(2), int64(1), int32(5e8), int32(1), idText)
 	f.Add("", "g_", "g_1", int32(-1), []byte{}, uint32(0), int64(-1<<62), int32(-5), int32(9), "not-an-id")

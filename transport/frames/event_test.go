@@ -54,7 +54,7 @@ func TestEvents(t *testing.T) {
 		})
 	}
 	if got, err := Append([]byte("x"), EventStream, &clientpb.ServerFrame{}); err == nil || string(got) != "x" {
-		t.Errorf("a frame that says nothing: %q, %v", got, err)
+		t.Errorf("an empty frame: %q, %v", got, err)
 	}
 }
 

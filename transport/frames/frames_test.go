@@ -41,7 +41,7 @@ func id(t testing.TB) []byte {
 }
 
 // The examples of the protocol, as a client sees them.
-func TestFramesLookAsTheProtocolSays(t *testing.T) {
+func TestFramesMatchProtocolExamples(t *testing.T) {
 	message := &storepb.Message{
 		Id: id(t), From: "alice", Device: 1, Peer: "alice", Order: 1, Time: 7, Kind: 1, Payload: []byte("hello"),
 		Payloads: []*storepb.DevicePayload{{Device: 2, Payload: []byte("own")}},

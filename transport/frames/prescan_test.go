@@ -49,7 +49,7 @@ func costlyFrames() []costly {
 	}
 }
 
-// Allocations stand for time here: some of these took hundreds of thousands.
+// Allocations are a proxy for time here: some of these frames took hundreds of thousands.
 func TestCostlyFramesAreRefusedCheaply(t *testing.T) {
 	for _, c := range costlyFrames() {
 		d, answers := NewDecoder(), 0

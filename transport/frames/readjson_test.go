@@ -11,8 +11,8 @@ import (
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
-// readJSONAgrees: what is read by hand the library reads as well, and as the
-// same.
+// readJSONAgrees checks that whatever the hand-written parser accepts, the library accepts with the
+// same result.
 func readJSONAgrees(t *testing.T, d *Decoder, line []byte) (taken bool) {
 	t.Helper()
 	lent := bytes.Clone(line)
@@ -31,8 +31,8 @@ func readJSONAgrees(t *testing.T, d *Decoder, line []byte) (taken bool) {
 	return true
 }
 
-// The library puts in spaces at random. Every fragment here can stand where
-// another does, in a frame that is good or is not.
+// The library inserts spaces at random. The fragments here are interchangeable, and make both valid
+// and invalid frames.
 func TestReadJSONAgrees(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	d := NewDecoder()
@@ -62,7 +62,7 @@ func TestReadJSONAgrees(t *testing.T) {
 	}
 }
 
-// What programs write is read by hand.
+// The hand-written parser handles the JSON that programs typically write.
 func TestReadJSONTakesWhatIsPlain(t *testing.T) {
 	d := NewDecoder()
 	for _, line := range []string{
@@ -91,7 +91,7 @@ func TestReadJSONLeavesTheRestToTheSlowPath(t *testing.T) {
 		`{}`, `{"ref":1}`, ``, `[]`, `{"ack":{"seq":"1 "}}`,
 	} {
 		if readJSONAgrees(t, d, []byte(line)) {
-			t.Errorf("%s is taken", line)
+			t.Errorf("%s is accepted", line)
 		}
 	}
 }
@@ -107,7 +107,8 @@ func FuzzReadJSONAgrees(f *testing.F) {
 	f.Fuzz(func(t *testing.T, line []byte) { readJSONAgrees(t, d, line) })
 }
 
-// Any two neighbours, since a sum may carry from one into the next, in a word and behind the last.
+// Tests every pair of adjacent bytes, because a sum may carry from one into the next, both inside a
+// word and after the last one.
 func TestUnescaped(t *testing.T) {
 	good := func(c byte) bool { return c >= ' ' && c <= '~' && c != '\\' }
 	for at := range 10 {

@@ -103,9 +103,8 @@ func frameOf(rng *rand.Rand) *clientpb.ClientFrame {
 	return f
 }
 
-// Frames as they are, several one behind the other (which merges them, or has
-// the last body stand), and frames with a bit flipped, a part missing or a
-// field from elsewhere put in.
+// The inputs are valid frames, concatenated frames (which merge, or keep the last body), and frames
+// with a bit flipped, a part missing or a foreign field inserted.
 func TestReadAgrees(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	d := NewDecoder()
@@ -177,7 +176,7 @@ func TestReadKeepsNothingOfTheBuffer(t *testing.T) {
 	s := kept.GetSend()
 	id, payload, own, user := s.GetId(), s.GetPayload(), s.GetPayloads()[0], s.GetTo().GetUser()
 	clear(data)
-	_ = append(payload, strings.Repeat("!", 15)...) // may not reach what stands behind it
+	_ = append(payload, strings.Repeat("!", 15)...) // must not overwrite what follows it
 	if id != idText || string(payload) != "hello" || user != "bob" || !proto.Equal(own, list[0].GetSend().GetPayloads()[0]) || s.GetReplyTo() != idText {
 		t.Errorf("%q %q %q %v %q", id, payload, user, own, s.GetReplyTo())
 	}

@@ -13,8 +13,8 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// writtenAgrees compares what was written by hand, after other frames of the
-// message, with what the generated code and the library say.
+// writtenAgrees compares a hand-encoded frame, appended after other frames, with the output of the
+// generated code and the library.
 func writtenAgrees(t *testing.T, enc Encoding, before, got []byte, want *clientpb.ServerFrame) {
 	t.Helper()
 	after, ok := bytes.CutPrefix(got, before)
@@ -41,7 +41,7 @@ func writtenAgrees(t *testing.T, enc Encoding, before, got []byte, want *clientp
 	}
 }
 
-// values that fields may have, zero among them often.
+// values generates field values, which are often zero.
 type values struct{ *rand.Rand }
 
 func (v values) number() uint64 { return v.Uint64() >> v.IntN(64) * uint64(v.IntN(2)) }

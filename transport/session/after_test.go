@@ -6,9 +6,9 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// A device reads a message, reconnects and answers. The answer is later than
-// what it answers, though the clock of the shard that accepts it may be behind,
-// and nothing was delivered to this session yet. (Found by e2e/sim, seed 7.)
+// A device reads a message, reconnects and replies. The reply's time is later than the message's,
+// even if the accepting shard's clock is behind and the new session has received nothing yet.
+// (Found by e2e/sim, seed 7.)
 func TestSendIsLaterThanWhatAnEarlierSessionGot(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()

@@ -15,7 +15,7 @@ import (
 	"github.com/rookery-im/rookery/transport/frames"
 )
 
-// quiet is everything around a gateway, at no cost.
+// quiet is a no-op environment for a gateway.
 type quiet struct {
 	tag uint32 // of the last send
 }
@@ -175,7 +175,7 @@ func TestHopsAllocate(t *testing.T) {
 	}
 }
 
-// Nor does it cost more where every session of many says something in a round.
+// Nor does a send allocate more when many sessions send in the same round.
 func TestRoundAllocates(t *testing.T) {
 	const sessions, window = 1000, 8
 	g, q := benchGateway(t, frames.Protobuf)

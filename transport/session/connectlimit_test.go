@@ -8,7 +8,7 @@ import (
 	"github.com/rookery-im/rookery/transport/frames"
 )
 
-// What a device may do, as gaps between its arrivals.
+// The connect rate that a device is allowed, given as gaps between its connects.
 func TestConnectRate(t *testing.T) {
 	type step struct {
 		after time.Duration // since the step before
@@ -33,7 +33,7 @@ func TestConnectRate(t *testing.T) {
 					}
 				}
 				if taken != s.taken {
-					t.Errorf("step %d: %d of %d are taken, want %d", i, taken, s.times, s.taken)
+					t.Errorf("step %d: %d of %d are accepted, want %d", i, taken, s.times, s.taken)
 				}
 			}
 		})
@@ -54,8 +54,7 @@ func TestRepeatedConnectsAreRecognised(t *testing.T) {
 	}
 }
 
-// A storm of all devices at once is none of anybody's fault, and costs no
-// memory once it is over.
+// When all devices reconnect at once, none is penalized, and no memory is kept afterwards.
 func TestConnectStorm(t *testing.T) {
 	a, now := newConnectLimiter(Rate{1, 20}), int64(1)
 	for i := range 19_000 {
@@ -72,8 +71,8 @@ func TestConnectStorm(t *testing.T) {
 	}
 }
 
-// A hello that comes too soon costs no actor anything, is answered clearly, and
-// ends its connection only when another might be taken.
+// A hello that comes too soon reaches no actor and gets a clear error. Its connection is closed
+// only once another hello could be accepted.
 func TestHelloThatComesTooSoon(t *testing.T) {
 	s := newScene(t, func(c *Config) { c.Limits.Hellos = Rate{0.5, 2} })
 	for range 2 {
@@ -92,14 +91,14 @@ func TestHelloThatComesTooSoon(t *testing.T) {
 	s.g.Sweep()
 	s.expect("close 1013 this device connected too often; back off")
 	s.g.Closed(7)
-	s.expect() // nobody was told of it
+	s.expect() // no actor received it
 	s.open()
 	s.write(`{"ref":5,"hello":{"token":"good"}}`)
 	s.expect("admit 30s", "alice: attach 1 acked 0")
 }
 
-// A client that goes while it waits leaves nothing behind; nor does a node that
-// goes away.
+// A client that disconnects while it waits leaves nothing behind. Neither does a node that shuts
+// down.
 func TestRejectedSessionThatCloses(t *testing.T) {
 	s := newScene(t, func(c *Config) { c.Limits.Hellos = Rate{1, 1} })
 	s.attach()
@@ -115,6 +114,6 @@ func TestRejectedSessionThatCloses(t *testing.T) {
 	s.now = s.now.Add(time.Minute)
 	s.g.Sweep()
 	if len(s.g.handshake.rejected) != 0 {
-		t.Errorf("%d sessions are to be closed that are closed", len(s.g.handshake.rejected))
+		t.Errorf("%d closed sessions are still scheduled to be closed", len(s.g.handshake.rejected))
 	}
 }

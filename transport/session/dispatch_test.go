@@ -21,14 +21,14 @@ func expensiveSends(n byte) (lines []string) {
 	return lines
 }
 
-// The message's turns, and the bound of sends in flight, cut it at different places.
+// The decoder's turns and the in-flight limit split the message at different places.
 func TestExpensiveMessageStaysInOrder(t *testing.T) {
 	const sends = 250
 	s := newScene(t, nil)
 	s.attach()
 	data := []byte(strings.Join(expensiveSends(sends), "\n"))
 	s.g.Message(7, frames.JSON, data)
-	clear(data) // it was lent
+	clear(data) // the gateway must not keep the buffer
 	if taken := len(s.told) + len(s.g.table.find(7).active.held); taken > sends/2 {
 		t.Fatalf("%d frames in one turn", taken)
 	}
@@ -100,12 +100,12 @@ func TestOffendersHaveOneShareTogether(t *testing.T) {
 		s.write(`{"ack":{"seq":"9"}}`)
 	}
 	if s.count("pause") != 0 {
-		t.Error("somebody else pays for them")
+		t.Error("an innocent device is throttled for them")
 	}
 	s.write(strings.Repeat("{\"ack\":{\"seq\":\"9\"}}\n", 200))
 	s.now = s.now.Add(time.Second)
 	if s.g.Flush(); s.g.table.find(7).throttled {
-		t.Error("who is overdrawn for the first time pays for them")
+		t.Error("a device that is overdrawn for the first time is throttled for them")
 	}
 }
 
@@ -141,7 +141,7 @@ func TestBadHeartbeatsAreBrokenHellos(t *testing.T) {
 		s.write(`{"hello":{"token":"good","heartbeat":"-1s"}}`)
 	}
 	if s.count("close 4100") != 1 {
-		t.Error("answered without an end")
+		t.Error("bad heartbeats are answered without limit")
 	}
 }
 

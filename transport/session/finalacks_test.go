@@ -8,7 +8,7 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// endAt is a whole session, which ends with that cursor.
+// endAt runs a whole session that ends with the given cursor.
 func (s *scene) endAt(cursor uint64) {
 	s.open()
 	s.write(`{"hello":{"token":"good"}}`)
@@ -24,7 +24,7 @@ func (s *scene) flushFor(d time.Duration) {
 	}
 }
 
-// The answer to an earlier session of the device does not do for a later one.
+// The response to an earlier session of the device does not confirm a later one.
 func TestCursorIsRepeatedUntilDurable(t *testing.T) {
 	s := newScene(t, nil)
 	s.endAt(3)
@@ -63,6 +63,6 @@ func TestFinalAcksAreBounded(t *testing.T) {
 	s.told = nil
 	s.flushFor(retryRefused)
 	if len(s.told) != limits.Resubscriptions || s.g.PendingFinalAcks() != limits.FinalAcks {
-		t.Errorf("%d said in a round, %d are kept", len(s.told), s.g.PendingFinalAcks())
+		t.Errorf("%d sent in a round, %d are kept", len(s.told), s.g.PendingFinalAcks())
 	}
 }

@@ -72,8 +72,8 @@ func TestBadBeginnings(t *testing.T) {
 
 const longName = "0123456789012345678901234567890123456789012345678901234567890123456789"
 
-// A browser cannot see why an upgrade failed, so that a bad token there ends
-// the connection; what it is worth is not yet known where keys are missing.
+// A browser cannot see why an upgrade failed, so a bad token in the upgrade closes the connection
+// instead. While keys are missing, the token's validity is not known yet.
 func TestTokenOfTheUpgrade(t *testing.T) {
 	for bearer, want := range map[string][]string{
 		"bad": {"close 4101 the token is not valid"}, "good": nil, "undecided": nil, "": nil,
@@ -97,7 +97,7 @@ func TestMessageOfTheOtherSubprotocol(t *testing.T) {
 	s.expect("close 4100 the subprotocol's messages are text")
 }
 
-// A client may say hello and go on: nothing tells it to wait for welcome.
+// A client may send further frames right after hello, without waiting for welcome.
 func TestFramesRightAfterHello(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
@@ -107,7 +107,7 @@ func TestFramesRightAfterHello(t *testing.T) {
 	s.expect("alice: pull after 0", "bob: send 1 after 0 id 2 others []", "resume", `< {"ref":1,"welcome":{…`, `< {"ref":3,"pong":{}}`)
 }
 
-// What came right after a hello that was refused is no first frame either.
+// Frames that follow a refused hello do not count as a first frame either.
 func TestFramesRightAfterRefusedHello(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
@@ -141,8 +141,8 @@ func TestAttachRefused(t *testing.T) {
 	s.expect("close 4101 not linked")
 }
 
-// A token that is good admits the connection for as long as it lives, though a
-// hello that was refused begins no session: it has to be sent again soon.
+// A valid token admits the connection for the token's lifetime, but a refused hello starts no
+// session, and must be repeated soon.
 func TestRefusedHelloMustBeRepeatedSoon(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
@@ -182,9 +182,8 @@ func TestHelloAgainAfterFault(t *testing.T) {
 		"admit 30s", "alice: attach 1 acked 0")
 }
 
-// Three sends are under way when the second is permanently refused. The third was
-// stamped with the second as its predecessor; it is accepted, and the fourth
-// names it.
+// Three sends are in flight when the second is permanently refused. The third names the second as
+// its predecessor. It is accepted, and the fourth names it.
 func TestFinalRefusalLeavesNoGap(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
@@ -198,8 +197,8 @@ func TestFinalRefusalLeavesNoGap(t *testing.T) {
 		"bob: send 4 after 3 id 4 others []")
 }
 
-// The actor lost its memory of a final refusal: what was chained to it is out
-// of order, and comes again chained to the send before.
+// The actor has forgotten a final refusal. The next send is then out of order, and is resent with
+// the send before the refused one as its predecessor.
 func TestSequenceRecoversAfterForgottenRefusal(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
@@ -294,7 +293,7 @@ func TestStaleEntriesAreDropped(t *testing.T) {
 	s.expect(`< {"deliver":{"seq":"1",…`)
 }
 
-// A peer that does not read is not pushed to; it pulls when there is room.
+// A client that does not read gets no pushes. The session pulls once there is space.
 func TestLagIsPulled(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
@@ -373,7 +372,7 @@ func TestSequencesEndWithTheirSends(t *testing.T) {
 	s.attach()
 	s.write(sendLine(1))
 	s.reply(&nodepb.Sent{Tag: s.tagOf(1), Order: 1, Time: 1})
-	if a := s.g.table.find(7).active; a != nil && a.sequences.len() != 0 { // nil: it hibernated, which it may with no chain only
+	if a := s.g.table.find(7).active; a != nil && a.sequences.len() != 0 { // nil: it hibernated, which requires that it has no sequences
 		t.Errorf("%d conversations remembered", a.sequences.len())
 	}
 	s.trace = nil
@@ -450,8 +449,8 @@ func TestConfigNamesEveryFault(t *testing.T) {
 	}
 }
 
-// A node that goes away answers the sends it has taken; those it holds were
-// never taken, and it takes no more.
+// A node that shuts down answers the sends that it has accepted. Held sends were never accepted,
+// and it accepts no more.
 func TestGoAwayAnswersFirst(t *testing.T) {
 	s := newScene(t, func(c *Config) { c.Limits.InFlight = 1 })
 	s.attach()
@@ -470,7 +469,7 @@ func TestGoAwayAnswersFirst(t *testing.T) {
 }
 
 // A draining node must not wait for a connection that broke, nor count one twice.
-func TestLeavingOneThatBreaksOff(t *testing.T) {
+func TestDrainWithBrokenConnection(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
 	s.write(sendLine(1))
@@ -503,7 +502,7 @@ func TestUnlinkedSessionDetachesAtOnce(t *testing.T) {
 
 	s = newScene(t, nil)
 	s.attach()
-	s.reply(&nodepb.Kick{Session: 5, Code: 4102, Reason: "elsewhere"}) // and the client leaves it at that
+	s.reply(&nodepb.Kick{Session: 5, Code: 4102, Reason: "elsewhere"}) // and the client does not close the connection
 	s.reply(&nodepb.Kick{Session: 5, Code: CloseUnlinked, Reason: "this device was unlinked"})
 	s.expect("close 4102 elsewhere", "alice: detach")
 }

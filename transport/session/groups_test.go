@@ -44,7 +44,7 @@ func (s *scene) expectAccount(want uint64) {
 	}
 }
 
-// No actor may hear of a group before every node knows them. A session that is open during
+// No actor may receive a group id before every node supports groups. A session that is open during
 // finalize can use groups at once.
 func TestGroupsNeedTheLevel(t *testing.T) {
 	s, level := newScene(t, nil), feature.Levels

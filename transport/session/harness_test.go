@@ -78,7 +78,7 @@ func (s *scene) Tell(user string, msg nodepb.Input) error {
 	return nil
 }
 
-// brief shows what a test is about.
+// brief formats the fields that the tests check.
 func brief(m proto.Message) string {
 	switch m := m.(type) {
 	case *nodepb.Send:
@@ -159,8 +159,7 @@ func (s *scene) attach() {
 	s.trace, s.told, s.users = nil, nil, nil
 }
 
-// expect compares the trace since the last time with what a person would write
-// down; a line that ends in … is a prefix.
+// expect compares the trace since the last call with want. A line that ends in … matches a prefix.
 func (s *scene) expect(want ...string) {
 	s.t.Helper()
 	got := s.trace
@@ -183,7 +182,7 @@ func (s *scene) tagOf(id byte) uint32 {
 			return m.GetTag()
 		}
 	}
-	s.t.Fatalf("no send of id %x was told", id)
+	s.t.Fatalf("no send with id %x reached an actor", id)
 	return 0
 }
 

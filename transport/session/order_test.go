@@ -13,8 +13,8 @@ func outOfOrder() *nodepb.Fault {
 	return fault.New(fault.FailedPrecondition, fault.ReasonOutOfOrder, "order")
 }
 
-// A later send was refused first: by its rate, while earlier ones were under
-// way. When an earlier one is refused as well, that one has to come first.
+// A later send is refused first, by the rate limit, while earlier ones are in flight. If an earlier
+// one is then refused too, that one must be resent first.
 func TestEarlierRefusalTakesTheBlock(t *testing.T) {
 	s := newScene(t, func(c *Config) { c.Limits.Sends = Rate{1, 2} })
 	s.attach()
@@ -45,8 +45,8 @@ func TestLateRefusalsAreIgnored(t *testing.T) {
 	s.expect("bob: send 7 after 6 id 4 others []")
 }
 
-// A send is out of order without any refusal before it where the actor lost
-// its memory of a final one. It too has to come first.
+// If the actor has forgotten a final refusal, a send is out of order without any earlier refusal.
+// It too must be resent first.
 func TestForgottenRefusalBlocks(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
@@ -59,8 +59,8 @@ func TestForgottenRefusalBlocks(t *testing.T) {
 		`< {"ref":3,"error":{"id":"`+uuidOf(3)+`","code":"failed_precondition","reason":"out_of_order",…`)
 }
 
-// An id that was refused for its rate, and was under way already, owes nothing
-// once it is accepted.
+// An id that was refused by the rate limit while it was already in flight blocks nothing once it is
+// accepted.
 func TestAcceptedIDBlocksNothing(t *testing.T) {
 	s := newScene(t, func(c *Config) { c.Limits.Sends = Rate{1, 1} })
 	s.attach()
@@ -72,7 +72,7 @@ func TestAcceptedIDBlocksNothing(t *testing.T) {
 	s.expect("bob: send 2 after 0 id 2 others []")
 }
 
-// A hello that could not be taken is not the fault of a client that went on.
+// If a hello cannot be accepted, the client is not blamed for the frames that it sent after it.
 func TestFramesAfterHelloThatWasNotTaken(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()

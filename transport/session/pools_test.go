@@ -25,10 +25,10 @@ func TestPoolsAreBoundedAndShrink(t *testing.T) {
 		t.Errorf("%d and %d records are kept", len(p.arrays.free), len(p.sequences.free))
 	}
 	if b := p.getBuffer(); len(b) != 0 || cap(b) != 1024 || p.bytes != limits.PooledBytes-1024 {
-		t.Errorf("a buffer of %d bytes, room for %d; %d are left", len(b), cap(b), p.bytes)
+		t.Errorf("a buffer of %d bytes with capacity %d; %d are left", len(b), cap(b), p.bytes)
 	}
 	if c := p.getSequence(); *c != (sequence{}) {
-		t.Errorf("a chain that was used: %v", c)
+		t.Errorf("a sequence was not reset: %v", c)
 	}
 	// What every round needs stays.
 	for range 40 {
@@ -44,7 +44,7 @@ func TestPoolsAreBoundedAndShrink(t *testing.T) {
 		t.Errorf("%d are kept of which 100 are needed", n)
 	}
 	if len(p.out.free) != 0 || p.bytes != 0 || len(p.sequences.free) != 0 {
-		t.Errorf("%d buffers (%d bytes) and %d chains are kept for nobody", len(p.out.free), p.bytes, len(p.sequences.free))
+		t.Errorf("%d unused buffers (%d bytes) and %d sequences are kept", len(p.out.free), p.bytes, len(p.sequences.free))
 	}
 }
 

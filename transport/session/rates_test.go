@@ -9,8 +9,8 @@ import (
 	"github.com/rookery-im/rookery/transport/frames"
 )
 
-// A device that connects anew goes on with what its rates had left, and is
-// forgotten when that is everything.
+// A device that reconnects continues with the tokens that its buckets had left. Its state is
+// dropped once the buckets are full.
 func TestRatesOutliveConnections(t *testing.T) {
 	s := newScene(t, func(c *Config) { c.Limits.Signals = Rate{1, 5} })
 	signals := func(n int) (refused int) {
@@ -43,7 +43,7 @@ func TestRatesOutliveConnections(t *testing.T) {
 	s.now = s.now.Add(time.Minute)
 	s.g.Sweep()
 	if len(s.g.rates.byDevice) != 0 || len(s.g.rates.unused) != 0 {
-		t.Errorf("%d rate states and %d unused ones are kept for nobody", len(s.g.rates.byDevice), len(s.g.rates.unused))
+		t.Errorf("%d rate states and %d unused ones are still kept", len(s.g.rates.byDevice), len(s.g.rates.unused))
 	}
 	s.attach()
 	if n := signals(6); n != 1 {
@@ -72,7 +72,7 @@ func TestActiveDeviceDoesNotDelayExpiry(t *testing.T) {
 	}
 	s.now = s.now.Add(refill)
 	if s.g.Sweep(); len(s.g.rates.byDevice) != 0 || s.g.rates.unused != nil {
-		t.Error("somebody is not forgotten")
+		t.Error("a rate state has not expired")
 	}
 }
 
@@ -95,15 +95,15 @@ func TestRateStatesExpireInSteps(t *testing.T) {
 		left -= went
 	}
 	if s.g.rates.unused != nil {
-		t.Errorf("room for %d is kept", cap(s.g.rates.unused))
+		t.Errorf("capacity for %d is kept", cap(s.g.rates.unused))
 	}
 	if s.g.rates.peak > shrinkMin {
 		t.Errorf("the map has room for %d", s.g.rates.peak)
 	}
 }
 
-// Of a rate no more is taken than its burst and what has come back since; what
-// is refused takes nothing, and can be taken after the wait.
+// A bucket gives out no more than its burst plus the refill. A refused request takes nothing, and
+// succeeds after the wait.
 func TestBucket(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for _, r := range []Rate{{1, 5}, {128, 1024}, {0.5, 1}, {8, 64}} {

@@ -16,7 +16,7 @@ func readLine(peer string, order int) string {
 	return fmt.Sprintf(`{"ref":%d,"read":{"conversation":{"user":%q},"order":"%d"}}`, order, peer, order)
 }
 
-// again has the session attach once more, and clears what was traced until it has.
+// again re-attaches the session, and clears the trace up to that point.
 func (s *scene) again() {
 	s.t.Helper()
 	s.g.Flush()
@@ -56,7 +56,7 @@ func TestReadsAreResent(t *testing.T) {
 }
 
 // Reads are kept however long the shard has no leader.
-func TestReadsOutliveALongSearch(t *testing.T) {
+func TestReadsOutliveALeaderlessPeriod(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
 	s.write(readLine("bob", 1))
@@ -121,8 +121,8 @@ func TestRefusedReadIsNotResent(t *testing.T) {
 	s.expect("alice: pull after 0", "alice: read 2 of carol")
 }
 
-// Past the bound the session ends rather than forget one: its client says them
-// again where it connects. That is only where they might be lost.
+// Beyond the limit the session is closed rather than forget a read, because its client repeats the
+// reads when it reconnects. That happens only if they might be lost.
 func TestMoreReadsThanAreKept(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
@@ -151,7 +151,8 @@ func TestDevicesSeenIsResent(t *testing.T) {
 	s.expect("alice: devices seen 4", "alice: pull after 0")
 }
 
-// A device may read what it was given, not what waits for it: a receipt would be early.
+// A device may mark as read only what was delivered to it, not what still waits for it. Otherwise
+// the receipt would be early.
 func TestReadsOnlyWhatItWasGiven(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()

@@ -31,10 +31,9 @@ func (s *scene) lastAttach() uint32 {
 	return 0
 }
 
-// Whether awake or hibernated, a session whose actor has forgotten it attaches
-// again with its number and what it acked, and goes on after the last entry that
-// it wrote. The client hears nothing of it.
-func TestSessionGoesOnElsewhere(t *testing.T) {
+// Whether awake or hibernated, a session whose actor has forgotten it attaches again with its
+// number and its ack, and continues after the last entry that it wrote. The client notices nothing.
+func TestSessionReattachesToNewLeader(t *testing.T) {
 	for _, how := range []string{"awake", "asleep", "lost"} {
 		t.Run(how, func(t *testing.T) {
 			s := newScene(t, nil)
@@ -53,7 +52,7 @@ func TestSessionGoesOnElsewhere(t *testing.T) {
 			}
 			s.g.Flush()
 			s.expect("alice: attach 1 acked 3 resumes 5")
-			s.reply(aPush(4, 5)) // of who led before
+			s.reply(aPush(4, 5)) // from the previous leader
 			s.reply(&nodepb.Page{Session: 5, After: 4, End: true})
 			s.expect()
 			s.reply(&nodepb.Attached{Tag: s.lastAttach(), Session: 5, Cursor: 3, LastSeq: 9, Epoch: 9, Others: []uint32{2}})
@@ -91,7 +90,7 @@ func TestDetachedSession(t *testing.T) {
 	s.now = s.now.Add(retryRefused)
 	s.g.Flush()
 	s.expect("alice: attach 1 acked 3 resumes 5")
-	// An answer that never comes is asked for again, one that says no as well.
+	// An attach is retried if it gets no response, or is refused.
 	s.now = s.now.Add(retryUnanswered)
 	s.g.Flush()
 	s.expect("alice: attach 1 acked 3 resumes 5")
@@ -105,8 +104,8 @@ func TestDetachedSession(t *testing.T) {
 	s.expect("close 4103 unlinked")
 }
 
-// A leader whose disk is slow answers later than the session asks again: the answer
-// to any time that it asked will do.
+// A leader with a slow disk may respond after the session has retried. A response to any attempt is
+// accepted.
 func TestSlowAnswerAttaches(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
@@ -124,7 +123,7 @@ func TestSlowAnswerAttaches(t *testing.T) {
 	s.expect()
 }
 
-// An answer that comes late was given before the device acked what it has meanwhile.
+// A late response predates the acks that the device has sent since.
 func TestAckedBeforeALateAnswer(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
@@ -140,7 +139,7 @@ func TestAckedBeforeALateAnswer(t *testing.T) {
 	s.expect("alice: ack 7", "alice: pull after 7")
 }
 
-// One that has not begun yet is to come again: nothing was shown to it.
+// A session that is still attaching must reconnect. Nothing was delivered to it.
 func TestMovedWhileAttaching(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
@@ -167,8 +166,8 @@ func TestWatchBeginsAgain(t *testing.T) {
 	s.expect("carol: watch")
 }
 
-// What was asked of the shard before it moved and is not answered ends the
-// session; what was asked since then, or of others, does not.
+// A request that was sent to the shard before it moved, and is unanswered, ends the session. Later
+// requests, and those to other shards, do not.
 func TestUnsure(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
@@ -181,7 +180,7 @@ func TestUnsure(t *testing.T) {
 	s.expect("close 1013 the outcome of a request is not known; reconnect and send again")
 }
 
-// Where an actor takes long a round asks few of them, and all have their turn.
+// If actors are slow, each round re-attaches only a few sessions, and all get their turn.
 func TestSlowResubscriptionsArePaced(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()

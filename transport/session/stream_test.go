@@ -21,7 +21,7 @@ func (s *scene) stream(after uint64) {
 	s.g.Flush()
 }
 
-// A stream begins without hello: after its cursor, or what its device names.
+// A stream starts without hello: after its cursor, or at the position that its device requests.
 // That acks nothing.
 func TestStreamBegins(t *testing.T) {
 	for name, test := range map[string]struct{ after, cursor, from uint64 }{
@@ -48,8 +48,8 @@ func TestStreamBegins(t *testing.T) {
 	}
 }
 
-// What prevents a stream is the code of its end: nothing was written, so that
-// it can be said as an HTTP status.
+// A stream that cannot start is closed with the reason as its code. Nothing was written yet, so the
+// code can become an HTTP status.
 func TestStreamsThatCannotBegin(t *testing.T) {
 	for name, test := range map[string]struct {
 		fault *nodepb.Fault
@@ -80,7 +80,7 @@ func TestStreamsThatCannotBegin(t *testing.T) {
 	s.expect("close 1013 no answer to hello in time; reconnect")
 }
 
-// A stream has no sends to wait for: told to go away, it ends.
+// A stream has no sends to wait for, so it ends at once on goAway.
 func TestStreamGoesAway(t *testing.T) {
 	s := newScene(t, nil)
 	s.stream(0)
@@ -132,8 +132,8 @@ func TestStreamIsTheWebSocket(t *testing.T) {
 	}
 }
 
-// somethingHappens to the session: an actor says something, true to what was
-// asked or not, or the connection fills up or drains.
+// somethingHappens applies a random event: an actor sends a message, matching a request or not, or
+// the connection fills up or drains.
 func (s *scene) somethingHappens(rng *rand.Rand) {
 	seq := func() uint64 { return rng.Uint64N(12) + 1 }
 	var m proto.Message
@@ -187,7 +187,7 @@ func someEntry(rng *rand.Rand, seq uint64) *storepb.Entry {
 	return e
 }
 
-// plain leaves of events their data.
+// plain reduces events to their data.
 func plain(trace []string) (out []string) {
 	for _, line := range trace {
 		text, read := strings.CutPrefix(line, "< ")

@@ -98,7 +98,7 @@ func TestWhichSessionsHibernate(t *testing.T) {
 	s.reply(&nodepb.Sent{Tag: s.tagOf(1), Order: 1, Time: 1})
 	s.write(`{"watch":{"users":["bob"]}}`)
 	if s.hibernate() {
-		t.Error("hibernated on its watch")
+		t.Error("hibernated with a watch")
 	}
 	s.write(`{"watch":{}}`)
 	if !s.hibernate() {
@@ -137,7 +137,7 @@ func TestHibernatedSessionsClose(t *testing.T) {
 	}
 }
 
-// silent is everything around a gateway that costs nothing.
+// silent is a no-op environment for a gateway.
 type silent struct{}
 
 func (silent) Send(uint64, []byte)                             {}
@@ -206,14 +206,14 @@ func TestTableShrinks(t *testing.T) {
 	const sessions = 5000
 	g := attachMany(t, sessions)
 	if cap(g.table.awake) > shrinkMin || cap(g.deadlines.open) > shrinkMin || g.table.peak > shrinkMin {
-		t.Errorf("room for %d, %d deadlines, %d in the map, of %d who were awake", cap(g.table.awake), cap(g.deadlines.open), g.table.peak, sessions)
+		t.Errorf("capacity %d, %d deadlines, %d in the map, after %d were awake", cap(g.table.awake), cap(g.deadlines.open), g.table.peak, sessions)
 	}
 	for i := range uint64(sessions) {
 		g.table.find(i + 1)
 	}
 	g.table.shrink()
 	if g.table.peak != sessions {
-		t.Errorf("the room of %d was given back while %d are awake", sessions, g.table.peak)
+		t.Errorf("the capacity for %d was released while %d are awake", sessions, g.table.peak)
 	}
 	for i := len(g.table.awake) - 1; i >= 10; i-- {
 		s := g.table.awake[i]
@@ -291,7 +291,7 @@ func TestHibernationKeepsUpWithAStorm(t *testing.T) {
 		}
 	}
 	if recent := idleSweeps * rounds * inRound; len(g.table.awake) > 2*recent {
-		t.Errorf("%d are awake, of whom %d came lately", len(g.table.awake), recent)
+		t.Errorf("%d are awake, of which %d connected recently", len(g.table.awake), recent)
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/rookery-im/rookery/transport/frames"
 )
 
-// count the lines of the trace that begin so, and forget the trace.
+// count counts the trace lines with the prefix, and clears the trace.
 func (s *scene) count(prefix string) (n int) {
 	for _, line := range s.trace {
 		if strings.HasPrefix(line, prefix) {
@@ -22,8 +22,8 @@ func (s *scene) count(prefix string) (n int) {
 	return n
 }
 
-// A client that sends more frames than the rate allows is not read from until
-// the rate has caught up, and then goes on.
+// A client that exceeds the frame rate is not read until the rate has caught up, and then
+// continues.
 func TestFloodIsThrottled(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
@@ -31,7 +31,7 @@ func TestFloodIsThrottled(t *testing.T) {
 	messages := 0
 	for ; s.count("pause") == 0; messages++ {
 		if messages > 100 {
-			t.Fatal("it is read without an end")
+			t.Fatal("the client is never throttled")
 		}
 		s.write(flood)
 	}
@@ -66,7 +66,7 @@ func TestHeavySendersGetLowPriority(t *testing.T) {
 	want(3, false)
 }
 
-// Frames that do not fit the schema take much longer to judge than they are long.
+// Frames that do not fit the schema cost far more to check than their length suggests.
 func TestBrokenFramesCountMore(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
@@ -99,7 +99,7 @@ func TestRefusedFramesCountMore(t *testing.T) {
 	}
 }
 
-// Each user who begins or ends to be watched is an actor that is asked.
+// Starting or ending a watch costs one request to an actor for each user.
 func TestWatchIsWork(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
@@ -157,7 +157,7 @@ func TestThrottledAndHeld(t *testing.T) {
 	}
 }
 
-// Before hello a client may be wrong a few times, not for ever.
+// Before hello, a client may send only a few invalid frames.
 func TestBrokenFramesBeforeHello(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
@@ -248,7 +248,7 @@ func TestUnfinishedMessagesAreCharged(t *testing.T) {
 		s.g.Unfinished(7)
 	}
 	if s.reconnect() {
-		t.Error("one beginning after the other is read")
+		t.Error("repeated unfinished messages are not throttled")
 	}
 	s.now = s.now.Add(time.Minute)
 	s.g.Flush()
@@ -290,5 +290,5 @@ func TestProtocolErrorsAreCharged(t *testing.T) {
 			return
 		}
 	}
-	t.Error("one session after the other is read")
+	t.Error("repeated protocol errors are not throttled")
 }
