@@ -130,7 +130,10 @@ func (w *world) planTransfer(from, to micros) {
 func (w *world) planStale(from, to micros) {
 	n := w.anyNode()
 	end := max(to, from+2*second+w.between(0, 2*second))
-	w.during(from, end, n.pause, n.resume, "n%d is paused", n.number)
+	w.during(from, end, n.pause, func() {
+		n.resume()
+		n.probe()
+	}, "n%d is paused", n.number)
 	w.during(from, end+second, func() {
 		for _, other := range w.nodes[1:] {
 			w.net.isolate(n.number, other.number, true)
@@ -141,6 +144,22 @@ func (w *world) planStale(from, to micros) {
 			delete(w.net.cut, [2]int{other.number, n.number})
 		}
 	}, "n%d is cut off from everybody", n.number)
+}
+
+// probe has a node read each user's devices before it does anything else. The inputs that
+// waited would mostly write, and a stale leader cannot commit those in any case.
+func (n *node) probe() {
+	if !n.up {
+		return
+	}
+	n.inbox = slices.Insert(n.inbox, 0, func() {
+		for _, d := range n.world.devices {
+			if r := n.shards[n.world.shardOf(d.me.User)]; r != nil {
+				_ = r.host.Tell(d.me.User, getDevices(d.me.User)) // only a leader takes it
+				r.host.Flush()
+			}
+		}
+	})
 }
 
 func (w *world) planCut(from, to micros) {

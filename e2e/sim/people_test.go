@@ -41,12 +41,16 @@ func (w *world) populate() bool {
 			}
 			w.devices = append(w.devices, newDevice(w, me, peers))
 		}
-		if !w.ask(&nodepb.Ask{User: user, Asker: user, Device: 1, Body: &nodepb.Ask_GetDevices{GetDevices: &nodepb.GetDevices{}}}) {
+		if !w.ask(getDevices(user)) {
 			return false
 		}
 	}
 	w.judge = history.NewChecker(all)
 	return w.createChats(everyone)
+}
+
+func getDevices(user string) *nodepb.Ask {
+	return &nodepb.Ask{User: user, Asker: user, Device: 1, Body: &nodepb.Ask_GetDevices{GetDevices: &nodepb.GetDevices{}}}
 }
 
 // ask runs the world until a request is answered, and reports whether it succeeded.
