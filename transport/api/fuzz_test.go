@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
 // FuzzTargets: whatever a path and a query say, the request is answered, with a
@@ -18,11 +20,18 @@ func FuzzTargets(f *testing.F) {
 		"/v1/messages?after=-1", "/v1/messages?limit=1e9", "/v1/messages?limit=256&limit=1", "/v1/messages?%zz", "/v1/messages?;", "/v1/messages?wait=9223372036854775807h",
 		"/v1/messages?conversation=group:g_x", "/v1/messages?conversation=%2B49151", "/v1/messages?conversation=user:user:", "/v1/messages?" + strings.Repeat("a&", 500),
 		"/v1/users/a%2Fb", "/v1/users/..", "/v1/users/g_x", "/v1/users/%00", "/v1/users/alice/blocks/%ff", "/v1/devices/0", "/v1/devices/4294967296", "/v1/devices/+1", "/v1/devices/1%20",
+		"/v1/groups?after=g_1&limit=1", "/v1/groups/g_1/members?after=+1", "/v1/groups/g_1/members/%00", "/v1/groups/g_1/invites/%ff", "/v1/groups/g_1/receipts?order=1", "/v1/groups/g_/messages",
 		"/v1/events?after=1", "//v1/nodes", "/v1/nodes/../nodes", "/%76%31/nodes", "/", "/healthz?x=1",
 	} {
 		f.Add(target)
 	}
-	w := newWorld(f, func(c *Config) { c.AccountsPerSecond, c.AccountsBurst, c.RequestsBurst = 1, 1<<30, 1<<30 })
+	w := newGroupWorld(f, func(c *Config) { c.AccountsPerSecond, c.AccountsBurst = 1, 1<<30 })
+	w.script = func(q *nodepb.Ask) (*nodepb.Answer, error) {
+		if q.GetUser() == "silent" || q.GetUser() == "leaderless" { // their 503 would be right
+			return nil, nil
+		}
+		return groupScript(q)
+	}
 	token := w.token(1)
 	f.Fuzz(func(t *testing.T, target string) {
 		for _, method := range []string{"GET", "DELETE", "PUT"} {
