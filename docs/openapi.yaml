@@ -528,7 +528,7 @@ paths:
           in: header
           required: false
           description: |
-            Any text, optionally in double quotes. A later call of your account with the same key
+            Any text but the empty one, optionally in double quotes. A later call of your account with the same key
             changes nothing and returns the same group as it is then, whatever its body says.
           schema: { type: string, minLength: 1, maxLength: 256, format: max-256-bytes }
       requestBody:
