@@ -90,11 +90,10 @@ func TestGroupMembership(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := startServer(t, "--shards", "4", "--rate-requests", "10000/10000")
 			w := &walk{t: t, witness: witness(t), server: s}
-			device := func(user string) *groupDevice {
-				w.register(t, user)
-				return s.groupDevice(t, w.login(t, user))
-			}
-			run(t, groupCast{w, device("alice"), device("bob"), device("carol"), device("dave")})
+			tokens := s.people(1, "bob", "carol", "dave")
+			w.register(t, "alice") // with a password, so that she can delete her account
+			device := func(token string) *groupDevice { return s.groupDevice(t, token) }
+			run(t, groupCast{w, device(w.login(t, "alice")), device(tokens["bob/1"]), device(tokens["carol/1"]), device(tokens["dave/1"])})
 		})
 	}
 }
