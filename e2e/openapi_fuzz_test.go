@@ -90,11 +90,28 @@ func newFuzz(t *testing.T) *fuzz {
 		"unlinkDevice.id": {"2", "3", "4", "99"}, "send.id": {}, "listMessages.id": {}, "register.user": {},
 		"login.password": {password, "not the password"}, "renewToken.password": {password, "not the password"},
 		"setPassword.old": {"not the password"}, "deleteAccount.password": {"not the password"},
-		"conversation": {"bob", "user:bob", "nobody"}, "after": {"0", "1"}, "seq": {"1", "2", "99999"}, "group": {"g_x"},
+		"conversation": {"bob", "user:bob", "nobody"}, "after": {"0", "1"}, "seq": {"1", "2", "99999"},
 		"!wait": {"0s", "0.01s", "20ms"}, "Last-Event-ID": {"0", "1", "displaced"},
-		"!ttl": {"3600s", "86400.5s"}, // nothing may expire meanwhile
+		"!ttl":    {"3600s", "86400.5s"}, // nothing may expire meanwhile
+		"members": {"alice", "bob", "nobody"}, "order": {"1", "2", "99"}, "listGroups.after": {"g_m"}, "listMembers.after": {"alice"},
+		"!Idempotency-Key": {"one", `"two"`, newID()}, // HTTP would trim the white space of a drawn one
 	}
+	f.pools["group"], f.pools["code"] = f.groups()
 	return f
+}
+
+// groups returns the ids of groups in which alice has each role or none, and invitations
+// to them. She owns several, because she will delete and leave some.
+func (f *fuzz) groups() (ids, codes []string) {
+	for range 4 {
+		ids = append(ids, f.walk.createGroup(f.t, f.alice, `{"members":["bob"]}`))
+	}
+	for _, body := range []string{`{"members":["alice"]}`, `{"members":["alice"],"whoMaySend":"ADMINS","whoMayAdd":"ADMINS"}`, `{}`} {
+		id := f.walk.createGroup(f.t, f.bob, body)
+		ids, codes = append(ids, id), append(codes, f.walk.invite(f.t, f.bob, id))
+	}
+	f.dirty = true
+	return append(ids, "g_x"), codes
 }
 
 // checks tells rapid how many to run, and to leave no files behind: they would
@@ -200,7 +217,7 @@ func (f *fuzz) settled(t *rapid.T) string {
 func (f *fuzz) state(t *rapid.T) string {
 	var b strings.Builder
 	for _, who := range [][2]string{{f.alice, "alice"}, {f.bob, "bob"}} {
-		for _, path := range []string{"/v1/users/" + who[1], "/v1/devices", "/v1/messages?limit=256"} {
+		for _, path := range []string{"/v1/users/" + who[1], "/v1/devices", "/v1/messages?limit=256", "/v1/groups?limit=256"} {
 			x := f.get(t, who[0], path)
 			if x.Status != http.StatusOK {
 				t.Fatalf("state: %s", x)

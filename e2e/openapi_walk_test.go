@@ -30,6 +30,7 @@ func TestOpenAPIWalk(t *testing.T) {
 	w.enter()
 	t.Run("answers", w.answers)
 	t.Run("refusals", w.refusals)
+	t.Run("groups", w.groups)
 	t.Run("full", w.full)
 	t.Run("elsewhere", w.elsewhere)
 	t.Run("strangers", w.strangers)
@@ -38,6 +39,7 @@ func TestOpenAPIWalk(t *testing.T) {
 	t.Run("draining", w.draining)
 	t.Run("closed", w.closed)
 	t.Run("issued", w.issued)
+	t.Run("beforeGroups", w.beforeGroups)
 	for _, answer := range w.witness.Missing() {
 		t.Errorf("docs/openapi.yaml lists an answer that was never seen: %s", answer)
 	}
@@ -198,7 +200,6 @@ func (w *walk) refusals(t *testing.T) {
 		{400, "GET /v1/messages?limit=0", w.alice, ""},
 		{400, "GET /v1/messages?wait=61s", w.alice, ""},
 		{400, "GET /v1/events?heartbeat=x", w.alice, ""},
-		{403, "GET /v1/messages?conversation=group:g_x", w.alice, ""},
 		{400, "POST /v1/messages/ack", w.alice, `{"seq":"99999999"}`},
 		{426, "GET /v1/ws", "", ""},
 	} {
@@ -218,7 +219,7 @@ func (w *walk) line(c *openapitest.Call) string {
 	if strings.HasPrefix(c.Path, "/v1/devices/") {
 		id = "77"
 	}
-	return c.Method + " " + strings.NewReplacer("{id}", id, "{user}", "mallory").Replace(c.Path)
+	return c.Method + " " + strings.NewReplacer("{id}", id, "{user}", "mallory", "{group}", "g_x", "{code}", "x").Replace(c.Path)
 }
 
 // full: devices, blocks and a mailbox up to their bounds.
@@ -303,14 +304,17 @@ func (w *walk) strangers(t *testing.T) {
 // often: 429 for a device, for an address that logs in, and for one that
 // connects and says nothing.
 func (w *walk) often(t *testing.T) {
+	// On a busy machine, this client cannot exceed the default rate.
+	w.server = startServer(t, "--rate-requests", "0.001/1", "--fruitless-per-address", "1000000")
+	token := w.server.people(1, "alice")["alice/1"]
 	client := w.client()
 	for _, c := range w.witness.Spec.Calls {
 		if c.Op.Responses.Status(429) == nil || c.Op.Security != nil && len(*c.Op.Security) == 0 || c.Name == "connect" || c.Name == "login" {
 			continue
 		}
 		for n := 0; w.witness.Seen(c.Name, 429) == 0; n++ {
-			w.try(t, client, w.line(c), w.alice, "")
-			if n > 5000 {
+			w.try(t, client, w.line(c), token, "")
+			if n > 2 {
 				t.Fatalf("%s is not limited", c.Name)
 			}
 		}

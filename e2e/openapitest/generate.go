@@ -74,7 +74,7 @@ func (s *Spec) Sound(t *rapid.T, c *Call, pools Pools) *Request {
 			}
 			segments[slices.Index(segments, "{"+name+"}")] = text
 		case "query":
-			if rapid.Bool().Draw(t, "with "+name) {
+			if p.Required || rapid.Bool().Draw(t, "with "+name) {
 				r.Query = append(r.Query, [2]string{name, draw()})
 			}
 		case "header":
@@ -95,7 +95,7 @@ func (s *Spec) Sound(t *rapid.T, c *Call, pools Pools) *Request {
 // rule.
 func (r *Request) identify(t *rapid.T) {
 	const name = "Idempotency-Key"
-	if r.Body == nil || !slices.ContainsFunc(r.Call.Parameters(), func(p *openapi3.Parameter) bool { return p.Name == name }) {
+	if r.Call.Name != "send" {
 		return
 	}
 	r.Header = slices.DeleteFunc(r.Header, func(h [2]string) bool { return h[0] == name })

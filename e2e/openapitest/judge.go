@@ -122,6 +122,7 @@ func refusedByProse(c *Call, p Problem, x *Exchange) bool {
 		"send": {
 			"id: is not the Idempotency-Key",                  // "where `id` is given as well, the same"
 			"]: names a device for the second time",           // "exactly the recipient's devices"
+			"payloads: a message to a group",                  // "Not for groups"
 			"the nil UUID", "Idempotency-Key: is given twice", // one header, one value
 			"id: must be a UUID such as 01935b3e-6f2c-7a4e-9d1b-", // in neither place
 		},
@@ -130,6 +131,8 @@ func refusedByProse(c *Call, p Problem, x *Exchange) bool {
 		"renewToken":   {"user: must not be empty", "password: must be given"},
 		"ack":          {"seq: it is beyond"},
 		"listMessages": {"after: it is beyond"},
+		"createGroup":  {"Idempotency-Key: is given twice"},
+		"groupHistory": {"after: it is beyond"},
 		"listen":       {"Last-Event-ID: it is beyond"},
 		"block":        {"user: you cannot block yourself"},
 		"unblock":      {"user: you cannot block yourself"},

@@ -1,0 +1,103 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func (w *walk) createGroup(t *testing.T, token, body string) string {
+	t.Helper()
+	id, _ := w.ask(t, 201, "POST /v1/groups", token, body)["group"].(string)
+	return id
+}
+
+func (w *walk) invite(t *testing.T, token, group string) string {
+	t.Helper()
+	code, _ := w.ask(t, 201, "POST /v1/groups/"+group+"/invites", token, `{"ttl":"1h"}`)["code"].(string)
+	return code
+}
+
+// groups brings about every success of the calls for groups, every kind of event, and the
+// refusals that depend on the group.
+func (w *walk) groups(t *testing.T) {
+	for range 2 { // the retry has no codes in notAdded
+		w.ask(t, 201, "POST /v1/groups", w.alice, `{"members":["nobody"]}`, "Idempotency-Key: once")
+	}
+	id := w.createGroup(t, w.alice, `{"name":"Climbing","description":"Tuesdays","icon":"i","type":"GROUP","whoMayAdd":"ADMINS"}`)
+	group := " /v1/groups/" + id
+	w.ask(t, 204, "PUT"+group+"/members/bob", w.alice, `{"role":"ADMIN"}`)
+	w.ask(t, 204, "PUT"+group+"/members/bob", w.alice, `{"role":"MEMBER"}`)
+	w.ask(t, 204, "DELETE"+group+"/members/bob", w.alice, "")
+
+	bodies := map[string]string{"joinGroup": `{"code":"x"}`}
+	for _, c := range w.witness.Spec.Calls {
+		if !strings.Contains(c.Path, "{group}") {
+			continue
+		}
+		line := w.line(c)
+		if c.Name == "groupReceipts" {
+			line += "?order=1"
+		}
+		w.ask(t, 400, strings.Replace(line, "g_x", "alice", 1), w.bob, bodies[c.Name])
+		w.ask(t, 403, strings.Replace(line, "g_x", id, 1), w.bob, bodies[c.Name])
+		w.ask(t, 404, line, w.bob, bodies[c.Name])
+	}
+	w.ask(t, 400, "POST /v1/groups", w.bob, `{"type":"CHANNEL"}`)
+	w.ask(t, 400, "GET /v1/groups?after=bob", w.bob, "")
+
+	code := w.invite(t, w.alice, id)
+	w.ask(t, 204, "POST"+group+"/join", w.bob, fmt.Sprintf(`{"code":%q}`, code))
+	w.ask(t, 204, "DELETE"+group+"/invites/"+code, w.alice, "")
+	w.ask(t, 200, "PATCH"+group, w.alice, `{"description":""}`)
+	sent := w.ask(t, 200, "POST /v1/messages", w.alice, fmt.Sprintf(`{"id":%q,"to":{"group":%q},"payload":"aGk="}`, newID(), id))
+	for _, path := range []string{"", "/members?after=&limit=1", "/messages", fmt.Sprint("/receipts?order=", sent["order"])} {
+		w.ask(t, 200, "GET"+group+path, w.alice, "")
+	}
+	w.ask(t, 200, "GET /v1/groups?after=&limit=1", w.alice, "")
+	listed := func(token, want string) (page map[string]any) {
+		eventually(t, "the mailbox has "+want, func() error {
+			if page = w.ask(t, 200, "GET /v1/messages?conversation=group:"+id, token, ""); !strings.Contains(compact(page), want) {
+				return fmt.Errorf("%v", page)
+			}
+			return nil
+		})
+		return page
+	}
+	w.ask(t, 204, "POST /v1/messages/ack", w.bob, fmt.Sprintf(`{"seq":%q}`, listed(w.bob, `"deliver"`)["next"]))
+	listed(w.alice, `"receipt"`)
+	w.ask(t, 204, "DELETE"+group, w.alice, "")
+	listed(w.bob, `"deleted"`)
+
+	// A key keeps naming its group after the creator has left it, and after its deletion.
+	const key, body = "Idempotency-Key: twice", `{"members":["bob"]}`
+	group = fmt.Sprint(" /v1/groups/", w.ask(t, 201, "POST /v1/groups", w.alice, body, key)["group"])
+	w.ask(t, 204, "DELETE"+group+"/members/alice", w.alice, "")
+	w.ask(t, 403, "POST /v1/groups", w.alice, body, key)
+	w.ask(t, 204, "DELETE"+group, w.bob, "")
+	w.ask(t, 404, "POST /v1/groups", w.alice, body, key)
+}
+
+// beforeGroups runs this binary on data of the released one. Every call for groups is
+// refused until the operator finalizes the upgrade.
+func (w *walk) beforeGroups(t *testing.T) {
+	w.server = newServer(t)
+	w.server.begin = running(buildReleased(t))
+	w.server.restart()
+	w.register(t, "alice")
+	token := w.login(t, "alice")
+	w.server.stop()
+	w.server.begin = running(binary(t))
+	w.server.restart()
+	for _, c := range w.witness.Spec.Calls {
+		if strings.HasPrefix(c.Path, "/v1/groups") {
+			w.ask(t, 409, w.line(c), token, "")
+		}
+	}
+	w.ask(t, 403, "GET /v1/messages?conversation=group:g_x", token, "")
+	w.server.ctl("upgrade", "finalize")
+	w.server.awaitNewestLevel()
+	w.createGroup(t, token, "")
+}
