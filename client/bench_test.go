@@ -8,8 +8,8 @@ import (
 	"github.com/rookery-im/rookery/client"
 )
 
-// BenchmarkExchange is what the SDK and a node of this machine do together:
-// messages from one device to another, 32 unanswered at a time.
+// BenchmarkExchange measures the SDK together with a local node: messages from one device to
+// another, 32 unanswered at a time.
 func BenchmarkExchange(b *testing.B) {
 	for name, store := range map[string]func(string) client.Store{
 		"memory": func(string) client.Store { return client.NewMemoryStore() },

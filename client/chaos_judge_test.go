@@ -13,44 +13,44 @@ import (
 type record struct {
 	mu       sync.Mutex
 	last     time.Time
-	messages map[string]*told
-	inOrder  []*told
+	messages map[string]*sentMessage
+	inOrder  []*sentMessage
 	lives    map[int][]*life
 }
 
-// told is what is known of one message.
-type told struct {
+// sentMessage is what is known about one message.
+type sentMessage struct {
 	id, to, text string
 	by           int
 	life         int
 	kept         answered // Queue's answer
-	results      []fateOf
+	results      []reportedResult
 }
 
 type answered uint8
 
 const (
-	unknown  answered = iota // the call ended before its answer, or with it the life
+	unknown  answered = iota // the call or the process ended before the answer
 	accepted                 // it is stored
 	rejected                 // it is not
 )
 
-type fateOf struct {
+type reportedResult struct {
 	life int
 	sent client.Sent
 	err  error
 }
 
-// life is what one phone was shown between Open and its end.
+// life is what one phone was shown in one run, from Open to its end.
 type life struct {
 	shown  []*client.Message
 	end    int
-	cursor uint64 // what its file says was taken, when it ended; 0: nothing of this life
+	cursor uint64 // the cursor in its file at the end; 0: this run stored none
 	over   bool
 }
 
 func newRecord() *record {
-	return &record{messages: map[string]*told{}, lives: map[int][]*life{}, last: time.Now()}
+	return &record{messages: map[string]*sentMessage{}, lives: map[int][]*life{}, last: time.Now()}
 }
 
 func (r *record) idle() time.Duration {
@@ -75,7 +75,7 @@ func (r *record) ended(phone, n, end int, cursor uint64) {
 func (r *record) making(phone, n int, d client.Draft) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	m := &told{id: d.ID, to: d.To.User, text: string(d.Payload), by: phone, life: n}
+	m := &sentMessage{id: d.ID, to: d.To.User, text: string(d.Payload), by: phone, life: n}
 	r.messages[d.ID] = m
 	r.inOrder = append(r.inOrder, m)
 	r.last = time.Now()
@@ -92,14 +92,14 @@ func (r *record) made(_ int, id string, err error) {
 	}
 }
 
-// doubtful: a Send that did not wait for its end. It may not even have been stored.
+// doubtful marks a Send that did not wait for its result. It may not even have been stored.
 func (r *record) doubtful(string) {}
 
 func (r *record) settled(_, n int, id string, sent client.Sent, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	m := r.messages[id]
-	m.results = append(m.results, fateOf{life: n, sent: sent, err: err})
+	m.results = append(m.results, reportedResult{life: n, sent: sent, err: err})
 	r.last = time.Now()
 }
 
@@ -112,11 +112,11 @@ func (r *record) shown(phone, n int, m *client.Message) {
 }
 
 // receives reports whether a phone is to be shown a message.
-func (p *phone) receives(m *told, by *phone) bool {
+func (p *phone) receives(m *sentMessage, by *phone) bool {
 	return p != by && (p.cfg.User == m.to || p.cfg.User == by.cfg.User)
 }
 
-// missing says what must still come.
+// missing lists what has not arrived yet.
 func (r *record) missing(phones []*phone) []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -148,9 +148,9 @@ func (r *record) missing(phones []*phone) []string {
 	return list
 }
 
-// accepted by the server, as a result says.
-func (m *told) accepted() bool {
-	return slices.ContainsFunc(m.results, func(f fateOf) bool { return f.err == nil })
+// accepted reports whether a result shows that the server accepted the message.
+func (m *sentMessage) accepted() bool {
+	return slices.ContainsFunc(m.results, func(f reportedResult) bool { return f.err == nil })
 }
 
 // judge the history.
@@ -184,9 +184,9 @@ func (w *world) judge() {
 	w.t.Logf("%d messages, shown %d times; lives that were closed %d, crashed %d, lost power %d; connections %v", total, shown, ends[byClose], ends[byCrash], ends[byPowerCut], counts)
 }
 
-// judgeResults: what was stored is decided, once, unless a crash kept the phone
-// from remembering that it had been told.
-func (r *record) judgeResults(w *world, m *told) {
+// judgeResults checks that a stored message gets one result. It may be reported again only if a
+// crash made the phone forget it.
+func (r *record) judgeResults(w *world, m *sentMessage) {
 	if m.kept == rejected && len(m.results) > 0 {
 		w.t.Errorf("%s has result %+v, but was never queued", m.id, m.results[0])
 	}
@@ -202,12 +202,12 @@ func (r *record) judgeResults(w *world, m *told) {
 			w.t.Errorf("%s has two results: %+v and %+v", m.id, before, f)
 		}
 		if l := r.lives[m.by][before.life-1]; f.life == before.life || l.end == byClose {
-			w.t.Errorf("%s: its result was told in life %d, which ended well, and again in life %d", m.id, before.life, f.life)
+			w.t.Errorf("%s: its result was reported in run %d, which ended cleanly, and again in run %d", m.id, before.life, f.life)
 		}
 	}
 }
 
-// judgeShown: what one phone showed, through all its lives.
+// judgeShown checks what one phone showed, across all its runs.
 func (r *record) judgeShown(w *world, p *phone) {
 	type direction struct{ from, conv string }
 	var taken uint64 // by the file
@@ -264,7 +264,7 @@ func (r *record) judgeShown(w *world, p *phone) {
 	}
 }
 
-// judgeEnd: what the file must say when a life is over.
+// judgeEnd checks the cursor in the file at the end of a run.
 func (r *record) judgeEnd(w *world, p *phone, n int, l *life, taken, last uint64) uint64 {
 	now := max(taken, l.cursor)
 	switch l.end {
@@ -280,7 +280,7 @@ func (r *record) judgeEnd(w *world, p *phone, n int, l *life, taken, last uint64
 			}
 		}
 		if open > 1 {
-			w.t.Errorf("phone %d, life %d crashed with %d messages shown and not known to be", p.n, n+1, open)
+			w.t.Errorf("phone %d, run %d crashed with %d messages shown but not recorded as shown", p.n, n+1, open)
 		}
 	}
 	return now

@@ -33,8 +33,8 @@ type proxy struct {
 type fault struct {
 	name     string
 	up, down int           // bytes after which it strikes, by direction; -1 for never
-	linger   time.Duration // how long a connection that swallows stays open
-	late     time.Duration // how much later what the client had said still arrives
+	linger   time.Duration // how long a connection that drops its traffic stays open
+	late     time.Duration // the delay with which the client's bytes still arrive
 	hellos   int           // pieces after the handshake at which the client is cut off; 0 for never
 	delay    time.Duration // at most, of each piece
 }
@@ -283,7 +283,7 @@ func (g *passage) copyLate(both *sync.WaitGroup) {
 func (g *passage) strike(from *net.TCPConn) {
 	close(g.struck)
 	switch {
-	case g.fault.linger > 0: // the one side is read on, and nobody hears of it
+	case g.fault.linger > 0: // this side is still read, but its bytes are dropped
 		_ = from.SetReadDeadline(time.Now().Add(g.fault.linger))
 		sink := make([]byte, 4<<10)
 		for {
@@ -291,7 +291,7 @@ func (g *passage) strike(from *net.TCPConn) {
 				break
 			}
 		}
-	case g.fault.late > 0: // the client sees an end; what it had said arrives later
+	case g.fault.late > 0: // the client sees the connection end, and its bytes arrive later
 		reset(g.client)
 		g.client.Close()
 		g.wait(2 * g.fault.late)

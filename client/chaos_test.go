@@ -20,12 +20,11 @@ import (
 	"github.com/rookery-im/rookery/client"
 )
 
-// TestChaos lets several devices talk through a proxy that delays, cuts in the
-// middle of frames, swallows answers, and lets what one connection said arrive
-// after the next one began, to a node that is killed, or stopped, and started
-// again, while the devices themselves are closed, or end in a crash or a power
-// cut, and come back from their files. In the end every message must have its
-// result, and every device must have been shown each message once, in order.
+// TestChaos has several devices send through a proxy that delays, cuts in the middle of frames,
+// drops responses, and delivers one connection's bytes after the next has started. The node is
+// killed or stopped, and restarted. The devices are closed, crash or lose power, and restart from
+// their files. In the end every message must have its result, and every device must have been shown
+// each message once, in order.
 //
 // ROOKERY_CHAOS_SEED repeats a run's choices, ROOKERY_CHAOS_TIME is for how
 // long the faults last (5s, or 2m with ROOKERY_TORTURE=1).
@@ -104,7 +103,7 @@ type world struct {
 
 func newWorld(t *testing.T, seed uint64) *world {
 	w := &world{t: t, seed: seed, log: newRecord()}
-	// Tokens that run out all the time, and no bound on asking for new ones.
+	// Tokens expire constantly, and the login rate is unlimited.
 	w.node = newNode(t, "--token-life", "5s", "--rate-login", "1000/1000", "--drain-timeout", "3s")
 	w.ctx, w.stop = context.WithCancel(context.Background())
 	dir := t.TempDir()
@@ -145,7 +144,7 @@ func (w *world) run(length time.Duration) {
 			if rng.IntN(4) > 0 {
 				w.node.kill()
 			} else {
-				w.node.stop() // says goAway
+				w.node.stop() // sends goAway
 			}
 			w.node.start()
 		case <-end:
@@ -154,7 +153,7 @@ func (w *world) run(length time.Duration) {
 	}
 }
 
-// settle ends all faults and waits foreverything to arrive.
+// settle ends all faults and waits for everything to arrive.
 func (w *world) settle() {
 	w.calm.Store(true)
 	for _, p := range w.phones {
@@ -177,7 +176,7 @@ func (w *world) settle() {
 	}
 }
 
-// missing says what has not come yet.
+// missing lists what has not arrived yet.
 func (w *world) missing() []string {
 	var list []string
 	for _, p := range w.phones {
@@ -188,7 +187,7 @@ func (w *world) missing() []string {
 	return append(list, w.log.missing(w.phones)...)
 }
 
-// phone is one device through all its lives.
+// phone is one device across all its restarts.
 type phone struct {
 	w     *world
 	n     int
@@ -221,7 +220,7 @@ func (p *phone) link() {
 	p.cfg.URL = p.proxy.url()
 }
 
-// run lives one life after the other until the world ends.
+// run restarts the device repeatedly until the test ends.
 func (p *phone) run() {
 	for p.w.ctx.Err() == nil {
 		p.life++
@@ -229,7 +228,7 @@ func (p *phone) run() {
 	}
 }
 
-// ends of a life.
+// The ways in which a run ends.
 const (
 	byClose = iota
 	byCrash
@@ -265,7 +264,7 @@ func (p *phone) live() {
 	case <-lifetime.C:
 	case <-p.w.ctx.Done():
 	}
-	for p.w.calm.Load() && p.w.ctx.Err() == nil { // in the end everybody stays
+	for p.w.calm.Load() && p.w.ctx.Err() == nil { // at the end, every device stays connected
 		<-p.w.ctx.Done()
 		end = byClose
 	}
@@ -338,7 +337,7 @@ func (p *phone) say(ctx context.Context, c *client.Client, rng *rand.Rand) {
 	d := client.Text(p.peers[rng.IntN(len(p.peers))], fmt.Sprintf("%d.%d %s", p.n, p.made, strings.Repeat("x", rng.IntN(400))))
 	d.ID = uuid.NewString()
 	bad := rng.IntN(40) == 0
-	if bad { // refused permanently, and nobody behind it may notice
+	if bad { // refused permanently, which must not affect later messages
 		d.To = client.With("nobody-is-called-this")
 	}
 	p.w.log.making(p.n, p.life, d)
@@ -368,7 +367,7 @@ func (p *phone) say(ctx context.Context, c *client.Client, rng *rand.Rand) {
 	}
 }
 
-// gone: the life ended meanwhile.
+// gone reports whether the error means that the run has ended.
 func gone(err error) bool {
 	return errors.Is(err, client.ErrClosed) || errors.Is(err, client.ErrStore) || errors.Is(err, context.Canceled)
 }

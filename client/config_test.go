@@ -28,7 +28,7 @@ func TestURLs(t *testing.T) {
 		b, err := parseBase(url)
 		switch {
 		case want == "" && err == nil:
-			t.Errorf("%q was taken", url)
+			t.Errorf("%q was accepted", url)
 		case want == "":
 			if !strings.Contains(err.Error(), "URL") || strings.Contains(err.Error(), "secret") {
 				t.Errorf("%q: %v", url, err)
@@ -39,7 +39,7 @@ func TestURLs(t *testing.T) {
 	}
 }
 
-// Bounds are told apart, and what was refused leaves nothing behind.
+// Each limit has its own error, and a refused message leaves nothing behind.
 func TestQueueIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeServer(t)
@@ -61,7 +61,7 @@ func TestQueueIsBounded(t *testing.T) {
 		if n := len(c.Unsent()); n != 2 || c.Status().Unsent != 2 {
 			t.Errorf("%d unsent", n)
 		}
-		// Results that nobody fetches count as well.
+		// Unfetched results count too.
 		s.setDown(false)
 		c.Wake()
 		conn := s.greet()
@@ -77,7 +77,7 @@ func TestQueueIsBounded(t *testing.T) {
 			}
 		}
 		if _, err := c.Queue(t.Context(), Text("bob", "more")); !errors.Is(err, ErrQueueFull) || !strings.Contains(err.Error(), "fetched") {
-			t.Error("results that nobody fetched:", err)
+			t.Error("with unfetched results:", err)
 		}
 		nextOf[*Settled](t, c)
 		nextOf[*Settled](t, c)
@@ -87,7 +87,7 @@ func TestQueueIsBounded(t *testing.T) {
 	})
 }
 
-// Of what is not stored the oldest goes, and what is stored never.
+// The oldest unstored event is dropped. Stored ones never are.
 func TestEphemeraAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeServer(t)
@@ -119,8 +119,8 @@ func TestEphemeraAreBounded(t *testing.T) {
 	})
 }
 
-// After a write that failed nobody knows what the file holds: nothing more is
-// written, and what was there is there when it is opened again.
+// After a failed write the file's content is unknown, so nothing more is written. Its earlier
+// content is intact when it is reopened.
 func TestFileFails(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "store")
 	s, err := OpenFileStore(path)

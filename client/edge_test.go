@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// gated is a store whose writes wait while its gate is closed: so what comes
-// meanwhile meets in one round of the loop.
+// gated is a store whose writes wait while its gate is closed, so that the inputs that arrive
+// meanwhile meet in one round of the loop.
 type gated struct {
 	*MemoryStore
 	gate atomic.Pointer[chan struct{}]
@@ -67,7 +67,7 @@ func TestSendGivenUpAsItsResultComes(t *testing.T) {
 			for {
 				e, err := c.Next(ctx)
 				if err != nil {
-					t.Fatalf("nobody hears of the result: %v", err)
+					t.Fatalf("the result is never reported: %v", err)
 				}
 				if f, ok := e.(*Settled); ok && f.ID == id {
 					return

@@ -65,7 +65,7 @@ func register(ctx context.Context, url, user string) {
 	}
 }
 
-// login registers somebody and links a device.
+// login registers a user and links a device.
 func login(ctx context.Context, url, user string) *client.Client {
 	register(ctx, url, user)
 	c, err := client.Open(ctx, client.Config{URL: url, User: user, Password: "correct horse"})

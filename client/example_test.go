@@ -11,7 +11,7 @@ import (
 	"github.com/rookery-im/rookery/client"
 )
 
-// Two people talk: all that it takes.
+// A minimal conversation between two users.
 func Example() {
 	ctx, url := exampleServer()
 	defer exampleEnds(ctx)
@@ -45,7 +45,7 @@ func Example() {
 			break
 		}
 	}
-	if err := bob.Ack(ctx); err != nil { // he has it: Alice is told, and it does not come again
+	if err := bob.Ack(ctx); err != nil { // Alice gets a receipt, and the message is not delivered again
 		log.Fatal(err)
 	}
 	// Output:
@@ -53,7 +53,7 @@ func Example() {
 	// alice: hello
 }
 
-// Ticks: what becomes of a message after it was sent.
+// Receipts show what happens to a message after it was sent.
 func ExampleReceipt() {
 	ctx, url := exampleServer()
 	defer exampleEnds(ctx)
@@ -151,7 +151,7 @@ func ExampleOpenFileStore() {
 	// sent: true
 }
 
-// Errors are told apart by errors.Is, and what they know is had by errors.As.
+// Use errors.Is to tell errors apart, and errors.As to get their details.
 func ExampleError() {
 	ctx, url := exampleServer()
 	defer exampleEnds(ctx)
@@ -162,8 +162,8 @@ func ExampleError() {
 	_, err := alice.Send(ctx, client.Text("nobody", "hello"))
 	fmt.Println(errors.Is(err, client.ErrNotFound), errors.Is(err, client.ErrMailboxFull))
 
-	// One payload per device, as end-to-end encryption wants it, and one that
-	// is for a device Bob does not have.
+	// One payload per device, as for end-to-end encryption. One of them is for a device that Bob
+	// does not have.
 	_, err = alice.Send(ctx, client.Draft{
 		To: client.With("bob"), Kind: client.KindEncrypted,
 		Payloads: []client.DevicePayload{{Device: client.Device{User: "bob", Device: 7}, Payload: []byte("...")}},

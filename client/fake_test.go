@@ -17,8 +17,8 @@ import (
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
-// fakeServer is the other side of the sockets of one test. The real one is in
-// the tests that build it; this one says what a test wants it to say, and when.
+// fakeServer is a scripted server at the other end of a test's sockets. Other tests build and run
+// the real one.
 type fakeServer struct {
 	t     *testing.T
 	dials chan *fakeConn // each connection, as it is opened
@@ -63,7 +63,7 @@ type fakeConn struct {
 }
 
 func (c *fakeConn) Read(ctx context.Context) ([]byte, error) {
-	select { // what was said before the end is heard before it
+	select { // frames sent before the close are received before it
 	case b := <-c.toClient:
 		return b, nil
 	default:
@@ -125,7 +125,7 @@ func (c *fakeConn) receive() *clientpb.ClientFrame {
 		case b := <-c.toServer:
 			c.rest = parseClient(c.t, b)
 		case <-time.After(time.Hour):
-			c.t.Fatal("the client says nothing")
+			c.t.Fatal("the client sends nothing")
 		}
 	}
 	f := c.rest[0]
@@ -133,7 +133,7 @@ func (c *fakeConn) receive() *clientpb.ClientFrame {
 	return f
 }
 
-// quiet reports that the client has said nothing more.
+// quiet checks that the client has sent nothing more.
 func (c *fakeConn) quiet() {
 	c.t.Helper()
 	synctest.Wait()
@@ -147,7 +147,7 @@ func (c *fakeConn) quiet() {
 	}
 }
 
-// greet takes hello and welcomes.
+// greet receives hello and sends welcome.
 func (s *fakeServer) greet() *fakeConn {
 	s.t.Helper()
 	select {

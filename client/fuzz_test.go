@@ -11,8 +11,8 @@ import (
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
-// FuzzParse: whatever a server, or what stands between, sends in a message is
-// frames or an error, and costs no more than its length.
+// FuzzParse: any message from a server or a proxy parses to frames or an error, at a cost
+// proportional to its length.
 func FuzzParse(f *testing.F) {
 	frames := []*clientpb.ServerFrame{deliverFrame(1, "one"), sentFrame("two"), {Ref: 7, Body: &clientpb.ServerFrame_Pong{Pong: &clientpb.Pong{}}}}
 	var binary, text bytes.Buffer
@@ -36,7 +36,7 @@ func FuzzParse(f *testing.F) {
 		if err != nil {
 			return
 		}
-		// What was understood is understood again.
+		// Parsed frames survive a round trip.
 		var again bytes.Buffer
 		for _, frame := range frames {
 			if _, err := protodelim.MarshalTo(&again, frame); err != nil {
@@ -59,7 +59,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// A newer server may say more than this client knows.
+// A newer server may send fields that this client does not know.
 func TestUnknownFieldsAreIgnored(t *testing.T) {
 	for _, text := range []string{`{"ref":1,"newer":{"x":[1]}}`, `{"deliver":{"seq":"3","newer":true}}` + "\n\n" + `{"pong":{}}`} {
 		if _, err := JSON.parse([]byte(text)); err != nil {

@@ -14,8 +14,8 @@ import (
 	"github.com/rookery-im/rookery/client"
 )
 
-// Everything that a program can ask for, of a real node. The parts share it,
-// and have users of their own.
+// Every call of the API, against a real node. The subtests share the node, and have their own
+// users.
 func TestNode(t *testing.T) {
 	n := newNode(t, "--rate-login", "1000/1000")
 	for name, test := range map[string]func(*testing.T, *node){
@@ -101,7 +101,7 @@ func ephemera(t *testing.T, n *node) {
 	if e := next[*client.Signal](t, bob); string(e.Bytes) != "ring" || e.From.User != "e-alice" {
 		t.Errorf("%+v", e)
 	}
-	// What is refused and nobody waits for.
+	// A refusal that no caller waits for.
 	if err := alice.Watch(t.Context(), "not a user id"); err != nil {
 		t.Fatal(err)
 	}
@@ -253,7 +253,7 @@ func deletion(t *testing.T, n *node) {
 	stopsWith(t, alice, client.ErrUnlinked)
 }
 
-// token logs in by itself, as an outside issuer would give a token.
+// token logs in directly, to stand in for an external issuer.
 func (n *node) token(t *testing.T, user string) string {
 	t.Helper()
 	resp, err := http.Post(n.url()+"/v1/devices", "application/json", strings.NewReader(fmt.Sprintf(`{"user":%q,"password":"correct horse"}`, user)))
@@ -345,8 +345,8 @@ func wrongPassword(t *testing.T, n *node) {
 	}
 }
 
-// A message above the server's bounds is refused by itself, and takes neither
-// the connection nor those behind it.
+// A message above the server's limits is refused alone, and affects neither the connection nor
+// later messages.
 func tooLarge(t *testing.T, n *node) {
 	alice, bob := open(t, n.person("l-alice")), open(t, n.person("l-bob"))
 	for _, size := range []int{65<<10 + 1, 400 << 10, 2 << 20} {
@@ -366,8 +366,8 @@ func tooLarge(t *testing.T, n *node) {
 	}
 }
 
-// Whatever a program puts into a draft, the message is refused by itself: the
-// client goes on, and so does the next run of its store.
+// An invalid draft is refused alone, whatever it holds. The client continues, and so does the next
+// run on its store.
 func wrong(t *testing.T, n *node) {
 	n.person("g-bob")
 	for name, enc := range map[string]client.Encoding{"protobuf": client.Protobuf, "json": client.JSON} {

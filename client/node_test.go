@@ -81,9 +81,9 @@ func newNode(t testing.TB, more ...string) *node {
 	return n
 }
 
-// freeAddress is one that stays free while the node is down: on an address of
-// its own where the system has them, so that no connection of this machine can
-// be given the port, least of all one that tries to reach the node.
+// freeAddress returns an address that stays free while the node is down. It uses its own loopback
+// address where the system allows that, so that no local connection can be assigned the port, least
+// of all one that is dialing the node.
 func freeAddress(t testing.TB) string {
 	t.Helper()
 	own := fmt.Sprintf("127.%d.%d.%d:0", 2+rand.IntN(250), rand.IntN(256), 1+rand.IntN(250))
@@ -172,7 +172,7 @@ func eventually(t testing.TB, what string, try func() error) {
 		}
 		select {
 		case <-ctx.Done():
-			t.Fatalf("not so within %v: %s: %v", testTimeout, what, err)
+			t.Fatalf("timed out after %v waiting for: %s: %v", testTimeout, what, err)
 		case <-tick.C:
 		}
 	}

@@ -9,14 +9,14 @@ import (
 	"testing"
 )
 
-// A call goes to another node where one cannot be reached, and one that may be made
-// twice also where the node broke off.
+// A call moves to another node if its node is unreachable. An idempotent call also moves if the
+// connection breaks.
 func TestCallsFindAnotherNode(t *testing.T) {
 	asked := map[string]int{}
 	good := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		asked[r.URL.Path]++
 		w.Header().Set("Content-Type", "application/json")
-		_, _ = w.Write([]byte(`{"token":"t"}`)) // the client judges
+		_, _ = w.Write([]byte(`{"token":"t"}`)) // the test checks the client's result
 	}))
 	defer good.Close()
 	cut := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
@@ -77,7 +77,7 @@ func TestErrorsAreAnswers(t *testing.T) {
 		bad := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			asked++
 			w.WriteHeader(http.StatusServiceUnavailable)
-			_, _ = w.Write([]byte(c.problem)) // the client judges
+			_, _ = w.Write([]byte(c.problem)) // the test checks the client's result
 		}))
 		configured, err := parseBase(bad.URL)
 		if err != nil {

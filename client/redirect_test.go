@@ -34,7 +34,7 @@ func dialAt(t *testing.T, dial dialer, url string) (socket, error) {
 func TestRedirectsEnd(t *testing.T) {
 	var asked atomic.Int64
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if asked.Add(1) > 100 { // the test is lost: let it end
+		if asked.Add(1) > 100 { // the test has failed, so let it end
 			http.Error(w, "enough", http.StatusTeapot)
 			return
 		}
@@ -50,7 +50,7 @@ func TestRedirectsEnd(t *testing.T) {
 	}
 }
 
-// Passwords and tokens do not go out in clear because a server of https says so.
+// A redirect from an https server must not make the client send passwords or tokens in clear.
 func TestRedirectOutOfTLS(t *testing.T) {
 	var asked atomic.Int64
 	clear := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -74,8 +74,8 @@ func TestRedirectOutOfTLS(t *testing.T) {
 	}
 }
 
-// A proxy that loses the header of the subprotocol is named as what is wrong:
-// the server would go on in JSON.
+// If a proxy drops the subprotocol header, the error names that cause. The server would otherwise
+// continue in JSON.
 func TestOtherSubprotocol(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if c, err := websocket.Accept(w, r, nil); err == nil {

@@ -77,7 +77,7 @@ func TestSendGivenUp(t *testing.T) {
 	})
 }
 
-// An event that comes in the moment in which Next is given up is not lost.
+// An event that arrives just as Next is cancelled is not lost.
 func TestNextGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeServer(t)
@@ -107,7 +107,7 @@ func TestNextGivenUp(t *testing.T) {
 	})
 }
 
-// What a handler failed at is handed over again, and not acked.
+// An event whose handler failed is delivered again, and is not acked.
 func TestHandlerFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeServer(t)
@@ -216,8 +216,8 @@ func (f *failing) Apply(ctx context.Context, r []Record) error {
 	return f.MemoryStore.Apply(ctx, r)
 }
 
-// Nothing goes out that is not written, and nothing is handed over after what
-// could not be noted as taken.
+// Nothing is sent before it is stored, and no event is delivered after one that could not be
+// recorded as taken.
 func TestStoreFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeServer(t)
@@ -315,7 +315,7 @@ func TestCloseIsFinal(t *testing.T) {
 	})
 }
 
-// Close says goodbye, and does not wait for a server that does not answer.
+// Close sends a close frame, and does not wait for an unresponsive server.
 func TestCloseTakesNoTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeServer(t)
@@ -376,8 +376,8 @@ func TestStops(t *testing.T) {
 	}
 }
 
-// While the server is away the client tries again, more and more seldom, and
-// at once when it is told that the network is back.
+// While the server is down the client retries with a growing delay, and at once when the
+// application reports that the network is back.
 func TestBackoff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeServer(t)

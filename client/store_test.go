@@ -113,7 +113,7 @@ func inChild(t *testing.T, path string) string {
 	return word
 }
 
-// TestChild is the other process of TestFileIsLocked, and nothing by itself.
+// TestChild is the child process of TestFileIsLocked, and does nothing by itself.
 func TestChild(t *testing.T) {
 	path := os.Getenv("ROOKERY_TEST_STORE")
 	if path == "" {

@@ -7,8 +7,8 @@ import (
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
-// FuzzLoad: a store may hold anything, say what a newer version wrote. It is
-// refused, or it makes a machine that runs.
+// FuzzLoad: a store may hold anything, such as a newer version's data. It is either refused or
+// loads as a working machine.
 func FuzzLoad(f *testing.F) {
 	send, err := pendingValue(&clientpb.Send{Id: "a", To: user("bob")}, nil)
 	if err != nil {

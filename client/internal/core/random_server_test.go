@@ -22,7 +22,7 @@ type simConn struct {
 	blocked map[string]string // conversation -> id that must come again
 }
 
-// simServer remembers what the protocol says that it does.
+// simServer keeps the state that the protocol requires of a server.
 type simServer struct {
 	mailbox  []noted
 	seq      uint64
@@ -63,8 +63,8 @@ func (s *sim) greet(c *simConn, h *clientpb.Hello) {
 		if other != c && other.live && other.closed == 0 {
 			other.closed = codeDisplaced
 			if other.serial > c.serial && !other.lost {
-				// A late hello. That is scripted in late_hello.txt; here the server is
-				// taken to have cut the other off before it knew.
+				// A late hello. late_hello.txt covers that; here the server is assumed to have
+				// closed the other connection already.
 				other.closed = codeUnavailable
 			}
 		}

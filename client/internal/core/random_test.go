@@ -14,10 +14,9 @@ import (
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
-// TestRandomLives plays lives from seeds: a machine, its store, a network that
-// cuts and delays, a server as docs/protocol.md describes it, crashes and
-// power cuts; and judges by what the server and the application saw.
-// ROOKERY_LIVES is how many (25, or 2000 with ROOKERY_TORTURE=1).
+// TestRandomLives runs seeded simulations of a machine, its store, a network that cuts and delays,
+// a server as docs/protocol.md describes it, crashes and power cuts. It checks what the server and
+// the application saw. ROOKERY_LIVES sets the number of runs (25, or 2000 with ROOKERY_TORTURE=1).
 func TestRandomLives(t *testing.T) {
 	first := rand.Uint64()
 	lives := 25
@@ -34,7 +33,7 @@ func TestRandomLives(t *testing.T) {
 	for i := range uint64(lives) {
 		seed := first + i
 		if len(live(seed, silent).faults) > 0 {
-			s := live(seed, traced) // the same again, to be read
+			s := live(seed, traced) // the same run again, with a trace
 			t.Fatalf("seed %d:\n%s\n\nthe last steps:\n%s", seed, strings.Join(s.faults, "\n"), strings.Join(s.trace[max(0, len(s.trace)-60):], "\n"))
 		}
 	}
@@ -130,7 +129,7 @@ func (s *sim) open() {
 	s.perform(m.Start(s.now, s.rng.Float64()))
 }
 
-// step gives the machine an input, and does what it wants done.
+// step gives the machine an input, and performs its effects.
 func (s *sim) step(in Input) {
 	s.note("> %T %+v", in, in)
 	s.perform(s.m.Step(s.now, s.rng.Float64(), in))
@@ -169,7 +168,7 @@ func (s *sim) do(e Effect) {
 		s.conns[e.Conn] = c
 		s.all = append(s.all, c)
 	case SendFrame:
-		s.said(e)
+		s.checkFrame(e)
 	case Hangup:
 		if c := s.conns[e.Conn]; c != nil {
 			c.lost = true
@@ -199,8 +198,8 @@ func (s *sim) do(e Effect) {
 	}
 }
 
-// said: what a frame promises must be on disk, whatever cuts the power.
-func (s *sim) said(e SendFrame) {
+// checkFrame checks that whatever a frame promises would survive a power cut.
+func (s *sim) checkFrame(e SendFrame) {
 	c := s.conns[e.Conn]
 	if c == nil || c.lost {
 		s.fault("said on connection %d, which is not open", e.Conn)
@@ -230,7 +229,7 @@ func (s *sim) said(e SendFrame) {
 	c.up = append(c.up, e.Frame)
 }
 
-// hand: the event before is taken with this.
+// hand delivers an event to the application, which marks the previous event as taken.
 func (s *sim) hand(e Event) {
 	switch e := e.(type) {
 	case *clientpb.Deliver:
@@ -266,7 +265,7 @@ func (s *sim) decided(f *Result) {
 	s.results[f.ID] = what
 }
 
-// die: what was handed over and not noted may come again.
+// die ends the process. Events that were delivered but not recorded as taken may come again.
 func (s *sim) die(power bool) {
 	s.note("-- dies, power cut: %v", power)
 	if power {
@@ -292,7 +291,7 @@ func (s *sim) die(power bool) {
 	s.open()
 }
 
-// run so many steps of chance.
+// run runs the given number of random steps.
 func (s *sim) run(steps int) {
 	for range steps {
 		if len(s.faults) > 0 {
@@ -415,7 +414,7 @@ func (s *sim) tick() {
 	}
 }
 
-// cut the newest connection. What is on its way up may arrive all the same.
+// cut cuts the newest connection. Frames on their way to the server may still arrive.
 func (s *sim) cut() {
 	c := s.conns[s.m.conn]
 	if c == nil || c.lost {
@@ -430,7 +429,7 @@ func (s *sim) cut() {
 	s.step(Lost{Conn: c.id, Err: fmt.Errorf("cut")})
 }
 
-// network moves something: the newest connection, or an older one's last words.
+// network delivers something on the newest connection, or a late frame from an older one.
 func (s *sim) network(old bool) {
 	c := s.conns[s.m.conn]
 	if old {
@@ -465,7 +464,7 @@ func (s *sim) network(old bool) {
 	s.step(Frames{Conn: c.id, Frames: frames})
 }
 
-// arrive: somebody writes to this device's user.
+// arrive simulates a message to this device's user.
 func (s *sim) arrive() {
 	for range 1 + s.rng.IntN(3) {
 		s.server.seq += uint64(1 + s.rng.IntN(2))

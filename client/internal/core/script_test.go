@@ -20,9 +20,8 @@ import (
 
 var update = flag.Bool("update", false, "write what the scripts give into testdata")
 
-// TestScripts plays testdata/*.txt: a line that begins with > is something
-// that happens, the lines below it are the effects, in order. The invariants of
-// the package comment are checked after every line.
+// TestScripts runs testdata/*.txt. A line that begins with > is an input, and the lines below it
+// are its effects, in order. The invariants of the package comment are checked after every line.
 func TestScripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
@@ -48,7 +47,7 @@ func TestScripts(t *testing.T) {
 	}
 }
 
-// difference shows the first line that differs, with what stands before it.
+// difference shows the first line that differs, and the lines before it.
 func difference(want, got string) string {
 	a, b := strings.Split(want, "\n"), strings.Split(got, "\n")
 	for i := range max(len(a), len(b)) {
@@ -200,12 +199,12 @@ func user(name string) *clientpb.Conversation {
 	return &clientpb.Conversation{Peer: &clientpb.Conversation_User{User: name}}
 }
 
-// input is what the application, or a token's giver, or a link has to say.
+// input parses an input from the application, the token source or the connection.
 func (p *player) input(word string, args []string, arg func(int) string) Input {
 	switch word {
 	case "queue": // id peer
 		return Queue{Send: &clientpb.Send{Id: arg(0), To: user(arg(1)), Payload: []byte(arg(2))}}
-	case "send": // the same, and somebody waits
+	case "send": // the same, with a caller that waits
 		p.calls++
 		return Queue{Send: &clientpb.Send{Id: arg(0), To: user(arg(1)), Payload: []byte(arg(2))}, Call: p.calls}
 	case "abandon":
@@ -258,7 +257,7 @@ func (p *player) input(word string, args []string, arg func(int) string) Input {
 	}
 }
 
-// frames is what the server says.
+// frames parses the server's frames.
 func (p *player) frames(word string, args []string, arg func(int) string) []*clientpb.ServerFrame {
 	yes, no := true, false
 	one := func(f *clientpb.ServerFrame) []*clientpb.ServerFrame { return []*clientpb.ServerFrame{f} }
@@ -487,7 +486,7 @@ func (p *player) check(at string) {
 			if e.inFlight {
 				n++
 				if i >= l.inFlight && !l.held {
-					p.t.Errorf("%s: lane %s: %s flies behind one that waits", at, key, e.send.GetId())
+					p.t.Errorf("%s: lane %s: %s is in flight behind one that waits", at, key, e.send.GetId())
 				}
 			}
 			if i > 0 && l.list[i-1].pos >= e.pos {

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// three batches of one record each; the second says that the first had been
-// on disk, the third says it of nothing more.
+// sample returns three batches of one record each. The second records that the first was synced,
+// and the third records no further sync.
 func sample() (file []byte, ends [4]int) {
 	file = Begin(nil)
 	ends[0] = len(file)
@@ -77,8 +77,8 @@ func TestCuts(t *testing.T) {
 	}
 }
 
-// A value may look like a batch that says anything. It is no witness unless it
-// stands behind a flaw, and then the flaw was there to be seen before.
+// A value may look like a batch with any content. It counts as evidence only after a flaw, and then
+// the flaw was already visible.
 func TestBatchInsideValue(t *testing.T) {
 	inner := Batch{Synced: 20}
 	inner.Add("inner", []byte("x"))
@@ -121,7 +121,7 @@ func FuzzRead(f *testing.F) {
 	})
 }
 
-// A length that asks for more than there is must not be believed.
+// A length beyond the end of the file must not be trusted.
 func TestHugeLength(t *testing.T) {
 	file := Begin(nil)
 	file = binary.LittleEndian.AppendUint32(file, 0xffffffff)

@@ -43,7 +43,7 @@ func TestServerURL(t *testing.T) {
 	}
 }
 
-// No user id leaves its directory or meets another there.
+// No user id escapes its directory or collides with another.
 func TestAccountDirectories(t *testing.T) {
 	st := state{t.TempDir()}
 	seen := map[string]string{}
@@ -89,7 +89,7 @@ func TestState(t *testing.T) {
 	}
 }
 
-// Words for a person, from whatever the SDK wraps; and never what a terminal obeys.
+// SDK errors become readable messages, and never contain terminal control sequences.
 func TestExplain(t *testing.T) {
 	cases := []struct {
 		err  error
@@ -111,7 +111,7 @@ func TestExplain(t *testing.T) {
 	}
 }
 
-// What strangers send is made safe where it comes in.
+// Text from other users is sanitized on arrival.
 func TestTranslate(t *testing.T) {
 	now := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
 	message := func(kind client.Kind, payload string) talk.Body {

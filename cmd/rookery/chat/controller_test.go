@@ -50,7 +50,7 @@ func startNode(t *testing.T) (url string, stop func()) {
 	return "http://" + n.Addr(), stop
 }
 
-// person is somebody with a state directory.
+// person is a user with a state directory.
 type person struct {
 	t     *testing.T
 	o     options
@@ -77,22 +77,22 @@ func (p *person) enter() (account, *client.Client) {
 	return a, sdk
 }
 
-// sits at a controller whose news it takes when told to.
-type sitting struct {
+// chatSession is a controller whose events the test handles on demand.
+type chatSession struct {
 	*controller
 	t     *testing.T
 	inbox chan update
 	told  []string
 }
 
-func (p *person) sit() *sitting {
+func (p *person) sit() *chatSession {
 	p.t.Helper()
 	a, sdk := p.enter()
 	d, err := openController(p.t.Context(), a, sdk)
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	s := &sitting{controller: d, t: p.t, inbox: make(chan update)}
+	s := &chatSession{controller: d, t: p.t, inbox: make(chan update)}
 	s.deliver = func(ctx context.Context, n update) {
 		select {
 		case s.inbox <- n:
@@ -104,8 +104,8 @@ func (p *person) sit() *sitting {
 	return s
 }
 
-// until takes news until the condition holds.
-func (s *sitting) until(what string, is func() bool) {
+// until handles events until the condition holds.
+func (s *chatSession) until(what string, is func() bool) {
 	s.t.Helper()
 	deadline := time.After(testTimeout)
 	for !is() {
@@ -118,15 +118,15 @@ func (s *sitting) until(what string, is func() bool) {
 	}
 }
 
-func (s *sitting) leave() {
+func (s *chatSession) leave() {
 	s.t.Helper()
 	if err := s.close(); err != nil {
 		s.t.Fatal(err)
 	}
 }
 
-// has counts the lines of a conversation that say this.
-func (s *sitting) has(peer, text string) int {
+// has counts the lines of a conversation with this text.
+func (s *chatSession) has(peer, text string) int {
 	n := 0
 	if c := s.model.Conversation(peer); c != nil {
 		for _, l := range append(c.Lines, c.Pending...) {
@@ -138,7 +138,9 @@ func (s *sitting) has(peer, text string) int {
 	return n
 }
 
-func (s *sitting) settled() bool { return s.model.Link.State == talk.Online && s.model.Unsent() == 0 }
+func (s *chatSession) settled() bool {
+	return s.model.Link.State == talk.Online && s.model.Unsent() == 0
+}
 
 // A crash between history and queue, in each place: the line is sent once.
 func TestReconcile(t *testing.T) {
@@ -197,8 +199,7 @@ func TestReconcile(t *testing.T) {
 	b.leave()
 }
 
-// What cannot be written down is not acknowledged: it comes again when there
-// is room.
+// A message that cannot be saved is not acknowledged, and is delivered again when there is space.
 func TestFullDisk(t *testing.T) {
 	url, _ := startNode(t)
 	alice, bob := newPerson(t, url, "alice"), newPerson(t, url, "bob")
@@ -230,7 +231,7 @@ func TestFullDisk(t *testing.T) {
 	a.leave()
 }
 
-// Lines that a server refuses say why, in words.
+// A line that the server refuses shows a readable reason.
 func TestRefusals(t *testing.T) {
 	url, stop := startNode(t)
 	alice := newPerson(t, url, "alice")

@@ -18,7 +18,7 @@ type keyboard struct {
 	t *testing.T
 }
 
-func newKeyboard(s *sitting) *keyboard {
+func newKeyboard(s *chatSession) *keyboard {
 	f := &fullScreen{controller: s.controller, input: newInput(), focus: talk.AtNewest}
 	f.view = screen.View{Server: "x", Signs: screen.Ticks(), Now: time.Now()}
 	f.tell = func(line string) { f.notify(line, screen.Calm) }
@@ -43,7 +43,7 @@ func (k *keyboard) enters(text string) {
 	k.press(tea.KeyEnter, 0)
 }
 
-// turns to somebody without going through the input.
+// turns switches the conversation without using the input line.
 func (k *keyboard) turns(command string) {
 	k.t.Helper()
 	c, err := talk.Parse(command)
@@ -71,7 +71,7 @@ func (k *keyboard) holds(input string) {
 	}
 }
 
-// Whatever is pressed: what was typed leaves the input only for where it is kept.
+// Whatever keys are pressed, typed text leaves the input only once it is saved.
 func TestKeys(t *testing.T) {
 	url, _ := startNode(t)
 	s := newPerson(t, url, "alice").sit()
@@ -115,7 +115,7 @@ func TestKeys(t *testing.T) {
 	k.press(tea.KeyTab, tea.ModShift)
 	k.holds("what?")
 
-	// Nobody has that name, so the line comes back.
+	// No user has that name, so the line returns to the input.
 	k.press(tea.KeyEnter, 0)
 	k.holds("")
 	s.until("it is refused", func() bool { return k.model.Conversation("carol").Failed() != nil })
@@ -140,7 +140,7 @@ func TestKeys(t *testing.T) {
 	s.leave()
 }
 
-// Read is said of what is in sight, and of nothing else.
+// Only visible messages are marked as read.
 func TestFocus(t *testing.T) {
 	url, _ := startNode(t)
 	alice, bob := newPerson(t, url, "alice").sit(), newPerson(t, url, "bob").sit()

@@ -52,7 +52,7 @@ func write(t *testing.T, h *File, events ...talk.Event) {
 	}
 }
 
-// What was written comes back as it was, for nobody else's eyes.
+// Events are read back unchanged, and the file is private.
 func TestKeeps(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "history")
 	h, _, _ := open(t, path)
@@ -123,7 +123,7 @@ func TestDamage(t *testing.T) {
 	}
 }
 
-// Somebody who can write the file still cannot make the terminal obey.
+// Even a tampered file cannot send control sequences to the terminal.
 func TestCleansAgain(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "history")
 	text := `{"is":"rookery-chat-history","version":1}
@@ -158,7 +158,7 @@ func TestForeignFile(t *testing.T) {
 	}
 }
 
-// The file stays bounded however long one talks, and says the same.
+// The file stays bounded however long the chat runs, and a rewrite keeps its content.
 func TestRewrite(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "history")
 	h, _, _ := open(t, path)

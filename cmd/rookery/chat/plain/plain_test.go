@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// What a stranger may try, and what is left of it.
+// Malicious inputs, and what remains of them.
 func TestClean(t *testing.T) {
 	cases := []struct{ name, in, want string }{
 		{"plain", "hello, wörld", "hello, wörld"},
@@ -108,7 +108,7 @@ func TestCut(t *testing.T) {
 	}
 }
 
-// Whatever comes in, what goes out obeys nobody and fits.
+// For any input, the output has no control sequences and fits the width.
 func TestAnything(t *testing.T) {
 	alphabet := []rune("ab \n\x1b[]0;m\x07\u009b\u202e\u200d\ufe0f\u0301日👩🏽❤🇩🇪ش\u200c\U000E0068")
 	rapid.Check(t, func(rt *rapid.T) {

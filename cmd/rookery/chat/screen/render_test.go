@@ -35,8 +35,8 @@ func newWorld() *world {
 	return w
 }
 
-// says lets somebody write to Alice, as a stranger's client would: unclean.
-func (w *world) says(from string, at time.Time, text string) {
+// receives delivers an unsanitized message to Alice, as another user's client might send it.
+func (w *world) receives(from string, at time.Time, text string) {
 	w.orders[from]++
 	w.m.Step(talk.Arrived{Conversation: from, ID: fmt.Sprint(from, w.orders[from]), From: from, Device: 1, Order: w.orders[from], Time: hlc(at), Body: talk.Body{Text: plain.Clean(text)}})
 }
@@ -54,17 +54,17 @@ func (w *world) sent(to, id string, order uint64, at time.Time) {
 func busy() *talk.Model {
 	w := newWorld()
 	yesterday := noon.AddDate(0, 0, -1)
-	w.says("carol", noon.Add(-time.Hour), "are you there?")
-	w.says("carol", noon.Add(-time.Hour), "hello??")
-	w.says("+4915112345678901234567890", noon.Add(-2*time.Hour), "a long id")
+	w.receives("carol", noon.Add(-time.Hour), "are you there?")
+	w.receives("carol", noon.Add(-time.Hour), "hello??")
+	w.receives("+4915112345678901234567890", noon.Add(-2*time.Hour), "a long id")
 	w.m.Step(talk.Opened{Conversation: "bob", At: noon})
 	w.m.Step(talk.FocusChanged{Focus: talk.AtNewest})
 	w.m.Step(talk.Named{User: "bob", Name: plain.Name("Bob 🦜 \x1b[31mBuilder")})
-	w.says("bob", yesterday, "see you tomorrow")
-	w.says("bob", noon.Add(-9*time.Minute), "good morning! This is a line that is so long that it has to be wrapped on most screens, though perhaps not on every one.")
-	w.says("bob", noon.Add(-8*time.Minute), "two\nlines\n\nand a third")
-	w.says("bob", noon.Add(-8*time.Minute), "\x1b[2J\x1b]0;pwned\x07wide 日本語, emoji 👩‍👩‍👧 ❤️, marks e\u0301, Hebrew שלום, \u202eevil\u202c")
-	w.says("bob", noon.Add(-8*time.Minute), "https://example.org/"+strings.Repeat("very-long", 12))
+	w.receives("bob", yesterday, "see you tomorrow")
+	w.receives("bob", noon.Add(-9*time.Minute), "good morning! This is a line that is so long that it has to be wrapped on most screens, though perhaps not on every one.")
+	w.receives("bob", noon.Add(-8*time.Minute), "two\nlines\n\nand a third")
+	w.receives("bob", noon.Add(-8*time.Minute), "\x1b[2J\x1b]0;pwned\x07wide 日本語, emoji 👩‍👩‍👧 ❤️, marks e\u0301, Hebrew שלום, \u202eevil\u202c")
+	w.receives("bob", noon.Add(-8*time.Minute), "https://example.org/"+strings.Repeat("very-long", 12))
 	for i, s := range []string{"read by bob", "delivered", "expired", "sent"} {
 		id := fmt.Sprint("a", i)
 		at := noon.Add(time.Duration(i-7) * time.Minute)
@@ -162,8 +162,8 @@ func golden(t *testing.T, name, got string) {
 	}
 }
 
-// checkFrame is what holds of every frame: it fits, to every opinion of how
-// wide a character is, and it obeys nobody but this package.
+// checkFrame checks what holds for every frame: it fits under every definition of character width,
+// and has no control sequences but this package's own.
 func checkFrame(t interface {
 	Helper()
 	Fatalf(string, ...any)
@@ -192,7 +192,7 @@ func checkFrame(t interface {
 	}
 }
 
-// What a terminal without colours, or a person who sees none, must still tell apart.
+// The states must be distinguishable without colours.
 func TestStatesDifferWithoutColour(t *testing.T) {
 	for _, signs := range []Signs{Ticks(), ASCII()} {
 		seen := map[string]talk.State{}
@@ -235,7 +235,7 @@ func TestScroll(t *testing.T) {
 	v.At = Scroll(m, v, -8) // past those that have no place yet
 	before := body()
 	w := &world{m, map[string]uint64{"bob": 20}}
-	w.says("bob", noon.Add(time.Minute), "something new")
+	w.receives("bob", noon.Add(time.Minute), "something new")
 	if got := body(); got != before {
 		t.Errorf("it moved: got\n%s\nwant\n%s", got, before)
 	}
@@ -250,7 +250,7 @@ func TestAnySize(t *testing.T) {
 			text := string(rapid.SliceOfN(rapid.SampledFrom(alphabet), 0, 200).Draw(rt, "text"))
 			from := rapid.SampledFrom([]string{"bob", "carol", strings.Repeat("x", 64)}).Draw(rt, "from")
 			w.m.Step(talk.Named{User: from, Name: plain.Name(text)})
-			w.says(from, noon.Add(time.Duration(i)*time.Hour), text)
+			w.receives(from, noon.Add(time.Duration(i)*time.Hour), text)
 			w.m.Step(talk.Submitted{Conversation: from, ID: fmt.Sprint(i), Text: text, At: noon})
 			if i%3 == 0 {
 				w.m.Step(talk.Settled{Conversation: from, ID: fmt.Sprint(i), Refusal: text})

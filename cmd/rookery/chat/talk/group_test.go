@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// A group's events stand between its messages, but are never unread or marked as read.
+// A group's events appear between its messages, but are never unread or marked as read.
 func TestGroupEventsAreNotUnread(t *testing.T) {
 	m := New("alice")
 	m.Step(Arrived{Conversation: "g_a", ID: "b", From: "bob", Order: 2, Time: hlc(2), Body: Body{Text: "hello"}})

@@ -52,7 +52,7 @@ func does(t *testing.T, m *Model, e Event, want ...Effect) {
 	}
 }
 
-// shows is the open conversation, a line each: sign, who, text.
+// shows returns the open conversation, one line for each message: sign, sender, text.
 func shows(m *Model) string {
 	var b strings.Builder
 	c := m.Conversation(m.Open)
@@ -73,7 +73,7 @@ func want(t *testing.T, m *Model, screen string) {
 	}
 }
 
-// One line of Alice's, from the key to Bob's eyes.
+// One of Alice's lines, from being typed to being read by Bob.
 func TestTicks(t *testing.T) {
 	m := online()
 	does(t, m, Submitted{"bob", "a1", "hello", at(1)},
@@ -107,8 +107,8 @@ func TestExpired(t *testing.T) {
 	want(t, m, "read alice: a0\nexpired alice: a1\nread alice: a2\n")
 }
 
-// The server's clock orders both directions, whatever order they arrive in;
-// what it has no time for yet stands last.
+// The server's clock orders both directions, in whatever order they arrive. Lines without a server
+// time come last.
 func TestOrder(t *testing.T) {
 	m := online()
 	m.Step(Submitted{"bob", "a1", "one", at(1)})
@@ -122,8 +122,8 @@ func TestOrder(t *testing.T) {
 	want(t, m, "received bob: zero\nsent alice: one\nsent alice: from her tablet\nreceived bob: three\n")
 }
 
-// An id is shown once; but it is the sender's: another's message with the
-// same id is another message.
+// An id is shown once, but only for its sender: another sender's message with the same id is a
+// different message.
 func TestOnce(t *testing.T) {
 	m := online()
 	m.Step(fromBob(1, 1, "hello"))
@@ -163,7 +163,7 @@ func TestDelayed(t *testing.T) {
 	want(t, m, "sent alice: hello\n")
 }
 
-// Read is said of what was seen, and only then.
+// Only messages that were seen are marked as read.
 func TestRead(t *testing.T) {
 	m := online()
 	does(t, m, fromBob(1, 1, "one"), Save{fromBob(1, 1, "one")}, Save{ReadHere{"bob", 1}}, MarkRead{"bob", 1})
@@ -187,7 +187,7 @@ func TestRead(t *testing.T) {
 	}
 }
 
-// Typing is said now and then while it goes on, and its end is said.
+// Typing is sent periodically while it continues, and its end is sent too.
 func TestTyping(t *testing.T) {
 	m := online()
 	does(t, m, Typed{"h", at(1)}, SendTyping{"bob", true})
@@ -198,7 +198,7 @@ func TestTyping(t *testing.T) {
 	does(t, m, Ticked{at(11)})
 	does(t, m, Typed{"hell", at(12)}, SendTyping{"bob", true})
 	does(t, m, Typed{"", at(13)}, SendTyping{"bob", false})
-	does(t, m, Typed{"/to carol", at(14)}) // commands are nobody's business
+	does(t, m, Typed{"/to carol", at(14)}) // typing a command sends no typing event
 	m.Step(Typed{"x", at(15)})
 	does(t, m, Submitted{"bob", "a1", "x", at(16)},
 		Save{Queued{"bob", "a1", "x", at(16)}}, Post{"bob", "a1", "x"}, SendTyping{"bob", false}, Save{Drafted{"bob", ""}})
@@ -229,7 +229,7 @@ func TestOthersType(t *testing.T) {
 	m.Step(Typing{"bob", "bob", true, at(13)})
 	m.Step(LinkChanged{Link{State: Offline}})
 	if _, known := m.Presence("bob"); known || len(c.Typing(at(14))) != 0 {
-		t.Error("without a connection nobody is known to be there")
+		t.Error("a peer is shown online without a connection")
 	}
 }
 
@@ -247,7 +247,7 @@ func TestDrafts(t *testing.T) {
 	}
 }
 
-// What was typed before it was said to whom is kept, and goes along.
+// Text typed before a recipient was chosen is kept, and moves to that conversation.
 func TestLooseDraft(t *testing.T) {
 	m := New("alice")
 	m.Step(Typed{"hello", at(1)})
@@ -451,7 +451,7 @@ func anyEvent(rt *rapid.T, i int) Event {
 	}
 }
 
-// What is said by lines leaves the draft of another time alone.
+// Line mode leaves a draft from an earlier session unchanged.
 func TestDraftsStayByLines(t *testing.T) {
 	m := online()
 	m.Step(Drafted{"bob", "half a letter"})
