@@ -88,7 +88,7 @@ func fails(op faultfs.Op, on func(name string) bool, errno syscall.Errno) func(*
 	}
 }
 
-// repair removes every fault from the disk.
+// mend removes every fault from the disk.
 func (f *faultDisk) mend() {
 	f.SetFault(nil)
 	f.SetCapacity(0)

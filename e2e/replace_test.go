@@ -206,7 +206,7 @@ func (d *director) awaitEnd(s *server, code int, why string) {
 	}
 }
 
-// lastRunLog returns what the server has logged since its last start.
+// lastWords returns what the server has logged since its last start.
 func (s *server) lastWords() string {
 	text := s.logged()
 	return text[max(0, strings.LastIndex(text, "==== start ")):]

@@ -1,4 +1,4 @@
-"""Lends Python's websockets to the end-to-end tests; ws.mjs says how."""
+"""Lets the end-to-end tests use Python's websockets; ws.mjs describes the commands."""
 import asyncio
 import json
 import os
@@ -11,7 +11,7 @@ import websockets
 conns = {}
 
 
-def say(**event):  # on the event loop's thread only: lines may not mix
+def emit(**event):  # on the event loop's thread only: lines may not mix
     print(json.dumps(event), flush=True)
 
 
@@ -19,17 +19,17 @@ async def opened(conn, url, protocols):
     try:
         ws = await websockets.connect(url, subprotocols=protocols or None, max_size=None)
     except (OSError, websockets.WebSocketException) as error:
-        say(conn=conn, event="close", code=1006, reason=str(error))
+        emit(conn=conn, event="close", code=1006, reason=str(error))
         return
     conns[conn] = ws
-    say(conn=conn, event="open", protocol=ws.subprotocol or "")
+    emit(conn=conn, event="open", protocol=ws.subprotocol or "")
     try:
         async for data in ws:
             binary = isinstance(data, bytes)
-            say(conn=conn, event="message", data=data.decode() if binary else data, binary=binary)
+            emit(conn=conn, event="message", data=data.decode() if binary else data, binary=binary)
     except websockets.ConnectionClosed:
         pass
-    say(conn=conn, event="close", code=ws.close_code or 1006, reason=ws.close_reason or "")
+    emit(conn=conn, event="close", code=ws.close_code or 1006, reason=ws.close_reason or "")
 
 
 def http(method, url, token="", body=""):
@@ -47,7 +47,7 @@ def http(method, url, token="", body=""):
 
 
 async def called(call, **request):
-    say(call=call, **await asyncio.to_thread(http, **request))
+    emit(call=call, **await asyncio.to_thread(http, **request))
 
 
 async def main():
@@ -61,12 +61,12 @@ async def main():
                 try:
                     await conns[command["conn"]].send(command["data"])
                 except websockets.ConnectionClosed:
-                    pass  # its close has been said
+                    pass  # its close event was already emitted
             case "close":
                 await conns[command["conn"]].close()
             case "http":
                 tasks.add(asyncio.create_task(called(**command)))
-    os._exit(0)  # without closing handshakes that nobody waits for
+    os._exit(0)  # without closing handshakes, which the test does not wait for
 
 
 asyncio.run(main())

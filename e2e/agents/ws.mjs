@@ -1,5 +1,5 @@
-// Lends npm's ws (and Node's fetch) to the end-to-end tests: commands come as
-// JSON lines on standard input, what happens goes to standard output.
+// Lets the end-to-end tests use npm's ws and Node's fetch. Commands arrive as
+// JSON lines on standard input, and events go to standard output.
 //
 //   {"do":"open","conn":"phone","url":"ws://...","protocols":["rookery.v1.json"]}
 //   {"do":"text","conn":"phone","data":"..."}     {"do":"close","conn":"phone"}
@@ -10,14 +10,14 @@ import readline from 'node:readline'
 import WebSocket from 'ws'
 
 const conns = new Map()
-const say = (event) => process.stdout.write(JSON.stringify(event) + '\n')
+const emit = (event) => process.stdout.write(JSON.stringify(event) + '\n')
 
 function open({ conn, url, protocols }) {
   const ws = new WebSocket(url, protocols ?? [])
   conns.set(conn, ws)
-  ws.on('open', () => say({ conn, event: 'open', protocol: ws.protocol }))
-  ws.on('message', (data, binary) => say({ conn, event: 'message', data: data.toString(), binary }))
-  ws.on('close', (code, reason) => say({ conn, event: 'close', code, reason: reason.toString() }))
+  ws.on('open', () => emit({ conn, event: 'open', protocol: ws.protocol }))
+  ws.on('message', (data, binary) => emit({ conn, event: 'message', data: data.toString(), binary }))
+  ws.on('close', (code, reason) => emit({ conn, event: 'close', code, reason: reason.toString() }))
   ws.on('error', () => {}) // a close follows
 }
 
@@ -26,9 +26,9 @@ async function http({ call, method, url, token, body }) {
   if (token) headers.Authorization = `Bearer ${token}`
   try {
     const response = await fetch(url, { method, headers, body: body || undefined })
-    say({ call, status: response.status, body: await response.text() })
+    emit({ call, status: response.status, body: await response.text() })
   } catch (error) {
-    say({ call, status: 0, body: String(error) })
+    emit({ call, status: 0, body: String(error) })
   }
 }
 

@@ -92,7 +92,7 @@ func (c Config) Validate() error {
 		}
 	}
 	fault(c.Sessions == nil, "Sessions are missing")
-	fault(c.Slots == nil, "Seats are missing")
+	fault(c.Slots == nil, "Slots are missing")
 	fault(c.Post == nil, "Post is missing")
 	fault(c.Streams < 1, "Streams is %d", c.Streams)
 	fault(c.PerAddress < 1, "PerAddress is %d", c.PerAddress)

@@ -34,8 +34,8 @@ type world struct {
 	inbox []func()
 	full  bool
 
-	seats   int
-	noSeat  error
+	slots   int
+	noSlot  error
 	giveUp  []time.Duration
 	trace   []string
 	hellos  map[uint64]Hello
@@ -96,10 +96,10 @@ func (w *world) Addr() net.Addr { return &net.UnixAddr{} }
 func (w *world) AcquireSlot() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.noSeat != nil {
-		return w.noSeat
+	if w.noSlot != nil {
+		return w.noSlot
 	}
-	w.seats++
+	w.slots++
 	return nil
 }
 
@@ -112,7 +112,7 @@ func (w *world) SetUserTimeout(_ *http.Request, d time.Duration) {
 func (w *world) ReleaseSlot() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.seats--
+	w.slots--
 }
 
 // The loop.
@@ -127,10 +127,10 @@ func (w *world) post(f func()) bool {
 	return true
 }
 
-func (w *world) seated() int {
+func (w *world) slotsInUse() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.seats
+	return w.slots
 }
 
 func (w *world) setFull(is bool) {
@@ -261,8 +261,8 @@ func TestStream(t *testing.T) {
 			t.Errorf("got:\n%s\nwant:\n%s", text, want)
 		}
 		w.expect("opened 1", "closed 1")
-		if w.seated() != 0 || w.s.open != 0 || len(w.s.from) != 0 || len(w.s.byID) != 0 {
-			t.Errorf("left: %d seats, %d open, %d addresses, %d known", w.seated(), w.s.open, len(w.s.from), len(w.s.byID))
+		if w.slotsInUse() != 0 || w.s.open != 0 || len(w.s.from) != 0 || len(w.s.byID) != 0 {
+			t.Errorf("left: %d slots, %d open, %d addresses, %d known", w.slotsInUse(), w.s.open, len(w.s.from), len(w.s.byID))
 		}
 		if want := []time.Duration{time.Minute, 0}; !slices.Equal(w.giveUp, want) {
 			t.Errorf("the connection was to be given up after %v, want %v", w.giveUp, want)
@@ -292,7 +292,7 @@ func TestStreamThatCannotBegin(t *testing.T) {
 		"unlinked":      {closing(4103), "unauthenticated device_unlinked: because", []string{"opened 1", "closed 1"}},
 		"no leader":     {closing(1013), "unavailable : because", []string{"opened 1", "closed 1"}},
 		"loop is full":  {func(w *world) { w.setFull(true) }, "unavailable : the node is overloaded", nil},
-		"node is full":  {func(w *world) { w.noSeat = errors.New("no seat") }, "unavailable : no seat", nil},
+		"node is full":  {func(w *world) { w.noSlot = errors.New("no slot") }, "unavailable : no slot", nil},
 		"nothing comes": {func(w *world) { w.answer = func(uint64, Hello) {} }, "unavailable : no answer in time", []string{"opened 1", "closed 1"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -310,8 +310,8 @@ func TestStreamThatCannotBegin(t *testing.T) {
 				w.setFull(false)
 				w.round()
 				w.expect(test.heard...)
-				if w.seated() != 0 || w.s.open != 0 {
-					t.Errorf("%d seats, %d open", w.seated(), w.s.open)
+				if w.slotsInUse() != 0 || w.s.open != 0 {
+					t.Errorf("%d slots, %d open", w.slotsInUse(), w.s.open)
 				}
 			})
 		})
@@ -330,8 +330,8 @@ func TestStreamThatIsOverBeforeItBegins(t *testing.T) {
 		synctest.Wait()
 		w.round()
 		w.expect()
-		if len(w.s.byID) != 0 || w.seated() != 0 {
-			t.Errorf("%d known, %d seats", len(w.s.byID), w.seated())
+		if len(w.s.byID) != 0 || w.slotsInUse() != 0 {
+			t.Errorf("%d known, %d slots", len(w.s.byID), w.slotsInUse())
 		}
 	})
 }
@@ -375,7 +375,7 @@ func TestClientDisconnects(t *testing.T) {
 		w.s.Close(first, 1012, "late")
 		w.round()
 		w.expect()
-		if w.seated() != 0 {
+		if w.slotsInUse() != 0 {
 			t.Error("the connection slot was not released")
 		}
 	})
@@ -401,8 +401,8 @@ func TestClientThatIsStuck(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		w.round()
 		w.expect("closed 1")
-		if took := time.Since(start); took > 11*time.Second || w.s.Pending(first) != 0 || w.seated() != 0 {
-			t.Errorf("after %v: %d wait, %d seats", took, w.s.Pending(first), w.seated())
+		if took := time.Since(start); took > 11*time.Second || w.s.Pending(first) != 0 || w.slotsInUse() != 0 {
+			t.Errorf("after %v: %d wait, %d slots", took, w.s.Pending(first), w.slotsInUse())
 		}
 	})
 }
@@ -483,7 +483,7 @@ func TestLingeringOfASlowReader(t *testing.T) {
 			_, err = io.ReadFull(c.res.Body, make([]byte, 4<<10))
 		}
 		synctest.Wait()
-		if took := time.Since(start); took > 11*time.Second || w.seated() != 0 {
+		if took := time.Since(start); took > 11*time.Second || w.slotsInUse() != 0 {
 			t.Errorf("it went on for %v", took)
 		}
 	})
@@ -499,7 +499,7 @@ func TestLingering(t *testing.T) {
 		start := time.Now()
 		w.round()
 		w.expect("opened 1", "closed 1")
-		for w.seated() > 0 {
+		for w.slotsInUse() > 0 {
 			time.Sleep(time.Second)
 			synctest.Wait()
 		}
@@ -527,8 +527,8 @@ func TestBounds(t *testing.T) {
 		c := w.ask("?from=192.0.2.1")
 		w.begun(c)
 		refused("192.0.2.2", "unavailable")
-		if w.seated() != 3 {
-			t.Errorf("%d seats", w.seated())
+		if w.slotsInUse() != 3 {
+			t.Errorf("%d slots", w.slotsInUse())
 		}
 		if err := c.conn.Close(); err != nil {
 			t.Fatal(err)
@@ -540,7 +540,7 @@ func TestBounds(t *testing.T) {
 
 func TestConfig(t *testing.T) {
 	_, err := New(Config{Streams: -1, PendingLow: 9, PendingMax: 3, Slow: -1})
-	for _, want := range []string{"Sessions are missing", "Seats are missing", "Post is missing", "Streams is -1", "PendingLow, PendingMax (9, 3)", "Slow is -1ns"} {
+	for _, want := range []string{"Sessions are missing", "Slots are missing", "Post is missing", "Streams is -1", "PendingLow, PendingMax (9, 3)", "Slow is -1ns"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v does not say %q", err, want)
 		}
@@ -569,7 +569,7 @@ func TestLoopThatHasEnded(t *testing.T) {
 			t.Error("the stream ended as if it were whole")
 		}
 		synctest.Wait()
-		if w.seated() != 0 {
+		if w.slotsInUse() != 0 {
 			t.Error("the stream is still open")
 		}
 	})

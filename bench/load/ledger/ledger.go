@@ -12,7 +12,7 @@ const ReceiversMax = 32
 type Tally struct {
 	Sent       uint64 `json:"sent"`      // given a number
 	Accepted   uint64 `json:"accepted"`  // answered with sent
-	Refused    uint64 `json:"refused"`   // answered with an error permanently
+	Refused    uint64 `json:"refused"`   // answered with a permanent error
 	Delivered  uint64 `json:"delivered"` // to a device
 	Receipted  uint64 `json:"receipted"` // covered by a receipt at the sender
 	Receipts   uint64 `json:"receipts"`  // that came to the sender
@@ -57,7 +57,7 @@ type entryState uint8
 
 const (
 	answered entryState = 1 << iota // by sent
-	refused                         // by an error permanently
+	refused                         // by a permanent error
 	receipted
 	repeated // legitimately sent more than once
 	deferred // refused with a retryable error, and not resent yet
