@@ -23,7 +23,7 @@ func TestEmpty(t *testing.T) {
 	w.ask(&nodepb.Ask{User: "bob", Asker: "bob", Device: 1, Body: &nodepb.Ask_DeleteAccount{DeleteAccount: &nodepb.DeleteAccount{}}})
 	w.settle()
 	if w.state("bob").Empty() {
-		t.Error("bob, deleted, is nobody")
+		t.Error("a deleted bob is reported as empty")
 	}
 	w.done()
 }

@@ -136,7 +136,7 @@ func (w *world) toConn(id uint64, m proto.Message) {
 	}
 	c := w.conns[id]
 	if c == nil {
-		w.fail("said to no connection: %v", m)
+		w.fail("sent to an unknown connection: %v", m)
 		return
 	}
 	name := c.name()

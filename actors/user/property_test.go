@@ -410,7 +410,7 @@ func (p *propertyRun) finish() {
 				own := p.m.client(k)
 				p.sendAgain(c, own, to)
 				for _, out := range own.outbox[to] {
-					p.w.fail("%s of %v is refused for good", out.id, k)
+					p.w.fail("%s of %v is refused permanently", out.id, k)
 				}
 			}
 		}

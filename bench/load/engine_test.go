@@ -150,7 +150,7 @@ func TestADishonestNode(t *testing.T) {
 		{"a payload changed", at(deliver, changed(func(f *clientpb.ServerFrame) { f.GetDeliver().Payload[50]++ })), func(t ledger.Tally) uint64 { return t.Corrupt }},
 		{"a sender changed", at(deliver, changed(func(f *clientpb.ServerFrame) { f.GetDeliver().From.User = "user3" })), func(t ledger.Tally) uint64 { return t.Corrupt }},
 		{"a seq that falls", at(deliver, changed(func(f *clientpb.ServerFrame) { f.GetDeliver().Seq = 1 })), func(t ledger.Tally) uint64 { return t.Corrupt }},
-		{"a message of nobody", at(deliver, func(f *clientpb.ServerFrame) frames {
+		{"a message that was never sent", at(deliver, func(f *clientpb.ServerFrame) frames {
 			stray := proto.CloneOf(f)
 			stray.GetDeliver().Id = "01935b3e-0000-7000-8000-000000000001"
 			return frames{stray, f}
@@ -158,7 +158,7 @@ func TestADishonestNode(t *testing.T) {
 		{"an answer lost", at(sent, func(*clientpb.ServerFrame) frames { return nil }), func(t ledger.Tally) uint64 { return t.Unanswered }},
 		{"an answer doubled", at(sent, func(f *clientpb.ServerFrame) frames { return frames{f, f} }), func(t ledger.Tally) uint64 { return t.Duplicates }},
 		{"an early receipt", at(receipt, changed(func(f *clientpb.ServerFrame) { f.GetReceipt().DeliveredUpTo += 1000 })), func(t ledger.Tally) uint64 { return t.BadReceipts }},
-		{"a read that nobody said", at(receipt, changed(func(f *clientpb.ServerFrame) { f.GetReceipt().ReadUpTo = 1 })), func(t ledger.Tally) uint64 { return t.BadReceipts }},
+		{"a read that was never sent", at(receipt, changed(func(f *clientpb.ServerFrame) { f.GetReceipt().ReadUpTo = 1 })), func(t ledger.Tally) uint64 { return t.BadReceipts }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			tally, st, _ := run(t, startFake(t, c.harm), 4, 100)
@@ -215,7 +215,7 @@ func TestWrongOrders(t *testing.T) {
 	defer w.Close()
 	two := []User{{"a", []Device{{1, "a"}}}, {"b", []Device{{1, "b"}}}}
 	for name, o := range map[string]Order{
-		"nobody to send":   {Drive: &Drive{Window: 1}},
+		"no senders":       {Drive: &Drive{Window: 1}},
 		"a short payload":  {Setup: &Setup{Payload: 15, Users: two}},
 		"a flow to itself": {Setup: &Setup{Payload: 16, Users: two, Flows: []Flow{{User: 0, To: 0}}}},
 	} {

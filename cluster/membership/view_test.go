@@ -69,7 +69,7 @@ func TestGate(t *testing.T) {
 	newcomer := member("b", 1, "h:2")
 	newcomer.Cluster = ""
 	if err := v.admits(newcomer); err != nil {
-		t.Errorf("a newcomer: %v", err)
+		t.Errorf("a joining node: %v", err)
 	}
 	if v.self.Cluster = ""; v.admits(other) != nil {
 		t.Error("a joining node admits no other node")

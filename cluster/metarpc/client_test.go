@@ -94,7 +94,7 @@ func TestRequestFindsTheLeader(t *testing.T) {
 		c.says("c", controlpb.Outcome_DONE, "")
 		c.expect("answer", q, nil, "c")
 	})
-	t.Run("somebody knows it", func(t *testing.T) {
+	t.Run("another node knows it", func(t *testing.T) {
 		c := newHarness(t)
 		q := c.put()
 		c.says("b", controlpb.Outcome_ELSEWHERE, "d")
@@ -102,7 +102,7 @@ func TestRequestFindsTheLeader(t *testing.T) {
 		c.says("d", controlpb.Outcome_REFUSED, "")
 		c.expect("answer", q, control.ErrRemoved, "b", "d")
 	})
-	t.Run("nobody knows it yet", func(t *testing.T) {
+	t.Run("no node knows it yet", func(t *testing.T) {
 		c := newHarness(t)
 		q := c.put()
 		c.says("b", controlpb.Outcome_ELSEWHERE, "")

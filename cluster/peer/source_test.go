@@ -88,7 +88,7 @@ func TestAcknowledgementsWaitForEachOther(t *testing.T) {
 		time.Sleep(ackDelay)
 		synctest.Wait() // the last acknowledgement may be due at this very moment
 		if n := len(s.sent); n < 5 || n > 6 || s.sent[n-1] != 53 {
-			t.Errorf("said %v", s.sent)
+			t.Errorf("sent %v", s.sent)
 		}
 		cancel()
 		synctest.Wait()

@@ -67,7 +67,7 @@ func TestIncarnations(t *testing.T) {
 	}{
 		{"the sender's has ended", func(x *Router) { x.directory.Seen(2, 8, x.cfg.Now()) }},
 		{"this node's has ended", func(x *Router) { x.cfg.Incarnation, x.cfg.Prefix = 4, NewIDPrefix(1, 4) }},
-		{"a stranger", func(x *Router) { x.cfg.Members = noMembers{x.cfg.Members} }},
+		{"a non-member", func(x *Router) { x.cfg.Members = noMembers{x.cfg.Members} }},
 	} {
 		s, x := newFakeNode()
 		c.do(x)

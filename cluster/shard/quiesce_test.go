@@ -32,7 +32,7 @@ func TestQuiescent(t *testing.T) {
 	const beats = 100
 	n.tick(beats * DefaultHeartbeatTicks)
 	if len(said) != 2 || said[raftpb.MsgHeartbeat] != 2*beats || said[raftpb.MsgHeartbeatResp] != 2*beats {
-		t.Errorf("said: %v", said)
+		t.Errorf("sent: %v", said)
 	}
 	for _, m := range n.nodes[1:] {
 		if !m.set.Quiescent() || m.g.Leader() != 1 || m.g.Term() != one.g.Term() {

@@ -57,7 +57,7 @@ func TestStatus(t *testing.T) {
 		reports: Reports{"a": {Leads: []*controlpb.RaftGroup{led(0, 1, "abc"), led(1, 1, "aBC")}}, "b": {Leads: []*controlpb.RaftGroup{led(1, 2, "bac")}}},
 		loss:    map[string]string{"a": "nothing"},
 	}, {
-		name: "nobody leads", view: viewOf("abc", three, three),
+		name: "no leader", view: viewOf("abc", three, three),
 		reports: Reports{"a": {Leads: []*controlpb.RaftGroup{led(0, 1, "abc")}}},
 		loss:    map[string]string{"a": "not known"},
 	}, {
@@ -114,8 +114,8 @@ func TestHoldsNothing(t *testing.T) {
 	}{
 		{"all say so", Reports{"a": {Leads: all}, "d": {}}, true},
 		{"it is gone itself", Reports{"a": {Leads: all}}, true},
-		{"it holds one that nobody counts", Reports{"a": {Leads: all}, "d": {Holds: []uint32{1}}}, false},
-		{"a group says nothing", Reports{"a": {Leads: all[:1]}, "d": {}}, false},
+		{"it holds a replica that no leader counts", Reports{"a": {Leads: all}, "d": {Holds: []uint32{1}}}, false},
+		{"a group has no report", Reports{"a": {Leads: all[:1]}, "d": {}}, false},
 		{"it is a replica", Reports{"a": {Leads: []*controlpb.RaftGroup{all[0], led(1, 2, "abcd")}}, "d": {}}, false},
 		{"it was one, says an old leader", Reports{"a": {Leads: all}, "b": {Leads: []*controlpb.RaftGroup{led(1, 1, "bad")}}}, true},
 	} {

@@ -86,7 +86,7 @@ func TestClockAtStart(t *testing.T) {
 		"a day behind, and that is right": {-day, []step{
 			{what: "at once", stamp: day},
 			{what: "accepted", accept: true, expires: true},
-			{what: "for good", passes: hour, expires: true},
+			{what: "permanently", passes: hour, expires: true},
 		}},
 		"a month's outage": {30 * day, []step{
 			{what: "at once"},

@@ -30,7 +30,7 @@ func TestBansFire(t *testing.T) {
 		{"a shell knows its core", "actors/host/a.go", `import "` + module + `/actors/user"`, ""},
 		{"a leaf with behaviour", "internal/limits/a.go", `import "` + module + `/transport/ws"`, "leaves"},
 		{"the SDK pulls in internals", "client/a.go", `import "` + module + `/internal/limits"`, "strangers"},
-		{"a folder nobody described", "plugins/a.go", `import "` + module + `/proto/rookery/client/v1"`, "no row"},
+		{"an unlisted folder", "plugins/a.go", `import "` + module + `/proto/rookery/client/v1"`, "no row"},
 
 		{"a clock in a core", "actors/user/a.go", "import \"time\"\nfunc f() { time.Now() }", "as an input"},
 		{"a duration in a core", "actors/user/a.go", "import \"time\"\nconst d = time.Second", ""},

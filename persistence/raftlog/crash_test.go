@@ -139,7 +139,7 @@ func (g *modelGroup) retainedDiffers(s *raftlog.RaftGroup) string {
 	for i := first - min(first, 1); i <= g.index && n > 0; i++ {
 		back := g.index - i + 1
 		if back > uint64(len(g.below)) {
-			return fmt.Sprintf("the first entry is %d, and nobody knows the term of the one before", first)
+			return fmt.Sprintf("the first entry is %d, and the term of the one before is unknown", first)
 		}
 		want := g.below[uint64(len(g.below))-back]
 		if term, err := s.Term(i); err != nil || term != want.term {

@@ -30,10 +30,10 @@ func TestFillKeepsPace(t *testing.T) {
 		pauses time.Duration
 		most   int64
 	}{
-		"the log stands still":      {func(*pace) {}, pieces - 1, zerosPerPause},
+		"the log is idle":           {func(*pace) {}, pieces - 1, zerosPerPause},
 		"it has grown by an eighth": {func(p *pace) { p.follow(size / 8) }, pieces/2 - 1, zerosUnsynced},
 		"by a quarter":              {func(p *pace) { p.follow(size / 4) }, 0, zerosUnsynced},
-		"somebody waits":            {(*pace).expedite, 0, zerosUnsynced},
+		"a caller waits":            {(*pace).expedite, 0, zerosUnsynced},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f, p, began := &tally{}, &pace{}, time.Now()

@@ -276,7 +276,7 @@ func TestSlotOfCancelledWaiterIsPassedOn(t *testing.T) {
 		p.releaseLocked()
 		p.mu.Unlock()
 		if err := <-left; !errors.Is(err, context.Canceled) {
-			t.Errorf("who left: %v", err)
+			t.Errorf("a caller that left: %v", err)
 		}
 		synctest.Wait()
 		select {

@@ -51,9 +51,9 @@ func TestUntrustedPeersAreReadLessAfterClose(t *testing.T) {
 		known, violation bool
 		least, most      uint64
 	}{
-		"a stranger":    {false, false, discardUntrusted, discardUntrusted + 64<<10},
-		"a device":      {true, false, discardMax, discardMax + 64<<10},
-		"a rude device": {true, true, discardUntrusted, discardUntrusted + 64<<10},
+		"unauthenticated": {false, false, discardUntrusted, discardUntrusted + 64<<10},
+		"a device":        {true, false, discardMax, discardMax + 64<<10},
+		"a rude device":   {true, true, discardUntrusted, discardUntrusted + 64<<10},
 	} {
 		n := start(t, Config{}, &recorder{})
 		client, id := n.open()

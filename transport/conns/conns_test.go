@@ -280,7 +280,7 @@ func TestDrain(t *testing.T) {
 		for _, c := range clients {
 			c.expectClose(1012)
 		}
-		n.eventually("nobody is left", func() bool { return n.conns.Len() == 0 })
+		n.eventually("no connection is left", func() bool { return n.conns.Len() == 0 })
 	})
 }
 

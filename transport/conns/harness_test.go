@@ -174,7 +174,7 @@ func (n *node) next(what string) event {
 	select {
 	case ev := <-n.recorder.events:
 		if ev.what != what {
-			n.t.Fatalf("heard %+v, not %s", ev, what)
+			n.t.Fatalf("got %+v, not %s", ev, what)
 		}
 		return ev
 	case <-time.After(testTimeout):
@@ -189,7 +189,7 @@ func (n *node) silent() {
 	n.on(func() {})
 	select {
 	case ev := <-n.recorder.events:
-		n.t.Fatalf("heard %+v", ev)
+		n.t.Fatalf("unexpected %+v", ev)
 	default:
 	}
 }

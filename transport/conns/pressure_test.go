@@ -238,7 +238,7 @@ func (n *node) cut() event {
 		select {
 		case ev := <-n.recorder.events:
 			if ev.what != "closed" {
-				n.t.Fatalf("heard %+v", ev)
+				n.t.Fatalf("unexpected %+v", ev)
 			}
 			return ev
 		default:

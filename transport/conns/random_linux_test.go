@@ -48,7 +48,7 @@ func (w *world) note(format string, args ...any) {
 func (w *world) known(id ID) *peer {
 	p := w.peers[id]
 	if p == nil {
-		w.fail("%v is not open, and was heard of", id)
+		w.fail("%v is not open, but got an event", id)
 	}
 	return p
 }

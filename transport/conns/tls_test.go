@@ -103,7 +103,7 @@ func TestExchangeOverTLS(t *testing.T) {
 	c.expect(ws.Text, big)
 	c.expectClose(4103)
 	n.next("closed")
-	n.eventually("nobody is left", func() bool { return n.conns.Len() == 0 })
+	n.eventually("no connection is left", func() bool { return n.conns.Len() == 0 })
 }
 
 func TestCertificateIsReloaded(t *testing.T) {

@@ -41,7 +41,7 @@ func (w *recorder) Wrote(id ID, left int) {
 
 func (w *recorder) Gone(id ID, err error) {
 	if w.gone[id] != nil {
-		panic("heard twice")
+		panic("reported twice")
 	}
 	w.gone[id] = err
 }

@@ -93,6 +93,6 @@ func TestWriterWakesTheLoop(t *testing.T) {
 		}
 	}
 	if l.Flush(); len(w.left) != 1 || l.Pending(id) != 0 {
-		t.Errorf("heard %v", w.left)
+		t.Errorf("reported %v", w.left)
 	}
 }

@@ -41,7 +41,7 @@ func TestCursorIsRepeatedUntilDurable(t *testing.T) {
 	s.expect("alice: detach")
 	for _, m := range s.told {
 		if d := m.(*nodepb.Detach); d.GetAcked() != 4 || !d.GetAgain() {
-			t.Errorf("said %v", d)
+			t.Errorf("sent %v", d)
 		}
 	}
 	s.reply(&nodepb.Detached{User: "alice", Device: 1, Acked: 4})

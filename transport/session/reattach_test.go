@@ -27,7 +27,7 @@ func (s *scene) lastAttach() uint32 {
 			return m.GetTag()
 		}
 	}
-	s.t.Fatal("nobody attached")
+	s.t.Fatal("no session attached")
 	return 0
 }
 

@@ -121,7 +121,7 @@ func TestUpgradeRefusals(t *testing.T) {
 		"no key":                 {strings.Replace(wanted, key, "", 1), 400, "Sec-WebSocket-Key"},
 		"a short key":            {strings.Replace(wanted, "dGhlIHNhbXBsZSBub25jZQ==", "short", 1), 400, "Sec-WebSocket-Key"},
 		"a key of 17 bytes":      {strings.Replace(wanted, "dGhlIHNhbXBsZSBub25jZQ==", "dGhlIHNhbXBsZSBub25jZWY=", 1), 400, "Sec-WebSocket-Key"},
-		"a key that is none":     {strings.Replace(wanted, "dGhlIHNhbXBsZSBub25jZQ==", "%%%%%%%%%%%%%%%%%%%%%%==", 1), 400, "Sec-WebSocket-Key"},
+		"an invalid key":         {strings.Replace(wanted, "dGhlIHNhbXBsZSBub25jZQ==", "%%%%%%%%%%%%%%%%%%%%%%==", 1), 400, "Sec-WebSocket-Key"},
 		"two keys":               {wanted + key, 400, "Sec-WebSocket-Key"},
 		"no version":             {strings.Replace(wanted, "Sec-WebSocket-Version: 13\r\n", "", 1), 400, "Sec-WebSocket-Version"},
 		"old version":            {strings.Replace(wanted, "13", "8", 1), 426, "Sec-WebSocket-Version"},

@@ -117,13 +117,13 @@ func TestWhatIsWrongIsCounted(t *testing.T) {
 		{"answered, never sent", "sent 1 1", Tally{Phantoms: 1}},
 		{"refused, yet delivered", "send; refuse 1; get 0 1 1", Tally{Duplicates: 1}}, // it has gone: which of the two is not remembered
 		{"delivered, yet refused", "send; get 0 1 1; refuse 1", Tally{Phantoms: 1}},
-		{"delivered to who sent it", "send; sent 1 1; get 0 1 1; get 2 1 1; ack 0; receipt 1; get 1 1 1", Tally{Phantoms: 1}},
+		{"delivered to its sender", "send; sent 1 1; get 0 1 1; get 2 1 1; ack 0; receipt 1; get 1 1 1", Tally{Phantoms: 1}},
 
 		{"a receipt before any ack", "send; sent 1 1; get 0 1 1; get 2 1 1; receipt 1; ack 0", Tally{BadReceipts: 1}},
 		{"a receipt for the ack of a copy", "send; sent 1 1; get 0 1 1; get 2 1 1; ack 2; receipt 1", Tally{BadReceipts: 1}},
 		{"a receipt beyond what was acked", one + "send; sent 2 2; receipt 2; get 0 2 2; get 2 2 2; ack 0", Tally{BadReceipts: 1}},
 		{"a receipt that falls", two + "receipt 1", Tally{BadReceipts: 1}},
-		{"a read that nobody said", one + "read 1 1", Tally{BadReceipts: 1}},
+		{"a read that was never sent", one + "read 1 1", Tally{BadReceipts: 1}},
 		{"a receipt with a hole", "send; sent 1 1; get 0 1 1; get 2 1 1; ack 0; hole 1", Tally{BadReceipts: 1}},
 		{"a copied receipt before any ack", "send; sent 1 1; get 0 1 1; get 2 1 1; copy 2 1; ack 0; receipt 1", Tally{BadReceipts: 1}},
 		{"a copied receipt that falls", two + "copy 2 2; copy 2 1", Tally{BadReceipts: 1}},

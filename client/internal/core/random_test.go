@@ -202,7 +202,7 @@ func (s *sim) do(e Effect) {
 func (s *sim) checkFrame(e SendFrame) {
 	c := s.conns[e.Conn]
 	if c == nil || c.lost {
-		s.fault("said on connection %d, which is not open", e.Conn)
+		s.fault("sent on connection %d, which is not open", e.Conn)
 		return
 	}
 	cursor, _ := strconv.ParseUint(string(s.synced[keyCursor]), 10, 64)
@@ -260,7 +260,7 @@ func (s *sim) decided(f *Result) {
 		s.fault("%s was %s, and is %s", f.ID, before, what)
 	}
 	if _, ok := s.server.accepted[f.ID]; ok != (what == "sent") {
-		s.fault("%s is said to be %s; accepted: %v", f.ID, what, ok)
+		s.fault("%s is reported as %s; accepted: %v", f.ID, what, ok)
 	}
 	s.results[f.ID] = what
 }

@@ -102,7 +102,7 @@ func TestNodesOfOneCluster(t *testing.T) {
 		t.Errorf("it names %s, %s", p.Cluster, p.Node)
 	}
 	if who, err := handshake(t, p, load(t, two)); err != nil || who != peer.NodeURI("c1", "n1") {
-		t.Errorf("heard %q, %v", who, err)
+		t.Errorf("identified %q, %v", who, err)
 	}
 	if who, err := handshake(t, load(t, stranger), load(t, two)); err == nil {
 		t.Errorf("identified %q from another authority", who)

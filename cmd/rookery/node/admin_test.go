@@ -23,7 +23,7 @@ func TestBenchSupportIsOffByDefault(t *testing.T) {
 		t.Errorf("tokens: %d %s", status, answer)
 	}
 	if status, _ := post(t, url+"/v1/stand-ins", "", ""); status != http.StatusNotFound {
-		t.Errorf("stand-ins: %d", status)
+		t.Errorf("virtual connections: %d", status)
 	}
 	p := admin.NewBenchTokens(time.Hour)
 	token, _, _ := p.Issue("a", 1)

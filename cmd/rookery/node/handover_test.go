@@ -45,8 +45,8 @@ func TestAckOutlivesHandOverAndConnection(t *testing.T) {
 	ends := map[string]func(*network, *client){
 		"detach is in the open batch": func(s *network, c *client) { c.endNow(); s.runUntilIdle(); s.depose(2, "n2") },
 		"detach is on its way":        func(s *network, c *client) { c.endNow(); s.depose(2, "n2") },
-		"nobody leads":                func(s *network, c *client) { s.depose(2, "n2"); s.runUntilIdle(); c.endNow() },
-		"nobody leads for long":       func(s *network, c *client) { s.depose(2, "n2"); c.endNow(); s.after(8 * time.Second) },
+		"no leader":                   func(s *network, c *client) { s.depose(2, "n2"); s.runUntilIdle(); c.endNow() },
+		"no leader for long":          func(s *network, c *client) { s.depose(2, "n2"); c.endNow(); s.after(8 * time.Second) },
 		"the close is not answered": func(s *network, c *client) {
 			c.fakeNode.sessions.Unknown(c.conn)
 			c.fakeNode.ended = nil

@@ -215,7 +215,7 @@ func TestUnusableAnswers(t *testing.T) {
 	close(release)
 	w := newWebhook(t, nil, func(c *Config) { c.URL = "http://127.0.0.1:1/" })
 	if _, err := w.Ask(t.Context(), Registration{}); !errors.Is(err, ErrUnavailable) {
-		t.Errorf("nobody there: %v", err)
+		t.Errorf("no server: %v", err)
 	}
 }
 
