@@ -5,6 +5,7 @@ package e2e
 import (
 	"context"
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,9 +13,6 @@ import (
 	"testing"
 
 	"github.com/coder/websocket"
-	"google.golang.org/protobuf/encoding/protojson"
-
-	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
 // groupDevice is a device that a test of groups drives by hand. It acks only when told to.
@@ -102,9 +100,9 @@ func (d *groupDevice) byPolling() *groupDevice {
 	return d
 }
 
-func (d *groupDevice) parse(text string) *clientpb.ServerFrame {
-	f := &clientpb.ServerFrame{}
-	if err := protojson.Unmarshal([]byte(text), f); err != nil {
+func (d *groupDevice) parse(text string) (f frame) {
+	f.text = text
+	if err := json.Unmarshal([]byte(text), &f); err != nil {
 		d.t.Errorf("frame %s: %v", text, err)
 	}
 	return f
@@ -114,36 +112,60 @@ func (d *groupDevice) receive(text string) {
 	f := d.parse(text)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.seq = max(d.seq, f.GetDeliver().GetSeq(), f.GetGroupEvent().GetSeq(), f.GetReceipt().GetSeq())
+	d.seq = max(d.seq, f.seq())
+	entry := func(group string) { d.entries[group] = append(d.entries[group], describeEntry(f)) }
 	notice := func(format string, args ...any) { d.notices = append(d.notices, fmt.Sprintf(format, args...)) }
-	switch r, typing := f.GetReceipt(), f.GetTyping(); {
-	case f.GetDeliver() != nil, f.GetGroupEvent() != nil:
-		group := f.GetDeliver().GetConversation().GetGroup() + f.GetGroupEvent().GetGroup()
-		d.entries[group] = append(d.entries[group], describeEntry(f))
-	case r != nil:
-		notice("%s delivered %d by %s", r.GetConversation().GetGroup(), r.GetDeliveredUpTo(), r.GetBy())
-		notice("%s read %d by %s", r.GetConversation().GetGroup(), r.GetReadUpTo(), r.GetBy())
-	case typing != nil:
-		notice("%s typing %s", typing.GetConversation().GetGroup(), typing.GetFrom().GetUser())
-	case f.GetSent() != nil:
-		notice("%s sent %d", f.GetSent().GetConversation().GetGroup(), f.GetSent().GetOrder())
-	case f.GetError() != nil:
-		notice("error %s", f.GetError().GetCode())
-	case f.GetDrained() != nil:
+	switch {
+	case f.Deliver != nil:
+		entry(f.Deliver.Conversation.Group)
+	case f.GroupEvent != nil:
+		entry(f.GroupEvent.Group)
+	case f.Receipt != nil:
+		notice("%s delivered %d by %s", f.Receipt.Conversation.Group, f.Receipt.DeliveredUpTo, f.Receipt.By)
+		notice("%s read %d by %s", f.Receipt.Conversation.Group, f.Receipt.ReadUpTo, f.Receipt.By)
+	case f.Typing != nil:
+		notice("%s typing %s", f.Typing.Conversation.Group, f.Typing.From.User)
+	case f.Sent != nil:
+		notice("%s sent %d", f.Sent.Conversation.Group, f.Sent.Order)
+	case f.Error != nil:
+		notice("error %s", f.Error.Code)
+	case f.Drained != nil:
 		notice("drained")
 	}
 }
 
 // describeEntry gives "2 alice: hi" for a message, and "3 alice removed bob" for an event.
-func describeEntry(f *clientpb.ServerFrame) string {
-	if m := f.GetDeliver(); m != nil {
-		return fmt.Sprintf("%d %s: %s", m.GetOrder(), m.GetFrom().GetUser(), m.GetPayload())
+func describeEntry(f frame) string {
+	if m := f.Deliver; m != nil {
+		return fmt.Sprintf("%d %s: %s", m.Order, m.From.User, m.Payload)
 	}
-	e := f.GetGroupEvent()
-	change := e.ProtoReflect().WhichOneof(e.ProtoReflect().Descriptor().Oneofs().ByName("change")).JSONName()
-	words := slices.Concat([]string{fmt.Sprint(e.GetOrder()), e.GetBy(), change, e.GetUpdated().GetName()}, e.GetAdded().GetUsers(), e.GetRemoved().GetUsers())
-	for _, m := range e.GetRoleChanged().GetMembers() {
-		words = append(words, m.GetUser()+"="+m.GetRole().String())
+	type change struct {
+		Name    string
+		Users   []string
+		Members []struct{ User, Role string }
+	}
+	var parsed struct {
+		GroupEvent struct {
+			Order, By                                              string
+			Created, Added, Removed, RoleChanged, Updated, Deleted *change
+		}
+	}
+	if err := json.Unmarshal([]byte(f.text), &parsed); err != nil {
+		return err.Error()
+	}
+	e := parsed.GroupEvent
+	words := []string{e.Order, e.By}
+	if e.Created != nil {
+		words = append(words, "created")
+	}
+	for name, c := range map[string]*change{"added": e.Added, "removed": e.Removed, "roleChanged": e.RoleChanged, "updated": e.Updated, "deleted": e.Deleted} {
+		if c == nil {
+			continue
+		}
+		words = append(append(words, name, c.Name), c.Users...)
+		for _, m := range c.Members {
+			words = append(words, m.User+"="+m.Role)
+		}
 	}
 	return strings.Join(strings.Fields(strings.Join(words, " ")), " ")
 }
