@@ -2,7 +2,6 @@ package group
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
@@ -130,13 +129,4 @@ func (t *step) delete(by string) {
 	t.fanout.save(&t.output)
 	t.row = &storepb.GroupRow{Deleted: true}
 	t.output.put(groupRow, "", t.row)
-}
-
-func (t *step) dropInvites(match func(*storepb.GroupInviteRow) bool) {
-	for _, hash := range slices.Sorted(maps.Keys(t.invites)) {
-		if match(t.invites[hash]) {
-			delete(t.invites, hash)
-			t.output.put(inviteRow, hash, nil)
-		}
-	}
 }

@@ -18,16 +18,13 @@ import (
 const receiptDelay = 50 * time.Millisecond
 
 // awaitReceipts notes a member's message. If the member is owed no receipt for an earlier
-// one, or no other member could receive it, nothing below it needs a receipt.
+// one, nothing below it needs a receipt.
 func (t *step) awaitReceipts(m *storepb.GroupMemberRow, order uint64) {
 	if m.GetDeliveredTold() >= m.GetLastSent() {
 		m.DeliveredTold = order - 1
 	}
 	if m.GetReadTold() >= m.GetLastSent() {
 		m.ReadTold = order - 1
-	}
-	if len(t.members) == 1 {
-		m.DeliveredTold, m.ReadTold = order, order
 	}
 	m.LastSent = order
 	t.putMember(m)
@@ -94,21 +91,30 @@ func (t *step) sendReceipts() {
 		return
 	}
 	delivered := slowest{first: math.MaxUint64, second: math.MaxUint64}
-	read := delivered
+	read, joined := delivered, delivered
 	var missing []*storepb.GroupMemberRow
 	for _, m := range t.members {
 		delivered.add(m, m.GetProgress().GetDelivered())
 		read.add(m, m.GetProgress().GetRead())
+		joined.add(m, 0)
 		if len(m.GetProgress().GetUndelivered()) > 0 {
 			missing = append(missing, m)
 		}
 	}
 	for _, m := range t.members {
-		w := storepb.Watermark{Peer: t.id, Delivered: min(delivered.without(m), m.GetLastSent()), Read: min(read.without(m), m.GetLastSent())}
-		if w.GetDelivered() <= m.GetDeliveredTold() && w.GetRead() <= m.GetReadTold() {
+		deliveredUpTo, readUpTo := min(delivered.without(m), m.GetLastSent()), min(read.without(m), m.GetLastSent())
+		if deliveredUpTo <= m.GetDeliveredTold() && readUpTo <= m.GetReadTold() {
 			continue
 		}
-		t.sendReceipt(m, proto.CloneOf(&w), missing)
+		// Messages from before any of the others joined have no recipient left. Those that
+		// were still owed a receipt count as undelivered, and none of them as read.
+		w, orphaned := &storepb.Watermark{Peer: t.id, Delivered: deliveredUpTo}, joined.without(m)
+		w.Undelivered = ranges.Within([]*storepb.Range{{First: m.GetDeliveredTold() + 1, Last: orphaned}}, 0, deliveredUpTo)
+		if readUpTo > orphaned {
+			w.Read = readUpTo
+		}
+		m.ReadTold = max(m.GetReadTold(), readUpTo)
+		t.sendReceipt(m, w, missing)
 	}
 }
 
@@ -120,7 +126,7 @@ func (t *step) sendReceipt(m *storepb.GroupMemberRow, w *storepb.Watermark, miss
 			w.Undelivered = ranges.Union(w.GetUndelivered(), ranges.Within(other.GetProgress().GetUndelivered(), m.GetDeliveredTold()+1, w.GetDelivered()))
 		}
 	}
-	m.DeliveredTold, m.ReadTold = max(m.GetDeliveredTold(), w.GetDelivered()), max(m.GetReadTold(), w.GetRead())
+	m.DeliveredTold = max(m.GetDeliveredTold(), w.GetDelivered())
 	t.putMember(m)
 	t.output.effect(actor.Relay{Step: &storepb.Step{To: m.GetMember().GetUser(), Body: &storepb.Step_Watermark{Watermark: w}}})
 }

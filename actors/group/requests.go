@@ -6,7 +6,6 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
-	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -214,39 +213,4 @@ func (t *step) removeMember(me *storepb.GroupMemberRow, user string) (*nodepb.An
 		t.leave(other, me.GetMember().GetUser())
 	}
 	return done(), nil
-}
-
-func (t *step) createInvite(me *storepb.GroupMemberRow, m *nodepb.CreateInvite) (*nodepb.Answer, *nodepb.Fault) {
-	if !may(me, t.row.GetSettings().GetWhoMayAdd()) {
-		return nil, denied("group: only admins may invite")
-	}
-	t.dropInvites(func(invite *storepb.GroupInviteRow) bool { return invite.GetExpires() <= t.output.ctx.Expiry })
-	if len(t.invites) >= limits.GroupInvites {
-		return nil, fault.New(fault.FailedPrecondition, "", "group: it has %d invitations, which is the limit; revoke one", limits.GroupInvites)
-	}
-	invite := &storepb.GroupInviteRow{By: me.GetMember().GetUser(), Expires: m.GetExpires()}
-	t.invites[string(m.GetHash())] = invite
-	t.output.put(inviteRow, string(m.GetHash()), invite)
-	return done(), nil
-}
-
-func (t *step) revokeInvite(me *storepb.GroupMemberRow, hash string) (*nodepb.Answer, *nodepb.Fault) {
-	invite := t.invites[hash]
-	if invite != nil && roleOf(me) < roleAdmin && invite.GetBy() != me.GetMember().GetUser() {
-		return nil, denied("code: only admins may revoke the invitation of another member")
-	}
-	t.dropInvites(func(other *storepb.GroupInviteRow) bool { return other == invite })
-	return done(), nil
-}
-
-// join adds the holder of an invitation, if its author may still add members.
-func (t *step) join(user string, account uint64, m *nodepb.JoinGroup) (*nodepb.Answer, *nodepb.Fault) {
-	invite := t.invites[string(m.GetHash())]
-	if invite == nil || invite.GetExpires() <= t.output.ctx.Now || !may(t.named(invite.GetBy()), t.row.GetSettings().GetWhoMayAdd()) {
-		return nil, fault.New(fault.PermissionDenied, fault.ReasonInvite, "code: the invitation is unknown, expired or revoked")
-	}
-	if !m.GetReserved() {
-		account = 0
-	}
-	return t.admit(user, user, account, roleMember)
 }

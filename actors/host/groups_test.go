@@ -54,7 +54,7 @@ func TestGroupMessage(t *testing.T) {
 	carol.expect("CREATED", "hello")
 	carol.ack()
 	c.rest()
-	if r := alice.receipt; r.GetDelivered() != order || r.GetRead() >= order {
+	if r := alice.receipt; r.GetDelivered() != order || r.GetRead() != 0 {
 		t.Fatalf("after Carol's ack: %v", r)
 	}
 	carol.read(order)
@@ -212,6 +212,43 @@ func TestGroupReceiptNamesExpiredMessages(t *testing.T) {
 	c.rest()
 	if r := alice.receipt; r.GetDelivered() != 4 || !ranges.Contains(r.GetUndelivered(), 2) || !ranges.Contains(r.GetUndelivered(), 3) || ranges.Contains(r.GetUndelivered(), 4) {
 		t.Errorf("receipt %v", r)
+	}
+}
+
+// With every recipient gone, "all others have it" is true of any message. It must not be reported so.
+func TestGroupMessageWithoutRecipientsIsUndelivered(t *testing.T) {
+	c := newChat(t, 100)
+	alice := c.team("alice", "bob2")[0]
+	c.register("carol")
+	connect(c, alice)
+	order := alice.send("hello").GetSent().GetOrder()
+	c.must(c.remove("alice", "bob2"))
+	c.must(c.set("alice", "carol", nil))
+	c.after(time.Second)
+	if r := alice.receipt; r.GetRead() != 0 || !ranges.Contains(r.GetUndelivered(), order) {
+		t.Errorf("receipt %v", r)
+	}
+}
+
+// One member who makes many invitations must block, and displace, no one else's.
+func TestGroupInvitationsMakeWay(t *testing.T) {
+	c := newChat(t, 100)
+	c.team("alice", "bob", "carol")
+	c.register("dave")
+	invite := func(by, hash string) {
+		c.now++
+		c.must(c.call(by, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_CreateInvite{CreateInvite: &nodepb.CreateInvite{Hash: []byte(hash), Expires: c.now + 60_000}}}))
+	}
+	invite("carol", "carol's")
+	for i := range limits.GroupInvites {
+		invite("bob", fmt.Sprint(i))
+	}
+	invite("alice", "alice's")
+	for hash, valid := range map[string]bool{"carol's": true, "alice's": true, "0": false, "1": false, "2": true} {
+		a := c.call("dave", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Join{Join: &nodepb.JoinGroup{Hash: []byte(hash)}}})
+		if (a.GetNeedsAccount() != nil) != valid {
+			t.Errorf("joining with %s: %v", hash, a)
+		}
 	}
 }
 

@@ -344,7 +344,7 @@ func logging() []Setting {
 		Name: "log-level", Doc: "Minimum severity to log",
 		kind: level(func(c *Config) *slog.Level { return &c.LogLevel }),
 	}, {
-		Name: "log-format", Doc: "Format of the log on defaults error",
+		Name: "log-format", Doc: "Format of the log on standard error",
 		kind: choice(func(c *Config) *string { return &c.LogFormat }, "text", "json"),
 	}}
 }

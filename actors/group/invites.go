@@ -1,0 +1,78 @@
+package group
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+func (t *step) createInvite(me *storepb.GroupMemberRow, m *nodepb.CreateInvite) (*nodepb.Answer, *nodepb.Fault) {
+	if !may(me, t.row.GetSettings().GetWhoMayAdd()) {
+		return nil, denied("group: only admins may invite")
+	}
+	t.dropInvites(func(invite *storepb.GroupInviteRow) bool { return invite.GetExpires() <= t.output.ctx.Expiry })
+	if len(t.invites) >= limits.GroupInvites {
+		spare := t.spareInvite(me)
+		if spare == nil {
+			return nil, fault.New(fault.FailedPrecondition, "", "group: its admins hold all %d invitations that it can have", limits.GroupInvites)
+		}
+		t.dropInvites(func(invite *storepb.GroupInviteRow) bool { return invite == spare })
+	}
+	invite := &storepb.GroupInviteRow{By: me.GetMember().GetUser(), Expires: m.GetExpires()}
+	t.invites[string(m.GetHash())] = invite
+	t.output.put(inviteRow, string(m.GetHash()), invite)
+	return done(), nil
+}
+
+// spareInvite chooses the invitation that makes way for a new one: the first to expire of
+// the author who has the most, among those of the caller's role or lower. Codes cannot be
+// listed, so a refusal would let one member block all invitations.
+func (g *group) spareInvite(me *storepb.GroupMemberRow) (spare *storepb.GroupInviteRow) {
+	count := map[string]int{}
+	for _, invite := range g.invites {
+		count[invite.GetBy()]++
+	}
+	for _, hash := range slices.Sorted(maps.Keys(g.invites)) {
+		invite := g.invites[hash]
+		if roleOf(g.named(invite.GetBy())) <= roleOf(me) &&
+			cmp.Or(cmp.Compare(count[invite.GetBy()], count[spare.GetBy()]), cmp.Compare(spare.GetExpires(), invite.GetExpires())) > 0 {
+			spare = invite
+		}
+	}
+	return spare
+}
+
+func (t *step) revokeInvite(me *storepb.GroupMemberRow, hash string) (*nodepb.Answer, *nodepb.Fault) {
+	invite := t.invites[hash]
+	if invite != nil && roleOf(me) < roleAdmin && invite.GetBy() != me.GetMember().GetUser() {
+		return nil, denied("code: only admins may revoke the invitation of another member")
+	}
+	t.dropInvites(func(other *storepb.GroupInviteRow) bool { return other == invite })
+	return done(), nil
+}
+
+// join adds the holder of an invitation, if its author may still add members.
+func (t *step) join(user string, account uint64, m *nodepb.JoinGroup) (*nodepb.Answer, *nodepb.Fault) {
+	invite := t.invites[string(m.GetHash())]
+	if invite == nil || invite.GetExpires() <= t.output.ctx.Now || !may(t.named(invite.GetBy()), t.row.GetSettings().GetWhoMayAdd()) {
+		return nil, fault.New(fault.PermissionDenied, fault.ReasonInvite, "code: the invitation is unknown, expired or revoked, or its author may no longer add members")
+	}
+	if !m.GetReserved() {
+		account = 0
+	}
+	return t.admit(user, user, account, roleMember)
+}
+
+func (t *step) dropInvites(match func(*storepb.GroupInviteRow) bool) {
+	for _, hash := range slices.Sorted(maps.Keys(t.invites)) {
+		if match(t.invites[hash]) {
+			delete(t.invites, hash)
+			t.output.put(inviteRow, hash, nil)
+		}
+	}
+}
