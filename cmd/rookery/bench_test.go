@@ -22,7 +22,9 @@ func TestMain(m *testing.M) {
 		main()
 		return
 	}
-	os.Setenv(becomeRookery, "1") // for child processes
+	if err := os.Setenv(becomeRookery, "1"); err != nil { // for child processes
+		panic(err)
+	}
 	os.Exit(m.Run())
 }
 
