@@ -96,8 +96,8 @@
 //     (TestEvidenceSpeedsFailover, without other faults)
 //
 // The mutants of .ci/mutants.txt that TestSeeds is to catch fail with these
-// seeds: earlycommit and skipsync 1, lostrow 2, ignoregap 3, sameid 6, anyterm 7,
-// keepstate 8. leaseread is TestStaleLeaders', seed 2.
+// seeds: earlycommit and skipsync 1, lostrow and sameid 2, ignoregap, keepstate and
+// lostfanout 3, anyterm 5. leaseread is TestStaleLeaders', seed 5.
 //
 // # What is not covered
 //
