@@ -96,3 +96,17 @@ func TestWriterWakesTheLoop(t *testing.T) {
 		t.Errorf("reported %v", w.left)
 	}
 }
+
+// Only completing a batch takes it back from the writer. If an empty one were handed
+// over, the writer could read the next batch while the loop is still building it.
+func TestEmptyBatchIsNotOffloaded(t *testing.T) {
+	l, _ := newLoop(t, Config{Helped: several})
+	for range several {
+		id, _ := pair(t, l)
+		l.Write(id, nil, make([]byte, batchWriteMax+1))
+	}
+	l.Flush()
+	if l.batch.writer.allowed {
+		t.Error("the writer may access the batch")
+	}
+}

@@ -58,8 +58,9 @@ func (l *Loop) Flush() {
 	l.reportBatch()
 	n := len(l.dirty)
 	if l.batch.writer != nil && n >= l.offloadFrom {
-		l.gather(n)
-		l.batch.writer.signal()
+		if l.gather(n); len(l.batch.writes) > 0 { // complete would not take an empty batch back
+			l.batch.writer.signal()
+		}
 	}
 	for k := range n {
 		if id, s := l.dirtyAt(l.dirty[k]); s != nil && s.flags&batched == 0 {
