@@ -1,6 +1,7 @@
 package group
 
 import (
+	"math"
 	"time"
 
 	"github.com/rookery-im/rookery/actors/actor"
@@ -35,12 +36,18 @@ func (t *step) send(m *nodepb.Send, ask *nodepb.Ask) {
 		if row := d.PassDuplicate(t.id, m); row != nil {
 			t.output.mutate(row)
 		}
+		if r.Order == refused {
+			t.output.effect(actor.Refusal(m, ask, denied("to.group: you were not allowed to send when this id was first sent; use a new id")))
+			return
+		}
 		t.output.effect(actor.Acceptance(m, ask, &nodepb.Sent{Tag: m.GetTag(), Order: r.Order, Time: r.Time, Duplicate: true}))
 		return
 	}
 	member := t.memberOf(o.GetUser(), m.GetAccount())
 	f := t.forbidden(member, m)
 	switch {
+	case f.GetCode() == string(fault.PermissionDenied) && t.exists():
+		t.rememberRefusal(d, m)
 	case f != nil:
 		d.Pass(m)
 	case !d.InOrder(m):
@@ -66,6 +73,18 @@ func (t *step) send(m *nodepb.Send, ask *nodepb.Ask) {
 	t.awaitReceipts(member, e.GetSeq())
 	t.output.effect(actor.Acceptance(m, ask, &nodepb.Sent{Tag: m.GetTag(), Order: e.GetSeq(), Time: time}))
 	t.fanout.send(&t.output, t.log.last)
+}
+
+// refused is the order in the stored result of a send that was not allowed.
+const refused = math.MaxUint64
+
+// rememberRefusal stores a refusal like a result. The client may miss it and repeat the
+// send when it is allowed, by which time later sends may have been accepted.
+func (t *step) rememberRefusal(d *dedup.Device, m *nodepb.Send) {
+	x := &dedup.Rows{}
+	d.Accept(m, refused, 0, x)
+	x.Mailbox.LastSeq, x.Mailbox.LastTime = t.log.last, t.log.lastTime
+	t.output.mutate(&x.Mutation)
 }
 
 // forbidden returns the final refusal of a send, or nil.

@@ -407,3 +407,19 @@ func ordersFor(user string, log []*storepb.Entry) (orders []uint64) {
 	}
 	return orders
 }
+
+// A client that missed a refusal repeats the send. If its user has been added meanwhile,
+// accepting it would put it after the later sends that were accepted.
+func TestGroupRefusalIsFinal(t *testing.T) {
+	c := newChat(t, 100)
+	c.team("alice", "carol")
+	bob := c.register("bob2")
+	first := bob.message("first", 0)
+	c.ask(team, first)
+	c.must(c.set("alice", "bob2", nil))
+	c.must(bob.send("second"))
+	c.crash(1)
+	if a := c.ask(team, first); a.GetFault().GetCode() != string(fault.PermissionDenied) {
+		t.Errorf("the repeated send: %v", a)
+	}
+}
