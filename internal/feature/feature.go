@@ -28,9 +28,15 @@ const (
 	Levels
 	// Groups adds group actors, their branches, and their entries in mailboxes.
 	Groups
+	// Channels adds channels, and the subscriptions of gateways to them.
+	Channels
 
 	end // new levels go above this line
 )
+
+// Accounts adds refresh tokens, reserved names, bans, retired signing keys, and
+// dropping entries for absent devices. It shares its level with Channels.
+const Accounts = Channels
 
 // Newest is the highest level that this binary supports.
 const Newest = end - 1
