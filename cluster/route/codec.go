@@ -76,6 +76,10 @@ func toRequest(user string, in nodepb.Input) (*wirepb.Request, bool) {
 		w.Body = &wirepb.Request_DevicesSeen{DevicesSeen: m}
 	case *nodepb.Ask:
 		w.Body = &wirepb.Request_Ask{Ask: m}
+	case *nodepb.ReadChannel:
+		w.Body = &wirepb.Request_ReadChannel{ReadChannel: m}
+	case *nodepb.FollowChannel:
+		w.Body = &wirepb.Request_FollowChannel{FollowChannel: m}
 	case *nodepb.Unpark:
 		w.Body = &wirepb.Request_Unpark{Unpark: m}
 	default:
@@ -111,6 +115,10 @@ func fromRequest(w *wirepb.Request) nodepb.Input {
 		return b.DevicesSeen
 	case *wirepb.Request_Ask:
 		return b.Ask
+	case *wirepb.Request_ReadChannel:
+		return b.ReadChannel
+	case *wirepb.Request_FollowChannel:
+		return b.FollowChannel
 	case *wirepb.Request_Unpark:
 		return b.Unpark
 	}
@@ -144,6 +152,10 @@ func setDelivery(d *wirepb.Delivery, msg proto.Message) bool {
 		d.Body = &wirepb.Delivery_Ring{Ring: m}
 	case *nodepb.Answer:
 		d.Body = &wirepb.Delivery_Answer{Answer: m}
+	case *nodepb.ChannelPage:
+		d.Body = &wirepb.Delivery_ChannelPage{ChannelPage: m}
+	case *nodepb.ChannelUpdate:
+		d.Body = &wirepb.Delivery_ChannelUpdate{ChannelUpdate: m}
 	case *nodepb.Woken:
 		d.Body = &wirepb.Delivery_Woken{Woken: m}
 	default:
@@ -179,6 +191,10 @@ func fromDelivery(d *wirepb.Delivery) proto.Message {
 		return b.Ring
 	case *wirepb.Delivery_Answer:
 		return b.Answer
+	case *wirepb.Delivery_ChannelPage:
+		return b.ChannelPage
+	case *wirepb.Delivery_ChannelUpdate:
+		return b.ChannelUpdate
 	case *wirepb.Delivery_Woken:
 		return b.Woken
 	}

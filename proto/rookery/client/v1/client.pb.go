@@ -275,6 +275,8 @@ type ClientFrame struct {
 	//	*ClientFrame_Watch
 	//	*ClientFrame_SignalTo
 	//	*ClientFrame_Ping
+	//	*ClientFrame_Subscribe
+	//	*ClientFrame_Unsubscribe
 	Body          isClientFrame_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -396,6 +398,24 @@ func (x *ClientFrame) GetPing() *Ping {
 	return nil
 }
 
+func (x *ClientFrame) GetSubscribe() *Subscribe {
+	if x != nil {
+		if x, ok := x.Body.(*ClientFrame_Subscribe); ok {
+			return x.Subscribe
+		}
+	}
+	return nil
+}
+
+func (x *ClientFrame) GetUnsubscribe() *Unsubscribe {
+	if x != nil {
+		if x, ok := x.Body.(*ClientFrame_Unsubscribe); ok {
+			return x.Unsubscribe
+		}
+	}
+	return nil
+}
+
 type isClientFrame_Body interface {
 	isClientFrame_Body()
 }
@@ -432,6 +452,14 @@ type ClientFrame_Ping struct {
 	Ping *Ping `protobuf:"bytes,10,opt,name=ping,proto3,oneof"`
 }
 
+type ClientFrame_Subscribe struct {
+	Subscribe *Subscribe `protobuf:"bytes,11,opt,name=subscribe,proto3,oneof"`
+}
+
+type ClientFrame_Unsubscribe struct {
+	Unsubscribe *Unsubscribe `protobuf:"bytes,12,opt,name=unsubscribe,proto3,oneof"`
+}
+
 func (*ClientFrame_Hello) isClientFrame_Body() {}
 
 func (*ClientFrame_Send) isClientFrame_Body() {}
@@ -447,6 +475,10 @@ func (*ClientFrame_Watch) isClientFrame_Body() {}
 func (*ClientFrame_SignalTo) isClientFrame_Body() {}
 
 func (*ClientFrame_Ping) isClientFrame_Body() {}
+
+func (*ClientFrame_Subscribe) isClientFrame_Body() {}
+
+func (*ClientFrame_Unsubscribe) isClientFrame_Body() {}
 
 // ServerFrame is what the server sends.
 type ServerFrame struct {
@@ -468,6 +500,9 @@ type ServerFrame struct {
 	//	*ServerFrame_Pong
 	//	*ServerFrame_Error
 	//	*ServerFrame_GoAway
+	//	*ServerFrame_Post
+	//	*ServerFrame_Subscribed
+	//	*ServerFrame_Unsubscribed
 	Body          isServerFrame_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -634,6 +669,33 @@ func (x *ServerFrame) GetGoAway() *GoAway {
 	return nil
 }
 
+func (x *ServerFrame) GetPost() *Post {
+	if x != nil {
+		if x, ok := x.Body.(*ServerFrame_Post); ok {
+			return x.Post
+		}
+	}
+	return nil
+}
+
+func (x *ServerFrame) GetSubscribed() *Subscribed {
+	if x != nil {
+		if x, ok := x.Body.(*ServerFrame_Subscribed); ok {
+			return x.Subscribed
+		}
+	}
+	return nil
+}
+
+func (x *ServerFrame) GetUnsubscribed() *Unsubscribed {
+	if x != nil {
+		if x, ok := x.Body.(*ServerFrame_Unsubscribed); ok {
+			return x.Unsubscribed
+		}
+	}
+	return nil
+}
+
 type isServerFrame_Body interface {
 	isServerFrame_Body()
 }
@@ -690,6 +752,18 @@ type ServerFrame_GoAway struct {
 	GoAway *GoAway `protobuf:"bytes,14,opt,name=go_away,json=goAway,proto3,oneof"`
 }
 
+type ServerFrame_Post struct {
+	Post *Post `protobuf:"bytes,16,opt,name=post,proto3,oneof"`
+}
+
+type ServerFrame_Subscribed struct {
+	Subscribed *Subscribed `protobuf:"bytes,17,opt,name=subscribed,proto3,oneof"`
+}
+
+type ServerFrame_Unsubscribed struct {
+	Unsubscribed *Unsubscribed `protobuf:"bytes,18,opt,name=unsubscribed,proto3,oneof"`
+}
+
 func (*ServerFrame_Welcome) isServerFrame_Body() {}
 
 func (*ServerFrame_Sent) isServerFrame_Body() {}
@@ -715,6 +789,12 @@ func (*ServerFrame_Pong) isServerFrame_Body() {}
 func (*ServerFrame_Error) isServerFrame_Body() {}
 
 func (*ServerFrame_GoAway) isServerFrame_Body() {}
+
+func (*ServerFrame_Post) isServerFrame_Body() {}
+
+func (*ServerFrame_Subscribed) isServerFrame_Body() {}
+
+func (*ServerFrame_Unsubscribed) isServerFrame_Body() {}
 
 // Conversation names a conversation from the reader's side: the other user,
 // or the group.
@@ -1996,7 +2076,7 @@ func (x *Receipt) GetUndelivered() []*Range {
 // group's order.
 type GroupEvent struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// seq is absent in a group's history.
+	// seq is absent in a group's history, and in a subscription to a channel.
 	Seq   uint64 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
 	Group string `protobuf:"bytes,2,opt,name=group,proto3" json:"group,omitempty"`
 	Order uint64 `protobuf:"varint,3,opt,name=order,proto3" json:"order,omitempty"`
@@ -2012,7 +2092,10 @@ type GroupEvent struct {
 	//	*GroupEvent_RoleChanged_
 	//	*GroupEvent_Updated_
 	//	*GroupEvent_Deleted_
-	Change        isGroupEvent_Change `protobuf_oneof:"change"`
+	Change isGroupEvent_Change `protobuf_oneof:"change"`
+	// channel is set if the group is a channel. A channel's event that has a seq
+	// concerns this user only, and has no order.
+	Channel       bool `protobuf:"varint,12,opt,name=channel,proto3" json:"channel,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2141,6 +2224,13 @@ func (x *GroupEvent) GetDeleted() *GroupEvent_Deleted {
 		}
 	}
 	return nil
+}
+
+func (x *GroupEvent) GetChannel() bool {
+	if x != nil {
+		return x.Channel
+	}
+	return false
 }
 
 type isGroupEvent_Change interface {
@@ -2784,6 +2874,326 @@ func (x *GoAway) GetAlternates() []string {
 	return nil
 }
 
+// Subscribe asks for the posts of a channel that the user is a member of, for as
+// long as this connection lasts. It replaces an earlier subscription to the channel.
+type Subscribe struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Group string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
+	// after is the last order that the client has; 0 for all that it may read.
+	After         uint64 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Subscribe) Reset() {
+	*x = Subscribe{}
+	mi := &file_rookery_client_v1_client_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Subscribe) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Subscribe) ProtoMessage() {}
+
+func (x *Subscribe) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_client_v1_client_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Subscribe.ProtoReflect.Descriptor instead.
+func (*Subscribe) Descriptor() ([]byte, []int) {
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *Subscribe) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *Subscribe) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+// Unsubscribe ends a subscription. The user stays a member.
+type Unsubscribe struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Group         string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Unsubscribe) Reset() {
+	*x = Unsubscribe{}
+	mi := &file_rookery_client_v1_client_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Unsubscribe) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Unsubscribe) ProtoMessage() {}
+
+func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_client_v1_client_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Unsubscribe.ProtoReflect.Descriptor instead.
+func (*Unsubscribe) Descriptor() ([]byte, []int) {
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *Unsubscribe) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+// Subscribed answers Subscribe. It comes again, without a ref, wherever the
+// subscription skips orders that have expired or that the user may not read.
+type Subscribed struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Group string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
+	// The channel's next post or event has the order after + 1.
+	After uint64 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
+	// last is the channel's newest order at this moment.
+	Last          uint64 `protobuf:"varint,3,opt,name=last,proto3" json:"last,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Subscribed) Reset() {
+	*x = Subscribed{}
+	mi := &file_rookery_client_v1_client_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Subscribed) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Subscribed) ProtoMessage() {}
+
+func (x *Subscribed) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_client_v1_client_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Subscribed.ProtoReflect.Descriptor instead.
+func (*Subscribed) Descriptor() ([]byte, []int) {
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *Subscribed) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *Subscribed) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *Subscribed) GetLast() uint64 {
+	if x != nil {
+		return x.Last
+	}
+	return 0
+}
+
+// Unsubscribed says that a subscription has ended. It also answers an
+// Unsubscribe that has a ref.
+type Unsubscribed struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Group string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
+	// reason is "removed" or "deleted"; empty in an answer.
+	Reason        string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Unsubscribed) Reset() {
+	*x = Unsubscribed{}
+	mi := &file_rookery_client_v1_client_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Unsubscribed) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Unsubscribed) ProtoMessage() {}
+
+func (x *Unsubscribed) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_client_v1_client_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Unsubscribed.ProtoReflect.Descriptor instead.
+func (*Unsubscribed) Descriptor() ([]byte, []int) {
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *Unsubscribed) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *Unsubscribed) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+// Post is a message in a channel. It has no seq, and is not acked.
+type Post struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Group         string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
+	Order         uint64                 `protobuf:"varint,2,opt,name=order,proto3" json:"order,omitempty"`
+	Id            string                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
+	From          *Device                `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
+	Time          uint64                 `protobuf:"varint,5,opt,name=time,proto3" json:"time,omitempty"`
+	Kind          Kind                   `protobuf:"varint,6,opt,name=kind,proto3,enum=rookery.client.v1.Kind" json:"kind,omitempty"`
+	ReplyTo       string                 `protobuf:"bytes,7,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
+	Payload       []byte                 `protobuf:"bytes,8,opt,name=payload,proto3" json:"payload,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Post) Reset() {
+	*x = Post{}
+	mi := &file_rookery_client_v1_client_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Post) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Post) ProtoMessage() {}
+
+func (x *Post) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_client_v1_client_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Post.ProtoReflect.Descriptor instead.
+func (*Post) Descriptor() ([]byte, []int) {
+	return file_rookery_client_v1_client_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *Post) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *Post) GetOrder() uint64 {
+	if x != nil {
+		return x.Order
+	}
+	return 0
+}
+
+func (x *Post) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Post) GetFrom() *Device {
+	if x != nil {
+		return x.From
+	}
+	return nil
+}
+
+func (x *Post) GetTime() uint64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
+func (x *Post) GetKind() Kind {
+	if x != nil {
+		return x.Kind
+	}
+	return Kind_KIND_UNSPECIFIED
+}
+
+func (x *Post) GetReplyTo() string {
+	if x != nil {
+		return x.ReplyTo
+	}
+	return ""
+}
+
+func (x *Post) GetPayload() []byte {
+	if x != nil {
+		return x.Payload
+	}
+	return nil
+}
+
 // Created is the first entry of every group.
 type GroupEvent_Created struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -2800,7 +3210,7 @@ type GroupEvent_Created struct {
 
 func (x *GroupEvent_Created) Reset() {
 	*x = GroupEvent_Created{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[31]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2812,7 +3222,7 @@ func (x *GroupEvent_Created) String() string {
 func (*GroupEvent_Created) ProtoMessage() {}
 
 func (x *GroupEvent_Created) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[31]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2882,7 +3292,7 @@ type GroupEvent_Added struct {
 
 func (x *GroupEvent_Added) Reset() {
 	*x = GroupEvent_Added{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[32]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2894,7 +3304,7 @@ func (x *GroupEvent_Added) String() string {
 func (*GroupEvent_Added) ProtoMessage() {}
 
 func (x *GroupEvent_Added) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[32]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2934,7 +3344,7 @@ type GroupEvent_Removed struct {
 
 func (x *GroupEvent_Removed) Reset() {
 	*x = GroupEvent_Removed{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[33]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2946,7 +3356,7 @@ func (x *GroupEvent_Removed) String() string {
 func (*GroupEvent_Removed) ProtoMessage() {}
 
 func (x *GroupEvent_Removed) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[33]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2979,7 +3389,7 @@ type GroupEvent_RoleChanged struct {
 
 func (x *GroupEvent_RoleChanged) Reset() {
 	*x = GroupEvent_RoleChanged{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[34]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2991,7 +3401,7 @@ func (x *GroupEvent_RoleChanged) String() string {
 func (*GroupEvent_RoleChanged) ProtoMessage() {}
 
 func (x *GroupEvent_RoleChanged) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[34]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3028,7 +3438,7 @@ type GroupEvent_Updated struct {
 
 func (x *GroupEvent_Updated) Reset() {
 	*x = GroupEvent_Updated{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[35]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3040,7 +3450,7 @@ func (x *GroupEvent_Updated) String() string {
 func (*GroupEvent_Updated) ProtoMessage() {}
 
 func (x *GroupEvent_Updated) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[35]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3100,7 +3510,7 @@ type GroupEvent_Deleted struct {
 
 func (x *GroupEvent_Deleted) Reset() {
 	*x = GroupEvent_Deleted{}
-	mi := &file_rookery_client_v1_client_proto_msgTypes[36]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3112,7 +3522,7 @@ func (x *GroupEvent_Deleted) String() string {
 func (*GroupEvent_Deleted) ProtoMessage() {}
 
 func (x *GroupEvent_Deleted) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_client_v1_client_proto_msgTypes[36]
+	mi := &file_rookery_client_v1_client_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3132,7 +3542,7 @@ var File_rookery_client_v1_client_proto protoreflect.FileDescriptor
 
 const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\n" +
-	"\x1erookery/client/v1/client.proto\x12\x11rookery.client.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xbb\x03\n" +
+	"\x1erookery/client/v1/client.proto\x12\x11rookery.client.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xbd\x04\n" +
 	"\vClientFrame\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\rR\x03ref\x120\n" +
 	"\x05hello\x18\x02 \x01(\v2\x18.rookery.client.v1.HelloH\x00R\x05hello\x12-\n" +
@@ -3143,8 +3553,10 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x05watch\x18\a \x01(\v2\x18.rookery.client.v1.WatchH\x00R\x05watch\x12:\n" +
 	"\tsignal_to\x18\t \x01(\v2\x1b.rookery.client.v1.SignalToH\x00R\bsignalTo\x12-\n" +
 	"\x04ping\x18\n" +
-	" \x01(\v2\x17.rookery.client.v1.PingH\x00R\x04pingB\x06\n" +
-	"\x04bodyJ\x04\b\b\x10\t\"\x85\x06\n" +
+	" \x01(\v2\x17.rookery.client.v1.PingH\x00R\x04ping\x12<\n" +
+	"\tsubscribe\x18\v \x01(\v2\x1c.rookery.client.v1.SubscribeH\x00R\tsubscribe\x12B\n" +
+	"\vunsubscribe\x18\f \x01(\v2\x1e.rookery.client.v1.UnsubscribeH\x00R\vunsubscribeB\x06\n" +
+	"\x04bodyJ\x04\b\b\x10\t\"\xbc\a\n" +
 	"\vServerFrame\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\rR\x03ref\x126\n" +
 	"\awelcome\x18\x02 \x01(\v2\x1a.rookery.client.v1.WelcomeH\x00R\awelcome\x12-\n" +
@@ -3161,7 +3573,12 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\adrained\x18\v \x01(\v2\x1a.rookery.client.v1.DrainedH\x00R\adrained\x12-\n" +
 	"\x04pong\x18\f \x01(\v2\x17.rookery.client.v1.PongH\x00R\x04pong\x120\n" +
 	"\x05error\x18\r \x01(\v2\x18.rookery.client.v1.ErrorH\x00R\x05error\x124\n" +
-	"\ago_away\x18\x0e \x01(\v2\x19.rookery.client.v1.GoAwayH\x00R\x06goAwayB\x06\n" +
+	"\ago_away\x18\x0e \x01(\v2\x19.rookery.client.v1.GoAwayH\x00R\x06goAway\x12-\n" +
+	"\x04post\x18\x10 \x01(\v2\x17.rookery.client.v1.PostH\x00R\x04post\x12?\n" +
+	"\n" +
+	"subscribed\x18\x11 \x01(\v2\x1d.rookery.client.v1.SubscribedH\x00R\n" +
+	"subscribed\x12E\n" +
+	"\funsubscribed\x18\x12 \x01(\v2\x1f.rookery.client.v1.UnsubscribedH\x00R\funsubscribedB\x06\n" +
 	"\x04bodyJ\x04\b\x0f\x10\x10\"D\n" +
 	"\fConversation\x12\x14\n" +
 	"\x04user\x18\x01 \x01(\tH\x00R\x04user\x12\x16\n" +
@@ -3261,7 +3678,7 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x0fdelivered_up_to\x18\x04 \x01(\x04R\rdeliveredUpTo\x12\x1c\n" +
 	"\n" +
 	"read_up_to\x18\x05 \x01(\x04R\breadUpTo\x12:\n" +
-	"\vundelivered\x18\x06 \x03(\v2\x18.rookery.client.v1.RangeR\vundelivered\"\x89\n" +
+	"\vundelivered\x18\x06 \x03(\v2\x18.rookery.client.v1.RangeR\vundelivered\"\xa3\n" +
 	"\n" +
 	"\n" +
 	"GroupEvent\x12\x10\n" +
@@ -3276,7 +3693,8 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\frole_changed\x18\t \x01(\v2).rookery.client.v1.GroupEvent.RoleChangedH\x00R\vroleChanged\x12A\n" +
 	"\aupdated\x18\n" +
 	" \x01(\v2%.rookery.client.v1.GroupEvent.UpdatedH\x00R\aupdated\x12A\n" +
-	"\adeleted\x18\v \x01(\v2%.rookery.client.v1.GroupEvent.DeletedH\x00R\adeleted\x1a\xff\x01\n" +
+	"\adeleted\x18\v \x01(\v2%.rookery.client.v1.GroupEvent.DeletedH\x00R\adeleted\x12\x18\n" +
+	"\achannel\x18\f \x01(\bR\achannel\x1a\xff\x01\n" +
 	"\aCreated\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12\x12\n" +
@@ -3347,7 +3765,29 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x12reconnect_after_ms\x18\x02 \x01(\rR\x10reconnectAfterMs\x12\x1e\n" +
 	"\n" +
 	"alternates\x18\x03 \x03(\tR\n" +
-	"alternates*\x98\x01\n" +
+	"alternates\"7\n" +
+	"\tSubscribe\x12\x14\n" +
+	"\x05group\x18\x01 \x01(\tR\x05group\x12\x14\n" +
+	"\x05after\x18\x02 \x01(\x04R\x05after\"#\n" +
+	"\vUnsubscribe\x12\x14\n" +
+	"\x05group\x18\x01 \x01(\tR\x05group\"L\n" +
+	"\n" +
+	"Subscribed\x12\x14\n" +
+	"\x05group\x18\x01 \x01(\tR\x05group\x12\x14\n" +
+	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x12\n" +
+	"\x04last\x18\x03 \x01(\x04R\x04last\"<\n" +
+	"\fUnsubscribed\x12\x14\n" +
+	"\x05group\x18\x01 \x01(\tR\x05group\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xe7\x01\n" +
+	"\x04Post\x12\x14\n" +
+	"\x05group\x18\x01 \x01(\tR\x05group\x12\x14\n" +
+	"\x05order\x18\x02 \x01(\x04R\x05order\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\tR\x02id\x12-\n" +
+	"\x04from\x18\x04 \x01(\v2\x19.rookery.client.v1.DeviceR\x04from\x12\x12\n" +
+	"\x04time\x18\x05 \x01(\x04R\x04time\x12+\n" +
+	"\x04kind\x18\x06 \x01(\x0e2\x17.rookery.client.v1.KindR\x04kind\x12\x19\n" +
+	"\breply_to\x18\a \x01(\tR\areplyTo\x12\x18\n" +
+	"\apayload\x18\b \x01(\fR\apayload*\x98\x01\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\b\n" +
 	"\x04TEXT\x10\x01\x12\t\n" +
@@ -3387,7 +3827,7 @@ func file_rookery_client_v1_client_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_client_v1_client_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_rookery_client_v1_client_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
+var file_rookery_client_v1_client_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
 var file_rookery_client_v1_client_proto_goTypes = []any{
 	(Kind)(0),                      // 0: rookery.client.v1.Kind
 	(Role)(0),                      // 1: rookery.client.v1.Role
@@ -3424,15 +3864,20 @@ var file_rookery_client_v1_client_proto_goTypes = []any{
 	(*Pong)(nil),                   // 32: rookery.client.v1.Pong
 	(*Error)(nil),                  // 33: rookery.client.v1.Error
 	(*GoAway)(nil),                 // 34: rookery.client.v1.GoAway
-	(*GroupEvent_Created)(nil),     // 35: rookery.client.v1.GroupEvent.Created
-	(*GroupEvent_Added)(nil),       // 36: rookery.client.v1.GroupEvent.Added
-	(*GroupEvent_Removed)(nil),     // 37: rookery.client.v1.GroupEvent.Removed
-	(*GroupEvent_RoleChanged)(nil), // 38: rookery.client.v1.GroupEvent.RoleChanged
-	(*GroupEvent_Updated)(nil),     // 39: rookery.client.v1.GroupEvent.Updated
-	(*GroupEvent_Deleted)(nil),     // 40: rookery.client.v1.GroupEvent.Deleted
-	nil,                            // 41: rookery.client.v1.GroupEvent.Added.RolesEntry
-	(*durationpb.Duration)(nil),    // 42: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),  // 43: google.protobuf.Timestamp
+	(*Subscribe)(nil),              // 35: rookery.client.v1.Subscribe
+	(*Unsubscribe)(nil),            // 36: rookery.client.v1.Unsubscribe
+	(*Subscribed)(nil),             // 37: rookery.client.v1.Subscribed
+	(*Unsubscribed)(nil),           // 38: rookery.client.v1.Unsubscribed
+	(*Post)(nil),                   // 39: rookery.client.v1.Post
+	(*GroupEvent_Created)(nil),     // 40: rookery.client.v1.GroupEvent.Created
+	(*GroupEvent_Added)(nil),       // 41: rookery.client.v1.GroupEvent.Added
+	(*GroupEvent_Removed)(nil),     // 42: rookery.client.v1.GroupEvent.Removed
+	(*GroupEvent_RoleChanged)(nil), // 43: rookery.client.v1.GroupEvent.RoleChanged
+	(*GroupEvent_Updated)(nil),     // 44: rookery.client.v1.GroupEvent.Updated
+	(*GroupEvent_Deleted)(nil),     // 45: rookery.client.v1.GroupEvent.Deleted
+	nil,                            // 46: rookery.client.v1.GroupEvent.Added.RolesEntry
+	(*durationpb.Duration)(nil),    // 47: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),  // 48: google.protobuf.Timestamp
 }
 var file_rookery_client_v1_client_proto_depIdxs = []int32{
 	8,  // 0: rookery.client.v1.ClientFrame.hello:type_name -> rookery.client.v1.Hello
@@ -3443,69 +3888,76 @@ var file_rookery_client_v1_client_proto_depIdxs = []int32{
 	14, // 5: rookery.client.v1.ClientFrame.watch:type_name -> rookery.client.v1.Watch
 	15, // 6: rookery.client.v1.ClientFrame.signal_to:type_name -> rookery.client.v1.SignalTo
 	16, // 7: rookery.client.v1.ClientFrame.ping:type_name -> rookery.client.v1.Ping
-	17, // 8: rookery.client.v1.ServerFrame.welcome:type_name -> rookery.client.v1.Welcome
-	20, // 9: rookery.client.v1.ServerFrame.sent:type_name -> rookery.client.v1.Sent
-	21, // 10: rookery.client.v1.ServerFrame.deliver:type_name -> rookery.client.v1.Deliver
-	23, // 11: rookery.client.v1.ServerFrame.receipt:type_name -> rookery.client.v1.Receipt
-	24, // 12: rookery.client.v1.ServerFrame.group_event:type_name -> rookery.client.v1.GroupEvent
-	26, // 13: rookery.client.v1.ServerFrame.device_event:type_name -> rookery.client.v1.DeviceEvent
-	28, // 14: rookery.client.v1.ServerFrame.presence:type_name -> rookery.client.v1.Presence
-	29, // 15: rookery.client.v1.ServerFrame.typing:type_name -> rookery.client.v1.TypingNotice
-	30, // 16: rookery.client.v1.ServerFrame.signal:type_name -> rookery.client.v1.Signal
-	31, // 17: rookery.client.v1.ServerFrame.drained:type_name -> rookery.client.v1.Drained
-	32, // 18: rookery.client.v1.ServerFrame.pong:type_name -> rookery.client.v1.Pong
-	33, // 19: rookery.client.v1.ServerFrame.error:type_name -> rookery.client.v1.Error
-	34, // 20: rookery.client.v1.ServerFrame.go_away:type_name -> rookery.client.v1.GoAway
-	42, // 21: rookery.client.v1.Hello.heartbeat:type_name -> google.protobuf.Duration
-	6,  // 22: rookery.client.v1.Send.to:type_name -> rookery.client.v1.Conversation
-	0,  // 23: rookery.client.v1.Send.kind:type_name -> rookery.client.v1.Kind
-	10, // 24: rookery.client.v1.Send.payloads:type_name -> rookery.client.v1.DevicePayload
-	42, // 25: rookery.client.v1.Send.ttl:type_name -> google.protobuf.Duration
-	3,  // 26: rookery.client.v1.Send.push:type_name -> rookery.client.v1.Send.Push
-	6,  // 27: rookery.client.v1.Read.conversation:type_name -> rookery.client.v1.Conversation
-	6,  // 28: rookery.client.v1.Typing.conversation:type_name -> rookery.client.v1.Conversation
-	6,  // 29: rookery.client.v1.SignalTo.to:type_name -> rookery.client.v1.Conversation
-	42, // 30: rookery.client.v1.Welcome.heartbeat:type_name -> google.protobuf.Duration
-	19, // 31: rookery.client.v1.Welcome.limits:type_name -> rookery.client.v1.Limits
-	18, // 32: rookery.client.v1.Limits.sends:type_name -> rookery.client.v1.Rate
-	18, // 33: rookery.client.v1.Limits.typing:type_name -> rookery.client.v1.Rate
-	18, // 34: rookery.client.v1.Limits.watch:type_name -> rookery.client.v1.Rate
-	18, // 35: rookery.client.v1.Limits.signals:type_name -> rookery.client.v1.Rate
-	18, // 36: rookery.client.v1.Limits.frames:type_name -> rookery.client.v1.Rate
-	6,  // 37: rookery.client.v1.Sent.conversation:type_name -> rookery.client.v1.Conversation
-	7,  // 38: rookery.client.v1.Deliver.from:type_name -> rookery.client.v1.Device
-	6,  // 39: rookery.client.v1.Deliver.conversation:type_name -> rookery.client.v1.Conversation
-	0,  // 40: rookery.client.v1.Deliver.kind:type_name -> rookery.client.v1.Kind
-	6,  // 41: rookery.client.v1.Receipt.conversation:type_name -> rookery.client.v1.Conversation
-	22, // 42: rookery.client.v1.Receipt.undelivered:type_name -> rookery.client.v1.Range
-	35, // 43: rookery.client.v1.GroupEvent.created:type_name -> rookery.client.v1.GroupEvent.Created
-	36, // 44: rookery.client.v1.GroupEvent.added:type_name -> rookery.client.v1.GroupEvent.Added
-	37, // 45: rookery.client.v1.GroupEvent.removed:type_name -> rookery.client.v1.GroupEvent.Removed
-	38, // 46: rookery.client.v1.GroupEvent.role_changed:type_name -> rookery.client.v1.GroupEvent.RoleChanged
-	39, // 47: rookery.client.v1.GroupEvent.updated:type_name -> rookery.client.v1.GroupEvent.Updated
-	40, // 48: rookery.client.v1.GroupEvent.deleted:type_name -> rookery.client.v1.GroupEvent.Deleted
-	1,  // 49: rookery.client.v1.GroupMember.role:type_name -> rookery.client.v1.Role
-	27, // 50: rookery.client.v1.DeviceEvent.linked:type_name -> rookery.client.v1.DeviceInfo
-	43, // 51: rookery.client.v1.DeviceInfo.linked_at:type_name -> google.protobuf.Timestamp
-	43, // 52: rookery.client.v1.Presence.last_seen:type_name -> google.protobuf.Timestamp
-	7,  // 53: rookery.client.v1.TypingNotice.from:type_name -> rookery.client.v1.Device
-	6,  // 54: rookery.client.v1.TypingNotice.conversation:type_name -> rookery.client.v1.Conversation
-	7,  // 55: rookery.client.v1.Signal.from:type_name -> rookery.client.v1.Device
-	7,  // 56: rookery.client.v1.Error.missing:type_name -> rookery.client.v1.Device
-	7,  // 57: rookery.client.v1.Error.extra:type_name -> rookery.client.v1.Device
-	2,  // 58: rookery.client.v1.GroupEvent.Created.who_may_send:type_name -> rookery.client.v1.Who
-	2,  // 59: rookery.client.v1.GroupEvent.Created.who_may_add:type_name -> rookery.client.v1.Who
-	25, // 60: rookery.client.v1.GroupEvent.Created.members:type_name -> rookery.client.v1.GroupMember
-	41, // 61: rookery.client.v1.GroupEvent.Added.roles:type_name -> rookery.client.v1.GroupEvent.Added.RolesEntry
-	25, // 62: rookery.client.v1.GroupEvent.RoleChanged.members:type_name -> rookery.client.v1.GroupMember
-	2,  // 63: rookery.client.v1.GroupEvent.Updated.who_may_send:type_name -> rookery.client.v1.Who
-	2,  // 64: rookery.client.v1.GroupEvent.Updated.who_may_add:type_name -> rookery.client.v1.Who
-	1,  // 65: rookery.client.v1.GroupEvent.Added.RolesEntry.value:type_name -> rookery.client.v1.Role
-	66, // [66:66] is the sub-list for method output_type
-	66, // [66:66] is the sub-list for method input_type
-	66, // [66:66] is the sub-list for extension type_name
-	66, // [66:66] is the sub-list for extension extendee
-	0,  // [0:66] is the sub-list for field type_name
+	35, // 8: rookery.client.v1.ClientFrame.subscribe:type_name -> rookery.client.v1.Subscribe
+	36, // 9: rookery.client.v1.ClientFrame.unsubscribe:type_name -> rookery.client.v1.Unsubscribe
+	17, // 10: rookery.client.v1.ServerFrame.welcome:type_name -> rookery.client.v1.Welcome
+	20, // 11: rookery.client.v1.ServerFrame.sent:type_name -> rookery.client.v1.Sent
+	21, // 12: rookery.client.v1.ServerFrame.deliver:type_name -> rookery.client.v1.Deliver
+	23, // 13: rookery.client.v1.ServerFrame.receipt:type_name -> rookery.client.v1.Receipt
+	24, // 14: rookery.client.v1.ServerFrame.group_event:type_name -> rookery.client.v1.GroupEvent
+	26, // 15: rookery.client.v1.ServerFrame.device_event:type_name -> rookery.client.v1.DeviceEvent
+	28, // 16: rookery.client.v1.ServerFrame.presence:type_name -> rookery.client.v1.Presence
+	29, // 17: rookery.client.v1.ServerFrame.typing:type_name -> rookery.client.v1.TypingNotice
+	30, // 18: rookery.client.v1.ServerFrame.signal:type_name -> rookery.client.v1.Signal
+	31, // 19: rookery.client.v1.ServerFrame.drained:type_name -> rookery.client.v1.Drained
+	32, // 20: rookery.client.v1.ServerFrame.pong:type_name -> rookery.client.v1.Pong
+	33, // 21: rookery.client.v1.ServerFrame.error:type_name -> rookery.client.v1.Error
+	34, // 22: rookery.client.v1.ServerFrame.go_away:type_name -> rookery.client.v1.GoAway
+	39, // 23: rookery.client.v1.ServerFrame.post:type_name -> rookery.client.v1.Post
+	37, // 24: rookery.client.v1.ServerFrame.subscribed:type_name -> rookery.client.v1.Subscribed
+	38, // 25: rookery.client.v1.ServerFrame.unsubscribed:type_name -> rookery.client.v1.Unsubscribed
+	47, // 26: rookery.client.v1.Hello.heartbeat:type_name -> google.protobuf.Duration
+	6,  // 27: rookery.client.v1.Send.to:type_name -> rookery.client.v1.Conversation
+	0,  // 28: rookery.client.v1.Send.kind:type_name -> rookery.client.v1.Kind
+	10, // 29: rookery.client.v1.Send.payloads:type_name -> rookery.client.v1.DevicePayload
+	47, // 30: rookery.client.v1.Send.ttl:type_name -> google.protobuf.Duration
+	3,  // 31: rookery.client.v1.Send.push:type_name -> rookery.client.v1.Send.Push
+	6,  // 32: rookery.client.v1.Read.conversation:type_name -> rookery.client.v1.Conversation
+	6,  // 33: rookery.client.v1.Typing.conversation:type_name -> rookery.client.v1.Conversation
+	6,  // 34: rookery.client.v1.SignalTo.to:type_name -> rookery.client.v1.Conversation
+	47, // 35: rookery.client.v1.Welcome.heartbeat:type_name -> google.protobuf.Duration
+	19, // 36: rookery.client.v1.Welcome.limits:type_name -> rookery.client.v1.Limits
+	18, // 37: rookery.client.v1.Limits.sends:type_name -> rookery.client.v1.Rate
+	18, // 38: rookery.client.v1.Limits.typing:type_name -> rookery.client.v1.Rate
+	18, // 39: rookery.client.v1.Limits.watch:type_name -> rookery.client.v1.Rate
+	18, // 40: rookery.client.v1.Limits.signals:type_name -> rookery.client.v1.Rate
+	18, // 41: rookery.client.v1.Limits.frames:type_name -> rookery.client.v1.Rate
+	6,  // 42: rookery.client.v1.Sent.conversation:type_name -> rookery.client.v1.Conversation
+	7,  // 43: rookery.client.v1.Deliver.from:type_name -> rookery.client.v1.Device
+	6,  // 44: rookery.client.v1.Deliver.conversation:type_name -> rookery.client.v1.Conversation
+	0,  // 45: rookery.client.v1.Deliver.kind:type_name -> rookery.client.v1.Kind
+	6,  // 46: rookery.client.v1.Receipt.conversation:type_name -> rookery.client.v1.Conversation
+	22, // 47: rookery.client.v1.Receipt.undelivered:type_name -> rookery.client.v1.Range
+	40, // 48: rookery.client.v1.GroupEvent.created:type_name -> rookery.client.v1.GroupEvent.Created
+	41, // 49: rookery.client.v1.GroupEvent.added:type_name -> rookery.client.v1.GroupEvent.Added
+	42, // 50: rookery.client.v1.GroupEvent.removed:type_name -> rookery.client.v1.GroupEvent.Removed
+	43, // 51: rookery.client.v1.GroupEvent.role_changed:type_name -> rookery.client.v1.GroupEvent.RoleChanged
+	44, // 52: rookery.client.v1.GroupEvent.updated:type_name -> rookery.client.v1.GroupEvent.Updated
+	45, // 53: rookery.client.v1.GroupEvent.deleted:type_name -> rookery.client.v1.GroupEvent.Deleted
+	1,  // 54: rookery.client.v1.GroupMember.role:type_name -> rookery.client.v1.Role
+	27, // 55: rookery.client.v1.DeviceEvent.linked:type_name -> rookery.client.v1.DeviceInfo
+	48, // 56: rookery.client.v1.DeviceInfo.linked_at:type_name -> google.protobuf.Timestamp
+	48, // 57: rookery.client.v1.Presence.last_seen:type_name -> google.protobuf.Timestamp
+	7,  // 58: rookery.client.v1.TypingNotice.from:type_name -> rookery.client.v1.Device
+	6,  // 59: rookery.client.v1.TypingNotice.conversation:type_name -> rookery.client.v1.Conversation
+	7,  // 60: rookery.client.v1.Signal.from:type_name -> rookery.client.v1.Device
+	7,  // 61: rookery.client.v1.Error.missing:type_name -> rookery.client.v1.Device
+	7,  // 62: rookery.client.v1.Error.extra:type_name -> rookery.client.v1.Device
+	7,  // 63: rookery.client.v1.Post.from:type_name -> rookery.client.v1.Device
+	0,  // 64: rookery.client.v1.Post.kind:type_name -> rookery.client.v1.Kind
+	2,  // 65: rookery.client.v1.GroupEvent.Created.who_may_send:type_name -> rookery.client.v1.Who
+	2,  // 66: rookery.client.v1.GroupEvent.Created.who_may_add:type_name -> rookery.client.v1.Who
+	25, // 67: rookery.client.v1.GroupEvent.Created.members:type_name -> rookery.client.v1.GroupMember
+	46, // 68: rookery.client.v1.GroupEvent.Added.roles:type_name -> rookery.client.v1.GroupEvent.Added.RolesEntry
+	25, // 69: rookery.client.v1.GroupEvent.RoleChanged.members:type_name -> rookery.client.v1.GroupMember
+	2,  // 70: rookery.client.v1.GroupEvent.Updated.who_may_send:type_name -> rookery.client.v1.Who
+	2,  // 71: rookery.client.v1.GroupEvent.Updated.who_may_add:type_name -> rookery.client.v1.Who
+	1,  // 72: rookery.client.v1.GroupEvent.Added.RolesEntry.value:type_name -> rookery.client.v1.Role
+	73, // [73:73] is the sub-list for method output_type
+	73, // [73:73] is the sub-list for method input_type
+	73, // [73:73] is the sub-list for extension type_name
+	73, // [73:73] is the sub-list for extension extendee
+	0,  // [0:73] is the sub-list for field type_name
 }
 
 func init() { file_rookery_client_v1_client_proto_init() }
@@ -3522,6 +3974,8 @@ func file_rookery_client_v1_client_proto_init() {
 		(*ClientFrame_Watch)(nil),
 		(*ClientFrame_SignalTo)(nil),
 		(*ClientFrame_Ping)(nil),
+		(*ClientFrame_Subscribe)(nil),
+		(*ClientFrame_Unsubscribe)(nil),
 	}
 	file_rookery_client_v1_client_proto_msgTypes[1].OneofWrappers = []any{
 		(*ServerFrame_Welcome)(nil),
@@ -3537,6 +3991,9 @@ func file_rookery_client_v1_client_proto_init() {
 		(*ServerFrame_Pong)(nil),
 		(*ServerFrame_Error)(nil),
 		(*ServerFrame_GoAway)(nil),
+		(*ServerFrame_Post)(nil),
+		(*ServerFrame_Subscribed)(nil),
+		(*ServerFrame_Unsubscribed)(nil),
 	}
 	file_rookery_client_v1_client_proto_msgTypes[2].OneofWrappers = []any{
 		(*Conversation_User)(nil),
@@ -3557,7 +4014,7 @@ func file_rookery_client_v1_client_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_client_v1_client_proto_rawDesc), len(file_rookery_client_v1_client_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   38,
+			NumMessages:   43,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

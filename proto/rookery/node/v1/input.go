@@ -110,6 +110,16 @@ func (m *Unpark) Traits() Traits {
 	return Traits{Conn: m.GetOrigin().GetConn(), Essential: true, Brief: true, ChangesAttachments: true}
 }
 
+// Traits implements Input.
+func (m *ReadChannel) Traits() Traits {
+	return Traits{Conn: m.GetOrigin().GetConn(), Refusal: RefuseReattach, Brief: true}
+}
+
+// Traits implements Input.
+func (m *FollowChannel) Traits() Traits {
+	return Traits{Conn: m.GetConn(), Refusal: RefuseReattach, Brief: true, ChangesAttachments: true}
+}
+
 // Traits implements Input. A new request body needs no entry here.
 func (m *Ask) Traits() Traits {
 	t := Traits{Conn: m.GetRequest(), Refusal: RefuseRequest, ChangesAttachments: true}

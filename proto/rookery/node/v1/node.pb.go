@@ -3984,7 +3984,9 @@ type CreateGroup struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Settings *v1.GroupSettings      `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
 	// members, with user and account, are distinct and do not include the asker.
-	Members       []*v1.GroupMember `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
+	Members []*v1.GroupMember `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
+	// From feature level Channels on.
+	Channel       bool `protobuf:"varint,3,opt,name=channel,proto3" json:"channel,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4031,6 +4033,13 @@ func (x *CreateGroup) GetMembers() []*v1.GroupMember {
 		return x.Members
 	}
 	return nil
+}
+
+func (x *CreateGroup) GetChannel() bool {
+	if x != nil {
+		return x.Channel
+	}
+	return false
 }
 
 type GetGroup struct {
@@ -4631,6 +4640,7 @@ type GroupView struct {
 	// role of the asker.
 	Role          v1.GroupMember_Role `protobuf:"varint,4,opt,name=role,proto3,enum=rookery.store.v1.GroupMember_Role" json:"role,omitempty"`
 	Created       uint64              `protobuf:"varint,5,opt,name=created,proto3" json:"created,omitempty"` // Unix milliseconds
+	Channel       bool                `protobuf:"varint,6,opt,name=channel,proto3" json:"channel,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4698,6 +4708,13 @@ func (x *GroupView) GetCreated() uint64 {
 		return x.Created
 	}
 	return 0
+}
+
+func (x *GroupView) GetChannel() bool {
+	if x != nil {
+		return x.Channel
+	}
+	return false
 }
 
 type GroupMembers struct {
@@ -4802,6 +4819,325 @@ func (x *GroupReceipts) GetRead() []string {
 		return x.Read
 	}
 	return nil
+}
+
+// ReadChannel checks a session's membership and reads the log after an order.
+// Answered by ChannelPage.
+type ReadChannel struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Origin *Origin                `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"`
+	Tag    uint32                 `protobuf:"varint,2,opt,name=tag,proto3" json:"tag,omitempty"`
+	// account of the user, see Attached.
+	Account       uint64 `protobuf:"varint,3,opt,name=account,proto3" json:"account,omitempty"`
+	After         uint64 `protobuf:"varint,4,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadChannel) Reset() {
+	*x = ReadChannel{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[69]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadChannel) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadChannel) ProtoMessage() {}
+
+func (x *ReadChannel) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[69]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadChannel.ProtoReflect.Descriptor instead.
+func (*ReadChannel) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{69}
+}
+
+func (x *ReadChannel) GetOrigin() *Origin {
+	if x != nil {
+		return x.Origin
+	}
+	return nil
+}
+
+func (x *ReadChannel) GetTag() uint32 {
+	if x != nil {
+		return x.Tag
+	}
+	return 0
+}
+
+func (x *ReadChannel) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
+func (x *ReadChannel) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+type ChannelPage struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Tag   uint32                 `protobuf:"varint,1,opt,name=tag,proto3" json:"tag,omitempty"`
+	Fault *Fault                 `protobuf:"bytes,2,opt,name=fault,proto3" json:"fault,omitempty"`
+	// entries are those up to up_to that the user may read and that have not expired.
+	Entries []*v1.Entry `protobuf:"bytes,3,rep,name=entries,proto3" json:"entries,omitempty"`
+	UpTo    uint64      `protobuf:"varint,4,opt,name=up_to,json=upTo,proto3" json:"up_to,omitempty"`
+	// last is the channel's newest order, and removals its count of removed members,
+	// when the membership was checked.
+	Last          uint64 `protobuf:"varint,5,opt,name=last,proto3" json:"last,omitempty"`
+	Removals      uint64 `protobuf:"varint,6,opt,name=removals,proto3" json:"removals,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChannelPage) Reset() {
+	*x = ChannelPage{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[70]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChannelPage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChannelPage) ProtoMessage() {}
+
+func (x *ChannelPage) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[70]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChannelPage.ProtoReflect.Descriptor instead.
+func (*ChannelPage) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{70}
+}
+
+func (x *ChannelPage) GetTag() uint32 {
+	if x != nil {
+		return x.Tag
+	}
+	return 0
+}
+
+func (x *ChannelPage) GetFault() *Fault {
+	if x != nil {
+		return x.Fault
+	}
+	return nil
+}
+
+func (x *ChannelPage) GetEntries() []*v1.Entry {
+	if x != nil {
+		return x.Entries
+	}
+	return nil
+}
+
+func (x *ChannelPage) GetUpTo() uint64 {
+	if x != nil {
+		return x.UpTo
+	}
+	return 0
+}
+
+func (x *ChannelPage) GetLast() uint64 {
+	if x != nil {
+		return x.Last
+	}
+	return 0
+}
+
+func (x *ChannelPage) GetRemovals() uint64 {
+	if x != nil {
+		return x.Removals
+	}
+	return 0
+}
+
+// FollowChannel asks, for all sessions of a gateway, what follows an order and a
+// count of removals. The channel answers with one ChannelUpdate as soon as there is
+// something. Unpark cancels the request.
+type FollowChannel struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// conn stands for the gateway, and is not that of any session.
+	Conn          uint64 `protobuf:"varint,1,opt,name=conn,proto3" json:"conn,omitempty"`
+	After         uint64 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
+	Removals      uint64 `protobuf:"varint,3,opt,name=removals,proto3" json:"removals,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FollowChannel) Reset() {
+	*x = FollowChannel{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[71]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FollowChannel) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FollowChannel) ProtoMessage() {}
+
+func (x *FollowChannel) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[71]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FollowChannel.ProtoReflect.Descriptor instead.
+func (*FollowChannel) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{71}
+}
+
+func (x *FollowChannel) GetConn() uint64 {
+	if x != nil {
+		return x.Conn
+	}
+	return 0
+}
+
+func (x *FollowChannel) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *FollowChannel) GetRemovals() uint64 {
+	if x != nil {
+		return x.Removals
+	}
+	return 0
+}
+
+type ChannelUpdate struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Group string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
+	// after and removals repeat the request.
+	After    uint64 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
+	Removals uint64 `protobuf:"varint,3,opt,name=removals,proto3" json:"removals,omitempty"`
+	// entries are those up to up_to that have not expired.
+	Entries []*v1.Entry `protobuf:"bytes,4,rep,name=entries,proto3" json:"entries,omitempty"`
+	UpTo    uint64      `protobuf:"varint,5,opt,name=up_to,json=upTo,proto3" json:"up_to,omitempty"`
+	// removed are the next users that were removed, all of them right after up_to.
+	Removed []string `protobuf:"bytes,6,rep,name=removed,proto3" json:"removed,omitempty"`
+	// recheck says that the channel is deleted, or no longer knows who was removed.
+	// Each session must send ReadChannel again.
+	Recheck       bool `protobuf:"varint,7,opt,name=recheck,proto3" json:"recheck,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChannelUpdate) Reset() {
+	*x = ChannelUpdate{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[72]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChannelUpdate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChannelUpdate) ProtoMessage() {}
+
+func (x *ChannelUpdate) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[72]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChannelUpdate.ProtoReflect.Descriptor instead.
+func (*ChannelUpdate) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{72}
+}
+
+func (x *ChannelUpdate) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *ChannelUpdate) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *ChannelUpdate) GetRemovals() uint64 {
+	if x != nil {
+		return x.Removals
+	}
+	return 0
+}
+
+func (x *ChannelUpdate) GetEntries() []*v1.Entry {
+	if x != nil {
+		return x.Entries
+	}
+	return nil
+}
+
+func (x *ChannelUpdate) GetUpTo() uint64 {
+	if x != nil {
+		return x.UpTo
+	}
+	return 0
+}
+
+func (x *ChannelUpdate) GetRemoved() []string {
+	if x != nil {
+		return x.Removed
+	}
+	return nil
+}
+
+func (x *ChannelUpdate) GetRecheck() bool {
+	if x != nil {
+		return x.Recheck
+	}
+	return false
 }
 
 var File_rookery_node_v1_node_proto protoreflect.FileDescriptor
@@ -5083,10 +5419,11 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x04join\x18\v \x01(\v2\x1a.rookery.node.v1.JoinGroupH\x00R\x04join\x129\n" +
 	"\ahistory\x18\f \x01(\v2\x1d.rookery.node.v1.GroupHistoryH\x00R\ahistory\x12:\n" +
 	"\breceipts\x18\r \x01(\v2\x1c.rookery.node.v1.GetReceiptsH\x00R\breceiptsB\x06\n" +
-	"\x04body\"\x83\x01\n" +
+	"\x04body\"\x9d\x01\n" +
 	"\vCreateGroup\x12;\n" +
 	"\bsettings\x18\x01 \x01(\v2\x1f.rookery.store.v1.GroupSettingsR\bsettings\x127\n" +
-	"\amembers\x18\x02 \x03(\v2\x1d.rookery.store.v1.GroupMemberR\amembers\"\n" +
+	"\amembers\x18\x02 \x03(\v2\x1d.rookery.store.v1.GroupMemberR\amembers\x12\x18\n" +
+	"\achannel\x18\x03 \x01(\bR\achannel\"\n" +
 	"\n" +
 	"\bGetGroup\"\xbf\x02\n" +
 	"\vUpdateGroup\x12\x17\n" +
@@ -5125,19 +5462,44 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\"#\n" +
 	"\vGetReceipts\x12\x14\n" +
 	"\x05order\x18\x01 \x01(\x04R\x05order\"\x0e\n" +
-	"\fNeedsAccount\"\xd3\x01\n" +
+	"\fNeedsAccount\"\xed\x01\n" +
 	"\tGroupView\x12;\n" +
 	"\bsettings\x18\x01 \x01(\v2\x1f.rookery.store.v1.GroupSettingsR\bsettings\x12!\n" +
 	"\fmember_count\x18\x02 \x01(\rR\vmemberCount\x12\x14\n" +
 	"\x05order\x18\x03 \x01(\x04R\x05order\x126\n" +
 	"\x04role\x18\x04 \x01(\x0e2\".rookery.store.v1.GroupMember.RoleR\x04role\x12\x18\n" +
-	"\acreated\x18\x05 \x01(\x04R\acreated\"Y\n" +
+	"\acreated\x18\x05 \x01(\x04R\acreated\x12\x18\n" +
+	"\achannel\x18\x06 \x01(\bR\achannel\"Y\n" +
 	"\fGroupMembers\x127\n" +
 	"\amembers\x18\x01 \x03(\v2\x1d.rookery.store.v1.GroupMemberR\amembers\x12\x10\n" +
 	"\x03end\x18\x02 \x01(\bR\x03end\"A\n" +
 	"\rGroupReceipts\x12\x1c\n" +
 	"\tdelivered\x18\x01 \x03(\tR\tdelivered\x12\x12\n" +
-	"\x04read\x18\x02 \x03(\tR\x04readB<Z:github.com/rookery-im/rookery/proto/rookery/node/v1;nodepbb\x06proto3"
+	"\x04read\x18\x02 \x03(\tR\x04read\"\x80\x01\n" +
+	"\vReadChannel\x12/\n" +
+	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x10\n" +
+	"\x03tag\x18\x02 \x01(\rR\x03tag\x12\x18\n" +
+	"\aaccount\x18\x03 \x01(\x04R\aaccount\x12\x14\n" +
+	"\x05after\x18\x04 \x01(\x04R\x05after\"\xc5\x01\n" +
+	"\vChannelPage\x12\x10\n" +
+	"\x03tag\x18\x01 \x01(\rR\x03tag\x12,\n" +
+	"\x05fault\x18\x02 \x01(\v2\x16.rookery.node.v1.FaultR\x05fault\x121\n" +
+	"\aentries\x18\x03 \x03(\v2\x17.rookery.store.v1.EntryR\aentries\x12\x13\n" +
+	"\x05up_to\x18\x04 \x01(\x04R\x04upTo\x12\x12\n" +
+	"\x04last\x18\x05 \x01(\x04R\x04last\x12\x1a\n" +
+	"\bremovals\x18\x06 \x01(\x04R\bremovals\"U\n" +
+	"\rFollowChannel\x12\x12\n" +
+	"\x04conn\x18\x01 \x01(\x04R\x04conn\x12\x14\n" +
+	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x1a\n" +
+	"\bremovals\x18\x03 \x01(\x04R\bremovals\"\xd3\x01\n" +
+	"\rChannelUpdate\x12\x14\n" +
+	"\x05group\x18\x01 \x01(\tR\x05group\x12\x14\n" +
+	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x1a\n" +
+	"\bremovals\x18\x03 \x01(\x04R\bremovals\x121\n" +
+	"\aentries\x18\x04 \x03(\v2\x17.rookery.store.v1.EntryR\aentries\x12\x13\n" +
+	"\x05up_to\x18\x05 \x01(\x04R\x04upTo\x12\x18\n" +
+	"\aremoved\x18\x06 \x03(\tR\aremoved\x12\x18\n" +
+	"\arecheck\x18\a \x01(\bR\arecheckB<Z:github.com/rookery-im/rookery/proto/rookery/node/v1;nodepbb\x06proto3"
 
 var (
 	file_rookery_node_v1_node_proto_rawDescOnce sync.Once
@@ -5151,7 +5513,7 @@ func file_rookery_node_v1_node_proto_rawDescGZIP() []byte {
 	return file_rookery_node_v1_node_proto_rawDescData
 }
 
-var file_rookery_node_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 69)
+var file_rookery_node_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 73)
 var file_rookery_node_v1_node_proto_goTypes = []any{
 	(*Origin)(nil),            // 0: rookery.node.v1.Origin
 	(*Attach)(nil),            // 1: rookery.node.v1.Attach
@@ -5222,14 +5584,18 @@ var file_rookery_node_v1_node_proto_goTypes = []any{
 	(*GroupView)(nil),         // 66: rookery.node.v1.GroupView
 	(*GroupMembers)(nil),      // 67: rookery.node.v1.GroupMembers
 	(*GroupReceipts)(nil),     // 68: rookery.node.v1.GroupReceipts
-	(v1.Profile_Privacy)(0),   // 69: rookery.store.v1.Profile.Privacy
-	(*v1.Entry)(nil),          // 70: rookery.store.v1.Entry
-	(*v1.DeviceRow)(nil),      // 71: rookery.store.v1.DeviceRow
-	(*v1.Profile)(nil),        // 72: rookery.store.v1.Profile
-	(*v1.GroupSettings)(nil),  // 73: rookery.store.v1.GroupSettings
-	(*v1.GroupMember)(nil),    // 74: rookery.store.v1.GroupMember
-	(v1.GroupSettings_Who)(0), // 75: rookery.store.v1.GroupSettings.Who
-	(v1.GroupMember_Role)(0),  // 76: rookery.store.v1.GroupMember.Role
+	(*ReadChannel)(nil),       // 69: rookery.node.v1.ReadChannel
+	(*ChannelPage)(nil),       // 70: rookery.node.v1.ChannelPage
+	(*FollowChannel)(nil),     // 71: rookery.node.v1.FollowChannel
+	(*ChannelUpdate)(nil),     // 72: rookery.node.v1.ChannelUpdate
+	(v1.Profile_Privacy)(0),   // 73: rookery.store.v1.Profile.Privacy
+	(*v1.Entry)(nil),          // 74: rookery.store.v1.Entry
+	(*v1.DeviceRow)(nil),      // 75: rookery.store.v1.DeviceRow
+	(*v1.Profile)(nil),        // 76: rookery.store.v1.Profile
+	(*v1.GroupSettings)(nil),  // 77: rookery.store.v1.GroupSettings
+	(*v1.GroupMember)(nil),    // 78: rookery.store.v1.GroupMember
+	(v1.GroupSettings_Who)(0), // 79: rookery.store.v1.GroupSettings.Who
+	(v1.GroupMember_Role)(0),  // 80: rookery.store.v1.GroupMember.Role
 }
 var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	0,  // 0: rookery.node.v1.Attach.origin:type_name -> rookery.node.v1.Origin
@@ -5260,12 +5626,12 @@ var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	48, // 25: rookery.node.v1.Ask.reserve_group:type_name -> rookery.node.v1.ReserveGroup
 	50, // 26: rookery.node.v1.Ask.list_groups:type_name -> rookery.node.v1.ListGroups
 	52, // 27: rookery.node.v1.Ask.group:type_name -> rookery.node.v1.GroupRequest
-	69, // 28: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	73, // 28: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
 	25, // 29: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
 	0,  // 30: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
 	33, // 31: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
-	70, // 32: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
-	70, // 33: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
+	74, // 32: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
+	74, // 33: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
 	33, // 34: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
 	34, // 35: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
 	34, // 36: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
@@ -5286,8 +5652,8 @@ var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	67, // 51: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
 	68, // 52: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
 	65, // 53: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
-	71, // 54: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
-	72, // 55: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
+	75, // 54: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
+	76, // 55: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
 	53, // 56: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
 	54, // 57: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
 	55, // 58: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
@@ -5300,19 +5666,23 @@ var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	62, // 65: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
 	63, // 66: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
 	64, // 67: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
-	73, // 68: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
-	74, // 69: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
-	75, // 70: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	75, // 71: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	76, // 72: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	73, // 73: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
-	76, // 74: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
-	74, // 75: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
-	76, // [76:76] is the sub-list for method output_type
-	76, // [76:76] is the sub-list for method input_type
-	76, // [76:76] is the sub-list for extension type_name
-	76, // [76:76] is the sub-list for extension extendee
-	0,  // [0:76] is the sub-list for field type_name
+	77, // 68: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
+	78, // 69: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
+	79, // 70: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	79, // 71: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	80, // 72: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	77, // 73: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
+	80, // 74: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
+	78, // 75: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
+	0,  // 76: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
+	33, // 77: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
+	74, // 78: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
+	74, // 79: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
+	80, // [80:80] is the sub-list for method output_type
+	80, // [80:80] is the sub-list for method input_type
+	80, // [80:80] is the sub-list for extension type_name
+	80, // [80:80] is the sub-list for extension extendee
+	0,  // [0:80] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_node_proto_init() }
@@ -5378,7 +5748,7 @@ func file_rookery_node_v1_node_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_node_v1_node_proto_rawDesc), len(file_rookery_node_v1_node_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   69,
+			NumMessages:   73,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

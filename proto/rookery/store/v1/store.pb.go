@@ -943,6 +943,7 @@ type Step struct {
 	//	*Step_MembershipChange
 	//	*Step_AccountDeleted
 	//	*Step_GroupTyping
+	//	*Step_ChannelChange
 	Body isStep_Body `protobuf_oneof:"body"`
 	// expires, Unix milliseconds, of a copy.
 	Expires       uint64 `protobuf:"varint,4,opt,name=expires,proto3" json:"expires,omitempty"`
@@ -1066,6 +1067,15 @@ func (x *Step) GetGroupTyping() *GroupTyping {
 	return nil
 }
 
+func (x *Step) GetChannelChange() *GroupEvent {
+	if x != nil {
+		if x, ok := x.Body.(*Step_ChannelChange); ok {
+			return x.ChannelChange
+		}
+	}
+	return nil
+}
+
 func (x *Step) GetExpires() uint64 {
 	if x != nil {
 		return x.Expires
@@ -1110,6 +1120,11 @@ type Step_GroupTyping struct {
 	GroupTyping *GroupTyping `protobuf:"bytes,10,opt,name=group_typing,json=groupTyping,proto3,oneof"`
 }
 
+type Step_ChannelChange struct {
+	// From feature level Channels on. The event names one member, and has no order.
+	ChannelChange *GroupEvent `protobuf:"bytes,15,opt,name=channel_change,json=channelChange,proto3,oneof"`
+}
+
 func (*Step_Copy) isStep_Body() {}
 
 func (*Step_Watermark) isStep_Body() {}
@@ -1126,6 +1141,8 @@ func (*Step_AccountDeleted) isStep_Body() {}
 
 func (*Step_GroupTyping) isStep_Body() {}
 
+func (*Step_ChannelChange) isStep_Body() {}
+
 // Entry is one entry of a mailbox, or of a group's log, where seq is the order.
 type Entry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1141,6 +1158,7 @@ type Entry struct {
 	//	*Entry_DeviceEvent
 	//	*Entry_GroupRef
 	//	*Entry_GroupEvent
+	//	*Entry_Post
 	Body          isEntry_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1249,6 +1267,15 @@ func (x *Entry) GetGroupEvent() *GroupEvent {
 	return nil
 }
 
+func (x *Entry) GetPost() *Message {
+	if x != nil {
+		if x, ok := x.Body.(*Entry_Post); ok {
+			return x.Post
+		}
+	}
+	return nil
+}
+
 type isEntry_Body interface {
 	isEntry_Body()
 }
@@ -1274,6 +1301,11 @@ type Entry_GroupEvent struct {
 	GroupEvent *GroupEvent `protobuf:"bytes,8,opt,name=group_event,json=groupEvent,proto3,oneof"`
 }
 
+type Entry_Post struct {
+	// From feature level Channels on; only in the log of a channel.
+	Post *Message `protobuf:"bytes,15,opt,name=post,proto3,oneof"`
+}
+
 func (*Entry_Message) isEntry_Body() {}
 
 func (*Entry_Receipt) isEntry_Body() {}
@@ -1283,6 +1315,8 @@ func (*Entry_DeviceEvent) isEntry_Body() {}
 func (*Entry_GroupRef) isEntry_Body() {}
 
 func (*Entry_GroupEvent) isEntry_Body() {}
+
+func (*Entry_Post) isEntry_Body() {}
 
 // Message as stored: once, for all devices.
 type Message struct {
@@ -2553,10 +2587,12 @@ type GroupEvent struct {
 	Time  uint64                 `protobuf:"varint,3,opt,name=time,proto3" json:"time,omitempty"`
 	// by is the user who made the change; empty for a change of owner after the
 	// owner has left.
-	By            string            `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
-	Change        GroupEvent_Change `protobuf:"varint,5,opt,name=change,proto3,enum=rookery.store.v1.GroupEvent_Change" json:"change,omitempty"`
-	Settings      *GroupSettings    `protobuf:"bytes,6,opt,name=settings,proto3" json:"settings,omitempty"`
-	Members       []*GroupMember    `protobuf:"bytes,7,rep,name=members,proto3" json:"members,omitempty"`
+	By       string            `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
+	Change   GroupEvent_Change `protobuf:"varint,5,opt,name=change,proto3,enum=rookery.store.v1.GroupEvent_Change" json:"change,omitempty"`
+	Settings *GroupSettings    `protobuf:"bytes,6,opt,name=settings,proto3" json:"settings,omitempty"`
+	Members  []*GroupMember    `protobuf:"bytes,7,rep,name=members,proto3" json:"members,omitempty"`
+	// From feature level Channels on.
+	Channel       bool `protobuf:"varint,8,opt,name=channel,proto3" json:"channel,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2640,12 +2676,23 @@ func (x *GroupEvent) GetMembers() []*GroupMember {
 	return nil
 }
 
+func (x *GroupEvent) GetChannel() bool {
+	if x != nil {
+		return x.Channel
+	}
+	return false
+}
+
 // GroupRow is a group. It stays after deletion, so that the id is never reused.
 type GroupRow struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Settings      *GroupSettings         `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
-	Created       uint64                 `protobuf:"varint,2,opt,name=created,proto3" json:"created,omitempty"` // Unix milliseconds
-	Deleted       bool                   `protobuf:"varint,3,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Settings *GroupSettings         `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
+	Created  uint64                 `protobuf:"varint,2,opt,name=created,proto3" json:"created,omitempty"` // Unix milliseconds
+	Deleted  bool                   `protobuf:"varint,3,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	// From feature level Channels on.
+	Channel bool `protobuf:"varint,4,opt,name=channel,proto3" json:"channel,omitempty"`
+	// admins of a channel, without its owner, in the order of their appointment.
+	Admins        []string `protobuf:"bytes,5,rep,name=admins,proto3" json:"admins,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2701,11 +2748,89 @@ func (x *GroupRow) GetDeleted() bool {
 	return false
 }
 
+func (x *GroupRow) GetChannel() bool {
+	if x != nil {
+		return x.Channel
+	}
+	return false
+}
+
+func (x *GroupRow) GetAdmins() []string {
+	if x != nil {
+		return x.Admins
+	}
+	return nil
+}
+
+// ChannelRow holds the counters of a channel's members.
+type ChannelRow struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Members uint32                 `protobuf:"varint,1,opt,name=members,proto3" json:"members,omitempty"`
+	// removals counts the members that have left or were removed.
+	Removals uint64 `protobuf:"varint,2,opt,name=removals,proto3" json:"removals,omitempty"`
+	// changes counts the writes of member rows.
+	Changes       uint64 `protobuf:"varint,3,opt,name=changes,proto3" json:"changes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChannelRow) Reset() {
+	*x = ChannelRow{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChannelRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChannelRow) ProtoMessage() {}
+
+func (x *ChannelRow) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChannelRow.ProtoReflect.Descriptor instead.
+func (*ChannelRow) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *ChannelRow) GetMembers() uint32 {
+	if x != nil {
+		return x.Members
+	}
+	return 0
+}
+
+func (x *ChannelRow) GetRemovals() uint64 {
+	if x != nil {
+		return x.Removals
+	}
+	return 0
+}
+
+func (x *ChannelRow) GetChanges() uint64 {
+	if x != nil {
+		return x.Changes
+	}
+	return 0
+}
+
 // GroupMemberRow is a current member, as the group keeps it.
 type GroupMemberRow struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Member *GroupMember           `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
-	// joined is the order of the event that added the member.
+	// joined is the order of the event that added the member. In a channel it is
+	// the first order that the member may read.
 	Joined uint64 `protobuf:"varint,2,opt,name=joined,proto3" json:"joined,omitempty"`
 	// progress is what the member has received and read, as last reported.
 	Progress *Watermark `protobuf:"bytes,3,opt,name=progress,proto3" json:"progress,omitempty"`
@@ -2720,7 +2845,7 @@ type GroupMemberRow struct {
 
 func (x *GroupMemberRow) Reset() {
 	*x = GroupMemberRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[32]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2732,7 +2857,7 @@ func (x *GroupMemberRow) String() string {
 func (*GroupMemberRow) ProtoMessage() {}
 
 func (x *GroupMemberRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[32]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2745,7 +2870,7 @@ func (x *GroupMemberRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMemberRow.ProtoReflect.Descriptor instead.
 func (*GroupMemberRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{32}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *GroupMemberRow) GetMember() *GroupMember {
@@ -2801,7 +2926,7 @@ type GroupInviteRow struct {
 
 func (x *GroupInviteRow) Reset() {
 	*x = GroupInviteRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[33]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2813,7 +2938,7 @@ func (x *GroupInviteRow) String() string {
 func (*GroupInviteRow) ProtoMessage() {}
 
 func (x *GroupInviteRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[33]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2826,7 +2951,7 @@ func (x *GroupInviteRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupInviteRow.ProtoReflect.Descriptor instead.
 func (*GroupInviteRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{33}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *GroupInviteRow) GetBy() string {
@@ -2853,7 +2978,7 @@ type FanoutRow struct {
 
 func (x *FanoutRow) Reset() {
 	*x = FanoutRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[34]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2865,7 +2990,7 @@ func (x *FanoutRow) String() string {
 func (*FanoutRow) ProtoMessage() {}
 
 func (x *FanoutRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[34]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2878,7 +3003,7 @@ func (x *FanoutRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FanoutRow.ProtoReflect.Descriptor instead.
 func (*FanoutRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{34}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *FanoutRow) GetCursors() []*FanoutCursor {
@@ -2900,7 +3025,7 @@ type FanoutCursor struct {
 
 func (x *FanoutCursor) Reset() {
 	*x = FanoutCursor{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2912,7 +3037,7 @@ func (x *FanoutCursor) String() string {
 func (*FanoutCursor) ProtoMessage() {}
 
 func (x *FanoutCursor) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2925,7 +3050,7 @@ func (x *FanoutCursor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FanoutCursor.ProtoReflect.Descriptor instead.
 func (*FanoutCursor) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{35}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *FanoutCursor) GetShard() uint32 {
@@ -2962,7 +3087,7 @@ type BranchMemberRow struct {
 
 func (x *BranchMemberRow) Reset() {
 	*x = BranchMemberRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2974,7 +3099,7 @@ func (x *BranchMemberRow) String() string {
 func (*BranchMemberRow) ProtoMessage() {}
 
 func (x *BranchMemberRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2987,7 +3112,7 @@ func (x *BranchMemberRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BranchMemberRow.ProtoReflect.Descriptor instead.
 func (*BranchMemberRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{36}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *BranchMemberRow) GetAccount() uint64 {
@@ -3019,7 +3144,7 @@ type MembershipRow struct {
 
 func (x *MembershipRow) Reset() {
 	*x = MembershipRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3031,7 +3156,7 @@ func (x *MembershipRow) String() string {
 func (*MembershipRow) ProtoMessage() {}
 
 func (x *MembershipRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3044,7 +3169,7 @@ func (x *MembershipRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipRow.ProtoReflect.Descriptor instead.
 func (*MembershipRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{37}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *MembershipRow) GetConfirmed() bool {
@@ -3082,7 +3207,7 @@ type Fanout struct {
 
 func (x *Fanout) Reset() {
 	*x = Fanout{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3094,7 +3219,7 @@ func (x *Fanout) String() string {
 func (*Fanout) ProtoMessage() {}
 
 func (x *Fanout) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3107,7 +3232,7 @@ func (x *Fanout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fanout.ProtoReflect.Descriptor instead.
 func (*Fanout) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{38}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Fanout) GetShard() uint32 {
@@ -3142,7 +3267,7 @@ type FanoutAck struct {
 
 func (x *FanoutAck) Reset() {
 	*x = FanoutAck{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3154,7 +3279,7 @@ func (x *FanoutAck) String() string {
 func (*FanoutAck) ProtoMessage() {}
 
 func (x *FanoutAck) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3167,7 +3292,7 @@ func (x *FanoutAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FanoutAck.ProtoReflect.Descriptor instead.
 func (*FanoutAck) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{39}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *FanoutAck) GetShard() uint32 {
@@ -3194,7 +3319,7 @@ type GroupProgress struct {
 
 func (x *GroupProgress) Reset() {
 	*x = GroupProgress{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3206,7 +3331,7 @@ func (x *GroupProgress) String() string {
 func (*GroupProgress) ProtoMessage() {}
 
 func (x *GroupProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3219,7 +3344,7 @@ func (x *GroupProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupProgress.ProtoReflect.Descriptor instead.
 func (*GroupProgress) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{40}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *GroupProgress) GetMembers() []*Watermark {
@@ -3242,7 +3367,7 @@ type MembershipChange struct {
 
 func (x *MembershipChange) Reset() {
 	*x = MembershipChange{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3254,7 +3379,7 @@ func (x *MembershipChange) String() string {
 func (*MembershipChange) ProtoMessage() {}
 
 func (x *MembershipChange) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3267,7 +3392,7 @@ func (x *MembershipChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipChange.ProtoReflect.Descriptor instead.
 func (*MembershipChange) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{41}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *MembershipChange) GetGroup() string {
@@ -3302,7 +3427,7 @@ type AccountDeleted struct {
 
 func (x *AccountDeleted) Reset() {
 	*x = AccountDeleted{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3314,7 +3439,7 @@ func (x *AccountDeleted) String() string {
 func (*AccountDeleted) ProtoMessage() {}
 
 func (x *AccountDeleted) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3327,7 +3452,7 @@ func (x *AccountDeleted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountDeleted.ProtoReflect.Descriptor instead.
 func (*AccountDeleted) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{42}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *AccountDeleted) GetUser() string {
@@ -3356,7 +3481,7 @@ type GroupTyping struct {
 
 func (x *GroupTyping) Reset() {
 	*x = GroupTyping{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3368,7 +3493,7 @@ func (x *GroupTyping) String() string {
 func (*GroupTyping) ProtoMessage() {}
 
 func (x *GroupTyping) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3381,7 +3506,7 @@ func (x *GroupTyping) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupTyping.ProtoReflect.Descriptor instead.
 func (*GroupTyping) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{43}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *GroupTyping) GetUser() string {
@@ -3462,7 +3587,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x04last\x18\x03 \x01(\x04R\x04last\"9\n" +
 	"\tInboxMark\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x16\n" +
-	"\x06number\x18\x02 \x01(\x04R\x06number\"\xc6\x04\n" +
+	"\x06number\x18\x02 \x01(\x04R\x06number\"\x8d\x05\n" +
 	"\x04Step\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\tR\x02to\x12/\n" +
 	"\x04copy\x18\x02 \x01(\v2\x19.rookery.store.v1.MessageH\x00R\x04copy\x12;\n" +
@@ -3474,9 +3599,10 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x11membership_change\x18\b \x01(\v2\".rookery.store.v1.MembershipChangeH\x00R\x10membershipChange\x12K\n" +
 	"\x0faccount_deleted\x18\t \x01(\v2 .rookery.store.v1.AccountDeletedH\x00R\x0eaccountDeleted\x12B\n" +
 	"\fgroup_typing\x18\n" +
-	" \x01(\v2\x1d.rookery.store.v1.GroupTypingH\x00R\vgroupTyping\x12\x18\n" +
+	" \x01(\v2\x1d.rookery.store.v1.GroupTypingH\x00R\vgroupTyping\x12E\n" +
+	"\x0echannel_change\x18\x0f \x01(\v2\x1c.rookery.store.v1.GroupEventH\x00R\rchannelChange\x12\x18\n" +
 	"\aexpires\x18\x04 \x01(\x04R\aexpiresB\x06\n" +
-	"\x04body\"\xfd\x02\n" +
+	"\x04body\"\xae\x03\n" +
 	"\x05Entry\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x12\n" +
 	"\x04skip\x18\x02 \x01(\rR\x04skip\x12\x18\n" +
@@ -3486,7 +3612,8 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\fdevice_event\x18\x06 \x01(\v2\x1d.rookery.store.v1.DeviceEventH\x00R\vdeviceEvent\x129\n" +
 	"\tgroup_ref\x18\a \x01(\v2\x1a.rookery.store.v1.GroupRefH\x00R\bgroupRef\x12?\n" +
 	"\vgroup_event\x18\b \x01(\v2\x1c.rookery.store.v1.GroupEventH\x00R\n" +
-	"groupEventB\x06\n" +
+	"groupEvent\x12/\n" +
+	"\x04post\x18\x0f \x01(\v2\x19.rookery.store.v1.MessageH\x00R\x04postB\x06\n" +
 	"\x04body\"\x89\x02\n" +
 	"\aMessage\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
@@ -3594,7 +3721,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\n" +
 	"\x06MEMBER\x10\x00\x12\t\n" +
 	"\x05ADMIN\x10\x01\x12\t\n" +
-	"\x05OWNER\x10\x02\"\x82\x03\n" +
+	"\x05OWNER\x10\x02\"\x9c\x03\n" +
 	"\n" +
 	"GroupEvent\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x14\n" +
@@ -3603,7 +3730,8 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x02by\x18\x04 \x01(\tR\x02by\x12;\n" +
 	"\x06change\x18\x05 \x01(\x0e2#.rookery.store.v1.GroupEvent.ChangeR\x06change\x12;\n" +
 	"\bsettings\x18\x06 \x01(\v2\x1f.rookery.store.v1.GroupSettingsR\bsettings\x127\n" +
-	"\amembers\x18\a \x03(\v2\x1d.rookery.store.v1.GroupMemberR\amembers\"q\n" +
+	"\amembers\x18\a \x03(\v2\x1d.rookery.store.v1.GroupMemberR\amembers\x12\x18\n" +
+	"\achannel\x18\b \x01(\bR\achannel\"q\n" +
 	"\x06Change\x12\x16\n" +
 	"\x12CHANGE_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aCREATED\x10\x01\x12\t\n" +
@@ -3611,11 +3739,18 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\aREMOVED\x10\x03\x12\x10\n" +
 	"\fROLE_CHANGED\x10\x04\x12\v\n" +
 	"\aUPDATED\x10\x05\x12\v\n" +
-	"\aDELETED\x10\x06\"{\n" +
+	"\aDELETED\x10\x06\"\xad\x01\n" +
 	"\bGroupRow\x12;\n" +
 	"\bsettings\x18\x01 \x01(\v2\x1f.rookery.store.v1.GroupSettingsR\bsettings\x12\x18\n" +
 	"\acreated\x18\x02 \x01(\x04R\acreated\x12\x18\n" +
-	"\adeleted\x18\x03 \x01(\bR\adeleted\"\xf9\x01\n" +
+	"\adeleted\x18\x03 \x01(\bR\adeleted\x12\x18\n" +
+	"\achannel\x18\x04 \x01(\bR\achannel\x12\x16\n" +
+	"\x06admins\x18\x05 \x03(\tR\x06admins\"\\\n" +
+	"\n" +
+	"ChannelRow\x12\x18\n" +
+	"\amembers\x18\x01 \x01(\rR\amembers\x12\x1a\n" +
+	"\bremovals\x18\x02 \x01(\x04R\bremovals\x12\x18\n" +
+	"\achanges\x18\x03 \x01(\x04R\achanges\"\xf9\x01\n" +
 	"\x0eGroupMemberRow\x125\n" +
 	"\x06member\x18\x01 \x01(\v2\x1d.rookery.store.v1.GroupMemberR\x06member\x12\x16\n" +
 	"\x06joined\x18\x02 \x01(\x04R\x06joined\x127\n" +
@@ -3673,7 +3808,7 @@ func file_rookery_store_v1_store_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_store_v1_store_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_rookery_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
+var file_rookery_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
 var file_rookery_store_v1_store_proto_goTypes = []any{
 	(Profile_Privacy)(0),     // 0: rookery.store.v1.Profile.Privacy
 	(GroupSettings_Who)(0),   // 1: rookery.store.v1.GroupSettings.Who
@@ -3711,18 +3846,19 @@ var file_rookery_store_v1_store_proto_goTypes = []any{
 	(*GroupMember)(nil),      // 33: rookery.store.v1.GroupMember
 	(*GroupEvent)(nil),       // 34: rookery.store.v1.GroupEvent
 	(*GroupRow)(nil),         // 35: rookery.store.v1.GroupRow
-	(*GroupMemberRow)(nil),   // 36: rookery.store.v1.GroupMemberRow
-	(*GroupInviteRow)(nil),   // 37: rookery.store.v1.GroupInviteRow
-	(*FanoutRow)(nil),        // 38: rookery.store.v1.FanoutRow
-	(*FanoutCursor)(nil),     // 39: rookery.store.v1.FanoutCursor
-	(*BranchMemberRow)(nil),  // 40: rookery.store.v1.BranchMemberRow
-	(*MembershipRow)(nil),    // 41: rookery.store.v1.MembershipRow
-	(*Fanout)(nil),           // 42: rookery.store.v1.Fanout
-	(*FanoutAck)(nil),        // 43: rookery.store.v1.FanoutAck
-	(*GroupProgress)(nil),    // 44: rookery.store.v1.GroupProgress
-	(*MembershipChange)(nil), // 45: rookery.store.v1.MembershipChange
-	(*AccountDeleted)(nil),   // 46: rookery.store.v1.AccountDeleted
-	(*GroupTyping)(nil),      // 47: rookery.store.v1.GroupTyping
+	(*ChannelRow)(nil),       // 36: rookery.store.v1.ChannelRow
+	(*GroupMemberRow)(nil),   // 37: rookery.store.v1.GroupMemberRow
+	(*GroupInviteRow)(nil),   // 38: rookery.store.v1.GroupInviteRow
+	(*FanoutRow)(nil),        // 39: rookery.store.v1.FanoutRow
+	(*FanoutCursor)(nil),     // 40: rookery.store.v1.FanoutCursor
+	(*BranchMemberRow)(nil),  // 41: rookery.store.v1.BranchMemberRow
+	(*MembershipRow)(nil),    // 42: rookery.store.v1.MembershipRow
+	(*Fanout)(nil),           // 43: rookery.store.v1.Fanout
+	(*FanoutAck)(nil),        // 44: rookery.store.v1.FanoutAck
+	(*GroupProgress)(nil),    // 45: rookery.store.v1.GroupProgress
+	(*MembershipChange)(nil), // 46: rookery.store.v1.MembershipChange
+	(*AccountDeleted)(nil),   // 47: rookery.store.v1.AccountDeleted
+	(*GroupTyping)(nil),      // 48: rookery.store.v1.GroupTyping
 }
 var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	5,  // 0: rookery.store.v1.Batch.mutations:type_name -> rookery.store.v1.Mutation
@@ -3745,43 +3881,45 @@ var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	13, // 17: rookery.store.v1.OutboxPut.step:type_name -> rookery.store.v1.Step
 	15, // 18: rookery.store.v1.Step.copy:type_name -> rookery.store.v1.Message
 	24, // 19: rookery.store.v1.Step.watermark:type_name -> rookery.store.v1.Watermark
-	42, // 20: rookery.store.v1.Step.fanout:type_name -> rookery.store.v1.Fanout
-	43, // 21: rookery.store.v1.Step.fanout_ack:type_name -> rookery.store.v1.FanoutAck
-	44, // 22: rookery.store.v1.Step.group_progress:type_name -> rookery.store.v1.GroupProgress
-	45, // 23: rookery.store.v1.Step.membership_change:type_name -> rookery.store.v1.MembershipChange
-	46, // 24: rookery.store.v1.Step.account_deleted:type_name -> rookery.store.v1.AccountDeleted
-	47, // 25: rookery.store.v1.Step.group_typing:type_name -> rookery.store.v1.GroupTyping
-	15, // 26: rookery.store.v1.Entry.message:type_name -> rookery.store.v1.Message
-	17, // 27: rookery.store.v1.Entry.receipt:type_name -> rookery.store.v1.Receipt
-	19, // 28: rookery.store.v1.Entry.device_event:type_name -> rookery.store.v1.DeviceEvent
-	31, // 29: rookery.store.v1.Entry.group_ref:type_name -> rookery.store.v1.GroupRef
-	34, // 30: rookery.store.v1.Entry.group_event:type_name -> rookery.store.v1.GroupEvent
-	16, // 31: rookery.store.v1.Message.payloads:type_name -> rookery.store.v1.DevicePayload
-	18, // 32: rookery.store.v1.Receipt.undelivered:type_name -> rookery.store.v1.Range
-	30, // 33: rookery.store.v1.DeviceEvent.linked:type_name -> rookery.store.v1.DeviceRow
-	18, // 34: rookery.store.v1.Watermark.undelivered:type_name -> rookery.store.v1.Range
-	18, // 35: rookery.store.v1.Watermark.acked:type_name -> rookery.store.v1.Range
-	17, // 36: rookery.store.v1.ReceiptRow.receipt:type_name -> rookery.store.v1.Receipt
-	28, // 37: rookery.store.v1.AccountRow.profile:type_name -> rookery.store.v1.Profile
-	0,  // 38: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	1,  // 39: rookery.store.v1.GroupSettings.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	1,  // 40: rookery.store.v1.GroupSettings.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	2,  // 41: rookery.store.v1.GroupMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	3,  // 42: rookery.store.v1.GroupEvent.change:type_name -> rookery.store.v1.GroupEvent.Change
-	32, // 43: rookery.store.v1.GroupEvent.settings:type_name -> rookery.store.v1.GroupSettings
-	33, // 44: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
-	32, // 45: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
-	33, // 46: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
-	24, // 47: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
-	39, // 48: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
-	18, // 49: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
-	14, // 50: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
-	24, // 51: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
-	52, // [52:52] is the sub-list for method output_type
-	52, // [52:52] is the sub-list for method input_type
-	52, // [52:52] is the sub-list for extension type_name
-	52, // [52:52] is the sub-list for extension extendee
-	0,  // [0:52] is the sub-list for field type_name
+	43, // 20: rookery.store.v1.Step.fanout:type_name -> rookery.store.v1.Fanout
+	44, // 21: rookery.store.v1.Step.fanout_ack:type_name -> rookery.store.v1.FanoutAck
+	45, // 22: rookery.store.v1.Step.group_progress:type_name -> rookery.store.v1.GroupProgress
+	46, // 23: rookery.store.v1.Step.membership_change:type_name -> rookery.store.v1.MembershipChange
+	47, // 24: rookery.store.v1.Step.account_deleted:type_name -> rookery.store.v1.AccountDeleted
+	48, // 25: rookery.store.v1.Step.group_typing:type_name -> rookery.store.v1.GroupTyping
+	34, // 26: rookery.store.v1.Step.channel_change:type_name -> rookery.store.v1.GroupEvent
+	15, // 27: rookery.store.v1.Entry.message:type_name -> rookery.store.v1.Message
+	17, // 28: rookery.store.v1.Entry.receipt:type_name -> rookery.store.v1.Receipt
+	19, // 29: rookery.store.v1.Entry.device_event:type_name -> rookery.store.v1.DeviceEvent
+	31, // 30: rookery.store.v1.Entry.group_ref:type_name -> rookery.store.v1.GroupRef
+	34, // 31: rookery.store.v1.Entry.group_event:type_name -> rookery.store.v1.GroupEvent
+	15, // 32: rookery.store.v1.Entry.post:type_name -> rookery.store.v1.Message
+	16, // 33: rookery.store.v1.Message.payloads:type_name -> rookery.store.v1.DevicePayload
+	18, // 34: rookery.store.v1.Receipt.undelivered:type_name -> rookery.store.v1.Range
+	30, // 35: rookery.store.v1.DeviceEvent.linked:type_name -> rookery.store.v1.DeviceRow
+	18, // 36: rookery.store.v1.Watermark.undelivered:type_name -> rookery.store.v1.Range
+	18, // 37: rookery.store.v1.Watermark.acked:type_name -> rookery.store.v1.Range
+	17, // 38: rookery.store.v1.ReceiptRow.receipt:type_name -> rookery.store.v1.Receipt
+	28, // 39: rookery.store.v1.AccountRow.profile:type_name -> rookery.store.v1.Profile
+	0,  // 40: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	1,  // 41: rookery.store.v1.GroupSettings.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	1,  // 42: rookery.store.v1.GroupSettings.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	2,  // 43: rookery.store.v1.GroupMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	3,  // 44: rookery.store.v1.GroupEvent.change:type_name -> rookery.store.v1.GroupEvent.Change
+	32, // 45: rookery.store.v1.GroupEvent.settings:type_name -> rookery.store.v1.GroupSettings
+	33, // 46: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
+	32, // 47: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
+	33, // 48: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
+	24, // 49: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
+	40, // 50: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
+	18, // 51: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
+	14, // 52: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
+	24, // 53: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
+	54, // [54:54] is the sub-list for method output_type
+	54, // [54:54] is the sub-list for method input_type
+	54, // [54:54] is the sub-list for extension type_name
+	54, // [54:54] is the sub-list for extension extendee
+	0,  // [0:54] is the sub-list for field type_name
 }
 
 func init() { file_rookery_store_v1_store_proto_init() }
@@ -3808,6 +3946,7 @@ func file_rookery_store_v1_store_proto_init() {
 		(*Step_MembershipChange)(nil),
 		(*Step_AccountDeleted)(nil),
 		(*Step_GroupTyping)(nil),
+		(*Step_ChannelChange)(nil),
 	}
 	file_rookery_store_v1_store_proto_msgTypes[10].OneofWrappers = []any{
 		(*Entry_Message)(nil),
@@ -3815,6 +3954,7 @@ func file_rookery_store_v1_store_proto_init() {
 		(*Entry_DeviceEvent)(nil),
 		(*Entry_GroupRef)(nil),
 		(*Entry_GroupEvent)(nil),
+		(*Entry_Post)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -3822,7 +3962,7 @@ func file_rookery_store_v1_store_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_store_v1_store_proto_rawDesc), len(file_rookery_store_v1_store_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   44,
+			NumMessages:   45,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -219,6 +219,8 @@ type Request struct {
 	//	*Request_DevicesSeen
 	//	*Request_Ask
 	//	*Request_Unpark
+	//	*Request_ReadChannel
+	//	*Request_FollowChannel
 	Body          isRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -385,6 +387,24 @@ func (x *Request) GetUnpark() *v1.Unpark {
 	return nil
 }
 
+func (x *Request) GetReadChannel() *v1.ReadChannel {
+	if x != nil {
+		if x, ok := x.Body.(*Request_ReadChannel); ok {
+			return x.ReadChannel
+		}
+	}
+	return nil
+}
+
+func (x *Request) GetFollowChannel() *v1.FollowChannel {
+	if x != nil {
+		if x, ok := x.Body.(*Request_FollowChannel); ok {
+			return x.FollowChannel
+		}
+	}
+	return nil
+}
+
 type isRequest_Body interface {
 	isRequest_Body()
 }
@@ -441,6 +461,14 @@ type Request_Unpark struct {
 	Unpark *v1.Unpark `protobuf:"bytes,14,opt,name=unpark,proto3,oneof"`
 }
 
+type Request_ReadChannel struct {
+	ReadChannel *v1.ReadChannel `protobuf:"bytes,30,opt,name=read_channel,json=readChannel,proto3,oneof"`
+}
+
+type Request_FollowChannel struct {
+	FollowChannel *v1.FollowChannel `protobuf:"bytes,31,opt,name=follow_channel,json=followChannel,proto3,oneof"`
+}
+
 func (*Request_Send) isRequest_Body() {}
 
 func (*Request_Ack) isRequest_Body() {}
@@ -466,6 +494,10 @@ func (*Request_DevicesSeen) isRequest_Body() {}
 func (*Request_Ask) isRequest_Body() {}
 
 func (*Request_Unpark) isRequest_Body() {}
+
+func (*Request_ReadChannel) isRequest_Body() {}
+
+func (*Request_FollowChannel) isRequest_Body() {}
 
 // Deliveries carries a node's outputs for the connections of another, in order.
 type Deliveries struct {
@@ -557,6 +589,8 @@ type Delivery struct {
 	//	*Delivery_Rejected
 	//	*Delivery_Resync
 	//	*Delivery_Detached
+	//	*Delivery_ChannelPage
+	//	*Delivery_ChannelUpdate
 	Body          isDelivery_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -782,6 +816,24 @@ func (x *Delivery) GetDetached() *v1.Detached {
 	return nil
 }
 
+func (x *Delivery) GetChannelPage() *v1.ChannelPage {
+	if x != nil {
+		if x, ok := x.Body.(*Delivery_ChannelPage); ok {
+			return x.ChannelPage
+		}
+	}
+	return nil
+}
+
+func (x *Delivery) GetChannelUpdate() *v1.ChannelUpdate {
+	if x != nil {
+		if x, ok := x.Body.(*Delivery_ChannelUpdate); ok {
+			return x.ChannelUpdate
+		}
+	}
+	return nil
+}
+
 type isDelivery_Body interface {
 	isDelivery_Body()
 }
@@ -858,6 +910,14 @@ type Delivery_Detached struct {
 	Detached *v1.Detached `protobuf:"bytes,21,opt,name=detached,proto3,oneof"`
 }
 
+type Delivery_ChannelPage struct {
+	ChannelPage *v1.ChannelPage `protobuf:"bytes,30,opt,name=channel_page,json=channelPage,proto3,oneof"`
+}
+
+type Delivery_ChannelUpdate struct {
+	ChannelUpdate *v1.ChannelUpdate `protobuf:"bytes,31,opt,name=channel_update,json=channelUpdate,proto3,oneof"`
+}
+
 func (*Delivery_Sent) isDelivery_Body() {}
 
 func (*Delivery_Push) isDelivery_Body() {}
@@ -893,6 +953,10 @@ func (*Delivery_Rejected) isDelivery_Body() {}
 func (*Delivery_Resync) isDelivery_Body() {}
 
 func (*Delivery_Detached) isDelivery_Body() {}
+
+func (*Delivery_ChannelPage) isDelivery_Body() {}
+
+func (*Delivery_ChannelUpdate) isDelivery_Body() {}
 
 // Lost means that the user's actor has forgotten the connection's attachment or
 // watch.
@@ -1391,7 +1455,7 @@ const file_rookery_wire_v1_wire_proto_rawDesc = "" +
 	"\bRequests\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x124\n" +
 	"\brequests\x18\x02 \x03(\v2\x18.rookery.wire.v1.RequestR\brequests\x12\x14\n" +
-	"\x05epoch\x18\x03 \x01(\rR\x05epoch\"\xa8\x05\n" +
+	"\x05epoch\x18\x03 \x01(\rR\x05epoch\"\xb4\x06\n" +
 	"\aRequest\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12+\n" +
 	"\x04send\x18\x02 \x01(\v2\x15.rookery.node.v1.SendH\x00R\x04send\x12(\n" +
@@ -1407,7 +1471,9 @@ const file_rookery_wire_v1_wire_proto_rawDesc = "" +
 	"\aunwatch\x18\v \x01(\v2\x18.rookery.node.v1.UnwatchH\x00R\aunwatch\x12A\n" +
 	"\fdevices_seen\x18\f \x01(\v2\x1c.rookery.node.v1.DevicesSeenH\x00R\vdevicesSeen\x12(\n" +
 	"\x03ask\x18\r \x01(\v2\x14.rookery.node.v1.AskH\x00R\x03ask\x121\n" +
-	"\x06unpark\x18\x0e \x01(\v2\x17.rookery.node.v1.UnparkH\x00R\x06unparkB\x06\n" +
+	"\x06unpark\x18\x0e \x01(\v2\x17.rookery.node.v1.UnparkH\x00R\x06unpark\x12A\n" +
+	"\fread_channel\x18\x1e \x01(\v2\x1c.rookery.node.v1.ReadChannelH\x00R\vreadChannel\x12G\n" +
+	"\x0efollow_channel\x18\x1f \x01(\v2\x1e.rookery.node.v1.FollowChannelH\x00R\rfollowChannelB\x06\n" +
 	"\x04body\"\x9c\x01\n" +
 	"\n" +
 	"Deliveries\x12 \n" +
@@ -1415,7 +1481,7 @@ const file_rookery_wire_v1_wire_proto_rawDesc = "" +
 	"\x14receiver_incarnation\x18\x02 \x01(\x04R\x13receiverIncarnation\x129\n" +
 	"\n" +
 	"deliveries\x18\x03 \x03(\v2\x19.rookery.wire.v1.DeliveryR\n" +
-	"deliveries\"\xda\a\n" +
+	"deliveries\"\xe6\b\n" +
 	"\bDelivery\x12\x12\n" +
 	"\x04conn\x18\x01 \x01(\x04R\x04conn\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x12\n" +
@@ -1438,7 +1504,9 @@ const file_rookery_wire_v1_wire_proto_rawDesc = "" +
 	"\x04left\x18\x12 \x01(\v2\x15.rookery.wire.v1.LeftH\x00R\x04left\x127\n" +
 	"\brejected\x18\x13 \x01(\v2\x19.rookery.wire.v1.RejectedH\x00R\brejected\x121\n" +
 	"\x06resync\x18\x14 \x01(\v2\x17.rookery.wire.v1.ResyncH\x00R\x06resync\x127\n" +
-	"\bdetached\x18\x15 \x01(\v2\x19.rookery.node.v1.DetachedH\x00R\bdetachedB\x06\n" +
+	"\bdetached\x18\x15 \x01(\v2\x19.rookery.node.v1.DetachedH\x00R\bdetached\x12A\n" +
+	"\fchannel_page\x18\x1e \x01(\v2\x1c.rookery.node.v1.ChannelPageH\x00R\vchannelPage\x12G\n" +
+	"\x0echannel_update\x18\x1f \x01(\v2\x1e.rookery.node.v1.ChannelUpdateH\x00R\rchannelUpdateB\x06\n" +
 	"\x04body\"\x1a\n" +
 	"\x04Lost\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\"\t\n" +
@@ -1501,47 +1569,51 @@ func file_rookery_wire_v1_wire_proto_rawDescGZIP() []byte {
 var file_rookery_wire_v1_wire_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
 var file_rookery_wire_v1_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_rookery_wire_v1_wire_proto_goTypes = []any{
-	(Rejected_Kind)(0),     // 0: rookery.wire.v1.Rejected.Kind
-	(RelayMessage_Kind)(0), // 1: rookery.wire.v1.RelayMessage.Kind
-	(*Requests)(nil),       // 2: rookery.wire.v1.Requests
-	(*Request)(nil),        // 3: rookery.wire.v1.Request
-	(*Deliveries)(nil),     // 4: rookery.wire.v1.Deliveries
-	(*Delivery)(nil),       // 5: rookery.wire.v1.Delivery
-	(*Lost)(nil),           // 6: rookery.wire.v1.Lost
-	(*Unknown)(nil),        // 7: rookery.wire.v1.Unknown
-	(*Left)(nil),           // 8: rookery.wire.v1.Left
-	(*Rejected)(nil),       // 9: rookery.wire.v1.Rejected
-	(*Resync)(nil),         // 10: rookery.wire.v1.Resync
-	(*RelayBatch)(nil),     // 11: rookery.wire.v1.RelayBatch
-	(*RelayMessage)(nil),   // 12: rookery.wire.v1.RelayMessage
-	(*Heartbeat)(nil),      // 13: rookery.wire.v1.Heartbeat
-	(*v1.Send)(nil),        // 14: rookery.node.v1.Send
-	(*v1.Ack)(nil),         // 15: rookery.node.v1.Ack
-	(*v1.Pull)(nil),        // 16: rookery.node.v1.Pull
-	(*v1.Read)(nil),        // 17: rookery.node.v1.Read
-	(*v1.Attach)(nil),      // 18: rookery.node.v1.Attach
-	(*v1.Detach)(nil),      // 19: rookery.node.v1.Detach
-	(*v1.Typing)(nil),      // 20: rookery.node.v1.Typing
-	(*v1.Signal)(nil),      // 21: rookery.node.v1.Signal
-	(*v1.Watch)(nil),       // 22: rookery.node.v1.Watch
-	(*v1.Unwatch)(nil),     // 23: rookery.node.v1.Unwatch
-	(*v1.DevicesSeen)(nil), // 24: rookery.node.v1.DevicesSeen
-	(*v1.Ask)(nil),         // 25: rookery.node.v1.Ask
-	(*v1.Unpark)(nil),      // 26: rookery.node.v1.Unpark
-	(*v1.Sent)(nil),        // 27: rookery.node.v1.Sent
-	(*v1.Push)(nil),        // 28: rookery.node.v1.Push
-	(*v1.Refused)(nil),     // 29: rookery.node.v1.Refused
-	(*v1.Page)(nil),        // 30: rookery.node.v1.Page
-	(*v1.Attached)(nil),    // 31: rookery.node.v1.Attached
-	(*v1.Kick)(nil),        // 32: rookery.node.v1.Kick
-	(*v1.Devices)(nil),     // 33: rookery.node.v1.Devices
-	(*v1.Presence)(nil),    // 34: rookery.node.v1.Presence
-	(*v1.Notice)(nil),      // 35: rookery.node.v1.Notice
-	(*v1.Ring)(nil),        // 36: rookery.node.v1.Ring
-	(*v1.Answer)(nil),      // 37: rookery.node.v1.Answer
-	(*v1.Woken)(nil),       // 38: rookery.node.v1.Woken
-	(*v1.Detached)(nil),    // 39: rookery.node.v1.Detached
-	(*v11.Step)(nil),       // 40: rookery.store.v1.Step
+	(Rejected_Kind)(0),       // 0: rookery.wire.v1.Rejected.Kind
+	(RelayMessage_Kind)(0),   // 1: rookery.wire.v1.RelayMessage.Kind
+	(*Requests)(nil),         // 2: rookery.wire.v1.Requests
+	(*Request)(nil),          // 3: rookery.wire.v1.Request
+	(*Deliveries)(nil),       // 4: rookery.wire.v1.Deliveries
+	(*Delivery)(nil),         // 5: rookery.wire.v1.Delivery
+	(*Lost)(nil),             // 6: rookery.wire.v1.Lost
+	(*Unknown)(nil),          // 7: rookery.wire.v1.Unknown
+	(*Left)(nil),             // 8: rookery.wire.v1.Left
+	(*Rejected)(nil),         // 9: rookery.wire.v1.Rejected
+	(*Resync)(nil),           // 10: rookery.wire.v1.Resync
+	(*RelayBatch)(nil),       // 11: rookery.wire.v1.RelayBatch
+	(*RelayMessage)(nil),     // 12: rookery.wire.v1.RelayMessage
+	(*Heartbeat)(nil),        // 13: rookery.wire.v1.Heartbeat
+	(*v1.Send)(nil),          // 14: rookery.node.v1.Send
+	(*v1.Ack)(nil),           // 15: rookery.node.v1.Ack
+	(*v1.Pull)(nil),          // 16: rookery.node.v1.Pull
+	(*v1.Read)(nil),          // 17: rookery.node.v1.Read
+	(*v1.Attach)(nil),        // 18: rookery.node.v1.Attach
+	(*v1.Detach)(nil),        // 19: rookery.node.v1.Detach
+	(*v1.Typing)(nil),        // 20: rookery.node.v1.Typing
+	(*v1.Signal)(nil),        // 21: rookery.node.v1.Signal
+	(*v1.Watch)(nil),         // 22: rookery.node.v1.Watch
+	(*v1.Unwatch)(nil),       // 23: rookery.node.v1.Unwatch
+	(*v1.DevicesSeen)(nil),   // 24: rookery.node.v1.DevicesSeen
+	(*v1.Ask)(nil),           // 25: rookery.node.v1.Ask
+	(*v1.Unpark)(nil),        // 26: rookery.node.v1.Unpark
+	(*v1.ReadChannel)(nil),   // 27: rookery.node.v1.ReadChannel
+	(*v1.FollowChannel)(nil), // 28: rookery.node.v1.FollowChannel
+	(*v1.Sent)(nil),          // 29: rookery.node.v1.Sent
+	(*v1.Push)(nil),          // 30: rookery.node.v1.Push
+	(*v1.Refused)(nil),       // 31: rookery.node.v1.Refused
+	(*v1.Page)(nil),          // 32: rookery.node.v1.Page
+	(*v1.Attached)(nil),      // 33: rookery.node.v1.Attached
+	(*v1.Kick)(nil),          // 34: rookery.node.v1.Kick
+	(*v1.Devices)(nil),       // 35: rookery.node.v1.Devices
+	(*v1.Presence)(nil),      // 36: rookery.node.v1.Presence
+	(*v1.Notice)(nil),        // 37: rookery.node.v1.Notice
+	(*v1.Ring)(nil),          // 38: rookery.node.v1.Ring
+	(*v1.Answer)(nil),        // 39: rookery.node.v1.Answer
+	(*v1.Woken)(nil),         // 40: rookery.node.v1.Woken
+	(*v1.Detached)(nil),      // 41: rookery.node.v1.Detached
+	(*v1.ChannelPage)(nil),   // 42: rookery.node.v1.ChannelPage
+	(*v1.ChannelUpdate)(nil), // 43: rookery.node.v1.ChannelUpdate
+	(*v11.Step)(nil),         // 44: rookery.store.v1.Step
 }
 var file_rookery_wire_v1_wire_proto_depIdxs = []int32{
 	3,  // 0: rookery.wire.v1.Requests.requests:type_name -> rookery.wire.v1.Request
@@ -1558,34 +1630,38 @@ var file_rookery_wire_v1_wire_proto_depIdxs = []int32{
 	24, // 11: rookery.wire.v1.Request.devices_seen:type_name -> rookery.node.v1.DevicesSeen
 	25, // 12: rookery.wire.v1.Request.ask:type_name -> rookery.node.v1.Ask
 	26, // 13: rookery.wire.v1.Request.unpark:type_name -> rookery.node.v1.Unpark
-	5,  // 14: rookery.wire.v1.Deliveries.deliveries:type_name -> rookery.wire.v1.Delivery
-	27, // 15: rookery.wire.v1.Delivery.sent:type_name -> rookery.node.v1.Sent
-	28, // 16: rookery.wire.v1.Delivery.push:type_name -> rookery.node.v1.Push
-	29, // 17: rookery.wire.v1.Delivery.refused:type_name -> rookery.node.v1.Refused
-	30, // 18: rookery.wire.v1.Delivery.page:type_name -> rookery.node.v1.Page
-	31, // 19: rookery.wire.v1.Delivery.attached:type_name -> rookery.node.v1.Attached
-	32, // 20: rookery.wire.v1.Delivery.kick:type_name -> rookery.node.v1.Kick
-	33, // 21: rookery.wire.v1.Delivery.devices:type_name -> rookery.node.v1.Devices
-	34, // 22: rookery.wire.v1.Delivery.presence:type_name -> rookery.node.v1.Presence
-	35, // 23: rookery.wire.v1.Delivery.notice:type_name -> rookery.node.v1.Notice
-	36, // 24: rookery.wire.v1.Delivery.ring:type_name -> rookery.node.v1.Ring
-	37, // 25: rookery.wire.v1.Delivery.answer:type_name -> rookery.node.v1.Answer
-	38, // 26: rookery.wire.v1.Delivery.woken:type_name -> rookery.node.v1.Woken
-	6,  // 27: rookery.wire.v1.Delivery.lost:type_name -> rookery.wire.v1.Lost
-	7,  // 28: rookery.wire.v1.Delivery.unknown:type_name -> rookery.wire.v1.Unknown
-	8,  // 29: rookery.wire.v1.Delivery.left:type_name -> rookery.wire.v1.Left
-	9,  // 30: rookery.wire.v1.Delivery.rejected:type_name -> rookery.wire.v1.Rejected
-	10, // 31: rookery.wire.v1.Delivery.resync:type_name -> rookery.wire.v1.Resync
-	39, // 32: rookery.wire.v1.Delivery.detached:type_name -> rookery.node.v1.Detached
-	0,  // 33: rookery.wire.v1.Rejected.kind:type_name -> rookery.wire.v1.Rejected.Kind
-	12, // 34: rookery.wire.v1.RelayBatch.messages:type_name -> rookery.wire.v1.RelayMessage
-	1,  // 35: rookery.wire.v1.RelayMessage.kind:type_name -> rookery.wire.v1.RelayMessage.Kind
-	40, // 36: rookery.wire.v1.RelayMessage.step:type_name -> rookery.store.v1.Step
-	37, // [37:37] is the sub-list for method output_type
-	37, // [37:37] is the sub-list for method input_type
-	37, // [37:37] is the sub-list for extension type_name
-	37, // [37:37] is the sub-list for extension extendee
-	0,  // [0:37] is the sub-list for field type_name
+	27, // 14: rookery.wire.v1.Request.read_channel:type_name -> rookery.node.v1.ReadChannel
+	28, // 15: rookery.wire.v1.Request.follow_channel:type_name -> rookery.node.v1.FollowChannel
+	5,  // 16: rookery.wire.v1.Deliveries.deliveries:type_name -> rookery.wire.v1.Delivery
+	29, // 17: rookery.wire.v1.Delivery.sent:type_name -> rookery.node.v1.Sent
+	30, // 18: rookery.wire.v1.Delivery.push:type_name -> rookery.node.v1.Push
+	31, // 19: rookery.wire.v1.Delivery.refused:type_name -> rookery.node.v1.Refused
+	32, // 20: rookery.wire.v1.Delivery.page:type_name -> rookery.node.v1.Page
+	33, // 21: rookery.wire.v1.Delivery.attached:type_name -> rookery.node.v1.Attached
+	34, // 22: rookery.wire.v1.Delivery.kick:type_name -> rookery.node.v1.Kick
+	35, // 23: rookery.wire.v1.Delivery.devices:type_name -> rookery.node.v1.Devices
+	36, // 24: rookery.wire.v1.Delivery.presence:type_name -> rookery.node.v1.Presence
+	37, // 25: rookery.wire.v1.Delivery.notice:type_name -> rookery.node.v1.Notice
+	38, // 26: rookery.wire.v1.Delivery.ring:type_name -> rookery.node.v1.Ring
+	39, // 27: rookery.wire.v1.Delivery.answer:type_name -> rookery.node.v1.Answer
+	40, // 28: rookery.wire.v1.Delivery.woken:type_name -> rookery.node.v1.Woken
+	6,  // 29: rookery.wire.v1.Delivery.lost:type_name -> rookery.wire.v1.Lost
+	7,  // 30: rookery.wire.v1.Delivery.unknown:type_name -> rookery.wire.v1.Unknown
+	8,  // 31: rookery.wire.v1.Delivery.left:type_name -> rookery.wire.v1.Left
+	9,  // 32: rookery.wire.v1.Delivery.rejected:type_name -> rookery.wire.v1.Rejected
+	10, // 33: rookery.wire.v1.Delivery.resync:type_name -> rookery.wire.v1.Resync
+	41, // 34: rookery.wire.v1.Delivery.detached:type_name -> rookery.node.v1.Detached
+	42, // 35: rookery.wire.v1.Delivery.channel_page:type_name -> rookery.node.v1.ChannelPage
+	43, // 36: rookery.wire.v1.Delivery.channel_update:type_name -> rookery.node.v1.ChannelUpdate
+	0,  // 37: rookery.wire.v1.Rejected.kind:type_name -> rookery.wire.v1.Rejected.Kind
+	12, // 38: rookery.wire.v1.RelayBatch.messages:type_name -> rookery.wire.v1.RelayMessage
+	1,  // 39: rookery.wire.v1.RelayMessage.kind:type_name -> rookery.wire.v1.RelayMessage.Kind
+	44, // 40: rookery.wire.v1.RelayMessage.step:type_name -> rookery.store.v1.Step
+	41, // [41:41] is the sub-list for method output_type
+	41, // [41:41] is the sub-list for method input_type
+	41, // [41:41] is the sub-list for extension type_name
+	41, // [41:41] is the sub-list for extension extendee
+	0,  // [0:41] is the sub-list for field type_name
 }
 
 func init() { file_rookery_wire_v1_wire_proto_init() }
@@ -1607,6 +1683,8 @@ func file_rookery_wire_v1_wire_proto_init() {
 		(*Request_DevicesSeen)(nil),
 		(*Request_Ask)(nil),
 		(*Request_Unpark)(nil),
+		(*Request_ReadChannel)(nil),
+		(*Request_FollowChannel)(nil),
 	}
 	file_rookery_wire_v1_wire_proto_msgTypes[3].OneofWrappers = []any{
 		(*Delivery_Sent)(nil),
@@ -1627,6 +1705,8 @@ func file_rookery_wire_v1_wire_proto_init() {
 		(*Delivery_Rejected)(nil),
 		(*Delivery_Resync)(nil),
 		(*Delivery_Detached)(nil),
+		(*Delivery_ChannelPage)(nil),
+		(*Delivery_ChannelUpdate)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
