@@ -2627,8 +2627,12 @@ func (x *Signal) GetBytes() []byte {
 // Drained reports that every entry stored when this connection attached has
 // been sent; seq is the last of them.
 type Drained struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Seq           uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Seq   uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
+	// skipped is how many entries were dropped before this device acked them,
+	// because the mailbox was full and another device had them. Drained comes again,
+	// with skipped set, if a connected device falls that far behind.
+	Skipped       uint64 `protobuf:"varint,2,opt,name=skipped,proto3" json:"skipped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2666,6 +2670,13 @@ func (*Drained) Descriptor() ([]byte, []int) {
 func (x *Drained) GetSeq() uint64 {
 	if x != nil {
 		return x.Seq
+	}
+	return 0
+}
+
+func (x *Drained) GetSkipped() uint64 {
+	if x != nil {
+		return x.Skipped
 	}
 	return 0
 }
@@ -3745,9 +3756,10 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x02on\x18\x03 \x01(\bR\x02on\"M\n" +
 	"\x06Signal\x12-\n" +
 	"\x04from\x18\x01 \x01(\v2\x19.rookery.client.v1.DeviceR\x04from\x12\x14\n" +
-	"\x05bytes\x18\x02 \x01(\fR\x05bytes\"\x1b\n" +
+	"\x05bytes\x18\x02 \x01(\fR\x05bytes\"5\n" +
 	"\aDrained\x12\x10\n" +
-	"\x03seq\x18\x01 \x01(\x04R\x03seq\"\x06\n" +
+	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x18\n" +
+	"\askipped\x18\x02 \x01(\x04R\askipped\"\x06\n" +
 	"\x04Pong\"\x9a\x02\n" +
 	"\x05Error\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +

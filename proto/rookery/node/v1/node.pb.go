@@ -1008,6 +1008,8 @@ type Ask struct {
 	//	*Ask_ReserveGroup
 	//	*Ask_ListGroups
 	//	*Ask_Group
+	//	*Ask_CheckRefresh
+	//	*Ask_AddRefresh
 	Body          isAsk_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1222,6 +1224,24 @@ func (x *Ask) GetGroup() *GroupRequest {
 	return nil
 }
 
+func (x *Ask) GetCheckRefresh() *CheckRefresh {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_CheckRefresh); ok {
+			return x.CheckRefresh
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetAddRefresh() *AddRefresh {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_AddRefresh); ok {
+			return x.AddRefresh
+		}
+	}
+	return nil
+}
+
 type isAsk_Body interface {
 	isAsk_Body()
 }
@@ -1291,6 +1311,15 @@ type Ask_Group struct {
 	Group *GroupRequest `protobuf:"bytes,25,opt,name=group,proto3,oneof"` // only this and send go to a group
 }
 
+type Ask_CheckRefresh struct {
+	// From feature level Accounts on.
+	CheckRefresh *CheckRefresh `protobuf:"bytes,50,opt,name=check_refresh,json=checkRefresh,proto3,oneof"`
+}
+
+type Ask_AddRefresh struct {
+	AddRefresh *AddRefresh `protobuf:"bytes,51,opt,name=add_refresh,json=addRefresh,proto3,oneof"`
+}
+
 func (*Ask_Register) isAsk_Body() {}
 
 func (*Ask_GetCredentials) isAsk_Body() {}
@@ -1322,6 +1351,10 @@ func (*Ask_ReserveGroup) isAsk_Body() {}
 func (*Ask_ListGroups) isAsk_Body() {}
 
 func (*Ask_Group) isAsk_Body() {}
+
+func (*Ask_CheckRefresh) isAsk_Body() {}
+
+func (*Ask_AddRefresh) isAsk_Body() {}
 
 type Register struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1415,9 +1448,13 @@ func (*GetCredentials) Descriptor() ([]byte, []int) {
 // LinkDevice links a new device; password is the PHC string that was
 // verified, and must still be the account's.
 type LinkDevice struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Password      string                 `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Name     string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Password string                 `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
+	// From feature level Accounts on.
+	Backlog       bool   `protobuf:"varint,3,opt,name=backlog,proto3" json:"backlog,omitempty"`
+	ReplaceOldest bool   `protobuf:"varint,4,opt,name=replace_oldest,json=replaceOldest,proto3" json:"replace_oldest,omitempty"`
+	RefreshHash   []byte `protobuf:"bytes,5,opt,name=refresh_hash,json=refreshHash,proto3" json:"refresh_hash,omitempty"` // see DeviceRow
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1466,6 +1503,126 @@ func (x *LinkDevice) GetPassword() string {
 	return ""
 }
 
+func (x *LinkDevice) GetBacklog() bool {
+	if x != nil {
+		return x.Backlog
+	}
+	return false
+}
+
+func (x *LinkDevice) GetReplaceOldest() bool {
+	if x != nil {
+		return x.ReplaceOldest
+	}
+	return false
+}
+
+func (x *LinkDevice) GetRefreshHash() []byte {
+	if x != nil {
+		return x.RefreshHash
+	}
+	return nil
+}
+
+// CheckRefresh is answered by Done if the device is linked and has this hash.
+type CheckRefresh struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Device        uint32                 `protobuf:"varint,1,opt,name=device,proto3" json:"device,omitempty"`
+	Hash          []byte                 `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckRefresh) Reset() {
+	*x = CheckRefresh{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckRefresh) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckRefresh) ProtoMessage() {}
+
+func (x *CheckRefresh) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckRefresh.ProtoReflect.Descriptor instead.
+func (*CheckRefresh) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *CheckRefresh) GetDevice() uint32 {
+	if x != nil {
+		return x.Device
+	}
+	return 0
+}
+
+func (x *CheckRefresh) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
+// AddRefresh gives the asker's device a refresh token. It is answered by Done, or
+// with already_exists if the device has one.
+type AddRefresh struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Hash          []byte                 `protobuf:"bytes,1,opt,name=hash,proto3" json:"hash,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AddRefresh) Reset() {
+	*x = AddRefresh{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AddRefresh) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AddRefresh) ProtoMessage() {}
+
+func (x *AddRefresh) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AddRefresh.ProtoReflect.Descriptor instead.
+func (*AddRefresh) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *AddRefresh) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
 // GetDevices lists the asker's own devices; it also serves to check that a
 // token's device is still linked.
 type GetDevices struct {
@@ -1476,7 +1633,7 @@ type GetDevices struct {
 
 func (x *GetDevices) Reset() {
 	*x = GetDevices{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[17]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1488,7 +1645,7 @@ func (x *GetDevices) String() string {
 func (*GetDevices) ProtoMessage() {}
 
 func (x *GetDevices) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[17]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1501,7 +1658,7 @@ func (x *GetDevices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetDevices.ProtoReflect.Descriptor instead.
 func (*GetDevices) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{17}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{19}
 }
 
 type UnlinkDevice struct {
@@ -1513,7 +1670,7 @@ type UnlinkDevice struct {
 
 func (x *UnlinkDevice) Reset() {
 	*x = UnlinkDevice{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[18]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1525,7 +1682,7 @@ func (x *UnlinkDevice) String() string {
 func (*UnlinkDevice) ProtoMessage() {}
 
 func (x *UnlinkDevice) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[18]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1538,7 +1695,7 @@ func (x *UnlinkDevice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlinkDevice.ProtoReflect.Descriptor instead.
 func (*UnlinkDevice) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{18}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *UnlinkDevice) GetDevice() uint32 {
@@ -1556,7 +1713,7 @@ type GetProfile struct {
 
 func (x *GetProfile) Reset() {
 	*x = GetProfile{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[19]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1568,7 +1725,7 @@ func (x *GetProfile) String() string {
 func (*GetProfile) ProtoMessage() {}
 
 func (x *GetProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[19]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1581,7 +1738,7 @@ func (x *GetProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetProfile.ProtoReflect.Descriptor instead.
 func (*GetProfile) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{19}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{21}
 }
 
 type PatchProfile struct {
@@ -1596,7 +1753,7 @@ type PatchProfile struct {
 
 func (x *PatchProfile) Reset() {
 	*x = PatchProfile{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[20]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1608,7 +1765,7 @@ func (x *PatchProfile) String() string {
 func (*PatchProfile) ProtoMessage() {}
 
 func (x *PatchProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[20]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1621,7 +1778,7 @@ func (x *PatchProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PatchProfile.ProtoReflect.Descriptor instead.
 func (*PatchProfile) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{20}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *PatchProfile) GetName() string {
@@ -1654,16 +1811,18 @@ func (x *PatchProfile) GetLastSeen() v1.Profile_Privacy {
 
 // SetPassword replaces the PHC string old, which the API verified.
 type SetPassword struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Old           string                 `protobuf:"bytes,1,opt,name=old,proto3" json:"old,omitempty"`
-	New           string                 `protobuf:"bytes,2,opt,name=new,proto3" json:"new,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Old   string                 `protobuf:"bytes,1,opt,name=old,proto3" json:"old,omitempty"`
+	New   string                 `protobuf:"bytes,2,opt,name=new,proto3" json:"new,omitempty"`
+	// From feature level Accounts on: unlink all devices but the asker's.
+	LogoutOthers  bool `protobuf:"varint,3,opt,name=logout_others,json=logoutOthers,proto3" json:"logout_others,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SetPassword) Reset() {
 	*x = SetPassword{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[21]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1675,7 +1834,7 @@ func (x *SetPassword) String() string {
 func (*SetPassword) ProtoMessage() {}
 
 func (x *SetPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[21]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1688,7 +1847,7 @@ func (x *SetPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPassword.ProtoReflect.Descriptor instead.
 func (*SetPassword) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{21}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SetPassword) GetOld() string {
@@ -1705,6 +1864,13 @@ func (x *SetPassword) GetNew() string {
 	return ""
 }
 
+func (x *SetPassword) GetLogoutOthers() bool {
+	if x != nil {
+		return x.LogoutOthers
+	}
+	return false
+}
+
 type DeleteAccount struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Password      string                 `protobuf:"bytes,1,opt,name=password,proto3" json:"password,omitempty"` // PHC string, verified
@@ -1714,7 +1880,7 @@ type DeleteAccount struct {
 
 func (x *DeleteAccount) Reset() {
 	*x = DeleteAccount{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[22]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1726,7 +1892,7 @@ func (x *DeleteAccount) String() string {
 func (*DeleteAccount) ProtoMessage() {}
 
 func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[22]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1739,7 +1905,7 @@ func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccount.ProtoReflect.Descriptor instead.
 func (*DeleteAccount) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{22}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DeleteAccount) GetPassword() string {
@@ -1759,7 +1925,7 @@ type SetBlock struct {
 
 func (x *SetBlock) Reset() {
 	*x = SetBlock{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[23]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1771,7 +1937,7 @@ func (x *SetBlock) String() string {
 func (*SetBlock) ProtoMessage() {}
 
 func (x *SetBlock) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[23]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1784,7 +1950,7 @@ func (x *SetBlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBlock.ProtoReflect.Descriptor instead.
 func (*SetBlock) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{23}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SetBlock) GetUser() string {
@@ -1818,7 +1984,7 @@ type List struct {
 
 func (x *List) Reset() {
 	*x = List{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[24]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1830,7 +1996,7 @@ func (x *List) String() string {
 func (*List) ProtoMessage() {}
 
 func (x *List) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[24]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1843,7 +2009,7 @@ func (x *List) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use List.ProtoReflect.Descriptor instead.
 func (*List) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{24}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *List) GetAfter() uint64 {
@@ -1892,7 +2058,7 @@ type Park struct {
 
 func (x *Park) Reset() {
 	*x = Park{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[25]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1904,7 +2070,7 @@ func (x *Park) String() string {
 func (*Park) ProtoMessage() {}
 
 func (x *Park) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[25]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1917,7 +2083,7 @@ func (x *Park) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Park.ProtoReflect.Descriptor instead.
 func (*Park) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{25}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Park) GetConn() uint64 {
@@ -1936,7 +2102,7 @@ type AckUpTo struct {
 
 func (x *AckUpTo) Reset() {
 	*x = AckUpTo{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[26]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1948,7 +2114,7 @@ func (x *AckUpTo) String() string {
 func (*AckUpTo) ProtoMessage() {}
 
 func (x *AckUpTo) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[26]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1961,7 +2127,7 @@ func (x *AckUpTo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AckUpTo.ProtoReflect.Descriptor instead.
 func (*AckUpTo) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{26}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *AckUpTo) GetSeq() uint64 {
@@ -1981,7 +2147,7 @@ type Unpark struct {
 
 func (x *Unpark) Reset() {
 	*x = Unpark{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[27]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1993,7 +2159,7 @@ func (x *Unpark) String() string {
 func (*Unpark) ProtoMessage() {}
 
 func (x *Unpark) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[27]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2006,7 +2172,7 @@ func (x *Unpark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unpark.ProtoReflect.Descriptor instead.
 func (*Unpark) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{27}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Unpark) GetOrigin() *Origin {
@@ -2039,7 +2205,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[28]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2051,7 +2217,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[28]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2064,7 +2230,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{28}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Attached) GetTag() uint32 {
@@ -2148,14 +2314,18 @@ type Page struct {
 	End bool `protobuf:"varint,4,opt,name=end,proto3" json:"end,omitempty"`
 	// up_to is the last seq that was looked at: where entries were left out by
 	// a filter, the next page is asked for after it.
-	UpTo          uint64 `protobuf:"varint,5,opt,name=up_to,json=upTo,proto3" json:"up_to,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	UpTo uint64 `protobuf:"varint,5,opt,name=up_to,json=upTo,proto3" json:"up_to,omitempty"`
+	// skipped counts the entries that were ever dropped for the device, and
+	// skipped_confirmed those that it is known to have been told of. See SkippedRow.
+	Skipped          uint64 `protobuf:"varint,6,opt,name=skipped,proto3" json:"skipped,omitempty"`
+	SkippedConfirmed uint64 `protobuf:"varint,7,opt,name=skipped_confirmed,json=skippedConfirmed,proto3" json:"skipped_confirmed,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[29]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2167,7 +2337,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[29]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2180,7 +2350,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{29}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Page) GetSession() uint64 {
@@ -2218,6 +2388,20 @@ func (x *Page) GetUpTo() uint64 {
 	return 0
 }
 
+func (x *Page) GetSkipped() uint64 {
+	if x != nil {
+		return x.Skipped
+	}
+	return 0
+}
+
+func (x *Page) GetSkippedConfirmed() uint64 {
+	if x != nil {
+		return x.SkippedConfirmed
+	}
+	return 0
+}
+
 // Push is an entry as it is appended; previous is the device's entry before it.
 type Push struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2230,7 +2414,7 @@ type Push struct {
 
 func (x *Push) Reset() {
 	*x = Push{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[30]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2242,7 +2426,7 @@ func (x *Push) String() string {
 func (*Push) ProtoMessage() {}
 
 func (x *Push) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[30]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2255,7 +2439,7 @@ func (x *Push) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Push.ProtoReflect.Descriptor instead.
 func (*Push) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{30}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Push) GetSession() uint64 {
@@ -2292,7 +2476,7 @@ type Sent struct {
 
 func (x *Sent) Reset() {
 	*x = Sent{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[31]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2304,7 +2488,7 @@ func (x *Sent) String() string {
 func (*Sent) ProtoMessage() {}
 
 func (x *Sent) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[31]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2317,7 +2501,7 @@ func (x *Sent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sent.ProtoReflect.Descriptor instead.
 func (*Sent) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{31}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Sent) GetTag() uint32 {
@@ -2359,7 +2543,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[32]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2371,7 +2555,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[32]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2384,7 +2568,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{32}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Refused) GetTag() uint32 {
@@ -2410,21 +2594,23 @@ func (x *Refused) GetRef() uint32 {
 
 // Fault is an error as clients see it.
 type Fault struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
-	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
-	Message       string                 `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
-	Retryable     bool                   `protobuf:"varint,4,opt,name=retryable,proto3" json:"retryable,omitempty"`
-	RetryAfterMs  uint32                 `protobuf:"varint,5,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
-	Missing       []*DeviceRef           `protobuf:"bytes,6,rep,name=missing,proto3" json:"missing,omitempty"`
-	Extra         []*DeviceRef           `protobuf:"bytes,7,rep,name=extra,proto3" json:"extra,omitempty"`
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Code         string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
+	Reason       string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	Message      string                 `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
+	Retryable    bool                   `protobuf:"varint,4,opt,name=retryable,proto3" json:"retryable,omitempty"`
+	RetryAfterMs uint32                 `protobuf:"varint,5,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
+	Missing      []*DeviceRef           `protobuf:"bytes,6,rep,name=missing,proto3" json:"missing,omitempty"`
+	Extra        []*DeviceRef           `protobuf:"bytes,7,rep,name=extra,proto3" json:"extra,omitempty"`
+	// devices are the linked ones, with too_many_devices.
+	Devices       []*SeenDevice `protobuf:"bytes,8,rep,name=devices,proto3" json:"devices,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Fault) Reset() {
 	*x = Fault{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[33]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2436,7 +2622,7 @@ func (x *Fault) String() string {
 func (*Fault) ProtoMessage() {}
 
 func (x *Fault) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[33]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2449,7 +2635,7 @@ func (x *Fault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault.ProtoReflect.Descriptor instead.
 func (*Fault) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{33}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Fault) GetCode() string {
@@ -2501,6 +2687,81 @@ func (x *Fault) GetExtra() []*DeviceRef {
 	return nil
 }
 
+func (x *Fault) GetDevices() []*SeenDevice {
+	if x != nil {
+		return x.Devices
+	}
+	return nil
+}
+
+type SeenDevice struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Device        uint32                 `protobuf:"varint,1,opt,name=device,proto3" json:"device,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Linked        uint64                 `protobuf:"varint,3,opt,name=linked,proto3" json:"linked,omitempty"`                     // Unix milliseconds
+	LastSeen      uint64                 `protobuf:"varint,4,opt,name=last_seen,json=lastSeen,proto3" json:"last_seen,omitempty"` // likewise
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SeenDevice) Reset() {
+	*x = SeenDevice{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SeenDevice) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SeenDevice) ProtoMessage() {}
+
+func (x *SeenDevice) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SeenDevice.ProtoReflect.Descriptor instead.
+func (*SeenDevice) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *SeenDevice) GetDevice() uint32 {
+	if x != nil {
+		return x.Device
+	}
+	return 0
+}
+
+func (x *SeenDevice) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SeenDevice) GetLinked() uint64 {
+	if x != nil {
+		return x.Linked
+	}
+	return 0
+}
+
+func (x *SeenDevice) GetLastSeen() uint64 {
+	if x != nil {
+		return x.LastSeen
+	}
+	return 0
+}
+
 type DeviceRef struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	User          string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
@@ -2511,7 +2772,7 @@ type DeviceRef struct {
 
 func (x *DeviceRef) Reset() {
 	*x = DeviceRef{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[34]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2523,7 +2784,7 @@ func (x *DeviceRef) String() string {
 func (*DeviceRef) ProtoMessage() {}
 
 func (x *DeviceRef) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[34]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2536,7 +2797,7 @@ func (x *DeviceRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceRef.ProtoReflect.Descriptor instead.
 func (*DeviceRef) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{34}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *DeviceRef) GetUser() string {
@@ -2566,7 +2827,7 @@ type Presence struct {
 
 func (x *Presence) Reset() {
 	*x = Presence{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[35]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2578,7 +2839,7 @@ func (x *Presence) String() string {
 func (*Presence) ProtoMessage() {}
 
 func (x *Presence) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[35]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2591,7 +2852,7 @@ func (x *Presence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Presence.ProtoReflect.Descriptor instead.
 func (*Presence) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{35}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Presence) GetUser() string {
@@ -2635,7 +2896,7 @@ type Notice struct {
 
 func (x *Notice) Reset() {
 	*x = Notice{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[36]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2647,7 +2908,7 @@ func (x *Notice) String() string {
 func (*Notice) ProtoMessage() {}
 
 func (x *Notice) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[36]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2660,7 +2921,7 @@ func (x *Notice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notice.ProtoReflect.Descriptor instead.
 func (*Notice) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{36}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Notice) GetFrom() *Origin {
@@ -2694,7 +2955,7 @@ type Ring struct {
 
 func (x *Ring) Reset() {
 	*x = Ring{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[37]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2706,7 +2967,7 @@ func (x *Ring) String() string {
 func (*Ring) ProtoMessage() {}
 
 func (x *Ring) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[37]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2719,7 +2980,7 @@ func (x *Ring) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ring.ProtoReflect.Descriptor instead.
 func (*Ring) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{37}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Ring) GetFrom() *Origin {
@@ -2749,7 +3010,7 @@ type Detached struct {
 
 func (x *Detached) Reset() {
 	*x = Detached{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[38]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2761,7 +3022,7 @@ func (x *Detached) String() string {
 func (*Detached) ProtoMessage() {}
 
 func (x *Detached) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[38]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2774,7 +3035,7 @@ func (x *Detached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detached.ProtoReflect.Descriptor instead.
 func (*Detached) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{38}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Detached) GetUser() string {
@@ -2810,7 +3071,7 @@ type Kick struct {
 
 func (x *Kick) Reset() {
 	*x = Kick{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[39]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2822,7 +3083,7 @@ func (x *Kick) String() string {
 func (*Kick) ProtoMessage() {}
 
 func (x *Kick) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[39]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2835,7 +3096,7 @@ func (x *Kick) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kick.ProtoReflect.Descriptor instead.
 func (*Kick) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{39}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Kick) GetSession() uint64 {
@@ -2873,7 +3134,7 @@ type Devices struct {
 
 func (x *Devices) Reset() {
 	*x = Devices{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[40]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2885,7 +3146,7 @@ func (x *Devices) String() string {
 func (*Devices) ProtoMessage() {}
 
 func (x *Devices) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[40]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2898,7 +3159,7 @@ func (x *Devices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Devices.ProtoReflect.Descriptor instead.
 func (*Devices) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{40}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Devices) GetSession() uint64 {
@@ -2938,7 +3199,7 @@ type Woken struct {
 
 func (x *Woken) Reset() {
 	*x = Woken{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[41]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2950,7 +3211,7 @@ func (x *Woken) String() string {
 func (*Woken) ProtoMessage() {}
 
 func (x *Woken) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[41]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2963,7 +3224,7 @@ func (x *Woken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Woken.ProtoReflect.Descriptor instead.
 func (*Woken) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{41}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{44}
 }
 
 // Answer to an Ask.
@@ -2994,7 +3255,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[42]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3006,7 +3267,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[42]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3019,7 +3280,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{42}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Answer) GetRequest() uint64 {
@@ -3273,7 +3534,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[43]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3285,7 +3546,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[43]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3298,7 +3559,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{43}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{46}
 }
 
 type Credentials struct {
@@ -3310,7 +3571,7 @@ type Credentials struct {
 
 func (x *Credentials) Reset() {
 	*x = Credentials{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[44]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3322,7 +3583,7 @@ func (x *Credentials) String() string {
 func (*Credentials) ProtoMessage() {}
 
 func (x *Credentials) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[44]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3335,7 +3596,7 @@ func (x *Credentials) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credentials.ProtoReflect.Descriptor instead.
 func (*Credentials) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{44}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Credentials) GetPassword() string {
@@ -3354,7 +3615,7 @@ type Linked struct {
 
 func (x *Linked) Reset() {
 	*x = Linked{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[45]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3366,7 +3627,7 @@ func (x *Linked) String() string {
 func (*Linked) ProtoMessage() {}
 
 func (x *Linked) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[45]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3379,7 +3640,7 @@ func (x *Linked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Linked.ProtoReflect.Descriptor instead.
 func (*Linked) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{45}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Linked) GetDevice() uint32 {
@@ -3404,7 +3665,7 @@ type DeviceList struct {
 
 func (x *DeviceList) Reset() {
 	*x = DeviceList{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[46]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3416,7 +3677,7 @@ func (x *DeviceList) String() string {
 func (*DeviceList) ProtoMessage() {}
 
 func (x *DeviceList) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[46]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3429,7 +3690,7 @@ func (x *DeviceList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceList.ProtoReflect.Descriptor instead.
 func (*DeviceList) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{46}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *DeviceList) GetDevices() []*v1.DeviceRow {
@@ -3472,7 +3733,7 @@ type ProfileView struct {
 
 func (x *ProfileView) Reset() {
 	*x = ProfileView{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[47]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3484,7 +3745,7 @@ func (x *ProfileView) String() string {
 func (*ProfileView) ProtoMessage() {}
 
 func (x *ProfileView) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[47]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3497,7 +3758,7 @@ func (x *ProfileView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProfileView.ProtoReflect.Descriptor instead.
 func (*ProfileView) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{47}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ProfileView) GetProfile() *v1.Profile {
@@ -3532,7 +3793,7 @@ type ReserveGroup struct {
 
 func (x *ReserveGroup) Reset() {
 	*x = ReserveGroup{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[48]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3544,7 +3805,7 @@ func (x *ReserveGroup) String() string {
 func (*ReserveGroup) ProtoMessage() {}
 
 func (x *ReserveGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[48]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3557,7 +3818,7 @@ func (x *ReserveGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReserveGroup.ProtoReflect.Descriptor instead.
 func (*ReserveGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{48}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ReserveGroup) GetGroup() string {
@@ -3576,7 +3837,7 @@ type Reserved struct {
 
 func (x *Reserved) Reset() {
 	*x = Reserved{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[49]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3588,7 +3849,7 @@ func (x *Reserved) String() string {
 func (*Reserved) ProtoMessage() {}
 
 func (x *Reserved) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[49]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3601,7 +3862,7 @@ func (x *Reserved) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reserved.ProtoReflect.Descriptor instead.
 func (*Reserved) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{49}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Reserved) GetAccount() uint64 {
@@ -3623,7 +3884,7 @@ type ListGroups struct {
 
 func (x *ListGroups) Reset() {
 	*x = ListGroups{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[50]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3635,7 +3896,7 @@ func (x *ListGroups) String() string {
 func (*ListGroups) ProtoMessage() {}
 
 func (x *ListGroups) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[50]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3648,7 +3909,7 @@ func (x *ListGroups) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroups.ProtoReflect.Descriptor instead.
 func (*ListGroups) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{50}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ListGroups) GetAfter() string {
@@ -3676,7 +3937,7 @@ type GroupIDs struct {
 
 func (x *GroupIDs) Reset() {
 	*x = GroupIDs{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[51]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3688,7 +3949,7 @@ func (x *GroupIDs) String() string {
 func (*GroupIDs) ProtoMessage() {}
 
 func (x *GroupIDs) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[51]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3701,7 +3962,7 @@ func (x *GroupIDs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupIDs.ProtoReflect.Descriptor instead.
 func (*GroupIDs) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{51}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *GroupIDs) GetGroups() []string {
@@ -3752,7 +4013,7 @@ type GroupRequest struct {
 
 func (x *GroupRequest) Reset() {
 	*x = GroupRequest{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[52]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3764,7 +4025,7 @@ func (x *GroupRequest) String() string {
 func (*GroupRequest) ProtoMessage() {}
 
 func (x *GroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[52]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3777,7 +4038,7 @@ func (x *GroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRequest.ProtoReflect.Descriptor instead.
 func (*GroupRequest) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{52}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *GroupRequest) GetAccount() uint64 {
@@ -3993,7 +4254,7 @@ type CreateGroup struct {
 
 func (x *CreateGroup) Reset() {
 	*x = CreateGroup{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[53]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4005,7 +4266,7 @@ func (x *CreateGroup) String() string {
 func (*CreateGroup) ProtoMessage() {}
 
 func (x *CreateGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[53]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4018,7 +4279,7 @@ func (x *CreateGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGroup.ProtoReflect.Descriptor instead.
 func (*CreateGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{53}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *CreateGroup) GetSettings() *v1.GroupSettings {
@@ -4050,7 +4311,7 @@ type GetGroup struct {
 
 func (x *GetGroup) Reset() {
 	*x = GetGroup{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[54]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4062,7 +4323,7 @@ func (x *GetGroup) String() string {
 func (*GetGroup) ProtoMessage() {}
 
 func (x *GetGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[54]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4075,7 +4336,7 @@ func (x *GetGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetGroup.ProtoReflect.Descriptor instead.
 func (*GetGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{54}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{57}
 }
 
 type UpdateGroup struct {
@@ -4091,7 +4352,7 @@ type UpdateGroup struct {
 
 func (x *UpdateGroup) Reset() {
 	*x = UpdateGroup{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[55]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4103,7 +4364,7 @@ func (x *UpdateGroup) String() string {
 func (*UpdateGroup) ProtoMessage() {}
 
 func (x *UpdateGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[55]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4116,7 +4377,7 @@ func (x *UpdateGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateGroup.ProtoReflect.Descriptor instead.
 func (*UpdateGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{55}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *UpdateGroup) GetName() string {
@@ -4162,7 +4423,7 @@ type DeleteGroup struct {
 
 func (x *DeleteGroup) Reset() {
 	*x = DeleteGroup{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[56]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4174,7 +4435,7 @@ func (x *DeleteGroup) String() string {
 func (*DeleteGroup) ProtoMessage() {}
 
 func (x *DeleteGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[56]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4187,7 +4448,7 @@ func (x *DeleteGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteGroup.ProtoReflect.Descriptor instead.
 func (*DeleteGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{56}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{59}
 }
 
 type ListMembers struct {
@@ -4200,7 +4461,7 @@ type ListMembers struct {
 
 func (x *ListMembers) Reset() {
 	*x = ListMembers{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[57]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4212,7 +4473,7 @@ func (x *ListMembers) String() string {
 func (*ListMembers) ProtoMessage() {}
 
 func (x *ListMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[57]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4225,7 +4486,7 @@ func (x *ListMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembers.ProtoReflect.Descriptor instead.
 func (*ListMembers) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{57}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ListMembers) GetAfter() string {
@@ -4255,7 +4516,7 @@ type SetMember struct {
 
 func (x *SetMember) Reset() {
 	*x = SetMember{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[58]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4267,7 +4528,7 @@ func (x *SetMember) String() string {
 func (*SetMember) ProtoMessage() {}
 
 func (x *SetMember) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[58]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4280,7 +4541,7 @@ func (x *SetMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetMember.ProtoReflect.Descriptor instead.
 func (*SetMember) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{58}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *SetMember) GetUser() string {
@@ -4313,7 +4574,7 @@ type RemoveMember struct {
 
 func (x *RemoveMember) Reset() {
 	*x = RemoveMember{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[59]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4325,7 +4586,7 @@ func (x *RemoveMember) String() string {
 func (*RemoveMember) ProtoMessage() {}
 
 func (x *RemoveMember) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[59]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4338,7 +4599,7 @@ func (x *RemoveMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMember.ProtoReflect.Descriptor instead.
 func (*RemoveMember) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{59}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RemoveMember) GetUser() string {
@@ -4358,7 +4619,7 @@ type CreateInvite struct {
 
 func (x *CreateInvite) Reset() {
 	*x = CreateInvite{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[60]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4370,7 +4631,7 @@ func (x *CreateInvite) String() string {
 func (*CreateInvite) ProtoMessage() {}
 
 func (x *CreateInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[60]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4383,7 +4644,7 @@ func (x *CreateInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateInvite.ProtoReflect.Descriptor instead.
 func (*CreateInvite) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{60}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *CreateInvite) GetHash() []byte {
@@ -4409,7 +4670,7 @@ type RevokeInvite struct {
 
 func (x *RevokeInvite) Reset() {
 	*x = RevokeInvite{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[61]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4421,7 +4682,7 @@ func (x *RevokeInvite) String() string {
 func (*RevokeInvite) ProtoMessage() {}
 
 func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[61]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4434,7 +4695,7 @@ func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeInvite.ProtoReflect.Descriptor instead.
 func (*RevokeInvite) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{61}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RevokeInvite) GetHash() []byte {
@@ -4455,7 +4716,7 @@ type JoinGroup struct {
 
 func (x *JoinGroup) Reset() {
 	*x = JoinGroup{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[62]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4467,7 +4728,7 @@ func (x *JoinGroup) String() string {
 func (*JoinGroup) ProtoMessage() {}
 
 func (x *JoinGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[62]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4480,7 +4741,7 @@ func (x *JoinGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinGroup.ProtoReflect.Descriptor instead.
 func (*JoinGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{62}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *JoinGroup) GetHash() []byte {
@@ -4507,7 +4768,7 @@ type GroupHistory struct {
 
 func (x *GroupHistory) Reset() {
 	*x = GroupHistory{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[63]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4519,7 +4780,7 @@ func (x *GroupHistory) String() string {
 func (*GroupHistory) ProtoMessage() {}
 
 func (x *GroupHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[63]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4532,7 +4793,7 @@ func (x *GroupHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupHistory.ProtoReflect.Descriptor instead.
 func (*GroupHistory) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{63}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *GroupHistory) GetAfter() uint64 {
@@ -4558,7 +4819,7 @@ type GetReceipts struct {
 
 func (x *GetReceipts) Reset() {
 	*x = GetReceipts{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[64]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4570,7 +4831,7 @@ func (x *GetReceipts) String() string {
 func (*GetReceipts) ProtoMessage() {}
 
 func (x *GetReceipts) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[64]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4583,7 +4844,7 @@ func (x *GetReceipts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReceipts.ProtoReflect.Descriptor instead.
 func (*GetReceipts) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{64}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *GetReceipts) GetOrder() uint64 {
@@ -4603,7 +4864,7 @@ type NeedsAccount struct {
 
 func (x *NeedsAccount) Reset() {
 	*x = NeedsAccount{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[65]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4615,7 +4876,7 @@ func (x *NeedsAccount) String() string {
 func (*NeedsAccount) ProtoMessage() {}
 
 func (x *NeedsAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[65]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4628,7 +4889,7 @@ func (x *NeedsAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NeedsAccount.ProtoReflect.Descriptor instead.
 func (*NeedsAccount) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{65}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{68}
 }
 
 type GroupView struct {
@@ -4647,7 +4908,7 @@ type GroupView struct {
 
 func (x *GroupView) Reset() {
 	*x = GroupView{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[66]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4659,7 +4920,7 @@ func (x *GroupView) String() string {
 func (*GroupView) ProtoMessage() {}
 
 func (x *GroupView) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[66]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4672,7 +4933,7 @@ func (x *GroupView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupView.ProtoReflect.Descriptor instead.
 func (*GroupView) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{66}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *GroupView) GetSettings() *v1.GroupSettings {
@@ -4727,7 +4988,7 @@ type GroupMembers struct {
 
 func (x *GroupMembers) Reset() {
 	*x = GroupMembers{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[67]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4739,7 +5000,7 @@ func (x *GroupMembers) String() string {
 func (*GroupMembers) ProtoMessage() {}
 
 func (x *GroupMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[67]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4752,7 +5013,7 @@ func (x *GroupMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMembers.ProtoReflect.Descriptor instead.
 func (*GroupMembers) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{67}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *GroupMembers) GetMembers() []*v1.GroupMember {
@@ -4779,7 +5040,7 @@ type GroupReceipts struct {
 
 func (x *GroupReceipts) Reset() {
 	*x = GroupReceipts{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[68]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4791,7 +5052,7 @@ func (x *GroupReceipts) String() string {
 func (*GroupReceipts) ProtoMessage() {}
 
 func (x *GroupReceipts) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[68]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4804,7 +5065,7 @@ func (x *GroupReceipts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupReceipts.ProtoReflect.Descriptor instead.
 func (*GroupReceipts) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{68}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *GroupReceipts) GetDelivered() []string {
@@ -4836,7 +5097,7 @@ type ReadChannel struct {
 
 func (x *ReadChannel) Reset() {
 	*x = ReadChannel{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[69]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4848,7 +5109,7 @@ func (x *ReadChannel) String() string {
 func (*ReadChannel) ProtoMessage() {}
 
 func (x *ReadChannel) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[69]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4861,7 +5122,7 @@ func (x *ReadChannel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadChannel.ProtoReflect.Descriptor instead.
 func (*ReadChannel) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{69}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ReadChannel) GetOrigin() *Origin {
@@ -4909,7 +5170,7 @@ type ChannelPage struct {
 
 func (x *ChannelPage) Reset() {
 	*x = ChannelPage{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[70]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4921,7 +5182,7 @@ func (x *ChannelPage) String() string {
 func (*ChannelPage) ProtoMessage() {}
 
 func (x *ChannelPage) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[70]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4934,7 +5195,7 @@ func (x *ChannelPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelPage.ProtoReflect.Descriptor instead.
 func (*ChannelPage) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{70}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ChannelPage) GetTag() uint32 {
@@ -4994,7 +5255,7 @@ type FollowChannel struct {
 
 func (x *FollowChannel) Reset() {
 	*x = FollowChannel{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[71]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5006,7 +5267,7 @@ func (x *FollowChannel) String() string {
 func (*FollowChannel) ProtoMessage() {}
 
 func (x *FollowChannel) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[71]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5019,7 +5280,7 @@ func (x *FollowChannel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowChannel.ProtoReflect.Descriptor instead.
 func (*FollowChannel) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{71}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *FollowChannel) GetConn() uint64 {
@@ -5063,7 +5324,7 @@ type ChannelUpdate struct {
 
 func (x *ChannelUpdate) Reset() {
 	*x = ChannelUpdate{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[72]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5075,7 +5336,7 @@ func (x *ChannelUpdate) String() string {
 func (*ChannelUpdate) ProtoMessage() {}
 
 func (x *ChannelUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[72]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5088,7 +5349,7 @@ func (x *ChannelUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelUpdate.ProtoReflect.Descriptor instead.
 func (*ChannelUpdate) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{72}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ChannelUpdate) GetGroup() string {
@@ -5216,7 +5477,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\"T\n" +
 	"\vDevicesSeen\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x14\n" +
-	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xcf\b\n" +
+	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xd5\t\n" +
 	"\x03Ask\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\x04R\arequest\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x14\n" +
@@ -5242,16 +5503,28 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\rreserve_group\x18\x17 \x01(\v2\x1d.rookery.node.v1.ReserveGroupH\x00R\freserveGroup\x12>\n" +
 	"\vlist_groups\x18\x18 \x01(\v2\x1b.rookery.node.v1.ListGroupsH\x00R\n" +
 	"listGroups\x125\n" +
-	"\x05group\x18\x19 \x01(\v2\x1d.rookery.node.v1.GroupRequestH\x00R\x05groupB\x06\n" +
+	"\x05group\x18\x19 \x01(\v2\x1d.rookery.node.v1.GroupRequestH\x00R\x05group\x12D\n" +
+	"\rcheck_refresh\x182 \x01(\v2\x1d.rookery.node.v1.CheckRefreshH\x00R\fcheckRefresh\x12>\n" +
+	"\vadd_refresh\x183 \x01(\v2\x1b.rookery.node.v1.AddRefreshH\x00R\n" +
+	"addRefreshB\x06\n" +
 	"\x04body\":\n" +
 	"\bRegister\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bpassword\x18\x02 \x01(\tR\bpassword\"\x10\n" +
-	"\x0eGetCredentials\"<\n" +
+	"\x0eGetCredentials\"\xa0\x01\n" +
 	"\n" +
 	"LinkDevice\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
-	"\bpassword\x18\x02 \x01(\tR\bpassword\"\f\n" +
+	"\bpassword\x18\x02 \x01(\tR\bpassword\x12\x18\n" +
+	"\abacklog\x18\x03 \x01(\bR\abacklog\x12%\n" +
+	"\x0ereplace_oldest\x18\x04 \x01(\bR\rreplaceOldest\x12!\n" +
+	"\frefresh_hash\x18\x05 \x01(\fR\vrefreshHash\":\n" +
+	"\fCheckRefresh\x12\x16\n" +
+	"\x06device\x18\x01 \x01(\rR\x06device\x12\x12\n" +
+	"\x04hash\x18\x02 \x01(\fR\x04hash\" \n" +
+	"\n" +
+	"AddRefresh\x12\x12\n" +
+	"\x04hash\x18\x01 \x01(\fR\x04hash\"\f\n" +
 	"\n" +
 	"GetDevices\"&\n" +
 	"\fUnlinkDevice\x12\x16\n" +
@@ -5268,10 +5541,11 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\b_pictureB\b\n" +
 	"\x06_aboutB\f\n" +
 	"\n" +
-	"_last_seen\"1\n" +
+	"_last_seen\"V\n" +
 	"\vSetPassword\x12\x10\n" +
 	"\x03old\x18\x01 \x01(\tR\x03old\x12\x10\n" +
-	"\x03new\x18\x02 \x01(\tR\x03new\"+\n" +
+	"\x03new\x18\x02 \x01(\tR\x03new\x12#\n" +
+	"\rlogout_others\x18\x03 \x01(\bR\flogoutOthers\"+\n" +
 	"\rDeleteAccount\x12\x1a\n" +
 	"\bpassword\x18\x01 \x01(\tR\bpassword\"8\n" +
 	"\bSetBlock\x12\x12\n" +
@@ -5300,13 +5574,15 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x05error\x18\b \x01(\v2\x16.rookery.node.v1.FaultR\x05error\x12\x12\n" +
 	"\x04full\x18\t \x01(\bR\x04full\x12\x18\n" +
 	"\aaccount\x18\n" +
-	" \x01(\x04R\aaccount\"\x90\x01\n" +
+	" \x01(\x04R\aaccount\"\xd7\x01\n" +
 	"\x04Page\x12\x18\n" +
 	"\asession\x18\x01 \x01(\x04R\asession\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x121\n" +
 	"\aentries\x18\x03 \x03(\v2\x17.rookery.store.v1.EntryR\aentries\x12\x10\n" +
 	"\x03end\x18\x04 \x01(\bR\x03end\x12\x13\n" +
-	"\x05up_to\x18\x05 \x01(\x04R\x04upTo\"k\n" +
+	"\x05up_to\x18\x05 \x01(\x04R\x04upTo\x12\x18\n" +
+	"\askipped\x18\x06 \x01(\x04R\askipped\x12+\n" +
+	"\x11skipped_confirmed\x18\a \x01(\x04R\x10skippedConfirmed\"k\n" +
 	"\x04Push\x12\x18\n" +
 	"\asession\x18\x01 \x01(\x04R\asession\x12\x1a\n" +
 	"\bprevious\x18\x02 \x01(\x04R\bprevious\x12-\n" +
@@ -5319,7 +5595,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\aRefused\x12\x10\n" +
 	"\x03tag\x18\x01 \x01(\rR\x03tag\x12,\n" +
 	"\x05fault\x18\x02 \x01(\v2\x16.rookery.node.v1.FaultR\x05fault\x12\x10\n" +
-	"\x03ref\x18\x03 \x01(\rR\x03ref\"\xf9\x01\n" +
+	"\x03ref\x18\x03 \x01(\rR\x03ref\"\xb0\x02\n" +
 	"\x05Fault\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x18\n" +
@@ -5327,7 +5603,14 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\tretryable\x18\x04 \x01(\bR\tretryable\x12$\n" +
 	"\x0eretry_after_ms\x18\x05 \x01(\rR\fretryAfterMs\x124\n" +
 	"\amissing\x18\x06 \x03(\v2\x1a.rookery.node.v1.DeviceRefR\amissing\x120\n" +
-	"\x05extra\x18\a \x03(\v2\x1a.rookery.node.v1.DeviceRefR\x05extra\"7\n" +
+	"\x05extra\x18\a \x03(\v2\x1a.rookery.node.v1.DeviceRefR\x05extra\x125\n" +
+	"\adevices\x18\b \x03(\v2\x1b.rookery.node.v1.SeenDeviceR\adevices\"m\n" +
+	"\n" +
+	"SeenDevice\x12\x16\n" +
+	"\x06device\x18\x01 \x01(\rR\x06device\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
+	"\x06linked\x18\x03 \x01(\x04R\x06linked\x12\x1b\n" +
+	"\tlast_seen\x18\x04 \x01(\x04R\blastSeen\"7\n" +
 	"\tDeviceRef\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\rR\x06device\"e\n" +
@@ -5513,7 +5796,7 @@ func file_rookery_node_v1_node_proto_rawDescGZIP() []byte {
 	return file_rookery_node_v1_node_proto_rawDescData
 }
 
-var file_rookery_node_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 73)
+var file_rookery_node_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 76)
 var file_rookery_node_v1_node_proto_goTypes = []any{
 	(*Origin)(nil),            // 0: rookery.node.v1.Origin
 	(*Attach)(nil),            // 1: rookery.node.v1.Attach
@@ -5532,70 +5815,73 @@ var file_rookery_node_v1_node_proto_goTypes = []any{
 	(*Register)(nil),          // 14: rookery.node.v1.Register
 	(*GetCredentials)(nil),    // 15: rookery.node.v1.GetCredentials
 	(*LinkDevice)(nil),        // 16: rookery.node.v1.LinkDevice
-	(*GetDevices)(nil),        // 17: rookery.node.v1.GetDevices
-	(*UnlinkDevice)(nil),      // 18: rookery.node.v1.UnlinkDevice
-	(*GetProfile)(nil),        // 19: rookery.node.v1.GetProfile
-	(*PatchProfile)(nil),      // 20: rookery.node.v1.PatchProfile
-	(*SetPassword)(nil),       // 21: rookery.node.v1.SetPassword
-	(*DeleteAccount)(nil),     // 22: rookery.node.v1.DeleteAccount
-	(*SetBlock)(nil),          // 23: rookery.node.v1.SetBlock
-	(*List)(nil),              // 24: rookery.node.v1.List
-	(*Park)(nil),              // 25: rookery.node.v1.Park
-	(*AckUpTo)(nil),           // 26: rookery.node.v1.AckUpTo
-	(*Unpark)(nil),            // 27: rookery.node.v1.Unpark
-	(*Attached)(nil),          // 28: rookery.node.v1.Attached
-	(*Page)(nil),              // 29: rookery.node.v1.Page
-	(*Push)(nil),              // 30: rookery.node.v1.Push
-	(*Sent)(nil),              // 31: rookery.node.v1.Sent
-	(*Refused)(nil),           // 32: rookery.node.v1.Refused
-	(*Fault)(nil),             // 33: rookery.node.v1.Fault
-	(*DeviceRef)(nil),         // 34: rookery.node.v1.DeviceRef
-	(*Presence)(nil),          // 35: rookery.node.v1.Presence
-	(*Notice)(nil),            // 36: rookery.node.v1.Notice
-	(*Ring)(nil),              // 37: rookery.node.v1.Ring
-	(*Detached)(nil),          // 38: rookery.node.v1.Detached
-	(*Kick)(nil),              // 39: rookery.node.v1.Kick
-	(*Devices)(nil),           // 40: rookery.node.v1.Devices
-	(*Woken)(nil),             // 41: rookery.node.v1.Woken
-	(*Answer)(nil),            // 42: rookery.node.v1.Answer
-	(*Done)(nil),              // 43: rookery.node.v1.Done
-	(*Credentials)(nil),       // 44: rookery.node.v1.Credentials
-	(*Linked)(nil),            // 45: rookery.node.v1.Linked
-	(*DeviceList)(nil),        // 46: rookery.node.v1.DeviceList
-	(*ProfileView)(nil),       // 47: rookery.node.v1.ProfileView
-	(*ReserveGroup)(nil),      // 48: rookery.node.v1.ReserveGroup
-	(*Reserved)(nil),          // 49: rookery.node.v1.Reserved
-	(*ListGroups)(nil),        // 50: rookery.node.v1.ListGroups
-	(*GroupIDs)(nil),          // 51: rookery.node.v1.GroupIDs
-	(*GroupRequest)(nil),      // 52: rookery.node.v1.GroupRequest
-	(*CreateGroup)(nil),       // 53: rookery.node.v1.CreateGroup
-	(*GetGroup)(nil),          // 54: rookery.node.v1.GetGroup
-	(*UpdateGroup)(nil),       // 55: rookery.node.v1.UpdateGroup
-	(*DeleteGroup)(nil),       // 56: rookery.node.v1.DeleteGroup
-	(*ListMembers)(nil),       // 57: rookery.node.v1.ListMembers
-	(*SetMember)(nil),         // 58: rookery.node.v1.SetMember
-	(*RemoveMember)(nil),      // 59: rookery.node.v1.RemoveMember
-	(*CreateInvite)(nil),      // 60: rookery.node.v1.CreateInvite
-	(*RevokeInvite)(nil),      // 61: rookery.node.v1.RevokeInvite
-	(*JoinGroup)(nil),         // 62: rookery.node.v1.JoinGroup
-	(*GroupHistory)(nil),      // 63: rookery.node.v1.GroupHistory
-	(*GetReceipts)(nil),       // 64: rookery.node.v1.GetReceipts
-	(*NeedsAccount)(nil),      // 65: rookery.node.v1.NeedsAccount
-	(*GroupView)(nil),         // 66: rookery.node.v1.GroupView
-	(*GroupMembers)(nil),      // 67: rookery.node.v1.GroupMembers
-	(*GroupReceipts)(nil),     // 68: rookery.node.v1.GroupReceipts
-	(*ReadChannel)(nil),       // 69: rookery.node.v1.ReadChannel
-	(*ChannelPage)(nil),       // 70: rookery.node.v1.ChannelPage
-	(*FollowChannel)(nil),     // 71: rookery.node.v1.FollowChannel
-	(*ChannelUpdate)(nil),     // 72: rookery.node.v1.ChannelUpdate
-	(v1.Profile_Privacy)(0),   // 73: rookery.store.v1.Profile.Privacy
-	(*v1.Entry)(nil),          // 74: rookery.store.v1.Entry
-	(*v1.DeviceRow)(nil),      // 75: rookery.store.v1.DeviceRow
-	(*v1.Profile)(nil),        // 76: rookery.store.v1.Profile
-	(*v1.GroupSettings)(nil),  // 77: rookery.store.v1.GroupSettings
-	(*v1.GroupMember)(nil),    // 78: rookery.store.v1.GroupMember
-	(v1.GroupSettings_Who)(0), // 79: rookery.store.v1.GroupSettings.Who
-	(v1.GroupMember_Role)(0),  // 80: rookery.store.v1.GroupMember.Role
+	(*CheckRefresh)(nil),      // 17: rookery.node.v1.CheckRefresh
+	(*AddRefresh)(nil),        // 18: rookery.node.v1.AddRefresh
+	(*GetDevices)(nil),        // 19: rookery.node.v1.GetDevices
+	(*UnlinkDevice)(nil),      // 20: rookery.node.v1.UnlinkDevice
+	(*GetProfile)(nil),        // 21: rookery.node.v1.GetProfile
+	(*PatchProfile)(nil),      // 22: rookery.node.v1.PatchProfile
+	(*SetPassword)(nil),       // 23: rookery.node.v1.SetPassword
+	(*DeleteAccount)(nil),     // 24: rookery.node.v1.DeleteAccount
+	(*SetBlock)(nil),          // 25: rookery.node.v1.SetBlock
+	(*List)(nil),              // 26: rookery.node.v1.List
+	(*Park)(nil),              // 27: rookery.node.v1.Park
+	(*AckUpTo)(nil),           // 28: rookery.node.v1.AckUpTo
+	(*Unpark)(nil),            // 29: rookery.node.v1.Unpark
+	(*Attached)(nil),          // 30: rookery.node.v1.Attached
+	(*Page)(nil),              // 31: rookery.node.v1.Page
+	(*Push)(nil),              // 32: rookery.node.v1.Push
+	(*Sent)(nil),              // 33: rookery.node.v1.Sent
+	(*Refused)(nil),           // 34: rookery.node.v1.Refused
+	(*Fault)(nil),             // 35: rookery.node.v1.Fault
+	(*SeenDevice)(nil),        // 36: rookery.node.v1.SeenDevice
+	(*DeviceRef)(nil),         // 37: rookery.node.v1.DeviceRef
+	(*Presence)(nil),          // 38: rookery.node.v1.Presence
+	(*Notice)(nil),            // 39: rookery.node.v1.Notice
+	(*Ring)(nil),              // 40: rookery.node.v1.Ring
+	(*Detached)(nil),          // 41: rookery.node.v1.Detached
+	(*Kick)(nil),              // 42: rookery.node.v1.Kick
+	(*Devices)(nil),           // 43: rookery.node.v1.Devices
+	(*Woken)(nil),             // 44: rookery.node.v1.Woken
+	(*Answer)(nil),            // 45: rookery.node.v1.Answer
+	(*Done)(nil),              // 46: rookery.node.v1.Done
+	(*Credentials)(nil),       // 47: rookery.node.v1.Credentials
+	(*Linked)(nil),            // 48: rookery.node.v1.Linked
+	(*DeviceList)(nil),        // 49: rookery.node.v1.DeviceList
+	(*ProfileView)(nil),       // 50: rookery.node.v1.ProfileView
+	(*ReserveGroup)(nil),      // 51: rookery.node.v1.ReserveGroup
+	(*Reserved)(nil),          // 52: rookery.node.v1.Reserved
+	(*ListGroups)(nil),        // 53: rookery.node.v1.ListGroups
+	(*GroupIDs)(nil),          // 54: rookery.node.v1.GroupIDs
+	(*GroupRequest)(nil),      // 55: rookery.node.v1.GroupRequest
+	(*CreateGroup)(nil),       // 56: rookery.node.v1.CreateGroup
+	(*GetGroup)(nil),          // 57: rookery.node.v1.GetGroup
+	(*UpdateGroup)(nil),       // 58: rookery.node.v1.UpdateGroup
+	(*DeleteGroup)(nil),       // 59: rookery.node.v1.DeleteGroup
+	(*ListMembers)(nil),       // 60: rookery.node.v1.ListMembers
+	(*SetMember)(nil),         // 61: rookery.node.v1.SetMember
+	(*RemoveMember)(nil),      // 62: rookery.node.v1.RemoveMember
+	(*CreateInvite)(nil),      // 63: rookery.node.v1.CreateInvite
+	(*RevokeInvite)(nil),      // 64: rookery.node.v1.RevokeInvite
+	(*JoinGroup)(nil),         // 65: rookery.node.v1.JoinGroup
+	(*GroupHistory)(nil),      // 66: rookery.node.v1.GroupHistory
+	(*GetReceipts)(nil),       // 67: rookery.node.v1.GetReceipts
+	(*NeedsAccount)(nil),      // 68: rookery.node.v1.NeedsAccount
+	(*GroupView)(nil),         // 69: rookery.node.v1.GroupView
+	(*GroupMembers)(nil),      // 70: rookery.node.v1.GroupMembers
+	(*GroupReceipts)(nil),     // 71: rookery.node.v1.GroupReceipts
+	(*ReadChannel)(nil),       // 72: rookery.node.v1.ReadChannel
+	(*ChannelPage)(nil),       // 73: rookery.node.v1.ChannelPage
+	(*FollowChannel)(nil),     // 74: rookery.node.v1.FollowChannel
+	(*ChannelUpdate)(nil),     // 75: rookery.node.v1.ChannelUpdate
+	(v1.Profile_Privacy)(0),   // 76: rookery.store.v1.Profile.Privacy
+	(*v1.Entry)(nil),          // 77: rookery.store.v1.Entry
+	(*v1.DeviceRow)(nil),      // 78: rookery.store.v1.DeviceRow
+	(*v1.Profile)(nil),        // 79: rookery.store.v1.Profile
+	(*v1.GroupSettings)(nil),  // 80: rookery.store.v1.GroupSettings
+	(*v1.GroupMember)(nil),    // 81: rookery.store.v1.GroupMember
+	(v1.GroupSettings_Who)(0), // 82: rookery.store.v1.GroupSettings.Who
+	(v1.GroupMember_Role)(0),  // 83: rookery.store.v1.GroupMember.Role
 }
 var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	0,  // 0: rookery.node.v1.Attach.origin:type_name -> rookery.node.v1.Origin
@@ -5613,76 +5899,79 @@ var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	14, // 12: rookery.node.v1.Ask.register:type_name -> rookery.node.v1.Register
 	15, // 13: rookery.node.v1.Ask.get_credentials:type_name -> rookery.node.v1.GetCredentials
 	16, // 14: rookery.node.v1.Ask.link_device:type_name -> rookery.node.v1.LinkDevice
-	17, // 15: rookery.node.v1.Ask.get_devices:type_name -> rookery.node.v1.GetDevices
-	18, // 16: rookery.node.v1.Ask.unlink_device:type_name -> rookery.node.v1.UnlinkDevice
-	19, // 17: rookery.node.v1.Ask.get_profile:type_name -> rookery.node.v1.GetProfile
-	20, // 18: rookery.node.v1.Ask.patch_profile:type_name -> rookery.node.v1.PatchProfile
-	21, // 19: rookery.node.v1.Ask.set_password:type_name -> rookery.node.v1.SetPassword
-	22, // 20: rookery.node.v1.Ask.delete_account:type_name -> rookery.node.v1.DeleteAccount
-	23, // 21: rookery.node.v1.Ask.set_block:type_name -> rookery.node.v1.SetBlock
+	19, // 15: rookery.node.v1.Ask.get_devices:type_name -> rookery.node.v1.GetDevices
+	20, // 16: rookery.node.v1.Ask.unlink_device:type_name -> rookery.node.v1.UnlinkDevice
+	21, // 17: rookery.node.v1.Ask.get_profile:type_name -> rookery.node.v1.GetProfile
+	22, // 18: rookery.node.v1.Ask.patch_profile:type_name -> rookery.node.v1.PatchProfile
+	23, // 19: rookery.node.v1.Ask.set_password:type_name -> rookery.node.v1.SetPassword
+	24, // 20: rookery.node.v1.Ask.delete_account:type_name -> rookery.node.v1.DeleteAccount
+	25, // 21: rookery.node.v1.Ask.set_block:type_name -> rookery.node.v1.SetBlock
 	6,  // 22: rookery.node.v1.Ask.send:type_name -> rookery.node.v1.Send
-	24, // 23: rookery.node.v1.Ask.list:type_name -> rookery.node.v1.List
-	26, // 24: rookery.node.v1.Ask.ack_up_to:type_name -> rookery.node.v1.AckUpTo
-	48, // 25: rookery.node.v1.Ask.reserve_group:type_name -> rookery.node.v1.ReserveGroup
-	50, // 26: rookery.node.v1.Ask.list_groups:type_name -> rookery.node.v1.ListGroups
-	52, // 27: rookery.node.v1.Ask.group:type_name -> rookery.node.v1.GroupRequest
-	73, // 28: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	25, // 29: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
-	0,  // 30: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
-	33, // 31: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
-	74, // 32: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
-	74, // 33: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
-	33, // 34: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
-	34, // 35: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
-	34, // 36: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
-	0,  // 37: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
-	0,  // 38: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
-	33, // 39: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
-	43, // 40: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
-	44, // 41: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
-	45, // 42: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
-	46, // 43: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
-	47, // 44: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
-	31, // 45: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
-	29, // 46: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
-	41, // 47: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
-	49, // 48: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
-	51, // 49: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
-	66, // 50: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
-	67, // 51: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
-	68, // 52: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
-	65, // 53: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
-	75, // 54: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
-	76, // 55: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
-	53, // 56: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
-	54, // 57: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
-	55, // 58: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
-	56, // 59: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
-	57, // 60: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
-	58, // 61: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
-	59, // 62: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
-	60, // 63: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
-	61, // 64: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
-	62, // 65: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
-	63, // 66: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
-	64, // 67: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
-	77, // 68: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
-	78, // 69: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
-	79, // 70: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	79, // 71: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	80, // 72: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	77, // 73: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
-	80, // 74: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
-	78, // 75: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
-	0,  // 76: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
-	33, // 77: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
-	74, // 78: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
-	74, // 79: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
-	80, // [80:80] is the sub-list for method output_type
-	80, // [80:80] is the sub-list for method input_type
-	80, // [80:80] is the sub-list for extension type_name
-	80, // [80:80] is the sub-list for extension extendee
-	0,  // [0:80] is the sub-list for field type_name
+	26, // 23: rookery.node.v1.Ask.list:type_name -> rookery.node.v1.List
+	28, // 24: rookery.node.v1.Ask.ack_up_to:type_name -> rookery.node.v1.AckUpTo
+	51, // 25: rookery.node.v1.Ask.reserve_group:type_name -> rookery.node.v1.ReserveGroup
+	53, // 26: rookery.node.v1.Ask.list_groups:type_name -> rookery.node.v1.ListGroups
+	55, // 27: rookery.node.v1.Ask.group:type_name -> rookery.node.v1.GroupRequest
+	17, // 28: rookery.node.v1.Ask.check_refresh:type_name -> rookery.node.v1.CheckRefresh
+	18, // 29: rookery.node.v1.Ask.add_refresh:type_name -> rookery.node.v1.AddRefresh
+	76, // 30: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	27, // 31: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
+	0,  // 32: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
+	35, // 33: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
+	77, // 34: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
+	77, // 35: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
+	35, // 36: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
+	37, // 37: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
+	37, // 38: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
+	36, // 39: rookery.node.v1.Fault.devices:type_name -> rookery.node.v1.SeenDevice
+	0,  // 40: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
+	0,  // 41: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
+	35, // 42: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
+	46, // 43: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
+	47, // 44: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
+	48, // 45: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
+	49, // 46: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
+	50, // 47: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
+	33, // 48: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
+	31, // 49: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
+	44, // 50: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
+	52, // 51: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
+	54, // 52: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
+	69, // 53: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
+	70, // 54: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
+	71, // 55: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
+	68, // 56: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
+	78, // 57: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
+	79, // 58: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
+	56, // 59: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
+	57, // 60: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
+	58, // 61: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
+	59, // 62: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
+	60, // 63: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
+	61, // 64: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
+	62, // 65: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
+	63, // 66: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
+	64, // 67: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
+	65, // 68: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
+	66, // 69: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
+	67, // 70: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
+	80, // 71: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
+	81, // 72: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
+	82, // 73: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	82, // 74: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	83, // 75: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	80, // 76: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
+	83, // 77: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
+	81, // 78: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
+	0,  // 79: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
+	35, // 80: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
+	77, // 81: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
+	77, // 82: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
+	83, // [83:83] is the sub-list for method output_type
+	83, // [83:83] is the sub-list for method input_type
+	83, // [83:83] is the sub-list for extension type_name
+	83, // [83:83] is the sub-list for extension extendee
+	0,  // [0:83] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_node_proto_init() }
@@ -5707,9 +5996,11 @@ func file_rookery_node_v1_node_proto_init() {
 		(*Ask_ReserveGroup)(nil),
 		(*Ask_ListGroups)(nil),
 		(*Ask_Group)(nil),
+		(*Ask_CheckRefresh)(nil),
+		(*Ask_AddRefresh)(nil),
 	}
-	file_rookery_node_v1_node_proto_msgTypes[20].OneofWrappers = []any{}
-	file_rookery_node_v1_node_proto_msgTypes[42].OneofWrappers = []any{
+	file_rookery_node_v1_node_proto_msgTypes[22].OneofWrappers = []any{}
+	file_rookery_node_v1_node_proto_msgTypes[45].OneofWrappers = []any{
 		(*Answer_Fault)(nil),
 		(*Answer_Done)(nil),
 		(*Answer_Credentials)(nil),
@@ -5726,7 +6017,7 @@ func file_rookery_node_v1_node_proto_init() {
 		(*Answer_GroupReceipts)(nil),
 		(*Answer_NeedsAccount)(nil),
 	}
-	file_rookery_node_v1_node_proto_msgTypes[52].OneofWrappers = []any{
+	file_rookery_node_v1_node_proto_msgTypes[55].OneofWrappers = []any{
 		(*GroupRequest_Create)(nil),
 		(*GroupRequest_Get)(nil),
 		(*GroupRequest_Update)(nil),
@@ -5740,15 +6031,15 @@ func file_rookery_node_v1_node_proto_init() {
 		(*GroupRequest_History)(nil),
 		(*GroupRequest_Receipts)(nil),
 	}
-	file_rookery_node_v1_node_proto_msgTypes[55].OneofWrappers = []any{}
 	file_rookery_node_v1_node_proto_msgTypes[58].OneofWrappers = []any{}
+	file_rookery_node_v1_node_proto_msgTypes[61].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_node_v1_node_proto_rawDesc), len(file_rookery_node_v1_node_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   73,
+			NumMessages:   76,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

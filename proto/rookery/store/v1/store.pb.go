@@ -117,7 +117,7 @@ func (x GroupSettings_Who) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use GroupSettings_Who.Descriptor instead.
 func (GroupSettings_Who) EnumDescriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{28, 0}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{29, 0}
 }
 
 type GroupMember_Role int32
@@ -166,7 +166,7 @@ func (x GroupMember_Role) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use GroupMember_Role.Descriptor instead.
 func (GroupMember_Role) EnumDescriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{29, 0}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{30, 0}
 }
 
 type GroupEvent_Change int32
@@ -227,7 +227,7 @@ func (x GroupEvent_Change) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use GroupEvent_Change.Descriptor instead.
 func (GroupEvent_Change) EnumDescriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{30, 0}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{31, 0}
 }
 
 // Batch is the data of one Raft entry of a shard. It is never decoded: what is
@@ -2297,7 +2297,12 @@ type DeviceRow struct {
 	Name   string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Linked uint64                 `protobuf:"varint,3,opt,name=linked,proto3" json:"linked,omitempty"` // Unix milliseconds
 	// start is the seq after which the device's history begins.
-	Start         uint64 `protobuf:"varint,4,opt,name=start,proto3" json:"start,omitempty"`
+	Start uint64 `protobuf:"varint,4,opt,name=start,proto3" json:"start,omitempty"`
+	// From feature level Accounts on, and never in a DeviceEvent.
+	// refresh_hash is the SHA-256 of the device's refresh token.
+	RefreshHash []byte `protobuf:"bytes,5,opt,name=refresh_hash,json=refreshHash,proto3" json:"refresh_hash,omitempty"`
+	// hidden are seqs above start that predate the device and are not in its backlog.
+	Hidden        []*Range `protobuf:"bytes,6,rep,name=hidden,proto3" json:"hidden,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2360,6 +2365,101 @@ func (x *DeviceRow) GetStart() uint64 {
 	return 0
 }
 
+func (x *DeviceRow) GetRefreshHash() []byte {
+	if x != nil {
+		return x.RefreshHash
+	}
+	return nil
+}
+
+func (x *DeviceRow) GetHidden() []*Range {
+	if x != nil {
+		return x.Hidden
+	}
+	return nil
+}
+
+// SkippedRow counts the entries that were dropped before one device acked them.
+// The counts only grow, and confirmed <= told <= total.
+type SkippedRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Total uint64                 `protobuf:"varint,1,opt,name=total,proto3" json:"total,omitempty"`
+	// last is the highest seq that was dropped.
+	Last uint64 `protobuf:"varint,2,opt,name=last,proto3" json:"last,omitempty"`
+	// told is the total that a page has carried. A device that has reached the seq
+	// told_at has seen it, which makes it confirmed.
+	Told          uint64 `protobuf:"varint,3,opt,name=told,proto3" json:"told,omitempty"`
+	ToldAt        uint64 `protobuf:"varint,4,opt,name=told_at,json=toldAt,proto3" json:"told_at,omitempty"`
+	Confirmed     uint64 `protobuf:"varint,5,opt,name=confirmed,proto3" json:"confirmed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SkippedRow) Reset() {
+	*x = SkippedRow{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SkippedRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SkippedRow) ProtoMessage() {}
+
+func (x *SkippedRow) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SkippedRow.ProtoReflect.Descriptor instead.
+func (*SkippedRow) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *SkippedRow) GetTotal() uint64 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
+func (x *SkippedRow) GetLast() uint64 {
+	if x != nil {
+		return x.Last
+	}
+	return 0
+}
+
+func (x *SkippedRow) GetTold() uint64 {
+	if x != nil {
+		return x.Told
+	}
+	return 0
+}
+
+func (x *SkippedRow) GetToldAt() uint64 {
+	if x != nil {
+		return x.ToldAt
+	}
+	return 0
+}
+
+func (x *SkippedRow) GetConfirmed() uint64 {
+	if x != nil {
+		return x.Confirmed
+	}
+	return 0
+}
+
 // GroupRef stands in a member's mailbox for an entry of a group's log. Devices
 // are given that entry instead, from the group's branch in the member's shard.
 type GroupRef struct {
@@ -2376,7 +2476,7 @@ type GroupRef struct {
 
 func (x *GroupRef) Reset() {
 	*x = GroupRef{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[27]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2388,7 +2488,7 @@ func (x *GroupRef) String() string {
 func (*GroupRef) ProtoMessage() {}
 
 func (x *GroupRef) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[27]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2401,7 +2501,7 @@ func (x *GroupRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRef.ProtoReflect.Descriptor instead.
 func (*GroupRef) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{27}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *GroupRef) GetGroup() string {
@@ -2445,7 +2545,7 @@ type GroupSettings struct {
 
 func (x *GroupSettings) Reset() {
 	*x = GroupSettings{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[28]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2457,7 +2557,7 @@ func (x *GroupSettings) String() string {
 func (*GroupSettings) ProtoMessage() {}
 
 func (x *GroupSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[28]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2470,7 +2570,7 @@ func (x *GroupSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupSettings.ProtoReflect.Descriptor instead.
 func (*GroupSettings) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{28}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *GroupSettings) GetName() string {
@@ -2523,7 +2623,7 @@ type GroupMember struct {
 
 func (x *GroupMember) Reset() {
 	*x = GroupMember{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[29]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2535,7 +2635,7 @@ func (x *GroupMember) String() string {
 func (*GroupMember) ProtoMessage() {}
 
 func (x *GroupMember) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[29]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2548,7 +2648,7 @@ func (x *GroupMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMember.ProtoReflect.Descriptor instead.
 func (*GroupMember) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{29}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *GroupMember) GetUser() string {
@@ -2599,7 +2699,7 @@ type GroupEvent struct {
 
 func (x *GroupEvent) Reset() {
 	*x = GroupEvent{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[30]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2611,7 +2711,7 @@ func (x *GroupEvent) String() string {
 func (*GroupEvent) ProtoMessage() {}
 
 func (x *GroupEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[30]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2624,7 +2724,7 @@ func (x *GroupEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupEvent.ProtoReflect.Descriptor instead.
 func (*GroupEvent) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{30}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *GroupEvent) GetGroup() string {
@@ -2699,7 +2799,7 @@ type GroupRow struct {
 
 func (x *GroupRow) Reset() {
 	*x = GroupRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[31]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2711,7 +2811,7 @@ func (x *GroupRow) String() string {
 func (*GroupRow) ProtoMessage() {}
 
 func (x *GroupRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[31]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2724,7 +2824,7 @@ func (x *GroupRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRow.ProtoReflect.Descriptor instead.
 func (*GroupRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{31}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *GroupRow) GetSettings() *GroupSettings {
@@ -2776,7 +2876,7 @@ type ChannelRow struct {
 
 func (x *ChannelRow) Reset() {
 	*x = ChannelRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[32]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2788,7 +2888,7 @@ func (x *ChannelRow) String() string {
 func (*ChannelRow) ProtoMessage() {}
 
 func (x *ChannelRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[32]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2801,7 +2901,7 @@ func (x *ChannelRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelRow.ProtoReflect.Descriptor instead.
 func (*ChannelRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{32}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ChannelRow) GetMembers() uint32 {
@@ -2845,7 +2945,7 @@ type GroupMemberRow struct {
 
 func (x *GroupMemberRow) Reset() {
 	*x = GroupMemberRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[33]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2857,7 +2957,7 @@ func (x *GroupMemberRow) String() string {
 func (*GroupMemberRow) ProtoMessage() {}
 
 func (x *GroupMemberRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[33]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2870,7 +2970,7 @@ func (x *GroupMemberRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMemberRow.ProtoReflect.Descriptor instead.
 func (*GroupMemberRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{33}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *GroupMemberRow) GetMember() *GroupMember {
@@ -2926,7 +3026,7 @@ type GroupInviteRow struct {
 
 func (x *GroupInviteRow) Reset() {
 	*x = GroupInviteRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[34]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2938,7 +3038,7 @@ func (x *GroupInviteRow) String() string {
 func (*GroupInviteRow) ProtoMessage() {}
 
 func (x *GroupInviteRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[34]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2951,7 +3051,7 @@ func (x *GroupInviteRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupInviteRow.ProtoReflect.Descriptor instead.
 func (*GroupInviteRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{34}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *GroupInviteRow) GetBy() string {
@@ -2978,7 +3078,7 @@ type FanoutRow struct {
 
 func (x *FanoutRow) Reset() {
 	*x = FanoutRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2990,7 +3090,7 @@ func (x *FanoutRow) String() string {
 func (*FanoutRow) ProtoMessage() {}
 
 func (x *FanoutRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[35]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3003,7 +3103,7 @@ func (x *FanoutRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FanoutRow.ProtoReflect.Descriptor instead.
 func (*FanoutRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{35}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *FanoutRow) GetCursors() []*FanoutCursor {
@@ -3025,7 +3125,7 @@ type FanoutCursor struct {
 
 func (x *FanoutCursor) Reset() {
 	*x = FanoutCursor{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3037,7 +3137,7 @@ func (x *FanoutCursor) String() string {
 func (*FanoutCursor) ProtoMessage() {}
 
 func (x *FanoutCursor) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[36]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3050,7 +3150,7 @@ func (x *FanoutCursor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FanoutCursor.ProtoReflect.Descriptor instead.
 func (*FanoutCursor) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{36}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *FanoutCursor) GetShard() uint32 {
@@ -3087,7 +3187,7 @@ type BranchMemberRow struct {
 
 func (x *BranchMemberRow) Reset() {
 	*x = BranchMemberRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3099,7 +3199,7 @@ func (x *BranchMemberRow) String() string {
 func (*BranchMemberRow) ProtoMessage() {}
 
 func (x *BranchMemberRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[37]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3112,7 +3212,7 @@ func (x *BranchMemberRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BranchMemberRow.ProtoReflect.Descriptor instead.
 func (*BranchMemberRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{37}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *BranchMemberRow) GetAccount() uint64 {
@@ -3144,7 +3244,7 @@ type MembershipRow struct {
 
 func (x *MembershipRow) Reset() {
 	*x = MembershipRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3156,7 +3256,7 @@ func (x *MembershipRow) String() string {
 func (*MembershipRow) ProtoMessage() {}
 
 func (x *MembershipRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[38]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3169,7 +3269,7 @@ func (x *MembershipRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipRow.ProtoReflect.Descriptor instead.
 func (*MembershipRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{38}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *MembershipRow) GetConfirmed() bool {
@@ -3207,7 +3307,7 @@ type Fanout struct {
 
 func (x *Fanout) Reset() {
 	*x = Fanout{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3219,7 +3319,7 @@ func (x *Fanout) String() string {
 func (*Fanout) ProtoMessage() {}
 
 func (x *Fanout) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[39]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3232,7 +3332,7 @@ func (x *Fanout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fanout.ProtoReflect.Descriptor instead.
 func (*Fanout) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{39}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Fanout) GetShard() uint32 {
@@ -3267,7 +3367,7 @@ type FanoutAck struct {
 
 func (x *FanoutAck) Reset() {
 	*x = FanoutAck{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3279,7 +3379,7 @@ func (x *FanoutAck) String() string {
 func (*FanoutAck) ProtoMessage() {}
 
 func (x *FanoutAck) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[40]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3292,7 +3392,7 @@ func (x *FanoutAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FanoutAck.ProtoReflect.Descriptor instead.
 func (*FanoutAck) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{40}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *FanoutAck) GetShard() uint32 {
@@ -3319,7 +3419,7 @@ type GroupProgress struct {
 
 func (x *GroupProgress) Reset() {
 	*x = GroupProgress{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3331,7 +3431,7 @@ func (x *GroupProgress) String() string {
 func (*GroupProgress) ProtoMessage() {}
 
 func (x *GroupProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[41]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3344,7 +3444,7 @@ func (x *GroupProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupProgress.ProtoReflect.Descriptor instead.
 func (*GroupProgress) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{41}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *GroupProgress) GetMembers() []*Watermark {
@@ -3367,7 +3467,7 @@ type MembershipChange struct {
 
 func (x *MembershipChange) Reset() {
 	*x = MembershipChange{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3379,7 +3479,7 @@ func (x *MembershipChange) String() string {
 func (*MembershipChange) ProtoMessage() {}
 
 func (x *MembershipChange) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[42]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3392,7 +3492,7 @@ func (x *MembershipChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipChange.ProtoReflect.Descriptor instead.
 func (*MembershipChange) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{42}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *MembershipChange) GetGroup() string {
@@ -3427,7 +3527,7 @@ type AccountDeleted struct {
 
 func (x *AccountDeleted) Reset() {
 	*x = AccountDeleted{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3439,7 +3539,7 @@ func (x *AccountDeleted) String() string {
 func (*AccountDeleted) ProtoMessage() {}
 
 func (x *AccountDeleted) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[43]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3452,7 +3552,7 @@ func (x *AccountDeleted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountDeleted.ProtoReflect.Descriptor instead.
 func (*AccountDeleted) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{43}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *AccountDeleted) GetUser() string {
@@ -3481,7 +3581,7 @@ type GroupTyping struct {
 
 func (x *GroupTyping) Reset() {
 	*x = GroupTyping{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[44]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3493,7 +3593,7 @@ func (x *GroupTyping) String() string {
 func (*GroupTyping) ProtoMessage() {}
 
 func (x *GroupTyping) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[44]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3506,7 +3606,7 @@ func (x *GroupTyping) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupTyping.ProtoReflect.Descriptor instead.
 func (*GroupTyping) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{44}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *GroupTyping) GetUser() string {
@@ -3690,12 +3790,21 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\n" +
 	"\x06NOBODY\x10\x02\"&\n" +
 	"\aSeenRow\x12\x1b\n" +
-	"\tlast_seen\x18\x01 \x01(\x04R\blastSeen\"e\n" +
+	"\tlast_seen\x18\x01 \x01(\x04R\blastSeen\"\xb9\x01\n" +
 	"\tDeviceRow\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\rR\x06device\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
 	"\x06linked\x18\x03 \x01(\x04R\x06linked\x12\x14\n" +
-	"\x05start\x18\x04 \x01(\x04R\x05start\"h\n" +
+	"\x05start\x18\x04 \x01(\x04R\x05start\x12!\n" +
+	"\frefresh_hash\x18\x05 \x01(\fR\vrefreshHash\x12/\n" +
+	"\x06hidden\x18\x06 \x03(\v2\x17.rookery.store.v1.RangeR\x06hidden\"\x81\x01\n" +
+	"\n" +
+	"SkippedRow\x12\x14\n" +
+	"\x05total\x18\x01 \x01(\x04R\x05total\x12\x12\n" +
+	"\x04last\x18\x02 \x01(\x04R\x04last\x12\x12\n" +
+	"\x04told\x18\x03 \x01(\x04R\x04told\x12\x17\n" +
+	"\atold_at\x18\x04 \x01(\x04R\x06toldAt\x12\x1c\n" +
+	"\tconfirmed\x18\x05 \x01(\x04R\tconfirmed\"h\n" +
 	"\bGroupRef\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x14\n" +
 	"\x05order\x18\x02 \x01(\x04R\x05order\x12\x12\n" +
@@ -3808,7 +3917,7 @@ func file_rookery_store_v1_store_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_store_v1_store_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_rookery_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
+var file_rookery_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
 var file_rookery_store_v1_store_proto_goTypes = []any{
 	(Profile_Privacy)(0),     // 0: rookery.store.v1.Profile.Privacy
 	(GroupSettings_Who)(0),   // 1: rookery.store.v1.GroupSettings.Who
@@ -3841,24 +3950,25 @@ var file_rookery_store_v1_store_proto_goTypes = []any{
 	(*Profile)(nil),          // 28: rookery.store.v1.Profile
 	(*SeenRow)(nil),          // 29: rookery.store.v1.SeenRow
 	(*DeviceRow)(nil),        // 30: rookery.store.v1.DeviceRow
-	(*GroupRef)(nil),         // 31: rookery.store.v1.GroupRef
-	(*GroupSettings)(nil),    // 32: rookery.store.v1.GroupSettings
-	(*GroupMember)(nil),      // 33: rookery.store.v1.GroupMember
-	(*GroupEvent)(nil),       // 34: rookery.store.v1.GroupEvent
-	(*GroupRow)(nil),         // 35: rookery.store.v1.GroupRow
-	(*ChannelRow)(nil),       // 36: rookery.store.v1.ChannelRow
-	(*GroupMemberRow)(nil),   // 37: rookery.store.v1.GroupMemberRow
-	(*GroupInviteRow)(nil),   // 38: rookery.store.v1.GroupInviteRow
-	(*FanoutRow)(nil),        // 39: rookery.store.v1.FanoutRow
-	(*FanoutCursor)(nil),     // 40: rookery.store.v1.FanoutCursor
-	(*BranchMemberRow)(nil),  // 41: rookery.store.v1.BranchMemberRow
-	(*MembershipRow)(nil),    // 42: rookery.store.v1.MembershipRow
-	(*Fanout)(nil),           // 43: rookery.store.v1.Fanout
-	(*FanoutAck)(nil),        // 44: rookery.store.v1.FanoutAck
-	(*GroupProgress)(nil),    // 45: rookery.store.v1.GroupProgress
-	(*MembershipChange)(nil), // 46: rookery.store.v1.MembershipChange
-	(*AccountDeleted)(nil),   // 47: rookery.store.v1.AccountDeleted
-	(*GroupTyping)(nil),      // 48: rookery.store.v1.GroupTyping
+	(*SkippedRow)(nil),       // 31: rookery.store.v1.SkippedRow
+	(*GroupRef)(nil),         // 32: rookery.store.v1.GroupRef
+	(*GroupSettings)(nil),    // 33: rookery.store.v1.GroupSettings
+	(*GroupMember)(nil),      // 34: rookery.store.v1.GroupMember
+	(*GroupEvent)(nil),       // 35: rookery.store.v1.GroupEvent
+	(*GroupRow)(nil),         // 36: rookery.store.v1.GroupRow
+	(*ChannelRow)(nil),       // 37: rookery.store.v1.ChannelRow
+	(*GroupMemberRow)(nil),   // 38: rookery.store.v1.GroupMemberRow
+	(*GroupInviteRow)(nil),   // 39: rookery.store.v1.GroupInviteRow
+	(*FanoutRow)(nil),        // 40: rookery.store.v1.FanoutRow
+	(*FanoutCursor)(nil),     // 41: rookery.store.v1.FanoutCursor
+	(*BranchMemberRow)(nil),  // 42: rookery.store.v1.BranchMemberRow
+	(*MembershipRow)(nil),    // 43: rookery.store.v1.MembershipRow
+	(*Fanout)(nil),           // 44: rookery.store.v1.Fanout
+	(*FanoutAck)(nil),        // 45: rookery.store.v1.FanoutAck
+	(*GroupProgress)(nil),    // 46: rookery.store.v1.GroupProgress
+	(*MembershipChange)(nil), // 47: rookery.store.v1.MembershipChange
+	(*AccountDeleted)(nil),   // 48: rookery.store.v1.AccountDeleted
+	(*GroupTyping)(nil),      // 49: rookery.store.v1.GroupTyping
 }
 var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	5,  // 0: rookery.store.v1.Batch.mutations:type_name -> rookery.store.v1.Mutation
@@ -3881,18 +3991,18 @@ var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	13, // 17: rookery.store.v1.OutboxPut.step:type_name -> rookery.store.v1.Step
 	15, // 18: rookery.store.v1.Step.copy:type_name -> rookery.store.v1.Message
 	24, // 19: rookery.store.v1.Step.watermark:type_name -> rookery.store.v1.Watermark
-	43, // 20: rookery.store.v1.Step.fanout:type_name -> rookery.store.v1.Fanout
-	44, // 21: rookery.store.v1.Step.fanout_ack:type_name -> rookery.store.v1.FanoutAck
-	45, // 22: rookery.store.v1.Step.group_progress:type_name -> rookery.store.v1.GroupProgress
-	46, // 23: rookery.store.v1.Step.membership_change:type_name -> rookery.store.v1.MembershipChange
-	47, // 24: rookery.store.v1.Step.account_deleted:type_name -> rookery.store.v1.AccountDeleted
-	48, // 25: rookery.store.v1.Step.group_typing:type_name -> rookery.store.v1.GroupTyping
-	34, // 26: rookery.store.v1.Step.channel_change:type_name -> rookery.store.v1.GroupEvent
+	44, // 20: rookery.store.v1.Step.fanout:type_name -> rookery.store.v1.Fanout
+	45, // 21: rookery.store.v1.Step.fanout_ack:type_name -> rookery.store.v1.FanoutAck
+	46, // 22: rookery.store.v1.Step.group_progress:type_name -> rookery.store.v1.GroupProgress
+	47, // 23: rookery.store.v1.Step.membership_change:type_name -> rookery.store.v1.MembershipChange
+	48, // 24: rookery.store.v1.Step.account_deleted:type_name -> rookery.store.v1.AccountDeleted
+	49, // 25: rookery.store.v1.Step.group_typing:type_name -> rookery.store.v1.GroupTyping
+	35, // 26: rookery.store.v1.Step.channel_change:type_name -> rookery.store.v1.GroupEvent
 	15, // 27: rookery.store.v1.Entry.message:type_name -> rookery.store.v1.Message
 	17, // 28: rookery.store.v1.Entry.receipt:type_name -> rookery.store.v1.Receipt
 	19, // 29: rookery.store.v1.Entry.device_event:type_name -> rookery.store.v1.DeviceEvent
-	31, // 30: rookery.store.v1.Entry.group_ref:type_name -> rookery.store.v1.GroupRef
-	34, // 31: rookery.store.v1.Entry.group_event:type_name -> rookery.store.v1.GroupEvent
+	32, // 30: rookery.store.v1.Entry.group_ref:type_name -> rookery.store.v1.GroupRef
+	35, // 31: rookery.store.v1.Entry.group_event:type_name -> rookery.store.v1.GroupEvent
 	15, // 32: rookery.store.v1.Entry.post:type_name -> rookery.store.v1.Message
 	16, // 33: rookery.store.v1.Message.payloads:type_name -> rookery.store.v1.DevicePayload
 	18, // 34: rookery.store.v1.Receipt.undelivered:type_name -> rookery.store.v1.Range
@@ -3902,24 +4012,25 @@ var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	17, // 38: rookery.store.v1.ReceiptRow.receipt:type_name -> rookery.store.v1.Receipt
 	28, // 39: rookery.store.v1.AccountRow.profile:type_name -> rookery.store.v1.Profile
 	0,  // 40: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	1,  // 41: rookery.store.v1.GroupSettings.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	1,  // 42: rookery.store.v1.GroupSettings.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	2,  // 43: rookery.store.v1.GroupMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	3,  // 44: rookery.store.v1.GroupEvent.change:type_name -> rookery.store.v1.GroupEvent.Change
-	32, // 45: rookery.store.v1.GroupEvent.settings:type_name -> rookery.store.v1.GroupSettings
-	33, // 46: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
-	32, // 47: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
-	33, // 48: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
-	24, // 49: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
-	40, // 50: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
-	18, // 51: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
-	14, // 52: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
-	24, // 53: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
-	54, // [54:54] is the sub-list for method output_type
-	54, // [54:54] is the sub-list for method input_type
-	54, // [54:54] is the sub-list for extension type_name
-	54, // [54:54] is the sub-list for extension extendee
-	0,  // [0:54] is the sub-list for field type_name
+	18, // 41: rookery.store.v1.DeviceRow.hidden:type_name -> rookery.store.v1.Range
+	1,  // 42: rookery.store.v1.GroupSettings.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	1,  // 43: rookery.store.v1.GroupSettings.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	2,  // 44: rookery.store.v1.GroupMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	3,  // 45: rookery.store.v1.GroupEvent.change:type_name -> rookery.store.v1.GroupEvent.Change
+	33, // 46: rookery.store.v1.GroupEvent.settings:type_name -> rookery.store.v1.GroupSettings
+	34, // 47: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
+	33, // 48: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
+	34, // 49: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
+	24, // 50: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
+	41, // 51: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
+	18, // 52: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
+	14, // 53: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
+	24, // 54: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
+	55, // [55:55] is the sub-list for method output_type
+	55, // [55:55] is the sub-list for method input_type
+	55, // [55:55] is the sub-list for extension type_name
+	55, // [55:55] is the sub-list for extension extendee
+	0,  // [0:55] is the sub-list for field type_name
 }
 
 func init() { file_rookery_store_v1_store_proto_init() }
@@ -3962,7 +4073,7 @@ func file_rookery_store_v1_store_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_store_v1_store_proto_rawDesc), len(file_rookery_store_v1_store_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   45,
+			NumMessages:   46,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
