@@ -33,7 +33,9 @@ type Origin struct {
 	User   string `protobuf:"bytes,2,opt,name=user,proto3" json:"user,omitempty"`
 	Device uint32 `protobuf:"varint,3,opt,name=device,proto3" json:"device,omitempty"`
 	// session is term<<32 | counter, increasing per device; 0 for REST.
-	Session       uint64 `protobuf:"varint,4,opt,name=session,proto3" json:"session,omitempty"`
+	Session uint64 `protobuf:"varint,4,opt,name=session,proto3" json:"session,omitempty"`
+	// generation of the user, see rookery.store.v1.AccountRow.
+	Generation    uint32 `protobuf:"varint,5,opt,name=generation,proto3" json:"generation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -92,6 +94,13 @@ func (x *Origin) GetDevice() uint32 {
 func (x *Origin) GetSession() uint64 {
 	if x != nil {
 		return x.Session
+	}
+	return 0
+}
+
+func (x *Origin) GetGeneration() uint32 {
+	if x != nil {
+		return x.Generation
 	}
 	return 0
 }
@@ -990,6 +999,8 @@ type Ask struct {
 	// asker is the authenticated user, or empty; device its device.
 	Asker  string `protobuf:"bytes,3,opt,name=asker,proto3" json:"asker,omitempty"`
 	Device uint32 `protobuf:"varint,4,opt,name=device,proto3" json:"device,omitempty"`
+	// generation of the asker, see Origin.
+	Generation uint32 `protobuf:"varint,9,opt,name=generation,proto3" json:"generation,omitempty"`
 	// Types that are valid to be assigned to Body:
 	//
 	//	*Ask_Register
@@ -1010,6 +1021,12 @@ type Ask struct {
 	//	*Ask_Group
 	//	*Ask_CheckRefresh
 	//	*Ask_AddRefresh
+	//	*Ask_GetName
+	//	*Ask_ReportName
+	//	*Ask_ListBlocks
+	//	*Ask_ManageUser
+	//	*Ask_ListUsers
+	//	*Ask_NameIndex
 	Body          isAsk_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1069,6 +1086,13 @@ func (x *Ask) GetAsker() string {
 func (x *Ask) GetDevice() uint32 {
 	if x != nil {
 		return x.Device
+	}
+	return 0
+}
+
+func (x *Ask) GetGeneration() uint32 {
+	if x != nil {
+		return x.Generation
 	}
 	return 0
 }
@@ -1242,6 +1266,60 @@ func (x *Ask) GetAddRefresh() *AddRefresh {
 	return nil
 }
 
+func (x *Ask) GetGetName() *GetName {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_GetName); ok {
+			return x.GetName
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetReportName() *ReportName {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_ReportName); ok {
+			return x.ReportName
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetListBlocks() *ListBlocks {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_ListBlocks); ok {
+			return x.ListBlocks
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetManageUser() *ManageUser {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_ManageUser); ok {
+			return x.ManageUser
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetListUsers() *ListUsers {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_ListUsers); ok {
+			return x.ListUsers
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetNameIndex() *NameIndex {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_NameIndex); ok {
+			return x.NameIndex
+		}
+	}
+	return nil
+}
+
 type isAsk_Body interface {
 	isAsk_Body()
 }
@@ -1320,6 +1398,31 @@ type Ask_AddRefresh struct {
 	AddRefresh *AddRefresh `protobuf:"bytes,51,opt,name=add_refresh,json=addRefresh,proto3,oneof"`
 }
 
+type Ask_GetName struct {
+	// From feature level Accounts on.
+	GetName *GetName `protobuf:"bytes,52,opt,name=get_name,json=getName,proto3,oneof"`
+}
+
+type Ask_ReportName struct {
+	ReportName *ReportName `protobuf:"bytes,53,opt,name=report_name,json=reportName,proto3,oneof"`
+}
+
+type Ask_ListBlocks struct {
+	ListBlocks *ListBlocks `protobuf:"bytes,54,opt,name=list_blocks,json=listBlocks,proto3,oneof"`
+}
+
+type Ask_ManageUser struct {
+	ManageUser *ManageUser `protobuf:"bytes,55,opt,name=manage_user,json=manageUser,proto3,oneof"`
+}
+
+type Ask_ListUsers struct {
+	ListUsers *ListUsers `protobuf:"bytes,56,opt,name=list_users,json=listUsers,proto3,oneof"` // to a directory
+}
+
+type Ask_NameIndex struct {
+	NameIndex *NameIndex `protobuf:"bytes,57,opt,name=name_index,json=nameIndex,proto3,oneof"` // to a directory
+}
+
 func (*Ask_Register) isAsk_Body() {}
 
 func (*Ask_GetCredentials) isAsk_Body() {}
@@ -1356,10 +1459,25 @@ func (*Ask_CheckRefresh) isAsk_Body() {}
 
 func (*Ask_AddRefresh) isAsk_Body() {}
 
+func (*Ask_GetName) isAsk_Body() {}
+
+func (*Ask_ReportName) isAsk_Body() {}
+
+func (*Ask_ListBlocks) isAsk_Body() {}
+
+func (*Ask_ManageUser) isAsk_Body() {}
+
+func (*Ask_ListUsers) isAsk_Body() {}
+
+func (*Ask_NameIndex) isAsk_Body() {}
+
 type Register struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Password      string                 `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"` // PHC string
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Name     string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Password string                 `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"` // PHC string
+	// spelling, from feature level Accounts on, is the id to register. The request then goes
+	// to the lower-case id, which refuses it if another spelling is in use.
+	Spelling      string `protobuf:"bytes,3,opt,name=spelling,proto3" json:"spelling,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1404,6 +1522,13 @@ func (x *Register) GetName() string {
 func (x *Register) GetPassword() string {
 	if x != nil {
 		return x.Password
+	}
+	return ""
+}
+
+func (x *Register) GetSpelling() string {
+	if x != nil {
+		return x.Spelling
 	}
 	return ""
 }
@@ -1916,9 +2041,11 @@ func (x *DeleteAccount) GetPassword() string {
 }
 
 type SetBlock struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	User          string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
-	Blocked       bool                   `protobuf:"varint,2,opt,name=blocked,proto3" json:"blocked,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	User    string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	Blocked bool                   `protobuf:"varint,2,opt,name=blocked,proto3" json:"blocked,omitempty"`
+	// generation of user, from NameInfo.
+	Generation    uint32 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1965,6 +2092,13 @@ func (x *SetBlock) GetBlocked() bool {
 		return x.Blocked
 	}
 	return false
+}
+
+func (x *SetBlock) GetGeneration() uint32 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
 }
 
 // List reads what waits for the asker's device, after a seq.
@@ -2198,7 +2332,9 @@ type Attached struct {
 	// full, see Devices.
 	Full bool `protobuf:"varint,9,opt,name=full,proto3" json:"full,omitempty"`
 	// account tells this owner of the name from earlier and later ones.
-	Account       uint64 `protobuf:"varint,10,opt,name=account,proto3" json:"account,omitempty"`
+	Account uint64 `protobuf:"varint,10,opt,name=account,proto3" json:"account,omitempty"`
+	// generation, see Origin.
+	Generation    uint32 `protobuf:"varint,11,opt,name=generation,proto3" json:"generation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2299,6 +2435,13 @@ func (x *Attached) GetFull() bool {
 func (x *Attached) GetAccount() uint64 {
 	if x != nil {
 		return x.Account
+	}
+	return 0
+}
+
+func (x *Attached) GetGeneration() uint32 {
+	if x != nil {
+		return x.Generation
 	}
 	return 0
 }
@@ -3248,6 +3391,11 @@ type Answer struct {
 	//	*Answer_GroupMembers
 	//	*Answer_GroupReceipts
 	//	*Answer_NeedsAccount
+	//	*Answer_NameInfo
+	//	*Answer_BlockList
+	//	*Answer_UserDetails
+	//	*Answer_UserList
+	//	*Answer_NameIndex
 	Body          isAnswer_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3432,6 +3580,51 @@ func (x *Answer) GetNeedsAccount() *NeedsAccount {
 	return nil
 }
 
+func (x *Answer) GetNameInfo() *NameInfo {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_NameInfo); ok {
+			return x.NameInfo
+		}
+	}
+	return nil
+}
+
+func (x *Answer) GetBlockList() *BlockList {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_BlockList); ok {
+			return x.BlockList
+		}
+	}
+	return nil
+}
+
+func (x *Answer) GetUserDetails() *UserDetails {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_UserDetails); ok {
+			return x.UserDetails
+		}
+	}
+	return nil
+}
+
+func (x *Answer) GetUserList() *UserList {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_UserList); ok {
+			return x.UserList
+		}
+	}
+	return nil
+}
+
+func (x *Answer) GetNameIndex() *NameIndex {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_NameIndex); ok {
+			return x.NameIndex
+		}
+	}
+	return nil
+}
+
 type isAnswer_Body interface {
 	isAnswer_Body()
 }
@@ -3496,6 +3689,26 @@ type Answer_NeedsAccount struct {
 	NeedsAccount *NeedsAccount `protobuf:"bytes,16,opt,name=needs_account,json=needsAccount,proto3,oneof"`
 }
 
+type Answer_NameInfo struct {
+	NameInfo *NameInfo `protobuf:"bytes,17,opt,name=name_info,json=nameInfo,proto3,oneof"`
+}
+
+type Answer_BlockList struct {
+	BlockList *BlockList `protobuf:"bytes,18,opt,name=block_list,json=blockList,proto3,oneof"`
+}
+
+type Answer_UserDetails struct {
+	UserDetails *UserDetails `protobuf:"bytes,19,opt,name=user_details,json=userDetails,proto3,oneof"`
+}
+
+type Answer_UserList struct {
+	UserList *UserList `protobuf:"bytes,20,opt,name=user_list,json=userList,proto3,oneof"`
+}
+
+type Answer_NameIndex struct {
+	NameIndex *NameIndex `protobuf:"bytes,21,opt,name=name_index,json=nameIndex,proto3,oneof"`
+}
+
 func (*Answer_Fault) isAnswer_Body() {}
 
 func (*Answer_Done) isAnswer_Body() {}
@@ -3525,6 +3738,16 @@ func (*Answer_GroupMembers) isAnswer_Body() {}
 func (*Answer_GroupReceipts) isAnswer_Body() {}
 
 func (*Answer_NeedsAccount) isAnswer_Body() {}
+
+func (*Answer_NameInfo) isAnswer_Body() {}
+
+func (*Answer_BlockList) isAnswer_Body() {}
+
+func (*Answer_UserDetails) isAnswer_Body() {}
+
+func (*Answer_UserList) isAnswer_Body() {}
+
+func (*Answer_NameIndex) isAnswer_Body() {}
 
 type Done struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3658,7 +3881,9 @@ type DeviceList struct {
 	// full, see Devices.
 	Full bool `protobuf:"varint,3,opt,name=full,proto3" json:"full,omitempty"`
 	// account, see Attached.
-	Account       uint64 `protobuf:"varint,4,opt,name=account,proto3" json:"account,omitempty"`
+	Account uint64 `protobuf:"varint,4,opt,name=account,proto3" json:"account,omitempty"`
+	// generation, see Origin.
+	Generation    uint32 `protobuf:"varint,5,opt,name=generation,proto3" json:"generation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3717,6 +3942,13 @@ func (x *DeviceList) GetFull() bool {
 func (x *DeviceList) GetAccount() uint64 {
 	if x != nil {
 		return x.Account
+	}
+	return 0
+}
+
+func (x *DeviceList) GetGeneration() uint32 {
+	if x != nil {
+		return x.Generation
 	}
 	return 0
 }
@@ -5401,16 +5633,774 @@ func (x *ChannelUpdate) GetRecheck() bool {
 	return false
 }
 
+// GetName is answered by NameInfo, also for an id without an account.
+type GetName struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetName) Reset() {
+	*x = GetName{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[76]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetName) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetName) ProtoMessage() {}
+
+func (x *GetName) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[76]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetName.ProtoReflect.Descriptor instead.
+func (*GetName) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{76}
+}
+
+type NameInfo struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Exists bool                   `protobuf:"varint,1,opt,name=exists,proto3" json:"exists,omitempty"`
+	// generation of the account, or else of the next one to be registered.
+	Generation uint32 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
+	// spellings are the other ids in use, see rookery.store.v1.AccountRow.
+	Spellings     []string `protobuf:"bytes,3,rep,name=spellings,proto3" json:"spellings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NameInfo) Reset() {
+	*x = NameInfo{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[77]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NameInfo) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NameInfo) ProtoMessage() {}
+
+func (x *NameInfo) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[77]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NameInfo.ProtoReflect.Descriptor instead.
+func (*NameInfo) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{77}
+}
+
+func (x *NameInfo) GetExists() bool {
+	if x != nil {
+		return x.Exists
+	}
+	return false
+}
+
+func (x *NameInfo) GetGeneration() uint32 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *NameInfo) GetSpellings() []string {
+	if x != nil {
+		return x.Spellings
+	}
+	return nil
+}
+
+// ReportName makes an account reserve its spelling. Done follows once that is durable.
+type ReportName struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportName) Reset() {
+	*x = ReportName{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[78]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportName) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportName) ProtoMessage() {}
+
+func (x *ReportName) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[78]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportName.ProtoReflect.Descriptor instead.
+func (*ReportName) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{78}
+}
+
+// ListBlocks is answered by BlockList.
+type ListBlocks struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	After         string                 `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"`
+	Limit         uint32                 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListBlocks) Reset() {
+	*x = ListBlocks{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[79]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListBlocks) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListBlocks) ProtoMessage() {}
+
+func (x *ListBlocks) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[79]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListBlocks.ProtoReflect.Descriptor instead.
+func (*ListBlocks) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{79}
+}
+
+func (x *ListBlocks) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *ListBlocks) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+type BlockList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Blocks        []*SetBlock            `protobuf:"bytes,1,rep,name=blocks,proto3" json:"blocks,omitempty"`
+	End           bool                   `protobuf:"varint,2,opt,name=end,proto3" json:"end,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BlockList) Reset() {
+	*x = BlockList{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[80]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BlockList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BlockList) ProtoMessage() {}
+
+func (x *BlockList) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[80]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BlockList.ProtoReflect.Descriptor instead.
+func (*BlockList) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{80}
+}
+
+func (x *BlockList) GetBlocks() []*SetBlock {
+	if x != nil {
+		return x.Blocks
+	}
+	return nil
+}
+
+func (x *BlockList) GetEnd() bool {
+	if x != nil {
+		return x.End
+	}
+	return false
+}
+
+// ManageUser is a request of the operator.
+type ManageUser struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Types that are valid to be assigned to Body:
+	//
+	//	*ManageUser_Inspect
+	//	*ManageUser_Password
+	//	*ManageUser_Unlink
+	//	*ManageUser_Banned
+	//	*ManageUser_Delete
+	Body          isManageUser_Body `protobuf_oneof:"body"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ManageUser) Reset() {
+	*x = ManageUser{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[81]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ManageUser) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ManageUser) ProtoMessage() {}
+
+func (x *ManageUser) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[81]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ManageUser.ProtoReflect.Descriptor instead.
+func (*ManageUser) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{81}
+}
+
+func (x *ManageUser) GetBody() isManageUser_Body {
+	if x != nil {
+		return x.Body
+	}
+	return nil
+}
+
+func (x *ManageUser) GetInspect() bool {
+	if x != nil {
+		if x, ok := x.Body.(*ManageUser_Inspect); ok {
+			return x.Inspect
+		}
+	}
+	return false
+}
+
+func (x *ManageUser) GetPassword() string {
+	if x != nil {
+		if x, ok := x.Body.(*ManageUser_Password); ok {
+			return x.Password
+		}
+	}
+	return ""
+}
+
+func (x *ManageUser) GetUnlink() uint32 {
+	if x != nil {
+		if x, ok := x.Body.(*ManageUser_Unlink); ok {
+			return x.Unlink
+		}
+	}
+	return 0
+}
+
+func (x *ManageUser) GetBanned() bool {
+	if x != nil {
+		if x, ok := x.Body.(*ManageUser_Banned); ok {
+			return x.Banned
+		}
+	}
+	return false
+}
+
+func (x *ManageUser) GetDelete() bool {
+	if x != nil {
+		if x, ok := x.Body.(*ManageUser_Delete); ok {
+			return x.Delete
+		}
+	}
+	return false
+}
+
+type isManageUser_Body interface {
+	isManageUser_Body()
+}
+
+type ManageUser_Inspect struct {
+	Inspect bool `protobuf:"varint,1,opt,name=inspect,proto3,oneof"` // UserDetails; the others are answered by Done
+}
+
+type ManageUser_Password struct {
+	Password string `protobuf:"bytes,2,opt,name=password,proto3,oneof"` // PHC string
+}
+
+type ManageUser_Unlink struct {
+	Unlink uint32 `protobuf:"varint,3,opt,name=unlink,proto3,oneof"`
+}
+
+type ManageUser_Banned struct {
+	Banned bool `protobuf:"varint,4,opt,name=banned,proto3,oneof"`
+}
+
+type ManageUser_Delete struct {
+	Delete bool `protobuf:"varint,5,opt,name=delete,proto3,oneof"`
+}
+
+func (*ManageUser_Inspect) isManageUser_Body() {}
+
+func (*ManageUser_Password) isManageUser_Body() {}
+
+func (*ManageUser_Unlink) isManageUser_Body() {}
+
+func (*ManageUser_Banned) isManageUser_Body() {}
+
+func (*ManageUser_Delete) isManageUser_Body() {}
+
+type UserSummary struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	User          string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Created       uint64                 `protobuf:"varint,3,opt,name=created,proto3" json:"created,omitempty"` // Unix milliseconds
+	Banned        bool                   `protobuf:"varint,4,opt,name=banned,proto3" json:"banned,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UserSummary) Reset() {
+	*x = UserSummary{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[82]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UserSummary) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UserSummary) ProtoMessage() {}
+
+func (x *UserSummary) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[82]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UserSummary.ProtoReflect.Descriptor instead.
+func (*UserSummary) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{82}
+}
+
+func (x *UserSummary) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *UserSummary) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *UserSummary) GetCreated() uint64 {
+	if x != nil {
+		return x.Created
+	}
+	return 0
+}
+
+func (x *UserSummary) GetBanned() bool {
+	if x != nil {
+		return x.Banned
+	}
+	return false
+}
+
+type UserDetails struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Summary     *UserSummary           `protobuf:"bytes,1,opt,name=summary,proto3" json:"summary,omitempty"`
+	HasPassword bool                   `protobuf:"varint,2,opt,name=has_password,json=hasPassword,proto3" json:"has_password,omitempty"`
+	Devices     []*DeviceDetails       `protobuf:"bytes,3,rep,name=devices,proto3" json:"devices,omitempty"`
+	// entries and bytes are what counts in the mailbox's quota.
+	Entries       uint32 `protobuf:"varint,4,opt,name=entries,proto3" json:"entries,omitempty"`
+	Bytes         uint64 `protobuf:"varint,5,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	Groups        uint32 `protobuf:"varint,6,opt,name=groups,proto3" json:"groups,omitempty"`
+	Blocks        uint32 `protobuf:"varint,7,opt,name=blocks,proto3" json:"blocks,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UserDetails) Reset() {
+	*x = UserDetails{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[83]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UserDetails) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UserDetails) ProtoMessage() {}
+
+func (x *UserDetails) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[83]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UserDetails.ProtoReflect.Descriptor instead.
+func (*UserDetails) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{83}
+}
+
+func (x *UserDetails) GetSummary() *UserSummary {
+	if x != nil {
+		return x.Summary
+	}
+	return nil
+}
+
+func (x *UserDetails) GetHasPassword() bool {
+	if x != nil {
+		return x.HasPassword
+	}
+	return false
+}
+
+func (x *UserDetails) GetDevices() []*DeviceDetails {
+	if x != nil {
+		return x.Devices
+	}
+	return nil
+}
+
+func (x *UserDetails) GetEntries() uint32 {
+	if x != nil {
+		return x.Entries
+	}
+	return 0
+}
+
+func (x *UserDetails) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *UserDetails) GetGroups() uint32 {
+	if x != nil {
+		return x.Groups
+	}
+	return 0
+}
+
+func (x *UserDetails) GetBlocks() uint32 {
+	if x != nil {
+		return x.Blocks
+	}
+	return 0
+}
+
+type DeviceDetails struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Row      *v1.DeviceRow          `protobuf:"bytes,1,opt,name=row,proto3" json:"row,omitempty"`
+	Online   bool                   `protobuf:"varint,2,opt,name=online,proto3" json:"online,omitempty"`
+	LastSeen uint64                 `protobuf:"varint,3,opt,name=last_seen,json=lastSeen,proto3" json:"last_seen,omitempty"` // Unix milliseconds
+	// waiting is the number of entries that the device has not acked.
+	Waiting       uint32 `protobuf:"varint,4,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeviceDetails) Reset() {
+	*x = DeviceDetails{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[84]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeviceDetails) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeviceDetails) ProtoMessage() {}
+
+func (x *DeviceDetails) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[84]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeviceDetails.ProtoReflect.Descriptor instead.
+func (*DeviceDetails) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{84}
+}
+
+func (x *DeviceDetails) GetRow() *v1.DeviceRow {
+	if x != nil {
+		return x.Row
+	}
+	return nil
+}
+
+func (x *DeviceDetails) GetOnline() bool {
+	if x != nil {
+		return x.Online
+	}
+	return false
+}
+
+func (x *DeviceDetails) GetLastSeen() uint64 {
+	if x != nil {
+		return x.LastSeen
+	}
+	return 0
+}
+
+func (x *DeviceDetails) GetWaiting() uint32 {
+	if x != nil {
+		return x.Waiting
+	}
+	return 0
+}
+
+// ListUsers reads a bounded part of one shard's accounts, in the order of their keys.
+// Answered by UserList.
+type ListUsers struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	After         string                 `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListUsers) Reset() {
+	*x = ListUsers{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[85]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListUsers) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListUsers) ProtoMessage() {}
+
+func (x *ListUsers) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[85]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListUsers.ProtoReflect.Descriptor instead.
+func (*ListUsers) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{85}
+}
+
+func (x *ListUsers) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+type UserList struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Users []*UserSummary         `protobuf:"bytes,1,rep,name=users,proto3" json:"users,omitempty"`
+	// next is the last actor that was looked at, which need not be a user.
+	Next          string `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
+	End           bool   `protobuf:"varint,3,opt,name=end,proto3" json:"end,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UserList) Reset() {
+	*x = UserList{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[86]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UserList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UserList) ProtoMessage() {}
+
+func (x *UserList) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[86]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UserList.ProtoReflect.Descriptor instead.
+func (*UserList) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{86}
+}
+
+func (x *UserList) GetUsers() []*UserSummary {
+	if x != nil {
+		return x.Users
+	}
+	return nil
+}
+
+func (x *UserList) GetNext() string {
+	if x != nil {
+		return x.Next
+	}
+	return ""
+}
+
+func (x *UserList) GetEnd() bool {
+	if x != nil {
+		return x.End
+	}
+	return false
+}
+
+// NameIndex says whether the accounts from before feature level Accounts have reserved
+// their spellings. A request with complete set records that. The answer is what is recorded.
+type NameIndex struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Complete      bool                   `protobuf:"varint,1,opt,name=complete,proto3" json:"complete,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NameIndex) Reset() {
+	*x = NameIndex{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[87]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NameIndex) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NameIndex) ProtoMessage() {}
+
+func (x *NameIndex) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[87]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NameIndex.ProtoReflect.Descriptor instead.
+func (*NameIndex) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{87}
+}
+
+func (x *NameIndex) GetComplete() bool {
+	if x != nil {
+		return x.Complete
+	}
+	return false
+}
+
 var File_rookery_node_v1_node_proto protoreflect.FileDescriptor
 
 const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\n" +
-	"\x1arookery/node/v1/node.proto\x12\x0frookery.node.v1\x1a\x1crookery/store/v1/store.proto\"b\n" +
+	"\x1arookery/node/v1/node.proto\x12\x0frookery.node.v1\x1a\x1crookery/store/v1/store.proto\"\x82\x01\n" +
 	"\x06Origin\x12\x12\n" +
 	"\x04conn\x18\x01 \x01(\x04R\x04conn\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x16\n" +
 	"\x06device\x18\x03 \x01(\rR\x06device\x12\x18\n" +
-	"\asession\x18\x04 \x01(\x04R\asession\"\xa9\x01\n" +
+	"\asession\x18\x04 \x01(\x04R\asession\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x05 \x01(\rR\n" +
+	"generation\"\xa9\x01\n" +
 	"\x06Attach\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x10\n" +
 	"\x03tag\x18\x02 \x01(\rR\x03tag\x12\x14\n" +
@@ -5477,12 +6467,15 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\"T\n" +
 	"\vDevicesSeen\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x14\n" +
-	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xd5\t\n" +
+	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xe6\f\n" +
 	"\x03Ask\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\x04R\arequest\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x14\n" +
 	"\x05asker\x18\x03 \x01(\tR\x05asker\x12\x16\n" +
-	"\x06device\x18\x04 \x01(\rR\x06device\x127\n" +
+	"\x06device\x18\x04 \x01(\rR\x06device\x12\x1e\n" +
+	"\n" +
+	"generation\x18\t \x01(\rR\n" +
+	"generation\x127\n" +
 	"\bregister\x18\n" +
 	" \x01(\v2\x19.rookery.node.v1.RegisterH\x00R\bregister\x12J\n" +
 	"\x0fget_credentials\x18\v \x01(\v2\x1f.rookery.node.v1.GetCredentialsH\x00R\x0egetCredentials\x12>\n" +
@@ -5506,11 +6499,23 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x05group\x18\x19 \x01(\v2\x1d.rookery.node.v1.GroupRequestH\x00R\x05group\x12D\n" +
 	"\rcheck_refresh\x182 \x01(\v2\x1d.rookery.node.v1.CheckRefreshH\x00R\fcheckRefresh\x12>\n" +
 	"\vadd_refresh\x183 \x01(\v2\x1b.rookery.node.v1.AddRefreshH\x00R\n" +
-	"addRefreshB\x06\n" +
-	"\x04body\":\n" +
+	"addRefresh\x125\n" +
+	"\bget_name\x184 \x01(\v2\x18.rookery.node.v1.GetNameH\x00R\agetName\x12>\n" +
+	"\vreport_name\x185 \x01(\v2\x1b.rookery.node.v1.ReportNameH\x00R\n" +
+	"reportName\x12>\n" +
+	"\vlist_blocks\x186 \x01(\v2\x1b.rookery.node.v1.ListBlocksH\x00R\n" +
+	"listBlocks\x12>\n" +
+	"\vmanage_user\x187 \x01(\v2\x1b.rookery.node.v1.ManageUserH\x00R\n" +
+	"manageUser\x12;\n" +
+	"\n" +
+	"list_users\x188 \x01(\v2\x1a.rookery.node.v1.ListUsersH\x00R\tlistUsers\x12;\n" +
+	"\n" +
+	"name_index\x189 \x01(\v2\x1a.rookery.node.v1.NameIndexH\x00R\tnameIndexB\x06\n" +
+	"\x04body\"V\n" +
 	"\bRegister\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
-	"\bpassword\x18\x02 \x01(\tR\bpassword\"\x10\n" +
+	"\bpassword\x18\x02 \x01(\tR\bpassword\x12\x1a\n" +
+	"\bspelling\x18\x03 \x01(\tR\bspelling\"\x10\n" +
 	"\x0eGetCredentials\"\xa0\x01\n" +
 	"\n" +
 	"LinkDevice\x12\x12\n" +
@@ -5547,10 +6552,13 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x03new\x18\x02 \x01(\tR\x03new\x12#\n" +
 	"\rlogout_others\x18\x03 \x01(\bR\flogoutOthers\"+\n" +
 	"\rDeleteAccount\x12\x1a\n" +
-	"\bpassword\x18\x01 \x01(\tR\bpassword\"8\n" +
+	"\bpassword\x18\x01 \x01(\tR\bpassword\"X\n" +
 	"\bSetBlock\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x18\n" +
-	"\ablocked\x18\x02 \x01(\bR\ablocked\"\x81\x01\n" +
+	"\ablocked\x18\x02 \x01(\bR\ablocked\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x03 \x01(\rR\n" +
+	"generation\"\x81\x01\n" +
 	"\x04List\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\x04R\x05after\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x12\n" +
@@ -5562,7 +6570,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\aAckUpTo\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\"9\n" +
 	"\x06Unpark\x12/\n" +
-	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\"\x87\x02\n" +
+	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\"\xa7\x02\n" +
 	"\bAttached\x12\x10\n" +
 	"\x03tag\x18\x01 \x01(\rR\x03tag\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12\x16\n" +
@@ -5574,7 +6582,10 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x05error\x18\b \x01(\v2\x16.rookery.node.v1.FaultR\x05error\x12\x12\n" +
 	"\x04full\x18\t \x01(\bR\x04full\x12\x18\n" +
 	"\aaccount\x18\n" +
-	" \x01(\x04R\aaccount\"\xd7\x01\n" +
+	" \x01(\x04R\aaccount\x12\x1e\n" +
+	"\n" +
+	"generation\x18\v \x01(\rR\n" +
+	"generation\"\xd7\x01\n" +
 	"\x04Page\x12\x18\n" +
 	"\asession\x18\x01 \x01(\x04R\asession\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x121\n" +
@@ -5639,7 +6650,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x16\n" +
 	"\x06others\x18\x03 \x03(\rR\x06others\x12\x12\n" +
 	"\x04full\x18\x04 \x01(\bR\x04full\"\a\n" +
-	"\x05Woken\"\xf5\x06\n" +
+	"\x05Woken\"\xa6\t\n" +
 	"\x06Answer\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\x04R\arequest\x12.\n" +
 	"\x05fault\x18\x02 \x01(\v2\x16.rookery.node.v1.FaultH\x00R\x05fault\x12+\n" +
@@ -5657,19 +6668,29 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x05group\x18\r \x01(\v2\x1a.rookery.node.v1.GroupViewH\x00R\x05group\x12D\n" +
 	"\rgroup_members\x18\x0e \x01(\v2\x1d.rookery.node.v1.GroupMembersH\x00R\fgroupMembers\x12G\n" +
 	"\x0egroup_receipts\x18\x0f \x01(\v2\x1e.rookery.node.v1.GroupReceiptsH\x00R\rgroupReceipts\x12D\n" +
-	"\rneeds_account\x18\x10 \x01(\v2\x1d.rookery.node.v1.NeedsAccountH\x00R\fneedsAccountB\x06\n" +
+	"\rneeds_account\x18\x10 \x01(\v2\x1d.rookery.node.v1.NeedsAccountH\x00R\fneedsAccount\x128\n" +
+	"\tname_info\x18\x11 \x01(\v2\x19.rookery.node.v1.NameInfoH\x00R\bnameInfo\x12;\n" +
+	"\n" +
+	"block_list\x18\x12 \x01(\v2\x1a.rookery.node.v1.BlockListH\x00R\tblockList\x12A\n" +
+	"\fuser_details\x18\x13 \x01(\v2\x1c.rookery.node.v1.UserDetailsH\x00R\vuserDetails\x128\n" +
+	"\tuser_list\x18\x14 \x01(\v2\x19.rookery.node.v1.UserListH\x00R\buserList\x12;\n" +
+	"\n" +
+	"name_index\x18\x15 \x01(\v2\x1a.rookery.node.v1.NameIndexH\x00R\tnameIndexB\x06\n" +
 	"\x04body\"\x06\n" +
 	"\x04Done\")\n" +
 	"\vCredentials\x12\x1a\n" +
 	"\bpassword\x18\x01 \x01(\tR\bpassword\" \n" +
 	"\x06Linked\x12\x16\n" +
-	"\x06device\x18\x01 \x01(\rR\x06device\"\x85\x01\n" +
+	"\x06device\x18\x01 \x01(\rR\x06device\"\xa5\x01\n" +
 	"\n" +
 	"DeviceList\x125\n" +
 	"\adevices\x18\x01 \x03(\v2\x1b.rookery.store.v1.DeviceRowR\adevices\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x04R\x04time\x12\x12\n" +
 	"\x04full\x18\x03 \x01(\bR\x04full\x12\x18\n" +
-	"\aaccount\x18\x04 \x01(\x04R\aaccount\"w\n" +
+	"\aaccount\x18\x04 \x01(\x04R\aaccount\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x05 \x01(\rR\n" +
+	"generation\"w\n" +
 	"\vProfileView\x123\n" +
 	"\aprofile\x18\x01 \x01(\v2\x19.rookery.store.v1.ProfileR\aprofile\x12\x16\n" +
 	"\x06online\x18\x02 \x01(\bR\x06online\x12\x1b\n" +
@@ -5782,7 +6803,57 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\aentries\x18\x04 \x03(\v2\x17.rookery.store.v1.EntryR\aentries\x12\x13\n" +
 	"\x05up_to\x18\x05 \x01(\x04R\x04upTo\x12\x18\n" +
 	"\aremoved\x18\x06 \x03(\tR\aremoved\x12\x18\n" +
-	"\arecheck\x18\a \x01(\bR\arecheckB<Z:github.com/rookery-im/rookery/proto/rookery/node/v1;nodepbb\x06proto3"
+	"\arecheck\x18\a \x01(\bR\arecheck\"\t\n" +
+	"\aGetName\"`\n" +
+	"\bNameInfo\x12\x16\n" +
+	"\x06exists\x18\x01 \x01(\bR\x06exists\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x02 \x01(\rR\n" +
+	"generation\x12\x1c\n" +
+	"\tspellings\x18\x03 \x03(\tR\tspellings\"\f\n" +
+	"\n" +
+	"ReportName\"8\n" +
+	"\n" +
+	"ListBlocks\x12\x14\n" +
+	"\x05after\x18\x01 \x01(\tR\x05after\x12\x14\n" +
+	"\x05limit\x18\x02 \x01(\rR\x05limit\"P\n" +
+	"\tBlockList\x121\n" +
+	"\x06blocks\x18\x01 \x03(\v2\x19.rookery.node.v1.SetBlockR\x06blocks\x12\x10\n" +
+	"\x03end\x18\x02 \x01(\bR\x03end\"\x9c\x01\n" +
+	"\n" +
+	"ManageUser\x12\x1a\n" +
+	"\ainspect\x18\x01 \x01(\bH\x00R\ainspect\x12\x1c\n" +
+	"\bpassword\x18\x02 \x01(\tH\x00R\bpassword\x12\x18\n" +
+	"\x06unlink\x18\x03 \x01(\rH\x00R\x06unlink\x12\x18\n" +
+	"\x06banned\x18\x04 \x01(\bH\x00R\x06banned\x12\x18\n" +
+	"\x06delete\x18\x05 \x01(\bH\x00R\x06deleteB\x06\n" +
+	"\x04body\"g\n" +
+	"\vUserSummary\x12\x12\n" +
+	"\x04user\x18\x01 \x01(\tR\x04user\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
+	"\acreated\x18\x03 \x01(\x04R\acreated\x12\x16\n" +
+	"\x06banned\x18\x04 \x01(\bR\x06banned\"\x82\x02\n" +
+	"\vUserDetails\x126\n" +
+	"\asummary\x18\x01 \x01(\v2\x1c.rookery.node.v1.UserSummaryR\asummary\x12!\n" +
+	"\fhas_password\x18\x02 \x01(\bR\vhasPassword\x128\n" +
+	"\adevices\x18\x03 \x03(\v2\x1e.rookery.node.v1.DeviceDetailsR\adevices\x12\x18\n" +
+	"\aentries\x18\x04 \x01(\rR\aentries\x12\x14\n" +
+	"\x05bytes\x18\x05 \x01(\x04R\x05bytes\x12\x16\n" +
+	"\x06groups\x18\x06 \x01(\rR\x06groups\x12\x16\n" +
+	"\x06blocks\x18\a \x01(\rR\x06blocks\"\x8d\x01\n" +
+	"\rDeviceDetails\x12-\n" +
+	"\x03row\x18\x01 \x01(\v2\x1b.rookery.store.v1.DeviceRowR\x03row\x12\x16\n" +
+	"\x06online\x18\x02 \x01(\bR\x06online\x12\x1b\n" +
+	"\tlast_seen\x18\x03 \x01(\x04R\blastSeen\x12\x18\n" +
+	"\awaiting\x18\x04 \x01(\rR\awaiting\"!\n" +
+	"\tListUsers\x12\x14\n" +
+	"\x05after\x18\x01 \x01(\tR\x05after\"d\n" +
+	"\bUserList\x122\n" +
+	"\x05users\x18\x01 \x03(\v2\x1c.rookery.node.v1.UserSummaryR\x05users\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\x12\x10\n" +
+	"\x03end\x18\x03 \x01(\bR\x03end\"'\n" +
+	"\tNameIndex\x12\x1a\n" +
+	"\bcomplete\x18\x01 \x01(\bR\bcompleteB<Z:github.com/rookery-im/rookery/proto/rookery/node/v1;nodepbb\x06proto3"
 
 var (
 	file_rookery_node_v1_node_proto_rawDescOnce sync.Once
@@ -5796,7 +6867,7 @@ func file_rookery_node_v1_node_proto_rawDescGZIP() []byte {
 	return file_rookery_node_v1_node_proto_rawDescData
 }
 
-var file_rookery_node_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 76)
+var file_rookery_node_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 88)
 var file_rookery_node_v1_node_proto_goTypes = []any{
 	(*Origin)(nil),            // 0: rookery.node.v1.Origin
 	(*Attach)(nil),            // 1: rookery.node.v1.Attach
@@ -5874,14 +6945,26 @@ var file_rookery_node_v1_node_proto_goTypes = []any{
 	(*ChannelPage)(nil),       // 73: rookery.node.v1.ChannelPage
 	(*FollowChannel)(nil),     // 74: rookery.node.v1.FollowChannel
 	(*ChannelUpdate)(nil),     // 75: rookery.node.v1.ChannelUpdate
-	(v1.Profile_Privacy)(0),   // 76: rookery.store.v1.Profile.Privacy
-	(*v1.Entry)(nil),          // 77: rookery.store.v1.Entry
-	(*v1.DeviceRow)(nil),      // 78: rookery.store.v1.DeviceRow
-	(*v1.Profile)(nil),        // 79: rookery.store.v1.Profile
-	(*v1.GroupSettings)(nil),  // 80: rookery.store.v1.GroupSettings
-	(*v1.GroupMember)(nil),    // 81: rookery.store.v1.GroupMember
-	(v1.GroupSettings_Who)(0), // 82: rookery.store.v1.GroupSettings.Who
-	(v1.GroupMember_Role)(0),  // 83: rookery.store.v1.GroupMember.Role
+	(*GetName)(nil),           // 76: rookery.node.v1.GetName
+	(*NameInfo)(nil),          // 77: rookery.node.v1.NameInfo
+	(*ReportName)(nil),        // 78: rookery.node.v1.ReportName
+	(*ListBlocks)(nil),        // 79: rookery.node.v1.ListBlocks
+	(*BlockList)(nil),         // 80: rookery.node.v1.BlockList
+	(*ManageUser)(nil),        // 81: rookery.node.v1.ManageUser
+	(*UserSummary)(nil),       // 82: rookery.node.v1.UserSummary
+	(*UserDetails)(nil),       // 83: rookery.node.v1.UserDetails
+	(*DeviceDetails)(nil),     // 84: rookery.node.v1.DeviceDetails
+	(*ListUsers)(nil),         // 85: rookery.node.v1.ListUsers
+	(*UserList)(nil),          // 86: rookery.node.v1.UserList
+	(*NameIndex)(nil),         // 87: rookery.node.v1.NameIndex
+	(v1.Profile_Privacy)(0),   // 88: rookery.store.v1.Profile.Privacy
+	(*v1.Entry)(nil),          // 89: rookery.store.v1.Entry
+	(*v1.DeviceRow)(nil),      // 90: rookery.store.v1.DeviceRow
+	(*v1.Profile)(nil),        // 91: rookery.store.v1.Profile
+	(*v1.GroupSettings)(nil),  // 92: rookery.store.v1.GroupSettings
+	(*v1.GroupMember)(nil),    // 93: rookery.store.v1.GroupMember
+	(v1.GroupSettings_Who)(0), // 94: rookery.store.v1.GroupSettings.Who
+	(v1.GroupMember_Role)(0),  // 95: rookery.store.v1.GroupMember.Role
 }
 var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	0,  // 0: rookery.node.v1.Attach.origin:type_name -> rookery.node.v1.Origin
@@ -5914,64 +6997,80 @@ var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	55, // 27: rookery.node.v1.Ask.group:type_name -> rookery.node.v1.GroupRequest
 	17, // 28: rookery.node.v1.Ask.check_refresh:type_name -> rookery.node.v1.CheckRefresh
 	18, // 29: rookery.node.v1.Ask.add_refresh:type_name -> rookery.node.v1.AddRefresh
-	76, // 30: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	27, // 31: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
-	0,  // 32: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
-	35, // 33: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
-	77, // 34: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
-	77, // 35: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
-	35, // 36: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
-	37, // 37: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
-	37, // 38: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
-	36, // 39: rookery.node.v1.Fault.devices:type_name -> rookery.node.v1.SeenDevice
-	0,  // 40: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
-	0,  // 41: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
-	35, // 42: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
-	46, // 43: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
-	47, // 44: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
-	48, // 45: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
-	49, // 46: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
-	50, // 47: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
-	33, // 48: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
-	31, // 49: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
-	44, // 50: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
-	52, // 51: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
-	54, // 52: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
-	69, // 53: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
-	70, // 54: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
-	71, // 55: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
-	68, // 56: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
-	78, // 57: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
-	79, // 58: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
-	56, // 59: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
-	57, // 60: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
-	58, // 61: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
-	59, // 62: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
-	60, // 63: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
-	61, // 64: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
-	62, // 65: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
-	63, // 66: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
-	64, // 67: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
-	65, // 68: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
-	66, // 69: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
-	67, // 70: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
-	80, // 71: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
-	81, // 72: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
-	82, // 73: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	82, // 74: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	83, // 75: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	80, // 76: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
-	83, // 77: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
-	81, // 78: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
-	0,  // 79: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
-	35, // 80: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
-	77, // 81: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
-	77, // 82: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
-	83, // [83:83] is the sub-list for method output_type
-	83, // [83:83] is the sub-list for method input_type
-	83, // [83:83] is the sub-list for extension type_name
-	83, // [83:83] is the sub-list for extension extendee
-	0,  // [0:83] is the sub-list for field type_name
+	76, // 30: rookery.node.v1.Ask.get_name:type_name -> rookery.node.v1.GetName
+	78, // 31: rookery.node.v1.Ask.report_name:type_name -> rookery.node.v1.ReportName
+	79, // 32: rookery.node.v1.Ask.list_blocks:type_name -> rookery.node.v1.ListBlocks
+	81, // 33: rookery.node.v1.Ask.manage_user:type_name -> rookery.node.v1.ManageUser
+	85, // 34: rookery.node.v1.Ask.list_users:type_name -> rookery.node.v1.ListUsers
+	87, // 35: rookery.node.v1.Ask.name_index:type_name -> rookery.node.v1.NameIndex
+	88, // 36: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	27, // 37: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
+	0,  // 38: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
+	35, // 39: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
+	89, // 40: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
+	89, // 41: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
+	35, // 42: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
+	37, // 43: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
+	37, // 44: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
+	36, // 45: rookery.node.v1.Fault.devices:type_name -> rookery.node.v1.SeenDevice
+	0,  // 46: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
+	0,  // 47: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
+	35, // 48: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
+	46, // 49: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
+	47, // 50: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
+	48, // 51: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
+	49, // 52: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
+	50, // 53: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
+	33, // 54: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
+	31, // 55: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
+	44, // 56: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
+	52, // 57: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
+	54, // 58: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
+	69, // 59: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
+	70, // 60: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
+	71, // 61: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
+	68, // 62: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
+	77, // 63: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
+	80, // 64: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
+	83, // 65: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
+	86, // 66: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
+	87, // 67: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
+	90, // 68: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
+	91, // 69: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
+	56, // 70: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
+	57, // 71: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
+	58, // 72: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
+	59, // 73: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
+	60, // 74: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
+	61, // 75: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
+	62, // 76: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
+	63, // 77: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
+	64, // 78: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
+	65, // 79: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
+	66, // 80: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
+	67, // 81: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
+	92, // 82: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
+	93, // 83: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
+	94, // 84: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	94, // 85: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	95, // 86: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	92, // 87: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
+	95, // 88: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
+	93, // 89: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
+	0,  // 90: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
+	35, // 91: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
+	89, // 92: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
+	89, // 93: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
+	25, // 94: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
+	82, // 95: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
+	84, // 96: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
+	90, // 97: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
+	82, // 98: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
+	99, // [99:99] is the sub-list for method output_type
+	99, // [99:99] is the sub-list for method input_type
+	99, // [99:99] is the sub-list for extension type_name
+	99, // [99:99] is the sub-list for extension extendee
+	0,  // [0:99] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_node_proto_init() }
@@ -5998,6 +7097,12 @@ func file_rookery_node_v1_node_proto_init() {
 		(*Ask_Group)(nil),
 		(*Ask_CheckRefresh)(nil),
 		(*Ask_AddRefresh)(nil),
+		(*Ask_GetName)(nil),
+		(*Ask_ReportName)(nil),
+		(*Ask_ListBlocks)(nil),
+		(*Ask_ManageUser)(nil),
+		(*Ask_ListUsers)(nil),
+		(*Ask_NameIndex)(nil),
 	}
 	file_rookery_node_v1_node_proto_msgTypes[22].OneofWrappers = []any{}
 	file_rookery_node_v1_node_proto_msgTypes[45].OneofWrappers = []any{
@@ -6016,6 +7121,11 @@ func file_rookery_node_v1_node_proto_init() {
 		(*Answer_GroupMembers)(nil),
 		(*Answer_GroupReceipts)(nil),
 		(*Answer_NeedsAccount)(nil),
+		(*Answer_NameInfo)(nil),
+		(*Answer_BlockList)(nil),
+		(*Answer_UserDetails)(nil),
+		(*Answer_UserList)(nil),
+		(*Answer_NameIndex)(nil),
 	}
 	file_rookery_node_v1_node_proto_msgTypes[55].OneofWrappers = []any{
 		(*GroupRequest_Create)(nil),
@@ -6033,13 +7143,20 @@ func file_rookery_node_v1_node_proto_init() {
 	}
 	file_rookery_node_v1_node_proto_msgTypes[58].OneofWrappers = []any{}
 	file_rookery_node_v1_node_proto_msgTypes[61].OneofWrappers = []any{}
+	file_rookery_node_v1_node_proto_msgTypes[81].OneofWrappers = []any{
+		(*ManageUser_Inspect)(nil),
+		(*ManageUser_Password)(nil),
+		(*ManageUser_Unlink)(nil),
+		(*ManageUser_Banned)(nil),
+		(*ManageUser_Delete)(nil),
+	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_node_v1_node_proto_rawDesc), len(file_rookery_node_v1_node_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   76,
+			NumMessages:   88,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

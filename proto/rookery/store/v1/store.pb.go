@@ -944,6 +944,8 @@ type Step struct {
 	//	*Step_AccountDeleted
 	//	*Step_GroupTyping
 	//	*Step_ChannelChange
+	//	*Step_CreateAccount
+	//	*Step_NameStatus
 	Body isStep_Body `protobuf_oneof:"body"`
 	// expires, Unix milliseconds, of a copy.
 	Expires       uint64 `protobuf:"varint,4,opt,name=expires,proto3" json:"expires,omitempty"`
@@ -1076,6 +1078,24 @@ func (x *Step) GetChannelChange() *GroupEvent {
 	return nil
 }
 
+func (x *Step) GetCreateAccount() *CreateAccount {
+	if x != nil {
+		if x, ok := x.Body.(*Step_CreateAccount); ok {
+			return x.CreateAccount
+		}
+	}
+	return nil
+}
+
+func (x *Step) GetNameStatus() *NameStatus {
+	if x != nil {
+		if x, ok := x.Body.(*Step_NameStatus); ok {
+			return x.NameStatus
+		}
+	}
+	return nil
+}
+
 func (x *Step) GetExpires() uint64 {
 	if x != nil {
 		return x.Expires
@@ -1125,6 +1145,15 @@ type Step_ChannelChange struct {
 	ChannelChange *GroupEvent `protobuf:"bytes,15,opt,name=channel_change,json=channelChange,proto3,oneof"`
 }
 
+type Step_CreateAccount struct {
+	// From feature level Accounts on.
+	CreateAccount *CreateAccount `protobuf:"bytes,11,opt,name=create_account,json=createAccount,proto3,oneof"`
+}
+
+type Step_NameStatus struct {
+	NameStatus *NameStatus `protobuf:"bytes,12,opt,name=name_status,json=nameStatus,proto3,oneof"`
+}
+
 func (*Step_Copy) isStep_Body() {}
 
 func (*Step_Watermark) isStep_Body() {}
@@ -1142,6 +1171,10 @@ func (*Step_AccountDeleted) isStep_Body() {}
 func (*Step_GroupTyping) isStep_Body() {}
 
 func (*Step_ChannelChange) isStep_Body() {}
+
+func (*Step_CreateAccount) isStep_Body() {}
+
+func (*Step_NameStatus) isStep_Body() {}
 
 // Entry is one entry of a mailbox, or of a group's log, where seq is the order.
 type Entry struct {
@@ -1917,7 +1950,13 @@ type Watermark struct {
 	// no longer linked: their cursors are gone.
 	Acked []*Range `protobuf:"bytes,5,rep,name=acked,proto3" json:"acked,omitempty"`
 	// done, for a group, is the order up to which the mailbox holds no GroupRef.
-	Done          uint64 `protobuf:"varint,6,opt,name=done,proto3" json:"done,omitempty"`
+	Done uint64 `protobuf:"varint,6,opt,name=done,proto3" json:"done,omitempty"`
+	// generation of peer, see AccountRow.
+	Generation uint32 `protobuf:"varint,7,opt,name=generation,proto3" json:"generation,omitempty"`
+	// since, in a row, is the last seq of the mailbox when that generation first appeared.
+	Since uint64 `protobuf:"varint,8,opt,name=since,proto3" json:"since,omitempty"`
+	// to_generation, in a step, is the generation of the account that sent the messages.
+	ToGeneration  uint32 `protobuf:"varint,9,opt,name=to_generation,json=toGeneration,proto3" json:"to_generation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1990,6 +2029,27 @@ func (x *Watermark) GetAcked() []*Range {
 func (x *Watermark) GetDone() uint64 {
 	if x != nil {
 		return x.Done
+	}
+	return 0
+}
+
+func (x *Watermark) GetGeneration() uint32 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *Watermark) GetSince() uint64 {
+	if x != nil {
+		return x.Since
+	}
+	return 0
+}
+
+func (x *Watermark) GetToGeneration() uint32 {
+	if x != nil {
+		return x.ToGeneration
 	}
 	return 0
 }
@@ -2102,12 +2162,22 @@ func (x *Cursor) GetSeq() uint64 {
 
 // AccountRow of a user.
 type AccountRow struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Created       uint64                 `protobuf:"varint,1,opt,name=created,proto3" json:"created,omitempty"`  // Unix milliseconds
-	Password      string                 `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"` // argon2id, PHC string format
-	Profile       *Profile               `protobuf:"bytes,3,opt,name=profile,proto3" json:"profile,omitempty"`
-	LastDevice    uint32                 `protobuf:"varint,4,opt,name=last_device,json=lastDevice,proto3" json:"last_device,omitempty"`
-	Deleted       bool                   `protobuf:"varint,5,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Created    uint64                 `protobuf:"varint,1,opt,name=created,proto3" json:"created,omitempty"`  // Unix milliseconds
+	Password   string                 `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"` // argon2id, PHC string format
+	Profile    *Profile               `protobuf:"bytes,3,opt,name=profile,proto3" json:"profile,omitempty"`
+	LastDevice uint32                 `protobuf:"varint,4,opt,name=last_device,json=lastDevice,proto3" json:"last_device,omitempty"`
+	Deleted    bool                   `protobuf:"varint,5,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	// generation tells this owner of the name from former ones: it is their last device
+	// number. start_seq and start_time are where they left the mailbox. All three are 0
+	// for the first owner, and for an account from before feature level Accounts.
+	Generation uint32 `protobuf:"varint,6,opt,name=generation,proto3" json:"generation,omitempty"`
+	StartSeq   uint64 `protobuf:"varint,7,opt,name=start_seq,json=startSeq,proto3" json:"start_seq,omitempty"`
+	StartTime  uint64 `protobuf:"varint,8,opt,name=start_time,json=startTime,proto3" json:"start_time,omitempty"`
+	Banned     bool   `protobuf:"varint,9,opt,name=banned,proto3" json:"banned,omitempty"`
+	// spellings are the other ids that differ from this one only in case. Only a
+	// lower-case id has them, with or without an account of its own.
+	Spellings     []*Spelling `protobuf:"bytes,10,rep,name=spellings,proto3" json:"spellings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2175,6 +2245,41 @@ func (x *AccountRow) GetDeleted() bool {
 		return x.Deleted
 	}
 	return false
+}
+
+func (x *AccountRow) GetGeneration() uint32 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *AccountRow) GetStartSeq() uint64 {
+	if x != nil {
+		return x.StartSeq
+	}
+	return 0
+}
+
+func (x *AccountRow) GetStartTime() uint64 {
+	if x != nil {
+		return x.StartTime
+	}
+	return 0
+}
+
+func (x *AccountRow) GetBanned() bool {
+	if x != nil {
+		return x.Banned
+	}
+	return false
+}
+
+func (x *AccountRow) GetSpellings() []*Spelling {
+	if x != nil {
+		return x.Spellings
+	}
+	return nil
 }
 
 type Profile struct {
@@ -3630,6 +3735,248 @@ func (x *GroupTyping) GetOn() bool {
 	return false
 }
 
+// Spelling reserves a name for one id that is not in lower case.
+type Spelling struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	User  string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	// exists is what the id's actor last reported.
+	Exists bool `protobuf:"varint,2,opt,name=exists,proto3" json:"exists,omitempty"`
+	// pending counts the CreateAccount steps that it has not answered yet.
+	Pending       uint32 `protobuf:"varint,3,opt,name=pending,proto3" json:"pending,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Spelling) Reset() {
+	*x = Spelling{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Spelling) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Spelling) ProtoMessage() {}
+
+func (x *Spelling) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Spelling.ProtoReflect.Descriptor instead.
+func (*Spelling) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *Spelling) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *Spelling) GetExists() bool {
+	if x != nil {
+		return x.Exists
+	}
+	return false
+}
+
+func (x *Spelling) GetPending() uint32 {
+	if x != nil {
+		return x.Pending
+	}
+	return 0
+}
+
+// CreateAccount registers an id whose spelling is reserved. The id's actor answers the
+// request, and reports back with a NameStatus.
+type CreateAccount struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Request       uint64                 `protobuf:"varint,1,opt,name=request,proto3" json:"request,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Password      string                 `protobuf:"bytes,3,opt,name=password,proto3" json:"password,omitempty"` // PHC string
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CreateAccount) Reset() {
+	*x = CreateAccount{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[47]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CreateAccount) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CreateAccount) ProtoMessage() {}
+
+func (x *CreateAccount) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[47]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CreateAccount.ProtoReflect.Descriptor instead.
+func (*CreateAccount) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{47}
+}
+
+func (x *CreateAccount) GetRequest() uint64 {
+	if x != nil {
+		return x.Request
+	}
+	return 0
+}
+
+func (x *CreateAccount) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CreateAccount) GetPassword() string {
+	if x != nil {
+		return x.Password
+	}
+	return ""
+}
+
+// NameStatus tells the actor of a lower-case id whether another spelling has an account.
+type NameStatus struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	User   string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	Exists bool                   `protobuf:"varint,2,opt,name=exists,proto3" json:"exists,omitempty"`
+	// settles is set in the response to a CreateAccount.
+	Settles bool `protobuf:"varint,3,opt,name=settles,proto3" json:"settles,omitempty"`
+	// request, unless it is 0, is answered with Done.
+	Request       uint64 `protobuf:"varint,4,opt,name=request,proto3" json:"request,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NameStatus) Reset() {
+	*x = NameStatus{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[48]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NameStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NameStatus) ProtoMessage() {}
+
+func (x *NameStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[48]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NameStatus.ProtoReflect.Descriptor instead.
+func (*NameStatus) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{48}
+}
+
+func (x *NameStatus) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *NameStatus) GetExists() bool {
+	if x != nil {
+		return x.Exists
+	}
+	return false
+}
+
+func (x *NameStatus) GetSettles() bool {
+	if x != nil {
+		return x.Settles
+	}
+	return false
+}
+
+func (x *NameStatus) GetRequest() uint64 {
+	if x != nil {
+		return x.Request
+	}
+	return 0
+}
+
+// BlockRow is keyed by the blocked user's id.
+type BlockRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// generation of the blocked account. Later owners of the name are not blocked.
+	Generation    uint32 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BlockRow) Reset() {
+	*x = BlockRow{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[49]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BlockRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BlockRow) ProtoMessage() {}
+
+func (x *BlockRow) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[49]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BlockRow.ProtoReflect.Descriptor instead.
+func (*BlockRow) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{49}
+}
+
+func (x *BlockRow) GetGeneration() uint32 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
 var File_rookery_store_v1_store_proto protoreflect.FileDescriptor
 
 const file_rookery_store_v1_store_proto_rawDesc = "" +
@@ -3687,7 +4034,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x04last\x18\x03 \x01(\x04R\x04last\"9\n" +
 	"\tInboxMark\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x16\n" +
-	"\x06number\x18\x02 \x01(\x04R\x06number\"\x8d\x05\n" +
+	"\x06number\x18\x02 \x01(\x04R\x06number\"\x98\x06\n" +
 	"\x04Step\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\tR\x02to\x12/\n" +
 	"\x04copy\x18\x02 \x01(\v2\x19.rookery.store.v1.MessageH\x00R\x04copy\x12;\n" +
@@ -3700,7 +4047,10 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x0faccount_deleted\x18\t \x01(\v2 .rookery.store.v1.AccountDeletedH\x00R\x0eaccountDeleted\x12B\n" +
 	"\fgroup_typing\x18\n" +
 	" \x01(\v2\x1d.rookery.store.v1.GroupTypingH\x00R\vgroupTyping\x12E\n" +
-	"\x0echannel_change\x18\x0f \x01(\v2\x1c.rookery.store.v1.GroupEventH\x00R\rchannelChange\x12\x18\n" +
+	"\x0echannel_change\x18\x0f \x01(\v2\x1c.rookery.store.v1.GroupEventH\x00R\rchannelChange\x12H\n" +
+	"\x0ecreate_account\x18\v \x01(\v2\x1f.rookery.store.v1.CreateAccountH\x00R\rcreateAccount\x12?\n" +
+	"\vname_status\x18\f \x01(\v2\x1c.rookery.store.v1.NameStatusH\x00R\n" +
+	"nameStatus\x12\x18\n" +
 	"\aexpires\x18\x04 \x01(\x04R\aexpiresB\x06\n" +
 	"\x04body\"\xae\x03\n" +
 	"\x05Entry\x12\x10\n" +
@@ -3756,21 +4106,26 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\aResults\x12\x10\n" +
 	"\x03ids\x18\x01 \x01(\fR\x03ids\x12\x16\n" +
 	"\x06orders\x18\x02 \x03(\x04R\x06orders\x12\x14\n" +
-	"\x05times\x18\x03 \x03(\x04R\x05times\"\xcf\x01\n" +
+	"\x05times\x18\x03 \x03(\x04R\x05times\"\xaa\x02\n" +
 	"\tWatermark\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x1c\n" +
 	"\tdelivered\x18\x02 \x01(\x04R\tdelivered\x12\x12\n" +
 	"\x04read\x18\x03 \x01(\x04R\x04read\x129\n" +
 	"\vundelivered\x18\x04 \x03(\v2\x17.rookery.store.v1.RangeR\vundelivered\x12-\n" +
 	"\x05acked\x18\x05 \x03(\v2\x17.rookery.store.v1.RangeR\x05acked\x12\x12\n" +
-	"\x04done\x18\x06 \x01(\x04R\x04done\"S\n" +
+	"\x04done\x18\x06 \x01(\x04R\x04done\x12\x1e\n" +
+	"\n" +
+	"generation\x18\a \x01(\rR\n" +
+	"generation\x12\x14\n" +
+	"\x05since\x18\b \x01(\x04R\x05since\x12#\n" +
+	"\rto_generation\x18\t \x01(\rR\ftoGeneration\"S\n" +
 	"\n" +
 	"ReceiptRow\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x123\n" +
 	"\areceipt\x18\x02 \x01(\v2\x19.rookery.store.v1.ReceiptR\areceipt\"2\n" +
 	"\x06Cursor\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\rR\x06device\x12\x10\n" +
-	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\xb2\x01\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\xe0\x02\n" +
 	"\n" +
 	"AccountRow\x12\x18\n" +
 	"\acreated\x18\x01 \x01(\x04R\acreated\x12\x1a\n" +
@@ -3778,7 +4133,16 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\aprofile\x18\x03 \x01(\v2\x19.rookery.store.v1.ProfileR\aprofile\x12\x1f\n" +
 	"\vlast_device\x18\x04 \x01(\rR\n" +
 	"lastDevice\x12\x18\n" +
-	"\adeleted\x18\x05 \x01(\bR\adeleted\"\xc0\x01\n" +
+	"\adeleted\x18\x05 \x01(\bR\adeleted\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x06 \x01(\rR\n" +
+	"generation\x12\x1b\n" +
+	"\tstart_seq\x18\a \x01(\x04R\bstartSeq\x12\x1d\n" +
+	"\n" +
+	"start_time\x18\b \x01(\x04R\tstartTime\x12\x16\n" +
+	"\x06banned\x18\t \x01(\bR\x06banned\x128\n" +
+	"\tspellings\x18\n" +
+	" \x03(\v2\x1a.rookery.store.v1.SpellingR\tspellings\"\xc0\x01\n" +
 	"\aProfile\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\apicture\x18\x02 \x01(\tR\apicture\x12\x14\n" +
@@ -3902,7 +4266,25 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\vGroupTyping\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\rR\x06device\x12\x0e\n" +
-	"\x02on\x18\x03 \x01(\bR\x02onB>Z<github.com/rookery-im/rookery/proto/rookery/store/v1;storepbb\x06proto3"
+	"\x02on\x18\x03 \x01(\bR\x02on\"P\n" +
+	"\bSpelling\x12\x12\n" +
+	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
+	"\x06exists\x18\x02 \x01(\bR\x06exists\x12\x18\n" +
+	"\apending\x18\x03 \x01(\rR\apending\"Y\n" +
+	"\rCreateAccount\x12\x18\n" +
+	"\arequest\x18\x01 \x01(\x04R\arequest\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1a\n" +
+	"\bpassword\x18\x03 \x01(\tR\bpassword\"l\n" +
+	"\n" +
+	"NameStatus\x12\x12\n" +
+	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
+	"\x06exists\x18\x02 \x01(\bR\x06exists\x12\x18\n" +
+	"\asettles\x18\x03 \x01(\bR\asettles\x12\x18\n" +
+	"\arequest\x18\x04 \x01(\x04R\arequest\"*\n" +
+	"\bBlockRow\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x01 \x01(\rR\n" +
+	"generationB>Z<github.com/rookery-im/rookery/proto/rookery/store/v1;storepbb\x06proto3"
 
 var (
 	file_rookery_store_v1_store_proto_rawDescOnce sync.Once
@@ -3917,7 +4299,7 @@ func file_rookery_store_v1_store_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_store_v1_store_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_rookery_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
+var file_rookery_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
 var file_rookery_store_v1_store_proto_goTypes = []any{
 	(Profile_Privacy)(0),     // 0: rookery.store.v1.Profile.Privacy
 	(GroupSettings_Who)(0),   // 1: rookery.store.v1.GroupSettings.Who
@@ -3969,6 +4351,10 @@ var file_rookery_store_v1_store_proto_goTypes = []any{
 	(*MembershipChange)(nil), // 47: rookery.store.v1.MembershipChange
 	(*AccountDeleted)(nil),   // 48: rookery.store.v1.AccountDeleted
 	(*GroupTyping)(nil),      // 49: rookery.store.v1.GroupTyping
+	(*Spelling)(nil),         // 50: rookery.store.v1.Spelling
+	(*CreateAccount)(nil),    // 51: rookery.store.v1.CreateAccount
+	(*NameStatus)(nil),       // 52: rookery.store.v1.NameStatus
+	(*BlockRow)(nil),         // 53: rookery.store.v1.BlockRow
 }
 var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	5,  // 0: rookery.store.v1.Batch.mutations:type_name -> rookery.store.v1.Mutation
@@ -3998,39 +4384,42 @@ var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	48, // 24: rookery.store.v1.Step.account_deleted:type_name -> rookery.store.v1.AccountDeleted
 	49, // 25: rookery.store.v1.Step.group_typing:type_name -> rookery.store.v1.GroupTyping
 	35, // 26: rookery.store.v1.Step.channel_change:type_name -> rookery.store.v1.GroupEvent
-	15, // 27: rookery.store.v1.Entry.message:type_name -> rookery.store.v1.Message
-	17, // 28: rookery.store.v1.Entry.receipt:type_name -> rookery.store.v1.Receipt
-	19, // 29: rookery.store.v1.Entry.device_event:type_name -> rookery.store.v1.DeviceEvent
-	32, // 30: rookery.store.v1.Entry.group_ref:type_name -> rookery.store.v1.GroupRef
-	35, // 31: rookery.store.v1.Entry.group_event:type_name -> rookery.store.v1.GroupEvent
-	15, // 32: rookery.store.v1.Entry.post:type_name -> rookery.store.v1.Message
-	16, // 33: rookery.store.v1.Message.payloads:type_name -> rookery.store.v1.DevicePayload
-	18, // 34: rookery.store.v1.Receipt.undelivered:type_name -> rookery.store.v1.Range
-	30, // 35: rookery.store.v1.DeviceEvent.linked:type_name -> rookery.store.v1.DeviceRow
-	18, // 36: rookery.store.v1.Watermark.undelivered:type_name -> rookery.store.v1.Range
-	18, // 37: rookery.store.v1.Watermark.acked:type_name -> rookery.store.v1.Range
-	17, // 38: rookery.store.v1.ReceiptRow.receipt:type_name -> rookery.store.v1.Receipt
-	28, // 39: rookery.store.v1.AccountRow.profile:type_name -> rookery.store.v1.Profile
-	0,  // 40: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	18, // 41: rookery.store.v1.DeviceRow.hidden:type_name -> rookery.store.v1.Range
-	1,  // 42: rookery.store.v1.GroupSettings.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	1,  // 43: rookery.store.v1.GroupSettings.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	2,  // 44: rookery.store.v1.GroupMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	3,  // 45: rookery.store.v1.GroupEvent.change:type_name -> rookery.store.v1.GroupEvent.Change
-	33, // 46: rookery.store.v1.GroupEvent.settings:type_name -> rookery.store.v1.GroupSettings
-	34, // 47: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
-	33, // 48: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
-	34, // 49: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
-	24, // 50: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
-	41, // 51: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
-	18, // 52: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
-	14, // 53: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
-	24, // 54: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
-	55, // [55:55] is the sub-list for method output_type
-	55, // [55:55] is the sub-list for method input_type
-	55, // [55:55] is the sub-list for extension type_name
-	55, // [55:55] is the sub-list for extension extendee
-	0,  // [0:55] is the sub-list for field type_name
+	51, // 27: rookery.store.v1.Step.create_account:type_name -> rookery.store.v1.CreateAccount
+	52, // 28: rookery.store.v1.Step.name_status:type_name -> rookery.store.v1.NameStatus
+	15, // 29: rookery.store.v1.Entry.message:type_name -> rookery.store.v1.Message
+	17, // 30: rookery.store.v1.Entry.receipt:type_name -> rookery.store.v1.Receipt
+	19, // 31: rookery.store.v1.Entry.device_event:type_name -> rookery.store.v1.DeviceEvent
+	32, // 32: rookery.store.v1.Entry.group_ref:type_name -> rookery.store.v1.GroupRef
+	35, // 33: rookery.store.v1.Entry.group_event:type_name -> rookery.store.v1.GroupEvent
+	15, // 34: rookery.store.v1.Entry.post:type_name -> rookery.store.v1.Message
+	16, // 35: rookery.store.v1.Message.payloads:type_name -> rookery.store.v1.DevicePayload
+	18, // 36: rookery.store.v1.Receipt.undelivered:type_name -> rookery.store.v1.Range
+	30, // 37: rookery.store.v1.DeviceEvent.linked:type_name -> rookery.store.v1.DeviceRow
+	18, // 38: rookery.store.v1.Watermark.undelivered:type_name -> rookery.store.v1.Range
+	18, // 39: rookery.store.v1.Watermark.acked:type_name -> rookery.store.v1.Range
+	17, // 40: rookery.store.v1.ReceiptRow.receipt:type_name -> rookery.store.v1.Receipt
+	28, // 41: rookery.store.v1.AccountRow.profile:type_name -> rookery.store.v1.Profile
+	50, // 42: rookery.store.v1.AccountRow.spellings:type_name -> rookery.store.v1.Spelling
+	0,  // 43: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	18, // 44: rookery.store.v1.DeviceRow.hidden:type_name -> rookery.store.v1.Range
+	1,  // 45: rookery.store.v1.GroupSettings.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	1,  // 46: rookery.store.v1.GroupSettings.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	2,  // 47: rookery.store.v1.GroupMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	3,  // 48: rookery.store.v1.GroupEvent.change:type_name -> rookery.store.v1.GroupEvent.Change
+	33, // 49: rookery.store.v1.GroupEvent.settings:type_name -> rookery.store.v1.GroupSettings
+	34, // 50: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
+	33, // 51: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
+	34, // 52: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
+	24, // 53: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
+	41, // 54: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
+	18, // 55: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
+	14, // 56: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
+	24, // 57: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
+	58, // [58:58] is the sub-list for method output_type
+	58, // [58:58] is the sub-list for method input_type
+	58, // [58:58] is the sub-list for extension type_name
+	58, // [58:58] is the sub-list for extension extendee
+	0,  // [0:58] is the sub-list for field type_name
 }
 
 func init() { file_rookery_store_v1_store_proto_init() }
@@ -4058,6 +4447,8 @@ func file_rookery_store_v1_store_proto_init() {
 		(*Step_AccountDeleted)(nil),
 		(*Step_GroupTyping)(nil),
 		(*Step_ChannelChange)(nil),
+		(*Step_CreateAccount)(nil),
+		(*Step_NameStatus)(nil),
 	}
 	file_rookery_store_v1_store_proto_msgTypes[10].OneofWrappers = []any{
 		(*Entry_Message)(nil),
@@ -4073,7 +4464,7 @@ func file_rookery_store_v1_store_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_store_v1_store_proto_rawDesc), len(file_rookery_store_v1_store_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   46,
+			NumMessages:   50,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
