@@ -1027,6 +1027,7 @@ type Ask struct {
 	//	*Ask_ManageUser
 	//	*Ask_ListUsers
 	//	*Ask_NameIndex
+	//	*Ask_Read
 	Body          isAsk_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1320,6 +1321,15 @@ func (x *Ask) GetNameIndex() *NameIndex {
 	return nil
 }
 
+func (x *Ask) GetRead() *Read {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_Read); ok {
+			return x.Read
+		}
+	}
+	return nil
+}
+
 type isAsk_Body interface {
 	isAsk_Body()
 }
@@ -1423,6 +1433,10 @@ type Ask_NameIndex struct {
 	NameIndex *NameIndex `protobuf:"bytes,57,opt,name=name_index,json=nameIndex,proto3,oneof"` // to a directory
 }
 
+type Ask_Read struct {
+	Read *Read `protobuf:"bytes,70,opt,name=read,proto3,oneof"` // only peer and order are set; answered by Done
+}
+
 func (*Ask_Register) isAsk_Body() {}
 
 func (*Ask_GetCredentials) isAsk_Body() {}
@@ -1470,6 +1484,8 @@ func (*Ask_ManageUser) isAsk_Body() {}
 func (*Ask_ListUsers) isAsk_Body() {}
 
 func (*Ask_NameIndex) isAsk_Body() {}
+
+func (*Ask_Read) isAsk_Body() {}
 
 type Register struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -2111,7 +2127,9 @@ type List struct {
 	Id   []byte `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
 	// park: if nothing is stored after `after`, the only answer is Woken, once an
 	// entry may have arrived or the device has been unlinked.
-	Park          *Park `protobuf:"bytes,5,opt,name=park,proto3" json:"park,omitempty"`
+	Park *Park `protobuf:"bytes,5,opt,name=park,proto3" json:"park,omitempty"`
+	// From feature level Accounts on: the Page also holds typing and signals.
+	Ephemeral     bool `protobuf:"varint,6,opt,name=ephemeral,proto3" json:"ephemeral,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2179,6 +2197,13 @@ func (x *List) GetPark() *Park {
 		return x.Park
 	}
 	return nil
+}
+
+func (x *List) GetEphemeral() bool {
+	if x != nil {
+		return x.Ephemeral
+	}
+	return false
 }
 
 // Park identifies a long poll.
@@ -2462,8 +2487,10 @@ type Page struct {
 	// skipped_confirmed those that it is known to have been told of. See SkippedRow.
 	Skipped          uint64 `protobuf:"varint,6,opt,name=skipped,proto3" json:"skipped,omitempty"`
 	SkippedConfirmed uint64 `protobuf:"varint,7,opt,name=skipped_confirmed,json=skippedConfirmed,proto3" json:"skipped_confirmed,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// ephemeral is what arrived since the device's last List that asked for it.
+	Ephemeral     []*Ephemeral `protobuf:"bytes,15,rep,name=ephemeral,proto3" json:"ephemeral,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Page) Reset() {
@@ -2545,6 +2572,96 @@ func (x *Page) GetSkippedConfirmed() uint64 {
 	return 0
 }
 
+func (x *Page) GetEphemeral() []*Ephemeral {
+	if x != nil {
+		return x.Ephemeral
+	}
+	return nil
+}
+
+// Ephemeral is typing or a signal for a device that polls.
+type Ephemeral struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Types that are valid to be assigned to Body:
+	//
+	//	*Ephemeral_Notice
+	//	*Ephemeral_Ring
+	Body          isEphemeral_Body `protobuf_oneof:"body"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Ephemeral) Reset() {
+	*x = Ephemeral{}
+	mi := &file_rookery_node_v1_node_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Ephemeral) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Ephemeral) ProtoMessage() {}
+
+func (x *Ephemeral) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_node_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Ephemeral.ProtoReflect.Descriptor instead.
+func (*Ephemeral) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *Ephemeral) GetBody() isEphemeral_Body {
+	if x != nil {
+		return x.Body
+	}
+	return nil
+}
+
+func (x *Ephemeral) GetNotice() *Notice {
+	if x != nil {
+		if x, ok := x.Body.(*Ephemeral_Notice); ok {
+			return x.Notice
+		}
+	}
+	return nil
+}
+
+func (x *Ephemeral) GetRing() *Ring {
+	if x != nil {
+		if x, ok := x.Body.(*Ephemeral_Ring); ok {
+			return x.Ring
+		}
+	}
+	return nil
+}
+
+type isEphemeral_Body interface {
+	isEphemeral_Body()
+}
+
+type Ephemeral_Notice struct {
+	Notice *Notice `protobuf:"bytes,1,opt,name=notice,proto3,oneof"`
+}
+
+type Ephemeral_Ring struct {
+	Ring *Ring `protobuf:"bytes,2,opt,name=ring,proto3,oneof"`
+}
+
+func (*Ephemeral_Notice) isEphemeral_Body() {}
+
+func (*Ephemeral_Ring) isEphemeral_Body() {}
+
 // Push is an entry as it is appended; previous is the device's entry before it.
 type Push struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2557,7 +2674,7 @@ type Push struct {
 
 func (x *Push) Reset() {
 	*x = Push{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[32]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2569,7 +2686,7 @@ func (x *Push) String() string {
 func (*Push) ProtoMessage() {}
 
 func (x *Push) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[32]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2582,7 +2699,7 @@ func (x *Push) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Push.ProtoReflect.Descriptor instead.
 func (*Push) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{32}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Push) GetSession() uint64 {
@@ -2619,7 +2736,7 @@ type Sent struct {
 
 func (x *Sent) Reset() {
 	*x = Sent{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[33]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2631,7 +2748,7 @@ func (x *Sent) String() string {
 func (*Sent) ProtoMessage() {}
 
 func (x *Sent) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[33]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2644,7 +2761,7 @@ func (x *Sent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sent.ProtoReflect.Descriptor instead.
 func (*Sent) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{33}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Sent) GetTag() uint32 {
@@ -2686,7 +2803,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[34]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2698,7 +2815,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[34]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2711,7 +2828,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{34}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Refused) GetTag() uint32 {
@@ -2753,7 +2870,7 @@ type Fault struct {
 
 func (x *Fault) Reset() {
 	*x = Fault{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[35]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2765,7 +2882,7 @@ func (x *Fault) String() string {
 func (*Fault) ProtoMessage() {}
 
 func (x *Fault) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[35]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2778,7 +2895,7 @@ func (x *Fault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault.ProtoReflect.Descriptor instead.
 func (*Fault) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{35}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Fault) GetCode() string {
@@ -2849,7 +2966,7 @@ type SeenDevice struct {
 
 func (x *SeenDevice) Reset() {
 	*x = SeenDevice{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[36]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2861,7 +2978,7 @@ func (x *SeenDevice) String() string {
 func (*SeenDevice) ProtoMessage() {}
 
 func (x *SeenDevice) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[36]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2874,7 +2991,7 @@ func (x *SeenDevice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenDevice.ProtoReflect.Descriptor instead.
 func (*SeenDevice) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{36}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SeenDevice) GetDevice() uint32 {
@@ -2915,7 +3032,7 @@ type DeviceRef struct {
 
 func (x *DeviceRef) Reset() {
 	*x = DeviceRef{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[37]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2927,7 +3044,7 @@ func (x *DeviceRef) String() string {
 func (*DeviceRef) ProtoMessage() {}
 
 func (x *DeviceRef) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[37]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2940,7 +3057,7 @@ func (x *DeviceRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceRef.ProtoReflect.Descriptor instead.
 func (*DeviceRef) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{37}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *DeviceRef) GetUser() string {
@@ -2970,7 +3087,7 @@ type Presence struct {
 
 func (x *Presence) Reset() {
 	*x = Presence{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[38]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2982,7 +3099,7 @@ func (x *Presence) String() string {
 func (*Presence) ProtoMessage() {}
 
 func (x *Presence) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[38]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2995,7 +3112,7 @@ func (x *Presence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Presence.ProtoReflect.Descriptor instead.
 func (*Presence) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{38}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Presence) GetUser() string {
@@ -3039,7 +3156,7 @@ type Notice struct {
 
 func (x *Notice) Reset() {
 	*x = Notice{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[39]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3051,7 +3168,7 @@ func (x *Notice) String() string {
 func (*Notice) ProtoMessage() {}
 
 func (x *Notice) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[39]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3064,7 +3181,7 @@ func (x *Notice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notice.ProtoReflect.Descriptor instead.
 func (*Notice) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{39}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Notice) GetFrom() *Origin {
@@ -3098,7 +3215,7 @@ type Ring struct {
 
 func (x *Ring) Reset() {
 	*x = Ring{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[40]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3110,7 +3227,7 @@ func (x *Ring) String() string {
 func (*Ring) ProtoMessage() {}
 
 func (x *Ring) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[40]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3123,7 +3240,7 @@ func (x *Ring) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ring.ProtoReflect.Descriptor instead.
 func (*Ring) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{40}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Ring) GetFrom() *Origin {
@@ -3153,7 +3270,7 @@ type Detached struct {
 
 func (x *Detached) Reset() {
 	*x = Detached{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[41]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3165,7 +3282,7 @@ func (x *Detached) String() string {
 func (*Detached) ProtoMessage() {}
 
 func (x *Detached) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[41]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3178,7 +3295,7 @@ func (x *Detached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detached.ProtoReflect.Descriptor instead.
 func (*Detached) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{41}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Detached) GetUser() string {
@@ -3214,7 +3331,7 @@ type Kick struct {
 
 func (x *Kick) Reset() {
 	*x = Kick{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[42]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3226,7 +3343,7 @@ func (x *Kick) String() string {
 func (*Kick) ProtoMessage() {}
 
 func (x *Kick) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[42]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3239,7 +3356,7 @@ func (x *Kick) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kick.ProtoReflect.Descriptor instead.
 func (*Kick) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{42}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Kick) GetSession() uint64 {
@@ -3277,7 +3394,7 @@ type Devices struct {
 
 func (x *Devices) Reset() {
 	*x = Devices{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[43]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3289,7 +3406,7 @@ func (x *Devices) String() string {
 func (*Devices) ProtoMessage() {}
 
 func (x *Devices) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[43]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3302,7 +3419,7 @@ func (x *Devices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Devices.ProtoReflect.Descriptor instead.
 func (*Devices) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{43}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Devices) GetSession() uint64 {
@@ -3342,7 +3459,7 @@ type Woken struct {
 
 func (x *Woken) Reset() {
 	*x = Woken{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[44]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3354,7 +3471,7 @@ func (x *Woken) String() string {
 func (*Woken) ProtoMessage() {}
 
 func (x *Woken) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[44]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3367,7 +3484,7 @@ func (x *Woken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Woken.ProtoReflect.Descriptor instead.
 func (*Woken) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{44}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{45}
 }
 
 // Answer to an Ask.
@@ -3403,7 +3520,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[45]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3415,7 +3532,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[45]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3428,7 +3545,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{45}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Answer) GetRequest() uint64 {
@@ -3757,7 +3874,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[46]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3769,7 +3886,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[46]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3782,7 +3899,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{46}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{47}
 }
 
 type Credentials struct {
@@ -3794,7 +3911,7 @@ type Credentials struct {
 
 func (x *Credentials) Reset() {
 	*x = Credentials{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[47]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3806,7 +3923,7 @@ func (x *Credentials) String() string {
 func (*Credentials) ProtoMessage() {}
 
 func (x *Credentials) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[47]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3819,7 +3936,7 @@ func (x *Credentials) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credentials.ProtoReflect.Descriptor instead.
 func (*Credentials) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{47}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Credentials) GetPassword() string {
@@ -3838,7 +3955,7 @@ type Linked struct {
 
 func (x *Linked) Reset() {
 	*x = Linked{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[48]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3850,7 +3967,7 @@ func (x *Linked) String() string {
 func (*Linked) ProtoMessage() {}
 
 func (x *Linked) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[48]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3863,7 +3980,7 @@ func (x *Linked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Linked.ProtoReflect.Descriptor instead.
 func (*Linked) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{48}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Linked) GetDevice() uint32 {
@@ -3890,7 +4007,7 @@ type DeviceList struct {
 
 func (x *DeviceList) Reset() {
 	*x = DeviceList{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[49]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3902,7 +4019,7 @@ func (x *DeviceList) String() string {
 func (*DeviceList) ProtoMessage() {}
 
 func (x *DeviceList) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[49]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3915,7 +4032,7 @@ func (x *DeviceList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceList.ProtoReflect.Descriptor instead.
 func (*DeviceList) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{49}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *DeviceList) GetDevices() []*v1.DeviceRow {
@@ -3965,7 +4082,7 @@ type ProfileView struct {
 
 func (x *ProfileView) Reset() {
 	*x = ProfileView{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[50]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3977,7 +4094,7 @@ func (x *ProfileView) String() string {
 func (*ProfileView) ProtoMessage() {}
 
 func (x *ProfileView) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[50]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3990,7 +4107,7 @@ func (x *ProfileView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProfileView.ProtoReflect.Descriptor instead.
 func (*ProfileView) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{50}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ProfileView) GetProfile() *v1.Profile {
@@ -4025,7 +4142,7 @@ type ReserveGroup struct {
 
 func (x *ReserveGroup) Reset() {
 	*x = ReserveGroup{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[51]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4037,7 +4154,7 @@ func (x *ReserveGroup) String() string {
 func (*ReserveGroup) ProtoMessage() {}
 
 func (x *ReserveGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[51]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4050,7 +4167,7 @@ func (x *ReserveGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReserveGroup.ProtoReflect.Descriptor instead.
 func (*ReserveGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{51}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ReserveGroup) GetGroup() string {
@@ -4069,7 +4186,7 @@ type Reserved struct {
 
 func (x *Reserved) Reset() {
 	*x = Reserved{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[52]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4081,7 +4198,7 @@ func (x *Reserved) String() string {
 func (*Reserved) ProtoMessage() {}
 
 func (x *Reserved) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[52]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4094,7 +4211,7 @@ func (x *Reserved) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reserved.ProtoReflect.Descriptor instead.
 func (*Reserved) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{52}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Reserved) GetAccount() uint64 {
@@ -4116,7 +4233,7 @@ type ListGroups struct {
 
 func (x *ListGroups) Reset() {
 	*x = ListGroups{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[53]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4128,7 +4245,7 @@ func (x *ListGroups) String() string {
 func (*ListGroups) ProtoMessage() {}
 
 func (x *ListGroups) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[53]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4141,7 +4258,7 @@ func (x *ListGroups) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroups.ProtoReflect.Descriptor instead.
 func (*ListGroups) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{53}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ListGroups) GetAfter() string {
@@ -4169,7 +4286,7 @@ type GroupIDs struct {
 
 func (x *GroupIDs) Reset() {
 	*x = GroupIDs{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[54]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4181,7 +4298,7 @@ func (x *GroupIDs) String() string {
 func (*GroupIDs) ProtoMessage() {}
 
 func (x *GroupIDs) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[54]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4194,7 +4311,7 @@ func (x *GroupIDs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupIDs.ProtoReflect.Descriptor instead.
 func (*GroupIDs) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{54}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *GroupIDs) GetGroups() []string {
@@ -4245,7 +4362,7 @@ type GroupRequest struct {
 
 func (x *GroupRequest) Reset() {
 	*x = GroupRequest{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[55]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4257,7 +4374,7 @@ func (x *GroupRequest) String() string {
 func (*GroupRequest) ProtoMessage() {}
 
 func (x *GroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[55]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4270,7 +4387,7 @@ func (x *GroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRequest.ProtoReflect.Descriptor instead.
 func (*GroupRequest) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{55}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *GroupRequest) GetAccount() uint64 {
@@ -4486,7 +4603,7 @@ type CreateGroup struct {
 
 func (x *CreateGroup) Reset() {
 	*x = CreateGroup{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[56]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4498,7 +4615,7 @@ func (x *CreateGroup) String() string {
 func (*CreateGroup) ProtoMessage() {}
 
 func (x *CreateGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[56]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4511,7 +4628,7 @@ func (x *CreateGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGroup.ProtoReflect.Descriptor instead.
 func (*CreateGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{56}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *CreateGroup) GetSettings() *v1.GroupSettings {
@@ -4543,7 +4660,7 @@ type GetGroup struct {
 
 func (x *GetGroup) Reset() {
 	*x = GetGroup{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[57]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4555,7 +4672,7 @@ func (x *GetGroup) String() string {
 func (*GetGroup) ProtoMessage() {}
 
 func (x *GetGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[57]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4568,7 +4685,7 @@ func (x *GetGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetGroup.ProtoReflect.Descriptor instead.
 func (*GetGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{57}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{58}
 }
 
 type UpdateGroup struct {
@@ -4584,7 +4701,7 @@ type UpdateGroup struct {
 
 func (x *UpdateGroup) Reset() {
 	*x = UpdateGroup{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[58]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4596,7 +4713,7 @@ func (x *UpdateGroup) String() string {
 func (*UpdateGroup) ProtoMessage() {}
 
 func (x *UpdateGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[58]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4609,7 +4726,7 @@ func (x *UpdateGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateGroup.ProtoReflect.Descriptor instead.
 func (*UpdateGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{58}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *UpdateGroup) GetName() string {
@@ -4655,7 +4772,7 @@ type DeleteGroup struct {
 
 func (x *DeleteGroup) Reset() {
 	*x = DeleteGroup{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[59]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4667,7 +4784,7 @@ func (x *DeleteGroup) String() string {
 func (*DeleteGroup) ProtoMessage() {}
 
 func (x *DeleteGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[59]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4680,7 +4797,7 @@ func (x *DeleteGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteGroup.ProtoReflect.Descriptor instead.
 func (*DeleteGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{59}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{60}
 }
 
 type ListMembers struct {
@@ -4693,7 +4810,7 @@ type ListMembers struct {
 
 func (x *ListMembers) Reset() {
 	*x = ListMembers{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[60]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4705,7 +4822,7 @@ func (x *ListMembers) String() string {
 func (*ListMembers) ProtoMessage() {}
 
 func (x *ListMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[60]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4718,7 +4835,7 @@ func (x *ListMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembers.ProtoReflect.Descriptor instead.
 func (*ListMembers) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{60}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ListMembers) GetAfter() string {
@@ -4748,7 +4865,7 @@ type SetMember struct {
 
 func (x *SetMember) Reset() {
 	*x = SetMember{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[61]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4760,7 +4877,7 @@ func (x *SetMember) String() string {
 func (*SetMember) ProtoMessage() {}
 
 func (x *SetMember) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[61]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4773,7 +4890,7 @@ func (x *SetMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetMember.ProtoReflect.Descriptor instead.
 func (*SetMember) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{61}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *SetMember) GetUser() string {
@@ -4806,7 +4923,7 @@ type RemoveMember struct {
 
 func (x *RemoveMember) Reset() {
 	*x = RemoveMember{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[62]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4818,7 +4935,7 @@ func (x *RemoveMember) String() string {
 func (*RemoveMember) ProtoMessage() {}
 
 func (x *RemoveMember) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[62]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4831,7 +4948,7 @@ func (x *RemoveMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMember.ProtoReflect.Descriptor instead.
 func (*RemoveMember) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{62}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RemoveMember) GetUser() string {
@@ -4851,7 +4968,7 @@ type CreateInvite struct {
 
 func (x *CreateInvite) Reset() {
 	*x = CreateInvite{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[63]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4863,7 +4980,7 @@ func (x *CreateInvite) String() string {
 func (*CreateInvite) ProtoMessage() {}
 
 func (x *CreateInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[63]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4876,7 +4993,7 @@ func (x *CreateInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateInvite.ProtoReflect.Descriptor instead.
 func (*CreateInvite) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{63}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *CreateInvite) GetHash() []byte {
@@ -4902,7 +5019,7 @@ type RevokeInvite struct {
 
 func (x *RevokeInvite) Reset() {
 	*x = RevokeInvite{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[64]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4914,7 +5031,7 @@ func (x *RevokeInvite) String() string {
 func (*RevokeInvite) ProtoMessage() {}
 
 func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[64]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4927,7 +5044,7 @@ func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeInvite.ProtoReflect.Descriptor instead.
 func (*RevokeInvite) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{64}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *RevokeInvite) GetHash() []byte {
@@ -4948,7 +5065,7 @@ type JoinGroup struct {
 
 func (x *JoinGroup) Reset() {
 	*x = JoinGroup{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[65]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4960,7 +5077,7 @@ func (x *JoinGroup) String() string {
 func (*JoinGroup) ProtoMessage() {}
 
 func (x *JoinGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[65]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4973,7 +5090,7 @@ func (x *JoinGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinGroup.ProtoReflect.Descriptor instead.
 func (*JoinGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{65}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *JoinGroup) GetHash() []byte {
@@ -5000,7 +5117,7 @@ type GroupHistory struct {
 
 func (x *GroupHistory) Reset() {
 	*x = GroupHistory{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[66]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5012,7 +5129,7 @@ func (x *GroupHistory) String() string {
 func (*GroupHistory) ProtoMessage() {}
 
 func (x *GroupHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[66]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5025,7 +5142,7 @@ func (x *GroupHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupHistory.ProtoReflect.Descriptor instead.
 func (*GroupHistory) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{66}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *GroupHistory) GetAfter() uint64 {
@@ -5051,7 +5168,7 @@ type GetReceipts struct {
 
 func (x *GetReceipts) Reset() {
 	*x = GetReceipts{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[67]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5063,7 +5180,7 @@ func (x *GetReceipts) String() string {
 func (*GetReceipts) ProtoMessage() {}
 
 func (x *GetReceipts) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[67]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5076,7 +5193,7 @@ func (x *GetReceipts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReceipts.ProtoReflect.Descriptor instead.
 func (*GetReceipts) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{67}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *GetReceipts) GetOrder() uint64 {
@@ -5096,7 +5213,7 @@ type NeedsAccount struct {
 
 func (x *NeedsAccount) Reset() {
 	*x = NeedsAccount{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[68]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5108,7 +5225,7 @@ func (x *NeedsAccount) String() string {
 func (*NeedsAccount) ProtoMessage() {}
 
 func (x *NeedsAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[68]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5121,7 +5238,7 @@ func (x *NeedsAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NeedsAccount.ProtoReflect.Descriptor instead.
 func (*NeedsAccount) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{68}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{69}
 }
 
 type GroupView struct {
@@ -5140,7 +5257,7 @@ type GroupView struct {
 
 func (x *GroupView) Reset() {
 	*x = GroupView{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[69]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5152,7 +5269,7 @@ func (x *GroupView) String() string {
 func (*GroupView) ProtoMessage() {}
 
 func (x *GroupView) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[69]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5165,7 +5282,7 @@ func (x *GroupView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupView.ProtoReflect.Descriptor instead.
 func (*GroupView) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{69}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *GroupView) GetSettings() *v1.GroupSettings {
@@ -5220,7 +5337,7 @@ type GroupMembers struct {
 
 func (x *GroupMembers) Reset() {
 	*x = GroupMembers{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[70]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5232,7 +5349,7 @@ func (x *GroupMembers) String() string {
 func (*GroupMembers) ProtoMessage() {}
 
 func (x *GroupMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[70]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5245,7 +5362,7 @@ func (x *GroupMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMembers.ProtoReflect.Descriptor instead.
 func (*GroupMembers) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{70}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *GroupMembers) GetMembers() []*v1.GroupMember {
@@ -5272,7 +5389,7 @@ type GroupReceipts struct {
 
 func (x *GroupReceipts) Reset() {
 	*x = GroupReceipts{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[71]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5284,7 +5401,7 @@ func (x *GroupReceipts) String() string {
 func (*GroupReceipts) ProtoMessage() {}
 
 func (x *GroupReceipts) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[71]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5297,7 +5414,7 @@ func (x *GroupReceipts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupReceipts.ProtoReflect.Descriptor instead.
 func (*GroupReceipts) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{71}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *GroupReceipts) GetDelivered() []string {
@@ -5329,7 +5446,7 @@ type ReadChannel struct {
 
 func (x *ReadChannel) Reset() {
 	*x = ReadChannel{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[72]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5341,7 +5458,7 @@ func (x *ReadChannel) String() string {
 func (*ReadChannel) ProtoMessage() {}
 
 func (x *ReadChannel) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[72]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5354,7 +5471,7 @@ func (x *ReadChannel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadChannel.ProtoReflect.Descriptor instead.
 func (*ReadChannel) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{72}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ReadChannel) GetOrigin() *Origin {
@@ -5402,7 +5519,7 @@ type ChannelPage struct {
 
 func (x *ChannelPage) Reset() {
 	*x = ChannelPage{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[73]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5414,7 +5531,7 @@ func (x *ChannelPage) String() string {
 func (*ChannelPage) ProtoMessage() {}
 
 func (x *ChannelPage) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[73]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5427,7 +5544,7 @@ func (x *ChannelPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelPage.ProtoReflect.Descriptor instead.
 func (*ChannelPage) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{73}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ChannelPage) GetTag() uint32 {
@@ -5487,7 +5604,7 @@ type FollowChannel struct {
 
 func (x *FollowChannel) Reset() {
 	*x = FollowChannel{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[74]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5499,7 +5616,7 @@ func (x *FollowChannel) String() string {
 func (*FollowChannel) ProtoMessage() {}
 
 func (x *FollowChannel) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[74]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5512,7 +5629,7 @@ func (x *FollowChannel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowChannel.ProtoReflect.Descriptor instead.
 func (*FollowChannel) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{74}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *FollowChannel) GetConn() uint64 {
@@ -5556,7 +5673,7 @@ type ChannelUpdate struct {
 
 func (x *ChannelUpdate) Reset() {
 	*x = ChannelUpdate{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[75]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5568,7 +5685,7 @@ func (x *ChannelUpdate) String() string {
 func (*ChannelUpdate) ProtoMessage() {}
 
 func (x *ChannelUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[75]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5581,7 +5698,7 @@ func (x *ChannelUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelUpdate.ProtoReflect.Descriptor instead.
 func (*ChannelUpdate) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{75}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *ChannelUpdate) GetGroup() string {
@@ -5642,7 +5759,7 @@ type GetName struct {
 
 func (x *GetName) Reset() {
 	*x = GetName{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[76]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5654,7 +5771,7 @@ func (x *GetName) String() string {
 func (*GetName) ProtoMessage() {}
 
 func (x *GetName) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[76]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5667,7 +5784,7 @@ func (x *GetName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetName.ProtoReflect.Descriptor instead.
 func (*GetName) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{76}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{77}
 }
 
 type NameInfo struct {
@@ -5683,7 +5800,7 @@ type NameInfo struct {
 
 func (x *NameInfo) Reset() {
 	*x = NameInfo{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[77]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5695,7 +5812,7 @@ func (x *NameInfo) String() string {
 func (*NameInfo) ProtoMessage() {}
 
 func (x *NameInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[77]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5708,7 +5825,7 @@ func (x *NameInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameInfo.ProtoReflect.Descriptor instead.
 func (*NameInfo) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{77}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *NameInfo) GetExists() bool {
@@ -5741,7 +5858,7 @@ type ReportName struct {
 
 func (x *ReportName) Reset() {
 	*x = ReportName{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[78]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5753,7 +5870,7 @@ func (x *ReportName) String() string {
 func (*ReportName) ProtoMessage() {}
 
 func (x *ReportName) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[78]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5766,7 +5883,7 @@ func (x *ReportName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportName.ProtoReflect.Descriptor instead.
 func (*ReportName) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{78}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{79}
 }
 
 // ListBlocks is answered by BlockList.
@@ -5780,7 +5897,7 @@ type ListBlocks struct {
 
 func (x *ListBlocks) Reset() {
 	*x = ListBlocks{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[79]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5792,7 +5909,7 @@ func (x *ListBlocks) String() string {
 func (*ListBlocks) ProtoMessage() {}
 
 func (x *ListBlocks) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[79]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5805,7 +5922,7 @@ func (x *ListBlocks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlocks.ProtoReflect.Descriptor instead.
 func (*ListBlocks) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{79}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ListBlocks) GetAfter() string {
@@ -5832,7 +5949,7 @@ type BlockList struct {
 
 func (x *BlockList) Reset() {
 	*x = BlockList{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[80]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5844,7 +5961,7 @@ func (x *BlockList) String() string {
 func (*BlockList) ProtoMessage() {}
 
 func (x *BlockList) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[80]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5857,7 +5974,7 @@ func (x *BlockList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockList.ProtoReflect.Descriptor instead.
 func (*BlockList) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{80}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *BlockList) GetBlocks() []*SetBlock {
@@ -5891,7 +6008,7 @@ type ManageUser struct {
 
 func (x *ManageUser) Reset() {
 	*x = ManageUser{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[81]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5903,7 +6020,7 @@ func (x *ManageUser) String() string {
 func (*ManageUser) ProtoMessage() {}
 
 func (x *ManageUser) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[81]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5916,7 +6033,7 @@ func (x *ManageUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageUser.ProtoReflect.Descriptor instead.
 func (*ManageUser) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{81}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ManageUser) GetBody() isManageUser_Body {
@@ -6017,7 +6134,7 @@ type UserSummary struct {
 
 func (x *UserSummary) Reset() {
 	*x = UserSummary{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[82]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6029,7 +6146,7 @@ func (x *UserSummary) String() string {
 func (*UserSummary) ProtoMessage() {}
 
 func (x *UserSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[82]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6042,7 +6159,7 @@ func (x *UserSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserSummary.ProtoReflect.Descriptor instead.
 func (*UserSummary) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{82}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *UserSummary) GetUser() string {
@@ -6089,7 +6206,7 @@ type UserDetails struct {
 
 func (x *UserDetails) Reset() {
 	*x = UserDetails{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[83]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6101,7 +6218,7 @@ func (x *UserDetails) String() string {
 func (*UserDetails) ProtoMessage() {}
 
 func (x *UserDetails) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[83]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6114,7 +6231,7 @@ func (x *UserDetails) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserDetails.ProtoReflect.Descriptor instead.
 func (*UserDetails) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{83}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *UserDetails) GetSummary() *UserSummary {
@@ -6179,7 +6296,7 @@ type DeviceDetails struct {
 
 func (x *DeviceDetails) Reset() {
 	*x = DeviceDetails{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[84]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6191,7 +6308,7 @@ func (x *DeviceDetails) String() string {
 func (*DeviceDetails) ProtoMessage() {}
 
 func (x *DeviceDetails) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[84]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6204,7 +6321,7 @@ func (x *DeviceDetails) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceDetails.ProtoReflect.Descriptor instead.
 func (*DeviceDetails) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{84}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *DeviceDetails) GetRow() *v1.DeviceRow {
@@ -6246,7 +6363,7 @@ type ListUsers struct {
 
 func (x *ListUsers) Reset() {
 	*x = ListUsers{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[85]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6258,7 +6375,7 @@ func (x *ListUsers) String() string {
 func (*ListUsers) ProtoMessage() {}
 
 func (x *ListUsers) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[85]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6271,7 +6388,7 @@ func (x *ListUsers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListUsers.ProtoReflect.Descriptor instead.
 func (*ListUsers) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{85}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ListUsers) GetAfter() string {
@@ -6293,7 +6410,7 @@ type UserList struct {
 
 func (x *UserList) Reset() {
 	*x = UserList{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[86]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6305,7 +6422,7 @@ func (x *UserList) String() string {
 func (*UserList) ProtoMessage() {}
 
 func (x *UserList) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[86]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6318,7 +6435,7 @@ func (x *UserList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserList.ProtoReflect.Descriptor instead.
 func (*UserList) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{86}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *UserList) GetUsers() []*UserSummary {
@@ -6353,7 +6470,7 @@ type NameIndex struct {
 
 func (x *NameIndex) Reset() {
 	*x = NameIndex{}
-	mi := &file_rookery_node_v1_node_proto_msgTypes[87]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6365,7 +6482,7 @@ func (x *NameIndex) String() string {
 func (*NameIndex) ProtoMessage() {}
 
 func (x *NameIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_node_proto_msgTypes[87]
+	mi := &file_rookery_node_v1_node_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6378,7 +6495,7 @@ func (x *NameIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameIndex.ProtoReflect.Descriptor instead.
 func (*NameIndex) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{87}
+	return file_rookery_node_v1_node_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *NameIndex) GetComplete() bool {
@@ -6467,7 +6584,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\"T\n" +
 	"\vDevicesSeen\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x14\n" +
-	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xe6\f\n" +
+	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\x93\r\n" +
 	"\x03Ask\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\x04R\arequest\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x14\n" +
@@ -6510,7 +6627,8 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\n" +
 	"list_users\x188 \x01(\v2\x1a.rookery.node.v1.ListUsersH\x00R\tlistUsers\x12;\n" +
 	"\n" +
-	"name_index\x189 \x01(\v2\x1a.rookery.node.v1.NameIndexH\x00R\tnameIndexB\x06\n" +
+	"name_index\x189 \x01(\v2\x1a.rookery.node.v1.NameIndexH\x00R\tnameIndex\x12+\n" +
+	"\x04read\x18F \x01(\v2\x15.rookery.node.v1.ReadH\x00R\x04readB\x06\n" +
 	"\x04body\"V\n" +
 	"\bRegister\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
@@ -6558,13 +6676,14 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\ablocked\x18\x02 \x01(\bR\ablocked\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x03 \x01(\rR\n" +
-	"generation\"\x81\x01\n" +
+	"generation\"\x9f\x01\n" +
 	"\x04List\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\x04R\x05after\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x12\n" +
 	"\x04peer\x18\x03 \x01(\tR\x04peer\x12\x0e\n" +
 	"\x02id\x18\x04 \x01(\fR\x02id\x12)\n" +
-	"\x04park\x18\x05 \x01(\v2\x15.rookery.node.v1.ParkR\x04park\"\x1a\n" +
+	"\x04park\x18\x05 \x01(\v2\x15.rookery.node.v1.ParkR\x04park\x12\x1c\n" +
+	"\tephemeral\x18\x06 \x01(\bR\tephemeral\"\x1a\n" +
 	"\x04Park\x12\x12\n" +
 	"\x04conn\x18\x01 \x01(\x04R\x04conn\"\x1b\n" +
 	"\aAckUpTo\x12\x10\n" +
@@ -6585,7 +6704,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	" \x01(\x04R\aaccount\x12\x1e\n" +
 	"\n" +
 	"generation\x18\v \x01(\rR\n" +
-	"generation\"\xd7\x01\n" +
+	"generation\"\x91\x02\n" +
 	"\x04Page\x12\x18\n" +
 	"\asession\x18\x01 \x01(\x04R\asession\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x121\n" +
@@ -6593,7 +6712,12 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x03end\x18\x04 \x01(\bR\x03end\x12\x13\n" +
 	"\x05up_to\x18\x05 \x01(\x04R\x04upTo\x12\x18\n" +
 	"\askipped\x18\x06 \x01(\x04R\askipped\x12+\n" +
-	"\x11skipped_confirmed\x18\a \x01(\x04R\x10skippedConfirmed\"k\n" +
+	"\x11skipped_confirmed\x18\a \x01(\x04R\x10skippedConfirmed\x128\n" +
+	"\tephemeral\x18\x0f \x03(\v2\x1a.rookery.node.v1.EphemeralR\tephemeral\"s\n" +
+	"\tEphemeral\x121\n" +
+	"\x06notice\x18\x01 \x01(\v2\x17.rookery.node.v1.NoticeH\x00R\x06notice\x12+\n" +
+	"\x04ring\x18\x02 \x01(\v2\x15.rookery.node.v1.RingH\x00R\x04ringB\x06\n" +
+	"\x04body\"k\n" +
 	"\x04Push\x12\x18\n" +
 	"\asession\x18\x01 \x01(\x04R\asession\x12\x1a\n" +
 	"\bprevious\x18\x02 \x01(\x04R\bprevious\x12-\n" +
@@ -6867,7 +6991,7 @@ func file_rookery_node_v1_node_proto_rawDescGZIP() []byte {
 	return file_rookery_node_v1_node_proto_rawDescData
 }
 
-var file_rookery_node_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 88)
+var file_rookery_node_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 89)
 var file_rookery_node_v1_node_proto_goTypes = []any{
 	(*Origin)(nil),            // 0: rookery.node.v1.Origin
 	(*Attach)(nil),            // 1: rookery.node.v1.Attach
@@ -6901,176 +7025,181 @@ var file_rookery_node_v1_node_proto_goTypes = []any{
 	(*Unpark)(nil),            // 29: rookery.node.v1.Unpark
 	(*Attached)(nil),          // 30: rookery.node.v1.Attached
 	(*Page)(nil),              // 31: rookery.node.v1.Page
-	(*Push)(nil),              // 32: rookery.node.v1.Push
-	(*Sent)(nil),              // 33: rookery.node.v1.Sent
-	(*Refused)(nil),           // 34: rookery.node.v1.Refused
-	(*Fault)(nil),             // 35: rookery.node.v1.Fault
-	(*SeenDevice)(nil),        // 36: rookery.node.v1.SeenDevice
-	(*DeviceRef)(nil),         // 37: rookery.node.v1.DeviceRef
-	(*Presence)(nil),          // 38: rookery.node.v1.Presence
-	(*Notice)(nil),            // 39: rookery.node.v1.Notice
-	(*Ring)(nil),              // 40: rookery.node.v1.Ring
-	(*Detached)(nil),          // 41: rookery.node.v1.Detached
-	(*Kick)(nil),              // 42: rookery.node.v1.Kick
-	(*Devices)(nil),           // 43: rookery.node.v1.Devices
-	(*Woken)(nil),             // 44: rookery.node.v1.Woken
-	(*Answer)(nil),            // 45: rookery.node.v1.Answer
-	(*Done)(nil),              // 46: rookery.node.v1.Done
-	(*Credentials)(nil),       // 47: rookery.node.v1.Credentials
-	(*Linked)(nil),            // 48: rookery.node.v1.Linked
-	(*DeviceList)(nil),        // 49: rookery.node.v1.DeviceList
-	(*ProfileView)(nil),       // 50: rookery.node.v1.ProfileView
-	(*ReserveGroup)(nil),      // 51: rookery.node.v1.ReserveGroup
-	(*Reserved)(nil),          // 52: rookery.node.v1.Reserved
-	(*ListGroups)(nil),        // 53: rookery.node.v1.ListGroups
-	(*GroupIDs)(nil),          // 54: rookery.node.v1.GroupIDs
-	(*GroupRequest)(nil),      // 55: rookery.node.v1.GroupRequest
-	(*CreateGroup)(nil),       // 56: rookery.node.v1.CreateGroup
-	(*GetGroup)(nil),          // 57: rookery.node.v1.GetGroup
-	(*UpdateGroup)(nil),       // 58: rookery.node.v1.UpdateGroup
-	(*DeleteGroup)(nil),       // 59: rookery.node.v1.DeleteGroup
-	(*ListMembers)(nil),       // 60: rookery.node.v1.ListMembers
-	(*SetMember)(nil),         // 61: rookery.node.v1.SetMember
-	(*RemoveMember)(nil),      // 62: rookery.node.v1.RemoveMember
-	(*CreateInvite)(nil),      // 63: rookery.node.v1.CreateInvite
-	(*RevokeInvite)(nil),      // 64: rookery.node.v1.RevokeInvite
-	(*JoinGroup)(nil),         // 65: rookery.node.v1.JoinGroup
-	(*GroupHistory)(nil),      // 66: rookery.node.v1.GroupHistory
-	(*GetReceipts)(nil),       // 67: rookery.node.v1.GetReceipts
-	(*NeedsAccount)(nil),      // 68: rookery.node.v1.NeedsAccount
-	(*GroupView)(nil),         // 69: rookery.node.v1.GroupView
-	(*GroupMembers)(nil),      // 70: rookery.node.v1.GroupMembers
-	(*GroupReceipts)(nil),     // 71: rookery.node.v1.GroupReceipts
-	(*ReadChannel)(nil),       // 72: rookery.node.v1.ReadChannel
-	(*ChannelPage)(nil),       // 73: rookery.node.v1.ChannelPage
-	(*FollowChannel)(nil),     // 74: rookery.node.v1.FollowChannel
-	(*ChannelUpdate)(nil),     // 75: rookery.node.v1.ChannelUpdate
-	(*GetName)(nil),           // 76: rookery.node.v1.GetName
-	(*NameInfo)(nil),          // 77: rookery.node.v1.NameInfo
-	(*ReportName)(nil),        // 78: rookery.node.v1.ReportName
-	(*ListBlocks)(nil),        // 79: rookery.node.v1.ListBlocks
-	(*BlockList)(nil),         // 80: rookery.node.v1.BlockList
-	(*ManageUser)(nil),        // 81: rookery.node.v1.ManageUser
-	(*UserSummary)(nil),       // 82: rookery.node.v1.UserSummary
-	(*UserDetails)(nil),       // 83: rookery.node.v1.UserDetails
-	(*DeviceDetails)(nil),     // 84: rookery.node.v1.DeviceDetails
-	(*ListUsers)(nil),         // 85: rookery.node.v1.ListUsers
-	(*UserList)(nil),          // 86: rookery.node.v1.UserList
-	(*NameIndex)(nil),         // 87: rookery.node.v1.NameIndex
-	(v1.Profile_Privacy)(0),   // 88: rookery.store.v1.Profile.Privacy
-	(*v1.Entry)(nil),          // 89: rookery.store.v1.Entry
-	(*v1.DeviceRow)(nil),      // 90: rookery.store.v1.DeviceRow
-	(*v1.Profile)(nil),        // 91: rookery.store.v1.Profile
-	(*v1.GroupSettings)(nil),  // 92: rookery.store.v1.GroupSettings
-	(*v1.GroupMember)(nil),    // 93: rookery.store.v1.GroupMember
-	(v1.GroupSettings_Who)(0), // 94: rookery.store.v1.GroupSettings.Who
-	(v1.GroupMember_Role)(0),  // 95: rookery.store.v1.GroupMember.Role
+	(*Ephemeral)(nil),         // 32: rookery.node.v1.Ephemeral
+	(*Push)(nil),              // 33: rookery.node.v1.Push
+	(*Sent)(nil),              // 34: rookery.node.v1.Sent
+	(*Refused)(nil),           // 35: rookery.node.v1.Refused
+	(*Fault)(nil),             // 36: rookery.node.v1.Fault
+	(*SeenDevice)(nil),        // 37: rookery.node.v1.SeenDevice
+	(*DeviceRef)(nil),         // 38: rookery.node.v1.DeviceRef
+	(*Presence)(nil),          // 39: rookery.node.v1.Presence
+	(*Notice)(nil),            // 40: rookery.node.v1.Notice
+	(*Ring)(nil),              // 41: rookery.node.v1.Ring
+	(*Detached)(nil),          // 42: rookery.node.v1.Detached
+	(*Kick)(nil),              // 43: rookery.node.v1.Kick
+	(*Devices)(nil),           // 44: rookery.node.v1.Devices
+	(*Woken)(nil),             // 45: rookery.node.v1.Woken
+	(*Answer)(nil),            // 46: rookery.node.v1.Answer
+	(*Done)(nil),              // 47: rookery.node.v1.Done
+	(*Credentials)(nil),       // 48: rookery.node.v1.Credentials
+	(*Linked)(nil),            // 49: rookery.node.v1.Linked
+	(*DeviceList)(nil),        // 50: rookery.node.v1.DeviceList
+	(*ProfileView)(nil),       // 51: rookery.node.v1.ProfileView
+	(*ReserveGroup)(nil),      // 52: rookery.node.v1.ReserveGroup
+	(*Reserved)(nil),          // 53: rookery.node.v1.Reserved
+	(*ListGroups)(nil),        // 54: rookery.node.v1.ListGroups
+	(*GroupIDs)(nil),          // 55: rookery.node.v1.GroupIDs
+	(*GroupRequest)(nil),      // 56: rookery.node.v1.GroupRequest
+	(*CreateGroup)(nil),       // 57: rookery.node.v1.CreateGroup
+	(*GetGroup)(nil),          // 58: rookery.node.v1.GetGroup
+	(*UpdateGroup)(nil),       // 59: rookery.node.v1.UpdateGroup
+	(*DeleteGroup)(nil),       // 60: rookery.node.v1.DeleteGroup
+	(*ListMembers)(nil),       // 61: rookery.node.v1.ListMembers
+	(*SetMember)(nil),         // 62: rookery.node.v1.SetMember
+	(*RemoveMember)(nil),      // 63: rookery.node.v1.RemoveMember
+	(*CreateInvite)(nil),      // 64: rookery.node.v1.CreateInvite
+	(*RevokeInvite)(nil),      // 65: rookery.node.v1.RevokeInvite
+	(*JoinGroup)(nil),         // 66: rookery.node.v1.JoinGroup
+	(*GroupHistory)(nil),      // 67: rookery.node.v1.GroupHistory
+	(*GetReceipts)(nil),       // 68: rookery.node.v1.GetReceipts
+	(*NeedsAccount)(nil),      // 69: rookery.node.v1.NeedsAccount
+	(*GroupView)(nil),         // 70: rookery.node.v1.GroupView
+	(*GroupMembers)(nil),      // 71: rookery.node.v1.GroupMembers
+	(*GroupReceipts)(nil),     // 72: rookery.node.v1.GroupReceipts
+	(*ReadChannel)(nil),       // 73: rookery.node.v1.ReadChannel
+	(*ChannelPage)(nil),       // 74: rookery.node.v1.ChannelPage
+	(*FollowChannel)(nil),     // 75: rookery.node.v1.FollowChannel
+	(*ChannelUpdate)(nil),     // 76: rookery.node.v1.ChannelUpdate
+	(*GetName)(nil),           // 77: rookery.node.v1.GetName
+	(*NameInfo)(nil),          // 78: rookery.node.v1.NameInfo
+	(*ReportName)(nil),        // 79: rookery.node.v1.ReportName
+	(*ListBlocks)(nil),        // 80: rookery.node.v1.ListBlocks
+	(*BlockList)(nil),         // 81: rookery.node.v1.BlockList
+	(*ManageUser)(nil),        // 82: rookery.node.v1.ManageUser
+	(*UserSummary)(nil),       // 83: rookery.node.v1.UserSummary
+	(*UserDetails)(nil),       // 84: rookery.node.v1.UserDetails
+	(*DeviceDetails)(nil),     // 85: rookery.node.v1.DeviceDetails
+	(*ListUsers)(nil),         // 86: rookery.node.v1.ListUsers
+	(*UserList)(nil),          // 87: rookery.node.v1.UserList
+	(*NameIndex)(nil),         // 88: rookery.node.v1.NameIndex
+	(v1.Profile_Privacy)(0),   // 89: rookery.store.v1.Profile.Privacy
+	(*v1.Entry)(nil),          // 90: rookery.store.v1.Entry
+	(*v1.DeviceRow)(nil),      // 91: rookery.store.v1.DeviceRow
+	(*v1.Profile)(nil),        // 92: rookery.store.v1.Profile
+	(*v1.GroupSettings)(nil),  // 93: rookery.store.v1.GroupSettings
+	(*v1.GroupMember)(nil),    // 94: rookery.store.v1.GroupMember
+	(v1.GroupSettings_Who)(0), // 95: rookery.store.v1.GroupSettings.Who
+	(v1.GroupMember_Role)(0),  // 96: rookery.store.v1.GroupMember.Role
 }
 var file_rookery_node_v1_node_proto_depIdxs = []int32{
-	0,  // 0: rookery.node.v1.Attach.origin:type_name -> rookery.node.v1.Origin
-	0,  // 1: rookery.node.v1.Detach.origin:type_name -> rookery.node.v1.Origin
-	0,  // 2: rookery.node.v1.Pull.origin:type_name -> rookery.node.v1.Origin
-	0,  // 3: rookery.node.v1.Ack.origin:type_name -> rookery.node.v1.Origin
-	0,  // 4: rookery.node.v1.Read.origin:type_name -> rookery.node.v1.Origin
-	0,  // 5: rookery.node.v1.Send.origin:type_name -> rookery.node.v1.Origin
-	7,  // 6: rookery.node.v1.Send.payloads:type_name -> rookery.node.v1.TargetPayload
-	0,  // 7: rookery.node.v1.Typing.origin:type_name -> rookery.node.v1.Origin
-	0,  // 8: rookery.node.v1.Signal.origin:type_name -> rookery.node.v1.Origin
-	0,  // 9: rookery.node.v1.Watch.origin:type_name -> rookery.node.v1.Origin
-	0,  // 10: rookery.node.v1.Unwatch.origin:type_name -> rookery.node.v1.Origin
-	0,  // 11: rookery.node.v1.DevicesSeen.origin:type_name -> rookery.node.v1.Origin
-	14, // 12: rookery.node.v1.Ask.register:type_name -> rookery.node.v1.Register
-	15, // 13: rookery.node.v1.Ask.get_credentials:type_name -> rookery.node.v1.GetCredentials
-	16, // 14: rookery.node.v1.Ask.link_device:type_name -> rookery.node.v1.LinkDevice
-	19, // 15: rookery.node.v1.Ask.get_devices:type_name -> rookery.node.v1.GetDevices
-	20, // 16: rookery.node.v1.Ask.unlink_device:type_name -> rookery.node.v1.UnlinkDevice
-	21, // 17: rookery.node.v1.Ask.get_profile:type_name -> rookery.node.v1.GetProfile
-	22, // 18: rookery.node.v1.Ask.patch_profile:type_name -> rookery.node.v1.PatchProfile
-	23, // 19: rookery.node.v1.Ask.set_password:type_name -> rookery.node.v1.SetPassword
-	24, // 20: rookery.node.v1.Ask.delete_account:type_name -> rookery.node.v1.DeleteAccount
-	25, // 21: rookery.node.v1.Ask.set_block:type_name -> rookery.node.v1.SetBlock
-	6,  // 22: rookery.node.v1.Ask.send:type_name -> rookery.node.v1.Send
-	26, // 23: rookery.node.v1.Ask.list:type_name -> rookery.node.v1.List
-	28, // 24: rookery.node.v1.Ask.ack_up_to:type_name -> rookery.node.v1.AckUpTo
-	51, // 25: rookery.node.v1.Ask.reserve_group:type_name -> rookery.node.v1.ReserveGroup
-	53, // 26: rookery.node.v1.Ask.list_groups:type_name -> rookery.node.v1.ListGroups
-	55, // 27: rookery.node.v1.Ask.group:type_name -> rookery.node.v1.GroupRequest
-	17, // 28: rookery.node.v1.Ask.check_refresh:type_name -> rookery.node.v1.CheckRefresh
-	18, // 29: rookery.node.v1.Ask.add_refresh:type_name -> rookery.node.v1.AddRefresh
-	76, // 30: rookery.node.v1.Ask.get_name:type_name -> rookery.node.v1.GetName
-	78, // 31: rookery.node.v1.Ask.report_name:type_name -> rookery.node.v1.ReportName
-	79, // 32: rookery.node.v1.Ask.list_blocks:type_name -> rookery.node.v1.ListBlocks
-	81, // 33: rookery.node.v1.Ask.manage_user:type_name -> rookery.node.v1.ManageUser
-	85, // 34: rookery.node.v1.Ask.list_users:type_name -> rookery.node.v1.ListUsers
-	87, // 35: rookery.node.v1.Ask.name_index:type_name -> rookery.node.v1.NameIndex
-	88, // 36: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	27, // 37: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
-	0,  // 38: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
-	35, // 39: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
-	89, // 40: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
-	89, // 41: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
-	35, // 42: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
-	37, // 43: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
-	37, // 44: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
-	36, // 45: rookery.node.v1.Fault.devices:type_name -> rookery.node.v1.SeenDevice
-	0,  // 46: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
-	0,  // 47: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
-	35, // 48: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
-	46, // 49: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
-	47, // 50: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
-	48, // 51: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
-	49, // 52: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
-	50, // 53: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
-	33, // 54: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
-	31, // 55: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
-	44, // 56: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
-	52, // 57: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
-	54, // 58: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
-	69, // 59: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
-	70, // 60: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
-	71, // 61: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
-	68, // 62: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
-	77, // 63: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
-	80, // 64: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
-	83, // 65: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
-	86, // 66: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
-	87, // 67: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
-	90, // 68: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
-	91, // 69: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
-	56, // 70: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
-	57, // 71: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
-	58, // 72: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
-	59, // 73: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
-	60, // 74: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
-	61, // 75: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
-	62, // 76: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
-	63, // 77: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
-	64, // 78: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
-	65, // 79: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
-	66, // 80: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
-	67, // 81: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
-	92, // 82: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
-	93, // 83: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
-	94, // 84: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	94, // 85: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	95, // 86: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	92, // 87: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
-	95, // 88: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
-	93, // 89: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
-	0,  // 90: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
-	35, // 91: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
-	89, // 92: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
-	89, // 93: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
-	25, // 94: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
-	82, // 95: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
-	84, // 96: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
-	90, // 97: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
-	82, // 98: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
-	99, // [99:99] is the sub-list for method output_type
-	99, // [99:99] is the sub-list for method input_type
-	99, // [99:99] is the sub-list for extension type_name
-	99, // [99:99] is the sub-list for extension extendee
-	0,  // [0:99] is the sub-list for field type_name
+	0,   // 0: rookery.node.v1.Attach.origin:type_name -> rookery.node.v1.Origin
+	0,   // 1: rookery.node.v1.Detach.origin:type_name -> rookery.node.v1.Origin
+	0,   // 2: rookery.node.v1.Pull.origin:type_name -> rookery.node.v1.Origin
+	0,   // 3: rookery.node.v1.Ack.origin:type_name -> rookery.node.v1.Origin
+	0,   // 4: rookery.node.v1.Read.origin:type_name -> rookery.node.v1.Origin
+	0,   // 5: rookery.node.v1.Send.origin:type_name -> rookery.node.v1.Origin
+	7,   // 6: rookery.node.v1.Send.payloads:type_name -> rookery.node.v1.TargetPayload
+	0,   // 7: rookery.node.v1.Typing.origin:type_name -> rookery.node.v1.Origin
+	0,   // 8: rookery.node.v1.Signal.origin:type_name -> rookery.node.v1.Origin
+	0,   // 9: rookery.node.v1.Watch.origin:type_name -> rookery.node.v1.Origin
+	0,   // 10: rookery.node.v1.Unwatch.origin:type_name -> rookery.node.v1.Origin
+	0,   // 11: rookery.node.v1.DevicesSeen.origin:type_name -> rookery.node.v1.Origin
+	14,  // 12: rookery.node.v1.Ask.register:type_name -> rookery.node.v1.Register
+	15,  // 13: rookery.node.v1.Ask.get_credentials:type_name -> rookery.node.v1.GetCredentials
+	16,  // 14: rookery.node.v1.Ask.link_device:type_name -> rookery.node.v1.LinkDevice
+	19,  // 15: rookery.node.v1.Ask.get_devices:type_name -> rookery.node.v1.GetDevices
+	20,  // 16: rookery.node.v1.Ask.unlink_device:type_name -> rookery.node.v1.UnlinkDevice
+	21,  // 17: rookery.node.v1.Ask.get_profile:type_name -> rookery.node.v1.GetProfile
+	22,  // 18: rookery.node.v1.Ask.patch_profile:type_name -> rookery.node.v1.PatchProfile
+	23,  // 19: rookery.node.v1.Ask.set_password:type_name -> rookery.node.v1.SetPassword
+	24,  // 20: rookery.node.v1.Ask.delete_account:type_name -> rookery.node.v1.DeleteAccount
+	25,  // 21: rookery.node.v1.Ask.set_block:type_name -> rookery.node.v1.SetBlock
+	6,   // 22: rookery.node.v1.Ask.send:type_name -> rookery.node.v1.Send
+	26,  // 23: rookery.node.v1.Ask.list:type_name -> rookery.node.v1.List
+	28,  // 24: rookery.node.v1.Ask.ack_up_to:type_name -> rookery.node.v1.AckUpTo
+	52,  // 25: rookery.node.v1.Ask.reserve_group:type_name -> rookery.node.v1.ReserveGroup
+	54,  // 26: rookery.node.v1.Ask.list_groups:type_name -> rookery.node.v1.ListGroups
+	56,  // 27: rookery.node.v1.Ask.group:type_name -> rookery.node.v1.GroupRequest
+	17,  // 28: rookery.node.v1.Ask.check_refresh:type_name -> rookery.node.v1.CheckRefresh
+	18,  // 29: rookery.node.v1.Ask.add_refresh:type_name -> rookery.node.v1.AddRefresh
+	77,  // 30: rookery.node.v1.Ask.get_name:type_name -> rookery.node.v1.GetName
+	79,  // 31: rookery.node.v1.Ask.report_name:type_name -> rookery.node.v1.ReportName
+	80,  // 32: rookery.node.v1.Ask.list_blocks:type_name -> rookery.node.v1.ListBlocks
+	82,  // 33: rookery.node.v1.Ask.manage_user:type_name -> rookery.node.v1.ManageUser
+	86,  // 34: rookery.node.v1.Ask.list_users:type_name -> rookery.node.v1.ListUsers
+	88,  // 35: rookery.node.v1.Ask.name_index:type_name -> rookery.node.v1.NameIndex
+	5,   // 36: rookery.node.v1.Ask.read:type_name -> rookery.node.v1.Read
+	89,  // 37: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	27,  // 38: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
+	0,   // 39: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
+	36,  // 40: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
+	90,  // 41: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
+	32,  // 42: rookery.node.v1.Page.ephemeral:type_name -> rookery.node.v1.Ephemeral
+	40,  // 43: rookery.node.v1.Ephemeral.notice:type_name -> rookery.node.v1.Notice
+	41,  // 44: rookery.node.v1.Ephemeral.ring:type_name -> rookery.node.v1.Ring
+	90,  // 45: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
+	36,  // 46: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
+	38,  // 47: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
+	38,  // 48: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
+	37,  // 49: rookery.node.v1.Fault.devices:type_name -> rookery.node.v1.SeenDevice
+	0,   // 50: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
+	0,   // 51: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
+	36,  // 52: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
+	47,  // 53: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
+	48,  // 54: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
+	49,  // 55: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
+	50,  // 56: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
+	51,  // 57: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
+	34,  // 58: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
+	31,  // 59: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
+	45,  // 60: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
+	53,  // 61: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
+	55,  // 62: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
+	70,  // 63: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
+	71,  // 64: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
+	72,  // 65: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
+	69,  // 66: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
+	78,  // 67: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
+	81,  // 68: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
+	84,  // 69: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
+	87,  // 70: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
+	88,  // 71: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
+	91,  // 72: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
+	92,  // 73: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
+	57,  // 74: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
+	58,  // 75: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
+	59,  // 76: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
+	60,  // 77: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
+	61,  // 78: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
+	62,  // 79: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
+	63,  // 80: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
+	64,  // 81: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
+	65,  // 82: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
+	66,  // 83: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
+	67,  // 84: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
+	68,  // 85: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
+	93,  // 86: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
+	94,  // 87: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
+	95,  // 88: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	95,  // 89: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	96,  // 90: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	93,  // 91: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
+	96,  // 92: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
+	94,  // 93: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
+	0,   // 94: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
+	36,  // 95: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
+	90,  // 96: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
+	90,  // 97: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
+	25,  // 98: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
+	83,  // 99: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
+	85,  // 100: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
+	91,  // 101: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
+	83,  // 102: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
+	103, // [103:103] is the sub-list for method output_type
+	103, // [103:103] is the sub-list for method input_type
+	103, // [103:103] is the sub-list for extension type_name
+	103, // [103:103] is the sub-list for extension extendee
+	0,   // [0:103] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_node_proto_init() }
@@ -7103,9 +7232,14 @@ func file_rookery_node_v1_node_proto_init() {
 		(*Ask_ManageUser)(nil),
 		(*Ask_ListUsers)(nil),
 		(*Ask_NameIndex)(nil),
+		(*Ask_Read)(nil),
 	}
 	file_rookery_node_v1_node_proto_msgTypes[22].OneofWrappers = []any{}
-	file_rookery_node_v1_node_proto_msgTypes[45].OneofWrappers = []any{
+	file_rookery_node_v1_node_proto_msgTypes[32].OneofWrappers = []any{
+		(*Ephemeral_Notice)(nil),
+		(*Ephemeral_Ring)(nil),
+	}
+	file_rookery_node_v1_node_proto_msgTypes[46].OneofWrappers = []any{
 		(*Answer_Fault)(nil),
 		(*Answer_Done)(nil),
 		(*Answer_Credentials)(nil),
@@ -7127,7 +7261,7 @@ func file_rookery_node_v1_node_proto_init() {
 		(*Answer_UserList)(nil),
 		(*Answer_NameIndex)(nil),
 	}
-	file_rookery_node_v1_node_proto_msgTypes[55].OneofWrappers = []any{
+	file_rookery_node_v1_node_proto_msgTypes[56].OneofWrappers = []any{
 		(*GroupRequest_Create)(nil),
 		(*GroupRequest_Get)(nil),
 		(*GroupRequest_Update)(nil),
@@ -7141,9 +7275,9 @@ func file_rookery_node_v1_node_proto_init() {
 		(*GroupRequest_History)(nil),
 		(*GroupRequest_Receipts)(nil),
 	}
-	file_rookery_node_v1_node_proto_msgTypes[58].OneofWrappers = []any{}
-	file_rookery_node_v1_node_proto_msgTypes[61].OneofWrappers = []any{}
-	file_rookery_node_v1_node_proto_msgTypes[81].OneofWrappers = []any{
+	file_rookery_node_v1_node_proto_msgTypes[59].OneofWrappers = []any{}
+	file_rookery_node_v1_node_proto_msgTypes[62].OneofWrappers = []any{}
+	file_rookery_node_v1_node_proto_msgTypes[82].OneofWrappers = []any{
 		(*ManageUser_Inspect)(nil),
 		(*ManageUser_Password)(nil),
 		(*ManageUser_Unlink)(nil),
@@ -7156,7 +7290,7 @@ func file_rookery_node_v1_node_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_node_v1_node_proto_rawDesc), len(file_rookery_node_v1_node_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   88,
+			NumMessages:   89,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
