@@ -226,8 +226,11 @@ type SigningKey struct {
 	Id   string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Seed []byte `protobuf:"bytes,2,opt,name=seed,proto3" json:"seed,omitempty"` // 32 bytes, the private key
 	// number counts the keys of the cluster: the highest signs, all verify.
-	Number        uint64 `protobuf:"varint,3,opt,name=number,proto3" json:"number,omitempty"`
-	Created       uint64 `protobuf:"varint,4,opt,name=created,proto3" json:"created,omitempty"` // Unix milliseconds
+	Number  uint64 `protobuf:"varint,3,opt,name=number,proto3" json:"number,omitempty"`
+	Created uint64 `protobuf:"varint,4,opt,name=created,proto3" json:"created,omitempty"` // Unix milliseconds
+	// retired is when the operator retired the key, in Unix milliseconds. Such a key
+	// has no seed and is in no View. Feature level 3.
+	Retired       uint64 `protobuf:"varint,5,opt,name=retired,proto3" json:"retired,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -286,6 +289,13 @@ func (x *SigningKey) GetNumber() uint64 {
 func (x *SigningKey) GetCreated() uint64 {
 	if x != nil {
 		return x.Created
+	}
+	return 0
+}
+
+func (x *SigningKey) GetRetired() uint64 {
+	if x != nil {
+		return x.Retired
 	}
 	return 0
 }
@@ -868,6 +878,7 @@ type Request struct {
 	//	*Request_Report
 	//	*Request_RecordLevel
 	//	*Request_RaiseLevel
+	//	*Request_RetireKey
 	Body          isRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1025,6 +1036,15 @@ func (x *Request) GetRaiseLevel() *RaiseLevel {
 	return nil
 }
 
+func (x *Request) GetRetireKey() string {
+	if x != nil {
+		if x, ok := x.Body.(*Request_RetireKey); ok {
+			return x.RetireKey
+		}
+	}
+	return ""
+}
+
 type isRequest_Body interface {
 	isRequest_Body()
 }
@@ -1082,6 +1102,11 @@ type Request_RaiseLevel struct {
 	RaiseLevel *RaiseLevel `protobuf:"bytes,13,opt,name=raise_level,json=raiseLevel,proto3,oneof"`
 }
 
+type Request_RetireKey struct {
+	// retire_key is the id of a signing key. Feature level 3.
+	RetireKey string `protobuf:"bytes,14,opt,name=retire_key,json=retireKey,proto3,oneof"`
+}
+
 func (*Request_Admit) isRequest_Body() {}
 
 func (*Request_Ready) isRequest_Body() {}
@@ -1105,6 +1130,8 @@ func (*Request_Report) isRequest_Body() {}
 func (*Request_RecordLevel) isRequest_Body() {}
 
 func (*Request_RaiseLevel) isRequest_Body() {}
+
+func (*Request_RetireKey) isRequest_Body() {}
 
 // RaiseLevel makes a feature level the active one.
 type RaiseLevel struct {
@@ -1679,13 +1706,14 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06shards\x18\x02 \x01(\rR\x06shards\x12\x18\n" +
 	"\acreated\x18\x03 \x01(\x04R\acreated\x12\x14\n" +
-	"\x05level\x18\x04 \x01(\rR\x05level\"b\n" +
+	"\x05level\x18\x04 \x01(\rR\x05level\"|\n" +
 	"\n" +
 	"SigningKey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04seed\x18\x02 \x01(\fR\x04seed\x12\x16\n" +
 	"\x06number\x18\x03 \x01(\x04R\x06number\x12\x18\n" +
-	"\acreated\x18\x04 \x01(\x04R\acreated\"l\n" +
+	"\acreated\x18\x04 \x01(\x04R\acreated\x12\x18\n" +
+	"\aretired\x18\x05 \x01(\x04R\aretired\"l\n" +
 	"\x06Invite\x12\x18\n" +
 	"\acreated\x18\x01 \x01(\x04R\acreated\x12\x18\n" +
 	"\aexpires\x18\x02 \x01(\x04R\aexpires\x12\x12\n" +
@@ -1724,7 +1752,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x05pulse\x18\x04 \x01(\v2\x1d.rookery.control.v1.HeartbeatH\x00R\x05pulseB\x06\n" +
 	"\x04body\"%\n" +
 	"\tHeartbeat\x12\x18\n" +
-	"\aversion\x18\x01 \x01(\x04R\aversion\"\xf0\x04\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\"\x91\x05\n" +
 	"\aRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x122\n" +
 	"\x05admit\x18\x02 \x01(\v2\x1a.rookery.control.v1.MemberH\x00R\x05admit\x121\n" +
@@ -1740,7 +1768,9 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x06report\x18\v \x01(\v2\x19.rookery.control.v1.EmptyH\x00R\x06report\x12#\n" +
 	"\frecord_level\x18\f \x01(\rH\x00R\vrecordLevel\x12A\n" +
 	"\vraise_level\x18\r \x01(\v2\x1e.rookery.control.v1.RaiseLevelH\x00R\n" +
-	"raiseLevelB\x06\n" +
+	"raiseLevel\x12\x1f\n" +
+	"\n" +
+	"retire_key\x18\x0e \x01(\tH\x00R\tretireKeyB\x06\n" +
 	"\x04body\"Q\n" +
 	"\n" +
 	"RaiseLevel\x12\x14\n" +
@@ -1889,6 +1919,7 @@ func file_rookery_control_v1_control_proto_init() {
 		(*Request_Report)(nil),
 		(*Request_RecordLevel)(nil),
 		(*Request_RaiseLevel)(nil),
+		(*Request_RetireKey)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

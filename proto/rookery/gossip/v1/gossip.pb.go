@@ -136,6 +136,69 @@ func (x *Meta) GetLeaving() bool {
 	return false
 }
 
+// Claim tells a node of another cluster that it has the gossip address of a member
+// of the sender's cluster. It is never sent within a cluster.
+type Claim struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// to is the gossip name of the node that has the address.
+	To            string `protobuf:"bytes,1,opt,name=to,proto3" json:"to,omitempty"`
+	Cluster       string `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"` // UUID of the sender's cluster
+	Node          string `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`       // UUID of the member that the address belongs to
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Claim) Reset() {
+	*x = Claim{}
+	mi := &file_rookery_gossip_v1_gossip_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Claim) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Claim) ProtoMessage() {}
+
+func (x *Claim) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_gossip_v1_gossip_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Claim.ProtoReflect.Descriptor instead.
+func (*Claim) Descriptor() ([]byte, []int) {
+	return file_rookery_gossip_v1_gossip_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Claim) GetTo() string {
+	if x != nil {
+		return x.To
+	}
+	return ""
+}
+
+func (x *Claim) GetCluster() string {
+	if x != nil {
+		return x.Cluster
+	}
+	return ""
+}
+
+func (x *Claim) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
 var File_rookery_gossip_v1_gossip_proto protoreflect.FileDescriptor
 
 const file_rookery_gossip_v1_gossip_proto_rawDesc = "" +
@@ -150,7 +213,11 @@ const file_rookery_gossip_v1_gossip_proto_rawDesc = "" +
 	"\x04zone\x18\x06 \x01(\tR\x04zone\x12\x14\n" +
 	"\x05roles\x18\a \x03(\tR\x05roles\x12\x12\n" +
 	"\x04peer\x18\b \x01(\tR\x04peer\x12\x18\n" +
-	"\aleaving\x18\t \x01(\bR\aleavingB@Z>github.com/rookery-im/rookery/proto/rookery/gossip/v1;gossippbb\x06proto3"
+	"\aleaving\x18\t \x01(\bR\aleaving\"E\n" +
+	"\x05Claim\x12\x0e\n" +
+	"\x02to\x18\x01 \x01(\tR\x02to\x12\x18\n" +
+	"\acluster\x18\x02 \x01(\tR\acluster\x12\x12\n" +
+	"\x04node\x18\x03 \x01(\tR\x04nodeB@Z>github.com/rookery-im/rookery/proto/rookery/gossip/v1;gossippbb\x06proto3"
 
 var (
 	file_rookery_gossip_v1_gossip_proto_rawDescOnce sync.Once
@@ -164,9 +231,10 @@ func file_rookery_gossip_v1_gossip_proto_rawDescGZIP() []byte {
 	return file_rookery_gossip_v1_gossip_proto_rawDescData
 }
 
-var file_rookery_gossip_v1_gossip_proto_msgTypes = make([]protoimpl.MessageInfo, 1)
+var file_rookery_gossip_v1_gossip_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
 var file_rookery_gossip_v1_gossip_proto_goTypes = []any{
-	(*Meta)(nil), // 0: rookery.gossip.v1.Meta
+	(*Meta)(nil),  // 0: rookery.gossip.v1.Meta
+	(*Claim)(nil), // 1: rookery.gossip.v1.Claim
 }
 var file_rookery_gossip_v1_gossip_proto_depIdxs = []int32{
 	0, // [0:0] is the sub-list for method output_type
@@ -187,7 +255,7 @@ func file_rookery_gossip_v1_gossip_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_gossip_v1_gossip_proto_rawDesc), len(file_rookery_gossip_v1_gossip_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   1,
+			NumMessages:   2,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
