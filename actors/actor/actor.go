@@ -102,6 +102,8 @@ type Rows interface {
 	// ascending order from the suffix from, until fn returns an error. The slices
 	// are valid during the call only. SkipRest ends the scan without an error.
 	Scan(kind byte, prefix, from []byte, fn func(suffix, value []byte) error) error
+	// Get returns one row. The value is valid until the next call, and must not be changed.
+	Get(kind byte, suffix []byte) (value []byte, ok bool, err error)
 	// Any reports whether the actor has a row.
 	Any() (bool, error)
 	// Local returns the durable rows of another actor in this shard, or nil if the caller

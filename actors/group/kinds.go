@@ -94,14 +94,16 @@ func scan[T any, R row[T]](rows actor.Rows, kind mailbox.Kind, prefix, from []by
 }
 
 // get decodes one row. It returns nil if there is none.
-func get[T any, R row[T]](rows actor.Rows, kind mailbox.Kind, suffix []byte) (found R, err error) {
-	err = scan(rows, kind, suffix, nil, func(k []byte, value R) error {
-		if len(k) == len(suffix) {
-			found = value
-		}
-		return actor.SkipRest
-	})
-	return found, err
+func get[T any, R row[T]](rows actor.Rows, kind mailbox.Kind, suffix []byte) (R, error) {
+	data, ok, err := rows.Get(byte(kind), suffix)
+	if !ok || err != nil {
+		return nil, err
+	}
+	value := R(new(T))
+	if err := value.UnmarshalVT(data); err != nil {
+		return nil, fmt.Errorf("row of kind %q: %w", rune(kind), err)
+	}
+	return value, nil
 }
 
 // earliest returns the lowest of the times that are not 0, or 0.

@@ -34,6 +34,21 @@ func (r *actorRows) Local(id string) actor.Rows {
 	return r.shard.rowsOf(id)
 }
 
+func (r *actorRows) Get(kind byte, suffix []byte) (value []byte, ok bool, err error) {
+	key := r.key(kind, suffix)
+	if r.shard != nil {
+		r.read++
+		return r.shard.cfg.Store.Get(key) // a scan would open a Badger iterator
+	}
+	err = r.scan(key, nil, func(k, v []byte) bool {
+		if ok = len(k) == len(key); ok {
+			value = slices.Clone(v)
+		}
+		return false
+	})
+	return value, ok, err
+}
+
 func (r *actorRows) Any() (found bool, err error) {
 	err = r.scan(r.base, nil, func(_, _ []byte) bool { found = true; return false })
 	return found, err

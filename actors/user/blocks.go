@@ -16,7 +16,7 @@ const blockRow mailbox.Kind = 'b'
 // blockFeature lets a user block others. A blocked user is never told so.
 func blockFeature() userFeature {
 	return userFeature{
-		tables: []table{{kind: blockRow}},
+		tables: []table{{kind: blockRow, onDemand: true}},
 		handlers: []handler{{
 			body:  (*nodepb.Ask_SetBlock)(nil),
 			peers: func(_ *State, ask *nodepb.Ask) []string { return []string{ask.GetSetBlock().GetUser()} },

@@ -71,6 +71,9 @@ func (s *State) loadPeer(peer string, rows actor.Rows) error {
 	if s.noRows && s.Empty() {
 		rows = noRows{}
 	}
+	if err := s.needPeerRow(peer, rows); err != nil {
+		return err
+	}
 	l := loader{rows: rows}
 	if c.group == nil {
 		c.lastOrder, l.err = c.sender.Load(rows, peer)

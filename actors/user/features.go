@@ -38,7 +38,10 @@ type handler struct {
 	level feature.Level
 	// peers, if set, names the conversations that run needs in memory.
 	peers func(s *State, ask *nodepb.Ask) []string
-	run   func(t *stepper, ask *nodepb.Ask)
+	// peerRowsOnly is set if run needs no more of the onDemand tables than the rows of
+	// its peers. For other requests those tables are read whole.
+	peerRowsOnly bool
+	run          func(t *stepper, ask *nodepb.Ask)
 }
 
 // kind is what all users of one event loop share.

@@ -51,13 +51,18 @@ func (s *State) markBehind(id string) {
 }
 
 // syncGroups marks every group as behind, once for each activation.
-func (s *State) syncGroups() {
-	if !s.groups.synced {
-		s.groups.synced = true
-		for _, id := range s.rowKeys(membershipRow) {
-			s.markBehind(id)
-		}
+func (s *State) syncGroups(rows actor.Rows) error {
+	if s.groups.synced {
+		return nil
 	}
+	if err := s.needTable(membershipRow, rows); err != nil {
+		return err
+	}
+	s.groups.synced = true
+	for _, id := range s.rowKeys(membershipRow) {
+		s.markBehind(id)
+	}
+	return nil
 }
 
 // groupSpace is how many more references the mailbox takes.
@@ -96,7 +101,9 @@ func (s *State) prepareGroups(in actor.Input, rows actor.Rows) error {
 		}
 	}
 	if wanted {
-		s.syncGroups()
+		if err := s.syncGroups(rows); err != nil {
+			return err
+		}
 	}
 	if len(s.groups.behind) == 0 || !wanted && !s.catchingUp() {
 		return nil

@@ -22,7 +22,7 @@ const membershipRow mailbox.Kind = 'g'
 // account is deleted. group_inbox.go brings their entries into the mailbox.
 func groupFeature() userFeature {
 	return userFeature{
-		tables: []table{{kind: membershipRow}},
+		tables: []table{{kind: membershipRow, onDemand: true}},
 		handlers: []handler{
 			{body: (*nodepb.Ask_ReserveGroup)(nil), public: true, level: feature.Groups, run: (*stepper).reserveGroup},
 			{body: (*nodepb.Ask_ListGroups)(nil), level: feature.Groups, run: (*stepper).listGroups},

@@ -10,8 +10,8 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// load reads a user's rows, except those of conversations (see loadPeer). It drops the
-// attachments of devices that are not linked.
+// load reads a user's rows, except those of conversations (see loadPeer) and of onDemand
+// tables. It drops the attachments of devices that are not linked.
 func (k *kind) load(id string, rows actor.Rows, attachments []actor.Attachment) (*State, error) {
 	s := &State{id: id, kind: k, settings: k.settings, head: 1, convs: map[string]*conv{}}
 	l := loader{rows: rows}
@@ -71,8 +71,10 @@ func (k *kind) load(id string, rows actor.Rows, attachments []actor.Attachment) 
 			d.att = a
 		}
 	}
-	if s.groupSpace() <= 0 {
-		s.syncGroups() // entries may be waiting for space
+	if s.groupSpace() <= 0 { // entries may be waiting for space
+		if err := s.syncGroups(rows); err != nil {
+			return nil, err
+		}
 	}
 	s.full = s.copiesFull()
 	s.schedule()
@@ -166,5 +168,6 @@ func (s *State) loadEntry(k, v []byte) error {
 type noRows struct{}
 
 func (noRows) Scan(byte, []byte, []byte, func(_, _ []byte) error) error { return nil }
+func (noRows) Get(byte, []byte) ([]byte, bool, error)                   { return nil, false, nil }
 func (noRows) Local(string) actor.Rows                                  { return nil }
 func (noRows) Any() (bool, error)                                       { return false, nil }

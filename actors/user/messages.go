@@ -13,13 +13,13 @@ import (
 func messageFeature() userFeature {
 	return userFeature{handlers: []handler{
 		{
-			body: (*nodepb.Ask_Send)(nil), public: true,
+			body: (*nodepb.Ask_Send)(nil), public: true, peerRowsOnly: true,
 			peers: func(s *State, ask *nodepb.Ask) []string { return s.peersFor(ask.GetSend()) },
 			run:   func(t *stepper, ask *nodepb.Ask) { t.send(ask.GetSend(), ask) },
 		},
-		{body: (*nodepb.Ask_List)(nil), run: (*stepper).list},
+		{body: (*nodepb.Ask_List)(nil), peerRowsOnly: true, run: (*stepper).list},
 		{
-			body: (*nodepb.Ask_AckUpTo)(nil), run: (*stepper).ackByRest,
+			body: (*nodepb.Ask_AckUpTo)(nil), peerRowsOnly: true, run: (*stepper).ackByRest,
 			peers: func(s *State, ask *nodepb.Ask) []string {
 				return s.peersUpTo(ask.GetDevice(), ask.GetAckUpTo().GetSeq())
 			},

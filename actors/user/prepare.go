@@ -8,12 +8,15 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// Prepare implements actor.Core. It loads the conversations that the input needs.
+// Prepare implements actor.Core. It loads the conversations and other rows that the input needs.
 func (s *State) Prepare(in actor.Input, rows actor.Rows) error {
 	for _, peer := range s.peersFor(in) {
 		if err := s.needPeer(peer, rows); err != nil {
 			return err
 		}
+	}
+	if err := s.prepareTables(in, rows); err != nil {
+		return err
 	}
 	return s.prepareGroups(in, rows)
 }

@@ -26,6 +26,7 @@ type State struct {
 	account  *storepb.AccountRow // nil if the name was never registered
 	devices  []*device
 	tables   tables
+	partial  partialTables
 	lastSeq  uint64
 	lastTime uint64
 	head     uint64

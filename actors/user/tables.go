@@ -20,6 +20,8 @@ type table struct {
 	// perDevice rows have keys that begin with devicePrefix, and go when that device
 	// is unlinked. All rows go when the account is deleted.
 	perDevice bool
+	// onDemand tables can be large, so activation does not read them; see prepareTables.
+	onDemand bool
 }
 
 // tables holds the rows of all features: encoded values by kind and key. It is
@@ -30,14 +32,17 @@ func devicePrefix(device uint32) string { return string(mailbox.U32(device)) }
 
 // row returns the encoded value of a feature's row.
 func (s *State) row(kind mailbox.Kind, key string) (value []byte, ok bool) {
+	invariant.Check(s.hasRead(kind, key), "user: a row of kind %q was not read", rune(kind))
 	value, ok = s.tables[kind][key]
 	return value, ok
 }
 
-func (s *State) rowCount(kind mailbox.Kind) int { return len(s.tables[kind]) }
+func (s *State) rowCount(kind mailbox.Kind) int { return len(s.wholeTable(kind)) }
 
 // rowKeys returns the sorted keys of a feature's rows.
-func (s *State) rowKeys(kind mailbox.Kind) []string { return slices.Sorted(maps.Keys(s.tables[kind])) }
+func (s *State) rowKeys(kind mailbox.Kind) []string {
+	return slices.Sorted(maps.Keys(s.wholeTable(kind)))
+}
 
 func (s *State) cacheRow(kind mailbox.Kind, key string, value []byte) {
 	if s.tables == nil {
@@ -51,6 +56,10 @@ func (s *State) cacheRow(kind mailbox.Kind, key string, value []byte) {
 
 func (s *State) loadTables(l *loader) {
 	for _, tb := range s.kind.tables {
+		if tb.onDemand {
+			s.probeTable(l, tb.kind)
+			continue
+		}
 		l.each(tb.kind, nil, func(key, value []byte) error {
 			s.cacheRow(tb.kind, string(key), bytes.Clone(value))
 			return nil
@@ -62,12 +71,14 @@ func (s *State) loadTables(l *loader) {
 func (t *stepper) setRow(kind mailbox.Kind, key string, value proto.Message) {
 	declared := slices.ContainsFunc(t.kind.tables, func(tb table) bool { return tb.kind == kind })
 	invariant.Check(declared, "user: no feature declares row kind %q", rune(kind))
+	t.noteKey(kind, key)
 	t.cacheRow(kind, key, t.writeRow(kind, []byte(key), value))
 }
 
 // deleteRow deletes a feature's row.
 func (t *stepper) deleteRow(kind mailbox.Kind, key string) {
 	t.writeRow(kind, []byte(key), nil)
+	t.noteKey(kind, key)
 	delete(t.tables[kind], key)
 	if len(t.tables[kind]) == 0 {
 		delete(t.tables, kind)

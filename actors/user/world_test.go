@@ -101,6 +101,14 @@ func (w *world) rowsOf(user string, also ...*storepb.Mutation) userRows {
 
 func (userRows) Local(string) actor.Rows { return nil }
 
+func (r userRows) Get(kind byte, suffix []byte) ([]byte, bool, error) {
+	i, ok := slices.BinarySearchFunc(r, append([]byte{kind}, suffix...), func(x row, k []byte) int { return bytes.Compare(x.key, k) })
+	if !ok {
+		return nil, false, nil
+	}
+	return r[i].value, true, nil
+}
+
 func (r userRows) Any() (bool, error) { return len(r) > 0, nil }
 
 func (r userRows) Scan(kind byte, prefix, from []byte, fn func(suffix, value []byte) error) error {
@@ -135,6 +143,10 @@ func (r *lazyRows) get() userRows {
 }
 
 func (*lazyRows) Local(string) actor.Rows { return nil }
+
+func (r *lazyRows) Get(kind byte, suffix []byte) ([]byte, bool, error) {
+	return r.get().Get(kind, suffix)
+}
 
 func (r *lazyRows) Any() (bool, error) { return r.get().Any() }
 
@@ -256,6 +268,12 @@ func (w *world) check(user string) {
 		if err := again.loadPeer(peer, rows); err != nil {
 			w.fail("%s cannot adopt %s again: %v", user, peer, err)
 		}
+	}
+	for _, tb := range w.kind.tables {
+		if err := again.needTable(tb.kind, rows); err != nil {
+			w.fail("%s cannot read a table again: %v", user, err)
+		}
+		maps.DeleteFunc(again.tables[tb.kind], func(key string, _ []byte) bool { return !s.hasRead(tb.kind, key) })
 	}
 	again.Check()
 	if d := difference(s, again); d != "" {
@@ -430,7 +448,9 @@ func difference(a, b *State) string {
 	diff("head", a.head, b.head)
 	diff("bytes", a.bytes, b.bytes)
 	diff("copies", a.copies, b.copies)
-	diff("blocks", a.tables, b.tables)
+	for _, tb := range a.kind.tables {
+		diff("table "+string(rune(tb.kind)), a.tables[tb.kind], b.tables[tb.kind])
+	}
 	if a.retry == 0 && b.deadline != 0 && (a.deadline == 0 || a.deadline > b.deadline) {
 		diff("deadline", a.deadline, b.deadline)
 	}
