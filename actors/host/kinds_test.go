@@ -107,7 +107,7 @@ func TestUnknownStepStaysUnconfirmed(t *testing.T) {
 		t.Fatal(err)
 	}
 	newer := &storepb.Step{}
-	if err := newer.UnmarshalVT(append(encoded, 15<<3|2, 0)); err != nil {
+	if err := newer.UnmarshalVT(append(encoded, 0xfa, 0x7f, 0)); err != nil { // field 2047, empty
 		t.Fatal(err)
 	}
 	s := w.shards[2]
