@@ -118,6 +118,24 @@ const (
 	RecentConnects        = 1 << 20   // devices that the connect rate limit tracks; the oldest are forgotten
 )
 
+// UnauthenticatedPerDevice replaces Unauthenticated for handshakes with a valid token, once
+// their address is over its limits.
+const UnauthenticatedPerDevice = 4
+
+// Refused input that is read and thrown away so that its sender gets the refusal, all
+// connections together.
+const (
+	DiscardBurst = 128 << 20
+	DiscardRate  = 16 << 20 // a second
+)
+
+// Typing and signals that wait for a device's next poll; the oldest are dropped.
+const (
+	PolledEphemeral      = 64
+	PolledEphemeralBytes = 64 << 10
+	PolledEphemeralFor   = 10 * time.Second
+)
+
 // Connection ids have 64 bits: 2 for the kind, 16 for the node number, and the following.
 const (
 	ConnIncarnationBits = 6  // distinguish successive incarnations of a node
