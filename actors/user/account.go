@@ -14,7 +14,7 @@ func accountFeature() userFeature {
 	return userFeature{handlers: []handler{
 		{body: (*nodepb.Ask_Register)(nil), public: true, run: (*stepper).register},
 		{body: (*nodepb.Ask_GetCredentials)(nil), public: true, run: (*stepper).credentials},
-		{body: (*nodepb.Ask_SetPassword)(nil), run: (*stepper).setPassword},
+		{body: (*nodepb.Ask_SetPassword)(nil), peers: allPeers, run: (*stepper).setPassword},
 		{body: (*nodepb.Ask_DeleteAccount)(nil), peers: allPeers, run: (*stepper).deleteAccount},
 	}}
 }
@@ -51,9 +51,17 @@ func (t *stepper) setPassword(ask *nodepb.Ask) {
 		t.fail(ask, fault.New(fault.PermissionDenied, fault.ReasonWrongPassword, "old: not the password"))
 		return
 	}
+	var sessions []actor.Attachment
+	if m.GetLogoutOthers() {
+		if t.ctx.OutboxFull {
+			t.fail(ask, outboxFull())
+			return
+		}
+		sessions = t.unlinkOthers(ask.GetDevice())
+	}
 	t.account.Password = m.GetNew()
 	t.putAccount()
-	t.done(ask)
+	t.answerOnceEnded(ask, sessions)
 }
 
 func (t *stepper) deleteAccount(ask *nodepb.Ask) {

@@ -42,6 +42,7 @@ func (t *stepper) attach(m *nodepb.Attach) {
 	}
 	wasOnline := t.online()
 	t.ackOrHold(d, m.GetAcked())
+	t.confirmSkipped(d, max(d.acked(), m.GetAfter()))
 	a := actor.Attachment{Conn: o.GetConn(), Session: cmp.Or(resumed, t.ctx.Session), Pushed: d.acked(), Device: d.number()}
 	if resumed != 0 { // a resumed session has begun already
 		t.beginSession(d, a)
@@ -138,7 +139,8 @@ func (t *stepper) lastAck(m *nodepb.Detach) {
 // pull answers with the next page. After the last page the session is live.
 func (t *stepper) pull(m *nodepb.Pull) {
 	d := t.device(m.GetOrigin().GetDevice())
-	if d != nil && d.next.Conn != 0 && d.next.Session == m.GetOrigin().GetSession() {
+	first := d != nil && d.next.Conn != 0 && d.next.Session == m.GetOrigin().GetSession()
+	if first {
 		t.beginSession(d, d.next)
 	}
 	if d == nil || d.att.Session != m.GetOrigin().GetSession() {
@@ -151,11 +153,16 @@ func (t *stepper) pull(m *nodepb.Pull) {
 		upTo = m.GetAfter()
 	}
 	d.att.Live, d.att.Pushed = end, upTo
+	// The gateway reports the count in drained, which follows the device's last entry.
+	skipped := t.tellSkipped(d, first, func() uint64 { return t.lastFor(d) })
 	if upTo == m.GetAfter() {
-		t.reply(d.att.Conn, &nodepb.Page{Session: d.att.Session, After: m.GetAfter(), End: end})
+		t.reply(d.att.Conn, &nodepb.Page{
+			Session: d.att.Session, After: m.GetAfter(), End: end, Skipped: skipped.GetTotal(), SkippedConfirmed: skipped.GetConfirmed(),
+		})
 		return
 	}
 	t.effect(actor.ReadRows{Conn: d.att.Conn, Query: pageQuery{
 		Session: d.att.Session, Device: d.number(), After: m.GetAfter(), Acked: from, Head: t.head, UpTo: upTo, End: end,
+		Hidden: d.hidden(), Skipped: skipped, Shared: len(t.devices) > 1,
 	}})
 }

@@ -27,7 +27,7 @@ type conv struct {
 	bytes   int
 
 	undelivered []*storepb.Range
-	acked       []*storepb.Range // above delivered, by devices that are gone
+	acked       []*storepb.Range // above delivered, by devices that are gone; in a group, also those dropped at the quota
 	sender      dedup.Sender
 	group       *groupConv // nil for a user
 	theirs      receipt    // by the peer
@@ -123,6 +123,9 @@ func (s *State) loadPeer(peer string, rows actor.Rows) error {
 	}
 	if c.group != nil {
 		c.lastOrder = max(c.lastOrder, c.delivered)
+		if n := len(c.acked); n > 0 {
+			c.lastOrder = max(c.lastOrder, c.acked[n-1].GetLast())
+		}
 	}
 	if last > c.lastOrder {
 		return fmt.Errorf("user: load a conversation: %w", damagedIf(true, "order %d stored, %d given", last, c.lastOrder))

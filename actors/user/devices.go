@@ -3,11 +3,8 @@ package user
 import (
 	"slices"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -15,8 +12,10 @@ import (
 
 // deviceFeature links, lists and unlinks devices.
 func deviceFeature() userFeature {
-	return userFeature{handlers: []handler{
-		{body: (*nodepb.Ask_LinkDevice)(nil), public: true, run: (*stepper).linkDevice},
+	return userFeature{tables: []table{{kind: skippedRow, perDevice: true, severalDevices: true}}, handlers: []handler{
+		{body: (*nodepb.Ask_LinkDevice)(nil), public: true, peers: linkPeers, run: (*stepper).linkDevice},
+		{body: (*nodepb.Ask_CheckRefresh)(nil), public: true, peerRowsOnly: true, run: (*stepper).checkRefresh},
+		{body: (*nodepb.Ask_AddRefresh)(nil), run: (*stepper).addRefresh},
 		{body: (*nodepb.Ask_GetDevices)(nil), run: (*stepper).listDevices},
 		{body: (*nodepb.Ask_UnlinkDevice)(nil), peers: allPeers, run: (*stepper).unlinkDevice},
 	}}
@@ -25,7 +24,7 @@ func deviceFeature() userFeature {
 func (t *stepper) listDevices(ask *nodepb.Ask) {
 	list := &nodepb.DeviceList{Time: t.lastTime, Full: t.full, Account: t.account.GetCreated()}
 	for _, d := range t.devices {
-		list.Devices = append(list.Devices, d.row)
+		list.Devices = append(list.Devices, &storepb.DeviceRow{Device: d.number(), Name: d.row.GetName(), Linked: d.row.GetLinked(), Start: d.start})
 	}
 	t.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Devices{Devices: list}})
 }
@@ -43,10 +42,28 @@ func (t *stepper) unlinkDevice(ask *nodepb.Ask) {
 	t.applyHeldAcks()
 	wasOnline := t.online()
 	t.answerOnceEnded(ask, t.unlink(gone))
+	t.noteOffline(wasOnline)
+	t.schedule()
+}
+
+// unlinkOthers unlinks every device but keep, which may be 0. It returns the sessions that
+// must close. It needs all peers, and space in the outbox.
+func (t *stepper) unlinkOthers(keep uint32) (sessions []actor.Attachment) {
+	t.applyHeldAcks()
+	wasOnline := t.online()
+	for _, n := range t.others(keep) {
+		sessions = append(sessions, t.unlink(t.device(n))...)
+	}
+	t.noteOffline(wasOnline)
+	t.schedule()
+	return sessions
+}
+
+// noteOffline tells watchers if unlinking has ended the user's last session.
+func (t *stepper) noteOffline(wasOnline bool) {
 	if wasOnline && !t.online() {
 		t.effect(actor.PresenceChanged{LastSeen: max(t.lastSeen(), t.ctx.Now)})
 	}
-	t.schedule()
 }
 
 // devicesSeen notes that a session now stamps its sends with the devices of the epoch, and
@@ -106,49 +123,6 @@ func (t *stepper) ended(conn uint64) {
 		t.ending = slices.Delete(t.ending, i, i+1)
 		t.leave(session)
 	}
-}
-
-// linkDevice links a new device. Its history begins after the newest entry, or with the
-// oldest stored one if it is the first device. The answer waits until every session of the
-// user stamps its sends with the new device, so that every send accepted after the answer
-// has a copy for it. Sessions that have not attached again since a change of leader are
-// unknown here. Their sends are copied anyway, as soon as their node or the recipient's
-// node knows of the new leader (Send.term), which announces itself at once and every 300
-// ms. In that short gap, a send by a user's only device asks for no copy, and the new
-// device misses it.
-func (t *stepper) linkDevice(ask *nodepb.Ask) {
-	m := ask.GetLinkDevice()
-	switch {
-	case !t.exists() || t.account.GetPassword() != m.GetPassword():
-		t.fail(ask, fault.New(fault.Unauthenticated, "", "user or password: not right"))
-		return
-	case len(t.devices) >= limits.Devices:
-		t.fail(ask, fault.New(fault.FailedPrecondition, fault.ReasonDeviceLimit, "the user has %d devices, which is the limit; unlink one", limits.Devices))
-		return
-	}
-	if t.hasUnreachableSession() {
-		// The answer would time out waiting for that session, and leave a device that no client holds.
-		t.fail(ask, fault.New(fault.Unavailable, "", "a device of the user is connected to a node that does not answer; try again"))
-		return
-	}
-	t.account.LastDevice++
-	t.putAccount()
-	row := &storepb.DeviceRow{Device: t.account.GetLastDevice(), Name: m.GetName(), Linked: t.ctx.Now}
-	if len(t.devices) == 1 {
-		t.refreshSeen(t.devices[0]) // an only device may stay away for ever, so its absence counts from now
-	}
-	if len(t.devices) > 0 {
-		t.append(t.deviceEvent(&storepb.DeviceEvent{Linked: []*storepb.DeviceRow{row}}), 0, nil)
-		row = proto.CloneOf(row)
-		row.Start = t.lastSeq
-	} else {
-		row.Start = t.firstStored() - 1
-	}
-	d := t.addDevice(row, t.ctx.Now)
-	t.put(mailbox.Device, mailbox.U32(row.GetDevice()), row)
-	l := pendingAnswer{request: ask.GetRequest(), device: d.number(), epoch: t.lastSeq, waiting: t.tellDevices()}
-	t.await(l)
-	t.schedule()
 }
 
 // hasUnreachableSession reports whether a session of the user is on a node that has

@@ -7,7 +7,8 @@
 // Each entry has a seq that increases over the user's life. An entry is deleted
 // when it expires, or when every device that was linked at its arrival has acked
 // it. The device that sent it counts as having acked. Memory holds an index of
-// the stored entries, without payloads.
+// the stored entries, without payloads. At a quota, the oldest entries that one
+// device has acked are dropped for the others (quota.go).
 //
 // # Conversations
 //
@@ -20,7 +21,7 @@
 //	older session, or predecessor open    out_of_order, retryable
 //	payloads do not match the devices     failed_precondition
 //	sender is blocked                     sent; the order is spent, nothing is stored
-//	mailbox or sender's share is full     mailbox_full, retryable
+//	a quota is full of unacked entries    mailbox_full, retryable
 //	otherwise                             entry, sent, push, copy
 //
 // The delivered watermark is the highest order up to which every message was

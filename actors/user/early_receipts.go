@@ -25,7 +25,7 @@ func (s *State) EarlyReceipts(m *nodepb.Ack, steps []*storepb.Step) ([]*storepb.
 	first := len(steps)
 	for i := s.after(d.cursor); i < len(s.index) && s.index[i].seq <= m.GetSeq(); i++ {
 		it := &s.index[i]
-		if it.kind != itemInbound || it.acked || it.skip == d.number() {
+		if it.kind != itemInbound || it.acked || !d.gets(it) {
 			continue
 		}
 		if it.group {

@@ -2,8 +2,10 @@ package user
 
 import (
 	"slices"
+	"time"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -66,10 +68,19 @@ func (s *State) absent(now uint64) *device {
 	return longest
 }
 
+// seenAtLimit is how stale a stored last-seen time may be while the user has limits.Devices.
+const seenAtLimit = time.Minute
+
 // refreshSeen updates a device's stored last-seen time if it is stale. That row decides
-// absence after a change of leader, and for a device that only polls.
+// absence after a change of leader, and for a device that only polls. At the limit of
+// devices it also decides which one is replaced, so it is kept fresher.
 func (t *stepper) refreshSeen(d *device) {
-	if t.ctx.Now >= d.seen+t.settings.refresh() {
+	d.used = t.ctx.Now
+	stale := t.settings.refresh()
+	if len(t.devices) >= limits.Devices {
+		stale = min(stale, uint64(seenAtLimit.Milliseconds()))
+	}
+	if t.ctx.Now >= d.seen+stale {
 		t.markSeen(d)
 	}
 }

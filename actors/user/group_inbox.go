@@ -17,10 +17,11 @@ import (
 //
 // A group is a conversation like any other, so acks, expiry and watermarks work as for
 // direct messages. Its lastOrder is the user's cursor in the group's log. That needs no
-// row: it is the highest stored reference, or else the delivered watermark.
+// row: it is the highest stored reference, or else the delivered watermark, or the highest
+// reference that was dropped above it.
 //
 // Entries are added only for a user who is connected, or is asking for them, and only
-// while the mailbox has space. Otherwise they wait in the branch.
+// while the mailbox has space or can make it (see groupRoom). Otherwise they wait in the branch.
 type groupInbox struct {
 	refs int // references in the mailbox; they have a quota of their own
 
@@ -72,12 +73,12 @@ func (s *State) listening() bool { return len(s.parked) > 0 || s.online() }
 
 // catchingUp reports whether a tick should go on adding entries.
 func (s *State) catchingUp() bool {
-	return len(s.groups.behind) > 0 && s.groupSpace() > 0 && s.listening()
+	return len(s.groups.behind) > 0 && s.listening() && s.groupRoom(1) > 0
 }
 
 // takesPush reports whether a Push continues the mailbox, so that the branch need not be read.
 func (s *State) takesPush(m group.Push) bool {
-	return s.listening() && s.groupSpace() >= len(m.Entries) && m.Entries[0].GetSeq() <= s.conv(m.Group).lastOrder+1 && s.isMember(m.Group)
+	return s.listening() && s.groupRoom(len(m.Entries)) == len(m.Entries) && m.Entries[0].GetSeq() <= s.conv(m.Group).lastOrder+1 && s.isMember(m.Group)
 }
 
 // prepareGroups reads the branches of the groups that are behind, if the user can use
@@ -112,7 +113,7 @@ func (s *State) prepareGroups(in actor.Input, rows actor.Rows) error {
 }
 
 func (s *State) fetchGroups(rows actor.Rows, ids ...string) error {
-	budget := group.Budget{Entries: min(limits.GroupCatchUp, s.groupSpace()), Bytes: limits.GroupCatchUpSize}
+	budget := group.Budget{Entries: s.groupRoom(limits.GroupCatchUp), Bytes: limits.GroupCatchUpSize}
 	for _, id := range ids {
 		if err := s.needPeer(id, rows); err != nil {
 			return err
@@ -137,6 +138,10 @@ func (s *State) fetchGroups(rows actor.Rows, ids ...string) error {
 func (t *stepper) takeFetched() {
 	for _, f := range t.groups.fetched {
 		c := t.conv(f.group)
+		if n := max(0, t.groupSpace()); t.keepsAll && len(f.Entries) > n { // an activation's first Prepare does not know the level
+			upTo := f.Entries[n].GetSeq() - 1
+			f.Backlog = group.Backlog{Entries: f.Entries[:n], Missed: ranges.Within(f.Missed, 0, upTo), UpTo: upTo, More: true}
+		}
 		if !f.More {
 			t.groups.behind = slices.DeleteFunc(t.groups.behind, func(id string) bool { return id == f.group })
 		}

@@ -5,6 +5,7 @@ import (
 	"sort"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/ranges"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -20,7 +21,20 @@ type item struct {
 	kind    itemKind
 	acked   bool // by any device
 	group   bool // a reference into the log of the group peer; it counts only in the quota for those
+
+	perDevice bool // a message with a payload for each device
 }
+
+// needsConv reports whether the entry's conversation must be in memory to remove it.
+func (it *item) needsConv() bool { return it.kind == itemInbound || it.group }
+
+// gets reports whether an entry after the device's start is for the device.
+func (d *device) gets(it *item) bool {
+	return d.num != it.skip && (!d.hides || !ranges.Contains(d.hidden(), it.seq))
+}
+
+// hidden returns the seqs that predate the device and are not in its backlog.
+func (d *device) hidden() []*storepb.Range { return d.row.GetHidden() }
 
 // itemKind says how the mailbox treats an entry.
 type itemKind uint8
@@ -41,6 +55,7 @@ func (s *State) itemOf(e *storepb.Entry) item {
 	switch b := e.GetBody().(type) {
 	case *storepb.Entry_Message:
 		it.peer, it.order, it.kind = b.Message.GetPeer(), b.Message.GetOrder(), itemCopy
+		it.perDevice = len(b.Message.GetPayloads()) > 0
 		if b.Message.GetFrom() != s.id || b.Message.GetPeer() == s.id {
 			it.kind = itemInbound
 		}
@@ -84,7 +99,7 @@ func (s *State) copiesFull() bool {
 
 func (s *State) ackedByAny(it item) bool {
 	return slices.ContainsFunc(s.devices, func(d *device) bool {
-		return d.number() != it.skip && d.start < it.seq && d.cursor >= it.seq
+		return d.start < it.seq && d.cursor >= it.seq && d.gets(&it)
 	})
 }
 

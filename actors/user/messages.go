@@ -36,6 +36,9 @@ func (t *stepper) list(ask *nodepb.Ask) {
 		return
 	}
 	after := max(m.GetAfter(), d.acked())
+	if m.GetPeer() == "" && len(m.GetId()) == 0 {
+		t.confirmSkipped(d, after)
+	}
 	upTo, end := t.page(d, after, int(m.GetLimit()), limits.PageBytes)
 	if m.GetPark() != nil && upTo == after && end {
 		t.park(ask, actor.Attachment{Conn: m.GetPark().GetConn(), Device: d.number(), Pushed: after})
@@ -43,6 +46,7 @@ func (t *stepper) list(ask *nodepb.Ask) {
 	}
 	t.effect(actor.ReadRows{Query: pageQuery{
 		Request: ask.GetRequest(), Device: d.number(), After: after, Head: t.head, UpTo: upTo, End: end, Peer: m.GetPeer(), ID: m.GetId(),
+		Hidden: d.hidden(), Skipped: t.tellSkipped(d, false, func() uint64 { return upTo }), Shared: len(t.devices) > 1,
 	}})
 }
 

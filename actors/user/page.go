@@ -7,6 +7,7 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/group"
+	"github.com/rookery-im/rookery/actors/ranges"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -21,7 +22,7 @@ func (t *stepper) page(d *device, after uint64, maxEntries, maxBytes int) (upTo 
 	entries, bytes := 0, 0
 	for i := t.after(max(after, d.start)); i < len(t.index); i++ {
 		it := t.index[i]
-		if it.skip == d.number() {
+		if !d.gets(&it) {
 			continue
 		}
 		if entries > 0 && (entries >= maxEntries || bytes+int(it.size) > maxBytes) {
@@ -45,11 +46,16 @@ type pageQuery struct {
 	End     bool
 	Peer    string // optional filter
 	ID      []byte // optional filter
+
+	Hidden  []*storepb.Range    // seqs that are left out
+	Skipped *storepb.SkippedRow // the device's counts at the step; may be nil
+	Shared  bool                // the user has other devices, so a later step may have dropped more
 }
 
 // Run implements actor.Query.
 func (q pageQuery) Run(rows actor.Rows) (proto.Message, error) {
 	page := &nodepb.Page{Session: q.Session, After: q.After, UpTo: q.UpTo, End: q.End}
+	page.Skipped, page.SkippedConfirmed = q.Skipped.GetTotal(), q.Skipped.GetConfirmed()
 	err := rows.Scan(byte(mailbox.Entry), nil, mailbox.U64(max(q.After+1, q.Acked+1, q.Head)), func(_, value []byte) error {
 		entry := &storepb.Entry{}
 		if err := entry.UnmarshalVT(value); err != nil {
@@ -57,6 +63,9 @@ func (q pageQuery) Run(rows actor.Rows) (proto.Message, error) {
 		}
 		if entry.GetSeq() > q.UpTo {
 			return actor.SkipRest
+		}
+		if ranges.Contains(q.Hidden, entry.GetSeq()) {
+			return nil
 		}
 		if ref := entry.GetGroupRef(); ref != nil && entry.GetSkip() != q.Device {
 			content, err := group.ReadEntry(rows.Local(group.BranchID(ref.GetGroup())), ref.GetOrder())
@@ -70,6 +79,9 @@ func (q pageQuery) Run(rows actor.Rows) (proto.Message, error) {
 		}
 		return nil
 	})
+	if err == nil && q.Shared && q.UpTo > q.After {
+		page.Skipped, err = readSkipped(rows, q.Device)
+	}
 	if q.Request != 0 {
 		return &nodepb.Answer{Request: q.Request, Body: &nodepb.Answer_Page{Page: page}}, err
 	}

@@ -18,6 +18,9 @@ func (s *State) Prepare(in actor.Input, rows actor.Rows) error {
 	if err := s.prepareTables(in, rows); err != nil {
 		return err
 	}
+	if err := s.prepareDrops(rows); err != nil {
+		return err
+	}
 	return s.prepareGroups(in, rows)
 }
 
@@ -101,7 +104,7 @@ func (s *State) peersExpiring(now uint64) []string {
 }
 
 func addPeer(peers []string, it item) []string {
-	if it.kind != itemInbound && !it.group || slices.Contains(peers, it.peer) {
+	if !it.needsConv() || slices.Contains(peers, it.peer) {
 		return peers
 	}
 	return append(peers, it.peer)

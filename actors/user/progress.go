@@ -55,10 +55,11 @@ func (t *stepper) ackUpTo(d *device, seq uint64) {
 	from := t.after(d.cursor)
 	d.cursor = seq
 	t.refreshSeen(d)
+	t.confirmSkipped(d, seq)
 	moved := make([]string, 0, 1)
 	for i := from; i < len(t.index) && t.index[i].seq <= seq; i++ {
 		it := &t.index[i]
-		if it.acked || it.skip == d.number() {
+		if it.acked || !d.gets(it) {
 			continue
 		}
 		it.acked = true
@@ -112,7 +113,7 @@ func (t *stepper) wanted(it item) bool {
 		return true
 	}
 	return slices.ContainsFunc(t.devices, func(d *device) bool {
-		return d.number() != it.skip && d.cursor < it.seq
+		return d.cursor < it.seq && d.gets(&it)
 	})
 }
 
@@ -225,7 +226,7 @@ func (t *stepper) markRead(m *nodepb.Read) {
 func (t *stepper) readsUndelivered(d *device, m *nodepb.Read) bool {
 	for i := t.after(max(m.GetWritten(), d.cursor)); i < len(t.index); i++ {
 		it := t.index[i]
-		if it.kind == itemInbound && it.peer == m.GetPeer() && it.order <= m.GetOrder() && it.skip != d.number() {
+		if it.kind == itemInbound && it.peer == m.GetPeer() && it.order <= m.GetOrder() && d.gets(&it) {
 			return true
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/dedup"
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -83,10 +82,9 @@ func (t *stepper) mismatch(m *nodepb.Send) *nodepb.Fault {
 	return f
 }
 
-// checkQuota returns the reason why there is no space for a message, or nil. A message
+// checkQuota makes space for a message, or returns the reason why there is none. A message
 // that will be discarded needs none.
 func (t *stepper) checkQuota(c *conv, m *nodepb.Send) *nodepb.Fault {
-	size := maxEntrySize(m)
 	switch {
 	case t.ctx.OutboxFull:
 		return outboxFull()
@@ -94,12 +92,8 @@ func (t *stepper) checkQuota(c *conv, m *nodepb.Send) *nodepb.Fault {
 		return fault.CopiesFull()
 	case t.ignores(m.GetOrigin().GetUser()):
 		return nil
-	case t.entries >= t.settings.MailboxEntries || t.bytes+size > t.settings.MailboxBytes:
-		return fault.New(fault.MailboxFull, "", "to.user: the mailbox is full")
-	case c.entries >= t.settings.MailboxEntries/limits.SenderShare || c.bytes+size > t.settings.MailboxBytes/limits.SenderShare:
-		return fault.New(fault.MailboxFull, fault.ReasonSenderShare, "to.user: your share of the mailbox is full")
 	}
-	return nil
+	return t.makeRoom(c, maxEntrySize(m))
 }
 
 // maxEntrySize is an upper bound for the stored size of a message.

@@ -51,6 +51,9 @@ type State struct {
 	parked  []actor.Attachment // long polls, oldest first
 	retry   uint64             // when to retry work that found the outbox full, or 0
 
+	keepsAll       bool // at the last step, the feature level did not allow dropping entries
+	allPeersLoaded bool // see prepareDrops
+
 	groups groupInbox
 
 	// inline holds the first device, to save a cache miss in each step.
@@ -65,8 +68,10 @@ type device struct {
 	row     *storepb.DeviceRow
 	start   uint64 // copied from row, like num, since every step reads them
 	num     uint32
+	hides   bool // row.Hidden is not empty
 	cursor  uint64
 	seen    uint64 // Unix milliseconds
+	used    uint64 // volatile: like seen, but exact
 	heldAck uint64 // volatile: acked while the outbox was full, not applied yet
 	att     actor.Attachment
 	next    actor.Attachment // a session that is attached but has not pulled yet
@@ -80,7 +85,7 @@ func (s *State) addDevice(row *storepb.DeviceRow, seen uint64) *device {
 	} else {
 		d = &device{}
 	}
-	*d = device{row: row, start: row.GetStart(), num: row.GetDevice(), cursor: row.GetStart(), seen: seen}
+	*d = device{row: row, start: row.GetStart(), num: row.GetDevice(), hides: len(row.GetHidden()) > 0, cursor: row.GetStart(), seen: seen}
 	s.devices = append(s.devices, d)
 	return d
 }

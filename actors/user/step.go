@@ -6,6 +6,7 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/dedup"
 	"github.com/rookery-im/rookery/actors/group"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/invariant"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -66,6 +67,7 @@ func (s *State) Step(ctx actor.Context, in actor.Input) actor.Output {
 	t := s.kind.scratch.begin()
 	t.State, t.ctx = s, ctx
 	t.out.Mutations, t.out.Effects = t.mutations[:0], t.effects[:0]
+	t.keepsAll = ctx.Level < feature.Accounts
 	t.takeFetched()
 	switch m := in.(type) {
 	case group.Push:
@@ -105,6 +107,7 @@ func (s *State) Step(ctx actor.Context, in actor.Input) actor.Output {
 	default:
 		invariant.Check(false, "user: input of type %T", in)
 	}
+	t.trim()
 	t.saveGroups()
 	if t.full != t.copiesFull() {
 		t.full = !t.full

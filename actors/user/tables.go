@@ -22,6 +22,8 @@ type table struct {
 	perDevice bool
 	// onDemand tables can be large, so activation does not read them; see prepareTables.
 	onDemand bool
+	// severalDevices tables are empty unless the user has had two devices, which saves a read.
+	severalDevices bool
 }
 
 // tables holds the rows of all features: encoded values by kind and key. It is
@@ -56,6 +58,9 @@ func (s *State) cacheRow(kind mailbox.Kind, key string, value []byte) {
 
 func (s *State) loadTables(l *loader) {
 	for _, tb := range s.kind.tables {
+		if tb.severalDevices && s.account.GetLastDevice() < 2 {
+			continue
+		}
 		if tb.onDemand {
 			s.probeTable(l, tb.kind)
 			continue

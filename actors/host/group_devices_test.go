@@ -1,0 +1,107 @@
+package host
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/rookery-im/rookery/internal/feature"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+)
+
+// waiting lists a device's entries by REST, and returns how many were skipped for it.
+func (p *phone) waiting() uint64 {
+	user := p.origin.GetUser()
+	page := p.chat.ask(user, &nodepb.Ask{Asker: user, Device: p.origin.GetDevice(), Body: &nodepb.Ask_List{List: &nodepb.List{Limit: 100}}}).GetPage()
+	for _, e := range page.GetEntries() {
+		p.show(e)
+	}
+	return page.GetSkipped() - page.GetSkippedConfirmed()
+}
+
+// talk sends numbered messages, which the reader must be shown one by one, and acks.
+func (p *phone) talk(reader *phone, from, to int) {
+	p.chat.t.Helper()
+	for i := from; i <= to; i++ {
+		p.send(fmt.Sprint(i))
+		p.chat.rest()
+		reader.expect(fmt.Sprint(i))
+		reader.ack()
+		p.chat.rest()
+	}
+}
+
+func TestAbsentDeviceBlocksNoGroupMessages(t *testing.T) {
+	c := newChat(t, 4)
+	phones := c.team("ann1", "bob2")
+	ann, bob := phones[0], phones[1]
+	bob.connect()
+	c.rest()
+	bob.expect("CREATED")
+	bob.ack()
+	c.rest()
+	bob.disconnect()
+	browser := c.link("bob2")
+	bob.connect()
+	c.rest()
+	ann.talk(bob, 1, 4)
+
+	// Before finalize the messages wait in the branch, also across an activation.
+	ann.send("5")
+	c.rest()
+	c.crash(2)
+	bob.connect()
+	c.rest()
+	bob.expect()
+
+	// Afterwards a device that only lists gets them with its first request.
+	c.level = feature.Accounts
+	c.crash(2)
+	bob.waiting()
+	bob.expect("5")
+	bob.written = 0
+	bob.connect()
+	c.rest()
+	bob.expect("5")
+	bob.ack()
+	ann.talk(bob, 6, 7)
+
+	// Only what the phone has acked is dropped.
+	for i := 8; i <= 12; i++ {
+		ann.send(fmt.Sprint(i))
+	}
+	c.rest()
+	bob.expect("8", "9", "10", "11")
+	if n := browser.waiting(); n != 7 {
+		t.Errorf("%d were skipped, want 7", n)
+	}
+	browser.expect("8", "9", "10", "11")
+	bob.ack()
+	c.rest()
+	bob.expect("12")
+}
+
+// A new device gets what waits in groups only if it asks for the backlog.
+func TestGroupBacklog(t *testing.T) {
+	c := newChat(t, 100)
+	c.level = feature.Accounts
+	phones := c.team("ann1", "bob2")
+	ann, removed := phones[0], phones[1]
+	removed.connect()
+	c.rest()
+	removed.ack()
+	ann.send("unacked")
+	c.rest()
+	removed.disconnect()
+	ann.send("in the branch")
+	c.rest()
+
+	plain := c.link("bob2")
+	linked := c.ask("bob2", &nodepb.Ask{Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{Backlog: true}}})
+	reinstalled := &phone{chat: c, origin: &nodepb.Origin{User: "bob2", Device: linked.GetLinked().GetDevice()}}
+	ann.send("later")
+	plain.connect()
+	reinstalled.connect()
+	c.rest()
+	plain.expect("later")
+	reinstalled.expect("unacked", "in the branch", "later")
+}
