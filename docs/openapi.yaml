@@ -178,7 +178,7 @@ paths:
       tags: [accounts]
       operationId: setPassword
       summary: Change your password
-      description: Devices stay linked and tokens stay valid.
+      description: Devices stay linked and tokens stay valid, unless `logoutOthers` is set. Below feature level 3 that option gets 409.
       requestBody:
         required: true
         content:
@@ -190,6 +190,7 @@ paths:
               properties:
                 old: { $ref: "#/components/schemas/Password" }
                 new: { $ref: "#/components/schemas/NewPassword" }
+                logoutOthers: { type: boolean, description: Unlinks all other devices. Their sessions have ended when the answer comes. }
       responses:
         "204": { description: Changed. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
@@ -258,17 +259,19 @@ paths:
                 user: { $ref: "#/components/schemas/UserId" }
                 password: { $ref: "#/components/schemas/Password" }
                 deviceName: { type: string, maxLength: 64, format: max-64-bytes, description: For the list of devices. }
+                backlog: { type: boolean, description: The device also gets the waiting messages that no device has acked. }
+                replaceOldest: { type: boolean, description: "At the limit of devices, unlinks the one that was seen least recently." }
               dependentRequired:
                 password: [user]
             example: { user: alice, password: correct horse, deviceName: phone }
       responses:
         "201":
-          description: The device and its first token. Log in once per device, then renew the token.
+          description: The device, its first token and its refresh token. Log in once per device, then renew the token.
           content: { application/json: { schema: { $ref: "#/components/schemas/Token" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { description: "User or password, or the issuer's token, is wrong.", $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "Reason `outside_issuer`: passwords are disabled. Without a reason: `user` does not match the token.", $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "Reason `too_many_devices`: unlink one.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "Reason `too_many_devices`: unlink one of `devices`, or set `replaceOldest`. Without a reason: an option needs feature level 3.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -329,7 +332,8 @@ paths:
       operationId: renewToken
       summary: Renew a device's token
       description: |
-        Takes a valid token and no body, or `user`, `device` and `password` and no token.
+        Takes a valid token and no body; or `refreshToken` alone, which gets 409 below feature
+        level 3; or `user`, `device` and `password` and no token.
         With an external identity provider, an issuer token that names no device, together
         with `device`, replaces the password.
       security:
@@ -346,6 +350,7 @@ paths:
                 user: { $ref: "#/components/schemas/UserId" }
                 device: { $ref: "#/components/schemas/DeviceId" }
                 password: { $ref: "#/components/schemas/Password" }
+                refreshToken: { type: string, description: From the login. It is valid for as long as the device is linked. }
               dependentRequired:
                 user: [device]
                 password: [user, device]
@@ -444,6 +449,7 @@ paths:
                   messages: { type: array, items: { $ref: "#/components/schemas/Frame" } }
                   next: { $ref: "#/components/schemas/Number64", description: The `after` of the next page. }
                   end: { type: boolean, description: Nothing more is stored. }
+                  skipped: { $ref: "#/components/schemas/Number64", description: "Entries that were dropped for this device at the mailbox's quota; absent if none. It repeats until an ack or `after` reaches `next`." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "A group is named, and the cluster is below feature level 2.", $ref: "#/components/responses/PermissionDenied" }
@@ -1164,6 +1170,7 @@ components:
         device: { $ref: "#/components/schemas/DeviceId" }
         token: { type: string }
         expiresAt: { type: string, format: date-time }
+        refreshToken: { type: string, description: "Given once, from feature level 3: at login, or at the first renewal by password or issuer token of a device that has none." }
     Privacy:
       type: object
       additionalProperties: false
@@ -1382,3 +1389,14 @@ components:
         retryAfterMs: { type: integer }
         missing: { type: array, items: { $ref: "#/components/schemas/Device" } }
         extra: { type: array, items: { $ref: "#/components/schemas/Device" } }
+        devices:
+          type: array
+          description: The linked devices, with `too_many_devices`.
+          items:
+            type: object
+            required: [device, linkedAt, lastSeen]
+            properties:
+              device: { $ref: "#/components/schemas/DeviceId" }
+              name: { type: string }
+              linkedAt: { type: string, format: date-time }
+              lastSeen: { type: string, format: date-time }

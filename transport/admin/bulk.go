@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -19,12 +20,12 @@ import (
 // bulkConcurrency is how many users of one request are created at a time.
 const bulkConcurrency = 128
 
-// bulkUser is a user to create. Devices defaults to 1. A user without a password can
-// use only the tokens in the response.
+// bulkUser is a user to create. Devices is 1 if it is left out. A user without a
+// password can use only the tokens in the response.
 type bulkUser struct {
 	User     string `json:"user"`
 	Name     string `json:"name"`
-	Devices  int    `json:"devices"`
+	Devices  *int   `json:"devices"`
 	Password string `json:"password"`
 }
 
@@ -40,6 +41,7 @@ type bulkDevice struct {
 	Device    uint32    `json:"device"`
 	Token     string    `json:"token"`
 	ExpiresAt time.Time `json:"expiresAt"`
+	Refresh   string    `json:"refreshToken,omitempty"`
 }
 
 type bulkError struct {
@@ -57,6 +59,7 @@ type Accounts struct {
 		Issue(user string, device uint32) (string, time.Time, error)
 	}
 	HashPassword func(ctx context.Context, password string) (string, error)
+	Level        func() feature.Level
 	Bench        *BenchTokens
 }
 
@@ -73,8 +76,7 @@ func (a *API) HandleBulkUsers(accounts Accounts) {
 	})
 }
 
-// createUser registers a user and links its devices one by one, so that they are
-// numbered in order.
+// createUsers creates the users of a request, several at a time.
 func (a Accounts) createUsers(ctx context.Context, body io.Reader, proof string) ([]bulkResult, error) {
 	users, err := readBulk(body)
 	var tooLong *http.MaxBytesError
@@ -101,7 +103,7 @@ func (a Accounts) createUsers(ctx context.Context, body io.Reader, proof string)
 	for i, u := range users {
 		slots <- struct{}{}
 		running.Go(func() {
-			results[i] = a.createUser(ctx, u, issue)
+			results[i] = a.createUser(ctx, u, issue, proof == "" && a.Level() >= feature.Accounts)
 			<-slots
 		})
 	}
@@ -125,8 +127,8 @@ func readBulk(body io.Reader) ([]bulkUser, error) {
 	var errs []error
 	for i := range in.Users {
 		u := &in.Users[i]
-		if u.Devices == 0 {
-			u.Devices = 1
+		if u.Devices == nil {
+			u.Devices = new(1)
 		}
 		check := func(ok bool, format string, args ...any) {
 			if !ok {
@@ -137,7 +139,7 @@ func readBulk(body io.Reader) ([]bulkUser, error) {
 			check(false, "user: %v", err)
 		}
 		check(len(u.Name) <= limits.Name, "name: has more than %d bytes", limits.Name)
-		check(u.Devices > 0 && u.Devices <= limits.Devices, "devices: %d, must be from 1 to %d", u.Devices, limits.Devices)
+		check(*u.Devices >= 0 && *u.Devices <= limits.Devices, "devices: %d, must be from 0 to %d", *u.Devices, limits.Devices)
 		check(u.Password == "" || len(u.Password) >= limits.PasswordMin && len(u.Password) <= limits.PasswordMax,
 			"password: must be %d to %d bytes, or left out", limits.PasswordMin, limits.PasswordMax)
 	}
@@ -147,9 +149,9 @@ func readBulk(body io.Reader) ([]bulkUser, error) {
 // issueFunc returns a device's token and its expiry.
 type issueFunc func(user string, device uint32) (string, time.Time, error)
 
-// makeUser registers a user and links its devices one after the other, since
+// createUser registers a user and links its devices one after the other, since
 // their numbers are given in that order.
-func (a Accounts) createUser(ctx context.Context, u bulkUser, issue issueFunc) bulkResult {
+func (a Accounts) createUser(ctx context.Context, u bulkUser, issue issueFunc, refresh bool) bulkResult {
 	result := bulkResult{User: u.User}
 	hash := ""
 	if u.Password != "" {
@@ -160,10 +162,14 @@ func (a Accounts) createUser(ctx context.Context, u bulkUser, issue issueFunc) b
 		}
 	}
 	_, result.Error = a.ask(ctx, &nodepb.Ask{User: u.User, Body: &nodepb.Ask_Register{Register: &nodepb.Register{Name: u.Name, Password: hash}}})
-	for i := 0; i < u.Devices && result.Error == nil; i++ {
+	for i := 0; i < *u.Devices && result.Error == nil; i++ {
+		var secret ident.RefreshSecret
+		if refresh {
+			secret = ident.NewRefreshSecret()
+		}
 		var answer *nodepb.Answer
 		answer, result.Error = a.ask(ctx, &nodepb.Ask{User: u.User, Body: &nodepb.Ask_LinkDevice{
-			LinkDevice: &nodepb.LinkDevice{Name: fmt.Sprintf("device %d", i+1), Password: hash},
+			LinkDevice: &nodepb.LinkDevice{Name: fmt.Sprintf("device %d", i+1), Password: hash, RefreshHash: secret.Hash()},
 		}})
 		if result.Error != nil {
 			break
@@ -174,7 +180,7 @@ func (a Accounts) createUser(ctx context.Context, u bulkUser, issue issueFunc) b
 			result.Error = &bulkError{string(fault.Internal), "the token could not be signed"}
 			break
 		}
-		result.Devices = append(result.Devices, bulkDevice{device, token, expires})
+		result.Devices = append(result.Devices, bulkDevice{device, token, expires, secret.Token(u.User, device)})
 	}
 	return result
 }

@@ -240,7 +240,11 @@ func (a *API) setPassword(c *call) (reply, *nodepb.Fault) {
 		return reply{}, issuerOnly("passwords are off")
 	}
 	var old, replacement string
-	if f := c.read(fields{"old": &old, "new": &replacement}); f != nil {
+	var logoutOthers bool
+	if f := c.read(fields{"old": &old, "new": &replacement, "logoutOthers": &logoutOthers}); f != nil {
+		return reply{}, f
+	}
+	if f := a.requireOption("logoutOthers", logoutOthers); f != nil {
 		return reply{}, f
 	}
 	if f := newPassword("new", replacement); f != nil {
@@ -255,7 +259,7 @@ func (a *API) setPassword(c *call) (reply, *nodepb.Fault) {
 		return reply{}, f
 	}
 	q := c.ownRequest()
-	q.Body = &nodepb.Ask_SetPassword{SetPassword: &nodepb.SetPassword{Old: oldHash, New: newHash}}
+	q.Body = &nodepb.Ask_SetPassword{SetPassword: &nodepb.SetPassword{Old: oldHash, New: newHash, LogoutOthers: logoutOthers}}
 	return a.confirm(c, q)
 }
 

@@ -89,7 +89,7 @@ func (c *call) contentType() *nodepb.Fault {
 }
 
 // fields names what an object may hold and where to put it: *string, **string
-// (nil where left out), *[]string, *uint32, *uint64, or fields for an object within.
+// (nil where left out), *[]string, *bool, *uint32, *uint64, or fields for an object within.
 type fields map[string]any
 
 // read reads the body into the fields; a missing body is an empty object.
@@ -185,6 +185,10 @@ func put(value json.RawMessage, to any, path string) *nodepb.Fault {
 				return f
 			}
 			*to = append(*to, s)
+		}
+	case *bool:
+		if json.Unmarshal(value, to) != nil {
+			return invalid(path, "must be true or false")
 		}
 	case *uint32:
 		var v wrapperspb.UInt32Value

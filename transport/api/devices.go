@@ -1,12 +1,15 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"strconv"
 	"time"
 
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/auth"
@@ -21,8 +24,8 @@ func (a *API) deviceRoutes() routes {
 	}
 }
 
-// tokenReply issues a token for a device.
-func (a *API) tokenReply(user string, device uint32) (reply, *nodepb.Fault) {
+// tokenReply issues a token for a device. The secret is that of a new refresh token, or empty.
+func (a *API) tokenReply(user string, device uint32, secret ident.RefreshSecret) (reply, *nodepb.Fault) {
 	token, expires, err := a.cfg.Tokens.Issue(user, device)
 	switch {
 	case errors.Is(err, auth.ErrNoKey):
@@ -36,7 +39,8 @@ func (a *API) tokenReply(user string, device uint32) (reply, *nodepb.Fault) {
 		Device    uint32    `json:"device"`
 		Token     string    `json:"token"`
 		ExpiresAt time.Time `json:"expiresAt"`
-	}{user, device, token, expires})
+		Refresh   string    `json:"refreshToken,omitempty"`
+	}{user, device, token, expires, secret.Token(user, device)})
 }
 
 // login: POST /v1/devices, by password or by a token of the external issuer.
@@ -48,10 +52,11 @@ func (a *API) login(c *call) (reply, *nodepb.Fault) {
 		return reply{}, f
 	}
 	var user, password, name string
-	if f := c.read(fields{"user": &user, "password": &password, "deviceName": &name}); f != nil {
+	var backlog, replace bool
+	if f := c.read(fields{"user": &user, "password": &password, "deviceName": &name, "backlog": &backlog, "replaceOldest": &replace}); f != nil {
 		return reply{}, f
 	}
-	if f := atMost("deviceName", name, limits.DeviceName); f != nil {
+	if f := cmp.Or(atMost("deviceName", name, limits.DeviceName), a.requireOption("backlog", backlog), a.requireOption("replaceOldest", replace)); f != nil {
 		return reply{}, f
 	}
 	var hash string
@@ -64,56 +69,71 @@ func (a *API) login(c *call) (reply, *nodepb.Fault) {
 	if f != nil {
 		return reply{}, f
 	}
-	answer, f := a.ask(c, writes, &nodepb.Ask{User: user, Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{Name: name, Password: hash}}})
+	var secret ident.RefreshSecret
+	if a.cfg.Level() >= feature.Accounts {
+		secret = ident.NewRefreshSecret()
+	}
+	answer, f := a.ask(c, writes, &nodepb.Ask{User: user, Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{
+		Name: name, Password: hash, Backlog: backlog, ReplaceOldest: replace, RefreshHash: secret.Hash(),
+	}}})
 	if f != nil {
 		return reply{}, f
 	}
 	if answer.GetLinked() == nil {
 		return reply{}, a.unexpected(c, writes)
 	}
-	return a.tokenReply(user, answer.GetLinked().GetDevice())
+	return a.tokenReply(user, answer.GetLinked().GetDevice(), secret)
 }
 
-// token: POST /v1/tokens, by the old one, or where there is a body by password
-// or by a token of the external issuer.
+// token: POST /v1/tokens, by the old one, or where there is a body by refresh token, by
+// password or by a token of the external issuer.
 func (a *API) token(c *call) (reply, *nodepb.Fault) {
-	var user, password string
-	var device uint32
 	if c.r.ContentLength == 0 {
-		if f := a.authenticate(c, changeWeight); f != nil {
-			return reply{}, f
-		}
-	} else {
-		if f := a.limitAddress(c); f != nil {
-			return reply{}, f
-		}
-		if f := c.read(fields{"user": &user, "password": &password, "device": &device}); f != nil {
-			return reply{}, f
-		}
-		switch {
-		case user == "" && password == "" && device == 0: // {} counts as no body
-			if f := a.authenticate(c, changeWeight); f != nil {
-				return reply{}, f
-			}
-		case device == 0:
-			return reply{}, invalid("device", "must be given")
-		case a.cfg.Tokens.External():
-			proven, f := a.issuerUser(c, user, password)
-			if f != nil {
-				return reply{}, f
-			}
-			c.caller = caller{user: proven, device: device}
-		default:
-			if _, f := a.verify(c, user, password); f != nil {
-				return reply{}, f
-			}
-			c.caller = caller{user: user, device: device}
-		}
+		return a.renew(c)
+	}
+	var user, password, refreshToken string
+	var device uint32
+	f := c.read(fields{"user": &user, "password": &password, "device": &device, "refreshToken": &refreshToken})
+	empty := user == "" && password == "" && device == 0
+	switch {
+	case f != nil || !empty:
+	case refreshToken != "":
+		return a.refresh(c, refreshToken)
+	default: // {} counts as no body
+		return a.renew(c)
+	}
+	if f := cmp.Or(a.limitAddress(c), f); f != nil {
+		return reply{}, f
+	}
+	switch {
+	case refreshToken != "":
+		f = invalid("refreshToken", "must be the only field")
+	case device == 0:
+		f = invalid("device", "must be given")
+	case a.cfg.Tokens.External():
+		user, f = a.issuerUser(c, user, password)
+	default:
+		_, f = a.verify(c, user, password)
+	}
+	if f != nil {
+		return reply{}, f
+	}
+	c.caller = caller{user: user, device: device}
+	if _, f := a.linked(c); f != nil {
+		return reply{}, f
+	}
+	return a.tokenReply(user, device, a.addRefresh(c))
+}
+
+// renew gives a token for one that is still valid.
+func (a *API) renew(c *call) (reply, *nodepb.Fault) {
+	if f := a.authenticate(c, changeWeight); f != nil {
+		return reply{}, f
 	}
 	if _, f := a.linked(c); f != nil {
 		return reply{}, f
 	}
-	return a.tokenReply(c.caller.user, c.caller.device)
+	return a.tokenReply(c.caller.user, c.caller.device, "")
 }
 
 // listDevices: GET /v1/devices.

@@ -46,6 +46,8 @@ type listing struct {
 	empty bool
 	next  uint64
 	end   bool
+
+	skipped uint64 // entries that were dropped for the device, and that it has not confirmed
 }
 
 // encodePage encodes the answer to a request for a mailbox's or a group's entries.
@@ -56,6 +58,7 @@ func (a *API) encodePage(c *call, after uint64, answer *nodepb.Answer) (listing,
 	}
 	// next moves on even if a filter left out every entry of this page.
 	out := listing{body: []byte(`{"messages":[`), empty: true, next: max(after, page.GetAfter(), page.GetUpTo()), end: page.GetEnd()}
+	out.skipped = page.GetSkipped() - min(page.GetSkipped(), page.GetSkippedConfirmed())
 	for _, e := range page.GetEntries() {
 		out.next = max(out.next, e.GetSeq())
 		frame, err := frames.EntryFrame(e, c.caller.device)
@@ -81,6 +84,9 @@ func (a *API) encodePage(c *call, after uint64, answer *nodepb.Answer) (listing,
 func (l listing) reply() reply {
 	body := append(l.body, `],"next":"`...)
 	body = strconv.AppendUint(body, l.next, 10)
+	if l.skipped > 0 {
+		body = strconv.AppendUint(append(body, `","skipped":"`...), l.skipped, 10)
+	}
 	body = append(body, `","end":`...)
 	body = strconv.AppendBool(body, l.end)
 	return reply{status: http.StatusOK, body: append(body, '}')}

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/rookery-im/rookery/internal/fault"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -25,6 +26,16 @@ type problem struct {
 	RetryAfterMs uint32      `json:"retryAfterMs,omitempty"`
 	Missing      []deviceRef `json:"missing,omitempty"`
 	Extra        []deviceRef `json:"extra,omitempty"`
+
+	Devices []seenDevice `json:"devices,omitempty"`
+}
+
+// seenDevice is a linked device in too_many_devices.
+type seenDevice struct {
+	Device   uint32    `json:"device"`
+	Name     string    `json:"name,omitempty"`
+	LinkedAt time.Time `json:"linkedAt"`
+	LastSeen time.Time `json:"lastSeen"`
 }
 
 type deviceRef struct {
@@ -47,6 +58,9 @@ func writeProblem(w http.ResponseWriter, f *nodepb.Fault, status int) {
 		Code: f.GetCode(), Reason: f.GetReason(), Retryable: f.GetRetryable(), RetryAfterMs: f.GetRetryAfterMs(),
 		Missing: refs(f.GetMissing()), Extra: refs(f.GetExtra()),
 	}
+	for _, d := range f.GetDevices() {
+		p.Devices = append(p.Devices, seenDevice{d.GetDevice(), d.GetName(), fromMillis(d.GetLinked()), fromMillis(d.GetLastSeen())})
+	}
 	h := w.Header()
 	switch status {
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
@@ -58,7 +72,7 @@ func writeProblem(w http.ResponseWriter, f *nodepb.Fault, status int) {
 		h.Set("WWW-Authenticate", `Bearer realm="rookery"`) // RFC 9110, section 11.6.1
 	}
 	body, err := json.Marshal(p)
-	if err != nil { // cannot be: strings, numbers and a bool
+	if err != nil { // only a time after the year 9999
 		body = []byte("{}")
 	}
 	h.Set("Content-Type", "application/problem+json")

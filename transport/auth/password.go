@@ -144,7 +144,8 @@ type Passwords struct {
 	workers int
 	hasher  Hasher
 
-	slots *hashSlots
+	slots    *hashSlots
+	operator chan struct{} // admits the admin API's hashes to slots
 
 	mu   sync.Mutex
 	debt time.Duration // cooldown per slot that was skipped
@@ -164,6 +165,8 @@ func NewPasswords(cfg PasswordsConfig) (*Passwords, error) {
 		workers: cfg.Workers,
 		hasher:  cfg.Hasher,
 		slots:   newHashSlots(cfg.Workers, cfg.Queue, cfg.QueuePerClient, cfg.Metrics, cfg.Clock),
+
+		operator: make(chan struct{}, max(1, min(cfg.Workers, cfg.QueuePerClient))),
 	}
 	p.dummy = phc(cfg.Params, random(cfg.Params.Salt), random(cfg.Params.Hash))
 	return p, nil
@@ -179,8 +182,15 @@ func (p *Passwords) Hash(ctx context.Context, from netip.Addr, password string) 
 	return hash, err
 }
 
-// HashForOperator is Hash without the cooldown, for the admin API.
+// HashForOperator is Hash without the cooldown, for the admin API. Its callers wait outside the
+// queue, so that any number of them is served, in turn with the clients.
 func (p *Passwords) HashForOperator(ctx context.Context, password string) (string, error) {
+	select {
+	case p.operator <- struct{}{}:
+		defer func() { <-p.operator }()
+	case <-ctx.Done():
+		return "", ctx.Err()
+	}
 	hash, _, err := p.hash(ctx, netip.IPv6Loopback(), password)
 	if err == nil {
 		p.slots.release()

@@ -64,10 +64,15 @@ func (d *delivery) page(s *session, m *nodepb.Page) {
 	if !asked && s.written == before {
 		return
 	}
-	if !s.drained && (m.GetEnd() || s.written >= s.backlog) {
-		s.drained = true
+	if known := max(s.skippedTotal, m.GetSkippedConfirmed()); m.GetSkipped() > known {
+		s.skipped, s.skippedTotal = s.skipped+m.GetSkipped()-known, m.GetSkipped()
+	}
+	switch {
+	case !s.drained && (m.GetEnd() || s.written >= s.backlog):
 		d.metrics.MailboxDepth.Observe(float64(s.waited))
-		d.g.output.write(s, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Drained{Drained: &clientpb.Drained{Seq: s.written}}})
+		d.writeDrained(s)
+	case s.drained && s.skipped > 0: // the device has fallen behind while connected
+		d.writeDrained(s)
 	}
 	switch {
 	case !m.GetEnd():
@@ -75,6 +80,12 @@ func (d *delivery) page(s *session, m *nodepb.Page) {
 	case asked:
 		s.stream = live
 	}
+}
+
+func (d *delivery) writeDrained(s *session) {
+	frame := &clientpb.Drained{Seq: s.written, Skipped: s.skipped}
+	s.drained, s.skipped = true, 0
+	d.g.output.write(s, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Drained{Drained: frame}})
 }
 
 // push writes a new entry to a live session.

@@ -72,6 +72,9 @@ type session struct {
 	heartbeat time.Duration
 
 	waited uint32 // entries written before drained
+	// skipped counts the dropped entries that the next drained reports. skippedTotal is the
+	// highest Page.skipped so far.
+	skipped, skippedTotal uint64
 
 	written uint64 // last seq written; before that, where a stream is to begin
 	cursor  uint64 // last seq that the client has acked

@@ -17,7 +17,7 @@ import (
 // adminAPI builds the handler of the admin address.
 func (n *Node) adminAPI() *admin.API {
 	a := admin.New(admin.Config{Metrics: n.registry, Ready: n.Ready, Warning: n.clock.Warning})
-	a.HandleBulkUsers(admin.Accounts{Actors: n.requests, Tokens: n.tokens, HashPassword: n.password.HashForOperator, Bench: n.benchTokens})
+	a.HandleBulkUsers(admin.Accounts{Actors: n.requests, Tokens: n.tokens, HashPassword: n.password.HashForOperator, Level: n.agent.Level, Bench: n.benchTokens})
 	if n.benchTokens != nil {
 		a.HandleVirtualConns(n.conns.ServeVirtual, n.cfg.Log)
 	}
