@@ -19,11 +19,17 @@ type Config struct {
 	// before /v1, such as https://chat.example.org.
 	URL  string
 	User string
-	// Password logs in if the store holds no device yet, and gets a new token if the
-	// old one has expired. It is kept in memory only.
+	// Password logs in if the store holds no device yet. It is kept in memory only.
+	// An expired token is replaced with the refresh token in the store, or with the
+	// password if the server gave none.
 	Password string
 	// DeviceName is what this device is called in the list of devices.
 	DeviceName string
+	// Backlog gives a new device the waiting messages that no device has acked, as a
+	// reinstalled app needs. ReplaceOldest lets a login at the limit of devices unlink
+	// the one that was seen least recently. A server that is too old for them links
+	// the device without.
+	Backlog, ReplaceOldest bool
 	// Invite is used only by Register, on servers that require an invitation.
 	Invite string
 

@@ -191,7 +191,7 @@ func eventOf(e core.Event) Event {
 	case *clientpb.Signal:
 		return &Signal{From: deviceOf(e.GetFrom()), Bytes: e.GetBytes()}
 	case *clientpb.Drained:
-		return &Drained{Seq: e.GetSeq()}
+		return &Drained{Seq: e.GetSeq(), Skipped: e.GetSkipped()}
 	case *core.Result:
 		return &Settled{ID: e.ID, To: conversation(e.To), Sent: sentOf(e.Sent), Err: errorOf(e.Refusal)}
 	case *core.Delay:

@@ -31,7 +31,8 @@
 //	store, err := client.OpenFileStore("alice.store")
 //
 // The store also holds the mailbox cursor, unsent messages, and results that the
-// program has not fetched. The client renews tokens before they expire.
+// program has not fetched. The client renews tokens before they expire, and
+// afterwards with the refresh token in its store.
 // Config.TokenSource supplies tokens from an external identity provider.
 //
 // # Sending

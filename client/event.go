@@ -84,7 +84,13 @@ type Signal struct {
 
 // Drained is an Event: everything that was waiting on the server when this
 // connection began has been delivered.
-type Drained struct{ Seq uint64 }
+type Drained struct {
+	Seq uint64
+	// Skipped is how many entries this device will not get: the mailbox was full, and
+	// another device had acked them. If the program falls that far behind while it is
+	// connected, it gets another Drained.
+	Skipped uint64
+}
 
 // Settled is an Event: the result of a message that was queued, or whose Send
 // stopped waiting. If the server accepted the message, Err is nil and Sent is set.

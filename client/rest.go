@@ -143,6 +143,7 @@ type tokenAnswer struct {
 	Device    uint32    `json:"device"`
 	Token     string    `json:"token"`
 	ExpiresAt time.Time `json:"expiresAt"`
+	Refresh   string    `json:"refreshToken"`
 	now       time.Time // by the server
 }
 
@@ -153,21 +154,11 @@ type dated interface{ at(server time.Time) }
 func (t *tokenAnswer) at(server time.Time) { t.now = server }
 
 func (t tokenAnswer) core() core.Token {
-	in := core.Token{User: t.User, Device: t.Device, Token: t.Token}
+	in := core.Token{User: t.User, Device: t.Device, Token: t.Token, Refresh: t.Refresh}
 	if !t.ExpiresAt.IsZero() {
 		in.Life = t.ExpiresAt.Sub(t.now)
 	}
 	return in
-}
-
-// login links a new device.
-func (r *rest) login(ctx context.Context, cfg Config) (core.Token, error) {
-	var t tokenAnswer
-	err := r.do(ctx, http.MethodPost, "/v1/devices", "", map[string]any{"user": cfg.User, "password": cfg.Password, "deviceName": cfg.DeviceName}, &t)
-	if err != nil {
-		return core.Token{}, fmt.Errorf("log in: %w", err)
-	}
-	return t.core(), nil
 }
 
 // getToken gets a token for the core, by the method that the core chose.
@@ -229,6 +220,8 @@ func (c *Client) requestToken(e core.GetToken) core.Input {
 		}
 	case core.ByPassword:
 		err = c.rest.do(c.ctx, http.MethodPost, pathTokens, "", map[string]any{"user": c.cfg.User, "device": e.Device, "password": c.cfg.Password}, &t)
+	case core.ByRefresh:
+		err = c.rest.do(c.ctx, http.MethodPost, pathTokens, "", map[string]any{"refreshToken": e.Refresh}, &t)
 	case core.ByToken:
 		err = c.rest.do(c.ctx, http.MethodPost, pathTokens, e.Token, nil, &t)
 	}
@@ -236,6 +229,7 @@ func (c *Client) requestToken(e core.GetToken) core.Input {
 		return t.core()
 	}
 	no := core.NoToken{Method: e.Method, Refused: errors.Is(err, ErrUnauthenticated), Err: fmt.Errorf("get a token: %w", err)}
+	no.Refused = no.Refused || e.Method == core.ByRefresh && optionRefused(err)
 	var said *Error
 	if errors.As(err, &said) {
 		no.Gone = said.Reason == ReasonDeviceUnlinked

@@ -63,6 +63,8 @@ func (m *Machine) authMethod() AuthMethod {
 		return 0 // also when it seems to have run out: the server's clock decides, by 4101
 	case m.cfg.HasSource:
 		return BySource
+	case m.device.Refresh != "":
+		return ByRefresh
 	case m.cfg.HasPassword && m.device.Device == 0:
 		return ByLogin
 	case m.cfg.HasPassword:
@@ -74,7 +76,11 @@ func (m *Machine) authMethod() AuthMethod {
 
 func (m *Machine) getToken(means AuthMethod) {
 	m.asked = means
-	m.do(GetToken{Method: means, Device: m.device.Device, Token: m.device.Token})
+	get := GetToken{Method: means, Device: m.device.Device, Token: m.device.Token}
+	if means == ByRefresh {
+		get.Refresh = m.device.Refresh
+	}
+	m.do(get)
 }
 
 // token stores a token for the next connection.
@@ -86,7 +92,10 @@ func (m *Machine) token(in Token) {
 	if in.Device == 0 {
 		in.User, in.Device = m.device.User, m.device.Device
 	}
-	m.device = device{User: in.User, Device: in.Device, Token: in.Token, Issued: m.now}
+	if !fresh && in.Refresh == "" {
+		in.Refresh = m.device.Refresh
+	}
+	m.device = device{User: in.User, Device: in.Device, Token: in.Token, Issued: m.now, Refresh: in.Refresh}
 	if in.Life > 0 {
 		m.device.Expires = m.now.Add(in.Life)
 	}
@@ -118,6 +127,9 @@ func (m *Machine) noToken(in NoToken) {
 	switch {
 	case in.Gone:
 		m.unlinked(in.Err)
+	case in.Refused && in.Method == ByRefresh && m.cfg.HasPassword:
+		m.device.Refresh = ""
+		m.connect()
 	case in.Refused:
 		m.stop(Unauthenticated, in.Err)
 	default:
@@ -223,6 +235,7 @@ func (m *Machine) welcome(w *clientpb.Welcome) {
 func (m *Machine) adoptDevice(user string, number uint32) {
 	if m.device.Device != 0 {
 		m.resetCursor()
+		m.device.Refresh = ""
 	}
 	m.device.User, m.device.Device = user, number
 	d := m.device
@@ -378,7 +391,7 @@ func (m *Machine) unauthenticated(err error) {
 		m.stop(Unauthenticated, err)
 	case m.device.Token != m.used:
 		m.dial() // a fresh one came while the old one was in use
-	case m.cfg.HasSource || m.cfg.HasPassword:
+	case m.cfg.HasSource || m.cfg.HasPassword || m.device.Refresh != "":
 		m.device.Token = ""
 		m.retryAfter(m.tokenRetryDelay())
 	default:

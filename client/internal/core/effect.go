@@ -26,12 +26,13 @@ type Write struct {
 type AuthMethod uint8
 
 // The methods: link a new device; use the password; renew a valid token; call the
-// TokenSource.
+// TokenSource; use the refresh token.
 const (
 	ByLogin AuthMethod = iota + 1
 	ByPassword
 	ByToken
 	BySource
+	ByRefresh
 )
 
 // GetToken requests a token. The response is Token or NoToken.
@@ -39,6 +40,8 @@ type GetToken struct {
 	Method AuthMethod
 	Device uint32
 	Token  string
+
+	Refresh string // with ByRefresh
 }
 
 // Dial opens a connection. Alternate is a URL that the server named; empty

@@ -55,7 +55,11 @@ func (m *Machine) frame(f *clientpb.ServerFrame) {
 
 func (m *Machine) drained(d *clientpb.Drained) {
 	m.session.drained = true
-	if !m.inbox.lagging {
+	switch {
+	case m.inbox.lagging: // the next connection brings another, with the same count
+	case d.GetSkipped() > 0:
+		m.inbox.items = append(m.inbox.items, item{event: d})
+	default:
 		m.ephemeralEvent(d)
 	}
 	m.keepReads()

@@ -60,6 +60,8 @@ type Token struct {
 	Device uint32 // 0 where it is not known
 	Token  string
 	Life   time.Duration // by the issuer's clock; 0 if unknown
+
+	Refresh string // a new refresh token, or empty
 }
 
 // NoToken reports that GetToken failed.

@@ -31,6 +31,7 @@ type device struct {
 	Token   string    `json:"token,omitempty"`
 	Expires time.Time `json:"expires,omitzero"`
 	Issued  time.Time `json:"issued,omitzero"`
+	Refresh string    `json:"refresh,omitempty"`
 }
 
 func (d device) record() Record {

@@ -25,6 +25,7 @@ type options struct {
 	tokenFile           string
 	password, invite    string
 	register            bool
+	changePassword      bool
 	line, stay          bool
 	wait                time.Duration
 }
@@ -51,6 +52,9 @@ func Run(ctx context.Context, args []string, in io.Reader, out, stderr io.Writer
 			return nil // the user changed their mind
 		}
 		return err
+	}
+	if o.changePassword {
+		return errors.Join(d.changePassword(ctx, a, sdk), sdk.Close())
 	}
 	k, err := openController(ctx, a, sdk)
 	if err != nil {
@@ -84,6 +88,7 @@ func parse(args []string, getenv func(string) string, stderr io.Writer) (options
 	fs.StringVar(&o.server, "server", "", "address of the server (default: the last one, or "+defaultServer+")")
 	fs.StringVar(&o.user, "user", "", "name of the account (default: the last one)")
 	fs.BoolVar(&o.register, "register", false, "create the account if it does not exist")
+	fs.BoolVar(&o.changePassword, "change-password", false, "choose a new password, log out all other devices, and exit")
 	fs.StringVar(&o.state, "state", "", "directory for logins and scrollback (default: $XDG_STATE_HOME/rookery/chat)")
 	fs.StringVar(&o.passwordFile, "password-file", "", "file whose first line is the password")
 	fs.StringVar(&o.tokenFile, "token-file", "", "file whose first line is the token, for servers that use an external identity provider")

@@ -128,6 +128,9 @@ func (d *controller) receiving(names *groupNames) {
 			d.deliver(ctx, update{notice: "the server refused a " + r.What + ": " + explain(r.Err)})
 			return nil
 		}
+		if drained, ok := e.(*client.Drained); ok && drained.Skipped > 0 {
+			d.deliver(ctx, update{notice: skippedNotice(drained.Skipped)})
+		}
 		if err := d.apply(ctx, names.before(ctx, e)); err != nil {
 			return err
 		}

@@ -317,10 +317,6 @@ func (d *loginFlow) askPassword(ctx context.Context, a account) (err error) {
 
 // openOnce makes one attempt to open the client.
 func (d *loginFlow) openOnce(ctx context.Context, a account) (*client.Client, error) {
-	store, err := client.OpenFileStore(a.store())
-	if err != nil {
-		return nil, err
-	}
 	host, err := os.Hostname()
 	if err != nil {
 		host = "a terminal"
@@ -329,14 +325,14 @@ func (d *loginFlow) openOnce(ctx context.Context, a account) (*client.Client, er
 	defer cancel()
 	cfg := client.Config{
 		URL: a.Server, User: a.User, Password: d.password, DeviceName: "chat on " + host,
-		Store: store, ClientName: "rookery-chat/1",
+		Backlog: true, ClientName: "rookery-chat/1",
 	}
 	if path := d.given.tokenFile; path != "" {
 		// Read the file each time, because another program replaces the token before
 		// it expires.
 		cfg.Password, cfg.TokenSource = "", func(context.Context) (string, error) { return readSecret(path) }
 	}
-	return client.Open(ctx, cfg)
+	return d.openReplacing(ctx, a, cfg)
 }
 
 // awaitLogin waits briefly to learn whether the token is valid, so that any prompt

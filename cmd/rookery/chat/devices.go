@@ -1,0 +1,61 @@
+package chat
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/rookery-im/rookery/client"
+	"github.com/rookery-im/rookery/internal/limits"
+)
+
+// openReplacing opens the client. If the user is at the limit of devices, it makes room
+// and says so. A failed Open has closed its store, so each attempt opens one.
+func (d *loginFlow) openReplacing(ctx context.Context, a account, cfg client.Config) (*client.Client, error) {
+	var err error
+	if cfg.Store, err = client.OpenFileStore(a.store()); err != nil {
+		return nil, err
+	}
+	sdk, err := client.Open(ctx, cfg)
+	var server *client.Error
+	switch {
+	case !cfg.ReplaceOldest && errors.As(err, &server) && server.Reason == client.ReasonTooManyDevices:
+		cfg.ReplaceOldest = true
+		return d.openReplacing(ctx, a, cfg)
+	case cfg.ReplaceOldest && err == nil:
+		d.say("%s had %d devices, which is the limit. The one that was away longest is now logged out.", a.User, limits.Devices)
+	}
+	return sdk, err
+}
+
+// changePassword prompts for a new password, and logs out the user's other devices.
+func (d *loginFlow) changePassword(ctx context.Context, a account, sdk *client.Client) error {
+	if !d.console.interactive() {
+		return errors.New("--change-password needs a terminal, to ask for the new password")
+	}
+	if d.password == "" {
+		if err := d.askPassword(ctx, a); err != nil {
+			return err
+		}
+	}
+	replacement, err := d.newPassword(ctx)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	err = sdk.ChangePasswordAndLogoutOthers(ctx, d.password, replacement)
+	var server *client.Error
+	if errors.As(err, &server) && server.Reason == client.ReasonWrongPassword {
+		return &loginError{"that is not the password of " + a.User + "; nothing has changed", err}
+	}
+	if err == nil {
+		d.say("The password has changed, and your other devices are logged out.")
+	}
+	return err
+}
+
+// skippedNotice tells the user of entries that the server dropped for this device.
+func skippedNotice(n uint64) string {
+	return fmt.Sprintf("messages and events skipped here: %d. The mailbox filled up while this device was away; another of your devices received them", n)
+}
