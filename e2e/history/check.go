@@ -70,6 +70,8 @@ type deviceState struct {
 	began    int    // the event this connection began with
 	floor    uint64 // where this connection began: hello.acked, or the like
 	durable  uint64 // highest ack confirmed as durable
+	acked    uint64 // highest ack sent
+	skipped  uint64 // sum of Skipped
 	last     uint64 // highest seq on this connection
 	first    uint64 // highest seq delivered for the first time
 	seen     map[uint64]*message
@@ -89,6 +91,7 @@ type lane struct {
 // Checker checks a history of events against the guarantees.
 type Checker struct {
 	devices  []Device
+	drops    bool // see AllowDrops
 	at       int
 	faults   []error
 	messages map[string]*message
@@ -131,6 +134,10 @@ func (j *Checker) check(e Event) {
 		j.begin(e.Device, e.Conn, max(e.After, j.states[e.Device].durable))
 	case Drained:
 		j.drained(e)
+	case Skipped:
+		if j.states[e.Device].skipped += e.Count; !j.drops {
+			j.fault("%s: %d entries were skipped, though no mailbox can be full", e.Device, e.Count)
+		}
 	case Sending:
 		j.sending(e)
 	case Sent:
@@ -212,13 +219,14 @@ func (j *Checker) drained(e Drained) {
 		j.fault("%s: drained on connection %d while %d is the newest", e.Device, e.Conn, mk.conn)
 	}
 	for _, m := range mk.waiting {
-		if m.stored[e.Device.User] >= mk.began || m.delivered[e.Device].Conn == mk.conn {
+		if m.stored[e.Device.User] >= mk.began || m.delivered[e.Device].Conn == mk.conn || j.mayDrop(m, e.Device) {
 			continue
 		}
 		if seq, ok := m.seqs[e.Device.User]; !ok || seq > mk.floor {
 			j.fault("%s: drained without %s from %s, order %d, which was stored before and never acked", e.Device, m.id, m.by, m.order)
 		}
 	}
+	j.countDropped(e.Device, mk.began)
 }
 
 func (j *Checker) sending(e Sending) {
@@ -376,7 +384,7 @@ func (j *Checker) firstDelivery(mk *deviceState, m *message, e Delivered) {
 	if e.Order <= mk.order[dir] {
 		j.fault("%s got order %d from %s to %s after order %d", e.Device, e.Order, dir.from, dir.to, mk.order[dir])
 	}
-	if user == m.to && e.Order != mk.order[dir]+1 {
+	if user == m.to && !j.mayDropBetween(e.Device, dir, mk.order[dir], e.Order) {
 		j.fault("%s got order %d from %s right after %d: a gap", e.Device, e.Order, dir.from, mk.order[dir])
 	}
 	if IsGroup(m.to) {
@@ -388,6 +396,7 @@ func (j *Checker) firstDelivery(mk *deviceState, m *message, e Delivered) {
 // acking records an ack or a hello.acked up to seq.
 func (j *Checker) acking(d Device, seq uint64) {
 	mk := j.states[d]
+	mk.acked = max(mk.acked, seq)
 	kept := mk.unacked[:0]
 	for _, m := range mk.unacked {
 		if m.delivered[d].Seq <= seq {
@@ -485,6 +494,9 @@ func (j *Checker) inTime(dir direction, m *message) {
 
 // complete checks what must have happened once the system is at rest.
 func (j *Checker) complete() {
+	for _, d := range j.devices {
+		j.countDropped(d, j.at)
+	}
 	for _, m := range j.inOrder {
 		if m.over {
 			continue
@@ -497,7 +509,7 @@ func (j *Checker) complete() {
 			if d == m.by || IsGroup(m.to) || (d.User != m.to && d.User != m.by.User) {
 				continue
 			}
-			if _, ok := m.delivered[d]; !ok {
+			if _, ok := m.delivered[d]; !ok && !j.mayDrop(m, d) {
 				j.fault("lost: %s from %s to %s, order %d, was sent but never reached %s", m.id, m.by, m.to, m.order, d)
 			}
 		}

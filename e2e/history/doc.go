@@ -15,6 +15,8 @@
 //     the recipient and every other device of the sender; and whenever a
 //     connection is drained, what was stored before it began, and not acked by
 //     this device, has come on it, also where it had come before
+//   - dropped only if acked (4): with [Checker.AllowDrops], a device may lack what
+//     another device of its user has acked, if drained has told it of as many
 //   - nothing invented (5): what is delivered was sent, to this conversation,
 //     with this payload, and an attempt at it was not refused
 //   - nothing twice (2): no delivery at or below what hello.acked named, or

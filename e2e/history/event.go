@@ -38,6 +38,11 @@ type (
 		Device Device
 		Conn   int
 	}
+	// Skipped is recorded before a Drained that reports dropped entries.
+	Skipped struct {
+		Device Device
+		Count  uint64
+	}
 	// Sending is recorded before each attempt at a send.
 	Sending struct {
 		Device  Device
@@ -130,6 +135,7 @@ const (
 func (e Connecting) device() Device { return e.Device }
 func (e Resuming) device() Device   { return e.Device }
 func (e Drained) device() Device    { return e.Device }
+func (e Skipped) device() Device    { return e.Device }
 func (e Sending) device() Device    { return e.Device }
 func (e Sent) device() Device       { return e.Device }
 func (e Refused) device() Device    { return e.Device }

@@ -125,6 +125,8 @@ func (j *Checker) extendLog(g *group, order uint64) {
 func (j *Checker) firstInGroup(d Device, m *message, last uint64) {
 	g := j.group(m.to)
 	switch {
+	case j.drops:
+		j.groupGap(d, g, last, m.order)
 	case g.inside[d]:
 		for o := last + 1; o < m.order; o++ {
 			// An order that is not known yet may be the device's own message.
@@ -203,7 +205,7 @@ func (j *Checker) groupDeliveries(g *group) {
 			switch _, has := m.delivered[d]; {
 			case has && !g.isFor(d.User, o):
 				j.fault("%s got %s, order %d of %s, at which its user was not a member", d, m.id, o, g.id)
-			case !has && d != m.by && g.isFor(d.User, o):
+			case !has && d != m.by && g.isFor(d.User, o) && !j.mayDrop(m, d):
 				j.fault("lost: %s, order %d of %s, never reached %s", m.id, o, g.id, d)
 			}
 		}

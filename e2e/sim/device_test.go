@@ -193,6 +193,10 @@ func (d *device) hear(f *clientpb.ServerFrame) {
 		d.ready = true
 	case *clientpb.ServerFrame_Drained:
 		d.drained = true
+		if n := b.Drained.GetSkipped(); n > 0 {
+			w.stats.skips++
+			d.see(history.Skipped{Device: d.me, Count: n})
+		}
 		d.see(history.Drained{Device: d.me, Conn: d.conns})
 	case *clientpb.ServerFrame_Sent:
 		m := b.Sent

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/e2e/history"
+	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -46,6 +47,9 @@ func (w *world) populate() bool {
 		}
 	}
 	w.judge = history.NewChecker(all)
+	if w.shape.mailbox < limits.MailboxEntries {
+		w.judge.AllowDrops()
+	}
 	return w.createChats(everyone)
 }
 

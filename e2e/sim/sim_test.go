@@ -232,13 +232,14 @@ func (s *stats) add(o stats) {
 	s.changes += o.changes
 	s.denied += o.denied
 	s.receipts += o.receipts
+	s.skips += o.skips
 	s.mended = max(s.mended, o.mended)
 }
 
 // idle says whether something never happened.
 func (s *stats) idle() bool {
 	return min(s.sents, s.delivers, s.refusals, s.crashes, s.pauses, s.cuts, s.leaders, s.reads, s.syncs, s.checkpoints, s.drops, s.ghosts, s.gaps, s.transfers, s.snapshots, s.promotions, s.removals, s.wipes, s.returned, s.gone, s.alive, s.views, s.orders, s.lost,
-		s.fanned, s.changes, s.denied, s.receipts) == 0
+		s.fanned, s.changes, s.denied, s.receipts, s.skips) == 0
 }
 
 // What a seed does it does again, to the last event: or a failure could not be

@@ -78,6 +78,8 @@ type stats struct {
 	steps, sents, delivers, refusals, crashes, pauses, cuts, leaders, reads, syncs, checkpoints, drops, ghosts, gaps, transfers, snapshots, promotions, removals, wipes, partings, returned, full, gone, alive, parted, mended, views, orders, lost int
 	// Of groups: messages delivered, members changed, sends refused, and receipts.
 	fanned, changes, denied, receipts int
+	// skips counts the drained frames that reported dropped entries.
+	skips int
 }
 
 // timed is something that happens at a time.
