@@ -29,8 +29,8 @@ import (
 // document says; one that does not fit is refused by the name of its field and
 // changes nothing; and when all is over the server is as it was.
 //
-// E2E_CHECKS bounds the run. A failure is shrunk, and shown with the seed that
-// replays it: -rapid.seed.
+// The seed is fixed, unless E2E_CHECKS sets the length of the run. A failure is shrunk,
+// and shown with the seed that replays it: -rapid.seed.
 func TestOpenAPIFuzz(t *testing.T) {
 	f := newFuzz(t)
 	before := f.load()
@@ -118,7 +118,11 @@ func (f *fuzz) groups() (ids, codes []string) {
 // replay draws, not the server's state.
 func (f *fuzz) checks(n int) {
 	f.t.Helper()
-	for name, value := range map[string]string{"rapid.checks": strconv.Itoa(n), "rapid.nofailfile": "true", "rapid.shrinktime": "20s"} {
+	flags := map[string]string{"rapid.checks": strconv.Itoa(n), "rapid.nofailfile": "true", "rapid.shrinktime": "20s"}
+	if os.Getenv("E2E_CHECKS") == "" && flag.Lookup("rapid.seed").Value.String() == "0" {
+		flags["rapid.seed"] = "1"
+	}
+	for name, value := range flags {
 		if err := flag.Set(name, value); err != nil {
 			f.t.Fatal(err)
 		}

@@ -124,8 +124,10 @@ func (s *Spec) text(t *rapid.T, c *Call, name string, schema *openapi3.Schema, p
 
 // value draws one that fits the schema.
 func (s *Spec) value(t *rapid.T, c *Call, name string, schema *openapi3.Schema, pools Pools) *Value {
-	if text, ok := pools.draw(t, c.Name, name); ok {
-		return scalar(text, schema)
+	if !schema.Type.Is("array") { // the pool of an array holds its items
+		if text, ok := pools.draw(t, c.Name, name); ok {
+			return scalar(text, schema)
+		}
 	}
 	for len(schema.AllOf) > 0 && schema.Type == nil {
 		schema = schema.AllOf[0].Value
