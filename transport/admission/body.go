@@ -6,49 +6,51 @@ import (
 	"io"
 	"net/http"
 	"runtime"
-	"time"
 )
 
-const (
-	// bodyChunk is how much of a body is read before it is charged.
-	bodyChunk = 4 << 10
-	// discardTime is how long a client may go on sending a body that is too long.
-	discardTime = 500 * time.Millisecond
-)
+// bodyChunk is how much of a body is read before it is charged.
+const bodyChunk = 4 << 10
 
-// handler reads the whole body while the connection is still pending, and only
+// readBodies reads the whole body while the connection is still pending, and only
 // then calls next. So a handler never waits for a client, and a slow client
 // cannot hold a handler's resources.
-func (p *pendingHTTP) handler(next http.Handler, bodyMax func(*http.Request) int) http.Handler {
+func (g *Gate) readBodies(next http.Handler, bodyMax func(*http.Request) int) http.Handler {
+	p := g.pending
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c := connOf(r)
 		if c == nil { // the handler was called directly, without a connection
 			c = &httpConn{}
 		}
-		if body := r.Body; body != nil && body != http.NoBody {
-			b := p.readBody(c, body, bodyMax(r))
-			if r.Body = b; !errors.Is(b.err, io.EOF) {
-				// net/http discards the rest outside our limits, so it gets a deadline. It
-				// needs its own body back, or it resets the connection before the client
-				// has read the response.
-				defer func() { r.Body = body }()
-				w.Header().Set("Connection", "close")
-				_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(discardTime)) // fails if the connection is closed
-			}
+		body, complete := r.Body, true
+		if body != nil && body != http.NoBody {
+			b := p.readBody(c, r, bodyMax(r))
+			r.Body, complete = b, errors.Is(b.err, io.EOF)
 		}
 		if c.conn != nil && !p.serve(c) {
 			return // evicted
 		}
-		defer p.releaseBody(c)
-		next.ServeHTTP(w, r)
+		serve := func() {
+			defer p.releaseBody(c)
+			next.ServeHTTP(w, r)
+		}
+		if complete {
+			serve()
+			return
+		}
+		g.answerUnread(w, r, body, func() {
+			serve()
+			r.Body = body // frees ours; net/http also needs its own back to close gracefully
+		})
 	})
 }
 
 // readBody reads up to limit+1 bytes, so that the handler can still tell that a
-// body is too long. It does so even if Content-Length is above the limit: an
-// immediate answer would free a client that only wants to hold the connection
-// from being pending.
-func (p *pendingHTTP) readBody(c *httpConn, body io.ReadCloser, limit int) *bufferedBody {
+// body is too long. It reads nothing if Content-Length says so already.
+func (p *pendingHTTP) readBody(c *httpConn, r *http.Request, limit int) *bufferedBody {
+	body := r.Body
+	if r.ContentLength > int64(limit) {
+		return &bufferedBody{body, limit, nil, bytes.NewReader(nil), &http.MaxBytesError{Limit: int64(limit)}}
+	}
 	var got []byte
 	var err error
 	for len(got) <= limit && err == nil {

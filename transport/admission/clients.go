@@ -2,6 +2,7 @@ package admission
 
 import (
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -12,85 +13,127 @@ import (
 // decayTime is how long a score of Config.FailedAttempts takes to decay to zero.
 const decayTime = 32 * time.Second
 
-// clientTable counts, for each address, the handshakes in progress, the
+// helloGrace is how long a connection that has not authenticated is safe from eviction.
+const helloGrace = limits.TarpitDelay
+
+// clientTable counts, for each client, the handshakes in progress, the
 // unauthenticated connections, and a failure score that decays. Clients that
 // authenticate add nothing to the score, however many share an address.
 type clientTable struct {
 	cfg Config // immutable
 
 	mu      sync.Mutex
-	byAddr  map[netip.Addr]Ticket
+	byID    map[clientID]Ticket
 	entries []client // indexed by Ticket-1, so that a connection's record needs no pointer
 	free    []Ticket
 	idle    []Ticket // entries kept only for their score
 }
 
+// clientID is an address, or a device that has shown a valid token. The zero value is a
+// client without an address, which is not limited.
+type clientID struct {
+	addr   netip.Addr
+	device string
+}
+
+func byAddress(a netip.Addr) clientID { return clientID{addr: clientKey(a)} }
+
 type client struct {
-	addr                        netip.Addr
+	id                          clientID
 	unauthenticated, handshakes int
+	waiting                     []waitingConn // the unauthenticated that were not evicted, oldest first
 	score                       float64
 	at                          time.Time // of score
 	listed                      bool      // in clientTable.idle
 }
 
+type waitingConn struct {
+	conn  uint64
+	since time.Time
+}
+
 func (c *client) conns() int { return c.handshakes + c.unauthenticated }
 
-type verdict uint8
-
-const (
-	admitted  verdict = iota
-	tooMany           // the address has too many handshakes or unauthenticated connections
-	throttled         // its failure score is too high
-)
-
 func newClientTable(cfg Config) *clientTable {
-	return &clientTable{cfg: cfg, byAddr: map[netip.Addr]Ticket{}}
+	return &clientTable{cfg: cfg, byID: map[clientID]Ticket{}}
 }
 
 // clientKey is the address that a client is counted under.
 func clientKey(a netip.Addr) netip.Addr { return address.ClientPrefix(a).Addr() }
 
-// begin counts a handshake. A client without an address is not limited.
-func (ct *clientTable) begin(addr netip.Addr) (Ticket, verdict) {
-	if !addr.IsValid() {
-		return 0, admitted
+// begin counts a handshake, or returns false if the client has too many. To make room it may
+// choose the client's oldest unauthenticated connection, which the caller must then evict.
+func (ct *clientTable) begin(id clientID) (t Ticket, evict uint64, ok bool) {
+	if id == (clientID{}) {
+		return 0, 0, true
+	}
+	most := ct.cfg.Unauthenticated
+	if id.device != "" {
+		most = limits.UnauthenticatedPerDevice
 	}
 	ct.mu.Lock()
 	defer ct.mu.Unlock()
-	t := ct.ticketLocked(addr)
+	t = ct.ticketLocked(id)
 	c := &ct.entries[t-1]
 	switch {
-	case c.handshakes >= ct.cfg.Handshakes || c.conns() >= ct.cfg.Unauthenticated:
-		return 0, tooMany
-	case ct.scoreLocked(c) >= float64(ct.cfg.FailedAttempts):
-		return 0, throttled
+	case c.handshakes >= ct.cfg.Handshakes:
+		return 0, 0, false
+	case c.handshakes+len(c.waiting) < most:
+	case len(c.waiting) == 0 || ct.cfg.Clock().Sub(c.waiting[0].since) < helloGrace:
+		return 0, 0, false
+	default:
+		evict, c.waiting = c.waiting[0].conn, c.waiting[1:]
 	}
 	c.handshakes++
-	return t, admitted
+	return t, evict, true
 }
 
-func (ct *clientTable) isThrottled(addr netip.Addr) bool {
-	ct.mu.Lock()
-	defer ct.mu.Unlock()
-	t := ct.byAddr[clientKey(addr)]
-	return t != 0 && ct.scoreLocked(&ct.entries[t-1]) >= float64(ct.cfg.FailedAttempts)
-}
-
-// penalize adds to the score of an address.
-func (ct *clientTable) penalize(addr netip.Addr, failures float64) {
-	if addr.IsValid() {
-		ct.mu.Lock()
-		defer ct.mu.Unlock()
-		ct.updateLocked(ct.ticketLocked(addr), 0, 0, failures)
-	}
-}
-
-// update adds to the counts of a ticket's address.
-func (ct *clientTable) update(t Ticket, handshakes, unauthenticated int, failures float64) {
+// opened turns a handshake into an unauthenticated connection.
+func (ct *clientTable) opened(t Ticket, conn uint64) {
 	if t != 0 {
 		ct.mu.Lock()
 		defer ct.mu.Unlock()
-		ct.updateLocked(t, handshakes, unauthenticated, failures)
+		c := &ct.entries[t-1]
+		c.waiting = append(c.waiting, waitingConn{conn, ct.cfg.Clock()})
+		ct.updateLocked(t, -1, +1, 0)
+	}
+}
+
+// settle stops counting a connection.
+func (ct *clientTable) settle(t Ticket, conn uint64) {
+	if t != 0 {
+		ct.mu.Lock()
+		defer ct.mu.Unlock()
+		c := &ct.entries[t-1]
+		if i := slices.IndexFunc(c.waiting, func(w waitingConn) bool { return w.conn == conn }); i >= 0 {
+			c.waiting = slices.Delete(c.waiting, i, i+1)
+		}
+		ct.updateLocked(t, 0, -1, 0)
+	}
+}
+
+func (ct *clientTable) isThrottled(id clientID) bool {
+	ct.mu.Lock()
+	defer ct.mu.Unlock()
+	t := ct.byID[id]
+	return t != 0 && ct.scoreLocked(&ct.entries[t-1]) >= float64(ct.cfg.FailedAttempts)
+}
+
+// penalize adds to the score of a client.
+func (ct *clientTable) penalize(id clientID, failures float64) {
+	if id != (clientID{}) {
+		ct.mu.Lock()
+		defer ct.mu.Unlock()
+		ct.updateLocked(ct.ticketLocked(id), 0, 0, failures)
+	}
+}
+
+// update adds to the counts of a ticket's client.
+func (ct *clientTable) update(t Ticket, handshakes int, failures float64) {
+	if t != 0 {
+		ct.mu.Lock()
+		defer ct.mu.Unlock()
+		ct.updateLocked(t, handshakes, 0, failures)
 	}
 }
 
@@ -118,11 +161,10 @@ func (ct *clientTable) scoreLocked(c *client) float64 {
 	return c.score
 }
 
-// ticketLocked finds or creates the entry of an address.
-func (ct *clientTable) ticketLocked(addr netip.Addr) Ticket {
+// ticketLocked finds or creates the entry of a client.
+func (ct *clientTable) ticketLocked(id clientID) Ticket {
 	ct.expireLocked()
-	addr = clientKey(addr)
-	t := ct.byAddr[addr]
+	t := ct.byID[id]
 	if t != 0 {
 		return t
 	}
@@ -132,7 +174,7 @@ func (ct *clientTable) ticketLocked(addr netip.Addr) Ticket {
 		ct.entries = append(ct.entries, client{})
 		t = Ticket(len(ct.entries))
 	}
-	ct.entries[t-1].addr, ct.byAddr[addr] = addr, t
+	ct.entries[t-1].id, ct.byID[id] = id, t
 	return t
 }
 
@@ -153,7 +195,7 @@ func (ct *clientTable) expireLocked() {
 }
 
 func (ct *clientTable) freeLocked(t Ticket) {
-	delete(ct.byAddr, ct.entries[t-1].addr)
+	delete(ct.byID, ct.entries[t-1].id)
 	ct.entries[t-1] = client{}
 	ct.free = append(ct.free, t)
 }

@@ -10,79 +10,100 @@ import (
 )
 
 func TestClientTable(t *testing.T) {
-	addr := netip.MustParseAddr
 	g := newClientTable(Config{Unauthenticated: 3, Handshakes: 2, FailedAttempts: 1000, Clock: time.Now})
-	if _, v := g.begin(netip.Addr{}); v != admitted {
+	begin := func(addr string) Ticket {
+		ticket, _, _ := g.begin(byAddress(netip.MustParseAddr(addr)))
+		return ticket
+	}
+	if _, _, ok := g.begin(byAddress(netip.Addr{})); !ok {
 		t.Error("a Unix socket has no address to limit")
 	}
-	a, _ := g.begin(addr("2001:db8::1"))
-	b, _ := g.begin(addr("2001:db8::ffff:1"))
+	a, b := begin("2001:db8::1"), begin("2001:db8::ffff:1")
 	if a != b {
 		t.Error("two addresses of one /64 are counted separately")
 	}
-	if _, v := g.begin(addr("2001:db8::2")); v != tooMany {
+	if begin("2001:db8::2") != 0 {
 		t.Error("a third handshake")
 	}
-	if _, v := g.begin(addr("2001:db8:0:1::1")); v != admitted {
+	if begin("2001:db8:0:1::1") == 0 {
 		t.Error("another /64 is refused")
 	}
-	v4, _ := g.begin(addr("192.0.2.1"))
-	if mapped, _ := g.begin(addr("::ffff:192.0.2.1")); mapped != v4 {
+	if begin("192.0.2.1") != begin("::ffff:192.0.2.1") {
 		t.Error("an IPv4-mapped address is counted separately")
 	}
-	g.update(a, -1, 0, 0)
-	g.update(b, -1, +1, 0)
-	g.update(b, 0, -1, 0)
-	if _, known := g.byAddr[addr("2001:db8::")]; known {
+	g.update(a, -1, 0)
+	g.opened(b, 1)
+	g.settle(b, 1)
+	if _, known := g.byID[byAddress(netip.MustParseAddr("2001:db8::"))]; known {
 		t.Error("an address without connections is remembered")
 	}
 	for i := range 1000 { // entries are used again
-		h, _ := g.begin(addr(fmt.Sprintf("198.51.100.%d", i%250)))
-		g.update(h, -1, 0, 0)
+		g.update(begin(fmt.Sprintf("198.51.100.%d", i%250)), -1, 0)
 	}
 	if len(g.entries) > 5 {
 		t.Errorf("%d entries", len(g.entries))
 	}
 }
 
-func TestFailedConnectionsThrottleAnAddress(t *testing.T) {
-	now := time.Unix(1_700_000_000, 0)
-	g := newClientTable(Config{Unauthenticated: 100, Handshakes: 100, FailedAttempts: 64, Clock: func() time.Time { return now }})
-	addr := netip.MustParseAddr("192.0.2.1")
-	come := func(n int, end func(Ticket)) (refused int) {
-		for range n {
-			h, v := g.begin(addr)
-			if v == throttled {
-				refused++
-				continue
-			}
-			end(h)
+// At the limit, the oldest silent connection makes room once it has had time to send hello.
+func TestOldestUnauthenticatedIsEvicted(t *testing.T) {
+	var now clock
+	g := newClientTable(Config{Unauthenticated: 3, Handshakes: 3, FailedAttempts: 8, Clock: now.now})
+	id := byAddress(netip.MustParseAddr("192.0.2.1"))
+	var ticket Ticket
+	open := func(conn, wantEvicted uint64) {
+		t.Helper()
+		var evicted uint64
+		if ticket, evicted, _ = g.begin(id); ticket == 0 || evicted != wantEvicted {
+			t.Fatalf("connection %d: ticket %d, evicts %d, want %d", conn, ticket, evicted, wantEvicted)
 		}
-		return refused
+		g.opened(ticket, conn)
 	}
-	silent := func(h Ticket) { g.update(h, -1, +1, 0); g.update(h, 0, -1, 1) }
-	honest := func(h Ticket) { g.update(h, -1, +1, 0); g.update(h, 0, -1, 0) }
-	aborted := func(h Ticket) { g.update(h, -1, 0, 0) }
-	failed := func(h Ticket) { g.update(h, -1, 0, 1) }
+	open(1, 0)
+	open(2, 0)
+	open(3, 0)
+	if _, _, ok := g.begin(id); ok {
+		t.Fatal("a connection was evicted within its grace")
+	}
+	now.advance(helloGrace)
+	g.settle(ticket, 1)
+	open(4, 0)
+	open(5, 2)
+	open(6, 3)
+	for conn := range uint64(5) {
+		g.settle(ticket, conn+2)
+	}
+	if len(g.byID) != 0 {
+		t.Error("the address is remembered without connections")
+	}
+}
+
+// An address is throttled by failed connections only, however many succeed.
+func TestFailedConnectionsThrottleAnAddress(t *testing.T) {
+	var now clock
+	g := newClientTable(Config{Unauthenticated: 100, Handshakes: 100, FailedAttempts: 64, Clock: now.now})
+	id := byAddress(netip.MustParseAddr("192.0.2.1"))
 	for i, step := range []struct {
-		after   time.Duration
-		times   int
-		end     func(Ticket)
-		refused int
+		after     time.Duration
+		times     int
+		failures  float64
+		throttled bool
 	}{
-		{0, 19_000, honest, 0}, // a storm behind one address
-		{0, 19_000, aborted, 0},
-		{0, 40, silent, 0},
-		{0, 20, failed, 0},
-		{0, 10, silent, 6},
-		{0, 10, honest, 10}, // they share the address
-		{time.Second, 5, silent, 3},
-		{time.Second, 100, honest, 0}, // the score has decayed below the limit
-		{time.Minute, 100, silent, 36},
+		{0, 19_000, 0, false}, // a storm behind one address
+		{0, 63, 1, false},
+		{0, 1, 1, true},
+		{time.Second, 100, 0, false}, // the score has decayed below the limit
+		{0, 2, 1, true},
 	} {
-		now = now.Add(step.after)
-		if refused := come(step.times, step.end); refused != step.refused {
-			t.Errorf("step %d: %d of %d are refused, want %d", i, refused, step.times, step.refused)
+		now.advance(step.after)
+		for range step.times {
+			ticket, _, _ := g.begin(id)
+			g.opened(ticket, 1)
+			g.update(ticket, 0, step.failures)
+			g.settle(ticket, 1)
+		}
+		if g.isThrottled(id) != step.throttled {
+			t.Errorf("step %d: want throttled %v", i, step.throttled)
 		}
 	}
 }
@@ -92,20 +113,20 @@ func TestPenalizedAddressesAreBounded(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
 	g := newClientTable(Config{Unauthenticated: 1, Handshakes: 1, FailedAttempts: 8, Clock: func() time.Time { return now }})
 	visit := func(i int) {
-		h, _ := g.begin(netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)}))
-		g.update(h, -1, 0, 1)
+		h, _, _ := g.begin(byAddress(netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)})))
+		g.update(h, -1, 1)
 	}
 	for i := range limits.PenalizedAddresses + 5000 {
 		visit(i)
 	}
-	if n := len(g.byAddr); n > limits.PenalizedAddresses+2 {
+	if n := len(g.byID); n > limits.PenalizedAddresses+2 {
 		t.Errorf("%d addresses are remembered", n)
 	}
 	now = now.Add(decayTime)
 	for i := range limits.PenalizedAddresses {
 		visit(i % 10)
 	}
-	if n := len(g.byAddr); n > 20 {
+	if n := len(g.byID); n > 20 {
 		t.Errorf("%d addresses are remembered after their scores decayed", n)
 	}
 }

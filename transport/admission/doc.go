@@ -12,7 +12,10 @@
 //
 // [Gate.Listen] applies the first two, [Gate.Guard] the next two, and
 // [Gate.Admit] the last two. A client address is one IPv4 address or one IPv6
-// /64. Behind a proxy it comes from the PROXY protocol header.
+// /64. Behind a proxy it comes from the PROXY protocol header or from X-Forwarded-For.
+//
+// Many honest clients may share an address with a faulty one. So when an address is
+// over a limit, a request with a valid token is counted for its device instead.
 //
 // The package starts no goroutine. Unless a method says otherwise, any goroutine
 // may call it.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/transport/cost"
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
@@ -27,6 +28,12 @@ type Config struct {
 
 	// Proxies are the networks whose connections must begin with a PROXY protocol header.
 	Proxies []netip.Prefix
+	// TrustedProxies are the networks whose X-Forwarded-For and X-Forwarded-Proto are believed.
+	TrustedProxies []netip.Prefix
+	// Device returns a name for the holder of a valid token, and "" for any other. It may be nil.
+	Device func(token string) string
+	// Evict closes a connection soon, unless it has authenticated by then.
+	Evict func(conn uint64)
 	// IsHandshake reports whether a request will reach Admit. The tarpit skips those.
 	IsHandshake func(*http.Request) bool
 
@@ -42,8 +49,8 @@ const (
 	dropPendingHTTP = "lobby"             // a pending HTTP connection was evicted
 	dropFull        = "connections_full"  // the node is at Config.MaxConns
 	dropDraining    = "draining"          // StopAccepting was called
-	dropAddress     = "address_limit"     // a handshake above its address's limits
-	dropThrottled   = "address_fruitless" // a handshake from a throttled address
+	dropAddress     = "address_limit"     // a handshake or an evicted connection above its address's limits
+	dropThrottled   = "address_fruitless" // such a handshake from a throttled address
 	dropTarpitFull  = "address_vain"      // a request from a throttled address while the tarpit is full
 )
 
@@ -64,6 +71,9 @@ type Gate struct {
 	slots     atomic.Int64
 	tarpitted atomic.Int64
 	draining  atomic.Bool // set with mu held
+
+	discardMu sync.Mutex
+	discarded cost.Budget
 
 	mu        sync.Mutex
 	listeners []*listener
@@ -110,45 +120,87 @@ func (g *Gate) Slots() int { return int(g.slots.Load()) }
 // Draining reports whether StopAccepting was called.
 func (g *Gate) Draining() bool { return g.draining.Load() }
 
-// Ticket ties a connection to the counts of its address until it authenticates
-// or closes. The zero Ticket counts nothing.
+// Ticket ties a connection to the counts of its client until it authenticates
+// or is released. The zero Ticket counts nothing.
 type Ticket uint32
 
-// Admit acquires a slot for a WebSocket handshake and counts it for its address.
-// If it returns false it has written the refusal. Otherwise the caller must call
-// either Abort, or Opened and later Settle and ReleaseSlot.
+// Admit counts a WebSocket handshake for its client and acquires a slot. If it
+// returns false it has written the refusal. Otherwise the caller must call either
+// Abort, or Opened and later Settle and ReleaseSlot.
 func (g *Gate) Admit(w http.ResponseWriter, r *http.Request) (Ticket, bool) {
+	t, ok := g.begin(r)
+	if !ok {
+		reason := dropAddress
+		if g.Throttled(RemoteAddr(r).Addr()) {
+			reason = dropThrottled
+		}
+		g.refuse(w, reason, "too many connections from this address have not sent hello yet")
+		return 0, false
+	}
 	if err := g.AcquireSlot(); err != nil {
+		g.clients.update(t, -1, 0)
 		ws.Refuse(w, 0, fault.Unavailable, err.Error())
 		return 0, false
 	}
-	t, v := g.clients.begin(RemoteAddr(r).Addr())
-	if v == admitted {
+	return t, true
+}
+
+// begin counts a handshake. The failures of an address only delay it, because a browser
+// cannot show its token before hello. A valid token in the request avoids the delay too.
+func (g *Gate) begin(r *http.Request) (t Ticket, ok bool) {
+	try := func(id clientID) bool {
+		var evict uint64
+		if t, evict, ok = g.clients.begin(id); evict != 0 {
+			g.cfg.Drops.WithLabelValues(dropAddress).Inc()
+			g.cfg.Evict(evict)
+		}
+		return ok
+	}
+	addr := byAddress(RemoteAddr(r).Addr())
+	if !g.clients.isThrottled(addr) && try(addr) {
 		return t, true
 	}
-	g.ReleaseSlot()
-	if v == throttled {
-		g.delay(r.Context())
-		g.refuse(w, dropThrottled, "too many failed connections from this address; retry later")
-	} else {
-		g.refuse(w, dropAddress, "too many connections from this address have not sent hello yet")
+	if device, valid := g.deviceOf(r); valid && !g.clients.isThrottled(device) && try(device) {
+		return t, true
 	}
-	return 0, false
+	// Handshakes that were delayed together may be too many at once, hence the second try.
+	for range 2 {
+		if waited := g.delay(r.Context()); try(addr) || !waited {
+			break
+		}
+	}
+	return t, ok
+}
+
+// Throttled reports whether an address has failed so often that its clients are delayed.
+func (g *Gate) Throttled(addr netip.Addr) bool { return g.clients.isThrottled(byAddress(addr)) }
+
+// deviceOf returns the device whose valid token a request has in its header.
+func (g *Gate) deviceOf(r *http.Request) (clientID, bool) {
+	token := ws.Bearer(r.Header)
+	if token == "" || g.cfg.Device == nil {
+		return clientID{}, false
+	}
+	id := clientID{device: g.cfg.Device(token)}
+	return id, id.device != ""
 }
 
 // Abort ends a handshake that opened no connection, and releases its slot.
-// failures is added to the address's score: 0 if the node was at fault.
+// failures is added to the client's score: 0 if the node was at fault.
 func (g *Gate) Abort(t Ticket, failures float64) {
-	g.clients.update(t, -1, 0, failures)
+	g.clients.update(t, -1, failures)
 	g.ReleaseSlot()
 }
 
-// Opened turns a handshake into an unauthenticated connection.
-func (g *Gate) Opened(t Ticket) { g.clients.update(t, -1, +1, 0) }
+// Opened turns a handshake into an unauthenticated connection. Config.Evict may
+// later be called with conn, which must not be 0.
+func (g *Gate) Opened(t Ticket, conn uint64) { g.clients.opened(t, conn) }
 
-// Settle ends the ticket of an open connection. failures is added to the
-// address's score: 0 if the connection has authenticated.
-func (g *Gate) Settle(t Ticket, failures float64) { g.clients.update(t, 0, -1, failures) }
+// Fail adds to the client's score when a connection closes without authenticating.
+func (g *Gate) Fail(t Ticket, failures float64) { g.clients.update(t, 0, failures) }
+
+// Settle ends the ticket of a connection that has authenticated or is gone.
+func (g *Gate) Settle(t Ticket, conn uint64) { g.clients.settle(t, conn) }
 
 func (g *Gate) refuse(w http.ResponseWriter, reason, detail string) {
 	g.cfg.Drops.WithLabelValues(reason).Inc()

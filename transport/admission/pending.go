@@ -69,15 +69,15 @@ func newPendingHTTP(maxConns, maxPerAddress, maxBytes int, evicted prometheus.Co
 	}
 }
 
-// Guard puts the limits on pending connections and the tarpit in front of a
+// Guard puts trusted proxies, the tarpit and the limits on pending connections in front of a
 // server, and replaces its ConnState and ConnContext. bodyMax returns the largest
 // body that a request's handler accepts.
 func (g *Gate) Guard(s *http.Server, bodyMax func(*http.Request) int) {
 	s.ConnState = g.pending.connState
 	s.ConnContext = func(ctx context.Context, conn net.Conn) context.Context {
-		return context.WithValue(ctx, httpConnKey{}, g.pending.add(conn)) // net/http calls this before ConnState
+		return context.WithValue(ctx, httpConnKey{}, g.pending.add(conn, g.cfg.TrustedProxies)) // net/http calls this before ConnState
 	}
-	s.Handler = g.tarpit(g.pending.handler(s.Handler, bodyMax))
+	s.Handler = g.forwarded(g.tarpit(g.readBodies(s.Handler, bodyMax)))
 }
 
 // SetUserTimeout makes the kernel close a request's connection once sent data
@@ -98,11 +98,13 @@ func belowTLS(conn net.Conn) net.Conn {
 	return conn
 }
 
-func (p *pendingHTTP) add(conn net.Conn) *httpConn {
+func (p *pendingHTTP) add(conn net.Conn, trusted []netip.Prefix) *httpConn {
 	c := &httpConn{conn: conn}
 	// A proxy has many clients, and asking for the client's address would block on the header.
 	if _, proxy := belowTLS(conn).(*proxied); !proxy {
-		c.addr = clientKey(parseAddr(conn.RemoteAddr().String()).Addr())
+		if addr := parseAddr(conn.RemoteAddr().String()).Addr(); !isProxy(addr, trusted) {
+			c.addr = clientKey(addr)
+		}
 	}
 	p.mu.Lock()
 	p.all[conn] = c

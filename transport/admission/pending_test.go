@@ -185,7 +185,7 @@ func TestPendingLeavesDescriptors(t *testing.T) {
 	visit := func() *httpConn {
 		a, b := net.Pipe()
 		ends = append(ends, a, b)
-		return l.add(a)
+		return l.add(a, nil)
 	}
 	for range 100 {
 		if v := visit(); !l.serve(v) {
@@ -218,7 +218,7 @@ func TestEvictionGrace(t *testing.T) {
 		if l.full() {
 			t.Fatalf("full with %d", i)
 		}
-		v := l.add(a)
+		v := l.add(a, nil)
 		if i == 0 {
 			first = v
 		}
@@ -343,4 +343,22 @@ func TestProxyIsNotOneAddress(t *testing.T) {
 		t.Fatal(err)
 	}
 	h.answer(first, "yes")
+}
+
+// A body that is declared too long is refused before it arrives. A client that sends it all
+// before it reads gets the answer too, and no reset.
+func TestDeclaredOversizedBodyIsAnsweredAtOnce(t *testing.T) {
+	h := newServer(t, 100, 100, 64<<20)
+	for _, text := range []string{post(1 << 30), post(16<<20) + strings.Repeat("x", 16<<20)} {
+		h.serve <- func(w http.ResponseWriter, r *http.Request) {
+			var long *http.MaxBytesError
+			if _, err := io.ReadAll(r.Body); errors.As(err, &long) {
+				w.Header().Set("Content-Length", "8")
+				fmt.Fprint(w, "too long")
+			}
+		}
+		conn := h.from(1, text)
+		_ = conn.SetReadDeadline(time.Now().Add(testTimeout))
+		h.answer(conn, "too long")
+	}
 }

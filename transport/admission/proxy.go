@@ -52,7 +52,7 @@ func isProxy(addr netip.Addr, networks []netip.Prefix) bool {
 // clientOf implements queueConfig.client. An invalid header is left for Read to report.
 func (g *Gate) clientOf(peer netip.Addr, received []byte) (netip.Addr, []byte) {
 	if !isProxy(peer, g.cfg.Proxies) {
-		return peer, received
+		return g.forwardedInHead(peer, received), received
 	}
 	r := bytes.NewReader(received)
 	addr, err := readProxy(r)
@@ -62,7 +62,8 @@ func (g *Gate) clientOf(peer netip.Addr, received []byte) (netip.Addr, []byte) {
 	case err != nil:
 		return peer, received
 	}
-	return cmp.Or(addr.Addr(), peer), received[len(received)-r.Len():]
+	received = received[len(received)-r.Len():]
+	return g.forwardedInHead(cmp.Or(addr.Addr(), peer), received), received
 }
 
 func (p *proxied) header() {

@@ -15,28 +15,42 @@ const (
 	bytesPerFailure = 16 << 10 // a refused body of this size counts as one failed connection
 )
 
-// tarpit scores refused requests by address, and delays every request from a
-// throttled address. Refusing costs CPU too, so a client that ignores refusals
-// would otherwise slow established sessions. A delayed request is still served,
-// since honest clients may share the address.
+// tarpit scores refused requests by address, and delays the requests of a throttled
+// address. Refusing costs CPU too, so a client that ignores refusals would otherwise
+// slow established sessions. Honest clients may share the address, so a delayed request
+// is still served, and one with a valid token is judged by its own device's score.
 func (g *Gate) tarpit(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if g.cfg.IsHandshake(r) {
 			next.ServeHTTP(w, r)
 			return
 		}
-		addr := RemoteAddr(r).Addr()
-		if g.clients.isThrottled(addr) && !g.delay(r.Context()) {
-			w.Header().Set("Connection", "close")
-			g.refuse(w, dropTarpitFull, "too many failed requests from this address; retry later")
+		id := byAddress(RemoteAddr(r).Addr())
+		slow := g.clients.isThrottled(id) && !isProbe(r)
+		if slow {
+			if device, ok := g.deviceOf(r); ok {
+				id, slow = device, g.clients.isThrottled(device)
+			}
+		}
+		if slow && !g.delay(r.Context()) {
+			g.answerUnread(w, r, r.Body, func() {
+				g.refuse(w, dropTarpitFull, "too many failed requests from this address; retry later")
+			})
 			return
 		}
 		rec := &statusRecorder{ResponseWriter: w}
 		next.ServeHTTP(rec, r)
 		if rec.status >= http.StatusBadRequest {
-			g.clients.penalize(addr, requestFailure+float64(max(0, r.ContentLength))/bytesPerFailure)
+			g.clients.penalize(id, requestFailure+float64(min(max(0, r.ContentLength), limits.Body))/bytesPerFailure)
 		}
 	})
+}
+
+// isProbe reports whether a request is a health check. A load balancer may share its address
+// with its clients, and would take the node out of service.
+func isProbe(r *http.Request) bool {
+	path := r.URL.EscapedPath()
+	return (path == "/healthz" || path == "/readyz") && (r.Method == http.MethodGet || r.Method == http.MethodHead) && r.ContentLength == 0
 }
 
 // delay waits for limits.TarpitDelay. It returns false at once if the tarpit is full.

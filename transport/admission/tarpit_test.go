@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"strings"
 	"testing"
@@ -15,8 +16,9 @@ import (
 // tarpitServer refuses requests without a good token, except at /public.
 func tarpitServer(t *testing.T, failedAttempts int) (*server, *Gate) {
 	g, _ := newGate(failedAttempts, limits.AcceptRate)
+	g.cfg.Device = func(token string) string { return map[string]string{"good": "alice/1", "rude": "mallory/1"}[token] }
 	return serveBehind(t, g, func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get("Authorization") == "Bearer good" || r.URL.Path == "/public" {
+		if r.Header.Get("Authorization") == "Bearer good" || r.URL.Path == "/public" || r.URL.Path == "/readyz" {
 			fmt.Fprint(w, "yes")
 			return
 		}
@@ -36,7 +38,7 @@ func TestRefusedRequestsThrottleAnAddress(t *testing.T) {
 	for range 20 { // none of these is refused
 		h.answer(h.from(1, ask("Bearer good")), "yes")
 	}
-	if c.clients.isThrottled(netip.MustParseAddr("127.0.0.1")) {
+	if c.clients.isThrottled(byAddress(netip.MustParseAddr("127.0.0.1"))) {
 		t.Error("successful requests throttled the address")
 	}
 	greedy := h.from(1, "")
@@ -46,7 +48,7 @@ func TestRefusedRequestsThrottleAnAddress(t *testing.T) {
 		}
 	}
 	for range 48 { // as much as three connections
-		if c.clients.isThrottled(netip.MustParseAddr("127.0.0.1")) {
+		if c.clients.isThrottled(byAddress(netip.MustParseAddr("127.0.0.1"))) {
 			t.Fatal("throttled too soon")
 		}
 		again()
@@ -81,7 +83,7 @@ func TestTarpitIgnoresSuccessesAndHandshakes(t *testing.T) {
 		h.answer(h.from(1, "GET /public HTTP/1.1\r\nHost: here\r\n\r\n"), "yes")
 		h.answer(h.from(1, "GET /handshake HTTP/1.1\r\nHost: here\r\n\r\n"), "no")
 	}
-	if g.clients.isThrottled(netip.MustParseAddr("127.0.0.1")) {
+	if g.clients.isThrottled(byAddress(netip.MustParseAddr("127.0.0.1"))) {
 		t.Error("the address is throttled")
 	}
 }
@@ -107,24 +109,24 @@ func TestTarpitIsBounded(t *testing.T) {
 func TestScoreDecays(t *testing.T) {
 	var now clock
 	g := newClientTable(Config{FailedAttempts: 4, Unauthenticated: 8, Handshakes: 8, Clock: now.now})
-	a := netip.MustParseAddr("192.0.2.1")
+	a := byAddress(netip.MustParseAddr("192.0.2.1"))
 	for range 1000 {
 		g.penalize(a, 1)
 	}
-	if !g.isThrottled(a) || g.isThrottled(netip.MustParseAddr("192.0.2.2")) {
+	if !g.isThrottled(a) || g.isThrottled(byAddress(netip.MustParseAddr("192.0.2.2"))) {
 		t.Error("the wrong address is throttled")
 	}
 	now.advance(decayTime + time.Second)
-	g.penalize(netip.MustParseAddr("192.0.2.3"), 1)
+	g.penalize(byAddress(netip.MustParseAddr("192.0.2.3")), 1)
 	if g.isThrottled(a) {
 		t.Error("the score did not decay")
 	}
 	now.advance(2 * decayTime)
 	for range 8 {
-		g.penalize(netip.MustParseAddr("192.0.2.4"), 1)
+		g.penalize(byAddress(netip.MustParseAddr("192.0.2.4")), 1)
 	}
-	if len(g.byAddr) > 2 {
-		t.Errorf("%d addresses are remembered", len(g.byAddr))
+	if len(g.byID) > 2 {
+		t.Errorf("%d addresses are remembered", len(g.byID))
 	}
 }
 
@@ -133,9 +135,54 @@ func TestRefusedRequestsFromManyAddresses(t *testing.T) {
 	var now clock
 	g := newClientTable(Config{FailedAttempts: 4, Unauthenticated: 8, Handshakes: 8, Clock: now.now})
 	for i := range 3 * limits.PenalizedAddresses {
-		g.penalize(netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)}), 1)
+		g.penalize(byAddress(netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)})), 1)
 	}
-	if n := len(g.byAddr); n > limits.PenalizedAddresses+2 {
+	if n := len(g.byID); n > limits.PenalizedAddresses+2 {
 		t.Errorf("%d addresses are remembered", n)
+	}
+}
+
+// With the tarpit full, a delayed request would be refused. Valid tokens and probes are not
+// delayed, unless the token's own requests keep failing.
+func TestValidTokenPassesAThrottledAddress(t *testing.T) {
+	h, g := tarpitServer(t, 1)
+	g.clients.penalize(byAddress(netip.MustParseAddr("127.0.0.1")), 2)
+	g.tarpitted.Store(limits.Tarpitted)
+	for range 16 {
+		h.answer(h.from(1, ask("Bearer rude")), "no")
+	}
+	if b, _ := io.ReadAll(h.from(1, ask("Bearer rude"))); !strings.Contains(string(b), "429") {
+		t.Errorf("a device whose requests keep failing: %q", b)
+	}
+	h.answer(h.from(1, ask("Bearer good")), "yes")
+	h.answer(h.from(1, "GET /readyz HTTP/1.1\r\nHost: here\r\n\r\n"), "yes")
+}
+
+// A handshake with a valid token is admitted whatever the others at its address have done. One
+// without a token is admitted while there is room.
+func TestValidTokenIsAdmitted(t *testing.T) {
+	_, g := tarpitServer(t, 1)
+	g.clients.penalize(byAddress(netip.MustParseAddr("192.0.2.1")), 2) // httptest's client
+	g.tarpitted.Store(limits.Tarpitted)
+	admitted := func(token string) (n int) {
+		for range 2 * limits.Handshakes {
+			r := httptest.NewRequest(http.MethodGet, "/handshake", nil)
+			r.Header.Set("Authorization", "Bearer "+token)
+			if _, ok := g.Admit(httptest.NewRecorder(), r); ok {
+				n++
+			}
+		}
+		return n
+	}
+	if n := admitted("bad"); n != limits.Handshakes {
+		t.Errorf("%d handshakes without a valid token", n)
+	}
+	for _, token := range []string{"rude", "good"} {
+		if n := admitted(token); n != limits.UnauthenticatedPerDevice {
+			t.Errorf("%d handshakes of %s", n, token)
+		}
+	}
+	if want := limits.Handshakes + 2*limits.UnauthenticatedPerDevice; g.Slots() != want {
+		t.Errorf("%d slots, want %d", g.Slots(), want)
 	}
 }

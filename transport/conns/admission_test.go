@@ -11,32 +11,25 @@ import (
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
+// A new connection takes the place of the oldest one from its address that has not authenticated.
 func TestUnauthenticatedAreLimited(t *testing.T) {
-	n := start(t, Config{Unauthenticated: 3}, &recorder{})
-	var ids []ID
-	var clients []*client
-	for range 3 {
-		c, id := n.open()
-		ids, clients = append(ids, id), append(clients, c)
-	}
-	refused := func() {
-		t.Helper()
-		c := n.dialRaw()
-		c.raw([]byte(request(Path)))
-		if res := c.response(); res.StatusCode != http.StatusTooManyRequests || res.Header.Get("Content-Type") != "application/problem+json" {
-			t.Errorf("%v %v", res.Status, res.Header)
-		}
-	}
-	refused()
-	n.on(func() { n.conns.Authenticated(ids[0]); n.conns.Authenticated(ids[0]) })
-	n.open() // one slot, not two
-	refused()
-	_ = clients[1].conn.Close()
-	n.next("closed")
+	n := start(t, Config{Unauthenticated: 2}, &recorder{})
+	_, known := n.open()
+	n.on(func() { n.conns.Authenticated(known); n.conns.Authenticated(known) })
+	oldest, oldestID := n.open()
 	n.open()
-	_ = clients[0].conn.Close() // frees no slot: it released its slot earlier
-	n.next("closed")
-	refused()
+	n.pass(limits.TarpitDelay)
+	c := n.dialRaw()
+	c.raw([]byte(request(Path)))
+	if res := c.response(); res.StatusCode != http.StatusSwitchingProtocols {
+		t.Fatal(res.Status)
+	}
+	oldest.expectClose(ws.CloseTryLater)
+	n.on(func() {
+		if n.conns.table.findOpen(oldestID) != nil || n.conns.counts.open != 3 {
+			t.Errorf("%d connections are open", n.conns.counts.open)
+		}
+	})
 }
 
 func TestConnectionsAreLimited(t *testing.T) {
@@ -52,7 +45,7 @@ func TestConnectionsAreLimited(t *testing.T) {
 	n.open()
 }
 
-func TestThrottledHandshakeIsDelayedAndRefused(t *testing.T) {
+func TestThrottledHandshakeIsOnlyDelayed(t *testing.T) {
 	n := start(t, Config{FailedAttempts: 2}, &recorder{})
 	for range 2 {
 		c, _ := n.open()
@@ -63,7 +56,7 @@ func TestThrottledHandshakeIsDelayedAndRefused(t *testing.T) {
 	before := time.Now()
 	c.raw([]byte(request(Path)))
 	res := c.response()
-	if took := time.Since(before); res.StatusCode != http.StatusTooManyRequests || res.Header.Get("Retry-After") == "" || took < limits.TarpitDelay {
+	if took := time.Since(before); res.StatusCode != http.StatusSwitchingProtocols || took < limits.TarpitDelay {
 		t.Errorf("%v after %v, %v", res.Status, took, res.Header)
 	}
 }

@@ -96,8 +96,7 @@ func (c *Conns) becomeClosing(id ID, r *record, f closeInfo) {
 	if f.violation() {
 		r.flags &^= isAuthenticated // so that less of its remaining input is read
 	}
-	c.Gate.Settle(r.ticket, f.failures())
-	r.ticket = 0
+	c.Gate.Fail(r.ticket, f.failures()) // it counts for its address until it is released
 	c.counts.open--
 	c.metrics.countClosed(f)
 	if r.partial != never || f.broken() {
@@ -144,6 +143,7 @@ func (c *Conns) release(id ID, r *record, code uint16, err error) {
 	c.backend(id).Close(id)
 	c.inputs.release(r)
 	c.unlistOutput(id, r)
+	c.Gate.Settle(r.ticket, uint64(id))
 	*r = record{}
 	s, i := c.table.side(id)
 	*s.due.At(i) = never
@@ -154,9 +154,22 @@ func (c *Conns) release(id ID, r *record, code uint16, err error) {
 func (c *Conns) Authenticated(id ID) {
 	if r := c.table.findOpen(id); r != nil {
 		r.flags |= isAuthenticated
-		c.Gate.Settle(r.ticket, 0)
+		c.Gate.Settle(r.ticket, uint64(id))
 		r.ticket = 0
 	}
+}
+
+// evictUnauthenticated ends a connection to make room for a newer one from its address. Any
+// goroutine may call it. If the loop is overloaded, the connection's own deadline ends it.
+func (c *Conns) evictUnauthenticated(conn uint64) {
+	id := ID(conn)
+	c.Post(func() {
+		if r := c.table.find(id); r != nil && r.ticket != 0 {
+			c.Close(id, ws.CloseTryLater, "too many connections from this address have not sent hello yet")
+			r.end = c.now.after(tickLength) // it does not linger
+			c.table.schedule(id, r.end)
+		}
+	})
 }
 
 // SetTag stores a number with the connection. It starts as 0.

@@ -1,10 +1,8 @@
 package conns
 
 import (
-	"context"
 	"errors"
-	"net/http"
-	"net/http/httptest"
+	"net/netip"
 	"sync"
 	"testing"
 	"time"
@@ -56,6 +54,7 @@ func TestUntrustedPeersAreReadLessAfterClose(t *testing.T) {
 		"a rude device":   {true, true, discardUntrusted, discardUntrusted + 64<<10},
 	} {
 		n := start(t, Config{}, &recorder{})
+		n.conns.Gate.MayDiscard(limits.DiscardBurst) // other peers have used up the shared budget
 		client, id := n.open()
 		n.on(func() {
 			if c.known {
@@ -101,16 +100,8 @@ func TestViolationsScoreHigher(t *testing.T) {
 			client, id := n.open()
 			c.end(n, client, id)
 			n.next("closed")
-			ctx, cancel := context.WithCancel(t.Context())
-			cancel() // skips the tarpit's delay
-			r := httptest.NewRequestWithContext(ctx, http.MethodGet, Path, nil)
-			r.RemoteAddr = client.conn.LocalAddr().String()
-			ticket, ok := n.conns.Gate.Admit(httptest.NewRecorder(), r)
-			if ok {
-				n.conns.Gate.Abort(ticket, 0)
-			}
-			if ok == throttled {
-				t.Errorf("%s: admitted %v at a limit of %d", name, ok, limit)
+			if got := n.conns.Gate.Throttled(netip.MustParseAddr("127.0.0.1")); got != throttled {
+				t.Errorf("%s: throttled %v at a limit of %d", name, got, limit)
 			}
 		}
 	}
@@ -150,4 +141,15 @@ func TestNothingIsAssembledAfterClose(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A client that writes a whole oversized message before it reads gets 1009, and no reset.
+func TestOversizedMessageGetsItsCloseCode(t *testing.T) {
+	backends(t, func(t *testing.T, cfg Config) {
+		n := start(t, cfg, &recorder{})
+		c, _ := n.open()
+		c.raw(frame(ws.Text, text(8<<20)))
+		c.expectClose(1009)
+		n.next("closed")
+	})
 }

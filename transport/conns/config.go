@@ -22,6 +22,11 @@ type Config struct {
 	// Proxies are the networks whose connections must begin with a PROXY protocol header, which is
 	// trusted. Headers from other addresses are not recognized.
 	Proxies []netip.Prefix
+	// TrustedProxies are the networks whose X-Forwarded-For and X-Forwarded-Proto are believed.
+	TrustedProxies []netip.Prefix
+	// Device returns a name for the holder of a valid token, and "" for any other. Such a client
+	// is exempt from the limits of its address. Any goroutine may call it.
+	Device func(token string) string
 
 	// Limits for one peer.
 	Message     int           // bytes of one message

@@ -78,6 +78,7 @@ func New(cfg Config, h Handler) (*Conns, error) {
 	c.Gate = admission.New(admission.Config{
 		MaxConns: cfg.Conns, Unauthenticated: cfg.Unauthenticated, Handshakes: cfg.Handshakes,
 		FailedAttempts: cfg.FailedAttempts, AcceptRate: cfg.AcceptRate, Proxies: cfg.Proxies, IsHandshake: c.isHandshake,
+		TrustedProxies: cfg.TrustedProxies, Device: cfg.Device, Evict: c.evictUnauthenticated,
 		Clock: cfg.Clock, Log: cfg.Log, Drops: cfg.Metrics.drops, AcceptErrors: cfg.Metrics.acceptFail,
 	})
 	loop, err := poll.New(cfg.Poll, backendEvents{c})

@@ -21,9 +21,9 @@ func (c *Conns) data(id ID, b []byte) {
 	c.parse(id, r, b)
 }
 
-// These bound how much is read after we have closed: enough for data that was in flight, but
-// not for a peer that ignores the close. The smaller one is for peers that never authenticated
-// or that broke the protocol.
+// These are how much is always read after we have closed, for data that was in flight. The
+// smaller one is for peers that never authenticated or that broke the protocol. More, such as
+// the rest of an oversized message, comes out of the budget of Gate.MayDiscard.
 const (
 	discardMax       = 1 << 20
 	discardUntrusted = 128 << 10
@@ -35,7 +35,7 @@ func (c *Conns) discardExceeded(id ID, r *record, bytes int) bool {
 	if r.flags&isAuthenticated == 0 {
 		most = discardUntrusted
 	}
-	if r.heartbeat += tick(bytes); r.heartbeat <= most {
+	if r.heartbeat += tick(bytes); r.heartbeat <= most || c.Gate.MayDiscard(bytes) {
 		return false
 	}
 	c.release(id, r, ws.CloseAbnormal, ErrLost)

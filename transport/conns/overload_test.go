@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
+	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/transport/admission"
 	"github.com/rookery-im/rookery/transport/poll"
 	"github.com/rookery-im/rookery/transport/ws"
@@ -141,6 +142,7 @@ func TestMetrics(t *testing.T) {
 // A peer that breaks the protocol and keeps sending is read only briefly.
 func TestClosedConnectionsAreNotReadForEver(t *testing.T) {
 	n := start(t, Config{}, &recorder{})
+	n.conns.Gate.MayDiscard(limits.DiscardBurst - 1<<20)
 	c, _ := n.open()
 	c.raw([]byte{0xff, 0xff})
 	if ev := n.next("closed"); ev.code != ws.CloseProtocol {
