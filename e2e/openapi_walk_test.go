@@ -5,6 +5,7 @@ package e2e
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/coder/websocket"
 
@@ -319,12 +321,26 @@ func (w *walk) often(t *testing.T) {
 			}
 		}
 	}
-	const strangers = 1024
-	for range strangers {
-		defer w.silentWebSocket(t).Close()
+	// Of several that compete for the only place, one gets it each second, and the rest give up.
+	w.server = startServer(t, "--unauthenticated-per-address", "1")
+	var competing sync.WaitGroup
+	for range 8 {
+		conn := w.dial(t)
+		defer conn.Close()
+		competing.Go(func() {
+			client := &http.Client{Transport: w.witness.Through(&http.Transport{
+				DialContext: func(context.Context, string, string) (net.Conn, error) { return keptOpen{conn}, nil },
+			})}
+			w.try(t, client, "GET /v1/ws", "", "", handshake...)
+		})
 	}
-	w.ask(t, 429, "GET /v1/ws", "", "", handshake...)
+	competing.Wait()
 }
+
+// keptOpen is a connection that stays open when its HTTP client closes it.
+type keptOpen struct{ net.Conn }
+
+func (c keptOpen) Close() error { return c.SetReadDeadline(time.Now()) }
 
 // crowded: 503 where as many requests are being served as may. The one place
 // is held by logins, which take their time over the password.

@@ -76,6 +76,7 @@ func writeProblem(w http.ResponseWriter, f *nodepb.Fault, status int) {
 		body = []byte("{}")
 	}
 	h.Set("Content-Type", "application/problem+json")
+	h.Set("Content-Length", strconv.Itoa(len(body))) // lets admission send it before the request's body has ended
 	w.WriteHeader(status)
 	_, _ = w.Write(body) // a client that has gone needs no answer
 }
