@@ -18,6 +18,7 @@ import (
 
 	"github.com/rookery-im/rookery/cmd/rookery/certs"
 	"github.com/rookery-im/rookery/internal/atomicfile"
+	"github.com/rookery-im/rookery/internal/plaintext"
 	"github.com/rookery-im/rookery/persistence/datadir"
 )
 
@@ -56,6 +57,11 @@ func tlsFiles(_ context.Context, args []string, std streams) error {
 		return &usageError{fmt.Errorf("unexpected argument %q", f.Arg(0))}
 	case *data == "":
 		return &usageError{errors.New("--data: a directory is required")}
+	}
+	for _, dir := range []*string{data, ca} {
+		if *dir, err = plaintext.Path(*dir); err != nil {
+			return &usageError{err}
+		}
 	}
 	switch what {
 	case "init":

@@ -8,6 +8,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"github.com/rookery-im/rookery/internal/plaintext"
 )
 
 // certificateCheck is the least time between two checks of the files.
@@ -96,7 +98,7 @@ func (p *pair) load() error {
 // loadLocked reads the files. seen was taken before, so a change during the read is noticed
 // next time.
 func (p *pair) loadLocked(seen files) error {
-	cert, err := tls.LoadX509KeyPair(p.certFile, p.keyFile)
+	cert, err := plaintext.KeyPair(p.certFile, p.keyFile)
 	if err != nil {
 		return fmt.Errorf("conns: certificate: %w", err)
 	}

@@ -1,19 +1,17 @@
 package node
 
 import (
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/netip"
-	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cmd/rookery/certs"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/plaintext"
 )
 
 // ClusterConfig says how a node finds the other nodes and how they reach it. With
@@ -123,13 +121,15 @@ func (p ClusterConfig) credentials() (key []byte, cert *certs.Pair, err error) {
 	return key, cert, errors.Join(keyErr, certErr)
 }
 
+const maxKeyFile = 4 << 10
+
 // readKey reads the gossip key: 32 bytes in base64.
 func readKey(file string) ([]byte, error) {
-	text, err := os.ReadFile(file)
+	text, err := plaintext.ReadFile(file, maxKeyFile)
 	if err != nil {
 		return nil, fmt.Errorf("cluster-key: %w", err)
 	}
-	key, err := base64.StdEncoding.DecodeString(strings.TrimSpace(string(text)))
+	key, err := plaintext.Base64(plaintext.Unquote(string(text)))
 	if err != nil || len(key) != 32 {
 		return nil, fmt.Errorf("cluster-key: %s does not hold 32 bytes in base64", file)
 	}

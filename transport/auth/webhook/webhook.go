@@ -18,14 +18,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
-	"os"
 	"strconv"
 	"strings"
 	"time"
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/rookery-im/rookery/internal/plaintext"
 	"github.com/rookery-im/rookery/internal/strictjson"
 	"github.com/rookery-im/rookery/transport/auth/callout"
 )
@@ -236,23 +237,20 @@ func signatures(keys [][]byte, id, at string, body []byte) string {
 
 // secrets reads the secret file. The error holds nothing of it.
 func secrets(path string) ([][]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
+	data, err := plaintext.ReadFile(path, secretFileMax)
+	if errors.As(err, new(*fs.PathError)) {
 		return nil, fmt.Errorf("read the secret: %w", err)
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, secretFileMax+1))
-	if err != nil {
-		return nil, fmt.Errorf("read the secret: %w", err)
+	} else if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrSecret, err)
 	}
 	lines := strings.Fields(string(data))
-	if len(data) > secretFileMax || len(lines) == 0 || len(lines) > secretsMax {
+	if len(lines) == 0 || len(lines) > secretsMax {
 		return nil, fmt.Errorf("%w: it must hold 1 to %d lines", ErrSecret, secretsMax)
 	}
 	keys := make([][]byte, len(lines))
 	for i, line := range lines {
-		text, ok := strings.CutPrefix(line, secretPrefix)
-		key, err := base64.StdEncoding.Strict().DecodeString(text)
+		text, ok := strings.CutPrefix(plaintext.Unquote(line), secretPrefix)
+		key, err := plaintext.Base64(text)
 		if !ok || err != nil || len(key) < secretMin || len(key) > secretMax {
 			return nil, fmt.Errorf("%w: line %d must be %s and base64 of %d to %d bytes", ErrSecret, i+1, secretPrefix, secretMin, secretMax)
 		}
@@ -263,8 +261,14 @@ func secrets(path string) ([][]byte, error) {
 
 // parse reads a response and ignores unknown members.
 func parse(body []byte) (Verdict, error) {
-	members, err := strictjson.Object(body)
+	body, err := plaintext.Decode(body)
 	if err != nil {
+		return Verdict{}, fmt.Errorf("the response %w", err)
+	}
+	members, err := strictjson.Object(body)
+	if errors.Is(err, strictjson.ErrSyntax) {
+		return Verdict{}, fmt.Errorf("the response is not a JSON object: %w", err)
+	} else if err != nil {
 		return Verdict{}, errors.New("the response is not a JSON object")
 	}
 	var v Verdict
