@@ -43,10 +43,10 @@ type Member struct {
 }
 
 // Object splits an object into its members, in the order given. The error is
-// ErrSyntax, ErrObject, ErrMembers or a *FieldError. The values alias data.
+// a *SyntaxError, ErrObject, ErrMembers or a *FieldError. The values alias data.
 func Object(data []byte) ([]Member, error) {
 	if !json.Valid(data) {
-		return nil, ErrSyntax
+		return nil, Syntax(data)
 	}
 	if !IsObject(data) {
 		return nil, ErrObject

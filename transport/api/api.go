@@ -119,7 +119,7 @@ func (a *API) route(w http.ResponseWriter, r *http.Request) {
 	}
 	var own headerRecorder
 	h.ServeHTTP(&own, r)
-	f := fault.New(fault.NotFound, "", "no such path")
+	f := fault.New(fault.NotFound, "", "no such path%s", pathHint(r.URL.Path))
 	status := http.StatusNotFound
 	if allow := own.Header().Get("Allow"); allow != "" {
 		status = http.StatusMethodNotAllowed

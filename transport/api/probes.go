@@ -35,6 +35,19 @@ func redirected(r *http.Request) bool {
 	return slices.Contains(segments, ".") || slices.Contains(segments, "..") || last > 0 && slices.Contains(segments[1:last], "")
 }
 
+// pathHint names the usual slips in joining a base URL and a path.
+func pathHint(path string) string {
+	switch {
+	case strings.Contains(path, "//"):
+		return ": it has a double slash"
+	case len(path) > 1 && strings.HasSuffix(path, "/"):
+		return ": it ends with a slash"
+	case strings.HasPrefix(path, "/v1/v1/"):
+		return ": it has /v1 twice"
+	}
+	return ""
+}
+
 // healthy: GET /healthz, the process runs.
 func (a *API) healthy(*call) (reply, *nodepb.Fault) {
 	return reply{status: http.StatusOK, body: []byte(`{"status":"ok"}`)}, nil

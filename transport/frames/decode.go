@@ -2,6 +2,7 @@ package frames
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/plaintext"
 	"github.com/rookery-im/rookery/internal/strictjson"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -138,10 +140,17 @@ func (d *Decoder) jsonFrame(line []byte) (*clientpb.ClientFrame, *nodepb.Fault, 
 	if f, ok := d.readJSON(line); ok {
 		return f, nil, nil
 	}
+	line = bytes.TrimPrefix(line, []byte(plaintext.BOM))
 	f, o := new(clientpb.ClientFrame), prescanOf(line)
 	d.tokens += min(o.tokens, limits.FrameTokens) + len(line)/bytesPerToken
 	broken, err := o.unmarshal(line, f, "")
+	var syntax *strictjson.SyntaxError
 	switch {
+	case errors.As(err, &syntax):
+		if syntax.Early {
+			syntax.Cause += "; a frame must be on one line"
+		}
+		return nil, nil, &MalformedError{Reason: fmt.Sprintf("a frame is %v at column %d: %s", strictjson.ErrSyntax, syntax.Column, syntax.Cause)}
 	case err != nil:
 		return nil, nil, &MalformedError{Reason: "a frame is " + err.Error()}
 	case broken == nil:
@@ -157,7 +166,7 @@ const bytesPerToken = 256
 
 // UnmarshalJSON reads an object in protobuf's JSON mapping into m. The fault
 // names the field that does not fit the schema, with path in front of it;
-// the error is strictjson.ErrSyntax or strictjson.ErrObject.
+// the error is a *strictjson.SyntaxError or strictjson.ErrObject.
 func UnmarshalJSON(data []byte, m proto.Message, path string) (*nodepb.Fault, error) {
 	o := prescanOf(data)
 	return o.unmarshal(data, m, path)
@@ -166,17 +175,23 @@ func UnmarshalJSON(data []byte, m proto.Message, path string) (*nodepb.Fault, er
 func (o *prescan) unmarshal(data []byte, m proto.Message, path string) (*nodepb.Fault, error) {
 	switch {
 	case !o.closed:
-		return nil, strictjson.ErrSyntax
+		return nil, strictjson.Syntax(data)
 	case o.tokens > limits.FrameTokens && !strictjson.IsObject(data):
 		return nil, strictjson.ErrObject
 	case o.tokens > limits.FrameTokens:
 		return o.refusal(m.ProtoReflect().Descriptor(), path), nil
+	}
+	unwrapped := unwrapBase64(data, m.ProtoReflect().Descriptor())
 	// Deep nesting fails here too: no message contains itself, and protojson skips no unknown
 	// field.
-	case protojson.Unmarshal(data, m) == nil:
+	if protojson.Unmarshal(unwrapped, m) == nil {
 		return nil, nil
 	}
-	return diagnoseJSON(shorten(data), m.ProtoReflect().Type(), path)
+	broken, err := diagnoseJSON(shorten(unwrapped), m.ProtoReflect().Type(), path)
+	if errors.Is(err, strictjson.ErrSyntax) {
+		err = strictjson.Syntax(data) // its position must be in the text that the client sent
+	}
+	return broken, err
 }
 
 // bodyNames lists the kinds of client frame.

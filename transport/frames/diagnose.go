@@ -1,6 +1,7 @@
 package frames
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -82,6 +83,9 @@ func deepest(members []strictjson.Member, path string) string {
 	return "the object"
 }
 
+// pythonBytes begins the JSON of str(b"...").
+const pythonBytes = `"b'`
+
 // diagnoseValue is nil where the value fits the field.
 func diagnoseValue(value json.RawMessage, mt protoreflect.MessageType, fd protoreflect.FieldDescriptor, path string) *nodepb.Fault {
 	if fits(value, mt, fd) {
@@ -90,6 +94,12 @@ func diagnoseValue(value json.RawMessage, mt protoreflect.MessageType, fd protor
 	if fd.Message() == nil || wellKnown(fd) {
 		if !utf8.Valid(value) {
 			return invalid(path, "is not valid UTF-8")
+		}
+		if _, err := strictjson.String(value); errors.Is(err, strictjson.ErrSurrogate) {
+			return invalid(path, "%v", err)
+		}
+		if bytes.HasPrefix(value, []byte(pythonBytes)) {
+			return invalid(path, "must be %s, not Python's b'...'; use decode() instead of str()", wants(fd))
 		}
 		return invalid(path, "must be %s", wants(fd))
 	}

@@ -159,7 +159,9 @@ func shortenString(quoted []byte) []byte {
 	case protojson.Unmarshal(quoted, new(wrapperspb.BytesValue)) == nil:
 		end = strings.Repeat("A", 4-len(begin)%4)
 	case protojson.Unmarshal(quoted, new(wrapperspb.StringValue)) == nil:
-		end = "..."
+		if end = "..."; bytes.HasPrefix(quoted, []byte(pythonBytes)) {
+			end = "'..."
+		}
 	case json.Valid(quoted):
 		end = "\xff"
 	default:
