@@ -29,15 +29,15 @@ const (
 
 // Accounts.
 const (
-	Devices     = 10      // devices per user
-	DeviceName  = 64      // bytes
-	Name        = 128     // bytes of a profile name
-	Picture     = 256     // bytes of a picture's id
-	About       = 512     // bytes
-	PasswordMin = 8       // bytes
-	PasswordMax = 256     // bytes
-	Token       = 8 << 10 // bytes of an external identity provider's token, which may list many roles
-	Proof       = 4 << 10 // bytes of the proof that a client gives the registration webhook
+	Devices     = 10       // devices per user
+	DeviceName  = 64       // bytes
+	Name        = 128      // bytes of a profile name
+	Picture     = 256      // bytes of a picture's id
+	About       = 512      // bytes
+	PasswordMin = 8        // bytes
+	PasswordMax = 256      // bytes
+	Token       = 16 << 10 // bytes of an external identity provider's token; Entra's has 11 KB with 200 groups
+	Proof       = 4 << 10  // bytes of the proof that a client gives the registration webhook
 	Blocks      = 4096
 	BulkUsers   = 1000    // users created by one request to the admin address
 	BulkBody    = 1 << 20 // bytes of that request

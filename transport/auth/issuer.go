@@ -1,17 +1,23 @@
 package auth
 
 import (
+	"bytes"
+	"crypto/sha256"
 	"encoding/base64"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
@@ -30,6 +36,16 @@ const (
 	DefaultUserClaim   = "sub"
 	DefaultDeviceClaim = "device"
 )
+
+// The values of Issuer.UserID.
+const (
+	UserIDClaim        = "claim"          // the claim itself
+	UserIDHash         = "hash"           // a hash of it
+	UserIDHashIfNeeded = "hash-if-needed" // a hash only of a claim that is not a user id
+)
+
+// hashedID matches the ids that are derived from a hash.
+var hashedID = regexp.MustCompile(`^h_[0-9a-f]{32}$`)
 
 // IssuerKeys are the keys of an external issuer. Both methods are called from
 // any goroutine and must not block. keyset.Source is one.
@@ -51,6 +67,8 @@ type Issuer struct {
 	// UserClaim and DeviceClaim name the claims that name user and device;
 	// DefaultUserClaim and DefaultDeviceClaim if empty.
 	UserClaim, DeviceClaim string
+	// UserID says how UserClaim becomes a user id; UserIDClaim if empty.
+	UserID string
 	// Leeway is how long before nbf a token is accepted, for clock skew. It does not extend exp.
 	// DefaultLeeway if zero.
 	Leeway time.Duration
@@ -98,6 +116,9 @@ func (i *Issuer) validate(cluster string) error {
 	if err := CheckClaims(i.UserClaim, i.DeviceClaim); err != nil {
 		faults = append(faults, fmt.Errorf("auth: Issuer: %w", err))
 	}
+	if !slices.Contains([]string{"", UserIDClaim, UserIDHash, UserIDHashIfNeeded}, i.UserID) {
+		faults = append(faults, fmt.Errorf("auth: Issuer.UserID %q is unknown", i.UserID))
+	}
 	if i.Leeway < 0 || i.Leeway > 5*time.Minute {
 		faults = append(faults, fmt.Errorf("auth: Issuer.Leeway %v is not from 0 to 5 minutes", i.Leeway))
 	}
@@ -114,6 +135,7 @@ type external struct {
 }
 
 func newExternal(i Issuer, now, stamp func() time.Time) *external {
+	jwt.RegisterSigningMethod(keyset.Ed25519, func() jwt.SigningMethod { return jwt.SigningMethodEdDSA })
 	options := []jwt.ParserOption{
 		jwt.WithValidMethods(keyset.Algorithms()),
 		jwt.WithIssuer(i.Name),
@@ -128,26 +150,34 @@ func newExternal(i Issuer, now, stamp func() time.Time) *external {
 	return &external{Issuer: i, now: now, stamp: stamp, parser: jwt.NewParser(options...)}
 }
 
-// issued reports whether a token claims to come from the issuer. It verifies nothing and only
-// selects the verifier.
-func (o *external) issued(token string) bool {
+// issuerOf returns the issuer that a token claims to come from, or "". It verifies nothing and
+// only selects the verifier.
+func issuerOf(token string) string {
 	_, rest, _ := strings.Cut(token, ".")
 	middle, _, _ := strings.Cut(rest, ".")
 	data, err := base64.RawURLEncoding.DecodeString(middle)
 	if err != nil {
-		return false
+		return ""
 	}
 	var claims struct {
 		Issuer string `json:"iss"`
 	}
-	return json.Unmarshal(data, &claims) == nil && claims.Issuer == o.Name
+	if json.Unmarshal(data, &claims) != nil {
+		return ""
+	}
+	return claims.Issuer
+}
+
+// otherIssuer is the error for a token whose iss is not the configured one.
+func (o *external) otherIssuer(iss string) error {
+	if strings.TrimSuffix(iss, "/") == strings.TrimSuffix(o.Name, "/") {
+		return fmt.Errorf("%w: its iss and the server's setting issuer differ by a trailing slash", ErrTokenInvalid)
+	}
+	return fmt.Errorf("%w: its iss is not the server's setting issuer", ErrTokenInvalid)
 }
 
 // verify checks a token's signature and claims.
 func (o *external) verify(token string) (verified, error) {
-	if len(token) > externalMax {
-		return verified{}, fmt.Errorf("%w: it is too long", ErrTokenInvalid)
-	}
 	claims := externalClaims{from: o.Issuer}
 	var key *keyset.Key
 	_, err := o.parser.ParseWithClaims(token, &claims, func(parsed *jwt.Token) (any, error) {
@@ -155,13 +185,19 @@ func (o *external) verify(token string) (verified, error) {
 		if err != nil {
 			return nil, err
 		}
-		if key, err = o.Keys.Lookup(kid); err != nil {
+		if key, err = o.Keys.Lookup(kid); kid == "" && errors.Is(err, keyset.ErrUnknown) {
+			return nil, errNoKeyID
+		} else if err != nil {
 			return nil, err
 		}
-		if !key.Fits(parsed.Method.Alg()) {
+		var fitting jwt.VerificationKeySet
+		for _, public := range key.For(parsed.Method.Alg()) {
+			fitting.Keys = append(fitting.Keys, public)
+		}
+		if len(fitting.Keys) == 0 {
 			return nil, errAlgorithm
 		}
-		return key.Public, nil
+		return fitting, nil
 	})
 	switch {
 	case err != nil:
@@ -188,11 +224,12 @@ func (o *external) stillValid(v verified) bool {
 
 var (
 	errHeader    = errors.New("its header is malformed or unsupported")
+	errType      = errors.New("its typ is neither JWT nor at+jwt")
 	errAlgorithm = errors.New("its algorithm does not match its key")
 	errEarly     = fmt.Errorf("%w: it is not valid yet", ErrTokenInvalid)
 )
 
-// header parses the header again, strictly, and returns the key id. It ignores any keys and key
+// header parses the header again, strictly, and returns the key id, if any. It ignores any keys and key
 // URLs in the token.
 func header(token string) (kid string, err error) {
 	first, _, _ := strings.Cut(token, ".")
@@ -218,14 +255,11 @@ func header(token string) (kid string, err error) {
 			}
 			typ = strings.TrimPrefix(strings.ToLower(typ), "application/")
 			if typ != "jwt" && typ != "at+jwt" {
-				return "", errHeader
+				return "", errType
 			}
 		case "crit", "b64", "enc", "zip": // mandatory extensions that we do not support
 			return "", errHeader
 		}
-	}
-	if kid == "" {
-		return "", errNoKeyID
 	}
 	return kid, nil
 }
@@ -253,7 +287,7 @@ func (c *externalClaims) GetAudience() (jwt.ClaimStrings, error)       { return 
 
 var (
 	errClaims = errors.New("its claims are malformed, or one is given twice")
-	errUser   = errors.New("it names no user")
+	errDate   = errors.New("its exp and nbf must be numbers: seconds since 1970, not milliseconds")
 	errDevice = errors.New("its device is not a positive whole number")
 	errEvent  = errors.New("it is an event token, not a login token")
 )
@@ -267,30 +301,51 @@ func (c *externalClaims) UnmarshalJSON(data []byte) error {
 	if err != nil {
 		return errClaims
 	}
-	named := false
+	var user json.RawMessage
 	for _, m := range members {
 		if err := c.read(m); err != nil {
 			return err
 		}
 		switch m.Name {
 		case c.from.UserClaim:
-			named = json.Unmarshal(m.Value, &c.user) == nil && ident.CheckUser(c.user) == nil
+			user = m.Value
 		case c.from.DeviceClaim:
 			// Reject null too: a token without a device can link new devices, and must not arise by
 			// accident.
-			n, err := strconv.ParseUint(string(m.Value), 10, 32)
-			if err != nil || n == 0 {
+			var n wrapperspb.UInt32Value // which also reads "3" and 3.0
+			if protojson.Unmarshal(m.Value, &n) != nil || n.GetValue() == 0 {
 				c.fault = errDevice
 			}
-			c.device = uint32(n) //nolint:gosec // 32 bits
+			c.device = n.GetValue()
 		case "events": // RFC 8417, section 2.2: marks a security event token
 			c.fault = errEvent
 		}
 	}
-	if !named {
-		c.fault = errUser
+	if c.user, err = c.from.userID(user); err != nil {
+		c.fault = err
 	}
 	return nil
+}
+
+// userID turns the value of the user claim, a string or a whole number, into a user id. Its
+// errors fit a close frame.
+func (i Issuer) userID(claim json.RawMessage) (string, error) {
+	id, err := strictjson.String(claim)
+	if len(claim) > 0 && len(bytes.Trim(claim, "0123456789")) == 0 {
+		id, err = string(claim), nil
+	}
+	valid := ident.CheckUser(id) == nil
+	switch {
+	case err != nil || id == "":
+		return "", fmt.Errorf("it names no user: the server's issuer-user-claim is %s", i.UserClaim)
+	// A claim that looks like a hashed id is hashed too, or it could name another user.
+	case i.UserID == UserIDHash, i.UserID == UserIDHashIfNeeded && (!valid || hashedID.MatchString(id)):
+		sum := sha256.Sum256([]byte(id))
+		return "h_" + hex.EncodeToString(sum[:16]), nil
+	case !valid:
+		return "", fmt.Errorf("the server needs issuer-user-id: hash-if-needed, because %s is not a valid user id", i.UserClaim)
+	}
+	return id, nil
 }
 
 // read parses one of the registered claims.
@@ -324,7 +379,7 @@ func date(value json.RawMessage) (*jwt.NumericDate, error) {
 	const last = 253402300799
 	seconds, err := strconv.ParseFloat(string(value), 64)
 	if err != nil || math.IsNaN(seconds) || seconds < 0 || seconds > last {
-		return nil, errClaims
+		return nil, errDate
 	}
 	return jwt.NewNumericDate(time.Unix(int64(seconds), 0)), nil
 }
@@ -340,6 +395,10 @@ func externalError(err error) error {
 		return fmt.Errorf("%w: it names no key", ErrTokenInvalid)
 	case errors.Is(err, errHeader):
 		return fmt.Errorf("%w: %w", ErrTokenInvalid, errHeader)
+	case errors.Is(err, errType):
+		return fmt.Errorf("%w: %w", ErrTokenInvalid, errType)
+	case errors.Is(err, errDate):
+		return fmt.Errorf("%w: %w", ErrTokenInvalid, errDate)
 	case errors.Is(err, errAlgorithm), errors.Is(err, jwt.ErrTokenSignatureInvalid):
 		return fmt.Errorf("%w: its signature or algorithm is wrong", ErrTokenInvalid)
 	case errors.Is(err, jwt.ErrTokenExpired):
@@ -347,9 +406,9 @@ func externalError(err error) error {
 	case errors.Is(err, jwt.ErrTokenInvalidIssuer):
 		return fmt.Errorf("%w: another issuer signed it", ErrTokenInvalid)
 	case errors.Is(err, jwt.ErrTokenInvalidAudience):
-		return fmt.Errorf("%w: it is for another audience", ErrTokenInvalid)
+		return fmt.Errorf("%w: it is for another audience than the server's issuer-audience", ErrTokenInvalid)
 	case errors.Is(err, jwt.ErrTokenRequiredClaimMissing):
-		return fmt.Errorf("%w: a claim is missing", ErrTokenInvalid)
+		return fmt.Errorf("%w: a claim is missing: exp or aud", ErrTokenInvalid)
 	default:
 		return fmt.Errorf("%w: it is malformed", ErrTokenInvalid)
 	}

@@ -278,12 +278,12 @@ func TestForgedExternalTokens(t *testing.T) {
 		"no user id":                        edToken(header(), claims("sub", "auth0|5f7c8ec7")),
 		"a group":                           edToken(header(), claims("sub", "g_1")),
 		"long user":                         edToken(header(), claims("sub", strings.Repeat("x", 65))),
-		"user a number":                     edToken(header(), claims("sub", 7)),
+		"user a fraction":                   edToken(header(), claims("sub", 7.5)),
 		"user null":                         raw(ed, good, strings.Replace(goodClaims(""), `"alice"`, "null", 1)),
 		"too long":                          edToken(header(), claims("x", strings.Repeat("x", externalMax))),
 		"giant":                             strings.Repeat("x", 1<<20),
 	}
-	for _, device := range []string{"0", "-1", "1.0", "1.5", "1e0", `"3"`, "4294967296", "null", "true", "[3]", "{}", "18446744073709551619"} {
+	for _, device := range []string{"0", "-1", "1.5", `"x"`, `""`, "4294967296", "null", "true", "[3]", "{}", "18446744073709551619"} {
 		invalid["device "+device] = raw(ed, good, strings.Replace(goodClaims(""), `"device":3`, `"device":`+device, 1))
 	}
 	for name, token := range invalid {

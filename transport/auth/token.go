@@ -12,6 +12,7 @@ import (
 
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/plaintext"
 )
 
 // Key signs tokens. Private is never logged or shown.
@@ -229,13 +230,13 @@ func (t *Tokens) Prove(token string) (user string, err error) {
 
 // verify checks a token and reports whether it is external. An external token may name no device.
 func (t *Tokens) verify(token string) (Claims, bool, error) {
-	if len(token) > max(tokenMax, externalMax) {
+	if len(token) > externalMax {
 		t.cfg.Metrics.invalid.Inc()
-		return Claims{}, false, fmt.Errorf("%w: it is too long", ErrTokenInvalid)
+		return Claims{}, false, fmt.Errorf("%w: it is too long: more than %d bytes", ErrTokenInvalid, externalMax)
 	}
-	if strings.ContainsAny(token, "\r\n") { // base64 decoders skip these, so one token would have many spellings
+	if cause := misspelled(token); cause != "" {
 		t.cfg.Metrics.invalid.Inc()
-		return Claims{}, false, fmt.Errorf("%w: it is malformed", ErrTokenInvalid)
+		return Claims{}, false, fmt.Errorf("%w: it is malformed: %s", ErrTokenInvalid, cause)
 	}
 	sum := digestOf(token)
 	if hit, ok := t.cache.get(sum); ok {
@@ -260,6 +261,29 @@ func (t *Tokens) verify(token string) (Claims, bool, error) {
 	return v.claims, v.external != nil, err
 }
 
+// misspelled names a common mistake in passing a token on, or returns "".
+func misspelled(token string) string {
+	switch {
+	case strings.ContainsAny(token, "\r\n"): // base64 decoders skip these, so one token would have many spellings
+		return "it has a line break"
+	case strings.HasPrefix(token, "b'"):
+		return "it is Python's b'...'; use decode() instead of str()"
+	case strings.HasPrefix(token, `"`), strings.HasPrefix(token, "'"):
+		return "it is in quotes"
+	case strings.HasPrefix(token, plaintext.BOM):
+		return "it begins with a byte order mark"
+	case strings.HasPrefix(token, "Bearer "), strings.HasPrefix(token, "bearer "):
+		return `it begins with "Bearer"`
+	case strings.Contains(token, " "):
+		return "it has a space"
+	case strings.Count(token, ".") != 2:
+		return "not a signed JWT, but opaque, encrypted or cut short"
+	case strings.Contains(token, "="):
+		return "its base64 is padded"
+	}
+	return ""
+}
+
 // stillValid reports whether a cached token's key is still trusted and the token has not expired.
 func (t *Tokens) stillValid(v verified) bool {
 	if v.external != nil {
@@ -270,8 +294,14 @@ func (t *Tokens) stillValid(v verified) bool {
 }
 
 func (t *Tokens) verifyUncached(token string) (verified, error) {
-	if t.external != nil && t.external.issued(token) {
-		return t.external.verify(token)
+	if t.external != nil {
+		switch iss := issuerOf(token); iss {
+		case t.external.Name:
+			return t.external.verify(token)
+		case t.cfg.Cluster, "":
+		default:
+			return verified{}, t.external.otherIssuer(iss)
+		}
 	}
 	if len(token) > tokenMax {
 		return verified{}, fmt.Errorf("%w: it is too long", ErrTokenInvalid)

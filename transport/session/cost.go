@@ -52,7 +52,7 @@ const (
 
 // anonymousLimit sizes the budget of a connection before hello. The burst
 // covers a hello with the longest token in fragments of one byte.
-var anonymousLimit = cost.Limit{PerSecond: 32 << 10, Burst: 2 * limits.Token * overheadCost, MaxDebt: maxDebt}
+var anonymousLimit = cost.Limit{PerSecond: 32 << 10, Burst: (limits.Token + 1<<10) * overheadCost, MaxDebt: maxDebt}
 
 // Overhead charges for the non-final and control WebSocket frames that one read
 // brought, and pauses reading if that overdraws the budget. Such frames count in

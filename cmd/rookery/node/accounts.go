@@ -30,13 +30,15 @@ type Issuer struct {
 	UserClaim, DeviceClaim string
 	// KeysMaxStale is how long the last key set stays in use while reloading fails.
 	KeysMaxStale time.Duration
+	// UserID says how UserClaim becomes a user id; see auth.Issuer.
+	UserID string
 }
 
 // Webhook decides who may register when Registration is "webhook".
 type Webhook struct{ URL, SecretFile string }
 
 func defaultIssuer() Issuer {
-	return Issuer{UserClaim: auth.DefaultUserClaim, DeviceClaim: auth.DefaultDeviceClaim, KeysMaxStale: keyset.DefaultMaxStale}
+	return Issuer{UserClaim: auth.DefaultUserClaim, DeviceClaim: auth.DefaultDeviceClaim, KeysMaxStale: keyset.DefaultMaxStale, UserID: auth.UserIDClaim}
 }
 
 // checkAccounts checks the registration and issuer settings.
@@ -90,7 +92,7 @@ func (n *Node) openIssuer() (*auth.Issuer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("issuer-keys: %w", err)
 	}
-	return &auth.Issuer{Name: i.Name, Audience: i.Audience, UserClaim: i.UserClaim, DeviceClaim: i.DeviceClaim, Keys: n.keys}, nil
+	return &auth.Issuer{Name: i.Name, Audience: i.Audience, UserClaim: i.UserClaim, UserID: i.UserID, DeviceClaim: i.DeviceClaim, Keys: n.keys}, nil
 }
 
 // registrar returns the registration webhook, or nil if there is none.

@@ -71,7 +71,7 @@ func TestKeysFitTheirAlgorithmsOnly(t *testing.T) {
 		t.Fatal(err, skipped)
 	}
 	for kid, want := range map[string][]string{
-		"ed": {"EdDSA"}, "ed9864": {"EdDSA"}, "p256": {"ES256"}, "p384": {"ES384"}, "p521": {"ES512"},
+		"ed": {"EdDSA", "Ed25519"}, "ed9864": {"EdDSA", "Ed25519"}, "p256": {"ES256"}, "p384": {"ES384"}, "p521": {"ES512"},
 		"rsa": {"RS256", "RS384", "RS512", "PS256", "PS384", "PS512"}, "ps": {"PS384"},
 	} {
 		for _, algorithm := range append(Algorithms(), "none", "HS256", "HS512", "") {
@@ -116,7 +116,7 @@ func TestUnusableKeysAreSkipped(t *testing.T) {
 		if err != nil || len(keys) != 1 || keys["good"] == nil || len(skipped) != 1 || !strings.Contains(skipped[0], c.want) {
 			t.Errorf("%s: %v %q %v", name, keys, skipped, err)
 		}
-		if _, _, err := Parse(set(c.key)); !errors.Is(err, ErrSet) {
+		if _, _, err := Parse(set(c.key)); errors.Is(err, ErrSet) == (name == "no id") { // a single key needs none
 			t.Errorf("%s, alone: %v", name, err)
 		}
 	}
@@ -136,8 +136,6 @@ func TestSetsRefused(t *testing.T) {
 		"keys not array": []byte(`{"keys":{}}`),
 		"empty":          set(),
 		"null":           set("null"),
-		"an id twice":    set(good, okp(t, "good", "")),
-		"the same twice": set(good, good),
 		"a member twice": set(`{"kty":"OKP","crv":"Ed25519","kid":"a","kid":"b","x":"` + b64(make([]byte, 32)) + `"}`),
 		"keys twice":     []byte(`{"keys":[` + good + `],"keys":[]}`),
 		"too many":       set(many...),
@@ -153,6 +151,51 @@ func TestSetsRefused(t *testing.T) {
 	}
 	if keys, _, err := Parse([]byte(`{"issued":1,"keys":[` + strings.TrimSuffix(good, "}") + `,"x5c":["nonsense"],"x5u":"http://192.0.2.1/","nbf":7}]}`)); err != nil || len(keys) != 1 {
 		t.Errorf("more members: %v, %v", keys, err)
+	}
+}
+
+// A file that is not a key set is refused with what it is instead.
+func TestOtherDocumentsAreNamed(t *testing.T) {
+	for data, want := range map[string]string{
+		"-----BEGIN PUBLIC KEY-----\n":           "it is PEM",
+		"<!DOCTYPE html>":                        "it is HTML",
+		`{"jwks_uri":"https://a/keys"}`:          "it is a discovery document",
+		okp(t, "a", ""):                          "it is a single key",
+		"{\n\"keys\":[],}":                       "line 2, column 11: a trailing comma",
+		string(set(okp(t, "a", `,"use":"enc"`))): "keys[0] a: not for signatures",
+	} {
+		if _, _, err := Parse([]byte(data)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %s", data, err, want)
+		}
+	}
+}
+
+// Entries with one id add up, and withdrawing one of them invalidates cached tokens.
+func TestKeysWithOneID(t *testing.T) {
+	n := new(big.Int).Add(new(big.Int).Lsh(big.NewInt(1), 2048), big.NewInt(1))
+	first := okp(t, "k", "")
+	entries := []string{first, first, rsOf(n, 65537, "k", `,"alg":"RS256"`), rsOf(n, 65537, "k", `,"alg":"PS256"`), okp(t, "k", ""), okp(t, "k", ""), okp(t, "k", "")}
+	keys, skipped, err := Parse(append([]byte("\ufeff"), set(entries...)...))
+	if err != nil || len(skipped) != 1 || !strings.Contains(skipped[0], "keys[6] k: more than 4") {
+		t.Fatal(err, skipped)
+	}
+	for algorithm, want := range map[string]int{"EdDSA": 3, "RS256": 1, "PS256": 1, "RS512": 0} {
+		if got := len(keys["k"].For(algorithm)); got != want {
+			t.Errorf("%d keys for %s, want %d", got, algorithm, want)
+		}
+	}
+	for count, same := range map[int]bool{6: true, 5: false} {
+		again, _, _ := Parse(set(entries[:count]...))
+		if again.adopt(keys); (again["k"] == keys["k"]) != same {
+			t.Errorf("with %d entries the key is kept: %v", count, !same)
+		}
+	}
+}
+
+func TestPaddedKeyMaterial(t *testing.T) {
+	padded := `{"kty":"OKP","crv":"Ed25519","kid":"k","x":"11qYAYKxCrfVS/7TyWQHOg7hcvPapiMlrwIaaPcHURo="}`
+	if _, _, err := Parse(set(padded)); err != nil {
+		t.Error(err)
 	}
 }
 
@@ -172,7 +215,7 @@ func FuzzParse(f *testing.F) {
 			t.Fatalf("%d keys, %d skipped", len(keys), len(skipped))
 		}
 		for id, key := range keys {
-			if id != key.ID || id == "" || len(id) > maxKeyID || len(key.algorithms) == 0 {
+			if id != key.ID || id == "" && len(keys) > 1 || len(id) > maxKeyID || len(key.algorithms) == 0 {
 				t.Fatalf("%q: %+v", id, key)
 			}
 			for _, algorithm := range key.algorithms {

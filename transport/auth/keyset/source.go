@@ -292,16 +292,22 @@ func (s *Source) Trusts(key *Key) bool {
 	return s.currentLocked(s.cfg.Now())[key.ID] == key
 }
 
-// Lookup finds a key. The error is ErrUnknown or ErrUndecided.
+// Lookup finds a key, or for an empty id the set's only key. The error is ErrUnknown or
+// ErrUndecided.
 func (s *Source) Lookup(id string) (*Key, error) {
-	if id == "" || len(id) > maxKeyID {
+	if len(id) > maxKeyID {
 		return nil, ErrUnknown
 	}
 	now := s.cfg.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if key := s.currentLocked(now)[id]; key != nil {
-		return key, nil
+	switch keys := s.currentLocked(now); {
+	case keys[id] != nil:
+		return keys[id], nil
+	case id == "" && keys.sole() != nil:
+		return keys.sole(), nil
+	case id == "" && keys != nil:
+		return nil, ErrUnknown
 	}
 	s.cfg.Metrics.unknown.Inc()
 	entry, tracked := s.unknown[id]

@@ -207,7 +207,9 @@ func TestUnknownKeyIsDecided(t *testing.T) {
 		lookup(t, s, "gone", ErrUndecided)
 		synctest.Wait()
 		lookup(t, s, "gone", nil)
-		lookup(t, s, "", ErrUnknown)
+		if key, err := s.Lookup(""); err != nil || key.ID != "gone" {
+			t.Errorf("the only key is not found without its id: %v, %v", key, err)
+		}
 		lookup(t, s, strings.Repeat("x", maxKeyID+1), ErrUnknown)
 	})
 }
