@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -32,6 +33,12 @@ func config(_ context.Context, args []string, std streams) error {
 	}
 	if err != nil {
 		return &usageError{err}
+	}
+	for _, warning := range e.Warnings {
+		fmt.Fprintln(std.err, "rookery: warning:", warning)
+	}
+	if len(e.Unknown) > 0 {
+		return &usageError{e.Unknown}
 	}
 	text, err := e.YAML()
 	if e.Switch(defaults.Name) {

@@ -101,7 +101,7 @@ func run(ctx context.Context, args []string, std streams) int {
 	}
 	for _, c := range commands() {
 		if c.name == name {
-			return exitCode(c.run(ctx, args[1:], std), std.err)
+			return exitCode(explainPasted(c.run(ctx, args[1:], std), args), std.err)
 		}
 	}
 	fmt.Fprintf(std.err, "rookery: there is no command %q\n\n%s", name, usage())

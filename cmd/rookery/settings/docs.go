@@ -25,7 +25,8 @@ An empty value counts: 'ROOKERY_TLS_CERT=' overrides a certificate set in the fi
     rookery serve --help        # list the settings
 
 **Checking.** 'rookery config' takes the flags of 'rookery serve' and starts nothing. It reports all errors at once, each with
-its source, and exits with 2. An unknown name is an error, with a suggestion. So is an unknown 'ROOKERY_' variable, except
+its source, and exits with 2. An unknown name is an error, with a suggestion. An unknown 'ROOKERY_' variable fails this check too,
+but 'rookery serve' only warns about it. 'ROOKERY_PORT=9000' is a warning in both: the port is part of 'listen'. Both ignore
 'ROOKERY_BIN' and 'ROOKERY_TORTURE' (for tests), 'ROOKERY_PASSWORD' and 'ROOKERY_INVITE' (for the chat),
 and the service variables of Kubernetes and Docker.
 
@@ -41,13 +42,20 @@ one source is an error.
 
 | type | syntax |
 |---|---|
-| duration | 'ms', 's', 'm', 'h', 'd': '90s', '1h30m', '30d' |
-| size | bytes: '65536', '64KiB', '64MiB', '2GiB' |
+| boolean | 'true' or 'false'; also 'yes', 'no', 'on', 'off', '1', '0' |
+| number | decimal, even with leading zeros |
+| duration | 'ms', 's', 'm', 'h', 'd': '90s', '1h30m', '30d', '30 days' |
+| size | bytes: '65536', '64KiB', '64Mi', '1.5GiB'. 'MB' and 'M' are refused as ambiguous |
 | rate | per second/burst: '256/1024' |
-| list | a YAML list in the file; commas in a variable; commas or repetition for a flag. Sources are not merged |
-| file, directory | relative to the working directory |
+| list | values with commas or spaces between them, a YAML list, or a repeated flag. Sources are not merged |
+| origin | scheme, host and port. Case, a trailing slash and a default port make no difference |
+| file, directory | relative to the working directory. '~/' is the home directory; variables are not expanded |
 
-The file is one YAML mapping in UTF-8, up to 256 KiB, without anchors, aliases, tags, further documents or repeated keys.
+White space and typographic quotes around a value are dropped, and so are plain quotes around a variable. A path that exists
+exactly as written is used as written.
+
+The configuration, and the certificates, keys and secrets that it names, may be in UTF-8 or UTF-16, with or without a byte
+order mark, and with any line ending. The file is one YAML mapping, up to 256 KiB, without anchors, aliases, tags, further documents or repeated keys.
 Limits per IP address treat an IPv6 /64 as one address.
 `
 

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/rookery-im/rookery/internal/plaintext"
 )
 
 const prefix = "ROOKERY_"
@@ -27,8 +29,15 @@ var foreign = []string{
 // rookery-something.
 var link = regexp.MustCompile(`^ROOKERY(_[A-Z0-9_]+)?_(SERVICE_HOST|SERVICE_PORT(_[A-Z0-9_]+)?|PORT(_[0-9]+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)?)$`)
 
+// environment is what the variables say.
+type environment struct {
+	given   []given
+	unknown Faults   // variables that can only be mistakes
+	doubts  []string // variables that another program may have set
+}
+
 // readEnvironment reads variables in the form of os.Environ.
-func readEnvironment(environ []string, settings []Setting) ([]given, Faults) {
+func readEnvironment(environ []string, settings []Setting) (env environment) {
 	table := map[string]Setting{}
 	var names []string
 	for _, s := range settings {
@@ -37,23 +46,42 @@ func readEnvironment(environ []string, settings []Setting) ([]given, Faults) {
 			names = append(names, variable(name))
 		}
 	}
-	var all []given
-	var faults Faults
 	for _, entry := range slices.Sorted(slices.Values(environ)) {
 		name, value, _ := strings.Cut(entry, "=")
-		if !strings.HasPrefix(name, prefix) || slices.Contains(foreign, name) {
-			continue
-		}
 		s, known := table[name]
 		switch {
 		case known && s.kind.list:
-			all = append(all, given{s, split(value), where{spelling: name}})
+			env.given = append(env.given, given{s, split(value), where{spelling: name}})
 		case known:
-			all = append(all, given{s, []string{value}, where{spelling: name}})
+			env.given = append(env.given, given{s, []string{value}, where{spelling: name}})
+		case slices.Contains(foreign, name):
 		case link.MatchString(name):
-		default:
-			faults = append(faults, Fault{text: unknown("unknown variable", name, names)})
+			// A link's _PORT is a URL such as tcp://10.0.0.1:80.
+			if strings.HasSuffix(name, "_PORT") && !injectedPort.MatchString(name) && !strings.Contains(value, "://") {
+				env.doubts = append(env.doubts, "unknown variable "+name+addressHint(name, table))
+			}
+		case strings.HasPrefix(name, prefix):
+			text := unknown("unknown variable", name, names)
+			if strings.HasSuffix(name, "_HOST") {
+				text = "unknown variable " + printed(name) + addressHint(name, table)
+			}
+			env.unknown = append(env.unknown, Fault{text: text})
+		case table[strings.ToUpper(plaintext.Trim(name))].Name != "": // in lower case, or behind a byte order mark
+			env.doubts = append(env.doubts, unknown("unknown variable", name, names))
 		}
 	}
-	return all, faults
+	return env
+}
+
+// injectedPort matches the variables of a link that hold a bare port number.
+var injectedPort = regexp.MustCompile(`_(SERVICE|TCP|UDP|SCTP)_PORT$|_SERVICE_PORT_`)
+
+// addressHint names the setting that a variable such as ROOKERY_PORT or ROOKERY_ADMIN_HOST
+// was meant for.
+func addressHint(name string, table map[string]Setting) string {
+	meant := name[:strings.LastIndexByte(name, '_')]
+	if _, known := table[meant]; !known {
+		meant = variable("listen")
+	}
+	return "; did you mean " + meant + ", which takes host:port?"
 }

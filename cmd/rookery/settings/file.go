@@ -13,6 +13,8 @@ import (
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/rookery-im/rookery/internal/plaintext"
 )
 
 // maxFile bounds a configuration file, in bytes.
@@ -88,9 +90,14 @@ func (r *fileReader) at(line int) string {
 
 // document returns the file's mapping, or nil if the file sets nothing.
 func (r *fileReader) document(data []byte) *yaml.Node {
-	switch {
-	case len(data) > maxFile:
+	if len(data) > maxFile {
 		r.fault(0, "", "is larger than %s", size[int]().format(maxFile))
+		return nil
+	}
+	data, err := plaintext.Decode(data)
+	switch {
+	case err != nil:
+		r.fault(0, "", "%v", err)
 		return nil
 	case len(bytes.TrimSpace(data)) == 0:
 		r.fault(0, "", "is empty")
@@ -119,8 +126,10 @@ func (r *fileReader) document(data []byte) *yaml.Node {
 	if root.Kind == yaml.ScalarNode && root.Tag == "!!null" {
 		return nil
 	}
-	if root.Kind != yaml.MappingNode {
+	if root.Kind != yaml.MappingNode && !r.mistyped(data) {
 		r.fault(root.Line, "", "expected settings such as listen: 127.0.0.1:8080, found %s", kindOf(root))
+	}
+	if root.Kind != yaml.MappingNode {
 		return nil
 	}
 	return root
@@ -141,23 +150,41 @@ func lineOf(data []byte, wanted func(c rune, n int) bool) int {
 	return 0
 }
 
-var (
-	syntaxLine = regexp.MustCompile(`^yaml: line (\d+): (?s:(.*))`)
-	tabbed     = regexp.MustCompile(`(?m)^[ ]*\t`)
-)
+var syntaxLine = regexp.MustCompile(`^yaml: line (\d+): (?s:(.*))`)
 
-// syntax records a parser error, or its most common cause: indenting with tabs.
+// mistakes are the common causes of a parser error, for which the parser often blames another line.
+var mistakes = []struct {
+	line  *regexp.Regexp
+	cause string
+}{
+	{regexp.MustCompile(`(?m)^[ ]*\t[ \t]*\S`), "the line starts with a tab; indent YAML with spaces"},
+	{regexp.MustCompile(`(?m)^([\w-]+:| *-?)[\x{a0}\x{202f}\x{3000}]`), "the line has a no-break or wide space; use a plain one"},
+	{regexp.MustCompile(`(?m)^[\w-]+(:\S| ?=|：)`), "write name: value, with a colon and a space"},
+	{regexp.MustCompile(`(?m)^([\w-]+:| *-) +(\[?\*|%|\[[\da-fA-F:]+\]:)`), "a value that starts with *, % or [ needs quotes"},
+	{regexp.MustCompile(`(?m)^[\w-]+: +"[A-Za-z]:\\[^\\]`), "a backslash in double quotes is an escape; use single quotes"},
+}
+
+// mistyped records the first of the mistakes that the file has.
+func (r *fileReader) mistyped(data []byte) bool {
+	for _, m := range mistakes {
+		if at := m.line.FindIndex(data); at != nil {
+			r.fault(1+bytes.Count(data[:at[0]], []byte("\n")), "", "%s", m.cause)
+			return true
+		}
+	}
+	return false
+}
+
+// syntax records a parser error, or its likely cause.
 func (r *fileReader) syntax(data []byte, err error) {
 	line, text := 1, strings.TrimPrefix(err.Error(), "yaml: ") // the parser gives no number for line 1
 	if m := syntaxLine.FindStringSubmatch(err.Error()); m != nil {
 		line, _ = strconv.Atoi(m[1])
 		text = m[2]
 	}
-	if at := tabbed.FindIndex(data); at != nil {
-		r.fault(1+bytes.Count(data[:at[0]], []byte("\n")), "", "the line starts with a tab; indent YAML with spaces")
-		return
+	if !r.mistyped(data) {
+		r.fault(line, "", "invalid YAML: %s", text)
 	}
-	r.fault(line, "", "invalid YAML: %s", text)
 }
 
 // mapping reads every entry of the file.
@@ -207,6 +234,9 @@ func (r *fileReader) texts(s Setting, key string, value *yaml.Node) ([]string, b
 	}
 	if !r.plain(value, s.Name) {
 		return nil, false
+	}
+	if value.Kind == yaml.ScalarNode && value.Tag != "!!null" {
+		return split(value.Value), true
 	}
 	if value.Kind != yaml.SequenceNode {
 		r.fault(value.Line, s.Name, "%s: expected a list such as [a, b], found %s", key, kindOf(value))

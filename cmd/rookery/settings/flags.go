@@ -151,15 +151,3 @@ func (r *flagReader) take(s Setting, name, value string) {
 	}
 	r.out.given = append(r.out.given, given{s, texts, where{spelling: "--" + name}})
 }
-
-// split splits a list at commas. An empty text is an empty list.
-func split(value string) []string {
-	if strings.TrimSpace(value) == "" {
-		return nil
-	}
-	texts := strings.Split(value, ",")
-	for i := range texts {
-		texts[i] = strings.TrimSpace(texts[i])
-	}
-	return texts
-}

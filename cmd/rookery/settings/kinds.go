@@ -16,7 +16,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/rookery-im/rookery/transport/api"
 	"github.com/rookery-im/rookery/transport/session"
 )
 
@@ -26,6 +25,7 @@ type kind struct {
 	list   bool   // takes several texts; a scalar takes one
 	bare   bool   // a flag without a value means true
 	quoted bool   // its texts are strings in YAML, whatever they look like
+	path   bool   // it may name a file or directory
 	read   func(c *Config, texts []string) error
 	show   func(c *Config) []string
 }
@@ -133,6 +133,28 @@ func text(at field[string], values string) kind {
 	return quoted(scalar(at, form[string]{values, printable, identity}))
 }
 
+// path marks the values as names of files, in which ~ is the home directory.
+func path(k kind) kind {
+	k.path = true
+	return k
+}
+
+// file is the name of a file, which may be empty.
+func file(at field[string]) kind { return path(text(at, "a file")) }
+
+// respelled passes a scalar through spell before it is read.
+func respelled(k kind, spell func(string) (string, error)) kind {
+	read := k.read
+	k.read = func(c *Config, texts []string) error {
+		text, err := spell(texts[0])
+		if err != nil {
+			return err
+		}
+		return read(c, []string{text})
+	}
+	return k
+}
+
 func identity(s string) string { return s }
 
 func printable(s string) (string, error) {
@@ -166,7 +188,7 @@ func address(at field[string], values string, orPath func(string) bool) kind {
 }
 
 func withPort(s, values string) (string, error) {
-	if _, port, err := net.SplitHostPort(s); err != nil || port == "" {
+	if _, port, err := net.SplitHostPort(s); err != nil || port == "" || strings.ContainsAny(s, "/ ") {
 		return "", fmt.Errorf("%s is not %s", show(s), values)
 	} else if n, err := strconv.Atoi(port); err == nil && (n < 0 || n > math.MaxUint16) {
 		return "", fmt.Errorf("%s: port %d is out of range", show(s), n)
@@ -184,10 +206,10 @@ func hostPort() form[string] {
 // word is one of several.
 func word(values string, words ...string) form[string] {
 	return form[string]{values, func(s string) (string, error) {
-		if !slices.Contains(words, s) {
+		if !slices.Contains(words, strings.ToLower(s)) {
 			return "", fmt.Errorf("%s is not one of %s", show(s), strings.Join(words, ", "))
 		}
-		return s, nil
+		return strings.ToLower(s), nil
 	}, identity}
 }
 
@@ -198,19 +220,14 @@ func isPath(text string) bool  { return strings.ContainsRune(text, '/') }
 // choice is one of several words.
 func choice(at field[string], words ...string) kind {
 	all := strings.Join(words[:len(words)-1], ", ") + " or " + words[len(words)-1]
-	return quoted(scalar(at, form[string]{all, func(s string) (string, error) {
-		if !slices.Contains(words, s) {
-			return "", fmt.Errorf("%s is not one of %s", show(s), strings.Join(words, ", "))
-		}
-		return s, nil
-	}, identity}))
+	return quoted(scalar(at, word(all, words...)))
 }
 
 func level(at field[slog.Level]) kind {
 	const words = "debug, info, warn or error"
 	return quoted(scalar(at, form[slog.Level]{words, func(s string) (slog.Level, error) {
 		var l slog.Level
-		if err := l.UnmarshalText([]byte(s)); err != nil {
+		if err := l.UnmarshalText([]byte(strings.Replace(strings.ToLower(s), "warning", "warn", 1))); err != nil {
 			return l, fmt.Errorf("%s is not one of debug, info, warn, error", show(s))
 		}
 		return l, nil
@@ -218,13 +235,7 @@ func level(at field[slog.Level]) kind {
 }
 
 func boolean(at field[bool]) kind {
-	k := scalar(at, form[bool]{"true or false", func(s string) (bool, error) {
-		v, err := strconv.ParseBool(s)
-		if err != nil {
-			err = fmt.Errorf("%s is neither true nor false", show(s))
-		}
-		return v, err
-	}, strconv.FormatBool})
+	k := scalar(at, form[bool]{"true or false", parseBool, strconv.FormatBool})
 	k.bare = true
 	return k
 }
@@ -232,7 +243,7 @@ func boolean(at field[bool]) kind {
 // number is an integer.
 func number[T int | uint32]() form[T] {
 	return form[T]{"a number", func(s string) (T, error) {
-		n, err := strconv.ParseInt(s, 0, 32)
+		n, err := strconv.ParseInt(plainNumber(s), 0, 32)
 		if errors.Is(err, strconv.ErrRange) {
 			return 0, fmt.Errorf("%s is too large", show(s))
 		}
@@ -250,6 +261,7 @@ func duration() form[time.Duration] {
 // parseDuration accepts Go's syntax with an optional number of days in front: 30d, 1d12h.
 func parseDuration(s string) (time.Duration, error) {
 	wrong := fmt.Errorf("%s is not a duration such as 90s, 15m or 30d", show(s))
+	s = plainDuration(s)
 	days, rest, found := strings.Cut(s, "d")
 	if !found {
 		d, err := time.ParseDuration(s)
@@ -300,8 +312,12 @@ var units = []struct {
 // size is bytes.
 func size[T int | int64]() form[T] {
 	return form[T]{"a size", func(s string) (T, error) {
+		plain, err := plainSize(s)
+		if err != nil {
+			return 0, err
+		}
 		for _, u := range units {
-			digits, found := strings.CutSuffix(s, u.name)
+			digits, found := strings.CutSuffix(plain, u.name)
 			if !found {
 				continue
 			}
@@ -331,11 +347,11 @@ func rate(at field[session.Rate]) kind {
 	return quoted(scalar(at, form[session.Rate]{"a rate, above 0", func(s string) (session.Rate, error) {
 		wrong := fmt.Errorf("%s is not a rate such as 256/1024 (per second/burst)", show(s))
 		per, burst, found := strings.Cut(s, "/")
-		p, err := strconv.ParseFloat(per, 64)
+		p, err := strconv.ParseFloat(strings.TrimSpace(per), 64)
 		if !found || err != nil || math.IsNaN(p) || math.IsInf(p, 0) {
 			return session.Rate{}, wrong
 		}
-		b, err := strconv.ParseInt(burst, 10, 32)
+		b, err := strconv.ParseInt(strings.TrimSpace(burst), 10, 32)
 		if err != nil {
 			return session.Rate{}, wrong
 		}
@@ -351,10 +367,10 @@ func rate(at field[session.Rate]) kind {
 // webOrigin is a value of the Origin header.
 func webOrigin() form[string] {
 	return form[string]{"a list of origins", func(s string) (string, error) {
-		if err := api.CheckOrigin(s); err != nil {
+		if _, err := printable(s); err != nil {
 			return "", err
 		}
-		return printable(s)
+		return browserOrigin(s)
 	}, identity}
 }
 

@@ -12,7 +12,13 @@ import (
 
 // Effective is a configuration and the source of each value.
 type Effective struct {
-	Config   Config
+	Config Config
+	// Unknown lists the ROOKERY_ variables that no setting has. They do not keep a node from
+	// starting, but fail a check of the configuration.
+	Unknown Faults
+	// Warnings describes other input that may not do what the operator meant.
+	Warnings []string
+
 	from     map[string]where
 	switches map[string]bool
 }
@@ -25,26 +31,30 @@ func Load(args, environ []string, switches ...Switch) (*Effective, error) {
 	if cli.help {
 		return nil, flag.ErrHelp
 	}
-	env, faults := readEnvironment(environ, settings)
-	l := loader{Effective: Effective{Config: Default(), from: map[string]where{}, switches: cli.switches}, bad: map[string]bool{}}
+	env := readEnvironment(environ, settings)
+	l := loader{bad: map[string]bool{}, Effective: Effective{
+		Config: Default(), Unknown: env.unknown, Warnings: env.doubts, from: map[string]where{}, switches: cli.switches,
+	}}
 	// Apply the file first and the flags last, so that each overrides the previous source. Report
 	// errors in the opposite order.
 	var file []given
 	var fileFaults Faults
-	if from := chosen("config", env, cli.given); from != nil && from.texts[0] != "" {
-		file, fileFaults = readFile(*from, settings)
+	if from := chosen("config", env.given, cli.given); from != nil {
+		if texts, _, err := from.tidy(); err == nil && texts[0] != "" { // take reports the error
+			file, fileFaults = readFile(given{from.setting, texts, from.where}, settings)
+		}
 	}
 	fileFaults = append(fileFaults, l.take(file)...)
 	slices.SortStableFunc(fileFaults, func(a, b Fault) int { return a.line - b.line })
-	faults = append(faults, l.take(env)...)
+	faults := l.take(env.given)
 	cliFaults := append(cli.faults, l.take(cli.given)...)
-	all := append(append(cliFaults, faults...), fileFaults...)
+	all := slices.Concat(cliFaults, env.unknown, faults, fileFaults)
 	for _, f := range all {
 		for _, name := range f.Settings {
 			l.bad[name] = true
 		}
 	}
-	if all = append(all, l.validate()...); len(all) > 0 {
+	if all = append(all, l.validate()...); len(all) > len(env.unknown) {
 		return nil, all
 	}
 	return &l.Effective, nil
@@ -75,7 +85,13 @@ func (l *loader) take(values []given) Faults {
 	seen := map[string]bool{}
 	for _, g := range values {
 		name, before := g.setting.Name, lines(g.setting, &l.Config)
-		err := g.setting.kind.read(&l.Config, g.texts)
+		texts, warning, err := g.tidy()
+		if warning != "" {
+			l.Warnings = append(l.Warnings, warning)
+		}
+		if err == nil {
+			err = g.setting.kind.read(&l.Config, texts)
+		}
 		for _, one := range each(err) {
 			faults = append(faults, Fault{[]string{name}, g.where.String() + ": " + one.Error(), g.where.line})
 		}

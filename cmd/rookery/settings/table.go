@@ -8,6 +8,8 @@ import (
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cmd/rookery/node"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/transport/admin"
+	"github.com/rookery-im/rookery/transport/auth"
 	"github.com/rookery-im/rookery/transport/session"
 )
 
@@ -86,7 +88,7 @@ func Settings() []Setting {
 func general() []Setting {
 	return []Setting{{
 		Name: "config", Doc: "YAML configuration file", notInFile: true,
-		kind: text(func(c *Config) *string { return &c.File }, "a file"),
+		kind: file(func(c *Config) *string { return &c.File }),
 	}}
 }
 
@@ -96,10 +98,10 @@ func addresses() []Setting {
 		kind: address(func(c *Config) *string { return &c.Node.Listen }, "an address such as 127.0.0.1:8080", noPath),
 	}, {
 		Name: "admin", Doc: "Address or Unix socket for metrics, pprof and the admin API. It has no authentication: keep it on loopback or a socket, or protect it otherwise",
-		kind: address(func(c *Config) *string { return &c.Node.Admin }, "an address such as 127.0.0.1:9090, or a path with a /", isPath),
+		kind: path(respelled(address(func(c *Config) *string { return &c.Node.Admin }, "an address such as 127.0.0.1:9090, or a path with a /", isPath), admin.Address)),
 	}, {
-		Name: "public-url", Doc: "WebSocket URL that clients are given for this node. If empty, this node gives the host that the client used, and other nodes give this node's listen address",
-		kind: endpoint(func(c *Config) *string { return &c.Node.PublicURL }, "a URL such as wss://chat.example.org/v1/ws", "ws", "wss"),
+		Name: "public-url", Doc: "WebSocket URL that clients are given for this node. One without a path gets /v1/ws. If empty, this node gives the host that the client used, and other nodes give this node's listen address",
+		kind: respelled(endpoint(func(c *Config) *string { return &c.Node.PublicURL }, "a URL such as wss://chat.example.org/v1/ws", "ws", "wss"), publicURL),
 	}, {
 		Name: "cors-origin", Doc: "Web origins that may call the REST API. * allows all",
 		kind: list(func(c *Config) *[]string { return &c.Node.Origins }, webOrigin()),
@@ -112,10 +114,10 @@ func addresses() []Setting {
 func tlsAndProxies() []Setting {
 	return []Setting{{
 		Name: "tls-cert", Doc: "PEM certificate, which turns on TLS for clients. Reloaded when it changes",
-		kind: text(func(c *Config) *string { return &c.Node.TLSCert }, "a file"),
+		kind: file(func(c *Config) *string { return &c.Node.TLSCert }),
 	}, {
 		Name: "tls-key", Doc: "Private key for tls-cert. Reloaded with it",
-		kind: text(func(c *Config) *string { return &c.Node.TLSKey }, "a file"),
+		kind: file(func(c *Config) *string { return &c.Node.TLSKey }),
 	}, {
 		Name: "proxy-protocol-from", Doc: "Trusted proxies. Their connections must begin with a PROXY v1 or v2 header, which gives the client's address",
 		kind: list(func(c *Config) *[]netip.Prefix { return &c.Node.Conns.Proxies }, network()),
@@ -144,16 +146,16 @@ func cluster() []Setting {
 		kind: text(func(c *Config) *string { return &place(c).Zone }, "up to 64 bytes"),
 	}, {
 		Name: "cluster-key", Doc: "Gossip encryption key shared by all nodes: 32 bytes in base64, from rookery tls init",
-		kind: text(func(c *Config) *string { return &place(c).Key }, "a file"),
+		kind: file(func(c *Config) *string { return &place(c).Key }),
 	}, {
 		Name: "node-cert", Doc: "This node's PEM certificate, from rookery tls node",
-		kind: text(func(c *Config) *string { return &place(c).Cert }, "a file"),
+		kind: file(func(c *Config) *string { return &place(c).Cert }),
 	}, {
 		Name: "node-key", Doc: "Private key for node-cert",
-		kind: text(func(c *Config) *string { return &place(c).CertKey }, "a file"),
+		kind: file(func(c *Config) *string { return &place(c).CertKey }),
 	}, {
 		Name: "node-ca", Doc: "The cluster's CA certificate",
-		kind: text(func(c *Config) *string { return &place(c).CA }, "a file"),
+		kind: file(func(c *Config) *string { return &place(c).CA }),
 	}, {
 		Name: "replace-after", Doc: "Downtime after which a node's replicas move to other nodes, if there are enough. 0 means never",
 		kind: scalar(func(c *Config) *time.Duration { return &place(c).ReplaceAfter }, least(duration(), 0)),
@@ -169,7 +171,7 @@ func accounts() []Setting {
 		kind: endpoint(func(c *Config) *string { return &c.Node.Webhook.URL }, "an https or http URL", "https", "http"),
 	}, {
 		Name: "registration-webhook-secret-file", Doc: "Secret that signs webhook requests: whsec_ and base64. Read for each request",
-		kind: text(func(c *Config) *string { return &c.Node.Webhook.SecretFile }, "a file"),
+		kind: file(func(c *Config) *string { return &c.Node.Webhook.SecretFile }),
 	}, {
 		Name: "issuer", Doc: "The iss claim of an external identity provider (see docs/accounts.md). Its tokens replace registration and passwords",
 		kind: text(func(c *Config) *string { return &c.Node.Issuer.Name }, "a string"),
@@ -178,13 +180,16 @@ func accounts() []Setting {
 		kind: text(func(c *Config) *string { return &c.Node.Issuer.Audience }, "a string"),
 	}, {
 		Name: "issuer-keys", Doc: "The issuer's key set (JWKS), reloaded periodically. http only on loopback",
-		kind: text(func(c *Config) *string { return &c.Node.Issuer.Keys }, "a file or URL"),
+		kind: path(text(func(c *Config) *string { return &c.Node.Issuer.Keys }, "a file or URL")),
 	}, {
 		Name: "issuer-keys-max-age", Doc: "How long the last key set stays valid while reloads fail",
 		kind: scalar(func(c *Config) *time.Duration { return &c.Node.Issuer.KeysMaxStale }, positive(duration())),
 	}, {
 		Name: "issuer-user-claim", Doc: "Claim that holds the user id",
 		kind: required(func(c *Config) *string { return &c.Node.Issuer.UserClaim }, "a claim name"),
+	}, {
+		Name: "issuer-user-id", Doc: "How that claim becomes a user id: as it is, hashed, or hashed only if it is not a valid id (see docs/accounts.md). Set the same value on every node",
+		kind: choice(func(c *Config) *string { return &c.Node.Issuer.UserID }, auth.UserIDClaim, auth.UserIDHash, auth.UserIDHashIfNeeded),
 	}, {
 		Name: "issuer-device-claim", Doc: "Optional claim that holds the device id",
 		kind: required(func(c *Config) *string { return &c.Node.Issuer.DeviceClaim }, "a claim name"),
@@ -314,7 +319,7 @@ func rates() []Setting {
 func storage() []Setting {
 	return []Setting{{
 		Name: "data", Doc: "Directory for all stored data",
-		kind: required(func(c *Config) *string { return &c.Node.Data }, "a directory"),
+		kind: path(required(func(c *Config) *string { return &c.Node.Data }, "a directory")),
 	}, {
 		Name: "shards", Doc: "Number of shards. Fixed when the data directory is created",
 		kind: scalar(func(c *Config) *uint32 { return &c.Node.Shards }, within(number[uint32](), 1, node.MaxShards)),
