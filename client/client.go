@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -112,7 +113,9 @@ func (c *Client) prepare(ctx context.Context) (*core.Machine, []core.Effect, err
 	if err != nil {
 		return nil, nil, fmt.Errorf("%w: %w", ErrStoreDamaged, err)
 	}
-	if user := m.Status().User; c.cfg.User != "" && user != c.cfg.User {
+	// A login with a password finds the account in any case. An issuer's ids are exact.
+	user := m.Status().User
+	if same := user == c.cfg.User || c.cfg.TokenSource == nil && strings.EqualFold(user, c.cfg.User); c.cfg.User != "" && !same {
 		return nil, nil, fmt.Errorf("%w: its user is %s", ErrOtherUser, user)
 	}
 	var first []core.Effect

@@ -34,6 +34,7 @@ const (
 	ReasonTooManyDevices     = "too_many_devices"
 	ReasonTokenExpired       = "token_expired"
 	ReasonDeviceUnlinked     = "device_unlinked"
+	ReasonBanned             = "banned"
 	ReasonWrongPassword      = "wrong_password"
 	ReasonRegistrationClosed = "registration_closed"
 	ReasonInviteRequired     = "invite_required"

@@ -1,17 +1,13 @@
 package host
 
-import (
-	"cmp"
-	"fmt"
-
-	"github.com/rookery-im/rookery/persistence/mailbox"
-)
+import "fmt"
 
 // sweeper scans the store for the deadlines of actors that have no timer. After
 // a change of leader no actor has one.
 type sweeper struct {
 	shard *Shard
-	at    []byte // key at which the pass continues; nil between passes
+	busy  bool   // a pass is under way
+	after string // the last actor that it visited
 	began uint64
 }
 
@@ -32,19 +28,19 @@ func (w *sweeper) advance(budget int) (more bool, err error) {
 	cfg := &w.shard.cfg
 	now := cfg.Now()
 	w.began = min(w.began, now) // the clock may have been set back
-	if w.at == nil {
+	if !w.busy {
 		if w.began != 0 && now < w.began+uint64(cfg.SweepEvery.Milliseconds()) {
 			return false, nil
 		}
-		w.at, w.began = append(cfg.Space.User(""), 0xff), now // skip the shard's own rows
+		w.busy, w.after, w.began = true, "", now
 	}
 	for budget > 0 {
-		id, err := w.nextActor()
+		id, err := w.shard.rowsOf("").NextActor(w.after)
 		if err != nil || id == "" {
-			w.at = nil
+			w.busy = false
 			return false, err
 		}
-		w.at = append(cfg.Space.User(id), 0xff)
+		w.after = id
 		read, err := w.visit(id)
 		if err != nil {
 			return false, err
@@ -52,17 +48,6 @@ func (w *sweeper) advance(budget int) (more bool, err error) {
 		budget -= 1 + read
 	}
 	return true, nil
-}
-
-// nextActor returns the id of the next actor that has rows, or "".
-func (w *sweeper) nextActor() (id string, err error) {
-	cfg := &w.shard.cfg
-	var malformed error
-	err = cfg.Store.Scan(cfg.Space.Prefix(), w.at, func(key, _ []byte) bool {
-		_, id, _, _, malformed = mailbox.Split(key)
-		return false
-	})
-	return id, cmp.Or(err, malformed)
 }
 
 // visit sets a timer for an actor's deadline, and returns how many rows it read.

@@ -3,6 +3,7 @@ package user
 import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -22,19 +23,32 @@ func accountFeature() userFeature {
 func allPeers(s *State, _ *nodepb.Ask) []string { return s.peers() }
 
 func (t *stepper) register(ask *nodepb.Ask) {
-	m := ask.GetRegister()
-	if t.exists() {
-		t.fail(ask, fault.New(fault.AlreadyExists, "", "user: the name is taken"))
-		return
+	switch m := ask.GetRegister(); {
+	case m.GetSpelling() != "":
+		t.registerSpelling(ask)
+	case t.exists():
+		t.fail(ask, fault.NameTaken())
+	default:
+		t.createAccount(m.GetName(), m.GetPassword())
+		t.reportName()
+		t.done(ask)
 	}
+}
+
+func (t *stepper) createAccount(name, password string) {
 	// Device numbers are never reused, not even by a later owner of the name.
 	last := t.account.GetLastDevice()
 	t.account = &storepb.AccountRow{
-		Created: t.ctx.Now, Password: m.GetPassword(), Profile: &storepb.Profile{Name: m.GetName()}, LastDevice: last,
+		Created: t.ctx.Now, Password: password, Profile: &storepb.Profile{Name: name}, LastDevice: last, Spellings: t.account.GetSpellings(),
+	}
+	if t.ctx.Level >= feature.Accounts {
+		t.account.Generation, t.account.StartSeq, t.account.StartTime = last, t.lastSeq, t.lastTime
+		for _, c := range t.convs {
+			t.dropFormerReceipts(c)
+		}
 	}
 	t.putAccount()
 	t.effect(actor.Rewatch{})
-	t.done(ask)
 }
 
 func (t *stepper) credentials(ask *nodepb.Ask) {
@@ -100,8 +114,9 @@ func (t *stepper) eraseAccount() (sessions []actor.Attachment) {
 	}
 	t.receipts(lost)
 	t.deleteAccountRows()
-	t.account = &storepb.AccountRow{Deleted: true, LastDevice: t.account.GetLastDevice()}
+	t.account = &storepb.AccountRow{Deleted: true, LastDevice: t.account.GetLastDevice(), Spellings: t.account.GetSpellings()}
 	t.putAccount()
+	t.reportName()
 	t.effect(actor.Rewatch{})
 	t.schedule()
 	return sessions

@@ -27,6 +27,10 @@ func (t *stepper) attach(m *nodepb.Attach) {
 		refuse(unlinkedFault())
 		return
 	}
+	if t.account.GetBanned() {
+		refuse(fault.Banned())
+		return
+	}
 	if m.GetAcked() > t.lastSeq {
 		refuse(fault.New(fault.InvalidArgument, "", "hello.acked: it is beyond the last entry of the mailbox"))
 		return
@@ -52,7 +56,7 @@ func (t *stepper) attach(m *nodepb.Attach) {
 	t.refreshSeen(d)
 	t.reply(o.GetConn(), &nodepb.Attached{
 		Tag: m.GetTag(), Account: t.account.GetCreated(), Session: a.Session, Cursor: d.acked(), LastSeq: t.lastSeq,
-		Others: t.others(d.number()), Epoch: t.lastSeq, Full: t.full, Time: max(t.lastTime, t.ctx.Now<<16),
+		Others: t.others(d.number()), Epoch: t.lastSeq, Full: t.full, Time: max(t.lastTime, t.ctx.Now<<16), Generation: t.account.GetGeneration(),
 	})
 	if !wasOnline {
 		t.effect(actor.PresenceChanged{Online: true})

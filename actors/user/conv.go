@@ -21,6 +21,10 @@ type conv struct {
 	delivered uint64
 	read      uint64
 
+	// The owner of the peer's name, see owners.go and storepb.Watermark.
+	generation uint32
+	since      uint64
+
 	// Derived from the index.
 	open    []uint64 // orders that no device has acked, ascending
 	entries int      // stored messages from the peer, and their bytes
@@ -89,11 +93,13 @@ func (s *State) loadPeer(peer string, rows actor.Rows) error {
 		var w storepb.Watermark
 		err := w.UnmarshalVT(v)
 		c.delivered, c.read, c.undelivered, c.acked = w.GetDelivered(), w.GetRead(), w.GetUndelivered(), w.GetAcked()
+		c.generation, c.since = w.GetGeneration(), w.GetSince()
 		return err
 	})
 	if l.err != nil {
 		return fmt.Errorf("user: load a conversation: %w", l.err)
 	}
+	s.dropFormerReceipts(c)
 	var last uint64
 	for i := range s.index {
 		it := &s.index[i]

@@ -22,7 +22,7 @@ func deviceFeature() userFeature {
 }
 
 func (t *stepper) listDevices(ask *nodepb.Ask) {
-	list := &nodepb.DeviceList{Time: t.lastTime, Full: t.full, Account: t.account.GetCreated()}
+	list := &nodepb.DeviceList{Time: t.lastTime, Full: t.full, Account: t.account.GetCreated(), Generation: t.account.GetGeneration()}
 	for _, d := range t.devices {
 		list.Devices = append(list.Devices, &storepb.DeviceRow{Device: d.number(), Name: d.row.GetName(), Linked: d.row.GetLinked(), Start: d.start})
 	}

@@ -46,7 +46,7 @@ func (s *State) addEarlyReceipt(it *item, steps []*storepb.Step, first int) ([]*
 	if c == nil || c.entries > s.settings.MailboxEntries/(2*limits.SenderShare) || c.bytes > s.settings.MailboxBytes/(2*limits.SenderShare) {
 		return steps, false
 	}
-	if s.ignores(it.peer) {
+	if s.ignores(it.peer) || c.current(it.order) == 0 {
 		return steps, true // it gets no receipts
 	}
 	var w *storepb.Watermark

@@ -13,7 +13,7 @@ import (
 
 // features lists what a user can do by REST. Each feature has a file of its own.
 func features() []userFeature {
-	return []userFeature{accountFeature(), deviceFeature(), profileFeature(), messageFeature(), blockFeature(), groupFeature()}
+	return []userFeature{accountFeature(), deviceFeature(), profileFeature(), messageFeature(), blockFeature(), groupFeature(), nameFeature(), operatorFeature()}
 }
 
 // userFeature is what one feature adds to the user actor.
@@ -111,6 +111,10 @@ func (t *stepper) request(ask *nodepb.Ask) {
 		d := t.device(ask.GetDevice())
 		if !t.exists() || ask.GetAsker() != t.id || d == nil {
 			t.fail(ask, unlinkedFault())
+			return
+		}
+		if t.account.GetBanned() {
+			t.fail(ask, fault.Banned())
 			return
 		}
 		t.refreshSeen(d)

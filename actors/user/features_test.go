@@ -111,7 +111,7 @@ func TestEveryRequestHasAHandler(t *testing.T) {
 	for i := range bodies.Len() {
 		ask := &nodepb.Ask{}
 		ask.ProtoReflect().Mutable(bodies.Get(i))
-		if s.handlerOf(ask).run == nil && ask.GetGroup() == nil { // that one is for groups
+		if s.handlerOf(ask).run == nil && ask.GetGroup() == nil && ask.GetListUsers() == nil && ask.GetNameIndex() == nil { // those are for other kinds
 			t.Errorf("no handler for %s", bodies.Get(i).Name())
 		}
 	}

@@ -64,6 +64,8 @@ func (t *stepper) refuseLink(m *nodepb.LinkDevice) *nodepb.Fault {
 	switch {
 	case !t.exists() || t.account.GetPassword() != m.GetPassword():
 		return fault.New(fault.Unauthenticated, "", "user or password: not right")
+	case t.account.GetBanned():
+		return fault.Banned()
 	case atLimit && !m.GetReplaceOldest():
 		return t.tooManyDevices()
 	case atLimit && t.ctx.OutboxFull:
@@ -155,6 +157,10 @@ func (t *stepper) checkRefresh(ask *nodepb.Ask) {
 	d := t.device(m.GetDevice())
 	if d == nil || len(m.GetHash()) == 0 || subtle.ConstantTimeCompare(d.row.GetRefreshHash(), m.GetHash()) != 1 {
 		t.fail(ask, fault.New(fault.Unauthenticated, fault.ReasonDeviceUnlinked, "refreshToken: is not that of a linked device"))
+		return
+	}
+	if t.account.GetBanned() {
+		t.fail(ask, fault.Banned())
 		return
 	}
 	t.refreshSeen(d)

@@ -7,28 +7,32 @@ import (
 )
 
 // presenceVisibleTo reports whether another user may see this user's presence. An ignored
-// user sees what a stranger sees, so that a block cannot be detected.
+// user sees what the setting NOBODY shows, so a block looks like that setting.
 func (s *State) presenceVisibleTo(user string) bool {
 	if user == s.id {
 		return true
 	}
-	if !s.exists() {
+	if !s.exists() || s.ignores(user) {
 		return false
 	}
 	switch s.account.GetProfile().GetLastSeen() {
 	case storepb.Profile_EVERYONE:
 		return true
 	case storepb.Profile_CONTACTS:
-		return s.contact(user) && !s.ignores(user)
+		return s.contact(user)
 	}
 	return false
 }
 
 // contact reports whether messages went both ways: this user accepted one from the peer,
-// and got a receipt for one of its own.
+// and got a receipt for one of its own. Those of former owners of either name do not count.
 func (s *State) contact(user string) bool {
 	c := s.conv(user)
-	return c != nil && c.lastOrder > 0 && c.theirs.seq != 0
+	if c == nil || c.lastOrder == 0 || c.theirs.seq <= c.since {
+		return false
+	}
+	start := s.account.GetStartTime()
+	return c.generation == 0 && start == 0 || c.sender.AcceptedSince(c.generation, start)
 }
 
 func (t *stepper) watch(m *nodepb.Watch) {

@@ -159,6 +159,7 @@ func (t *stepper) progress(gone []uint64, cursor *device, peers ...string) {
 // watermark copies the conversation's watermarks into a row.
 func (c *conv) watermark(w *storepb.Watermark) {
 	w.Peer, w.Delivered, w.Read, w.Undelivered, w.Acked = c.peer, c.delivered, c.read, slices.Clone(c.undelivered), slices.Clone(c.acked)
+	w.Generation, w.Since = c.generation, c.since
 }
 
 // receipts sends each peer its watermarks. It skips groups, which progress informs,
@@ -167,11 +168,11 @@ func (c *conv) watermark(w *storepb.Watermark) {
 func (t *stepper) receipts(peers []string) {
 	for _, peer := range peers {
 		c := t.conv(peer)
-		if c.group != nil || t.ignores(peer) || c.delivered == 0 && c.read == 0 {
+		if c.group != nil || t.ignores(peer) || c.current(max(c.delivered, c.read)) == 0 {
 			continue
 		}
 		step := t.watermarkStep(peer, c)
-		step.GetWatermark().Undelivered = ranges.Within(c.undelivered, 0, c.delivered)
+		step.GetWatermark().Undelivered = ranges.Within(c.undelivered, c.formerOrder()+1, c.delivered)
 		t.relay(step)
 	}
 }
@@ -184,7 +185,8 @@ func (s *State) watermarkStep(peer string, c *conv) *storepb.Step {
 		mark storepb.Watermark
 	}
 	x.step.To, x.step.Body, x.body.Watermark = peer, &x.body, &x.mark
-	x.mark.Peer, x.mark.Delivered, x.mark.Read = s.id, c.delivered, c.read
+	x.mark.Peer, x.mark.Delivered, x.mark.Read = s.id, c.current(c.delivered), c.current(c.read)
+	x.mark.Generation, x.mark.ToGeneration = s.account.GetGeneration(), c.generation
 	return &x.step
 }
 
@@ -273,12 +275,18 @@ func (t *stepper) takeRelayed(m *storepb.Step) {
 	if change := m.GetMembershipChange(); change != nil {
 		t.changeMembership(change)
 	}
+	if create := m.GetCreateAccount(); create != nil {
+		t.createReserved(create)
+	}
+	if status := m.GetNameStatus(); status != nil {
+		t.takeNameStatus(status)
+	}
 	if !t.exists() {
 		return
 	}
 	switch b := m.GetBody().(type) {
 	case *storepb.Step_Copy:
-		if len(t.others(b.Copy.GetDevice())) == 0 {
+		if len(t.others(b.Copy.GetDevice())) == 0 || b.Copy.GetDevice() <= t.account.GetGeneration() {
 			return
 		}
 		t.nextTimeSeen(b.Copy.GetTime())
@@ -286,6 +294,9 @@ func (t *stepper) takeRelayed(m *storepb.Step) {
 	case *storepb.Step_Watermark:
 		w := b.Watermark
 		t.out.Lazy = true
+		if w.GetToGeneration() != t.account.GetGeneration() {
+			return // for a former owner's messages
+		}
 		c := t.conv(w.GetPeer())
 		t.receive(c, c.peer, receipt{delivered: w.GetDelivered(), read: w.GetRead(), undelivered: w.GetUndelivered()}, 0)
 	}

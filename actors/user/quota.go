@@ -87,11 +87,12 @@ func (s *State) pick(excess *sum, match func(*item) bool) (picked []int) {
 func (t *stepper) makeRoom(c *conv, size int) *nodepb.Fault {
 	set := t.settings
 	total := sum{t.entries + 1 - set.MailboxEntries, t.bytes + size - set.MailboxBytes}
-	share := sum{c.entries + 1 - set.MailboxEntries/limits.SenderShare, c.bytes + size - set.MailboxBytes/limits.SenderShare}
+	used := t.share(c)
+	share := sum{used.entries + 1 - set.MailboxEntries/limits.SenderShare, used.bytes + size - set.MailboxBytes/limits.SenderShare}
 	if !total.exceeded() && !share.exceeded() {
 		return nil
 	}
-	fromPeer := func(it *item) bool { return it.kind == itemInbound && it.peer == c.peer }
+	fromPeer := func(it *item) bool { return it.kind == itemInbound && it.peer == c.peer && c.current(it.order) != 0 }
 	own := t.pick(&share, fromPeer)
 	var lastOwn uint64
 	for _, i := range own {

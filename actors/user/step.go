@@ -69,6 +69,7 @@ func (s *State) Step(ctx actor.Context, in actor.Input) actor.Output {
 	t.out.Mutations, t.out.Effects = t.mutations[:0], t.effects[:0]
 	t.keepsAll = ctx.Level < feature.Accounts
 	t.takeFetched()
+	t.meetSender(in)
 	switch m := in.(type) {
 	case group.Push:
 		t.takePush(m)

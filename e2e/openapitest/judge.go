@@ -129,6 +129,7 @@ func refusedByProse(c *Call, p Problem, x *Exchange) bool {
 		// A token from an external identity provider could replace these fields.
 		"login":        {"user: must not be empty", "password: must be given"},
 		"renewToken":   {"user: must not be empty", "password: must be given"},
+		"register":     {`user: must not be "." or ".."`},
 		"ack":          {"seq: it is beyond"},
 		"listMessages": {"after: it is beyond"},
 		"createGroup":  {"Idempotency-Key: is given twice"},

@@ -15,6 +15,7 @@ import (
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/directory"
 )
 
 // bulkConcurrency is how many users of one request are created at a time.
@@ -49,7 +50,7 @@ type bulkError struct {
 	Message string `json:"message"`
 }
 
-// Accounts is what bulk creation needs. All fields but Bench must be set.
+// Accounts is what the routes for users need. Bench is optional.
 type Accounts struct {
 	Actors interface {
 		Ask(ctx context.Context, ask *nodepb.Ask) (*nodepb.Answer, error)
@@ -61,6 +62,9 @@ type Accounts struct {
 	HashPassword func(ctx context.Context, password string) (string, error)
 	Level        func() feature.Level
 	Bench        *BenchTokens
+	Directory    *directory.Directory
+	// External is set if an identity provider chooses the ids. They are then taken as they are.
+	External bool
 }
 
 // HandleBulkUsers adds POST /v1/users:bulk, which creates users and their devices
@@ -135,7 +139,7 @@ func readBulk(body io.Reader) ([]bulkUser, error) {
 				errs = append(errs, fmt.Errorf("users[%d].%s", i, fmt.Sprintf(format, args...)))
 			}
 		}
-		if err := ident.CheckUser(u.User); err != nil {
+		if err := ident.CheckNewUser(u.User); err != nil {
 			check(false, "user: %v", err)
 		}
 		check(len(u.Name) <= limits.Name, "name: has more than %d bytes", limits.Name)
@@ -161,7 +165,7 @@ func (a Accounts) createUser(ctx context.Context, u bulkUser, issue issueFunc, r
 			return result
 		}
 	}
-	_, result.Error = a.ask(ctx, &nodepb.Ask{User: u.User, Body: &nodepb.Ask_Register{Register: &nodepb.Register{Name: u.Name, Password: hash}}})
+	result.Error = a.register(ctx, u, hash)
 	for i := 0; i < *u.Devices && result.Error == nil; i++ {
 		var secret ident.RefreshSecret
 		if refresh {
@@ -183,6 +187,19 @@ func (a Accounts) createUser(ctx context.Context, u bulkUser, issue issueFunc, r
 		result.Devices = append(result.Devices, bulkDevice{device, token, expires, secret.Token(u.User, device)})
 	}
 	return result
+}
+
+func (a Accounts) register(ctx context.Context, u bulkUser, hash string) *bulkError {
+	names := a.Directory
+	if a.External {
+		names = nil // an issuer's ids may differ only in case
+	}
+	q, f := names.Registration(ctx, u.User, u.Name, hash)
+	if f != nil {
+		return &bulkError{f.GetCode(), f.GetMessage()}
+	}
+	_, err := a.ask(ctx, q)
+	return err
 }
 
 func (a Accounts) ask(ctx context.Context, q *nodepb.Ask) (*nodepb.Answer, *bulkError) {

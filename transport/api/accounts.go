@@ -31,7 +31,7 @@ func (a *API) limitAddress(c *call) *nodepb.Fault {
 }
 
 func (a *API) limitUser(user string) *nodepb.Fault {
-	if ok, wait := a.users.Allow(user); !ok {
+	if ok, wait := a.users.Allow(ident.FoldUser(user)); !ok { // all spellings share one limit
 		return limited(wait, "too many attempts for this user")
 	}
 	return nil
@@ -52,7 +52,7 @@ func (a *API) register(c *call) (reply, *nodepb.Fault) {
 	if f := c.read(fields{"user": &user, "name": &name, "password": &password, "invite": &invite, "proof": &proof}); f != nil {
 		return reply{}, f
 	}
-	if err := ident.CheckUser(user); err != nil {
+	if err := ident.CheckNewUser(user); err != nil {
 		return reply{}, invalid("user", err.Error())
 	}
 	if f := atMost("name", name, limits.Name); f != nil {
@@ -79,11 +79,14 @@ func (a *API) register(c *call) (reply, *nodepb.Fault) {
 	if f != nil {
 		return reply{}, f
 	}
+	q, f := a.cfg.Directory.Registration(c.context(), user, name, hash)
+	if f != nil {
+		return reply{}, f
+	}
 	if f := a.invited(c, a.redeemInvite, invite, user); f != nil {
 		return reply{}, f
 	}
-	_, f = a.confirm(c, &nodepb.Ask{User: user, Body: &nodepb.Ask_Register{Register: &nodepb.Register{Name: name, Password: hash}}})
-	if f != nil {
+	if _, f := a.confirm(c, q); f != nil {
 		return reply{}, f
 	}
 	return object(http.StatusCreated, struct {
@@ -98,17 +101,35 @@ func (a *API) checkInvite(c *call, code, user string) (*nodepb.Fault, error) {
 	}
 	taken, f := a.taken(c, user)
 	if taken {
-		f = nameTaken()
+		f = fault.NameTaken()
 	}
 	return f, nil
 }
 
-func nameTaken() *nodepb.Fault { return fault.New(fault.AlreadyExists, "", "user: the name is taken") }
-
-// taken reports whether a user exists.
+// taken reports whether a user exists, in any case.
 func (a *API) taken(c *call, user string) (bool, *nodepb.Fault) {
 	_, exists, f := a.credentials(c, user)
-	return exists, f
+	if exists || f != nil {
+		return exists, f
+	}
+	twins, f := a.cfg.Directory.Twins(c.context(), user)
+	return len(twins) > 0, f
+}
+
+// findAccount returns the account that a login means, and its password hash. The exact id
+// comes first, so that twins from before feature level Accounts keep working. The hash is
+// empty if there is no account, or if several differ from the id only in case.
+func (a *API) findAccount(c *call, typed string) (user, hash string, f *nodepb.Fault) {
+	hash, exists, f := a.credentials(c, typed)
+	if exists || f != nil {
+		return typed, hash, f
+	}
+	twins, f := a.cfg.Directory.Twins(c.context(), typed)
+	if len(twins) != 1 {
+		return typed, "", f
+	}
+	hash, _, f = a.credentials(c, twins[0])
+	return twins[0], hash, f
 }
 
 // credentials returns a user's password hash, and whether the user exists.
@@ -181,35 +202,35 @@ func loginFailed() *nodepb.Fault {
 	return fault.New(fault.Unauthenticated, "", "user or password: not right")
 }
 
-// verify checks a login and returns the matching password hash. An unknown user takes the
-// same steps and time as a wrong password.
-func (a *API) verify(c *call, user, password string) (string, *nodepb.Fault) {
+// verify checks a login and returns the account and its password hash. An unknown user
+// takes as long as a wrong password.
+func (a *API) verify(c *call, user, password string) (account, hash string, f *nodepb.Fault) {
 	if err := ident.CheckUser(user); err != nil {
-		return "", invalid("user", err.Error())
+		return "", "", invalid("user", err.Error())
 	}
 	if password == "" {
-		return "", invalid("password", "must be given")
+		return "", "", invalid("password", "must be given")
 	}
 	if f := atMost("password", password, limits.PasswordMax); f != nil {
-		return "", f
+		return "", "", f
 	}
 	if f := a.limitUser(user); f != nil {
-		return "", f
+		return "", "", f
 	}
-	hash, _, f := a.credentials(c, user)
+	account, hash, f = a.findAccount(c, user)
 	if f != nil {
-		return "", f
+		return "", "", f
 	}
 	ctx, cancel := c.passwordContext()
 	defer cancel()
 	right, err := a.cfg.Passwords.Verify(ctx, c.from, hash, password)
 	if err != nil {
-		return "", a.passwordFault(c, err)
+		return "", "", a.passwordFault(c, err)
 	}
 	if !right {
-		return "", loginFailed()
+		return "", "", loginFailed()
 	}
-	return hash, nil
+	return account, hash, nil
 }
 
 // reverify checks the password of a caller who has a valid token. A wrong password is not
@@ -224,7 +245,7 @@ func (a *API) reverify(c *call, field, password string) (string, *nodepb.Fault) 
 	if _, f := a.linked(c); f != nil {
 		return "", f
 	}
-	hash, f := a.verify(c, c.caller.user, password)
+	_, hash, f := a.verify(c, c.caller.user, password)
 	if f.GetCode() == string(fault.Unauthenticated) {
 		f = fault.New(fault.PermissionDenied, fault.ReasonWrongPassword, "%s: not right", field)
 	}

@@ -18,8 +18,14 @@ func (a *API) setBlock(blocked bool) handler {
 		if f != nil {
 			return reply{}, f
 		}
+		m := &nodepb.SetBlock{User: user, Blocked: blocked}
+		if blocked {
+			if m.Generation, f = a.cfg.Directory.Generation(c.context(), user); f != nil {
+				return reply{}, f
+			}
+		}
 		q := c.ownRequest()
-		q.Body = &nodepb.Ask_SetBlock{SetBlock: &nodepb.SetBlock{User: user, Blocked: blocked}}
+		q.Body = &nodepb.Ask_SetBlock{SetBlock: m}
 		return a.confirm(c, q)
 	}
 }

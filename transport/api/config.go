@@ -13,6 +13,7 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/auth"
 	"github.com/rookery-im/rookery/transport/auth/webhook"
+	"github.com/rookery-im/rookery/transport/directory"
 )
 
 // Backend sends a request to an actor on any node, and sets ask.Request. An error,
@@ -107,6 +108,8 @@ type Config struct {
 	// Level returns the cluster's active feature level. Any goroutine may call it.
 	// Default: feature.Base.
 	Level func() feature.Level
+	// Directory finds names in any case. If it is nil, ids are compared exactly.
+	Directory *directory.Directory
 	// GroupMembers is the most members of a new group; limits.GroupMembers if zero.
 	GroupMembers int
 

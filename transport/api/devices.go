@@ -64,7 +64,7 @@ func (a *API) login(c *call) (reply, *nodepb.Fault) {
 	if a.cfg.Tokens.External() {
 		user, hash, f = a.issuerLogin(c, user, password)
 	} else {
-		hash, f = a.verify(c, user, password)
+		user, hash, f = a.verify(c, user, password)
 	}
 	if f != nil {
 		return reply{}, f
@@ -113,7 +113,7 @@ func (a *API) token(c *call) (reply, *nodepb.Fault) {
 	case a.cfg.Tokens.External():
 		user, f = a.issuerUser(c, user, password)
 	default:
-		_, f = a.verify(c, user, password)
+		user, _, f = a.verify(c, user, password)
 	}
 	if f != nil {
 		return reply{}, f

@@ -120,7 +120,7 @@ func (a *API) approved(c *call, r webhook.Registration) *nodepb.Fault {
 	case !verdict.Allow:
 		return fault.New(fault.PermissionDenied, fault.ReasonRefused, "the registration was refused")
 	case r.Taken:
-		return nameTaken()
+		return fault.NameTaken()
 	}
 	return nil
 }

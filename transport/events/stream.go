@@ -41,6 +41,9 @@ func (e *ending) fault() *nodepb.Fault {
 	case closeMalformed:
 		return fault.New(fault.InvalidArgument, "", "%s", e.reason)
 	case closeUnauthenticated:
+		if e.reason == fault.BannedMessage {
+			return fault.Banned()
+		}
 		return fault.New(fault.Unauthenticated, "", "%s", e.reason)
 	case closeUnlinked:
 		return fault.New(fault.Unauthenticated, fault.ReasonDeviceUnlinked, "%s", e.reason)

@@ -155,7 +155,7 @@ func (h *handshake) attached(s *session, m *nodepb.Attached) {
 		h.g.releaseHeld(s)
 		return
 	}
-	s.state, s.number, s.account = attached, m.GetSession(), m.GetAccount()
+	s.state, s.number, s.account, s.generation = attached, m.GetSession(), m.GetAccount(), m.GetGeneration()
 	// Nothing delivered to an earlier session of the device is later than this. Sends must be
 	// later still, even on shards whose clocks are behind.
 	s.after = max(s.after, m.GetTime())
@@ -175,6 +175,9 @@ func closeOf(f *nodepb.Fault) uint16 {
 	case fault.InvalidArgument:
 		return CloseMalformed
 	case fault.Unauthenticated:
+		if f.GetReason() == fault.ReasonBanned {
+			return CloseUnauthenticated // the device stays linked
+		}
 		return CloseUnlinked
 	default:
 		return CloseUnavailable

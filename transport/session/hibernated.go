@@ -29,6 +29,10 @@ const inlineUser = 22
 // sibling is one of the user's other devices.
 type sibling struct{ device, next uint32 }
 
+// generationMark marks a sibling that holds the session's generation instead. Few sessions
+// have one, so the record has no field for it.
+const generationMark = 1 << 31
+
 // hibernatedSet holds the hibernated sessions. That of a user with one device costs 88 bytes,
 // and 5 to 11 in the index; see TestHibernatedMemory.
 type hibernatedSet struct {
@@ -70,6 +74,11 @@ func (p *hibernatedSet) add(s *session) {
 		*o = sibling{s.others[i], r.others}
 		r.others = at
 	}
+	if s.generation != 0 {
+		at, o := p.siblings.Take()
+		*o = sibling{s.generation | generationMark, r.others}
+		r.others = at
+	}
 	p.index.Add(n)
 }
 
@@ -91,7 +100,11 @@ func (p *hibernatedSet) take(n uint32) *session {
 	}
 	for at := r.others; at != 0; {
 		o := *p.siblings.At(at)
-		s.others = append(s.others, o.device)
+		if o.device&generationMark != 0 {
+			s.generation = o.device &^ generationMark
+		} else {
+			s.others = append(s.others, o.device)
+		}
 		p.siblings.Give(at)
 		at = o.next
 	}

@@ -62,6 +62,7 @@ type session struct {
 
 	user       string
 	device     uint32
+	generation uint32         // of the user's name, see nodepb.Origin
 	reattaches uint32         // attempts to attach again; the tag of the latest
 	number     uint64         // assigned by the user's actor
 	account    uint64         // proves the user to groups, see nodepb.Attached
@@ -99,7 +100,7 @@ func (s *session) ended() bool { return s.state == closing || s.state == rejecte
 // modified.
 func (s *session) origin() *nodepb.Origin {
 	if o := s.from; o == nil || o.GetSession() != s.number || o.GetDevice() != s.device || o.GetUser() != s.user {
-		s.from = &nodepb.Origin{Conn: s.conn, User: s.user, Device: s.device, Session: s.number}
+		s.from = &nodepb.Origin{Conn: s.conn, User: s.user, Device: s.device, Session: s.number, Generation: s.generation}
 	}
 	return s.from
 }

@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -68,7 +69,7 @@ func (d *controller) spawn(f func()) {
 // openController reads the history and reconciles it with the SDK's queue.
 func openController(ctx context.Context, a account, sdk *client.Client) (*controller, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	d := &controller{ctx: ctx, cancel: cancel, sdk: sdk, model: talk.New(a.User)}
+	d := &controller{ctx: ctx, cancel: cancel, sdk: sdk, model: talk.New(cmp.Or(sdk.Status().Self.User, a.User))}
 	h, damaged, err := history.Open(a.history(), func(e talk.Event) { d.model.Step(e) })
 	if err != nil {
 		cancel()

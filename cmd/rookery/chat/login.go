@@ -261,6 +261,8 @@ func (d *loginFlow) open(ctx context.Context, a account) (*client.Client, error)
 		again := errors.Is(err, client.ErrUnauthenticated) || errors.Is(err, client.ErrUnlinked)
 		var server *client.Error
 		switch {
+		case errors.As(err, &server) && server.Reason == client.ReasonBanned:
+			return nil, &loginError{"The operator of this server has banned " + a.User + ".", err}
 		case errors.Is(err, client.ErrUnlinked) && d.password != "" && !linkAnew:
 			linkAnew = true // the store knows now that its device is gone, and the password links another
 		case again && d.given.tokenFile != "":

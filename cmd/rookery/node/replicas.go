@@ -56,7 +56,7 @@ func (n *Node) machines() func(*shard.RaftGroup, uint32) (shard.Machine, error) 
 	kinds := append(group.Kinds(group.Settings{
 		TimeToLive: n.cfg.TimeToLive, ShardOf: n.shardOf,
 		Members: cmp.Or(n.cfg.GroupMembers, limits.GroupMembers), DeliveriesPerSecond: cmp.Or(n.cfg.GroupDeliveries, limits.GroupDeliveries),
-	}), user.Kind(n.cfg.users()))
+	}), user.Kind(n.cfg.users()), user.DirectoryKind())
 	return func(g *shard.RaftGroup, version uint32) (shard.Machine, error) {
 		id := g.ID()
 		if id == placement.Control {

@@ -1,0 +1,104 @@
+package user
+
+import (
+	"errors"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/invariant"
+	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// indexedRow is the only row of a directory, see nodepb.NameIndex. It is empty.
+const indexedRow mailbox.Kind = 'N'
+
+// directory is an actor that lists the accounts of the shard in which its id falls.
+type directory struct {
+	id      string
+	indexed bool
+}
+
+// DirectoryKind returns the actor kind of directories.
+func DirectoryKind() actor.Kind {
+	return actor.Kind{Name: "directory", Prefix: ident.DirectoryPrefix, Load: func(id string, rows actor.Rows, _ []actor.Attachment) (actor.Core, error) {
+		indexed, err := rows.Any()
+		return &directory{id: id, indexed: indexed}, err
+	}}
+}
+
+func (*directory) Prepare(actor.Input, actor.Rows) error { return nil }
+func (*directory) Deadline() uint64                      { return 0 }
+func (*directory) Idle() bool                            { return true }
+func (d *directory) Empty() bool                         { return !d.indexed }
+func (*directory) Attachments() []actor.Attachment       { return nil }
+
+func (d *directory) Step(_ actor.Context, in actor.Input) (out actor.Output) {
+	ask, ok := in.(*nodepb.Ask)
+	if !ok {
+		return out
+	}
+	answer := &nodepb.Answer{Request: ask.GetRequest()}
+	switch m := ask.GetBody().(type) {
+	case *nodepb.Ask_ListUsers:
+		out.Effects = append(out.Effects, actor.ReadRows{Query: userQuery{request: ask.GetRequest(), after: m.ListUsers.GetAfter()}})
+		return out
+	case *nodepb.Ask_NameIndex:
+		if m.NameIndex.GetComplete() && !d.indexed {
+			row, err := mailbox.RowOf(d.id, indexedRow, nil, &emptypb.Empty{})
+			invariant.Check(err == nil, "user: %v", err)
+			row.User, d.indexed = d.id, true
+			out.Mutations = append(out.Mutations, row)
+		}
+		answer.Body = &nodepb.Answer_NameIndex{NameIndex: &nodepb.NameIndex{Complete: d.indexed}}
+	default:
+		answer.Body = &nodepb.Answer_Fault{Fault: fault.New(fault.Internal, "", "the node that holds this shard does not know the request")}
+	}
+	out.Effects = append(out.Effects, actor.ToConn{Msg: answer})
+	return out
+}
+
+// userQuery reads the accounts among the next limits.DirectoryPage actors of the shard.
+type userQuery struct {
+	request uint64
+	after   string
+}
+
+func (q userQuery) Run(rows actor.Rows) (proto.Message, error) {
+	shard, ok := rows.(actor.ShardRows)
+	if !ok {
+		return nil, errors.New("user: the host cannot list its actors")
+	}
+	list := &nodepb.UserList{Next: q.after}
+	for range limits.DirectoryPage {
+		id, err := shard.NextActor(list.GetNext())
+		if err != nil {
+			return nil, err
+		}
+		if list.End = id == ""; list.GetEnd() {
+			break
+		}
+		if list.Next = id; ident.CheckUser(id) != nil {
+			continue
+		}
+		l := loader{rows: rows.Local(id)}
+		l.one(mailbox.Account, func(v []byte) error {
+			var account storepb.AccountRow
+			err := account.UnmarshalVT(v)
+			if !account.GetDeleted() {
+				list.Users = append(list.Users, summaryOf(id, &account))
+			}
+			return err
+		})
+		if l.err != nil {
+			return nil, l.err
+		}
+	}
+	return &nodepb.Answer{Request: q.request, Body: &nodepb.Answer_UserList{UserList: list}}, nil
+}

@@ -1,0 +1,140 @@
+// Package directory finds accounts across all shards, for the REST and admin APIs. It lists
+// them, and treats ids that differ only in case as one name.
+//
+// The actors reserve the spellings (see actors/user/names.go). Accounts from before feature
+// level Accounts have no reservation, so one pass over all accounts adds them. Registrations
+// wait for that pass. Any node may run it, also twice or side by side; a directory actor records
+// its end.
+package directory
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"strconv"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+)
+
+// Config configures a Directory. All fields must be set, and safe for any goroutine.
+type Config struct {
+	Actors interface {
+		Ask(ctx context.Context, ask *nodepb.Ask) (*nodepb.Answer, error)
+	}
+	// Level returns the cluster's active feature level.
+	Level func() feature.Level
+	// Shards returns the number of shards, and ShardOf an actor's shard, from 1. Both return
+	// 0 until the node has joined its cluster.
+	Shards  func() uint32
+	ShardOf func(id string) uint32
+	Log     *slog.Logger
+}
+
+// Directory is safe for concurrent use. Its owner must call Run. A nil Directory compares
+// ids exactly, as a cluster below feature level Accounts does.
+type Directory struct {
+	cfg     Config
+	wanted  chan struct{} // asks Run for the pass
+	indexed chan struct{} // closed once the pass is known to be complete
+}
+
+// New returns a Directory.
+func New(cfg Config) *Directory {
+	return &Directory{cfg: cfg, wanted: make(chan struct{}, 1), indexed: make(chan struct{})}
+}
+
+func (d *Directory) exact() bool { return d == nil || d.cfg.Level() < feature.Accounts }
+
+// ask sends a request that is safe to repeat.
+func (d *Directory) ask(ctx context.Context, q *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
+	ctx, cancel := context.WithTimeout(ctx, limits.AnswerTimeout)
+	defer cancel()
+	answer, err := d.cfg.Actors.Ask(ctx, q)
+	if err != nil {
+		return nil, fault.New(fault.Unavailable, "", "no answer in time")
+	}
+	return answer, answer.GetFault()
+}
+
+func (d *Directory) nameInfo(ctx context.Context, user string) (*nodepb.NameInfo, *nodepb.Fault) {
+	answer, f := d.ask(ctx, &nodepb.Ask{User: user, Body: &nodepb.Ask_GetName{GetName: &nodepb.GetName{}}})
+	return answer.GetNameInfo(), f
+}
+
+// Generation tells the owner of a name from former ones, see storepb.AccountRow.
+func (d *Directory) Generation(ctx context.Context, user string) (uint32, *nodepb.Fault) {
+	if d.exact() {
+		return 0, nil
+	}
+	info, f := d.nameInfo(ctx, user)
+	return info.GetGeneration(), f
+}
+
+// Twins returns the other ids in use that differ from user only in case.
+func (d *Directory) Twins(ctx context.Context, user string) ([]string, *nodepb.Fault) {
+	if d.exact() {
+		return nil, nil
+	}
+	if f := d.await(ctx); f != nil {
+		return nil, f
+	}
+	folded := ident.FoldUser(user)
+	info, f := d.nameInfo(ctx, folded)
+	twins := slices.Clone(info.GetSpellings())
+	if info.GetExists() {
+		twins = append(twins, folded)
+	}
+	return slices.DeleteFunc(twins, func(id string) bool { return id == user }), f
+}
+
+// Registration returns the request that creates an account unless it has a twin.
+func (d *Directory) Registration(ctx context.Context, user, name, passwordHash string) (*nodepb.Ask, *nodepb.Fault) {
+	m := &nodepb.Register{Name: name, Password: passwordHash}
+	q := &nodepb.Ask{User: user, Body: &nodepb.Ask_Register{Register: m}}
+	if d.exact() {
+		return q, nil
+	}
+	q.User, m.Spelling = ident.FoldUser(user), user
+	return q, d.await(ctx)
+}
+
+// List returns up to limit accounts that follow the id after, which may be empty or deleted,
+// and whether they are the last. The order is by shard, then by length, then by bytes.
+func (d *Directory) List(ctx context.Context, after string, limit int) (users []*nodepb.UserSummary, end bool, f *nodepb.Fault) {
+	shards := d.cfg.Shards()
+	if shards == 0 {
+		return nil, false, fault.New(fault.Unavailable, "", "this node is waiting to join its cluster")
+	}
+	shard := uint32(1)
+	if after != "" {
+		shard = d.cfg.ShardOf(after)
+	}
+	for ; shard <= shards; shard, after = shard+1, "" {
+		for id, more := d.directoryOf(shard), true; more; {
+			answer, f := d.ask(ctx, &nodepb.Ask{User: id, Body: &nodepb.Ask_ListUsers{ListUsers: &nodepb.ListUsers{After: after}}})
+			if f != nil {
+				return nil, false, f
+			}
+			page := answer.GetUserList()
+			if users = append(users, page.GetUsers()...); len(users) > limit {
+				return users[:limit], false, nil
+			}
+			after, more = page.GetNext(), !page.GetEnd()
+		}
+	}
+	return users, true, nil
+}
+
+// directoryOf returns the first directory id that falls in a shard. Requests are routed by
+// id only.
+func (d *Directory) directoryOf(shard uint32) string {
+	for n := 0; ; n++ {
+		if id := ident.DirectoryPrefix + strconv.Itoa(n); d.cfg.ShardOf(id) == shard {
+			return id
+		}
+	}
+}

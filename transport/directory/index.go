@@ -1,0 +1,113 @@
+package directory
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+)
+
+const (
+	indexPage  = 256 // accounts that report their names at a time
+	indexRetry = 250 * time.Millisecond
+)
+
+// Index starts the pass that reserves the names of older accounts, unless it is complete or
+// the feature level is too low. It does not wait.
+func (d *Directory) Index() {
+	if d.exact() {
+		return
+	}
+	select {
+	case d.wanted <- struct{}{}:
+	default:
+	}
+}
+
+// await returns once the pass is complete. It leaves the caller time for its own request.
+func (d *Directory) await(ctx context.Context) *nodepb.Fault {
+	select {
+	case <-d.indexed:
+		return nil
+	default:
+		d.Index()
+	}
+	ctx, cancel := context.WithTimeout(ctx, limits.AnswerTimeout*3/5)
+	defer cancel()
+	select {
+	case <-d.indexed:
+		return nil
+	case <-ctx.Done():
+		return fault.New(fault.Unavailable, "", "the index of user names is not ready: it is being built, or a shard has no leader; try again")
+	}
+}
+
+// Run makes the pass once it is wanted. It returns when that is complete or ctx ends.
+func (d *Directory) Run(ctx context.Context) {
+	select {
+	case <-d.wanted:
+	case <-ctx.Done():
+		return
+	}
+	retry := time.NewTicker(indexRetry)
+	defer retry.Stop()
+	for after := ""; ; {
+		f := d.index(ctx, &after)
+		if f == nil {
+			close(d.indexed)
+			return
+		}
+		d.cfg.Log.Debug("cannot index user names yet", "err", f.GetMessage())
+		select {
+		case <-retry.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// index continues the pass behind the account after, which it moves on.
+func (d *Directory) index(ctx context.Context, after *string) *nodepb.Fault {
+	record := func(complete bool) (bool, *nodepb.Fault) {
+		answer, f := d.ask(ctx, &nodepb.Ask{User: ident.DirectoryPrefix, Body: &nodepb.Ask_NameIndex{NameIndex: &nodepb.NameIndex{Complete: complete}}})
+		return answer.GetNameIndex().GetComplete(), f
+	}
+	for {
+		if complete, f := record(false); complete || f != nil { // another node may have finished
+			return f
+		}
+		users, end, f := d.List(ctx, *after, indexPage)
+		if f == nil {
+			f = d.report(ctx, users)
+		}
+		switch {
+		case f != nil:
+			return f
+		case end:
+			_, f = record(true)
+			return f
+		}
+		*after = users[len(users)-1].GetUser()
+	}
+}
+
+// report makes the accounts reserve their spellings. A lower-case id needs no reservation.
+func (d *Directory) report(ctx context.Context, users []*nodepb.UserSummary) *nodepb.Fault {
+	var asks sync.WaitGroup
+	var first atomic.Pointer[nodepb.Fault]
+	for _, u := range users {
+		if id := u.GetUser(); id != ident.FoldUser(id) {
+			asks.Go(func() {
+				_, f := d.ask(ctx, &nodepb.Ask{User: id, Body: &nodepb.Ask_ReportName{ReportName: &nodepb.ReportName{}}})
+				first.CompareAndSwap(nil, f)
+			})
+		}
+	}
+	asks.Wait()
+	return first.Load()
+}
