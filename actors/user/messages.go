@@ -5,11 +5,12 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// messageFeature lets a device without a session send, list, long-poll and ack.
+// messageFeature lets a device without a session send, list, long-poll, ack and read.
 func messageFeature() userFeature {
 	return userFeature{handlers: []handler{
 		{
@@ -23,6 +24,10 @@ func messageFeature() userFeature {
 			peers: func(s *State, ask *nodepb.Ask) []string {
 				return s.peersUpTo(ask.GetDevice(), ask.GetAckUpTo().GetSeq())
 			},
+		},
+		{
+			body: (*nodepb.Ask_Read)(nil), peerRowsOnly: true, level: feature.Accounts, run: (*stepper).readByRest,
+			peers: func(s *State, ask *nodepb.Ask) []string { return s.peersFor(ask.GetRead()) },
 		},
 	}}
 }
@@ -40,13 +45,14 @@ func (t *stepper) list(ask *nodepb.Ask) {
 		t.confirmSkipped(d, after)
 	}
 	upTo, end := t.page(d, after, int(m.GetLimit()), limits.PageBytes)
-	if m.GetPark() != nil && upTo == after && end {
+	ephemeral := t.takePolled(d, m)
+	if m.GetPark() != nil && upTo == after && end && len(ephemeral) == 0 {
 		t.park(ask, actor.Attachment{Conn: m.GetPark().GetConn(), Device: d.number(), Pushed: after})
 		return
 	}
 	t.effect(actor.ReadRows{Query: pageQuery{
 		Request: ask.GetRequest(), Device: d.number(), After: after, Head: t.head, UpTo: upTo, End: end, Peer: m.GetPeer(), ID: m.GetId(),
-		Hidden: d.hidden(), Skipped: t.tellSkipped(d, false, func() uint64 { return upTo }), Shared: len(t.devices) > 1,
+		Hidden: d.hidden(), Skipped: t.tellSkipped(d, false, func() uint64 { return upTo }), Shared: len(t.devices) > 1, Ephemeral: ephemeral,
 	}})
 }
 
@@ -63,6 +69,16 @@ func (t *stepper) ackByRest(ask *nodepb.Ask) {
 		t.ackUpTo(d, seq)
 		t.done(ask)
 	}
+}
+
+// readByRest marks messages as read. As with an ack, the device may have been given any entry.
+func (t *stepper) readByRest(ask *nodepb.Ask) {
+	m := &nodepb.Read{Peer: ask.GetRead().GetPeer(), Order: ask.GetRead().GetOrder(), Written: t.lastSeq}
+	if f := t.readUpTo(t.device(ask.GetDevice()), m, ""); f != nil {
+		t.fail(ask, f)
+		return
+	}
+	t.done(ask)
 }
 
 // park makes a long poll wait. Parking promises nothing, so it needs no batch. Woken is

@@ -50,11 +50,13 @@ type pageQuery struct {
 	Hidden  []*storepb.Range    // seqs that are left out
 	Skipped *storepb.SkippedRow // the device's counts at the step; may be nil
 	Shared  bool                // the user has other devices, so a later step may have dropped more
+
+	Ephemeral []*nodepb.Ephemeral // passed on with the page
 }
 
 // Run implements actor.Query.
 func (q pageQuery) Run(rows actor.Rows) (proto.Message, error) {
-	page := &nodepb.Page{Session: q.Session, After: q.After, UpTo: q.UpTo, End: q.End}
+	page := &nodepb.Page{Session: q.Session, After: q.After, UpTo: q.UpTo, End: q.End, Ephemeral: q.Ephemeral}
 	page.Skipped, page.SkippedConfirmed = q.Skipped.GetTotal(), q.Skipped.GetConfirmed()
 	err := rows.Scan(byte(mailbox.Entry), nil, mailbox.U64(max(q.After+1, q.Acked+1, q.Head)), func(_, value []byte) error {
 		entry := &storepb.Entry{}

@@ -65,17 +65,23 @@ func (t *stepper) signal(m *nodepb.Signal) {
 	})
 }
 
-// forwardEphemeral sends typing or a signal to the connected devices, except the one it
-// came from.
+// forwardEphemeral sends typing or a signal to the connected and polling devices, except the
+// one it came from.
 func (t *stepper) forwardEphemeral(from *nodepb.Origin, make func() actor.Ephemeral) {
 	if !t.exists() || t.ignores(from.GetUser()) {
 		return
 	}
 	for _, d := range t.devices {
-		if d.attached() && d.att.Conn != from.GetConn() {
+		if from.GetUser() == t.id && from.GetDevice() == d.number() {
+			continue
+		}
+		if d.attached() {
 			e := make()
 			e.Conn = d.att.Conn
 			t.effect(e)
+		}
+		if d.polled != nil || len(t.parked) > 0 {
+			t.keepForPoll(d, make().Msg)
 		}
 	}
 }

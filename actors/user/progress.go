@@ -198,22 +198,23 @@ func (t *stepper) markRead(m *nodepb.Read) {
 	if d == nil || d.att.Session != o.GetSession() {
 		return
 	}
+	if f := t.readUpTo(d, m, "read."); f != nil {
+		t.reply(o.GetConn(), &nodepb.Refused{Ref: m.GetRef(), Fault: f})
+	}
+}
+
+// readUpTo applies a device's read, or returns why not. path precedes the field in a fault.
+func (t *stepper) readUpTo(d *device, m *nodepb.Read, path string) *nodepb.Fault {
 	c := t.conv(m.GetPeer())
-	if c.group != nil && c.lastOrder == 0 {
-		t.reply(o.GetConn(), &nodepb.Refused{Ref: m.GetRef(), Fault: fault.New(fault.PermissionDenied, "", "read.conversation.group: you are not a member")})
-		return
-	}
-	if m.GetOrder() > c.lastOrder || t.readsUndelivered(d, m) {
-		t.reply(o.GetConn(), &nodepb.Refused{Ref: m.GetRef(), Fault: fault.New(fault.InvalidArgument, "",
-			"read.order: it is beyond what was delivered to this device")})
-		return
-	}
-	if m.GetOrder() <= c.read {
-		return
-	}
-	if t.ctx.OutboxFull {
-		t.reply(o.GetConn(), &nodepb.Refused{Ref: m.GetRef(), Fault: outboxFull()})
-		return
+	switch {
+	case c.group != nil && c.lastOrder == 0:
+		return fault.New(fault.PermissionDenied, "", "%sconversation.group: you are not a member", path)
+	case m.GetOrder() > c.lastOrder || t.readsUndelivered(d, m):
+		return fault.New(fault.InvalidArgument, "", "%sorder: it is beyond what was delivered to this device", path)
+	case m.GetOrder() <= c.read:
+		return nil
+	case t.ctx.OutboxFull:
+		return outboxFull()
 	}
 	c.read = m.GetOrder()
 	t.progress(nil, nil, m.GetPeer())
@@ -221,6 +222,7 @@ func (t *stepper) markRead(m *nodepb.Read) {
 	if len(t.devices) > 1 {
 		t.ownReceipt(m.GetPeer(), d.number())
 	}
+	return nil
 }
 
 // readsUndelivered reports whether a read covers a message that this session was not

@@ -75,6 +75,7 @@ type device struct {
 	heldAck uint64 // volatile: acked while the outbox was full, not applied yet
 	att     actor.Attachment
 	next    actor.Attachment // a session that is attached but has not pulled yet
+	polled  *polled          // volatile; nil unless the device polls
 }
 
 // addDevice adds a device whose number is above all others.

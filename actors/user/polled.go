@@ -1,0 +1,69 @@
+package user
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+)
+
+// polled holds typing and signals for a device that polls. They come in bursts, and the first
+// ends the poll, so the others must wait for the next one. They are never stored.
+type polled struct {
+	list  []*nodepb.Ephemeral
+	bytes int
+	until uint64 // Unix milliseconds; a device that has not polled by then has gone
+}
+
+func (t *stepper) polledUntil() uint64 {
+	return t.ctx.Now + uint64(limits.PolledEphemeralFor.Milliseconds())
+}
+
+// keepForPoll queues a Notice or a Ring for a device that is polling, and wakes its polls.
+// Hibernation forgets whether a waiting poll wants them, so all are woken to ask again.
+func (t *stepper) keepForPoll(d *device, m proto.Message) {
+	own := func(p actor.Attachment) bool { return p.Device == d.number() }
+	switch {
+	case t.ctx.Level < feature.Accounts:
+		return
+	case d.polled != nil && d.polled.until > t.ctx.Now:
+	case slices.ContainsFunc(t.parked, own):
+		d.polled = &polled{until: t.polledUntil()}
+	default:
+		d.polled = nil
+		return
+	}
+	e := &nodepb.Ephemeral{}
+	switch m := m.(type) {
+	case *nodepb.Notice:
+		e.Body = &nodepb.Ephemeral_Notice{Notice: m}
+	case *nodepb.Ring:
+		e.Body = &nodepb.Ephemeral_Ring{Ring: m}
+	}
+	p := d.polled
+	p.list, p.bytes = append(p.list, e), p.bytes+e.SizeVT()
+	for len(p.list) > limits.PolledEphemeral || p.bytes > limits.PolledEphemeralBytes {
+		p.bytes -= p.list[0].SizeVT()
+		p.list = slices.Delete(p.list, 0, 1)
+	}
+	if slices.ContainsFunc(t.parked, own) {
+		p.until = t.polledUntil()
+		t.wake(own)
+	}
+}
+
+// takePolled returns what waits for a list request, if it asks for that.
+func (t *stepper) takePolled(d *device, m *nodepb.List) (list []*nodepb.Ephemeral) {
+	if !m.GetEphemeral() {
+		return nil
+	}
+	if d.polled != nil && d.polled.until > t.ctx.Now {
+		list = d.polled.list
+	}
+	d.polled = &polled{until: t.polledUntil()}
+	return list
+}
