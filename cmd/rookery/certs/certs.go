@@ -17,6 +17,7 @@ import (
 	"math/big"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -169,7 +170,8 @@ type Pair struct {
 	changed [2]time.Time
 }
 
-// Load reads a node's certificate and key, and verifies them against the CA.
+// Load reads a node's certificate and key, and verifies them against the CA. Intermediate
+// certificates follow the node's own in its file.
 func Load(cert, key, authority string) (*Pair, error) {
 	ca, err := os.ReadFile(authority)
 	if err != nil {
@@ -190,10 +192,27 @@ func Load(cert, key, authority string) (*Pair, error) {
 	if time.Now().After(leaf.NotAfter) {
 		return nil, fmt.Errorf("node-cert: %w: %s expired on %s; renew it with `rookery tls node`", ErrCert, cert, leaf.NotAfter.Format(time.DateOnly))
 	}
-	if _, err := leaf.Verify(x509.VerifyOptions{Roots: p.pool, DNSName: host, KeyUsages: usage[:1]}); err != nil {
-		return nil, fmt.Errorf("node-cert: %s is not signed by %s: %w", cert, authority, err)
+	issuers, err := intermediates(p.current)
+	if err != nil {
+		return nil, fmt.Errorf("node-cert: %s: %w", cert, err)
+	}
+	options := x509.VerifyOptions{Roots: p.pool, Intermediates: x509.NewCertPool(), DNSName: host, KeyUsages: usage[:1]}
+	for _, c := range issuers {
+		options.Intermediates.AddCert(c)
+	}
+	_, err = leaf.Verify(options)
+	switch {
+	case errors.As(err, new(x509.UnknownAuthorityError)):
+		return nil, fmt.Errorf("node-cert: %s is not signed by %s (append any intermediate certificates to the former): %w", cert, authority, err)
+	case err != nil:
+		return nil, fmt.Errorf("node-cert: %s: %w", cert, err)
 	}
 	return p, nil
+}
+
+// intermediates returns the certificates that follow the node's own.
+func intermediates(pair *tls.Certificate) ([]*x509.Certificate, error) {
+	return x509.ParseCertificates(slices.Concat(pair.Certificate[1:]...))
 }
 
 // reload reads the files again if they have changed.
@@ -227,13 +246,20 @@ func (p *Pair) latest() (*tls.Certificate, error) {
 	return p.current, nil
 }
 
-// Expires returns the expiry time of the current certificate.
+// Expires returns when the current certificate, or the first of its intermediates, expires.
 func (p *Pair) Expires() time.Time {
 	pair, err := p.latest()
 	if err != nil {
 		return time.Time{}
 	}
-	return pair.Leaf.NotAfter
+	expires := pair.Leaf.NotAfter
+	issuers, _ := intermediates(pair) // peers refuse a malformed chain, and both ends log that
+	for _, c := range issuers {
+		if c.NotAfter.Before(expires) {
+			expires = c.NotAfter
+		}
+	}
+	return expires
 }
 
 // Config returns the TLS configuration for both ends of a link.
