@@ -79,6 +79,29 @@ func TestExamples(t *testing.T) {
 	})
 }
 
+// A user who exists can log in with either example, although the server registers nobody.
+func TestExamplesWithoutRegistration(t *testing.T) {
+	t.Parallel()
+	requireWebsockets(t)
+	pages := httptest.NewServer(http.FileServer(http.Dir("../examples/browser")))
+	defer pages.Close()
+	s := startServer(t, "--cors-origin", pages.URL)
+	register(t, s, "alice", password)
+	register(t, s, "bob", password)
+	s.kill()
+	s.args = append(s.args, "--registration", "closed")
+	s.restart()
+
+	script, err := filepath.Abs("../examples/python/chat.py")
+	if err != nil {
+		t.Fatal(err)
+	}
+	startTerminal(t, t.TempDir(), systemPython, script, s.url(""), "alice", password, "bob").shows("connected as device 1")
+	query := url.Values{"server": {s.url("")}, "user": {"bob"}, "password": {password}}
+	bob := &tab{page: openPage(t, pages.URL+"/index.html?"+query.Encode())}
+	bob.shows("connected as device 1")
+}
+
 // inOrder checks that the numbered messages came in order, each once.
 func inOrder(t *testing.T, who string, lines []string) {
 	t.Helper()

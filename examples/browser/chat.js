@@ -14,7 +14,7 @@ export class Chat {
     const device = Number(localStorage.getItem(key))
     let answer = device && await this.rest('/v1/tokens', { ...me, device }, 401) // 401: it was unlinked
     if (!answer) {
-      await this.rest('/v1/users', { ...me, name: user }, 409) // 409: registered before
+      await this.rest('/v1/users', { ...me, name: user }, 403, 409) // 409: registered before; 403: no new users, but this one may exist
       answer = await this.rest('/v1/devices', { ...me, deviceName: 'browser' })
       localStorage.setItem(key, answer.device)
     }
@@ -26,11 +26,11 @@ export class Chat {
     this.connect()
   }
 
-  async rest(path, body, fine) { // nothing where the status is the one that is fine
+  async rest(path, body, ...fine) { // nothing where the status is one that is fine
     const response = await fetch(this.server + path, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) })
     const answer = await response.json()
     if (response.ok) return answer
-    if (response.status !== fine) throw new Error(answer.detail)
+    if (!fine.includes(response.status)) throw new Error(answer.detail)
   }
 
   connect() {

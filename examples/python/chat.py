@@ -24,7 +24,7 @@ def login():                    # a token for this installation's device, which 
     try:
         rest("/v1/users", name=user)
     except urllib.error.HTTPError as e:
-        if e.code != 409:       # 409: registered before
+        if e.code not in (403, 409):  # 409: registered before; 403: no new users, but this one may exist
             raise
     answer = rest("/v1/devices", deviceName="chat.py")
     device.write_text(str(answer["device"]))
