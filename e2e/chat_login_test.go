@@ -95,7 +95,7 @@ func TestChatLogin(t *testing.T) {
 	a.shows(`refused: this device was unlinked`, `start rookery chat again`)
 	a.typed("not lost")
 	a.key("Enter")
-	a.shows(`> not lost$`, `no recipient`)
+	a.shows(`no recipient`)
 	a.key("C-c")
 	a.shows(`left with 0`)
 	a.again(chatCommand(t, s, state))
@@ -103,7 +103,9 @@ func TestChatLogin(t *testing.T) {
 	a.answers(`Password of alice`, "wrong horse!")
 	a.shows(`no such name with that password`)
 	a.answers(`Password of alice`, "correct horse")
-	a.shows(`online$`)
+	a.shows(`online$`, `no recipient`)
+	a.typed("/to alice")
+	a.key("Enter")
 
 	// The terminal goes away: ssh, or a window that was closed. The draft stays.
 	a.shows(`> not lost$`)

@@ -24,6 +24,9 @@ type fullScreen struct {
 	out   *os.File
 	in    *os.File
 	input textarea.Model
+	// held is text that was entered while no conversation was open. It is kept out of
+	// the input, where it would spoil /to.
+	held  string
 	view  screen.View
 	focus talk.Focus // AtNewest if the terminal has the focus, or does not report focus
 	until time.Time  // when a normal notice expires; zero: at the next key
@@ -79,9 +82,10 @@ func (f *fullScreen) run(ctx context.Context) error {
 	if f.greeting != "" {
 		f.notify(f.greeting, screen.Urgent)
 	}
-	f.setInput(f.model.Draft("")) // typed before a recipient was chosen
 	if all := f.model.List(); len(all) > 0 {
 		f.open(all[0].Peer)
+	} else if text := f.model.Draft(""); text != "" {
+		f.hold(text)
 	}
 	f.receive()
 	_, err := p.Run()
@@ -246,7 +250,7 @@ func (f *fullScreen) keyInHelp(name string) tea.Cmd {
 func (f *fullScreen) edit(msg tea.Msg) tea.Cmd {
 	var cmd tea.Cmd
 	f.input, cmd = f.input.Update(msg)
-	f.steps(talk.Typed{Text: f.input.Value(), At: f.view.Now})
+	f.updateDraft()
 	return cmd
 }
 
@@ -254,7 +258,26 @@ func (f *fullScreen) edit(msg tea.Msg) tea.Cmd {
 func (f *fullScreen) setInput(text string) {
 	f.input.SetValue(text)
 	f.input.MoveToEnd()
-	f.steps(talk.Typed{Text: f.input.Value(), At: f.view.Now})
+	f.updateDraft()
+}
+
+// updateDraft tells the model what is typed, including held text.
+func (f *fullScreen) updateDraft() {
+	f.steps(talk.Typed{Text: joinLines(f.held, f.input.Value()), At: f.view.Now})
+}
+
+// hold empties the input, and keeps text as the draft of the next conversation that opens.
+func (f *fullScreen) hold(text string) {
+	f.held = joinLines(f.held, text)
+	f.setInput("")
+	f.notify("no recipient: type /to bob, and your text comes back", screen.Urgent)
+}
+
+func joinLines(a, b string) string {
+	if a == "" || b == "" {
+		return a + b
+	}
+	return a + "\n" + b
 }
 
 // open switches to a conversation and restores its draft.
@@ -264,6 +287,10 @@ func (f *fullScreen) open(peer string) {
 	}
 	f.steps(talk.Opened{Conversation: peer, At: f.view.Now})
 	f.view.At = screen.Position{}
+	if f.held != "" { // the model has moved it to this conversation's draft
+		f.held = ""
+		f.notify("not sent yet: Enter sends your text", screen.Calm)
+	}
 	f.setInput(f.model.Draft(peer))
 }
 
@@ -313,7 +340,7 @@ func (f *fullScreen) enter() tea.Cmd {
 
 func (f *fullScreen) say(text string) {
 	if f.model.Open == "" {
-		f.notify("no recipient: /to bob opens a conversation", screen.Urgent)
+		f.hold(text)
 		return
 	}
 	shown, err := f.controller.say(f.model.Open, text, f.view.Now)

@@ -80,16 +80,19 @@ func TestKeys(t *testing.T) {
 
 	k.enters("hello")
 	k.shows("no recipient")
-	k.holds("hello")
-	k.press('u', tea.ModCtrl)
+	k.holds("")
+	if got := k.model.Draft(""); got != "hello" {
+		t.Errorf("the draft is %q", got)
+	}
 	k.enters("/frob")
 	k.shows("no command /frob")
 	k.holds("/frob")
 	k.press('u', tea.ModCtrl)
 
 	k.enters("/to bob")
-	k.holds("")
-	k.shows("│bob")
+	k.holds("hello")
+	k.shows("│bob", "not sent yet")
+	k.press('u', tea.ModCtrl)
 	k.types("one")
 	k.press(tea.KeyEnter, tea.ModAlt)
 	k.Update(tea.PasteMsg{Content: "two\nthree\t\x1b[2J"})
