@@ -41,6 +41,14 @@ func (a Addresses) resolve() (gossip, peer, host string, err error) {
 	return gossip, peer, host, err
 }
 
+// peerHost returns the IP address to advertise for links, given the results of resolve.
+func (a Addresses) peerHost(peer, host string) string {
+	if a.Advertise == "" {
+		host, _ = SplitHost(peer)
+	}
+	return host
+}
+
 // resolveAdvertised returns the IP address to advertise for a node that listens
 // on bound.
 func resolveAdvertised(advertise, bound string) (string, error) {

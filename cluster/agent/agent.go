@@ -86,8 +86,11 @@ type Config struct {
 	Fail func(error)
 	// OnView is called on the loop with each new view.
 	OnView func(*control.View)
-	// OnLeave is called once, on the loop, when the node starts to leave the cluster.
+	// OnLeave is called on the loop when the node starts to leave the cluster, or
+	// becomes Displaced.
 	OnLeave func()
+	// OnKeyRetired is called on the loop when a new view lacks a signing key.
+	OnKeyRetired func()
 
 	Log      *slog.Logger
 	Registry prometheus.Registerer
@@ -105,9 +108,12 @@ type Agent struct {
 	replicas    *shard.Set
 	removed     chan struct{}
 	markRemoved func() // closes removed, once
+	joined      chan struct{}
+	markJoined  func() // closes joined, once
 
 	// Set by Connect. A standalone node has no gossip and no listener.
 	host     string // the IP address at which other nodes reach this one
+	peerHost string // the same for links, which may listen on another
 	tls      *TLS
 	gossip   *membership.Membership
 	listener net.Listener
@@ -131,6 +137,7 @@ type Agent struct {
 	view         atomic.Pointer[control.View]
 	freshUntil   atomic.Int64 // time since start until which view is current
 	peersChanged atomic.Bool
+	displaced    atomic.Pointer[error]
 	unsaved      chan *control.View // the newest view that is not on disk yet
 }
 
@@ -143,6 +150,11 @@ func New(cfg Config) (*Agent, error) {
 		linkMetrics: peer.NewMetrics(cfg.Registry), removed: make(chan struct{}), metaLeader: noLeader, unsaved: make(chan *control.View, 1),
 	}
 	a.markRemoved = sync.OnceFunc(func() { close(a.removed) })
+	a.joined = make(chan struct{})
+	a.markJoined = sync.OnceFunc(func() { close(a.joined) })
+	if a.dir.Number() != 0 || len(cfg.Addresses.Join) == 0 {
+		a.markJoined()
+	}
 	a.rpc = metarpc.New(metarpc.Config{
 		Self: a.node, Now: a.start, Send: a.send, Handler: a.serve, Leads: a.leadsMeta, Leader: func() string { return a.metaLeader() }, Others: a.leaderCandidates,
 	})
@@ -253,6 +265,9 @@ func (a *Agent) leadsMeta() bool { return a.meta != nil && a.meta.Leads() }
 
 // Ready returns nil if the node is a working member, and the reason otherwise.
 func (a *Agent) Ready() error {
+	if err := a.Displaced(); err != nil {
+		return err
+	}
 	if a.meta != nil && a.meta.Err() != nil {
 		return a.meta.Err()
 	}
@@ -275,6 +290,10 @@ func (a *Agent) Ready() error {
 	a.markFresh()
 	return nil
 }
+
+// Joined returns a channel that is closed once the node has a cluster: at the start,
+// unless it still waits for its first admission. Any goroutine may call it.
+func (a *Agent) Joined() <-chan struct{} { return a.joined }
 
 // Leaving reports whether the node is being removed, or has been.
 func (a *Agent) Leaving() bool { return a.leaving }

@@ -35,7 +35,7 @@ func (a *Agent) Connect(key []byte, t *TLS) error {
 	if err != nil {
 		return err
 	}
-	a.host, a.tls = host, t
+	a.host, a.peerHost, a.tls = host, a.cfg.Addresses.peerHost(peerAt, host), t
 	if a.listener, err = net.Listen("tcp", peerAt); err != nil {
 		return fmt.Errorf("listen for other nodes: %w", err)
 	}
@@ -52,6 +52,7 @@ func (a *Agent) Connect(key []byte, t *TLS) error {
 	}
 	a.gossip, err = membership.New(membership.Config{
 		Self: self, Bind: gossipAt, Seeds: a.seeds(), Key: key, Profile: profile, Changed: a.notePeersChanged, Rejoin: rejoin,
+		MemberAt: a.memberAt, Claimed: func(c membership.Claim) { a.cfg.Post(func() { a.onClaim(c) }) }, // claims repeat
 		Logger: a.cfg.Log.With("part", "gossip"), Metrics: membership.NewMetrics(a.cfg.Registry),
 	})
 	return err
@@ -67,7 +68,7 @@ func (a *Agent) Gossip() *membership.Membership { return a.gossip }
 
 func (a *Agent) peerAddress() string {
 	_, port := SplitHost(a.listener.Addr().String())
-	return net.JoinHostPort(a.host, port)
+	return net.JoinHostPort(a.peerHost, port)
 }
 
 // seeds returns the configured join addresses and those of the last known members.
@@ -112,7 +113,7 @@ func (a *Agent) openLinks() bool {
 		id = a.gossip.Cluster()
 	}
 	if id == "" {
-		a.admission.Wait("no join address answers, or none of those nodes belongs to a cluster")
+		a.admission.Wait("no join address answers, or none of those nodes belongs to a cluster", "err", a.gossip.DialError())
 		return false
 	}
 	cfg := peer.Config{

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,6 +55,9 @@ func (a *Agent) Call(ctx context.Context, req *controlpb.Request) (*controlpb.Re
 
 // Status collects the state of all members and Raft groups.
 func (a *Agent) Status(ctx context.Context) (status.Cluster, error) {
+	if err := a.Displaced(); err != nil {
+		return status.Cluster{}, err
+	}
 	return await(ctx, a, limits.AnswerTimeout, func(done func(status.Cluster, error)) {
 		a.gatherReports(func(reports status.Reports) {
 			if v := a.View(); v != nil {
@@ -102,12 +106,6 @@ func (a *Agent) RedeemInvite(ctx context.Context, code, user string) error {
 	return err
 }
 
-// RotateKey creates the next token signing key.
-func (a *Agent) RotateKey(ctx context.Context) error {
-	_, err := a.Call(ctx, &controlpb.Request{Body: &controlpb.Request_Rotate{Rotate: &controlpb.Empty{}}})
-	return err
-}
-
 // Removal describes a removal that the cluster has accepted.
 type Removal struct {
 	Node    string `json:"node"`
@@ -115,23 +113,43 @@ type Removal struct {
 	Warning string `json:"warning"`
 }
 
-// RemoveNode removes the member with the given id or number, after its replicas
-// have moved to other nodes. With force it removes the member at once.
-func (a *Agent) RemoveNode(ctx context.Context, name string, force bool) (Removal, error) {
-	v := a.View()
-	m, ok := v.Node(name)
+// RemovalOptions are the operator's choices for a removal.
+type RemovalOptions struct {
+	// Force removes the member at once, not after its replicas have moved.
+	Force bool
+	// Confirmed accepts a removal that would fail with status.ErrUnsafeRemoval.
+	Confirmed bool
+}
+
+// RemoveNode removes the member with the given id or number.
+func (a *Agent) RemoveNode(ctx context.Context, name string, o RemovalOptions) (Removal, error) {
+	m, ok := a.View().Node(name)
 	if number, err := strconv.ParseUint(name, 10, 16); !ok && err == nil {
-		m, ok = v.Member(uint16(number))
+		m, ok = a.View().Member(uint16(number))
 	}
 	if !ok {
 		return Removal{}, fmt.Errorf("%w %q", ErrUnknownNode, name)
 	}
+	reports, err := await(ctx, a, limits.AnswerTimeout, func(done func(status.Reports, error)) {
+		a.gatherReports(func(r status.Reports) { done(r, nil) })
+	})
+	if err != nil {
+		return Removal{}, err
+	}
+	v := a.View()
+	if !o.Confirmed {
+		if err := reports.CheckRemoval(v, m, o.Force); err != nil {
+			return Removal{}, err
+		}
+	}
 	req := &controlpb.Request{Body: &controlpb.Request_Leave{Leave: uint32(m.Number)}}
-	if force {
+	warning := status.RemovalWarning(v, m)
+	if o.Force {
 		req = &controlpb.Request{Body: &controlpb.Request_Remove{Remove: uint32(m.Number)}}
+		warning = cmp.Or(reports.VoteWarning(v, m), warning)
 	}
 	if _, err := a.Call(ctx, req); err != nil {
 		return Removal{}, err
 	}
-	return Removal{m.Node, m.Number, status.RemovalWarning(v, m)}, nil
+	return Removal{m.Node, m.Number, warning}, nil
 }

@@ -74,6 +74,7 @@ func (a *Agent) adopt(v *control.View) {
 		a.admission.Rejoin()
 	}
 	a.cfg.OnView(v)
+	a.noteRetiredKeys(old, v)
 	if !a.leaving && number != 0 && (!member || me.State == control.Leaving) {
 		a.leaving = true
 		a.log.Info("leaving the cluster; redirecting clients to other nodes", "number", number)
@@ -100,6 +101,7 @@ func (a *Agent) onAdmitted(v *control.View) error {
 	}
 	a.markFresh() // the view came from the leader
 	a.adopt(v)
+	a.markJoined()
 	if a.gossip != nil {
 		a.cfg.Go(func() {
 			if err := a.gossip.SetCluster(v.Cluster, gossipWait); err != nil {

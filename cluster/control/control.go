@@ -220,7 +220,8 @@ func (c *Control) CheckInvite(code, user string, done func(error)) {
 	c.enqueue(operation{decide: func(d *draft) error { _, err := d.validInvite(code, user); return err }, done: done})
 }
 
-// RotateKey creates a new signing key. Tokens signed by older keys stay valid.
+// RotateKey creates a new signing key. Tokens signed by older keys stay valid until
+// RetireKey.
 func (c *Control) RotateKey(done func(error)) {
 	c.enqueue(operation{decide: c.newKey, done: done})
 }

@@ -50,6 +50,12 @@ func plan(shards uint32, members []Member, now [][]uint16) ([][]uint16, error) {
 	return out, nil
 }
 
+// PlacementWithout returns the placement that the removal of a member would lead to.
+func (v *View) PlacementWithout(number uint16) ([][]uint16, error) {
+	others := slices.DeleteFunc(slices.Clone(v.Members), func(m Member) bool { return m.Number == number })
+	return plan(v.Shards, others, v.Replicas)
+}
+
 // candidates returns the data nodes that may hold replicas.
 func candidates(members []Member, now [][]uint16) []placement.Node {
 	var nodes []placement.Node

@@ -173,6 +173,9 @@ func (s *state) view() (*View, error) {
 		}
 	}
 	for _, k := range s.keys {
+		if k.GetRetired() != 0 {
+			continue
+		}
 		if err := v.addKey(k); err != nil {
 			return nil, err
 		}
@@ -219,11 +222,7 @@ func (d *draft) finish() {
 
 // addKey adds the key that signs from now on.
 func (d *draft) addKey(id string, seed []byte) {
-	number := uint64(1)
-	for _, k := range d.keys {
-		number = max(number, k.GetNumber()+1)
-	}
-	k := &controlpb.SigningKey{Id: id, Seed: seed, Number: number, Created: d.now}
+	k := &controlpb.SigningKey{Id: id, Seed: seed, Number: d.lastKeyNumber() + 1, Created: d.now}
 	d.keys[id] = k
 	d.put(kindKey, []byte(id), k)
 	d.viewChanged = true

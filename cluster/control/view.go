@@ -236,7 +236,7 @@ func (v *View) Signing() (Key, bool) {
 	return v.Lookup(v.signing)
 }
 
-// Lookup finds a key by id: the signing one, or one that signed before it.
+// Lookup finds a key by id: the signing one, or an older one that is not retired.
 func (v *View) Lookup(id string) (Key, bool) {
 	if v == nil {
 		return Key{}, false

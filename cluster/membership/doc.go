@@ -11,7 +11,8 @@
 // nodes that it meets; see Membership.Cluster.
 //
 // Gossip forgets dead nodes, so the two sides of a long partition would never meet
-// again. The seeds and the lost members are therefore dialed periodically.
+// again. The seeds and the lost members are therefore dialed periodically. If a node of
+// another cluster answers at a member's address, it is told so; see Claim.
 //
 //	member    unknown → alive → left or lost → alive (restarted, or found again)
 package membership

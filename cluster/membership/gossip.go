@@ -17,7 +17,8 @@ func (d metaDelegate) NodeMeta(int) []byte {
 	return d.m.meta
 }
 
-func (metaDelegate) NotifyMsg([]byte)                {}
+func (d metaDelegate) NotifyMsg(msg []byte) { d.m.receiveClaim(msg) }
+
 func (metaDelegate) GetBroadcasts(int, int) [][]byte { return nil }
 func (metaDelegate) LocalState(bool) []byte          { return nil }
 func (metaDelegate) MergeRemoteState([]byte, bool)   {}
@@ -43,6 +44,9 @@ func (g gate) NotifyAlive(n *memberlist.Node) error {
 // NotifyMerge implements memberlist.MergeDelegate. It refuses a node that knows any
 // live member that the gate refuses.
 func (g gate) NotifyMerge(nodes []*memberlist.Node) error {
+	for _, n := range nodes {
+		g.m.checkAddress(n)
+	}
 	for _, n := range nodes {
 		if n.State != memberlist.StateAlive && n.State != memberlist.StateSuspect {
 			continue

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"slices"
 	"strconv"
@@ -44,6 +43,11 @@ type Config struct {
 	// Changed is called after each change, on a goroutine of this package. It may call
 	// Members, and must not block.
 	Changed func()
+	// MemberAt returns the id of the cluster's member with that gossip address, alive or
+	// not, or "". Claimed receives another cluster's claims on this node's address. Both
+	// are optional, are called on any goroutine, and must not block.
+	MemberAt func(address string) string
+	Claimed  func(Claim)
 
 	Logger  *slog.Logger
 	Metrics *Metrics
@@ -63,6 +67,12 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Changed == nil {
 		c.Changed = func() {}
+	}
+	if c.MemberAt == nil {
+		c.MemberAt = func(string) string { return "" }
+	}
+	if c.Claimed == nil {
+		c.Claimed = func(Claim) {}
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
@@ -118,10 +128,13 @@ type Membership struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 	change chan struct{}
+	claims chan outgoingClaim
 
-	mu   sync.Mutex // never held while memberlist is called
-	view *view
-	meta []byte
+	mu        sync.Mutex // never held while memberlist is called
+	view      *view
+	meta      []byte
+	dialing   map[string]bool // by address
+	dialError error
 }
 
 // New starts gossip. The node is alone until it joins another, or another joins it.
@@ -130,7 +143,10 @@ func New(cfg Config) (*Membership, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	m := &Membership{cfg: cfg, change: make(chan struct{}, 1), view: newView(cfg.Self, limits.LostMembers)}
+	m := &Membership{
+		cfg: cfg, change: make(chan struct{}, 1), claims: make(chan outgoingClaim, 1),
+		view: newView(cfg.Self, limits.LostMembers), dialing: map[string]bool{},
+	}
 	var err error
 	if m.meta, err = cfg.Self.encode(); err != nil {
 		return nil, err
@@ -150,6 +166,7 @@ func New(cfg Config) (*Membership, error) {
 	m.cancel = cancel
 	m.wg.Go(func() { m.notifyLoop(ctx) })
 	m.wg.Go(func() { m.rejoinLoop(ctx) })
+	m.wg.Go(func() { m.claimLoop(ctx) })
 	return m, nil
 }
 
@@ -218,32 +235,6 @@ func (m *Membership) announce(wait time.Duration, change func(self *Member)) err
 	return nil
 }
 
-// Join dials the seeds once and returns how many other nodes responded. The rest are
-// retried in the background.
-func (m *Membership) Join() (int, error) {
-	m.mu.Lock()
-	calls := m.view.dialTargets(m.cfg.Seeds)
-	m.mu.Unlock()
-	if len(calls) == 0 {
-		return 0, nil
-	}
-	m.cfg.Metrics.Calls.Add(float64(len(calls)))
-	n, err := m.list.Join(calls)
-	if err != nil && n == 0 {
-		return 0, fmt.Errorf("membership: join: %w", err)
-	}
-	return n, nil
-}
-
-// JoinAsync runs Join in the background.
-func (m *Membership) JoinAsync() {
-	m.wg.Go(func() {
-		if _, err := m.Join(); err != nil {
-			m.cfg.Logger.Info("no join address responds yet; retrying", "err", err)
-		}
-	})
-}
-
 // Leave announces that this node leaves permanently, and waits until that has been
 // sent. If the others miss it, they treat the node as lost.
 func (m *Membership) Leave(wait time.Duration) error {
@@ -277,21 +268,6 @@ func (m *Membership) Close() error {
 		return fmt.Errorf("membership: close: %w", err)
 	}
 	return nil
-}
-
-// rejoinLoop dials absent seeds and lost members periodically.
-func (m *Membership) rejoinLoop(ctx context.Context) {
-	for {
-		pause := m.cfg.Rejoin/2 + rand.N(m.cfg.Rejoin)
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(pause):
-		}
-		if _, err := m.Join(); err != nil {
-			m.cfg.Logger.Debug("no seed or lost member responds", "err", err)
-		}
-	}
 }
 
 // notifyLoop calls Config.Changed, once for several changes that come quickly.

@@ -151,12 +151,13 @@ func (a *Admission) Refuse(err error) {
 	a.refuse(fmt.Errorf("the cluster refuses this node: %w", err))
 }
 
-// Wait delays the next request and logs why, at a limited rate.
-func (a *Admission) Wait(why string) {
+// Wait delays the next request and logs why, with any further log attributes, at a
+// limited rate.
+func (a *Admission) Wait(why string, attrs ...any) {
 	a.next = a.now.Add(admitRetryDelay)
 	if why == a.why && a.now.Sub(a.logged) < admitLogInterval {
 		return
 	}
 	a.why, a.logged = why, a.now
-	a.log.Info("waiting to join the cluster", "stage", a.stage, "why", why)
+	a.log.Info("waiting to join the cluster", append([]any{"stage", a.stage, "why", why}, attrs...)...)
 }

@@ -208,6 +208,7 @@ var refusals = []struct {
 	{"too_many_invites", control.ErrTooMany}, {"removed", control.ErrRemoved}, {"stale", control.ErrStale}, {"numbers", control.ErrNumbers},
 	{"no_member", control.ErrNoMember}, {"last_data", control.ErrLastData}, {"member", control.ErrMember},
 	{"outdated", control.ErrOutdated}, {"level", control.ErrLevel},
+	{"no_key", control.ErrNoKey}, {"key_in_use", control.ErrKeyInUse}, {"key_level", control.ErrKeyLevel},
 }
 
 // Response converts the result of an operation to a response.

@@ -55,6 +55,8 @@ func perform(m *control.Control, from string, ask *controlpb.Request, done func(
 		m.CheckInvite(b.Check.GetCode(), b.Check.GetUser(), simple)
 	case *controlpb.Request_Rotate:
 		m.RotateKey(simple)
+	case *controlpb.Request_RetireKey:
+		m.RetireKey(b.RetireKey, simple)
 	case *controlpb.Request_RaiseLevel:
 		m.RaiseLevel(feature.Level(b.RaiseLevel.GetLevel()), b.RaiseLevel.GetNodes(), b.RaiseLevel.GetDryRun(), simple)
 	default:

@@ -32,7 +32,7 @@ type Cluster struct {
 type Member struct {
 	Number  uint16    `json:"number"`
 	Node    string    `json:"node"`
-	State   string    `json:"state"`
+	State   string    `json:"state"` // a control.MemberState, or Unreachable
 	Since   time.Time `json:"since"`
 	Answers bool      `json:"answers"` // it sent a report
 	Roles   []string  `json:"roles"`
@@ -47,6 +47,9 @@ type Member struct {
 	// Loss describes what would be lost if the node failed now.
 	Loss string `json:"loss"`
 }
+
+// Unreachable is the state of a member that should be ready but sent no report.
+const Unreachable = "unreachable"
 
 // RaftGroup is the status of a shard's group, or of the meta group (number 0).
 type RaftGroup struct {
@@ -75,12 +78,18 @@ func Of(v *control.View, reports Reports) Cluster {
 	groups := reports.latest()
 	for id := range v.Shards + 1 {
 		g := groupOf(v, id, groups[id])
+		for i, r := range g.Replicas {
+			// A leader needs some seconds to notice that a follower has died.
+			if m, ok := v.Member(r.Number); ok && reports[m.Node] == nil {
+				g.Replicas[i].Active = false
+			}
+		}
 		s.Replicas = max(s.Replicas, len(g.Wanted))
 		s.FullyReplicated = s.FullyReplicated && g.fullyReplicated()
 		s.Groups = append(s.Groups, g)
 	}
 	for _, m := range v.Members {
-		s.Members = append(s.Members, s.memberOf(m, reports[m.Node] != nil))
+		s.Members = append(s.Members, s.memberOf(m, reports[m.Node]))
 	}
 	return s
 }
@@ -116,10 +125,13 @@ func (g RaftGroup) fullyReplicated() bool {
 // healthy reports whether the replica votes, responds and is up to date.
 func (r Replica) healthy() bool { return !r.Learner && r.Active && r.Lag <= maxLag }
 
-func (s *Cluster) memberOf(m control.Member, answers bool) Member {
+func (s *Cluster) memberOf(m control.Member, report *controlpb.Report) Member {
 	st := Member{
-		Number: m.Number, Node: m.Node, State: m.State.String(), Since: m.Since.UTC(), Answers: answers, Roles: m.Roles, Zone: m.Zone, Version: m.Version,
+		Number: m.Number, Node: m.Node, State: m.State.String(), Since: m.Since.UTC(), Answers: report != nil, Roles: m.Roles, Zone: m.Zone, Version: m.Version,
 		Gossip: m.Gossip, Peer: m.Peer, Clients: m.Clients,
+	}
+	if m.State == control.Ready && !st.Answers {
+		st.State = Unreachable
 	}
 	lost, stopped, unknown := 0, 0, 0
 	for _, g := range s.Groups {
@@ -127,6 +139,9 @@ func (s *Cluster) memberOf(m control.Member, answers bool) Member {
 		switch {
 		case g.Leader == 0:
 			unknown++
+			if slices.Contains(report.GetHolds(), g.Group) {
+				st.Groups++
+			}
 			continue
 		case at < 0:
 			continue

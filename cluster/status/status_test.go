@@ -70,6 +70,11 @@ func TestStatus(t *testing.T) {
 		loss:    map[string]string{"a": "2 groups would stop"},
 	}} {
 		t.Run(c.name, func(t *testing.T) {
+			for _, m := range c.view.Members {
+				if c.reports[m.Node] == nil {
+					c.reports[m.Node] = &controlpb.Report{}
+				}
+			}
 			s := Of(c.view, c.reports)
 			if s.FullyReplicated != c.full {
 				t.Errorf("fully replicated: %v", s.FullyReplicated)
@@ -96,7 +101,7 @@ func TestUnhealthyReplicas(t *testing.T) {
 			r.Match = g.Last
 		}
 		change(g.Replicas[2])
-		s := Of(viewOf("abc", three), Reports{"a": {Leads: []*controlpb.RaftGroup{g}}})
+		s := Of(viewOf("abc", three), Reports{"a": {Leads: []*controlpb.RaftGroup{g}}, "b": {}, "c": {}})
 		if s.FullyReplicated {
 			t.Errorf("%s: fully replicated", name)
 		}

@@ -86,16 +86,26 @@ func runNode(ctx context.Context, args []string, std streams, kinds connectionKi
 	if err != nil {
 		return err
 	}
-	greet(std.out, n, allowed, cfg)
+	joined := n.Joined()
 	select {
-	case <-ctx.Done():
-		cfg.Log.Info("shutting down", "timeout", cfg.DrainTimeout)
-		return n.Drain()
-	case <-n.Removed():
-		cfg.Log.Info("this node was permanently removed from the cluster; its data directory cannot be reused")
-		return n.Drain()
-	case <-n.Done():
-		return n.Err()
+	case <-joined:
+	default:
+		fmt.Fprintf(std.out, "Waiting to join the cluster at %s (clients %s, admin %s).\n", strings.Join(cfg.Place.Join, ", "), n.Addr(), n.AdminAddr())
+	}
+	for {
+		select {
+		case <-joined:
+			joined = nil
+			greet(std.out, n, allowed, cfg)
+		case <-ctx.Done():
+			cfg.Log.Info("shutting down", "timeout", cfg.DrainTimeout)
+			return n.Drain()
+		case <-n.Removed():
+			cfg.Log.Info("this node was permanently removed from the cluster; its data directory cannot be reused")
+			return n.Drain()
+		case <-n.Done():
+			return n.Err()
+		}
 	}
 }
 
@@ -122,8 +132,8 @@ func connections(descriptors uint64, wanted int) int {
 	return min(wanted, allowed)
 }
 
-// greet prints the node's addresses in one write. If registration is open, it adds commands for a
-// first message.
+// greet prints the node's addresses in one write. On a first node with open registration, it adds
+// commands for a first message.
 func greet(w io.Writer, n *node.Node, descriptors uint64, cfg node.Config) {
 	scheme, ws := "http", "ws"
 	if n.TLS() {
@@ -137,7 +147,7 @@ func greet(w io.Writer, n *node.Node, descriptors uint64, cfg node.Config) {
   capacity %[6]d connections (file descriptor limit %[5]d)
 
 `, scheme, ws, n.Addr(), n.AdminAddr(), descriptors, cfg.Connections)
-	if cfg.Registration != "open" || cfg.Issuer.Name != "" {
+	if cfg.Registration != "open" || cfg.Issuer.Name != "" || len(cfg.Place.Join) > 0 {
 		return
 	}
 	fmt.Fprintf(&text, `To chat, run this in two terminals:

@@ -30,10 +30,13 @@ Commands:
   node remove ID|NUMBER      move a node's replicas away, then remove it permanently
        [--wait 10m]          how long to wait for that
        [--force]             remove it at once; data that only it holds is lost
+       [--yes]               remove it even if that endangers a majority
   upgrade status [--json]    show the cluster's feature level and what each node supports
   upgrade finalize [--json]  raise the feature level; nodes cannot be rolled back afterwards
   invite                     create an invitation for one user
-  key                        sign new tokens with a new key; older tokens stay valid
+  key list [--json]          list the keys whose tokens are valid
+  key rotate                 sign new tokens with a new key; older tokens stay valid
+  key retire ID              refuse the tokens of an older key, permanently
 
 ADDR is host:port or the path of a socket file. The default is 127.0.0.1:9090.
 `
@@ -43,6 +46,7 @@ type call struct {
 	admin string
 	json  bool
 	force bool
+	yes   bool
 	wait  time.Duration
 	pause time.Duration // between polls of a removal's progress
 	out   io.Writer
@@ -78,8 +82,8 @@ func run(ctx context.Context, c *call, args []string) error {
 		return c.upgrade(ctx, http.MethodPost, "/v1/upgrade:finalize")
 	case line == "invite":
 		return c.invite(ctx)
-	case line == "key":
-		return c.ask(ctx, http.MethodPost, "/v1/keys", nil)
+	case len(words) > 0 && words[0] == "key":
+		return c.key(ctx, words[1:])
 	case line == "":
 		return fmt.Errorf("%w: a command is required\n\n%s", ErrUsage, Usage)
 	default:
@@ -94,6 +98,7 @@ func (c *call) parse(args []string) (words []string, err error) {
 	f.StringVar(&c.admin, "admin", "127.0.0.1:9090", "")
 	f.BoolVar(&c.json, "json", false, "")
 	f.BoolVar(&c.force, "force", false, "")
+	f.BoolVar(&c.yes, "yes", false, "")
 	f.DurationVar(&c.wait, "wait", 10*time.Minute, "")
 	for {
 		if err := f.Parse(args); err != nil {

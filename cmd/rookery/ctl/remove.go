@@ -16,8 +16,15 @@ const maxFailedPolls = 10
 // remove asks for a node's removal and waits until it is no longer a member.
 func (c *call) remove(ctx context.Context, name string) error {
 	path := "/v1/nodes/" + url.PathEscape(name)
+	query := url.Values{}
 	if c.force {
-		path += "?force=true"
+		query.Set("force", "true")
+	}
+	if c.yes {
+		query.Set("yes", "true")
+	}
+	if len(query) > 0 {
+		path += "?" + query.Encode()
 	}
 	var out struct {
 		Number  uint16

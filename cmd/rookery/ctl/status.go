@@ -13,9 +13,20 @@ import (
 	"github.com/rookery-im/rookery/cluster/status"
 )
 
+// fetchStatus asks the node for the cluster's status.
+func (c *call) fetchStatus(ctx context.Context) (s status.Cluster, err error) {
+	err = c.ask(ctx, http.MethodGet, "/v1/status", &s)
+	for i, m := range s.Members {
+		if !m.Answers && m.State == control.Ready.String() { // as an older node reports it
+			s.Members[i].State = status.Unreachable
+		}
+	}
+	return s, err
+}
+
 func (c *call) status(ctx context.Context) error {
-	var s status.Cluster
-	if err := c.ask(ctx, http.MethodGet, "/v1/status", &s); err != nil {
+	s, err := c.fetchStatus(ctx)
+	if err != nil {
 		return err
 	}
 	if c.json {
@@ -26,8 +37,8 @@ func (c *call) status(ctx context.Context) error {
 }
 
 func (c *call) list(ctx context.Context) error {
-	var s status.Cluster
-	if err := c.ask(ctx, http.MethodGet, "/v1/status", &s); err != nil {
+	s, err := c.fetchStatus(ctx)
+	if err != nil {
 		return err
 	}
 	if c.json {
@@ -44,11 +55,12 @@ func (c *call) list(ctx context.Context) error {
 
 // show prints a status for a person.
 func show(out io.Writer, s status.Cluster) {
-	fmt.Fprintf(out, "Cluster %s, %d shards.\n%s\n\n", s.Cluster, s.Shards, summary(s))
+	fmt.Fprintf(out, "%s\nCluster %s, %d shards.\n\n", summary(s), s.Cluster, s.Shards)
 	table(out, func(w io.Writer) {
-		fmt.Fprintln(w, "NUMBER\tNODE\tSTATE\tREACHABLE\tGROUPS\tLEADS")
+		fmt.Fprintln(w, "NUMBER\tNODE\tSTATE\tREACHABLE\tGROUPS\tLEADS\tGOSSIP\tPEER\tCLIENTS")
 		for _, m := range s.Members {
-			fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%d\t%d\n", m.Number, m.Node, m.State, yes(m.Answers), m.Groups, m.Leads)
+			fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%d\t%d\t%s\t%s\t%s\n", m.Number, m.Node, m.State, yes(m.Answers), m.Groups, m.Leads,
+				cmp.Or(m.Gossip, "-"), cmp.Or(m.Peer, "-"), cmp.Or(m.Clients, "-"))
 		}
 	})
 	fmt.Fprint(out, "\nLosing a node now would lose\n")
@@ -71,7 +83,7 @@ func summary(s status.Cluster) string {
 	}
 	for _, g := range s.Groups {
 		switch {
-		case g.Leader == 0 && g.Group != 0:
+		case !hasLeader(s, g) && g.Group != 0:
 			leaderless++
 		case g.Leader != 0 && len(g.Replicas) < control.Replicas:
 			underReplicated++
@@ -95,7 +107,7 @@ func summary(s status.Cluster) string {
 		return "UNAVAILABLE: no shard has a leader. " + advice(electing)
 	case leaderless > 0:
 		return fmt.Sprintf("UNAVAILABLE: no leader for %d of %d shards. %s", leaderless, s.Shards, advice(electing))
-	case len(s.Groups) > 0 && s.Groups[0].Leader == 0:
+	case len(s.Groups) > 0 && !hasLeader(s, s.Groups[0]):
 		return "DEGRADED: the meta group has no leader, so nodes cannot join and invitations do not work. " + advice(electing)
 	case dataNodes < control.Replicas:
 		return fmt.Sprintf("NOT FULLY REPLICATED: three replicas need three data nodes, and the cluster has %d. %s", dataNodes, advice("Add nodes with --join."))
@@ -103,4 +115,20 @@ func summary(s status.Cluster) string {
 		return fmt.Sprintf("DEGRADED: %d of %d Raft groups have fewer than three replicas. %s", underReplicated, len(s.Groups), advice("Replicas are being copied."))
 	}
 	return "DEGRADED: some replicas are missing or behind. " + advice("Replicas are moving or catching up.")
+}
+
+// hasLeader reports whether a group has a leader that can commit. A leader that has
+// lost its majority steps down only after some seconds.
+func hasLeader(s status.Cluster, g status.RaftGroup) bool {
+	voters, dead := 0, 0
+	for _, r := range g.Replicas {
+		if r.Learner {
+			continue
+		}
+		voters++
+		if slices.ContainsFunc(s.Members, func(m status.Member) bool { return m.Number == r.Number && !m.Answers }) {
+			dead++
+		}
+	}
+	return g.Leader != 0 && voters-dead > voters/2
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/metarpc"
+	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/cluster/upgrade"
 	"github.com/rookery-im/rookery/transport/admin"
 )
@@ -28,8 +29,8 @@ func (n *Node) adminAPI() *admin.API {
 		return nil, nil
 	})
 
-	cluster := func(pattern string, status int, h admin.Handler) {
-		a.Handle(pattern, status, func(r *http.Request) (any, error) {
+	cluster := func(pattern string, code int, h admin.Handler) {
+		a.Handle(pattern, code, func(r *http.Request) (any, error) {
 			body, err := h(r)
 			return body, withHTTPStatus(err)
 		})
@@ -43,8 +44,15 @@ func (n *Node) adminAPI() *admin.API {
 	cluster("POST /v1/keys", http.StatusNoContent, func(r *http.Request) (any, error) {
 		return nil, n.agent.RotateKey(r.Context())
 	})
+	cluster("GET /v1/keys", http.StatusOK, func(*http.Request) (any, error) {
+		return n.agent.Keys()
+	})
+	cluster("DELETE /v1/keys/{id}", http.StatusNoContent, func(r *http.Request) (any, error) {
+		return nil, n.agent.RetireKey(r.Context(), r.PathValue("id"))
+	})
 	cluster("DELETE /v1/nodes/{node}", http.StatusAccepted, func(r *http.Request) (any, error) {
-		return n.agent.RemoveNode(r.Context(), r.PathValue("node"), r.FormValue("force") == "true")
+		o := agent.RemovalOptions{Force: r.FormValue("force") == "true", Confirmed: r.FormValue("yes") == "true"}
+		return n.agent.RemoveNode(r.Context(), r.PathValue("node"), o)
 	})
 	cluster("GET /v1/upgrade", http.StatusOK, func(r *http.Request) (any, error) {
 		return n.agent.UpgradeStatus(r.Context())
@@ -60,9 +68,9 @@ func withHTTPStatus(err error) error {
 	var refusal *metarpc.Refusal
 	refused := errors.As(err, &refusal)
 	switch {
-	case errors.Is(err, agent.ErrUnknownNode), refused && errors.Is(err, control.ErrNoMember):
+	case errors.Is(err, agent.ErrUnknownNode), errors.Is(err, control.ErrNoKey), refused && errors.Is(err, control.ErrNoMember):
 		return admin.WithStatus(http.StatusNotFound, err)
-	case refused, errors.Is(err, upgrade.ErrBlocked):
+	case refused, errors.Is(err, upgrade.ErrBlocked), errors.Is(err, status.ErrUnsafeRemoval), errors.Is(err, control.ErrKeyLevel):
 		return admin.WithStatus(http.StatusConflict, err)
 	}
 	return err

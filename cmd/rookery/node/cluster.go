@@ -25,7 +25,9 @@ func (n *Node) openCluster() error {
 		Dir: n.dir, Mux: n.mux, Version: n.cfg.Version, Zone: c.Zone, Roles: c.Roles, Addresses: c.addresses(), ReplaceAfter: c.ReplaceAfter,
 		Post: n.conns.Post, Go: n.running.Go, Fail: n.fail, Log: n.cfg.Log, Registry: n.registry,
 		OnView:  func(v *control.View) { n.shardCount.Store(v.Shards) },
-		OnLeave: func() { n.running.Go(func() { n.redirectClients(time.Now().Add(n.cfg.DrainTimeout)) }) },
+		OnLeave: n.disconnectClients,
+		// A session does not remember its key, and a stolen key signs tokens that never expire.
+		OnKeyRetired: n.disconnectClients,
 	})
 	if errors.Is(err, agent.ErrNoGossipAddress) {
 		return &Fault{[]string{"gossip"}, err.Error()}
@@ -45,6 +47,15 @@ func (n *Node) openCluster() error {
 	}
 	return n.agent.Connect(key, &agent.TLS{Cluster: n.cert.Cluster, Config: n.cert.Config()})
 }
+
+// disconnectClients starts to send all clients away, as a drain does.
+func (n *Node) disconnectClients() {
+	n.running.Go(func() { n.redirectClients(time.Now().Add(n.cfg.DrainTimeout)) })
+}
+
+// Joined returns a channel that is closed once the node has created or joined a
+// cluster, in this run or an earlier one.
+func (n *Node) Joined() <-chan struct{} { return n.agent.Joined() }
 
 // join asks the cluster to admit this node, now that clients can connect.
 func (n *Node) join() error {

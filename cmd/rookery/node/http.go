@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/persistence/store"
@@ -56,6 +57,8 @@ func (n *Node) clientHandler(rest http.Handler) http.Handler {
 		switch path := r.URL.EscapedPath(); {
 		case !n.cfg.Place.isGateway() && isClientPath(r.URL.Path):
 			ws.Refuse(w, 0, fault.Unavailable, "this node takes no clients: it does not have the role "+control.RoleGateway+"; GET "+nodesPath+" lists the nodes that do")
+		case n.agent.Displaced() != nil && strings.HasPrefix(r.URL.Path, "/v1/"):
+			ws.Refuse(w, 0, fault.Unavailable, "this node takes no clients: "+agent.ErrDisplaced.Error()+"; its log tells the operator what to do")
 		case path == conns.Path:
 			onlyGet(w, r, n.upgrade)
 		case path == conns.EchoPath && n.cfg.Echo:

@@ -1,0 +1,69 @@
+package control
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/rookery-im/rookery/internal/feature"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
+)
+
+// Final refusals of RetireKey.
+var (
+	ErrNoKey    = errors.New("there is no signing key")
+	ErrKeyInUse = errors.New("the key signs new tokens")
+	ErrKeyLevel = errors.New("no key can be retired yet")
+)
+
+// RetireKey removes a key from the view, so that no node accepts its tokens. The key
+// that signs new tokens cannot be retired. A key that is retired already is no error.
+func (c *Control) RetireKey(id string, done func(error)) {
+	c.enqueue(operation{decide: func(d *draft) error { return d.retireKey(id) }, done: done})
+}
+
+func (d *draft) retireKey(id string) error {
+	if err := CanRetireKeys(d.level()); err != nil {
+		return err
+	}
+	k := d.keys[id]
+	switch {
+	case k == nil:
+		return fmt.Errorf("%w %.64q", ErrNoKey, id)
+	case k.GetRetired() != 0:
+		return nil
+	case k.GetNumber() == d.lastKeyNumber():
+		return fmt.Errorf("%w: run `rookery ctl key rotate` before you retire %s", ErrKeyInUse, id)
+	}
+	k = &controlpb.SigningKey{Id: id, Number: k.GetNumber(), Created: k.GetCreated(), Retired: max(1, d.now)}
+	d.keys[id] = k
+	d.put(kindKey, []byte(id), k)
+	d.viewChanged = true
+	return nil
+}
+
+// CanRetireKeys fails below the level at which every member can read a retired key's row.
+func CanRetireKeys(active feature.Level) error {
+	if f := active.Require(feature.Accounts, "retiring a key"); f != nil {
+		return fmt.Errorf("%w: %s", ErrKeyLevel, f.GetMessage())
+	}
+	return nil
+}
+
+// lastKeyNumber returns the number of the key that signs, or 0 if there is none.
+func (s *state) lastKeyNumber() (number uint64) {
+	for _, k := range s.keys {
+		number = max(number, k.GetNumber())
+	}
+	return number
+}
+
+// Keys returns the keys whose tokens are valid, oldest first.
+func (v *View) Keys() []Key {
+	if v == nil {
+		return nil
+	}
+	return slices.SortedFunc(maps.Values(v.keys), func(a, b Key) int { return cmp.Compare(a.number, b.number) })
+}
