@@ -67,6 +67,9 @@ type PasswordsConfig struct {
 	QueuePerClient int
 	// Hasher, if set, is tried first. The caller's goroutine is the fallback.
 	Hasher Hasher
+	// Normalize reports whether new passwords are hashed in NFKC. It must be false while any node
+	// verifies only the bytes as typed. Never, if nil.
+	Normalize func() bool
 	// Clock measures how long a hash takes; time.Now if nil.
 	Clock   func() time.Time
 	Metrics *Metrics
@@ -144,6 +147,8 @@ type Passwords struct {
 	workers int
 	hasher  Hasher
 
+	normalize func() bool
+
 	slots    *hashSlots
 	operator chan struct{} // admits the admin API's hashes to slots
 
@@ -166,7 +171,8 @@ func NewPasswords(cfg PasswordsConfig) (*Passwords, error) {
 		hasher:  cfg.Hasher,
 		slots:   newHashSlots(cfg.Workers, cfg.Queue, cfg.QueuePerClient, cfg.Metrics, cfg.Clock),
 
-		operator: make(chan struct{}, max(1, min(cfg.Workers, cfg.QueuePerClient))),
+		normalize: cfg.Normalize,
+		operator:  make(chan struct{}, max(1, min(cfg.Workers, cfg.QueuePerClient))),
 	}
 	p.dummy = phc(cfg.Params, random(cfg.Params.Salt), random(cfg.Params.Hash))
 	return p, nil
@@ -204,11 +210,12 @@ func (p *Passwords) hash(ctx context.Context, from netip.Addr, password string) 
 		return "", 0, err
 	}
 	salt := random(p.params.Salt)
-	hash, took := p.derive(password, salt, p.params)
+	hash, took := p.derive(p.stored(password), salt, p.params)
 	return phc(p.params, salt, hash), took, nil
 }
 
-// Verify reports whether password matches hash. An empty hash stands for a user who does not exist
+// Verify reports whether password, in any of its Unicode forms, matches hash.
+// An empty hash stands for a user who does not exist
 // or has no password: it takes as long as any other and never matches. The error is ErrClientBusy,
 // ErrBusy, ErrHash or the context's.
 func (p *Passwords) Verify(ctx context.Context, from netip.Addr, hash, password string) (bool, error) {
@@ -223,8 +230,15 @@ func (p *Passwords) Verify(ctx context.Context, from netip.Addr, hash, password 
 	if err := p.slots.acquire(ctx, Client(from)); err != nil {
 		return false, err
 	}
-	got, took := p.derive(password, salt, params)
-	right := subtle.ConstantTimeCompare(got, want) == 1 && exists
+	var right bool
+	var took time.Duration
+	for _, form := range forms(password) {
+		got, one := p.derive(form, salt, params)
+		took += one
+		if right = subtle.ConstantTimeCompare(got, want) == 1 && exists; right {
+			break
+		}
+	}
 	if right {
 		p.slots.releaseAfter(p.cooldownAfter(took))
 	} else {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/transport/admin"
 	"github.com/rookery-im/rookery/transport/api"
 	"github.com/rookery-im/rookery/transport/auth"
@@ -113,7 +114,11 @@ func (n *Node) registrar() (api.Registrar, error) {
 func (n *Node) openAuth() error {
 	metrics := auth.NewMetrics(n.registry)
 	var err error
-	if n.password, err = auth.NewPasswords(auth.PasswordsConfig{Workers: n.cfg.PasswordWorkers, Hasher: n.cfg.Hasher, Metrics: metrics}); err != nil {
+	n.password, err = auth.NewPasswords(auth.PasswordsConfig{
+		Workers: n.cfg.PasswordWorkers, Hasher: n.cfg.Hasher, Metrics: metrics,
+		Normalize: func() bool { return n.agent.Level() >= feature.Accounts },
+	})
+	if err != nil {
 		return err
 	}
 	issuer, err := n.openIssuer()
