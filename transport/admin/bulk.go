@@ -118,19 +118,22 @@ func (a Accounts) createUsers(ctx context.Context, body io.Reader, proof string)
 // readBulk parses the body and reports every fault in it.
 func readBulk(body io.Reader) ([]bulkUser, error) {
 	var in struct {
-		Users []bulkUser `json:"users"`
+		Users []json.RawMessage `json:"users"`
 	}
-	d := json.NewDecoder(body)
-	d.DisallowUnknownFields()
-	if err := d.Decode(&in); err != nil {
-		return nil, fmt.Errorf("body: %w", err)
+	if err := readJSON(body, limits.BulkBody, &in); err != nil {
+		return nil, err
 	}
 	if len(in.Users) == 0 || len(in.Users) > limits.BulkUsers {
 		return nil, fmt.Errorf("users: %d, must be from 1 to %d", len(in.Users), limits.BulkUsers)
 	}
 	var errs []error
-	for i := range in.Users {
-		u := &in.Users[i]
+	users := make([]bulkUser, len(in.Users))
+	for i, row := range in.Users {
+		u := &users[i]
+		if err := decodeObject(row, u, fmt.Sprintf("users[%d].", i)); err != nil {
+			errs = append(errs, err)
+			continue
+		}
 		if u.Devices == nil {
 			u.Devices = new(1)
 		}
@@ -147,7 +150,7 @@ func readBulk(body io.Reader) ([]bulkUser, error) {
 		check(u.Password == "" || len(u.Password) >= limits.PasswordMin && len(u.Password) <= limits.PasswordMax,
 			"password: must be %d to %d bytes, or left out", limits.PasswordMin, limits.PasswordMax)
 	}
-	return in.Users, errors.Join(errs...)
+	return users, errors.Join(errs...)
 }
 
 // issueFunc returns a device's token and its expiry.

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"mime"
 	"net/http"
+	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -16,6 +18,7 @@ import (
 
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/plaintext"
 	"github.com/rookery-im/rookery/internal/strictjson"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -23,13 +26,37 @@ import (
 // body reads the whole JSON body and passes it to read, or nil if there is none. A long
 // body first waits for a decode slot.
 func (c *call) body(read func(data []byte) *nodepb.Fault) (f *nodepb.Fault) {
-	c.withDecodeSlot(c.r.ContentLength, func() {
+	length := c.r.ContentLength
+	if c.r.Header.Get("Content-Encoding") != "" {
+		length = -1
+	}
+	c.withDecodeSlot(length, func() {
 		var data []byte
-		if data, f = c.bytes(); f == nil {
+		if data, f = c.text(); f == nil {
 			f = read(data)
 		}
 	})
 	return f
+}
+
+// text returns the body, decompressed and in UTF-8.
+func (c *call) text() ([]byte, *nodepb.Fault) {
+	data, f := c.bytes()
+	if f != nil || data == nil {
+		return nil, f
+	}
+	data, err := plaintext.Body(data, c.r.Header.Get("Content-Encoding"), BodyMax(c.r))
+	switch {
+	case errors.Is(err, plaintext.ErrLong):
+		return nil, c.tooLong()
+	case err != nil:
+		return nil, invalid("body", err.Error())
+	}
+	return data, nil
+}
+
+func (c *call) tooLong() *nodepb.Fault {
+	return fault.New(fault.PayloadTooLarge, "", "body: has more than %d bytes", BodyMax(c.r))
 }
 
 // BodyMax is how many bytes a request's body may have.
@@ -42,11 +69,8 @@ func BodyMax(r *http.Request) int {
 
 func (c *call) bytes() ([]byte, *nodepb.Fault) {
 	most := int64(BodyMax(c.r))
-	tooLong := func() *nodepb.Fault {
-		return fault.New(fault.PayloadTooLarge, "", "body: has more than %d bytes", most)
-	}
 	if c.r.ContentLength > most {
-		return nil, tooLong()
+		return nil, c.tooLong()
 	}
 	if b, ok := c.r.Body.(interface{ Whole() []byte }); ok { // package conns has read it
 		if data := b.Whole(); len(data) > 0 {
@@ -58,7 +82,7 @@ func (c *call) bytes() ([]byte, *nodepb.Fault) {
 	var long *http.MaxBytesError
 	switch {
 	case errors.As(err, &long):
-		return nil, tooLong()
+		return nil, c.tooLong()
 	case err != nil:
 		return nil, invalid("body", "could not be read to its end")
 	case data.Len() == 0:
@@ -82,7 +106,7 @@ func (c *call) contentType() *nodepb.Fault {
 	if err != nil || media != "application/json" {
 		return invalid("Content-Type", "must be application/json")
 	}
-	if set, ok := params["charset"]; ok && set != "utf-8" && set != "UTF-8" {
+	if set, ok := params["charset"]; ok && !strings.EqualFold(set, "utf-8") && !strings.EqualFold(set, "utf8") {
 		return invalid("Content-Type", "must have no charset but utf-8")
 	}
 	return nil
@@ -132,20 +156,44 @@ func (into fields) parse(data []byte, path string) *nodepb.Fault {
 	case err != nil && !errors.Is(err, strictjson.ErrMembers): // then one of them is not known
 		return invalid(whole(path), "is "+err.Error())
 	}
+	var seen []string
 	for _, m := range members {
-		to, known := into[m.Name]
-		if !known {
+		name, known := into.find(m.Name)
+		switch {
+		case !known && name != "":
+			return fault.New(fault.InvalidArgument, fault.ReasonUnknownField, "%s%s: unknown field; did you mean %s?", path, strictjson.Shown(m.Name), name)
+		case !known:
 			return fault.New(fault.InvalidArgument, fault.ReasonUnknownField, "%s%s: unknown field", path, strictjson.Shown(m.Name))
+		case slices.Contains(seen, name):
+			return invalid(path+name, "is given twice")
 		}
+		seen = append(seen, name)
 		if strictjson.IsNull(m.Value) { // left out, as protobuf's JSON mapping has it
 			continue
 		}
-		if f := put(m.Value, to, path+m.Name); f != nil {
+		if f := put(m.Value, into[name], path+m.Name); f != nil {
 			return f
 		}
 	}
 	return nil
 }
+
+// find returns the field that a member names, in camelCase or in snake_case as protobuf's JSON
+// mapping allows. For any other spelling of a field it returns that field and false.
+func (into fields) find(member string) (name string, known bool) {
+	if _, known := into[member]; known {
+		return member, true
+	}
+	letters := strings.NewReplacer("_", "", "-", "").Replace(member)
+	for name := range into {
+		if strings.EqualFold(name, letters) {
+			return name, member == strings.ToLower(capital.ReplaceAllString(name, "_$0"))
+		}
+	}
+	return "", false
+}
+
+var capital = regexp.MustCompile(`[A-Z]`)
 
 func whole(path string) string {
 	if path == "" {
@@ -165,14 +213,14 @@ func put(value json.RawMessage, to any, path string) *nodepb.Fault {
 	}
 	switch to := to.(type) {
 	case *string, **string:
-		var v wrapperspb.StringValue
-		if protojson.Unmarshal(value, &v) != nil {
-			return invalid(path, "must be a string")
+		text, err := strictjson.String(value)
+		if err != nil {
+			return invalid(path, err.Error())
 		}
 		if one, ok := to.(*string); ok {
-			*one = v.GetValue()
+			*one = text
 		} else if optional, ok := to.(**string); ok {
-			*optional = &v.Value
+			*optional = &text
 		}
 	case *[]string:
 		var items []json.RawMessage
