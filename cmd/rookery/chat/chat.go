@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cmd/rookery/chat/screen"
+	"github.com/rookery-im/rookery/internal/plaintext"
 )
 
 // ErrUsage marks an error in the command line.
@@ -103,6 +104,10 @@ func parse(args []string, getenv func(string) string, stderr io.Writer) (options
 	}
 	if fs.NArg() > 0 {
 		return o, fmt.Errorf("unexpected argument %q: %w", fs.Arg(0), ErrUsage)
+	}
+	var err error
+	if o.state, err = plaintext.Path(o.state); err != nil {
+		return o, fmt.Errorf("--state: %w: %w", err, ErrUsage)
 	}
 	if o.passwordFile != "" {
 		p, err := readSecret(o.passwordFile)
