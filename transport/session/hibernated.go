@@ -26,12 +26,9 @@ type hibernated struct {
 
 const inlineUser = 22
 
-// sibling is one of the user's other devices.
+// sibling is one of the user's other devices. Few sessions have a generation, so the record has
+// no field for it: it begins the list, behind a sibling with the unused number 0.
 type sibling struct{ device, next uint32 }
-
-// generationMark marks a sibling that holds the session's generation instead. Few sessions
-// have one, so the record has no field for it.
-const generationMark = 1 << 31
 
 // hibernatedSet holds the hibernated sessions. That of a user with one device costs 88 bytes,
 // and 5 to 11 in the index; see TestHibernatedMemory.
@@ -69,14 +66,13 @@ func (p *hibernatedSet) add(s *session) {
 	} else {
 		copy(r.id[:], s.user)
 	}
-	for i := len(s.others) - 1; i >= 0; i-- {
-		at, o := p.siblings.Take()
-		*o = sibling{s.others[i], r.others}
-		r.others = at
-	}
+	list := s.others
 	if s.generation != 0 {
+		list = append([]uint32{0, s.generation}, list...)
+	}
+	for i := len(list) - 1; i >= 0; i-- {
 		at, o := p.siblings.Take()
-		*o = sibling{s.generation | generationMark, r.others}
+		*o = sibling{list[i], r.others}
 		r.others = at
 	}
 	p.index.Add(n)
@@ -100,13 +96,12 @@ func (p *hibernatedSet) take(n uint32) *session {
 	}
 	for at := r.others; at != 0; {
 		o := *p.siblings.At(at)
-		if o.device&generationMark != 0 {
-			s.generation = o.device &^ generationMark
-		} else {
-			s.others = append(s.others, o.device)
-		}
+		s.others = append(s.others, o.device)
 		p.siblings.Give(at)
 		at = o.next
+	}
+	if len(s.others) > 0 && s.others[0] == 0 {
+		s.generation, s.others = s.others[1], append([]uint32(nil), s.others[2:]...)
 	}
 	if r.size > inlineUser {
 		p.long.Give(r.longAt())

@@ -29,6 +29,7 @@ func TestHibernationKeepsTheSession(t *testing.T) {
 			s := session{
 				conn: 1<<40 | 7, enc: frames.EventStream, state: attached, stream: live, drained: true, user: user, device: 4,
 				number: 1<<33 | 5, account: 1<<62 | 2, sends: 6, written: 1 << 50, cursor: 1<<50 - 1, after: 1<<63 | 1, others: others,
+				generation: uint32(len(user) % 2 * 3),
 			}
 			p := newHibernatedSet()
 			p.add(&s)
@@ -46,7 +47,7 @@ func TestHibernationKeepsTheSession(t *testing.T) {
 // A new field of session must be added to one of these lists, after deciding whether the
 // record needs it.
 func TestHibernationCoversEveryField(t *testing.T) {
-	kept := []string{"conn", "enc", "user", "device", "number", "account", "sends", "written", "cursor", "after", "others"}
+	kept := []string{"conn", "enc", "user", "device", "generation", "number", "account", "sends", "written", "cursor", "after", "others"}
 	same := []string{"state", "attachState", "stream", "leaving", "drained", "throttled", "copiesFull", "skipped", "out", "dirty", "active"}                      // equal for all sessions that can hibernate
 	past := []string{"bearer", "anonymous", "broken", "ref", "heartbeat", "waited", "backlog", "index", "touched", "from", "reattaches", "retryHello", "helloAt"} // unused after drained, or set on waking
 	lost := []string{"skippedTotal"}                                                                                                                              // without it, a count that the device has not confirmed may repeat
