@@ -26,5 +26,18 @@
 //
 // MembershipChange, GroupProgress, receipts and AccountDeleted go through the outbox.
 //
+// # Channels
+//
+// A channel is a group without branches. Its log holds posts and changes of its settings.
+// Its members are rows that are read one at a time; a change of one takes no order, and is
+// relayed to that user only.
+//
+//	channel <- ReadChannel ----  session   checks the membership, reads a page
+//	        <- FollowChannel --  gateway   waits for the next entries or removals
+//
+// Both requests state their position, so a gateway repeats them freely. A channel counts its
+// removals and remembers the latest in memory. If a gateway lacks one that is forgotten, its
+// sessions must check their membership again.
+//
 // docs/adr/0011-groups.md gives the reasons for this design.
 package group

@@ -17,11 +17,12 @@ type group struct {
 
 	// Stored.
 	row     *storepb.GroupRow         // nil if the group was never created
-	members []*storepb.GroupMemberRow // sorted by user
+	members []*storepb.GroupMemberRow // sorted by user; empty in a channel
 	invites map[string]*storepb.GroupInviteRow
 	senders map[string]*dedup.Sender // loaded on demand
 	log     log
 	fanout  fanout
+	channel *channel // nil unless the group is a channel
 
 	// Volatile.
 	receiptsAt uint64 // when to look for receipts that are owed, or 0
@@ -34,7 +35,7 @@ type step struct {
 	output output
 }
 
-func loadGroup(id string, set *Settings, rows actor.Rows) (actor.Core, error) {
+func loadGroup(id string, set *Settings, rows actor.Rows, followers []actor.Attachment) (actor.Core, error) {
 	g := &group{id: id, set: set, invites: map[string]*storepb.GroupInviteRow{}, senders: map[string]*dedup.Sender{}, log: log{head: 1}}
 	var err error
 	if g.row, err = get[storepb.GroupRow](rows, groupRow, nil); err != nil || g.row == nil {
@@ -42,28 +43,35 @@ func loadGroup(id string, set *Settings, rows actor.Rows) (actor.Core, error) {
 	}
 	err = errors.Join(
 		g.log.load(rows),
-		scan(rows, memberRow, nil, nil, func(_ []byte, m *storepb.GroupMemberRow) error {
-			g.members = append(g.members, m)
-			return nil
-		}),
 		scan(rows, inviteRow, nil, nil, func(hash []byte, invite *storepb.GroupInviteRow) error {
 			g.invites[string(hash)] = invite
 			return nil
 		}),
-		g.fanout.load(rows),
 	)
+	if g.row.GetChannel() {
+		return g, errors.Join(err, g.loadChannel(rows, followers))
+	}
+	err = errors.Join(err, g.fanout.load(rows), scan(rows, memberRow, nil, nil, func(_ []byte, m *storepb.GroupMemberRow) error {
+		g.members = append(g.members, m)
+		return nil
+	}))
 	g.fanout.resume(g.log.last)
 	return g, err
 }
 
 // Prepare implements actor.Core.
 func (g *group) Prepare(in actor.Input, rows actor.Rows) error {
+	if g.channel != nil {
+		if err := g.prepareChannel(in, rows); err != nil {
+			return err
+		}
+	}
 	switch m := in.(type) {
 	case *nodepb.Send:
 		return g.loadSender(m.GetOrigin().GetUser(), rows)
 	case *nodepb.Ask:
 		if m.GetSend() != nil {
-			return g.Prepare(m.GetSend(), rows)
+			return g.loadSender(m.GetSend().GetOrigin().GetUser(), rows)
 		}
 	case actor.Tick:
 		return g.log.prepareTrim(rows, m.Expiry)
@@ -81,12 +89,21 @@ func (g *group) Step(ctx actor.Context, in actor.Input) actor.Output {
 		t.request(m)
 	case *nodepb.Typing:
 		t.typing(m)
+	case *nodepb.ReadChannel:
+		t.readChannel(m)
+	case *nodepb.FollowChannel:
+		t.follow(m)
+	case *nodepb.Unpark:
+		t.unfollow(m.GetOrigin().GetConn())
 	case actor.Relayed:
 		t.takeStep(m.Step)
 	case actor.Resume:
 		t.receiptsAt = 0
 		t.receiptsSoon()
 		t.fanout.hurry()
+		if t.channel != nil {
+			t.channel.eraseAt = atOnce
+		}
 	case actor.Tick:
 		t.tick()
 	}
@@ -118,6 +135,9 @@ func (t *step) tick() {
 		t.fanout.save(o)
 		t.log.trimExpired(o, t.fanout.lowest(t.log.last))
 	}
+	if t.erasingMembers() && t.channel.eraseAt <= o.ctx.Now {
+		t.eraseMembers()
+	}
 	if t.erasable() {
 		t.log.trim(o, t.log.last)
 	}
@@ -133,17 +153,29 @@ func (g *group) Deadline() uint64 {
 	if g.erasable() {
 		return atOnce
 	}
+	if g.erasingMembers() {
+		return g.channel.eraseAt
+	}
 	return earliest(g.fanout.deadline(), g.receiptsAt, g.log.trimAt)
 }
 
 // Idle implements actor.Core.
-func (g *group) Idle() bool { return g.fanout.deadline() == 0 && g.receiptsAt == 0 && !g.erasable() }
+func (g *group) Idle() bool {
+	return g.fanout.deadline() == 0 && g.receiptsAt == 0 && !g.erasable() && !g.erasingMembers()
+}
 
 // Empty implements actor.Core.
 func (g *group) Empty() bool { return g.row == nil }
 
-// Attachments implements actor.Core. Sessions attach to users only.
-func (g *group) Attachments() []actor.Attachment { return nil }
+// Attachments implements actor.Core. They are the gateways that wait for a channel's next update.
+func (g *group) Attachments() (list []actor.Attachment) {
+	if g.channel != nil {
+		for _, conn := range g.channel.followers {
+			list = append(list, actor.Attachment{Conn: conn})
+		}
+	}
+	return list
+}
 
 func (g *group) exists() bool { return g.row != nil && !g.row.GetDeleted() }
 
@@ -160,9 +192,18 @@ func (t *step) next(ttl, after uint64) (e *storepb.Entry, time uint64) {
 func (t *step) event(by string, change storepb.GroupEvent_Change, settings *storepb.GroupSettings, members ...*storepb.GroupMember) uint64 {
 	e, time := t.next(0, 0)
 	e.Body = &storepb.Entry_GroupEvent{GroupEvent: &storepb.GroupEvent{
-		Group: t.id, Order: e.GetSeq(), Time: time, By: by, Change: change, Settings: settings, Members: members,
+		Group: t.id, Order: e.GetSeq(), Time: time, By: by, Change: change, Settings: settings, Members: members, Channel: t.channel != nil,
 	}}
 	t.log.append(&t.output, e)
-	t.fanout.send(&t.output, t.log.last)
+	t.publish(e)
 	return e.GetSeq()
+}
+
+// publish passes on the entry that was just appended.
+func (t *step) publish(e *storepb.Entry) {
+	if t.channel != nil {
+		t.announce(e)
+	} else {
+		t.fanout.send(&t.output, t.log.last)
+	}
 }

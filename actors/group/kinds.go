@@ -16,10 +16,11 @@ import (
 
 // Kinds of rows, besides the log's (mailbox.Entry, Mailbox, Head) and those of package dedup.
 const (
-	groupRow  mailbox.Kind = 'G' // group only; no suffix: GroupRow
-	memberRow mailbox.Kind = 'M' // user: GroupMemberRow, or BranchMemberRow in a branch
-	inviteRow mailbox.Kind = 'I' // group only; hash of the code: GroupInviteRow
-	fanoutRow mailbox.Kind = 'F' // group only; no suffix: FanoutRow
+	groupRow   mailbox.Kind = 'G' // group only; no suffix: GroupRow
+	memberRow  mailbox.Kind = 'M' // user: GroupMemberRow, or BranchMemberRow in a branch
+	inviteRow  mailbox.Kind = 'I' // group only; hash of the code: GroupInviteRow
+	fanoutRow  mailbox.Kind = 'F' // group only; no suffix: FanoutRow
+	channelRow mailbox.Kind = 'N' // channel only; no suffix: ChannelRow
 )
 
 // branchPrefix cannot begin a user or group id, which have no colon.
@@ -35,7 +36,7 @@ func IsGroup(id string) bool { return strings.HasPrefix(id, ident.GroupPrefix) }
 type Settings struct {
 	// TimeToLive is the longest time that a log entry is kept.
 	TimeToLive time.Duration
-	// Members is the most that a group may have.
+	// Members is the most that a group may have, unless it is a channel.
 	Members int
 	// DeliveriesPerSecond limits the messages of one group times its members.
 	DeliveriesPerSecond int
@@ -46,8 +47,8 @@ type Settings struct {
 // Kinds returns the actor kinds of groups and of their branches.
 func Kinds(set Settings) actor.Kinds {
 	return actor.Kinds{
-		{Name: "group", Prefix: ident.GroupPrefix, Resumes: true, Load: func(id string, rows actor.Rows, _ []actor.Attachment) (actor.Core, error) {
-			return loadGroup(id, &set, rows)
+		{Name: "group", Prefix: ident.GroupPrefix, Resumes: true, Load: func(id string, rows actor.Rows, followers []actor.Attachment) (actor.Core, error) {
+			return loadGroup(id, &set, rows, followers)
 		}},
 		{Name: "branch", Prefix: branchPrefix, Resumes: true, Load: func(id string, rows actor.Rows, _ []actor.Attachment) (actor.Core, error) {
 			return loadBranch(id, &set, rows)

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -38,6 +39,9 @@ func (g *group) position(user string) (int, bool) {
 
 // named returns the member with this name, or nil.
 func (g *group) named(user string) *storepb.GroupMemberRow {
+	if g.channel != nil {
+		return g.channel.member(user)
+	}
 	if i, ok := g.position(user); ok {
 		return g.members[i]
 	}
@@ -46,13 +50,38 @@ func (g *group) named(user string) *storepb.GroupMemberRow {
 
 // memberOf returns the member with this name if it is this account, or nil.
 func (g *group) memberOf(user string, account uint64) *storepb.GroupMemberRow {
+	if !g.exists() {
+		return nil // the rows of a channel's members outlast it
+	}
 	if m := g.named(user); m != nil && m.GetMember().GetAccount() == account {
 		return m
 	}
 	return nil
 }
 
+// size is the number of members.
+func (g *group) size() int {
+	if g.channel != nil {
+		return int(g.channel.counters.GetMembers())
+	}
+	return len(g.members)
+}
+
+// capacity is the most members that the group may have.
+func (g *group) capacity() int {
+	if g.channel != nil {
+		return limits.ChannelMembers
+	}
+	return g.set.Members
+}
+
 func (t *step) putMember(m *storepb.GroupMemberRow) {
+	if t.channel != nil {
+		t.writeSubscriber(m.GetMember().GetUser(), m)
+		t.listAdmin(m.GetMember().GetUser(), roleOf(m) == roleAdmin)
+		t.saveCounters()
+		return
+	}
 	t.output.put(memberRow, m.GetMember().GetUser(), m)
 }
 
@@ -64,6 +93,10 @@ func (g *group) newMember(user string, account uint64, role storepb.GroupMember_
 
 // add adds members with one event. None of their names is in use.
 func (t *step) add(by string, change storepb.GroupEvent_Change, settings *storepb.GroupSettings, members ...*storepb.GroupMember) {
+	if t.channel != nil {
+		t.subscribe(by, members...)
+		return
+	}
 	for _, m := range members {
 		t.fanout.include(m.GetShard(), t.log.last)
 	}
@@ -80,6 +113,10 @@ func (t *step) add(by string, change storepb.GroupEvent_Change, settings *storep
 // leave removes a member. If that is the owner, the longest-standing admin or else
 // member takes over. A group without members is deleted.
 func (t *step) leave(m *storepb.GroupMemberRow, by string) {
+	if t.channel != nil {
+		t.leaveChannel(m, by)
+		return
+	}
 	if len(t.members) == 1 {
 		t.delete(by)
 		return
@@ -89,7 +126,7 @@ func (t *step) leave(m *storepb.GroupMemberRow, by string) {
 		successor := slices.MinFunc(t.members, func(a, b *storepb.GroupMemberRow) int {
 			return cmp.Or(cmp.Compare(roleOf(b), roleOf(a)), cmp.Compare(a.GetJoined(), b.GetJoined()))
 		})
-		t.event("", storepb.GroupEvent_ROLE_CHANGED, nil, t.setRole(successor, roleOwner))
+		t.rolesChanged("", t.setRole(successor, roleOwner))
 	}
 }
 
@@ -115,8 +152,23 @@ func (t *step) setRole(m *storepb.GroupMemberRow, role storepb.GroupMember_Role)
 	return m.GetMember()
 }
 
+// rolesChanged tells the group of new roles. In a channel it tells only those who have them.
+func (t *step) rolesChanged(by string, members ...*storepb.GroupMember) {
+	if t.channel == nil {
+		t.event(by, storepb.GroupEvent_ROLE_CHANGED, nil, members...)
+		return
+	}
+	for _, m := range members {
+		t.notify(by, storepb.GroupEvent_ROLE_CHANGED, m)
+	}
+}
+
 // delete ends the group. Its log goes once every branch has the last event.
 func (t *step) delete(by string) {
+	if t.channel != nil {
+		t.deleteChannel()
+		return
+	}
 	order := t.event(by, storepb.GroupEvent_DELETED, nil)
 	for _, m := range t.members {
 		t.output.put(memberRow, m.GetMember().GetUser(), nil)

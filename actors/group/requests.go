@@ -1,6 +1,8 @@
 package group
 
 import (
+	"cmp"
+
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/actors/actor"
@@ -41,6 +43,11 @@ func (t *step) handle(ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 	if me == nil {
 		return nil, notMember("group")
 	}
+	if t.channel != nil {
+		if f := t.refuseInChannel(me, r); f != nil {
+			return nil, f
+		}
+	}
 	switch b := r.GetBody().(type) {
 	case *nodepb.GroupRequest_Create, *nodepb.GroupRequest_Get:
 		return t.view(me), nil
@@ -55,6 +62,10 @@ func (t *step) handle(ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 		t.delete(ask.GetAsker())
 		return done(), nil
 	case *nodepb.GroupRequest_ListMembers:
+		if t.channel != nil {
+			t.output.effect(actor.ReadRows{Query: membersQuery{ask.GetRequest(), b.ListMembers.GetAfter(), int(b.ListMembers.GetLimit())}})
+			return nil, nil
+		}
 		return t.listMembers(b.ListMembers), nil
 	case *nodepb.GroupRequest_SetMember:
 		return t.setMember(me, b.SetMember)
@@ -83,12 +94,13 @@ func denied(message string) *nodepb.Fault {
 }
 
 func (g *group) memberLimit(field string) *nodepb.Fault {
-	return fault.New(fault.FailedPrecondition, fault.ReasonMemberLimit, "%s: a group can have at most %d members", field, g.set.Members)
+	return fault.New(fault.FailedPrecondition, fault.ReasonMemberLimit, "%s: a group can have at most %d members", field, g.capacity())
 }
 
 func (g *group) view(me *storepb.GroupMemberRow) *nodepb.Answer {
 	return &nodepb.Answer{Body: &nodepb.Answer_Group{Group: &nodepb.GroupView{
-		Settings: g.row.GetSettings(), MemberCount: uint32(len(g.members)), Order: g.log.last, Role: roleOf(me), Created: g.row.GetCreated(),
+		Settings: g.row.GetSettings(), MemberCount: uint32(g.size()), Order: g.log.last, Role: roleOf(me), Created: g.row.GetCreated(),
+		Channel: g.channel != nil,
 	}}}
 }
 
@@ -96,15 +108,23 @@ func (t *step) create(owner string, account uint64, m *nodepb.CreateGroup) (*nod
 	if f := t.output.ctx.Level.Require(feature.Groups, "creating a group"); f != nil {
 		return nil, f
 	}
-	if 1+len(m.GetMembers()) > t.set.Members {
+	if m.GetChannel() {
+		if f := cmp.Or(t.output.ctx.Level.Require(feature.Channels, "creating a channel"), t.outboxFull()); f != nil {
+			return nil, f
+		}
+	} else if 1+len(m.GetMembers()) > t.set.Members {
 		return nil, t.memberLimit("members")
 	}
 	members := []*storepb.GroupMember{t.newMember(owner, account, roleOwner)}
 	for _, other := range m.GetMembers() {
 		members = append(members, t.newMember(other.GetUser(), other.GetAccount(), roleMember))
 	}
-	t.row = &storepb.GroupRow{Settings: m.GetSettings(), Created: t.output.ctx.Now}
+	t.row = &storepb.GroupRow{Settings: m.GetSettings(), Created: t.output.ctx.Now, Channel: m.GetChannel()}
 	t.output.put(groupRow, "", t.row)
+	if m.GetChannel() {
+		t.channel = newChannel(&storepb.ChannelRow{})
+		t.event(owner, storepb.GroupEvent_CREATED, m.GetSettings())
+	}
 	t.add(owner, storepb.GroupEvent_CREATED, m.GetSettings(), members...)
 	return t.view(t.named(owner)), nil
 }
@@ -166,8 +186,10 @@ func (t *step) setMember(me *storepb.GroupMemberRow, m *nodepb.SetMember) (*node
 // admit adds a user who may be added, once its own actor has given its account.
 func (t *step) admit(by, user string, account uint64, role storepb.GroupMember_Role) (*nodepb.Answer, *nodepb.Fault) {
 	switch {
-	case len(t.members) >= t.set.Members:
+	case t.size() >= t.capacity():
 		return nil, t.memberLimit("group")
+	case t.channel != nil && t.output.ctx.OutboxFull:
+		return nil, t.outboxFull()
 	case account == 0:
 		return needsAccount(), nil
 	case t.named(user) != nil:
@@ -195,7 +217,7 @@ func (t *step) changeRole(me, other *storepb.GroupMemberRow, role storepb.GroupM
 	if role == roleOwner {
 		changed = append(changed, t.setRole(me, roleAdmin))
 	}
-	t.event(me.GetMember().GetUser(), storepb.GroupEvent_ROLE_CHANGED, nil, changed...)
+	t.rolesChanged(me.GetMember().GetUser(), changed...)
 	return nil
 }
 

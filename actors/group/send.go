@@ -7,6 +7,7 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/dedup"
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -61,18 +62,25 @@ func (t *step) send(m *nodepb.Send, ask *nodepb.Ask) {
 	}
 
 	e, time := t.next(m.GetTtl(), m.GetAfter())
-	e.Body = &storepb.Entry_Message{Message: &storepb.Message{
+	message := &storepb.Message{
 		Id: m.GetId(), From: o.GetUser(), Device: o.GetDevice(), Peer: t.id, Order: e.GetSeq(), Time: time,
 		Kind: m.GetKind(), ReplyTo: m.GetReplyTo(), Payload: m.GetPayload(),
-	}}
+	}
+	if t.channel != nil {
+		e.Body = &storepb.Entry_Post{Post: message}
+	} else {
+		e.Body = &storepb.Entry_Message{Message: message}
+	}
 	x := &dedup.Rows{}
 	d.Accept(m, e.GetSeq(), time, x)
 	x.Accept.Entry, x.Mailbox.LastSeq, x.Mailbox.LastTime = e, e.GetSeq(), time
 	t.log.added(e)
 	t.output.mutate(&x.Mutation)
-	t.awaitReceipts(member, e.GetSeq())
+	if t.channel == nil {
+		t.awaitReceipts(member, e.GetSeq())
+	}
 	t.output.effect(actor.Acceptance(m, ask, &nodepb.Sent{Tag: m.GetTag(), Order: e.GetSeq(), Time: time}))
-	t.fanout.send(&t.output, t.log.last)
+	t.publish(e)
 }
 
 // refused is the order in the stored result of a send that was not allowed.
@@ -107,10 +115,14 @@ const budgetBurst = 2 * time.Second
 // group is already further ahead of its rate than allowed.
 func (t *step) spendBudget(ahead time.Duration) *nodepb.Fault {
 	now, burst := t.output.ctx.Now*1000, uint64(ahead.Microseconds())
-	cost := uint64(len(t.members)) * 1_000_000 / uint64(t.set.DeliveriesPerSecond)
+	rate := t.set.DeliveriesPerSecond
+	if t.channel != nil {
+		rate *= limits.ChannelRateFactor
+	}
+	cost := uint64(t.size()) * 1_000_000 / uint64(rate)
 	t.budgetAt = min(max(t.budgetAt, now), now+uint64(budgetBurst.Microseconds())+cost) // the clock may have been set back
 	if t.budgetAt > now+burst {
-		f := fault.New(fault.RateLimited, "", "to.group: the group is at its limit of %d deliveries a second", t.set.DeliveriesPerSecond)
+		f := fault.New(fault.RateLimited, "", "to.group: the group is at its limit of %d deliveries a second", rate)
 		f.RetryAfterMs = uint32((t.budgetAt-now-burst)/1000) + 1
 		return f
 	}
@@ -120,6 +132,9 @@ func (t *step) spendBudget(ahead time.Duration) *nodepb.Fault {
 
 // typing forwards a member's typing to the branches. Any of it may be lost.
 func (t *step) typing(m *nodepb.Typing) {
+	if t.channel != nil {
+		return
+	}
 	o := m.GetOrigin()
 	if member := t.memberOf(o.GetUser(), m.GetAccount()); member == nil || !may(member, t.row.GetSettings().GetWhoMaySend()) {
 		return

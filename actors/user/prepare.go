@@ -15,6 +15,11 @@ func (s *State) Prepare(in actor.Input, rows actor.Rows) error {
 			return err
 		}
 	}
+	if m, ok := in.(actor.Relayed); ok && m.Step.GetChannelChange() != nil {
+		if err := s.needRow(membershipRow, m.Step.GetChannelChange().GetGroup(), rows); err != nil {
+			return err
+		}
+	}
 	if err := s.prepareTables(in, rows); err != nil {
 		return err
 	}

@@ -80,7 +80,11 @@ func (s *State) Step(ctx actor.Context, in actor.Input) actor.Output {
 	case *nodepb.Ack:
 		t.ack(m)
 	case actor.Relayed:
-		t.takeRelayed(m.Step)
+		if change := m.Step.GetChannelChange(); change != nil {
+			t.changeChannel(change)
+		} else {
+			t.takeRelayed(m.Step)
+		}
 	case *nodepb.Pull:
 		t.pull(m)
 	case *nodepb.Read:

@@ -29,23 +29,24 @@ const (
 
 // Reasons that narrow a code.
 const (
-	ReasonOutOfOrder      = "out_of_order"         // failed_precondition: resend, in order, every message without a sent
-	ReasonDevicesMismatch = "devices_mismatch"     // failed_precondition: payloads do not match the devices
-	ReasonOutcomeUnknown  = "outcome_unknown"      // unavailable, REST only: the same id can be sent again
-	ReasonUnknownField    = "unknown_field"        // invalid_argument
-	ReasonTokenExpired    = "token_expired"        // unauthenticated
-	ReasonDeviceUnlinked  = "device_unlinked"      // unauthenticated
-	ReasonDeviceLimit     = "too_many_devices"     // failed_precondition
-	ReasonInvite          = "invite_required"      // permission_denied
-	ReasonClosed          = "registration_closed"  // permission_denied
-	ReasonWrongPassword   = "wrong_password"       // permission_denied: the token is valid, but the password or proof in the body is not
-	ReasonRefused         = "registration_refused" // permission_denied: the registration webhook refused
-	ReasonOutsideIssuer   = "outside_issuer"       // permission_denied: an external identity provider manages accounts
-	ReasonSenderShare     = "sender_share"         // mailbox_full: the sender's share of the recipient's mailbox is full
-	ReasonOwnCopies       = "own_copies"           // mailbox_full: the sender's own mailbox is full of copies for an offline device
-	ReasonMemberLimit     = "too_many_members"     // failed_precondition
-	ReasonGroupLimit      = "too_many_groups"      // failed_precondition
-	ReasonNoDevice        = "no_device"            // unauthenticated: the token is valid, but names no device
+	ReasonOutOfOrder        = "out_of_order"           // failed_precondition: resend, in order, every message without a sent
+	ReasonDevicesMismatch   = "devices_mismatch"       // failed_precondition: payloads do not match the devices
+	ReasonOutcomeUnknown    = "outcome_unknown"        // unavailable, REST only: the same id can be sent again
+	ReasonUnknownField      = "unknown_field"          // invalid_argument
+	ReasonTokenExpired      = "token_expired"          // unauthenticated
+	ReasonDeviceUnlinked    = "device_unlinked"        // unauthenticated
+	ReasonDeviceLimit       = "too_many_devices"       // failed_precondition
+	ReasonInvite            = "invite_required"        // permission_denied
+	ReasonClosed            = "registration_closed"    // permission_denied
+	ReasonWrongPassword     = "wrong_password"         // permission_denied: the token is valid, but the password or proof in the body is not
+	ReasonRefused           = "registration_refused"   // permission_denied: the registration webhook refused
+	ReasonOutsideIssuer     = "outside_issuer"         // permission_denied: an external identity provider manages accounts
+	ReasonSenderShare       = "sender_share"           // mailbox_full: the sender's share of the recipient's mailbox is full
+	ReasonOwnCopies         = "own_copies"             // mailbox_full: the sender's own mailbox is full of copies for an offline device
+	ReasonMemberLimit       = "too_many_members"       // failed_precondition
+	ReasonGroupLimit        = "too_many_groups"        // failed_precondition
+	ReasonSubscriptionLimit = "too_many_subscriptions" // failed_precondition
+	ReasonNoDevice          = "no_device"              // unauthenticated: the token is valid, but names no device
 )
 
 // Status returns the code's HTTP status, or 500 for an unknown code.

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base32"
@@ -9,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -25,7 +27,8 @@ const (
 type newGroup struct {
 	settings *storepb.GroupSettings
 	members  []string // distinct, and without the caller
-	key      string   // the Idempotency-Key, or empty
+	channel  bool
+	key      string // the Idempotency-Key, or empty
 }
 
 // createdView is the response to POST /v1/groups.
@@ -68,7 +71,7 @@ func (a *API) createGroup(c *call) (reply, *nodepb.Fault) {
 		return reply{}, f
 	}
 	view, f := a.viewGroup(g, writes, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Create{
-		Create: &nodepb.CreateGroup{Settings: n.settings, Members: members},
+		Create: &nodepb.CreateGroup{Settings: n.settings, Members: members, Channel: n.channel},
 	}})
 	if f != nil {
 		return reply{}, f
@@ -85,9 +88,12 @@ func (a *API) readNewGroup(c *call) (newGroup, *nodepb.Fault) {
 	case f != nil:
 		return n, f
 	case kind == typeChannel:
-		return n, invalid("type", "channels are not supported yet; use a GROUP with whoMaySend set to ADMINS")
+		if f := a.channelDefaults(s); f != nil {
+			return n, f
+		}
+		n.channel = true
 	case kind != typeGroup:
-		return n, invalid("type", "must be GROUP")
+		return n, invalid("type", "must be GROUP or CHANNEL")
 	}
 	n.settings = &storepb.GroupSettings{
 		Name: s.GetName(), Description: s.GetDescription(), Icon: s.GetIcon(), WhoMaySend: s.GetWhoMaySend(), WhoMayAdd: s.GetWhoMayAdd(),
@@ -100,7 +106,11 @@ func (a *API) readNewGroup(c *call) (newGroup, *nodepb.Fault) {
 		if !seen[user] {
 			seen[user], n.members = true, append(n.members, user)
 		}
-		if len(seen) > a.cfg.GroupMembers {
+		if n.channel && len(seen) > limits.GroupMembersMax {
+			return n, fault.New(fault.FailedPrecondition, fault.ReasonMemberLimit,
+				"members: a channel can be created with at most %d members, including you; add or invite the others afterwards", limits.GroupMembersMax)
+		}
+		if !n.channel && len(seen) > a.cfg.GroupMembers {
 			return n, fault.New(fault.FailedPrecondition, fault.ReasonMemberLimit, "members: a group can have at most %d members, including you", a.cfg.GroupMembers)
 		}
 	}
@@ -110,6 +120,16 @@ func (a *API) readNewGroup(c *call) (newGroup, *nodepb.Fault) {
 	}
 	n.key = key
 	return n, f
+}
+
+// channelDefaults completes and checks the settings of a new channel.
+func (a *API) channelDefaults(s *nodepb.UpdateGroup) *nodepb.Fault {
+	admins := storepb.GroupSettings_ADMINS.Enum()
+	s.WhoMaySend, s.WhoMayAdd = cmp.Or(s.WhoMaySend, admins), cmp.Or(s.WhoMayAdd, admins)
+	if s.GetWhoMaySend() != *admins {
+		return invalid("whoMaySend", "must be ADMINS in a channel")
+	}
+	return a.cfg.Level().Require(feature.Channels, "creating a channel")
 }
 
 // groupID returns a random id, or the one that an Idempotency-Key stands for. The account
@@ -153,16 +173,16 @@ func (a *API) reserveAll(g *groupCall, users []string) ([]*storepb.GroupMember, 
 // requested users who are not members now, without a code.
 func (a *API) createdEarlier(g *groupCall, view *groupView, users []string) (reply, *nodepb.Fault) {
 	list, f := a.members(g, &nodepb.ListMembers{Limit: limits.GroupMembersMax})
-	if f != nil {
+	if f != nil && (view.Type != typeChannel || !hasCode(f, fault.PermissionDenied)) { // the creator may no longer be an admin
 		return reply{}, f
 	}
-	isMember := map[string]bool{}
+	isMember, last := map[string]bool{}, ""
 	for _, m := range list.GetMembers() {
-		isMember[m.GetUser()] = true
+		isMember[m.GetUser()], last = true, m.GetUser()
 	}
 	missing := []notAdded{}
 	for _, user := range users {
-		if !isMember[user] {
+		if !isMember[user] && (list.GetEnd() || user < last) { // a channel may have more than one page
 			missing = append(missing, notAdded{User: user})
 		}
 	}

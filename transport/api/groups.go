@@ -112,9 +112,12 @@ func (a *API) viewGroup(g *groupCall, e effect, r *nodepb.GroupRequest) (*groupV
 	if v == nil {
 		return nil, a.unexpected(g.call, e)
 	}
-	s := v.GetSettings()
+	s, kind := v.GetSettings(), typeGroup
+	if v.GetChannel() {
+		kind = typeChannel
+	}
 	return &groupView{
-		Group: g.group, Name: s.GetName(), Description: s.GetDescription(), Icon: s.GetIcon(), Type: typeGroup,
+		Group: g.group, Name: s.GetName(), Description: s.GetDescription(), Icon: s.GetIcon(), Type: kind,
 		WhoMaySend: s.GetWhoMaySend().String(), WhoMayAdd: s.GetWhoMayAdd().String(),
 		MemberCount: v.GetMemberCount(), Order: v.GetOrder(), Role: v.GetRole().String(),
 	}, nil

@@ -167,7 +167,7 @@ func TestGroupRefusals(t *testing.T) {
 		{"PATCH /v1/groups/g_1", `{"whoMayAdd":"admins"}`, "", "whoMayAdd: must be one of EVERYONE, ADMINS"},
 		{"PATCH /v1/groups/g_1", `{"members":[]}`, "", "members: unknown field"},
 		{"POST /v1/groups", `{"whoMaySend":""}`, "", "whoMaySend: must be one of"},
-		{"POST /v1/groups", `{"type":"CHANNEL"}`, "", "type: channels are not supported"},
+		{"POST /v1/groups", `{"type":"CHANNEL","whoMaySend":"EVERYONE"}`, "", "whoMaySend: must be ADMINS"},
 		{"POST /v1/groups", `{"type":"ROOM"}`, "", "type: must be GROUP"},
 		{"POST /v1/groups", `{"members":"bob"}`, "", "members: must be an array"},
 		{"POST /v1/groups", `{"members":["bob",7]}`, "", "members[1]: must be a string"},

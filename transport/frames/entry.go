@@ -34,6 +34,8 @@ func EntryFrame(e *storepb.Entry, device uint32) (*clientpb.ServerFrame, error) 
 		return &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Receipt{Receipt: receipt(e.GetSeq(), b.Receipt)}}, nil
 	case *storepb.Entry_DeviceEvent:
 		return &clientpb.ServerFrame{Body: &clientpb.ServerFrame_DeviceEvent{DeviceEvent: deviceEvent(e.GetSeq(), b.DeviceEvent)}}, nil
+	case *storepb.Entry_Post:
+		return postFrame(b.Post), nil
 	case *storepb.Entry_GroupEvent:
 		return groupEventFrame(e.GetSeq(), b.GroupEvent)
 	default:

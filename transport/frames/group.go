@@ -36,7 +36,7 @@ func NewDirectSend(s *clientpb.Send, path string) (*nodepb.Send, *nodepb.Fault) 
 
 // groupEventFrame leaves out the accounts and shards of members, which are internal.
 func groupEventFrame(seq uint64, e *storepb.GroupEvent) (*clientpb.ServerFrame, error) {
-	out := &clientpb.GroupEvent{Seq: seq, Group: e.GetGroup(), Order: e.GetOrder(), Time: e.GetTime(), By: e.GetBy()}
+	out := &clientpb.GroupEvent{Seq: seq, Group: e.GetGroup(), Order: e.GetOrder(), Time: e.GetTime(), By: e.GetBy(), Channel: e.GetChannel()}
 	s := e.GetSettings()
 	switch e.GetChange() {
 	case storepb.GroupEvent_CREATED:

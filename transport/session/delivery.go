@@ -40,9 +40,14 @@ func (d *delivery) pull(s *session) {
 
 // Drained resumes delivery to a connection that has written its queue.
 func (g *Gateway) Drained(conn uint64) {
-	if s := g.table.find(conn); s != nil && s.state == attached && s.stream == lagging {
+	s := g.table.find(conn)
+	if s == nil || s.state != attached {
+		return
+	}
+	if s.stream == lagging {
 		g.delivery.pull(s)
 	}
+	g.subscriptions.wake(s)
 }
 
 // page writes the response to a Pull. After a change of leader two pages may be on their way,

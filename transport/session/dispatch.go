@@ -147,6 +147,10 @@ func (g *Gateway) dispatch(s *session, f *clientpb.ClientFrame, broken *nodepb.F
 		g.presence.signal(s, f.GetRef(), b.SignalTo)
 	case *clientpb.ClientFrame_Watch:
 		g.presence.watch(s, f.GetRef(), b.Watch)
+	case *clientpb.ClientFrame_Subscribe:
+		g.subscriptions.subscribe(s, f.GetRef(), b.Subscribe)
+	case *clientpb.ClientFrame_Unsubscribe:
+		g.subscriptions.unsubscribe(s, f.GetRef(), b.Unsubscribe)
 	case *clientpb.ClientFrame_Ping:
 		g.output.write(s, &clientpb.ServerFrame{Ref: f.GetRef(), Body: &clientpb.ServerFrame_Pong{Pong: &clientpb.Pong{}}})
 	case *clientpb.ClientFrame_Hello:
@@ -158,8 +162,12 @@ func (g *Gateway) dispatch(s *session, f *clientpb.ClientFrame, broken *nodepb.F
 // ended, or for an earlier session of the connection, is dropped; the actor learns of the end
 // by Detach.
 func (g *Gateway) Deliver(conn uint64, msg proto.Message) {
-	if m, ok := msg.(*nodepb.Detached); ok {
+	switch m := msg.(type) {
+	case *nodepb.Detached:
 		g.finalAcks.confirm(m)
+		return
+	case *nodepb.ChannelUpdate:
+		g.feeds.take(m)
 		return
 	}
 	s := g.table.find(conn)
@@ -183,6 +191,8 @@ func (g *Gateway) Deliver(conn uint64, msg proto.Message) {
 		g.sender.refused(s, m)
 	case *nodepb.Page:
 		g.delivery.page(s, m)
+	case *nodepb.ChannelPage:
+		g.subscriptions.page(s, m)
 	case *nodepb.Attached:
 		g.handshake.attached(s, m)
 	case *nodepb.Devices:

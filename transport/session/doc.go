@@ -26,6 +26,11 @@
 // actor with the user's account, and a group has a send sequence as a user does.
 // Reads go to the user's own actor, and group entries arrive in its mailbox.
 //
+// # Channels
+//
+// From feature.Channels on, a session may subscribe to channels. Their posts bypass the
+// mailbox: see subscriptions, and feeds.
+//
 // # Delivery
 //
 // Each pushed entry names the one before it. If that is not the last entry

@@ -31,6 +31,10 @@ type Gateway struct {
 	delivery delivery
 	presence presence
 
+	// Channels.
+	subscriptions subscriptions
+	feeds         feeds
+
 	decoder *frames.Decoder
 	leavers int   // sessions that got GoAway and are not closing yet
 	reading int64 // when the current frame was read, if it had to wait; otherwise 0
@@ -100,6 +104,7 @@ func New(cfg Config, conns Conns, users Users, verifier Verifier, now func() tim
 	g.finalAcks.env = e
 	g.output.part, g.throttle.part, g.deadlines.part, g.reattach.part = p, p, p, p
 	g.sender.part, g.delivery.part, g.presence.part = p, p, p
+	g.subscriptions.part, g.feeds = p, feeds{part: p, conn: func() uint64 { return 0 }, byGroup: map[string]*feed{}}
 	return g, nil
 }
 
@@ -114,12 +119,15 @@ func (g *Gateway) Flush() {
 	g.throttle.resumeDue()
 	g.finalAcks.retryDue()
 	g.reattach.runDue()
+	g.subscriptions.readSome()
+	g.feeds.writeSome()
 	g.output.flush()
 }
 
 // Due reports whether Flush has work to do at once, so that the loop must not sleep.
 func (g *Gateway) Due() bool {
-	return g.throttle.decoding || g.finalAcks.due(g.clock()) || len(g.reattach.first)+len(g.reattach.scans)+len(g.output.dirty)+g.table.toScan > 0
+	return g.throttle.decoding || g.finalAcks.due(g.clock()) || len(g.reattach.first)+len(g.reattach.scans)+len(g.output.dirty)+g.table.toScan > 0 ||
+		len(g.subscriptions.ready)+len(g.feeds.writing) > 0
 }
 
 // Sweep enforces deadlines, hibernates idle sessions and frees unused memory. The loop calls
@@ -131,6 +139,8 @@ func (g *Gateway) Sweep() {
 	g.handshake.limiter.forget(g.clock())
 	g.handshake.closeRejected()
 	g.deadlines.expire()
+	g.subscriptions.sweep()
+	g.feeds.sweep()
 	g.table.sweep()
 }
 

@@ -11,8 +11,11 @@ type Metrics struct {
 	Sends          prometheus.Counter
 	Sents          prometheus.Counter
 	Delivers       prometheus.Counter
-	GroupSends     prometheus.Counter     // also counted in Sends
-	GroupDelivers  prometheus.Counter     // also counted in Delivers
+	GroupSends     prometheus.Counter // also counted in Sends
+	GroupDelivers  prometheus.Counter // also counted in Delivers
+	Posts          prometheus.Counter
+	Subscriptions  prometheus.Gauge
+	Feeds          prometheus.Gauge
 	Faults         *prometheus.CounterVec // by code
 	Gaps           prometheus.Counter
 	Lags           prometheus.Counter
@@ -61,6 +64,9 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		Delivers:       counter("delivers_total", "Messages written to devices."),
 		GroupSends:     counter("group_sends_total", "Sends passed to a group's actor. They count in rookery_sends_total too."),
 		GroupDelivers:  counter("group_delivers_total", "Group messages written to devices. They count in rookery_delivers_total too."),
+		Posts:          counter("channel_posts_total", "Channel posts written to sessions."),
+		Subscriptions:  prometheus.NewGauge(prometheus.GaugeOpts{Namespace: "rookery", Name: "channel_subscriptions", Help: "Subscriptions of sessions to channels."}),
+		Feeds:          prometheus.NewGauge(prometheus.GaugeOpts{Namespace: "rookery", Name: "channel_feeds", Help: "Channels that this node follows for its sessions."}),
 		Gaps:           counter("stream_gaps_total", "Pushed entries that did not follow the last one written."),
 		Lags:           counter("stream_lags_total", "Times that delivery to a session paused because the client was not reading."),
 		Overdue:        counter("sends_overdue_total", "Connections closed because the outcome of a send was not known in time."),
@@ -82,6 +88,6 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 			Namespace: "rookery", Name: "faults_total", Help: "Errors sent to clients, by code."}, []string{"code"}),
 	}
 	counter("redelivery_waits_total", "Always 0: redelivery is no longer throttled.")
-	register(m.Sessions, m.Hibernated, m.Faults, m.AbandonedAcks, m.MailboxDepth)
+	register(m.Subscriptions, m.Feeds, m.Sessions, m.Hibernated, m.Faults, m.AbandonedAcks, m.MailboxDepth)
 	return m
 }

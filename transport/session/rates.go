@@ -21,7 +21,7 @@ type rateStates struct {
 type rateState struct {
 	budget cost.Budget
 
-	sends, typing, watch, signals, frames bucket
+	sends, typing, watch, signals, frames, subscribes bucket
 
 	of    deviceKey
 	users int       // sessions that use it

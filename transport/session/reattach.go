@@ -59,6 +59,8 @@ type scan struct {
 func (g *Gateway) Moved(affected func(user string) bool) {
 	g.readClock()
 	g.finalAcks.moved(affected)
+	g.subscriptions.moved(affected)
+	g.feeds.moved(affected)
 	for _, s := range append([]*session(nil), g.table.awake...) {
 		g.reattach.moved(s, affected)
 	}
@@ -70,6 +72,9 @@ func (g *Gateway) Moved(affected func(user string) bool) {
 // Lost restores the session's attachment to user, or its watch of user, after the actor has
 // forgotten it or rejected the request.
 func (g *Gateway) Lost(conn uint64, user string) {
+	if conn == g.feeds.conn() {
+		g.feeds.lost(user)
+	}
 	s := g.table.find(conn)
 	if s == nil || s.state == closing {
 		return
@@ -81,6 +86,7 @@ func (g *Gateway) Lost(conn uint64, user string) {
 	if s.active == nil || s.state == closing {
 		return
 	}
+	g.subscriptions.lost(s, user)
 	if s.queue(user) {
 		g.reattach.later = append(g.reattach.later, resubscription{conn: conn, watch: user, due: g.clock() + retryRefused.Microseconds()})
 	}

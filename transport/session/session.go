@@ -111,6 +111,7 @@ type activity struct {
 	array     []pending // from the pool, while sends are pending
 	sequences sequences
 	watched   map[string]watch
+	channels  *subscriber // nil until it subscribes
 	// held are frames that wait for welcome, or for sends in flight.
 	held []heldFrame
 	// undecoded comes after held, see throttle.postpone.

@@ -137,7 +137,7 @@ func shrunk[T any](s []T) []T {
 }
 
 // canHibernate reports whether the session's state fits into a record: it is attached and
-// live, waits for nothing and watches no user.
+// live, waits for nothing, watches no user and has no subscription.
 func (s *session) canHibernate() bool {
 	return s.state == attached && s.attachState == registered && s.stream == live && s.drained && !s.leaving && !s.throttled && !s.copiesFull && s.out == nil &&
 		(s.active == nil || s.active.empty())
@@ -145,5 +145,5 @@ func (s *session) canHibernate() bool {
 
 // empty reports whether the activity can be dropped without loss.
 func (a *activity) empty() bool {
-	return len(a.pending) == 0 && a.sequences.len() == 0 && len(a.watched) == 0 && len(a.held) == 0 && a.barrier == barrier{} && a.reads.empty()
+	return len(a.pending) == 0 && a.sequences.len() == 0 && len(a.watched) == 0 && len(a.held) == 0 && a.barrier == barrier{} && a.reads.empty() && a.channels.empty()
 }

@@ -220,6 +220,7 @@ func (n *Node) openSessions() error {
 		return err
 	}
 	n.sessions.UseLevel(n.agent.Level)
+	n.sessions.UseID(func() uint64 { return n.idPrefix.Stream(0) }) // streams are numbered from 1
 	n.router.Bind(n.sessions, n.requests)
 	return nil
 }

@@ -1,0 +1,19 @@
+package limits
+
+import "time"
+
+// Channels.
+const (
+	ChannelMembers    = 100_000 // subscribers, admins included
+	ChannelAdmins     = 256     // besides the owner
+	ChannelRateFactor = 10      // a channel may deliver so many times as much as a group
+	ChannelRemovals   = 4096    // recent removals that a channel remembers for its gateways
+	ChannelNotices    = 1024    // events in a mailbox beyond which a channel adds none
+	ChannelErase      = 128     // members of a deleted channel that one step removes
+	ChannelErasePause = 20 * time.Millisecond
+
+	Subscriptions      = 256  // of one session; also the burst of SubscribeRate
+	SubscribeRate      = 32   // subscribe frames of one device, a second
+	ChannelReadsRound  = 32   // pages that a gateway requests in one round
+	ChannelWritesRound = 1024 // sessions that a gateway writes posts to in one round
+)
