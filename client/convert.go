@@ -178,6 +178,10 @@ func eventOf(e core.Event) Event {
 		return r
 	case *clientpb.GroupEvent:
 		return groupEventOf(e)
+	case *clientpb.Post:
+		return postOf(e)
+	case *core.Ended:
+		return unsubscribedOf(e)
 	case *clientpb.DeviceEvent:
 		d := &DevicesChanged{Seq: e.GetSeq(), Unlinked: e.GetUnlinked()}
 		for _, l := range e.GetLinked() {

@@ -91,6 +91,19 @@
 // server, and are not queued. A new device learns its groups from Groups, and their
 // earlier messages from GroupHistory.
 //
+// # Channels
+//
+// A channel is a group with GroupDraft.Channel set. Its admins post with Send, and up to
+// 100,000 members read. A device gets the posts, as Post events, only after Subscribe:
+//
+//	err := c.JoinGroup(ctx, id, code)
+//	...
+//	err = c.Subscribe(ctx, id, 0)
+//
+// The store keeps the subscription, so posts have the guarantees of "Receiving" above. A
+// program that falls 1024 posts (or 8 MiB) behind gets the rest once it catches up.
+// A channel has no receipts and no typing; Read does nothing in a subscribed one.
+//
 // # Connections
 //
 // The client connects and reconnects by itself, with exponential backoff and full

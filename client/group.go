@@ -47,6 +47,8 @@ type Group struct {
 	Order uint64
 	// Role is this user's.
 	Role Role
+	// Channel is true for a channel, whose posts need Subscribe.
+	Channel bool
 }
 
 // GroupDraft is a group to be created. Only Name is needed.
@@ -59,6 +61,8 @@ type GroupDraft struct {
 	// IdempotencyKey makes this user's calls with that key create one group. If it is
 	// empty, one is generated. Set it to be able to repeat a call whose outcome is unknown.
 	IdempotencyKey string
+	// Channel makes a channel. Only its admins send, and WhoMayAdd is AdminsOnly if left out.
+	Channel bool
 }
 
 // NotAdded is a user whom CreateGroup could not add. Code is ErrNotFound for an unknown
@@ -90,11 +94,14 @@ type groupAnswer struct {
 	Order       uint64     `json:"order,string"`
 	Role        Role       `json:"role"`
 	NotAdded    []NotAdded `json:"notAdded"`
+	Type        string     `json:"type"`
 }
+
+const typeChannel = "CHANNEL"
 
 func (a groupAnswer) group() Group {
 	return Group{
-		ID: a.Group, MemberCount: a.MemberCount, Order: a.Order, Role: a.Role,
+		ID: a.Group, MemberCount: a.MemberCount, Order: a.Order, Role: a.Role, Channel: a.Type == typeChannel,
 		GroupSettings: GroupSettings{Name: a.Name, Description: a.Description, Icon: a.Icon, WhoMaySend: a.WhoMaySend, WhoMayAdd: a.WhoMayAdd},
 	}
 }
@@ -113,6 +120,10 @@ func (c *Client) groupCall(ctx context.Context, what, method, group, below strin
 // who could not be added. If a response is lost or the refusal is temporary, it
 // repeats the request up to twice under the same idempotency key.
 func (c *Client) CreateGroup(ctx context.Context, d GroupDraft) (Group, []NotAdded, error) {
+	kind := ""
+	if d.Channel {
+		kind = typeChannel
+	}
 	in := keyed{key: d.IdempotencyKey, body: struct {
 		Name        string     `json:"name"`
 		Description string     `json:"description,omitempty"`
@@ -120,7 +131,8 @@ func (c *Client) CreateGroup(ctx context.Context, d GroupDraft) (Group, []NotAdd
 		WhoMaySend  Permission `json:"whoMaySend,omitempty"`
 		WhoMayAdd   Permission `json:"whoMayAdd,omitempty"`
 		Members     []string   `json:"members,omitempty"`
-	}{d.Name, d.Description, d.Icon, d.WhoMaySend, d.WhoMayAdd, d.Members}}
+		Type        string     `json:"type,omitempty"`
+	}{d.Name, d.Description, d.Icon, d.WhoMaySend, d.WhoMayAdd, d.Members, kind}}
 	if in.key == "" {
 		in.key = uuid.NewString()
 	}

@@ -21,6 +21,9 @@ type GroupEvent struct {
 	Members []Member
 	// Settings are set, all of them, for GroupCreated and GroupUpdated.
 	Settings GroupSettings
+	// Channel is true if the group is a channel. Its members hear of changes of their own
+	// membership only, with Order 0. Subscribers also get GroupUpdated, with Seq 0.
+	Channel bool
 }
 
 func (*GroupEvent) event() {}
@@ -54,7 +57,7 @@ func (c GroupChange) String() string {
 }
 
 func groupEventOf(e *clientpb.GroupEvent) *GroupEvent {
-	out := &GroupEvent{Seq: e.GetSeq(), Group: e.GetGroup(), Order: e.GetOrder(), Time: Time(e.GetTime()), By: e.GetBy()}
+	out := &GroupEvent{Seq: e.GetSeq(), Group: e.GetGroup(), Order: e.GetOrder(), Time: Time(e.GetTime()), By: e.GetBy(), Channel: e.GetChannel()}
 	switch c := e.GetChange().(type) {
 	case *clientpb.GroupEvent_Created_:
 		out.Change, out.Settings, out.Members = GroupCreated, settingsOf(c.Created), membersOf(c.Created.GetMembers())

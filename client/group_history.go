@@ -13,8 +13,8 @@ import (
 
 // HistoryPage is a part of a group's history.
 type HistoryPage struct {
-	// Events are *Message and *GroupEvent values in the group's order. Their Seq is 0.
-	// A page before the end may be empty, if all of its entries have expired.
+	// Events are *Message (in a channel: *Post) and *GroupEvent values in the group's order.
+	// Their Seq is 0. A page before the end may be empty, if all of its entries have expired.
 	Events []Event
 	// Next is the after of the next page.
 	Next uint64
@@ -48,6 +48,8 @@ func (c *Client) GroupHistory(ctx context.Context, group string, after uint64, l
 		switch b := f.GetBody().(type) { // a newer server may have other frames
 		case *clientpb.ServerFrame_Deliver:
 			p.Events = append(p.Events, eventOf(b.Deliver))
+		case *clientpb.ServerFrame_Post:
+			p.Events = append(p.Events, postOf(b.Post))
 		case *clientpb.ServerFrame_GroupEvent:
 			p.Events = append(p.Events, groupEventOf(b.GroupEvent))
 		}

@@ -32,6 +32,7 @@ const (
 	refWatch
 	refSignal
 	refPing
+	refSubscribe
 	refKinds = 16
 )
 
@@ -227,6 +228,7 @@ func (m *Machine) welcome(w *clientpb.Welcome) {
 	m.become(online)
 	m.listNodes()
 	m.sendWatch()
+	m.resubscribe()
 	m.outbox.ready(m.now)
 }
 

@@ -137,7 +137,7 @@ func (Stop) effect()       {}
 // Event is what the application gets: *clientpb.Deliver, *clientpb.Receipt,
 // *clientpb.GroupEvent, *clientpb.DeviceEvent, *clientpb.Presence,
 // *clientpb.TypingNotice, *clientpb.Signal, *clientpb.Drained, *Result, *Delay,
-// *Refused or *Changed.
+// *clientpb.Post, *Ended, *Refused or *Changed.
 type Event any
 
 // Result is the outcome of a message: Sent, a permanent Refusal, or Err if the

@@ -34,7 +34,17 @@ func (m *Machine) frame(f *clientpb.ServerFrame) {
 	case *clientpb.ServerFrame_Receipt:
 		m.entry(b.Receipt.GetSeq(), 0, "", b.Receipt)
 	case *clientpb.ServerFrame_GroupEvent:
-		m.entry(b.GroupEvent.GetSeq(), proto.Size(b.GroupEvent), eventKey(b.GroupEvent), b.GroupEvent)
+		if e := b.GroupEvent; e.GetSeq() == 0 {
+			m.channelEntry(e.GetGroup(), e.GetOrder(), e)
+		} else {
+			m.entry(e.GetSeq(), proto.Size(e), eventKey(e), e)
+		}
+	case *clientpb.ServerFrame_Post:
+		m.channelEntry(b.Post.GetGroup(), b.Post.GetOrder(), b.Post)
+	case *clientpb.ServerFrame_Subscribed:
+		m.subscribed(f.GetRef(), b.Subscribed)
+	case *clientpb.ServerFrame_Unsubscribed:
+		m.unsubscribed(b.Unsubscribed)
 	case *clientpb.ServerFrame_DeviceEvent:
 		m.entry(b.DeviceEvent.GetSeq(), 0, "", b.DeviceEvent)
 	case *clientpb.ServerFrame_Presence:
@@ -74,6 +84,8 @@ func (m *Machine) refused(ref uint32, e *clientpb.Error) {
 		m.helloRefused(e)
 	case kind == refRead:
 		m.readRefused(ref, e)
+	case kind == refSubscribe:
+		m.subscribeRefused(ref, e)
 	case kind == refWatch && e.GetRetryable():
 		m.session.watchAt = m.now.Add(max(time.Duration(e.GetRetryAfterMs())*time.Millisecond, m.cfg.Backoff))
 	default:

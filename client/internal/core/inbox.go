@@ -16,6 +16,10 @@ type item struct {
 	id        string // key of a message's id
 	pos       uint64 // of the message in the outbox whose result it is
 	droppable bool   // may be dropped when there are too many
+
+	// Set for an entry of a channel.
+	channel *subscription
+	order   uint64
 }
 
 // inbox is what the application has not taken yet.
@@ -148,6 +152,8 @@ func (m *Machine) take() {
 	in.current = nil
 	switch {
 	case it == nil:
+	case it.channel != nil:
+		m.channelTaken(*it)
 	case it.pos != 0:
 		m.outbox.settledTaken(m, it.pos)
 	case it.seq != 0:

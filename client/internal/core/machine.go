@@ -110,6 +110,8 @@ type Machine struct {
 	inbox  inbox
 	watch  []string
 	reads  reads
+
+	channels channels
 }
 
 // session is what is known of one connection after welcome.
@@ -135,6 +137,7 @@ func New(cfg Config, records []Record) (*Machine, error) {
 	m.outbox.byID, m.outbox.lanes = map[string]*entry{}, map[string]*lane{}
 	m.inbox.ids = map[string]bool{}
 	m.reads.by = map[string]*read{}
+	m.channels.by = map[string]*subscription{}
 	if err := m.load(records); err != nil {
 		return nil, err
 	}
@@ -195,6 +198,10 @@ func (m *Machine) Step(now time.Time, roll float64, in Input) []Effect {
 		m.watch = in.Users
 		m.sendWatch()
 		m.do(Done{})
+	case Subscribe:
+		m.subscribe(in)
+	case Unsubscribe:
+		m.unsubscribe(in.Group)
 	case Wake:
 		m.wake()
 	default:
@@ -250,7 +257,7 @@ func (m *Machine) afterStop(in Input) {
 		m.do(Done{})
 	case Return:
 		m.giveBack()
-	case Read, Typing, Signal, Watch:
+	case Read, Typing, Signal, Watch, Subscribe, Unsubscribe:
 		m.do(Done{Err: ErrStopped})
 	case Close:
 		m.do(Write{Sync: true})
@@ -281,6 +288,7 @@ func (m *Machine) Next() time.Time {
 		sooner(m.inbox.ackAt)
 		sooner(m.inbox.heldAt)
 		sooner(m.session.watchAt)
+		sooner(m.channels.askAt)
 		if m.state == online {
 			sooner(m.reads.next())
 		}
@@ -329,6 +337,9 @@ func (m *Machine) tickOnline() {
 	}
 	if due(m.now, m.session.watchAt) {
 		m.sendWatch()
+	}
+	if due(m.now, m.channels.askAt) {
+		m.askChannels()
 	}
 	m.keepReads()
 }

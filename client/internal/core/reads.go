@@ -26,6 +26,9 @@ type reads struct {
 
 func (m *Machine) read(in Read) {
 	m.do(Done{})
+	if m.channels.by[in.Conversation.GetGroup()] != nil {
+		return // a channel has no read marks
+	}
 	key := laneKey(in.Conversation)
 	r := m.reads.by[key]
 	if r == nil {

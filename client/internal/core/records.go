@@ -22,6 +22,8 @@ const (
 	keyOut    = "out/"   // + 16 hex digits of the position: the send, and its result once it is known; both delimited protobuf
 	keyRead   = "read/"  // + lane: decimal order
 	keySeen   = "seen/"  // + slot: an idKey or an eventKey
+
+	keyChannel = "channel/" // + group: decimal order of the last entry taken
 )
 
 // device is the identity of a store.
@@ -115,6 +117,10 @@ func (m *Machine) loadRecord(r Record) error {
 		if err == nil {
 			m.reads.by[rest] = &read{order: order}
 		}
+		return err
+	case keyChannel:
+		order, err := strconv.ParseUint(string(r.Value), 10, 64)
+		m.channels.by[rest] = &subscription{group: rest, received: order, taken: order}
 		return err
 	case keySeen:
 		m.inbox.remember(string(r.Value))

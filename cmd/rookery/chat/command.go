@@ -28,7 +28,7 @@ func (d *controller) command(c talk.Command, now time.Time) ([]talk.Effect, erro
 			return nil, errors.New("/read needs a conversation, as in /read bob")
 		}
 		return d.perform(d.model.Read(peer))
-	case "group", "groups", "members", "add", "remove", "invite", "join", "leave":
+	case "group", "channel", "groups", "members", "add", "remove", "invite", "join", "leave":
 		return nil, d.groupCommand(c, now)
 	case "who":
 		d.who(c.To, now)

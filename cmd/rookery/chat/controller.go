@@ -43,6 +43,8 @@ type controller struct {
 	running  sync.WaitGroup
 	// groupCalls counts the group commands that have no result yet.
 	groupCalls int
+	// findChannels runs at the first connection. The receiving goroutine owns it.
+	findChannels sync.Once
 	// deliver passes an update to the loop, from any goroutine. It gives up when ctx
 	// ends.
 	deliver func(context.Context, update)
@@ -131,6 +133,9 @@ func (d *controller) receiving(names *groupNames) {
 		}
 		if drained, ok := e.(*client.Drained); ok && drained.Skipped > 0 {
 			d.deliver(ctx, update{notice: skippedNotice(drained.Skipped)})
+		}
+		if d.channelEvent(ctx, e) {
+			return nil
 		}
 		if err := d.apply(ctx, names.before(ctx, e)); err != nil {
 			return err

@@ -25,13 +25,13 @@ type groupResult struct {
 // groupCommand starts a group command. Its result arrives as an update.
 func (d *controller) groupCommand(c talk.Command, now time.Time) error {
 	group := d.model.Open
-	if needsGroup := c.Name != "group" && c.Name != "groups" && c.Name != "join"; needsGroup && !talk.IsGroup(group) {
+	if needsGroup := c.Name != "group" && c.Name != "channel" && c.Name != "groups" && c.Name != "join"; needsGroup && !talk.IsGroup(group) {
 		return fmt.Errorf("/%s needs an open group; /groups lists yours, and /to #NAME opens one", c.Name)
 	}
 	d.startGroupCall(func(ctx context.Context) groupResult {
 		switch c.Name {
-		case "group":
-			return d.createGroup(ctx, c.Text, c.Members())
+		case "group", "channel":
+			return d.createGroup(ctx, client.GroupDraft{Name: c.Text, Members: c.Members(), Channel: c.Name == "channel"})
 		case "groups":
 			return d.listGroups(ctx)
 		case "join":
@@ -57,6 +57,7 @@ func (d *controller) startGroupCall(call func(context.Context) groupResult) {
 		ctx, cancel := context.WithTimeout(d.ctx, callTimeout)
 		defer cancel()
 		r := call(ctx)
+		d.subscribe(ctx, r.groups)
 		if r.err != nil {
 			r.err = errors.New(explainGroup(r.err))
 		}
@@ -75,8 +76,8 @@ func (d *controller) finishGroupCall(r *groupResult) {
 	}
 }
 
-func (d *controller) createGroup(ctx context.Context, name string, members []string) groupResult {
-	g, notAdded, err := d.sdk.CreateGroup(ctx, client.GroupDraft{Name: name, Members: members})
+func (d *controller) createGroup(ctx context.Context, draft client.GroupDraft) groupResult {
+	g, notAdded, err := d.sdk.CreateGroup(ctx, draft)
 	if err != nil {
 		return groupResult{err: err}
 	}
@@ -101,7 +102,11 @@ func (d *controller) listGroups(ctx context.Context) groupResult {
 	}
 	r := groupResult{groups: groups, rows: []string{"you are in " + count(len(groups), "group")}}
 	for _, g := range groups {
-		r.rows = append(r.rows, fmt.Sprintf("%s #%s (%s)", g.ID, plain.Name(g.Name), count(g.MemberCount, "member")))
+		size := count(g.MemberCount, "member")
+		if g.Channel {
+			size = "channel, " + size
+		}
+		r.rows = append(r.rows, fmt.Sprintf("%s #%s (%s)", g.ID, plain.Name(g.Name), size))
 	}
 	return r
 }

@@ -35,6 +35,8 @@ func (n *groupNames) before(ctx context.Context, e client.Event) talk.Event {
 	switch e := e.(type) {
 	case *client.Message:
 		group = e.Conversation.Group
+	case *client.Post:
+		group = e.Group
 	case *client.GroupEvent:
 		group = e.Group
 		if e.Change == client.GroupCreated || e.Change == client.GroupUpdated {
@@ -74,6 +76,10 @@ func eventLine(e *client.GroupEvent) talk.Arrived {
 // describe returns a change as a sentence.
 func describe(e *client.GroupEvent) string {
 	others := slices.DeleteFunc(slices.Clone(e.Members), func(m client.Member) bool { return m.User == e.By })
+	noun := "group"
+	if e.Channel {
+		noun = "channel"
+	}
 	switch e.Change {
 	case client.GroupCreated:
 		if len(others) == 0 {
@@ -93,9 +99,9 @@ func describe(e *client.GroupEvent) string {
 	case client.RolesChanged:
 		return describeRoles(e.Members)
 	case client.GroupUpdated:
-		return e.By + " changed the group: " + describeSettings(e.Settings)
+		return e.By + " changed the " + noun + ": " + describeSettings(e.Settings)
 	case client.GroupDeleted:
-		return "the group was deleted"
+		return "the " + noun + " was deleted"
 	default:
 		return "the group changed"
 	}

@@ -23,6 +23,9 @@ func translate(e client.Event, now time.Time) talk.Event {
 	case *client.Message:
 		return talk.Arrived{Conversation: e.Conversation.String(), ID: e.ID, From: e.From.User, Device: e.From.Device,
 			Order: e.Order, Time: uint64(e.Time), Body: body(e.Kind, e.Payload)}
+	case *client.Post:
+		return talk.Arrived{Conversation: e.Group, ID: e.ID, From: e.From.User, Device: e.From.Device,
+			Order: e.Order, Time: uint64(e.Time), Body: body(e.Kind, e.Payload)}
 	case *client.GroupEvent:
 		return eventLine(e)
 	case *client.Receipt:

@@ -26,6 +26,7 @@ var verbs = []struct {
 	{"block", "NAME", "block a user"},
 	{"unblock", "NAME", "unblock a user"},
 	{"group", "NAME @USER", "create a group, with any number of @USERs"},
+	{"channel", "NAME", "create a channel, in which only you post"},
 	{"groups", "", "list your groups"},
 	{"members", "", "list the members of the open group"},
 	{"add", "NAME", "add a user to the open group"},
@@ -62,8 +63,8 @@ func Parse(line string) (Command, error) {
 		name = "quit"
 	case "?":
 		name = "help"
-	case "group":
-		return parseNewGroup(rest)
+	case "group", "channel":
+		return parseNewGroup(name, rest)
 	case "join":
 		return parseJoin(rest)
 	}

@@ -62,15 +62,15 @@ func (m *Model) Resolve(peer string) (string, error) {
 }
 
 // parseNewGroup parses "Book club @bob @carol".
-func parseNewGroup(rest string) (Command, error) {
-	c := Command{Name: "group"}
+func parseNewGroup(verb, rest string) (Command, error) {
+	c := Command{Name: verb}
 	words := strings.Fields(rest)
 	first := len(words)
 	for first > 0 && strings.HasPrefix(words[first-1], "@") {
 		first--
 	}
 	if c.Text = strings.TrimPrefix(strings.Join(words[:first], " "), groupSign); c.Text == "" {
-		return Command{}, fmt.Errorf("/group needs a name, as in /group Book club @bob @carol")
+		return Command{}, fmt.Errorf("/%s needs a name, as in /%[1]s Book club @bob @carol", verb)
 	}
 	for _, word := range words[first:] {
 		if err := CheckUser(word[1:]); err != nil {
@@ -81,7 +81,7 @@ func parseNewGroup(rest string) (Command, error) {
 	return c, nil
 }
 
-// Members returns the users that a /group command names.
+// Members returns the users that a /group or /channel command names.
 func (c Command) Members() []string {
 	users := strings.Fields(c.To)
 	for i := range users {
