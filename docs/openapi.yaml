@@ -551,7 +551,7 @@ paths:
                 whoMaySend: { $ref: "#/components/schemas/Who" }
                 whoMayAdd: { $ref: "#/components/schemas/Who" }
                 members: { type: array, items: { $ref: "#/components/schemas/UserId" } }
-                type: { type: string, enum: [GROUP], default: GROUP, description: "`CHANNEL` is not supported yet." }
+                type: { type: string, enum: [GROUP, CHANNEL], default: GROUP, description: "A channel needs feature level 3. Its `whoMaySend` must be `ADMINS`, which is also its default for `whoMayAdd`." }
             example: { name: Climbing, members: [bob, carol] }
       responses:
         "201":
@@ -566,7 +566,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The key names a group that you have left.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "The key names a group that was deleted.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "Reason `too_many_members`, or `too_many_groups` for yourself.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "Reason `too_many_members`, or `too_many_groups` for yourself. Without a reason: a channel, below feature level 3.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -650,7 +650,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not an admin.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The cluster is below feature level 2.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "A channel's `whoMaySend` must stay `ADMINS`; or the cluster is below feature level 2.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -677,7 +677,7 @@ paths:
     get:
       tags: [groups]
       operationId: listMembers
-      summary: List the members of a group
+      summary: List the members of a group; in a channel, for admins only
       description: In byte order of user id.
       parameters:
         - name: after
@@ -740,7 +740,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "Your role does not allow it, or the user has blocked you.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group or user.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "Reason `too_many_members` or `too_many_groups`. Without a reason: the group would have no owner, or the new owner is not a member.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "Reason `too_many_members` or `too_many_groups`. Without a reason: the group would have no owner, the new owner is not a member, or a channel has 256 admins.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -756,7 +756,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not a member, or your role does not allow it.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The cluster is below feature level 2.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "You own a channel that has subscribers and no admin, or the cluster is below feature level 2.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -926,7 +926,7 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not a member.", $ref: "#/components/responses/PermissionDenied" }
-        "404": { description: "There is no such group, or the order is not a stored message of yours.", $ref: "#/components/responses/NotFound" }
+        "404": { description: "There is no such group, it is a channel, or the order is not a stored message of yours.", $ref: "#/components/responses/NotFound" }
         "409": { description: "The cluster is below feature level 2.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1246,6 +1246,22 @@ components:
         - type: object
           required: [groupEvent]
           properties: { groupEvent: { $ref: "#/components/schemas/GroupEvent" } }
+        - type: object
+          required: [post]
+          properties: { post: { $ref: "#/components/schemas/Post" } }
+    Post:
+      type: object
+      description: A message in a channel.
+      required: [group, order, id, from, time, kind]
+      properties:
+        group: { $ref: "#/components/schemas/GroupId" }
+        order: { $ref: "#/components/schemas/Number64" }
+        id: { $ref: "#/components/schemas/MessageId" }
+        from: { $ref: "#/components/schemas/Device" }
+        time: { $ref: "#/components/schemas/Number64" }
+        kind: { $ref: "#/components/schemas/Kind" }
+        replyTo: { $ref: "#/components/schemas/MessageId" }
+        payload: { $ref: "#/components/schemas/Bytes" }
     Deliver: { allOf: [{ $ref: "#/components/schemas/Message" }, { required: [seq] }] }
     Message:
       type: object
@@ -1312,7 +1328,7 @@ components:
         name: { $ref: "#/components/schemas/Name" }
         description: { $ref: "#/components/schemas/GroupDescription" }
         icon: { $ref: "#/components/schemas/GroupIcon" }
-        type: { type: string, enum: [GROUP] }
+        type: { type: string, enum: [GROUP, CHANNEL] }
         whoMaySend: { $ref: "#/components/schemas/Who" }
         whoMayAdd: { $ref: "#/components/schemas/Who" }
         memberCount: { type: integer, minimum: 1 }
@@ -1345,8 +1361,9 @@ components:
     GroupEvent:
       type: object
       description: A change of a group. It has one of `created`, `added`, `removed`, `roleChanged`, `updated` and `deleted`.
-      required: [group, order, time]
+      required: [group, time]
       properties:
+        channel: { type: boolean, description: "Set for a channel. Its events in a mailbox concern that user only, and are the only ones without `order`." }
         seq: { $ref: "#/components/schemas/Number64" }
         group: { $ref: "#/components/schemas/GroupId" }
         order: { $ref: "#/components/schemas/Number64" }

@@ -45,7 +45,7 @@ func (w *walk) groups(t *testing.T) {
 		w.ask(t, 403, strings.Replace(line, "g_x", id, 1), w.bob, bodies[c.Name])
 		w.ask(t, 404, line, w.bob, bodies[c.Name])
 	}
-	w.ask(t, 400, "POST /v1/groups", w.bob, `{"type":"CHANNEL"}`)
+	w.ask(t, 400, "POST /v1/groups", w.bob, `{"type":"ROOM"}`)
 	w.ask(t, 400, "GET /v1/groups?after=bob", w.bob, "")
 
 	code := w.invite(t, w.alice, id)

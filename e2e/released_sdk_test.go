@@ -144,6 +144,9 @@ func TestReleasedSDKInGroup(t *testing.T) {
 			wait = startEcho(t, echo, args...)
 			alice.ask("group", group, "after a restart")
 			alice.call("DELETE "+path, "")
+			channel := alice.call("POST /v1/groups", fmt.Sprintf(`{"type":"CHANNEL","members":[%q]}`, bob))["group"]
+			alice.send("group", fmt.Sprint(channel), "a post, which echo does not get")
+			alice.ask("user", bob, "after joining a channel")
 			alice.ask("user", bob, "bye")
 			wait()
 		})

@@ -132,7 +132,7 @@ func refusedByProse(c *Call, p Problem, x *Exchange) bool {
 		"register":     {`user: must not be "." or ".."`},
 		"ack":          {"seq: it is beyond"},
 		"listMessages": {"after: it is beyond"},
-		"createGroup":  {"Idempotency-Key: is given twice"},
+		"createGroup":  {"Idempotency-Key: is given twice", "whoMaySend: must be ADMINS in a channel"},
 		"groupHistory": {"after: it is beyond"},
 		"listen":       {"Last-Event-ID: it is beyond"},
 		"block":        {"user: you cannot block yourself"},
