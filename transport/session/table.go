@@ -140,7 +140,7 @@ func shrunk[T any](s []T) []T {
 // live, waits for nothing, watches no user and has no subscription.
 func (s *session) canHibernate() bool {
 	return s.state == attached && s.attachState == registered && s.stream == live && s.drained && !s.leaving && !s.throttled && !s.copiesFull && s.out == nil &&
-		(s.active == nil || s.active.empty())
+		(s.skippedTotal == 0 || s.cursor == s.written) && (s.active == nil || s.active.empty())
 }
 
 // empty reports whether the activity can be dropped without loss.

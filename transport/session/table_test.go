@@ -50,7 +50,7 @@ func TestHibernationCoversEveryField(t *testing.T) {
 	kept := []string{"conn", "enc", "user", "device", "generation", "number", "account", "sends", "written", "cursor", "after", "others"}
 	same := []string{"state", "attachState", "stream", "leaving", "drained", "throttled", "copiesFull", "skipped", "out", "dirty", "active"}                      // equal for all sessions that can hibernate
 	past := []string{"bearer", "anonymous", "broken", "ref", "heartbeat", "waited", "backlog", "index", "touched", "from", "reattaches", "retryHello", "helloAt"} // unused after drained, or set on waking
-	lost := []string{"skippedTotal"}                                                                                                                              // without it, a count that the device has not confirmed may repeat
+	lost := []string{"skippedTotal"}                                                                                                                              // not needed once the device has acked everything
 	all := slices.Concat(kept, same, past, lost)
 	of := reflect.TypeFor[session]()
 	for i := range of.NumField() {
