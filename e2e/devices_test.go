@@ -73,7 +73,7 @@ func TestAbsentDevicesAreToldWhatTheySkipped(t *testing.T) {
 // Bob is imported without a device, reinstalls his app at the limit of devices, and loses a phone.
 func TestDevicesComeAndGo(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, "--rate-login", "1000")
+	s := startServer(t, "--rate-login", "1000/1000")
 	made := s.bulkUsers(`{"user":"bob","password":"correct horse","devices":0}`, `{"user":"alice"}`)
 	if len(made[0].Devices) != 0 || len(made[1].Devices) != 1 {
 		t.Fatalf("bulk made %+v", made)

@@ -1,0 +1,116 @@
+package client
+
+import (
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
+)
+
+// How db1db47, and a cluster that is not finalized, refuse an option.
+var optionRefusals = map[int]string{
+	400: `{"code":"invalid_argument","reason":"unknown_field"}`,
+	409: `{"code":"failed_precondition"}`,
+}
+
+// The refresh token outlasts the process and a renewal, so that no password is needed. The
+// password is the fallback if the server refuses it.
+func TestRefreshTokenReplacesThePassword(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var bodies []string
+		status, answer := 201, `{"user":"alice","device":1,"token":"second"}`
+		calls := &http.Client{Transport: fakeREST{
+			"POST /v1/devices": func(string) (int, string) {
+				return 201, `{"user":"alice","device":1,"token":"first","refreshToken":"r"}`
+			},
+			"POST /v1/tokens": func(body string) (int, string) {
+				if bodies = append(bodies, body); strings.Contains(body, "password") {
+					return 201, `{"user":"alice","device":1,"token":"third"}`
+				}
+				return status, answer
+			},
+		}}
+		store := NewMemoryStore()
+		expire := func(password string) (*Client, *fakeServer) {
+			server := newFakeServer(t)
+			c := connectTo(t, server, Config{Store: store, HTTPClient: calls, Password: password})
+			server.greet().closeBy(4101, "expired")
+			return c, server
+		}
+		for _, password := range []string{"correct horse", ""} {
+			c, server := expire(password)
+			if token := server.greet().hello.GetToken(); token != "second" {
+				t.Errorf("with password %q the next token is %q", password, token)
+			}
+			c.Close()
+		}
+		if want := slices.Repeat([]string{`{"refreshToken":"r"}`}, 2); !slices.Equal(bodies, want) {
+			t.Errorf("the client sent %v", bodies)
+		}
+
+		status, answer = 400, optionRefusals[400]
+		c, server := expire("correct horse")
+		defer c.Close()
+		if token := server.greet().hello.GetToken(); token != "third" {
+			t.Errorf("after a refused refresh the token is %q", token)
+		}
+	})
+}
+
+func TestOptionsFallBackOnOlderServers(t *testing.T) {
+	for status, refusal := range optionRefusals {
+		synctest.Test(t, func(t *testing.T) {
+			var did []string
+			unless := func(option, what string, code int, answer string) func(string) (int, string) {
+				return func(body string) (int, string) {
+					if strings.Contains(body, option) {
+						did = append(did, "refused "+option)
+						return status, refusal
+					}
+					did = append(did, what)
+					return code, answer
+				}
+			}
+			c := connectTo(t, newFakeServer(t), Config{
+				Store: NewMemoryStore(), Password: "correct horse", Backlog: true, ReplaceOldest: true,
+				HTTPClient: &http.Client{Transport: fakeREST{
+					"POST /v1/devices":             unless("backlog", "login", 201, `{"user":"alice","device":1,"token":"t"}`),
+					"PUT /v1/users/alice/password": unless("logoutOthers", "change", 204, ""),
+					"GET /v1/devices":              unless("-", "list", 200, `{"devices":[{"device":1,"current":true},{"device":2},{"device":3}]}`),
+					"DELETE /v1/devices/2":         unless("-", "unlink 2", 503, `{"code":"internal"}`),
+					"DELETE /v1/devices/3":         unless("-", "unlink 3", 204, ""),
+				}},
+			})
+			defer c.Close()
+			err := c.ChangePasswordAndLogoutOthers(t.Context(), "correct horse", "battery staple")
+			if !errors.Is(err, ErrInternal) || !strings.Contains(err.Error(), "the password has changed") {
+				t.Errorf("a failed unlink gives %v", err)
+			}
+			if want := []string{"refused backlog", "login", "refused logoutOthers", "change", "list", "unlink 2", "unlink 3"}; !slices.Equal(did, want) {
+				t.Errorf("refused with %d, the client did %q", status, did)
+			}
+		})
+	}
+}
+
+// A flood of typing notices displaces other events that may be lost, but not this one.
+func TestSkippedReachesASlowProgram(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := newFakeServer(t)
+		c := connectTo(t, server, Config{})
+		defer c.Close()
+		conn := server.greet()
+		conn.send(&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Drained{Drained: &clientpb.Drained{Skipped: 3}}})
+		conn.send(slices.Repeat([]*clientpb.ServerFrame{{Body: &clientpb.ServerFrame_Typing{Typing: &clientpb.TypingNotice{On: true}}}}, 2000)...)
+		synctest.Wait()
+		for {
+			if e := nextOf[*Drained](t, c); e.Skipped == 3 {
+				return
+			}
+		}
+	})
+}
