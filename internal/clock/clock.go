@@ -55,10 +55,11 @@ type baseline struct {
 // or zero.
 func New(saved time.Time, log *slog.Logger) *Clock {
 	start := time.Now()
-	return newClock(func() reading {
+	read := func() reading {
 		t := time.Now()
 		return reading{t.Round(0), t.Sub(start)}
-	}, saved, log)
+	}
+	return newClock(countingSuspends(read, suspended), saved, log)
 }
 
 func newClock(read func() reading, saved time.Time, log *slog.Logger) *Clock {
