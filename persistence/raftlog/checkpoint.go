@@ -131,7 +131,7 @@ func (l *Log) dropSegments(entries uint32) error {
 	shared := slices.ContainsFunc(l.order, (*RaftGroup).shared)
 	n := slices.IndexFunc(l.segments, func(s *segment) bool { return s.seq >= needed })
 	if shared {
-		for budget := l.cfg.RetainBytes - int(l.segments[max(n-1, 0)].size); n > 0 && budget >= 0 && l.segments[n-1].seq > l.unreadable; budget -= int(l.segments[max(n-1, 0)].size) {
+		for budget := l.cfg.RetainBytes - int(l.segments[max(n-1, 0)].size); n > 0 && budget >= 0 && l.retainable(l.segments[n-1]); budget -= int(l.segments[max(n-1, 0)].size) {
 			n--
 		}
 	}
@@ -153,11 +153,13 @@ func (l *Log) dropSegments(entries uint32) error {
 	return nil
 }
 
+func (l *Log) retainable(s *segment) bool { return s.seq > l.unreadable && s.seq >= l.retainFrom }
+
 // drop removes a segment's file or keeps it for reuse. The old name is durably gone before the
 // content can change.
 func (l *Log) drop(s *segment) error {
 	l.mu.Lock()
-	keep := s.seq > l.unreadable && len(l.free) < limits.LogFree && s.size == capacity(uint32(l.cfg.SegmentBytes))
+	keep := s.seq > l.unreadable && s.seq >= l.reuseFrom && len(l.free) < limits.LogFree && s.size == capacity(uint32(l.cfg.SegmentBytes))
 	l.mu.Unlock()
 	if err := s.file.Close(); err != nil || !keep {
 		return errors.Join(err, removeFile(l.disk, segmentName(s.seq)))

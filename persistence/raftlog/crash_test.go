@@ -159,12 +159,13 @@ func (g *modelGroup) retainedDiffers(s *raftlog.RaftGroup) string {
 // crashRun is one run of the crash test.
 type crashRun struct {
 	*testing.T
-	random *rand.Rand
-	disk   *faultdisk.Disk
-	log    *raftlog.Log
-	models []model // after each event; 0 is the beginning
-	synced int     // models[synced] is durable
-	failIn int     // disk operations until the injected failure, 0: none
+	random  *rand.Rand
+	disk    *faultdisk.Disk
+	log     *raftlog.Log
+	models  []model // after each event; 0 is the beginning
+	synced  int     // models[synced] is durable
+	rotated uint32  // the segment that this process last rotated to, 0: none
+	failIn  int     // disk operations until the injected failure, 0: none
 }
 
 var (
@@ -202,8 +203,10 @@ func (r *crashRun) step() {
 		r.append()
 	case n < 75:
 		r.sync()
-	case n < 85:
+	case n < 82:
 		r.save()
+	case n < 85:
+		r.erase()
 	case n < 90:
 		r.failAfter(errFuse, 12)
 	case n < 92:
@@ -306,6 +309,21 @@ func (r *crashRun) sync() {
 	r.check(err)
 }
 
+// erase rotates and erases in turn. Neither changes what the log holds after its checkpoints.
+func (r *crashRun) erase() {
+	var err error
+	if before := r.rotated; before == 0 {
+		r.rotated, err = r.log.Rotate(r.Context())
+	} else {
+		r.rotated, err = 0, r.log.Erase(before)
+	}
+	if errors.Is(err, errFuse) || errors.Is(err, errDisk) {
+		r.crash()
+		return
+	}
+	must(r.T, err)
+}
+
 func (r *crashRun) save() {
 	m := r.models[len(r.models)-1]
 	var e event
@@ -370,6 +388,7 @@ func (r *crashRun) check(err error) {
 
 // repair repairs the same log, on a disk that fails a few more times.
 func (r *crashRun) repair() {
+	r.rotated = 0
 	for range r.random.IntN(3) {
 		r.failAfter(errDisk, 12)
 		err := r.log.Repair()
@@ -400,6 +419,7 @@ func (r *crashRun) crash() {
 
 // reopen opens the log, through more crashes, and finds out how much is there.
 func (r *crashRun) reopen() {
+	r.rotated = 0
 	r.unburn()
 	for range r.random.IntN(3) {
 		r.failAfter(errFuse, 12)

@@ -50,6 +50,12 @@
 // minutes catches up from the log and not from a snapshot. Retained entries are dropped a
 // segment at a time, for all groups at once.
 //
+// # Erasure
+//
+// Old entries stay readable in the current segment, in retained ones, and in reused files
+// beyond the log's end. Rotate starts a segment in a new file and stops the reuse of earlier
+// ones. After the next checkpoints, Erase removes them all.
+//
 // # Damage is not a torn tail
 //
 // Open truncates what a power cut left of unsynced writes. Any other checksum failure makes it

@@ -26,7 +26,7 @@ const (
 type pace struct{ due atomic.Int64 }
 
 // follow records how much the log has grown since the fill started.
-func (p *pace) follow(grown uint32) { p.due.Store(zeroLead * int64(grown)) }
+func (p *pace) follow(grown uint32) { p.due.Store(max(p.due.Load(), zeroLead*int64(grown))) }
 
 // expedite ends the pauses, because a caller is about to wait for the file.
 func (p *pace) expedite() { p.due.Store(math.MaxInt64) }

@@ -41,6 +41,8 @@ type Log struct {
 	spare      *spare   // the next segment, from half of the current one on
 	free       []string // files of the usual size, kept for reuse
 	unreadable uint32   // the newest retained segment that could not be read, or 0
+	reuseFrom  uint32   // the files of earlier segments are not kept for reuse
+	retainFrom uint32   // earlier segments are not retained for followers
 	buf        []byte
 	image      []byte // buf with sector trailers
 	staged     []stagedUpdate
@@ -82,6 +84,10 @@ func (l *Log) Append(updates []Update) error {
 	if l.failed != nil {
 		return l.failed
 	}
+	return l.append(updates)
+}
+
+func (l *Log) append(updates []Update) error {
 	if err := l.stage(updates); err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 type spare struct {
 	done    chan struct{}
 	begun   uint32 // the current segment's end when preparation started
+	reused  bool   // its file was another segment's
 	pace    pace
 	segment *segment // after done
 	err     error    // after done
@@ -24,31 +25,45 @@ func (sp *spare) wait() {
 	<-sp.done
 }
 
+func (sp *spare) finished() bool {
+	select {
+	case <-sp.done:
+		return true
+	default:
+		return false
+	}
+}
+
 // wanted reports whether to prepare the next segment now: when s is half full, and again an
 // eighth of a segment after a failure.
 func (sp *spare) wanted(s *segment) bool {
 	if sp == nil {
 		return s.end > s.size/2
 	}
-	select {
-	case <-sp.done:
-		return sp.err != nil && s.end > sp.begun+s.size/8
-	default:
-		return false
-	}
+	return sp.finished() && sp.err != nil && s.end > sp.begun+s.size/8
 }
 
 var sealBytes = uint32(frameBytes(1 + 5))
 
 // write finishes the frames in buf and writes them to the current segment, or to a new one if
 // they do not fit. It returns their position.
-func (l *Log) write() (position, error) {
+func (l *Log) write() (position, error) { return l.writeTo(anySegment) }
+
+// target selects whether a write may go to the current segment.
+type target bool
+
+const (
+	anySegment  target = false
+	nextSegment target = true
+)
+
+func (l *Log) writeTo(to target) (position, error) {
 	if len(l.buf) > limits.LogWrite {
 		return position{}, fmt.Errorf("%w: %d bytes", ErrTooLarge, len(l.buf))
 	}
 	s := l.segments[len(l.segments)-1]
 	state, err := l.beginSegment(s)
-	if err == nil && uint64(s.end)+uint64(len(l.buf))+uint64(sealBytes) > uint64(s.size) {
+	if err == nil && (to == nextSegment || uint64(s.end)+uint64(len(l.buf))+uint64(sealBytes) > uint64(s.size)) {
 		s, state, err = l.roll(s, state)
 	}
 	if err != nil {
@@ -119,7 +134,7 @@ func (l *Log) roll(s *segment, state int) (*segment, int, error) {
 // prepare starts creating the segment after s, so that the round that needs it does not wait
 // for the disk.
 func (l *Log) prepare(s *segment) {
-	sp := &spare{done: make(chan struct{}), begun: s.end}
+	sp := &spare{done: make(chan struct{}), begun: s.end, reused: len(l.free) > 0}
 	produce := l.maker(s.seq+1, &sp.pace)
 	if l.spare != nil {
 		produce = l.retrying(s.seq+1, produce)
