@@ -96,17 +96,15 @@ func (f *Frozen) write(ctx context.Context) error {
 	if err := f.writeRows(ctx); err != nil {
 		return err
 	}
-	if err := s.syncAll(); err != nil {
-		return s.fail(err)
-	}
-	if err := writeMarks(s.cfg.Dir, &s.order); err != nil {
-		return s.fail(err)
-	}
-	return nil
+	return s.syncAndMark()
 }
 
-// fail marks the store as broken until restart.
+// fail marks the store as broken until restart. A file that could not be opened was not
+// synced either, so that error leaves the store usable.
 func (s *Store) fail(err error) error {
+	if outOfDescriptors(err) {
+		return fmt.Errorf("store: %w", err)
+	}
 	s.broken = err
 	return fmt.Errorf("%w: %w", ErrBroken, err)
 }
@@ -128,7 +126,10 @@ func (f *Frozen) writeRows(ctx context.Context) error {
 		}
 		f.touched = true
 		rows += len(c.rows)
-		if err = errors.Join(c.write(f.ts), c.sync()); err != nil {
+		if err = c.write(f.ts); err == nil {
+			err = c.sync()
+		}
+		if err != nil {
 			err = s.fail(err)
 			return false
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime"
 
 	"github.com/dgraph-io/badger/v4"
 	"github.com/dgraph-io/badger/v4/options"
@@ -39,7 +40,6 @@ type Config struct {
 	Reserve     int64 // free bytes a checkpoint leaves on the file system; DefaultReserve
 	ChunkBytes  int   // bytes written between two syncs, and at most between two pauses; default 512 KiB
 	VerifyBytes int64 // tables larger than this in total are verified by Maintain only, not at Open; default 8 GiB
-	FlattenMax  int64 // Maintain flattens a tree up to this size; default 4 GiB
 
 	MemTableBytes int64 // of each of Badger's memtables; default 32 MiB
 }
@@ -67,7 +67,6 @@ func (c *Config) setDefaults() {
 	}
 	def(&c.Reserve, DefaultReserve)
 	def(&c.VerifyBytes, 8<<30)
-	def(&c.FlattenMax, 4<<30)
 	def(&c.MemTableBytes, 32*mib)
 	if c.Split == nil {
 		c.Split = func([]byte) int { return 0 }
@@ -92,7 +91,6 @@ func (c Config) Validate() error {
 	check(c.Presence <= MustExist, "store: unknown Presence %d", c.Presence)
 	check(c.Reserve > 0, "store: Reserve %d is negative", c.Reserve)
 	check(c.VerifyBytes > 0, "store: VerifyBytes %d is negative", c.VerifyBytes)
-	check(c.FlattenMax > 0, "store: FlattenMax %d is negative", c.FlattenMax)
 	check(c.ChunkBytes > 0, "store: ChunkBytes %d is negative", c.ChunkBytes)
 	check(c.MemTableBytes >= mib, "store: MemTableBytes %d is below 1 MiB", c.MemTableBytes)
 	return errors.Join(faults...)
@@ -104,7 +102,7 @@ func (c Config) maxValue() int { return int(min(c.MemTableBytes/8, valueThreshol
 
 func (c Config) badger() badger.Options {
 	o := badger.DefaultOptions(c.Dir)
-	o.Logger = badgerLog{c.Logger, c.Metrics}
+	o.Logger = badgerLog{log: c.Logger, m: c.Metrics}
 	o.MemTableSize = c.MemTableBytes
 	o.NumMemtables = memTables
 	o.NumCompactors = compactors
@@ -118,7 +116,7 @@ func (c Config) badger() badger.Options {
 	o.Compression = options.None
 	o.DetectConflicts = false
 	o.NumVersionsToKeep = 1
-	o.SyncWrites = false
+	o.SyncWrites = !fsyncCoversMappings(runtime.GOOS)
 	// Left off on purpose, see "Damage" in the package comment.
 	o.ChecksumVerificationMode = options.NoVerification
 	o.MetricsEnabled = false // package-level expvars

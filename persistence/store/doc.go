@@ -60,6 +60,13 @@
 // can see: the rows of a checkpoint, a load and a deletion each have a version of
 // their own.
 //
+// # Purging
+//
+// A deleted row stays in a memtable log or a table until a compaction meets it together with
+// its tombstone, which on a quiet node is never. Purge forces that: it has the memtable
+// flushed, and compacts the whole tree into one level. For this it writes fences, tombstones
+// whose keys are longer than any row's, which no read returns.
+//
 // # No value log
 //
 // All values are stored in Badger's tree, because its value log garbage collection (4.9.6) is

@@ -59,13 +59,7 @@ func (l *Load) Sync() error {
 	if s.broken != nil {
 		return fmt.Errorf("%w: %w", ErrBroken, s.broken)
 	}
-	if err := s.syncAll(); err != nil {
-		return s.fail(err)
-	}
-	if err := writeMarks(s.cfg.Dir, &s.order); err != nil {
-		return s.fail(err)
-	}
-	return nil
+	return s.syncAndMark()
 }
 
 // step writes a chunk under its own version, and then pauses for as long as that took. It

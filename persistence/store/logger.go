@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 )
 
 // badgerLog forwards Badger's messages, its info messages at debug level. It also counts
@@ -13,6 +14,8 @@ import (
 type badgerLog struct {
 	log *slog.Logger
 	m   *Metrics
+	// beforeCompaction may hold a function that Flatten calls before each of its compactions.
+	beforeCompaction *atomic.Pointer[func()]
 }
 
 func (b badgerLog) emit(level slog.Level, format string, args []any) {
@@ -31,5 +34,17 @@ func (b badgerLog) Warningf(format string, args ...any) {
 	b.emit(slog.LevelWarn, format, args)
 }
 
-func (b badgerLog) Infof(format string, args ...any)  { b.emit(slog.LevelDebug, format, args) }
+// flattenStep starts the message that Flatten logs, on its caller's goroutine, before each
+// compaction.
+const flattenStep = "Attempting to compact with"
+
+func (b badgerLog) Infof(format string, args ...any) {
+	if b.beforeCompaction != nil && strings.HasPrefix(format, flattenStep) {
+		if f := b.beforeCompaction.Load(); f != nil {
+			(*f)()
+		}
+	}
+	b.emit(slog.LevelDebug, format, args)
+}
+
 func (b badgerLog) Debugf(format string, args ...any) {}

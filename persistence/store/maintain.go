@@ -4,36 +4,43 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
 )
 
-// Maintenance is what Maintain did.
-type Maintenance struct {
-	Verified  int // tables
-	Flattened bool
+// Maintain verifies tables, up to VerifyBytes of them, and returns how many. Call it from any
+// goroutine, one call at a time and before Close. ErrDamaged breaks the store, because the
+// next compaction would lose rows permanently.
+func (s *Store) Maintain(ctx context.Context) (verified int, err error) {
+	if err := s.brokenErr(); err != nil {
+		return 0, err
+	}
+	s.measureTables()
+	verified, err = s.verifyNext(ctx)
+	switch {
+	case errors.Is(err, ErrDamaged):
+		return verified, s.failDamaged(err)
+	case err != nil:
+		return verified, err // the table could not be read; the next call starts with it
+	case ctx.Err() != nil:
+		return verified, fmt.Errorf("store: maintain: %w", context.Cause(ctx))
+	}
+	return verified, nil
 }
 
-// Maintain verifies tables and flattens the tree to drop tombstones. Call it off-peak, from
-// any goroutine, one call at a time and before Close. VerifyBytes and FlattenMax bound each
-// call; a running flatten ignores ctx. ErrDamaged breaks the store, because the next
-// compaction would lose rows permanently.
-func (s *Store) Maintain(ctx context.Context) (did Maintenance, err error) {
-	if err := s.brokenErr(); err != nil {
-		return did, err
+func (s *Store) measureTables() {
+	var size int64
+	for _, t := range s.db.Tables() {
+		size += int64(t.OnDiskSize)
 	}
-	did.Verified, err = s.verifyNext(ctx)
-	if err != nil && !errors.Is(err, ErrDamaged) {
-		return did, err // the table could not be read; the next call starts with it
-	}
-	if err != nil {
-		s.writer.Lock()
-		defer s.writer.Unlock()
-		return did, s.fail(fmt.Errorf("%w. %s", err, recoveryAdvice))
-	}
-	if ctx.Err() != nil {
-		return did, fmt.Errorf("store: maintain: %w", context.Cause(ctx))
-	}
-	did.Flattened, err = s.flatten()
-	return did, err
+	s.cfg.Metrics.TableBytes.Set(float64(size))
+}
+
+func (s *Store) failDamaged(err error) error {
+	s.writer.Lock()
+	defer s.writer.Unlock()
+	return s.fail(fmt.Errorf("%w. %s", err, recoveryAdvice))
 }
 
 // brokenErr returns the error that broke the store, if any.
@@ -46,25 +53,28 @@ func (s *Store) brokenErr() error {
 	return nil
 }
 
-// flatten compacts the tree into one level, which drops the tombstones. It skips a tree that
-// is already flat.
-func (s *Store) flatten() (bool, error) {
-	var size int64
-	levels := make(map[int]bool)
-	for _, t := range s.db.Tables() {
-		size += int64(t.OnDiskSize)
-		levels[t.Level] = true
+// damagedName is a file that describes damage which Open could not find by itself.
+const damagedName = "DAMAGED"
+
+// compactionLostRows breaks the store for good. Badger (4.9.6) completes a compaction even if
+// it failed to create one of the new tables, and the files that remain are consistent.
+func (s *Store) compactionLostRows(before, after int) error {
+	s.cfg.Metrics.Damaged.Inc()
+	text := fmt.Sprintf("a compaction turned %d rows into %d", before, after)
+	path := filepath.Join(s.cfg.Dir, damagedName)
+	saving := errors.Join(os.WriteFile(path, []byte(text), 0o600), syncFile(path), syncFile(s.cfg.Dir))
+	return errors.Join(s.failDamaged(fmt.Errorf("%w: %s", ErrDamaged, text)), saving)
+}
+
+// knownDamage returns the damage that an earlier run recorded.
+func knownDamage(dir string) error {
+	path := filepath.Join(dir, damagedName)
+	text, err := os.ReadFile(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return fmt.Errorf("store: open: %w", err)
 	}
-	s.cfg.Metrics.TableBytes.Set(float64(size))
-	flat := len(levels) < 2 && !levels[0]
-	if flat || size > s.cfg.FlattenMax {
-		return false, nil
-	}
-	if err := s.ensureSpace(size); err != nil {
-		return false, err
-	}
-	if err := s.db.Flatten(1); err != nil {
-		return false, fmt.Errorf("store: flatten: %w", err)
-	}
-	return true, nil
+	return fmt.Errorf("%w: %s says: %s", ErrDamaged, path, text)
 }

@@ -100,7 +100,7 @@ func measure(path string, limit int64) (length int64, sum uint64, err error) {
 // then explain any log that disappears.
 func writeMarks(dir string, order *logOrder) error {
 	seen, flushed := order.scan(dir)
-	names, err := filepath.Glob(filepath.Join(dir, "*"+memSuffix))
+	names, err := logPaths(dir)
 	if err != nil {
 		return fmt.Errorf("marks: %w", err)
 	}

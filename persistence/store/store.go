@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"syscall"
+	"sync/atomic"
 
 	"github.com/dgraph-io/badger/v4"
 
@@ -33,7 +33,7 @@ const recoveryAdvice = "This node must not run with this data. Check the disk. "
 	"A single node must be restored from a backup, and loses what was written after it"
 
 // Store is Badger with a write-back overlay. One loop goroutine calls
-// everything but Frozen.Write and Maintain.
+// everything but Frozen.Write, Maintain and Purge.
 type Store struct {
 	// immutable
 	cfg Config
@@ -65,8 +65,9 @@ type Store struct {
 	}
 	pinned map[uint64]int // versions that views see
 
-	// owned by Maintain
-	verified uint64 // number of the table verified last
+	// owned by Maintain and Purge
+	beforeCompaction *atomic.Pointer[func()] // see badgerLog
+	verified         uint64                  // number of the table verified last
 
 	sync      func(path string) error // immutable: syncFile, but in tests
 	interrupt func() error            // tests: called after each chunk; an error ends the Write
@@ -90,23 +91,23 @@ func openStore(cfg Config) (*Store, error) {
 	if err := presence(cfg); err != nil {
 		return nil, err
 	}
+	if err := checkAccess(cfg.Dir); err != nil {
+		return nil, err
+	}
 	if err := ensureSpaceToOpen(cfg); err != nil {
 		return nil, err
 	}
 	if err := verifyAll(cfg); err != nil {
 		return nil, err
 	}
-	db, err := badger.OpenManaged(cfg.badger())
+	options, beforeCompaction := cfg.badger(), new(atomic.Pointer[func()])
+	options.Logger = badgerLog{cfg.Logger, cfg.Metrics, beforeCompaction}
+	db, err := badger.OpenManaged(options)
 	if err != nil {
-		// Everything that Badger reads was verified above, except the key registry.
-		var errno syscall.Errno
-		if !errors.As(err, &errno) {
-			return nil, fmt.Errorf("%w: %s or another file is corrupt: %w", ErrDamaged, badger.KeyRegistryFileName, err)
-		}
-		return nil, fmt.Errorf("store: open %s: %w", cfg.Dir, err)
+		return nil, classifyOpen(cfg.Dir, err)
 	}
 	s := &Store{
-		cfg: cfg, db: db,
+		cfg: cfg, db: db, beforeCompaction: beforeCompaction,
 		read: db.NewTransactionAt(math.MaxUint64, false),
 		live: newOverlay(cfg.Split),
 		ts:   db.MaxVersion(),

@@ -13,6 +13,23 @@ import (
 // maxPasses limits how often syncAll lists the directory. One or two passes are usual.
 const maxPasses = 100
 
+// fsyncCoversMappings reports whether a system's fsync writes out what was stored through a
+// shared mapping. POSIX promises that only of msync, so elsewhere Badger calls it after each
+// write.
+func fsyncCoversMappings(goos string) bool { return goos == "linux" }
+
+// syncAndMark makes everything durable, and records what the files hold. The caller holds
+// writer.
+func (s *Store) syncAndMark() error {
+	if err := s.syncAll(); err != nil {
+		return s.fail(err)
+	}
+	if err := writeMarks(s.cfg.Dir, &s.order); err != nil {
+		return s.fail(err)
+	}
+	return nil
+}
+
 // syncAll makes durable everything that was written to Badger before the call.
 //
 // Badger's own Sync covers only the active memtable log, not full logs that are waiting to be
@@ -59,7 +76,7 @@ func (s *Store) syncAll() error {
 // syncLogs syncs Badger's memtable logs after a chunk. Otherwise syncAll would write a whole
 // checkpoint at once, and the Raft log's syncs would wait behind it.
 func (s *Store) syncLogs() error {
-	logs, err := filepath.Glob(filepath.Join(s.cfg.Dir, "*"+memSuffix))
+	logs, err := logPaths(s.cfg.Dir)
 	if err != nil {
 		return fmt.Errorf("list: %w", err)
 	}
@@ -69,6 +86,18 @@ func (s *Store) syncLogs() error {
 		}
 	}
 	return nil
+}
+
+// logPaths returns the paths of a directory's memtable logs.
+func logPaths(dir string) ([]string, error) {
+	entries, err := os.ReadDir(dir)
+	var paths []string
+	for _, e := range entries {
+		if strings.HasSuffix(e.Name(), memSuffix) {
+			paths = append(paths, filepath.Join(dir, e.Name()))
+		}
+	}
+	return paths, err
 }
 
 const tableSuffix = ".sst"

@@ -28,6 +28,9 @@ const (
 // verifyAll checks for damage that Badger would accept silently: corrupt records in its logs
 // and manifest, and corrupt blocks in its tables. Badger must not be open.
 func verifyAll(cfg Config) error {
+	if err := knownDamage(cfg.Dir); err != nil {
+		return err
+	}
 	if err := sweepEmpty(cfg.Dir); err != nil {
 		return fmt.Errorf("store: open: %w", err)
 	}
@@ -117,8 +120,11 @@ func presentTables(cfg Config) (paths []string, total int64, err error) {
 	}
 	for _, path := range paths {
 		info, err := os.Stat(path)
-		if err != nil {
+		if errors.Is(err, fs.ErrNotExist) {
 			return nil, 0, fmt.Errorf("%w: %w", errNoTable, err)
+		}
+		if err != nil {
+			return nil, 0, fmt.Errorf("store: open: %w", err)
 		}
 		total += info.Size()
 	}

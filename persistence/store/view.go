@@ -72,8 +72,8 @@ func (s *Store) complete(ts uint64) {
 }
 
 // discard lets Badger drop the versions that neither the last checkpoint nor a
-// view can see.
-func (s *Store) discard() {
+// view can see. It returns the oldest version that one of them sees.
+func (s *Store) discard() uint64 {
 	s.pins.Lock()
 	defer s.pins.Unlock()
 	ts := s.completed.ts
@@ -81,4 +81,5 @@ func (s *Store) discard() {
 		ts = min(ts, pinned)
 	}
 	s.db.SetDiscardTs(ts)
+	return ts
 }
