@@ -193,11 +193,12 @@ func (d *director) round(round int) {
 	d.t.Helper()
 	// Some lives write checkpoints all the time, some never come to it: then
 	// all of it is replayed from the log.
-	writes := d.writesCheckpoints()
+	writes, erasing := d.writesCheckpoints(), d.erases()
 	d.server.extra = []string{"--checkpoint-every", []string{"50ms", "400ms", "10m"}[d.rng.IntN(3)]}
 	if d.rng.IntN(3) == 0 { // some lives refuse sends for a while
 		d.server.extra = append(d.server.extra, "--rate-sends", "30/5")
 	}
+	d.sometimesErase()
 	total, sents := 0, d.count.sents.Load()
 	for _, p := range d.phones {
 		n := 2 + d.rng.IntN(16)
@@ -225,6 +226,7 @@ func (d *director) round(round int) {
 		if writes && d.rng.IntN(4) == 0 {
 			d.awaitCheckpoint()
 		}
+		d.awaitErasure(erasing)
 	}
 	d.server.kill()
 	d.server.restart()

@@ -84,11 +84,12 @@ func onFaultDisk(t *testing.T) (*director, *faultDisk) {
 // life is the activity between two faults: every phone sends, and life returns at a random moment.
 func (d *director) life(int) {
 	d.t.Helper()
-	writes := d.writesCheckpoints()
+	writes, erasing := d.writesCheckpoints(), d.erases()
 	d.server.extra = []string{"--checkpoint-every", []string{"50ms", "400ms", "10m"}[d.rng.IntN(3)]}
 	if d.rng.IntN(3) == 0 { // some runs hit the send rate limit
 		d.server.extra = append(d.server.extra, "--rate-sends", "30/5")
 	}
+	d.sometimesErase()
 	total, sents := 0, d.count.sents.Load()
 	for _, p := range d.phones {
 		n := 2 + d.rng.IntN(16)
@@ -99,6 +100,7 @@ func (d *director) life(int) {
 	if writes && d.rng.IntN(2) == 0 {
 		d.awaitCheckpoint() // the data must survive without the log
 	}
+	d.awaitErasure(erasing)
 	moment := time.NewTimer(time.Duration(d.rng.IntN(60)) * time.Millisecond)
 	<-moment.C
 }

@@ -25,6 +25,7 @@ type checkpointer struct {
 	retry    time.Duration
 	failed   error // why the last one failed
 	forced   bool
+	wanted   bool   // like forced, but at the usual pace
 	begun    uint64 // number of the last one started
 	done     uint64 // number of the last one that completed
 
@@ -62,7 +63,7 @@ func (s *Set) checkpointDue(now time.Time) bool {
 	switch {
 	case c.frozen != nil || now.Before(c.notUntil) || len(s.changes) > 0:
 		return false
-	case c.forced:
+	case c.forced || c.wanted:
 		return true
 	case !s.appliedSince:
 		return false
@@ -96,6 +97,7 @@ func (s *Set) maybeCheckpoint() {
 		frozen.Spread(min(now.Sub(c.last), s.config.CheckpointEvery) / spreadDivisor)
 	}
 	c.frozen, c.marks, c.points, c.last, c.forced = frozen, nil, nil, now, false
+	c.wanted = false
 	c.begun++
 	for _, g := range s.order {
 		at := g.checkpoint()

@@ -200,6 +200,7 @@ type garbage struct {
 // or the erasure would delete the new rows.
 func (s *Set) discard(space KeySpace, at eraseTime) {
 	s.versions[space.Group] = max(s.versions[space.Group], space.Version)
+	s.changeCount.Add(1)
 	w := garbage{KeySpace: space}
 	if at == afterCheckpoint {
 		// Both a running checkpoint and the next one may write rows of this space.
@@ -226,6 +227,7 @@ func (s *Set) maybeErase() {
 		err := s.config.Rows.Erase(s.ctx, w.KeySpace)
 		return func() {
 			s.erasing = false
+			s.keySpaceErased()
 			if err != nil && s.ctx.Err() == nil {
 				s.config.Logger.Error("cannot erase unused rows; will retry", "group", w.Group, "version", w.Version, "error", err)
 				w.retryAt = s.config.Now().Add(retryMax)

@@ -26,6 +26,7 @@ func (s *Set) Round() error {
 		s.maybeErase()
 	}
 	if s.err == nil {
+		s.advanceFlush()
 		s.maybeCheckpoint()
 	}
 	return s.err
@@ -170,6 +171,9 @@ func (s *Set) finish() {
 		if g := rd.group; mutantEarlyCommit && g.proposal.stage == proposed && g.proposal.index != 0 {
 			g.machine.Committed(g.endProposal())
 		}
+		if len(rd.CommittedEntries) > 0 {
+			s.changeCount.Add(1)
+		}
 		if err := rd.group.apply(&rd.Ready); err != nil {
 			s.fail(err)
 			return
@@ -212,6 +216,9 @@ func (s *Set) count() (bytes int) {
 	for i := range s.updates {
 		entries += len(s.updates[i].Entries)
 		bytes += entryBytes(s.updates[i].Entries)
+	}
+	if entries > 0 {
+		s.changeCount.Add(1)
 	}
 	s.logBytes += bytes
 	s.config.Metrics.BatchGroups.Observe(float64(len(s.updates)))

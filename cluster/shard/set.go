@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -50,12 +51,15 @@ type Set struct {
 	appliedSince bool // since the last checkpoint was begun
 	logBytes     int  // appended since the last checkpoint
 	checkpoint   checkpointer
+	flush        *flush // nil unless Flush waits
 
 	// between goroutines
 	requests chan struct{}     // to the committer: a sync; at most one
 	synced   chan syncResult   // from the committer; at most one
 	written  chan writeOutcome // from the checkpoint's writer; at most one
 	running  sync.WaitGroup
+
+	changeCount atomic.Uint64 // see Changes
 
 	mu       sync.Mutex
 	finished []func() // guarded by mu: job results to run on the loop
@@ -300,13 +304,15 @@ func (s *Set) offload(work Work, run func()) {
 
 // job calls run off the loop, and then the function that it returns on the loop.
 func (s *Set) job(work Work, run func() func()) {
-	s.offload(work, func() {
-		done := run()
-		s.mu.Lock()
-		s.finished = append(s.finished, done)
-		s.mu.Unlock()
-		s.wake()
-	})
+	s.offload(work, func() { s.onLoop(run()) })
+}
+
+// onLoop has the loop call f. Any goroutine may call it.
+func (s *Set) onLoop(f func()) {
+	s.mu.Lock()
+	s.finished = append(s.finished, f)
+	s.mu.Unlock()
+	s.wake()
 }
 
 func wrapLog(op string, err error) error { return fmt.Errorf("%w: %s: %w", ErrLog, op, err) }

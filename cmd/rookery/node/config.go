@@ -12,6 +12,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/shard"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/persistence/erasure"
 	"github.com/rookery-im/rookery/persistence/store"
 	"github.com/rookery-im/rookery/transport/api"
 	"github.com/rookery-im/rookery/transport/auth"
@@ -65,6 +66,8 @@ type Config struct {
 	// CheckpointBytes in memory or CheckpointLog bytes in the log also start a
 	// checkpoint. At overlayFactor times CheckpointBytes the node refuses sends.
 	CheckpointBytes, CheckpointLog int
+	// EraseWithin is how long deleted data may stay on disk. 0 means the default.
+	EraseWithin time.Duration
 	// DiskReserve is how many bytes checkpoints leave free on the disk.
 	DiskReserve int64
 	// MailboxEntries and MailboxBytes limit one user's mailbox.
@@ -102,7 +105,7 @@ func DefaultConfig() Config {
 		Registration: "open", Issuer: defaultIssuer(), Place: defaultClusterConfig(), Shards: 64,
 		TokenLife: limits.TokenLife, TimeToLive: limits.TimeToLive, DrainTimeout: limits.DrainTimeout,
 		CheckpointEvery: shard.DefaultCheckpointEvery, CheckpointBytes: shard.DefaultCheckpointBytes, CheckpointLog: shard.DefaultCheckpointLog,
-		DiskReserve:    store.DefaultReserve,
+		DiskReserve: store.DefaultReserve, EraseWithin: erasure.DefaultWithin,
 		MailboxEntries: limits.MailboxEntries, MailboxBytes: limits.MailboxBytes,
 		GroupMembers: limits.GroupMembers, GroupDeliveries: limits.GroupDeliveries,
 		IdleActor: host.DefaultIdle, InviteLife: control.InviteLife, PasswordWorkers: auth.PasswordWorkers,
@@ -146,6 +149,7 @@ func (c Config) Validate() error {
 	check(c.CheckpointEvery > 0, "checkpoint-every", "%v is not above 0", c.CheckpointEvery)
 	check(c.CheckpointBytes > 0, "checkpoint-memory", "%d is not above 0", c.CheckpointBytes)
 	check(c.CheckpointLog > 0, "checkpoint-log", "%d is not above 0", c.CheckpointLog)
+	check(c.EraseWithin == 0 || c.EraseWithin >= time.Second, "erase-within", "%v is below 1s", c.EraseWithin)
 	check(c.DiskReserve > 0, "disk-reserve", "%d is not above 0", c.DiskReserve)
 	check(c.GroupMembers >= 0 && c.GroupMembers <= limits.GroupMembersMax, "group-members", "%d is not between 1 and %d", c.GroupMembers, limits.GroupMembersMax)
 	check(c.GroupDeliveries >= 0, "group-deliveries", "%d is negative", c.GroupDeliveries)

@@ -12,7 +12,6 @@ import (
 	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/persistence/store"
 	"github.com/rookery-im/rookery/transport/admin"
 	"github.com/rookery-im/rookery/transport/api"
 	"github.com/rookery-im/rookery/transport/auth"
@@ -118,7 +117,7 @@ func (n *Node) serve() error {
 	clients := n.conns.Gate.Listen(n.clientListener)
 	ctx, cancel := context.WithCancel(context.Background())
 	n.cancel = cancel
-	n.running.Add(3)
+	n.running.Add(2)
 	go n.serveOn(n.adminServer, func() error { return n.adminServer.Serve(n.adminListener) })
 	go n.serveOn(n.clientServer, func() error {
 		if n.TLS() {
@@ -126,7 +125,7 @@ func (n *Node) serve() error {
 		}
 		return n.clientServer.Serve(clients)
 	})
-	go n.maintainStore(ctx)
+	n.startMaintenance(ctx)
 	n.running.Go(func() { n.saveTimePeriodically(ctx) })
 	if n.keys != nil {
 		n.running.Go(func() { n.keys.Run(ctx) })
@@ -165,30 +164,6 @@ func (n *Node) saveTime() {
 	if seen, ok := n.clock.ToSave(); ok {
 		if err := n.dir.SetLastTime(seen); err != nil {
 			n.cfg.Log.Warn("cannot save the current time; the next start will compare its clock with an older one", "err", err)
-		}
-	}
-}
-
-// maintainStore runs Badger's periodic clean-up.
-func (n *Node) maintainStore(ctx context.Context) {
-	defer n.running.Done()
-	t := time.NewTicker(maintenanceEvery)
-	defer t.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-			_, err := n.store.Maintain(ctx)
-			switch {
-			case ctx.Err() != nil:
-			case errors.Is(err, store.ErrDamaged), errors.Is(err, store.ErrBroken):
-				// The next compaction could lose rows permanently.
-				n.fail(wrap("store maintenance", err))
-				n.wake()
-			case err != nil:
-				n.cfg.Log.Warn("store maintenance failed", "err", err)
-			}
 		}
 	}
 }

@@ -1,0 +1,75 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rookery-im/rookery/persistence/erasure"
+	"github.com/rookery-im/rookery/persistence/store"
+)
+
+// startMaintenance starts to verify the store every hour, and to erase deleted data.
+func (n *Node) startMaintenance(ctx context.Context) {
+	var exclusive sync.Mutex // the store takes one such call at a time
+	maintain := func(ctx context.Context, work func(context.Context) error) error {
+		exclusive.Lock()
+		defer exclusive.Unlock()
+		err := work(ctx)
+		if errors.Is(err, store.ErrDamaged) {
+			// The next compaction could lose rows permanently.
+			n.fail(wrap("store maintenance", err))
+			n.wake()
+		}
+		return err
+	}
+	passes := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Namespace: "rookery", Subsystem: "store", Name: "erasures_total", Help: "Passes that erase deleted data from the log and the store, by result.",
+	}, []string{"result"})
+	n.registry.MustRegister(passes)
+	done, failed := passes.WithLabelValues("done"), passes.WithLabelValues("failed")
+
+	n.running.Go(func() {
+		erasure.Run(ctx, erasure.Config{
+			Within: cmp.Or(n.cfg.EraseWithin, erasure.DefaultWithin), Log: n.log, Replicas: n.replicas,
+			Purge: func(ctx context.Context) error { return maintain(ctx, n.store.Purge) },
+			Done: func(err error) {
+				if err != nil {
+					failed.Inc()
+				} else {
+					done.Inc()
+				}
+			},
+			Logger: n.cfg.Log.With("part", "erasure"),
+		})
+	})
+	n.running.Go(func() {
+		t := time.NewTicker(maintenanceEvery)
+		defer t.Stop()
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-t.C:
+				_ = maintain(ctx, n.verifyStore) // verifyStore has reported it
+			}
+		}
+	})
+}
+
+func (n *Node) verifyStore(ctx context.Context) error {
+	_, err := n.store.Maintain(ctx)
+	switch {
+	case err == nil, ctx.Err() != nil:
+	case errors.Is(err, store.ErrBroken):
+		n.fail(wrap("store maintenance", err))
+		n.wake()
+	default:
+		n.cfg.Log.Warn("store maintenance failed", "err", err)
+	}
+	return err
+}
