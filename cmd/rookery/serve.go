@@ -15,7 +15,7 @@ import (
 	"github.com/rookery-im/rookery/cmd/rookery/settings"
 )
 
-const serveHelp = `Run a node. SIGTERM or SIGINT shuts it down gracefully.
+const serveHelp = `Run a node. SIGTERM, SIGINT or SIGHUP shuts it down gracefully.
 
 Usage:
   rookery serve [flags]
@@ -61,6 +61,8 @@ func runNode(ctx context.Context, args []string, std streams, kinds connectionKi
 	if err != nil {
 		return &usageError{err}
 	}
+	ctx, stop := nodeSignals(ctx)
+	defer stop()
 	cfg := e.Config.Node
 	cfg.Version = version()
 	cfg.Log = logger(std.err, e.Config)

@@ -183,6 +183,9 @@ func makeAll(path string) error {
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+	if target, err := os.Readlink(path); err == nil {
+		return fmt.Errorf("%s is a symbolic link to %s, which does not exist; check that its volume is mounted", path, target)
+	}
 	parent := filepath.Dir(path)
 	if err := makeAll(parent); err != nil {
 		return err

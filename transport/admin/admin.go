@@ -17,6 +17,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -117,11 +118,23 @@ func collectGarbage(w http.ResponseWriter, _ *http.Request) {
 	writeJSON(w, http.StatusOK, map[string]any{"count": s.NumGC, "pausesNs": ring})
 }
 
+// CheckSocketPath refuses a path that is too long for a Unix socket. The system would only say
+// "invalid argument".
+func CheckSocketPath(path string) error {
+	if limit := len(syscall.RawSockaddrUnix{}.Path) - 1; len(path) > limit {
+		return fmt.Errorf("the socket path %s has %d bytes, but the system allows %d; use a shorter or a relative path", path, len(path), limit)
+	}
+	return nil
+}
+
 // Listen listens on a TCP address. If the address contains a slash, it listens on
 // a Unix socket that only the owner may use.
 func Listen(address string) (net.Listener, error) {
 	if !strings.ContainsRune(address, '/') {
 		return net.Listen("tcp", address)
+	}
+	if err := CheckSocketPath(address); err != nil {
+		return nil, err
 	}
 	if info, err := os.Lstat(address); err == nil && info.Mode()&fs.ModeSocket != 0 {
 		if c, err := net.Dial("unix", address); err == nil {

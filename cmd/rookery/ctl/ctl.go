@@ -13,6 +13,8 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"github.com/rookery-im/rookery/transport/admin"
 )
 
 // ErrUsage means that the arguments are invalid.
@@ -118,6 +120,9 @@ func (c *call) dial() {
 	}
 	c.http = &http.Client{Transport: &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			if err := admin.CheckSocketPath(c.admin); err != nil && network == "unix" {
+				return nil, err
+			}
 			return (&net.Dialer{Timeout: 5 * time.Second}).DialContext(ctx, network, c.admin)
 		},
 	}, Timeout: 30 * time.Second}
