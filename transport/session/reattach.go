@@ -224,7 +224,7 @@ func (r *reattacher) resumed(s *session, m *nodepb.Attached) {
 	switch {
 	case f == nil:
 	case f.GetCode() == string(fault.Unauthenticated):
-		r.g.close(s, CloseUnlinked, f.GetMessage())
+		r.g.close(s, closeOf(f), f.GetMessage())
 		return
 	case f.GetRetryable():
 		s.attachState = detached

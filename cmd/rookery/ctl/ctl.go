@@ -2,6 +2,7 @@
 package ctl
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -35,6 +36,13 @@ Commands:
        [--yes]               remove it even if that endangers a majority
   upgrade status [--json]    show the cluster's feature level and what each node supports
   upgrade finalize [--json]  raise the feature level; nodes cannot be rolled back afterwards
+  user list [--json]         list the accounts
+  user show ID [--json]      show an account and its devices, but no messages
+  user password ID           set a new password, read from the terminal or standard input
+       [--password-file F]   read it from a file instead
+  user unlink ID DEVICE      unlink a device
+  user ban|unban ID          end a user's sessions and refuse its logins, or allow them again
+  user delete ID             delete an account and its waiting messages permanently
   invite                     create an invitation for one user
   key list [--json]          list the keys whose tokens are valid
   key rotate                 sign new tokens with a new key; older tokens stay valid
@@ -53,6 +61,8 @@ type call struct {
 	pause time.Duration // between polls of a removal's progress
 	out   io.Writer
 	http  *http.Client
+
+	passwordFile string
 }
 
 // Run executes the command in args.
@@ -82,6 +92,8 @@ func run(ctx context.Context, c *call, args []string) error {
 		return c.upgrade(ctx, http.MethodGet, "/v1/upgrade")
 	case line == "upgrade finalize":
 		return c.upgrade(ctx, http.MethodPost, "/v1/upgrade:finalize")
+	case len(words) > 0 && words[0] == "user":
+		return c.user(ctx, words[1:])
 	case line == "invite":
 		return c.invite(ctx)
 	case len(words) > 0 && words[0] == "key":
@@ -98,6 +110,7 @@ func (c *call) parse(args []string) (words []string, err error) {
 	f := flag.NewFlagSet("rookery ctl", flag.ContinueOnError)
 	f.SetOutput(io.Discard)
 	f.StringVar(&c.admin, "admin", "127.0.0.1:9090", "")
+	f.StringVar(&c.passwordFile, "password-file", "", "")
 	f.BoolVar(&c.json, "json", false, "")
 	f.BoolVar(&c.force, "force", false, "")
 	f.BoolVar(&c.yes, "yes", false, "")
@@ -130,9 +143,23 @@ func (c *call) dial() {
 
 // ask sends a request to the node and decodes the response into answer.
 func (c *call) ask(ctx context.Context, method, path string, answer any) error {
-	r, err := http.NewRequestWithContext(ctx, method, "http://admin"+path, nil)
+	return c.send(ctx, method, path, nil, answer)
+}
+
+// send is ask with a JSON body, unless that is nil.
+func (c *call) send(ctx context.Context, method, path string, in, answer any) error {
+	var data bytes.Buffer
+	if in != nil {
+		if err := json.NewEncoder(&data).Encode(in); err != nil {
+			return fmt.Errorf("ctl: %w", err)
+		}
+	}
+	r, err := http.NewRequestWithContext(ctx, method, "http://admin"+path, &data)
 	if err != nil {
 		return fmt.Errorf("ctl: %w", err)
+	}
+	if in != nil {
+		r.Header.Set("Content-Type", "application/json")
 	}
 	a, err := c.http.Do(r)
 	if err != nil {

@@ -18,7 +18,12 @@ import (
 // adminAPI builds the handler of the admin address.
 func (n *Node) adminAPI() *admin.API {
 	a := admin.New(admin.Config{Metrics: n.registry, Ready: n.Ready, Warning: n.clock.Warning})
-	a.HandleBulkUsers(admin.Accounts{Actors: n.requests, Tokens: n.tokens, HashPassword: n.password.HashForOperator, Level: n.agent.Level, Bench: n.benchTokens})
+	accounts := admin.Accounts{
+		Actors: n.requests, Tokens: n.tokens, HashPassword: n.password.HashForOperator, Level: n.agent.Level, Bench: n.benchTokens,
+		Directory: n.users, External: n.tokens.External(),
+	}
+	a.HandleBulkUsers(accounts)
+	a.HandleUsers(accounts)
 	if n.benchTokens != nil {
 		a.HandleVirtualConns(n.conns.ServeVirtual, n.cfg.Log)
 	}
@@ -58,6 +63,7 @@ func (n *Node) adminAPI() *admin.API {
 		return n.agent.UpgradeStatus(r.Context())
 	})
 	cluster("POST /v1/upgrade:finalize", http.StatusOK, func(r *http.Request) (any, error) {
+		defer n.users.Index()
 		return n.agent.FinalizeUpgrade(r.Context())
 	})
 	return a

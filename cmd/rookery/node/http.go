@@ -16,6 +16,7 @@ import (
 	"github.com/rookery-im/rookery/transport/api"
 	"github.com/rookery-im/rookery/transport/auth"
 	"github.com/rookery-im/rookery/transport/conns"
+	"github.com/rookery-im/rookery/transport/directory"
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
@@ -25,12 +26,15 @@ func (n *Node) openHTTP(metrics *auth.Metrics) error {
 	if err != nil {
 		return err
 	}
+	n.users = directory.New(directory.Config{
+		Actors: n.requests, Level: n.agent.Level, Shards: n.shardCount.Load, ShardOf: n.shardOf, Log: n.cfg.Log.With("part", "directory"),
+	})
 	n.api, err = api.New(api.Config{
 		Backend: n.requests, Tokens: n.tokens, Passwords: n.password, Ready: n, Mode: api.Mode(n.cfg.Registration), Invites: invites{n.agent}, Registrar: registrar,
 		Node: n.dir.Node(), URL: n.cfg.PublicURL, Nodes: n.endpoints, Origins: n.cfg.Origins, AccountsPerSecond: n.cfg.Login.PerSecond, AccountsBurst: n.cfg.Login.Burst,
 		RequestsPerSecond: n.cfg.Requests.PerSecond, RequestsBurst: n.cfg.Requests.Burst, Concurrent: n.cfg.ConcurrentRequests,
 		Waiting: api.Waiting{Polls: n.cfg.Polls, Streams: n.streams}, Now: n.clock.Earliest,
-		Level: n.agent.Level, GroupMembers: n.cfg.GroupMembers,
+		Level: n.agent.Level, Directory: n.users, GroupMembers: n.cfg.GroupMembers,
 		Log: n.cfg.Log.With("part", "api"), Metrics: api.NewMetrics(n.registry), AuthMetrics: metrics,
 	})
 	if err != nil {
@@ -126,6 +130,7 @@ func (n *Node) serve() error {
 		return n.clientServer.Serve(clients)
 	})
 	n.startMaintenance(ctx)
+	n.running.Go(func() { n.users.Run(ctx) })
 	n.running.Go(func() { n.saveTimePeriodically(ctx) })
 	if n.keys != nil {
 		n.running.Go(func() { n.keys.Run(ctx) })

@@ -31,6 +31,7 @@ import (
 	"github.com/rookery-im/rookery/transport/auth"
 	"github.com/rookery-im/rookery/transport/auth/keyset"
 	"github.com/rookery-im/rookery/transport/conns"
+	"github.com/rookery-im/rookery/transport/directory"
 	"github.com/rookery-im/rookery/transport/events"
 	"github.com/rookery-im/rookery/transport/session"
 )
@@ -80,6 +81,7 @@ type Node struct {
 	streams     *events.Streams
 	sessions    *session.Gateway
 	api         *api.API
+	users       *directory.Directory
 	tokens      *auth.Tokens
 	password    *auth.Passwords
 	keys        *keyset.Source     // nil without an external issuer

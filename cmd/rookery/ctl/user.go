@@ -1,0 +1,177 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf16"
+
+	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/transport/admin"
+)
+
+// userChange is a command of `rookery ctl user` that changes an account.
+type userChange struct{ method, path, result string }
+
+func userChanges() map[string]userChange {
+	return map[string]userChange{
+		"password": {http.MethodPut, "/password", "has a new password; its devices stay linked"},
+		"unlink":   {http.MethodDelete, "/devices/", "no longer has device "},
+		"ban":      {http.MethodPut, "/ban", "is banned"},
+		"unban":    {http.MethodDelete, "/ban", "is not banned"},
+		"delete":   {http.MethodDelete, "", "was deleted"},
+	}
+}
+
+// user runs `rookery ctl user`. Its errors repeat no argument, which might be a password.
+func (c *call) user(ctx context.Context, words []string) error {
+	if len(words) == 0 {
+		return fmt.Errorf("%w: user needs a command\n\n%s", ErrUsage, Usage)
+	}
+	verb, args := words[0], words[1:]
+	change, changes := userChanges()[verb]
+	switch {
+	case verb == "list" && len(args) == 0:
+		return c.listUsers(ctx)
+	case verb == "list":
+		return fmt.Errorf("%w: user list takes no arguments", ErrUsage)
+	case verb != "show" && !changes:
+		return fmt.Errorf("%w: unknown command %q\n\n%s", ErrUsage, "user "+verb, Usage)
+	case verb == "password" && len(args) > 1:
+		return fmt.Errorf("%w: other users can read a command line; give the password on standard input or with --password-file", ErrUsage)
+	case verb == "unlink" && len(args) != 2:
+		return fmt.Errorf("%w: user unlink needs a user id and a device number", ErrUsage)
+	case verb != "unlink" && len(args) != 1:
+		return fmt.Errorf("%w: user %s needs one user id", ErrUsage, verb)
+	}
+	id := args[0]
+	if err := ident.CheckUser(id); err != nil {
+		return fmt.Errorf("%w: the user id %w", ErrUsage, err)
+	}
+	path := "/v1/users/user:" + id // the prefix keeps the ids "." and ".." from being resolved
+	var body any
+	switch verb {
+	case "show":
+		return c.showUser(ctx, path)
+	case "unlink":
+		if n, err := strconv.ParseUint(args[1], 10, 32); err != nil || n == 0 {
+			return fmt.Errorf("%w: the device must be a number from `rookery ctl user show`", ErrUsage)
+		}
+		change.path, change.result = change.path+args[1], change.result+args[1]
+	case "password":
+		password, err := c.newPassword(ctx, id)
+		if err != nil {
+			return err
+		}
+		body = map[string]string{"new": password}
+	}
+	if err := c.askUsers(ctx, change.method, path+change.path, body, nil); err != nil {
+		return err
+	}
+	if c.json {
+		return c.print(map[string]string{"user": id, "done": verb})
+	}
+	fmt.Fprintf(c.out, "user %s %s\n", id, change.result)
+	return nil
+}
+
+// askUsers tells an unknown user from a node that lacks the route.
+func (c *call) askUsers(ctx context.Context, method, path string, body, answer any) error {
+	err := c.send(ctx, method, path, body, answer)
+	if r := (*responseError)(nil); errors.As(err, &r) && r.message == "404 page not found" {
+		return fmt.Errorf("the node at %s runs a version that cannot manage users: upgrade it, or name an upgraded node with --admin", c.admin)
+	}
+	return err
+}
+
+func (c *call) listUsers(ctx context.Context) error {
+	users := []admin.User{}
+	for page := (admin.UserPage{}); !page.End; {
+		path := fmt.Sprintf("/v1/users?limit=%d&after=%s", admin.UserPageMax, url.QueryEscape(page.Next))
+		if err := c.askUsers(ctx, http.MethodGet, path, nil, &page); err != nil {
+			return err
+		}
+		users = append(users, page.Users...)
+	}
+	slices.SortFunc(users, func(a, b admin.User) int {
+		return cmp.Or(strings.Compare(ident.FoldUser(a.User), ident.FoldUser(b.User)), strings.Compare(a.User, b.User))
+	})
+	if c.json {
+		return c.printEscaped(map[string]any{"users": users})
+	}
+	table(c.out, func(w io.Writer) {
+		fmt.Fprintln(w, "USER\tCREATED\tBANNED\tNAME")
+		for _, u := range users {
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", u.User, u.CreatedAt.Format(time.RFC3339), yes(u.Banned), shown(u.Name))
+		}
+	})
+	return nil
+}
+
+func (c *call) showUser(ctx context.Context, path string) error {
+	var u admin.UserDetails
+	if err := c.askUsers(ctx, http.MethodGet, path, nil, &u); err != nil {
+		return err
+	}
+	if c.json {
+		return c.printEscaped(u)
+	}
+	table(c.out, func(w io.Writer) {
+		fmt.Fprintf(w, "user\t%s\nname\t%s\ncreated\t%s\nbanned\t%s\npassword\t%s\n",
+			u.User.User, shown(u.Name), u.CreatedAt.Format(time.RFC3339), yes(u.Banned), yes(u.HasPassword))
+		fmt.Fprintf(w, "mailbox\t%d entries, %d bytes\ngroups\t%d\nblocks\t%d\n", u.MailboxEntries, u.MailboxBytes, u.Groups, u.Blocks)
+	})
+	if len(u.Devices) == 0 {
+		fmt.Fprintln(c.out, "\nNo device is linked.")
+		return nil
+	}
+	table(c.out, func(w io.Writer) {
+		fmt.Fprintln(w, "\nDEVICE\tLINKED\tLAST SEEN\tWAITING\tNAME")
+		for _, d := range u.Devices {
+			seen := d.LastSeen.Format(time.RFC3339)
+			if d.Online {
+				seen = "online"
+			}
+			fmt.Fprintf(w, "%d\t%s\t%s\t%d\t%s\n", d.Device, d.LinkedAt.Format(time.RFC3339), seen, d.Waiting, shown(d.Name))
+		}
+	})
+	return nil
+}
+
+// shown quotes a user's text if it has characters that a terminal would act on or hide.
+func shown(text string) string {
+	if quoted := strconv.QuoteToGraphic(text); len(quoted) != len(text)+2 {
+		return quoted
+	}
+	return text
+}
+
+// printEscaped is print for users' text. encoding/json leaves C1 controls and
+// bidirectional overrides as they are.
+func (c *call) printEscaped(v any) error {
+	data, err := json.MarshalIndent(v, "", "  ")
+	if err != nil {
+		return fmt.Errorf("ctl: %w", err)
+	}
+	var out strings.Builder
+	for _, r := range string(data) {
+		if r == '\n' || strconv.IsGraphic(r) {
+			out.WriteRune(r)
+			continue
+		}
+		for _, unit := range utf16.AppendRune(nil, r) {
+			fmt.Fprintf(&out, `\u%04x`, unit)
+		}
+	}
+	_, err = fmt.Fprintln(c.out, out.String())
+	return err
+}

@@ -1,0 +1,212 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+)
+
+// The default and the largest page of GET /v1/users.
+const (
+	userPage    = 100
+	UserPageMax = 1000
+)
+
+// passwordBody is the limit of a body that holds a password, in bytes.
+const passwordBody = 8 << 10
+
+// User is an account in a list.
+type User struct {
+	User      string    `json:"user"`
+	Name      string    `json:"name"`
+	CreatedAt time.Time `json:"createdAt"`
+	Banned    bool      `json:"banned"`
+}
+
+// UserPage is the response of GET /v1/users.
+type UserPage struct {
+	Users []User `json:"users"`
+	Next  string `json:"next"`
+	End   bool   `json:"end"`
+}
+
+// UserDetails is the response of GET /v1/users/{id}.
+type UserDetails struct {
+	User
+	HasPassword    bool         `json:"hasPassword"`
+	Devices        []UserDevice `json:"devices"`
+	MailboxEntries uint32       `json:"mailboxEntries"`
+	MailboxBytes   uint64       `json:"mailboxBytes,string"`
+	Groups         uint32       `json:"groups"`
+	Blocks         uint32       `json:"blocks"`
+}
+
+// UserDevice is a linked device. Waiting is the number of entries that it has not acked.
+type UserDevice struct {
+	Device   uint32    `json:"device"`
+	Name     string    `json:"name"`
+	LinkedAt time.Time `json:"linkedAt"`
+	LastSeen time.Time `json:"lastSeen"`
+	Online   bool      `json:"online"`
+	Waiting  uint32    `json:"waiting"`
+}
+
+// HandleUsers adds the routes that list, inspect and change accounts.
+func (a *API) HandleUsers(accounts Accounts) {
+	handle := func(pattern string, status int, h Handler) {
+		a.Handle(pattern, status, func(r *http.Request) (any, error) {
+			if accounts.Tokens.Ready() != nil && accounts.Level() == feature.Base {
+				return nil, errors.New("this node is waiting to join its cluster")
+			}
+			if f := accounts.Level().Require(feature.Accounts, "managing users"); f != nil {
+				return nil, faultError(f)
+			}
+			return h(r)
+		})
+	}
+	change := func(pattern string, read func(*http.Request) (*nodepb.ManageUser, error)) {
+		handle(pattern, http.StatusNoContent, func(r *http.Request) (any, error) {
+			m, err := read(r)
+			if err != nil {
+				return nil, err
+			}
+			return accounts.manage(r, m)
+		})
+	}
+	fixed := func(m *nodepb.ManageUser) func(*http.Request) (*nodepb.ManageUser, error) {
+		return func(*http.Request) (*nodepb.ManageUser, error) { return m, nil }
+	}
+	handle("GET /v1/users", http.StatusOK, accounts.list)
+	handle("GET /v1/users/{id}", http.StatusOK, accounts.inspect)
+	change("DELETE /v1/users/{id}", fixed(&nodepb.ManageUser{Body: &nodepb.ManageUser_Delete{Delete: true}}))
+	change("PUT /v1/users/{id}/ban", fixed(&nodepb.ManageUser{Body: &nodepb.ManageUser_Banned{Banned: true}}))
+	change("DELETE /v1/users/{id}/ban", fixed(&nodepb.ManageUser{Body: &nodepb.ManageUser_Banned{}}))
+	change("PUT /v1/users/{id}/password", accounts.readPassword)
+	change("DELETE /v1/users/{id}/devices/{device}", func(r *http.Request) (*nodepb.ManageUser, error) {
+		n, err := strconv.ParseUint(r.PathValue("device"), 10, 32)
+		if err != nil || n == 0 {
+			return nil, badRequest("device: must be a device number, from 1")
+		}
+		return &nodepb.ManageUser{Body: &nodepb.ManageUser_Unlink{Unlink: uint32(n)}}, nil
+	})
+}
+
+func badRequest(format string, args ...any) error {
+	return WithStatus(http.StatusBadRequest, fmt.Errorf(format, args...))
+}
+
+func faultError(f *nodepb.Fault) error {
+	return WithStatus(fault.Code(f.GetCode()).Status(), errors.New(f.GetMessage()))
+}
+
+// manage sends a request to the account in the path. The id may have the prefix "user:", as on
+// the client address. It must match exactly, so that no twin is changed by mistake.
+func (a Accounts) manage(r *http.Request, m *nodepb.ManageUser) (*nodepb.Answer, error) {
+	id := strings.TrimPrefix(r.PathValue("id"), "user:")
+	if err := ident.CheckUser(id); err != nil {
+		return nil, badRequest("id: %w", err)
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), limits.AnswerTimeout)
+	defer cancel()
+	answer, err := a.Actors.Ask(ctx, &nodepb.Ask{User: id, Body: &nodepb.Ask_ManageUser{ManageUser: m}})
+	if err != nil {
+		return nil, errors.New("timed out; the outcome is unknown")
+	}
+	f := answer.GetFault()
+	if f == nil {
+		return answer, nil
+	}
+	if f.GetCode() == string(fault.NotFound) {
+		if twins, _ := a.Directory.Twins(ctx, id); len(twins) > 0 { // only a hint, so a failure is ignored
+			f = fault.New(fault.NotFound, "", "%s; did you mean %s?", f.GetMessage(), strings.Join(twins, " or "))
+		}
+	}
+	return nil, faultError(f)
+}
+
+func (a Accounts) readPassword(r *http.Request) (*nodepb.ManageUser, error) {
+	if a.External {
+		return nil, WithStatus(http.StatusConflict, errors.New("passwords are off: this server uses an external identity provider"))
+	}
+	var in struct {
+		New string `json:"new"`
+	}
+	var tooLong *http.MaxBytesError
+	if err := readJSON(r.Body, passwordBody, &in); errors.As(err, &tooLong) {
+		return nil, WithStatus(http.StatusRequestEntityTooLarge, fmt.Errorf("body: has more than %d bytes", passwordBody))
+	} else if err != nil {
+		return nil, WithStatus(http.StatusBadRequest, err)
+	}
+	if len(in.New) < limits.PasswordMin || len(in.New) > limits.PasswordMax {
+		return nil, badRequest("new: must be %d to %d bytes", limits.PasswordMin, limits.PasswordMax)
+	}
+	hash, err := a.HashPassword(r.Context(), in.New)
+	return &nodepb.ManageUser{Body: &nodepb.ManageUser_Password{Password: hash}}, err
+}
+
+func (a Accounts) list(r *http.Request) (any, error) {
+	limit, page := userPage, UserPage{Users: []User{}}
+	for name, values := range r.URL.Query() {
+		var err error
+		switch {
+		case len(values) > 1:
+			err = errors.New("is given twice")
+		case name == "limit":
+			if limit, err = strconv.Atoi(values[0]); err != nil || limit < 1 || limit > UserPageMax {
+				err = fmt.Errorf("must be 1 to %d", UserPageMax)
+			}
+		case name != "after":
+			err = errors.New("unknown parameter; use after and limit")
+		case values[0] != "":
+			page.Next = strings.ReplaceAll(values[0], " ", "+") // an unescaped plus sign; ids have no spaces
+			err = ident.CheckUser(page.Next)
+		}
+		if err != nil {
+			return nil, badRequest("%.64q: %w", name, err)
+		}
+	}
+	users, end, f := a.Directory.List(r.Context(), page.Next, limit)
+	if f != nil {
+		return nil, faultError(f)
+	}
+	for _, u := range users {
+		page.Users, page.Next = append(page.Users, userOf(u)), u.GetUser()
+	}
+	page.End = end
+	return page, nil
+}
+
+func fromMillis(ms uint64) time.Time { return time.UnixMilli(int64(ms)).UTC() } //nolint:gosec // a clock
+
+func userOf(u *nodepb.UserSummary) User {
+	return User{User: u.GetUser(), Name: u.GetName(), CreatedAt: fromMillis(u.GetCreated()), Banned: u.GetBanned()}
+}
+
+func (a Accounts) inspect(r *http.Request) (any, error) {
+	answer, err := a.manage(r, &nodepb.ManageUser{Body: &nodepb.ManageUser_Inspect{Inspect: true}})
+	if err != nil {
+		return nil, err
+	}
+	u := answer.GetUserDetails()
+	out := UserDetails{
+		User: userOf(u.GetSummary()), HasPassword: u.GetHasPassword(), Devices: []UserDevice{},
+		MailboxEntries: u.GetEntries(), MailboxBytes: u.GetBytes(), Groups: u.GetGroups(), Blocks: u.GetBlocks(),
+	}
+	for _, d := range u.GetDevices() {
+		out.Devices = append(out.Devices, UserDevice{
+			Device: d.GetRow().GetDevice(), Name: d.GetRow().GetName(), LinkedAt: fromMillis(d.GetRow().GetLinked()),
+			LastSeen: fromMillis(d.GetLastSeen()), Online: d.GetOnline(), Waiting: d.GetWaiting(),
+		})
+	}
+	return out, nil
+}
