@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/peer"
+	"github.com/rookery-im/rookery/internal/plaintext"
 )
 
 // host is the DNS name in every node certificate, because TLS requires one. The URI holds the real
@@ -136,7 +137,7 @@ func keyPEM(key crypto.Signer) ([]byte, error) {
 
 // ReadAuthority loads a CA from its files.
 func ReadAuthority(certFile, keyFile string) (*Authority, error) {
-	pair, err := tls.LoadX509KeyPair(certFile, keyFile)
+	pair, err := plaintext.KeyPair(certFile, keyFile)
 	if err != nil {
 		return nil, fmt.Errorf("certs: authority: %w", err)
 	}
@@ -173,7 +174,7 @@ type Pair struct {
 // Load reads a node's certificate and key, and verifies them against the CA. Intermediate
 // certificates follow the node's own in its file.
 func Load(cert, key, authority string) (*Pair, error) {
-	ca, err := os.ReadFile(authority)
+	ca, err := plaintext.ReadPEM(authority)
 	if err != nil {
 		return nil, fmt.Errorf("node-ca: %w", err)
 	}
@@ -228,7 +229,7 @@ func (p *Pair) reload() error {
 	if p.current != nil && changed == p.changed {
 		return nil
 	}
-	pair, err := tls.LoadX509KeyPair(p.cert, p.key)
+	pair, err := plaintext.KeyPair(p.cert, p.key)
 	if err != nil {
 		return err
 	}
