@@ -1136,7 +1136,7 @@ components:
     Name: { type: string, maxLength: 128, format: max-128-bytes }
     NewPassword: { type: string, minLength: 2, maxLength: 256, format: 8-to-256-bytes }
     Password: { type: string, minLength: 1, maxLength: 256, format: max-256-bytes }
-    IssuerToken: { type: string, minLength: 1, maxLength: 8192, format: max-8192-bytes, description: A token of the external identity provider. }
+    IssuerToken: { type: string, minLength: 1, maxLength: 16384, format: max-16384-bytes, description: A token of the external identity provider. }
     Bytes:
       type: string
       contentEncoding: base64
