@@ -13,17 +13,20 @@ import (
 var (
 	ErrLong       = errors.New("is too long once decompressed")
 	ErrCompressed = errors.New("is compressed, but damaged or cut short")
+	ErrUnlabelled = errors.New("is gzip, but the request has no Content-Encoding")
 	ErrEncoding   = errors.New("has a Content-Encoding that is not supported; use gzip or none")
 )
 
-// Body decompresses the body of a JSON request to at most most bytes, and decodes it. The
-// content counts for more than the Content-Encoding, because clients mislabel plain bodies,
-// as "UTF-8" for example.
+// Body decompresses the body of a JSON request to at most most bytes, and decodes it. A plain
+// body is read whatever its Content-Encoding, because clients mislabel those, as "UTF-8" for example.
 func Body(data []byte, contentEncoding string, most int) ([]byte, error) {
 	var r io.Reader
 	var err error
 	switch encoding := strings.ToLower(contentEncoding); {
 	case bytes.HasPrefix(data, []byte("\x1f\x8b")):
+		if encoding == "" { // the caller has treated it as a short body
+			return nil, ErrUnlabelled
+		}
 		r, err = gzip.NewReader(bytes.NewReader(data))
 	case bytes.HasPrefix(bytes.TrimSpace(data), []byte("{")):
 		return Decode(data)

@@ -37,6 +37,7 @@ func TestBody(t *testing.T) {
 		{"half a pair", "\xff\xfe\x3d\xd8", "", ErrUTF16},
 		{"UTF-32", "\xff\xfe\x00\x00{\x00\x00\x00", "", ErrUTF32},
 		{"gzip", zipped, "gzip", nil},
+		{"unlabelled", zipped, "", ErrUnlabelled},
 		{"deflate", compressed(t, zlib.NewWriter, want), "Deflate", nil},
 		{"mislabelled", want, "UTF-8", nil},
 		{"cut short", zipped[:len(zipped)-1], "gzip", ErrCompressed},

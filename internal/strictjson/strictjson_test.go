@@ -32,6 +32,7 @@ func TestObject(t *testing.T) {
 		{"{\"a\":\"x\ny\"}", "not valid JSON at line 1, column 8: a line break or tab in a string must be escaped"},
 		{`{"a":"C:\Users"}`, "not valid JSON at line 1, column 10: a backslash must be doubled"},
 		{`name=bob&password=x`, "not valid JSON at line 1, column 2: it looks like form data"},
+		{"```json\n{}\n```", "not valid JSON at line 1, column 1: a Markdown code fence"},
 		{`{"a" 1}`, "not valid JSON at line 1, column 6: an unexpected character"},
 		{`[1]`, ErrObject.Error()},
 		{`"x"`, ErrObject.Error()},

@@ -54,6 +54,7 @@ var mistakes = []struct {
 	{regexp.MustCompile(`^(None|True|False|undefined)\b`), "write null, true or false"},
 	{regexp.MustCompile(`^(NaN|Infinity)\b`), "JSON has no NaN or Infinity"},
 	{regexp.MustCompile(`^(//|/\*|#)`), "JSON has no comments"},
+	{regexp.MustCompile("^```"), "a Markdown code fence"},
 	{regexp.MustCompile(`^[\n\r\t]`), "a line break or tab in a string must be escaped"},
 	{regexp.MustCompile(`^\w+ ?:`), "names need double quotes"},
 }

@@ -26,7 +26,7 @@ func readJSON(body io.Reader, most int, into any) error {
 		err = plaintext.ErrLong
 	}
 	if err == nil {
-		data, err = plaintext.Body(data, "", most)
+		data, err = plaintext.Body(data, "gzip", most) // which also reads a plain body
 	}
 	switch {
 	case errors.Is(err, plaintext.ErrLong):

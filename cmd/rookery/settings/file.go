@@ -157,6 +157,7 @@ var mistakes = []struct {
 	line  *regexp.Regexp
 	cause string
 }{
+	{regexp.MustCompile("(?m)^```"), "remove the Markdown code fence"},
 	{regexp.MustCompile(`(?m)^[ ]*\t[ \t]*\S`), "the line starts with a tab; indent YAML with spaces"},
 	{regexp.MustCompile(`(?m)^([\w-]+:| *-?)[\x{a0}\x{202f}\x{3000}]`), "the line has a no-break or wide space; use a plain one"},
 	{regexp.MustCompile(`(?m)^[\w-]+(:\S| ?=|：)`), "write name: value, with a colon and a space"},

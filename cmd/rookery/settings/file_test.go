@@ -23,6 +23,7 @@ var refused = []struct{ name, file, want string }{
 	{"not UTF-8", "shards: 1\nlisten: \"\xff\"", "f:2: is not UTF-8"},
 	{"UTF-16 that is cut", "\xff\xfes\x00h", "f: is damaged UTF-16; save it as UTF-8"},
 	{"a no-break space", "shards: 1\ndata:\u00a0d\nzone: a", "f:2: the line has a no-break or wide space; use a plain one"},
+	{"a code fence", "```yaml\nshards: 1\n```", "f:1: remove the Markdown code fence"},
 	{"an equals sign", "data=d\nzone=a", "f:1: write name: value, with a colon and a space"},
 	{"no space", "shards: 1\ndata:d\nzone: a", "f:2: write name: value, with a colon and a space"},
 	{"IPv6", "shards: 1\nlisten: [::1]:8080", "f:2: a value that starts with *, % or [ needs quotes"},
