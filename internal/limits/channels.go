@@ -14,6 +14,6 @@ const (
 
 	Subscriptions      = 256  // of one session; also the burst of SubscribeRate
 	SubscribeRate      = 32   // subscribe frames of one device, a second
-	ChannelReadsRound  = 32   // pages that a gateway requests in one round
+	ChannelReads       = 32   // pages that a gateway waits for at a time
 	ChannelWritesRound = 1024 // sessions that a gateway writes posts to in one round
 )

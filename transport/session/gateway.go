@@ -127,7 +127,7 @@ func (g *Gateway) Flush() {
 // Due reports whether Flush has work to do at once, so that the loop must not sleep.
 func (g *Gateway) Due() bool {
 	return g.throttle.decoding || g.finalAcks.due(g.clock()) || len(g.reattach.first)+len(g.reattach.scans)+len(g.output.dirty)+g.table.toScan > 0 ||
-		len(g.subscriptions.ready)+len(g.feeds.writing) > 0
+		g.subscriptions.due()+len(g.feeds.writing) > 0
 }
 
 // Sweep enforces deadlines, hibernates idle sessions and frees unused memory. The loop calls

@@ -21,8 +21,11 @@ import (
 // the feed cannot serve it, it goes back to reading after the last order that it wrote.
 type subscriptions struct {
 	part
-	ready  []*session // may request a page; a few do in each round
+	ready  []*session // may request a page, in turn
 	behind []*session // have a subscription that is not in a feed
+	// open counts the requested pages. Without a bound, a reconnect storm could fill the
+	// link from a channel's leader.
+	open int
 }
 
 // subscriber is the state of a session that has subscriptions. It reads one page at a time,
@@ -130,7 +133,7 @@ func (c *subscriptions) end(sub *subscription) {
 	same := func(other *subscription) bool { return other == sub }
 	r.queue, r.failed = slices.DeleteFunc(r.queue, same), slices.DeleteFunc(r.failed, same)
 	if r.reading == sub {
-		r.reading = nil
+		c.endRead(r)
 		c.wake(sub.s)
 	}
 	c.g.feeds.leave(sub)
@@ -139,7 +142,7 @@ func (c *subscriptions) end(sub *subscription) {
 // closed ends the subscriptions of a session whose connection has closed.
 func (c *subscriptions) closed(s *session) {
 	if r := s.active.channels; r != nil {
-		r.queue, r.failed, r.reading = nil, nil, nil
+		r.queue, r.failed = nil, nil
 		for _, group := range slices.Sorted(maps.Keys(r.byGroup)) {
 			c.end(r.byGroup[group])
 		}
@@ -172,12 +175,18 @@ func (c *subscriptions) full(s *session) bool {
 	return c.conns.Pending(s.conn)+len(s.out) > c.cfg.HighWater
 }
 
-// readSome requests the next page for a bounded number of sessions.
+// due returns how many sessions may request a page now.
+func (c *subscriptions) due() int { return min(len(c.ready), limits.ChannelReads-c.open) }
+
+func (c *subscriptions) endRead(r *subscriber) {
+	r.reading = nil
+	c.open--
+}
+
+// readSome requests the next page for the sessions that are due.
 func (c *subscriptions) readSome() {
-	if len(c.ready) > 0 {
+	for range c.due() {
 		c.readClock()
-	}
-	for range min(len(c.ready), limits.ChannelReadsRound) {
 		s := pop(&c.ready)
 		r := s.active.channels
 		if r.ready = false; s.state != attached || r.reading != nil || len(r.queue) == 0 || c.full(s) {
@@ -186,6 +195,7 @@ func (c *subscriptions) readSome() {
 		sub := pop(&r.queue)
 		r.reading, r.askedAt = sub, c.clock()
 		r.tag++
+		c.open++
 		if c.users.Tell(sub.group, &nodepb.ReadChannel{Origin: s.origin(), Tag: r.tag, Account: s.account, After: sub.order}) != nil {
 			c.lost(s, sub.group)
 		}
@@ -195,7 +205,8 @@ func (c *subscriptions) readSome() {
 // lost notes that the session's request to a channel will get no answer.
 func (c *subscriptions) lost(s *session, group string) {
 	if r := s.active.channels; r != nil && r.reading != nil && r.reading.group == group {
-		r.failed, r.reading = append(r.failed, r.reading), nil
+		r.failed = append(r.failed, r.reading)
+		c.endRead(r)
 		c.wake(s)
 	}
 }
@@ -237,7 +248,7 @@ func (c *subscriptions) page(s *session, m *nodepb.ChannelPage) {
 		c.refused(sub, m.GetFault())
 		return
 	}
-	r.reading = nil
+	c.endRead(r)
 	if c.write(sub, m.GetEntries(), m.GetUpTo(), m.GetLast()); s.state != attached {
 		return
 	}

@@ -125,6 +125,23 @@ func TestSessionsShareAFeed(t *testing.T) {
 	s.expect("alice: detach", "g_1: unpark", "alice: detach")
 }
 
+func TestGatewayBoundsItsOpenPages(t *testing.T) {
+	s := newChannelScene(t)
+	for conn := uint64(100); conn < 102+limits.ChannelReads; conn++ {
+		s.g.Opened(conn, frames.JSON, "good")
+		s.g.Message(conn, frames.JSON, []byte(`{"hello":{}}`+"\n"+subscribeLine))
+		s.g.Deliver(conn, &nodepb.Attached{Session: conn, Account: 77})
+	}
+	s.g.output.flush()
+	s.trace = nil
+	s.g.Flush()
+	s.g.Flush()
+	s.expect(slices.Repeat([]string{reading1}, limits.ChannelReads)...)
+	s.g.Closed(100)
+	s.g.Flush()
+	s.expect("alice: detach", reading1)
+}
+
 func TestSlowSubscriberReadsTheLog(t *testing.T) {
 	s := newFeedScene(t)
 	s.pending = s.g.cfg.HighWater + 1
