@@ -120,7 +120,7 @@ func TestChatLogin(t *testing.T) {
 	c := x.open("c", chatCommand(t, &server{t: t, address: "127.0.0.1:1"}, filepath.Join(dir, "c"), "--user", "carol"), "ROOKERY_PASSWORD=1234567890")
 	c.shows(`connection refused`, `rookery serve`, `left with 1`)
 	c = x.open("c2", chatCommand(t, s, filepath.Join(dir, "c"), "--user", "carol"))
-	c.answers(`new on this server`, "n")
+	c.answers(`new on this server`, "") // --user names an existing account, unless told otherwise
 	c.answers(`Password of carol`, "1234567890")
 	c.shows(`no such name with that password`)
 	c.key("C-c")

@@ -65,10 +65,14 @@ func (c *console) ask(ctx context.Context, question, offered string) (string, er
 	return s, nil
 }
 
-// yes asks a yes/no question; the default is yes.
-func (c *console) yes(ctx context.Context, question string) (bool, error) {
-	s, err := c.ask(ctx, question+" [Y/n]", "")
-	return s == "" || strings.HasPrefix(strings.ToLower(s), "y"), err
+// yes asks a yes/no question. An empty answer means the offered default.
+func (c *console) yes(ctx context.Context, question string, offered bool) (bool, error) {
+	choices := " [y/N]"
+	if offered {
+		choices = " [Y/n]"
+	}
+	s, err := c.ask(ctx, question+choices, "")
+	return s == "" && offered || strings.HasPrefix(strings.ToLower(s), "y"), err
 }
 
 // secret asks without an echo.

@@ -93,7 +93,7 @@ func (d *loginFlow) choose(ctx context.Context) (account, error) {
 		if a.known() || d.password != "" || d.given.tokenFile != "" || !d.console.interactive() {
 			return a, d.registerQuietly(ctx, a)
 		}
-		return a, d.introduce(ctx, a)
+		return a, d.introduce(ctx, a, false) // --user usually names an existing account
 	}
 	if !d.console.interactive() {
 		return account{}, errors.New("a user name is needed: give --user NAME")
@@ -120,6 +120,7 @@ func (d *loginFlow) registerQuietly(ctx context.Context, a account) error {
 // welcome prompts for a name on the first run.
 func (d *loginFlow) welcome(ctx context.Context, server string) (account, error) {
 	d.say("Rookery chat, on %s\n\nNew here? Pick a name, such as alice or +4915112345678.\nBeen here before? Give yours.", server)
+	taken := map[string]bool{}
 	for {
 		name, err := d.console.ask(ctx, "Name", "")
 		if err != nil {
@@ -134,8 +135,9 @@ func (d *loginFlow) welcome(ctx context.Context, server string) (account, error)
 		if a.known() {
 			return a, nil
 		}
-		err = d.introduce(ctx, a)
+		err = d.introduce(ctx, a, !taken[name])
 		if errors.Is(err, client.ErrAlreadyExists) {
+			taken[name] = true
 			d.say("The name %s is taken. Pick another.\nOr, if it is yours, give it again and say that it is not new.", name)
 			continue
 		}
@@ -143,12 +145,12 @@ func (d *loginFlow) welcome(ctx context.Context, server string) (account, error)
 	}
 }
 
-// introduce registers a name, if it is new.
-func (d *loginFlow) introduce(ctx context.Context, a account) error {
+// introduce registers a name, if it is new. likelyNew is the question's default.
+func (d *loginFlow) introduce(ctx context.Context, a account, likelyNew bool) error {
 	isNew := d.given.register
 	if !isNew {
 		var err error
-		if isNew, err = d.console.yes(ctx, "Is "+a.User+" new on this server?"); err != nil {
+		if isNew, err = d.console.yes(ctx, "Is "+a.User+" new on this server?", likelyNew); err != nil {
 			return err
 		}
 	}
@@ -215,7 +217,7 @@ func (d *loginFlow) register(ctx context.Context, a account, shown string) error
 	case err == nil:
 		return nil
 	case errors.As(err, &server) && server.Reason == client.ReasonRegistrationClosed:
-		return errors.New("this server takes no new accounts: ask its operator")
+		return errors.New("this server takes no new accounts: ask its operator, or log in to an existing one with --user NAME")
 	case errors.Is(err, client.ErrAlreadyExists):
 		return fmt.Errorf("the name %s is taken: %w", a.User, err)
 	case errors.As(err, &server):
@@ -272,9 +274,9 @@ func (d *loginFlow) open(ctx context.Context, a account) (*client.Client, error)
 			if d.password != "" {
 				refused++
 			}
-			if refused == 2 && a.known() { // the server may have been set up anew, without the account
+			if refused == 2 { // the name may be new after all, or the server may have been set up anew
 				d.password = ""
-				if err := d.introduce(ctx, a); err != nil && !errors.Is(err, client.ErrAlreadyExists) {
+				if err := d.introduce(ctx, a, a.known()); err != nil && !errors.Is(err, client.ErrAlreadyExists) {
 					return nil, err
 				} else if err != nil {
 					d.say("The name %s already exists.", a.User)
