@@ -130,6 +130,7 @@ type Agent struct {
 	peers         map[string]string // link address by node
 	nextHeartbeat time.Time
 	admitted      bool // a view has listed this incarnation
+	alone         bool // this run has created the cluster, and no other node has joined
 	leaving       bool
 	removedAt     time.Time // zero while the node is a member
 
@@ -155,6 +156,7 @@ func New(cfg Config) (*Agent, error) {
 	if a.dir.Number() != 0 || len(cfg.Addresses.Join) == 0 {
 		a.markJoined()
 	}
+	a.alone = a.dir.Number() == 0 && len(cfg.Addresses.Join) == 0
 	a.rpc = metarpc.New(metarpc.Config{
 		Self: a.node, Now: a.start, Send: a.send, Handler: a.serve, Leads: a.leadsMeta, Leader: func() string { return a.metaLeader() }, Others: a.leaderCandidates,
 	})

@@ -97,6 +97,9 @@ func (a *Agent) updateLinks() {
 		return
 	}
 	peers := peersOf(a.node, a.dir.Cluster(), a.View(), a.gossip.Members())
+	if a.Displaced() != nil {
+		clear(peers) // its replicas must not vote in the old cluster
+	}
 	if !maps.Equal(peers, a.peers) {
 		a.peers = peers
 		a.links.SetPeers(peers)
@@ -113,7 +116,11 @@ func (a *Agent) openLinks() bool {
 		id = a.gossip.Cluster()
 	}
 	if id == "" {
-		a.admission.Wait("no join address answers, or none of those nodes belongs to a cluster", "err", a.gossip.DialError())
+		if err := a.gossip.DialError(); err != nil {
+			a.admission.Wait("no join address answers, or none of those nodes belongs to a cluster", "err", err)
+		} else {
+			a.admission.Wait("no node at a join address has named its cluster yet")
+		}
 		return false
 	}
 	cfg := peer.Config{

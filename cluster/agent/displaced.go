@@ -40,10 +40,11 @@ func (a *Agent) onClaim(c membership.Claim) {
 		return
 	}
 	err := fmt.Errorf("%w, but its address belongs to node %s of cluster %s, whose members are calling it. "+
-		"Restart it with that node's data directory. If that is lost, restart it with an empty directory and --join, "+
+		"Restart it with the data directory that this member last used. If that is lost, restart it with an empty directory and --join, "+
 		"then run `rookery ctl node remove %[2]s`", ErrDisplaced, c.Node, c.Cluster)
 	a.displaced.Store(&err)
 	a.log.Error("refusing clients", "err", err)
+	a.notePeersChanged()
 	// Without gossip, no new node can join this cluster by mistake.
 	a.cfg.Go(func() { _ = a.gossip.Close() }) // Agent.Close closes it again, and reports errors
 	a.cfg.OnLeave()

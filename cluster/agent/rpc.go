@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/cluster/membership"
 	"github.com/rookery-im/rookery/cluster/metarpc"
 	"github.com/rookery-im/rookery/cluster/mux"
 	"github.com/rookery-im/rookery/cluster/status"
@@ -24,6 +25,12 @@ func (a *Agent) Receive(from string, payload []byte) error {
 	m := &controlpb.Message{}
 	if err := proto.Unmarshal(payload, m); err != nil {
 		return err
+	}
+	if a.alone && (m.GetPulse() != nil || m.GetView() != nil) {
+		// Only a leader of the meta group sends these, so the cluster existed already. The
+		// node has started from a directory that was prepared for the cluster's first start.
+		a.onClaim(membership.Claim{Cluster: a.dir.Cluster(), Node: a.node})
+		return nil
 	}
 	a.broadcaster.Handle(from, m)
 	return nil

@@ -57,6 +57,7 @@ func (a *Agent) adopt(v *control.View) {
 		v = v.WithKeysOf(old)
 	}
 	a.view.Store(v)
+	a.alone = a.alone && len(v.Members) == 1
 	a.notePeersChanged()
 	select { // only the newest view needs saving
 	case <-a.unsaved:

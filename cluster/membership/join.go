@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -34,7 +35,7 @@ func (m *Membership) JoinAsync() {
 			_, err := m.dial(address)
 			m.mu.Lock()
 			delete(m.dialing, address)
-			m.dialError = err
+			m.dialError = cmp.Or(err, m.dialError)
 			m.mu.Unlock()
 			if err != nil {
 				m.cfg.Logger.Debug("a seed or lost member does not respond", "address", address, "err", err)
@@ -43,7 +44,7 @@ func (m *Membership) JoinAsync() {
 	}
 }
 
-// DialError returns the error of JoinAsync's last finished dial, or nil.
+// DialError returns the error of JoinAsync's last failed dial, or nil.
 func (m *Membership) DialError() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

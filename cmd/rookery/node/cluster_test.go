@@ -183,18 +183,30 @@ func TestNodeWaitsForItsCluster(t *testing.T) {
 	seed, data := w.seed, one.cfg.Data
 	w.end(one)
 	two := w.start(t.TempDir(), nil)
-	if err := two.Ready(); err == nil {
-		t.Error("ready without a cluster")
+	if err := two.Ready(); err == nil || hasJoined(two) {
+		t.Error("ready or joined without a cluster")
 	}
 	if two.dir.Cluster() != "" || two.agent.View() != nil {
 		t.Errorf("the node is in cluster %q", two.dir.Cluster())
 	}
 	one = w.start(data, func(c *Config) { c.Place.Gossip, c.Place.Join = seed, nil })
 	w.until(two, "it is not taken in", ready(2))
+	if !hasJoined(one) || !hasJoined(two) {
+		t.Error("a member has not joined")
+	}
 	if got := two.agent.View().Cluster; got != one.dir.Cluster() {
 		t.Errorf("the node is in cluster %s, the other in %s", got, one.dir.Cluster())
 	}
 	w.end(two, one)
+}
+
+func hasJoined(n *Node) bool {
+	select {
+	case <-n.Joined():
+		return true
+	default:
+		return false
+	}
 }
 
 // A member of another cluster is not admitted.
@@ -209,6 +221,9 @@ func TestNodeOfAnotherCluster(t *testing.T) {
 	stranger = w.start(data, nil)
 	if n, err := stranger.agent.Gossip().Join(); err == nil || n != 0 {
 		t.Errorf("it has met %d, %v", n, err)
+	}
+	if err := errors.Join(one.agent.Displaced(), stranger.agent.Displaced()); err != nil {
+		t.Errorf("a wrong join address stops a node: %v", err)
 	}
 	if v := stranger.agent.View(); v.Cluster != cluster || len(v.Members) != 1 || len(one.agent.View().Members) != 1 {
 		t.Errorf("the node is in cluster %s, with %d members", v.Cluster, len(v.Members))

@@ -7,18 +7,12 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/control"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
-
-func hasJoined(n *Node) bool {
-	select {
-	case <-n.Joined():
-		return true
-	default:
-		return false
-	}
-}
 
 // Links may listen on another IP address than gossip, as on a machine with two networks.
 func TestPeerHostIsAdvertised(t *testing.T) {
@@ -30,15 +24,11 @@ func TestPeerHostIsAdvertised(t *testing.T) {
 	_ = l.Close()
 	w := &testCluster{t: t}
 	one := w.start(t.TempDir(), func(c *Config) { c.Place.Peer = "127.0.0.2:0" })
-	two := w.start(t.TempDir(), nil)
-	m, _ := w.until(two, "it does not join", ready(2)).Member(1)
+	m, _ := w.until(one, "it has no addresses", func(v *control.View) bool { m, _ := v.Member(1); return m.Peer != "" }).Member(1)
 	if !strings.HasPrefix(m.Peer, "127.0.0.2:") || !strings.HasPrefix(m.Gossip, "127.0.0.1:") {
 		t.Errorf("peer %s, gossip %s", m.Peer, m.Gossip)
 	}
-	if !hasJoined(one) || !hasJoined(two) {
-		t.Error("a member has not joined")
-	}
-	w.end(two, one)
+	w.end(one)
 }
 
 // The first node loses its disk and is started with the same settings.
@@ -71,11 +61,38 @@ func TestFirstNodeWithEmptyDirectory(t *testing.T) {
 	if err := two.agent.Displaced(); err != nil {
 		t.Errorf("the old member: %v", err)
 	}
-	w.end(two)
+	w.end(two, empty)
+}
 
-	late := w.start(t.TempDir(), func(c *Config) { c.Place.Join = []string{"127.0.0.1:1"} })
-	if hasJoined(late) {
-		t.Error("a node whose seed is silent has joined")
+// A volume that is filled again from the output of `rookery tls init` has the old ids,
+// so gossip sees nothing wrong. The old leader's heartbeat reveals it.
+func TestFirstNodeWithPreparedDirectory(t *testing.T) {
+	t.Parallel()
+	heartbeat, err := proto.Marshal(&controlpb.Message{Body: &controlpb.Message_Pulse{Pulse: &controlpb.Heartbeat{Version: 1}}})
+	if err != nil {
+		t.Fatal(err)
 	}
-	w.end(late, empty)
+	w := &testCluster{t: t}
+	displacedByHeartbeat := func(n *Node) bool {
+		result := make(chan error)
+		if !n.conns.Post(func() { result <- errors.Join(n.agent.Receive("old leader", heartbeat), n.agent.Ready()) }) {
+			t.Fatal("the loop has ended")
+		}
+		return errors.Is(<-result, agent.ErrDisplaced)
+	}
+	one, two := w.start(t.TempDir(), nil), w.start(t.TempDir(), nil)
+	w.until(one, "the other does not join", ready(2))
+	if _, err := one.agent.RemoveNode(t.Context(), "2", agent.RemovalOptions{Force: true}); err != nil {
+		t.Fatal(err)
+	}
+	w.until(one, "the other stays", ready(1))
+	if displacedByHeartbeat(one) {
+		t.Error("a late heartbeat of a removed node stops the cluster")
+	}
+	fresh := w.start(t.TempDir(), func(c *Config) { c.Place.Gossip, c.Place.Join = "127.0.0.1:0", nil })
+	w.until(fresh, "it creates no cluster", ready(1))
+	if !displacedByHeartbeat(fresh) {
+		t.Error("the new node stays ready")
+	}
+	w.end(fresh, two, one)
 }
