@@ -56,6 +56,7 @@ paths:
       operationId: register
       summary: Register a user
       description: |
+        The ids `.` and `..` are refused. A login finds the account in any case.
         With a registration webhook, the operator's service decides. It sees the user id, the
         name, the client's address and `proof`, never the password, and may be called again for
         a repeated request. 503 means that no user was registered.
@@ -88,7 +89,7 @@ paths:
               example: { user: alice }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "403": { description: "Reason `registration_closed`, `invite_required`, `registration_refused` (the detail is the operator's message) or `outside_issuer`.", $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "`already_exists`: the id is taken.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "`already_exists`: the id is taken, in this or another case.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -201,6 +202,44 @@ paths:
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
 
+  /v1/users/{id}/blocks:
+    parameters:
+      - { $ref: "#/components/parameters/UserPath" }
+    get:
+      tags: [users]
+      operationId: listBlocks
+      summary: List the users that you have blocked
+      description: In order of id. While `end` is false, ask again with `after` set to `next`. A page may be short or empty before the end.
+      parameters:
+        - name: after
+          in: query
+          description: Only users with a higher id.
+          allowEmptyValue: true
+          schema: { type: string, pattern: "^([A-Za-fh-z0-9+_.@ -][A-Za-z0-9+_.@ -]{0,63}|g([A-Za-z0-9+.@ -][A-Za-z0-9+_.@ -]{0,62})?)?$" }
+        - name: limit
+          in: query
+          schema: { type: integer, minimum: 1, maximum: 256, default: 100 }
+      responses:
+        "200":
+          description: A page.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [users, next, end]
+                properties:
+                  users: { type: array, items: { $ref: "#/components/schemas/UserId" } }
+                  next: { type: string, description: The `after` of the next page. }
+                  end: { type: boolean }
+              example: { users: [mallory], next: mallory, end: true }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { $ref: "#/components/responses/PermissionDenied" }
+        "409": { description: "`failed_precondition`: the cluster is below feature level 3.", $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
   /v1/users/{id}/blocks/{user}:
     parameters:
       - { $ref: "#/components/parameters/UserPath" }
@@ -213,7 +252,7 @@ paths:
       tags: [users]
       operationId: block
       summary: Block a user
-      description: A blocked user's messages get `sent` and are dropped. That user sees only what a stranger sees of you.
+      description: A blocked user's messages get `sent` and are dropped. That user sees what the privacy setting `NOBODY` shows. The block ends if its account is deleted.
       responses:
         "204": { description: "The user is blocked." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
@@ -1040,7 +1079,7 @@ components:
         application/problem+json:
           schema: { $ref: "#/components/schemas/Problem", properties: { status: { const: 400 }, code: { const: invalid_argument } } }
     Unauthenticated:
-      description: The token is missing, wrong or expired (`token_expired`), or its device is unlinked (`device_unlinked`).
+      description: The token is missing, wrong or expired (`token_expired`), its device is unlinked (`device_unlinked`), or the account is banned (`banned`).
       headers: { WWW-Authenticate: { $ref: "#/components/headers/WWWAuthenticate" } }
       content:
         application/problem+json:
@@ -1401,7 +1440,7 @@ components:
         reason:
           type: string
           description: Narrows the code.
-          examples: [unknown_field, token_expired, device_unlinked, invite_required, registration_closed, registration_refused, outside_issuer, no_device, wrong_password, too_many_devices, devices_mismatch, outcome_unknown, sender_share, own_copies, too_many_members, too_many_groups]
+          examples: [unknown_field, token_expired, device_unlinked, banned, invite_required, registration_closed, registration_refused, outside_issuer, no_device, wrong_password, too_many_devices, devices_mismatch, outcome_unknown, sender_share, own_copies, too_many_members, too_many_groups]
         retryable: { type: boolean }
         retryAfterMs: { type: integer }
         missing: { type: array, items: { $ref: "#/components/schemas/Device" } }

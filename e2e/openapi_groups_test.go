@@ -92,7 +92,7 @@ func (w *walk) beforeGroups(t *testing.T) {
 	w.server.begin = running(binary(t))
 	w.server.restart()
 	for _, c := range w.witness.Spec.Calls {
-		if strings.HasPrefix(c.Path, "/v1/groups") {
+		if strings.HasPrefix(c.Path, "/v1/groups") || c.Name == "listBlocks" {
 			w.ask(t, 409, w.line(c), token, "")
 		}
 	}

@@ -148,6 +148,7 @@ type call struct {
 	w           http.ResponseWriter
 	from        netip.Addr // not valid for a Unix socket
 	caller      caller     // set by authenticate
+	generation  uint32     // the caller's, set by linked
 	until       time.Time  // when the caller's token expires
 	weight      int        // what authenticate charged to the device's rate limit
 	ctx         context.Context

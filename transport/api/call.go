@@ -130,6 +130,7 @@ const (
 
 // ask sends a request to an actor and returns its answer or fault.
 func (a *API) ask(c *call, e effect, q *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
+	q.Generation = c.generation
 	answer, err := a.cfg.Backend.Ask(c.context(), q)
 	if err != nil {
 		a.cfg.Log.Warn("an actor did not answer in time", "route", c.r.Pattern, "err", err)
@@ -162,6 +163,7 @@ func (a *API) linked(c *call) (*nodepb.DeviceList, *nodepb.Fault) {
 	if answer.GetDevices() == nil {
 		return nil, a.unexpected(c, reads)
 	}
+	c.generation = answer.GetDevices().GetGeneration()
 	return answer.GetDevices(), nil
 }
 
