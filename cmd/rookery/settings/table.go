@@ -302,7 +302,7 @@ func rates() []Setting {
 		Name: "in-flight-per-conversation", Doc: "Unanswered sends per connection and conversation",
 		kind: scalar(func(c *Config) *int { return &perDevice(c).InFlightPerConversation }, within(number[int](), 1, 65536)),
 	}, {
-		Name: "mailbox-entries", Doc: "Entries per mailbox; further sends get mailbox_full. One sender may use a quarter. Copies of the user's own sends have a second quota of this size. Large mailboxes load slowly",
+		Name: "mailbox-entries", Doc: "Entries per mailbox. Beyond it, those that one device has acked are dropped for the others; then sends get mailbox_full. One sender may use a quarter. Copies of the user's own sends have a second quota of this size. Large mailboxes load slowly",
 		kind: scalar(func(c *Config) *int { return &c.Node.MailboxEntries }, within(number[int](), 4, 1_000_000)),
 	}, {
 		Name: "mailbox-size", Doc: "Bytes per mailbox, with the same rules",
