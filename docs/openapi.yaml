@@ -476,6 +476,12 @@ paths:
             have at most 4 requests waiting.
           schema: { type: string, pattern: "^(0|([0-9]+(\\.[0-9]+)?(ms|s|m|h))+)$", format: duration-up-to-60s }
           example: 30s
+        - name: ephemeral
+          in: query
+          description: |
+            Also return `typing` and `signal` frames, after the entries and at most once; they end a wait.
+            Between two such requests the server keeps the last 64, for 10 s.
+          schema: { type: boolean, default: false }
       responses:
         "200":
           description: A page.
@@ -492,6 +498,7 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "A group is named, and the cluster is below feature level 2.", $ref: "#/components/responses/PermissionDenied" }
+        "409": { description: "`ephemeral` is set, and the cluster is below feature level 3.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -507,6 +514,9 @@ paths:
         `data` its JSON on one line. Receiving acks nothing: use POST /v1/messages/ack. When the
         server ends a stream, the last event is `close`, with `code` and `reason`. A comment is
         sent every heartbeat. See docs/protocol.md.
+
+        If `Accept` names `text/event-stream`, a 429 or 503 is sent as a 200 instead, with only
+        `retry` and a `close` event with code 1013, so that standard clients reconnect.
       parameters:
         - name: Last-Event-ID
           in: header
@@ -555,6 +565,92 @@ paths:
         "204": { description: Acked. }
         "400": { description: "`seq` is missing, not a number, or beyond the last entry; nothing changed.", $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
+        "413": { $ref: "#/components/responses/PayloadTooLarge" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/messages/read:
+    post:
+      tags: [messages]
+      operationId: markRead
+      summary: Mark a conversation as read up to an order
+      description: Takes the fields of the `read` frame. The sender and your other devices get a receipt.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [conversation, order]
+              properties:
+                conversation: { $ref: "#/components/schemas/Conversation" }
+                order: { $ref: "#/components/schemas/Seq" }
+            example: { conversation: { user: alice }, order: "1" }
+      responses:
+        "204": { description: "The read is on disk." }
+        "400": { description: "Also if `order` is beyond what has reached the mailbox.", $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "You are not a member of that group.", $ref: "#/components/responses/PermissionDenied" }
+        "409": { description: "The cluster is below feature level 3.", $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/PayloadTooLarge" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/typing:
+    post:
+      tags: [messages]
+      operationId: typing
+      summary: Show that you are typing
+      description: Takes the fields of the `typing` frame, at its rate. It is never stored, and a non-member's is dropped.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [conversation]
+              properties:
+                conversation: { $ref: "#/components/schemas/Conversation" }
+                "on": { type: boolean }
+            example: { conversation: { user: bob }, "on": true }
+      responses:
+        "204": { description: "Taken, whether or not anyone gets it." }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "409": { description: "The cluster is below feature level 3.", $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/PayloadTooLarge" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/signals:
+    post:
+      tags: [messages]
+      operationId: signal
+      summary: Send a signal to a user's connected devices
+      description: Takes the fields of the `signalTo` frame, at its rate, with at most 8 KiB of `bytes`. It is never stored.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [to]
+              properties:
+                to: { $ref: "#/components/schemas/Conversation" }
+                bytes: { $ref: "#/components/schemas/Bytes" }
+            example: { to: { user: bob }, bytes: aGk= }
+      responses:
+        "204": { description: "Taken, whether or not anyone gets it." }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "`to` is a group.", $ref: "#/components/responses/PermissionDenied" }
+        "409": { description: "The cluster is below feature level 3.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1276,6 +1372,20 @@ components:
         - type: object
           required: [groupEvent]
           properties: { groupEvent: { allOf: [{ $ref: "#/components/schemas/GroupEvent" }, { required: [seq] }] } }
+        - type: object
+          required: [typing]
+          properties:
+            typing:
+              type: object
+              required: [from, conversation]
+              properties: { from: { $ref: "#/components/schemas/Device" }, conversation: { $ref: "#/components/schemas/Conversation" }, "on": { type: boolean } }
+        - type: object
+          required: [signal]
+          properties:
+            signal:
+              type: object
+              required: [from]
+              properties: { from: { $ref: "#/components/schemas/Device" }, bytes: { $ref: "#/components/schemas/Bytes" } }
     HistoryFrame:
       description: An entry of a group's log, as a server frame without `seq`.
       oneOf:

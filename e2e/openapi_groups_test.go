@@ -67,6 +67,8 @@ func (w *walk) groups(t *testing.T) {
 		return page
 	}
 	w.ask(t, 204, "POST /v1/messages/ack", w.bob, fmt.Sprintf(`{"seq":%q}`, listed(w.bob, `"deliver"`)["next"]))
+	w.ask(t, 204, "POST /v1/messages/read", w.bob, fmt.Sprintf(`{"conversation":{"group":%q},"order":%q}`, id, sent["order"]))
+	w.ask(t, 403, "POST /v1/messages/read", w.bob, `{"conversation":{"group":"g_x"},"order":"1"}`)
 	listed(w.alice, `"receipt"`)
 	w.ask(t, 204, "DELETE"+group, w.alice, "")
 	listed(w.bob, `"deleted"`)
@@ -92,10 +94,11 @@ func (w *walk) beforeGroups(t *testing.T) {
 	w.server.begin = running(binary(t))
 	w.server.restart()
 	for _, c := range w.witness.Spec.Calls {
-		if strings.HasPrefix(c.Path, "/v1/groups") || c.Name == "listBlocks" {
+		if strings.HasPrefix(c.Path, "/v1/groups") || c.Name == "listBlocks" || c.Name == "markRead" || c.Name == "typing" || c.Name == "signal" {
 			w.ask(t, 409, w.line(c), token, "")
 		}
 	}
+	w.ask(t, 409, "GET /v1/messages?ephemeral=true", token, "")
 	w.ask(t, 403, "GET /v1/messages?conversation=group:g_x", token, "")
 	w.server.ctl("upgrade", "finalize")
 	w.server.awaitNewestLevel()

@@ -149,6 +149,10 @@ func (w *walk) answers(t *testing.T) {
 	w.ask(t, 204, "POST /v1/messages/ack", w.bob, fmt.Sprintf(`{"seq":%q}`, page["next"]))
 	w.ask(t, 200, "GET /v1/messages", w.alice, "") // the receipt
 
+	w.ask(t, 200, "GET /v1/messages?ephemeral=true", w.bob, "")
+	w.ask(t, 204, "POST /v1/typing", w.alice, `{"conversation":{"user":"bob"},"on":true}`)
+	w.ask(t, 204, "POST /v1/signals", w.alice, `{"to":{"user":"bob"},"bytes":"aGk="}`)
+	w.ask(t, 200, "GET /v1/messages?ephemeral=true", w.bob, "")
 	w.ask(t, 200, "GET /v1/messages?wait=0.1s&after=1", w.bob, "")
 	w.ask(t, 200, "GET /v1/events?heartbeat=20s", w.bob, "", "Last-Event-ID: 1")
 	w.ask(t, 204, "GET /v1/events", w.bob, "", "Last-Event-ID: displaced")
@@ -203,6 +207,10 @@ func (w *walk) refusals(t *testing.T) {
 		{400, "GET /v1/messages?wait=61s", w.alice, ""},
 		{400, "GET /v1/events?heartbeat=x", w.alice, ""},
 		{400, "POST /v1/messages/ack", w.alice, `{"seq":"99999999"}`},
+		{400, "POST /v1/messages/read", w.alice, `{"conversation":{"user":"bob"},"order":"99"}`},
+		{400, "POST /v1/typing", w.alice, `{}`},
+		{400, "POST /v1/signals", w.alice, `{}`},
+		{403, "POST /v1/signals", w.alice, `{"to":{"group":"g_x"}}`},
 		{426, "GET /v1/ws", "", ""},
 	} {
 		w.ask(t, c.status, c.call, c.token, c.body)

@@ -110,7 +110,7 @@ func (s *Spec) Judge(ctx context.Context, x *Exchange) []error {
 // preflight reports whether the exchange is an answered CORS preflight, which is not itself a call.
 func preflight(x *Exchange) bool {
 	return x.Method == http.MethodOptions && x.Header.Get("Access-Control-Request-Method") != "" && x.Header.Get("Origin") != "" &&
-		x.Status == http.StatusNoContent && len(x.Answer) == 0
+		(x.Status == http.StatusNoContent && len(x.Answer) == 0 || x.Status == http.StatusForbidden)
 }
 
 // namesField matches the field name that must begin every rejection. Unusual names are quoted.
@@ -130,6 +130,7 @@ func refusedByProse(c *Call, p Problem, x *Exchange) bool {
 		"login":        {"user: must not be empty", "password: must be given"},
 		"renewToken":   {"user: must not be empty", "password: must be given"},
 		"register":     {`user: must not be "." or ".."`},
+		"markRead":     {"order: it is beyond"},
 		"ack":          {"seq: it is beyond"},
 		"listMessages": {"after: it is beyond"},
 		"createGroup":  {"Idempotency-Key: is given twice", "whoMaySend: must be ADMINS in a channel"},

@@ -24,10 +24,21 @@ func (a *API) accountRoutes() routes {
 
 // limitAddress and limitUser apply the rate limits for logins and registrations.
 func (a *API) limitAddress(c *call) *nodepb.Fault {
-	if ok, wait := a.addresses.Allow(auth.Client(c.from)); !a.allowed(c, ok, wait) {
+	if ok, wait := a.addresses.Allow(auth.Client(c.from)); !a.allowed(c, ok || a.hasProof(c), wait) {
 		return limited(wait, "too many attempts from this address")
 	}
 	return nil
+}
+
+// hasProof reports whether a request has a valid token of the external issuer. Such a login
+// guesses nothing and hashes nothing, so only its user's rate applies.
+func (a *API) hasProof(c *call) bool {
+	token, f := bearer(c.r)
+	if f != nil || !a.cfg.Tokens.External() {
+		return false
+	}
+	_, err := a.cfg.Tokens.Prove(token)
+	return err == nil
 }
 
 func (a *API) limitUser(user string) *nodepb.Fault {

@@ -8,9 +8,8 @@ import (
 	"net/netip"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
-
-	"github.com/rs/cors"
 
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/invariant"
@@ -23,16 +22,19 @@ type API struct {
 	// immutable
 	cfg       Config
 	mux       *http.ServeMux
-	handler   http.Handler
 	addresses *auth.Limiter[netip.Prefix] // logins, registrations and password checks
 	users     *auth.Limiter[string]       // the same, by user
 	devices   *auth.Limiter[caller]       // authenticated requests
+	typings   *auth.Limiter[caller]
+	signals   *auth.Limiter[caller]
 	slots     chan struct{}
 	decoding  chan struct{}   // slots for decoding long bodies
 	polls     chan struct{}   // slots for long polls, which hold none of slots
 	tarpit    chan struct{}   // slots for delayed rate-limit errors
 	serving   context.Context // ended by Drain
 	drain     context.CancelFunc
+
+	preflightLogged atomic.Int64 // Unix seconds of the last warning about a preflight
 }
 
 // caller is the device that a token was issued to.
@@ -58,10 +60,14 @@ func New(cfg Config) (*API, error) {
 	}
 	requests := limiter("api_device")
 	requests.PerSecond, requests.Burst = cfg.RequestsPerSecond, cfg.RequestsBurst
-	var errs [3]error
+	typings, signals := limiter("api_typing"), limiter("api_signals")
+	typings.PerSecond, typings.Burst, signals.PerSecond, signals.Burst = cfg.Typing.PerSecond, cfg.Typing.Burst, cfg.Signals.PerSecond, cfg.Signals.Burst
+	var errs [5]error
 	a.addresses, errs[0] = auth.NewLimiter[netip.Prefix](limiter("api_address"))
 	a.users, errs[1] = auth.NewLimiter[string](limiter("api_user"))
 	a.devices, errs[2] = auth.NewLimiter[caller](requests)
+	a.typings, errs[3] = auth.NewLimiter[caller](typings)
+	a.signals, errs[4] = auth.NewLimiter[caller](signals)
 	if err := errors.Join(errs[:]...); err != nil {
 		return nil, fmt.Errorf("api: %w", err)
 	}
@@ -70,16 +76,6 @@ func New(cfg Config) (*API, error) {
 	}
 	for pattern, h := range a.probes() {
 		a.mux.Handle(pattern, a.serveProbe(pattern, h))
-	}
-	a.handler = http.HandlerFunc(a.route)
-	if len(cfg.Origins) > 0 {
-		a.handler = cors.New(cors.Options{
-			AllowedOrigins: cfg.Origins,
-			AllowedMethods: []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"},
-			AllowedHeaders: []string{"Authorization", "Content-Type", "Idempotency-Key", "Last-Event-ID"},
-			ExposedHeaders: []string{"Retry-After"},
-			MaxAge:         600,
-		}).Handler(a.handler)
 	}
 	return a, nil
 }
@@ -92,6 +88,7 @@ func (a *API) routes() routes {
 	all := routes{}
 	for _, feature := range []routes{
 		a.accountRoutes(), a.deviceRoutes(), a.profileRoutes(), a.messageRoutes(), a.nodeRoutes(), a.blockRoutes(), a.groupRoutes(),
+		a.frameRoutes(),
 	} {
 		for pattern, h := range feature {
 			invariant.Check(all[pattern] == nil, "api: two handlers for %s", pattern)
@@ -106,7 +103,7 @@ func (a *API) routes() routes {
 func (a *API) Drain() { a.drain() }
 
 // ServeHTTP answers everything under /v1 but the WebSocket, and the probes.
-func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.handler.ServeHTTP(w, r) }
+func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.route(w, r) }
 
 // route runs the mux, but turns its 404 and 405 into problem documents.
 func (a *API) route(w http.ResponseWriter, r *http.Request) {
@@ -210,7 +207,7 @@ func (a *API) finish(w http.ResponseWriter, route string, out reply, f *nodepb.F
 	_, _ = w.Write(out.body) // a client that has gone needs no answer
 }
 
-// address returns the client's address. It ignores proxy headers.
+// address returns the client's address. Package admission has applied trusted proxies' headers.
 func address(r *http.Request) netip.Addr {
 	ap, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {

@@ -66,6 +66,12 @@ const (
 	Concurrent        = 512
 )
 
+// Rate is the size of a token bucket.
+type Rate struct {
+	PerSecond float64
+	Burst     int
+}
+
 // Config configures an API.
 type Config struct {
 	Backend   Backend
@@ -99,6 +105,11 @@ type Config struct {
 	// Rate of authenticated requests, for each device; 64 and 512 if zero.
 	RequestsPerSecond float64
 	RequestsBurst     int
+	// Typing and Signals are each device's rates of those; zero values are auth's defaults.
+	Typing, Signals Rate
+	// Tell sends typing or a signal to an actor, and completes its origin. It returns false
+	// if the node is overloaded. Without it those calls are unavailable.
+	Tell func(user string, from *nodepb.Origin, in nodepb.Input) bool
 	// Concurrent requests served at once; 512 if zero. Past it they are
 	// refused as unavailable.
 	Concurrent int

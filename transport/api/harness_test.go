@@ -195,7 +195,7 @@ func (w *world) do(method, path, body string, headers ...string) *httptest.Respo
 		r.Header.Add(name, value)
 	}
 	out := httptest.NewRecorder()
-	w.api.ServeHTTP(out, r)
+	w.api.ForBrowsers(w.api).ServeHTTP(out, r)
 	if out.Code >= 400 && out.Header().Get("Content-Type") != "application/problem+json" && r.Method != http.MethodOptions {
 		w.t.Errorf("%s %s: an error as %q", method, path, out.Header().Get("Content-Type"))
 	}

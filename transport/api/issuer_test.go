@@ -214,7 +214,7 @@ func TestIssuerWithoutKeys(t *testing.T) {
 	}
 }
 
-// Attempts by token count as those by password do.
+// Failed attempts by token count as those by password do, but do not keep a valid token out.
 func TestOutsideRateLimits(t *testing.T) { synctest.Test(t, outsideRateLimits) }
 
 func outsideRateLimits(t *testing.T) {
@@ -224,8 +224,11 @@ func outsideRateLimits(t *testing.T) {
 			t.Fatalf("attempt %d: %d %s", n, out.Code, out.Body)
 		}
 	}
-	if out := w.do("POST", "/v1/devices", ``, "Authorization:", i.bearer("alice", "")); out.Code != 429 {
+	if out := w.do("POST", "/v1/devices", ``, "Authorization:", i.bearer("alice", `,"nbf":99999999999`)); out.Code != 429 {
 		t.Errorf("attempt 51: %d %s", out.Code, out.Body)
+	}
+	if out := w.do("POST", "/v1/devices", ``, "Authorization:", i.bearer("alice", "")); out.Code != 201 {
+		t.Errorf("a valid token: %d", out.Code)
 	}
 	if out := w.do("DELETE", "/v1/users/alice", `{"token":"x"}`); out.Code != 429 {
 		t.Errorf("delete: %d %s", out.Code, out.Body)

@@ -78,7 +78,8 @@ func (a *API) encodePage(c *call, after uint64, answer *nodepb.Answer) (listing,
 			return listing{}, fault.New(fault.Internal, "", "an entry cannot be written")
 		}
 	}
-	return out, nil
+	f := out.addEphemeral(page.GetEphemeral())
+	return out, f
 }
 
 func (l listing) reply() reply {
@@ -95,8 +96,9 @@ func (l listing) reply() reply {
 func (a *API) listQuery(u *url.URL) (*nodepb.List, time.Duration, *nodepb.Fault) {
 	list, wait := &nodepb.List{Limit: listDefault}, time.Duration(0)
 	f := readQuery(u, parameters{
-		"after": numberParameter(&list.After, "a seq"),
-		"limit": limitParameter(&list.Limit, limits.PageEntries),
+		"after":     numberParameter(&list.After, "a seq"),
+		"limit":     limitParameter(&list.Limit, limits.PageEntries),
+		"ephemeral": a.ephemeralParameter(&list.Ephemeral),
 		"wait": func(_, value string) (f *nodepb.Fault) {
 			wait, f = waitParameter(value)
 			return f

@@ -17,7 +17,7 @@ func (a *API) nodes(c *call) (reply, *nodepb.Fault) {
 	at := a.cfg.URL
 	if at == "" {
 		scheme := "ws"
-		if c.r.TLS != nil {
+		if s := c.r.URL.Scheme; s == "https" || s == "" && c.r.TLS != nil { // a trusted proxy sets the scheme
 			scheme = "wss"
 		}
 		at = scheme + "://" + c.r.Host + "/v1/ws"

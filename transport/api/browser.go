@@ -1,0 +1,123 @@
+package api
+
+import (
+	"bytes"
+	"encoding/json"
+	"math/rand/v2"
+	"mime"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/rs/cors"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/transport/frames"
+)
+
+// ForBrowsers adds CORS and the retries of event streams to a handler. The caller puts it in
+// front of everything that can refuse a request, since both apply to refusals too.
+func (a *API) ForBrowsers(next http.Handler) http.Handler { return a.withCORS(retryStreams(next)) }
+
+// preflightLogEvery limits the warnings about refused preflights, which any client can cause.
+const preflightLogEvery = time.Minute
+
+// withCORS answers preflights, and lets the pages of Config.Origins read responses.
+func (a *API) withCORS(next http.Handler) http.Handler {
+	methods := []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"}
+	headers := []string{"Authorization", "Cache-Control", "Content-Type", "Idempotency-Key", "Last-Event-ID"}
+	rules := cors.New(cors.Options{
+		AllowedOrigins: a.cfg.Origins, AllowedMethods: methods, AllowedHeaders: headers, ExposedHeaders: []string{"Retry-After"},
+		MaxAge: 600, OptionsPassthrough: true,
+	})
+	h := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		origin := r.Header.Get("Origin")
+		if r.Method != http.MethodOptions || origin == "" || r.Header.Get("Access-Control-Request-Method") == "" {
+			next.ServeHTTP(w, r)
+			return
+		}
+		if w.Header().Get("Access-Control-Allow-Origin") != "" {
+			w.WriteHeader(http.StatusNoContent)
+			return
+		}
+		f := fault.New(fault.PermissionDenied, "", "Origin: pages of %.100q may not call this server; the operator can allow them with --cors-origin", origin)
+		if len(a.cfg.Origins) > 0 && rules.OriginAllowed(r) {
+			f.Message = "Origin: --cors-origin allows it, but only the methods " + strings.Join(methods, ", ") + " and the headers " + strings.Join(headers, ", ")
+		}
+		// A browser does not show the body of a preflight, so the operator is told too.
+		if now, last := a.cfg.Now().Unix(), a.preflightLogged.Load(); now-last >= int64(preflightLogEvery.Seconds()) && a.preflightLogged.CompareAndSwap(last, now) {
+			a.cfg.Log.Warn("refused a browser's CORS preflight", "reason", f.GetMessage())
+		}
+		w.Header().Set("Cache-Control", "no-store")
+		w.Header().Set("X-Content-Type-Options", "nosniff")
+		writeProblem(w, f, http.StatusForbidden)
+	})
+	if len(a.cfg.Origins) == 0 { // the library would allow all
+		return h
+	}
+	return rules.Handler(h)
+}
+
+// retryStreams turns a retryable refusal of an event stream into a stream that ends at once.
+// A standard client reconnects after that, but stops for good at any status other than 200.
+func retryStreams(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet && r.URL.Path == "/v1/events" && namesEventStream(r.Header) {
+			w = &retryWriter{ResponseWriter: w}
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// namesEventStream reports whether Accept names the media type itself, as standard clients do.
+// A client that sends only a wildcard, such as curl, gets HTTP statuses.
+func namesEventStream(h http.Header) bool {
+	for part := range strings.SplitSeq(strings.Join(h.Values("Accept"), ","), ",") {
+		if name, _, _ := mime.ParseMediaType(part); name == frames.MediaEventStream {
+			return accepts(http.Header{"Accept": {part}}, name)
+		}
+	}
+	return false
+}
+
+// retryWriter replaces a 429 or 503, whose problem document must come in one Write.
+type retryWriter struct {
+	http.ResponseWriter
+	refused bool
+}
+
+// closeTryLater is the close code for overload and other temporary faults.
+const closeTryLater = 1013
+
+func (w *retryWriter) WriteHeader(status int) {
+	if w.refused = status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable; !w.refused {
+		w.ResponseWriter.WriteHeader(status)
+	}
+}
+
+func (w *retryWriter) Write(b []byte) (int, error) {
+	if !w.refused {
+		return w.ResponseWriter.Write(b)
+	}
+	var p problem
+	if err := json.Unmarshal(b, &p); err != nil {
+		p.Detail = string(bytes.TrimSpace(b))
+	}
+	// A client keeps this delay for later reconnects and adds no jitter of its own.
+	wait := max(p.RetryAfterMs, retryMs) + rand.Uint32N(retryMs) //nolint:gosec // jitter
+	event, err := frames.AppendClose([]byte("retry: "+strconv.Itoa(int(wait))+"\n"), closeTryLater, p.Detail)
+	if err != nil {
+		return 0, err
+	}
+	h := w.Header()
+	h.Del("Retry-After")
+	h.Set("X-Accel-Buffering", "no") // as on every stream
+	h.Set("Content-Type", frames.MediaEventStream)
+	h.Set("Content-Length", strconv.Itoa(len(event)))
+	_, err = w.ResponseWriter.Write(event)
+	return len(b), err
+}
+
+// Unwrap is for http.ResponseController.
+func (w *retryWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }

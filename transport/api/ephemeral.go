@@ -1,0 +1,146 @@
+package api
+
+import (
+	"net/http"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/limits"
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/auth"
+	"github.com/rookery-im/rookery/transport/frames"
+)
+
+// frameRoutes are the frames read, typing and signalTo, for clients without a WebSocket.
+func (a *API) frameRoutes() routes {
+	return routes{
+		"POST /v1/messages/read": a.authenticated(a.markRead),
+		"POST /v1/typing":        a.authenticated(a.typing),
+		"POST /v1/signals":       a.authenticated(a.signal),
+	}
+}
+
+// readFrame reads a body that has the fields of a client frame.
+func (a *API) readFrame(c *call, into proto.Message) *nodepb.Fault {
+	if f := a.cfg.Level().Require(feature.Accounts, c.r.Pattern); f != nil {
+		return f
+	}
+	return c.body(func(data []byte) *nodepb.Fault {
+		broken, err := frames.UnmarshalJSON(data, into, "")
+		if err != nil {
+			return invalid("body", "is "+err.Error())
+		}
+		return broken
+	})
+}
+
+// markRead: POST /v1/messages/read.
+func (a *API) markRead(c *call) (reply, *nodepb.Fault) {
+	m := new(clientpb.Read)
+	if f := a.readFrame(c, m); f != nil {
+		return reply{}, f
+	}
+	peer, f := frames.Peer(m.GetConversation(), "", "conversation")
+	if f != nil {
+		return reply{}, f
+	}
+	if m.GetOrder() == 0 {
+		return reply{}, invalid("order", "orders begin with 1")
+	}
+	q := c.ownRequest()
+	q.Body = &nodepb.Ask_Read{Read: &nodepb.Read{Peer: peer, Order: m.GetOrder()}}
+	return a.confirm(c, q)
+}
+
+// typing: POST /v1/typing.
+func (a *API) typing(c *call) (reply, *nodepb.Fault) {
+	m := new(clientpb.Typing)
+	if f := a.readFrame(c, m); f != nil {
+		return reply{}, f
+	}
+	peer, f := frames.Peer(m.GetConversation(), "", "conversation")
+	if f != nil {
+		return reply{}, f
+	}
+	return a.tell(c, a.typings, peer, func(from *nodepb.Origin, account uint64) nodepb.Input {
+		typing := &nodepb.Typing{Origin: from, On: m.GetOn()}
+		if frames.IsGroup(peer) {
+			typing.Account = account
+		}
+		return typing
+	})
+}
+
+// signal: POST /v1/signals.
+func (a *API) signal(c *call) (reply, *nodepb.Fault) {
+	m := new(clientpb.SignalTo)
+	if f := a.readFrame(c, m); f != nil {
+		return reply{}, f
+	}
+	if f := frames.RefuseGroup(m.GetTo(), "", "to"); f != nil {
+		return reply{}, f
+	}
+	peer, f := frames.Peer(m.GetTo(), "", "to")
+	if f != nil {
+		return reply{}, f
+	}
+	if len(m.GetBytes()) > limits.Signal {
+		return reply{}, fault.New(fault.PayloadTooLarge, "", "bytes: %d bytes, at most %d", len(m.GetBytes()), limits.Signal)
+	}
+	return a.tell(c, a.signals, peer, func(from *nodepb.Origin, _ uint64) nodepb.Input {
+		return &nodepb.Signal{Origin: from, Bytes: m.GetBytes()}
+	})
+}
+
+// tell applies a rate limit, checks that the caller is linked, and sends an input that has no
+// answer. The response is the same whoever gets it, so it reveals no block or presence.
+func (a *API) tell(c *call, rate *auth.Limiter[caller], to string, input func(from *nodepb.Origin, account uint64) nodepb.Input) (reply, *nodepb.Fault) {
+	if ok, wait := rate.Allow(c.caller); !a.allowed(c, ok, wait) {
+		return reply{}, limited(wait, "too many of these requests from this device")
+	}
+	devices, f := a.linked(c)
+	if f != nil {
+		return reply{}, f
+	}
+	from := &nodepb.Origin{User: c.caller.user, Device: c.caller.device, Generation: devices.GetGeneration()}
+	if a.cfg.Tell == nil || !a.cfg.Tell(to, from, input(from, devices.GetAccount())) {
+		return reply{}, fault.New(fault.Unavailable, "", "the node is overloaded; try again")
+	}
+	return reply{status: http.StatusNoContent}, nil
+}
+
+// ephemeralParameter reads whether a poll also wants typing and signals.
+func (a *API) ephemeralParameter(to *bool) parameter {
+	return func(name, value string) *nodepb.Fault {
+		if *to = strings.EqualFold(value, "true") || value == "1"; *to {
+			return a.cfg.Level().Require(feature.Accounts, name)
+		}
+		if !strings.EqualFold(value, "false") && value != "0" {
+			return invalid(name, "must be true or false")
+		}
+		return nil
+	}
+}
+
+// addEphemeral appends typing and signals to a page, as the frames that a session would get.
+func (l *listing) addEphemeral(list []*nodepb.Ephemeral) *nodepb.Fault {
+	for _, e := range list {
+		frame := frames.TypingFrame(e.GetNotice())
+		if ring := e.GetRing(); ring != nil {
+			frame = frames.SignalFrame(ring)
+		}
+		if !l.empty {
+			l.body = append(l.body, ',')
+		}
+		l.empty = false
+		var err error
+		if l.body, err = frames.AppendJSON(l.body, frame); err != nil {
+			return fault.New(fault.Internal, "", "a frame cannot be written")
+		}
+	}
+	return nil
+}
