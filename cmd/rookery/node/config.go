@@ -30,6 +30,8 @@ type Config struct {
 	// Listen is the address for clients. Admin is the address or Unix socket for
 	// metrics and administration.
 	Listen, Admin string
+	// AdminHosts are further names that an admin address on loopback answers to.
+	AdminHosts []string
 	// TLSCert and TLSKey are the files that turn on TLS for clients.
 	TLSCert, TLSKey string
 	// PublicURL is where clients are told to connect. If it is empty, they are given

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
@@ -34,6 +35,7 @@ func (n *Node) openHTTP(metrics *auth.Metrics) error {
 		Node: n.dir.Node(), URL: n.cfg.PublicURL, Nodes: n.endpoints, Origins: n.cfg.Origins, AccountsPerSecond: n.cfg.Login.PerSecond, AccountsBurst: n.cfg.Login.Burst,
 		RequestsPerSecond: n.cfg.Requests.PerSecond, RequestsBurst: n.cfg.Requests.Burst, Concurrent: n.cfg.ConcurrentRequests,
 		Waiting: api.Waiting{Polls: n.cfg.Polls, Streams: n.streams}, Now: n.clock.Earliest,
+		Typing: api.Rate(n.cfg.Session.Limits.Typing), Signals: api.Rate(n.cfg.Session.Limits.Signals), Tell: n.requests.Tell,
 		Level: n.agent.Level, Directory: n.users, GroupMembers: n.cfg.GroupMembers,
 		Log: n.cfg.Log.With("part", "api"), Metrics: api.NewMetrics(n.registry), AuthMetrics: metrics,
 	})
@@ -42,12 +44,15 @@ func (n *Node) openHTTP(metrics *auth.Metrics) error {
 	}
 	n.clientServer = n.server(n.clientHandler(n.api))
 	n.conns.Gate.Guard(n.clientServer, api.BodyMax)
+	n.clientServer.Handler = n.api.ForBrowsers(n.clientServer.Handler)
 	if n.TLS() {
 		if n.clientServer.TLSConfig, err = conns.TLS(n.cfg.TLSCert, n.cfg.TLSKey, n.cfg.Log.With("part", "tls")); err != nil {
 			return err
 		}
-		// net/http cannot upgrade an HTTP/2 request to WebSocket.
-		n.clientServer.TLSConfig.NextProtos = []string{"http/1.1"}
+		// The admission limits count one request per connection, and net/http cannot upgrade
+		// an HTTP/2 request to WebSocket.
+		n.clientServer.Protocols = new(http.Protocols)
+		n.clientServer.Protocols.SetHTTP1(true)
 	}
 	n.adminServer = n.server(n.adminAPI())
 	return nil
@@ -86,6 +91,18 @@ func (n *Node) upgrade(w http.ResponseWriter, r *http.Request) {
 	n.conns.Upgrade(w, r)
 }
 
+// tokenHolder implements conns.Config.Device. An external issuer's token may name only a user.
+func (n *Node) tokenHolder(token string) string {
+	claims, err := n.tokens.Verify(token)
+	if errors.Is(err, auth.ErrNoDevice) {
+		claims.User, err = n.tokens.Prove(token)
+	}
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprint(claims.User, "/", claims.Device)
+}
+
 // onlyGet allows GET and HEAD, as a ServeMux does.
 func onlyGet(w http.ResponseWriter, r *http.Request, h http.HandlerFunc) {
 	if r.Method == http.MethodGet || r.Method == http.MethodHead {
@@ -118,6 +135,7 @@ func (n *Node) serve() error {
 	if n.adminListener, err = admin.Listen(n.cfg.Admin); err != nil {
 		return errors.Join(wrap("listen for administration", err), n.clientListener.Close())
 	}
+	n.adminServer.Handler = admin.Guard(n.adminServer.Handler, n.adminListener.Addr(), append([]string{n.cfg.Admin}, n.cfg.AdminHosts...))
 	clients := n.conns.Gate.Listen(n.clientListener)
 	ctx, cancel := context.WithCancel(context.Background())
 	n.cancel = cancel

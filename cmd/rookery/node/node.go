@@ -197,6 +197,7 @@ func (n *Node) openTransport() error {
 	cfg := n.cfg.Conns
 	cfg.Echo, cfg.Conns, cfg.Heartbeat = n.cfg.Echo, n.cfg.Connections, n.cfg.Session.Heartbeat
 	cfg.Log, cfg.Metrics = n.cfg.Log.With("part", "conns"), conns.NewMetrics(n.registry)
+	cfg.Device = n.tokenHolder
 	if runtime.GOMAXPROCS(0) > 1 {
 		cfg.Poll.Helped = offloadWritesFrom
 	}

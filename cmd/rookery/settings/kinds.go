@@ -374,6 +374,16 @@ func webOrigin() form[string] {
 	}, identity}
 }
 
+// hostName is a name as a Host header has it. A port is allowed.
+func hostName() form[string] {
+	return form[string]{"a list of host names", func(s string) (string, error) {
+		if u, err := url.Parse("//" + s); err != nil || u.Host != s || u.Hostname() == "" || strings.Contains(s, "*") {
+			return "", fmt.Errorf("%s is not a host name such as admin.example.org", show(s))
+		}
+		return printable(s)
+	}, identity}
+}
+
 // network is a CIDR prefix or a single address.
 func network() form[netip.Prefix] {
 	return form[netip.Prefix]{"a list of networks", func(s string) (netip.Prefix, error) {

@@ -100,6 +100,9 @@ func addresses() []Setting {
 		Name: "admin", Doc: "Address or Unix socket for metrics, pprof and the admin API. It has no authentication: keep it on loopback or a socket, or protect it otherwise",
 		kind: path(respelled(address(func(c *Config) *string { return &c.Node.Admin }, "an address such as 127.0.0.1:9090, or a path with a /", isPath), admin.Address)),
 	}, {
+		Name: "admin-host", Doc: "Host names that an admin address on loopback answers to, besides admin, localhost and IP addresses. Other names are refused, against DNS rebinding",
+		kind: list(func(c *Config) *[]string { return &c.Node.AdminHosts }, hostName()),
+	}, {
 		Name: "public-url", Doc: "WebSocket URL that clients are given for this node. One without a path gets /v1/ws. If empty, this node gives the host that the client used, and other nodes give this node's listen address",
 		kind: respelled(endpoint(func(c *Config) *string { return &c.Node.PublicURL }, "a URL such as wss://chat.example.org/v1/ws", "ws", "wss"), publicURL),
 	}, {
@@ -119,7 +122,10 @@ func tlsAndProxies() []Setting {
 		Name: "tls-key", Doc: "Private key for tls-cert. Reloaded with it",
 		kind: file(func(c *Config) *string { return &c.Node.TLSKey }),
 	}, {
-		Name: "proxy-protocol-from", Doc: "Trusted proxies. Their connections must begin with a PROXY v1 or v2 header, which gives the client's address",
+		Name: "trusted-proxies", Doc: "HTTP proxies whose X-Forwarded-For and X-Forwarded-Proto give the client's address and scheme",
+		kind: list(func(c *Config) *[]netip.Prefix { return &c.Node.Conns.TrustedProxies }, network()),
+	}, {
+		Name: "proxy-protocol-from", Doc: "Trusted TCP proxies. Their connections must begin with a PROXY v1 or v2 header, which gives the client's address",
 		kind: list(func(c *Config) *[]netip.Prefix { return &c.Node.Conns.Proxies }, network()),
 	}}
 }
@@ -214,13 +220,13 @@ func connections() []Setting {
 		Name: "max-connections", Doc: "Open connections, capped by the file descriptor limit. 0 means that cap",
 		kind: scalar(func(c *Config) *int { return &c.Node.Connections }, least(number[int](), 0)),
 	}, {
-		Name: "unauthenticated-per-address", Doc: "Connections per IP address that have not sent hello yet",
+		Name: "unauthenticated-per-address", Doc: "Connections per IP address that have not sent hello yet. A new one replaces the oldest",
 		kind: scalar(func(c *Config) *int { return &c.Node.Conns.Unauthenticated }, least(number[int](), 1)),
 	}, {
 		Name: "handshakes-per-address", Doc: "Concurrent WebSocket handshakes per IP address",
 		kind: scalar(func(c *Config) *int { return &c.Node.Conns.Handshakes }, least(number[int](), 1)),
 	}, {
-		Name: "fruitless-per-address", Alias: "failures-per-address", Doc: "Failed connections per IP address before each new one is delayed by 1s. A protocol violation counts as 4, a rejected request as 1/16. The count drains in 30s",
+		Name: "fruitless-per-address", Alias: "failures-per-address", Doc: "Failed connections per IP address before each new one without a valid token in its header is delayed by 1s. A protocol violation counts as 4, a rejected request as 1/16. The count drains in 30s",
 		kind: scalar(func(c *Config) *int { return &c.Node.Conns.FailedAttempts }, least(number[int](), 1)),
 	}, {
 		Name: "newcomers", Alias: "accept-rate", Doc: "New connections accepted per second while established clients are sending. The rest queue by subnet; subnets without a queue share an extra 25%",
