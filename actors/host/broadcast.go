@@ -41,7 +41,16 @@ func (q *broadcasts) advance() {
 		}
 		if n := t.records.find(b.to[0]); b.wake || n != 0 && (t.records.at(n).slot != 0 || t.records.at(n).first != 0) {
 			steps++
-			_ = s.Tell(b.to[0], b.input) // only an input that may be lost is refused
+			q.tell(b.to[0], b)
 		}
 	}
+}
+
+// tell gives an actor the input. That does not keep an actor without attachments active, or
+// the offline members of a busy group would never hibernate.
+func (q *broadcasts) tell(id string, b broadcast) {
+	if a := q.shard.actors.find(id); a != nil && a.state == running && len(a.conns) == 0 && !b.wake {
+		defer func(used uint64) { a.used = min(a.used, used) }(a.used)
+	}
+	_ = q.shard.Tell(id, b.input) // only an input that may be lost is refused
 }

@@ -423,3 +423,24 @@ func TestGroupRefusalIsFinal(t *testing.T) {
 		t.Errorf("the repeated send: %v", a)
 	}
 }
+
+// Otherwise a busy group would keep every member that was ever online in memory, at a step for each message.
+func TestBusyGroupLetsOfflineMembersHibernate(t *testing.T) {
+	c := newChat(t, 100)
+	phones := c.team("alice", "carol")
+	alice, carol := phones[0], phones[1]
+	connect(c, alice, carol)
+	carol.disconnect()
+	want := []string{"CREATED"}
+	for i := range 6 {
+		want = append(want, fmt.Sprint(i))
+		c.must(alice.send(fmt.Sprint(i)))
+		c.rest()
+		c.jump(c.shards[1].cfg.Idle / 3)
+	}
+	if c.shards[1].actors.find("carol") != nil {
+		t.Error("an offline member is still active")
+	}
+	connect(c, carol)
+	carol.expect(want...)
+}
