@@ -33,29 +33,31 @@ const (
 
 // connState is where a connection is.
 //
-//	off → upgrading → greeting → draining → live; each → off
+//	off → upgrading → greeting → draining → (subscribing →) live; each → off
 type connState uint8
 
 const (
-	off       connState = iota
-	upgrading           // connected or about to be; 101 is awaited
-	greeting            // hello is sent
-	draining            // welcome came
-	live                // drained came
+	off         connState = iota
+	upgrading             // connected or about to be; 101 is awaited
+	greeting              // hello is sent
+	draining              // welcome came
+	subscribing           // drained came; subscribed is awaited
+	live                  // drained came
 )
 
-var connStates = [...]string{"off", "upgrading", "greeting", "draining", "live"}
+var connStates = [...]string{"off", "upgrading", "greeting", "draining", "subscribing", "live"}
 
 func (s connState) String() string { return connStates[s] }
 
 // conn is one device.
 type conn struct {
 	// Immutable after Setup.
-	user   int32 // -1 of a probe
-	slot   uint8
-	number uint32
-	token  string
-	flows  []int32 // of its user
+	user    int32 // -1 of a probe
+	slot    uint8
+	number  uint32
+	token   string
+	flows   []int32 // of its user
+	channel int32   // the flow that it subscribes to, plus 1; or 0
 
 	id      poll.ID
 	state   connState

@@ -354,9 +354,15 @@ func (e *Engine) prepareFlows() error {
 		if from.n+to.n > ledger.ReceiversMax {
 			return fmt.Errorf("load: flow %d is for %d devices, more than %d", i, from.n+to.n, ledger.ReceiversMax)
 		}
-		if f.Members > 0 {
+		switch {
+		case f.Channel:
+			e.book.AddChannelFlow(f.Members, f.Created)
+			for _, member := range e.users[f.User+1 : f.User+1+f.Members] {
+				e.conns[member.first].channel = int32(i + 1)
+			}
+		case f.Members > 0:
 			e.book.AddGroupFlow(f.Members, f.Created)
-		} else {
+		default:
 			e.book.AddFlow(to.n, from.n, f.Device)
 		}
 		c := from.first + f.Device

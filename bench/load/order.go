@@ -52,13 +52,15 @@ type Device struct {
 //
 // If Members is set, To is a group: a User with the group's id and no devices. The other members
 // are the Members users after the sender, with one device each. Created is the group's order
-// before the first message.
+// before the first message. If Channel is set too, the group is a channel, and each member
+// subscribes whenever it connects.
 type Flow struct {
 	User    int    `json:"user"`
 	Device  int    `json:"device"`
 	To      int    `json:"to"`
 	Members int    `json:"members,omitempty"`
 	Created uint64 `json:"created,omitempty"`
+	Channel bool   `json:"channel,omitempty"`
 }
 
 // Span of users, from inclusive, to exclusive; all of them if To is 0.

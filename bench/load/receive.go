@@ -41,6 +41,14 @@ func (e *Engine) dispatch(i int, f *wire.Frame, now int64) {
 	case wire.Deliver:
 		e.seen(i, f)
 		e.onDeliver(i, f, now)
+	case wire.Post:
+		e.onDeliver(i, f, now)
+	case wire.Subscribed:
+		if e.conns[i].state == subscribing {
+			e.goLive(i, now)
+		}
+	case wire.Unsubscribed:
+		e.problem("%s lost its subscription", e.name(i))
 	case wire.Receipt:
 		e.seen(i, f)
 		e.onReceipt(i, f, now)
@@ -75,6 +83,19 @@ func (e *Engine) onDrained(i int, now int64) {
 		e.problem("%s was drained while %v", e.name(i), c.state)
 		return
 	}
+	if c.channel == 0 {
+		e.goLive(i, now)
+		return
+	}
+	at := int(c.channel - 1)
+	fl := &e.flows[at]
+	c.state = subscribing
+	e.frames(i, 1)
+	c.out = wire.AppendSubscribe(c.out, e.users[fl.to].name, max(e.setup.Flows[at].Created, e.book.Delivered(at, fl.receiver(c))))
+}
+
+func (e *Engine) goLive(i int, now int64) {
+	c := &e.conns[i]
 	c.state, c.retry = live, 0
 	e.handshakes--
 	e.live++
@@ -168,6 +189,9 @@ func (e *Engine) onDeliver(i int, f *wire.Frame, now int64) {
 		if fl.members > 0 && e.book.ReachedAll(at, number) {
 			e.report.Last.Record(time.Duration(now - intended))
 		}
+	}
+	if f.Kind == wire.Post {
+		return // a post is not acked
 	}
 	if c.user != fl.user {
 		if n := len(c.touched); n == 0 || c.touched[n-1] != int32(at) {

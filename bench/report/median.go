@@ -68,6 +68,7 @@ func clone(r Result) Result {
 	copyOf(&r.DeliverMs)
 	copyOf(&r.ReceiptMs)
 	copyOf(&r.LastMemberMs)
+	copyOf(&r.LastSubscriberMs)
 	copyOf(&r.DiskSyncMs)
 	copyOf(&r.Window1)
 	copyOf(&r.Resident)

@@ -74,6 +74,8 @@ type Result struct {
 	ActiveMember            MemberCPU          `json:"activeMember,omitzero"`
 	HibernatingMember       MemberCPU          `json:"hibernatingMember,omitzero"`
 	OfflineMember           MemberCPU          `json:"offlineMember,omitzero"`
+	Subscriber              MemberCPU          `json:"subscriber,omitzero"` // of a channel
+	LastSubscriberMs        *latency.Quantiles `json:"lastSubscriberMs,omitempty"`
 	LastMemberMs            *latency.Quantiles `json:"lastMemberMs,omitempty"` // at 10 messages/s
 	BytesWrittenPerDelivery float64            `json:"bytesWrittenPerDelivery,omitempty"`
 
@@ -115,7 +117,7 @@ type Result struct {
 // MemberCPU is the server CPU that one group message takes for one member.
 type MemberCPU struct {
 	Micros float64 `json:"cpuMicros"`
-	Pairs  float64 `json:"pairs"` // Micros over Result.PairCPUMicros
+	Pairs  float64 `json:"pairs,omitempty"` // Micros over Result.PairCPUMicros
 }
 
 // Resident memory by what it is, bytes of each session.
@@ -231,6 +233,15 @@ func (p *Phase) Accepted() *latency.Quantiles {
 		return p.AttemptMs
 	}
 	return p.SentMs
+}
+
+// DeliveryMicros is the server's CPU for each message that arrived in the phase. A server that
+// falls behind has accepted more than it has delivered.
+func (p *Phase) DeliveryMicros() float64 {
+	if p.DeliveriesPerSecond == 0 {
+		return 0
+	}
+	return 1e6 * p.ServerCores / p.DeliveriesPerSecond
 }
 
 // Second is one of a phase, warm-up and settling included: At is negative

@@ -58,13 +58,15 @@ const (
 	OneWay
 	// InGroups: each run of Cohort.Members users is a group, to which the first of them sends.
 	InGroups
+	// InChannels: the same with channels, to which the other users subscribe.
+	InChannels
 )
 
 // Cohort is a set of users that behave alike.
 type Cohort struct {
 	Users, Devices int
 	Pattern        Pattern
-	Members        int // of each group, with InGroups
+	Members        int // of each group, with InGroups and InChannels
 }
 
 // World holds the users of a run and the workers that simulate them.
@@ -200,8 +202,8 @@ func (w *World) divide(made [][]target.User, n int) []load.Setup {
 			from, to := pairs*i/n, pairs*(i+1)/n
 			at, flow := len(s.Users), len(s.Flows)
 			switch g.Pattern {
-			case InGroups: // Groups.Run allows only one worker
-				addGroups(s, made[k], g.Members)
+			case InGroups, InChannels: // Groups.Run allows only one worker
+				addGroups(s, made[k], g)
 			case Both:
 				s.Users = appendUsers(s.Users, made[k][2*from:2*to])
 				for u := at; u < len(s.Users); u += 2 {

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rookery-im/rookery/bench/load"
@@ -13,8 +15,11 @@ import (
 	"github.com/rookery-im/rookery/bench/target"
 )
 
-// Groups measures the cost of a group message for active, hibernating and offline members.
+// Groups measures the cost of a group message for active, hibernating and offline members, and
+// that of a channel's post.
 type Groups struct {
+	Phases      string
+	Subscribers int
 	Members     int
 	Groups      int
 	Hibernating int
@@ -31,9 +36,13 @@ const (
 	hibernatingCohort
 	pairCohort
 	offlineCohort
+	channelCohort
 )
 
-// slowRate is the messages a second at which the time to the last member is measured.
+const groupPhases = "hibernating,active,offline,channel,pairs"
+
+// slowRate is the messages a second to the channel, and to a group while the time to its last
+// member is measured.
 const slowRate = 10
 
 // Name of the scenario.
@@ -41,29 +50,38 @@ func (*Groups) Name() string { return "groups" }
 
 // Doc of the scenario.
 func (*Groups) Doc() string {
-	return "messages to groups of hibernating, active and offline members, compared with pairs"
+	return "messages to groups of hibernating, active and offline members, and to a channel, compared with pairs"
 }
 
 // Flags of the scenario.
 func (g *Groups) Flags(fs *flag.FlagSet) {
+	fs.StringVar(&g.Phases, "phases", groupPhases, "phases to run, separated by commas")
+	fs.IntVar(&g.Subscribers, "subscribers", 9500, "subscribers of the channel")
 	fs.IntVar(&g.Members, "members", 1000, "members of each group, one of whom sends; at most the node's group-members")
 	fs.IntVar(&g.Groups, "groups", 1, "groups of active members")
 	fs.IntVar(&g.Hibernating, "hibernating", 5, "groups of hibernating members; each gets one message")
 	fs.Float64Var(&g.Rate, "rate", 50, "messages a second to each active group, and to the offline group")
 	fs.IntVar(&g.PairUsers, "pair-users", 2000, "users of the pairs phase")
-	fs.DurationVar(&g.Warm, "warm", 2*time.Second, "warm-up before the active and pairs phases, not counted")
+	fs.DurationVar(&g.Warm, "warm", 2*time.Second, "warm-up before the active, channel and pairs phases, not counted")
 	fs.DurationVar(&g.During, "during", 10*time.Second, "duration of each phase but the hibernating one")
 	fs.IntVar(&g.Checkpoints, "checkpoints", 3, "minimum checkpoints in the active phase; extends it if needed")
 }
 
-// Settings shorten the wait for hibernation, and lift the limit on a group's deliveries.
+// Settings shorten the wait for hibernation, and lift the limits on a group's deliveries and on new
+// connections, which the members' acks would otherwise slow down.
 func (*Groups) Settings() Settings {
-	return Settings{CheckpointEvery: checkpointEvery, ServeFlags: []string{"--hibernate-after=3s", "--group-deliveries=1000000000"}}
+	return Settings{CheckpointEvery: checkpointEvery, ServeFlags: []string{
+		"--hibernate-after=3s", "--group-deliveries=1000000000", "--accept-rate=100000",
+	}}
 }
 
 // Validate reports every invalid parameter.
 func (g *Groups) Validate() error {
 	var f faults
+	for name := range strings.SplitSeq(g.Phases, ",") {
+		f.check(slices.Contains(strings.Split(groupPhases, ","), name), "phases: %q is not one of %s", name, groupPhases)
+	}
+	f.check(g.Subscribers >= 1, "subscribers: %d must be greater than 0", g.Subscribers)
 	f.check(g.Members >= 2, "members: %d must be at least 2", g.Members)
 	f.check(g.Groups >= 1, "groups: %d must be greater than 0", g.Groups)
 	f.check(g.Hibernating >= 1, "hibernating: %d must be greater than 0", g.Hibernating)
@@ -73,27 +91,74 @@ func (g *Groups) Validate() error {
 	return f.err()
 }
 
-// Run measures once.
-func (g *Groups) Run(ctx context.Context, env *Env) (_ *report.Result, err error) {
-	if n, err := env.workers((g.Groups+g.Hibernating+1)*g.Members + g.PairUsers); err != nil || n > 1 {
-		return nil, errors.New("all users must fit into one worker: omit --workers, or lower --groups, --hibernating or --members")
-	}
-	r := report.New(g.Name())
-	cohort := func(groups int) Cohort {
+func (g *Groups) has(phase string) bool { return slices.Contains(strings.Split(g.Phases, ","), phase) }
+
+// cohorts returns the users of each phase. A phase that is left out has none.
+func (g *Groups) cohorts() []Cohort {
+	inGroups := func(groups int) Cohort {
 		return Cohort{Users: groups * g.Members, Devices: 1, Pattern: InGroups, Members: g.Members}
 	}
-	w, err := env.Build(ctx, Sockets, cohort(g.Groups), cohort(g.Hibernating), Cohort{Users: g.PairUsers, Devices: 1, Pattern: Both}, cohort(1))
+	all := []Cohort{
+		activeCohort:      inGroups(g.Groups),
+		hibernatingCohort: inGroups(g.Hibernating),
+		pairCohort:        {Users: g.PairUsers, Devices: 1, Pattern: Both},
+		offlineCohort:     inGroups(1),
+		channelCohort:     {Users: 1 + g.Subscribers, Devices: 1, Pattern: InChannels, Members: 1 + g.Subscribers},
+	}
+	for _, p := range g.phases() {
+		if !g.has(p.name) {
+			all[p.cohort].Users = 0
+		}
+	}
+	return all
+}
+
+type groupPhase struct {
+	name    string
+	cohort  int
+	measure func(context.Context, *World, *report.Result) error
+}
+
+// phases lists pairs last, so that their large checkpoints fall into no other phase.
+func (g *Groups) phases() []groupPhase {
+	return []groupPhase{
+		{"hibernating", hibernatingCohort, g.hibernating},
+		{"active", activeCohort, g.active},
+		{"offline", offlineCohort, g.offline},
+		{"channel", channelCohort, g.channel},
+		{"pairs", pairCohort, g.pairs},
+	}
+}
+
+// Run measures once.
+func (g *Groups) Run(ctx context.Context, env *Env) (_ *report.Result, err error) {
+	cohorts, users := g.cohorts(), 0
+	for _, c := range cohorts {
+		users += c.Users
+	}
+	if n, err := env.workers(users); err != nil || n > 1 {
+		return nil, fmt.Errorf("all %d users must fit into one worker: omit --workers, raise ulimit -n, or choose fewer --phases", users)
+	}
+	r := report.New(g.Name())
+	w, err := env.Build(ctx, Sockets, cohorts...)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, w.Close()) }()
-	// Connect all but the offline members at once: a node that has traffic accepts slowly.
+	// Connect all but the offline members and the subscribers.
 	if _, err := w.Connect(ctx, offlineCohort, UpToFirst, StayAway); err != nil {
 		return nil, err
 	}
-	// Pairs come last, so that their large checkpoints fall into no other phase.
-	for _, measure := range []func(context.Context, *World, *report.Result) error{g.hibernating, g.active, g.offline, g.pairs} {
-		if err := measure(ctx, w, r); err != nil {
+	if g.has("hibernating") || g.has("offline") { // being added has activated the members
+		if err := w.cool(ctx); err != nil {
+			return nil, err
+		}
+	}
+	for _, p := range g.phases() {
+		if !g.has(p.name) {
+			continue
+		}
+		if err := p.measure(ctx, w, r); err != nil {
 			return nil, err
 		}
 	}
@@ -109,9 +174,6 @@ func (g *Groups) Run(ctx context.Context, env *Env) (_ *report.Result, err error
 func (g *Groups) perMember(v float64) float64 { return v / float64(g.Members-1) }
 
 func (g *Groups) hibernating(ctx context.Context, w *World, r *report.Result) error {
-	if err := w.cool(ctx); err != nil {
-		return err
-	}
 	p, err := w.round(ctx, "hibernating", hibernatingCohort, g.Hibernating, load.Drive{Rate: slowRate, Limit: 1}, w.env.AckDelay)
 	if err != nil {
 		return err
@@ -133,9 +195,8 @@ func (g *Groups) active(ctx context.Context, w *World, r *report.Result) error {
 	if p.Checkpoints < float64(g.Checkpoints) {
 		r.Note("%s: %.0f checkpoints instead of %d: bytes written per delivery are too low", p.Name, p.Checkpoints, g.Checkpoints)
 	}
-	// Count what arrived: a node that falls behind has accepted more than it has delivered.
+	r.ActiveMember.Micros = p.DeliveryMicros()
 	if deliveries := p.DeliveriesPerSecond * p.Seconds; deliveries > 0 {
-		r.ActiveMember.Micros = 1e6 * p.ServerCores * p.Seconds / deliveries
 		r.BytesWrittenPerDelivery = float64(p.BytesWritten) / deliveries
 	}
 	r.DeliveriesPerSecond = p.DeliveriesPerSecond
@@ -163,22 +224,34 @@ func (g *Groups) offline(ctx context.Context, w *World, r *report.Result) error 
 	return w.settle(ctx, p.Name, 0, 0)
 }
 
+// channel posts while every subscriber is connected. They leave afterwards, so that no other phase pays for them.
+func (g *Groups) channel(ctx context.Context, w *World, r *report.Result) error {
+	if _, err := w.Connect(ctx, channelCohort, Everybody, StayAway); err != nil {
+		return err
+	}
+	p, err := w.Measure(ctx, PhaseSpec{Name: "channel", Group: channelCohort, Drive: load.Drive{Rate: slowRate}, Warm: g.Warm, During: g.During})
+	r.Phases = append(r.Phases, p)
+	r.Subscriber.Micros, r.LastSubscriberMs = p.DeliveryMicros(), p.LastMemberMs
+	return errors.Join(err, w.Cut(ctx, channelCohort, Everybody))
+}
+
 // pairs measures the unit in which the other figures are also given.
 func (g *Groups) pairs(ctx context.Context, w *World, r *report.Result) error {
 	p, err := w.Measure(ctx, PhaseSpec{Name: "pairs", Group: pairCohort, Drive: load.Drive{Window: 8}, Warm: g.Warm, During: g.During})
 	r.Phases = append(r.Phases, p)
 	if r.PairCPUMicros = p.ServerCPUPerMillion; r.PairCPUMicros > 0 {
-		for _, m := range []*report.MemberCPU{&r.ActiveMember, &r.HibernatingMember, &r.OfflineMember} {
+		for _, m := range []*report.MemberCPU{&r.ActiveMember, &r.HibernatingMember, &r.OfflineMember, &r.Subscriber} {
 			m.Pairs = m.Micros / r.PairCPUMicros
 		}
 	}
 	return err
 }
 
-// addGroups adds users to a setup as groups of a size, with one flow each. createGroups fills in the ids.
-func addGroups(s *load.Setup, users []target.User, size int) {
+// addGroups adds a cohort's users to a setup as groups or channels, with one flow each. createGroups fills in the ids.
+func addGroups(s *load.Setup, users []target.User, c Cohort) {
+	size := c.Members
 	for members := range slices.Chunk(users, size) {
-		s.Flows = append(s.Flows, load.Flow{User: len(s.Users), To: len(s.Users) + size, Members: size - 1})
+		s.Flows = append(s.Flows, load.Flow{User: len(s.Users), To: len(s.Users) + size, Members: size - 1, Channel: c.Pattern == InChannels})
 		s.Users = append(appendUsers(s.Users, members), load.User{})
 	}
 }
@@ -189,11 +262,15 @@ func (e *Env) createGroups(ctx context.Context, s *load.Setup) error {
 		if f.Members == 0 {
 			continue
 		}
-		var names []string
+		var names, tokens []string
 		for _, u := range s.Users[f.User+1 : f.To] {
-			names = append(names, u.Name)
+			names, tokens = append(names, u.Name), append(tokens, u.Devices[0].Token)
 		}
-		g, err := e.Node.CreateGroup(ctx, s.Users[f.User].Devices[0].Token, names)
+		create, members := e.Node.CreateGroup, names
+		if f.Channel {
+			create, members = e.Node.CreateChannel, tokens
+		}
+		g, err := create(ctx, s.Users[f.User].Devices[0].Token, members)
 		if err != nil {
 			return err
 		}

@@ -155,18 +155,18 @@ func TestBenchCold(t *testing.T) {
 	}
 }
 
-// Every member gets every message, whether it was active, hibernating or offline.
+// Every member gets every message, whether it was active, hibernating or offline, and so does every subscriber.
 func TestBenchGroups(t *testing.T) {
 	t.Parallel()
 	r, _ := benchRun(t, "groups", "--members", "100", "--groups", "2", "--hibernating", "3", "--rate", "100", "--pair-users", "20",
-		"--warm", "100ms", "--during", "500ms", "--checkpoints", "0", "--checkpoint-every", "300ms", "--serve-flag", "--hibernate-after=1s")
-	if n := r.Tally; n.Receipted != n.Sent || n.Delivered < n.Sent+98*(3+50) || (n.Delivered-n.Sent)%98 != 0 {
-		t.Errorf("a group message has 99 deliveries, and a direct one has 1: %+v", n)
+		"--subscribers", "99", "--warm", "100ms", "--during", "500ms", "--checkpoints", "0", "--checkpoint-every", "300ms", "--serve-flag", "--hibernate-after=1s")
+	if n := r.Tally; n.Receipted >= n.Sent || n.Delivered < n.Sent+98*(3+50) || (n.Delivered-n.Sent)%98 != 0 {
+		t.Errorf("a group message or post has 99 deliveries, a direct one has 1, and a post has no receipt: %+v", n)
 	}
 	if p := r.Phases[0]; p.Messages != 3 || p.Activations < 3*99 {
 		t.Errorf("hibernating: %+v", p)
 	}
-	if r.PairCPUMicros == 0 || r.ActiveMember.Pairs == 0 || r.LastMemberMs == nil || r.LastMemberMs.P50 == 0 {
+	if r.PairCPUMicros == 0 || r.ActiveMember.Pairs == 0 || r.LastMemberMs == nil || r.LastMemberMs.P50 == 0 || r.LastSubscriberMs == nil {
 		t.Errorf("figures are missing: %+v", r)
 	}
 }

@@ -12,6 +12,13 @@ func (l *Ledger) AddGroupFlow(members int, created uint64) int {
 	return len(l.flows) - 1
 }
 
+// AddChannelFlow is AddGroupFlow for a channel, whose posts get no receipts.
+func (l *Ledger) AddChannelFlow(subscribers int, created uint64) int {
+	f := l.AddGroupFlow(subscribers, created)
+	l.flows[f].channel = true
+	return f
+}
+
 // deliverToMember is Deliver for a group flow. An entry only counts its receivers, so a delivery
 // counts only if it is later than the member's last. An overtaken message also stays missing.
 func (l *Ledger) deliverToMember(f, r int, number, order uint64) (int64, bool) {

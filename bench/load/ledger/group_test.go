@@ -39,3 +39,15 @@ func TestReachedAll(t *testing.T) {
 		t.Error("both members do not count as all")
 	}
 }
+
+// A post is done without a receipt, but only once every subscriber has it.
+func TestChannelFlow(t *testing.T) {
+	var l Ledger
+	f := l.AddChannelFlow(2, 1)
+	if play(&l, f, "send; sent 1 2; get 0 1 2"); l.Audit().Missing != 1 || l.Open() != 1 {
+		t.Errorf("one of two subscribers has the post: %d open, %+v", l.Open(), l.Audit())
+	}
+	if play(&l, f, "get 1 1 2"); l.Audit().Wrong() != 0 || l.Open() != 0 {
+		t.Errorf("both have it: %d open, %+v", l.Open(), l.Audit())
+	}
+}

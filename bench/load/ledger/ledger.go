@@ -88,6 +88,7 @@ type flow struct {
 	base    uint32 // of the receivers, in Ledger.receivers
 	devices uint8  // of the recipient: the first receivers
 	group   bool
+	channel bool // a group whose messages get no receipts
 }
 
 // count returns the number of receivers in an entry's got.
@@ -140,7 +141,11 @@ func (l *Ledger) Send(f int, intended int64) uint64 {
 		fl.entries = fl.entries[:copy(fl.entries, fl.entries[fl.head:])]
 		fl.head = 0
 	}
-	fl.entries = append(fl.entries, entry{intended: intended})
+	e := entry{intended: intended}
+	if fl.channel {
+		e.state = receipted
+	}
+	fl.entries = append(fl.entries, e)
 	fl.open++
 	l.tally.Sent++
 	l.stale++

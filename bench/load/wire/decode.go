@@ -25,15 +25,18 @@ const (
 	Pong
 	Error
 	GoAway
+	Post
+	Subscribed
+	Unsubscribed
 )
 
-var kinds = [...]string{"other", "welcome", "sent", "deliver", "receipt", "groupEvent", "deviceEvent", "presence", "typing", "drained", "pong", "error", "goAway"}
+var kinds = [...]string{"other", "welcome", "sent", "deliver", "receipt", "groupEvent", "deviceEvent", "presence", "typing", "drained", "pong", "error", "goAway", "post", "subscribed", "unsubscribed"}
 
 // String is the frame's name on the wire.
 func (k Kind) String() string { return kinds[k] }
 
 // Frame is a server frame. Its slices alias the decoded bytes. Its kind determines which fields are
-// set.
+// set. A post has those of a deliver, except Seq.
 type Frame struct {
 	Kind Kind
 	Ref  uint32
@@ -117,6 +120,13 @@ func Decode(body []byte, f *Frame) error {
 		case 14:
 			f.Kind = GoAway
 			return each(b, f.goAway)
+		case 16:
+			f.Kind = Post
+			return each(b, f.post)
+		case 17:
+			f.Kind = Subscribed
+		case 18:
+			f.Kind = Unsubscribed
 		}
 		return nil
 	})
@@ -199,6 +209,24 @@ func (f *Frame) deliver(field protowire.Number, v uint64, b []byte) error {
 	case 6:
 		f.Time = v
 	case 9:
+		f.Payload = b
+	}
+	return nil
+}
+
+func (f *Frame) post(field protowire.Number, v uint64, b []byte) error {
+	switch field {
+	case 1:
+		f.Conversation = b
+	case 2:
+		f.Order = v
+	case 3:
+		f.ID = b
+	case 4:
+		return each(b, f.from)
+	case 5:
+		f.Time = v
+	case 8:
 		f.Payload = b
 	}
 	return nil

@@ -10,14 +10,15 @@ import (
 
 // Fields of ClientFrame and of what is in it; see client.proto.
 const (
-	frameRef    = 1
-	frameHello  = 2
-	frameSend   = 3
-	frameAck    = 4
-	frameRead   = 5
-	frameTyping = 6
-	frameWatch  = 7
-	framePing   = 10
+	frameRef       = 1
+	frameHello     = 2
+	frameSend      = 3
+	frameAck       = 4
+	frameRead      = 5
+	frameTyping    = 6
+	frameWatch     = 7
+	framePing      = 10
+	frameSubscribe = 11
 
 	helloToken  = 1
 	helloClient = 2
@@ -37,6 +38,9 @@ const (
 	typingOn           = 2
 
 	watchUsers = 1
+
+	subscribeGroup = 1
+	subscribeAfter = 2
 
 	conversationUser  = 1
 	conversationGroup = 2
@@ -135,6 +139,13 @@ func AppendTyping(dst []byte, user string) []byte {
 func AppendWatch(dst []byte, user string) []byte {
 	dst = appendHead(dst, frameWatch, sizeBytes(len(user)))
 	return appendString(dst, watchUsers, user)
+}
+
+// AppendSubscribe appends a subscription to a channel's posts after an order.
+func AppendSubscribe(dst []byte, channel string, after uint64) []byte {
+	dst = appendHead(dst, frameSubscribe, sizeBytes(len(channel))+sizeVarint(after))
+	dst = appendString(dst, subscribeGroup, channel)
+	return appendVarint(dst, subscribeAfter, after)
 }
 
 // AppendPing appends a ping with a ref, which its pong brings back.

@@ -33,6 +33,7 @@ func TestFramesWritten(t *testing.T) {
 		{"read", AppendRead(nil, "bob", 7), &clientpb.ClientFrame{Body: &clientpb.ClientFrame_Read{Read: &clientpb.Read{Conversation: user("bob"), Order: 7}}}},
 		{"typing", AppendTyping(nil, "bob"), &clientpb.ClientFrame{Body: &clientpb.ClientFrame_Typing{Typing: &clientpb.Typing{Conversation: user("bob"), On: true}}}},
 		{"watch", AppendWatch(nil, "bob"), &clientpb.ClientFrame{Body: &clientpb.ClientFrame_Watch{Watch: &clientpb.Watch{Users: []string{"bob"}}}}},
+		{"subscribe", AppendSubscribe(nil, "g_1", 300), &clientpb.ClientFrame{Body: &clientpb.ClientFrame_Subscribe{Subscribe: &clientpb.Subscribe{Group: "g_1", After: 300}}}},
 		{"ping", AppendPing(nil, 1<<31), &clientpb.ClientFrame{Ref: 1 << 31, Body: &clientpb.ClientFrame_Ping{Ping: &clientpb.Ping{}}}},
 	} {
 		body, rest, err := Next(c.got)
@@ -65,6 +66,11 @@ func TestFramesRead(t *testing.T) {
 			Seq: 5, Conversation: user("bob"), By: "bob", DeliveredUpTo: 8, ReadUpTo: 9, Undelivered: []*clientpb.Range{{First: 1, Last: 2}, {First: 4, Last: 4}}}}},
 			Frame{Kind: Receipt, Seq: 5, Conversation: []byte("bob"), By: []byte("bob"), DeliveredTo: 8, ReadTo: 9, Undelivered: 2}},
 		{&clientpb.ServerFrame{Body: &clientpb.ServerFrame_DeviceEvent{DeviceEvent: &clientpb.DeviceEvent{Seq: 9, Unlinked: []uint32{1}}}}, Frame{Kind: DeviceEvent, Seq: 9}},
+		{&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Post{Post: &clientpb.Post{
+			Group: "g_1", Order: 6, Id: "i", From: &clientpb.Device{User: "al", Device: 2}, Time: 7, Kind: clientpb.Kind_TEXT, ReplyTo: "r", Payload: []byte("p")}}},
+			Frame{Kind: Post, ID: []byte("i"), From: []byte("al"), FromDevice: 2, Conversation: []byte("g_1"), Order: 6, Time: 7, Payload: []byte("p")}},
+		{&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Subscribed{Subscribed: &clientpb.Subscribed{Group: "g_1"}}}, Frame{Kind: Subscribed}},
+		{&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Unsubscribed{Unsubscribed: &clientpb.Unsubscribed{Group: "g_1"}}}, Frame{Kind: Unsubscribed}},
 		{&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Presence{Presence: &clientpb.Presence{User: "x"}}}, Frame{Kind: Presence}},
 		{&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Typing{Typing: &clientpb.TypingNotice{}}}, Frame{Kind: Typing}},
 		{&clientpb.ServerFrame{Body: &clientpb.ServerFrame_Signal{Signal: &clientpb.Signal{}}}, Frame{}},
