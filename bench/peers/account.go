@@ -14,6 +14,7 @@ const (
 type message struct {
 	intended int64 // scheduled send time, ns
 	state    messageState
+	got      int32 // members of a group that have it
 }
 
 type messageState uint8
@@ -40,6 +41,7 @@ type chat struct {
 type account struct {
 	answers answers
 	chats   []chat
+	members []uint64 // of a group, without the sender: the highest number that each has
 	tally   ledger.Tally
 	open    int // messages that are not done
 }
@@ -204,7 +206,7 @@ func (a *account) audit() ledger.Tally {
 			case a.answers == byServer && m.state&accepted == 0:
 				t.Unanswered++
 			case m.state&delivered == 0:
-				t.Missing++
+				t.Missing += uint64(max(1, len(a.members)-int(m.got)))
 			case m.state&receipted == 0:
 				t.Unreceipted++
 			}

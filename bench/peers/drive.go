@@ -141,11 +141,17 @@ func (f *fleet) stray(i int, what string) {
 	f.problem("%s: %s", user(i), what)
 }
 
+// intact returns a payload's sender and number, if it is one of this run's.
+func (f *fleet) intact(payload []byte) (from int, number uint64, ok bool) {
+	from, number, ok = parseKey(payload, f.tag)
+	return from, number, ok && from < len(f.made) && len(payload) == len(f.filler) && string(payload[keySize:]) == string(f.filler[keySize:])
+}
+
 // delivered records a message that reached user i. It returns the sender, and whether a receipt is
 // due.
 func (f *fleet) delivered(i int, payload []byte) (from int, fresh bool) {
-	from, number, ok := parseKey(payload, f.tag)
-	if !ok || from >= len(f.made) || len(payload) != len(f.filler) || string(payload[keySize:]) != string(f.filler[keySize:]) || int(f.partner[from]) != i {
+	from, number, ok := f.intact(payload)
+	if !ok || int(f.partner[from]) != i {
 		f.book.tally.Corrupt++
 		f.problem("%s got what was not sent to it: %.60q", user(i), payload)
 		return 0, false

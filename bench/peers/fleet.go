@@ -81,10 +81,10 @@ type redial struct {
 	conn int32
 }
 
-type latencies struct{ sent, deliver, receipt, late, hello *latency.Histogram }
+type latencies struct{ sent, deliver, last, receipt, late, hello *latency.Histogram }
 
 func newLatencies() latencies {
-	return latencies{latency.New(), latency.New(), latency.New(), latency.New(), latency.New()}
+	return latencies{latency.New(), latency.New(), latency.New(), latency.New(), latency.New(), latency.New()}
 }
 
 // newFleet creates a client for each user, without connecting it.

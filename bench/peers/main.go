@@ -21,7 +21,7 @@ import (
 )
 
 const usage = `Usage:
-  peers run --peer NAME --scenario pairs|offline|idle|storm [flags]
+  peers run --peer NAME --scenario pairs|offline|idle|storm|groups|channel [flags]
   peers table [--html FILE] [SECTION:]LABEL=FILE.json...    results side by side
 `
 
@@ -34,21 +34,23 @@ const (
 )
 
 type options struct {
-	peer, scenario     string
-	tools              tools
-	dir, json          string
-	runs               int
-	users, recipients  int
-	messages, window   int
-	sessions, payload  int
-	atOnce             int
-	seed               uint64
-	warm, during, rest time.Duration
-	open               float64
-	crash              crashing
-	closes             closing
-	killAfter          time.Duration
-	probe              time.Duration
+	peer, scenario       string
+	tools                tools
+	dir, json            string
+	runs                 int
+	users, recipients    int
+	messages, window     int
+	sessions, payload    int
+	members, subscribers int
+	rate                 float64
+	atOnce               int
+	seed                 uint64
+	warm, during, rest   time.Duration
+	open                 float64
+	crash                crashing
+	closes               closing
+	killAfter            time.Duration
+	probe                time.Duration
 }
 
 func main() {
@@ -74,7 +76,7 @@ func parse(args []string) (*options, error) {
 	o := &options{}
 	fs := flag.NewFlagSet("peers run", flag.ContinueOnError)
 	fs.StringVar(&o.peer, "peer", "", "server to measure: nats, jetstream, jetstream-sync, mosquitto, ejabberd")
-	fs.StringVar(&o.scenario, "scenario", "pairs", "pairs, offline, idle or storm")
+	fs.StringVar(&o.scenario, "scenario", "pairs", "pairs, offline, idle, storm, groups or channel")
 	fs.StringVar(&o.tools.nats, "nats", "nats-server", "the binary")
 	fs.StringVar(&o.tools.mosquitto, "mosquitto", "/usr/sbin/mosquitto", "the binary")
 	fs.StringVar(&o.tools.erl, "erl", "/usr/bin/erl", "command that starts ejabberd")
@@ -82,8 +84,8 @@ func parse(args []string) (*options, error) {
 	fs.StringVar(&o.json, "json", "", "write the result to this file")
 	fs.IntVar(&o.runs, "runs", 1, "number of runs; with several, figures are medians with their spread")
 	fs.IntVar(&o.users, "users", 2000, "pairs: users")
-	fs.DurationVar(&o.warm, "warm", 3*time.Second, "pairs: warm-up before each phase")
-	fs.DurationVar(&o.during, "during", 20*time.Second, "pairs: duration of each phase")
+	fs.DurationVar(&o.warm, "warm", 3*time.Second, "pairs, groups, channel: warm-up before each phase")
+	fs.DurationVar(&o.during, "during", 20*time.Second, "pairs, groups, channel: duration of each phase")
 	fs.Float64Var(&o.open, "open", 0.5, "pairs: rate of the open loop, as a share of window 1's; 0 leaves it out")
 	fs.IntVar(&o.recipients, "recipients", 2000, "offline: offline recipients, each with one sender")
 	fs.IntVar(&o.messages, "messages", 100, "offline: messages per recipient")
@@ -93,6 +95,9 @@ func parse(args []string) (*options, error) {
 	fs.DurationVar(&o.killAfter, "kill-after", 0, "offline --kill: how long after the last acknowledgement")
 	fs.IntVar(&o.sessions, "sessions", 9500, "idle, storm: connections")
 	fs.DurationVar(&o.rest, "rest", 12*time.Second, "idle: idle time before memory is measured")
+	fs.IntVar(&o.members, "members", 1000, "groups: members, one of whom sends")
+	fs.Float64Var(&o.rate, "rate", 50, "groups: messages a second")
+	fs.IntVar(&o.subscribers, "subscribers", 9500, "channel: subscribers, besides the sender")
 	fs.IntVar(&o.payload, "payload", 100, "bytes of a message's payload")
 	fs.IntVar(&o.atOnce, "at-once", 2000, "concurrent connection attempts")
 	fs.Uint64Var(&o.seed, "seed", 1, "random seed for the order in which users send")
@@ -130,6 +135,8 @@ func (o *options) validate(rest []string) error {
 	check(o.sessions >= 2 && o.sessions%2 == 0, "sessions: %d must be a positive even number", o.sessions)
 	check(o.recipients >= 1 && o.messages >= 1 && o.window >= 1, "recipients, messages, window: each must be greater than 0")
 	check(o.payload >= keySize && o.payload <= 64<<10, "payload: %d must be between %d and 65536", o.payload, keySize)
+	check(o.members >= 2, "members: %d must be at least 2", o.members)
+	check(o.subscribers >= 1 && o.rate > 0, "subscribers, rate: each must be greater than 0")
 	check(o.atOnce >= 1, "at-once: %d must be greater than 0", o.atOnce)
 	check(o.during > 0 && o.warm >= 0 && o.rest >= 0 && o.open >= 0, "during, warm, rest, open: none may be negative")
 	return errors.Join(errs...)
@@ -138,7 +145,7 @@ func (o *options) validate(rest []string) error {
 type scenario func(context.Context, *bench, *report.Result) error
 
 func scenarios() map[string]scenario {
-	return map[string]scenario{"pairs": pairs, "offline": offline, "idle": idle, "storm": storm}
+	return map[string]scenario{"pairs": pairs, "offline": offline, "idle": idle, "storm": storm, "groups": groups, "channel": channel}
 }
 
 func run(ctx context.Context, args []string) error {

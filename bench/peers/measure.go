@@ -92,6 +92,7 @@ func (b *bench) phase(name string, from, to sample, took int64, of counted) repo
 func (b *bench) latencies(p *report.Phase) {
 	l := b.fleet.latencies
 	p.SentMs, p.DeliverMs, p.ReceiptMs, p.LateMs = l.sent.Quantiles(), l.deliver.Quantiles(), l.receipt.Quantiles(), l.late.Quantiles()
+	p.LastMemberMs = l.last.Quantiles()
 	p.Curves = map[string][]latency.Point{}
 	for name, h := range map[string]*latency.Histogram{"sent": l.sent, "deliver": l.deliver, "receipt": l.receipt} {
 		if c := h.Curve(); c != nil {

@@ -26,9 +26,10 @@ const (
 	sidAnswers  = '3'
 )
 
+const natsConnect = `CONNECT {"verbose":false,"pedantic":false,"lang":"bench","version":"1","protocol":1}` + "\r\n"
+
 func (p *natsCore) hello(f *fleet, i int) {
-	f.write(i, fmt.Appendf(nil, "CONNECT {\"verbose\":false,\"pedantic\":false,\"lang\":\"bench\",\"version\":\"1\",\"protocol\":1}\r\n"+
-		"SUB u.%d %c\r\nSUB r.%d %c\r\nPING\r\n", i, sidMessages, i, sidReceipts))
+	f.write(i, fmt.Appendf(nil, natsConnect+"SUB u.%d %c\r\nSUB r.%d %c\r\nPING\r\n", i, sidMessages, i, sidReceipts))
 }
 
 func (p *natsCore) send(f *fleet, i int, number uint64) {
@@ -49,6 +50,28 @@ func (p *natsCore) consume(f *fleet, i int, b []byte) (int, error) {
 		case sidReceipts:
 			f.receipt(m.payload)
 		}
+		return nil
+	})
+}
+
+// natsSubject is a group on NATS core: every user subscribes to the subject g.
+type natsSubject struct{ natsCore }
+
+func (*natsSubject) answers() answers { return byServer }
+
+func (*natsSubject) hello(f *fleet, i int) {
+	f.write(i, fmt.Appendf(nil, natsConnect+"SUB g %c\r\nPING\r\n", sidMessages))
+}
+
+func (p *natsSubject) send(f *fleet, i int, number uint64) {
+	b := fmt.Appendf(p.scratch[:0], "PUB g %d\r\n", len(f.filler))
+	p.scratch = append(f.appendPayload(b, i, number), crlf...)
+	f.write(i, p.scratch)
+}
+
+func (*natsSubject) consume(f *fleet, i int, b []byte) (int, error) {
+	return natsConsume(f, i, b, func(m natsMessage) error {
+		f.fromGroup(i, m.payload)
 		return nil
 	})
 }

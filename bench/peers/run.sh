@@ -10,13 +10,14 @@ root="$(cd "$here/../.." && pwd)"
 
 NATS_VERSION="${NATS_VERSION:-v2.15.2}"
 PEERS="${PEERS:-nats jetstream jetstream-sync mosquitto ejabberd}"
-SCENARIOS="${SCENARIOS:-pairs offline offline-kill idle storm}"
+SCENARIOS="${SCENARIOS:-pairs offline offline-kill idle storm groups channel}"
 RUNS="${RUNS:-1}"
-USERS="${USERS:-2000}" WARM="${WARM:-3s}" DURING="${DURING:-20s}" # pairs
+USERS="${USERS:-2000}" WARM="${WARM:-3s}" DURING="${DURING:-20s}" # pairs; the times also for groups, channel
 RECIPIENTS="${RECIPIENTS:-2000}" MESSAGES="${MESSAGES:-100}"     # offline
 KILL_RECIPIENTS="${KILL_RECIPIENTS:-200}"                        # offline-kill
 KILL_AFTER="${KILL_AFTER:-0s}"                                   # peers only
 SESSIONS="${SESSIONS:-9500}" REST="${REST:-12s}"                 # idle, storm
+MEMBERS="${MEMBERS:-1000}" SUBSCRIBERS="${SUBSCRIBERS:-9500}"    # groups, channel
 DATA="${DATA:-}"                                                 # a folder on the disk to be measured
 OUT="${OUT:-$root/bin/peers}"
 
@@ -76,17 +77,21 @@ ours() { # scenario, file
   offline-kill) flags=(offline "${flags[@]}" --users "$KILL_RECIPIENTS" --messages "$MESSAGES" --kill) ;;
   idle) flags=(idle "${flags[@]}" --sessions "$SESSIONS" --rest "$REST") ;;
   storm) flags=(storm "${flags[@]}" --sessions "$SESSIONS") ;;
+  groups) flags=(groups "${flags[@]}" --phases active --members "$MEMBERS" --warm "$WARM" --during "$DURING") ;;
+  channel) flags=(groups "${flags[@]}" --phases channel --subscribers "$SUBSCRIBERS" --warm "$WARM" --during "$DURING") ;;
   esac
   "$rookery" bench "${flags[@]}"
 }
 
 theirs() { # peer, scenario, file
   local flags=(--peer "$1" --scenario "${2%-kill}" --nats "$nats" --dir "$data" --runs "$RUNS" --json "$3"
-    --users "$USERS" --warm "$WARM" --during "$DURING" --messages "$MESSAGES" --sessions "$SESSIONS" --rest "$REST")
+    --users "$USERS" --warm "$WARM" --during "$DURING" --messages "$MESSAGES" --sessions "$SESSIONS" --rest "$REST"
+    --members "$MEMBERS" --subscribers "$SUBSCRIBERS")
   case "$2" in
   offline-kill) flags+=(--recipients "$KILL_RECIPIENTS" --kill --kill-after "$KILL_AFTER") ;;
   *) flags+=(--recipients "$RECIPIENTS") ;;
   esac
+  if [ "$1" = ejabberd ]; then flags+=(--rate 5); fi # it cannot deliver 50 a second to a large room
   "$bench" run "${flags[@]}"
 }
 
@@ -100,6 +105,10 @@ for scenario in $SCENARIOS; do
     if [ "$who" = nats ] && [[ "$scenario" == offline* ]]; then
       continue # it stores nothing
     fi
+    case "$scenario:$who" in
+    *:rookery | *:nats | groups:ejabberd) ;;
+    groups:* | channel:*) continue ;;
+    esac
     echo "== $scenario: $who" >&2
     # A run that has lost messages has a result, too, and that is to be shown.
     if [ "$who" = rookery ]; then

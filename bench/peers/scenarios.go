@@ -47,7 +47,11 @@ func upTo(from, to int) []int {
 
 // createUsers creates the clients, and their accounts on the server. The users from index
 // recipients on receive messages.
-func (b *bench) createUsers(partner []int32, senders, recipients int) (err error) {
+func (b *bench) createUsers(partner []int32, senders, recipients int) error {
+	return b.createClients(b.server.peer.newProtocol, partner, senders, recipients)
+}
+
+func (b *bench) createClients(newProtocol func(users int) protocol, partner []int32, senders, recipients int) (err error) {
 	p := b.server.peer
 	began := time.Now()
 	if p.prepare != nil {
@@ -56,7 +60,7 @@ func (b *bench) createUsers(partner []int32, senders, recipients int) (err error
 		}
 	}
 	b.logf("%d users made in %.1f s", len(partner), time.Since(began).Seconds())
-	b.fleet, err = newFleet(p.newProtocol(len(partner)), b.server.address, partner, senders, b.opts.payload, b.opts.atOnce, b.opts.seed)
+	b.fleet, err = newFleet(newProtocol(len(partner)), b.server.address, partner, senders, b.opts.payload, b.opts.atOnce, b.opts.seed)
 	return err
 }
 

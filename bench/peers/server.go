@@ -32,6 +32,8 @@ type peer struct {
 	// version is a command that prints the server's version.
 	version     func(tools tools) *exec.Cmd
 	newProtocol func(users int) protocol
+	// newGroupProtocol, if set, puts all users into one group.
+	newGroupProtocol func(users int) protocol
 	// prepare makes users that exist before they connect.
 	prepare func(s *server, users, recipients []int) error
 	// stores is whether the server keeps messages for offline users.
@@ -67,6 +69,7 @@ func peers() []peer {
 		{
 			name: "nats", config: "nats.conf", doc: "NATS core: requests and replies, nothing stored",
 			command: natsCommand, version: natsVersion, newProtocol: func(int) protocol { return &natsCore{} },
+			newGroupProtocol: func(int) protocol { return &natsSubject{} },
 		},
 		{
 			name: "jetstream", config: "jetstream.conf", doc: "NATS JetStream, a durable consumer per user, synced every two minutes (the default)",
@@ -88,6 +91,7 @@ func peers() []peer {
 				return exec.Command("dpkg-query", "-W", "-f", "ejabberd ${Version}", "ejabberd")
 			},
 			newProtocol: func(users int) protocol { return newXMPP(xmppHost, users) }, prepare: register, stores: storesMessages,
+			newGroupProtocol: func(users int) protocol { return newMUC(xmppHost, users) },
 		},
 	}
 }

@@ -17,6 +17,7 @@ import (
 // a receipt (XEP-0184) to the sender, which is a message of its own.
 type xmpp struct {
 	host    string
+	room    string // if set, every user joins this room, and messages go there; see muc.go
 	scratch []byte
 	text    []byte
 	conns   []xmppConn
@@ -39,6 +40,7 @@ const (
 	xmppBound                         // the result of bind
 	xmppEnabled                       // stream management
 	xmppPresent                       // the ack of our presence: it has been handled
+	xmppJoined                        // the room's subject, which ends a join
 )
 
 const (
@@ -79,6 +81,10 @@ func (p *xmpp) open(f *fleet, i int) {
 }
 
 func (p *xmpp) send(f *fleet, i int, number uint64) {
+	if p.room != "" {
+		p.sendToRoom(f, i, number)
+		return
+	}
 	b := fmt.Appendf(p.text[:0], "<message xmlns='jabber:client' type='chat' to='%s@%s' id='", user(int(f.partner[i])), p.host)
 	b = appendKey(b, f.tag, i, number)
 	b = append(b, "'><body>"...)
@@ -164,6 +170,9 @@ func (p *xmpp) element(f *fleet, i int, b []byte) error {
 	switch {
 	case begins(b, "message"):
 		c.handled++
+		if p.room != "" {
+			return p.fromRoom(f, i, b)
+		}
 		return p.message(f, i, b)
 	case begins(b, "a"):
 		return p.ack(f, i, b)
@@ -172,6 +181,9 @@ func (p *xmpp) element(f *fleet, i int, b []byte) error {
 		return nil
 	case begins(b, "presence"):
 		c.handled++
+		if bytes.Equal(attribute(b, "type"), []byte("error")) {
+			return fmt.Errorf("%w: presence refused: %.300q", errXMPP, b)
+		}
 		return nil
 	case begins(b, "iq") && f.conns[i].step > xmppBound:
 		c.handled++
@@ -225,7 +237,11 @@ func (p *xmpp) ack(f *fleet, i int, b []byte) error {
 			f.accepted(i, number)
 		}
 	}
-	if f.conns[i].step == xmppPresent {
+	switch {
+	case f.conns[i].step != xmppPresent:
+	case p.room != "":
+		p.join(f, i)
+	default:
 		f.ready(i)
 	}
 	return nil

@@ -1,7 +1,8 @@
 # XMPP over WebSocket without TLS, stream management and offline storage, as the
 # package configures them, with what limits a load test lifted: the shaper,
 # fail2ban, and the number of messages that are stored for a user. Passwords are
-# plain, so that no hashing is measured at connect.
+# plain, so that no hashing is measured at connect. A room takes any number of
+# occupants, and does not send each the presence of all others.
 hosts:
   - "@HOST@"
 loglevel: warning
@@ -53,6 +54,11 @@ modules:
   mod_disco: {}
   mod_http_api: {}
   mod_last: {}
+  mod_muc:
+    max_users: 100000
+    default_room_options:
+      max_users: 100000
+      presence_broadcast: []
   mod_offline:
     access_max_user_messages: max_user_offline_messages
   mod_ping: {}
