@@ -60,9 +60,9 @@ func (s *State) syncGroups(rows actor.Rows) error {
 		return err
 	}
 	s.groups.synced = true
-	for _, id := range s.rowKeys(membershipRow) {
-		s.markBehind(id)
-	}
+	s.groups.behind = append(s.groups.behind, s.rowKeys(membershipRow)...)
+	slices.Sort(s.groups.behind)
+	s.groups.behind = slices.Compact(s.groups.behind)
 	return nil
 }
 
@@ -136,15 +136,17 @@ func (s *State) fetchGroups(rows actor.Rows, ids ...string) error {
 
 // takeFetched adds what Prepare has read.
 func (t *stepper) takeFetched() {
+	if len(t.groups.fetched) == 0 {
+		return
+	}
+	caughtUp := map[string]bool{}
 	for _, f := range t.groups.fetched {
 		c := t.conv(f.group)
 		if n := max(0, t.groupSpace()); t.keepsAll && len(f.Entries) > n { // an activation's first Prepare does not know the level
 			upTo := f.Entries[n].GetSeq() - 1
 			f.Backlog = group.Backlog{Entries: f.Entries[:n], Missed: ranges.Within(f.Missed, 0, upTo), UpTo: upTo, More: true}
 		}
-		if !f.More {
-			t.groups.behind = slices.DeleteFunc(t.groups.behind, func(id string) bool { return id == f.group })
-		}
+		caughtUp[f.group] = !f.More
 		t.addGroupEntries(c, f.Entries)
 		if f.UpTo > c.lastOrder || len(f.Missed) > 0 {
 			c.lastOrder, c.undelivered = max(c.lastOrder, f.UpTo), ranges.Union(c.undelivered, f.Missed)
@@ -152,6 +154,7 @@ func (t *stepper) takeFetched() {
 		}
 		t.endMembership(c)
 	}
+	t.groups.behind = slices.DeleteFunc(t.groups.behind, func(id string) bool { return caughtUp[id] })
 	t.groups.fetched = nil
 }
 
