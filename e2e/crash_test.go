@@ -198,7 +198,7 @@ func (d *director) round(round int) {
 	if d.rng.IntN(3) == 0 { // some lives refuse sends for a while
 		d.server.extra = append(d.server.extra, "--rate-sends", "30/5")
 	}
-	d.sometimesErase()
+	d.sometimesErase(round)
 	total, sents := 0, d.count.sents.Load()
 	for _, p := range d.phones {
 		n := 2 + d.rng.IntN(16)

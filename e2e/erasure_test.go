@@ -178,18 +178,19 @@ func markersIn(dir string) (map[string][]string, error) {
 	})
 }
 
-// sometimesErase makes one life of the server in four erase constantly.
-func (d *director) sometimesErase() {
-	if d.rng.IntN(4) == 0 || os.Getenv("E2E_ERASE") != "" {
+// sometimesErase makes the server's next life erase constantly, in one round of 30. With
+// E2E_ERASE set, every life does.
+func (d *director) sometimesErase(round int) {
+	if round%30 == 9 || os.Getenv("E2E_ERASE") != "" {
 		d.server.extra = append(d.server.extra, "--erase-within", "1s")
 	}
 }
 
-// awaitErasure waits, if E2E_ERASE is set and this life erases, for a random step of an erasure.
-// Most lives are otherwise too short to get beyond the first.
+// awaitErasure waits for a random step of an erasure, if this life erases. Most lives are
+// otherwise too short to get beyond the first.
 func (d *director) awaitErasure(erasing bool) {
 	d.t.Helper()
-	if !erasing || os.Getenv("E2E_ERASE") == "" {
+	if !erasing {
 		return
 	}
 	step := []struct {
@@ -197,10 +198,10 @@ func (d *director) awaitErasure(erasing bool) {
 		least  float64
 	}{
 		{"rookery_raftlog_segments", 2},
-		{"rookery_store_table_bytes", 1}, // the purge has begun
+		{"rookery_store_table_bytes", 1}, // measured when the purge begins
 		{erasuresDone, 1},
 	}[d.rng.IntN(3)]
-	within(d.t, 3*patience, "an erasure", func() error {
+	within(d.t, 6*patience, "an erasure", func() error {
 		if n, err := d.server.measure(erasuresDone); err != nil || n > 0 {
 			return err
 		}

@@ -82,14 +82,14 @@ func onFaultDisk(t *testing.T) (*director, *faultDisk) {
 }
 
 // life is the activity between two faults: every phone sends, and life returns at a random moment.
-func (d *director) life(int) {
+func (d *director) life(round int) {
 	d.t.Helper()
 	writes, erasing := d.writesCheckpoints(), d.erases()
 	d.server.extra = []string{"--checkpoint-every", []string{"50ms", "400ms", "10m"}[d.rng.IntN(3)]}
 	if d.rng.IntN(3) == 0 { // some runs hit the send rate limit
 		d.server.extra = append(d.server.extra, "--rate-sends", "30/5")
 	}
-	d.sometimesErase()
+	d.sometimesErase(round)
 	total, sents := 0, d.count.sents.Load()
 	for _, p := range d.phones {
 		n := 2 + d.rng.IntN(16)
