@@ -110,11 +110,11 @@ func (d *Dir) makeParts() error {
 	return syncDir(d.path)
 }
 
-// require fails if a part is absent or empty.
+// require fails if a part is absent, empty or read-only.
 func (d *Dir) require(part, why string) error {
 	entries, err := os.ReadDir(d.part(part))
 	if err == nil && len(entries) > 0 {
-		return nil
+		return writable(d.part(part))
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("datadir: %w", err)

@@ -14,3 +14,5 @@ func acquire(path string) (*os.File, error) {
 }
 
 func release(f *os.File) error { return f.Close() }
+
+func writable(string) error { return nil }

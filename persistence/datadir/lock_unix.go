@@ -49,3 +49,13 @@ func holder(f *os.File) string {
 // release keeps the file: removing it would let two processes hold a lock of that
 // name.
 func release(f *os.File) error { return f.Close() }
+
+// writable fails if this process may not create files in a directory. The log would find that
+// out only when its segment is full.
+func writable(dir string) error {
+	err := unix.Faccessat(unix.AT_FDCWD, dir, unix.W_OK, unix.AT_EACCESS)
+	if errors.Is(err, unix.EACCES) || errors.Is(err, unix.EROFS) {
+		return fmt.Errorf("datadir: cannot create files in %s: %w", dir, err)
+	}
+	return nil
+}
