@@ -146,7 +146,10 @@ func Start(cfg Config) (*Node, error) {
 
 // open builds the parts, lowest layer first. The loop is not running yet.
 func (n *Node) open() error {
-	steps := []func() error{n.openData, n.openTransport, n.openCluster, n.openShards, n.openSessions, n.openAuth}
+	if err := n.openData(); err != nil {
+		return datadir.Explain(n.cfg.Data, err)
+	}
+	steps := []func() error{n.openTransport, n.openCluster, n.openShards, n.openSessions, n.openAuth}
 	for _, step := range steps {
 		if err := step(); err != nil {
 			return err
