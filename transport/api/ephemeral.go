@@ -24,18 +24,12 @@ func (a *API) frameRoutes() routes {
 	}
 }
 
-// readFrame reads a body that has the fields of a client frame.
+// readFrame checks the feature level, and reads the body.
 func (a *API) readFrame(c *call, into proto.Message) *nodepb.Fault {
 	if f := a.cfg.Level().Require(feature.Accounts, c.r.Pattern); f != nil {
 		return f
 	}
-	return c.body(func(data []byte) *nodepb.Fault {
-		broken, err := frames.UnmarshalJSON(data, into, "")
-		if err != nil {
-			return invalid("body", "is "+err.Error())
-		}
-		return broken
-	})
+	return c.readMessage(into)
 }
 
 // markRead: POST /v1/messages/read.

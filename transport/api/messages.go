@@ -28,14 +28,7 @@ func (a *API) messageRoutes() routes {
 // send: POST /v1/messages.
 func (a *API) send(c *call) (reply, *nodepb.Fault) {
 	s := new(clientpb.Send)
-	f := c.body(func(data []byte) *nodepb.Fault {
-		broken, err := frames.UnmarshalJSON(data, s, "")
-		if err != nil {
-			return invalid("body", "is "+err.Error())
-		}
-		return broken
-	})
-	if f != nil {
+	if f := c.readMessage(s); f != nil {
 		return reply{}, f
 	}
 	if f := idempotencyKey(c.r.Header, s); f != nil {
@@ -71,6 +64,17 @@ func (a *API) send(c *call) (reply, *nodepb.Fault) {
 	return message(&clientpb.Sent{
 		Id: ident.MessageIDString(m.GetId()), Conversation: frames.With(m.GetTo()),
 		Order: sent.GetOrder(), Time: sent.GetTime(), Duplicate: sent.GetDuplicate(),
+	})
+}
+
+// readMessage reads a body that has the fields of a client frame.
+func (c *call) readMessage(into proto.Message) *nodepb.Fault {
+	return c.body(func(data []byte) *nodepb.Fault {
+		broken, err := frames.UnmarshalJSON(data, into, "")
+		if err != nil {
+			return invalid("body", "is "+err.Error())
+		}
+		return broken
 	})
 }
 

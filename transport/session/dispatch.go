@@ -200,13 +200,9 @@ func (g *Gateway) Deliver(conn uint64, msg proto.Message) {
 	case *nodepb.Presence:
 		g.presence.update(s, m)
 	case *nodepb.Notice:
-		g.output.writeOrDrop(s, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Typing{Typing: &clientpb.TypingNotice{
-			From: device(m.GetFrom()), Conversation: frames.With(cmp.Or(m.GetGroup(), m.GetFrom().GetUser())), On: m.GetOn(),
-		}}})
+		g.output.writeOrDrop(s, frames.TypingFrame(m))
 	case *nodepb.Ring:
-		g.output.writeOrDrop(s, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Signal{Signal: &clientpb.Signal{
-			From: device(m.GetFrom()), Bytes: m.GetBytes(),
-		}}})
+		g.output.writeOrDrop(s, frames.SignalFrame(m))
 	default:
 		g.log.Error("dropping a message of an unknown type from an actor", "type", string(msg.ProtoReflect().Descriptor().Name()))
 	}

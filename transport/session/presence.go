@@ -145,7 +145,3 @@ func (pr *presence) update(s *session, m *nodepb.Presence) {
 	}
 	pr.g.output.write(s, &clientpb.ServerFrame{Ref: m.GetRef(), Body: &clientpb.ServerFrame_Presence{Presence: p}})
 }
-
-func device(o *nodepb.Origin) *clientpb.Device {
-	return &clientpb.Device{User: o.GetUser(), Device: o.GetDevice()}
-}
