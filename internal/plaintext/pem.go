@@ -13,7 +13,7 @@ import (
 const maxPEM = 4 << 20
 
 var (
-	pemBoundary = regexp.MustCompile(`-----(BEGIN|END) [A-Z0-9 ]+-----`)
+	pemBoundary = regexp.MustCompile(`(-----(?:BEGIN|END) [A-Z0-9 ]+-----)\s*`)
 	pemIndent   = regexp.MustCompile(`(?m)^[ \t]+`)
 )
 
@@ -27,7 +27,7 @@ func ReadPEM(path string) ([]byte, error) {
 		return nil, err
 	}
 	text := strings.NewReplacer(BOM, "", "\r\n", "\n", "\r", "\n", `\r`, "", `\n`, "\n", "\u00a0", " ").Replace(string(data))
-	text = pemBoundary.ReplaceAllString(text, "\n$0\n")
+	text = pemBoundary.ReplaceAllString(text, "\n$1\n")
 	data = []byte(pemIndent.ReplaceAllString(text, ""))
 	switch block, _ := pem.Decode(data); {
 	case block == nil && pemBoundary.Match(data):

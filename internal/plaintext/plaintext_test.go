@@ -83,6 +83,21 @@ func TestReadPEM(t *testing.T) {
 	}
 }
 
+func TestKeyWithPassphrase(t *testing.T) {
+	for _, key := range []*pem.Block{
+		{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte{1}},
+		{Type: "RSA PRIVATE KEY", Headers: map[string]string{"Proc-Type": "4,ENCRYPTED"}, Bytes: []byte{1}},
+	} {
+		path := filepath.Join(t.TempDir(), "key.pem")
+		if err := os.WriteFile(path, pem.EncodeToMemory(key), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := KeyPair(path, path); err == nil || !strings.Contains(err.Error(), "passphrase") {
+			t.Errorf("%s: %v", key.Type, err)
+		}
+	}
+}
+
 func TestBase64(t *testing.T) {
 	for _, text := range []string{"+/8=", "+/8", "-_8=", "-_\r\n8\n"} {
 		if got, err := Base64(text); err != nil || string(got) != "\xfb\xff" {
