@@ -3,6 +3,7 @@ package ctl
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,10 +12,13 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"strings"
 	"text/tabwriter"
 	"time"
 
+	"github.com/rookery-im/rookery/cmd/rookery/settings"
+	"github.com/rookery-im/rookery/internal/plaintext"
 	"github.com/rookery-im/rookery/transport/admin"
 )
 
@@ -48,7 +52,8 @@ Commands:
   key rotate                 sign new tokens with a new key; older tokens stay valid
   key retire ID              refuse the tokens of an older key, permanently
 
-ADDR is host:port or the path of a socket file. The default is 127.0.0.1:9090.
+ADDR is host:port, http://host:port or the path of a socket file. The default is
+ROOKERY_ADMIN, or else 127.0.0.1:9090.
 `
 
 // call is one invocation of the command.
@@ -109,21 +114,41 @@ func run(ctx context.Context, c *call, args []string) error {
 func (c *call) parse(args []string) (words []string, err error) {
 	f := flag.NewFlagSet("rookery ctl", flag.ContinueOnError)
 	f.SetOutput(io.Discard)
-	f.StringVar(&c.admin, "admin", "127.0.0.1:9090", "")
+	f.StringVar(&c.admin, "admin", cmp.Or(plaintext.Unquote(os.Getenv("ROOKERY_ADMIN")), "127.0.0.1:9090"), "")
 	f.StringVar(&c.passwordFile, "password-file", "", "")
 	f.BoolVar(&c.json, "json", false, "")
 	f.BoolVar(&c.force, "force", false, "")
 	f.BoolVar(&c.yes, "yes", false, "")
-	f.DurationVar(&c.wait, "wait", 10*time.Minute, "")
+	c.wait = 10 * time.Minute
+	f.Func("wait", "", func(text string) (err error) {
+		c.wait, err = settings.Duration(text)
+		return err
+	})
 	for {
 		if err := f.Parse(args); err != nil {
 			return nil, err
 		}
 		if f.NArg() == 0 {
-			return words, nil
+			c.admin, err = adminAddress(c.admin)
+			return words, err
 		}
 		words, args = append(words, f.Arg(0)), f.Args()[1:]
 	}
+}
+
+// adminAddress reads the address as the setting admin does.
+func adminAddress(text string) (string, error) {
+	address, err := admin.Address(plaintext.Trim(text))
+	if err != nil {
+		return "", err
+	}
+	if strings.ContainsRune(address, '/') {
+		return plaintext.Path(address)
+	}
+	if _, _, err := net.SplitHostPort(address); err != nil {
+		return "", fmt.Errorf("the admin address %q is neither host:port nor a path with a /", address)
+	}
+	return address, nil
 }
 
 func (c *call) dial() {

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 
 	"golang.org/x/net/idna"
@@ -92,6 +93,9 @@ var (
 		"s": "s", "sec": "s", "secs": "s", "second": "s", "seconds": "s",
 	}
 )
+
+// Duration reads a duration as a setting does, for the flags of other commands.
+func Duration(text string) (time.Duration, error) { return parseDuration(text) }
 
 // plainDuration shortens "30 days" and "1H 30min" to 30d and 1h30m.
 func plainDuration(s string) string {
