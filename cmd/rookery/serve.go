@@ -67,6 +67,12 @@ func runNode(ctx context.Context, args []string, std streams, kinds connectionKi
 	cfg.Version = version()
 	cfg.Log = logger(std.err, e.Config)
 	cfg.Log.Info("starting", "version", cfg.Version, "settings", strings.Join(e.Changed(), " "))
+	for _, f := range e.Unknown {
+		cfg.Log.Warn(f.Error())
+	}
+	for _, warning := range e.Warnings {
+		cfg.Log.Warn(warning)
+	}
 	for _, s := range e.Ignored() {
 		cfg.Log.Warn("deprecated setting has no effect", "setting", s.Name, "help", s.Doc)
 	}
