@@ -158,6 +158,7 @@ func (w *walk) answers(t *testing.T) {
 	w.ask(t, 204, "GET /v1/events", w.bob, "", "Last-Event-ID: displaced")
 
 	w.ask(t, 204, "PUT /v1/users/bob/blocks/mallory", w.bob, "")
+	w.ask(t, 200, "GET /v1/users/bob/blocks?after=a&limit=1", w.bob, "")
 	w.ask(t, 204, "DELETE /v1/users/bob/blocks/mallory", w.bob, "")
 	w.register(t, "carol")
 	first, second := w.login(t, "carol"), w.login(t, "carol")
@@ -193,6 +194,8 @@ func (w *walk) refusals(t *testing.T) {
 		{403, "DELETE /v1/users/bob", w.alice, fmt.Sprintf(`{"password":%q}`, password)},
 		{400, "PUT /v1/users/alice/password", w.alice, `{"old":"x","new":"short"}`},
 		{403, "PUT /v1/users/alice/password", w.alice, `{"old":"not the password","new":"long enough"}`},
+		{400, "GET /v1/users/alice/blocks?limit=0", w.alice, ""},
+		{403, "GET /v1/users/bob/blocks", w.alice, ""},
 		{400, "PUT /v1/users/alice/blocks/g_x", w.alice, ""},
 		{403, "PUT /v1/users/bob/blocks/alice", w.alice, ""},
 		{400, "DELETE /v1/users/alice/blocks/g_x", w.alice, ""},
@@ -277,7 +280,7 @@ func (w *walk) full(t *testing.T) {
 
 // elsewhere: paths and methods that are none of the document's.
 func (w *walk) elsewhere(t *testing.T) {
-	for _, path := range []string{"/", "/v1", "/v1/", "/v1/users", "/v1/users/", "/v1/users/alice/blocks", "/v2/users", "/v1/messages/ack/", "/metrics", "/debug/pprof/"} {
+	for _, path := range []string{"/", "/v1", "/v1/", "/v1/users", "/v1/users/", "/v1/users/alice/blocks/", "/v2/users", "/v1/messages/ack/", "/metrics", "/debug/pprof/"} {
 		if path != "/v1/users" {
 			w.ask(t, 404, "GET "+path, w.alice, "")
 		}
