@@ -102,8 +102,8 @@ func TestServeTakesItsConfigurationFromEverywhere(t *testing.T) {
 	t.Setenv("ROOKERY_DATA", filepath.Join(folder, "data"))
 	t.Setenv("ROOKERY_LISTEN", "127.0.0.1:0")
 	t.Setenv("ROOKERY_PORT", "9000")
-	t.Setenv("ROOKERY_ZOEN", "a")
-	if code, _, stderr := call(t, "config"); code != 2 || !strings.Contains(stderr, "ROOKERY_ZOEN") || !strings.Contains(stderr, "ROOKERY_PORT") {
+	t.Setenv("ROOKERY_ZONES", "a")
+	if code, _, stderr := call(t, "config"); code != 2 || !strings.Contains(stderr, "ROOKERY_ZONES") || !strings.Contains(stderr, "ROOKERY_PORT") {
 		t.Errorf("the check passes over unknown variables: exit code %d, %s", code, stderr)
 	}
 	base, stop := start(t, "--config", file, "--admin", filepath.Join(folder, "admin.sock"))
