@@ -1,14 +1,18 @@
 package admin
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/rookery-im/rookery/internal/limits"
 )
@@ -29,25 +33,36 @@ func Guard(next http.Handler, bound net.Addr, names []string) http.Handler {
 		known = append(known, hostName(name))
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		refuse := func(status int, err error) {
-			w.Header().Set("Connection", "close") // or net/http would first wait for the body
-			writeError(w, WithStatus(status, err))
-		}
 		host := hostName(r.Host)
 		_, notIP := netip.ParseAddr(host)
 		switch path := r.URL.Path; {
 		case isRead(r) && (path == "/metrics" || path == "/healthz" || path == "/readyz"):
 			next.ServeHTTP(w, r)
 		case crossSite(r):
-			refuse(http.StatusForbidden, errors.New("the admin address does not accept requests from the pages of another site"))
+			refuse(w, r, http.StatusForbidden, errors.New("the admin address does not accept requests from the pages of another site"))
 		case loopback && notIP != nil && !slices.Contains(known, host):
-			refuse(http.StatusForbidden, fmt.Errorf("the admin address does not answer to the Host %q; use localhost or an IP address, or add the name to --admin-host", host))
+			refuse(w, r, http.StatusForbidden, fmt.Errorf("the admin address does not answer to the Host %q; use localhost or an IP address, or add the name to --admin-host", host))
 		case r.ContentLength > limits.BulkBody: // no call takes more
-			refuse(http.StatusRequestEntityTooLarge, fmt.Errorf("body: has more than %d bytes", limits.BulkBody))
+			refuse(w, r, http.StatusRequestEntityTooLarge, fmt.Errorf("body: has more than %d bytes", limits.BulkBody))
 		default:
 			next.ServeHTTP(w, r)
 		}
 	})
+}
+
+// refuse answers at once and then discards the body, for a limited time. Closing earlier would
+// reset the connection, and a client that is still writing would not see the answer.
+func refuse(w http.ResponseWriter, r *http.Request, status int, why error) {
+	body, _ := json.Marshal(map[string]string{"error": why.Error()}) // strings always marshal
+	w.Header().Set("Connection", "close")                            // or net/http would first wait for the body
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Content-Length", strconv.Itoa(len(body)+1))
+	w.WriteHeader(status)
+	ctl := http.NewResponseController(w)
+	_, err := w.Write(append(body, '\n'))
+	if errors.Join(err, ctl.Flush(), ctl.SetReadDeadline(time.Now().Add(limits.CloseLinger))) == nil {
+		_, _ = io.CopyN(io.Discard, r.Body, limits.DiscardBurst) // the client may stop at any point
+	}
 }
 
 func isRead(r *http.Request) bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }

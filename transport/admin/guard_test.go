@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -54,5 +56,23 @@ func TestGuard(t *testing.T) {
 		if out.Code != c.want || served != (c.want == 200) {
 			t.Errorf("%+v: status %d, served %v", c, out.Code, served)
 		}
+	}
+}
+
+// A client that writes a whole oversized import before it reads gets 413, and no reset.
+func TestOversizedBodyGetsItsAnswer(t *testing.T) {
+	s := httptest.NewServer(Guard(http.NotFoundHandler(), nil, nil))
+	defer s.Close()
+	conn, err := net.Dial("tcp", s.Listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	const size = 16 << 20
+	if _, err := fmt.Fprintf(conn, "POST / HTTP/1.1\r\nHost: admin\r\nContent-Length: %d\r\n\r\n%s", size, make([]byte, size)); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := io.ReadAll(conn); err != nil || !strings.HasPrefix(string(got), "HTTP/1.1 413") {
+		t.Errorf("%q, %v", got, err)
 	}
 }
