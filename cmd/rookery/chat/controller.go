@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 	"sync"
 	"time"
@@ -322,11 +321,4 @@ func conversation(peer string) client.Conversation {
 		return client.InGroup(peer)
 	}
 	return client.With(peer)
-}
-
-// firstLine reads a file of one line, such as a password.
-func firstLine(r io.Reader) (string, error) {
-	b, err := io.ReadAll(io.LimitReader(r, 4096))
-	s, _, _ := strings.Cut(string(b), "\n")
-	return strings.TrimSuffix(s, "\r"), err
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -365,21 +364,4 @@ func awaitLogin(ctx context.Context, sdk *client.Client) error {
 // say prints a message before the chat starts.
 func (d *loginFlow) say(format string, args ...any) {
 	fmt.Fprintf(d.console.stderr, format+"\n", args...)
-}
-
-// readSecret reads the first line of --password-file or --token-file.
-func readSecret(path string) (string, error) {
-	f, err := os.Open(filepath.Clean(path))
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	s, err := firstLine(f)
-	if err == nil && s == "" {
-		err = errors.New("its first line is empty")
-	}
-	if err != nil {
-		return "", fmt.Errorf("read %s: %w", path, err)
-	}
-	return s, nil
 }
