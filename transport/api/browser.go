@@ -26,7 +26,7 @@ const preflightLogEvery = time.Minute
 // withCORS answers preflights, and lets the pages of Config.Origins read responses.
 func (a *API) withCORS(next http.Handler) http.Handler {
 	methods := []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"}
-	headers := []string{"Authorization", "Cache-Control", "Content-Type", "Idempotency-Key", "Last-Event-ID"}
+	headers := []string{"Authorization", "Cache-Control", "Content-Encoding", "Content-Type", "Idempotency-Key", "Last-Event-ID"}
 	rules := cors.New(cors.Options{
 		AllowedOrigins: a.cfg.Origins, AllowedMethods: methods, AllowedHeaders: headers, ExposedHeaders: []string{"Retry-After"},
 		MaxAge: 600, OptionsPassthrough: true,
