@@ -34,7 +34,7 @@ func TestBodySpellings(t *testing.T) {
 		{body: `{"device_name":"a","deviceName":"b"}`, refusal: "deviceName: is given twice"},
 		{body: `{"DeviceName":"a"}`, refusal: "DeviceName: unknown field; did you mean deviceName?"},
 		{body: "{\n 'device': 5}", refusal: "body: is not valid JSON at line 2, column 2: strings need double quotes"},
-		{body: zipped(t, plain+strings.Repeat(" ", limits.Form)), refusal: "body: has more than 65536 bytes"},
+		{body: zipped(t, plain+strings.Repeat(" ", limits.Form)), header: "Content-Encoding", value: "gzip", refusal: "body: has more than 65536 bytes"},
 	} {
 		r := httptest.NewRequestWithContext(t.Context(), "POST", "/v1/devices", strings.NewReader(c.body))
 		r.Header.Set("Origin", "https://a.example")
