@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"net/http/pprof"
 	"os"
+	"path"
 	"runtime"
 	"runtime/debug"
 	"strings"
@@ -63,7 +64,14 @@ func New(cfg Config) *API {
 	return &API{mux}
 }
 
-func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.mux.ServeHTTP(w, r) }
+func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	// The mux would redirect DELETE /v1/users/bob/devices/.. to the route that deletes bob.
+	if p := r.URL.EscapedPath(); strings.HasPrefix(p, "/v1/users/") && path.Clean(p) != p {
+		writeError(w, WithStatus(http.StatusNotFound, errors.New(`the path has an empty or a dot segment; write the id ".." as "user:.."`)))
+		return
+	}
+	a.mux.ServeHTTP(w, r)
+}
 
 // Handler serves one route. Its result is sent as JSON.
 type Handler func(*http.Request) (any, error)

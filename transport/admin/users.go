@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 	"time"
@@ -155,9 +156,12 @@ func (a Accounts) readPassword(r *http.Request) (*nodepb.ManageUser, error) {
 }
 
 func (a Accounts) list(r *http.Request) (any, error) {
+	query, err := url.ParseQuery(r.URL.RawQuery)
+	if err != nil {
+		return nil, badRequest("query: is not well-formed")
+	}
 	limit, page := userPage, UserPage{Users: []User{}}
-	for name, values := range r.URL.Query() {
-		var err error
+	for name, values := range query {
 		switch {
 		case len(values) > 1:
 			err = errors.New("is given twice")

@@ -1,0 +1,48 @@
+package admin
+
+import (
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rookery-im/rookery/internal/feature"
+)
+
+type readyTokens struct{}
+
+func (readyTokens) Ready() error { return nil }
+func (readyTokens) Issue(string, uint32) (string, time.Time, error) {
+	return "", time.Time{}, nil
+}
+
+// A malformed call names its fault. It reaches no actor, and is never redirected to another route.
+func TestMalformedUserCalls(t *testing.T) {
+	a := New(Config{Metrics: prometheus.NewRegistry()})
+	a.HandleUsers(Accounts{Tokens: readyTokens{}, Level: func() feature.Level { return feature.Accounts }})
+	for _, c := range []struct {
+		call, body string
+		status     int
+		cause      string
+	}{
+		{"DELETE /v1/users/bob/devices/..", "", 404, "dot segment"},
+		{"DELETE /v1/users//ban", "", 404, "empty"},
+		{"DELETE /v1/users/g_x", "", 400, "id:"},
+		{"DELETE /v1/users/bob/devices/0", "", 400, "device:"},
+		{"GET /v1/users?after=%zz", "", 400, "query:"},
+		{"GET /v1/users?limit=1001", "", 400, "1 to 1000"},
+		{"GET /v1/users?page=2", "", 400, "unknown parameter"},
+		{"PUT /v1/users/bob/password", `{"new":"short"}`, 400, "new:"},
+		{"PUT /v1/users/bob/password", `{"password":"long enough"}`, 400, "unknown field"},
+		{"PUT /v1/users/bob/password", strings.Repeat(" ", passwordBody+1), 413, "body:"},
+	} {
+		method, target, _ := strings.Cut(c.call, " ")
+		w := httptest.NewRecorder()
+		a.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), method, target, strings.NewReader(c.body)))
+		if w.Code != c.status || !strings.Contains(w.Body.String(), c.cause) {
+			t.Errorf("%s: %d %s, want %d and %q", c.call, w.Code, w.Body, c.status, c.cause)
+		}
+	}
+}
