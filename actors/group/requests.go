@@ -36,6 +36,12 @@ func (t *step) handle(ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 	if !t.exists() {
 		return nil, fault.New(fault.NotFound, "", "group: there is no such group")
 	}
+	if m := ask.GetUsesMedia(); m != nil {
+		if m.GetId() != t.row.GetSettings().GetIcon() {
+			return nil, fault.New(fault.NotFound, "", "id: is not the group's icon")
+		}
+		return done(), nil
+	}
 	me := t.memberOf(ask.GetAsker(), r.GetAccount())
 	if r.GetJoin() != nil && me == nil {
 		return t.join(ask.GetAsker(), r.GetAccount(), r.GetJoin())

@@ -1,6 +1,11 @@
 package host
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+
+	"github.com/rookery-im/rookery/actors/actor"
+)
 
 // sweeper scans the store for the deadlines of actors that have no timer. After
 // a change of leader no actor has one.
@@ -73,4 +78,22 @@ func (w *sweeper) visit(id string) (read int, err error) {
 		t.wakeAt(n, d)
 	}
 	return rows.read, nil
+}
+
+// ReadActors calls fn with the rows of up to limit actors whose ids have a prefix and a length,
+// in ascending order after the id after. It returns the id to continue after, or "" at the end.
+// It works on any replica, and a follower's rows may be behind.
+func (s *Shard) ReadActors(prefix string, length int, after string, limit int, fn func(actor.Rows) error) (last string, err error) {
+	if after == "" {
+		after = prefix + strings.Repeat("\x00", length-len(prefix)) // keys sort by the length of the id first
+	}
+	for range limit {
+		if after, err = s.rowsOf("").NextActor(after); err != nil || len(after) != length || !strings.HasPrefix(after, prefix) {
+			return "", err
+		}
+		if err := fn(s.rowsOf(after)); err != nil {
+			return "", fmt.Errorf("read actor %q: %w", after, err)
+		}
+	}
+	return after, nil
 }

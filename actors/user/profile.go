@@ -15,7 +15,16 @@ func profileFeature() userFeature {
 			peers: func(_ *State, ask *nodepb.Ask) []string { return []string{ask.GetAsker()} },
 		},
 		{body: (*nodepb.Ask_PatchProfile)(nil), run: (*stepper).patchProfile},
+		{body: (*nodepb.Ask_UsesMedia)(nil), public: true, run: (*stepper).usesMedia},
 	}}
+}
+
+func (t *stepper) usesMedia(ask *nodepb.Ask) {
+	if !t.exists() || t.account.GetProfile().GetPicture() != ask.GetUsesMedia().GetId() {
+		t.fail(ask, fault.New(fault.NotFound, "", "id: is not the user's picture"))
+		return
+	}
+	t.done(ask)
 }
 
 func (t *stepper) patchProfile(ask *nodepb.Ask) {

@@ -106,6 +106,7 @@ type Agent struct {
 	start       time.Time
 	linkMetrics *peer.Metrics
 	replicas    *shard.Set
+	media       Media
 	removed     chan struct{}
 	markRemoved func() // closes removed, once
 	joined      chan struct{}
@@ -136,6 +137,7 @@ type Agent struct {
 
 	// Shared with other goroutines.
 	view         atomic.Pointer[control.View]
+	sharedLinks  atomic.Pointer[peer.Links]
 	freshUntil   atomic.Int64 // time since start until which view is current
 	peersChanged atomic.Bool
 	displaced    atomic.Pointer[error]

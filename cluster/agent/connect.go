@@ -125,7 +125,7 @@ func (a *Agent) openLinks() bool {
 	}
 	cfg := peer.Config{
 		Cluster: id, Node: a.node, Incarnation: a.dir.Incarnation(), Handler: a.cfg.Mux, Gone: a.cfg.Mux.Exited, Logger: a.log, Metrics: a.linkMetrics,
-		Supports: feature.Newest, Active: a.Level, Exempt: isControl,
+		Supports: feature.Newest, Active: a.Level, Exempt: isControl, Tunneled: a.media.Tunneled,
 	}
 	if a.tls != nil {
 		cfg.TLS = a.tls.Config
@@ -136,6 +136,7 @@ func (a *Agent) openLinks() bool {
 		return false
 	}
 	a.links = links
+	a.sharedLinks.Store(links)
 	a.cfg.Mux.Open(links)
 	a.cfg.Go(func() {
 		if err := links.Serve(a.listener); err != nil {

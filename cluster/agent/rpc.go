@@ -68,7 +68,7 @@ func (a *Agent) serve(from string, req *controlpb.Request, done func(*controlpb.
 	switch req.GetBody().(type) {
 	case *controlpb.Request_Report:
 		report := status.Report(a.node, a.replicas)
-		report.Levels = a.upgrade.Levels()
+		report.Levels, report.Media = a.upgrade.Levels(), a.media.Report()
 		done(&controlpb.Response{Outcome: controlpb.Outcome_DONE, Report: report})
 	case *controlpb.Request_RecordLevel:
 		done(a.upgrade.Record(feature.Level(req.GetRecordLevel())))

@@ -76,6 +76,7 @@ func (a *Agent) adopt(v *control.View) {
 	}
 	a.cfg.OnView(v)
 	a.noteRetiredKeys(old, v)
+	a.media.ViewChanged()
 	if !a.leaving && number != 0 && (!member || me.State == control.Leaving) {
 		a.leaving = true
 		a.log.Info("leaving the cluster; redirecting clients to other nodes", "number", number)

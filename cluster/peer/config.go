@@ -48,6 +48,8 @@ type Config struct {
 	// its messages have been handled. A link that merely breaks does not count. Gone must
 	// not block.
 	Gone func(node string)
+	// Tunneled, if set, takes each connection that a peer opens with Tunnel, and must close it.
+	Tunneled func(net.Conn)
 
 	// Supports is the highest feature level of this binary, and Active returns the
 	// cluster's active level on any goroutine. A peer that supports less than the

@@ -18,6 +18,9 @@
 // Both queues are bounded, and a full one rejects new messages. A receiver that does
 // not keep up fills its gRPC window, and then the sender's queue.
 //
+// Bulk data uses neither queue. Tunnel opens a separate connection for it, with the
+// same checks of identity.
+//
 // # Identity
 //
 // The sender's greeting names its cluster, id and incarnation, and the node that it

@@ -176,7 +176,11 @@ func (k *link) stream() (opened bool, err error) {
 	k.leave = func() { cancel(errMoved) }
 	k.mu.Unlock()
 
-	conn, err := k.dial(address)
+	conn, err := k.links.dial(address, window, func(err error) {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		k.refused = errors.Is(err, syscall.ECONNREFUSED)
+	})
 	if err != nil {
 		return false, err
 	}
@@ -205,11 +209,12 @@ var (
 	errSilent = errors.New("peer: the node does not respond")
 )
 
-func (k *link) dial(address string) (*grpc.ClientConn, error) {
-	cfg := &k.links.cfg
+// dial prepares a connection. gRPC turns dial errors into text, so dialed gets each result.
+func (l *Links) dial(address string, window int32, dialed func(error)) (*grpc.ClientConn, error) {
+	cfg := &l.cfg
 	options := []grpc.DialOption{
-		grpc.WithTransportCredentials(k.links.credentials()),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(k.links.largest()), grpc.MaxCallSendMsgSize(k.links.largest())),
+		grpc.WithTransportCredentials(l.credentials()),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(l.largest()), grpc.MaxCallSendMsgSize(l.largest())),
 		grpc.WithStaticStreamWindowSize(window), grpc.WithStaticConnWindowSize(window),
 		grpc.WithNoProxy(),
 	}
@@ -219,12 +224,9 @@ func (k *link) dial(address string) (*grpc.ClientConn, error) {
 			return (&net.Dialer{}).DialContext(ctx, "tcp", address)
 		}
 	}
-	// gRPC turns dial errors into text, so note a refusal here.
 	options = append(options, grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
 		conn, err := dial(ctx, address)
-		k.mu.Lock()
-		k.refused = errors.Is(err, syscall.ECONNREFUSED)
-		k.mu.Unlock()
+		dialed(err)
 		return conn, err
 	}))
 	conn, err := grpc.NewClient("passthrough:///"+address, options...)

@@ -58,6 +58,9 @@ func New(cfg Config) (*Links, error) {
 		Streams: []grpc.StreamDesc{{
 			StreamName: "Link", ClientStreams: true, ServerStreams: true,
 			Handler: func(_ any, stream grpc.ServerStream) error { return l.serveStream(stream) },
+		}, {
+			StreamName: "Tunnel", ClientStreams: true, ServerStreams: true,
+			Handler: func(_ any, stream grpc.ServerStream) error { return l.serveTunnel(stream) },
 		}},
 		Metadata: "rookery/peer/v1/peer.proto",
 	}, nil)

@@ -45,9 +45,10 @@ func (rs Reports) latest() map[uint32]*controlpb.RaftGroup {
 }
 
 // HoldsNothing reports whether a node certainly has no replicas: the leader of
-// every group confirms it, and so does the node itself if it answered.
+// every group confirms it, and so does the node itself if it answered. Such a node
+// must have handed over its media files too.
 func (rs Reports) HoldsNothing(v *control.View, node string) bool {
-	if len(rs[node].GetHolds()) > 0 {
+	if len(rs[node].GetHolds()) > 0 || rs[node].GetMedia().GetFiles() > 0 {
 		return false
 	}
 	groups := rs.latest()

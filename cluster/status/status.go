@@ -22,7 +22,7 @@ type Cluster struct {
 	// Replicas is how many each group should have.
 	Replicas int `json:"replicas"`
 	// FullyReplicated is true if every group has a leader and three healthy replicas
-	// on the wanted nodes. That takes at least three data nodes.
+	// on the wanted nodes, and so has every media file. That takes at least three data nodes.
 	FullyReplicated bool        `json:"fullyReplicated"`
 	Members         []Member    `json:"members"`
 	Groups          []RaftGroup `json:"groups"`
@@ -46,6 +46,8 @@ type Member struct {
 	Leads  int `json:"leads"`
 	// Loss describes what would be lost if the node failed now.
 	Loss string `json:"loss"`
+	// Media is absent if the node has no media files and lacks none.
+	Media *Media `json:"media,omitempty"`
 }
 
 // Unreachable is the state of a member that should be ready but sent no report.
@@ -89,7 +91,10 @@ func Of(v *control.View, reports Reports) Cluster {
 		s.Groups = append(s.Groups, g)
 	}
 	for _, m := range v.Members {
-		s.Members = append(s.Members, s.memberOf(m, reports[m.Node]))
+		member := s.memberOf(m, reports[m.Node])
+		member.Media = mediaOf(v, reports[m.Node].GetMedia())
+		s.FullyReplicated = s.FullyReplicated && member.Media.Replicated()
+		s.Members = append(s.Members, member)
 	}
 	return s
 }

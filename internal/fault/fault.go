@@ -46,6 +46,8 @@ const (
 	ReasonMemberLimit       = "too_many_members"       // failed_precondition
 	ReasonGroupLimit        = "too_many_groups"        // failed_precondition
 	ReasonSubscriptionLimit = "too_many_subscriptions" // failed_precondition
+	ReasonMediaQuota        = "media_quota"            // rate_limited, payload_too_large: the user's daily upload quota
+	ReasonDiskFull          = "disk_full"              // unavailable: the space that is left is kept for messages
 	ReasonNoDevice          = "no_device"              // unauthenticated: the token is valid, but names no device
 )
 

@@ -30,6 +30,8 @@ const (
 	Groups
 	// Channels adds channels, and the subscriptions of gateways to them.
 	Channels
+	// Media adds the records of media files, contacts and status posts.
+	Media
 
 	end // new levels go above this line
 )

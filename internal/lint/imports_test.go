@@ -34,13 +34,14 @@ var directions = []direction{
 // bridges are the exceptions to the table above, each with its reason.
 var bridges = []struct{ from, to, why string }{
 	{"cluster/shard", "persistence/raftlog", "the Raft loop hands whole updates and checkpoints to the log; copying its types would only rename them"},
+	{"cluster/media", "persistence/files", "it moves spools and checked readers between nodes; copying their types would only rename them"},
 	{"client", "internal/atomicfile", "the file store replaces its file as the commands do, and that package pulls in no server code"},
 	{"actors", "persistence/mailbox", "keys and records are pure, and what an actor remembers is written in them"},
 }
 
 // cores are single-threaded and pure: Step(input) gives effects. They may
 // import proto, internal and each other.
-var cores = []string{"actors/actor", "actors/dedup", "actors/ranges", "actors/user", "actors/group", "client/internal/core", "cluster/placement", "persistence/mailbox", "cmd/rookery/chat/plain", "cmd/rookery/chat/talk", "cmd/rookery/chat/screen"}
+var cores = []string{"actors/actor", "actors/dedup", "actors/ranges", "actors/user", "actors/group", "actors/media", "client/internal/core", "cluster/placement", "persistence/mailbox", "cmd/rookery/chat/plain", "cmd/rookery/chat/talk", "cmd/rookery/chat/screen"}
 
 // confined lists third-party modules: an import path prefix, the folders that may import it, and
 // why. The longest prefix applies. An unlisted module may not be imported at all.

@@ -157,6 +157,9 @@ func (d *Dir) Log() string { return d.part(logName) }
 // Store returns Badger's directory.
 func (d *Dir) Store() string { return d.part(storeName) }
 
+// Media returns the directory of media files, which may not exist yet.
+func (d *Dir) Media() string { return d.part("media") }
+
 func (d *Dir) part(name string) string { return filepath.Join(d.path, name) }
 
 // Close releases the lock.

@@ -6,6 +6,7 @@
 //	clock      the last known time of day
 //	log/       the Raft log
 //	store/     Badger
+//	media/     uploaded files, once there are any (package files)
 //
 // A lost part is never mistaken for an empty one. After Established, Open refuses a
 // directory without its log or store, and one that has them but no identity. Before

@@ -22,6 +22,12 @@ func (g *Gate) readBodies(next http.Handler, bodyMax func(*http.Request) int) ht
 			c = &httpConn{}
 		}
 		body, complete := r.Body, true
+		if body != nil && body != http.NoBody && bodyMax(r) == Streamed {
+			if c.conn == nil || p.serve(c) {
+				g.serveStreamed(w, r, next)
+			}
+			return
+		}
 		if body != nil && body != http.NoBody {
 			b := p.readBody(c, r, bodyMax(r))
 			r.Body, complete = b, errors.Is(b.err, io.EOF)

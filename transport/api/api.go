@@ -28,9 +28,10 @@ type API struct {
 	typings   *auth.Limiter[caller]
 	signals   *auth.Limiter[caller]
 	slots     chan struct{}
-	decoding  chan struct{}   // slots for decoding long bodies
-	polls     chan struct{}   // slots for long polls, which hold none of slots
-	tarpit    chan struct{}   // slots for delayed rate-limit errors
+	decoding  chan struct{} // slots for decoding long bodies
+	polls     chan struct{} // slots for long polls, which hold none of slots
+	tarpit    chan struct{} // slots for delayed rate-limit errors
+	transfers *transfers
 	serving   context.Context // ended by Drain
 	drain     context.CancelFunc
 
@@ -54,6 +55,7 @@ func New(cfg Config) (*API, error) {
 		decoding: make(chan struct{}, max(1, min(runtime.GOMAXPROCS(0), runtime.NumCPU())-1)), polls: make(chan struct{}, cfg.Waiting.polls()),
 		tarpit: make(chan struct{}, maxTarpitted),
 	}
+	a.transfers = &transfers{slots: cfg.Media.Slots, metrics: cfg.Metrics.media, uploadsOf: map[string]int{}}
 	a.serving, a.drain = context.WithCancel(context.Background())
 	limiter := func(name string) auth.LimiterConfig {
 		return auth.LimiterConfig{Name: name, PerSecond: cfg.AccountsPerSecond, Burst: cfg.AccountsBurst, Now: cfg.Now, Metrics: cfg.AuthMetrics}
@@ -88,7 +90,7 @@ func (a *API) routes() routes {
 	all := routes{}
 	for _, feature := range []routes{
 		a.accountRoutes(), a.deviceRoutes(), a.profileRoutes(), a.messageRoutes(), a.nodeRoutes(), a.blockRoutes(), a.groupRoutes(),
-		a.frameRoutes(),
+		a.frameRoutes(), a.mediaRoutes(),
 	} {
 		for pattern, h := range feature {
 			invariant.Check(all[pattern] == nil, "api: two handlers for %s", pattern)

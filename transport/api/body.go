@@ -21,6 +21,7 @@ import (
 	"github.com/rookery-im/rookery/internal/plaintext"
 	"github.com/rookery-im/rookery/internal/strictjson"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/admission"
 )
 
 // body reads the whole JSON body and passes it to read, or nil if there is none. A long
@@ -59,8 +60,11 @@ func (c *call) tooLong() *nodepb.Fault {
 	return fault.New(fault.PayloadTooLarge, "", "body: has more than %d bytes", BodyMax(c.r))
 }
 
-// BodyMax is how many bytes a request's body may have.
+// BodyMax is how many bytes a request's body may have, or admission.Streamed.
 func BodyMax(r *http.Request) int {
+	if isUpload(r) {
+		return admission.Streamed
+	}
 	if r.Method == http.MethodPost && (r.URL.Path == messagesPath || r.URL.Path == groupsPath) {
 		return limits.Body
 	}

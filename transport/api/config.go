@@ -123,6 +123,7 @@ type Config struct {
 	Directory *directory.Directory
 	// GroupMembers is the most members of a new group; limits.GroupMembers if zero.
 	GroupMembers int
+	Media        Media
 
 	Now         func() time.Time // time.Now if nil
 	Log         *slog.Logger     // discarded if nil

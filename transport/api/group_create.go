@@ -63,6 +63,9 @@ func (a *API) createGroup(c *call) (reply, *nodepb.Fault) {
 			return reply{}, f
 		}
 	}
+	if f := a.holdPicture(c, "icon", n.settings.GetIcon(), g.group); f != nil {
+		return reply{}, f
+	}
 	if _, f := a.reserve(g, c.caller.user); f != nil {
 		return reply{}, f
 	}

@@ -142,6 +142,9 @@ func (a *API) patchGroup(g *groupCall) (reply, *nodepb.Fault) {
 	if f != nil {
 		return reply{}, f
 	}
+	if f := a.holdPicture(g.call, "icon", update.GetIcon(), g.group); f != nil {
+		return reply{}, f
+	}
 	view, f := a.viewGroup(g, writes, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Update{Update: update}})
 	if f != nil {
 		return reply{}, f

@@ -9,11 +9,13 @@ type Metrics struct {
 	active   prometheus.Gauge
 	parked   prometheus.Gauge
 	polls    *prometheus.CounterVec // by how they ended
+	media    *mediaMetrics
 }
 
 // NewMetrics makes the metrics and registers them, unless reg is nil.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	m := &Metrics{
+		media: newMediaMetrics(reg),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "rookery_api_requests_total", Help: "REST requests, by route and error code (ok where none)."}, []string{"route", "code"}),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{

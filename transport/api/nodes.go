@@ -12,16 +12,20 @@ func (a *API) nodeRoutes() routes {
 	}
 }
 
+// ownURL is where the client of a request reaches this node's WebSocket.
+func (a *API) ownURL(r *http.Request) string {
+	switch {
+	case a.cfg.URL != "":
+		return a.cfg.URL
+	case r.URL.Scheme == "https", r.URL.Scheme == "" && r.TLS != nil: // a trusted proxy sets the scheme
+		return "wss://" + r.Host + "/v1/ws"
+	}
+	return "ws://" + r.Host + "/v1/ws"
+}
+
 // nodes: GET /v1/nodes, where to connect.
 func (a *API) nodes(c *call) (reply, *nodepb.Fault) {
-	at := a.cfg.URL
-	if at == "" {
-		scheme := "ws"
-		if s := c.r.URL.Scheme; s == "https" || s == "" && c.r.TLS != nil { // a trusted proxy sets the scheme
-			scheme = "wss"
-		}
-		at = scheme + "://" + c.r.Host + "/v1/ws"
-	}
+	at := a.ownURL(c.r)
 	nodes := []Place{{Node: a.cfg.Node}}
 	if a.cfg.Nodes != nil {
 		nodes = a.cfg.Nodes()

@@ -90,6 +90,9 @@ func (a *API) patchProfile(c *call) (reply, *nodepb.Fault) {
 	if patch.LastSeen, f = enum[storepb.Profile_Privacy]("privacy.lastSeen", seen); f != nil {
 		return reply{}, f
 	}
+	if f := a.holdPicture(c, "picture", patch.GetPicture(), c.caller.user); f != nil {
+		return reply{}, f
+	}
 	q := c.ownRequest()
 	q.Body = &nodepb.Ask_PatchProfile{PatchProfile: &patch}
 	return a.showProfile(c, writes, c.caller.user, q)

@@ -63,6 +63,7 @@ func show(out io.Writer, s status.Cluster) {
 				cmp.Or(m.Gossip, "-"), cmp.Or(m.Peer, "-"), cmp.Or(m.Clients, "-"))
 		}
 	})
+	showMedia(out, s)
 	fmt.Fprint(out, "\nLosing a node now would lose\n")
 	for _, m := range s.Members {
 		fmt.Fprintf(out, "  node %d: %s.\n", m.Number, m.Loss)
@@ -113,6 +114,8 @@ func summary(s status.Cluster) string {
 		return fmt.Sprintf("NOT FULLY REPLICATED: three replicas need three data nodes, and the cluster has %d. %s", dataNodes, advice("Add nodes with --join."))
 	case underReplicated > 0:
 		return fmt.Sprintf("DEGRADED: %d of %d Raft groups have fewer than three replicas. %s", underReplicated, len(s.Groups), advice("Replicas are being copied."))
+	case !mediaReplicated(s):
+		return "DEGRADED: some media files may have fewer than three copies. " + advice("The nodes are checking and copying them. If this lasts, check their logs.")
 	}
 	return "DEGRADED: some replicas are missing or behind. " + advice("Replicas are moving or catching up.")
 }

@@ -77,6 +77,8 @@ type Config struct {
 	// GroupMembers is the most members of a group. GroupDeliveries limits a group's
 	// messages times its members, per second. 0 means the default.
 	GroupMembers, GroupDeliveries int
+	// Media configures uploaded files.
+	Media MediaConfig
 	// IdleActor is how long a user's actor stays in memory without input.
 	IdleActor time.Duration
 	// InviteLife is how long an invitation is valid.
@@ -110,6 +112,7 @@ func DefaultConfig() Config {
 		DiskReserve: store.DefaultReserve, EraseWithin: erasure.DefaultWithin,
 		MailboxEntries: limits.MailboxEntries, MailboxBytes: limits.MailboxBytes,
 		GroupMembers: limits.GroupMembers, GroupDeliveries: limits.GroupDeliveries,
+		Media:     MediaConfig{}.withDefaults(),
 		IdleActor: host.DefaultIdle, InviteLife: control.InviteLife, PasswordWorkers: auth.PasswordWorkers,
 		Requests: session.Rate{PerSecond: api.RequestsPerSecond, Burst: api.RequestsBurst}, ConcurrentRequests: api.Concurrent,
 		Polls: limits.Parked, Streams: limits.Streams, StreamsPerAddress: limits.StreamsPerAddress,
@@ -144,6 +147,7 @@ func (c Config) Validate() error {
 	check((c.TLSCert == "") == (c.TLSKey == ""), "tls-cert,tls-key", "set both or neither")
 	c.checkAccounts(check)
 	c.Place.check(check)
+	c.Media.check(check)
 	check(c.Shards >= 1 && c.Shards <= MaxShards, "shards", "%d is not from 1 to %d", c.Shards, MaxShards)
 	check(c.TokenLife > 0, "token-life", "%v is not above 0", c.TokenLife)
 	check(c.TimeToLive > 0, "time-to-live", "%v is not above 0", c.TimeToLive)

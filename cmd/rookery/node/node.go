@@ -15,6 +15,7 @@ import (
 	"github.com/rookery-im/rookery/actors/host"
 	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/logrepair"
+	"github.com/rookery-im/rookery/cluster/media"
 	"github.com/rookery-im/rookery/cluster/mux"
 	"github.com/rookery-im/rookery/cluster/rebalance"
 	"github.com/rookery-im/rookery/cluster/request"
@@ -76,6 +77,7 @@ type Node struct {
 	shards     *route.ShardTable
 	router     *route.Router
 	requests   *request.Table
+	media      *media.Service
 
 	conns       *conns.Conns
 	streams     *events.Streams
@@ -149,7 +151,7 @@ func (n *Node) open() error {
 	if err := n.openData(); err != nil {
 		return datadir.Explain(n.cfg.Data, err)
 	}
-	steps := []func() error{n.openTransport, n.openCluster, n.openShards, n.openSessions, n.openAuth}
+	steps := []func() error{n.openTransport, n.openCluster, n.openShards, n.openMedia, n.openSessions, n.openAuth}
 	for _, step := range steps {
 		if err := step(); err != nil {
 			return err
@@ -295,6 +297,9 @@ func (n *Node) close() error {
 	var errs []error
 	if n.cancel != nil {
 		n.cancel()
+	}
+	if n.media != nil {
+		n.media.Close()
 	}
 	if n.mux != nil {
 		n.mux.Close()

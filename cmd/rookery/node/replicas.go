@@ -57,6 +57,7 @@ func (n *Node) machines() func(*shard.RaftGroup, uint32) (shard.Machine, error) 
 		TimeToLive: n.cfg.TimeToLive, ShardOf: n.shardOf,
 		Members: cmp.Or(n.cfg.GroupMembers, limits.GroupMembers), DeliveriesPerSecond: cmp.Or(n.cfg.GroupDeliveries, limits.GroupDeliveries),
 	}), user.Kind(n.cfg.users()), user.DirectoryKind())
+	kinds = append(kinds, n.mediaKinds()...)
 	return func(g *shard.RaftGroup, version uint32) (shard.Machine, error) {
 		id := g.ID()
 		if id == placement.Control {

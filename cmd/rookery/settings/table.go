@@ -71,6 +71,7 @@ func Topics() []Topic {
 		{"Connections", connections()},
 		{"Limits", rates()},
 		{"Storage", storage()},
+		{"Media", media()},
 		{"Logging", logging()},
 		{"Deprecated", deprecated()},
 	}

@@ -1444,7 +1444,9 @@ type Report struct {
 	Leads []*RaftGroup           `protobuf:"bytes,1,rep,name=leads,proto3" json:"leads,omitempty"`
 	Holds []uint32               `protobuf:"varint,2,rep,packed,name=holds,proto3" json:"holds,omitempty"`
 	// levels is absent where the node's binary supports level 0 only.
-	Levels        *Levels `protobuf:"bytes,3,opt,name=levels,proto3" json:"levels,omitempty"`
+	Levels *Levels `protobuf:"bytes,3,opt,name=levels,proto3" json:"levels,omitempty"`
+	// media is absent where the node has no media files and lacks none.
+	Media         *MediaReport `protobuf:"bytes,10,opt,name=media,proto3" json:"media,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1500,6 +1502,93 @@ func (x *Report) GetLevels() *Levels {
 	return nil
 }
 
+func (x *Report) GetMedia() *MediaReport {
+	if x != nil {
+		return x.Media
+	}
+	return nil
+}
+
+// MediaReport is the state of one node's media files.
+type MediaReport struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Files uint64                 `protobuf:"varint,1,opt,name=files,proto3" json:"files,omitempty"`
+	Bytes uint64                 `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	// The rest is of the node's last sweep, which used the view of this version.
+	View uint64 `protobuf:"varint,3,opt,name=view,proto3" json:"view,omitempty"`
+	// missing files belong on this node, and no other node could supply them.
+	Missing uint64 `protobuf:"varint,4,opt,name=missing,proto3" json:"missing,omitempty"`
+	// under_replicated files are on this node, but not on all nodes where they belong.
+	UnderReplicated uint64 `protobuf:"varint,5,opt,name=under_replicated,json=underReplicated,proto3" json:"under_replicated,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *MediaReport) Reset() {
+	*x = MediaReport{}
+	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MediaReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MediaReport) ProtoMessage() {}
+
+func (x *MediaReport) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MediaReport.ProtoReflect.Descriptor instead.
+func (*MediaReport) Descriptor() ([]byte, []int) {
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *MediaReport) GetFiles() uint64 {
+	if x != nil {
+		return x.Files
+	}
+	return 0
+}
+
+func (x *MediaReport) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *MediaReport) GetView() uint64 {
+	if x != nil {
+		return x.View
+	}
+	return 0
+}
+
+func (x *MediaReport) GetMissing() uint64 {
+	if x != nil {
+		return x.Missing
+	}
+	return 0
+}
+
+func (x *MediaReport) GetUnderReplicated() uint64 {
+	if x != nil {
+		return x.UnderReplicated
+	}
+	return 0
+}
+
 // Levels are the feature levels of one running node.
 type Levels struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1511,7 +1600,7 @@ type Levels struct {
 
 func (x *Levels) Reset() {
 	*x = Levels{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1523,7 +1612,7 @@ func (x *Levels) String() string {
 func (*Levels) ProtoMessage() {}
 
 func (x *Levels) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1536,7 +1625,7 @@ func (x *Levels) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Levels.ProtoReflect.Descriptor instead.
 func (*Levels) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{16}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Levels) GetSupported() uint32 {
@@ -1566,7 +1655,7 @@ type RaftGroup struct {
 
 func (x *RaftGroup) Reset() {
 	*x = RaftGroup{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1578,7 +1667,7 @@ func (x *RaftGroup) String() string {
 func (*RaftGroup) ProtoMessage() {}
 
 func (x *RaftGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1591,7 +1680,7 @@ func (x *RaftGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftGroup.ProtoReflect.Descriptor instead.
 func (*RaftGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{17}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RaftGroup) GetGroup() uint32 {
@@ -1641,7 +1730,7 @@ type Replica struct {
 
 func (x *Replica) Reset() {
 	*x = Replica{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1653,7 +1742,7 @@ func (x *Replica) String() string {
 func (*Replica) ProtoMessage() {}
 
 func (x *Replica) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1666,7 +1755,7 @@ func (x *Replica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replica.ProtoReflect.Descriptor instead.
 func (*Replica) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{18}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Replica) GetNode() string {
@@ -1793,11 +1882,19 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x04view\x18\x06 \x01(\v2\x18.rookery.control.v1.ViewR\x04view\x12\x16\n" +
 	"\x06invite\x18\a \x01(\tR\x06invite\x12\x18\n" +
 	"\aexpires\x18\b \x01(\x04R\aexpires\x122\n" +
-	"\x06report\x18\t \x01(\v2\x1a.rookery.control.v1.ReportR\x06report\"\x87\x01\n" +
+	"\x06report\x18\t \x01(\v2\x1a.rookery.control.v1.ReportR\x06report\"\xbe\x01\n" +
 	"\x06Report\x123\n" +
 	"\x05leads\x18\x01 \x03(\v2\x1d.rookery.control.v1.RaftGroupR\x05leads\x12\x14\n" +
 	"\x05holds\x18\x02 \x03(\rR\x05holds\x122\n" +
-	"\x06levels\x18\x03 \x01(\v2\x1a.rookery.control.v1.LevelsR\x06levels\"B\n" +
+	"\x06levels\x18\x03 \x01(\v2\x1a.rookery.control.v1.LevelsR\x06levels\x125\n" +
+	"\x05media\x18\n" +
+	" \x01(\v2\x1f.rookery.control.v1.MediaReportR\x05media\"\x92\x01\n" +
+	"\vMediaReport\x12\x14\n" +
+	"\x05files\x18\x01 \x01(\x04R\x05files\x12\x14\n" +
+	"\x05bytes\x18\x02 \x01(\x04R\x05bytes\x12\x12\n" +
+	"\x04view\x18\x03 \x01(\x04R\x04view\x12\x18\n" +
+	"\amissing\x18\x04 \x01(\x04R\amissing\x12)\n" +
+	"\x10under_replicated\x18\x05 \x01(\x04R\x0funderReplicated\"B\n" +
 	"\x06Levels\x12\x1c\n" +
 	"\tsupported\x18\x01 \x01(\rR\tsupported\x12\x1a\n" +
 	"\brecorded\x18\x02 \x01(\rR\brecorded\"\x9a\x01\n" +
@@ -1840,7 +1937,7 @@ func file_rookery_control_v1_control_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_control_v1_control_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_rookery_control_v1_control_proto_goTypes = []any{
 	(MemberState)(0),    // 0: rookery.control.v1.MemberState
 	(Outcome)(0),        // 1: rookery.control.v1.Outcome
@@ -1860,9 +1957,10 @@ var file_rookery_control_v1_control_proto_goTypes = []any{
 	(*Redemption)(nil),  // 15: rookery.control.v1.Redemption
 	(*Response)(nil),    // 16: rookery.control.v1.Response
 	(*Report)(nil),      // 17: rookery.control.v1.Report
-	(*Levels)(nil),      // 18: rookery.control.v1.Levels
-	(*RaftGroup)(nil),   // 19: rookery.control.v1.RaftGroup
-	(*Replica)(nil),     // 20: rookery.control.v1.Replica
+	(*MediaReport)(nil), // 18: rookery.control.v1.MediaReport
+	(*Levels)(nil),      // 19: rookery.control.v1.Levels
+	(*RaftGroup)(nil),   // 20: rookery.control.v1.RaftGroup
+	(*Replica)(nil),     // 21: rookery.control.v1.Replica
 }
 var file_rookery_control_v1_control_proto_depIdxs = []int32{
 	0,  // 0: rookery.control.v1.Member.state:type_name -> rookery.control.v1.MemberState
@@ -1885,14 +1983,15 @@ var file_rookery_control_v1_control_proto_depIdxs = []int32{
 	1,  // 17: rookery.control.v1.Response.outcome:type_name -> rookery.control.v1.Outcome
 	8,  // 18: rookery.control.v1.Response.view:type_name -> rookery.control.v1.View
 	17, // 19: rookery.control.v1.Response.report:type_name -> rookery.control.v1.Report
-	19, // 20: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
-	18, // 21: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
-	20, // 22: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
-	23, // [23:23] is the sub-list for method output_type
-	23, // [23:23] is the sub-list for method input_type
-	23, // [23:23] is the sub-list for extension type_name
-	23, // [23:23] is the sub-list for extension extendee
-	0,  // [0:23] is the sub-list for field type_name
+	20, // 20: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
+	19, // 21: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
+	18, // 22: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
+	21, // 23: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
+	24, // [24:24] is the sub-list for method output_type
+	24, // [24:24] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_rookery_control_v1_control_proto_init() }
@@ -1927,7 +2026,7 @@ func file_rookery_control_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_control_v1_control_proto_rawDesc), len(file_rookery_control_v1_control_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   19,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

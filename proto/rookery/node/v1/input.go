@@ -124,7 +124,7 @@ func (m *FollowChannel) Traits() Traits {
 func (m *Ask) Traits() Traits {
 	t := Traits{Conn: m.GetRequest(), Refusal: RefuseRequest, ChangesAttachments: true}
 	switch m.GetBody().(type) {
-	case *Ask_Register, *Ask_GetCredentials, *Ask_LinkDevice, *Ask_GetDevices, *Ask_GetProfile:
+	case *Ask_Register, *Ask_GetCredentials, *Ask_LinkDevice, *Ask_GetDevices, *Ask_GetProfile, *Ask_File, *Ask_UsesMedia:
 		t.Brief = true
 	}
 	return t

@@ -1028,6 +1028,9 @@ type Ask struct {
 	//	*Ask_ListUsers
 	//	*Ask_NameIndex
 	//	*Ask_Read
+	//	*Ask_File
+	//	*Ask_Uploads
+	//	*Ask_UsesMedia
 	Body          isAsk_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1330,6 +1333,33 @@ func (x *Ask) GetRead() *Read {
 	return nil
 }
 
+func (x *Ask) GetFile() *FileRequest {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_File); ok {
+			return x.File
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetUploads() *UploadsRequest {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_Uploads); ok {
+			return x.Uploads
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetUsesMedia() *UsesMedia {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_UsesMedia); ok {
+			return x.UsesMedia
+		}
+	}
+	return nil
+}
+
 type isAsk_Body interface {
 	isAsk_Body()
 }
@@ -1437,6 +1467,19 @@ type Ask_Read struct {
 	Read *Read `protobuf:"bytes,70,opt,name=read,proto3,oneof"` // only peer and order are set; answered by Done
 }
 
+type Ask_File struct {
+	// From feature level Media on.
+	File *FileRequest `protobuf:"bytes,60,opt,name=file,proto3,oneof"` // to a file's actor
+}
+
+type Ask_Uploads struct {
+	Uploads *UploadsRequest `protobuf:"bytes,61,opt,name=uploads,proto3,oneof"` // to a user's uploads
+}
+
+type Ask_UsesMedia struct {
+	UsesMedia *UsesMedia `protobuf:"bytes,62,opt,name=uses_media,json=usesMedia,proto3,oneof"` // to a user or a group
+}
+
 func (*Ask_Register) isAsk_Body() {}
 
 func (*Ask_GetCredentials) isAsk_Body() {}
@@ -1486,6 +1529,12 @@ func (*Ask_ListUsers) isAsk_Body() {}
 func (*Ask_NameIndex) isAsk_Body() {}
 
 func (*Ask_Read) isAsk_Body() {}
+
+func (*Ask_File) isAsk_Body() {}
+
+func (*Ask_Uploads) isAsk_Body() {}
+
+func (*Ask_UsesMedia) isAsk_Body() {}
 
 type Register struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -3513,6 +3562,8 @@ type Answer struct {
 	//	*Answer_UserDetails
 	//	*Answer_UserList
 	//	*Answer_NameIndex
+	//	*Answer_Media
+	//	*Answer_Uploads
 	Body          isAnswer_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3742,6 +3793,24 @@ func (x *Answer) GetNameIndex() *NameIndex {
 	return nil
 }
 
+func (x *Answer) GetMedia() *MediaView {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_Media); ok {
+			return x.Media
+		}
+	}
+	return nil
+}
+
+func (x *Answer) GetUploads() *UploadsView {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_Uploads); ok {
+			return x.Uploads
+		}
+	}
+	return nil
+}
+
 type isAnswer_Body interface {
 	isAnswer_Body()
 }
@@ -3826,6 +3895,14 @@ type Answer_NameIndex struct {
 	NameIndex *NameIndex `protobuf:"bytes,21,opt,name=name_index,json=nameIndex,proto3,oneof"`
 }
 
+type Answer_Media struct {
+	Media *MediaView `protobuf:"bytes,60,opt,name=media,proto3,oneof"`
+}
+
+type Answer_Uploads struct {
+	Uploads *UploadsView `protobuf:"bytes,61,opt,name=uploads,proto3,oneof"`
+}
+
 func (*Answer_Fault) isAnswer_Body() {}
 
 func (*Answer_Done) isAnswer_Body() {}
@@ -3865,6 +3942,10 @@ func (*Answer_UserDetails) isAnswer_Body() {}
 func (*Answer_UserList) isAnswer_Body() {}
 
 func (*Answer_NameIndex) isAnswer_Body() {}
+
+func (*Answer_Media) isAnswer_Body() {}
+
+func (*Answer_Uploads) isAnswer_Body() {}
 
 type Done struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6509,7 +6590,7 @@ var File_rookery_node_v1_node_proto protoreflect.FileDescriptor
 
 const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\n" +
-	"\x1arookery/node/v1/node.proto\x12\x0frookery.node.v1\x1a\x1crookery/store/v1/store.proto\"\x82\x01\n" +
+	"\x1arookery/node/v1/node.proto\x12\x0frookery.node.v1\x1a\x1brookery/node/v1/media.proto\x1a\x1crookery/store/v1/store.proto\"\x82\x01\n" +
 	"\x06Origin\x12\x12\n" +
 	"\x04conn\x18\x01 \x01(\x04R\x04conn\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x16\n" +
@@ -6584,7 +6665,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\"T\n" +
 	"\vDevicesSeen\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x14\n" +
-	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\x93\r\n" +
+	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xc1\x0e\n" +
 	"\x03Ask\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\x04R\arequest\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x14\n" +
@@ -6628,7 +6709,11 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"list_users\x188 \x01(\v2\x1a.rookery.node.v1.ListUsersH\x00R\tlistUsers\x12;\n" +
 	"\n" +
 	"name_index\x189 \x01(\v2\x1a.rookery.node.v1.NameIndexH\x00R\tnameIndex\x12+\n" +
-	"\x04read\x18F \x01(\v2\x15.rookery.node.v1.ReadH\x00R\x04readB\x06\n" +
+	"\x04read\x18F \x01(\v2\x15.rookery.node.v1.ReadH\x00R\x04read\x122\n" +
+	"\x04file\x18< \x01(\v2\x1c.rookery.node.v1.FileRequestH\x00R\x04file\x12;\n" +
+	"\auploads\x18= \x01(\v2\x1f.rookery.node.v1.UploadsRequestH\x00R\auploads\x12;\n" +
+	"\n" +
+	"uses_media\x18> \x01(\v2\x1a.rookery.node.v1.UsesMediaH\x00R\tusesMediaB\x06\n" +
 	"\x04body\"V\n" +
 	"\bRegister\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
@@ -6774,7 +6859,8 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x16\n" +
 	"\x06others\x18\x03 \x03(\rR\x06others\x12\x12\n" +
 	"\x04full\x18\x04 \x01(\bR\x04full\"\a\n" +
-	"\x05Woken\"\xa6\t\n" +
+	"\x05Woken\"\x94\n" +
+	"\n" +
 	"\x06Answer\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\x04R\arequest\x12.\n" +
 	"\x05fault\x18\x02 \x01(\v2\x16.rookery.node.v1.FaultH\x00R\x05fault\x12+\n" +
@@ -6799,7 +6885,9 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\fuser_details\x18\x13 \x01(\v2\x1c.rookery.node.v1.UserDetailsH\x00R\vuserDetails\x128\n" +
 	"\tuser_list\x18\x14 \x01(\v2\x19.rookery.node.v1.UserListH\x00R\buserList\x12;\n" +
 	"\n" +
-	"name_index\x18\x15 \x01(\v2\x1a.rookery.node.v1.NameIndexH\x00R\tnameIndexB\x06\n" +
+	"name_index\x18\x15 \x01(\v2\x1a.rookery.node.v1.NameIndexH\x00R\tnameIndex\x122\n" +
+	"\x05media\x18< \x01(\v2\x1a.rookery.node.v1.MediaViewH\x00R\x05media\x128\n" +
+	"\auploads\x18= \x01(\v2\x1c.rookery.node.v1.UploadsViewH\x00R\auploadsB\x06\n" +
 	"\x04body\"\x06\n" +
 	"\x04Done\")\n" +
 	"\vCredentials\x12\x1a\n" +
@@ -7082,14 +7170,19 @@ var file_rookery_node_v1_node_proto_goTypes = []any{
 	(*ListUsers)(nil),         // 86: rookery.node.v1.ListUsers
 	(*UserList)(nil),          // 87: rookery.node.v1.UserList
 	(*NameIndex)(nil),         // 88: rookery.node.v1.NameIndex
-	(v1.Profile_Privacy)(0),   // 89: rookery.store.v1.Profile.Privacy
-	(*v1.Entry)(nil),          // 90: rookery.store.v1.Entry
-	(*v1.DeviceRow)(nil),      // 91: rookery.store.v1.DeviceRow
-	(*v1.Profile)(nil),        // 92: rookery.store.v1.Profile
-	(*v1.GroupSettings)(nil),  // 93: rookery.store.v1.GroupSettings
-	(*v1.GroupMember)(nil),    // 94: rookery.store.v1.GroupMember
-	(v1.GroupSettings_Who)(0), // 95: rookery.store.v1.GroupSettings.Who
-	(v1.GroupMember_Role)(0),  // 96: rookery.store.v1.GroupMember.Role
+	(*FileRequest)(nil),       // 89: rookery.node.v1.FileRequest
+	(*UploadsRequest)(nil),    // 90: rookery.node.v1.UploadsRequest
+	(*UsesMedia)(nil),         // 91: rookery.node.v1.UsesMedia
+	(v1.Profile_Privacy)(0),   // 92: rookery.store.v1.Profile.Privacy
+	(*v1.Entry)(nil),          // 93: rookery.store.v1.Entry
+	(*MediaView)(nil),         // 94: rookery.node.v1.MediaView
+	(*UploadsView)(nil),       // 95: rookery.node.v1.UploadsView
+	(*v1.DeviceRow)(nil),      // 96: rookery.store.v1.DeviceRow
+	(*v1.Profile)(nil),        // 97: rookery.store.v1.Profile
+	(*v1.GroupSettings)(nil),  // 98: rookery.store.v1.GroupSettings
+	(*v1.GroupMember)(nil),    // 99: rookery.store.v1.GroupMember
+	(v1.GroupSettings_Who)(0), // 100: rookery.store.v1.GroupSettings.Who
+	(v1.GroupMember_Role)(0),  // 101: rookery.store.v1.GroupMember.Role
 }
 var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	0,   // 0: rookery.node.v1.Attach.origin:type_name -> rookery.node.v1.Origin
@@ -7129,77 +7222,82 @@ var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	86,  // 34: rookery.node.v1.Ask.list_users:type_name -> rookery.node.v1.ListUsers
 	88,  // 35: rookery.node.v1.Ask.name_index:type_name -> rookery.node.v1.NameIndex
 	5,   // 36: rookery.node.v1.Ask.read:type_name -> rookery.node.v1.Read
-	89,  // 37: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	27,  // 38: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
-	0,   // 39: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
-	36,  // 40: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
-	90,  // 41: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
-	32,  // 42: rookery.node.v1.Page.ephemeral:type_name -> rookery.node.v1.Ephemeral
-	40,  // 43: rookery.node.v1.Ephemeral.notice:type_name -> rookery.node.v1.Notice
-	41,  // 44: rookery.node.v1.Ephemeral.ring:type_name -> rookery.node.v1.Ring
-	90,  // 45: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
-	36,  // 46: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
-	38,  // 47: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
-	38,  // 48: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
-	37,  // 49: rookery.node.v1.Fault.devices:type_name -> rookery.node.v1.SeenDevice
-	0,   // 50: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
-	0,   // 51: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
-	36,  // 52: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
-	47,  // 53: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
-	48,  // 54: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
-	49,  // 55: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
-	50,  // 56: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
-	51,  // 57: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
-	34,  // 58: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
-	31,  // 59: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
-	45,  // 60: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
-	53,  // 61: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
-	55,  // 62: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
-	70,  // 63: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
-	71,  // 64: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
-	72,  // 65: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
-	69,  // 66: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
-	78,  // 67: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
-	81,  // 68: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
-	84,  // 69: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
-	87,  // 70: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
-	88,  // 71: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
-	91,  // 72: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
-	92,  // 73: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
-	57,  // 74: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
-	58,  // 75: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
-	59,  // 76: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
-	60,  // 77: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
-	61,  // 78: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
-	62,  // 79: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
-	63,  // 80: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
-	64,  // 81: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
-	65,  // 82: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
-	66,  // 83: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
-	67,  // 84: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
-	68,  // 85: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
-	93,  // 86: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
-	94,  // 87: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
-	95,  // 88: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	95,  // 89: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	96,  // 90: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	93,  // 91: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
-	96,  // 92: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
-	94,  // 93: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
-	0,   // 94: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
-	36,  // 95: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
-	90,  // 96: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
-	90,  // 97: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
-	25,  // 98: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
-	83,  // 99: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
-	85,  // 100: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
-	91,  // 101: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
-	83,  // 102: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
-	103, // [103:103] is the sub-list for method output_type
-	103, // [103:103] is the sub-list for method input_type
-	103, // [103:103] is the sub-list for extension type_name
-	103, // [103:103] is the sub-list for extension extendee
-	0,   // [0:103] is the sub-list for field type_name
+	89,  // 37: rookery.node.v1.Ask.file:type_name -> rookery.node.v1.FileRequest
+	90,  // 38: rookery.node.v1.Ask.uploads:type_name -> rookery.node.v1.UploadsRequest
+	91,  // 39: rookery.node.v1.Ask.uses_media:type_name -> rookery.node.v1.UsesMedia
+	92,  // 40: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	27,  // 41: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
+	0,   // 42: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
+	36,  // 43: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
+	93,  // 44: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
+	32,  // 45: rookery.node.v1.Page.ephemeral:type_name -> rookery.node.v1.Ephemeral
+	40,  // 46: rookery.node.v1.Ephemeral.notice:type_name -> rookery.node.v1.Notice
+	41,  // 47: rookery.node.v1.Ephemeral.ring:type_name -> rookery.node.v1.Ring
+	93,  // 48: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
+	36,  // 49: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
+	38,  // 50: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
+	38,  // 51: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
+	37,  // 52: rookery.node.v1.Fault.devices:type_name -> rookery.node.v1.SeenDevice
+	0,   // 53: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
+	0,   // 54: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
+	36,  // 55: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
+	47,  // 56: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
+	48,  // 57: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
+	49,  // 58: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
+	50,  // 59: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
+	51,  // 60: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
+	34,  // 61: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
+	31,  // 62: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
+	45,  // 63: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
+	53,  // 64: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
+	55,  // 65: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
+	70,  // 66: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
+	71,  // 67: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
+	72,  // 68: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
+	69,  // 69: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
+	78,  // 70: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
+	81,  // 71: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
+	84,  // 72: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
+	87,  // 73: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
+	88,  // 74: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
+	94,  // 75: rookery.node.v1.Answer.media:type_name -> rookery.node.v1.MediaView
+	95,  // 76: rookery.node.v1.Answer.uploads:type_name -> rookery.node.v1.UploadsView
+	96,  // 77: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
+	97,  // 78: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
+	57,  // 79: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
+	58,  // 80: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
+	59,  // 81: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
+	60,  // 82: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
+	61,  // 83: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
+	62,  // 84: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
+	63,  // 85: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
+	64,  // 86: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
+	65,  // 87: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
+	66,  // 88: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
+	67,  // 89: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
+	68,  // 90: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
+	98,  // 91: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
+	99,  // 92: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
+	100, // 93: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	100, // 94: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	101, // 95: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	98,  // 96: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
+	101, // 97: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
+	99,  // 98: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
+	0,   // 99: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
+	36,  // 100: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
+	93,  // 101: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
+	93,  // 102: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
+	25,  // 103: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
+	83,  // 104: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
+	85,  // 105: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
+	96,  // 106: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
+	83,  // 107: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
+	108, // [108:108] is the sub-list for method output_type
+	108, // [108:108] is the sub-list for method input_type
+	108, // [108:108] is the sub-list for extension type_name
+	108, // [108:108] is the sub-list for extension extendee
+	0,   // [0:108] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_node_proto_init() }
@@ -7207,6 +7305,7 @@ func file_rookery_node_v1_node_proto_init() {
 	if File_rookery_node_v1_node_proto != nil {
 		return
 	}
+	file_rookery_node_v1_media_proto_init()
 	file_rookery_node_v1_node_proto_msgTypes[13].OneofWrappers = []any{
 		(*Ask_Register)(nil),
 		(*Ask_GetCredentials)(nil),
@@ -7233,6 +7332,9 @@ func file_rookery_node_v1_node_proto_init() {
 		(*Ask_ListUsers)(nil),
 		(*Ask_NameIndex)(nil),
 		(*Ask_Read)(nil),
+		(*Ask_File)(nil),
+		(*Ask_Uploads)(nil),
+		(*Ask_UsesMedia)(nil),
 	}
 	file_rookery_node_v1_node_proto_msgTypes[22].OneofWrappers = []any{}
 	file_rookery_node_v1_node_proto_msgTypes[32].OneofWrappers = []any{
@@ -7260,6 +7362,8 @@ func file_rookery_node_v1_node_proto_init() {
 		(*Answer_UserDetails)(nil),
 		(*Answer_UserList)(nil),
 		(*Answer_NameIndex)(nil),
+		(*Answer_Media)(nil),
+		(*Answer_Uploads)(nil),
 	}
 	file_rookery_node_v1_node_proto_msgTypes[56].OneofWrappers = []any{
 		(*GroupRequest_Create)(nil),

@@ -374,6 +374,61 @@ func (x *Welcome) GetSupportedLevel() uint32 {
 	return 0
 }
 
+// Segment is a part of a tunnel, /rookery.peer.v1.Peer/Tunnel, which carries bytes in
+// both directions. The caller's first segment holds only a greeting, and the other
+// end accepts it with an empty one.
+type Segment struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Greeting      *Greeting              `protobuf:"bytes,1,opt,name=greeting,proto3" json:"greeting,omitempty"`
+	Data          []byte                 `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Segment) Reset() {
+	*x = Segment{}
+	mi := &file_rookery_peer_v1_peer_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Segment) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Segment) ProtoMessage() {}
+
+func (x *Segment) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_peer_v1_peer_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Segment.ProtoReflect.Descriptor instead.
+func (*Segment) Descriptor() ([]byte, []int) {
+	return file_rookery_peer_v1_peer_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Segment) GetGreeting() *Greeting {
+	if x != nil {
+		return x.Greeting
+	}
+	return nil
+}
+
+func (x *Segment) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
 var File_rookery_peer_v1_peer_proto protoreflect.FileDescriptor
 
 const file_rookery_peer_v1_peer_proto_rawDesc = "" +
@@ -402,7 +457,10 @@ const file_rookery_peer_v1_peer_proto_rawDesc = "" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x16\n" +
 	"\x06memory\x18\x03 \x01(\x04R\x06memory\x12\x1a\n" +
 	"\breceived\x18\x02 \x01(\x04R\breceived\x12'\n" +
-	"\x0fsupported_level\x18\x04 \x01(\rR\x0esupportedLevelB<Z:github.com/rookery-im/rookery/proto/rookery/peer/v1;peerpbb\x06proto3"
+	"\x0fsupported_level\x18\x04 \x01(\rR\x0esupportedLevel\"T\n" +
+	"\aSegment\x125\n" +
+	"\bgreeting\x18\x01 \x01(\v2\x19.rookery.peer.v1.GreetingR\bgreeting\x12\x12\n" +
+	"\x04data\x18\x02 \x01(\fR\x04dataB<Z:github.com/rookery-im/rookery/proto/rookery/peer/v1;peerpbb\x06proto3"
 
 var (
 	file_rookery_peer_v1_peer_proto_rawDescOnce sync.Once
@@ -416,23 +474,25 @@ func file_rookery_peer_v1_peer_proto_rawDescGZIP() []byte {
 	return file_rookery_peer_v1_peer_proto_rawDescData
 }
 
-var file_rookery_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_rookery_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_rookery_peer_v1_peer_proto_goTypes = []any{
 	(*Up)(nil),       // 0: rookery.peer.v1.Up
 	(*Greeting)(nil), // 1: rookery.peer.v1.Greeting
 	(*Frame)(nil),    // 2: rookery.peer.v1.Frame
 	(*Down)(nil),     // 3: rookery.peer.v1.Down
 	(*Welcome)(nil),  // 4: rookery.peer.v1.Welcome
+	(*Segment)(nil),  // 5: rookery.peer.v1.Segment
 }
 var file_rookery_peer_v1_peer_proto_depIdxs = []int32{
 	1, // 0: rookery.peer.v1.Up.greeting:type_name -> rookery.peer.v1.Greeting
 	2, // 1: rookery.peer.v1.Up.frames:type_name -> rookery.peer.v1.Frame
 	4, // 2: rookery.peer.v1.Down.welcome:type_name -> rookery.peer.v1.Welcome
-	3, // [3:3] is the sub-list for method output_type
-	3, // [3:3] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	1, // 3: rookery.peer.v1.Segment.greeting:type_name -> rookery.peer.v1.Greeting
+	4, // [4:4] is the sub-list for method output_type
+	4, // [4:4] is the sub-list for method input_type
+	4, // [4:4] is the sub-list for extension type_name
+	4, // [4:4] is the sub-list for extension extendee
+	0, // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_rookery_peer_v1_peer_proto_init() }
@@ -446,7 +506,7 @@ func file_rookery_peer_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_peer_v1_peer_proto_rawDesc), len(file_rookery_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,173 @@
+package media
+
+import (
+	"bytes"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// file is the record of one file's bytes and of its ids. Answers share its rows, so a
+// change replaces a row and never edits it.
+type file struct {
+	core
+	file *storepb.MediaFile // nil without ids
+	ids  map[string]*storepb.MediaRow
+}
+
+func loadFile(c core, rows actor.Rows) (*file, error) {
+	own, errFile := loadRows[storepb.MediaFile](rows, fileRow)
+	ids, errIDs := loadRows[storepb.MediaRow](rows, idRow)
+	f := &file{core: c, file: own[""], ids: ids}
+	for _, row := range ids {
+		f.schedule(row)
+	}
+	return f, errors.Join(errFile, errIDs)
+}
+
+func (f *file) Empty() bool { return f.file == nil }
+
+func (f *file) Step(ctx actor.Context, in actor.Input) actor.Output {
+	return f.step(ctx, in, f.expire, f.handle)
+}
+
+// expired reports whether an id is gone. One with holders lives until a Release.
+func expired(row *storepb.MediaRow, now uint64) bool {
+	return row.GetExpires() <= now && len(row.GetHolders()) == 0
+}
+
+func (f *file) schedule(row *storepb.MediaRow) {
+	if len(row.GetHolders()) == 0 {
+		f.expiresAt(row.GetExpires())
+	}
+}
+
+func (f *file) expire(now uint64) {
+	for _, id := range slices.Sorted(maps.Keys(f.ids)) {
+		if row := f.ids[id]; expired(row, now) {
+			f.remove(id)
+		} else {
+			f.schedule(row)
+		}
+	}
+}
+
+func (f *file) handle(ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
+	r := ask.GetFile()
+	id := r.GetId()
+	row := f.ids[id]
+	usable := row != nil && !row.GetPending()
+	var refusal *nodepb.Fault
+	switch {
+	case r.GetDescribe() != nil:
+	case r.GetReserve() != nil:
+		refusal = f.reserve(id, r.GetReserve())
+	case row == nil, !usable && r.GetConfirm() == nil && r.GetDelete() == nil:
+		refusal = fault.New(fault.NotFound, "", "id: there is no such media; it may have expired or been deleted")
+	case r.GetGet() != nil:
+	case r.GetConfirm() != nil:
+		f.renew(id, nil)
+	case r.GetRenew() != nil:
+		refusal = f.hold(id, r.GetRenew().GetHolder())
+	case r.GetRelease() != nil:
+		f.release(id, r.GetRelease().GetHolders())
+	case r.GetDelete() == nil:
+		refusal = unknownRequest()
+	case row.GetOwner() != r.GetDelete().GetOwner() || row.GetAccount() != r.GetDelete().GetAccount():
+		refusal = fault.New(fault.PermissionDenied, "", "id: only the uploader may delete media")
+	default:
+		f.remove(id)
+	}
+	return &nodepb.Answer{Body: &nodepb.Answer_Media{Media: &nodepb.MediaView{Id: id, File: f.file, Row: f.ids[id]}}}, refusal
+}
+
+func (f *file) reserve(id string, r *nodepb.FileRequest_Reserve) *nodepb.Fault {
+	switch {
+	case f.ids[id] != nil:
+		return nil
+	case f.file == nil:
+		f.file = r.GetFile()
+		f.put(fileRow, "", f.file)
+	case !bytes.Equal(f.file.GetSha256(), r.GetFile().GetSha256()):
+		return fault.New(fault.FailedPrecondition, "", "body: another file has the same key")
+	case len(f.ids) >= limits.MediaIDsPerFile:
+		return fault.New(fault.FailedPrecondition, "", "body: these bytes already have %d media ids; forward one of them", limits.MediaIDsPerFile)
+	}
+	row := copyRow(r.GetRow())
+	row.Pending, row.Created, row.Expires = true, f.ctx.Now, f.ctx.Now+millis(limits.MediaPending)
+	f.store(id, row)
+	return nil
+}
+
+// hold renews an id, and adds the holder unless that is empty.
+func (f *file) hold(id, holder string) *nodepb.Fault {
+	holders := f.ids[id].GetHolders()
+	if holder != "" && !slices.Contains(holders, holder) {
+		if len(holders) >= limits.MediaHolders {
+			return fault.New(fault.FailedPrecondition, "", "id: is already the picture of %d users and groups; upload it again", limits.MediaHolders)
+		}
+		holders = append(slices.Clone(holders), holder)
+	}
+	f.renew(id, holders)
+	return nil
+}
+
+// release drops holders. A holder that was added since the caller asked them has renewed the
+// id, and so makes this a no-op.
+func (f *file) release(id string, unused []string) {
+	row := f.ids[id]
+	if row.GetExpires() > f.ctx.Expiry {
+		return
+	}
+	holders := slices.DeleteFunc(slices.Clone(row.GetHolders()), func(h string) bool { return slices.Contains(unused, h) })
+	if len(holders) == 0 {
+		f.remove(id)
+		return
+	}
+	f.renew(id, holders)
+}
+
+func (f *file) renew(id string, holders []string) {
+	row := copyRow(f.ids[id])
+	row.Pending, row.Expires, row.Holders = false, f.renewed(), holders
+	f.store(id, row)
+}
+
+func copyRow(r *storepb.MediaRow) *storepb.MediaRow {
+	return &storepb.MediaRow{
+		Owner: r.GetOwner(), Account: r.GetAccount(), Type: r.GetType(), Name: r.GetName(), ContentType: r.GetContentType(), Created: r.GetCreated(),
+	}
+}
+
+func (f *file) store(id string, row *storepb.MediaRow) {
+	f.ids[id] = row
+	f.schedule(row)
+	f.put(idRow, id, row)
+}
+
+// remove deletes an id, and the file's row with the last one.
+func (f *file) remove(id string) {
+	delete(f.ids, id)
+	f.put(idRow, id, nil)
+	if len(f.ids) == 0 {
+		f.file, f.deadline = nil, 0
+		f.put(fileRow, "", nil)
+	}
+}
+
+// ConfirmedIDs reads the usable ids of a file from its actor's rows.
+func ConfirmedIDs(rows actor.Rows) (views []*nodepb.MediaView, err error) {
+	f, err := loadFile(core{}, rows)
+	for id, row := range f.ids {
+		if !row.GetPending() {
+			views = append(views, &nodepb.MediaView{Id: id, File: f.file, Row: row})
+		}
+	}
+	return views, err
+}

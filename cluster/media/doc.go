@@ -1,0 +1,23 @@
+// Package media stores the bytes of media files in the cluster, outside Raft. Their records are
+// in actors (see actors/media). A file belongs on the nodes that hold its record's shard.
+//
+// An upload takes these steps, on any node:
+//
+//  1. spool the body to the local disk, and hash it
+//  2. reserve a pending id at the file's actor, which names the file
+//  3. sync the file under that name on a majority of its nodes
+//  4. charge the owner's quota, and list the id among its uploads
+//  5. confirm the id, and answer the client
+//
+// A crash before step 5 leaves at most a pending id. That expires, and then a sweep deletes the
+// file. An upload takes the same steps whether or not the bytes were known.
+//
+// A download reads the local copy, or a peer's, and checks every block. Nodes talk HTTP to each
+// other through peer tunnels.
+//
+// Each node sweeps its files periodically, and after every change of the view. It deletes
+// those without a record, fetches those that it lacks, and offers its own to the nodes where they
+// belong. It deletes a file that belongs elsewhere once all those nodes have confirmed theirs.
+//
+// Nothing here runs on the event loop, except Service.Report and Service.ViewChanged.
+package media

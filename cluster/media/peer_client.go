@@ -1,0 +1,163 @@
+package media
+
+import (
+	"context"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/persistence/files"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+const (
+	// peerTimeout is how long a node may take to accept a tunnel or to begin a download.
+	peerTimeout = 3 * time.Second
+	// avoidFor is how long downloads prefer other nodes to one that did not answer.
+	avoidFor = 30 * time.Second
+	// offerBatch is how many names one offer has.
+	offerBatch = 1024
+)
+
+func (p *peers) newTransport() *http.Transport {
+	return &http.Transport{
+		DisableCompression: true, MaxIdleConnsPerHost: 16, IdleConnTimeout: limits.MediaStall / 2,
+		// The host of a URL is a node's id. It is never resolved.
+		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
+			ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+			defer cancel()
+			node, _, _ := strings.Cut(address, ":")
+			conn, err := p.replicas.cfg.Tunnel(ctx, node)
+			if err != nil {
+				return nil, err
+			}
+			return stallConn{conn}, nil
+		},
+	}
+}
+
+// stallConn fails once it has been neither read nor written for limits.MediaStall.
+type stallConn struct{ net.Conn }
+
+func (c stallConn) Read(p []byte) (int, error) {
+	_ = c.SetDeadline(time.Now().Add(limits.MediaStall)) // if it is closed, so is the read
+	return c.Conn.Read(p)
+}
+
+func (c stallConn) Write(p []byte) (int, error) {
+	_ = c.SetDeadline(time.Now().Add(limits.MediaStall)) // if it is closed, so is the write
+	return c.Conn.Write(p)
+}
+
+// call makes one request. The caller must close the body that it returns.
+func (p *peers) call(ctx context.Context, node, method, path string, body io.Reader, length int64) (io.ReadCloser, error) {
+	req, err := http.NewRequestWithContext(ctx, method, "http://"+node+path, body)
+	if err != nil {
+		return nil, err
+	}
+	req.ContentLength = length
+	resp, err := p.transport.RoundTrip(req)
+	if err != nil {
+		p.failedAt.Store(node, time.Now())
+		return nil, err
+	}
+	if resp.StatusCode == http.StatusOK {
+		return resp.Body, nil
+	}
+	defer resp.Body.Close() //nolint:errcheck // it was only read
+	text, _ := io.ReadAll(io.LimitReader(resp.Body, 1024))
+	if resp.StatusCode == http.StatusInsufficientStorage {
+		return nil, files.ErrNoSpace
+	}
+	return nil, fmt.Errorf("%s: %s", resp.Status, strings.TrimSpace(string(text)))
+}
+
+// reachableFirst moves the nodes that have lately failed to the end.
+func (p *peers) reachableFirst(nodes []string) []string {
+	var reachable, failed []string
+	for _, node := range nodes {
+		if at, ok := p.failedAt.Load(node); ok && time.Since(at.(time.Time)) < avoidFor {
+			failed = append(failed, node)
+		} else {
+			reachable = append(reachable, node)
+		}
+	}
+	return append(reachable, failed...)
+}
+
+// put returns nil once the node has synced the file.
+func (p *peers) put(ctx context.Context, node string, file *storepb.MediaFile, content *io.SectionReader) error {
+	body, err := p.call(ctx, node, http.MethodPut, "/files/"+file.GetName()+"?sha256="+hex.EncodeToString(file.GetSha256()), content, content.Size())
+	if err != nil {
+		return err
+	}
+	return body.Close()
+}
+
+// get reads the node's copy from an offset on.
+func (p *peers) get(ctx context.Context, node, name string, offset int64) (io.ReadCloser, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer time.AfterFunc(peerTimeout, cancel).Stop()
+	body, err := p.call(ctx, node, http.MethodGet, "/files/"+name+"?offset="+strconv.FormatInt(offset, 10), nil, 0)
+	if err != nil {
+		cancel()
+		return nil, fmt.Errorf("node %s: %w", node, err)
+	}
+	return download{body, cancel}, nil
+}
+
+// download is a response body that ends its context when it is closed.
+type download struct {
+	io.ReadCloser
+	cancel context.CancelFunc
+}
+
+func (d download) Close() error {
+	defer d.cancel()
+	return d.ReadCloser.Close()
+}
+
+// check has the node compare its copy with the file's record.
+func (p *peers) check(ctx context.Context, node, name string) error {
+	body, err := p.call(ctx, node, http.MethodPost, "/files/"+name+"/check", nil, 0)
+	if err != nil {
+		return err
+	}
+	return body.Close()
+}
+
+// offer tells the node of files that belong on it, and returns those that it has not confirmed.
+func (p *peers) offer(ctx context.Context, node string, names []string) (lacking []string, err error) {
+	for batch := range slices.Chunk(names, offerBatch) {
+		unconfirmed := batch
+		if err == nil {
+			var answer []string
+			if answer, err = p.offerOnce(ctx, node, batch); err == nil {
+				unconfirmed = answer
+			}
+		}
+		lacking = append(lacking, unconfirmed...)
+	}
+	if err != nil {
+		err = fmt.Errorf("offer files to node %s: %w", node, err)
+	}
+	return lacking, err
+}
+
+func (p *peers) offerOnce(ctx context.Context, node string, names []string) ([]string, error) {
+	text := strings.NewReader(strings.Join(names, "\n"))
+	body, err := p.call(ctx, node, http.MethodPost, "/offers", text, text.Size())
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close() //nolint:errcheck // it was only read
+	answer, err := io.ReadAll(io.LimitReader(body, offerBytes))
+	return strings.Fields(string(answer)), err
+}

@@ -1,0 +1,233 @@
+package media
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/persistence/files"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+const (
+	// putAttempts, putPause apart, outlast the moment in which nodes have different views.
+	putAttempts, putPause = 3, 500 * time.Millisecond
+	// minorityGrace is how long the last copy of an upload may take after the majority.
+	minorityGrace = 30 * time.Second
+)
+
+var errElsewhere = errors.New("the file belongs on other nodes")
+
+// replicas keeps the copies of files in the nodes' data directories.
+type replicas struct {
+	// Immutable.
+	cfg     Config
+	ctx     context.Context // ends at close
+	peers   *peers
+	repairs *repairs
+	sweep   func() // starts a sweep soon
+
+	// mu orders confirming a copy to another node, and deleting it because it belongs elsewhere.
+	// Without it two nodes could each delete their copy on the word of the other.
+	mu      sync.Mutex
+	running *sync.WaitGroup
+	closed  bool
+}
+
+func startReplicas(ctx context.Context, cfg Config, running *sync.WaitGroup, sweep func()) *replicas {
+	r := &replicas{cfg: cfg, ctx: ctx, running: running, sweep: sweep}
+	r.repairs = newRepairs(r)
+	r.peers = startPeers(r)
+	r.repairs.start(ctx)
+	return r
+}
+
+func (r *replicas) close() {
+	r.mu.Lock()
+	r.closed = true
+	r.mu.Unlock()
+	r.peers.close()
+}
+
+// background runs f in a goroutine that Service.Close waits for. After close it runs f at once,
+// which then fails quickly.
+func (r *replicas) background(f func()) {
+	r.mu.Lock()
+	closed := r.closed
+	if !closed {
+		r.running.Go(f)
+	}
+	r.mu.Unlock()
+	if closed {
+		f()
+	}
+}
+
+// homes returns the nodes on which a file belongs, the preferred leader of its shard first.
+func (r *replicas) homes(v *control.View, name string) (nodes []string) {
+	for _, number := range v.Of(r.cfg.ShardOf(ident.ActorOfFile(name))) {
+		if m, ok := v.Member(number); ok {
+			nodes = append(nodes, m.Node)
+		}
+	}
+	return nodes
+}
+
+func (r *replicas) belongsHere(name string) bool {
+	return slices.Contains(r.homes(r.cfg.View(), name), r.cfg.Node)
+}
+
+// keeps reports whether this node has a file and will keep it.
+func (r *replicas) keeps(name string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	_, stored := r.cfg.Dir.Size(name)
+	return stored && r.belongsHere(name)
+}
+
+// handOver deletes a file that all its homes in a view have confirmed, unless the view is outdated.
+func (r *replicas) handOver(v *control.View, name string) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.cfg.View().Version != v.Version {
+		return nil
+	}
+	return r.cfg.Dir.Remove(name)
+}
+
+// store syncs a spool as this node's copy. It fails if the file does not belong here, and a
+// sweep then moves it.
+func (r *replicas) store(name string, spool *files.Spool) error {
+	if err := spool.Store(name); err != nil {
+		return err
+	}
+	if !r.keeps(name) {
+		r.sweep()
+		return errElsewhere
+	}
+	return nil
+}
+
+// put returns nil once a majority of the file's homes has synced it. It closes the spool.
+func (r *replicas) put(ctx context.Context, file *storepb.MediaFile, spool *files.Spool) (err error) {
+	copying, cancel := context.WithCancel(r.ctx)
+	var copies sync.WaitGroup
+	defer r.background(func() {
+		defer cancel()
+		defer time.AfterFunc(minorityGrace, cancel).Stop()
+		copies.Wait()
+		spool.Close()
+	})
+	for attempt := 1; ; attempt++ {
+		homes := r.homes(r.cfg.View(), file.GetName())
+		results := make(chan error, len(homes))
+		for _, node := range homes {
+			copies.Go(func() { results <- r.copyTo(copying, node, file, spool) })
+		}
+		if err = awaitMajority(ctx, len(homes), results); err == nil || attempt == putAttempts || errors.Is(err, files.ErrNoSpace) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(putPause):
+		}
+	}
+}
+
+func (r *replicas) copyTo(ctx context.Context, node string, file *storepb.MediaFile, spool *files.Spool) (err error) {
+	if node == r.cfg.Node {
+		err = r.store(file.GetName(), spool)
+	} else {
+		err = r.peers.put(ctx, node, file, spool.Content())
+	}
+	if err != nil {
+		r.sweep()
+		return fmt.Errorf("node %s: %w", node, err)
+	}
+	return nil
+}
+
+func awaitMajority(ctx context.Context, homes int, results <-chan error) error {
+	errs := []error{fmt.Errorf("no majority of %d nodes has synced the file", homes)}
+	for synced, need := 0, homes/2+1; synced < need; {
+		if failed := len(errs) - 1; homes-failed < need {
+			return errors.Join(errs...)
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case err := <-results:
+			if err != nil {
+				errs = append(errs, err)
+			} else {
+				synced++
+			}
+		}
+	}
+	return nil
+}
+
+// sources lists where a file may be: here, on its homes, and then on every other data
+// node, because a file that is being moved is not home yet.
+func (r *replicas) sources(ctx context.Context, name string) []files.Source {
+	v := r.cfg.View()
+	nodes := r.homes(v, name)
+	for _, m := range v.Members {
+		if m.Has(control.RoleData) && !slices.Contains(nodes, m.Node) {
+			nodes = append(nodes, m.Node)
+		}
+	}
+	sources := []files.Source{r.local(name, func(err error) {
+		if !errors.Is(err, fs.ErrNotExist) || r.belongsHere(name) {
+			r.repairs.add(name)
+		}
+	})}
+	for _, node := range r.peers.reachableFirst(nodes) {
+		if node == r.cfg.Node {
+			continue
+		}
+		sources = append(sources, files.Source{
+			Open: func(offset int64) (io.ReadCloser, error) { return r.peers.get(ctx, node, name, offset) },
+			Failed: func(err error) {
+				if errors.Is(err, files.ErrDamaged) {
+					r.askToCheck(node, name)
+				}
+			},
+		})
+	}
+	return sources
+}
+
+func (r *replicas) local(name string, failed func(error)) files.Source {
+	return files.Source{Failed: failed, Open: func(offset int64) (io.ReadCloser, error) {
+		f, err := r.cfg.Dir.Open(name, offset)
+		if err != nil {
+			return nil, err
+		}
+		return f, nil
+	}}
+}
+
+// forget has the copies of a file without ids deleted now. A node that misses this deletes
+// its copy at its next sweep.
+func (r *replicas) forget(name string) {
+	for _, node := range r.homes(r.cfg.View(), name) {
+		r.askToCheck(node, name)
+	}
+}
+
+func (r *replicas) askToCheck(node, name string) {
+	if node == r.cfg.Node {
+		r.repairs.add(name)
+		return
+	}
+	r.background(func() { _ = r.peers.check(r.ctx, node, name) }) // a sweep finds the same fault
+}

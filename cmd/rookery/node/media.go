@@ -1,0 +1,119 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/host"
+	records "github.com/rookery-im/rookery/actors/media"
+	"github.com/rookery-im/rookery/cluster/media"
+	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/persistence/files"
+	"github.com/rookery-im/rookery/persistence/store"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/api"
+)
+
+// MediaConfig configures media. A zero field means its default.
+type MediaConfig struct {
+	// MaxBytes limits an image, a video or a recording, and DocumentMaxBytes a document.
+	MaxBytes, DocumentMaxBytes int64
+	// Quota is how many bytes a user may upload on one day.
+	Quota int64
+	// Reserve is how many bytes media leaves free on the disk, besides Config.DiskReserve.
+	Reserve int64
+	// PublicURL begins every signed link.
+	PublicURL string
+	// SweepEvery is the time between two sweeps of the node's files.
+	SweepEvery time.Duration
+}
+
+func (c MediaConfig) withDefaults() MediaConfig {
+	c.MaxBytes, c.DocumentMaxBytes = cmp.Or(c.MaxBytes, limits.MediaBytes), cmp.Or(c.DocumentMaxBytes, limits.MediaDocumentBytes)
+	c.Quota, c.Reserve = cmp.Or(c.Quota, limits.MediaQuota), cmp.Or(c.Reserve, limits.MediaReserve)
+	c.SweepEvery = cmp.Or(c.SweepEvery, limits.MediaSweepEvery)
+	return c
+}
+
+func (c MediaConfig) check(check func(ok bool, settings, problem string, args ...any)) {
+	check(c.MaxBytes >= 0 && c.MaxBytes <= limits.MediaBytesMax, "media-size", "%d is not from 1 to %d", c.MaxBytes, limits.MediaBytesMax)
+	check(c.DocumentMaxBytes >= 0 && c.DocumentMaxBytes <= limits.MediaBytesMax, "media-document-size", "%d is not from 1 to %d", c.DocumentMaxBytes, limits.MediaBytesMax)
+	check(c.Quota >= 0, "media-quota", "%d is negative", c.Quota)
+	check(c.Reserve >= 0, "media-reserve", "%d is negative", c.Reserve)
+	check(c.SweepEvery >= 0, "media-sweep-every", "%v is negative", c.SweepEvery)
+}
+
+func (n *Node) mediaKinds() actor.Kinds {
+	return records.Kinds(records.Settings{TimeToLive: n.cfg.TimeToLive, Quota: n.cfg.Media.withDefaults().Quota})
+}
+
+func (n *Node) openMedia() error {
+	c := n.cfg.Media.withDefaults()
+	dir, err := files.Open(files.Config{Path: n.dir.Media(), Reserve: n.cfg.DiskReserve + c.Reserve, Free: store.FreeBytes})
+	if err != nil {
+		return wrap("open media", err)
+	}
+	n.media = media.Start(media.Config{
+		Node: n.dir.Node(), Dir: dir, Ask: n.requests.Ask, Records: n.visitMedia, View: n.agent.View, ShardOf: n.shardOf, Tunnel: n.agent.Tunnel,
+		SweepEvery: min(c.SweepEvery, n.cfg.TimeToLive), Now: n.clock.Earliest, Log: n.cfg.Log.With("part", "media"), Registry: n.registry,
+	})
+	n.agent.SetMedia(n.media)
+	return nil
+}
+
+func (n *Node) mediaAPI() api.Media {
+	c := n.cfg.Media.withDefaults()
+	return api.Media{
+		Service: n.media, MaxBytes: c.MaxBytes, DocumentMaxBytes: c.DocumentMaxBytes, PublicURL: c.PublicURL, Keys: clusterKeys{n.agent}, Slots: n.conns.Gate,
+	}
+}
+
+// mediaPage is how many files' records the loop reads in one go.
+const mediaPage = 64
+
+// visitMedia calls visit, off the loop, for each confirmed media id in the node's replicas.
+func (n *Node) visitMedia(ctx context.Context, visit func(*nodepb.MediaView)) error {
+	var hosts []*host.Shard
+	if err := n.onLoop(ctx, func() error { hosts = slices.Clone(n.hosts); return nil }); err != nil {
+		return err
+	}
+	for _, h := range hosts {
+		for after, more := "", true; more; more = after != "" {
+			var page []*nodepb.MediaView
+			err := n.onLoop(ctx, func() (err error) {
+				after, err = h.ReadActors(ident.FilePrefix, ident.FileActorLen, after, mediaPage, func(rows actor.Rows) error {
+					ids, err := records.ConfirmedIDs(rows)
+					page = append(page, ids...)
+					return err
+				})
+				return err
+			})
+			if err != nil {
+				return err
+			}
+			for _, id := range page {
+				visit(id)
+			}
+		}
+	}
+	return nil
+}
+
+// onLoop runs f on the loop and waits for it.
+func (n *Node) onLoop(ctx context.Context, f func() error) error {
+	done := make(chan error, 1)
+	if !n.conns.Post(func() { done <- f() }) {
+		return errors.New("the event loop is not accepting work")
+	}
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

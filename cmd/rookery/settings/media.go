@@ -1,0 +1,29 @@
+package settings
+
+import (
+	"time"
+
+	"github.com/rookery-im/rookery/internal/limits"
+)
+
+func media() []Setting {
+	return []Setting{{
+		Name: "media-size", Doc: "Largest image, video or audio file",
+		kind: scalar(func(c *Config) *int64 { return &c.Node.Media.MaxBytes }, within(size[int64](), 1, limits.MediaBytesMax)),
+	}, {
+		Name: "media-document-size", Doc: "Largest document",
+		kind: scalar(func(c *Config) *int64 { return &c.Node.Media.DocumentMaxBytes }, within(size[int64](), 1, limits.MediaBytesMax)),
+	}, {
+		Name: "media-quota", Doc: "What one user may upload on one day (UTC). Give every data node the same value",
+		kind: scalar(func(c *Config) *int64 { return &c.Node.Media.Quota }, within(size[int64](), 1, 1<<50)),
+	}, {
+		Name: "media-reserve", Doc: "Disk space that media leaves free for messages, in addition to disk-reserve",
+		kind: scalar(func(c *Config) *int64 { return &c.Node.Media.Reserve }, within(size[int64](), 1<<20, 1<<50)),
+	}, {
+		Name: "media-public-url", Doc: "Where signed links point, such as a CDN that forwards /v1/media/ to the nodes. By default, the host that the client asked",
+		kind: endpoint(func(c *Config) *string { return &c.Node.Media.PublicURL }, "an http:// or https:// URL", "http", "https"),
+	}, {
+		Name: "media-sweep-every", Doc: "Interval at which a node deletes unused media files, and repairs missing and damaged ones",
+		kind: scalar(func(c *Config) *time.Duration { return &c.Node.Media.SweepEvery }, least(duration(), time.Second)),
+	}}
+}

@@ -1,0 +1,32 @@
+package limits
+
+import "time"
+
+// Media.
+const (
+	MediaBytes         = 16 << 20  // default size of an image, a video or a recording
+	MediaDocumentBytes = 100 << 20 // default size of a document
+	MediaBytesMax      = 1 << 30   // the most that either may be set to
+	MediaQuota         = 1 << 30   // default bytes that a user may upload on one day
+	MediaMinCharge     = 64 << 10  // the least that an upload counts toward the quota
+	MediaReserve       = 1 << 30   // default disk space that media leaves free, above the store's reserve
+	MediaName          = 255       // bytes of a file name
+	MediaListed        = 10_000    // uploads of one user that a lookup can find; the oldest are unlisted
+	MediaPage          = 100       // results of one lookup
+	MediaIDsPerFile    = 65_536    // ids with the same bytes
+	MediaHolders       = 256       // users and groups with the same id as their picture
+	MediaTransfers     = 2048      // uploads and downloads on one node at once
+	MediaUploadsOfUser = 16        // uploads of one user on one node at once
+
+	// MediaStall is how long a client may send or read nothing during a transfer.
+	MediaStall = 30 * time.Second
+	// MediaPending is how long an id may wait for its file to be stored.
+	MediaPending = time.Hour
+	// MediaLinkPeriod is how long all signed links to an id are the same. Each works for
+	// one more period after that.
+	MediaLinkPeriod = time.Hour
+	// MediaSweepEvery is the default time between two sweeps of a node's files.
+	MediaSweepEvery = 10 * time.Minute
+	// MediaScrubBytes is how much one sweep reads to look for damage.
+	MediaScrubBytes = 1 << 30
+)

@@ -1,0 +1,197 @@
+package files
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+
+	"github.com/rookery-im/rookery/internal/ident"
+)
+
+// ErrNoSpace means that a write would use up Config.Reserve.
+var ErrNoSpace = errors.New("too little disk space is left for media")
+
+const private = 0o700
+
+// Config configures a Dir.
+type Config struct {
+	// Path is the folder. It is created with the first file, and its parent must exist.
+	Path string
+	// Reserve is how many bytes must stay free on the file system.
+	Reserve int64
+	// Free returns the free bytes of a folder's file system.
+	Free func(folder string) (int64, error)
+}
+
+// Dir is a node's media folder.
+type Dir struct {
+	cfg          Config
+	count, bytes atomic.Int64
+	// promised is the space that open spools may still fill without asking again.
+	promised atomic.Int64
+
+	mu      sync.Mutex      // held while a name or a folder is added or removed
+	durable map[string]bool // folders that are known to be synced
+}
+
+// Open deletes the unfinished files of an earlier run, and counts the others.
+func Open(cfg Config) (*Dir, error) {
+	d := &Dir{cfg: cfg, durable: map[string]bool{}}
+	if err := os.RemoveAll(d.tmp()); err != nil {
+		return nil, fmt.Errorf("files: delete unfinished uploads: %w", err)
+	}
+	_, err := d.List()
+	return d, err
+}
+
+func (d *Dir) tmp() string { return filepath.Join(d.cfg.Path, "tmp") }
+
+func (d *Dir) path(name string) string { return filepath.Join(d.cfg.Path, name[:2], name) }
+
+// Usage returns the number and the total size of the stored files.
+func (d *Dir) Usage() (count, bytes int64) { return d.count.Load(), d.bytes.Load() }
+
+// List returns the size of each stored file by name, and corrects Usage. It ignores files
+// that this package did not name.
+func (d *Dir) List() (map[string]int64, error) {
+	countBefore, bytesBefore := d.Usage()
+	sizes, total := map[string]int64{}, int64(0)
+	// The trailing separator follows a symbolic link to another volume.
+	err := filepath.WalkDir(d.cfg.Path+string(filepath.Separator), func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() && ident.IsFileName(entry.Name()) && path == d.path(entry.Name()) {
+			var info fs.FileInfo
+			if info, err = entry.Info(); err == nil {
+				sizes[entry.Name()] = info.Size()
+				total += info.Size()
+			}
+		}
+		return unlessMissing(err)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("files: list: %w", err)
+	}
+	// The sums are exact only if nothing was added or removed meanwhile.
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if count, bytes := d.Usage(); count == countBefore && bytes == bytesBefore {
+		d.count.Store(int64(len(sizes)))
+		d.bytes.Store(total)
+	}
+	return sizes, nil
+}
+
+func unlessMissing(err error) error {
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// Size returns the size of a stored file, or false if there is none.
+func (d *Dir) Size(name string) (int64, bool) {
+	info, err := os.Stat(d.path(name))
+	if err != nil {
+		return 0, false
+	}
+	return info.Size(), true
+}
+
+// Open opens a stored file at an offset. Its bytes are unchecked.
+func (d *Dir) Open(name string, offset int64) (*os.File, error) {
+	f, err := os.Open(d.path(name))
+	if err != nil {
+		return nil, err
+	}
+	if _, err := f.Seek(offset, io.SeekStart); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+// Remove deletes a stored file, if there is one. A crash may bring it back.
+func (d *Dir) Remove(name string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	size, ok := d.Size(name)
+	if !ok {
+		return nil
+	}
+	if err := os.Remove(d.path(name)); err != nil {
+		return fmt.Errorf("files: %w", err)
+	}
+	d.count.Add(-1)
+	d.bytes.Add(-size)
+	return nil
+}
+
+// add gives a synced file its name, replacing any file of that name.
+func (d *Dir) add(from, name string, size int64) error {
+	folder := filepath.Dir(d.path(name))
+	if err := d.makeFolder(folder); err != nil {
+		return err
+	}
+	d.mu.Lock()
+	replaced, existed := d.Size(name)
+	err := os.Rename(from, d.path(name))
+	if err == nil {
+		d.bytes.Add(size - replaced)
+		if !existed {
+			d.count.Add(1)
+		}
+	}
+	d.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	return syncFolder(folder)
+}
+
+// makeFolder durably creates a folder directly below Config.Path, and that path too. An existing
+// folder is synced once as well, because an earlier run may have ended before it did so.
+func (d *Dir) makeFolder(folder string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, path := range []string{d.cfg.Path, folder} {
+		err := os.Mkdir(path, private)
+		if errors.Is(err, fs.ErrExist) && d.durable[path] {
+			continue
+		}
+		if err != nil && !errors.Is(err, fs.ErrExist) {
+			return err
+		}
+		delete(d.durable, path)
+		if err := syncFolder(filepath.Dir(path)); err != nil {
+			return err
+		}
+		d.durable[path] = true
+	}
+	return nil
+}
+
+func syncFolder(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
+
+// CheckSpace returns ErrNoSpace if size more bytes would use up the reserve.
+func (d *Dir) CheckSpace(size int64) error {
+	free, err := d.cfg.Free(d.cfg.Path)
+	if errors.Is(err, fs.ErrNotExist) {
+		free, err = d.cfg.Free(filepath.Dir(d.cfg.Path))
+	}
+	if err != nil {
+		return fmt.Errorf("files: free space: %w", err)
+	}
+	if free-d.promised.Load()-size < d.cfg.Reserve {
+		return fmt.Errorf("%w: %d MiB are free, and %d MiB are kept for messages", ErrNoSpace, free>>20, d.cfg.Reserve>>20)
+	}
+	return nil
+}

@@ -1,0 +1,189 @@
+package api
+
+import (
+	"context"
+	"encoding/hex"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+const mediaPath = "/v1/media"
+
+// MediaService stores files and their records. Package cluster/media implements and documents it.
+type MediaService interface {
+	Admit(ctx context.Context, row *storepb.MediaRow, size int64) *nodepb.Fault
+	Upload(ctx context.Context, row *storepb.MediaRow, body io.Reader) (*nodepb.MediaView, *nodepb.Fault)
+	Get(ctx context.Context, id string) (*nodepb.MediaView, *nodepb.Fault)
+	Open(ctx context.Context, file *storepb.MediaFile) io.ReadSeekCloser
+	Renew(ctx context.Context, id, holder string) (*nodepb.MediaView, *nodepb.Fault)
+	Delete(ctx context.Context, id, owner string, account uint64) *nodepb.Fault
+	Find(ctx context.Context, owner string, account uint64, q *nodepb.UploadsRequest_Find) (found []*nodepb.MediaView, next string, f *nodepb.Fault)
+}
+
+// Media configures the media routes. Without a Service the API has none.
+type Media struct {
+	Service MediaService
+	// MaxBytes limits an image, a video or a recording, and DocumentMaxBytes a document.
+	MaxBytes, DocumentMaxBytes int64
+	// PublicURL begins every signed link. If it is empty, links name the host that was asked.
+	PublicURL string
+	// Keys sign links.
+	Keys LinkKeys
+	// Slots count the descriptors of transfers toward the node's connection limit.
+	Slots Slots
+}
+
+func (a *API) mediaRoutes() routes {
+	if a.cfg.Media.Service == nil {
+		return nil
+	}
+	const one = mediaPath + "/{id}"
+	return routes{
+		"POST " + mediaPath:      a.withMedia(1, a.upload),
+		"GET " + mediaPath:       a.withMedia(pageWeight, a.findMedia),
+		"GET " + one:             a.download,
+		"DELETE " + one:          a.ofMedia(1, a.deleteMedia),
+		"POST " + one + "/links": a.ofMedia(1, a.createLink),
+		"POST " + one + "/renew": a.ofMedia(changeWeight, a.renewMedia),
+	}
+}
+
+// mediaCall is a call by a linked device.
+type mediaCall struct {
+	*call
+	account uint64
+	id      string // of the media in the path
+}
+
+type mediaHandler func(*mediaCall) (reply, *nodepb.Fault)
+
+// withMedia authenticates a call, and refuses it until every node knows media.
+func (a *API) withMedia(weight int, h mediaHandler) handler {
+	return a.authenticatedAt(weight, func(c *call) (reply, *nodepb.Fault) {
+		if f := a.cfg.Level().Require(feature.Media, "media"); f != nil {
+			return reply{}, f
+		}
+		devices, f := a.linked(c)
+		if f != nil {
+			return reply{}, f
+		}
+		return h(&mediaCall{call: c, account: devices.GetAccount()})
+	})
+}
+
+// ofMedia is withMedia for a call whose path has a media id.
+func (a *API) ofMedia(weight int, h mediaHandler) handler {
+	return a.withMedia(weight, func(m *mediaCall) (reply, *nodepb.Fault) {
+		var f *nodepb.Fault
+		if m.id, f = m.pathMedia(); f != nil {
+			return reply{}, f
+		}
+		return h(m)
+	})
+}
+
+// pathMedia reads the media id in the path. A text of another form is as unknown as any other id.
+func (c *call) pathMedia() (string, *nodepb.Fault) {
+	id := c.r.PathValue("id")
+	if err := ident.CheckMediaID(id); err != nil {
+		return "", fault.New(fault.NotFound, "", "id: there is no such media; an id %v", err)
+	}
+	return id, nil
+}
+
+// mediaView is an upload as its owner sees it.
+type mediaView struct {
+	ID          string    `json:"id"`
+	SHA256      string    `json:"sha256"`
+	Size        uint64    `json:"size,string"`
+	Type        string    `json:"type"`
+	Name        string    `json:"name,omitempty"`
+	ContentType string    `json:"contentType"`
+	ExpiresAt   time.Time `json:"expiresAt"`
+}
+
+func viewMedia(v *nodepb.MediaView) mediaView {
+	row := v.GetRow()
+	return mediaView{
+		ID: v.GetId(), SHA256: hex.EncodeToString(v.GetFile().GetSha256()), Size: v.GetFile().GetSize(),
+		Type: row.GetType(), Name: row.GetName(), ContentType: row.GetContentType(), ExpiresAt: fromMillis(row.GetExpires()),
+	}
+}
+
+// findMedia: GET /v1/media.
+func (a *API) findMedia(m *mediaCall) (reply, *nodepb.Fault) {
+	q := &nodepb.UploadsRequest_Find{Limit: limits.MediaPage}
+	if f := readQuery(m.r.URL, parameters{
+		"sha256": func(name, value string) *nodepb.Fault {
+			var err error
+			if q.Sha256, err = hex.DecodeString(value); err != nil || len(q.GetSha256()) != 32 {
+				return invalid(name, "must be 64 hexadecimal digits")
+			}
+			return nil
+		},
+		"name":  fileNameParameter(&q.Name),
+		"after": idParameter(&q.After, ident.CheckMediaID),
+		"limit": limitParameter(&q.Limit, limits.MediaPage),
+	}); f != nil {
+		return reply{}, f
+	}
+	found, next, f := a.cfg.Media.Service.Find(m.context(), m.caller.user, m.account, q)
+	if f != nil {
+		return reply{}, f
+	}
+	views := make([]mediaView, len(found))
+	for i, v := range found {
+		views[i] = viewMedia(v)
+	}
+	return object(http.StatusOK, struct {
+		Media []mediaView `json:"media"`
+		Next  string      `json:"next"`
+		End   bool        `json:"end"`
+	}{views, next, next == ""})
+}
+
+// renewMedia: POST /v1/media/{id}/renew. Anyone with the id may renew it, in order to forward it.
+func (a *API) renewMedia(m *mediaCall) (reply, *nodepb.Fault) {
+	if f := m.read(fields{}); f != nil {
+		return reply{}, f
+	}
+	view, f := a.cfg.Media.Service.Renew(m.context(), m.id, "")
+	if f != nil {
+		return reply{}, f
+	}
+	return object(http.StatusOK, struct {
+		ExpiresAt time.Time `json:"expiresAt"`
+	}{fromMillis(view.GetRow().GetExpires())})
+}
+
+// deleteMedia: DELETE /v1/media/{id}.
+func (a *API) deleteMedia(m *mediaCall) (reply, *nodepb.Fault) {
+	if f := a.cfg.Media.Service.Delete(m.context(), m.id, m.caller.user, m.account); f != nil {
+		return reply{}, f
+	}
+	return reply{status: http.StatusNoContent}, nil
+}
+
+// holdPicture keeps a media id alive while it is the picture of a user or a group. Any other
+// text is stored unchecked, as it was before media existed.
+func (a *API) holdPicture(c *call, field, picture, holder string) *nodepb.Fault {
+	if a.cfg.Media.Service == nil || a.cfg.Level() < feature.Media || ident.CheckMediaID(picture) != nil {
+		return nil
+	}
+	if _, f := a.linked(c); f != nil {
+		return f
+	}
+	_, f := a.cfg.Media.Service.Renew(c.context(), picture, holder)
+	if hasCode(f, fault.NotFound) {
+		return invalid(field, "there is no such media; it may have expired or been deleted")
+	}
+	return f
+}

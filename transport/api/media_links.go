@@ -1,0 +1,85 @@
+package api
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/auth"
+)
+
+// LinkKeys are the cluster's signing keys. A link stops working when its key is retired.
+type LinkKeys interface {
+	Signing() (auth.Key, bool)
+	Lookup(id string) (auth.Key, bool)
+}
+
+// createLink: POST /v1/media/{id}/links. Within a period every caller gets the same URL, so that a
+// cache in front stores the file once.
+func (a *API) createLink(m *mediaCall) (reply, *nodepb.Fault) {
+	if f := m.read(fields{}); f != nil {
+		return reply{}, f
+	}
+	view, f := a.cfg.Media.Service.Get(m.context(), m.id)
+	if f != nil {
+		return reply{}, f
+	}
+	key, ok := a.cfg.Media.Keys.Signing()
+	if !ok {
+		return reply{}, fault.New(fault.Unavailable, "", "the cluster has no signing key yet")
+	}
+	expires := a.cfg.Now().Truncate(limits.MediaLinkPeriod).Add(2 * limits.MediaLinkPeriod).UTC()
+	until := strconv.FormatInt(expires.Unix(), 10)
+	query := url.Values{"expires": {until}, "key": {key.ID}, "signature": {signLink(key, m.id, until)}}
+	if row := view.GetRow(); len(row.GetHolders()) == 0 && fromMillis(row.GetExpires()).Before(expires) {
+		expires = fromMillis(row.GetExpires())
+	}
+	return object(http.StatusCreated, struct {
+		URL       string    `json:"url"`
+		ExpiresAt time.Time `json:"expiresAt"`
+	}{a.linkBase(m.r) + mediaPath + "/" + m.id + "?" + query.Encode(), expires})
+}
+
+// linkBase is what precedes the path in a signed link.
+func (a *API) linkBase(r *http.Request) string {
+	if base := a.cfg.Media.PublicURL; base != "" {
+		return strings.TrimSuffix(base, "/")
+	}
+	socket, err := url.Parse(a.ownURL(r))
+	if err != nil { // the Host header is no host
+		return ""
+	}
+	return strings.Replace(socket.Scheme, "ws", "http", 1) + "://" + socket.Host + strings.TrimSuffix(socket.EscapedPath(), "/v1/ws")
+}
+
+func signLink(key auth.Key, id, expires string) string {
+	mac := hmac.New(sha256.New, key.Private.Seed())
+	mac.Write([]byte("rookery media link\n" + id + "\n" + expires))
+	return base64.RawURLEncoding.EncodeToString(mac.Sum(nil))
+}
+
+func isLink(r *http.Request) bool { return r.URL.Query().Has("signature") }
+
+// checkLink returns how long a signed link is still valid. It ignores other parameters, which
+// caches and mail programs add.
+func (a *API) checkLink(r *http.Request, id string) (time.Duration, *nodepb.Fault) {
+	query := r.URL.Query()
+	key, known := a.cfg.Media.Keys.Lookup(query.Get("key"))
+	expires, err := strconv.ParseInt(query.Get("expires"), 10, 64)
+	if !known || err != nil || !hmac.Equal([]byte(query.Get("signature")), []byte(signLink(key, id, query.Get("expires")))) {
+		return 0, fault.New(fault.PermissionDenied, "", "signature: is not valid for this link")
+	}
+	left := time.Unix(expires, 0).Sub(a.cfg.Now())
+	if left <= 0 {
+		return 0, fault.New(fault.PermissionDenied, "", "expires: the link has expired; ask for a new one")
+	}
+	return left, nil
+}

@@ -1,0 +1,276 @@
+package api
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"mime"
+	"mime/multipart"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/text/unicode/norm"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+const (
+	typeDocument = "document"
+	octetStream  = "application/octet-stream"
+	// formBytes is how much a multipart body may have besides its file.
+	formBytes = 64 << 10
+	// uploadProgress is how much a client must send within limits.MediaStall.
+	uploadProgress = 16 << 10
+)
+
+var mediaTypes = []string{"image", "video", "audio", typeDocument}
+
+// isUpload reports whether a request's handler streams its body.
+func isUpload(r *http.Request) bool { return r.Method == http.MethodPost && r.URL.Path == mediaPath }
+
+// upload: POST /v1/media.
+func (a *API) upload(m *mediaCall) (reply, *nodepb.Fault) {
+	row := &storepb.MediaRow{Owner: m.caller.user, Account: m.account}
+	if f := readQuery(m.r.URL, parameters{"type": mediaTypeParameter(&row.Type), "name": fileNameParameter(&row.Name)}); f != nil {
+		return reply{}, f
+	}
+	if coding := m.r.Header.Get("Content-Encoding"); coding != "" && !strings.EqualFold(coding, "identity") {
+		return reply{}, invalid("Content-Encoding", "is not supported for media; send the file as it is")
+	}
+	end, f := a.transfers.beginUpload(m.call)
+	if f != nil {
+		return reply{}, f
+	}
+	defer end()
+
+	body := &uploadBody{from: m.r.Body, control: http.NewResponseController(m.w), declared: m.r.ContentLength}
+	file, size, f := openFile(m.r.Header.Get("Content-Type"), body, row)
+	if f != nil {
+		return reply{}, cmp.Or(body.fault, f)
+	}
+	row.Type = cmp.Or(row.GetType(), typeDocument)
+	limited := &limitedFile{from: file, kind: row.GetType(), left: a.cfg.Media.maxBytes(row.GetType())}
+	if limited.max = limited.left; size > limited.max {
+		return reply{}, limited.tooLarge()
+	}
+	if f := a.cfg.Media.Service.Admit(m.r.Context(), row, size); f != nil {
+		return reply{}, f
+	}
+	view, f := a.cfg.Media.Service.Upload(m.r.Context(), row, limited)
+	if f != nil {
+		return reply{}, cmp.Or(body.fault, limited.fault, f)
+	}
+	a.cfg.Metrics.media.uploaded.Add(float64(view.GetFile().GetSize()))
+	m.w.Header().Set("Location", mediaPath+"/"+view.GetId())
+	return object(http.StatusCreated, viewMedia(view))
+}
+
+func (m Media) maxBytes(kind string) int64 {
+	if kind == typeDocument {
+		return m.DocumentMaxBytes
+	}
+	return m.MaxBytes
+}
+
+func mediaTypeParameter(to *string) parameter {
+	return func(name, value string) *nodepb.Fault {
+		if *to = strings.ToLower(value); !slices.Contains(mediaTypes, *to) {
+			return invalid(name, "must be image, video, audio or document")
+		}
+		return nil
+	}
+}
+
+// fileNameParameter reads a file name. It composes the name, because macOS decomposes accents,
+// and a lookup from another system should find it.
+func fileNameParameter(to *string) parameter {
+	return func(name, value string) *nodepb.Fault {
+		switch {
+		case !utf8.ValidString(value):
+			return invalid(name, "must be UTF-8")
+		case strings.ContainsFunc(value, unicode.IsControl):
+			return invalid(name, "must not hold control characters")
+		}
+		*to = norm.NFC.String(value)
+		return atMost(name, *to, limits.MediaName)
+	}
+}
+
+// openFile finds the file in a body, and completes the row from what comes with it. The size
+// is a lower bound.
+func openFile(contentType string, body *uploadBody, row *storepb.MediaRow) (file io.Reader, size int64, f *nodepb.Fault) {
+	kind, params, _ := mime.ParseMediaType(contentType) // a type that cannot be read is no type
+	if kind != "multipart/form-data" {
+		row.ContentType = storedType(kind)
+		return body, max(0, body.declared), nil
+	}
+	if params["boundary"] == "" {
+		return nil, 0, invalid("Content-Type", "multipart/form-data needs a boundary; let the HTTP library set this header")
+	}
+	head := &io.LimitedReader{R: body, N: formBytes}
+	form := multipart.NewReader(head, params["boundary"])
+	for {
+		part, err := form.NextPart()
+		if err != nil {
+			return nil, 0, invalid("body", `the form has no field "file" in its first 64 KiB`)
+		}
+		if part.FormName() != "file" {
+			if f := readFormField(part, row); f != nil {
+				return nil, 0, f
+			}
+			continue
+		}
+		if row.GetName() == "" {
+			name := part.FileName()
+			if f := fileNameParameter(&row.Name)("filename", name[strings.LastIndexByte(name, '\\')+1:]); f != nil { // without a Windows path
+				return nil, 0, f
+			}
+		}
+		kind, _, _ = mime.ParseMediaType(part.Header.Get("Content-Type"))
+		row.ContentType, head.N = storedType(kind), limits.MediaBytesMax+formBytes
+		return &formFile{part: part, form: form, rest: head, body: body, row: row}, max(0, body.declared-2*formBytes), nil
+	}
+}
+
+// readFormField reads "type" or "name", unless the query has given it. Upload widgets add
+// fields of their own, which are ignored.
+func readFormField(part *multipart.Part, row *storepb.MediaRow) *nodepb.Fault {
+	var read parameter
+	switch name := part.FormName(); {
+	case name == "type" && row.GetType() == "":
+		read = mediaTypeParameter(&row.Type)
+	case name == "name" && row.GetName() == "":
+		read = fileNameParameter(&row.Name)
+	default:
+		return nil
+	}
+	value, err := io.ReadAll(part)
+	if err != nil {
+		return invalid("body", "the form is not well-formed")
+	}
+	return read(part.FormName(), string(value))
+}
+
+// storedType is the content type to keep for an upload. curl labels any body as a form.
+func storedType(kind string) string {
+	if !strings.Contains(kind, "/") || len(kind) > limits.MediaName || kind == "application/x-www-form-urlencoded" {
+		return octetStream
+	}
+	return kind
+}
+
+// formFile is the file of a form. It ends only once the whole form has arrived, and had no second file.
+type formFile struct {
+	part *multipart.Part
+	form *multipart.Reader
+	rest *io.LimitedReader // under form
+	body *uploadBody
+	row  *storepb.MediaRow
+}
+
+func (f *formFile) Read(p []byte) (int, error) {
+	n, err := f.part.Read(p)
+	if err == io.EOF { //nolint:errorlint // the end of the part is never wrapped
+		err = f.finish()
+	} else if err != nil {
+		err = f.body.fail(invalid("body", "the form ends inside its file"))
+	}
+	return n, err
+}
+
+func (f *formFile) finish() error {
+	f.rest.N = formBytes
+	for {
+		part, err := f.form.NextPart()
+		switch {
+		case err == io.EOF: //nolint:errorlint // a wrapped EOF means that the form was cut short
+			if _, err := io.Copy(io.Discard, f.rest); err != nil {
+				return err
+			}
+			return io.EOF
+		case err != nil:
+			return f.body.fail(invalid("body", "the form is not well-formed after its file"))
+		case part.FormName() == "file":
+			return f.body.fail(invalid("file", "is given twice; upload one file at a time"))
+		case part.FormName() == "type":
+			if kind, _ := io.ReadAll(part); !strings.EqualFold(string(kind), f.row.GetType()) {
+				return f.body.fail(invalid("type", "must come before the file in the form, or in the query"))
+			}
+		default:
+			if refusal := readFormField(part, f.row); refusal != nil {
+				return f.body.fail(refusal)
+			}
+		}
+	}
+}
+
+var errRefused = errors.New("the upload is refused")
+
+// uploadBody is a request's body. It gives up on a client that stalls, and keeps the first fault.
+type uploadBody struct {
+	from     io.Reader
+	control  *http.ResponseController
+	declared int64 // Content-Length, or -1
+	read     int64
+	extendAt int64 // value of read at which the deadline moves
+	ended    bool
+	fault    *nodepb.Fault
+}
+
+func (b *uploadBody) Read(p []byte) (int, error) {
+	if b.ended {
+		return 0, io.EOF // a further deadline would cancel the request while the file is being stored
+	}
+	if b.read >= b.extendAt {
+		b.extendAt = b.read + uploadProgress
+		_ = b.control.SetReadDeadline(time.Now().Add(limits.MediaStall)) // if the connection is closed, the read fails
+	}
+	n, err := b.from.Read(p)
+	b.read += int64(n)
+	switch {
+	case err == nil:
+	case err == io.EOF: //nolint:errorlint // the end of a body is never wrapped
+		b.ended = true
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		err = b.fail(fault.New(fault.InvalidArgument, "", "body: stalled for %v after %d bytes; is Content-Length too large?", limits.MediaStall, b.read))
+	case b.declared >= 0:
+		err = b.fail(fault.New(fault.InvalidArgument, "", "body: ended after %d of the %d bytes in Content-Length", b.read, b.declared))
+	default:
+		err = b.fail(fault.New(fault.InvalidArgument, "", "body: was cut short after %d bytes", b.read))
+	}
+	return n, err
+}
+
+func (b *uploadBody) fail(f *nodepb.Fault) error {
+	b.fault = cmp.Or(b.fault, f)
+	return errRefused
+}
+
+// limitedFile fails when a file exceeds the limit of its type.
+type limitedFile struct {
+	from      io.Reader
+	kind      string
+	max, left int64
+	fault     *nodepb.Fault
+}
+
+func (l *limitedFile) Read(p []byte) (int, error) {
+	n, err := l.from.Read(p)
+	if l.left -= int64(n); l.left < 0 {
+		l.fault = l.tooLarge()
+		return 0, errRefused
+	}
+	return n, err
+}
+
+func (l *limitedFile) tooLarge() *nodepb.Fault {
+	return fault.New(fault.PayloadTooLarge, "", "body: a file of type %s may have at most %d bytes", l.kind, l.max)
+}
