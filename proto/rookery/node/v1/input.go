@@ -124,7 +124,8 @@ func (m *FollowChannel) Traits() Traits {
 func (m *Ask) Traits() Traits {
 	t := Traits{Conn: m.GetRequest(), Refusal: RefuseRequest, ChangesAttachments: true}
 	switch m.GetBody().(type) {
-	case *Ask_Register, *Ask_GetCredentials, *Ask_LinkDevice, *Ask_GetDevices, *Ask_GetProfile, *Ask_File, *Ask_UsesMedia:
+	case *Ask_Register, *Ask_GetCredentials, *Ask_LinkDevice, *Ask_GetDevices, *Ask_GetProfile, *Ask_File, *Ask_UsesMedia,
+		*Ask_GetName, *Ask_ReadStatuses:
 		t.Brief = true
 	}
 	return t

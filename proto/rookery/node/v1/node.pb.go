@@ -1031,6 +1031,13 @@ type Ask struct {
 	//	*Ask_File
 	//	*Ask_Uploads
 	//	*Ask_UsesMedia
+	//	*Ask_SetContact
+	//	*Ask_ListContacts
+	//	*Ask_ChargeLookup
+	//	*Ask_PostStatus
+	//	*Ask_ReadStatuses
+	//	*Ask_ViewStatus
+	//	*Ask_ManageStatus
 	Body          isAsk_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1360,6 +1367,69 @@ func (x *Ask) GetUsesMedia() *UsesMedia {
 	return nil
 }
 
+func (x *Ask) GetSetContact() *SetContact {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_SetContact); ok {
+			return x.SetContact
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetListContacts() *ListContacts {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_ListContacts); ok {
+			return x.ListContacts
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetChargeLookup() *ChargeLookup {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_ChargeLookup); ok {
+			return x.ChargeLookup
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetPostStatus() *PostStatus {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_PostStatus); ok {
+			return x.PostStatus
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetReadStatuses() *ReadStatuses {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_ReadStatuses); ok {
+			return x.ReadStatuses
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetViewStatus() *ViewStatus {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_ViewStatus); ok {
+			return x.ViewStatus
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetManageStatus() *ManageStatus {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_ManageStatus); ok {
+			return x.ManageStatus
+		}
+	}
+	return nil
+}
+
 type isAsk_Body interface {
 	isAsk_Body()
 }
@@ -1480,6 +1550,34 @@ type Ask_UsesMedia struct {
 	UsesMedia *UsesMedia `protobuf:"bytes,62,opt,name=uses_media,json=usesMedia,proto3,oneof"` // to a user or a group
 }
 
+type Ask_SetContact struct {
+	SetContact *SetContact `protobuf:"bytes,63,opt,name=set_contact,json=setContact,proto3,oneof"`
+}
+
+type Ask_ListContacts struct {
+	ListContacts *ListContacts `protobuf:"bytes,64,opt,name=list_contacts,json=listContacts,proto3,oneof"`
+}
+
+type Ask_ChargeLookup struct {
+	ChargeLookup *ChargeLookup `protobuf:"bytes,65,opt,name=charge_lookup,json=chargeLookup,proto3,oneof"`
+}
+
+type Ask_PostStatus struct {
+	PostStatus *PostStatus `protobuf:"bytes,66,opt,name=post_status,json=postStatus,proto3,oneof"`
+}
+
+type Ask_ReadStatuses struct {
+	ReadStatuses *ReadStatuses `protobuf:"bytes,67,opt,name=read_statuses,json=readStatuses,proto3,oneof"`
+}
+
+type Ask_ViewStatus struct {
+	ViewStatus *ViewStatus `protobuf:"bytes,68,opt,name=view_status,json=viewStatus,proto3,oneof"`
+}
+
+type Ask_ManageStatus struct {
+	ManageStatus *ManageStatus `protobuf:"bytes,69,opt,name=manage_status,json=manageStatus,proto3,oneof"`
+}
+
 func (*Ask_Register) isAsk_Body() {}
 
 func (*Ask_GetCredentials) isAsk_Body() {}
@@ -1535,6 +1633,20 @@ func (*Ask_File) isAsk_Body() {}
 func (*Ask_Uploads) isAsk_Body() {}
 
 func (*Ask_UsesMedia) isAsk_Body() {}
+
+func (*Ask_SetContact) isAsk_Body() {}
+
+func (*Ask_ListContacts) isAsk_Body() {}
+
+func (*Ask_ChargeLookup) isAsk_Body() {}
+
+func (*Ask_PostStatus) isAsk_Body() {}
+
+func (*Ask_ReadStatuses) isAsk_Body() {}
+
+func (*Ask_ViewStatus) isAsk_Body() {}
+
+func (*Ask_ManageStatus) isAsk_Body() {}
 
 type Register struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -3564,6 +3676,8 @@ type Answer struct {
 	//	*Answer_NameIndex
 	//	*Answer_Media
 	//	*Answer_Uploads
+	//	*Answer_Contacts
+	//	*Answer_Statuses
 	Body          isAnswer_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3811,6 +3925,24 @@ func (x *Answer) GetUploads() *UploadsView {
 	return nil
 }
 
+func (x *Answer) GetContacts() *ContactList {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_Contacts); ok {
+			return x.Contacts
+		}
+	}
+	return nil
+}
+
+func (x *Answer) GetStatuses() *StatusList {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_Statuses); ok {
+			return x.Statuses
+		}
+	}
+	return nil
+}
+
 type isAnswer_Body interface {
 	isAnswer_Body()
 }
@@ -3903,6 +4035,14 @@ type Answer_Uploads struct {
 	Uploads *UploadsView `protobuf:"bytes,61,opt,name=uploads,proto3,oneof"`
 }
 
+type Answer_Contacts struct {
+	Contacts *ContactList `protobuf:"bytes,63,opt,name=contacts,proto3,oneof"`
+}
+
+type Answer_Statuses struct {
+	Statuses *StatusList `protobuf:"bytes,64,opt,name=statuses,proto3,oneof"`
+}
+
 func (*Answer_Fault) isAnswer_Body() {}
 
 func (*Answer_Done) isAnswer_Body() {}
@@ -3946,6 +4086,10 @@ func (*Answer_NameIndex) isAnswer_Body() {}
 func (*Answer_Media) isAnswer_Body() {}
 
 func (*Answer_Uploads) isAnswer_Body() {}
+
+func (*Answer_Contacts) isAnswer_Body() {}
+
+func (*Answer_Statuses) isAnswer_Body() {}
 
 type Done struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6590,7 +6734,7 @@ var File_rookery_node_v1_node_proto protoreflect.FileDescriptor
 
 const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\n" +
-	"\x1arookery/node/v1/node.proto\x12\x0frookery.node.v1\x1a\x1brookery/node/v1/media.proto\x1a\x1crookery/store/v1/store.proto\"\x82\x01\n" +
+	"\x1arookery/node/v1/node.proto\x12\x0frookery.node.v1\x1a\x1erookery/node/v1/contacts.proto\x1a\x1brookery/node/v1/media.proto\x1a\x1crookery/store/v1/store.proto\"\x82\x01\n" +
 	"\x06Origin\x12\x12\n" +
 	"\x04conn\x18\x01 \x01(\x04R\x04conn\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x16\n" +
@@ -6665,7 +6809,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\"T\n" +
 	"\vDevicesSeen\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x14\n" +
-	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xc1\x0e\n" +
+	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\x99\x12\n" +
 	"\x03Ask\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\x04R\arequest\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x14\n" +
@@ -6713,7 +6857,17 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x04file\x18< \x01(\v2\x1c.rookery.node.v1.FileRequestH\x00R\x04file\x12;\n" +
 	"\auploads\x18= \x01(\v2\x1f.rookery.node.v1.UploadsRequestH\x00R\auploads\x12;\n" +
 	"\n" +
-	"uses_media\x18> \x01(\v2\x1a.rookery.node.v1.UsesMediaH\x00R\tusesMediaB\x06\n" +
+	"uses_media\x18> \x01(\v2\x1a.rookery.node.v1.UsesMediaH\x00R\tusesMedia\x12>\n" +
+	"\vset_contact\x18? \x01(\v2\x1b.rookery.node.v1.SetContactH\x00R\n" +
+	"setContact\x12D\n" +
+	"\rlist_contacts\x18@ \x01(\v2\x1d.rookery.node.v1.ListContactsH\x00R\flistContacts\x12D\n" +
+	"\rcharge_lookup\x18A \x01(\v2\x1d.rookery.node.v1.ChargeLookupH\x00R\fchargeLookup\x12>\n" +
+	"\vpost_status\x18B \x01(\v2\x1b.rookery.node.v1.PostStatusH\x00R\n" +
+	"postStatus\x12D\n" +
+	"\rread_statuses\x18C \x01(\v2\x1d.rookery.node.v1.ReadStatusesH\x00R\freadStatuses\x12>\n" +
+	"\vview_status\x18D \x01(\v2\x1b.rookery.node.v1.ViewStatusH\x00R\n" +
+	"viewStatus\x12D\n" +
+	"\rmanage_status\x18E \x01(\v2\x1d.rookery.node.v1.ManageStatusH\x00R\fmanageStatusB\x06\n" +
 	"\x04body\"V\n" +
 	"\bRegister\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
@@ -6859,8 +7013,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x16\n" +
 	"\x06others\x18\x03 \x03(\rR\x06others\x12\x12\n" +
 	"\x04full\x18\x04 \x01(\bR\x04full\"\a\n" +
-	"\x05Woken\"\x94\n" +
-	"\n" +
+	"\x05Woken\"\x8b\v\n" +
 	"\x06Answer\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\x04R\arequest\x12.\n" +
 	"\x05fault\x18\x02 \x01(\v2\x16.rookery.node.v1.FaultH\x00R\x05fault\x12+\n" +
@@ -6887,7 +7040,9 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\n" +
 	"name_index\x18\x15 \x01(\v2\x1a.rookery.node.v1.NameIndexH\x00R\tnameIndex\x122\n" +
 	"\x05media\x18< \x01(\v2\x1a.rookery.node.v1.MediaViewH\x00R\x05media\x128\n" +
-	"\auploads\x18= \x01(\v2\x1c.rookery.node.v1.UploadsViewH\x00R\auploadsB\x06\n" +
+	"\auploads\x18= \x01(\v2\x1c.rookery.node.v1.UploadsViewH\x00R\auploads\x12:\n" +
+	"\bcontacts\x18? \x01(\v2\x1c.rookery.node.v1.ContactListH\x00R\bcontacts\x129\n" +
+	"\bstatuses\x18@ \x01(\v2\x1b.rookery.node.v1.StatusListH\x00R\bstatusesB\x06\n" +
 	"\x04body\"\x06\n" +
 	"\x04Done\")\n" +
 	"\vCredentials\x12\x1a\n" +
@@ -7173,16 +7328,25 @@ var file_rookery_node_v1_node_proto_goTypes = []any{
 	(*FileRequest)(nil),       // 89: rookery.node.v1.FileRequest
 	(*UploadsRequest)(nil),    // 90: rookery.node.v1.UploadsRequest
 	(*UsesMedia)(nil),         // 91: rookery.node.v1.UsesMedia
-	(v1.Profile_Privacy)(0),   // 92: rookery.store.v1.Profile.Privacy
-	(*v1.Entry)(nil),          // 93: rookery.store.v1.Entry
-	(*MediaView)(nil),         // 94: rookery.node.v1.MediaView
-	(*UploadsView)(nil),       // 95: rookery.node.v1.UploadsView
-	(*v1.DeviceRow)(nil),      // 96: rookery.store.v1.DeviceRow
-	(*v1.Profile)(nil),        // 97: rookery.store.v1.Profile
-	(*v1.GroupSettings)(nil),  // 98: rookery.store.v1.GroupSettings
-	(*v1.GroupMember)(nil),    // 99: rookery.store.v1.GroupMember
-	(v1.GroupSettings_Who)(0), // 100: rookery.store.v1.GroupSettings.Who
-	(v1.GroupMember_Role)(0),  // 101: rookery.store.v1.GroupMember.Role
+	(*SetContact)(nil),        // 92: rookery.node.v1.SetContact
+	(*ListContacts)(nil),      // 93: rookery.node.v1.ListContacts
+	(*ChargeLookup)(nil),      // 94: rookery.node.v1.ChargeLookup
+	(*PostStatus)(nil),        // 95: rookery.node.v1.PostStatus
+	(*ReadStatuses)(nil),      // 96: rookery.node.v1.ReadStatuses
+	(*ViewStatus)(nil),        // 97: rookery.node.v1.ViewStatus
+	(*ManageStatus)(nil),      // 98: rookery.node.v1.ManageStatus
+	(v1.Profile_Privacy)(0),   // 99: rookery.store.v1.Profile.Privacy
+	(*v1.Entry)(nil),          // 100: rookery.store.v1.Entry
+	(*MediaView)(nil),         // 101: rookery.node.v1.MediaView
+	(*UploadsView)(nil),       // 102: rookery.node.v1.UploadsView
+	(*ContactList)(nil),       // 103: rookery.node.v1.ContactList
+	(*StatusList)(nil),        // 104: rookery.node.v1.StatusList
+	(*v1.DeviceRow)(nil),      // 105: rookery.store.v1.DeviceRow
+	(*v1.Profile)(nil),        // 106: rookery.store.v1.Profile
+	(*v1.GroupSettings)(nil),  // 107: rookery.store.v1.GroupSettings
+	(*v1.GroupMember)(nil),    // 108: rookery.store.v1.GroupMember
+	(v1.GroupSettings_Who)(0), // 109: rookery.store.v1.GroupSettings.Who
+	(v1.GroupMember_Role)(0),  // 110: rookery.store.v1.GroupMember.Role
 }
 var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	0,   // 0: rookery.node.v1.Attach.origin:type_name -> rookery.node.v1.Origin
@@ -7225,79 +7389,88 @@ var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	89,  // 37: rookery.node.v1.Ask.file:type_name -> rookery.node.v1.FileRequest
 	90,  // 38: rookery.node.v1.Ask.uploads:type_name -> rookery.node.v1.UploadsRequest
 	91,  // 39: rookery.node.v1.Ask.uses_media:type_name -> rookery.node.v1.UsesMedia
-	92,  // 40: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	27,  // 41: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
-	0,   // 42: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
-	36,  // 43: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
-	93,  // 44: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
-	32,  // 45: rookery.node.v1.Page.ephemeral:type_name -> rookery.node.v1.Ephemeral
-	40,  // 46: rookery.node.v1.Ephemeral.notice:type_name -> rookery.node.v1.Notice
-	41,  // 47: rookery.node.v1.Ephemeral.ring:type_name -> rookery.node.v1.Ring
-	93,  // 48: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
-	36,  // 49: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
-	38,  // 50: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
-	38,  // 51: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
-	37,  // 52: rookery.node.v1.Fault.devices:type_name -> rookery.node.v1.SeenDevice
-	0,   // 53: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
-	0,   // 54: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
-	36,  // 55: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
-	47,  // 56: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
-	48,  // 57: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
-	49,  // 58: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
-	50,  // 59: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
-	51,  // 60: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
-	34,  // 61: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
-	31,  // 62: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
-	45,  // 63: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
-	53,  // 64: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
-	55,  // 65: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
-	70,  // 66: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
-	71,  // 67: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
-	72,  // 68: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
-	69,  // 69: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
-	78,  // 70: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
-	81,  // 71: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
-	84,  // 72: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
-	87,  // 73: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
-	88,  // 74: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
-	94,  // 75: rookery.node.v1.Answer.media:type_name -> rookery.node.v1.MediaView
-	95,  // 76: rookery.node.v1.Answer.uploads:type_name -> rookery.node.v1.UploadsView
-	96,  // 77: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
-	97,  // 78: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
-	57,  // 79: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
-	58,  // 80: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
-	59,  // 81: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
-	60,  // 82: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
-	61,  // 83: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
-	62,  // 84: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
-	63,  // 85: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
-	64,  // 86: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
-	65,  // 87: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
-	66,  // 88: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
-	67,  // 89: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
-	68,  // 90: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
-	98,  // 91: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
-	99,  // 92: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
-	100, // 93: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	100, // 94: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	101, // 95: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	98,  // 96: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
-	101, // 97: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
-	99,  // 98: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
-	0,   // 99: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
-	36,  // 100: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
-	93,  // 101: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
-	93,  // 102: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
-	25,  // 103: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
-	83,  // 104: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
-	85,  // 105: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
-	96,  // 106: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
-	83,  // 107: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
-	108, // [108:108] is the sub-list for method output_type
-	108, // [108:108] is the sub-list for method input_type
-	108, // [108:108] is the sub-list for extension type_name
-	108, // [108:108] is the sub-list for extension extendee
-	0,   // [0:108] is the sub-list for field type_name
+	92,  // 40: rookery.node.v1.Ask.set_contact:type_name -> rookery.node.v1.SetContact
+	93,  // 41: rookery.node.v1.Ask.list_contacts:type_name -> rookery.node.v1.ListContacts
+	94,  // 42: rookery.node.v1.Ask.charge_lookup:type_name -> rookery.node.v1.ChargeLookup
+	95,  // 43: rookery.node.v1.Ask.post_status:type_name -> rookery.node.v1.PostStatus
+	96,  // 44: rookery.node.v1.Ask.read_statuses:type_name -> rookery.node.v1.ReadStatuses
+	97,  // 45: rookery.node.v1.Ask.view_status:type_name -> rookery.node.v1.ViewStatus
+	98,  // 46: rookery.node.v1.Ask.manage_status:type_name -> rookery.node.v1.ManageStatus
+	99,  // 47: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	27,  // 48: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
+	0,   // 49: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
+	36,  // 50: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
+	100, // 51: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
+	32,  // 52: rookery.node.v1.Page.ephemeral:type_name -> rookery.node.v1.Ephemeral
+	40,  // 53: rookery.node.v1.Ephemeral.notice:type_name -> rookery.node.v1.Notice
+	41,  // 54: rookery.node.v1.Ephemeral.ring:type_name -> rookery.node.v1.Ring
+	100, // 55: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
+	36,  // 56: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
+	38,  // 57: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
+	38,  // 58: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
+	37,  // 59: rookery.node.v1.Fault.devices:type_name -> rookery.node.v1.SeenDevice
+	0,   // 60: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
+	0,   // 61: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
+	36,  // 62: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
+	47,  // 63: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
+	48,  // 64: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
+	49,  // 65: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
+	50,  // 66: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
+	51,  // 67: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
+	34,  // 68: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
+	31,  // 69: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
+	45,  // 70: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
+	53,  // 71: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
+	55,  // 72: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
+	70,  // 73: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
+	71,  // 74: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
+	72,  // 75: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
+	69,  // 76: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
+	78,  // 77: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
+	81,  // 78: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
+	84,  // 79: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
+	87,  // 80: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
+	88,  // 81: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
+	101, // 82: rookery.node.v1.Answer.media:type_name -> rookery.node.v1.MediaView
+	102, // 83: rookery.node.v1.Answer.uploads:type_name -> rookery.node.v1.UploadsView
+	103, // 84: rookery.node.v1.Answer.contacts:type_name -> rookery.node.v1.ContactList
+	104, // 85: rookery.node.v1.Answer.statuses:type_name -> rookery.node.v1.StatusList
+	105, // 86: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
+	106, // 87: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
+	57,  // 88: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
+	58,  // 89: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
+	59,  // 90: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
+	60,  // 91: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
+	61,  // 92: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
+	62,  // 93: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
+	63,  // 94: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
+	64,  // 95: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
+	65,  // 96: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
+	66,  // 97: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
+	67,  // 98: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
+	68,  // 99: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
+	107, // 100: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
+	108, // 101: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
+	109, // 102: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	109, // 103: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	110, // 104: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	107, // 105: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
+	110, // 106: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
+	108, // 107: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
+	0,   // 108: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
+	36,  // 109: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
+	100, // 110: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
+	100, // 111: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
+	25,  // 112: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
+	83,  // 113: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
+	85,  // 114: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
+	105, // 115: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
+	83,  // 116: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
+	117, // [117:117] is the sub-list for method output_type
+	117, // [117:117] is the sub-list for method input_type
+	117, // [117:117] is the sub-list for extension type_name
+	117, // [117:117] is the sub-list for extension extendee
+	0,   // [0:117] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_node_proto_init() }
@@ -7305,6 +7478,7 @@ func file_rookery_node_v1_node_proto_init() {
 	if File_rookery_node_v1_node_proto != nil {
 		return
 	}
+	file_rookery_node_v1_contacts_proto_init()
 	file_rookery_node_v1_media_proto_init()
 	file_rookery_node_v1_node_proto_msgTypes[13].OneofWrappers = []any{
 		(*Ask_Register)(nil),
@@ -7335,6 +7509,13 @@ func file_rookery_node_v1_node_proto_init() {
 		(*Ask_File)(nil),
 		(*Ask_Uploads)(nil),
 		(*Ask_UsesMedia)(nil),
+		(*Ask_SetContact)(nil),
+		(*Ask_ListContacts)(nil),
+		(*Ask_ChargeLookup)(nil),
+		(*Ask_PostStatus)(nil),
+		(*Ask_ReadStatuses)(nil),
+		(*Ask_ViewStatus)(nil),
+		(*Ask_ManageStatus)(nil),
 	}
 	file_rookery_node_v1_node_proto_msgTypes[22].OneofWrappers = []any{}
 	file_rookery_node_v1_node_proto_msgTypes[32].OneofWrappers = []any{
@@ -7364,6 +7545,8 @@ func file_rookery_node_v1_node_proto_init() {
 		(*Answer_NameIndex)(nil),
 		(*Answer_Media)(nil),
 		(*Answer_Uploads)(nil),
+		(*Answer_Contacts)(nil),
+		(*Answer_Statuses)(nil),
 	}
 	file_rookery_node_v1_node_proto_msgTypes[56].OneofWrappers = []any{
 		(*GroupRequest_Create)(nil),

@@ -29,7 +29,7 @@ type Profile_Privacy int32
 
 const (
 	Profile_EVERYONE Profile_Privacy = 0
-	Profile_CONTACTS Profile_Privacy = 1 // users with whom there is a conversation both ways
+	Profile_CONTACTS Profile_Privacy = 1 // the contact list, and users with whom there is a conversation both ways
 	Profile_NOBODY   Profile_Privacy = 2
 )
 
@@ -2177,7 +2177,15 @@ type AccountRow struct {
 	Banned     bool   `protobuf:"varint,9,opt,name=banned,proto3" json:"banned,omitempty"`
 	// spellings are the other ids that differ from this one only in case. Only a
 	// lower-case id has them, with or without an account of its own.
-	Spellings     []*Spelling `protobuf:"bytes,10,rep,name=spellings,proto3" json:"spellings,omitempty"`
+	Spellings []*Spelling `protobuf:"bytes,10,rep,name=spellings,proto3" json:"spellings,omitempty"`
+	// From feature level Media on. These are here so that activation reads no further row.
+	// has_contacts is set once the account has added a contact.
+	HasContacts bool `protobuf:"varint,11,opt,name=has_contacts,json=hasContacts,proto3" json:"has_contacts,omitempty"`
+	// looked_up counts the ids that the account looked up on lookup_day (since 1970, in UTC).
+	LookupDay uint64 `protobuf:"varint,12,opt,name=lookup_day,json=lookupDay,proto3" json:"lookup_day,omitempty"`
+	LookedUp  uint32 `protobuf:"varint,13,opt,name=looked_up,json=lookedUp,proto3" json:"looked_up,omitempty"`
+	// statuses are the times of the account's status posts, ascending.
+	Statuses      []uint64 `protobuf:"varint,14,rep,packed,name=statuses,proto3" json:"statuses,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2278,6 +2286,34 @@ func (x *AccountRow) GetBanned() bool {
 func (x *AccountRow) GetSpellings() []*Spelling {
 	if x != nil {
 		return x.Spellings
+	}
+	return nil
+}
+
+func (x *AccountRow) GetHasContacts() bool {
+	if x != nil {
+		return x.HasContacts
+	}
+	return false
+}
+
+func (x *AccountRow) GetLookupDay() uint64 {
+	if x != nil {
+		return x.LookupDay
+	}
+	return 0
+}
+
+func (x *AccountRow) GetLookedUp() uint32 {
+	if x != nil {
+		return x.LookedUp
+	}
+	return 0
+}
+
+func (x *AccountRow) GetStatuses() []uint64 {
+	if x != nil {
+		return x.Statuses
 	}
 	return nil
 }
@@ -4125,7 +4161,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\areceipt\x18\x02 \x01(\v2\x19.rookery.store.v1.ReceiptR\areceipt\"2\n" +
 	"\x06Cursor\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\rR\x06device\x12\x10\n" +
-	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\xe0\x02\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\xdb\x03\n" +
 	"\n" +
 	"AccountRow\x12\x18\n" +
 	"\acreated\x18\x01 \x01(\x04R\acreated\x12\x1a\n" +
@@ -4142,7 +4178,12 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"start_time\x18\b \x01(\x04R\tstartTime\x12\x16\n" +
 	"\x06banned\x18\t \x01(\bR\x06banned\x128\n" +
 	"\tspellings\x18\n" +
-	" \x03(\v2\x1a.rookery.store.v1.SpellingR\tspellings\"\xc0\x01\n" +
+	" \x03(\v2\x1a.rookery.store.v1.SpellingR\tspellings\x12!\n" +
+	"\fhas_contacts\x18\v \x01(\bR\vhasContacts\x12\x1d\n" +
+	"\n" +
+	"lookup_day\x18\f \x01(\x04R\tlookupDay\x12\x1b\n" +
+	"\tlooked_up\x18\r \x01(\rR\blookedUp\x12\x1a\n" +
+	"\bstatuses\x18\x0e \x03(\x04R\bstatuses\"\xc0\x01\n" +
 	"\aProfile\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\apicture\x18\x02 \x01(\tR\apicture\x12\x14\n" +
