@@ -109,8 +109,11 @@ func dialFailed(err error) bool {
 	return errors.As(err, &op) && op.Op == "dial"
 }
 
-// repeatable reports whether a call may safely be made twice. An extra token is
-// harmless. A password change is not repeatable, because it needs the old password.
+// repeatable reports whether a call may safely be made twice. An extra token, media link
+// or renewal is harmless. A password change is not repeatable, because it needs the old password.
 func repeatable(method, path string) bool {
+	if method == http.MethodPost && strings.HasPrefix(path, pathMedia+"/") {
+		return true
+	}
 	return method == http.MethodGet || method == http.MethodPut && !strings.HasSuffix(path, pathPassword) || path == pathTokens
 }

@@ -261,8 +261,8 @@ func Register(ctx context.Context, cfg Config, name string) error {
 	return nil
 }
 
-// call makes a call as this device.
-func (c *Client) call(ctx context.Context, what, method, path string, in, out any) error {
+// bearer returns this device's current token.
+func (c *Client) bearer(ctx context.Context) (string, error) {
 	token := ""
 	_, err := c.request(ctx, request{inspect: func(m *core.Machine) { token = m.Bearer() }})
 	if err == nil && token == "" && c.cfg.TokenSource != nil {
@@ -271,6 +271,12 @@ func (c *Client) call(ctx context.Context, what, method, path string, in, out an
 	if err == nil && token == "" {
 		err = ErrUnauthenticated
 	}
+	return token, err
+}
+
+// call makes a call as this device.
+func (c *Client) call(ctx context.Context, what, method, path string, in, out any) error {
+	token, err := c.bearer(ctx)
 	if err == nil {
 		err = c.rest.do(ctx, method, path, token, in, out)
 	}

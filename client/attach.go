@@ -1,0 +1,204 @@
+package client
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"math"
+	"mime"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/rookery-im/rookery/client/internal/filecrypt"
+	"github.com/rookery-im/rookery/client/internal/picture"
+	contentpb "github.com/rookery-im/rookery/proto/rookery/content/v1"
+)
+
+const captionBytes = 8 << 10
+
+// Attachment is a file to upload. Only Path, or Data and Size, is needed.
+type Attachment struct {
+	// Path names a regular file. Without it, the file is the first Size bytes of Data.
+	// The bytes must not change during the upload.
+	Path string
+	Data io.ReaderAt
+	Size int64
+
+	// Kind is KindImage, KindVideo, KindAudio or KindDocument, and chooses the server's
+	// size limit. If it is zero, the file's content decides. An image is turned upright,
+	// reduced to 2,048 pixels a side, stripped of metadata and given a thumbnail. Other
+	// kinds are sent as they are, with any location that they record.
+	Kind Kind
+	// Name and ContentType default to what the path and the content suggest.
+	Name, ContentType string
+	// Caption has at most 8 KiB.
+	Caption string
+	// Width, Height, Duration and Thumbnail describe a file that is not an image. The
+	// thumbnail is a JPEG file of at most 16 KiB and 512 pixels a side.
+	Width, Height int
+	Duration      time.Duration
+	Thumbnail     []byte
+
+	// Plain uploads the file without encryption, so that its id alone gives access. Profile
+	// pictures and group icons need that.
+	Plain bool
+	// Progress may be nil.
+	Progress Progress
+}
+
+// Attach uploads a file, and returns the draft of a message that points to it.
+func (c *Client) Attach(ctx context.Context, to Conversation, a Attachment) (Draft, error) {
+	if err := to.check("send.to"); err != nil {
+		return Draft{}, fmt.Errorf("client: upload: %w", err)
+	}
+	m, kind, err := c.Upload(ctx, a)
+	if err != nil {
+		return Draft{}, err
+	}
+	return ContentDraft(to, kind, &contentpb.Content{Body: &contentpb.Content_Media{Media: m}})
+}
+
+// Upload encrypts a file with a new key while it uploads it, and returns the file's
+// pointer and kind. It resumes after an interruption, at another node if need be, and
+// gives up once every node has failed seven times without progress (about 30 s).
+//
+// Encryption adds 16 bytes for each 64 KiB, and the server's limit applies to the result.
+// A file of exactly the limit therefore gets ErrPayloadTooLarge.
+func (c *Client) Upload(ctx context.Context, a Attachment) (*contentpb.Media, Kind, error) {
+	m, err := c.uploadAttachment(ctx, &a)
+	if err != nil {
+		return nil, 0, fmt.Errorf("client: upload: %w", err)
+	}
+	return m, a.Kind, nil
+}
+
+func (c *Client) uploadAttachment(ctx context.Context, a *Attachment) (*contentpb.Media, error) {
+	if err := a.check(); err != nil {
+		return nil, err
+	}
+	if a.Path != "" {
+		info, err := os.Stat(a.Path) // before Open, which would wait at a named pipe
+		if err != nil {
+			return nil, err
+		}
+		if !info.Mode().IsRegular() {
+			return nil, fmt.Errorf("%w: %q is not a regular file", ErrInvalidArgument, a.Path)
+		}
+		file, err := os.Open(a.Path)
+		if err != nil {
+			return nil, err
+		}
+		defer file.Close()
+		a.Data, a.Size, a.Name = file, info.Size(), cmp.Or(a.Name, filepath.Base(a.Path))
+	}
+	a.Name = safeFileName(a.Name)
+	if err := a.detect(); err != nil {
+		return nil, err
+	}
+	if a.Kind == KindImage {
+		if err := a.convertImage(); err != nil {
+			return nil, err
+		}
+	}
+	m := &contentpb.Media{
+		ContentType: a.ContentType, Size: uint64(a.Size), Name: a.Name, Caption: a.Caption, Thumbnail: a.Thumbnail,
+		Width: uint32(a.Width), Height: uint32(a.Height), DurationMs: uint32(a.Duration.Milliseconds()),
+	}
+	if !a.Plain {
+		m.Key = make([]byte, filecrypt.KeySize)
+		_, _ = rand.Read(m.Key) // never fails
+	}
+	var err error
+	m.Id, m.Sha256, err = c.uploadFile(ctx, a, m.GetKey())
+	return m, err
+}
+
+func (a *Attachment) check() error {
+	var fault string
+	switch {
+	case (a.Path == "") == (a.Data == nil):
+		fault = "give either Path or Data"
+	case a.Size < 0:
+		fault = "Size: must not be negative"
+	case a.Kind != 0 && uploadTypes[a.Kind] == "":
+		fault = "Kind: must be an image, a video, audio or a document"
+	case len(a.Caption) > captionBytes || !utf8.ValidString(a.Caption):
+		fault = fmt.Sprintf("Caption: must be UTF-8 of at most %d bytes", captionBytes)
+	case min(a.Width, a.Height) < 0 || max(a.Width, a.Height) > mediaSide:
+		fault = fmt.Sprintf("Width and Height: must be from 0 to %d", mediaSide)
+	case a.Duration < 0 || a.Duration.Milliseconds() > math.MaxUint32:
+		fault = "Duration: must be from 0 to 49 days"
+	case len(a.Thumbnail) > 0 && !picture.IsThumbnail(a.Thumbnail):
+		fault = "Thumbnail: must be a JPEG file of at most 16 KiB and 512 pixels a side"
+	default:
+		return nil
+	}
+	return fmt.Errorf("%w: %s", ErrInvalidArgument, fault)
+}
+
+// detect fills in the content type and the kind. Only the content makes a file an image,
+// so that a photo with the wrong extension loses its location too.
+func (a *Attachment) detect() error {
+	head := make([]byte, min(a.Size, 512))
+	if err := readAt(a.Data, head, 0); err != nil {
+		return err
+	}
+	sniffed := bareType(http.DetectContentType(head))
+	extension := strings.ToLower(filepath.Ext(a.Name))
+	a.ContentType = bareType(cmp.Or(a.ContentType, recordingTypes[extension], mime.TypeByExtension(extension), sniffed))
+	switch {
+	case a.Kind != 0:
+	case picture.Supported(sniffed):
+		a.Kind = KindImage
+	case strings.HasPrefix(a.ContentType, "video/"):
+		a.Kind = KindVideo
+	case strings.HasPrefix(a.ContentType, "audio/"):
+		a.Kind = KindAudio
+	default:
+		a.Kind = KindDocument
+	}
+	return nil
+}
+
+// recordingTypes are the common recordings that package mime may not know without a
+// system's own table.
+var recordingTypes = map[string]string{".m4a": "audio/mp4", ".aac": "audio/aac", ".opus": "audio/ogg", ".mov": "video/quicktime", ".webm": "video/webm"}
+
+// convertImage replaces the attachment's file with the image that is sent.
+func (a *Attachment) convertImage() error {
+	if a.Size > picture.MaxBytes {
+		return fmt.Errorf("%w: it has %d bytes, and the limit is %d", ErrBadImage, a.Size, picture.MaxBytes)
+	}
+	data := make([]byte, a.Size)
+	if err := readAt(a.Data, data, 0); err != nil {
+		return err
+	}
+	p, err := picture.Prepare(data)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrBadImage, err)
+	}
+	if extension := filepath.Ext(a.Name); mime.TypeByExtension(extension) != p.ContentType {
+		a.Name = strings.TrimSuffix(a.Name, extension) + "." + strings.Replace(strings.TrimPrefix(p.ContentType, "image/"), "jpeg", "jpg", 1)
+	}
+	a.Data, a.Size, a.ContentType = bytes.NewReader(p.Data), int64(len(p.Data)), p.ContentType
+	a.Width, a.Height, a.Thumbnail = p.Width, p.Height, p.Thumbnail
+	return nil
+}
+
+func readAt(from io.ReaderAt, p []byte, offset int64) error {
+	n, err := from.ReadAt(p, offset)
+	switch {
+	case n == len(p):
+		return nil
+	case err == io.EOF: //nolint:errorlint // the end of a file is never wrapped
+		return errFileChanged
+	}
+	return fmt.Errorf("read the file: %w", err)
+}

@@ -1,0 +1,130 @@
+package picture
+
+import (
+	"bytes"
+	"encoding/binary"
+	"hash/crc32"
+	"image"
+	"image/color"
+	"image/color/palette"
+	"image/gif"
+	"image/jpeg"
+	"image/png"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const location = "52.5N 13.4E"
+
+// quarters is an image whose quarters have the gray levels 0, 80, 160 and 240, in reading order.
+func quarters(w, h int) *image.Gray {
+	img := image.NewGray(image.Rect(0, 0, w, h))
+	for i := range img.Pix {
+		img.Pix[i] = uint8(80 * (i%w*2/w + i/w*2/h*2))
+	}
+	return img
+}
+
+func exif(order binary.AppendByteOrder, orientation int) []byte {
+	tiff := []byte("MM")
+	if order == binary.LittleEndian {
+		tiff = []byte("II")
+	}
+	tiff = order.AppendUint32(order.AppendUint16(tiff, 42), 8)
+	tiff = order.AppendUint16(order.AppendUint16(order.AppendUint16(tiff, 1), 0x0112), 3)
+	return append(order.AppendUint16(order.AppendUint32(tiff, 1), uint16(orientation)), "\x00\x00\x00\x00\x00\x00"+location...)
+}
+
+func jpegWith(img image.Image, orientation int) []byte {
+	var b bytes.Buffer
+	_ = jpeg.Encode(&b, img, nil)
+	body := append([]byte(exifPrefix), exif(binary.BigEndian, orientation)...)
+	return slices.Concat(b.Bytes()[:2], []byte{0xff, 0xe1, 0, byte(len(body) + 2)}, body, b.Bytes()[2:], []byte(location))
+}
+
+func chunk(name string, body []byte) []byte {
+	named := append([]byte(name), body...)
+	return binary.BigEndian.AppendUint32(append(binary.BigEndian.AppendUint32(nil, uint32(len(body))), named...), crc32.ChecksumIEEE(named))
+}
+
+func pngWith(img image.Image, orientation int) []byte {
+	var b bytes.Buffer
+	_ = png.Encode(&b, img)
+	return slices.Concat(b.Bytes()[:33], chunk("eXIf", exif(binary.LittleEndian, orientation)), b.Bytes()[33:])
+}
+
+func animation() []byte {
+	var b bytes.Buffer
+	frame := image.NewPaletted(image.Rect(0, 0, 4, 4), palette.Plan9)
+	_ = gif.EncodeAll(&b, &gif.GIF{Image: []*image.Paletted{frame, frame}, Delay: []int{5, 7}, LoopCount: 3})
+	return slices.Concat(b.Bytes()[:b.Len()-1], []byte{0x21, 0xfe, byte(len(location))}, []byte(location+"\x00;"+location))
+}
+
+// The recipient sees what the sender saw, at any size, and learns no location.
+func TestImagesAreUprightAndStripped(t *testing.T) {
+	for i, want := range []string{"0123", "1032", "3210", "2301", "0213", "2031", "3120", "1302"} {
+		for _, c := range []struct {
+			file []byte
+			w, h int
+		}{
+			{jpegWith(quarters(64, 32), i+1), 64, 32},
+			{pngWith(quarters(64, 32), i+1), 64, 32},
+			{pngWith(quarters(2*MaxSide, 16), i+1), MaxSide, 8},
+		} {
+			p, err := Prepare(c.file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			img, _, err := image.Decode(bytes.NewReader(p.Data))
+			if i >= 4 {
+				c.w, c.h = c.h, c.w
+			}
+			if err != nil || img.Bounds().Size() != image.Pt(c.w, c.h) || p.Width != c.w || p.Height != c.h {
+				t.Fatalf("orientation %d: %d by %d, want %d by %d: %v", i+1, p.Width, p.Height, c.w, c.h, err)
+			}
+			var got []byte
+			for _, corner := range [][2]int{{0, 0}, {c.w - 1, 0}, {0, c.h - 1}, {c.w - 1, c.h - 1}} {
+				got = append(got, '0'+uint8((int(color.GrayModel.Convert(img.At(corner[0], corner[1])).(color.Gray).Y)+40)/80))
+			}
+			if string(got) != want || bytes.Contains(p.Data, []byte(location)) || !IsThumbnail(p.Thumbnail) {
+				t.Errorf("orientation %d of %s: corners %s, want %s with a thumbnail and no location", i+1, p.ContentType, got, want)
+			}
+		}
+	}
+}
+
+func TestAnimationKeepsItsFramesOnly(t *testing.T) {
+	p, err := Prepare(animation())
+	if err != nil {
+		t.Fatal(err)
+	}
+	g, err := gif.DecodeAll(bytes.NewReader(p.Data))
+	if err != nil || !slices.Equal(g.Delay, []int{5, 7}) || g.LoopCount != 3 || bytes.Contains(p.Data, []byte(location)) {
+		t.Errorf("got %q: %v", p.Data, err)
+	}
+}
+
+func TestHugeImageIsRefusedByItsHeader(t *testing.T) {
+	header := chunk("IHDR", []byte{0, 0, 0xea, 0x60, 0, 0, 0xea, 0x60, 8, 0, 0, 0, 0})
+	if _, err := Prepare(append([]byte("\x89PNG\r\n\x1a\n"), header...)); err == nil || !strings.Contains(err.Error(), "60000 by 60000 pixels") {
+		t.Error(err)
+	}
+}
+
+func FuzzMetadata(f *testing.F) {
+	f.Add(jpegWith(quarters(2, 2), 6))
+	f.Add(pngWith(quarters(2, 2), 8))
+	f.Add(append([]byte("RIFF\x00\x00\x00\x00WEBPEXIF\x20\x00\x00\x00"), exif(binary.BigEndian, 3)...))
+	f.Add(animation())
+	f.Fuzz(func(t *testing.T, data []byte) {
+		for kind := range formats {
+			if o := orientation(kind, data); o < 1 || o > 8 {
+				t.Errorf("orientation %d", o)
+			}
+		}
+		if stripped, _, err := stripGIF(data); err == nil && len(stripped) > len(data)+1 {
+			t.Errorf("%d bytes became %d", len(data), len(stripped))
+		}
+	})
+}
