@@ -12,6 +12,9 @@
 // A crash before step 5 leaves at most a pending id. That expires, and then a sweep deletes the
 // file. An upload takes the same steps whether or not the bytes were known.
 //
+// A resumable upload collects its bytes on the node that created it, which its id names. Other
+// nodes forward to that one. When the last byte is there, the file takes the steps above.
+//
 // A download reads the local copy, or a peer's, and checks every block. Nodes talk HTTP to each
 // other through peer tunnels.
 //

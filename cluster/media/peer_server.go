@@ -27,6 +27,7 @@ const offerBytes = 64 * offerBatch
 //	GET  /files/{name}?offset=   send the copy, unchecked
 //	POST /files/{name}/check     compare the copy with its record
 //	POST /offers                 of these names, list those that you do not keep, and fetch them
+//	POST /uploads?request=       do this request about a resumable upload that you keep
 type peers struct {
 	replicas  *replicas
 	server    *http.Server
@@ -35,7 +36,7 @@ type peers struct {
 	failedAt  sync.Map // node id to time.Time
 }
 
-func startPeers(r *replicas) *peers {
+func startPeers(r *replicas, uploads http.Handler) *peers {
 	p := &peers{replicas: r, tunnels: make(chan net.Conn)}
 	p.transport = p.newTransport()
 	mux := http.NewServeMux()
@@ -46,6 +47,7 @@ func startPeers(r *replicas) *peers {
 		return nil
 	}))
 	mux.HandleFunc("POST /offers", p.serveOffer)
+	mux.Handle("POST /uploads", uploads)
 	p.server = &http.Server{Handler: mux, ReadHeaderTimeout: limits.MediaStall, ErrorLog: slog.NewLogLogger(r.cfg.Log.Handler(), slog.LevelDebug)}
 	r.running.Go(func() { _ = p.server.Serve(p) }) // it ends only at close
 	return p

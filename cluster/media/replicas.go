@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -41,10 +42,10 @@ type replicas struct {
 	closed  bool
 }
 
-func startReplicas(ctx context.Context, cfg Config, running *sync.WaitGroup, sweep func()) *replicas {
+func startReplicas(ctx context.Context, cfg Config, running *sync.WaitGroup, sweep func(), uploads http.Handler) *replicas {
 	r := &replicas{cfg: cfg, ctx: ctx, running: running, sweep: sweep}
 	r.repairs = newRepairs(r)
-	r.peers = startPeers(r)
+	r.peers = startPeers(r, uploads)
 	r.repairs.start(ctx)
 	return r
 }

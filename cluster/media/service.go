@@ -38,6 +38,9 @@ type Config struct {
 	// Tunnel connects to a node, which passes its end to Service.Tunneled.
 	Tunnel func(ctx context.Context, node string) (net.Conn, error)
 
+	// ResumeWithin is how long a resumable upload is kept after its last change.
+	ResumeWithin time.Duration
+
 	SweepEvery time.Duration
 	Now        func() time.Time
 	Log        *slog.Logger
@@ -46,10 +49,11 @@ type Config struct {
 
 // Service uploads, downloads and maintains media files on one node.
 type Service struct {
-	records  records
-	replicas *replicas
-	sweeper  *sweeper
-	cfg      Config
+	records    records
+	replicas   *replicas
+	sweeper    *sweeper
+	resumables *resumables
+	cfg        Config
 
 	stop    context.CancelFunc
 	running *sync.WaitGroup
@@ -60,10 +64,12 @@ func Start(cfg Config) *Service {
 	ctx, stop := context.WithCancel(context.Background())
 	s := &Service{cfg: cfg, records: records{cfg.Ask}, stop: stop, running: &sync.WaitGroup{}}
 	s.sweeper = &sweeper{cfg: cfg, records: s.records, wake: make(chan struct{}, 1)}
-	s.replicas = startReplicas(ctx, cfg, s.running, s.sweeper.soon)
+	s.resumables = loadResumables(ctx, s)
+	s.replicas = startReplicas(ctx, cfg, s.running, s.sweeper.soon, s.resumables)
 	s.sweeper.replicas = s.replicas
 	registerGauges(cfg.Registry, s.Report)
 	s.running.Go(func() { s.sweeper.run(ctx) })
+	s.running.Go(s.resumables.sweep)
 	return s
 }
 

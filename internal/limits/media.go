@@ -17,11 +17,15 @@ const (
 	MediaHolders       = 256       // users and groups with the same id as their picture
 	MediaTransfers     = 2048      // uploads and downloads on one node at once
 	MediaUploadsOfUser = 16        // uploads of one user on one node at once
+	MediaUnfinished    = 64        // unfinished resumable uploads of one user on one node
+	MediaMetadata      = 4096      // bytes of the header Upload-Metadata
 
 	// MediaStall is how long a client may send or read nothing during a transfer.
 	MediaStall = 30 * time.Second
 	// MediaPending is how long an id may wait for its file to be stored.
 	MediaPending = time.Hour
+	// MediaResumeWithin is how long a resumable upload is kept after its last change.
+	MediaResumeWithin = 24 * time.Hour
 	// MediaLinkPeriod is how long all signed links to an id are the same. Each works for
 	// one more period after that.
 	MediaLinkPeriod = time.Hour

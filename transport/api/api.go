@@ -90,7 +90,7 @@ func (a *API) routes() routes {
 	all := routes{}
 	for _, feature := range []routes{
 		a.accountRoutes(), a.deviceRoutes(), a.profileRoutes(), a.messageRoutes(), a.nodeRoutes(), a.blockRoutes(), a.groupRoutes(),
-		a.frameRoutes(), a.mediaRoutes(),
+		a.frameRoutes(), a.mediaRoutes(), a.tusRoutes(),
 	} {
 		for pattern, h := range feature {
 			invariant.Check(all[pattern] == nil, "api: two handlers for %s", pattern)
@@ -111,6 +111,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.route(w, r) 
 func (a *API) route(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
+	r = overrideMethod(r)
 	h, pattern := a.mux.Handler(r)
 	if pattern != "" && !redirected(r) {
 		a.mux.ServeHTTP(w, r)

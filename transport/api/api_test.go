@@ -426,8 +426,18 @@ func TestCORS(t *testing.T) {
 		t.Errorf("another origin: %v", h)
 	}
 	out := w.do("GET", "/v1/nodes", ``, "Origin: https://chat.example.org")
-	if out.Code != 200 || out.Header().Get("Access-Control-Allow-Origin") == "" || out.Header().Get("Access-Control-Expose-Headers") != "Retry-After" {
+	if out.Code != 200 || out.Header().Get("Access-Control-Allow-Origin") == "" || out.Header().Get("Access-Control-Expose-Headers") == "" {
 		t.Errorf("call: %d %v", out.Code, out.Header())
+	}
+	for _, name := range []string{"Retry-After", "Content-Disposition", "Content-Range", "Etag", "Location", "Rookery-Media-Id", "Upload-Offset"} {
+		if !strings.Contains(out.Header().Get("Access-Control-Expose-Headers"), name) {
+			t.Errorf("a page cannot read %s", name)
+		}
+	}
+	for method, names := range map[string]string{"GET": "if-none-match,if-range,range", "POST": "tus-resumable,upload-length,upload-metadata", "PATCH": "upload-offset"} {
+		if out := w.do("OPTIONS", "/v1/uploads", ``, "Origin: https://chat.example.org", "Access-Control-Request-Method: "+method, "Access-Control-Request-Headers: "+names); out.Code != 204 {
+			t.Errorf("a page cannot send %s: %s", names, out.Body)
+		}
 	}
 	if out := newWorld(t, nil).do("GET", "/v1/nodes", ``, "Origin: https://chat.example.org"); out.Header().Get("Access-Control-Allow-Origin") != "" {
 		t.Errorf("no origins: %v", out.Header())

@@ -25,10 +25,18 @@ const preflightLogEvery = time.Minute
 
 // withCORS answers preflights, and lets the pages of Config.Origins read responses.
 func (a *API) withCORS(next http.Handler) http.Handler {
-	methods := []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"}
-	headers := []string{"Authorization", "Cache-Control", "Content-Encoding", "Content-Type", "Idempotency-Key", "Last-Event-ID"}
+	methods := []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"}
+	headers := []string{
+		"Authorization", "Cache-Control", "Content-Encoding", "Content-Type", "Idempotency-Key", "Last-Event-ID",
+		"If-Match", "If-None-Match", "If-Range", "Range",
+		"Tus-Resumable", "Upload-Length", "Upload-Metadata", "Upload-Offset", "X-HTTP-Method-Override", "X-Request-ID", "X-Requested-With",
+	}
+	exposed := []string{
+		"Retry-After", "Accept-Ranges", "Content-Disposition", "Content-Range", "ETag", "Location", "Rookery-Media-Id",
+		"Tus-Extension", "Tus-Max-Size", "Tus-Resumable", "Tus-Version", "Upload-Expires", "Upload-Length", "Upload-Metadata", "Upload-Offset",
+	}
 	rules := cors.New(cors.Options{
-		AllowedOrigins: a.cfg.Origins, AllowedMethods: methods, AllowedHeaders: headers, ExposedHeaders: []string{"Retry-After"},
+		AllowedOrigins: a.cfg.Origins, AllowedMethods: methods, AllowedHeaders: headers, ExposedHeaders: exposed,
 		MaxAge: 600, OptionsPassthrough: true,
 	})
 	h := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -11,6 +11,7 @@ import (
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/tus"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -21,6 +22,8 @@ const mediaPath = "/v1/media"
 type MediaService interface {
 	Admit(ctx context.Context, row *storepb.MediaRow, size int64) *nodepb.Fault
 	Upload(ctx context.Context, row *storepb.MediaRow, body io.Reader) (*nodepb.MediaView, *nodepb.Fault)
+	CreateResumable(ctx context.Context, row *storepb.MediaRow, length int64, metadata string) (id string, state tus.State, f *nodepb.Fault)
+	Resume(q tus.Request, body io.Reader) (tus.State, *nodepb.Fault)
 	Get(ctx context.Context, id string) (*nodepb.MediaView, *nodepb.Fault)
 	Open(ctx context.Context, file *storepb.MediaFile) io.ReadSeekCloser
 	Renew(ctx context.Context, id, holder string) (*nodepb.MediaView, *nodepb.Fault)
@@ -60,7 +63,7 @@ func (a *API) mediaRoutes() routes {
 type mediaCall struct {
 	*call
 	account uint64
-	id      string // of the media in the path
+	id      string // of the media or the upload in the path
 }
 
 type mediaHandler func(*mediaCall) (reply, *nodepb.Fault)

@@ -34,7 +34,9 @@ const (
 var mediaTypes = []string{"image", "video", "audio", typeDocument}
 
 // isUpload reports whether a request's handler streams its body.
-func isUpload(r *http.Request) bool { return r.Method == http.MethodPost && r.URL.Path == mediaPath }
+func isUpload(r *http.Request) bool {
+	return r.Method == http.MethodPost && r.URL.Path == mediaPath || isTusUpload(r)
+}
 
 // upload: POST /v1/media.
 func (a *API) upload(m *mediaCall) (reply, *nodepb.Fault) {
@@ -42,8 +44,8 @@ func (a *API) upload(m *mediaCall) (reply, *nodepb.Fault) {
 	if f := readQuery(m.r.URL, parameters{"type": mediaTypeParameter(&row.Type), "name": fileNameParameter(&row.Name)}); f != nil {
 		return reply{}, f
 	}
-	if coding := m.r.Header.Get("Content-Encoding"); coding != "" && !strings.EqualFold(coding, "identity") {
-		return reply{}, invalid("Content-Encoding", "is not supported for media; send the file as it is")
+	if f := refuseEncoding(m.r); f != nil {
+		return reply{}, f
 	}
 	end, f := a.transfers.beginUpload(m.call)
 	if f != nil {
@@ -71,6 +73,13 @@ func (a *API) upload(m *mediaCall) (reply, *nodepb.Fault) {
 	a.cfg.Metrics.media.uploaded.Add(float64(view.GetFile().GetSize()))
 	m.w.Header().Set("Location", mediaPath+"/"+view.GetId())
 	return object(http.StatusCreated, viewMedia(view))
+}
+
+func refuseEncoding(r *http.Request) *nodepb.Fault {
+	if coding := r.Header.Get("Content-Encoding"); coding != "" && !strings.EqualFold(coding, "identity") {
+		return invalid("Content-Encoding", "is not supported for media; send the file as it is")
+	}
+	return nil
 }
 
 func (m Media) maxBytes(kind string) int64 {

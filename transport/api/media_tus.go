@@ -1,0 +1,244 @@
+package api
+
+import (
+	"cmp"
+	"encoding/base64"
+	"mime"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/tus"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+const (
+	uploadsPath = "/v1/uploads"
+	tusVersion  = "1.0.0"
+	tusBody     = "application/offset+octet-stream"
+)
+
+// tusRoutes serve resumable uploads by tus 1.0.
+func (a *API) tusRoutes() routes {
+	if a.cfg.Media.Service == nil {
+		return nil
+	}
+	const one = uploadsPath + "/{upload}"
+	return routes{
+		"OPTIONS " + uploadsPath: a.describeTus,
+		"POST " + uploadsPath:    a.withTus(a.createUpload),
+		"HEAD " + one:            a.withTus(a.describeUpload),
+		"PATCH " + one:           a.withTus(a.appendToUpload),
+		"DELETE " + one:          a.withTus(a.deleteUpload),
+	}
+}
+
+// isTusUpload reports whether a request may bring bytes of a resumable upload.
+func isTusUpload(r *http.Request) bool {
+	return r.Method == http.MethodPost && r.URL.Path == uploadsPath ||
+		strings.HasPrefix(r.URL.Path, uploadsPath+"/") && overrideMethod(r).Method == http.MethodPatch
+}
+
+// overrideMethod applies X-HTTP-Method-Override, which tus has for clients that cannot send PATCH.
+func overrideMethod(r *http.Request) *http.Request {
+	if r.Method != http.MethodPost || !strings.HasPrefix(r.URL.Path, uploadsPath+"/") {
+		return r
+	}
+	changed := *r
+	changed.Method = cmp.Or(r.Header.Get("X-Http-Method-Override"), r.Method)
+	return &changed
+}
+
+// withTus is withMedia for a call that must name the protocol's version.
+func (a *API) withTus(h mediaHandler) handler {
+	checked := a.withMedia(1, func(m *mediaCall) (reply, *nodepb.Fault) {
+		if m.r.Header.Get("Tus-Resumable") != tusVersion {
+			m.w.Header().Set("Tus-Version", tusVersion)
+			writeProblem(m.w, fault.New(fault.FailedPrecondition, "", "Tus-Resumable: must be %s", tusVersion), http.StatusPreconditionFailed)
+			return reply{}, nil
+		}
+		m.id = m.r.PathValue("upload")
+		return h(m)
+	})
+	return func(c *call) (reply, *nodepb.Fault) {
+		c.w.Header().Set("Tus-Resumable", tusVersion)
+		return checked(c)
+	}
+}
+
+// describeTus: OPTIONS /v1/uploads.
+func (a *API) describeTus(c *call) (reply, *nodepb.Fault) {
+	h := c.w.Header()
+	h.Set("Tus-Resumable", tusVersion)
+	h.Set("Tus-Version", tusVersion)
+	h.Set("Tus-Extension", "creation,creation-with-upload,termination,expiration")
+	h.Set("Tus-Max-Size", strconv.FormatInt(max(a.cfg.Media.MaxBytes, a.cfg.Media.DocumentMaxBytes), 10))
+	return reply{status: http.StatusNoContent}, nil
+}
+
+// createUpload: POST /v1/uploads.
+func (a *API) createUpload(m *mediaCall) (reply, *nodepb.Fault) {
+	row := &storepb.MediaRow{Owner: m.caller.user, Account: m.account}
+	metadata := strings.Join(m.r.Header.Values("Upload-Metadata"), ",")
+	length, f := byteCount(m.r.Header, "Upload-Length")
+	if f = cmp.Or(f, readMetadata(metadata, row)); f != nil {
+		return reply{}, f
+	}
+	switch most := a.cfg.Media.maxBytes(row.GetType()); {
+	case length == 0:
+		return reply{}, invalid("Upload-Length", "the file is empty")
+	case length > most:
+		return reply{}, fault.New(fault.PayloadTooLarge, "", "Upload-Length: a file of type %s may have at most %d bytes", row.GetType(), most)
+	case m.r.ContentLength > 0 && !hasTusBody(m.r):
+		return m.refuseBodyType()
+	}
+	end, f := a.transfers.beginUpload(m.call)
+	if f != nil {
+		return reply{}, f
+	}
+	defer end()
+	var state tus.State
+	if m.id, state, f = a.cfg.Media.Service.CreateResumable(m.r.Context(), row, length, metadata); f != nil {
+		return reply{}, f
+	}
+	if hasTusBody(m.r) {
+		if state, f = a.appendBody(m, 0); f != nil {
+			_, _ = a.cfg.Media.Service.Resume(m.tusRequest(tus.Terminate), nil) // the client does not know the URL; or else it expires
+			return reply{}, f
+		}
+	}
+	m.w.Header().Set("Location", uploadsPath+"/"+m.id)
+	return a.reportUpload(m, http.StatusCreated, state)
+}
+
+// appendToUpload: PATCH /v1/uploads/{upload}.
+func (a *API) appendToUpload(m *mediaCall) (reply, *nodepb.Fault) {
+	if !hasTusBody(m.r) {
+		return m.refuseBodyType()
+	}
+	offset, f := byteCount(m.r.Header, "Upload-Offset")
+	if f != nil {
+		return reply{}, f
+	}
+	end, f := a.transfers.beginUpload(m.call)
+	if f != nil {
+		return reply{}, f
+	}
+	defer end()
+	state, f := a.appendBody(m, offset)
+	if f != nil {
+		return reply{}, f
+	}
+	return a.reportUpload(m, http.StatusNoContent, state)
+}
+
+func (a *API) appendBody(m *mediaCall, offset int64) (tus.State, *nodepb.Fault) {
+	if f := refuseEncoding(m.r); f != nil {
+		return tus.State{}, f
+	}
+	q := m.tusRequest(tus.Append)
+	q.Offset, q.Size = offset, max(0, m.r.ContentLength)
+	body := &uploadBody{from: m.r.Body, control: http.NewResponseController(m.w), declared: m.r.ContentLength}
+	state, f := a.cfg.Media.Service.Resume(q, body)
+	return state, cmp.Or(body.fault, f)
+}
+
+// describeUpload: HEAD /v1/uploads/{upload}.
+func (a *API) describeUpload(m *mediaCall) (reply, *nodepb.Fault) {
+	state, f := a.askUpload(m, tus.Describe)
+	if f != nil {
+		return reply{}, f
+	}
+	m.w.Header().Set("Upload-Length", strconv.FormatInt(state.Length, 10))
+	if state.Metadata != "" {
+		m.w.Header().Set("Upload-Metadata", state.Metadata)
+	}
+	return a.reportUpload(m, http.StatusOK, state)
+}
+
+// deleteUpload: DELETE /v1/uploads/{upload}.
+func (a *API) deleteUpload(m *mediaCall) (reply, *nodepb.Fault) {
+	_, f := a.askUpload(m, tus.Terminate)
+	return reply{status: http.StatusNoContent}, f
+}
+
+// askUpload makes a request without a body. That may wait for the file to be stored, so it is a
+// transfer. It counts as a download, because the user's hung uploads must not block it.
+func (a *API) askUpload(m *mediaCall, action tus.Action) (tus.State, *nodepb.Fault) {
+	end, f := a.transfers.beginDownload(m.call)
+	if f != nil {
+		return tus.State{}, f
+	}
+	defer end()
+	return a.cfg.Media.Service.Resume(m.tusRequest(action), nil)
+}
+
+func (m *mediaCall) tusRequest(action tus.Action) tus.Request {
+	return tus.Request{Action: action, ID: m.id, Owner: m.caller.user, Account: m.account}
+}
+
+func (a *API) reportUpload(m *mediaCall, status int, state tus.State) (reply, *nodepb.Fault) {
+	h := m.w.Header()
+	h.Set("Upload-Offset", strconv.FormatInt(state.Offset, 10))
+	h.Set("Upload-Expires", state.Expires.UTC().Format(http.TimeFormat))
+	if state.Media != "" {
+		h.Set("Rookery-Media-Id", state.Media)
+	}
+	if state.JustStored {
+		a.cfg.Metrics.media.uploaded.Add(float64(state.Length))
+	}
+	return reply{status: status}, nil
+}
+
+func hasTusBody(r *http.Request) bool {
+	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")) // a type that cannot be read is no type
+	return kind == tusBody
+}
+
+func (c *call) refuseBodyType() (reply, *nodepb.Fault) {
+	writeProblem(c.w, invalid("Content-Type", "must be "+tusBody), http.StatusUnsupportedMediaType)
+	return reply{}, nil
+}
+
+// byteCount reads a header that must be there once, with a number of bytes.
+func byteCount(h http.Header, name string) (int64, *nodepb.Fault) {
+	n, err := strconv.ParseUint(strings.Join(h.Values(name), ","), 10, 63)
+	if err != nil {
+		return 0, invalid(name, "must be given once, as a number of bytes")
+	}
+	return int64(n), nil
+}
+
+// readMetadata completes the row from Upload-Metadata. It also takes "filename" and "filetype",
+// which most tus clients send, and ignores other keys.
+func readMetadata(header string, row *storepb.MediaRow) *nodepb.Fault {
+	const field = "Upload-Metadata"
+	if f := atMost(field, header, limits.MediaMetadata); f != nil {
+		return f
+	}
+	values := map[string]string{}
+	for pair := range strings.SplitSeq(header, ",") {
+		key, encoded, _ := strings.Cut(strings.TrimSpace(pair), " ")
+		value, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(encoded, "="))
+		if _, twice := values[key]; twice || err != nil {
+			return invalid(field, "must list different keys, each with a space and its value in base64, separated by commas")
+		}
+		values[key] = string(value)
+	}
+	kind, contentType := cmp.Or(values["type"], typeDocument), values["filetype"]
+	if family, _, ok := strings.Cut(kind, "/"); ok { // some upload widgets put the content type here
+		if contentType, kind = kind, family; !slices.Contains(mediaTypes, kind) {
+			kind = typeDocument
+		}
+	}
+	contentType, _, _ = mime.ParseMediaType(contentType) // a type that cannot be read is no type
+	row.ContentType = storedType(contentType)
+	return cmp.Or(
+		mediaTypeParameter(&row.Type)(field+": type", kind),
+		fileNameParameter(&row.Name)(field+": name", cmp.Or(values["name"], values["filename"])),
+	)
+}
