@@ -104,6 +104,28 @@
 // program that falls 1024 posts (or 8 MiB) behind gets the rest once it catches up.
 // A channel has no receipts and no typing; Read does nothing in a subscribed one.
 //
+// # Files and other content
+//
+// Attach encrypts and uploads a file, and returns the draft of a message that points to
+// it. Images are first reduced and stripped of their metadata.
+//
+//	d, err := c.Attach(ctx, client.With("bob"), client.Attachment{Path: "cat.jpg"})
+//	...
+//	sent, err := c.Send(ctx, d)
+//
+// Message.Content decodes a message of any kind, and SaveMedia fetches its file:
+//
+//	content, err := m.Content()
+//	...
+//	if media := content.GetMedia(); media != nil {
+//		path, err := c.SaveMedia(ctx, media, "downloads", nil)
+//		...
+//	}
+//
+// Transfers need the server and are not queued, but they resume after an interruption.
+// LocationDraft, ContactDraft, ReactionDraft, EditDraft, DeleteDraft and TimerDraft make
+// the other kinds of messages. docs/content.md has the formats and the limits.
+//
 // # Connections
 //
 // The client connects and reconnects by itself, with exponential backoff and full

@@ -16,6 +16,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/rookery-im/rookery/client/internal/filecrypt"
 )
@@ -27,6 +28,9 @@ const (
 	// lostAfter is how many times in a row the server may call a resumable upload
 	// unavailable before the client begins another. Its bytes are on one node only.
 	lostAfter = 3
+
+	abandonTimeout = 2 * time.Second
+	tusVersion     = "1.0.0"
 )
 
 var uploadTypes = map[Kind]string{KindImage: "image", KindVideo: "video", KindAudio: "audio", KindDocument: "document"}
@@ -65,13 +69,30 @@ func (c *Client) uploadFile(ctx context.Context, a *Attachment, key []byte) (id,
 		try = u.post
 	}
 	err = c.transfer(ctx, try)
-	if errors.Is(err, ErrFailedPrecondition) && u.location == "" { // the server has no resumable uploads
-		err = c.transfer(ctx, u.post)
+	if err != nil && u.location != "" {
+		c.abandon(ctx, u.location)
 	}
 	if errors.Is(err, ErrPayloadTooLarge) && !a.Plain {
 		err = fmt.Errorf("the file has %d bytes, and %d once it is encrypted: %w", a.Size, u.layout.StoredSize(), err)
 	}
 	return u.id, hex.EncodeToString(u.sum.Sum(nil)), err
+}
+
+// abandon tries to delete an unfinished upload, which would hold part of the user's quota
+// until it expires.
+func (c *Client) abandon(ctx context.Context, location string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abandonTimeout)
+	defer cancel()
+	token, err := c.bearer(ctx)
+	if err == nil {
+		header := http.Header{"Authorization": {"Bearer " + token}, "Tus-Resumable": {tusVersion}}
+		err = c.rest.nodes.each(ctx, true, func(ctx context.Context, b base) error {
+			return c.rest.at(ctx, b, http.MethodDelete, location, header, nil, nil)
+		})
+	}
+	if err != nil {
+		c.log.Debug("cannot delete an unfinished upload", "err", err)
+	}
 }
 
 // post uploads the file in one request.
@@ -158,7 +179,7 @@ func (u *upload) create(ctx context.Context, a *attempt) error {
 		metadata += ",name " + encode(u.name) + ",filetype " + encode(u.contentType)
 	}
 	resp, err := a.do(ctx, http.MethodPost, pathUploads, http.Header{
-		"Tus-Resumable": {"1.0.0"}, "Upload-Length": {strconv.FormatInt(u.layout.StoredSize(), 10)}, "Upload-Metadata": {metadata},
+		"Tus-Resumable": {tusVersion}, "Upload-Length": {strconv.FormatInt(u.layout.StoredSize(), 10)}, "Upload-Metadata": {metadata},
 	}, nil)
 	if err != nil {
 		return noMedia(a, err)
@@ -175,10 +196,10 @@ func (u *upload) create(ctx context.Context, a *attempt) error {
 
 // call makes a request about the resumable upload, and returns the server's offset.
 func (u *upload) call(ctx context.Context, a *attempt, method string, header http.Header, body *uploadBody) (int64, error) {
-	header.Set("Tus-Resumable", "1.0.0")
+	header.Set("Tus-Resumable", tusVersion)
 	resp, err := a.do(ctx, method, u.location, header, body)
 	if err != nil {
-		return 0, u.recover(a.status, err)
+		return 0, u.refused(a.status, err)
 	}
 	resp.Body.Close()
 	offset, err := strconv.ParseInt(resp.Header.Get("Upload-Offset"), 10, 64)
@@ -192,8 +213,8 @@ func (u *upload) call(ctx context.Context, a *attempt, method string, header htt
 	return offset, nil
 }
 
-// recover decides how the upload continues after a refusal. A noAnswer gets another attempt.
-func (u *upload) recover(status int, err error) error {
+// refused decides how the upload continues after a refusal. A noAnswer gets another attempt.
+func (u *upload) refused(status int, err error) error {
 	switch status {
 	case http.StatusNotFound, http.StatusGone:
 		u.location = ""
