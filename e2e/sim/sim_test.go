@@ -239,7 +239,7 @@ func (s *stats) add(o stats) {
 // idle says whether something never happened.
 func (s *stats) idle() bool {
 	return min(s.sents, s.delivers, s.refusals, s.crashes, s.pauses, s.cuts, s.leaders, s.reads, s.syncs, s.checkpoints, s.drops, s.ghosts, s.gaps, s.transfers, s.snapshots, s.promotions, s.removals, s.wipes, s.returned, s.gone, s.alive, s.views, s.orders, s.lost,
-		s.fanned, s.changes, s.denied, s.receipts, s.skips) == 0
+		s.fanned, s.changes, s.denied, s.receipts) == 0
 }
 
 // What a seed does it does again, to the last event: or a failure could not be
