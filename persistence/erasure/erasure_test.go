@@ -51,12 +51,12 @@ func TestSchedule(t *testing.T) {
 			Within: time.Hour, Log: f, Replicas: f, Purge: func(context.Context) error { return f.note("purge") },
 			Done: func(error) {}, Logger: slog.New(slog.DiscardHandler),
 		})
-		step := func(changes uint64, rotateErr error, minutes time.Duration, want ...string) {
+		step := func(changes uint64, rotateErr error, minutes int, want ...string) {
 			t.Helper()
 			f.mu.Lock()
 			f.calls, f.changes, f.rotateErr = nil, changes, rotateErr
 			f.mu.Unlock()
-			time.Sleep(minutes * time.Minute)
+			time.Sleep(time.Duration(minutes) * time.Minute)
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			if !slices.Equal(f.calls, want) {
