@@ -71,6 +71,10 @@ func TestOversizedInputOverTLS(t *testing.T) {
 	s.start()
 	eventually(t, "the server is ready", s.ready)
 	token := s.people(1, "alice")["alice/1"]
+	if conn, err := tls.Dial("tcp", s.address, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}}); err == nil {
+		t.Errorf("a client that offers only HTTP/2 negotiated %q", conn.ConnectionState().NegotiatedProtocol)
+		conn.Close()
+	}
 	for declared, sent := range map[int]int{10 << 30: 0, 8 << 20: 8 << 20} {
 		conn, err := tls.Dial("tcp", s.address, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2", "http/1.1"}})
 		if err != nil {

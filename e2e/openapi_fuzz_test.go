@@ -90,7 +90,7 @@ func newFuzz(t *testing.T) *fuzz {
 		"unlinkDevice.id": {"2", "3", "4", "99"}, "send.id": {}, "listMessages.id": {}, "register.user": {},
 		"login.password": {password, "not the password"}, "renewToken.password": {password, "not the password"},
 		"setPassword.old": {"not the password"}, "deleteAccount.password": {"not the password"},
-		"conversation": {"bob", "user:bob", "nobody"}, "after": {"0", "1"}, "seq": {"1", "2", "99999"},
+		"listMessages.conversation": {"bob", "user:bob", "nobody"}, "after": {"0", "1"}, "seq": {"1", "2", "99999"},
 		"!wait": {"0s", "0.01s", "20ms"}, "Last-Event-ID": {"0", "1", "displaced"},
 		"!ttl":    {"3600s", "86400.5s"}, // nothing may expire meanwhile
 		"members": {"alice", "bob", "nobody"}, "order": {"1", "2", "99"}, "listGroups.after": {"g_m"}, "listMembers.after": {"alice"},

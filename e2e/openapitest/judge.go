@@ -128,7 +128,7 @@ func refusedByProse(c *Call, p Problem, x *Exchange) bool {
 		},
 		// A token from an external identity provider could replace these fields.
 		"login":        {"user: must not be empty", "password: must be given"},
-		"renewToken":   {"user: must not be empty", "password: must be given"},
+		"renewToken":   {"user: must not be empty", "password: must be given", "refreshToken: must be the only field"},
 		"register":     {`user: must not be "." or ".."`},
 		"markRead":     {"order: it is beyond"},
 		"ack":          {"seq: it is beyond"},
