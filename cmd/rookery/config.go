@@ -37,9 +37,6 @@ func config(_ context.Context, args []string, std streams) error {
 	for _, warning := range e.Warnings {
 		fmt.Fprintln(std.err, "rookery: warning:", warning)
 	}
-	if len(e.Unknown) > 0 {
-		return &usageError{e.Unknown}
-	}
 	text, err := e.YAML()
 	if e.Switch(defaults.Name) {
 		text, err = settings.Template()

@@ -102,9 +102,8 @@ func TestServeTakesItsConfigurationFromEverywhere(t *testing.T) {
 	t.Setenv("ROOKERY_DATA", filepath.Join(folder, "data"))
 	t.Setenv("ROOKERY_LISTEN", "127.0.0.1:0")
 	t.Setenv("ROOKERY_PORT", "9000")
-	t.Setenv("ROOKERY_ZONES", "a")
-	if code, _, stderr := call(t, "config"); code != 2 || !strings.Contains(stderr, "ROOKERY_ZONES") || !strings.Contains(stderr, "ROOKERY_PORT") {
-		t.Errorf("the check passes over unknown variables: exit code %d, %s", code, stderr)
+	if code, _, stderr := call(t, "config"); code != 0 || !strings.Contains(stderr, "ROOKERY_PORT") {
+		t.Errorf("the check does not warn about ROOKERY_PORT: exit code %d, %s", code, stderr)
 	}
 	base, stop := start(t, "--config", file, "--admin", filepath.Join(folder, "admin.sock"))
 	answer, err := http.Post(base+"/users", "application/json", strings.NewReader(`{"user":"alice","name":"Alice","password":"correct horse"}`))
@@ -122,8 +121,8 @@ func TestServeTakesItsConfigurationFromEverywhere(t *testing.T) {
 	if !strings.Contains(logs, `"deprecated setting has no effect","setting":"heap-floor"`) {
 		t.Errorf("no warning about heap-floor: %s", logs)
 	}
-	if !strings.Contains(logs, "did you mean ROOKERY_ZONE?") || !strings.Contains(logs, "did you mean ROOKERY_LISTEN") {
-		t.Errorf("no warnings about unknown variables: %s", logs)
+	if !strings.Contains(logs, "did you mean ROOKERY_LISTEN") {
+		t.Errorf("no warning about ROOKERY_PORT: %s", logs)
 	}
 	first, _, _ := strings.Cut(logs, "\n")
 	for _, want := range []string{`"settings":"config=` + file, "registration=closed", "listen=127.0.0.1:0", "public-url=wss://chat.example.org/v1/ws"} {

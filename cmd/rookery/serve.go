@@ -67,9 +67,6 @@ func runNode(ctx context.Context, args []string, std streams, kinds connectionKi
 	cfg.Version = version()
 	cfg.Log = logger(std.err, e.Config)
 	cfg.Log.Info("starting", "version", cfg.Version, "settings", strings.Join(e.Changed(), " "))
-	for _, f := range e.Unknown {
-		cfg.Log.Warn(f.Error())
-	}
 	for _, warning := range e.Warnings {
 		cfg.Log.Warn(warning)
 	}

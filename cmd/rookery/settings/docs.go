@@ -25,10 +25,9 @@ An empty value counts: 'ROOKERY_TLS_CERT=' overrides a certificate set in the fi
     rookery serve --help        # list the settings
 
 **Checking.** 'rookery config' takes the flags of 'rookery serve' and starts nothing. It reports all errors at once, each with
-its source, and exits with 2. An unknown name is an error, with a suggestion. An unknown 'ROOKERY_' variable fails this check too,
-but 'rookery serve' only warns about it. 'ROOKERY_PORT=9000' is a warning in both: the port is part of 'listen'. Both ignore
+its source, and exits with 2. An unknown name is an error, with a suggestion. So is an unknown 'ROOKERY_' variable, except
 'ROOKERY_BIN' and 'ROOKERY_TORTURE' (for tests), 'ROOKERY_PASSWORD' and 'ROOKERY_INVITE' (for the chat),
-and the service variables of Kubernetes and Docker.
+and the service variables of Kubernetes and Docker. 'ROOKERY_PORT=9000' is a warning: the port is part of 'listen'.
 
 **Changes** need a restart; SIGTERM shuts down gracefully. Some files are reloaded while the node runs, as their rows say.
 

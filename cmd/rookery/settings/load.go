@@ -13,10 +13,7 @@ import (
 // Effective is a configuration and the source of each value.
 type Effective struct {
 	Config Config
-	// Unknown lists the ROOKERY_ variables that no setting has. They do not keep a node from
-	// starting, but fail a check of the configuration.
-	Unknown Faults
-	// Warnings describes other input that may not do what the operator meant.
+	// Warnings describes input that may not do what the operator meant.
 	Warnings []string
 
 	from     map[string]where
@@ -33,7 +30,7 @@ func Load(args, environ []string, switches ...Switch) (*Effective, error) {
 	}
 	env := readEnvironment(environ, settings)
 	l := loader{bad: map[string]bool{}, Effective: Effective{
-		Config: Default(), Unknown: env.unknown, Warnings: env.doubts, from: map[string]where{}, switches: cli.switches,
+		Config: Default(), Warnings: env.doubts, from: map[string]where{}, switches: cli.switches,
 	}}
 	// Apply the file first and the flags last, so that each overrides the previous source. Report
 	// errors in the opposite order.
@@ -54,7 +51,7 @@ func Load(args, environ []string, switches ...Switch) (*Effective, error) {
 			l.bad[name] = true
 		}
 	}
-	if all = append(all, l.validate()...); len(all) > len(env.unknown) {
+	if all = append(all, l.validate()...); len(all) > 0 {
 		return nil, all
 	}
 	return &l.Effective, nil

@@ -42,23 +42,21 @@ func TestHomeDirectory(t *testing.T) {
 // A variable that has no effect is reported, unless Kubernetes or Docker injects it.
 func TestVariablesWithoutEffect(t *testing.T) {
 	e, err := Load(nil, []string{
-		"ROOKERY_PORT=9000", "ROOKERY_ADMIN_PORT=9001", "rookery_data=d", "ROOKERY_SHARD=3", "ROOKERY_HOST=a",
+		"ROOKERY_PORT=9000", "ROOKERY_ADMIN_PORT=9001", "rookery_data=d",
 		"ROOKERY_WEB_PORT=tcp://10.0.0.1:80", "ROOKERY_SERVICE_PORT=80", "ROOKERY_PORT_80_TCP_PORT=80", "ROOKERY_SERVICE_PORT_ADMIN_PORT=1",
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	got := e.Warnings
-	for _, f := range e.Unknown {
-		got = append(got, f.Error())
-	}
 	if want := []string{
 		"unknown variable ROOKERY_ADMIN_PORT; did you mean ROOKERY_ADMIN, which takes host:port?",
 		"unknown variable ROOKERY_PORT; did you mean ROOKERY_LISTEN, which takes host:port?",
 		"unknown variable rookery_data; did you mean ROOKERY_DATA?",
-		"unknown variable ROOKERY_HOST; did you mean ROOKERY_LISTEN, which takes host:port?",
-		"unknown variable ROOKERY_SHARD; did you mean ROOKERY_SHARDS?",
 	}; !slices.Equal(got, want) {
 		t.Errorf("got\n%s", strings.Join(got, "\n"))
+	}
+	if _, err := Load(nil, []string{"ROOKERY_HOST=a"}); err == nil || !strings.Contains(err.Error(), "did you mean ROOKERY_LISTEN") {
+		t.Errorf("ROOKERY_HOST: %v", err)
 	}
 }
