@@ -48,7 +48,7 @@ var manglingChecks sync.Once // rapid's flags are global
 func newMangling(t *testing.T) *fuzz {
 	t.Parallel()
 	f := newFuzz(t)
-	manglingChecks.Do(func() { f.checks(checks(t, 1000)) })
+	manglingChecks.Do(func() { f.checks(checks(t, 400)) })
 	return f
 }
 

@@ -1,8 +1,8 @@
 #!/bin/bash
 # Writes a fixture: generate.sh ROOKERY_BINARY OUT.tar.gz. Needs curl, jq, fallocate and GNU tar.
 #
-# The archive holds data/, a node's data directory, and token, the token of bob's
-# first device. The first run makes checkpoints, so its changes are Badger rows. The
+# The archive holds data/, a node's data directory; token, the token of bob's first
+# device; and refresh, ivan's refresh token. The first run makes checkpoints, so its changes are Badger rows. The
 # second is killed before any, so its changes are only in the Raft log.
 # Never regenerate a committed fixture with another binary.
 set -euo pipefail
@@ -52,6 +52,15 @@ send "$erin" "$group" 1 "waits in Badger"
 call "$erin" PUT "/groups/$group/members/frank" '{"role":"ADMIN"}'
 settle
 call "$frank" GET /messages >/dev/null # frank's mailbox refers to these entries; grace's does not yet
+
+# Level 3: a channel, a reserved name, a refresh token and a ban.
+for user in Heidi ivan judy; do register $user; done
+heidi=$(link Heidi phone)
+call "" POST /devices '{"user":"ivan","password":"correct horse","deviceName":"phone"}' | jq -j .refreshToken >"$work/refresh"
+link judy phone >/dev/null
+channel=$(call "$heidi" POST /groups '{"type":"CHANNEL","name":"News","members":["ivan"]}' | jq -r .group)
+send "$heidi" "$channel" 1 "posted in Badger"
+"$binary" ctl --admin "$work/admin.sock" user ban judy >/dev/null
 settle
 kill $pid
 wait $pid
@@ -65,6 +74,7 @@ send "$alice" carol 4 "acked in the log"
 ack "$carol"
 call "$frank" DELETE "/groups/$group/members/grace"
 send "$erin" "$group" 2 "waits in the log"
+send "$heidi" "$channel" 2 "posted in the log"
 settle
 kill -9 $pid
 wait $pid || true
@@ -72,4 +82,4 @@ wait $pid || true
 printf %s "$bob" >"$work/token"
 rm "$work/data/LOCK" "$work/data/store/LOCK"
 find "$work/data" -type f -size +1k -exec fallocate --dig-holes {} \;
-tar -C "$work" --sparse --sort=name --owner=0 --group=0 --numeric-owner -cf - data token | gzip -9n >"$out"
+tar -C "$work" --sparse --sort=name --owner=0 --group=0 --numeric-owner -cf - data token refresh | gzip -9n >"$out"
