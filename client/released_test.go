@@ -18,14 +18,7 @@ import (
 // messages as read and queued a3 and a4. Never write the file again.
 func TestReleasedStoreOpens(t *testing.T) {
 	const id = "01935b3e-7c1a-7000-8000-0000000000"
-	data, err := os.ReadFile("testdata/db1db47.store")
-	if err != nil {
-		t.Fatal(err)
-	}
-	path := filepath.Join(t.TempDir(), "store")
-	if err := os.WriteFile(path, data, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	path := copyOfFixture(t, "db1db47.store")
 	synctest.Test(t, func(t *testing.T) {
 		store, err := OpenFileStore(path)
 		if err != nil {
@@ -75,4 +68,35 @@ func TestReleasedStoreOpens(t *testing.T) {
 			t.Errorf("message %s was shown again", m.ID)
 		}
 	})
+}
+
+// testdata/576f06d.store has the records that db1db47 lacks. It was written against a throwaway
+// node: Alice logged in, subscribed to a channel, and took its posts up to order 3.
+func TestStoreWithChannelOpens(t *testing.T) {
+	path := copyOfFixture(t, "576f06d.store")
+	synctest.Test(t, func(t *testing.T) {
+		store, err := OpenFileStore(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		server := newFakeServer(t)
+		c := connectTo(t, server, Config{Store: store})
+		defer c.Close()
+		if s := server.greet().receive().GetSubscribe(); s.GetGroup() != "g_d6bbp7gdiwboc24mncspyy47et" || s.GetAfter() != 3 {
+			t.Errorf("the client subscribed with %v", s)
+		}
+	})
+}
+
+func copyOfFixture(t *testing.T, name string) (path string) {
+	t.Helper()
+	data, err := os.ReadFile(filepath.Join("testdata", name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	path = filepath.Join(t.TempDir(), "store")
+	if err := os.WriteFile(path, data, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
 }
