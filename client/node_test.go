@@ -182,16 +182,27 @@ func eventually(t testing.TB, what string, try func() error) {
 func (n *node) person(user string) client.Config {
 	n.t.Helper()
 	cfg := client.Config{URL: n.url(), User: user, Password: "correct horse", DeviceName: "test"}
-	if err := client.Register(n.t.Context(), cfg, user); err != nil {
+	attempts := 0
+	err := whileBusy(func() error { attempts++; return client.Register(n.t.Context(), cfg, user) })
+	if err != nil && (attempts == 1 || !errors.Is(err, client.ErrAlreadyExists)) { // an attempt without an answer may have succeeded
 		n.t.Fatal(err)
 	}
 	return cfg
 }
 
+// whileBusy repeats a call that hashes a password. On a loaded machine the node refuses some.
+func whileBusy(call func() error) error {
+	err := call()
+	for again := 0; again < 10 && errors.Is(err, client.ErrUnavailable); again++ {
+		err = call()
+	}
+	return err
+}
+
 func open(t testing.TB, cfg client.Config) *client.Client {
 	t.Helper()
-	c, err := client.Open(t.Context(), cfg)
-	if err != nil {
+	var c *client.Client
+	if err := whileBusy(func() (err error) { c, err = client.Open(t.Context(), cfg); return err }); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
