@@ -115,7 +115,7 @@ func (b *bounds) hints() {
 			if !n.runs() {
 				continue
 			}
-			_, term, ok := n.office.exchange.Leader(shard)
+			_, term, ok := n.routing.exchange.Leader(shard)
 			for _, to := range w.nodes[1:] {
 				if ok && to != n && to.up && term > to.lately.knew[shard] && w.net.hears(n, to) {
 					to.lately.heard(shard, w.now+b.late(n, to))
@@ -126,7 +126,7 @@ func (b *bounds) hints() {
 			if !n.up {
 				continue
 			}
-			if leader, term, _ := n.office.exchange.Leader(shard); leader != 0 {
+			if leader, term, _ := n.routing.exchange.Leader(shard); leader != 0 {
 				n.lately.knew[shard] = term
 			} else {
 				n.lately.knew[shard] = 0 // then any is news
@@ -235,7 +235,7 @@ func (b *bounds) accept() {
 		open = slices.DeleteFunc(open, b.accepts)
 		return len(open) == 0
 	})
-	w.stats.mended = max(w.stats.mended, int(w.now-from))
+	w.stats.repaired = max(w.stats.repaired, int(w.now-from))
 	if len(open) > 0 && len(w.faults) == 0 {
 		w.fault("all is healed for %d ms, and shards %v do not accept", acceptsWithin/millisecond, open)
 	}
@@ -244,13 +244,13 @@ func (b *bounds) accept() {
 func (b *bounds) accepts(shard uint32) bool {
 	n := b.world.leads(shard)
 	if shard == placement.Control {
-		return n != nil && n.seat.machine.Ready()
+		return n != nil && n.agent.machine.Ready()
 	}
 	return n != nil && !slices.ContainsFunc(b.world.nodes[1:], func(g *node) bool {
 		if !g.up || !g.belongs || b.world.fence.charter.state(g) == 0 {
 			return false // it is none yet, or none any more
 		}
-		number, _, ok := g.office.exchange.Leader(shard)
+		number, _, ok := g.routing.exchange.Leader(shard)
 		return !ok || int(number) != n.number
 	})
 }

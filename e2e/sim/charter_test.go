@@ -199,7 +199,7 @@ func (c *charter) state(n *node) control.MemberState {
 
 // known checks that no node knows less than it knew.
 func (c *charter) known(n *node) {
-	if v := n.seat.view; v != nil {
+	if v := n.agent.view; v != nil {
 		if v.Version < n.knew {
 			c.world.fault("n%d knows view %d, and knew %d", n.number, v.Version, n.knew)
 		}
@@ -216,7 +216,7 @@ func (c *charter) rest() string {
 		case n.gone:
 		case state != control.Ready:
 			return fmt.Sprintf("n%d is there, and is %v in view %d", n.number, state, c.newest.Version)
-		case n.seat.view == nil || n.seat.view.Version != c.newest.Version:
+		case n.agent.view == nil || n.agent.view.Version != c.newest.Version:
 			return fmt.Sprintf("n%d does not know view %d", n.number, c.newest.Version)
 		}
 	}

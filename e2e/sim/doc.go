@@ -104,8 +104,8 @@
 // Invites; gossip, of which all is known at once; when group 0's leader takes a node for
 // lost, or finds that one that leaves holds nothing any more (cluster/agent's reconciler),
 // which the world does in its place; peer links, whose place an in-memory link with the
-// same promises takes; cmd/rookery/node, whose wiring council_test.go (its cluster, views
-// and roster), office_test.go and node_test.go repeat; the store below the overlay; REST
+// same promises takes; cmd/rookery/node, whose wiring agent_test.go,
+// routing_test.go and node_test.go repeat; the store below the overlay; REST
 // requests and streams but for registering and changing members; TTLs; roles, invitations
 // and deletion of chat groups.
 //

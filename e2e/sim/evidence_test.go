@@ -48,7 +48,7 @@ func (n *network) evident(of, to *node, after micros) {
 		to.post(func() {
 			to.note("n%d's process has ended, it seems", of.number)
 			to.set.ForgetLeader(of.name)
-			to.office.exchange.PeerExited(of.name)
+			to.routing.exchange.PeerExited(of.name)
 		})
 	})
 }

@@ -312,7 +312,7 @@ func (g shardGateway) Deliver(conn uint64, msg proto.Message) {
 	if waits(msg) && (!g.releasing || g.term == 0) {
 		g.node.world.fault("n%d: shard %d: %s for %x leaves outside of a commit", g.node.number, g.shard, msg.ProtoReflect().Descriptor().Name(), conn)
 	}
-	g.node.office.toConn(g.shard, conn, msg)
+	g.node.routing.toConn(g.shard, conn, msg)
 }
 
 // waits says whether a message may only follow a commit or a confirmed read.
@@ -331,11 +331,11 @@ func waits(msg proto.Message) bool {
 
 // Lost implements host.Gateway.
 func (g shardGateway) Lost(conn uint64, user string) {
-	g.node.office.exchange.Lost(g.shard, conn, user)
+	g.node.routing.exchange.Lost(g.shard, conn, user)
 }
 
 // Unknown implements host.Gateway.
-func (g shardGateway) Unknown(conn uint64) { g.node.office.exchange.Unknown(g.shard, conn) }
+func (g shardGateway) Unknown(conn uint64) { g.node.routing.exchange.Unknown(g.shard, conn) }
 
 // Left implements host.Gateway.
-func (g shardGateway) Left(id uint32) { g.node.office.exchange.Left(id) }
+func (g shardGateway) Left(id uint32) { g.node.routing.exchange.Left(id) }

@@ -183,7 +183,7 @@ func (f *fence) settled(group uint32) bool {
 // move takes each group that the node leads a step on to where it ought to be by
 // the view that it knows, as cluster/rebalance does.
 func (n *node) move() {
-	w, v := n.world, n.seat.view
+	w, v := n.world, n.agent.view
 	if v == nil {
 		return
 	}

@@ -61,8 +61,8 @@ type node struct {
 	system      *host.System
 	shards      map[uint32]*replica
 	order       []*replica
-	office      *office
-	seat        *seat
+	routing     *routing
+	agent       *agent
 	knew        uint64 // version of the view, at the last look
 	sessions    *session.Gateway
 	sockets     *sockets
@@ -108,8 +108,8 @@ func (n *node) open() (err error) {
 	n.durable = newDurable(n, n.log)
 	n.shards, n.order = map[uint32]*replica{}, nil
 	n.sockets = newSockets(n)
-	n.office = newOffice(n)
-	n.seat = newSeat(n)
+	n.routing = newRouting(n)
+	n.agent = newAgent(n)
 	n.rows.began = func() {
 		for _, r := range n.order {
 			r.frozenAt = r.group.Applied()
@@ -134,7 +134,7 @@ func (n *node) open() (err error) {
 			n.durable.opened(r.shard, g.Replica())
 			return r, nil
 		},
-		Bootstrap: n.bootstrap, Send: n.send, Rows: snapshots{n.rows}, SendSnapshot: n.ship, Retire: n.retire, OnLead: n.office.exchange.BecameLeader, Holders: func(id uint32) []string { return wanted(n.seat.view, id) }, Now: w.mono, Offload: n.offload,
+		Bootstrap: n.bootstrap, Send: n.send, Rows: snapshots{n.rows}, SendSnapshot: n.ship, Retire: n.retire, OnLead: n.routing.exchange.BecameLeader, Holders: func(id uint32) []string { return wanted(n.agent.view, id) }, Now: w.mono, Offload: n.offload,
 		CheckpointEvery: 1500 * time.Millisecond,
 		Metrics:         w.fence.metrics.shard,
 	}); err != nil {
@@ -246,7 +246,7 @@ func (n *node) round() {
 		do()
 	}
 	n.tick()
-	n.office.deliver()
+	n.routing.deliver()
 	for _, r := range n.order {
 		if r.host != nil {
 			r.host.Flush()
@@ -257,7 +257,7 @@ func (n *node) round() {
 		return
 	}
 	n.sessions.Flush()
-	n.office.exchange.Flush()
+	n.routing.exchange.Flush()
 	n.sockets.flush()
 	n.wake(n.world.now + n.patience())
 }
@@ -274,10 +274,10 @@ func (n *node) tick() {
 	if over(&n.raft, raftTick) {
 		n.set.Tick()
 		if n.set.HeartbeatTick() {
-			n.office.exchange.Piggyback()
+			n.routing.exchange.Piggyback()
 		}
-		n.office.exchange.Tick()
-		n.seat.tick()
+		n.routing.exchange.Tick()
+		n.agent.tick()
 	}
 	if over(&n.host, hostTick) {
 		for _, r := range n.order {
@@ -295,7 +295,7 @@ func (n *node) tick() {
 }
 
 func (n *node) patience() micros {
-	if len(n.office.mail) > 0 || n.set.Pending() || len(n.inbox) > 0 || n.sessions.Due() {
+	if len(n.routing.mail) > 0 || n.set.Pending() || len(n.inbox) > 0 || n.sessions.Due() {
 		return 30 * microsecond
 	}
 	wait := quietTick
@@ -397,11 +397,11 @@ func newReplica(n *node, g *shard.RaftGroup, version uint32) (*replica, error) {
 	r := &replica{node: n, shard: id, group: g, space: shard.KeySpace{Group: id, Version: version}}
 	w := n.world
 	if id == placement.Control {
-		return r, n.seat.open(r, g, version)
+		return r, n.agent.open(r, g, version)
 	}
 	var err error
 	r.host, err = host.New(host.Config{
-		Shard: id, Space: mailbox.Space{Shard: id, Version: version}, System: n.system, Store: n.rows, Gateway: shardGateway{r}, Router: router{n.office},
+		Shard: id, Space: mailbox.Space{Shard: id, Version: version}, System: n.system, Store: n.rows, Gateway: shardGateway{r}, Router: router{n.routing},
 		ShardOf: w.shardOf,
 		Loader:  loader{n}, Kinds: w.kinds(), Level: newestLevel,
 		Now: n.wall, Fail: func(err error) { w.fault("n%d: %w", n.number, err) }, Idle: 3 * time.Second,

@@ -35,7 +35,7 @@ func (o *order) try() {
 		return
 	}
 	n := w.anyNode()
-	if !n.up || !n.belongs || n.seat.view == nil {
+	if !n.up || !n.belongs || n.agent.view == nil {
 		w.after(50*millisecond, o.try)
 		return
 	}
@@ -43,7 +43,7 @@ func (o *order) try() {
 	try := o.tries
 	w.note(0, "asks n%d: %s", n.number, o.what)
 	n.post(func() {
-		n.seat.metarpc.Call(o.ask(), orderLife, func(a *controlpb.Response, err error) { o.answered(try, metarpc.ResponseError(a, err)) })
+		n.agent.metarpc.Call(o.ask(), orderLife, func(a *controlpb.Response, err error) { o.answered(try, metarpc.ResponseError(a, err)) })
 	})
 	// The node may end, or sleep.
 	w.after(orderLife.Microseconds()+second, func() {
@@ -109,7 +109,7 @@ func (w *world) takeForLost(n *node, end micros) {
 	}
 	if leader := w.leads(0); leader != nil {
 		leader.post(func() {
-			if m := leader.seat.machine; m != nil {
+			if m := leader.agent.machine; m != nil {
 				m.MarkLost(uint16(n.number), func(err error) { //nolint:gosec // small
 					if err == nil {
 						w.stats.lost++

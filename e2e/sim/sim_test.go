@@ -233,7 +233,7 @@ func (s *stats) add(o stats) {
 	s.denied += o.denied
 	s.receipts += o.receipts
 	s.skips += o.skips
-	s.mended = max(s.mended, o.mended)
+	s.repaired = max(s.repaired, o.repaired)
 }
 
 // idle says whether something never happened.

@@ -115,7 +115,7 @@ func (n *node) retire(group uint32, m shard.Machine) {
 	if r.host != nil {
 		n.system.Remove(r.host)
 	} else {
-		n.seat.machine, n.seat.lead = nil, func() string { return "" }
+		n.agent.machine, n.agent.lead = nil, func() string { return "" }
 	}
 	delete(n.shards, group)
 	n.order = slices.DeleteFunc(n.order, func(o *replica) bool { return o == r })

@@ -60,7 +60,7 @@ func newSockets(n *node) *sockets {
 // accept a device; nil where nobody listens.
 func (s *sockets) accept(d *device) *socket {
 	s.next++
-	c := &socket{node: s.node, id: s.node.office.stamp.Connection(s.next), device: d, began: s.node.world.now, asked: map[string]micros{}}
+	c := &socket{node: s.node, id: s.node.routing.stamp.Connection(s.next), device: d, began: s.node.world.now, asked: map[string]micros{}}
 	s.open[c.id], s.opened[c.id] = c, true
 	s.node.post(func() { s.node.sessions.Opened(c.id, frames.Protobuf, "") })
 	return c

@@ -14,20 +14,20 @@ import (
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )
 
-// office joins a node's sessions, its actors and the other nodes, as
-// cmd/rookery/node does: the real exchange between them.
-type office struct {
+// routing connects a node's sessions, its actors and the other nodes through the real
+// router, as cmd/rookery/node does.
+type routing struct {
 	node     *node
 	stamp    route.IDPrefix
 	exchange *route.Router
 	mail     []*wirepb.RelayMessage
 }
 
-func newOffice(n *node) *office {
-	o := &office{node: n}
+func newRouting(n *node) *routing {
+	o := &routing{node: n}
 	o.exchange = route.New(route.Config{
 		Incarnation: uint64(n.incarnation), ShardOf: n.world.shardOf, //nolint:gosec // small
-		Now: n.world.mono, Transport: carrier{n}, Members: roster{n}, Local: owners{o}, Receiver: gate{n}, Sessions: gate{n}, Follows: n.follows,
+		Now: n.world.mono, Transport: peerTransport{n}, Members: memberList{n}, Local: owners{o}, Receiver: gate{n}, Sessions: gate{n}, Follows: n.follows,
 	})
 	if n.belongs {
 		o.open()
@@ -35,62 +35,62 @@ func newOffice(n *node) *office {
 	return o
 }
 
-// open for connections and other nodes, as the cluster knows the node now.
-func (o *office) open() {
+// open starts routing, once the cluster has admitted the node.
+func (o *routing) open() {
 	n := o.node
 	o.stamp = route.NewIDPrefix(uint16(n.number), uint64(n.incarnation)) //nolint:gosec // small
 	o.exchange.Open(o.stamp, uint32(n.world.shape.shards))               //nolint:gosec // small
 }
 
-// carrier implements route.Office.
-type carrier struct{ *node }
+// peerTransport implements route.Transport.
+type peerTransport struct{ *node }
 
-// NewMessage begins one, by its kind.
-func (carrier) NewMessage(k route.Kind, room int) []byte {
+// NewMessage returns a buffer that begins with the kind.
+func (peerTransport) NewMessage(k route.Kind, room int) []byte {
 	return append(make([]byte, 0, 1+room), byte(k))
 }
 
 var errFull = errors.New("sim: the link is full")
 
-func (c carrier) Send(to string, body []byte) error {
+func (c peerTransport) Send(to string, body []byte) error {
 	other, kind := c.world.named[to], route.Kind(body[0])
-	if !c.world.net.reliable(c.number, other.number, func() { other.office.exchange.Receive(kind, c.name, body[1:]) },
-		func() { c.office.exchange.Undelivered(kind, to, [][]byte{body[1:]}) }) {
+	if !c.world.net.reliable(c.number, other.number, func() { other.routing.exchange.Receive(kind, c.name, body[1:]) },
+		func() { c.routing.exchange.Undelivered(kind, to, [][]byte{body[1:]}) }) {
 		return errFull
 	}
 	return nil
 }
 
-func (c carrier) SendUnreliable(to string, body []byte) {
+func (c peerTransport) SendUnreliable(to string, body []byte) {
 	other := c.world.named[to]
-	c.world.net.loose(c.number, other.number, func() { other.office.exchange.Receive(route.Kind(body[0]), c.name, body[1:]) })
+	c.world.net.loose(c.number, other.number, func() { other.routing.exchange.Receive(route.Kind(body[0]), c.name, body[1:]) })
 }
 
-// roster implements route.Members: the view that the node knows.
-type roster struct{ *node }
+// memberList implements route.Members: the view that the node knows.
+type memberList struct{ *node }
 
-func (r roster) Number(name string) (uint16, bool) {
+func (r memberList) Number(name string) (uint16, bool) {
 	if name == r.name {
-		return r.office.stamp.Node(), true
+		return r.routing.stamp.Node(), true
 	}
-	m, ok := r.seat.view.Node(name)
+	m, ok := r.agent.view.Node(name)
 	return m.Number, ok
 }
 
-func (r roster) Node(number uint16) (string, bool) {
-	if number == r.office.stamp.Node() {
+func (r memberList) Node(number uint16) (string, bool) {
+	if number == r.routing.stamp.Node() {
 		return r.name, true
 	}
-	m, ok := r.seat.view.Member(number)
+	m, ok := r.agent.view.Member(number)
 	return m.Node, ok
 }
 
-func (r roster) Others() (list []string) {
-	if r.seat.view == nil {
+func (r memberList) Others() (list []string) {
+	if r.agent.view == nil {
 		return nil
 	}
-	for i := range r.seat.view.Members {
-		if m := &r.seat.view.Members[i]; m.Node != r.name {
+	for i := range r.agent.view.Members {
+		if m := &r.agent.view.Members[i]; m.Node != r.name {
 			list = append(list, m.Node)
 		}
 	}
@@ -98,7 +98,7 @@ func (r roster) Others() (list []string) {
 }
 
 // owners implements route.Owners.
-type owners struct{ *office }
+type owners struct{ *routing }
 
 func (o owners) Leads(shard uint32) (term uint64, leads bool) {
 	if r := o.node.shards[shard]; r != nil && r.host != nil {
@@ -125,18 +125,18 @@ func (o owners) Evicted() bool {
 	return !slices.ContainsFunc(o.node.order, func(r *replica) bool { return r.host != nil && !r.host.SessionsEvicted() })
 }
 
-// users implements session.Users: the exchange, and what it takes is looked at.
+// users implements session.Users. It records each send that the router accepts.
 type users struct{ *node }
 
 func (u users) Tell(user string, msg nodepb.Input) error {
-	err := u.office.exchange.Tell(user, msg)
+	err := u.routing.exchange.Tell(user, msg)
 	if m, ok := msg.(*nodepb.Send); ok && err == nil {
 		u.world.bounds.told(u.node, m)
 	}
 	return err
 }
 
-// follows says whom a replica of the node follows.
+// follows returns the leader that the node's replica follows.
 func (n *node) follows(shard uint32) (number uint16, term uint64, ok bool) {
 	if n.shards[shard] == nil {
 		return 0, 0, false
@@ -145,7 +145,7 @@ func (n *node) follows(shard uint32) (number uint16, term uint64, ok bool) {
 	if !ok {
 		return 0, 0, false
 	}
-	m, ok := n.seat.view.Node(leader)
+	m, ok := n.agent.view.Node(leader)
 	return m.Number, term, ok
 }
 
@@ -178,15 +178,15 @@ func (g gate) Unreachable(lived func(user string) bool) {
 	g.sessions.Unreachable(lived)
 }
 
-// mine: this life of the node has opened the connection.
+// mine checks that this incarnation opened the connection.
 func (g gate) mine(conn route.Conn) {
 	if !g.sockets.opened[conn] {
 		g.world.fault("n%d, life %d: something comes for %s, which it never opened", g.number, g.incarnation, route.Name(conn))
 	}
 }
 
-// toConn is what an actor says to a connection.
-func (o *office) toConn(shard uint32, conn uint64, msg proto.Message) {
+// toConn delivers an actor's output to a connection.
+func (o *routing) toConn(shard uint32, conn uint64, msg proto.Message) {
 	w := o.node.world
 	if a, ok := msg.(*nodepb.Answer); ok {
 		w.answered(proto.CloneOf(a))
@@ -200,18 +200,17 @@ func (o *office) toConn(shard uint32, conn uint64, msg proto.Message) {
 	o.exchange.Deliver(shard, conn, msg)
 }
 
-// router is the office as shards see it: what they have for each other is handed
-// out between their turns.
-type router struct{ *office }
+// router carries the shards' messages to each other, between their steps.
+type router struct{ *routing }
 
-func (o *office) post(kind wirepb.RelayMessage_Kind, src, dst uint32, number uint64, step *storepb.Step) {
+func (o *routing) post(kind wirepb.RelayMessage_Kind, src, dst uint32, number uint64, step *storepb.Step) {
 	if step != nil {
 		step = proto.CloneOf(step)
 	}
 	o.mail = append(o.mail, &wirepb.RelayMessage{Kind: kind, Src: src, Dst: dst, Number: number, Step: step})
 }
 
-// Relay implements host.Router, as those that follow.
+// Relay and the following methods implement host.Router.
 func (r router) Relay(src, dst uint32, number uint64, step *storepb.Step) {
 	r.post(wirepb.RelayMessage_STEP, src, dst, number, step)
 }
@@ -232,8 +231,8 @@ func (r router) ConfirmEarly(src, dst uint32, step *storepb.Step) {
 	r.post(wirepb.RelayMessage_TOLD, src, dst, 0, step)
 }
 
-// deliver hands out the mail: here, or to where the shard is led.
-func (o *office) deliver() {
+// deliver passes the queued messages to their shards' leaders.
+func (o *routing) deliver() {
 	mail := o.mail
 	o.mail = nil
 	for _, l := range mail {
@@ -252,7 +251,7 @@ func (o *office) deliver() {
 func hand(s *host.Shard, l *wirepb.RelayMessage) {
 	switch l.GetKind() {
 	case wirepb.RelayMessage_STEP:
-		_ = s.TakeStep(l.GetSrc(), l.GetNumber(), l.GetStep()) // what is not taken comes again
+		_ = s.TakeStep(l.GetSrc(), l.GetNumber(), l.GetStep()) // a refused step is sent again
 	case wirepb.RelayMessage_CONFIRM:
 		s.TakeConfirm(l.GetDst(), l.GetNumber())
 	case wirepb.RelayMessage_RESEND:

@@ -16,32 +16,31 @@ import (
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
-// seat is a node's place in its cluster: what one of its lives knows of it, and how
-// it speaks with the others about it. It stands for cluster and views of
-// cmd/rookery/node; what those have of cluster/metarpc is here the same.
-type seat struct {
-	node      *node
-	metarpc   *metarpc.Client
-	admission *metarpc.Admission
-	herald    *metarpc.Broadcaster
-	machine   *control.Control // nil where there is no replica of group 0
-	lead      func() string    // who leads group 0, as the replica here knows
-	view      *control.View    // nil where nothing is known
-	pulse     micros
+// agent is a node's membership in its cluster, for one incarnation. It stands in for
+// cluster/agent, and uses the real cluster/metarpc.
+type agent struct {
+	node          *node
+	metarpc       *metarpc.Client
+	admission     *metarpc.Admission
+	broadcaster   *metarpc.Broadcaster
+	machine       *control.Control // nil where there is no replica of group 0
+	lead          func() string    // who leads group 0, as the replica here knows
+	view          *control.View    // nil where nothing is known
+	nextHeartbeat micros
 }
 
-func newSeat(n *node) *seat {
-	s := &seat{node: n, lead: func() string { return "" }}
+func newAgent(n *node) *agent {
+	s := &agent{node: n, lead: func() string { return "" }}
 	s.metarpc = metarpc.New(metarpc.Config{
-		Self: n.name, Now: n.world.mono(), Send: s.say, Handler: s.answer, Leads: s.leads, Leader: func() string { return s.lead() }, Others: s.others,
+		Self: n.name, Now: n.world.mono(), Send: s.send, Handler: s.answer, Leads: s.leads, Leader: func() string { return s.lead() }, Others: s.others,
 	})
 	log := slog.New(slog.DiscardHandler)
 	s.admission = metarpc.NewAdmission(s.metarpc, s.admitted, s.refused, log)
-	s.herald = metarpc.NewBroadcaster(metarpc.BroadcasterConfig{
+	s.broadcaster = metarpc.NewBroadcaster(metarpc.BroadcasterConfig{
 		Self: n.name, Client: s.metarpc, View: func() *control.View { return s.view }, Apply: s.take, Confirm: func() {},
-		Admitted: func() bool { return n.belongs }, Send: s.say, SendUnreliable: s.sayLoosely, Log: log,
+		Admitted: func() bool { return n.belongs }, Send: s.send, SendUnreliable: s.sendUnreliable, Log: log,
 	})
-	s.recall()
+	s.loadView()
 	s.admission.Begin(n.member())
 	return s
 }
@@ -53,8 +52,8 @@ func (n *node) member() control.Member {
 	}
 }
 
-// recall the view of an earlier life.
-func (s *seat) recall() {
+// loadView applies the view that an earlier incarnation saved.
+func (s *agent) loadView() {
 	if s.node.kept == nil {
 		return
 	}
@@ -66,26 +65,26 @@ func (s *seat) recall() {
 	s.take(v)
 }
 
-func (s *seat) tick() {
+func (s *agent) tick() {
 	if s.machine != nil {
 		s.machine.Tick()
 	}
 	now := s.node.world.mono()
 	s.metarpc.Tick(now)
 	s.admission.Tick(now)
-	if s.node.world.now < s.pulse {
+	if s.node.world.now < s.nextHeartbeat {
 		return
 	}
-	s.pulse = s.node.world.now + metarpc.HeartbeatInterval.Microseconds()
+	s.nextHeartbeat = s.node.world.now + metarpc.HeartbeatInterval.Microseconds()
 	if s.leads() && s.machine.Ready() {
-		s.herald.Heartbeat(s.linked())
+		s.broadcaster.Heartbeat(s.linked())
 	}
 }
 
-func (s *seat) leads() bool { return s.machine != nil && s.machine.Leads() }
+func (s *agent) leads() bool { return s.machine != nil && s.machine.Leads() }
 
 // linked are all other nodes that gossip has seen.
-func (s *seat) linked() (nodes []string) {
+func (s *agent) linked() (nodes []string) {
 	for _, n := range s.node.world.nodes[1:] {
 		if n != s.node && !n.gone {
 			nodes = append(nodes, n.name)
@@ -94,8 +93,8 @@ func (s *seat) linked() (nodes []string) {
 	return nodes
 }
 
-// others are those who may know who leads group 0.
-func (s *seat) others() (nodes []string) {
+// others are the nodes that may know the leader of group 0.
+func (s *agent) others() (nodes []string) {
 	for _, name := range wanted(s.view, 0) {
 		if name != s.node.name {
 			nodes = append(nodes, name)
@@ -119,7 +118,7 @@ func wanted(v *control.View, group uint32) (nodes []string) {
 	return nodes
 }
 
-func (s *seat) answer(from string, ask *controlpb.Request, done func(*controlpb.Response)) {
+func (s *agent) answer(from string, ask *controlpb.Request, done func(*controlpb.Response)) {
 	if ask.GetView() != nil {
 		metarpc.ServeView(s.view, from, done)
 		return
@@ -132,7 +131,7 @@ func (s *seat) answer(from string, ask *controlpb.Request, done func(*controlpb.
 }
 
 // open makes the machine of group 0.
-func (s *seat) open(r *replica, g *shard.RaftGroup, version uint32) (err error) {
+func (s *agent) open(r *replica, g *shard.RaftGroup, version uint32) (err error) {
 	n := s.node
 	if r.control, err = control.New(control.Config{
 		Store: n.rows, Space: version, Shards: uint32(n.world.shape.shards), Cluster: clusterID, Self: n.member(), Changed: s.committed, //nolint:gosec // small
@@ -146,7 +145,7 @@ func (s *seat) open(r *replica, g *shard.RaftGroup, version uint32) (err error) 
 }
 
 // committed takes a view that this node's own replica of group 0 has.
-func (s *seat) committed(v *control.View) {
+func (s *agent) committed(v *control.View) {
 	if v.Version == 0 {
 		return
 	}
@@ -156,12 +155,12 @@ func (s *seat) committed(v *control.View) {
 	was := s.view
 	s.take(v)
 	if s.leads() {
-		s.herald.Broadcast(was, v)
+		s.broadcaster.Broadcast(was, v)
 	}
 }
 
-// take over a view, unless it is older.
-func (s *seat) take(v *control.View) {
+// take adopts a view, unless it is older.
+func (s *agent) take(v *control.View) {
 	n := s.node
 	if !v.Newer(s.view) {
 		return
@@ -175,10 +174,10 @@ func (s *seat) take(v *control.View) {
 	}
 }
 
-// keep on the disk what is known, unless this life is over.
-func (s *seat) keep() {
+// keep saves the view, unless this incarnation has ended.
+func (s *agent) keep() {
 	n := s.node
-	if !n.up || n.seat != s {
+	if !n.up || n.agent != s {
 		return
 	}
 	var err error
@@ -187,8 +186,8 @@ func (s *seat) keep() {
 	}
 }
 
-// admitted keeps what a member has to know of its cluster.
-func (s *seat) admitted(v *control.View) error {
+// admitted records the node's membership.
+func (s *agent) admitted(v *control.View) error {
 	n := s.node
 	me, ok := v.Node(n.name)
 	if !ok {
@@ -197,14 +196,14 @@ func (s *seat) admitted(v *control.View) error {
 	n.world.fence.charter.admitted(n, me.Number)
 	if !n.belongs {
 		n.belongs = true
-		n.office.open()
+		n.routing.open()
 	}
 	s.take(v)
 	return nil
 }
 
-// refused: the cluster does not take the node, for good, and its process ends.
-func (s *seat) refused(err error) {
+// refused ends the process of a node that the cluster has permanently refused.
+func (s *agent) refused(err error) {
 	n := s.node
 	if !errors.Is(err, control.ErrRemoved) || !n.retired {
 		n.world.fault("n%d is refused: %w", n.number, err)
@@ -213,33 +212,33 @@ func (s *seat) refused(err error) {
 	n.world.after(0, n.lose)
 }
 
-func (s *seat) say(to string, w *controlpb.Message) error {
+func (s *agent) send(to string, w *controlpb.Message) error {
 	world, other := s.node.world, s.node.world.named[to]
 	data, err := proto.Marshal(w)
 	if err != nil {
-		return fmt.Errorf("sim: encode a word: %w", err)
+		return fmt.Errorf("sim: encode a control message: %w", err)
 	}
-	if !world.net.reliable(s.node.number, other.number, func() { other.seat.hear(s.node.name, data) }, nil) {
+	if !world.net.reliable(s.node.number, other.number, func() { other.agent.receive(s.node.name, data) }, nil) {
 		return errFull
 	}
 	return nil
 }
 
-func (s *seat) sayLoosely(to string, w *controlpb.Message) {
+func (s *agent) sendUnreliable(to string, w *controlpb.Message) {
 	world, other := s.node.world, s.node.world.named[to]
 	data, err := proto.Marshal(w)
 	if err != nil {
-		world.fault("n%d: encode a word: %w", s.node.number, err)
+		world.fault("n%d: encode a control message: %w", s.node.number, err)
 		return
 	}
-	world.net.loose(s.node.number, other.number, func() { other.seat.hear(s.node.name, data) })
+	world.net.loose(s.node.number, other.number, func() { other.agent.receive(s.node.name, data) })
 }
 
-func (s *seat) hear(from string, data []byte) {
+func (s *agent) receive(from string, data []byte) {
 	w := &controlpb.Message{}
 	if err := proto.Unmarshal(data, w); err != nil {
-		s.node.world.fault("n%d: decode a word: %w", s.node.number, err)
+		s.node.world.fault("n%d: decode a control message: %w", s.node.number, err)
 		return
 	}
-	s.herald.Handle(from, w)
+	s.broadcaster.Handle(from, w)
 }
