@@ -105,3 +105,28 @@ func TestGroupBacklog(t *testing.T) {
 	plain.expect("later")
 	reinstalled.expect("unacked", "in the branch", "later")
 }
+
+// A lost phone leaves a full quota that nobody acks, and that may not be dropped.
+func TestLostDeviceBlocksNoNewDevice(t *testing.T) {
+	c := newChat(t, 4)
+	c.level = feature.Accounts
+	phones := c.team("ann1", "bob2")
+	ann, lost := phones[0], phones[1]
+	for _, text := range []string{"1", "2", "3"} {
+		ann.send(text)
+	}
+	c.rest()
+	bob := c.link("bob2")
+	bob.connect()
+	c.rest()
+	ann.talk(bob, 4, 9)
+	c.crash(2)
+	bob.connect()
+	c.rest()
+	ann.talk(bob, 10, 11)
+
+	if n := lost.waiting(); n != 4 {
+		t.Errorf("%d were skipped, want 4", n)
+	}
+	lost.expect("CREATED", "1", "2", "3", "8", "9", "10", "11")
+}

@@ -66,8 +66,25 @@ func (s *State) syncGroups(rows actor.Rows) error {
 	return nil
 }
 
-// groupSpace is how many more references the mailbox takes.
-func (s *State) groupSpace() int { return s.settings.MailboxEntries - s.groups.refs }
+// groupSpace is how many more references the mailbox takes. Unacked ones that predate the
+// newest device have a second quota: that device cannot ack them, and the others may be lost.
+func (s *State) groupSpace() int {
+	quota := s.settings.MailboxEntries
+	if len(s.devices) < 2 || quota-s.groups.refs >= limits.GroupCatchUp { // no step needs more
+		return quota - s.groups.refs
+	}
+	var start uint64
+	for _, d := range s.devices {
+		start = max(start, d.start)
+	}
+	earlier := 0
+	for i := 0; i < len(s.index) && s.index[i].seq <= start && earlier < quota; i++ {
+		if it := &s.index[i]; it.group && !it.acked {
+			earlier++
+		}
+	}
+	return quota - s.groups.refs + earlier
+}
 
 func (s *State) listening() bool { return len(s.parked) > 0 || s.online() }
 

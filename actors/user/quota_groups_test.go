@@ -28,7 +28,7 @@ func TestDroppedGroupEntriesAreNotReadAgain(t *testing.T) {
 	h.run("link bob new", "attach bob/3")
 	push("g_a", 2, 3)
 	h.ackAll(3)
-	push("g_b", 1, 7)
+	push("g_b", 1, 8) // a whole quota; the unacked reference has one of its own
 
 	h.run("restart")
 	bob := h.state("bob")
