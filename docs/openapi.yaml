@@ -42,6 +42,10 @@ tags:
   - { name: accounts }
   - { name: devices }
   - { name: messages }
+  - name: contacts
+    description: |
+      docs/contacts.md explains who sees a status post. Until the cluster is at feature level 4,
+      every one of these calls gets 409 `failed_precondition`.
   - name: groups
     description: |
       docs/groups.md explains roles, events and receipts. Until the cluster is at feature level 2,
@@ -652,6 +656,243 @@ paths:
         "403": { description: "`to` is a group.", $ref: "#/components/responses/PermissionDenied" }
         "409": { description: "The cluster is below feature level 3.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/contacts:
+    get:
+      tags: [contacts]
+      operationId: listContacts
+      summary: List your contacts
+      description: In order of id, without deleted accounts.
+      parameters:
+        - name: after
+          in: query
+          description: Only users with a higher id.
+          allowEmptyValue: true
+          schema: { type: string, pattern: "^([A-Za-fh-z0-9+_.@ -][A-Za-z0-9+_.@ -]{0,63}|g([A-Za-z0-9+.@ -][A-Za-z0-9+_.@ -]{0,62})?)?$" }
+        - name: limit
+          in: query
+          schema: { type: integer, minimum: 1, maximum: 256, default: 100 }
+      responses:
+        "200":
+          description: A page. It may be short or empty before the end.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [contacts, next, end]
+                properties:
+                  contacts: { type: array, items: { $ref: "#/components/schemas/UserId" } }
+                  next: { type: string, description: The `after` of the next page. }
+                  end: { type: boolean }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/contacts/{user}:
+    parameters:
+      - { name: user, in: path, required: true, schema: { $ref: "#/components/schemas/UserId" } }
+    put:
+      tags: [contacts]
+      operationId: addContact
+      summary: Add a contact
+      description: The id need not be registered yet, and must not be your own.
+      responses:
+        "204": { description: "The user is a contact." }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "409": { description: "The limit of 4096 contacts is reached, or the cluster is below feature level 4.", $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+    delete:
+      tags: [contacts]
+      operationId: removeContact
+      summary: Remove a contact
+      responses:
+        "204": { description: "The user is not a contact." }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/contacts/lookup:
+    post:
+      tags: [contacts]
+      operationId: lookupUsers
+      summary: Find out which ids are registered
+      description: A user may look up 1000 ids on one day (UTC). A call that does not fit gets 429, and counts none of its ids.
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                users: { type: array, maxItems: 1000, items: { $ref: "#/components/schemas/UserId" } }
+            example: { users: ["+4915112345678", bob] }
+      responses:
+        "200":
+          description: The registered ids, in the order of the request, without repeats.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [users]
+                properties:
+                  users: { type: array, items: { $ref: "#/components/schemas/UserId" } }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/PayloadTooLarge" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/statuses:
+    post:
+      tags: [contacts]
+      operationId: postStatus
+      summary: Post a status
+      description: The post is shown to your contacts for 24 hours. `payload` has 1 byte to 64 KiB. `only` and `except` exclude each other.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [payload]
+              properties:
+                kind: { $ref: "#/components/schemas/Kind" }
+                payload: { $ref: "#/components/schemas/Bytes" }
+                only: { type: array, minItems: 1, maxItems: 1024, items: { $ref: "#/components/schemas/UserId" } }
+                except: { type: array, maxItems: 1024, items: { $ref: "#/components/schemas/UserId" } }
+            example: { kind: TEXT, payload: aGk=, except: [boss] }
+      responses:
+        "201":
+          description: The post is stored.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [id, expiresAt]
+                properties:
+                  id: { $ref: "#/components/schemas/StatusId" }
+                  expiresAt: { type: string, format: date-time }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "409": { description: "The limit of 32 posts is reached, or the cluster is below feature level 4.", $ref: "#/components/responses/Conflict" }
+        "413": { $ref: "#/components/responses/PayloadTooLarge" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+    get:
+      tags: [contacts]
+      operationId: listStatuses
+      summary: List your status posts, and those of your contacts that you may see
+      description: In order of author, and then of time.
+      parameters:
+        - name: after
+          in: query
+          description: The `next` of the previous page, or the id of a post.
+          allowEmptyValue: true
+          schema: { type: string, pattern: "^(s_[A-Za-z0-9_-]{12,96})?$" }
+        - name: limit
+          in: query
+          schema: { type: integer, minimum: 1, maximum: 256, default: 100 }
+      responses:
+        "200":
+          description: A page. It may be short or empty before the end.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [statuses, next, end]
+                properties:
+                  statuses: { type: array, items: { $ref: "#/components/schemas/StatusPost" } }
+                  next: { type: string, description: The `after` of the next page. }
+                  end: { type: boolean }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/statuses/{id}:
+    parameters:
+      - { name: id, in: path, required: true, schema: { $ref: "#/components/schemas/StatusId" } }
+    delete:
+      tags: [contacts]
+      operationId: deleteStatus
+      summary: Delete one of your status posts
+      responses:
+        "204": { description: "The post and its views are deleted." }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "The post is another user's.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such post, or none that you may see.", $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
+  /v1/statuses/{id}/views:
+    parameters:
+      - { name: id, in: path, required: true, schema: { $ref: "#/components/schemas/StatusId" } }
+    post:
+      tags: [contacts]
+      operationId: viewStatus
+      summary: Tell the author that you have viewed a status post
+      responses:
+        "204": { description: "The view is recorded, unless the post is your own or has 1024 viewers." }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "404": { description: "There is no such post, or none that you may see.", $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+    get:
+      tags: [contacts]
+      operationId: listStatusViews
+      summary: List who has viewed one of your status posts
+      description: In order of id, without deleted accounts.
+      parameters:
+        - name: after
+          in: query
+          description: Only users with a higher id.
+          allowEmptyValue: true
+          schema: { type: string, pattern: "^([A-Za-fh-z0-9+_.@ -][A-Za-z0-9+_.@ -]{0,63}|g([A-Za-z0-9+.@ -][A-Za-z0-9+_.@ -]{0,62})?)?$" }
+        - name: limit
+          in: query
+          schema: { type: integer, minimum: 1, maximum: 256, default: 100 }
+      responses:
+        "200":
+          description: A page. It may be short or empty before the end.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [users, next, end]
+                properties:
+                  users: { type: array, items: { $ref: "#/components/schemas/UserId" } }
+                  next: { type: string, description: The `after` of the next page. }
+                  end: { type: boolean }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "403": { description: "The post is another user's.", $ref: "#/components/responses/PermissionDenied" }
+        "404": { description: "There is no such post, or none that you may see.", $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1313,7 +1554,7 @@ components:
         lastSeen:
           type: string
           enum: [EVERYONE, CONTACTS, NOBODY]
-          description: Who can see your presence and last-seen time. Contacts are users with whom you have exchanged messages in both directions.
+          description: Who can see your presence and last-seen time. Contacts are the users on your contact list, and those with whom you have exchanged messages in both directions.
     Profile:
       type: object
       required: [user]
@@ -1459,6 +1700,17 @@ components:
               name: { type: string }
               linkedAt: { type: string, format: date-time }
         unlinked: { type: array, items: { $ref: "#/components/schemas/DeviceId" } }
+    StatusId: { type: string, pattern: "^s_[A-Za-z0-9_-]{12,96}$", description: Made by the server; other values are refused. }
+    StatusPost:
+      type: object
+      required: [id, user, kind, payload, time, expiresAt]
+      properties:
+        id: { $ref: "#/components/schemas/StatusId" }
+        user: { $ref: "#/components/schemas/UserId" }
+        kind: { $ref: "#/components/schemas/Kind" }
+        payload: { $ref: "#/components/schemas/Bytes" }
+        time: { $ref: "#/components/schemas/Number64" }
+        expiresAt: { type: string, format: date-time }
     GroupDescription: { type: string, maxLength: 2048, format: max-2048-bytes }
     GroupIcon: { type: string, maxLength: 256, format: max-256-bytes, description: The server stores it and does not interpret it. }
     Who: { type: string, enum: [EVERYONE, ADMINS], description: "`ADMINS` includes the owner. A new group has `EVERYONE`." }

@@ -97,6 +97,7 @@ func newFuzz(t *testing.T) *fuzz {
 		"!Idempotency-Key": {"one", `"two"`, newID()}, // HTTP would trim the white space of a drawn one
 	}
 	f.pools["group"], f.pools["code"] = f.groups()
+	f.addContactPools()
 	return f
 }
 
@@ -221,7 +222,7 @@ func (f *fuzz) settled(t *rapid.T) string {
 func (f *fuzz) state(t *rapid.T) string {
 	var b strings.Builder
 	for _, who := range [][2]string{{f.alice, "alice"}, {f.bob, "bob"}} {
-		for _, path := range []string{"/v1/users/" + who[1], "/v1/devices", "/v1/messages?limit=256", "/v1/groups?limit=256"} {
+		for _, path := range []string{"/v1/users/" + who[1], "/v1/devices", "/v1/messages?limit=256", "/v1/groups?limit=256", "/v1/contacts", "/v1/statuses"} {
 			x := f.get(t, who[0], path)
 			if x.Status != http.StatusOK {
 				t.Fatalf("state: %s", x)

@@ -33,6 +33,7 @@ func TestOpenAPIWalk(t *testing.T) {
 	t.Run("answers", w.answers)
 	t.Run("refusals", w.refusals)
 	t.Run("groups", w.groups)
+	t.Run("contacts", w.contacts)
 	t.Run("full", w.full)
 	t.Run("elsewhere", w.elsewhere)
 	t.Run("strangers", w.strangers)
@@ -288,11 +289,7 @@ func (w *walk) elsewhere(t *testing.T) {
 	for _, c := range w.witness.Spec.Calls {
 		_, path, _ := strings.Cut(w.line(c), " ")
 		for _, method := range []string{"TRACE", "OPTIONS", "PROPFIND", "POST", "PUT", "DELETE", "PATCH", "GET"} {
-			described := false
-			for _, other := range w.witness.Spec.Calls {
-				described = described || other.Path == c.Path && other.Method == method
-			}
-			if !described {
+			if w.witness.Spec.CallOf(&openapitest.Exchange{Method: method, Target: path}) == nil {
 				w.ask(t, 405, method+" "+path, w.alice, "")
 			}
 		}

@@ -16,7 +16,7 @@ func accountFeature() userFeature {
 		{body: (*nodepb.Ask_Register)(nil), public: true, run: (*stepper).register},
 		{body: (*nodepb.Ask_GetCredentials)(nil), public: true, run: (*stepper).credentials},
 		{body: (*nodepb.Ask_SetPassword)(nil), peers: allPeers, run: (*stepper).setPassword},
-		{body: (*nodepb.Ask_DeleteAccount)(nil), peers: allPeers, run: (*stepper).deleteAccount},
+		{body: (*nodepb.Ask_DeleteAccount)(nil), peers: allPeers, reads: (*State).needAllTables, run: (*stepper).deleteAccount},
 	}}
 }
 

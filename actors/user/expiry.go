@@ -10,8 +10,8 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// tick expires entries, and unlinks devices that have been away too long, except the last
-// one. While the outbox is full, work that would send a receipt waits for a later tick.
+// tick expires entries and status posts, and unlinks devices that have been away too long,
+// except the last one. While the outbox is full, work that would send a receipt waits for a later tick.
 func (t *stepper) tick(m actor.Tick) {
 	t.retry = 0
 	if t.ctx.OutboxFull {
@@ -36,6 +36,7 @@ func (t *stepper) tick(m actor.Tick) {
 		t.progress(gone, nil, moved...)
 		t.receipts(moved)
 	}
+	t.deleteStatuses(func(at uint64) bool { return statusExpiry(at) <= m.Expiry })
 	for _, d := range t.devices {
 		if d.online() {
 			t.refreshSeen(d)

@@ -13,7 +13,10 @@ import (
 
 // features lists what a user can do by REST. Each feature has a file of its own.
 func features() []userFeature {
-	return []userFeature{accountFeature(), deviceFeature(), profileFeature(), messageFeature(), blockFeature(), groupFeature(), nameFeature(), operatorFeature()}
+	return []userFeature{
+		accountFeature(), deviceFeature(), profileFeature(), messageFeature(), blockFeature(), groupFeature(), nameFeature(), operatorFeature(),
+		contactFeature(), statusFeature(),
+	}
 }
 
 // userFeature is what one feature adds to the user actor.
@@ -39,9 +42,11 @@ type handler struct {
 	// peers, if set, names the conversations that run needs in memory.
 	peers func(s *State, ask *nodepb.Ask) []string
 	// peerRowsOnly is set if run needs no more of the onDemand tables than the rows of
-	// its peers. For other requests those tables are read whole.
+	// its peers. For other requests those tables are read whole, unless they are explicit.
 	peerRowsOnly bool
-	run          func(t *stepper, ask *nodepb.Ask)
+	// reads, if set, reads the other rows that run needs.
+	reads func(s *State, ask *nodepb.Ask, rows actor.Rows) error
+	run   func(t *stepper, ask *nodepb.Ask)
 }
 
 // kind is what all users of one event loop share.

@@ -111,7 +111,8 @@ func TestEveryRequestHasAHandler(t *testing.T) {
 	for i := range bodies.Len() {
 		ask := &nodepb.Ask{}
 		ask.ProtoReflect().Mutable(bodies.Get(i))
-		if s.handlerOf(ask).run == nil && ask.GetGroup() == nil && ask.GetListUsers() == nil && ask.GetNameIndex() == nil { // those are for other kinds
+		forOtherKinds := slices.Contains([]string{"group", "list_users", "name_index", "file", "uploads"}, string(bodies.Get(i).Name()))
+		if s.handlerOf(ask).run == nil && !forOtherKinds {
 			t.Errorf("no handler for %s", bodies.Get(i).Name())
 		}
 	}

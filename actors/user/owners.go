@@ -17,7 +17,7 @@ func (t *stepper) meetSender(in actor.Input) {
 	case *nodepb.Send:
 		t.meet(m.GetOrigin().GetUser(), m.GetOrigin().GetGeneration(), true)
 	case *nodepb.Ask:
-		if m.GetSend() != nil || m.GetGetProfile() != nil || m.GetReserveGroup() != nil {
+		if m.GetSend() != nil || m.GetGetProfile() != nil || m.GetReserveGroup() != nil || m.GetReadStatuses() != nil || m.GetViewStatus() != nil {
 			t.meet(m.GetAsker(), m.GetGeneration(), m.GetSend() != nil)
 		}
 	case actor.Relayed:
@@ -32,14 +32,17 @@ func (t *stepper) meetSender(in actor.Input) {
 	}
 }
 
-// meet lifts the block of a former owner, and notes the generation in the conversation if
-// that is in memory. An empty conversation gets a row only if the input adds to it.
+// meet lifts the block of a former owner, takes it off the contact list, and notes the generation
+// in the conversation if that is in memory. An empty conversation gets a row only if the input adds to it.
 func (t *stepper) meet(peer string, generation uint32, adds bool) {
 	if generation == 0 || !t.exists() {
 		return
 	}
 	if b := t.block(peer); b != nil && b.GetGeneration() < generation {
 		t.deleteRow(blockRow, peer)
+	}
+	if t.listed(peer) && t.contactGeneration(peer) < generation {
+		t.deleteRow(contactRow, peer)
 	}
 	if c := t.conv(peer); c != nil && c.generation < generation && (adds || c.lastOrder > 0 || c.theirs.seq != 0) {
 		c.generation, c.since = generation, t.lastSeq

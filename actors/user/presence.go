@@ -19,7 +19,7 @@ func (s *State) presenceVisibleTo(user string) bool {
 	case storepb.Profile_EVERYONE:
 		return true
 	case storepb.Profile_CONTACTS:
-		return s.contact(user)
+		return s.listed(user) || s.contact(user)
 	}
 	return false
 }

@@ -177,9 +177,9 @@ func (s *State) Attachments() []actor.Attachment {
 	return append(a, s.parked...)
 }
 
-// schedule computes the deadline: the first time at which an entry expires, an absent
-// device is to be unlinked, or an online device's last-seen time is to be refreshed. All
-// of them wait while the outbox is full.
+// schedule computes the deadline: the first time at which an entry or a status post expires,
+// an absent device is to be unlinked, or an online device's last-seen time is to be refreshed.
+// All of them wait while the outbox is full.
 func (s *State) schedule() {
 	if s.retry != 0 {
 		s.deadline = s.retry
@@ -193,6 +193,9 @@ func (s *State) schedule() {
 	}
 	for i := range s.index {
 		sooner(s.index[i].expires)
+	}
+	if times := s.account.GetStatuses(); len(times) > 0 {
+		sooner(statusExpiry(times[0]))
 	}
 	if len(s.devices) > 1 {
 		for _, d := range s.devices {

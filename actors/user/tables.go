@@ -10,6 +10,7 @@ import (
 
 	"github.com/rookery-im/rookery/internal/invariant"
 	"github.com/rookery-im/rookery/persistence/mailbox"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
 // table declares a kind of row that a feature owns. The actor loads these rows
@@ -24,6 +25,10 @@ type table struct {
 	onDemand bool
 	// severalDevices tables are empty unless the user has had two devices, which saves a read.
 	severalDevices bool
+	// explicit onDemand tables are read whole only by a handler's reads.
+	explicit bool
+	// inUse, if set, reports whether the table may have rows, which saves a read.
+	inUse func(*storepb.AccountRow) bool
 }
 
 // tables holds the rows of all features: encoded values by kind and key. It is
@@ -37,6 +42,18 @@ func (s *State) row(kind mailbox.Kind, key string) (value []byte, ok bool) {
 	invariant.Check(s.hasRead(kind, key), "user: a row of kind %q was not read", rune(kind))
 	value, ok = s.tables[kind][key]
 	return value, ok
+}
+
+// decodeRow returns the value of a feature's row, which is empty if there is no row.
+func decodeRow[T any, R interface {
+	*T
+	UnmarshalVT(data []byte) error
+}](s *State, kind mailbox.Kind, key string) R {
+	data, _ := s.row(kind, key)
+	value := R(new(T))
+	err := value.UnmarshalVT(data)
+	invariant.Check(err == nil, "user: row of kind %q: %v", rune(kind), err)
+	return value
 }
 
 func (s *State) rowCount(kind mailbox.Kind) int { return len(s.wholeTable(kind)) }
@@ -58,7 +75,7 @@ func (s *State) cacheRow(kind mailbox.Kind, key string, value []byte) {
 
 func (s *State) loadTables(l *loader) {
 	for _, tb := range s.kind.tables {
-		if tb.severalDevices && s.account.GetLastDevice() < 2 {
+		if tb.severalDevices && s.account.GetLastDevice() < 2 || tb.inUse != nil && !tb.inUse(s.account) {
 			continue
 		}
 		if tb.onDemand {

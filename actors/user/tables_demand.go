@@ -2,6 +2,7 @@ package user
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 
 	"github.com/rookery-im/rookery/actors/actor"
@@ -79,12 +80,22 @@ func (s *State) needTable(kind mailbox.Kind, rows actor.Rows) error {
 	return nil
 }
 
-// needPeerRow reads the membership of a group, or the block of a user.
+// needAllTables reads all rows of all features, for a request that may delete the account.
+func (s *State) needAllTables(_ *nodepb.Ask, rows actor.Rows) error {
+	for _, tb := range s.kind.tables {
+		if err := s.needTable(tb.kind, rows); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// needPeerRow reads the membership of a group, or whether a user is blocked or a contact.
 func (s *State) needPeerRow(peer string, rows actor.Rows) error {
 	if group.IsGroup(peer) {
 		return s.needRow(membershipRow, peer, rows)
 	}
-	return s.needRow(blockRow, peer, rows)
+	return errors.Join(s.needRow(blockRow, peer, rows), s.needRow(contactRow, peer, rows))
 }
 
 // prepareTables reads the rows that an input needs besides those of its conversations.
@@ -103,14 +114,23 @@ func (s *State) prepareTables(in actor.Input, rows actor.Rows) error {
 		}
 		return s.needPeerRow(m.Typing.GetUser(), rows)
 	case *nodepb.Ask:
-		if s.handlerOf(m).peerRowsOnly {
-			return nil
-		}
-		for _, tb := range s.kind.tables {
-			if err := s.needTable(tb.kind, rows); err != nil {
-				return err
-			}
-		}
+		return s.prepareRequest(m, rows)
 	}
 	return nil
+}
+
+func (s *State) prepareRequest(ask *nodepb.Ask, rows actor.Rows) (err error) {
+	h := s.handlerOf(ask)
+	for _, tb := range s.kind.tables {
+		if !h.peerRowsOnly && !tb.explicit {
+			err = errors.Join(err, s.needTable(tb.kind, rows))
+		}
+	}
+	if ask.GetGeneration() != 0 { // for meet
+		err = errors.Join(err, s.needPeerRow(ask.GetAsker(), rows))
+	}
+	if h.reads != nil {
+		err = errors.Join(err, h.reads(s, ask, rows))
+	}
+	return err
 }

@@ -139,6 +139,13 @@ func refusedByProse(c *Call, p Problem, x *Exchange) bool {
 		"block":        {"user: you cannot block yourself"},
 		"unblock":      {"user: you cannot block yourself"},
 		"connect":      {"Upgrade: ", "Connection: ", "Sec-WebSocket-Key: ", "Sec-WebSocket-Version: "}, // RFC 6455's, which OpenAPI has no parameters for
+
+		"addContact":      {"user: you cannot be your own contact"},
+		"postStatus":      {"payload: must be given", "except: must not be given with only"},
+		"listStatuses":    {"after: must be the id of a status post"},
+		"viewStatus":      {"id: must be the id of a status post"},
+		"listStatusViews": {"id: must be the id of a status post"},
+		"deleteStatus":    {"id: must be the id of a status post"},
 	}
 	return slices.ContainsFunc(allowed[c.Name], func(text string) bool { return strings.Contains(p.Detail, text) })
 }

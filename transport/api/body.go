@@ -65,7 +65,7 @@ func BodyMax(r *http.Request) int {
 	if isUpload(r) {
 		return admission.Streamed
 	}
-	if r.Method == http.MethodPost && (r.URL.Path == messagesPath || r.URL.Path == groupsPath) {
+	if r.Method == http.MethodPost && slices.Contains([]string{messagesPath, groupsPath, statusesPath, lookupPath}, r.URL.Path) {
 		return limits.Body
 	}
 	return limits.Form
@@ -117,7 +117,7 @@ func (c *call) contentType() *nodepb.Fault {
 }
 
 // fields names what an object may hold and where to put it: *string, **string
-// (nil where left out), *[]string, *bool, *uint32, *uint64, or fields for an object within.
+// (nil where left out), *[]string (likewise), *[]byte, *bool, *uint32, *uint64, or fields for an object within.
 type fields map[string]any
 
 // read reads the body into the fields; a missing body is an empty object.
@@ -231,6 +231,7 @@ func put(value json.RawMessage, to any, path string) *nodepb.Fault {
 		if json.Unmarshal(value, &items) != nil {
 			return invalid(path, "must be an array of strings")
 		}
+		*to = make([]string, 0, len(items))
 		for i, item := range items {
 			var s string
 			if f := put(item, &s, fmt.Sprintf("%s[%d]", path, i)); f != nil {
@@ -238,6 +239,12 @@ func put(value json.RawMessage, to any, path string) *nodepb.Fault {
 			}
 			*to = append(*to, s)
 		}
+	case *[]byte:
+		var v wrapperspb.BytesValue
+		if protojson.Unmarshal(value, &v) != nil {
+			return invalid(path, "must be base64")
+		}
+		*to = v.GetValue()
 	case *bool:
 		if json.Unmarshal(value, to) != nil {
 			return invalid(path, "must be true or false")

@@ -15,12 +15,17 @@ const (
 	asksPerToken = 4
 )
 
-// forEach charges the device for n actor requests, and runs ask for 0 to n-1 concurrently.
-// After a fault it starts no more, waits for those in flight, and returns that fault.
+// forEach charges the device for n actor requests, and runs them with inParallel.
 func (a *API) forEach(c *call, n int, ask func(i int) *nodepb.Fault) *nodepb.Fault {
 	if f := a.charge(c, n/asksPerToken); f != nil {
 		return f
 	}
+	return inParallel(c, n, ask)
+}
+
+// inParallel runs ask for 0 to n-1 concurrently. After a fault it starts no more, waits for
+// those in flight, and returns that fault.
+func inParallel(c *call, n int, ask func(i int) *nodepb.Fault) *nodepb.Fault {
 	c.context() // the workers share it
 	var workers sync.WaitGroup
 	var taken atomic.Int64

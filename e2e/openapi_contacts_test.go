@@ -1,0 +1,59 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"fmt"
+	"testing"
+)
+
+func (w *walk) postStatus(t *testing.T, token, body string) string {
+	t.Helper()
+	return fmt.Sprint(w.ask(t, 201, "POST /v1/statuses", token, body)["id"])
+}
+
+// contacts walks the calls of contacts and status posts.
+func (w *walk) contacts(t *testing.T) {
+	w.ask(t, 204, "PUT /v1/contacts/bob", w.alice, "")
+	w.ask(t, 204, "PUT /v1/contacts/alice", w.bob, "")
+	w.ask(t, 204, "DELETE /v1/contacts/lookup", w.alice, "") // a user of that name
+	w.ask(t, 200, "GET /v1/contacts?after=a&limit=1", w.alice, "")
+	w.ask(t, 200, "POST /v1/contacts/lookup", w.alice, `{"users":["bob","nobody"]}`)
+	id := w.postStatus(t, w.alice, `{"kind":"TEXT","payload":"aGk","only":["bob"]}`)
+	post := "/v1/statuses/" + id
+	w.ask(t, 200, "GET /v1/statuses?limit=1", w.bob, "")
+	w.ask(t, 200, "GET /v1/statuses?after="+id, w.bob, "")
+	w.ask(t, 204, "POST "+post+"/views", w.bob, "")
+	w.ask(t, 200, "GET "+post+"/views?limit=1", w.alice, "")
+	w.ask(t, 403, "GET "+post+"/views", w.bob, "")
+	w.ask(t, 403, "DELETE "+post, w.bob, "")
+	w.ask(t, 204, "DELETE "+post, w.alice, "")
+	for _, call := range []string{"POST %s/views", "GET %s/views", "DELETE %s"} {
+		w.ask(t, 404, fmt.Sprintf(call, post), w.alice, "")
+		w.ask(t, 400, fmt.Sprintf(call, "/v1/statuses/s_x"), w.alice, "")
+	}
+	for _, call := range []string{"GET /v1/contacts?limit=0", "PUT /v1/contacts/alice", "DELETE /v1/contacts/g_x", "GET /v1/statuses?after=x"} {
+		w.ask(t, 400, call, w.alice, "")
+	}
+	w.ask(t, 400, "POST /v1/contacts/lookup", w.alice, lookupBody(0, 1001))
+	for _, body := range []string{`{}`, `{"payload":"?"}`, `{"payload":"aGk=","only":[]}`, `{"payload":"aGk=","only":["bob"],"except":["bob"]}`} {
+		w.ask(t, 400, "POST /v1/statuses", w.alice, body)
+	}
+}
+
+// addContactPools makes alice and bob each other's contacts, with posts. She has several,
+// because she will delete some.
+func (f *fuzz) addContactPools() {
+	f.walk.ask(f.t, 204, "PUT /v1/contacts/bob", f.alice, "")
+	f.walk.ask(f.t, 204, "PUT /v1/contacts/alice", f.bob, "")
+	ids := []string{f.walk.postStatus(f.t, f.bob, `{"payload":"aGk=","except":["alice"]}`)}
+	for _, token := range []string{f.alice, f.alice, f.alice, f.bob} {
+		ids = append(ids, f.walk.postStatus(f.t, token, `{"payload":"aGk="}`))
+	}
+	for _, name := range []string{"viewStatus.id", "listStatusViews.id", "deleteStatus.id", "listStatuses.after"} {
+		f.pools[name] = ids
+	}
+	for _, name := range []string{"lookupUsers.users", "only", "except", "listContacts.after", "listStatusViews.after"} {
+		f.pools[name] = []string{"alice", "bob", "nobody"}
+	}
+}
