@@ -61,6 +61,11 @@ func Run(ctx context.Context, args []string, in io.Reader, out, stderr io.Writer
 	if err != nil {
 		return errors.Join(err, sdk.Close())
 	}
+	defer func() {
+		for _, t := range k.transfers {
+			fmt.Fprintf(stderr, "Interrupted: %s.\n", t.What)
+		}
+	}()
 	signs := signsFor(os.Getenv)
 	if o.line || !c.screen() || os.Getenv("TERM") == "dumb" {
 		l := &lineMode{controller: k, console: c, signs: signs, stay: o.stay, wait: o.wait, server: a.Server}

@@ -20,7 +20,14 @@ func (d *controller) command(c talk.Command, now time.Time) ([]talk.Effect, erro
 	if peer == "" {
 		peer = d.model.Open
 	}
+	if talk.TakesNumber(c.Name) {
+		return d.actOn(c, now)
+	}
 	switch c.Name {
+	case "send", "doc":
+		return nil, d.upload(c)
+	case "cancel":
+		return nil, d.cancelTransfers()
 	case "to":
 		return d.step(talk.Opened{Conversation: peer, At: now})
 	case "read":

@@ -20,13 +20,14 @@ import (
 // callTimeout bounds a server call that a command makes.
 const callTimeout = 10 * time.Second
 
-// update is an event, a notice or a group command's result for the loop. If taken is
-// set, it receives the event's outcome.
+// update is an event, a notice, a group command's result or a transfer's report for the
+// loop. If taken is set, it receives the event's outcome.
 type update struct {
-	event  talk.Event
-	notice string
-	result *groupResult
-	taken  chan<- error
+	event    talk.Event
+	notice   string
+	result   *groupResult
+	transfer *transferReport
+	taken    chan<- error
 }
 
 // controller connects the model to its history and the SDK. The loop owns it, unless
@@ -42,6 +43,7 @@ type controller struct {
 	running  sync.WaitGroup
 	// groupCalls counts the group commands that have no result yet.
 	groupCalls int
+	transfers  []*transfer
 	// findChannels runs at the first connection. The receiving goroutine owns it.
 	findChannels sync.Once
 	// deliver passes an update to the loop, from any goroutine. It gives up when ctx
@@ -71,7 +73,14 @@ func (d *controller) spawn(f func()) {
 func openController(ctx context.Context, a account, sdk *client.Client) (*controller, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	d := &controller{ctx: ctx, cancel: cancel, sdk: sdk, model: talk.New(cmp.Or(sdk.Status().Self.User, a.User))}
-	h, damaged, err := history.Open(a.history(), func(e talk.Event) { d.model.Step(e) })
+	deleted := false
+	h, damaged, err := history.Open(a.history(), func(e talk.Event) {
+		for _, f := range d.model.Step(e) {
+			if _, ok := f.(talk.Purge); ok { // a crash came between a deletion and its rewrite
+				deleted = true
+			}
+		}
+	})
 	if err != nil {
 		cancel()
 		return nil, err
@@ -84,6 +93,11 @@ func openController(ctx context.Context, a account, sdk *client.Client) (*contro
 		cancel()
 		return nil, errors.Join(err, h.Close())
 	}
+	if deleted {
+		if err := d.rewrite(); err != nil {
+			d.greeting = "a deleted message is still in the history: " + explain(err)
+		}
+	}
 	return d, nil
 }
 
@@ -95,9 +109,14 @@ func (d *controller) reconcile() error {
 	queued := map[string]bool{}
 	for _, m := range d.sdk.Unsent() {
 		queued[m.ID] = true
-		e := talk.Queued{Conversation: m.To.String(), ID: m.ID, Text: string(m.Payload), At: time.Now()}
-		if c := d.model.Conversation(e.Conversation); c != nil && c.Knows(d.model.Me, m.ID) {
+		if c := d.model.Conversation(m.To.String()); c != nil && c.Knows(d.model.Me, m.ID) {
 			continue
+		}
+		var e talk.Event = talk.Queued{Conversation: m.To.String(), ID: m.ID, Text: string(m.Payload), At: time.Now()}
+		if m.Kind > client.KindText {
+			e = composed(m, "", time.Now())
+		} else if m.ReplyTo != "" {
+			e = composed(m, string(m.Payload), time.Now())
 		}
 		d.model.Step(e)
 		if err := d.history.Append(e); err != nil {
@@ -167,6 +186,9 @@ func (d *controller) take(n update) []talk.Effect {
 		d.finishGroupCall(n.result)
 		return nil
 	}
+	if n.transfer != nil {
+		return d.takeTransfer(n.transfer)
+	}
 	if n.event == nil {
 		d.tell(n.notice)
 		return nil
@@ -188,6 +210,7 @@ func (d *controller) step(e talk.Event) ([]talk.Effect, error) {
 }
 
 func (d *controller) perform(effects []talk.Effect) (shown []talk.Effect, err error) {
+	deleted := false
 	for _, f := range effects {
 		switch f := f.(type) {
 		case talk.Save:
@@ -208,6 +231,8 @@ func (d *controller) perform(effects []talk.Effect) (shown []talk.Effect, err er
 					return shown, err
 				}
 			}
+		case talk.Purge:
+			deleted = true
 		case talk.MarkRead:
 			d.report("mark as read", d.sdk.Read(d.ctx, conversation(f.Conversation), f.Order))
 		case talk.SendTyping:
@@ -223,11 +248,13 @@ func (d *controller) perform(effects []talk.Effect) (shown []talk.Effect, err er
 	if err := d.history.Sync(); err != nil {
 		return shown, err
 	}
-	if d.history.Grown() {
-		return shown, d.history.Rewrite(d.model.Events())
+	if deleted || d.history.Grown() {
+		return shown, d.rewrite()
 	}
 	return shown, nil
 }
+
+func (d *controller) rewrite() error { return d.history.Rewrite(d.model.Events()) }
 
 // report shows an error, unless it only follows from being offline, which is already
 // shown.
@@ -240,7 +267,11 @@ func (d *controller) report(what string, err error) {
 
 // post queues a line with the SDK.
 func (d *controller) post(p talk.Post) error {
-	_, err := d.sdk.Queue(d.ctx, client.Draft{ID: p.ID, To: conversation(p.Conversation), Kind: client.KindText, Payload: []byte(p.Text)})
+	m := client.Draft{ID: p.ID, To: conversation(p.Conversation), Kind: client.KindText, Payload: []byte(p.Text)}
+	if c := p.Content; c != nil {
+		m.Kind, m.Payload, m.ReplyTo = client.Kind(c.Kind), c.Payload, c.Body.ReplyTo
+	}
+	_, err := d.sdk.Queue(d.ctx, m)
 	if errors.Is(err, client.ErrAlreadyExists) {
 		return nil // already queued; its result will arrive
 	}
@@ -253,28 +284,47 @@ func (d *controller) say(to, text string, at time.Time) ([]talk.Effect, error) {
 	if strings.TrimSpace(text) == "" {
 		return nil, errors.New("there is nothing to send")
 	}
-	if most := d.sdk.Status().Limits.Payload; most > 0 && len(text) > most {
-		return nil, fmt.Errorf("too long: %d bytes, and a message has at most %d", len(text), most)
-	}
-	if d.model.Link.State == talk.Refused {
-		return nil, fmt.Errorf("not sent: %s; %s", d.model.Link.Why, d.model.Link.Advice)
-	}
-	id, err := uuid.NewV7()
+	id, err := d.newMessageID(len(text))
 	if err != nil {
-		return nil, fmt.Errorf("make a message id: %w", err)
+		return nil, err
 	}
-	shown, err := d.step(talk.Submitted{Conversation: to, ID: id.String(), Text: text, At: at})
-	if err == nil || d.posted == id.String() {
-		if err != nil {
-			d.tell(explain(err)) // it is sent anyway
-		}
+	shown, err := d.step(talk.Submitted{Conversation: to, ID: id, Text: text, At: at})
+	if err = d.checkQueued(to, id, err); err == nil {
 		return shown, nil
 	}
-	d.model.Step(talk.Dropped{Conversation: to, ID: id.String()})
 	if to == d.model.Open && !d.model.ByLines {
 		d.model.Step(talk.Typed{Text: text, At: at})
 	}
-	return nil, fmt.Errorf("not sent: %s", explain(err))
+	return nil, err
+}
+
+// newMessageID returns an id for a message of this size, unless it cannot be sent.
+func (d *controller) newMessageID(size int) (string, error) {
+	if most := d.sdk.Status().Limits.Payload; most > 0 && size > most {
+		return "", fmt.Errorf("too long: %d bytes, and a message has at most %d", size, most)
+	}
+	if d.model.Link.State == talk.Refused {
+		return "", fmt.Errorf("not sent: %s; %s", d.model.Link.Why, d.model.Link.Advice)
+	}
+	id, err := uuid.NewV7()
+	if err != nil {
+		return "", fmt.Errorf("make a message id: %w", err)
+	}
+	return id.String(), nil
+}
+
+// checkQueued takes the error of a new line's effects. If the SDK did not get the line, it
+// removes the line and returns an error.
+func (d *controller) checkQueued(to, id string, err error) error {
+	if err == nil {
+		return nil
+	}
+	if d.posted == id {
+		d.tell(explain(err)) // it is sent anyway
+		return nil
+	}
+	d.model.Step(talk.Dropped{Conversation: to, ID: id})
+	return fmt.Errorf("not sent: %s", explain(err))
 }
 
 // background runs a server call off the loop, and shows its outcome.

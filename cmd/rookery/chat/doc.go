@@ -13,4 +13,7 @@
 // acknowledge it. Typed text is in the history and in the SDK's stored queue before
 // it leaves the input. So after a crash at any moment, the next start shows the same
 // messages and sends the unsent ones.
+//
+// Each upload and download runs in a goroutine that reports to the loop. A file becomes
+// a message only when its upload has ended.
 package chat

@@ -112,6 +112,9 @@ func (f *fullScreen) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 		if msg.result != nil {
 			f.showResult(msg.result)
 		}
+		if r := msg.transfer; r != nil && r.err != nil {
+			f.notify(explain(r.err), screen.Urgent)
+		}
 	case tick:
 		f.steps(talk.Ticked{At: f.view.Now})
 		if !f.until.IsZero() && f.view.Now.After(f.until) {
@@ -130,7 +133,20 @@ func (f *fullScreen) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 		cmd = f.edit(msg)
 	}
 	f.updateFocus()
+	f.updateView()
 	return f, cmd
+}
+
+// updateView shows the transfers, and the messages' numbers while a command that takes
+// one is being typed.
+func (f *fullScreen) updateView() {
+	word, _, _ := strings.Cut(f.input.Value(), " ")
+	verb, isCommand := strings.CutPrefix(word, "/")
+	f.view.Numbers = isCommand && talk.TakesNumber(verb)
+	f.view.Transfers = nil
+	for _, t := range f.transfers {
+		f.view.Transfers = append(f.view.Transfers, t.Transfer)
+	}
 }
 
 // updateFocus tells the model whether the user can see the newest line.
@@ -331,6 +347,13 @@ func (f *fullScreen) enter() tea.Cmd {
 		f.cover(nil)
 	case "":
 		f.say(c.Text)
+	case "send", "doc", "save", "reply", "react", "edit": // their text stays if they fail
+		if f.runCommand(c) {
+			f.setInput("")
+		}
+		if c.Name == "reply" {
+			f.view.At = screen.Position{}
+		}
 	default:
 		f.setInput("") // a failed command is quicker to retype than to delete
 		f.runCommand(c)
@@ -353,15 +376,18 @@ func (f *fullScreen) say(text string) {
 	f.show(shown)
 }
 
-// runCommand runs a command.
-func (f *fullScreen) runCommand(c talk.Command) {
+// runCommand runs a command, and reports whether it worked.
+func (f *fullScreen) runCommand(c talk.Command) bool {
 	switch c.Name {
 	case "to":
 		f.open(c.To)
-		return
+		return true
 	case "history":
 		f.notify("PgUp shows what was before", screen.Calm)
-		return
+		return true
+	case "list":
+		f.notify("numbers show while you type /reply, /react, /edit, /delete or /save", screen.Calm)
+		return true
 	case "who":
 		if c.To == "" {
 			c.To = f.model.Open
@@ -372,6 +398,7 @@ func (f *fullScreen) runCommand(c talk.Command) {
 		f.notify(explain(err), screen.Urgent)
 	}
 	f.show(shown)
+	return err == nil
 }
 
 // notify shows a line at the foot; an urgent one stays until the next key.

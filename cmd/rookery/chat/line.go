@@ -79,10 +79,15 @@ func (l *lineMode) lines() <-chan string {
 }
 
 func (l *lineMode) loop(ctx context.Context, inbox <-chan update, lines <-chan string) error {
-	var timeout <-chan time.Time // set once the input has ended
+	var timeout <-chan time.Time // set once the input and the transfers have ended
 	for {
-		if lines == nil && !l.stay && l.settled() {
-			return l.outcome()
+		if lines == nil && len(l.transfers) == 0 {
+			if !l.stay && l.settled() {
+				return l.outcome()
+			}
+			if timeout == nil {
+				timeout = time.After(l.wait)
+			}
 		}
 		open := lines
 		if !l.readyForInput() {
@@ -97,7 +102,7 @@ func (l *lineMode) loop(ctx context.Context, inbox <-chan update, lines <-chan s
 			}
 		case s, more := <-open:
 			if !more {
-				lines, timeout = nil, time.After(l.wait)
+				lines = nil
 				continue
 			}
 			quit, err := l.typed(s, time.Now())
@@ -105,8 +110,11 @@ func (l *lineMode) loop(ctx context.Context, inbox <-chan update, lines <-chan s
 				l.print("! " + explain(err))
 				l.refused++
 			}
-			if quit {
+			if quit && (l.console.interactive() || len(l.transfers) == 0) {
 				return nil
+			}
+			if quit { // a script cannot know when its transfers end
+				lines, l.stay = nil, false
 			}
 		case <-timeout:
 			if l.stay {
@@ -119,12 +127,17 @@ func (l *lineMode) loop(ctx context.Context, inbox <-chan update, lines <-chan s
 
 // readyForInput reports whether to read the next line. A script gets the backlog
 // first, and each line's result before the next line is read. A terminal waits only
-// for group commands, which may change the open conversation.
+// for group commands, which may change the open conversation. A script waits for
+// transfers only if no more can start.
 func (l *lineMode) readyForInput() bool {
 	switch {
 	case l.groupCalls > 0:
 		return false
-	case l.console.interactive() || l.model.Link.State == talk.Offline:
+	case l.console.interactive():
+		return true
+	case len(l.transfers) >= transfersMost:
+		return false
+	case l.model.Link.State == talk.Offline:
 		return true
 	default:
 		return l.drained && l.model.InFlight() == 0
@@ -155,6 +168,9 @@ func (l *lineMode) react(n update) error {
 	}
 	if n.result != nil {
 		return l.showResult(n.result)
+	}
+	if n.transfer != nil {
+		l.showTransfer(n.transfer, time.Now())
 	}
 	switch e := n.event.(type) {
 	case talk.Drained:
@@ -194,6 +210,17 @@ func (l *lineMode) showResult(r *groupResult) error {
 	return err
 }
 
+// showTransfer prints a failure, or the progress bar at most once a second.
+func (l *lineMode) showTransfer(r *transferReport, now time.Time) {
+	if t := r.transfer; r.err != nil {
+		l.print("! " + explain(r.err))
+		l.refused++
+	} else if !r.ended && now.Sub(t.printed) >= time.Second {
+		t.printed = now
+		l.tell(string(t.Bar()))
+	}
+}
+
 // link prints the connection's state, if it changed.
 func (l *lineMode) link() {
 	now := l.model.Link
@@ -214,6 +241,8 @@ func (l *lineMode) show(f talk.Effect) {
 			l.refused++
 		}
 		l.print(screen.LineOf(l.model, f.Conversation, f.Line, l.signs, time.Now()))
+	case talk.Changed:
+		l.print(screen.ChangeOf(l.model, f, time.Now()))
 	case talk.Restore:
 		l.print("* taken back: " + strings.ReplaceAll(string(plain.Clean(f.Text)), "\n", " / "))
 	}
@@ -249,8 +278,8 @@ func (l *lineMode) typed(s string, now time.Time) (quit bool, err error) {
 		for _, h := range talk.Help() {
 			l.print("* " + h)
 		}
-	case "history":
-		l.history(c.To, now)
+	case "history", "list":
+		l.history(c.To, c.Name == "list", now)
 	default:
 		if shown, err = l.command(c, now); err == nil && c.Name == "to" {
 			l.print("* talking" + cmp.Or(screen.InGroup(l.model, c.To), " with "+c.To))
@@ -263,7 +292,7 @@ func (l *lineMode) typed(s string, now time.Time) (quit bool, err error) {
 }
 
 // history prints the last lines of a conversation.
-func (l *lineMode) history(peer string, now time.Time) {
+func (l *lineMode) history(peer string, numbers bool, now time.Time) {
 	const most = 20
 	if peer == "" {
 		peer = l.model.Open
@@ -275,7 +304,11 @@ func (l *lineMode) history(peer string, now time.Time) {
 	}
 	lines := append(append([]*talk.Line{}, c.Lines[max(0, len(c.Lines)-most):]...), c.Pending...)
 	for _, one := range lines {
-		l.print("* " + screen.Day(one.Wall(), now) + " " + screen.LineOf(l.model, c, one, l.signs, now))
+		number := ""
+		if numbers && one.Number > 0 {
+			number = fmt.Sprintf("#%d ", one.Number)
+		}
+		l.print("* " + number + screen.Day(one.Wall(), now) + " " + screen.LineOf(l.model, c, one, l.signs, now))
 	}
 }
 

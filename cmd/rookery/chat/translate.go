@@ -22,10 +22,10 @@ func translate(e client.Event, now time.Time) talk.Event {
 	switch e := e.(type) {
 	case *client.Message:
 		return talk.Arrived{Conversation: e.Conversation.String(), ID: e.ID, From: e.From.User, Device: e.From.Device,
-			Order: e.Order, Time: uint64(e.Time), Body: body(e.Kind, e.Payload)}
+			Order: e.Order, Time: uint64(e.Time), Body: body(e.Kind, e.Payload, e.ReplyTo)}
 	case *client.Post:
 		return talk.Arrived{Conversation: e.Group, ID: e.ID, From: e.From.User, Device: e.From.Device,
-			Order: e.Order, Time: uint64(e.Time), Body: body(e.Kind, e.Payload)}
+			Order: e.Order, Time: uint64(e.Time), Body: body(e.Kind, e.Payload, e.ReplyTo)}
 	case *client.GroupEvent:
 		return eventLine(e)
 	case *client.Receipt:
@@ -58,16 +58,19 @@ func translate(e client.Event, now time.Time) talk.Event {
 	}
 }
 
-func body(kind client.Kind, payload []byte) talk.Body {
+func body(kind client.Kind, payload []byte, replyTo string) talk.Body {
 	switch name, other := kinds[kind]; {
 	case other:
+		if b, ok := richBody(kind, payload, replyTo); ok {
+			return b
+		}
 		return talk.Body{Kind: name, Size: len(payload)}
 	case kind != client.KindText:
 		return talk.Body{Kind: "message of a newer kind", Size: len(payload)}
 	case !utf8.Valid(payload):
 		return talk.Body{Kind: "text that is not UTF-8", Size: len(payload)}
 	default:
-		return talk.Body{Text: plain.Clean(string(payload))}
+		return talk.Body{Text: plain.Clean(string(payload)), ReplyTo: replyTo}
 	}
 }
 

@@ -1,6 +1,6 @@
 // Package history stores the chat's scrollback in one file per account: the events
 // that talk.Model saved, one JSON object per line. Events are appended, and the file
-// is compacted when it has grown too large.
+// is compacted when it has grown too large, or holds a deleted message.
 //
 // The file has mode 0600. A torn last line is cut off at the next start. A damaged
 // line is skipped and counted, because a scrollback with a gap is better than none.
@@ -14,6 +14,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
+	"strings"
 
 	"github.com/rookery-im/rookery/cmd/rookery/chat/talk"
 	"github.com/rookery-im/rookery/internal/atomicfile"
@@ -175,7 +177,20 @@ func (h *File) Rewrite(events []talk.Event) (err error) {
 		return fmt.Errorf("rewrite the history: %w", err)
 	}
 	h.compact = h.size
+	h.removeCopies()
 	return nil
+}
+
+// removeCopies removes the temporary files of rewrites that a crash interrupted. They may
+// hold a deleted message. The next rewrite tries again after a failure.
+func (h *File) removeCopies() {
+	dir := filepath.Dir(h.path)
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), "."+filepath.Base(h.path)+".") {
+			_ = os.Remove(filepath.Join(dir, e.Name()))
+		}
+	}
 }
 
 // reopen opens the file again, at its end.

@@ -2,6 +2,7 @@ package history
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
@@ -33,6 +34,21 @@ type record struct {
 	Delivered   uint64      `json:"delivered,omitempty"`
 	Read        uint64      `json:"read,omitempty"`
 	Undelivered [][2]uint64 `json:"undelivered,omitempty"`
+	Number      int         `json:"number,omitempty"`
+	Label       string      `json:"label,omitempty"`
+	File        string      `json:"file,omitempty"`
+	ReplyTo     string      `json:"replyTo,omitempty"`
+	Typed       string      `json:"typed,omitempty"`
+	PayloadKind uint8       `json:"payloadKind,omitempty"`
+	Payload     string      `json:"payload,omitempty"`
+}
+
+func (r *record) setBody(b talk.Body) {
+	r.Text, r.Kind, r.Size, r.Label, r.File, r.ReplyTo = string(b.Text), b.Kind, b.Size, string(b.Label), b.File, b.ReplyTo
+}
+
+func (r *record) body() talk.Body {
+	return talk.Body{Text: plain.Clean(r.Text), Kind: string(plain.Name(r.Kind)), Size: r.Size, Label: plain.Clean(r.Label), File: r.File, ReplyTo: r.ReplyTo}
 }
 
 // The kinds of records.
@@ -46,6 +62,8 @@ const (
 	isDraft   = "draft"
 	isDropped = "dropped"
 	isName    = "name"
+	// isComposed is not a kind of isQueued, which older programs would send as text.
+	isComposed = "composed"
 )
 
 // encode returns an event as a line.
@@ -53,8 +71,11 @@ func encode(e talk.Event) ([]byte, error) {
 	var r record
 	switch e := e.(type) {
 	case talk.Arrived:
-		r = record{Is: isMessage, With: e.Conversation, ID: e.ID, From: e.From, Device: e.Device, Order: e.Order, Time: e.Time,
-			Text: string(e.Body.Text), Kind: e.Body.Kind, Size: e.Body.Size}
+		r = record{Is: isMessage, With: e.Conversation, ID: e.ID, From: e.From, Device: e.Device, Order: e.Order, Time: e.Time, Number: e.Number}
+		r.setBody(e.Body)
+	case talk.Composed:
+		r = record{Is: isComposed, With: e.Conversation, ID: e.ID, At: &e.At, Typed: e.Typed, PayloadKind: e.Kind, Payload: string(e.Payload)}
+		r.setBody(e.Body)
 	case talk.Queued:
 		r = record{Is: isQueued, With: e.Conversation, ID: e.ID, Text: e.Text, At: &e.At}
 	case talk.Settled:
@@ -97,7 +118,12 @@ func decode(b []byte) (talk.Event, error) {
 			return nil, err
 		}
 		return talk.Arrived{Conversation: r.With, ID: r.ID, From: r.From, Device: r.Device, Order: r.Order, Time: r.Time,
-			Body: talk.Body{Text: plain.Clean(r.Text), Kind: string(plain.Name(r.Kind)), Size: r.Size}}, nil
+			Body: r.body(), Number: r.Number}, nil
+	case isComposed:
+		if r.At == nil {
+			return nil, errors.New("a composed record needs a time")
+		}
+		return talk.Composed{Conversation: r.With, ID: r.ID, Typed: r.Typed, At: *r.At, Body: r.body(), Kind: r.PayloadKind, Payload: []byte(r.Payload)}, nil
 	case isQueued:
 		q := talk.Queued{Conversation: r.With, ID: r.ID, Text: r.Text}
 		if r.At != nil {

@@ -132,7 +132,13 @@ func InGroup(m *talk.Model, peer string) string {
 func LineOf(m *talk.Model, c *talk.Conversation, l *talk.Line, signs Signs, now time.Time) string {
 	state := c.State(l, m.Me)
 	clock := Clock(l.Wall(), now)
-	text := string(l.Body.Display().OneLine())
+	text := text(m, c, l).OneLine()
+	if q := quote(c, l); q != "" {
+		text += " (" + q + ")"
+	}
+	if r := reactions(l); r != "" {
+		text += " (" + r + ")"
+	}
 	if l.IsEvent() {
 		return fmt.Sprintf("%s * %s: %s", clock, m.Title(c.Peer), text)
 	}

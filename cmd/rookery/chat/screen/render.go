@@ -32,6 +32,10 @@ type View struct {
 	// Listing, if it is not nil, is shown in place of the help.
 	Listing []string
 	Signs   Signs
+	// Numbers shows the messages' numbers in place of their times.
+	Numbers bool
+	// Transfers get a row each, below the timeline.
+	Transfers []Transfer
 }
 
 // Urgency of a notice.
@@ -93,7 +97,7 @@ type layout struct {
 	list, main      int // columns; list is 0 where there is none
 	timeline, input int // rows
 	rules, foot     int // rows; rules is 0 or 2
-	head            int
+	head, transfers int
 }
 
 const (
@@ -122,6 +126,8 @@ func arrange(v View) layout {
 		l.head, l.foot = 0, min(l.foot, max(0, v.Height-3))
 	}
 	l.timeline = max(0, v.Height-1-l.head-l.rules-l.input-l.foot)
+	l.transfers = min(len(v.Transfers), (l.timeline+1)/2)
+	l.timeline -= l.transfers
 	return l
 }
 
@@ -217,6 +223,9 @@ func mainRows(m *talk.Model, v View, l layout) (rows []string, input int) {
 		rows = append(rows, empty(m, v, l)...)
 	} else {
 		rows = append(rows, timeline(m, c, v, l)...)
+	}
+	for _, t := range v.Transfers[:l.transfers] {
+		rows = append(rows, yellow.paint(string(plain.Cut(t.Bar(), l.main))))
 	}
 	if l.rules > 0 {
 		below := ""

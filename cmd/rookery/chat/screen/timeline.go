@@ -1,6 +1,7 @@
 package screen
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -104,15 +105,26 @@ func block(m *talk.Model, c *talk.Conversation, lines []*talk.Line, i int, v Vie
 		who, look = "you", none
 	}
 	prefix, indent := prefix(l, state, who, look, v, nameWidth(m, c), width)
-	text := none
-	if l.Body.Kind != "" {
-		text = faint
-	}
-	for k, part := range plain.Wrap(l.Body.Display(), width-indent) {
-		if k > 0 {
+	add := func(t plain.Text, look style) {
+		for _, part := range plain.Wrap(t, width-indent) {
+			rows = append(rows, prefix+look.paint(string(part)))
 			prefix = strings.Repeat(" ", indent)
 		}
-		rows = append(rows, prefix+text.paint(string(part)))
+	}
+	if q := quote(c, l); q != "" {
+		add(plain.Cut("> "+q, width-indent), faint)
+	}
+	body := text(m, c, l)
+	if v.Numbers && l.Number > 0 && width < 40 { // there is no clock to replace
+		body = plain.Text(fmt.Sprintf("#%d ", l.Number)) + body
+	}
+	if l.Body.Kind != "" {
+		add(body, faint)
+	} else {
+		add(body, none)
+	}
+	if r := reactions(l); r != "" {
+		add("("+r+")", faint)
 	}
 	for _, part := range plain.Wrap(plain.Clean(problem(c, l, state, v)), width-indent) {
 		if part != "" {
@@ -160,7 +172,11 @@ func prefix(l *talk.Line, state talk.State, who string, look style, v View, name
 	if width < 40 {
 		return mark + " " + name + " ", signs + 1 + names + 1
 	}
-	return faint.paint(Clock(l.Wall(), v.Now)) + " " + mark + " " + name + " ", 5 + 1 + signs + 1 + names + 1
+	stamp, stampLook := Clock(l.Wall(), v.Now), faint
+	if v.Numbers && l.Number > 0 {
+		stamp, stampLook = fmt.Sprintf("#%-4d", l.Number), bold
+	}
+	return stampLook.paint(stamp) + " " + mark + " " + name + " ", len(stamp) + 1 + signs + 1 + names + 1
 }
 
 // tint is the colour of a state; its sign says the same.

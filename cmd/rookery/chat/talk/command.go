@@ -10,6 +10,7 @@ import (
 // to the open conversation if To is empty.
 type Command struct {
 	Name, To, Text string
+	Number         int // of the message to act on; 0 means the last
 }
 
 // verbs are the commands and what follows them.
@@ -34,6 +35,16 @@ var verbs = []struct {
 	{"invite", "", "show an invitation to the open group"},
 	{"join", "INVITATION", "join a group"},
 	{"leave", "", "leave the open group"},
+	{"send", "PATH [TEXT]", "send a file, with a caption; an image is reduced"},
+	{"doc", "PATH [TEXT]", "send a file unchanged"},
+	{"save", "[#N] [PATH]", "save the last file, or #N, in ~/Downloads or PATH"},
+	{"cancel", "", "stop sending and saving files"},
+	{"reply", "[#N] TEXT", "answer the last message that you got, or #N"},
+	{"react", "[#N] EMOJI", "react to the last message that you got, or #N"},
+	{"unreact", "[#N]", "remove your reaction"},
+	{"edit", "[#N] TEXT", "replace the text of your last message, or #N"},
+	{"delete", "[#N]", "delete your last message, or #N, for everyone"},
+	{"list", "[NAME]", "show the last lines with their numbers (line mode)"},
 	{"help", "", "keys and commands"},
 	{"quit", "", "leave; what is not sent yet is kept"},
 }
@@ -67,6 +78,14 @@ func Parse(line string) (Command, error) {
 		return parseNewGroup(name, rest)
 	case "join":
 		return parseJoin(rest)
+	case "send", "doc":
+		if rest == "" {
+			return Command{}, fmt.Errorf("/%s needs a file, as in /%[1]s ~/cat.jpg", name)
+		}
+		return Command{Name: name, Text: rest}, nil
+	}
+	if TakesNumber(name) {
+		return parseNumbered(name, rest)
 	}
 	for _, v := range verbs {
 		if v.name != name {
@@ -92,6 +111,9 @@ func Parse(line string) (Command, error) {
 			return c, checkRecipient(c.To)
 		}
 		return c, nil
+	}
+	if strings.Contains(name, "/") { // probably a dropped file
+		return Command{}, fmt.Errorf("there is no command like that; put /send before a path to send the file, or another / to send the text")
 	}
 	return Command{}, fmt.Errorf("there is no command /%s; /help lists them, and a line that begins with // is sent as it is", name)
 }

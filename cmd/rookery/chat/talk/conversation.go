@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+	"strings"
 	"time"
 
 	"github.com/rookery-im/rookery/cmd/rookery/chat/plain"
@@ -37,12 +38,19 @@ type Line struct {
 	Time     uint64    // the server's; 0 while there is none
 	At       time.Time // when it was typed, for a line without Time
 	Body     Body
+	// Number names a message in commands. It counts the conversation's messages as this
+	// device got them, and is 0 for a pending line and for a change of a group.
+	Number    int
+	Edited    uint64 // the server's time of the last edit, or 0
+	Reactions []Reaction
 	// Why it waits or was refused, and when it is tried again.
 	Why     string
 	RetryAt time.Time
 
-	typed  string // as it was typed, while it has no result
-	failed bool
+	typed   string // as it was typed, while it has no result
+	failed  bool
+	content *Composed // what to send, while it has no result; nil for plain text
+	early   []Arrived // changes that arrived before its result
 }
 
 // Wall is the line's time of day.
@@ -70,6 +78,9 @@ func (b Body) Display() plain.Text {
 	switch {
 	case b.Kind == "" || b.Kind == KindEvent:
 		return b.Text
+	case b.Size == 0:
+		head := "[" + strings.TrimSpace(b.Kind+" "+string(b.Label)) + "] "
+		return plain.Text(strings.TrimSuffix(head+string(b.Text), " "))
 	case b.Size < 1<<10:
 		return plain.Text(fmt.Sprintf("[%s, %d bytes]", b.Kind, b.Size))
 	default:
@@ -93,6 +104,7 @@ type Conversation struct {
 	touched         time.Time
 	typing          map[string]time.Time // until when
 	known           map[lineKey]bool
+	numbered        int // the highest Line.Number
 }
 
 // draft is the text of an input, and its last saved version.
@@ -113,6 +125,10 @@ func (c *Conversation) insert(l *Line) bool {
 		return false
 	}
 	c.known[k] = true
+	if l.Number == 0 && !l.IsEvent() {
+		l.Number = c.numbered + 1
+	}
+	c.numbered = max(c.numbered, l.Number)
 	at := sort.Search(len(c.Lines), func(i int) bool { return l.before(c.Lines[i]) })
 	c.Lines = slices.Insert(c.Lines, at, l)
 	if len(c.Lines) > linesKept*3/2 {
@@ -138,7 +154,7 @@ func (c *Conversation) pending(id string) (int, *Line) {
 func (c *Conversation) Unread(me string) int {
 	n := 0
 	for _, l := range c.Lines {
-		if l.From != me && !l.IsEvent() && l.Order > c.read {
+		if l.From != me && !l.IsEvent() && l.Body.Kind != KindDeleted && l.Order > c.read {
 			n++
 		}
 	}
@@ -222,7 +238,7 @@ func (c *Conversation) Unsettled() []Post {
 	var posts []Post
 	for _, l := range c.Pending {
 		if !l.failed {
-			posts = append(posts, Post{Conversation: c.Peer, ID: l.ID, Text: l.typed})
+			posts = append(posts, Post{Conversation: c.Peer, ID: l.ID, Text: l.typed, Content: l.content})
 		}
 	}
 	return posts

@@ -15,4 +15,7 @@
 //
 // The states after Sent are not stored with the line. They follow from the
 // conversation's watermarks.
+//
+// A reaction, an edit or a deletion is a pending line until it is sent. Then it alters
+// its target and disappears. Only the target's author can edit or delete it.
 package talk

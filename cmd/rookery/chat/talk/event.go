@@ -10,11 +10,17 @@ import (
 type Event interface{ event() }
 
 // Body is a message's content. Kind is empty for text; otherwise it names the
-// content type, and Size is its length in bytes.
+// content type. Size is the length in bytes of content that could not be decoded.
 type Body struct {
 	Text plain.Text
 	Kind string
 	Size int
+	// Label describes content that is not text, such as a file's name and size.
+	Label plain.Text
+	// File is the pointer to a file, in JSON. Text is then its caption.
+	File string
+	// ReplyTo is the id of the message that this one answers or changes.
+	ReplyTo string
 }
 
 // Arrived: a message from another user, or from another of the user's devices.
@@ -23,6 +29,7 @@ type Arrived struct {
 	Device                 uint32
 	Order, Time            uint64
 	Body                   Body
+	Number                 int // set by a compaction; otherwise the line takes the next number
 }
 
 // Queued: an outgoing line was queued. Text is as typed.
@@ -195,8 +202,11 @@ type Effect interface{ effect() }
 // Save writes an event to the history. Later effects depend on it.
 type Save struct{ Event Event }
 
-// Post queues a line with the SDK.
-type Post struct{ Conversation, ID, Text string }
+// Post queues a line with the SDK: Content, or else Text.
+type Post struct {
+	Conversation, ID, Text string
+	Content                *Composed
+}
 
 // MarkRead tells the server how far was read.
 type MarkRead struct {

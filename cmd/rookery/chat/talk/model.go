@@ -54,6 +54,8 @@ func (m *Model) Step(e Event) []Effect {
 		return m.arrived(e)
 	case Queued:
 		m.queued(e)
+	case Composed:
+		m.composed(e)
 	case Settled:
 		return m.settled(e)
 	case Delayed:
@@ -128,8 +130,11 @@ func (m *Model) Draft(peer string) string {
 }
 
 func (m *Model) arrived(e Arrived) []Effect {
+	if e.Body.isChange() {
+		return m.changeArrived(e)
+	}
 	c := m.at(e.Conversation)
-	l := &Line{ID: e.ID, From: e.From, Device: e.Device, Order: e.Order, Time: e.Time, Body: e.Body}
+	l := &Line{ID: e.ID, From: e.From, Device: e.Device, Order: e.Order, Time: e.Time, Body: e.Body, Number: e.Number}
 	if !c.insert(l) {
 		return nil
 	}
@@ -159,9 +164,17 @@ func (m *Model) settled(e Settled) []Effect {
 		return []Effect{Save{e}, Moved{c, l, Failed}}
 	}
 	c.Pending = slices.Delete(c.Pending, i, i+1)
-	l.Order, l.Time, l.typed = e.Order, e.Time, ""
+	if l.Body.isChange() {
+		return append([]Effect{Save{e}}, m.change(c, Arrived{Conversation: c.Peer, From: m.Me, Time: e.Time, Body: l.Body})...)
+	}
+	l.Order, l.Time, l.typed, l.content = e.Order, e.Time, "", nil
 	c.insert(l)
-	return []Effect{Save{e}, Moved{c, l, c.State(l, m.Me)}}
+	out := []Effect{Save{e}, Moved{c, l, c.State(l, m.Me)}}
+	for _, change := range l.early {
+		out = append(out, m.change(c, change)...)
+	}
+	l.early = nil
+	return out
 }
 
 func (m *Model) delayed(e Delayed) []Effect {

@@ -77,7 +77,7 @@ func want(t *testing.T, m *Model, screen string) {
 func TestTicks(t *testing.T) {
 	m := online()
 	does(t, m, Submitted{"bob", "a1", "hello", at(1)},
-		Save{Queued{"bob", "a1", "hello", at(1)}}, Post{"bob", "a1", "hello"})
+		Save{Queued{"bob", "a1", "hello", at(1)}}, Post{"bob", "a1", "hello", nil})
 	want(t, m, "queued alice: hello\n")
 	does(t, m, Settled{Conversation: "bob", ID: "a1", Order: 1, Time: hlc(2)},
 		Save{Settled{Conversation: "bob", ID: "a1", Order: 1, Time: hlc(2)}})
@@ -201,7 +201,7 @@ func TestTyping(t *testing.T) {
 	does(t, m, Typed{"/to carol", at(14)}) // typing a command sends no typing event
 	m.Step(Typed{"x", at(15)})
 	does(t, m, Submitted{"bob", "a1", "x", at(16)},
-		Save{Queued{"bob", "a1", "x", at(16)}}, Post{"bob", "a1", "x"}, SendTyping{"bob", false}, Save{Drafted{"bob", ""}})
+		Save{Queued{"bob", "a1", "x", at(16)}}, Post{"bob", "a1", "x", nil}, SendTyping{"bob", false}, Save{Drafted{"bob", ""}})
 	m.Step(LinkChanged{Link{State: Offline}})
 	does(t, m, Typed{"offline", at(20)})
 }
@@ -404,7 +404,7 @@ func known(m *Model) string {
 		}
 		fmt.Fprintf(&b, "%s: draft %q, read %d, delivered %d, seen %d, undelivered %v\n", peer, c.draft.text, c.read, c.delivered, c.seen, c.undelivered)
 		for _, l := range all(c) {
-			fmt.Fprintf(&b, "  %s %s/%d %s %d %d %+v %q %v\n", l.ID, l.From, l.Device, c.State(&l, m.Me), l.Order, l.Time, l.Body, l.Why, l.At)
+			fmt.Fprintf(&b, "  %s %s/%d %s %d %d %+v %q %v #%d %d %v %v\n", l.ID, l.From, l.Device, c.State(&l, m.Me), l.Order, l.Time, l.Body, l.Why, l.At, l.Number, l.Edited, l.Reactions, l.early)
 		}
 	}
 	return b.String()
@@ -427,7 +427,13 @@ func anyEvent(rt *rapid.T, i int) Event {
 	peer := rapid.SampledFrom([]string{"bob", "carol"}).Draw(rt, "peer")
 	order := rapid.Uint64Range(1, 9).Draw(rt, "order")
 	own := fmt.Sprint("a", rapid.IntRange(0, 9).Draw(rt, "own"))
-	switch rapid.IntRange(0, 9).Draw(rt, "what") {
+	switch rapid.IntRange(0, 12).Draw(rt, "what") {
+	case 10, 11, 12:
+		return Arrived{Conversation: peer, ID: fmt.Sprint("c", i), From: rapid.SampledFrom([]string{peer, "alice"}).Draw(rt, "by"), Time: hlc(int(order)), Body: Body{
+			Kind:    rapid.SampledFrom([]string{KindReaction, KindEdit, KindDeletion}).Draw(rt, "change"),
+			ReplyTo: rapid.SampledFrom([]string{own, fmt.Sprint(peer, order), fmt.Sprint("tablet", order)}).Draw(rt, "target"),
+			Text:    plain.Text(fmt.Sprint(i)),
+		}}
 	case 0:
 		return Arrived{Conversation: peer, ID: fmt.Sprint(peer, order), From: peer, Order: order, Time: hlc(int(order))}
 	case 1:

@@ -46,11 +46,17 @@ func (c *Conversation) events(me string, horizon uint64) []Event {
 	var events []Event
 	for _, l := range c.Lines {
 		if l.Time >= horizon {
-			events = append(events, Arrived{Conversation: c.Peer, ID: l.ID, From: l.From, Device: l.Device, Order: l.Order, Time: l.Time, Body: l.Body})
+			events = append(events, Arrived{Conversation: c.Peer, ID: l.ID, From: l.From, Device: l.Device, Order: l.Order, Time: l.Time, Body: l.Body, Number: l.Number})
+			events = append(events, l.changes(c.Peer)...)
 		}
 	}
 	for _, l := range c.Pending {
-		events = append(events, Queued{Conversation: c.Peer, ID: l.ID, Text: l.typed, At: l.At})
+		if l.content != nil {
+			events = append(events, *l.content)
+		} else {
+			events = append(events, Queued{Conversation: c.Peer, ID: l.ID, Text: l.typed, At: l.At})
+		}
+		events = append(events, l.changes(c.Peer)...)
 		if l.failed {
 			events = append(events, Settled{Conversation: c.Peer, ID: l.ID, Refusal: l.Why})
 		}
