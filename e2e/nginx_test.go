@@ -20,20 +20,21 @@ import (
 	"github.com/coder/websocket"
 )
 
-// startNginx runs the configuration of docs/serving.md in front of a server, and returns its
-// address. Only addresses and file names are replaced.
-func startNginx(t *testing.T, s *server) string {
+// startNginx runs the first configuration on a page of the docs at an address, in front of a
+// server. Only addresses and file names are replaced.
+func startNginx(t *testing.T, s *server, page, address string) {
 	t.Helper()
 	program, _ := exec.LookPath("nginx")
-	doc, err := os.ReadFile("../docs/serving.md")
+	doc, err := os.ReadFile("../docs/" + page)
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, site, _ := strings.Cut(string(doc), "```nginx\n")
 	site, _, _ = strings.Cut(site, "```")
 	cert, key := selfSigned(t)
-	address, dir := freeAddress(t), t.TempDir()
-	site = strings.NewReplacer("listen 443", "listen "+address, "127.0.0.1:8080", s.address, "/etc/ssl/chat/cert.pem", cert, "/etc/ssl/chat/key.pem", key).Replace(site)
+	dir := t.TempDir()
+	site = strings.NewReplacer("listen 443", "listen "+address, "127.0.0.1:8080", s.address, "/etc/ssl/chat/cert.pem", cert, "/etc/ssl/chat/key.pem", key,
+		"/var/cache/rookery-media", filepath.Join(dir, "cache")).Replace(site)
 	config := "daemon off; master_process off; pid nginx.pid; events {}\nhttp { access_log off;\n"
 	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
 		config += kind + "_temp_path .;\n"
@@ -47,7 +48,6 @@ func startNginx(t *testing.T, s *server) string {
 		t.Fatal("nginx is missing: apt-get install nginx: ", err)
 	}
 	t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
-	return address
 }
 
 // Every transport works through the documented nginx configuration, and limits and URLs are
@@ -56,7 +56,8 @@ func TestBehindNginx(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, "--trusted-proxies", "127.0.0.1", "--rate-login", "0.001/1", "--streams-per-address", "1")
 	tokens := s.people(1, "alice", "bob", "carol")
-	address := startNginx(t, s)
+	address := freeAddress(t)
+	startNginx(t, s, "serving.md", address)
 	from := func(host byte, user string) *rest {
 		dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, host)}}
 		transport := &http.Transport{DialContext: dialer.DialContext, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}

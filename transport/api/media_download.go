@@ -69,6 +69,9 @@ func (a *API) serveFile(c *call, id, caching string) (reply, *nodepb.Fault) {
 	http.ServeContent(out, c.r, "", time.Time{}, source)
 	err := source.stop()
 	a.cfg.Metrics.media.downloaded.Add(float64(out.written))
+	if out.written > 0 {
+		a.cfg.Metrics.media.popularity.count(view.GetId())
+	}
 	if err != nil && c.r.Context().Err() == nil {
 		a.cfg.Log.Warn("cannot read a media file", "file", view.GetFile().GetName(), "err", err)
 	}

@@ -2,6 +2,7 @@ package api
 
 import (
 	"sync"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
@@ -83,6 +84,7 @@ func (t *transfers) beginLocked(c *call, count *int, gauge prometheus.Gauge, end
 type mediaMetrics struct {
 	uploads, downloads   prometheus.Gauge
 	uploaded, downloaded prometheus.Counter
+	popularity           *popularity
 }
 
 func newMediaMetrics(r prometheus.Registerer) *mediaMetrics {
@@ -91,5 +93,6 @@ func newMediaMetrics(r prometheus.Registerer) *mediaMetrics {
 	return &mediaMetrics{
 		uploads: active.WithLabelValues("upload"), downloads: active.WithLabelValues("download"),
 		uploaded: bytes.WithLabelValues("upload"), downloaded: bytes.WithLabelValues("download"),
+		popularity: newPopularity(r, time.Now),
 	}
 }
