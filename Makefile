@@ -12,6 +12,7 @@ BUF_VERSION       := v1.75.0
 PROTOC_GEN_GO_VERSION := v1.36.12
 VTPROTO_VERSION   := v0.6.1-0.20250313105119-ba97887b0a25
 BENCHSTAT_VERSION := v0.0.0-20260908200009-22c9c6c9d4da
+MINIO_VERSION     := 2025.01.20.14.49.07
 
 TOOLS    ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/rookery/tools
 GOLANGCI := $(TOOLS)/golangci-lint-$(GOLANGCI_VERSION)
@@ -19,6 +20,7 @@ GOLANGCI := $(TOOLS)/golangci-lint-$(GOLANGCI_VERSION)
 GENERATORS := $(TOOLS)/buf-$(BUF_VERSION)-$(PROTOC_GEN_GO_VERSION)-$(VTPROTO_VERSION)
 
 BENCHSTAT := $(TOOLS)/benchstat-$(BENCHSTAT_VERSION)
+MINIO     := $(TOOLS)/minio-$(MINIO_VERSION)
 
 COMMIT = $(shell git describe --tags --always --dirty 2>/dev/null)
 CROSS ?= linux/arm64 darwin/arm64 freebsd/amd64 windows/amd64
@@ -117,6 +119,10 @@ bench-compare: $(BENCHSTAT) ## Go benchmarks of this tree against BASE=rev (BENC
 e2e: build e2e/agents/node_modules ## the real binary, other people's clients, and kill -9
 	go test -tags e2e -count=1 -timeout 30m -parallel 4 $(E2E_FLAGS) ./e2e ./e2e/faultfs
 
+.PHONY: s3-server
+s3-server: $(MINIO) ## install the S3 server of the end-to-end tests, and print its path (needs micromamba)
+	@echo $(MINIO)
+
 .PHONY: hostile
 hostile: build ## the real binary against attackers: its memory stays bounded
 	go test -tags e2e -count=1 -timeout 30m $(E2E_FLAGS) ./bench/hostile
@@ -158,3 +164,11 @@ $(GENERATORS):
 $(BENCHSTAT):
 	GOBIN=$(TOOLS) go install golang.org/x/perf/cmd/benchstat@$(BENCHSTAT_VERSION)
 	mv $(TOOLS)/benchstat $@
+
+# conda-forge's build takes seconds to install. Compiling an S3 server takes minutes.
+$(MINIO):
+	rm -rf $@.part
+	micromamba create -q -y -p $@.part --override-channels -c conda-forge minio-server=$(MINIO_VERSION)
+	cp $@.part/bin/minio $@.part/minio
+	mv $@.part/minio $@
+	rm -rf $@.part

@@ -22,5 +22,8 @@
 // those without a record, fetches those that it lacks, and offers its own to the nodes where they
 // belong. It deletes a file that belongs elsewhere once all those nodes have confirmed theirs.
 //
+// With a Bucket, step 3 puts the file there instead. A sweep then moves the node's files to the
+// bucket, and deletes the objects without a record.
+//
 // Nothing here runs on the event loop, except Service.Report and Service.ViewChanged.
 package media

@@ -128,6 +128,9 @@ func (p *peers) serveGet(w http.ResponseWriter, r *http.Request, name string) er
 		return err
 	}
 	f, err := p.replicas.cfg.Dir.Open(name, offset)
+	if errors.Is(err, fs.ErrNotExist) && p.replicas.cfg.Bucket != nil && p.replicas.cfg.View() != nil {
+		return p.serveObject(r.Context(), w, name, offset)
+	}
 	if err != nil {
 		return err
 	}

@@ -95,7 +95,7 @@ func (p *repairs) lock(name string) (unlock func()) {
 }
 
 // repair deletes a file without a record, and fetches one that belongs here and is absent or
-// damaged. Unless verify is set, the right size counts as intact.
+// damaged. Unless verify is set, the right size counts as intact. With a bucket, it moves the file there.
 func (p *repairs) repair(ctx context.Context, name string, verify bool) error {
 	defer p.lock(name)()
 	r := p.replicas
@@ -107,7 +107,9 @@ func (p *repairs) repair(ctx context.Context, name string, verify bool) error {
 	case file == nil && stored:
 		p.done.WithLabelValues(repairUnused).Inc()
 		return r.cfg.Dir.Remove(name)
-	case file == nil || !r.belongsHere(name):
+	case r.cfg.Bucket != nil && stored:
+		return p.move(ctx, file)
+	case r.cfg.Bucket != nil || file == nil || !r.belongsHere(name):
 		return nil
 	case !stored:
 		return p.fetch(ctx, file, repairMissing)

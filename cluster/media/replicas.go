@@ -116,8 +116,13 @@ func (r *replicas) store(name string, spool *files.Spool) error {
 	return nil
 }
 
-// put returns nil once a majority of the file's homes has synced it. It closes the spool.
+// put returns nil once a majority of the file's homes has synced it, or the bucket has it. It
+// closes the spool.
 func (r *replicas) put(ctx context.Context, file *storepb.MediaFile, spool *files.Spool) (err error) {
+	if r.cfg.Bucket != nil {
+		defer spool.Close()
+		return r.cfg.Bucket.put(ctx, r.cfg.View().Cluster, file, spool.Content())
+	}
 	copying, cancel := context.WithCancel(r.ctx)
 	var copies sync.WaitGroup
 	defer r.background(func() {
@@ -176,8 +181,8 @@ func awaitMajority(ctx context.Context, homes int, results <-chan error) error {
 	return nil
 }
 
-// sources lists where a file may be: here, on its homes, and then on every other data
-// node, because a file that is being moved is not home yet.
+// sources lists where a file may be: here, in the bucket, on its homes, and then on every other
+// data node, because a file that is being moved is not home yet.
 func (r *replicas) sources(ctx context.Context, name string) []files.Source {
 	v := r.cfg.View()
 	nodes := r.homes(v, name)
@@ -187,10 +192,13 @@ func (r *replicas) sources(ctx context.Context, name string) []files.Source {
 		}
 	}
 	sources := []files.Source{r.local(name, func(err error) {
-		if !errors.Is(err, fs.ErrNotExist) || r.belongsHere(name) {
+		if !errors.Is(err, fs.ErrNotExist) || r.cfg.Bucket == nil && r.belongsHere(name) {
 			r.repairs.add(name)
 		}
 	})}
+	if r.cfg.Bucket != nil {
+		sources = append(sources, r.cfg.Bucket.sources(ctx, v.Cluster, name)...)
+	}
 	for _, node := range r.peers.reachableFirst(nodes) {
 		if node == r.cfg.Node {
 			continue
@@ -220,6 +228,9 @@ func (r *replicas) local(name string, failed func(error)) files.Source {
 // forget has the copies of a file without ids deleted now. A node that misses this deletes
 // its copy at its next sweep.
 func (r *replicas) forget(name string) {
+	if r.cfg.Bucket != nil {
+		r.background(func() { _ = r.cfg.Bucket.remove(r.ctx, r.cfg.View().Cluster, name) }) // a sweep tries again, and logs the error
+	}
 	for _, node := range r.homes(r.cfg.View(), name) {
 		r.askToCheck(node, name)
 	}

@@ -21,12 +21,14 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// Config configures a Service. Every field but Registry must be set, and any goroutine may
+// Config configures a Service. Every field but Bucket and Registry must be set, and any goroutine may
 // call the functions.
 type Config struct {
 	// Node is this node's id.
 	Node string
 	Dir  *files.Dir
+	// Bucket, if set, keeps the files instead of Dir.
+	Bucket *Bucket
 
 	// Ask sends a request to an actor. After an error the outcome is unknown.
 	Ask func(context.Context, *nodepb.Ask) (*nodepb.Answer, error)

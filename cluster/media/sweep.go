@@ -29,6 +29,8 @@ type sweeper struct {
 	// Owned by run.
 	scrubbed   string // the name up to which files have been read for damage
 	scrubbedAt time.Time
+	listed     string // the name up to which the bucket has been searched for orphans
+	listedAt   time.Time
 	warnedAt   time.Time
 }
 
@@ -76,13 +78,11 @@ func (s *sweeper) sweep(ctx context.Context) (complete bool) {
 		return true // the next view starts a sweep
 	}
 	report := &controlpb.MediaReport{View: v.Version}
-	err := s.reconcile(ctx, v, report)
-	stored, listErr := s.cfg.Dir.List()
-	if err = errors.Join(err, listErr); listErr == nil {
-		err = errors.Join(err, s.spread(ctx, v, stored, report))
-		s.last.Store(report)
-		s.scrub(ctx, stored)
+	sweep := s.sweepFolder
+	if s.cfg.Bucket != nil {
+		sweep = s.sweepBucket
 	}
+	err := sweep(ctx, v, report)
 	if err != nil && ctx.Err() == nil && time.Since(s.warnedAt) >= time.Minute {
 		s.warnedAt = time.Now()
 		s.cfg.Log.Warn("the sweep of media files is incomplete, and will be repeated", "missing", report.GetMissing(), "underReplicated", report.GetUnderReplicated(), "err", err)
@@ -90,23 +90,42 @@ func (s *sweeper) sweep(ctx context.Context) (complete bool) {
 	return err == nil && report.GetUnderReplicated() == 0
 }
 
-// reconcile repairs each file on which the folder and the local records differ, and has the
-// holders of expired pictures asked. It returns the first error.
+// sweepFolder is the sweep of a node that keeps its files in the data directory.
+func (s *sweeper) sweepFolder(ctx context.Context, v *control.View, report *controlpb.MediaReport) error {
+	err := s.reconcile(ctx, v, report)
+	stored, listErr := s.cfg.Dir.List()
+	if err = errors.Join(err, listErr); listErr == nil {
+		err = errors.Join(err, s.spread(ctx, v, stored, report))
+		s.last.Store(report)
+		s.scrub(ctx, stored)
+	}
+	return err
+}
+
+// recorded returns the size of each file in this node's shards by name, and has the holders of
+// expired pictures asked.
+func (s *sweeper) recorded(ctx context.Context, v *control.View) (map[string]int64, error) {
+	sizes, now := map[string]int64{}, uint64(s.cfg.Now().UnixMilli())
+	return sizes, s.cfg.Records(ctx, func(id *nodepb.MediaView) {
+		name, row := id.GetFile().GetName(), id.GetRow()
+		if slices.Contains(s.replicas.homes(v, name), s.cfg.Node) {
+			sizes[name] = int64(id.GetFile().GetSize())
+			if len(row.GetHolders()) > 0 && row.GetExpires() <= now {
+				s.records.release(ctx, id)
+			}
+		}
+	})
+}
+
+// reconcile repairs each file on which the folder and the local records differ. It returns the
+// first error.
 func (s *sweeper) reconcile(ctx context.Context, v *control.View, report *controlpb.MediaReport) (first error) {
 	stored, err := s.cfg.Dir.List()
 	if err != nil {
 		return err
 	}
-	recorded, now := map[string]int64{}, uint64(s.cfg.Now().UnixMilli())
-	if err := s.cfg.Records(ctx, func(id *nodepb.MediaView) {
-		name, row := id.GetFile().GetName(), id.GetRow()
-		if slices.Contains(s.replicas.homes(v, name), s.cfg.Node) {
-			recorded[name] = int64(id.GetFile().GetSize())
-			if len(row.GetHolders()) > 0 && row.GetExpires() <= now {
-				s.records.release(ctx, id)
-			}
-		}
-	}); err != nil {
+	recorded, err := s.recorded(ctx, v)
+	if err != nil {
 		return err
 	}
 	repair := func(name string) (ok bool) {

@@ -78,6 +78,7 @@ var confined = []struct {
 	{"github.com/golang-jwt/jwt/v5", []string{"transport/auth"}, "tokens are made and checked in one place, with one pinned algorithm"},
 	{"golang.org/x/net/idna", []string{"cmd/rookery/settings"}, "browsers send an origin's host in ASCII"},
 	{"golang.org/x/text/unicode/norm", []string{"transport/auth", "transport/api"}, "systems produce one password or file name in several Unicode forms"},
+	{"github.com/minio/minio-go/v7", []string{"cluster/media", "e2e"}, "S3 is reached in one place, with explicit credentials"},
 	{"github.com/rs/cors", []string{"transport/api"}, "CORS belongs to the REST API"},
 	{"github.com/cespare/xxhash/v2", []string{"cluster/placement", "persistence"}, "identity to shard is decided in one place, checksums where bytes are written"},
 	{"github.com/prometheus/client_golang", []string{"transport", "actors/host", "cluster", "persistence/raftlog", "persistence/store", "cmd"}, "shells count; cores return what happened"},

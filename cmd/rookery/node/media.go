@@ -31,12 +31,15 @@ type MediaConfig struct {
 	PublicURL string
 	// SweepEvery is the time between two sweeps of the node's files.
 	SweepEvery time.Duration
+	// S3, if its URL is set, keeps the files instead of the data directory.
+	S3 S3Config
 }
 
 func (c MediaConfig) withDefaults() MediaConfig {
 	c.MaxBytes, c.DocumentMaxBytes = cmp.Or(c.MaxBytes, limits.MediaBytes), cmp.Or(c.DocumentMaxBytes, limits.MediaDocumentBytes)
 	c.Quota, c.Reserve = cmp.Or(c.Quota, limits.MediaQuota), cmp.Or(c.Reserve, limits.MediaReserve)
 	c.SweepEvery = cmp.Or(c.SweepEvery, limits.MediaSweepEvery)
+	c.S3.Region = cmp.Or(c.S3.Region, defaultS3Region)
 	return c
 }
 
@@ -46,6 +49,7 @@ func (c MediaConfig) check(check func(ok bool, settings, problem string, args ..
 	check(c.Quota >= 0, "media-quota", "%d is negative", c.Quota)
 	check(c.Reserve >= 0, "media-reserve", "%d is negative", c.Reserve)
 	check(c.SweepEvery >= 0, "media-sweep-every", "%v is negative", c.SweepEvery)
+	c.S3.check(check)
 }
 
 func (n *Node) mediaKinds() actor.Kinds {
@@ -59,7 +63,7 @@ func (n *Node) openMedia() error {
 		return wrap("open media", err)
 	}
 	n.media = media.Start(media.Config{
-		Node: n.dir.Node(), Dir: dir, Ask: n.requests.Ask, Records: n.visitMedia, View: n.agent.View, ShardOf: n.shardOf, Tunnel: n.agent.Tunnel,
+		Node: n.dir.Node(), Dir: dir, Bucket: n.bucket, Ask: n.requests.Ask, Records: n.visitMedia, View: n.agent.View, ShardOf: n.shardOf, Tunnel: n.agent.Tunnel,
 		ResumeWithin: min(limits.MediaResumeWithin, n.cfg.TimeToLive),
 		SweepEvery:   min(c.SweepEvery, n.cfg.TimeToLive), Now: n.clock.Earliest, Log: n.cfg.Log.With("part", "media"), Registry: n.registry,
 	})

@@ -78,6 +78,7 @@ type Node struct {
 	router     *route.Router
 	requests   *request.Table
 	media      *media.Service
+	bucket     *media.Bucket // nil without media-store
 
 	conns       *conns.Conns
 	streams     *events.Streams
@@ -151,7 +152,7 @@ func (n *Node) open() error {
 	if err := n.openData(); err != nil {
 		return datadir.Explain(n.cfg.Data, err)
 	}
-	steps := []func() error{n.openTransport, n.openCluster, n.openShards, n.openMedia, n.openSessions, n.openAuth}
+	steps := []func() error{n.openBucket, n.openTransport, n.openCluster, n.openShards, n.openMedia, n.openSessions, n.openAuth}
 	for _, step := range steps {
 		if err := step(); err != nil {
 			return err
@@ -300,6 +301,9 @@ func (n *Node) close() error {
 	}
 	if n.media != nil {
 		n.media.Close()
+	}
+	if n.bucket != nil {
+		n.bucket.Close()
 	}
 	if n.mux != nil {
 		n.mux.Close()

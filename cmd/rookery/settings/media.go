@@ -1,6 +1,8 @@
 package settings
 
 import (
+	"errors"
+	"strings"
 	"time"
 
 	"github.com/rookery-im/rookery/internal/limits"
@@ -25,5 +27,28 @@ func media() []Setting {
 	}, {
 		Name: "media-sweep-every", Doc: "Interval at which a node deletes unused media files, and repairs missing and damaged ones",
 		kind: scalar(func(c *Config) *time.Duration { return &c.Node.Media.SweepEvery }, least(duration(), time.Second)),
+	}, {
+		Name: "media-store", Doc: "Bucket that keeps the media files. By default, they are in the data directory. Give every node the same value",
+		kind: respelled(text(func(c *Config) *string { return &c.Node.Media.S3.URL }, "s3://bucket/prefix"), withoutCredentials),
+	}, {
+		Name: "media-s3-endpoint", Doc: "Address of the S3 service, without the bucket",
+		kind: respelled(endpoint(func(c *Config) *string { return &c.Node.Media.S3.Endpoint }, "an http:// or https:// URL", "http", "https"), withoutCredentials),
+	}, {
+		Name: "media-s3-region", Doc: "Region of the bucket",
+		kind: required(func(c *Config) *string { return &c.Node.Media.S3.Region }, "a name"),
+	}, {
+		Name: "media-s3-access-key-file", Doc: "Access key id for the bucket. Read at start",
+		kind: file(func(c *Config) *string { return &c.Node.Media.S3.AccessKeyFile }),
+	}, {
+		Name: "media-s3-secret-file", Doc: "Secret access key for the bucket. Read at start",
+		kind: file(func(c *Config) *string { return &c.Node.Media.S3.SecretFile }),
 	}}
+}
+
+// withoutCredentials refuses a URL that may hold a secret, and does not quote it.
+func withoutCredentials(url string) (string, error) {
+	if strings.ContainsAny(url, "@?") {
+		return "", errors.New("the URL must not contain credentials or a query; use media-s3-access-key-file and media-s3-secret-file")
+	}
+	return url, nil
 }
