@@ -51,6 +51,7 @@ func TestClusterCampaign(t *testing.T) {
 		urls, servers = append(urls, h.server.ws()), append(servers, h.server)
 	}
 	c.castGroup(servers...)
+	c.castUploader(servers...)
 	for _, p := range c.phones {
 		p.urls = urls
 	}
@@ -62,6 +63,7 @@ func TestClusterCampaign(t *testing.T) {
 	c.settle()
 	stop()
 	c.judgeAtRest()
+	c.judgeMedia()
 	t.Logf("%d faults (%v): %d sent, %d delivered, %d connections", faults, c.done, c.count.sents.Load(), c.count.delivers.Load(), c.count.welcomes.Load())
 	c.reportGroup()
 }

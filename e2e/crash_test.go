@@ -36,6 +36,7 @@ func TestCrashes(t *testing.T) {
 	d.cast(6, 2)
 	d.castListeners()
 	d.castGroup(s)
+	d.castUploader(s)
 	stop := d.action()
 	for round := range rounds {
 		d.round(round)
@@ -44,6 +45,7 @@ func TestCrashes(t *testing.T) {
 	d.settle()
 	stop()
 	d.judgeAtRest()
+	d.judgeMedia()
 	d.report(rounds)
 	d.reportGroup()
 }
@@ -88,6 +90,8 @@ type director struct {
 	seen    history.Recorder
 	judged  *history.Checker // once the cast is complete
 	heard   int              // events that it has heard
+
+	uploader *uploader // nil without media
 
 	checkpoints int // lives that were seen to write one
 
@@ -178,6 +182,9 @@ func (d *director) action() (stop func()) {
 	}
 	if d.owner != nil {
 		running.Go(func() { d.owner.run(ctx) })
+	}
+	if d.uploader != nil {
+		running.Go(func() { d.uploader.run(ctx) })
 	}
 	stop = func() {
 		cancel()

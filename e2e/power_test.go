@@ -14,10 +14,11 @@ import (
 
 // The power is cut repeatedly while devices send. Unsynced pages, file sizes and names are lost at
 // random, in the log, in Badger's mapped files and everywhere else. Every acknowledged message
-// survives. E2E_CUTS sets the number of cuts, and E2E_SEED replays a run.
+// and upload survives. E2E_CUTS sets the number of cuts, and E2E_SEED replays a run.
 func TestPowerCuts(t *testing.T) {
 	cuts := envInt(t, "E2E_CUTS", 60)
 	d, disk := onFaultDisk(t)
+	d.castUploader(d.server)
 	stop := d.action()
 	for round := range cuts {
 		d.life(round)
@@ -29,6 +30,7 @@ func TestPowerCuts(t *testing.T) {
 	d.settle()
 	stop()
 	d.judgeAtRest()
+	d.judgeMedia()
 	if d.report(cuts); d.checkpoints == 0 && cuts >= 20 {
 		t.Error("no run is known to have written a checkpoint, so Badger's files were not tested")
 	}

@@ -1,0 +1,161 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"time"
+)
+
+// uploader uploads and deletes small files during the faults, and remembers the answers.
+type uploader struct {
+	servers []*server
+	tokens  []string // one of each user
+	rng     *rand.Rand
+	problem func(format string, args ...any)
+
+	// Owned by run until it returns.
+	kept, deleted []upload
+	last          string // the bytes of the last attempt
+	repeated      int    // uploads with the bytes of an earlier attempt
+}
+
+// upload is an id that got 201.
+type upload struct{ id, token, data string }
+
+// castUploader adds an uploader that calls these servers at random.
+func (d *director) castUploader(servers ...*server) {
+	d.uploader = &uploader{servers: servers, rng: rand.New(rand.NewPCG(d.rng.Uint64(), 0)), problem: d.problem}
+	for _, p := range d.phones {
+		if p.me.N == 1 {
+			d.uploader.tokens = append(d.uploader.tokens, p.token)
+		}
+	}
+}
+
+func (u *uploader) run(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(time.Duration(u.rng.IntN(100)) * time.Millisecond):
+		}
+		switch n := u.rng.IntN(8); {
+		case n < 2 && len(u.kept) > 0:
+			u.delete(ctx)
+		case n == 2 && u.last != "": // perhaps an interrupted upload, or a file that is being deleted
+			u.upload(ctx, u.last, 1)
+		case n == 3 && len(u.kept) > 0:
+			u.upload(ctx, u.kept[u.rng.IntN(len(u.kept))].data, 1)
+		default: // up to two blocks
+			u.upload(ctx, fmt.Sprint(u.rng.Uint64())+string(randomFile(1, u.rng.IntN(1<<(8+u.rng.IntN(10))))), 0)
+		}
+	}
+}
+
+func (u *uploader) upload(ctx context.Context, data string, repeated int) {
+	var answer uploaded
+	token := u.tokens[u.rng.IntN(len(u.tokens))]
+	if u.last = data; u.attempt(ctx, token, "POST", "/v1/media", data, &answer) {
+		u.kept = append(u.kept, upload{answer.ID, token, data})
+		u.repeated += repeated
+	}
+}
+
+// delete forgets an id whose deletion has no clear answer. If it still exists, a lookup lists it.
+func (u *uploader) delete(ctx context.Context) {
+	i := u.rng.IntN(len(u.kept))
+	chosen := u.kept[i]
+	u.kept, u.last = slices.Delete(u.kept, i, i+1), chosen.data
+	if u.attempt(ctx, chosen.token, "DELETE", "/v1/media/"+chosen.id, "", nil) {
+		u.deleted = append(u.deleted, upload{id: chosen.id, token: chosen.token})
+	}
+}
+
+// attempt reports whether a node confirmed a call.
+func (u *uploader) attempt(ctx context.Context, token, method, path, body string, answer any) bool {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	node := newRest(u.servers[u.rng.IntN(len(u.servers))].address, token)
+	defer node.http.CloseIdleConnections()
+	err := node.call(ctx, method, path, body, answer)
+	if p := (problem{}); errors.As(err, &p) && !p.Retryable {
+		u.problem("%s %s: %v", method, path, err)
+	}
+	return err == nil
+}
+
+// judgeMedia checks every id after the faults, once the uploader has stopped.
+func (d *director) judgeMedia() {
+	d.t.Helper()
+	u, clients, checked := d.uploader, map[string]mediaClient{}, map[string]bool{}
+	for _, token := range u.tokens {
+		clients[token] = d.server.mediaClient(token)
+	}
+	for _, up := range u.kept {
+		checked[up.id] = true
+		clients[up.token].await(up.id, http.StatusOK, fmt.Sprintf("%x", sha256.Sum256([]byte(up.data))))
+	}
+	for _, up := range u.deleted {
+		clients[up.token].await(up.id, http.StatusNotFound, "")
+	}
+	unanswered := 0
+	for _, c := range clients {
+		for _, listed := range c.list() {
+			if !checked[listed.ID] {
+				unanswered++
+				c.await(listed.ID, http.StatusOK, listed.SHA256)
+			}
+		}
+	}
+	d.t.Logf("media: %d ids kept, %d deleted, %d uploads of repeated bytes, %d ids listed after a call without an answer", len(u.kept), len(u.deleted), u.repeated, unanswered)
+	if len(u.kept) == 0 {
+		d.t.Error("no upload was kept, so media was not tested")
+	}
+}
+
+// await downloads an id, which must give the status, and with 200 the bytes of that hash. It
+// retries only while the node is busy or unavailable.
+func (c mediaClient) await(id string, status int, hash string) {
+	c.t.Helper()
+	eventually(c.t, "a download of "+id, func() error {
+		response, err := c.request(c.t.Context(), "GET", "/v1/media/"+id, "")
+		if err != nil {
+			return err
+		}
+		defer response.Body.Close()
+		data, err := io.ReadAll(response.Body)
+		switch got := response.StatusCode; {
+		case err != nil:
+			return err
+		case got == http.StatusTooManyRequests || got >= http.StatusInternalServerError:
+			return fmt.Errorf("%s: %s", response.Status, data)
+		case got != status || got == http.StatusOK && fmt.Sprintf("%x", sha256.Sum256(data)) != hash:
+			c.t.Errorf("%s gives %s with %d bytes, want %d %s", id, response.Status, len(data), status, hash)
+		}
+		return nil
+	})
+}
+
+// list returns every upload that a lookup finds.
+func (c mediaClient) list() (all []uploaded) {
+	c.t.Helper()
+	for path := "/v1/media"; ; {
+		var page struct {
+			Media []uploaded
+			Next  string
+		}
+		eventually(c.t, "a lookup", func() error { return c.call(c.t.Context(), "GET", path, "", &page) })
+		if all = append(all, page.Media...); page.Next == "" {
+			return all
+		}
+		path = "/v1/media?after=" + page.Next
+	}
+}
