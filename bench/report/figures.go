@@ -55,6 +55,11 @@ func figures(r *Result) []place {
 		add(name+".cpuMicros", &m.Micros, "µs", Lower)
 		add(name+".pairs", &m.Pairs, "pairs", Lower)
 	}
+	throughput := func(name string, t *Throughput) {
+		add(name+".share", &t.Share, "of the baseline", Higher)
+		add(name+".rate", &t.Rate, "MB/s", Higher)
+		add(name+".baseline", &t.Baseline, "MB/s", Neither)
+	}
 	add("rate", &r.Rate, "messages/s", Higher)
 	add("serverCpuPerMillion", &r.ServerCPUPerMillion, "s", Lower)
 	add("clientCpuPerMillion", &r.ClientCPUPerMillion, "s", Neither)
@@ -85,6 +90,9 @@ func figures(r *Result) []place {
 	add("bytesWrittenPerDelivery", &r.BytesWrittenPerDelivery, "B", Lower)
 	quantiles("lastMemberMs", r.LastMemberMs)
 	quantiles("lastSubscriberMs", r.LastSubscriberMs)
+	throughput("download", &r.Download)
+	throughput("upload", &r.Upload)
+	add("bytesPerTransfer", &r.BytesPerTransfer, "B", Lower)
 	add("bytesPerSession", &r.BytesPerSession, "B", Lower)
 	add("heapBytesPerSession", &r.HeapBytesPerSession, "B", Lower)
 	add("otherBytesPerSession", &r.OtherBytesPerSession, "B", Lower)

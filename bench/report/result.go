@@ -79,6 +79,11 @@ type Result struct {
 	LastMemberMs            *latency.Quantiles `json:"lastMemberMs,omitempty"` // at 10 messages/s
 	BytesWrittenPerDelivery float64            `json:"bytesWrittenPerDelivery,omitempty"`
 
+	// media, whose sentMs and deliverMs are those of the node's slowest phase with transfers
+	Download         Throughput `json:"download,omitzero"` // against http.FileServer
+	Upload           Throughput `json:"upload,omitzero"`   // against a plain write and fsync
+	BytesPerTransfer float64    `json:"bytesPerTransfer,omitempty"`
+
 	// Attacks are of hostile, whose p99Ratio is the greatest of theirs.
 	Attacks []Attack `json:"attacks,omitempty"`
 
@@ -118,6 +123,13 @@ type Result struct {
 type MemberCPU struct {
 	Micros float64 `json:"cpuMicros"`
 	Pairs  float64 `json:"pairs,omitempty"` // Micros over Result.PairCPUMicros
+}
+
+// Throughput compares the node with a baseline from the same run, in MB/s.
+type Throughput struct {
+	Rate     float64 `json:"rate"`
+	Baseline float64 `json:"baseline"`
+	Share    float64 `json:"share"` // Rate over Baseline
 }
 
 // Resident memory by what it is, bytes of each session.

@@ -97,6 +97,20 @@ func TestBenchPairs(t *testing.T) {
 	}
 }
 
+// A short run of media has every phase, and compares the node with both baselines.
+func TestBenchMedia(t *testing.T) {
+	t.Parallel()
+	r, _ := benchRun(t, "media", "--users", "10", "--rate", "200", "--transfers", "8", "--warm", "0s", "--during", "50ms", "--ack-each")
+	if len(r.Phases) != 6 || r.Tally.Delivered == 0 {
+		t.Errorf("%d phases, and the account is %+v", len(r.Phases), r.Tally)
+	}
+	for _, got := range []report.Throughput{r.Download, r.Upload} {
+		if got.Rate <= 0 || got.Baseline <= 0 || got.Share != got.Rate/got.Baseline {
+			t.Errorf("got %+v", got)
+		}
+	}
+}
+
 // Two processes generate the load, and the node is killed in between: all that
 // was stored is there.
 func TestBenchKill(t *testing.T) {
