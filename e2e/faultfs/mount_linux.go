@@ -199,9 +199,10 @@ func (n *node) Rmdir(ctx context.Context, name string) syscall.Errno {
 	return n.Unlink(ctx, name)
 }
 
-// Rename works only within one directory, which is all that the tests need.
+// Rename is atomic within a directory. Between two, a power cut may leave both names.
 func (n *node) Rename(_ context.Context, name string, parent fs.InodeEmbedder, newName string, flags uint32) syscall.Errno {
-	if to, ok := parent.(*node); !ok || to.inode != n.inode || flags != 0 {
+	to, ok := parent.(*node)
+	if !ok || flags != 0 {
 		return syscall.EXDEV
 	}
 	if errno := n.enter(Rename, name); errno != 0 {
@@ -212,7 +213,12 @@ func (n *node) Rename(_ context.Context, name string, parent fs.InodeEmbedder, n
 	if i == nil {
 		return syscall.ENOENT
 	}
-	n.disk.changeLocked(metadata{of: n.inode, remove: name, add: newName, what: i})
+	if to.inode == n.inode {
+		n.disk.changeLocked(metadata{of: n.inode, remove: name, add: newName, what: i})
+	} else {
+		n.disk.changeLocked(metadata{of: to.inode, add: newName, what: i})
+		n.disk.changeLocked(metadata{of: n.inode, remove: name})
+	}
 	return 0
 }
 
