@@ -24,6 +24,7 @@ type uploader struct {
 	// Owned by run until it returns.
 	kept, deleted []upload
 	last          string // the bytes of the last attempt
+	confirmed     bool   // the last attempt
 	repeated      int    // uploads with the bytes of an earlier attempt
 }
 
@@ -48,7 +49,7 @@ func (u *uploader) run(ctx context.Context) {
 		case <-time.After(time.Duration(u.rng.IntN(100)) * time.Millisecond):
 		}
 		switch n := u.rng.IntN(8); {
-		case n < 2 && len(u.kept) > 0:
+		case n < 2 && len(u.kept) > 0 && u.confirmed: // or else a stopped node would make it forget every id
 			u.delete(ctx)
 		case n == 2 && u.last != "": // perhaps an interrupted upload, or a file that is being deleted
 			u.upload(ctx, u.last, 1)
@@ -89,7 +90,8 @@ func (u *uploader) attempt(ctx context.Context, token, method, path, body string
 	if p := (problem{}); errors.As(err, &p) && !p.Retryable {
 		u.problem("%s %s: %v", method, path, err)
 	}
-	return err == nil
+	u.confirmed = err == nil
+	return u.confirmed
 }
 
 // judgeMedia checks every id after the faults, once the uploader has stopped.
