@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
 )
@@ -180,8 +179,8 @@ func TestChatServerSetUpAnew(t *testing.T) {
 	a.shows(`alice on .* online$`)
 }
 
-// Who stays away longer than a token lasts is asked for the password, and is
-// the same device as before.
+// A chat that stays away longer than a token lasts uses its refresh token. It needs no
+// password, and is the same device as before.
 func TestChatTokenRunsOut(t *testing.T) {
 	s := startServer(t, "--token-life", "2s")
 	x := startTmux(t)
@@ -189,15 +188,14 @@ func TestChatTokenRunsOut(t *testing.T) {
 	if _, errs, code := chatLines(t, s, state, "alice", "correct horse", "@alice a note to myself\n", "--register"); code != 0 {
 		t.Fatalf("exit %d: %s", code, errs)
 	}
+	later := s.client(linkDevice(t, s, "alice", "correct horse")) // expires after the chat's token
 	eventually(t, "the token runs out", func() error {
-		if _, errs, code := chatLines(t, s, state, "alice", "", "", "--wait", "0s"); code == 0 || !strings.Contains(errs, "login has expired") {
-			return fmt.Errorf("exit %d: %s", code, errs)
+		if code := problemCode(later.call(t.Context(), http.MethodGet, "/v1/devices", "", nil)); code != "unauthenticated" {
+			return fmt.Errorf("the code is %q", code)
 		}
 		return nil
 	})
 	a := x.open("a", chatCommand(t, s, state))
-	a.shows(`login has expired`)
-	a.answers(`Password of alice`, "correct horse")
 	a.shows(`online$`, `you +a note to myself$`)
 	token := linkDevice(t, s, "alice", "correct horse")
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.url("/v1/devices"), nil)
@@ -211,7 +209,7 @@ func TestChatTokenRunsOut(t *testing.T) {
 	}
 	defer resp.Body.Close()
 	var list struct{ Devices []struct{ Device int } }
-	if err := json.NewDecoder(resp.Body).Decode(&list); err != nil || len(list.Devices) != 2 {
-		t.Errorf("devices %+v, %v; want the chat's and the one that asks", list, err)
+	if err := json.NewDecoder(resp.Body).Decode(&list); err != nil || len(list.Devices) != 3 {
+		t.Errorf("devices %+v, %v; want the chat's and the test's two", list, err)
 	}
 }
