@@ -18,14 +18,9 @@ import (
 // messages as read and queued a3 and a4. Never write the file again.
 func TestReleasedStoreOpens(t *testing.T) {
 	const id = "01935b3e-7c1a-7000-8000-0000000000"
-	path := copyOfFixture(t, "db1db47.store")
 	synctest.Test(t, func(t *testing.T) {
-		store, err := OpenFileStore(path)
-		if err != nil {
-			t.Fatal(err)
-		}
 		server := newFakeServer(t)
-		c := connectTo(t, server, Config{Store: store})
+		c := connectTo(t, server, Config{Store: openFixture(t, "db1db47.store")})
 		defer c.Close()
 
 		if self := c.Status().Self; self != (Device{User: "alice", Device: 1}) {
@@ -73,14 +68,9 @@ func TestReleasedStoreOpens(t *testing.T) {
 // testdata/576f06d.store has the records that db1db47 lacks. It was written against a throwaway
 // node: Alice logged in, subscribed to a channel, and took its posts up to order 3.
 func TestStoreWithChannelOpens(t *testing.T) {
-	path := copyOfFixture(t, "576f06d.store")
 	synctest.Test(t, func(t *testing.T) {
-		store, err := OpenFileStore(path)
-		if err != nil {
-			t.Fatal(err)
-		}
 		server := newFakeServer(t)
-		c := connectTo(t, server, Config{Store: store})
+		c := connectTo(t, server, Config{Store: openFixture(t, "576f06d.store")})
 		defer c.Close()
 		if s := server.greet().receive().GetSubscribe(); s.GetGroup() != "g_d6bbp7gdiwboc24mncspyy47et" || s.GetAfter() != 3 {
 			t.Errorf("the client subscribed with %v", s)
@@ -88,15 +78,20 @@ func TestStoreWithChannelOpens(t *testing.T) {
 	})
 }
 
-func copyOfFixture(t *testing.T, name string) (path string) {
+// openFixture opens a copy of a store in testdata.
+func openFixture(t *testing.T, name string) *FileStore {
 	t.Helper()
 	data, err := os.ReadFile(filepath.Join("testdata", name))
 	if err != nil {
 		t.Fatal(err)
 	}
-	path = filepath.Join(t.TempDir(), "store")
+	path := filepath.Join(t.TempDir(), "store")
 	if err := os.WriteFile(path, data, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return path
+	store, err := OpenFileStore(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return store
 }

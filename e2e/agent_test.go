@@ -175,7 +175,7 @@ func (a *agent) http(wantStatus int, method, url, token string, body, out any) {
 				a.t.Fatalf("%s: %s %s answered %q: %v", a.name, method, url, got.Body, err)
 			}
 		}
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		a.t.Fatalf("%s: %s %s: no answer", a.name, method, url)
 	}
 }
@@ -284,7 +284,7 @@ func (d *device) closed(conn string, code int, reason string) {
 // until waits until ready, called with mu held, is satisfied.
 func (d *device) until(what string, ready func() bool) {
 	d.agent.t.Helper()
-	deadline := time.After(patience)
+	deadline := time.After(waitTimeout)
 	d.mu.Lock()
 	for !ready() {
 		changed := d.changed

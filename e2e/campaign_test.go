@@ -114,7 +114,7 @@ func (c *campaign) members() []*host {
 }
 
 // fault does something to one node or two while everybody talks, lets them talk
-// on, and mends it.
+// on, and repairs it.
 func (c *campaign) fault(n int) {
 	c.t.Helper()
 	total, sents := 0, c.count.sents.Load()
@@ -125,11 +125,11 @@ func (c *campaign) fault(n int) {
 	}
 	c.await("sents", &c.count.sents, sents+1+c.rng.Int64N(int64(total/2)))
 	kinds := []func([]*host) (string, func()){c.kill, c.power, c.pause, c.part, c.crawl, c.ail, c.leap, c.grow, c.kill, c.part, c.shrink}
-	name, mend := kinds[n%len(kinds)](c.members())
+	name, repair := kinds[n%len(kinds)](c.members())
 	if n%3 == 2 { // and something else at the same time
-		more, mendToo := kinds[c.rng.IntN(7)](c.members())
-		first := mend
-		name, mend = name+" and "+more, func() { first(); mendToo() }
+		more, repairToo := kinds[c.rng.IntN(7)](c.members())
+		first := repair
+		name, repair = name+" and "+more, func() { first(); repairToo() }
 	}
 	c.t.Logf("fault %d: %s", n, name)
 	for _, kind := range strings.Split(name, " and ") {
@@ -140,7 +140,7 @@ func (c *campaign) fault(n int) {
 	}
 	moment := time.NewTimer(time.Duration(c.rng.IntN(4000)) * time.Millisecond)
 	<-moment.C
-	mend()
+	repair()
 	c.network.heal()
 	members := c.members()
 	for _, h := range members { // all of them first: one alone may have no majority
@@ -156,7 +156,7 @@ func (c *campaign) fault(n int) {
 	for _, p := range c.phones {
 		p.more(1)
 	}
-	c.await("sents after all is mended", &c.count.sents, sents+1)
+	c.await("sents after all is repaired", &c.count.sents, sents+1)
 }
 
 func nothing() {}
@@ -232,7 +232,7 @@ func (c *campaign) ail(m []*host) (string, func()) {
 	h, f := m[0], diskFaults[c.rng.IntN(len(diskFaults))]
 	f.begin(h.disk)
 	return fmt.Sprintf("disk of %d, %s", h.number, f.name), func() {
-		h.disk.mend()
+		h.disk.repair()
 		if f.restart && h.server.alive() {
 			h.server.kill() // and it is started with all others that are not there
 		}
@@ -273,7 +273,7 @@ func (c *campaign) shrink(m []*host) (string, func()) {
 		return c.kill(m)
 	}
 	h, by := m[0], m[1]
-	ctx, cancel := context.WithTimeout(c.t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(c.t.Context(), 2*waitTimeout)
 	defer cancel()
 	id := h.server.nodeID()
 	if out, err := exec.CommandContext(ctx, binary(c.t), "ctl", "--admin", by.server.adminAddress(), "node", "remove", id).CombinedOutput(); err != nil {

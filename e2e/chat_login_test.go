@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 )
@@ -212,4 +213,27 @@ func TestChatTokenRunsOut(t *testing.T) {
 	if err := json.NewDecoder(resp.Body).Decode(&list); err != nil || len(list.Devices) != 3 {
 		t.Errorf("devices %+v, %v; want the chat's and the test's two", list, err)
 	}
+}
+
+// The released server gives no refresh token. The chat then asks for the password, and
+// keeps its history.
+func TestChatAsksForPasswordAgain(t *testing.T) {
+	t.Parallel()
+	s := newServer(t, "--token-life", "2s", "--shards", "4")
+	s.begin = running(buildReleased(t))
+	s.restart()
+	state := filepath.Join(t.TempDir(), "a")
+	if _, errs, code := chatLines(t, s, state, "alice", "correct horse", "@alice a note to myself\n", "--register"); code != 0 {
+		t.Fatalf("exit %d: %s", code, errs)
+	}
+	eventually(t, "the token runs out", func() error {
+		if _, errs, code := chatLines(t, s, state, "alice", "", "", "--wait", "0s"); code == 0 || !strings.Contains(errs, "login has expired") {
+			return fmt.Errorf("exit %d: %s", code, errs)
+		}
+		return nil
+	})
+	a := startTmux(t).open("a", chatCommand(t, s, state))
+	a.shows(`login has expired`)
+	a.answers(`Password of alice`, "correct horse")
+	a.shows(`online$`, `you +a note to myself$`)
 }

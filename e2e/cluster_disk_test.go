@@ -36,7 +36,7 @@ func TestClusterDiskFails(t *testing.T) {
 		if c.director.status("/healthz") != http.StatusOK || !failing.server.alive() {
 			t.Fatal("the node did not stay up")
 		}
-		failing.disk.mend()
+		failing.disk.repair()
 		if f.restart {
 			failing.server.kill()
 			failing.server.start()

@@ -249,7 +249,7 @@ func castEverywhere(c *cluster) *everywhere {
 // recover waits until every shard has accepted a message sent through s, and records the time.
 func (e *everywhere) recover(t *testing.T, how string, began time.Time, s *server) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	if err := e.accepted(ctx, s); err != nil {
 		t.Fatal(err)
@@ -388,7 +388,7 @@ func TestClusterFromAnyNode(t *testing.T) {
 		users = append(users, fmt.Sprintf("u%d", i))
 	}
 	tokens := c.people(3, users...)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*waitTimeout)
 	defer cancel()
 	for i, user := range users {
 		for n, s := range c.nodes {

@@ -275,7 +275,7 @@ func (d *director) settle() {
 	if d.owner != nil {
 		d.owner.settling.Store(true)
 	}
-	deadline, quiet := time.NewTimer(10*patience), time.NewTimer(patience)
+	deadline, quiet := time.NewTimer(10*waitTimeout), time.NewTimer(waitTimeout)
 	defer deadline.Stop()
 	defer quiet.Stop()
 	look := time.NewTicker(300 * time.Millisecond)
@@ -286,7 +286,7 @@ func (d *director) settle() {
 	for !d.atRest() || len(d.missing()) > 0 || !d.atRest() {
 		if n := len(d.seen.Events()); n > events {
 			events = n
-			quiet.Reset(patience)
+			quiet.Reset(waitTimeout)
 		}
 		select {
 		case <-look.C:

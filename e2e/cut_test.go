@@ -123,7 +123,7 @@ func (d *director) goOn() {
 // isolate cuts a node off from both others, until it has disconnected its clients.
 func (d *director) isolate(w *network, c *cluster, i int, token string, every *everywhere) {
 	d.t.Helper()
-	ctx, cancel := context.WithTimeout(d.t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(d.t.Context(), 2*waitTimeout)
 	defer cancel()
 	p := openProbe(d.t, ctx, c.nodes[i-1], token)
 	defer p.conn.CloseNow()

@@ -55,7 +55,7 @@ func TestDiskFails(t *testing.T) {
 					t.Fatal("the node did not stay up")
 				}
 				d.checkDiskErrors()
-				disk.mend()
+				disk.repair()
 				if c.restart {
 					d.server.kill()
 					d.server.restart()
@@ -88,8 +88,8 @@ func fails(op faultfs.Op, on func(name string) bool, errno syscall.Errno) func(*
 	}
 }
 
-// mend removes every fault from the disk.
-func (f *faultDisk) mend() {
+// repair removes every fault from the disk.
+func (f *faultDisk) repair() {
 	f.SetFault(nil)
 	f.SetCapacity(0)
 }
@@ -150,7 +150,7 @@ func TestSlowDisk(t *testing.T) {
 		slow.Store(int64(12 * time.Second))
 		d.checkStalledSend(tokens, func() { slow.Store(0) })
 	})
-	disk.mend()
+	disk.repair()
 	if worst > time.Second {
 		t.Errorf("a ping waited %v for the disk", worst)
 	}
@@ -163,7 +163,7 @@ func TestSlowDisk(t *testing.T) {
 
 // checkStalledSend checks that a send gets a response during a stalled sync, and that the message
 // is accepted exactly once after the disk is repaired.
-func (d *director) checkStalledSend(tokens map[string]string, mend func()) {
+func (d *director) checkStalledSend(tokens map[string]string, repair func()) {
 	d.t.Helper()
 	late := d.server.client(tokens["late/1"])
 	body := fmt.Sprintf(`{"id":%q,"to":{"user":"other"},"payload":"aGk="}`, newID())
@@ -183,7 +183,7 @@ func (d *director) checkStalledSend(tokens map[string]string, mend func()) {
 		ids++
 		body = fmt.Sprintf(`{"id":%q,"to":{"user":"other"},"payload":"aGk="}`, newID())
 	}
-	mend()
+	repair()
 	eventually(d.t, "the message is accepted", func() error { return late.call(d.t.Context(), "POST", "/v1/messages", body, nil) })
 	page, err := d.server.client(tokens["other/1"]).poll(d.t.Context(), 0, "0s")
 	if err != nil {
@@ -241,7 +241,7 @@ func pings(ctx context.Context, s *server, token string) (count int, slowest tim
 	}()
 	for ; ; count++ {
 		began := time.Now()
-		limit, cancel := context.WithTimeout(ctx, patience)
+		limit, cancel := context.WithTimeout(ctx, waitTimeout)
 		err := conn.Ping(limit)
 		cancel()
 		if err != nil {

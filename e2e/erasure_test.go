@@ -145,7 +145,7 @@ func (p *planting) awaitOnDisk(s *server) {
 func (p *planting) awaitErased(s *server) {
 	p.t.Helper()
 	searched, left := 0.0, errors.New("no erasure is done")
-	within(p.t, 3*patience, "the markers are gone", func() error {
+	within(p.t, 3*waitTimeout, "the markers are gone", func() error {
 		if n, err := s.measure(erasuresDone); err == nil && n > searched {
 			found, err := markersIn(s.dataDir())
 			if searched, left = n, err; len(found) > 0 {
@@ -178,15 +178,15 @@ func markersIn(dir string) (map[string][]string, error) {
 	})
 }
 
-// sometimesErase makes the server's next life erase constantly, in one round of 30. With
-// E2E_ERASE set, every life does.
+// sometimesErase makes the server's next run erase constantly, in one round of 30. With
+// E2E_ERASE set, every run does.
 func (d *director) sometimesErase(round int) {
 	if round%30 == 9 || os.Getenv("E2E_ERASE") != "" {
 		d.server.extra = append(d.server.extra, "--erase-within", "1s")
 	}
 }
 
-// awaitErasure waits for a random step of an erasure, if this life erases. Most lives are
+// awaitErasure waits for a random step of an erasure, if this run erases. Most runs are
 // otherwise too short to get beyond the first.
 func (d *director) awaitErasure(erasing bool) {
 	d.t.Helper()
@@ -201,7 +201,7 @@ func (d *director) awaitErasure(erasing bool) {
 		{"rookery_store_table_bytes", 1}, // measured when the purge begins
 		{erasuresDone, 1},
 	}[d.rng.IntN(3)]
-	within(d.t, 6*patience, "an erasure", func() error {
+	within(d.t, 6*waitTimeout, "an erasure", func() error {
 		if n, err := d.server.measure(erasuresDone); err != nil || n > 0 {
 			return err
 		}

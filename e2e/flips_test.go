@@ -249,7 +249,7 @@ func (k *keptMessages) startAndClassify(t *testing.T, s *server, what string) st
 	s.start()
 	var got []string
 	var failed error
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(waitTimeout)
 	for time.Now().Before(deadline) && s.alive() {
 		if got, failed = k.list(s); failed == nil {
 			if slices.Equal(got, k.bodies) {

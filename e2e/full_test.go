@@ -139,7 +139,7 @@ func newBacklogs(t *testing.T, s *server, n int) backlogs {
 // untilRefused has every sender write until one gets "unavailable".
 func (all backlogs) untilRefused(t *testing.T) int64 {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*waitTimeout)
 	defer cancel()
 	var stored atomic.Int64
 	var refused atomic.Bool

@@ -86,7 +86,7 @@ func (d *groupDevice) byPolling() *groupDevice {
 	direct := d.server.client(d.rest.token)
 	d.listen(func(ctx context.Context) error {
 		for after := uint64(0); ; {
-			// Longer than the test's patience, so that only a wake-up can end it in time.
+			// Longer than waitTimeout, so that only a wake-up can end it in time.
 			page, err := direct.poll(ctx, after, "60s")
 			if err != nil {
 				return err

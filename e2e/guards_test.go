@@ -189,7 +189,7 @@ func TestFramesByREST(t *testing.T) {
 		eventually(t, "a poll has "+want, func() error {
 			before()
 			var p messagePage
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 			defer cancel()
 			err := by.call(ctx, "GET", fmt.Sprintf("/v1/messages?wait=0.2s&ephemeral=true&after=%d", next), "", &p)
 			if next, polled = max(next, p.Next), polled+compact(p.Messages); !strings.Contains(polled, want) {

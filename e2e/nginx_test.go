@@ -61,7 +61,7 @@ func TestBehindNginx(t *testing.T) {
 		dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, host)}}
 		transport := &http.Transport{DialContext: dialer.DialContext, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
 		t.Cleanup(transport.CloseIdleConnections)
-		return &rest{base: "https://" + address, token: tokens[user+"/1"], http: &http.Client{Transport: transport, Timeout: patience}}
+		return &rest{base: "https://" + address, token: tokens[user+"/1"], http: &http.Client{Transport: transport, Timeout: waitTimeout}}
 	}
 	alice, bob, carol := from(2, "alice"), from(3, "bob"), from(4, "carol")
 	var listed struct{ Nodes []struct{ URL string } }

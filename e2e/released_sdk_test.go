@@ -95,7 +95,7 @@ func (a *asker) ask(kind, peer, text string) {
 // startEcho returns once the program has its backlog. wait waits for its exit.
 func startEcho(t *testing.T, program string, args ...string) (wait func()) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*waitTimeout)
 	t.Cleanup(cancel)
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Stderr = os.Stderr

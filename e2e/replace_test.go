@@ -14,7 +14,7 @@ import (
 )
 
 // moveTimeout is how long a node's replicas may take to move to other nodes.
-const moveTimeout = 3 * patience
+const moveTimeout = 3 * waitTimeout
 
 // A node that dies permanently is replaced automatically after replace-after, so the cluster stays
 // available when a second node hangs. Both get replicas again when they return, and their stale
@@ -202,20 +202,20 @@ func (d *director) awaitEnd(s *server, code int, why string) {
 		}
 		return nil
 	})
-	if output := s.lastWords(); s.process.ProcessState.ExitCode() != code || !strings.Contains(output, why) {
+	if output := s.logTail(); s.process.ProcessState.ExitCode() != code || !strings.Contains(output, why) {
 		d.t.Errorf("the process ended with %v and logged %q; want exit code %d and: %s", s.process.ProcessState, output, code, why)
 	}
 }
 
-// lastWords returns what the server has logged since its last start.
-func (s *server) lastWords() string {
+// logTail returns what the server has logged since its last start.
+func (s *server) logTail() string {
 	text := s.logged()
 	return text[max(0, strings.LastIndex(text, "==== start ")):]
 }
 
 func (d *director) acceptedEverywhere(every *everywhere, s *server) {
 	d.t.Helper()
-	ctx, cancel := context.WithTimeout(d.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(d.t.Context(), waitTimeout)
 	defer cancel()
 	if err := every.accepted(ctx, s); err != nil {
 		d.t.Fatal(err)

@@ -238,7 +238,7 @@ func (s *server) showLog() {
 // eventually retries until try returns nil, and fails the test after the default timeout.
 func eventually(t *testing.T, what string, try func() error) {
 	t.Helper()
-	within(t, patience, what, try)
+	within(t, waitTimeout, what, try)
 }
 
 // within is eventually with a given timeout.

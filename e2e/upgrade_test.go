@@ -87,7 +87,7 @@ func TestClusterUpgrade(t *testing.T) {
 	first.ctlFails("version without feature levels", "upgrade", "status")
 	for _, s := range c.nodes {
 		restartAs(s, current, s.stop, func() {})
-		if !strings.Contains(s.lastWords(), "rookery ctl upgrade finalize") {
+		if !strings.Contains(s.logTail(), "rookery ctl upgrade finalize") {
 			t.Error("an upgraded node does not log that the level can be raised")
 		}
 	}
@@ -183,7 +183,7 @@ func expectGroupChat(s, other *server, founder, member string) {
 			return err
 		}
 		defer conn.CloseNow()
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 		defer cancel()
 		err = conn.Write(ctx, websocket.MessageText, fmt.Appendf(nil, `{"send":{"id":%q,"to":{"group":%q}}}`, id, group))
 		for text := []byte(nil); err == nil && !bytes.Contains(text, []byte(`{"sent":`)); {

@@ -148,7 +148,7 @@ func (st *stream) next(name string) event {
 			st.t.Fatalf("got %+v, want %s", e, name)
 		}
 		return e
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		st.t.Fatalf("no %s came", name)
 		return event{}
 	}

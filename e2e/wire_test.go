@@ -189,4 +189,4 @@ func readText(ref int, peer string, order uint64) string {
 }
 
 // longest that any single condition may take on a busy two-core machine.
-const patience = 30 * time.Second
+const waitTimeout = 30 * time.Second

@@ -5,7 +5,7 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// changeChannel takes a channel's word that an account joined or left it, or has a new role.
+// changeChannel records that an account joined or left a channel, or has a new role.
 // It keeps the user's list of groups, and tells the devices. Posts never come here.
 func (t *stepper) changeChannel(e *storepb.GroupEvent) {
 	id, account := e.GetGroup(), e.GetMembers()[0].GetAccount()

@@ -21,7 +21,7 @@ import (
 // reference that was dropped above it.
 //
 // Entries are added only for a user who is connected, or is asking for them, and only
-// while the mailbox has space or can make it (see groupRoom). Otherwise they wait in the branch.
+// while the mailbox has space or can make it (see groupCapacity). Otherwise they wait in the branch.
 type groupInbox struct {
 	refs int // references in the mailbox; they have a quota of their own
 
@@ -90,12 +90,12 @@ func (s *State) listening() bool { return len(s.parked) > 0 || s.online() }
 
 // catchingUp reports whether a tick should go on adding entries.
 func (s *State) catchingUp() bool {
-	return len(s.groups.behind) > 0 && s.listening() && s.groupRoom(1) > 0
+	return len(s.groups.behind) > 0 && s.listening() && s.groupCapacity(1) > 0
 }
 
 // takesPush reports whether a Push continues the mailbox, so that the branch need not be read.
 func (s *State) takesPush(m group.Push) bool {
-	return s.listening() && s.groupRoom(len(m.Entries)) == len(m.Entries) && m.Entries[0].GetSeq() <= s.conv(m.Group).lastOrder+1 && s.isMember(m.Group)
+	return s.listening() && s.groupCapacity(len(m.Entries)) == len(m.Entries) && m.Entries[0].GetSeq() <= s.conv(m.Group).lastOrder+1 && s.isMember(m.Group)
 }
 
 // prepareGroups reads the branches of the groups that are behind, if the user can use
@@ -130,7 +130,7 @@ func (s *State) prepareGroups(in actor.Input, rows actor.Rows) error {
 }
 
 func (s *State) fetchGroups(rows actor.Rows, ids ...string) error {
-	budget := group.Budget{Entries: s.groupRoom(limits.GroupCatchUp), Bytes: limits.GroupCatchUpSize}
+	budget := group.Budget{Entries: s.groupCapacity(limits.GroupCatchUp), Bytes: limits.GroupCatchUpSize}
 	for _, id := range ids {
 		if err := s.needPeer(id, rows); err != nil {
 			return err

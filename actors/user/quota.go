@@ -82,9 +82,9 @@ func (s *State) pick(excess *sum, match func(*item) bool) (picked []int) {
 	return picked
 }
 
-// makeRoom makes space for a message from a peer. If it cannot make enough, it drops
+// makeSpace makes space for a message from a peer. If it cannot make enough, it drops
 // nothing and returns the refusal.
-func (t *stepper) makeRoom(c *conv, size int) *nodepb.Fault {
+func (t *stepper) makeSpace(c *conv, size int) *nodepb.Fault {
 	set := t.settings
 	total := sum{t.entries + 1 - set.MailboxEntries, t.bytes + size - set.MailboxBytes}
 	used := t.share(c)
@@ -112,17 +112,17 @@ func (t *stepper) makeRoom(c *conv, size int) *nodepb.Fault {
 	return nil
 }
 
-// groupRoom is how many more group references the mailbox takes if it drops what it may.
+// groupCapacity is how many more group references the mailbox takes if it drops what it may.
 // It stops counting at want.
-func (s *State) groupRoom(want int) int {
-	room := s.groupSpace()
-	if room < want {
+func (s *State) groupCapacity(want int) int {
+	space := s.groupSpace()
+	if space < want {
 		s.eachDroppable(isGroupRef, func(int) bool {
-			room++
-			return room < want
+			space++
+			return space < want
 		})
 	}
-	return min(room, want)
+	return min(space, want)
 }
 
 // trim ends a step. It brings group references back to their quota, and leaves space for

@@ -102,7 +102,7 @@ func (h *home) link(m *nodepb.LinkDevice) *nodepb.Answer {
 	return h.call(0, &nodepb.Ask{Body: &nodepb.Ask_LinkDevice{LinkDevice: m}})
 }
 
-// Each quota drops the oldest acked entries that make room in it, and no others.
+// Each quota drops the oldest acked entries that make space in it, and no others.
 func TestAbsentDeviceBlocksNoQuota(t *testing.T) {
 	t.Run("one sender's entries", func(t *testing.T) {
 		h := newHome(t)

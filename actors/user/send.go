@@ -93,7 +93,7 @@ func (t *stepper) checkQuota(c *conv, m *nodepb.Send) *nodepb.Fault {
 	case t.ignores(m.GetOrigin().GetUser()):
 		return nil
 	}
-	return t.makeRoom(c, maxEntrySize(m))
+	return t.makeSpace(c, maxEntrySize(m))
 }
 
 // maxEntrySize is an upper bound for the stored size of a message.

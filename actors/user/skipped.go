@@ -68,7 +68,7 @@ func (s *State) lastFor(d *device) uint64 {
 	return d.acked()
 }
 
-// confirmSkipped takes a device's word that it has received everything up to seq.
+// confirmSkipped records that a device has received everything up to seq.
 func (t *stepper) confirmSkipped(d *device, seq uint64) {
 	row := t.skipped(d)
 	if row.GetConfirmed() == row.GetTotal() || seq < row.GetToldAt() {

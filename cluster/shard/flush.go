@@ -18,12 +18,12 @@ type flush struct {
 func (s *Set) Changes() uint64 { return s.changeCount.Load() }
 
 // Flush returns when all that was applied before the call is in a completed checkpoint, and
-// so is the deletion of every unused key space. It hurries checkpoints once patience has
+// so is the deletion of every unused key space. It hurries checkpoints once hurryAfter has
 // passed. Call it off the loop, one call at a time.
-func (s *Set) Flush(ctx context.Context, patience time.Duration) error {
+func (s *Set) Flush(ctx context.Context, hurryAfter time.Duration) error {
 	done := make(chan struct{})
 	s.onLoop(func() {
-		s.flush = &flush{after: s.checkpoint.begun + 1, urgent: s.config.Now().Add(patience), done: done}
+		s.flush = &flush{after: s.checkpoint.begun + 1, urgent: s.config.Now().Add(hurryAfter), done: done}
 	})
 	select {
 	case <-done:

@@ -101,13 +101,15 @@
 //
 // # What is not covered
 //
-// Invites; gossip, of which all is known at once; when group 0's leader takes a node for
-// lost, or finds that one that leaves holds nothing any more (cluster/agent's reconciler),
-// which the world does in its place; peer links, whose place an in-memory link with the
-// same promises takes; cmd/rookery/node, whose wiring agent_test.go,
-// routing_test.go and node_test.go repeat; the store below the overlay; REST
-// requests and streams but for registering and changing members; TTLs; roles, invitations
-// and deletion of chat groups.
+//   - Gossip: every node knows of all others at once.
+//   - Marking members as lost, and completing removals. The world does both in place of
+//     cluster/agent's reconciler.
+//   - Peer links. An in-memory link makes the same promises.
+//   - The wiring in cmd/rookery/node, which agent_test.go, routing_test.go and
+//     node_test.go repeat.
+//   - The store below the overlay, and times to live.
+//   - Invitations, event streams, and REST other than registering and changing members.
+//   - Channels, and the roles and deletion of groups.
 //
 // # To repeat a failure
 //

@@ -28,7 +28,7 @@ func TestExplain(t *testing.T) {
 func TestDanglingLink(t *testing.T) {
 	link := filepath.Join(t.TempDir(), "data")
 	if err := os.Symlink(link+"-volume", link); err != nil {
-		t.Skip(err)
+		t.Skipf("this system allows no symbolic link: %v", err)
 	}
 	if _, err := Open(link + "/"); err == nil || !strings.Contains(err.Error(), "symbolic link") {
 		t.Errorf("%v, want the link named", err)

@@ -44,8 +44,8 @@ type Log interface {
 type Replicas interface {
 	// Changes grows whenever their logs or rows change.
 	Changes() uint64
-	// Flush waits for a checkpoint of all that they have applied, and hurries it after patience.
-	Flush(ctx context.Context, patience time.Duration) error
+	// Flush waits for a checkpoint of all that they have applied, and hurries it once hurryAfter has passed.
+	Flush(ctx context.Context, hurryAfter time.Duration) error
 }
 
 // Config configures Run. All fields are required.
