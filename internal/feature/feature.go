@@ -37,6 +37,8 @@ const (
 	Jobs
 	// Keys adds the key directory.
 	Keys
+	// Operations adds backups and eras, join tokens, and the cluster's own certificates.
+	Operations
 
 	end // new levels go above this line
 )
