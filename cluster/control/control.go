@@ -99,7 +99,7 @@ type Control struct {
 
 	// owned by the loop
 	group    RaftGroup
-	applied  *state // the committed state, without invites
+	applied  *state // the committed state, without invites and records
 	term     uint64 // the term that this node leads; 0 while following
 	state    *state // ahead of the log; nil while following
 	queue    []operation
@@ -139,7 +139,7 @@ func New(config Config) (*Control, error) {
 	if c.applied, err = load(config.Store, c.prefix); err != nil {
 		return nil, err
 	}
-	c.applied.invites = nil
+	c.applied.invites, c.applied.records = nil, nil
 	if err := c.publish(); err != nil {
 		return nil, err
 	}

@@ -33,8 +33,8 @@ func (c *Control) Apply(index, term uint64, data []byte) error {
 		} else {
 			c.config.Store.Put(key, row.GetValue())
 		}
-		if row.GetKey()[0] == kindInvite {
-			continue // invites are not part of the view
+		if kind := row.GetKey()[0]; kind == kindInvite || kind == kindRecord {
+			continue // these are not part of the view
 		}
 		if err := c.applied.take(row.GetKey(), row.GetValue()); err != nil {
 			return fmt.Errorf("control: row of a batch: %w", err)

@@ -25,6 +25,7 @@ const (
 	kindMember  byte = 'm'
 	// kindPlacement rows hold the placement, one per Raft group.
 	kindPlacement   byte = 'p'
+	kindRecord      byte = 'r'
 	kindViewVersion byte = 'v'
 )
 
@@ -63,6 +64,7 @@ type state struct {
 	keys    map[string]*controlpb.SigningKey
 	invites map[[sha256.Size]byte]*controlpb.Invite
 	apiKeys map[string]*controlpb.APIKey // by id, revoked ones included
+	records map[string]*controlpb.Record // by name
 	members map[string]Member            // by UUID, removed ones included
 	placed  [][]uint16                   // by group
 	version uint64                       // of the view
@@ -71,7 +73,7 @@ type state struct {
 func newState() *state {
 	return &state{
 		keys: map[string]*controlpb.SigningKey{}, invites: map[[sha256.Size]byte]*controlpb.Invite{}, members: map[string]Member{},
-		apiKeys: map[string]*controlpb.APIKey{},
+		apiKeys: map[string]*controlpb.APIKey{}, records: map[string]*controlpb.Record{},
 	}
 }
 
@@ -119,6 +121,8 @@ func (s *state) take(key, value []byte) error {
 		return proto.Unmarshal(value, i)
 	case kindAPIKey:
 		return s.takeAPIKey(string(suffix), value)
+	case kindRecord:
+		return s.takeRecord(string(suffix), value)
 	case kindMember:
 		return s.takeMember(string(suffix), value)
 	case kindPlacement:

@@ -34,6 +34,13 @@ func Serve(m *control.Control, leader, from string, ask *controlpb.Request, done
 // perform runs a request from a member, or a request for admission.
 func perform(m *control.Control, from string, ask *controlpb.Request, done func(*controlpb.Response)) {
 	simple := func(err error) { done(Response(err)) }
+	record := func(value []byte, err error) {
+		a := Response(err)
+		if err == nil {
+			a.Record = value
+		}
+		done(a)
+	}
 	switch b := ask.GetBody().(type) {
 	case *controlpb.Request_Admit:
 		admit(m, from, b.Admit, done)
@@ -67,6 +74,10 @@ func perform(m *control.Control, from string, ask *controlpb.Request, done func(
 			a.ApiKeys = keys
 			done(a)
 		})
+	case *controlpb.Request_GetRecord:
+		m.Record(b.GetRecord, record)
+	case *controlpb.Request_PutRecord:
+		m.PutRecord(b.PutRecord, record)
 	case *controlpb.Request_RaiseLevel:
 		m.RaiseLevel(feature.Level(b.RaiseLevel.GetLevel()), b.RaiseLevel.GetNodes(), b.RaiseLevel.GetDryRun(), simple)
 	default:

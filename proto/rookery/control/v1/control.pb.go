@@ -459,6 +459,59 @@ func (x *APIKey) GetRevoked() bool {
 	return false
 }
 
+// Record is a small value that its row's key names. Feature level 7.
+type Record struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Value         []byte                 `protobuf:"bytes,1,opt,name=value,proto3" json:"value,omitempty"`      // never empty
+	Expires       uint64                 `protobuf:"varint,2,opt,name=expires,proto3" json:"expires,omitempty"` // Unix milliseconds; 0 for never
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Record) Reset() {
+	*x = Record{}
+	mi := &file_rookery_control_v1_control_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Record) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Record) ProtoMessage() {}
+
+func (x *Record) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_control_v1_control_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Record.ProtoReflect.Descriptor instead.
+func (*Record) Descriptor() ([]byte, []int) {
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *Record) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *Record) GetExpires() uint64 {
+	if x != nil {
+		return x.Expires
+	}
+	return 0
+}
+
 // Member is a node of the cluster. Its row stays after removal, so that neither its id
 // nor its number is reused.
 type Member struct {
@@ -485,7 +538,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[4]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -497,7 +550,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[4]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -510,7 +563,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{4}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Member) GetNode() string {
@@ -608,7 +661,7 @@ type Placement struct {
 
 func (x *Placement) Reset() {
 	*x = Placement{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[5]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -620,7 +673,7 @@ func (x *Placement) String() string {
 func (*Placement) ProtoMessage() {}
 
 func (x *Placement) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[5]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -633,7 +686,7 @@ func (x *Placement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Placement.ProtoReflect.Descriptor instead.
 func (*Placement) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{5}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Placement) GetReplicas() []uint32 {
@@ -653,7 +706,7 @@ type ViewVersion struct {
 
 func (x *ViewVersion) Reset() {
 	*x = ViewVersion{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[6]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -665,7 +718,7 @@ func (x *ViewVersion) String() string {
 func (*ViewVersion) ProtoMessage() {}
 
 func (x *ViewVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[6]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -678,7 +731,7 @@ func (x *ViewVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewVersion.ProtoReflect.Descriptor instead.
 func (*ViewVersion) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{6}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ViewVersion) GetVersion() uint64 {
@@ -707,7 +760,7 @@ type View struct {
 
 func (x *View) Reset() {
 	*x = View{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[7]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -719,7 +772,7 @@ func (x *View) String() string {
 func (*View) ProtoMessage() {}
 
 func (x *View) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[7]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -732,7 +785,7 @@ func (x *View) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use View.ProtoReflect.Descriptor instead.
 func (*View) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{7}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *View) GetVersion() uint64 {
@@ -807,7 +860,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[8]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -819,7 +872,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[8]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -832,7 +885,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{8}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Message) GetBody() isMessage_Body {
@@ -919,7 +972,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[9]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -931,7 +984,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[9]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -944,7 +997,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{9}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Heartbeat) GetVersion() uint64 {
@@ -978,6 +1031,8 @@ type Request struct {
 	//	*Request_AddApiKey
 	//	*Request_RevokeApiKey
 	//	*Request_ListApiKeys
+	//	*Request_GetRecord
+	//	*Request_PutRecord
 	Body          isRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -985,7 +1040,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[10]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -997,7 +1052,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[10]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1010,7 +1065,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{10}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Request) GetNumber() uint64 {
@@ -1171,6 +1226,24 @@ func (x *Request) GetListApiKeys() *Empty {
 	return nil
 }
 
+func (x *Request) GetGetRecord() string {
+	if x != nil {
+		if x, ok := x.Body.(*Request_GetRecord); ok {
+			return x.GetRecord
+		}
+	}
+	return ""
+}
+
+func (x *Request) GetPutRecord() *PutRecord {
+	if x != nil {
+		if x, ok := x.Body.(*Request_PutRecord); ok {
+			return x.PutRecord
+		}
+	}
+	return nil
+}
+
 type isRequest_Body interface {
 	isRequest_Body()
 }
@@ -1246,6 +1319,15 @@ type Request_ListApiKeys struct {
 	ListApiKeys *Empty `protobuf:"bytes,22,opt,name=list_api_keys,json=listApiKeys,proto3,oneof"`
 }
 
+type Request_GetRecord struct {
+	// From feature level 7 on.
+	GetRecord string `protobuf:"bytes,30,opt,name=get_record,json=getRecord,proto3,oneof"` // its name
+}
+
+type Request_PutRecord struct {
+	PutRecord *PutRecord `protobuf:"bytes,31,opt,name=put_record,json=putRecord,proto3,oneof"`
+}
+
 func (*Request_Admit) isRequest_Body() {}
 
 func (*Request_Ready) isRequest_Body() {}
@@ -1278,6 +1360,80 @@ func (*Request_RevokeApiKey) isRequest_Body() {}
 
 func (*Request_ListApiKeys) isRequest_Body() {}
 
+func (*Request_GetRecord) isRequest_Body() {}
+
+func (*Request_PutRecord) isRequest_Body() {}
+
+// PutRecord writes a record. An empty value deletes it.
+type PutRecord struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Value []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	Life  uint64                 `protobuf:"varint,3,opt,name=life,proto3" json:"life,omitempty"` // milliseconds; 0 for no expiry
+	// if_absent leaves a record that exists as it is.
+	IfAbsent      bool `protobuf:"varint,4,opt,name=if_absent,json=ifAbsent,proto3" json:"if_absent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PutRecord) Reset() {
+	*x = PutRecord{}
+	mi := &file_rookery_control_v1_control_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutRecord) ProtoMessage() {}
+
+func (x *PutRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_control_v1_control_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutRecord.ProtoReflect.Descriptor instead.
+func (*PutRecord) Descriptor() ([]byte, []int) {
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *PutRecord) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *PutRecord) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *PutRecord) GetLife() uint64 {
+	if x != nil {
+		return x.Life
+	}
+	return 0
+}
+
+func (x *PutRecord) GetIfAbsent() bool {
+	if x != nil {
+		return x.IfAbsent
+	}
+	return false
+}
+
 // RaiseLevel makes a feature level the active one.
 type RaiseLevel struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1292,7 +1448,7 @@ type RaiseLevel struct {
 
 func (x *RaiseLevel) Reset() {
 	*x = RaiseLevel{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1304,7 +1460,7 @@ func (x *RaiseLevel) String() string {
 func (*RaiseLevel) ProtoMessage() {}
 
 func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1317,7 +1473,7 @@ func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseLevel.ProtoReflect.Descriptor instead.
 func (*RaiseLevel) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{11}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RaiseLevel) GetLevel() uint32 {
@@ -1349,7 +1505,7 @@ type Empty struct {
 
 func (x *Empty) Reset() {
 	*x = Empty{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[12]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1361,7 +1517,7 @@ func (x *Empty) String() string {
 func (*Empty) ProtoMessage() {}
 
 func (x *Empty) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[12]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1374,7 +1530,7 @@ func (x *Empty) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Empty.ProtoReflect.Descriptor instead.
 func (*Empty) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{12}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{14}
 }
 
 type NewInvite struct {
@@ -1386,7 +1542,7 @@ type NewInvite struct {
 
 func (x *NewInvite) Reset() {
 	*x = NewInvite{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[13]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1398,7 +1554,7 @@ func (x *NewInvite) String() string {
 func (*NewInvite) ProtoMessage() {}
 
 func (x *NewInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[13]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1411,7 +1567,7 @@ func (x *NewInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewInvite.ProtoReflect.Descriptor instead.
 func (*NewInvite) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{13}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *NewInvite) GetLife() uint64 {
@@ -1431,7 +1587,7 @@ type Redemption struct {
 
 func (x *Redemption) Reset() {
 	*x = Redemption{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1443,7 +1599,7 @@ func (x *Redemption) String() string {
 func (*Redemption) ProtoMessage() {}
 
 func (x *Redemption) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1456,7 +1612,7 @@ func (x *Redemption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Redemption.ProtoReflect.Descriptor instead.
 func (*Redemption) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{14}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Redemption) GetCode() string {
@@ -1487,14 +1643,16 @@ type Response struct {
 	Expires uint64  `protobuf:"varint,8,opt,name=expires,proto3" json:"expires,omitempty"` // Unix milliseconds
 	Report  *Report `protobuf:"bytes,9,opt,name=report,proto3" json:"report,omitempty"`
 	// api_keys are the valid ones, in the response to list_api_keys.
-	ApiKeys       []*APIKey `protobuf:"bytes,20,rep,name=api_keys,json=apiKeys,proto3" json:"api_keys,omitempty"`
+	ApiKeys []*APIKey `protobuf:"bytes,20,rep,name=api_keys,json=apiKeys,proto3" json:"api_keys,omitempty"`
+	// record is the record's value after get_record or put_record.
+	Record        []byte `protobuf:"bytes,30,opt,name=record,proto3" json:"record,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[15]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1506,7 +1664,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[15]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1519,7 +1677,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{15}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Response) GetNumber() uint64 {
@@ -1592,6 +1750,13 @@ func (x *Response) GetApiKeys() []*APIKey {
 	return nil
 }
 
+func (x *Response) GetRecord() []byte {
+	if x != nil {
+		return x.Record
+	}
+	return nil
+}
+
 // Report lists the Raft groups that a node leads and those that it holds.
 type Report struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1600,14 +1765,16 @@ type Report struct {
 	// levels is absent where the node's binary supports level 0 only.
 	Levels *Levels `protobuf:"bytes,3,opt,name=levels,proto3" json:"levels,omitempty"`
 	// media is absent where the node has no media files and lacks none.
-	Media         *MediaReport `protobuf:"bytes,10,opt,name=media,proto3" json:"media,omitempty"`
+	Media *MediaReport `protobuf:"bytes,10,opt,name=media,proto3" json:"media,omitempty"`
+	// settings are those that should be the same on all nodes, by name. Secrets are hashed.
+	Settings      map[string]string `protobuf:"bytes,30,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1619,7 +1786,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1632,7 +1799,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{16}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Report) GetLeads() []*RaftGroup {
@@ -1663,6 +1830,13 @@ func (x *Report) GetMedia() *MediaReport {
 	return nil
 }
 
+func (x *Report) GetSettings() map[string]string {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
 // MediaReport is the state of one node's media files.
 type MediaReport struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1680,7 +1854,7 @@ type MediaReport struct {
 
 func (x *MediaReport) Reset() {
 	*x = MediaReport{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1692,7 +1866,7 @@ func (x *MediaReport) String() string {
 func (*MediaReport) ProtoMessage() {}
 
 func (x *MediaReport) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1705,7 +1879,7 @@ func (x *MediaReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MediaReport.ProtoReflect.Descriptor instead.
 func (*MediaReport) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{17}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *MediaReport) GetFiles() uint64 {
@@ -1754,7 +1928,7 @@ type Levels struct {
 
 func (x *Levels) Reset() {
 	*x = Levels{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1766,7 +1940,7 @@ func (x *Levels) String() string {
 func (*Levels) ProtoMessage() {}
 
 func (x *Levels) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1779,7 +1953,7 @@ func (x *Levels) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Levels.ProtoReflect.Descriptor instead.
 func (*Levels) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{18}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Levels) GetSupported() uint32 {
@@ -1809,7 +1983,7 @@ type RaftGroup struct {
 
 func (x *RaftGroup) Reset() {
 	*x = RaftGroup{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1821,7 +1995,7 @@ func (x *RaftGroup) String() string {
 func (*RaftGroup) ProtoMessage() {}
 
 func (x *RaftGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1834,7 +2008,7 @@ func (x *RaftGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftGroup.ProtoReflect.Descriptor instead.
 func (*RaftGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{19}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RaftGroup) GetGroup() uint32 {
@@ -1884,7 +2058,7 @@ type Replica struct {
 
 func (x *Replica) Reset() {
 	*x = Replica{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1896,7 +2070,7 @@ func (x *Replica) String() string {
 func (*Replica) ProtoMessage() {}
 
 func (x *Replica) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1909,7 +2083,7 @@ func (x *Replica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replica.ProtoReflect.Descriptor instead.
 func (*Replica) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{20}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Replica) GetNode() string {
@@ -1968,7 +2142,10 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
 	"\x04hash\x18\x03 \x01(\fR\x04hash\x12\x18\n" +
 	"\acreated\x18\x04 \x01(\x04R\acreated\x12\x18\n" +
-	"\arevoked\x18\x05 \x01(\bR\arevoked\"\xd6\x02\n" +
+	"\arevoked\x18\x05 \x01(\bR\arevoked\"8\n" +
+	"\x06Record\x12\x14\n" +
+	"\x05value\x18\x01 \x01(\fR\x05value\x12\x18\n" +
+	"\aexpires\x18\x02 \x01(\x04R\aexpires\"\xd6\x02\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12 \n" +
@@ -2003,7 +2180,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x05pulse\x18\x04 \x01(\v2\x1d.rookery.control.v1.HeartbeatH\x00R\x05pulseB\x06\n" +
 	"\x04body\"%\n" +
 	"\tHeartbeat\x12\x18\n" +
-	"\aversion\x18\x01 \x01(\x04R\aversion\"\xb8\x06\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\"\x99\a\n" +
 	"\aRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x122\n" +
 	"\x05admit\x18\x02 \x01(\v2\x1a.rookery.control.v1.MemberH\x00R\x05admit\x121\n" +
@@ -2024,8 +2201,17 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"retire_key\x18\x0e \x01(\tH\x00R\tretireKey\x12<\n" +
 	"\vadd_api_key\x18\x14 \x01(\v2\x1a.rookery.control.v1.APIKeyH\x00R\taddApiKey\x12&\n" +
 	"\x0erevoke_api_key\x18\x15 \x01(\tH\x00R\frevokeApiKey\x12?\n" +
-	"\rlist_api_keys\x18\x16 \x01(\v2\x19.rookery.control.v1.EmptyH\x00R\vlistApiKeysB\x06\n" +
-	"\x04body\"Q\n" +
+	"\rlist_api_keys\x18\x16 \x01(\v2\x19.rookery.control.v1.EmptyH\x00R\vlistApiKeys\x12\x1f\n" +
+	"\n" +
+	"get_record\x18\x1e \x01(\tH\x00R\tgetRecord\x12>\n" +
+	"\n" +
+	"put_record\x18\x1f \x01(\v2\x1d.rookery.control.v1.PutRecordH\x00R\tputRecordB\x06\n" +
+	"\x04body\"f\n" +
+	"\tPutRecord\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\x12\x12\n" +
+	"\x04life\x18\x03 \x01(\x04R\x04life\x12\x1b\n" +
+	"\tif_absent\x18\x04 \x01(\bR\bifAbsent\"Q\n" +
 	"\n" +
 	"RaiseLevel\x12\x14\n" +
 	"\x05level\x18\x01 \x01(\rR\x05level\x12\x14\n" +
@@ -2037,7 +2223,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\n" +
 	"Redemption\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
-	"\x04user\x18\x02 \x01(\tR\x04user\"\xe8\x02\n" +
+	"\x04user\x18\x02 \x01(\tR\x04user\"\x80\x03\n" +
 	"\bResponse\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x125\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x1b.rookery.control.v1.OutcomeR\aoutcome\x12\x12\n" +
@@ -2048,13 +2234,18 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x06invite\x18\a \x01(\tR\x06invite\x12\x18\n" +
 	"\aexpires\x18\b \x01(\x04R\aexpires\x122\n" +
 	"\x06report\x18\t \x01(\v2\x1a.rookery.control.v1.ReportR\x06report\x125\n" +
-	"\bapi_keys\x18\x14 \x03(\v2\x1a.rookery.control.v1.APIKeyR\aapiKeys\"\xbe\x01\n" +
+	"\bapi_keys\x18\x14 \x03(\v2\x1a.rookery.control.v1.APIKeyR\aapiKeys\x12\x16\n" +
+	"\x06record\x18\x1e \x01(\fR\x06record\"\xc1\x02\n" +
 	"\x06Report\x123\n" +
 	"\x05leads\x18\x01 \x03(\v2\x1d.rookery.control.v1.RaftGroupR\x05leads\x12\x14\n" +
 	"\x05holds\x18\x02 \x03(\rR\x05holds\x122\n" +
 	"\x06levels\x18\x03 \x01(\v2\x1a.rookery.control.v1.LevelsR\x06levels\x125\n" +
 	"\x05media\x18\n" +
-	" \x01(\v2\x1f.rookery.control.v1.MediaReportR\x05media\"\x92\x01\n" +
+	" \x01(\v2\x1f.rookery.control.v1.MediaReportR\x05media\x12D\n" +
+	"\bsettings\x18\x1e \x03(\v2(.rookery.control.v1.Report.SettingsEntryR\bsettings\x1a;\n" +
+	"\rSettingsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x92\x01\n" +
 	"\vMediaReport\x12\x14\n" +
 	"\x05files\x18\x01 \x01(\x04R\x05files\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x04R\x05bytes\x12\x12\n" +
@@ -2103,7 +2294,7 @@ func file_rookery_control_v1_control_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_control_v1_control_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_rookery_control_v1_control_proto_goTypes = []any{
 	(MemberState)(0),    // 0: rookery.control.v1.MemberState
 	(Outcome)(0),        // 1: rookery.control.v1.Outcome
@@ -2111,57 +2302,62 @@ var file_rookery_control_v1_control_proto_goTypes = []any{
 	(*SigningKey)(nil),  // 3: rookery.control.v1.SigningKey
 	(*Invite)(nil),      // 4: rookery.control.v1.Invite
 	(*APIKey)(nil),      // 5: rookery.control.v1.APIKey
-	(*Member)(nil),      // 6: rookery.control.v1.Member
-	(*Placement)(nil),   // 7: rookery.control.v1.Placement
-	(*ViewVersion)(nil), // 8: rookery.control.v1.ViewVersion
-	(*View)(nil),        // 9: rookery.control.v1.View
-	(*Message)(nil),     // 10: rookery.control.v1.Message
-	(*Heartbeat)(nil),   // 11: rookery.control.v1.Heartbeat
-	(*Request)(nil),     // 12: rookery.control.v1.Request
-	(*RaiseLevel)(nil),  // 13: rookery.control.v1.RaiseLevel
-	(*Empty)(nil),       // 14: rookery.control.v1.Empty
-	(*NewInvite)(nil),   // 15: rookery.control.v1.NewInvite
-	(*Redemption)(nil),  // 16: rookery.control.v1.Redemption
-	(*Response)(nil),    // 17: rookery.control.v1.Response
-	(*Report)(nil),      // 18: rookery.control.v1.Report
-	(*MediaReport)(nil), // 19: rookery.control.v1.MediaReport
-	(*Levels)(nil),      // 20: rookery.control.v1.Levels
-	(*RaftGroup)(nil),   // 21: rookery.control.v1.RaftGroup
-	(*Replica)(nil),     // 22: rookery.control.v1.Replica
+	(*Record)(nil),      // 6: rookery.control.v1.Record
+	(*Member)(nil),      // 7: rookery.control.v1.Member
+	(*Placement)(nil),   // 8: rookery.control.v1.Placement
+	(*ViewVersion)(nil), // 9: rookery.control.v1.ViewVersion
+	(*View)(nil),        // 10: rookery.control.v1.View
+	(*Message)(nil),     // 11: rookery.control.v1.Message
+	(*Heartbeat)(nil),   // 12: rookery.control.v1.Heartbeat
+	(*Request)(nil),     // 13: rookery.control.v1.Request
+	(*PutRecord)(nil),   // 14: rookery.control.v1.PutRecord
+	(*RaiseLevel)(nil),  // 15: rookery.control.v1.RaiseLevel
+	(*Empty)(nil),       // 16: rookery.control.v1.Empty
+	(*NewInvite)(nil),   // 17: rookery.control.v1.NewInvite
+	(*Redemption)(nil),  // 18: rookery.control.v1.Redemption
+	(*Response)(nil),    // 19: rookery.control.v1.Response
+	(*Report)(nil),      // 20: rookery.control.v1.Report
+	(*MediaReport)(nil), // 21: rookery.control.v1.MediaReport
+	(*Levels)(nil),      // 22: rookery.control.v1.Levels
+	(*RaftGroup)(nil),   // 23: rookery.control.v1.RaftGroup
+	(*Replica)(nil),     // 24: rookery.control.v1.Replica
+	nil,                 // 25: rookery.control.v1.Report.SettingsEntry
 }
 var file_rookery_control_v1_control_proto_depIdxs = []int32{
 	0,  // 0: rookery.control.v1.Member.state:type_name -> rookery.control.v1.MemberState
-	6,  // 1: rookery.control.v1.View.members:type_name -> rookery.control.v1.Member
-	7,  // 2: rookery.control.v1.View.groups:type_name -> rookery.control.v1.Placement
+	7,  // 1: rookery.control.v1.View.members:type_name -> rookery.control.v1.Member
+	8,  // 2: rookery.control.v1.View.groups:type_name -> rookery.control.v1.Placement
 	3,  // 3: rookery.control.v1.View.keys:type_name -> rookery.control.v1.SigningKey
-	12, // 4: rookery.control.v1.Message.ask:type_name -> rookery.control.v1.Request
-	17, // 5: rookery.control.v1.Message.answer:type_name -> rookery.control.v1.Response
-	9,  // 6: rookery.control.v1.Message.view:type_name -> rookery.control.v1.View
-	11, // 7: rookery.control.v1.Message.pulse:type_name -> rookery.control.v1.Heartbeat
-	6,  // 8: rookery.control.v1.Request.admit:type_name -> rookery.control.v1.Member
-	14, // 9: rookery.control.v1.Request.ready:type_name -> rookery.control.v1.Empty
-	14, // 10: rookery.control.v1.Request.view:type_name -> rookery.control.v1.Empty
-	15, // 11: rookery.control.v1.Request.invite:type_name -> rookery.control.v1.NewInvite
-	16, // 12: rookery.control.v1.Request.redeem:type_name -> rookery.control.v1.Redemption
-	16, // 13: rookery.control.v1.Request.check:type_name -> rookery.control.v1.Redemption
-	14, // 14: rookery.control.v1.Request.rotate:type_name -> rookery.control.v1.Empty
-	14, // 15: rookery.control.v1.Request.report:type_name -> rookery.control.v1.Empty
-	13, // 16: rookery.control.v1.Request.raise_level:type_name -> rookery.control.v1.RaiseLevel
+	13, // 4: rookery.control.v1.Message.ask:type_name -> rookery.control.v1.Request
+	19, // 5: rookery.control.v1.Message.answer:type_name -> rookery.control.v1.Response
+	10, // 6: rookery.control.v1.Message.view:type_name -> rookery.control.v1.View
+	12, // 7: rookery.control.v1.Message.pulse:type_name -> rookery.control.v1.Heartbeat
+	7,  // 8: rookery.control.v1.Request.admit:type_name -> rookery.control.v1.Member
+	16, // 9: rookery.control.v1.Request.ready:type_name -> rookery.control.v1.Empty
+	16, // 10: rookery.control.v1.Request.view:type_name -> rookery.control.v1.Empty
+	17, // 11: rookery.control.v1.Request.invite:type_name -> rookery.control.v1.NewInvite
+	18, // 12: rookery.control.v1.Request.redeem:type_name -> rookery.control.v1.Redemption
+	18, // 13: rookery.control.v1.Request.check:type_name -> rookery.control.v1.Redemption
+	16, // 14: rookery.control.v1.Request.rotate:type_name -> rookery.control.v1.Empty
+	16, // 15: rookery.control.v1.Request.report:type_name -> rookery.control.v1.Empty
+	15, // 16: rookery.control.v1.Request.raise_level:type_name -> rookery.control.v1.RaiseLevel
 	5,  // 17: rookery.control.v1.Request.add_api_key:type_name -> rookery.control.v1.APIKey
-	14, // 18: rookery.control.v1.Request.list_api_keys:type_name -> rookery.control.v1.Empty
-	1,  // 19: rookery.control.v1.Response.outcome:type_name -> rookery.control.v1.Outcome
-	9,  // 20: rookery.control.v1.Response.view:type_name -> rookery.control.v1.View
-	18, // 21: rookery.control.v1.Response.report:type_name -> rookery.control.v1.Report
-	5,  // 22: rookery.control.v1.Response.api_keys:type_name -> rookery.control.v1.APIKey
-	21, // 23: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
-	20, // 24: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
-	19, // 25: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
-	22, // 26: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
-	27, // [27:27] is the sub-list for method output_type
-	27, // [27:27] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	16, // 18: rookery.control.v1.Request.list_api_keys:type_name -> rookery.control.v1.Empty
+	14, // 19: rookery.control.v1.Request.put_record:type_name -> rookery.control.v1.PutRecord
+	1,  // 20: rookery.control.v1.Response.outcome:type_name -> rookery.control.v1.Outcome
+	10, // 21: rookery.control.v1.Response.view:type_name -> rookery.control.v1.View
+	20, // 22: rookery.control.v1.Response.report:type_name -> rookery.control.v1.Report
+	5,  // 23: rookery.control.v1.Response.api_keys:type_name -> rookery.control.v1.APIKey
+	23, // 24: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
+	22, // 25: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
+	21, // 26: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
+	25, // 27: rookery.control.v1.Report.settings:type_name -> rookery.control.v1.Report.SettingsEntry
+	24, // 28: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
+	29, // [29:29] is the sub-list for method output_type
+	29, // [29:29] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_rookery_control_v1_control_proto_init() }
@@ -2169,13 +2365,13 @@ func file_rookery_control_v1_control_proto_init() {
 	if File_rookery_control_v1_control_proto != nil {
 		return
 	}
-	file_rookery_control_v1_control_proto_msgTypes[8].OneofWrappers = []any{
+	file_rookery_control_v1_control_proto_msgTypes[9].OneofWrappers = []any{
 		(*Message_Ask)(nil),
 		(*Message_Answer)(nil),
 		(*Message_View)(nil),
 		(*Message_Pulse)(nil),
 	}
-	file_rookery_control_v1_control_proto_msgTypes[10].OneofWrappers = []any{
+	file_rookery_control_v1_control_proto_msgTypes[11].OneofWrappers = []any{
 		(*Request_Admit)(nil),
 		(*Request_Ready)(nil),
 		(*Request_View)(nil),
@@ -2192,6 +2388,8 @@ func file_rookery_control_v1_control_proto_init() {
 		(*Request_AddApiKey)(nil),
 		(*Request_RevokeApiKey)(nil),
 		(*Request_ListApiKeys)(nil),
+		(*Request_GetRecord)(nil),
+		(*Request_PutRecord)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -2199,7 +2397,7 @@ func file_rookery_control_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_control_v1_control_proto_rawDesc), len(file_rookery_control_v1_control_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   21,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
