@@ -22,7 +22,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
 // Config configures an API. All fields must be set.
@@ -30,6 +29,8 @@ type Config struct {
 	Metrics prometheus.Gatherer
 	// Ready returns why the node does not serve, or nil.
 	Ready func() error
+	// Serving returns why a load balancer should not send clients to the node, or nil.
+	Serving func() error
 	// Warning returns a problem that does not stop the node from serving, or "".
 	Warning func() string
 }
@@ -39,28 +40,13 @@ type API struct{ mux *http.ServeMux }
 
 // New returns an API with the metrics, debug and health routes.
 func New(cfg Config) *API {
-	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", promhttp.HandlerFor(cfg.Metrics, promhttp.HandlerOpts{}))
+	mux := Monitoring(cfg)
 	mux.HandleFunc("/debug/pprof/", pprof.Index)
 	mux.HandleFunc("/debug/pprof/cmdline", pprof.Cmdline)
 	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
 	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
 	mux.HandleFunc("POST /debug/gc", collectGarbage)
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
-		writeJSON(w, http.StatusOK, map[string]string{"status": "ok"})
-	})
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		if err := cfg.Ready(); err != nil {
-			writeJSON(w, http.StatusServiceUnavailable, map[string]string{"status": "not ready", "reason": err.Error()})
-			return
-		}
-		state := map[string]string{"status": "ready"}
-		if warning := cfg.Warning(); warning != "" {
-			state["warning"] = warning
-		}
-		writeJSON(w, http.StatusOK, state)
-	})
 	return &API{mux}
 }
 

@@ -36,7 +36,7 @@ func Guard(next http.Handler, bound net.Addr, names []string) http.Handler {
 		host := hostName(r.Host)
 		_, notIP := netip.ParseAddr(host)
 		switch path := r.URL.Path; {
-		case isRead(r) && (path == "/metrics" || path == "/healthz" || path == "/readyz"):
+		case isRead(r) && (path == "/metrics" || path == "/healthz" || path == "/readyz" || path == "/servingz"):
 			next.ServeHTTP(w, r)
 		case crossSite(r):
 			refuse(w, r, http.StatusForbidden, errors.New("the admin address does not accept requests from the pages of another site"))
