@@ -17,7 +17,7 @@ import (
 
 // adminAPI builds the handler of the admin address.
 func (n *Node) adminAPI() *admin.API {
-	a := admin.New(admin.Config{Metrics: n.registry, Ready: n.Ready, Warning: n.clock.Warning})
+	a := admin.New(n.monitoring())
 	accounts := admin.Accounts{
 		Actors: n.requests, Tokens: n.tokens, HashPassword: n.password.HashForOperator, Level: n.agent.Level, Bench: n.benchTokens,
 		Directory: n.users, External: n.tokens.External(),

@@ -32,6 +32,8 @@ type Config struct {
 	Listen, Admin string
 	// AdminHosts are further names that an admin address on loopback answers to.
 	AdminHosts []string
+	// MetricsListen, if set, is an address that serves only metrics and probes.
+	MetricsListen string
 	// TLSCert and TLSKey are the files that turn on TLS for clients.
 	TLSCert, TLSKey string
 	// PublicURL is where clients are told to connect. If it is empty, they are given

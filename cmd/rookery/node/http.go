@@ -149,6 +149,7 @@ func (n *Node) serve() error {
 		return errors.Join(wrap("listen for administration", err), n.clientListener.Close())
 	}
 	n.adminServer.Handler = admin.Guard(n.adminServer.Handler, n.adminListener.Addr(), append([]string{n.cfg.Admin}, n.cfg.AdminHosts...))
+	n.adminServer.Handler = admin.LogActions(n.adminServer.Handler, n.cfg.Log.With("part", "admin"))
 	clients := n.conns.Gate.Listen(n.clientListener)
 	ctx, cancel := context.WithCancel(context.Background())
 	n.cancel = cancel

@@ -150,9 +150,11 @@ func Start(cfg Config) (*Node, error) {
 		return nil, errors.Join(err, n.close())
 	}
 	go n.run()
-	if err := n.serve(); err != nil {
-		n.end()
-		return nil, errors.Join(err, n.close())
+	for _, serve := range []func() error{n.serveMetrics, n.serve} {
+		if err := serve(); err != nil {
+			n.end()
+			return nil, errors.Join(err, n.close())
+		}
 	}
 	return n, nil
 }

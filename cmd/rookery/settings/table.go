@@ -107,6 +107,9 @@ func addresses() []Setting {
 		Name: "admin-host", Doc: "Host names that an admin address on loopback answers to, besides admin, localhost and IP addresses. Other names are refused, against DNS rebinding",
 		kind: list(func(c *Config) *[]string { return &c.Node.AdminHosts }, hostName()),
 	}, {
+		Name: "metrics-listen", Doc: "Address that serves only /metrics, /healthz, /readyz and /servingz, for scrapers and probes on other machines. It has no TLS and no authentication",
+		kind: address(func(c *Config) *string { return &c.Node.MetricsListen }, "an address such as 0.0.0.0:9091", isEmpty),
+	}, {
 		Name: "public-url", Doc: "WebSocket URL that clients are given for this node. One without a path gets /v1/ws. If empty, this node gives the host that the client used, and other nodes give this node's listen address",
 		kind: respelled(endpoint(func(c *Config) *string { return &c.Node.PublicURL }, "a URL such as wss://chat.example.org/v1/ws", "ws", "wss"), publicURL),
 	}, {
