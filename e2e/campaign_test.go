@@ -235,12 +235,7 @@ func (c *campaign) crawl(m []*host) (string, func()) {
 func (c *campaign) ail(m []*host) (string, func()) {
 	h, f := m[0], diskFaults[c.rng.IntN(len(diskFaults))]
 	f.begin(h.disk)
-	return fmt.Sprintf("disk of %d, %s", h.number, f.name), func() {
-		h.disk.repair()
-		if f.restart && h.server.alive() {
-			h.server.kill() // and it is started with all others that are not there
-		}
-	}
+	return fmt.Sprintf("disk of %d, %s", h.number, f.name), h.disk.repair
 }
 
 // leap: a node's wall clock is set.

@@ -11,8 +11,8 @@ import (
 )
 
 // The disk of one node out of three fails in each possible way. That node reports the failure and
-// stays up, and the others continue without it. Once the disk is repaired the node rejoins; it
-// needs a restart only if a sync of Badger's files failed. Finally, all nodes lose power at once.
+// stays up, and the others continue without it. Once the disk is repaired the node rejoins.
+// Finally, all nodes lose power at once.
 func TestClusterDiskFails(t *testing.T) {
 	c := newCampaign(t, envSeed(t), 3, 3)
 	c.cast(6, 2)
@@ -37,10 +37,6 @@ func TestClusterDiskFails(t *testing.T) {
 			t.Fatal("the node did not stay up")
 		}
 		failing.disk.repair()
-		if f.restart {
-			failing.server.kill()
-			failing.server.start()
-		}
 		failing.server.waitReady()
 		c.cluster.awaitReplicated()
 		c.acceptedEverywhere(every, failing.server)

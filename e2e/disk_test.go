@@ -21,24 +21,22 @@ import (
 
 // diskFaults are the ways in which a disk may fail.
 var diskFaults = []struct {
-	name    string
-	begin   func(*faultDisk)
-	restart bool // the node needs a restart to recover
+	name  string
+	begin func(*faultDisk)
 }{
-	{"no-room", func(f *faultDisk) { f.SetCapacity(f.Used() + 1<<20) }, false},
-	{"log-sync", fails(faultfs.Sync, inLog, syscall.EIO), false},
-	{"log-write", fails(faultfs.Write, inLog, syscall.EIO), false},
-	{"log-write-no-room", fails(faultfs.Write, inLog, syscall.ENOSPC), false},
-	{"store-sync", fails(faultfs.Sync, inStore, syscall.EIO), true},
+	{"no-room", func(f *faultDisk) { f.SetCapacity(f.Used() + 1<<20) }},
+	{"log-sync", fails(faultfs.Sync, inLog, syscall.EIO)},
+	{"log-write", fails(faultfs.Write, inLog, syscall.EIO)},
+	{"log-write-no-room", fails(faultfs.Write, inLog, syscall.ENOSPC)},
+	{"store-sync", fails(faultfs.Sync, inStore, syscall.EIO)},
 }
 
 func inLog(name string) bool   { return strings.HasSuffix(name, ".seg") || name == "LOG" }
 func inStore(name string) bool { return !inLog(name) }
 
 // While its disk is full or failing, the node refuses sends, stays up, and reports the fault in
-// /readyz and in a metric. It serves again once the disk is repaired, and needs a restart only if a
-// sync of Badger's files failed. Nothing acknowledged is lost, even if the power is cut right
-// afterwards.
+// /readyz and in a metric. It serves again once the disk is repaired. Nothing acknowledged is lost,
+// even if the power is cut right afterwards.
 func TestDiskFails(t *testing.T) {
 	for _, c := range diskFaults {
 		t.Run(c.name, func(t *testing.T) {
@@ -56,10 +54,6 @@ func TestDiskFails(t *testing.T) {
 				}
 				d.checkDiskErrors()
 				disk.repair()
-				if c.restart {
-					d.server.kill()
-					d.server.restart()
-				}
 				d.server.waitReady()
 				d.talkUntil("something is sent again", d.more(&d.count.sents))
 				d.judge(fmt.Sprintf("round %d", round))

@@ -60,8 +60,7 @@ func (f *Frozen) Expedite() { f.expediteOnce.Do(func() { close(f.expedite) }) }
 
 // Write writes the generation to Badger and syncs every file. If it returns nil, the
 // checkpoint may be recorded in the log. It does not modify the overlay, and any goroutine may
-// call it, once. After ErrNoSpace or a cancelled ctx, a later checkpoint can retry the rows;
-// after ErrBroken it cannot.
+// call it, once. After any error but ErrBroken, a later checkpoint can retry the rows.
 func (f *Frozen) Write(ctx context.Context) error {
 	s := f.s
 	start := time.Now()
@@ -82,8 +81,8 @@ func (f *Frozen) Write(ctx context.Context) error {
 
 func (f *Frozen) write(ctx context.Context) error {
 	s := f.s
-	if s.broken != nil {
-		return fmt.Errorf("%w: %w", ErrBroken, s.broken)
+	if err := s.ensureWritable(ctx); err != nil {
+		return err
 	}
 	// Twice: the rows themselves, and the tables made of them.
 	if err := s.ensureSpace(2 * int64(f.rows.bytes+rowOverhead/2*f.rows.rows)); err != nil {
@@ -126,11 +125,12 @@ func (f *Frozen) writeRows(ctx context.Context) error {
 		}
 		f.touched = true
 		rows += len(c.rows)
-		if err = c.write(f.ts); err == nil {
-			err = c.sync()
-		}
-		if err != nil {
+		if err = c.write(f.ts); err != nil {
 			err = s.fail(err)
+			return false
+		}
+		if err = c.sync(); err != nil {
+			err = s.syncFailed(err)
 			return false
 		}
 		f.pause(ctx, time.Since(begun))

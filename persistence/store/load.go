@@ -56,8 +56,8 @@ func (l *Load) Sync() error {
 	s := l.s
 	s.writer.Lock()
 	defer s.writer.Unlock()
-	if s.broken != nil {
-		return fmt.Errorf("%w: %w", ErrBroken, s.broken)
+	if err := s.ensureWritable(context.Background()); err != nil {
+		return err
 	}
 	return s.syncAndMark()
 }
@@ -76,8 +76,8 @@ func (s *Store) step(ctx context.Context, c *chunk, leave int64, sync func(*Stor
 func (s *Store) writeStep(ctx context.Context, c *chunk, leave int64, sync func(*Store) error) error {
 	s.writer.Lock()
 	defer s.writer.Unlock()
-	if s.broken != nil {
-		return fmt.Errorf("%w: %w", ErrBroken, s.broken)
+	if err := s.ensureWritable(ctx); err != nil {
+		return err
 	}
 	if err := context.Cause(ctx); err != nil {
 		return fmt.Errorf("store: %w", err)
@@ -90,7 +90,7 @@ func (s *Store) writeStep(ctx context.Context, c *chunk, leave int64, sync func(
 		return s.fail(err)
 	}
 	if err := sync(s); err != nil {
-		return s.fail(err)
+		return s.syncFailed(err)
 	}
 	return nil
 }

@@ -107,11 +107,15 @@ const flushTimeout = time.Minute
 func (s *Store) flushMemTable(ctx context.Context) error {
 	s.writer.Lock()
 	defer s.writer.Unlock()
+	if err := s.ensureWritable(ctx); err != nil {
+		return err
+	}
+	return s.flushMemTableLocked(ctx)
+}
+
+func (s *Store) flushMemTableLocked(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
 	defer cancel()
-	if s.broken != nil {
-		return fmt.Errorf("%w: %w", ErrBroken, s.broken)
-	}
 	if err := s.ensureReserve(s.cfg.Reserve/2, 2*s.cfg.MemTableBytes); err != nil {
 		return err
 	}
@@ -180,7 +184,7 @@ func (s *Store) replaceMemTable(ctx context.Context) (log int, err error) {
 		return 0, err
 	}
 	if err := s.sync(s.cfg.Dir); err != nil {
-		return 0, s.fail(fmt.Errorf("sync folder: %w", err))
+		return 0, s.syncFailed(fmt.Errorf("sync folder: %w", err))
 	}
 	return log, nil
 }

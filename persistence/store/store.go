@@ -18,8 +18,8 @@ var (
 	// ErrNoSpace means that a write would use up Config.Reserve. Nothing is damaged, and the
 	// write can be retried when there is space.
 	ErrNoSpace = errors.New("store: not enough free space on the file system")
-	// ErrBroken means that an earlier write or sync failed. A repeated sync could succeed
-	// without writing the data, so every later checkpoint fails until the process restarts.
+	// ErrBroken means that Badger refused a write, or that a table is damaged. Every later
+	// checkpoint fails until the process restarts.
 	ErrBroken = errors.New("store: unwritable after an earlier error; check the disk, then restart the node")
 	// ErrDamaged means that data on disk is corrupt or missing.
 	ErrDamaged = errors.New("store: damaged")
@@ -52,11 +52,12 @@ type Store struct {
 	elided   int     // rows, since the last Freeze
 
 	// guarded by writer, which a checkpoint holds throughout
-	writer sync.Mutex
-	ts     uint64          // version of the last checkpoint tried
-	tables map[string]bool // tables known to be synced
-	broken error
-	order  logOrder
+	writer      sync.Mutex
+	ts          uint64          // version of the last checkpoint tried
+	tables      map[string]bool // tables known to be synced
+	broken      error
+	needsRepair bool // a sync has failed
+	order       logOrder
 
 	pins      sync.Mutex
 	completed struct { // guarded by pins, as is the next

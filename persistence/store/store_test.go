@@ -212,25 +212,31 @@ func TestSyncFindsReplacements(t *testing.T) {
 	}
 }
 
-// After a failed sync, the next one may succeed without writing the data.
-func TestFailedSyncBreaksTheStore(t *testing.T) {
+// After a failed sync, the next one may succeed without writing the data. So no checkpoint may
+// depend on the memtable log whose sync failed.
+func TestFailedSyncIsRepaired(t *testing.T) {
 	s := open(t, small(fastDir(t)))
+	write := func() error {
+		f, _ := s.Freeze()
+		err := f.Write(context.Background())
+		s.Thaw(f, err)
+		return err
+	}
 	io := errors.New("input/output error")
 	s.sync = func(string) error { return io }
 	s.Put(key("a"), []byte("1"))
 	for i := range 2 {
-		f, ok := s.Freeze()
-		if !ok {
-			t.Fatal("a checkpoint is under way")
-		}
-		err := f.Write(context.Background())
-		if s.Thaw(f, err); !errors.Is(err, ErrBroken) || !errors.Is(err, io) {
+		if err := write(); errors.Is(err, ErrBroken) || !errors.Is(err, io) {
 			t.Errorf("try %d: %v", i, err)
 		}
-		s.sync = syncFile
 	}
-	if _, err := s.Maintain(context.Background()); !errors.Is(err, ErrBroken) {
-		t.Errorf("maintenance: %v", err)
+	before, _ := logNumbers(s.cfg.Dir)
+	s.sync = syncFile
+	if err := write(); err != nil {
+		t.Fatal(err)
+	}
+	if after, _ := logNumbers(s.cfg.Dir); after[0] <= before[len(before)-1] {
+		t.Errorf("memtable logs %v remain of %v", after, before)
 	}
 	if v, ok, err := s.Get(key("a")); string(v) != "1" || !ok || err != nil {
 		t.Errorf("the row is %q %v %v", v, ok, err)

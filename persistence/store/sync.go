@@ -22,10 +22,10 @@ func fsyncCoversMappings(goos string) bool { return goos == "linux" }
 // writer.
 func (s *Store) syncAndMark() error {
 	if err := s.syncAll(); err != nil {
-		return s.fail(err)
+		return s.syncFailed(err)
 	}
 	if err := writeMarks(s.cfg.Dir, &s.order); err != nil {
-		return s.fail(err)
+		return s.syncFailed(err)
 	}
 	return nil
 }
