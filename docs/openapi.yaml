@@ -2689,6 +2689,18 @@ paths:
         "503": { description: "The node is not ready.", $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
 
+  /servingz:
+    get:
+      tags: [node]
+      operationId: servingz
+      summary: Probe for load balancers
+      description: Unlike `/readyz`, it stays 200 while only some shards have no leader.
+      security: []
+      responses:
+        "200": { $ref: "#/components/responses/Status" }
+        "503": { description: "Send clients to another node.", $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
 components:
   securitySchemes:
     apiKey:
@@ -3250,7 +3262,7 @@ components:
         reason:
           type: string
           description: Narrows the code.
-          examples: [unknown_field, token_expired, device_unlinked, banned, invite_required, registration_closed, registration_refused, outside_issuer, no_device, wrong_password, too_many_devices, devices_mismatch, outcome_unknown, sender_share, own_copies, too_many_members, too_many_groups, identity_changed, too_many_prekeys, media_quota, disk_full]
+          examples: [unknown_field, token_expired, device_unlinked, banned, invite_required, registration_closed, registration_refused, outside_issuer, no_device, wrong_password, too_many_devices, devices_mismatch, outcome_unknown, shard_moved, sender_share, own_copies, too_many_members, too_many_groups, identity_changed, too_many_prekeys, media_quota, disk_full]
         retryable: { type: boolean }
         retryAfterMs: { type: integer }
         missing: { type: array, items: { $ref: "#/components/schemas/Device" } }

@@ -32,7 +32,7 @@ func TestCrashes(t *testing.T) {
 	rng := rand.New(rand.NewPCG(seed, 0))
 
 	s := startServer(t)
-	d := &director{t: t, server: s, rng: rng}
+	d := &director{t: t, onlyCrashes: true, server: s, rng: rng}
 	d.cast(6, 2)
 	d.castListeners()
 	d.castGroup(s)
@@ -82,6 +82,9 @@ func envInt(t *testing.T, name string, normal int) int {
 
 // director kills and restarts the server under the phones.
 type director struct {
+	// onlyCrashes: every leader ends together with its connections.
+	onlyCrashes bool
+
 	t       *testing.T
 	server  *server
 	rng     *rand.Rand
@@ -324,6 +327,9 @@ func (d *director) atRest() bool {
 func (d *director) broken() []error {
 	if d.judged == nil {
 		d.judged = history.NewChecker(d.devices)
+		if !d.onlyCrashes {
+			d.judged.AllowRepeats()
+		}
 	}
 	events := d.seen.Events()
 	faults := d.judged.Check(events[d.heard:])

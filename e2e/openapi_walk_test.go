@@ -139,6 +139,7 @@ func (w *walk) enter() {
 func (w *walk) answers(t *testing.T) {
 	w.ask(t, 200, "GET /healthz", "", "")
 	w.ask(t, 200, "GET /readyz", "", "")
+	w.ask(t, 200, "GET /servingz", "", "")
 	w.ask(t, 200, "GET /v1/nodes", "", "")
 	w.ask(t, 200, "GET /v1/devices", w.alice, "")
 	w.ask(t, 201, "POST /v1/tokens", w.alice, "")
@@ -380,7 +381,7 @@ func (w *walk) crowded(t *testing.T) {
 	defer close(enough)
 	client := w.client()
 	for _, c := range w.witness.Spec.Calls {
-		if c.Op.Responses.Status(503) == nil || c.Name == "connect" || c.Name == "readyz" {
+		if c.Op.Responses.Status(503) == nil || c.Name == "connect" || c.Name == "readyz" || c.Name == "servingz" {
 			continue
 		}
 		for n := 0; w.witness.Seen(c.Name, 503) == 0; n++ {
@@ -419,6 +420,9 @@ func (w *walk) draining(t *testing.T) {
 		}
 		return nil
 	})
+	if status, _ := w.try(t, client, "GET /servingz", "", "", handshake...); status != 503 {
+		t.Errorf("/servingz while draining: %d", status)
+	}
 	if status, out := w.try(t, client, "GET /v1/ws", "", "", handshake...); status != 503 {
 		t.Errorf("a WebSocket while draining: %d %v", status, out)
 	}

@@ -24,9 +24,7 @@ func appendRequest(list []request, id string, t nodepb.Traits) []request {
 	return append(list, request{refusal: t.Refusal, tag: t.Tag, conn: t.Conn, actor: id})
 }
 
-func moved() *nodepb.Fault {
-	return fault.New(fault.Unavailable, "", "the shard has moved; try again")
-}
+func moved() *nodepb.Fault { return fault.ShardMoved() }
 
 func dropped() *nodepb.Fault {
 	return fault.New(fault.Unavailable, "", "the shard could not write; try again")

@@ -34,8 +34,8 @@ type inputs struct {
 	degradedNodes       string
 }
 
-// New returns the Rebalancer of node self. A degraded node has a bad clock or
-// disk, and leads a group only if no other node can.
+// New returns the Rebalancer of node self. A degraded node is draining or has a bad
+// clock or disk, and leads a group only if no other node can.
 func New(self string, replicas *shard.Set, degraded func(number uint16) bool, log *slog.Logger) *Rebalancer {
 	return &Rebalancer{self: self, replicas: replicas, degraded: degraded, log: log, placed: map[uint32]inputs{}}
 }
@@ -103,6 +103,28 @@ func (r *Rebalancer) advance(g *shard.RaftGroup, v *control.View) bool {
 	}
 	r.log.Info("moving a Raft group", "group", g.ID(), "step", s.Kind, "node", s.Node)
 	return true
+}
+
+// Leads returns how many Raft groups this node leads.
+func (r *Rebalancer) Leads() (n int) {
+	for _, g := range r.replicas.RaftGroups() {
+		if g.Leading() {
+			n++
+		}
+	}
+	return n
+}
+
+// CanHandOver reports whether this node leads a group that also belongs on another
+// node which is not degraded. The view may be nil.
+func (r *Rebalancer) CanHandOver(v *control.View) bool {
+	successor := func(number uint16) bool {
+		m, ok := v.Member(number)
+		return ok && m.Node != r.self && !r.degraded(number)
+	}
+	return v != nil && slices.ContainsFunc(r.replicas.RaftGroups(), func(g *shard.RaftGroup) bool {
+		return g.Leading() && slices.ContainsFunc(v.Of(g.ID()), successor)
+	})
 }
 
 // healthyFirst returns the nodes with the degraded ones last, otherwise in order.

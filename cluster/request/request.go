@@ -13,6 +13,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/route"
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -51,7 +52,24 @@ func NewTable(idPrefix func() *route.IDPrefix, post func(func()) bool, tell func
 // Ask sends a request and waits for the response. A fault in the response is
 // definite; after an error the outcome is unknown. A List that may park can also
 // be answered by Woken, including when the actor has lost it.
+//
+// A request that is refused because its shard is changing leader is repeated for
+// limits.RetryFor. One of unknown outcome never is.
 func (t *Table) Ask(ctx context.Context, ask *nodepb.Ask) (*nodepb.Answer, error) {
+	for until := time.Now().Add(limits.RetryFor); ; {
+		a, err := t.attempt(ctx, ask)
+		if a.GetFault().GetReason() != fault.ReasonShardMoved || time.Now().After(until) {
+			return a, err
+		}
+		select {
+		case <-time.After(limits.RetryEvery):
+		case <-ctx.Done():
+			return a, nil
+		}
+	}
+}
+
+func (t *Table) attempt(ctx context.Context, ask *nodepb.Ask) (*nodepb.Answer, error) {
 	ask = proto.CloneOf(ask)
 	idPrefix := t.idPrefix()
 	if idPrefix == nil {
@@ -98,7 +116,9 @@ func (t *Table) send(ask *nodepb.Ask, w *waiter) {
 	}
 	w.sentAt = time.Now()
 	t.waiting[ask.GetRequest()] = w // first, because the response may arrive during tell
-	if err := t.tell(ask.GetUser(), ask); err != nil {
+	if err := t.tell(ask.GetUser(), ask); errors.Is(err, fault.ErrShardMoved) {
+		t.complete(ask.GetRequest(), &nodepb.Answer{Request: ask.GetRequest(), Body: &nodepb.Answer_Fault{Fault: fault.ShardMoved()}})
+	} else if err != nil {
 		t.complete(ask.GetRequest(), unavailable(ask, "the user's shard has no leader"))
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/internal/fault"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )
@@ -210,6 +211,8 @@ func outlivesTerm(d *wirepb.Delivery) bool {
 		return true
 	case *wirepb.Delivery_Detached: // the cursor stays durable
 		return true
+	case *wirepb.Delivery_Attached:
+		return d.GetAttached().GetError().GetReason() == fault.ReasonShardMoved
 	}
 	return false
 }

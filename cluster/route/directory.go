@@ -62,7 +62,8 @@ type node struct {
 type Load struct {
 	Connections uint32
 	Lag         time.Duration // of its loop
-	Degraded    bool          // its clock or disk is bad, so other nodes should lead
+	Degraded    bool          // it is draining, or its clock or disk is bad, so other nodes should lead
+	Draining    bool          // it takes no clients
 }
 
 // Lead is a shard that a node leads.
@@ -265,6 +266,11 @@ func (d *Directory) Leader(shard uint32, now time.Time) (node uint16, term uint6
 	return l.node, l.term, l.node != 0 && now.Sub(l.confirmed) < SuspectAfter
 }
 
+// ConfirmedRecently reports whether the shard had a leader less than SuspectAfter ago.
+func (d *Directory) ConfirmedRecently(shard uint32, now time.Time) bool {
+	return d.has(shard) && now.Sub(d.shards[shard].confirmed) < SuspectAfter
+}
+
 // Moves returns the shards whose leader or term changed since the last call. Their
 // actors have forgotten all attachments.
 func (d *Directory) Moves() (moved []uint32) {
@@ -347,7 +353,13 @@ func (d *Directory) Recovering(number uint16, now time.Time) bool {
 	return n != nil && !n.recovered.IsZero() && now.Sub(n.recovered) < UnreachableAfter
 }
 
-// Degraded reports whether a node has announced a bad clock or disk.
+// Draining reports whether a node has announced that it takes no clients.
+func (d *Directory) Draining(number uint16) bool {
+	n := d.nodes[number]
+	return n != nil && n.load.Draining
+}
+
+// Degraded reports whether a node has asked that others lead.
 func (d *Directory) Degraded(number uint16) bool {
 	n := d.nodes[number]
 	return n != nil && n.load.Degraded

@@ -25,13 +25,13 @@
 // # Outcomes of a request
 //
 // A request is definitely refused if the leader rejects it, the link is full, or no
-// leader is known. The session gets the same refusal as from the actor. Its later
-// sends in that conversation are then out of order, as on one node.
+// leader is known. If the cause is a change of leader, the refusal says so, and the
+// session or the REST request tries again.
 //
 // The outcome is unknown if the leader's process ended, the link lost the request,
-// or the shard moved and no response came within half a second. The connection is
-// then closed, or the REST request fails as outcome unknown. The router never
-// repeats a request for a client.
+// or the shard moved and no response came within half a second. A session then
+// repeats its sends, and a REST request fails as outcome unknown. The router itself
+// never repeats a client's request.
 //
 // The end of an attachment, a watch or a parked request is kept until the link
 // accepts it, because nothing else would repeat it. A Detach that only repeats a

@@ -197,7 +197,7 @@ func (x *Router) sendHeartbeat(as Kind) {
 	if x.cfg.Load != nil {
 		l := x.cfg.Load()
 		x.directory.SetLoad(x.self, l, x.cfg.Now())
-		b.Connections, b.Degraded = l.Connections, l.Degraded
+		b.Connections, b.Degraded, b.Draining = l.Connections, l.Degraded, l.Draining
 		b.Lag = uint32(min(l.Lag, time.Minute).Microseconds()) //nolint:gosec // bounded
 	}
 	for shard := uint32(1); shard <= x.cfg.Shards; shard++ {

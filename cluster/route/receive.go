@@ -5,6 +5,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
@@ -159,7 +160,9 @@ func (x *Router) resync(from uint16) {
 func (x *Router) receiveRejection(from uint16, d *wirepb.Delivery, rejection *wirepb.Rejected) {
 	now := x.cfg.Now()
 	x.advanceEpoch(rejection.GetEpoch())
+	f := leaderUnreachable()
 	if !rejection.GetBusy() {
+		f = fault.ShardMoved()
 		x.directory.Resign(d.GetShard(), from, d.GetTerm())
 	}
 	if rejection.GetLeader() != 0 && rejection.GetLeader() <= limits.NodeNumber {
@@ -167,7 +170,7 @@ func (x *Router) receiveRejection(from uint16, d *wirepb.Delivery, rejection *wi
 	}
 	x.reportMoves() // before the session retries
 	if x.cfg.Prefix.Ours(d.GetConn()) {
-		x.refuse(d.GetConn(), rejection.GetKind(), rejection.GetTag(), rejection.GetUser())
+		x.refuse(d.GetConn(), rejection.GetKind(), rejection.GetTag(), rejection.GetUser(), f)
 	}
 }
 
@@ -191,7 +194,7 @@ func (x *Router) receiveHeartbeat(from uint16, batch []byte) error {
 		return errHeartbeat
 	}
 	s := Heartbeat{Node: from, Incarnation: m.GetIncarnation(), Seq: m.GetSeq(), Load: Load{
-		Connections: m.GetConnections(), Lag: time.Duration(m.GetLag()) * time.Microsecond, Degraded: m.GetDegraded(),
+		Connections: m.GetConnections(), Lag: time.Duration(m.GetLag()) * time.Microsecond, Degraded: m.GetDegraded(), Draining: m.GetDraining(),
 	}}
 	for i, shard := range m.GetShards() {
 		s.Leads = append(s.Leads, Lead{shard, m.GetTerms()[i]})

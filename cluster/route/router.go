@@ -3,6 +3,7 @@ package route
 import (
 	"errors"
 	"log/slog"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -12,8 +13,8 @@ import (
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )
 
-// ErrNoLeader means that a request was refused because its shard has no known
-// leader.
+// ErrNoLeader means that a request was refused because its shard has had no known
+// leader for SuspectAfter. Until then the error is fault.ErrShardMoved.
 var ErrNoLeader = errors.New("route: the shard has no known leader")
 
 // Kind is the type of a batch.
@@ -142,7 +143,7 @@ type pendingUnsure struct {
 }
 
 // responseGrace is how long responses from a leader that stepped down cleanly may
-// still be in transit. Giving up earlier would close connections needlessly.
+// still be in transit. Giving up earlier would make outcomes unknown needlessly.
 const responseGrace = 500 * time.Millisecond
 
 // New returns a Router that knows no leaders.
@@ -188,6 +189,9 @@ func (x *Router) Tell(user string, in nodepb.Input) error {
 		to, ok = x.directory.LastOrExited(shard), true
 	}
 	if to == 0 || to == x.self || !ok {
+		if x.directory.ConfirmedRecently(shard, now) {
+			return fault.ErrShardMoved
+		}
 		return ErrNoLeader
 	}
 	if m, ok := in.(*nodepb.Send); ok {
@@ -329,9 +333,12 @@ func (x *Router) Forward(shard uint32, l *wirepb.RelayMessage) {
 	}
 }
 
+func leaderUnreachable() *nodepb.Fault {
+	return fault.New(fault.Unavailable, "", "the shard's leader is unreachable; try again")
+}
+
 // refuse tells a local connection that its request changed nothing.
-func (x *Router) refuse(conn Conn, kind wirepb.Rejected_Kind, tag uint64, user string) {
-	f := fault.New(fault.Unavailable, "", "the shard's leader is unreachable; try again")
+func (x *Router) refuse(conn Conn, kind wirepb.Rejected_Kind, tag uint64, user string, f *nodepb.Fault) {
 	x.cfg.Metrics.Refused.Inc()
 	switch kind {
 	case wirepb.Rejected_SEND:
@@ -359,8 +366,14 @@ func (x *Router) Suspect(conn Conn) bool {
 	return !x.cfg.Prefix.Ours(conn) && x.directory.Suspect(Node(conn), x.cfg.Now())
 }
 
-// Degraded reports whether a node has announced a bad clock or disk.
-func (x *Router) Degraded(node uint16) bool { return x.directory.Degraded(node) }
+// Degraded reports whether a node has asked that others lead. While this node is
+// draining, that includes suspect nodes, so that it does not wait to hand over to one.
+func (x *Router) Degraded(node uint16) bool {
+	return x.directory.Degraded(node) || x.directory.Draining(x.self) && x.directory.Suspect(node, x.cfg.Now())
+}
 
-// LiveNodes returns the nodes with a recent heartbeat, least loaded first.
-func (x *Router) LiveNodes() []uint16 { return x.directory.Nodes(x.cfg.Now()) }
+// LiveNodes returns the nodes with a recent heartbeat that are not draining, least
+// loaded first.
+func (x *Router) LiveNodes() []uint16 {
+	return slices.DeleteFunc(x.directory.Nodes(x.cfg.Now()), x.directory.Draining)
+}

@@ -92,6 +92,7 @@ type lane struct {
 type Checker struct {
 	devices  []Device
 	drops    bool // see AllowDrops
+	repeats  bool // see AllowRepeats
 	at       int
 	faults   []error
 	messages map[string]*message
@@ -281,6 +282,10 @@ func (j *Checker) checkOrderAndTime(m *message, order, time uint64) {
 	}
 }
 
+// AllowRepeats is for histories in which a connection may outlive a leader. Its gateway then
+// repeats sends, so that a client's first attempt may be answered as a duplicate.
+func (j *Checker) AllowRepeats() { j.repeats = true }
+
 func (j *Checker) sent(e Sent) {
 	m := j.message(e.ID)
 	if m.attempts == 0 {
@@ -292,7 +297,7 @@ func (j *Checker) sent(e Sent) {
 		j.fault("%s was accepted again: a second sent that is not a duplicate", e.ID)
 	case m.before && !e.Duplicate:
 		j.fault("%s was accepted again: it had been delivered before this attempt, and its sent is not a duplicate", e.ID)
-	case e.Duplicate && m.refusals >= m.attempts-1:
+	case e.Duplicate && !j.repeats && m.refusals >= m.attempts-1:
 		j.fault("%s is said to be a duplicate, though no attempt before can have been accepted", e.ID)
 	}
 	if e.To != m.to {

@@ -56,7 +56,7 @@ func (g *Gate) ExemptBackends(isAPIKey func(token string) bool) { g.isAPIKey = i
 // with its clients, and would take the node out of service.
 func isProbe(r *http.Request) bool {
 	path := r.URL.EscapedPath()
-	return (path == "/healthz" || path == "/readyz") && (r.Method == http.MethodGet || r.Method == http.MethodHead) && r.ContentLength == 0
+	return (path == "/healthz" || path == "/readyz" || path == "/servingz") && (r.Method == http.MethodGet || r.Method == http.MethodHead) && r.ContentLength == 0
 }
 
 // delay waits for limits.TarpitDelay. It returns false at once if the tarpit is full.

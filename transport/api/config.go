@@ -79,6 +79,8 @@ type Config struct {
 	Tokens    *auth.Tokens
 	Passwords *auth.Passwords
 	Ready     Readiness
+	// Serving backs GET /servingz. If it is nil, Ready does.
+	Serving func() error
 
 	// Mode of registration. Default: Open, which an external issuer requires; accounts
 	// are then created at first login.

@@ -13,8 +13,9 @@ import (
 // does not take a busy node for a dead one.
 func (a *API) probes() map[string]handler {
 	return map[string]handler{
-		"GET /healthz": a.healthy,
-		"GET /readyz":  a.ready,
+		"GET /healthz":  a.healthy,
+		"GET /readyz":   a.ready,
+		"GET /servingz": a.takesClients,
 	}
 }
 
@@ -59,4 +60,15 @@ func (a *API) ready(*call) (reply, *nodepb.Fault) {
 		return reply{}, fault.New(fault.Unavailable, "", "not ready: %v", err)
 	}
 	return reply{status: http.StatusOK, body: []byte(`{"status":"ready"}`)}, nil
+}
+
+// takesClients: GET /servingz, a load balancer may send clients here.
+func (a *API) takesClients(c *call) (reply, *nodepb.Fault) {
+	if a.cfg.Serving == nil {
+		return a.ready(c)
+	}
+	if err := a.cfg.Serving(); err != nil {
+		return reply{}, fault.New(fault.Unavailable, "", "not serving: %v", err)
+	}
+	return reply{status: http.StatusOK, body: []byte(`{"status":"serving"}`)}, nil
 }

@@ -49,6 +49,9 @@ func (g *Gateway) close(s *session, code uint16, reason string) {
 	if code == CloseMalformed && s.user != "" {
 		g.throttle.penalize(s, malformedCost) // takes effect in the device's next session, see throttle.carryOver
 	}
+	if code == CloseUnavailable && s.active != nil {
+		g.metrics.FailedSends.Add(float64(len(s.active.pending)))
+	}
 	g.output.sendNow(s)
 	g.markClosing(s)
 	g.conns.Close(s.conn, code, reason)
@@ -79,11 +82,9 @@ func (g *Gateway) kicked(s *session, m *nodepb.Kick) {
 	}
 }
 
-// Unknown closes a session because the outcome of one of its requests is unknown.
-func (g *Gateway) Unknown(conn uint64) {
-	if s := g.table.find(conn); s != nil {
-		g.close(s, CloseUnavailable, "the outcome of a request is not known; reconnect and send again")
-	}
+// closeUnsure closes a session that has a send whose outcome cannot be found out.
+func (g *Gateway) closeUnsure(s *session) {
+	g.close(s, CloseUnavailable, "the outcome of a send is not known; send it again")
 }
 
 // GoAway writes goAway with the nodes to use instead, stops reading, and closes the connection

@@ -48,7 +48,7 @@ func (q *deadlines) expire() {
 			}
 			q.g.close(s, code, "hello was refused and not repeated in time")
 		default:
-			q.g.close(s, CloseUnavailable, "the outcome of a send is not known; send it again")
+			q.g.closeUnsure(s)
 		}
 	}
 	q.open = shrunk(q.open[:copy(q.open, q.open[n:])])

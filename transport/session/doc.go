@@ -18,7 +18,8 @@
 // recipient's actor can tell when one is missing. After a retryable refusal, the
 // session refuses later sends to that user until the client repeats that id.
 // Reading pauses at the limit of sends in flight, and between hello and welcome;
-// frames that were already read wait.
+// frames that were already read wait. After a change of leader the session repeats
+// its sends: see retrier.
 //
 // # Groups
 //

@@ -23,6 +23,7 @@ type Gateway struct {
 	rates     rateStates
 	deadlines deadlines
 	reattach  reattacher
+	retry     retrier
 	finalAcks finalAcks
 	pools     pools
 
@@ -103,7 +104,7 @@ func New(cfg Config, conns Conns, users Users, verifier Verifier, now func() tim
 	g.rates = rateStates{env: e, byDevice: map[deviceKey]*rateState{}}
 	g.finalAcks.env = e
 	g.output.part, g.throttle.part, g.deadlines.part, g.reattach.part = p, p, p, p
-	g.sender.part, g.delivery.part, g.presence.part = p, p, p
+	g.sender.part, g.delivery.part, g.presence.part, g.retry.part = p, p, p, p
 	g.subscriptions.part, g.feeds = p, feeds{part: p, conn: func() uint64 { return 0 }, byGroup: map[string]*feed{}}
 	return g, nil
 }
@@ -119,6 +120,7 @@ func (g *Gateway) Flush() {
 	g.throttle.resumeDue()
 	g.finalAcks.retryDue()
 	g.reattach.runDue()
+	g.retry.runDue()
 	g.subscriptions.readSome()
 	g.feeds.writeSome()
 	g.output.flush()

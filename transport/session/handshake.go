@@ -111,6 +111,7 @@ func (h *handshake) hello(s *session, ref uint32, m *clientpb.Hello) {
 func (h *handshake) attach(s *session, who Identity, a Arrival, heartbeat *durationpb.Duration, attach *nodepb.Attach) {
 	s.user, s.device = who.User, who.Device
 	s.state, s.helloAt = attaching, h.clock()
+	s.hello = &pendingHello{attach: attach}
 	s.heartbeat = h.cfg.heartbeat(heartbeat)
 	h.conns.Admit(s.conn, s.heartbeat, who.Expires, a)
 	h.g.throttle.carryOver(s)
@@ -119,11 +120,27 @@ func (h *handshake) attach(s *session, who Identity, a Arrival, heartbeat *durat
 	if f := h.g.finalAcks.of[deviceKey{s.user, s.device}]; f != nil {
 		attach.Acked = max(attach.GetAcked(), f.cursor)
 	}
-	if err := h.users.Tell(s.user, attach); err != nil {
-		h.g.close(s, CloseUnavailable, "the user's shard has no leader")
+	h.g.deadlines.add(deadline{conn: s.conn, at: s.helloAt})
+	h.attempt(s)
+}
+
+// pendingHello is a hello that awaits its response.
+type pendingHello struct {
+	attach  *nodepb.Attach
+	waiting bool // it was refused, and the retrier will repeat it
+	moved   bool // its shard has moved since the last attempt
+}
+
+// attempt passes the pending hello to the user's actor.
+func (h *handshake) attempt(s *session) {
+	hello := s.hello
+	hello.waiting, hello.moved = false, false
+	err := h.users.Tell(s.user, hello.attach)
+	hello.moved = false // Tell reports a move before it uses the new leader
+	if err == nil || errors.Is(err, fault.ErrShardMoved) && h.g.retry.takesHello(s) {
 		return
 	}
-	h.g.deadlines.add(deadline{conn: s.conn, at: s.helloAt})
+	h.g.close(s, CloseUnavailable, "the user's shard has no leader")
 }
 
 // attached handles the actor's response to Attach: it writes welcome and starts delivery.
@@ -136,6 +153,9 @@ func (h *handshake) attached(s *session, m *nodepb.Attached) {
 		return
 	}
 	if f := m.GetError(); f != nil {
+		if f.GetReason() == fault.ReasonShardMoved && h.g.retry.takesHello(s) {
+			return
+		}
 		if s.enc == frames.EventStream {
 			h.g.close(s, closeOf(f), f.GetMessage())
 			return
@@ -155,6 +175,11 @@ func (h *handshake) attached(s *session, m *nodepb.Attached) {
 		h.g.releaseHeld(s)
 		return
 	}
+	if s.hello.moved {
+		h.g.reattach.detach(s)
+		return
+	}
+	s.hello = nil
 	s.state, s.number, s.account, s.generation = attached, m.GetSession(), m.GetAccount(), m.GetGeneration()
 	// Nothing delivered to an earlier session of the device is later than this. Sends must be
 	// later still, even on shards whose clocks are behind.

@@ -1,6 +1,10 @@
 package session
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"slices"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
 
 // Metrics are the metrics of a Gateway.
 type Metrics struct {
@@ -10,6 +14,8 @@ type Metrics struct {
 	FramesOut      prometheus.Counter
 	Sends          prometheus.Counter
 	Sents          prometheus.Counter
+	Retries        prometheus.Counter
+	FailedSends    prometheus.Counter
 	Delivers       prometheus.Counter
 	GroupSends     prometheus.Counter // also counted in Sends
 	GroupDelivers  prometheus.Counter // also counted in Delivers
@@ -47,9 +53,11 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		register(c)
 		return c
 	}
+	buckets := append(prometheus.ExponentialBuckets(0.0001, 2, 18), 0.005, 0.01, 0.025, 0.05, 0.1, 0.25) // round bounds for latency objectives
+	slices.Sort(buckets)
 	histogram := func(name, help string) prometheus.Histogram {
 		h := prometheus.NewHistogram(prometheus.HistogramOpts{
-			Namespace: "rookery", Name: name, Help: help, Buckets: prometheus.ExponentialBuckets(0.0001, 2, 18),
+			Namespace: "rookery", Name: name, Help: help, Buckets: buckets,
 		})
 		register(h)
 		return h
@@ -61,6 +69,8 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		FramesOut:      counter("frames_out_total", "Frames written to clients."),
 		Sends:          counter("sends_total", "Sends passed to the recipient's actor."),
 		Sents:          counter("sents_total", "Sends answered with sent."),
+		Retries:        counter("sends_retried_total", "Attempts at sends that had to wait for a change of leader."),
+		FailedSends:    counter("sends_failed_total", "Sends answered with unavailable or internal, or left unanswered by a close with 1013."),
 		Delivers:       counter("delivers_total", "Messages written to devices."),
 		GroupSends:     counter("group_sends_total", "Sends passed to a group's actor. They count in rookery_sends_total too."),
 		GroupDelivers:  counter("group_delivers_total", "Group messages written to devices. They count in rookery_delivers_total too."),

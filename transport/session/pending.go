@@ -16,6 +16,13 @@ type pending struct {
 	at       int64 // when it was forwarded, see env.clock
 	read     int64 // when it was read; earlier than at if it was held
 	doomed   bool  // one before it was refused retryably
+
+	// See retrier.
+	send    *nodepb.Send
+	index   uint32 // sequence.count when it was added
+	tried   int64  // when its last attempt began
+	waiting bool   // it has no open attempt
+	unsure  bool   // an attempt was lost
 }
 
 // open returns how many seconds the send has been in flight.
@@ -31,6 +38,14 @@ func (a *activity) find(tag uint32) (int, bool) {
 	})
 }
 
+// get returns a pending send, or nil. The pointer is valid until the next add or take.
+func (a *activity) get(tag uint32) *pending {
+	if i, ok := a.find(tag); ok {
+		return &a.pending[i]
+	}
+	return nil
+}
+
 // add appends a pending send. They are stored by value, because separate objects cost a cache
 // miss each.
 func (a *activity) add(p pending, from *pools) {
@@ -42,6 +57,7 @@ func (a *activity) add(p pending, from *pools) {
 			a.array = make([]pending, 2*len(a.array))
 		}
 		a.pending = a.array[:copy(a.array, a.pending)]
+		clear(a.array[n:])
 	}
 	a.pending = append(a.pending, p)
 }
@@ -50,6 +66,7 @@ func (a *activity) add(p pending, from *pools) {
 func (a *activity) take(i int, to *pools) pending {
 	p := a.pending[i]
 	copy(a.pending[1:], a.pending[:i])
+	a.pending[0].send = nil // the array must not keep the payload alive
 	if a.pending = a.pending[1:]; len(a.pending) == 0 {
 		to.putArray(a.array)
 		a.pending, a.array = nil, nil
@@ -64,6 +81,11 @@ type sequence struct {
 	// blocked is the id that was refused with a retryable error and must be sent next.
 	blocked   [16]byte
 	isBlocked bool
+
+	// See retrier.
+	stalled bool
+	waiting int    // of inFlight
+	count   uint32 // of all its sends
 }
 
 // refused updates a sequence for a refused send, which is no longer pending. After a retryable

@@ -106,33 +106,19 @@ func (g *Gateway) Unreachable(affected func(user string) bool) {
 	}
 }
 
-// Unsure closes the sessions with an unanswered send to an affected user from before the given
-// time. No response will come.
-func (g *Gateway) Unsure(affected func(user string) bool, before time.Time) {
-	at := before.Sub(g.start).Microseconds() + 1
-	for _, s := range append([]*session(nil), g.table.awake...) {
-		if s.state == closing || s.active == nil {
-			continue
-		}
-		for _, p := range s.active.pending {
-			if p.at < at && affected(p.peer) {
-				g.Unknown(s.conn)
-				break
-			}
-		}
-	}
-}
-
 func (r *reattacher) moved(s *session, affected func(user string) bool) {
 	switch {
 	case s.state == closing || s.user == "":
 		return
+	case s.state == attaching:
+		s.hello.moved = s.hello.moved || affected(s.user)
 	case affected(s.user):
 		r.detach(s)
 	}
 	if s.active == nil || s.state == closing {
 		return
 	}
+	r.g.retry.moved(s, affected)
 	for _, user := range slices.Sorted(maps.Keys(s.active.watched)) {
 		if affected(user) && s.queue(user) {
 			r.first = append(r.first, resubscription{conn: s.conn, watch: user})

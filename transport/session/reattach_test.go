@@ -139,13 +139,15 @@ func TestAckedBeforeALateAnswer(t *testing.T) {
 	s.expect("alice: ack 7", "alice: pull after 7")
 }
 
-// A session that is still attaching must reconnect. Nothing was delivered to it.
+// A session whose hello the old leader leaves unanswered must reconnect. Nothing was delivered to it.
 func TestMovedWhileAttaching(t *testing.T) {
 	s := newScene(t, nil)
 	s.open()
 	s.write(`{"ref":1,"hello":{"token":"good"}}`)
 	s.trace = nil
 	s.g.Moved(is("alice"))
+	s.expect()
+	s.g.Unsure(is("alice"), s.now)
 	s.expect("close 1013 the attachment was lost; reconnect")
 }
 
@@ -166,8 +168,8 @@ func TestWatchBeginsAgain(t *testing.T) {
 	s.expect("carol: watch")
 }
 
-// A request that was sent to the shard before it moved, and is unanswered, ends the session. Later
-// requests, and those to other shards, do not.
+// A request that was sent to the shard before it moved, and is unanswered, is repeated. Later
+// requests, and those to other shards, are not.
 func TestUnsure(t *testing.T) {
 	s := newScene(t, nil)
 	s.attach()
@@ -175,9 +177,11 @@ func TestUnsure(t *testing.T) {
 	moved := s.now.Add(time.Millisecond)
 	s.g.Unsure(is("carol"), moved)
 	s.g.Unsure(is("bob"), s.now)
-	s.trace = nil
+	s.retryAfter(time.Second)
+	s.expect("bob: send 1 …")
 	s.g.Unsure(is("bob"), moved)
-	s.expect("close 1013 the outcome of a request is not known; reconnect and send again")
+	s.retryAfter(time.Second)
+	s.expect("bob: send 1 …")
 }
 
 // If actors are slow, each round re-attaches only a few sessions, and all get their turn.

@@ -2,6 +2,7 @@ package session
 
 import (
 	"cmp"
+	"errors"
 
 	"google.golang.org/protobuf/proto"
 
@@ -101,6 +102,27 @@ func (sn *sender) forward(s *session, ref uint32, c *sequence, n *nodepb.Send, i
 	if sn.g.reading != 0 {
 		p.read = sn.g.reading
 	}
+	c.last = p.number
+	c.inFlight++
+	c.count++
+	p.send, p.index = n, c.count
+	a.add(p, &sn.g.pools)
+	sn.g.deadlines.add(deadline{conn: s.conn, tag: tag, at: p.at})
+	sn.metrics.Sends.Inc()
+	if frames.IsGroup(p.peer) {
+		sn.metrics.GroupSends.Inc()
+	}
+	if c.stalled {
+		sn.refused(s, &nodepb.Refused{Tag: tag, Fault: fault.ShardMoved()})
+		return
+	}
+	sn.attempt(s, &a.pending[len(a.pending)-1])
+}
+
+// attempt passes a pending send to the recipient's actor, with what the session knows now.
+func (sn *sender) attempt(s *session, p *pending) {
+	n, tag := p.send, uint32(p.number)
+	p.tried = sn.clock()
 	n.Origin, n.Tag, n.Number, n.Previous, n.After = s.origin(), tag, p.number, p.previous, s.after
 	// A detached session may not know that a device was linked meanwhile, or its own was unlinked.
 	// The router fences sends by this mark, so a send to a group carries it too.
@@ -108,17 +130,15 @@ func (sn *sender) forward(s *session, ref uint32, c *sequence, n *nodepb.Send, i
 	if frames.IsGroup(p.peer) {
 		// The user's other devices get the message from the group's log, so no copy quota applies.
 		n.Account = s.account
-		sn.metrics.GroupSends.Inc()
 	} else {
 		n.Others, n.CopiesFull = s.others, s.copiesFull && len(s.others) > 0
 	}
-	n.Unhurried = a.budget.NearlySpent(sn.at, sn.cfg.Limits.costLimit())
-	c.last = p.number
-	c.inFlight++
-	a.add(p, &sn.g.pools)
-	sn.g.deadlines.add(deadline{conn: s.conn, tag: tag, at: p.at})
-	sn.metrics.Sends.Inc()
-	if err := sn.users.Tell(p.peer, n); err != nil {
+	n.Unhurried = s.active.budget.NearlySpent(sn.at, sn.cfg.Limits.costLimit())
+	switch err := sn.users.Tell(p.peer, n); {
+	case err == nil:
+	case errors.Is(err, fault.ErrShardMoved):
+		sn.refused(s, &nodepb.Refused{Tag: tag, Fault: fault.ShardMoved()})
+	default:
 		sn.refused(s, &nodepb.Refused{Tag: tag, Fault: fault.New(fault.Unavailable, "", "the recipient's shard has no leader; try again")})
 	}
 }
@@ -156,12 +176,22 @@ func (sn *sender) refused(s *session, m *nodepb.Refused) {
 		sn.g.fault(s, m.GetRef(), "", m.GetFault())
 		return
 	}
-	p, c := sn.takePending(s, m.GetTag())
-	if c == nil {
+	if s.active == nil {
 		return
 	}
-	s.active.refused(c, &p, m.GetFault())
-	sn.g.fault(s, p.ref, ident.MessageIDString(p.id[:]), ofSend(m.GetFault()))
+	if p := s.active.get(m.GetTag()); p != nil && !sn.g.retry.takes(s, p, m.GetFault()) {
+		sn.refuse(s, m.GetTag(), m.GetFault())
+	}
+}
+
+// refuse answers a pending send with an error.
+func (sn *sender) refuse(s *session, tag uint32, f *nodepb.Fault) {
+	p, c := sn.takePending(s, tag)
+	if code := fault.Code(f.GetCode()); code == fault.Unavailable || code == fault.Internal {
+		sn.metrics.FailedSends.Inc()
+	}
+	s.active.refused(c, &p, f)
+	sn.g.fault(s, p.ref, ident.MessageIDString(p.id[:]), ofSend(f))
 	sn.settle(s, &p)
 }
 
@@ -189,6 +219,10 @@ func (sn *sender) takePending(s *session, tag uint32) (pending, *sequence) {
 	p := s.active.take(i, &sn.g.pools)
 	c := s.active.sequences.get(p.peer)
 	c.inFlight--
+	if p.waiting {
+		c.waiting--
+	}
+	c.stalled = c.stalled && c.inFlight > 0
 	return p, c
 }
 

@@ -56,6 +56,8 @@ type session struct {
 	copiesFull bool
 	// throttled: reading is paused, see throttle.
 	throttled bool
+	// retrying: it is in retrier.conns.
+	retrying bool
 	// broken counts the broken frames before hello.
 	broken      uint8
 	attachState attachState
@@ -88,9 +90,10 @@ type session struct {
 	anonymous *cost.Budget // before hello; nil until something is charged
 	active    *activity    // nil for a session that has sent nothing since it woke
 
-	helloAt int64  // when its last hello was accepted or refused; see env.clock
-	index   int    // in table.awake
-	touched uint32 // table.sweeps at its last event
+	hello   *pendingHello // while attaching
+	helloAt int64         // when its last hello was accepted or refused; see env.clock
+	index   int           // in table.awake
+	touched uint32        // table.sweeps at its last event
 }
 
 // ended reports whether the client's frames are ignored from now on.

@@ -139,7 +139,7 @@ func shrunk[T any](s []T) []T {
 // canHibernate reports whether the session's state fits into a record: it is attached and
 // live, waits for nothing, watches no user and has no subscription.
 func (s *session) canHibernate() bool {
-	return s.state == attached && s.attachState == registered && s.stream == live && s.drained && !s.leaving && !s.throttled && !s.copiesFull && s.out == nil &&
+	return s.state == attached && s.attachState == registered && s.stream == live && s.drained && !s.leaving && !s.throttled && !s.retrying && !s.copiesFull && s.out == nil &&
 		(s.skippedTotal == 0 || s.cursor == s.written) && (s.active == nil || s.active.empty())
 }
 

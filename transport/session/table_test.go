@@ -48,9 +48,9 @@ func TestHibernationKeepsTheSession(t *testing.T) {
 // record needs it.
 func TestHibernationCoversEveryField(t *testing.T) {
 	kept := []string{"conn", "enc", "user", "device", "generation", "number", "account", "sends", "written", "cursor", "after", "others"}
-	same := []string{"state", "attachState", "stream", "leaving", "drained", "throttled", "copiesFull", "skipped", "out", "dirty", "active"}                      // equal for all sessions that can hibernate
-	past := []string{"bearer", "anonymous", "broken", "ref", "heartbeat", "waited", "backlog", "index", "touched", "from", "reattaches", "retryHello", "helloAt"} // unused after drained, or set on waking
-	lost := []string{"skippedTotal"}                                                                                                                              // not needed once the device has acked everything
+	same := []string{"state", "attachState", "stream", "leaving", "drained", "throttled", "copiesFull", "skipped", "out", "dirty", "retrying", "active"}                   // equal for all sessions that can hibernate
+	past := []string{"bearer", "anonymous", "broken", "ref", "heartbeat", "waited", "backlog", "index", "touched", "from", "reattaches", "retryHello", "helloAt", "hello"} // unused after drained, or set on waking
+	lost := []string{"skippedTotal"}                                                                                                                                       // not needed once the device has acked everything
 	all := slices.Concat(kept, same, past, lost)
 	of := reflect.TypeFor[session]()
 	for i := range of.NumField() {
@@ -120,7 +120,7 @@ func TestHibernatedSessionsClose(t *testing.T) {
 		"parted":  {func(s *scene) { s.g.Unreachable(func(u string) bool { return u == "alice" }); s.g.Flush() }, []string{"close 1013 this node is cut off from the majority; reconnect elsewhere"}},
 		"kept":    {func(s *scene) { s.g.Unreachable(func(u string) bool { return u != "alice" }); s.g.Flush() }, nil},
 		"kick":    {func(s *scene) { s.reply(&nodepb.Kick{Session: 5, Code: 4102, Reason: "elsewhere"}) }, []string{"close 4102 elsewhere"}},
-		"unknown": {func(s *scene) { s.g.Unknown(7) }, []string{"close 1013 the outcome of a request is not known; reconnect and send again"}},
+		"unknown": {func(s *scene) { s.g.Unknown(7) }, nil},
 		"closed":  {func(s *scene) { s.g.Closed(7) }, []string{"alice: detach"}},
 	} {
 		s := newScene(t, nil)

@@ -38,6 +38,8 @@ Commands:
        [--wait 10m]          how long to wait for that
        [--force]             remove it at once; data that only it holds is lost
        [--yes]               remove it even if that endangers a majority
+  drain [--json]             move this node's clients and leadership to other nodes
+  undrain                    let a drained node serve again
   upgrade status [--json]    show the cluster's feature level and what each node supports
   upgrade finalize [--json]  raise the feature level; nodes cannot be rolled back afterwards
   user list [--json]         list the accounts
@@ -96,6 +98,10 @@ func run(ctx context.Context, c *call, args []string) error {
 		return c.list(ctx)
 	case len(words) == 3 && strings.HasPrefix(line, "node remove "):
 		return c.remove(ctx, words[2])
+	case line == "drain":
+		return c.drain(ctx)
+	case line == "undrain":
+		return c.undrain(ctx)
 	case line == "upgrade status":
 		return c.upgrade(ctx, http.MethodGet, "/v1/upgrade")
 	case line == "upgrade finalize":

@@ -11,8 +11,8 @@ import (
 	"github.com/rookery-im/rookery/transport/session"
 )
 
-// Drain stops accepting connections, disconnects the clients gradually, and stops
-// the node within the drain timeout.
+// Drain stops accepting connections, hands leadership to other nodes, disconnects
+// the clients gradually, and stops the node within the drain timeout.
 func (n *Node) Drain() error {
 	n.draining.Store(true)
 	n.api.Drain()
@@ -20,6 +20,7 @@ func (n *Node) Drain() error {
 	if err := n.conns.StopAccepting(); err != nil {
 		n.cfg.Log.Warn("cannot stop accepting connections", "err", err)
 	}
+	n.handOver() // first, so that the clients find their shards in place
 	n.redirectClients(until.Add(-n.cfg.DrainTimeout / 3))
 	n.await(until.Add(-n.cfg.DrainTimeout/4), func() bool { return n.sessions.Leaving() == 0 })
 	// Also close connections without a session, such as those of the echo endpoint.

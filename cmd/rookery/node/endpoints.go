@@ -14,9 +14,10 @@ const maxAlternates = 3
 // load returns what this node reports in its heartbeats.
 func (n *Node) load() route.Load {
 	jump := n.clock.Jump() // on a node that leads nothing, only this call detects a jump
+	draining := n.drainReason() != nil
 	// A node whose checkpoints fail will soon refuse writes.
-	degraded := jump != 0 || n.replicas.CheckpointErr() != nil
-	return route.Load{Connections: uint32(n.conns.Len()), Lag: n.lag, Degraded: degraded} //nolint:gosec // bounded by the slots
+	degraded := draining || jump != 0 || n.replicas.CheckpointErr() != nil
+	return route.Load{Connections: uint32(n.conns.Len()), Lag: n.lag, Degraded: degraded, Draining: draining} //nolint:gosec // bounded by the slots
 }
 
 // publishLiveNodes copies the router's list for other goroutines. Only the loop

@@ -42,7 +42,7 @@ func (n *Node) openHTTP(metrics *auth.Metrics) error {
 		Waiting: api.Waiting{Polls: n.cfg.Polls, Streams: n.streams}, Now: n.clock.Earliest,
 		Typing: api.Rate(n.cfg.Session.Limits.Typing), Signals: api.Rate(n.cfg.Session.Limits.Signals), Tell: n.requests.Tell,
 		Level: n.agent.Level, Directory: n.users, GroupMembers: n.cfg.GroupMembers, Media: n.mediaAPI(), Push: n.push, ICE: ice,
-		APIKeys: keys, ServerRate: api.Rate(n.cfg.ServerRequests),
+		Serving: n.servingClients, APIKeys: keys, ServerRate: api.Rate(n.cfg.ServerRequests),
 		Log: n.cfg.Log.With("part", "api"), Metrics: api.NewMetrics(n.registry), AuthMetrics: metrics,
 	})
 	if err != nil {
@@ -97,7 +97,7 @@ func isClientPath(path string) bool { return strings.HasPrefix(path, "/v1/") && 
 
 // upgrade accepts a WebSocket unless the node is draining.
 func (n *Node) upgrade(w http.ResponseWriter, r *http.Request) {
-	if n.draining.Load() {
+	if n.drainReason() != nil {
 		ws.Refuse(w, 0, fault.Unavailable, errDraining.Error())
 		return
 	}

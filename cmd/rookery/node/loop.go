@@ -224,7 +224,9 @@ func (n *Node) updateReadiness() {
 	if err == nil {
 		err = n.agent.Ready()
 	}
-	if err == nil && (n.sharedIDPrefix.Load() == nil || n.router.Leaderless() > 0) {
+	leaderless := n.router.Leaderless()
+	partial := err == nil && n.sharedIDPrefix.Load() != nil && leaderless < int(n.shardCount.Load()) && !n.agent.Leaving()
+	if err == nil && (n.sharedIDPrefix.Load() == nil || leaderless > 0) {
 		// A shard that has a leader, on any node, has also replayed its log.
 		err = errNotLeading
 	}
@@ -244,5 +246,5 @@ func (n *Node) updateReadiness() {
 		n.replayed = true
 		n.store.Replayed()
 	}
-	n.readiness.Store(&readiness{err, time.Now()})
+	n.readiness.Store(&readiness{err, partial, time.Now()})
 }

@@ -41,23 +41,6 @@ import (
 	"github.com/rookery-im/rookery/transport/webhooks"
 )
 
-var (
-	errNotLeading = errors.New("a shard has no leader yet")
-	errLeaving    = errors.New("this node is leaving its cluster")
-	errDraining   = errors.New("the node is draining")
-	errStalled    = errors.New("the event loop is stalled, perhaps waiting for the disk")
-)
-
-// readiness is the loop's latest verdict: why the node does not serve, or nil.
-type readiness struct {
-	err error
-	at  time.Time
-}
-
-// stallTimeout is how old the loop's verdict may be before the node counts as not
-// ready. The loop may be waiting for a disk that neither answers nor fails.
-const stallTimeout = 5 * time.Second
-
 // Node is a running node.
 type Node struct {
 	// Immutable after Start.
@@ -111,6 +94,7 @@ type Node struct {
 	stopOnce   sync.Once
 
 	saveTimeMu sync.Mutex
+	drainMu    sync.Mutex // orders drain and undrain
 
 	// Owned by the loop.
 	hosts    []*host.Shard // the same as shards, but quick to iterate
@@ -127,7 +111,8 @@ type Node struct {
 	shardCount     atomic.Uint32 // 0 until the cluster is known
 	readiness      atomic.Pointer[readiness]
 	failed         atomic.Pointer[readiness]
-	draining       atomic.Bool
+	draining       atomic.Bool                    // the node is shutting down
+	drained        atomic.Bool                    // by `rookery ctl drain`
 	liveNodes      atomic.Pointer[[]uint16]       // least loaded first
 	sharedIDPrefix atomic.Pointer[route.IDPrefix] // prefix of connection ids; nil until the node has a number
 }
@@ -255,27 +240,6 @@ func (n *Node) fail(err error) {
 		n.cfg.Log.Error("stopping after a fatal error", "err", err)
 		n.readiness.Store(&readiness{err: err})
 	}
-}
-
-// Ready returns nil if the node serves, and the reason otherwise.
-func (n *Node) Ready() error {
-	if n.draining.Load() {
-		return errDraining
-	}
-	if r := n.failed.Load(); r != nil {
-		return r.err
-	}
-	r := n.readiness.Load()
-	if r.err != nil {
-		return r.err
-	}
-	if !r.at.IsZero() && time.Since(r.at) > stallTimeout {
-		return errStalled
-	}
-	if n.keys == nil {
-		return nil
-	}
-	return n.keys.Ready()
 }
 
 // Done returns a channel that is closed when the loop has ended.

@@ -1353,10 +1353,12 @@ type Heartbeat struct {
 	Connections uint32   `protobuf:"varint,5,opt,name=connections,proto3" json:"connections,omitempty"`
 	// The longest recent round of the node's loop, in microseconds.
 	Lag uint32 `protobuf:"varint,6,opt,name=lag,proto3" json:"lag,omitempty"`
-	// The node's clock or disk is bad, so other nodes should lead.
+	// The node is draining, or its clock or disk is bad, so other nodes should lead.
 	Degraded bool `protobuf:"varint,7,opt,name=degraded,proto3" json:"degraded,omitempty"`
 	// The node's liveness epoch.
-	Epoch         uint32 `protobuf:"varint,8,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Epoch uint32 `protobuf:"varint,8,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// The node takes no clients. Older nodes ignore this, and still advertise it.
+	Draining      bool `protobuf:"varint,9,opt,name=draining,proto3" json:"draining,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1445,6 +1447,13 @@ func (x *Heartbeat) GetEpoch() uint32 {
 		return x.Epoch
 	}
 	return 0
+}
+
+func (x *Heartbeat) GetDraining() bool {
+	if x != nil {
+		return x.Draining
+	}
+	return false
 }
 
 var File_rookery_wire_v1_wire_proto protoreflect.FileDescriptor
@@ -1543,7 +1552,7 @@ const file_rookery_wire_v1_wire_proto_rawDesc = "" +
 	"\n" +
 	"\x06RESEND\x10\x03\x12\b\n" +
 	"\x04TELL\x10\x04\x12\b\n" +
-	"\x04TOLD\x10\x05\"\xd3\x01\n" +
+	"\x04TOLD\x10\x05\"\xef\x01\n" +
 	"\tHeartbeat\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -1552,7 +1561,8 @@ const file_rookery_wire_v1_wire_proto_rawDesc = "" +
 	"\vconnections\x18\x05 \x01(\rR\vconnections\x12\x10\n" +
 	"\x03lag\x18\x06 \x01(\rR\x03lag\x12\x1a\n" +
 	"\bdegraded\x18\a \x01(\bR\bdegraded\x12\x14\n" +
-	"\x05epoch\x18\b \x01(\rR\x05epochB<Z:github.com/rookery-im/rookery/proto/rookery/wire/v1;wirepbb\x06proto3"
+	"\x05epoch\x18\b \x01(\rR\x05epoch\x12\x1a\n" +
+	"\bdraining\x18\t \x01(\bR\bdrainingB<Z:github.com/rookery-im/rookery/proto/rookery/wire/v1;wirepbb\x06proto3"
 
 var (
 	file_rookery_wire_v1_wire_proto_rawDescOnce sync.Once
