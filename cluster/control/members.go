@@ -54,6 +54,7 @@ func (m Member) Validate() error {
 	check(len(m.Peer) <= maxAddress && len(m.Gossip) <= maxAddress, "an address is longer than %d bytes", maxAddress)
 	check(len(m.Clients) <= maxURL, "the client URL is longer than %d bytes", maxURL)
 	check(len(m.Zone) <= maxLabel && len(m.Version) <= maxLabel, "zone or version is longer than %d bytes", maxLabel)
+	check(len(m.Name) <= MaxName, "the name is longer than %d bytes", MaxName)
 	check(len(m.Roles) > 0, "no roles")
 	for i, r := range m.Roles {
 		check(r == RoleData || r == RoleGateway, "role %q is neither %s nor %s", r, RoleData, RoleGateway)
@@ -67,7 +68,7 @@ func (m Member) Proto() *controlpb.Member {
 	return &controlpb.Member{
 		Node: m.Node, Number: uint32(m.Number), Incarnation: m.Incarnation, Peer: m.Peer, Gossip: m.Gossip, Clients: m.Clients,
 		Roles: m.Roles, Zone: m.Zone, Version: m.Version, State: controlpb.MemberState(m.State), Since: uint64(m.Since.UnixMilli()), //nolint:gosec // after 1970
-		SupportedLevel: uint32(m.Supports),
+		SupportedLevel: uint32(m.Supports), Name: m.Name, Expired: m.expired,
 	}
 }
 
@@ -76,6 +77,7 @@ func MemberOf(p *controlpb.Member) (Member, error) {
 	m := Member{
 		Node: p.GetNode(), Number: uint16(p.GetNumber()), Incarnation: p.GetIncarnation(), Peer: p.GetPeer(), Gossip: p.GetGossip(), Clients: p.GetClients(),
 		Roles: p.GetRoles(), Zone: p.GetZone(), Version: p.GetVersion(), State: MemberState(p.GetState()), Since: time.UnixMilli(int64(p.GetSince())), //nolint:gosec // checked below
+		Name: p.GetName(), expired: p.GetExpired(),
 	}
 	if n := p.GetNumber(); n == 0 || n > math.MaxUint16 {
 		return m, fmt.Errorf("control: member with number %d", n)
@@ -91,7 +93,7 @@ func MemberOf(p *controlpb.Member) (Member, error) {
 func Candidate(p *controlpb.Member) Member {
 	return Member{
 		Node: p.GetNode(), Incarnation: p.GetIncarnation(), Peer: p.GetPeer(), Gossip: p.GetGossip(), Clients: p.GetClients(),
-		Roles: p.GetRoles(), Zone: p.GetZone(), Version: p.GetVersion(), Supports: feature.Level(p.GetSupportedLevel()),
+		Roles: p.GetRoles(), Zone: p.GetZone(), Version: p.GetVersion(), Supports: feature.Level(p.GetSupportedLevel()), Name: p.GetName(),
 	}
 }
 
@@ -156,6 +158,7 @@ func (d *draft) admit(m Member) (Member, error) {
 		return Member{}, fmt.Errorf("%w: the cluster is at feature level %d, and this node's binary (version %s) supports only level %d; run a newer version of Rookery",
 			ErrOutdated, d.level(), m.Version, m.Supports)
 	}
+	m.Name = d.nameFor(m)
 	was, known := d.members[m.Node]
 	if !known {
 		m.Number = d.nextNumber()
@@ -168,13 +171,16 @@ func (d *draft) admit(m Member) (Member, error) {
 	}
 	m.Number, m.State, m.Since = was.Number, was.State, was.Since
 	switch {
-	case was.State == Removed:
+	case was.State == Removed && !was.expired:
 		return Member{}, fmt.Errorf("%w: it was node %d, until %s", ErrRemoved, was.Number, was.Since.UTC().Format(time.RFC3339))
 	case m.Incarnation < was.Incarnation,
 		// One incarnation has one address, so these are two processes. The creator's
 		// addresses are empty until its first admission.
 		m.Incarnation == was.Incarnation && (was.Peer != "" && m.Peer != was.Peer || was.Gossip != "" && m.Gossip != was.Gossip):
 		return Member{}, fmt.Errorf("%w: incarnation %d of %s is known, with peer address %s", ErrStale, was.Incarnation, was.Node, was.Peer)
+	case was.expired:
+		d.become(m, Lost) // which makes the node report that it is ready
+		return d.members[m.Node], nil
 	case same(m, was):
 		return was, nil
 	}
@@ -188,7 +194,7 @@ func (d *draft) admit(m Member) (Member, error) {
 
 func same(a, b Member) bool {
 	return a.Incarnation == b.Incarnation && a.Peer == b.Peer && a.Gossip == b.Gossip && a.Clients == b.Clients &&
-		slices.Equal(a.Roles, b.Roles) && a.Zone == b.Zone && a.Version == b.Version
+		slices.Equal(a.Roles, b.Roles) && a.Zone == b.Zone && a.Version == b.Version && a.Name == b.Name
 }
 
 // nextNumber returns a number that no node ever had, or 0 if none is left.

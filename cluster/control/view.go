@@ -25,7 +25,7 @@ type MemberState uint8
 //	Lost      was unreachable for so long that other nodes took over its replicas;
 //	          becomes Ready again when it returns
 //	Leaving   is being removed by the operator; its replicas move away
-//	Removed   permanently; appears in no View
+//	Removed   appears in no View; permanently, unless by Control.Expire
 const (
 	Joining MemberState = iota + 1
 	Ready
@@ -75,6 +75,10 @@ type Member struct {
 	// Supports is the highest feature level of the node's binary. It is set only in
 	// a request for admission: a stored value would outlive a rollback.
 	Supports feature.Level
+	// Name is that of the machine or pod, or empty. See View.Replaced.
+	Name string
+
+	expired bool // Removed by Expire, so it may return
 }
 
 // Has reports whether the node has a role.

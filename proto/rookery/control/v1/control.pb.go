@@ -532,8 +532,12 @@ type Member struct {
 	// supported_level is the highest feature level of the node's binary. It is set
 	// only in a request for admission: a stored value would outlive a rollback.
 	SupportedLevel uint32 `protobuf:"varint,12,opt,name=supported_level,json=supportedLevel,proto3" json:"supported_level,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// name outlives the node's data directory. Feature level 7.
+	Name string `protobuf:"bytes,20,opt,name=name,proto3" json:"name,omitempty"`
+	// expired marks a gateway that was removed for being down, and may return. Feature level 7.
+	Expired       bool `protobuf:"varint,21,opt,name=expired,proto3" json:"expired,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Member) Reset() {
@@ -648,6 +652,20 @@ func (x *Member) GetSupportedLevel() uint32 {
 		return x.SupportedLevel
 	}
 	return 0
+}
+
+func (x *Member) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Member) GetExpired() bool {
+	if x != nil {
+		return x.Expired
+	}
+	return false
 }
 
 // Placement lists the numbers of the nodes that should hold one Raft group, the
@@ -2145,7 +2163,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\arevoked\x18\x05 \x01(\bR\arevoked\"8\n" +
 	"\x06Record\x12\x14\n" +
 	"\x05value\x18\x01 \x01(\fR\x05value\x12\x18\n" +
-	"\aexpires\x18\x02 \x01(\x04R\aexpires\"\xd6\x02\n" +
+	"\aexpires\x18\x02 \x01(\x04R\aexpires\"\x84\x03\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12 \n" +
@@ -2159,7 +2177,9 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x05state\x18\n" +
 	" \x01(\x0e2\x1f.rookery.control.v1.MemberStateR\x05state\x12\x14\n" +
 	"\x05since\x18\v \x01(\x04R\x05since\x12'\n" +
-	"\x0fsupported_level\x18\f \x01(\rR\x0esupportedLevel\"'\n" +
+	"\x0fsupported_level\x18\f \x01(\rR\x0esupportedLevel\x12\x12\n" +
+	"\x04name\x18\x14 \x01(\tR\x04name\x12\x18\n" +
+	"\aexpired\x18\x15 \x01(\bR\aexpired\"'\n" +
 	"\tPlacement\x12\x1a\n" +
 	"\breplicas\x18\x01 \x03(\rR\breplicas\"'\n" +
 	"\vViewVersion\x12\x18\n" +
