@@ -91,17 +91,8 @@ func New(config Config) (*Set, error) {
 		synced:   make(chan syncResult, 1),
 		written:  make(chan writeOutcome, 1),
 	}
-	if err := bootstrap(&s.config); err != nil {
+	if err := s.openGroups(); err != nil {
 		return nil, err
-	}
-	for _, id := range s.config.Log.Groups() {
-		g, err := open(s, id)
-		if err != nil {
-			return nil, err
-		}
-		if g != nil {
-			s.add(g)
-		}
 	}
 	s.discardOrphans()
 	if err := s.campaignSingletons(); err != nil {
