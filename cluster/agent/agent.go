@@ -63,6 +63,8 @@ type Dir interface {
 	SetMembership(cluster string, number uint16, shards uint32) error
 	View() ([]byte, error)
 	SetView(data []byte) error
+	Ballot() ([]byte, error)
+	SetBallot(data []byte) error
 }
 
 // Config configures an Agent. Dir, Mux, the functions and Log must be set.
@@ -77,6 +79,16 @@ type Config struct {
 	// ReplaceAfter is how long a member may be down before it is marked as lost.
 	// Zero means never.
 	ReplaceAfter time.Duration
+	// RemoveGatewaysAfter is the same for the removal of a member without the data role.
+	RemoveGatewaysAfter time.Duration
+	// Name, if set, makes this node replace an earlier member with that name.
+	Name string
+	// Expect, if set, is how many empty data nodes elect the creator of their cluster. It
+	// needs a Name. Create is called on the winner's loop.
+	Expect int
+	Create func() error
+	// Lookup resolves the join addresses; nil for DNS.
+	Lookup membership.Lookup
 
 	// Post runs a function on the loop, and returns false if the loop is busy.
 	Post func(func()) bool
@@ -126,6 +138,10 @@ type Agent struct {
 	admission     *metarpc.Admission
 	broadcaster   *metarpc.Broadcaster
 	reconciler    reconciler
+	election      election
+	described     control.Member // this node with its addresses; set by Join
+	readmission   readmission
+	forming       bool // see checkFormed
 	upgrade       *upgrade.Manager
 	links         *peer.Links
 	peers         map[string]string // link address by node
@@ -159,6 +175,8 @@ func New(cfg Config) (*Agent, error) {
 		a.markJoined()
 	}
 	a.alone = a.dir.Number() == 0 && len(cfg.Addresses.Join) == 0
+	a.forming = a.dir.Number() == 0 && cfg.Expect >= control.Replicas
+	a.election.surveys = make(chan membership.Survey, 1)
 	a.rpc = metarpc.New(metarpc.Config{
 		Self: a.node, Now: a.start, Send: a.send, Handler: a.serve, Leads: a.leadsMeta, Leader: func() string { return a.metaLeader() }, Others: a.leaderCandidates,
 	})
@@ -170,6 +188,12 @@ func New(cfg Config) (*Agent, error) {
 	a.reconciler = reconciler{agent: a, downSince: map[uint16]time.Time{}}
 	a.upgrade = upgrade.New(upgrade.Config{Dir: a.dir, RPC: a.rpc, Log: a.log, Metrics: cfg.Registry})
 	cfg.Mux.Handle(mux.Control, a.Receive)
+	if a.dir.Cluster() == "" {
+		var err error
+		if a.election.ballot, err = a.dir.Ballot(); err != nil {
+			return nil, err
+		}
+	}
 	if err := a.loadView(); err != nil {
 		return nil, err
 	}
@@ -205,7 +229,7 @@ func (a *Agent) DetachMeta(m *control.Control) {
 
 // Self describes this node, without its addresses. Any goroutine may call it.
 func (a *Agent) Self() control.Member {
-	return control.Member{Node: a.node, Incarnation: a.dir.Incarnation(), Version: a.cfg.Version, Zone: a.cfg.Zone, Roles: a.cfg.Roles, Supports: feature.Newest}
+	return control.Member{Node: a.node, Incarnation: a.dir.Incarnation(), Version: a.cfg.Version, Zone: a.cfg.Zone, Roles: a.cfg.Roles, Supports: feature.Newest, Name: a.cfg.Name}
 }
 
 // Level returns the highest feature level that this node may write or send. Any
@@ -226,8 +250,11 @@ func (a *Agent) Join(clientURL string) {
 		a.gossip.JoinAsync()
 	}
 	a.cfg.Go(a.saveViews)
-	a.admission.Begin(self)
-	a.admission.Tick(a.rpc.Now())
+	a.described = self
+	if a.election.open = a.electing(); !a.election.open {
+		a.admission.Begin(self)
+		a.admission.Tick(a.rpc.Now())
+	}
 }
 
 // Tick drives retries and heartbeats. Call it with every Raft tick.
@@ -235,6 +262,7 @@ func (a *Agent) Tick(now time.Time) {
 	if a.meta != nil {
 		a.meta.Tick()
 	}
+	a.tickElection(now)
 	a.updateLinks()
 	if !a.removedAt.IsZero() && mayExit(now.Sub(a.removedAt), len(a.replicas.RaftGroups())) {
 		if a.admitted {
@@ -249,6 +277,7 @@ func (a *Agent) Tick(now time.Time) {
 		return
 	}
 	a.nextHeartbeat = now.Add(heartbeatEvery)
+	a.checkFormed()
 	if !a.leadsMeta() {
 		return
 	}
@@ -284,6 +313,9 @@ func (a *Agent) Ready() error {
 	}
 	if m, ok := v.Node(a.node); !ok || m.State == control.Joining {
 		return ErrJoining
+	}
+	if a.forming {
+		return errForming
 	}
 	if len(v.Members) > 1 {
 		return nil // shards keep working while the meta group is down

@@ -31,7 +31,7 @@ type TLS struct {
 // Connect listens for other nodes and prepares gossip. The key encrypts gossip.
 // On loopback, key and t may be nil.
 func (a *Agent) Connect(key []byte, t *TLS) error {
-	gossipAt, peerAt, host, err := a.cfg.Addresses.resolve()
+	gossipAt, peerAt, host, err := a.resolveAddresses()
 	if err != nil {
 		return err
 	}
@@ -41,7 +41,7 @@ func (a *Agent) Connect(key []byte, t *TLS) error {
 	}
 	self := membership.Member{
 		Node: a.node, Cluster: a.dir.Cluster(), Incarnation: a.dir.Incarnation(), Version: a.cfg.Version, Zone: a.cfg.Zone, Roles: a.cfg.Roles,
-		Peer: a.peerAddress(),
+		Peer: a.peerAddress(), Name: a.cfg.Name, Expect: a.cfg.Expect,
 	}
 	if bind, port := SplitHost(gossipAt); bind != host {
 		self.Gossip = net.JoinHostPort(host, port)
@@ -51,7 +51,7 @@ func (a *Agent) Connect(key []byte, t *TLS) error {
 		profile, rejoin = membership.Loopback, loopbackRejoin
 	}
 	a.gossip, err = membership.New(membership.Config{
-		Self: self, Bind: gossipAt, Seeds: a.seeds(), Key: key, Profile: profile, Changed: a.notePeersChanged, Rejoin: rejoin,
+		Self: self, Bind: gossipAt, Seeds: a.seeds(), Lookup: a.cfg.Lookup, Key: key, Profile: profile, Changed: a.notePeersChanged, Rejoin: rejoin,
 		MemberAt: a.memberAt, Claimed: func(c membership.Claim) { a.cfg.Post(func() { a.onClaim(c) }) }, // claims repeat
 		Logger: a.cfg.Log.With("part", "gossip"), Metrics: membership.NewMetrics(a.cfg.Registry),
 	})
@@ -108,6 +108,9 @@ func (a *Agent) updateLinks() {
 
 // openLinks starts the links once the cluster id is known, and reports whether it did.
 func (a *Agent) openLinks() bool {
+	if a.nameInUse() || a.electing() {
+		return false
+	}
 	id := a.dir.Cluster()
 	if id == "" && a.tls != nil {
 		id = a.tls.Cluster

@@ -53,12 +53,19 @@ func (a *Agent) adopt(v *control.View) {
 		return
 	}
 	me, member := v.Node(a.node)
+	if !member && a.mayReturn(v) {
+		a.askToReturn(v)
+		return
+	}
 	if !member {
 		v = v.WithKeysOf(old)
 	}
 	a.view.Store(v)
 	a.alone = a.alone && len(v.Members) == 1
 	a.notePeersChanged()
+	if a.gossip != nil {
+		a.gossip.ForgetLost(func(node string) bool { _, ok := v.Node(node); return ok })
+	}
 	select { // only the newest view needs saving
 	case <-a.unsaved:
 	default:

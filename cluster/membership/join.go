@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -51,10 +53,11 @@ func (m *Membership) DialError() error {
 	return m.dialError
 }
 
-// rejoinLoop dials absent seeds and lost members periodically.
+// rejoinLoop dials absent seeds and lost members periodically. It does so more often
+// after the start, when DNS may not list the other nodes yet.
 func (m *Membership) rejoinLoop(ctx context.Context) {
-	for {
-		pause := m.cfg.Rejoin/2 + rand.N(m.cfg.Rejoin)
+	for every := min(time.Second, m.cfg.Rejoin); ; every = min(every*5/4, m.cfg.Rejoin) {
+		pause := every/2 + rand.N(every)
 		select {
 		case <-ctx.Done():
 			return
@@ -68,23 +71,41 @@ func (m *Membership) rejoinLoop(ctx context.Context) {
 // itself, because memberlist would dial the name's addresses one after the other.
 func (m *Membership) dial(address string) (int, error) {
 	m.cfg.Metrics.Calls.Inc()
-	host, port, err := net.SplitHostPort(address)
+	addresses, err := m.resolve(address)
 	if err != nil {
 		return 0, err
+	}
+	for _, member := range m.Members() { // a name is dialed again and again, even if all its nodes are known
+		addresses = slices.DeleteFunc(addresses, func(a string) bool { return a == member.Gossip && a != address })
+	}
+	return dialAll(addresses, m.exchange)
+}
+
+// resolve returns up to limits.Seeds addresses with an IP address in place of the host.
+func (m *Membership) resolve(address string) (addresses []string, err error) {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), limits.AnswerTimeout)
 	defer cancel()
-	ips, err := net.DefaultResolver.LookupHost(ctx, host)
-	if err != nil {
-		return 0, err
+	ips, err := m.cfg.Lookup(ctx, host)
+	for _, ip := range ips[:min(len(ips), limits.Seeds)] {
+		addresses = append(addresses, net.JoinHostPort(ip, port))
 	}
-	return dialAll(ips[:min(len(ips), limits.Seeds)], func(ip string) (int, error) {
-		n, err := m.list.Join([]string{net.JoinHostPort(ip, port)})
-		if cause := errors.Unwrap(err); cause != nil {
-			err = cause // without memberlist's list format
-		}
-		return n, err
-	})
+	return addresses, err
+}
+
+func (m *Membership) exchange(address string) (int, error) {
+	n, err := m.list.Join([]string{address})
+	return n, cmp.Or(errors.Unwrap(err), err) // without memberlist's list format
+}
+
+// ForgetLost stops dialing the lost nodes for which keep is false.
+func (m *Membership) ForgetLost(keep func(node string) bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	maps.DeleteFunc(m.view.lost, func(node string, _ Member) bool { return !keep(node) })
 }
 
 // dialAll calls dial for all targets at once and adds up the nodes that responded. It

@@ -27,6 +27,9 @@ const (
 	WAN      Profile = "wan"      // several sites: about 30 s
 )
 
+// Lookup returns the IP addresses of a host.
+type Lookup func(ctx context.Context, host string) ([]string, error)
+
 // Config configures a Membership.
 type Config struct {
 	Self Member // Gossip and Peer are the addresses that others should use
@@ -35,6 +38,8 @@ type Config struct {
 	Bind string
 	// Seeds are gossip addresses of other nodes. They may include this node's own.
 	Seeds []string
+	// Lookup resolves the seeds; nil for DNS.
+	Lookup Lookup
 	// Key encrypts and authenticates all gossip: 32 bytes, or none on loopback.
 	Key     []byte
 	Profile Profile
@@ -64,6 +69,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Rejoin == 0 {
 		c.Rejoin = DefaultRejoin
+	}
+	if c.Lookup == nil {
+		c.Lookup = net.DefaultResolver.LookupHost
 	}
 	if c.Changed == nil {
 		c.Changed = func() {}
@@ -213,7 +221,7 @@ func (m *Membership) Cluster() string {
 
 // SetCluster announces this node's cluster, and waits until that has been sent.
 func (m *Membership) SetCluster(cluster string, wait time.Duration) error {
-	return m.announce(wait, func(self *Member) { self.Cluster = cluster })
+	return m.announce(wait, func(self *Member) { self.Cluster, self.Ballot = cluster, nil })
 }
 
 // announce changes this node's description, and waits until that has been sent.

@@ -31,6 +31,9 @@ type Member struct {
 	Gossip      string // address, host:port
 	Peer        string // address of its links, host:port
 	Leaving     bool   // permanently, so it is not dialed again
+	Name        string // of its machine or pod; may be empty
+	Expect      int    // how many nodes it needs to create a cluster; 0 if it creates none
+	Ballot      []byte // see package bootstrap
 }
 
 // name returns the name under which this incarnation gossips.
@@ -47,6 +50,7 @@ func (m Member) encode() ([]byte, error) {
 	b, err := proto.Marshal(&gossippb.Meta{
 		Cluster: m.Cluster, Node: m.Node, Incarnation: m.Incarnation, Protocol: Protocol,
 		Version: m.Version, Zone: m.Zone, Roles: m.Roles, Peer: m.Peer, Leaving: m.Leaving,
+		Name: m.Name, Expect: uint32(m.Expect), Ballot: m.Ballot, //nolint:gosec // a small setting
 	})
 	if err == nil && len(b) > metaLimit {
 		err = fmt.Errorf("%w: %d bytes, at most %d; shorten the zone or the version", ErrMeta, len(b), metaLimit)
@@ -63,6 +67,7 @@ func decode(name, address string, meta []byte) (Member, error) {
 	m := Member{
 		Node: p.GetNode(), Cluster: p.GetCluster(), Incarnation: p.GetIncarnation(), Version: p.GetVersion(),
 		Zone: p.GetZone(), Roles: p.GetRoles(), Gossip: address, Peer: p.GetPeer(), Leaving: p.GetLeaving(),
+		Name: p.GetName(), Expect: int(p.GetExpect()), Ballot: p.GetBallot(),
 	}
 	switch {
 	case p.GetProtocol() != Protocol:

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 
 	"github.com/google/uuid"
 
@@ -50,6 +49,9 @@ func (d *Dir) RecordLevel(level feature.Level) error {
 // feature level. A new cluster starts at the newest level.
 func (d *Dir) Begin(o Origin) error {
 	id := *d.id.Load()
+	if id.Elected {
+		o = Creates
+	}
 	prepared := id.Prepared || id.Incarnation == 0 && id.Origin != ""
 	if d.undecided() {
 		// An interrupted first start decided nothing.
@@ -110,8 +112,11 @@ func (d *Dir) SetMembership(cluster string, number uint16, shards uint32) error 
 }
 
 // View returns what SetView last stored, or nil.
-func (d *Dir) View() ([]byte, error) {
-	data, err := os.ReadFile(filepath.Join(d.path, viewName))
+func (d *Dir) View() ([]byte, error) { return d.read(viewName) }
+
+// read returns what replace has written, or nil if there is no such file.
+func (d *Dir) read(name string) ([]byte, error) {
+	data, err := os.ReadFile(d.part(name))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

@@ -55,6 +55,9 @@ type identity struct {
 	// Prepared means that Cluster and Origin were set before the first start, and are
 	// final. It is not in Check, which older binaries must be able to verify.
 	Prepared bool `json:"prepared,omitempty"`
+	// Elected means that the node creates its cluster although it is started to join one.
+	// It is not in Check either.
+	Elected bool `json:"elected,omitempty"`
 	// Number in the cluster; 0 until it is known.
 	Number uint16 `json:"number"`
 	// Shards of the cluster; 0 until it is known.

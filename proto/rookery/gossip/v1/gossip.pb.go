@@ -38,7 +38,13 @@ type Meta struct {
 	// peer is the address of its links.
 	Peer string `protobuf:"bytes,8,opt,name=peer,proto3" json:"peer,omitempty"`
 	// leaving means that the node leaves permanently and is not to be dialed again.
-	Leaving       bool `protobuf:"varint,9,opt,name=leaving,proto3" json:"leaving,omitempty"`
+	Leaving bool `protobuf:"varint,9,opt,name=leaving,proto3" json:"leaving,omitempty"`
+	// name is the node-name setting.
+	Name string `protobuf:"bytes,10,opt,name=name,proto3" json:"name,omitempty"`
+	// expect is the bootstrap-expect setting of a data node.
+	Expect uint32 `protobuf:"varint,11,opt,name=expect,proto3" json:"expect,omitempty"`
+	// ballot is an encoded Ballot, until the node has a cluster.
+	Ballot        []byte `protobuf:"bytes,12,opt,name=ballot,proto3" json:"ballot,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -136,6 +142,105 @@ func (x *Meta) GetLeaving() bool {
 	return false
 }
 
+func (x *Meta) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Meta) GetExpect() uint32 {
+	if x != nil {
+		return x.Expect
+	}
+	return 0
+}
+
+func (x *Meta) GetBallot() []byte {
+	if x != nil {
+		return x.Ballot
+	}
+	return nil
+}
+
+// Ballot is a vote for the node that is to create the cluster. It is also stored in the
+// data directory.
+type Ballot struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Version       uint32                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`            // counts the voter's ballots
+	Candidate     string                 `protobuf:"bytes,3,opt,name=candidate,proto3" json:"candidate,omitempty"` // UUID
+	CandidateName string                 `protobuf:"bytes,4,opt,name=candidate_name,json=candidateName,proto3" json:"candidate_name,omitempty"`
+	CandidateSeq  uint64                 `protobuf:"varint,5,opt,name=candidate_seq,json=candidateSeq,proto3" json:"candidate_seq,omitempty"` // of the candidate's vote for itself
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Ballot) Reset() {
+	*x = Ballot{}
+	mi := &file_rookery_gossip_v1_gossip_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Ballot) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Ballot) ProtoMessage() {}
+
+func (x *Ballot) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_gossip_v1_gossip_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Ballot.ProtoReflect.Descriptor instead.
+func (*Ballot) Descriptor() ([]byte, []int) {
+	return file_rookery_gossip_v1_gossip_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Ballot) GetVersion() uint32 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *Ballot) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *Ballot) GetCandidate() string {
+	if x != nil {
+		return x.Candidate
+	}
+	return ""
+}
+
+func (x *Ballot) GetCandidateName() string {
+	if x != nil {
+		return x.CandidateName
+	}
+	return ""
+}
+
+func (x *Ballot) GetCandidateSeq() uint64 {
+	if x != nil {
+		return x.CandidateSeq
+	}
+	return 0
+}
+
 // Claim tells a node of another cluster that it has the gossip address of a member
 // of the sender's cluster. It is never sent within a cluster.
 type Claim struct {
@@ -150,7 +255,7 @@ type Claim struct {
 
 func (x *Claim) Reset() {
 	*x = Claim{}
-	mi := &file_rookery_gossip_v1_gossip_proto_msgTypes[1]
+	mi := &file_rookery_gossip_v1_gossip_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -162,7 +267,7 @@ func (x *Claim) String() string {
 func (*Claim) ProtoMessage() {}
 
 func (x *Claim) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_gossip_v1_gossip_proto_msgTypes[1]
+	mi := &file_rookery_gossip_v1_gossip_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -175,7 +280,7 @@ func (x *Claim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Claim.ProtoReflect.Descriptor instead.
 func (*Claim) Descriptor() ([]byte, []int) {
-	return file_rookery_gossip_v1_gossip_proto_rawDescGZIP(), []int{1}
+	return file_rookery_gossip_v1_gossip_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Claim) GetTo() string {
@@ -203,7 +308,7 @@ var File_rookery_gossip_v1_gossip_proto protoreflect.FileDescriptor
 
 const file_rookery_gossip_v1_gossip_proto_rawDesc = "" +
 	"\n" +
-	"\x1erookery/gossip/v1/gossip.proto\x12\x11rookery.gossip.v1\"\xe4\x01\n" +
+	"\x1erookery/gossip/v1/gossip.proto\x12\x11rookery.gossip.v1\"\xa8\x02\n" +
 	"\x04Meta\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12 \n" +
@@ -213,7 +318,17 @@ const file_rookery_gossip_v1_gossip_proto_rawDesc = "" +
 	"\x04zone\x18\x06 \x01(\tR\x04zone\x12\x14\n" +
 	"\x05roles\x18\a \x03(\tR\x05roles\x12\x12\n" +
 	"\x04peer\x18\b \x01(\tR\x04peer\x12\x18\n" +
-	"\aleaving\x18\t \x01(\bR\aleaving\"E\n" +
+	"\aleaving\x18\t \x01(\bR\aleaving\x12\x12\n" +
+	"\x04name\x18\n" +
+	" \x01(\tR\x04name\x12\x16\n" +
+	"\x06expect\x18\v \x01(\rR\x06expect\x12\x16\n" +
+	"\x06ballot\x18\f \x01(\fR\x06ballot\"\x9e\x01\n" +
+	"\x06Ballot\x12\x18\n" +
+	"\aversion\x18\x01 \x01(\rR\aversion\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x1c\n" +
+	"\tcandidate\x18\x03 \x01(\tR\tcandidate\x12%\n" +
+	"\x0ecandidate_name\x18\x04 \x01(\tR\rcandidateName\x12#\n" +
+	"\rcandidate_seq\x18\x05 \x01(\x04R\fcandidateSeq\"E\n" +
 	"\x05Claim\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\tR\x02to\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x12\n" +
@@ -231,10 +346,11 @@ func file_rookery_gossip_v1_gossip_proto_rawDescGZIP() []byte {
 	return file_rookery_gossip_v1_gossip_proto_rawDescData
 }
 
-var file_rookery_gossip_v1_gossip_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
+var file_rookery_gossip_v1_gossip_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
 var file_rookery_gossip_v1_gossip_proto_goTypes = []any{
-	(*Meta)(nil),  // 0: rookery.gossip.v1.Meta
-	(*Claim)(nil), // 1: rookery.gossip.v1.Claim
+	(*Meta)(nil),   // 0: rookery.gossip.v1.Meta
+	(*Ballot)(nil), // 1: rookery.gossip.v1.Ballot
+	(*Claim)(nil),  // 2: rookery.gossip.v1.Claim
 }
 var file_rookery_gossip_v1_gossip_proto_depIdxs = []int32{
 	0, // [0:0] is the sub-list for method output_type
@@ -255,7 +371,7 @@ func file_rookery_gossip_v1_gossip_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_gossip_v1_gossip_proto_rawDesc), len(file_rookery_gossip_v1_gossip_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   2,
+			NumMessages:   3,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,43 @@
+package agent
+
+import (
+	"errors"
+
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/metarpc"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/limits"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
+)
+
+// readmission is a gateway's way back after it was removed for being down.
+type readmission struct {
+	asking  bool
+	refused bool // the operator removed the node
+}
+
+// mayReturn reports whether v may lack this node only because it was down too long.
+// Only the meta group knows.
+func (a *Agent) mayReturn(v *control.View) bool {
+	was, member := a.View().Node(a.node)
+	return member && !was.Has(control.RoleData) && v.Level >= feature.Operations && !a.leaving && !a.readmission.refused
+}
+
+// askToReturn requests admission again, and adopts v, which lacks this node, only if
+// that is refused. The leader's next heartbeat causes a retry.
+func (a *Agent) askToReturn(v *control.View) {
+	r := &a.readmission
+	if r.asking || a.described.Node == "" {
+		return
+	}
+	r.asking = true
+	a.rpc.Call(&controlpb.Request{Body: &controlpb.Request_Admit{Admit: a.described.Proto()}}, limits.AnswerTimeout, func(resp *controlpb.Response, err error) {
+		r.asking = false
+		var refusal *metarpc.Refusal
+		if errors.As(metarpc.ResponseError(resp, err), &refusal) {
+			r.refused = true
+			a.adopt(v)
+		}
+	})
+	a.cfg.OnLeave() // the shards have forgotten this node's sessions
+}
