@@ -23,7 +23,9 @@ func (n *Node) openCluster() error {
 	var err error
 	n.agent, err = agent.New(agent.Config{
 		Dir: n.dir, Mux: n.mux, Version: n.cfg.Version, Zone: c.Zone, Roles: c.Roles, Addresses: c.addresses(), ReplaceAfter: c.ReplaceAfter,
-		Post: n.conns.Post, Go: n.running.Go, Fail: n.fail, Log: n.cfg.Log, Registry: n.registry,
+		Name: n.nodeName(), Expect: n.cfg.expectedNodes(), Create: n.createCluster, Lookup: n.cfg.Bootstrap.lookup,
+		RemoveGatewaysAfter: n.cfg.Bootstrap.RemoveGatewaysAfter,
+		Post:                n.conns.Post, Go: n.running.Go, Fail: n.fail, Log: n.cfg.Log, Registry: n.registry,
 		OnView:  func(v *control.View) { n.shardCount.Store(v.Shards) },
 		OnLeave: n.disconnectClients,
 		// A session does not remember its key, and a stolen key signs tokens that never expire.

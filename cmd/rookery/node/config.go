@@ -59,6 +59,8 @@ type Config struct {
 	Issuer       Issuer
 	// Place configures the node's cluster membership.
 	Place ClusterConfig
+	// Bootstrap configures how the cluster forms and replaces members by itself.
+	Bootstrap BootstrapConfig
 	// Shards is the shard count of a new cluster.
 	Shards       uint32
 	TokenLife    time.Duration
@@ -119,7 +121,7 @@ type Config struct {
 // DefaultConfig returns the defaults.
 func DefaultConfig() Config {
 	return Config{
-		Registration: "open", Issuer: defaultIssuer(), Place: defaultClusterConfig(), Shards: 64,
+		Registration: "open", Issuer: defaultIssuer(), Place: defaultClusterConfig(), Bootstrap: defaultBootstrapConfig(), Shards: 64,
 		TokenLife: limits.TokenLife, TimeToLive: limits.TimeToLive, DrainTimeout: limits.DrainTimeout,
 		CheckpointEvery: shard.DefaultCheckpointEvery, CheckpointBytes: shard.DefaultCheckpointBytes, CheckpointLog: shard.DefaultCheckpointLog,
 		DiskReserve: store.DefaultReserve, EraseWithin: erasure.DefaultWithin,
@@ -163,6 +165,7 @@ func (c Config) Validate() error {
 	check((c.TLSCert == "") == (c.TLSKey == ""), "tls-cert,tls-key", "set both or neither")
 	c.checkAccounts(check)
 	c.Place.check(check)
+	c.Bootstrap.check(c.Place, check)
 	c.Media.check(check)
 	c.Push.check(check)
 	c.Web.check(check)

@@ -67,6 +67,7 @@ func Topics() []Topic {
 		{"Addresses", addresses()},
 		{"TLS and proxies", tlsAndProxies()},
 		{"Cluster", cluster()},
+		{"Forming a cluster", bootstrap()},
 		{"Accounts", accounts()},
 		{"Connections", connections()},
 		{"Limits", rates()},
@@ -149,7 +150,7 @@ func cluster() []Setting {
 		Name: "advertise", Doc: "Host at which other nodes reach gossip and peer. If empty, the host in those addresses",
 		kind: text(func(c *Config) *string { return &place(c).Advertise }, "a host"),
 	}, {
-		Name: "join", Doc: "Gossip addresses of the cluster to join. They may include this node's own. With this set, the node never creates a cluster",
+		Name: "join", Doc: "Gossip addresses of the cluster to join. They may include this node's own. With this set, the node creates a cluster only with bootstrap-expect",
 		kind: list(func(c *Config) *[]string { return &place(c).Join }, hostPort()),
 	}, {
 		Name: "roles", Doc: "A data node stores users and messages; a gateway accepts clients",
