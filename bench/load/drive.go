@@ -164,6 +164,9 @@ func (e *Engine) pump(f int, now int64) {
 		return
 	}
 	for fl.inFlight < min(d.Window, e.inFlight) && (d.Limit == 0 || fl.made < d.Limit) {
+		if d.UntilReceipt && e.book.Unfinished(f) >= d.Window {
+			return
+		}
 		fl.made++
 		e.write(f, e.book.Send(f, now), now)
 	}

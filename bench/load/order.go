@@ -83,6 +83,8 @@ type Connect struct {
 type Drive struct {
 	// Window keeps that many sends of each flow unanswered: a closed loop.
 	Window int `json:"window,omitempty"`
+	// UntilReceipt keeps a send in the window until its receipt arrives.
+	UntilReceipt bool `json:"untilReceipt,omitempty"`
 	// Limit is how many each flow sends; 0 sets none.
 	Limit int `json:"limit,omitempty"`
 	// Rate a second over all flows of the engine: an open loop.

@@ -190,6 +190,9 @@ func (e *Engine) onDeliver(i int, f *wire.Frame, now int64) {
 			e.report.Last.Record(time.Duration(now - intended))
 		}
 	}
+	if e.drive != nil && e.drive.UntilReceipt {
+		e.pump(at, now) // with several devices, the last delivery can follow the receipt
+	}
 	if f.Kind == wire.Post {
 		return // a post is not acked
 	}
@@ -227,6 +230,9 @@ func (e *Engine) onReceipt(i int, f *wire.Frame, now int64) {
 					e.report.Receipted.Record(time.Duration(now - intended))
 				}
 			})
+			if e.drive != nil && e.drive.UntilReceipt {
+				e.pump(int(at), now)
+			}
 		} else {
 			e.book.Copy(int(at), e.users[fl.to].n+int(c.slot), f.DeliveredTo, f.ReadTo)
 		}

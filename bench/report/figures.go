@@ -60,6 +60,10 @@ func figures(r *Result) []place {
 		add(name+".rate", &t.Rate, "MB/s", Higher)
 		add(name+".baseline", &t.Baseline, "MB/s", Neither)
 	}
+	add("sessionsReached", &r.SessionsReached, "", Higher)
+	add("processes", &r.Processes, "", Neither)
+	add("connectRate", &r.ConnectRate, "sessions/s", Higher)
+	add("clusterBytesPerSession", &r.ClusterBytesPerSession, "B", Lower)
 	add("rate", &r.Rate, "messages/s", Higher)
 	add("serverCpuPerMillion", &r.ServerCPUPerMillion, "s", Lower)
 	add("clientCpuPerMillion", &r.ClientCPUPerMillion, "s", Neither)

@@ -52,6 +52,13 @@ type Result struct {
 	BytesWrittenPerMessage float64 `json:"bytesWrittenPerMessage,omitempty"`
 	RecoverSeconds         float64 `json:"recoverSeconds,omitempty"`
 
+	// million, whose sessions were all connected at once
+	SessionsReached        float64 `json:"sessionsReached,omitempty"`        // those that got their message
+	Processes              float64 `json:"processes,omitempty"`              // data nodes and gateways
+	ConnectRate            float64 `json:"connectRate,omitempty"`            // users registered and connected per second
+	ClusterBytesPerSession float64 `json:"clusterBytesPerSession,omitempty"` // resident growth of all those processes, garbage included
+	StoppedBy              string  `json:"stoppedBy,omitempty"`              // why there are fewer sessions than requested
+
 	// saturate
 	Maximum       float64 `json:"maximum,omitempty"`       // messages/s
 	AcceptedShare float64 `json:"acceptedShare,omitempty"` // accepted rate over the maximum
@@ -98,6 +105,8 @@ type Result struct {
 	// clients resent their unanswered messages.
 	LostConnections int `json:"lostConnections"`
 
+	// Closes is the event that frees a slot in the windows of pairs and devices: sent or receipt.
+	Closes string `json:"closes,omitempty"`
 	// Window1 and OpenLoop are phases of pairs and devices.
 	Window1  *Phase `json:"window1,omitempty"`
 	Window8  *Phase `json:"window8,omitempty"`

@@ -19,6 +19,8 @@ type Pairs struct {
 	During  time.Duration
 	// Windows selects the closed loops to run: 1, 8 or both.
 	Windows string
+	// Closes is the event that frees a slot in a window: sent or receipt.
+	Closes string
 	// Open is the rate of the open loop, or, below or at 1, its share of the
 	// maximum of window 1; 0 leaves it out.
 	Open        float64
@@ -42,6 +44,7 @@ func (p *Pairs) flags(fs *flag.FlagSet, devices int, during time.Duration) {
 	fs.DurationVar(&p.Warm, "warm", 3*time.Second, "warm-up before each phase, not counted")
 	fs.DurationVar(&p.During, "during", during, "duration of each phase")
 	fs.StringVar(&p.Windows, "windows", "both", "closed loops: 1, 8, both or none")
+	fs.StringVar(&p.Closes, "closes", "sent", "what frees a slot in the window: sent or receipt")
 	fs.Float64Var(&p.Open, "open", 0.5, "open loop: messages a second, or up to 1 the share of window 1's rate; 0 leaves it out")
 	fs.IntVar(&p.Checkpoints, "checkpoints", 3, "minimum checkpoints in the window 8 phase; extends it if needed")
 }
@@ -53,6 +56,7 @@ func (p *Pairs) Validate() error {
 	f.check(p.Devices >= 1 && p.Devices <= 10, "devices: %d must be between 1 and 10", p.Devices)
 	f.check(p.During > 0 && p.Warm >= 0, "during (%v) must be positive and warm (%v) must not be negative", p.During, p.Warm)
 	f.check(p.Windows == "1" || p.Windows == "8" || p.Windows == "both" || p.Windows == "none", "windows: %q is not one of 1, 8, both, none", p.Windows)
+	f.check(p.Closes == "" || p.Closes == "sent" || p.Closes == "receipt", "closes: %q is neither sent nor receipt", p.Closes)
 	f.check(p.Open >= 0, "open: %g must not be negative", p.Open)
 	f.check(p.Open > 1 || p.Open == 0 || p.Windows == "1" || p.Windows == "both", "open: a share of window 1's rate needs window 1")
 	f.check(p.Open > 0 || p.Windows != "none", "there is nothing to measure")
@@ -66,6 +70,7 @@ func (p *Pairs) Run(ctx context.Context, env *Env) (*report.Result, error) {
 
 func (p *Pairs) run(ctx context.Context, env *Env, name string) (_ *report.Result, err error) {
 	r := report.New(name)
+	r.Closes = p.Closes
 	w, err := env.Build(ctx, Sockets, Cohort{Users: p.Users, Devices: p.Devices, Pattern: Both})
 	if err != nil {
 		return nil, err
@@ -97,7 +102,7 @@ func (p *Pairs) run(ctx context.Context, env *Env, name string) (_ *report.Resul
 
 func (p *Pairs) closed(ctx context.Context, w *World, r *report.Result, window, checkpoints int) (*report.Phase, error) {
 	ph, err := w.Measure(ctx, PhaseSpec{
-		Name: fmt.Sprintf("window %d", window), Drive: load.Drive{Window: window}, Warm: p.Warm, During: p.During,
+		Name: fmt.Sprintf("window %d", window), Drive: load.Drive{Window: window, UntilReceipt: p.Closes == "receipt"}, Warm: p.Warm, During: p.During,
 		Checkpoints: checkpoints, Most: max(p.During, 45*time.Second),
 	})
 	if err != nil {

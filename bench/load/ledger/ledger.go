@@ -128,6 +128,9 @@ func (l *Ledger) Open() int { return l.stale }
 // Unanswered is how many messages of a flow have no answer.
 func (l *Ledger) Unanswered(f int) int { return int(l.flows[f].open) }
 
+// Unfinished is how many messages of a flow still expect an event, or follow one that does.
+func (l *Ledger) Unfinished(f int) int { return len(l.flows[f].entries) - l.flows[f].head }
+
 // Last is the number of a flow's last message.
 func (l *Ledger) Last(f int) uint64 {
 	fl := &l.flows[f]
