@@ -162,6 +162,7 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 			errs = append(errs, fmt.Errorf(format, args...))
 		}
 	}
+	o.self = o.self || settings.OwnCluster
 	check(fs.NArg() == 0, "unexpected argument %q", fs.Arg(0))
 	check(o.runs >= 1 && o.runs <= 99, "runs: %d must be between 1 and 99", o.runs)
 	check(o.payload >= 16 && o.payload <= 64<<10, "payload: %d must be between 16 and 65536", o.payload)
@@ -297,6 +298,7 @@ func (o *options) node(ctx context.Context, p Program, s scenario.Scenario) (*ta
 		cfg.VirtualCommand = []string{"bench", NodeCommand}
 		cfg.Extra = append([]string{"--hibernate-after=" + scenario.HibernateAfter.String()}, cfg.Extra...)
 	}
+	cfg.Joinable = scenario.SettingsOf(s).OwnCluster
 	n, err := target.Self(ctx, cfg)
 	if err != nil {
 		return nil, err

@@ -44,6 +44,8 @@ func NeedsLimits(s Scenario) bool {
 type Settings struct {
 	CheckpointEvery time.Duration
 	ServeFlags      []string
+	// OwnCluster implies --self, and lets the scenario add gateways.
+	OwnCluster bool
 }
 
 // checkpointEvery is shorter than a node's default, so that a run spans several checkpoints.

@@ -102,6 +102,10 @@ func (n *Node) Join(ctx context.Context) error {
 func (n *Node) grow(ctx context.Context, cfg SelfConfig, gossip string) error {
 	n.own.next = cfg
 	n.own.next.Nodes, n.own.next.Extra = 1, append(slices.Clone(cfg.Extra), "--join", gossip)
+	n.own.next.Joinable = false
+	if cfg.Nodes < 2 {
+		return nil
+	}
 	for len(n.Others) < cfg.Nodes-1 {
 		if err := n.Join(ctx); err != nil {
 			return err

@@ -104,6 +104,8 @@ type SelfConfig struct {
 	// VirtualCommand, if set, replaces serve with a command that accepts virtual connections.
 	VirtualCommand []string
 	Extra          []string // flags of serve
+	// Joinable lets other nodes join, even if Nodes is 1.
+	Joinable bool
 	// Nodes of the cluster; alone where not above 1.
 	Nodes int
 	// Limited keeps the node's default send rate limit and open registration.
@@ -156,7 +158,7 @@ func Self(ctx context.Context, cfg SelfConfig) (*Node, error) {
 // begin starts the node, and the others of its cluster.
 func (n *Node) begin(ctx context.Context, cfg SelfConfig) error {
 	gossip := ""
-	if cfg.Nodes > 1 {
+	if cfg.Nodes > 1 || cfg.Joinable {
 		var err error
 		if gossip, err = freeAddress(); err != nil {
 			return err
@@ -167,7 +169,7 @@ func (n *Node) begin(ctx context.Context, cfg SelfConfig) error {
 	if err != nil {
 		return err
 	}
-	if n.About, err = n.Admin.About(ctx); err != nil || cfg.Nodes < 2 {
+	if n.About, err = n.Admin.About(ctx); err != nil || gossip == "" {
 		return err
 	}
 	return n.grow(ctx, cfg, gossip)
