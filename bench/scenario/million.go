@@ -1,0 +1,219 @@
+package scenario
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/rookery-im/rookery/bench/load"
+	"github.com/rookery-im/rookery/bench/machine"
+	"github.com/rookery-im/rookery/bench/report"
+)
+
+// Million connects as many real sessions as the machine holds, and then sends a message to each.
+type Million struct {
+	Sessions   int
+	PerGateway int
+	Within     time.Duration
+	Share      float64
+}
+
+// Bounds of million.
+const (
+	millionMost = 2_000_000 // sessions; one node has connection ids for a few more
+	stepMost    = 19_000    // sessions of one step
+	stepsMost   = 128       // each has up to two processes, and a /16 of source addresses
+	stepTimeout = time.Minute
+	nodeSpare   = 1000 // descriptors that a node does not give to sessions
+	growShare   = 0.65 // of Within; the rest is for the messages
+)
+
+// Name of the scenario.
+func (*Million) Name() string { return "million" }
+
+// Doc of the scenario.
+func (*Million) Doc() string {
+	return "up to a million real sockets on a local cluster of its own, then one message to each"
+}
+
+// Flags of the scenario.
+func (m *Million) Flags(fs *flag.FlagSet) {
+	fs.IntVar(&m.Sessions, "sessions", 1_000_000, "sessions to reach, one per user")
+	fs.IntVar(&m.PerGateway, "per-gateway", 0, "sessions of one server process (0: as many as descriptors allow)")
+	fs.DurationVar(&m.Within, "within", 20*time.Minute, "time for the run; it stops adding sessions after 65% of this")
+	fs.Float64Var(&m.Share, "memory-share", 0.75, "stop adding sessions when this share of memory, or of a kernel limit, is in use")
+}
+
+// Settings let one machine play both sides: at the default heartbeat, a million sessions would
+// exchange 33,000 pings a second.
+func (*Million) Settings() Settings {
+	return Settings{
+		OwnCluster: true, CheckpointEvery: time.Minute,
+		ServeFlags: []string{"--heartbeat=10m", "--hibernate-after=3s", "--accept-rate=1000000"},
+	}
+}
+
+// Validate reports every invalid parameter.
+func (m *Million) Validate() error {
+	var f faults
+	f.even("sessions", m.Sessions)
+	f.check(m.Sessions <= millionMost, "sessions: %d must be at most %d", m.Sessions, millionMost)
+	if m.PerGateway != 0 {
+		f.even("per-gateway", m.PerGateway)
+	}
+	f.check(m.Within >= time.Second && m.Within <= 2*time.Hour, "within: %v must be between 1s and 2h", m.Within)
+	f.check(m.Share > 0 && m.Share <= shareMost, "memory-share: %g must be above 0 and at most %g", m.Share, shareMost)
+	return f.err()
+}
+
+// capacity returns the sessions of one server process, an even number.
+func (m *Million) capacity(descriptors int) int {
+	n := m.Sessions
+	if m.PerGateway > 0 {
+		n = min(n, m.PerGateway)
+	}
+	if descriptors > 0 {
+		n = min(n, max(descriptors/2, descriptors-nodeSpare))
+	}
+	return n / 2 * 2
+}
+
+// millionRun is one run. Each step adds a worker to the world's fleet.
+type millionRun struct {
+	*Million
+	world  *World
+	guard  guard
+	result *report.Result
+	began  time.Time
+	sizes  []int // sessions of each step that has connected
+}
+
+// Run measures once.
+func (m *Million) Run(ctx context.Context, env *Env) (_ *report.Result, err error) {
+	if env.Workers != 0 {
+		return nil, errors.New("each step has one worker: omit --workers")
+	}
+	run := &millionRun{
+		Million: m, world: &World{env: env}, result: report.New(m.Name()), began: time.Now(),
+		guard: guard{root: os.DirFS("/"), share: m.Share, cores: env.Machine.Cores},
+	}
+	ctx, abort := context.WithCancelCause(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() { abort(run.guard.watch(ctx, m.Within+2*stepTimeout)) })
+	if err = run.measure(ctx); ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
+	abort(nil)
+	watching.Wait()
+	env.Printf("stopping %d servers and %d workers", len(env.Node.Addresses()), len(run.world.fleet))
+	// The servers go first, or they would record the end of every session.
+	err = errors.Join(err, env.Node.KillAll())
+	_ = run.world.Close() // the audit is over, and an aborted worker ends with an error
+	return run.result, err
+}
+
+func (m *millionRun) measure(ctx context.Context) error {
+	w, r := m.world, m.result
+	kernel := machine.KernelMemory()
+	empty, err := w.env.Node.Process(nil)
+	if err != nil {
+		return err
+	}
+	if err := m.phase(ctx, "register and connect", m.grow); err != nil {
+		return err
+	}
+	if w.devs == 0 {
+		return fmt.Errorf("no sessions were added: %s", r.StoppedBy)
+	}
+	r.Processes = float64(len(w.env.Node.Addresses()))
+	r.ConnectRate = float64(w.devs) / r.Phases[0].Seconds
+	r.ClusterBytesPerSession = float64(r.Phases[0].ResidentBytes-empty.Resident) / float64(w.devs)
+	r.KernelBytesPerSession = float64(machine.KernelMemory()-kernel) / float64(w.devs) / 2 // both ends are here
+	if err := m.phase(ctx, "one to each", m.sendToEach); err != nil {
+		return err
+	}
+	each := r.Phases[1]
+	r.Rate, r.ServerCPUPerMillion, r.ClientCPUPerMillion = each.Rate, each.ServerCPUPerMillion, each.ClientCPUPerMillion
+	if err := w.Finish(ctx, r); err != nil {
+		return err
+	}
+	r.Sessions, r.SessionsReached = w.devs, float64(r.Tally.Delivered)
+	if r.StoppedBy != "" {
+		r.Note("stopped at %d of %d sessions: %s", w.devs, m.Sessions, r.StoppedBy)
+	}
+	if r.LostConnections > 0 {
+		r.Invalidate("not all sessions stayed connected")
+	}
+	return nil
+}
+
+// phase measures some work, during which workers and servers may be added.
+func (m *millionRun) phase(ctx context.Context, name string, work func(context.Context) error) error {
+	before, err := m.world.sample(ctx)
+	if err != nil {
+		return err
+	}
+	if err := work(ctx); err != nil {
+		return err
+	}
+	after, err := m.world.sample(ctx)
+	if err != nil {
+		return err
+	}
+	p := phase(before, after, sample{pause: after.metrics[metricPauseMax]})
+	p.Name, p.ClientBusy = name, 0 // an average over mostly idle workers would mislead
+	m.result.Phases = append(m.result.Phases, p)
+	return nil
+}
+
+// sendWave is how many sessions send at once. At most two waves are undelivered.
+const sendWave = 2000
+
+// sendToEach has every session send to its partner, while all stay connected. If messages stop
+// arriving it gives up, and the audit reports them.
+func (m *millionRun) sendToEach(ctx context.Context) error {
+	fleet, sent := m.world.fleet, 0
+	for i, size := range m.sizes {
+		if time.Since(m.began) > m.Within {
+			m.result.Invalidate("the time was up after messages to %d of %d sessions: raise --within", sent, m.world.devs)
+			break
+		}
+		for from := 0; from < size; from += sendWave {
+			if _, err := fleet[i].Do(ctx, load.Order{Drive: &load.Drive{Window: 1, Limit: 1, From: from, To: from + sendWave}}); err != nil {
+				return err
+			}
+			if ok, err := awaitStep(ctx, fleet[i:i+1], func(s load.Status) bool { return s.Tally.Delivered >= uint64(from) }); !ok {
+				m.result.Invalidate("a wave of messages did not arrive within %v", stepTimeout)
+				return err
+			}
+		}
+		sent += size
+		m.progress(sent, "messages sent")
+	}
+	_, err := awaitStep(ctx, fleet, func(s load.Status) bool { return s.Open == 0 })
+	return err
+}
+
+func (m *millionRun) progress(n int, what string) {
+	r := m.guard.scarcest()
+	m.world.env.Printf("%4.0f s  %9s %s; %s at %.0f%%", time.Since(m.began).Seconds(), report.Number(float64(n)), what, r.Name, 100*r.Share())
+}
+
+// awaitStep reports whether a condition came true within stepTimeout. Unlike World.wait, it leaves
+// the workers running after a timeout.
+func awaitStep(ctx context.Context, f load.Fleet, done func(load.Status) bool) (bool, error) {
+	for end := time.Now().Add(stepTimeout); time.Now().Before(end); {
+		st, err := f.Status(ctx)
+		if err != nil || done(st) {
+			return err == nil, err
+		}
+		if err := pass(ctx, poll); err != nil {
+			return false, err
+		}
+	}
+	return false, nil
+}

@@ -1,0 +1,85 @@
+package scenario
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"time"
+
+	"github.com/rookery-im/rookery/bench/machine"
+)
+
+// Limits on what million takes of the machine.
+const (
+	shareMost    = 0.85 // of a resource: the highest --memory-share
+	shareAbort   = 0.9  // of a resource: the run ends at once, without a result
+	holdingShare = 0.5  // of the cores, for sessions that are only held
+	guardEvery   = 250 * time.Millisecond
+	// busyProcesses are the gateway and the worker of the step that connects next.
+	busyProcesses = 2
+)
+
+// guard keeps a run from exhausting the machine.
+type guard struct {
+	// Immutable, and all that watch uses.
+	root  fs.FS
+	share float64
+	cores int
+
+	pids     []int           // of gateways and workers, oldest first
+	cpu      []time.Duration // of those that were idle when last measured
+	measured time.Time
+	holding  float64 // cores that they used
+}
+
+// scarcest returns the resource of which the greatest share is in use.
+func (g *guard) scarcest() machine.Resource {
+	most := machine.Resource{Name: "memory", Limit: 1}
+	for _, r := range machine.ReadResources(g.root) {
+		if r.Share() > most.Share() {
+			most = r
+		}
+	}
+	return most
+}
+
+// exhausted returns why no step may be added, or "".
+func (g *guard) exhausted() string {
+	if r := g.scarcest(); r.Share() >= g.share {
+		return fmt.Sprintf("%.0f%% of the %s in use (--memory-share %g)", 100*r.Share(), r.Name, g.share)
+	}
+	if g.holding > holdingShare*float64(g.cores) {
+		return fmt.Sprintf("holding the sessions takes %.1f of %d cores", g.holding, g.cores)
+	}
+	return ""
+}
+
+// measureHolding measures the CPU of the finished steps since the last call. The machine's own
+// load says nothing, because a new step takes all that is left.
+func (g *guard) measureHolding(now time.Time, read func(pid int) (machine.Process, error)) {
+	var cpu []time.Duration
+	var used time.Duration
+	for i, pid := range g.pids[:max(0, len(g.pids)-busyProcesses)] {
+		p, err := read(pid) // the next sample reports a process that has ended
+		if err == nil && i < len(g.cpu) {
+			used += p.CPU - g.cpu[i]
+		}
+		cpu = append(cpu, p.CPU)
+	}
+	// CPU time has a resolution of 10 ms, so a very short step would exaggerate it.
+	g.holding = used.Seconds() / max(1, now.Sub(g.measured).Seconds())
+	g.cpu, g.measured = cpu, now
+}
+
+// watch returns when the run must end at once, or the context does.
+func (g *guard) watch(ctx context.Context, limit time.Duration) error {
+	for end := time.Now().Add(limit); time.Now().Before(end); {
+		if r := g.scarcest(); r.Share() >= shareAbort {
+			return fmt.Errorf("aborted with %.0f%% of the %s in use: lower --memory-share", 100*r.Share(), r.Name)
+		}
+		if err := pass(ctx, guardEvery); err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("aborted: the run did not end within %v", limit)
+}
