@@ -104,6 +104,9 @@ type Config struct {
 	// OnKeyRetired is called on the loop when a new view lacks a signing key.
 	OnKeyRetired func()
 
+	// Settings are those that should be the same on all nodes, for Status to compare.
+	Settings map[string]string
+
 	Log      *slog.Logger
 	Registry prometheus.Registerer
 }

@@ -23,7 +23,7 @@ const (
 
 // TLS is the node's certificate for peer links.
 type TLS struct {
-	// Cluster is the cluster that the certificate was issued for.
+	// Cluster is the cluster that the certificate was issued for, or empty if it fits any.
 	Cluster string
 	Config  *tls.Config
 }

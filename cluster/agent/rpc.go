@@ -69,6 +69,9 @@ func (a *Agent) serve(from string, req *controlpb.Request, done func(*controlpb.
 	case *controlpb.Request_Report:
 		report := status.Report(a.node, a.replicas)
 		report.Levels, report.Media = a.upgrade.Levels(), a.media.Report()
+		if a.Level() >= feature.Operations {
+			report.Settings = a.cfg.Settings
+		}
 		done(&controlpb.Response{Outcome: controlpb.Outcome_DONE, Report: report})
 	case *controlpb.Request_RecordLevel:
 		done(a.upgrade.Record(feature.Level(req.GetRecordLevel())))

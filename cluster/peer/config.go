@@ -137,5 +137,8 @@ func (c Config) Validate() error {
 	return errors.Join(errs...)
 }
 
+// AnyCluster replaces the cluster's id in a certificate that is signed before the id is known.
+const AnyCluster = "any"
+
 // NodeURI names a node in its certificate, as a subject alternative name.
 func NodeURI(cluster, node string) string { return "rookery://" + cluster + "/" + node }

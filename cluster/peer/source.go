@@ -168,7 +168,7 @@ func (l *Links) checkCertificate(ctx context.Context, node string) error {
 	if p != nil {
 		if info, ok := p.AuthInfo.(credentials.TLSInfo); ok && len(info.State.VerifiedChains) > 0 {
 			for _, uri := range info.State.PeerCertificates[0].URIs {
-				if uri.String() == NodeURI(l.cfg.Cluster, node) {
+				if uri.String() == NodeURI(l.cfg.Cluster, node) || uri.String() == NodeURI(AnyCluster, node) {
 					return nil
 				}
 			}
