@@ -26,6 +26,8 @@ type Cluster struct {
 	FullyReplicated bool        `json:"fullyReplicated"`
 	Members         []Member    `json:"members"`
 	Groups          []RaftGroup `json:"groups"`
+	// SettingDifferences is absent if the reachable nodes agree.
+	SettingDifferences []SettingDifference `json:"settingDifferences,omitempty"`
 }
 
 // Member is the status of one node.
@@ -77,6 +79,7 @@ const maxLag = 10_000
 // Of combines a view and the nodes' reports.
 func Of(v *control.View, reports Reports) Cluster {
 	s := Cluster{Cluster: v.Cluster, Version: v.Version, Shards: v.Shards, FullyReplicated: true, Members: []Member{}, Groups: []RaftGroup{}}
+	s.SettingDifferences = reports.settingDifferences(v)
 	groups := reports.latest()
 	for id := range v.Shards + 1 {
 		g := groupOf(v, id, groups[id])

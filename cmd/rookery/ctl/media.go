@@ -23,7 +23,3 @@ func showMedia(out io.Writer, s status.Cluster) {
 		}
 	})
 }
-
-func mediaReplicated(s status.Cluster) bool {
-	return !slices.ContainsFunc(s.Members, func(m status.Member) bool { return !m.Media.Replicated() })
-}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/rookery-im/rookery/cluster/control"
@@ -55,7 +54,7 @@ func (c *call) list(ctx context.Context) error {
 
 // show prints a status for a person.
 func show(out io.Writer, s status.Cluster) {
-	fmt.Fprintf(out, "%s\nCluster %s, %d shards.\n\n", summary(s), s.Cluster, s.Shards)
+	fmt.Fprintf(out, "%s\nCluster %s, %d shards.\n\n", s.Summary(), s.Cluster, s.Shards)
 	table(out, func(w io.Writer) {
 		fmt.Fprintln(w, "NUMBER\tNODE\tSTATE\tREACHABLE\tGROUPS\tLEADS\tGOSSIP\tPEER\tCLIENTS")
 		for _, m := range s.Members {
@@ -63,6 +62,7 @@ func show(out io.Writer, s status.Cluster) {
 				cmp.Or(m.Gossip, "-"), cmp.Or(m.Peer, "-"), cmp.Or(m.Clients, "-"))
 		}
 	})
+	showDifferences(out, s.SettingDifferences)
 	showMedia(out, s)
 	fmt.Fprint(out, "\nLosing a node now would lose\n")
 	for _, m := range s.Members {
@@ -70,68 +70,18 @@ func show(out io.Writer, s status.Cluster) {
 	}
 }
 
-// summary states the cluster's health, the cause of a fault, and what to do about it.
-func summary(s status.Cluster) string {
-	var leaderless, underReplicated, dataNodes int
-	var unreachable []string
-	for _, m := range s.Members {
-		if !m.Answers {
-			unreachable = append(unreachable, cmp.Or(m.Peer, m.Node))
-		}
-		if slices.Contains(m.Roles, control.RoleData) {
-			dataNodes++
-		}
+// showDifferences warns of settings that should be the same on all nodes.
+func showDifferences(out io.Writer, differences []status.SettingDifference) {
+	if len(differences) == 0 {
+		return
 	}
-	for _, g := range s.Groups {
-		switch {
-		case !hasLeader(s, g) && g.Group != 0:
-			leaderless++
-		case g.Leader != 0 && len(g.Replicas) < control.Replicas:
-			underReplicated++
+	fmt.Fprint(out, "\nWARNING: settings differ between nodes. Give them the same values, and restart the nodes that you change.\n")
+	table(out, func(w io.Writer) {
+		fmt.Fprintln(w, "SETTING\tVALUE\tNODES")
+		for _, d := range differences {
+			for _, v := range d.Values {
+				fmt.Fprintf(w, "%s\t%s\t%s\n", d.Setting, shown(cmp.Or(v.Value, "(not set)")), strings.Trim(fmt.Sprint(v.Nodes), "[]"))
+			}
 		}
-	}
-	advice := func(ifAllReachable string) string {
-		down := fmt.Sprintf("%d of %d nodes", len(unreachable), len(s.Members))
-		switch len(unreachable) {
-		case 0:
-			return ifAllReachable
-		case 1:
-			return fmt.Sprintf("%s is unreachable (%s). Start it, or remove it.", down, unreachable[0])
-		}
-		return fmt.Sprintf("%s are unreachable (%s). Start at least one of them.", down, strings.Join(unreachable, ", "))
-	}
-	const electing = "Every node is reachable. If this lasts, check the nodes' logs."
-	switch {
-	case s.FullyReplicated:
-		return strings.TrimSpace("OK: fully replicated. Every Raft group has three replicas. " + advice(""))
-	case leaderless == int(s.Shards):
-		return "UNAVAILABLE: no shard has a leader. " + advice(electing)
-	case leaderless > 0:
-		return fmt.Sprintf("UNAVAILABLE: no leader for %d of %d shards. %s", leaderless, s.Shards, advice(electing))
-	case len(s.Groups) > 0 && !hasLeader(s, s.Groups[0]):
-		return "DEGRADED: the meta group has no leader, so nodes cannot join and invitations do not work. " + advice(electing)
-	case dataNodes < control.Replicas:
-		return fmt.Sprintf("NOT FULLY REPLICATED: three replicas need three data nodes, and the cluster has %d. %s", dataNodes, advice("Add nodes with --join."))
-	case underReplicated > 0:
-		return fmt.Sprintf("DEGRADED: %d of %d Raft groups have fewer than three replicas. %s", underReplicated, len(s.Groups), advice("Replicas are being copied."))
-	case !mediaReplicated(s):
-		return "DEGRADED: some media files may have fewer than three copies. " + advice("The nodes are checking and copying them. If this lasts, check their logs.")
-	}
-	return "DEGRADED: some replicas are missing or behind. " + advice("Replicas are moving or catching up.")
-}
-
-// hasLeader reports whether a group has a leader that can commit. A leader that has
-// lost its majority steps down only after some seconds.
-func hasLeader(s status.Cluster, g status.RaftGroup) bool {
-	voters, dead := 0, 0
-	for _, r := range g.Replicas {
-		if r.Learner {
-			continue
-		}
-		voters++
-		if slices.ContainsFunc(s.Members, func(m status.Member) bool { return m.Number == r.Number && !m.Answers }) {
-			dead++
-		}
-	}
-	return g.Leader != 0 && voters-dead > voters/2
+	})
 }

@@ -33,7 +33,7 @@ func TestSummary(t *testing.T) {
 		"NOT FULLY REPLICATED: three replicas need three data nodes":             cluster(1, 1, 1, 1, 1),
 		"OK: fully replicated": {FullyReplicated: true},
 	} {
-		if got := summary(s); !strings.HasPrefix(got, want) {
+		if got := s.Summary(); !strings.HasPrefix(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -1784,8 +1784,9 @@ type Report struct {
 	Levels *Levels `protobuf:"bytes,3,opt,name=levels,proto3" json:"levels,omitempty"`
 	// media is absent where the node has no media files and lacks none.
 	Media *MediaReport `protobuf:"bytes,10,opt,name=media,proto3" json:"media,omitempty"`
-	// settings are those that should be the same on all nodes, by name. Secrets are hashed.
+	// settings are those that should be the same on all nodes, by name. Feature level 7.
 	Settings      map[string]string `protobuf:"bytes,30,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Traffic       *Traffic          `protobuf:"bytes,31,opt,name=traffic,proto3" json:"traffic,omitempty"` // from feature level 7
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1855,6 +1856,123 @@ func (x *Report) GetSettings() map[string]string {
 	return nil
 }
 
+func (x *Report) GetTraffic() *Traffic {
+	if x != nil {
+		return x.Traffic
+	}
+	return nil
+}
+
+// Traffic is what one node has served since it started.
+type Traffic struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Started   uint64                 `protobuf:"varint,1,opt,name=started,proto3" json:"started,omitempty"` // Unix milliseconds
+	Uptime    uint64                 `protobuf:"varint,2,opt,name=uptime,proto3" json:"uptime,omitempty"`   // milliseconds
+	Sessions  uint64                 `protobuf:"varint,3,opt,name=sessions,proto3" json:"sessions,omitempty"`
+	Sent      uint64                 `protobuf:"varint,4,opt,name=sent,proto3" json:"sent,omitempty"`
+	Delivered uint64                 `protobuf:"varint,5,opt,name=delivered,proto3" json:"delivered,omitempty"`
+	Errors    uint64                 `protobuf:"varint,6,opt,name=errors,proto3" json:"errors,omitempty"`
+	Requests  uint64                 `protobuf:"varint,7,opt,name=requests,proto3" json:"requests,omitempty"`
+	// latency_counts[i] sends took at most latency_bounds[i] seconds. One more count holds all sends.
+	LatencyBounds []float64 `protobuf:"fixed64,8,rep,packed,name=latency_bounds,json=latencyBounds,proto3" json:"latency_bounds,omitempty"`
+	LatencyCounts []uint64  `protobuf:"varint,9,rep,packed,name=latency_counts,json=latencyCounts,proto3" json:"latency_counts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Traffic) Reset() {
+	*x = Traffic{}
+	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Traffic) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Traffic) ProtoMessage() {}
+
+func (x *Traffic) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Traffic.ProtoReflect.Descriptor instead.
+func (*Traffic) Descriptor() ([]byte, []int) {
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *Traffic) GetStarted() uint64 {
+	if x != nil {
+		return x.Started
+	}
+	return 0
+}
+
+func (x *Traffic) GetUptime() uint64 {
+	if x != nil {
+		return x.Uptime
+	}
+	return 0
+}
+
+func (x *Traffic) GetSessions() uint64 {
+	if x != nil {
+		return x.Sessions
+	}
+	return 0
+}
+
+func (x *Traffic) GetSent() uint64 {
+	if x != nil {
+		return x.Sent
+	}
+	return 0
+}
+
+func (x *Traffic) GetDelivered() uint64 {
+	if x != nil {
+		return x.Delivered
+	}
+	return 0
+}
+
+func (x *Traffic) GetErrors() uint64 {
+	if x != nil {
+		return x.Errors
+	}
+	return 0
+}
+
+func (x *Traffic) GetRequests() uint64 {
+	if x != nil {
+		return x.Requests
+	}
+	return 0
+}
+
+func (x *Traffic) GetLatencyBounds() []float64 {
+	if x != nil {
+		return x.LatencyBounds
+	}
+	return nil
+}
+
+func (x *Traffic) GetLatencyCounts() []uint64 {
+	if x != nil {
+		return x.LatencyCounts
+	}
+	return nil
+}
+
 // MediaReport is the state of one node's media files.
 type MediaReport struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1872,7 +1990,7 @@ type MediaReport struct {
 
 func (x *MediaReport) Reset() {
 	*x = MediaReport{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1884,7 +2002,7 @@ func (x *MediaReport) String() string {
 func (*MediaReport) ProtoMessage() {}
 
 func (x *MediaReport) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1897,7 +2015,7 @@ func (x *MediaReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MediaReport.ProtoReflect.Descriptor instead.
 func (*MediaReport) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{19}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *MediaReport) GetFiles() uint64 {
@@ -1946,7 +2064,7 @@ type Levels struct {
 
 func (x *Levels) Reset() {
 	*x = Levels{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1958,7 +2076,7 @@ func (x *Levels) String() string {
 func (*Levels) ProtoMessage() {}
 
 func (x *Levels) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1971,7 +2089,7 @@ func (x *Levels) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Levels.ProtoReflect.Descriptor instead.
 func (*Levels) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{20}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Levels) GetSupported() uint32 {
@@ -2001,7 +2119,7 @@ type RaftGroup struct {
 
 func (x *RaftGroup) Reset() {
 	*x = RaftGroup{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2013,7 +2131,7 @@ func (x *RaftGroup) String() string {
 func (*RaftGroup) ProtoMessage() {}
 
 func (x *RaftGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2026,7 +2144,7 @@ func (x *RaftGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftGroup.ProtoReflect.Descriptor instead.
 func (*RaftGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{21}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RaftGroup) GetGroup() uint32 {
@@ -2076,7 +2194,7 @@ type Replica struct {
 
 func (x *Replica) Reset() {
 	*x = Replica{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2088,7 +2206,7 @@ func (x *Replica) String() string {
 func (*Replica) ProtoMessage() {}
 
 func (x *Replica) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2101,7 +2219,7 @@ func (x *Replica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replica.ProtoReflect.Descriptor instead.
 func (*Replica) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{22}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Replica) GetNode() string {
@@ -2255,17 +2373,28 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\aexpires\x18\b \x01(\x04R\aexpires\x122\n" +
 	"\x06report\x18\t \x01(\v2\x1a.rookery.control.v1.ReportR\x06report\x125\n" +
 	"\bapi_keys\x18\x14 \x03(\v2\x1a.rookery.control.v1.APIKeyR\aapiKeys\x12\x16\n" +
-	"\x06record\x18\x1e \x01(\fR\x06record\"\xc1\x02\n" +
+	"\x06record\x18\x1e \x01(\fR\x06record\"\xf8\x02\n" +
 	"\x06Report\x123\n" +
 	"\x05leads\x18\x01 \x03(\v2\x1d.rookery.control.v1.RaftGroupR\x05leads\x12\x14\n" +
 	"\x05holds\x18\x02 \x03(\rR\x05holds\x122\n" +
 	"\x06levels\x18\x03 \x01(\v2\x1a.rookery.control.v1.LevelsR\x06levels\x125\n" +
 	"\x05media\x18\n" +
 	" \x01(\v2\x1f.rookery.control.v1.MediaReportR\x05media\x12D\n" +
-	"\bsettings\x18\x1e \x03(\v2(.rookery.control.v1.Report.SettingsEntryR\bsettings\x1a;\n" +
+	"\bsettings\x18\x1e \x03(\v2(.rookery.control.v1.Report.SettingsEntryR\bsettings\x125\n" +
+	"\atraffic\x18\x1f \x01(\v2\x1b.rookery.control.v1.TrafficR\atraffic\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x92\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8b\x02\n" +
+	"\aTraffic\x12\x18\n" +
+	"\astarted\x18\x01 \x01(\x04R\astarted\x12\x16\n" +
+	"\x06uptime\x18\x02 \x01(\x04R\x06uptime\x12\x1a\n" +
+	"\bsessions\x18\x03 \x01(\x04R\bsessions\x12\x12\n" +
+	"\x04sent\x18\x04 \x01(\x04R\x04sent\x12\x1c\n" +
+	"\tdelivered\x18\x05 \x01(\x04R\tdelivered\x12\x16\n" +
+	"\x06errors\x18\x06 \x01(\x04R\x06errors\x12\x1a\n" +
+	"\brequests\x18\a \x01(\x04R\brequests\x12%\n" +
+	"\x0elatency_bounds\x18\b \x03(\x01R\rlatencyBounds\x12%\n" +
+	"\x0elatency_counts\x18\t \x03(\x04R\rlatencyCounts\"\x92\x01\n" +
 	"\vMediaReport\x12\x14\n" +
 	"\x05files\x18\x01 \x01(\x04R\x05files\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x04R\x05bytes\x12\x12\n" +
@@ -2314,7 +2443,7 @@ func file_rookery_control_v1_control_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_control_v1_control_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_rookery_control_v1_control_proto_goTypes = []any{
 	(MemberState)(0),    // 0: rookery.control.v1.MemberState
 	(Outcome)(0),        // 1: rookery.control.v1.Outcome
@@ -2337,11 +2466,12 @@ var file_rookery_control_v1_control_proto_goTypes = []any{
 	(*Redemption)(nil),  // 18: rookery.control.v1.Redemption
 	(*Response)(nil),    // 19: rookery.control.v1.Response
 	(*Report)(nil),      // 20: rookery.control.v1.Report
-	(*MediaReport)(nil), // 21: rookery.control.v1.MediaReport
-	(*Levels)(nil),      // 22: rookery.control.v1.Levels
-	(*RaftGroup)(nil),   // 23: rookery.control.v1.RaftGroup
-	(*Replica)(nil),     // 24: rookery.control.v1.Replica
-	nil,                 // 25: rookery.control.v1.Report.SettingsEntry
+	(*Traffic)(nil),     // 21: rookery.control.v1.Traffic
+	(*MediaReport)(nil), // 22: rookery.control.v1.MediaReport
+	(*Levels)(nil),      // 23: rookery.control.v1.Levels
+	(*RaftGroup)(nil),   // 24: rookery.control.v1.RaftGroup
+	(*Replica)(nil),     // 25: rookery.control.v1.Replica
+	nil,                 // 26: rookery.control.v1.Report.SettingsEntry
 }
 var file_rookery_control_v1_control_proto_depIdxs = []int32{
 	0,  // 0: rookery.control.v1.Member.state:type_name -> rookery.control.v1.MemberState
@@ -2368,16 +2498,17 @@ var file_rookery_control_v1_control_proto_depIdxs = []int32{
 	10, // 21: rookery.control.v1.Response.view:type_name -> rookery.control.v1.View
 	20, // 22: rookery.control.v1.Response.report:type_name -> rookery.control.v1.Report
 	5,  // 23: rookery.control.v1.Response.api_keys:type_name -> rookery.control.v1.APIKey
-	23, // 24: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
-	22, // 25: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
-	21, // 26: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
-	25, // 27: rookery.control.v1.Report.settings:type_name -> rookery.control.v1.Report.SettingsEntry
-	24, // 28: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
-	29, // [29:29] is the sub-list for method output_type
-	29, // [29:29] is the sub-list for method input_type
-	29, // [29:29] is the sub-list for extension type_name
-	29, // [29:29] is the sub-list for extension extendee
-	0,  // [0:29] is the sub-list for field type_name
+	24, // 24: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
+	23, // 25: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
+	22, // 26: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
+	26, // 27: rookery.control.v1.Report.settings:type_name -> rookery.control.v1.Report.SettingsEntry
+	21, // 28: rookery.control.v1.Report.traffic:type_name -> rookery.control.v1.Traffic
+	25, // 29: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
+	30, // [30:30] is the sub-list for method output_type
+	30, // [30:30] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_rookery_control_v1_control_proto_init() }
@@ -2417,7 +2548,7 @@ func file_rookery_control_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_control_v1_control_proto_rawDesc), len(file_rookery_control_v1_control_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   24,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
