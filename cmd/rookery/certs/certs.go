@@ -48,17 +48,29 @@ type Authority struct {
 
 // NewAuthority creates the CA of a cluster.
 func NewAuthority(cluster string, now time.Time) (*Authority, error) {
+	key, err := newKey()
+	if err != nil {
+		return nil, err
+	}
+	return selfSigned(key, cluster, now.Add(-backdate), now.Add(AuthorityLife))
+}
+
+func newKey() (crypto.Signer, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, fmt.Errorf("certs: generate key: %w", err)
 	}
+	return key, nil
+}
+
+func selfSigned(key crypto.Signer, cluster string, from, until time.Time) (*Authority, error) {
 	uri, err := url.Parse(peer.NodeURI(cluster, ""))
 	if err != nil {
 		return nil, fmt.Errorf("certs: %w", err)
 	}
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: "Rookery cluster " + cluster}, URIs: []*url.URL{uri},
-		NotBefore: now.Add(-backdate), NotAfter: now.Add(AuthorityLife),
+		NotBefore: from, NotAfter: until,
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign,
 	}
 	a := &Authority{cert: template, key: key}
@@ -93,28 +105,32 @@ func (a *Authority) Cluster() (string, error) {
 
 // Node issues a node's certificate and key, in PEM.
 func (a *Authority) Node(node string, now time.Time) (cert, key []byte, err error) {
-	cluster, err := a.Cluster()
+	private, err := newKey()
 	if err != nil {
 		return nil, nil, err
 	}
-	uri, err := url.Parse(peer.NodeURI(cluster, node))
-	if err != nil {
-		return nil, nil, fmt.Errorf("certs: %w", err)
-	}
-	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return nil, nil, fmt.Errorf("certs: generate key: %w", err)
-	}
-	signed, err := a.sign(&x509.Certificate{
-		Subject: pkix.Name{CommonName: "Rookery node " + node}, URIs: []*url.URL{uri}, DNSNames: []string{host},
-		NotBefore: now.Add(-backdate), NotAfter: now.Add(NodeLife),
-		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-	}, private.Public())
+	signed, err := a.issue(node, private.Public(), now.Add(-backdate), now.Add(NodeLife))
 	if err != nil {
 		return nil, nil, err
 	}
 	key, err = keyPEM(private)
 	return certPEM(signed), key, err
+}
+
+func (a *Authority) issue(node string, public crypto.PublicKey, from, until time.Time) (*x509.Certificate, error) {
+	cluster, err := a.Cluster()
+	if err != nil {
+		return nil, err
+	}
+	uri, err := url.Parse(peer.NodeURI(cluster, node))
+	if err != nil {
+		return nil, fmt.Errorf("certs: %w", err)
+	}
+	return a.sign(&x509.Certificate{
+		Subject: pkix.Name{CommonName: "Rookery node " + node}, URIs: []*url.URL{uri}, DNSNames: []string{host},
+		NotBefore: from, NotAfter: until,
+		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+	}, public)
 }
 
 // PEM returns the CA's certificate and key.
@@ -264,11 +280,13 @@ func (p *Pair) Expires() time.Time {
 }
 
 // Config returns the TLS configuration for both ends of a link.
-func (p *Pair) Config() *tls.Config {
+func (p *Pair) Config() *tls.Config { return linkConfig(p.pool, p.latest) }
+
+func linkConfig(pool *x509.CertPool, latest func() (*tls.Certificate, error)) *tls.Config {
 	return &tls.Config{
-		GetCertificate:       func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return p.latest() },
-		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return p.latest() },
-		RootCAs:              p.pool, ClientCAs: p.pool, ClientAuth: tls.RequireAndVerifyClientCert,
+		GetCertificate:       func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return latest() },
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return latest() },
+		RootCAs:              pool, ClientCAs: pool, ClientAuth: tls.RequireAndVerifyClientCert,
 		ServerName: host, MinVersion: tls.VersionTLS13,
 	}
 }

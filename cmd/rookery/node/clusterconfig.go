@@ -31,8 +31,12 @@ type ClusterConfig struct {
 	// Zone is the node's failure domain.
 	Zone string
 	// Key is the file of the key that encrypts gossip. Cert, CertKey and CA are the
-	// files for TLS between nodes. All four are required beyond loopback.
+	// files for TLS between nodes. Beyond loopback a node needs all four, or SecretFile.
 	Key, Cert, CertKey, CA string
+	// SecretFile holds a secret from which every node derives those four.
+	SecretFile string
+	// SharedSettings are the values that `rookery ctl status` compares between nodes.
+	SharedSettings map[string]string
 	// ReplaceAfter is how long a member may be down before its replicas move to
 	// other nodes. Zero means never.
 	ReplaceAfter time.Duration
@@ -70,7 +74,8 @@ func (p ClusterConfig) check(check func(ok bool, settings, problem string, args 
 		}
 	}
 	check(tls == 0 || tls == 3, "node-cert,node-key,node-ca", "set all three or none")
-	safe := tls == 3 && p.Key != ""
+	check(p.SecretFile == "" || tls == 0 && p.Key == "", "cluster-secret-file,cluster-key,node-cert,node-key,node-ca", "the secret replaces the other four; set either it or them")
+	safe := tls == 3 && p.Key != "" || p.SecretFile != ""
 	for _, a := range []struct{ setting, address string }{{"gossip", p.Gossip}, {"peer", p.Peer}} {
 		p.checkBind(check, a.setting, a.address, safe)
 	}

@@ -24,7 +24,7 @@ func (c Config) Look() error {
 	}
 	files := map[string]string{
 		"tls-cert": c.TLSCert, "tls-key": c.TLSKey, "registration-webhook-secret-file": c.Webhook.SecretFile, "webhook-secret-file": c.Events.SecretFile,
-		"cluster-key": c.Place.Key, "node-cert": c.Place.Cert, "node-key": c.Place.CertKey, "node-ca": c.Place.CA,
+		"cluster-key": c.Place.Key, "node-cert": c.Place.Cert, "node-key": c.Place.CertKey, "node-ca": c.Place.CA, "cluster-secret-file": c.Place.SecretFile,
 		"push-apns-key-file": c.Push.APNsKeyFile, "push-fcm-credentials-file": c.Push.FCMCredentialsFile,
 	}
 	if !keyset.IsURL(c.Issuer.Keys) {
@@ -38,6 +38,11 @@ func (c Config) Look() error {
 	if len(errs) == 0 {
 		if err := c.Push.checkKeyFiles(); err != nil {
 			errs = append(errs, err)
+		}
+	}
+	if info, err := os.Stat(c.Place.SecretFile); len(errs) == 0 && err == nil && info.Mode().IsRegular() {
+		if _, err := certs.ReadSecret(c.Place.SecretFile); err != nil {
+			fault("cluster-secret-file", "%v", err)
 		}
 	}
 	at, err := datadir.ReadIdentity(c.Data)
