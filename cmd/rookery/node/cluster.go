@@ -30,6 +30,7 @@ func (n *Node) openCluster() error {
 		OnLeave: n.disconnectClients,
 		// A session does not remember its key, and a stolen key signs tokens that never expire.
 		OnKeyRetired: n.disconnectClients,
+		Settings:     c.SharedSettings,
 	})
 	if errors.Is(err, agent.ErrNoGossipAddress) {
 		return &Fault{[]string{"gossip"}, err.Error()}
@@ -37,17 +38,7 @@ func (n *Node) openCluster() error {
 	if err != nil || n.agent.Standalone() {
 		return err
 	}
-	var key []byte
-	if key, n.cert, err = c.credentials(); err != nil {
-		return err
-	}
-	if n.cert == nil {
-		return n.agent.Connect(key, nil)
-	}
-	if err := checkCertificate(n.cert, n.dir.Path(), n.dir.Node(), n.dir.Cluster()); err != nil {
-		return err
-	}
-	return n.agent.Connect(key, &agent.TLS{Cluster: n.cert.Cluster, Config: n.cert.Config()})
+	return n.connect()
 }
 
 // disconnectClients starts to send all clients away, as a drain does.

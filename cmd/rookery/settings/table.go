@@ -159,6 +159,9 @@ func cluster() []Setting {
 		Name: "zone", Doc: "Failure domain, such as a rack. Replicas are spread across zones",
 		kind: text(func(c *Config) *string { return &place(c).Zone }, "up to 64 bytes"),
 	}, {
+		Name: "cluster-secret-file", Doc: "Secret shared by all nodes, from which each derives the gossip key and its certificate. At least 32 random characters, as from openssl rand -base64 32",
+		kind: file(func(c *Config) *string { return &place(c).SecretFile }),
+	}, {
 		Name: "cluster-key", Doc: "Gossip encryption key shared by all nodes: 32 bytes in base64, from rookery tls init",
 		kind: file(func(c *Config) *string { return &place(c).Key }),
 	}, {
