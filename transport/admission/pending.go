@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/transport/poll"
 )
 
 const (
@@ -93,7 +94,10 @@ func (g *Gate) SetUserTimeout(r *http.Request, d time.Duration) {
 
 func belowTLS(conn net.Conn) net.Conn {
 	if t, ok := conn.(*tls.Conn); ok {
-		return t.NetConn()
+		conn = t.NetConn()
+	}
+	if s, ok := conn.(*poll.TLSSocket); ok {
+		return s.Conn
 	}
 	return conn
 }

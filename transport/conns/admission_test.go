@@ -66,8 +66,10 @@ func TestThroughAProxy(t *testing.T) {
 	backends(t, func(t *testing.T, cfg Config) {
 		cfg.Proxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 		n := start(t, cfg, &recorder{})
-		c := n.dialRaw()
-		c.raw([]byte("PROXY TCP4 192.0.2.7 127.0.0.1 12345 80\r\n" + request(Path)))
+		c := n.dialTCP()
+		c.raw([]byte("PROXY TCP4 192.0.2.7 127.0.0.1 12345 80\r\n"))
+		c = n.withTLS(c)
+		c.raw([]byte(request(Path)))
 		c.raw(frame(ws.Text, "early"))
 		c.response()
 		opened := n.next("opened")
@@ -81,7 +83,7 @@ func TestThroughAProxy(t *testing.T) {
 		c.expectClose(1012)
 		n.next("closed")
 
-		bare := n.dialRaw()
+		bare := n.dialTCP()
 		bare.raw([]byte(request(Path)))
 		if op, b, err := bare.read(); err == nil {
 			t.Errorf("%v %q without a header", op, b)

@@ -1,8 +1,8 @@
 // Package conns manages a node's WebSocket connections: heartbeats,
 // back-pressure, memory limits and closing. Package admission decides which
 // connections are accepted, and package ws parses their bytes. The I/O backend is
-// the epoll loop of package poll where possible, and otherwise a goroutine for
-// each connection (TLS, systems without epoll). The caller cannot tell them apart.
+// the epoll loop of package poll, with or without TLS. Systems without epoll
+// have a goroutine for each connection. The caller cannot tell them apart.
 //
 // A [Conns] belongs to one goroutine, the loop, which calls Poll and Flush in turn
 // and receives events through its [Handler]. Other goroutines may use Gate and

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"crypto/tls"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -18,6 +19,8 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/rookery-im/rookery/internal/selfsigned"
+	"github.com/rookery-im/rookery/transport/poll"
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
@@ -84,15 +87,27 @@ type node struct {
 	recorder *recorder
 	clock    *clock
 	addr     string
+	secure   bool
 	round    func() // called before each Flush, on the loop
 	stop     func() // ends everything, once
 }
 
 // start runs a node until the test ends. With a manual clock the loop turns
 // every few milliseconds of real time, and time passes by advance.
+// It serves TLS in the subtests that backends names so.
 func start(t testing.TB, cfg Config, s *recorder) *node {
 	t.Helper()
-	n := &node{t: t, recorder: s, clock: &clock{}}
+	return startNode(t, cfg, s, strings.Contains(t.Name(), "/TLS"))
+}
+
+func startTLS(t testing.TB, cfg Config, s *recorder) *node {
+	t.Helper()
+	return startNode(t, cfg, s, true)
+}
+
+func startNode(t testing.TB, cfg Config, s *recorder, secure bool) *node {
+	t.Helper()
+	n := &node{t: t, secure: secure, recorder: s, clock: &clock{}}
 	if s.events == nil {
 		s.events = make(chan event, 10_000)
 	}
@@ -114,7 +129,15 @@ func start(t testing.TB, cfg Config, s *recorder) *node {
 	c.Register(mux)
 	srv := &http.Server{Handler: mux, ReadHeaderTimeout: testTimeout}
 	var running sync.WaitGroup
-	running.Go(func() { _ = srv.Serve(c.Gate.Listen(tcp)) })
+	l := c.Gate.Listen(tcp)
+	if secure {
+		cert, err := selfsigned.Certificate("test")
+		if err != nil {
+			t.Fatal(err)
+		}
+		l = tls.NewListener(c.ForTLS(l), &tls.Config{Certificates: []tls.Certificate{cert}})
+	}
+	running.Go(func() { _ = srv.Serve(l) })
 	quit := make(chan struct{})
 	running.Go(func() { n.loop(quit) })
 	n.stop = sync.OnceFunc(func() {
@@ -223,6 +246,20 @@ func request(path string, headers ...string) string {
 }
 
 func (n *node) dialRaw() *client {
+	n.t.Helper()
+	return n.withTLS(n.dialTCP())
+}
+
+// withTLS continues a connection with TLS, if the node serves it.
+func (n *node) withTLS(c *client) *client {
+	if !n.secure {
+		return c
+	}
+	conn := tls.Client(c.conn, &tls.Config{InsecureSkipVerify: true, DynamicRecordSizingDisabled: true})
+	return &client{n.t, conn, bufio.NewReader(conn)}
+}
+
+func (n *node) dialTCP() *client {
 	n.t.Helper()
 	conn, err := net.Dial("tcp", n.addr)
 	if err != nil {
@@ -344,7 +381,10 @@ func (c *client) expectEnd() {
 
 // backends runs a test on each backend.
 func backends(t *testing.T, test func(t *testing.T, cfg Config)) {
-	for name, cfg := range map[string]Config{"epoll": {}, "goroutines": {Portable: true}} {
+	for name, cfg := range map[string]Config{
+		"epoll": {}, "goroutines": {Portable: true},
+		"TLS": {}, "TLS offloaded": {Poll: poll.Config{Helped: 1}}, "TLS goroutines": {Portable: true},
+	} {
 		t.Run(name, func(t *testing.T) { test(t, cfg) })
 	}
 }

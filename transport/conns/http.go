@@ -1,6 +1,7 @@
 package conns
 
 import (
+	"crypto/tls"
 	"net"
 	"net/http"
 	"syscall"
@@ -71,26 +72,69 @@ func (c *Conns) receive(w http.ResponseWriter, r *http.Request, flags recordFlag
 	c.handOver(hs.Conn, n)
 }
 
-// handOver gives the connection to the loop. A plain socket uses epoll; TLS has state in Go
-// and needs the goroutine backend.
+// handOver gives the connection to the loop, or else tells the client to try later.
 func (c *Conns) handOver(conn net.Conn, n newConn) {
-	overloaded := ws.AppendClose(nil, ws.CloseTryLater, "overloaded")
-	if _, bare := conn.(syscall.Conn); !bare || c.cfg.Portable || !poll.Supported {
-		if c.Post(func() { c.openNetConn(conn, n) }) {
-			return
-		}
-	} else if fd, err := poll.Detach(conn); err != nil {
+	open, writeAndClose, err := c.detach(conn, n)
+	if err != nil {
 		c.noDescriptor(err)
-	} else {
-		if !c.Post(func() { c.openPolled(fd, n) }) {
-			poll.WriteAndClose(fd, overloaded)
-			c.Gate.Abort(n.ticket, 0)
-		}
+	} else if c.Post(open) {
 		return
 	}
-	_, _ = conn.Write(overloaded)
-	_ = conn.Close()
+	writeAndClose(ws.AppendClose(nil, ws.CloseTryLater, "overloaded"))
 	c.Gate.Abort(n.ticket, 0)
+}
+
+// detach prepares a connection for its backend. Either open must then run on the loop, or
+// writeAndClose here; after an error, only the latter.
+func (c *Conns) detach(conn net.Conn, n newConn) (open func(), writeAndClose func([]byte), err error) {
+	writeAndClose = func(b []byte) {
+		_, _ = conn.Write(b)
+		_ = conn.Close()
+	}
+	if secure, ok := conn.(*tls.Conn); ok && isPollable(secure) {
+		t, buffered, err := poll.DetachTLS(secure)
+		if err != nil {
+			return nil, writeAndClose, err
+		}
+		n.leftover = append(n.leftover, buffered...)
+		return func() { c.openTLS(t, n) }, t.WriteAndClose, nil
+	}
+	if !c.canPoll(conn) {
+		return func() { c.openNetConn(conn, n) }, writeAndClose, nil
+	}
+	fd, err := poll.Detach(conn)
+	if err != nil {
+		return nil, writeAndClose, err
+	}
+	return func() { c.openPolled(fd, n) }, func(b []byte) { poll.WriteAndClose(fd, b) }, nil
+}
+
+// canPoll reports whether the epoll backend takes a socket.
+func (c *Conns) canPoll(socket net.Conn) bool {
+	_, bare := socket.(syscall.Conn)
+	return bare && poll.Supported && !c.cfg.Portable
+}
+
+// ForTLS wraps the listener for http.Server.ServeTLS, so that its WebSockets can use the epoll
+// backend. Handshakes run in net/http's goroutines, where Gate counts them as pending.
+func (c *Conns) ForTLS(l net.Listener) net.Listener { return tlsSockets{l, c} }
+
+type tlsSockets struct {
+	net.Listener
+	conns *Conns
+}
+
+func (l tlsSockets) Accept() (net.Conn, error) {
+	socket, err := l.Listener.Accept()
+	if err == nil && l.conns.canPoll(socket) {
+		socket = &poll.TLSSocket{Conn: socket}
+	}
+	return socket, err
+}
+
+func isPollable(conn *tls.Conn) bool {
+	_, ok := conn.NetConn().(*poll.TLSSocket)
+	return ok
 }
 
 func (c *Conns) noDescriptor(err error) {
@@ -100,6 +144,15 @@ func (c *Conns) noDescriptor(err error) {
 
 func (c *Conns) openPolled(fd int, n newConn) {
 	id, err := c.loop.Attach(fd)
+	c.attached(id, n, err)
+}
+
+func (c *Conns) openTLS(t *poll.TLS, n newConn) {
+	id, err := c.loop.AttachTLS(t)
+	c.attached(id, n, err)
+}
+
+func (c *Conns) attached(id ID, n newConn, err error) {
 	if err != nil {
 		c.noDescriptor(err)
 		c.Gate.Abort(n.ticket, 0)

@@ -60,7 +60,7 @@ func writePair(t *testing.T, dir string, serial int64) (certFile, keyFile string
 
 func quietLog() *slog.Logger { return slog.New(slog.NewTextHandler(io.Discard, nil)) }
 
-// TLS connections use the goroutine backend, and behave the same up to their last frame.
+// Without ForTLS, connections use the goroutine backend, and behave the same up to their last frame.
 func TestExchangeOverTLS(t *testing.T) {
 	n := start(t, Config{}, &recorder{})
 	certFile, keyFile := writePair(t, t.TempDir(), 1)

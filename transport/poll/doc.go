@@ -13,9 +13,13 @@
 // call or an already fetched event for a closed connection never reaches the
 // connection that took over its slot or descriptor.
 //
+// A TLS connection joins after its handshake: see [DetachTLS]. The loop still does
+// the I/O, and calls crypto/tls only to convert between records and plaintext. Such a
+// connection also keeps its tls.Conn, with a buffer for the largest record so far.
+//
 // For benchmarks with more connections than descriptors, a Loop can multiplex
 // virtual connections over one socket: see [Loop.AttachMux].
 //
-// Only [Loop.Wake] and [Detach] may be called from other goroutines. On systems
+// Only [Loop.Wake], [Detach] and [DetachTLS] may be called from other goroutines. On systems
 // other than Linux a Loop only waits and wakes, [Supported] is false, and Attach fails.
 package poll

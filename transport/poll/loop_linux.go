@@ -35,13 +35,15 @@ type slot struct {
 type slotFlags uint16
 
 const (
-	paused   slotFlags = 1 << iota // not read
-	blocked                        // the send buffer is full; waiting for EPOLLOUT
-	dirty                          // listed to be flushed
-	finished                       // the handler has been given Gone
-	listed                         // is in a read queue
-	ended                          // the end of the stream follows the unread data
-	batched                        // is in the batch
+	paused      slotFlags = 1 << iota // not read
+	blocked                           // the send buffer is full; waiting for EPOLLOUT
+	dirty                             // listed to be flushed
+	finished                          // the handler has been given Gone
+	listed                            // is in a read queue
+	ended                             // the end of the stream follows the unread data
+	batched                           // is in the batch
+	encrypted                         // has an entry in Loop.tls
+	halfClosing                       // the socket is shut down once close_notify is written
 )
 
 // Loop is an epoll descriptor with its connections.
@@ -73,6 +75,7 @@ type Loop struct {
 	bufs   *Buffers
 	queued int // bytes in queues
 	stats  Stats
+	tls    tlsTable
 	mux    *mux // nil without virtual connections
 	called bool // Wake was called, and no Wait has returned since
 
@@ -335,17 +338,23 @@ func (l *Loop) Resume(id ID) {
 	if s := l.get(id); s != nil && s.flags&paused != 0 {
 		s.flags &^= paused
 		if s.flags&finished == 0 {
+			l.listIfTLSEnded(id, s)
 			l.watch(id, s)
 		}
 	}
 }
 
-// Shutdown half-closes the connection. Flushed output is still delivered.
+// Shutdown half-closes the connection. Flushed output is still delivered. With TLS, the next
+// Flush sends close_notify first.
 func (l *Loop) Shutdown(id ID) {
 	switch s := l.own(id); {
 	case s == nil:
 	case s.isVirtual():
 		l.endVirtual(s)
+	case s.flags&encrypted != 0:
+		s.flags |= halfClosing
+		l.queueCloseNotify(id, s)
+		l.markDirty(id, s)
 	default:
 		_ = unix.Shutdown(int(s.fd), unix.SHUT_WR) // fails where the peer has gone, which is reported
 	}
@@ -357,6 +366,9 @@ func (l *Loop) Close(id ID) {
 	s := l.own(id)
 	if s == nil {
 		return
+	}
+	if s.flags&encrypted != 0 {
+		l.closeTLS(id, s)
 	}
 	if s.out != 0 {
 		l.release(s)

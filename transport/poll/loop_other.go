@@ -69,6 +69,7 @@ func Unsent(net.Conn) int { return 0 }
 // The remaining methods never have a connection to act on.
 
 func (l *Loop) Attach(int) (ID, error)        { return 0, ErrUnsupported }
+func (l *Loop) AttachTLS(*TLS) (ID, error)    { return 0, ErrUnsupported }
 func (l *Loop) AttachMux(int, func(ID)) error { return ErrUnsupported }
 func (l *Loop) OpenVirtual() (ID, error)      { return 0, ErrUnsupported }
 func (l *Loop) More() bool                    { return false }

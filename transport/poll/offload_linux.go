@@ -104,10 +104,18 @@ func (l *Loop) gather(n int) {
 		if s == nil || s.isVirtual() || s.flags&blocked != 0 {
 			continue
 		}
-		if q := &l.queues[s.out-1]; len(q.chunks) == 1 && q.bytes <= batchWriteMax {
-			s.flags = s.flags&^dirty | batched
-			b.writes = append(b.writes, batchWrite{id: id, fd: s.fd, b: q.chunks[0][q.offset:]})
+		q := &l.queues[s.out-1]
+		if len(q.chunks) != 1 || q.bytes > batchWriteMax {
+			continue
 		}
+		w := batchWrite{id: id, fd: s.fd, b: q.chunks[0][q.offset:]}
+		if s.flags&encrypted != 0 {
+			if w.b, w.err = l.seal(id, s); w.err != nil {
+				continue // flush gets the same error, and reports it
+			}
+		}
+		s.flags = s.flags&^dirty | batched
+		b.writes = append(b.writes, w)
 	}
 }
 

@@ -11,7 +11,20 @@ type queue struct {
 	first  int // the first unit that is not completely written
 	cut    int // bytes of it that are written
 	offset int // into the first chunk
-	bytes  int
+	bytes  int // in chunks
+
+	// sealed is TLS records, which go before the chunks. Their plaintext counts as written.
+	sealed []byte
+}
+
+func (q *queue) pending() int { return q.bytes + len(q.sealed) }
+
+// wroteSealed takes n bytes off the front of sealed.
+func (q *queue) wroteSealed(bufs *Buffers, n int) {
+	if q.sealed = q.sealed[:copy(q.sealed, q.sealed[n:])]; len(q.sealed) == 0 {
+		bufs.Put(q.sealed)
+		q.sealed = nil
+	}
 }
 
 func (q *queue) add(bufs *Buffers, head, body []byte) {
@@ -115,15 +128,15 @@ func (q *queue) discard(bufs *Buffers) {
 	}
 }
 
-// reset drops everything, including slices that a burst has made large.
+// reset drops everything but sealed, including slices that a burst has made large.
 func (q *queue) reset(bufs *Buffers) {
 	for i, c := range q.chunks {
 		bufs.Put(c)
 		q.chunks[i] = nil
 	}
 	if cap(q.chunks) > 64 || cap(q.units) > 1024 {
-		*q = queue{}
+		*q = queue{sealed: q.sealed}
 		return
 	}
-	*q = queue{chunks: q.chunks[:0], units: q.units[:0]}
+	*q = queue{chunks: q.chunks[:0], units: q.units[:0], sealed: q.sealed}
 }

@@ -141,6 +141,10 @@ func (l *Loop) tick(now time.Time) uint16 { return uint16(now.Sub(l.start) / pac
 // receive reads up to a share, and reports whether there may be more. A short read
 // has taken all the data, but not the end of the stream.
 func (l *Loop) receive(id ID, s *slot) (more bool) {
+	if err := l.tlsEnd(id, s); err != nil {
+		l.gone(id, s, err)
+		return false
+	}
 	for left := share; left > 0; {
 		b := l.read[:min(left, len(l.read))]
 		n, err := unix.Read(int(s.fd), b)
@@ -158,7 +162,11 @@ func (l *Loop) receive(id ID, s *slot) (more bool) {
 			return false
 		}
 		l.stats.Read += uint64(n)
-		l.handler.Data(id, b[:n])
+		if s.flags&encrypted != 0 {
+			l.receiveTLS(id, s, b[:n])
+		} else {
+			l.handler.Data(id, b[:n])
+		}
 		left -= n
 		if l.get(id) == nil || s.flags&(paused|finished) != 0 || n < len(b) && s.flags&ended == 0 {
 			return false

@@ -20,13 +20,13 @@ func (l *Loop) Write(id ID, head, body []byte) int {
 	q.add(l.bufs, head, body)
 	l.queued += len(head) + len(body)
 	l.markDirty(id, s)
-	return q.bytes
+	return q.pending()
 }
 
 // Pending is how many bytes wait to be written.
 func (l *Loop) Pending(id ID) int {
 	if s := l.get(id); s != nil && s.out != 0 {
-		return l.queues[s.out-1].bytes
+		return l.queues[s.out-1].pending()
 	}
 	return 0
 }
@@ -98,14 +98,20 @@ func (l *Loop) dequeue(s *slot, n, of int) {
 	if n < of {
 		l.stats.ShortOut++
 	}
-	if n > 0 {
+	l.queued -= n
+	if s.flags&encrypted != 0 {
+		l.queues[s.out-1].wroteSealed(l.bufs, n)
+	} else if n > 0 {
 		l.queues[s.out-1].wrote(l.bufs, n)
-		l.queued -= n
 	}
 }
 
 func (l *Loop) flush(id ID, s *slot) {
 	if s.out == 0 || s.flags&finished != 0 {
+		return
+	}
+	if s.flags&encrypted != 0 {
+		l.flushTLS(id, s)
 		return
 	}
 	q := &l.queues[s.out-1]
@@ -136,10 +142,13 @@ func (l *Loop) wrote(id ID, s *slot, err error, full bool) {
 		l.gone(id, s, os.NewSyscallError("write", err))
 		return
 	}
-	left, awaited := l.queues[s.out-1].bytes, slotFlags(0)
+	left, awaited := l.queues[s.out-1].pending(), slotFlags(0)
 	switch {
 	case left == 0:
 		l.release(s)
+		if s.flags&halfClosing != 0 {
+			_ = unix.Shutdown(int(s.fd), unix.SHUT_WR) // as in Shutdown
+		}
 	case full:
 		awaited = blocked
 	}
@@ -188,8 +197,10 @@ func (l *Loop) Trim() {
 }
 
 func (l *Loop) release(s *slot) {
-	l.queued -= l.queues[s.out-1].bytes
-	l.queues[s.out-1].reset(l.bufs)
+	q := &l.queues[s.out-1]
+	l.queued -= q.pending()
+	q.wroteSealed(l.bufs, len(q.sealed))
+	q.reset(l.bufs)
 	l.spare = append(l.spare, s.out-1)
 	s.out = 0
 }

@@ -157,7 +157,7 @@ func (n *Node) serve() error {
 	go n.serveOn(n.adminServer, func() error { return n.adminServer.Serve(n.adminListener) })
 	go n.serveOn(n.clientServer, func() error {
 		if n.TLS() {
-			return n.clientServer.ServeTLS(clients, "", "")
+			return n.clientServer.ServeTLS(n.conns.ForTLS(clients), "", "")
 		}
 		return n.clientServer.Serve(clients)
 	})
