@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime/pprof"
+	"slices"
 	"time"
 
 	"github.com/rookery-im/rookery/bench/hostile"
@@ -94,9 +95,13 @@ func Run(ctx context.Context, p Program, args []string) error {
 	return o.profiled(func() error { return o.measure(ctx, p, s) })
 }
 
+// tlsScenarios have the flag --tls.
+var tlsScenarios = []string{"idle", "pairs", "storm"}
+
 // options are the flags that all scenarios share.
 type options struct {
 	self        bool
+	tls         bool
 	nodes       int
 	address     string
 	admin       string
@@ -123,6 +128,9 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 	fs := flag.NewFlagSet("rookery bench "+s.Name(), flag.ContinueOnError)
 	fs.SetOutput(p.Err)
 	fs.BoolVar(&o.self, "self", false, "start a node for the run, as a child process with an empty data directory")
+	if slices.Contains(tlsScenarios, s.Name()) {
+		fs.BoolVar(&o.tls, "tls", false, "with --self: devices connect with TLS")
+	}
 	fs.IntVar(&o.nodes, "nodes", 1, "with --self: cluster size; devices connect round-robin, and server figures are summed over all nodes")
 	fs.StringVar(&o.address, "addr", "127.0.0.1:8080", "the node's client address, as IP:port")
 	fs.StringVar(&o.admin, "admin", "127.0.0.1:9090", "the node's admin address, or the path of its socket file")
@@ -170,7 +178,7 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 	check(o.atOnce >= 1, "at-once: %d must be greater than 0", o.atOnce)
 	fs.Visit(func(f *flag.Flag) {
 		switch f.Name {
-		case "dir", "checkpoint-every", "serve-flag", "nodes":
+		case "dir", "checkpoint-every", "serve-flag", "nodes", "tls":
 			check(o.self, "%s: requires --self", f.Name)
 		case "addr", "admin", "pid":
 			check(!o.self, "%s: cannot be combined with --self", f.Name)
@@ -178,6 +186,7 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 	})
 	check(o.nodes >= 1 && o.nodes <= 9, "nodes: %d must be between 1 and 9", o.nodes)
 	check(o.nodes == 1 || !scenario.NeedsVirtual(s), "nodes: --stand-in supports only one node")
+	check(!o.tls || !scenario.NeedsVirtual(s), "tls: the virtual connections of --stand-in have no TLS")
 	check(o.checkpoints > 0, "checkpoint-every: %v must be greater than 0", o.checkpoints)
 	errs = append(errs, s.Validate())
 	check(o.self || !scenario.NeedsVirtual(s), "stand-in: requires --self")
@@ -293,7 +302,7 @@ func (o *options) node(ctx context.Context, p Program, s scenario.Scenario) (*ta
 	if err := o.allowed(dir); err != nil {
 		return nil, err
 	}
-	cfg := target.SelfConfig{Binary: p.Binary, Dir: dir, CheckpointEvery: o.checkpoints, Extra: o.serveFlags, Nodes: o.nodes, Limited: scenario.NeedsLimits(s)}
+	cfg := target.SelfConfig{Binary: p.Binary, Dir: dir, CheckpointEvery: o.checkpoints, Extra: o.serveFlags, Nodes: o.nodes, Limited: scenario.NeedsLimits(s), TLS: o.tls}
 	if scenario.NeedsVirtual(s) {
 		cfg.VirtualCommand = []string{"bench", NodeCommand}
 		cfg.Extra = append([]string{"--hibernate-after=" + scenario.HibernateAfter.String()}, cfg.Extra...)

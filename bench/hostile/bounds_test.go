@@ -10,6 +10,18 @@ import (
 
 const usual = 4 * time.Second
 
+// quickOverTLS are the attacks that also run over TLS without ROOKERY_TORTURE.
+var quickOverTLS = []string{"slow-headers", "endless-message", "ping-flood", "violations"}
+
+// overTLS allows for limits.PendingHTTP handshakes. The accept queue holds a TLS connection only
+// until its first record, and from then on it has a goroutine and buffers.
+func (b bound) overTLS() bound {
+	if b.conns > 0 {
+		b.rss += 200
+	}
+	return b
+}
+
 // How much memory each attack may cost, with slack for the garbage collector.
 var bounds = []bound{
 	{"half-open", 10_000, 1, usual, 30},

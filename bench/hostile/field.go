@@ -2,6 +2,7 @@ package hostile
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -30,6 +31,8 @@ type Field struct {
 	Subnet byte
 	// Conns is how many connections an attack that only holds them holds.
 	Conns int
+	// TLS is whether the node serves TLS. Its certificate is not verified.
+	TLS bool
 }
 
 // Attack is one kind of misbehaviour.
@@ -104,7 +107,23 @@ func (f *Field) dial(ctx context.Context, i int, s *Score) (net.Conn, error) {
 		return nil, errors.Join(err, c.Close())
 	}
 	s.Opened.Add(1)
-	return c, nil
+	return f.secure(c), nil
+}
+
+// secure adds TLS if the node serves it. The first read or write makes the handshake.
+func (f *Field) secure(c net.Conn) net.Conn {
+	if !f.TLS {
+		return c
+	}
+	return tls.Client(c, &tls.Config{InsecureSkipVerify: true})
+}
+
+// socket returns the TCP connection under one from dial.
+func socket(c net.Conn) *net.TCPConn {
+	if t, ok := c.(*tls.Conn); ok {
+		c = t.NetConn()
+	}
+	return c.(*net.TCPConn)
 }
 
 // dialFault is the errno of a failed dial, as text.
@@ -151,11 +170,11 @@ func (f *Field) raw(ctx context.Context, i int, s *Score, use func(c net.Conn) e
 	}
 	stop := context.AfterFunc(ctx, func() {
 		// Reset, or the node would still be reading during the control run.
-		_ = errors.Join(c.(*net.TCPConn).SetLinger(0), c.Close())
+		_ = errors.Join(socket(c).SetLinger(0), socket(c).Close())
 	})
 	defer stop()
 	err = use(c)
-	return errors.Join(err, ignoreClosed(c.Close()))
+	return errors.Join(err, ignoreClosed(socket(c).Close()))
 }
 
 func ignoreClosed(err error) error {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -47,7 +48,10 @@ func TestMemoryStaysBounded(t *testing.T) {
 			continue
 		}
 		delete(attacks, b.attack)
-		t.Run(a.Name, func(t *testing.T) { withstand(t, a, b) })
+		t.Run(a.Name, func(t *testing.T) { withstand(t, startServer(t), a, b) })
+		if os.Getenv("ROOKERY_TORTURE") == "1" || slices.Contains(quickOverTLS, a.Name) {
+			t.Run(a.Name+"-over-TLS", func(t *testing.T) { withstand(t, startTLSServer(t), a, b.overTLS()) })
+		}
 	}
 	for name := range attacks {
 		t.Errorf("no memory bound is defined for %s", name)
@@ -81,11 +85,10 @@ func TestDescriptorsStayBounded(t *testing.T) {
 }
 
 // withstand attacks a node while two users exchange messages.
-func withstand(t *testing.T, a Attack, b bound) {
-	s := startServer(t)
+func withstand(t *testing.T, s *server, a Attack, b bound) {
 	people := s.users("person", 2, 1)
-	f := &Field{Address: s.address, Attackers: s.users("attacker", b.users, 1), Victim: people[1].Name, Subnet: 66, Conns: b.conns}
-	pair, err := Talk(t.Context(), s.address, people[0], people[1], 20*time.Millisecond)
+	f := &Field{Address: s.address, Attackers: s.users("attacker", b.users, 1), Victim: people[1].Name, Subnet: 66, Conns: b.conns, TLS: s.tls}
+	pair, err := (&Field{Address: s.address, Subnet: 1, TLS: s.tls}).talk(t.Context(), people[0], people[1], 20*time.Millisecond)
 	if err != nil {
 		t.Fatal(err)
 	}

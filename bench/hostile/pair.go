@@ -47,7 +47,10 @@ func (l Lap) String() string {
 
 // Talk connects two users and starts sending.
 func Talk(ctx context.Context, address string, from, to User, every time.Duration) (*Pair, error) {
-	f := &Field{Address: address, Subnet: 1}
+	return (&Field{Address: address, Subnet: 1}).talk(ctx, from, to, every)
+}
+
+func (f *Field) talk(ctx context.Context, from, to User, every time.Duration) (*Pair, error) {
 	p := &Pair{every: every, peerName: to.Name, sent: map[string]time.Time{}, arrived: make(chan struct{}, 1)}
 	ctx, p.stop = context.WithCancel(ctx)
 	connect := func(i int, u User) (*peer, error) {

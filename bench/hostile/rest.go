@@ -22,8 +22,15 @@ type caller struct {
 
 func (f *Field) caller(i int, s *Score) *caller {
 	d := net.Dialer{LocalAddr: f.source(i), KeepAlive: -1}
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		c, err := d.DialContext(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return f.secure(c), nil
+	}
 	return &caller{f: f, s: s, http: &http.Client{
-		Transport: &http.Transport{DialContext: d.DialContext, MaxIdleConnsPerHost: 8},
+		Transport: &http.Transport{DialContext: dial, MaxIdleConnsPerHost: 8},
 		Timeout:   20 * time.Second,
 	}}
 }

@@ -22,15 +22,29 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/selfsigned"
 )
 
 // server is the real binary with a data directory of its own.
 type server struct {
 	t       *testing.T
 	address string
+	tls     bool
 	admin   *http.Client
 	process *exec.Cmd
 	log     *os.File
+}
+
+func startTLSServer(t *testing.T) *server {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "tls.pem")
+	pair, err := selfsigned.PEM("test")
+	if err = errors.Join(err, os.WriteFile(file, pair, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	s := startServer(t, "--tls-cert", file, "--tls-key", file)
+	s.tls = true
+	return s
 }
 
 func startServer(t *testing.T, more ...string) *server {

@@ -60,10 +60,8 @@ func neverReads(ctx context.Context, f *Field, s *Score) error {
 	go func() {
 		done <- f.hold(ctx, deaf, s, func(ctx context.Context, i int) error {
 			return f.open(ctx, i, s, f.Attackers[i].Tokens[0], func(p *peer) error {
-				if c, ok := p.Conn.(*net.TCPConn); ok {
-					if err := c.SetReadBuffer(4 << 10); err != nil {
-						return err
-					}
+				if err := socket(p.Conn).SetReadBuffer(4 << 10); err != nil {
+					return err
 				}
 				<-ctx.Done()
 				return nil

@@ -136,6 +136,7 @@ func (e *Engine) drop(i int) {
 		e.handshakes--
 	}
 	e.loop.Close(c.id)
+	delete(e.tls.latest, i)
 	c.state, c.id, c.in, c.out, c.frames = off, 0, nil, nil, 0
 	c.ackAt = 0 // the next hello carries the ack
 	for _, f := range c.flows {
@@ -220,15 +221,26 @@ func (e *Engine) dial(i int) {
 	if e.firstDial == 0 {
 		e.firstDial = e.now()
 	}
-	standIn := e.setup.VirtualSocket != "" && c.user >= 0
-	var err error
-	if standIn {
-		c.id, err = e.openVirtual()
-	} else {
-		c.id, err = e.attach(i)
-	}
 	c.state = upgrading
 	e.handshakes++
+	switch {
+	case e.isVirtual(c):
+		id, err := e.openVirtual()
+		e.attached(i, id, err)
+	case e.setup.TLS:
+		e.dialTLS(i)
+	default:
+		id, err := e.attach(i)
+		e.attached(i, id, err)
+	}
+}
+
+func (e *Engine) isVirtual(c *conn) bool { return e.setup.VirtualSocket != "" && c.user >= 0 }
+
+// attached continues with a connection that the loop has taken, or has failed to take.
+func (e *Engine) attached(i int, id poll.ID, err error) {
+	c := &e.conns[i]
+	c.id = id
 	if err != nil {
 		e.lose(i, err)
 		return
@@ -238,7 +250,7 @@ func (e *Engine) dial(i int) {
 		e.owner = append(e.owner, 0)
 	}
 	e.owner[slot] = int32(i)
-	if standIn {
+	if e.isVirtual(c) {
 		e.greet(i, e.now())
 		return
 	}
@@ -250,12 +262,17 @@ func (e *Engine) dial(i int) {
 
 // attach dials for a connection.
 func (e *Engine) attach(i int) (poll.ID, error) {
-	k := i / perSource
-	fd, err := dial(e.target(i), [4]byte{127, e.setup.Subnet, byte(k / 250), byte(k%250 + 1)})
+	fd, err := dial(e.target(i), e.source(i))
 	if err != nil {
 		return 0, err
 	}
 	return e.loop.Attach(fd)
+}
+
+// source is the address that a connection to loopback comes from.
+func (e *Engine) source(i int) [4]byte {
+	k := i / perSource
+	return [4]byte{127, e.setup.Subnet, byte(k / 250), byte(k%250 + 1)}
 }
 
 // target is the node that a connection is to: always the same one.

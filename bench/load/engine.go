@@ -59,6 +59,7 @@ type Engine struct {
 	idText []byte
 
 	muxOpen bool // the multiplexed connection is open
+	tls     tlsDials
 
 	connect    Connect
 	handshakes int // under way
@@ -191,6 +192,7 @@ func (e *Engine) Run(ctx context.Context) (err error) {
 		close(e.ended)
 		err = errors.Join(err, e.loop.Stop())
 	}()
+	defer e.allowTLS(ctx)()
 	for {
 		e.yield()
 		e.waitFrom = e.now()
@@ -210,6 +212,7 @@ func (e *Engine) Run(ctx context.Context) (err error) {
 			c.reply <- e.obey(c.order)
 		default:
 		}
+		e.attachTLS()
 		e.upkeep()
 		e.take()
 		e.ping()

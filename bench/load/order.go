@@ -12,6 +12,8 @@ import (
 type Setup struct {
 	// Targets are the nodes' addresses, host and port; devices take them in turn.
 	Targets []string `json:"targets"`
+	// TLS makes devices connect with TLS. They do not verify the certificate.
+	TLS bool `json:"tls,omitempty"`
 	// Run and FirstFlow make ids: flow i of this engine is FirstFlow+i.
 	Run       ledger.Run `json:"run"`
 	FirstFlow uint32     `json:"firstFlow"`

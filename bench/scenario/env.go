@@ -131,7 +131,7 @@ func (e *Env) Build(ctx context.Context, c ConnKind, groups ...Cohort) (*World, 
 			return nil, err
 		}
 		s.Targets, s.Run, s.Payload, s.Seed = e.Node.Addresses(), run, e.Payload, e.Seed+uint64(i)
-		s.AckDelay, s.AckEach = e.AckDelay, e.AckEach
+		s.AckDelay, s.AckEach, s.TLS = e.AckDelay, e.AckEach, e.Node.TLS
 		s.Subnet = byte(1 + i)
 	}
 	last := &setups[len(setups)-1]

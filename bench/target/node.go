@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/bench/machine"
+	"github.com/rookery-im/rookery/internal/selfsigned"
 )
 
 // Node that is measured.
@@ -23,6 +24,8 @@ type Node struct {
 	// Address of clients.
 	Address string
 	About   About
+	// TLS is whether clients connect with TLS.
+	TLS bool
 	// Lifted describes the limits disabled on our own node; Set describes its other settings.
 	Lifted, Set []string
 	// VirtualSocket is the admin socket, if the node accepts virtual connections.
@@ -110,6 +113,8 @@ type SelfConfig struct {
 	Nodes int
 	// Limited keeps the node's default send rate limit and open registration.
 	Limited bool
+	// TLS gives the node a self-signed certificate for clients.
+	TLS bool
 }
 
 // Self starts a node with an empty data directory of its own.
@@ -157,6 +162,11 @@ func Self(ctx context.Context, cfg SelfConfig) (*Node, error) {
 
 // begin starts the node, and the others of its cluster.
 func (n *Node) begin(ctx context.Context, cfg SelfConfig) error {
+	if cfg.TLS {
+		if err := n.useTLS(); err != nil {
+			return err
+		}
+	}
 	gossip := ""
 	if cfg.Nodes > 1 || cfg.Joinable {
 		var err error
@@ -173,6 +183,17 @@ func (n *Node) begin(ctx context.Context, cfg SelfConfig) error {
 		return err
 	}
 	return n.grow(ctx, cfg, gossip)
+}
+
+func (n *Node) useTLS() error {
+	pair, err := selfsigned.PEM("rookery bench")
+	if err != nil {
+		return err
+	}
+	file := filepath.Join(n.own.dir, "tls.pem")
+	n.own.args = append(n.own.args, "--tls-cert", file, "--tls-key", file)
+	n.TLS, n.Set = true, append(n.Set, "TLS for clients")
+	return os.WriteFile(file, pair, 0o600)
 }
 
 func freeAddress() (string, error) {
