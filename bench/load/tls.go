@@ -18,6 +18,7 @@ const tlsTimeout = 30 * time.Second
 // tlsDials are the TLS handshakes under way, each in a goroutine. Connect.AtOnce bounds them.
 type tlsDials struct {
 	ctx     context.Context // ends with Engine.Run
+	slots   poll.HandshakeSlots
 	running sync.WaitGroup
 	latest  map[int]int // the number of each connection's latest dial; owned by the loop
 
@@ -43,7 +44,7 @@ func (e *Engine) dialTLS(i int) {
 	dial, target, source := tlsDial{conn: i, number: e.dials}, e.target(i), e.source(i)
 	e.tls.latest[i] = dial.number
 	e.tls.running.Go(func() {
-		dial.tls, dial.err = handshake(e.tls.ctx, target, source)
+		dial.tls, dial.err = e.tls.handshake(target, source)
 		e.tls.mu.Lock()
 		e.tls.done = append(e.tls.done, dial)
 		e.tls.mu.Unlock()
@@ -51,8 +52,8 @@ func (e *Engine) dialTLS(i int) {
 	})
 }
 
-func handshake(ctx context.Context, target string, source [4]byte) (t *poll.TLS, err error) {
-	ctx, cancel := context.WithTimeout(ctx, tlsTimeout)
+func (d *tlsDials) handshake(target string, source [4]byte) (t *poll.TLS, err error) {
+	ctx, cancel := context.WithTimeout(d.ctx, tlsTimeout)
 	defer cancel()
 	var dialer net.Dialer
 	if to, err := netip.ParseAddrPort(target); err == nil && to.Addr().IsLoopback() {
@@ -63,7 +64,7 @@ func handshake(ctx context.Context, target string, source [4]byte) (t *poll.TLS,
 		return nil, err
 	}
 	// The node is the bench's own, with a self-signed certificate.
-	conn := tls.Client(&poll.TLSSocket{Conn: socket}, &tls.Config{InsecureSkipVerify: true})
+	conn := tls.Client(&poll.TLSSocket{Conn: socket, Handshakes: d.slots}, &tls.Config{InsecureSkipVerify: true})
 	if err = conn.HandshakeContext(ctx); err == nil {
 		t, _, err = poll.DetachTLS(conn) // the node sends nothing before the request
 	}
@@ -93,7 +94,7 @@ func (e *Engine) attachTLS() {
 // allowTLS prepares for dialTLS. The function that it returns ends all handshakes.
 func (e *Engine) allowTLS(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	e.tls.ctx, e.tls.latest = ctx, map[int]int{}
+	e.tls.ctx, e.tls.latest, e.tls.slots = ctx, map[int]int{}, poll.NewHandshakeSlots()
 	return func() {
 		cancel()
 		e.tls.running.Wait()

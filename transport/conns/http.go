@@ -117,17 +117,21 @@ func (c *Conns) canPoll(socket net.Conn) bool {
 
 // ForTLS wraps the listener for http.Server.ServeTLS, so that its WebSockets can use the epoll
 // backend. Handshakes run in net/http's goroutines, where Gate counts them as pending.
-func (c *Conns) ForTLS(l net.Listener) net.Listener { return tlsSockets{l, c} }
+func (c *Conns) ForTLS(l net.Listener) net.Listener {
+	return tlsSockets{l, c, poll.NewHandshakeSlots()}
+}
 
 type tlsSockets struct {
 	net.Listener
-	conns *Conns
+	conns      *Conns
+	handshakes poll.HandshakeSlots
 }
 
 func (l tlsSockets) Accept() (net.Conn, error) {
+	l.handshakes.Wait() // a backlog stays in the accept queue, which is fair and needs no goroutines
 	socket, err := l.Listener.Accept()
 	if err == nil && l.conns.canPoll(socket) {
-		socket = &poll.TLSSocket{Conn: socket}
+		socket = &poll.TLSSocket{Conn: socket, Handshakes: l.handshakes}
 	}
 	return socket, err
 }

@@ -7,13 +7,15 @@ import (
 	"io"
 	"net"
 	"os"
+	"sync/atomic"
 	"time"
 )
 
-// The sizes of a TLS record (RFC 8446, 5.1).
+// TLS records (RFC 8446, 5.1).
 const (
-	recordHeader = 5
-	plaintextMax = 16 << 10
+	handshakeRecord = 22
+	recordHeader    = 5
+	plaintextMax    = 16 << 10
 )
 
 // A control record is one without application data, such as a key update. No limit above
@@ -31,9 +33,11 @@ var ErrControlRecords = errors.New("poll: too many TLS records without applicati
 
 // TLSSocket is what a tls.Conn must be created on, if [DetachTLS] is to take it later.
 type TLSSocket struct {
-	net.Conn // the socket; after DetachTLS, a *memoryConn
+	net.Conn                  // the socket; after DetachTLS, a *memoryConn
+	Handshakes HandshakeSlots // optional
 
-	header    [recordHeader]byte // of the record being read
+	slot      atomic.Pointer[time.Timer] // ends the slot that it has taken
+	header    [recordHeader]byte         // of the record being read
 	headerLen uint8
 	bodyLeft  uint16
 	records   int // complete ones, since TLS.decrypt last reset it
@@ -43,6 +47,7 @@ type TLSSocket struct {
 // Read never reads beyond the end of a record. crypto/tls does not shrink its input buffer, and
 // doubles it when a record begins near its end.
 func (s *TLSSocket) Read(b []byte) (n int, err error) {
+	s.releaseSlot()
 	if s.headerLen < recordHeader {
 		n, err = s.Conn.Read(b[:min(len(b), recordHeader-int(s.headerLen))])
 		s.headerLen += uint8(copy(s.header[s.headerLen:], b[:n]))
@@ -54,9 +59,17 @@ func (s *TLSSocket) Read(b []byte) (n int, err error) {
 	if s.headerLen == recordHeader && s.bodyLeft == 0 {
 		s.headerLen = 0
 		s.records++
+		if s.header[0] == handshakeRecord {
+			s.takeSlot()
+		}
 	}
 	s.bytes += n
 	return n, err
+}
+
+func (s *TLSSocket) Write(b []byte) (int, error) {
+	s.releaseSlot()
+	return s.Conn.Write(b)
 }
 
 // memoryConn replaces the socket under crypto/tls, and never blocks. All connections of a loop
@@ -108,6 +121,8 @@ func DetachTLS(c *tls.Conn) (_ *TLS, buffered []byte, err error) {
 	if t.fd, err = Detach(socket.Conn); err != nil {
 		return nil, nil, err
 	}
+	socket.releaseSlot()
+	socket.Handshakes = nil // the loop must not wait
 	socket.Conn, socket.records, socket.bytes = &memoryConn{}, 0, 0
 	// This is the rest of one record at most, so crypto/tls writes no answer.
 	if buffered, err = io.ReadAll(c); err == nil {
