@@ -74,6 +74,7 @@ var confined = []struct {
 	{"golang.org/x/sys/windows", []string{"client", "internal/atomicfile"}, "file locks and durable renames on Windows"},
 	{"golang.org/x/image", []string{"client/internal/picture"}, "the SDK scales images; the server never decodes one"},
 	{"golang.org/x/mod", []string{"internal/lint"}, "the go command's own rules for what a module may contain"},
+	{"golang.org/x/crypto/acme", []string{"transport/acme"}, "certificates are ordered in one place, under the cluster's lease"},
 	{"golang.org/x/crypto/argon2", []string{"transport/auth"}, "passwords are hashed where the number at once is bounded"},
 	{"github.com/golang-jwt/jwt/v5", []string{"transport/auth", "transport/push"}, "our tokens are made and checked in one place, with one pinned algorithm; push services want their own"},
 	{"golang.org/x/net/idna", []string{"cmd/rookery/settings"}, "browsers send an origin's host in ASCII"},
