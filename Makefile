@@ -14,6 +14,7 @@ VTPROTO_VERSION   := v0.6.1-0.20250313105119-ba97887b0a25
 BENCHSTAT_VERSION := v0.0.0-20260908200009-22c9c6c9d4da
 MINIO_VERSION     := 2025.01.20.14.49.07
 NTFY_VERSION      := 2.21.0
+PEBBLE_VERSION    := v2.10.3
 WASM_GO_VERSION   := go1.26.8
 
 TOOLS    ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/rookery/tools
@@ -24,6 +25,7 @@ GENERATORS := $(TOOLS)/buf-$(BUF_VERSION)-$(PROTOC_GEN_GO_VERSION)-$(VTPROTO_VER
 BENCHSTAT := $(TOOLS)/benchstat-$(BENCHSTAT_VERSION)
 MINIO     := $(TOOLS)/minio-$(MINIO_VERSION)
 NTFY      := $(TOOLS)/ntfy-$(NTFY_VERSION)
+PEBBLE    := $(TOOLS)/pebble-$(PEBBLE_VERSION)
 
 COMMIT = $(shell git describe --tags --always --dirty 2>/dev/null)
 CROSS ?= linux/arm64 darwin/arm64 freebsd/amd64 windows/amd64
@@ -136,6 +138,10 @@ s3-server: $(MINIO) ## install the S3 server of the end-to-end tests, and print 
 push-server: $(NTFY) web/node_modules ## install the UnifiedPush server of the end-to-end tests, and print its path (needs micromamba)
 	@echo $(NTFY)
 
+.PHONY: acme-server
+acme-server: $(PEBBLE) ## install the ACME and DNS servers of the end-to-end tests, and print their folder
+	@echo $(PEBBLE)
+
 .PHONY: hostile
 hostile: build ## the real binary against attackers: its memory stays bounded
 	go test -tags e2e -count=1 -timeout 30m $(E2E_FLAGS) ./bench/hostile
@@ -237,6 +243,10 @@ $(GENERATORS):
 $(BENCHSTAT):
 	GOBIN=$(TOOLS) go install golang.org/x/perf/cmd/benchstat@$(BENCHSTAT_VERSION)
 	mv $(TOOLS)/benchstat $@
+
+$(PEBBLE):
+	CGO_ENABLED=0 GOBIN=$@.part go install github.com/letsencrypt/pebble/v2/cmd/...@$(PEBBLE_VERSION)
+	mv $@.part $@
 
 # conda-forge's build takes seconds to install. Compiling an S3 server takes minutes.
 $(MINIO):

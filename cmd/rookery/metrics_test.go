@@ -77,7 +77,7 @@ func documentedMetrics(page string) map[string]bool {
 
 // exportedMetrics returns a sorted line for each scraped series, such as
 // `gauge rookery_cluster_members{state="ready"}`, and for each registered metric,
-// such as `registered rookery_cluster_members{state}`. It starts two nodes because
+// such as `registered rookery_cluster_members{state}`. It starts several nodes because
 // a node has either a registration webhook or an external issuer.
 func exportedMetrics(t *testing.T) []string {
 	t.Helper()
@@ -104,6 +104,7 @@ func exportedMetrics(t *testing.T) []string {
 		{"--data=a", "--registration=webhook", "--registration-webhook=" + refuse.URL, "--registration-webhook-secret-file=secret",
 			"--gossip=127.0.0.1:0", "--cluster-key=a/tls/cluster.key", "--node-cert=a/tls/node.pem", "--node-key=a/tls/node-key.pem", "--node-ca=a/tls/ca.pem"},
 		{"--data=b", "--issuer=test", "--issuer-keys=keys"},
+		{"--data=c", "--tls-cert=a/tls/node.pem", "--tls-key=a/tls/node-key.pem"},
 	} {
 		e, err := settings.Load(append(args, "--listen=127.0.0.1:0", "--admin=./admin.sock", "--shards=1"), nil)
 		if err != nil {

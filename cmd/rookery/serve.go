@@ -154,12 +154,16 @@ func greet(w io.Writer, n *node.Node, descriptors uint64, cfg node.Config) {
 	if n.TLS() {
 		scheme, ws = "https", "wss"
 	}
+	address := n.Addr()
+	if domains := cfg.ACME.Domains; len(domains) > 0 {
+		address = domains[0]
+	}
 	var text strings.Builder
 	defer func() { _, _ = io.WriteString(w, text.String()) }() // standard output may be closed
 	firstUse := cfg.Registration == "open" && cfg.Issuer.Name == "" && len(cfg.Place.Join) == 0
 	text.WriteString("Rookery is up.\n\n")
 	if n.ServesWebApp() {
-		fmt.Fprintf(&text, "  Open %s://%s/ in a browser.\n", scheme, browserAddress(n.Addr()))
+		fmt.Fprintf(&text, "  Open %s://%s/ in a browser.\n", scheme, browserAddress(address))
 		if firstUse {
 			text.WriteString("  Create an account there. For a second user, open the page in a private window.\n")
 		}
@@ -192,5 +196,5 @@ and send hello within 10 s, with that user's token. Then send the message as ali
 Bob receives a deliver frame and acknowledges it with {"ack":{"seq":"1"}}.
 See docs/protocol.md for the rest. Ctrl-C stops the node.
 
-`, scheme, ws, n.Addr(), os.Args[0])
+`, scheme, ws, address, os.Args[0])
 }

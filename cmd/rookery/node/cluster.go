@@ -64,6 +64,9 @@ func (n *Node) clientURL(host string) string {
 	if n.cfg.PublicURL != "" {
 		return n.cfg.PublicURL
 	}
+	if n.cfg.ACME.enabled() { // the certificate is not valid for the node's own address
+		return "wss://" + n.cfg.ACME.Domains[0] + "/v1/ws"
+	}
 	scheme := "ws"
 	if n.TLS() {
 		scheme = "wss"

@@ -36,6 +36,8 @@ type Config struct {
 	MetricsListen string
 	// TLSCert and TLSKey are the files that turn on TLS for clients.
 	TLSCert, TLSKey string
+	// ACME gets the certificates from an authority instead.
+	ACME ACMEConfig
 	// PublicURL is where clients are told to connect. If it is empty, they are given
 	// the host that they asked.
 	PublicURL string
@@ -127,6 +129,7 @@ func DefaultConfig() Config {
 		DiskReserve: store.DefaultReserve, EraseWithin: erasure.DefaultWithin,
 		MailboxEntries: limits.MailboxEntries, MailboxBytes: limits.MailboxBytes, PushDelay: limits.PushDelay,
 		GroupMembers: limits.GroupMembers, GroupDeliveries: limits.GroupDeliveries,
+		ACME:      defaultACME(),
 		Media:     MediaConfig{}.withDefaults(),
 		Web:       WebConfig{App: true, TURNLife: defaultTURNLife},
 		Events:    EventsConfig{QueueBytes: limits.WebhookQueue},
@@ -163,6 +166,7 @@ func (c Config) Validate() error {
 	check(c.Listen != "", "listen", "an address is needed")
 	check(c.Admin != "", "admin", "an address or a socket file is needed")
 	check((c.TLSCert == "") == (c.TLSKey == ""), "tls-cert,tls-key", "set both or neither")
+	c.checkACME(check)
 	c.checkAccounts(check)
 	c.Place.check(check)
 	c.Bootstrap.check(c.Place, check)

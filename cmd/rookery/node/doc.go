@@ -9,7 +9,7 @@
 //	checkpoint     writes the store's overlay to Badger (cluster/shard)
 //	maintenance    Badger's hourly clean-up
 //	passwords      a bounded number of argon2id workers (transport/auth)
-//	TLS            one reader per connection (transport/conns)
+//	ACME           one per domain (transport/acme)
 //	links          two or more for each peer (cluster/peer)
 //
 // Other goroutines reach the loop through conns.Post, and other nodes through

@@ -57,13 +57,9 @@ func (n *Node) openHTTP(metrics *auth.Metrics) error {
 	n.conns.Gate.Guard(n.clientServer, api.BodyMax)
 	n.clientServer.Handler = n.api.ForBrowsers(n.clientServer.Handler)
 	if n.TLS() {
-		if n.clientServer.TLSConfig, err = conns.TLS(n.cfg.TLSCert, n.cfg.TLSKey, n.cfg.Log.With("part", "tls")); err != nil {
+		if err := n.openClientTLS(); err != nil {
 			return err
 		}
-		// The admission limits count one request per connection, and net/http cannot upgrade
-		// an HTTP/2 request to WebSocket.
-		n.clientServer.Protocols = new(http.Protocols)
-		n.clientServer.Protocols.SetHTTP1(true)
 	}
 	adminAPI := n.adminAPI()
 	n.handleAPIKeys(adminAPI, keys)
@@ -162,6 +158,7 @@ func (n *Node) serve() error {
 		return n.clientServer.Serve(clients)
 	})
 	n.startMaintenance(ctx)
+	n.startACME(ctx)
 	n.running.Go(func() { n.users.Run(ctx) })
 	n.running.Go(func() { n.saveTimePeriodically(ctx) })
 	if n.keys != nil {

@@ -28,6 +28,7 @@ import (
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	"github.com/rookery-im/rookery/persistence/raftlog"
 	"github.com/rookery-im/rookery/persistence/store"
+	"github.com/rookery-im/rookery/transport/acme"
 	"github.com/rookery-im/rookery/transport/admin"
 	"github.com/rookery-im/rookery/transport/api"
 	"github.com/rookery-im/rookery/transport/auth"
@@ -83,6 +84,7 @@ type Node struct {
 	webhooks      *webhooks.Sender
 	webhookFilter *hook.Filter
 
+	acme                          *acme.Certificates // nil without acme-domain
 	clientServer, adminServer     *http.Server
 	clientListener, adminListener net.Listener
 
@@ -260,7 +262,7 @@ func (n *Node) Addr() string { return n.clientListener.Addr().String() }
 func (n *Node) AdminAddr() string { return n.adminListener.Addr().String() }
 
 // TLS reports whether clients connect with TLS.
-func (n *Node) TLS() bool { return n.cfg.TLSCert != "" }
+func (n *Node) TLS() bool { return n.cfg.TLSCert != "" || n.cfg.ACME.enabled() }
 
 // end stops the loop and waits for it.
 func (n *Node) end() {

@@ -65,7 +65,7 @@ func Topics() []Topic {
 	return []Topic{
 		{"Configuration file", general()},
 		{"Addresses", addresses()},
-		{"TLS and proxies", tlsAndProxies()},
+		{"TLS and proxies", append(tlsAndProxies(), acme()...)},
 		{"Cluster", cluster()},
 		{"Forming a cluster", bootstrap()},
 		{"Accounts", accounts()},

@@ -1,0 +1,79 @@
+package node
+
+import (
+	"context"
+	"net/http"
+	"path/filepath"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rookery-im/rookery/transport/acme"
+	"github.com/rookery-im/rookery/transport/conns"
+)
+
+// ACMEConfig configures certificates from an ACME authority.
+type ACMEConfig struct {
+	// Domains, in lower-case ASCII, turn on TLS for clients. Each gets a certificate.
+	Domains []string
+	// Email is the account's contact, and may be empty.
+	Email string
+	// Directory is the authority's URL.
+	Directory string
+}
+
+func defaultACME() ACMEConfig { return ACMEConfig{Directory: acme.LetsEncrypt} }
+
+func (a ACMEConfig) enabled() bool { return len(a.Domains) > 0 }
+
+func (c Config) checkACME(check func(ok bool, settings, problem string, args ...any)) {
+	if c.ACME.enabled() {
+		check(c.TLSCert == "", "acme-domain,tls-cert", "set only one of them")
+		check(c.ACME.Directory != "", "acme-directory", "a URL is needed with acme-domain")
+		check(len(c.ACME.Domains) <= acme.MaxDomains, "acme-domain", "%d domains are more than %d", len(c.ACME.Domains), acme.MaxDomains)
+	}
+}
+
+// openClientTLS gives the client server its certificates, from ACME or from files.
+func (n *Node) openClientTLS() (err error) {
+	server, log := n.clientServer, n.cfg.Log.With("part", "tls")
+	var expires func() int64
+	if a := n.cfg.ACME; a.enabled() {
+		if n.acme, err = acme.New(acme.Config{
+			Domains: a.Domains, Email: a.Email, Directory: a.Directory, Records: n.agent, Dir: filepath.Join(n.cfg.Data, "acme"), Log: log,
+		}); err != nil {
+			return err
+		}
+		server.TLSConfig, expires = n.acme.TLS(), n.acme.Expires
+	} else {
+		if server.TLSConfig, err = conns.TLS(n.cfg.TLSCert, n.cfg.TLSKey, log); err != nil {
+			return err
+		}
+		current := server.TLSConfig.GetCertificate
+		expires = func() int64 {
+			cert, _ := current(nil) // it falls back on the last good pair
+			return cert.Leaf.NotAfter.Unix()
+		}
+	}
+	n.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Namespace: "rookery", Subsystem: "tls", Name: "certificate_expires_timestamp_seconds",
+		Help: "When the first of the certificates for clients expires; 0 while an ACME domain has none.",
+	}, func() float64 { return float64(expires()) }))
+	// The admission limits count one request per connection, and net/http cannot upgrade
+	// an HTTP/2 request to WebSocket.
+	server.Protocols = new(http.Protocols)
+	server.Protocols.SetHTTP1(true)
+	return nil
+}
+
+// startACME keeps the certificates current, from when the node has joined its cluster.
+func (n *Node) startACME(ctx context.Context) {
+	for _, domain := range n.cfg.ACME.Domains {
+		n.running.Go(func() {
+			select {
+			case <-n.agent.Joined():
+				n.acme.Run(ctx, domain)
+			case <-ctx.Done():
+			}
+		})
+	}
+}
