@@ -2,7 +2,8 @@
 //
 // A link is one-way: one gRPC stream from a sender to a receiver, which the sender
 // keeps open while both are peers. Two nodes that talk to each other have two links.
-// A link carries opaque message bodies.
+// A link carries opaque message bodies. An on-demand link, as between two gateways,
+// has a stream only while it is in use.
 //
 // # Delivery
 //

@@ -33,6 +33,8 @@ type link struct {
 	sender   sender
 	supports feature.Level // the peer's, from its last welcome; unknownLevel before the first
 	address  string
+	onDemand bool
+	lastSend time.Time          // only if onDemand
 	refused  bool               // the last dial was refused
 	leave    context.CancelFunc // ends the stream when the address changes
 }
@@ -51,6 +53,9 @@ func (k *link) send(body []byte) error {
 	if !k.links.passes(k.supports, body) {
 		k.mu.Unlock()
 		return ErrOutdated
+	}
+	if k.onDemand {
+		k.lastSend = time.Now()
 	}
 	err := k.sender.put(body)
 	k.mu.Unlock()
@@ -108,10 +113,13 @@ func (k *link) run() {
 	pause := cfg.RetryMin
 	met := false // since Gone was last called
 	var warned, told time.Time
-	for {
+	for k.awaitUse() {
 		opened, err := k.stream()
 		if k.ctx.Err() != nil {
 			return
+		}
+		if errors.Is(err, errUnused) {
+			continue
 		}
 		cfg.Metrics.Breaks.Inc()
 		if what := advice(err, cfg.TLS != nil, met); what != "" && time.Since(warned) >= warnEvery {
@@ -139,6 +147,11 @@ func (k *link) run() {
 		pause = min(2*pause, cfg.RetryMax)
 	}
 }
+
+// handshakeSilences is the time for a handshake, in units of Config.Silence. A peer that
+// accepts the connection but is slow to answer lacks CPU. Starting again would only give it
+// more handshakes to do.
+const handshakeSilences = 8
 
 // warnEvery limits how often a link's fault is logged.
 const warnEvery = time.Minute
@@ -176,7 +189,12 @@ func (k *link) stream() (opened bool, err error) {
 	k.leave = func() { cancel(errMoved) }
 	k.mu.Unlock()
 
+	calm := time.AfterFunc(k.links.cfg.Silence, func() { cancel(errSilent) })
+	defer calm.Stop()
 	conn, err := k.links.dial(address, window, func(err error) {
+		if err == nil {
+			calm.Reset(handshakeSilences * k.links.cfg.Silence)
+		}
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		k.refused = errors.Is(err, syscall.ECONNREFUSED)
@@ -185,8 +203,6 @@ func (k *link) stream() (opened bool, err error) {
 		return false, err
 	}
 	defer func() { _ = conn.Close() }() // the stream has ended either way
-	calm := time.AfterFunc(k.links.cfg.Silence, func() { cancel(errSilent) })
-	defer calm.Stop()
 	up, err := k.greet(ctx, conn)
 	if err != nil {
 		return false, errors.Join(context.Cause(ctx), err)
@@ -302,6 +318,9 @@ func (k *link) read(up grpc.ClientStream, calm *time.Timer) error {
 		k.mu.Unlock()
 		if err != nil {
 			return err
+		}
+		if k.unused() {
+			return errUnused
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -88,8 +89,8 @@ func (l *Links) Serve(on net.Listener) error {
 
 // SetPeers sets the peers, as addresses by node id. Links with other nodes end, and
 // their queues and receive state are dropped. A peer with a new address is dialed
-// there.
-func (l *Links) SetPeers(peers map[string]string) {
+// there. The links to the peers in onDemand have a stream only for a while after each Send.
+func (l *Links) SetPeers(peers map[string]string, onDemand ...string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed {
@@ -113,9 +114,11 @@ func (l *Links) SetPeers(peers map[string]string) {
 		}
 		if k := l.links[node]; k != nil {
 			k.move(address)
+			k.setOnDemand(slices.Contains(onDemand, node))
 			continue
 		}
 		k := newLink(l, node, address)
+		k.onDemand = slices.Contains(onDemand, node)
 		l.links[node], l.sources[node] = k, &source{memory: l.series.Add(1)}
 		l.wg.Go(k.run)
 	}

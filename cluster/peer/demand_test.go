@@ -1,0 +1,66 @@
+package peer
+
+import (
+	"context"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// An on-demand link closes its stream when it is unused, and continues in order afterwards.
+func TestOnDemand(t *testing.T) {
+	a, b := start(t, "a", 1, func(c *Config) { c.Silence = 300 * time.Millisecond }), start(t, "b", 1, nil)
+	a.SetPeers(map[string]string{"b": b.address}, "b")
+	b.SetPeers(map[string]string{"a": a.address}, "a")
+	for n := range 2 {
+		if err := a.Send("b", body(n)); err != nil {
+			t.Fatal(err)
+		}
+		b.until(func() bool { return len(b.got) > n })
+		for deadline := time.Now().Add(20 * time.Second); b.hasStreamFrom("a"); <-time.After(10 * time.Millisecond) {
+			if a.hasStreamFrom("b") || time.Now().After(deadline) {
+				t.Fatal("an unused link has a stream")
+			}
+		}
+	}
+	if !slices.Equal(b.got, []int{0, 1}) {
+		t.Errorf("received %v", b.got)
+	}
+}
+
+// slowConn delays the first read.
+type slowConn struct {
+	net.Conn
+	delay func()
+}
+
+func (c slowConn) Read(b []byte) (int, error) {
+	c.delay()
+	return c.Conn.Read(b)
+}
+
+// A peer that lacks CPU is slow to answer a handshake. Dialing again would add to its work.
+func TestSlowHandshakeIsNotRepeated(t *testing.T) {
+	const silence = 500 * time.Millisecond
+	var dialed atomic.Int32
+	delay := sync.OnceFunc(func() { <-time.After(2 * silence) })
+	a, b := start(t, "a", 1, func(c *Config) {
+		c.Silence = silence
+		c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+			dialed.Add(1)
+			conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
+			return slowConn{conn, delay}, err
+		}
+	}), start(t, "b", 1, nil)
+	meet(b, a)
+	if err := a.Send("b", body(0)); err != nil {
+		t.Fatal(err)
+	}
+	b.until(func() bool { return len(b.got) == 1 })
+	if n := dialed.Load(); n != 1 {
+		t.Errorf("dialed %d times", n)
+	}
+}
