@@ -100,9 +100,10 @@ type View struct {
 	// committed configuration decides.
 	Replicas [][]uint16
 
-	signing string
-	keys    map[string]Key
-	vapid   *ecdsa.PrivateKey
+	signing     string
+	keys        map[string]Key
+	vapid       *ecdsa.PrivateKey
+	vapidPublic []byte // only without vapid
 }
 
 // Member finds a node by its number.
@@ -146,7 +147,7 @@ func (v *View) WithKeysOf(was *View) *View {
 		return v
 	}
 	with := *v
-	with.signing, with.keys, with.vapid = was.signing, was.keys, was.vapid
+	with.signing, with.keys, with.vapid, with.vapidPublic = was.signing, was.keys, was.vapid, was.vapidPublic
 	return &with
 }
 
@@ -159,7 +160,7 @@ var ErrView = errors.New("control: invalid view")
 
 // Proto returns the view in its wire form, private keys included.
 func (v *View) Proto() *controlpb.View {
-	p := &controlpb.View{Version: v.Version, Cluster: v.Cluster, Shards: v.Shards, Level: uint32(v.Level), VapidKey: v.vapidBytes()}
+	p := &controlpb.View{Version: v.Version, Cluster: v.Cluster, Shards: v.Shards, Level: uint32(v.Level), VapidKey: v.vapidBytes(), VapidPublicKey: v.vapidPublic}
 	for i := range v.Members {
 		p.Members = append(p.Members, v.Members[i].Proto())
 	}
@@ -167,9 +168,11 @@ func (v *View) Proto() *controlpb.View {
 		p.Groups = append(p.Groups, placed(replicas))
 	}
 	for _, k := range v.keys {
-		p.Keys = append(p.Keys, &controlpb.SigningKey{
-			Id: k.ID, Seed: k.Private.Seed(), Number: k.number, Created: uint64(k.CreatedAt.UnixMilli()), //nolint:gosec // after 1970
-		})
+		key := &controlpb.SigningKey{Id: k.ID, PublicKey: k.Public, Number: k.number, Created: uint64(k.CreatedAt.UnixMilli())} //nolint:gosec // after 1970
+		if k.Private != nil {
+			key.Seed, key.PublicKey = k.Private.Seed(), nil
+		}
+		p.Keys = append(p.Keys, key)
 	}
 	slices.SortFunc(p.Keys, func(a, b *controlpb.SigningKey) int { return cmp.Compare(a.GetNumber(), b.GetNumber()) })
 	return p
@@ -203,6 +206,7 @@ func ViewOf(p *controlpb.View) (*View, error) {
 			return nil, fmt.Errorf("%w: %w", ErrView, err)
 		}
 	}
+	v.vapidPublic = p.GetVapidPublicKey()
 	if err := v.setVAPIDKey(p.GetVapidKey()); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrView, err)
 	}
@@ -227,7 +231,7 @@ func Decode(b []byte) (*View, error) {
 	return ViewOf(&p)
 }
 
-// Key signs tokens. Private is never logged or shown.
+// Key signs tokens. Private is never logged or shown. A gateway may lack it for an older key.
 type Key struct {
 	ID        string
 	Private   ed25519.PrivateKey
@@ -255,15 +259,20 @@ func (v *View) Lookup(id string) (Key, bool) {
 }
 
 func (v *View) addKey(k *controlpb.SigningKey) error {
-	if len(k.GetSeed()) != ed25519.SeedSize {
+	var private ed25519.PrivateKey
+	public := ed25519.PublicKey(k.GetPublicKey())
+	if len(k.GetSeed()) == ed25519.SeedSize {
+		private = ed25519.NewKeyFromSeed(k.GetSeed())
+		public = private.Public().(ed25519.PublicKey)
+	}
+	if len(public) != ed25519.PublicKeySize {
 		return fmt.Errorf("control: key %q has a seed of %d bytes", k.GetId(), len(k.GetSeed()))
 	}
-	private := ed25519.NewKeyFromSeed(k.GetSeed())
 	v.keys[k.GetId()] = Key{
-		ID: k.GetId(), Private: private, Public: private.Public().(ed25519.PublicKey),
+		ID: k.GetId(), Private: private, Public: public,
 		CreatedAt: time.UnixMilli(int64(k.GetCreated())), number: k.GetNumber(), //nolint:gosec // any value is a valid time
 	}
-	if k.GetNumber() > v.keys[v.signing].number {
+	if private != nil && k.GetNumber() > v.keys[v.signing].number {
 		v.signing = k.GetId()
 	}
 	return nil

@@ -55,7 +55,7 @@ func (h *Broadcaster) Broadcast(was, v *control.View) {
 		}
 	}
 	for _, node := range to {
-		if err := h.config.Send(node, &controlpb.Message{Body: &controlpb.Message_View{View: viewFor(node, v)}}); err != nil { // the node fetches it after the next heartbeat
+		if err := h.config.Send(node, &controlpb.Message{Body: &controlpb.Message_View{View: v.ProtoFor(node)}}); err != nil { // the node fetches it after the next heartbeat
 			h.config.Log.Debug("cluster view not sent", "to", node, "err", err)
 		}
 	}

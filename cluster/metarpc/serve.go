@@ -92,15 +92,7 @@ func ServeView(v *control.View, from string, done func(*controlpb.Response)) {
 		done(&controlpb.Response{Outcome: controlpb.Outcome_UNAVAILABLE})
 		return
 	}
-	done(&controlpb.Response{Outcome: controlpb.Outcome_DONE, View: viewFor(from, v)})
-}
-
-func viewFor(node string, v *control.View) *controlpb.View {
-	p := v.Proto()
-	if _, member := v.Node(node); !member {
-		p.Keys, p.VapidKey = nil, nil
-	}
-	return p
+	done(&controlpb.Response{Outcome: controlpb.Outcome_DONE, View: v.ProtoFor(from)})
 }
 
 // number converts a member's number. It returns 0, which no member has, if n is out of
@@ -121,7 +113,7 @@ func admit(m *control.Control, from string, p *controlpb.Member, done func(*cont
 	m.Admit(candidate, func(_ control.Member, err error) {
 		a := Response(err)
 		if err == nil {
-			a.View = m.View().Proto()
+			a.View = m.View().ProtoFor(from)
 		}
 		done(a)
 	})

@@ -74,7 +74,7 @@ func (a *API) checkLink(r *http.Request, id string) (time.Duration, *nodepb.Faul
 	query := r.URL.Query()
 	key, known := a.cfg.Media.Keys.Lookup(query.Get("key"))
 	expires, err := strconv.ParseInt(query.Get("expires"), 10, 64)
-	if !known || err != nil || !hmac.Equal([]byte(query.Get("signature")), []byte(signLink(key, id, query.Get("expires")))) {
+	if !known || key.Private == nil || err != nil || !hmac.Equal([]byte(query.Get("signature")), []byte(signLink(key, id, query.Get("expires")))) {
 		return 0, fault.New(fault.PermissionDenied, "", "signature: is not valid for this link")
 	}
 	left := time.Unix(expires, 0).Sub(a.cfg.Now())

@@ -26,6 +26,8 @@ type Config struct {
 	Guard Guard
 	// VAPIDKey returns the cluster's key, or nil while there is none. Any goroutine may call it.
 	VAPIDKey func() *ecdsa.PrivateKey
+	// VAPIDPublicKey, if set, returns its public half, which is all that a gateway has.
+	VAPIDPublicKey func() []byte
 	// Contact is a mailto: or https: URL at which Web Push services can reach the operator.
 	Contact string
 	// APNs and FCM are off if they are nil.

@@ -55,6 +55,9 @@ func newWebPush(cfg Config) *webPush {
 
 // VAPIDPublicKey returns the key as PushManager.subscribe takes it, or "" while the cluster has none.
 func (s *Sender) VAPIDPublicKey() string {
+	if s.cfg.VAPIDPublicKey != nil {
+		return base64.RawURLEncoding.EncodeToString(s.cfg.VAPIDPublicKey())
+	}
 	_, public := encodeKey(s.cfg.VAPIDKey())
 	return public
 }

@@ -19,6 +19,7 @@ func (n *Node) openPush() error {
 		return err
 	}
 	cfg.Registry, cfg.VAPIDKey = n.registry, func() *ecdsa.PrivateKey { return n.agent.View().VAPIDKey() }
+	cfg.VAPIDPublicKey = func() []byte { return n.agent.View().VAPIDPublicKey() }
 	n.push = push.New(cfg)
 	n.jobs.Handle(job.Push, n.sendPush)
 	return nil

@@ -240,7 +240,9 @@ type SigningKey struct {
 	Created uint64 `protobuf:"varint,4,opt,name=created,proto3" json:"created,omitempty"` // Unix milliseconds
 	// retired is when the operator retired the key, in Unix milliseconds. Such a key
 	// has no seed and is in no View. Feature level 3.
-	Retired       uint64 `protobuf:"varint,5,opt,name=retired,proto3" json:"retired,omitempty"`
+	Retired uint64 `protobuf:"varint,5,opt,name=retired,proto3" json:"retired,omitempty"`
+	// public_key replaces the seed of an older key in a gateway's View. Feature level 7.
+	PublicKey     []byte `protobuf:"bytes,20,opt,name=public_key,json=publicKey,proto3" json:"public_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -308,6 +310,13 @@ func (x *SigningKey) GetRetired() uint64 {
 		return x.Retired
 	}
 	return 0
+}
+
+func (x *SigningKey) GetPublicKey() []byte {
+	if x != nil {
+		return x.PublicKey
+	}
+	return nil
 }
 
 // Invite lets one user name register. Its row is found by the SHA-256 of the
@@ -768,12 +777,14 @@ type View struct {
 	// members are sorted by number. Removed ones are left out.
 	Members []*Member `protobuf:"bytes,4,rep,name=members,proto3" json:"members,omitempty"`
 	// groups from 0 on.
-	Groups        []*Placement  `protobuf:"bytes,5,rep,name=groups,proto3" json:"groups,omitempty"`
-	Keys          []*SigningKey `protobuf:"bytes,6,rep,name=keys,proto3" json:"keys,omitempty"`
-	Level         uint32        `protobuf:"varint,7,opt,name=level,proto3" json:"level,omitempty"`                       // the active feature level
-	VapidKey      []byte        `protobuf:"bytes,20,opt,name=vapid_key,json=vapidKey,proto3" json:"vapid_key,omitempty"` // as in Cluster
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Groups   []*Placement  `protobuf:"bytes,5,rep,name=groups,proto3" json:"groups,omitempty"`
+	Keys     []*SigningKey `protobuf:"bytes,6,rep,name=keys,proto3" json:"keys,omitempty"`
+	Level    uint32        `protobuf:"varint,7,opt,name=level,proto3" json:"level,omitempty"`                       // the active feature level
+	VapidKey []byte        `protobuf:"bytes,20,opt,name=vapid_key,json=vapidKey,proto3" json:"vapid_key,omitempty"` // as in Cluster
+	// vapid_public_key replaces vapid_key in a gateway's View. Feature level 7.
+	VapidPublicKey []byte `protobuf:"bytes,40,opt,name=vapid_public_key,json=vapidPublicKey,proto3" json:"vapid_public_key,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *View) Reset() {
@@ -858,6 +869,13 @@ func (x *View) GetLevel() uint32 {
 func (x *View) GetVapidKey() []byte {
 	if x != nil {
 		return x.VapidKey
+	}
+	return nil
+}
+
+func (x *View) GetVapidPublicKey() []byte {
+	if x != nil {
+		return x.VapidPublicKey
 	}
 	return nil
 }
@@ -2260,14 +2278,16 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x06shards\x18\x02 \x01(\rR\x06shards\x12\x18\n" +
 	"\acreated\x18\x03 \x01(\x04R\acreated\x12\x14\n" +
 	"\x05level\x18\x04 \x01(\rR\x05level\x12\x1b\n" +
-	"\tvapid_key\x18\x05 \x01(\fR\bvapidKey\"|\n" +
+	"\tvapid_key\x18\x05 \x01(\fR\bvapidKey\"\x9b\x01\n" +
 	"\n" +
 	"SigningKey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04seed\x18\x02 \x01(\fR\x04seed\x12\x16\n" +
 	"\x06number\x18\x03 \x01(\x04R\x06number\x12\x18\n" +
 	"\acreated\x18\x04 \x01(\x04R\acreated\x12\x18\n" +
-	"\aretired\x18\x05 \x01(\x04R\aretired\"l\n" +
+	"\aretired\x18\x05 \x01(\x04R\aretired\x12\x1d\n" +
+	"\n" +
+	"public_key\x18\x14 \x01(\fR\tpublicKey\"l\n" +
 	"\x06Invite\x12\x18\n" +
 	"\acreated\x18\x01 \x01(\x04R\acreated\x12\x18\n" +
 	"\aexpires\x18\x02 \x01(\x04R\aexpires\x12\x12\n" +
@@ -2301,7 +2321,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\tPlacement\x12\x1a\n" +
 	"\breplicas\x18\x01 \x03(\rR\breplicas\"'\n" +
 	"\vViewVersion\x12\x18\n" +
-	"\aversion\x18\x01 \x01(\x04R\aversion\"\xa6\x02\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\"\xd0\x02\n" +
 	"\x04View\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x16\n" +
@@ -2310,7 +2330,8 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x06groups\x18\x05 \x03(\v2\x1d.rookery.control.v1.PlacementR\x06groups\x122\n" +
 	"\x04keys\x18\x06 \x03(\v2\x1e.rookery.control.v1.SigningKeyR\x04keys\x12\x14\n" +
 	"\x05level\x18\a \x01(\rR\x05level\x12\x1b\n" +
-	"\tvapid_key\x18\x14 \x01(\fR\bvapidKey\"\xe1\x01\n" +
+	"\tvapid_key\x18\x14 \x01(\fR\bvapidKey\x12(\n" +
+	"\x10vapid_public_key\x18( \x01(\fR\x0evapidPublicKey\"\xe1\x01\n" +
 	"\aMessage\x12/\n" +
 	"\x03ask\x18\x01 \x01(\v2\x1b.rookery.control.v1.RequestH\x00R\x03ask\x126\n" +
 	"\x06answer\x18\x02 \x01(\v2\x1c.rookery.control.v1.ResponseH\x00R\x06answer\x12.\n" +
