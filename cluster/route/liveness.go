@@ -205,6 +205,7 @@ func (x *Router) sendHeartbeat(as Kind) {
 			b.Shards, b.Terms = append(b.GetShards(), shard), append(b.GetTerms(), term)
 		}
 	}
+	x.relayLoads(b)
 	for _, node := range others {
 		batch := x.cfg.Transport.NewMessage(as, b.SizeVT())
 		at := len(batch)

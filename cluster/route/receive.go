@@ -203,6 +203,7 @@ func (x *Router) receiveHeartbeat(from uint16, batch []byte) error {
 	if freshness := x.directory.Heartbeat(s, x.cfg.Now()); freshness != Stale {
 		x.notePeer(from, previous, freshness)
 		x.directory.SeenEpoch(from, m.GetEpoch())
+		x.learnLoads(m.GetGateways())
 	}
 	return nil
 }

@@ -47,7 +47,7 @@ type Transport interface {
 type Members interface {
 	Number(node string) (uint16, bool)
 	Node(number uint16) (string, bool)
-	// Others returns all members but this node. The caller does not change the slice.
+	// Others returns the members that exchange heartbeats with this node. The caller does not change the slice.
 	Others() []string
 }
 
@@ -103,6 +103,8 @@ type Config struct {
 	// Follows returns the leader and term that the local replica of a shard follows,
 	// if it has heard from that leader recently.
 	Follows func(shard uint32) (node uint16, term uint64, ok bool)
+	// Relayed, if set, selects the nodes whose load this one passes on; see loads.go.
+	Relayed func(number uint16) bool
 	Load    func() Load
 	Log     *slog.Logger
 	Metrics *Metrics

@@ -1358,7 +1358,9 @@ type Heartbeat struct {
 	// The node's liveness epoch.
 	Epoch uint32 `protobuf:"varint,8,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	// The node takes no clients. Older nodes ignore this, and still advertise it.
-	Draining      bool `protobuf:"varint,9,opt,name=draining,proto3" json:"draining,omitempty"`
+	Draining bool `protobuf:"varint,9,opt,name=draining,proto3" json:"draining,omitempty"`
+	// Gateways that accept clients and whose heartbeats the node receives. Feature level 7.
+	Gateways      []*GatewayLoad `protobuf:"bytes,20,rep,name=gateways,proto3" json:"gateways,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1454,6 +1456,74 @@ func (x *Heartbeat) GetDraining() bool {
 		return x.Draining
 	}
 	return false
+}
+
+func (x *Heartbeat) GetGateways() []*GatewayLoad {
+	if x != nil {
+		return x.Gateways
+	}
+	return nil
+}
+
+// GatewayLoad repeats a part of another node's Heartbeat.
+type GatewayLoad struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Number        uint32                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	Connections   uint32                 `protobuf:"varint,2,opt,name=connections,proto3" json:"connections,omitempty"`
+	Lag           uint32                 `protobuf:"varint,3,opt,name=lag,proto3" json:"lag,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GatewayLoad) Reset() {
+	*x = GatewayLoad{}
+	mi := &file_rookery_wire_v1_wire_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GatewayLoad) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GatewayLoad) ProtoMessage() {}
+
+func (x *GatewayLoad) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_wire_v1_wire_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GatewayLoad.ProtoReflect.Descriptor instead.
+func (*GatewayLoad) Descriptor() ([]byte, []int) {
+	return file_rookery_wire_v1_wire_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *GatewayLoad) GetNumber() uint32 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *GatewayLoad) GetConnections() uint32 {
+	if x != nil {
+		return x.Connections
+	}
+	return 0
+}
+
+func (x *GatewayLoad) GetLag() uint32 {
+	if x != nil {
+		return x.Lag
+	}
+	return 0
 }
 
 var File_rookery_wire_v1_wire_proto protoreflect.FileDescriptor
@@ -1552,7 +1622,7 @@ const file_rookery_wire_v1_wire_proto_rawDesc = "" +
 	"\n" +
 	"\x06RESEND\x10\x03\x12\b\n" +
 	"\x04TELL\x10\x04\x12\b\n" +
-	"\x04TOLD\x10\x05\"\xef\x01\n" +
+	"\x04TOLD\x10\x05\"\xa9\x02\n" +
 	"\tHeartbeat\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -1562,7 +1632,12 @@ const file_rookery_wire_v1_wire_proto_rawDesc = "" +
 	"\x03lag\x18\x06 \x01(\rR\x03lag\x12\x1a\n" +
 	"\bdegraded\x18\a \x01(\bR\bdegraded\x12\x14\n" +
 	"\x05epoch\x18\b \x01(\rR\x05epoch\x12\x1a\n" +
-	"\bdraining\x18\t \x01(\bR\bdrainingB<Z:github.com/rookery-im/rookery/proto/rookery/wire/v1;wirepbb\x06proto3"
+	"\bdraining\x18\t \x01(\bR\bdraining\x128\n" +
+	"\bgateways\x18\x14 \x03(\v2\x1c.rookery.wire.v1.GatewayLoadR\bgateways\"Y\n" +
+	"\vGatewayLoad\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\rR\x06number\x12 \n" +
+	"\vconnections\x18\x02 \x01(\rR\vconnections\x12\x10\n" +
+	"\x03lag\x18\x03 \x01(\rR\x03lagB<Z:github.com/rookery-im/rookery/proto/rookery/wire/v1;wirepbb\x06proto3"
 
 var (
 	file_rookery_wire_v1_wire_proto_rawDescOnce sync.Once
@@ -1577,7 +1652,7 @@ func file_rookery_wire_v1_wire_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_wire_v1_wire_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_rookery_wire_v1_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_rookery_wire_v1_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
 var file_rookery_wire_v1_wire_proto_goTypes = []any{
 	(Rejected_Kind)(0),       // 0: rookery.wire.v1.Rejected.Kind
 	(RelayMessage_Kind)(0),   // 1: rookery.wire.v1.RelayMessage.Kind
@@ -1593,85 +1668,87 @@ var file_rookery_wire_v1_wire_proto_goTypes = []any{
 	(*RelayBatch)(nil),       // 11: rookery.wire.v1.RelayBatch
 	(*RelayMessage)(nil),     // 12: rookery.wire.v1.RelayMessage
 	(*Heartbeat)(nil),        // 13: rookery.wire.v1.Heartbeat
-	(*v1.Send)(nil),          // 14: rookery.node.v1.Send
-	(*v1.Ack)(nil),           // 15: rookery.node.v1.Ack
-	(*v1.Pull)(nil),          // 16: rookery.node.v1.Pull
-	(*v1.Read)(nil),          // 17: rookery.node.v1.Read
-	(*v1.Attach)(nil),        // 18: rookery.node.v1.Attach
-	(*v1.Detach)(nil),        // 19: rookery.node.v1.Detach
-	(*v1.Typing)(nil),        // 20: rookery.node.v1.Typing
-	(*v1.Signal)(nil),        // 21: rookery.node.v1.Signal
-	(*v1.Watch)(nil),         // 22: rookery.node.v1.Watch
-	(*v1.Unwatch)(nil),       // 23: rookery.node.v1.Unwatch
-	(*v1.DevicesSeen)(nil),   // 24: rookery.node.v1.DevicesSeen
-	(*v1.Ask)(nil),           // 25: rookery.node.v1.Ask
-	(*v1.Unpark)(nil),        // 26: rookery.node.v1.Unpark
-	(*v1.ReadChannel)(nil),   // 27: rookery.node.v1.ReadChannel
-	(*v1.FollowChannel)(nil), // 28: rookery.node.v1.FollowChannel
-	(*v1.Sent)(nil),          // 29: rookery.node.v1.Sent
-	(*v1.Push)(nil),          // 30: rookery.node.v1.Push
-	(*v1.Refused)(nil),       // 31: rookery.node.v1.Refused
-	(*v1.Page)(nil),          // 32: rookery.node.v1.Page
-	(*v1.Attached)(nil),      // 33: rookery.node.v1.Attached
-	(*v1.Kick)(nil),          // 34: rookery.node.v1.Kick
-	(*v1.Devices)(nil),       // 35: rookery.node.v1.Devices
-	(*v1.Presence)(nil),      // 36: rookery.node.v1.Presence
-	(*v1.Notice)(nil),        // 37: rookery.node.v1.Notice
-	(*v1.Ring)(nil),          // 38: rookery.node.v1.Ring
-	(*v1.Answer)(nil),        // 39: rookery.node.v1.Answer
-	(*v1.Woken)(nil),         // 40: rookery.node.v1.Woken
-	(*v1.Detached)(nil),      // 41: rookery.node.v1.Detached
-	(*v1.ChannelPage)(nil),   // 42: rookery.node.v1.ChannelPage
-	(*v1.ChannelUpdate)(nil), // 43: rookery.node.v1.ChannelUpdate
-	(*v11.Step)(nil),         // 44: rookery.store.v1.Step
+	(*GatewayLoad)(nil),      // 14: rookery.wire.v1.GatewayLoad
+	(*v1.Send)(nil),          // 15: rookery.node.v1.Send
+	(*v1.Ack)(nil),           // 16: rookery.node.v1.Ack
+	(*v1.Pull)(nil),          // 17: rookery.node.v1.Pull
+	(*v1.Read)(nil),          // 18: rookery.node.v1.Read
+	(*v1.Attach)(nil),        // 19: rookery.node.v1.Attach
+	(*v1.Detach)(nil),        // 20: rookery.node.v1.Detach
+	(*v1.Typing)(nil),        // 21: rookery.node.v1.Typing
+	(*v1.Signal)(nil),        // 22: rookery.node.v1.Signal
+	(*v1.Watch)(nil),         // 23: rookery.node.v1.Watch
+	(*v1.Unwatch)(nil),       // 24: rookery.node.v1.Unwatch
+	(*v1.DevicesSeen)(nil),   // 25: rookery.node.v1.DevicesSeen
+	(*v1.Ask)(nil),           // 26: rookery.node.v1.Ask
+	(*v1.Unpark)(nil),        // 27: rookery.node.v1.Unpark
+	(*v1.ReadChannel)(nil),   // 28: rookery.node.v1.ReadChannel
+	(*v1.FollowChannel)(nil), // 29: rookery.node.v1.FollowChannel
+	(*v1.Sent)(nil),          // 30: rookery.node.v1.Sent
+	(*v1.Push)(nil),          // 31: rookery.node.v1.Push
+	(*v1.Refused)(nil),       // 32: rookery.node.v1.Refused
+	(*v1.Page)(nil),          // 33: rookery.node.v1.Page
+	(*v1.Attached)(nil),      // 34: rookery.node.v1.Attached
+	(*v1.Kick)(nil),          // 35: rookery.node.v1.Kick
+	(*v1.Devices)(nil),       // 36: rookery.node.v1.Devices
+	(*v1.Presence)(nil),      // 37: rookery.node.v1.Presence
+	(*v1.Notice)(nil),        // 38: rookery.node.v1.Notice
+	(*v1.Ring)(nil),          // 39: rookery.node.v1.Ring
+	(*v1.Answer)(nil),        // 40: rookery.node.v1.Answer
+	(*v1.Woken)(nil),         // 41: rookery.node.v1.Woken
+	(*v1.Detached)(nil),      // 42: rookery.node.v1.Detached
+	(*v1.ChannelPage)(nil),   // 43: rookery.node.v1.ChannelPage
+	(*v1.ChannelUpdate)(nil), // 44: rookery.node.v1.ChannelUpdate
+	(*v11.Step)(nil),         // 45: rookery.store.v1.Step
 }
 var file_rookery_wire_v1_wire_proto_depIdxs = []int32{
 	3,  // 0: rookery.wire.v1.Requests.requests:type_name -> rookery.wire.v1.Request
-	14, // 1: rookery.wire.v1.Request.send:type_name -> rookery.node.v1.Send
-	15, // 2: rookery.wire.v1.Request.ack:type_name -> rookery.node.v1.Ack
-	16, // 3: rookery.wire.v1.Request.pull:type_name -> rookery.node.v1.Pull
-	17, // 4: rookery.wire.v1.Request.read:type_name -> rookery.node.v1.Read
-	18, // 5: rookery.wire.v1.Request.attach:type_name -> rookery.node.v1.Attach
-	19, // 6: rookery.wire.v1.Request.detach:type_name -> rookery.node.v1.Detach
-	20, // 7: rookery.wire.v1.Request.typing:type_name -> rookery.node.v1.Typing
-	21, // 8: rookery.wire.v1.Request.signal:type_name -> rookery.node.v1.Signal
-	22, // 9: rookery.wire.v1.Request.watch:type_name -> rookery.node.v1.Watch
-	23, // 10: rookery.wire.v1.Request.unwatch:type_name -> rookery.node.v1.Unwatch
-	24, // 11: rookery.wire.v1.Request.devices_seen:type_name -> rookery.node.v1.DevicesSeen
-	25, // 12: rookery.wire.v1.Request.ask:type_name -> rookery.node.v1.Ask
-	26, // 13: rookery.wire.v1.Request.unpark:type_name -> rookery.node.v1.Unpark
-	27, // 14: rookery.wire.v1.Request.read_channel:type_name -> rookery.node.v1.ReadChannel
-	28, // 15: rookery.wire.v1.Request.follow_channel:type_name -> rookery.node.v1.FollowChannel
+	15, // 1: rookery.wire.v1.Request.send:type_name -> rookery.node.v1.Send
+	16, // 2: rookery.wire.v1.Request.ack:type_name -> rookery.node.v1.Ack
+	17, // 3: rookery.wire.v1.Request.pull:type_name -> rookery.node.v1.Pull
+	18, // 4: rookery.wire.v1.Request.read:type_name -> rookery.node.v1.Read
+	19, // 5: rookery.wire.v1.Request.attach:type_name -> rookery.node.v1.Attach
+	20, // 6: rookery.wire.v1.Request.detach:type_name -> rookery.node.v1.Detach
+	21, // 7: rookery.wire.v1.Request.typing:type_name -> rookery.node.v1.Typing
+	22, // 8: rookery.wire.v1.Request.signal:type_name -> rookery.node.v1.Signal
+	23, // 9: rookery.wire.v1.Request.watch:type_name -> rookery.node.v1.Watch
+	24, // 10: rookery.wire.v1.Request.unwatch:type_name -> rookery.node.v1.Unwatch
+	25, // 11: rookery.wire.v1.Request.devices_seen:type_name -> rookery.node.v1.DevicesSeen
+	26, // 12: rookery.wire.v1.Request.ask:type_name -> rookery.node.v1.Ask
+	27, // 13: rookery.wire.v1.Request.unpark:type_name -> rookery.node.v1.Unpark
+	28, // 14: rookery.wire.v1.Request.read_channel:type_name -> rookery.node.v1.ReadChannel
+	29, // 15: rookery.wire.v1.Request.follow_channel:type_name -> rookery.node.v1.FollowChannel
 	5,  // 16: rookery.wire.v1.Deliveries.deliveries:type_name -> rookery.wire.v1.Delivery
-	29, // 17: rookery.wire.v1.Delivery.sent:type_name -> rookery.node.v1.Sent
-	30, // 18: rookery.wire.v1.Delivery.push:type_name -> rookery.node.v1.Push
-	31, // 19: rookery.wire.v1.Delivery.refused:type_name -> rookery.node.v1.Refused
-	32, // 20: rookery.wire.v1.Delivery.page:type_name -> rookery.node.v1.Page
-	33, // 21: rookery.wire.v1.Delivery.attached:type_name -> rookery.node.v1.Attached
-	34, // 22: rookery.wire.v1.Delivery.kick:type_name -> rookery.node.v1.Kick
-	35, // 23: rookery.wire.v1.Delivery.devices:type_name -> rookery.node.v1.Devices
-	36, // 24: rookery.wire.v1.Delivery.presence:type_name -> rookery.node.v1.Presence
-	37, // 25: rookery.wire.v1.Delivery.notice:type_name -> rookery.node.v1.Notice
-	38, // 26: rookery.wire.v1.Delivery.ring:type_name -> rookery.node.v1.Ring
-	39, // 27: rookery.wire.v1.Delivery.answer:type_name -> rookery.node.v1.Answer
-	40, // 28: rookery.wire.v1.Delivery.woken:type_name -> rookery.node.v1.Woken
+	30, // 17: rookery.wire.v1.Delivery.sent:type_name -> rookery.node.v1.Sent
+	31, // 18: rookery.wire.v1.Delivery.push:type_name -> rookery.node.v1.Push
+	32, // 19: rookery.wire.v1.Delivery.refused:type_name -> rookery.node.v1.Refused
+	33, // 20: rookery.wire.v1.Delivery.page:type_name -> rookery.node.v1.Page
+	34, // 21: rookery.wire.v1.Delivery.attached:type_name -> rookery.node.v1.Attached
+	35, // 22: rookery.wire.v1.Delivery.kick:type_name -> rookery.node.v1.Kick
+	36, // 23: rookery.wire.v1.Delivery.devices:type_name -> rookery.node.v1.Devices
+	37, // 24: rookery.wire.v1.Delivery.presence:type_name -> rookery.node.v1.Presence
+	38, // 25: rookery.wire.v1.Delivery.notice:type_name -> rookery.node.v1.Notice
+	39, // 26: rookery.wire.v1.Delivery.ring:type_name -> rookery.node.v1.Ring
+	40, // 27: rookery.wire.v1.Delivery.answer:type_name -> rookery.node.v1.Answer
+	41, // 28: rookery.wire.v1.Delivery.woken:type_name -> rookery.node.v1.Woken
 	6,  // 29: rookery.wire.v1.Delivery.lost:type_name -> rookery.wire.v1.Lost
 	7,  // 30: rookery.wire.v1.Delivery.unknown:type_name -> rookery.wire.v1.Unknown
 	8,  // 31: rookery.wire.v1.Delivery.left:type_name -> rookery.wire.v1.Left
 	9,  // 32: rookery.wire.v1.Delivery.rejected:type_name -> rookery.wire.v1.Rejected
 	10, // 33: rookery.wire.v1.Delivery.resync:type_name -> rookery.wire.v1.Resync
-	41, // 34: rookery.wire.v1.Delivery.detached:type_name -> rookery.node.v1.Detached
-	42, // 35: rookery.wire.v1.Delivery.channel_page:type_name -> rookery.node.v1.ChannelPage
-	43, // 36: rookery.wire.v1.Delivery.channel_update:type_name -> rookery.node.v1.ChannelUpdate
+	42, // 34: rookery.wire.v1.Delivery.detached:type_name -> rookery.node.v1.Detached
+	43, // 35: rookery.wire.v1.Delivery.channel_page:type_name -> rookery.node.v1.ChannelPage
+	44, // 36: rookery.wire.v1.Delivery.channel_update:type_name -> rookery.node.v1.ChannelUpdate
 	0,  // 37: rookery.wire.v1.Rejected.kind:type_name -> rookery.wire.v1.Rejected.Kind
 	12, // 38: rookery.wire.v1.RelayBatch.messages:type_name -> rookery.wire.v1.RelayMessage
 	1,  // 39: rookery.wire.v1.RelayMessage.kind:type_name -> rookery.wire.v1.RelayMessage.Kind
-	44, // 40: rookery.wire.v1.RelayMessage.step:type_name -> rookery.store.v1.Step
-	41, // [41:41] is the sub-list for method output_type
-	41, // [41:41] is the sub-list for method input_type
-	41, // [41:41] is the sub-list for extension type_name
-	41, // [41:41] is the sub-list for extension extendee
-	0,  // [0:41] is the sub-list for field type_name
+	45, // 40: rookery.wire.v1.RelayMessage.step:type_name -> rookery.store.v1.Step
+	14, // 41: rookery.wire.v1.Heartbeat.gateways:type_name -> rookery.wire.v1.GatewayLoad
+	42, // [42:42] is the sub-list for method output_type
+	42, // [42:42] is the sub-list for method input_type
+	42, // [42:42] is the sub-list for extension type_name
+	42, // [42:42] is the sub-list for extension extendee
+	0,  // [0:42] is the sub-list for field type_name
 }
 
 func init() { file_rookery_wire_v1_wire_proto_init() }
@@ -1724,7 +1801,7 @@ func file_rookery_wire_v1_wire_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_wire_v1_wire_proto_rawDesc), len(file_rookery_wire_v1_wire_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   12,
+			NumMessages:   13,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,36 @@
+package route
+
+import (
+	"slices"
+	"time"
+
+	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
+)
+
+// Gateways exchange no heartbeats, yet send clients to each other. So the leaders of the
+// first relayShards shards list the maxRelayed least loaded ones in their own heartbeats.
+const relayShards, maxRelayed = 3, 32
+
+// relayLoads completes a heartbeat that already lists this node's shards.
+func (x *Router) relayLoads(b *wirepb.Heartbeat) {
+	if x.cfg.Relayed == nil || len(b.GetShards()) == 0 || b.GetShards()[0] > relayShards {
+		return
+	}
+	for _, number := range x.LiveNodes() {
+		if len(b.GetGateways()) < maxRelayed && x.cfg.Relayed(number) {
+			l := x.directory.nodes[number].load
+			b.Gateways = append(b.Gateways, &wirepb.GatewayLoad{Number: uint32(number), Connections: l.Connections, Lag: uint32(l.Lag.Microseconds())}) //nolint:gosec // it came as one
+		}
+	}
+}
+
+// learnLoads records the relayed loads of the members that send this node no heartbeats.
+func (x *Router) learnLoads(gateways []*wirepb.GatewayLoad) {
+	for _, g := range gateways {
+		number := uint16(g.GetNumber()) //nolint:gosec // a node number
+		if id, ok := x.cfg.Members.Node(number); ok && number != x.self && !slices.Contains(x.cfg.Members.Others(), id) {
+			x.directory.SetLoad(number, Load{Connections: g.GetConnections(), Lag: time.Duration(g.GetLag()) * time.Microsecond}, x.cfg.Now())
+			x.directory.nodes[number].lastMessage = x.cfg.Now() // or the end of its own heartbeats would be logged as a failure
+		}
+	}
+}
