@@ -108,6 +108,17 @@ func TestClusterUpgrade(t *testing.T) {
 	// A gateway holds no data, and blocks the level all the same.
 	gateway := c.add("--roles", "gateway")
 	first.ctlFails(fmt.Sprintf("node 4 (%s) supports only level 0", gateway.flag("--peer")), "upgrade", "finalize")
+	// A gateway of this version works beside it, and can be rolled back although it has no log.
+	c.begin = current
+	light := c.add("--roles", "gateway")
+	c.begin = old
+	gateway.awaitListed(tokens["founder/1"], light, true)
+	light.awaitListed(tokens["founder/1"], gateway, true)
+	for _, version := range []func(*exec.Cmd) error{old, current} {
+		light.stop()
+		light.begin = version
+		light.restart()
+	}
 	restartAs(gateway, current, gateway.stop, func() {})
 
 	// Every node supports groups now, but any of them may still be rolled back.
@@ -129,6 +140,7 @@ func TestClusterUpgrade(t *testing.T) {
 		s.awaitNewestLevel()
 	}
 	second.ctl("upgrade", "finalize")
+	gateway.awaitLinks(3)
 	expectGroupChat(gateway, third, tokens["founder/1"], tokens["member/1"])
 
 	restartAs(second, current, second.kill, func() {

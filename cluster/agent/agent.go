@@ -76,6 +76,8 @@ type Config struct {
 	Version, Zone string
 	Roles         []string
 	Addresses     Addresses
+	// Light means that the node is a gateway without storage.
+	Light bool
 	// ReplaceAfter is how long a member may be down before it is marked as lost.
 	// Zero means never.
 	ReplaceAfter time.Duration
@@ -148,6 +150,8 @@ type Agent struct {
 	upgrade       *upgrade.Manager
 	links         *peer.Links
 	peers         map[string]string // link address by node
+	onDemand      []string          // see lightPeers
+	peersVersion  int               // counts the changes of both
 	nextHeartbeat time.Time
 	admitted      bool // a view has listed this incarnation
 	alone         bool // this run has created the cluster, and no other node has joined

@@ -41,7 +41,7 @@ func (a *Agent) Connect(key []byte, t *TLS) error {
 	}
 	self := membership.Member{
 		Node: a.node, Cluster: a.dir.Cluster(), Incarnation: a.dir.Incarnation(), Version: a.cfg.Version, Zone: a.cfg.Zone, Roles: a.cfg.Roles,
-		Peer: a.peerAddress(), Name: a.cfg.Name, Expect: a.cfg.Expect,
+		Peer: a.peerAddress(), Name: a.cfg.Name, Expect: a.cfg.Expect, Light: a.cfg.Light,
 	}
 	if bind, port := SplitHost(gossipAt); bind != host {
 		self.Gossip = net.JoinHostPort(host, port)
@@ -51,7 +51,7 @@ func (a *Agent) Connect(key []byte, t *TLS) error {
 		profile, rejoin = membership.Loopback, loopbackRejoin
 	}
 	a.gossip, err = membership.New(membership.Config{
-		Self: self, Bind: gossipAt, Seeds: a.seeds(), Lookup: a.cfg.Lookup, Key: key, Profile: profile, Changed: a.notePeersChanged, Rejoin: rejoin,
+		Self: self, Bind: gossipAt, Seeds: a.cfg.Addresses.Join, Known: a.knownAddresses(), Lookup: a.cfg.Lookup, Key: key, Profile: profile, Changed: a.notePeersChanged, Rejoin: rejoin,
 		MemberAt: a.memberAt, Claimed: func(c membership.Claim) { a.cfg.Post(func() { a.onClaim(c) }) }, // claims repeat
 		Logger: a.cfg.Log.With("part", "gossip"), Metrics: membership.NewMetrics(a.cfg.Registry),
 	})
@@ -71,9 +71,8 @@ func (a *Agent) peerAddress() string {
 	return net.JoinHostPort(a.peerHost, port)
 }
 
-// seeds returns the configured join addresses and those of the last known members.
-func (a *Agent) seeds() []string {
-	seeds := slices.Clone(a.cfg.Addresses.Join)
+// knownAddresses returns the gossip addresses of the last known members.
+func (a *Agent) knownAddresses() (seeds []string) {
 	if v := a.View(); v != nil {
 		for _, m := range v.Members {
 			if m.Gossip != "" && m.Node != a.node && len(seeds) < maxSeeds {
@@ -81,8 +80,7 @@ func (a *Agent) seeds() []string {
 			}
 		}
 	}
-	slices.Sort(seeds)
-	return slices.Compact(seeds)
+	return seeds
 }
 
 // notePeersChanged wakes the loop to update the links. Any goroutine may call it.
@@ -91,18 +89,24 @@ func (a *Agent) notePeersChanged() {
 	a.cfg.Post(func() {})
 }
 
-// updateLinks keeps a link open to every peer.
+// updateLinks keeps a link open to every peer, except between light gateways.
 func (a *Agent) updateLinks() {
 	if a.gossip == nil || a.links == nil && !a.openLinks() || !a.peersChanged.Swap(false) {
 		return
 	}
-	peers := peersOf(a.node, a.dir.Cluster(), a.View(), a.gossip.Members())
+	alive := a.gossip.Members()
+	peers := peersOf(a.node, a.dir.Cluster(), a.View(), alive)
+	var onDemand []string
+	if a.cfg.Light {
+		onDemand = lightPeers(a.View(), alive)
+	}
 	if a.Displaced() != nil {
 		clear(peers) // its replicas must not vote in the old cluster
 	}
-	if !maps.Equal(peers, a.peers) {
-		a.peers = peers
-		a.links.SetPeers(peers)
+	if !maps.Equal(peers, a.peers) || !slices.Equal(onDemand, a.onDemand) {
+		a.peers, a.onDemand = peers, onDemand
+		a.peersVersion++
+		a.links.SetPeers(peers, onDemand...)
 	}
 }
 

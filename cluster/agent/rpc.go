@@ -76,7 +76,11 @@ func (a *Agent) serve(from string, req *controlpb.Request, done func(*controlpb.
 	case *controlpb.Request_RecordLevel:
 		done(a.upgrade.Record(feature.Level(req.GetRecordLevel())))
 	case *controlpb.Request_View:
-		metarpc.ServeView(a.View(), from, done)
+		v := a.View()
+		if v != nil && a.meta != nil && a.meta.View().Version == v.Version {
+			v = a.meta.View() // a former data node may have been sent a view without some keys
+		}
+		metarpc.ServeView(v, from, done)
 	default:
 		leader := a.metaLeader()
 		if leader == a.node {
@@ -97,7 +101,7 @@ func (a *Agent) leaderCandidates() []string {
 		}
 	}
 	for _, node := range slices.Sorted(maps.Keys(a.peers)) {
-		if !slices.Contains(nodes, node) {
+		if a.linked(node) && !slices.Contains(nodes, node) {
 			nodes = append(nodes, node)
 		}
 	}

@@ -160,8 +160,9 @@ type Members struct {
 	agent  *Agent
 	number func() uint16
 
-	view   *control.View // from which others was computed
-	others []string
+	view         *control.View // from which others was computed
+	peersVersion int           // likewise
+	others       []string
 }
 
 // Members returns a Members. The function number returns this node's own number,
@@ -186,12 +187,12 @@ func (m *Members) Node(number uint16) (string, bool) {
 	return member.Node, ok
 }
 
-// Others returns all members but this node. The caller must not change the slice.
+// Others returns the members that this node keeps a link to. The caller must not change the slice.
 func (m *Members) Others() []string {
-	if v := m.agent.View(); v != m.view && v != nil {
-		m.view, m.others = v, nil
+	if v := m.agent.View(); v != nil && (v != m.view || m.peersVersion != m.agent.peersVersion) {
+		m.view, m.peersVersion, m.others = v, m.agent.peersVersion, nil
 		for _, member := range v.Members {
-			if member.Node != m.agent.node {
+			if member.Node != m.agent.node && m.agent.linked(member.Node) {
 				m.others = append(m.others, member.Node)
 			}
 		}

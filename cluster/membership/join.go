@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -18,19 +19,33 @@ import (
 // responded. The rest are retried in the background.
 func (m *Membership) Join() (int, error) {
 	m.mu.Lock()
-	targets := m.view.dialTargets(m.cfg.Seeds)
+	targets := m.view.dialTargets(slices.Concat(m.cfg.Seeds, m.cfg.Known))
 	m.mu.Unlock()
 	return dialAll(targets, m.dial)
 }
 
 // JoinAsync is like Join, but does not wait. It skips the addresses that an earlier
 // call is still dialing, so that a silent machine delays no other.
-func (m *Membership) JoinAsync() {
+func (m *Membership) JoinAsync() { m.dialAbsent(math.MaxInt) }
+
+// redials is how many lost members are dialed in one period. In a starved cluster each node
+// loses most others, and one exchange of member lists finds them all again.
+const redials = 3
+
+// dialAbsent dials the absent seeds, and up to limit other absent nodes, chosen at random.
+func (m *Membership) dialAbsent(limit int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, address := range m.view.dialTargets(m.cfg.Seeds) {
+	targets := m.view.dialTargets(slices.Concat(m.cfg.Seeds, m.cfg.Known))
+	for _, i := range rand.Perm(len(targets)) {
+		address := targets[i]
 		if m.dialing[address] {
 			continue
+		}
+		if !slices.Contains(m.cfg.Seeds, address) {
+			if limit--; limit < 0 {
+				continue
+			}
 		}
 		m.dialing[address] = true
 		m.wg.Go(func() {
@@ -63,7 +78,7 @@ func (m *Membership) rejoinLoop(ctx context.Context) {
 			return
 		case <-time.After(pause):
 		}
-		m.JoinAsync()
+		m.dialAbsent(redials)
 	}
 }
 

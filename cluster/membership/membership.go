@@ -38,6 +38,9 @@ type Config struct {
 	Bind string
 	// Seeds are gossip addresses of other nodes. They may include this node's own.
 	Seeds []string
+	// Known are the members' gossip addresses from the last run. They are dialed like lost
+	// members.
+	Known []string
 	// Lookup resolves the seeds; nil for DNS.
 	Lookup Lookup
 	// Key encrypts and authenticates all gossip: 32 bytes, or none on loopback.

@@ -34,6 +34,7 @@ type Member struct {
 	Name        string // of its machine or pod; may be empty
 	Expect      int    // how many nodes it needs to create a cluster; 0 if it creates none
 	Ballot      []byte // see package bootstrap
+	Light       bool   // it has no storage, and so no replicas
 }
 
 // name returns the name under which this incarnation gossips.
@@ -50,7 +51,7 @@ func (m Member) encode() ([]byte, error) {
 	b, err := proto.Marshal(&gossippb.Meta{
 		Cluster: m.Cluster, Node: m.Node, Incarnation: m.Incarnation, Protocol: Protocol,
 		Version: m.Version, Zone: m.Zone, Roles: m.Roles, Peer: m.Peer, Leaving: m.Leaving,
-		Name: m.Name, Expect: uint32(m.Expect), Ballot: m.Ballot, //nolint:gosec // a small setting
+		Name: m.Name, Expect: uint32(m.Expect), Ballot: m.Ballot, Light: m.Light, //nolint:gosec // a small setting
 	})
 	if err == nil && len(b) > metaLimit {
 		err = fmt.Errorf("%w: %d bytes, at most %d; shorten the zone or the version", ErrMeta, len(b), metaLimit)
@@ -67,7 +68,7 @@ func decode(name, address string, meta []byte) (Member, error) {
 	m := Member{
 		Node: p.GetNode(), Cluster: p.GetCluster(), Incarnation: p.GetIncarnation(), Version: p.GetVersion(),
 		Zone: p.GetZone(), Roles: p.GetRoles(), Gossip: address, Peer: p.GetPeer(), Leaving: p.GetLeaving(),
-		Name: p.GetName(), Expect: int(p.GetExpect()), Ballot: p.GetBallot(),
+		Name: p.GetName(), Expect: int(p.GetExpect()), Ballot: p.GetBallot(), Light: p.GetLight(),
 	}
 	switch {
 	case p.GetProtocol() != Protocol:

@@ -110,6 +110,12 @@ func (d *Dir) makeParts() error {
 	return syncDir(d.path)
 }
 
+// RemoveEmptyParts removes the directories that Open made for a log and a store. It is
+// for a New directory whose node opens neither.
+func (d *Dir) RemoveEmptyParts() {
+	_, _ = os.Remove(d.Log()), os.Remove(d.Store()) // they stay if they are not empty
+}
+
 // require fails if a part is absent, empty or read-only.
 func (d *Dir) require(part, why string) error {
 	entries, err := os.ReadDir(d.part(part))

@@ -12,5 +12,5 @@
 // A lost part is never mistaken for an empty one. After Established, Open refuses a
 // directory without its log or store, and one that has them but no identity. Before
 // that any part may be missing: nothing was acknowledged yet, and a first start may
-// have been interrupted anywhere.
+// have been interrupted anywhere. A gateway without storage never calls Established.
 package datadir

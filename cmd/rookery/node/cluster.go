@@ -24,8 +24,8 @@ func (n *Node) openCluster() error {
 	n.agent, err = agent.New(agent.Config{
 		Dir: n.dir, Mux: n.mux, Version: n.cfg.Version, Zone: c.Zone, Roles: c.Roles, Addresses: c.addresses(), ReplaceAfter: c.ReplaceAfter,
 		Name: n.nodeName(), Expect: n.cfg.expectedNodes(), Create: n.createCluster, Lookup: n.cfg.Bootstrap.lookup,
-		RemoveGatewaysAfter: n.cfg.Bootstrap.RemoveGatewaysAfter,
-		Post:                n.conns.Post, Go: n.running.Go, Fail: n.fail, Log: n.cfg.Log, Registry: n.registry,
+		RemoveGatewaysAfter: n.cfg.Bootstrap.RemoveGatewaysAfter, Light: n.light(),
+		Post: n.conns.Post, Go: n.running.Go, Fail: n.fail, Log: n.cfg.Log, Registry: n.registry,
 		OnView:  func(v *control.View) { n.shardCount.Store(v.Shards) },
 		OnLeave: n.disconnectClients,
 		// A session does not remember its key, and a stolen key signs tokens that never expire.
@@ -90,7 +90,7 @@ func (n *Node) openRouter() {
 	n.router = route.New(route.Config{
 		Incarnation: n.dir.Incarnation(), ShardOf: n.shardOf, Now: time.Now,
 		Members: n.agent.Members(func() uint16 { return n.idPrefix.Node() }), Local: n.shards, Load: n.load, Follows: n.followedLeader,
-		Log: n.cfg.Log.With("part", "route"), Metrics: route.NewMetrics(n.registry),
+		Relayed: n.agent.Relayed, Log: n.cfg.Log.With("part", "route"), Metrics: route.NewMetrics(n.registry),
 	})
 	n.router.UseMux(n.mux)
 	n.requests = request.NewTable(n.sharedIDPrefix.Load, n.conns.Post, n.router.Tell)

@@ -64,7 +64,9 @@ func (n *Node) round() {
 	n.streams.Round()
 	n.mux.Dispatch()
 	n.requests.DropCanceled()
-	n.readers.Finish()
+	if !n.light() {
+		n.readers.Finish()
+	}
 	n.due.now = time.Now()
 	n.tick()
 	n.shards.Relay().Deliver(n.router)
@@ -242,7 +244,7 @@ func (n *Node) updateReadiness() {
 		n.warnOfWebhookLevel()
 	}
 	n.served = n.served || serving
-	if !n.replayed && n.replicas.Replayed() {
+	if !n.replayed && !n.light() && n.replicas.Replayed() {
 		n.replayed = true
 		n.store.Replayed()
 	}

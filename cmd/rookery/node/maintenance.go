@@ -32,7 +32,9 @@ func (n *Node) startMaintenance(ctx context.Context) {
 	}, []string{"result"})
 	n.registry.MustRegister(passes)
 	done, failed := passes.WithLabelValues("done"), passes.WithLabelValues("failed")
-
+	if n.light() {
+		return
+	}
 	n.running.Go(func() {
 		erasure.Run(ctx, erasure.Config{
 			Within: cmp.Or(n.cfg.EraseWithin, erasure.DefaultWithin), Log: n.log, Replicas: n.replicas,

@@ -178,6 +178,10 @@ func (n *Node) openData() error {
 		n.cfg.Log.Warn("cannot read the time of the last run; trusting the clock", "err", err)
 	}
 	n.clock = clock.New(seen, n.cfg.Log)
+	logMetrics, storeMetrics := raftlog.NewMetrics(n.registry), store.NewMetrics(n.registry) // every node exports them
+	if needed, err := n.needsStorage(); err != nil || !needed {
+		return err
+	}
 	missing, presence := raftlog.Create, store.MayCreate
 	if !n.dir.New() {
 		missing, presence = raftlog.Refuse, store.MustExist
@@ -187,12 +191,12 @@ func (n *Node) openData() error {
 	var opening sync.WaitGroup
 	opening.Go(func() {
 		n.log, logErr = raftlog.Open(raftlog.Config{
-			Dir: n.dir.Log(), Missing: missing, Metrics: raftlog.NewMetrics(n.registry), Logger: n.cfg.Log.With("part", "raftlog"),
+			Dir: n.dir.Log(), Missing: missing, Metrics: logMetrics, Logger: n.cfg.Log.With("part", "raftlog"),
 		})
 	})
 	n.store, storeErr = store.Open(store.Config{
 		Dir: n.dir.Store(), Presence: presence, Split: mailbox.Part, Reserve: n.cfg.DiskReserve,
-		ReleaseSpace: func() error { return n.log.ReleaseSpace() }, Metrics: store.NewMetrics(n.registry), Logger: n.cfg.Log.With("part", "store"),
+		ReleaseSpace: func() error { return n.log.ReleaseSpace() }, Metrics: storeMetrics, Logger: n.cfg.Log.With("part", "store"),
 	})
 	opening.Wait()
 	return errors.Join(logErr, storeErr)

@@ -20,7 +20,7 @@ import (
 )
 
 func (n *Node) openShards() error {
-	log := shard.SegmentLog{Log: n.log}
+	log, store, rows := n.storage()
 	if n.dir.Origin() == datadir.Joins && n.dir.New() && len(log.Groups()) > 0 {
 		return fmt.Errorf("node: %s holds a partly created cluster, so it cannot join another: start without join, or use another data directory", n.dir.Path())
 	}
@@ -29,8 +29,8 @@ func (n *Node) openShards() error {
 	n.raftOut = shard.NewBatcher(byte(mux.Raft), byte(mux.RaftIdle), n.mux.SendUnreliable)
 	var err error
 	if n.replicas, err = shard.New(shard.Config{
-		Log: log, Store: storeAdapter{n.store}, Node: n.dir.Node(), InitialGroups: found, Machine: n.machines(), Retire: n.retire, Post: n.conns.Post,
-		Send: n.raftOut.Add, SendSnapshot: n.mux.Sender(mux.Snapshot), Rows: rowsAdapter{n.store}, OnLead: n.router.BecameLeader, RunLoop: n.runLoopUntil,
+		Log: log, Store: store, Node: n.dir.Node(), InitialGroups: found, Machine: n.machines(), Retire: n.retire, Post: n.conns.Post,
+		Send: n.raftOut.Add, SendSnapshot: n.mux.Sender(mux.Snapshot), Rows: rows, OnLead: n.router.BecameLeader, RunLoop: n.runLoopUntil,
 		Holders:         func(group uint32) []string { return rebalance.Wanted(n.agent.View(), group) },
 		CheckpointEvery: n.cfg.CheckpointEvery, CheckpointBytes: n.cfg.CheckpointBytes, CheckpointLog: n.cfg.CheckpointLog,
 		OverlayBound: overlayFactor * n.cfg.CheckpointBytes,
@@ -44,6 +44,9 @@ func (n *Node) openShards() error {
 	n.agent.SetReplicas(n.replicas)
 	n.rebalancer = rebalance.New(n.dir.Node(), n.replicas, n.router.Degraded, n.cfg.Log.With("part", "rebalance"))
 	n.repairer = &logrepair.Repairer{Replicas: n.replicas, Repair: n.log.Repair, Go: n.running.Go, Log: n.cfg.Log}
+	if n.light() {
+		return nil
+	}
 	return n.dir.Established()
 }
 
@@ -51,7 +54,9 @@ func (n *Node) openShards() error {
 // and an actor host for each shard.
 func (n *Node) machines() func(*shard.RaftGroup, uint32) (shard.Machine, error) {
 	n.system = host.NewSystem()
-	n.readers = n.store.NewReaders(limits.Loaders, limits.Loads, func() { n.conns.Post(func() {}) })
+	if !n.light() {
+		n.readers = n.store.NewReaders(limits.Loaders, limits.Loads, func() { n.conns.Post(func() {}) })
+	}
 	metrics := host.NewMetrics(n.registry)
 	kinds := append(group.Kinds(group.Settings{
 		TimeToLive: n.cfg.TimeToLive, ShardOf: n.shardOf,

@@ -44,7 +44,9 @@ type Meta struct {
 	// expect is the bootstrap-expect setting of a data node.
 	Expect uint32 `protobuf:"varint,11,opt,name=expect,proto3" json:"expect,omitempty"`
 	// ballot is an encoded Ballot, until the node has a cluster.
-	Ballot        []byte `protobuf:"bytes,12,opt,name=ballot,proto3" json:"ballot,omitempty"`
+	Ballot []byte `protobuf:"bytes,12,opt,name=ballot,proto3" json:"ballot,omitempty"`
+	// light means that this run of the node has no storage, and so no replicas.
+	Light         bool `protobuf:"varint,13,opt,name=light,proto3" json:"light,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -161,6 +163,13 @@ func (x *Meta) GetBallot() []byte {
 		return x.Ballot
 	}
 	return nil
+}
+
+func (x *Meta) GetLight() bool {
+	if x != nil {
+		return x.Light
+	}
+	return false
 }
 
 // Ballot is a vote for the node that is to create the cluster. It is also stored in the
@@ -308,7 +317,7 @@ var File_rookery_gossip_v1_gossip_proto protoreflect.FileDescriptor
 
 const file_rookery_gossip_v1_gossip_proto_rawDesc = "" +
 	"\n" +
-	"\x1erookery/gossip/v1/gossip.proto\x12\x11rookery.gossip.v1\"\xa8\x02\n" +
+	"\x1erookery/gossip/v1/gossip.proto\x12\x11rookery.gossip.v1\"\xbe\x02\n" +
 	"\x04Meta\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12 \n" +
@@ -322,7 +331,8 @@ const file_rookery_gossip_v1_gossip_proto_rawDesc = "" +
 	"\x04name\x18\n" +
 	" \x01(\tR\x04name\x12\x16\n" +
 	"\x06expect\x18\v \x01(\rR\x06expect\x12\x16\n" +
-	"\x06ballot\x18\f \x01(\fR\x06ballot\"\x9e\x01\n" +
+	"\x06ballot\x18\f \x01(\fR\x06ballot\x12\x14\n" +
+	"\x05light\x18\r \x01(\bR\x05light\"\x9e\x01\n" +
 	"\x06Ballot\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x1c\n" +

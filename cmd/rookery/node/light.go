@@ -1,0 +1,37 @@
+package node
+
+import (
+	"github.com/rookery-im/rookery/cluster/shard"
+	"github.com/rookery-im/rookery/persistence/datadir"
+	"github.com/rookery-im/rookery/persistence/raftlog"
+)
+
+// light reports whether this node is a gateway without a log, a store and its readers.
+func (n *Node) light() bool { return n.store == nil }
+
+// needsStorage is false for a gateway that never had a replica. A former data node must
+// hand over its replicas, and remember their ids.
+func (n *Node) needsStorage() (bool, error) {
+	if n.cfg.Place.isDataNode() || n.dir.Origin() == datadir.Creates {
+		return true, nil
+	}
+	if n.dir.New() {
+		// The directory stays New, so a start that needs a log and a store creates them.
+		n.dir.RemoveEmptyParts()
+		return false, nil
+	}
+	log, err := raftlog.Open(raftlog.Config{Dir: n.dir.Log(), Missing: raftlog.Refuse, Logger: n.cfg.Log.With("part", "raftlog")})
+	if err != nil {
+		return false, err
+	}
+	used := len(log.Groups()) > 0
+	return used, log.Close()
+}
+
+// storage returns what the node's Raft groups are kept in.
+func (n *Node) storage() (shard.Log, shard.Store, shard.Rows) {
+	if n.light() {
+		return shard.NoStorage{}, shard.NoStorage{}, nil
+	}
+	return shard.SegmentLog{Log: n.log}, storeAdapter{n.store}, rowsAdapter{n.store}
+}
