@@ -11,7 +11,7 @@ import (
 // level 7 it gets all, because an older binary refuses a key without a seed.
 func TestGatewayKeys(t *testing.T) {
 	for _, level := range []feature.Level{feature.Keys, feature.Operations} {
-		n := leaderAt(t, level)
+		n := leaderAt(t, rows{}, level)
 		gateway := n.join(named(2, "", RoleGateway))
 		n.do(n.c.RotateKey)
 		n.now = n.now.Add(2 * linksOutliveKey)
