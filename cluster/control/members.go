@@ -214,6 +214,16 @@ func (d *draft) checkMember(node string) error {
 	return nil
 }
 
+// CheckReturning confirms that a node is a member, or a gateway that Expire has removed.
+func (c *Control) CheckReturning(node string, done func(error)) {
+	c.enqueue(operation{done: done, decide: func(d *draft) error {
+		if d.members[node].expired {
+			return nil
+		}
+		return d.checkMember(node)
+	}})
+}
+
 // ready marks a node as up, so that replicas may be placed on it.
 func (d *draft) ready(node string) error {
 	switch m, ok := d.members[node]; {

@@ -74,6 +74,8 @@ func perform(m *control.Control, from string, ask *controlpb.Request, done func(
 			a.ApiKeys = keys
 			done(a)
 		})
+	case *controlpb.Request_CheckReturning:
+		m.CheckReturning(b.CheckReturning, simple)
 	case *controlpb.Request_GetRecord:
 		m.Record(b.GetRecord, record)
 	case *controlpb.Request_PutRecord:

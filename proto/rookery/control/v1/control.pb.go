@@ -1069,6 +1069,7 @@ type Request struct {
 	//	*Request_ListApiKeys
 	//	*Request_GetRecord
 	//	*Request_PutRecord
+	//	*Request_CheckReturning
 	Body          isRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1280,6 +1281,15 @@ func (x *Request) GetPutRecord() *PutRecord {
 	return nil
 }
 
+func (x *Request) GetCheckReturning() string {
+	if x != nil {
+		if x, ok := x.Body.(*Request_CheckReturning); ok {
+			return x.CheckReturning
+		}
+	}
+	return ""
+}
+
 type isRequest_Body interface {
 	isRequest_Body()
 }
@@ -1364,6 +1374,11 @@ type Request_PutRecord struct {
 	PutRecord *PutRecord `protobuf:"bytes,31,opt,name=put_record,json=putRecord,proto3,oneof"`
 }
 
+type Request_CheckReturning struct {
+	// check_returning is the id of a node. It is refused unless that is a member or has expired.
+	CheckReturning string `protobuf:"bytes,32,opt,name=check_returning,json=checkReturning,proto3,oneof"`
+}
+
 func (*Request_Admit) isRequest_Body() {}
 
 func (*Request_Ready) isRequest_Body() {}
@@ -1399,6 +1414,8 @@ func (*Request_ListApiKeys) isRequest_Body() {}
 func (*Request_GetRecord) isRequest_Body() {}
 
 func (*Request_PutRecord) isRequest_Body() {}
+
+func (*Request_CheckReturning) isRequest_Body() {}
 
 // PutRecord writes a record. An empty value deletes it.
 type PutRecord struct {
@@ -2339,7 +2356,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x05pulse\x18\x04 \x01(\v2\x1d.rookery.control.v1.HeartbeatH\x00R\x05pulseB\x06\n" +
 	"\x04body\"%\n" +
 	"\tHeartbeat\x12\x18\n" +
-	"\aversion\x18\x01 \x01(\x04R\aversion\"\x99\a\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\"\xc4\a\n" +
 	"\aRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x122\n" +
 	"\x05admit\x18\x02 \x01(\v2\x1a.rookery.control.v1.MemberH\x00R\x05admit\x121\n" +
@@ -2364,7 +2381,8 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\n" +
 	"get_record\x18\x1e \x01(\tH\x00R\tgetRecord\x12>\n" +
 	"\n" +
-	"put_record\x18\x1f \x01(\v2\x1d.rookery.control.v1.PutRecordH\x00R\tputRecordB\x06\n" +
+	"put_record\x18\x1f \x01(\v2\x1d.rookery.control.v1.PutRecordH\x00R\tputRecord\x12)\n" +
+	"\x0fcheck_returning\x18  \x01(\tH\x00R\x0echeckReturningB\x06\n" +
 	"\x04body\"f\n" +
 	"\tPutRecord\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
@@ -2562,6 +2580,7 @@ func file_rookery_control_v1_control_proto_init() {
 		(*Request_ListApiKeys)(nil),
 		(*Request_GetRecord)(nil),
 		(*Request_PutRecord)(nil),
+		(*Request_CheckReturning)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
