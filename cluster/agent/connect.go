@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"crypto/tls"
 	"fmt"
 	"maps"
@@ -26,6 +27,8 @@ type TLS struct {
 	// Cluster is the cluster that the certificate was issued for, or empty if it fits any.
 	Cluster string
 	Config  *tls.Config
+	// OtherProtocol is that of peer.Config.
+	OtherProtocol func(context.Context, net.Conn, tls.ConnectionState)
 }
 
 // Connect listens for other nodes and prepares gossip. The key encrypts gossip.
@@ -135,7 +138,7 @@ func (a *Agent) openLinks() bool {
 		Supports: feature.Newest, Active: a.Level, Exempt: isControl, Tunneled: a.media.Tunneled,
 	}
 	if a.tls != nil {
-		cfg.TLS = a.tls.Config
+		cfg.TLS, cfg.OtherProtocol = a.tls.Config, a.tls.OtherProtocol
 	}
 	links, err := peer.New(cfg)
 	if err != nil {

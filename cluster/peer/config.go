@@ -62,6 +62,9 @@ type Config struct {
 	// TLS has this node's certificate and the cluster's CA, for both directions. It is nil
 	// on loopback.
 	TLS *tls.Config
+	// OtherProtocol, if set, serves and closes each connection on which TLS has negotiated
+	// another protocol than gRPC's. It must return when its context ends.
+	OtherProtocol func(context.Context, net.Conn, tls.ConnectionState)
 	// Dial makes connections; nil for TCP.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 

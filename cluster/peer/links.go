@@ -47,7 +47,7 @@ func New(cfg Config) (*Links, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	l := &Links{cfg: cfg, ctx: ctx, cancel: cancel, links: map[string]*link{}, sources: map[string]*source{}}
 	l.server = grpc.NewServer(
-		grpc.Creds(l.credentials()),
+		grpc.Creds(dispatcher{l.credentials(), l}),
 		grpc.MaxRecvMsgSize(l.largest()), grpc.MaxSendMsgSize(l.largest()),
 		grpc.StaticStreamWindowSize(window), grpc.StaticConnWindowSize(window),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: cfg.Silence, Timeout: cfg.Silence}),
