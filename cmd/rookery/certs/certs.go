@@ -190,6 +190,11 @@ type Pair struct {
 // Load reads a node's certificate and key, and verifies them against the CA. Intermediate
 // certificates follow the node's own in its file.
 func Load(cert, key, authority string) (*Pair, error) {
+	return loadAt(cert, key, authority, func(*x509.Certificate) time.Time { return time.Now() })
+}
+
+// loadAt is Load for a certificate that must be valid at the time that at returns.
+func loadAt(cert, key, authority string, at func(*x509.Certificate) time.Time) (*Pair, error) {
 	ca, err := plaintext.ReadPEM(authority)
 	if err != nil {
 		return nil, fmt.Errorf("node-ca: %w", err)
@@ -206,14 +211,14 @@ func Load(cert, key, authority string) (*Pair, error) {
 		return nil, fmt.Errorf("node-cert: %s: %w", cert, errors.Join(err, ErrCert))
 	}
 	usage := []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
-	if time.Now().After(leaf.NotAfter) {
+	if at(leaf).After(leaf.NotAfter) {
 		return nil, fmt.Errorf("node-cert: %w: %s expired on %s; renew it with `rookery tls node`", ErrCert, cert, leaf.NotAfter.Format(time.DateOnly))
 	}
 	issuers, err := intermediates(p.current)
 	if err != nil {
 		return nil, fmt.Errorf("node-cert: %s: %w", cert, err)
 	}
-	options := x509.VerifyOptions{Roots: p.pool, Intermediates: x509.NewCertPool(), DNSName: host, KeyUsages: usage[:1]}
+	options := x509.VerifyOptions{Roots: p.pool, Intermediates: x509.NewCertPool(), DNSName: host, KeyUsages: usage[:1], CurrentTime: at(leaf)}
 	for _, c := range issuers {
 		options.Intermediates.AddCert(c)
 	}

@@ -1,0 +1,15 @@
+// Package enroll gives nodes their credentials in a cluster that runs its own certificate
+// authority (CA).
+//
+// The first node creates the CA. Its key is a file on every data node, and not in the meta
+// group: a cluster whose certificates have all expired could not elect a leader to read it.
+//
+// A new node has a [Token] with the CA's fingerprint, a secret and some peer addresses. It
+// connects to one with TLS and this package's ALPN protocol, and sends nothing until the server
+// has proved that it has the CA's key. One JSON request and one response follow. The meta group
+// holds a hash of each valid token, so every data node can answer.
+//
+// A data node signs its own next certificate. A gateway asks a data node as a new node does,
+// but shows its last certificate instead of a token. That certificate may have expired, as long
+// as no operator has removed the gateway. A node keeps its key, so a renewal replaces one file.
+package enroll

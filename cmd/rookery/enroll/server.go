@@ -1,0 +1,124 @@
+package enroll
+
+import (
+	"cmp"
+	"context"
+	"crypto"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/rookery-im/rookery/cluster/control"
+)
+
+// maxLookups bounds the requests that unauthenticated callers can have open at the meta group.
+// Further callers wait.
+const maxLookups = 4
+
+// TLS returns the configuration for the peer address. A client that names this package's protocol
+// needs no valid certificate, and its connection must be given to Serve.
+func (s *Service) TLS() *tls.Config {
+	config := s.Cert.Config()
+	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		authority := s.authority.Load()
+		if authority == nil || !slices.Equal(hello.SupportedProtos, []string{protocol}) {
+			return nil, nil // a link
+		}
+		return &tls.Config{
+			Certificates: []tls.Certificate{authority.TLS()}, ClientAuth: tls.RequestClientCert,
+			NextProtos: []string{protocol}, MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true,
+		}, nil
+	}
+	return config
+}
+
+// Serve answers one request for a certificate, and closes the connection.
+func (s *Service) Serve(ctx context.Context, conn net.Conn, state tls.ConnectionState) {
+	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
+	defer cancel()
+	context.AfterFunc(ctx, func() { conn.Close() })
+	node, resp, err := s.answer(ctx, conn, state.PeerCertificates)
+	if err != nil {
+		s.cfg.Log.Warn("refused a request for a node certificate", "from", conn.RemoteAddr(), "err", err)
+		resp = response{Error: err.Error()}
+	} else {
+		s.cfg.Log.Info("issued a node certificate", "node", node, "to", conn.RemoteAddr(), "withCAKey", resp.CAKey != nil)
+	}
+	_ = json.NewEncoder(conn).Encode(resp) // the client reports a lost response
+}
+
+func (s *Service) answer(ctx context.Context, conn io.Reader, shown []*x509.Certificate) (node string, resp response, err error) {
+	var req request
+	if json.NewDecoder(io.LimitReader(conn, maxMessage)).Decode(&req) != nil {
+		return "", resp, fmt.Errorf("the request is not a JSON object of at most %d bytes", maxMessage)
+	}
+	select {
+	case s.lookups <- struct{}{}:
+		defer func() { <-s.lookups }()
+	case <-ctx.Done():
+		return "", resp, ctx.Err()
+	}
+	var public crypto.PublicKey
+	if len(shown) > 0 {
+		public = shown[0].PublicKey
+		node, err = s.checkMember(ctx, shown[0], req.Data)
+	} else {
+		node = req.Node
+		public, err = s.checkNewNode(ctx, req)
+	}
+	if err != nil {
+		return "", resp, err
+	}
+	authority := s.authority.Load()
+	var certErr, caErr, keyErr error
+	resp.Cert, certErr = authority.Certify(node, public, time.Now().Add(certificateLife))
+	resp.CA, resp.CAKey, caErr = authority.PEM()
+	resp.GossipKey, keyErr = os.ReadFile(s.cfg.Dir.Path(GossipKeyFile))
+	_, resp.Join = s.dataNodes()
+	if !req.Data {
+		resp.CAKey = nil
+	}
+	return node, resp, errors.Join(certErr, caErr, keyErr)
+}
+
+// checkMember returns the member that holds a certificate.
+func (s *Service) checkMember(ctx context.Context, cert *x509.Certificate, data bool) (string, error) {
+	node, err := s.authority.Load().Holder(cert)
+	if err != nil {
+		return "", err
+	}
+	m, listed := s.cfg.Cluster.View().Node(node)
+	if !listed { // a gateway that was down for long
+		err = s.cfg.Cluster.CheckReturning(ctx, node)
+	}
+	switch {
+	case errors.Is(err, control.ErrNoMember):
+		return "", fmt.Errorf("node %s is not a member; if it was removed, start it with an empty data directory and a new join token", node)
+	case data && !m.Has(control.RoleData):
+		return "", fmt.Errorf("node %s is not known as a data node yet", node)
+	}
+	return node, err
+}
+
+// checkNewNode returns the key of a node that has a valid token.
+func (s *Service) checkNewNode(ctx context.Context, req request) (crypto.PublicKey, error) {
+	if err := s.checkToken(ctx, recordName(s.fingerprint, req.Secret)); err != nil {
+		return nil, err
+	}
+	if id, err := uuid.Parse(req.Node); err != nil || id.String() != req.Node {
+		return nil, errors.New("the node's id is not a UUID")
+	}
+	if err := s.cfg.Cluster.CheckReturning(ctx, req.Node); !errors.Is(err, control.ErrNoMember) {
+		return nil, cmp.Or(err, fmt.Errorf("node %s is a member already; start with an empty data directory", req.Node))
+	}
+	return x509.ParsePKIXPublicKey(req.PublicKey)
+}
