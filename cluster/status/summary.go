@@ -50,7 +50,7 @@ func (s Cluster) Summary() string {
 	case len(s.Groups) > 0 && !hasLeader(s, s.Groups[0]):
 		return "DEGRADED: the meta group has no leader, so nodes cannot join and invitations do not work. " + advice(electing)
 	case dataNodes < control.Replicas:
-		return fmt.Sprintf("NOT FULLY REPLICATED: three replicas need three data nodes, and the cluster has %d. %s", dataNodes, advice("Add nodes with --join."))
+		return fmt.Sprintf("NOT FULLY REPLICATED: three replicas need three data nodes, and the cluster has %d. %s", dataNodes, advice("Add nodes with --join or --join-token."))
 	case underReplicated > 0:
 		return fmt.Sprintf("DEGRADED: %d of %d Raft groups have fewer than three replicas. %s", underReplicated, len(s.Groups), advice("Replicas are being copied."))
 	case slices.ContainsFunc(s.Members, func(m Member) bool { return !m.Media.Replicated() }):

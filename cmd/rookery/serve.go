@@ -34,6 +34,10 @@ Examples:
   rookery serve --data n2 --listen 127.0.0.1:8081 --admin 127.0.0.1:9091 \
       --join 127.0.0.1:7946
 
+  # Start a cluster on 10.0.0.1, then add another machine
+  rookery serve --init-cluster 10.0.0.1
+  rookery serve --join-token TOKEN    # from rookery ctl join-token on the first
+
   # Keep the settings in a file
   rookery config --defaults > rookery.yaml
   rookery serve --config rookery.yaml
@@ -93,6 +97,7 @@ func runNode(ctx context.Context, args []string, std streams, kinds connectionKi
 	if err != nil {
 		return err
 	}
+	cfg.Place.Join = n.JoinAddresses()
 	joined := n.Joined()
 	select {
 	case <-joined:
@@ -173,6 +178,10 @@ func greet(w io.Writer, n *node.Node, descriptors uint64, cfg node.Config) {
   capacity %[6]d connections (file descriptor limit %[5]d)
 
 `, scheme, ws, n.Addr(), n.AdminAddr(), descriptors, cfg.Connections)
+	if cfg.Place.Init != "" {
+		fmt.Fprintf(&text, "To add a node, run `rookery ctl --admin %s join-token` here,\nand `rookery serve --join-token TOKEN` on its machine. Later starts need neither flag.\n\n", n.AdminAddr())
+		return
+	}
 	if !firstUse {
 		return
 	}

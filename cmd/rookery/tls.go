@@ -2,8 +2,6 @@ package main
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/base64"
 	"errors"
 	"flag"
 	"fmt"
@@ -11,18 +9,17 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"time"
 
 	"github.com/google/uuid"
 
-	"github.com/rookery-im/rookery/cmd/rookery/certs"
-	"github.com/rookery-im/rookery/internal/atomicfile"
+	"github.com/rookery-im/rookery/cmd/rookery/enroll"
 	"github.com/rookery-im/rookery/internal/plaintext"
 	"github.com/rookery-im/rookery/persistence/datadir"
 )
 
-const tlsUsage = `Create the certificates and the gossip key for a cluster on several machines.
+const tlsUsage = `Create the certificates and the gossip key for a cluster whose CA stays offline.
+Without that need, rookery serve --init-cluster is simpler (docs/cluster.md).
 
 Usage:
   rookery tls init --data DIR [--ca DIR]    create a cluster's CA and gossip key, and the first node's certificate
@@ -31,8 +28,8 @@ Usage:
 The certificate authority (CA) goes into the --ca directory (default ./ca). Keep it,
 and especially ca-key.pem, off the nodes.
 
-The node's files go into DIR/tls: cluster.key, ca.pem, node.pem and node-key.pem, for
---cluster-key, --node-ca, --node-cert and --node-key. A certificate names its node, so
+The node's files go into DIR/tls: cluster.key, ca.pem, node.pem and node-key.pem.
+The node finds them there without flags. A certificate names its node, so
 this command also creates the data directory. Move that directory to the node's
 machine before the first start. The node must not be running.
 `
@@ -63,6 +60,9 @@ func tlsFiles(_ context.Context, args []string, std streams) error {
 			return &usageError{err}
 		}
 	}
+	if own := enroll.In(*data); own.Has(enroll.AddressFile) {
+		return fmt.Errorf("the cluster of %s renews its certificates by itself; to change to an offline CA, first move %s away on every node", *data, own)
+	}
 	switch what {
 	case "init":
 		err = initTLS(*data, *ca)
@@ -75,7 +75,7 @@ func tlsFiles(_ context.Context, args []string, std streams) error {
 		return err
 	}
 	at := filepath.Join(*data, "tls")
-	fmt.Fprintf(std.out, "%s is ready. Start the node with\n\n  --data %s --cluster-key %s --node-cert %s --node-key %s --node-ca %s\n",
+	fmt.Fprintf(std.out, "%s is ready. The node finds these files by itself, so all flags but the first are optional:\n\n  --data %s --cluster-key %s --node-cert %s --node-key %s --node-ca %s\n",
 		at, *data, filepath.Join(at, "cluster.key"), filepath.Join(at, "node.pem"), filepath.Join(at, "node-key.pem"), filepath.Join(at, "ca.pem"))
 	return nil
 }
@@ -99,22 +99,11 @@ func initTLS(data, ca string) error {
 	if err := errors.Join(err, dir.Close()); err != nil {
 		return err
 	}
-	authority, err := certs.NewAuthority(cluster, time.Now())
+	_, files, err := enroll.NewAuthority(cluster)
 	if err != nil {
 		return err
 	}
-	key := make([]byte, 32)
-	if _, err := rand.Read(key); err != nil {
-		return fmt.Errorf("generate the gossip key: %w", err)
-	}
-	cert, private, err := authority.PEM()
-	if err != nil {
-		return err
-	}
-	err = writeFiles(ca, map[string][]byte{
-		"ca.pem": cert, "ca-key.pem": private, "cluster.key": []byte(base64.StdEncoding.EncodeToString(key) + "\n"),
-	})
-	if err != nil {
+	if err := enroll.Dir(ca).Write(files); err != nil {
 		return err
 	}
 	return nodeTLS(data, ca, datadir.Creates)
@@ -122,7 +111,7 @@ func initTLS(data, ca string) error {
 
 // nodeTLS issues the certificate for the node that owns the data directory.
 func nodeTLS(data, ca string, origin datadir.Origin) error {
-	authority, err := certs.ReadAuthority(filepath.Join(ca, "ca.pem"), filepath.Join(ca, "ca-key.pem"))
+	authority, err := enroll.Dir(ca).Authority()
 	if err != nil {
 		return fmt.Errorf("%w (create a certificate authority with `rookery tls init`)", err)
 	}
@@ -146,32 +135,11 @@ func nodeTLS(data, ca string, origin datadir.Origin) error {
 	if err != nil {
 		return err
 	}
-	files := map[string][]byte{"node.pem": cert, "node-key.pem": key}
-	for _, name := range []string{"ca.pem", "cluster.key"} {
+	files := map[string][]byte{enroll.CertFile: cert, enroll.KeyFile: key}
+	for _, name := range []string{enroll.CAFile, enroll.GossipKeyFile} {
 		if files[name], err = os.ReadFile(filepath.Join(ca, name)); err != nil {
 			return fmt.Errorf("read the certificate authority: %w", err)
 		}
 	}
-	return writeFiles(filepath.Join(data, "tls"), files)
-}
-
-// writeFiles writes files that only their owner can read.
-func writeFiles(dir string, files map[string][]byte) error {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("create %s: %w", dir, err)
-	}
-	for name, data := range files {
-		if err := atomicfile.Write(filepath.Join(dir, name), data); err != nil {
-			return fmt.Errorf("write %s: %w", name, err)
-		}
-	}
-	if runtime.GOOS == "windows" {
-		return nil // it cannot sync a directory
-	}
-	// dir may be new, and a node that loses its certificate in a power cut cannot start.
-	parent, err := os.Open(filepath.Dir(dir))
-	if err != nil {
-		return err
-	}
-	return errors.Join(parent.Sync(), parent.Close())
+	return enroll.In(data).Write(files)
 }

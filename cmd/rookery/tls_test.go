@@ -86,7 +86,9 @@ func TestClusterUnderTLS(t *testing.T) {
 		t.Error("a node that was refused for its certificate has an identity")
 	}
 
-	start(place("2", seed))
+	found := place("2", seed) // the files in the data directory need no flags
+	found.Place.Key, found.Place.CA, found.Place.Cert, found.Place.CertKey = "", "", "", ""
+	start(found)
 	third := start(place("3", seed))
 	until(t, func() bool { return third.Ready() == nil })
 	until(t, func() bool {

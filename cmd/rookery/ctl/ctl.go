@@ -33,6 +33,9 @@ Usage:
 
 Commands:
   status [--json]            show members, replicas, and what losing a node would lose
+  join-token [--json]        print a token for rookery serve --join-token on a new node
+       [--ttl 1h]            how long nodes can join with it, 7d at most
+  join-token revoke TOKEN    end a join token early
   node list [--json]         list the nodes
   node remove ID|NUMBER      move a node's replicas away, then remove it permanently
        [--wait 10m]          how long to wait for that
@@ -67,6 +70,7 @@ type call struct {
 	json  bool
 	force bool
 	yes   bool
+	ttl   string
 	wait  time.Duration
 	pause time.Duration // between polls of a removal's progress
 	out   io.Writer
@@ -108,6 +112,8 @@ func run(ctx context.Context, c *call, args []string) error {
 		return c.upgrade(ctx, http.MethodPost, "/v1/upgrade:finalize")
 	case len(words) > 0 && words[0] == "user":
 		return c.user(ctx, words[1:])
+	case len(words) > 0 && words[0] == "join-token":
+		return c.joinToken(ctx, words[1:])
 	case len(words) > 0 && words[0] == "api-key":
 		return c.apiKey(ctx, words[1:])
 	case line == "invite":
@@ -128,6 +134,7 @@ func (c *call) parse(args []string) (words []string, err error) {
 	f.StringVar(&c.admin, "admin", cmp.Or(plaintext.Unquote(os.Getenv("ROOKERY_ADMIN")), "127.0.0.1:9090"), "")
 	f.StringVar(&c.passwordFile, "password-file", "", "")
 	f.BoolVar(&c.json, "json", false, "")
+	f.StringVar(&c.ttl, "ttl", "", "")
 	f.BoolVar(&c.force, "force", false, "")
 	f.BoolVar(&c.yes, "yes", false, "")
 	c.wait = 10 * time.Minute

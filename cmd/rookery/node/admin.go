@@ -24,6 +24,7 @@ func (n *Node) adminAPI() *admin.API {
 	}
 	a.HandleBulkUsers(accounts)
 	a.HandleUsers(accounts)
+	n.handleJoinTokens(a)
 	n.handleDrain(a)
 	if n.benchTokens != nil {
 		a.HandleVirtualConns(n.conns.ServeVirtual, n.cfg.Log)

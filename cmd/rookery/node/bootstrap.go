@@ -36,6 +36,7 @@ func defaultBootstrapConfig() BootstrapConfig {
 func (b BootstrapConfig) check(p ClusterConfig, check func(ok bool, settings, problem string, args ...any)) {
 	check(b.Expect >= 0 && b.Expect <= limits.Seeds, "bootstrap-expect", "%d is not from 0 to %d", b.Expect, limits.Seeds)
 	check(b.Expect <= 1 || len(p.Join) > 0, "bootstrap-expect,join", "set join to the gossip addresses of the data nodes, or to a DNS name that lists them")
+	check(b.Expect == 0 || !p.ownCA, "bootstrap-expect", "a cluster with init-cluster and join tokens has its first node already; use cluster-secret-file instead")
 	check(len(b.NodeName) <= control.MaxName && utf8.ValidString(b.NodeName), "node-name", "must be UTF-8 of at most %d bytes", control.MaxName)
 	check(b.RemoveGatewaysAfter >= 0, "remove-gateways-after", "%v is below 0", b.RemoveGatewaysAfter)
 }

@@ -31,15 +31,20 @@ type ClusterConfig struct {
 	// Zone is the node's failure domain.
 	Zone string
 	// Key is the file of the key that encrypts gossip. Cert, CertKey and CA are the
-	// files for TLS between nodes. Beyond loopback a node needs all four, or SecretFile.
+	// files for TLS between nodes. Without Cert, they default to those in the data directory.
 	Key, Cert, CertKey, CA string
 	// SecretFile holds a secret from which every node derives those four.
 	SecretFile string
+	// Init is the gossip address of the first node of a cluster that runs its own CA, and
+	// JoinToken admits another. Such nodes remember their addresses.
+	Init, JoinToken string
 	// SharedSettings are the values that `rookery ctl status` compares between nodes.
 	SharedSettings map[string]string
 	// ReplaceAfter is how long a member may be down before its replicas move to
 	// other nodes. Zero means never.
 	ReplaceAfter time.Duration
+
+	ownCA bool // set by resolved: the cluster runs its own CA
 }
 
 func defaultClusterConfig() ClusterConfig {
@@ -63,7 +68,8 @@ func (p ClusterConfig) check(check func(ok bool, settings, problem string, args 
 	check(len(p.Zone) <= maxZone, "zone", "is longer than %d bytes", maxZone)
 	check(p.ReplaceAfter >= 0, "replace-after", "%v is below 0", p.ReplaceAfter)
 	check(len(p.Join) <= limits.Seeds, "join", "has %d addresses; the limit is %d", len(p.Join), limits.Seeds)
-	if p.addresses().Standalone() {
+	p.checkEnrollment(check)
+	if p.addresses().Standalone() && !p.ownCA {
 		check(p.Advertise == "", "advertise,gossip,join", "a standalone node has nothing to advertise: set gossip or join too")
 		return
 	}
@@ -75,13 +81,13 @@ func (p ClusterConfig) check(check func(ok bool, settings, problem string, args 
 	}
 	check(tls == 0 || tls == 3, "node-cert,node-key,node-ca", "set all three or none")
 	check(p.SecretFile == "" || tls == 0 && p.Key == "", "cluster-secret-file,cluster-key,node-cert,node-key,node-ca", "the secret replaces the other four; set either it or them")
-	safe := tls == 3 && p.Key != "" || p.SecretFile != ""
+	safe := tls == 3 && p.Key != "" || p.SecretFile != "" || p.ownCA
 	for _, a := range []struct{ setting, address string }{{"gossip", p.Gossip}, {"peer", p.Peer}} {
 		p.checkBind(check, a.setting, a.address, safe)
 	}
 	_, port := agent.SplitHost(p.Gossip)
 	check(p.Gossip == "" || p.Gossip != p.Peer || port == "0", "gossip,peer", "both are %s, but each needs its own TCP port", p.Gossip)
-	if p.Gossip == "" {
+	if p.Gossip == "" && !p.ownCA {
 		beyond := slices.ContainsFunc(p.Join, func(a string) bool { return !agent.IsLoopback(a) })
 		check(!beyond, "gossip,join", "to join a node on another machine, set gossip to an address of this machine that it can reach")
 	}
@@ -90,7 +96,7 @@ func (p ClusterConfig) check(check func(ok bool, settings, problem string, args 
 		check(host != "", "advertise", "%q names no host", p.Advertise)
 		ip, err := netip.ParseAddr(host)
 		check(safe || err != nil || ip.IsLoopback(), "advertise,cluster-key,node-cert,node-key,node-ca",
-			"%s is not a loopback address: a cluster on several machines needs a cluster key and TLS (create them with rookery tls init)", host)
+			needsCredentials, host)
 		_, gossip := agent.SplitHost(p.Gossip)
 		_, peer := agent.SplitHost(p.Peer)
 		check(port == "" || port == gossip || port == peer, "advertise", "port %s is neither the gossip port nor the peer port; give only the host", port)
@@ -98,6 +104,9 @@ func (p ClusterConfig) check(check func(ok bool, settings, problem string, args 
 }
 
 const maxZone = 64
+
+const needsCredentials = "%s is not a loopback address: a cluster on several machines needs a cluster key and TLS " +
+	"(use init-cluster on the first node and join-token on the others, or cluster-secret-file, or rookery tls init)"
 
 func (p ClusterConfig) checkBind(check func(ok bool, settings, problem string, args ...any), setting, address string, safe bool) {
 	if address == "" {
@@ -109,7 +118,7 @@ func (p ClusterConfig) checkBind(check func(ok bool, settings, problem string, a
 		return
 	}
 	check(bind.Addr().IsLoopback() || safe, setting+",cluster-key,node-cert,node-key,node-ca",
-		"%s is not a loopback address: a cluster on several machines needs a cluster key and TLS (create them with rookery tls init)", address)
+		needsCredentials, address)
 	check(!bind.Addr().IsUnspecified() || p.Advertise != "", setting+",advertise", "%s listens on all interfaces; set advertise to the host that other nodes should connect to", address)
 }
 

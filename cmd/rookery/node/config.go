@@ -168,6 +168,7 @@ func (c Config) Validate() error {
 	check((c.TLSCert == "") == (c.TLSKey == ""), "tls-cert,tls-key", "set both or neither")
 	c.checkACME(check)
 	c.checkAccounts(check)
+	c.Place = c.Place.resolved(c.Data)
 	c.Place.check(check)
 	c.Bootstrap.check(c.Place, check)
 	c.Media.check(check)

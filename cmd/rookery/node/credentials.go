@@ -10,6 +10,9 @@ func (n *Node) connect() (err error) {
 	if n.cfg.Place.SecretFile != "" {
 		return n.connectWithSecret()
 	}
+	if n.cfg.Place.ownCA {
+		return n.connectWithOwnCA()
+	}
 	var key []byte
 	if key, n.cert, err = n.cfg.Place.credentials(); err != nil {
 		return err

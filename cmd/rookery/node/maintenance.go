@@ -15,6 +15,9 @@ import (
 
 // startMaintenance starts to verify the store every hour, and to erase deleted data.
 func (n *Node) startMaintenance(ctx context.Context) {
+	if n.enroll != nil {
+		n.running.Go(func() { n.enroll.Run(ctx) })
+	}
 	var exclusive sync.Mutex // the store takes one such call at a time
 	maintain := func(ctx context.Context, work func(context.Context) error) error {
 		exclusive.Lock()

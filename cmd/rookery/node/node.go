@@ -22,6 +22,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/route"
 	"github.com/rookery-im/rookery/cluster/shard"
 	"github.com/rookery-im/rookery/cmd/rookery/certs"
+	"github.com/rookery-im/rookery/cmd/rookery/enroll"
 	"github.com/rookery-im/rookery/internal/clock"
 	"github.com/rookery-im/rookery/internal/hook"
 	"github.com/rookery-im/rookery/persistence/datadir"
@@ -69,6 +70,8 @@ type Node struct {
 	media      *media.Service
 	bucket     *media.Bucket // nil without media-store
 	push       *push.Sender
+
+	enroll *enroll.Service // nil unless the cluster runs its own CA
 
 	conns       *conns.Conns
 	streams     *events.Streams
@@ -128,6 +131,7 @@ func Start(cfg Config) (*Node, error) {
 	if err := cfg.Look(); err != nil {
 		return nil, err
 	}
+	cfg.Place = cfg.Place.resolved(cfg.Data)
 	n := &Node{
 		cfg: cfg, registry: prometheus.NewRegistry(), shards: route.NewShardTable(),
 		stop: make(chan struct{}), done: make(chan struct{}),
@@ -164,6 +168,9 @@ func (n *Node) open() error {
 func (n *Node) openData() error {
 	var err error
 	if n.dir, err = datadir.Open(n.cfg.Data); err != nil {
+		return err
+	}
+	if err := n.useJoinToken(); err != nil {
 		return err
 	}
 	origin := datadir.Creates

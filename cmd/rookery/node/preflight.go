@@ -10,6 +10,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cmd/rookery/certs"
+	"github.com/rookery-im/rookery/cmd/rookery/enroll"
 	"github.com/rookery-im/rookery/persistence/datadir"
 	"github.com/rookery-im/rookery/transport/auth/keyset"
 )
@@ -45,13 +46,17 @@ func (c Config) Look() error {
 			fault("cluster-secret-file", "%v", err)
 		}
 	}
+	if _, err := enroll.In(c.Data).Addresses(); err != nil {
+		fault("data", "%v", err)
+	}
+	c.Place = c.Place.resolved(c.Data)
 	at, err := datadir.ReadIdentity(c.Data)
 	if err != nil {
 		return errors.Join(errs...) // Start reports this with more detail
 	}
-	createsCluster := len(c.Place.Join) == 0 && len(c.Place.Roles) > 0
+	createsCluster := len(c.Place.Join) == 0 && c.Place.JoinToken == "" && len(c.Place.Roles) > 0
 	if !at.Begun && createsCluster && !c.Place.isDataNode() {
-		fault("roles,join", "%s is for the first node of a cluster, which needs the role %s; to join an existing cluster, set join", c.Data, control.RoleData)
+		fault("roles,join", "%s is for the first node of a cluster, which needs the role %s; to join an existing cluster, set join or join-token", c.Data, control.RoleData)
 	}
 	p := c.Place
 	if info, err := os.Stat(p.Key); err == nil && !info.Mode().IsRegular() {

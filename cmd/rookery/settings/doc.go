@@ -13,7 +13,7 @@
 //  4. Run make docs.
 //
 // Settings are printed and logged, so a value must never be a secret. Let the
-// setting name a file that holds the secret.
+// setting name a file that holds the secret, or give it the kind hidden.
 //
 // Loading has three stages. readFlags, readEnvironment and readFile collect texts
 // with their source. loader.take parses them into the Config, lowest precedence

@@ -107,7 +107,7 @@ func (l *loader) take(values []given) Faults {
 // validate checks the combination of settings and the files that they name. It skips settings that
 // already have an error, because those still hold a lower source's value.
 func (l *loader) validate() Faults {
-	var faults Faults
+	faults := l.checkEmptyToken()
 	for _, err := range each(errors.Join(l.Config.Node.Validate(), l.Config.Node.Look())) {
 		var f *node.Fault
 		if !errors.As(err, &f) {
@@ -176,7 +176,7 @@ func (e *Effective) origin(s Setting) string {
 }
 
 // Changed lists the settings that differ from their defaults, as name=value.
-// No setting holds a secret.
+// No setting shows a secret.
 func (e *Effective) Changed() []string {
 	defaults := Default()
 	var all []string

@@ -18,7 +18,7 @@ var (
 	}
 	sharedByRole = map[string][]string{
 		control.RoleData: {
-			"replace-after", "erase-within", "mailbox-entries", "mailbox-size", "group-deliveries", "media-quota", "push-delay",
+			"replace-after", "remove-gateways-after", "erase-within", "mailbox-entries", "mailbox-size", "group-deliveries", "media-quota", "push-delay",
 			"webhook-url", "webhook-events", "webhook-users", "webhook-queue-size",
 		},
 		control.RoleGateway: {

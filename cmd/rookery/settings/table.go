@@ -66,7 +66,7 @@ func Topics() []Topic {
 		{"Configuration file", general()},
 		{"Addresses", addresses()},
 		{"TLS and proxies", append(tlsAndProxies(), acme()...)},
-		{"Cluster", cluster()},
+		{"Cluster", append(joining(), cluster()...)},
 		{"Forming a cluster", bootstrap()},
 		{"Accounts", accounts()},
 		{"Connections", connections()},
@@ -141,7 +141,7 @@ func tlsAndProxies() []Setting {
 func cluster() []Setting {
 	place := func(c *Config) *node.ClusterConfig { return &c.Node.Place }
 	return []Setting{{
-		Name: "gossip", Doc: "UDP and TCP address for cluster discovery. Beyond loopback it requires cluster-key and node-cert (see docs/cluster.md). If empty, a node with join or peer picks a free loopback port; any other node runs alone",
+		Name: "gossip", Doc: "UDP and TCP address for cluster discovery. Beyond loopback it requires credentials (see docs/cluster.md). If empty, a node with join or peer picks a free loopback port; any other node runs alone",
 		kind: address(func(c *Config) *string { return &place(c).Gossip }, "an IP:port such as 127.0.0.1:7946", isEmpty),
 	}, {
 		Name: "peer", Doc: "Address for links between nodes. If empty, a free port on the gossip host",
@@ -165,7 +165,7 @@ func cluster() []Setting {
 		Name: "cluster-key", Doc: "Gossip encryption key shared by all nodes: 32 bytes in base64, from rookery tls init",
 		kind: file(func(c *Config) *string { return &place(c).Key }),
 	}, {
-		Name: "node-cert", Doc: "This node's PEM certificate, from rookery tls node",
+		Name: "node-cert", Doc: "This node's PEM certificate, from rookery tls node. If empty, the files in the data directory's tls folder are used",
 		kind: file(func(c *Config) *string { return &place(c).Cert }),
 	}, {
 		Name: "node-key", Doc: "Private key for node-cert",
