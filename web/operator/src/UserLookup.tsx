@@ -1,0 +1,66 @@
+import { useRef, useState } from "preact/hooks";
+import { get, type Result, type User } from "./api";
+import { formatDate, formatNumber, formatSize, sentence } from "./format";
+import { Card, Table, Tag } from "./parts";
+
+export function UserLookup() {
+  const [id, setId] = useState("");
+  const [result, setResult] = useState<Result<User> | "waiting">();
+  const requests = useRef(0);
+
+  async function lookUp(event: Event): Promise<void> {
+    event.preventDefault();
+    const request = ++requests.current;
+    setResult("waiting");
+    // The prefix keeps the browser from resolving the ids "." and "..".
+    const answer = await get<User>(`v1/users/user:${encodeURIComponent(id.trim().replace(/^user:/, ""))}`);
+    if (request === requests.current) setResult(answer);
+  }
+
+  return (
+    <Card title="Users" note="Messages and contacts are never shown">
+      <form class="controls" onSubmit={(event) => void lookUp(event)}>
+        <label for="user">User id</label>
+        <input id="user" class="input" required maxLength={256} autocomplete="off" autocapitalize="off" spellcheck={false}
+          value={id} onInput={(e) => setId(e.currentTarget.value)} />
+        <button class="button primary">Look up</button>
+      </form>
+      <div class="stack result" aria-live="polite">
+        {result === "waiting" ? <p class="hint">Looking up…</p>
+          : result?.value ? <Account user={result.value} />
+          : result && <p class="error-text">{sentence(result.error)}</p>}
+      </div>
+    </Card>
+  );
+}
+
+function Account({ user }: { user: User }) {
+  const facts = {
+    "Created": formatDate(user.createdAt),
+    "Password": user.hasPassword ? "set" : "none",
+    "Mailbox entries": `${formatNumber(user.mailboxEntries)} (${formatSize(Number(user.mailboxBytes))})`,
+    "Groups": formatNumber(user.groups),
+    "Blocked users": formatNumber(user.blocks),
+  };
+  return (
+    <>
+      <h3>{user.user} {user.banned && <Tag tone="bad">banned</Tag>} <bdi class="muted">{user.name}</bdi></h3>
+      <dl class="figures">
+        {Object.entries(facts).map(([name, value]) => <div key={name}><dt>{name}</dt><dd>{value}</dd></div>)}
+      </dl>
+      {user.devices.length === 0 ? <p class="hint">No device is linked.</p> : (
+        <Table label="Devices" columns={["Device", "Name", "Last seen", "Entries waiting", "Linked"]}>
+          {user.devices.map((d) => (
+            <tr key={d.device}>
+              <th scope="row">{d.device}</th>
+              <td><bdi>{d.name || "–"}</bdi></td>
+              <td>{d.online ? <Tag tone="good">online</Tag> : formatDate(d.lastSeen)}</td>
+              <td>{formatNumber(d.waiting)}</td>
+              <td>{formatDate(d.linkedAt)}</td>
+            </tr>
+          ))}
+        </Table>
+      )}
+    </>
+  );
+}

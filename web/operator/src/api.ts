@@ -1,0 +1,85 @@
+// The parts of the admin API that the page reads. docs/admin.md describes them.
+
+export interface Overview {
+  /** The id of the node that answered. */
+  node: string;
+  summary: string;
+  warnings: string[];
+  status: Status;
+}
+
+export interface Status {
+  cluster: string;
+  shards: number;
+  members: Member[];
+  /** The meta group, then the shards in order. */
+  groups: RaftGroup[];
+  settingDifferences?: SettingDifference[];
+}
+
+export interface SettingDifference {
+  setting: string;
+  values: { value: string; nodes: number[] }[];
+}
+
+export interface Member {
+  number: number;
+  node: string;
+  state: string;
+  answers: boolean;
+  roles: string[];
+  zone: string;
+  version: string;
+  peer: string;
+  groups: number;
+  leads: number;
+  loss: string;
+  traffic?: Traffic;
+}
+
+export interface Traffic {
+  startedAt: string;
+  uptimeSeconds: number;
+  sessions: number;
+  sent: number;
+  delivered: number;
+  errors: number;
+  requests: number;
+  latencyBounds: number[];
+  latencyCounts: number[];
+}
+
+export interface RaftGroup {
+  group: number;
+  leader: number;
+  wanted: number[] | null;
+  replicas: { number: number; learner: boolean; active: boolean; lag: number }[];
+}
+
+export interface User {
+  user: string;
+  name: string;
+  createdAt: string;
+  banned: boolean;
+  hasPassword: boolean;
+  mailboxEntries: number;
+  mailboxBytes: string;
+  groups: number;
+  blocks: number;
+  devices: { device: number; name: string; linkedAt: string; lastSeen: string; online: boolean; waiting: number }[];
+}
+
+export type Result<T> = { value: T; error?: undefined } | { value?: undefined; error: string };
+
+/** A node gives up after 5 s, and then says why. */
+const timeoutMs = 7000;
+
+export async function get<T>(path: string): Promise<Result<T>> {
+  try {
+    const response = await fetch(path, { cache: "no-store", signal: AbortSignal.timeout(timeoutMs) });
+    const body = (await response.json()) as T & { error?: string };
+    return response.ok ? { value: body } : { error: body.error ?? `this node answered with status ${response.status}` };
+  } catch {
+    return { error: "this node does not answer" };
+  }
+}

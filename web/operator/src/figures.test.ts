@@ -1,0 +1,44 @@
+// An operator acts on these figures, so the cases that a browser test cannot time are checked here.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Traffic } from "./api";
+import { sampleOf } from "./samples";
+import { classify } from "./shards";
+
+function reading(node: string, traffic: Partial<Traffic>) {
+  const zero = { startedAt: "first", uptimeSeconds: 0, sessions: 1, sent: 0, delivered: 0, errors: 0, requests: 0, latencyBounds: [1, 2], latencyCounts: [0, 0, 0] };
+  return { node, traffic: { ...zero, ...traffic } };
+}
+
+test("rates add up over nodes, and percentiles come from their merged histograms", () => {
+  const { sessions, sent, p50, p99 } = sampleOf(
+    0,
+    [reading("a", { sent: 7, latencyCounts: [7, 7, 7] }), reading("b", {})],
+    [reading("a", { uptimeSeconds: 2, sent: 37, latencyCounts: [17, 37, 37] }), reading("b", { uptimeSeconds: 1, sent: 30, latencyCounts: [0, 20, 30] })],
+  );
+  assert.deepEqual({ sessions, sent, p50, p99 }, { sessions: 2, sent: 45, p50: 1.5, p99: 2 });
+});
+
+test("a node that restarted or returned adds no rate", () => {
+  const { sessions, sent, p50 } = sampleOf(
+    0,
+    [reading("a", { sent: 900 }), { node: "b" }],
+    [reading("a", { startedAt: "second", uptimeSeconds: 5 }), reading("b", { uptimeSeconds: 5, sent: 5000 })],
+  );
+  assert.deepEqual([sessions, sent, p50], [2, undefined, undefined]);
+});
+
+test("a shard's state follows from its replicas and its placement", () => {
+  const replicas = [1, 2, 3].map((number) => ({ number, learner: false, active: true, lag: 0 }));
+  for (const [change, reachable, want] of [
+    [{}, [1, 2, 3], "healthy: leader,follower,follower"],
+    [{ wanted: [1, 2, 4] }, [1, 2, 3, 4], "moving: leader,follower,arriving,leaving"],
+    [{}, [1, 2], "degraded: leader,follower,unreachable"],
+    [{}, [1], "unavailable: leader,unreachable,unreachable"],
+    [{ leader: 0, replicas: [] }, [1, 2], "unavailable: unknown,unknown,unreachable"],
+  ] as const) {
+    const shard = classify(Object.assign({ group: 1, leader: 1, wanted: [1, 2, 3], replicas }, change), new Set(reachable));
+    assert.equal(`${shard.state}: ${[...shard.replicas.values()].join()}`, want);
+  }
+});

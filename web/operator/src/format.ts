@@ -1,0 +1,32 @@
+import { plural } from "../../app/src/text/format";
+
+export { formatSize } from "../../app/src/text/format";
+
+const compact = new Intl.NumberFormat(undefined, { notation: "compact", maximumSignificantDigits: 3 });
+
+export function formatNumber(value: number): string {
+  return value >= 100_000 ? compact.format(value) : value.toLocaleString(undefined, { maximumFractionDigits: value < 10 ? 1 : 0 });
+}
+
+export function formatLatency(seconds: number): string {
+  return seconds < 1 ? `${formatNumber(seconds * 1000)} ms` : `${formatNumber(seconds)} s`;
+}
+
+export function formatUptime(seconds: number): string {
+  if (seconds < 120) return `${Math.floor(seconds)} s`;
+  if (seconds < 7200) return `${Math.floor(seconds / 60)} min`;
+  return seconds < 172_800 ? `${Math.floor(seconds / 3600)} h` : plural(Math.floor(seconds / 86_400), "day");
+}
+
+export function formatClock(time: number): string {
+  return new Date(time).toLocaleTimeString();
+}
+
+/** The API gives the Unix epoch for a time that it does not know. */
+export function formatDate(time: string): string {
+  return Date.parse(time) > 0 ? new Date(time).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "short" }) : "–";
+}
+
+export function sentence(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1) + (/[.?]$/.test(text) ? "" : ".");
+}

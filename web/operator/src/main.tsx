@@ -1,0 +1,44 @@
+// The operator's page. It only reads; rookery ctl makes changes.
+
+import { render } from "preact";
+import "../../app/src/styles/base.css";
+import logo from "../../app/src/styles/logo.svg";
+import { Charts } from "./Charts";
+import { Differences } from "./Differences";
+import { formatClock } from "./format";
+import { Health } from "./Health";
+import { Nodes } from "./Nodes";
+import "./operator.css";
+import { ShardMap } from "./ShardMap";
+import { failure, overview, poll } from "./state";
+import { UserLookup } from "./UserLookup";
+
+function Page() {
+  const last = overview.value;
+  return (
+    <div class="page stack">
+      <header>
+        <img src={logo} alt="" width={30} height={30} />
+        <h1>Rookery cluster</h1>
+        <p class="hint cluster">{last?.status.cluster}</p>
+        {last && <p class="hint">Updated {formatClock(last.time)}</p>}
+        <a href="metrics">Metrics</a>
+      </header>
+      <main class="stack">
+        <Health />
+        {last && (
+          <div class={failure.value ? "stack stale" : "stack"}>
+            {last.status.settingDifferences && <Differences settings={last.status.settingDifferences} />}
+            <Charts members={last.status.members} />
+            <Nodes members={last.status.members} self={last.node} />
+            <ShardMap status={last.status} />
+          </div>
+        )}
+        <UserLookup />
+      </main>
+    </div>
+  );
+}
+
+render(<Page />, document.body.appendChild(document.createElement("div")));
+void poll();
