@@ -187,7 +187,7 @@ web-browser-test: build web/node_modules ## the web app in Chromium, as the bina
 
 .PHONY: web-app-test
 web-app-test: web/node_modules ## the web app's unit tests (needs Node 20)
-	cd web && node --import tsx --test $$(find app/src -name '*.test.ts')
+	cd web && node --import tsx --test $$(find app/src operator/src -name '*.test.ts')
 
 # The module is committed only as part of the app's build. These settings make its bytes the same everywhere.
 WASM    := web/client/wasm
@@ -203,14 +203,17 @@ $(WASM)/e2ee.wasm.gz: $(filter-out %_test.go,$(wildcard client/internal/e2ee/*.g
 	gzip -9nf $(WASM)/e2ee.wasm
 
 .PHONY: web-build
-web-build: web-wasm web/node_modules ## build the web app into transport/webapp/dist, which is committed (needs Node 20)
+web-build: web-wasm web/node_modules ## build the web app and the operator's page into transport/*/dist, which are committed (needs Node 20)
 	cd web/app && npx vite build
+	cd web/operator && npx vite build
 
 .PHONY: web-build-check
-web-build-check: web-wasm web/node_modules ## fail if that folder is out of date
+web-build-check: web-wasm web/node_modules ## fail if those folders are out of date
 	@fresh=$$(mktemp -d) && trap 'rm -rf "$$fresh"' EXIT && \
 	(cd web/app && npx vite build --logLevel error --outDir "$$fresh") && \
-	diff -rq "$$fresh" transport/webapp/dist || { echo "run make web-build"; exit 1; }
+	diff -rq "$$fresh" transport/webapp/dist && \
+	(cd web/operator && npx vite build --logLevel error --outDir "$$fresh") && \
+	diff -rq "$$fresh" transport/admin/dist || { echo "run make web-build"; exit 1; }
 
 .PHONY: web-proto
 web-proto: $(GENERATORS) web/node_modules ## generate the TypeScript code of the client and content schemas

@@ -25,6 +25,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/mux"
 	"github.com/rookery-im/rookery/cluster/peer"
 	"github.com/rookery-im/rookery/cluster/shard"
+	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/cluster/upgrade"
 	"github.com/rookery-im/rookery/internal/feature"
 )
@@ -108,6 +109,8 @@ type Config struct {
 
 	// Settings are those that should be the same on all nodes, for Status to compare.
 	Settings map[string]string
+	// Meter, if set, gives this node's traffic to Status.
+	Meter *status.Meter
 
 	Log      *slog.Logger
 	Registry prometheus.Registerer

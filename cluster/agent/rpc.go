@@ -70,7 +70,7 @@ func (a *Agent) serve(from string, req *controlpb.Request, done func(*controlpb.
 		report := status.Report(a.node, a.replicas)
 		report.Levels, report.Media = a.upgrade.Levels(), a.media.Report()
 		if a.Level() >= feature.Operations {
-			report.Settings = a.cfg.Settings
+			report.Settings, report.Traffic = a.cfg.Settings, a.cfg.Meter.Report()
 		}
 		done(&controlpb.Response{Outcome: controlpb.Outcome_DONE, Report: report})
 	case *controlpb.Request_RecordLevel:

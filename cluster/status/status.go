@@ -50,6 +50,8 @@ type Member struct {
 	Loss string `json:"loss"`
 	// Media is absent if the node has no media files and lacks none.
 	Media *Media `json:"media,omitempty"`
+	// Traffic is absent if the node does not answer, and below feature level 7.
+	Traffic *Traffic `json:"traffic,omitempty"`
 }
 
 // Unreachable is the state of a member that should be ready but sent no report.
@@ -96,6 +98,7 @@ func Of(v *control.View, reports Reports) Cluster {
 	for _, m := range v.Members {
 		member := s.memberOf(m, reports[m.Node])
 		member.Media = mediaOf(v, reports[m.Node].GetMedia())
+		member.Traffic = trafficOf(reports[m.Node].GetTraffic())
 		s.FullyReplicated = s.FullyReplicated && member.Media.Replicated()
 		s.Members = append(s.Members, member)
 	}

@@ -33,3 +33,6 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	}
 	return m
 }
+
+// Requests returns rookery_api_requests_total.
+func (m *Metrics) Requests() prometheus.Collector { return m.requests }

@@ -30,6 +30,7 @@ func (n *Node) adminAPI() *admin.API {
 		a.HandleVirtualConns(n.conns.ServeVirtual, n.cfg.Log)
 	}
 	a.Handle("GET /v1/about", http.StatusOK, n.about)
+	a.Handle("GET /v1/overview", http.StatusOK, n.overview)
 	a.Handle("POST /v1/clock:accept", http.StatusNoContent, func(*http.Request) (any, error) {
 		n.clock.Accept()
 		n.saveTime()

@@ -25,7 +25,7 @@ func (n *Node) openCluster() error {
 		Dir: n.dir, Mux: n.mux, Version: n.cfg.Version, Zone: c.Zone, Roles: c.Roles, Addresses: c.addresses(), ReplaceAfter: c.ReplaceAfter,
 		Name: n.nodeName(), Expect: n.cfg.expectedNodes(), Create: n.createCluster, Lookup: n.cfg.Bootstrap.lookup,
 		RemoveGatewaysAfter: n.cfg.Bootstrap.RemoveGatewaysAfter, Light: n.light(),
-		Post: n.conns.Post, Go: n.running.Go, Fail: n.fail, Log: n.cfg.Log, Registry: n.registry,
+		Post: n.conns.Post, Go: n.running.Go, Fail: n.fail, Log: n.cfg.Log, Registry: n.registry, Meter: n.meter,
 		OnView:  func(v *control.View) { n.shardCount.Store(v.Shards) },
 		OnLeave: n.disconnectClients,
 		// A session does not remember its key, and a stolen key signs tokens that never expire.

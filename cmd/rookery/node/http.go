@@ -43,7 +43,7 @@ func (n *Node) openHTTP(metrics *auth.Metrics) error {
 		Typing: api.Rate(n.cfg.Session.Limits.Typing), Signals: api.Rate(n.cfg.Session.Limits.Signals), Tell: n.requests.Tell,
 		Level: n.agent.Level, Directory: n.users, GroupMembers: n.cfg.GroupMembers, Media: n.mediaAPI(), Push: n.push, ICE: ice,
 		Serving: n.servingClients, APIKeys: keys, ServerRate: api.Rate(n.cfg.ServerRequests),
-		Log: n.cfg.Log.With("part", "api"), Metrics: api.NewMetrics(n.registry), AuthMetrics: metrics,
+		Log: n.cfg.Log.With("part", "api"), Metrics: n.apiMetrics(), AuthMetrics: metrics,
 	})
 	if err != nil {
 		return err
@@ -63,7 +63,10 @@ func (n *Node) openHTTP(metrics *auth.Metrics) error {
 	}
 	adminAPI := n.adminAPI()
 	n.handleAPIKeys(adminAPI, keys)
-	n.adminServer = n.server(adminAPI)
+	if handler, err = admin.WithPage(adminAPI); err != nil {
+		return err
+	}
+	n.adminServer = n.server(handler)
 	return nil
 }
 

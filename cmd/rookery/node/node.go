@@ -21,6 +21,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/request"
 	"github.com/rookery-im/rookery/cluster/route"
 	"github.com/rookery-im/rookery/cluster/shard"
+	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/cmd/rookery/certs"
 	"github.com/rookery-im/rookery/cmd/rookery/enroll"
 	"github.com/rookery-im/rookery/internal/clock"
@@ -48,6 +49,7 @@ type Node struct {
 	// Immutable after Start.
 	cfg      Config
 	registry *prometheus.Registry
+	meter    *status.Meter
 	clock    *clock.Clock
 
 	dir      *datadir.Dir
@@ -133,7 +135,7 @@ func Start(cfg Config) (*Node, error) {
 	}
 	cfg.Place = cfg.Place.resolved(cfg.Data)
 	n := &Node{
-		cfg: cfg, registry: prometheus.NewRegistry(), shards: route.NewShardTable(),
+		cfg: cfg, registry: prometheus.NewRegistry(), meter: status.NewMeter(), shards: route.NewShardTable(),
 		stop: make(chan struct{}), done: make(chan struct{}),
 	}
 	n.readiness.Store(&readiness{err: errNotLeading})
@@ -234,7 +236,7 @@ func (n *Node) openTransport() error {
 func (n *Node) openSessions() error {
 	var err error
 	n.sessions, err = session.New(n.cfg.Session.Named(n.dir.Node()), sockets{n.conns, n.streams, n.clock}, n.router, n, time.Now,
-		n.cfg.Log.With("part", "session"), session.NewMetrics(n.registry))
+		n.cfg.Log.With("part", "session"), n.sessionMetrics())
 	if err != nil {
 		return err
 	}

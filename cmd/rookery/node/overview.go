@@ -1,0 +1,38 @@
+package node
+
+import (
+	"net/http"
+
+	"github.com/rookery-im/rookery/transport/api"
+	"github.com/rookery-im/rookery/transport/session"
+)
+
+// overview is what the operator's page polls.
+func (n *Node) overview(r *http.Request) (any, error) {
+	s, err := n.agent.Status(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	warnings := []string{}
+	if err := n.Ready(); err != nil {
+		warnings = append(warnings, "not ready: "+err.Error())
+	}
+	if text := n.clock.Warning(); text != "" {
+		warnings = append(warnings, text)
+	}
+	return map[string]any{"node": n.dir.Node(), "summary": s.Summary(), "warnings": warnings, "status": s}, nil
+}
+
+// sessionMetrics registers the sessions' metrics, and gives the meter those that the page charts.
+func (n *Node) sessionMetrics() *session.Metrics {
+	m := session.NewMetrics(n.registry)
+	n.meter.Watch(m.Sessions, m.Sents, m.Delivers, m.Posts, m.Faults, m.Overdue, m.SentSeconds)
+	return m
+}
+
+// apiMetrics does the same for REST.
+func (n *Node) apiMetrics() *api.Metrics {
+	m := api.NewMetrics(n.registry)
+	n.meter.Watch(m.Requests())
+	return m
+}
