@@ -182,6 +182,10 @@ func (m *millionRun) sendToEach(ctx context.Context) error {
 			m.result.Invalidate("the time was up after messages to %d of %d sessions: raise --within", sent, m.world.devs)
 			break
 		}
+		if r := m.guard.scarcest(); r.Share() >= shareSending {
+			m.result.Invalidate("%s ran short after messages to %d of %d sessions: lower --memory-share", r.Name, sent, m.world.devs)
+			break
+		}
 		for from := 0; from < size; from += sendWave {
 			if _, err := fleet[i].Do(ctx, load.Order{Drive: &load.Drive{Window: 1, Limit: 1, From: from, To: from + sendWave}}); err != nil {
 				return err

@@ -11,7 +11,8 @@ import (
 
 // Limits on what million takes of the machine.
 const (
-	shareMost    = 0.85 // of a resource: the highest --memory-share
+	shareMost    = 0.8  // of a resource: the highest --memory-share
+	shareSending = 0.87 // of a resource: no more messages are sent
 	shareAbort   = 0.9  // of a resource: the run ends at once, without a result
 	holdingShare = 0.5  // of the cores, for sessions that are only held
 	guardEvery   = 250 * time.Millisecond
