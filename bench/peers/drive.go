@@ -17,6 +17,8 @@ const (
 	atSent                   // accepted, or refused
 )
 
+func (c closing) String() string { return [...]string{"receipt", "sent"}[c] }
+
 // drive is how users send: a closed loop with a window, or an open loop at a rate. A user stops
 // after limit messages, if limit is set.
 type drive struct {

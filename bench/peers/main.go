@@ -46,7 +46,7 @@ type options struct {
 	atOnce               int
 	seed                 uint64
 	warm, during, rest   time.Duration
-	open                 float64
+	open, openRate       float64
 	crash                crashing
 	closes               closing
 	killAfter            time.Duration
@@ -87,6 +87,7 @@ func parse(args []string) (*options, error) {
 	fs.DurationVar(&o.warm, "warm", 3*time.Second, "pairs, groups, channel: warm-up before each phase")
 	fs.DurationVar(&o.during, "during", 20*time.Second, "pairs, groups, channel: duration of each phase")
 	fs.Float64Var(&o.open, "open", 0.5, "pairs: rate of the open loop, as a share of window 1's; 0 leaves it out")
+	fs.Float64Var(&o.openRate, "open-rate", 0, "pairs: messages a second of the open loop, instead of --open; left out if the server is slower")
 	fs.IntVar(&o.recipients, "recipients", 2000, "offline: offline recipients, each with one sender")
 	fs.IntVar(&o.messages, "messages", 100, "offline: messages per recipient")
 	fs.IntVar(&o.window, "window", 16, "offline: unanswered sends per sender")
@@ -138,7 +139,7 @@ func (o *options) validate(rest []string) error {
 	check(o.members >= 2, "members: %d must be at least 2", o.members)
 	check(o.subscribers >= 1 && o.rate > 0, "subscribers, rate: each must be greater than 0")
 	check(o.atOnce >= 1, "at-once: %d must be greater than 0", o.atOnce)
-	check(o.during > 0 && o.warm >= 0 && o.rest >= 0 && o.open >= 0, "during, warm, rest, open: none may be negative")
+	check(o.during > 0 && o.warm >= 0 && o.rest >= 0 && o.open >= 0 && o.openRate >= 0, "during, warm, rest, open, open-rate: none may be negative")
 	return errors.Join(errs...)
 }
 

@@ -13,6 +13,7 @@ PEERS="${PEERS:-nats jetstream jetstream-sync mosquitto ejabberd}"
 SCENARIOS="${SCENARIOS:-pairs offline offline-kill idle storm groups channel}"
 RUNS="${RUNS:-1}"
 USERS="${USERS:-2000}" WARM="${WARM:-3s}" DURING="${DURING:-20s}" # pairs; the times also for groups, channel
+RATE="${RATE:-5000}" CHECKPOINTS="${CHECKPOINTS:-3}"             # pairs
 RECIPIENTS="${RECIPIENTS:-2000}" MESSAGES="${MESSAGES:-100}"     # offline
 KILL_RECIPIENTS="${KILL_RECIPIENTS:-200}"                        # offline-kill
 KILL_AFTER="${KILL_AFTER:-0s}"                                   # peers only
@@ -72,7 +73,9 @@ trap 'rm -rf "$data"' EXIT
 ours() { # scenario, file
   local flags=(--self --dir "$data" --runs "$RUNS" --json "$2")
   case "$1" in
-  pairs) flags=(pairs "${flags[@]}" --users "$USERS" --warm "$WARM" --during "$DURING") ;;
+  # As with the peers, recipients answer at once and the receipt closes the window.
+  pairs) flags=(pairs "${flags[@]}" --users "$USERS" --warm "$WARM" --during "$DURING"
+    --closes receipt --ack-delay 0 --open "$RATE" --checkpoints "$CHECKPOINTS") ;;
   offline) flags=(offline "${flags[@]}" --users "$RECIPIENTS" --messages "$MESSAGES") ;;
   offline-kill) flags=(offline "${flags[@]}" --users "$KILL_RECIPIENTS" --messages "$MESSAGES" --kill) ;;
   idle) flags=(idle "${flags[@]}" --sessions "$SESSIONS" --rest "$REST") ;;
@@ -86,7 +89,7 @@ ours() { # scenario, file
 theirs() { # peer, scenario, file
   local flags=(--peer "$1" --scenario "${2%-kill}" --nats "$nats" --dir "$data" --runs "$RUNS" --json "$3"
     --users "$USERS" --warm "$WARM" --during "$DURING" --messages "$MESSAGES" --sessions "$SESSIONS" --rest "$REST"
-    --members "$MEMBERS" --subscribers "$SUBSCRIBERS")
+    --members "$MEMBERS" --subscribers "$SUBSCRIBERS" --closes receipt --open-rate "$RATE")
   case "$2" in
   offline-kill) flags+=(--recipients "$KILL_RECIPIENTS" --kill --kill-after "$KILL_AFTER") ;;
   *) flags+=(--recipients "$RECIPIENTS") ;;

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -87,7 +88,11 @@ func pairs(ctx context.Context, b *bench, r *report.Result) error {
 		return err
 	}
 	r.Phases, r.Window1 = append(r.Phases, one), &one
-	if rate := b.opts.open * one.Rate; rate > 0 {
+	r.Closes = b.opts.closes.String()
+	if b.opts.openRate > one.Rate {
+		// Its latencies would be those of a growing queue.
+		r.Note("no times at %s messages/s: with 1 in flight the server handles only %s", report.Number(b.opts.openRate), report.Number(one.Rate))
+	} else if rate := cmp.Or(b.opts.openRate, b.opts.open*one.Rate); rate > 0 {
 		open, err := b.runDrive(ctx, fmt.Sprintf("open loop, %s/s", report.Number(rate)), drive{rate: rate})
 		if err != nil {
 			return err

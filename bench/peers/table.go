@@ -1,6 +1,7 @@
 package main
 
 import (
+	_ "embed"
 	"encoding/json"
 	"fmt"
 	"html/template"
@@ -27,6 +28,10 @@ type row struct {
 // section is one scenario.
 type section struct {
 	Scenario string
+	Title    string
+	Method   string
+	Charts   []report.BarChart
+	Warnings []string
 	Labels   []string
 	Rows     []row
 	Notes    []string
@@ -80,6 +85,7 @@ func table(w io.Writer, args []string) error {
 
 func newSection(scenario string, columns []column) section {
 	s := section{Scenario: scenario}
+	s.summarize(columns)
 	var order []string
 	values := map[string][]string{}
 	put := func(name string, k int, value string) {
@@ -90,13 +96,13 @@ func newSection(scenario string, columns []column) section {
 		values[name][k] = value
 	}
 	for k, c := range columns {
-		s.Labels = append(s.Labels, c.label)
+		s.Labels = append(s.Labels, c.name())
 		for _, f := range report.Figures(c.result) {
 			text := report.Number(f.Value)
 			if spread, ok := c.result.Spread[f.Name]; ok {
 				text += fmt.Sprintf(" (%s to %s)", report.Number(spread[0]), report.Number(spread[1]))
 			}
-			put(f.Name+", "+f.Unit, k, text)
+			put(c.title(f)+" ("+f.Unit+")", k, text)
 		}
 	}
 	for k, c := range columns {
@@ -136,7 +142,10 @@ func newSection(scenario string, columns []column) section {
 
 func writeText(w io.Writer, sections []section) error {
 	for _, s := range sections {
-		fmt.Fprintf(w, "\n%s\n\n", strings.ToUpper(s.Scenario))
+		writeCharts(w, s)
+	}
+	for _, s := range sections {
+		fmt.Fprintf(w, "\n%s: ALL FIGURES\n\n", strings.ToUpper(s.Title))
 		t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
 		fmt.Fprintf(t, "\t%s\t\n", strings.Join(s.Labels, "\t"))
 		for _, r := range s.Rows {
@@ -152,27 +161,11 @@ func writeText(w io.Writer, sections []section) error {
 	return nil
 }
 
-const pageText = `<!doctype html>
-<html lang="en">
-<meta charset="utf-8">
-<title>rookery bench, beside its peers</title>
-<style>
-body { font: 15px/1.5 system-ui, sans-serif; color: #222; background: #fff; margin: 2rem; }
-table { border-collapse: collapse; } td, th { padding: .2rem .9rem .2rem 0; text-align: right; border-bottom: 1px solid #eee; }
-td:first-child, th:first-child { text-align: left; }
-</style>
-<h1>Rookery beside its peers</h1>
-<p>bench/peers/README.md explains what each receipt means, what is stored, and what is not comparable.</p>
-{{range .}}<h2>{{.Scenario}}</h2>
-<table><tr><th></th>{{range .Labels}}<th>{{.}}</th>{{end}}</tr>
-{{range .Rows}}<tr><td>{{.Name}}</td>{{range .Cells}}<td>{{.}}</td>{{end}}</tr>
-{{end}}</table>
-<ul>{{range .Notes}}<li>{{.}}</li>{{end}}</ul>
-{{end}}</html>
-`
+//go:embed page.html
+var pageText string
 
 func writePage(path string, sections []section) error {
-	t, err := template.New("page").Parse(pageText)
+	t, err := template.New("page").Parse(pageText + report.BarsTemplate)
 	if err != nil {
 		return fmt.Errorf("table: %w", err)
 	}

@@ -18,6 +18,7 @@ type page struct {
 	Figures    []Figure
 	Rows       []pageRow
 	AttackRows [][]string
+	Bars       []BarChart
 	Charts     []chart
 	Commands   string
 	Failure    string
@@ -38,11 +39,12 @@ func HTML(w io.Writer, r *Result) error {
 			}
 			return ""
 		},
-	}).Parse(pageText)
+	}).Parse(pageText + BarsTemplate)
 	if err != nil {
 		return fmt.Errorf("report: page: %w", err)
 	}
 	p := page{Result: r, Verdict: "ok", Figures: Figures(r), Rows: pageRows(r.Phases), AttackRows: attackRows(r.Attacks), Commands: strings.Join(r.Command, " ")}
+	p.Bars = phaseBars(r)
 	if p.Charts, err = charts(r); err != nil {
 		return err
 	}

@@ -1,0 +1,80 @@
+package report
+
+import "strings"
+
+// Label returns a figure's name in plain words.
+func (f Figure) Label() string {
+	first, second, nested := strings.Cut(f.Name, ".")
+	switch {
+	case labels[f.Name] != "":
+		return labels[f.Name]
+	case nested && labels[first] != "" && partLabels[second] != "":
+		return labels[first] + ", " + partLabels[second]
+	}
+	return f.Name
+}
+
+// partLabels are for what follows the dot in a name.
+var partLabels = map[string]string{
+	"p50": "median", "p99": "99th percentile", "p999": "99.9th percentile", "p9999": "99.99th percentile",
+	"cpuMicros": "per message", "pairs": "relative to a direct message",
+	"rate": "speed", "share": "relative speed", "baseline": "speed without the node",
+	"heap": "heap", "freeHeap": "free heap", "stacks": "stacks", "runtime": "Go runtime", "files": "mapped files", "offHeap": "other",
+}
+
+var labels = map[string]string{
+	"sessionsReached":             "Sessions that got their message",
+	"missing":                     "Accepted messages that were lost",
+	"processes":                   "Server processes",
+	"connectRate":                 "Registering and connecting",
+	"clusterBytesPerSession":      "Memory of all servers per session",
+	"rate":                        "Throughput",
+	"serverCpuPerMillion":         "Server CPU per million messages",
+	"clientCpuPerMillion":         "Load generator CPU per million messages",
+	"window1.rate":                "Throughput, 1 in flight",
+	"window1.serverCpuPerMillion": "Server CPU per million messages, 1 in flight",
+	"storeRate":                   "Storing for offline users",
+	"drainRate":                   "Delivering stored messages",
+	"deliveriesPerSecond":         "Deliveries",
+	"recoverSeconds":              "Time to recover",
+	"maximum":                     "Maximum throughput",
+	"acceptedShare":               "Accepted under overload",
+	"acceptedP99Ms":               "Time until accepted under overload, 99th percentile",
+	"p99At90Ms":                   "Time until accepted at 90% load, 99th percentile",
+	"p99Ratio":                    "Slowdown at the 99th percentile",
+	"moveSeconds":                 "Time to move the replicas",
+	"movedReplicas":               "Replicas moved",
+	"movedRatio":                  "Replicas moved, relative",
+	"coldExtraMicros":             "Extra CPU for a hibernating user",
+	"coldCpuMicros":               "CPU for a hibernating user",
+	"hotCpuMicros":                "CPU for an active user",
+	"activeMember":                "CPU for an active member",
+	"hibernatingMember":           "CPU for a hibernating member",
+	"offlineMember":               "CPU for an offline member",
+	"subscriber":                  "CPU for a subscriber",
+	"pairCpuMicros":               "CPU for a direct message",
+	"bytesWrittenPerDelivery":     "Disk writes per delivery",
+	"lastMemberMs":                "Time to the last member",
+	"lastSubscriberMs":            "Time to the last subscriber",
+	"download":                    "Download",
+	"upload":                      "Upload",
+	"bytesPerTransfer":            "Memory per transfer",
+	"eventsPerSecond":             "Webhook events",
+	"webhookCpuRatio":             "CPU with webhooks",
+	"deadCpuRatio":                "CPU with a dead receiver",
+	"deadHeapRatio":               "Heap growth with a dead receiver",
+	"deadMemoryRatio":             "Memory growth with a dead receiver",
+	"bytesPerSession":             "Memory per idle session",
+	"heapBytesPerSession":         "Heap per idle session",
+	"otherBytesPerSession":        "Other memory per idle session",
+	"kernelBytesPerSession":       "Kernel memory per session",
+	"resident":                    "Resident memory",
+	"sentMs":                      "Time until accepted",
+	"deliverMs":                   "Time until delivered",
+	"receiptMs":                   "Time until the receipt",
+	"maxPauseMs":                  "Longest garbage collection pause",
+	"maxStallMs":                  "Longest wait for a pong",
+	"emptyStallMs":                "Longest wait for a pong, empty node",
+	"bytesWrittenPerMessage":      "Disk writes per message",
+	"diskSyncMs":                  "Time to sync 4 KiB",
+}
