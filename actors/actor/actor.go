@@ -56,8 +56,10 @@ type Context struct {
 	// Level is the cluster's feature level. A step must not write or relay
 	// anything of a higher level.
 	Level feature.Level
+	// Era gives the floor of the numbers that a step gives.
+	Era Era
 	// Session is set for an input that starts a session. The shard never gives
-	// a number twice: it is term<<32 | counter.
+	// a number twice: it is (era+term)<<32 | counter.
 	Session uint64
 	// OutboxFull is set while the shard's outbox takes no Relay.
 	OutboxFull bool

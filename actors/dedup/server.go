@@ -25,7 +25,8 @@ func (s *Sender) Of(m *nodepb.Send) *Device {
 // predates reports whether the device belongs to an owner of the name before this generation.
 func (d *Device) predates(generation uint32) bool {
 	if d.number&serverBit != 0 {
-		return (d.number&^serverBit)/limits.ServerWindows < generation
+		// After a restore only the low bits of a generation fit. No stored one is later than this.
+		return d.number/limits.ServerWindows != (serverBit|generation*limits.ServerWindows)/limits.ServerWindows
 	}
 	return d.number <= generation
 }

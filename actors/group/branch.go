@@ -53,7 +53,7 @@ func (m *branchMember) open() *storepb.Range {
 	return nil
 }
 
-func loadBranch(id string, set *Settings, rows actor.Rows) (actor.Core, error) {
+func loadBranch(id string, set *Settings, rows actor.Rows) (*branch, error) {
 	b := &branch{id: id, group: strings.TrimPrefix(id, branchPrefix), set: set, members: map[string]*branchMember{}}
 	err := errors.Join(b.log.load(rows), scan(rows, memberRow, nil, nil, func(user []byte, row *storepb.BranchMemberRow) error {
 		b.members[string(user)] = &branchMember{row: row}
@@ -200,8 +200,11 @@ func (b *branch) beginSpan(o *output, who *storepb.GroupMember, order uint64) {
 }
 
 func (b *branch) endSpan(o *output, user string, order uint64) {
-	b.members[user].open().Last = order
-	b.saveMember(o, user, order)
+	// A restore may replay a removal whose addition has expired.
+	if m := b.members[user]; m != nil && m.open() != nil {
+		m.open().Last = order
+		b.saveMember(o, user, order)
+	}
 }
 
 // saveMember stores a member's spans, and tells the user that it joined (until is 0) or left.

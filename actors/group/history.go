@@ -33,14 +33,14 @@ type historyQuery struct {
 
 // Run implements actor.Query.
 func (q historyQuery) Run(rows actor.Rows) (proto.Message, error) {
-	page := &nodepb.Page{After: q.after, UpTo: q.after}
+	page := &nodepb.Page{After: q.after, UpTo: q.upTo} // the log may end in a gap
 	count, size := 0, 0
 	err := readLog(rows, q.after, func(e *storepb.Entry) error {
 		if size += e.SizeVT(); e.GetSeq() > q.upTo || count > 0 && (count >= q.limit || size > limits.PageBytes) {
+			page.UpTo = min(q.upTo, e.GetSeq()-1)
 			return actor.SkipRest
 		}
 		count++
-		page.UpTo = e.GetSeq()
 		if e.GetExpires() > q.expiry {
 			page.Entries = append(page.Entries, &storepb.Entry{Body: e.GetBody()})
 		}

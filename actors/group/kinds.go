@@ -21,6 +21,7 @@ const (
 	inviteRow  mailbox.Kind = 'I' // group only; hash of the code: GroupInviteRow
 	fanoutRow  mailbox.Kind = 'F' // group only; no suffix: FanoutRow
 	channelRow mailbox.Kind = 'N' // channel only; no suffix: ChannelRow
+	gapRow     mailbox.Kind = 'S' // first order 8: a Range that a restore has skipped; from feature level Operations on
 )
 
 // branchPrefix cannot begin a user or group id, which have no colon.

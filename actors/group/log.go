@@ -22,7 +22,8 @@ type log struct {
 	head     uint64 // the lowest order that may be stored
 	last     uint64
 	lastTime uint64
-	trimAt   uint64 // when to look for expired entries; 0 if there are no entries
+	trimAt   uint64           // when to look for expired entries; 0 if there are no entries
+	gaps     []*storepb.Range // orders that restores have skipped, ascending
 
 	// What prepareTrim has found: the first order that has not expired, and its time.
 	keepFrom, nextTrim uint64
@@ -31,6 +32,9 @@ type log struct {
 func (l *log) load(rows actor.Rows) error {
 	counters, err := get[storepb.MailboxRow](rows, mailbox.Mailbox, nil)
 	if err != nil {
+		return err
+	}
+	if l.gaps, err = readGaps(rows, counters.GetLastSeq()); err != nil {
 		return err
 	}
 	head, err := get[storepb.HeadRow](rows, mailbox.Head, nil)
@@ -114,7 +118,7 @@ func (l *log) trimExpired(o *output, limit uint64) {
 // trim deletes up to trimBatch entries up to an order. It reports whether more are left to delete.
 func (l *log) trim(o *output, upTo uint64) (more bool) {
 	p := &storepb.Progress{}
-	for ; l.head <= upTo && len(p.Deleted) < trimBatch; l.head++ {
+	for ; l.head <= upTo && len(p.Deleted) < trimBatch; l.head = l.following(l.head) {
 		p.Deleted = append(p.Deleted, l.head)
 	}
 	if len(p.Deleted) > 0 {

@@ -126,6 +126,7 @@ func (t *step) sendReceipt(m *storepb.GroupMemberRow, w *storepb.Watermark, read
 			w.Undelivered = ranges.Union(w.GetUndelivered(), ranges.Within(other.GetProgress().GetUndelivered(), m.GetDeliveredTold()+1, w.GetDelivered()))
 		}
 	}
+	w.Undelivered = ranges.Union(w.GetUndelivered(), ranges.Within(t.log.gaps, m.GetJoined(), w.GetDelivered()))
 	t.raiseReceipt(m, w)
 	m.DeliveredTold, m.ReadTold = max(m.GetDeliveredTold(), w.GetDelivered()), max(m.GetReadTold(), readUpTo)
 	t.putMember(m)

@@ -125,6 +125,7 @@ func (t *step) create(owner string, account uint64, m *nodepb.CreateGroup) (*nod
 	for _, other := range m.GetMembers() {
 		members = append(members, t.newMember(other.GetUser(), other.GetAccount(), roleMember))
 	}
+	t.log.last = t.output.ctx.Era.Floor() // a restore may have lost a group with this id
 	t.row = &storepb.GroupRow{Settings: m.GetSettings(), Created: t.output.ctx.Now, Channel: m.GetChannel()}
 	t.output.put(groupRow, "", t.row)
 	if m.GetChannel() {

@@ -2,6 +2,7 @@ package group
 
 import (
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/ranges"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -39,9 +40,13 @@ func CountUnread(branch actor.Rows, user string, after, last, now uint64, budget
 	if after >= last {
 		return 0, nil
 	}
+	gaps, err := readGaps(branch, last)
+	if err != nil {
+		return 0, err
+	}
 	err = readLog(branch, after, func(e *storepb.Entry) error {
 		if budget.spent() {
-			n += last - e.GetSeq() + 1
+			n += last - e.GetSeq() + 1 - ranges.Count(gaps, e.GetSeq(), last)
 			return actor.SkipRest
 		}
 		budget.Entries--

@@ -93,7 +93,7 @@ func (a *activation) step(in actor.Input, now uint64) {
 		return
 	}
 	traits := in.Traits()
-	ctx := actor.Context{Now: now, Expiry: s.cfg.Expiry(), Level: s.cfg.Level(), OutboxFull: s.relay.outbox.full(), Unreachable: s.cfg.Unreachable}
+	ctx := actor.Context{Now: now, Expiry: s.cfg.Expiry(), Level: s.cfg.Level(), Era: s.era, OutboxFull: s.relay.outbox.full(), Unreachable: s.cfg.Unreachable}
 	if ctx.Level >= feature.Jobs {
 		ctx.Webhooks = s.cfg.Webhooks
 	}

@@ -24,6 +24,7 @@ type Shard struct {
 	failed  error // the store is damaged; the shard does nothing more
 	term    uint64
 	leading bool
+	era     actor.Era
 
 	// Parts whose state ends with the term.
 	sessions   uint32 // counter of the last Context.Session
@@ -147,11 +148,12 @@ func (s *Shard) Lead(term uint64) {
 		return
 	}
 	s.reset()
-	if err := errors.Join(s.relay.restore(), s.resumes.restore(), s.jobs.restore(s)); err != nil {
+	era, err := ReadEra(s.rowsOf(""))
+	if err := errors.Join(err, s.relay.restore(), s.resumes.restore(), s.jobs.restore(s)); err != nil {
 		s.fail(err)
 		return
 	}
-	s.term, s.leading = term, true
+	s.term, s.era, s.leading = term, era, true
 	s.log.Debug("leading", "term", term)
 	s.relay.repeat(s.cfg.Now())
 }
@@ -227,7 +229,7 @@ func (s *Shard) fail(err error) {
 // nextSession returns a number that the shard has never given.
 func (s *Shard) nextSession() uint64 {
 	s.sessions++
-	return s.term<<32 | uint64(s.sessions)
+	return (uint64(s.era)+s.term)<<32 | uint64(s.sessions)
 }
 
 // report updates the node's gauges.

@@ -38,7 +38,7 @@ func (t *stepper) register(ask *nodepb.Ask) {
 
 func (t *stepper) createAccount(name, password string) {
 	// Device numbers are never reused, not even by a later owner of the name.
-	last := t.account.GetLastDevice()
+	last := t.lastDevice()
 	t.account = &storepb.AccountRow{
 		Created: t.ctx.Now, Password: password, Profile: &storepb.Profile{Name: name}, LastDevice: last, Spellings: t.account.GetSpellings(),
 	}

@@ -1,6 +1,7 @@
 package user
 
 import (
+	"github.com/rookery-im/rookery/actors/ranges"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -12,7 +13,8 @@ import (
 // A watermark is cut at the last order that the ack covers. Devices are given
 // only durable messages, so everything up to there is decided; higher orders may
 // belong to a batch that is yet to be lost. Undelivered ranges are never sent
-// early, because they do not come from the device.
+// early, because they do not come from the device. The exception is those that a
+// restore has skipped, which are durable with the message after them.
 func (s *State) EarlyReceipts(m *nodepb.Ack, steps []*storepb.Step) ([]*storepb.Step, bool) {
 	d := s.device(m.GetOrigin().GetDevice())
 	if !s.exists() || d == nil || d.att.Session != m.GetOrigin().GetSession() || m.GetSeq() <= d.acked() || d.heldAck > d.cursor {
@@ -65,13 +67,14 @@ func (s *State) addEarlyReceipt(it *item, steps []*storepb.Step, first int) ([]*
 	switch {
 	case next == len(c.open) || c.open[next] != it.order:
 		return steps, true // the watermark does not get there
-	case len(c.undelivered) > 0 && c.undelivered[0].GetFirst() <= it.order, len(steps)-first >= limits.EarlyReceipts:
+	case c.lostUpTo(it.order), len(steps)-first >= limits.EarlyReceipts:
 		return steps, false
 	case w != nil:
-		w.Delivered = it.order
+		w.Delivered, w.Undelivered = it.order, ranges.Within(c.undelivered, c.formerOrder()+1, it.order)
 		return steps, true
 	}
 	step := s.watermarkStep(it.peer, c)
-	step.GetWatermark().Delivered = it.order
+	w = step.GetWatermark()
+	w.Delivered, w.Undelivered = it.order, ranges.Within(c.undelivered, c.formerOrder()+1, it.order)
 	return append(steps, step), true
 }

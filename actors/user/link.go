@@ -102,7 +102,7 @@ func (t *stepper) lastUsed(d *device) uint64 {
 
 // link adds the device, and tells the others of it.
 func (t *stepper) link(m *nodepb.LinkDevice) *device {
-	t.account.LastDevice++
+	t.account.LastDevice = t.lastDevice() + 1
 	t.putAccount()
 	row := &storepb.DeviceRow{Device: t.account.GetLastDevice(), Name: m.GetName(), Linked: t.ctx.Now}
 	if len(t.devices) == 1 {

@@ -27,7 +27,7 @@ func nameFeature() userFeature {
 func (t *stepper) nameInfo(ask *nodepb.Ask) {
 	info := &nodepb.NameInfo{Exists: t.exists(), Generation: t.account.GetGeneration()}
 	if !t.exists() {
-		info.Generation = t.account.GetLastDevice()
+		info.Generation = t.lastDevice()
 	}
 	for _, s := range t.account.GetSpellings() {
 		info.Spellings = append(info.Spellings, s.GetUser())

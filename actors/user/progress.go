@@ -209,17 +209,18 @@ func (t *stepper) markRead(m *nodepb.Read) {
 // readUpTo applies a device's read, or returns why not. path precedes the field in a fault.
 func (t *stepper) readUpTo(d *device, m *nodepb.Read, path string) *nodepb.Fault {
 	c := t.conv(m.GetPeer())
+	order := min(m.GetOrder(), c.lastOrder) // a restore may have lost the message
 	switch {
 	case c.group != nil && c.lastOrder == 0:
 		return fault.New(fault.PermissionDenied, "", "%sconversation.group: you are not a member", path)
-	case m.GetOrder() > c.lastOrder || t.readsUndelivered(d, m):
+	case m.GetOrder() > max(c.lastOrder, t.ctx.Era.Floor()) || t.readsUndelivered(d, m):
 		return fault.New(fault.InvalidArgument, "", "%sorder: it is beyond what was delivered to this device", path)
-	case m.GetOrder() <= c.read:
+	case order <= c.read:
 		return nil
 	case t.ctx.OutboxFull:
 		return outboxFull()
 	}
-	c.read = m.GetOrder()
+	c.read = order
 	c.forgetRead()
 	t.progress(nil, nil, m.GetPeer())
 	t.receipts([]string{m.GetPeer()})
@@ -303,7 +304,8 @@ func (t *stepper) takeRelayed(m *storepb.Step) {
 	case *storepb.Step_Watermark:
 		w := b.Watermark
 		t.out.Lazy = true
-		if w.GetToGeneration() != t.account.GetGeneration() {
+		// A group knows its members by account, and names no generation.
+		if w.GetToGeneration() != t.account.GetGeneration() && (t.conv(w.GetPeer()).group == nil || t.membership(w.GetPeer()) == nil) {
 			return // for a former owner's messages
 		}
 		if t.neverLinked() {

@@ -127,6 +127,7 @@ func (t *stepper) accept(c *conv, snd *dedup.Device, m *nodepb.Send, ask *nodepb
 	o := m.GetOrigin()
 	t.uncountFormer(c)
 	knew := t.contact(o.GetUser())
+	t.skipOrders(c)
 	c.lastOrder++
 	t.noteContact(o.GetUser(), knew)
 	order, time := c.lastOrder, t.nextTime(m.GetAfter())

@@ -45,6 +45,10 @@ const (
 	JobQueue Kind = 'q' // queue 1: JobQueueRow
 )
 
+// Era is a shard's own row after a restore, from feature level Operations on. It has no suffix,
+// and a number of 4 bytes as its value.
+const Era Kind = 'E'
+
 // Reserved reports whether k is a kind that the features of an actor must not use.
 func (k Kind) Reserved() bool {
 	switch k {

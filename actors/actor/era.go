@@ -1,0 +1,38 @@
+package actor
+
+import (
+	"time"
+)
+
+// Era counts the seconds from the start of 2025 to a cluster's last restore. It is 0 for a
+// cluster that was never restored.
+//
+// Clients have seen more than a backup holds, so a restored cluster continues every counter
+// above a floor that its era gives. The era comes from the clock and not from the backup,
+// because one backup may be restored twice.
+type Era uint32
+
+const (
+	eraEpoch = 1735689600 // 2025-01-01, in Unix seconds
+	// eraShift lets a counter grow by four million a second without reaching a later era's floor.
+	eraShift = 22
+	// FirstEra has a floor that no counter reaches without a restore.
+	FirstEra Era = 1 << 20
+	// lastEra, in 2092, keeps orders below 2^53 for JavaScript, and device numbers below 2^31.
+	lastEra Era = 1<<31 - 1<<20
+)
+
+// EraAt returns the era that begins at a time, or false if the time is out of range.
+func EraAt(t time.Time) (Era, bool) {
+	seconds := t.Unix() - eraEpoch
+	return Era(seconds), seconds >= int64(FirstEra) && seconds <= int64(lastEra)
+}
+
+// Floor is below every seq and order of the era, and above those of earlier ones.
+func (e Era) Floor() uint64 { return uint64(e) << eraShift }
+
+// LastDevice is the floor of device numbers and generations.
+func (e Era) LastDevice() uint32 { return uint32(e) }
+
+// IsFloor reports whether an order could be the floor of an era.
+func IsFloor(order uint64) bool { return order >= FirstEra.Floor() && order%(1<<eraShift) == 0 }

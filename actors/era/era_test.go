@@ -1,0 +1,69 @@
+package era
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/persistence/mailbox"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// rowMap is a store in memory.
+type rowMap map[string][]byte
+
+func (r rowMap) Put(key, value []byte)    { r[string(key)] = slices.Clone(value) }
+func (r rowMap) PutNew(key, value []byte) { r.Put(key, value) }
+func (r rowMap) Delete(key []byte)        { delete(r, string(key)) }
+
+func (r rowMap) Get(key []byte) ([]byte, bool, error) {
+	value, ok := r[string(key)]
+	return value, ok, nil
+}
+
+func (r rowMap) Scan(prefix, from []byte, fn func(key, value []byte) bool) error {
+	for _, key := range slices.Sorted(maps.Keys(r)) {
+		if strings.HasPrefix(key, string(prefix)) && key >= string(from) && !fn([]byte(key), r[key]) {
+			break
+		}
+	}
+	return nil
+}
+
+// A step that its destination had taken is not repeated. A waiting copy gets the seq that it
+// had in the lost cluster, and a waiting receipt goes into an outbox that begins again.
+func TestOutboxAcrossEras(t *testing.T) {
+	rows, source, home := rowMap{}, mailbox.Space{Shard: 1}, mailbox.Space{Shard: 2}
+	put := func(key []byte, m proto.Message) { rows[string(key)], _ = proto.Marshal(m) }
+	put(home.Key("bob", mailbox.Account), &storepb.AccountRow{Created: 1, LastDevice: 2})
+	put(home.Key("bob", mailbox.Device, mailbox.U32(2)...), &storepb.DeviceRow{Device: 2})
+	put(home.Key("", mailbox.Inbox, mailbox.U32(1)...), &storepb.InboxMark{Shard: 1, Number: 7})
+	for _, n := range []uint64{7, 8} {
+		put(mailbox.OutboxKey(source, 2, n), &storepb.Step{To: "bob", Body: &storepb.Step_Copy{Copy: &storepb.Message{From: "bob", Device: 1, Peer: "alice", Order: n}}})
+	}
+	put(mailbox.OutboxKey(source, 2, 9), &storepb.Step{To: "bob", Body: &storepb.Step_Watermark{Watermark: &storepb.Watermark{Peer: "alice"}}})
+	cfg := Config{Store: rows, Shards: 2, ShardOf: func(string) uint32 { return 2 }, Now: time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC), Yield: func() error { return nil }}
+	if err := Begin(cfg); err != nil {
+		t.Fatal(err)
+	}
+	var entry storepb.Entry
+	if err := entry.UnmarshalVT(rows[string(home.Key("bob", mailbox.Entry, mailbox.U64(1)...))]); err != nil || entry.GetMessage().GetOrder() != 8 {
+		t.Errorf("the first entry is %v: %v", &entry, err)
+	}
+	for key, want := range map[string]bool{
+		string(mailbox.OutboxKey(home, 2, 1)): true, string(mailbox.OutboxKey(source, 2, 9)): false, string(home.Key("", mailbox.Inbox, mailbox.U32(1)...)): false,
+	} {
+		if _, ok := rows[key]; ok != want {
+			t.Errorf("row %q exists: %v", key, ok)
+		}
+	}
+	for _, cfg.Now = range []time.Time{cfg.Now, time.Unix(0, 0), cfg.Now.AddDate(64, 0, 0)} {
+		if err := Begin(cfg); err == nil || !strings.Contains(err.Error(), "clock") {
+			t.Errorf("another era at %v: %v", cfg.Now, err)
+		}
+	}
+}

@@ -1,0 +1,88 @@
+package era
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/group"
+	"github.com/rookery-im/rookery/actors/host"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// readOutbox collects the steps of a shard that their destinations have not taken.
+func (c *converter) readOutbox(n uint32) error {
+	return c.shards[n].Scan(byte(mailbox.Outbox), nil, nil, func(suffix, value []byte) error {
+		if len(suffix) != 12 || c.shards[binary.BigEndian.Uint32(suffix)] == nil {
+			return fmt.Errorf("damaged: an outbox row has the key %x", suffix)
+		}
+		var taken storepb.InboxMark
+		mark, _, err := c.shards[binary.BigEndian.Uint32(suffix)].Get(byte(mailbox.Inbox), mailbox.U32(n))
+		if err = cmp.Or(err, taken.UnmarshalVT(mark)); err != nil || binary.BigEndian.Uint64(suffix[4:]) <= taken.GetNumber() {
+			return err
+		}
+		step := &storepb.Step{}
+		c.pending = append(c.pending, step)
+		return step.UnmarshalVT(value)
+	})
+}
+
+// deliver delivers the pending steps of all shards, and those that they cause.
+func (c *converter) deliver(uint32) error {
+	for ; len(c.pending) > 0; c.pending = c.pending[1:] {
+		if err := cmp.Or(c.deliverStep(c.pending[0]), c.Yield()); err != nil {
+			return fmt.Errorf("a step for %s: %w", c.pending[0].GetTo(), err)
+		}
+	}
+	return nil
+}
+
+// deliverStep leaves receipts and steps for groups to the running node. A receipt may be shown
+// twice, and a group's new event must have an order of the new era.
+func (c *converter) deliverStep(step *storepb.Step) error {
+	id := step.GetTo()
+	n, rows, in := c.ShardOf(id), c.rowsOf(id), actor.Relayed{Step: step}
+	if group.IsGroup(id) || step.GetWatermark() != nil {
+		c.given[n]++
+		put := &storepb.OutboxPut{Shard: n, Number: c.given[n], Step: step}
+		return c.write(n, actor.Output{Mutations: []*storepb.Mutation{{Op: &storepb.Mutation_OutboxPut{OutboxPut: put}}}})
+	}
+	core, err := c.users.Load(id, rows, nil)
+	if err == nil {
+		err = core.Prepare(in, rows)
+	}
+	if err != nil {
+		return err
+	}
+	return c.write(n, core.Step(c.ctx, in))
+}
+
+// write applies an actor's mutations, and keeps the steps that it relays. Its other effects are
+// hints, notifications, or answers that no client waits for.
+func (c *converter) write(n uint32, out actor.Output) error {
+	expander := mailbox.NewExpander(mailbox.Space{Shard: n})
+	for _, m := range out.Mutations {
+		data, err := m.MarshalVTStrict()
+		if err != nil {
+			return err
+		}
+		checked, err := mailbox.ReadMutation(data)
+		if err != nil {
+			return err
+		}
+		expander.Expand(checked, rewriter{c.Store})
+	}
+	for _, e := range out.Effects {
+		if relay, ok := e.(actor.Relay); ok {
+			c.pending = append(c.pending, relay.Step)
+		}
+	}
+	return nil
+}
+
+// rewriter declares no key as new, because outbox numbers are used again.
+type rewriter struct{ host.Store }
+
+func (w rewriter) PutNew(key, value []byte) { w.Put(key, value) }

@@ -1,0 +1,26 @@
+package host
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+)
+
+// StoredRows reads the rows of a shard that is not running.
+func StoredRows(from Store, space mailbox.Space) actor.ShardRows {
+	return (&Shard{cfg: Config{Store: from, Space: space}}).rowsOf("")
+}
+
+// ReadEra reads the era from a shard's own rows.
+func ReadEra(rows actor.Rows) (actor.Era, error) {
+	value, ok, err := rows.Get(byte(mailbox.Era), nil)
+	switch {
+	case !ok || err != nil:
+		return 0, err
+	case len(value) != 4:
+		return 0, fmt.Errorf("damaged: the era has %d bytes", len(value))
+	}
+	return actor.Era(binary.BigEndian.Uint32(value)), nil
+}

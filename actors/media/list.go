@@ -1,0 +1,29 @@
+package media
+
+import (
+	"strings"
+
+	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// FileLister finds the files that have a confirmed id, given the rows of one shard in order.
+type FileLister struct{ file *storepb.MediaFile }
+
+// Row takes the next row, whose key lacks the key space. It returns each file once, and otherwise nil.
+func (l *FileLister) Row(key, value []byte) (found *storepb.MediaFile, err error) {
+	id, rest, err := mailbox.SplitPeer(key)
+	switch {
+	case len(rest) == 0 || !strings.HasPrefix(id, ident.FilePrefix):
+	case mailbox.Kind(rest[0]) == fileRow:
+		l.file = &storepb.MediaFile{}
+		err = l.file.UnmarshalVT(value)
+	case mailbox.Kind(rest[0]) == idRow:
+		var row storepb.MediaRow
+		if err = row.UnmarshalVT(value); !row.GetPending() {
+			found, l.file = l.file, nil
+		}
+	}
+	return found, err
+}

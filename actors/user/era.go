@@ -1,0 +1,95 @@
+package user
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/group"
+	"github.com/rookery-im/rookery/actors/ranges"
+	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// skipOrders moves a conversation into the era before it gives an order. A restore cannot do
+// that, because the conversation may have begun after the backup.
+func (t *stepper) skipOrders(c *conv) {
+	if floor := t.ctx.Era.Floor(); c.lastOrder < floor {
+		c.undelivered = ranges.Union(c.undelivered, []*storepb.Range{{First: c.lastOrder + 1, Last: floor}})
+		c.lastOrder = floor
+		t.progress(nil, nil, c.peer)
+	}
+}
+
+// lastDevice is at least every number that a device of this name may have had, so that the
+// token of a device that a restore has lost never fits a new one.
+func (t *stepper) lastDevice() uint32 { return max(t.account.GetLastDevice(), t.ctx.Era.LastDevice()) }
+
+// lostUpTo reports whether an order up to this one is undelivered for another reason than a restore.
+func (c *conv) lostUpTo(order uint64) bool {
+	return slices.ContainsFunc(c.undelivered, func(r *storepb.Range) bool { return r.GetFirst() <= order && !actor.IsFloor(r.GetLast()) })
+}
+
+// ListsGroup reports whether a user's rows are those of this account, and list it as a member.
+func ListsGroup(rows actor.Rows, id string, account uint64) (bool, error) {
+	a, accountErr := getRow[storepb.AccountRow](rows, mailbox.Account, nil)
+	m, err := getRow[storepb.MembershipRow](rows, membershipRow, []byte(id))
+	return a.GetCreated() == account && m.GetConfirmed() && m.GetUntil() == 0, errors.Join(accountErr, err)
+}
+
+// BeginEra moves a restored user into ctx.Era. It passes each step's output to write.
+func (s *State) BeginEra(ctx actor.Context, rows actor.Rows, write func(actor.Output) error) error {
+	if s.account == nil {
+		return nil
+	}
+	// Entries that wait in branches get their seqs before the jump. A device that has received
+	// them since the backup has a cursor beyond those, and is not given them again.
+	err := s.syncGroups(rows)
+	for err == nil && len(s.groups.behind) > 0 && s.groups.refs < limits.MailboxEntries {
+		if err = s.fetchGroups(rows, s.groups.behind...); err == nil {
+			err = write(s.Step(ctx, group.Wake{}))
+		}
+	}
+	if err != nil {
+		return err
+	}
+
+	t := s.kind.scratch.begin()
+	t.State, t.ctx = s, ctx
+	t.lastSeq = ctx.Era.Floor()
+	t.put(mailbox.Mailbox, nil, &storepb.MailboxRow{LastSeq: t.lastSeq, LastTime: t.lastTime})
+	t.reportName() // the shard of the lower-case id may have been captured earlier
+	if err := t.discardPrekeys(rows); err != nil {
+		return err
+	}
+	return write(t.out)
+}
+
+// discardPrekeys treats every one-time key as handed out, and asks the devices for new ones.
+func (t *stepper) discardPrekeys(rows actor.Rows) error {
+	var low []uint32
+	for _, d := range t.devices {
+		index, err := getRow[storepb.PrekeyIndex](rows, prekeyIndexRow, mailbox.U32(d.number()))
+		if err != nil {
+			return err
+		}
+		if index == nil {
+			continue
+		}
+		index.Keys = slices.DeleteFunc(index.Keys, func(ref *storepb.PrekeyRef) bool {
+			if !ref.GetLastResort() {
+				index.Used = append(index.Used, ref.GetDigest())
+				t.writeRow(prekeyRow, []byte(prekeyKey(d.number(), ref)), nil)
+			}
+			return !ref.GetLastResort()
+		})
+		index.Used, index.Told = index.Used[max(0, len(index.Used)-limits.UsedPrekeys):], true
+		t.writeRow(prekeyIndexRow, mailbox.U32(d.number()), index)
+		low = append(low, d.number())
+	}
+	if low != nil {
+		t.append(t.deviceEvent(&storepb.DeviceEvent{PrekeysLow: low}), 0, nil)
+	}
+	return nil
+}
