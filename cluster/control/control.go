@@ -365,7 +365,7 @@ func (c *Control) newKey(d *draft) error {
 
 // bootstrap creates the cluster and its first keys if they do not exist.
 func (c *Control) bootstrap(d *draft) error {
-	if d.cluster == nil {
+	if d.cluster == nil || len(d.members) == 0 { // a restored cluster has no members yet
 		if err := d.bootstrap(c.config.Cluster, c.config.Shards, c.config.Level, c.config.Self); err != nil {
 			return err
 		}

@@ -215,7 +215,7 @@ func (d *draft) bootstrap(id string, shards uint32, level feature.Level, creator
 	if err := creator.Validate(); err != nil {
 		return err
 	}
-	d.cluster = &controlpb.Cluster{Id: id, Shards: shards, Created: d.now, Level: uint32(level)}
+	d.cluster = &controlpb.Cluster{Id: id, Shards: shards, Created: d.now, Level: uint32(level), VapidKey: d.cluster.GetVapidKey()}
 	d.put(kindCluster, nil, d.cluster)
 	d.viewChanged = true
 	d.placed = make([][]uint16, shards+1)

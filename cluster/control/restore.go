@@ -1,0 +1,35 @@
+package control
+
+import (
+	"errors"
+	"log/slog"
+	"slices"
+
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
+)
+
+// Restorable reports whether a row of the meta group belongs in a restored cluster, which has
+// members of its own. Its first leader founds it as usual, and keeps only the VAPID key of the
+// cluster's row. The key lacks the key space.
+func Restorable(key []byte) bool {
+	return len(key) > 1 && !slices.Contains([]byte{kindMember, kindPlacement, kindViewVersion}, key[1])
+}
+
+// KeyRows gives the view's keys as rows, for a cluster that has lost its meta group.
+func (v *View) KeyRows(put func(key, value []byte) error) error {
+	p, d := v.Proto(), &draft{}
+	d.put(kindCluster, nil, &controlpb.Cluster{VapidKey: p.GetVapidKey()})
+	for _, k := range p.GetKeys() {
+		d.put(kindKey, []byte(k.GetId()), k)
+	}
+	for _, m := range d.rows {
+		d.err = errors.Join(d.err, put(append([]byte{0}, m.GetRow().GetKey()...), m.GetRow().GetValue()))
+	}
+	return d.err
+}
+
+// Replay applies a log entry to the rows of a replica that is not running.
+func Replay(rows Store, space uint32, term uint64, data []byte) error {
+	config := Config{Store: rows, Changed: func(*View) {}, Logger: slog.New(slog.DiscardHandler)}
+	return (&Control{config: config, prefix: prefix(space), applied: newState()}).Apply(0, term, data)
+}
