@@ -28,6 +28,7 @@ const offerBytes = 64 * offerBatch
 //	POST /files/{name}/check     compare the copy with its record
 //	POST /offers                 of these names, list those that you do not keep, and fetch them
 //	POST /uploads?request=       do this request about a resumable upload that you keep
+//	POST /backup                 see Config.Backup
 type peers struct {
 	replicas  *replicas
 	server    *http.Server
@@ -48,6 +49,9 @@ func startPeers(r *replicas, uploads http.Handler) *peers {
 	}))
 	mux.HandleFunc("POST /offers", p.serveOffer)
 	mux.Handle("POST /uploads", uploads)
+	if r.cfg.Backup != nil {
+		mux.Handle("POST /backup", r.cfg.Backup)
+	}
 	p.server = &http.Server{Handler: mux, ReadHeaderTimeout: limits.MediaStall, ErrorLog: slog.NewLogLogger(r.cfg.Log.Handler(), slog.LevelDebug)}
 	r.running.Go(func() { _ = p.server.Serve(p) }) // it ends only at close
 	return p

@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"net/http"
 	"sync"
 	"time"
 
@@ -21,7 +22,7 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// Config configures a Service. Every field but Bucket and Registry must be set, and any goroutine may
+// Config configures a Service. Every field but Bucket, Backup and Registry must be set, and any goroutine may
 // call the functions.
 type Config struct {
 	// Node is this node's id.
@@ -39,6 +40,9 @@ type Config struct {
 	ShardOf func(actor string) uint32
 	// Tunnel connects to a node, which passes its end to Service.Tunneled.
 	Tunnel func(ctx context.Context, node string) (net.Conn, error)
+
+	// Backup, if set, answers CallBackup, which shares the tunnels.
+	Backup http.HandlerFunc
 
 	// ResumeWithin is how long a resumable upload is kept after its last change.
 	ResumeWithin time.Duration

@@ -121,6 +121,7 @@ type RaftGroup struct {
 	queued    []uint64            // reads that wait for the next round
 	reads     map[uint64][]uint64 // reads that Raft has, by context
 	lastRead  uint64
+	exported  uint64 // the highest token of Export that is confirmed
 	confirmed []confirmedReads
 }
 
@@ -433,6 +434,10 @@ func (g *RaftGroup) confirm() {
 	}
 	g.confirmed = kept
 	for _, token := range ready {
+		if token&exportRead != 0 {
+			g.exported = max(g.exported, token)
+			continue
+		}
 		g.machine.Confirmed(token)
 	}
 }

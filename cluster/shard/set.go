@@ -52,6 +52,7 @@ type Set struct {
 	logBytes     int  // appended since the last checkpoint
 	checkpoint   checkpointer
 	flush        *flush // nil unless Flush waits
+	exports      uint64 // calls of Export
 
 	// between goroutines
 	requests chan struct{}     // to the committer: a sync; at most one

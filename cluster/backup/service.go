@@ -1,0 +1,202 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"io"
+	"log/slog"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/shard"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+const (
+	// successRecord holds the start of the last complete backup, in Unix seconds.
+	successRecord = "backup/last-success"
+	refreshEvery  = 30 * time.Second
+	// stallTimeout ends a stream that its receiver does not read, because it pins a checkpoint.
+	stallTimeout      = 2 * time.Minute
+	checkpointTimeout = 2 * time.Minute
+)
+
+// Cluster is what a Service needs of the node's agent.
+type Cluster interface {
+	View() *control.View
+	Record(ctx context.Context, name string) ([]byte, error)
+	PutRecord(ctx context.Context, name string, value []byte) error
+}
+
+// Media reaches media files, and other nodes' Service.ServeRows.
+type Media interface {
+	Open(ctx context.Context, file *storepb.MediaFile) io.ReadSeekCloser
+	Deleted(ctx context.Context, name string) bool
+	CallBackup(ctx context.Context, node string) (io.ReadCloser, error)
+}
+
+// FileLister finds the media files in the rows of one shard. It returns nil for most rows.
+type FileLister interface {
+	Row(key, value []byte) (*storepb.MediaFile, error)
+}
+
+// Config configures a Service. Every field must be set.
+type Config struct {
+	Node      string
+	Cluster   Cluster
+	Media     Media
+	Export    func(context.Context) (map[uint32]shard.Snapshot, error)
+	NewLister func() FileLister
+	Log       *slog.Logger
+	Registry  prometheus.Registerer
+}
+
+// Service is a node's part in backups. It runs off the loop.
+type Service struct {
+	cfg     Config
+	ctx     context.Context // ends at Close
+	stop    context.CancelFunc
+	success prometheus.Gauge
+	running sync.WaitGroup
+	taking  sync.Mutex   // held while this node takes a backup
+	reading sync.RWMutex // read-locked while snapshots are open
+}
+
+// Start starts a Service, which the caller must close before the store.
+func Start(cfg Config) *Service {
+	s := &Service{cfg: cfg, success: prometheus.NewGauge(prometheus.GaugeOpts{
+		Name: "rookery_backup_last_success_timestamp_seconds", Help: "When the cluster's last complete backup began; 0 if there was none.",
+	})}
+	cfg.Registry.MustRegister(s.success)
+	s.ctx, s.stop = context.WithCancel(context.Background())
+	s.running.Go(s.watchSuccess)
+	return s
+}
+
+// Close ends all streams, and waits until their snapshots are closed.
+func (s *Service) Close() {
+	s.stop()
+	s.reading.Lock()
+	defer s.reading.Unlock()
+	s.running.Wait()
+}
+
+// Succeeded records for all nodes that the backup which began at this time is stored.
+func (s *Service) Succeeded(ctx context.Context, started time.Time) error {
+	err := s.cfg.Cluster.PutRecord(ctx, successRecord, strconv.AppendInt(nil, started.Unix(), 10))
+	if err == nil {
+		s.success.Set(float64(started.Unix()))
+	}
+	return err
+}
+
+func (s *Service) watchSuccess() {
+	for wait := time.Second; ; {
+		select {
+		case <-s.ctx.Done():
+			return
+		case <-time.After(wait):
+		}
+		if value, err := s.cfg.Cluster.Record(s.ctx, successRecord); err == nil {
+			seconds, _ := strconv.ParseFloat(string(value), 64) // 0 without a record
+			s.success.Set(seconds)
+			wait = refreshEvery
+		}
+	}
+}
+
+// ServeBackup responds with the stream of a whole backup. An error is in the stream too.
+func (s *Service) ServeBackup(w http.ResponseWriter, r *http.Request) error {
+	return s.serve(w, r, s.take)
+}
+
+// ServeRows responds to another node with the rows of the groups that this one leads.
+func (s *Service) ServeRows(w http.ResponseWriter, r *http.Request) {
+	_ = s.serve(w, r, s.sendRows) // the other node reports it
+}
+
+func (s *Service) serve(w http.ResponseWriter, r *http.Request, send func(context.Context, io.Writer) error) error {
+	ctx, cancel := context.WithCancelCause(r.Context())
+	defer cancel(nil)
+	defer context.AfterFunc(s.ctx, func() { cancel(errors.New("the node is stopping")) })()
+	w.Header().Set("Content-Type", "application/octet-stream")
+	err := send(ctx, response{w})
+	if err != nil {
+		_ = writeRecord(response{w}, kindError, []byte(err.Error())) // or else the stream just lacks its end
+	}
+	return err
+}
+
+// response sends each write at once.
+type response struct{ w http.ResponseWriter }
+
+func (r response) Write(p []byte) (int, error) {
+	c := http.NewResponseController(r.w)
+	_ = c.SetWriteDeadline(time.Now().Add(stallTimeout)) // if the connection is closed, the write fails
+	n, err := r.w.Write(p)
+	return n, cmp.Or(err, c.Flush())
+}
+
+// sendRows writes kindLeads, and then each of those groups' rows and a kindShard.
+func (s *Service) sendRows(ctx context.Context, w io.Writer) error {
+	s.reading.RLock()
+	defer s.reading.RUnlock()
+	if err := s.ctx.Err(); err != nil {
+		return err
+	}
+	snapshots, err := s.export(ctx, w)
+	groups := slices.Sorted(maps.Keys(snapshots))
+	if err == nil {
+		err = writeJSON(w, kindLeads, groups)
+	}
+	for _, id := range groups {
+		if err == nil {
+			err = sendGroup(w, id, snapshots[id])
+		}
+		snapshots[id].Close()
+	}
+	return err
+}
+
+// export keeps the connection alive while the checkpoint runs.
+func (s *Service) export(ctx context.Context, w io.Writer) (snapshots map[uint32]shard.Snapshot, err error) {
+	ctx, cancel := context.WithTimeout(ctx, checkpointTimeout)
+	defer cancel()
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		snapshots, err = s.cfg.Export(ctx)
+	}()
+	for {
+		select {
+		case <-done:
+			return snapshots, err
+		case <-time.After(time.Second):
+			_ = writeRecord(w, kindWait, nil) // the next write fails too
+		}
+	}
+}
+
+func sendGroup(w io.Writer, id uint32, snapshot shard.Snapshot) (err error) {
+	body := binary.BigEndian.AppendUint32(nil, id)
+	scanErr := snapshot.Scan(nil, func(key, value []byte) bool {
+		if body = protowire.AppendBytes(protowire.AppendBytes(body, key), value); len(body) >= chunkBytes {
+			err, body = writeRecord(w, kindRows, body), body[:4]
+		}
+		return err == nil
+	})
+	if err = cmp.Or(err, scanErr); err != nil {
+		return err
+	}
+	return cmp.Or(writeRecord(w, kindRows, body), writeRecord(w, kindShard, nil))
+}

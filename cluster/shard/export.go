@@ -1,0 +1,87 @@
+package shard
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+)
+
+const (
+	// exportRead marks the token of a read that Export has asked for. Machines count theirs from 1.
+	exportRead = 1 << 63
+	exportPoll = 10 * time.Millisecond
+)
+
+// Export opens the rows of the groups that this node leads, all as of one checkpoint. They hold
+// every entry that was committed before the call. Call it off the loop, and close the snapshots.
+func (s *Set) Export(ctx context.Context) (map[uint32]Snapshot, error) {
+	var token, checkpoint uint64
+	versions, snapshots := map[*RaftGroup]uint32{}, map[uint32]Snapshot{}
+	// A deposed leader may not know it yet, and would export stale rows.
+	read := func() bool {
+		s.exports++
+		token = exportRead | s.exports
+		for _, g := range s.order {
+			if g.Read(token) == nil {
+				versions[g] = g.version
+			}
+		}
+		return true
+	}
+	confirm := func() bool {
+		for g := range versions {
+			if g.exported < token && g.pendingReads() > 0 {
+				return false
+			}
+		}
+		checkpoint = s.checkpoint.begun + 1
+		s.Checkpoint()
+		return true
+	}
+	open := func() bool {
+		if s.checkpoint.done < checkpoint {
+			return false
+		}
+		for g, version := range versions {
+			if g.exported < token || s.groups[g.id] != g || g.version != version {
+				continue
+			}
+			if snapshot, ok := s.config.Rows.Snapshot(KeySpace{g.id, version}); ok {
+				snapshots[g.id] = snapshot
+			}
+		}
+		return true
+	}
+	for _, step := range []func() bool{read, confirm, open} {
+		if err := s.await(ctx, step); err != nil {
+			return nil, fmt.Errorf("shard: wait for a checkpoint: %w", err)
+		}
+	}
+	return snapshots, nil
+}
+
+// await calls try on the loop until it returns true. After an error it has not, and never will.
+func (s *Set) await(ctx context.Context, try func() bool) error {
+	for {
+		var once sync.Once
+		done, tried := false, make(chan struct{})
+		s.onLoop(func() {
+			once.Do(func() { done = try() })
+			close(tried)
+		})
+		select {
+		case <-tried:
+		case <-ctx.Done():
+			once.Do(func() {})
+		}
+		if done {
+			return nil
+		}
+		select {
+		case <-time.After(exportPoll):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}

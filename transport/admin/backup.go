@@ -1,0 +1,30 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+)
+
+// Backups takes backups of the cluster.
+type Backups interface {
+	ServeBackup(w http.ResponseWriter, r *http.Request) error
+	Succeeded(ctx context.Context, started time.Time) error
+}
+
+// HandleBackups adds the routes of `rookery ctl backup`.
+func (a *API) HandleBackups(b Backups) {
+	a.mux.HandleFunc("POST /v1/backup", func(w http.ResponseWriter, r *http.Request) {
+		if b.ServeBackup(w, r) != nil {
+			MarkFailed(w)
+		}
+	})
+	a.Handle("POST /v1/backup:confirm", http.StatusNoContent, func(r *http.Request) (any, error) {
+		started, err := time.Parse(time.RFC3339, r.URL.Query().Get("started"))
+		if err != nil || time.Until(started) > time.Minute {
+			return nil, WithStatus(http.StatusBadRequest, errors.New("started: must be a past time, such as 2026-01-02T03:04:05Z"))
+		}
+		return nil, b.Succeeded(r.Context(), started)
+	})
+}
