@@ -1,0 +1,151 @@
+// Package restore makes the data directory of a new one-node cluster, from a backup or from
+// the directories of stopped nodes. It connects package backup, the storage and package era.
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rookery-im/rookery/actors/era"
+	"github.com/rookery-im/rookery/cluster/backup"
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/placement"
+	"github.com/rookery-im/rookery/cluster/shard"
+	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/persistence/datadir"
+	"github.com/rookery-im/rookery/persistence/files"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+	"github.com/rookery-im/rookery/persistence/raftlog"
+	"github.com/rookery-im/rookery/persistence/store"
+)
+
+const (
+	// flushBytes is the size of the overlay at which it is written.
+	flushBytes = 32 << 20
+	// No row in a store has a longer key or value.
+	maxKey, maxValue = 1 << 10, 1<<20 - 64
+)
+
+// storage is the open parts of a data directory.
+type storage struct {
+	log   shard.SegmentLog
+	store *store.Store
+	media *files.Dir
+}
+
+func openStorage(dir *datadir.Dir, create bool) (s storage, err error) {
+	missing, presence := raftlog.Refuse, store.MustExist
+	if create {
+		missing, presence = raftlog.Create, store.MayCreate
+	}
+	quiet, registry := slog.New(slog.DiscardHandler), prometheus.NewRegistry()
+	if s.media, err = files.Open(files.Config{Path: dir.Media(), Reserve: store.DefaultReserve, Free: store.FreeBytes}); err != nil {
+		return s, err
+	}
+	if s.log.Log, err = raftlog.Open(raftlog.Config{Dir: dir.Log(), Missing: missing, Metrics: raftlog.NewMetrics(registry), Logger: quiet}); err != nil {
+		return s, err
+	}
+	if s.store, err = store.Open(store.Config{Dir: dir.Store(), Presence: presence, Split: mailbox.Part, Metrics: store.NewMetrics(registry), Logger: quiet}); err != nil {
+		return s, errors.Join(err, s.log.Close())
+	}
+	return s, nil
+}
+
+func (s storage) close() error { return errors.Join(s.store.Close(), s.log.Close()) }
+
+// Build fills an empty directory with what read gives to the sink, and begins a new era. It returns
+// the id of the new cluster. Nodes of the old one cannot join it.
+func Build(ctx context.Context, path string, now func() time.Time, read func(backup.Sink) error) (cluster string, err error) {
+	err = datadir.Build(path, func(dir *datadir.Dir) (err error) {
+		t := &target{ctx: ctx}
+		if t.storage, err = openStorage(dir, true); err != nil {
+			return err
+		}
+		defer func() {
+			t.closeSpool()
+			err = errors.Join(err, t.close())
+		}()
+		if err := read(t); err != nil {
+			return err
+		}
+		if err := era.Begin(era.Config{Store: t.store, Shards: t.shards, ShardOf: t.shardOf, Now: now(), Yield: t.yield}); err != nil {
+			return err
+		}
+		cluster = dir.Cluster()
+		return errors.Join(t.flush(), shard.InitLog(t.log, dir.Node(), t.shards))
+	})
+	return cluster, err
+}
+
+// target is the backup.Sink that writes the new directory.
+type target struct {
+	storage
+	ctx    context.Context
+	shards uint32
+	spool  *files.Spool // of the current file
+}
+
+func (t *target) shardOf(id string) uint32 { return placement.ShardOf(id, t.shards) }
+
+func (t *target) Begin(h backup.Header) error {
+	t.shards = h.Shards
+	return nil
+}
+
+func (t *target) Row(group uint32, key, value []byte) error {
+	full := append(mailbox.Space{Shard: group}.Prefix(), key...)
+	if mailbox.Part(full) == 0 || group > t.shards || len(full) > maxKey || len(value) > maxValue {
+		return fmt.Errorf("%w: group %d has an invalid row", backup.ErrDamaged, group)
+	}
+	if group != placement.Control || control.Restorable(key) {
+		t.store.Put(full, value)
+	}
+	return t.yield()
+}
+
+func (t *target) Write(p []byte) (n int, err error) {
+	if t.spool == nil {
+		if t.spool, err = t.media.NewSpool(); err != nil {
+			return 0, err
+		}
+	}
+	return t.spool.Write(p)
+}
+
+// EndFile deletes the ids of a file that is not whole, or the node would look for it until they expire.
+func (t *target) EndFile(name string, whole bool) error {
+	defer t.closeSpool()
+	if whole && t.spool != nil {
+		return cmp.Or(t.spool.Store(name), t.ctx.Err())
+	}
+	id := ident.ActorOfFile(name)
+	return era.Erase(t.store, mailbox.Space{Shard: t.shardOf(id)}.User(id))
+}
+
+func (t *target) closeSpool() {
+	if t.spool != nil {
+		t.spool.Close()
+		t.spool = nil
+	}
+}
+
+func (t *target) yield() error {
+	if t.store.Bytes() < flushBytes {
+		return t.ctx.Err()
+	}
+	return t.flush()
+}
+
+func (t *target) flush() error {
+	frozen, _ := t.store.Freeze() // no other checkpoint runs
+	frozen.Expedite()
+	err := frozen.Write(t.ctx)
+	t.store.Thaw(frozen, err)
+	return err
+}
