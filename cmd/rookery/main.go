@@ -4,6 +4,8 @@
 //	rookery chat                                           chat in this terminal
 //	rookery ctl status                                     query or manage a running node
 //	rookery tls init --data DIR                            certificates for a cluster
+//	rookery restore --from BACKUP --data DIR               make a new cluster from a backup
+//	rookery recover --from DIR --data DIR                  the same from the last surviving node
 //	rookery config                                         print the configuration in force
 //	rookery bench SCENARIO --self                          measure a node
 //	rookery plan --users 5M                                size a deployment
@@ -47,6 +49,8 @@ func commands() []command {
 		}},
 		{"ctl", "[--admin ADDR] COMMAND", "manage a running node (rookery ctl lists the commands)", control},
 		{"tls", "init|node --data DIR", "create the certificates that cluster nodes use", tlsFiles},
+		{"restore", "--from BACKUP --data DIR", "make a new cluster from a backup", restoreBackup},
+		{"recover", "--from DIR --data DIR", "make a new cluster from the last surviving node", recoverCluster},
 		{"config", "[flags]", "print the configuration that serve would run with", config},
 		{"bench", "SCENARIO [flags]", "measure a node (rookery bench lists the scenarios)", measure},
 		{"plan", "[flags]", "size a deployment", sizeDeployment},

@@ -45,6 +45,8 @@ Commands:
   undrain                    let a drained node serve again
   upgrade status [--json]    show the cluster's feature level and what each node supports
   upgrade finalize [--json]  raise the feature level; nodes cannot be rolled back afterwards
+  backup --to DIR|s3://...   back up the cluster with its media; without --to, list the S3 flags
+       [--key-file F]        encrypt the backup with the key in this file
   user list [--json]         list the accounts
   user show ID [--json]      show an account and its devices, but no messages
   user password ID           set a new password, read from the terminal or standard input
@@ -77,6 +79,7 @@ type call struct {
 	http  *http.Client
 
 	passwordFile string
+	backup       backupFlags
 }
 
 // Run executes the command in args.
@@ -106,6 +109,8 @@ func run(ctx context.Context, c *call, args []string) error {
 		return c.drain(ctx)
 	case line == "undrain":
 		return c.undrain(ctx)
+	case line == "backup":
+		return c.takeBackup(ctx)
 	case line == "upgrade status":
 		return c.upgrade(ctx, http.MethodGet, "/v1/upgrade")
 	case line == "upgrade finalize":
@@ -133,6 +138,7 @@ func (c *call) parse(args []string) (words []string, err error) {
 	f.SetOutput(io.Discard)
 	f.StringVar(&c.admin, "admin", cmp.Or(plaintext.Unquote(os.Getenv("ROOKERY_ADMIN")), "127.0.0.1:9090"), "")
 	f.StringVar(&c.passwordFile, "password-file", "", "")
+	c.backup.add(f)
 	f.BoolVar(&c.json, "json", false, "")
 	f.StringVar(&c.ttl, "ttl", "", "")
 	f.BoolVar(&c.force, "force", false, "")

@@ -25,6 +25,7 @@ func (n *Node) adminAPI() *admin.API {
 	a.HandleBulkUsers(accounts)
 	a.HandleUsers(accounts)
 	n.handleJoinTokens(a)
+	a.HandleBackups(n.backups)
 	n.handleDrain(a)
 	if n.benchTokens != nil {
 		a.HandleVirtualConns(n.conns.ServeVirtual, n.cfg.Log)

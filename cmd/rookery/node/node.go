@@ -14,6 +14,7 @@ import (
 
 	"github.com/rookery-im/rookery/actors/host"
 	"github.com/rookery-im/rookery/cluster/agent"
+	"github.com/rookery-im/rookery/cluster/backup"
 	"github.com/rookery-im/rookery/cluster/logrepair"
 	"github.com/rookery-im/rookery/cluster/media"
 	"github.com/rookery-im/rookery/cluster/mux"
@@ -72,6 +73,7 @@ type Node struct {
 	media      *media.Service
 	bucket     *media.Bucket // nil without media-store
 	push       *push.Sender
+	backups    *backup.Service
 
 	enroll *enroll.Service // nil unless the cluster runs its own CA
 
@@ -298,6 +300,7 @@ func (n *Node) close() error {
 	}
 	if n.media != nil {
 		n.media.Close()
+		n.backups.Close()
 	}
 	if n.bucket != nil {
 		n.bucket.Close()

@@ -1,0 +1,90 @@
+package ctl
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/rookery-im/rookery/cluster/backup"
+)
+
+// backupSilence is how long a node may send nothing, which is longer than it waits for checkpoints.
+const backupSilence = 5 * time.Minute
+
+// backupFlags are the flags of `ctl backup`.
+type backupFlags struct {
+	backup.Options
+	to string
+}
+
+func (b *backupFlags) add(f *flag.FlagSet) {
+	f.StringVar(&b.to, "to", "", "")
+	b.Flags(f)
+}
+
+func (c *call) takeBackup(ctx context.Context) error {
+	to, progress := c.backup.to, c.out
+	if to == "" {
+		return fmt.Errorf("%w: backup needs --to DIR or --to s3://BUCKET/PREFIX, and takes\n\n%s", ErrUsage, backup.OptionsUsage)
+	}
+	folder, key, err := c.backup.Resolve(to)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrUsage, err)
+	}
+	if c.json {
+		progress = io.Discard
+	}
+	s, err := backup.Save(ctx, folder, key, func() (io.ReadCloser, error) { return c.openBackup(ctx) }, progress)
+	if err != nil {
+		return fmt.Errorf("no backup was written to %s: %w", to, err)
+	}
+	fmt.Fprintf(progress, "Backed up %v to %s.\n", s, to)
+	if key == "" {
+		fmt.Fprintln(progress, "It is not encrypted, and holds messages and the keys that sign tokens. --key-file encrypts a backup.")
+	}
+	if c.json {
+		if err := c.print(s); err != nil {
+			return err
+		}
+	}
+	if s.MissingFiles > 0 {
+		return fmt.Errorf("the backup can be restored, but lacks %d media files that could not be read; the node's log names them", s.MissingFiles)
+	}
+	if err := c.ask(ctx, http.MethodPost, "/v1/backup:confirm?started="+s.Started.Format(time.RFC3339), nil); err != nil {
+		return fmt.Errorf("the backup is complete, but the cluster has not recorded its time: %w", err)
+	}
+	return nil
+}
+
+func (c *call) openBackup(ctx context.Context) (io.ReadCloser, error) {
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://admin/v1/backup", nil)
+	if err != nil {
+		return nil, err
+	}
+	transport := c.http.Transport.(*http.Transport).Clone()
+	transport.ResponseHeaderTimeout, transport.DisableKeepAlives = c.http.Timeout, true
+	response, err := transport.RoundTrip(r)
+	if err != nil {
+		return nil, fmt.Errorf("no node responds at %s (set the address with --admin): %w", c.admin, err)
+	}
+	if response.StatusCode != http.StatusOK {
+		defer response.Body.Close()
+		return nil, &responseError{c.admin, response.StatusCode, "this is not the admin address of a version with backups"}
+	}
+	return watchedBody{response.Body}, nil
+}
+
+// watchedBody fails if the node sends nothing for backupSilence.
+type watchedBody struct{ io.ReadCloser }
+
+func (b watchedBody) Read(p []byte) (int, error) {
+	timer := time.AfterFunc(backupSilence, func() { _ = b.Close() })
+	n, err := b.ReadCloser.Read(p)
+	if !timer.Stop() {
+		err = fmt.Errorf("the node has sent nothing for %v", backupSilence)
+	}
+	return n, err
+}

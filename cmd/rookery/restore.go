@@ -1,0 +1,138 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/rookery-im/rookery/cluster/backup"
+	"github.com/rookery-im/rookery/cmd/rookery/restore"
+	"github.com/rookery-im/rookery/internal/plaintext"
+)
+
+const restoreUsage = `Make the data directory of a new one-node cluster from a backup (docs/backup.md).
+
+Usage:
+  rookery restore --from DIR|s3://BUCKET/PREFIX --data DIR
+  rookery restore --from DIR|s3://BUCKET/PREFIX --check
+
+  --data DIR               a new or empty directory
+  --check                  only read the whole backup and verify it
+` + backup.OptionsUsage
+
+const recoverUsage = `Make the data directory of a new one-node cluster from what is left of a cluster that has
+permanently lost its majority (docs/backup.md).
+
+Usage:
+  rookery recover --from DIR                     list what may be lost
+  rookery recover --from DIR --data DIR --yes    list it, then recover
+
+  --from DIR    the data directory of a stopped node, which keeps its data; repeat it for each survivor
+  --data DIR    a new or empty directory
+`
+
+// parseRestoreFlags adds --data to the flags, and parses them.
+func parseRestoreFlags(f *flag.FlagSet, args []string, usage string, out io.Writer) (data string, err error) {
+	f.SetOutput(io.Discard)
+	f.Func("data", "", func(text string) (err error) {
+		data, err = plaintext.Path(plaintext.Unquote(text))
+		return err
+	})
+	switch err := f.Parse(args); {
+	case errors.Is(err, flag.ErrHelp):
+		fmt.Fprint(out, usage)
+		return "", err
+	case err != nil:
+		return "", &usageError{err}
+	case f.NArg() > 0:
+		return "", &usageError{fmt.Errorf("unexpected argument %q\n\n%s", f.Arg(0), usage)}
+	}
+	return data, nil
+}
+
+// restoreBackup is `rookery restore`.
+func restoreBackup(ctx context.Context, args []string, std streams) error {
+	f := flag.NewFlagSet("rookery restore", flag.ContinueOnError)
+	from, check := f.String("from", "", ""), f.Bool("check", false, "")
+	var options backup.Options
+	options.Flags(f)
+	data, err := parseRestoreFlags(f, args, restoreUsage, std.out)
+	if err != nil {
+		return err
+	}
+	if *from == "" || *check == (data != "") {
+		return &usageError{fmt.Errorf("restore needs --from, and either --data or --check\n\n%s", restoreUsage)}
+	}
+	folder, key, err := options.Resolve(*from)
+	if err != nil {
+		return &usageError{err}
+	}
+	stream, err := backup.Open(ctx, folder, key)
+	if err != nil {
+		return fmt.Errorf("%s: %w", *from, err)
+	}
+	read := func(to backup.Sink) error {
+		s, err := backup.Read(stream, to, std.out)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(std.out, "The backup of %s is intact: %v.\n", s.Started.Format(time.RFC3339), s)
+		if s.MissingFiles > 0 {
+			fmt.Fprintf(std.out, "It lacks %d media files that could not be read when it was taken.\n", s.MissingFiles)
+		}
+		return nil
+	}
+	if *check {
+		return read(backup.Discard{})
+	}
+	return buildCluster(ctx, data, read, std.out)
+}
+
+// recoverCluster is `rookery recover`.
+func recoverCluster(ctx context.Context, args []string, std streams) error {
+	f := flag.NewFlagSet("rookery recover", flag.ContinueOnError)
+	yes := f.Bool("yes", false, "")
+	var from []string
+	f.Func("from", "", func(text string) error {
+		path, err := plaintext.Path(plaintext.Unquote(text))
+		from = append(from, path)
+		return err
+	})
+	data, err := parseRestoreFlags(f, args, recoverUsage, std.out)
+	if err != nil {
+		return err
+	}
+	if len(from) == 0 || *yes && data == "" {
+		return &usageError{fmt.Errorf("recover reads the surviving directory at --from, and writes a new one at --data\n\n%s", recoverUsage)}
+	}
+	survivors, err := restore.OpenSurvivors(from)
+	if err != nil {
+		return err
+	}
+	survivors.Report(std.out)
+	if *yes {
+		err = buildCluster(ctx, data, survivors.CopyTo, std.out)
+	} else if data != "" {
+		err = errors.New("nothing was written; add --yes to accept these losses")
+	}
+	return errors.Join(err, survivors.Close())
+}
+
+func buildCluster(ctx context.Context, data string, read func(backup.Sink) error, out io.Writer) error {
+	cluster, err := restore.Build(ctx, data, time.Now, read)
+	if err != nil {
+		return fmt.Errorf("nothing was restored: %w", err)
+	}
+	fmt.Fprintf(out, `
+%s is the first node of the new cluster %s.
+Stop every node of the old cluster, then start this one with your usual settings:
+
+  rookery serve --data %[1]s
+
+Other nodes join it with empty directories. Repeat later unlinks, bans, password changes and revocations.
+`, data, cluster)
+	return nil
+}
