@@ -21,6 +21,7 @@ type groupDevice struct {
 	server *server
 	rest   *rest
 	conn   *websocket.Conn // nil unless it listens by WebSocket
+	acked  uint64          // for its hello
 
 	mu      sync.Mutex
 	entries map[string][]string // by group: messages and events, see describeEntry
@@ -50,7 +51,7 @@ func (d *groupDevice) byWebSocket() *groupDevice {
 	}
 	conn.SetReadLimit(1 << 20)
 	d.conn = conn
-	d.write("%s", helloText(d.rest.token, 0))
+	d.write("%s", helloText(d.rest.token, d.acked))
 	d.listen(func(ctx context.Context) error {
 		defer conn.CloseNow()
 		for {
