@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
@@ -229,25 +230,47 @@ func (p *plan) fullestSharingZone(s int) int {
 // balance moves replicas until no node has two more than a node that could take one from it,
 // directly or through other nodes.
 func (p *plan) balance() {
-	sizes := func(n int) int { return len(p.holds[n]) }
-	edge := func(from, to int) int { return p.movable(from, to) }
-	for p.level(sizes, edge, func(s, from, to int) { p.move(s, from, to) }) {
+	l := &leveler{pass: p.passReplica}
+	for _, shards := range p.holds {
+		l.sizes = append(l.sizes, len(shards))
+	}
+	l.takers = func(from int) iter.Seq[int] { return p.replicaTakers(l, from) }
+	l.run()
+}
+
+// replicaTakers lists the unvisited nodes that could take a replica from a node, emptiest first.
+func (p *plan) replicaTakers(l *leveler, from int) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		closed := make([]bool, len(p.nodes)) // zones to which none of its replicas may move
+		for _, to := range slices.Backward(l.order) {
+			if l.visited[to] || closed[p.zones[to]] {
+				continue
+			}
+			if !slices.ContainsFunc(p.holds[from], func(s int) bool { return p.mayMove(s, from, to) }) {
+				closed[p.zones[to]] = !slices.ContainsFunc(p.holds[from], func(s int) bool { return !p.narrows(s, from, to) })
+			} else if !yield(to) {
+				return
+			}
+		}
 	}
 }
 
-// movable returns the shard that from should give to to, or -1. Among the shards that would
-// lose no zone, it picks the one for which to scores highest.
-func (p *plan) movable(from, to int) int {
+// passReplica moves the replica for which to scores highest, among those that may move.
+func (p *plan) passReplica(from, to int) bool {
 	best, most := -1, uint64(0)
 	for _, s := range p.holds[from] {
-		if slices.Contains(p.replicas[s], to) || p.narrows(s, from, to) {
-			continue
-		}
-		if score := p.score(s, to); best < 0 || score > most {
+		if score := p.score(s, to); (best < 0 || score > most) && p.mayMove(s, from, to) {
 			best, most = s, score
 		}
 	}
-	return best
+	if best >= 0 {
+		p.move(best, from, to)
+	}
+	return best >= 0
+}
+
+func (p *plan) mayMove(s, from, to int) bool {
+	return !slices.Contains(p.replicas[s], to) && !p.narrows(s, from, to)
 }
 
 // narrows reports whether a move would leave the shard in fewer zones.
@@ -267,83 +290,37 @@ func (p *plan) lead(now Map) {
 		}
 		p.leads[p.leader[s]]++
 	}
-	sizes := func(n int) int { return p.leads[n] }
-	edge := func(from, to int) int {
-		for _, s := range p.holds[from] {
-			if p.leader[s] == from && slices.Contains(p.replicas[s], to) {
-				return s
-			}
-		}
-		return -1
-	}
-	for p.level(sizes, edge, func(s, from, to int) {
-		p.leader[s] = to
-		p.leads[from]--
-		p.leads[to]++
-	}) {
-	}
+	l := &leveler{sizes: p.leads, pass: p.passLead}
+	l.takers = func(from int) iter.Seq[int] { return p.leadTakers(l, from) }
+	l.run()
 }
 
-// level moves one shard from a fullest node to a node with at least two fewer, along the
-// shortest path on which each node can pass a shard to the next. It reports whether it moved
-// one.
-func (p *plan) level(size func(node int) int, edge func(from, to int) (shard int), hand func(shard, from, to int)) bool {
-	order := p.bySize(size)
-	for _, from := range order {
-		if size(from)-size(order[len(order)-1]) < 2 {
-			return false
+// leadTakers lists the unvisited nodes that hold a shard that a node leads, emptiest first.
+func (p *plan) leadTakers(l *leveler, from int) iter.Seq[int] {
+	var takers []int
+	for _, s := range p.holds[from] {
+		if p.leader[s] != from {
+			continue
 		}
-		if path := p.path(from, order, size, edge); path != nil {
-			for i := len(path) - 1; i > 0; i-- {
-				s := edge(path[i-1], path[i])
-				if s < 0 {
-					return false // the previous move took the zone that this one needed
-				}
-				hand(s, path[i-1], path[i])
+		for _, to := range p.replicas[s] {
+			if !l.visited[to] && !slices.Contains(takers, to) {
+				takers = append(takers, to)
 			}
+		}
+	}
+	slices.SortFunc(takers, func(a, b int) int { return l.fuller(b, a) })
+	return slices.Values(takers)
+}
+
+// passLead moves the leadership of a shard that both nodes hold.
+func (p *plan) passLead(from, to int) bool {
+	for _, s := range p.holds[from] {
+		if p.leader[s] == from && slices.Contains(p.replicas[s], to) {
+			p.leader[s] = to
 			return true
 		}
 	}
 	return false
-}
-
-// bySize returns all nodes, fullest first.
-func (p *plan) bySize(size func(int) int) []int {
-	order := make([]int, len(p.nodes))
-	for n := range order {
-		order[n] = n
-	}
-	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(size(b), size(a)) })
-	return order
-}
-
-// path finds the shortest path to a node with at least two fewer, breadth first and preferring
-// the emptiest. It returns nil if there is none.
-func (p *plan) path(from int, order []int, size func(int) int, edge func(from, to int) int) []int {
-	before := map[int]int{from: -1}
-	for queue := []int{from}; len(queue) > 0; queue = queue[1:] {
-		for i := len(order) - 1; i >= 0; i-- { // the emptiest first
-			to := order[i]
-			if _, seen := before[to]; seen || edge(queue[0], to) < 0 {
-				continue
-			}
-			before[to] = queue[0]
-			if size(to) <= size(from)-2 {
-				return trace(before, to)
-			}
-			queue = append(queue, to)
-		}
-	}
-	return nil
-}
-
-func trace(before map[int]int, to int) []int {
-	var path []int
-	for n := to; n >= 0; n = before[n] {
-		path = append(path, n)
-	}
-	slices.Reverse(path)
-	return path
 }
 
 func (p *plan) result() Map {
