@@ -290,8 +290,11 @@ func (d *draft) othersThan(m Member) bool {
 	return false
 }
 
-// replan fits the placement to the members. It writes only the groups that change.
-func (d *draft) replan() {
+// replan has the placement fitted at the end of the batch: once, even if a whole zone changes.
+func (d *draft) replan() { d.membersChanged = true }
+
+// fitPlacement fits the placement to the members. It writes only the groups that change.
+func (d *draft) fitPlacement() {
 	next, err := plan(d.cluster.GetShards(), d.ordered(), d.placed)
 	if err != nil {
 		d.err = errors.Join(d.err, err)

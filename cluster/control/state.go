@@ -84,6 +84,8 @@ type draft struct {
 	rows        []*storepb.Mutation
 	viewChanged bool // the view changes
 	err         error
+
+	membersChanged bool // the placement must be fitted to them
 }
 
 // load reads the state from the rows.
@@ -226,6 +228,9 @@ func (d *draft) bootstrap(id string, shards uint32, level feature.Level, creator
 
 // finish raises the view's version once if any operation changed the view.
 func (d *draft) finish() {
+	if d.membersChanged {
+		d.fitPlacement()
+	}
 	if d.viewChanged {
 		d.version++
 		d.put(kindViewVersion, nil, &controlpb.ViewVersion{Version: d.version})
