@@ -52,7 +52,7 @@ func (s *section) summarize(columns []column) {
 	var closes, rates []string
 	for _, c := range columns {
 		if c.result.Window1 != nil || c.result.Window8 != nil {
-			closes = append(closes, cmp.Or(c.result.Closes, "an event that "+c.name()+" did not record"))
+			closes = append(closes, cmp.Or(c.result.Closes, "unrecorded event"))
 		}
 		if open := c.result.OpenLoop; open != nil {
 			rates = append(rates, report.Number(open.Offered)+" messages/s")
@@ -61,7 +61,7 @@ func (s *section) summarize(columns []column) {
 			s.Warnings = append(s.Warnings, "* "+c.name()+": "+doubt)
 		}
 	}
-	s.state("Windows close on", closes)
+	s.state("A message is in flight until its", closes)
 	s.state("Times are taken at", rates)
 	s.Method += fmt.Sprintf("Measured on %s.", columns[0].result.Machine)
 }

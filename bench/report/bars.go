@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	_ "embed"
 	"slices"
 
@@ -40,7 +41,8 @@ func (c BarChart) Percent(b Bar) float64 {
 
 // Caption returns the unit, and which direction is better.
 func (c BarChart) Caption() string {
-	return c.Unit + map[Better]string{Higher: "; more is better", Lower: "; less is better"}[c.Better]
+	unit := cmp.Or(map[string]string{"s": "seconds", "B": "bytes"}[c.Unit], c.Unit)
+	return unit + map[Better]string{Higher: "; more is better", Lower: "; less is better"}[c.Better]
 }
 
 // phaseBars compares the phases of a result.
