@@ -85,7 +85,7 @@ func (n *Node) useJoinToken() error {
 	if err != nil || dir.JoinedWith(token) {
 		return err
 	}
-	if !n.dir.New() {
+	if !n.dir.New() || n.dir.Number() != 0 { // a gateway has no store, and stays New
 		return &Fault{[]string{"join-token"}, n.cfg.Data + " has been used without this token's cluster. To join it, start with an empty data directory; to run as before, leave the token out"}
 	}
 	if err := dir.Join(context.Background(), token, n.dir.Node(), p.isDataNode(), enroll.Addresses(p.addresses())); err != nil {
