@@ -119,6 +119,9 @@ func figures(r *Result) []place {
 	quantiles("receiptMs", r.ReceiptMs)
 	add("maxPauseMs", &r.MaxPauseMs, "ms", Lower)
 	add("maxStallMs", &r.MaxStallMs, "ms", Lower)
+	add("drainStallMs", &r.DrainStallMs, "ms", Lower)
+	add("waitingAnonymousBytes", &r.WaitingAnonymousBytes, "B", Lower)
+	add("maxAnonymousBytes", &r.MaxAnonymousBytes, "B", Lower)
 	add("emptyStallMs", &r.EmptyStallMs, "ms", Neither)
 	add("bytesWrittenPerMessage", &r.BytesWrittenPerMessage, "B", Lower)
 	if d := r.DiskSyncMs; d != nil {
@@ -153,6 +156,7 @@ func phaseNumbers() []phaseNumber {
 		{"other cores", func(p *Phase) float64 { return p.OtherCores }},
 		{"stolen cores", func(p *Phase) float64 { return p.StealCores }},
 		{"client busy %", func(p *Phase) float64 { return 100 * p.ClientBusy }},
+		{"peak anonymous MiB", func(p *Phase) float64 { return float64(p.MaxAnonymousBytes) / (1 << 20) }},
 		{"resident MiB", func(p *Phase) float64 { return float64(p.ResidentBytes) / (1 << 20) }},
 		{"written B/message", func(p *Phase) float64 { return p.BytesWrittenPerMessage }},
 		{"log B/message", func(p *Phase) float64 {

@@ -38,6 +38,11 @@ type Result struct {
 	DrainRate           float64 `json:"drainRate,omitempty"`
 	DeliveriesPerSecond float64 `json:"deliveriesPerSecond,omitempty"`
 
+	// offline and recover
+	WaitingAnonymousBytes float64 `json:"waitingAnonymousBytes,omitempty"` // just before the drain
+	MaxAnonymousBytes     float64 `json:"maxAnonymousBytes,omitempty"`
+	DrainStallMs          float64 `json:"drainStallMs,omitempty"`
+
 	Sessions              int     `json:"sessions,omitempty"`
 	BytesPerSession       float64 `json:"bytesPerSession,omitempty"`
 	HeapBytesPerSession   float64 `json:"heapBytesPerSession,omitempty"`
@@ -233,6 +238,7 @@ type Phase struct {
 	ClientBusy float64 `json:"clientBusy"`
 
 	ResidentBytes          int64   `json:"residentBytes,omitempty"`
+	MaxAnonymousBytes      int64   `json:"maxAnonymousBytes,omitempty"` // peak of resident memory without mapped files
 	BytesWritten           int64   `json:"bytesWritten,omitempty"`
 	BytesWrittenPerMessage float64 `json:"bytesWrittenPerMessage,omitempty"`
 	LogBytes               float64 `json:"logBytes,omitempty"`

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/bench/load"
+	"github.com/rookery-im/rookery/bench/load/latency"
 	"github.com/rookery-im/rookery/bench/report"
 )
 
@@ -16,6 +17,7 @@ type Offline struct {
 	Messages int
 	Window   int
 	Kill     bool
+	Rest     time.Duration
 }
 
 // Name of the scenario.
@@ -31,6 +33,7 @@ func (o *Offline) Flags(fs *flag.FlagSet) {
 	fs.IntVar(&o.Users, "users", 2000, "offline recipients, each with one sender")
 	fs.IntVar(&o.Messages, "messages", 100, "messages per recipient")
 	fs.IntVar(&o.Window, "window", 16, "unanswered sends per sender")
+	fs.DurationVar(&o.Rest, "rest", 0, "how long the messages wait before the drain")
 	fs.BoolVar(&o.Kill, "kill", false, "kill -9 the node when all is stored, and start it again (with --self)")
 }
 
@@ -40,6 +43,7 @@ func (o *Offline) Validate() error {
 	f.check(o.Users >= 1, "users: %d must be greater than 0", o.Users)
 	f.check(o.Messages >= 1 && o.Messages <= 5000, "messages: %d must be between 1 and 5000, one sender's mailbox quota", o.Messages)
 	f.check(o.Window >= 1, "window: %d must be greater than 0", o.Window)
+	f.check(o.Rest >= 0, "rest: %v must not be negative", o.Rest)
 	return f.err()
 }
 
@@ -69,18 +73,18 @@ func (o *Offline) Run(ctx context.Context, env *Env) (_ *report.Result, err erro
 			return nil, err
 		}
 	}
-	drained, err := w.drain(ctx, 0, o.Users*o.Messages)
-	if err != nil {
+	if err := pass(ctx, o.Rest); err != nil {
 		return nil, err
 	}
-	r.Phases = append(r.Phases, drained)
-	r.DrainRate = drained.Rate
-	if err := w.settle(ctx, "drained", 0, time.Minute); err != nil {
+	if err := w.measureDrain(ctx, r, 0, o.Users*o.Messages); err != nil {
 		return nil, err
 	}
 	worst(r)
 	return r, w.Finish(ctx, r)
 }
+
+// backlogTimeout allows for millions of messages on a slow machine. A task that is stuck ends sooner.
+const backlogTimeout = time.Hour
 
 // store sends until every message has an answer.
 func (w *World) store(ctx context.Context, group, messages int, d load.Drive) (report.Phase, error) {
@@ -90,11 +94,43 @@ func (w *World) store(ctx context.Context, group, messages int, d load.Drive) (r
 	}
 	begun := st.Tally.Accepted + st.Tally.Refused
 	p, err := w.Do(ctx, Task{
-		Name: "store", Start: w.drive(group, d), Of: Accepted,
+		Name: "store", Start: w.drive(group, d), Of: Accepted, Timeout: backlogTimeout,
 		Done: func(s load.Status) bool { return s.Tally.Accepted+s.Tally.Refused >= begun+uint64(messages) },
 		Took: func(s load.Status) (int64, int64) { return s.Driven, s.LastAnswered },
 	})
 	return p, errors.Join(err, w.halt(ctx))
+}
+
+// measureDrain drains the stored messages, waits for their receipts, and adds the figures to r.
+func (w *World) measureDrain(ctx context.Context, r *report.Result, group, messages int) error {
+	waiting, err := w.env.look(ctx)
+	if err != nil {
+		return err
+	}
+	drained, err := w.drain(ctx, group, messages)
+	if err != nil {
+		return err
+	}
+	r.Phases, r.DrainRate = append(r.Phases, drained), drained.Rate
+	r.WaitingAnonymousBytes = float64(waiting.process.Anonymous)
+	for _, p := range r.Phases {
+		r.MaxAnonymousBytes = max(r.MaxAnonymousBytes, float64(p.MaxAnonymousBytes))
+	}
+	if err := w.settle(ctx, "drained", 0, time.Minute); err != nil {
+		return err
+	}
+	// The last acks arrive after the phase has ended, and deleting their entries can stall too.
+	replies, err := w.fleet.All(ctx, load.Order{Report: true})
+	if err != nil {
+		return err
+	}
+	for _, pings := range []*latency.Quantiles{drained.PingMs, load.Merge(replies).Ping.Quantiles()} {
+		if pings != nil {
+			r.DrainStallMs = max(r.DrainStallMs, pings.Max)
+		}
+	}
+	r.MaxStallMs = max(r.MaxStallMs, r.DrainStallMs)
+	return nil
 }
 
 // drain connects the recipients; it is over when all that was stored has been
@@ -106,7 +142,7 @@ func (w *World) drain(ctx context.Context, group, messages int) (report.Phase, e
 	}
 	begun := st.Tally.Delivered
 	return w.Do(ctx, Task{
-		Name: "drain", Of: Delivered,
+		Name: "drain", Of: Delivered, Timeout: backlogTimeout,
 		Start: func(ctx context.Context) error { return w.begin(ctx, group, Recipients, ComeBack) },
 		Done: func(s load.Status) bool {
 			if s.Live < s.Wanted {

@@ -3,7 +3,6 @@ package scenario
 import (
 	"context"
 	"flag"
-	"time"
 
 	"github.com/rookery-im/rookery/bench/load"
 	"github.com/rookery-im/rookery/bench/report"
@@ -67,10 +66,5 @@ func (l *preloaded) empty(ctx context.Context, w *World, r *report.Result) error
 	if err := w.begin(ctx, storing, Senders, ComeBack); err != nil {
 		return err
 	}
-	drained, err := w.drain(ctx, storing, l.each()*l.Away)
-	if err != nil {
-		return err
-	}
-	r.Phases, r.DrainRate = append(r.Phases, drained), drained.Rate
-	return w.settle(ctx, "drained", 0, time.Minute)
+	return w.measureDrain(ctx, r, storing, l.each()*l.Away)
 }

@@ -54,8 +54,11 @@ func (w *World) Do(ctx context.Context, t Task) (report.Phase, error) {
 	if t.Timeout == 0 {
 		t.Timeout = 3 * time.Minute
 	}
-	began := time.Now().UnixNano()
+	began, anonymous := time.Now().UnixNano(), before.process.Anonymous
 	st, err := w.wait(ctx, t.Name, t.Timeout, func(s load.Status) bool {
+		if p, err := w.env.Node.Process(nil); err == nil { // the last sample reports an error that persists
+			anonymous = max(anonymous, p.Anonymous)
+		}
 		// If progress stops, the ledger reports what is missing.
 		moved := max(began, s.LastAnswered, s.LastDelivered, s.LastDrained)
 		return t.Done(s) || s.Now-moved > int64(stuck)
@@ -68,7 +71,7 @@ func (w *World) Do(ctx context.Context, t Task) (report.Phase, error) {
 		return report.Phase{}, err
 	}
 	p := phase(before, after, sample{pause: after.metrics[metricPauseMax]})
-	p.Name = t.Name
+	p.Name, p.MaxAnonymousBytes = t.Name, anonymous
 	p.Messages = t.Of.of(before.load, after.load)
 	from, to := t.Took(st)
 	if p.Seconds = time.Duration(to - from).Seconds(); p.Seconds > 0 {

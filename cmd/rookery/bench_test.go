@@ -128,6 +128,9 @@ func TestBenchKill(t *testing.T) {
 	if r.Tally.Sent != 400 || r.Tally.Delivered != 400 || r.StoreRate == 0 || r.DrainRate == 0 || r.RecoverSeconds == 0 {
 		t.Errorf("got %+v", r)
 	}
+	if r.WaitingAnonymousBytes == 0 || r.MaxAnonymousBytes == 0 {
+		t.Errorf("anonymous memory: %v while waiting, %v at most", r.WaitingAnonymousBytes, r.MaxAnonymousBytes)
+	}
 	if !strings.Contains(progress, "2 processes") || !strings.Contains(progress, "killed") {
 		t.Errorf("got\n%s", progress)
 	}
