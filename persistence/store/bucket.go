@@ -85,6 +85,8 @@ func (b *bucket) split(n int, suffix []byte) (its, grown int) {
 	case 0:
 		lower, upper = upper, lower
 	case rows:
+	case at: // the lower leaf is unlikely to grow again
+		lower, upper = l.copied(0, cut, cut, l.size(0, cut)), l.packed(cut, rows, 0)
 	default:
 		lower, upper = l.packed(0, cut, 0), l.packed(cut, rows, 0)
 	}

@@ -223,7 +223,7 @@ func (c *chunk) add(key, value []byte, as state) {
 func (c *chunk) write(ts uint64) error {
 	wb := c.s.db.NewWriteBatchAt(ts)
 	defer wb.Cancel()
-	arena := make([]byte, 0, c.bytes) // values with their checksums; never grows
+	arena := make([]byte, 0, c.bytes-len(c.keys)-(rowOverhead-checksumBytes)*len(c.rows)) // values with their checksums; never grows
 	tombstones, from := 0, 0
 	for _, r := range c.rows {
 		key := c.keys[from:r.end:r.end]
@@ -247,7 +247,7 @@ func (c *chunk) write(ts uint64) error {
 	c.s.cfg.Metrics.Rows.Add(float64(len(c.rows) - tombstones))
 	c.s.cfg.Metrics.Tombstones.Add(float64(tombstones))
 	c.unsynced += c.bytes
-	c.keys, c.rows, c.bytes = nil, c.rows[:0], 0 // Badger may keep references to the keys
+	c.keys, c.rows, c.bytes = make([]byte, 0, len(c.keys)*9/8), c.rows[:0], 0 // Badger may keep references to the keys
 	return nil
 }
 

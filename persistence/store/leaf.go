@@ -197,13 +197,23 @@ const leafSlack = 4 << 10
 // packed returns a leaf with the rows from to to-1 and no holes. It has space for more further
 // bytes, plus half its size.
 func (l *leaf) packed(from, to, more int) leaf {
-	size := more
+	size := l.size(from, to) + more
+	return l.copied(from, to, (to-from)*3/2+2, max(size, min(size+size/2, leafBytes)))
+}
+
+// size returns the bytes of the records of the rows from to to-1.
+func (l *leaf) size(from, to int) (size int) {
 	for _, s := range l.slots[from:to] {
 		size += l.capacity(s)
 	}
+	return size
+}
+
+// copied is packed with the given capacities.
+func (l *leaf) copied(from, to, slots, size int) leaf {
 	p := leaf{rows: int32(to - from)}
-	p.slots = append(slices.Grow(p.slots, (to-from)*3/2+2), l.slots[from:to]...)
-	p.data = slices.Grow(p.data, max(size, min(size+size/2, leafBytes)))
+	p.slots = append(slices.Grow(p.slots, slots), l.slots[from:to]...)
+	p.data = slices.Grow(p.data, size)
 	for i, s := range p.slots {
 		p.slots[i].at = uint32(len(p.data))
 		p.data = append(p.data, l.data[s.at:][:l.capacity(s)]...)
