@@ -157,9 +157,15 @@ func (c *conv) receipt(by string) *receipt {
 	return &c.ours
 }
 
+// longOpen is the length above which settle gives up capacity instead of moving the remaining
+// orders, which takes quadratic time for a backlog.
+const longOpen = 64
+
 // settle takes an order out of those that wait for an ack.
 func (c *conv) settle(order uint64) {
-	if i, ok := slices.BinarySearch(c.open, order); ok {
+	if len(c.open) > longOpen && c.open[0] == order {
+		c.open = c.open[1:]
+	} else if i, ok := slices.BinarySearch(c.open, order); ok {
 		c.open = slices.Delete(c.open, i, i+1)
 	}
 }

@@ -1,6 +1,8 @@
 package user
 
 import (
+	"slices"
+
 	"github.com/rookery-im/rookery/actors/ranges"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -60,9 +62,7 @@ func (s *State) addEarlyReceipt(it *item, steps []*storepb.Step, first int) ([]*
 	// What the ack covers must begin with the first open order, without a gap.
 	next := 0
 	if w != nil {
-		for next < len(c.open) && c.open[next] <= w.GetDelivered() {
-			next++
-		}
+		next, _ = slices.BinarySearch(c.open, w.GetDelivered()+1)
 	}
 	switch {
 	case next == len(c.open) || c.open[next] != it.order:

@@ -159,6 +159,9 @@ func (s *State) loadEntry(k, v []byte) error {
 		return damagedIf(true, "entry %d under key %d, last seq %d", e.GetSeq(), seq, s.lastSeq)
 	}
 	it := s.itemOf(e)
+	if n := len(s.index); n > 0 && s.index[n-1].peer == it.peer {
+		it.peer = s.index[n-1].peer // a backlog keeps one copy of the name
+	}
 	it.acked = s.ackedByAny(it)
 	s.index = append(s.index, it)
 	s.count(it, 1)
