@@ -75,6 +75,9 @@ const (
 	SenderShare    = 4 // one sender fills at most 1/SenderShare of a mailbox
 	PageEntries    = 256
 	PageBytes      = 256 << 10
+
+	PulledEntries    = 8192 // requested at once by the sessions of one loop; further pages wait
+	ShortPageEntries = 8    // in a session's first page, while PulledEntries are requested
 )
 
 // Batches and queues of a shard.

@@ -31,9 +31,10 @@ func (d *delivery) pull(s *session) {
 	}
 	s.stream = pulling
 	err := d.users.Tell(s.user, &nodepb.Pull{
-		Origin: s.origin(), After: s.written, MaxEntries: limits.PageEntries, MaxBytes: limits.PageBytes,
+		Origin: s.origin(), After: s.written, MaxEntries: d.g.pulls.reserve(s), MaxBytes: limits.PageBytes,
 	})
 	if err != nil {
+		d.g.pulls.release(s)
 		d.g.reattach.detach(s)
 	}
 }
@@ -45,7 +46,7 @@ func (g *Gateway) Drained(conn uint64) {
 		return
 	}
 	if s.stream == lagging {
-		g.delivery.pull(s)
+		g.pulls.next(s)
 	}
 	g.subscriptions.wake(s)
 }
@@ -56,6 +57,7 @@ func (d *delivery) page(s *session, m *nodepb.Page) {
 	if m.GetSession() != s.number || s.attachState != registered || m.GetAfter() > s.written {
 		return
 	}
+	d.g.pulls.release(s)
 	asked := s.stream == pulling && m.GetAfter() == s.written
 	before := s.written
 	for _, e := range m.GetEntries() {
@@ -81,7 +83,7 @@ func (d *delivery) page(s *session, m *nodepb.Page) {
 	}
 	switch {
 	case !m.GetEnd():
-		d.pull(s)
+		d.g.pulls.next(s)
 	case asked:
 		s.stream = live
 	}

@@ -38,7 +38,7 @@
 // written, one was lost on the way: the session drops the push and pulls from the
 // last entry that it wrote. It also drops pushes while the client does not read,
 // and pulls once the connection has drained. An entry of an unknown kind closes
-// the session.
+// the session. Sessions with long backlogs take turns: see pullWindow.
 //
 // # Acks
 //

@@ -26,6 +26,7 @@ type Gateway struct {
 	retry     retrier
 	finalAcks finalAcks
 	pools     pools
+	pulls     pullWindow
 
 	// Handlers of frames; their state is in the sessions.
 	sender   sender
@@ -103,6 +104,7 @@ func New(cfg Config, conns Conns, users Users, verifier Verifier, now func() tim
 	g.handshake = handshake{part: p, limiter: newConnectLimiter(cfg.Limits.Hellos)}
 	g.rates = rateStates{env: e, byDevice: map[deviceKey]*rateState{}}
 	g.finalAcks.env = e
+	g.pulls = pullWindow{part: p, open: map[uint64]int{}}
 	g.output.part, g.throttle.part, g.deadlines.part, g.reattach.part = p, p, p, p
 	g.sender.part, g.delivery.part, g.presence.part, g.retry.part = p, p, p, p
 	g.subscriptions.part, g.feeds = p, feeds{part: p, conn: func() uint64 { return 0 }, byGroup: map[string]*feed{}}
@@ -121,6 +123,7 @@ func (g *Gateway) Flush() {
 	g.finalAcks.retryDue()
 	g.reattach.runDue()
 	g.retry.runDue()
+	g.pulls.fill()
 	g.subscriptions.readSome()
 	g.feeds.writeSome()
 	g.output.flush()
@@ -137,6 +140,7 @@ func (g *Gateway) Due() bool {
 func (g *Gateway) Sweep() {
 	g.readClock()
 	g.pools.trim()
+	g.pulls.sweep()
 	g.rates.expire()
 	g.handshake.limiter.forget(g.clock())
 	g.handshake.closeRejected()

@@ -33,9 +33,11 @@ const (
 	lagging
 	// live: entries are pushed as they come.
 	live
+	// queued: the next pull waits for space in the pullWindow.
+	queued
 )
 
-func (s stream) String() string { return [...]string{"pulling", "lagging", "live"}[s] }
+func (s stream) String() string { return [...]string{"pulling", "lagging", "live", "queued"}[s] }
 
 // session is the protocol state of one connection.
 type session struct {
