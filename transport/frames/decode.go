@@ -118,8 +118,7 @@ func (d *Decoder) protobufFrame(body []byte) (*clientpb.ClientFrame, *nodepb.Fau
 			return wireStub(body), invalid(path, "is too long: more than %d fields in one frame", limits.FrameTokens), nil
 		}
 	}
-	f, fields := &d.scratch.frame, 0
-	f.Ref, f.Body = 0, nil
+	f, fields := d.scratch.frameFor(body), 0
 	bad, ok := clientFrame.check(body, &fields)
 	d.tokens += max(0, fields-freeFields)
 	if ok && bad == nil && f.UnmarshalVT(body) == nil {
@@ -134,6 +133,32 @@ func (d *Decoder) protobufFrame(body []byte) (*clientpb.ClientFrame, *nodepb.Fau
 		return wireStub(body), unknownField(bad.path), nil
 	}
 	return wireStub(body), invalid(bad.path, "%s", bad.problem), nil
+}
+
+// The tags of ClientFrame's most frequent fields.
+const (
+	refTag  = 1<<3 | byte(protowire.VarintType)
+	sendTag = 3<<3 | byte(protowire.BytesType)
+	ackTag  = 4<<3 | byte(protowire.BytesType)
+)
+
+// frameFor returns the frame to decode body into. For a send or an ack it has an empty body of
+// that kind, which the generated code fills instead of allocating one.
+func (s *scratch) frameFor(body []byte) *clientpb.ClientFrame {
+	f := &s.frame
+	f.Ref, f.Body = 0, nil
+	if len(body) > 0 && body[0] == refTag {
+		_, n := protowire.ConsumeVarint(body[1:])
+		body = body[1+max(n, 0):]
+	}
+	switch {
+	case len(body) == 0:
+	case body[0] == sendTag:
+		s.send, s.sendBody.Send, f.Body = clientpb.Send{}, &s.send, &s.sendBody
+	case body[0] == ackTag:
+		s.ack, s.ackBody.Ack, f.Body = clientpb.Ack{}, &s.ack, &s.ackBody
+	}
+	return f
 }
 
 func (d *Decoder) jsonFrame(line []byte) (*clientpb.ClientFrame, *nodepb.Fault, error) {
