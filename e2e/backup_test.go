@@ -4,9 +4,12 @@ package e2e
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -223,4 +226,49 @@ func TestBackupInS3(t *testing.T) {
 	offline(t, 1, "the key is wrong", with(key+"s", "restore", "--from", place, "--data", data)...)
 	offline(t, 0, "1 media files", with(key, "restore", "--from", place, "--data", data)...)
 	r.talk(clusterIn(t, data).nodes[0], "restored")
+}
+
+// A restore loses messages that carried keys, and a device that peers have seen. The SDK's
+// encrypted conversations go on.
+func TestEncryptedChatOutlivesRestore(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, "--shards", "2")
+	alice, bob, carol := newScriptedChat(t, s, "alice"), newScriptedChat(t, s, "bob"), newScriptedChat(t, s, "carol")
+	bob.run("", 0)
+	carol.run("", 0)
+	alice.run("@bob early\n/group club @bob @carol\nearly for all\n", 0)
+	saved, data := t.TempDir(), t.TempDir()
+	s.ctl("backup", "--to", saved)
+	bob.gets("early for all\n")
+	newScriptedChat(t, s, "alice").run("", 0)
+	bob.run("@alice lost\n@carol lost\n@#club lost\n", 0)
+	alice.gets("bob in #club: lost\n")
+	s.kill()
+
+	offline(t, 0, "intact", "restore", "--from", saved, "--data", data)
+	s.args[slices.Index(s.args, "--data")+1] = data
+	s.restart()
+	shown := bob.run("@alice again\n@carol again\n@#club again\n", 0) + alice.gets("bob in #club: again\n")
+	if strings.Contains(shown, "early") || strings.Contains(shown, "cannot decrypt") || strings.Count(shown, "bob: again\n") != 1 {
+		t.Errorf("bob and alice were shown:\n%s", shown)
+	}
+	// Carol stays connected, because the SDK waits some seconds before it asks for a key.
+	cmd := exec.CommandContext(t.Context(), binary(t), "chat", "--server", s.address, "--state", carol.state, "--user", "carol")
+	screen, createErr := os.Create(filepath.Join(t.TempDir(), "screen"))
+	cmd.Stdout = screen
+	_, err := cmd.StdinPipe()
+	if err = errors.Join(createErr, err, cmd.Start()); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = cmd.Wait(); screen.Close() })
+	eventually(t, "carol has asked for bob's lost group key, and got it", func() error {
+		bob.run("", 0)
+		out, err := os.ReadFile(screen.Name())
+		for _, line := range []string{"early for all\n", "bob: again\n", "bob in #club: again\n"} {
+			if strings.Count(string(out), line) != 1 {
+				return fmt.Errorf("want %q once in\n%s", line, out)
+			}
+		}
+		return err
+	})
 }
