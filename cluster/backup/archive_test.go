@@ -67,7 +67,7 @@ func TestDamageIsRefused(t *testing.T) {
 		saved, given, want string
 		damage             func(a *archive, last []byte) error
 	}{
-		{"", "", "wrong checksum", func(a *archive, last []byte) error { return a.folder.Put(a.ctx, a.partName(1), last[1:]) }},
+		{"", "", ".part has a wrong checksum", func(a *archive, last []byte) error { return a.folder.Put(a.ctx, a.partName(1), last[1:]) }},
 		{"", "", "is missing", func(a *archive, _ []byte) error { return a.folder.Remove(a.ctx, a.partName(1)) }},
 		{"", "", "too few parts", func(a *archive, _ []byte) error { a.Parts = a.Parts[:1]; return nil }},
 		{"", "", "newer version", func(a *archive, _ []byte) error { a.Format++; return nil }},

@@ -61,7 +61,12 @@ func TestReleasedBackupRestores(t *testing.T) {
 		check(t, json.Unmarshal(s.expect(bob, "GET /v1/users/kim", ""), &kim))
 		s.expect(bob, "GET /v1/media/"+kim.Picture, "", `{"stored":"in Badger"}`)
 	}
-	restored.expect(restored.login("rupert", 1), "GET /v1/messages", "", `"prekeysLow":[1]`)
+	notices := func(s *server) int {
+		return strings.Count(string(s.expect(s.login("rupert", 1), "GET /v1/messages", "")), "prekeysLow")
+	}
+	if before, after := notices(original), notices(restored); after != before+1 {
+		t.Errorf("rupert has %d requests for prekeys, and had %d", after, before)
+	}
 	restored.expect(bob, "POST /v1/users/rupert/prekeys/claim", "", `"id":"last"`)
 }
 
