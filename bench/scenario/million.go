@@ -141,6 +141,7 @@ func (m *millionRun) measure(ctx context.Context) error {
 	if err := w.Finish(ctx, r); err != nil {
 		return err
 	}
+	r.Problems = r.Problems[:min(len(r.Problems), 10)] // every worker reports the same
 	r.Sessions, r.SessionsReached = w.devs, float64(r.Tally.Delivered)
 	if r.StoppedBy != "" {
 		r.Note("stopped at %d of %d sessions: %s", w.devs, m.Sessions, r.StoppedBy)
@@ -186,20 +187,40 @@ func (m *millionRun) sendToEach(ctx context.Context) error {
 			m.result.Invalidate("%s ran short after messages to %d of %d sessions: lower --memory-share", r.Name, sent, m.world.devs)
 			break
 		}
-		for from := 0; from < size; from += sendWave {
-			if _, err := fleet[i].Do(ctx, load.Order{Drive: &load.Drive{Window: 1, Limit: 1, From: from, To: from + sendWave}}); err != nil {
-				return err
-			}
-			if ok, err := awaitStep(ctx, fleet[i:i+1], func(s load.Status) bool { return s.Tally.Delivered >= uint64(from) }); !ok {
-				m.result.Invalidate("a wave of messages did not arrive within %v", stepTimeout)
-				return err
-			}
+		if ok, err := sendStep(ctx, fleet[i:i+1], size); !ok {
+			m.result.Invalidate("messages stopped arriving after %d of %d sessions", sent, m.world.devs)
+			return err
 		}
 		sent += size
-		m.progress(sent, "messages sent")
+		m.progress(sent, "messages delivered")
 	}
-	_, err := awaitStep(ctx, fleet, func(s load.Status) bool { return s.Open == 0 })
-	return err
+	for i := range fleet { // the last receipts
+		if ok, err := awaitStep(ctx, fleet[i:i+1], func(s load.Status) bool { return s.Open == 0 || s.Lost > 0 }); !ok {
+			return err
+		}
+	}
+	return nil
+}
+
+// sendStep sends the messages of one step, and reports whether they were delivered.
+func sendStep(ctx context.Context, step load.Fleet, size int) (bool, error) {
+	delivered := func(n int) (bool, error) {
+		lost := false
+		ok, err := awaitStep(ctx, step, func(s load.Status) bool {
+			lost = s.Lost > 0
+			return lost || s.Tally.Delivered >= uint64(n)
+		})
+		return ok && !lost, err
+	}
+	for from := 0; from < size; from += sendWave {
+		if _, err := step.All(ctx, load.Order{Drive: &load.Drive{Window: 1, Limit: 1, From: from, To: from + sendWave}}); err != nil {
+			return false, err
+		}
+		if ok, err := delivered(from); !ok {
+			return false, err
+		}
+	}
+	return delivered(size)
 }
 
 func (m *millionRun) progress(n int, what string) {

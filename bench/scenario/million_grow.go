@@ -37,7 +37,8 @@ func (m *millionRun) grow(ctx context.Context) error {
 		if err := m.connected(ctx, connecting); err != nil || r.StoppedBy != "" {
 			return err
 		}
-		if _, err := w.fleet[len(m.sizes)].Do(ctx, load.Order{Connect: &load.Connect{AtOnce: min(w.env.AtOnce, handshakesMost), Return: true}}); err != nil {
+		// A lost session stays away, because reconnecting would add to the overload.
+		if _, err := w.fleet[len(m.sizes)].Do(ctx, load.Order{Connect: &load.Connect{AtOnce: min(w.env.AtOnce, handshakesMost)}}); err != nil {
 			return err
 		}
 		connecting = size
@@ -114,7 +115,7 @@ func (m *millionRun) connected(ctx context.Context, size int) error {
 	}
 	w := m.world
 	step := w.fleet[len(m.sizes):][:1]
-	ok, err := awaitStep(ctx, step, func(s load.Status) bool { return s.Live == size })
+	ok, err := awaitStep(ctx, step, func(s load.Status) bool { return s.Live == s.Wanted })
 	if err != nil {
 		return err
 	}
@@ -124,11 +125,16 @@ func (m *millionRun) connected(ctx context.Context, size int) error {
 		return err
 	}
 	m.sizes, w.devs = append(m.sizes, size), w.devs+size
-	m.guard.measureHolding(time.Now(), machine.ReadProcess)
+	workers, workersErr := w.fleet.Status(ctx)
+	servers, serversErr := w.env.Node.Process(nil)
+	system, err := machine.ReadSystem()
+	if err := errors.Join(workersErr, serversErr, err); err != nil {
+		return err
+	}
+	m.guard.measureHolding(time.Now(), system.Busy+system.Steal-servers.CPU-workers.CPU, machine.ReadProcess)
 	m.progress(w.devs, fmt.Sprintf("sessions; earlier steps use %.2f cores", m.guard.holding))
-	st, err := w.fleet.Status(ctx)
-	if st.Lost > 0 {
+	if workers.Lost > 0 {
 		m.result.StoppedBy = "connections were lost"
 	}
-	return err
+	return nil
 }

@@ -14,7 +14,8 @@ const (
 	shareMost    = 0.8  // of a resource: the highest --memory-share
 	shareSending = 0.87 // of a resource: no more messages are sent
 	shareAbort   = 0.9  // of a resource: the run ends at once, without a result
-	holdingShare = 0.5  // of the cores, for sessions that are only held
+	holdingShare = 0.5  // of the cores that other programs leave, for sessions that are only held
+	coresLeast   = 0.1  // below this, the measurement of those cores is noise
 	guardEvery   = 250 * time.Millisecond
 	// busyProcesses are the gateway and the worker of the step that connects next.
 	busyProcesses = 2
@@ -31,6 +32,9 @@ type guard struct {
 	cpu      []time.Duration // of those that were idle when last measured
 	measured time.Time
 	holding  float64 // cores that they used
+
+	othersCPU time.Duration // of other programs, when last measured
+	others    float64       // cores that they used
 }
 
 // scarcest returns the resource of which the greatest share is in use.
@@ -49,15 +53,15 @@ func (g *guard) exhausted() string {
 	if r := g.scarcest(); r.Share() >= g.share {
 		return fmt.Sprintf("%.0f%% of the %s in use (--memory-share %g)", 100*r.Share(), r.Name, g.share)
 	}
-	if g.holding > holdingShare*float64(g.cores) {
-		return fmt.Sprintf("holding the sessions takes %.1f of %d cores", g.holding, g.cores)
+	if left := max(coresLeast, float64(g.cores)-g.others); g.holding > holdingShare*left {
+		return fmt.Sprintf("holding the sessions takes %.2f of the %.2f cores available", g.holding, left)
 	}
 	return ""
 }
 
 // measureHolding measures the CPU of the finished steps since the last call. The machine's own
 // load says nothing, because a new step takes all that is left.
-func (g *guard) measureHolding(now time.Time, read func(pid int) (machine.Process, error)) {
+func (g *guard) measureHolding(now time.Time, othersCPU time.Duration, read func(pid int) (machine.Process, error)) {
 	var cpu []time.Duration
 	var used time.Duration
 	for i, pid := range g.pids[:max(0, len(g.pids)-busyProcesses)] {
@@ -68,8 +72,9 @@ func (g *guard) measureHolding(now time.Time, read func(pid int) (machine.Proces
 		cpu = append(cpu, p.CPU)
 	}
 	// CPU time has a resolution of 10 ms, so a very short step would exaggerate it.
-	g.holding = used.Seconds() / max(1, now.Sub(g.measured).Seconds())
-	g.cpu, g.measured = cpu, now
+	seconds := max(1, now.Sub(g.measured).Seconds())
+	g.holding, g.others = used.Seconds()/seconds, max(0, (othersCPU-g.othersCPU).Seconds()/seconds)
+	g.cpu, g.othersCPU, g.measured = cpu, othersCPU, now
 }
 
 // watch returns when the run must end at once, or the context does.
