@@ -1,6 +1,10 @@
 package api
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rookery-im/rookery/internal/fault"
+)
 
 // Metrics of this package.
 type Metrics struct {
@@ -27,6 +31,11 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 			Name: "rookery_api_polls_parked", Help: "Long polls that are waiting."}),
 		polls: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "rookery_api_polls_total", Help: "Long polls, by how they ended: entries, time, gone, drain, full or the error's code."}, []string{"end"}),
+	}
+	// Prometheus sees no increase in a series' first sample, so the alert on failed sends needs these at 0.
+	for _, path := range []string{messagesPath, serverMessagesPath} {
+		m.requests.WithLabelValues("POST "+path, string(fault.Unavailable))
+		m.requests.WithLabelValues("POST "+path, string(fault.Internal))
 	}
 	if reg != nil {
 		reg.MustRegister(m.requests, m.seconds, m.active, m.parked, m.polls)

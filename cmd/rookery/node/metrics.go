@@ -22,6 +22,7 @@ func (n *Node) registerMetrics() {
 	clockGauge := func(name, help string, value func() float64) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "rookery", Subsystem: "clock", Name: name, Help: help}, value)
 	}
+	n.registerDiskMetrics()
 	n.registry.MustRegister(
 		status.NewCollector(source),
 		collectors.NewGoCollector(),
