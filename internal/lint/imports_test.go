@@ -63,7 +63,7 @@ var confined = []struct {
 	{"charm.land", []string{"cmd/rookery/chat"}, "the screen is the chat's"},
 	{"github.com/charmbracelet/x", []string{"cmd/rookery/chat"}, "the screen is the chat's"},
 	{"golang.org/x/term", []string{"cmd"}, "passwords are asked for by commands"},
-	{"go.yaml.in/yaml/v3", []string{"cmd/rookery/settings"}, "settings are read in one place, from wherever they come"},
+	{"go.yaml.in/yaml/v3", []string{"cmd/rookery/settings", "e2e"}, "settings are read in one place, from wherever they come; tests read the Helm chart"},
 	{"github.com/agnivade/levenshtein", []string{"cmd/rookery/settings"}, "it names the setting that was meant"},
 	{"github.com/go-jose/go-jose/v4", []string{"transport/auth"}, "key sets are read where tokens are checked"},
 	{"github.com/getkin/kin-openapi", []string{"e2e", "transport/api"}, "tests hold the server to docs/openapi.yaml"},
