@@ -16,6 +16,9 @@ MINIO_VERSION     := 2025.01.20.14.49.07
 NTFY_VERSION      := 2.21.0
 PEBBLE_VERSION    := v2.10.3
 WASM_GO_VERSION   := go1.26.8
+HELM_VERSION      := 4.2.0
+COMPOSE_VERSION   := 5.5.1
+SHELLCHECK_VERSION := 0.11.0
 
 TOOLS    ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/rookery/tools
 GOLANGCI := $(TOOLS)/golangci-lint-$(GOLANGCI_VERSION)
@@ -26,9 +29,14 @@ BENCHSTAT := $(TOOLS)/benchstat-$(BENCHSTAT_VERSION)
 MINIO     := $(TOOLS)/minio-$(MINIO_VERSION)
 NTFY      := $(TOOLS)/ntfy-$(NTFY_VERSION)
 PEBBLE    := $(TOOLS)/pebble-$(PEBBLE_VERSION)
+DEPLOY_CONDA  := $(TOOLS)/deploy-$(HELM_VERSION)-$(COMPOSE_VERSION)-$(SHELLCHECK_VERSION)
+DEPLOY_DEBIAN := $(TOOLS)/deploy-debian
 
 COMMIT = $(shell git describe --tags --always --dirty 2>/dev/null)
 CROSS ?= linux/arm64 darwin/arm64 freebsd/amd64 windows/amd64
+PLATFORMS ?= linux/amd64 $(CROSS)
+# The commit's tag, or else a version that sorts by the commit's time.
+VERSION ?= $(shell git describe --tags --exact-match 2>/dev/null || TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M%S --format=0.0.0-%cd-%h)
 
 FUZZTIME ?= 2000x
 SEEDS    ?= 120
@@ -61,6 +69,14 @@ cross: ## compile the binary and the SDK for the other supported systems
 		CGO_ENABLED=0 GOOS=$${target%/*} GOARCH=$${target#*/} go build ./cmd/rookery ./client/...; \
 	done
 
+.PHONY: dist
+dist: ## archives and Debian packages in dist/, for PLATFORMS (needs GNU tools, dpkg-deb and zip)
+	deploy/dist dist '$(VERSION)' $(PLATFORMS)
+
+.PHONY: deploy-check
+deploy-check: deploy-tools ## check and run the files in deploy/ (needs Debian 12, root and micromamba)
+	PATH="$(DEPLOY_CONDA)/bin:$(DEPLOY_DEBIAN)/usr/bin:$(DEPLOY_DEBIAN)/usr/sbin:$$PATH" .ci/deploy $(E2E_FLAGS)
+
 .PHONY: install-check
 install-check: ## install this tree with go install, then run the binary and the README's example
 	.ci/install
@@ -88,14 +104,14 @@ fmt: ## format every Go file
 .PHONY: vet
 vet: ## go vet, with the end-to-end tests
 	go vet ./...
-	go vet -tags e2e ./e2e/... ./bench/hostile
+	go vet -tags e2e,deploy ./e2e/... ./bench/hostile
 
 .PHONY: lint
 lint: vet $(GOLANGCI) ## gofmt, go vet, golangci-lint
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); \
 	if [ -n "$$unformatted" ]; then echo "not formatted (make fmt):"; echo "$$unformatted"; exit 1; fi
 	$(GOLANGCI) run ./...
-	$(GOLANGCI) run --build-tags e2e ./e2e/... ./bench/hostile
+	$(GOLANGCI) run --build-tags e2e,deploy ./e2e/... ./bench/hostile
 
 .PHONY: proto
 proto: $(GENERATORS) ## lint the schemas and generate their Go code
@@ -265,3 +281,24 @@ $(NTFY):
 	cp $@.part/bin/ntfy $@.part/ntfy
 	mv $@.part/ntfy $@
 	rm -rf $@.part
+
+# The libraries are HAProxy's.
+DEPLOY_PACKAGES := buildah ca-certificates curl iproute2 systemd liblua5.3-0 libopentracing-c-wrapper0
+
+.PHONY: deploy-tools
+deploy-tools: $(DEPLOY_CONDA) $(DEPLOY_DEBIAN)
+	dpkg -s $(DEPLOY_PACKAGES) >/dev/null 2>&1 || { apt-get update -qq && \
+		DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends --no-upgrade $(DEPLOY_PACKAGES) >/dev/null; }
+
+$(DEPLOY_CONDA):
+	rm -rf $@.part
+	micromamba create -q -y -p $@.part --override-channels -c conda-forge \
+		kubernetes-helm=$(HELM_VERSION) docker-compose=$(COMPOSE_VERSION) shellcheck=$(SHELLCHECK_VERSION)
+	mv $@.part $@
+
+# These two are only unpacked, because installing them would start their services.
+$(DEPLOY_DEBIAN):
+	rm -rf $@.part && mkdir -p $@.part
+	apt-get update -qq
+	cd $@.part && apt-get download -qq haproxy prometheus && for deb in *.deb; do dpkg-deb -x $$deb . && rm $$deb || exit 1; done
+	mv $@.part $@

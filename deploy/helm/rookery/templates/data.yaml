@@ -1,0 +1,18 @@
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ include "rookery.name" . }}
+spec:
+  serviceName: {{ include "rookery.name" . }}-peers
+  # No pod becomes ready alone, so they must start together.
+  podManagementPolicy: Parallel
+  minReadySeconds: {{ .Values.data.minReadySeconds }}
+  {{- include "rookery.pods" (dict "role" "data" "Values" .Values "Release" .Release) | nindent 2 }}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: {requests: {storage: {{ quote .Values.data.storage }}}}
+        {{- with .Values.data.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}

@@ -1,0 +1,49 @@
+# Required: the image that you built from deploy/Containerfile, with its tag.
+image: ""
+imagePullSecrets: []
+
+# Required: the WebSocket URL at which clients reach the Service, such as wss://chat.example.org.
+publicURL: ""
+
+# Required: a Secret with the key cluster-secret. All its keys become files in /run/secrets/rookery.
+secretName: ""
+
+# Further settings for every node, as in docs/configuration.md.
+settings: {}
+
+# Data nodes hold the replicas. Read docs/deploy.md before you lower their number.
+data:
+  replicas: 3
+  storage: 20Gi
+  storageClass: ""
+  # Two replicas on one machine fail together. Turn this off only for a trial.
+  onePerMachine: true
+  # The time that a restarted node gets to catch up, before an update restarts the next.
+  minReadySeconds: 30
+  resources:
+    requests: {cpu: 500m, memory: 1Gi}
+  nodeSelector: {}
+  tolerations: []
+
+# Gateways hold only connections. If there are any, the Service sends all clients to them.
+gateway:
+  replicas: 0
+  resources:
+    requests: {cpu: 500m, memory: 512Mi}
+  nodeSelector: {}
+  tolerations: []
+
+service:
+  type: ClusterIP
+  port: 8080
+  annotations: {}
+
+podAnnotations: {}
+
+# Keep this above twice drain-timeout: once for the drain, and once for the shutdown.
+terminationGracePeriodSeconds: 60
+
+# Scraping by the Prometheus Operator.
+podMonitor:
+  enabled: false
+  labels: {}

@@ -1,0 +1,150 @@
+//go:build e2e && deploy
+
+package e2e
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// chartObject has the fields that the test reads from any of the chart's objects.
+type chartObject struct {
+	Kind     string
+	Metadata struct{ Name string }
+	Data     map[string]string
+	Spec     struct {
+		PublishNotReadyAddresses bool
+		Template                 struct {
+			Spec struct{ Containers []podContainer }
+		}
+	}
+}
+
+type podContainer struct {
+	Args []string
+	Env  []struct {
+		Name      string
+		ValueFrom struct{ FieldRef struct{ FieldPath string } }
+	}
+	StartupProbe, LivenessProbe, ReadinessProbe podProbe
+
+	Lifecycle struct {
+		PreStop struct{ Exec struct{ Command []string } }
+	}
+	VolumeMounts []struct{ Name, MountPath string }
+}
+
+type podProbe struct {
+	HTTPGet struct {
+		Path string
+		Port int
+	}
+}
+
+// renderChart returns the chart's objects by kind. The Service is the one by which nodes find each other.
+func renderChart(t *testing.T) map[string]chartObject {
+	t.Helper()
+	text := toolOutput(t, "helm", "template", "chat", "../deploy/helm/rookery", "--namespace", "test", "--set",
+		"image=rookery,publicURL=wss://chat.example.org,secretName=chat,gateway.replicas=1,settings.shards=4")
+	objects := map[string]chartObject{}
+	for document := range strings.SplitSeq(string(text), "\n---\n") {
+		var tree any
+		var o chartObject
+		err := yaml.Unmarshal([]byte(document), &tree)
+		if err := errors.Join(err, json.Unmarshal([]byte(compact(tree)), &o)); err != nil {
+			t.Fatal(err)
+		}
+		if o.Kind != "Service" || o.Spec.PublishNotReadyAddresses {
+			objects[o.Kind] = o
+		}
+	}
+	return objects
+}
+
+// pod does for a container what the kubelet would.
+type pod struct {
+	*container
+	name string
+	spec podContainer
+}
+
+// run starts the pod. Its hosts file takes the place of DNS for the data pods, which are on peers.
+func (p *pod) run(chart map[string]chartObject, peers ...int) {
+	hosts := ""
+	for _, host := range peers {
+		hosts += fmt.Sprintf("%s %s.test.svc\n", p.network.address(host), chart["Service"].Metadata.Name)
+	}
+	p.mount("/etc/hosts", hosts)
+	volumes := map[string]map[string]string{"settings": chart["ConfigMap"].Data, "secret": {"cluster-secret": deploySecret}}
+	for _, m := range p.spec.VolumeMounts {
+		for name, text := range volumes[m.Name] {
+			p.mount(m.MountPath+"/"+name, text)
+		}
+	}
+	fields := map[string]string{"status.podIP": p.network.address(p.host), "metadata.name": p.name}
+	p.config.Cmd = nil
+	for _, arg := range p.spec.Args {
+		for _, e := range p.spec.Env {
+			arg = strings.ReplaceAll(arg, "$("+e.Name+")", fields[e.ValueFrom.FieldRef.FieldPath])
+		}
+		p.config.Cmd = append(p.config.Cmd, arg)
+	}
+	p.start()
+	p.await(p.spec.StartupProbe)
+}
+
+func (p *pod) probe(probe podProbe) error {
+	return p.network.restFrom(p.host, p.host, probe.HTTPGet.Port).call(p.t.Context(), "GET", probe.HTTPGet.Path, "", nil)
+}
+
+func (p *pod) await(probe podProbe) {
+	p.t.Helper()
+	eventually(p.t, p.name+probe.HTTPGet.Path, func() error { return p.probe(probe) })
+}
+
+// The chart's command lines, probes and hook, unchanged, form a cluster and take a pod through an update.
+func TestDeployChart(t *testing.T) {
+	chart, w := renderChart(t), newNetwork(t, 5)
+	var pods []*pod
+	for i, kind := range []string{"StatefulSet", "StatefulSet", "StatefulSet", "Deployment"} {
+		o := chart[kind]
+		p := &pod{newContainer(t, w, i+1), fmt.Sprint(o.Metadata.Name, "-", i), o.Spec.Template.Spec.Containers[0]}
+		p.run(chart, 1, 2, 3)
+		// Kubernetes must neither restart a pod that waits for the others, nor send it clients.
+		p.await(p.spec.LivenessProbe)
+		if i < 2 && p.probe(p.spec.ReadinessProbe) == nil {
+			t.Errorf("%s is ready without a cluster", p.name)
+		}
+		pods = append(pods, p)
+	}
+	pods[0].awaitCluster(4)
+	for _, p := range pods {
+		p.await(p.spec.ReadinessProbe)
+	}
+	alice, bob := w.restFrom(5, 4, 8080).signUp(t, "alice"), w.restFrom(5, 4, 8080).signUp(t, "bob")
+	alice.send(t, "bob", "before")
+	if w.restFrom(5, 1, 9090).call(t.Context(), "GET", "/v1/status", "", nil) == nil {
+		t.Error("another host reaches the admin API")
+	}
+
+	// The pod returns with its volume, at another address.
+	p := pods[0]
+	p.exec(p.spec.Lifecycle.PreStop.Exec.Command...)
+	if p.probe(p.spec.ReadinessProbe) == nil {
+		t.Error("a drained pod is ready")
+	}
+	p.stop()
+	p.host = 5
+	p.run(chart, 5, 2, 3)
+	p.await(p.spec.ReadinessProbe)
+	p.awaitCluster(4)
+	alice.send(t, "bob", "after")
+	if got, err := bob.poll(t.Context(), 0, "20s"); err != nil || len(got.Messages) != 2 {
+		t.Errorf("%+v, %v", got, err)
+	}
+}
