@@ -14,8 +14,8 @@ func (n *Node) overview(r *http.Request) (any, error) {
 		return nil, err
 	}
 	warnings := []string{}
-	if err := n.Ready(); err != nil {
-		warnings = append(warnings, "not ready: "+err.Error())
+	if err := n.serving(); err != nil {
+		warnings = append(warnings, "not serving: "+err.Error())
 	}
 	if text := n.clock.Warning(); text != "" {
 		warnings = append(warnings, text)

@@ -68,7 +68,7 @@ function Chart({ title, scope, lines, format = formatNumber, leastTop = 2 }: Cha
         <svg viewBox="0 0 100 100" preserveAspectRatio="none"
           onPointerMove={(e) => setPointer((e.offsetX / e.currentTarget.clientWidth) * 100)} onPointerLeave={() => setPointer(undefined)}>
           <path class="grid" d={`M0 0h100M0 50h100M0 100h100${pointed ? `M${x(pointed)} 0v100` : ""}`} />
-          {lines.map(({ figure }) => <path key={figure} class={`series ${figure}`} d={path(figure)} />)}
+          {lines.toReversed().map(({ figure }) => <path key={figure} class={`series ${figure}`} d={path(figure)} />)}
         </svg>
         <div class="x-axis"><span>{formatClock(end - span)}</span><span>{formatClock(end)}</span></div>
       </div>

@@ -4,6 +4,8 @@ import { Card, Table, Tag } from "./parts";
 
 const columns = ["Node", "State", "Peer address", "Zone", "Roles", "Version", "Uptime", "Sessions", "Replicas", "Leads", "If it failed now"];
 
+const withoutReasons = (loss: string): string => loss.replace(/:[^;]*/g, "");
+
 export function Nodes({ members, self }: { members: Member[]; self: string }) {
   return (
     <Card title="Nodes" note={`${members.filter((m) => m.answers).length} of ${members.length} reachable`}>
@@ -20,7 +22,7 @@ export function Nodes({ members, self }: { members: Member[]; self: string }) {
             <td>{m.traffic ? formatNumber(m.traffic.sessions) : "–"}</td>
             <td>{formatNumber(m.groups)}</td>
             <td>{formatNumber(m.leads)}</td>
-            <td class="wraps">{m.loss.startsWith("nothing") ? "nothing is lost" : m.loss}</td>
+            <td class="wraps" title={m.loss}>{m.loss.startsWith("nothing") ? "nothing is lost" : withoutReasons(m.loss)}</td>
           </tr>
         ))}
       </Table>
