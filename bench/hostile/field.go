@@ -2,7 +2,6 @@ package hostile
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -11,6 +10,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/rookery-im/rookery/transport/poll"
 )
 
 // User is an account with a token for each of its devices.
@@ -31,8 +32,8 @@ type Field struct {
 	Subnet byte
 	// Conns is how many connections an attack that only holds them holds.
 	Conns int
-	// TLS is whether the node serves TLS. Its certificate is not verified.
-	TLS bool
+
+	hellos, handshakes poll.HandshakeSlots // set by UseTLS
 }
 
 // Attack is one kind of misbehaviour.
@@ -107,23 +108,7 @@ func (f *Field) dial(ctx context.Context, i int, s *Score) (net.Conn, error) {
 		return nil, errors.Join(err, c.Close())
 	}
 	s.Opened.Add(1)
-	return f.secure(c), nil
-}
-
-// secure adds TLS if the node serves it. The first read or write makes the handshake.
-func (f *Field) secure(c net.Conn) net.Conn {
-	if !f.TLS {
-		return c
-	}
-	return tls.Client(c, &tls.Config{InsecureSkipVerify: true})
-}
-
-// socket returns the TCP connection under one from dial.
-func socket(c net.Conn) *net.TCPConn {
-	if t, ok := c.(*tls.Conn); ok {
-		c = t.NetConn()
-	}
-	return c.(*net.TCPConn)
+	return f.secure(ctx, c)
 }
 
 // dialFault is the errno of a failed dial, as text.

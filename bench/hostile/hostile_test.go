@@ -87,8 +87,13 @@ func TestDescriptorsStayBounded(t *testing.T) {
 // withstand attacks a node while two users exchange messages.
 func withstand(t *testing.T, s *server, a Attack, b bound) {
 	people := s.users("person", 2, 1)
-	f := &Field{Address: s.address, Attackers: s.users("attacker", b.users, 1), Victim: people[1].Name, Subnet: 66, Conns: b.conns, TLS: s.tls}
-	pair, err := (&Field{Address: s.address, Subnet: 1, TLS: s.tls}).talk(t.Context(), people[0], people[1], 20*time.Millisecond)
+	f := &Field{Address: s.address, Attackers: s.users("attacker", b.users, 1), Victim: people[1].Name, Subnet: 66, Conns: b.conns}
+	honest := &Field{Address: s.address, Subnet: 1}
+	if s.tls {
+		f.UseTLS()
+		honest.UseTLS()
+	}
+	pair, err := honest.talk(t.Context(), people[0], people[1], 20*time.Millisecond)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -27,7 +27,7 @@ func (f *Field) caller(i int, s *Score) *caller {
 		if err != nil {
 			return nil, err
 		}
-		return f.secure(c), nil
+		return f.secure(ctx, c)
 	}
 	return &caller{f: f, s: s, http: &http.Client{
 		Transport: &http.Transport{DialContext: dial, MaxIdleConnsPerHost: 8},
