@@ -24,10 +24,10 @@ import (
 	"github.com/rookery-im/rookery/cluster/metarpc"
 	"github.com/rookery-im/rookery/cluster/mux"
 	"github.com/rookery-im/rookery/cluster/peer"
-	"github.com/rookery-im/rookery/cluster/shard"
 	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/cluster/upgrade"
 	"github.com/rookery-im/rookery/internal/feature"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
 const (
@@ -125,7 +125,7 @@ type Agent struct {
 	log         *slog.Logger
 	start       time.Time
 	linkMetrics *peer.Metrics
-	replicas    *shard.Set
+	replicas    Replicas
 	media       Media
 	removed     chan struct{}
 	markRemoved func() // closes removed, once
@@ -222,8 +222,15 @@ func noLeader() string { return "" }
 // Standalone reports whether the node runs without contact to other nodes.
 func (a *Agent) Standalone() bool { return a.cfg.Addresses.Standalone() }
 
+// Replicas are the Raft replicas on all of the node's loops.
+type Replicas interface {
+	Count() int
+	// Report calls done on the Agent's loop, unless a loop is overloaded or stalled.
+	Report(done func(*controlpb.Report))
+}
+
 // SetReplicas gives the Agent the node's Raft replicas, on which it reports.
-func (a *Agent) SetReplicas(s *shard.Set) { a.replicas = s }
+func (a *Agent) SetReplicas(s Replicas) { a.replicas = s }
 
 // AttachMeta gives the Agent the local replica of the meta group.
 func (a *Agent) AttachMeta(m *control.Control, leader func() string) {
@@ -274,7 +281,7 @@ func (a *Agent) Tick(now time.Time) {
 	}
 	a.tickElection(now)
 	a.updateLinks()
-	if !a.removedAt.IsZero() && mayExit(now.Sub(a.removedAt), len(a.replicas.RaftGroups())) {
+	if !a.removedAt.IsZero() && mayExit(now.Sub(a.removedAt), a.replicas.Count()) {
 		if a.admitted {
 			a.markRemoved()
 		} else { // restarted after its removal, and a view arrived before the refusal

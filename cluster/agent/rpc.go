@@ -67,12 +67,13 @@ func encode(m *controlpb.Message) ([]byte, error) {
 func (a *Agent) serve(from string, req *controlpb.Request, done func(*controlpb.Response)) {
 	switch req.GetBody().(type) {
 	case *controlpb.Request_Report:
-		report := status.Report(a.node, a.replicas)
-		report.Levels, report.Media = a.upgrade.Levels(), a.media.Report()
-		if a.Level() >= feature.Operations {
-			report.Settings, report.Traffic = a.cfg.Settings, a.cfg.Meter.Report()
-		}
-		done(&controlpb.Response{Outcome: controlpb.Outcome_DONE, Report: report})
+		a.replicas.Report(func(report *controlpb.Report) {
+			report.Levels, report.Media = a.upgrade.Levels(), a.media.Report()
+			if a.Level() >= feature.Operations {
+				report.Settings, report.Traffic = a.cfg.Settings, a.cfg.Meter.Report()
+			}
+			done(&controlpb.Response{Outcome: controlpb.Outcome_DONE, Report: report})
+		})
 	case *controlpb.Request_RecordLevel:
 		done(a.upgrade.Record(feature.Level(req.GetRecordLevel())))
 	case *controlpb.Request_View:

@@ -13,7 +13,8 @@ import (
 //	bit  62      set for an event stream
 //	bits 46..61  the node's number
 //	bits 40..45  the low bits of the node's incarnation
-//	bits 0..39   the id within the node
+//	bits 36..39  the loop, which only the node itself reads
+//	bits 0..35   the id within the loop
 //
 // The incarnation keeps a restarted node's ids apart from its earlier ones, so that
 // leaders can evict those gradually.
@@ -23,7 +24,9 @@ const (
 	localBits       = limits.ConnGenerationBits + limits.ConnIndexBits
 	localMask       = 1<<localBits - 1
 	incarnationMask = 1<<limits.ConnIncarnationBits - 1
-	nodeAt          = localBits + limits.ConnIncarnationBits
+	loopMask        = (limits.Loops - 1) << localBits
+	incarnationAt   = localBits + limits.ConnLoopBits
+	nodeAt          = incarnationAt + limits.ConnIncarnationBits
 
 	streamBit  = 1 << 62
 	requestBit = 1 << 63
@@ -38,8 +41,15 @@ type IDPrefix struct{ bits uint64 }
 
 // NewIDPrefix returns the prefix of one incarnation of a node.
 func NewIDPrefix(node uint16, incarnation uint64) IDPrefix {
-	return IDPrefix{uint64(node)<<nodeAt | (incarnation&incarnationMask)<<localBits}
+	return IDPrefix{uint64(node)<<nodeAt | (incarnation&incarnationMask)<<incarnationAt}
 }
+
+// OfLoop returns the prefix of one of the node's loops. NewIDPrefix gives the first's.
+func (s IDPrefix) OfLoop(loop int) IDPrefix {
+	return IDPrefix{s.bits&^loopMask | uint64(loop)<<localBits} //nolint:gosec // below limits.Loops
+}
+
+func loopOf(c Conn) int { return int(c & loopMask >> localBits) } //nolint:gosec // four bits
 
 // Node returns the node's number.
 func (s IDPrefix) Node() uint16 { return Node(s.bits) }
@@ -54,12 +64,14 @@ func (s IDPrefix) Stream(local uint64) Conn { return streamBit | s.bits | local&
 func (s IDPrefix) Request(local uint64) Conn { return requestBit | s.bits | local&localMask }
 
 // Ours reports whether an id belongs to this node and incarnation.
-func (s IDPrefix) Ours(c Conn) bool { return c&^(streamBit|requestBit|localMask) == s.bits }
+func (s IDPrefix) Ours(c Conn) bool {
+	return c&^(streamBit|requestBit|loopMask|localMask) == s.bits&^loopMask
+}
 
 // Node returns the number of the node that an id belongs to.
 func Node(c Conn) uint16 { return uint16(c >> nodeAt) } //nolint:gosec // the conversion drops the two flag bits
 
-// LocalID returns the id within its node.
+// LocalID returns the id within its loop.
 func LocalID(c Conn) uint64 { return c & localMask }
 
 // IsStream reports whether c is an event stream.
@@ -70,7 +82,7 @@ func IsRequest(c Conn) bool { return c&requestBit != 0 }
 
 // sameIncarnation reports whether an id may belong to that incarnation of its node.
 func sameIncarnation(c Conn, incarnation uint64) bool {
-	return c>>localBits&incarnationMask == incarnation&incarnationMask
+	return c>>incarnationAt&incarnationMask == incarnation&incarnationMask
 }
 
 // Name formats an id for logs.
@@ -82,5 +94,5 @@ func Name(c Conn) string {
 	case IsStream(c):
 		kind = "stream"
 	}
-	return fmt.Sprintf("%s %d at node %d, incarnation %d", kind, LocalID(c), Node(c), c>>localBits&incarnationMask)
+	return fmt.Sprintf("%s %d at node %d, incarnation %d", kind, LocalID(c), Node(c), c>>incarnationAt&incarnationMask)
 }

@@ -1,7 +1,8 @@
 // Package route connects sessions, actors and shards, on one node or across nodes.
 //
 // A [Router] carries requests from sessions to actors, deliveries back, and
-// messages between shards. Within a node that is a plain call. Everything else is
+// messages between shards. Within a node that is a plain call, or a queue if the node
+// has several loops (see [Hub]). Everything else is
 // batched into one peer message per node, kind and round of the loop. The
 // [Directory] is the pure part that tracks which node leads each shard.
 //

@@ -58,7 +58,9 @@ func (x *Router) expireSilentPeers(now time.Time) {
 // moved and forgotten them, and may have unlinked their devices.
 func (x *Router) detectPause(now time.Time) {
 	gap := now.Sub(x.lastRun)
-	x.lastRun = now
+	if gap > 0 { // another loop may have read the clock later
+		x.lastRun = now
+	}
 	if gap < SuspectAfter {
 		return
 	}
@@ -139,7 +141,7 @@ func (x *Router) Tick() {
 	for len(x.unsure) > 0 && !now.Before(x.unsure[0].due) {
 		d := x.unsure[0]
 		x.unsure = x.unsure[1:]
-		x.notifyUnsure(d.shards, d.at)
+		x.cfg.Sessions.Unsure(x.usersOf(d.shards), d.at)
 	}
 	if changed {
 		x.sendHeartbeat(KindHeartbeat)
@@ -170,7 +172,7 @@ func (x *Router) reportMoves() {
 		shards[shard] = true
 	}
 	x.unsure = append(x.unsure, pendingUnsure{shards, now, now.Add(responseGrace)})
-	x.notifyMoved(shards)
+	x.cfg.Sessions.Moved(x.usersOf(shards))
 }
 
 func (x *Router) usersOf(shards map[uint32]bool) func(string) bool {

@@ -5,16 +5,18 @@ import "github.com/rookery-im/rookery/cluster/mux"
 var muxKinds = [...]mux.Kind{KindRequests: mux.Requests, KindDeliveries: mux.Deliveries, KindRelay: mux.Relay, KindHeartbeat: mux.Heartbeat, KindHeartbeatIdle: mux.HeartbeatIdle}
 
 // UseMux makes m the transport to and from other nodes.
-func (x *Router) UseMux(m *mux.Mux) {
-	x.cfg.Transport = muxTransport{m}
+func (h *Hub) UseMux(m *mux.Mux) {
+	h.router.cfg.Transport = muxTransport{m}
 	for i, muxKind := range muxKinds {
 		k := Kind(i) //nolint:gosec // a small index
 		m.Handle(muxKind, func(from string, payload []byte) error {
-			x.Receive(k, from, payload) // counts and logs its own errors
+			h.Receive(k, from, payload) // counts and logs its own errors
 			return nil
 		})
 		if k < KindHeartbeat { // the reliable kinds
-			m.HandleLost(muxKind, func(to string, payloads [][]byte) { x.Undelivered(k, to, payloads) })
+			m.HandleLost(muxKind, func(to string, payloads [][]byte) {
+				h.With(func(x *Router) { x.Undelivered(k, to, payloads) })
+			})
 		}
 	}
 }

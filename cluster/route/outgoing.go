@@ -120,7 +120,7 @@ func (x *Router) refuseAll(o *outgoing, batch []byte) {
 			continue
 		}
 		if kind, tag, awaited := kindOf(t); awaited {
-			x.refuse(t.Conn, kind, tag, req.GetUser(), leaderUnreachable())
+			x.refuse(t.Conn, kind, tag, req.GetUser(), rejectionFault(true))
 		}
 	}
 }

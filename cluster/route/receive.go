@@ -5,7 +5,6 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
@@ -130,20 +129,29 @@ func (x *Router) receiveDelivery(from uint16, d *wirepb.Delivery) {
 		x.receiveRejection(from, d, b.Rejected)
 		return
 	}
-	switch msg := fromDelivery(d); {
+	switch {
 	case !x.cfg.Prefix.Ours(d.GetConn()):
 		x.cfg.Metrics.drop(dropEnded)
 	case term < x.directory.Term(shard) && !outlivesTerm(d):
 		x.cfg.Metrics.drop(dropDeposed)
-	case msg != nil:
-		x.receiver(d.GetConn()).Deliver(d.GetConn(), msg)
-	case d.GetLost() != nil:
-		x.receiver(d.GetConn()).Lost(d.GetConn(), d.GetLost().GetUser())
-	case d.GetUnknown() != nil:
-		x.receiver(d.GetConn()).Unknown(d.GetConn())
-	default:
+	case !handOver(x.cfg.Receiver, d):
 		x.cfg.Metrics.drop(dropKind)
 	}
+}
+
+// handOver passes a delivery to its receiver. It returns false for an unknown kind.
+func handOver(to Receiver, d *wirepb.Delivery) bool {
+	switch msg := fromDelivery(d); {
+	case msg != nil:
+		to.Deliver(d.GetConn(), msg)
+	case d.GetLost() != nil:
+		to.Lost(d.GetConn(), d.GetLost().GetUser())
+	case d.GetUnknown() != nil:
+		to.Unknown(d.GetConn())
+	default:
+		return false
+	}
+	return true
 }
 
 // resync makes sessions attach again to the shards that a node leads. That includes
@@ -160,9 +168,7 @@ func (x *Router) resync(from uint16) {
 func (x *Router) receiveRejection(from uint16, d *wirepb.Delivery, rejection *wirepb.Rejected) {
 	now := x.cfg.Now()
 	x.advanceEpoch(rejection.GetEpoch())
-	f := leaderUnreachable()
 	if !rejection.GetBusy() {
-		f = fault.ShardMoved()
 		x.directory.Resign(d.GetShard(), from, d.GetTerm())
 	}
 	if rejection.GetLeader() != 0 && rejection.GetLeader() <= limits.NodeNumber {
@@ -170,7 +176,7 @@ func (x *Router) receiveRejection(from uint16, d *wirepb.Delivery, rejection *wi
 	}
 	x.reportMoves() // before the session retries
 	if x.cfg.Prefix.Ours(d.GetConn()) {
-		x.refuse(d.GetConn(), rejection.GetKind(), rejection.GetTag(), rejection.GetUser(), f)
+		x.refuse(d.GetConn(), rejection.GetKind(), rejection.GetTag(), rejection.GetUser(), rejectionFault(rejection.GetBusy()))
 	}
 }
 
@@ -231,9 +237,9 @@ func (x *Router) lostRequests(o *outgoing, batch []byte) {
 		case t.Essential:
 			x.keepForRetry(o, req)
 		case t.Refusal == nodepb.RefuseSend, t.Refusal == nodepb.RefuseRequest:
-			x.receiver(t.Conn).Unknown(t.Conn)
+			x.cfg.Receiver.Unknown(t.Conn)
 		case t.Refusal != nodepb.RefuseSilently:
-			x.receiver(t.Conn).Lost(t.Conn, req.GetUser())
+			x.cfg.Receiver.Lost(t.Conn, req.GetUser())
 		}
 	}
 }

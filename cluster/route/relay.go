@@ -67,16 +67,16 @@ func (r *Relay) receive(l *wirepb.RelayMessage) {
 // Pending reports whether Deliver has work.
 func (r *Relay) Pending() bool { return len(r.queue) > 0 }
 
-// Deliver passes each queued message to its shard, through x if another node leads
-// that shard. Messages queued meanwhile wait for the next call.
-func (r *Relay) Deliver(x *Router) {
+// Deliver passes each queued message to its shard, through p if another loop or node
+// leads that shard. Messages queued meanwhile wait for the next call.
+func (r *Relay) Deliver(p *Port) {
 	queue := r.queue
 	r.queue = r.spare[:0]
 	for i := range queue {
 		m := &queue[i]
 		s := r.shards[m.to()]
 		if s == nil || !s.Leading() {
-			x.Forward(m.to(), &wirepb.RelayMessage{Kind: m.kind, Src: m.src, Dst: m.dst, Number: m.number, Step: m.step})
+			p.Forward(m.to(), &wirepb.RelayMessage{Kind: m.kind, Src: m.src, Dst: m.dst, Number: m.number, Step: m.step})
 			continue
 		}
 		switch m.kind {

@@ -87,8 +87,8 @@ type Sessions interface {
 	Unreachable(affected func(user string) bool)
 }
 
-// Config configures a Router. Follows, Load, Log and Metrics are optional. Open,
-// Bind and UseMux can supply the fields that are not known at first.
+// Config configures a Router. Follows, Load, Log and Metrics are optional. Open and
+// the Hub can supply the fields that are not known at first.
 type Config struct {
 	Prefix      IDPrefix
 	Incarnation uint64
@@ -111,10 +111,9 @@ type Config struct {
 }
 
 // Router carries requests to actors, deliveries to connections and messages to
-// shards, on whichever node they are. It belongs to the loop.
+// shards, on whichever node they are. Loops use it through a Hub.
 type Router struct {
 	cfg       Config
-	requests  Requests // if nil, the sessions' Receiver gets their deliveries
 	self      uint16
 	directory *Directory
 
@@ -218,7 +217,7 @@ func (x *Router) Deliver(shard uint32, conn Conn, msg proto.Message) {
 		conn = a.GetRequest()
 	}
 	if x.cfg.Prefix.Ours(conn) {
-		x.receiver(conn).Deliver(conn, msg)
+		x.cfg.Receiver.Deliver(conn, msg)
 		return
 	}
 	if !setDelivery(&x.delivery, msg) {
@@ -231,7 +230,7 @@ func (x *Router) Deliver(shard uint32, conn Conn, msg proto.Message) {
 // Lost tells a connection that the user's actor has forgotten it.
 func (x *Router) Lost(shard uint32, conn Conn, user string) {
 	if x.cfg.Prefix.Ours(conn) {
-		x.receiver(conn).Lost(conn, user)
+		x.cfg.Receiver.Lost(conn, user)
 		return
 	}
 	x.delivery.Body = &wirepb.Delivery_Lost{Lost: &wirepb.Lost{User: user}}
@@ -241,7 +240,7 @@ func (x *Router) Lost(shard uint32, conn Conn, user string) {
 // Unknown tells a connection that the outcome of its request is unknown.
 func (x *Router) Unknown(shard uint32, conn Conn) {
 	if x.cfg.Prefix.Ours(conn) {
-		x.receiver(conn).Unknown(conn)
+		x.cfg.Receiver.Unknown(conn)
 		return
 	}
 	x.delivery.Body = &wirepb.Delivery_Unknown{Unknown: &wirepb.Unknown{}}
@@ -265,7 +264,7 @@ func (x *Router) PeerExited(node string) {
 		return
 	}
 	if led := x.directory.Exited(number); len(led) > 0 {
-		x.notifyUnsure(set(led), x.cfg.Now())
+		x.cfg.Sessions.Unsure(x.usersOf(set(led)), x.cfg.Now())
 	}
 }
 
@@ -335,7 +334,11 @@ func (x *Router) Forward(shard uint32, l *wirepb.RelayMessage) {
 	}
 }
 
-func leaderUnreachable() *nodepb.Fault {
+// rejectionFault is the refusal of a request whose leader is busy, or leads no more.
+func rejectionFault(busy bool) *nodepb.Fault {
+	if !busy {
+		return fault.ShardMoved()
+	}
 	return fault.New(fault.Unavailable, "", "the shard's leader is unreachable; try again")
 }
 
@@ -344,13 +347,13 @@ func (x *Router) refuse(conn Conn, kind wirepb.Rejected_Kind, tag uint64, user s
 	x.cfg.Metrics.Refused.Inc()
 	switch kind {
 	case wirepb.Rejected_SEND:
-		x.receiver(conn).Deliver(conn, &nodepb.Refused{Tag: uint32(tag), Fault: f}) //nolint:gosec // a send's
+		x.cfg.Receiver.Deliver(conn, &nodepb.Refused{Tag: uint32(tag), Fault: f}) //nolint:gosec // a send's
 	case wirepb.Rejected_ATTACH:
-		x.receiver(conn).Deliver(conn, &nodepb.Attached{Tag: uint32(tag), Error: f}) //nolint:gosec // an attachment's
+		x.cfg.Receiver.Deliver(conn, &nodepb.Attached{Tag: uint32(tag), Error: f}) //nolint:gosec // an attachment's
 	case wirepb.Rejected_ASK:
-		x.receiver(conn).Deliver(conn, &nodepb.Answer{Request: tag, Body: &nodepb.Answer_Fault{Fault: f}})
+		x.cfg.Receiver.Deliver(conn, &nodepb.Answer{Request: tag, Body: &nodepb.Answer_Fault{Fault: f}})
 	case wirepb.Rejected_OTHER:
-		x.receiver(conn).Lost(conn, user)
+		x.cfg.Receiver.Lost(conn, user)
 	}
 }
 

@@ -87,24 +87,32 @@ var ErrBadBatch = errors.New("shard: malformed batch of Raft messages")
 // passed to take.
 func ReadBatch(batch []byte, take func(group uint32, m *raftpb.Message)) error {
 	for len(batch) > 0 {
-		group, n := binary.Uvarint(batch)
-		if n <= 0 || group > 1<<32-1 {
-			return fmt.Errorf("%w: invalid group number", ErrBadBatch)
+		group, data, rest, err := nextMessage(batch)
+		if err != nil {
+			return err
 		}
-		batch = batch[n:]
-		size, n := binary.Uvarint(batch)
-		if n <= 0 || size > uint64(len(batch)-n) { //nolint:gosec // not negative
-			return fmt.Errorf("%w: invalid length", ErrBadBatch)
-		}
-		batch = batch[n:]
 		m := &raftpb.Message{}
-		if err := proto.Unmarshal(batch[:size], m); err != nil {
+		if err := proto.Unmarshal(data, m); err != nil {
 			return fmt.Errorf("%w: %w", ErrBadBatch, err)
 		}
-		batch = batch[size:]
-		take(uint32(group), m)
+		batch = rest
+		take(group, m)
 	}
 	return nil
+}
+
+// nextMessage cuts the first message off a batch.
+func nextMessage(batch []byte) (group uint32, data, rest []byte, err error) {
+	number, n := binary.Uvarint(batch)
+	if n <= 0 || number > 1<<32-1 {
+		return 0, nil, nil, fmt.Errorf("%w: invalid group number", ErrBadBatch)
+	}
+	batch = batch[n:]
+	size, n := binary.Uvarint(batch)
+	if n <= 0 || size > uint64(len(batch)-n) { //nolint:gosec // not negative
+		return 0, nil, nil, fmt.Errorf("%w: invalid length", ErrBadBatch)
+	}
+	return uint32(number), batch[n:][:size], batch[n:][size:], nil
 }
 
 // ReceiveRaft handles a batch from another node. A message that no group accepts is counted

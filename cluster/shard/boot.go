@@ -18,12 +18,12 @@ const firstIndex, firstTerm = 1, 1
 // Shards returns the number of shards that this node created, or 0 for a new log. Group 0 is
 // saved last, so an interrupted creation counts as none. The result has no meaning on a node
 // that joined an existing cluster.
-func Shards(log Log) uint32 {
-	if _, ok := log.Checkpoint(0); !ok {
+func Shards(logOf func(group uint32) Log) uint32 {
+	if _, ok := logOf(0).Checkpoint(0); !ok {
 		return 0
 	}
 	for n := uint32(0); ; n++ {
-		if _, ok := log.Checkpoint(n + 1); !ok {
+		if _, ok := logOf(n + 1).Checkpoint(n + 1); !ok {
 			return n
 		}
 	}

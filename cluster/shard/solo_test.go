@@ -384,7 +384,7 @@ func TestReplicaIDIsSavedFirstAndKept(t *testing.T) {
 // A creation that was cut short leaves the groups that were saved first.
 func TestShardsAreCountedOnceAllAreThere(t *testing.T) {
 	n := newSolo(t, func(c *Config) { c.InitialGroups = []uint32{2, 0, 1, 3} })
-	if got := Shards(n.log); got != 3 {
+	if got := Shards(func(uint32) Log { return n.log }); got != 3 {
 		t.Errorf("%d shards", got)
 	}
 	saved := n.log.durable[0].([]Checkpoint)

@@ -19,8 +19,8 @@ type Source struct {
 	View func() *control.View
 	// Post runs a function on the loop, and returns false if the loop is busy.
 	Post func(func()) bool
-	// Count is called on the loop.
-	Count func(*control.View) Counts
+	// Count is called on the loop, and may call done later.
+	Count func(v *control.View, done func(Counts))
 	// CertExpiry is nil if the node has no certificate.
 	CertExpiry func() time.Time
 }
@@ -83,7 +83,7 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 		emit(c.members, states[s], s.String())
 	}
 	counted := make(chan Counts, 1)
-	if !c.source.Post(func() { counted <- c.source.Count(v) }) {
+	if !c.source.Post(func() { c.source.Count(v, func(n Counts) { counted <- n }) }) {
 		return
 	}
 	select {

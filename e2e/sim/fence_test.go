@@ -331,11 +331,11 @@ func waits(msg proto.Message) bool {
 
 // Lost implements host.Gateway.
 func (g shardGateway) Lost(conn uint64, user string) {
-	g.node.routing.exchange.Lost(g.shard, conn, user)
+	g.node.routing.output(g.shard).Lost(conn, user)
 }
 
 // Unknown implements host.Gateway.
-func (g shardGateway) Unknown(conn uint64) { g.node.routing.exchange.Unknown(g.shard, conn) }
+func (g shardGateway) Unknown(conn uint64) { g.node.routing.output(g.shard).Unknown(conn) }
 
 // Left implements host.Gateway.
-func (g shardGateway) Left(id uint32) { g.node.routing.exchange.Left(id) }
+func (g shardGateway) Left(id uint32) { g.node.routing.output(id).Left(id) }

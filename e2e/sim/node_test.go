@@ -3,7 +3,6 @@ package sim
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"slices"
 	"time"
@@ -63,8 +62,8 @@ type node struct {
 	order       []*replica
 	routing     *routing
 	agent       *agent
-	knew        uint64 // version of the view, at the last look
-	sessions    *session.Gateway
+	knew        uint64             // version of the view, at the last look
+	sessions    []*session.Gateway // by loop
 	sockets     *sockets
 	inbox       []func()
 	wakeAt      micros // when the loop wakes; 0: not set
@@ -134,17 +133,13 @@ func (n *node) open() (err error) {
 			n.durable.opened(r.shard, g.Replica())
 			return r, nil
 		},
-		Bootstrap: n.bootstrap, Send: n.send, Rows: snapshots{n.rows}, SendSnapshot: n.ship, Retire: n.retire, OnLead: n.routing.exchange.BecameLeader, Holders: func(id uint32) []string { return wanted(n.agent.view, id) }, Now: w.mono, Offload: n.offload,
+		Bootstrap: n.bootstrap, Send: n.send, Rows: snapshots{n.rows}, SendSnapshot: n.ship, Retire: n.retire, OnLead: func(id uint32) { n.routing.port(id).BecameLeader(id) }, Holders: func(id uint32) []string { return wanted(n.agent.view, id) }, Now: w.mono, Offload: n.offload,
 		CheckpointEvery: 1500 * time.Millisecond,
 		Metrics:         w.fence.metrics.shard,
 	}); err != nil {
 		return err
 	}
-	n.sessions, err = session.New(gatewayConfig(n.number), n.sockets, users{n}, tokens{}, w.mono, slog.New(slog.DiscardHandler), w.fence.metrics.session)
-	if err == nil {
-		n.sessions.UseLevel(newestLevel)
-	}
-	return err
+	return n.openSessions()
 }
 
 // replicaID names a node's replica of a group.
@@ -245,6 +240,7 @@ func (n *node) round() {
 	for _, do := range inbox {
 		do()
 	}
+	n.dispatch()
 	n.tick()
 	n.routing.deliver()
 	for _, r := range n.order {
@@ -256,8 +252,10 @@ func (n *node) round() {
 		n.world.fault("n%d stops accepting: %w", n.number, err)
 		return
 	}
-	n.sessions.Flush()
-	n.routing.exchange.Flush()
+	for i, g := range n.sessions {
+		g.Flush()
+		n.routing.hub.Port(i).Flush()
+	}
 	n.sockets.flush()
 	n.wake(n.world.now + n.patience())
 }
@@ -276,6 +274,9 @@ func (n *node) tick() {
 		if n.set.HeartbeatTick() {
 			n.routing.exchange.Piggyback()
 		}
+		for i := range n.loops() {
+			n.routing.hub.Port(i).Tick()
+		}
 		n.routing.exchange.Tick()
 		n.agent.tick()
 	}
@@ -287,7 +288,9 @@ func (n *node) tick() {
 		}
 	}
 	if over(&n.sweep, sweepTick) {
-		n.sessions.Sweep()
+		for _, g := range n.sessions {
+			g.Sweep()
+		}
 	}
 	if over(&n.moves, moveTick) {
 		n.move()
@@ -295,7 +298,7 @@ func (n *node) tick() {
 }
 
 func (n *node) patience() micros {
-	if len(n.routing.mail) > 0 || n.set.Pending() || len(n.inbox) > 0 || n.sessions.Due() {
+	if len(n.routing.mail) > 0 || n.set.Pending() || len(n.inbox) > 0 || n.loopDue() {
 		return 30 * microsecond
 	}
 	wait := quietTick

@@ -19,16 +19,22 @@ import (
 type routing struct {
 	node     *node
 	stamp    route.IDPrefix
-	exchange *route.Router
+	hub      *route.Hub
+	exchange *route.Router // the simulation has one goroutine, so it needs no lock
 	mail     []*wirepb.RelayMessage
 }
 
 func newRouting(n *node) *routing {
 	o := &routing{node: n}
-	o.exchange = route.New(route.Config{
+	loop := route.Loop{Local: owners{o}, Follows: n.follows, Wake: func() { n.post(func() {}) }}
+	o.hub = route.NewHub(route.Config{
 		Incarnation: uint64(n.incarnation), ShardOf: n.world.shardOf, //nolint:gosec // small
-		Now: n.world.mono, Transport: peerTransport{n}, Members: memberList{n}, Local: owners{o}, Receiver: gate{n}, Sessions: gate{n}, Follows: n.follows,
-	})
+		Now: n.world.mono, Transport: peerTransport{n}, Members: memberList{n},
+	}, slices.Repeat([]route.Loop{loop}, n.loops()), n.loops())
+	o.hub.With(func(x *route.Router) { o.exchange = x })
+	for i := range n.loops() {
+		o.hub.Port(i).Bind(gate{n, i}, nil)
+	}
 	if n.belongs {
 		o.open()
 	}
@@ -54,7 +60,7 @@ var errFull = errors.New("sim: the link is full")
 
 func (c peerTransport) Send(to string, body []byte) error {
 	other, kind := c.world.named[to], route.Kind(body[0])
-	if !c.world.net.reliable(c.number, other.number, func() { other.routing.exchange.Receive(kind, c.name, body[1:]) },
+	if !c.world.net.reliable(c.number, other.number, func() { other.routing.hub.Receive(kind, c.name, body[1:]) },
 		func() { c.routing.exchange.Undelivered(kind, to, [][]byte{body[1:]}) }) {
 		return errFull
 	}
@@ -63,7 +69,7 @@ func (c peerTransport) Send(to string, body []byte) error {
 
 func (c peerTransport) SendUnreliable(to string, body []byte) {
 	other := c.world.named[to]
-	c.world.net.loose(c.number, other.number, func() { other.routing.exchange.Receive(route.Kind(body[0]), c.name, body[1:]) })
+	c.world.net.loose(c.number, other.number, func() { other.routing.hub.Receive(route.Kind(body[0]), c.name, body[1:]) })
 }
 
 // memberList implements route.Members: the view that the node knows.
@@ -126,10 +132,13 @@ func (o owners) Evicted() bool {
 }
 
 // users implements session.Users. It records each send that the router accepts.
-type users struct{ *node }
+type users struct {
+	*node
+	loop int
+}
 
 func (u users) Tell(user string, msg nodepb.Input) error {
-	err := u.routing.exchange.Tell(user, msg)
+	err := u.routing.hub.Port(u.loop).Tell(user, msg)
 	if m, ok := msg.(*nodepb.Send); ok && err == nil {
 		u.world.bounds.told(u.node, m)
 	}
@@ -150,32 +159,35 @@ func (n *node) follows(shard uint32) (number uint16, term uint64, ok bool) {
 }
 
 // gate implements route.Gateway and route.Sessions.
-type gate struct{ *node }
+type gate struct {
+	*node
+	loop int
+}
 
 func (g gate) Deliver(conn route.Conn, msg proto.Message) {
 	g.mine(conn)
-	g.sessions.Deliver(conn, msg)
+	g.sessions[g.loop].Deliver(conn, msg)
 }
 
 func (g gate) Lost(conn route.Conn, user string) {
 	g.mine(conn)
-	g.sessions.Lost(conn, user)
+	g.sessions[g.loop].Lost(conn, user)
 }
 
 func (g gate) Unknown(conn route.Conn) {
 	g.mine(conn)
-	g.sessions.Unknown(conn)
+	g.sessions[g.loop].Unknown(conn)
 }
 
-func (g gate) Moved(lived func(user string) bool) { g.sessions.Moved(lived) }
+func (g gate) Moved(lived func(user string) bool) { g.sessions[g.loop].Moved(lived) }
 func (g gate) Unsure(lived func(user string) bool, before time.Time) {
-	g.sessions.Unsure(lived, before)
+	g.sessions[g.loop].Unsure(lived, before)
 }
 
 func (g gate) Unreachable(lived func(user string) bool) {
 	g.note("is cut off from some shards")
 	g.world.stats.partings++
-	g.sessions.Unreachable(lived)
+	g.sessions[g.loop].Unreachable(lived)
 }
 
 // mine checks that this incarnation opened the connection.
@@ -197,7 +209,7 @@ func (o *routing) toConn(shard uint32, conn uint64, msg proto.Message) {
 		w.stats.gaps++
 		return
 	}
-	o.exchange.Deliver(shard, conn, msg)
+	o.output(shard).Deliver(conn, msg)
 }
 
 // router carries the shards' messages to each other, between their steps.
@@ -244,7 +256,7 @@ func (o *routing) deliver() {
 			hand(r.host, l)
 			continue
 		}
-		o.exchange.Forward(to, l)
+		o.port(to).Forward(to, l)
 	}
 }
 

@@ -40,6 +40,7 @@ type sockets struct {
 // in order; either end may go without the other noticing at once.
 type socket struct {
 	node   *node
+	loop   int
 	id     uint64
 	device *device
 	paused bool   // the gateway does not read
@@ -60,9 +61,10 @@ func newSockets(n *node) *sockets {
 // accept a device; nil where nobody listens.
 func (s *sockets) accept(d *device) *socket {
 	s.next++
-	c := &socket{node: s.node, id: s.node.routing.stamp.Connection(s.next), device: d, began: s.node.world.now, asked: map[string]micros{}}
+	loop := int(s.next) % s.node.loops()
+	c := &socket{node: s.node, loop: loop, id: s.node.routing.stamp.OfLoop(loop).Connection(s.next), device: d, began: s.node.world.now, asked: map[string]micros{}}
 	s.open[c.id], s.opened[c.id] = c, true
-	s.node.post(func() { s.node.sessions.Opened(c.id, frames.Protobuf, "") })
+	s.node.post(func() { s.node.sessions[c.loop].Opened(c.id, frames.Protobuf, "") })
 	return c
 }
 
@@ -102,7 +104,7 @@ func (c *socket) arrive(s said) {
 		for _, id := range s.sends {
 			c.asked[id] = c.node.world.now
 		}
-		c.node.sessions.Message(c.id, frames.Protobuf, s.data)
+		c.node.sessions[c.loop].Message(c.id, frames.Protobuf, s.data)
 	}
 }
 
@@ -120,7 +122,7 @@ func (c *socket) close() {
 	if !c.gone {
 		c.gone = true
 		delete(c.node.sockets.open, c.id)
-		c.node.sessions.Closed(c.id)
+		c.node.sessions[c.loop].Closed(c.id)
 	}
 }
 
@@ -149,7 +151,7 @@ func (s *sockets) Pending(conn uint64) int {
 		incarnation := s.node.incarnation
 		w.at(c.slow, func() {
 			if s.node.up && s.node.incarnation == incarnation && !c.gone {
-				s.node.post(func() { s.node.sessions.Drained(c.id) })
+				s.node.post(func() { s.node.sessions[c.loop].Drained(c.id) })
 			}
 		})
 	}

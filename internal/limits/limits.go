@@ -141,8 +141,9 @@ const (
 
 // Connection ids have 64 bits: 2 for the kind, 16 for the node number, and the following.
 const (
-	ConnIncarnationBits = 6  // distinguish successive incarnations of a node
-	ConnGenerationBits  = 18 // 131,072 connections per index and incarnation; then the index is retired
+	ConnIncarnationBits = 6 // distinguish successive incarnations of a node
+	ConnLoopBits        = 4
+	ConnGenerationBits  = 14 // 8,192 connections per index and incarnation; then the index is retired
 	ConnIndexBits       = 22 // 2,097,152 concurrent connections on epoll, and as many on the other backend
 )
 

@@ -78,9 +78,12 @@ func (d *Dir) load() error {
 	if d.New() {
 		return d.makeParts()
 	}
-	return errors.Join(
-		d.require(logName, "it holds acknowledged data that is not in the store yet"),
-		d.require(storeName, "it holds the mailboxes and accounts"))
+	for loop := range d.ShardLoops() {
+		err = errors.Join(err,
+			d.require(partOf(logName, loop), "it holds acknowledged data that is not in the store yet"),
+			d.require(partOf(storeName, loop), "it holds the mailboxes and accounts"))
+	}
+	return err
 }
 
 // create initializes a directory, unless it holds parts of an older one.
@@ -102,9 +105,11 @@ func (d *Dir) create() error {
 }
 
 func (d *Dir) makeParts() error {
-	for _, part := range []string{logName, storeName} {
-		if err := os.Mkdir(d.part(part), private); err != nil && !errors.Is(err, fs.ErrExist) {
-			return fmt.Errorf("datadir: create: %w", err)
+	for loop := range d.ShardLoops() {
+		for _, path := range []string{d.LogOf(loop), d.StoreOf(loop)} {
+			if err := os.Mkdir(path, private); err != nil && !errors.Is(err, fs.ErrExist) {
+				return fmt.Errorf("datadir: create: %w", err)
+			}
 		}
 	}
 	return syncDir(d.path)
@@ -157,10 +162,10 @@ func (d *Dir) Node() string { return d.id.Load().Node }
 // Path returns the directory's absolute path.
 func (d *Dir) Path() string { return d.path }
 
-// Log returns the Raft log's directory.
+// Log returns the directory of the first Raft log.
 func (d *Dir) Log() string { return d.part(logName) }
 
-// Store returns Badger's directory.
+// Store returns the directory of the first store.
 func (d *Dir) Store() string { return d.part(storeName) }
 
 // Media returns the directory of media files, which may not exist yet.

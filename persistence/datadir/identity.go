@@ -21,6 +21,8 @@ const (
 	// levelFormat adds the feature level to the identity. A binary from before feature
 	// levels would ignore that field, but it refuses this number.
 	levelFormat = 4
+	// loopsFormat has several logs and stores. An older binary would open only the first.
+	loopsFormat = 5
 )
 
 const identityName = "identity"
@@ -66,14 +68,22 @@ type identity struct {
 	Incarnation uint64 `json:"incarnation"`
 	// Level is the highest feature level whose data the directory may hold.
 	Level feature.Level `json:"level,omitempty"`
-	Check uint32        `json:"check"`
+	// ShardLoops is the number of logs and stores, if that is more than one.
+	ShardLoops int    `json:"shardLoops,omitempty"`
+	Check      uint32 `json:"check"`
 }
 
 // setLevel sets the level and the format that goes with it.
-func (id *identity) setLevel(level feature.Level) { id.Level, id.Format = level, formatAt(level) }
+func (id *identity) setLevel(level feature.Level) {
+	id.Level = level
+	id.Format = id.format()
+}
 
-func formatAt(level feature.Level) int {
-	if level == feature.Base {
+func (id identity) format() int {
+	if id.ShardLoops > 1 {
+		return loopsFormat
+	}
+	if id.Level == feature.Base {
 		return baseFormat
 	}
 	return levelFormat
@@ -84,12 +94,15 @@ func (id identity) check() uint32 {
 	if id.Level != feature.Base {
 		text = fmt.Appendf(text, "%d\n", id.Level)
 	}
+	if id.ShardLoops != 0 {
+		text = fmt.Appendf(text, "loops %d\n", id.ShardLoops)
+	}
 	return crc32.Checksum(text, crc32.MakeTable(crc32.Castagnoli))
 }
 
 // valid reports whether the checksum matches and every field has a legal value.
 func (id identity) valid() bool {
-	if _, err := uuid.Parse(id.Node); err != nil || id.Format != formatAt(id.Level) || id.Check != id.check() {
+	if _, err := uuid.Parse(id.Node); err != nil || id.Format != id.format() || id.Check != id.check() {
 		return false
 	}
 	if _, err := uuid.Parse(id.Cluster); id.Cluster != "" && err != nil {
@@ -108,9 +121,9 @@ func checkVersion(path string, data []byte) error {
 	switch err := json.Unmarshal(data, &v); {
 	case err != nil:
 		return nil // the caller reports the damage
-	case v.Format > levelFormat:
+	case v.Format > loopsFormat:
 		return fmt.Errorf("%w: %s has format %d, and this version reads up to %d; run the version that wrote it, or a newer one",
-			ErrNewer, path, v.Format, levelFormat)
+			ErrNewer, path, v.Format, loopsFormat)
 	case v.Format >= 1 && v.Format < baseFormat:
 		return fmt.Errorf("%w: %s has format %d, and this version reads %d and later; run the version that wrote it, or start in an empty directory",
 			ErrOlder, path, v.Format, baseFormat)

@@ -1,6 +1,10 @@
 package raftlog
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rookery-im/rookery/internal/gauges"
+)
 
 // Metrics counts what the log does.
 type Metrics struct {
@@ -34,11 +38,20 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		segments:      gauge("segments", "Segment files of the log."),
 		tailBytes:     gauge("tail_bytes", "Memory held by the newest entries."),
 		diskReads:     counter("disk_reads_total", "Records read from disk because they were not cached."),
-		broken:        gauge("broken", "1 after a failed write or sync, until the log is repaired. A broken log accepts no writes."),
+		broken:        gauges.Flag(gauge("broken", "1 after a failed write or sync, until the log is repaired. A broken log accepts no writes.")),
 		repairs:       counter("repairs_total", "Successful repairs of a broken log."),
 	}
 	if r != nil {
 		r.MustRegister(m.syncSeconds, m.appends, m.appendedBytes, m.segments, m.tailBytes, m.diskReads, m.broken, m.repairs)
 	}
 	return m
+}
+
+// Share returns the metrics for one of several loops, whose values add up.
+func (m *Metrics) Share() *Metrics {
+	own := *m
+	own.segments = gauges.Share(m.segments)
+	own.tailBytes = gauges.Share(m.tailBytes)
+	own.broken = gauges.Share(m.broken)
+	return &own
 }

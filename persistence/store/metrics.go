@@ -1,6 +1,10 @@
 package store
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rookery-im/rookery/internal/gauges"
+)
 
 // Metrics are the metrics of a Store.
 type Metrics struct {
@@ -46,4 +50,12 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	r.MustRegister(m.OverlayBytes, m.Rows, m.Tombstones, m.Elided, m.Checkpoints, m.CheckpointTime, m.SyncTime,
 		m.FilesSynced, m.BadgerLog, m.Damaged, m.TableBytes)
 	return m
+}
+
+// Share returns the metrics for one of several loops, whose values add up.
+func (m *Metrics) Share() *Metrics {
+	own := *m
+	own.OverlayBytes = gauges.Share(m.OverlayBytes)
+	own.TableBytes = gauges.Share(m.TableBytes)
+	return &own
 }

@@ -31,7 +31,7 @@ type acceptLimiter struct {
 	perSecond float64
 	now       func() time.Time
 
-	// Owned by the caller of CountMessages.
+	// Guarded by mu.
 	messages    int
 	windowStart time.Time
 
@@ -89,9 +89,11 @@ func (g *Gate) Returned() {
 }
 
 // CountMessages reports n messages from established sessions, which decide
-// whether the node is under load. One goroutine calls it regularly, also with 0.
+// whether the node is under load. Each loop calls it regularly, also with 0.
 func (g *Gate) CountMessages(now time.Time, n int) {
 	a := g.rate
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	if a.messages += n; now.Sub(a.windowStart) >= loadWindow {
 		a.loaded.Store(a.messages >= loadThreshold)
 		a.messages, a.windowStart = 0, now

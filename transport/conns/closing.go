@@ -143,7 +143,7 @@ func (c *Conns) release(id ID, r *record, code uint16, err error) {
 	c.backend(id).Close(id)
 	c.inputs.release(r)
 	c.unlistOutput(id, r)
-	c.Gate.Settle(r.ticket, uint64(id))
+	c.Gate.Settle(r.ticket, c.gateID(id))
 	*r = record{}
 	s, i := c.table.side(id)
 	*s.due.At(i) = never
@@ -154,15 +154,14 @@ func (c *Conns) release(id ID, r *record, code uint16, err error) {
 func (c *Conns) Authenticated(id ID) {
 	if r := c.table.findOpen(id); r != nil {
 		r.flags |= isAuthenticated
-		c.Gate.Settle(r.ticket, uint64(id))
+		c.Gate.Settle(r.ticket, c.gateID(id))
 		r.ticket = 0
 	}
 }
 
 // evictUnauthenticated ends a connection to make room for a newer one from its address. Any
 // goroutine may call it. If the loop is overloaded, the connection's own deadline ends it.
-func (c *Conns) evictUnauthenticated(conn uint64) {
-	id := ID(conn)
+func (c *Conns) evictUnauthenticated(id ID) {
 	c.Post(func() {
 		if r := c.table.find(id); r != nil && r.ticket != 0 {
 			c.Close(id, ws.CloseTryLater, "too many connections from this address have not sent hello yet")

@@ -26,6 +26,8 @@ type Conns struct {
 	start    time.Time
 	loop     *poll.Loop
 	netConns *netConns
+	siblings []*Conns // of all loops, see NewSiblings
+	index    uint64   // in siblings
 
 	// Owned by the loop's goroutine.
 	now        tick // of this round
@@ -75,10 +77,11 @@ func New(cfg Config, h Handler) (*Conns, error) {
 		queued:  map[ID]uint64{},
 		slow:    map[ID]int{},
 	}
+	c.siblings = []*Conns{c}
 	c.Gate = admission.New(admission.Config{
 		MaxConns: cfg.Conns, Unauthenticated: cfg.Unauthenticated, Handshakes: cfg.Handshakes,
 		FailedAttempts: cfg.FailedAttempts, AcceptRate: cfg.AcceptRate, Proxies: cfg.Proxies, IsHandshake: c.isHandshake,
-		TrustedProxies: cfg.TrustedProxies, Device: cfg.Device, Evict: c.evictUnauthenticated,
+		TrustedProxies: cfg.TrustedProxies, Device: cfg.Device, Evict: c.evict,
 		Clock: cfg.Clock, Log: cfg.Log, Drops: cfg.Metrics.drops, AcceptErrors: cfg.Metrics.acceptFail,
 	})
 	loop, err := poll.New(cfg.Poll, backendEvents{c})
@@ -124,6 +127,9 @@ func (c *Conns) Poll(timeout time.Duration) error {
 	c.countRound()
 	return nil
 }
+
+// TakeWaited returns how long Poll has waited for events since the last call.
+func (c *Conns) TakeWaited() time.Duration { return c.loop.TakeWaited() }
 
 // More reports whether the next Poll has data to read at once.
 func (c *Conns) More() bool { return c.loop.More() }

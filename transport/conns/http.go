@@ -194,7 +194,7 @@ func (c *Conns) open(id ID, n newConn) {
 	}
 	c.counts.open++
 	c.counts.opened++
-	c.Gate.Opened(n.ticket, uint64(id))
+	c.Gate.Opened(n.ticket, c.gateID(id))
 	c.table.schedule(id, c.nextCheck(r))
 	if n.flags&isEcho != 0 {
 		c.Authenticated(id)

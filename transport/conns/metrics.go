@@ -6,6 +6,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rookery-im/rookery/transport/poll"
+
+	"github.com/rookery-im/rookery/internal/gauges"
 )
 
 // Reasons for a drop. Package admission adds its own.
@@ -126,4 +128,11 @@ func (m *Metrics) countClosed(f closeInfo) {
 		label = strconv.Itoa(int(f.code))
 	}
 	m.closed.WithLabelValues(label).Inc()
+}
+
+// Share returns the metrics for one of several loops, whose values add up.
+func (m *Metrics) Share() *Metrics {
+	own := *m
+	own.open = gauges.Share(m.open)
+	return &own
 }

@@ -48,6 +48,8 @@ const (
 
 // Loop is an epoll descriptor with its connections.
 type Loop struct {
+	waitTime
+
 	// Immutable.
 	epoll       *epoll
 	wakefd      int
@@ -212,7 +214,9 @@ func (l *Loop) readable() bool {
 
 // fetch waits for events and queues the connections that have data.
 func (l *Loop) fetch(timeout time.Duration) error {
+	begin := time.Now()
 	n, err := l.wait(timeout)
+	l.waitedSince(begin)
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,8 @@ var ErrUnsupported = errors.New("poll: only Linux has epoll")
 
 // Loop only waits and wakes here.
 type Loop struct {
+	waitTime
+
 	bufs *Buffers
 	wake chan struct{}
 }
@@ -30,6 +32,7 @@ func New(cfg Config, _ Handler) (*Loop, error) {
 
 // Wait waits until it is woken or the timeout is over; for ever where it is negative.
 func (l *Loop) Wait(timeout time.Duration) error {
+	defer l.waitedSince(time.Now())
 	if timeout < 0 {
 		<-l.wake
 		return nil

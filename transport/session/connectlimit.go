@@ -2,6 +2,7 @@ package session
 
 import (
 	"hash/maphash"
+	"sync"
 	"time"
 
 	"github.com/rookery-im/rookery/internal/limits"
@@ -17,6 +18,8 @@ type connectLimiter struct {
 	// Immutable; microseconds.
 	every int64 // between two connects
 	depth int64 // of the bucket
+
+	mu sync.Mutex // the loops of a node share the limiter
 
 	// Two generations: once young has lasted for the depth of the bucket, every bucket in old is
 	// full. The key is a hash of the device, because after a reconnect storm there is an entry for
@@ -37,7 +40,9 @@ const backAfter = 3_000_000
 
 // take counts a connect, or returns how long the device must wait.
 func (a *connectLimiter) take(of deviceKey, now int64) (which Arrival, wait time.Duration) {
-	a.forget(now)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.rotate(now)
 	key := maphash.Comparable(a.seed, of)
 	full, known := a.young[key]
 	if !known {
@@ -52,13 +57,19 @@ func (a *connectLimiter) take(of deviceKey, now int64) (which Arrival, wait time
 	}
 	if len(a.young) >= limits.RecentConnects/2 {
 		a.turn = now // the oldest entries are dropped, which only favours their devices
-		a.forget(now)
+		a.rotate(now)
 	}
 	a.young[key] = full
 	return which, 0
 }
 
 func (a *connectLimiter) forget(now int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.rotate(now)
+}
+
+func (a *connectLimiter) rotate(now int64) {
 	if now < a.turn {
 		return
 	}

@@ -1,5 +1,6 @@
 // Package session implements the client protocol between a connection and the
-// user actors. It runs on the event loop, holds no lock and starts no goroutine.
+// user actors. A Gateway runs on one event loop and starts no goroutine. It locks
+// only what it shares with those of other loops: see Connect.
 //
 // # States
 //

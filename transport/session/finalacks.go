@@ -2,6 +2,7 @@ package session
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -26,6 +27,7 @@ type finalAck struct {
 // over stays in its queue until it reaches the head.
 type finalAcks struct {
 	*env
+	mu    sync.Mutex // held to change of or a cursor, which other loops read
 	of    map[deviceKey]*finalAck
 	first []*finalAck // their shards have moved
 	later []*finalAck // in the order of their turns
@@ -39,6 +41,8 @@ func (w *finalAcks) keep(s *session) {
 	if s.cursor == 0 {
 		return
 	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	who, now := deviceKey{s.user, s.device}, w.clock()
 	if f := w.of[who]; f != nil {
 		f.cursor, f.since = max(f.cursor, s.cursor), now
@@ -63,10 +67,12 @@ func (w *finalAcks) confirm(m *nodepb.Detached) {
 }
 
 func (w *finalAcks) end(f *finalAck) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	f.over = true
 	delete(w.of, deviceKey{f.origin.GetUser(), f.origin.GetDevice()})
 	if len(w.of) == 0 {
-		*w = finalAcks{env: w.env} // a map never shrinks
+		w.of, w.first, w.later = nil, nil, nil // a map never shrinks
 	}
 }
 

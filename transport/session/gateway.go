@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/gauges"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/frames"
@@ -37,9 +38,10 @@ type Gateway struct {
 	subscriptions subscriptions
 	feeds         feeds
 
-	decoder *frames.Decoder
-	leavers int   // sessions that got GoAway and are not closing yet
-	reading int64 // when the current frame was read, if it had to wait; otherwise 0
+	siblings []*Gateway // of all loops, with this one
+	decoder  *frames.Decoder
+	leavers  int   // sessions that got GoAway and are not closing yet
+	reading  int64 // when the current frame was read, if it had to wait; otherwise 0
 }
 
 // env is what all parts of a Gateway share: its dependencies and the time.
@@ -96,13 +98,16 @@ func New(cfg Config, conns Conns, users Users, verifier Verifier, now func() tim
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	e := &env{cfg: cfg, conns: conns, users: users, verifier: verifier, now: now, log: log, metrics: m, start: now()}
+	own := *m // the loops of a node share m
+	own.Hibernated = gauges.Share(m.Hibernated)
+	e := &env{cfg: cfg, conns: conns, users: users, verifier: verifier, now: now, log: log, metrics: &own, start: now()}
 	e.level = func() feature.Level { return feature.Base }
 	g := &Gateway{env: e, decoder: frames.NewDecoder()}
 	p := part{e, g}
 	g.table = table{part: p, byConn: map[uint64]*session{}, hibernated: newHibernatedSet()}
 	g.handshake = handshake{part: p, limiter: newConnectLimiter(cfg.Limits.Hellos)}
-	g.rates = rateStates{env: e, byDevice: map[deviceKey]*rateState{}}
+	g.rates = rateStates{env: e, rateTable: &rateTable{byDevice: map[deviceKey]*rateState{}}}
+	g.siblings = []*Gateway{g}
 	g.finalAcks.env = e
 	g.pulls = pullWindow{part: p, open: map[uint64]int{}}
 	g.output.part, g.throttle.part, g.deadlines.part, g.reattach.part = p, p, p, p

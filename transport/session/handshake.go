@@ -117,9 +117,7 @@ func (h *handshake) attach(s *session, who Identity, a Arrival, heartbeat *durat
 	h.g.throttle.carryOver(s)
 
 	attach.Origin = s.origin()
-	if f := h.g.finalAcks.of[deviceKey{s.user, s.device}]; f != nil {
-		attach.Acked = max(attach.GetAcked(), f.cursor)
-	}
+	attach.Acked = max(attach.GetAcked(), h.g.finalCursor(deviceKey{s.user, s.device}))
 	h.g.deadlines.add(deadline{conn: s.conn, at: s.helloAt})
 	h.attempt(s)
 }

@@ -2,15 +2,20 @@ package session
 
 import (
 	"maps"
+	"sync"
 	"time"
-
-	"github.com/rookery-im/rookery/transport/cost"
 )
 
 // rateStates holds the rate-limit state of every device that has an active
 // session or had one recently.
 type rateStates struct {
 	*env
+	*rateTable
+}
+
+// rateTable is shared by the loops of a node.
+type rateTable struct {
+	mu       sync.Mutex // also guards the users and until of each state
 	byDevice map[deviceKey]*rateState
 	peak     int           // the largest size of byDevice since it was last rebuilt
 	unused   []unusedState // in the order in which their last session ended
@@ -19,7 +24,7 @@ type rateStates struct {
 // rateState is what a device has left of its rates. It belongs to the device and not to the
 // connection, or reconnecting would get around every limit.
 type rateState struct {
-	budget cost.Budget
+	budget budget
 
 	sends, typing, watch, signals, frames, subscribes bucket
 
@@ -35,12 +40,15 @@ type deviceKey struct {
 
 // bucket is the state of a token bucket. The zero value is full.
 type bucket struct {
+	mu    sync.Mutex // see budget
 	taken float64
 	at    int64 // see env.clock
 }
 
 // take takes n tokens and returns 0, or returns how long to wait for them.
 func (b *bucket) take(clock int64, n int, r Rate) time.Duration {
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	b.taken = max(0, b.taken-float64(max(0, clock-b.at))/1e6*r.PerSecond)
 	b.at = max(b.at, clock)
 	if over := b.taken + float64(n) - float64(r.Burst); over > 0 {
@@ -61,8 +69,17 @@ type unusedState struct {
 // together.
 const expireAtOnce = 4096
 
+// find returns the state of the session's device, or nil.
+func (r *rateStates) find(s *session) *rateState {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.byDevice[deviceKey{s.user, s.device}]
+}
+
 // acquire returns the state of the session's device.
 func (r *rateStates) acquire(s *session) *rateState {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	of := deviceKey{s.user, s.device}
 	a := r.byDevice[of]
 	if a == nil {
@@ -76,6 +93,8 @@ func (r *rateStates) acquire(s *session) *rateState {
 
 // release undoes acquire. An unused state expires once all its buckets are full again.
 func (r *rateStates) release(a *rateState) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	if a.users--; a.users > 0 {
 		return
 	}
@@ -85,6 +104,8 @@ func (r *rateStates) release(a *rateState) {
 
 // expire drops the unused states that are full again.
 func (r *rateStates) expire() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	n := 0
 	for ; n < min(len(r.unused), expireAtOnce); n++ {
 		p := r.unused[n]

@@ -76,7 +76,7 @@ func (r *retrier) takes(s *session, p *pending, f *nodepb.Fault) bool {
 		r.g.closeUnsure(s)
 	case p.unsure:
 		r.hold(s, p)
-	case p.doomed || r.bytes >= limits.RetryBytes:
+	case p.doomed || r.bytes >= limits.RetryBytes/len(r.g.siblings):
 		return false
 	case moved || transient && s.active.sequences.get(p.peer).stalled:
 		r.hold(s, p)

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
-	"github.com/rookery-im/rookery/transport/cost"
 	"github.com/rookery-im/rookery/transport/frames"
 )
 
@@ -87,10 +86,10 @@ type session struct {
 	after   uint64 // highest time delivered
 	others  []uint32
 
-	out       []byte       // frames to be sent
-	dirty     bool         // it is in output.dirty
-	anonymous *cost.Budget // before hello; nil until something is charged
-	active    *activity    // nil for a session that has sent nothing since it woke
+	out       []byte    // frames to be sent
+	dirty     bool      // it is in output.dirty
+	anonymous *budget   // before hello; nil until something is charged
+	active    *activity // nil for a session that has sent nothing since it woke
 
 	hello   *pendingHello // while attaching
 	helloAt int64         // when its last hello was accepted or refused; see env.clock

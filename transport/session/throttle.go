@@ -20,12 +20,12 @@ type throttle struct {
 
 // budget returns the budget of the session's device, or before hello that of
 // the connection.
-func (t *throttle) budget(s *session) (*cost.Budget, cost.Limit) {
+func (t *throttle) budget(s *session) (*budget, cost.Limit) {
 	if s.user != "" {
 		return &t.g.activity(s).budget, t.cfg.Limits.costLimit()
 	}
 	if s.anonymous == nil {
-		s.anonymous = new(cost.Budget)
+		s.anonymous = new(budget)
 	}
 	return s.anonymous, anonymousLimit
 }
@@ -60,7 +60,7 @@ func (t *throttle) pause(s *session) {
 
 // carryOver pauses a new session if its device's budget is still overdrawn.
 func (t *throttle) carryOver(s *session) {
-	a := t.g.rates.byDevice[deviceKey{s.user, s.device}]
+	a := t.g.rates.find(s)
 	if a == nil {
 		return
 	}

@@ -28,7 +28,7 @@ func (n *Node) adminAPI() *admin.API {
 	a.HandleBackups(n.backups)
 	n.handleDrain(a)
 	if n.benchTokens != nil {
-		a.HandleVirtualConns(n.conns.ServeVirtual, n.cfg.Log)
+		a.HandleVirtualConns(n.first.conns.ServeVirtual, n.cfg.Log)
 	}
 	a.Handle("GET /v1/about", http.StatusOK, n.about)
 	a.Handle("GET /v1/overview", http.StatusOK, n.overview)

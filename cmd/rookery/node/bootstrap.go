@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"crypto/sha256"
 	"fmt"
 	"os"
@@ -11,7 +12,6 @@ import (
 	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/membership"
-	"github.com/rookery-im/rookery/cluster/shard"
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
@@ -65,12 +65,18 @@ func (n *Node) nodeName() string {
 	return fmt.Sprintf("%s-%x", strings.ToValidUTF8(host[:min(len(host), 48)], ""), sum[:6])
 }
 
-// createCluster makes this running node the first of a new cluster. Only the loop calls it.
+// createCluster makes this running node the first of a new cluster. Only the first loop calls it.
 func (n *Node) createCluster() error {
 	if err := n.dir.Elect(); err != nil {
 		return err
 	}
-	if err := n.replicas.Create(n.countShards(shard.SegmentLog{Log: n.log})); err != nil {
+	create := n.countShards()
+	for _, l := range n.shardLoops[1:] { // no loop ever waits for the first
+		if err := l.call(context.Background(), func() error { return l.replicas.Create(create[l]) }); err != nil {
+			return err
+		}
+	}
+	if err := n.first.replicas.Create(create[n.first]); err != nil {
 		return err
 	}
 	return n.dir.Established()

@@ -25,7 +25,7 @@ func (n *Node) openCluster() error {
 		Dir: n.dir, Mux: n.mux, Version: n.cfg.Version, Zone: c.Zone, Roles: c.Roles, Addresses: c.addresses(), ReplaceAfter: c.ReplaceAfter,
 		Name: n.nodeName(), Expect: n.cfg.expectedNodes(), Create: n.createCluster, Lookup: n.cfg.Bootstrap.lookup,
 		RemoveGatewaysAfter: n.cfg.Bootstrap.RemoveGatewaysAfter, Light: n.light(),
-		Post: n.conns.Post, Go: n.running.Go, Fail: n.fail, Log: n.cfg.Log, Registry: n.registry, Meter: n.meter,
+		Post: n.first.conns.Post, Go: n.running.Go, Fail: n.fail, Log: n.cfg.Log, Registry: n.registry, Meter: n.meter,
 		OnView:  func(v *control.View) { n.shardCount.Store(v.Shards) },
 		OnLeave: n.disconnectClients,
 		// A session does not remember its key, and a stolen key signs tokens that never expire.
@@ -53,7 +53,7 @@ func (n *Node) Joined() <-chan struct{} { return n.agent.Joined() }
 // join asks the cluster to admit this node, now that clients can connect.
 func (n *Node) join() error {
 	url := n.clientURL(n.agent.Host())
-	if !n.conns.Post(func() { n.agent.Join(url) }) {
+	if !n.first.conns.Post(func() { n.agent.Join(url) }) {
 		return errors.New("node: cannot join the cluster: the event loop is not accepting work")
 	}
 	return nil
@@ -87,19 +87,33 @@ func (n *Node) Removed() <-chan struct{} { return n.agent.Removed() }
 
 // openRouter builds the router, which knows no shards until startRouting.
 func (n *Node) openRouter() {
-	n.router = route.New(route.Config{
+	var loops []route.Loop
+	for _, l := range n.loops {
+		loops = append(loops, route.Loop{Local: l.shards, Follows: l.followedLeader, Wake: l.wake})
+	}
+	n.hub = route.NewHub(route.Config{
 		Incarnation: n.dir.Incarnation(), ShardOf: n.shardOf, Now: time.Now,
-		Members: n.agent.Members(func() uint16 { return n.idPrefix.Node() }), Local: n.shards, Load: n.load, Follows: n.followedLeader,
+		Members: n.agent.Members(func() uint16 { return n.first.idPrefix().Node() }), Load: n.load,
 		Relayed: n.agent.Relayed, Log: n.cfg.Log.With("part", "route"), Metrics: route.NewMetrics(n.registry),
-	})
-	n.router.UseMux(n.mux)
-	n.requests = request.NewTable(n.sharedIDPrefix.Load, n.conns.Post, n.router.Tell)
-	n.mux.HandleExit(func(node string) {
-		n.cfg.Log.Info("peer process exited", "node", node)
-		n.replicas.ForgetLeader(node)
-		n.router.PeerExited(node)
-	})
+	}, loops, len(n.shardLoops))
+	n.hub.UseMux(n.mux)
+	for i, l := range n.loops {
+		l.port = n.hub.Port(i)
+	}
+	n.requests = request.NewTable(n.sharedIDPrefix.Load, n.first.conns.Post, n.first.port.Tell)
 	n.startRouting()
+}
+
+// tickCluster runs with the first loop's Raft tick. If beats is set, that tick sent heartbeats.
+func (n *Node) tickCluster(now time.Time, beats bool) {
+	n.agent.Tick(now)
+	n.startRouting()
+	n.hub.With(func(x *route.Router) {
+		if beats {
+			x.Piggyback()
+		}
+		x.Tick()
+	})
 }
 
 // startRouting sets the prefix of this node's connection ids as soon as its number
@@ -112,15 +126,17 @@ func (n *Node) startRouting() {
 	if n.sharedIDPrefix.Load() != nil || number == 0 || shards == 0 {
 		return
 	}
-	n.idPrefix = route.NewIDPrefix(number, n.dir.Incarnation())
-	n.router.Open(n.idPrefix, shards)
-	n.sharedIDPrefix.Store(&n.idPrefix)
+	prefix := route.NewIDPrefix(number, n.dir.Incarnation())
+	n.hub.With(func(x *route.Router) {
+		x.Open(prefix, shards)
+		n.sharedIDPrefix.Store(&prefix)
+	})
 }
 
 // followedLeader returns the leader that the local replica of a shard follows. The
 // router trusts that as much as the leader's own heartbeat.
-func (n *Node) followedLeader(shard uint32) (number uint16, term uint64, ok bool) {
-	g := n.replicas.RaftGroup(shard)
+func (l *loop) followedLeader(shard uint32) (number uint16, term uint64, ok bool) {
+	g := l.replicas.RaftGroup(shard)
 	if g == nil {
 		return 0, 0, false
 	}
@@ -128,6 +144,6 @@ func (n *Node) followedLeader(shard uint32) (number uint16, term uint64, ok bool
 	if !ok {
 		return 0, 0, false
 	}
-	m, ok := n.agent.View().Node(node)
+	m, ok := l.node.agent.View().Node(node)
 	return m.Number, term, ok
 }

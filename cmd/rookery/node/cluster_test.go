@@ -365,7 +365,7 @@ func TestRemovedNodeIsRefusedByAView(t *testing.T) {
 func (w *testCluster) dropControl(n *Node, match func(*controlpb.Message) bool) {
 	w.t.Helper()
 	done := make(chan struct{})
-	if !n.conns.Post(func() {
+	if !n.first.conns.Post(func() {
 		n.mux.Handle(mux.Control, func(from string, payload []byte) error {
 			if m := new(controlpb.Message); proto.Unmarshal(payload, m) == nil && match(m) {
 				return nil

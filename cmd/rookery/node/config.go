@@ -63,6 +63,8 @@ type Config struct {
 	Place ClusterConfig
 	// Bootstrap configures how the cluster forms and replaces members by itself.
 	Bootstrap BootstrapConfig
+	// Loops is the number of event loops. 0 chooses it from the number of cores.
+	Loops int
 	// Shards is the shard count of a new cluster.
 	Shards       uint32
 	TokenLife    time.Duration
@@ -176,6 +178,7 @@ func (c Config) Validate() error {
 	c.Web.check(check)
 	c.Events.check(check)
 	check(c.Shards >= 1 && c.Shards <= MaxShards, "shards", "%d is not from 1 to %d", c.Shards, MaxShards)
+	check(c.Loops >= 0 && c.Loops <= limits.Loops, "loops", "%d is not from 0 to %d", c.Loops, limits.Loops)
 	check(c.TokenLife > 0, "token-life", "%v is not above 0", c.TokenLife)
 	check(c.TimeToLive > 0, "time-to-live", "%v is not above 0", c.TimeToLive)
 	check(c.DrainTimeout > 0, "drain-timeout", "%v is not above 0", c.DrainTimeout)

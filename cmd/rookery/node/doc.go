@@ -1,9 +1,9 @@
-// Package node wires the parts of a node together and runs its event loop. It is
+// Package node wires the parts of a node together and runs its event loops. It is
 // the only package that knows all of them; they know each other by interfaces.
 //
 // # Goroutines
 //
-//	loop           sockets, sessions, actors, shards, the log and its syncs
+//	loops          each with its sockets, sessions, actors, shards, a log and its syncs
 //	net/http       one per request; a WebSocket upgrade hands the socket to the loop
 //	committer      syncs the log when the disk is slow (cluster/shard)
 //	checkpoint     writes the store's overlay to Badger (cluster/shard)
@@ -12,13 +12,13 @@
 //	ACME           one per domain (transport/acme)
 //	links          two or more for each peer (cluster/peer)
 //
-// Other goroutines reach the loop through conns.Post, and other nodes through
-// cluster/mux.
+// Other goroutines reach a loop through conns.Post, other loops through route.Hub,
+// and other nodes through cluster/mux.
 //
 // # One round of the loop
 //
 //	poll       read sockets; sessions call actors; actors fill their shard's batch
-//	mux        dispatch messages from other nodes
+//	mux        dispatch messages from other nodes, and then from other loops
 //	relay      pass messages between shards
 //	flush      propose the batches
 //	raft       append and sync once, apply, release the effects

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/rookery-im/rookery/internal/limits"
@@ -17,17 +18,17 @@ func (n *Node) Drain() error {
 	n.draining.Store(true)
 	n.api.Drain()
 	until := time.Now().Add(n.cfg.DrainTimeout * 9 / 10) // the rest is for closing the data
-	if err := n.conns.StopAccepting(); err != nil {
+	if err := n.first.conns.StopAccepting(); err != nil {
 		n.cfg.Log.Warn("cannot stop accepting connections", "err", err)
 	}
 	n.handOver() // first, so that the clients find their shards in place
 	n.redirectClients(until.Add(-n.cfg.DrainTimeout / 3))
-	n.await(until.Add(-n.cfg.DrainTimeout/4), func() bool { return n.sessions.Leaving() == 0 })
+	n.await(until.Add(-n.cfg.DrainTimeout/4), func(l *loop) bool { return l.sessions.Leaving() == 0 })
 	// Also close connections without a session, such as those of the echo endpoint.
-	n.conns.Post(func() {
-		n.conns.CloseSome(math.MaxInt, session.CloseRestart, errDraining.Error())
-		n.streams.CloseAll(session.CloseRestart, errDraining.Error())
-	})
+	for _, l := range n.loops {
+		l.conns.Post(func() { l.conns.CloseSome(math.MaxInt, session.CloseRestart, errDraining.Error()) })
+	}
+	n.first.conns.Post(func() { n.streams.CloseAll(session.CloseRestart, errDraining.Error()) })
 	n.endRequests(until.Add(-n.cfg.DrainTimeout / 5))
 	n.awaitIdle(until)
 	n.end()
@@ -54,15 +55,23 @@ func (n *Node) endRequests(until time.Time) {
 // redirectClients closes the connections in batches, and tells each client when and
 // where to reconnect.
 func (n *Node) redirectClients(until time.Time) {
+	var loops sync.WaitGroup
+	for _, l := range n.loops {
+		loops.Go(func() { l.redirectClients(until) })
+	}
+	loops.Wait()
+}
+
+func (l *loop) redirectClients(until time.Time) {
 	const batches = 20
 	list := make(chan []uint64, 1)
-	if !n.conns.Post(func() { list <- n.sessions.Connections() }) {
+	if !l.conns.Post(func() { list <- l.sessions.Connections() }) {
 		return
 	}
 	var open []uint64
 	select {
 	case open = <-list:
-	case <-n.done:
+	case <-l.done:
 		return
 	}
 	pause := time.Until(until) / batches
@@ -70,19 +79,19 @@ func (n *Node) redirectClients(until time.Time) {
 		pause = 0
 	}
 	size := (len(open) + batches - 1) / batches
-	for i := 0; len(open) > 0 && n.conns.Len() > 0; i++ { // the clients may all have left already
+	for i := 0; len(open) > 0 && l.conns.Len() > 0; i++ { // the clients may all have left already
 		batch := open[:min(size, len(open))]
 		open = open[len(batch):]
-		n.conns.Post(func() {
-			alternates := alternates(n.endpoints(), i)
+		l.conns.Post(func() {
+			alternates := alternates(l.node.endpoints(), i)
 			for j, c := range batch {
-				n.sessions.GoAway(c, time.Second+time.Duration(j%50)*100*time.Millisecond, alternates)
+				l.sessions.GoAway(c, time.Second+time.Duration(j%50)*100*time.Millisecond, alternates)
 			}
 		})
 		if len(open) > 0 {
 			select {
 			case <-time.After(pause):
-			case <-n.done:
+			case <-l.done:
 				return
 			}
 		}
@@ -92,41 +101,17 @@ func (n *Node) redirectClients(until time.Time) {
 // awaitIdle waits until all connections are closed and nothing is in flight. It then
 // waits briefly for their final acks to become durable on other nodes.
 func (n *Node) awaitIdle(until time.Time) {
-	n.await(until, func() bool { return n.conns.Len() == 0 && n.sessions.Len() == 0 && n.idle() })
+	n.await(until, func(l *loop) bool { return n.first.conns.Len() == 0 && l.sessions.Len() == 0 && l.idle() })
 	soon := time.Now().Add(min(time.Until(until), limits.FinalAckDrain))
-	n.await(soon, func() bool { return n.sessions.PendingFinalAcks() == 0 && n.idle() })
-}
-
-// await polls cond on the loop until it is true or the time is up.
-func (n *Node) await(until time.Time, cond func() bool) {
-	t := time.NewTicker(20 * time.Millisecond)
-	defer t.Stop()
-	for time.Now().Before(until) {
-		answer := make(chan bool, 1)
-		if n.conns.Post(func() { answer <- cond() }) {
-			select {
-			case ok := <-answer:
-				if ok {
-					return
-				}
-			case <-n.done:
-				return
-			}
-		}
-		select {
-		case <-t.C:
-		case <-n.done:
-			return
-		}
-	}
+	n.await(soon, func(l *loop) bool { return l.sessions.PendingFinalAcks() == 0 && l.idle() })
 }
 
 // idle reports whether no shard has anything to write. Only the loop calls it.
-func (n *Node) idle() bool {
-	for _, s := range n.hosts {
+func (l *loop) idle() bool {
+	for _, s := range l.hosts {
 		if s.Pending() {
 			return false
 		}
 	}
-	return n.replicas.Idle() && !n.shards.Relay().Pending()
+	return l.replicas.Idle() && !l.shards.Relay().Pending() && !l.port.Pending()
 }

@@ -14,17 +14,10 @@ const maxAlternates = 3
 // load returns what this node reports in its heartbeats.
 func (n *Node) load() route.Load {
 	jump := n.clock.Jump() // on a node that leads nothing, only this call detects a jump
-	draining := n.drainReason() != nil
+	draining, health := n.drainReason() != nil, n.loopHealth()
 	// A node whose checkpoints fail will soon refuse writes.
-	degraded := draining || jump != 0 || n.replicas.CheckpointErr() != nil
-	return route.Load{Connections: uint32(n.conns.Len()), Lag: n.lag, Degraded: degraded, Draining: draining} //nolint:gosec // bounded by the slots
-}
-
-// publishLiveNodes copies the router's list for other goroutines. Only the loop
-// calls it.
-func (n *Node) publishLiveNodes() {
-	live := n.router.LiveNodes()
-	n.liveNodes.Store(&live)
+	degraded := draining || jump != 0 || health.checkpointErr != nil
+	return route.Load{Connections: uint32(n.first.conns.Len()), Lag: health.lag, Degraded: degraded, Draining: draining} //nolint:gosec // bounded by the slots
 }
 
 // endpoints returns where clients may connect, least loaded node first. It always

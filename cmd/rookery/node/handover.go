@@ -24,8 +24,8 @@ func (n *Node) drainReason() error {
 // handOver waits until other nodes lead all Raft groups that they can. The node's heartbeats ask
 // them to while it has a drainReason.
 func (n *Node) handOver() {
-	n.await(time.Now().Add(n.cfg.DrainTimeout/3), func() bool {
-		return n.drainReason() == nil || !n.rebalancer.CanHandOver(n.agent.View())
+	n.await(time.Now().Add(n.cfg.DrainTimeout/3), func(l *loop) bool {
+		return n.drainReason() == nil || !l.rebalancer.CanHandOver(n.agent.View())
 	})
 }
 
@@ -44,7 +44,7 @@ func (n *Node) handleDrain(a *admin.API) {
 		n.drained.Store(true)
 		n.handOver()
 		n.redirectClients(until.Add(-n.cfg.DrainTimeout / 3))
-		n.await(until, func() bool { return n.sessions.Len()+n.sessions.PendingFinalAcks() == 0 })
+		n.await(until, func(l *loop) bool { return l.sessions.Len()+l.sessions.PendingFinalAcks() == 0 })
 		return n.leftAfterDrain()
 	})
 	a.Handle("DELETE /v1/drain", http.StatusNoContent, func(*http.Request) (any, error) {
@@ -56,13 +56,10 @@ func (n *Node) handleDrain(a *admin.API) {
 }
 
 func (n *Node) leftAfterDrain() (drainResult, error) {
-	result := make(chan drainResult, 1)
-	n.await(time.Now().Add(stallTimeout), func() bool {
-		result <- drainResult{Sessions: n.sessions.Len(), Leads: n.rebalancer.Leads()}
-		return true
-	})
-	if len(result) == 0 {
-		return drainResult{}, errStalled
+	sessions, err := n.sum(func(l *loop) int { return l.sessions.Len() })
+	if err != nil {
+		return drainResult{}, err
 	}
-	return <-result, nil
+	leads, err := n.sum(func(l *loop) int { return l.rebalancer.Leads() })
+	return drainResult{sessions, leads}, err
 }

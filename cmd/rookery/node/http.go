@@ -53,8 +53,8 @@ func (n *Node) openHTTP(metrics *auth.Metrics) error {
 		return err
 	}
 	n.clientServer = n.server(handler)
-	n.conns.Gate.ExemptBackends(keys.WasValid)
-	n.conns.Gate.Guard(n.clientServer, api.BodyMax)
+	n.first.conns.Gate.ExemptBackends(keys.WasValid)
+	n.first.conns.Gate.Guard(n.clientServer, api.BodyMax)
 	n.clientServer.Handler = n.api.ForBrowsers(n.clientServer.Handler)
 	if n.TLS() {
 		if err := n.openClientTLS(); err != nil {
@@ -82,7 +82,7 @@ func (n *Node) clientHandler(rest http.Handler) http.Handler {
 		case path == conns.Path:
 			onlyGet(w, r, n.upgrade)
 		case path == conns.EchoPath && n.cfg.Echo:
-			onlyGet(w, r, n.conns.Echo)
+			onlyGet(w, r, n.first.conns.Echo)
 		default:
 			rest.ServeHTTP(w, r)
 		}
@@ -100,7 +100,7 @@ func (n *Node) upgrade(w http.ResponseWriter, r *http.Request) {
 		ws.Refuse(w, 0, fault.Unavailable, errDraining.Error())
 		return
 	}
-	n.conns.Upgrade(w, r)
+	n.nextLoop().conns.Upgrade(w, r)
 }
 
 // tokenHolder implements conns.Config.Device. An external issuer's token may name only a user.
@@ -149,14 +149,14 @@ func (n *Node) serve() error {
 	}
 	n.adminServer.Handler = admin.Guard(n.adminServer.Handler, n.adminListener.Addr(), append([]string{n.cfg.Admin}, n.cfg.AdminHosts...))
 	n.adminServer.Handler = admin.LogActions(n.adminServer.Handler, n.cfg.Log.With("part", "admin"))
-	clients := n.conns.Gate.Listen(n.clientListener)
+	clients := n.first.conns.Gate.Listen(n.clientListener)
 	ctx, cancel := context.WithCancel(context.Background())
 	n.cancel = cancel
 	n.running.Add(2)
 	go n.serveOn(n.adminServer, func() error { return n.adminServer.Serve(n.adminListener) })
 	go n.serveOn(n.clientServer, func() error {
 		if n.TLS() {
-			return n.clientServer.ServeTLS(n.conns.ForTLS(clients), "", "")
+			return n.clientServer.ServeTLS(n.first.conns.ForTLS(clients), "", "")
 		}
 		return n.clientServer.Serve(clients)
 	})

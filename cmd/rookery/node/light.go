@@ -7,12 +7,12 @@ import (
 )
 
 // light reports whether this node is a gateway without a log, a store and its readers.
-func (n *Node) light() bool { return n.store == nil }
+func (n *Node) light() bool { return n.first.store == nil }
 
 // needsStorage is false for a gateway that never had a replica. A former data node must
 // hand over its replicas, and remember their ids.
 func (n *Node) needsStorage() (bool, error) {
-	if n.cfg.Place.isDataNode() || n.dir.Origin() == datadir.Creates {
+	if n.cfg.Place.isDataNode() || n.dir.Origin() == datadir.Creates || n.dir.ShardLoops() > 1 {
 		return true, nil
 	}
 	if n.dir.New() {
@@ -28,10 +28,10 @@ func (n *Node) needsStorage() (bool, error) {
 	return used, log.Close()
 }
 
-// storage returns what the node's Raft groups are kept in.
-func (n *Node) storage() (shard.Log, shard.Store, shard.Rows) {
-	if n.light() {
+// storage returns what the loop's Raft groups are kept in.
+func (l *loop) storage() (shard.Log, shard.Store, shard.Rows) {
+	if l.store == nil {
 		return shard.NoStorage{}, shard.NoStorage{}, nil
 	}
-	return shard.SegmentLog{Log: n.log}, storeAdapter{n.store}, rowsAdapter{n.store}
+	return shard.SegmentLog{Log: l.log}, storeAdapter{l.store}, rowsAdapter{l.store}
 }

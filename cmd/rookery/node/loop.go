@@ -1,11 +1,22 @@
 package node
 
 import (
+	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/rookery-im/rookery/actors/host"
+	"github.com/rookery-im/rookery/cluster/logrepair"
+	"github.com/rookery-im/rookery/cluster/rebalance"
+	"github.com/rookery-im/rookery/cluster/route"
 	"github.com/rookery-im/rookery/cluster/shard"
+	"github.com/rookery-im/rookery/persistence/raftlog"
+	"github.com/rookery-im/rookery/persistence/store"
+	"github.com/rookery-im/rookery/transport/conns"
+	"github.com/rookery-im/rookery/transport/session"
 )
 
 // The loop's periods.
@@ -39,69 +50,110 @@ const (
 // second thread pays off. Below it, waking that thread costs more than it saves.
 const offloadWritesFrom = 32
 
-// run is the event loop. It ends when stop is closed or the node fails.
-func (n *Node) run() {
-	defer close(n.done)
-	for !n.ended() {
-		n.round()
-		n.finish()
+// loop is one event loop. It owns a share of the WebSockets and, if it has a store, a share
+// of the Raft groups. The first loop also owns the agent, REST requests and event streams,
+// and takes all messages from other nodes.
+type loop struct {
+	// Immutable once it runs.
+	node  *Node
+	index int
+	port  *route.Port
+	busy  prometheus.Counter
+	done  chan struct{}
+
+	conns    *conns.Conns
+	sessions *session.Gateway
+
+	log        *raftlog.Log // nil if it owns no shards, as are the next two
+	store      *store.Store
+	readers    *store.Readers
+	replicas   *shard.Set
+	system     *host.System
+	shards     *route.ShardTable
+	raftOut    *shard.Batcher
+	rebalancer *rebalance.Rebalancer
+	repairer   *logrepair.Repairer
+
+	// Owned by the loop.
+	hosts    []*host.Shard // the same as shards, but quick to iterate
+	due      timers
+	ticked   int           // hosts that have had the current tick
+	lag      time.Duration // the longest recent round
+	replayed bool          // every replica has applied the log it started with
+	scanning bool          // a deadline scan is in progress
+	scanned  int           // hosts that have finished a scan
+
+	health atomic.Pointer[loopHealth]
+}
+
+// logger returns the logger of one of the loop's parts.
+func (l *loop) logger(part string) *slog.Logger {
+	if len(l.node.loops) == 1 {
+		return l.node.cfg.Log.With("part", part)
+	}
+	return l.node.cfg.Log.With("part", part, "loop", l.index)
+}
+
+// wake interrupts the loop's wait for sockets.
+func (l *loop) wake() { l.conns.Post(func() {}) }
+
+func (l *loop) run() {
+	defer close(l.done)
+	for !l.node.ended() {
+		l.round()
+		l.finish()
 	}
 }
 
 // runLoopUntil is the loop handoff: it runs the loop on another goroutine while a
 // slow sync blocks the first.
-func (n *Node) runLoopUntil(back func() bool) {
-	for n.finish(); !back() && n.failed.Load() == nil; n.finish() {
-		n.round()
+func (l *loop) runLoopUntil(back func() bool) {
+	for l.finish(); !back() && l.node.failed.Load() == nil; l.finish() {
+		l.round()
 	}
 }
 
 // round reads all input, processes it and writes the log.
-func (n *Node) round() {
-	if err := n.conns.Poll(n.pollTimeout()); err != nil {
+func (l *loop) round() {
+	n := l.node
+	if err := l.conns.Poll(l.pollTimeout()); err != nil {
 		n.fail(wrap("poll", err))
 	}
-	n.streams.Round()
-	n.mux.Dispatch()
-	n.requests.DropCanceled()
-	if !n.light() {
-		n.readers.Finish()
+	if l == n.first {
+		n.streams.Round()
+		n.mux.Dispatch()
+		n.requests.DropCanceled()
 	}
-	n.due.now = time.Now()
-	n.tick()
-	n.shards.Relay().Deliver(n.router)
-	for _, s := range n.hosts {
+	l.port.Dispatch()
+	if l.readers != nil {
+		l.readers.Finish()
+	}
+	l.due.now = time.Now()
+	l.tick()
+	l.shards.Relay().Deliver(l.port)
+	for _, s := range l.hosts {
 		s.Flush()
 	}
-	if n.replicas.Proposing() {
-		for _, s := range n.hosts {
+	if l.replicas.Proposing() {
+		for _, s := range l.hosts {
 			s.Join()
 		}
 	}
 	// If the log is broken, the node refuses writes but stays up to report it:
 	// see updateReadiness.
-	_ = n.replicas.Round()
+	_ = l.replicas.Round()
 }
 
 // finish sends the round's output to peers and clients.
-func (n *Node) finish() {
-	n.raftOut.Flush()
-	if !n.served {
-		n.updateReadiness() // become ready in the round that finishes the replay
+func (l *loop) finish() {
+	l.raftOut.Flush()
+	if !l.node.served.Load() {
+		l.publishHealth() // become ready in the round that finishes the replay
 	}
-	n.sessions.Flush()
-	n.router.Flush() // after the sessions, so that their retries leave in this round
-	n.conns.Flush()
-	n.lag = max(time.Since(n.due.now), n.lag-n.lag/256) // a decaying maximum
-}
-
-func (n *Node) ended() bool {
-	select {
-	case <-n.stop:
-		return true
-	default:
-		return n.failed.Load() != nil
-	}
+	l.sessions.Flush()
+	l.port.Flush() // after the sessions, so that their retries leave in this round
+	l.conns.Flush()
+	l.lag = max(time.Since(l.due.now), l.lag-l.lag/256) // a decaying maximum
 }
 
 // timers holds when each periodic task last ran.
@@ -118,93 +170,90 @@ func (t *timers) elapsed(last *time.Time, every time.Duration) bool {
 	return true
 }
 
-func (n *Node) tick() {
-	due := &n.due
-	if late := due.now.Sub(due.raft); due.elapsed(&due.raft, n.tickInterval()) {
+func (l *loop) tick() {
+	due := &l.due
+	if late := due.now.Sub(due.raft); due.elapsed(&due.raft, l.tickInterval()) {
 		beats := false
 		for range max(1, min(late, due.pace)/raftTick) {
-			n.replicas.Tick()
-			beats = beats || n.replicas.HeartbeatTick()
+			l.replicas.Tick()
+			beats = beats || l.replicas.HeartbeatTick()
 		}
-		due.pace = n.tickInterval()
-		n.rebalancer.Tick(n.agent.View())
-		n.agent.Tick(due.now)
-		n.startRouting()
-		if beats {
-			n.router.Piggyback()
+		due.pace = l.tickInterval()
+		l.rebalancer.Tick(l.node.agent.View())
+		l.port.Tick()
+		if l == l.node.first {
+			l.node.tickCluster(due.now, beats)
 		}
-		n.router.Tick()
 	}
 	every := quietTick
-	if n.batchOpen() {
+	if l.batchOpen() {
 		every = hostTick
 	}
-	if n.ticked >= len(n.hosts) && due.elapsed(&due.host, every) {
-		n.ticked = 0
+	if l.ticked >= len(l.hosts) && due.elapsed(&due.host, every) {
+		l.ticked = 0
 	}
-	n.tickShards()
+	l.tickShards()
 	if due.elapsed(&due.sweep, sweepTick) {
-		n.sessions.Sweep()
-		n.repairer.Tick(due.now)
-		n.publishLiveNodes()
-		n.updateReadiness()
+		l.sessions.Sweep()
+		l.repairer.Tick(due.now)
+		l.publishHealth()
 	}
 	every = raftTick
-	if n.scanning {
+	if l.scanning {
 		every = scanPause
 	}
 	// Scans must not delay the start.
-	if n.served && due.elapsed(&due.scan, every) {
-		n.scanDeadlines()
+	if l.node.served.Load() && due.elapsed(&due.scan, every) {
+		l.scanDeadlines()
 	}
 }
 
 // tickShards continues with the shards that have not had the current tick.
-func (n *Node) tickShards() {
-	for begin := time.Now(); n.ticked < len(n.hosts) && time.Since(begin) < tickFor; n.ticked++ {
-		n.hosts[n.ticked].Tick()
+func (l *loop) tickShards() {
+	for begin := time.Now(); l.ticked < len(l.hosts) && time.Since(begin) < tickFor; l.ticked++ {
+		l.hosts[l.ticked].Tick()
 	}
 }
 
 // tickInterval returns how often the loop runs Raft's ticks.
-func (n *Node) tickInterval() time.Duration {
-	if n.sessions.Len() == 0 && n.replicas.Quiescent() {
+func (l *loop) tickInterval() time.Duration {
+	if l.sessions.Len() == 0 && l.replicas.Quiescent() {
 		return idleTicks * raftTick
 	}
 	return raftTick
 }
 
 // scanDeadlines continues the deadline scan, one shard after another.
-func (n *Node) scanDeadlines() {
+func (l *loop) scanDeadlines() {
 	begin := time.Now()
-	for finished := 0; finished < len(n.hosts); {
-		if !n.hosts[n.scanned%len(n.hosts)].Sweep(scanRows) {
-			n.scanned++
+	for finished := 0; finished < len(l.hosts); {
+		if !l.hosts[l.scanned%len(l.hosts)].Sweep(scanRows) {
+			l.scanned++
 			finished++
 		}
 		if time.Since(begin) >= scanFor {
-			n.scanning = true
+			l.scanning = true
 			return
 		}
 	}
-	n.scanning = false
+	l.scanning = false
 }
 
 // pollTimeout returns how long Poll may block: not at all if work is pending,
 // briefly while a batch is open, and never past the next Raft tick.
-func (n *Node) pollTimeout() time.Duration {
-	if n.shards.Relay().Pending() || n.ticked < len(n.hosts) || n.replicas.Pending() {
+func (l *loop) pollTimeout() time.Duration {
+	if l.shards.Relay().Pending() || l.ticked < len(l.hosts) || l.replicas.Pending() {
 		return 0
 	}
-	if n.sessions.Due() {
+	if l.sessions.Due() || l.port.Pending() {
 		return 0
 	}
-	pace := n.tickInterval()
-	wait := max(time.Millisecond, min(pace, time.Until(n.due.raft.Add(pace))))
-	if n.scanning {
+	pace := l.tickInterval()
+	wait := max(time.Millisecond, min(pace, time.Until(l.due.raft.Add(pace))))
+	if l.scanning {
 		wait = min(wait, scanPause)
 	}
-	for _, s := range n.hosts {
+	for _, s := range l.hosts {
 		if s.Due() {
 			return 0
 		}
@@ -216,37 +265,6 @@ func (n *Node) pollTimeout() time.Duration {
 }
 
 // batchOpen reports whether a shard has a batch that waits for its timer.
-func (n *Node) batchOpen() bool {
-	return slices.ContainsFunc(n.hosts, (*host.Shard).Pending)
-}
-
-// updateReadiness publishes the result of Ready for other goroutines.
-func (n *Node) updateReadiness() {
-	err := n.replicas.Err()
-	if err == nil {
-		err = n.agent.Ready()
-	}
-	leaderless := n.router.Leaderless()
-	partial := err == nil && n.sharedIDPrefix.Load() != nil && leaderless < int(n.shardCount.Load()) && !n.agent.Leaving()
-	if err == nil && (n.sharedIDPrefix.Load() == nil || leaderless > 0) {
-		// A shard that has a leader, on any node, has also replayed its log.
-		err = errNotLeading
-	}
-	serving := err == nil
-	if err == nil {
-		// The node still serves, but will have to stop: report it early.
-		err = n.replicas.CheckpointErr()
-	}
-	if err == nil && n.agent.Leaving() {
-		err = errLeaving // send no new clients here
-	}
-	if serving && !n.served {
-		n.warnOfWebhookLevel()
-	}
-	n.served = n.served || serving
-	if !n.replayed && !n.light() && n.replicas.Replayed() {
-		n.replayed = true
-		n.store.Replayed()
-	}
-	n.readiness.Store(&readiness{err, partial, time.Now()})
+func (l *loop) batchOpen() bool {
+	return slices.ContainsFunc(l.hosts, (*host.Shard).Pending)
 }

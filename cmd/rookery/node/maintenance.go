@@ -18,6 +18,21 @@ func (n *Node) startMaintenance(ctx context.Context) {
 	if n.enroll != nil {
 		n.running.Go(func() { n.enroll.Run(ctx) })
 	}
+	passes := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Namespace: "rookery", Subsystem: "store", Name: "erasures_total", Help: "Passes that erase deleted data from the log and the store, by result.",
+	}, []string{"result"})
+	n.registry.MustRegister(passes)
+	done, failed := passes.WithLabelValues("done"), passes.WithLabelValues("failed")
+	if n.light() {
+		return
+	}
+	for _, l := range n.shardLoops {
+		l.startMaintenance(ctx, done, failed)
+	}
+}
+
+func (l *loop) startMaintenance(ctx context.Context, done, failed prometheus.Counter) {
+	n := l.node
 	var exclusive sync.Mutex // the store takes one such call at a time
 	maintain := func(ctx context.Context, work func(context.Context) error) error {
 		exclusive.Lock()
@@ -30,18 +45,10 @@ func (n *Node) startMaintenance(ctx context.Context) {
 		}
 		return err
 	}
-	passes := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Namespace: "rookery", Subsystem: "store", Name: "erasures_total", Help: "Passes that erase deleted data from the log and the store, by result.",
-	}, []string{"result"})
-	n.registry.MustRegister(passes)
-	done, failed := passes.WithLabelValues("done"), passes.WithLabelValues("failed")
-	if n.light() {
-		return
-	}
 	n.running.Go(func() {
 		erasure.Run(ctx, erasure.Config{
-			Within: cmp.Or(n.cfg.EraseWithin, erasure.DefaultWithin), Log: n.log, Replicas: n.replicas,
-			Purge: func(ctx context.Context) error { return maintain(ctx, n.store.Purge) },
+			Within: cmp.Or(n.cfg.EraseWithin, erasure.DefaultWithin), Log: l.log, Replicas: l.replicas,
+			Purge: func(ctx context.Context) error { return maintain(ctx, l.store.Purge) },
 			Done: func(err error) {
 				if err != nil {
 					failed.Inc()
@@ -49,7 +56,7 @@ func (n *Node) startMaintenance(ctx context.Context) {
 					done.Inc()
 				}
 			},
-			Logger: n.cfg.Log.With("part", "erasure"),
+			Logger: l.logger("erasure"),
 		})
 	})
 	n.running.Go(func() {
@@ -60,14 +67,15 @@ func (n *Node) startMaintenance(ctx context.Context) {
 			case <-ctx.Done():
 				return
 			case <-t.C:
-				_ = maintain(ctx, n.verifyStore) // verifyStore has reported it
+				_ = maintain(ctx, l.verifyStore) // verifyStore has reported it
 			}
 		}
 	})
 }
 
-func (n *Node) verifyStore(ctx context.Context) error {
-	_, err := n.store.Maintain(ctx)
+func (l *loop) verifyStore(ctx context.Context) error {
+	n := l.node
+	_, err := l.store.Maintain(ctx)
 	switch {
 	case err == nil, ctx.Err() != nil:
 	case errors.Is(err, store.ErrBroken):

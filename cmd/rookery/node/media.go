@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -76,7 +75,7 @@ func (n *Node) openMedia() error {
 func (n *Node) mediaAPI() api.Media {
 	c := n.cfg.Media.withDefaults()
 	return api.Media{
-		Service: n.media, MaxBytes: c.MaxBytes, DocumentMaxBytes: c.DocumentMaxBytes, PublicURL: c.PublicURL, Keys: clusterKeys{n.agent}, Slots: n.conns.Gate,
+		Service: n.media, MaxBytes: c.MaxBytes, DocumentMaxBytes: c.DocumentMaxBytes, PublicURL: c.PublicURL, Keys: clusterKeys{n.agent}, Slots: n.first.conns.Gate,
 	}
 }
 
@@ -85,14 +84,23 @@ const mediaPage = 64
 
 // visitMedia calls visit, off the loop, for each confirmed media id in the node's replicas.
 func (n *Node) visitMedia(ctx context.Context, visit func(*nodepb.MediaView)) error {
+	for _, l := range n.shardLoops {
+		if err := l.visitMedia(ctx, visit); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *loop) visitMedia(ctx context.Context, visit func(*nodepb.MediaView)) error {
 	var hosts []*host.Shard
-	if err := n.onLoop(ctx, func() error { hosts = slices.Clone(n.hosts); return nil }); err != nil {
+	if err := l.call(ctx, func() error { hosts = slices.Clone(l.hosts); return nil }); err != nil {
 		return err
 	}
 	for _, h := range hosts {
 		for after, more := "", true; more; more = after != "" {
 			var page []*nodepb.MediaView
-			err := n.onLoop(ctx, func() (err error) {
+			err := l.call(ctx, func() (err error) {
 				after, err = h.ReadActors(ident.FilePrefix, ident.FileActorLen, after, mediaPage, func(rows actor.Rows) error {
 					ids, err := records.ConfirmedIDs(rows)
 					page = append(page, ids...)
@@ -109,18 +117,4 @@ func (n *Node) visitMedia(ctx context.Context, visit func(*nodepb.MediaView)) er
 		}
 	}
 	return nil
-}
-
-// onLoop runs f on the loop and waits for it.
-func (n *Node) onLoop(ctx context.Context, f func() error) error {
-	done := make(chan error, 1)
-	if !n.conns.Post(func() { done <- f() }) {
-		return errors.New("the event loop is not accepting work")
-	}
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

@@ -5,17 +5,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/route"
 	"github.com/rookery-im/rookery/cluster/status"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
 // registerMetrics adds the metrics that no single part owns.
 func (n *Node) registerMetrics() {
-	source := status.Source{View: n.agent.View, Post: n.conns.Post, Count: func(v *control.View) status.Counts {
-		return status.Counts{
-			Unreachable: n.router.UnreachablePeers(), Leaderless: n.router.Leaderless(),
-			UnderReplicated: status.UnderReplicated(v, status.Report(n.dir.Node(), n.replicas)),
-		}
-	}}
+	source := status.Source{View: n.agent.View, Post: n.first.conns.Post, Count: n.countAlerts}
 	if n.cert != nil {
 		source.CertExpiry = n.cert.Expires
 	}
@@ -35,4 +32,12 @@ func (n *Node) registerMetrics() {
 			return 0
 		}),
 	)
+}
+
+func (n *Node) countAlerts(v *control.View, done func(status.Counts)) {
+	replicaSets{n}.Report(func(r *controlpb.Report) {
+		c := status.Counts{UnderReplicated: status.UnderReplicated(v, r)}
+		n.hub.With(func(x *route.Router) { c.Unreachable, c.Leaderless = x.UnreachablePeers(), x.Leaderless() })
+		done(c)
+	})
 }

@@ -12,25 +12,18 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rookery-im/rookery/actors/host"
 	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/backup"
-	"github.com/rookery-im/rookery/cluster/logrepair"
 	"github.com/rookery-im/rookery/cluster/media"
 	"github.com/rookery-im/rookery/cluster/mux"
-	"github.com/rookery-im/rookery/cluster/rebalance"
 	"github.com/rookery-im/rookery/cluster/request"
 	"github.com/rookery-im/rookery/cluster/route"
-	"github.com/rookery-im/rookery/cluster/shard"
 	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/cmd/rookery/certs"
 	"github.com/rookery-im/rookery/cmd/rookery/enroll"
 	"github.com/rookery-im/rookery/internal/clock"
 	"github.com/rookery-im/rookery/internal/hook"
 	"github.com/rookery-im/rookery/persistence/datadir"
-	"github.com/rookery-im/rookery/persistence/mailbox"
-	"github.com/rookery-im/rookery/persistence/raftlog"
-	"github.com/rookery-im/rookery/persistence/store"
 	"github.com/rookery-im/rookery/transport/acme"
 	"github.com/rookery-im/rookery/transport/admin"
 	"github.com/rookery-im/rookery/transport/api"
@@ -53,33 +46,26 @@ type Node struct {
 	meter    *status.Meter
 	clock    *clock.Clock
 
-	dir      *datadir.Dir
-	log      *raftlog.Log
-	store    *store.Store
-	readers  *store.Readers
-	replicas *shard.Set
-	system   *host.System
-	jobs     *jobs.Runner
+	loops      []*loop
+	first      *loop
+	shardLoops []*loop // the first of loops
 
-	cert       *certs.Pair // nil without TLS between nodes
-	mux        *mux.Mux
-	agent      *agent.Agent
-	raftOut    *shard.Batcher
-	rebalancer *rebalance.Rebalancer
-	repairer   *logrepair.Repairer
-	shards     *route.ShardTable
-	router     *route.Router
-	requests   *request.Table
-	media      *media.Service
-	bucket     *media.Bucket // nil without media-store
-	push       *push.Sender
-	backups    *backup.Service
+	dir  *datadir.Dir
+	jobs *jobs.Runner
+
+	cert     *certs.Pair // nil without TLS between nodes
+	mux      *mux.Mux
+	agent    *agent.Agent
+	hub      *route.Hub
+	requests *request.Table
+	media    *media.Service
+	bucket   *media.Bucket // nil without media-store
+	push     *push.Sender
+	backups  *backup.Service
 
 	enroll *enroll.Service // nil unless the cluster runs its own CA
 
-	conns       *conns.Conns
 	streams     *events.Streams
-	sessions    *session.Gateway
 	api         *api.API
 	users       *directory.Directory
 	tokens      *auth.Tokens
@@ -98,25 +84,16 @@ type Node struct {
 	cancel  context.CancelFunc // stops the background goroutines
 	running sync.WaitGroup
 
-	// Closing stop asks the loop to end. The loop then closes done.
+	// Closing stop asks the loops to end. done is closed when all have.
 	stop, done chan struct{}
 	stopOnce   sync.Once
 
 	saveTimeMu sync.Mutex
 	drainMu    sync.Mutex // orders drain and undrain
 
-	// Owned by the loop.
-	hosts    []*host.Shard // the same as shards, but quick to iterate
-	due      timers
-	ticked   int            // hosts that have had the current tick
-	idPrefix route.IDPrefix // the loop's copy of sharedIDPrefix
-	lag      time.Duration  // the longest recent round
-	served   bool           // the node has been ready at least once
-	replayed bool           // every replica has applied the log it started with
-	scanning bool           // a deadline scan is in progress
-	scanned  int            // hosts that have finished a scan
-
-	// Shared with other goroutines.
+	// Shared by the loops and other goroutines.
+	served         atomic.Bool   // the node has been ready at least once
+	upgrades       atomic.Uint64 // see nextLoop
 	shardCount     atomic.Uint32 // 0 until the cluster is known
 	readiness      atomic.Pointer[readiness]
 	failed         atomic.Pointer[readiness]
@@ -137,7 +114,7 @@ func Start(cfg Config) (*Node, error) {
 	}
 	cfg.Place = cfg.Place.resolved(cfg.Data)
 	n := &Node{
-		cfg: cfg, registry: prometheus.NewRegistry(), meter: status.NewMeter(), shards: route.NewShardTable(),
+		cfg: cfg, registry: prometheus.NewRegistry(), meter: status.NewMeter(),
 		stop: make(chan struct{}), done: make(chan struct{}),
 	}
 	n.readiness.Store(&readiness{err: errNotLeading})
@@ -189,28 +166,7 @@ func (n *Node) openData() error {
 		n.cfg.Log.Warn("cannot read the time of the last run; trusting the clock", "err", err)
 	}
 	n.clock = clock.New(seen, n.cfg.Log)
-	logMetrics, storeMetrics := raftlog.NewMetrics(n.registry), store.NewMetrics(n.registry) // every node exports them
-	if needed, err := n.needsStorage(); err != nil || !needed {
-		return err
-	}
-	missing, presence := raftlog.Create, store.MayCreate
-	if !n.dir.New() {
-		missing, presence = raftlog.Refuse, store.MustExist
-	}
-	// Open both in parallel, because each reads and checks all its files.
-	var logErr, storeErr error
-	var opening sync.WaitGroup
-	opening.Go(func() {
-		n.log, logErr = raftlog.Open(raftlog.Config{
-			Dir: n.dir.Log(), Missing: missing, Metrics: logMetrics, Logger: n.cfg.Log.With("part", "raftlog"),
-		})
-	})
-	n.store, storeErr = store.Open(store.Config{
-		Dir: n.dir.Store(), Presence: presence, Split: mailbox.Part, Reserve: n.cfg.DiskReserve,
-		ReleaseSpace: func() error { return n.log.ReleaseSpace() }, Metrics: storeMetrics, Logger: n.cfg.Log.With("part", "store"),
-	})
-	opening.Wait()
-	return errors.Join(logErr, storeErr)
+	return n.openStorage()
 }
 
 func (n *Node) openTransport() error {
@@ -218,16 +174,23 @@ func (n *Node) openTransport() error {
 	cfg.Echo, cfg.Conns, cfg.Heartbeat = n.cfg.Echo, n.cfg.Connections, n.cfg.Session.Heartbeat
 	cfg.Log, cfg.Metrics = n.cfg.Log.With("part", "conns"), conns.NewMetrics(n.registry)
 	cfg.Device = n.tokenHolder
-	if runtime.GOMAXPROCS(0) > 1 {
+	if runtime.GOMAXPROCS(0) > 1 && len(n.loops) == 1 {
 		cfg.Poll.Helped = offloadWritesFrom
 	}
-	var err error
-	if n.conns, err = conns.New(cfg, handler{n}); err != nil {
+	var handlers []conns.Handler
+	for _, l := range n.loops {
+		handlers = append(handlers, handler{l})
+	}
+	all, err := conns.NewSiblings(cfg, handlers)
+	if err != nil {
 		return err
 	}
-	n.mux = mux.New(n.wake, n.cfg.Log.With("part", "mux"), n.registry)
+	for i, l := range n.loops {
+		l.conns = all[i]
+	}
+	n.mux = mux.New(n.first.wake, n.cfg.Log.With("part", "mux"), n.registry)
 	n.streams, err = events.New(events.Config{
-		Sessions: streamHandler{n}, Slots: n.conns.Gate, Post: n.conns.Post,
+		Sessions: streamHandler{n.first}, Slots: n.first.conns.Gate, Post: n.first.conns.Post,
 		Streams: n.cfg.Streams, PerAddress: n.cfg.StreamsPerAddress,
 		PendingLow: cfg.PendingLow, PendingMax: cfg.PendingMax, Slow: cfg.Slow, Linger: cfg.Linger,
 		Log: n.cfg.Log.With("part", "events"), Metrics: events.NewMetrics(n.registry),
@@ -236,20 +199,25 @@ func (n *Node) openTransport() error {
 }
 
 func (n *Node) openSessions() error {
-	var err error
-	n.sessions, err = session.New(n.cfg.Session.Named(n.dir.Node()), sockets{n.conns, n.streams, n.clock}, n.router, n, time.Now,
-		n.cfg.Log.With("part", "session"), n.sessionMetrics())
-	if err != nil {
-		return err
+	metrics := n.sessionMetrics()
+	var gateways []*session.Gateway
+	for _, l := range n.loops {
+		g, err := session.New(n.cfg.Session.Named(n.dir.Node()), sockets{l.conns, n.streams, n.clock}, l.port, n, time.Now, l.logger("session"), metrics)
+		if err != nil {
+			return err
+		}
+		g.UseLevel(n.agent.Level)
+		g.UseID(func() uint64 { return l.idPrefix().Stream(0) }) // streams are numbered from 1
+		var requests route.Requests
+		if l == n.first {
+			requests = n.requests
+		}
+		l.port.Bind(g, requests)
+		l.sessions, gateways = g, append(gateways, g)
 	}
-	n.sessions.UseLevel(n.agent.Level)
-	n.sessions.UseID(func() uint64 { return n.idPrefix.Stream(0) }) // streams are numbered from 1
-	n.router.Bind(n.sessions, n.requests)
+	session.Connect(gateways)
 	return nil
 }
-
-// wake interrupts the loop's wait for sockets.
-func (n *Node) wake() { n.conns.Post(func() {}) }
 
 // fail records the first fatal error, which ends the loop.
 func (n *Node) fail(err error) {
@@ -311,25 +279,18 @@ func (n *Node) close() error {
 	if n.agent != nil {
 		errs = append(errs, n.agent.Close())
 	}
-	if n.replicas != nil {
-		n.replicas.Close() // ends a checkpoint, which store maintenance may be waiting for
+	for _, l := range n.loops {
+		if l.replicas != nil {
+			l.replicas.Close() // ends a checkpoint, which store maintenance may be waiting for
+		}
 	}
 	n.running.Wait()
 	if n.push != nil {
 		n.push.Close()
 	}
 	n.saveTime()
-	if n.readers != nil {
-		n.readers.Close()
-	}
-	if n.conns != nil {
-		errs = append(errs, wrap("close connections", n.conns.Stop()))
-	}
-	if n.store != nil {
-		errs = append(errs, wrap("close the store", n.store.Close()))
-	}
-	if n.log != nil {
-		errs = append(errs, wrap("close the log", n.log.Close()))
+	for _, l := range n.loops {
+		errs = append(errs, l.close())
 	}
 	if n.dir != nil {
 		errs = append(errs, wrap("close the data directory", n.dir.Close()))

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"time"
+
+	"github.com/rookery-im/rookery/cluster/route"
 )
 
 var (
@@ -58,4 +60,73 @@ func (n *Node) verdict(r readiness) error {
 		return nil
 	}
 	return n.keys.Ready()
+}
+
+// loopHealth is what a loop publishes about itself four times a second.
+type loopHealth struct {
+	err, checkpointErr error
+	lag                time.Duration
+	groups             int
+	at                 time.Time
+}
+
+func (l *loop) measureHealth() *loopHealth {
+	return &loopHealth{l.replicas.Err(), l.replicas.CheckpointErr(), l.lag, len(l.replicas.RaftGroups()), time.Now()}
+}
+
+func (l *loop) publishHealth() {
+	now := l.measureHealth()
+	last := l.health.Swap(now)
+	l.busy.Add(max(0, now.at.Sub(last.at)-l.conns.TakeWaited()).Seconds())
+	if !l.replayed && l.store != nil && l.replicas.Replayed() {
+		l.replayed = true
+		l.store.Replayed()
+	}
+	if l == l.node.first {
+		l.node.updateReadiness()
+	}
+}
+
+// loopHealth combines the health of all loops: the worst of each figure, and all groups.
+func (n *Node) loopHealth() (all loopHealth) {
+	for _, l := range n.loops {
+		h := l.health.Load()
+		all.err, all.checkpointErr = cmp.Or(all.err, h.err), cmp.Or(all.checkpointErr, h.checkpointErr)
+		all.lag, all.groups = max(all.lag, h.lag), all.groups+h.groups
+		if all.at.IsZero() || h.at.Before(all.at) {
+			all.at = h.at
+		}
+	}
+	return all
+}
+
+// updateReadiness publishes the result of Ready, and the live nodes, for other goroutines.
+// Only the first loop calls it.
+func (n *Node) updateReadiness() {
+	health := n.loopHealth()
+	err := health.err
+	if err == nil {
+		err = n.agent.Ready()
+	}
+	var leaderless int
+	var live []uint16
+	n.hub.With(func(x *route.Router) { leaderless, live = x.Leaderless(), x.LiveNodes() })
+	n.liveNodes.Store(&live)
+	partial := err == nil && n.sharedIDPrefix.Load() != nil && leaderless < int(n.shardCount.Load()) && !n.agent.Leaving()
+	if err == nil && (n.sharedIDPrefix.Load() == nil || leaderless > 0) {
+		// A shard that has a leader, on any node, has also replayed its log.
+		err = errNotLeading
+	}
+	serving := err == nil
+	if err == nil {
+		// The node still serves, but will have to stop: report it early.
+		err = health.checkpointErr
+	}
+	if err == nil && n.agent.Leaving() {
+		err = errLeaving // send no new clients here
+	}
+	if serving && !n.served.Swap(true) {
+		n.warnOfWebhookLevel()
+	}
+	n.readiness.Store(&readiness{err, partial, health.at})
 }

@@ -20,44 +20,55 @@ import (
 )
 
 func (n *Node) openShards() error {
-	log, store, rows := n.storage()
-	if n.dir.Origin() == datadir.Joins && n.dir.New() && len(log.Groups()) > 0 {
+	if n.dir.Origin() == datadir.Joins && n.dir.New() && slices.ContainsFunc(n.loops, func(l *loop) bool { return l.log != nil && len(l.log.Groups()) > 0 }) {
 		return fmt.Errorf("node: %s holds a partly created cluster, so it cannot join another: start without join, or use another data directory", n.dir.Path())
 	}
-	found := n.countShards(log)
+	create := n.countShards()
 	n.openRouter()
-	n.raftOut = shard.NewBatcher(byte(mux.Raft), byte(mux.RaftIdle), n.mux.SendUnreliable)
-	var err error
-	if n.replicas, err = shard.New(shard.Config{
-		Log: log, Store: store, Node: n.dir.Node(), InitialGroups: found, Machine: n.machines(), Retire: n.retire, Post: n.conns.Post,
-		Send: n.raftOut.Add, SendSnapshot: n.mux.Sender(mux.Snapshot), Rows: rows, OnLead: n.router.BecameLeader, RunLoop: n.runLoopUntil,
-		Holders:         func(group uint32) []string { return rebalance.Wanted(n.agent.View(), group) },
-		CheckpointEvery: n.cfg.CheckpointEvery, CheckpointBytes: n.cfg.CheckpointBytes, CheckpointLog: n.cfg.CheckpointLog,
-		OverlayBound: overlayFactor * n.cfg.CheckpointBytes,
-		Logger:       n.cfg.Log.With("part", "shard"), Metrics: shard.NewMetrics(n.registry),
-	}); err != nil {
-		return err
+	shardMetrics, hostMetrics := shard.NewMetrics(n.registry), host.NewMetrics(n.registry)
+	for _, l := range slices.Backward(n.loops) { // the meta group last: see shard.Shards
+		if err := l.openReplicas(create[l], shardMetrics, hostMetrics); err != nil {
+			return err
+		}
 	}
-	n.mux.Handle(mux.Raft, n.replicas.ReceiveRaft)
-	n.mux.Handle(mux.RaftIdle, n.replicas.ReceiveRaft)
-	n.mux.Handle(mux.Snapshot, n.replicas.ReceiveSnapshot)
-	n.agent.SetReplicas(n.replicas)
-	n.rebalancer = rebalance.New(n.dir.Node(), n.replicas, n.router.Degraded, n.cfg.Log.With("part", "rebalance"))
-	n.repairer = &logrepair.Repairer{Replicas: n.replicas, Repair: n.log.Repair, Go: n.running.Go, Log: n.cfg.Log}
+	replicaSets{n}.listen()
+	n.agent.SetReplicas(replicaSets{n})
 	if n.light() {
 		return nil
 	}
 	return n.dir.Established()
 }
 
+// openReplicas opens the loop's Raft groups, and creates the given ones.
+func (l *loop) openReplicas(create []uint32, shardMetrics *shard.Metrics, hostMetrics *host.Metrics) (err error) {
+	n := l.node
+	log, store, rows := l.storage()
+	share := func(bytes int) int { return max(1, bytes/len(n.shardLoops)) }
+	l.raftOut = shard.NewBatcher(byte(mux.Raft), byte(mux.RaftIdle), n.mux.SendUnreliable)
+	if l.replicas, err = shard.New(shard.Config{
+		Log: log, Store: store, Node: n.dir.Node(), InitialGroups: create, Machine: l.machines(hostMetrics), Retire: l.retire, Post: l.conns.Post,
+		Send: l.raftOut.Add, SendSnapshot: n.mux.Sender(mux.Snapshot), Rows: rows, OnLead: l.port.BecameLeader, RunLoop: l.runLoopUntil,
+		Holders:         func(group uint32) []string { return rebalance.Wanted(n.agent.View(), group) },
+		CheckpointEvery: n.cfg.CheckpointEvery, CheckpointBytes: share(n.cfg.CheckpointBytes), CheckpointLog: share(n.cfg.CheckpointLog),
+		OverlayBound: overlayFactor * share(n.cfg.CheckpointBytes),
+		Logger:       l.logger("shard"), Metrics: shardMetrics,
+	}); err != nil {
+		return err
+	}
+	l.rebalancer = rebalance.New(n.dir.Node(), l.replicas, n.hub.Degraded, l.logger("rebalance"))
+	l.repairer = &logrepair.Repairer{Replicas: l.replicas, Repair: l.log.Repair, Go: n.running.Go, Log: n.cfg.Log}
+	l.health.Store(l.measureHealth())
+	return nil
+}
+
 // machines returns the factory of Raft state machines: control for the meta group,
 // and an actor host for each shard.
-func (n *Node) machines() func(*shard.RaftGroup, uint32) (shard.Machine, error) {
-	n.system = host.NewSystem()
-	if !n.light() {
-		n.readers = n.store.NewReaders(limits.Loaders, limits.Loads, func() { n.conns.Post(func() {}) })
+func (l *loop) machines(metrics *host.Metrics) func(*shard.RaftGroup, uint32) (shard.Machine, error) {
+	n := l.node
+	l.system = host.NewSystem()
+	if l.store != nil {
+		l.readers = l.store.NewReaders(limits.Loaders, limits.Loads, l.wake)
 	}
-	metrics := host.NewMetrics(n.registry)
 	kinds := append(group.Kinds(group.Settings{
 		TimeToLive: n.cfg.TimeToLive, ShardOf: n.shardOf,
 		Members: cmp.Or(n.cfg.GroupMembers, limits.GroupMembers), DeliveriesPerSecond: cmp.Or(n.cfg.GroupDeliveries, limits.GroupDeliveries),
@@ -69,11 +80,11 @@ func (n *Node) machines() func(*shard.RaftGroup, uint32) (shard.Machine, error) 
 			return n.openControl(g, version)
 		}
 		s, err := host.New(host.Config{
-			Shard: id, Space: mailbox.Space{Shard: id, Version: version}, System: n.system, Store: n.store, Gateway: n.router.Output(id), Router: n.shards.Relay(),
+			Shard: id, Space: mailbox.Space{Shard: id, Version: version}, System: l.system, Store: l.store, Gateway: l.port.Output(id), Router: l.shards.Relay(),
 			ShardOf: n.shardOf,
-			Kinds:   kinds, Loader: n.readers, Level: n.agent.Level,
+			Kinds:   kinds, Loader: l.readers, Level: n.agent.Level,
 			Jobs: n.jobs, Webhooks: n.webhookFilter, WebhookQueue: n.cfg.Events.QueueBytes,
-			Unreachable: n.router.Suspect,
+			Unreachable: n.hub.Suspect,
 			Now:         n.clock.LatestMillis, Expiry: n.clock.ExpiryMillis, Fail: n.fail, Idle: n.cfg.IdleActor,
 			Log: n.cfg.Log.With("part", "host"), Metrics: metrics,
 		})
@@ -81,30 +92,30 @@ func (n *Node) machines() func(*shard.RaftGroup, uint32) (shard.Machine, error) 
 			return nil, err
 		}
 		s.Bind(g)
-		n.shards.Add(id, s)
-		n.hosts = append(n.hosts, s)
+		l.shards.Add(id, s)
+		l.hosts = append(l.hosts, s)
 		return s, nil
 	}
 }
 
 // retire drops the state machine of a replica that was removed, or that restarts
 // from a snapshot.
-func (n *Node) retire(group uint32, m shard.Machine) {
+func (l *loop) retire(group uint32, m shard.Machine) {
 	switch s := m.(type) {
 	case *control.Control:
-		n.agent.DetachMeta(s)
+		l.node.agent.DetachMeta(s)
 	case *host.Shard:
-		n.system.Remove(s)
-		n.jobs.Cancel(group)
-		n.shards.Remove(group)
-		n.hosts = slices.DeleteFunc(n.hosts, func(h *host.Shard) bool { return h == s })
+		l.system.Remove(s)
+		l.node.jobs.Cancel(group)
+		l.shards.Remove(group)
+		l.hosts = slices.DeleteFunc(l.hosts, func(h *host.Shard) bool { return h == s })
 	}
 }
 
 // openControl builds the state machine of the meta group.
 func (n *Node) openControl(g *shard.RaftGroup, version uint32) (shard.Machine, error) {
 	m, err := control.New(control.Config{
-		Store: n.store, Space: version, Shards: n.shardCount.Load(), Cluster: n.dir.Cluster(), Self: n.agent.Self(), Changed: n.agent.Committed,
+		Store: n.first.store, Space: version, Shards: n.shardCount.Load(), Cluster: n.dir.Cluster(), Self: n.agent.Self(), Changed: n.agent.Committed,
 		Level: n.dir.Level(), Now: n.clock.Earliest, Logger: n.cfg.Log.With("part", "control"),
 	})
 	if err != nil {
@@ -117,10 +128,10 @@ func (n *Node) openControl(g *shard.RaftGroup, version uint32) (shard.Machine, e
 
 // countShards determines the shard count. It returns the Raft groups to create: all
 // of them if this start creates the cluster, otherwise none.
-func (n *Node) countShards(log shard.Log) (found []uint32) {
+func (n *Node) countShards() map[*loop][]uint32 {
 	count := n.dir.Shards()
 	if n.dir.Origin() == datadir.Creates && count == 0 {
-		if count = shard.Shards(log); count == 0 {
+		if count = shard.Shards(func(group uint32) shard.Log { return shard.SegmentLog{Log: n.loopOf(group).log} }); count == 0 {
 			count = n.cfg.Shards
 		}
 	}
@@ -131,10 +142,12 @@ func (n *Node) countShards(log shard.Log) (found []uint32) {
 	if n.dir.Origin() != datadir.Creates || !n.dir.New() {
 		return nil
 	}
+	create := map[*loop][]uint32{}
 	for id := range count + 1 {
-		found = append(found, id)
+		l := n.loopOf(id)
+		create[l] = append(create[l], id)
 	}
-	return found
+	return create
 }
 
 // shardOf returns a user's shard, or 0 (no shard) until the cluster is known.

@@ -75,7 +75,7 @@ func TestFirstNodeWithPreparedDirectory(t *testing.T) {
 	w := &testCluster{t: t}
 	displacedByHeartbeat := func(n *Node) bool {
 		result := make(chan error)
-		if !n.conns.Post(func() { result <- errors.Join(n.agent.Receive("old leader", heartbeat), n.agent.Ready()) }) {
+		if !n.first.conns.Post(func() { result <- errors.Join(n.agent.Receive("old leader", heartbeat), n.agent.Ready()) }) {
 			t.Fatal("the loop has ended")
 		}
 		return errors.Is(<-result, agent.ErrDisplaced)

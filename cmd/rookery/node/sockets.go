@@ -70,20 +70,28 @@ func (s sockets) Close(conn uint64, code uint16, reason string) {
 	s.conns.Close(conns.ID(route.LocalID(conn)), code, reason)
 }
 
+// idPrefix returns the prefix of the loop's connection ids. It is zero until the node has a number.
+func (l *loop) idPrefix() route.IDPrefix {
+	if p := l.node.sharedIDPrefix.Load(); p != nil {
+		return p.OfLoop(l.index)
+	}
+	return route.IDPrefix{}
+}
+
 // handler passes WebSocket events to the sessions.
-type handler struct{ n *Node }
+type handler struct{ *loop }
 
 func (h handler) Opened(id conns.ID, info conns.Info) {
-	if h.n.sharedIDPrefix.Load() == nil {
-		h.n.conns.Close(id, session.CloseUnavailable, agent.ErrJoining.Error())
+	if h.node.sharedIDPrefix.Load() == nil {
+		h.conns.Close(id, session.CloseUnavailable, agent.ErrJoining.Error())
 		return
 	}
 	enc := frames.JSON
 	if info.Subprotocol == ws.Protobuf {
 		enc = frames.Protobuf
 	}
-	h.n.sessions.Opened(h.n.idPrefix.Connection(uint64(id)), enc, info.Token)
-	h.n.conns.SetDeadline(id, time.Now().Add(h.n.cfg.HelloTimeout), session.CloseUnauthenticated)
+	h.sessions.Opened(h.idPrefix().Connection(uint64(id)), enc, info.Token)
+	h.conns.SetDeadline(id, time.Now().Add(h.node.cfg.HelloTimeout), session.CloseUnauthenticated)
 }
 
 func (h handler) Message(id conns.ID, op conns.Opcode, data []byte) {
@@ -91,40 +99,40 @@ func (h handler) Message(id conns.ID, op conns.Opcode, data []byte) {
 	if op == ws.Binary {
 		enc = frames.Protobuf
 	}
-	h.n.sessions.Message(h.n.idPrefix.Connection(uint64(id)), enc, data)
+	h.sessions.Message(h.idPrefix().Connection(uint64(id)), enc, data)
 }
 
-func (h handler) Drained(id conns.ID) { h.n.sessions.Drained(h.n.idPrefix.Connection(uint64(id))) }
+func (h handler) Drained(id conns.ID) { h.sessions.Drained(h.idPrefix().Connection(uint64(id))) }
 
 // Overhead charges WebSocket fragments and control frames to the session's cost budget.
 func (h handler) Overhead(id conns.ID, frames int) {
-	h.n.sessions.Overhead(h.n.idPrefix.Connection(uint64(id)), frames)
+	h.sessions.Overhead(h.idPrefix().Connection(uint64(id)), frames)
 }
 
 func (h handler) Closed(id conns.ID, _ uint16, err error) {
 	select {
-	case <-h.n.done: // the loop has ended, and the sessions with it
+	case <-h.done: // the loop has ended, and the sessions with it
 		return
 	default:
 	}
-	conn := h.n.idPrefix.Connection(uint64(id))
+	conn := h.idPrefix().Connection(uint64(id))
 	if errors.Is(err, conns.ErrUnfinished) {
-		h.n.sessions.Unfinished(conn)
+		h.sessions.Unfinished(conn)
 	}
-	h.n.sessions.Closed(conn)
+	h.sessions.Closed(conn)
 }
 
 // streamHandler passes the events of event streams to the sessions.
-type streamHandler struct{ n *Node }
+type streamHandler struct{ *loop }
 
 func (l streamHandler) Opened(id uint64, h events.Hello) {
-	if l.n.sharedIDPrefix.Load() == nil {
-		l.n.streams.Close(id, session.CloseUnavailable, agent.ErrJoining.Error())
+	if l.node.sharedIDPrefix.Load() == nil {
+		l.node.streams.Close(id, session.CloseUnavailable, agent.ErrJoining.Error())
 		return
 	}
-	l.n.sessions.Stream(l.n.idPrefix.Stream(id), session.Identity{User: h.User, Device: h.Device, Expires: h.Expires}, h.After, h.Heartbeat)
+	l.sessions.Stream(l.idPrefix().Stream(id), session.Identity{User: h.User, Device: h.Device, Expires: h.Expires}, h.After, h.Heartbeat)
 }
 
-func (l streamHandler) Drained(id uint64) { l.n.sessions.Drained(l.n.idPrefix.Stream(id)) }
+func (l streamHandler) Drained(id uint64) { l.sessions.Drained(l.idPrefix().Stream(id)) }
 
-func (l streamHandler) Closed(id uint64) { l.n.sessions.Closed(l.n.idPrefix.Stream(id)) }
+func (l streamHandler) Closed(id uint64) { l.sessions.Closed(l.idPrefix().Stream(id)) }

@@ -32,14 +32,14 @@ const (
 	maxKey, maxValue = 1 << 10, 1<<20 - 64
 )
 
-// storage is the open parts of a data directory.
+// storage is the open media of a data directory, with one shard loop's log and store.
 type storage struct {
 	log   shard.SegmentLog
 	store *store.Store
 	media *files.Dir
 }
 
-func openStorage(dir *datadir.Dir, create bool) (s storage, err error) {
+func openStorage(dir *datadir.Dir, loop int, create bool) (s storage, err error) {
 	missing, presence := raftlog.Refuse, store.MustExist
 	if create {
 		missing, presence = raftlog.Create, store.MayCreate
@@ -48,10 +48,10 @@ func openStorage(dir *datadir.Dir, create bool) (s storage, err error) {
 	if s.media, err = files.Open(files.Config{Path: dir.Media(), Reserve: store.DefaultReserve, Free: store.FreeBytes}); err != nil {
 		return s, err
 	}
-	if s.log.Log, err = raftlog.Open(raftlog.Config{Dir: dir.Log(), Missing: missing, Metrics: raftlog.NewMetrics(registry), Logger: quiet}); err != nil {
+	if s.log.Log, err = raftlog.Open(raftlog.Config{Dir: dir.LogOf(loop), Missing: missing, Metrics: raftlog.NewMetrics(registry), Logger: quiet}); err != nil {
 		return s, err
 	}
-	if s.store, err = store.Open(store.Config{Dir: dir.Store(), Presence: presence, Split: mailbox.Part, Metrics: store.NewMetrics(registry), Logger: quiet}); err != nil {
+	if s.store, err = store.Open(store.Config{Dir: dir.StoreOf(loop), Presence: presence, Split: mailbox.Part, Metrics: store.NewMetrics(registry), Logger: quiet}); err != nil {
 		return s, errors.Join(err, s.log.Close())
 	}
 	return s, nil
@@ -64,7 +64,7 @@ func (s storage) close() error { return errors.Join(s.store.Close(), s.log.Close
 func Build(ctx context.Context, path string, now func() time.Time, read func(backup.Sink) error) (cluster string, err error) {
 	err = datadir.Build(path, func(dir *datadir.Dir) (err error) {
 		t := &target{ctx: ctx}
-		if t.storage, err = openStorage(dir, true); err != nil {
+		if t.storage, err = openStorage(dir, 0, true); err != nil {
 			return err
 		}
 		defer func() {

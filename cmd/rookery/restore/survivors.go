@@ -30,8 +30,8 @@ type Survivors struct {
 }
 
 type survivor struct {
-	storage
-	dir *datadir.Dir
+	loops []storage
+	dir   *datadir.Dir
 }
 
 type replica struct {
@@ -68,11 +68,8 @@ func (s *Survivors) add(path string) error {
 	if err != nil {
 		return err
 	}
-	parts, err := openStorage(dir, false)
-	if err != nil {
-		return errors.Join(err, dir.Close())
-	}
-	s.nodes = append(s.nodes, &survivor{parts, dir})
+	n := &survivor{dir: dir}
+	s.nodes = append(s.nodes, n)
 	data, err := dir.View()
 	v, decodeErr := control.Decode(data)
 	switch err = cmp.Or(err, decodeErr); {
@@ -83,6 +80,20 @@ func (s *Survivors) add(path string) error {
 	case v.Newer(s.view):
 		s.view = v
 	}
+	for loop := range dir.ShardLoops() {
+		if err := s.addLoop(n, loop); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Survivors) addLoop(n *survivor, loop int) error {
+	parts, err := openStorage(n.dir, loop, false)
+	if err != nil {
+		return err
+	}
+	n.loops = append(n.loops, parts)
 	stored, err := shard.StoredReplicas(parts.log)
 	for _, r := range stored {
 		// Raft elects its leaders by the same comparison.
@@ -96,7 +107,10 @@ func (s *Survivors) add(path string) error {
 // Close releases the directories.
 func (s *Survivors) Close() (err error) {
 	for _, n := range s.nodes {
-		err = errors.Join(err, n.close(), n.dir.Close())
+		for _, parts := range n.loops {
+			err = errors.Join(err, parts.close())
+		}
+		err = errors.Join(err, n.dir.Close())
 	}
 	return err
 }
@@ -144,7 +158,7 @@ func (s *Survivors) listFiles(r replica) error {
 func (s *Survivors) copyFile(to io.Writer, file *storepb.MediaFile) error {
 	var sources []files.Source
 	for _, n := range s.nodes {
-		sources = append(sources, files.Source{Open: func(offset int64) (io.ReadCloser, error) { return n.media.Open(file.GetName(), offset) }})
+		sources = append(sources, files.Source{Open: func(offset int64) (io.ReadCloser, error) { return n.loops[0].media.Open(file.GetName(), offset) }})
 	}
 	content := files.NewReader(file, sources...)
 	defer content.Close()

@@ -344,6 +344,9 @@ func storage() []Setting {
 		Name: "shards", Doc: "Number of shards. Fixed when the data directory is created",
 		kind: scalar(func(c *Config) *uint32 { return &c.Node.Shards }, within(number[uint32](), 1, node.MaxShards)),
 	}, {
+		Name: "loops", Doc: "Number of event loops. 0 means one for every two cores, up to 8. How many of them own shards is fixed when the data directory is created (see docs/loops.md)",
+		kind: scalar(func(c *Config) *int { return &c.Node.Loops }, within(number[int](), 0, limits.Loops)),
+	}, {
 		Name: "time-to-live", Doc: "How long a message waits for delivery, and how long a device may stay offline",
 		kind: scalar(func(c *Config) *time.Duration { return &c.Node.TimeToLive }, least(duration(), time.Millisecond)),
 	}, {

@@ -1,0 +1,69 @@
+package node
+
+import (
+	"errors"
+	"sync"
+
+	"github.com/rookery-im/rookery/persistence/mailbox"
+	"github.com/rookery-im/rookery/persistence/raftlog"
+	"github.com/rookery-im/rookery/persistence/store"
+)
+
+// openStorage creates the loops, and opens a log and a store for each that owns shards.
+func (n *Node) openStorage() error {
+	logMetrics, storeMetrics := raftlog.NewMetrics(n.registry), store.NewMetrics(n.registry) // every node exports them
+	needed, err := n.needsStorage()
+	if err == nil && needed {
+		err = n.dir.ChooseShardLoops(n.cfg.loopCount())
+	}
+	n.makeLoops()
+	if err != nil || !needed {
+		return err
+	}
+	missing, presence := raftlog.Create, store.MayCreate
+	if !n.dir.New() {
+		missing, presence = raftlog.Refuse, store.MustExist
+	}
+	// Open them in parallel, because each reads and checks all its files.
+	errs := make([]error, 2*len(n.shardLoops))
+	var opening sync.WaitGroup
+	for i, l := range n.shardLoops {
+		opening.Go(func() {
+			l.log, errs[2*i] = raftlog.Open(raftlog.Config{Dir: n.dir.LogOf(i), Missing: missing, Metrics: logMetrics.Share(), Logger: l.logger("raftlog")})
+		})
+		opening.Go(func() {
+			l.store, errs[2*i+1] = store.Open(store.Config{
+				Dir: n.dir.StoreOf(i), Presence: presence, Split: mailbox.Part, Reserve: n.cfg.DiskReserve,
+				ReleaseSpace: n.releaseSpace, Metrics: storeMetrics.Share(), Logger: l.logger("store"),
+			})
+		})
+	}
+	opening.Wait()
+	return errors.Join(errs...)
+}
+
+// releaseSpace frees what it can of every log, since they share the disk.
+func (n *Node) releaseSpace() (err error) {
+	for _, l := range n.shardLoops {
+		err = errors.Join(err, l.log.ReleaseSpace())
+	}
+	return err
+}
+
+// close releases the parts that the loop has, after it has ended.
+func (l *loop) close() error {
+	var errs []error
+	if l.readers != nil {
+		l.readers.Close()
+	}
+	if l.conns != nil {
+		errs = append(errs, wrap("close connections", l.conns.Stop()))
+	}
+	if l.store != nil {
+		errs = append(errs, wrap("close the store", l.store.Close()))
+	}
+	if l.log != nil {
+		errs = append(errs, wrap("close the log", l.log.Close()))
+	}
+	return errors.Join(errs...)
+}
