@@ -26,6 +26,9 @@ const (
 	GossipKeyFile = "cluster.key"
 	CertFile      = "node.pem"
 	KeyFile       = "node-key.pem"
+	// AutoFile makes a node use an offline CA's files without flags. Files from db1db47 lack it,
+	// because a cluster on loopback may have them and still run without TLS.
+	AutoFile = "auto"
 	// AddressFile exists only on a node whose cluster runs its own CA.
 	AddressFile = "addresses.json"
 )

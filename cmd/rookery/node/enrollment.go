@@ -22,6 +22,9 @@ func (p ClusterConfig) resolved(data string) ClusterConfig {
 	switch {
 	case p.SecretFile != "" || p.Cert != "":
 	case dir.Has(enroll.CertFile) && !dir.Has(enroll.AddressFile): // from `rookery tls`
+		if !dir.Has(enroll.AutoFile) {
+			break
+		}
 		p.Key, p.CA = cmp.Or(p.Key, dir.Path(enroll.GossipKeyFile)), cmp.Or(p.CA, dir.Path(enroll.CAFile))
 		p.Cert, p.CertKey = dir.Path(enroll.CertFile), cmp.Or(p.CertKey, dir.Path(enroll.KeyFile))
 	case p.Init != "" || p.JoinToken != "" || dir.Has(enroll.AddressFile):
