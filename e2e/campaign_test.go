@@ -87,6 +87,9 @@ func newCampaign(t *testing.T, seed uint64, nodes, hosts int) *campaign {
 			}
 		})
 		h.server = newServerIn(t, filepath.Join(h.disk.dir, "data"), "--checkpoint-every", "2s")
+		if i == 2 {
+			h.server.args = append(h.server.args, "--loops=4")
+		}
 		h.server.begin = h.clock.start
 		w.settle(h.server, i, ca)
 		c.hosts = append(c.hosts, h)

@@ -28,10 +28,16 @@ import (
 // twice, nothing out of order, no receipt early or lost. E2E_SEED replays the
 // choices of a run (the machine's timing stays its own), E2E_ROUNDS makes it longer.
 func TestCrashes(t *testing.T) {
-	seed, rounds := envSeed(t), envInt(t, "E2E_ROUNDS", 20)
+	for _, loops := range []string{"1", "4"} {
+		t.Run("loops="+loops, func(t *testing.T) { crashes(t, loops) })
+	}
+}
+
+func crashes(t *testing.T, loops string) {
+	seed, rounds := envSeed(t), envInt(t, "E2E_ROUNDS", 20)/2
 	rng := rand.New(rand.NewPCG(seed, 0))
 
-	s := startServer(t)
+	s := startServer(t, "--loops", loops)
 	d := &director{t: t, onlyCrashes: true, server: s, rng: rng}
 	d.cast(6, 2)
 	d.castListeners()

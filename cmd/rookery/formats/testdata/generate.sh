@@ -13,7 +13,7 @@ echo "whsec_$(head -c 32 /dev/urandom | base64)" >"$work/secret"
 
 start() { # checkpoint interval
 	# The node answers its own webhooks with 404, so their jobs wait.
-	"$binary" serve --data "$work/data" --listen "$address" --admin "$work/admin.sock" --shards 4 \
+	"$binary" serve --data "$work/data" --listen "$address" --admin "$work/admin.sock" --shards 4 --loops "${LOOPS:-1}" \
 		--time-to-live 36500d --token-life 36500d --checkpoint-every "$1" --rate-login 100/100 \
 		--webhook-url "http://$address/nowhere" --webhook-secret-file "$work/secret" --webhook-events message.accepted \
 		--webhook-users nina --push-allow-networks 127.0.0.2/32 >>"$work/log" 2>&1 &
@@ -104,6 +104,9 @@ if ((level >= 6)); then
 	publish "$rupert" last one two three
 	call "$nina" POST /users/rupert/prekeys/claim >/dev/null
 fi
+
+# Level 7: the record of the last backup.
+"$binary" ctl --admin "$work/admin.sock" backup --to "$work/backup" >/dev/null 2>&1
 settle
 kill $pid
 wait $pid
@@ -131,6 +134,6 @@ kill -9 $pid
 wait $pid || true
 
 printf %s "$bob" >"$work/token"
-rm "$work/data/LOCK" "$work/data/store/LOCK"
+rm "$work/data/LOCK" "$work"/data/store*/LOCK
 find "$work/data" -type f -size +1k -exec fallocate --dig-holes {} \;
 tar -C "$work" --sparse --sort=name --owner=0 --group=0 --numeric-owner -cf - data token refresh apikey | gzip -9n >"$out"

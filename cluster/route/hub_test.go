@@ -1,0 +1,60 @@
+package route
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+)
+
+// twoLoops returns a Hub whose second loop leads the shard of every user, and what each loop got.
+func twoLoops() (h *Hub, gateway, shard *fakeNode) {
+	gateway, x := newFakeNode()
+	shard, y := newFakeNode()
+	cfg := x.cfg
+	cfg.ShardOf = func(string) uint32 { return 1 }
+	h = NewHub(cfg, []Loop{{Local: x.cfg.Local, Wake: func() {}}, {Local: y.cfg.Local, Wake: func() {}}}, 2)
+	h.Port(0).Bind(gateway, nil)
+	h.Port(1).Bind(shard, nil)
+	h.Port(1).BecameLeader(1)
+	return h, gateway, shard
+}
+
+// A loop that does not run must not make the others use unbounded memory.
+func TestLoopQueuesAreBounded(t *testing.T) {
+	h, gateway, shard := twoLoops()
+	const fit = limits.LoopQueueBytes >> 20
+	big, conn := make([]byte, 1<<20), h.router.cfg.Prefix.Connection(1)
+	for i := range fit + 1 {
+		if err := h.Port(0).Tell("bob", &nodepb.Send{Payload: big}); (err != nil) != (i == fit) {
+			t.Fatalf("send %d: %v", i, err)
+		}
+	}
+	if h.Port(1).Dispatch(); len(shard.told) != fit {
+		t.Errorf("the shard got %d sends", len(shard.told))
+	}
+	for range 2*fit + 1 {
+		h.Port(1).Output(1).Deliver(conn, &nodepb.Kick{Reason: string(big)})
+	}
+	gateway.moved = 0
+	h.Port(0).Dispatch()
+	h.Port(0).Dispatch()
+	if len(gateway.delivered) != 2*fit || gateway.moved != 1 {
+		t.Errorf("the sessions got %d deliveries, and attached again %d times", len(gateway.delivered), gateway.moved)
+	}
+}
+
+// A session that has not heard of a move must not send as if it were attached.
+func TestSendsWaitForQueuedMoves(t *testing.T) {
+	h, _, _ := twoLoops()
+	h.With(func(x *Router) { x.moved[1] = true })
+	if err := h.Port(0).Tell("bob", &nodepb.Send{}); !errors.Is(err, fault.ErrShardMoved) {
+		t.Errorf("before the sessions know: %v", err)
+	}
+	h.Port(0).Dispatch()
+	if err := h.Port(0).Tell("bob", &nodepb.Send{}); err != nil {
+		t.Errorf("afterwards: %v", err)
+	}
+}
