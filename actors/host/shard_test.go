@@ -194,7 +194,7 @@ func TestFollowKeepsNothing(t *testing.T) {
 	w.expect(`
 		-- shard 1: leads no longer
 		7 unknown
-		0 < answer 5: unavailable
+		0 < answer 5: unavailable shard_moved
 		8 < refused 2 unavailable
 		all left shard 1
 	`)
@@ -224,7 +224,7 @@ func TestFollowWithAnAttachmentInFlight(t *testing.T) {
 	w.shards[1].Flush()
 	w.trace.Reset()
 	w.shards[1].lose()
-	w.expect("-- shard 1: leads no longer\n7 unknown\n20 < not attached: unavailable\nall left shard 1")
+	w.expect("-- shard 1: leads no longer\n7 unknown\n20 < not attached: unavailable shard_moved\nall left shard 1")
 }
 
 // A batch that was made in another term than its entry's is not applied.

@@ -16,8 +16,12 @@ func twoLoops() (h *Hub, gateway, shard *fakeNode) {
 	cfg := x.cfg
 	cfg.ShardOf = func(string) uint32 { return 1 }
 	h = NewHub(cfg, []Loop{{Local: x.cfg.Local, Wake: func() {}}, {Local: y.cfg.Local, Wake: func() {}}}, 2)
-	h.Port(0).Bind(gateway, nil)
-	h.Port(1).Bind(shard, nil)
+	for i, r := range []*Router{x, y} {
+		h.Port(i).Bind(struct {
+			Receiver
+			Sessions
+		}{r.cfg.Receiver, r.cfg.Sessions}, nil)
+	}
 	h.Port(1).BecameLeader(1)
 	return h, gateway, shard
 }

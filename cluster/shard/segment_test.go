@@ -60,7 +60,7 @@ func TestOverSegmentLog(t *testing.T) {
 		if err := log.Close(); err != nil {
 			t.Fatal(err)
 		}
-		if got := Shards(SegmentLog{log}); got != 2 {
+		if got := Shards(func(uint32) Log { return SegmentLog{log} }); got != 2 {
 			t.Errorf("%d shards", got)
 		}
 		if rows := store.rows(); len(rows) != 3*(life+1) {

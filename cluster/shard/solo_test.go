@@ -389,7 +389,7 @@ func TestShardsAreCountedOnceAllAreThere(t *testing.T) {
 	}
 	saved := n.log.durable[0].([]Checkpoint)
 	n.log.durable[0] = saved[:3]
-	if got := Shards(n.log.crash(0)); got != 0 {
+	if got := Shards(func(uint32) Log { return n.log.crash(0) }); got != 0 {
 		t.Errorf("%d shards in a log without the meta group", got)
 	}
 }

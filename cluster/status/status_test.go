@@ -153,9 +153,11 @@ func TestRemovalWarning(t *testing.T) {
 func TestAlertGaugesHaveBothNames(t *testing.T) {
 	r := prometheus.NewPedanticRegistry()
 	r.MustRegister(NewCollector(Source{
-		View:  func() *control.View { return viewOf("abc", nil) },
-		Post:  func(f func()) bool { f(); return true },
-		Count: func(*control.View) Counts { return Counts{Unreachable: 1, Leaderless: 2, UnderReplicated: 3} },
+		View: func() *control.View { return viewOf("abc", nil) },
+		Post: func(f func()) bool { f(); return true },
+		Count: func(_ *control.View, done func(Counts)) {
+			done(Counts{Unreachable: 1, Leaderless: 2, UnderReplicated: 3})
+		},
 	}))
 	families, err := r.Gather()
 	if err != nil {

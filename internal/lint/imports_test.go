@@ -85,7 +85,7 @@ var confined = []struct {
 	{"code.dny.dev/ssrf", []string{"transport/push"}, "only push calls addresses that users supply"},
 	{"github.com/rs/cors", []string{"transport/api"}, "CORS belongs to the REST API"},
 	{"github.com/cespare/xxhash/v2", []string{"cluster/placement", "persistence"}, "identity to shard is decided in one place, checksums where bytes are written"},
-	{"github.com/prometheus/client_golang", []string{"transport", "actors/host", "cluster", "persistence/raftlog", "persistence/store", "cmd"}, "shells count; cores return what happened"},
+	{"github.com/prometheus/client_golang", []string{"transport", "actors/host", "cluster", "persistence/raftlog", "persistence/store", "internal/gauges", "cmd"}, "shells count; cores return what happened"},
 	{"github.com/prometheus/client_model", []string{"cmd", "transport", "cluster", "persistence", "actors/host"}, "tests read what was counted"},
 	{"maunium.net/go/mautrix", []string{"client/internal/e2ee"}, "Olm and Megolm; the server handles no keys of messages"},
 	{"github.com/google/uuid", []string{"..."}, "message ids"},
