@@ -154,8 +154,8 @@ func TestIdentityThatCannotBeTrustedIsRefused(t *testing.T) {
 		return path
 	}
 	t.Run("newer", func(t *testing.T) {
-		path := rewrite(t, func(string) string { return `{"format": 5, "node": {"of": "another shape"}}` })
-		refused(t, path, ErrNewer, "format 5", "up to 4")
+		path := rewrite(t, func(string) string { return `{"format": 6, "node": {"of": "another shape"}}` })
+		refused(t, path, ErrNewer, "format 6", "up to 5")
 	})
 	t.Run("older", func(t *testing.T) {
 		path := rewrite(t, func(string) string { return `{"format": 1, "node": "6e0d52a2-3f57-4c4e-8a3f-0b7f1a0c9d11"}` })

@@ -61,6 +61,7 @@ type fakeNode struct {
 	replicas    map[uint32]*replica
 	table       *route.ShardTable
 	router      *route.Router
+	port        *route.Port
 	sessions    *session.Gateway
 	inbox       []packet
 	clients     map[uint64]*client // by connection, in this incarnation
@@ -119,10 +120,11 @@ func (i *fakeNode) start() {
 	i.inbox, i.clients, i.shards, i.opened, i.ended = nil, map[uint64]*client{}, map[uint32]*host.Shard{}, 0, nil
 	i.stamp = route.NewIDPrefix(i.number, i.incarnation)
 	i.table = route.NewShardTable()
-	i.router = route.New(route.Config{
+	hub := route.NewHub(route.Config{
 		Prefix: i.stamp, Incarnation: i.incarnation, Shards: testShards, ShardOf: testShardOf, Now: func() time.Time { return i.network.now },
-		Transport: i, Members: i, Local: i.table,
-	})
+		Transport: i, Members: i,
+	}, []route.Loop{{Local: i.table}}, 1)
+	hub.With(func(x *route.Router) { i.router, i.port = x, hub.Port(0) })
 	system := host.NewSystem()
 	kinds := actor.Kinds{user.Kind(user.DefaultSettings())}
 	t.Cleanup(system.Close)
@@ -134,7 +136,7 @@ func (i *fakeNode) start() {
 		}
 		r.fakeNode, r.group, r.busy = i, group, false
 		s, err := host.New(host.Config{
-			Shard: id, Space: mailbox.Space{Shard: id}, System: system, Store: r, Gateway: i.router.Output(id), Router: i.table.Relay(), ShardOf: testShardOf,
+			Shard: id, Space: mailbox.Space{Shard: id}, System: system, Store: r, Gateway: i.port.Output(id), Router: i.table.Relay(), ShardOf: testShardOf,
 			Kinds: kinds,
 			Now:   func() uint64 { return uint64(i.network.now.UnixMilli()) }, Fail: func(err error) { t.Error(err) },
 		})
@@ -151,7 +153,7 @@ func (i *fakeNode) start() {
 	if err != nil {
 		t.Fatal(err)
 	}
-	i.router.Bind(i.sessions, nil)
+	i.port.Bind(i.sessions, nil)
 }
 
 // Store, of rows that a test may hold in a map.
@@ -303,7 +305,7 @@ func (s *network) round() (moved bool) {
 		}
 		i.inbox = append(kept, i.inbox...)
 		moved = i.table.Relay().Pending() || moved
-		i.table.Relay().Deliver(i.router)
+		i.table.Relay().Deliver(i.port)
 		for _, id := range slices.Sorted(maps.Keys(i.shards)) {
 			i.shards[id].Flush()
 			moved = moved || i.replicas[id].busy && s.groups[id].leader == i.name

@@ -10,6 +10,7 @@ import (
 
 var (
 	errNotLeading = errors.New("a shard has no leader yet")
+	errNoLeaders  = errors.New("no shard has a leader: the node is starting, or has no majority")
 	errNoGateway  = errors.New("this node does not have the role gateway")
 	errLeaving    = errors.New("this node is leaving its cluster")
 	errDraining   = errors.New("the node is draining")
@@ -36,6 +37,8 @@ func (n *Node) serving() error {
 	r := *n.readiness.Load()
 	if r.partial {
 		r.err = nil
+	} else if errors.Is(r.err, errNotLeading) {
+		r.err = errNoLeaders
 	}
 	return n.verdict(r)
 }
