@@ -21,10 +21,10 @@ type SettingValue struct {
 
 // settingDifferences compares each setting among the nodes that report it. A node leaves out the
 // settings that its roles do not use, or that its version does not have.
-func (r Reports) settingDifferences(v *control.View) (differences []SettingDifference) {
+func (rs Reports) settingDifferences(v *control.View) (differences []SettingDifference) {
 	values := map[string][]SettingValue{}
 	for _, m := range v.Members {
-		for name, value := range r[m.Node].GetSettings() {
+		for name, value := range rs[m.Node].GetSettings() {
 			at := slices.IndexFunc(values[name], func(s SettingValue) bool { return s.Value == value })
 			if at < 0 {
 				at = len(values[name])

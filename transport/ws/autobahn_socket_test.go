@@ -105,7 +105,7 @@ func echoTrace(conn net.Conn, frames []byte, piece int) (trace []string, err err
 		return nil, err
 	}
 	for {
-		switch f, err := gobwas.ReadFrame(in); {
+		switch f, err := gobwas.ReadFrame(in); { //nolint:staticcheck // the peer is the server under test
 		case errors.Is(err, io.EOF):
 			return trace, nil
 		case err != nil:

@@ -240,7 +240,7 @@ func TestStaleLeaderWakes(t *testing.T) {
 	s.runUntilIdle()
 	s.lead(2, "n1")
 	s.after(3 * time.Second)
-	if anna.closed != 1013 {
+	if anna.closed != 0 || len(anna.sent) != 7 { // the gateway has repeated both
 		t.Fatalf("closed with %d, sent %v", anna.closed, anna.sent)
 	}
 	anna = s.deliver(anna, "n3", "bert", 6, 10)

@@ -161,7 +161,7 @@ func (s *Survivors) copyFile(to io.Writer, file *storepb.MediaFile) error {
 		sources = append(sources, files.Source{Open: func(offset int64) (io.ReadCloser, error) { return n.loops[0].media.Open(file.GetName(), offset) }})
 	}
 	content := files.NewReader(file, sources...)
-	defer content.Close()
+	defer func() { _ = content.Close() }() // it only reads
 	_, err := io.Copy(to, content)
 	return err
 }
