@@ -124,6 +124,7 @@ type server struct {
 func start(t *testing.T, dir string) *server {
 	t.Helper()
 	cfg := node.DefaultConfig()
+	cfg.Loops = 1 // so that a new directory has the same format on any machine
 	cfg.Data, cfg.Listen, cfg.Admin = filepath.Join(dir, "data"), "127.0.0.1:0", "127.0.0.1:0"
 	cfg.TimeToLive, cfg.DiskReserve, cfg.Log = century, 1<<20, slog.New(slog.DiscardHandler)
 	n, err := node.Start(cfg)
