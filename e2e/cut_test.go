@@ -136,8 +136,9 @@ func (d *director) isolate(w *network, c *cluster, i int, token string, every *e
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		// An earlier send may still get through, or have an unknown outcome.
-		quiet := time.NewTimer(time.Until(cut.Add(2 * time.Second)))
+		// An earlier send may have an unknown outcome. A leader notices the cut within 20 ticks,
+		// which take more than 2 s on a busy machine.
+		quiet := time.NewTimer(time.Until(cut.Add(2500 * time.Millisecond)))
 		<-quiet.C
 		first, code = p.refusedUntilClosed(ctx)
 		took = time.Since(cut)

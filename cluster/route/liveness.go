@@ -53,6 +53,28 @@ func (x *Router) expireSilentPeers(now time.Time) {
 	}
 }
 
+// hearsMajority reports whether most data nodes have sent a recent heartbeat. If not,
+// a request should not wait for a new leader.
+func (x *Router) hearsMajority(now time.Time) bool {
+	margin := 0
+	count := func(number uint16) {
+		switch {
+		case x.cfg.Relayed != nil && x.cfg.Relayed(number): // a gateway
+		case number == x.self || !x.directory.Suspect(number, now):
+			margin++
+		default:
+			margin--
+		}
+	}
+	count(x.self)
+	for _, node := range x.cfg.Members.Others() {
+		if number, ok := x.cfg.Members.Number(node); ok {
+			count(number)
+		}
+	}
+	return margin > 0
+}
+
 // detectPause notices that this node was paused, before it acts on input that queued
 // up meanwhile. After UnreachableAfter it closes all sessions: their actors have
 // moved and forgotten them, and may have unlinked their devices.

@@ -14,7 +14,8 @@ import (
 )
 
 // ErrNoLeader means that a request was refused because its shard has had no known
-// leader for SuspectAfter. Until then the error is fault.ErrShardMoved.
+// leader for SuspectAfter, or has none while this node is in a minority. Otherwise a
+// shard without a leader gives fault.ErrShardMoved.
 var ErrNoLeader = errors.New("route: the shard has no known leader")
 
 // Kind is the type of a batch.
@@ -190,7 +191,7 @@ func (x *Router) Tell(user string, in nodepb.Input) error {
 		to, ok = x.directory.LastOrExited(shard), true
 	}
 	if to == 0 || to == x.self || !ok {
-		if x.directory.ConfirmedRecently(shard, now) {
+		if x.directory.ConfirmedRecently(shard, now) && x.hearsMajority(now) {
 			return fault.ErrShardMoved
 		}
 		return ErrNoLeader

@@ -1,11 +1,13 @@
 package route
 
 import (
+	"errors"
 	"testing"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/internal/fault"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )
@@ -499,6 +501,30 @@ func TestEveryInputHasACodec(t *testing.T) {
 		req.ProtoReflect().Mutable(bodies.Get(i))
 		if again, ok := toRequest("bob", fromRequest(req)); !ok || !proto.Equal(again, req) {
 			t.Errorf("%s comes back as %v", bodies.Get(i).Name(), again)
+		}
+	}
+}
+
+// A request waits for a new leader only on a node that hears a majority of the data nodes.
+func TestMinorityExpectsNoLeader(t *testing.T) {
+	for _, c := range []struct {
+		silent  time.Duration
+		gateway uint16
+		want    error
+	}{
+		{0, 0, fault.ErrShardMoved},
+		{SuspectAfter, 0, ErrNoLeader},
+		{SuspectAfter, 2, fault.ErrShardMoved},
+		{0, 1, fault.ErrShardMoved},
+		{SuspectAfter, 1, ErrNoLeader},
+	} {
+		s, x := newFakeNode()
+		x.cfg.Relayed = func(number uint16) bool { return number == c.gateway }
+		x.directory.Heartbeat(Heartbeat{Node: 2, Incarnation: 7, Seq: 1}, s.now.Add(-c.silent))
+		x.directory.Confirm(4, 1, 5, s.now)
+		x.Left(4)
+		if err := x.Tell("bob", &nodepb.Send{}); !errors.Is(err, c.want) {
+			t.Errorf("%+v: %v", c, err)
 		}
 	}
 }
