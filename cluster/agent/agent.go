@@ -142,6 +142,7 @@ type Agent struct {
 	// Owned by the loop.
 	meta          *control.Control // nil without a local replica of the meta group
 	metaLeader    func() string    // according to that replica
+	heardLeader   string           // the sender of the meta group's last heartbeat
 	rpc           *metarpc.Client
 	admission     *metarpc.Admission
 	broadcaster   *metarpc.Broadcaster

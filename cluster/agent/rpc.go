@@ -32,6 +32,9 @@ func (a *Agent) Receive(from string, payload []byte) error {
 		a.onClaim(membership.Claim{Cluster: a.dir.Cluster(), Node: a.node})
 		return nil
 	}
+	if m.GetPulse() != nil {
+		a.heardLeader = from
+	}
 	a.broadcaster.Handle(from, m)
 	return nil
 }
@@ -84,6 +87,9 @@ func (a *Agent) serve(from string, req *controlpb.Request, done func(*controlpb.
 		metarpc.ServeView(v, from, done)
 	default:
 		leader := a.metaLeader()
+		if a.meta == nil && a.Fresh() {
+			leader = a.heardLeader // a joining node does not know which nodes have a replica
+		}
 		if leader == a.node {
 			leader = "" // this node is about to lead, or has just stepped down
 		}

@@ -45,6 +45,9 @@ type Client struct {
 	now    time.Time
 	number uint64
 	open   map[uint64]*request
+	// resume is where in Config.Others a new request starts. There may be more nodes than one
+	// request has time to ask, so it continues after one that timed out.
+	resume int
 }
 
 // New returns a Client with no open requests.
@@ -64,7 +67,8 @@ type request struct {
 	next      time.Time // time of the next attempt
 	asked     string    // the node whose response is awaited, if any
 	hint      string    // the leader that the last response named
-	turn      int       // position in Config.Others
+	first     int       // Client.resume when it began
+	turn      int       // position in Config.Others, from first
 	uncertain bool      // an attempt ended with an unknown outcome
 }
 
@@ -72,7 +76,7 @@ type request struct {
 // Call returns. Its error, control.ErrUnavailable or control.ErrUnknown, means that no
 // final response came.
 func (c *Client) Call(ask *controlpb.Request, life time.Duration, done func(*controlpb.Response, error)) {
-	c.put(&request{ask: ask, done: done}, life)
+	c.put(&request{ask: ask, done: done, first: c.resume}, life)
 }
 
 // CallNode is like Call for a request that one given node serves.
@@ -137,7 +141,7 @@ func (c *Client) target(q *request) string {
 		return ""
 	}
 	q.turn++
-	return others[(q.turn-1)%len(others)]
+	return others[(q.first+q.turn-1)%len(others)]
 }
 
 // HandleRequest serves a request from another node.
@@ -157,6 +161,9 @@ func (c *Client) HandleResponse(from string, a *controlpb.Response) {
 	switch a.GetOutcome() {
 	case controlpb.Outcome_DONE, controlpb.Outcome_REFUSED:
 		delete(c.open, a.GetNumber())
+		if q.only == "" {
+			c.resume = 0
+		}
 		q.done(a, nil)
 		return
 	case controlpb.Outcome_UNKNOWN:
@@ -187,6 +194,7 @@ func (c *Client) Tick(now time.Time) {
 		case q == nil:
 		case !now.Before(q.until):
 			delete(c.open, number)
+			c.resume = max(c.resume, q.first+q.turn)
 			err := control.ErrUnavailable
 			if q.uncertain || q.asked != "" {
 				err = control.ErrUnknown

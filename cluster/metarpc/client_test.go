@@ -184,3 +184,17 @@ func TestRefusalsTravel(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// A node with many peers asks all of them in the end, although one request has time for only a few.
+func TestRequestsReachEveryNode(t *testing.T) {
+	c := newHarness(t)
+	others := []string{"b", "c", "d", "e", "f", "g", "h"}
+	c.config.Others = func() []string { return others }
+	c.put()
+	c.wait(5 * time.Second)
+	q := c.put()
+	c.wait(attemptTimeout)
+	c.says("h", controlpb.Outcome_DONE, "")
+	c.expect("the second request", q, nil, others...)
+	c.expect("the third", c.put(), errUnansweredYet, append(others, "b")...)
+}
