@@ -22,6 +22,8 @@ const clientName = "rookery-bench/1"
 const (
 	redialFirst = 50 * time.Millisecond
 	redialMost  = time.Second
+	// With Connect.Backoff.
+	backoffFirst, backoffMost = 500 * time.Millisecond, 30 * time.Second
 	// perSource bounds the connections from one source address, well below a node's limit on
 	// unauthenticated connections from one address.
 	perSource = 200
@@ -179,10 +181,18 @@ func (e *Engine) lose(i int, why error) {
 			e.problem("%s, %v: %v", e.name(i), state, why)
 		}
 	}
-	wait := min(redialFirst<<min(c.retry, 8), redialMost)
+	e.later = append(e.later, redial{e.now() + e.redialDelay(c.retry), int32(i)})
 	c.retry++
-	// Spread, so that they do not all come in the same moment.
-	e.later = append(e.later, redial{e.now() + int64(wait/2) + e.rng.Int64N(int64(wait)), int32(i)})
+}
+
+// redialDelay is random, so that connections do not all return in the same moment.
+func (e *Engine) redialDelay(failures uint8) int64 {
+	if e.connect.Backoff {
+		half := int64(min(backoffFirst<<min(failures, 8), backoffMost) / 2)
+		return half + e.rng.Int64N(half)
+	}
+	wait := int64(min(redialFirst<<min(failures, 8), redialMost))
+	return wait/2 + e.rng.Int64N(wait)
 }
 
 func (e *Engine) name(i int) string {

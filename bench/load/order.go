@@ -79,6 +79,8 @@ type Connect struct {
 	AtOnce int `json:"atOnce"`
 	// Return brings a connection back that is lost later.
 	Return bool `json:"return"`
+	// Backoff makes it wait as long as docs/protocol.md tells clients to.
+	Backoff bool `json:"backoff,omitempty"`
 }
 
 // Drive makes the flows send, until Halt.

@@ -20,6 +20,7 @@ type Million struct {
 	PerGateway int
 	Within     time.Duration
 	Share      float64
+	Pause      time.Duration
 }
 
 // Bounds of million.
@@ -45,6 +46,7 @@ func (m *Million) Flags(fs *flag.FlagSet) {
 	fs.IntVar(&m.Sessions, "sessions", 1_000_000, "sessions to reach, one per user")
 	fs.IntVar(&m.PerGateway, "per-gateway", 0, "sessions of one server process (0: as many as descriptors allow)")
 	fs.DurationVar(&m.Within, "within", 20*time.Minute, "time for the run; it stops adding sessions after 65% of this")
+	fs.DurationVar(&m.Pause, "pause", 0, "stop the first data node for this long before the messages, and measure the recovery")
 	fs.Float64Var(&m.Share, "memory-share", 0.75, "stop adding sessions when this share of memory, or of a kernel limit, is in use")
 }
 
@@ -66,6 +68,7 @@ func (m *Million) Validate() error {
 		f.even("per-gateway", m.PerGateway)
 	}
 	f.check(m.Within >= time.Second && m.Within <= 2*time.Hour, "within: %v must be between 1s and 2h", m.Within)
+	f.check(m.Pause >= 0 && m.Pause <= time.Minute, "pause: %v must be between 0s and 1m", m.Pause)
 	f.check(m.Share > 0 && m.Share <= shareMost, "memory-share: %g must be above 0 and at most %g", m.Share, shareMost)
 	return f.err()
 }
@@ -85,11 +88,12 @@ func (m *Million) capacity(descriptors int) int {
 // millionRun is one run. Each step adds a worker to the world's fleet.
 type millionRun struct {
 	*Million
-	world  *World
-	guard  guard
-	result *report.Result
-	began  time.Time
-	sizes  []int // sessions of each step that has connected
+	world    *World
+	guard    guard
+	result   *report.Result
+	began    time.Time
+	sizes    []int // sessions of each step that has connected
+	returned int   // connections that were lost because of the pause
 }
 
 // Run measures once.
@@ -133,10 +137,15 @@ func (m *millionRun) measure(ctx context.Context) error {
 	r.ConnectRate = float64(w.devs) / r.Phases[0].Seconds
 	r.ClusterBytesPerSession = float64(r.Phases[0].ResidentBytes-empty.Resident) / float64(w.devs)
 	r.KernelBytesPerSession = float64(machine.KernelMemory()-kernel) / float64(w.devs) / 2 // both ends are here
+	if m.Pause > 0 {
+		if err := m.phase(ctx, "pause and recover", m.pause); err != nil {
+			return err
+		}
+	}
 	if err := m.phase(ctx, "one to each", m.sendToEach); err != nil {
 		return err
 	}
-	each := r.Phases[1]
+	each := r.Phases[len(r.Phases)-1]
 	r.Rate, r.ServerCPUPerMillion, r.ClientCPUPerMillion = each.Rate, each.ServerCPUPerMillion, each.ClientCPUPerMillion
 	if err := w.Finish(ctx, r); err != nil {
 		return err
@@ -146,7 +155,7 @@ func (m *millionRun) measure(ctx context.Context) error {
 	if r.StoppedBy != "" {
 		r.Note("stopped at %d of %d sessions: %s", w.devs, m.Sessions, r.StoppedBy)
 	}
-	if r.LostConnections > 0 {
+	if r.LostConnections > m.returned {
 		r.Invalidate("not all sessions stayed connected")
 	}
 	return nil
@@ -195,7 +204,7 @@ func (m *millionRun) sendToEach(ctx context.Context) error {
 		m.progress(sent, "messages delivered")
 	}
 	for i := range fleet { // the last receipts
-		if ok, err := awaitStep(ctx, fleet[i:i+1], func(s load.Status) bool { return s.Open == 0 || s.Lost > 0 }); !ok {
+		if ok, err := awaitStep(ctx, fleet[i:i+1], func(s load.Status) bool { return s.Open == 0 || s.Live < m.sizes[i] }); !ok {
 			return err
 		}
 	}
@@ -207,7 +216,7 @@ func sendStep(ctx context.Context, step load.Fleet, size int) (bool, error) {
 	delivered := func(n int) (bool, error) {
 		lost := false
 		ok, err := awaitStep(ctx, step, func(s load.Status) bool {
-			lost = s.Lost > 0
+			lost = s.Live < size
 			return lost || s.Tally.Delivered >= uint64(n)
 		})
 		return ok && !lost, err

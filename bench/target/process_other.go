@@ -2,6 +2,16 @@
 
 package target
 
-import "os/exec"
+import (
+	"context"
+	"errors"
+	"os/exec"
+	"time"
+)
 
 func dieWithUs(*exec.Cmd) {}
+
+// Pause works only on Linux.
+func (*Node) Pause(context.Context, time.Duration) error {
+	return errors.New("target: a node can be paused only on Linux")
+}
