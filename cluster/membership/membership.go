@@ -181,12 +181,19 @@ func New(cfg Config) (*Membership, error) {
 	return m, nil
 }
 
+// lightGossipEvery slows the gossip timer of gateways, which otherwise causes a third of an idle
+// one's wake-ups. No failover waits for gossip.
+const lightGossipEvery = 500 * time.Millisecond
+
 func (m *Membership) configure() (*memberlist.Config, error) {
 	conf := map[Profile]func() *memberlist.Config{
 		Loopback: memberlist.DefaultLocalConfig, LAN: memberlist.DefaultLANConfig, WAN: memberlist.DefaultWANConfig,
 	}[m.cfg.Profile]()
 	if d := m.cfg.probeEvery; d != 0 {
 		conf.ProbeInterval, conf.ProbeTimeout = d, d/2
+	}
+	if m.cfg.Self.Light {
+		conf.GossipInterval = lightGossipEvery
 	}
 	conf.Name = m.cfg.Self.name()
 	var err error
