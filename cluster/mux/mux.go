@@ -2,6 +2,10 @@
 // that other nodes send and dispatches them on the loop by [Kind], in the order
 // in which each node sent them.
 //
+// When the loop is short of time, reliable messages wait for its next round, and
+// unreliable ones overtake them. So an overloaded node still takes part in Raft
+// and sends its heartbeats, and its peers do not add a failover to its load.
+//
 // The queue is bounded. When it is full, senders of reliable messages block and
 // unreliable messages are dropped.
 package mux
@@ -38,6 +42,7 @@ type Mux struct {
 	onLost   [kinds]func(to string, payloads [][]byte)
 	onExit   func(node string)
 	spare    []envelope
+	deferred []envelope // reliable events for which Dispatch had no time
 
 	mu      sync.Mutex
 	notFull sync.Cond // signalled when the loop empties the queue, and by Close
@@ -46,14 +51,16 @@ type Mux struct {
 	woken   bool // wake was called since the last Dispatch
 	queue   []envelope
 	bytes   int // size of queue
+	behind  int // size of deferred
 }
 
 // envelope is one queued event about a peer.
 type envelope struct {
-	node   string
-	msgs   [][]byte
-	lost   bool // msgs were sent to the node and may not have arrived
-	exited bool // the node's process has exited; msgs is empty
+	node       string
+	msgs       [][]byte
+	unreliable bool
+	lost       bool // msgs were sent to the node and may not have arrived
+	exited     bool // the node's process has exited; msgs is empty
 }
 
 // New returns a Mux that calls wake when the loop should call Dispatch.
@@ -130,7 +137,7 @@ func (m *Mux) Receive(ctx context.Context, from string, msgs [][]byte) error {
 	})
 	defer stop()
 	m.mu.Lock()
-	for m.bytes >= limits.PeerQueueBytes && !m.closed && ctx.Err() == nil {
+	for m.bytes+m.behind >= limits.PeerQueueBytes && !m.closed && ctx.Err() == nil {
 		m.notFull.Wait()
 	}
 	switch {
@@ -155,7 +162,7 @@ func (m *Mux) ReceiveUnreliable(from string, msgs [][]byte) {
 		}
 		return
 	}
-	m.putAndUnlock(envelope{node: from, msgs: msgs})
+	m.putAndUnlock(envelope{node: from, msgs: msgs, unreliable: true})
 }
 
 // Lost queues messages that may not have reached a peer. The link's send buffer
@@ -198,29 +205,57 @@ func (e envelope) urgent() bool {
 	return e.lost || slices.ContainsFunc(e.msgs, func(msg []byte) bool { return kindOf(msg) != RaftIdle && kindOf(msg) != HeartbeatIdle })
 }
 
-// Dispatch passes everything in the queue to the handlers. Only the loop calls it.
-func (m *Mux) Dispatch() {
+// Dispatch passes the queue to the handlers: all unreliable messages, and the others for
+// as long as more returns true. Only the loop calls it.
+func (m *Mux) Dispatch(more func() bool) {
 	m.mu.Lock()
-	queue := m.queue
+	queue, behind := m.queue, m.behind
 	m.queue, m.bytes, m.woken = m.spare[:0], 0, false
-	if len(queue) > 0 {
-		m.notFull.Broadcast()
-	}
 	m.mu.Unlock()
+	m.spare = queue
+	if len(queue)+len(m.deferred) == 0 {
+		return
+	}
+	for len(m.deferred) > 0 {
+		e := &m.deferred[0]
+		behind -= e.size()
+		if !m.handle(e, more) {
+			behind += e.size()
+			break
+		}
+		*e, m.deferred = envelope{}, m.deferred[1:]
+	}
 	for _, e := range queue {
-		switch {
-		case e.lost:
-			m.dispatchLost(e)
-		case e.exited:
-			m.onExit(e.node)
-		default:
-			for _, msg := range e.msgs {
-				m.dispatch(e.node, msg)
-			}
+		if !e.unreliable && m.Pending() || !m.handle(&e, more) {
+			m.deferred, behind = append(m.deferred, e), behind+e.size()
 		}
 	}
 	clear(queue)
-	m.spare = queue[:0]
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.behind = behind
+	m.notFull.Broadcast()
+}
+
+// Pending reports whether the last Dispatch left messages. Only the loop calls it.
+func (m *Mux) Pending() bool { return len(m.deferred) > 0 }
+
+// handle dispatches an event. If it returns false, e holds the remaining messages.
+func (m *Mux) handle(e *envelope, more func() bool) bool {
+	switch {
+	case e.lost:
+		m.dispatchLost(*e)
+	case e.exited:
+		m.onExit(e.node)
+	default:
+		for ; len(e.msgs) > 0; e.msgs = e.msgs[1:] {
+			if !e.unreliable && !more() {
+				return false
+			}
+			m.dispatch(e.node, e.msgs[0])
+		}
+	}
+	return true
 }
 
 func (m *Mux) dispatch(from string, msg []byte) {

@@ -55,7 +55,7 @@ func TestDispatchInOrder(t *testing.T) {
 	if woken != 1 || len(m.queue) == 0 {
 		t.Errorf("woken %d times, %d queued", woken, len(m.queue))
 	}
-	m.Dispatch()
+	m.Dispatch(always)
 	if want := []string{"b relay 1", "b relay 2", "c raft 3", "b relay 4", `b lost ["5"]`}; !slices.Equal(*got, want) {
 		t.Errorf("got %q, want %q", *got, want)
 	}
@@ -83,7 +83,7 @@ func TestIdleHeartbeatsDoNotWake(t *testing.T) {
 		if woken != 1 {
 			t.Errorf("woken %d times", woken)
 		}
-		m.Dispatch()
+		m.Dispatch(always)
 		if want := []string{"b idle 1", "b idle 2", "b raft 3", "b raft 4"}; !slices.Equal(*got, want) {
 			t.Errorf("got %q, want %q", *got, want)
 		}
@@ -114,11 +114,11 @@ func TestQueueIsBounded(t *testing.T) {
 			t.Errorf("not held back: %v", err)
 		default:
 		}
-		m.Dispatch()
+		m.Dispatch(always)
 		if err := <-taken; err != nil {
 			t.Error(err)
 		}
-		m.Dispatch()
+		m.Dispatch(always)
 		if n := len(*got); n != 2 || (*got)[1] != "b relay after" {
 			t.Errorf("%d got", n)
 		}
@@ -132,4 +132,30 @@ func TestQueueIsBounded(t *testing.T) {
 			t.Errorf("taken after the end: %v", err)
 		}
 	})
+}
+
+func always() bool { return true }
+
+// Raft goes on behind a backlog, which keeps its order and counts towards the queue's limit.
+func TestRaftOvertakesABacklog(t *testing.T) {
+	m, got := newTestMux(func() {})
+	m.HandleExit(func(node string) { *got = append(*got, node+" exited") })
+	unknown := make([]byte, limits.PeerQueueBytes)
+	if err := m.Receive(t.Context(), "b", append(messages(Relay, "1", "2"), unknown)); err != nil {
+		t.Fatal(err)
+	}
+	m.Exited("b")
+	first := func() bool { return len(*got) == 0 }
+	m.Dispatch(first)
+	m.ReceiveUnreliable("c", messages(Raft, "3"))
+	m.Dispatch(first)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+	defer cancel()
+	if err := m.Receive(ctx, "c", messages(Relay, "4")); err == nil || !m.Pending() {
+		t.Error("the backlog does not hold senders back")
+	}
+	m.Dispatch(always)
+	if want := []string{"b relay 1", "c raft 3", "b relay 2", "b exited"}; !slices.Equal(*got, want) || m.Pending() || m.behind != 0 {
+		t.Errorf("got %q with %d bytes left, want %q", *got, m.behind, want)
+	}
 }

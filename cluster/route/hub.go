@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )
@@ -103,6 +104,13 @@ func (h *Hub) Receive(k Kind, from string, batch []byte) {
 	h.decoded = true
 	h.router.Receive(k, from, batch)
 	h.decoded = false
+}
+
+// Behind reports whether a loop has enough input from other nodes for its next round.
+func (h *Hub) Behind() bool {
+	h.lock()
+	defer h.unlock()
+	return slices.ContainsFunc(h.ports, func(p *Port) bool { return p.queue.remote >= limits.LoopBacklog })
 }
 
 // Suspect is Router.Suspect.

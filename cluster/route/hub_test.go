@@ -62,3 +62,16 @@ func TestSendsWaitForQueuedMoves(t *testing.T) {
 		t.Errorf("afterwards: %v", err)
 	}
 }
+
+// Requests from other nodes wait before a loop's queue, where its Raft messages can overtake them.
+func TestHubReportsALoopThatIsBehind(t *testing.T) {
+	h, _, _ := twoLoops()
+	batch := peerMessages()[KindRequests][0]
+	for range limits.LoopBacklog {
+		h.Receive(KindRequests, "2", batch)
+	}
+	before := h.Behind()
+	if h.Port(1).Dispatch(); !before || h.Behind() {
+		t.Errorf("behind: %v before its round, %v after", before, h.Behind())
+	}
+}

@@ -16,6 +16,7 @@ type queue struct {
 	items   []item
 	data    []byte // the encoded messages
 	bytes   int
+	remote  int  // items from other nodes
 	dropped bool // a delivery
 	woken   bool
 }
@@ -48,6 +49,7 @@ func (q *queue) add(k Kind, m encoder, keep bool) error {
 	size, from := m.SizeVT(), len(q.data)
 	q.bytes += size + itemOverhead
 	if keep {
+		q.remote++
 		q.items = append(q.items, item{message: m})
 		return nil
 	}

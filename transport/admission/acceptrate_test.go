@@ -171,3 +171,16 @@ func TestFloodDelaysNoOtherSubnet(t *testing.T) {
 	}
 	h.answer(h.from(256+1, whole), "yes")
 }
+
+// Hellos that wait on any loop hold back new connections, except those of a quiet subnet.
+func TestCongestionPausesAccepts(t *testing.T) {
+	g, _ := newGate(1, limits.AcceptRate)
+	g.SetCongested(3, true)
+	g.SetCongested(0, false)
+	if g.allow(normalLane) || !g.allow(priorityLane) {
+		t.Error("the wrong lane is open")
+	}
+	if g.SetCongested(3, false); !g.allow(normalLane) {
+		t.Error("accepts stay paused")
+	}
+}

@@ -72,7 +72,8 @@ type Gate struct {
 
 	slots     atomic.Int64
 	tarpitted atomic.Int64
-	draining  atomic.Bool // set with mu held
+	congested atomic.Uint32 // a bit for each loop
+	draining  atomic.Bool   // set with mu held
 
 	discardMu sync.Mutex
 	discarded cost.Budget

@@ -89,7 +89,17 @@ func (g *Gate) allow(by lane) bool {
 	case by == priorityLane:
 		return g.rate.allowPriority()
 	}
-	return g.rate.allow()
+	return g.congested.Load() == 0 && g.rate.allow()
+}
+
+// SetCongested reports whether a loop has hellos that wait for their turn. While any has, new
+// connections stay in the accept queue, where they cost least. Only the priority lane goes on.
+func (g *Gate) SetCongested(loop int, congested bool) {
+	if bit := uint32(1) << loop; congested {
+		g.congested.Or(bit)
+	} else {
+		g.congested.And(^bit)
+	}
 }
 
 // Accept returns a connection or net.ErrClosed.

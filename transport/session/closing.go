@@ -36,7 +36,7 @@ func (g *Gateway) Closed(conn uint64) {
 		g.throttle.dropUndecoded(s)
 		g.rates.release(s.active.rateState)
 	}
-	if s.user != "" { // attached, or about to be
+	if s.user != "" && (s.hello == nil || !s.hello.unsent) { // attached, or about to be
 		g.tell(s.user, &nodepb.Detach{Origin: s.origin(), Acked: s.cursor})
 	}
 }

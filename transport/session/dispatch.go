@@ -169,6 +169,9 @@ func (g *Gateway) Deliver(conn uint64, msg proto.Message) {
 	case *nodepb.ChannelUpdate:
 		g.feeds.take(m)
 		return
+	case *nodepb.Attached:
+		delete(g.handshake.window, conn)
+		delete(g.reattach.window, conn)
 	}
 	s := g.table.find(conn)
 	if s == nil {

@@ -105,7 +105,8 @@ func New(cfg Config, conns Conns, users Users, verifier Verifier, now func() tim
 	g := &Gateway{env: e, decoder: frames.NewDecoder()}
 	p := part{e, g}
 	g.table = table{part: p, byConn: map[uint64]*session{}, hibernated: newHibernatedSet()}
-	g.handshake = handshake{part: p, limiter: newConnectLimiter(cfg.Limits.Hellos)}
+	g.handshake = handshake{part: p, limiter: newConnectLimiter(cfg.Limits.Hellos), window: attachWindow{}}
+	g.reattach.window = attachWindow{}
 	g.rates = rateStates{env: e, rateTable: &rateTable{byDevice: map[deviceKey]*rateState{}}}
 	g.siblings = []*Gateway{g}
 	g.finalAcks.env = e
@@ -128,6 +129,7 @@ func (g *Gateway) Flush() {
 	g.finalAcks.retryDue()
 	g.reattach.runDue()
 	g.retry.runDue()
+	g.handshake.admitQueued()
 	g.pulls.fill()
 	g.subscriptions.readSome()
 	g.feeds.writeSome()
@@ -136,7 +138,7 @@ func (g *Gateway) Flush() {
 
 // Due reports whether Flush has work to do at once, so that the loop must not sleep.
 func (g *Gateway) Due() bool {
-	return g.throttle.decoding || g.finalAcks.due(g.clock()) || len(g.reattach.first)+len(g.reattach.scans)+len(g.output.dirty)+g.table.toScan > 0 ||
+	return g.throttle.decoding || g.finalAcks.due(g.clock()) || g.reattach.due() || len(g.output.dirty)+g.table.toScan > 0 ||
 		g.subscriptions.due()+len(g.feeds.writing) > 0
 }
 
@@ -149,6 +151,8 @@ func (g *Gateway) Sweep() {
 	g.rates.expire()
 	g.handshake.limiter.forget(g.clock())
 	g.handshake.closeRejected()
+	g.handshake.window.expire(g.clock(), g.cfg.Answer)
+	g.reattach.window.expire(g.clock(), retryUnanswered)
 	g.deadlines.expire()
 	g.subscriptions.sweep()
 	g.feeds.sweep()

@@ -21,6 +21,8 @@ type handshake struct {
 	part
 	limiter  *connectLimiter
 	rejected []rejection // not closed yet
+	window   attachWindow
+	queue    []uint64 // connections whose hello waits for the window
 }
 
 // Opened starts a session for a new connection. The caller limits the time until Conns.Admit.
@@ -119,13 +121,41 @@ func (h *handshake) attach(s *session, who Identity, a Arrival, heartbeat *durat
 	attach.Origin = s.origin()
 	attach.Acked = max(attach.GetAcked(), h.g.finalCursor(deviceKey{s.user, s.device}))
 	h.g.deadlines.add(deadline{conn: s.conn, at: s.helloAt})
+	if h.window.full() || len(h.queue) > 0 {
+		s.hello.waiting, s.hello.unsent = true, true
+		h.queue = append(h.queue, s.conn)
+		return
+	}
 	h.attempt(s)
 }
+
+// admitQueued passes on the waiting hellos while the window has space. It ends those that have too
+// little time left for a response.
+func (h *handshake) admitQueued() {
+	for len(h.queue) > 0 {
+		h.readClock()
+		switch s := h.g.table.byConn[h.queue[0]]; {
+		case s == nil || s.state != attaching:
+		case h.clock()-s.helloAt >= limits.HelloWait.Microseconds():
+			h.metrics.Overdue.Inc()
+			h.g.close(s, CloseUnavailable, "the cluster is overloaded; back off")
+		case h.window.full():
+			return
+		default:
+			h.attempt(s)
+		}
+		pop(&h.queue)
+	}
+}
+
+// Congested reports whether hellos wait because the cluster answers them too slowly.
+func (g *Gateway) Congested() bool { return len(g.handshake.queue) > 0 }
 
 // pendingHello is a hello that awaits its response.
 type pendingHello struct {
 	attach  *nodepb.Attach
-	waiting bool // it was refused, and the retrier will repeat it
+	waiting bool // for the window, or for the retrier after a refusal
+	unsent  bool // no actor can know the connection
 	moved   bool // its shard has moved since the last attempt
 }
 
@@ -133,8 +163,9 @@ type pendingHello struct {
 func (h *handshake) attempt(s *session) {
 	hello := s.hello
 	hello.waiting, hello.moved = false, false
-	err := h.users.Tell(s.user, hello.attach)
-	hello.moved = false // Tell reports a move before it uses the new leader
+	err := h.window.tell(h.env, s, hello.attach)
+	hello.unsent = err != nil // an earlier attempt was refused
+	hello.moved = false       // Tell reports a move before it uses the new leader
 	if err == nil || errors.Is(err, fault.ErrShardMoved) && h.g.retry.takesHello(s) {
 		return
 	}

@@ -18,9 +18,10 @@ import (
 // sessions are woken a few at a time.
 type reattacher struct {
 	part
-	first []resubscription // due at once, in order
-	later []resubscription // each due retryRefused after it was queued
-	scans []scan
+	first  []resubscription // due at once, in order
+	later  []resubscription // each due retryRefused after it was queued
+	scans  []scan
+	window attachWindow
 }
 
 // attachState says whether the user's actor still knows an attached session.
@@ -58,6 +59,8 @@ type scan struct {
 // leader.
 func (g *Gateway) Moved(affected func(user string) bool) {
 	g.readClock()
+	g.handshake.window.moved(affected)
+	g.reattach.window.moved(affected)
 	g.finalAcks.moved(affected)
 	g.subscriptions.moved(affected)
 	g.feeds.moved(affected)
@@ -143,6 +146,11 @@ func (r *reattacher) detach(s *session) {
 	}
 }
 
+// due reports whether runDue has work to do at once.
+func (r *reattacher) due() bool {
+	return len(r.first)+len(r.scans) > 0 && !r.window.full() || len(r.scans) > 0 && r.scans[0].unreachable
+}
+
 // runDue sends a bounded number of the resubscriptions that are due.
 func (r *reattacher) runDue() {
 	if len(r.first)+len(r.later)+len(r.scans) == 0 {
@@ -153,6 +161,8 @@ func (r *reattacher) runDue() {
 	now, until := r.clock(), r.at.Add(limits.ResubscribeTime)
 	for n := range limits.Resubscriptions {
 		switch {
+		case r.window.full():
+			return
 		case n%8 == 7 && !r.now().Before(until):
 			return // an actor that has to be read from the disk takes long
 		case len(r.later) > 0 && r.later[0].due <= now:
@@ -195,7 +205,7 @@ func (r *reattacher) attachAgain(s *session, item *resubscription) bool {
 		s.reattaches++ // a repetition keeps the tag: a slow leader's response to any of them will do
 	}
 	attach := &nodepb.Attach{Origin: s.origin(), Tag: s.reattaches, Acked: s.cursor, Resumes: s.number}
-	if r.users.Tell(s.user, attach) == nil && s.attachState != registered { // otherwise the response was synchronous
+	if r.window.tell(r.env, s, attach) == nil && s.attachState != registered { // otherwise the response was synchronous
 		s.attachState, item.asked = reattaching, r.clock()
 	}
 	return s.attachState != registered && s.state == attached

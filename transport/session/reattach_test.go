@@ -213,8 +213,9 @@ func TestResubscriptionsArePaced(t *testing.T) {
 	g := hibernateMany(t, many)
 	told := 0
 	g.users = tell(func(_ string, msg nodepb.Input) error {
-		if _, ok := msg.(*nodepb.Attach); ok {
+		if m, ok := msg.(*nodepb.Attach); ok {
 			told++
+			g.Deliver(m.GetOrigin().GetConn(), &nodepb.Attached{Tag: m.GetTag()})
 		}
 		return nil
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/rebalance"
 	"github.com/rookery-im/rookery/cluster/route"
 	"github.com/rookery-im/rookery/cluster/shard"
+	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/raftlog"
 	"github.com/rookery-im/rookery/persistence/store"
 	"github.com/rookery-im/rookery/transport/conns"
@@ -121,7 +122,7 @@ func (l *loop) round() {
 	}
 	if l == n.first {
 		n.streams.Round()
-		n.mux.Dispatch()
+		l.dispatchPeers()
 		n.requests.DropCanceled()
 	}
 	l.port.Dispatch()
@@ -144,6 +145,12 @@ func (l *loop) round() {
 	_ = l.replicas.Round()
 }
 
+// dispatchPeers handles as many messages from other nodes as fit into a round.
+func (l *loop) dispatchPeers() {
+	begin := time.Now()
+	l.node.mux.Dispatch(func() bool { return time.Since(begin) < limits.PeerTime && !l.node.hub.Behind() })
+}
+
 // finish sends the round's output to peers and clients.
 func (l *loop) finish() {
 	l.raftOut.Flush()
@@ -151,6 +158,7 @@ func (l *loop) finish() {
 		l.publishHealth() // become ready in the round that finishes the replay
 	}
 	l.sessions.Flush()
+	l.conns.Gate.SetCongested(l.index, l.sessions.Congested())
 	l.port.Flush() // after the sessions, so that their retries leave in this round
 	l.conns.Flush()
 	l.lag = max(time.Since(l.due.now), l.lag-l.lag/256) // a decaying maximum
@@ -250,6 +258,9 @@ func (l *loop) pollTimeout() time.Duration {
 	}
 	pace := l.tickInterval()
 	wait := max(time.Millisecond, min(pace, time.Until(l.due.raft.Add(pace))))
+	if l == l.node.first && l.node.mux.Pending() {
+		wait = time.Millisecond // not 0, because it may be another loop that is behind
+	}
 	if l.scanning {
 		wait = min(wait, scanPause)
 	}
