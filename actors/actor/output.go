@@ -19,7 +19,8 @@ type Output struct {
 // waits until the step's batch is durable.
 type Effect interface{ effect() }
 
-// ToConn sends a message to a session. An Answer names its request itself.
+// ToConn sends a message to a session. An Answer names its request itself. The core must never
+// change the message afterwards: another loop may be reading it.
 type ToConn struct {
 	Conn uint64
 	Msg  proto.Message

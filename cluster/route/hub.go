@@ -143,8 +143,13 @@ func (q queuedShards) follows(shard uint32) (node uint16, term uint64, ok bool) 
 
 func (q queuedShards) Tell(shard uint32, user string, in nodepb.Input) error {
 	to := &q.hub.ofShard(shard).queue
-	if to.full() && !in.Traits().Essential {
+	traits := in.Traits()
+	if to.full() && !traits.Essential {
 		return errLoopBusy
+	}
+	if m, ok := in.(encoder); ok && traits.Immutable && !q.hub.decoded {
+		to.share(item{message: m, user: user})
+		return nil
 	}
 	req, ok := toRequest(user, in)
 	if !ok {
@@ -183,6 +188,15 @@ func (q queuedShards) Evicted() bool {
 type queuedSessions struct{ hub *Hub }
 
 func (q queuedSessions) Deliver(conn Conn, msg proto.Message) {
+	switch msg.(type) {
+	case *nodepb.Sent, *nodepb.Push: // they have waited for a batch, so no actor changes them
+		if !q.hub.decoded {
+			if to := q.queueOf(conn); to != nil {
+				to.share(item{message: msg.(encoder), conn: conn})
+			}
+			return
+		}
+	}
 	d := &wirepb.Delivery{Conn: conn}
 	if !setDelivery(d, msg) {
 		q.hub.router.cfg.Metrics.drop(dropKind)
@@ -200,15 +214,26 @@ func (q queuedSessions) Unknown(conn Conn) {
 }
 
 func (q queuedSessions) add(d *wirepb.Delivery) {
-	h, loop := q.hub, loopOf(d.GetConn())
-	if loop >= len(h.ports) {
-		h.router.cfg.Metrics.drop(dropEnded)
-		return
-	}
-	if to := &h.ports[loop].queue; to.fullOfDeliveries() || to.add(KindDeliveries, d, h.decoded) != nil {
-		h.router.cfg.Metrics.drop(dropFull)
+	if to := q.queueOf(d.GetConn()); to != nil && to.add(KindDeliveries, d, q.hub.decoded) != nil {
+		q.hub.router.cfg.Metrics.drop(dropKind)
 		to.dropped = true
 	}
+}
+
+// queueOf returns the queue for a delivery, or nil if the delivery is dropped.
+func (q queuedSessions) queueOf(conn Conn) *queue {
+	h, loop := q.hub, loopOf(conn)
+	if loop >= len(h.ports) {
+		h.router.cfg.Metrics.drop(dropEnded)
+		return nil
+	}
+	to := &h.ports[loop].queue
+	if to.fullOfDeliveries() {
+		h.router.cfg.Metrics.drop(dropFull)
+		to.dropped = true
+		return nil
+	}
+	return to
 }
 
 func (q queuedSessions) Moved(affected func(user string) bool) {

@@ -131,6 +131,10 @@ func (p *Port) Dispatch() {
 			handOver(p.clients, m)
 		case *wirepb.RelayMessage:
 			p.loop.Local.Receive(m)
+		case nodepb.Input:
+			p.tellShard(it.user, m)
+		case proto.Message:
+			p.clients.Deliver(it.conn, m)
 		}
 	}
 	p.spare = q.emptied()

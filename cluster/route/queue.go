@@ -25,12 +25,14 @@ type queue struct {
 type item struct {
 	call     func()
 	message  encoder
+	user     string // for a message that is a bare input
+	conn     Conn   // for one that is a bare output
 	kind     Kind
 	from, to int
 }
 
 const (
-	itemOverhead = 64
+	itemOverhead = 72
 	keptBytes    = 4 << 20 // a larger queue is not reused
 )
 
@@ -41,6 +43,13 @@ func (q *queue) fullOfDeliveries() bool { return q.bytes >= 2*limits.LoopQueueBy
 func (q *queue) call(bytes int, f func()) {
 	q.items = append(q.items, item{call: f})
 	q.bytes += bytes + itemOverhead
+}
+
+// share queues an item whose message never changes again. For the frequent messages that saves
+// encoding and decoding, a sixth of the CPU of four loops.
+func (q *queue) share(it item) {
+	q.items = append(q.items, it)
+	q.bytes += it.message.SizeVT() + itemOverhead
 }
 
 // add queues a message. Unless the queue may keep it, it is encoded, so that its sender

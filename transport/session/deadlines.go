@@ -51,7 +51,8 @@ func (q *deadlines) expire() {
 			q.g.closeUnsure(s)
 		}
 	}
-	q.open = shrunk(q.open[:copy(q.open, q.open[n:])])
+	q.open = shrunk(q.open) // by its length before the removal, which it will soon reach again
+	q.open = q.open[:copy(q.open, q.open[n:])]
 }
 
 // waits reports whether the deadline still applies.

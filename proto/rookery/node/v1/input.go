@@ -33,6 +33,9 @@ type Traits struct {
 	OvertakesAck bool
 	// LowPriority inputs do not cause a log sync of their own.
 	LowPriority bool
+	// Immutable inputs are changed neither by their sender nor by an actor, so a queue
+	// or another goroutine needs no copy.
+	Immutable bool
 }
 
 // Refusal is the way in which a sender learns that its input was not taken.
@@ -52,27 +55,27 @@ func (t Traits) Awaited() bool { return t.Refusal >= RefuseSend }
 
 // Traits implements Input.
 func (m *Send) Traits() Traits {
-	return Traits{Conn: m.GetOrigin().GetConn(), Refusal: RefuseSend, Tag: m.GetTag(), OvertakesAck: true, LowPriority: m.GetUnhurried()}
+	return Traits{Conn: m.GetOrigin().GetConn(), Refusal: RefuseSend, Tag: m.GetTag(), OvertakesAck: true, LowPriority: m.GetUnhurried(), Immutable: true}
 }
 
 // Traits implements Input.
 func (m *Attach) Traits() Traits {
-	return Traits{Conn: m.GetOrigin().GetConn(), Refusal: RefuseAttach, Tag: m.GetTag(), Brief: true, StartsSession: true, ChangesAttachments: true}
+	return Traits{Conn: m.GetOrigin().GetConn(), Refusal: RefuseAttach, Tag: m.GetTag(), Brief: true, StartsSession: true, ChangesAttachments: true, Immutable: true}
 }
 
 // Traits implements Input.
 func (m *Detach) Traits() Traits {
-	return Traits{Conn: m.GetOrigin().GetConn(), Essential: !m.GetAgain(), Brief: true, ChangesAttachments: true}
+	return Traits{Conn: m.GetOrigin().GetConn(), Essential: !m.GetAgain(), Brief: true, ChangesAttachments: true, Immutable: true}
 }
 
 // Traits implements Input.
 func (m *Pull) Traits() Traits {
-	return Traits{Conn: m.GetOrigin().GetConn(), Refusal: RefuseReattach, Brief: true, ChangesAttachments: true}
+	return Traits{Conn: m.GetOrigin().GetConn(), Refusal: RefuseReattach, Brief: true, ChangesAttachments: true, Immutable: true}
 }
 
 // Traits implements Input.
 func (m *Ack) Traits() Traits {
-	return Traits{Conn: m.GetOrigin().GetConn(), Refusal: RefuseReattach}
+	return Traits{Conn: m.GetOrigin().GetConn(), Refusal: RefuseReattach, Immutable: true}
 }
 
 // Traits implements Input.
