@@ -195,6 +195,7 @@ func (m *Membership) configure() (*memberlist.Config, error) {
 	if m.cfg.Self.Light {
 		conf.GossipInterval = lightGossipEvery
 	}
+	conf.EnableCompression = false // it allocates a 64 KiB table for every probe
 	conf.Name = m.cfg.Self.name()
 	var err error
 	if conf.BindAddr, conf.BindPort, err = splitPort(m.cfg.Bind); err != nil {
