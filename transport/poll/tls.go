@@ -44,8 +44,8 @@ type TLSSocket struct {
 	bytes     int // likewise
 }
 
-// Read never reads beyond the end of a record. crypto/tls does not shrink its input buffer, and
-// doubles it when a record begins near its end.
+// Read never reads beyond the end of a record. crypto/tls doubles its input buffer when a record
+// begins near its end.
 func (s *TLSSocket) Read(b []byte) (n int, err error) {
 	s.releaseSlot()
 	if s.headerLen < recordHeader {
@@ -130,6 +130,7 @@ func DetachTLS(c *tls.Conn) (_ *TLS, buffered []byte, err error) {
 	} else if !errors.Is(err, errNoInput) {
 		t.err = err
 	}
+	releaseBuffers(c)
 	return t, buffered, nil
 }
 
@@ -158,6 +159,7 @@ func (t *TLS) decrypt(into []byte, now time.Duration) (total int) {
 		case t.control-now > controlBurst*controlEvery, t.socket.bytes > controlBytes:
 			t.err = ErrControlRecords
 		case errors.Is(err, errNoInput):
+			releaseBuffers(t.conn)
 			return total
 		default:
 			t.err = err
