@@ -81,7 +81,7 @@ func (t *actorTable) waitsForLoad(in actor.Relayed) *activation {
 // retain returns an input that stays valid after Tell returns, when its sender may
 // reuse the original.
 func retain(in actor.Input) actor.Input {
-	if m, ok := in.(proto.Message); ok && !in.Traits().Immutable {
+	if m, ok := in.(proto.Message); ok {
 		return proto.Clone(m).(actor.Input)
 	}
 	return in

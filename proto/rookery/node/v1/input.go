@@ -33,8 +33,8 @@ type Traits struct {
 	OvertakesAck bool
 	// LowPriority inputs do not cause a log sync of their own.
 	LowPriority bool
-	// Immutable inputs are changed neither by their sender nor by an actor, so a queue
-	// or another goroutine needs no copy.
+	// Immutable inputs are changed neither by their sender nor by an actor, so they pass
+	// between loops without a copy.
 	Immutable bool
 }
 
