@@ -105,6 +105,7 @@ fmt: ## format every Go file
 vet: ## go vet, with the end-to-end tests
 	go vet ./...
 	go vet -tags e2e,deploy ./e2e/... ./bench/hostile
+	go vet -C bench/peers ./...
 
 .PHONY: lint
 lint: vet $(GOLANGCI) ## gofmt, go vet, golangci-lint
@@ -163,7 +164,7 @@ hostile: build ## the real binary against attackers: its memory stays bounded
 	go test -tags e2e -count=1 -timeout 30m $(E2E_FLAGS) ./bench/hostile
 
 .PHONY: torture
-torture: torture-test torture-node ## the long runs: torture-test and torture-node
+torture: torture-test torture-node torture-loops ## the long runs: torture-test, torture-node and torture-loops
 
 .PHONY: torture-test
 torture-test: build ## unit tests, simulation, fuzzers and hostile clients with their long counts
@@ -181,6 +182,16 @@ torture-node: build ## faults injected into one real node, for an hour or two (r
 torture-cluster: build ## mixed faults injected into a real cluster, for an hour or two (root, /dev/fuse, iproute2)
 	E2E_FAULTS=500 E2E_CLUSTER_ROUNDS=100 E2E_CUT_ROUNDS=100 \
 	go test -tags e2e -count=1 -timeout 4h -v -run 'TestCluster' $(E2E_FLAGS) ./e2e
+
+.PHONY: torture-loops
+torture-loops: ## crashes and cluster faults with 1 and 4 loops under the race detector (root, /dev/fuse, iproute2, a C compiler)
+	go build -race -o bin/rookery-race ./cmd/rookery
+	rm -rf bin/races && mkdir bin/races
+	for loops in 1 4; do \
+		ROOKERY_BIN="$(CURDIR)/bin/rookery-race" ROOKERY_LOOPS=$$loops ROOKERY_SHARDS=8 GORACE='log_path="$(CURDIR)/bin/races/node"' \
+		go test -tags e2e -count=1 -timeout 1h -v -run '^Test(Crashes|ClusterCampaign)$$' $(E2E_FLAGS) ./e2e || exit 1; \
+	done
+	! grep -rh '' bin/races
 
 .PHONY: web-lint
 web-lint: web/node_modules ## ESLint on all of web/, and tsc on its source (needs Node 20)

@@ -22,6 +22,10 @@
 // frames that were already read wait. After a change of leader the session repeats
 // its sends: see retrier.
 //
+// # Overload
+//
+// Hellos and reattachments wait when too many are unanswered: see attachWindow.
+//
 // # Groups
 //
 // From feature.Groups on, sends and typing may name a group. They go to the group's
