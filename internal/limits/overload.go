@@ -4,8 +4,9 @@ import "time"
 
 // What keeps an overloaded cluster working; see docs/overload.md.
 const (
-	PeerTime     = 20 * time.Millisecond // of one round, for reliable messages from other nodes
-	LoopBacklog  = 2048                  // inputs from other nodes in a loop's queue; further ones wait before it
-	AttachWindow = 256                   // unanswered hellos of one loop, and as many reattachments
-	HelloWait    = 2 * time.Second       // for a place in that window
+	PeerTime      = 20 * time.Millisecond // of one round, for reliable messages from other nodes
+	LoopBacklog   = 2048                  // inputs from other nodes in a loop's queue; further ones wait before it
+	AttachWindow  = 256                   // unanswered hellos of one loop, and as many reattachments
+	HelloWait     = 2 * time.Second       // for a place in that window
+	OverloadPause = 8 * time.Second       // of accepts, after a hello got no place
 )

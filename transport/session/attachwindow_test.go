@@ -52,8 +52,11 @@ func TestHelloGivesUpOnTheWindow(t *testing.T) {
 	s.retryAfter(limits.HelloWait)
 	s.g.Closed(7)
 	s.expect("close 1013 the cluster is overloaded; back off")
-	s.now = s.now.Add(limits.AnswerTimeout)
-	s.g.Sweep()
+	paused := s.g.Congested()
+	s.now = s.now.Add(limits.OverloadPause)
+	if s.g.Sweep(); !paused || s.g.Congested() {
+		t.Errorf("congested: %v at first, %v later", paused, s.g.Congested())
+	}
 	s.open()
 	s.write(`{"hello":{"token":"good"}}`)
 	s.expect("admit …", "alice: attach 1 acked 0")

@@ -19,10 +19,11 @@ import (
 // handshake takes a session from hello to welcome.
 type handshake struct {
 	part
-	limiter  *connectLimiter
-	rejected []rejection // not closed yet
-	window   attachWindow
-	queue    []uint64 // connections whose hello waits for the window
+	limiter     *connectLimiter
+	rejected    []rejection // not closed yet
+	window      attachWindow
+	queue       []uint64 // connections whose hello waits for the window
+	pausedUntil int64    // see Congested and env.clock
 }
 
 // Opened starts a session for a new connection. The caller limits the time until Conns.Admit.
@@ -138,6 +139,7 @@ func (h *handshake) admitQueued() {
 		case s == nil || s.state != attaching:
 		case h.clock()-s.helloAt >= limits.HelloWait.Microseconds():
 			h.metrics.Overdue.Inc()
+			h.pausedUntil = h.clock() + limits.OverloadPause.Microseconds()
 			h.g.close(s, CloseUnavailable, "the cluster is overloaded; back off")
 		case h.window.full():
 			return
@@ -148,8 +150,11 @@ func (h *handshake) admitQueued() {
 	}
 }
 
-// Congested reports whether hellos wait because the cluster answers them too slowly.
-func (g *Gateway) Congested() bool { return len(g.handshake.queue) > 0 }
+// Congested reports whether hellos wait because the cluster answers them too slowly. After one has
+// waited in vain, that holds for a while, or until a hello succeeds.
+func (g *Gateway) Congested() bool {
+	return len(g.handshake.queue) > 0 || g.clock() < g.handshake.pausedUntil
+}
 
 // pendingHello is a hello that awaits its response.
 type pendingHello struct {
@@ -208,7 +213,7 @@ func (h *handshake) attached(s *session, m *nodepb.Attached) {
 		h.g.reattach.detach(s)
 		return
 	}
-	s.hello = nil
+	s.hello, h.pausedUntil = nil, 0
 	s.state, s.number, s.account, s.generation = attached, m.GetSession(), m.GetAccount(), m.GetGeneration()
 	// Nothing delivered to an earlier session of the device is later than this. Sends must be
 	// later still, even on shards whose clocks are behind.
