@@ -113,6 +113,7 @@ lint: vet $(GOLANGCI) ## gofmt, go vet, golangci-lint
 	if [ -n "$$unformatted" ]; then echo "not formatted (make fmt):"; echo "$$unformatted"; exit 1; fi
 	$(GOLANGCI) run ./...
 	$(GOLANGCI) run --build-tags e2e,deploy ./e2e/... ./bench/hostile
+	cd bench/peers && $(GOLANGCI) run ./...
 
 .PHONY: proto
 proto: $(GENERATORS) ## lint the schemas and generate their Go code
