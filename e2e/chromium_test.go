@@ -57,11 +57,15 @@ func openPage(t *testing.T, address string) *page {
 	})
 	p := &page{t: t}
 	eventually(t, "the browser shows the page", func() error {
-		port, err := os.ReadFile(filepath.Join(profile, "DevToolsActivePort"))
+		lines, err := os.ReadFile(filepath.Join(profile, "DevToolsActivePort"))
 		if err != nil {
 			return err
 		}
-		return p.attach(strings.Fields(string(port))[0], address)
+		port, _, written := strings.Cut(string(lines), "\n")
+		if !written {
+			return fmt.Errorf("the browser's port file is incomplete: %q", lines)
+		}
+		return p.attach(port, address)
 	})
 	t.Cleanup(func() { p.conn.CloseNow() })
 	return p
