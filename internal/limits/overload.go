@@ -8,5 +8,5 @@ const (
 	LoopBacklog   = 2048                  // inputs from other nodes in a loop's queue; further ones wait before it
 	AttachWindow  = 256                   // unanswered hellos of one loop, and as many reattachments
 	HelloWait     = 2 * time.Second       // for a place in that window
-	OverloadPause = 8 * time.Second       // of accepts, after a hello got no place
+	OverloadPause = 8 * time.Second       // how long accepts pause after a queued hello times out
 )

@@ -150,8 +150,8 @@ func (h *handshake) admitQueued() {
 	}
 }
 
-// Congested reports whether hellos wait because the cluster answers them too slowly. After one has
-// waited in vain, that holds for a while, or until a hello succeeds.
+// Congested reports whether hellos wait because the cluster answers them too slowly. After a queued
+// hello times out, it stays true for limits.OverloadPause, or until a hello succeeds.
 func (g *Gateway) Congested() bool {
 	return len(g.handshake.queue) > 0 || g.clock() < g.handshake.pausedUntil
 }
