@@ -39,6 +39,8 @@ const (
 	Keys
 	// Operations adds backups and eras, join tokens, and the cluster's own certificates.
 	Operations
+	// Recovery adds the vault, and encrypted groups with their epochs.
+	Recovery
 
 	end // new levels go above this line
 )
