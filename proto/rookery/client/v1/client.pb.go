@@ -1021,8 +1021,11 @@ type Send struct {
 	// reply_to is the id of another message.
 	ReplyTo string `protobuf:"bytes,6,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
 	// ttl is how long the message may wait, from acceptance.
-	Ttl           *durationpb.Duration `protobuf:"bytes,7,opt,name=ttl,proto3" json:"ttl,omitempty"`
-	Push          Send_Push            `protobuf:"varint,8,opt,name=push,proto3,enum=rookery.client.v1.Send_Push" json:"push,omitempty"`
+	Ttl  *durationpb.Duration `protobuf:"bytes,7,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	Push Send_Push            `protobuf:"varint,8,opt,name=push,proto3,enum=rookery.client.v1.Send_Push" json:"push,omitempty"`
+	// epoch, if set, is the group's epoch as the sender knows it. Any other than
+	// the current one is refused with the reason members_changed.
+	Epoch         uint64 `protobuf:"varint,9,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1111,6 +1114,13 @@ func (x *Send) GetPush() Send_Push {
 		return x.Push
 	}
 	return Send_PUSH_UNSPECIFIED
+}
+
+func (x *Send) GetEpoch() uint64 {
+	if x != nil {
+		return x.Epoch
+	}
+	return 0
 }
 
 // DevicePayload is the payload for one device.
@@ -2342,9 +2352,11 @@ type DeviceEvent struct {
 	Linked   []*DeviceInfo          `protobuf:"bytes,2,rep,name=linked,proto3" json:"linked,omitempty"`
 	Unlinked []uint32               `protobuf:"varint,3,rep,packed,name=unlinked,proto3" json:"unlinked,omitempty"`
 	// prekeys_low are devices that have few one-time prekeys left, and should upload more.
-	PrekeysLow    []uint32 `protobuf:"varint,4,rep,packed,name=prekeys_low,json=prekeysLow,proto3" json:"prekeys_low,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	PrekeysLow []uint32 `protobuf:"varint,4,rep,packed,name=prekeys_low,json=prekeysLow,proto3" json:"prekeys_low,omitempty"`
+	// certificate_replaced are devices whose certificate was replaced by another.
+	CertificateReplaced []uint32 `protobuf:"varint,5,rep,packed,name=certificate_replaced,json=certificateReplaced,proto3" json:"certificate_replaced,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *DeviceEvent) Reset() {
@@ -2401,6 +2413,13 @@ func (x *DeviceEvent) GetUnlinked() []uint32 {
 func (x *DeviceEvent) GetPrekeysLow() []uint32 {
 	if x != nil {
 		return x.PrekeysLow
+	}
+	return nil
+}
+
+func (x *DeviceEvent) GetCertificateReplaced() []uint32 {
+	if x != nil {
+		return x.CertificateReplaced
 	}
 	return nil
 }
@@ -3620,7 +3639,7 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x16\n" +
 	"\x06client\x18\x02 \x01(\tR\x06client\x127\n" +
 	"\theartbeat\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\theartbeat\x12\x14\n" +
-	"\x05acked\x18\x04 \x01(\x04R\x05acked\"\x86\x03\n" +
+	"\x05acked\x18\x04 \x01(\x04R\x05acked\"\x9c\x03\n" +
 	"\x04Send\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12/\n" +
 	"\x02to\x18\x02 \x01(\v2\x1f.rookery.client.v1.ConversationR\x02to\x12+\n" +
@@ -3629,7 +3648,8 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\bpayloads\x18\x05 \x03(\v2 .rookery.client.v1.DevicePayloadR\bpayloads\x12\x19\n" +
 	"\breply_to\x18\x06 \x01(\tR\areplyTo\x12+\n" +
 	"\x03ttl\x18\a \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x120\n" +
-	"\x04push\x18\b \x01(\x0e2\x1c.rookery.client.v1.Send.PushR\x04push\">\n" +
+	"\x04push\x18\b \x01(\x0e2\x1c.rookery.client.v1.Send.PushR\x04push\x12\x14\n" +
+	"\x05epoch\x18\t \x01(\x04R\x05epoch\">\n" +
 	"\x04Push\x12\x14\n" +
 	"\x10PUSH_UNSPECIFIED\x10\x00\x12\b\n" +
 	"\x04NONE\x10\x01\x12\n" +
@@ -3755,13 +3775,14 @@ const file_rookery_client_v1_client_proto_rawDesc = "" +
 	"\x06change\"N\n" +
 	"\vGroupMember\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12+\n" +
-	"\x04role\x18\x02 \x01(\x0e2\x17.rookery.client.v1.RoleR\x04role\"\x93\x01\n" +
+	"\x04role\x18\x02 \x01(\x0e2\x17.rookery.client.v1.RoleR\x04role\"\xc6\x01\n" +
 	"\vDeviceEvent\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x125\n" +
 	"\x06linked\x18\x02 \x03(\v2\x1d.rookery.client.v1.DeviceInfoR\x06linked\x12\x1a\n" +
 	"\bunlinked\x18\x03 \x03(\rR\bunlinked\x12\x1f\n" +
 	"\vprekeys_low\x18\x04 \x03(\rR\n" +
-	"prekeysLow\"q\n" +
+	"prekeysLow\x121\n" +
+	"\x14certificate_replaced\x18\x05 \x03(\rR\x13certificateReplaced\"q\n" +
 	"\n" +
 	"DeviceInfo\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\rR\x06device\x12\x12\n" +
