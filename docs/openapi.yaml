@@ -463,7 +463,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not a member of that group, or only its admins may send.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such user.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "Reason `devices_mismatch`, with `missing` and `extra`.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "Reason `devices_mismatch`, with `missing` and `extra`; or `members_changed`, if `epoch` is not the group's.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1293,6 +1293,7 @@ paths:
                 icon: { $ref: "#/components/schemas/GroupIcon" }
                 whoMaySend: { $ref: "#/components/schemas/Who" }
                 whoMayAdd: { $ref: "#/components/schemas/Who" }
+                encrypted: { $ref: "#/components/schemas/Encrypted" }
                 members: { type: array, items: { $ref: "#/components/schemas/UserId" } }
                 type: { type: string, enum: [GROUP, CHANNEL], default: GROUP, description: "A channel needs feature level 3. Its `whoMaySend` must be `ADMINS`, which is also its default for `whoMayAdd`." }
             example: { name: Climbing, members: [bob, carol] }
@@ -1370,7 +1371,7 @@ paths:
       tags: [groups]
       operationId: updateGroup
       summary: Change a group's settings
-      description: For admins. What is left out stays; an empty text clears a field.
+      description: For admins; any member may set `encrypted` alone. What is left out stays; an empty text clears a field.
       requestBody:
         required: false
         content:
@@ -1384,6 +1385,7 @@ paths:
                 icon: { $ref: "#/components/schemas/GroupIcon" }
                 whoMaySend: { $ref: "#/components/schemas/Who" }
                 whoMayAdd: { $ref: "#/components/schemas/Who" }
+                encrypted: { $ref: "#/components/schemas/Encrypted" }
             example: { name: Bouldering, whoMayAdd: ADMINS }
       responses:
         "200":
@@ -1393,7 +1395,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not an admin.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "A channel's `whoMaySend` must stay `ADMINS`; or the cluster is below feature level 2.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "A channel's `whoMaySend` must stay `ADMINS`; `encrypted` cannot take that value; or the cluster's feature level is too low.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -2206,6 +2208,7 @@ paths:
                 replyTo: { $ref: "#/components/schemas/MessageId" }
                 ttl: { type: string, pattern: "^(0|[1-9][0-9]{0,10})(\\.[0-9]{1,9})?s$", not: { pattern: "^0(\\.0+)?s$" }, description: "How long it may wait, such as `3600s`; capped by the server's time to live." }
                 push: { type: string, enum: [NONE, NORMAL, URGENT] }
+                epoch: { $ref: "#/components/schemas/SendEpoch" }
             example: { id: 01935b3e-6f2c-7a4e-9d1b-2c3d4e5f6a7b, from: shop, to: { user: bob }, payload: aGVsbG8= }
       responses:
         "200":
@@ -2215,7 +2218,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The sender is banned, is not a member of that group, or may not send to it.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such sender or recipient.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "Reason `devices_mismatch`, with `missing` and `extra`.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "Reason `devices_mismatch`, with `missing` and `extra`; or `members_changed`, if `epoch` is not the group's.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -2247,6 +2250,7 @@ paths:
                 icon: { $ref: "#/components/schemas/GroupIcon" }
                 whoMaySend: { $ref: "#/components/schemas/Who" }
                 whoMayAdd: { $ref: "#/components/schemas/Who" }
+                encrypted: { $ref: "#/components/schemas/Encrypted" }
                 members: { type: array, items: { $ref: "#/components/schemas/UserId" } }
                 type: { type: string, enum: [GROUP, CHANNEL], default: GROUP }
             example: { owner: alice, name: Climbing, members: [bob] }
@@ -2329,6 +2333,7 @@ paths:
                 icon: { $ref: "#/components/schemas/GroupIcon" }
                 whoMaySend: { $ref: "#/components/schemas/Who" }
                 whoMayAdd: { $ref: "#/components/schemas/Who" }
+                encrypted: { $ref: "#/components/schemas/Encrypted" }
       responses:
         "200":
           description: The group after the change.
@@ -2909,6 +2914,10 @@ components:
       type: object
       required: [devices]
       properties:
+        hadKeys:
+          type: array
+          description: Only from `POST /v1/identities`, from feature level 8 on. The users who have no device now, and once had one with keys.
+          items: { $ref: "#/components/schemas/UserId" }
         devices:
           type: array
           items:
@@ -3032,6 +3041,7 @@ components:
         replyTo: { $ref: "#/components/schemas/MessageId" }
         ttl: { type: string, pattern: "^(0|[1-9][0-9]{0,10})(\\.[0-9]{1,9})?s$", not: { pattern: "^0(\\.0+)?s$" }, description: "How long it may wait, such as `3600s`; capped by the server's time to live." }
         push: { type: string, enum: [NONE, NORMAL, URGENT] }
+        epoch: { $ref: "#/components/schemas/SendEpoch" }
     Sent:
       type: object
       required: [id, conversation, order, time]
@@ -3144,6 +3154,7 @@ components:
               linkedAt: { type: string, format: date-time }
         unlinked: { type: array, items: { $ref: "#/components/schemas/DeviceId" } }
         prekeysLow: { type: array, items: { $ref: "#/components/schemas/DeviceId" }, description: These devices should upload more one-time prekeys. }
+        certificateReplaced: { type: array, items: { $ref: "#/components/schemas/DeviceId" }, description: The certificates of these devices were replaced by others. }
     StatusId: { type: string, pattern: "^s_[A-Za-z0-9_-]{12,96}$", description: Made by the server; other values are refused. }
     StatusPost:
       type: object
@@ -3159,12 +3170,21 @@ components:
     GroupIcon: { type: string, maxLength: 256, format: max-256-bytes, description: "Any text. A media id must exist, and then does not expire." }
     Who: { type: string, enum: [EVERYONE, ADMINS], description: "`ADMINS` includes the owner. A new group has `EVERYONE`." }
     Role: { type: string, enum: [OWNER, ADMIN, MEMBER] }
+    Encrypted:
+      type: boolean
+      description: Tells clients to encrypt; the server still accepts plaintext. It never returns to false. True needs feature level 8, and is refused for a channel.
+    SendEpoch:
+      description: The group's `epoch` as the sender knows it; 0 checks nothing. It needs feature level 8, and is refused for a user or a channel.
+      oneOf:
+        - { type: string, pattern: "^(0|[1-9][0-9]{0,19})$", format: uint64 }
+        - { type: integer, minimum: 0, maximum: 18446744073709551615 }
     Member:
       type: object
       required: [user, role]
       properties:
         user: { $ref: "#/components/schemas/UserId" }
         role: { $ref: "#/components/schemas/Role" }
+        epoch: { $ref: "#/components/schemas/Number64", description: "The group's epoch when this member joined, or when its devices or keys may last have changed. Absent if unknown." }
     Group: { allOf: [{ $ref: "#/components/schemas/GroupWithoutRole" }, { required: [role] }] }
     GroupWithoutRole:
       type: object
@@ -3179,6 +3199,8 @@ components:
         whoMayAdd: { $ref: "#/components/schemas/Who" }
         memberCount: { type: integer, minimum: 1 }
         order: { $ref: "#/components/schemas/Number64", description: The order of the last message or event. }
+        encrypted: { $ref: "#/components/schemas/Encrypted", description: Absent where `epoch` is. }
+        epoch: { $ref: "#/components/schemas/Number64", description: "Rises when the members change and, in an encrypted group, when their devices or keys do. Absent for a channel, and below feature level 8." }
         role: { $ref: "#/components/schemas/Role", description: Your own. A backend has none. }
         notAdded:
           type: array

@@ -24,7 +24,8 @@
 // reads them again whenever it is activated. Both kinds set actor.Kind.Resumes, so a
 // new leader activates those that were active, and they finish their work.
 //
-// MembershipChange, GroupProgress, receipts and AccountDeleted go through the outbox.
+// MembershipChange, GroupProgress, receipts, AccountDeleted and DevicesChanged go through the
+// outbox. DevicesChanged raises the epoch of an encrypted group (see epoch.go).
 //
 // # Channels
 //

@@ -116,6 +116,8 @@ func (t *step) takeStep(m *storepb.Step) {
 		t.fanout.acked(&t.output, b.FanoutAck, t.log.last)
 	case *storepb.Step_GroupProgress:
 		t.takeProgress(b.GroupProgress)
+	case *storepb.Step_DevicesChanged:
+		t.devicesChanged(b.DevicesChanged)
 	case *storepb.Step_AccountDeleted:
 		if m := t.memberOf(b.AccountDeleted.GetUser(), b.AccountDeleted.GetAccount()); m != nil {
 			t.leave(m, m.GetMember().GetUser())

@@ -102,9 +102,9 @@ func (t *step) add(by string, change storepb.GroupEvent_Change, settings *storep
 		t.fanout.include(m.GetShard(), t.log.last)
 	}
 	t.fanout.save(&t.output)
-	order := t.event(by, change, settings, members...)
+	order, epoch := t.event(by, change, settings, members...), t.raiseEpoch()
 	for _, m := range members {
-		row := &storepb.GroupMemberRow{Member: m, Joined: order}
+		row := &storepb.GroupMemberRow{Member: m, Joined: order, Epoch: epoch}
 		i, _ := t.position(m.GetUser())
 		t.members = slices.Insert(t.members, i, row)
 		t.putMember(row)
@@ -135,6 +135,7 @@ func (t *step) leave(m *storepb.GroupMemberRow, by string) {
 func (t *step) remove(m *storepb.GroupMemberRow, by string) {
 	who := m.GetMember()
 	order := t.event(by, storepb.GroupEvent_REMOVED, nil, who)
+	t.raiseEpoch()
 	t.members = slices.DeleteFunc(t.members, func(other *storepb.GroupMemberRow) bool { return other == m })
 	t.output.put(memberRow, who.GetUser(), nil)
 	t.dropInvites(func(invite *storepb.GroupInviteRow) bool { return invite.GetBy() == who.GetUser() })

@@ -103,15 +103,19 @@ func (g *group) memberLimit(field string) *nodepb.Fault {
 	return fault.New(fault.FailedPrecondition, fault.ReasonMemberLimit, "%s: a group can have at most %d members", field, g.capacity())
 }
 
-func (g *group) view(me *storepb.GroupMemberRow) *nodepb.Answer {
-	return &nodepb.Answer{Body: &nodepb.Answer_Group{Group: &nodepb.GroupView{
-		Settings: g.row.GetSettings(), MemberCount: uint32(g.size()), Order: g.log.last, Role: roleOf(me), Created: g.row.GetCreated(),
-		Channel: g.channel != nil,
-	}}}
+func (t *step) view(me *storepb.GroupMemberRow) *nodepb.Answer {
+	v := &nodepb.GroupView{
+		Settings: t.row.GetSettings(), MemberCount: uint32(t.size()), Order: t.log.last, Role: roleOf(me), Created: t.row.GetCreated(),
+		Channel: t.channel != nil, Encrypted: t.row.GetEncryptedAt() != 0,
+	}
+	if t.showsEpoch(t.output.ctx.Level) {
+		v.Epoch = t.epoch(t.output.ctx.Era)
+	}
+	return &nodepb.Answer{Body: &nodepb.Answer_Group{Group: v}}
 }
 
 func (t *step) create(owner string, account uint64, m *nodepb.CreateGroup) (*nodepb.Answer, *nodepb.Fault) {
-	if f := t.output.ctx.Level.Require(feature.Groups, "creating a group"); f != nil {
+	if f := cmp.Or(t.output.ctx.Level.Require(feature.Groups, "creating a group"), t.refuseEncrypted(m.GetEncrypted(), m.GetChannel())); f != nil {
 		return nil, f
 	}
 	if m.GetChannel() {
@@ -132,20 +136,32 @@ func (t *step) create(owner string, account uint64, m *nodepb.CreateGroup) (*nod
 		t.channel = newChannel(&storepb.ChannelRow{})
 		t.event(owner, storepb.GroupEvent_CREATED, m.GetSettings())
 	}
+	if m.GetEncrypted() {
+		t.encrypt()
+	}
 	t.add(owner, storepb.GroupEvent_CREATED, m.GetSettings(), members...)
 	return t.view(t.named(owner)), nil
 }
 
 func (t *step) update(me *storepb.GroupMemberRow, m *nodepb.UpdateGroup) (*nodepb.Answer, *nodepb.Fault) {
-	if roleOf(me) < roleAdmin {
+	onlyEncrypted := m.Encrypted != nil && proto.Equal(m, &nodepb.UpdateGroup{Encrypted: m.Encrypted})
+	if roleOf(me) < roleAdmin && !onlyEncrypted {
 		return nil, denied("group: only admins may change the group")
+	}
+	if m.Encrypted != nil {
+		if f := t.refuseEncrypted(m.GetEncrypted(), t.channel != nil); f != nil {
+			return nil, f
+		}
+	}
+	if m.GetEncrypted() {
+		t.encrypt()
 	}
 	was := t.row.GetSettings()
 	settings := &storepb.GroupSettings{
 		Name: or(m.Name, was.GetName()), Description: or(m.Description, was.GetDescription()), Icon: or(m.Icon, was.GetIcon()),
 		WhoMaySend: or(m.WhoMaySend, was.GetWhoMaySend()), WhoMayAdd: or(m.WhoMayAdd, was.GetWhoMayAdd()),
 	}
-	if !proto.Equal(settings, was) {
+	if !onlyEncrypted && !proto.Equal(settings, was) {
 		t.row.Settings = settings
 		t.output.put(groupRow, "", t.row)
 		t.event(me.GetMember().GetUser(), storepb.GroupEvent_UPDATED, settings)
@@ -161,15 +177,18 @@ func or[T any](field *T, otherwise T) T {
 	return otherwise
 }
 
-func (g *group) listMembers(m *nodepb.ListMembers) *nodepb.Answer {
-	first, found := g.position(m.GetAfter())
+func (t *step) listMembers(m *nodepb.ListMembers) *nodepb.Answer {
+	first, found := t.position(m.GetAfter())
 	if found {
 		first++
 	}
-	end := min(first+int(m.GetLimit()), len(g.members))
-	list := &nodepb.GroupMembers{End: end == len(g.members)}
-	for _, row := range g.members[first:end] {
+	end := min(first+int(m.GetLimit()), len(t.members))
+	list := &nodepb.GroupMembers{End: end == len(t.members)}
+	for _, row := range t.members[first:end] {
 		list.Members = append(list.Members, row.GetMember())
+		if t.showsEpoch(t.output.ctx.Level) {
+			list.Epochs = append(list.Epochs, t.memberEpoch(row, t.output.ctx.Era))
+		}
 	}
 	return &nodepb.Answer{Body: &nodepb.Answer_GroupMembers{GroupMembers: list}}
 }

@@ -54,6 +54,8 @@ func (t *step) send(m *nodepb.Send, ask *nodepb.Ask) {
 		d.Pass(m)
 	case !d.InOrder(m):
 		f = dedup.OutOfOrder()
+	case m.GetEpoch() != 0 && m.GetEpoch() != t.epoch(t.output.ctx.Era):
+		f = membersChanged(ask == nil) // not passed, so the sends behind it are out of order
 	default:
 		f = t.spendBudget(budgetBurst)
 	}
@@ -109,6 +111,8 @@ func (g *group) forbidden(member *storepb.GroupMemberRow, m *nodepb.Send) *nodep
 		return fault.New(fault.PermissionDenied, "", "to.group: only admins may send to this group")
 	case len(m.GetPayloads()) > 0:
 		return fault.New(fault.InvalidArgument, "", "payloads: a message to a group has one payload for all devices")
+	case m.GetEpoch() != 0 && g.channel != nil:
+		return fault.New(fault.InvalidArgument, "", "epoch: a channel has none")
 	}
 	return nil
 }

@@ -87,12 +87,14 @@ func (t *stepper) leave(session uint64) {
 }
 
 func (t *stepper) finish(l pendingAnswer) bool {
-	if len(l.waiting) > 0 {
+	if len(l.waiting) > 0 || len(l.told.groups) > 0 {
 		return false
 	}
 	a := &nodepb.Answer{Request: l.request, Body: &nodepb.Answer_Done{Done: &nodepb.Done{}}}
 	if l.device != 0 {
 		a.Body = &nodepb.Answer_Linked{Linked: &nodepb.Linked{Device: l.device}}
+	} else if l.keys != nil {
+		a.Body = &nodepb.Answer_Keys{Keys: l.keys}
 	}
 	t.effect(actor.ToConn{Msg: a})
 	return true
@@ -110,8 +112,9 @@ func (t *stepper) answerOnceEnded(ask *nodepb.Ask, sessions []actor.Attachment) 
 	t.await(l)
 }
 
-// await sends an answer now, or keeps it until its sessions have responded.
+// await sends an answer now, or keeps it until its sessions and the user's groups have responded.
 func (t *stepper) await(l pendingAnswer) {
+	l.told = t.tellGroups(l.request)
 	if !t.finish(l) {
 		t.answers = append(t.answers, l)
 	}
@@ -191,6 +194,7 @@ func (t *stepper) end(d *device) (sessions []actor.Attachment) {
 		t.put(kind, mailbox.U32(d.number()), nil)
 	}
 	t.deleteDeviceRows(d.number())
+	t.noteDevicesChanged()
 	t.raiseDevice(hook.DeviceUnlinked, d.row)
 	return sessions
 }

@@ -14,6 +14,7 @@ import (
 // except the last one. While the outbox is full, work that would send a receipt waits for a later tick.
 func (t *stepper) tick(m actor.Tick) {
 	t.retry = 0
+	t.endGroupWaits()
 	if t.ctx.OutboxFull {
 		t.retryLater()
 	} else {
@@ -52,6 +53,7 @@ func (t *stepper) unlinkAbsent(now uint64) {
 	for d := t.absent(now); d != nil; d = t.absent(now) {
 		t.unlink(d)
 	}
+	t.tellGroups(0)
 }
 
 // absent returns the device that has been away longest, if that is too long. A user's only

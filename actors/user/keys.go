@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
@@ -54,7 +56,11 @@ func (s *State) prekeyIndex(device uint32) *storepb.PrekeyIndex {
 
 func (s *State) needOwnKeys(ask *nodepb.Ask, rows actor.Rows) error {
 	key := devicePrefix(ask.GetDevice())
-	return errors.Join(s.needRow(identityRow, key, rows), s.needRow(prekeyIndexRow, key, rows))
+	err := errors.Join(s.needRow(identityRow, key, rows), s.needRow(prekeyIndexRow, key, rows))
+	if ask.GetPutKeys().GetIdentity().SizeVT() > 0 { // the groups may have to be told
+		err = errors.Join(err, s.needTable(membershipRow, rows))
+	}
+	return err
 }
 
 // needListedKeys reads the identities, and for a claim the prekeys that it may hand out.
@@ -123,7 +129,11 @@ func (t *stepper) putKeys(ask *nodepb.Ask) {
 		t.answerKeys(ask, &nodepb.Keys{Counts: countPrekeys(index)})
 		return
 	}
-	identity, f := mergeIdentity(old, given)
+	identity, f := mergeIdentity(proto.CloneOf(old), given)
+	changed := f == nil && !proto.Equal(identity, old)
+	if changed && t.cannotTellGroups() {
+		f = outboxFull()
+	}
 	if f != nil {
 		t.fail(ask, f)
 		return
@@ -154,7 +164,20 @@ func (t *stepper) putKeys(ask *nodepb.Ask) {
 		}
 	}
 	t.setRow(prekeyIndexRow, devicePrefix(device), index)
-	t.answerKeys(ask, &nodepb.Keys{Counts: counts})
+	if changed {
+		t.identityChanged(device, old, identity)
+	}
+	t.await(pendingAnswer{request: ask.GetRequest(), keys: &nodepb.Keys{Counts: counts}})
+}
+
+// identityChanged tells the user's groups of a device's new keys. If a certificate was replaced,
+// it also tells the user's devices, because a stolen token is enough to do that.
+func (t *stepper) identityChanged(device uint32, old, identity *storepb.IdentityRow) {
+	t.noteDevicesChanged()
+	if t.ctx.Level >= feature.Recovery && len(old.GetCertificate()) > 0 && !bytes.Equal(old.GetCertificate(), identity.GetCertificate()) {
+		t.append(t.deviceEvent(&storepb.DeviceEvent{CertificateReplaced: []uint32{device}}), 0, nil)
+		t.schedule()
+	}
 }
 
 // mergeIdentity keeps what an upload leaves out. Peers trust an identity, so it cannot be replaced.
@@ -204,6 +227,7 @@ func addPrekeys(index *storepb.PrekeyIndex, keys []*storepb.Prekey) map[*storepb
 
 func (t *stepper) getKeys(ask *nodepb.Ask) {
 	keys := &nodepb.Keys{Exists: t.exists()}
+	keys.HadKeys = t.ctx.Level >= feature.Recovery && len(t.devices) == 0 && t.account.GetHasKeys()
 	asker := fmt.Sprintf("%s/%d", ask.GetAsker(), ask.GetGeneration()) // the next owner of a name has its own allowance
 	for _, device := range t.listedDevices(ask.GetGetKeys()) {
 		d := &nodepb.DeviceKeys{Device: device, Identity: t.identity(device)}

@@ -69,7 +69,7 @@ func (t *stepper) refuseLink(m *nodepb.LinkDevice) *nodepb.Fault {
 		return fault.Banned()
 	case atLimit && !m.GetReplaceOldest():
 		return t.tooManyDevices()
-	case atLimit && t.ctx.OutboxFull:
+	case atLimit && t.ctx.OutboxFull, t.cannotTellGroups():
 		return outboxFull()
 	case t.hasUnreachableSession():
 		// The answer would time out waiting for that session, and leave a device that no client holds.
@@ -121,6 +121,7 @@ func (t *stepper) link(m *nodepb.LinkDevice) *device {
 	row.RefreshHash = m.GetRefreshHash()
 	t.put(mailbox.Device, mailbox.U32(row.GetDevice()), row)
 	t.raiseDevice(hook.DeviceLinked, row)
+	t.noteDevicesChanged()
 	return t.addDevice(row, t.ctx.Now)
 }
 

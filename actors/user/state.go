@@ -5,6 +5,7 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/invariant"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
@@ -102,13 +103,15 @@ func (d *device) online() bool { return d.attached() || d.next.Conn != 0 }
 // acked is the highest seq that the device has acked.
 func (d *device) acked() uint64 { return max(d.cursor, d.heldAck) }
 
-// pendingAnswer is the answer to a request that links or unlinks devices. It waits until
-// the sessions have confirmed the new list of devices, or have closed.
+// pendingAnswer is the answer to a request that changes devices or keys. It waits until
+// the sessions have confirmed the new list of devices, or have closed, and for the user's groups.
 type pendingAnswer struct {
 	request uint64
-	device  uint32 // the new device; 0 if the request unlinks devices
+	device  uint32       // the new device, if the request links one
+	keys    *nodepb.Keys // the answer, if the request uploads keys
 	epoch   uint64
 	waiting map[uint64]struct{} // sessions
+	told    groupWait
 }
 
 // device returns the device with this number, or nil.
@@ -155,10 +158,13 @@ func (s *State) Deadline() uint64 {
 	if s.catchingUp() {
 		return 1 // at once
 	}
-	if at := s.pushDeadline(); at != 0 && (s.deadline == 0 || at < s.deadline) {
-		return at
+	first := s.deadline
+	for _, at := range [...]uint64{s.pushDeadline(), s.groupWaitDeadline()} {
+		if at != 0 && (first == 0 || at < first) {
+			first = at
+		}
 	}
-	return s.deadline
+	return first
 }
 
 // Idle implements actor.Core.

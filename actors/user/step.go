@@ -20,6 +20,8 @@ type stepper struct {
 	out actor.Output
 	// unstored is set if the message being accepted goes to the webhook only.
 	unstored bool
+	// untold are the groups that must hear of this step's change of devices; see tellGroups.
+	untold []string
 
 	// Inline space for the output of a typical step.
 	mutations [1]*storepb.Mutation
@@ -85,6 +87,8 @@ func (s *State) Step(ctx actor.Context, in actor.Input) actor.Output {
 	case actor.Relayed:
 		if change := m.Step.GetChannelChange(); change != nil {
 			t.changeChannel(change)
+		} else if confirmed := m.Step.GetDevicesChanged(); confirmed != nil {
+			t.groupConfirmed(confirmed)
 		} else {
 			t.takeRelayed(m.Step)
 		}

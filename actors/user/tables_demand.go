@@ -105,7 +105,7 @@ func (s *State) prepareTables(in actor.Input, rows actor.Rows) error {
 	}
 	if s.mayUnlink(in) {
 		for _, tb := range s.kind.tables {
-			if tb.perDevice {
+			if tb.perDevice || tb.kind == membershipRow {
 				if err := s.needTable(tb.kind, rows); err != nil {
 					return err
 				}
@@ -128,7 +128,8 @@ func (s *State) prepareTables(in actor.Input, rows actor.Rows) error {
 	return nil
 }
 
-// mayUnlink reports whether an input may unlink a device, which deletes all of its rows.
+// mayUnlink reports whether an input may unlink a device, which deletes all of its rows and
+// is told to the user's groups.
 func (s *State) mayUnlink(in actor.Input) bool {
 	switch m := in.(type) {
 	case actor.Tick:

@@ -31,6 +31,7 @@ const (
 const (
 	ReasonOutOfOrder        = "out_of_order"           // failed_precondition: resend, in order, every message without a sent
 	ReasonDevicesMismatch   = "devices_mismatch"       // failed_precondition: payloads do not match the devices
+	ReasonMembersChanged    = "members_changed"        // failed_precondition: the send names another epoch than the group's
 	ReasonOutcomeUnknown    = "outcome_unknown"        // unavailable, REST only: the same id can be sent again
 	ReasonUnknownField      = "unknown_field"          // invalid_argument
 	ReasonTokenExpired      = "token_expired"          // unauthenticated

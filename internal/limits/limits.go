@@ -236,8 +236,9 @@ const (
 	GroupCatchUpSize = 4 << 20          // bytes of log that it reads for them
 	FanoutEntries    = 64               // in one transfer to a shard; PageBytes bounds its size
 	FanoutRetry      = time.Second
-	BroadcastsQueued = 65_536 // inputs that wait for a shard's actors; further transfers are repeated later
-	BroadcastRound   = 128    // of those, in one round of one shard
+	EpochWait        = 2 * time.Second // the longest that a change of devices waits for the user's groups
+	BroadcastsQueued = 65_536          // inputs that wait for a shard's actors; further transfers are repeated later
+	BroadcastRound   = 128             // of those, in one round of one shard
 )
 
 // REST calls for groups.

@@ -270,7 +270,7 @@ func put(value json.RawMessage, to any, path string) *nodepb.Fault {
 			return invalid(path, "must be base64")
 		}
 		*to = v.GetValue()
-	case *bool:
+	case *bool, **bool:
 		if json.Unmarshal(value, to) != nil {
 			return invalid(path, "must be true or false")
 		}

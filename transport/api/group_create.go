@@ -25,10 +25,11 @@ const (
 
 // newGroup is a validated POST /v1/groups.
 type newGroup struct {
-	settings *storepb.GroupSettings
-	members  []string // distinct, and without the caller
-	channel  bool
-	key      string // the Idempotency-Key, or empty
+	settings  *storepb.GroupSettings
+	members   []string // distinct, and without the caller
+	channel   bool
+	encrypted bool
+	key       string // the Idempotency-Key, or empty
 }
 
 // createdView is the response to POST /v1/groups.
@@ -78,7 +79,7 @@ func (a *API) createGroup(c *call) (reply, *nodepb.Fault) {
 		return reply{}, f
 	}
 	view, f := a.viewGroup(g, writes, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Create{
-		Create: &nodepb.CreateGroup{Settings: n.settings, Members: members, Channel: n.channel},
+		Create: &nodepb.CreateGroup{Settings: n.settings, Members: members, Channel: n.channel, Encrypted: n.encrypted},
 	}})
 	if f != nil {
 		return reply{}, f
@@ -92,7 +93,7 @@ func (a *API) readNewGroup(c *call) (newGroup, *nodepb.Fault) {
 	kind := typeGroup
 	var s *nodepb.UpdateGroup
 	f := c.readWithCaller("owner", fields{"members": &users, "type": &kind}, func(into fields) (f *nodepb.Fault) {
-		s, f = readSettings(c, into)
+		s, f = a.readSettings(c, into)
 		return f
 	})
 	switch {
@@ -109,6 +110,7 @@ func (a *API) readNewGroup(c *call) (newGroup, *nodepb.Fault) {
 	n.settings = &storepb.GroupSettings{
 		Name: s.GetName(), Description: s.GetDescription(), Icon: s.GetIcon(), WhoMaySend: s.GetWhoMaySend(), WhoMayAdd: s.GetWhoMayAdd(),
 	}
+	n.encrypted = s.GetEncrypted()
 	seen := map[string]bool{c.caller.user: true}
 	for i, user := range users {
 		if err := ident.CheckUser(user); err != nil {
@@ -135,6 +137,9 @@ func (a *API) channelDefaults(s *nodepb.UpdateGroup) *nodepb.Fault {
 	s.WhoMaySend, s.WhoMayAdd = cmp.Or(s.WhoMaySend, admins), cmp.Or(s.WhoMayAdd, admins)
 	if s.GetWhoMaySend() != *admins {
 		return invalid("whoMaySend", "must be ADMINS in a channel")
+	}
+	if s.GetEncrypted() {
+		return invalid("encrypted", "a channel cannot be encrypted")
 	}
 	return a.cfg.Level().Require(feature.Channels, "creating a channel")
 }

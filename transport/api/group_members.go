@@ -23,12 +23,16 @@ func (a *API) listMembers(g *groupCall) (reply, *nodepb.Fault) {
 		return reply{}, f
 	}
 	type member struct {
-		User string `json:"user"`
-		Role string `json:"role"`
+		User  string `json:"user"`
+		Role  string `json:"role"`
+		Epoch uint64 `json:"epoch,string,omitempty"`
 	}
 	members, next := make([]member, len(page.GetMembers())), list.GetAfter()
 	for i, m := range page.GetMembers() {
 		members[i], next = member{User: m.GetUser(), Role: m.GetRole().String()}, m.GetUser()
+		if i < len(page.GetEpochs()) {
+			members[i].Epoch = page.GetEpochs()[i]
+		}
 	}
 	return object(http.StatusOK, struct {
 		Members []member `json:"members"`

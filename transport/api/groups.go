@@ -104,7 +104,9 @@ type groupView struct {
 	WhoMayAdd   string `json:"whoMayAdd"`
 	MemberCount uint32 `json:"memberCount"`
 	Order       uint64 `json:"order,string"`
-	Role        string `json:"role,omitempty"` // a backend has none
+	Encrypted   *bool  `json:"encrypted,omitempty"`    // only with an epoch
+	Epoch       uint64 `json:"epoch,string,omitempty"` // a channel has none
+	Role        string `json:"role,omitempty"`         // a backend has none
 }
 
 // viewGroup sends a request whose answer is a GroupView.
@@ -124,7 +126,10 @@ func (a *API) viewGroup(g *groupCall, e effect, r *nodepb.GroupRequest) (*groupV
 	view := &groupView{
 		Group: g.group, Name: s.GetName(), Description: s.GetDescription(), Icon: s.GetIcon(), Type: kind,
 		WhoMaySend: s.GetWhoMaySend().String(), WhoMayAdd: s.GetWhoMayAdd().String(),
-		MemberCount: v.GetMemberCount(), Order: v.GetOrder(),
+		MemberCount: v.GetMemberCount(), Order: v.GetOrder(), Epoch: v.GetEpoch(),
+	}
+	if view.Epoch != 0 {
+		view.Encrypted = &v.Encrypted
 	}
 	if g.caller.user != "" {
 		view.Role = v.GetRole().String()
@@ -147,7 +152,7 @@ func (a *API) getGroup(g *groupCall) (reply, *nodepb.Fault) {
 
 // patchGroup: PATCH /v1/groups/{group}; what is left out stays.
 func (a *API) patchGroup(g *groupCall) (reply, *nodepb.Fault) {
-	update, f := readSettings(g.call, fields{})
+	update, f := a.readSettings(g.call, fields{})
 	if f != nil {
 		return reply{}, f
 	}
@@ -162,13 +167,19 @@ func (a *API) patchGroup(g *groupCall) (reply, *nodepb.Fault) {
 }
 
 // readSettings reads a body that holds a group's settings, and the fields of into.
-func readSettings(c *call, into fields) (*nodepb.UpdateGroup, *nodepb.Fault) {
+func (a *API) readSettings(c *call, into fields) (*nodepb.UpdateGroup, *nodepb.Fault) {
 	s := &nodepb.UpdateGroup{}
 	var send, add *string
 	into["name"], into["description"], into["icon"] = &s.Name, &s.Description, &s.Icon
-	into["whoMaySend"], into["whoMayAdd"] = &send, &add
+	into["whoMaySend"], into["whoMayAdd"], into["encrypted"] = &send, &add, &s.Encrypted
 	if f := c.read(into); f != nil {
 		return nil, f
+	}
+	if f := a.cfg.Level().Require(feature.Recovery, "encrypted"); f != nil {
+		if s.GetEncrypted() {
+			return nil, f
+		}
+		s.Encrypted = nil // every group is plain
 	}
 	var sendFault, addFault *nodepb.Fault
 	s.WhoMaySend, sendFault = enum[storepb.GroupSettings_Who]("whoMaySend", send)

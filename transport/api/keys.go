@@ -128,12 +128,12 @@ type prekey struct {
 }
 
 // keysOf asks one user's actor. It leaves out the devices without keys, unless all is set.
-func (a *API) keysOf(c *call, user string, m *nodepb.GetKeys, all bool) (devices []deviceKeys, exists bool, f *nodepb.Fault) {
+func (a *API) keysOf(c *call, user string, m *nodepb.GetKeys, all bool) (devices []deviceKeys, keys *nodepb.Keys, f *nodepb.Fault) {
 	e := reads
 	if m.GetClaim() {
 		e = writes
 	}
-	keys, f := a.askKeys(c, e, &nodepb.Ask{User: user, Asker: c.caller.user, Device: c.caller.device, Body: &nodepb.Ask_GetKeys{GetKeys: m}})
+	keys, f = a.askKeys(c, e, &nodepb.Ask{User: user, Asker: c.caller.user, Device: c.caller.device, Body: &nodepb.Ask_GetKeys{GetKeys: m}})
 	devices = []deviceKeys{}
 	for _, d := range keys.GetDevices() {
 		id := d.GetIdentity()
@@ -149,7 +149,7 @@ func (a *API) keysOf(c *call, user string, m *nodepb.GetKeys, all bool) (devices
 		}
 		devices = append(devices, shown)
 	}
-	return devices, keys.GetExists(), f
+	return devices, keys, f
 }
 
 // keysOfUser: GET /v1/users/{id}/identities and POST /v1/users/{id}/prekeys/claim.
@@ -171,8 +171,8 @@ func (a *API) keysOfUser(claim bool) handler {
 		if f != nil {
 			return reply{}, f
 		}
-		devices, exists, f := a.keysOf(c, user, m, false)
-		if f == nil && !exists {
+		devices, keys, f := a.keysOf(c, user, m, false)
+		if f == nil && !keys.GetExists() {
 			f = fault.New(fault.NotFound, "", "id: there is no such user")
 		}
 		if f != nil {
@@ -192,15 +192,30 @@ func (a *API) keysOfUsers(claim bool) handler {
 		if f != nil {
 			return reply{}, f
 		}
-		found := make([][]deviceKeys, len(users))
+		found, answers := make([][]deviceKeys, len(users)), make([]*nodepb.Keys, len(users))
 		if f := a.forEach(c, len(users), func(i int) (f *nodepb.Fault) {
-			found[i], _, f = a.keysOf(c, users[i], &nodepb.GetKeys{Claim: claim, Devices: only[users[i]]}, !claim)
+			found[i], answers[i], f = a.keysOf(c, users[i], &nodepb.GetKeys{Claim: claim, Devices: only[users[i]]}, !claim)
 			return f
 		}); f != nil {
 			return reply{}, f
 		}
-		return object(http.StatusOK, map[string]any{"devices": append([]deviceKeys{}, slices.Concat(found...)...)})
+		body := map[string]any{"devices": append([]deviceKeys{}, slices.Concat(found...)...)}
+		if !claim && a.cfg.Level() >= feature.Recovery {
+			body["hadKeys"] = hadKeys(users, answers)
+		}
+		return object(http.StatusOK, body)
 	}
+}
+
+// hadKeys selects the users who have no device now, and once had one with keys.
+func hadKeys(users []string, answers []*nodepb.Keys) []string {
+	selected := []string{}
+	for i, user := range users {
+		if answers[i].GetHadKeys() {
+			selected = append(selected, user)
+		}
+	}
+	return selected
 }
 
 // readKeyTargets returns the distinct users of a request, and the devices of those that it does not name whole.

@@ -83,7 +83,7 @@ func receipt(seq uint64, r *storepb.Receipt) *clientpb.Receipt {
 }
 
 func deviceEvent(seq uint64, e *storepb.DeviceEvent) *clientpb.DeviceEvent {
-	out := &clientpb.DeviceEvent{Seq: seq, Unlinked: e.GetUnlinked(), PrekeysLow: e.GetPrekeysLow()}
+	out := &clientpb.DeviceEvent{Seq: seq, Unlinked: e.GetUnlinked(), PrekeysLow: e.GetPrekeysLow(), CertificateReplaced: e.GetCertificateReplaced()}
 	for _, row := range e.GetLinked() {
 		out.Linked = append(out.Linked, DeviceInfo(row))
 	}

@@ -258,6 +258,9 @@ func (d *Decoder) readSendJSON(m *members, s *clientpb.Send) {
 		case "replyTo":
 			m.once(&seen, 16)
 			replyTo = m.text()
+		case "epoch":
+			m.once(&seen, 32)
+			s.Epoch = m.number()
 		default:
 			m.slow = true
 		}

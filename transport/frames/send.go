@@ -13,8 +13,8 @@ import (
 )
 
 // NewSend validates all of a send that needs no state, and converts it into the request for
-// the recipient's actor. It sets To, Id, Kind, Payload, Payloads, ReplyTo, Ttl and Push; the caller
-// sets the rest. A fault names the field with path in front ("send." for a frame). Payloads
+// the recipient's actor. It sets To, Id, Kind, Payload, Payloads, ReplyTo, Ttl, Push and Epoch; the
+// caller sets the rest. A fault names the field with path in front ("send." for a frame). Payloads
 // are shared with s, not copied.
 func NewSend(s *clientpb.Send, path string) (*nodepb.Send, *nodepb.Fault) {
 	id, err := ident.ParseMessageID(s.GetId())
@@ -53,6 +53,9 @@ func NewSend(s *clientpb.Send, path string) (*nodepb.Send, *nodepb.Fault) {
 	if out.Ttl, broken = ttl(s, path); broken != nil {
 		return nil, broken
 	}
+	if out.Epoch = s.GetEpoch(); out.GetEpoch() != 0 && !IsGroup(to) {
+		return nil, invalid(path+"epoch", "only a message to a group has one")
+	}
 	return out, nil
 }
 
@@ -65,6 +68,9 @@ func NewSendAt(level feature.Level, s *clientpb.Send, path string) (*nodepb.Send
 	out, f := newSend(s, path)
 	if f == nil && level < feature.Jobs {
 		out.Push = 0
+	}
+	if out.GetEpoch() != 0 && level < feature.Recovery {
+		return nil, level.Require(feature.Recovery, path+"epoch")
 	}
 	return out, f
 }

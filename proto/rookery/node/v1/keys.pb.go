@@ -132,10 +132,12 @@ func (x *GetKeys) GetDevices() []uint32 {
 
 // Keys answers PutKeys with counts, and GetKeys with devices.
 type Keys struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Counts        map[string]uint32      `protobuf:"bytes,1,rep,name=counts,proto3" json:"counts,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // one-time keys by kind
-	Devices       []*DeviceKeys          `protobuf:"bytes,2,rep,name=devices,proto3" json:"devices,omitempty"`
-	Exists        bool                   `protobuf:"varint,3,opt,name=exists,proto3" json:"exists,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Counts  map[string]uint32      `protobuf:"bytes,1,rep,name=counts,proto3" json:"counts,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // one-time keys by kind
+	Devices []*DeviceKeys          `protobuf:"bytes,2,rep,name=devices,proto3" json:"devices,omitempty"`
+	Exists  bool                   `protobuf:"varint,3,opt,name=exists,proto3" json:"exists,omitempty"`
+	// From feature level Recovery on: the user has no device, and once had one with keys.
+	HadKeys       bool `protobuf:"varint,4,opt,name=had_keys,json=hadKeys,proto3" json:"had_keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -187,6 +189,13 @@ func (x *Keys) GetDevices() []*DeviceKeys {
 func (x *Keys) GetExists() bool {
 	if x != nil {
 		return x.Exists
+	}
+	return false
+}
+
+func (x *Keys) GetHadKeys() bool {
+	if x != nil {
+		return x.HadKeys
 	}
 	return false
 }
@@ -262,11 +271,12 @@ const file_rookery_node_v1_keys_proto_rawDesc = "" +
 	"\aprekeys\x18\x02 \x03(\v2\x18.rookery.store.v1.PrekeyR\aprekeys\"9\n" +
 	"\aGetKeys\x12\x14\n" +
 	"\x05claim\x18\x01 \x01(\bR\x05claim\x12\x18\n" +
-	"\adevices\x18\x02 \x03(\rR\adevices\"\xcb\x01\n" +
+	"\adevices\x18\x02 \x03(\rR\adevices\"\xe6\x01\n" +
 	"\x04Keys\x129\n" +
 	"\x06counts\x18\x01 \x03(\v2!.rookery.node.v1.Keys.CountsEntryR\x06counts\x125\n" +
 	"\adevices\x18\x02 \x03(\v2\x1b.rookery.node.v1.DeviceKeysR\adevices\x12\x16\n" +
-	"\x06exists\x18\x03 \x01(\bR\x06exists\x1a9\n" +
+	"\x06exists\x18\x03 \x01(\bR\x06exists\x12\x19\n" +
+	"\bhad_keys\x18\x04 \x01(\bR\ahadKeys\x1a9\n" +
 	"\vCountsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\x93\x01\n" +

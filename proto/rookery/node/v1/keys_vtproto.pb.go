@@ -192,6 +192,16 @@ func (m *Keys) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.HadKeys {
+		i--
+		if m.HadKeys {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x20
+	}
 	if m.Exists {
 		i--
 		if m.Exists {
@@ -391,6 +401,9 @@ func (m *Keys) SizeVT() (n int) {
 		}
 	}
 	if m.Exists {
+		n += 2
+	}
+	if m.HadKeys {
 		n += 2
 	}
 	n += len(m.unknownFields)
@@ -912,6 +925,26 @@ func (m *Keys) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Exists = bool(v != 0)
+		case 4:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field HadKeys", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.HadKeys = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -494,7 +494,9 @@ type Send struct {
 	// account of the sender, see Attached. Set for a group only.
 	Account uint64 `protobuf:"varint,18,opt,name=account,proto3" json:"account,omitempty"`
 	// From feature level Jobs on: a rookery.client.v1.Send.Push.
-	Push          uint32 `protobuf:"varint,25,opt,name=push,proto3" json:"push,omitempty"`
+	Push uint32 `protobuf:"varint,25,opt,name=push,proto3" json:"push,omitempty"`
+	// From feature level Recovery on: the epoch that the group must have, or 0 for any.
+	Epoch         uint64 `protobuf:"varint,26,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -658,6 +660,13 @@ func (x *Send) GetAccount() uint64 {
 func (x *Send) GetPush() uint32 {
 	if x != nil {
 		return x.Push
+	}
+	return 0
+}
+
+func (x *Send) GetEpoch() uint64 {
+	if x != nil {
+		return x.Epoch
 	}
 	return 0
 }
@@ -5011,7 +5020,9 @@ type CreateGroup struct {
 	// members, with user and account, are distinct and do not include the asker.
 	Members []*v1.GroupMember `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
 	// From feature level Channels on.
-	Channel       bool `protobuf:"varint,3,opt,name=channel,proto3" json:"channel,omitempty"`
+	Channel bool `protobuf:"varint,3,opt,name=channel,proto3" json:"channel,omitempty"`
+	// From feature level Recovery on.
+	Encrypted     bool `protobuf:"varint,4,opt,name=encrypted,proto3" json:"encrypted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5067,6 +5078,13 @@ func (x *CreateGroup) GetChannel() bool {
 	return false
 }
 
+func (x *CreateGroup) GetEncrypted() bool {
+	if x != nil {
+		return x.Encrypted
+	}
+	return false
+}
+
 type GetGroup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -5104,12 +5122,14 @@ func (*GetGroup) Descriptor() ([]byte, []int) {
 }
 
 type UpdateGroup struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          *string                `protobuf:"bytes,1,opt,name=name,proto3,oneof" json:"name,omitempty"`
-	Description   *string                `protobuf:"bytes,2,opt,name=description,proto3,oneof" json:"description,omitempty"`
-	Icon          *string                `protobuf:"bytes,3,opt,name=icon,proto3,oneof" json:"icon,omitempty"`
-	WhoMaySend    *v1.GroupSettings_Who  `protobuf:"varint,4,opt,name=who_may_send,json=whoMaySend,proto3,enum=rookery.store.v1.GroupSettings_Who,oneof" json:"who_may_send,omitempty"`
-	WhoMayAdd     *v1.GroupSettings_Who  `protobuf:"varint,5,opt,name=who_may_add,json=whoMayAdd,proto3,enum=rookery.store.v1.GroupSettings_Who,oneof" json:"who_may_add,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Name        *string                `protobuf:"bytes,1,opt,name=name,proto3,oneof" json:"name,omitempty"`
+	Description *string                `protobuf:"bytes,2,opt,name=description,proto3,oneof" json:"description,omitempty"`
+	Icon        *string                `protobuf:"bytes,3,opt,name=icon,proto3,oneof" json:"icon,omitempty"`
+	WhoMaySend  *v1.GroupSettings_Who  `protobuf:"varint,4,opt,name=who_may_send,json=whoMaySend,proto3,enum=rookery.store.v1.GroupSettings_Who,oneof" json:"who_may_send,omitempty"`
+	WhoMayAdd   *v1.GroupSettings_Who  `protobuf:"varint,5,opt,name=who_may_add,json=whoMayAdd,proto3,enum=rookery.store.v1.GroupSettings_Who,oneof" json:"who_may_add,omitempty"`
+	// From feature level Recovery on.
+	Encrypted     *bool `protobuf:"varint,6,opt,name=encrypted,proto3,oneof" json:"encrypted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5177,6 +5197,13 @@ func (x *UpdateGroup) GetWhoMayAdd() v1.GroupSettings_Who {
 		return *x.WhoMayAdd
 	}
 	return v1.GroupSettings_Who(0)
+}
+
+func (x *UpdateGroup) GetEncrypted() bool {
+	if x != nil && x.Encrypted != nil {
+		return *x.Encrypted
+	}
+	return false
 }
 
 type DeleteGroup struct {
@@ -5663,9 +5690,12 @@ type GroupView struct {
 	// order is the last in the group's log.
 	Order uint64 `protobuf:"varint,3,opt,name=order,proto3" json:"order,omitempty"`
 	// role of the asker.
-	Role          v1.GroupMember_Role `protobuf:"varint,4,opt,name=role,proto3,enum=rookery.store.v1.GroupMember_Role" json:"role,omitempty"`
-	Created       uint64              `protobuf:"varint,5,opt,name=created,proto3" json:"created,omitempty"` // Unix milliseconds
-	Channel       bool                `protobuf:"varint,6,opt,name=channel,proto3" json:"channel,omitempty"`
+	Role    v1.GroupMember_Role `protobuf:"varint,4,opt,name=role,proto3,enum=rookery.store.v1.GroupMember_Role" json:"role,omitempty"`
+	Created uint64              `protobuf:"varint,5,opt,name=created,proto3" json:"created,omitempty"` // Unix milliseconds
+	Channel bool                `protobuf:"varint,6,opt,name=channel,proto3" json:"channel,omitempty"`
+	// From feature level Recovery on. A channel has no epoch.
+	Encrypted     bool   `protobuf:"varint,7,opt,name=encrypted,proto3" json:"encrypted,omitempty"`
+	Epoch         uint64 `protobuf:"varint,8,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5742,10 +5772,26 @@ func (x *GroupView) GetChannel() bool {
 	return false
 }
 
+func (x *GroupView) GetEncrypted() bool {
+	if x != nil {
+		return x.Encrypted
+	}
+	return false
+}
+
+func (x *GroupView) GetEpoch() uint64 {
+	if x != nil {
+		return x.Epoch
+	}
+	return 0
+}
+
 type GroupMembers struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Members       []*v1.GroupMember      `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
-	End           bool                   `protobuf:"varint,2,opt,name=end,proto3" json:"end,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Members []*v1.GroupMember      `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
+	End     bool                   `protobuf:"varint,2,opt,name=end,proto3" json:"end,omitempty"`
+	// From feature level Recovery on, and not for a channel: the epoch of each of members, or 0.
+	Epochs        []uint64 `protobuf:"varint,3,rep,packed,name=epochs,proto3" json:"epochs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5792,6 +5838,13 @@ func (x *GroupMembers) GetEnd() bool {
 		return x.End
 	}
 	return false
+}
+
+func (x *GroupMembers) GetEpochs() []uint64 {
+	if x != nil {
+		return x.Epochs
+	}
+	return nil
 }
 
 type GroupReceipts struct {
@@ -6958,7 +7011,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x03ref\x18\x02 \x01(\rR\x03ref\x12\x12\n" +
 	"\x04peer\x18\x03 \x01(\tR\x04peer\x12\x14\n" +
 	"\x05order\x18\x04 \x01(\x04R\x05order\x12\x18\n" +
-	"\awritten\x18\x05 \x01(\x04R\awritten\"\xf7\x03\n" +
+	"\awritten\x18\x05 \x01(\x04R\awritten\"\x8d\x04\n" +
 	"\x04Send\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x10\n" +
@@ -6980,7 +7033,8 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"copiesFull\x12\x1c\n" +
 	"\tunhurried\x18\x11 \x01(\bR\tunhurried\x12\x18\n" +
 	"\aaccount\x18\x12 \x01(\x04R\aaccount\x12\x12\n" +
-	"\x04push\x18\x19 \x01(\rR\x04push\"U\n" +
+	"\x04push\x18\x19 \x01(\rR\x04push\x12\x14\n" +
+	"\x05epoch\x18\x1a \x01(\x04R\x05epoch\"U\n" +
 	"\rTargetPayload\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\rR\x06device\x12\x18\n" +
@@ -7293,25 +7347,29 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x04join\x18\v \x01(\v2\x1a.rookery.node.v1.JoinGroupH\x00R\x04join\x129\n" +
 	"\ahistory\x18\f \x01(\v2\x1d.rookery.node.v1.GroupHistoryH\x00R\ahistory\x12:\n" +
 	"\breceipts\x18\r \x01(\v2\x1c.rookery.node.v1.GetReceiptsH\x00R\breceiptsB\x06\n" +
-	"\x04body\"\x9d\x01\n" +
+	"\x04body\"\xbb\x01\n" +
 	"\vCreateGroup\x12;\n" +
 	"\bsettings\x18\x01 \x01(\v2\x1f.rookery.store.v1.GroupSettingsR\bsettings\x127\n" +
 	"\amembers\x18\x02 \x03(\v2\x1d.rookery.store.v1.GroupMemberR\amembers\x12\x18\n" +
-	"\achannel\x18\x03 \x01(\bR\achannel\"\n" +
+	"\achannel\x18\x03 \x01(\bR\achannel\x12\x1c\n" +
+	"\tencrypted\x18\x04 \x01(\bR\tencrypted\"\n" +
 	"\n" +
-	"\bGetGroup\"\xbf\x02\n" +
+	"\bGetGroup\"\xf0\x02\n" +
 	"\vUpdateGroup\x12\x17\n" +
 	"\x04name\x18\x01 \x01(\tH\x00R\x04name\x88\x01\x01\x12%\n" +
 	"\vdescription\x18\x02 \x01(\tH\x01R\vdescription\x88\x01\x01\x12\x17\n" +
 	"\x04icon\x18\x03 \x01(\tH\x02R\x04icon\x88\x01\x01\x12J\n" +
 	"\fwho_may_send\x18\x04 \x01(\x0e2#.rookery.store.v1.GroupSettings.WhoH\x03R\n" +
 	"whoMaySend\x88\x01\x01\x12H\n" +
-	"\vwho_may_add\x18\x05 \x01(\x0e2#.rookery.store.v1.GroupSettings.WhoH\x04R\twhoMayAdd\x88\x01\x01B\a\n" +
+	"\vwho_may_add\x18\x05 \x01(\x0e2#.rookery.store.v1.GroupSettings.WhoH\x04R\twhoMayAdd\x88\x01\x01\x12!\n" +
+	"\tencrypted\x18\x06 \x01(\bH\x05R\tencrypted\x88\x01\x01B\a\n" +
 	"\x05_nameB\x0e\n" +
 	"\f_descriptionB\a\n" +
 	"\x05_iconB\x0f\n" +
 	"\r_who_may_sendB\x0e\n" +
-	"\f_who_may_add\"\r\n" +
+	"\f_who_may_addB\f\n" +
+	"\n" +
+	"_encrypted\"\r\n" +
 	"\vDeleteGroup\"9\n" +
 	"\vListMembers\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x12\x14\n" +
@@ -7336,17 +7394,20 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\"#\n" +
 	"\vGetReceipts\x12\x14\n" +
 	"\x05order\x18\x01 \x01(\x04R\x05order\"\x0e\n" +
-	"\fNeedsAccount\"\xed\x01\n" +
+	"\fNeedsAccount\"\xa1\x02\n" +
 	"\tGroupView\x12;\n" +
 	"\bsettings\x18\x01 \x01(\v2\x1f.rookery.store.v1.GroupSettingsR\bsettings\x12!\n" +
 	"\fmember_count\x18\x02 \x01(\rR\vmemberCount\x12\x14\n" +
 	"\x05order\x18\x03 \x01(\x04R\x05order\x126\n" +
 	"\x04role\x18\x04 \x01(\x0e2\".rookery.store.v1.GroupMember.RoleR\x04role\x12\x18\n" +
 	"\acreated\x18\x05 \x01(\x04R\acreated\x12\x18\n" +
-	"\achannel\x18\x06 \x01(\bR\achannel\"Y\n" +
+	"\achannel\x18\x06 \x01(\bR\achannel\x12\x1c\n" +
+	"\tencrypted\x18\a \x01(\bR\tencrypted\x12\x14\n" +
+	"\x05epoch\x18\b \x01(\x04R\x05epoch\"q\n" +
 	"\fGroupMembers\x127\n" +
 	"\amembers\x18\x01 \x03(\v2\x1d.rookery.store.v1.GroupMemberR\amembers\x12\x10\n" +
-	"\x03end\x18\x02 \x01(\bR\x03end\"A\n" +
+	"\x03end\x18\x02 \x01(\bR\x03end\x12\x16\n" +
+	"\x06epochs\x18\x03 \x03(\x04R\x06epochs\"A\n" +
 	"\rGroupReceipts\x12\x1c\n" +
 	"\tdelivered\x18\x01 \x03(\tR\tdelivered\x12\x12\n" +
 	"\x04read\x18\x02 \x03(\tR\x04read\"\x80\x01\n" +

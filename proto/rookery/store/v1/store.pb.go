@@ -947,6 +947,7 @@ type Step struct {
 	//	*Step_CreateAccount
 	//	*Step_NameStatus
 	//	*Step_SentNotice
+	//	*Step_DevicesChanged
 	Body isStep_Body `protobuf_oneof:"body"`
 	// expires, Unix milliseconds, of a copy.
 	Expires       uint64 `protobuf:"varint,4,opt,name=expires,proto3" json:"expires,omitempty"`
@@ -1106,6 +1107,15 @@ func (x *Step) GetSentNotice() *SentNotice {
 	return nil
 }
 
+func (x *Step) GetDevicesChanged() *DevicesChanged {
+	if x != nil {
+		if x, ok := x.Body.(*Step_DevicesChanged); ok {
+			return x.DevicesChanged
+		}
+	}
+	return nil
+}
+
 func (x *Step) GetExpires() uint64 {
 	if x != nil {
 		return x.Expires
@@ -1169,6 +1179,11 @@ type Step_SentNotice struct {
 	SentNotice *SentNotice `protobuf:"bytes,13,opt,name=sent_notice,json=sentNotice,proto3,oneof"`
 }
 
+type Step_DevicesChanged struct {
+	// From feature level Recovery on.
+	DevicesChanged *DevicesChanged `protobuf:"bytes,14,opt,name=devices_changed,json=devicesChanged,proto3,oneof"`
+}
+
 func (*Step_Copy) isStep_Body() {}
 
 func (*Step_Watermark) isStep_Body() {}
@@ -1192,6 +1207,8 @@ func (*Step_CreateAccount) isStep_Body() {}
 func (*Step_NameStatus) isStep_Body() {}
 
 func (*Step_SentNotice) isStep_Body() {}
+
+func (*Step_DevicesChanged) isStep_Body() {}
 
 // Entry is one entry of a mailbox, or of a group's log, where seq is the order.
 type Entry struct {
@@ -1707,12 +1724,13 @@ func (x *Range) GetLast() uint64 {
 
 // DeviceEvent: devices of the owner that came and went.
 type DeviceEvent struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Linked        []*DeviceRow           `protobuf:"bytes,1,rep,name=linked,proto3" json:"linked,omitempty"`
-	Unlinked      []uint32               `protobuf:"varint,2,rep,packed,name=unlinked,proto3" json:"unlinked,omitempty"`
-	PrekeysLow    []uint32               `protobuf:"varint,3,rep,packed,name=prekeys_low,json=prekeysLow,proto3" json:"prekeys_low,omitempty"` // from feature level Keys on
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state               protoimpl.MessageState `protogen:"open.v1"`
+	Linked              []*DeviceRow           `protobuf:"bytes,1,rep,name=linked,proto3" json:"linked,omitempty"`
+	Unlinked            []uint32               `protobuf:"varint,2,rep,packed,name=unlinked,proto3" json:"unlinked,omitempty"`
+	PrekeysLow          []uint32               `protobuf:"varint,3,rep,packed,name=prekeys_low,json=prekeysLow,proto3" json:"prekeys_low,omitempty"`                            // from feature level Keys on
+	CertificateReplaced []uint32               `protobuf:"varint,4,rep,packed,name=certificate_replaced,json=certificateReplaced,proto3" json:"certificate_replaced,omitempty"` // from feature level Recovery on
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *DeviceEvent) Reset() {
@@ -1762,6 +1780,13 @@ func (x *DeviceEvent) GetUnlinked() []uint32 {
 func (x *DeviceEvent) GetPrekeysLow() []uint32 {
 	if x != nil {
 		return x.PrekeysLow
+	}
+	return nil
+}
+
+func (x *DeviceEvent) GetCertificateReplaced() []uint32 {
+	if x != nil {
+		return x.CertificateReplaced
 	}
 	return nil
 }
@@ -3121,7 +3146,11 @@ type GroupRow struct {
 	// From feature level Channels on.
 	Channel bool `protobuf:"varint,4,opt,name=channel,proto3" json:"channel,omitempty"`
 	// admins of a channel, without its owner, in the order of their appointment.
-	Admins        []string `protobuf:"bytes,5,rep,name=admins,proto3" json:"admins,omitempty"`
+	Admins []string `protobuf:"bytes,5,rep,name=admins,proto3" json:"admins,omitempty"`
+	// From feature level Recovery on. epoch is 0 until it first rises.
+	Epoch uint64 `protobuf:"varint,6,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// encrypted_at is the epoch at which the group became encrypted, or 0.
+	EncryptedAt   uint64 `protobuf:"varint,7,opt,name=encrypted_at,json=encryptedAt,proto3" json:"encrypted_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3189,6 +3218,20 @@ func (x *GroupRow) GetAdmins() []string {
 		return x.Admins
 	}
 	return nil
+}
+
+func (x *GroupRow) GetEpoch() uint64 {
+	if x != nil {
+		return x.Epoch
+	}
+	return 0
+}
+
+func (x *GroupRow) GetEncryptedAt() uint64 {
+	if x != nil {
+		return x.EncryptedAt
+	}
+	return 0
 }
 
 // ChannelRow holds the counters of a channel's members.
@@ -3268,6 +3311,8 @@ type GroupMemberRow struct {
 	LastSent      uint64 `protobuf:"varint,4,opt,name=last_sent,json=lastSent,proto3" json:"last_sent,omitempty"`
 	DeliveredTold uint64 `protobuf:"varint,5,opt,name=delivered_told,json=deliveredTold,proto3" json:"delivered_told,omitempty"`
 	ReadTold      uint64 `protobuf:"varint,6,opt,name=read_told,json=readTold,proto3" json:"read_told,omitempty"`
+	// From feature level Recovery on: the group's epoch at the member's joining or last change of devices.
+	Epoch         uint64 `protobuf:"varint,7,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3340,6 +3385,13 @@ func (x *GroupMemberRow) GetDeliveredTold() uint64 {
 func (x *GroupMemberRow) GetReadTold() uint64 {
 	if x != nil {
 		return x.ReadTold
+	}
+	return 0
+}
+
+func (x *GroupMemberRow) GetEpoch() uint64 {
+	if x != nil {
+		return x.Epoch
 	}
 	return 0
 }
@@ -3898,6 +3950,77 @@ func (x *AccountDeleted) GetAccount() uint64 {
 	return 0
 }
 
+// DevicesChanged tells a group that a user's devices or keys have changed.
+type DevicesChanged struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	User    string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	Account uint64                 `protobuf:"varint,2,opt,name=account,proto3" json:"account,omitempty"`
+	// request, unless it is 0, is a REST request that waits for the group. The group then
+	// posts this message back, with only request and confirmed_by, which is its own id.
+	Request       uint64 `protobuf:"varint,3,opt,name=request,proto3" json:"request,omitempty"`
+	ConfirmedBy   string `protobuf:"bytes,4,opt,name=confirmed_by,json=confirmedBy,proto3" json:"confirmed_by,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DevicesChanged) Reset() {
+	*x = DevicesChanged{}
+	mi := &file_rookery_store_v1_store_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DevicesChanged) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DevicesChanged) ProtoMessage() {}
+
+func (x *DevicesChanged) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_store_v1_store_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DevicesChanged.ProtoReflect.Descriptor instead.
+func (*DevicesChanged) Descriptor() ([]byte, []int) {
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *DevicesChanged) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *DevicesChanged) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
+func (x *DevicesChanged) GetRequest() uint64 {
+	if x != nil {
+		return x.Request
+	}
+	return 0
+}
+
+func (x *DevicesChanged) GetConfirmedBy() string {
+	if x != nil {
+		return x.ConfirmedBy
+	}
+	return ""
+}
+
 // GroupTyping carries a member's typing to a branch.
 type GroupTyping struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3910,7 +4033,7 @@ type GroupTyping struct {
 
 func (x *GroupTyping) Reset() {
 	*x = GroupTyping{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[46]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3922,7 +4045,7 @@ func (x *GroupTyping) String() string {
 func (*GroupTyping) ProtoMessage() {}
 
 func (x *GroupTyping) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[46]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3935,7 +4058,7 @@ func (x *GroupTyping) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupTyping.ProtoReflect.Descriptor instead.
 func (*GroupTyping) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{46}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *GroupTyping) GetUser() string {
@@ -3973,7 +4096,7 @@ type Spelling struct {
 
 func (x *Spelling) Reset() {
 	*x = Spelling{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[47]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3985,7 +4108,7 @@ func (x *Spelling) String() string {
 func (*Spelling) ProtoMessage() {}
 
 func (x *Spelling) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[47]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3998,7 +4121,7 @@ func (x *Spelling) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spelling.ProtoReflect.Descriptor instead.
 func (*Spelling) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{47}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Spelling) GetUser() string {
@@ -4035,7 +4158,7 @@ type CreateAccount struct {
 
 func (x *CreateAccount) Reset() {
 	*x = CreateAccount{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[48]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4047,7 +4170,7 @@ func (x *CreateAccount) String() string {
 func (*CreateAccount) ProtoMessage() {}
 
 func (x *CreateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[48]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4060,7 +4183,7 @@ func (x *CreateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAccount.ProtoReflect.Descriptor instead.
 func (*CreateAccount) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{48}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *CreateAccount) GetRequest() uint64 {
@@ -4099,7 +4222,7 @@ type NameStatus struct {
 
 func (x *NameStatus) Reset() {
 	*x = NameStatus{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[49]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4111,7 +4234,7 @@ func (x *NameStatus) String() string {
 func (*NameStatus) ProtoMessage() {}
 
 func (x *NameStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[49]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4124,7 +4247,7 @@ func (x *NameStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameStatus.ProtoReflect.Descriptor instead.
 func (*NameStatus) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{49}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *NameStatus) GetUser() string {
@@ -4166,7 +4289,7 @@ type BlockRow struct {
 
 func (x *BlockRow) Reset() {
 	*x = BlockRow{}
-	mi := &file_rookery_store_v1_store_proto_msgTypes[50]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4178,7 +4301,7 @@ func (x *BlockRow) String() string {
 func (*BlockRow) ProtoMessage() {}
 
 func (x *BlockRow) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_store_v1_store_proto_msgTypes[50]
+	mi := &file_rookery_store_v1_store_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4191,7 +4314,7 @@ func (x *BlockRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockRow.ProtoReflect.Descriptor instead.
 func (*BlockRow) Descriptor() ([]byte, []int) {
-	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{50}
+	return file_rookery_store_v1_store_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *BlockRow) GetGeneration() uint32 {
@@ -4258,7 +4381,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x04last\x18\x03 \x01(\x04R\x04last\"9\n" +
 	"\tInboxMark\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x16\n" +
-	"\x06number\x18\x02 \x01(\x04R\x06number\"\xd9\x06\n" +
+	"\x06number\x18\x02 \x01(\x04R\x06number\"\xa6\a\n" +
 	"\x04Step\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\tR\x02to\x12/\n" +
 	"\x04copy\x18\x02 \x01(\v2\x19.rookery.store.v1.MessageH\x00R\x04copy\x12;\n" +
@@ -4276,7 +4399,8 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\vname_status\x18\f \x01(\v2\x1c.rookery.store.v1.NameStatusH\x00R\n" +
 	"nameStatus\x12?\n" +
 	"\vsent_notice\x18\r \x01(\v2\x1c.rookery.store.v1.SentNoticeH\x00R\n" +
-	"sentNotice\x12\x18\n" +
+	"sentNotice\x12K\n" +
+	"\x0fdevices_changed\x18\x0e \x01(\v2 .rookery.store.v1.DevicesChangedH\x00R\x0edevicesChanged\x12\x18\n" +
 	"\aexpires\x18\x04 \x01(\x04R\aexpiresB\x06\n" +
 	"\x04body\"\xf0\x03\n" +
 	"\x05Entry\x12\x10\n" +
@@ -4321,12 +4445,13 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\vundelivered\x18\x05 \x03(\v2\x17.rookery.store.v1.RangeR\vundelivered\"1\n" +
 	"\x05Range\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\x04R\x05first\x12\x12\n" +
-	"\x04last\x18\x02 \x01(\x04R\x04last\"\x7f\n" +
+	"\x04last\x18\x02 \x01(\x04R\x04last\"\xb2\x01\n" +
 	"\vDeviceEvent\x123\n" +
 	"\x06linked\x18\x01 \x03(\v2\x1b.rookery.store.v1.DeviceRowR\x06linked\x12\x1a\n" +
 	"\bunlinked\x18\x02 \x03(\rR\bunlinked\x12\x1f\n" +
 	"\vprekeys_low\x18\x03 \x03(\rR\n" +
-	"prekeysLow\"D\n" +
+	"prekeysLow\x121\n" +
+	"\x14certificate_replaced\x18\x04 \x03(\rR\x13certificateReplaced\"D\n" +
 	"\n" +
 	"MailboxRow\x12\x19\n" +
 	"\blast_seq\x18\x01 \x01(\x04R\alastSeq\x12\x1b\n" +
@@ -4465,25 +4590,28 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\aREMOVED\x10\x03\x12\x10\n" +
 	"\fROLE_CHANGED\x10\x04\x12\v\n" +
 	"\aUPDATED\x10\x05\x12\v\n" +
-	"\aDELETED\x10\x06\"\xad\x01\n" +
+	"\aDELETED\x10\x06\"\xe6\x01\n" +
 	"\bGroupRow\x12;\n" +
 	"\bsettings\x18\x01 \x01(\v2\x1f.rookery.store.v1.GroupSettingsR\bsettings\x12\x18\n" +
 	"\acreated\x18\x02 \x01(\x04R\acreated\x12\x18\n" +
 	"\adeleted\x18\x03 \x01(\bR\adeleted\x12\x18\n" +
 	"\achannel\x18\x04 \x01(\bR\achannel\x12\x16\n" +
-	"\x06admins\x18\x05 \x03(\tR\x06admins\"\\\n" +
+	"\x06admins\x18\x05 \x03(\tR\x06admins\x12\x14\n" +
+	"\x05epoch\x18\x06 \x01(\x04R\x05epoch\x12!\n" +
+	"\fencrypted_at\x18\a \x01(\x04R\vencryptedAt\"\\\n" +
 	"\n" +
 	"ChannelRow\x12\x18\n" +
 	"\amembers\x18\x01 \x01(\rR\amembers\x12\x1a\n" +
 	"\bremovals\x18\x02 \x01(\x04R\bremovals\x12\x18\n" +
-	"\achanges\x18\x03 \x01(\x04R\achanges\"\xf9\x01\n" +
+	"\achanges\x18\x03 \x01(\x04R\achanges\"\x8f\x02\n" +
 	"\x0eGroupMemberRow\x125\n" +
 	"\x06member\x18\x01 \x01(\v2\x1d.rookery.store.v1.GroupMemberR\x06member\x12\x16\n" +
 	"\x06joined\x18\x02 \x01(\x04R\x06joined\x127\n" +
 	"\bprogress\x18\x03 \x01(\v2\x1b.rookery.store.v1.WatermarkR\bprogress\x12\x1b\n" +
 	"\tlast_sent\x18\x04 \x01(\x04R\blastSent\x12%\n" +
 	"\x0edelivered_told\x18\x05 \x01(\x04R\rdeliveredTold\x12\x1b\n" +
-	"\tread_told\x18\x06 \x01(\x04R\breadTold\":\n" +
+	"\tread_told\x18\x06 \x01(\x04R\breadTold\x12\x14\n" +
+	"\x05epoch\x18\a \x01(\x04R\x05epoch\":\n" +
 	"\x0eGroupInviteRow\x12\x0e\n" +
 	"\x02by\x18\x01 \x01(\tR\x02by\x12\x18\n" +
 	"\aexpires\x18\x02 \x01(\x04R\aexpires\"E\n" +
@@ -4515,7 +4643,12 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x05until\x18\x03 \x01(\x04R\x05until\">\n" +
 	"\x0eAccountDeleted\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x18\n" +
-	"\aaccount\x18\x02 \x01(\x04R\aaccount\"I\n" +
+	"\aaccount\x18\x02 \x01(\x04R\aaccount\"{\n" +
+	"\x0eDevicesChanged\x12\x12\n" +
+	"\x04user\x18\x01 \x01(\tR\x04user\x12\x18\n" +
+	"\aaccount\x18\x02 \x01(\x04R\aaccount\x12\x18\n" +
+	"\arequest\x18\x03 \x01(\x04R\arequest\x12!\n" +
+	"\fconfirmed_by\x18\x04 \x01(\tR\vconfirmedBy\"I\n" +
 	"\vGroupTyping\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\rR\x06device\x12\x0e\n" +
@@ -4552,7 +4685,7 @@ func file_rookery_store_v1_store_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_store_v1_store_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_rookery_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 51)
+var file_rookery_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
 var file_rookery_store_v1_store_proto_goTypes = []any{
 	(Profile_Privacy)(0),     // 0: rookery.store.v1.Profile.Privacy
 	(GroupSettings_Who)(0),   // 1: rookery.store.v1.GroupSettings.Who
@@ -4604,11 +4737,12 @@ var file_rookery_store_v1_store_proto_goTypes = []any{
 	(*GroupProgress)(nil),    // 47: rookery.store.v1.GroupProgress
 	(*MembershipChange)(nil), // 48: rookery.store.v1.MembershipChange
 	(*AccountDeleted)(nil),   // 49: rookery.store.v1.AccountDeleted
-	(*GroupTyping)(nil),      // 50: rookery.store.v1.GroupTyping
-	(*Spelling)(nil),         // 51: rookery.store.v1.Spelling
-	(*CreateAccount)(nil),    // 52: rookery.store.v1.CreateAccount
-	(*NameStatus)(nil),       // 53: rookery.store.v1.NameStatus
-	(*BlockRow)(nil),         // 54: rookery.store.v1.BlockRow
+	(*DevicesChanged)(nil),   // 50: rookery.store.v1.DevicesChanged
+	(*GroupTyping)(nil),      // 51: rookery.store.v1.GroupTyping
+	(*Spelling)(nil),         // 52: rookery.store.v1.Spelling
+	(*CreateAccount)(nil),    // 53: rookery.store.v1.CreateAccount
+	(*NameStatus)(nil),       // 54: rookery.store.v1.NameStatus
+	(*BlockRow)(nil),         // 55: rookery.store.v1.BlockRow
 }
 var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	5,  // 0: rookery.store.v1.Batch.mutations:type_name -> rookery.store.v1.Mutation
@@ -4636,46 +4770,47 @@ var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	47, // 22: rookery.store.v1.Step.group_progress:type_name -> rookery.store.v1.GroupProgress
 	48, // 23: rookery.store.v1.Step.membership_change:type_name -> rookery.store.v1.MembershipChange
 	49, // 24: rookery.store.v1.Step.account_deleted:type_name -> rookery.store.v1.AccountDeleted
-	50, // 25: rookery.store.v1.Step.group_typing:type_name -> rookery.store.v1.GroupTyping
+	51, // 25: rookery.store.v1.Step.group_typing:type_name -> rookery.store.v1.GroupTyping
 	36, // 26: rookery.store.v1.Step.channel_change:type_name -> rookery.store.v1.GroupEvent
-	52, // 27: rookery.store.v1.Step.create_account:type_name -> rookery.store.v1.CreateAccount
-	53, // 28: rookery.store.v1.Step.name_status:type_name -> rookery.store.v1.NameStatus
+	53, // 27: rookery.store.v1.Step.create_account:type_name -> rookery.store.v1.CreateAccount
+	54, // 28: rookery.store.v1.Step.name_status:type_name -> rookery.store.v1.NameStatus
 	25, // 29: rookery.store.v1.Step.sent_notice:type_name -> rookery.store.v1.SentNotice
-	15, // 30: rookery.store.v1.Entry.message:type_name -> rookery.store.v1.Message
-	17, // 31: rookery.store.v1.Entry.receipt:type_name -> rookery.store.v1.Receipt
-	19, // 32: rookery.store.v1.Entry.device_event:type_name -> rookery.store.v1.DeviceEvent
-	33, // 33: rookery.store.v1.Entry.group_ref:type_name -> rookery.store.v1.GroupRef
-	36, // 34: rookery.store.v1.Entry.group_event:type_name -> rookery.store.v1.GroupEvent
-	15, // 35: rookery.store.v1.Entry.post:type_name -> rookery.store.v1.Message
-	16, // 36: rookery.store.v1.Message.payloads:type_name -> rookery.store.v1.DevicePayload
-	18, // 37: rookery.store.v1.Receipt.undelivered:type_name -> rookery.store.v1.Range
-	31, // 38: rookery.store.v1.DeviceEvent.linked:type_name -> rookery.store.v1.DeviceRow
-	18, // 39: rookery.store.v1.Watermark.undelivered:type_name -> rookery.store.v1.Range
-	18, // 40: rookery.store.v1.Watermark.acked:type_name -> rookery.store.v1.Range
-	18, // 41: rookery.store.v1.Watermark.uncounted:type_name -> rookery.store.v1.Range
-	17, // 42: rookery.store.v1.ReceiptRow.receipt:type_name -> rookery.store.v1.Receipt
-	29, // 43: rookery.store.v1.AccountRow.profile:type_name -> rookery.store.v1.Profile
-	51, // 44: rookery.store.v1.AccountRow.spellings:type_name -> rookery.store.v1.Spelling
-	0,  // 45: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	18, // 46: rookery.store.v1.DeviceRow.hidden:type_name -> rookery.store.v1.Range
-	1,  // 47: rookery.store.v1.GroupSettings.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	1,  // 48: rookery.store.v1.GroupSettings.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	2,  // 49: rookery.store.v1.GroupMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	3,  // 50: rookery.store.v1.GroupEvent.change:type_name -> rookery.store.v1.GroupEvent.Change
-	34, // 51: rookery.store.v1.GroupEvent.settings:type_name -> rookery.store.v1.GroupSettings
-	35, // 52: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
-	34, // 53: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
-	35, // 54: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
-	24, // 55: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
-	42, // 56: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
-	18, // 57: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
-	14, // 58: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
-	24, // 59: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
-	60, // [60:60] is the sub-list for method output_type
-	60, // [60:60] is the sub-list for method input_type
-	60, // [60:60] is the sub-list for extension type_name
-	60, // [60:60] is the sub-list for extension extendee
-	0,  // [0:60] is the sub-list for field type_name
+	50, // 30: rookery.store.v1.Step.devices_changed:type_name -> rookery.store.v1.DevicesChanged
+	15, // 31: rookery.store.v1.Entry.message:type_name -> rookery.store.v1.Message
+	17, // 32: rookery.store.v1.Entry.receipt:type_name -> rookery.store.v1.Receipt
+	19, // 33: rookery.store.v1.Entry.device_event:type_name -> rookery.store.v1.DeviceEvent
+	33, // 34: rookery.store.v1.Entry.group_ref:type_name -> rookery.store.v1.GroupRef
+	36, // 35: rookery.store.v1.Entry.group_event:type_name -> rookery.store.v1.GroupEvent
+	15, // 36: rookery.store.v1.Entry.post:type_name -> rookery.store.v1.Message
+	16, // 37: rookery.store.v1.Message.payloads:type_name -> rookery.store.v1.DevicePayload
+	18, // 38: rookery.store.v1.Receipt.undelivered:type_name -> rookery.store.v1.Range
+	31, // 39: rookery.store.v1.DeviceEvent.linked:type_name -> rookery.store.v1.DeviceRow
+	18, // 40: rookery.store.v1.Watermark.undelivered:type_name -> rookery.store.v1.Range
+	18, // 41: rookery.store.v1.Watermark.acked:type_name -> rookery.store.v1.Range
+	18, // 42: rookery.store.v1.Watermark.uncounted:type_name -> rookery.store.v1.Range
+	17, // 43: rookery.store.v1.ReceiptRow.receipt:type_name -> rookery.store.v1.Receipt
+	29, // 44: rookery.store.v1.AccountRow.profile:type_name -> rookery.store.v1.Profile
+	52, // 45: rookery.store.v1.AccountRow.spellings:type_name -> rookery.store.v1.Spelling
+	0,  // 46: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	18, // 47: rookery.store.v1.DeviceRow.hidden:type_name -> rookery.store.v1.Range
+	1,  // 48: rookery.store.v1.GroupSettings.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	1,  // 49: rookery.store.v1.GroupSettings.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	2,  // 50: rookery.store.v1.GroupMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	3,  // 51: rookery.store.v1.GroupEvent.change:type_name -> rookery.store.v1.GroupEvent.Change
+	34, // 52: rookery.store.v1.GroupEvent.settings:type_name -> rookery.store.v1.GroupSettings
+	35, // 53: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
+	34, // 54: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
+	35, // 55: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
+	24, // 56: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
+	42, // 57: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
+	18, // 58: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
+	14, // 59: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
+	24, // 60: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
+	61, // [61:61] is the sub-list for method output_type
+	61, // [61:61] is the sub-list for method input_type
+	61, // [61:61] is the sub-list for extension type_name
+	61, // [61:61] is the sub-list for extension extendee
+	0,  // [0:61] is the sub-list for field type_name
 }
 
 func init() { file_rookery_store_v1_store_proto_init() }
@@ -4706,6 +4841,7 @@ func file_rookery_store_v1_store_proto_init() {
 		(*Step_CreateAccount)(nil),
 		(*Step_NameStatus)(nil),
 		(*Step_SentNotice)(nil),
+		(*Step_DevicesChanged)(nil),
 	}
 	file_rookery_store_v1_store_proto_msgTypes[10].OneofWrappers = []any{
 		(*Entry_Message)(nil),
@@ -4721,7 +4857,7 @@ func file_rookery_store_v1_store_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_store_v1_store_proto_rawDesc), len(file_rookery_store_v1_store_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   51,
+			NumMessages:   52,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

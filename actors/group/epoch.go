@@ -1,0 +1,91 @@
+package group
+
+import (
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// A group's epoch names one set of readers: its members and, once it is encrypted, their devices
+// and keys. A send that names another epoch was encrypted for other readers, and is refused.
+
+// firstEpoch is the epoch of a group that has not changed since the upgrade or the last restore.
+func firstEpoch(era actor.Era) uint64 { return era.Floor() + 1 }
+
+func (g *group) epoch(era actor.Era) uint64 { return max(g.row.GetEpoch(), firstEpoch(era)) }
+
+// showsEpoch reports whether the group has an epoch. A stored one proves the feature level to a
+// node that has not heard of it yet.
+func (g *group) showsEpoch(level feature.Level) bool {
+	return g.channel == nil && (level >= feature.Recovery || g.row.GetEpoch() != 0)
+}
+
+// memberEpoch is the epoch at which a member's devices may last have changed, or 0 if that is
+// unknown. Changes are not tracked before the group is encrypted, and a restore may undo some.
+func (g *group) memberEpoch(m *storepb.GroupMemberRow, era actor.Era) uint64 {
+	epoch := max(m.GetEpoch(), g.row.GetEncryptedAt())
+	if epoch == 0 {
+		return 0
+	}
+	return max(epoch, firstEpoch(era))
+}
+
+// raiseEpoch stores and returns the next epoch. It returns 0 if the group has none.
+func (t *step) raiseEpoch() uint64 {
+	if t.showsEpoch(t.output.ctx.Level) {
+		t.row.Epoch = t.epoch(t.output.ctx.Era) + 1
+		t.output.put(groupRow, "", t.row)
+	}
+	return t.row.GetEpoch()
+}
+
+// refuseEncrypted returns the reason why the field encrypted cannot take a value, or nil.
+func (t *step) refuseEncrypted(encrypted, channel bool) *nodepb.Fault {
+	switch {
+	case !encrypted && t.row.GetEncryptedAt() != 0:
+		return fault.New(fault.FailedPrecondition, "", "encrypted: an encrypted group stays encrypted")
+	case !encrypted:
+		return nil
+	case channel:
+		return fault.New(fault.FailedPrecondition, "", "encrypted: a channel cannot be encrypted")
+	}
+	return t.output.ctx.Level.Require(feature.Recovery, "encrypted")
+}
+
+// encrypt marks the group as encrypted. It adds no event, because older clients would show one
+// as a change of the settings.
+func (t *step) encrypt() {
+	if t.row.GetEncryptedAt() == 0 {
+		t.row.EncryptedAt = t.epoch(t.output.ctx.Era) + 1
+		t.raiseEpoch()
+	}
+}
+
+// devicesChanged takes a user's word that its devices or keys have changed. The user may be
+// waiting for the confirmation, so it gets one even if it is not a member.
+func (t *step) devicesChanged(change *storepb.DevicesChanged) {
+	if t.row.GetEncryptedAt() != 0 {
+		if m := t.memberOf(change.GetUser(), change.GetAccount()); m != nil {
+			m.Epoch = t.raiseEpoch()
+			t.putMember(m)
+		}
+	}
+	if change.GetRequest() != 0 {
+		t.output.effect(actor.Post{Shard: t.set.ShardOf(change.GetUser()), Step: &storepb.Step{
+			To:   change.GetUser(),
+			Body: &storepb.Step_DevicesChanged{DevicesChanged: &storepb.DevicesChanged{Request: change.GetRequest(), ConfirmedBy: t.id}},
+		}})
+	}
+}
+
+// membersChanged refuses a send that names another epoch. In a session the refusal is retryable,
+// which makes the gateway hold back later sends until this id is sent again. A REST request has
+// no later sends, and repeating it unchanged cannot succeed.
+func membersChanged(inSession bool) *nodepb.Fault {
+	f := fault.New(fault.FailedPrecondition, fault.ReasonMembersChanged,
+		"epoch: the group's members or their devices have changed; get the group, then send this id again with its epoch")
+	f.Retryable = inSession
+	return f
+}

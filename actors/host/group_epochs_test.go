@@ -1,0 +1,180 @@
+package host
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+func (c *chat) view() *nodepb.GroupView {
+	return c.must(c.call("ann1", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Get{Get: &nodepb.GetGroup{}}})).GetGroup()
+}
+
+func (c *chat) update(by string, m *nodepb.UpdateGroup) *nodepb.Answer {
+	return c.call(by, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Update{Update: m}})
+}
+
+func (c *chat) memberEpochs() []uint64 {
+	return c.call("ann1", &nodepb.GroupRequest{Body: &nodepb.GroupRequest_ListMembers{ListMembers: &nodepb.ListMembers{Limit: 10}}}).GetGroupMembers().GetEpochs()
+}
+
+// own makes a request the phone's own.
+func (p *phone) own(ask *nodepb.Ask) (string, *nodepb.Ask) {
+	ask.Asker, ask.Device = p.origin.GetUser(), p.origin.GetDevice()
+	return ask.GetAsker(), ask
+}
+
+func (p *phone) unlink(other *phone) {
+	p.chat.must(p.chat.ask(p.own(&nodepb.Ask{Body: &nodepb.Ask_UnlinkDevice{UnlinkDevice: &nodepb.UnlinkDevice{Device: other.origin.GetDevice()}}})))
+}
+
+func certify(certificate string) *nodepb.Ask {
+	return &nodepb.Ask{Body: &nodepb.Ask_PutKeys{PutKeys: &nodepb.PutKeys{
+		Identity: &storepb.IdentityRow{Suite: "olm", Identity: []byte("i"), Certificate: []byte(certificate)},
+	}}}
+}
+
+// newEncryptedTeam returns an encrypted group of ann1 and bob2, and bob's phone.
+func newEncryptedTeam(t *testing.T) (*chat, *phone) {
+	c := newChat(t, 100)
+	c.level = feature.Recovery
+	bob := c.team("ann1", "bob2")[1]
+	c.must(c.update("bob2", &nodepb.UpdateGroup{Encrypted: proto.Bool(true)}))
+	return c, bob
+}
+
+// A group from before the upgrade gets an epoch. Any member may encrypt it, for good and without an event.
+func TestGroupBecomesEncrypted(t *testing.T) {
+	c := newChat(t, 100)
+	c.level = feature.Operations
+	c.team("ann1", "bob2")
+	on := &nodepb.UpdateGroup{Encrypted: proto.Bool(true)}
+	if c.update("ann1", on).GetFault() == nil || c.view().GetEpoch() != 0 || c.memberEpochs() != nil {
+		t.Fatalf("below the level: %v", c.view())
+	}
+	c.level = feature.Recovery
+	c.link("bob2")
+	plain := c.view()
+	if plain.GetEpoch() != 1 || !slices.Equal(c.memberEpochs(), []uint64{0, 0}) {
+		t.Fatalf("a plain group after a link: %v, members at %v", plain, c.memberEpochs())
+	}
+	if f := c.update("bob2", &nodepb.UpdateGroup{Encrypted: proto.Bool(true), Name: proto.String("mine")}).GetFault(); f.GetCode() != "permission_denied" {
+		t.Errorf("a member's change of the name: %v", f)
+	}
+	c.must(c.update("bob2", on))
+	c.must(c.update("bob2", on))
+	if f := c.update("ann1", &nodepb.UpdateGroup{Encrypted: proto.Bool(false)}).GetFault(); f.GetCode() != "failed_precondition" {
+		t.Errorf("back to plain: %v", f)
+	}
+	c.crash(1)
+	if v := c.view(); !v.GetEncrypted() || v.GetEpoch() != 2 || v.GetOrder() != plain.GetOrder() || !slices.Equal(c.memberEpochs(), []uint64{2, 2}) {
+		t.Errorf("after %v: %v, members at %v", plain, v, c.memberEpochs())
+	}
+}
+
+// Whatever changes the readers of a group raises its epoch, and marks only that member.
+func TestWhatRaisesTheEpoch(t *testing.T) {
+	c, bob := newEncryptedTeam(t)
+	var tablet *phone
+	ask := func(q *nodepb.Ask) func() { return func() { c.must(c.ask(bob.own(q))) } }
+	refill := &nodepb.Ask{Body: &nodepb.Ask_PutKeys{PutKeys: &nodepb.PutKeys{Prekeys: []*storepb.Prekey{{Kind: "k", Id: "1", Key: []byte("k")}}}}}
+	link := func() { tablet = c.link("bob2") }
+	annAt := c.memberEpochs()[0]
+	for _, step := range []struct {
+		name   string
+		do     func()
+		raises bool
+	}{
+		{"first keys", ask(certify("")), true},
+		{"first certificate", ask(certify("a")), true},
+		{"same certificate", ask(certify("a")), false},
+		{"other certificate", ask(certify("b")), true},
+		{"refill", ask(refill), false},
+		{"link", link, true},
+		{"unlink", func() { bob.unlink(tablet) }, true},
+		{"link", link, true},
+		{"operator's unlink", func() {
+			ask(&nodepb.Ask{Body: &nodepb.Ask_ManageUser{ManageUser: &nodepb.ManageUser{Body: &nodepb.ManageUser_Unlink{Unlink: tablet.origin.GetDevice()}}}})()
+		}, true},
+		{"link", link, true},
+		{"new password", ask(&nodepb.Ask{Body: &nodepb.Ask_SetPassword{SetPassword: &nodepb.SetPassword{}}}), false},
+		{"logoutOthers", ask(&nodepb.Ask{Body: &nodepb.Ask_SetPassword{SetPassword: &nodepb.SetPassword{LogoutOthers: true}}}), true},
+		{"link", link, true},
+		{"absence", func() { c.jump(limits.TimeToLive + time.Hour); bob.waiting(); c.rest() }, true},
+		{"leave and join", func() { c.remove("ann1", "bob2"); c.must(c.set("ann1", "bob2", nil)) }, true},
+		{"new role", func() { c.must(c.set("ann1", "bob2", storepb.GroupMember_ADMIN.Enum())) }, false},
+	} {
+		c.crash(2) // the user's list of groups is not in memory
+		before := c.view().GetEpoch()
+		step.do()
+		if after := c.view().GetEpoch(); after > before != step.raises || !slices.Equal(c.memberEpochs(), []uint64{annAt, after}) {
+			t.Fatalf("%s: epoch %d, then %d, with members at %v", step.name, before, after, c.memberEpochs())
+		}
+	}
+	before := c.view().GetEpoch()
+	c.must(c.ask("bob2", &nodepb.Ask{Body: &nodepb.Ask_ManageUser{ManageUser: &nodepb.ManageUser{Body: &nodepb.ManageUser_Delete{Delete: true}}}}))
+	if v := c.view(); v.GetEpoch() <= before || v.GetMemberCount() != 1 {
+		t.Errorf("epoch %d, and after an account's deletion %v", before, v)
+	}
+}
+
+// The answer to a change of keys waits for the group, but not for ever. The change arrives in any case.
+func TestChangeOfKeysWaitsForGroups(t *testing.T) {
+	c, bob := newEncryptedTeam(t)
+	before := c.view().GetEpoch()
+	c.shards[1].Follow()
+	id := c.start(bob.own(certify("a")))
+	if c.after(limits.EpochWait / 2); c.answers[id] != nil {
+		t.Fatalf("answered before the group knew: %v", c.answers[id])
+	}
+	if c.after(limits.EpochWait); c.answers[id].GetKeys() == nil {
+		t.Fatalf("while the group's shard has no leader: %v", c.answers[id])
+	}
+	c.crash(1)
+	c.crash(2)
+	if c.after(5 * time.Second); c.view().GetEpoch() <= before {
+		t.Errorf("the epoch is still %d", before)
+	}
+}
+
+// A stale send is refused, and holds up those behind it. All of them can be sent again.
+func TestStaleEpochKeepsTheOrder(t *testing.T) {
+	c := newChat(t, 100)
+	c.level = feature.Recovery
+	phones := c.team("ann1", "bob2", "cat2")
+	ann, cat := phones[0], phones[2]
+	var number uint64
+	send := func(ask *nodepb.Ask, epoch, previous uint64) *nodepb.Answer {
+		number++
+		ask = proto.CloneOf(ask)
+		m := ask.GetSend()
+		m.Origin.Session, m.Number, m.Previous, m.Epoch = 1, number, previous, epoch
+		return c.ask(team, ask)
+	}
+	old, early, first, second := c.view().GetEpoch(), ann.message("0", 0), ann.message("1", 0), ann.message("2", 0)
+	c.must(send(early, old, 0))
+	c.remove("ann1", "cat2")
+	now := c.view().GetEpoch()
+	if a := send(early, old, 1); !a.GetSent().GetDuplicate() {
+		t.Errorf("a duplicate: %v", a)
+	}
+	got := []string{
+		send(first, old, 2).GetFault().GetReason(), send(second, now, 3).GetFault().GetReason(),
+		send(first, now+1, 2).GetFault().GetReason(), send(cat.message("3", 0), old, 0).GetFault().GetCode(),
+	}
+	if want := []string{fault.ReasonMembersChanged, fault.ReasonOutOfOrder, fault.ReasonMembersChanged, "permission_denied"}; !slices.Equal(got, want) {
+		t.Errorf("refusals %q, want %q", got, want)
+	}
+	a, b := c.must(send(first, now, 2)).GetSent(), c.must(send(second, 0, number)).GetSent()
+	if a.GetDuplicate() || b.GetDuplicate() || b.GetOrder() != a.GetOrder()+1 {
+		t.Errorf("sent again: %v and %v", a, b)
+	}
+}
