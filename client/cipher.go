@@ -28,7 +28,7 @@ type cipher struct {
 	writes  []core.Record
 	calls   []cipherCall // for the loop to start, once the round's writes are durable
 	err     error        // why there is no machine
-	settled bool         // one of its own messages got its result in this round
+	settled bool         // in this round, one of its own messages got its result or a wait ended
 	offline bool         // the last connection has failed
 }
 
@@ -77,10 +77,10 @@ func (c *cipher) Bind(user string, device uint32) {
 	c.err = errors.Join(err, c.err)
 }
 
-func (c *cipher) Flush() (w core.Write, sends []*clientpb.Send, wake time.Time) {
+func (c *cipher) Flush() (w core.Flushed) {
 	w.Records, c.writes = c.writes, nil
 	if c.machine == nil {
-		return w, nil, wake
+		return w
 	}
 	effects := c.machine.Flush()
 	for _, r := range effects.Writes {
@@ -94,12 +94,13 @@ func (c *cipher) Flush() (w core.Write, sends []*clientpb.Send, wake time.Time) 
 		c.calls, w.Sync = append(c.calls, cipherCall{call, c.machine}), true
 	}
 	for _, o := range effects.Sends {
-		sends = append(sends, core.OwnMessage(o.ID, Conversation(o.To).proto()))
+		w.Sends = append(w.Sends, core.OwnMessage(o.ID, Conversation(o.To).proto()))
 	}
 	if effects.Wake != 0 {
-		wake = time.UnixMilli(effects.Wake)
+		w.Wake = time.UnixMilli(effects.Wake)
 	}
-	return w, sends, wake
+	w.Resume, c.settled = effects.Resume, c.settled || effects.Resume
+	return w
 }
 
 func (c *cipher) Seal(s *clientpb.Send) (*clientpb.Send, *clientpb.Error) {
@@ -122,11 +123,16 @@ func (c *cipher) Seal(s *clientpb.Send) (*clientpb.Send, *clientpb.Error) {
 	case sealed.Wait:
 		return nil, nil
 	case sealed.Refusal != nil:
-		return refuse(ErrFailedPrecondition, sealed.Refusal.Reason, sealed.Refusal.Message)
-	case !sealed.Encrypted:
+		e := refusalError(sealed.Refusal)
+		return refuse(e.Code, e.Reason, e.Message)
+	case !sealed.Encrypted && sealed.Epoch == 0:
 		return s, nil
+	case !sealed.Encrypted:
+		wire := proto.CloneOf(s)
+		wire.Epoch = sealed.Epoch
+		return wire, nil
 	}
-	wire := &clientpb.Send{Id: s.GetId(), To: s.GetTo(), Kind: clientpb.Kind(sealed.Kind), Payload: sealed.Payload, Ttl: s.GetTtl(), Push: s.GetPush()}
+	wire := &clientpb.Send{Id: s.GetId(), To: s.GetTo(), Kind: clientpb.Kind(sealed.Kind), Payload: sealed.Payload, Ttl: s.GetTtl(), Push: s.GetPush(), Epoch: sealed.Epoch}
 	if sealed.Silent {
 		wire.Push = clientpb.Send_NONE
 	}
@@ -134,6 +140,20 @@ func (c *cipher) Seal(s *clientpb.Send) (*clientpb.Send, *clientpb.Error) {
 		wire.Payloads = append(wire.Payloads, &clientpb.DevicePayload{User: p.User, Device: p.Device, Payload: p.Payload})
 	}
 	return wire, nil
+}
+
+func refusalError(r *e2ee.Refusal) *Error {
+	if r.Code != "" {
+		return &Error{Code: Code(r.Code), Message: r.Message}
+	}
+	return &Error{Code: ErrFailedPrecondition, Reason: r.Reason, Message: r.Message}
+}
+
+func (c *cipher) ReadLimit(conv *clientpb.Conversation, order uint64) uint64 {
+	if c.machine == nil {
+		return order
+	}
+	return c.machine.ReadLimit(e2ee.Conversation(conversation(conv)), order)
 }
 
 func (c *cipher) Mismatch(s *clientpb.Send) {
@@ -159,17 +179,20 @@ func (c *cipher) Receive(e core.Event) (core.Event, bool) {
 	case *clientpb.Deliver:
 		in = e2ee.Incoming{
 			ID: e.GetId(), From: e2ee.Address(deviceOf(e.GetFrom())), Conversation: e2ee.Conversation(conversation(e.GetConversation())),
-			Kind: int32(kind(e.GetKind())), ReplyTo: e.GetReplyTo(), Payload: e.GetPayload(),
+			Kind: int32(kind(e.GetKind())), ReplyTo: e.GetReplyTo(), Payload: e.GetPayload(), Order: e.GetOrder(),
 		}
 		frame.Body = &clientpb.ServerFrame_Deliver{Deliver: &clientpb.Deliver{Seq: e.GetSeq(), Order: e.GetOrder(), Time: e.GetTime()}}
 	case *clientpb.GroupEvent:
-		in = e2ee.Incoming{GroupEvent: true, Conversation: e2ee.Conversation{Group: e.GetGroup()}}
+		in = e2ee.Incoming{GroupEvent: true, Conversation: e2ee.Conversation{Group: e.GetGroup()}, Members: memberChange(e)}
 		frame.Body = &clientpb.ServerFrame_GroupEvent{GroupEvent: e}
 	case *clientpb.Signal:
 		return c.openSignal(e)
 	case *clientpb.Drained:
 		if c.machine.Checking() && !c.offline {
 			return nil, true
+		}
+		if !c.offline {
+			c.machine.Drained()
 		}
 		c.machine.Refresh()
 		return e, false
@@ -184,6 +207,17 @@ func (c *cipher) Receive(e core.Event) (core.Event, bool) {
 		return nil, false
 	}
 	return e, false
+}
+
+func memberChange(e *clientpb.GroupEvent) e2ee.MemberChange {
+	if e.GetChannel() {
+		return e2ee.MemberChange{}
+	}
+	c := e2ee.MemberChange{Created: e.GetCreated() != nil, Added: e.GetAdded().GetUsers(), Removed: e.GetRemoved().GetUsers()}
+	for _, member := range e.GetCreated().GetMembers() {
+		c.Added = append(c.Added, member.GetUser())
+	}
+	return c
 }
 
 func (c *cipher) openSignal(s *clientpb.Signal) (core.Event, bool) {
@@ -204,8 +238,7 @@ func (c *cipher) Next() core.Event {
 	case item == nil:
 		return nil
 	case item.Notice != nil:
-		n := item.Notice
-		return &TrustChanged{Change: TrustChange(n.Type), Device: Device{User: n.User, Device: n.Device}, History: n.Payload}
+		return noticeEvent(item.Notice)
 	}
 	in, frame := item.Entry, &clientpb.ServerFrame{}
 	_ = proto.Unmarshal(in.Frame, frame) // Receive encoded it

@@ -28,6 +28,9 @@ func (l *loop) startCipherCalls() {
 	state := c.Status().State
 	c.cipher.offline = state == StateWaiting || state == StateStopped
 	if online := state == StateOnline; online != l.online || c.cipher.settled {
+		if l.online && !online && c.cipher.machine != nil {
+			c.cipher.machine.Offline()
+		}
 		l.online, c.cipher.settled = online, false
 		c.cipherChanged.notify()
 	}
@@ -87,7 +90,7 @@ func (c *Client) tryCipherCall(call e2ee.Call, in any) (status int, body []byte,
 	case refusal.Retryable || refusal.Code == ErrUnavailable || refusal.Code == ErrUnauthenticated || refusal.Code == ErrInternal:
 		wait = refusal.RetryAfter
 	default:
-		body, _ = json.Marshal(map[string]string{"detail": refusal.Message})
+		body, _ = json.Marshal(map[string]string{"code": string(refusal.Code), "detail": refusal.Message})
 		return http.StatusBadRequest, body, 0
 	}
 	c.log.Info("a request for encryption failed, and will be repeated", "err", err)
@@ -117,7 +120,7 @@ func (c *Client) withCipher(ctx context.Context, f func(*e2ee.Machine) (wait boo
 		case err != nil:
 			return err
 		case errors.As(failure, &refusal):
-			return &Error{Code: ErrFailedPrecondition, Reason: refusal.Reason, Message: refusal.Message}
+			return refusalError(refusal)
 		case failure != nil || !wait:
 			return failure
 		}

@@ -142,12 +142,14 @@ func (c *Client) prepare(ctx context.Context) (*core.Machine, []core.Effect, err
 }
 
 // Close acknowledges the events that were taken, disconnects, closes the store and
-// waits for the client's goroutines. Unsent messages stay in the store. It does not
+// waits for the client's goroutines. While online, it first gives the encryption's own
+// messages up to two seconds to leave. Unsent messages stay in the store. It does not
 // wait for a running Receive handler. An error comes from the store, and means that
 // the last events may not be recorded as taken. Later calls of other methods return
 // ErrClosed.
 func (c *Client) Close() error {
 	c.closing.Do(func() {
+		c.flushBeforeClose()
 		reply := make(chan core.Effect, 1)
 		c.requests <- request{in: core.Close{}, reply: reply}
 		<-c.done
@@ -268,7 +270,7 @@ func (c *Client) Send(ctx context.Context, d Draft) (Sent, error) {
 func (c *Client) decided(f core.Result) (Sent, error) {
 	switch {
 	case f.Sent != nil:
-		return sentOf(f.Sent), nil
+		return sentOf(f), nil
 	case f.Refusal != nil:
 		return Sent{}, fmt.Errorf("client: send: %w", errorOf(f.Refusal))
 	default:
@@ -303,7 +305,8 @@ func (c *Client) queue(ctx context.Context, d Draft, result chan core.Result) (s
 }
 
 // Read marks everything up to order in the conversation as read. The mark is stored,
-// and sent again until a connection has certainly delivered it.
+// and sent again until a connection has certainly delivered it. It is lowered so that it
+// does not end on Unreadable messages, so call Read again when one is replaced.
 func (c *Client) Read(ctx context.Context, conv Conversation, order uint64) error {
 	if err := conv.check("read.conversation"); err != nil {
 		return fmt.Errorf("client: read: %w", err)

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/rookery-im/rookery/client/internal/e2ee"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
@@ -29,7 +30,11 @@ func (c *Client) contactCall(ctx context.Context, what, method, user string) err
 	if user == "" {
 		return fmt.Errorf("client: %s: %w: user: must not be empty", what, ErrInvalidArgument)
 	}
-	return c.call(ctx, what, method, "/v1/contacts/"+segment(user), nil, nil)
+	err := c.call(ctx, what, method, "/v1/contacts/"+segment(user), nil, nil)
+	if err == nil {
+		c.tellCipher(ctx, func(m *e2ee.Machine) { m.ContactChanged(user, method == http.MethodPut) })
+	}
+	return err
 }
 
 // LookupUsers returns those of the ids that are registered. A user may look up 1,000 ids a

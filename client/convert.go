@@ -138,11 +138,12 @@ func errorOf(e *clientpb.Error) error {
 	}
 }
 
-func sentOf(s *clientpb.Sent) Sent {
+func sentOf(r core.Result) Sent {
+	s := r.Sent
 	if s == nil {
 		return Sent{}
 	}
-	return Sent{ID: s.GetId(), To: conversation(s.GetConversation()), Order: s.GetOrder(), Time: Time(s.GetTime()), Duplicate: s.GetDuplicate()}
+	return Sent{ID: s.GetId(), To: conversation(s.GetConversation()), Order: s.GetOrder(), Time: Time(s.GetTime()), Duplicate: s.GetDuplicate(), Encrypted: r.Encrypted}
 }
 
 func statusOf(s core.Status) Status {
@@ -199,7 +200,7 @@ func eventOf(e core.Event) Event {
 	case *clientpb.Drained:
 		return &Drained{Seq: e.GetSeq(), Skipped: e.GetSkipped()}
 	case *core.Result:
-		return &Settled{ID: e.ID, To: conversation(e.To), Sent: sentOf(e.Sent), Err: errorOf(e.Refusal)}
+		return &Settled{ID: e.ID, To: conversation(e.To), Sent: sentOf(*e), Err: errorOf(e.Refusal)}
 	case *core.Delay:
 		return &Delayed{ID: e.ID, To: conversation(e.To), Err: errorOf(e.Refusal), RetryAt: e.Until}
 	case *core.Refused:

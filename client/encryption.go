@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/rookery-im/rookery/client/internal/core"
 	"github.com/rookery-im/rookery/client/internal/e2ee"
@@ -23,6 +24,10 @@ const (
 	// ReasonWrongCode: the approval code or safety number does not match.
 	ReasonWrongCode        = e2ee.ReasonWrongCode
 	ReasonEncryptionFailed = e2ee.ReasonFailed
+	// ReasonNoReadableDevice: the recipient is logged out, or has no approved device. Send again later.
+	ReasonNoReadableDevice = e2ee.ReasonNoReader
+	// ReasonCannotResend: SendAgain cannot help. Send the content as a new message.
+	ReasonCannotResend = e2ee.ReasonCannotResend
 )
 
 // Protection says how far to trust a message, a signal or a status post.
@@ -65,12 +70,16 @@ type TrustChange string
 const (
 	// SafetyNumberChanged: the user of Device has another account key.
 	SafetyNumberChanged = TrustChange(e2ee.KeyChanged)
-	// UnapprovedDevice: Device, which may be one of this user's, has keys but no approval.
+	// UnapprovedDevice: Device, which may be one of this user's, has no approval. It may have no
+	// keys either, and then cannot be approved.
 	UnapprovedDevice = TrustChange(e2ee.UnapprovedDevice)
 	// Approved: Device has approved this device.
 	Approved = TrustChange(e2ee.Approved)
 	// HistoryReceived: Device has sent the chat history.
 	HistoryReceived = TrustChange(e2ee.History)
+	// CertificateReplaced: someone with this device's token has replaced its certificate on the server.
+	// The device has put it back. Unlink it, and log in again.
+	CertificateReplaced = TrustChange(e2ee.CertificateReplaced)
 )
 
 // EncryptionStatus is the state of this device's encryption.
@@ -127,9 +136,16 @@ func (c *Client) EncryptionStatus(ctx context.Context) (status EncryptionStatus,
 }
 
 // FlushKeys waits until the device has published its keys and sent the encryption's own messages, such
-// as a group's sender key or an approval. Send does not wait for those, so a short-lived program calls
-// FlushKeys before Close; otherwise they leave at its next run. Without encryption it returns at once.
+// as an approval, or the report that it cannot read a message. A program calls it before it logs out,
+// or if Close's two seconds may be too few. Without encryption it returns at once.
 func (c *Client) FlushKeys(ctx context.Context) error {
+	if c.cipher != nil {
+		_, _ = c.request(ctx, request{in: core.Resume{}, before: func() { // the loop below meets any error again
+			if c.cipher.machine != nil {
+				c.cipher.machine.SendReports()
+			}
+		}})
+	}
 	for c.cipher != nil {
 		changed, flushed := c.cipherChanged.wait(), false
 		_, err := c.request(ctx, request{inspect: func(m *core.Machine) {
@@ -148,6 +164,17 @@ func (c *Client) FlushKeys(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// closeFlush is how long Close waits for the encryption's own messages.
+const closeFlush = 2 * time.Second
+
+func (c *Client) flushBeforeClose() {
+	if c.Status().State == StateOnline {
+		ctx, cancel := context.WithTimeout(c.ctx, closeFlush)
+		defer cancel()
+		_ = c.FlushKeys(ctx) // what is left stays in the store
+	}
 }
 
 // Approve gives the account key to the user's device that shows this code, and returns its number.
@@ -183,7 +210,8 @@ func (c *Client) IsEncrypted(ctx context.Context, conv Conversation) (bool, erro
 		return false, wrap("is encrypted", err)
 	}
 	sealed, err := c.seal(ctx, func(m *e2ee.Machine) e2ee.Sealed { return m.Lookup(e2ee.Conversation(conv)) })
-	return sealed.Encrypted || sealed.Refusal != nil, wrap("is encrypted", err)
+	refused := sealed.Refusal != nil && sealed.Refusal.Reason != ReasonEncryptionFailed // which may mean that it is not known
+	return sealed.Encrypted || refused, wrap("is encrypted", err)
 }
 
 // Safety is what this device knows about another user's keys.
@@ -258,9 +286,4 @@ func (c *Client) openStatuses(ctx context.Context, posts []StatusPost) error {
 		}
 		return false, nil
 	})
-}
-
-// membersChanged makes the next message to a group look its members up, without waiting for the event.
-func (c *Client) membersChanged(ctx context.Context, group string) {
-	_ = c.withCipher(ctx, func(m *e2ee.Machine) (bool, error) { m.GroupChanged(group); return false, nil })
 }

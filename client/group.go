@@ -6,6 +6,8 @@ import (
 	"net/http"
 
 	"github.com/google/uuid"
+
+	"github.com/rookery-im/rookery/client/internal/e2ee"
 )
 
 // Role is what a member may do in a group.
@@ -49,6 +51,8 @@ type Group struct {
 	Role Role
 	// Channel is true for a channel, whose posts need Subscribe.
 	Channel bool
+	// Encrypted is true once the group's members encrypt their messages. It never returns to false.
+	Encrypted bool
 }
 
 // GroupDraft is a group to be created. Only Name is needed.
@@ -63,6 +67,8 @@ type GroupDraft struct {
 	IdempotencyKey string
 	// Channel makes a channel. Only its admins send, and WhoMayAdd is AdminsOnly if left out.
 	Channel bool
+	// Encrypted makes the group encrypted from the start, even if some members have no keys.
+	Encrypted bool
 }
 
 // NotAdded is a user whom CreateGroup could not add. Code is ErrNotFound for an unknown
@@ -81,6 +87,8 @@ type GroupUpdate struct {
 	Icon        *string     `json:"icon,omitempty"`
 	WhoMaySend  *Permission `json:"whoMaySend,omitempty"`
 	WhoMayAdd   *Permission `json:"whoMayAdd,omitempty"`
+	// Encrypted can only be set to true. Any member may set it, if it changes nothing else.
+	Encrypted *bool `json:"encrypted,omitempty"`
 }
 
 type groupAnswer struct {
@@ -95,13 +103,14 @@ type groupAnswer struct {
 	Role        Role       `json:"role"`
 	NotAdded    []NotAdded `json:"notAdded"`
 	Type        string     `json:"type"`
+	Encrypted   bool       `json:"encrypted"`
 }
 
 const typeChannel = "CHANNEL"
 
 func (a groupAnswer) group() Group {
 	return Group{
-		ID: a.Group, MemberCount: a.MemberCount, Order: a.Order, Role: a.Role, Channel: a.Type == typeChannel,
+		ID: a.Group, MemberCount: a.MemberCount, Order: a.Order, Role: a.Role, Channel: a.Type == typeChannel, Encrypted: a.Encrypted,
 		GroupSettings: GroupSettings{Name: a.Name, Description: a.Description, Icon: a.Icon, WhoMaySend: a.WhoMaySend, WhoMayAdd: a.WhoMayAdd},
 	}
 }
@@ -132,13 +141,17 @@ func (c *Client) CreateGroup(ctx context.Context, d GroupDraft) (Group, []NotAdd
 		WhoMayAdd   Permission `json:"whoMayAdd,omitempty"`
 		Members     []string   `json:"members,omitempty"`
 		Type        string     `json:"type,omitempty"`
-	}{d.Name, d.Description, d.Icon, d.WhoMaySend, d.WhoMayAdd, d.Members, kind}}
+		Encrypted   bool       `json:"encrypted,omitempty"`
+	}{d.Name, d.Description, d.Icon, d.WhoMaySend, d.WhoMayAdd, d.Members, kind, d.Encrypted}}
 	if in.key == "" {
 		in.key = uuid.NewString()
 	}
 	var out groupAnswer
 	if err := c.retry(ctx, func() error { return c.call(ctx, "create group", http.MethodPost, pathGroups, in, &out) }); err != nil {
 		return Group{}, nil, err
+	}
+	if !d.Channel {
+		c.groupChanged(ctx, out.Group, e2ee.MemberChange{Created: true, Added: d.Members})
 	}
 	return out.group(), out.NotAdded, nil
 }
@@ -175,6 +188,9 @@ func (c *Client) Group(ctx context.Context, group string) (Group, error) {
 func (c *Client) UpdateGroup(ctx context.Context, group string, update GroupUpdate) (Group, error) {
 	var out groupAnswer
 	err := c.groupCall(ctx, "update group", http.MethodPatch, group, "", update, &out)
+	if update.Encrypted != nil {
+		c.groupChanged(ctx, group, e2ee.MemberChange{})
+	}
 	return out.group(), err
 }
 

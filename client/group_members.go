@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"time"
+
+	"github.com/rookery-im/rookery/client/internal/e2ee"
 )
 
 // Member is a user in a group.
@@ -41,8 +43,15 @@ func (c *Client) memberCall(ctx context.Context, what, method, group, user strin
 	if user == "" {
 		return fmt.Errorf("client: %s: %w: user: must not be empty", what, ErrInvalidArgument)
 	}
-	defer c.membersChanged(ctx, group)
-	return c.groupCall(ctx, what, method, group, "/members/"+segment(user), in, nil)
+	err := c.groupCall(ctx, what, method, group, "/members/"+segment(user), in, nil)
+	var change e2ee.MemberChange
+	if err == nil && method == http.MethodPut {
+		change.Added = []string{user}
+	} else if err == nil {
+		change.Removed = []string{user}
+	}
+	c.groupChanged(ctx, group, change)
+	return err
 }
 
 // AddMember adds a user to a group. Adding a member again changes nothing, not even
@@ -93,5 +102,6 @@ func (c *Client) RevokeInvite(ctx context.Context, group, code string) error {
 // JoinGroup joins a group by invitation. It returns ErrPermissionDenied if the code is
 // unknown, expired or revoked. For a member it changes nothing.
 func (c *Client) JoinGroup(ctx context.Context, group, code string) error {
+	defer c.groupChanged(ctx, group, e2ee.MemberChange{})
 	return c.groupCall(ctx, "join group", http.MethodPost, group, "/join", map[string]string{"code": code}, nil)
 }

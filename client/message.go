@@ -122,4 +122,6 @@ type Sent struct {
 	Time  Time
 	// Duplicate is true where an earlier attempt had been accepted.
 	Duplicate bool
+	// Encrypted is true if the client encrypted the message.
+	Encrypted bool
 }

@@ -14,7 +14,7 @@ type Cipher interface {
 	// Seal returns what to transmit for a message, or its refusal. If both are nil, the message
 	// must wait for Resume.
 	Seal(*clientpb.Send) (*clientpb.Send, *clientpb.Error)
-	// Mismatch reports that a message named the wrong devices.
+	// Mismatch reports that a message named the wrong devices, or an old epoch of its group.
 	Mismatch(*clientpb.Send)
 	// Settle reports a message's result.
 	Settle(s *clientpb.Send, accepted bool)
@@ -24,8 +24,17 @@ type Cipher interface {
 	// Next returns an event that goes before the inbox, or nil; the same one until Take.
 	Next() Event
 	Take()
-	// Flush returns the records to write, the cipher's new messages, and when to call it again.
-	Flush() (w Write, sends []*clientpb.Send, wake time.Time)
+	// ReadLimit lowers a read mark to what the application could show.
+	ReadLimit(c *clientpb.Conversation, order uint64) uint64
+	Flush() Flushed
+}
+
+// Flushed is what a cipher has done since its last Flush.
+type Flushed struct {
+	Write
+	Sends  []*clientpb.Send
+	Wake   time.Time // when to call Flush again
+	Resume bool      // the messages that wait for the cipher must try again
 }
 
 // OwnMessage is the outbox entry of a message of the cipher, which keeps the content itself.
@@ -49,14 +58,17 @@ type Resume struct{}
 
 func (Resume) input() {}
 
-// flushCipher stores the cipher's changes, and reports whether it has queued messages.
+// flushCipher stores the cipher's changes, and reports whether there may be more to send.
 func (m *Machine) flushCipher() bool {
 	if m.cfg.Cipher == nil || m.why == StoreBroken {
 		return false
 	}
-	w, sends, wake := m.cfg.Cipher.Flush()
-	m.cipherAt = wake
-	for _, s := range sends { // they are past the queue's limit, because dropping one would lose a key
+	w := m.cfg.Cipher.Flush()
+	m.cipherAt = w.Wake
+	if w.Resume {
+		m.outbox.resumeLanes()
+	}
+	for _, s := range w.Sends { // they are past the queue's limit, because dropping one would lose a key
 		if value, err := pendingValue(s, nil); err == nil {
 			m.outbox.next++
 			m.outbox.add(&entry{pos: m.outbox.next, send: s})
@@ -66,7 +78,7 @@ func (m *Machine) flushCipher() bool {
 	if len(w.Records) > 0 || w.Sync {
 		m.write(w.Sync, w.Records...)
 	}
-	return len(sends) > 0
+	return len(w.Sends) > 0 || w.Resume
 }
 
 // bindCipher must run before the cipher is used in a step, because the step may have changed the device.
@@ -99,6 +111,28 @@ func (m *Machine) mismatched(e *entry, x *clientpb.Error) bool {
 	m.outbox.inFlight--
 	m.outbox.enqueue(l)
 	return true
+}
+
+// membersChanged reports whether a refusal only asks the cipher to look at the group again.
+func (m *Machine) membersChanged(e *entry, x *clientpb.Error) bool {
+	if m.cfg.Cipher == nil || x.GetReason() != "members_changed" {
+		return false
+	}
+	m.cfg.Cipher.Mismatch(e.send)
+	return true
+}
+
+// place returns where a new message goes in its lane. Keys must not wait behind a long queue, so in a
+// direct conversation the cipher's messages pass those that the server cannot have seen.
+func (l *lane) place(e *entry) int {
+	if !e.own || e.send.GetTo().GetGroup() != "" {
+		return len(l.list)
+	}
+	i := min(1, len(l.list))
+	for i < len(l.list) && (l.list[i].tried || l.list[i].own) {
+		i++
+	}
+	return i
 }
 
 // deliverDecrypted gives the cipher's next event to the waiting Fetch, if it has one.

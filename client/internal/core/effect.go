@@ -148,6 +148,8 @@ type Result struct {
 	Sent    *clientpb.Sent
 	Refusal *clientpb.Error
 	Err     error
+
+	Encrypted bool
 }
 
 // Delay reports that a message goes out again at Until.

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"bytes"
 	"cmp"
 	"maps"
 	"slices"
@@ -13,13 +14,16 @@ import (
 
 // entry is a message from Queue until its result is known and taken.
 type entry struct {
-	pos      uint64 // position in the queue; its key in the store
-	send     *clientpb.Send
-	size     int
-	call     uint64 // the waiting caller; 0 if an event reports the result
-	inFlight bool   // sent on this connection, not answered
-	settled  bool   // its result waits to be taken
-	own      bool   // the cipher sent it, so the application does not know of it
+	pos       uint64 // position in the queue; its key in the store
+	send      *clientpb.Send
+	size      int
+	call      uint64 // the waiting caller; 0 if an event reports the result
+	inFlight  bool   // sent on this connection, not answered
+	settled   bool   // its result waits to be taken
+	own       bool   // the cipher sent it, so the application does not know of it
+	tried     bool   // it was transmitted in this run
+	encrypted bool   // as it was last transmitted
+	blocks    bool   // on this connection, the server takes no other message of its lane first
 }
 
 // lane is the undecided messages of one conversation, in order.
@@ -99,8 +103,9 @@ func (o *outbox) add(e *entry) {
 		l = &lane{key: key}
 		o.lanes[key] = l
 	}
-	l.list = append(l.list, e)
-	if e.own = IsOwn(e.send); e.own {
+	e.own = IsOwn(e.send)
+	l.list = slices.Insert(l.list, l.place(e), e)
+	if e.own {
 		o.own++
 	} else {
 		o.undecided++
@@ -153,7 +158,7 @@ func (m *Machine) pump() {
 	}
 	m.refill()
 	o.resume(m.now)
-	for len(o.runnable) > 0 {
+	for len(o.runnable) > 0 && m.state == online {
 		if lim := int(m.limits.GetInFlight()); lim > 0 && o.inFlight >= lim || m.session.bucket < 1 {
 			return
 		}
@@ -213,16 +218,20 @@ func (m *Machine) transmit(l *lane, e *entry) {
 	}
 	if refusal != nil {
 		m.settle(e, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Error{Error: refusal}})
+		if e.blocks {
+			m.drop("a message that the server waits for cannot be sent again")
+		}
 		return
 	}
 	if l.sealing = wire == nil; l.sealing {
 		return
 	}
 	if wire != e.send {
+		e.encrypted = wire.GetKind() != e.send.GetKind() || !bytes.Equal(wire.GetPayload(), e.send.GetPayload())
 		l.alone = len(wire.GetPayloads()) > 0
 		m.do(Write{Sync: true}) // the step's flush stores the used keys, before the frame leaves
 	}
-	e.inFlight = true
+	e.inFlight, e.tried, e.blocks = true, true, false
 	l.inFlight++
 	m.outbox.inFlight++
 	m.session.bucket--
@@ -282,7 +291,7 @@ func (l *lane) oldest() uint64 {
 func (o *outbox) unanswered() {
 	for _, l := range o.lanes {
 		for _, e := range l.list {
-			e.inFlight = false
+			e.inFlight, e.blocks = false, false
 		}
 		l.inFlight, l.held = 0, false
 	}
@@ -323,8 +332,11 @@ func (m *Machine) sendRefused(x *clientpb.Error) {
 		return // it follows from the one before
 	}
 	if !l.held {
-		l.held = true
+		l.held, e.blocks = true, true
 		m.outbox.waiting = append(m.outbox.waiting, l)
+	}
+	if m.membersChanged(e, x) {
+		return
 	}
 	wait := time.Duration(x.GetRetryAfterMs()) * time.Millisecond
 	if wait == 0 || x.GetCode() != "rate_limited" {
@@ -373,7 +385,7 @@ func (m *Machine) settle(e *entry, result *clientpb.ServerFrame) {
 func (m *Machine) report(e *entry, frame *clientpb.ServerFrame) {
 	m.outbox.unsynced++
 	sync := m.outbox.unsynced >= window && !mutantNoWindow
-	result := Result{ID: e.send.GetId(), To: e.send.GetTo(), Sent: frame.GetSent(), Refusal: frame.GetError()}
+	result := Result{ID: e.send.GetId(), To: e.send.GetTo(), Sent: frame.GetSent(), Refusal: frame.GetError(), Encrypted: e.encrypted}
 	if m.cfg.Cipher != nil {
 		m.cfg.Cipher.Settle(e.send, result.Sent != nil)
 	}
@@ -389,6 +401,9 @@ func (m *Machine) report(e *entry, frame *clientpb.ServerFrame) {
 		return
 	}
 	bare := &clientpb.Send{Id: result.ID, To: result.To}
+	if result.Encrypted {
+		bare.Kind = clientpb.Kind_ENCRYPTED
+	}
 	e.send, e.settled = bare, true
 	if value, err := pendingValue(bare, frame); err == nil {
 		m.write(sync, Record{Key: outKey(e.pos), Value: value})

@@ -29,6 +29,11 @@ func (m *Machine) read(in Read) {
 	if m.channels.by[in.Conversation.GetGroup()] != nil {
 		return // a channel has no read marks
 	}
+	if m.cfg.Cipher != nil {
+		if in.Order = m.cfg.Cipher.ReadLimit(in.Conversation, in.Order); in.Order == 0 {
+			return
+		}
+	}
 	key := laneKey(in.Conversation)
 	r := m.reads.by[key]
 	if r == nil {

@@ -144,6 +144,6 @@ func (m *Machine) loadPending(rest string, value []byte) error {
 		return nil
 	}
 	e.settled = true
-	m.settledEvent(e, Result{ID: send.GetId(), To: send.GetTo(), Sent: result.GetSent(), Refusal: result.GetError()})
+	m.settledEvent(e, Result{ID: send.GetId(), To: send.GetTo(), Sent: result.GetSent(), Refusal: result.GetError(), Encrypted: send.GetKind() == clientpb.Kind_ENCRYPTED})
 	return nil
 }

@@ -2,7 +2,6 @@ package e2ee
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/ed25519"
 	"crypto/rand"
 	"encoding/json"
@@ -40,7 +39,30 @@ type accountRecord struct {
 	Announce bool
 	// Unlink lists the devices that a reset has yet to unlink.
 	Unlink []uint32
+	// NewPins means that a contact's key was pinned while the backlog was unread. See awaitBacklog.
+	NewPins bool `json:",omitempty"`
 }
+
+// setupState is the progress of this run towards published keys and an account key.
+type setupState struct {
+	publishing, unlinking bool
+	publishedAt           uint64 // the tick at which the directory last took the keys
+	problem               string // why the directory lacks this device's keys
+	republished           bool   // since the last Refresh
+	vault                 vaultState
+	askedForKey           time.Time
+	keylessAt             time.Time // when to report the user's devices that still have no keys
+}
+
+// vaultState is what a device without an account key knows about its user's vault.
+type vaultState uint8
+
+const (
+	vaultUnknown vaultState = iota
+	vaultAsked
+	vaultAbsent
+	vaultPresent
+)
 
 // prekey is a key in the directory.
 type prekey struct {
@@ -62,6 +84,7 @@ func (m *Machine) openAccount() (err error) {
 		err = m.olm.UnpickleLibOlm(m.account.Olm)
 	} else if m.olm, err = account.NewAccount(); err == nil {
 		m.account = accountRecord{Self: m.self, Announce: true}
+		m.store.put(keyAudience, readers{})
 		err = m.replenish(0)
 	}
 	if err == nil {
@@ -78,22 +101,25 @@ func (m *Machine) saveAccount() {
 // Refresh checks the user's own devices and this device's prekeys. An SDK calls it on each drained
 // frame, and for each device event or notice of low prekeys.
 func (m *Machine) Refresh() {
-	m.problem = ""
+	m.setup.problem, m.setup.republished = "", false
+	if m.setup.vault == vaultPresent {
+		m.setup.vault = vaultUnknown
+	}
 	m.invalidate(m.self.User)
 	m.fresh(m.self.User, forever)
-	if !m.account.Published || m.publishing {
+	if !m.account.Published || m.setup.publishing {
 		return
 	}
-	m.publishing = true
+	m.setup.publishing = true
 	var answer struct{ Counts map[string]json.Number }
-	m.call("GET", "/v1/prekeys", nil, &answer, func(ok bool, _ []byte) {
-		m.publishing = false
-		if !ok {
+	m.call("GET", "/v1/prekeys", nil, &answer, func(f *failure) {
+		m.setup.publishing = false
+		if f != nil {
 			return
 		}
 		left, _ := answer.Counts[prekeyKind].Int64() // absent when none is left
 		if err := m.replenish(left); err != nil {
-			m.problem = err.Error()
+			m.setup.problem = err.Error()
 		}
 	})
 }
@@ -119,16 +145,16 @@ func (m *Machine) replenish(left int64) error {
 // maintainAccount takes the next step towards published keys and an account key.
 func (m *Machine) maintainAccount() {
 	if m.account.Published && m.account.Seed == nil && m.fresh(m.self.User, forever) && m.isFirstDevice() {
-		m.adopt(newSeed())
+		m.makeAccountKey()
 	}
-	if !m.account.Published && !m.publishing && m.problem == "" {
+	if !m.account.Published && !m.setup.publishing && m.setup.problem == "" {
 		m.publish()
 	}
-	if len(m.account.Unlink) > 0 && !m.unlinking {
-		m.unlinking = true
+	if len(m.account.Unlink) > 0 && !m.setup.unlinking {
+		m.setup.unlinking = true
 		device := m.account.Unlink[0]
-		m.call("DELETE", fmt.Sprintf("/v1/devices/%d", device), nil, nil, func(bool, []byte) {
-			m.unlinking = false
+		m.call("DELETE", fmt.Sprintf("/v1/devices/%d", device), nil, nil, func(*failure) {
+			m.setup.unlinking = false
 			m.account.Unlink = slices.DeleteFunc(m.account.Unlink, func(d uint32) bool { return d == device })
 			m.saveAccount()
 			m.invalidate(m.self.User)
@@ -136,9 +162,25 @@ func (m *Machine) maintainAccount() {
 	}
 }
 
+// makeAccountKey makes the key, unless the user can get the earlier one back from a vault.
+func (m *Machine) makeAccountKey() {
+	switch m.setup.vault {
+	case vaultUnknown:
+		m.setup.vault = vaultAsked
+		m.call("GET", "/v1/vault", nil, nil, func(f *failure) {
+			if m.setup.vault = vaultAbsent; f == nil {
+				m.setup.vault = vaultPresent
+			}
+		})
+	case vaultAbsent:
+		m.adopt(newSeed())
+	case vaultAsked, vaultPresent:
+	}
+}
+
 // isFirstDevice reports whether it falls to this device to make the account key.
 func (m *Machine) isFirstDevice() bool {
-	return m.lookups[m.self.User].listed && !slices.ContainsFunc(m.peer(m.self.User).Devices, func(d deviceRecord) bool {
+	return m.lookups[m.self.User].failure == nil && !slices.ContainsFunc(m.peer(m.self.User).Devices, func(d deviceRecord) bool {
 		return d.Signer != nil || d.Identity != nil && d.ID < m.self.Device
 	})
 }
@@ -146,13 +188,16 @@ func (m *Machine) isFirstDevice() bool {
 // setUp reports whether the device knows if it is approved, and its peers can know too.
 func (m *Machine) setUp() bool {
 	switch {
-	case m.problem != "":
+	case m.setup.problem != "":
 		return true
 	case m.account.Seed != nil:
 		return !m.account.Announce && len(m.account.Unlink) == 0
 	}
-	return m.account.Published && m.fresh(m.self.User, forever) && !m.isFirstDevice()
+	return m.account.Published && m.fresh(m.self.User, forever) && (!m.isFirstDevice() || m.setup.vault == vaultPresent)
 }
+
+// hasDirectory is false if the server has never taken this device's keys. No one has keys there.
+func (m *Machine) hasDirectory() bool { return m.account.Seed != nil || m.setup.problem == "" }
 
 func newSeed() []byte {
 	seed := make([]byte, ed25519.SeedSize)
@@ -169,6 +214,34 @@ func (m *Machine) adopt(seed []byte) {
 	if key := publicKey(seed); !bytes.Equal(p.Key, key) {
 		p.Key, p.Since = key, m.tick()
 		m.savePeer(m.self.User, p)
+	}
+	m.secrets++
+	m.requestAgain(func(*entry) bool { return true }, m.now())
+}
+
+// checkOwnListing compares the directory's entry of this device, as of the tick asked, with its keys.
+// A token is enough to replace a certificate.
+func (m *Machine) checkOwnListing(l listedDevice, asked uint64) {
+	if !m.account.Published || asked < m.setup.publishedAt {
+		return
+	}
+	if m.account.Seed == nil {
+		// A store that was copied before the approval has lost the account key.
+		if key := m.peer(m.self.User).Key; key != nil && bytes.Equal(key, signer(l.Certificate, m.self, m.identity)) {
+			m.askForAccountKey()
+		}
+		return
+	}
+	switch sameIdentity := bytes.Equal(l.Identity, m.identity); {
+	case sameIdentity && bytes.Equal(l.Certificate, m.account.Certificate):
+	case m.setup.republished:
+		m.setup.problem = "the server does not list the keys that this device has published"
+	default:
+		if l.Identity != nil {
+			m.notify(Notice{Type: CertificateReplaced, User: m.self.User, Device: m.self.Device})
+		}
+		m.setup.republished, m.account.Published, m.account.Announce = true, false, true
+		m.saveAccount()
 	}
 }
 
@@ -193,15 +266,14 @@ func (m *Machine) publish() {
 	}
 	add(m.olm.CurrentFallbackKey, true)
 
-	m.publishing = true
-	m.call("PUT", "/v1/prekeys", request, nil, func(ok bool, body []byte) {
-		m.publishing = false
-		if !ok {
-			var problem struct{ Detail string }
-			_ = json.Unmarshal(body, &problem) // an older server has no such route
-			m.problem = "the server refused this device's keys: " + cmp.Or(problem.Detail, "it has no key directory")
+	m.setup.publishing = true
+	m.call("PUT", "/v1/prekeys", request, nil, func(f *failure) {
+		m.setup.publishing = false
+		if f != nil {
+			m.setup.problem = "the server refused this device's keys: " + f.Detail
 			return
 		}
+		m.setup.publishedAt = m.tick()
 		m.olm.MarkKeysAsPublished()
 		m.account.Published = bytes.Equal(request.Certificate, m.account.Certificate)
 		if m.account.Published && m.account.Announce {
@@ -214,7 +286,7 @@ func (m *Machine) publish() {
 }
 
 // announce tells the user's other devices and encrypted groups to look the user up again. The
-// server tells them only of linked devices, and a group's senders of nothing.
+// server tells the devices only of links, and released clients do not know a group's epoch.
 func (m *Machine) announce() {
 	if len(m.peer(m.self.User).Devices) > 0 || m.account.Seed == nil && m.self.Device > 1 {
 		m.sendInternal(sentRecord{To: Conversation{User: m.self.User}, Hint: true})

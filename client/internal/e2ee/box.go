@@ -93,11 +93,7 @@ func (m *Machine) EncryptSignal(user string, signal []byte) Sealed {
 	if m.setUp() && !m.fresh(user, keylessRecheck) { // the server checks no device list here
 		return Sealed{Wait: true}
 	}
-	only := []uint32{}
-	for _, d := range m.peer(user).recipients() {
-		only = append(only, d.ID)
-	}
-	if sealed := m.prepare(to, only, true); !sealed.Encrypted {
+	if sealed := m.prepare(target{To: to, theirs: true, signal: true}, toSend); !sealed.Encrypted {
 		return sealed
 	}
 	box, key, err := sealBox(signal)
@@ -141,10 +137,8 @@ func (m *Machine) DecryptSignal(from Address, signal []byte) Opened {
 	}
 	d, err := m.decryptFrom(from, kind, ciphertext)
 	if err != nil {
-		if m.account.Seed != nil && !m.within(m.sessions(from).ClaimedAt, claimInterval) && len(m.claims) == 0 {
-			m.markBroken(from)
-			m.request(from, []string{})
-		}
+		m.markBroken(from)
+		m.resync(from)
 		return Opened{Protection: Unreadable}
 	}
 	var key boxKey
@@ -203,25 +197,28 @@ func (m *Machine) EncryptStatus(audience []string, kind int32, payload []byte) S
 	wait, encrypt := !m.setUp(), len(users) == 1 && m.account.Seed != nil
 	for _, user := range users {
 		wait = !m.fresh(user, plainGroupRecheck) || wait
-		encrypt = encrypt || user != m.self.User && m.peer(user).Key != nil
+		encrypt = encrypt || user != m.self.User && m.encrypts(user)
 	}
-	switch {
-	case wait || !encrypt:
-		return Sealed{Wait: wait}
-	case m.account.Seed == nil:
+	if wait {
+		return Sealed{Wait: true}
+	}
+	if sealed, failed := m.lookupFailed(users...); failed || !encrypt {
+		return sealed
+	}
+	if m.account.Seed == nil {
 		return m.notApproved()
 	}
+	if sealed := m.awaitBacklog(); sealed.Wait {
+		return sealed
+	}
+	m.reportAudience(users)
 	box, key, err := sealBox(plaintext(header{From: m.self, Kind: kind}, payload))
 	if err != nil {
 		return refused(ReasonFailed, "encrypt the status post: "+err.Error())
 	}
 	m.addStatusKey(m.self.User, key)
 	for _, user := range users {
-		var devices []uint32
-		for _, d := range m.peer(user).recipients() {
-			devices = append(devices, d.ID)
-		}
-		if devices != nil {
+		if devices := numbers(m.peer(user).recipients()); len(devices) > 0 {
 			m.sendControl(user, devices, control{StatusKey: &key})
 		}
 	}

@@ -39,6 +39,8 @@ func TestAnEncryptedConversationNeverFallsBack(t *testing.T) {
 	bob.expect("encrypted secret")
 	w.unlink(bob.self)
 	alice.send("bob", "secret again")
+	w.pass(setupTime)
+	alice.expectRefused(ReasonNoReader)
 
 	var got []string
 	for _, in := range old.mailbox {
@@ -46,12 +48,12 @@ func TestAnEncryptedConversationNeverFallsBack(t *testing.T) {
 			got = append(got, string(in.Payload))
 		}
 	}
-	if want := []string{"to a bot", Placeholder, Placeholder}; !slices.Equal(got, want) {
+	if want := []string{"to a bot", Placeholder}; !slices.Equal(got, want) {
 		t.Errorf("the device without keys got %q", got)
 	}
 	alice.mailbox = append(alice.mailbox, Incoming{From: old.listed.Address, Conversation: Conversation{User: "bob"}, Kind: 1, Payload: []byte("hi")})
 	w.run()
-	alice.expect("downgraded hi")
+	alice.expect("unapprovedDevice bob/1", "downgraded hi")
 }
 
 func TestAMessageOfADeviceThatWasUnlinkedSinceIsRead(t *testing.T) {

@@ -14,6 +14,10 @@ const (
 	// A new key or certificate causes no devices_mismatch, so a user who lacks one is looked up
 	// again after this time.
 	keylessRecheck = 10 * time.Second
+	// A refused request is repeated for the next message after this time.
+	failureRecheck = 2 * time.Second
+	// A device that has just been linked publishes its keys within this time.
+	setupTime      = 2 * time.Second
 	usersPerLookup = 100
 )
 
@@ -32,14 +36,35 @@ type deviceRecord struct {
 	Identity    []byte // nil without keys of our suite
 	Certificate []byte
 	Signer      []byte // the account key that signed Certificate, if it is valid
+	Reported    bool   `json:",omitempty"` // an UnapprovedDevice has named it
 }
 
 // trusts reports whether the pinned account key signed the device.
 func (p peerRecord) trusts(d deviceRecord) bool { return p.Key != nil && bytes.Equal(d.Signer, p.Key) }
 
-// recipients returns the devices that may be sent ciphertext.
+// approved returns the devices that the pinned account key signed.
+func (p peerRecord) approved() []deviceRecord {
+	return slices.DeleteFunc(slices.Clone(p.Devices), func(d deviceRecord) bool { return !p.trusts(d) })
+}
+
+// recipients returns the devices that may be sent content.
 func (p peerRecord) recipients() []deviceRecord {
-	return slices.DeleteFunc(slices.Clone(p.Devices), func(d deviceRecord) bool { return p.Changed || !p.trusts(d) })
+	if p.Changed {
+		return nil
+	}
+	return p.approved()
+}
+
+func (p peerRecord) hasUnapproved() bool {
+	return slices.ContainsFunc(p.Devices, func(d deviceRecord) bool { return !p.trusts(d) })
+}
+
+func numbers(devices []deviceRecord) []uint32 {
+	ids := []uint32{}
+	for _, d := range devices {
+		ids = append(ids, d.ID)
+	}
+	return ids
 }
 
 func (p peerRecord) device(id uint32) (deviceRecord, bool) {
@@ -57,8 +82,11 @@ func (m *Machine) peer(user string) (p peerRecord) {
 
 func (m *Machine) savePeer(user string, p peerRecord) {
 	if key := prefixPeer + user; !bytes.Equal(m.store.records[key], toJSON(p)) {
+		if !bytes.Equal(toJSON(m.peer(user).pin()), toJSON(p.pin())) {
+			m.secrets++
+		}
 		m.store.put(key, p)
-		m.epoch++
+		m.revision++
 	}
 }
 
@@ -66,9 +94,12 @@ func (m *Machine) savePeer(user string, p peerRecord) {
 type lookup struct {
 	stale, asked uint64 // ticks: when it was invalidated; when the last answered request was made
 	answeredAt   time.Time
-	listed       bool // that request succeeded
+	failure      *failure // of that request
 	wanted, busy bool
-	signalled    uint64 // the tick at which a signal began to wait for this lookup
+	signalled    uint64    // the tick at which a signal began to wait for this lookup
+	hadKeys      bool      // the user has no device, and had one with keys
+	changedAt    time.Time // when an answer last had other devices than the one before
+	rechecked    bool      // a message found no reader, and asked for this lookup
 }
 
 func (m *Machine) lookup(user string) *lookup {
@@ -81,11 +112,14 @@ func (m *Machine) lookup(user string) *lookup {
 // invalidate notes that a user's devices may have changed.
 func (m *Machine) invalidate(user string) {
 	m.lookup(user).stale = m.tick()
-	m.epoch++
+	m.revision++
 }
 
 // current reports whether an answer is recent enough, and otherwise notes that one is wanted.
 func (m *Machine) current(l *lookup, maxAge time.Duration) bool {
+	if l.failure != nil && m.hasDirectory() {
+		maxAge = min(maxAge, failureRecheck)
+	}
 	if l.asked > l.stale && m.within(l.answeredAt, maxAge) {
 		return true
 	}
@@ -105,7 +139,7 @@ func (m *Machine) fresh(user string, maxAge time.Duration) bool {
 // freshForSending is fresh for a message with per-device payloads, whose device list the server checks.
 func (m *Machine) freshForSending(user string) bool {
 	p := m.peer(user)
-	if p.Key == nil || slices.ContainsFunc(p.Devices, func(d deviceRecord) bool { return !p.trusts(d) }) {
+	if p.Key == nil || p.hasUnapproved() {
 		return m.fresh(user, keylessRecheck)
 	}
 	return m.fresh(user, forever)
@@ -126,63 +160,124 @@ func (m *Machine) startLookups() {
 	m.lookingUp = false
 	wanted := slices.DeleteFunc(slices.Sorted(maps.Keys(m.lookups)), func(user string) bool { return !m.lookups[user].wanted })
 	for users := range slices.Chunk(wanted, usersPerLookup) {
-		for _, user := range users {
-			m.lookups[user].wanted, m.lookups[user].busy = false, true
-		}
-		asked := m.tick()
-		var answer struct{ Devices []listedDevice }
-		m.call("POST", "/v1/identities", map[string]any{"users": users}, &answer, func(ok bool, _ []byte) {
-			byUser := map[string][]listedDevice{}
-			for _, d := range answer.Devices {
-				byUser[d.User] = append(byUser[d.User], d)
-			}
-			for _, user := range users {
-				l := m.lookups[user]
-				l.busy, l.asked, l.answeredAt, l.listed = false, asked, m.now(), ok
-				if ok { // a server without a directory leaves what is pinned as it is
-					m.updatePeer(user, byUser[user])
-				}
-			}
-			m.fresh(m.self.User, forever) // in case it was invalidated meanwhile
-			m.retry(func(e *entry) bool { return e.checking })
-		})
+		m.lookUp(users)
 	}
+}
+
+func (m *Machine) lookUp(users []string) {
+	for _, user := range users {
+		m.lookups[user].wanted, m.lookups[user].busy = false, true
+	}
+	asked := m.tick()
+	var answer struct {
+		Devices []listedDevice
+		HadKeys []string
+	}
+	m.call("POST", "/v1/identities", map[string]any{"users": users}, &answer, func(f *failure) {
+		if f != nil && f.Code == "invalid_argument" && len(users) > 1 { // one bad id must not fail the others
+			m.lookUp(users[:len(users)/2])
+			m.lookUp(users[len(users)/2:])
+			return
+		}
+		byUser := map[string][]listedDevice{}
+		for _, d := range answer.Devices {
+			byUser[d.User] = append(byUser[d.User], d)
+		}
+		for _, user := range users {
+			l := m.lookups[user]
+			l.busy, l.asked, l.answeredAt, l.failure = false, asked, m.now(), f
+			if f == nil { // a failure leaves what is pinned as it is
+				l.hadKeys = slices.Contains(answer.HadKeys, user)
+				m.updatePeer(user, byUser[user])
+			}
+		}
+		m.fresh(m.self.User, forever) // in case it was invalidated meanwhile
+		m.retry(func(e *entry) bool { return e.checking })
+	})
 }
 
 // updatePeer takes the directory's list of a user's devices, and decides which account key to trust.
 func (m *Machine) updatePeer(user string, listed []listedDevice) {
-	old := m.peer(user)
+	old, own := m.peer(user), user == m.self.User
 	p := old
 	p.Devices = nil
+	var self listedDevice
 	slices.SortFunc(listed, func(a, b listedDevice) int { return cmp.Compare(a.Device, b.Device) })
 	for _, l := range slices.CompactFunc(listed, func(a, b listedDevice) bool { return a.Device == b.Device }) {
-		if l.Address != m.self {
-			known, _ := old.device(l.Device)
-			p.Devices = append(p.Devices, checkDevice(l, known))
+		if l.Address == m.self {
+			self = l
+			continue
 		}
+		known, _ := old.device(l.Device)
+		p.Devices = append(p.Devices, checkDevice(l, known))
 	}
 
 	// The pinned key stays while it has signed any linked device. So a device that was linked with a
 	// stolen password cannot take over without unlinking all others, and then the change is reported.
 	first := slices.IndexFunc(p.Devices, func(d deviceRecord) bool { return d.Signer != nil })
-	holdsKey := user == m.self.User && m.account.Seed != nil
+	holdsKey := own && m.account.Seed != nil
 	if first >= 0 && !holdsKey && !slices.ContainsFunc(p.Devices, p.trusts) {
-		if p.Key != nil {
-			m.notify(Notice{Type: KeyChanged, User: user})
-		}
-		p.Key, p.Since = p.Devices[first].Signer, m.tick()
+		m.pinKey(user, &p, p.Devices[first].Signer)
 		p.Verified, p.Changed = false, p.Verified || p.Changed
+		m.notePin()
 	}
+	m.reportUnapproved(user, old, p)
 	m.savePeer(user, p)
 
-	for _, d := range p.Devices {
-		if known, _ := old.device(d.ID); p.Key != nil && d.Identity != nil && !p.trusts(d) && !bytes.Equal(known.Identity, d.Identity) {
-			m.notify(Notice{Type: UnapprovedDevice, User: user, Device: d.ID})
-		}
+	if !slices.Equal(numbers(old.Devices), numbers(p.Devices)) {
+		m.lookups[user].changedAt = m.now()
+		m.reviewDoubts(user)
+	}
+	if own {
+		m.checkOwnListing(self, m.lookups[user].asked)
 	}
 	if holdsKey && slices.ContainsFunc(old.Devices, func(d deviceRecord) bool { _, stays := p.device(d.ID); return d.Signer != nil && !stays }) {
 		m.announceToGroups() // so that their senders replace the keys that the device had
 	}
+}
+
+// pinKey puts another account key into a user's record.
+func (m *Machine) pinKey(user string, p *peerRecord, key []byte) {
+	if p.Key != nil {
+		m.notify(Notice{Type: KeyChanged, User: user})
+	}
+	p.Key, p.Since = key, m.tick()
+}
+
+// reportUnapproved tells the application once of each device in p that the account key has not signed.
+// It tells again when one of this user's own devices gets keys, because that can then be approved.
+func (m *Machine) reportUnapproved(user string, old, p peerRecord) {
+	own := user == m.self.User
+	for i, d := range p.Devices {
+		known, _ := old.device(d.ID)
+		unchanged := bytes.Equal(known.Identity, d.Identity)
+		switch p.Devices[i].Reported = false; {
+		case p.Key == nil || p.trusts(d):
+		case known.Reported && (unchanged || !own && known.Identity == nil):
+			p.Devices[i].Reported = true
+		case own && d.Identity == nil:
+			m.setup.keylessAt = earlier(m.setup.keylessAt, m.now().Add(setupTime))
+		default:
+			p.Devices[i].Reported = true
+			m.notify(Notice{Type: UnapprovedDevice, User: user, Device: d.ID})
+		}
+	}
+}
+
+// reportKeylessSiblings reports this user's devices that have had the time to publish keys, and have none.
+func (m *Machine) reportKeylessSiblings() {
+	if m.setup.keylessAt.IsZero() || m.now().Before(m.setup.keylessAt) {
+		return
+	}
+	m.setup.keylessAt = time.Time{}
+	p := m.peer(m.self.User)
+	for i, d := range p.Devices {
+		if d.Identity == nil && !d.Reported {
+			p.Devices[i].Reported = true
+			m.notify(Notice{Type: UnapprovedDevice, User: m.self.User, Device: d.ID})
+		}
+	}
+	m.savePeer(m.self.User, p)
 }
 
 // checkDevice verifies a listed device. known is what was verified before under its number.
@@ -191,13 +286,15 @@ func checkDevice(l listedDevice, known deviceRecord) deviceRecord {
 	if l.Suite != Suite || len(l.Identity) != identitySize {
 		return d
 	}
-	// A device that was just approved has not published its certificate yet.
-	if bytes.Equal(known.Identity, l.Identity) && (len(l.Certificate) == 0 || bytes.Equal(known.Certificate, l.Certificate)) {
+	same := bytes.Equal(known.Identity, l.Identity)
+	if same && bytes.Equal(known.Certificate, l.Certificate) {
 		return known
 	}
 	d.Identity = l.Identity
 	if d.Signer = signer(l.Certificate, l.Address, l.Identity); d.Signer != nil {
 		d.Certificate = l.Certificate
+	} else if same {
+		return known // it has not published its certificate yet, or someone with its token has replaced that
 	}
 	return d
 }

@@ -16,8 +16,11 @@
 //
 // The outbox holds plaintext. The SDK calls Encrypt before every transmission of a message, also a
 // repeated one, in the order of its conversation. If the result is Wait, the conversation pauses
-// until the next Answer. The SDK passes a devices_mismatch to Mismatch and then treats it as a
-// retryable refusal. It reports every final result to Settle.
+// until the next Answer or Resume. The SDK passes a devices_mismatch or members_changed to Mismatch
+// and then treats it as a retryable refusal. It reports every final result to Settle.
+//
+// In a direct conversation, the machine's own messages pass those that were never transmitted. A
+// group message waits for them, because they carry its key.
 //
 // # Receiving
 //
@@ -26,6 +29,9 @@
 // when it is ready. The application gets all Items of Next before the next mailbox entry.
 //
 // A message that cannot be decrypted waits, with what follows it in its conversation, while the
-// machine asks the sender to send it again. After 30 seconds it comes out as Unreadable. If it
-// arrives after that, it comes out once more, with Replaces set.
+// machine tells the sender and asks for it again. After 2 seconds in a group, or 30 at most, it comes
+// out as Unreadable. If it arrives after that, it comes out once more, with Replaces set.
+//
+// The SDK calls Drained when the backlog has been passed to Receive, and Offline when a connection
+// ends. It passes each read mark through ReadLimit.
 package e2ee

@@ -24,6 +24,7 @@ const (
 	typeHint                     // the sender's devices have changed
 	typeSignal                   // a box, and its key for each device
 	typeStatus                   // a box, whose key travels in control messages
+	typeBlocked                  // another envelope, which the server let through although its sender is blocked
 
 	// noRepair marks the messages of a repair. If they were repaired too, two devices with broken
 	// sessions could ask each other forever.
@@ -80,12 +81,23 @@ type control struct {
 	StatusKey *boxKey    `json:"statusKey,omitempty"`
 	// Request asks for messages again, by id. Without ids it only starts a new session.
 	Request *[]string `json:"request,omitempty"`
+	Report  *report   `json:"report,omitempty"`
+	// Added is the only field of a control in a group: the sender has added these members.
+	Added []string `json:"added,omitempty"`
+
+	// Help counts only from a device of the same user.
+	Help *help `json:"help,omitempty"`
 
 	// These count only from an approved device of the same user.
-	Pins       map[string]pin `json:"pins,omitempty"`
-	Groups     []string       `json:"groups,omitempty"`
-	AccountKey []byte         `json:"accountKey,omitempty"`
-	History    []byte         `json:"history,omitempty"`
+	WantAccountKey bool            `json:"wantAccountKey,omitempty"`
+	Forwarded      []forwardedKey  `json:"forwarded,omitempty"`
+	Excluded       *exclusion      `json:"excluded,omitempty"`
+	Contacts       map[string]bool `json:"contacts,omitempty"` // added or removed
+	Shared         []byte          `json:"shared,omitempty"`
+	Pins           map[string]pin  `json:"pins,omitempty"`
+	Groups         []string        `json:"groups,omitempty"`
+	AccountKey     []byte          `json:"accountKey,omitempty"`
+	History        []byte          `json:"history,omitempty"`
 }
 
 // plaintext is the header as one line of JSON, then the payload.

@@ -1,21 +1,15 @@
 package e2ee
 
 import (
-	"bytes"
 	"maps"
 	"net/url"
 	"slices"
 	"strings"
 	"time"
-
-	"maunium.net/go/mautrix/crypto/goolm/session"
 )
 
 const (
-	// A sender key is also replaced after this many messages, or this long.
-	senderKeyMessages = 1000
-	senderKeyLifetime = 7 * 24 * time.Hour
-	// Members announce changes of their devices, but may be unable to. So all are looked up this often.
+	// A server without epochs does not report changes of devices. So all members are looked up this often.
 	groupRecheck = 10 * time.Minute
 	// A group that is not encrypted yet is checked more often.
 	plainGroupRecheck = time.Minute
@@ -23,25 +17,25 @@ const (
 	maxMembers = 1 << 16
 )
 
-// groupRecord is small, so that the cost of a message does not depend on the number of members.
+// groupRecord exists for each group that is encrypted, and for good.
 type groupRecord struct {
 	Encrypted bool
-	Megolm    []byte // our sender key
-	Created   time.Time
+	// Flagged means that the server has the group's field "encrypted" set, or will never take it.
+	Flagged bool `json:",omitempty"`
 }
 
 type groupState struct {
 	lookup
-	channel bool
-	// shared is the epoch at which every member's devices were last known to have our sender key, or
-	// the group was known to be plain.
-	shared   uint64
-	sharedAt time.Time
-}
+	// The server's answer.
+	channel, flagged bool
+	epoch            uint64
 
-type senderKey struct {
-	Group string `json:"group"`
-	Key   string `json:"key"` // Megolm's session sharing format
+	flagFailure *failure
+	// checked is the revision at which every member's devices were last known to have our sender key,
+	// or the group was known to be plain.
+	checked   uint64
+	checkedAt time.Time
+	key       *outboundKey
 }
 
 func (m *Machine) group(id string) (g groupRecord) {
@@ -56,6 +50,19 @@ func (m *Machine) groupState(id string) *groupState {
 	return m.groups[id]
 }
 
+// loadGroups also deletes the sender keys that released versions stored.
+func (m *Machine) loadGroups() {
+	for _, key := range m.store.keys(oldPrefixShares) {
+		m.store.delete(key)
+	}
+	for _, id := range m.encryptedGroups() {
+		g := m.group(id)
+		if m.store.put(prefixGroup+id, g); !g.Flagged {
+			m.unflagged = append(m.unflagged, id)
+		}
+	}
+}
+
 func (m *Machine) members(group string) map[string]uint64 {
 	members := map[string]uint64{}
 	m.store.get(prefixMembers+group, &members)
@@ -63,9 +70,11 @@ func (m *Machine) members(group string) map[string]uint64 {
 }
 
 func (m *Machine) markEncrypted(group string) {
-	if g := m.group(group); !g.Encrypted {
+	if !m.group(group).Encrypted {
 		m.store.put(prefixGroup+group, groupRecord{Encrypted: true})
-		m.groupState(group).shared = 0
+		m.groupState(group).checked = 0
+		m.unflagged = append(m.unflagged, group)
+		m.secrets++
 	}
 }
 
@@ -77,39 +86,52 @@ func (m *Machine) encryptedGroups() []string {
 	return groups
 }
 
-// GroupChanged reports that this device has changed a group's members, so that its next message
-// need not wait for the group's event. It also tells a new member that the group is encrypted, which
-// that member could not see if some other has no keys.
-func (m *Machine) GroupChanged(group string) {
-	m.invalidateGroup(group)
-	if m.group(group).Encrypted {
-		m.sendInternal(sentRecord{To: Conversation{Group: group}, Hint: true})
-	}
-}
-
 func (m *Machine) invalidateGroup(group string) {
 	state := m.groupState(group)
-	state.stale, state.shared = m.tick(), 0
+	state.stale, state.checked = m.tick(), 0
 }
 
-func (m *Machine) prepareGroup(id string, sessions bool) Sealed {
-	state, g := m.groupState(id), m.group(id)
+func groupPath(id string) string { return "/v1/groups/" + url.PathEscape(id) }
+
+// flagGroups tells the server of the next encrypted group, so that it can tell newcomers. Released
+// clients do not, so a member that only reads does it too.
+func (m *Machine) flagGroups() {
+	for len(m.unflagged) > 0 && !m.flagging && m.account.Published {
+		id := m.unflagged[0]
+		state := m.groupState(id)
+		if m.unflagged = m.unflagged[1:]; state.flagged {
+			continue
+		}
+		m.flagging = true
+		m.call("PATCH", groupPath(id), map[string]bool{"encrypted": true}, nil, func(f *failure) {
+			m.flagging, state.flagged, state.flagFailure = false, f == nil, f
+			if f == nil {
+				state.epoch = 0 // the epoch of a plain group may have missed changes of devices
+				m.invalidateGroup(id)
+			}
+			if f == nil || f.Code == "permission_denied" || f.Code == "not_found" {
+				m.store.put(prefixGroup+id, groupRecord{Encrypted: true, Flagged: true})
+			}
+		})
+	}
+}
+
+func (m *Machine) prepareGroup(id string, s stage) Sealed {
+	state, encrypted := m.groupState(id), m.group(id).Encrypted
 	recheck := plainGroupRecheck
-	if g.Encrypted {
+	if encrypted {
 		recheck = groupRecheck
 	}
-	if state.shared == m.epoch && m.within(state.sharedAt, recheck) && (!g.Encrypted || m.usable(g)) || state.channel && !g.Encrypted {
-		return Sealed{Encrypted: g.Encrypted}
-	}
-	if !m.current(&state.lookup, groupRecheck) {
+	switch checked := state.checked == m.revision && m.within(state.checkedAt, recheck); {
+	case !encrypted && (checked || state.channel):
+		return Sealed{Epoch: state.epoch}
+	case checked && m.usable(state.key):
+		return m.awaitKey(state, s)
+	case !m.current(&state.lookup, groupRecheck):
 		m.listMembers(id, state)
 		return Sealed{Wait: true}
-	}
-	if !state.listed {
-		if g.Encrypted {
-			return refused(ReasonFailed, "you are not a member of the group, or the server does not list its members")
-		}
-		return Sealed{}
+	case state.failure != nil:
+		return m.unlisted(*state.failure, encrypted)
 	}
 
 	members := slices.Sorted(maps.Keys(m.members(id)))
@@ -117,47 +139,107 @@ func (m *Machine) prepareGroup(id string, sessions bool) Sealed {
 	for _, user := range members {
 		maxAge := groupRecheck
 		if m.peer(user).Key == nil {
-			maxAge, allHaveKeys = recheck, false
+			maxAge = recheck
 		}
 		wait = !m.fresh(user, maxAge) || wait
+		allHaveKeys = allHaveKeys && (m.encrypts(user) || user == m.self.User && m.hasDirectory())
 	}
-	switch {
-	case wait:
+	if wait {
 		return Sealed{Wait: true}
-	case !g.Encrypted && !allHaveKeys:
-		state.shared, state.sharedAt = m.epoch, m.now()
-		return Sealed{}
 	}
-	if len(members) > 1 { // a group's creator may yet add a bot
+	if sealed, failed := m.lookupFailed(members...); failed {
+		return sealed
+	}
+	if !encrypted && !allHaveKeys {
+		state.checked, state.checkedAt = m.revision, m.now()
+		return Sealed{Epoch: state.epoch}
+	}
+	if len(members) > 1 || s == toSend { // a group's creator may yet add a bot
 		m.markEncrypted(id)
 	}
+	return m.prepareEncrypted(id, members, s)
+}
+
+// unlisted answers for a group whose members the server has refused to list.
+func (m *Machine) unlisted(f failure, encrypted bool) Sealed {
+	switch {
+	case encrypted:
+		return refused(ReasonFailed, "you are not a member of the group, or the server does not list its members")
+	case !m.hasDirectory():
+		return Sealed{}
+	case f.Code == "not_found": // as the server answers a send
+		f.Code = "permission_denied"
+	}
+	return f.refusal("the server does not say whether the group is encrypted")
+}
+
+// prepareEncrypted goes on for an encrypted group whose members' devices are known.
+func (m *Machine) prepareEncrypted(id string, members []string, s stage) Sealed {
 	if m.account.Seed == nil {
 		return m.notApproved()
 	}
-	state.shared = 0
+	state := m.groupState(id)
+	state.checked = 0
+	if s == toSend && state.epoch != 0 && !state.flagged {
+		if f := state.flagFailure; f != nil {
+			state.flagFailure = nil
+			return f.refusal("the server does not let the group be encrypted")
+		}
+		m.unflagged = append([]string{id}, slices.DeleteFunc(m.unflagged, func(other string) bool { return other == id })...)
+		return Sealed{Wait: true}
+	}
+	if m.group(id).Encrypted {
+		m.reportMembers(id, members)
+	}
+	wait := s == toSend && m.awaitBacklog().Wait
 	for _, user := range members {
-		if sessions && !m.connected(user, m.peer(user).recipients()) {
+		if s >= toConnect && !m.connected(user, m.peer(user).recipients(), false) {
 			wait = true
 		}
 	}
-	return Sealed{Wait: wait, Encrypted: !wait}
+	if wait || s < toSend {
+		return Sealed{Wait: wait, Encrypted: !wait}
+	}
+	if err := m.shareSenderKey(id, members); err != nil {
+		return refused(ReasonFailed, "share the sender key: "+err.Error())
+	}
+	state.checked, state.checkedAt = m.revision, m.now()
+	return m.awaitKey(state, s)
 }
 
-// listMembers finds out whether the group is a channel, and if not, who its members are.
+// listedGroup is the server's answer about a group.
+type listedGroup struct {
+	Type      string
+	Encrypted bool
+	Epoch     uint64 `json:",string"`
+}
+
+// listedMember is a member, with the epoch at which it joined or its devices last changed.
+type listedMember struct {
+	User  string
+	Epoch uint64 `json:",string"`
+}
+
+// listMembers finds out whether the group is a channel, and if not, who its members are. The epoch is
+// read first, then the members, then their devices. So the server refuses a send if any of them is old.
 func (m *Machine) listMembers(id string, state *groupState) {
 	if state.busy {
 		return
 	}
 	state.busy = true
-	asked, path := m.tick(), "/v1/groups/"+url.PathEscape(id)
-	finish := func(listed bool) {
-		state.busy, state.asked, state.answeredAt, state.listed = false, asked, m.now(), listed
+	asked := m.tick()
+	var group listedGroup
+	var members []listedMember
+	finish := func(f *failure) {
+		state.busy, state.asked, state.answeredAt, state.failure = false, asked, m.now(), f
+		if f == nil && !state.channel {
+			m.updateGroup(id, group, members)
+		}
 	}
-	old, members := m.members(id), map[string]uint64{}
 	var page func(after string)
 	page = func(after string) {
 		var answer struct {
-			Members []struct{ User string }
+			Members []listedMember
 			Next    string
 			End     bool
 		}
@@ -165,125 +247,47 @@ func (m *Machine) listMembers(id string, state *groupState) {
 		if after != "" {
 			query.Set("after", after)
 		}
-		m.call("GET", path+"/members?"+query.Encode(), nil, &answer, func(ok bool, _ []byte) {
-			for _, member := range answer.Members {
-				if members[member.User] = old[member.User]; members[member.User] == 0 {
-					members[member.User] = asked
-				}
-			}
-			if ok = ok && len(members) <= maxMembers; ok && !answer.End && answer.Next > after {
+		m.call("GET", groupPath(id)+"/members?"+query.Encode(), nil, &answer, func(f *failure) {
+			switch members = append(members, answer.Members...); {
+			case f != nil:
+				finish(f)
+			case len(members) > maxMembers:
+				finish(&failure{Detail: "it lists too many members"})
+			case !answer.End && answer.Next > after:
 				page(answer.Next)
-				return
+			default:
+				finish(nil)
 			}
-			if ok {
-				m.store.put(prefixMembers+id, members)
-			}
-			finish(ok)
 		})
 	}
-	var group struct{ Type string }
-	m.call("GET", path, nil, &group, func(ok bool, _ []byte) {
-		if state.channel = group.Type == "CHANNEL"; ok && !state.channel {
-			page("")
+	m.call("GET", groupPath(id), nil, &group, func(f *failure) {
+		if state.channel = f == nil && group.Type == "CHANNEL" && !m.group(id).Encrypted; f != nil || state.channel {
+			finish(f)
 		} else {
-			finish(false)
+			page("")
 		}
 	})
 }
 
-// outbound returns our sender key, unless it is missing or due to be replaced.
-func (m *Machine) outbound(g groupRecord) *session.MegolmOutboundSession {
-	s := &session.MegolmOutboundSession{}
-	if g.Megolm == nil || s.UnpickleLibOlm(g.Megolm) != nil || s.MessageIndex() >= senderKeyMessages || !m.within(g.Created, senderKeyLifetime) {
-		return nil
-	}
-	return s
-}
-
-func (m *Machine) usable(g groupRecord) bool { return m.outbound(g) != nil }
-
-func (m *Machine) encryptForGroup(id string, r sentRecord) Sealed {
-	group := r.To.Group
-	g, state := m.group(group), m.groupState(group)
-	s := m.outbound(g)
-	if s == nil || state.shared != m.epoch {
-		var err error
-		if s, err = m.shareSenderKey(group, &g, s); err != nil {
-			return refused(ReasonFailed, "share the sender key: "+err.Error())
+// updateGroup takes the server's answer, and invalidates the members whose devices may have changed.
+func (m *Machine) updateGroup(id string, group listedGroup, listed []listedMember) {
+	state := m.groupState(id)
+	all := group.Epoch < state.epoch || group.Encrypted && !state.flagged
+	old, members, now := m.members(id), map[string]uint64{}, m.tick()
+	for _, member := range listed {
+		if members[member.User] = old[member.User]; members[member.User] == 0 {
+			members[member.User] = now
 		}
-		state.shared, state.sharedAt = m.epoch, m.now()
-	}
-	encoded, err := s.Encrypt(plaintext(m.header(id, r), r.Payload))
-	if err == nil {
-		encoded, err = fromBase64(encoded)
-	}
-	if err != nil {
-		return refused(ReasonFailed, "encrypt for the group: "+err.Error())
-	}
-	g.Encrypted, g.Megolm = true, s.PickleLibOlm()
-	m.store.put(prefixGroup+group, g)
-	return Sealed{Encrypted: true, Kind: outerKind(r.Kind), Payload: envelope(typeMegolm, s.SigningKey.PublicKey, encoded)}
-}
-
-// shareSenderKey sends our sender key to the members' devices that lack it. It makes a new key
-// first if s is nil, or if a device that has it no longer belongs to the group.
-func (m *Machine) shareSenderKey(group string, g *groupRecord, s *session.MegolmOutboundSession) (*session.MegolmOutboundSession, error) {
-	members := slices.Sorted(maps.Keys(m.members(group)))
-	devices, identities := map[string][]deviceRecord{}, map[string][]byte{}
-	for _, user := range members {
-		devices[user] = m.peer(user).recipients()
-		for _, d := range devices[user] {
-			identities[Address{user, d.ID}.String()] = d.Identity
+		delete(old, member.User)
+		if group.Epoch != state.epoch && (all || member.Epoch == 0 || member.Epoch > state.epoch) {
+			m.invalidate(member.User)
 		}
 	}
-	shares := map[string]share{}
-	m.store.get(prefixShares+group, &shares)
-	for address, had := range shares {
-		if !bytes.Equal(identities[address], had.Identity) {
-			s = nil
-		}
-	}
-	if s == nil {
-		var err error
-		if s, err = session.NewMegolmOutboundSession(); err != nil {
-			return nil, err
-		}
-		g.Created = m.now()
-		clear(shares)
-	}
-	key, err := s.SessionSharingMessage()
-	if err != nil {
-		return nil, err
-	}
-	for _, user := range members {
-		var lacking []uint32
-		for _, d := range devices[user] {
-			address := Address{user, d.ID}.String()
-			if had, ok := shares[address]; !ok || had.Lost {
-				lacking, shares[address] = append(lacking, d.ID), share{Identity: d.Identity}
-			}
-		}
-		if lacking != nil {
-			m.sendControl(user, lacking, control{SenderKey: &senderKey{group, string(key)}})
-		}
-	}
-	m.store.put(prefixShares+group, shares)
-	return s, nil
-}
-
-// share records that a device was sent our sender key.
-type share struct {
-	Identity []byte
-	Lost     bool `json:",omitempty"` // it has asked for a message since
-}
-
-// shareAgain makes the next message of a group send our sender key to a device again.
-func (m *Machine) shareAgain(group string, a Address) {
-	shares := map[string]share{}
-	m.store.get(prefixShares+group, &shares)
-	if had, ok := shares[a.String()]; ok && !had.Lost {
-		shares[a.String()] = share{Identity: had.Identity, Lost: true}
-		m.store.put(prefixShares+group, shares)
-		m.groupState(group).shared = 0
+	m.store.put(prefixMembers+id, members)
+	m.forgetMembers(id, slices.Collect(maps.Keys(old)))
+	state.epoch, state.flagged, state.checked = group.Epoch, state.flagged || group.Encrypted, 0
+	if group.Encrypted {
+		m.markEncrypted(id)
+		m.store.put(prefixGroup+id, groupRecord{Encrypted: true, Flagged: true})
 	}
 }

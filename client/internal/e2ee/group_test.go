@@ -19,12 +19,10 @@ func TestAGroupIsEncryptedOnceAllHaveKeysAndStaysSo(t *testing.T) {
 	alice.send("g_1", "secret one")
 	w.setMembers("g_1", "alice", "bob", "bot")
 	bob.send("g_1", "secret two")
-	bob.expect("plain with a bot", "encrypted secret one")
+	bob.expect("plain with a bot", "encrypted secret one", "cannotRead [bot]")
 	alice.expect("encrypted secret two")
 	carol := w.link("carol")
 	w.setMembers("g_1", "alice", "bob", "bot", "carol")
-	alice.GroupChanged("g_1")
-	w.run()
 	carol.send("g_1", "secret three")
 	bob.expect("encrypted secret three")
 	w.expectHidden("secret")
@@ -45,7 +43,7 @@ func TestTheSenderKeyIsReplacedWhenAMemberOrDeviceLeaves(t *testing.T) {
 		t.Helper()
 		alice.send("g_1", "hello")
 		bob.expect("encrypted hello")
-		return alice.outbound(alice.group("g_1")).SigningKey.PublicKey
+		return alice.groups["g_1"].key.megolm.SigningKey.PublicKey
 	}
 	first := key()
 	laptop := w.approved(carol)

@@ -8,6 +8,8 @@ import (
 const (
 	// A message that cannot be decrypted holds up its conversation for this long.
 	holdTime = 30 * time.Second
+	// The hold is short in a group, where it delays other senders, and if the message was not for this device.
+	shortHoldTime = 2 * time.Second
 	// Beyond these limits, the oldest entries are given up.
 	waitingCount = 2048
 	waitingBytes = 16 << 20
@@ -24,12 +26,15 @@ type entry struct {
 	Item  *Item `json:",omitempty"` // nil if it is done and there is nothing to show
 	// Shown means that it no longer holds up its conversation.
 	Shown    bool
-	Requests int
+	Requests int // made as an approved device
+	// Reported means that its sender was told that this user cannot read it.
+	Reported bool `json:",omitempty"`
 
-	since     time.Time // when this run of the program began to wait for it
-	requestAt time.Time // when to ask its sender for it, if at all
-	checking  bool      // it waits for the directory
-	changed   bool      // it differs from its record
+	since     time.Time     // when this run of the program began to wait for it
+	hold      time.Duration // for how long it then holds up its conversation
+	requestAt time.Time     // when to ask its sender for it, if at all
+	checking  bool          // it waits for the directory
+	changed   bool          // it differs from its record
 }
 
 func (e *entry) finish(item *Item) {
@@ -44,19 +49,17 @@ func (m *Machine) loadInbox() {
 			m.waiting = append(m.waiting, e)
 		}
 	}
-	m.retry(func(e *entry) bool { return !e.Shown || e.Requests < maxRequests })
+	m.retry(func(e *entry) bool { return !e.Shown || e.Requests < plannedRequests })
 }
 
 // release moves the entries whose turn has come to Next, and returns when it must run again.
 func (m *Machine) release() (wake time.Time) {
-	soonest := func(t time.Time) {
-		if !t.IsZero() && (wake.IsZero() || t.Before(wake)) {
-			wake = t
-		}
-	}
 	count, size := len(m.waiting), 0
 	for _, e := range m.waiting {
 		size += len(e.In.Payload)
+	}
+	if count > waitingCount || size > waitingBytes {
+		m.SendReports() // before any entry is given up
 	}
 	held := map[Conversation]bool{}
 	m.waiting = slices.DeleteFunc(m.waiting, func(e *entry) bool {
@@ -64,7 +67,7 @@ func (m *Machine) release() (wake time.Time) {
 		evict := count > waitingCount || size > waitingBytes || m.now().Sub(e.Arrived) > sentRetention && e.Shown
 		turn := !held[c] || e.Shown || evict
 
-		if !e.Done && !e.Shown && turn && (evict || !e.checking && (e.In.Kind == KindControl || !m.within(e.since, holdTime))) {
+		if !e.Done && !e.Shown && turn && (evict || !e.checking && (e.In.Kind == KindControl || !m.within(e.since, e.hold))) {
 			m.emitUnreadable(e)
 			e.Shown, e.changed = true, true
 		}
@@ -81,10 +84,10 @@ func (m *Machine) release() (wake time.Time) {
 		if !e.Shown && !held[c] {
 			held[c] = true
 			if !e.checking {
-				soonest(e.since.Add(holdTime))
+				wake = earlier(wake, e.since.Add(e.hold))
 			}
 		}
-		soonest(e.requestAt)
+		wake = earlier(wake, e.requestAt)
 		if e.changed {
 			m.store.put(key, e)
 			e.changed = false

@@ -1,6 +1,7 @@
 package e2ee
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -22,20 +23,28 @@ type Machine struct {
 	sentSize int
 	waiting  []*entry // in order of arrival
 	ready    []string // keys of the Items for Next, in order
+	read     readLog
 
 	// These fields are rebuilt after a restart.
-	identity   []byte // the Curve25519 key, then the Ed25519 key
-	counter    uint64
-	epoch      uint64 // grows when any user's devices may have changed
-	lookups    map[string]*lookup
-	groups     map[string]*groupState
-	claims     map[Address]bool // true once the call has been made
-	mismatches map[string]int   // by message id
-	lookingUp  bool             // a lookup is wanted
-	publishing bool
-	unlinking  bool
-	problem    string // why the directory refused this device's keys
-	sweptAt    time.Time
+	identity      []byte // the Curve25519 key, then the Ed25519 key
+	counter       uint64
+	run           uint64 // random: tells this run from all others, also those from a copy of the store
+	revision      uint64 // grows when any user's devices may have changed
+	secrets       uint64 // grows when the result of Secrets changes
+	lookups       map[string]*lookup
+	groups        map[string]*groupState
+	claims        map[peerSession]*claim
+	resyncedAt    map[Address]time.Time
+	confirmations map[origin][]string // ids to report as readable in the next Flush
+	shared        [][]byte            // for Shared
+	unflagged     []string            // encrypted groups that the server may take for plain ones
+	mismatches    map[string]int      // by message id
+	lookingUp     bool                // a lookup is wanted
+	flagging      bool
+	setup         setupState
+	backlog       backlogState
+	sweptAt       time.Time
+	resumeAt      time.Time // when a send that waits for time should try again
 
 	lastCall uint64
 	calls    map[uint64]func(status int, body []byte)
@@ -45,8 +54,9 @@ type Machine struct {
 // Open continues from the records of earlier Effects, or makes the device's keys if there are none.
 func Open(self Address, records []Record, now func() time.Time) (*Machine, error) {
 	m := &Machine{
-		self: self, now: now, epoch: 1,
-		lookups: map[string]*lookup{}, groups: map[string]*groupState{}, claims: map[Address]bool{},
+		self: self, now: now, run: binary.BigEndian.Uint64(newSeed()) | 1, revision: 1, secrets: 1,
+		lookups: map[string]*lookup{}, groups: map[string]*groupState{}, claims: map[peerSession]*claim{},
+		resyncedAt: map[Address]time.Time{}, confirmations: map[origin][]string{},
 		mismatches: map[string]int{}, calls: map[uint64]func(int, []byte){},
 	}
 	if err := m.store.load(records); err != nil {
@@ -56,6 +66,9 @@ func Open(self Address, records []Record, now func() time.Time) (*Machine, error
 	if err := m.openAccount(); err != nil {
 		return nil, fmt.Errorf("open the device's keys: %w", err)
 	}
+	m.loadGroups()
+	m.convertSenderKeys()
+	m.read.load(&m.store)
 	m.loadSent()
 	m.loadInbox()
 	return m, nil
@@ -64,22 +77,42 @@ func Open(self Address, records []Record, now func() time.Time) (*Machine, error
 // Flush does the work that is due, and returns the effects since the last Flush.
 func (m *Machine) Flush() Effects {
 	m.maintainAccount()
+	m.reportKeylessSiblings()
 	m.requestResends()
+	m.sendConfirmations()
 	wake := m.release()
 	m.sweep()
+	m.flagGroups()
 	m.startLookups()
 	m.startClaims()
 
+	if !m.resumeAt.IsZero() && !m.now().Before(m.resumeAt) {
+		m.resumeAt, m.effects.Resume = time.Time{}, true
+	}
 	effects := m.effects
 	m.effects = Effects{}
 	effects.Writes = m.store.flush()
-	if !wake.IsZero() {
+	if wake = earlier(wake, earlier(m.resumeAt, m.setup.keylessAt)); !wake.IsZero() {
 		effects.Wake = wake.UnixMilli() + 1
 	}
 	return effects
 }
 
-// Answer passes the final answer to a Call.
+// earlier returns the earlier of two times, of which a zero one means never.
+func earlier(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
+}
+
+// waitUntil makes a send wait, and try again at t or before.
+func (m *Machine) waitUntil(t time.Time) Sealed {
+	m.resumeAt = earlier(m.resumeAt, t)
+	return Sealed{Wait: true}
+}
+
+// Answer passes the final answer to a Call. The body of a refusal has its "code" and "detail".
 func (m *Machine) Answer(id uint64, status int, body []byte) {
 	if handle, ok := m.calls[id]; ok {
 		delete(m.calls, id)
@@ -97,8 +130,11 @@ func (m *Machine) Checking() bool {
 	return slices.ContainsFunc(m.waiting, func(e *entry) bool { return e.checking })
 }
 
-// call makes a request. done is told whether it succeeded and its answer was decoded into answer.
-func (m *Machine) call(method, path string, request, answer any, done func(ok bool, body []byte)) {
+// failure is why a call has failed.
+type failure struct{ Code, Detail string }
+
+// call makes a request. done gets nil if it succeeded and its answer was decoded into answer.
+func (m *Machine) call(method, path string, request, answer any, done func(*failure)) {
 	m.lastCall++
 	c := Call{ID: m.lastCall, Method: method, Path: path}
 	if request != nil {
@@ -106,7 +142,15 @@ func (m *Machine) call(method, path string, request, answer any, done func(ok bo
 	}
 	m.effects.Calls = append(m.effects.Calls, c)
 	m.calls[c.ID] = func(status int, body []byte) {
-		done(status/100 == 2 && (answer == nil || json.Unmarshal(body, answer) == nil), body)
+		if status/100 == 2 && (answer == nil || json.Unmarshal(body, answer) == nil) {
+			done(nil)
+			return
+		}
+		f := &failure{}
+		if json.Unmarshal(body, f) != nil || f.Detail == "" {
+			f.Detail = "the server's answer is not understood"
+		}
+		done(f)
 	}
 }
 
@@ -132,9 +176,8 @@ func (m *Machine) sweep() {
 	}
 	m.sweptAt = m.now()
 	m.pruneSent()
-	for _, key := range append(m.store.keys(prefixSenderKeys), m.store.keys(prefixStatus)...) {
-		var record struct{ Expires time.Time }
-		if m.store.get(key, &record); m.now().After(record.Expires) {
+	for _, key := range slices.Concat(m.store.keys(prefixSenderKeys), m.store.keys(prefixStatus), m.store.keys(prefixReports)) {
+		if m.now().After(m.store.expiry(key)) {
 			m.store.delete(key)
 		}
 	}

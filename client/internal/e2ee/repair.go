@@ -1,112 +1,258 @@
 package e2ee
 
 import (
+	"bytes"
+	"cmp"
+	"errors"
+	"maps"
 	"slices"
 	"time"
 )
 
+// This file has the recipient's side of a repair, and resend.go the sender's.
+
 const (
-	// A sender key is sent before the messages that use it, and usually arrives within this time.
-	senderKeyGrace = 5 * time.Second
+	// A released client's sender key may follow the message that uses it.
+	senderKeyGrace = time.Second
+	// The entries of a backlog that fail within this time share a request.
+	requestDelay = 50 * time.Millisecond
 	// The second request comes after claimInterval, so that it can start another session.
 	requestInterval = 15 * time.Second
-	maxRequests     = 2 // for one message, from one device
+	// A device asks for a message twice. It asks again when a request or its answer is known to be lost.
+	plannedRequests = 2
+	maxRequests     = 8
 	idsPerRequest   = 200
+	keysPerForward  = 32
 )
 
-// markBroken makes the next message to a device start a new session. The old ones stay, because the
-// message that failed may have been forged.
-func (m *Machine) markBroken(a Address) {
-	if r := m.sessions(a); len(r.Sessions) > 0 && !r.Broken {
-		r.Broken = true
-		m.saveSessions(a, r)
+// origin is the device that sent messages, and their group if they have one.
+type origin struct {
+	From  Address `json:"from"`
+	Group string  `json:"group,omitempty"`
+}
+
+func originOf(in Incoming) origin { return origin{in.From, in.Conversation.Group} }
+
+// report tells all devices of a sender which of their user's messages this user cannot read, or can.
+type report struct {
+	Group      string   `json:"group,omitempty"`
+	Unreadable []string `json:"unreadable,omitempty"`
+	Readable   []string `json:"readable,omitempty"`
+}
+
+// help asks siblings about messages that this device cannot read, and for their sender keys.
+type help struct {
+	origin
+	IDs  []string `json:"ids,omitempty"`
+	Keys [][]byte `json:"keys,omitempty"`
+}
+
+// failed handles an entry that cannot be decrypted now. If repair is false, it must not be asked for.
+func (m *Machine) failed(e *entry, err error, repair bool) {
+	in, approved := e.In, m.account.Seed != nil
+	control, direct := in.Kind == KindControl, in.Conversation.Group == ""
+	if control && direct && !approved && in.From.User == m.self.User && !errors.Is(err, errWithheld) {
+		m.askForAccountKey()
+	}
+	switch {
+	case m.read.has(in): // a replay
+		e.finish(nil)
+	case in.From.Device == 0 || !repair && !control:
+		e.finish(unreadable(e))
+	case control && direct && m.isStranger(in.From):
+		e.finish(nil)
+	case !repair && direct && (approved || !errors.Is(err, errWithheld)):
+		e.finish(nil)
+		m.resync(in.From)
+	default:
+		m.awaitRepair(e, errors.Is(err, errWithheld))
 	}
 }
 
-// failed handles an entry that cannot be decrypted now.
-func (m *Machine) failed(e *entry, repair, keyMissing bool) {
-	// A device that is not approved cannot ask for a repair, and neither device 0 nor a repair is repaired.
-	if !repair || m.account.Seed == nil && !keyMissing || e.In.From.Device == 0 {
-		if e.Shown {
-			e.finish(nil)
-		} else {
-			e.finish(unreadable(e))
+// isStranger reports whether this device has had nothing to do with another. It does not answer such
+// a device's invisible messages, because that would show when its user is online.
+func (m *Machine) isStranger(a Address) bool {
+	return a.User != m.self.User && m.peer(a.User).Key == nil
+}
+
+// awaitRepair decides how long an entry holds up its conversation, and when to ask for it.
+func (m *Machine) awaitRepair(e *entry, withheld bool) {
+	approved, direct := m.account.Seed != nil, e.In.Conversation.Group == ""
+	delay := requestDelay
+	switch {
+	case !approved:
+		e.hold = 0
+	case !direct:
+		e.hold, delay = shortHoldTime, senderKeyGrace
+	case withheld:
+		e.hold = shortHoldTime
+	default:
+		e.hold = holdTime
+	}
+	if e.requestAt.IsZero() && e.Requests < plannedRequests && (approved || !e.Reported && e.In.Kind != KindControl) {
+		e.requestAt = m.now().Add(delay)
+	}
+}
+
+// requestAgain plans another request for the chosen entries.
+func (m *Machine) requestAgain(chosen func(*entry) bool, at time.Time) {
+	for _, e := range m.waiting {
+		if !e.Done && !e.checking && e.Requests < maxRequests && chosen(e) {
+			e.requestAt = earlier(e.requestAt, at)
 		}
+	}
+}
+
+// askedOf chooses the entries of a user that have been asked for.
+func askedOf(user string) func(*entry) bool {
+	return func(e *entry) bool { return e.In.From.User == user && e.Requests > 0 }
+}
+
+// resync answers a repair or a signal that could not be decrypted. It asks for the device's messages
+// again, or else sends an empty request. Either starts a new session, and tells the device to do the same.
+func (m *Machine) resync(a Address) {
+	if m.account.Seed == nil || m.isStranger(a) {
 		return
 	}
-	if m.account.Seed == nil && !e.Shown {
-		e.since = time.Time{} // it is shown at once, and still replaced if its key comes
+	recent := m.within(m.resyncedAt[a], claimInterval)
+	at := m.now()
+	if recent {
+		at = m.resyncedAt[a].Add(claimInterval)
+	} else {
+		m.resyncedAt[a] = at
 	}
-	if e.requestAt.IsZero() && e.Requests < maxRequests {
-		if e.requestAt = m.now(); keyMissing {
-			e.requestAt = e.requestAt.Add(senderKeyGrace)
-		}
+	m.requestAgain(askedOf(a.User), at)
+	if !recent {
+		m.request(a, control{Request: &[]string{}})
 	}
 }
 
-// requestResends asks senders for the messages that are due.
-func (m *Machine) requestResends() {
-	var senders []Address
-	ids := map[Address][]string{}
+// SendReports queues the first request for every entry that is still waiting to make it. An SDK calls
+// it before it closes, because the entries have been acked.
+func (m *Machine) SendReports() {
 	for _, e := range m.waiting {
-		if e.requestAt.IsZero() || m.now().Before(e.requestAt) {
-			continue
+		if e.Requests == 0 && !e.requestAt.IsZero() {
+			e.requestAt = m.now()
 		}
-		e.Requests++
-		e.requestAt, e.changed = time.Time{}, true
-		if m.account.Seed == nil {
-			continue
-		}
-		if e.Requests < maxRequests {
-			e.requestAt = m.now().Add(requestInterval)
-		}
-		if ids[e.In.From] == nil {
-			senders = append(senders, e.In.From)
-		}
-		ids[e.In.From] = append(ids[e.In.From], canonicalID(e.In.ID))
 	}
-	for _, from := range senders {
-		for chunk := range slices.Chunk(ids[from], idsPerRequest) {
-			m.request(from, chunk)
+	m.requestResends()
+}
+
+// requestResends asks senders and siblings for the messages that are due.
+func (m *Machine) requestResends() {
+	approved := m.account.Seed != nil
+	var origins []origin
+	due := map[origin][]*entry{}
+	if !slices.ContainsFunc(m.waiting, func(e *entry) bool { return !e.requestAt.IsZero() && !m.now().Before(e.requestAt) }) {
+		return
+	}
+	for _, e := range m.waiting {
+		if e.requestAt.IsZero() || m.now().Add(requestDelay).Before(e.requestAt) {
+			continue
+		}
+		e.requestAt, e.changed = time.Time{}, true
+		if _, repair, _ := parseEnvelope(e.In.Payload); !repair && bytes.HasPrefix(e.In.Payload, []byte(magic)) {
+			m.giveUpRepair(e)
+			continue
+		}
+		if approved {
+			if e.Requests++; e.Requests < plannedRequests {
+				e.requestAt = m.now().Add(requestInterval)
+			}
+		}
+		o := originOf(e.In)
+		if due[o] == nil {
+			origins = append(origins, o)
+		}
+		due[o] = append(due[o], e)
+	}
+	for _, o := range origins {
+		for entries := range slices.Chunk(due[o], idsPerRequest) {
+			m.requestEntries(o, entries)
 		}
 	}
 }
 
-func (m *Machine) request(from Address, ids []string) {
+// giveUpRepair handles a due entry that must not be asked for. One in a group goes on waiting for its key.
+func (m *Machine) giveUpRepair(e *entry) {
+	if e.Requests = maxRequests; e.In.Conversation.Group == "" {
+		e.finish(nil)
+		m.resync(e.In.From)
+	}
+}
+
+func (m *Machine) requestEntries(o origin, entries []*entry) {
+	ids, h := []string{}, help{origin: o}
+	for _, e := range entries {
+		id := canonicalID(e.In.ID)
+		if ids = append(ids, id); e.In.Kind != KindControl {
+			h.IDs, e.Reported = append(h.IDs, id), true
+		}
+		if kind, _, body := parseEnvelope(e.In.Payload); kind == typeMegolm && len(body) > sessionIDSize {
+			h.Keys = append(h.Keys, body[:sessionIDSize])
+		}
+	}
+	m.request(o.From, control{Request: &ids, Report: &report{Group: o.Group, Unreadable: h.IDs}})
+	h.Keys = slices.CompactFunc(h.Keys, bytes.Equal)
+	if siblings, current := m.Siblings(); len(h.IDs)+len(h.Keys) > 0 && (len(siblings) > 0 || !current) {
+		m.sendRepair(m.self.User, control{Help: &h})
+	}
+}
+
+func (m *Machine) request(from Address, c control) {
 	if d, _ := m.peer(from.User).device(from.Device); d.Signer == nil {
 		m.invalidate(from.User)
 	}
-	m.sendControl(from.User, []uint32{from.Device}, control{Request: &ids})
+	m.sendRepair(from.User, c)
 }
 
-// resend answers the request of an approved device.
-func (m *Machine) resend(to Address, ids []string) {
-	for _, id := range ids[:min(len(ids), idsPerRequest)] {
-		var r sentRecord
-		if !m.store.get(prefixSent+id, &r) || r.Requests[to.String()] >= maxRequests || !m.entitled(to, r) {
-			continue
+// help answers a sibling that cannot read messages. This device tells their sender which of them it
+// has read, and gives an approved sibling their keys.
+func (m *Machine) help(device uint32, h help, approved bool) {
+	c := Conversation{Group: h.Group}
+	if h.Group == "" {
+		c.User = h.From.User
+	}
+	ids := h.IDs[:min(len(h.IDs), idsPerRequest)]
+	for _, id := range ids {
+		if m.read.known[readKey{h.From.User, c, id}] {
+			m.confirm(h.origin, id)
 		}
-		if r.Requests == nil {
-			r.Requests = map[string]int{}
+	}
+	for _, e := range m.waiting {
+		if !e.Done && originOf(e.In) == h.origin && slices.Contains(ids, canonicalID(e.In.ID)) {
+			e.Reported, e.changed = true, true
 		}
-		r.Requests[to.String()]++
-		m.saveSent(id, r)
-		if r.To.Group != "" {
-			m.shareAgain(r.To.Group, to)
+	}
+	if !approved || m.account.Seed == nil {
+		return
+	}
+	var keys []forwardedKey
+	for _, id := range h.Keys[:min(len(h.Keys), idsPerRequest)] {
+		if k, ok := m.exportSenderKey(h.From, h.Group, id); ok {
+			keys = append(keys, k)
 		}
-		m.sendInternal(sentRecord{To: Conversation{User: to.User}, Devices: []uint32{to.Device}, Resends: id, Repair: true})
+	}
+	for chunk := range slices.Chunk(keys, keysPerForward) {
+		m.sendControl(m.self.User, []uint32{device}, control{Forwarded: chunk})
 	}
 }
 
-// entitled reports whether a message was meant for the device's user, under the account key that the
-// user has now. Otherwise whoever resets an account could ask for its past messages.
-func (m *Machine) entitled(a Address, r sentRecord) bool {
-	if r.Repair || m.now().After(r.Expires) || m.peer(a.User).Since >= r.SealedAt {
-		return false
+// confirm tells a sender, in the next Flush, that this user can read a message.
+func (m *Machine) confirm(o origin, id string) {
+	if o.From.User != m.self.User {
+		m.confirmations[o] = append(m.confirmations[o], id)
 	}
-	if r.To.Group != "" {
-		since, member := m.members(r.To.Group)[a.User]
-		return member && since < r.SealedAt
+}
+
+func (m *Machine) sendConfirmations() {
+	byName := func(a, b origin) int {
+		return cmp.Or(cmp.Compare(a.From.String(), b.From.String()), cmp.Compare(a.Group, b.Group))
 	}
-	return slices.Contains(m.parties(r.To), a.User) && addressed(a.User, a.Device, r.To, r.Devices)
+	for _, o := range slices.SortedFunc(maps.Keys(m.confirmations), byName) {
+		for ids := range slices.Chunk(m.confirmations[o], idsPerRequest) {
+			m.sendRepair(o.From.User, control{Report: &report{Group: o.Group, Readable: ids}})
+		}
+	}
+	clear(m.confirmations)
 }

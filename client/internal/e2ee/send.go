@@ -1,12 +1,10 @@
 package e2ee
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
-// A message is given up after this many mismatches, which only a faulty directory can cause.
-const maxMismatches = 8
+// A message is given up after this many mismatches. Only a faulty directory causes so many, or a
+// group that changes without pause.
+const maxMismatches = 32
 
 // Encrypt returns what to transmit for a message. Every call uses new message keys.
 func (m *Machine) Encrypt(o Outgoing) Sealed {
@@ -24,7 +22,8 @@ func (m *Machine) Encrypt(o Outgoing) Sealed {
 	if m.mismatches[id] > maxMismatches {
 		return refused(ReasonFailed, "the key directory and the server keep disagreeing about the devices of this conversation")
 	}
-	if sealed := m.prepare(r.To, r.Devices, true); !sealed.Encrypted {
+	t := r.target()
+	if sealed := m.prepare(t, toSend); !sealed.Encrypted {
 		if r.Internal && !sealed.Wait && sealed.Refusal == nil {
 			return refused(ReasonFailed, "the recipient has no keys")
 		}
@@ -32,71 +31,23 @@ func (m *Machine) Encrypt(o Outgoing) Sealed {
 	}
 
 	// Keys and repeated messages may wait in the outbox, and must not reach an account key that came later.
-	if isRequest := r.Repair && r.Resends == ""; r.Internal && !isRequest && m.peer(r.To.User).Since > r.SealedAt {
+	if r.Internal && !t.onlyIDs && m.peer(r.To.User).Since > r.SealedAt {
 		return refused(ReasonKeyChanged, "the recipient's account key has changed")
 	}
 	r.SealedAt = m.tick()
-	if r.Number == 0 {
+	if r.Number == 0 || r.Internal { // an internal message may have changed its place in the outbox
 		r.Number = r.SealedAt
 	}
 	var sealed Sealed
 	if r.To.Group != "" {
-		sealed = m.encryptForGroup(id, r)
+		sealed = m.encryptForGroup(id, &r)
 	} else {
-		sealed = m.encryptForUser(id, r)
+		sealed = m.encryptForUser(id, &r)
 	}
 	if sealed.Encrypted {
 		m.saveSent(id, r)
 	}
 	return sealed
-}
-
-// Lookup reports whether a conversation is encrypted, or why this device cannot send in it.
-func (m *Machine) Lookup(c Conversation) Sealed { return m.prepare(c, nil, false) }
-
-// Prepare is Lookup that also sets up the sessions, so that the first send need not.
-func (m *Machine) Prepare(c Conversation) Sealed { return m.prepare(c, nil, true) }
-
-// prepare decides whether to encrypt. If only is set, only those devices of the user need sessions.
-func (m *Machine) prepare(c Conversation, only []uint32, sessions bool) Sealed {
-	if !m.setUp() {
-		return Sealed{Wait: true}
-	}
-	if c.Group != "" {
-		return m.prepareGroup(c.Group, sessions)
-	}
-	if known, own := m.freshForSending(c.User), m.freshForSending(m.self.User); !known || !own {
-		return Sealed{Wait: true}
-	}
-	switch p := m.peer(c.User); {
-	case p.Key == nil:
-		return Sealed{}
-	case m.account.Seed == nil:
-		return m.notApproved()
-	case p.Changed:
-		return refused(ReasonKeyChanged, "the safety number with "+c.User+" has changed since you verified it: verify or accept the new one")
-	}
-	wait := false
-	for _, user := range m.parties(c) {
-		if sessions && !m.connected(user, m.readers(user, c, only)) {
-			wait = true
-		}
-	}
-	return Sealed{Wait: wait, Encrypted: !wait}
-}
-
-// parties returns the users whose devices a direct message must name.
-func (m *Machine) parties(c Conversation) []string {
-	return slices.Compact([]string{c.User, m.self.User})
-}
-
-// readers returns the devices of one party that get ciphertext.
-func (m *Machine) readers(user string, c Conversation, only []uint32) []deviceRecord {
-	return slices.DeleteFunc(m.peer(user).recipients(), func(d deviceRecord) bool { return !addressed(user, d.ID, c, only) })
-}
-
-func addressed(user string, device uint32, c Conversation, only []uint32) bool {
-	return only == nil || user == c.User && slices.Contains(only, device)
 }
 
 // outerKind hides the kind from the server, except that a CONTROL message is not counted as unread.
@@ -111,8 +62,15 @@ func (m *Machine) header(id string, r sentRecord) header {
 	return header{From: m.self, To: r.To, ID: id, Kind: r.Kind, ReplyTo: r.ReplyTo, Number: r.Number, Control: r.Internal}
 }
 
-func (m *Machine) encryptForUser(id string, r sentRecord) Sealed {
-	h, payload := m.header(id, r), r.Payload
+func (r sentRecord) flags() byte {
+	if r.Repair {
+		return noRepair
+	}
+	return 0
+}
+
+func (m *Machine) encryptForUser(id string, r *sentRecord) Sealed {
+	h, payload := m.header(id, *r), r.Payload
 	if r.Resends != "" {
 		var original sentRecord
 		if !m.store.get(prefixSent+r.Resends, &original) {
@@ -121,16 +79,16 @@ func (m *Machine) encryptForUser(id string, r sentRecord) Sealed {
 		h, payload = m.header(r.Resends, original), original.Payload
 		h.Resent = true
 	}
-	var flags byte
-	if r.Repair {
-		flags = noRepair
-	}
 
 	sealed := Sealed{Encrypted: true, Kind: outerKind(r.Kind), Silent: r.Internal}
-	withheld := []byte(Placeholder)
+	withheld, t := []byte(Placeholder), r.target()
 	if sealed.Kind == KindControl {
-		withheld = envelope(typeWithheld | flags)
+		withheld = envelope(typeWithheld | r.flags())
 	}
+	if sealed.Payload = withheld; r.Devices != nil { // for devices that are linked while it waits
+		sealed.Payload = envelope(typeFiller)
+	}
+	var holders []uint32
 	for _, user := range m.parties(r.To) {
 		p := m.peer(user)
 		if user != r.To.User {
@@ -138,10 +96,12 @@ func (m *Machine) encryptForUser(id string, r sentRecord) Sealed {
 		}
 		for _, d := range p.Devices {
 			var e []byte
-			if !addressed(user, d.ID, r.To, r.Devices) {
+			if !t.addresses(user, d.ID) {
 				e = envelope(typeFiller)
 			} else if p.trusts(d) {
-				e = m.encryptFor(user, d, h, payload, flags)
+				if e = m.encryptFor(user, d, h, payload, r.flags()); e != nil && user == r.To.User {
+					holders = append(holders, d.ID)
+				}
 			}
 			if e == nil {
 				e = withheld
@@ -149,15 +109,23 @@ func (m *Machine) encryptForUser(id string, r sentRecord) Sealed {
 			sealed.Payloads = append(sealed.Payloads, DevicePayload{Address{user, d.ID}, e})
 		}
 	}
-	if len(sealed.Payloads) == 0 {
-		sealed.Payload = withheld
+	switch user := r.To.User; {
+	case user == m.self.User:
+	case holders == nil:
+		return refused(ReasonNoReader, "the server has no valid prekey for any device of "+user)
+	case sealed.Kind == KindEncrypted && m.peer(user).hasUnapproved():
+		r.Doubts = map[string][]uint32{user: holders}
 	}
 	return sealed
 }
 
-// Mismatch reports that the server refused a message with devices_mismatch.
+// Mismatch reports that the server refused a message with devices_mismatch or members_changed.
 func (m *Machine) Mismatch(id string, to Conversation) {
 	m.mismatches[canonicalID(id)]++
+	if to.Group != "" {
+		m.invalidateGroup(to.Group)
+		return
+	}
 	for _, user := range m.parties(to) {
 		m.invalidate(user)
 	}

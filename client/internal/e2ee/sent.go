@@ -26,12 +26,20 @@ type sentRecord struct {
 	SealedAt uint64 // the tick of its last encryption, or at which it was queued
 	Expires  time.Time
 	Requests map[string]int `json:",omitempty"` // how often each device has asked for it
+	Accepted bool           `json:",omitempty"` // set only if it has Doubts
+	// Granted has the tick at which SendAgain allowed a user to have it.
+	Granted map[string]uint64 `json:",omitempty"`
+	// Doubts has the users whose ack may come from a device that cannot read it, each with the
+	// devices that can. A user's confirmation ends the doubt.
+	Doubts map[string][]uint32 `json:",omitempty"`
 
 	// The machine sends internal messages by itself. The outbox has only their id and conversation,
 	// so no payload of an application can be taken for one.
 	Internal bool     `json:",omitempty"`
 	Queued   bool     `json:",omitempty"` // it has no result yet
 	Devices  []uint32 `json:",omitempty"` // the only devices of the recipient that it is for
+	Theirs   bool     `json:",omitempty"` // it is for none of this user's other devices
+	KeyOf    string   `json:",omitempty"` // the group whose sender key it carries
 	Hint     bool     `json:",omitempty"`
 	Repair   bool     `json:",omitempty"`
 	Resends  string   `json:",omitempty"` // the id of the message that it carries
@@ -43,13 +51,14 @@ type sentRef struct {
 	number  uint64
 	size    int
 	expires time.Time
+	doubts  bool
 }
 
 func (m *Machine) loadSent() {
 	for _, key := range m.store.keys(prefixSent) {
 		var r sentRecord
 		if m.store.get(key, &r) && !r.Queued {
-			m.sent = append(m.sent, sentRef{strings.TrimPrefix(key, prefixSent), r.Number, len(m.store.records[key]), r.Expires})
+			m.sent = append(m.sent, sentRef{strings.TrimPrefix(key, prefixSent), r.Number, len(m.store.records[key]), r.Expires, len(r.Doubts) > 0})
 			m.sentSize += len(m.store.records[key])
 		}
 	}
@@ -60,7 +69,9 @@ func (m *Machine) loadSent() {
 func (m *Machine) saveSent(id string, r sentRecord) {
 	_, known := m.store.records[prefixSent+id]
 	if size := m.store.put(prefixSent+id, r); !known && !r.Queued {
-		m.keep(sentRef{id, r.Number, size, r.Expires})
+		m.keep(sentRef{id, r.Number, size, r.Expires, len(r.Doubts) > 0})
+	} else if i := slices.IndexFunc(m.sent, func(ref sentRef) bool { return ref.id == id }); i >= 0 {
+		m.sent[i].doubts = len(r.Doubts) > 0
 	}
 }
 
@@ -88,15 +99,23 @@ func (m *Machine) pruneSent() {
 }
 
 func (m *Machine) sendControl(user string, devices []uint32, c control) {
-	m.sendInternal(sentRecord{To: Conversation{User: user}, Devices: devices, Payload: toJSON(c), Repair: c.Request != nil})
+	m.sendInternal(sentRecord{To: Conversation{User: user}, Devices: devices, Payload: toJSON(c)})
 }
 
-func (m *Machine) sendInternal(r sentRecord) {
+// sendRepair sends a control that has only ids to all of a user's approved devices. A device that is
+// not approved may send one too.
+func (m *Machine) sendRepair(user string, c control) {
+	m.sendInternal(sentRecord{To: Conversation{User: user}, Theirs: true, Repair: true, Payload: toJSON(c)})
+}
+
+// sendInternal queues a message, and returns its canonical id.
+func (m *Machine) sendInternal(r sentRecord) string {
 	id := uuid.NewString()
 	r.Internal, r.Queued, r.Kind, r.SealedAt = true, true, KindControl, m.tick()
 	r.Expires = m.now().Add(sentRetention)
 	m.saveSent(canonicalID(id), r)
 	m.effects.Sends = append(m.effects.Sends, Outgoing{ID: id, To: r.To, Kind: KindControl})
+	return canonicalID(id)
 }
 
 // Internal reports whether a message in the outbox is one of Effects.Sends.
@@ -109,17 +128,23 @@ func (m *Machine) Internal(id string) bool {
 func (m *Machine) Settle(id string, accepted bool) {
 	id = canonicalID(id)
 	delete(m.mismatches, id)
-	if accepted && !m.Internal(id) {
-		return
-	}
 	var r sentRecord
 	if !m.store.get(prefixSent+id, &r) {
 		return
 	}
-	if !accepted || r.Hint || r.Repair {
-		m.store.delete(prefixSent + id)
-		return
+	if r.KeyOf != "" {
+		m.keySettled(r.KeyOf, id)
 	}
-	r.Queued = false
-	m.keep(sentRef{id, r.Number, m.store.put(prefixSent+id, r), r.Expires})
+	switch {
+	// A lost sender key is not sent again, but its messages are. A large group's keys would displace them.
+	case !accepted || r.Hint || r.Repair || r.KeyOf != "":
+		m.store.delete(prefixSent + id)
+	case r.Queued:
+		r.Queued = false
+		m.keep(sentRef{id, r.Number, m.store.put(prefixSent+id, r), r.Expires, false})
+	case len(r.Doubts) > 0:
+		r.Accepted = true
+		m.saveSent(id, r)
+		m.resolveDoubts(id, r)
+	}
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"maps"
 	"slices"
 	"time"
 
@@ -15,8 +14,9 @@ import (
 
 const (
 	// Older sessions with a device are kept for messages that are on their way.
-	sessionsPerDevice = 5
-	// A device's prekeys are claimed at most this often.
+	sessionsPerDevice       = 8
+	signalSessionsPerDevice = 3
+	// A session is replaced, or a failed claim repeated, at most this often.
 	claimInterval   = 10 * time.Second
 	devicesPerClaim = 100
 )
@@ -25,14 +25,30 @@ const (
 type sessionsRecord struct {
 	Sessions []sessionRecord // the most recently made or received first
 	// Broken means that a message could not be decrypted, so the next send starts a new session.
-	Broken    bool
-	ClaimedAt time.Time
+	Broken bool
 }
 
 type sessionRecord struct {
 	Olm []byte
 	// The peer's identity, and its last certificate with the key that signed it.
 	Identity, Certificate, Signer []byte
+	// Run is the only run of the program that may send in the session. A store may be an old copy,
+	// whose next message keys have been used since.
+	Run uint64 `json:",omitempty"`
+	// Signals have sessions of their own. Many never arrive, and Olm keeps only 40 skipped keys.
+	Signal bool `json:",omitempty"`
+}
+
+// peerSession names the session in which messages, or signals, go to a device.
+type peerSession struct {
+	Address
+	signal bool
+}
+
+// claim is a request for a prekey.
+type claim struct {
+	wanted, busy, failed bool
+	answeredAt           time.Time
 }
 
 func (m *Machine) sessions(a Address) (r sessionsRecord) {
@@ -41,55 +57,100 @@ func (m *Machine) sessions(a Address) (r sessionsRecord) {
 }
 
 func (m *Machine) saveSessions(a Address, r sessionsRecord) {
-	r.Sessions = r.Sessions[:min(len(r.Sessions), sessionsPerDevice)]
+	room := map[bool]int{false: sessionsPerDevice, true: signalSessionsPerDevice}
+	r.Sessions = slices.DeleteFunc(slices.Clone(r.Sessions), func(s sessionRecord) bool {
+		room[s.Signal]--
+		return room[s.Signal] < 0
+	})
 	m.store.put(prefixSessions+a.String(), r)
 }
 
-func (r sessionsRecord) find(identity []byte) int {
-	return slices.IndexFunc(r.Sessions, func(s sessionRecord) bool { return bytes.Equal(s.Identity, identity) })
+// find returns the index of the session in which a run may send, or -1.
+func (r sessionsRecord) find(identity []byte, run uint64, signal bool) int {
+	return slices.IndexFunc(r.Sessions, func(s sessionRecord) bool {
+		return s.Run == run && s.Signal == signal && bytes.Equal(s.Identity, identity)
+	})
+}
+
+// markBroken makes the next message and signal to a device start new sessions. The old ones stay,
+// because the message that failed may have been forged.
+func (m *Machine) markBroken(a Address) {
+	if r := m.sessions(a); len(r.Sessions) > 0 {
+		r.Broken = true
+		m.saveSessions(a, r)
+		m.retireSignalSessions(a)
+	}
+}
+
+func (m *Machine) retireSignalSessions(a Address) {
+	r := m.sessions(a)
+	for i, s := range r.Sessions {
+		if s.Signal && s.Run != 0 {
+			r.Sessions[i].Run = 0
+			m.saveSessions(a, r)
+		}
+	}
 }
 
 // connected reports whether the sessions with a user's devices are as good as they can be now. If
 // not, it claims prekeys.
-func (m *Machine) connected(user string, devices []deviceRecord) bool {
+func (m *Machine) connected(user string, devices []deviceRecord, signal bool) bool {
 	all := true
 	for _, d := range devices {
-		a := Address{user, d.ID}
-		r := m.sessions(a)
-		if r.find(d.Identity) >= 0 && !r.Broken || m.within(r.ClaimedAt, claimInterval) {
+		p := peerSession{Address{user, d.ID}, signal}
+		r := m.sessions(p.Address)
+		usable := r.find(d.Identity, m.run, signal) >= 0
+		if usable && (signal || !r.Broken) {
 			continue
 		}
-		if _, wanted := m.claims[a]; !wanted {
-			m.claims[a] = false
+		c := m.claims[p]
+		if c == nil {
+			c = &claim{}
+			m.claims[p] = c
 		}
-		all = false
+		if !m.within(c.answeredAt, claimInterval) || !usable && !c.failed {
+			c.wanted, all = !c.busy, false
+		}
 	}
 	return all
 }
 
 func (m *Machine) startClaims() {
-	wanted := slices.SortedFunc(maps.Keys(m.claims), func(a, b Address) int {
-		return cmp.Or(cmp.Compare(a.User, b.User), cmp.Compare(a.Device, b.Device))
-	})
-	for devices := range slices.Chunk(slices.DeleteFunc(wanted, func(a Address) bool { return m.claims[a] }), devicesPerClaim) {
-		for _, a := range devices {
-			m.claims[a] = true
+	wanted := map[bool][]Address{}
+	for p, c := range m.claims {
+		if c.wanted {
+			c.wanted, c.busy = false, true
+			wanted[p.signal] = append(wanted[p.signal], p.Address)
+		} else if !c.busy && !m.within(c.answeredAt, claimInterval) {
+			delete(m.claims, p)
 		}
-		var answer struct{ Devices []listedDevice }
-		m.call("POST", "/v1/prekeys/claim", map[string]any{"devices": devices}, &answer, func(bool, []byte) {
-			for _, a := range devices {
-				delete(m.claims, a)
+	}
+	for _, signal := range []bool{false, true} {
+		slices.SortFunc(wanted[signal], func(a, b Address) int { return cmp.Or(cmp.Compare(a.User, b.User), cmp.Compare(a.Device, b.Device)) })
+		for devices := range slices.Chunk(wanted[signal], devicesPerClaim) {
+			m.claimPrekeys(devices, signal)
+		}
+	}
+}
+
+func (m *Machine) claimPrekeys(devices []Address, signal bool) {
+	var answer struct{ Devices []listedDevice }
+	m.call("POST", "/v1/prekeys/claim", map[string]any{"devices": devices}, &answer, func(*failure) {
+		prekeys := map[Address][]prekey{}
+		for _, d := range answer.Devices {
+			prekeys[d.Address] = d.Prekeys
+		}
+		for _, a := range devices {
+			s, ok := m.startSession(a, prekeys[a])
+			m.claims[peerSession{a, signal}] = &claim{failed: !ok, answeredAt: m.now()}
+			if ok {
 				r := m.sessions(a)
-				if i := slices.IndexFunc(answer.Devices, func(d listedDevice) bool { return d.Address == a }); i >= 0 {
-					if s, ok := m.startSession(a, answer.Devices[i].Prekeys); ok {
-						r.Sessions, r.Broken = slices.Insert(r.Sessions, 0, s), false
-					}
-				}
-				r.ClaimedAt = m.now()
+				s.Run, s.Signal = m.run, signal
+				r.Sessions, r.Broken = slices.Insert(r.Sessions, 0, s), r.Broken && signal
 				m.saveSessions(a, r)
 			}
-		})
-	}
+		}
+	})
 }
 
 // startSession makes a session from a prekey that the device's verified identity has signed.
@@ -110,7 +171,7 @@ func (m *Machine) startSession(a Address, prekeys []prekey) (sessionRecord, bool
 func (m *Machine) encryptFor(user string, d deviceRecord, h header, payload []byte, flags byte) []byte {
 	h.For, h.Identity, h.Certificate = Address{user, d.ID}, m.identity, m.account.Certificate
 	r := m.sessions(h.For)
-	i := r.find(d.Identity)
+	i := r.find(d.Identity, m.run, h.Signal)
 	var s session.OlmSession
 	if i < 0 || s.UnpickleLibOlm(r.Sessions[i].Olm) != nil {
 		return nil
@@ -138,6 +199,7 @@ type decrypted struct {
 	payload    []byte
 	signer     []byte // the account key that signed the sending device
 	newSession bool
+	blocked    bool // the user has blocked its sender, so only what concerns groups counts
 	commit     func()
 }
 
@@ -154,7 +216,7 @@ func (m *Machine) decryptFrom(from Address, kind byte, ciphertext []byte) (d dec
 		return d, err
 	}
 	h := d.header
-	record := sessionRecord{Identity: h.Identity}
+	record := sessionRecord{Identity: h.Identity, Signal: h.Signal}
 	if d.newSession = at < 0; !d.newSession {
 		record = r.Sessions[at]
 	}
@@ -165,12 +227,19 @@ func (m *Machine) decryptFrom(from Address, kind byte, ciphertext []byte) (d dec
 	if !bytes.Equal(h.Certificate, record.Certificate) {
 		record.Certificate, record.Signer = h.Certificate, signer(h.Certificate, from, h.Identity)
 	}
-	d.signer = record.Signer
+	if d.signer = record.Signer; d.signer == nil { // an approved device may lack its certificate
+		if known, _ := m.peer(from.User).device(from.Device); bytes.Equal(known.Identity, h.Identity) {
+			d.signer = known.Signer
+		}
+	}
 	d.commit = func() {
 		if !d.newSession {
 			r.Sessions = slices.Delete(r.Sessions, at, at+1)
 		} else if m.olm.RemoveOneTimeKeys(s) == nil {
 			m.saveAccount()
+		}
+		if !s.Ratchet.SenderChains.IsSet { // the next message starts a chain from a random key
+			record.Run = m.run
 		}
 		record.Olm = s.PickleLibOlm()
 		r.Sessions = slices.Insert(r.Sessions, 0, record)

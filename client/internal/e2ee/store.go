@@ -7,23 +7,32 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 )
 
 // The keys of the records, with the type of each value.
 const (
 	keyAccount       = "account"  // accountRecord
 	keyCounter       = "counter"  // the last tick
+	keyAudience      = "audience" // the Source of each contact
+	keyShared        = "shared"   // the last value of Share
 	prefixPeer       = "peer/"    // + user: peerRecord
 	prefixSessions   = "olm/"     // + address: sessionsRecord
 	prefixLast       = "last/"    // + address/conversation: the highest number of a message
 	prefixGroup      = "group/"   // + group: groupRecord
 	prefixMembers    = "members/" // + group: the tick at which each member was first seen
-	prefixShares     = "shares/"  // + group: a share for each address
-	prefixSenderKeys = "megolm/"  // + group/address: senderKeysRecord
+	prefixRoster     = "roster/"  // + group: rosterRecord
+	prefixSenderKeys = "key/"     // + address/group/session id: senderKeyRecord
+	prefixReports    = "report/"  // + id/user: reportRecord
+	prefixRead       = "read/"    // + slot: readRecord
 	prefixSent       = "sent/"    // + id: sentRecord
 	prefixWaiting    = "wait/"    // + tick: entry
 	prefixReady      = "ready/"   // + tick: Item
 	prefixStatus     = "status/"  // + user/hash: statusRecord
+
+	// Open converts these records of released versions.
+	oldPrefixShares     = "shares/"
+	oldPrefixSenderKeys = "megolm/" // + group/address
 )
 
 // store holds all records in memory, and remembers which have changed.
@@ -77,6 +86,28 @@ func (s *store) keys(prefix string) []string {
 	}
 	slices.Sort(keys)
 	return keys
+}
+
+// expiry returns the Expires field of a record.
+func (s *store) expiry(key string) time.Time {
+	var record struct{ Expires time.Time }
+	s.get(key, &record)
+	return record.Expires
+}
+
+// trim deletes those of the records that expire first, until at most limit are left.
+func (s *store) trim(keys []string, limit int) {
+	if len(keys) <= limit {
+		return
+	}
+	expires := map[string]time.Time{}
+	for _, key := range keys {
+		expires[key] = s.expiry(key)
+	}
+	slices.SortStableFunc(keys, func(a, b string) int { return expires[a].Compare(expires[b]) })
+	for _, key := range keys[:len(keys)-limit] {
+		s.delete(key)
+	}
 }
 
 func (s *store) flush() []Record {

@@ -1,13 +1,11 @@
 package e2ee
 
 import (
-	"bytes"
 	"crypto/ed25519"
 	"crypto/sha512"
 	"encoding/base32"
 	"encoding/binary"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 )
@@ -16,8 +14,6 @@ const (
 	identitySize = 64
 	// Each fingerprint is hashed this often, which makes a search for a matching key 12 bits harder.
 	fingerprintRounds = 4096
-	// An approval sends the pinned keys and encrypted groups in messages of this many.
-	pinsPerMessage = 200
 	// MaxHistoryPointer is the most bytes that SendHistory takes.
 	MaxHistoryPointer = 16 << 10
 )
@@ -112,10 +108,10 @@ type WaitingDevice struct {
 
 // Status returns the state of this device.
 func (m *Machine) Status() Status {
-	s := Status{Wait: !m.setUp() || !m.fresh(m.self.User, forever), Approved: m.account.Seed != nil, Problem: m.problem}
+	s := Status{Wait: !m.setUp() || !m.fresh(m.self.User, forever), Approved: m.account.Seed != nil, Problem: m.setup.problem}
 	p := m.peer(m.self.User)
 	if !s.Approved {
-		if p.Key != nil {
+		if len(p.approved()) > 0 {
 			s.Code = approvalCode(m.self, m.identity, p.Key)
 		}
 		return s
@@ -155,19 +151,13 @@ func (m *Machine) Contact(user string) Contact {
 // SetVerified marks the safety number that the user has seen as verified or not. Either accepts a change.
 func (m *Machine) SetVerified(user, safetyNumber string, verified bool) error {
 	if !sameCode(safetyNumber, m.safetyNumber(user)) {
-		return &Refusal{ReasonWrongCode, "that is not the current safety number with " + user}
+		return &Refusal{Reason: ReasonWrongCode, Message: "that is not the current safety number with " + user}
 	}
 	p := m.peer(user)
 	p.Verified, p.Changed = verified, false
 	m.savePeer(user, p)
+	m.tellSiblings(control{Pins: map[string]pin{user: p.pin()}})
 	return nil
-}
-
-// pin is a contact's account key, as one device passes it to another.
-type pin struct {
-	Key      []byte `json:"key"`
-	Verified bool   `json:"verified,omitempty"`
-	Changed  bool   `json:"changed,omitempty"`
 }
 
 // Approve gives the account key to the waiting device that shows this code, and returns its number.
@@ -178,7 +168,7 @@ func (m *Machine) Approve(code string) (uint32, error) {
 	waiting := m.Status().Waiting
 	i := slices.IndexFunc(waiting, func(w WaitingDevice) bool { return sameCode(code, w.Code) })
 	if i < 0 {
-		return 0, &Refusal{ReasonWrongCode, "no device that waits for approval has this code"}
+		return 0, &Refusal{Reason: ReasonWrongCode, Message: "no device that waits for approval has this code"}
 	}
 	device := waiting[i].Device
 	p := m.peer(m.self.User)
@@ -188,25 +178,7 @@ func (m *Machine) Approve(code string) (uint32, error) {
 		}
 	}
 	m.savePeer(m.self.User, p)
-
-	// The pins go first, so that the device cannot send before it knows what is encrypted.
-	for keys := range slices.Chunk(m.store.keys(prefixPeer), pinsPerMessage) {
-		pins := map[string]pin{}
-		for _, key := range keys {
-			if user := strings.TrimPrefix(key, prefixPeer); user != m.self.User {
-				if p := m.peer(user); p.Key != nil {
-					pins[user] = pin{p.Key, p.Verified, p.Changed}
-				}
-			}
-		}
-		if len(pins) > 0 {
-			m.sendControl(m.self.User, []uint32{device}, control{Pins: pins})
-		}
-	}
-	for groups := range slices.Chunk(m.encryptedGroups(), pinsPerMessage) {
-		m.sendControl(m.self.User, []uint32{device}, control{Groups: groups})
-	}
-	m.sendControl(m.self.User, []uint32{device}, control{AccountKey: m.account.Seed})
+	m.handOver(device)
 	return device, nil
 }
 
@@ -214,10 +186,10 @@ func (m *Machine) Approve(code string) (uint32, error) {
 func (m *Machine) SendHistory(device uint32, pointer []byte) error {
 	p := m.peer(m.self.User)
 	if d, _ := p.device(device); m.account.Seed == nil || !p.trusts(d) {
-		return &Refusal{ReasonNotApproved, fmt.Sprintf("this device and device %d must both be approved", device)}
+		return &Refusal{Reason: ReasonNotApproved, Message: fmt.Sprintf("this device and device %d must both be approved", device)}
 	}
 	if len(pointer) == 0 || len(pointer) > MaxHistoryPointer {
-		return &Refusal{ReasonFailed, fmt.Sprintf("the pointer to the history must have 1 to %d bytes", MaxHistoryPointer)}
+		return &Refusal{Reason: ReasonFailed, Message: fmt.Sprintf("the pointer to the history must have 1 to %d bytes", MaxHistoryPointer)}
 	}
 	m.sendControl(m.self.User, []uint32{device}, control{History: pointer})
 	return nil
@@ -233,40 +205,15 @@ func (m *Machine) Reset() {
 		}
 	}
 	m.adopt(newSeed())
-	for _, group := range m.encryptedGroups() {
-		m.store.put(prefixGroup+group, groupRecord{Encrypted: true})
-	}
-}
-
-// fromOwnDevice carries out a control message of an approved device of this user.
-func (m *Machine) fromOwnDevice(device uint32, c control) {
-	for _, user := range slices.Sorted(maps.Keys(c.Pins)) {
-		given, p := c.Pins[user], m.peer(user)
-		if user == m.self.User || len(given.Key) != ed25519.PublicKeySize {
-			continue
-		}
-		if !bytes.Equal(p.Key, given.Key) {
-			p.Key, p.Since = given.Key, m.tick()
-			m.invalidate(user)
-		}
-		p.Verified, p.Changed = given.Verified, given.Changed
-		m.savePeer(user, p)
-	}
-	for _, group := range c.Groups {
-		m.markEncrypted(group)
-	}
-	if m.account.Seed == nil && len(c.AccountKey) == ed25519.SeedSize && bytes.Equal(publicKey(c.AccountKey), m.peer(m.self.User).Key) {
-		m.adopt(c.AccountKey)
-		m.notify(Notice{Type: Approved, User: m.self.User, Device: device})
-	}
-	if c.History != nil {
-		m.notify(Notice{Type: History, User: m.self.User, Device: device, Payload: c.History})
+	m.store.delete(keyShared)
+	for _, state := range m.groups {
+		state.key = nil
 	}
 }
 
 func (m *Machine) notApproved() Sealed {
-	if m.problem != "" {
-		return refused(ReasonNotApproved, m.problem)
+	if m.setup.problem != "" {
+		return refused(ReasonNotApproved, m.setup.problem)
 	}
 	return refused(ReasonNotApproved, "this device is not approved: approve it from another of your devices, or reset your account key")
 }

@@ -27,7 +27,7 @@ func TestADeviceLinkedWithAStolenPasswordReadsNothing(t *testing.T) {
 	w.pass(keylessRecheck)
 	alice.send("bob", "secret")
 	w.pass(holdTime)
-	thief.expect("unreadable")
+	thief.expect("unapprovedDevice bob/1", "unreadable")
 }
 
 func TestApprovalNeedsTheCodeAndPassesOnWhatIsKnown(t *testing.T) {
@@ -96,7 +96,7 @@ func TestAResetChangesTheSafetyNumberAndOpensNoOldMessages(t *testing.T) {
 	alice.send("bob", "welcome back")
 	bob.expect("encrypted welcome back")
 
-	bob.request(alice.self, []string{old})
+	bob.request(alice.self, control{Request: &[]string{old}})
 	alice.offline = true
 	w.run()
 	alice.Receive(alice.mailbox[0])
@@ -149,7 +149,7 @@ func TestADishonestDirectoryIsNoticed(t *testing.T) {
 			alice.expect(c.notice...)
 			for _, a := range []Address{{"bob", 1}, {"bob", 2}} {
 				r := alice.sessions(a)
-				if r.find(fake.identity) >= 0 || c.notice == nil && len(r.Sessions) > 0 {
+				if r.find(fake.identity, alice.run, false) >= 0 || c.notice == nil && len(r.Sessions) > 0 {
 					t.Errorf("alice has a session with the server's keys as %s", a)
 				}
 			}

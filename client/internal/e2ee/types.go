@@ -41,9 +41,11 @@ type Outgoing struct {
 
 // Sealed is what to transmit for a message, a signal or a status post.
 type Sealed struct {
-	// Wait means that the machine needs the answer to a Call first.
+	// Wait means that the SDK must try again after the next Answer, or when Effects say Resume.
 	Wait    bool     `json:"wait,omitempty"`
 	Refusal *Refusal `json:"refusal,omitempty"`
+	// Epoch is the group's epoch that the send must name, encrypted or not. It is 0 if there is none.
+	Epoch uint64 `json:"epoch,string,omitempty"`
 	// If Encrypted is false, the original is transmitted unchanged. Otherwise the fields below
 	// replace its own, and it has no reply_to.
 	Encrypted bool            `json:"encrypted,omitempty"`
@@ -62,6 +64,8 @@ type DevicePayload struct {
 
 // Refusal is a permanent failure. An SDK reports it as failed_precondition with this reason.
 type Refusal struct {
+	// Code replaces failed_precondition, if the server gave the cause.
+	Code    string `json:"code,omitempty"`
 	Reason  string `json:"reason"`
 	Message string `json:"message"`
 }
@@ -70,10 +74,12 @@ func (r *Refusal) Error() string { return r.Message }
 
 // The reasons of a Refusal.
 const (
-	ReasonNotApproved = "device_not_approved"
-	ReasonKeyChanged  = "safety_number_changed"
-	ReasonWrongCode   = "wrong_code"
-	ReasonFailed      = "encryption_failed"
+	ReasonNotApproved  = "device_not_approved"
+	ReasonKeyChanged   = "safety_number_changed"
+	ReasonWrongCode    = "wrong_code"
+	ReasonFailed       = "encryption_failed"
+	ReasonNoReader     = "no_readable_device"
+	ReasonCannotResend = "cannot_resend"
 )
 
 func refused(reason, message string) Sealed {
@@ -82,16 +88,25 @@ func refused(reason, message string) Sealed {
 
 // Incoming is a message or a group event from the mailbox.
 type Incoming struct {
-	// GroupEvent marks an event, which needs only Conversation and Frame.
+	// GroupEvent marks an event, which needs only Conversation, Members and Frame.
 	GroupEvent   bool         `json:"groupEvent,omitempty"`
+	Members      MemberChange `json:"members,omitzero"`
+	Order        uint64       `json:"order,omitempty"`
 	ID           string       `json:"id,omitempty"`
 	From         Address      `json:"from"`
 	Conversation Conversation `json:"conversation"`
 	Kind         int32        `json:"kind,omitempty"`
 	ReplyTo      string       `json:"replyTo,omitempty"`
 	Payload      []byte       `json:"payload,omitempty"`
-	// Frame is whatever else the SDK needs for its event, such as the order and the time.
+	// Frame is whatever else the SDK needs for its event, such as the time.
 	Frame []byte `json:"frame,omitempty"`
+}
+
+// MemberChange is a change of a group's members. With Created, Added lists all of them.
+type MemberChange struct {
+	Created bool     `json:"created,omitempty"`
+	Added   []string `json:"added,omitempty"`
+	Removed []string `json:"removed,omitempty"`
 }
 
 // Protection tells an application how far to trust a message.
@@ -119,12 +134,17 @@ type Item struct {
 	Notice   *Notice `json:"notice,omitempty"`
 }
 
-// Notice reports a change of trust.
+// Notice reports a change of trust, or of who can read a message.
 type Notice struct {
 	Type    NoticeType `json:"type"`
 	User    string     `json:"user"`
 	Device  uint32     `json:"device,omitempty"`
 	Payload []byte     `json:"payload,omitempty"`
+
+	ID           string       `json:"id,omitempty"`
+	Conversation Conversation `json:"conversation,omitzero"`
+	Users        []string     `json:"users,omitempty"`
+	Source       Source       `json:"source,omitempty"`
 }
 
 // NoticeType is the type of a Notice.
@@ -133,13 +153,22 @@ type NoticeType string
 const (
 	// KeyChanged means that the user's account key, and so the safety number, has changed.
 	KeyChanged NoticeType = "keyChanged"
-	// UnapprovedDevice means that the user, who may be this one, has a device with keys that
-	// the account key has not signed.
+	// UnapprovedDevice means that the user, who may be this one, has a device that the account
+	// key has not signed. The device may have no keys.
 	UnapprovedDevice NoticeType = "unapprovedDevice"
 	// Approved means that this device now has the account key, from Device.
 	Approved NoticeType = "approved"
 	// History carries the Payload that Device passed to SendHistory.
 	History NoticeType = "history"
+	// CertificateReplaced means that the directory listed another certificate for this device.
+	CertificateReplaced NoticeType = "certificateReplaced"
+	// CannotRead means that the Users cannot read this user's message with that ID and Conversation.
+	CannotRead NoticeType = "cannotRead"
+	// CanRead takes CannotRead back.
+	CanRead NoticeType = "canRead"
+	// ReadersAdded means that this device encrypts for the Users from now on: in the Conversation,
+	// or without one in status posts. With the Source Announced, User is the member who announced them.
+	ReadersAdded NoticeType = "readersAdded"
 )
 
 // Effects is what an SDK must do; see the package comment.
@@ -149,6 +178,8 @@ type Effects struct {
 	Calls  []Call     `json:"calls,omitempty"`
 	// Wake is a time in Unix milliseconds, or 0.
 	Wake int64 `json:"wake,omitempty"`
+	// Resume means that whatever was told to Wait must try again.
+	Resume bool `json:"resume,omitempty"`
 }
 
 // Record is one entry of the store. A nil Value deletes the key. Values are JSON.

@@ -21,10 +21,17 @@ type world struct {
 	devices []*device
 	linked  map[string]uint32
 	groups  map[string][]string
+	epochs  map[string]uint64
+	flagged map[string]bool // the groups whose field "encrypted" is set
+	hadKeys map[string]bool
+	vaults  map[string]bool
+	blocks  map[[2]string]bool // who has blocked whom
+	orders  map[string]uint64
 	seen    bytes.Buffer // everything that the server was sent
 	// list and deliver let a test play a dishonest server.
 	list    func([]listedDevice) []listedDevice
 	deliver func(to *device, in Incoming) []Incoming
+	refuse  func(Call) bool
 }
 
 type device struct {
@@ -34,13 +41,18 @@ type device struct {
 	outbox  []Outgoing
 	mailbox []Incoming
 	offline bool
+	wake    int64
 	listed  listedDevice // its entry in the directory
 	items   []Item
+	readers []string // its ReadersAdded
 	refused []string
 }
 
 func newWorld(t testing.TB) *world {
-	return &world{t: t, now: time.Unix(1_800_000_000, 0), linked: map[string]uint32{}, groups: map[string][]string{}}
+	return &world{
+		t: t, now: time.Unix(1_800_000_000, 0), linked: map[string]uint32{}, groups: map[string][]string{},
+		epochs: map[string]uint64{}, flagged: map[string]bool{}, hadKeys: map[string]bool{}, vaults: map[string]bool{}, blocks: map[[2]string]bool{}, orders: map[string]uint64{},
+	}
 }
 
 // linkPlain links a device that knows no encryption. Its mailbox keeps what it is sent.
@@ -49,7 +61,17 @@ func (w *world) linkPlain(user string) *device {
 	d := &device{w: w, records: map[string][]byte{}, offline: true}
 	d.listed.Address = Address{user, w.linked[user]}
 	w.devices = append(w.devices, d)
+	w.devicesChanged(user)
 	return d
+}
+
+// devicesChanged raises the epochs of the user's groups.
+func (w *world) devicesChanged(user string) {
+	for group, members := range w.groups {
+		if slices.Contains(members, user) {
+			w.epochs[group]++
+		}
+	}
 }
 
 func (w *world) link(user string) *device {
@@ -74,6 +96,7 @@ func (w *world) approved(by *device) *device {
 
 func (w *world) unlink(a Address) {
 	w.devices = slices.DeleteFunc(w.devices, func(d *device) bool { return d.listed.Address == a })
+	w.devicesChanged(a.User)
 	for _, d := range w.devices {
 		if d.listed.User == a.User && d.Machine != nil {
 			d.Refresh()
@@ -82,10 +105,16 @@ func (w *world) unlink(a Address) {
 }
 
 func (w *world) setMembers(group string, users ...string) {
+	old := w.groups[group]
+	without := func(a, b []string) []string {
+		return slices.DeleteFunc(slices.Clone(a), func(user string) bool { return slices.Contains(b, user) })
+	}
+	change := MemberChange{Created: old == nil, Added: without(users, old), Removed: without(old, users)}
 	w.groups[group] = users
+	w.epochs[group]++
 	for _, d := range w.devices {
 		if slices.Contains(users, d.listed.User) {
-			d.mailbox = append(d.mailbox, Incoming{GroupEvent: true, Conversation: Conversation{Group: group}})
+			d.mailbox = append(d.mailbox, Incoming{GroupEvent: true, Conversation: Conversation{Group: group}, Members: change})
 		}
 	}
 	w.run()
@@ -122,7 +151,7 @@ func (w *world) pass(d time.Duration) {
 	w.run()
 }
 
-// run lets all devices work until nothing is left to do.
+// run lets all devices work until nothing is left to do. It waits for the timers of a fraction of a second.
 func (w *world) run() {
 	for round := 0; ; round++ {
 		if round > 10_000 {
@@ -132,9 +161,15 @@ func (w *world) run() {
 		for _, d := range slices.Clone(w.devices) {
 			busy = !d.offline && d.step() || busy
 		}
-		if !busy {
+		if busy {
+			continue
+		}
+		if !slices.ContainsFunc(w.devices, func(d *device) bool {
+			return !d.offline && d.wake != 0 && d.wake <= w.now.Add(setupRecheck).UnixMilli()+1
+		}) {
 			return
 		}
+		w.now = w.now.Add(requestDelay)
 	}
 }
 
@@ -145,7 +180,7 @@ func (d *device) flush() bool {
 			delete(d.records, r.Key)
 		}
 	}
-	d.outbox = append(d.outbox, effects.Sends...)
+	d.outbox, d.wake = append(d.outbox, effects.Sends...), effects.Wake
 	for _, c := range effects.Calls {
 		status, answer := d.w.serve(d, c)
 		d.Answer(c.ID, status, toJSON(answer))
@@ -156,7 +191,12 @@ func (d *device) flush() bool {
 func (d *device) step() bool {
 	busy := d.flush()
 	for item := d.Next(); item != nil; item = d.Next() {
-		d.items, busy = append(d.items, *item), true
+		if n := item.Notice; n != nil && n.Type == ReadersAdded {
+			d.readers = append(d.readers, strings.TrimSpace(fmt.Sprint(n.Source, " ", n.Users, " ", n.User)))
+		} else {
+			d.items = append(d.items, *item)
+		}
+		busy = true
 		d.Take()
 	}
 	if len(d.mailbox) > 0 {
@@ -164,14 +204,27 @@ func (d *device) step() bool {
 		if d.mailbox, busy = d.mailbox[1:], true; !d.Receive(in) {
 			d.items = append(d.items, Item{Entry: &in, Protection: Plain})
 		}
-	} else if len(d.outbox) > 0 {
+	} else {
+		d.Drained()
 		busy = d.transmit() || busy
 	}
 	return d.flush() || busy
 }
 
+// transmit sends the first message that waits neither for the machine nor behind one that does.
 func (d *device) transmit() bool {
-	o := d.outbox[0]
+	waiting := map[Conversation]bool{}
+	for i, o := range d.outbox {
+		if !waiting[o.To] && d.transmitAt(i) {
+			return true
+		}
+		waiting[o.To] = true
+	}
+	return false
+}
+
+func (d *device) transmitAt(i int) bool {
+	o := d.outbox[i]
 	sealed := d.Encrypt(o)
 	switch {
 	case sealed.Wait:
@@ -185,12 +238,15 @@ func (d *device) transmit() bool {
 		return true
 	}
 	d.Settle(o.ID, sealed.Refusal == nil)
-	d.outbox = d.outbox[1:]
+	d.outbox = slices.Delete(d.outbox, i, i+1)
 	return true
 }
 
-// accept puts a message into the mailboxes, unless its devices do not match.
+// accept puts a message into the mailboxes, unless its devices or its epoch do not match.
 func (w *world) accept(from *device, o Outgoing, sealed Sealed) bool {
+	if sealed.Epoch != 0 && sealed.Epoch != w.epochs[o.To.Group] {
+		return false
+	}
 	if sealed.Encrypted {
 		o.Kind, o.Payload, o.ReplyTo = sealed.Kind, sealed.Payload, ""
 	}
@@ -206,13 +262,20 @@ func (w *world) accept(from *device, o Outgoing, sealed Sealed) bool {
 		slices.ContainsFunc(recipients, func(d *device) bool { return payloads[d.listed.Address] == nil })) {
 		return false
 	}
+	w.orders[o.To.String()]++
 	for _, d := range recipients {
-		in := Incoming{ID: o.ID, From: from.self, Conversation: o.To, Kind: o.Kind, Payload: o.Payload}
+		in := Incoming{Order: w.orders[o.To.String()], ID: o.ID, From: from.self, Conversation: o.To, Kind: o.Kind, Payload: o.Payload}
 		if len(payloads) > 0 {
 			in.Payload = payloads[d.listed.Address]
 		}
 		if o.To.Group == "" && d.listed.User != from.self.User {
 			in.Conversation.User = from.self.User
+			if w.blocks[[2]string{d.listed.User, from.self.User}] {
+				if !sealed.Silent {
+					continue
+				}
+				in.Payload = envelope(typeBlocked, in.Payload)
+			}
 		}
 		if w.deliver != nil {
 			d.mailbox = append(d.mailbox, w.deliver(d, in)...)
@@ -232,17 +295,30 @@ func (w *world) serve(caller *device, c Call) (int, any) {
 	if c.Body != "" && json.Unmarshal([]byte(c.Body), &request) != nil {
 		w.t.Fatalf("malformed request: %s", c.Body)
 	}
+	if w.refuse != nil && w.refuse(c) {
+		return 400, map[string]string{"code": "failed_precondition", "detail": "refused"}
+	}
 	var devices []listedDevice
+	var hadKeys []string
 	own := &caller.listed
 	path, _, _ := strings.Cut(c.Path, "?")
 	switch parts := strings.Split(path, "/"); {
 	case c.Method == "PUT" && path == "/v1/prekeys":
-		own.Suite, own.Identity, own.Certificate = request.Suite, request.Identity, request.Certificate
+		if !bytes.Equal(own.Identity, request.Identity) || request.Certificate != nil && !bytes.Equal(own.Certificate, request.Certificate) {
+			own.Suite, own.Identity, own.Certificate = request.Suite, request.Identity, request.Certificate
+			w.devicesChanged(own.User)
+		}
+		w.hadKeys[own.User] = true
 		own.Prekeys = append(own.Prekeys, request.Prekeys...)
 		return 200, nil
 	case path == "/v1/prekeys":
 		return 200, map[string]any{"counts": map[string]int{prekeyKind: len(own.Prekeys) - 1}}
+	case path == "/v1/vault":
+		return map[bool]int{true: 200, false: 404}[w.vaults[own.User]], nil
 	case path == "/v1/identities":
+		hadKeys = slices.DeleteFunc(slices.Clone(request.Users), func(user string) bool {
+			return !w.hadKeys[user] || slices.ContainsFunc(w.devices, func(d *device) bool { return d.listed.User == user })
+		})
 		for _, d := range w.devices {
 			if slices.Contains(request.Users, d.listed.User) {
 				devices = append(devices, d.listed)
@@ -261,8 +337,14 @@ func (w *world) serve(caller *device, c Call) (int, any) {
 		return 204, nil
 	case !slices.Contains(w.groups[parts[3]], own.User):
 		return 403, nil
+	case parts[3] == "g_channel":
+		return 200, map[string]string{"type": "CHANNEL"}
 	case len(parts) == 4:
-		return 200, map[string]string{"type": map[bool]string{true: "CHANNEL", false: "GROUP"}[parts[3] == "g_channel"]}
+		if c.Method == "PATCH" && !w.flagged[parts[3]] {
+			w.flagged[parts[3]] = true
+			w.epochs[parts[3]]++
+		}
+		return 200, listedGroup{"GROUP", w.flagged[parts[3]], w.epochs[parts[3]]}
 	default:
 		var members []Address
 		for _, user := range w.groups[parts[3]] {
@@ -273,7 +355,7 @@ func (w *world) serve(caller *device, c Call) (int, any) {
 	if w.list != nil {
 		devices = w.list(devices)
 	}
-	return 200, map[string]any{"devices": devices}
+	return 200, map[string]any{"devices": devices, "hadKeys": hadKeys}
 }
 
 func (d *device) claim() listedDevice {
@@ -293,6 +375,8 @@ func (d *device) expect(want ...string) {
 	var got []string
 	for _, item := range d.items {
 		switch n, e := item.Notice, item.Entry; {
+		case n != nil && n.Users != nil:
+			got = append(got, fmt.Sprint(n.Type, " ", n.Users))
 		case n != nil:
 			got = append(got, strings.TrimSpace(fmt.Sprintf("%s %s/%d %s", n.Type, n.User, n.Device, n.Payload)))
 		case e.GroupEvent:

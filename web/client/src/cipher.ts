@@ -52,12 +52,16 @@ export class Cipher {
     this.tell({ op: "open", self: { user: login.user, device: login.device }, records: own });
   }
 
+  get loaded(): boolean {
+    return this.#machine !== undefined;
+  }
+
   get stopped(): boolean {
     return this.#stopping.signal.aborted;
   }
 
   /**
-   * Runs a request, and again after each answer of the server while the machine says to wait. What it
+   * Runs a request, and again after each answer or timer while the machine says to wait. What it
    * changed is durable when it resolves, and `changes` are part of that write.
    */
   async run<O extends Op>(request: Request<O>, { changes, signal }: { changes?: () => Changes; signal?: AbortSignal } = {}): Promise<Result<O>> {
@@ -69,6 +73,7 @@ export class Cipher {
         if (response.wait) answered = this.#nextAnswer(signal);
         return response;
       });
+      if (refusal?.code) throw new RookeryError(refusal.code, refusal.message);
       if (refusal) throw new RookeryError("failed_precondition", refusal.message, { reason: refusal.reason });
       if (!answered) return result as Result<O>;
       await answered;
@@ -146,7 +151,7 @@ export class Cipher {
     for (const [key, value] of sends) this.#host.queue(key, value);
     for (const call of response.calls ?? []) void this.#call(call);
     if (response.wake) this.#wakeTimer.set(response.wake - Date.now(), () => this.tell({ op: "flush" }));
-    if (request.op === "answer") this.#waiting.forEach((resume) => resume());
+    if (request.op === "answer" || response.resume) this.#waiting.forEach((resume) => resume());
     this.ready = response.ready ?? false;
     this.checking = response.checking ?? false;
     this.#host.changed();
@@ -170,9 +175,9 @@ export class Cipher {
         if (answer) JSON.parse(answer); // a captive portal's page is no answer
         return this.tell({ op: "answer", call: id, status: 200, body: answer });
       } catch (e) {
-        const { retryable, retryAfterMs, message } = problemOf(e);
+        const { code, retryable, retryAfterMs, message } = problemOf(e);
         if (e instanceof RookeryError && !retryable && !hasCode(e, "unavailable", "unauthenticated", "internal", "protocol", "store")) {
-          return this.tell({ op: "answer", call: id, status: 400, body: JSON.stringify({ detail: message }) });
+          return this.tell({ op: "answer", call: id, status: 400, body: JSON.stringify({ code, detail: message }) });
         }
         await sleep(Math.max(retryAfterMs, backoff(failures)), pause);
       }

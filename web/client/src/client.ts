@@ -20,6 +20,8 @@ const outboxLimit = 10_000;
 const batchLimit = 256;
 const watchLimit = 256;
 const signalBytes = 8192;
+/** How long a logout waits for the reports about messages that this device has acked and cannot read. */
+const logoutFlush = 2000;
 
 export interface ClientOptions extends LoginOptions {
   /** The address of a node or a load balancer, such as `https://chat.example.org`. */
@@ -78,9 +80,9 @@ export class Client {
     this.user = login.user;
     this.device = login.device;
     this.account = new Account(login, () => this.#erase());
-    this.contacts = new Contacts(login);
+    this.contacts = new Contacts(login, this.#cipher);
     this.conversations = new Conversations(login);
-    this.encryption = new Encryption(this.#cipher);
+    this.encryption = new Encryption(this.#cipher, () => this.contacts.list());
     this.groups = new Groups(login, this.#cipher);
     this.media = new MediaFiles(login);
     this.statuses = new Statuses(login, this.#cipher);
@@ -165,7 +167,10 @@ export class Client {
     return this.#enqueue(record, outgoingOf(record));
   }
 
-  /** Marks a conversation as read up to a message that this device has received. The store keeps the mark until it is sent. */
+  /**
+   * Marks a conversation as read up to a message that this device has received. The store keeps the mark until it is sent.
+   * The mark is lowered so that it does not end on `unreadable` messages, so call this again when one is replaced.
+   */
   read(conversation: Conversation, order: number): void {
     const command = { type: "read", conversation: checkName("conversation", conversation), order: checkCount("order", order) } as const;
     if (order === 0 || this.#closed) return;
@@ -232,6 +237,7 @@ export class Client {
 
   /** Unlinks this device, empties the store and closes all tabs. If the server cannot be reached, it rejects and changes nothing. */
   async logout(): Promise<void> {
+    if (this.#state.status === "online") await this.encryption.flush({ signal: AbortSignal.timeout(logoutFlush) }).catch(() => undefined);
     await this.account.unlink(this.device).catch((e: unknown) => {
       if (!hasCode(e, "unauthenticated", "not_found")) throw e;
     });

@@ -11,9 +11,11 @@ import type { Content, Conversation, ConversationSummary, Kind, StatusPost } fro
 /** The account's contact list. Its users may see this user's status posts. */
 export class Contacts {
   readonly #login: Login;
+  readonly #cipher: CipherPort;
 
-  constructor(login: Login) {
+  constructor(login: Login, cipher: CipherPort) {
     this.#login = login;
+    this.#cipher = cipher;
   }
 
   list(): Promise<string[]> {
@@ -22,11 +24,16 @@ export class Contacts {
 
   /** Adds an id, whether or not it is registered. */
   async add(user: string): Promise<void> {
-    await this.#login.json("PUT", `/v1/contacts/${userSegment(user)}`);
+    await this.#change(user, true);
   }
 
   async remove(user: string): Promise<void> {
-    await this.#login.json("DELETE", `/v1/contacts/${userSegment(user)}`);
+    await this.#change(user, false);
+  }
+
+  async #change(user: string, added: boolean): Promise<void> {
+    await this.#login.json(added ? "PUT" : "DELETE", `/v1/contacts/${userSegment(user)}`);
+    if (this.#cipher.enabled) this.#cipher.run({ op: "contactChanged", user, added }).catch(() => undefined);
   }
 
   /** Returns those of the ids that are registered. A user may look up 1,000 a day. */
@@ -53,7 +60,7 @@ export class Statuses {
     if (this.#cipher.enabled) {
       const names = (users: string[]): Set<string> => new Set(users.map((user) => user.toLowerCase()));
       const [shown, hidden] = [only && names(only), names(except ?? [])];
-      const readers = (await new Contacts(this.#login).list()).filter((user) => (shown?.has(user.toLowerCase()) ?? true) && !hidden.has(user.toLowerCase()));
+      const readers = (await new Contacts(this.#login, this.#cipher).list()).filter((user) => (shown?.has(user.toLowerCase()) ?? true) && !hidden.has(user.toLowerCase()));
       const sealed = await this.#cipher.run({ op: "encryptStatus", audience: readers, kind, payload: body.payload });
       if (sealed.encrypted) Object.assign(body, { kind: "ENCRYPTED", payload: sealed.payload });
     }

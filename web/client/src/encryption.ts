@@ -2,7 +2,7 @@ import { base64Encode } from "@bufbuild/protobuf/wire";
 import { encodeContent, present } from "./content.js";
 import { peerOf } from "./envelopes.js";
 import { invalid } from "./errors.js";
-import { checkCount, checkName, isGroup } from "./ids.js";
+import { checkCount, checkMessageId, checkName, isGroup } from "./ids.js";
 import type { Op, Request, Result } from "./machine.js";
 import type { Conversation, EncryptionStatus, Media, Safety } from "./types.js";
 
@@ -30,13 +30,15 @@ function checkText(field: string, text: unknown): string {
 /**
  * The keys of this device and the trust in others. A call waits for the server while the client is offline.
  * A refusal is `failed_precondition`, with the reason `device_not_approved`, `safety_number_changed`,
- * `wrong_code`, `encryption_failed` or `encryption_off`.
+ * `no_readable_device`, `cannot_resend`, `wrong_code`, `encryption_failed` or `encryption_off`.
  */
 export class Encryption {
   readonly #port: CipherPort;
+  readonly #contacts: () => Promise<string[]>;
 
-  constructor(port: CipherPort) {
+  constructor(port: CipherPort, contacts: () => Promise<string[]>) {
     this.#port = port;
+    this.#contacts = contacts;
   }
 
   /** Whether a client of this store has had the option `encrypt`. */
@@ -87,6 +89,24 @@ export class Encryption {
   /** Marks the safety number that the user has seen as verified or not. Either accepts a change. */
   async setVerified(user: string, number: string, verified: boolean, { signal }: WaitOptions = {}): Promise<void> {
     await this.#port.run({ op: "setVerified", user: checkUser(user), number: checkText("number", number), verified }, signal);
+  }
+
+  /**
+   * Sends a message again to a user who cannot read it. That happens by itself unless the user has reset the account key.
+   * The reason `cannot_resend` means that only a new message can help.
+   */
+  async sendAgain(id: string, user: string, { signal }: WaitOptions = {}): Promise<void> {
+    await this.#port.run({ op: "sendAgain", id: checkMessageId("id", id), user: checkName("user", user) }, signal);
+  }
+
+  /** Returns the contacts that no approved device of this user has added. They would read the next status post. `contacts.add` accepts one. */
+  async unannouncedContacts({ signal }: WaitOptions = {}): Promise<string[]> {
+    return this.#port.run({ op: "unannouncedContacts", audience: await this.#contacts() }, signal);
+  }
+
+  /** Waits until the encryption's own messages have left, such as an approval, or the report that this device cannot read a message. */
+  async flush({ signal }: WaitOptions = {}): Promise<void> {
+    if (this.enabled) await this.#port.run({ op: "flushKeys" }, signal);
   }
 
   async #lookUp(op: "lookup" | "prepare", conversation: Conversation, { signal }: WaitOptions): Promise<boolean> {

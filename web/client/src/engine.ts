@@ -7,6 +7,7 @@ import { problemOf, type Problem } from "./errors.js";
 import type { ServerFrame } from "./gen/rookery/client/v1/client_pb.js";
 import { Inbox, type Context, type Handler } from "./inbox.js";
 import type { Login } from "./login.js";
+import type { Request } from "./machine.js";
 import { Outbox, type Result } from "./outbox.js";
 import { Reads } from "./reads.js";
 import { CipherCallee, type CipherCall, type CipherReply } from "./remote.js";
@@ -17,6 +18,7 @@ import { Timer } from "./timer.js";
 import type { ClientEvent, ConnectionState, Conversation } from "./types.js";
 
 const watchDelay = 20;
+const closeTimeout = 2000;
 
 /**
  * What any tab asks of the engine. A command is lost while no tab has an engine, so the
@@ -73,7 +75,8 @@ export class Engine implements Context {
     this.#login = login;
     this.#notify = notify;
     this.#inbox = new Inbox(this, () => this.#connection.restart("fetching the entries that did not fit in memory"));
-    this.#outbox = new Outbox(this, this.#inbox, { user: login.user, device: login.device }, (result) => notify({ type: "answered", result }));
+    const restart = (): void => this.#connection.restart("a message that the server waits for cannot be sent again");
+    this.#outbox = new Outbox(this, this.#inbox, { user: login.user, device: login.device }, (result) => notify({ type: "answered", result }), restart);
     this.#channels = new Channels(this, this.#inbox);
     this.#connection = new Connection(WebSocketClass, login, {
       begin: () => this.#inbox.begin(),
@@ -118,7 +121,8 @@ export class Engine implements Context {
     await this.#commands;
     await this.#inbox.stop();
     await this.#commands; // those of the last handler
-    await this.#outbox.finishOwn();
+    // The cipher's messages are keys, and reports about entries that have been acked.
+    if (this.cipher?.loaded && this.session) await this.#flushKeys(this.cipher, AbortSignal.timeout(closeTimeout)).catch(() => undefined);
     this.#stopped = true;
     this.cipher?.stop();
     this.#disconnected();
@@ -161,6 +165,15 @@ export class Engine implements Context {
     this.#notify({ type: "encrypting" });
   }
 
+  #serveCipher(cipher: Cipher, request: Request, signal: AbortSignal): Promise<unknown> {
+    return request.op === "flushKeys" ? this.#flushKeys(cipher, signal) : cipher.run(request, { signal });
+  }
+
+  async #flushKeys(cipher: Cipher, signal: AbortSignal): Promise<void> {
+    await cipher.run({ op: "sendReports" }, { signal });
+    await this.#outbox.finishOwn(signal);
+  }
+
   #cipherChanged(): void {
     this.#inbox.run();
     if (this.cipher?.checking) return;
@@ -186,6 +199,7 @@ export class Engine implements Context {
       this.#channels.pump();
       if (this.#watched.size > 0) this.#watchSoon(0);
     } else {
+      this.cipher?.tell({ op: "offline" });
       this.#disconnected();
     }
     this.publish({ type: "state", state });
@@ -206,7 +220,7 @@ export class Engine implements Context {
         if (!this.#stopping) this.publish({ type: "state", state: this.#state });
         return;
       case "cipher":
-        if (this.cipher) void this.#callee.serve(this.cipher, c);
+        if (this.cipher) void this.#callee.serve(this.#serveCipher.bind(this, this.cipher), c);
         return;
       case "wake":
         return this.#connection.wake();
@@ -305,6 +319,7 @@ export class Engine implements Context {
     const synced = (): void => {
       if (this.session !== session || this.#state.synced || this.#stopping) return;
       if (this.cipher?.checking) return void (this.#afterCheck = mark);
+      this.cipher?.tell({ op: "drained" });
       this.#state = { status: "online", synced: true };
       this.publish({ type: "state", state: this.#state });
     };

@@ -6,10 +6,10 @@ import { decodeContent, present, utf8 } from "./content.js";
 import { conversationOf, deviceOf, millisOf, stampOf } from "./convert.js";
 import { Kind, Send_Push, SendSchema, type Deliver, type Send } from "./gen/rookery/client/v1/client_pb.js";
 import { isGroup } from "./ids.js";
-import type { Incoming, Opened, Peer, Plaintext, Ready, Sealed } from "./machine.js";
+import type { Incoming, MemberChange, Notice, Opened, Peer, Plaintext, Ready, Sealed } from "./machine.js";
 import type { Content, Conversation, GroupEvent, Message, Protection, StoredEvent } from "./types.js";
 
-const trustChanges = { keyChanged: "safetyNumberChanged", unapprovedDevice: "unapprovedDevice", approved: "approved", history: "historyReceived" } as const;
+const trustChanges = { keyChanged: "safetyNumberChanged", unapprovedDevice: "unapprovedDevice", approved: "approved", history: "historyReceived", certificateReplaced: "certificateReplaced" } as const;
 
 export function peerOf(conversation: Conversation): Peer {
   return isGroup(conversation) ? { group: conversation } : { user: conversation };
@@ -24,22 +24,29 @@ export function plaintextOf({ id, to, kind, replyTo, payload, ttl }: Send): Plai
 }
 
 /** Returns what to transmit for a message. */
-export function sealedSend(send: Send, { encrypted, kind, payload, payloads = [], silent }: Sealed): Send {
-  if (!encrypted) return send;
+export function sealedSend(send: Send, { encrypted, kind, payload, payloads = [], silent, epoch: named }: Sealed): Send {
+  const epoch = BigInt(named ?? 0);
+  if (!encrypted) return epoch ? { ...send, epoch } : send;
   const { id, to, ttl, push } = send;
   return create(SendSchema, {
-    ...{ id, to, ttl, kind, payload: bytesOf(payload), push: silent ? Send_Push.NONE : push },
+    ...{ id, to, ttl, epoch, kind, payload: bytesOf(payload), push: silent ? Send_Push.NONE : push },
     payloads: payloads.map((p) => ({ ...p, payload: bytesOf(p.payload) })),
   });
 }
 
 export function messageEntry({ id, from, conversation, kind, replyTo, payload, order, time }: Deliver): Incoming {
   const frame = base64Encode(utf8(JSON.stringify({ order: Number(order), ...stampOf(time) })));
-  return { id, from: deviceOf(from), conversation: peerOf(conversationOf(conversation)), kind: kind || Kind.TEXT, replyTo, payload: base64Encode(payload), frame };
+  return { id, from: deviceOf(from), conversation: peerOf(conversationOf(conversation)), kind: kind || Kind.TEXT, replyTo, payload: base64Encode(payload), order: Number(order), frame };
+}
+
+function membersOf({ channel, change }: GroupEvent): MemberChange {
+  if (channel) return {};
+  if (change.type === "created" || change.type === "added") return { created: change.type === "created", added: change.members.map(({ user }) => user) };
+  return change.type === "removed" ? { removed: change.users } : {};
 }
 
 export function groupEntry(event: GroupEvent): Incoming {
-  return { groupEvent: true, from: deviceOf(undefined), conversation: { group: event.group }, frame: base64Encode(utf8(JSON.stringify(event))) };
+  return { groupEvent: true, members: membersOf(event), from: deviceOf(undefined), conversation: { group: event.group }, frame: base64Encode(utf8(JSON.stringify(event))) };
 }
 
 export function protectionOf({ protection }: Opened): { protection?: Protection } {
@@ -51,12 +58,23 @@ export function openedContent(opened: Opened, replyTo?: string): { content: Cont
   return { content: decodeContent(opened.kind ?? Kind.TEXT, bytesOf(opened.payload), replyTo), ...protectionOf(opened) };
 }
 
-export function eventOf(item: Ready): StoredEvent {
-  if ("notice" in item) {
-    const { type, user, device = 0, payload } = item.notice;
-    const file = payload ? decodeContent(Kind.DOCUMENT, bytesOf(payload)) : undefined;
-    return { type: "trust", change: trustChanges[type], user, device, ...(file?.type === "document" && { history: file.media }) };
+function noticeEvent(notice: Notice): StoredEvent {
+  switch (notice.type) {
+    case "cannotRead":
+    case "canRead":
+      return { type: "readability", id: notice.id, conversation: notice.conversation.group ?? notice.conversation.user ?? "", users: notice.users, readable: notice.type === "canRead" };
+    case "readersAdded":
+      return { type: "readers", users: notice.users, source: notice.source, ...present({ group: notice.conversation?.group, by: notice.user }) };
+    default: {
+      const { type, user, device = 0, payload } = notice;
+      const file = payload ? decodeContent(Kind.DOCUMENT, bytesOf(payload)) : undefined;
+      return { type: "trust", change: trustChanges[type], user, device, ...(file?.type === "document" && { history: file.media }) };
+    }
   }
+}
+
+export function eventOf(item: Ready): StoredEvent {
+  if ("notice" in item) return noticeEvent(item.notice);
   const { groupEvent, id = "", from, conversation, kind, replyTo, payload, frame } = item.entry;
   const kept: unknown = JSON.parse(new TextDecoder().decode(bytesOf(frame)));
   if (groupEvent) return kept as GroupEvent;

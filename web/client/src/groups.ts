@@ -5,12 +5,15 @@ import { openedContent } from "./envelopes.js";
 import { Kind, ServerFrameSchema } from "./gen/rookery/client/v1/client_pb.js";
 import { checkCount, newId, segment, userSegment } from "./ids.js";
 import type { Login } from "./login.js";
+import type { MemberChange } from "./machine.js";
 import type { Group, GroupEvent, GroupSettings, IncomingEvent, Member, Role } from "./types.js";
 
 export interface GroupDraft extends Partial<GroupSettings> {
   /** The creator becomes the owner, and need not be listed. */
   members?: string[];
   type?: Group["type"];
+  /** Makes the group encrypted from the start, even if some members have no keys. */
+  encrypted?: boolean;
   /** A later call with the same key returns the same group. */
   idempotencyKey?: string;
 }
@@ -48,17 +51,25 @@ export class Groups {
   }
 
   /** Makes the next message look the members up, without waiting for the group's event. The change may have happened even if its call failed. */
-  async #changeMembers(group: string, method: string, tail: string, body?: unknown): Promise<void> {
+  async #changeMembers(group: string, method: string, tail: string, body?: unknown, change?: MemberChange): Promise<void> {
     const url = path(group) + tail;
+    let done: MemberChange | undefined;
     try {
       await this.#login.json(method, url, body);
+      done = change;
     } finally {
-      if (this.#cipher.enabled) this.#cipher.run({ op: "groupChanged", conversation: { group } }).catch(() => undefined);
+      this.#changed(group, done);
     }
   }
 
+  #changed(group: string, members?: MemberChange): void {
+    if (this.#cipher.enabled) this.#cipher.run({ op: "groupChanged", conversation: { group }, members }).catch(() => undefined);
+  }
+
   async create({ idempotencyKey = newId(), ...draft }: GroupDraft): Promise<CreatedGroup> {
-    return groupOf<CreatedGroup>(await this.#login.json("POST", "/v1/groups", draft, { headers: { "Idempotency-Key": encodeURIComponent(idempotencyKey) } }));
+    const created = groupOf<CreatedGroup>(await this.#login.json("POST", "/v1/groups", draft, { headers: { "Idempotency-Key": encodeURIComponent(idempotencyKey) } }));
+    if (created.type !== "CHANNEL") this.#changed(created.group, { created: true, added: draft.members });
+    return created;
   }
 
   /** Returns this user's groups and channels. */
@@ -70,9 +81,12 @@ export class Groups {
     return groupOf(await this.#login.json("GET", path(group)));
   }
 
-  /** Changes the given settings. An empty text clears one. */
-  async update(group: string, { name, description, icon, whoMaySend, whoMayAdd }: Partial<GroupSettings>): Promise<Group> {
-    return groupOf(await this.#login.json("PATCH", path(group), { name, description, icon, whoMaySend, whoMayAdd }));
+  /** Changes the given settings. An empty text clears one. Any member may set `encrypted`, if it changes nothing else. */
+  async update(group: string, { name, description, icon, whoMaySend, whoMayAdd, encrypted }: Partial<GroupSettings> & { encrypted?: boolean }): Promise<Group> {
+    // A program may pass back a group that it has read, and `encrypted` cannot be set to false.
+    const updated = groupOf<Group>(await this.#login.json("PATCH", path(group), { name, description, icon, whoMaySend, whoMayAdd, ...(encrypted && { encrypted }) }));
+    if (encrypted) this.#changed(group);
+    return updated;
   }
 
   async delete(group: string): Promise<void> {
@@ -85,7 +99,7 @@ export class Groups {
   }
 
   async add(group: string, user: string, role?: Role): Promise<void> {
-    await this.#changeMembers(group, "PUT", `/members/${userSegment(user)}`, { role });
+    await this.#changeMembers(group, "PUT", `/members/${userSegment(user)}`, { role }, { added: [user] });
   }
 
   /** The role `OWNER` hands the group over, and makes this user an admin. */
@@ -94,7 +108,7 @@ export class Groups {
   }
 
   async remove(group: string, user: string): Promise<void> {
-    await this.#changeMembers(group, "DELETE", `/members/${userSegment(user)}`);
+    await this.#changeMembers(group, "DELETE", `/members/${userSegment(user)}`, undefined, { removed: [user] });
   }
 
   leave(group: string): Promise<void> {

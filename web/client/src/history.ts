@@ -14,9 +14,9 @@ export function encodeHistory(messages: Message[], maxBytes = 32 << 20): Blob {
   const header = '{"history":1}\n';
   const lines: string[] = [];
   let size = header.length;
-  for (const { id, conversation, from, order, clock, replyTo, content, protection = "plain" } of [...messages].reverse()) {
+  for (const { id, conversation, from, order, clock, replyTo, content, protection = "plain", unreadableFor } of [...messages].reverse()) {
     const frame = { id, conversation: wireConversation(conversation), from, order: BigInt(order), time: BigInt(`0x${clock}`), replyTo, ...encodeContent(content, replyTo) };
-    const line = `${JSON.stringify({ ...(toJson(DeliverSchema, create(DeliverSchema, frame)) as JsonObject), protection })}\n`;
+    const line = `${JSON.stringify({ ...(toJson(DeliverSchema, create(DeliverSchema, frame)) as JsonObject), protection, unreadableFor })}\n`;
     size += line.length; // ids and base64 are ASCII
     if (size > maxBytes) break;
     lines.push(line);
@@ -45,7 +45,8 @@ function messageOf(fields: JsonObject): Message {
   message.id = checkMessageId("id", message.id);
   checkName("conversation", message.conversation);
   checkName("from.user", message.from.user);
-  const { protection } = fields;
+  const { protection, unreadableFor } = fields;
+  if (Array.isArray(unreadableFor)) message.unreadableFor = unreadableFor.filter((user) => typeof user === "string");
   if (!protection || protection === "plain") return message;
   // A protection that a newer client knows gets a warning.
   return { ...message, protection: protections.includes(protection) ? (protection as Protection) : "unverified" };

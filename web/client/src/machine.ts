@@ -2,7 +2,7 @@
 
 import type { WorkerReply, WorkerRequest } from "./wasm-worker.js";
 import { start, type Entry, type Files } from "./wasm.js";
-import type { Device, EncryptionStatus, Protection } from "./types.js";
+import type { Device, EncryptionStatus, Protection, ReadersEvent } from "./types.js";
 
 export interface Peer {
   user?: string;
@@ -24,6 +24,13 @@ export interface Sealed {
   payload?: string;
   payloads?: (Device & { payload: string })[];
   silent?: boolean;
+  epoch?: string;
+}
+
+export interface MemberChange {
+  created?: boolean;
+  added?: string[];
+  removed?: string[];
 }
 
 export interface Opened {
@@ -35,6 +42,8 @@ export interface Opened {
 /** A message or a group event. The machine returns `frame` as it is. */
 export interface Incoming {
   groupEvent?: boolean;
+  members?: MemberChange;
+  order?: number;
   id?: string;
   from: Device;
   conversation: Peer;
@@ -46,7 +55,12 @@ export interface Incoming {
 
 export type Ready =
   | { entry: Incoming; protection: Protection | "plain"; replaces?: boolean }
-  | { notice: { type: "keyChanged" | "unapprovedDevice" | "approved" | "history"; user: string; device?: number; payload?: string } };
+  | { notice: Notice };
+
+export type Notice =
+  | { type: "keyChanged" | "unapprovedDevice" | "approved" | "history" | "certificateReplaced"; user: string; device?: number; payload?: string }
+  | { type: "cannotRead" | "canRead"; id: string; conversation: Peer; users: string[] }
+  | { type: "readersAdded"; conversation?: Peer; users: string[]; source: ReadersEvent["source"]; user: string };
 
 /** The arguments and the result of each operation. */
 interface Operations {
@@ -54,7 +68,16 @@ interface Operations {
   flush: [object, undefined];
   answer: [{ call: number; status: number; body: string }, undefined];
   refresh: [object, undefined];
-  groupChanged: [{ conversation: Peer }, undefined];
+  drained: [object, undefined];
+  offline: [object, undefined];
+  sendReports: [object, undefined];
+  /** The engine answers this one itself. */
+  flushKeys: [object, undefined];
+  groupChanged: [{ conversation: Peer; members?: MemberChange }, undefined];
+  contactChanged: [{ user: string; added: boolean }, undefined];
+  unannouncedContacts: [{ audience: string[] }, string[]];
+  sendAgain: [{ id: string; user: string }, Sealed];
+  readLimit: [{ conversation: Peer; order: number }, number];
   encrypt: [{ message: Plaintext }, Sealed];
   mismatch: [{ id: string; conversation: Peer }, undefined];
   settle: [{ id: string; accepted: boolean }, undefined];
@@ -89,12 +112,13 @@ export interface RestCall {
 export interface Response {
   error?: string;
   wait?: boolean;
-  refusal?: { reason: string; message: string };
+  refusal?: { code?: string; reason: string; message: string };
   result?: unknown;
   writes?: Record<string, string | null>;
   sends?: Plaintext[];
   calls?: RestCall[];
   wake?: number;
+  resume?: boolean;
   ready?: boolean;
   checking?: boolean;
 }

@@ -9,7 +9,7 @@ import { checkCount, checkMessageId, checkName, newId } from "./ids.js";
 import type { Context, Inbox } from "./inbox.js";
 import type { Session } from "./socket.js";
 import type { Changes } from "./store.js";
-import { backoff, sleep, Timer } from "./timer.js";
+import { backoff, Timer } from "./timer.js";
 import type { Content, Conversation, Device, Outgoing, SendOptions, Stamp, StoredEvent } from "./types.js";
 
 /**
@@ -17,7 +17,6 @@ import type { Content, Conversation, Device, Outgoing, SendOptions, Stamp, Store
  * The server remembers 64 ids, so it would accept an older one twice.
  */
 const window = 64;
-const closeTimeout = 2000;
 
 export type Result = Extract<StoredEvent, { type: "sent" | "failed" }>;
 
@@ -64,6 +63,8 @@ interface Entry {
   state: "waiting" | "sent" | "answered";
   /** How it was last transmitted. */
   form?: "plain" | "encrypted" | "perDevice";
+  /** Set while this connection's server takes no other message of the conversation first. */
+  blocks?: boolean;
 }
 
 /** The messages of one conversation whose result is not stored yet, in order. */
@@ -94,15 +95,17 @@ export class Outbox {
   readonly #byId = new Map<string, Entry>();
   readonly #lanes = new Map<Conversation, Lane>();
   readonly #timer = new Timer();
-  /** Aborts when the last message of the cipher has its result. */
-  #ownFinished: AbortController | undefined;
+  /** They run when the last message of the cipher has its result. */
+  readonly #ownFinished = new Set<() => void>();
+  readonly #reconnect: () => void;
   #inFlight = 0;
   #sealing = 0;
   // A token bucket keeps the client below the server's rate.
   #tokens = Infinity;
   #filledAt = 0;
 
-  constructor(context: Context, inbox: Inbox, self: Device, answered: (result: Result) => void) {
+  constructor(context: Context, inbox: Inbox, self: Device, answered: (result: Result) => void, reconnect: () => void) {
+    this.#reconnect = reconnect;
     this.#context = context;
     this.#inbox = inbox;
     this.#self = self;
@@ -120,7 +123,10 @@ export class Outbox {
     }
     this.#byId.set(entry.send.id, entry);
     if (record.sent ?? record.error) return this.#report(entry);
-    this.#lane(entry).entries.push(entry);
+    const { entries } = this.#lane(entry);
+    // Keys must not wait behind a long queue, so they pass the messages that the server cannot have seen.
+    const passed = record.own && entry.send.to?.peer.case === "user" ? entries.findIndex((other, i) => i > 0 && !other.form && !other.record.own && other.state === "waiting") : -1;
+    entries.splice(passed < 0 ? entries.length : passed, 0, entry);
     this.pump();
   }
 
@@ -131,9 +137,17 @@ export class Outbox {
     return lane;
   }
 
-  /** Waits a moment for the cipher's messages. They carry the keys of what the program has sent before it closes. */
-  async finishOwn(): Promise<void> {
-    if (this.#context.session && this.#hasOwn()) await sleep(closeTimeout, (this.#ownFinished = new AbortController()).signal);
+  /** Waits until the cipher's messages have their results. */
+  async finishOwn(signal: AbortSignal): Promise<void> {
+    if (!this.#hasOwn() || signal.aborted) return;
+    await new Promise<void>((resolve) => {
+      const finish = (): void => {
+        this.#ownFinished.delete(finish);
+        resolve();
+      };
+      this.#ownFinished.add(finish);
+      signal.addEventListener("abort", finish, { once: true });
+    });
   }
 
   #hasOwn(): boolean {
@@ -147,7 +161,10 @@ export class Outbox {
     for (const lane of this.#lanes.values()) {
       lane.heldUntil = undefined;
       lane.sealing?.abort();
-      for (const entry of lane.entries) if (entry.state === "sent") entry.state = "waiting";
+      for (const entry of lane.entries) {
+        if (entry.state === "sent") entry.state = "waiting";
+        entry.blocks = false;
+      }
     }
   }
 
@@ -193,7 +210,7 @@ export class Outbox {
     this.#sealing++;
     try {
       const sealed = await cipher.run({ op: "encrypt", message: plaintextOf(entry.send) }, { signal });
-      if (!signal.aborted) this.#transmit(session, entry, sealedSend(entry.send, sealed));
+      if (!signal.aborted) this.#transmit(session, entry, sealedSend(entry.send, sealed), sealed.encrypted);
     } catch (e) {
       if (cipher.stopped) return;
       if (!signal.aborted) this.#settle(entry, { error: problemOf(e) });
@@ -203,11 +220,12 @@ export class Outbox {
     this.pump();
   }
 
-  #transmit(session: Session, entry: Entry, send: Send): void {
+  #transmit(session: Session, entry: Entry, send: Send, encrypted = false): void {
     const error = tooLarge(session, send);
     if (error) return this.#settle(entry, { error });
     entry.state = "sent";
-    entry.form = send === entry.send ? "plain" : send.payloads.length > 0 ? "perDevice" : "encrypted";
+    entry.blocks = false;
+    entry.form = !encrypted ? "plain" : send.payloads.length > 0 ? "perDevice" : "encrypted";
     this.#inFlight++;
     session.send({ case: "send", value: send }, (error) => this.refused(entry.send.id, error));
   }
@@ -231,7 +249,12 @@ export class Outbox {
     lane.sealing?.abort();
     if (mismatch) {
       this.#context.cipher?.tell({ op: "mismatch", id, conversation: peerOf(conversationOf(entry.send.to)) });
+    } else if (error.reason === "members_changed") {
+      this.#context.cipher?.tell({ op: "mismatch", id, conversation: peerOf(conversationOf(entry.send.to)) });
+      entry.blocks = lane.heldUntil === undefined;
+      lane.heldUntil ??= 0;
     } else if (lane.heldUntil === undefined) {
+      entry.blocks = true;
       const wait = error.code === "rate_limited" && error.retryAfterMs > 0 ? error.retryAfterMs : Math.max(error.retryAfterMs, backoff(lane.failures++));
       lane.heldUntil = performance.now() + wait;
       if (!entry.record.own) this.#context.publish({ type: "delayed", id, conversation: conversationOf(entry.send.to), until: Date.now() + Math.round(wait), error });
@@ -242,6 +265,7 @@ export class Outbox {
   #settle(entry: Entry, result: Pick<OutboxRecord, "sent" | "error">): void {
     entry.state = "answered";
     Object.assign(entry.record, result);
+    if (entry.blocks) queueMicrotask(this.#reconnect); // this client has refused a message that the server waits for
     const { key, record, send } = entry;
     const changes = { [key]: record.own ? undefined : JSON.stringify(record) };
     const leave = (): void => {
@@ -259,7 +283,7 @@ export class Outbox {
       leave();
       if (record.own) this.#byId.delete(send.id);
       else this.#report(entry);
-      if (this.#ownFinished && !this.#hasOwn()) this.#ownFinished.abort();
+      if (this.#ownFinished.size > 0 && !this.#hasOwn()) this.#ownFinished.forEach((finish) => finish());
     };
     cipher.run({ op: "settle", id: send.id, accepted: Boolean(record.sent) }, { changes: () => changes }).then(stored, () => undefined);
   }

@@ -1,4 +1,5 @@
 import { wireConversation } from "./convert.js";
+import { peerOf } from "./envelopes.js";
 import type { Context } from "./inbox.js";
 import { keys } from "./store.js";
 import { Timer } from "./timer.js";
@@ -25,6 +26,20 @@ export class Reads {
   }
 
   add(conversation: Conversation, order: number): void {
+    const { cipher } = this.#context;
+    if (!cipher) return this.#add(conversation, order);
+    // The mark is stored first, because the cipher may still be loading.
+    if (order > (this.#marks.get(conversation)?.order ?? 0)) void this.#context.write({ [keys.read + conversation]: String(order) }, false);
+    cipher.run({ op: "readLimit", conversation: peerOf(conversation), order }).then(
+      (limit) => {
+        if (limit < order) void this.#context.write({ [keys.read + conversation]: this.#marks.get(conversation)?.order.toString() }, false);
+        this.#add(conversation, limit);
+      },
+      () => undefined,
+    );
+  }
+
+  #add(conversation: Conversation, order: number): void {
     const mark = this.#marks.get(conversation) ?? { order: 0, sent: false, timer: new Timer() };
     if (order <= mark.order) return;
     this.#marks.set(conversation, Object.assign(mark, { order, sent: false }));

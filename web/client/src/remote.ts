@@ -1,6 +1,5 @@
 // Carries the requests of client.encryption from any tab to the machine of the connected one.
 
-import type { Cipher } from "./cipher.js";
 import type { CipherPort } from "./encryption.js";
 import { errorOf, problemOf, RookeryError, type Problem } from "./errors.js";
 import { newId } from "./ids.js";
@@ -80,13 +79,13 @@ export class CipherCallee {
     this.#reply = reply;
   }
 
-  async serve(cipher: Cipher, { id, request }: CipherCall): Promise<void> {
+  async serve(run: (request: Request, signal: AbortSignal) => Promise<unknown>, { id, request }: CipherCall): Promise<void> {
     if (!request) return this.#running.get(id)?.abort();
     if (this.#running.has(id) || this.#finished.includes(id)) return;
     const controller = new AbortController();
     this.#running.set(id, controller);
     try {
-      this.#reply({ type: "reply", id, result: await cipher.run(request, { signal: controller.signal }) });
+      this.#reply({ type: "reply", id, result: await run(request, controller.signal) });
     } catch (e) {
       const error = problemOf(e);
       if (error.code !== "closed") this.#reply({ type: "reply", id, error }); // otherwise the next tab answers

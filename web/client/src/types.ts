@@ -89,6 +89,8 @@ export interface Message extends Stamp {
   protection?: Protection;
   /** Set if this message came as `unreadable` before. */
   replaces?: true;
+  /** In a history file: the users who cannot read this message of the user's own. */
+  unreadableFor?: string[];
 }
 
 export interface SendOptions {
@@ -135,6 +137,8 @@ export interface Group extends GroupSettings {
   order: number;
   /** This user's role. */
   role: Role;
+  /** True once the members encrypt their messages. It never returns to false. */
+  encrypted?: boolean;
 }
 
 export type GroupChange =
@@ -188,13 +192,38 @@ export interface TrustEvent extends Device {
   type: "trust";
   /**
    * - `safetyNumberChanged`: the user has another account key, and `device` is 0.
-   * - `unapprovedDevice`: the device, which may be one of this user's, has keys but no approval.
+   * - `unapprovedDevice`: the device, which may be one of this user's, has no approval. It may have no keys either.
    * - `approved`: the device has approved this one.
    * - `historyReceived`: the device has sent the chat history.
+   * - `certificateReplaced`: someone with this device's token has replaced its certificate. The device has put it back.
    */
-  change: "safetyNumberChanged" | "unapprovedDevice" | "approved" | "historyReceived";
+  change: "safetyNumberChanged" | "unapprovedDevice" | "approved" | "historyReceived" | "certificateReplaced";
   /** The file that the device passed to `sendHistory`. */
   history?: Media;
+}
+
+/** These users have got a message of this user and cannot read it, or now can. It overrules receipts, and may repeat. */
+export interface ReadabilityEvent {
+  type: "readability";
+  id: string;
+  conversation: Conversation;
+  users: string[];
+  readable: boolean;
+}
+
+/** This device encrypts for these users from now on. */
+export interface ReadersEvent {
+  type: "readers";
+  /** Absent for the audience of status posts. */
+  group?: string;
+  users: string[];
+  /**
+   * - `listed`: they were in the server's list when this device first asked.
+   * - `announced`: the member `by` has said inside the encryption that it added them. This corrects an earlier `unannounced`.
+   * - `unannounced`: they were added by the server, a link, a token or an older client.
+   */
+  source: "listed" | "announced" | "unannounced";
+  by?: string;
 }
 
 /** The state of this device's encryption. */
@@ -225,6 +254,8 @@ export type StoredEvent =
   | ReceiptEvent
   | GroupEvent
   | TrustEvent
+  | ReadabilityEvent
+  | ReadersEvent
   /** The server has accepted a message of this device. */
   | { type: "sent"; message: Message }
   /** The server has refused a message for good. To try again, use a new id. */

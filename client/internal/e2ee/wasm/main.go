@@ -42,13 +42,16 @@ type request struct {
 	Code         string
 	Number       string
 	Verified     bool
+	Members      e2ee.MemberChange
+	Added        bool
+	Order        uint64
 }
 
 // response has the method's result, and the effects of the Flush after it.
 type response struct {
 	// Error means that the machine must not be used again.
 	Error string `json:"error,omitempty"`
-	// Wait means that the request must be repeated after the next answer.
+	// Wait means that the request must be repeated after the next answer, or when Effects say Resume.
 	Wait    bool          `json:"wait,omitempty"`
 	Refusal *e2ee.Refusal `json:"refusal,omitempty"`
 	Result  any           `json:"result,omitempty"`
@@ -120,7 +123,21 @@ func run(m *e2ee.Machine, r request) response {
 	case "refresh":
 		m.Refresh()
 	case "groupChanged":
-		m.GroupChanged(r.Conversation.Group)
+		m.GroupChanged(r.Conversation.Group, r.Members)
+	case "contactChanged":
+		m.ContactChanged(r.User, r.Added)
+	case "unannouncedContacts":
+		return response{Result: m.UnannouncedContacts(r.Audience)}
+	case "drained":
+		m.Drained()
+	case "offline":
+		m.Offline()
+	case "sendReports":
+		m.SendReports()
+	case "sendAgain":
+		return sealed(m.SendAgain(r.ID, r.User))
+	case "readLimit":
+		return response{Result: m.ReadLimit(r.Conversation, r.Order)}
 
 	case "encrypt":
 		return sealed(m.Encrypt(r.Message))

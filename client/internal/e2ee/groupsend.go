@@ -1,0 +1,149 @@
+package e2ee
+
+import (
+	"bytes"
+	"time"
+
+	"maunium.net/go/mautrix/crypto/goolm/session"
+)
+
+const (
+	// A sender key is also replaced after this many messages, or this long.
+	senderKeyMessages = 1000
+	senderKeyLifetime = 7 * 24 * time.Hour
+	// A group message waits for its key to be sent, unless no copy of it is answered for this long.
+	// A member with a full mailbox must not hold up the others.
+	keyPatience = 3 * time.Second
+)
+
+// outboundKey is this device's sender key in a group. It is never stored: a store may be an old
+// copy, whose next message keys have been used since.
+type outboundKey struct {
+	megolm  *session.MegolmOutboundSession
+	created time.Time
+	shares  map[Address]share
+	doubts  map[string][]uint32 // for the sentRecord of each message
+
+	unsent     map[string]bool // the ids of its copies that a message waits for
+	progressAt time.Time
+}
+
+// share records that a device was sent our sender key.
+type share struct {
+	identity []byte
+	lost     bool // it has asked for a message since
+}
+
+type senderKey struct {
+	Group string `json:"group"`
+	Key   string `json:"key"` // Megolm's session sharing format
+}
+
+func (m *Machine) usable(k *outboundKey) bool {
+	return k != nil && k.megolm.MessageIndex() < senderKeyMessages && m.within(k.created, senderKeyLifetime)
+}
+
+// shareSenderKey sends our sender key to the members' devices that lack it. It makes a new key
+// first if that is due, or if a device that has it no longer belongs to the group.
+func (m *Machine) shareSenderKey(group string, members []string) error {
+	devices, identities, doubts := map[string][]deviceRecord{}, map[Address][]byte{}, map[string][]uint32{}
+	for _, user := range members {
+		p := m.peer(user)
+		devices[user] = p.recipients()
+		for _, d := range devices[user] {
+			identities[Address{user, d.ID}] = d.Identity
+		}
+		if user != m.self.User && (len(devices[user]) == 0 || p.hasUnapproved()) {
+			doubts[user] = numbers(devices[user])
+		}
+	}
+	state := m.groupState(group)
+	if !m.usable(state.key) || state.key.heldOutside(identities) {
+		s, err := session.NewMegolmOutboundSession()
+		if err != nil {
+			return err
+		}
+		state.key = &outboundKey{megolm: s, created: m.now(), shares: map[Address]share{}, unsent: map[string]bool{}}
+	}
+	k := state.key
+	k.doubts = doubts
+	exported, err := k.megolm.SessionSharingMessage()
+	if err != nil {
+		return err
+	}
+	payload := toJSON(control{SenderKey: &senderKey{group, string(exported)}})
+	for _, user := range members {
+		var lacking []uint32
+		for _, d := range devices[user] {
+			if had, ok := k.shares[Address{user, d.ID}]; !ok || had.lost {
+				lacking, k.shares[Address{user, d.ID}] = append(lacking, d.ID), share{identity: d.Identity}
+			}
+		}
+		if lacking != nil {
+			id := m.sendInternal(sentRecord{To: Conversation{User: user}, Devices: lacking, KeyOf: group, Payload: payload})
+			k.unsent[id], k.progressAt = true, time.Time{}
+		}
+	}
+	return nil
+}
+
+// heldOutside reports whether a device has the key that is not among the given ones.
+func (k *outboundKey) heldOutside(identities map[Address][]byte) bool {
+	for address, had := range k.shares {
+		if !bytes.Equal(identities[address], had.identity) {
+			return true
+		}
+	}
+	return false
+}
+
+// awaitKey lets a message go once its key is in the members' mailboxes. The members can then read
+// it although this device goes away.
+func (m *Machine) awaitKey(state *groupState, s stage) Sealed {
+	if k := state.key; s == toSend && len(k.unsent) > 0 {
+		if k.progressAt.IsZero() {
+			k.progressAt = m.now()
+		}
+		if m.within(k.progressAt, keyPatience) {
+			return m.waitUntil(k.progressAt.Add(keyPatience))
+		}
+		clear(k.unsent)
+	}
+	return Sealed{Encrypted: true}
+}
+
+func (m *Machine) keySettled(group, id string) {
+	if k := m.groupState(group).key; k != nil && k.unsent[id] {
+		delete(k.unsent, id)
+		k.progressAt = m.now()
+		m.effects.Resume = m.effects.Resume || len(k.unsent) == 0
+	}
+}
+
+func (m *Machine) encryptForGroup(id string, r *sentRecord) Sealed {
+	state := m.groupState(r.To.Group)
+	s := state.key.megolm
+	encoded, err := s.Encrypt(plaintext(m.header(id, *r), r.Payload))
+	if err == nil {
+		encoded, err = fromBase64(encoded)
+	}
+	if err != nil {
+		return refused(ReasonFailed, "encrypt for the group: "+err.Error())
+	}
+	if r.Kind != KindControl {
+		r.Doubts = state.key.doubts
+	}
+	return Sealed{
+		Encrypted: true, Epoch: state.epoch, Kind: outerKind(r.Kind), Silent: r.Internal,
+		Payload: envelope(typeMegolm|r.flags(), s.SigningKey.PublicKey, encoded),
+	}
+}
+
+// shareAgain makes the next message of a group send our sender key to a device again.
+func (m *Machine) shareAgain(group string, a Address) {
+	if state := m.groupState(group); state.key != nil {
+		if had, ok := state.key.shares[a]; ok {
+			state.key.shares[a], state.checked = share{had.identity, true}, 0
+		}
+	}
+}

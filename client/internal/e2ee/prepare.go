@@ -1,0 +1,197 @@
+package e2ee
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// A user whose only devices are still setting up is looked up this often, until setupTime is over.
+	setupRecheck = 250 * time.Millisecond
+	// A program that reads no entry for this long is taken not to read its backlog.
+	backlogPatience = 2 * time.Second
+)
+
+// stage is how far prepare goes.
+type stage uint8
+
+const (
+	toLookUp  stage = iota // it finds out whether the conversation is encrypted
+	toConnect              // it also sets up the sessions
+	toSend                 // it also makes sure that a message can be read
+)
+
+// target is who a message is for.
+type target struct {
+	To       Conversation
+	only     []uint32 // if set, these devices of the recipient and none of this user
+	theirs   bool     // none of this user's other devices, unless it is the recipient
+	internal bool
+	onlyIDs  bool // the message has no content or key, so it needs neither approval nor a verified number
+	signal   bool
+}
+
+func (r sentRecord) target() target {
+	return target{To: r.To, only: r.Devices, theirs: r.Theirs, internal: r.Internal, onlyIDs: r.Repair && r.Resends == "" && r.To.Group == ""}
+}
+
+func (t target) addresses(user string, device uint32) bool {
+	if user != t.To.User {
+		return t.only == nil && !t.theirs
+	}
+	return t.only == nil || slices.Contains(t.only, device)
+}
+
+// Lookup reports whether a conversation is encrypted, or why this device cannot send in it.
+func (m *Machine) Lookup(c Conversation) Sealed { return m.prepare(target{To: c}, toLookUp) }
+
+// Prepare is Lookup that also sets up the sessions, so that the first send need not.
+func (m *Machine) Prepare(c Conversation) Sealed { return m.prepare(target{To: c}, toConnect) }
+
+// prepare decides whether to encrypt.
+func (m *Machine) prepare(t target, s stage) Sealed {
+	if !m.setUp() {
+		return Sealed{Wait: true}
+	}
+	if t.To.Group != "" {
+		return m.prepareGroup(t.To.Group, s)
+	}
+	user := t.To.User
+	if known, own := m.freshForSending(user), m.freshForSending(m.self.User); !known || !own {
+		return Sealed{Wait: true}
+	}
+	switch {
+	case !m.encrypts(user):
+		sealed, _ := m.lookupFailed(user)
+		return sealed
+	case t.onlyIDs:
+	case m.account.Seed == nil:
+		return m.notApproved()
+	case m.peer(user).Changed:
+		return keyChanged(user)
+	case s == toSend && m.awaitBacklog().Wait:
+		return Sealed{Wait: true}
+	}
+	if s == toSend && len(m.readers(user, t)) == 0 && (user != m.self.User || t.internal) {
+		return m.noReader(user, !t.internal)
+	}
+	m.lookup(user).rechecked = m.lookup(user).rechecked && len(m.peer(user).approved()) == 0
+	wait := false
+	for _, party := range m.parties(t.To) {
+		if s >= toConnect && !m.connected(party, m.readers(party, t), t.signal) {
+			wait = true
+		}
+	}
+	return Sealed{Wait: wait, Encrypted: !wait}
+}
+
+func keyChanged(user string) Sealed {
+	return refused(ReasonKeyChanged, "the safety number with "+user+" has changed since you verified it: verify or accept the new one")
+}
+
+// encrypts reports whether a user expects encryption. That includes one who is logged out, and one
+// whose devices have keys but no valid certificate.
+func (m *Machine) encrypts(user string) bool {
+	p := m.peer(user)
+	return p.Key != nil || m.lookup(user).hadKeys || slices.ContainsFunc(p.Devices, func(d deviceRecord) bool { return d.Identity != nil })
+}
+
+// lookupFailed returns a refusal if the directory did not list the devices of one of the users.
+func (m *Machine) lookupFailed(users ...string) (Sealed, bool) {
+	for _, user := range users {
+		if f := m.lookup(user).failure; f != nil && m.hasDirectory() {
+			return f.refusal("the server does not list the devices of " + user), true
+		}
+	}
+	return Sealed{}, false
+}
+
+// refusal keeps the server's code where a plain send would have got the same.
+func (f *failure) refusal(what string) Sealed {
+	sealed := refused(ReasonFailed, "nothing was sent, because "+what+": "+f.Detail)
+	if f.Code == "invalid_argument" || f.Code == "permission_denied" {
+		sealed.Refusal.Code = f.Code
+	}
+	return sealed
+}
+
+// noReader refuses a message that no device of a user could read, once a new lookup has confirmed that.
+// If patient, it gives a device that has just appeared the time to publish its keys.
+func (m *Machine) noReader(user string, patient bool) Sealed {
+	l := m.lookup(user)
+	if l.rechecked = !l.rechecked; l.rechecked {
+		m.invalidate(user)
+		m.fresh(user, forever)
+		return Sealed{Wait: true}
+	}
+	if len(m.peer(user).Devices) == 0 {
+		return refused(ReasonNoReader, user+" is not logged in on any device, so the message cannot be encrypted: send it again later")
+	}
+	if patient && m.within(l.changedAt, setupTime) {
+		return m.waitUntil(m.now().Add(setupRecheck))
+	}
+	return refused(ReasonNoReader, user+" has no approved device that could read the message: send it again later")
+}
+
+// parties returns the users whose devices a direct message must name.
+func (m *Machine) parties(c Conversation) []string {
+	return slices.Compact([]string{c.User, m.self.User})
+}
+
+// readers returns the devices of one party that get ciphertext.
+func (m *Machine) readers(user string, t target) []deviceRecord {
+	return slices.DeleteFunc(m.peer(user).approved(), func(d deviceRecord) bool { return !t.addresses(user, d.ID) })
+}
+
+// backlogState is how far this device has read its mailbox.
+type backlogState struct {
+	drained bool
+	heardAt time.Time // when an entry last came, or a send began to wait for one
+}
+
+// Drained reports that every entry that waited when the connection began has been passed to Receive.
+func (m *Machine) Drained() {
+	m.backlog.drained = true
+	m.settlePins()
+}
+
+// Offline reports that the connection has ended.
+func (m *Machine) Offline() {
+	m.backlog = backlogState{}
+	for _, state := range m.groups {
+		if state.key != nil {
+			state.key.progressAt = time.Time{}
+		}
+	}
+}
+
+// notePin notes that the directory has given a new account key for a contact.
+func (m *Machine) notePin() {
+	if !m.backlog.drained && !m.account.NewPins && m.account.Seed != nil && len(m.peer(m.self.User).approved()) > 0 {
+		m.account.NewPins, m.backlog.heardAt = true, time.Time{}
+		m.saveAccount()
+	}
+}
+
+// awaitBacklog holds sends back while the backlog may say that another of this user's devices has
+// verified a different key than the one that was just pinned.
+func (m *Machine) awaitBacklog() Sealed {
+	if !m.account.NewPins {
+		return Sealed{}
+	}
+	if m.backlog.heardAt.IsZero() {
+		m.backlog.heardAt = m.now()
+	}
+	if m.within(m.backlog.heardAt, backlogPatience) {
+		return m.waitUntil(m.backlog.heardAt.Add(backlogPatience))
+	}
+	m.settlePins()
+	return Sealed{}
+}
+
+func (m *Machine) settlePins() {
+	if m.account.NewPins {
+		m.account.NewPins, m.effects.Resume = false, true
+		m.saveAccount()
+	}
+}

@@ -1,0 +1,173 @@
+package e2ee
+
+import (
+	"maps"
+	"slices"
+)
+
+// The server says who the members of a group and the contacts of a user are. So that it cannot add a
+// reader silently, a key goes only to users whom this device has stored and reported.
+
+// Source is how this device knows of a reader.
+type Source string
+
+const (
+	// Listed readers were in the server's list when this device first asked.
+	Listed Source = "listed"
+	// Announced readers were named inside the encryption, by the device that added them.
+	Announced Source = "announced"
+	// Unannounced readers were added by the server, a link, a token or an older client.
+	Unannounced Source = "unannounced"
+)
+
+type readers map[string]Source
+
+// rosterRecord has the members of a group that the application has been shown.
+type rosterRecord struct {
+	Users readers
+	// Complete means that it began with all members, so that any other has been added since.
+	Complete bool
+}
+
+// add stores the users that are new, and returns them.
+func (r readers) add(users []string, source Source) (added []string) {
+	for _, user := range users {
+		if r[user] == "" || r[user] == Unannounced && source == Announced {
+			r[user], added = source, append(added, user)
+		}
+	}
+	return added
+}
+
+func (m *Machine) roster(group string) rosterRecord {
+	r := rosterRecord{Users: readers{}}
+	m.store.get(prefixRoster+group, &r)
+	return r
+}
+
+// reportReaders stores and reports those of the users that are not in known.
+func (m *Machine) reportReaders(c Conversation, known readers, users []string, source Source, by string) {
+	others := slices.DeleteFunc(slices.Clone(users), func(user string) bool { return user == m.self.User })
+	if added := known.add(others, source); added != nil {
+		m.notify(Notice{Type: ReadersAdded, Conversation: c, Users: added, Source: source, User: by})
+	}
+}
+
+// sourceOfList is the Source of a user whom only the server's list names.
+func sourceOfList(complete bool) Source {
+	if complete {
+		return Unannounced
+	}
+	return Listed
+}
+
+// reportMembers must precede the sharing of a sender key.
+func (m *Machine) reportMembers(group string, members []string) {
+	r := m.roster(group)
+	m.reportReaders(Conversation{Group: group}, r.Users, members, sourceOfList(r.Complete), "")
+	r.Complete = true
+	m.store.put(prefixRoster+group, r)
+}
+
+func (m *Machine) forgetMembers(group string, users []string) {
+	if len(users) == 0 {
+		return
+	}
+	if slices.Contains(users, m.self.User) {
+		m.store.delete(prefixRoster + group)
+		return
+	}
+	r := m.roster(group)
+	for _, user := range users {
+		delete(r.Users, user)
+	}
+	m.store.put(prefixRoster+group, r)
+}
+
+// groupEvent takes a change that the application is shown. That is enough for the members that a
+// group has before it is encrypted.
+func (m *Machine) groupEvent(group string, c MemberChange) {
+	m.invalidateGroup(group)
+	m.forgetMembers(group, c.Removed)
+	if c.Created || len(c.Added) > 0 && !m.group(group).Encrypted {
+		r := m.roster(group)
+		r.Users.add(c.Added, Listed)
+		r.Complete = r.Complete || c.Created
+		m.store.put(prefixRoster+group, r)
+	}
+}
+
+// GroupChanged reports that this device has changed a group, so that its next message need not wait
+// for the event. c is empty if it has only joined, or if the outcome is unknown. In an encrypted group,
+// the device announces whom it has added.
+func (m *Machine) GroupChanged(group string, c MemberChange) {
+	m.groupEvent(group, c)
+	if c.Created || len(c.Added) == 0 || !m.group(group).Encrypted {
+		return
+	}
+	m.announced(group, m.self.User, c.Added)
+	// Released clients cannot read a control in a group, and must not ask for it.
+	m.sendInternal(sentRecord{To: Conversation{Group: group}, Repair: true, Payload: toJSON(control{Added: c.Added})})
+}
+
+// announced takes a member's word that it has added the users.
+func (m *Machine) announced(group, by string, users []string) {
+	r := m.roster(group)
+	if len(r.Users)+len(users) > maxMembers || by != m.self.User && r.Complete && r.Users[by] == "" {
+		return
+	}
+	users = slices.DeleteFunc(slices.Clone(users), func(user string) bool { return user == by })
+	m.reportReaders(Conversation{Group: group}, r.Users, users, Announced, by)
+	m.store.put(prefixRoster+group, r)
+}
+
+// audience returns the contacts that status posts are encrypted for. The store of a released version
+// has no such record.
+func (m *Machine) audience() (r readers, complete bool) {
+	r = readers{}
+	return r, m.store.get(keyAudience, &r)
+}
+
+// reportAudience must precede the sharing of a status key.
+func (m *Machine) reportAudience(users []string) {
+	r, complete := m.audience()
+	m.reportReaders(Conversation{}, r, users, sourceOfList(complete), "")
+	m.saveAudience(r)
+}
+
+func (m *Machine) saveAudience(r readers) {
+	m.store.put(keyAudience, r)
+	m.secrets++
+}
+
+// UnannouncedContacts returns those of the contacts that no approved device of this user has added.
+func (m *Machine) UnannouncedContacts(contacts []string) []string {
+	r, complete := m.audience()
+	return slices.DeleteFunc(append([]string{}, contacts...), func(user string) bool {
+		return !complete || user == m.self.User || r[user] == Listed || r[user] == Announced
+	})
+}
+
+// ContactChanged reports that this device has added or removed a contact.
+func (m *Machine) ContactChanged(user string, added bool) {
+	change := map[string]bool{user: added}
+	m.changeContacts(change)
+	m.tellSiblings(control{Contacts: change})
+}
+
+func (m *Machine) changeContacts(changes map[string]bool) {
+	r, _ := m.audience()
+	for user, added := range changes {
+		if r[user] = Announced; !added {
+			delete(r, user)
+		}
+	}
+	m.saveAudience(r)
+}
+
+// acceptedContacts returns the contacts that another device need not warn of, in order.
+func (m *Machine) acceptedContacts() []string {
+	r, _ := m.audience()
+	maps.DeleteFunc(r, func(_ string, source Source) bool { return source == Unannounced })
+	return slices.Sorted(maps.Keys(r))
+}

@@ -1,0 +1,200 @@
+package e2ee
+
+import (
+	"bytes"
+	"crypto/ed25519"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// A sibling is another device of the same user. This file has what siblings pass to each other,
+// directly or through the vault.
+
+// An approval sends the pinned keys, encrypted groups and contacts in messages of this many.
+const pinsPerMessage = 200
+
+// pin is a contact's account key, as one device passes it to another.
+type pin struct {
+	Key      []byte `json:"key"`
+	Verified bool   `json:"verified,omitempty"`
+	Changed  bool   `json:"changed,omitempty"`
+}
+
+func (p peerRecord) pin() pin { return pin{p.Key, p.Verified, p.Changed} }
+
+func (m *Machine) pins() map[string]pin {
+	pins := map[string]pin{}
+	for _, key := range m.store.keys(prefixPeer) {
+		user := strings.TrimPrefix(key, prefixPeer)
+		if p := m.peer(user); p.Key != nil && user != m.self.User {
+			pins[user] = p.pin()
+		}
+	}
+	return pins
+}
+
+func (m *Machine) takePins(pins map[string]pin) {
+	for _, user := range slices.Sorted(maps.Keys(pins)) {
+		given, p := pins[user], m.peer(user)
+		if user == m.self.User || len(given.Key) != ed25519.PublicKeySize {
+			continue
+		}
+		if !bytes.Equal(p.Key, given.Key) {
+			// If the given key is the older one, the lookup reports the change.
+			if !given.Verified {
+				m.pinKey(user, &p, given.Key)
+			}
+			p.Key, p.Since = given.Key, m.tick()
+			m.invalidate(user)
+		}
+		p.Verified, p.Changed = given.Verified, given.Changed
+		m.savePeer(user, p)
+	}
+}
+
+func added(users []string) map[string]bool {
+	changes := map[string]bool{}
+	for _, user := range users {
+		changes[user] = true
+	}
+	return changes
+}
+
+// tellSiblings sends a control to the devices that are approved when it leaves.
+func (m *Machine) tellSiblings(c control) {
+	if m.account.Seed != nil && len(m.peer(m.self.User).Devices) > 0 {
+		m.sendControl(m.self.User, nil, c)
+	}
+}
+
+// handOver gives a device what it needs to be approved. The account key goes last, so that the device
+// cannot send before it knows what is encrypted.
+func (m *Machine) handOver(device uint32) {
+	send := func(c control) { m.sendControl(m.self.User, []uint32{device}, c) }
+	all := m.pins()
+	for users := range slices.Chunk(slices.Sorted(maps.Keys(all)), pinsPerMessage) {
+		pins := map[string]pin{}
+		for _, user := range users {
+			pins[user] = all[user]
+		}
+		send(control{Pins: pins})
+	}
+	for groups := range slices.Chunk(m.encryptedGroups(), pinsPerMessage) {
+		send(control{Groups: groups})
+	}
+	for users := range slices.Chunk(m.acceptedContacts(), pinsPerMessage) {
+		send(control{Contacts: added(users)})
+	}
+	last := control{AccountKey: m.account.Seed}
+	m.store.get(keyShared, &last.Shared)
+	send(last)
+}
+
+// askForAccountKey is for a device that may have missed its approval. Siblings answer only if the
+// account key has signed its identity.
+func (m *Machine) askForAccountKey() {
+	if !m.within(m.setup.askedForKey, claimInterval) {
+		m.setup.askedForKey = m.now()
+		m.sendRepair(m.self.User, control{WantAccountKey: true})
+	}
+}
+
+// fromOwnDevice carries out a control message of an approved device of this user.
+func (m *Machine) fromOwnDevice(device uint32, c control) {
+	m.takePins(c.Pins)
+	for _, group := range c.Groups {
+		m.markEncrypted(group)
+	}
+	if c.Contacts != nil {
+		m.changeContacts(c.Contacts)
+	}
+	if m.account.Seed == nil && len(c.AccountKey) == ed25519.SeedSize && bytes.Equal(publicKey(c.AccountKey), m.peer(m.self.User).Key) {
+		m.adopt(c.AccountKey)
+		m.notify(Notice{Type: Approved, User: m.self.User, Device: device})
+	}
+	if c.WantAccountKey && m.account.Seed != nil {
+		m.handOver(device)
+	}
+	if c.History != nil {
+		m.notify(Notice{Type: History, User: m.self.User, Device: device, Payload: c.History})
+	}
+	if c.Shared != nil {
+		m.store.put(keyShared, c.Shared)
+		m.shared = append(m.shared, c.Shared)
+	}
+	for _, k := range c.Forwarded {
+		m.addForwardedKey(k)
+	}
+	if x := c.Excluded; x != nil {
+		m.excluded(*x)
+	}
+}
+
+// Siblings returns the user's other approved devices, and whether that list is current.
+func (m *Machine) Siblings() ([]uint32, bool) {
+	return numbers(m.peer(m.self.User).approved()), m.fresh(m.self.User, forever) && m.lookup(m.self.User).failure == nil
+}
+
+// Share sends a value to the user's other approved devices. A device that is approved later gets the
+// last value that its approver has sent or received. Reset forgets it.
+func (m *Machine) Share(value []byte) {
+	m.store.put(keyShared, value)
+	m.tellSiblings(control{Shared: value})
+}
+
+// Shared returns the values that siblings have shared since the last call. They are not stored, so
+// the caller must take them before each Flush.
+func (m *Machine) Shared() [][]byte {
+	values := m.shared
+	m.shared = nil
+	return values
+}
+
+// secrets is what a user needs to go on after losing every device. It has no ratchet state.
+type secrets struct {
+	AccountKey []byte         `json:"accountKey"`
+	Pins       map[string]pin `json:"pins,omitempty"`
+	Groups     []string       `json:"groups,omitempty"`
+	Contacts   []string       `json:"contacts,omitempty"`
+}
+
+// Secrets returns what the vault must keep, or nil if this device is not approved. It keeps the pins
+// and groups of stored, an earlier result of any device, that this device lacks.
+func (m *Machine) Secrets(stored []byte) []byte {
+	if m.account.Seed == nil {
+		return nil
+	}
+	s := secrets{Pins: map[string]pin{}}
+	_ = json.Unmarshal(stored, &s) // there may be none
+	maps.Copy(s.Pins, m.pins())
+	s.AccountKey, s.Contacts = m.account.Seed, m.acceptedContacts()
+	s.Groups = slices.Compact(slices.Sorted(slices.Values(append(s.Groups, m.encryptedGroups()...))))
+	return toJSON(s)
+}
+
+// SecretsVersion changes whenever the result of Secrets may have. It counts within one run.
+func (m *Machine) SecretsVersion() uint64 { return m.secrets }
+
+// Restore takes a result of Secrets, once Status no longer says Wait. It approves this device, unless
+// the user's approved devices have another account key by now.
+func (m *Machine) Restore(stored []byte) error {
+	var s secrets
+	if json.Unmarshal(stored, &s) != nil || len(s.AccountKey) != ed25519.SeedSize {
+		return &Refusal{Reason: ReasonFailed, Message: "the vault has no valid account key"}
+	}
+	if m.account.Seed != nil { // what this device has verified is newer
+		maps.DeleteFunc(s.Pins, func(user string, _ pin) bool { return m.peer(user).Verified })
+	}
+	maps.DeleteFunc(s.Pins, func(user string, p pin) bool { return m.peer(user).Key != nil && !p.Verified && !p.Changed })
+	m.fromOwnDevice(m.self.Device, control{Pins: s.Pins, Groups: s.Groups, Contacts: added(s.Contacts)})
+
+	key, devices := publicKey(s.AccountKey), m.peer(m.self.User).Devices
+	ours := slices.ContainsFunc(devices, func(d deviceRecord) bool { return bytes.Equal(d.Signer, key) })
+	if m.account.Seed == nil && (ours || !slices.ContainsFunc(devices, func(d deviceRecord) bool { return d.Signer != nil })) {
+		m.adopt(s.AccountKey)
+		m.notify(Notice{Type: Approved, User: m.self.User, Device: m.self.Device})
+	}
+	return nil
+}
