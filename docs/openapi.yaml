@@ -63,6 +63,10 @@ tags:
     description: |
       docs/media.md explains lifetime, links and limits. Until the cluster is at feature level 4,
       these calls and those for uploads get 409 `failed_precondition`.
+  - name: vault
+    description: |
+      docs/media.md explains what a vault keeps. Until the cluster is at feature level 8,
+      every one of these calls gets 409 `failed_precondition`.
   - name: uploads
     description: |
       Resumable uploads by tus 1.0. Responses carry `Tus-Resumable`. A client that cannot send PATCH
@@ -1851,6 +1855,85 @@ paths:
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
 
+  /v1/vault:
+    put:
+      tags: [vault]
+      operationId: putVault
+      summary: Create or replace your vault
+      description: The ids in `media` do not expire while they are listed. A repeated id counts once. The call may take 2 ms longer for each id that it adds.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [header]
+              properties:
+                header: { $ref: "#/components/schemas/Bytes", minLength: 2, description: "Opaque; 1 byte to 64 KiB." }
+                media: { type: array, maxItems: 16384, items: { $ref: "#/components/schemas/MediaId" } }
+                version:
+                  description: The version that this one replaces. Absent or 0 if you have no vault.
+                  oneOf:
+                    - { type: string, pattern: "^(0|[1-9][0-9]{0,19})$", format: uint64 }
+                    - { type: integer, minimum: 0, maximum: 18446744073709551615 }
+            example: { header: aGk=, media: [] }
+      responses:
+        "200":
+          description: The vault is stored.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, missing]
+                properties:
+                  version: { $ref: "#/components/schemas/VaultVersion" }
+                  missing:
+                    description: The newly listed ids that the server does not keep, usually because they have expired or were deleted. They stay listed.
+                    type: array
+                    items: { $ref: "#/components/schemas/MediaId" }
+        "400": { $ref: "#/components/responses/InvalidArgument" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "409": { description: "Reason `vault_changed`: `version` is not the current one. Without a reason, the cluster is below feature level 8.", $ref: "#/components/responses/Conflict" }
+        "413": { description: "Reason `vault_full`: the files exceed `vault-size` together. Without a reason, the header or the body is too large.", $ref: "#/components/responses/PayloadTooLarge" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+    get:
+      tags: [vault]
+      operationId: getVault
+      summary: Read your vault
+      responses:
+        "200":
+          description: The vault, as it was written.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [header, media, version]
+                properties:
+                  header: { $ref: "#/components/schemas/Bytes" }
+                  media: { type: array, items: { $ref: "#/components/schemas/MediaId" } }
+                  version: { $ref: "#/components/schemas/VaultVersion" }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "404": { description: "You have no vault.", $ref: "#/components/responses/NotFound" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+    delete:
+      tags: [vault]
+      operationId: deleteVault
+      summary: Delete your vault
+      description: Its media then has its normal lifetime.
+      responses:
+        "204": { description: You have no vault now. }
+        "401": { $ref: "#/components/responses/Unauthenticated" }
+        "409": { $ref: "#/components/responses/Conflict" }
+        "429": { $ref: "#/components/responses/RateLimited" }
+        "503": { $ref: "#/components/responses/Unavailable" }
+        default: { $ref: "#/components/responses/Problem" }
+
   /v1/uploads:
     options:
       tags: [uploads]
@@ -3254,6 +3337,7 @@ components:
         updated: { $ref: "#/components/schemas/GroupSettings" }
         deleted: { type: object }
     MediaId: { type: string, pattern: "^m_[a-z2-7]{48}$" }
+    VaultVersion: { type: string, pattern: "^[1-9][0-9]{0,19}$", format: uint64, description: "Never repeats for an account, even after a deletion or a restore." }
     MediaType: { type: string, enum: [image, video, audio, document], default: document }
     FileName: { type: string, maxLength: 255, format: max-255-bytes, pattern: '^[^\x00-\x1f\x7f-\x9f]*$', description: Without control characters. }
     Sha256: { type: string, pattern: "^[0-9A-Fa-f]{64}$" }
@@ -3284,7 +3368,7 @@ components:
         reason:
           type: string
           description: Narrows the code.
-          examples: [unknown_field, token_expired, device_unlinked, banned, invite_required, registration_closed, registration_refused, outside_issuer, no_device, wrong_password, too_many_devices, devices_mismatch, outcome_unknown, shard_moved, sender_share, own_copies, too_many_members, too_many_groups, identity_changed, too_many_prekeys, media_quota, disk_full]
+          examples: [unknown_field, token_expired, device_unlinked, banned, invite_required, registration_closed, registration_refused, outside_issuer, no_device, wrong_password, too_many_devices, devices_mismatch, outcome_unknown, shard_moved, sender_share, own_copies, too_many_members, too_many_groups, identity_changed, too_many_prekeys, media_quota, disk_full, vault_changed, vault_full]
         retryable: { type: boolean }
         retryAfterMs: { type: integer }
         missing: { type: array, items: { $ref: "#/components/schemas/Device" } }

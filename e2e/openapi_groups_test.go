@@ -106,6 +106,7 @@ func (w *walk) beforeGroups(t *testing.T) {
 	}
 	w.beforeMedia(t, token)
 	w.askKeyCalls(t, 409, token)
+	w.askVaultCalls(t, 409, token)
 	w.beforePush(t, token)
 	w.ask(t, 409, "GET /v1/messages?ephemeral=true", token, "")
 	w.ask(t, 403, "GET /v1/messages?conversation=group:g_x", token, "")

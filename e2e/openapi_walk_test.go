@@ -38,6 +38,7 @@ func TestOpenAPIWalk(t *testing.T) {
 	t.Run("conversations", w.conversations)
 	t.Run("media", w.media)
 	t.Run("keys", w.keys)
+	t.Run("vault", w.vault)
 	t.Run("ice", w.ice)
 	t.Run("serverAPI", w.serverAPI)
 	t.Run("full", w.full)
@@ -229,7 +230,11 @@ func (w *walk) refusals(t *testing.T) {
 	w.ask(t, 400, "GET /v1/ws", "", "", append(handshake[:len(handshake):len(handshake)], "Sec-WebSocket-Protocol: mqtt")...)
 	for _, c := range w.witness.Spec.Calls {
 		if c.Body() != nil && !isServerCall(c) {
-			w.ask(t, 413, w.line(c), w.alice, `{"x":"`+strings.Repeat("x", 600<<10)+`"}`)
+			size := 600 << 10
+			if c.Name == "putVault" {
+				size = 2 << 20
+			}
+			w.ask(t, 413, w.line(c), w.alice, `{"x":"`+strings.Repeat("x", size)+`"}`)
 		}
 	}
 }

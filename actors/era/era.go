@@ -8,8 +8,8 @@
 //     outboxes from 1 again, since both ends of each are restored together.
 //  2. Make branches and users' lists agree with their groups, remove the members whose
 //     accounts are missing, and raise every log to the era's floor.
-//  3. Bring waiting group entries into mailboxes, raise every mailbox to the floor, and
-//     discard one-time prekeys.
+//  3. Bring waiting group entries into mailboxes, raise every mailbox to the floor,
+//     discard one-time prekeys, and make each vault hold the media that it lists.
 //
 // So whatever the backup holds has a seq below the floor, where a returning device's cursor
 // hides what it has seen. Conversations, groups and devices may have begun after the backup,
@@ -29,8 +29,10 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/host"
+	"github.com/rookery-im/rookery/actors/media"
 	"github.com/rookery-im/rookery/actors/user"
 	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -167,7 +169,20 @@ func (c *converter) convertUser(n uint32, id string) error {
 		return err
 	}
 	err = core.(*user.State).BeginEra(c.ctx, rows, func(out actor.Output) error { return c.write(n, out) })
-	return cmp.Or(err, c.forgetSessions(n, id))
+	return cmp.Or(err, c.forgetSessions(n, id), c.holdVault(id))
+}
+
+// holdVault adds the holds that are lacking because a file's shard was captured before the user's.
+func (c *converter) holdVault(owner string) error {
+	ids, err := user.VaultMedia(c.rowsOf(owner))
+	for _, id := range ids {
+		file := ident.ActorOfMedia(id)
+		out, holdErr := media.RestoreHold(c.rowsOf(file), id, owner)
+		if err = cmp.Or(err, holdErr, c.write(c.ShardOf(file), out)); err != nil {
+			break
+		}
+	}
+	return err
 }
 
 // forgetSessions lets an actor accept sends from any session, because Raft terms begin again.

@@ -19,9 +19,16 @@ type file struct {
 	core
 	file *storepb.MediaFile // nil without ids
 	ids  map[string]*storepb.MediaRow
+	// vaults has, by id, the users whose vaults hold it; see holds.go.
+	vaults map[string]map[string]bool
 }
 
 func loadFile(c core, rows actor.Rows) (*file, error) {
+	f, err := loadIDs(c, rows)
+	return f, errors.Join(err, f.loadHolds(rows))
+}
+
+func loadIDs(c core, rows actor.Rows) (*file, error) {
 	own, errFile := loadRows[storepb.MediaFile](rows, fileRow)
 	ids, errIDs := loadRows[storepb.MediaRow](rows, idRow)
 	f := &file{core: c, file: own[""], ids: ids}
@@ -37,13 +44,13 @@ func (f *file) Step(ctx actor.Context, in actor.Input) actor.Output {
 	return f.step(ctx, in, f.expire, f.handle)
 }
 
-// expired reports whether an id is gone. One with holders lives until a Release.
-func expired(row *storepb.MediaRow, now uint64) bool {
-	return row.GetExpires() <= now && len(row.GetHolders()) == 0
-}
+// held reports whether an id is a picture or in a vault. It then lives until a Release.
+func held(row *storepb.MediaRow) bool { return len(row.GetHolders()) > 0 || row.GetVaults() > 0 }
+
+func expired(row *storepb.MediaRow, now uint64) bool { return row.GetExpires() <= now && !held(row) }
 
 func (f *file) schedule(row *storepb.MediaRow) {
-	if len(row.GetHolders()) == 0 {
+	if !held(row) {
 		f.expiresAt(row.GetExpires())
 	}
 }
@@ -64,6 +71,7 @@ func (f *file) handle(ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 	row := f.ids[id]
 	usable := row != nil && !row.GetPending()
 	var refusal *nodepb.Fault
+	var vaults []string
 	switch {
 	case r.GetDescribe() != nil:
 	case r.GetReserve() != nil:
@@ -76,7 +84,11 @@ func (f *file) handle(ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 	case r.GetRenew() != nil:
 		refusal = f.hold(id, r.GetRenew().GetHolder())
 	case r.GetRelease() != nil:
-		f.release(id, r.GetRelease().GetHolders())
+		f.release(id, r.GetRelease())
+	case r.GetHold() != nil:
+		refusal = f.holdForVault(id, r.GetHold())
+	case r.GetListVaults() != nil:
+		vaults = slices.Sorted(maps.Keys(f.vaults[id]))
 	case r.GetDelete() == nil:
 		refusal = unknownRequest()
 	case row.GetOwner() != r.GetDelete().GetOwner() || row.GetAccount() != r.GetDelete().GetAccount():
@@ -84,7 +96,7 @@ func (f *file) handle(ask *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
 	default:
 		f.remove(id)
 	}
-	return &nodepb.Answer{Body: &nodepb.Answer_Media{Media: &nodepb.MediaView{Id: id, File: f.file, Row: f.ids[id]}}}, refusal
+	return &nodepb.Answer{Body: &nodepb.Answer_Media{Media: &nodepb.MediaView{Id: id, File: f.file, Row: f.ids[id], Vaults: vaults}}}, refusal
 }
 
 func (f *file) reserve(id string, r *nodepb.FileRequest_Reserve) *nodepb.Fault {
@@ -120,22 +132,31 @@ func (f *file) hold(id, holder string) *nodepb.Fault {
 
 // release drops holders. A holder that was added since the caller asked them has renewed the
 // id, and so makes this a no-op.
-func (f *file) release(id string, unused []string) {
-	row := f.ids[id]
+func (f *file) release(id string, r *nodepb.FileRequest_Release) {
+	row, unused := f.ids[id], r.GetHolders()
 	if row.GetExpires() > f.ctx.Expiry {
 		return
 	}
+	if row.GetExpires() == r.GetExpires() {
+		f.dropHolds(id, r.GetVaults())
+	}
 	holders := slices.DeleteFunc(slices.Clone(row.GetHolders()), func(h string) bool { return slices.Contains(unused, h) })
-	if len(holders) == 0 {
+	if len(holders) == 0 && len(f.vaults[id]) == 0 {
 		f.remove(id)
 		return
 	}
 	f.renew(id, holders)
 }
 
-func (f *file) renew(id string, holders []string) {
-	row := copyRow(f.ids[id])
-	row.Pending, row.Expires, row.Holders = false, f.renewed(), holders
+func (f *file) renew(id string, holders []string) { f.renewUntil(id, holders, f.renewed()) }
+
+func (f *file) renewUntil(id string, holders []string, expires uint64) {
+	was := f.ids[id]
+	if was.GetVaults() > 0 { // a vault may have been promised more time
+		expires = max(expires, was.GetExpires())
+	}
+	row := copyRow(was)
+	row.Pending, row.Expires, row.Holders, row.Vaults = false, expires, holders, uint32(len(f.vaults[id]))
 	f.store(id, row)
 }
 
@@ -153,6 +174,7 @@ func (f *file) store(id string, row *storepb.MediaRow) {
 
 // remove deletes an id, and the file's row with the last one.
 func (f *file) remove(id string) {
+	f.dropHolds(id, slices.Sorted(maps.Keys(f.vaults[id])))
 	delete(f.ids, id)
 	f.put(idRow, id, nil)
 	if len(f.ids) == 0 {
@@ -163,7 +185,7 @@ func (f *file) remove(id string) {
 
 // ConfirmedIDs reads the usable ids of a file from its actor's rows.
 func ConfirmedIDs(rows actor.Rows) (views []*nodepb.MediaView, err error) {
-	f, err := loadFile(core{}, rows)
+	f, err := loadIDs(core{}, rows)
 	for id, row := range f.ids {
 		if !row.GetPending() {
 			views = append(views, &nodepb.MediaView{Id: id, File: f.file, Row: row})

@@ -19,6 +19,7 @@ import (
 const (
 	fileRow     mailbox.Kind = 'F' // of a file; no suffix: MediaFile
 	idRow       mailbox.Kind = 'I' // of a file; media id: MediaRow
+	holdRow     mailbox.Kind = 'V' // of a file; media id, user: VaultHoldRow
 	uploaderRow mailbox.Kind = 'Q' // of uploads; no suffix: UploaderRow
 	uploadRow   mailbox.Kind = 'U' // of uploads; media id: UploadRow
 )

@@ -15,7 +15,7 @@ import (
 func features() []userFeature {
 	return []userFeature{
 		accountFeature(), deviceFeature(), profileFeature(), messageFeature(), blockFeature(), groupFeature(), nameFeature(), operatorFeature(),
-		contactFeature(), statusFeature(), pushFeature(), conversationFeature(), keyFeature(),
+		contactFeature(), statusFeature(), pushFeature(), conversationFeature(), keyFeature(), vaultFeature(),
 	}
 }
 

@@ -59,16 +59,41 @@ func (r records) describe(ctx context.Context, name string) (*storepb.MediaFile,
 	return nil, nil
 }
 
-// release asks the holders of an id whose time has run out whether it is still their picture.
-// The id is renewed if one says so or does not answer, and deleted otherwise.
+// release asks the holders of an id whose time has run out whether it is still their picture, or
+// in their vault. The id is renewed if one says so or does not answer, and deleted otherwise.
 func (r records) release(ctx context.Context, view *nodepb.MediaView) {
-	var unused []string
+	release := &nodepb.FileRequest_Release{}
 	for _, holder := range view.GetRow().GetHolders() {
 		_, f := r.ask(ctx, &nodepb.Ask{User: holder, Body: &nodepb.Ask_UsesMedia{UsesMedia: &nodepb.UsesMedia{Id: view.GetId()}}})
 		if f.GetCode() == string(fault.NotFound) {
-			unused = append(unused, holder)
+			release.Holders = append(release.Holders, holder)
 		}
 	}
+	if view.GetRow().GetVaults() > 0 {
+		current, f := r.file(ctx, &nodepb.FileRequest{Id: view.GetId(), Body: &nodepb.FileRequest_ListVaults_{ListVaults: &nodepb.FileRequest_ListVaults{}}})
+		if f != nil || current.GetRow().GetExpires() != view.GetRow().GetExpires() { // another node was faster
+			return
+		}
+		release.Vaults, release.Expires = r.formerVaults(ctx, current), current.GetRow().GetExpires()
+	}
 	// After a fault the next sweep asks again.
-	_, _ = r.file(ctx, &nodepb.FileRequest{Id: view.GetId(), Body: &nodepb.FileRequest_Release_{Release: &nodepb.FileRequest_Release{Holders: unused}}})
+	_, _ = r.file(ctx, &nodepb.FileRequest{Id: view.GetId(), Body: &nodepb.FileRequest_Release_{Release: release}})
+}
+
+// formerVaults returns the users whose vaults no longer keep an id. No vault keeps the upload of
+// a deleted account.
+func (r records) formerVaults(ctx context.Context, view *nodepb.MediaView) (users []string) {
+	uploader := &nodepb.Ask_HasAccount{HasAccount: &nodepb.HasAccount{Account: view.GetRow().GetAccount()}}
+	if _, f := r.ask(ctx, &nodepb.Ask{User: view.GetRow().GetOwner(), Body: uploader}); f.GetCode() == string(fault.NotFound) {
+		return view.GetVaults()
+	}
+	for _, user := range view.GetVaults() {
+		_, f := r.ask(ctx, &nodepb.Ask{User: user, Body: &nodepb.Ask_VaultLists{VaultLists: &nodepb.VaultLists{Id: view.GetId()}}})
+		if f.GetCode() == string(fault.NotFound) {
+			users = append(users, user)
+		} else if f != nil {
+			break // the id stays in any case, and each further request could wait as long
+		}
+	}
+	return users
 }

@@ -200,6 +200,13 @@ func (s *Service) Renew(ctx context.Context, id, holder string) (*nodepb.MediaVi
 	return view, f
 }
 
+// Hold keeps a valid id alive for as long as the user's vault lists it. The vault must begin to
+// list it within the given time.
+func (s *Service) Hold(ctx context.Context, id, user string, within time.Duration) (*nodepb.MediaView, *nodepb.Fault) {
+	hold := &nodepb.FileRequest_Hold{User: user, Within: uint64(within.Milliseconds())}
+	return s.records.file(ctx, &nodepb.FileRequest{Id: id, Body: &nodepb.FileRequest_Hold_{Hold: hold}})
+}
+
 // Delete removes a valid id of this owner, and the file if it has no other.
 func (s *Service) Delete(ctx context.Context, id, owner string, account uint64) *nodepb.Fault {
 	view, f := s.Get(ctx, id)

@@ -103,14 +103,14 @@ func (s *sweeper) sweepFolder(ctx context.Context, v *control.View, report *cont
 }
 
 // recorded returns the size of each file in this node's shards by name, and has the holders of
-// expired pictures asked.
+// expired ids asked.
 func (s *sweeper) recorded(ctx context.Context, v *control.View) (map[string]int64, error) {
 	sizes, now := map[string]int64{}, uint64(s.cfg.Now().UnixMilli())
 	return sizes, s.cfg.Records(ctx, func(id *nodepb.MediaView) {
 		name, row := id.GetFile().GetName(), id.GetRow()
 		if slices.Contains(s.replicas.homes(v, name), s.cfg.Node) {
 			sizes[name] = int64(id.GetFile().GetSize())
-			if len(row.GetHolders()) > 0 && row.GetExpires() <= now {
+			if (len(row.GetHolders()) > 0 || row.GetVaults() > 0) && row.GetExpires() <= now {
 				s.records.release(ctx, id)
 			}
 		}

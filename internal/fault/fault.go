@@ -52,6 +52,8 @@ const (
 	ReasonMediaQuota        = "media_quota"            // rate_limited, payload_too_large: the user's daily upload quota
 	ReasonDiskFull          = "disk_full"              // unavailable: the space that is left is kept for messages
 	ReasonNoDevice          = "no_device"              // unauthenticated: the token is valid, but names no device
+	ReasonVaultChanged      = "vault_changed"          // failed_precondition: another device wrote the vault first
+	ReasonVaultFull         = "vault_full"             // payload_too_large: the files that a vault lists are too large together
 )
 
 // Status returns the code's HTTP status, or 500 for an unknown code.
@@ -88,6 +90,11 @@ func (c Code) Retryable() bool {
 // CopiesFull is the error for a sender whose other devices have too many copies waiting.
 func CopiesFull() *nodepb.Fault {
 	return New(MailboxFull, ReasonOwnCopies, "to: too many copies wait for a device of yours that is away: unlink it, or have it connect")
+}
+
+// VaultChanged is the error for a write that does not name the vault's current version.
+func VaultChanged() *nodepb.Fault {
+	return New(FailedPrecondition, ReasonVaultChanged, "version: is not the vault's current version; read the vault, and write it again")
 }
 
 // New makes a fault; the message is for people and names the field at fault.

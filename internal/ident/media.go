@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/base32"
 	"errors"
+	"hash/crc32"
 	"strings"
 
 	"github.com/rookery-im/rookery/internal/limits"
@@ -26,6 +27,9 @@ const (
 
 // FileActorLen is the length of the id of a file's actor.
 const FileActorLen = len(FilePrefix) + mediaPartLen
+
+// MediaIDLen is the length of a media id.
+const MediaIDLen = len(mediaPrefix) + 2*mediaPartLen
 
 // ErrMediaID means that a text is not a media id.
 var ErrMediaID = errors.New("must be a media id: m_ and 48 lower-case letters and digits")
@@ -79,3 +83,6 @@ func ActorOfUploads(user string) string {
 	}
 	return UploadsPrefix + user
 }
+
+// VaultPart returns the number of the part in which a vault stores a media id.
+func VaultPart(id string) byte { return byte(crc32.ChecksumIEEE([]byte(id))) }

@@ -34,3 +34,15 @@ const (
 	// MediaScrubBytes is how much one sweep reads to look for damage.
 	MediaScrubBytes = 1 << 30
 )
+
+// The vault.
+const (
+	VaultHeader = 64 << 10 // bytes
+	VaultMedia  = 16_384   // ids that one vault lists
+	VaultBytes  = 10 << 30 // default size of the files that one vault lists, together
+	VaultBody   = 2 << 20  // the REST body that writes a vault
+	VaultsPerID = 8192     // vaults that hold the same id
+
+	// VaultHoldTime is how much longer a write of a vault may take for each id that it adds.
+	VaultHoldTime = 2 * time.Millisecond
+)

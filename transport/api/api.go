@@ -95,7 +95,7 @@ func (a *API) routes() routes {
 	for _, feature := range []routes{
 		a.accountRoutes(), a.deviceRoutes(), a.profileRoutes(), a.messageRoutes(), a.nodeRoutes(), a.blockRoutes(), a.groupRoutes(),
 		a.frameRoutes(), a.mediaRoutes(), a.tusRoutes(), a.contactRoutes(), a.statusRoutes(), a.pushRoutes(), a.iceRoutes(),
-		a.serverRoutes(), a.conversationRoutes(), a.keyRoutes(),
+		a.serverRoutes(), a.conversationRoutes(), a.keyRoutes(), a.vaultRoutes(),
 	} {
 		for pattern, h := range feature {
 			invariant.Check(all[pattern] == nil, "api: two handlers for %s", pattern)

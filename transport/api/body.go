@@ -65,6 +65,9 @@ func BodyMax(r *http.Request) int {
 	if isUpload(r) {
 		return admission.Streamed
 	}
+	if r.Method == http.MethodPut && r.URL.Path == vaultPath {
+		return limits.VaultBody
+	}
 	if r.Method == http.MethodPut && r.URL.Path == prekeysPath || r.Method == http.MethodPost && slices.Contains([]string{messagesPath, groupsPath, statusesPath, lookupPath, serverMessagesPath, serverGroupsPath}, r.URL.Path) {
 		return limits.Body
 	}

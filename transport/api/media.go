@@ -27,6 +27,7 @@ type MediaService interface {
 	Get(ctx context.Context, id string) (*nodepb.MediaView, *nodepb.Fault)
 	Open(ctx context.Context, file *storepb.MediaFile) io.ReadSeekCloser
 	Renew(ctx context.Context, id, holder string) (*nodepb.MediaView, *nodepb.Fault)
+	Hold(ctx context.Context, id, user string, within time.Duration) (*nodepb.MediaView, *nodepb.Fault)
 	Delete(ctx context.Context, id, owner string, account uint64) *nodepb.Fault
 	Find(ctx context.Context, owner string, account uint64, q *nodepb.UploadsRequest_Find) (found []*nodepb.MediaView, next string, f *nodepb.Fault)
 }
@@ -36,6 +37,8 @@ type Media struct {
 	Service MediaService
 	// MaxBytes limits an image, a video or a recording, and DocumentMaxBytes a document.
 	MaxBytes, DocumentMaxBytes int64
+	// VaultBytes limits the files that one vault lists, together.
+	VaultBytes int64
 	// PublicURL begins every signed link. If it is empty, links name the host that was asked.
 	PublicURL string
 	// Keys sign links.

@@ -39,7 +39,7 @@ func (a *API) createLink(m *mediaCall) (reply, *nodepb.Fault) {
 	expires := a.cfg.Now().Truncate(limits.MediaLinkPeriod).Add(2 * limits.MediaLinkPeriod).UTC()
 	until := strconv.FormatInt(expires.Unix(), 10)
 	query := url.Values{"expires": {until}, "key": {key.ID}, "signature": {signLink(key, m.id, until)}}
-	if row := view.GetRow(); len(row.GetHolders()) == 0 && fromMillis(row.GetExpires()).Before(expires) {
+	if row := view.GetRow(); len(row.GetHolders()) == 0 && row.GetVaults() == 0 && fromMillis(row.GetExpires()).Before(expires) {
 		expires = fromMillis(row.GetExpires())
 	}
 	return object(http.StatusCreated, struct {

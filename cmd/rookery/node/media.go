@@ -24,6 +24,8 @@ type MediaConfig struct {
 	MaxBytes, DocumentMaxBytes int64
 	// Quota is how many bytes a user may upload on one day.
 	Quota int64
+	// VaultBytes limits the files that one vault lists, together.
+	VaultBytes int64
 	// Reserve is how many bytes media leaves free on the disk, besides Config.DiskReserve.
 	Reserve int64
 	// PublicURL begins every signed link.
@@ -37,6 +39,7 @@ type MediaConfig struct {
 func (c MediaConfig) withDefaults() MediaConfig {
 	c.MaxBytes, c.DocumentMaxBytes = cmp.Or(c.MaxBytes, limits.MediaBytes), cmp.Or(c.DocumentMaxBytes, limits.MediaDocumentBytes)
 	c.Quota, c.Reserve = cmp.Or(c.Quota, limits.MediaQuota), cmp.Or(c.Reserve, limits.MediaReserve)
+	c.VaultBytes = cmp.Or(c.VaultBytes, limits.VaultBytes)
 	c.SweepEvery = cmp.Or(c.SweepEvery, limits.MediaSweepEvery)
 	c.S3.Region = cmp.Or(c.S3.Region, defaultS3Region)
 	return c
@@ -46,6 +49,7 @@ func (c MediaConfig) check(check func(ok bool, settings, problem string, args ..
 	check(c.MaxBytes >= 0 && c.MaxBytes <= limits.MediaBytesMax, "media-size", "%d is not from 1 to %d", c.MaxBytes, limits.MediaBytesMax)
 	check(c.DocumentMaxBytes >= 0 && c.DocumentMaxBytes <= limits.MediaBytesMax, "media-document-size", "%d is not from 1 to %d", c.DocumentMaxBytes, limits.MediaBytesMax)
 	check(c.Quota >= 0, "media-quota", "%d is negative", c.Quota)
+	check(c.VaultBytes >= 0, "vault-size", "%d is negative", c.VaultBytes)
 	check(c.Reserve >= 0, "media-reserve", "%d is negative", c.Reserve)
 	check(c.SweepEvery >= 0, "media-sweep-every", "%v is negative", c.SweepEvery)
 	c.S3.check(check)
@@ -75,7 +79,8 @@ func (n *Node) openMedia() error {
 func (n *Node) mediaAPI() api.Media {
 	c := n.cfg.Media.withDefaults()
 	return api.Media{
-		Service: n.media, MaxBytes: c.MaxBytes, DocumentMaxBytes: c.DocumentMaxBytes, PublicURL: c.PublicURL, Keys: clusterKeys{n.agent}, Slots: n.first.conns.Gate,
+		Service: n.media, MaxBytes: c.MaxBytes, DocumentMaxBytes: c.DocumentMaxBytes, VaultBytes: c.VaultBytes,
+		PublicURL: c.PublicURL, Keys: clusterKeys{n.agent}, Slots: n.first.conns.Gate,
 	}
 }
 

@@ -19,6 +19,9 @@ func media() []Setting {
 		Name: "media-quota", Doc: "What one user may upload on one day (UTC). Give every data node the same value",
 		kind: scalar(func(c *Config) *int64 { return &c.Node.Media.Quota }, within(size[int64](), 1, 1<<50)),
 	}, {
+		Name: "vault-size", Doc: "Total size of the media files that one user's vault may keep from expiring",
+		kind: scalar(func(c *Config) *int64 { return &c.Node.Media.VaultBytes }, within(size[int64](), 1, 1<<50)),
+	}, {
 		Name: "media-reserve", Doc: "Disk space that media leaves free for messages, in addition to disk-reserve",
 		kind: scalar(func(c *Config) *int64 { return &c.Node.Media.Reserve }, within(size[int64](), 1<<20, 1<<50)),
 	}, {

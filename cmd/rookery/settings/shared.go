@@ -22,7 +22,7 @@ var (
 			"webhook-url", "webhook-events", "webhook-users", "webhook-queue-size",
 		},
 		control.RoleGateway: {
-			"registration", "registration-webhook", "token-life", "cors-origin", "rate-sends", "rate-login",
+			"registration", "registration-webhook", "token-life", "cors-origin", "rate-sends", "rate-login", "vault-size",
 			"issuer", "issuer-audience", "issuer-user-claim", "issuer-user-id", "issuer-device-claim",
 		},
 	}

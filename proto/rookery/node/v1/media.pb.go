@@ -38,6 +38,8 @@ type FileRequest struct {
 	//	*FileRequest_Delete_
 	//	*FileRequest_Release_
 	//	*FileRequest_Describe_
+	//	*FileRequest_Hold_
+	//	*FileRequest_ListVaults_
 	Body          isFileRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -150,6 +152,24 @@ func (x *FileRequest) GetDescribe() *FileRequest_Describe {
 	return nil
 }
 
+func (x *FileRequest) GetHold() *FileRequest_Hold {
+	if x != nil {
+		if x, ok := x.Body.(*FileRequest_Hold_); ok {
+			return x.Hold
+		}
+	}
+	return nil
+}
+
+func (x *FileRequest) GetListVaults() *FileRequest_ListVaults {
+	if x != nil {
+		if x, ok := x.Body.(*FileRequest_ListVaults_); ok {
+			return x.ListVaults
+		}
+	}
+	return nil
+}
+
 type isFileRequest_Body interface {
 	isFileRequest_Body()
 }
@@ -182,6 +202,15 @@ type FileRequest_Describe_ struct {
 	Describe *FileRequest_Describe `protobuf:"bytes,8,opt,name=describe,proto3,oneof"`
 }
 
+type FileRequest_Hold_ struct {
+	// From feature level Recovery on.
+	Hold *FileRequest_Hold `protobuf:"bytes,9,opt,name=hold,proto3,oneof"`
+}
+
+type FileRequest_ListVaults_ struct {
+	ListVaults *FileRequest_ListVaults `protobuf:"bytes,10,opt,name=list_vaults,json=listVaults,proto3,oneof"`
+}
+
 func (*FileRequest_Reserve_) isFileRequest_Body() {}
 
 func (*FileRequest_Confirm_) isFileRequest_Body() {}
@@ -196,11 +225,17 @@ func (*FileRequest_Release_) isFileRequest_Body() {}
 
 func (*FileRequest_Describe_) isFileRequest_Body() {}
 
+func (*FileRequest_Hold_) isFileRequest_Body() {}
+
+func (*FileRequest_ListVaults_) isFileRequest_Body() {}
+
 type MediaView struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	File          *v1.MediaFile          `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"`
-	Row           *v1.MediaRow           `protobuf:"bytes,3,opt,name=row,proto3" json:"row,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	File  *v1.MediaFile          `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"`
+	Row   *v1.MediaRow           `protobuf:"bytes,3,opt,name=row,proto3" json:"row,omitempty"`
+	// vaults are the users whose vaults hold the id.
+	Vaults        []string `protobuf:"bytes,4,rep,name=vaults,proto3" json:"vaults,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -252,6 +287,13 @@ func (x *MediaView) GetFile() *v1.MediaFile {
 func (x *MediaView) GetRow() *v1.MediaRow {
 	if x != nil {
 		return x.Row
+	}
+	return nil
+}
+
+func (x *MediaView) GetVaults() []string {
+	if x != nil {
+		return x.Vaults
 	}
 	return nil
 }
@@ -720,8 +762,12 @@ func (x *FileRequest_Delete) GetAccount() uint64 {
 // Release drops the holders that no longer use an id, and renews the id if others
 // remain. It does nothing unless the id's time has run out.
 type FileRequest_Release struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Holders       []string               `protobuf:"bytes,1,rep,name=holders,proto3" json:"holders,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Holders []string               `protobuf:"bytes,1,rep,name=holders,proto3" json:"holders,omitempty"`
+	// From feature level Recovery on. vaults are the users whose vaults no longer keep the id.
+	// They are dropped only if the id's time is still the one in expires.
+	Vaults        []string `protobuf:"bytes,2,rep,name=vaults,proto3" json:"vaults,omitempty"`
+	Expires       uint64   `protobuf:"varint,3,opt,name=expires,proto3" json:"expires,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -763,6 +809,111 @@ func (x *FileRequest_Release) GetHolders() []string {
 	return nil
 }
 
+func (x *FileRequest_Release) GetVaults() []string {
+	if x != nil {
+		return x.Vaults
+	}
+	return nil
+}
+
+func (x *FileRequest_Release) GetExpires() uint64 {
+	if x != nil {
+		return x.Expires
+	}
+	return 0
+}
+
+// Hold renews the id, and keeps it for as long as the user's vault lists it.
+type FileRequest_Hold struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	User  string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	// within, in milliseconds, is how long the vault may take to list the id.
+	Within        uint64 `protobuf:"varint,2,opt,name=within,proto3" json:"within,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FileRequest_Hold) Reset() {
+	*x = FileRequest_Hold{}
+	mi := &file_rookery_node_v1_media_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FileRequest_Hold) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FileRequest_Hold) ProtoMessage() {}
+
+func (x *FileRequest_Hold) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_media_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FileRequest_Hold.ProtoReflect.Descriptor instead.
+func (*FileRequest_Hold) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{0, 6}
+}
+
+func (x *FileRequest_Hold) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *FileRequest_Hold) GetWithin() uint64 {
+	if x != nil {
+		return x.Within
+	}
+	return 0
+}
+
+// ListVaults is Get, and also fills MediaView.vaults.
+type FileRequest_ListVaults struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FileRequest_ListVaults) Reset() {
+	*x = FileRequest_ListVaults{}
+	mi := &file_rookery_node_v1_media_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FileRequest_ListVaults) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FileRequest_ListVaults) ProtoMessage() {}
+
+func (x *FileRequest_ListVaults) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_node_v1_media_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FileRequest_ListVaults.ProtoReflect.Descriptor instead.
+func (*FileRequest_ListVaults) Descriptor() ([]byte, []int) {
+	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{0, 7}
+}
+
 // Describe asks for the file alone. The view is empty if no id refers to it.
 type FileRequest_Describe struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -772,7 +923,7 @@ type FileRequest_Describe struct {
 
 func (x *FileRequest_Describe) Reset() {
 	*x = FileRequest_Describe{}
-	mi := &file_rookery_node_v1_media_proto_msgTypes[11]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -784,7 +935,7 @@ func (x *FileRequest_Describe) String() string {
 func (*FileRequest_Describe) ProtoMessage() {}
 
 func (x *FileRequest_Describe) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_media_proto_msgTypes[11]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -797,7 +948,7 @@ func (x *FileRequest_Describe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileRequest_Describe.ProtoReflect.Descriptor instead.
 func (*FileRequest_Describe) Descriptor() ([]byte, []int) {
-	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{0, 6}
+	return file_rookery_node_v1_media_proto_rawDescGZIP(), []int{0, 8}
 }
 
 // Check refuses an upload of this size if it exceeds the quota.
@@ -810,7 +961,7 @@ type UploadsRequest_Check struct {
 
 func (x *UploadsRequest_Check) Reset() {
 	*x = UploadsRequest_Check{}
-	mi := &file_rookery_node_v1_media_proto_msgTypes[12]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -822,7 +973,7 @@ func (x *UploadsRequest_Check) String() string {
 func (*UploadsRequest_Check) ProtoMessage() {}
 
 func (x *UploadsRequest_Check) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_media_proto_msgTypes[12]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -857,7 +1008,7 @@ type UploadsRequest_Add struct {
 
 func (x *UploadsRequest_Add) Reset() {
 	*x = UploadsRequest_Add{}
-	mi := &file_rookery_node_v1_media_proto_msgTypes[13]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -869,7 +1020,7 @@ func (x *UploadsRequest_Add) String() string {
 func (*UploadsRequest_Add) ProtoMessage() {}
 
 func (x *UploadsRequest_Add) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_media_proto_msgTypes[13]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -916,7 +1067,7 @@ type UploadsRequest_Extend struct {
 
 func (x *UploadsRequest_Extend) Reset() {
 	*x = UploadsRequest_Extend{}
-	mi := &file_rookery_node_v1_media_proto_msgTypes[14]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -928,7 +1079,7 @@ func (x *UploadsRequest_Extend) String() string {
 func (*UploadsRequest_Extend) ProtoMessage() {}
 
 func (x *UploadsRequest_Extend) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_media_proto_msgTypes[14]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -960,7 +1111,7 @@ type UploadsRequest_Remove struct {
 
 func (x *UploadsRequest_Remove) Reset() {
 	*x = UploadsRequest_Remove{}
-	mi := &file_rookery_node_v1_media_proto_msgTypes[15]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -972,7 +1123,7 @@ func (x *UploadsRequest_Remove) String() string {
 func (*UploadsRequest_Remove) ProtoMessage() {}
 
 func (x *UploadsRequest_Remove) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_media_proto_msgTypes[15]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1008,7 +1159,7 @@ type UploadsRequest_Find struct {
 
 func (x *UploadsRequest_Find) Reset() {
 	*x = UploadsRequest_Find{}
-	mi := &file_rookery_node_v1_media_proto_msgTypes[16]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1020,7 +1171,7 @@ func (x *UploadsRequest_Find) String() string {
 func (*UploadsRequest_Find) ProtoMessage() {}
 
 func (x *UploadsRequest_Find) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_node_v1_media_proto_msgTypes[16]
+	mi := &file_rookery_node_v1_media_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1068,7 +1219,7 @@ var File_rookery_node_v1_media_proto protoreflect.FileDescriptor
 
 const file_rookery_node_v1_media_proto_rawDesc = "" +
 	"\n" +
-	"\x1brookery/node/v1/media.proto\x12\x0frookery.node.v1\x1a\x1crookery/store/v1/media.proto\"\xe9\x05\n" +
+	"\x1brookery/node/v1/media.proto\x12\x0frookery.node.v1\x1a\x1crookery/store/v1/media.proto\"\xe2\a\n" +
 	"\vFileRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12@\n" +
 	"\areserve\x18\x02 \x01(\v2$.rookery.node.v1.FileRequest.ReserveH\x00R\areserve\x12@\n" +
@@ -1077,7 +1228,11 @@ const file_rookery_node_v1_media_proto_rawDesc = "" +
 	"\x05renew\x18\x05 \x01(\v2\".rookery.node.v1.FileRequest.RenewH\x00R\x05renew\x12=\n" +
 	"\x06delete\x18\x06 \x01(\v2#.rookery.node.v1.FileRequest.DeleteH\x00R\x06delete\x12@\n" +
 	"\arelease\x18\a \x01(\v2$.rookery.node.v1.FileRequest.ReleaseH\x00R\arelease\x12C\n" +
-	"\bdescribe\x18\b \x01(\v2%.rookery.node.v1.FileRequest.DescribeH\x00R\bdescribe\x1ah\n" +
+	"\bdescribe\x18\b \x01(\v2%.rookery.node.v1.FileRequest.DescribeH\x00R\bdescribe\x127\n" +
+	"\x04hold\x18\t \x01(\v2!.rookery.node.v1.FileRequest.HoldH\x00R\x04hold\x12J\n" +
+	"\vlist_vaults\x18\n" +
+	" \x01(\v2'.rookery.node.v1.FileRequest.ListVaultsH\x00R\n" +
+	"listVaults\x1ah\n" +
 	"\aReserve\x12/\n" +
 	"\x04file\x18\x01 \x01(\v2\x1b.rookery.store.v1.MediaFileR\x04file\x12,\n" +
 	"\x03row\x18\x02 \x01(\v2\x1a.rookery.store.v1.MediaRowR\x03row\x1a\t\n" +
@@ -1087,16 +1242,24 @@ const file_rookery_node_v1_media_proto_rawDesc = "" +
 	"\x06holder\x18\x01 \x01(\tR\x06holder\x1a8\n" +
 	"\x06Delete\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x12\x18\n" +
-	"\aaccount\x18\x02 \x01(\x04R\aaccount\x1a#\n" +
+	"\aaccount\x18\x02 \x01(\x04R\aaccount\x1aU\n" +
 	"\aRelease\x12\x18\n" +
-	"\aholders\x18\x01 \x03(\tR\aholders\x1a\n" +
+	"\aholders\x18\x01 \x03(\tR\aholders\x12\x16\n" +
+	"\x06vaults\x18\x02 \x03(\tR\x06vaults\x12\x18\n" +
+	"\aexpires\x18\x03 \x01(\x04R\aexpires\x1a2\n" +
+	"\x04Hold\x12\x12\n" +
+	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
+	"\x06within\x18\x02 \x01(\x04R\x06within\x1a\f\n" +
+	"\n" +
+	"ListVaults\x1a\n" +
 	"\n" +
 	"\bDescribeB\x06\n" +
-	"\x04body\"z\n" +
+	"\x04body\"\x92\x01\n" +
 	"\tMediaView\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12/\n" +
 	"\x04file\x18\x02 \x01(\v2\x1b.rookery.store.v1.MediaFileR\x04file\x12,\n" +
-	"\x03row\x18\x03 \x01(\v2\x1a.rookery.store.v1.MediaRowR\x03row\"\xf5\x04\n" +
+	"\x03row\x18\x03 \x01(\v2\x1a.rookery.store.v1.MediaRowR\x03row\x12\x16\n" +
+	"\x06vaults\x18\x04 \x03(\tR\x06vaults\"\xf5\x04\n" +
 	"\x0eUploadsRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12=\n" +
 	"\x05check\x18\x02 \x01(\v2%.rookery.node.v1.UploadsRequest.CheckH\x00R\x05check\x127\n" +
@@ -1138,28 +1301,30 @@ func file_rookery_node_v1_media_proto_rawDescGZIP() []byte {
 	return file_rookery_node_v1_media_proto_rawDescData
 }
 
-var file_rookery_node_v1_media_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_rookery_node_v1_media_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_rookery_node_v1_media_proto_goTypes = []any{
-	(*FileRequest)(nil),           // 0: rookery.node.v1.FileRequest
-	(*MediaView)(nil),             // 1: rookery.node.v1.MediaView
-	(*UploadsRequest)(nil),        // 2: rookery.node.v1.UploadsRequest
-	(*UploadsView)(nil),           // 3: rookery.node.v1.UploadsView
-	(*UsesMedia)(nil),             // 4: rookery.node.v1.UsesMedia
-	(*FileRequest_Reserve)(nil),   // 5: rookery.node.v1.FileRequest.Reserve
-	(*FileRequest_Confirm)(nil),   // 6: rookery.node.v1.FileRequest.Confirm
-	(*FileRequest_Get)(nil),       // 7: rookery.node.v1.FileRequest.Get
-	(*FileRequest_Renew)(nil),     // 8: rookery.node.v1.FileRequest.Renew
-	(*FileRequest_Delete)(nil),    // 9: rookery.node.v1.FileRequest.Delete
-	(*FileRequest_Release)(nil),   // 10: rookery.node.v1.FileRequest.Release
-	(*FileRequest_Describe)(nil),  // 11: rookery.node.v1.FileRequest.Describe
-	(*UploadsRequest_Check)(nil),  // 12: rookery.node.v1.UploadsRequest.Check
-	(*UploadsRequest_Add)(nil),    // 13: rookery.node.v1.UploadsRequest.Add
-	(*UploadsRequest_Extend)(nil), // 14: rookery.node.v1.UploadsRequest.Extend
-	(*UploadsRequest_Remove)(nil), // 15: rookery.node.v1.UploadsRequest.Remove
-	(*UploadsRequest_Find)(nil),   // 16: rookery.node.v1.UploadsRequest.Find
-	(*v1.MediaFile)(nil),          // 17: rookery.store.v1.MediaFile
-	(*v1.MediaRow)(nil),           // 18: rookery.store.v1.MediaRow
-	(*v1.UploadRow)(nil),          // 19: rookery.store.v1.UploadRow
+	(*FileRequest)(nil),            // 0: rookery.node.v1.FileRequest
+	(*MediaView)(nil),              // 1: rookery.node.v1.MediaView
+	(*UploadsRequest)(nil),         // 2: rookery.node.v1.UploadsRequest
+	(*UploadsView)(nil),            // 3: rookery.node.v1.UploadsView
+	(*UsesMedia)(nil),              // 4: rookery.node.v1.UsesMedia
+	(*FileRequest_Reserve)(nil),    // 5: rookery.node.v1.FileRequest.Reserve
+	(*FileRequest_Confirm)(nil),    // 6: rookery.node.v1.FileRequest.Confirm
+	(*FileRequest_Get)(nil),        // 7: rookery.node.v1.FileRequest.Get
+	(*FileRequest_Renew)(nil),      // 8: rookery.node.v1.FileRequest.Renew
+	(*FileRequest_Delete)(nil),     // 9: rookery.node.v1.FileRequest.Delete
+	(*FileRequest_Release)(nil),    // 10: rookery.node.v1.FileRequest.Release
+	(*FileRequest_Hold)(nil),       // 11: rookery.node.v1.FileRequest.Hold
+	(*FileRequest_ListVaults)(nil), // 12: rookery.node.v1.FileRequest.ListVaults
+	(*FileRequest_Describe)(nil),   // 13: rookery.node.v1.FileRequest.Describe
+	(*UploadsRequest_Check)(nil),   // 14: rookery.node.v1.UploadsRequest.Check
+	(*UploadsRequest_Add)(nil),     // 15: rookery.node.v1.UploadsRequest.Add
+	(*UploadsRequest_Extend)(nil),  // 16: rookery.node.v1.UploadsRequest.Extend
+	(*UploadsRequest_Remove)(nil),  // 17: rookery.node.v1.UploadsRequest.Remove
+	(*UploadsRequest_Find)(nil),    // 18: rookery.node.v1.UploadsRequest.Find
+	(*v1.MediaFile)(nil),           // 19: rookery.store.v1.MediaFile
+	(*v1.MediaRow)(nil),            // 20: rookery.store.v1.MediaRow
+	(*v1.UploadRow)(nil),           // 21: rookery.store.v1.UploadRow
 }
 var file_rookery_node_v1_media_proto_depIdxs = []int32{
 	5,  // 0: rookery.node.v1.FileRequest.reserve:type_name -> rookery.node.v1.FileRequest.Reserve
@@ -1168,22 +1333,24 @@ var file_rookery_node_v1_media_proto_depIdxs = []int32{
 	8,  // 3: rookery.node.v1.FileRequest.renew:type_name -> rookery.node.v1.FileRequest.Renew
 	9,  // 4: rookery.node.v1.FileRequest.delete:type_name -> rookery.node.v1.FileRequest.Delete
 	10, // 5: rookery.node.v1.FileRequest.release:type_name -> rookery.node.v1.FileRequest.Release
-	11, // 6: rookery.node.v1.FileRequest.describe:type_name -> rookery.node.v1.FileRequest.Describe
-	17, // 7: rookery.node.v1.MediaView.file:type_name -> rookery.store.v1.MediaFile
-	18, // 8: rookery.node.v1.MediaView.row:type_name -> rookery.store.v1.MediaRow
-	12, // 9: rookery.node.v1.UploadsRequest.check:type_name -> rookery.node.v1.UploadsRequest.Check
-	13, // 10: rookery.node.v1.UploadsRequest.add:type_name -> rookery.node.v1.UploadsRequest.Add
-	14, // 11: rookery.node.v1.UploadsRequest.extend:type_name -> rookery.node.v1.UploadsRequest.Extend
-	15, // 12: rookery.node.v1.UploadsRequest.remove:type_name -> rookery.node.v1.UploadsRequest.Remove
-	16, // 13: rookery.node.v1.UploadsRequest.find:type_name -> rookery.node.v1.UploadsRequest.Find
-	17, // 14: rookery.node.v1.FileRequest.Reserve.file:type_name -> rookery.store.v1.MediaFile
-	18, // 15: rookery.node.v1.FileRequest.Reserve.row:type_name -> rookery.store.v1.MediaRow
-	19, // 16: rookery.node.v1.UploadsRequest.Add.row:type_name -> rookery.store.v1.UploadRow
-	17, // [17:17] is the sub-list for method output_type
-	17, // [17:17] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	13, // 6: rookery.node.v1.FileRequest.describe:type_name -> rookery.node.v1.FileRequest.Describe
+	11, // 7: rookery.node.v1.FileRequest.hold:type_name -> rookery.node.v1.FileRequest.Hold
+	12, // 8: rookery.node.v1.FileRequest.list_vaults:type_name -> rookery.node.v1.FileRequest.ListVaults
+	19, // 9: rookery.node.v1.MediaView.file:type_name -> rookery.store.v1.MediaFile
+	20, // 10: rookery.node.v1.MediaView.row:type_name -> rookery.store.v1.MediaRow
+	14, // 11: rookery.node.v1.UploadsRequest.check:type_name -> rookery.node.v1.UploadsRequest.Check
+	15, // 12: rookery.node.v1.UploadsRequest.add:type_name -> rookery.node.v1.UploadsRequest.Add
+	16, // 13: rookery.node.v1.UploadsRequest.extend:type_name -> rookery.node.v1.UploadsRequest.Extend
+	17, // 14: rookery.node.v1.UploadsRequest.remove:type_name -> rookery.node.v1.UploadsRequest.Remove
+	18, // 15: rookery.node.v1.UploadsRequest.find:type_name -> rookery.node.v1.UploadsRequest.Find
+	19, // 16: rookery.node.v1.FileRequest.Reserve.file:type_name -> rookery.store.v1.MediaFile
+	20, // 17: rookery.node.v1.FileRequest.Reserve.row:type_name -> rookery.store.v1.MediaRow
+	21, // 18: rookery.node.v1.UploadsRequest.Add.row:type_name -> rookery.store.v1.UploadRow
+	19, // [19:19] is the sub-list for method output_type
+	19, // [19:19] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_media_proto_init() }
@@ -1199,6 +1366,8 @@ func file_rookery_node_v1_media_proto_init() {
 		(*FileRequest_Delete_)(nil),
 		(*FileRequest_Release_)(nil),
 		(*FileRequest_Describe_)(nil),
+		(*FileRequest_Hold_)(nil),
+		(*FileRequest_ListVaults_)(nil),
 	}
 	file_rookery_node_v1_media_proto_msgTypes[2].OneofWrappers = []any{
 		(*UploadsRequest_Check_)(nil),
@@ -1213,7 +1382,7 @@ func file_rookery_node_v1_media_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_node_v1_media_proto_rawDesc), len(file_rookery_node_v1_media_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   17,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1075,6 +1075,11 @@ type Ask struct {
 	//	*Ask_SetMute
 	//	*Ask_PutKeys
 	//	*Ask_GetKeys
+	//	*Ask_GetVault
+	//	*Ask_PutVault
+	//	*Ask_DeleteVault
+	//	*Ask_VaultLists
+	//	*Ask_HasAccount
 	Body          isAsk_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1537,6 +1542,51 @@ func (x *Ask) GetGetKeys() *GetKeys {
 	return nil
 }
 
+func (x *Ask) GetGetVault() *GetVault {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_GetVault); ok {
+			return x.GetVault
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetPutVault() *PutVault {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_PutVault); ok {
+			return x.PutVault
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetDeleteVault() *DeleteVault {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_DeleteVault); ok {
+			return x.DeleteVault
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetVaultLists() *VaultLists {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_VaultLists); ok {
+			return x.VaultLists
+		}
+	}
+	return nil
+}
+
+func (x *Ask) GetHasAccount() *HasAccount {
+	if x != nil {
+		if x, ok := x.Body.(*Ask_HasAccount); ok {
+			return x.HasAccount
+		}
+	}
+	return nil
+}
+
 type isAsk_Body interface {
 	isAsk_Body()
 }
@@ -1715,6 +1765,27 @@ type Ask_GetKeys struct {
 	GetKeys *GetKeys `protobuf:"bytes,111,opt,name=get_keys,json=getKeys,proto3,oneof"`
 }
 
+type Ask_GetVault struct {
+	// From feature level Recovery on.
+	GetVault *GetVault `protobuf:"bytes,130,opt,name=get_vault,json=getVault,proto3,oneof"`
+}
+
+type Ask_PutVault struct {
+	PutVault *PutVault `protobuf:"bytes,131,opt,name=put_vault,json=putVault,proto3,oneof"`
+}
+
+type Ask_DeleteVault struct {
+	DeleteVault *DeleteVault `protobuf:"bytes,132,opt,name=delete_vault,json=deleteVault,proto3,oneof"`
+}
+
+type Ask_VaultLists struct {
+	VaultLists *VaultLists `protobuf:"bytes,133,opt,name=vault_lists,json=vaultLists,proto3,oneof"`
+}
+
+type Ask_HasAccount struct {
+	HasAccount *HasAccount `protobuf:"bytes,134,opt,name=has_account,json=hasAccount,proto3,oneof"`
+}
+
 func (*Ask_Register) isAsk_Body() {}
 
 func (*Ask_GetCredentials) isAsk_Body() {}
@@ -1798,6 +1869,16 @@ func (*Ask_SetMute) isAsk_Body() {}
 func (*Ask_PutKeys) isAsk_Body() {}
 
 func (*Ask_GetKeys) isAsk_Body() {}
+
+func (*Ask_GetVault) isAsk_Body() {}
+
+func (*Ask_PutVault) isAsk_Body() {}
+
+func (*Ask_DeleteVault) isAsk_Body() {}
+
+func (*Ask_VaultLists) isAsk_Body() {}
+
+func (*Ask_HasAccount) isAsk_Body() {}
 
 type Register struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -3832,6 +3913,7 @@ type Answer struct {
 	//	*Answer_Push
 	//	*Answer_Conversations
 	//	*Answer_Keys
+	//	*Answer_Vault
 	Body          isAnswer_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4124,6 +4206,15 @@ func (x *Answer) GetKeys() *Keys {
 	return nil
 }
 
+func (x *Answer) GetVault() *Vault {
+	if x != nil {
+		if x, ok := x.Body.(*Answer_Vault); ok {
+			return x.Vault
+		}
+	}
+	return nil
+}
+
 type isAnswer_Body interface {
 	isAnswer_Body()
 }
@@ -4236,6 +4327,10 @@ type Answer_Keys struct {
 	Keys *Keys `protobuf:"bytes,110,opt,name=keys,proto3,oneof"`
 }
 
+type Answer_Vault struct {
+	Vault *Vault `protobuf:"bytes,130,opt,name=vault,proto3,oneof"`
+}
+
 func (*Answer_Fault) isAnswer_Body() {}
 
 func (*Answer_Done) isAnswer_Body() {}
@@ -4289,6 +4384,8 @@ func (*Answer_Push) isAnswer_Body() {}
 func (*Answer_Conversations) isAnswer_Body() {}
 
 func (*Answer_Keys) isAnswer_Body() {}
+
+func (*Answer_Vault) isAnswer_Body() {}
 
 type Done struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6977,7 +7074,7 @@ var File_rookery_node_v1_node_proto protoreflect.FileDescriptor
 
 const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\n" +
-	"\x1arookery/node/v1/node.proto\x12\x0frookery.node.v1\x1a\x1erookery/node/v1/contacts.proto\x1a#rookery/node/v1/conversations.proto\x1a\x1arookery/node/v1/keys.proto\x1a\x1brookery/node/v1/media.proto\x1a\x1arookery/node/v1/push.proto\x1a\x1crookery/store/v1/store.proto\"\x82\x01\n" +
+	"\x1arookery/node/v1/node.proto\x12\x0frookery.node.v1\x1a\x1erookery/node/v1/contacts.proto\x1a#rookery/node/v1/conversations.proto\x1a\x1arookery/node/v1/keys.proto\x1a\x1brookery/node/v1/media.proto\x1a\x1arookery/node/v1/push.proto\x1a\x1brookery/node/v1/vault.proto\x1a\x1crookery/store/v1/store.proto\"\x82\x01\n" +
 	"\x06Origin\x12\x12\n" +
 	"\x04conn\x18\x01 \x01(\x04R\x04conn\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x16\n" +
@@ -7055,7 +7152,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\"T\n" +
 	"\vDevicesSeen\x12/\n" +
 	"\x06origin\x18\x01 \x01(\v2\x17.rookery.node.v1.OriginR\x06origin\x12\x14\n" +
-	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xf9\x15\n" +
+	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"\xb5\x18\n" +
 	"\x03Ask\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\x04R\arequest\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x14\n" +
@@ -7121,7 +7218,14 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x12list_conversations\x18] \x01(\v2\".rookery.node.v1.ListConversationsH\x00R\x11listConversations\x125\n" +
 	"\bset_mute\x18^ \x01(\v2\x18.rookery.node.v1.SetMuteH\x00R\asetMute\x125\n" +
 	"\bput_keys\x18n \x01(\v2\x18.rookery.node.v1.PutKeysH\x00R\aputKeys\x125\n" +
-	"\bget_keys\x18o \x01(\v2\x18.rookery.node.v1.GetKeysH\x00R\agetKeysB\x06\n" +
+	"\bget_keys\x18o \x01(\v2\x18.rookery.node.v1.GetKeysH\x00R\agetKeys\x129\n" +
+	"\tget_vault\x18\x82\x01 \x01(\v2\x19.rookery.node.v1.GetVaultH\x00R\bgetVault\x129\n" +
+	"\tput_vault\x18\x83\x01 \x01(\v2\x19.rookery.node.v1.PutVaultH\x00R\bputVault\x12B\n" +
+	"\fdelete_vault\x18\x84\x01 \x01(\v2\x1c.rookery.node.v1.DeleteVaultH\x00R\vdeleteVault\x12?\n" +
+	"\vvault_lists\x18\x85\x01 \x01(\v2\x1b.rookery.node.v1.VaultListsH\x00R\n" +
+	"vaultLists\x12?\n" +
+	"\vhas_account\x18\x86\x01 \x01(\v2\x1b.rookery.node.v1.HasAccountH\x00R\n" +
+	"hasAccountB\x06\n" +
 	"\x04body\"V\n" +
 	"\bRegister\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
@@ -7267,7 +7371,7 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x16\n" +
 	"\x06others\x18\x03 \x03(\rR\x06others\x12\x12\n" +
 	"\x04full\x18\x04 \x01(\bR\x04full\"\a\n" +
-	"\x05Woken\"\xb4\f\n" +
+	"\x05Woken\"\xe5\f\n" +
 	"\x06Answer\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\x04R\arequest\x12.\n" +
 	"\x05fault\x18\x02 \x01(\v2\x16.rookery.node.v1.FaultH\x00R\x05fault\x12+\n" +
@@ -7299,7 +7403,8 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\bstatuses\x18@ \x01(\v2\x1b.rookery.node.v1.StatusListH\x00R\bstatuses\x12/\n" +
 	"\x04push\x18Z \x01(\v2\x19.rookery.node.v1.PushViewH\x00R\x04push\x12I\n" +
 	"\rconversations\x18[ \x01(\v2!.rookery.node.v1.ConversationListH\x00R\rconversations\x12+\n" +
-	"\x04keys\x18n \x01(\v2\x15.rookery.node.v1.KeysH\x00R\x04keysB\x06\n" +
+	"\x04keys\x18n \x01(\v2\x15.rookery.node.v1.KeysH\x00R\x04keys\x12/\n" +
+	"\x05vault\x18\x82\x01 \x01(\v2\x16.rookery.node.v1.VaultH\x00R\x05vaultB\x06\n" +
 	"\x04body\"\x06\n" +
 	"\x04Done\")\n" +
 	"\vCredentials\x12\x1a\n" +
@@ -7606,21 +7711,27 @@ var file_rookery_node_v1_node_proto_goTypes = []any{
 	(*SetMute)(nil),           // 103: rookery.node.v1.SetMute
 	(*PutKeys)(nil),           // 104: rookery.node.v1.PutKeys
 	(*GetKeys)(nil),           // 105: rookery.node.v1.GetKeys
-	(v1.Profile_Privacy)(0),   // 106: rookery.store.v1.Profile.Privacy
-	(*v1.Entry)(nil),          // 107: rookery.store.v1.Entry
-	(*MediaView)(nil),         // 108: rookery.node.v1.MediaView
-	(*UploadsView)(nil),       // 109: rookery.node.v1.UploadsView
-	(*ContactList)(nil),       // 110: rookery.node.v1.ContactList
-	(*StatusList)(nil),        // 111: rookery.node.v1.StatusList
-	(*PushView)(nil),          // 112: rookery.node.v1.PushView
-	(*ConversationList)(nil),  // 113: rookery.node.v1.ConversationList
-	(*Keys)(nil),              // 114: rookery.node.v1.Keys
-	(*v1.DeviceRow)(nil),      // 115: rookery.store.v1.DeviceRow
-	(*v1.Profile)(nil),        // 116: rookery.store.v1.Profile
-	(*v1.GroupSettings)(nil),  // 117: rookery.store.v1.GroupSettings
-	(*v1.GroupMember)(nil),    // 118: rookery.store.v1.GroupMember
-	(v1.GroupSettings_Who)(0), // 119: rookery.store.v1.GroupSettings.Who
-	(v1.GroupMember_Role)(0),  // 120: rookery.store.v1.GroupMember.Role
+	(*GetVault)(nil),          // 106: rookery.node.v1.GetVault
+	(*PutVault)(nil),          // 107: rookery.node.v1.PutVault
+	(*DeleteVault)(nil),       // 108: rookery.node.v1.DeleteVault
+	(*VaultLists)(nil),        // 109: rookery.node.v1.VaultLists
+	(*HasAccount)(nil),        // 110: rookery.node.v1.HasAccount
+	(v1.Profile_Privacy)(0),   // 111: rookery.store.v1.Profile.Privacy
+	(*v1.Entry)(nil),          // 112: rookery.store.v1.Entry
+	(*MediaView)(nil),         // 113: rookery.node.v1.MediaView
+	(*UploadsView)(nil),       // 114: rookery.node.v1.UploadsView
+	(*ContactList)(nil),       // 115: rookery.node.v1.ContactList
+	(*StatusList)(nil),        // 116: rookery.node.v1.StatusList
+	(*PushView)(nil),          // 117: rookery.node.v1.PushView
+	(*ConversationList)(nil),  // 118: rookery.node.v1.ConversationList
+	(*Keys)(nil),              // 119: rookery.node.v1.Keys
+	(*Vault)(nil),             // 120: rookery.node.v1.Vault
+	(*v1.DeviceRow)(nil),      // 121: rookery.store.v1.DeviceRow
+	(*v1.Profile)(nil),        // 122: rookery.store.v1.Profile
+	(*v1.GroupSettings)(nil),  // 123: rookery.store.v1.GroupSettings
+	(*v1.GroupMember)(nil),    // 124: rookery.store.v1.GroupMember
+	(v1.GroupSettings_Who)(0), // 125: rookery.store.v1.GroupSettings.Who
+	(v1.GroupMember_Role)(0),  // 126: rookery.store.v1.GroupMember.Role
 }
 var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	0,   // 0: rookery.node.v1.Attach.origin:type_name -> rookery.node.v1.Origin
@@ -7677,84 +7788,90 @@ var file_rookery_node_v1_node_proto_depIdxs = []int32{
 	103, // 51: rookery.node.v1.Ask.set_mute:type_name -> rookery.node.v1.SetMute
 	104, // 52: rookery.node.v1.Ask.put_keys:type_name -> rookery.node.v1.PutKeys
 	105, // 53: rookery.node.v1.Ask.get_keys:type_name -> rookery.node.v1.GetKeys
-	106, // 54: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	27,  // 55: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
-	0,   // 56: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
-	36,  // 57: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
-	107, // 58: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
-	32,  // 59: rookery.node.v1.Page.ephemeral:type_name -> rookery.node.v1.Ephemeral
-	40,  // 60: rookery.node.v1.Ephemeral.notice:type_name -> rookery.node.v1.Notice
-	41,  // 61: rookery.node.v1.Ephemeral.ring:type_name -> rookery.node.v1.Ring
-	107, // 62: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
-	36,  // 63: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
-	38,  // 64: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
-	38,  // 65: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
-	37,  // 66: rookery.node.v1.Fault.devices:type_name -> rookery.node.v1.SeenDevice
-	0,   // 67: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
-	0,   // 68: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
-	36,  // 69: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
-	47,  // 70: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
-	48,  // 71: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
-	49,  // 72: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
-	50,  // 73: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
-	51,  // 74: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
-	34,  // 75: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
-	31,  // 76: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
-	45,  // 77: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
-	53,  // 78: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
-	55,  // 79: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
-	70,  // 80: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
-	71,  // 81: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
-	72,  // 82: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
-	69,  // 83: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
-	78,  // 84: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
-	81,  // 85: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
-	84,  // 86: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
-	87,  // 87: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
-	88,  // 88: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
-	108, // 89: rookery.node.v1.Answer.media:type_name -> rookery.node.v1.MediaView
-	109, // 90: rookery.node.v1.Answer.uploads:type_name -> rookery.node.v1.UploadsView
-	110, // 91: rookery.node.v1.Answer.contacts:type_name -> rookery.node.v1.ContactList
-	111, // 92: rookery.node.v1.Answer.statuses:type_name -> rookery.node.v1.StatusList
-	112, // 93: rookery.node.v1.Answer.push:type_name -> rookery.node.v1.PushView
-	113, // 94: rookery.node.v1.Answer.conversations:type_name -> rookery.node.v1.ConversationList
-	114, // 95: rookery.node.v1.Answer.keys:type_name -> rookery.node.v1.Keys
-	115, // 96: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
-	116, // 97: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
-	57,  // 98: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
-	58,  // 99: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
-	59,  // 100: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
-	60,  // 101: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
-	61,  // 102: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
-	62,  // 103: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
-	63,  // 104: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
-	64,  // 105: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
-	65,  // 106: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
-	66,  // 107: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
-	67,  // 108: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
-	68,  // 109: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
-	117, // 110: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
-	118, // 111: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
-	119, // 112: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	119, // 113: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	120, // 114: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	117, // 115: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
-	120, // 116: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
-	118, // 117: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
-	0,   // 118: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
-	36,  // 119: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
-	107, // 120: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
-	107, // 121: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
-	25,  // 122: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
-	83,  // 123: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
-	85,  // 124: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
-	115, // 125: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
-	83,  // 126: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
-	127, // [127:127] is the sub-list for method output_type
-	127, // [127:127] is the sub-list for method input_type
-	127, // [127:127] is the sub-list for extension type_name
-	127, // [127:127] is the sub-list for extension extendee
-	0,   // [0:127] is the sub-list for field type_name
+	106, // 54: rookery.node.v1.Ask.get_vault:type_name -> rookery.node.v1.GetVault
+	107, // 55: rookery.node.v1.Ask.put_vault:type_name -> rookery.node.v1.PutVault
+	108, // 56: rookery.node.v1.Ask.delete_vault:type_name -> rookery.node.v1.DeleteVault
+	109, // 57: rookery.node.v1.Ask.vault_lists:type_name -> rookery.node.v1.VaultLists
+	110, // 58: rookery.node.v1.Ask.has_account:type_name -> rookery.node.v1.HasAccount
+	111, // 59: rookery.node.v1.PatchProfile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	27,  // 60: rookery.node.v1.List.park:type_name -> rookery.node.v1.Park
+	0,   // 61: rookery.node.v1.Unpark.origin:type_name -> rookery.node.v1.Origin
+	36,  // 62: rookery.node.v1.Attached.error:type_name -> rookery.node.v1.Fault
+	112, // 63: rookery.node.v1.Page.entries:type_name -> rookery.store.v1.Entry
+	32,  // 64: rookery.node.v1.Page.ephemeral:type_name -> rookery.node.v1.Ephemeral
+	40,  // 65: rookery.node.v1.Ephemeral.notice:type_name -> rookery.node.v1.Notice
+	41,  // 66: rookery.node.v1.Ephemeral.ring:type_name -> rookery.node.v1.Ring
+	112, // 67: rookery.node.v1.Push.entry:type_name -> rookery.store.v1.Entry
+	36,  // 68: rookery.node.v1.Refused.fault:type_name -> rookery.node.v1.Fault
+	38,  // 69: rookery.node.v1.Fault.missing:type_name -> rookery.node.v1.DeviceRef
+	38,  // 70: rookery.node.v1.Fault.extra:type_name -> rookery.node.v1.DeviceRef
+	37,  // 71: rookery.node.v1.Fault.devices:type_name -> rookery.node.v1.SeenDevice
+	0,   // 72: rookery.node.v1.Notice.from:type_name -> rookery.node.v1.Origin
+	0,   // 73: rookery.node.v1.Ring.from:type_name -> rookery.node.v1.Origin
+	36,  // 74: rookery.node.v1.Answer.fault:type_name -> rookery.node.v1.Fault
+	47,  // 75: rookery.node.v1.Answer.done:type_name -> rookery.node.v1.Done
+	48,  // 76: rookery.node.v1.Answer.credentials:type_name -> rookery.node.v1.Credentials
+	49,  // 77: rookery.node.v1.Answer.linked:type_name -> rookery.node.v1.Linked
+	50,  // 78: rookery.node.v1.Answer.devices:type_name -> rookery.node.v1.DeviceList
+	51,  // 79: rookery.node.v1.Answer.profile:type_name -> rookery.node.v1.ProfileView
+	34,  // 80: rookery.node.v1.Answer.sent:type_name -> rookery.node.v1.Sent
+	31,  // 81: rookery.node.v1.Answer.page:type_name -> rookery.node.v1.Page
+	45,  // 82: rookery.node.v1.Answer.woken:type_name -> rookery.node.v1.Woken
+	53,  // 83: rookery.node.v1.Answer.reserved:type_name -> rookery.node.v1.Reserved
+	55,  // 84: rookery.node.v1.Answer.group_ids:type_name -> rookery.node.v1.GroupIDs
+	70,  // 85: rookery.node.v1.Answer.group:type_name -> rookery.node.v1.GroupView
+	71,  // 86: rookery.node.v1.Answer.group_members:type_name -> rookery.node.v1.GroupMembers
+	72,  // 87: rookery.node.v1.Answer.group_receipts:type_name -> rookery.node.v1.GroupReceipts
+	69,  // 88: rookery.node.v1.Answer.needs_account:type_name -> rookery.node.v1.NeedsAccount
+	78,  // 89: rookery.node.v1.Answer.name_info:type_name -> rookery.node.v1.NameInfo
+	81,  // 90: rookery.node.v1.Answer.block_list:type_name -> rookery.node.v1.BlockList
+	84,  // 91: rookery.node.v1.Answer.user_details:type_name -> rookery.node.v1.UserDetails
+	87,  // 92: rookery.node.v1.Answer.user_list:type_name -> rookery.node.v1.UserList
+	88,  // 93: rookery.node.v1.Answer.name_index:type_name -> rookery.node.v1.NameIndex
+	113, // 94: rookery.node.v1.Answer.media:type_name -> rookery.node.v1.MediaView
+	114, // 95: rookery.node.v1.Answer.uploads:type_name -> rookery.node.v1.UploadsView
+	115, // 96: rookery.node.v1.Answer.contacts:type_name -> rookery.node.v1.ContactList
+	116, // 97: rookery.node.v1.Answer.statuses:type_name -> rookery.node.v1.StatusList
+	117, // 98: rookery.node.v1.Answer.push:type_name -> rookery.node.v1.PushView
+	118, // 99: rookery.node.v1.Answer.conversations:type_name -> rookery.node.v1.ConversationList
+	119, // 100: rookery.node.v1.Answer.keys:type_name -> rookery.node.v1.Keys
+	120, // 101: rookery.node.v1.Answer.vault:type_name -> rookery.node.v1.Vault
+	121, // 102: rookery.node.v1.DeviceList.devices:type_name -> rookery.store.v1.DeviceRow
+	122, // 103: rookery.node.v1.ProfileView.profile:type_name -> rookery.store.v1.Profile
+	57,  // 104: rookery.node.v1.GroupRequest.create:type_name -> rookery.node.v1.CreateGroup
+	58,  // 105: rookery.node.v1.GroupRequest.get:type_name -> rookery.node.v1.GetGroup
+	59,  // 106: rookery.node.v1.GroupRequest.update:type_name -> rookery.node.v1.UpdateGroup
+	60,  // 107: rookery.node.v1.GroupRequest.delete:type_name -> rookery.node.v1.DeleteGroup
+	61,  // 108: rookery.node.v1.GroupRequest.list_members:type_name -> rookery.node.v1.ListMembers
+	62,  // 109: rookery.node.v1.GroupRequest.set_member:type_name -> rookery.node.v1.SetMember
+	63,  // 110: rookery.node.v1.GroupRequest.remove_member:type_name -> rookery.node.v1.RemoveMember
+	64,  // 111: rookery.node.v1.GroupRequest.create_invite:type_name -> rookery.node.v1.CreateInvite
+	65,  // 112: rookery.node.v1.GroupRequest.revoke_invite:type_name -> rookery.node.v1.RevokeInvite
+	66,  // 113: rookery.node.v1.GroupRequest.join:type_name -> rookery.node.v1.JoinGroup
+	67,  // 114: rookery.node.v1.GroupRequest.history:type_name -> rookery.node.v1.GroupHistory
+	68,  // 115: rookery.node.v1.GroupRequest.receipts:type_name -> rookery.node.v1.GetReceipts
+	123, // 116: rookery.node.v1.CreateGroup.settings:type_name -> rookery.store.v1.GroupSettings
+	124, // 117: rookery.node.v1.CreateGroup.members:type_name -> rookery.store.v1.GroupMember
+	125, // 118: rookery.node.v1.UpdateGroup.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	125, // 119: rookery.node.v1.UpdateGroup.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	126, // 120: rookery.node.v1.SetMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	123, // 121: rookery.node.v1.GroupView.settings:type_name -> rookery.store.v1.GroupSettings
+	126, // 122: rookery.node.v1.GroupView.role:type_name -> rookery.store.v1.GroupMember.Role
+	124, // 123: rookery.node.v1.GroupMembers.members:type_name -> rookery.store.v1.GroupMember
+	0,   // 124: rookery.node.v1.ReadChannel.origin:type_name -> rookery.node.v1.Origin
+	36,  // 125: rookery.node.v1.ChannelPage.fault:type_name -> rookery.node.v1.Fault
+	112, // 126: rookery.node.v1.ChannelPage.entries:type_name -> rookery.store.v1.Entry
+	112, // 127: rookery.node.v1.ChannelUpdate.entries:type_name -> rookery.store.v1.Entry
+	25,  // 128: rookery.node.v1.BlockList.blocks:type_name -> rookery.node.v1.SetBlock
+	83,  // 129: rookery.node.v1.UserDetails.summary:type_name -> rookery.node.v1.UserSummary
+	85,  // 130: rookery.node.v1.UserDetails.devices:type_name -> rookery.node.v1.DeviceDetails
+	121, // 131: rookery.node.v1.DeviceDetails.row:type_name -> rookery.store.v1.DeviceRow
+	83,  // 132: rookery.node.v1.UserList.users:type_name -> rookery.node.v1.UserSummary
+	133, // [133:133] is the sub-list for method output_type
+	133, // [133:133] is the sub-list for method input_type
+	133, // [133:133] is the sub-list for extension type_name
+	133, // [133:133] is the sub-list for extension extendee
+	0,   // [0:133] is the sub-list for field type_name
 }
 
 func init() { file_rookery_node_v1_node_proto_init() }
@@ -7767,6 +7884,7 @@ func file_rookery_node_v1_node_proto_init() {
 	file_rookery_node_v1_keys_proto_init()
 	file_rookery_node_v1_media_proto_init()
 	file_rookery_node_v1_push_proto_init()
+	file_rookery_node_v1_vault_proto_init()
 	file_rookery_node_v1_node_proto_msgTypes[13].OneofWrappers = []any{
 		(*Ask_Register)(nil),
 		(*Ask_GetCredentials)(nil),
@@ -7810,6 +7928,11 @@ func file_rookery_node_v1_node_proto_init() {
 		(*Ask_SetMute)(nil),
 		(*Ask_PutKeys)(nil),
 		(*Ask_GetKeys)(nil),
+		(*Ask_GetVault)(nil),
+		(*Ask_PutVault)(nil),
+		(*Ask_DeleteVault)(nil),
+		(*Ask_VaultLists)(nil),
+		(*Ask_HasAccount)(nil),
 	}
 	file_rookery_node_v1_node_proto_msgTypes[22].OneofWrappers = []any{}
 	file_rookery_node_v1_node_proto_msgTypes[32].OneofWrappers = []any{
@@ -7844,6 +7967,7 @@ func file_rookery_node_v1_node_proto_init() {
 		(*Answer_Push)(nil),
 		(*Answer_Conversations)(nil),
 		(*Answer_Keys)(nil),
+		(*Answer_Vault)(nil),
 	}
 	file_rookery_node_v1_node_proto_msgTypes[56].OneofWrappers = []any{
 		(*GroupRequest_Create)(nil),

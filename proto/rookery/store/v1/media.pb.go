@@ -109,7 +109,9 @@ type MediaRow struct {
 	// pending is set until the file is stored. Clients cannot use a pending id.
 	Pending bool `protobuf:"varint,8,opt,name=pending,proto3" json:"pending,omitempty"`
 	// holders are the users and groups that have made this id their picture.
-	Holders       []string `protobuf:"bytes,9,rep,name=holders,proto3" json:"holders,omitempty"`
+	Holders []string `protobuf:"bytes,9,rep,name=holders,proto3" json:"holders,omitempty"`
+	// vaults, from feature level Recovery on, counts the id's VaultHoldRows.
+	Vaults        uint32 `protobuf:"varint,10,opt,name=vaults,proto3" json:"vaults,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -205,6 +207,13 @@ func (x *MediaRow) GetHolders() []string {
 		return x.Holders
 	}
 	return nil
+}
+
+func (x *MediaRow) GetVaults() uint32 {
+	if x != nil {
+		return x.Vaults
+	}
+	return 0
 }
 
 // UploadRow lists a media id among its owner's uploads.
@@ -338,7 +347,7 @@ const file_rookery_store_v1_media_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06sha256\x18\x02 \x01(\fR\x06sha256\x12\x12\n" +
 	"\x04size\x18\x03 \x01(\x04R\x04size\x12\x1c\n" +
-	"\tchecksums\x18\x04 \x01(\fR\tchecksums\"\xed\x01\n" +
+	"\tchecksums\x18\x04 \x01(\fR\tchecksums\"\x85\x02\n" +
 	"\bMediaRow\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\x04R\aaccount\x12\x12\n" +
@@ -348,7 +357,9 @@ const file_rookery_store_v1_media_proto_rawDesc = "" +
 	"\acreated\x18\x06 \x01(\x04R\acreated\x12\x18\n" +
 	"\aexpires\x18\a \x01(\x04R\aexpires\x12\x18\n" +
 	"\apending\x18\b \x01(\bR\apending\x12\x18\n" +
-	"\aholders\x18\t \x03(\tR\aholders\"Q\n" +
+	"\aholders\x18\t \x03(\tR\aholders\x12\x16\n" +
+	"\x06vaults\x18\n" +
+	" \x01(\rR\x06vaults\"Q\n" +
 	"\tUploadRow\x12\x16\n" +
 	"\x06sha256\x18\x01 \x01(\fR\x06sha256\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +

@@ -2050,7 +2050,10 @@ type Watermark struct {
 	// uncounted, in a row, are orders that never count as unread.
 	Uncounted []*Range `protobuf:"bytes,11,rep,name=uncounted,proto3" json:"uncounted,omitempty"`
 	// wake, for a group, asks the branch to activate the member for each entry.
-	Wake          bool `protobuf:"varint,12,opt,name=wake,proto3" json:"wake,omitempty"`
+	Wake bool `protobuf:"varint,12,opt,name=wake,proto3" json:"wake,omitempty"`
+	// silent, from feature level Recovery on, is an order up to which the sender has not written to
+	// the recipient: its messages were all of kind CONTROL with push NONE.
+	Silent        uint64 `protobuf:"varint,13,opt,name=silent,proto3" json:"silent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2169,6 +2172,13 @@ func (x *Watermark) GetWake() bool {
 	return false
 }
 
+func (x *Watermark) GetSilent() uint64 {
+	if x != nil {
+		return x.Silent
+	}
+	return 0
+}
+
 // SentNotice tells a user that peer has accepted one of its messages.
 type SentNotice struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2237,7 +2247,9 @@ type ReceiptRow struct {
 	Seq     uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
 	Receipt *Receipt               `protobuf:"bytes,2,opt,name=receipt,proto3" json:"receipt,omitempty"`
 	// From feature level Jobs on: the highest Watermark.time of the peer's receipts.
-	Time          uint64 `protobuf:"varint,3,opt,name=time,proto3" json:"time,omitempty"`
+	Time uint64 `protobuf:"varint,3,opt,name=time,proto3" json:"time,omitempty"`
+	// silent, from feature level Recovery on, is set while no receipt has gone beyond Watermark.silent.
+	Silent        bool `protobuf:"varint,4,opt,name=silent,proto3" json:"silent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2291,6 +2303,13 @@ func (x *ReceiptRow) GetTime() uint64 {
 		return x.Time
 	}
 	return 0
+}
+
+func (x *ReceiptRow) GetSilent() bool {
+	if x != nil {
+		return x.Silent
+	}
+	return false
 }
 
 // Cursor of a device: everything up to seq is acked.
@@ -2377,7 +2396,10 @@ type AccountRow struct {
 	HasPush  bool `protobuf:"varint,20,opt,name=has_push,json=hasPush,proto3" json:"has_push,omitempty"`
 	HasMutes bool `protobuf:"varint,21,opt,name=has_mutes,json=hasMutes,proto3" json:"has_mutes,omitempty"`
 	// has_keys, from feature level Keys on, is set once a device has uploaded keys.
-	HasKeys       bool `protobuf:"varint,30,opt,name=has_keys,json=hasKeys,proto3" json:"has_keys,omitempty"`
+	HasKeys bool `protobuf:"varint,30,opt,name=has_keys,json=hasKeys,proto3" json:"has_keys,omitempty"`
+	// From feature level Recovery on. vault_version is the last that was given, and outlives the vault.
+	HasVault      bool   `protobuf:"varint,40,opt,name=has_vault,json=hasVault,proto3" json:"has_vault,omitempty"`
+	VaultVersion  uint64 `protobuf:"varint,41,opt,name=vault_version,json=vaultVersion,proto3" json:"vault_version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2529,6 +2551,20 @@ func (x *AccountRow) GetHasKeys() bool {
 		return x.HasKeys
 	}
 	return false
+}
+
+func (x *AccountRow) GetHasVault() bool {
+	if x != nil {
+		return x.HasVault
+	}
+	return false
+}
+
+func (x *AccountRow) GetVaultVersion() uint64 {
+	if x != nil {
+		return x.VaultVersion
+	}
+	return 0
 }
 
 type Profile struct {
@@ -4466,7 +4502,7 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\aResults\x12\x10\n" +
 	"\x03ids\x18\x01 \x01(\fR\x03ids\x12\x16\n" +
 	"\x06orders\x18\x02 \x03(\x04R\x06orders\x12\x14\n" +
-	"\x05times\x18\x03 \x03(\x04R\x05times\"\x89\x03\n" +
+	"\x05times\x18\x03 \x03(\x04R\x05times\"\xa1\x03\n" +
 	"\tWatermark\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x1c\n" +
 	"\tdelivered\x18\x02 \x01(\x04R\tdelivered\x12\x12\n" +
@@ -4482,20 +4518,22 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x04time\x18\n" +
 	" \x01(\x04R\x04time\x125\n" +
 	"\tuncounted\x18\v \x03(\v2\x17.rookery.store.v1.RangeR\tuncounted\x12\x12\n" +
-	"\x04wake\x18\f \x01(\bR\x04wake\"Y\n" +
+	"\x04wake\x18\f \x01(\bR\x04wake\x12\x16\n" +
+	"\x06silent\x18\r \x01(\x04R\x06silent\"Y\n" +
 	"\n" +
 	"SentNotice\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x04R\x04time\x12#\n" +
-	"\rto_generation\x18\x03 \x01(\rR\ftoGeneration\"g\n" +
+	"\rto_generation\x18\x03 \x01(\rR\ftoGeneration\"\x7f\n" +
 	"\n" +
 	"ReceiptRow\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x123\n" +
 	"\areceipt\x18\x02 \x01(\v2\x19.rookery.store.v1.ReceiptR\areceipt\x12\x12\n" +
-	"\x04time\x18\x03 \x01(\x04R\x04time\"2\n" +
+	"\x04time\x18\x03 \x01(\x04R\x04time\x12\x16\n" +
+	"\x06silent\x18\x04 \x01(\bR\x06silent\"2\n" +
 	"\x06Cursor\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\rR\x06device\x12\x10\n" +
-	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\xae\x04\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\xf0\x04\n" +
 	"\n" +
 	"AccountRow\x12\x18\n" +
 	"\acreated\x18\x01 \x01(\x04R\acreated\x12\x1a\n" +
@@ -4520,7 +4558,9 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\bstatuses\x18\x0e \x03(\x04R\bstatuses\x12\x19\n" +
 	"\bhas_push\x18\x14 \x01(\bR\ahasPush\x12\x1b\n" +
 	"\thas_mutes\x18\x15 \x01(\bR\bhasMutes\x12\x19\n" +
-	"\bhas_keys\x18\x1e \x01(\bR\ahasKeys\"\xc0\x01\n" +
+	"\bhas_keys\x18\x1e \x01(\bR\ahasKeys\x12\x1b\n" +
+	"\thas_vault\x18( \x01(\bR\bhasVault\x12#\n" +
+	"\rvault_version\x18) \x01(\x04R\fvaultVersion\"\xc0\x01\n" +
 	"\aProfile\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\apicture\x18\x02 \x01(\tR\apicture\x12\x14\n" +
