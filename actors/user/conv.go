@@ -20,6 +20,7 @@ type conv struct {
 	lastOrder uint64
 	delivered uint64
 	read      uint64
+	silent    uint64 // see storepb.Watermark
 
 	// The owner of the peer's name, see owners.go and storepb.Watermark.
 	generation uint32
@@ -62,6 +63,7 @@ type receipt struct {
 	delivered, read uint64
 	undelivered     []*storepb.Range
 	time            uint64
+	silent          bool
 }
 
 // hasPeer reports whether the conversation with a peer is in memory.
@@ -92,14 +94,14 @@ func (s *State) loadPeer(peer string, rows actor.Rows) error {
 		var row storepb.ReceiptRow
 		err := row.UnmarshalVT(v)
 		r := row.GetReceipt()
-		*c.receipt(r.GetBy()) = receipt{row.GetSeq(), r.GetDelivered(), r.GetRead(), r.GetUndelivered(), row.GetTime()}
+		*c.receipt(r.GetBy()) = receipt{row.GetSeq(), r.GetDelivered(), r.GetRead(), r.GetUndelivered(), row.GetTime(), row.GetSilent()}
 		return err
 	})
 	l.each(mailbox.Watermark, mailbox.Peer(peer), func(_, v []byte) error {
 		var w storepb.Watermark
 		err := w.UnmarshalVT(v)
 		c.delivered, c.read, c.undelivered, c.acked = w.GetDelivered(), w.GetRead(), w.GetUndelivered(), w.GetAcked()
-		c.generation, c.since, c.uncounted = w.GetGeneration(), w.GetSince(), w.GetUncounted()
+		c.generation, c.since, c.uncounted, c.silent = w.GetGeneration(), w.GetSince(), w.GetUncounted(), w.GetSilent()
 		if c.group != nil {
 			c.group.wake = w.GetWake()
 		}

@@ -24,7 +24,7 @@ type userFeature struct {
 	tables   []table
 	handlers []handler
 	// ignores, if set, reports whether the user ignores a peer. An ignored peer's
-	// messages are accepted and discarded. It gets no receipts, its typing and
+	// messages are accepted and discarded (but see blocked_keys.go). It gets no receipts, its typing and
 	// signals are dropped, and it is not a contact.
 	ignores func(s *State, peer string) bool
 	// accountDeleted, if set, runs before the account and its rows are deleted.

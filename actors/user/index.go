@@ -23,6 +23,7 @@ type item struct {
 	group   bool // a reference into the log of the group peer; it counts only in the quota for those
 
 	perDevice bool // a message with a payload for each device
+	wrapped   bool // such a message from a blocked user; see blocked_keys.go
 }
 
 // needsConv reports whether the entry's conversation must be in memory to remove it.
@@ -56,6 +57,7 @@ func (s *State) itemOf(e *storepb.Entry) item {
 	case *storepb.Entry_Message:
 		it.peer, it.order, it.kind = b.Message.GetPeer(), b.Message.GetOrder(), itemCopy
 		it.perDevice = len(b.Message.GetPayloads()) > 0
+		it.wrapped = it.perDevice && isWrapped(b.Message)
 		if b.Message.GetFrom() != s.id || b.Message.GetPeer() == s.id {
 			it.kind = itemInbound
 		}
@@ -162,7 +164,8 @@ func (t *stepper) store(e *storepb.Entry, replaces uint64) {
 	m.append.Entry, m.append.Replaces, m.append.Mailbox = e, replaces, &m.mailbox
 	if r := e.GetReceipt(); r != nil {
 		m.append.ReceiptRow, m.receipt.Seq, m.receipt.Receipt = &m.receipt, e.GetSeq(), r
-		m.receipt.Time = t.conv(r.GetPeer()).receipt(r.GetBy()).time
+		state := t.conv(r.GetPeer()).receipt(r.GetBy())
+		m.receipt.Time, m.receipt.Silent = state.time, state.silent
 	}
 	m.mailbox.LastSeq, m.mailbox.LastTime = t.lastSeq, t.lastTime
 	t.mutate(&m.mutation)

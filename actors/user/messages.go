@@ -16,7 +16,10 @@ func messageFeature() userFeature {
 		{
 			body: (*nodepb.Ask_Send)(nil), public: true, peerRowsOnly: true,
 			peers: func(s *State, ask *nodepb.Ask) []string { return s.peersFor(ask.GetSend()) },
-			run:   func(t *stepper, ask *nodepb.Ask) { t.send(ask.GetSend(), ask) },
+			reads: func(s *State, ask *nodepb.Ask, rows actor.Rows) error {
+				return prepareBlockedKey(s, ask.GetSend(), rows)
+			},
+			run: func(t *stepper, ask *nodepb.Ask) { t.send(ask.GetSend(), ask) },
 		},
 		{body: (*nodepb.Ask_List)(nil), peerRowsOnly: true, run: (*stepper).list},
 		{

@@ -2,6 +2,7 @@ package user
 
 import (
 	"github.com/rookery-im/rookery/actors/actor"
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -25,10 +26,25 @@ func (s *State) presenceVisibleTo(user string) bool {
 }
 
 // contact reports whether messages went both ways: this user accepted one from the peer,
-// and got a receipt for one of its own. Those of former owners of either name do not count.
+// and got a receipt for one of its own. Silent messages do not count, and neither do those of
+// former owners of either name.
 func (s *State) contact(user string) bool {
 	c := s.conv(user)
-	if c == nil || c.lastOrder == 0 || c.theirs.seq <= c.since {
+	return c != nil && c.theirsCounts() && s.hasWritten(c)
+}
+
+// isSilent reports whether a message is one that an SDK sends without its user, such as a group
+// key or a request for a repair.
+func isSilent(m *nodepb.Send) bool {
+	return m.GetKind() == uint32(clientpb.Kind_CONTROL) && m.GetPush() == uint32(clientpb.Send_NONE)
+}
+
+// theirsCounts reports whether the peer has sent a receipt for a message that was not silent.
+func (c *conv) theirsCounts() bool { return c.theirs.seq > c.since && !c.theirs.silent }
+
+// hasWritten reports whether this user has accepted a message from the peer that was not silent.
+func (s *State) hasWritten(c *conv) bool {
+	if c.lastOrder <= c.silent {
 		return false
 	}
 	start := s.account.GetStartTime()

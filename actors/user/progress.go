@@ -162,7 +162,7 @@ func (t *stepper) progress(gone []uint64, cursor *device, peers ...string) {
 // watermark copies the conversation's watermarks into a row.
 func (c *conv) watermark(w *storepb.Watermark) {
 	w.Peer, w.Delivered, w.Read, w.Undelivered, w.Acked = c.peer, c.delivered, c.read, slices.Clone(c.undelivered), slices.Clone(c.acked)
-	w.Generation, w.Since, w.Uncounted = c.generation, c.since, c.uncounted
+	w.Generation, w.Since, w.Uncounted, w.Silent = c.generation, c.since, c.uncounted, c.silent
 }
 
 // receipts sends each peer its watermarks. It skips groups, which progress informs,
@@ -190,6 +190,7 @@ func (s *State) watermarkStep(peer string, c *conv) *storepb.Step {
 	x.step.To, x.step.Body, x.body.Watermark = peer, &x.body, &x.mark
 	x.mark.Peer, x.mark.Delivered, x.mark.Read = s.id, c.current(c.delivered), c.current(c.read)
 	x.mark.Generation, x.mark.ToGeneration, x.mark.Time = s.account.GetGeneration(), c.generation, c.sentAt
+	x.mark.Silent = c.silent
 	return &x.step
 }
 
@@ -259,7 +260,7 @@ func (t *stepper) receive(c *conv, by string, r receipt, skip uint32) {
 	}
 	knew, replaces := t.contact(c.peer), was.seq
 	r.seq = t.lastSeq + 1 // which append gives
-	r.time = max(r.time, was.time)
+	r.time, r.silent = max(r.time, was.time), r.silent && !c.theirsCounts()
 	*was = r
 	t.noteContact(c.peer, knew)
 	var x struct { // one allocation
@@ -312,7 +313,8 @@ func (t *stepper) takeRelayed(m *storepb.Step) {
 			return // receipts never expire, so those of a bot would pile up
 		}
 		c := t.conv(w.GetPeer())
-		t.receive(c, c.peer, receipt{delivered: w.GetDelivered(), read: w.GetRead(), undelivered: w.GetUndelivered(), time: w.GetTime()}, 0)
+		silent := w.GetSilent() != 0 && max(w.GetDelivered(), w.GetRead()) <= w.GetSilent()
+		t.receive(c, c.peer, receipt{delivered: w.GetDelivered(), read: w.GetRead(), undelivered: w.GetUndelivered(), time: w.GetTime(), silent: silent}, 0)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/dedup"
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -125,10 +126,15 @@ type delivery struct {
 // accept gives the message its order, time and seq.
 func (t *stepper) accept(c *conv, snd *dedup.Device, m *nodepb.Send, ask *nodepb.Ask) {
 	o := m.GetOrigin()
+	ignored := t.ignores(o.GetUser())
+	wrapped := ignored && admitBlockedKey(t, c, m)
 	t.uncountFormer(c)
-	knew := t.contact(o.GetUser())
+	knew, silent := t.contact(o.GetUser()), isSilent(m) && t.ctx.Level >= feature.Recovery && !t.hasWritten(c)
 	t.skipOrders(c)
 	c.lastOrder++
+	if silent {
+		c.silent = c.lastOrder // stored with the watermark, which every CONTROL message writes
+	}
 	t.noteContact(o.GetUser(), knew)
 	order, time := c.lastOrder, t.nextTime(m.GetAfter())
 	x, out := t.kind.scratch.acceptRows(), &delivery{}
@@ -138,12 +144,13 @@ func (t *stepper) accept(c *conv, snd *dedup.Device, m *nodepb.Send, ask *nodepb
 	msg.Order, msg.Time, msg.Kind, msg.ReplyTo = order, time, m.GetKind(), m.GetReplyTo()
 	msg.Payload, msg.Payloads = m.GetPayload(), payloadsOf(m, t.id)
 	expires := t.ttl(m.GetTtl())
-	ignored := t.ignores(o.GetUser())
-	if !ignored {
+	if wrapped {
+		wrapBlocked(msg)
+	} else if !ignored {
 		t.raiseAccepted(msg)
 	}
 	discard := ignored || t.unstored
-	if !discard {
+	if !discard || wrapped {
 		a.Entry, out.body.Message = &out.entry, msg
 		a.Entry.Seq, a.Entry.Expires, a.Entry.Body = t.nextSeq(), expires, &out.body
 		if o.GetUser() == t.id {
@@ -155,16 +162,17 @@ func (t *stepper) accept(c *conv, snd *dedup.Device, m *nodepb.Send, ask *nodepb
 	t.mutate(&x.Mutation)
 	out.sent.Tag, out.sent.Order, out.sent.Time = m.GetTag(), order, time
 	t.effect(actor.Acceptance(m, ask, &out.sent))
-	if discard {
-		c.lose(order)
-		c.advance()
-		t.progress(nil, nil, o.GetUser())
-	} else {
+	if a.GetEntry() != nil {
 		t.addToIndex(a.GetEntry(), a.GetEntry(), &out.push)
 		c.entries++
 		c.bytes += int(t.index[len(t.index)-1].size)
 		c.open = append(c.open, order)
 		t.dropUnwanted(a.GetEntry())
+	}
+	if discard {
+		c.lose(order)
+		c.advance()
+		t.progress(nil, nil, o.GetUser())
 	}
 	copied := o.GetUser() != t.id && (m.GetCopy() || len(m.GetOthers()) > 0)
 	t.listAccepted(c, m, msg, copied, discard)
@@ -193,7 +201,7 @@ func copyStep(msg *storepb.Message, m *nodepb.Send, to string, expires uint64) *
 	}
 	return &storepb.Step{To: from, Expires: expires, Body: &storepb.Step_Copy{Copy: &storepb.Message{
 		Id: msg.GetId(), From: from, Device: msg.GetDevice(), Peer: to, Order: msg.GetOrder(), Time: msg.GetTime(),
-		Kind: msg.GetKind(), ReplyTo: msg.GetReplyTo(), Payload: msg.GetPayload(), Payloads: payloadsOf(m, from), Generation: generation,
+		Kind: msg.GetKind(), ReplyTo: msg.GetReplyTo(), Payload: m.GetPayload(), Payloads: payloadsOf(m, from), Generation: generation,
 	}}}
 }
 

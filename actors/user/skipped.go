@@ -28,11 +28,12 @@ func (s *State) skipped(d *device) *storepb.SkippedRow {
 	return row
 }
 
-// countSkipped counts the entries that the device waits for, among those at the positions.
+// countSkipped counts the entries that the device waits for, among those at the positions. A
+// blocked user's do not count, because the device would show that it has missed messages.
 func (t *stepper) countSkipped(d *device, positions []int) {
 	var n, last uint64
 	for _, i := range positions {
-		if it := &t.index[i]; it.seq > d.acked() && d.gets(it) {
+		if it := &t.index[i]; it.seq > d.acked() && d.gets(it) && !it.wrapped {
 			n, last = n+1, it.seq
 		}
 	}

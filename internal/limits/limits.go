@@ -72,7 +72,9 @@ const (
 const (
 	MailboxEntries = 20_000
 	MailboxBytes   = 64 << 20
-	SenderShare    = 4 // one sender fills at most 1/SenderShare of a mailbox
+	SenderShare    = 4         // one sender fills at most 1/SenderShare of a mailbox
+	BlockedEntries = 64        // messages of one blocked user that are stored because they may be group keys
+	BlockedBytes   = 256 << 10 // those messages together
 	PageEntries    = 256
 	PageBytes      = 256 << 10
 

@@ -1,0 +1,76 @@
+package user
+
+import (
+	"slices"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// A block does not apply in groups, but a group's keys travel as direct messages. So a blocked
+// user's message that may be such a key is stored, wrapped in blockedEnvelope. In everything
+// else it is a discarded message: its order is undelivered, which also keeps it off the
+// conversation list, and it causes no notification, webhook or receipt.
+
+// blockedEnvelope tells the SDKs to take nothing but group keys and their repairs from a payload.
+const blockedEnvelope = "\xE2\xEE\x09"
+
+func mayBeKey(m *nodepb.Send) bool { return isSilent(m) && len(m.GetPayloads()) > 0 }
+
+// isWrapped reports whether wrapBlocked has been applied to a message with a payload for each device.
+func isWrapped(m *storepb.Message) bool { return string(m.GetPayload()) == blockedEnvelope }
+
+func wrapBlocked(m *storepb.Message) {
+	m.Payload = []byte(blockedEnvelope)
+	for _, p := range m.GetPayloads() {
+		p.Payload = slices.Concat([]byte(blockedEnvelope), p.GetPayload())
+	}
+}
+
+// prepareBlockedKey reads the user's groups, if admitBlockedKey will need them.
+func prepareBlockedKey(s *State, m *nodepb.Send, rows actor.Rows) error {
+	if mayBeKey(m) && s.ignores(m.GetOrigin().GetUser()) {
+		return s.needTable(membershipRow, rows)
+	}
+	return nil
+}
+
+// inAnyGroup includes a group that is adding the user, because a key can overtake that news.
+func inAnyGroup(t *stepper) bool {
+	for id := range t.wholeTable(membershipRow) {
+		if m := t.membership(id); m.GetConfirmed() || m.GetReservedUntil() > t.ctx.Now {
+			return true
+		}
+	}
+	return false
+}
+
+// admitBlockedKey reports whether an ignored peer's message is to be stored, and makes space for it.
+func admitBlockedKey(t *stepper, c *conv, m *nodepb.Send) bool {
+	if !mayBeKey(m) || t.ctx.Level < feature.Recovery || len(t.devices) == 0 || !inAnyGroup(t) {
+		return false
+	}
+	if slices.ContainsFunc(m.GetPayloads(), func(p *nodepb.TargetPayload) bool { return len(p.GetPayload())+len(blockedEnvelope) > limits.Payload }) {
+		return false
+	}
+	size := maxEntrySize(m) + len(blockedEnvelope)*(1+len(m.GetPayloads()))
+	wrapped := func(it *item) bool { return it.wrapped && it.kind == itemInbound && it.peer == c.peer }
+	excess := sum{1 - limits.BlockedEntries, size - limits.BlockedBytes}
+	for i, left := len(t.index)-1, c.entries; i >= 0 && left > 0; i-- {
+		if it := &t.index[i]; it.kind == itemInbound && it.peer == c.peer {
+			if left--; it.wrapped {
+				excess = sum{excess.entries + 1, excess.bytes + int(it.size)}
+			}
+		}
+	}
+	// Keys that wait only for an absent device make way. That device asks for those that it lacks.
+	picked := t.pick(&excess, wrapped)
+	if excess.exceeded() {
+		return false
+	}
+	t.drop(picked)
+	return t.makeSpace(c, size) == nil
+}
