@@ -228,6 +228,10 @@ func (m *Machine) updatePeer(user string, listed []listedDevice) {
 		m.lookups[user].changedAt = m.now()
 		m.reviewDoubts(user)
 	}
+	// A report that was made while the sender had other devices, or none, must reach the new ones.
+	if old.Key != nil && slices.ContainsFunc(p.approved(), func(d deviceRecord) bool { known, _ := old.device(d.ID); return !p.trusts(known) }) {
+		m.requestAgain(askedOf(user), m.now())
+	}
 	if own {
 		m.checkOwnListing(self, m.lookups[user].asked)
 	}

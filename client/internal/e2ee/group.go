@@ -96,7 +96,7 @@ func groupPath(id string) string { return "/v1/groups/" + url.PathEscape(id) }
 // flagGroups tells the server of the next encrypted group, so that it can tell newcomers. Released
 // clients do not, so a member that only reads does it too.
 func (m *Machine) flagGroups() {
-	for len(m.unflagged) > 0 && !m.flagging && m.account.Published {
+	for len(m.unflagged) > 0 && !m.flagging && m.hasDirectory() {
 		id := m.unflagged[0]
 		state := m.groupState(id)
 		if m.unflagged = m.unflagged[1:]; state.flagged {
@@ -285,6 +285,9 @@ func (m *Machine) updateGroup(id string, group listedGroup, listed []listedMembe
 	}
 	m.store.put(prefixMembers+id, members)
 	m.forgetMembers(id, slices.Collect(maps.Keys(old)))
+	if group.Epoch != state.epoch {
+		state.flagFailure = nil
+	}
 	state.epoch, state.flagged, state.checked = group.Epoch, state.flagged || group.Encrypted, 0
 	if group.Encrypted {
 		m.markEncrypted(id)

@@ -46,7 +46,9 @@ func (m *Machine) loadInbox() {
 	m.ready = m.store.keys(prefixReady)
 	for _, key := range m.store.keys(prefixWaiting) {
 		if e := (&entry{since: m.now()}); m.store.get(key, e) {
-			m.waiting = append(m.waiting, e)
+			if m.waiting = append(m.waiting, e); e.Reported && !e.Done {
+				m.fresh(e.In.From.User, forever) // the sender may have a new device to report to
+			}
 		}
 	}
 	m.retry(func(e *entry) bool { return !e.Shown || e.Requests < plannedRequests })

@@ -35,11 +35,11 @@ type Machine struct {
 	groups        map[string]*groupState
 	claims        map[peerSession]*claim
 	resyncedAt    map[Address]time.Time
-	confirmations map[origin][]string // ids to report as readable in the next Flush
-	shared        [][]byte            // for Shared
-	unflagged     []string            // encrypted groups that the server may take for plain ones
-	mismatches    map[string]int      // by message id
-	lookingUp     bool                // a lookup is wanted
+	confirmations map[origin][]confirmation // for the next Flush
+	shared        [][]byte                  // for Shared
+	unflagged     []string                  // encrypted groups that the server may take for plain ones
+	mismatches    map[string]int            // by message id
+	lookingUp     bool                      // a lookup is wanted
 	flagging      bool
 	setup         setupState
 	backlog       backlogState
@@ -56,7 +56,7 @@ func Open(self Address, records []Record, now func() time.Time) (*Machine, error
 	m := &Machine{
 		self: self, now: now, run: binary.BigEndian.Uint64(newSeed()) | 1, revision: 1, secrets: 1,
 		lookups: map[string]*lookup{}, groups: map[string]*groupState{}, claims: map[peerSession]*claim{},
-		resyncedAt: map[Address]time.Time{}, confirmations: map[origin][]string{},
+		resyncedAt: map[Address]time.Time{}, confirmations: map[origin][]confirmation{},
 		mismatches: map[string]int{}, calls: map[uint64]func(int, []byte){},
 	}
 	if err := m.store.load(records); err != nil {

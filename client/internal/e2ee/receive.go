@@ -208,8 +208,8 @@ func (m *Machine) accept(carrier *entry, d decrypted, protection Protection) {
 		m.read.add(&m.store, in)
 	}
 	// The sender cannot tell this device's ack from that of one that is not approved.
-	if reported || in.Kind == KindEncrypted && m.peer(m.self.User).hasUnapproved() {
-		m.confirm(originOf(in), h.ID)
+	if reported || h.Confirm || in.Kind == KindEncrypted && m.peer(m.self.User).hasUnapproved() {
+		m.confirm(originOf(in), h.ID, reported)
 	}
 	in.Kind, in.ReplyTo, in.Payload = h.Kind, h.ReplyTo, d.payload
 	first.finish(&Item{Entry: &in, Protection: protection})

@@ -38,6 +38,8 @@ type report struct {
 	Group      string   `json:"group,omitempty"`
 	Unreadable []string `json:"unreadable,omitempty"`
 	Readable   []string `json:"readable,omitempty"`
+	// Confirmed are readable too, and correct no report. See sentRecord.Doubts.
+	Confirmed []string `json:"confirmed,omitempty"`
 }
 
 // help asks siblings about messages that this device cannot read, and for their sender keys.
@@ -105,7 +107,7 @@ func (m *Machine) requestAgain(chosen func(*entry) bool, at time.Time) {
 
 // askedOf chooses the entries of a user that have been asked for.
 func askedOf(user string) func(*entry) bool {
-	return func(e *entry) bool { return e.In.From.User == user && e.Requests > 0 }
+	return func(e *entry) bool { return e.In.From.User == user && (e.Requests > 0 || e.Reported) }
 }
 
 // resync answers a repair or a signal that could not be decrypted. It asks for the device's messages
@@ -216,7 +218,7 @@ func (m *Machine) help(device uint32, h help, approved bool) {
 	ids := h.IDs[:min(len(h.IDs), idsPerRequest)]
 	for _, id := range ids {
 		if m.read.known[readKey{h.From.User, c, id}] {
-			m.confirm(h.origin, id)
+			m.confirm(h.origin, id, true)
 		}
 	}
 	for _, e := range m.waiting {
@@ -238,10 +240,16 @@ func (m *Machine) help(device uint32, h help, approved bool) {
 	}
 }
 
+// confirmation is an id that this user can read.
+type confirmation struct {
+	id       string
+	corrects bool // the sender may have a report that says otherwise
+}
+
 // confirm tells a sender, in the next Flush, that this user can read a message.
-func (m *Machine) confirm(o origin, id string) {
+func (m *Machine) confirm(o origin, id string, corrects bool) {
 	if o.From.User != m.self.User {
-		m.confirmations[o] = append(m.confirmations[o], id)
+		m.confirmations[o] = append(m.confirmations[o], confirmation{id, corrects})
 	}
 }
 
@@ -250,8 +258,16 @@ func (m *Machine) sendConfirmations() {
 		return cmp.Or(cmp.Compare(a.From.String(), b.From.String()), cmp.Compare(a.Group, b.Group))
 	}
 	for _, o := range slices.SortedFunc(maps.Keys(m.confirmations), byName) {
-		for ids := range slices.Chunk(m.confirmations[o], idsPerRequest) {
-			m.sendRepair(o.From.User, control{Report: &report{Group: o.Group, Readable: ids}})
+		for chunk := range slices.Chunk(m.confirmations[o], idsPerRequest) {
+			r := report{Group: o.Group}
+			for _, c := range chunk {
+				if c.corrects {
+					r.Readable = append(r.Readable, c.id)
+				} else {
+					r.Confirmed = append(r.Confirmed, c.id)
+				}
+			}
+			m.sendRepair(o.From.User, control{Report: &r})
 		}
 	}
 	clear(m.confirmations)

@@ -44,9 +44,9 @@ func (m *Machine) reported(from Address, r report, approved bool) {
 	for _, id := range r.Unreadable[:min(len(r.Unreadable), idsPerRequest)] {
 		m.noteUnreadable(canonicalID(id), to, from)
 	}
-	for _, id := range r.Readable[:min(len(r.Readable), idsPerRequest)] {
-		if approved {
-			m.noteReadable(canonicalID(id), to, from)
+	for i, id := range slices.Concat(r.Readable, r.Confirmed) {
+		if approved && i < idsPerRequest {
+			m.noteReadable(canonicalID(id), to, from, i < len(r.Readable))
 		}
 	}
 	if keys := m.store.keys(prefixReports); len(keys) > reportsKept {
@@ -77,12 +77,12 @@ func (m *Machine) noteUnreadable(id string, to Conversation, by Address) {
 	m.store.put(reportKey(id, by.User), r)
 }
 
-func (m *Machine) noteReadable(id string, to Conversation, by Address) {
+func (m *Machine) noteReadable(id string, to Conversation, by Address, corrects bool) {
 	r, valid := m.reportOn(id, to, by.User)
 	if !valid {
 		return
 	}
-	if r.Devices != nil && !r.Readable {
+	if (corrects || r.Devices != nil) && !r.Readable {
 		m.notifyReadability(CanRead, id, to, by.User)
 	}
 	r.Devices, r.Readable = slices.DeleteFunc(r.Devices, func(d uint32) bool { return d == by.Device }), true

@@ -88,6 +88,7 @@ func (m *Machine) encryptForUser(id string, r *sentRecord) Sealed {
 	if sealed.Payload = withheld; r.Devices != nil { // for devices that are linked while it waits
 		sealed.Payload = envelope(typeFiller)
 	}
+	h.Confirm = sealed.Kind == KindEncrypted && r.To.User != m.self.User && m.peer(r.To.User).hasUnapproved()
 	var holders []uint32
 	for _, user := range m.parties(r.To) {
 		p := m.peer(user)
@@ -113,7 +114,7 @@ func (m *Machine) encryptForUser(id string, r *sentRecord) Sealed {
 	case user == m.self.User:
 	case holders == nil:
 		return refused(ReasonNoReader, "the server has no valid prekey for any device of "+user)
-	case sealed.Kind == KindEncrypted && m.peer(user).hasUnapproved():
+	case h.Confirm:
 		r.Doubts = map[string][]uint32{user: holders}
 	}
 	return sealed

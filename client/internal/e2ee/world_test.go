@@ -399,6 +399,44 @@ func (d *device) expectRefused(want ...string) {
 	d.refused = nil
 }
 
+// expectReaders compares the readers that have been reported since the last call.
+func (d *device) expectReaders(want ...string) {
+	d.w.t.Helper()
+	if !slices.Equal(d.readers, want) {
+		d.w.t.Fatalf("%s reported the readers %q, want %q", d.listed.Address, d.readers, want)
+	}
+	d.readers = nil
+}
+
+// until repeats a call while it says to wait.
+func (w *world) until(call func() Sealed) Sealed {
+	for {
+		sealed := call()
+		if w.run(); !sealed.Wait {
+			return sealed
+		}
+	}
+}
+
+// replace links another device of old's user, which gets old's unread mailbox as the server passes it
+// on: without the payloads for old. It unlinks old unless that is only lost.
+func (w *world) replace(old *device, unlink bool) *device {
+	if unlink {
+		w.unlink(old.self)
+	}
+	d := w.linkPlain(old.self.User)
+	for _, in := range old.mailbox {
+		if in.Conversation.Group == "" {
+			in.Payload = nil
+		}
+		d.mailbox = append(d.mailbox, in)
+	}
+	d.offline = false
+	d.restart()
+	w.run()
+	return d
+}
+
 // lose deletes the records with a prefix, and restarts the device.
 func (d *device) lose(prefix string) {
 	maps.DeleteFunc(d.records, func(key string, _ []byte) bool { return strings.HasPrefix(key, prefix) })

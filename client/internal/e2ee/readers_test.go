@@ -1,0 +1,188 @@
+package e2ee
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// These tests are about two promises: no plaintext by accident, and nobody reads silently.
+
+func TestANewcomerEncryptsInAGroupWithABot(t *testing.T) {
+	w := newWorld(t)
+	anna, carol := w.link("anna"), w.link("carol")
+	w.link("ben")
+	w.linkPlain("bot")
+	w.setMembers("g_1", "anna", "ben")
+	anna.send("g_1", "hello")
+	w.setMembers("g_1", "anna", "ben", "bot", "carol")
+	carol.send("g_1", "secret")
+	anna.expect("encrypted secret")
+	carol.expect("cannotRead [bot]")
+	w.expectHidden("secret")
+}
+
+func TestAMemberThatOnlyReadsTellsTheServerOfAnEncryptedGroup(t *testing.T) {
+	w := newWorld(t)
+	anna := w.link("anna")
+	w.setMembers("g_1", "anna", "ben")
+	anna.mailbox = append(anna.mailbox, Incoming{From: Address{"ben", 1}, Conversation: Conversation{Group: "g_1"}, Kind: KindControl, Payload: envelope(typeHint)})
+	w.run()
+	if !w.flagged["g_1"] {
+		t.Error("a newcomer would take the group of a released client for a plain one")
+	}
+}
+
+func TestAClientThatCannotFindOutSendsNothing(t *testing.T) {
+	for _, c := range []struct{ to, refused string }{{"ben", "/identities"}, {"g_1", "/identities"}, {"g_1", "/groups/g_1"}, {"g_1", "/members"}} {
+		w := newWorld(t)
+		anna, ben := w.link("anna"), w.link("ben")
+		w.setMembers("g_1", "anna", "ben")
+		w.refuse = func(call Call) bool { return strings.Contains(call.Path, c.refused) }
+		anna.send(c.to, "secret")
+		anna.expectRefused(ReasonFailed)
+		if c.to == "ben" && w.until(func() Sealed { return anna.EncryptStatus([]string{"ben"}, 1, []byte("secret")) }).Refusal == nil {
+			t.Error("a status post goes out")
+		}
+		w.refuse = nil
+		w.pass(failureRecheck)
+		anna.send(c.to, "secret")
+		ben.expect("encrypted secret")
+		w.expectHidden("secret")
+	}
+}
+
+func TestEveryMemberIsReportedBeforeItGetsAKey(t *testing.T) {
+	w := newWorld(t)
+	anna, ben, carol := w.link("anna"), w.link("ben"), w.link("carol")
+	w.link("eve")
+	w.setMembers("g_1", "anna", "ben")
+	anna.send("g_1", "hello")
+	anna.expectReaders()
+
+	w.setMembers("g_1", "anna", "ben", "carol")
+	ben.GroupChanged("g_1", MemberChange{Added: []string{"carol"}})
+	w.run()
+	carol.send("g_1", "hello")
+	anna.send("g_1", "hello")
+	anna.expectReaders("announced [carol] ben")
+	carol.expectReaders("listed [anna ben]")
+
+	w.groups["g_1"] = append(w.groups["g_1"], "eve") // without an event
+	w.epochs["g_1"]++
+	anna.send("g_1", "hello")
+	anna.restart()
+	anna.send("g_1", "hello")
+	anna.expectReaders("unannounced [eve]")
+
+	// The server says that it has removed carol, and goes on listing her.
+	anna.GroupChanged("g_1", MemberChange{Removed: []string{"carol"}})
+	anna.send("g_1", "hello")
+	anna.expectReaders("unannounced [carol]")
+}
+
+func TestAContactThatOnlyATokenAddedIsReported(t *testing.T) {
+	w := newWorld(t)
+	phone := w.link("anna")
+	w.link("ben")
+	w.link("carol")
+	w.link("eve")
+	phone.ContactChanged("ben", true)
+	laptop := w.approved(phone)
+	phone.ContactChanged("carol", true)
+	w.run()
+	contacts := []string{"ben", "carol", "eve"}
+	for _, d := range []*device{phone, laptop} {
+		w.until(func() Sealed { return d.EncryptStatus(contacts, 1, []byte("post")) })
+		d.expectReaders("unannounced [eve]")
+		if got := d.UnannouncedContacts(contacts); !slices.Equal(got, []string{"eve"}) {
+			t.Errorf("%s warns of %q", d.self, got)
+		}
+	}
+}
+
+func TestAReplacedCertificateIsNoticedAndCausesNoPlaintext(t *testing.T) {
+	w := newWorld(t)
+	anna, ben, carol := w.link("anna"), w.link("ben"), w.link("carol")
+	anna.send("ben", "hello")
+	genuine := ben.listed.Certificate
+	ben.listed.Certificate = []byte("junk")
+	anna.restart()
+	anna.send("ben", "secret one")
+	carol.send("ben", "secret two")
+	carol.expectRefused(ReasonNoReader)
+
+	ben.Refresh()
+	w.run()
+	ben.expect("encrypted hello", "encrypted secret one", "certificateReplaced ben/1")
+	if !bytes.Equal(ben.listed.Certificate, genuine) {
+		t.Error("the certificate was not put back")
+	}
+	w.expectHidden("secret")
+
+	w.list = func(devices []listedDevice) []listedDevice {
+		for i := range devices {
+			devices[i].Certificate = nil
+		}
+		return devices
+	}
+	ben.Refresh()
+	w.until(func() Sealed { return Sealed{Wait: ben.Status().Wait} })
+	if ben.Status().Problem == "" {
+		t.Error("the directory keeps hiding the certificate, and the status is well")
+	}
+}
+
+func TestADeviceWithoutKeysIsReportedOnce(t *testing.T) {
+	w := newWorld(t)
+	anna, ben := w.link("anna"), w.link("ben")
+	anna.send("ben", "one")
+	w.linkPlain("ben")
+	for _, text := range []string{"two", "three"} {
+		ben.Refresh()
+		anna.send("ben", text)
+		w.pass(keylessRecheck)
+	}
+	anna.expect("unapprovedDevice ben/2")
+	ben.expect("encrypted one", "encrypted two", "unapprovedDevice ben/2", "encrypted three")
+}
+
+func TestAVerificationProtectsEveryDeviceOfTheUser(t *testing.T) {
+	w := newWorld(t)
+	phone, lost := w.link("anna"), w.link("ben")
+	laptop, tablet := w.approved(phone), w.approved(phone)
+	tablet.offline = true
+	phone.verify("ben")
+	w.unlink(lost.self)
+	thief := w.link("ben")
+	laptop.send("ben", "secret")
+	laptop.expectRefused(ReasonKeyChanged)
+
+	// The tablet comes online with a queued message, and the directory answers before the backlog.
+	tablet.Offline()
+	tablet.queue(Conversation{User: "ben"}, "secret")
+	for range 5 {
+		tablet.transmit()
+		tablet.flush()
+	}
+	tablet.offline = false
+	w.run()
+	tablet.expectRefused(ReasonKeyChanged)
+	thief.expect()
+}
+
+func TestAStrangersInvisibleMessageGetsNoAnswer(t *testing.T) {
+	w := newWorld(t)
+	anna, stranger := w.link("anna"), w.link("stranger")
+	stranger.offline = true
+	for _, kind := range []byte{typeOlm, typePrekey, typeWithheld, typeOlm | noRepair} {
+		anna.mailbox = append(anna.mailbox, Incoming{ID: "1", From: stranger.self, Conversation: Conversation{User: "stranger"}, Kind: KindControl, Payload: envelope(kind, []byte("junk"))})
+	}
+	anna.DecryptSignal(stranger.self, appendPart(envelope(typeSignal), 1, envelope(typeOlm, []byte("junk"))))
+	w.run()
+	w.pass(holdTime)
+	if len(stranger.mailbox) > 0 {
+		t.Errorf("the stranger got %d messages", len(stranger.mailbox))
+	}
+}
