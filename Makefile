@@ -224,7 +224,7 @@ WASM_GO := GOTOOLCHAIN=$(WASM_GO_VERSION) GOOS=js GOARCH=wasm GOWASM= GOEXPERIME
 .PHONY: web-wasm
 web-wasm: $(WASM)/e2ee.wasm.gz ## compile the encryption core for the TypeScript SDK
 
-$(WASM)/e2ee.wasm.gz: $(filter-out %_test.go,$(wildcard client/internal/e2ee/*.go client/internal/e2ee/wasm/*.go)) go.mod Makefile
+$(WASM)/e2ee.wasm.gz: $(filter-out %_test.go,$(wildcard client/internal/e2ee/*.go client/internal/e2ee/wasm/*.go client/internal/vault/*.go)) go.mod Makefile
 	@mkdir -p $(WASM)
 	root=$$($(WASM_GO) env GOROOT) && { echo '/*'; cat "$$root/LICENSE"; echo '*/'; cat "$$root/lib/wasm/wasm_exec.js"; } > $(WASM)/wasm_exec.js
 	$(WASM_GO) build -trimpath -buildvcs=false -ldflags='-s -w -buildid=' -o $(WASM)/e2ee.wasm ./client/internal/e2ee/wasm

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rookery-im/rookery/client/internal/core"
 	"github.com/rookery-im/rookery/client/internal/e2ee"
+	"github.com/rookery-im/rookery/client/internal/vault"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
@@ -22,14 +23,16 @@ const (
 
 // cipher adapts package e2ee to core.Cipher. Only the loop's goroutine uses it.
 type cipher struct {
-	machine *e2ee.Machine // nil until the device is known
-	owner   e2ee.Address
-	keys    map[string]bool // of its records in the store
-	writes  []core.Record
-	calls   []cipherCall // for the loop to start, once the round's writes are durable
-	err     error        // why there is no machine
-	settled bool         // in this round, one of its own messages got its result or a wait ended
-	offline bool         // the last connection has failed
+	machine    *e2ee.Machine  // nil until the device is known
+	vault      *vault.Machine // set together with machine
+	owner      e2ee.Address
+	keys       map[string]bool // of its records in the store
+	writes     []core.Record
+	calls      []cipherCall // for the loop to start, once the round's writes are durable
+	vaultCalls []vaultCall  // likewise
+	err        error        // why there is no machine
+	settled    bool         // in this round, one of its own messages got its result or a wait ended
+	offline    bool         // the last connection has failed
 }
 
 // cipherCall remembers its machine, which may have been replaced when the answer comes.
@@ -57,9 +60,7 @@ func openCipher(wanted bool, records []Record) (*cipher, error) {
 		}
 		return c, nil
 	}
-	var err error
-	c.machine, err = e2ee.Open(c.owner, own, time.Now)
-	return c, err
+	return c, c.open(own)
 }
 
 func (c *cipher) Bind(user string, device uint32) {
@@ -73,8 +74,7 @@ func (c *cipher) Bind(user string, device uint32) {
 	clear(c.keys)
 	value, err := json.Marshal(owner)
 	c.owner, c.writes = owner, append(c.writes, core.Record{Key: cipherOwner, Value: value})
-	c.machine, c.err = e2ee.Open(owner, nil, time.Now)
-	c.err = errors.Join(err, c.err)
+	c.err = errors.Join(err, c.open(nil))
 }
 
 func (c *cipher) Flush() (w core.Flushed) {
@@ -82,7 +82,8 @@ func (c *cipher) Flush() (w core.Flushed) {
 	if c.machine == nil {
 		return w
 	}
-	effects := c.machine.Flush()
+	effects := c.flushMachines()
+	w.Sync = len(c.vaultCalls) > 0
 	for _, r := range effects.Writes {
 		key := cipherPrefix + r.Key
 		if c.keys[key] = true; r.Value == nil {
@@ -162,9 +163,10 @@ func (c *cipher) Mismatch(s *clientpb.Send) {
 	}
 }
 
-func (c *cipher) Settle(s *clientpb.Send, accepted bool) {
+func (c *cipher) Settle(s *clientpb.Send, r core.Result) {
 	if c.machine != nil {
-		c.machine.Settle(s.GetId(), accepted)
+		c.machine.Settle(s.GetId(), r.Sent != nil)
+		c.recordSent(s, r)
 		c.settled = c.settled || core.IsOwn(s)
 	}
 }
@@ -193,6 +195,7 @@ func (c *cipher) Receive(e core.Event) (core.Event, bool) {
 		}
 		if !c.offline {
 			c.machine.Drained()
+			c.vault.Refresh()
 		}
 		c.machine.Refresh()
 		return e, false
@@ -206,6 +209,7 @@ func (c *cipher) Receive(e core.Event) (core.Event, bool) {
 	if c.machine.Receive(in) {
 		return nil, false
 	}
+	c.vault.Record(e2ee.Item{Entry: &in}, frame.GetDeliver().GetTime())
 	return e, false
 }
 
@@ -238,6 +242,7 @@ func (c *cipher) Next() core.Event {
 	case item == nil:
 		return nil
 	case item.Notice != nil:
+		c.vault.Record(*item, 0)
 		return noticeEvent(item.Notice)
 	}
 	in, frame := item.Entry, &clientpb.ServerFrame{}
@@ -246,6 +251,7 @@ func (c *cipher) Next() core.Event {
 		return frame.GetGroupEvent()
 	}
 	d := frame.GetDeliver()
+	c.vault.Record(*item, d.GetTime())
 	return &Message{
 		Seq: d.GetSeq(), ID: in.ID, From: Device(in.From), Conversation: Conversation(in.Conversation), Order: d.GetOrder(), Time: Time(d.GetTime()),
 		Kind: Kind(in.Kind), ReplyTo: in.ReplyTo, Payload: in.Payload, Protection: protection(item.Protection), Replaces: item.Replaces,

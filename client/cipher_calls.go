@@ -24,7 +24,12 @@ func (l *loop) startCipherCalls() {
 			c.wg.Go(func() { c.runCipherCall(call) })
 		}
 	}
-	c.cipher.calls = nil
+	for _, call := range c.cipher.vaultCalls {
+		if !l.broken && !l.closed {
+			c.wg.Go(func() { c.runVaultCall(call) })
+		}
+	}
+	c.cipher.calls, c.cipher.vaultCalls = nil, nil
 	state := c.Status().State
 	c.cipher.offline = state == StateWaiting || state == StateStopped
 	if online := state == StateOnline; online != l.online || c.cipher.settled {

@@ -196,7 +196,7 @@ func (c *Client) SendHistory(ctx context.Context, device uint32, pointer []byte)
 // ResetAccountKey is for a user who has lost all approved devices. It makes a new account key, and
 // unlinks the devices of the old one. Contacts see that the safety number has changed.
 func (c *Client) ResetAccountKey(ctx context.Context) error {
-	err := c.withOwnDevices(ctx, func(m *e2ee.Machine, _ e2ee.Status) error { m.Reset(); return nil })
+	err := c.withOwnDevices(ctx, func(m *e2ee.Machine, _ e2ee.Status) error { m.Reset(); c.cipher.vault.Reset(); return nil })
 	if err == nil {
 		err = c.withCipher(ctx, func(m *e2ee.Machine) (bool, error) { return m.Status().Wait, nil })
 	}

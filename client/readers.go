@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/rookery-im/rookery/client/internal/e2ee"
+	"github.com/rookery-im/rookery/client/internal/vault"
 )
 
 // Readability is an Event: the Users have got a message of this user and cannot read it, or now can.
@@ -48,6 +49,8 @@ func noticeEvent(n *e2ee.Notice) Event {
 		return &Readability{ID: n.ID, Conversation: Conversation(n.Conversation), Users: n.Users, Readable: n.Type == e2ee.CanRead}
 	case e2ee.ReadersAdded:
 		return &ReadersAdded{Group: n.Conversation.Group, Users: n.Users, Source: ReaderSource(n.Source), By: n.User}
+	case vault.Changed:
+		return &VaultChanged{Change: VaultChange(n.Payload)}
 	default:
 		return &TrustChanged{Change: TrustChange(n.Type), Device: Device{User: n.User, Device: n.Device}, History: n.Payload}
 	}

@@ -17,7 +17,7 @@ type Cipher interface {
 	// Mismatch reports that a message named the wrong devices, or an old epoch of its group.
 	Mismatch(*clientpb.Send)
 	// Settle reports a message's result.
-	Settle(s *clientpb.Send, accepted bool)
+	Settle(s *clientpb.Send, r Result)
 	// Receive sees each event before the application. It returns the event to deliver, or nil if
 	// there is none now. With wait, the event must be passed again after Resume.
 	Receive(e Event) (deliver Event, wait bool)

@@ -387,7 +387,7 @@ func (m *Machine) report(e *entry, frame *clientpb.ServerFrame) {
 	sync := m.outbox.unsynced >= window && !mutantNoWindow
 	result := Result{ID: e.send.GetId(), To: e.send.GetTo(), Sent: frame.GetSent(), Refusal: frame.GetError(), Encrypted: e.encrypted}
 	if m.cfg.Cipher != nil {
-		m.cfg.Cipher.Settle(e.send, result.Sent != nil)
+		m.cfg.Cipher.Settle(e.send, result)
 	}
 	if e.own {
 		delete(m.outbox.byID, result.ID)

@@ -111,7 +111,7 @@ func (j *job) restore(v *manifest, key *dataKey, secrets []byte) {
 			m.setIndex(f.ID, newIndex(lines))
 		}
 	}
-	all = slices.DeleteFunc(m.rules(all...).apply(sorted(all)), func(l *line) bool { return l.Forget != "" })
+	all = withReadability(m.rules(all...).apply(sorted(all)))
 	r.History, r.Messages = string(formatHistory(all)), len(all)
 	published := func() bool { return !m.device.Status().Wait }
 	j.await(deviceWait, published, func(bool) { j.finish(Result{Recovered: r}) })

@@ -2,16 +2,13 @@
 // recovery key. It does no I/O. The Go SDK links it, and the TypeScript SDK loads it in the same
 // WebAssembly module as package e2ee. docs/recovery.md specifies the format.
 //
-// A Machine belongs to one e2ee.Machine, and neither is safe for concurrent use. The SDK calls this
-// package's Flush just before each Flush of the other, and carries out the Effects:
+// A Machine belongs to one e2ee.Machine, and neither is safe for concurrent use. The SDK calls
+// FlushWith in place of the other's Flush, and carries out the effects as package e2ee demands. So the
+// records of both are in one atomic write, which is durable before a call starts. The SDK makes each
+// of this package's Calls once, and passes the outcome to Answer; the machine retries by itself.
 //
-//   - It stores Writes in the same atomic write as those of package e2ee. The write must be durable
-//     before a Call starts.
-//   - It makes each Call once, and passes the outcome to Answer. The machine retries by itself.
-//   - It calls Flush again at Wake.
-//
-// The SDK passes every message that it delivers or has sent to Record. The message joins the pending
-// list, and a later round moves it into the vault.
+// The SDK passes every item that it delivers to Record, and every accepted message to RecordSent. The
+// message joins the pending list, and a later round moves it into the vault.
 //
 // # Jobs and rounds
 //

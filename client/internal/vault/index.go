@@ -136,5 +136,5 @@ func (xs indexes) evict(size int, r *rules) (evictions []*line) {
 
 func forgetLine(what role, chat e2ee.Conversation, id string, t number) *line {
 	name := cmp.Or(id, string(bytes.Trim(toJSON(t), `"`)))
-	return newLine(fields{ID: string(what) + ":" + name, Conversation: chat, Time: t, ReplyTo: id, Forget: what})
+	return newLine(fields{ID: string(what) + ":" + name, Conversation: chat, Time: t, ReplyTo: id, Note: what})
 }

@@ -74,7 +74,7 @@ func (j *job) parse() *e2ee.Refusal {
 			return errBadHistory
 		}
 		j.key, j.History = random(secretSize), ""
-		j.history = slices.DeleteFunc(sorted(history), func(l *line) bool { return l.Forget != "" })
+		j.history = slices.DeleteFunc(sorted(history), func(l *line) bool { return l.Note != "" })
 	}
 	return nil
 }
@@ -121,6 +121,9 @@ func (m *Machine) runJobs() (wake int64) {
 			if j.Action == Recover {
 				clear(m.files.failed)
 			}
+			if j.Action != Inspect && (j.ticket != "" || m.active()) {
+				m.device.Refresh() // the event of an unlinked device may still wait in the mailbox
+			}
 			j.begin()
 		} else if w == nil {
 			break
@@ -141,7 +144,7 @@ func (m *Machine) runJobs() (wake int64) {
 			continue
 		}
 		m.Cancel(j.ticket)
-		j.result, m.results[j.ticket], m.effects.Finished = Result{Status: m.status(unavailable("the server is slow to answer"))}, j, true
+		j.result, m.results[j.ticket], m.finished = Result{Status: m.status(unavailable("the server is slow to answer"))}, j, true
 	}
 	return wake
 }
@@ -216,6 +219,6 @@ func (j *job) finish(r Result) {
 
 func (j *job) report(r Result) {
 	if j.ticket != "" && !j.abandoned {
-		j.result, j.history, j.m.results[j.ticket], j.m.effects.Finished = r, nil, j, true
+		j.result, j.history, j.m.results[j.ticket], j.m.finished = r, nil, j, true
 	}
 }

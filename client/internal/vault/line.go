@@ -20,18 +20,19 @@ const (
 // kinds has the names of rookery.client.v1.Kind, by number.
 var kinds = []string{"TEXT", "TEXT", "IMAGE", "VIDEO", "AUDIO", "DOCUMENT", "LOCATION", "CONTACT", "STATUS", "ENCRYPTED", "CONTROL"}
 
-// fields is a line of a history file. A line with Forget is this package's own, and never leaves it.
+// fields is a line of a history file. A line with a Note is this package's own, and never leaves it.
 type fields struct {
-	ID           string            `json:"id"`
-	Conversation e2ee.Conversation `json:"conversation"`
-	From         e2ee.Address      `json:"from,omitzero"`
-	Order        number            `json:"order,omitempty"`
-	Time         number            `json:"time"`
-	Kind         any               `json:"kind,omitempty"` // a name, or the number of a newer kind
-	ReplyTo      string            `json:"replyTo,omitempty"`
-	Payload      []byte            `json:"payload,omitempty"`
-	Protection   e2ee.Protection   `json:"protection,omitempty"`
-	Forget       role              `json:"forget,omitempty"`
+	ID            string            `json:"id"`
+	Conversation  e2ee.Conversation `json:"conversation"`
+	From          e2ee.Address      `json:"from,omitzero"`
+	Order         number            `json:"order,omitempty"`
+	Time          number            `json:"time"`
+	Kind          any               `json:"kind,omitempty"` // a name, or the number of a newer kind
+	ReplyTo       string            `json:"replyTo,omitempty"`
+	Payload       []byte            `json:"payload,omitempty"`
+	Protection    e2ee.Protection   `json:"protection,omitempty"`
+	UnreadableFor []string          `json:"unreadableFor,omitempty"`
+	Note          role              `json:"note,omitempty"`
 }
 
 // number is a uint64 in protobuf's JSON mapping.
@@ -61,6 +62,9 @@ const (
 	forgetMessage role = "message"
 	forgetChat    role = "chat"
 	forgetOldest  role = "oldest"
+	// These say whether the user in UnreadableFor can read the message ReplyTo. canRead is final.
+	cannotRead = role(e2ee.CannotRead)
+	canRead    = role(e2ee.CanRead)
 )
 
 // target names the messages with one id in a conversation. The sender chooses the id, so only an
@@ -92,7 +96,7 @@ func parseLine(text []byte) *line {
 		(l.Conversation.User == "") == (l.Conversation.Group == "") {
 		return nil
 	}
-	if l.role = l.Forget; l.Kind != "TEXT" && l.Kind != nil {
+	if l.role = l.Note; l.Kind != "TEXT" && l.Kind != nil {
 		l.readContent()
 	}
 	l.hasPayload, l.Payload = len(l.Payload) > 0, nil
@@ -138,12 +142,16 @@ func targetOf(chat e2ee.Conversation, id string) target {
 func (l *line) identity() identity { return identity{targetOf(l.Conversation, l.ID), l.From.User} }
 func (l *line) target() target     { return targetOf(l.Conversation, l.ReplyTo) }
 func (l *line) size() int          { return len(l.text) + 1 }
-func (l *line) amends() bool       { return l.role == reaction || l.role == edit || l.role == deletion }
 func (l *line) plain() bool        { return l.Protection == e2ee.Plain || l.Protection == "" }
+
+// amends reports whether the line is about the message ReplyTo, and leaves with it.
+func (l *line) amends() bool {
+	return slices.Contains([]role{reaction, edit, deletion, cannotRead, canRead}, l.role)
+}
 
 // isRule reports whether the line makes others leave. As in an app, a suspect message changes nothing.
 func (l *line) isRule() bool {
-	return l.Forget != "" || (l.role == deletion || l.role == timer) && (l.plain() || l.Protection == e2ee.Encrypted)
+	return l.Note != "" && !l.amends() || (l.role == deletion || l.role == timer) && (l.plain() || l.Protection == e2ee.Encrypted)
 }
 
 // emptied returns what stays of a deleted message.
@@ -213,7 +221,7 @@ func sizeOf(lines []*line) (size int) {
 
 func countMessages(lines []*line) (n int) {
 	for _, l := range lines {
-		if l.Forget == "" {
+		if l.Note == "" {
 			n++
 		}
 	}

@@ -42,7 +42,7 @@ type state struct {
 	Dropped int
 }
 
-// writes has the records that have changed since the last Flush.
+// writes has the records that have changed since the last flush.
 type writes map[string][]byte
 
 func (w writes) put(key string, v any) { w[key] = toJSON(v) }
@@ -69,7 +69,8 @@ type Machine struct {
 	files    files
 	lastCall uint64
 	calls    map[uint64]func(Answer)
-	effects  Effects
+	newCalls []Call
+	finished bool // a request has got its result
 }
 
 // Split separates this package's records from those of package e2ee.
@@ -84,7 +85,7 @@ func Split(records []e2ee.Record) (own, others []e2ee.Record) {
 	return own, others
 }
 
-// Open continues from the records of earlier Effects.
+// Open continues from the records of earlier flushes.
 func Open(self e2ee.Address, device Device, records []e2ee.Record, now func() time.Time) (*Machine, error) {
 	m := &Machine{
 		self: self, device: device, now: now, limit: Limit, indexes: indexes{}, writes: writes{},
@@ -113,23 +114,24 @@ func Open(self e2ee.Address, device Device, records []e2ee.Record, now func() ti
 	return m, nil
 }
 
-// Flush does the work that is due, and returns the effects since the last Flush.
-func (m *Machine) Flush() Effects {
+// FlushWith does the work that is due, and then calls the device's Flush. It returns the effects of
+// both machines, and apart from them its own calls.
+func (m *Machine) FlushWith(flushDevice func() e2ee.Effects) (e2ee.Effects, []Call) {
 	m.exchangeKeys()
 	wake := earliest(m.sweep(), m.runJobs())
 	if m.changed {
 		m.writes.put(keyState, m.state)
-		m.changed = false
 	}
-	effects := m.effects
-	m.effects, effects.Wake = Effects{}, wake
+	effects, calls := flushDevice(), m.newCalls
+	effects.Wake, effects.Resume = earliest(effects.Wake, wake), effects.Resume || m.finished
+	m.changed, m.finished, m.newCalls = false, false, nil
 	if len(m.writes) > 0 {
 		for _, key := range slices.Sorted(maps.Keys(m.writes)) {
 			effects.Writes = append(effects.Writes, e2ee.Record{Key: key, Value: m.writes[key]})
 		}
 		clear(m.writes)
 	}
-	return effects
+	return effects, calls
 }
 
 // Answer passes the outcome of a Call.
@@ -143,72 +145,11 @@ func (m *Machine) Answer(id uint64, a Answer) {
 func (m *Machine) call(c Call, then func(Answer)) {
 	m.lastCall++
 	c.ID, m.calls[m.lastCall] = m.lastCall, then
-	m.effects.Calls = append(m.effects.Calls, c)
+	m.newCalls = append(m.newCalls, c)
 }
 
 // active reports whether the device keeps the vault current.
 func (m *Machine) active() bool { return m.state.Locked == nil && m.key() != nil }
-
-// recording is true also while the device cannot open the vault, because it may get the key later.
-func (m *Machine) recording() bool {
-	return m.state.Exists || !m.state.Known || slices.ContainsFunc(m.jobs, func(j *job) bool { return j.Action == Create })
-}
-
-// Record adds a message to the vault, if there is one. Repeats do no harm.
-func (m *Machine) Record(in Message) {
-	if !m.recording() || in.Kind == e2ee.KindEncrypted || in.Conversation.Group != "" && m.device.IsChannel(in.Conversation.Group) {
-		return
-	}
-	var kind any = in.Kind
-	if in.Kind >= 0 && int(in.Kind) < len(kinds) {
-		kind = kinds[in.Kind]
-	}
-	m.add(newLine(fields{
-		ID: in.ID, Conversation: in.Conversation, From: in.From, Order: number(in.Order), Time: number(in.Time),
-		Kind: kind, ReplyTo: in.ReplyTo, Payload: in.Payload, Protection: cmp.Or(in.Protection, e2ee.Plain),
-	}))
-}
-
-func (m *Machine) add(all ...*line) {
-	if dropped := m.pending.add(all); dropped > 0 {
-		m.state.Dropped, m.changed = m.state.Dropped+dropped, true
-	}
-}
-
-// Forget removes messages from the vault; without ids, all that the conversation has so far.
-func (m *Machine) Forget(chat e2ee.Conversation, ids []string) {
-	if !m.recording() {
-		return
-	}
-	latest := m.latest(chat)
-	if len(ids) == 0 {
-		m.add(forgetLine(forgetChat, chat, "", latest))
-	}
-	for _, id := range ids {
-		m.add(forgetLine(forgetMessage, chat, id, latest))
-	}
-}
-
-// latest returns the time of a conversation's last message. It uses the device's clock, which may be
-// wrong, only if the device has not seen the whole vault.
-func (m *Machine) latest(chat e2ee.Conversation) (t number) {
-	if v := m.state.Manifest; v == nil || len(m.indexes) < len(v.Files) {
-		t = number(m.now().UnixMilli())<<16 | 0xffff
-	}
-	for _, l := range m.pending.all() {
-		if l.Conversation == chat {
-			t = max(t, l.Time)
-		}
-	}
-	for _, x := range m.indexes {
-		for _, s := range x.Chats {
-			if s.Chat == chat {
-				t = max(t, s.Last)
-			}
-		}
-	}
-	return t
-}
 
 // Reset makes the device forget the vault's keys, after a reset of the account key. The vault stays on the server.
 func (m *Machine) Reset() {

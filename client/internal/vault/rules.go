@@ -126,7 +126,7 @@ func (r *rules) leaves(l *line) bool {
 	case l.role == timer: // clearing a conversation does not turn its timer off
 		last := r.timerBefore(chat, r.clearedUpTo(chat)+1)
 		return r.isCleared(l) && (!l.isRule() || last != nil && l.Time < last.Time)
-	case l.Forget != "":
+	case !l.amends():
 		return l.Time < r.clearedUpTo(chat)
 	}
 	t := l.target()

@@ -101,12 +101,12 @@ func TestDisappearingMessages(t *testing.T) {
 	w := newWorld(t)
 	phone := w.link()
 	key := phone.create()
-	before, start := w.message(bob, "before"), w.control(Message{Conversation: bob}, on)
+	before, start := w.message(bob, "before"), w.control(w.message(bob, ""), on)
 	photo := w.picture(bob, mediaID(1001))
 	phone.record(before, photo)
 	phone.filler()
 	phone.record(start) // it was unreadable at first
-	phone.record(w.control(Message{Conversation: bob}, off), w.control(photo, `{"edit":{"text":"caption"}}`), w.message(bob, "after"))
+	phone.record(w.control(w.message(bob, ""), off), w.control(photo, `{"edit":{"text":"caption"}}`), w.message(bob, "after"))
 	phone.save()
 	if w.pass(9 * time.Minute); !slices.Contains(w.Vault.Media, mediaID(1001)) {
 		t.Fatal("the photo has left early")
@@ -123,7 +123,7 @@ func TestTimerOutlastsClearing(t *testing.T) {
 	w := newWorld(t)
 	phone := w.link()
 	phone.create()
-	phone.record(w.control(Message{Conversation: bob}, `{"timer":{"seconds":60}}`))
+	phone.record(w.control(w.message(bob, ""), `{"timer":{"seconds":60}}`))
 	phone.Forget(bob, nil)
 	phone.save()
 	phone.offline = true
@@ -174,9 +174,24 @@ func TestTooManyFiles(t *testing.T) {
 	}
 }
 
+// A recovered message still says who could not read it.
+func TestReadability(t *testing.T) {
+	w := newWorld(t)
+	phone := w.link()
+	key := phone.create()
+	group := e2ee.Conversation{Group: "g_1"}
+	phone.RecordSent(e2ee.Outgoing{ID: "1", To: group, Payload: []byte("hello")}, 1, 5, true)
+	phone.Record(e2ee.Item{Notice: &e2ee.Notice{Type: e2ee.CannotRead, ID: "1", Conversation: group, Users: []string{"bob", "carol"}}}, 0)
+	phone.Record(e2ee.Item{Notice: &e2ee.Notice{Type: e2ee.CanRead, ID: "1", Conversation: group, Users: []string{"bob"}}}, 0)
+	phone.save()
+	if got := w.recoverElsewhere(key); got.Messages != 1 || !strings.Contains(got.History, `"payload":"aGVsbG8=","protection":"encrypted","unreadableFor":["carol"]`) {
+		t.Error(got.History)
+	}
+}
+
 func FuzzHistory(f *testing.F) {
 	f.Add([]byte(`{"id":"1","conversation":{"user":"bob"},"time":"5","kind":"CONTROL","replyTo":"1","payload":"eyJkZWxldGUiOnt9fQ=="}`))
-	f.Add([]byte(`{"id":"1","conversation":{"user":"bob"},"time":5,"kind":[],"forget":"chat"}`))
+	f.Add([]byte(`{"id":"1","conversation":{"user":"bob"},"time":5,"kind":[],"note":"chat"}`))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		all, _ := parseHistory(append([]byte(firstLine), text...))
 		kept := newRules(all, 1).apply(sorted(all))

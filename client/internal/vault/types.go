@@ -8,6 +8,7 @@ import (
 
 // Device is the encryption of this device; e2ee.Machine implements it.
 type Device interface {
+	Refresh()
 	Status() e2ee.Status
 	Secrets(stored []byte) []byte
 	SecretsVersion() uint64
@@ -62,18 +63,6 @@ func unavailable(why string) *e2ee.Refusal {
 	return refusal(ReasonUnavailable, "the vault is not available now: "+why)
 }
 
-// Message is a message that the device has delivered or sent.
-type Message struct {
-	ID           string
-	Conversation e2ee.Conversation
-	From         e2ee.Address
-	Order, Time  uint64
-	Kind         int32
-	ReplyTo      string
-	Payload      []byte
-	Protection   e2ee.Protection
-}
-
 // Action is what a Request asks for.
 type Action string
 
@@ -125,16 +114,6 @@ type Status struct {
 	Offline     bool   `json:"offline"`
 	Unsupported bool   `json:"unsupported"`
 	Problem     string `json:"problem,omitempty"`
-}
-
-// Effects is what an SDK must do; see the package comment.
-type Effects struct {
-	Writes []e2ee.Record
-	Calls  []Call
-	// Wake is a time in Unix milliseconds, or 0.
-	Wake int64
-	// Finished means that a Request has got its Result.
-	Finished bool
 }
 
 // Call is an upload if Upload is set, a download if Download is, and otherwise a REST request.

@@ -132,6 +132,7 @@ func (d *device) restart() {
 	d.Machine, d.queue = m, nil
 }
 
+func (d *device) Refresh()                    {}
 func (d *device) Status() e2ee.Status         { return e2ee.Status{Approved: d.secrets != nil} }
 func (d *device) Secrets([]byte) []byte       { return d.secrets }
 func (d *device) SecretsVersion() uint64      { return d.version }
@@ -173,13 +174,13 @@ func (d *device) Siblings() (ids []uint32, current bool) {
 // step flushes, and makes one call. It reports whether anything has happened.
 func (d *device) step() bool {
 	busy := len(d.inbox) > 0 && !d.offline
-	effects := d.Flush()
+	effects, calls := d.FlushWith(func() e2ee.Effects { return e2ee.Effects{} })
 	for _, r := range effects.Writes {
 		if d.store[r.Key] = r.Value; r.Value == nil {
 			delete(d.store, r.Key)
 		}
 	}
-	if d.wake, d.queue = effects.Wake, append(d.queue, effects.Calls...); len(d.queue) == 0 {
+	if d.wake, d.queue = effects.Wake, append(d.queue, calls...); len(d.queue) == 0 {
 		return busy || len(effects.Writes) > 0
 	}
 	c, m := d.queue[0], d.Machine
@@ -259,13 +260,18 @@ func (d *device) create() string  { d.w.t.Helper(); return d.must(Request{Action
 func (d *device) save()           { d.w.t.Helper(); d.must(Request{Action: Save}) }
 func (d *device) inspect() Status { return *d.must(Request{Action: Inspect}).Status }
 
+// Message is what a test records.
+type Message struct {
+	e2ee.Incoming
+	Time       uint64
+	Protection e2ee.Protection
+}
+
 // message returns a text from the other user of a conversation.
 func (w *world) message(chat e2ee.Conversation, text string) Message {
 	w.counter++
-	return Message{
-		ID: fmt.Sprint("id-", w.counter), Conversation: chat, From: e2ee.Address{User: chat.User, Device: 1}, Order: uint64(w.counter),
-		Time: uint64(w.now.UnixMilli())<<16 + uint64(w.counter), Kind: 1, Payload: []byte(text), Protection: e2ee.Encrypted,
-	}
+	in := e2ee.Incoming{ID: fmt.Sprint("id-", w.counter), Conversation: chat, From: e2ee.Address{User: chat.User, Device: 1}, Kind: 1, Payload: []byte(text)}
+	return Message{in, uint64(w.now.UnixMilli())<<16 + uint64(w.counter), e2ee.Encrypted}
 }
 
 func (w *world) control(target Message, content string) Message {
@@ -282,14 +288,14 @@ func (w *world) picture(chat e2ee.Conversation, id string) Message {
 
 func (d *device) record(messages ...Message) {
 	for _, m := range messages {
-		d.Record(m)
+		d.Record(e2ee.Item{Entry: &m.Incoming, Protection: m.Protection}, m.Time)
 	}
 }
 
 func payloads(history []byte) (texts []string) {
 	for _, text := range bytes.Split(bytes.TrimSpace(history), []byte("\n"))[1:] {
 		var f fields
-		if json.Unmarshal(text, &f) == nil && f.Forget == "" {
+		if json.Unmarshal(text, &f) == nil && f.Note == "" {
 			texts = append(texts, string(f.Payload))
 		}
 	}

@@ -2,6 +2,7 @@ import { errorOf, hasCode, problem, problemOf, RookeryError, type Problem } from
 import type { Login } from "./login.js";
 import { loadMachine, type Machine, type Op, type Plaintext, type Request, type Response, type RestCall, type Result } from "./machine.js";
 import { newOwnRecord } from "./outbox.js";
+import { runVaultCall } from "./recovery.js";
 import { keys, type Changes } from "./store.js";
 import { backoff, sleep, Timer } from "./timer.js";
 
@@ -150,6 +151,7 @@ export class Cipher {
 
     for (const [key, value] of sends) this.#host.queue(key, value);
     for (const call of response.calls ?? []) void this.#call(call);
+    for (const call of response.vaultCalls ?? []) void runVaultCall(this.#login, call, signal).then((answer) => this.tell({ op: "vaultAnswer", call: call.id, answer }));
     if (response.wake) this.#wakeTimer.set(response.wake - Date.now(), () => this.tell({ op: "flush" }));
     if (request.op === "answer" || response.resume) this.#waiting.forEach((resume) => resume());
     this.ready = response.ready ?? false;

@@ -11,6 +11,7 @@ import type { Handler } from "./inbox.js";
 import { loggedOut, Login, type LoginOptions } from "./login.js";
 import { MediaFiles } from "./media.js";
 import { newRecord, outgoingOf, type OutboxRecord, type Result } from "./outbox.js";
+import { Recovery } from "./recovery.js";
 import { CipherCaller } from "./remote.js";
 import { webSocketClass } from "./socket.js";
 import { get, keys, memoryStore, type Changes, type Store, type Tabs } from "./store.js";
@@ -47,6 +48,7 @@ export class Client {
   readonly encryption: Encryption;
   readonly groups: Groups;
   readonly media: MediaFiles;
+  readonly recovery: Recovery;
   readonly statuses: Statuses;
 
   readonly #store: Store;
@@ -85,6 +87,7 @@ export class Client {
     this.encryption = new Encryption(this.#cipher, () => this.contacts.list());
     this.groups = new Groups(login, this.#cipher);
     this.media = new MediaFiles(login);
+    this.recovery = new Recovery(this.#cipher);
     this.statuses = new Statuses(login, this.#cipher);
   }
 

@@ -7,7 +7,7 @@ import { conversationOf, deviceOf, millisOf, stampOf } from "./convert.js";
 import { Kind, Send_Push, SendSchema, type Deliver, type Send } from "./gen/rookery/client/v1/client_pb.js";
 import { isGroup } from "./ids.js";
 import type { Incoming, MemberChange, Notice, Opened, Peer, Plaintext, Ready, Sealed } from "./machine.js";
-import type { Content, Conversation, GroupEvent, Message, Protection, StoredEvent } from "./types.js";
+import type { Content, Conversation, GroupEvent, Message, Protection, StoredEvent, VaultEvent } from "./types.js";
 
 const trustChanges = { keyChanged: "safetyNumberChanged", unapprovedDevice: "unapprovedDevice", approved: "approved", history: "historyReceived", certificateReplaced: "certificateReplaced" } as const;
 
@@ -63,6 +63,8 @@ function noticeEvent(notice: Notice): StoredEvent {
     case "cannotRead":
     case "canRead":
       return { type: "readability", id: notice.id, conversation: notice.conversation.group ?? notice.conversation.user ?? "", users: notice.users, readable: notice.type === "canRead" };
+    case "vault":
+      return { type: "vault", change: atob(notice.payload) as VaultEvent["change"] };
     case "readersAdded":
       return { type: "readers", users: notice.users, source: notice.source, ...present({ group: notice.conversation?.group, by: notice.user }) };
     default: {

@@ -1,5 +1,6 @@
 // The requests and responses of client/internal/e2ee/wasm, and the way to it. Bytes are base64.
 
+import type { VaultCall, VaultOperations } from "./recovery.js";
 import type { WorkerReply, WorkerRequest } from "./wasm-worker.js";
 import { start, type Entry, type Files } from "./wasm.js";
 import type { Device, EncryptionStatus, Protection, ReadersEvent } from "./types.js";
@@ -59,11 +60,12 @@ export type Ready =
 
 export type Notice =
   | { type: "keyChanged" | "unapprovedDevice" | "approved" | "history" | "certificateReplaced"; user: string; device?: number; payload?: string }
+  | { type: "vault"; payload: string }
   | { type: "cannotRead" | "canRead"; id: string; conversation: Peer; users: string[] }
   | { type: "readersAdded"; conversation?: Peer; users: string[]; source: ReadersEvent["source"]; user: string };
 
 /** The arguments and the result of each operation. */
-interface Operations {
+interface Operations extends VaultOperations {
   open: [{ self: Device; records: [string, string][] }, undefined];
   flush: [object, undefined];
   answer: [{ call: number; status: number; body: string }, undefined];
@@ -80,7 +82,7 @@ interface Operations {
   readLimit: [{ conversation: Peer; order: number }, number];
   encrypt: [{ message: Plaintext }, Sealed];
   mismatch: [{ id: string; conversation: Peer }, undefined];
-  settle: [{ id: string; accepted: boolean }, undefined];
+  settle: [{ id: string; accepted: boolean; message?: Plaintext; sent?: { order: number; clock: string; protection?: "encrypted" } }, undefined];
   lookup: [{ conversation: Peer }, Sealed];
   prepare: [{ conversation: Peer }, Sealed];
   receive: [{ entries: Incoming[] }, undefined];
@@ -117,6 +119,7 @@ export interface Response {
   writes?: Record<string, string | null>;
   sends?: Plaintext[];
   calls?: RestCall[];
+  vaultCalls?: VaultCall[];
   wake?: number;
   resume?: boolean;
   ready?: boolean;

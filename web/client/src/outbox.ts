@@ -285,7 +285,8 @@ export class Outbox {
       else this.#report(entry);
       if (this.#ownFinished.size > 0 && !this.#hasOwn()) this.#ownFinished.forEach((finish) => finish());
     };
-    cipher.run({ op: "settle", id: send.id, accepted: Boolean(record.sent) }, { changes: () => changes }).then(stored, () => undefined);
+    const forVault = record.sent && !record.own && { message: plaintextOf(send), sent: record.sent };
+    cipher.run({ op: "settle", id: send.id, accepted: Boolean(record.sent), ...forVault }, { changes: () => changes }).then(stored, () => undefined);
   }
 
   /** Tells the waiting caller at once, because that may be the handler, and the handler in its turn. */

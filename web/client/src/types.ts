@@ -226,6 +226,12 @@ export interface ReadersEvent {
   by?: string;
 }
 
+/** Another device has changed the vault. After `replaced` and `deleted`, the earlier recovery key no longer works. */
+export interface VaultEvent {
+  type: "vault";
+  change: "created" | "replaced" | "deleted";
+}
+
 /** The state of this device's encryption. */
 export interface EncryptionStatus {
   approved: boolean;
@@ -254,6 +260,7 @@ export type StoredEvent =
   | ReceiptEvent
   | GroupEvent
   | TrustEvent
+  | VaultEvent
   | ReadabilityEvent
   | ReadersEvent
   /** The server has accepted a message of this device. */

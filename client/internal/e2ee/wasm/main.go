@@ -1,6 +1,6 @@
 //go:build js && wasm
 
-// Command wasm is package e2ee for the TypeScript SDK; `make web-wasm` builds it. It sets the global
+// Command wasm is the packages e2ee and vault for the TypeScript SDK; `make web-wasm` builds it. It sets the global
 // that its argument names to a function from a request to a response, both JSON.
 // web/client/src/machine.ts has the other side's types.
 package main
@@ -11,9 +11,9 @@ import (
 	"fmt"
 	"os"
 	"syscall/js"
-	"time"
 
 	"github.com/rookery-im/rookery/client/internal/e2ee"
+	"github.com/rookery-im/rookery/client/internal/vault"
 )
 
 // request calls one method of one machine. Each Op reads only the fields that its method takes.
@@ -45,6 +45,8 @@ type request struct {
 	Members      e2ee.MemberChange
 	Added        bool
 	Order        uint64
+
+	vaultRequest
 }
 
 // response has the method's result, and the effects of the Flush after it.
@@ -59,6 +61,7 @@ type response struct {
 	// Writes replaces that of Effects, so that the store gets text. Null deletes a key.
 	Writes map[string]*string `json:"writes,omitempty"`
 	e2ee.Effects
+	VaultCalls []vault.Call `json:"vaultCalls,omitempty"`
 	// Ready means that peek would return an item.
 	Ready bool `json:"ready,omitempty"`
 	// Checking means that a message waits only for the directory's answer.
@@ -66,7 +69,7 @@ type response struct {
 }
 
 // machines are those of a program's clients, by the numbers that it gave them.
-type machines map[int]*e2ee.Machine
+type machines map[int]device
 
 func main() {
 	all := machines{}
@@ -96,7 +99,7 @@ func (all machines) handle(text string) (out response) {
 		for _, record := range r.Records {
 			records = append(records, e2ee.Record{Key: record[0], Value: []byte(record[1])})
 		}
-		m, err := e2ee.Open(r.Self, records, time.Now)
+		m, err := open(r.Self, records)
 		if err != nil {
 			return response{Error: err.Error()}
 		}
@@ -104,8 +107,9 @@ func (all machines) handle(text string) (out response) {
 	}
 
 	m := all[r.Machine]
-	out = run(m, r)
-	out.Effects, out.Writes = m.Flush(), map[string]*string{}
+	out = m.run(r)
+	out.Effects, out.VaultCalls = m.vault.FlushWith(m.Flush)
+	out.Writes = map[string]*string{}
 	for _, w := range out.Effects.Writes {
 		if out.Writes[w.Key] = nil; w.Value != nil {
 			out.Writes[w.Key] = new(string(w.Value))

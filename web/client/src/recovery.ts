@@ -1,0 +1,187 @@
+// The recovery key and its vault. client/internal/vault does the work, and docs/recovery.md describes it.
+
+import { base64Encode } from "@bufbuild/protobuf/wire";
+import { octetStream, utf8 } from "./content.js";
+import type { CipherPort, WaitOptions } from "./encryption.js";
+import { bytesOf, peerOf } from "./envelopes.js";
+import { invalid, problemOf } from "./errors.js";
+import { checkName, newId } from "./ids.js";
+import type { Login } from "./login.js";
+import type { Peer } from "./machine.js";
+import { download, upload } from "./transfer.js";
+import type { Conversation } from "./types.js";
+
+/** The server needs time for each file that a write adds to the vault. */
+const writeTimeout = 45_000;
+const keysTimeout = 2000;
+const idLength = 64;
+
+export interface RecoveryOptions extends WaitOptions {
+  /** The program's history so far, from `encodeHistory`. The vault skips the messages that it has. */
+  history?: Blob | string;
+  /** Allows the call to destroy a vault that this device cannot open. Ask the user first. */
+  overwrite?: boolean;
+}
+
+/** What a recovery key has brought back. */
+export interface Recovered {
+  /** A history file for `decodeHistory`, with this many `messages`. */
+  history: string;
+  messages: number;
+  /** Counts the messages in files that are missing or could not be read. Another call may get some. */
+  lost: number;
+  /** False if the account key was reset since. The device then still needs an approval. */
+  approved: boolean;
+}
+
+export interface VaultStatus {
+  exists: boolean;
+  /** This device keeps the vault current. If one exists and it does not, offer `recover`. */
+  active: boolean;
+  /** Counts the messages and deletions on this device that the vault may lack. */
+  pending: number;
+  /** `messages`, `size` and `savedAt` describe the vault, if `active`. */
+  messages: number;
+  size: number;
+  savedAt?: number;
+  /** Above this many bytes, the oldest messages of the largest conversations leave. */
+  limit: number;
+  /** Counts the messages that have left at a limit, or that the server has lost. */
+  dropped: number;
+  /** The server has not answered, so the rest is as last known. */
+  offline: boolean;
+  /** The server is too old for vaults. */
+  unsupported: boolean;
+  /** For people. It is absent if all is well. */
+  problem?: string;
+}
+
+interface Ask {
+  action: "create" | "recover" | "status" | "flush" | "delete";
+  key?: string;
+  history?: string;
+  overwrite?: boolean;
+}
+
+/** A result has only the field of its action. */
+interface Outcome {
+  key: string;
+  recovered: Recovered;
+  status: VaultStatus;
+}
+
+interface Answer {
+  code?: string;
+  reason?: string;
+  message?: string;
+  body?: string;
+}
+
+/** The operations of client/internal/e2ee/wasm/vault.go. */
+export interface VaultOperations {
+  vaultStart: [{ ticket: string; ask: Ask }, undefined];
+  vaultResult: [{ ticket: string }, Outcome];
+  vaultCancel: [{ ticket: string }, undefined];
+  vaultAnswer: [{ call: number; answer: Answer }, undefined];
+  vaultForget: [{ conversation: Peer; ids: string[] }, undefined];
+}
+
+export type VaultCall = { id: number } & ({ upload: string } | { download: string; size: number } | { method: string; path: string; body?: string });
+
+/** Makes a call of the vault once, and never rejects. */
+export async function runVaultCall(login: Login, call: VaultCall, signal: AbortSignal): Promise<Answer> {
+  async function attempt(): Promise<Uint8Array> {
+    if ("upload" in call) return utf8((await upload(login, new Uint8Array(bytesOf(call.upload)), "document", octetStream, { signal })).id);
+    if ("download" in call) return (await download(login, call.download, call.size, undefined, { signal })).bytes;
+    const { method, path, body } = call;
+    const write = body ? { body, headers: { "Content-Type": "application/json" }, timeoutMs: writeTimeout } : {};
+    const text = await login.send({ method, path, ...write, signal, repeatable: method !== "DELETE", read: (response) => response.text() });
+    if (method !== "DELETE" || text) JSON.parse(text); // a captive portal's page is no answer
+    return utf8(text);
+  }
+  try {
+    return { body: base64Encode(await attempt()) };
+  } catch (e) {
+    const { code, reason, message } = problemOf(e);
+    return { code, reason, message };
+  }
+}
+
+/**
+ * The recovery key, and the vault that it opens. Once there is one, the user's approved devices keep it
+ * current by themselves. A refusal is `failed_precondition`, with a reason that docs/recovery.md lists.
+ */
+export class Recovery {
+  readonly #port: CipherPort;
+
+  constructor(port: CipherPort) {
+    this.#port = port;
+  }
+
+  /**
+   * Makes the account's vault, or gives it a new key and keeps its history. The client does not keep the
+   * key, so show it now. `history` is uploaded soon after the call; `flush` waits for that.
+   */
+  async createKey({ history = "", overwrite = false, signal }: RecoveryOptions = {}): Promise<string> {
+    if (typeof history !== "string" && !(history instanceof Blob)) throw invalid("history: must be a Blob or a text");
+    const text = typeof history === "string" ? history : await history.text();
+    return (await this.#ask({ action: "create", history: text, overwrite }, signal)).key;
+  }
+
+  /**
+   * Opens the vault with a recovery key, as the user has typed or pasted it. It restores the account key and
+   * the trust in contacts, which approves this device, and returns the history. It is safe to repeat.
+   */
+  async recover(key: string, { signal }: WaitOptions = {}): Promise<Recovered> {
+    if (typeof key !== "string") throw invalid("key: must be a text");
+    return (await this.#ask({ action: "recover", key }, signal)).recovered;
+  }
+
+  /** Asks the server for the vault. After 8 s without an answer, it returns what it last knew. */
+  async status({ signal }: WaitOptions = {}): Promise<VaultStatus> {
+    return (await this.#ask({ action: "status" }, signal)).status;
+  }
+
+  /** Saves what is pending now. Call it before a logout. It does nothing on a device that does not keep a vault. */
+  async flush({ signal }: WaitOptions = {}): Promise<void> {
+    if (!this.#port.enabled) return;
+    await this.#ask({ action: "flush" }, signal);
+    // The other devices may need a new data key. What is not sent in time stays in the outbox.
+    await this.#port.run({ op: "flushKeys" }, AbortSignal.timeout(keysTimeout)).catch(() => undefined);
+  }
+
+  /** Deletes the account's vault, which ends its recovery key. Any device may call it. */
+  async deleteVault({ signal }: WaitOptions = {}): Promise<void> {
+    await this.#ask({ action: "delete" }, signal);
+  }
+
+  /**
+   * Removes messages from the vault, for "delete for me". It needs no connection, and does nothing without
+   * a vault. Deletions by a message's sender, and timers, need no call.
+   */
+  async forgetMessages(conversation: Conversation, ids: string[], { signal }: WaitOptions = {}): Promise<void> {
+    if (!Array.isArray(ids) || ids.some((id) => typeof id !== "string" || !id || id.length > idLength)) throw invalid(`ids: each must be a text of 1 to ${idLength} characters`);
+    if (ids.length > 0) await this.#forget(conversation, ids, signal);
+  }
+
+  /** Is like `forgetMessages`, for all that a conversation has so far. */
+  forgetConversation(conversation: Conversation, { signal }: WaitOptions = {}): Promise<void> {
+    return this.#forget(conversation, [], signal);
+  }
+
+  async #forget(conversation: Conversation, ids: string[], signal?: AbortSignal): Promise<void> {
+    const peer = peerOf(checkName("conversation", conversation));
+    if (this.#port.enabled) await this.#port.run({ op: "vaultForget", conversation: peer, ids }, signal);
+  }
+
+  async #ask(ask: Ask, signal?: AbortSignal): Promise<Outcome> {
+    const ticket = newId();
+    try {
+      await this.#port.run({ op: "vaultStart", ticket, ask }, signal);
+      return await this.#port.run({ op: "vaultResult", ticket }, signal);
+    } catch (e) {
+      if (signal?.aborted) this.#port.run({ op: "vaultCancel", ticket }).catch(() => undefined);
+      throw e;
+    }
+  }
+}
