@@ -52,7 +52,7 @@ func (s *secure) reopen() {
 		defer close(done)
 		_ = c.Receive(context.Background(), func(_ context.Context, e client.Event) error {
 			switch e.(type) {
-			case *client.Message, *client.TrustChanged, *client.Signal:
+			case *client.Message, *client.TrustChanged, *client.VaultChanged, *client.Signal:
 				s.events <- e
 			}
 			return nil
@@ -96,6 +96,8 @@ func (s *secure) next() (client.Event, string) {
 			return e, strings.TrimSpace(fmt.Sprintf("%s %s", e.Protection, e.Payload))
 		case *client.Signal:
 			return e, fmt.Sprintf("signal %s %s", e.Protection, e.Bytes)
+		case *client.VaultChanged:
+			return e, "vault " + string(e.Change)
 		case *client.TrustChanged:
 			return e, strings.TrimSpace(fmt.Sprintf("%s %s/%d %s", e.Change, e.Device.User, e.Device.Device, e.History))
 		}

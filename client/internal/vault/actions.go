@@ -119,7 +119,7 @@ func (j *job) restore(v *manifest, key *dataKey, secrets []byte) {
 
 func (j *job) delete() {
 	m := j.m
-	m.call(Call{Method: "DELETE", Path: path}, func(a Answer) {
+	j.call(Call{Method: "DELETE", Path: path}, func(a Answer) {
 		if a.Code != "" {
 			m.stale = true
 			j.fail(refusalOf(a))

@@ -30,7 +30,7 @@ func refusalOf(a Answer) *e2ee.Refusal {
 func (j *job) fetch(then func()) {
 	m := j.m
 	m.stale = false
-	m.call(Call{Method: "GET", Path: path}, func(a Answer) {
+	j.call(Call{Method: "GET", Path: path}, func(a Answer) {
 		j.remote = remote{}
 		switch problem := refusalOf(a); {
 		case a.Code == "" && json.Unmarshal(a.Body, &j.remote) == nil && len(j.remote.Header) > 0:

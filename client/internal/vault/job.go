@@ -15,6 +15,7 @@ const (
 
 	keyWait    = 5 * time.Second  // for a data key from another device
 	deviceWait = 20 * time.Second // for the list of the user's devices
+	rateWait   = 15 * time.Second // for the server to accept a request
 	statusWait = 8 * time.Second  // for the server, before Inspect reports what it last knew
 )
 
@@ -151,6 +152,20 @@ func (m *Machine) runJobs() (wake int64) {
 
 func (j *job) await(d time.Duration, ready func() bool, then func(ready bool)) {
 	j.wait = &wait{j.m.now().Add(d), ready, then}
+}
+
+// call makes a REST request. It waits out the device's rate limit, which refills within seconds.
+func (j *job) call(c Call, then func(Answer)) {
+	until := j.m.now().Add(rateWait)
+	var answered func(Answer)
+	answered = func(a Answer) {
+		if a.Code != "rate_limited" || !j.m.now().Before(until) {
+			then(a)
+			return
+		}
+		j.await(time.Second, func() bool { return false }, func(bool) { j.m.call(c, answered) })
+	}
+	j.m.call(c, answered)
 }
 
 // awaitDevices goes on once the encryption knows the user's devices and its own approval, or fails the job.

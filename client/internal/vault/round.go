@@ -262,7 +262,7 @@ func (r *round) put(key *dataKey, most int) {
 	media := r.media(most - len(own))
 	body := remote{Header: newHeader(m.self.User, key, r.next), Media: slices.Concat([]string{}, own, media), Version: j.remote.Version}
 	m.files.replacing = &body.Version
-	m.call(Call{Method: "PUT", Path: path, Body: string(toJSON(body))}, func(a Answer) {
+	j.call(Call{Method: "PUT", Path: path, Body: string(toJSON(body))}, func(a Answer) {
 		switch {
 		case a.Code == "":
 			if old := m.state.Manifest; old != nil {

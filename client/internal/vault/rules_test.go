@@ -155,12 +155,17 @@ func TestSizeLimit(t *testing.T) {
 }
 
 // When the server refuses the size of the files, the vault keeps the newest, and all of the history.
+// The attempts meet the rate limit.
 func TestTooManyFiles(t *testing.T) {
 	w := newWorld(t)
 	phone := w.link()
 	key := phone.create()
+	var last time.Time
 	w.intercept = func(_ *device, c Call) *Answer {
-		if strings.Count(c.Body, `"m_`) > 11 {
+		if w.now.Equal(last) && c.Method != "" {
+			return &Answer{Code: "rate_limited"}
+		}
+		if last = w.now; strings.Count(c.Body, `"m_`) > 11 {
 			return &Answer{Code: "payload_too_large", Reason: "vault_full"}
 		}
 		return nil
