@@ -39,6 +39,7 @@ func TestOpenAPIWalk(t *testing.T) {
 	t.Run("media", w.media)
 	t.Run("keys", w.keys)
 	t.Run("vault", w.vault)
+	t.Run("epochs", w.epochs)
 	t.Run("ice", w.ice)
 	t.Run("serverAPI", w.serverAPI)
 	t.Run("full", w.full)

@@ -79,13 +79,3 @@ func (t *step) devicesChanged(change *storepb.DevicesChanged) {
 		}})
 	}
 }
-
-// membersChanged refuses a send that names another epoch. In a session the refusal is retryable,
-// which makes the gateway hold back later sends until this id is sent again. A REST request has
-// no later sends, and repeating it unchanged cannot succeed.
-func membersChanged(inSession bool) *nodepb.Fault {
-	f := fault.New(fault.FailedPrecondition, fault.ReasonMembersChanged,
-		"epoch: the group's members or their devices have changed; get the group, then send this id again with its epoch")
-	f.Retryable = inSession
-	return f
-}

@@ -55,7 +55,7 @@ func (t *step) send(m *nodepb.Send, ask *nodepb.Ask) {
 	case !d.InOrder(m):
 		f = dedup.OutOfOrder()
 	case m.GetEpoch() != 0 && m.GetEpoch() != t.epoch(t.output.ctx.Era):
-		f = membersChanged(ask == nil) // not passed, so the sends behind it are out of order
+		f = fault.MembersChanged(ask == nil) // not passed, so the sends behind it are out of order
 	default:
 		f = t.spendBudget(budgetBurst)
 	}

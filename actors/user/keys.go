@@ -175,7 +175,10 @@ func (t *stepper) putKeys(ask *nodepb.Ask) {
 func (t *stepper) identityChanged(device uint32, old, identity *storepb.IdentityRow) {
 	t.noteDevicesChanged()
 	if t.ctx.Level >= feature.Recovery && len(old.GetCertificate()) > 0 && !bytes.Equal(old.GetCertificate(), identity.GetCertificate()) {
-		t.append(t.deviceEvent(&storepb.DeviceEvent{CertificateReplaced: []uint32{device}}), 0, nil)
+		d := t.device(device)
+		// Each event replaces the last, so that repeated uploads cannot fill the mailbox.
+		t.append(t.deviceEvent(&storepb.DeviceEvent{CertificateReplaced: []uint32{device}}), d.recertified, nil)
+		d.recertified = t.lastSeq
 		t.schedule()
 	}
 }

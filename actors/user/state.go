@@ -67,18 +67,19 @@ type State struct {
 
 // device is one linked device of this user.
 type device struct {
-	row     *storepb.DeviceRow
-	start   uint64 // copied from row, like num, since every step reads them
-	num     uint32
-	hides   bool // row.Hidden is not empty
-	cursor  uint64
-	seen    uint64 // Unix milliseconds
-	used    uint64 // volatile: like seen, but exact
-	heldAck uint64 // volatile: acked while the outbox was full, not applied yet
-	att     actor.Attachment
-	next    actor.Attachment // a session that is attached but has not pulled yet
-	polled  *polled          // volatile; nil unless the device polls
-	push    *devicePush      // nil unless the device has a push target
+	row         *storepb.DeviceRow
+	start       uint64 // copied from row, like num, since every step reads them
+	num         uint32
+	hides       bool // row.Hidden is not empty
+	cursor      uint64
+	seen        uint64 // Unix milliseconds
+	used        uint64 // volatile: like seen, but exact
+	heldAck     uint64 // volatile: acked while the outbox was full, not applied yet
+	recertified uint64 // volatile: the seq of the last event about its certificate, or 0
+	att         actor.Attachment
+	next        actor.Attachment // a session that is attached but has not pulled yet
+	polled      *polled          // volatile; nil unless the device polls
+	push        *devicePush      // nil unless the device has a push target
 }
 
 // addDevice adds a device whose number is above all others.

@@ -120,9 +120,10 @@ var namesField = regexp.MustCompile(`^([\pL_][\w-]*(\[\d+\])?(\.[\w-]+(\[\d+\])?
 func refusedByProse(c *Call, p Problem, x *Exchange) bool {
 	allowed := map[string][]string{
 		"send": {
-			"id: is not the Idempotency-Key",                  // "where `id` is given as well, the same"
-			"]: names a device for the second time",           // "exactly the recipient's devices"
-			"payloads: a message to a group",                  // "Not for groups"
+			"id: is not the Idempotency-Key",            // "where `id` is given as well, the same"
+			"]: names a device for the second time",     // "exactly the recipient's devices"
+			"payloads: a message to a group",            // "Not for groups"
+			"epoch: only a message", "epoch: a channel", // "refused for a user or a channel"
 			"the nil UUID", "Idempotency-Key: is given twice", // one header, one value
 			"id: must be a UUID such as 01935b3e-6f2c-7a4e-9d1b-", // in neither place
 		},
@@ -136,7 +137,7 @@ func refusedByProse(c *Call, p Problem, x *Exchange) bool {
 		"markRead":     {"order: it is beyond"},
 		"ack":          {"seq: it is beyond"},
 		"listMessages": {"after: it is beyond"},
-		"createGroup":  {"Idempotency-Key: is given twice", "whoMaySend: must be ADMINS in a channel"},
+		"createGroup":  {"Idempotency-Key: is given twice", "whoMaySend: must be ADMINS in a channel", "encrypted: a channel"},
 		"groupHistory": {"after: it is beyond"},
 		"listen":       {"Last-Event-ID: it is beyond"},
 		"block":        {"user: you cannot block yourself"},

@@ -97,6 +97,16 @@ func VaultChanged() *nodepb.Fault {
 	return New(FailedPrecondition, ReasonVaultChanged, "version: is not the vault's current version; read the vault, and write it again")
 }
 
+// MembersChanged refuses a send that names another epoch. In a session the refusal is retryable,
+// which makes the gateway hold back later sends until this id is sent again. A REST request has
+// no later sends, and repeating it unchanged cannot succeed.
+func MembersChanged(inSession bool) *nodepb.Fault {
+	f := New(FailedPrecondition, ReasonMembersChanged,
+		"epoch: the group's members or their devices have changed; get the group, then send this id again with its epoch")
+	f.Retryable = inSession
+	return f
+}
+
 // New makes a fault; the message is for people and names the field at fault.
 func New(code Code, reason, format string, args ...any) *nodepb.Fault {
 	return &nodepb.Fault{

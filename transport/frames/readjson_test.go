@@ -67,6 +67,7 @@ func TestReadJSONTakesWhatIsPlain(t *testing.T) {
 	d := NewDecoder()
 	for _, line := range []string{
 		`{"ref":2,"send":{"id":"` + idText + `","to":{"user":"bob"},"kind":"TEXT","payload":"aGVsbG8=","replyTo":"` + idText + `"}}`,
+		`{"send":{"id":"` + idText + `","to":{"group":"g_1"},"epoch":"7"}}`,
 		` { "send" : { "to" : { "user" : "bob" } } , "ref" : "3" } `,
 		`{"ack":{"seq":"5"}}`, `{"ack":{"seq":5}}`,
 		`{"read":{"conversation":{"user":"bob"},"order":"1"}}`,

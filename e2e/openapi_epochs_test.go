@@ -1,0 +1,59 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// epochs walks an encrypted group, whose member Lena changes her certificate and logs out.
+func (w *walk) epochs(t *testing.T) {
+	w.register(t, "lena")
+	lena := w.login(t, "lena")
+	expect := func(status int, call, token, body, field, want string) {
+		t.Helper()
+		if got := compact(w.ask(t, status, call, token, body)[field]); !strings.Contains(got, want) {
+			t.Errorf("%s: %s is %s, want %s", call, field, got, want)
+		}
+	}
+	expect(201, "POST /v1/groups", lena, `{"encrypted":true}`, "encrypted", "true")
+	expect(400, "POST /v1/groups", lena, `{"encrypted":true,"type":"CHANNEL"}`, "detail", "encrypted:")
+	channel := w.createGroup(t, lena, `{"type":"CHANNEL"}`)
+	expect(409, "PATCH /v1/groups/"+channel, lena, `{"encrypted":true}`, "detail", "encrypted:")
+	expect(200, "GET /v1/groups/"+channel, lena, "", "epoch", "null")
+
+	id := w.createGroup(t, w.alice, `{"members":["lena"]}`)
+	group := " /v1/groups/" + id
+	expect(200, "GET"+group, lena, "", "encrypted", "false")
+	w.ask(t, 403, "PATCH"+group, lena, `{"encrypted":true,"name":"Mine"}`)
+	expect(200, "PATCH"+group, lena, `{"encrypted":true}`, "encrypted", "true")
+	w.ask(t, 409, "PATCH"+group, w.alice, `{"encrypted":false}`)
+	expect(200, "GET /v1/groups", lena, "", "groups", `"encrypted":true,"epoch":"`)
+
+	epoch := func() any { return w.ask(t, 200, "GET"+group, w.alice, "")["epoch"] }
+	send := func(to string, epoch any) string {
+		return fmt.Sprintf(`{"id":%q,"to":%s,"epoch":%q}`, newID(), to, epoch)
+	}
+	expect(400, "POST /v1/messages", lena, send(`{"user":"alice"}`, "1"), "detail", "epoch:")
+	expect(400, "POST /v1/messages", lena, send(`{"group":"`+channel+`"}`, "1"), "detail", "epoch:")
+	change := func(status int, call, body string) {
+		t.Helper()
+		before := epoch()
+		w.ask(t, status, call, lena, body)
+		stale := send(`{"group":"`+id+`"}`, before)
+		expect(409, "POST /v1/messages", w.alice, stale, "reason", "members_changed")
+		now := epoch()
+		w.ask(t, 200, "POST /v1/messages", w.alice, strings.Replace(stale, compact(before), compact(now), 1))
+		expect(200, "GET"+group+"/members", w.alice, "", "members", fmt.Sprintf(`{"epoch":%q,"role":"MEMBER","user":"lena"}`, now))
+	}
+	change(200, "PUT /v1/prekeys", `{"suite":"test","identity":"bWU=","certificate":"b25l"}`)
+	change(200, "PUT /v1/prekeys", `{"certificate":"dHdv"}`)
+	expect(200, "GET /v1/messages", lena, "", "messages", `"certificateReplaced":[1]`)
+	const lookup = `{"users":["alice","lena","nobody"]}`
+	expect(200, "POST /v1/identities", w.alice, lookup, "hadKeys", `[]`)
+	change(204, "DELETE /v1/devices/1", "")
+	expect(200, "POST /v1/identities", w.alice, lookup, "hadKeys", `["lena"]`)
+	w.ask(t, 204, "DELETE"+group, w.alice, "")
+}
