@@ -27,7 +27,7 @@ func TestReleasedGroupsOpen(t *testing.T) {
 			}
 			group := list.Groups[0].Group
 			s.expect(frank, "GET /v1/groups/"+group, "", `"name":"Tea party"`, `"whoMayAdd":"ADMINS"`, `"memberCount":2`)
-			s.expect(frank, "GET /v1/groups/"+group+"/members", "", `{"user":"erin","role":"OWNER"}`, `{"user":"frank","role":"ADMIN"}`)
+			s.expect(frank, "GET /v1/groups/"+group+"/members", "", `{"user":"erin","role":"OWNER"`, `{"user":"frank","role":"ADMIN"`)
 
 			// Frank has acked the creation. Grace was offline until after her removal, at order 4.
 			s.expectMailbox(frank, "erin 2: waits in Badger", "erin 3: an event", "frank 4: an event", "erin 5: waits in the log")

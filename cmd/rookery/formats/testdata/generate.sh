@@ -105,6 +105,16 @@ if ((level >= 6)); then
 	call "$nina" POST /users/rupert/prekeys/claim >/dev/null
 fi
 
+# Level 8: an encrypted group whose epoch a member's keys have raised, and a vault with a file.
+if ((level >= 8)); then
+	for user in sybil trent; do register $user; done
+	sybil=$(link sybil phone) trent=$(link trent phone)
+	secret=$(call "$sybil" POST /groups '{"name":"Secret","members":["trent"],"encrypted":true}' | jq -r .group)
+	publish "$trent" last
+	history=$(upload "$sybil" history.json '{"kept":"by the vault"}')
+	call "$sybil" PUT /vault "{\"header\":\"$(printf %s "in Badger" | base64)\",\"media\":[\"$history\"]}" >/dev/null
+fi
+
 # Level 7: the record of the last backup.
 "$binary" ctl --admin "$work/admin.sock" backup --to "$work/backup" >/dev/null 2>&1
 settle
@@ -128,6 +138,11 @@ tell nina 2 "waits in the log"
 if ((level >= 6)); then
 	publish "$rupert" four
 	call "$nina" POST /users/rupert/prekeys/claim >/dev/null
+fi
+if ((level >= 8)); then
+	call "$trent" PUT /prekeys "{\"certificate\":\"$(printf %s another | base64)\"}" >/dev/null
+	send "$sybil" "$secret" 1 "encrypted in the log"
+	call "$trent" PUT /vault "{\"header\":\"$(printf %s "in the log" | base64)\"}" >/dev/null
 fi
 settle
 kill -9 $pid
