@@ -388,7 +388,7 @@ func TestChatByLines(t *testing.T) {
 				t.Fatalf("exit %d: %s", code, errs)
 			}
 			for line := range strings.Lines(out) {
-				if !strings.HasPrefix(line, "* ") && !strings.Contains(line, "delivered") || slices.Contains(want, strings.TrimSpace(line)) {
+				if !strings.HasPrefix(line, "* ") && !strings.Contains(line, "delivered") && !strings.Contains(line, "has a new device") || slices.Contains(want, strings.TrimSpace(line)) {
 					seen = append(seen, strings.TrimSpace(line))
 				}
 			}

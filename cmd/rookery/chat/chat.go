@@ -34,7 +34,7 @@ type options struct {
 
 // Run is `rookery chat` with these arguments. It ends with ctx, or when the
 // person leaves.
-func Run(ctx context.Context, args []string, in io.Reader, out, stderr io.Writer) error {
+func Run(ctx context.Context, args []string, in io.Reader, out, stderr io.Writer) (err error) {
 	o, err := parse(args, os.Getenv, stderr)
 	if err != nil {
 		return err
@@ -67,6 +67,13 @@ func Run(ctx context.Context, args []string, in io.Reader, out, stderr io.Writer
 		if k.keysUnsent {
 			fmt.Fprintln(stderr, "Some keys are not sent yet, so others may be unable to read your messages until rookery chat runs again.")
 		}
+		if k.vaultBehind != nil {
+			fmt.Fprintf(stderr, "The vault lacks the newest messages until rookery chat runs again: %s.\n", explain(k.vaultBehind))
+		}
+		if k.logout.done.Load() {
+			fmt.Fprintf(c.out, "* %s is logged out\n", a.User)
+			err = errors.Join(err, os.RemoveAll(a.dir))
+		}
 		for _, t := range k.transfers {
 			fmt.Fprintf(stderr, "Interrupted: %s.\n", t.What)
 		}
@@ -81,7 +88,7 @@ func Run(ctx context.Context, args []string, in io.Reader, out, stderr io.Writer
 		return errors.Join(err, k.close())
 	}
 	err = f.run(ctx)
-	if n := k.model.Unsent(); n > 0 {
+	if n := k.model.Unsent(); n > 0 && !k.logout.done.Load() {
 		fmt.Fprintf(stderr, "Not sent yet: %d. It is kept, and goes out when rookery chat runs again.\n", n)
 	}
 	return err

@@ -39,6 +39,11 @@ func (d *controller) command(c talk.Command, now time.Time) ([]talk.Effect, erro
 		return nil, d.groupCommand(c, now)
 	case "devices", "approve", "share", "safety", "verify", "accept", "reset":
 		return nil, d.trustCommand(c, peer)
+	case "recovery", "recover":
+		d.recoveryCommand(c)
+	case "logout":
+		confirmed, unsent := c.To == d.model.Me, d.model.Unsent()+len(d.transfers)
+		d.startCall(logoutTimeout, func(ctx context.Context) groupResult { return d.logout.run(ctx, d.sdk, confirmed, unsent) })
 	case "who":
 		d.who(c.To, now)
 		return nil, nil

@@ -21,13 +21,14 @@ import (
 const callTimeout = 10 * time.Second
 
 // update is an event, a notice, a group command's result or a transfer's report for the
-// loop. If taken is set, it receives the event's outcome.
+// loop. If taken is set, it receives the event's outcome. If snapshot is set, it receives the history.
 type update struct {
 	event    talk.Event
 	notice   string
 	result   *groupResult
 	transfer *transferReport
 	taken    chan<- error
+	snapshot chan<- []talk.Event
 }
 
 // controller connects the model to its history and the SDK. The loop owns it, unless
@@ -47,6 +48,7 @@ type controller struct {
 	// findChannels runs at the first connection. The receiving goroutine owns it.
 	findChannels sync.Once
 	encryption
+	logout logout
 	// deliver passes an update to the loop, from any goroutine. It gives up when ctx
 	// ends.
 	deliver func(context.Context, update)
@@ -164,7 +166,7 @@ func (d *controller) receiving(names *groupNames) {
 		}
 		return d.apply(ctx, translate(e, time.Now()))
 	})
-	if ctx.Err() == nil {
+	if ctx.Err() == nil && !d.logout.begun.Load() {
 		d.deliver(ctx, update{event: over(err)})
 	}
 }
@@ -192,6 +194,10 @@ func (d *controller) take(n update) []talk.Effect {
 	}
 	if n.transfer != nil {
 		return d.takeTransfer(n.transfer)
+	}
+	if n.snapshot != nil {
+		n.snapshot <- d.model.Events()
+		return nil
 	}
 	if n.event == nil {
 		d.tell(n.notice)

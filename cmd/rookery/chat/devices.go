@@ -16,10 +16,15 @@ func (d *loginFlow) openReplacing(ctx context.Context, a account, cfg client.Con
 	if cfg.Store, err = client.OpenFileStore(a.store()); err != nil {
 		return nil, err
 	}
-	sdk, err := client.Open(ctx, cfg)
+	attempt, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	sdk, err := client.Open(attempt, cfg)
 	var server *client.Error
 	switch {
 	case !cfg.ReplaceOldest && errors.As(err, &server) && server.Reason == client.ReasonTooManyDevices:
+		if err := d.confirm(ctx, fmt.Sprintf("%s has %d devices. This login logs out the one that was away longest, whose keys and history may have no other copy.", a.User, limits.Devices)); err != nil {
+			return nil, err
+		}
 		cfg.ReplaceOldest = true
 		return d.openReplacing(ctx, a, cfg)
 	case cfg.ReplaceOldest && err == nil:
@@ -28,10 +33,39 @@ func (d *loginFlow) openReplacing(ctx context.Context, a account, cfg client.Con
 	return sdk, err
 }
 
+// errDeclined is returned if the user heeds a warning.
+var errDeclined = errors.New("nothing has changed")
+
+// confirm warns a user at a terminal, and asks whether to go on.
+func (d *loginFlow) confirm(ctx context.Context, warning string) error {
+	if !d.console.interactive() {
+		return nil
+	}
+	d.say("%s", warning)
+	yes, err := d.console.yes(ctx, "Go on?", false)
+	if err == nil && !yes {
+		return errDeclined
+	}
+	return err
+}
+
+// lacksAccountKey reports whether only other devices can have the account key.
+func lacksAccountKey(ctx context.Context, sdk *client.Client) bool {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	s, _ := sdk.EncryptionStatus(ctx) // after an error, the device counts as not approved
+	return !s.Approved && s.Problem == ""
+}
+
 // changePassword prompts for a new password, and logs out the user's other devices.
 func (d *loginFlow) changePassword(ctx context.Context, a account, sdk *client.Client) error {
 	if !d.console.interactive() {
 		return errors.New("--change-password needs a terminal, to ask for the new password")
+	}
+	if lacksAccountKey(ctx, sdk) {
+		if err := d.confirm(ctx, "This logs out all other devices, and this one is not approved. Without a recovery key, you lose your account key and their history."); err != nil {
+			return err
+		}
 	}
 	if d.password == "" {
 		if err := d.askPassword(ctx, a); err != nil {

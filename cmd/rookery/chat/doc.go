@@ -15,7 +15,7 @@
 // messages and sends the unsent ones.
 //
 // The SDK encrypts. trust.go shows its state and has its commands, and share.go passes
-// the history to a new device.
+// the history to a new device. recovery.go has the recovery key, which never reaches the model.
 //
 // Each upload and download runs in a goroutine that reports to the loop. A file becomes
 // a message only when its upload has ended.

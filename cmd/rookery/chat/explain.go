@@ -21,6 +21,7 @@ var reasons = []struct {
 }{
 	{client.ErrUnlinked, "this device was unlinked"},
 	{client.ErrDisplaced, "this device is connected from elsewhere"},
+	{client.ErrNoEncryption, "this device has no keys; start rookery chat without --no-encryption"},
 	{client.ErrProtocol, "this program and the server do not understand each other"},
 	{client.ErrStoreLocked, "this account is open in another rookery chat"},
 	{client.ErrStoreDamaged, "the stored device is damaged"},
@@ -47,10 +48,32 @@ var reasons = []struct {
 	{os.ErrDeadlineExceeded, "no answer in time"},
 }
 
+// refusals gives the reasons of the encryption a text that names the chat's commands.
+var refusals = map[string]string{
+	client.ReasonDeviceNotApproved: "this device is not approved yet; /devices shows what to do",
+	client.ReasonMistypedKey:       "that key has a typo; a recovery key has 8 groups of 4 characters",
+	client.ReasonWrongKey:          "that is not this vault's key; it may be an older one, or another account's",
+	client.ReasonNoVault:           "this account has no vault, so there is nothing to recover",
+	client.ReasonVaultDamaged:      "the vault is damaged, and no key opens it; /devices shows other ways",
+	client.ReasonVaultLocked:       "this device cannot open your vault; type /recover KEY",
+}
+
+// reasonOf returns the reason of a refusal, or an empty string.
+func reasonOf(err error) string {
+	var refusal *client.Error
+	if errors.As(err, &refusal) {
+		return refusal.Reason
+	}
+	return ""
+}
+
 // explain describes an error for the user. The result is safe to print.
 func explain(err error) string {
 	if err == nil {
 		return ""
+	}
+	if says, ok := refusals[reasonOf(err)]; ok {
+		return says
 	}
 	var dns *net.DNSError
 	if errors.As(err, &dns) {
@@ -72,7 +95,7 @@ func explain(err error) string {
 // group or the user is at fault, and needs only its leading field name removed.
 func explainGroup(err error) string {
 	var server *client.Error
-	if !errors.As(err, &server) || server.Retryable || errors.Is(err, client.ErrUnauthenticated) {
+	if !errors.As(err, &server) || server.Retryable || refusals[server.Reason] != "" || errors.Is(err, client.ErrUnauthenticated) {
 		return explain(err)
 	}
 	text := server.Message
@@ -88,12 +111,10 @@ func explainGroup(err error) string {
 // explainRefusal is explain for a refused message. It names the command that lifts a refusal
 // of the encryption.
 func explainRefusal(err error, to client.Conversation) string {
-	var refusal *client.Error
-	switch {
-	case !errors.As(err, &refusal):
-	case refusal.Reason == client.ReasonDeviceNotApproved:
-		return "this device is not approved yet; /devices shows what to do"
-	case refusal.Reason == client.ReasonSafetyNumberChanged:
+	switch reasonOf(err) {
+	case client.ReasonNoReadableDevice:
+		return fmt.Sprintf("%s has no device that could read it; send it again when %[1]s is back", to)
+	case client.ReasonSafetyNumberChanged:
 		return fmt.Sprintf("the safety number has changed; compare it with /safety %s, or /accept %[1]s", to)
 	}
 	return explain(err)

@@ -26,12 +26,13 @@ type fullScreen struct {
 	input textarea.Model
 	// held is text that was entered while no conversation was open. It is kept out of
 	// the input, where it would spoil /to.
-	held  string
-	view  screen.View
-	focus talk.Focus // AtNewest if the terminal has the focus, or does not report focus
-	until time.Time  // when a normal notice expires; zero: at the next key
-	drawn tea.View
-	at    time.Time // when it was drawn
+	held   string
+	view   screen.View
+	sticky bool       // only Esc closes the listing
+	focus  talk.Focus // AtNewest if the terminal has the focus, or does not report focus
+	until  time.Time  // when a normal notice expires; zero: at the next key
+	drawn  tea.View
+	at     time.Time // when it was drawn
 }
 
 // tick arrives once a second, for countdowns and expiry.
@@ -113,6 +114,9 @@ func (f *fullScreen) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 		if msg.result != nil {
 			f.showResult(msg.result)
 		}
+		if f.logout.done.Load() {
+			cmd = tea.Quit
+		}
 		if n, ok := msg.event.(talk.Noted); ok && n.Conversation != f.model.Open {
 			f.notify(n.Text, screen.Urgent)
 		}
@@ -187,6 +191,10 @@ func (f *fullScreen) showResult(r *groupResult) {
 	}
 	if r.rows != nil {
 		f.cover(r.rows)
+		f.sticky = r.shownOnce
+	}
+	if r.retype != "" && f.input.Value() == "" {
+		f.setInput(r.retype)
 	}
 	if r.err != nil {
 		f.notify(explain(r.err), screen.Urgent)
@@ -261,7 +269,9 @@ func (f *fullScreen) keyInHelp(name string) tea.Cmd {
 	case "pgup", "up":
 		f.view.HelpRow = max(0, f.view.HelpRow-max(1, f.view.Height/2))
 	default:
-		f.view.Help = screen.Hidden
+		if !f.sticky || name == "esc" {
+			f.view.Help, f.sticky = screen.Hidden, false
+		}
 	}
 	return nil
 }
@@ -281,9 +291,14 @@ func (f *fullScreen) setInput(text string) {
 	f.updateDraft()
 }
 
-// updateDraft tells the model what is typed, including held text.
+// updateDraft tells the model what is typed, including held text. The model saves that in the
+// history, so it never gets a recovery key.
 func (f *fullScreen) updateDraft() {
-	f.steps(talk.Typed{Text: joinLines(f.held, f.input.Value()), At: f.view.Now})
+	text := f.input.Value()
+	if talk.MayHoldKey(text) {
+		text = ""
+	}
+	f.steps(talk.Typed{Text: joinLines(f.held, text), At: f.view.Now})
 }
 
 // hold empties the input, and keeps text as the draft of the next conversation that opens.
@@ -390,7 +405,7 @@ func (f *fullScreen) runCommand(c talk.Command) bool {
 		f.notify("PgUp shows what was before", screen.Calm)
 		return true
 	case "list":
-		f.notify("numbers show while you type /reply, /react, /edit, /delete or /save", screen.Calm)
+		f.notify("numbers show while you type /reply, /react, /edit, /delete, /save or /resend", screen.Calm)
 		return true
 	case "who":
 		if c.To == "" {

@@ -16,10 +16,12 @@ import (
 // groupResult is the outcome of a group or trust command. A group's change that worked needs
 // no notice, because its event appears in the group's timeline.
 type groupResult struct {
-	groups []client.Group // whose names to remember
-	open   string         // the conversation to switch to
-	rows   []string       // to show as a list
-	err    error          // may accompany a partial success
+	groups    []client.Group // whose names to remember
+	open      string         // the conversation to switch to
+	rows      []string       // to show as a list
+	err       error          // may accompany a partial success
+	shownOnce bool           // the rows cannot be asked for again, so a stray key must not close them
+	retype    string         // a command to put back into the input, for correction
 }
 
 // groupCommand starts a group command. Its result arrives as an update.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rookery-im/rookery/client"
 	"github.com/rookery-im/rookery/cmd/rookery/chat/plain"
+	"github.com/rookery-im/rookery/cmd/rookery/chat/screen"
 	"github.com/rookery-im/rookery/cmd/rookery/chat/talk"
 )
 
@@ -36,6 +37,8 @@ func (n *groupNames) before(ctx context.Context, e client.Event) talk.Event {
 	case *client.Message:
 		group = e.Conversation.Group
 	case *client.Post:
+		group = e.Group
+	case *client.ReadersAdded:
 		group = e.Group
 	case *client.GroupEvent:
 		group = e.Group
@@ -71,6 +74,24 @@ func eventLine(e *client.GroupEvent) talk.Arrived {
 		Conversation: e.Group, ID: fmt.Sprintf("%d-%d", e.Order, e.Time), From: e.Group, Order: e.Order, Time: uint64(e.Time),
 		Body: talk.Body{Kind: talk.KindEvent, Text: plain.Clean(describe(e)).OneLine()},
 	}
+}
+
+// readersNote says for whom this device encrypts from now on. The chat posts no status, so only a
+// group has readers.
+func readersNote(e *client.ReadersAdded, now time.Time) talk.Event {
+	if e.Group == "" || len(e.Users) == 0 {
+		return nil
+	}
+	// Every reader is named, or one could hide among many.
+	text := strings.Join(e.Users, ", ") + " can read your messages here"
+	switch e.Source {
+	case client.ReadersListed:
+	case client.ReadersAnnounced:
+		text += ", added by " + e.By
+	default:
+		text = "warning: " + text + ", added by the server, by a link or by an older client"
+	}
+	return talk.Noted{Conversation: e.Group, Text: text, At: now}
 }
 
 // describe returns a change as a sentence.
@@ -111,15 +132,11 @@ func describe(e *client.GroupEvent) string {
 }
 
 func listUsers(members []client.Member) string {
-	const most = 10
 	var users []string
-	for _, m := range members[:min(most, len(members))] {
+	for _, m := range members {
 		users = append(users, m.User)
 	}
-	if len(members) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(users, ", "), len(members)-most)
-	}
-	return strings.Join(users, ", ")
+	return string(screen.Users(users))
 }
 
 func describeRoles(members []client.Member) string {

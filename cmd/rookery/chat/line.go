@@ -103,7 +103,7 @@ func (l *lineMode) loop(ctx context.Context, inbox <-chan update, lines <-chan s
 		case <-ctx.Done():
 			return nil
 		case n := <-inbox:
-			if err := l.react(n); err != nil {
+			if err := l.react(n); err != nil || l.logout.done.Load() {
 				return err
 			}
 		case s, more := <-open:

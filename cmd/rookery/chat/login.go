@@ -293,7 +293,7 @@ func (d *loginFlow) open(ctx context.Context, a account) (*client.Client, error)
 			return nil, &loginError{a.User + " is open in another rookery chat here; close that one, or give another --state", err}
 		case errors.As(err, &server):
 			return nil, &loginError{"open " + a.User + ": " + explain(err), err}
-		case errors.Is(err, client.ErrStore), errors.Is(err, client.ErrStoreDamaged), errors.Is(err, client.ErrOtherUser), ctx.Err() != nil:
+		case errors.Is(err, client.ErrStore), errors.Is(err, client.ErrStoreDamaged), errors.Is(err, client.ErrOtherUser), errors.Is(err, errDeclined), ctx.Err() != nil:
 			return nil, fmt.Errorf("open %s: %w", a.User, err)
 		default:
 			return nil, unreachable(a, err)
@@ -324,8 +324,6 @@ func (d *loginFlow) openOnce(ctx context.Context, a account) (*client.Client, er
 	if err != nil {
 		host = "a terminal"
 	}
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
 	cfg := client.Config{
 		URL: a.Server, User: a.User, Password: d.password, DeviceName: "chat on " + host,
 		Backlog: true, Encrypt: !d.given.noEncryption, ClientName: "rookery-chat/1",

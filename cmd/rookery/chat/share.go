@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -28,15 +29,22 @@ const (
 
 // sharedMessage is a line of a history file, for writing.
 type sharedMessage struct {
-	ID           string            `json:"id"`
-	Conversation map[string]string `json:"conversation"`
-	From         sharedDevice      `json:"from"`
-	Order        uint64            `json:"order,string"`
-	Time         uint64            `json:"time,string"`
-	Kind         string            `json:"kind"`
-	ReplyTo      string            `json:"replyTo,omitempty"`
-	Payload      []byte            `json:"payload,omitempty"`
-	Protection   talk.Protection   `json:"protection"`
+	ID            string            `json:"id"`
+	Conversation  map[string]string `json:"conversation"`
+	From          sharedDevice      `json:"from"`
+	Order         uint64            `json:"order,string"`
+	Time          uint64            `json:"time,string"`
+	Kind          string            `json:"kind"`
+	ReplyTo       string            `json:"replyTo,omitempty"`
+	Payload       []byte            `json:"payload,omitempty"`
+	Protection    talk.Protection   `json:"protection"`
+	UnreadableFor []string          `json:"unreadableFor,omitempty"`
+}
+
+// importedMessage is a line of a history file, as it was read.
+type importedMessage struct {
+	*client.Message
+	unreadableFor []string
 }
 
 type sharedDevice struct {
@@ -65,7 +73,11 @@ func (d *controller) shareHistory(ctx context.Context, device uint32, history []
 // encodeHistory writes the messages among a model's events. It drops the oldest if there are too many.
 func encodeHistory(events []talk.Event) ([]byte, error) {
 	var messages []talk.Arrived
+	unreadable := map[[2]string][]string{} // by conversation and id
 	for _, e := range events {
+		if r, ok := e.(talk.Readability); ok {
+			unreadable[[2]string{r.Conversation, r.ID}] = r.Users
+		}
 		a, ok := e.(talk.Arrived)
 		if ok && a.Body.Kind == talk.KindDeleted { // an empty message, and its deletion
 			deletion := talk.Arrived{Conversation: a.Conversation, From: a.From, Time: a.Time + 1, Body: talk.Body{Kind: talk.KindDeletion, ReplyTo: a.ID}}
@@ -83,7 +95,9 @@ func encodeHistory(events []talk.Event) ([]byte, error) {
 		if err != nil {
 			continue
 		}
-		line, err := json.Marshal(shared(a, draft))
+		m := shared(a, draft)
+		m.UnreadableFor = unreadable[[2]string{a.Conversation, a.ID}]
+		line, err := json.Marshal(m)
 		if err != nil {
 			return nil, err
 		}
@@ -121,6 +135,9 @@ func draftOf(a talk.Arrived) (client.Draft, error) {
 		return client.EditDraft(to, b.ReplyTo, string(b.Text))
 	case talk.KindDeletion:
 		return client.DeleteDraft(to, b.ReplyTo)
+	case kindTimer: // the vault needs it, to drop the messages that follow
+		after, _ := time.ParseDuration(strings.TrimPrefix(string(b.Label), "after ")) // "off" gives 0
+		return client.TimerDraft(to, after)
 	case "", kinds[client.KindLocation], kinds[client.KindContact]:
 		return client.Draft{Kind: client.KindText, Payload: []byte(b.Display())}, nil
 	}
@@ -150,14 +167,7 @@ func (d *controller) importHistory(ctx context.Context, e *client.TrustChanged, 
 			d.sdk.Status().Self.Device, explainTransfer(err, false))})
 		return nil
 	}
-	var imported talk.Imported
-	for _, m := range messages {
-		if err := d.apply(ctx, names.before(ctx, m)); err != nil {
-			return err
-		}
-		imported.Messages = append(imported.Messages, arrived(m))
-	}
-	if err := d.apply(ctx, imported); err != nil {
+	if err := d.importMessages(ctx, messages, names); err != nil {
 		return err
 	}
 	notice := fmt.Sprintf("the history of device %d has arrived", e.Device.Device)
@@ -168,7 +178,26 @@ func (d *controller) importHistory(ctx context.Context, e *client.TrustChanged, 
 	return nil
 }
 
-func (d *controller) downloadHistory(ctx context.Context, pointer []byte) (messages []*client.Message, damaged int, err error) {
+func (d *controller) importMessages(ctx context.Context, messages []importedMessage, names *groupNames) error {
+	for _, m := range messages {
+		if err := d.apply(ctx, names.before(ctx, m.Message)); err != nil {
+			return err
+		}
+	}
+	return d.apply(ctx, importOf(messages))
+}
+
+func importOf(messages []importedMessage) (e talk.Imported) {
+	for _, m := range messages {
+		e.Messages = append(e.Messages, arrived(m.Message))
+		if len(m.unreadableFor) > 0 {
+			e.Reports = append(e.Reports, talk.Readability{Conversation: m.Conversation.String(), ID: m.ID, Users: m.unreadableFor})
+		}
+	}
+	return e
+}
+
+func (d *controller) downloadHistory(ctx context.Context, pointer []byte) (messages []importedMessage, damaged int, err error) {
 	content, err := client.ParseContent(client.KindDocument, pointer)
 	if err != nil {
 		return nil, 0, err
@@ -186,7 +215,7 @@ func (d *controller) downloadHistory(ctx context.Context, pointer []byte) (messa
 }
 
 // decodeHistory parses a history file, and counts the lines that it skips.
-func decodeHistory(file []byte) (messages []*client.Message, damaged int, err error) {
+func decodeHistory(file []byte) (messages []importedMessage, damaged int, err error) {
 	first, rest, _ := bytes.Cut(file, []byte("\n"))
 	var header struct{ History int }
 	if json.Unmarshal(first, &header) != nil || header.History != 1 {
@@ -194,7 +223,7 @@ func decodeHistory(file []byte) (messages []*client.Message, damaged int, err er
 	}
 	for line := range bytes.Lines(rest) {
 		if m := decodeMessage(line); m != nil {
-			messages = append(messages, m)
+			messages = append(messages, *m)
 		} else if len(bytes.TrimSpace(line)) > 0 {
 			damaged++
 		}
@@ -202,9 +231,12 @@ func decodeHistory(file []byte) (messages []*client.Message, damaged int, err er
 	return messages, damaged, nil
 }
 
-func decodeMessage(line []byte) *client.Message {
+func decodeMessage(line []byte) *importedMessage {
 	var f clientpb.Deliver
-	var extra struct{ Protection client.Protection }
+	var extra struct {
+		Protection    client.Protection
+		UnreadableFor []string
+	}
 	if (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(line, &f) != nil || json.Unmarshal(line, &extra) != nil {
 		return nil
 	}
@@ -215,9 +247,9 @@ func decodeMessage(line []byte) *client.Message {
 	if f.GetId() == "" || f.GetTime() == 0 || talk.CheckPeer(peer) != nil || talk.CheckPeer(f.GetFrom().GetUser()) != nil {
 		return nil
 	}
-	return &client.Message{
+	return &importedMessage{&client.Message{
 		ID: f.GetId(), Conversation: conversation(peer), From: client.Device{User: f.GetFrom().GetUser(), Device: f.GetFrom().GetDevice()},
 		Order: f.GetOrder(), Time: client.Time(f.GetTime()), ReplyTo: f.GetReplyTo(), Payload: f.GetPayload(), Protection: extra.Protection,
 		Kind: client.Kind(min(max(f.GetKind(), clientpb.Kind_TEXT), 255)),
-	}
+	}, extra.UnreadableFor}
 }

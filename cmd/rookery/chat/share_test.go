@@ -98,10 +98,7 @@ func TestHistoryIsImportedOnce(t *testing.T) {
 	if err != nil || damaged != 2 {
 		t.Fatalf("%d damaged lines: %v", damaged, err)
 	}
-	var imported talk.Imported
-	for _, m := range messages {
-		imported.Messages = append(imported.Messages, arrived(m))
-	}
+	imported := importOf(messages)
 	m := modelOf(fromBob(2, client.Unreadable, client.KindEncrypted, "", ""))
 	announced := 0
 	for _, f := range append(m.Step(imported), m.Step(imported)...) {

@@ -37,8 +37,14 @@ func translate(e client.Event, now time.Time) talk.Event {
 		s := talk.Settled{Conversation: e.To.String(), ID: e.ID, Order: e.Sent.Order, Time: uint64(e.Sent.Time)}
 		if e.Err != nil {
 			s.Refusal = explainRefusal(e.Err, e.To)
+		} else if e.Sent.Encrypted {
+			s.Protection = talk.Encrypted
 		}
 		return s
+	case *client.Readability:
+		return talk.Readability{Conversation: e.Conversation.String(), ID: e.ID, Users: e.Users, Readable: e.Readable}
+	case *client.ReadersAdded:
+		return readersNote(e, now)
 	case *client.Delayed:
 		return talk.Delayed{Conversation: e.To.String(), ID: e.ID, Why: explain(e.Err), RetryAt: e.RetryAt}
 	case *client.Presence:

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -17,7 +18,8 @@ import (
 // keysWait is how long a person who quits waits for the encryption's own messages.
 const keysWait = 2 * time.Second
 
-var errEncryptionOff = errors.New("this device has no keys; start rookery chat without --no-encryption")
+// secureAccount is the advice when somebody else may have a login.
+const secureAccount = "run rookery chat --change-password"
 
 // encryption is the controller's state for end-to-end encryption.
 type encryption struct {
@@ -25,6 +27,7 @@ type encryption struct {
 	showsLocks   bool            // a person is watching, so locks are looked up
 	checkedLocks map[string]bool // conversations whose lock is being looked up, and whether to repeat that
 	keysUnsent   bool            // flushKeys gave up
+	vaultBehind  error           // why flushKeys could not update the vault
 	shownNumbers sync.Map        // by user: the safety number that /safety showed last
 	firstStatus  sync.Once
 }
@@ -34,6 +37,9 @@ func (d *controller) trustEvent(ctx context.Context, e client.Event, names *grou
 	switch e := e.(type) {
 	case *client.Drained, *client.DevicesChanged:
 		d.checkApproval(ctx)
+	case *client.VaultChanged:
+		d.checkApproval(ctx)
+		return d.apply(ctx, talk.Noted{Conversation: d.model.Me, Text: vaultNotice(e.Change), At: time.Now()})
 	case *client.TrustChanged:
 		user := e.Device.User
 		note := func(text string) error {
@@ -46,6 +52,14 @@ func (d *controller) trustEvent(ctx context.Context, e client.Event, names *grou
 			d.deliver(ctx, update{notice: fmt.Sprintf("device %d has approved this device", e.Device.Device)})
 		case user == d.model.Me && e.Change == client.SafetyNumberChanged:
 			d.deliver(ctx, update{notice: "another of your devices has reset your account key"})
+		case e.Change == client.CertificateReplaced:
+			user = d.model.Me
+			return note("warning: somebody has this device's token, and replaced its certificate; the device has put it back. Use /logout, and log in again")
+		case e.Change == client.UnapprovedDevice && user == d.model.Me && e.Device != d.sdk.Status().Self:
+			if waits(d.checkApproval(ctx), e.Device.Device) {
+				return nil
+			}
+			return note(fmt.Sprintf("device %d was linked to your account without approval; if it is not yours, %s", e.Device.Device, secureAccount))
 		case user == d.model.Me, talk.CheckUser(user) != nil:
 		case e.Change == client.SafetyNumberChanged:
 			return note(fmt.Sprintf("the safety number with %s has changed; /safety %[1]s shows it", user))
@@ -59,15 +73,15 @@ func (d *controller) trustEvent(ctx context.Context, e client.Event, names *grou
 
 // checkApproval updates the advice about devices that wait for approval. It may run on any goroutine
 // but the loop. If the server does not answer, the next connection checks again.
-func (d *controller) checkApproval(ctx context.Context) {
+func (d *controller) checkApproval(ctx context.Context) (s client.EncryptionStatus) {
 	if d.sdk.Status().State != client.StateOnline {
-		return
+		return s
 	}
 	call, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	s, err := d.sdk.EncryptionStatus(call)
 	if err != nil {
-		return
+		return s
 	}
 	d.firstStatus.Do(func() {
 		if s.Problem != "" {
@@ -76,13 +90,22 @@ func (d *controller) checkApproval(ctx context.Context) {
 			d.deliver(ctx, update{notice: "this device has keys already, so --no-encryption has no effect"})
 		}
 	})
-	d.deliver(ctx, update{event: talk.ApprovalChanged{Advice: approvalAdvice(s)}})
+	d.deliver(ctx, update{event: talk.ApprovalChanged{Advice: d.approvalAdvice(call, s)}})
+	return s
 }
 
-func approvalAdvice(s client.EncryptionStatus) string {
+func (d *controller) approvalAdvice(ctx context.Context, s client.EncryptionStatus) string {
+	var vault client.VaultStatus
+	if !s.Approved && s.Problem == "" {
+		vault, _ = d.sdk.VaultStatus(ctx) // without it, the advice leaves the recovery key out
+	}
 	switch {
 	case s.Problem != "":
 		return ""
+	case vault.Exists && s.Code == "":
+		return "to get your chats back, type /recover KEY; without your recovery key, /reset"
+	case vault.Exists:
+		return "not approved: /recover KEY here, or elsewhere /approve " + s.Code
 	case !s.Approved && s.Code == "":
 		return "not approved yet: start your first device, which makes the account key"
 	case !s.Approved:
@@ -122,29 +145,41 @@ func (d *controller) checkLock(e talk.Event) {
 		return
 	}
 	d.spawn(func() {
-		if lock, err := d.lock(d.ctx, peer); err == nil { // it fails only once the client has stopped
-			d.deliver(d.ctx, update{event: talk.LockChanged{Conversation: peer, Lock: lock}})
-		}
+		lock, _ := d.lock(d.ctx, peer) // an unknown lock is not shown, and the next event asks again
+		d.deliver(d.ctx, update{event: talk.LockChanged{Conversation: peer, Lock: lock}})
 	})
 }
 
-// lock asks the SDK. A refusal to send in a conversation also means that it is encrypted.
+// lock asks the SDK. Some refusals to send come only from an encrypted conversation; after any other
+// error the lock is unknown.
 func (d *controller) lock(ctx context.Context, peer string) (talk.Lock, error) {
 	encrypted, err := d.sdk.IsEncrypted(ctx, conversation(peer))
-	if encrypted {
+	switch reason := reasonOf(err); {
+	case err == nil && !encrypted:
+		return talk.Unlocked, nil
+	case err == nil, encrypted && (reason == client.ReasonDeviceNotApproved || reason == client.ReasonSafetyNumberChanged || reason == client.ReasonNoReadableDevice):
 		return talk.Locked, nil
+	default:
+		return talk.LockUnknown, err
 	}
-	return talk.Unlocked, err
 }
 
-// flushKeys gives the encryption's own messages time to leave before the chat ends.
+// flushKeys gives the encryption's own messages time to leave before the chat ends, and then the
+// vault's last upload.
 func (d *controller) flushKeys(wait time.Duration) {
-	if d.sdk.Status().State != client.StateOnline {
+	if d.sdk.Status().State != client.StateOnline || d.logout.done.Load() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(d.ctx, wait)
+	parent := d.ctx
+	if parent.Err() != nil { // a signal ended the chat
+		parent, wait = context.WithoutCancel(parent), keysWait
+	}
+	ctx, cancel := context.WithTimeout(parent, wait)
 	defer cancel()
 	d.keysUnsent = errors.Is(d.sdk.FlushKeys(ctx), context.DeadlineExceeded)
+	ctx, cancel = context.WithTimeout(parent, wait)
+	defer cancel()
+	d.vaultBehind = d.sdk.FlushVault(ctx)
 }
 
 // trustCommand starts a command of encryption. Its result arrives as an update.
@@ -173,9 +208,6 @@ func (d *controller) trustCommand(c talk.Command, peer string) error {
 		default:
 			r.rows, r.err = d.setVerified(ctx, c)
 		}
-		if errors.Is(r.err, client.ErrNoEncryption) {
-			r.err = errEncryptionOff
-		}
 		return r
 	})
 	return nil
@@ -191,16 +223,30 @@ func (d *controller) listDevices(ctx context.Context) ([]string, error) {
 	case s.Problem != "":
 		return []string{self + "cannot encrypt: " + s.Problem}, nil
 	case !s.Approved:
-		return []string{self + "is not approved", approvalAdvice(s), "if you have lost all other devices, use /reset"}, nil
-	case len(s.Waiting) == 0:
-		return []string{self + "is approved", "no device waits for approval"}, nil
+		return []string{self + "is not approved", d.approvalAdvice(ctx, s), "if you have lost all other devices, use /reset"}, nil
+	}
+	own, err := d.sdk.Safety(ctx, d.model.Me)
+	if err != nil {
+		return nil, err
 	}
 	rows := []string{self + "is approved"}
+	for _, device := range own.Excluded {
+		if !waits(s, device) {
+			rows = append(rows, fmt.Sprintf("device %d has no keys, and cannot read encrypted messages; if it is not yours, %s", device, secureAccount))
+		}
+	}
+	if len(s.Waiting) == 0 {
+		return append(rows, "no device waits for approval"), nil
+	}
 	for _, w := range s.Waiting {
 		rows = append(rows, fmt.Sprintf("device %d waits, and should show %s", w.Device, w.Code))
 	}
 	return append(rows, "/approve CODE lets it read everything. Take the code from the new device's own screen.",
 		"If the device is not yours, run rookery chat --change-password."), nil
+}
+
+func waits(s client.EncryptionStatus, device uint32) bool {
+	return slices.ContainsFunc(s.Waiting, func(w client.WaitingDevice) bool { return w.Device == device })
 }
 
 func (d *controller) approve(ctx context.Context, code string, history []talk.Event) ([]string, error) {
@@ -273,6 +319,7 @@ func (d *controller) reset(ctx context.Context, confirmation string) ([]string, 
 		return []string{
 			"A reset logs out your other approved devices, and your contacts see that the safety number has changed.",
 			"Messages that this device cannot decrypt stay unreadable.",
+			"If you have a recovery key, type /recover KEY instead.",
 			"Nothing has changed yet. To confirm, type /reset " + d.model.Me,
 		}, nil
 	}

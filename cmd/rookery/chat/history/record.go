@@ -42,6 +42,8 @@ type record struct {
 	PayloadKind uint8           `json:"payloadKind,omitempty"`
 	Payload     string          `json:"payload,omitempty"`
 	Protection  talk.Protection `json:"protection,omitempty"`
+	Users       []string        `json:"users,omitempty"`
+	Readable    bool            `json:"readable,omitempty"`
 }
 
 func (r *record) setBody(b talk.Body) {
@@ -56,15 +58,16 @@ func (r *record) body() talk.Body {
 
 // The kinds of records.
 const (
-	isHeader  = "rookery-chat-history"
-	isMessage = "message"
-	isQueued  = "queued"
-	isSettled = "settled"
-	isReceipt = "receipt"
-	isRead    = "read"
-	isDraft   = "draft"
-	isDropped = "dropped"
-	isName    = "name"
+	isHeader      = "rookery-chat-history"
+	isMessage     = "message"
+	isQueued      = "queued"
+	isSettled     = "settled"
+	isReceipt     = "receipt"
+	isRead        = "read"
+	isDraft       = "draft"
+	isDropped     = "dropped"
+	isName        = "name"
+	isReadability = "readability"
 	// isComposed is not a kind of isQueued, which older programs would send as text.
 	isComposed = "composed"
 )
@@ -82,12 +85,14 @@ func encode(e talk.Event) ([]byte, error) {
 	case talk.Queued:
 		r = record{Is: isQueued, With: e.Conversation, ID: e.ID, Text: e.Text, At: &e.At}
 	case talk.Settled:
-		r = record{Is: isSettled, With: e.Conversation, ID: e.ID, Order: e.Order, Time: e.Time, Why: e.Refusal}
+		r = record{Is: isSettled, With: e.Conversation, ID: e.ID, Order: e.Order, Time: e.Time, Why: e.Refusal, Protection: e.Protection}
 	case talk.Receipt:
 		r = record{Is: isReceipt, With: e.Conversation, From: e.By, Delivered: e.Delivered, Read: e.ReadUpTo}
 		for _, u := range e.Undelivered {
 			r.Undelivered = append(r.Undelivered, [2]uint64{u.First, u.Last})
 		}
+	case talk.Readability:
+		r = record{Is: isReadability, With: e.Conversation, ID: e.ID, Users: e.Users, Readable: e.Readable}
 	case talk.ReadHere:
 		r = record{Is: isRead, With: e.Conversation, Order: e.Order}
 	case talk.Drafted:
@@ -134,13 +139,15 @@ func decode(b []byte) (talk.Event, error) {
 		}
 		return q, nil
 	case isSettled:
-		return talk.Settled{Conversation: r.With, ID: r.ID, Order: r.Order, Time: r.Time, Refusal: string(plain.Clean(r.Why))}, nil
+		return talk.Settled{Conversation: r.With, ID: r.ID, Order: r.Order, Time: r.Time, Refusal: string(plain.Clean(r.Why)), Protection: r.Protection}, nil
 	case isReceipt:
 		e := talk.Receipt{Conversation: r.With, By: r.From, Delivered: r.Delivered, ReadUpTo: r.Read}
 		for _, u := range r.Undelivered {
 			e.Undelivered = append(e.Undelivered, talk.Range{First: u[0], Last: u[1]})
 		}
 		return e, nil
+	case isReadability:
+		return talk.Readability{Conversation: r.With, ID: r.ID, Users: r.Users, Readable: r.Readable}, nil
 	case isRead:
 		return talk.ReadHere{Conversation: r.With, Order: r.Order}, nil
 	case isDraft:

@@ -16,13 +16,37 @@ func text(m *talk.Model, c *talk.Conversation, l *talk.Line) plain.Text {
 		t += " (edited)"
 	}
 	if l.Body.File != "" && l.From != m.Me {
-		var open plain.Text
-		if c.Peer != m.Open {
-			open = "/to " + m.Title(c.Peer) + ", "
-		}
-		t += plain.Text(fmt.Sprintf(" (%s/save #%d)", open, l.Number))
+		t += " (" + commandFor(m, c, l, "save") + ")"
 	}
 	return t
+}
+
+// commandFor is what to type to apply a command to a line.
+func commandFor(m *talk.Model, c *talk.Conversation, l *talk.Line, verb string) plain.Text {
+	var open plain.Text
+	if c.Peer != m.Open {
+		open = "/to " + m.Title(c.Peer) + ", "
+	}
+	return open + plain.Text(fmt.Sprintf("/%s #%d", verb, l.Number))
+}
+
+// unreadable says who could not read a line, and how to send it again.
+func unreadable(m *talk.Model, c *talk.Conversation, l *talk.Line) plain.Text {
+	t := Users(c.CannotRead(l)) + " could not read it"
+	if l.Body.Kind == talk.KindDeleted {
+		return t
+	}
+	return t + "; " + commandFor(m, c, l, "resend") + " sends it again"
+}
+
+// Users lists the first few users, and counts the rest.
+func Users(users []string) plain.Text {
+	const most = 10
+	s := strings.Join(users[:min(most, len(users))], ", ")
+	if len(users) > most {
+		s += fmt.Sprintf(" and %d more", len(users)-most)
+	}
+	return plain.Clean(s).OneLine()
 }
 
 // quote describes the message that a line refers to, if any. It reads that message as it is

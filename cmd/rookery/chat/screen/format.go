@@ -87,16 +87,16 @@ func TypingLine(c *talk.Conversation, now time.Time) string {
 }
 
 // Signs are the ticks. They tell the states apart without colour.
-type Signs struct{ Queued, Sent, Delivered, Read, Failed, Expired, Bar, Rule, Here, Lock string }
+type Signs struct{ Queued, Sent, Delivered, Read, Failed, Expired, Unreadable, Bar, Rule, Here, Lock string }
 
 // Ticks returns the signs for UTF-8 terminals.
 func Ticks() Signs {
-	return Signs{Queued: "◷", Sent: "✓", Delivered: "✓✓", Read: "✓✓◉", Failed: "✗", Expired: "✗", Bar: "│", Rule: "─", Here: "•", Lock: "🔒 "}
+	return Signs{Queued: "◷", Sent: "✓", Delivered: "✓✓", Read: "✓✓◉", Failed: "✗", Expired: "✗", Unreadable: "✓?", Bar: "│", Rule: "─", Here: "•", Lock: "🔒 "}
 }
 
 // ASCII are the signs everywhere else.
 func ASCII() Signs {
-	return Signs{Queued: "~", Sent: "+", Delivered: "++", Read: "++*", Failed: "!", Expired: "x", Bar: "|", Rule: "-", Here: "*"}
+	return Signs{Queued: "~", Sent: "+", Delivered: "++", Read: "++*", Failed: "!", Expired: "x", Unreadable: "+?", Bar: "|", Rule: "-", Here: "*"}
 }
 
 // Of is the sign of a state.
@@ -114,6 +114,8 @@ func (s Signs) Of(state talk.State) string {
 		return s.Failed
 	case talk.Expired:
 		return s.Expired
+	case talk.Undecryptable:
+		return s.Unreadable
 	default:
 		return ""
 	}
@@ -158,7 +160,9 @@ func LineOf(m *talk.Model, c *talk.Conversation, l *talk.Line, signs Signs, now 
 		return fmt.Sprintf("%s %s%s: %s", clock, l.From, InGroup(m, c.Peer), text)
 	}
 	how := signs.Of(state) + " " + state.String()
-	if l.Why != "" {
+	if state == talk.Undecryptable {
+		how += ": " + string(unreadable(m, c, l))
+	} else if l.Why != "" {
 		how += ": " + string(plain.Text(l.Why).OneLine())
 	}
 	return fmt.Sprintf("%s > %s: %s [%s]", clock, m.Title(c.Peer), text, how)

@@ -129,7 +129,7 @@ func block(m *talk.Model, c *talk.Conversation, lines []*talk.Line, i int, v Vie
 	if r := reactions(l); r != "" {
 		add("("+r+")", faint)
 	}
-	for _, part := range plain.Wrap(plain.Clean(problem(c, l, state, v)), width-indent) {
+	for _, part := range plain.Wrap(plain.Clean(problem(m, c, l, state, v)), width-indent) {
 		if part != "" {
 			rows = append(rows, strings.Repeat(" ", indent)+tint(state).paint(string(part)))
 		}
@@ -187,7 +187,7 @@ func tint(s talk.State) style {
 	switch s {
 	case talk.Seen:
 		return cyan.and(bold)
-	case talk.Failed, talk.Expired:
+	case talk.Failed, talk.Expired, talk.Undecryptable:
 		return red
 	case talk.WaitsHere, talk.Waiting:
 		return yellow
@@ -196,8 +196,8 @@ func tint(s talk.State) style {
 	}
 }
 
-// problem describes why a line is delayed, refused or expired.
-func problem(c *talk.Conversation, l *talk.Line, state talk.State, v View) string {
+// problem describes why a line is delayed, refused, expired or unreadable.
+func problem(m *talk.Model, c *talk.Conversation, l *talk.Line, state talk.State, v View) string {
 	switch state {
 	case talk.Failed:
 		return "not sent: " + l.Why + " (Ctrl-T takes it back)"
@@ -207,6 +207,8 @@ func problem(c *talk.Conversation, l *talk.Line, state talk.State, v View) strin
 			s += ", again at " + l.RetryAt.In(v.Now.Location()).Format("15:04:05")
 		}
 		return s
+	case talk.Undecryptable:
+		return string(unreadable(m, c, l))
 	case talk.Expired:
 		if talk.IsGroup(c.Peer) {
 			return "expired before every member got it"

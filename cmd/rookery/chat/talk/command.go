@@ -44,6 +44,7 @@ var verbs = []struct {
 	{"unreact", "[#N]", "remove your reaction"},
 	{"edit", "[#N] TEXT", "replace the text of your last message, or #N"},
 	{"delete", "[#N]", "delete your last message, or #N, for everyone"},
+	{"resend", "[#N] [new]", "repeat a message that its recipient could not read"},
 	{"list", "[NAME]", "show the last lines with their numbers (line mode)"},
 	{"devices", "", "show this device's code, or those that wait"},
 	{"approve", "CODE", "approve your new device, and send it the history"},
@@ -52,6 +53,10 @@ var verbs = []struct {
 	{"verify", "NAME", "mark the safety number as compared"},
 	{"accept", "NAME", "accept a changed safety number without comparing it"},
 	{"reset", "[NAME]", "replace your account key; it asks first"},
+	{"recovery", "[new]", "show your vault's state, or make a recovery key"},
+	{"recovery", "delete", "delete your vault; it asks first"},
+	{"recover", "KEY", "get your account key and history back"},
+	{"logout", "[NAME]", "unlink this device and remove its files; it asks first"},
 	{"help", "", "keys and commands"},
 	{"quit", "", "leave; what is not sent yet is kept"},
 }
@@ -68,6 +73,9 @@ func Help() []string {
 // Parse parses a line that may be a command. A line that begins with // is a
 // message, with the first slash removed.
 func Parse(line string) (Command, error) {
+	if c, ok, err := parseRecovery(line); ok {
+		return c, err
+	}
 	if strings.HasPrefix(line, "//") {
 		return Command{Text: line[1:]}, nil
 	}

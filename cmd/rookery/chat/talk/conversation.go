@@ -13,7 +13,8 @@ import (
 // State is how far a line has got.
 type State uint8
 
-// The states of a line. Received marks a line from another user.
+// The states of a line. Received marks a line from another user. Undecryptable marks one
+// that a recipient has got and cannot read.
 const (
 	Received State = iota
 	WaitsHere
@@ -23,11 +24,12 @@ const (
 	Delivered
 	Seen
 	Expired
+	Undecryptable
 )
 
 // String is the state in a word.
 func (s State) String() string {
-	return [...]string{"received", "queued", "waiting", "refused", "sent", "delivered", "read", "expired"}[s]
+	return [...]string{"received", "queued", "waiting", "refused", "sent", "delivered", "read", "expired", "unreadable"}[s]
 }
 
 // Line is one message on the screen.
@@ -102,7 +104,8 @@ type Conversation struct {
 	draft           draft
 	delivered, seen uint64 // watermarks of the other side, in one's own orders
 	undelivered     []Range
-	read            uint64 // how far one has read oneself
+	unreadable      map[string][]string // by the id of one's own line: who cannot read it, sorted
+	read            uint64              // how far one has read oneself
 	touched         time.Time
 	typing          map[string]time.Time // until when
 	known           map[lineKey]bool
@@ -185,6 +188,8 @@ func (c *Conversation) State(l *Line, me string) State {
 		return Waiting
 	case l.Time == 0:
 		return WaitsHere
+	case len(c.CannotRead(l)) > 0:
+		return Undecryptable
 	}
 	for _, r := range c.undelivered {
 		if r.First <= l.Order && l.Order <= r.Last {

@@ -12,9 +12,10 @@
 //	Queued → (Waiting ⇄) → Sent → Delivered → Seen
 //	Queued → Refused → taken back into the input, or dropped
 //	Sent → Expired
+//	Sent, Delivered or Seen ⇄ Undecryptable
 //
 // The states after Sent are not stored with the line. They follow from the
-// conversation's watermarks.
+// conversation's watermarks, and from the recipients' reports.
 //
 // A reaction, an edit or a deletion is a pending line until it is sent. Then it alters
 // its target and disappears. Only the target's author can edit or delete it.

@@ -22,7 +22,7 @@ type Body struct {
 	// ReplyTo is the id of the message that this one answers or changes.
 	ReplyTo string
 	// Protection is empty for plaintext in a conversation that is not encrypted, and for
-	// what this device has sent.
+	// a line that is not sent yet.
 	Protection Protection
 }
 
@@ -47,6 +47,7 @@ type Settled struct {
 	Conversation, ID string
 	Order, Time      uint64
 	Refusal          string
+	Protection       Protection // Encrypted, or empty
 }
 
 // Delayed: the server would not take a line yet.

@@ -72,6 +72,8 @@ func (m *Model) Step(e Event) []Effect {
 		return m.delayed(e)
 	case Receipt:
 		return m.receipt(e)
+	case Readability:
+		return m.readability(e)
 	case ReadHere:
 		c := m.at(e.Conversation)
 		c.read = max(c.read, e.Order)
@@ -117,7 +119,7 @@ func (m *Model) Step(e Event) []Effect {
 func (m *Model) at(peer string) *Conversation {
 	c := m.conversations[peer]
 	if c == nil {
-		c = &Conversation{Peer: peer, typing: map[string]time.Time{}, known: map[lineKey]bool{}}
+		c = &Conversation{Peer: peer, typing: map[string]time.Time{}, known: map[lineKey]bool{}, unreadable: map[string][]string{}}
 		m.conversations[peer] = c
 	}
 	return c
@@ -181,6 +183,7 @@ func (m *Model) settled(e Settled) []Effect {
 		return append([]Effect{Save{e}}, m.change(c, Arrived{Conversation: c.Peer, From: m.Me, Time: e.Time, Body: l.Body})...)
 	}
 	l.Order, l.Time, l.typed, l.content = e.Order, e.Time, "", nil
+	l.Body.Protection = e.Protection
 	c.insert(l)
 	out := []Effect{Save{e}, Moved{c, l, c.State(l, m.Me)}}
 	for _, change := range l.early {

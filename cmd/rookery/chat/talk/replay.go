@@ -64,6 +64,7 @@ func (c *Conversation) events(me string, horizon uint64) []Event {
 	if c.delivered > 0 || c.seen > 0 || len(c.undelivered) > 0 {
 		events = append(events, Receipt{Conversation: c.Peer, By: c.Peer, Delivered: c.delivered, ReadUpTo: c.seen, Undelivered: c.undelivered})
 	}
+	events = append(events, c.reports()...)
 	if c.read > 0 {
 		events = append(events, ReadHere{c.Peer, c.read})
 	}

@@ -10,7 +10,7 @@ import (
 
 // TakesNumber reports whether a command acts on a message.
 func TakesNumber(verb string) bool {
-	return slices.Contains([]string{"reply", "react", "unreact", "edit", "delete", "save"}, verb)
+	return slices.Contains([]string{"reply", "react", "unreact", "edit", "delete", "save", "resend"}, verb)
 }
 
 // parseNumbered parses "[#N] text". The # may be left out where no text could be meant.
@@ -38,6 +38,8 @@ func parseNumbered(verb, rest string) (Command, error) {
 		return Command{}, fmt.Errorf("/%s needs a text, as in /%[1]s #3 see you", verb)
 	case verb == "react" && len(strings.Fields(c.Text)) != 1:
 		return Command{}, errors.New("/react needs one emoji, as in /react #3 👍")
+	case verb == "resend" && c.Text != "" && c.Text != "new":
+		return Command{}, errors.New("/resend takes a message's number and the word new, as in /resend #3 or /resend #3 new")
 	case c.Text != "" && (verb == "delete" || verb == "unreact"):
 		return Command{}, fmt.Errorf("/%s takes only a message's number, as in /%[1]s #3", verb)
 	}
@@ -65,6 +67,8 @@ func (m *Model) Target(cmd Command) (*Line, error) {
 	switch {
 	case l.Body.Kind == KindDeleted:
 		return nil, fmt.Errorf("message #%d was deleted", l.Number)
+	case cmd.Name == "resend" && !c.lost(l, m.Me):
+		return nil, fmt.Errorf("message #%d is neither unreadable nor expired", l.Number)
 	case own && l.From != m.Me:
 		return nil, fmt.Errorf("only %s can %s message #%d", l.From, cmd.Name, l.Number)
 	case cmd.Name == "edit" && !l.Body.editable():
@@ -85,6 +89,8 @@ func (c *Conversation) last(me, verb string) *Line {
 			suits = l.From == me
 		case "save":
 			suits = l.Body.File != ""
+		case "resend":
+			suits = c.lost(l, me) && l.Body.Kind != KindDeleted
 		case "unreact":
 			suits = slices.ContainsFunc(l.Reactions, func(r Reaction) bool { return r.User == me && r.Emoji != "" })
 		}

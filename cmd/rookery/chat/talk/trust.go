@@ -60,7 +60,10 @@ type Noted struct {
 }
 
 // Imported: the history of another device, oldest first.
-type Imported struct{ Messages []Arrived }
+type Imported struct {
+	Messages []Arrived
+	Reports  []Readability // of the user's own messages
+}
 
 func (LockChanged) event()      {}
 func (ApprovalChanged) event()  {}
@@ -72,7 +75,7 @@ func (ApprovalChanged) effect() {}
 func (m *Model) lockChanged(e LockChanged) []Effect {
 	c := m.at(e.Conversation)
 	// Encryption never ends, so a later Unlocked is the answer to an earlier question.
-	if c.Lock == e.Lock || c.Lock == Locked {
+	if c.Lock == e.Lock || c.Lock == Locked || e.Lock == LockUnknown {
 		return nil
 	}
 	c.Lock = e.Lock
@@ -105,25 +108,34 @@ func (c *Conversation) placeholder(from, id string) *Line {
 	return c.find(func(l *Line) bool { return l.Body.Protection == Unreadable && l.From == from && l.ID == id })
 }
 
-// replace puts a message in the place of its placeholder, if it has one.
+// replace puts a message in the place of its placeholder, if it has one. The message is unread,
+// even if its placeholder was seen.
 func (m *Model) replace(c *Conversation, e Arrived) []Effect {
 	l := c.placeholder(e.From, e.ID)
 	if l == nil || e.Body.Protection == Unreadable {
 		return nil
 	}
 	l.Body = e.Body
+	if l.From != m.Me && l.Order > 0 {
+		c.read = min(c.read, l.Order-1)
+	}
 	out := []Effect{Save{e}, Moved{c, l, c.State(l, m.Me)}}
 	for _, edit := range l.early {
 		out = append(out, m.change(c, edit)...)
 	}
 	l.early = nil
-	return out
+	return append(out, m.markRead()...)
 }
 
 // imported adds the messages that are not here yet, as read ones. Only those that replace a
 // placeholder are announced, so that a script does not act on old messages again.
 func (m *Model) imported(e Imported) []Effect {
 	var out []Effect
+	for _, r := range e.Reports {
+		if !m.at(r.Conversation).Knows(m.Me, r.ID) { // otherwise this device has had the reports itself
+			out = append(out, m.readability(r)...)
+		}
+	}
 	read := map[string]uint64{}
 	for _, a := range e.Messages {
 		c := m.at(a.Conversation)

@@ -1,0 +1,79 @@
+package chat
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/rookery-im/rookery/client"
+)
+
+// logoutTimeout includes the last upload to the vault.
+const logoutTimeout = time.Minute
+
+// logout is the state of /logout. Any goroutine may use it.
+type logout struct {
+	warned atomic.Value // the string of losses that the user was shown last
+	begun  atomic.Bool  // the client is expected to stop
+	done   atomic.Bool  // the account's files are to be removed
+}
+
+// run unlinks this device once the user has confirmed that, and has seen what it would destroy.
+func (o *logout) run(ctx context.Context, sdk *client.Client, confirmed bool, unsent int) groupResult {
+	self := sdk.Status().Self
+	if sdk.Status().State != client.StateOnline {
+		return groupResult{err: errors.New("not logged out: that needs a connection to the server")}
+	}
+	if err := sdk.FlushKeys(ctx); err != nil {
+		return groupResult{err: err}
+	}
+	kept, err := otherCopy(ctx, sdk)
+	if err != nil {
+		return groupResult{err: err}
+	}
+	var losses string
+	if kept == "" {
+		losses = "Warning: this device has the only complete copy of your history and keys. To keep them, see /recovery first. "
+	}
+	if unsent > 0 {
+		losses += "Warning: you would lose " + count(unsent, "unsent message") + ". "
+	}
+	if warned := o.warned.Swap(losses); !confirmed || losses != "" && warned != losses {
+		r := groupResult{rows: []string{
+			"A logout removes this account's keys and history from this machine.", losses + kept,
+			"Nothing has changed yet. To confirm, type /logout " + self.User,
+		}}
+		if confirmed {
+			r.err = errors.New("not logged out: read the warning, and repeat the command")
+		}
+		return r
+	}
+	o.begun.Store(true)
+	if err := sdk.Unlink(ctx, self.Device); err != nil && !errors.Is(sdk.Status().Err, client.ErrUnlinked) {
+		o.begun.Store(false)
+		return groupResult{err: err}
+	}
+	o.done.Store(true)
+	return groupResult{}
+}
+
+// otherCopy brings the vault up to date, and says what else keeps the keys and the history. It
+// returns an empty string if nothing does.
+func otherCopy(ctx context.Context, sdk *client.Client) (string, error) {
+	if sdk.FlushVault(ctx) == nil {
+		if s, err := sdk.VaultStatus(ctx); err == nil && s.Active && s.Pending == 0 && !s.Offline && s.Problem == "" {
+			return "The vault is up to date. You need your recovery key to get them back.", nil
+		}
+	}
+	devices, err := sdk.Devices(ctx)
+	if err != nil {
+		return "", err
+	}
+	own, err := sdk.Safety(ctx, sdk.Status().Self.User)
+	if err == nil && slices.ContainsFunc(devices, func(d client.DeviceInfo) bool { return !d.Current && !slices.Contains(own.Excluded, d.Device) }) {
+		return "Another approved device keeps your account key and its own history.", nil
+	}
+	return "", nil
+}

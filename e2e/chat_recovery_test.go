@@ -1,0 +1,56 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// Ben loses his only device and logs in again. Anna sees which of her messages he did not get or could
+// not read, and sends them again. Then he makes a recovery key, logs out, and gets his chats back.
+func TestChatBenLogsInAgain(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, "--shards", "4")
+	anna, ben := newScriptedChat(t, s, "anna"), newScriptedChat(t, s, "ben")
+	ben.run("", 0)
+	anna.run("@ben good morning\n", 0)
+	ben.gets("anna: good morning\n")
+
+	// Without a recovery key.
+	ben.run("/logout ben\n", 1, "this device has the only complete copy", "! not logged out")
+	anna.run("@ben are you there?\n", 0)
+	ben = newScriptedChat(t, s, "ben")
+	ben.run("", 0)
+	anna.run("@ben fetch the kids at four\n", 0)
+	ben.gets("anna: [message that this device cannot decrypt]\n")
+	ben.run("/read anna\n/reset ben\n", 0, "you have a new account key")
+	anna.gets("fetch the kids at four [✓? unreadable: ben could not read it; /to ben, /resend #3 sends it again]\n")
+	anna.run("/to ben\n/history\n/resend\n/resend #2\n/resend #2 new\n", 1,
+		"message #3 is on its way to ben again", "/resend #2 new sends it as a new message", "are you there? [✓ sent]")
+	ben.gets("anna: fetch the kids at four\n")
+	ben.run("/read anna\n@anna will do\n", 0)
+	anna.gets("fetch the kids at four [✓✓◉ read]\n")
+
+	// With one.
+	out := ben.run("/recovery\n/recovery new\n@anna on my way\n", 0, "you have no recovery key")
+	key := regexp.MustCompile(`\w{4}(-\w{4}){7}`).FindString(out)
+	number := regexp.MustCompile(`\d{5}( \d{5}){11}`).FindString(anna.run("/safety ben\n", 0))
+	ben.run("/logout\n/logout ben\n", 0, "The vault is up to date", "* ben is logged out\n")
+	anna.run("@ben and buy milk\n", 1, "[✗ refused: ben has no device that could read it")
+
+	out = ben.run("/recover "+key[1:]+"\n/history anna\n", 1, "type /recover KEY; without your recovery key, /reset", "! that key has a typo")
+	if strings.Contains(out, "kids") {
+		t.Errorf("the logout left the history:\n%s", out)
+	}
+	ben.run("/recover "+strings.ToLower(key)+"\n/history anna\n/safety anna\n", 0,
+		"this device is approved", "anna: fetch the kids at four\n", "> anna: will do [", "> anna: on my way [", number)
+	anna.run("/to ben\n/back\n@ben and buy milk\n", 0, "* taken back: and buy milk\n")
+	ben.gets("anna: and buy milk\n")
+	if fileHolds(t, ben.state, key) == nil || fileHolds(t, ben.state, strings.ToLower(key)) == nil {
+		t.Error("the recovery key is in the state directory")
+	}
+	ben.run("/recovery new ben\n/recover "+key+"\n/recovery delete\n/recovery delete ben\n/recover "+key+"\n", 1,
+		"! that is not this vault's key", "To confirm, type /recovery delete ben\n", "! this account has no vault")
+}
