@@ -137,10 +137,15 @@
 // code on an approved device. Safety and SetVerified compare safety numbers, and a TrustChanged
 // event reports new keys and devices.
 //
+// A Receipt says only that a device has acked. A Readability event says that the recipient cannot
+// read a message, or now can, and SendAgain helps after the recipient has reset its account key.
+// A send that no device could read is refused with ReasonNoReadableDevice. A ReadersAdded event
+// names those who get the keys of a group or of status posts. With CreateRecoveryKey, a user who
+// loses every device can Recover the account key and the chat history.
+//
 // The program must receive, even if it only sends: other devices ask it for messages that they
-// could not decrypt. It sends one encrypted direct message per conversation at a time. A received
-// message counts as delivered once it is decrypted and stored. GroupHistory does not decrypt.
-// docs/encryption.md has the protocol and the threat model.
+// could not decrypt. It sends one encrypted direct message per conversation at a time. GroupHistory
+// does not decrypt. docs/encryption.md has the protocol and the threat model.
 //
 // # Connections
 //

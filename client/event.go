@@ -39,7 +39,9 @@ type Receipt struct {
 	Seq          uint64
 	Conversation Conversation
 	By           string
-	// DeliveredUpTo and ReadUpTo are orders, and cover all earlier messages.
+	// DeliveredUpTo and ReadUpTo are orders, and cover all earlier messages. A message
+	// of this user counts as read only once both cover it: it may still wait for a lost device.
+	// A Readability event overrules both.
 	DeliveredUpTo, ReadUpTo uint64
 	// Undelivered are ranges below DeliveredUpTo that expired unseen; in a group,
 	// unseen by at least one member. A group may report each range only once.

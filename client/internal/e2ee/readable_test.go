@@ -181,6 +181,7 @@ func TestAStoreFromAnOldCopyHealsAndUsesNoKeyTwice(t *testing.T) {
 	}
 	talk("one")
 	old := maps.Clone(ben.records)
+	ben.send("anna", "after the copy")
 	anna.restart()
 	talk("two")
 	talk("three")
@@ -338,6 +339,14 @@ func TestABlockHidesDirectMessagesButNotThoseInAGroup(t *testing.T) {
 	ben.send("g_1", "two")
 	w.pass(senderKeyGrace)
 	anna.expect("encrypted one", "encrypted two")
+
+	laptop := w.link("ben")
+	ben.offline = true
+	anna.send("ben", "goodbye")
+	anna.expect("unapprovedDevice ben/2", "cannotRead [ben]")
+	laptop.offline, ben.offline = true, false
+	w.run()
+	anna.expect("canRead [ben]")
 
 	// A changed client could present a message as a key, which the server lets through.
 	w.blocks = nil

@@ -23,6 +23,19 @@ func TestANewcomerEncryptsInAGroupWithABot(t *testing.T) {
 	w.expectHidden("secret")
 }
 
+func TestASenderThatTookAGroupForPlainLearnsOtherwise(t *testing.T) {
+	w := newWorld(t)
+	anna := w.link("anna")
+	w.linkPlain("bot")
+	w.setMembers("g_1", "anna", "bot")
+	anna.send("g_1", "hello")
+	w.flagged["g_1"] = true
+	w.epochs["g_1"]++
+	anna.send("g_1", "secret")
+	anna.expect("cannotRead [bot]")
+	w.expectHidden("secret")
+}
+
 func TestAMemberThatOnlyReadsTellsTheServerOfAnEncryptedGroup(t *testing.T) {
 	w := newWorld(t)
 	anna := w.link("anna")

@@ -242,7 +242,7 @@ func (m *Machine) control(d decrypted, protection Protection, c control) {
 	if k := c.SenderKey; k != nil {
 		m.addSenderKey(from, d.signer, *k)
 	}
-	if c.Report != nil && from.User != m.self.User && (!d.blocked || c.Report.Group != "") {
+	if c.Report != nil && from.User != m.self.User {
 		m.reported(from, *c.Report, approved)
 	}
 	if c.Help != nil && from.User == m.self.User {

@@ -199,7 +199,7 @@ type decrypted struct {
 	payload    []byte
 	signer     []byte // the account key that signed the sending device
 	newSession bool
-	blocked    bool // the user has blocked its sender, so only what concerns groups counts
+	blocked    bool // the user has blocked its sender, so only reports and what concerns groups count
 	commit     func()
 }
 

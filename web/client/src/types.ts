@@ -168,7 +168,7 @@ export interface IncomingEvent {
   message: Message;
 }
 
-/** Watermarks of `order`. They never decrease. */
+/** Watermarks of `order`. They never decrease. An own message is read only once both cover it, and a `readability` event overrules both. */
 export interface ReceiptEvent {
   type: "receipt";
   conversation: Conversation;

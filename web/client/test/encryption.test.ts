@@ -157,6 +157,53 @@ test("a reset changes the safety number, and stops sends to a verified user unti
   assert.deepEqual(await shown(phone, 1), ["encrypted welcome back"]);
 });
 
+test("a sender learns that a replaced device cannot read, and sends again; nobody is sent what nobody could read", async (t) => {
+  const [anna, lost] = [await signUp(t), await signUp(t)];
+  const { group } = await anna.groups.create({ members: [lost.user] });
+  await anna.send(group, "hello");
+  await shown(lost, 1);
+  await lost.close();
+  const sent = [await anna.send(lost.user, "directly"), await anna.send(group, "in the group")];
+
+  const ben = await link(t, lost.user, { backlog: true });
+  await ben.encryption.reset();
+  for (const { id, conversation } of sent) {
+    assert.deepEqual(await anna.next("readability", (e) => e.id === id), { type: "readability", id, conversation, users: [ben.user], readable: false });
+  }
+  const { message } = await ben.next("message", (e) => e.message.id === sent[0].id);
+  ben.read(anna.user, message.order);
+  await anna.send(group, "with the new key");
+  await ben.next("message", (e) => e.message.protection === "encrypted");
+  assert.ok(!anna.events.some((e) => e.type === "receipt" && e.conversation === ben.user && e.readUpTo >= message.order));
+
+  for (const { id, content } of sent) {
+    await until("ben's new key", () => anna.encryption.sendAgain(id, ben.user).then(() => true, () => false));
+    assert.deepEqual((await ben.next("message", (e) => e.message.id === id && e.message.replaces)).message.content, content);
+    await anna.next("readability", (e) => e.id === id && e.readable);
+  }
+  await ben.logout();
+  await assert.rejects(anna.send(ben.user, "anyone there?"), refused("no_readable_device"));
+});
+
+test("members and contacts that no approved device added are reported, and a group keeps its order when it changes", async (t) => {
+  const [anna, ben, carol, eve] = [await signUp(t), await signUp(t), await signUp(t), await signUp(t)];
+  const { group } = await anna.groups.create({ members: [ben.user], encrypted: true });
+  await anna.send(group, "hello");
+  await shown(ben, 1);
+  await ben.groups.add(group, carol.user);
+  assert.deepEqual(await anna.next("readers", (e) => e.source === "announced"), { type: "readers", group, users: [carol.user], source: "announced", by: ben.user });
+
+  const texts = Array.from({ length: 60 }, (_, i) => String(i));
+  await Promise.all([...texts.map((text) => anna.send(group, text)), ben.request("PUT", `/v1/groups/${group}/members/${eve.user}`, {}), link(t, carol.user)]);
+  await anna.send(group, "last");
+  assert.deepEqual(await shown(ben, 62), ["hello", ...texts, "last"].map((text) => `encrypted ${text}`));
+  assert.deepEqual((await anna.next("readers", (e) => e.source === "unannounced")).users, [eve.user]);
+
+  await anna.contacts.add(ben.user);
+  await anna.request("PUT", `/v1/contacts/${eve.user}`);
+  assert.deepEqual(await anna.encryption.unannouncedContacts(), [eve.user]);
+});
+
 test("signals and status posts are encrypted, and plaintext in an encrypted conversation is marked", async (t) => {
   const [alice, bob] = [await signUp(t), await signUp(t)];
   const old = await link(t, bob.user, { encrypt: false });
