@@ -24,7 +24,15 @@ func (r *rest) login(ctx context.Context, cfg Config) (core.Token, error) {
 	if options {
 		in["backlog"], in["replaceOldest"] = cfg.Backlog, cfg.ReplaceOldest
 	}
+	encryptedBacklog := cfg.Backlog && cfg.Encrypt
+	if encryptedBacklog {
+		in["encryptedBacklog"] = true
+	}
 	err := r.do(ctx, http.MethodPost, "/v1/devices", "", in, &t)
+	if encryptedBacklog && optionRefused(err) {
+		cfg.Encrypt = false // only for the request
+		return r.login(ctx, cfg)
+	}
 	if options && optionRefused(err) {
 		cfg.Logger.Warn("the server does not support Backlog and ReplaceOldest; logging in without them")
 		cfg.Backlog, cfg.ReplaceOldest = false, false

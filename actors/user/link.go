@@ -113,7 +113,7 @@ func (t *stepper) link(m *nodepb.LinkDevice) *device {
 		row = proto.CloneOf(row)
 		row.Start = t.lastSeq
 		if m.GetBacklog() {
-			row.Start, row.Hidden = t.backlog()
+			row.Start, row.Hidden = t.backlog(m.GetEncryptedBacklog())
 		}
 	} else {
 		row.Start = t.firstStored() - 1
@@ -128,14 +128,14 @@ func (t *stepper) link(m *nodepb.LinkDevice) *device {
 // backlog selects the messages and group events that no device has acked, for a new device.
 // It returns the seq before the first, and the stored entries after it that are not selected.
 // A message with a payload for each device has none for the new one, whose ack would
-// report it as delivered.
-func (s *State) backlog() (start uint64, hidden []*storepb.Range) {
+// report it as delivered. It is selected only for a device that can ask the sender for it.
+func (s *State) backlog(perDevice bool) (start uint64, hidden []*storepb.Range) {
 	start = s.lastSeq
 	var run *storepb.Range
 	for i := range s.index {
 		it := &s.index[i]
 		switch message := it.group || it.kind == itemInbound || it.kind == itemCopy; {
-		case message && !it.perDevice && !s.taken(it) && !s.heldByAny(it):
+		case message && (perDevice || !it.perDevice) && !s.taken(it) && !s.heldByAny(it):
 			start, run = min(start, it.seq-1), nil
 		case it.seq <= start:
 		case run == nil:

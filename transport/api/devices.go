@@ -52,8 +52,8 @@ func (a *API) login(c *call) (reply, *nodepb.Fault) {
 		return reply{}, f
 	}
 	var user, password, name string
-	var backlog, replace bool
-	if f := c.read(fields{"user": &user, "password": &password, "deviceName": &name, "backlog": &backlog, "replaceOldest": &replace}); f != nil {
+	var backlog, encrypted, replace bool
+	if f := c.read(fields{"user": &user, "password": &password, "deviceName": &name, "backlog": &backlog, "encryptedBacklog": &encrypted, "replaceOldest": &replace}); f != nil {
 		return reply{}, f
 	}
 	if f := cmp.Or(atMost("deviceName", name, limits.DeviceName), a.requireOption("backlog", backlog), a.requireOption("replaceOldest", replace)); f != nil {
@@ -69,7 +69,7 @@ func (a *API) login(c *call) (reply, *nodepb.Fault) {
 	if f != nil {
 		return reply{}, f
 	}
-	return a.link(c, user, &nodepb.LinkDevice{Name: name, Password: hash, Backlog: backlog, ReplaceOldest: replace})
+	return a.link(c, user, &nodepb.LinkDevice{Name: name, Password: hash, Backlog: backlog, EncryptedBacklog: encrypted, ReplaceOldest: replace})
 }
 
 // link links a device, and answers with its tokens.

@@ -174,7 +174,7 @@ func (a *API) linkFor(c *call) (reply, *nodepb.Fault) {
 		return reply{}, fault.New(fault.Unavailable, "", "%v", err)
 	}
 	m := &nodepb.LinkDevice{}
-	f := c.read(fields{"deviceName": &m.Name, "backlog": &m.Backlog, "replaceOldest": &m.ReplaceOldest})
+	f := c.read(fields{"deviceName": &m.Name, "backlog": &m.Backlog, "encryptedBacklog": &m.EncryptedBacklog, "replaceOldest": &m.ReplaceOldest})
 	if f = cmp.Or(f, atMost("deviceName", m.GetName(), limits.DeviceName)); f != nil {
 		return reply{}, f
 	}

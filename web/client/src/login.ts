@@ -57,14 +57,20 @@ async function load(store: Store): Promise<Saved | undefined> {
   return text === undefined ? undefined : (JSON.parse(text) as Saved);
 }
 
-async function link(http: Http, o: LoginOptions): Promise<Credentials> {
+async function link(http: Http, o: LoginOptions & { encrypt?: boolean }): Promise<Credentials> {
   if (o.credentials) return o.credentials;
   if (o.password === undefined && o.issuerToken === undefined) {
     throw new RookeryError("unauthenticated", "the store has no device; give a user and a password", { reason: "no_device" });
   }
   const { user, password, deviceName, backlog, replaceOldest } = o;
   const headers = o.issuerToken === undefined ? undefined : { Authorization: `Bearer ${o.issuerToken}` };
-  return http.send(jsonRequest("POST", "/v1/devices", { user, password, deviceName, backlog, replaceOldest }, { headers }));
+  const encryptedBacklog = backlog && o.encrypt ? true : undefined;
+  try {
+    return await http.send(jsonRequest("POST", "/v1/devices", { user, password, deviceName, backlog, encryptedBacklog, replaceOldest }, { headers }));
+  } catch (e) {
+    if (encryptedBacklog && e instanceof RookeryError && e.reason === "unknown_field") return link(http, { ...o, encrypt: false }); // an older server
+    throw e;
+  }
 }
 
 /** A device's tokens, and the REST calls that need them. Each tab has one; they share the store's record. */

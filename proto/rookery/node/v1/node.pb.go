@@ -1989,8 +1989,10 @@ type LinkDevice struct {
 	Backlog       bool   `protobuf:"varint,3,opt,name=backlog,proto3" json:"backlog,omitempty"`
 	ReplaceOldest bool   `protobuf:"varint,4,opt,name=replace_oldest,json=replaceOldest,proto3" json:"replace_oldest,omitempty"`
 	RefreshHash   []byte `protobuf:"bytes,5,opt,name=refresh_hash,json=refreshHash,proto3" json:"refresh_hash,omitempty"` // see DeviceRow
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// encrypted_backlog adds the messages with per-device payloads to the backlog. An older node ignores it.
+	EncryptedBacklog bool `protobuf:"varint,6,opt,name=encrypted_backlog,json=encryptedBacklog,proto3" json:"encrypted_backlog,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *LinkDevice) Reset() {
@@ -2056,6 +2058,13 @@ func (x *LinkDevice) GetRefreshHash() []byte {
 		return x.RefreshHash
 	}
 	return nil
+}
+
+func (x *LinkDevice) GetEncryptedBacklog() bool {
+	if x != nil {
+		return x.EncryptedBacklog
+	}
+	return false
 }
 
 // CheckRefresh is answered by Done if the device is linked and has this hash.
@@ -7231,14 +7240,15 @@ const file_rookery_node_v1_node_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bpassword\x18\x02 \x01(\tR\bpassword\x12\x1a\n" +
 	"\bspelling\x18\x03 \x01(\tR\bspelling\"\x10\n" +
-	"\x0eGetCredentials\"\xa0\x01\n" +
+	"\x0eGetCredentials\"\xcd\x01\n" +
 	"\n" +
 	"LinkDevice\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bpassword\x18\x02 \x01(\tR\bpassword\x12\x18\n" +
 	"\abacklog\x18\x03 \x01(\bR\abacklog\x12%\n" +
 	"\x0ereplace_oldest\x18\x04 \x01(\bR\rreplaceOldest\x12!\n" +
-	"\frefresh_hash\x18\x05 \x01(\fR\vrefreshHash\":\n" +
+	"\frefresh_hash\x18\x05 \x01(\fR\vrefreshHash\x12+\n" +
+	"\x11encrypted_backlog\x18\x06 \x01(\bR\x10encryptedBacklog\":\n" +
 	"\fCheckRefresh\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\rR\x06device\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\" \n" +

@@ -2654,6 +2654,16 @@ func (m *LinkDevice) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.EncryptedBacklog {
+		i--
+		if m.EncryptedBacklog {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x30
+	}
 	if len(m.RefreshHash) > 0 {
 		i -= len(m.RefreshHash)
 		copy(dAtA[i:], m.RefreshHash)
@@ -9107,6 +9117,9 @@ func (m *LinkDevice) SizeVT() (n int) {
 	l = len(m.RefreshHash)
 	if l > 0 {
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	if m.EncryptedBacklog {
+		n += 2
 	}
 	n += len(m.unknownFields)
 	return n
@@ -15923,6 +15936,26 @@ func (m *LinkDevice) UnmarshalVT(dAtA []byte) error {
 				m.RefreshHash = []byte{}
 			}
 			iNdEx = postIndex
+		case 6:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field EncryptedBacklog", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.EncryptedBacklog = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
