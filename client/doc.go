@@ -147,6 +147,10 @@
 // could not decrypt. It sends one encrypted direct message per conversation at a time. GroupHistory
 // does not decrypt. docs/encryption.md has the protocol and the threat model.
 //
+// CreateRecoveryKey makes a vault on the server, which the user's devices then keep current by
+// themselves. With that key, Recover brings the account key and the history to a new device.
+// Call FlushVault before a logout. docs/recovery.md has the details.
+//
 // # Connections
 //
 // The client connects and reconnects by itself, with exponential backoff and full
