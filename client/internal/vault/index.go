@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/sha256"
+	"encoding/binary"
 	"slices"
 	"sort"
 
@@ -33,11 +34,11 @@ type attachment struct {
 }
 
 // mark is a hash of a fact about a file.
-type mark [8]byte
+type mark uint64
 
 func newMark(fact string, t target, user string) mark {
 	sum := sha256.Sum256([]byte(fact + "\x00" + t.chat.String() + "\x00" + user + "\x00" + t.id))
-	return mark(sum[:len(mark{})])
+	return mark(binary.BigEndian.Uint64(sum[:]))
 }
 
 func markLine(id identity) mark { return newMark("line", id.target, id.user) }
@@ -69,16 +70,17 @@ func newIndex(all []*line) *index {
 		s := &x.Chats[chats[l.Conversation]]
 		s.First, s.Last, s.Size = min(s.First, l.Time), max(s.Last, l.Time), s.Size+l.size()
 	}
-	slices.SortFunc(marks, func(a, b mark) int { return bytes.Compare(a[:], b[:]) })
+	slices.Sort(marks)
 	for _, m := range marks {
-		x.Marks = append(x.Marks, m[:]...)
+		x.Marks = binary.BigEndian.AppendUint64(x.Marks, uint64(m))
 	}
 	return x
 }
 
 func (x *index) has(m mark) bool {
-	_, found := sort.Find(len(x.Marks)/len(m), func(i int) int { return bytes.Compare(m[:], x.Marks[i*len(m):][:len(m)]) })
-	return found
+	n := len(x.Marks) / 8
+	i := sort.Search(n, func(i int) bool { return binary.BigEndian.Uint64(x.Marks[8*i:]) >= uint64(m) })
+	return i < n && binary.BigEndian.Uint64(x.Marks[8*i:]) == uint64(m)
 }
 
 // concerns returns a test of whether a rule may change a file, or when its messages disappear.

@@ -1,6 +1,7 @@
 package vault
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -10,6 +11,8 @@ import (
 const (
 	// mostJobs bounds the requests that wait or whose results were not fetched.
 	mostJobs = 64
+	// resultKept is for a caller that has vanished, such as a tab that was closed.
+	resultKept = time.Minute
 	// mostTries is how often in a row a job lets another device write first.
 	mostTries = 12
 
@@ -38,6 +41,7 @@ type job struct {
 	remote    remote
 	wait      *wait
 	result    Result
+	doneAt    time.Time
 }
 
 // wait is a job's pause until a condition holds.
@@ -50,6 +54,7 @@ type wait struct {
 // Start begins a request. The caller chooses the ticket, and must end it with Result or Cancel.
 func (m *Machine) Start(ticket string, r Request) {
 	j := &job{Request: r, m: m, ticket: ticket, upTo: m.pending.last, answerBy: m.now().Add(statusWait), wasActive: m.key() != nil}
+	maps.DeleteFunc(m.results, func(_ string, j *job) bool { return m.now().Sub(j.doneAt) > resultKept })
 	problem := j.parse()
 	switch {
 	case len(m.jobs)+len(m.results) >= mostJobs:
@@ -144,8 +149,10 @@ func (m *Machine) runJobs() (wake int64) {
 			wake = earliest(wake, j.answerBy.UnixMilli()+1)
 			continue
 		}
-		m.Cancel(j.ticket)
-		j.result, m.results[j.ticket], m.finished = Result{Status: m.status(unavailable("the server is slow to answer"))}, j, true
+		j.report(Result{Status: m.status(unavailable("the server is slow to answer"))})
+		if j.abandoned = true; !j.running {
+			m.jobs = slices.DeleteFunc(m.jobs, func(other *job) bool { return other == j })
+		}
 	}
 	return wake
 }
@@ -234,6 +241,7 @@ func (j *job) finish(r Result) {
 
 func (j *job) report(r Result) {
 	if j.ticket != "" && !j.abandoned {
-		j.result, j.history, j.m.results[j.ticket], j.m.finished = r, nil, j, true
+		j.result, j.doneAt, j.history = r, j.m.now(), nil
+		j.m.results[j.ticket], j.m.finished = j, true
 	}
 }

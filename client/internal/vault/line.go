@@ -83,6 +83,7 @@ type identity struct {
 type line struct {
 	fields
 	text       []byte // without the newline
+	key        string // the id, in one spelling
 	role       role
 	seconds    int64  // of a timer
 	media      string // the id of its file
@@ -99,7 +100,7 @@ func parseLine(text []byte) *line {
 	if l.role = l.Note; l.Kind != "TEXT" && l.Kind != nil {
 		l.readContent()
 	}
-	l.hasPayload, l.Payload = len(l.Payload) > 0, nil
+	l.key, l.hasPayload, l.Payload = canonical(l.ID), len(l.Payload) > 0, nil
 	return l
 }
 
@@ -135,12 +136,10 @@ func isMediaID(id string) bool {
 	return ok && len(rest) == 48 && strings.Trim(rest, "abcdefghijklmnopqrstuvwxyz234567") == ""
 }
 
-func targetOf(chat e2ee.Conversation, id string) target {
-	return target{chat, strings.ToLower(strings.ReplaceAll(id, "-", ""))}
-}
+func canonical(id string) string { return strings.ToLower(strings.ReplaceAll(id, "-", "")) }
 
-func (l *line) identity() identity { return identity{targetOf(l.Conversation, l.ID), l.From.User} }
-func (l *line) target() target     { return targetOf(l.Conversation, l.ReplyTo) }
+func (l *line) identity() identity { return identity{target{l.Conversation, l.key}, l.From.User} }
+func (l *line) target() target     { return target{l.Conversation, canonical(l.ReplyTo)} }
 func (l *line) size() int          { return len(l.text) + 1 }
 func (l *line) plain() bool        { return l.Protection == e2ee.Plain || l.Protection == "" }
 
@@ -186,7 +185,7 @@ func formatHistory(lines []*line) []byte {
 
 // sorted returns each message once, oldest first. An imported amendment has the time of its target.
 func sorted(lines []*line) []*line {
-	seen := map[identity]bool{}
+	seen := make(map[identity]bool, len(lines))
 	lines = slices.DeleteFunc(slices.Clone(lines), func(l *line) bool {
 		id := l.identity()
 		repeated := seen[id]
@@ -195,7 +194,10 @@ func sorted(lines []*line) []*line {
 	})
 	rank := map[bool]int{true: 1}
 	slices.SortStableFunc(lines, func(a, b *line) int {
-		return cmp.Or(cmp.Compare(a.Time, b.Time), rank[a.amends()]-rank[b.amends()])
+		if a.Time != b.Time {
+			return cmp.Compare(a.Time, b.Time)
+		}
+		return rank[a.amends()] - rank[b.amends()]
 	})
 	return lines
 }
@@ -231,12 +233,14 @@ func countMessages(lines []*line) (n int) {
 // lines is stored as an array of the lines' own JSON.
 type lines []*line
 
-func (ls lines) MarshalJSON() ([]byte, error) {
+func (ls lines) MarshalJSON() ([]byte, error) { return ls.array(), nil }
+
+func (ls lines) array() []byte {
 	texts := make([][]byte, len(ls))
 	for i, l := range ls {
 		texts[i] = l.text
 	}
-	return slices.Concat([]byte("["), bytes.Join(texts, []byte(",")), []byte("]")), nil
+	return slices.Concat([]byte("["), bytes.Join(texts, []byte(",")), []byte("]"))
 }
 
 func (ls *lines) UnmarshalJSON(text []byte) error {

@@ -41,7 +41,7 @@ func (p *pending) add(all []*line) (dropped int) {
 	all = slices.DeleteFunc(slices.Clone(all), func(l *line) bool { return l == nil || p.known[l.identity()] })
 	for _, run := range split(all, entryBytes) {
 		p.load(entry{p.last + 1, run})
-		p.writes.put(pendingKey(p.last), lines(run))
+		p.writes[pendingKey(p.last)] = lines(run).array()
 	}
 	for p.size > pendingBytes {
 		i := max(0, slices.IndexFunc(p.entries, func(e entry) bool { return !slices.ContainsFunc(e.lines, (*line).isRule) }))
@@ -92,7 +92,7 @@ func (p *pending) prune(r *rules) {
 		if kept := r.apply(e.lines); !slices.Equal(kept, e.lines) {
 			p.unload(e)
 			if entries[i].lines = kept; len(kept) > 0 {
-				p.writes.put(pendingKey(e.seq), entries[i].lines)
+				p.writes[pendingKey(e.seq)] = entries[i].lines.array()
 			}
 		}
 	}

@@ -100,9 +100,18 @@ func (r *round) fresh(batch []*line) []*line {
 			readable[f.ID] = x
 		}
 	}
-	waiting := map[target]bool{}
-	for id := range r.m.pending.known {
-		waiting[id.target] = true
+	waiting := map[target]bool{} // for each target, whether the pending list has it
+	for _, l := range batch {
+		if l.role == edit || l.role == reaction {
+			waiting[l.target()] = false
+		}
+	}
+	if len(waiting) > 0 {
+		for id := range r.m.pending.known {
+			if _, ok := waiting[id.target]; ok {
+				waiting[id.target] = true
+			}
+		}
 	}
 	return slices.DeleteFunc(batch, func(l *line) bool {
 		orphan := (l.role == edit || l.role == reaction) && len(readable) == len(r.next.Files) && !waiting[l.target()] && !readable.has(markTarget(l.target()))

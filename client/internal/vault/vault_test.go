@@ -121,6 +121,27 @@ func TestOldServer(t *testing.T) {
 	}
 }
 
+// A server that never answers does not hold up Inspect, and callers that vanish leave room for others.
+func TestAbandonedRequests(t *testing.T) {
+	w := newWorld(t)
+	phone := w.link()
+	phone.create()
+	for i := range mostJobs {
+		phone.Start(fmt.Sprint(i), Request{Action: Inspect})
+	}
+	phone.refused(Request{Action: Inspect}, ReasonUnavailable)
+	w.pass(2 * resultKept)
+	w.intercept = func(d *device, c Call) *Answer {
+		delete(d.calls, c.ID)
+		return nil
+	}
+	for range 2 {
+		if s := phone.inspect(); !s.Offline || !s.Active {
+			t.Errorf("%+v", s)
+		}
+	}
+}
+
 // The other devices hear of each change, and keep the vault current under a new key.
 func TestReplaceAndDelete(t *testing.T) {
 	w := newWorld(t)
