@@ -176,9 +176,9 @@ func TestUnlinkedDeviceIsLockedOut(t *testing.T) {
 	laptop.offline = true
 	lost := phone.approveAnother()
 	before := w.clone()
-	w.unlink(lost)
-	w.unlink(phone) // so the laptop has never seen the lost device
-	laptop.offline = false
+	w.unlink(lost) // the laptop has never seen it
+	phone.offline = true
+	laptop.offline, laptop.inbox = false, nil
 
 	for _, text := range []string{"after the unlink", "after the replay"} {
 		laptop.record(w.message(bob, text))

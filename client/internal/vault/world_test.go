@@ -168,7 +168,7 @@ func (d *device) Siblings() (ids []uint32, current bool) {
 			ids = append(ids, other.id)
 		}
 	}
-	return ids, true
+	return ids, !d.offline
 }
 
 // step flushes, and makes one call. It reports whether anything has happened.
