@@ -342,3 +342,32 @@ func pollAndAck(d *groupDevice, frames int) error {
 	}
 	return d.rest.ack(d.t.Context(), after)
 }
+
+// Bob unlinks a device while Alice has sends queued. None is accepted until she repeats the first.
+func TestGroupEpochKeepsTheOrder(t *testing.T) {
+	t.Parallel()
+	s := startServer(t)
+	tokens := s.people(2, "alice", "bob")
+	alice, bob := s.groupDevice(t, tokens["alice/1"]).byWebSocket(), s.groupDevice(t, tokens["bob/1"]).byWebSocket()
+	id, path := alice.create("bob")
+	var old, current struct{ Epoch string }
+	bob.do("PATCH"+path, `{"encrypted":true}`, &old)
+	bob.do("DELETE /v1/devices/2", "", nil)
+	alice.do("GET"+path, "", &current)
+
+	queue := []string{groupMessage(id, "one"), groupMessage(id, "two"), groupMessage(id, "three")}
+	send := func(epochs ...string) {
+		for i, m := range queue {
+			alice.write(`{"send":{"epoch":%q,%s}`, epochs[i], m[1:])
+		}
+	}
+	send(old.Epoch, current.Epoch, "0")
+	eventually(t, "all three are refused", func() error {
+		if told := strings.Join(alice.told(), ", "); strings.Count(told, "error failed_precondition") != len(queue) {
+			return fmt.Errorf("alice was told: %s", told)
+		}
+		return nil
+	})
+	send(current.Epoch, current.Epoch, current.Epoch)
+	bob.expect(id, "1 alice created", "2 alice: one", "3 alice: two", "4 alice: three")
+}

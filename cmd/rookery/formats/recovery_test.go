@@ -32,6 +32,7 @@ func TestReleasedVaultsAndEpochsOpen(t *testing.T) {
 				}
 			}
 		}
+		s.expect(sybil, "GET /v1/messages", "", `"by":"trent","deliveredUpTo":"1"`)
 		s.expect(trent, "GET /v1/messages", "", `"certificateReplaced":[1]`)
 	})
 }

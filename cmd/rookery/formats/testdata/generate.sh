@@ -105,12 +105,15 @@ if ((level >= 6)); then
 	call "$nina" POST /users/rupert/prekeys/claim >/dev/null
 fi
 
-# Level 8: an encrypted group whose epoch a member's keys have raised, and a vault with a file.
+# Level 8: an encrypted group whose epoch a member's keys have raised, a vault with a file, and a
+# silent message with its receipt.
 if ((level >= 8)); then
 	for user in sybil trent; do register $user; done
 	sybil=$(link sybil phone) trent=$(link trent phone)
 	secret=$(call "$sybil" POST /groups '{"name":"Secret","members":["trent"],"encrypted":true}' | jq -r .group)
 	publish "$trent" last
+	call "$sybil" POST /messages '{"id":"01935b3e-6f2c-7a4e-9d1b-000000000002","to":{"user":"trent"},"kind":"CONTROL","push":"NONE"}' >/dev/null
+	ack "$trent"
 	history=$(upload "$sybil" history.json '{"kept":"by the vault"}')
 	call "$sybil" PUT /vault "{\"header\":\"$(printf %s "in Badger" | base64)\",\"media\":[\"$history\"]}" >/dev/null
 fi
