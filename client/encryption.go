@@ -89,7 +89,8 @@ type EncryptionStatus struct {
 	Code string
 	// Waiting lists the user's devices that this one can approve.
 	Waiting []WaitingDevice
-	// Problem says why the device has no keys on the server, which may be too old.
+	// Problem says why the device has no keys on the server, which may be too old, or why
+	// contacts may not trust them.
 	Problem string
 }
 

@@ -97,6 +97,16 @@ func TestAMessageThatNoDeviceCouldReadIsRefused(t *testing.T) {
 	w.expectHidden("secret")
 }
 
+func TestAFailedClaimMakesTheSenderLookAgain(t *testing.T) {
+	w := newWorld(t)
+	anna, old := w.link("anna"), w.link("ben")
+	w.until(func() Sealed { return anna.Lookup(Conversation{User: "ben"}) })
+	ben := w.approved(old)
+	w.unlink(old.self)
+	anna.send("ben", "hello")
+	ben.expect("encrypted hello")
+}
+
 func TestADeviceThatIsApprovedLateReadsWhatCameMeanwhile(t *testing.T) {
 	w := newWorld(t)
 	anna, phone := w.link("anna"), w.link("ben")

@@ -143,12 +143,14 @@ func (m *Machine) claimPrekeys(devices []Address, signal bool) {
 		for _, a := range devices {
 			s, ok := m.startSession(a, prekeys[a])
 			m.claims[peerSession{a, signal}] = &claim{failed: !ok, answeredAt: m.now()}
-			if ok {
-				r := m.sessions(a)
-				s.Run, s.Signal = m.run, signal
-				r.Sessions, r.Broken = slices.Insert(r.Sessions, 0, s), r.Broken && signal
-				m.saveSessions(a, r)
+			if !ok {
+				m.invalidate(a.User) // the device may have been unlinked
+				continue
 			}
+			r := m.sessions(a)
+			s.Run, s.Signal = m.run, signal
+			r.Sessions, r.Broken = slices.Insert(r.Sessions, 0, s), r.Broken && signal
+			m.saveSessions(a, r)
 		}
 	})
 }

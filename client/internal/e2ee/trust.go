@@ -96,7 +96,7 @@ type Status struct {
 	Code string `json:"code,omitempty"`
 	// Waiting lists the user's devices that Approve can approve.
 	Waiting []WaitingDevice `json:"waiting,omitempty"`
-	// Problem says why the device has no keys in the directory.
+	// Problem says why the device has no keys in the directory, or why contacts may not trust them.
 	Problem string `json:"problem,omitempty"`
 }
 
@@ -119,6 +119,9 @@ func (m *Machine) Status() Status {
 	for _, d := range p.Devices {
 		if d.Identity != nil && !p.trusts(d) {
 			s.Waiting = append(s.Waiting, WaitingDevice{d.ID, approvalCode(Address{m.self.User, d.ID}, d.Identity, p.Key)})
+		}
+		if d.Signer != nil && !p.trusts(d) && s.Problem == "" {
+			s.Problem = fmt.Sprintf("device %d has another account key, and contacts may trust that one: unlink the device, or reset your account key", d.ID)
 		}
 	}
 	return s

@@ -24,6 +24,11 @@ func TestADeviceLinkedWithAStolenPasswordReadsNothing(t *testing.T) {
 	thief.adopt(newSeed())
 	thief.send("alice", "it is me")
 	alice.expect("unverified it is me")
+	bob.Refresh()
+	w.run()
+	if bob.Status().Problem == "" {
+		t.Error("a new contact might pin the thief's key, and bob's status is well")
+	}
 	w.pass(keylessRecheck)
 	alice.send("bob", "secret")
 	w.pass(holdTime)

@@ -239,7 +239,7 @@ export interface EncryptionStatus {
   code?: string;
   /** The user's devices that this one can approve, with the code that each should be showing. */
   waiting: { device: number; code: string }[];
-  /** Why the device has no keys on the server, which may be too old. */
+  /** Why the device has no keys on the server, which may be too old, or why contacts may not trust them. */
   problem?: string;
 }
 
