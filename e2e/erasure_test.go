@@ -69,10 +69,11 @@ const (
 	markerUnread  = "marker-unread-of-deleted"
 	markerProfile = "marker-profile"
 	markerDevice  = "marker-device"
+	markerVault   = "marker-vault"
 	markerKept    = "marker-acked-by-one"
 )
 
-var erasedMarkers = []string{markerAcked, markerUnread, markerProfile, markerDevice}
+var erasedMarkers = []string{markerAcked, markerUnread, markerProfile, markerDevice, markerVault}
 
 func plant(t *testing.T, s *server) *planting {
 	t.Helper()
@@ -91,6 +92,7 @@ func plant(t *testing.T, s *server) *planting {
 		payload := base64.StdEncoding.EncodeToString([]byte(m[1] + m[1]))
 		p.call(alice, "POST", "/v1/messages", fmt.Sprintf(`{"id":%q,"to":{"user":%q},"payload":%q}`, newID(), m[0], payload), nil)
 	}
+	p.call(p.eve, "PUT", "/v1/vault", compact(wireVault{Header: []byte(markerVault + markerVault)}), nil)
 	return p
 }
 

@@ -1,6 +1,7 @@
 package era
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -64,6 +66,30 @@ func TestOutboxAcrossEras(t *testing.T) {
 	for _, cfg.Now = range []time.Time{cfg.Now, time.Unix(0, 0), cfg.Now.AddDate(64, 0, 0)} {
 		if err := Begin(cfg); err == nil || !strings.Contains(err.Error(), "clock") {
 			t.Errorf("another era at %v: %v", cfg.Now, err)
+		}
+	}
+}
+
+// A backup can have a vault that lists an id, and the id's row from just before it was held.
+func TestRestoredVaultHoldsItsMedia(t *testing.T) {
+	rows, home := rowMap{}, mailbox.Space{Shard: 1}
+	put := func(key []byte, m proto.Message) { rows[string(key)], _ = proto.Marshal(m) }
+	id, gone := ident.NewMediaID([]byte("photo")), ident.NewMediaID([]byte("gone"))
+	idKey := home.Key(ident.ActorOfMedia(id), 'I', []byte(id)...)
+	put(idKey, &storepb.MediaRow{Owner: "alice"})
+	put(home.Key("bob", mailbox.Account), &storepb.AccountRow{Created: 1, HasVault: true})
+	put(home.Key("bob", 'W', 0), &storepb.VaultPart{Ids: []string{id, gone}, Sizes: []uint64{5, 4}})
+	cfg := Config{Store: rows, Shards: 1, ShardOf: func(string) uint32 { return 1 }, Yield: func() error { return nil }}
+	for year := range 2 {
+		cfg.Now = time.Date(2030+year, 1, 1, 0, 0, 0, 0, time.UTC)
+		var row storepb.MediaRow
+		if err := errors.Join(Begin(cfg), row.UnmarshalVT(rows[string(idKey)])); err != nil || row.GetVaults() != 1 || row.GetOwner() != "alice" {
+			t.Fatalf("the id's row is %v: %v", &row, err)
+		}
+	}
+	for id, want := range map[string]bool{id: true, gone: false} {
+		if _, ok := rows[string(home.Key(ident.ActorOfMedia(id), 'V', []byte(id+"bob")...))]; ok != want {
+			t.Errorf("the hold exists: %v, want %v", ok, want)
 		}
 	}
 }

@@ -49,7 +49,7 @@ func (s *stored) load() actor.Core {
 }
 
 func (s *stored) step(in actor.Input) actor.Output {
-	out := s.load().Step(actor.Context{Now: s.now, Expiry: s.now, Level: feature.Media}, in)
+	out := s.load().Step(actor.Context{Now: s.now, Expiry: s.now, Level: feature.Recovery}, in)
 	for _, m := range out.Mutations {
 		if row := m.GetRow(); row.Value == nil {
 			delete(s.rows, string(row.GetKey()))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/hook"
 	"github.com/rookery-im/rookery/internal/limits"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -235,4 +236,25 @@ func TestBlockedKeysAreBounded(t *testing.T) {
 	p = blockingPair(t)
 	p.kind.settings.MailboxEntries = 8
 	flood(p, 4, "key", 2)
+}
+
+// A blocked user's key must not reach the webhook, when it arrives or when it is acked.
+func TestBlockedKeysRaiseNoWebhook(t *testing.T) {
+	p := blockingPair(t)
+	all, _ := hook.NewFilter(nil, nil)
+	bob, m := p.state("bob"), p.message("alice", "bob", "key")
+	ack := &nodepb.Ask{Asker: "bob", Device: 1, Body: &nodepb.Ask_AckUpTo{AckUpTo: &nodepb.AckUpTo{Seq: bob.lastSeq + 1}}}
+	for _, in := range []actor.Input{m, ack} {
+		if err := bob.Prepare(in, p.rowsOf("bob")); err != nil {
+			t.Fatal(err)
+		}
+		for _, e := range bob.Step(actor.Context{Now: p.now, Level: p.level, Webhooks: all}, in).Effects {
+			if job, ok := e.(actor.Enqueue); ok {
+				t.Errorf("%T raises %v", in, job)
+			}
+		}
+	}
+	if got := bob.conv("alice").delivered; got != 1 {
+		t.Errorf("the ack covers order %d, want 1", got)
+	}
 }
