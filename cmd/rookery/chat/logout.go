@@ -71,6 +71,10 @@ func otherCopy(ctx context.Context, sdk *client.Client) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	// A device that knows no account key cannot tell which devices are approved.
+	if s, _ := sdk.EncryptionStatus(ctx); !s.Approved && s.Code == "" {
+		return "", nil
+	}
 	own, err := sdk.Safety(ctx, sdk.Status().Self.User)
 	if err == nil && slices.ContainsFunc(devices, func(d client.DeviceInfo) bool { return !d.Current && !slices.Contains(own.Excluded, d.Device) }) {
 		return "Another approved device keeps your account key and its own history.", nil

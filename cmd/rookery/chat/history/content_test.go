@@ -68,11 +68,29 @@ func TestHistoryWithProtectionsOpens(t *testing.T) {
 	survivesRewrite(t, "testdata/e651a98.history", want)
 }
 
+// Reports that a recipient cannot read outlive an upgrade and a rewrite.
+//
+// testdata/61a5848.history is Alice's history, written by that commit's `rookery chat`. Bob could
+// not read two messages, and she sent one again. Never write the file again.
+func TestHistoryWithReportsOpens(t *testing.T) {
+	want := []string{
+		"#1 alice: first, encrypted",
+		"#0 bob: bob has a new device (2), which can read nothing until bob approves it",
+		"#2 alice: repeated, encrypted",
+		"#3 alice: still unreadable, encrypted, not for bob",
+		"#0 bob: the safety number with bob has changed; /safety bob shows it",
+	}
+	survivesRewrite(t, "testdata/61a5848.history", want)
+}
+
 func describe(c *talk.Conversation) (lines []string) {
 	for _, l := range c.Lines {
 		s := fmt.Sprintf("#%d %s: %s", l.Number, l.From, l.Body.Display())
 		if l.Body.Protection != "" {
 			s += ", " + string(l.Body.Protection)
+		}
+		for _, user := range c.CannotRead(l) {
+			s += ", not for " + user
 		}
 		if l.Edited != 0 {
 			s += ", edited"

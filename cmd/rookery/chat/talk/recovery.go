@@ -28,7 +28,7 @@ func parseRecovery(line string) (c Command, ok bool, err error) {
 	case !strings.HasPrefix(line, "/"):
 		return c, false, nil
 	case words[0] == "/recover" && words[1] == "":
-		return c, true, errors.New("/recover needs your recovery key, as in /recover 7G2K-9XQM-...")
+		return c, true, errors.New("/recover needs your recovery key, which has 8 groups of 4 characters")
 	case words[0] == "/recover":
 		return Command{Name: "recover", Text: strings.TrimSpace(line[len(words[0]):])}, true, nil
 	case words[0] != "/recovery":
