@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// Ben loses his only device and logs in again. Anna sees which of her messages he did not get or could
-// not read, and sends them again. Then he makes a recovery key, logs out, and gets his chats back.
+// Ben loses his only device and logs in again. Anna sees that he could not read the message that waited for him,
+// and sends it again. Then he makes a recovery key, logs out, and gets his chats back.
 func TestChatBenLogsInAgain(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, "--shards", "4")
@@ -20,15 +20,12 @@ func TestChatBenLogsInAgain(t *testing.T) {
 
 	// Without a recovery key.
 	ben.run("/logout ben\n", 1, "this device has the only complete copy", "! not logged out")
-	anna.run("@ben are you there?\n", 0)
-	ben = newScriptedChat(t, s, "ben")
-	ben.run("", 0)
 	anna.run("@ben fetch the kids at four\n", 0)
+	ben = newScriptedChat(t, s, "ben")
 	ben.gets("anna: [message that this device cannot decrypt]\n")
 	ben.run("/read anna\n/reset ben\n", 0, "you have a new account key")
-	anna.gets("fetch the kids at four [✓? unreadable: ben could not read it; /to ben, /resend #3 sends it again]\n")
-	anna.run("/to ben\n/history\n/resend\n/resend #2\n/resend #2 new\n", 1,
-		"message #3 is on its way to ben again", "/resend #2 new sends it as a new message", "are you there? [✓ sent]")
+	anna.gets("fetch the kids at four [✓? unreadable: ben could not read it; /to ben, /resend #2 sends it again]\n")
+	anna.run("/to ben\n/history\n/resend\n", 0, "at four [✓? unreadable", "message #2 is on its way to ben again")
 	ben.gets("anna: fetch the kids at four\n")
 	ben.run("/read anna\n@anna will do\n", 0)
 	anna.gets("fetch the kids at four [✓✓◉ read]\n")

@@ -84,7 +84,7 @@ func (d *controller) checkApproval(ctx context.Context) (s client.EncryptionStat
 		return s
 	}
 	d.firstStatus.Do(func() {
-		if s.Problem != "" {
+		if lacksKeys(s) {
 			d.deliver(ctx, update{notice: "nothing is encrypted, and the server may need an upgrade: " + string(list(s.Problem))})
 		} else if d.noEncryption {
 			d.deliver(ctx, update{notice: "this device has keys already, so --no-encryption has no effect"})
@@ -100,6 +100,8 @@ func (d *controller) approvalAdvice(ctx context.Context, s client.EncryptionStat
 		vault, _ = d.sdk.VaultStatus(ctx) // without it, the advice leaves the recovery key out
 	}
 	switch {
+	case s.Problem != "" && !lacksKeys(s):
+		return "warning: " + string(list(s.Problem))
 	case s.Problem != "":
 		return ""
 	case vault.Exists && s.Code == "":
@@ -220,7 +222,7 @@ func (d *controller) listDevices(ctx context.Context) ([]string, error) {
 	}
 	self := fmt.Sprintf("this is device %d, and it ", d.sdk.Status().Self.Device)
 	switch {
-	case s.Problem != "":
+	case lacksKeys(s):
 		return []string{self + "cannot encrypt: " + s.Problem}, nil
 	case !s.Approved:
 		return []string{self + "is not approved", d.approvalAdvice(ctx, s), "if you have lost all other devices, use /reset"}, nil
@@ -230,6 +232,9 @@ func (d *controller) listDevices(ctx context.Context) ([]string, error) {
 		return nil, err
 	}
 	rows := []string{self + "is approved"}
+	if s.Problem != "" {
+		rows = append(rows, "warning: "+s.Problem)
+	}
 	for _, device := range own.Excluded {
 		if !waits(s, device) {
 			rows = append(rows, fmt.Sprintf("device %d has no keys, and cannot read encrypted messages; if it is not yours, %s", device, secureAccount))
@@ -325,7 +330,7 @@ func (d *controller) reset(ctx context.Context, confirmation string) ([]string, 
 	}
 	if s, err := d.sdk.EncryptionStatus(ctx); err != nil {
 		return nil, err
-	} else if s.Problem != "" {
+	} else if lacksKeys(s) {
 		return nil, errors.New(s.Problem)
 	}
 	if err := d.sdk.ResetAccountKey(ctx); err != nil {
@@ -334,3 +339,7 @@ func (d *controller) reset(ctx context.Context, confirmation string) ([]string, 
 	d.checkApproval(ctx)
 	return []string{"you have a new account key, and this device is approved"}, nil
 }
+
+// lacksKeys reports whether the server does not have this device's keys. The other problem that the
+// SDK reports is a waiting device with another account key.
+func lacksKeys(s client.EncryptionStatus) bool { return s.Problem != "" && len(s.Waiting) == 0 }

@@ -197,7 +197,7 @@ func (c *Conversation) State(l *Line, me string) State {
 		}
 	}
 	switch {
-	case c.seen >= l.Order:
+	case min(c.seen, c.delivered) >= l.Order: // a read can pass a message that waits for a lost device
 		return Seen
 	case c.delivered >= l.Order:
 		return Delivered

@@ -46,6 +46,15 @@ func TestUnreadableLineLosesItsTicks(t *testing.T) {
 	}
 }
 
+// Bob's new device can read a later message while an earlier one still waits for his lost device.
+func TestReadDoesNotPassDelivery(t *testing.T) {
+	m := online()
+	m.Step(Queued{"bob", "a1", "at four", at(1)})
+	m.Step(Settled{Conversation: "bob", ID: "a1", Order: 1, Time: hlc(2)})
+	m.Step(Receipt{Conversation: "bob", By: "bob", ReadUpTo: 2})
+	want(t, m, "sent alice: at four\n")
+}
+
 // The SDK reports no read for a placeholder, so the message is marked when it is seen itself.
 func TestReplacedPlaceholderIsRead(t *testing.T) {
 	lost, message := fromBob(1, 1, ""), fromBob(1, 1, "at four")
