@@ -279,6 +279,7 @@ func (m *Machine) publish() {
 		if m.account.Published && m.account.Announce {
 			m.account.Announce = false
 			m.invalidate(m.self.User)
+			m.fresh(m.self.User, forever)
 			m.announce()
 		}
 		m.saveAccount()
@@ -292,6 +293,32 @@ func (m *Machine) announce() {
 		m.sendInternal(sentRecord{To: Conversation{User: m.self.User}, Hint: true})
 	}
 	m.announceToGroups()
+	if m.account.Seed != nil && m.self.Device > 1 {
+		m.discoverGroups("")
+	}
+}
+
+// discoverGroups announces in the encrypted groups that this device does not know, as after a reset.
+func (m *Machine) discoverGroups(after string) {
+	var answer struct {
+		Groups []struct {
+			Group     string
+			Encrypted bool
+		}
+		Next string
+		End  bool
+	}
+	m.call("GET", "/v1/groups?"+pageQuery(after, 256), nil, &answer, func(f *failure) {
+		for _, g := range answer.Groups {
+			if g.Encrypted && !m.group(g.Group).Encrypted {
+				m.markFlagged(g.Group)
+				m.sendInternal(sentRecord{To: Conversation{Group: g.Group}, Hint: true})
+			}
+		}
+		if f == nil && !answer.End && answer.Next > after {
+			m.discoverGroups(answer.Next)
+		}
+	})
 }
 
 func (m *Machine) announceToGroups() {

@@ -36,7 +36,7 @@ func TestAnEncryptedConversationNeverFallsBack(t *testing.T) {
 	bob := w.link("bob")
 	w.pass(keylessRecheck)
 	alice.send("bob", "secret")
-	bob.expect("encrypted secret")
+	bob.expect("unapprovedDevice bob/1", "encrypted secret")
 	w.unlink(bob.self)
 	alice.send("bob", "secret again")
 	w.pass(setupTime)

@@ -251,7 +251,7 @@ func (m *Machine) pinKey(user string, p *peerRecord, key []byte) {
 // reportUnapproved tells the application once of each device in p that the account key has not signed.
 // It tells again when one of this user's own devices gets keys, because that can then be approved.
 func (m *Machine) reportUnapproved(user string, old, p peerRecord) {
-	own := user == m.self.User
+	own, timing := user == m.self.User, !m.setup.keylessAt.IsZero()
 	for i, d := range p.Devices {
 		known, _ := old.device(d.ID)
 		unchanged := bytes.Equal(known.Identity, d.Identity)
@@ -259,7 +259,7 @@ func (m *Machine) reportUnapproved(user string, old, p peerRecord) {
 		case p.Key == nil || p.trusts(d):
 		case known.Reported && (unchanged || !own && known.Identity == nil):
 			p.Devices[i].Reported = true
-		case own && d.Identity == nil:
+		case own && d.Identity == nil && (known.ID == 0 || timing): // an earlier run may have ended too soon
 			m.setup.keylessAt = earlier(m.setup.keylessAt, m.now().Add(setupTime))
 		default:
 			p.Devices[i].Reported = true

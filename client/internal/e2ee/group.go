@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -92,6 +93,21 @@ func (m *Machine) invalidateGroup(group string) {
 }
 
 func groupPath(id string) string { return "/v1/groups/" + url.PathEscape(id) }
+
+func pageQuery(after string, limit int) string {
+	query := url.Values{"limit": {strconv.Itoa(limit)}}
+	if after != "" {
+		query.Set("after", after)
+	}
+	return query.Encode()
+}
+
+// markFlagged notes that the server calls a group encrypted.
+func (m *Machine) markFlagged(id string) {
+	m.markEncrypted(id)
+	m.groupState(id).flagged = true
+	m.store.put(prefixGroup+id, groupRecord{Encrypted: true, Flagged: true})
+}
 
 // flagGroups tells the server of the next encrypted group, so that it can tell newcomers. Released
 // clients do not, so a member that only reads does it too.
@@ -243,11 +259,7 @@ func (m *Machine) listMembers(id string, state *groupState) {
 			Next    string
 			End     bool
 		}
-		query := url.Values{"limit": {"1024"}}
-		if after != "" {
-			query.Set("after", after)
-		}
-		m.call("GET", groupPath(id)+"/members?"+query.Encode(), nil, &answer, func(f *failure) {
+		m.call("GET", groupPath(id)+"/members?"+pageQuery(after, 1024), nil, &answer, func(f *failure) {
 			switch members = append(members, answer.Members...); {
 			case f != nil:
 				finish(f)
@@ -288,9 +300,8 @@ func (m *Machine) updateGroup(id string, group listedGroup, listed []listedMembe
 	if group.Epoch != state.epoch {
 		state.flagFailure = nil
 	}
-	state.epoch, state.flagged, state.checked = group.Epoch, state.flagged || group.Encrypted, 0
+	state.epoch, state.checked = group.Epoch, 0
 	if group.Encrypted {
-		m.markEncrypted(id)
-		m.store.put(prefixGroup+id, groupRecord{Encrypted: true, Flagged: true})
+		m.markFlagged(id)
 	}
 }

@@ -161,6 +161,31 @@ func TestADeviceWithoutKeysIsReportedOnce(t *testing.T) {
 	ben.expect("encrypted one", "encrypted two", "unapprovedDevice ben/2", "encrypted three")
 }
 
+func TestAProgramWithShortRunsIsToldOfItsUsersDeviceWithoutKeys(t *testing.T) {
+	w := newWorld(t)
+	ben := w.link("ben")
+	w.linkPlain("ben")
+	for range 2 {
+		ben.restart()
+		w.run()
+	}
+	ben.expect("unapprovedDevice ben/2")
+}
+
+// A released sender knows no epoch, and replaces its key only when a member announces a change.
+func TestAResetIsAnnouncedInGroupsThatTheNewDeviceHasNotSeen(t *testing.T) {
+	w := newWorld(t)
+	anna, lost := w.link("anna"), w.link("ben")
+	w.setMembers("g_1", "anna", "ben")
+	anna.send("g_1", "hello")
+	anna.offline, lost.offline = true, true
+	w.link("ben").Reset()
+	w.run()
+	if !slices.ContainsFunc(anna.mailbox, func(in Incoming) bool { return in.Conversation.Group == "g_1" }) {
+		t.Error("the group has not heard of the reset")
+	}
+}
+
 func TestAVerificationProtectsEveryDeviceOfTheUser(t *testing.T) {
 	w := newWorld(t)
 	phone, lost := w.link("anna"), w.link("ben")

@@ -313,6 +313,14 @@ func (w *world) serve(caller *device, c Call) (int, any) {
 		return 200, nil
 	case path == "/v1/prekeys":
 		return 200, map[string]any{"counts": map[string]int{prekeyKind: len(own.Prekeys) - 1}}
+	case path == "/v1/groups":
+		var groups []map[string]any
+		for group, members := range w.groups {
+			if slices.Contains(members, own.User) {
+				groups = append(groups, map[string]any{"group": group, "encrypted": w.flagged[group]})
+			}
+		}
+		return 200, map[string]any{"groups": groups, "end": true}
 	case path == "/v1/vault":
 		return map[bool]int{true: 200, false: 404}[w.vaults[own.User]], nil
 	case path == "/v1/identities":
