@@ -86,11 +86,7 @@ func TestStoreWithChannelOpens(t *testing.T) {
 // testdata/e651a98.store has keys. It was written against a throwaway node: Alice exchanged messages
 // with Bob, and verified their safety number. e651a98.deliver.json is what Bob sent next.
 func TestStoreWithKeysOpens(t *testing.T) {
-	frame := &clientpb.ServerFrame{}
-	data, err := os.ReadFile("testdata/e651a98.deliver.json")
-	if err := errors.Join(err, protojson.Unmarshal(data, frame)); err != nil {
-		t.Fatal(err)
-	}
+	frame := fixtureFrame(t, "e651a98.deliver.json")
 	synctest.Test(t, func(t *testing.T) {
 		server := newFakeServer(t)
 		c := connectTo(t, server, Config{Store: openFixture(t, "e651a98.store")})
@@ -107,6 +103,31 @@ func TestStoreWithKeysOpens(t *testing.T) {
 			t.Errorf("the safety number is %+v", s)
 		}
 	})
+}
+
+// testdata/8b306c5.store has a record for each sender key. Alice read one message of Bob in a group,
+// and 8b306c5.deliver.json is his next.
+func TestStoreWithSenderKeysOpens(t *testing.T) {
+	frame := fixtureFrame(t, "8b306c5.deliver.json")
+	synctest.Test(t, func(t *testing.T) {
+		server := newFakeServer(t)
+		c := connectTo(t, server, Config{Store: openFixture(t, "8b306c5.store")})
+		defer c.Close()
+		server.greet().send(frame)
+		if m := nextOf[*Message](t, c); m.Protection != Encrypted || string(m.Payload) != "after the upgrade" {
+			t.Errorf("the message is %q, with protection %q", m.Payload, m.Protection)
+		}
+	})
+}
+
+func fixtureFrame(t *testing.T, name string) *clientpb.ServerFrame {
+	t.Helper()
+	frame := &clientpb.ServerFrame{}
+	data, err := os.ReadFile(filepath.Join("testdata", name))
+	if err := errors.Join(err, protojson.Unmarshal(data, frame)); err != nil {
+		t.Fatal(err)
+	}
+	return frame
 }
 
 // openFixture opens a copy of a store in testdata.
