@@ -73,6 +73,7 @@ function dial(user: string, video: boolean): void {
   else if (!online.value) toast("You cannot call while you are offline.", true);
   else attempt(Promise.all([loadCalls(), checkLock(user, true)]).then(([{ phone }, reason]) => {
     if (reason === "device_not_approved" || reason === "safety_number_changed") toast(`You cannot call. ${describeError({ reason })}`, true);
+    else if (!reason) toast("You cannot call now, because the app could not get the keys for this chat. Try again later.", true);
     else return phone.dial(user, video);
   }));
 }

@@ -1,13 +1,15 @@
 import { useComputed } from "@preact/signals";
 import { useState } from "preact/hooks";
 import { PlainMark, showEncryption, Warning } from "../encryption/marks";
-import { isFile, isGroup, isNotice, isSuspect, textOf, type Message } from "../history/model";
+import { Outlook, Unreadable } from "../encryption/unreadable";
+import { isFile, isGroup, isNotice, isPlaceholder, isQuiet, isSuspect, textOf, type Message } from "../history/model";
 import { countReactions, type Tick } from "../history/rules";
 import { isChannel, summaryOf, whyReadOnly } from "../state/chats";
 import { openChat, wantedMessage } from "../state/navigation";
 import { nameOf } from "../state/people";
 import { retry } from "../state/sending";
 import { me } from "../state/session";
+import { maxReaders } from "../text/describe";
 import { colorOf, formatTime, isOnlyEmoji, isRightToLeft, opening } from "../text/format";
 import { Avatar } from "../ui/Avatar";
 import { Icon } from "../ui/Icon";
@@ -34,10 +36,16 @@ export function Bubble({ message, first, last, tick }: BubbleProps) {
   const writable = useComputed(() => !whyReadOnly(chat)).value;
   if (isNotice(body)) {
     return (
-      <div class="message notice" data-id={id}>
+      <div class={body.type === "readers" && !isQuiet(body) ? "message notice alarming" : "message notice"} data-id={id}>
         <span>
           {summaryOf(message)}
           {message.state && (message.error ? `. Not sent: ${message.error}` : " (waiting)")}
+          {body.type === "readers" && body.users.length > maxReaders && (
+            <details>
+              <summary>All usernames</summary>
+              {body.users.join(", ")}
+            </details>
+          )}
           {body.type === "trust" && from !== me() && (
             <>
               {". "}
@@ -55,7 +63,7 @@ export function Bubble({ message, first, last, tick }: BubbleProps) {
   const named = isGroup(chat) && !own && !channel;
   const text = textOf(body);
   const picture = body.type === "image" || body.type === "video";
-  const look = [picture && "picture", picture && !text && !message.error && !isSuspect(message.protection) && "bare", body.type === "text" && !replyTo && isOnlyEmoji(text) && "emoji"];
+  const look = [picture && "picture", picture && !text && !message.error && tick !== "unreadable" && !isSuspect(message.protection) && "bare", body.type === "text" && !replyTo && isOnlyEmoji(text) && "emoji"];
   const onContextMenu = (event: MouseEvent) => {
     // Links and selected text keep the browser's menu.
     if (!(event.target as Element).closest("a") && getSelection()?.isCollapsed) showMessageMenu(event, message);
@@ -94,10 +102,12 @@ export function Bubble({ message, first, last, tick }: BubbleProps) {
               <PlainMark message={message} />
               {message.expiresAt && <Icon name="timer" size={13} label="Disappears" />}
               <time dateTime={new Date(message.time).toISOString()}>{formatTime(message.time)}</time>
-              {tick && <Ticks tick={tick} />}
+              {tick && <Ticks tick={tick} message={message} />}
             </span>
           </div>
           <Warning protection={message.protection} />
+          {isPlaceholder(message) && <Outlook message={message} />}
+          {tick === "unreadable" && <Unreadable message={message} />}
           {message.state === "failed" && (
             <p class="failure">
               Not sent. {message.error}{" "}

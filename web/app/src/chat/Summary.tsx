@@ -1,4 +1,5 @@
 import { useEffect, useState } from "preact/hooks";
+import { whoCouldNotRead } from "../encryption/unreadable";
 import { onChange } from "../history/database";
 import { isPlaceholder, isSuspect, type Body, type Message } from "../history/model";
 import { getMessage } from "../history/queries";
@@ -34,7 +35,7 @@ export function Summary({ message }: { message: Message }) {
   );
 }
 
-const ticks: Record<Tick, [IconName, string]> = {
+const ticks: Record<Exclude<Tick, "unreadable">, [IconName, string]> = {
   waiting: ["clock", "Waiting"],
   failed: ["alert", "Not sent"],
   sent: ["check", "Sent"],
@@ -43,8 +44,8 @@ const ticks: Record<Tick, [IconName, string]> = {
   read: ["checks", "Read"],
 };
 
-export function Ticks({ tick }: { tick: Tick }) {
-  const [icon, label] = ticks[tick];
+export function Ticks({ tick, message }: { tick: Tick; message: Message }) {
+  const [icon, label]: [IconName, string] = tick === "unreadable" ? ["alert", whoCouldNotRead(message)] : ticks[tick];
   return (
     <span class={`ticks ${tick}`} title={label}>
       <Icon name={icon} size={16} label={label} />

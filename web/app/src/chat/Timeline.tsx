@@ -108,7 +108,7 @@ export function Timeline({ chat }: { chat: string }) {
     if (target.flash) element?.animate({ backgroundColor: ["#2fb59c66", "#2fb59c66", "transparent"] }, 1800);
     followScroller();
   }, [target]);
-  useEffect(readIfSeen, [summary?.received, atEnd.value, slice === undefined]);
+  useEffect(readIfSeen, [summary?.received, summary?.seen, atEnd.value, slice === undefined]);
 
   // The user's new message brings the view to the end.
   const sends = sendCount(chat).value;

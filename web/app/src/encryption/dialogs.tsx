@@ -4,18 +4,13 @@ import { isGroup } from "../history/model";
 import { Check, Form, Pending, useLoad } from "../panels/parts";
 import { isChannel } from "../state/chats";
 import { nameOf } from "../state/people";
-import { client, me, online } from "../state/session";
+import { client, me, requireConnection } from "../state/session";
 import { describeError } from "../text/errors";
 import { formatDay, formatTime, isolate, plural } from "../text/format";
 import { closeDialog, confirm, Dialog } from "../ui/Dialog";
 import { attempt, toast } from "../ui/toast";
 import { deviceStatus, lockOf, trustChanged, trustChanges } from "./state";
 import { sendHistory } from "./transfer";
-
-/** The client would wait for the connection, and act long after the user has given up. */
-function requireConnection(): void {
-  if (!online.peek()) throw new Error(describeError({ code: "offline" }));
-}
 
 export function ThisDevice() {
   const { approved, code, problem } = deviceStatus.value ?? {};

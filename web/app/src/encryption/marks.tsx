@@ -4,30 +4,31 @@ import type { Protection } from "@rookery/client";
 import { useEffect } from "preact/hooks";
 import { isSuspect, type Message } from "../history/model";
 import { chatOf, everyChat } from "../state/chats";
+import { closePanel, openPanel } from "../state/navigation";
 import { client, me } from "../state/session";
 import { describeWarning } from "../text/describe";
 import { describeError } from "../text/errors";
+import { Action, Dismissible } from "../ui/banner";
 import { closeDialog, showDialog } from "../ui/Dialog";
 import { Icon } from "../ui/Icon";
 import { lazy } from "../ui/Panel";
-import { checkLock, deviceStatus, lockOf, showMemberNotices, trustChanges } from "./state";
+import { checkLock, deviceStatus, keylessDevices, lockOf, showMemberNotices, trustChanges } from "./state";
 import "./encryption.css";
 
 const ThisDevice = lazy(() => import("./dialogs").then((m) => m.ThisDevice), closeDialog);
 const NewDevice = lazy(() => import("./dialogs").then((m) => m.NewDevice), closeDialog);
+const Devices = lazy(() => import("../panels/settings/account").then((m) => m.Devices), closePanel);
 const ChatEncryption = lazy(() => import("./dialogs").then((m) => m.ChatEncryption), closeDialog);
 
 export function showEncryption(chat: string): void {
   showDialog(<ChatEncryption chat={chat} />);
 }
 
-function Action({ label, run }: { label: string; run: () => void }) {
-  return <button type="button" class="link-button" onClick={run}>{label}</button>;
-}
-
 /** Asks for this device's approval, or for that of a new one. */
 export function DeviceBanner() {
   const { code, waiting = [] } = deviceStatus.value ?? {};
+  const replaced = chatOf(me())?.trustNotices?.certificateReplaced;
+  const showDevices = <Action label="Show devices" run={() => openPanel(<Devices />)} />;
   return (
     <div role="status" aria-label="Devices">
       {code && (
@@ -42,6 +43,14 @@ export function DeviceBanner() {
           <Action label="Review" run={() => showDialog(<NewDevice {...device} />)} />
         </div>
       ))}
+      {replaced && (
+        <Dismissible name="certificate" cases={[replaced.time]} text="Someone with access to your account replaced this device's certificate. The device has put it back. Unlink devices that you do not know, and change your password.">
+          {showDevices}
+        </Dismissible>
+      )}
+      <Dismissible name="keyless" cases={keylessDevices.value} text="A device without encryption keys is linked to your account. It cannot read encrypted chats. If it is not yours, unlink it.">
+        {showDevices}
+      </Dismissible>
     </div>
   );
 }
@@ -50,7 +59,7 @@ export function DeviceBanner() {
 export function LockButton({ chat }: { chat: string }) {
   const { encrypted, group } = chatOf(chat) ?? {};
   const noticed = useComputed(() => everyChat().flatMap(({ trustNotices }) => Object.values(trustNotices ?? {})).reduce((newest, { time }) => Math.max(newest, time), 0));
-  useEffect(() => void checkLock(chat), [chat, encrypted, group?.memberCount, trustChanges.value]);
+  useEffect(() => void checkLock(chat), [chat, encrypted, group?.encrypted, group?.memberCount, trustChanges.value]);
   // If the server cannot list the members now, the next connection tries again.
   useEffect(() => void showMemberNotices(chat).catch(() => undefined), [chat, noticed.value, trustChanges.value]);
   const lock = lockOf(chat);

@@ -5,8 +5,8 @@ import { write } from "../history/database";
 import { isGroup } from "../history/model";
 import { chatOf, everyChat, isChannel } from "../state/chats";
 import { coalesce, keyedSignals } from "../state/keyed";
-import { client, online } from "../state/session";
-import { attempt } from "../ui/toast";
+import { client, me, online } from "../state/session";
+import { attempt, toast } from "../ui/toast";
 import { importHistories } from "./inbox";
 
 /** The last two are encrypted conversations to which this device may not send. */
@@ -14,16 +14,18 @@ export type Lock = "plain" | "encrypted" | "device_not_approved" | "safety_numbe
 
 export const deviceStatus = signal<EncryptionStatus | undefined>(undefined);
 
+/** The user's devices that have no keys. They cannot be approved. */
+export const keylessDevices = signal<number[]>([]);
+
 /** Counts the events after which a conversation's lock or a safety number may be another. */
 export const trustChanges = signal(0);
 
 const locks = keyedSignals<Lock | undefined>(() => undefined);
 
-/** It is undefined until the client has answered, unless the stored messages tell. */
+/** The client's answer decides, because the client does the sending. Without one, only a stored encrypted message tells. */
 export function lockOf(chat: string): Lock | undefined {
   if (isChannel(chat)) return "plain";
-  const lock = locks(chat).value;
-  return (lock ?? "plain") === "plain" && chatOf(chat)?.encrypted ? "encrypted" : lock;
+  return locks(chat).value ?? (chatOf(chat)?.encrypted ? "encrypted" : undefined);
 }
 
 /** Asks whether a conversation is encrypted. `prepare` also sets up its sessions, so that the first send is quick. */
@@ -33,9 +35,10 @@ export async function checkLock(chat: string, prepare = false): Promise<Lock | u
   try {
     locks(chat).value = (await (prepare ? encryption.prepare(chat) : encryption.isEncrypted(chat))) ? "encrypted" : "plain";
   } catch (error) {
-    // After any other error the last answer stays. A send would report that error.
     const reason = error instanceof RookeryError && error.reason;
     if (reason === "device_not_approved" || reason === "safety_number_changed") locks(chat).value = reason;
+    // An encrypted conversation stays so, but a plain one may have changed. A send would report the error.
+    else if (locks(chat).peek() === "plain") locks(chat).value = undefined;
   }
   return locks(chat).peek();
 }
@@ -54,7 +57,11 @@ export async function showMemberNotices(group: string): Promise<void> {
 }
 
 const refreshStatus = coalesce(async () => {
-  if (online.peek()) deviceStatus.value = await client().encryption.status();
+  if (!online.peek()) return;
+  const status = await client().encryption.status();
+  deviceStatus.value = status;
+  const excluded = status.approved ? (await client().encryption.safety(me())).excluded : [];
+  keylessDevices.value = excluded.filter((device) => !status.waiting.some((waiting) => waiting.device === device));
 });
 
 export function trustChanged(): void {
@@ -65,6 +72,9 @@ export function trustChanged(): void {
 export function startEncryption(): void {
   client().on("trust", trustChanged);
   client().on("devices", trustChanged);
+  client().on("readers", ({ group, source }) => {
+    if (!group && source === "unannounced") toast("A contact that none of your approved devices added can read your status posts. See Status.", true);
+  });
   client().on("failed", ({ message }) => void checkLock(message.conversation));
   // Another tab may have approved a device, or accepted a safety number.
   addEventListener("focus", trustChanged);

@@ -1,6 +1,6 @@
 // The local history. All tabs share it, and tell each other which conversations they changed.
 import { openDB, type DBSchema, type IDBPDatabase, type IDBPTransaction } from "idb";
-import { newChat, type Chat, type Message, type Person } from "./model";
+import { isQuiet, newChat, type Chat, type Message, type Person } from "./model";
 
 type Key = [chat: string, id: string];
 
@@ -114,7 +114,9 @@ export class Writer {
     try {
       const result = await work(this);
       for (const chat of this.#chats.values()) {
-        chat.last = (await this.#tx.objectStore("messages").index("position").openCursor(within(chat.id), "prev"))?.value;
+        let cursor = await this.#tx.objectStore("messages").index("position").openCursor(within(chat.id), "prev");
+        while (cursor && isQuiet(cursor.value.body)) cursor = await cursor.continue();
+        chat.last = cursor?.value;
         chat.time = chat.last?.time ?? chat.time;
         await this.#tx.objectStore("chats").put(chat);
       }

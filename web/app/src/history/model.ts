@@ -4,9 +4,19 @@ import type { Content, Group, GroupChange, MediaContent, Protection } from "@roo
 /** Changes the message that it replies to, and is not shown itself. */
 export type Amendment = Extract<Content, { type: "reaction" | "edit" | "delete" }>;
 
-export type TrustChange = "safetyNumberChanged" | "unapprovedDevice";
+export type TrustChange = "safetyNumberChanged" | "unapprovedDevice" | "certificateReplaced";
 
-export type Body = Exclude<Content, Amendment> | { type: "event"; change: GroupChange } | { type: "trust"; change: TrustChange } | { type: "deleted" };
+/** This device encrypts for these users from now on. The notice's `from` has announced them. */
+export interface Readers {
+  type: "readers";
+  source: "listed" | "announced" | "unannounced";
+  users: string[];
+}
+
+/** The id of the hidden conversation that holds the notices about the readers of status posts. No user can have it. */
+export const statusAudience = "status:audience";
+
+export type Body = Exclude<Content, Amendment> | { type: "event"; change: GroupChange } | { type: "trust"; change: TrustChange } | Readers | { type: "deleted" };
 
 export interface Reaction {
   user: string;
@@ -36,6 +46,10 @@ export interface Message {
   reactions?: Reaction[];
   editOrder?: number;
   expiresAt?: number;
+  /** The recipients who got this message of the user, but cannot decrypt it. */
+  unreadableFor?: string[];
+  /** The user has sent its content to them as a new message. */
+  copied?: boolean;
   /** Counts the writes of this record, so that a view can skip unchanged ones. */
   revision: number;
 }
@@ -51,10 +65,16 @@ export interface Chat {
   received: number;
   /** The highest order that the user has read, on any device. */
   seen: number;
+  /** The highest order that another device of the user has read. */
+  seenElsewhere?: number;
   /** How far the other side has received and read the user's messages. */
   delivered: number;
   read: number;
   undelivered: { first: number; last: number }[];
+  /** Who cannot read messages that are not stored yet. */
+  earlyReports?: { id: string; users: string[] }[];
+  /** The readers whom no member has announced, with the ids of their warnings. */
+  unannounced?: { user: string; id: string }[];
   /** The changes of the disappearing timer, oldest first. */
   timers: { seconds: number; position: string }[];
   /** A message has shown that the conversation is encrypted. */
@@ -93,7 +113,17 @@ export function newChat(id: string): Chat {
 
 /** Notices are shown between the bubbles. They are never unread, and do not disappear. */
 export function isNotice(body: Body): boolean {
-  return body.type === "timer" || body.type === "event" || body.type === "trust";
+  return body.type === "timer" || body.type === "event" || body.type === "trust" || body.type === "readers";
+}
+
+/** A quiet notice does not become a conversation's preview, and does not move it up the list. */
+export function isQuiet(body: Body): boolean {
+  return body.type === "readers" && body.source !== "unannounced";
+}
+
+/** Reports whether this is something that a user sent, and so can be sent again. */
+export function isContent(body: Body): body is Exclude<Content, Amendment> {
+  return body.type !== "event" && body.type !== "trust" && body.type !== "readers" && body.type !== "deleted";
 }
 
 /** Reports whether the server, or someone with only the sender's password, could have written this. */

@@ -3,7 +3,8 @@ import type { GroupEvent, Message as Accepted, Outgoing, StoredEvent, TrustEvent
 import { describeError } from "../text/errors";
 import type { Writer } from "./database";
 import { isAmendment, isNotice, isPlaceholder, isSuspect, type Message } from "./model";
-import { addTimer, amend, applyReceipt, localPosition, timerAt } from "./rules";
+import { forgetWarnings, recordReadability, recordReaders, takeEarlyReport } from "./readers";
+import { addTimer, amend, applyReceipt, localPosition, markUnseen, timerAt } from "./rules";
 
 /** The part of a transaction that recording needs. */
 export type Records = Pick<Writer, "chat" | "get" | "put" | "release" | "remove">;
@@ -24,6 +25,10 @@ export async function record(records: Records, events: StoredEvent[], me: string
       await recordGroupEvent(records, event, me, past);
     } else if (event.type === "trust") {
       await recordTrust(records, event, me);
+    } else if (event.type === "readability") {
+      await recordReadability(records, event, me);
+    } else if (event.type === "readers") {
+      await recordReaders(records, event);
     } else if (event.type === "failed") {
       const message = waitingMessage(event.message, me);
       const stored = await records.get(event.message.conversation, event.message.id);
@@ -51,13 +56,14 @@ async function recordMessage(records: Records, accepted: Accepted, me: string, p
   const chat = await records.chat(accepted.conversation);
   const incoming = from !== me && !past;
   if (incoming) chat.received = Math.max(chat.received, order);
-  if (protection) chat.encrypted = true;
+  if (protection === "encrypted") chat.encrypted = true;
   // The keys of a group's earlier messages are gone, so nothing would make these readable.
   if (past && content.type === "raw" && (content.kind === "ENCRYPTED" || content.kind === "CONTROL")) return undefined;
 
   const stored = await records.get(chat.id, id);
   const placeholder = stored && isPlaceholder(stored) && stored.from === from && (accepted.replaces || protection === "encrypted") ? stored : undefined;
   const changesOthers = isAmendment(content) || content.type === "timer";
+  const unseen = placeholder && from !== me ? markUnseen(chat, placeholder.order) : order > chat.seen;
   if (placeholder && changesOthers) await records.remove(placeholder, me);
   if (isSuspect(protection) && (changesOthers || stored?.state)) return undefined;
 
@@ -75,13 +81,16 @@ async function recordMessage(records: Records, accepted: Accepted, me: string, p
   if (stored && !placeholder && !(stored.state && from === me)) return undefined;
   const place = placeholder ?? { order, time, position: positionOf(accepted, from), revision: stored?.revision ?? 0 };
   const message: Message = { ...place, chat: chat.id, id, from, device, protection, body: content, replyTo };
+  const unreadableFor = from === me && (takeEarlyReport(chat, id) ?? stored?.unreadableFor);
+  if (unreadableFor) message.unreadableFor = unreadableFor;
   if (content.type === "timer") addTimer(chat, content.seconds, message.position);
   const seconds = isNotice(content) ? 0 : timerAt(chat, message.position);
   if (seconds > 0) message.expiresAt = message.time + seconds * 1000;
   chat.hidden = false;
   await records.put(message);
-  if (!incoming || placeholder || isNotice(content) || order <= chat.seen) return undefined;
-  chat.unread.push(order);
+  if (!incoming || !unseen || isNotice(content)) return undefined;
+  if (placeholder) chat.unread = [...new Set([...chat.unread, message.order])].sort((a, b) => a - b);
+  else chat.unread.push(order);
   return message;
 }
 
@@ -92,6 +101,7 @@ async function recordGroupEvent(records: Records, event: GroupEvent, me: string,
   if (change.type === "unknown" || (await records.get(chat.id, id))) return;
   chat.noticedAt ??= Date.now();
   if (!past) {
+    if (change.type === "removed") forgetWarnings(chat, change.users);
     if (change.type === "deleted" || (change.type === "removed" && change.users.includes(me))) chat.left = true;
     if (change.type === "added" && change.members.some((member) => member.user === me)) chat.left = false;
     // This names the group until the server has been asked, and for good if the user has left by then.
@@ -107,11 +117,11 @@ async function recordGroupEvent(records: Records, event: GroupEvent, me: string,
 /** Adds a notice to the chat with the user. It does not bring that chat onto the list, because the user may be only a member of a group. */
 async function recordTrust(records: Records, { change, user, device }: TrustEvent, me: string): Promise<void> {
   // A banner announces this user's own new devices.
-  if (change !== "safetyNumberChanged" && (change !== "unapprovedDevice" || user === me)) return;
+  if (change === "approved" || change === "historyReceived" || (change === "unapprovedDevice" && user === me)) return;
   const chat = await records.chat(user);
   const time = Date.now();
-  const id = change === "unapprovedDevice" ? `device:${user}/${device}` : `key:${user}/${time}`;
-  const repeated = change === "unapprovedDevice" ? await records.get(user, id) : chat.last && chat.last.id === chat.trustNotices?.[change]?.id;
+  const id = { unapprovedDevice: `device:${user}/${device}`, certificateReplaced: `certificate:${user}/${time}`, safetyNumberChanged: `key:${user}/${time}` }[change];
+  const repeated = change === "unapprovedDevice" ? await records.get(user, id) : change === "safetyNumberChanged" && chat.last && chat.last.id === chat.trustNotices?.[change]?.id;
   if (repeated) return;
   const notice: Message = { chat: user, id, from: user, order: 0, time, position: localPosition(time) + id, body: { type: "trust", change }, revision: 0 };
   chat.trustNotices = { ...chat.trustNotices, [change]: notice };

@@ -1,6 +1,6 @@
 // The reverse of `record`: turns stored messages into those that give another device the same history.
 import type { Content, Message as Accepted } from "@rookery/client";
-import { isPlaceholder, textOf, type Message } from "./model";
+import { isContent, isPlaceholder, textOf, type Message } from "./model";
 
 /** It leaves out notices, placeholders, and messages that are unsent or that disappear. */
 export function replay(messages: Message[], newId: () => string): Accepted[] {
@@ -9,7 +9,7 @@ export function replay(messages: Message[], newId: () => string): Accepted[] {
 
 function replayOne(stored: Message, newId: () => string): Accepted[] {
   const { chat, id, from, device = 0, order, time, position, body, replyTo, state, expiresAt, editOrder, reactions = [], protection } = stored;
-  if (state || expiresAt || body.type === "event" || body.type === "trust" || isPlaceholder(stored)) return [];
+  if (state || expiresAt || !(isContent(body) || body.type === "deleted") || isPlaceholder(stored)) return [];
   const shared = { conversation: chat, time, clock: position.slice(0, 16) };
   // An amendment was stored only if its protection allowed it.
   const amendment = (user: string, order: number, content: Content): Accepted => ({

@@ -46,8 +46,18 @@ export function markSeen(chat: Chat, order: number): void {
   chat.unread = chat.unread.filter((unread) => unread > chat.seen);
 }
 
+/** The client reports no placeholder as read, so the message that replaces one has yet to be read. It reports whether that is so. */
+export function markUnseen(chat: Chat, order: number): boolean {
+  if (order <= (chat.seenElsewhere ?? 0)) return false;
+  chat.seen = Math.min(chat.seen, order - 1);
+  return true;
+}
+
 export function applyReceipt(chat: Chat, receipt: ReceiptEvent, me: string): void {
-  if (receipt.by === me) markSeen(chat, receipt.readUpTo);
+  if (receipt.by === me) {
+    markSeen(chat, receipt.readUpTo);
+    chat.seenElsewhere = Math.max(chat.seenElsewhere ?? 0, receipt.readUpTo);
+  }
   if (receipt.by !== chat.id) return;
   chat.delivered = Math.max(chat.delivered, receipt.deliveredUpTo);
   chat.read = Math.max(chat.read, receipt.readUpTo);
@@ -55,11 +65,12 @@ export function applyReceipt(chat: Chat, receipt: ReceiptEvent, me: string): voi
   chat.undelivered = [...known, ...receipt.undelivered];
 }
 
-export type Tick = "waiting" | "failed" | "sent" | "undelivered" | "delivered" | "read";
+export type Tick = "waiting" | "failed" | "sent" | "undelivered" | "unreadable" | "delivered" | "read";
 
 /** How far one of the user's own messages has come. */
-export function tickOf({ state, order }: Message, chat: Chat | undefined): Tick {
+export function tickOf({ state, order, body, unreadableFor }: Message, chat: Chat | undefined): Tick {
   if (state) return state === "failed" ? "failed" : "waiting";
+  if (unreadableFor?.length) return body.type === "deleted" ? "sent" : "unreadable";
   if (!chat) return "sent";
   if (chat.undelivered.some((range) => range.first <= order && order <= range.last)) return "undelivered";
   if (order <= chat.read) return "read";

@@ -67,7 +67,7 @@ function Preview({ chat }: { chat: Chat }) {
   const spoken = last && !isNotice(last.body) && last.body.type !== "deleted";
   return (
     <span class="preview ellipsis">
-      {spoken && last.from === me() && <Ticks tick={tickOf(last, chat)} />}
+      {spoken && last.from === me() && <Ticks tick={tickOf(last, chat)} message={last} />}
       {spoken && last.from !== me() && isGroup(id) && !isChannel(id) && (
         <>
           <bdi>{nameOf(last.from)}</bdi>:{" "}

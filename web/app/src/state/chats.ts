@@ -92,8 +92,9 @@ const expire = coalesce(async () => {
 export async function markRead(id: string): Promise<void> {
   const chat = chats(id).peek();
   if (!chat || chat.received <= chat.seen) return;
-  if (chat.group?.type !== "CHANNEL" && !chat.left) client().read(id, chat.received);
   await write(async (writer) => markSeen(await writer.chat(id), chat.received));
+  // This comes second, so that it covers a placeholder that was replaced before the write.
+  if (chat.group?.type !== "CHANNEL" && !chat.left) client().read(id, chat.received);
 }
 
 /** Deletes a conversation's messages from this device, and takes it off the list unless it is one of the user's groups. */

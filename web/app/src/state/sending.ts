@@ -2,7 +2,7 @@
 import { effect } from "@preact/signals";
 import { newId, RookeryError, type Content, type Media, type MediaContent, type MediaType } from "@rookery/client";
 import { database, write } from "../history/database";
-import { isAmendment, isFile, type Amendment, type Message } from "../history/model";
+import { isAmendment, isContent, isFile, type Amendment, type Message } from "../history/model";
 import { getMessage } from "../history/queries";
 import { failed, waitingMessage } from "../history/record";
 import { timerAt } from "../history/rules";
@@ -33,7 +33,7 @@ export async function send(chat: string, content: Content, replyTo?: string, id 
       if (stored?.state !== "uploading") sendCount(chat).value++;
       if (stored && stored.state !== "uploading") return;
       (await writer.chat(chat)).hidden = false;
-      await writer.put({ ...message, revision: stored?.revision ?? 0 });
+      await writer.put({ ...message, unreadableFor: stored?.unreadableFor, revision: stored?.revision ?? 0 });
     }),
   );
 }
@@ -116,7 +116,7 @@ export async function removeMessage(message: Message): Promise<void> {
 /** Sends a message's content again, with a new id. */
 export async function sendCopy(message: Message, chat: string, replyTo?: string): Promise<void> {
   const { body } = message;
-  if (body.type === "event" || body.type === "trust" || body.type === "deleted") return;
+  if (!isContent(body)) return;
   if (!isFile(body) || (body.media.id && (await renew(body.media.id)))) return send(chat, body, replyTo);
   const file = await (await database()).get("files", [message.chat, message.id]);
   if (!file) throw new Error("the file is no longer available");

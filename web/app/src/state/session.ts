@@ -1,5 +1,5 @@
 import { computed, signal } from "@preact/signals";
-import { Client, indexedDBStore, type ConnectionState } from "@rookery/client";
+import { Client, indexedDBStore, RookeryError, type ConnectionState } from "@rookery/client";
 import { eraseHistory } from "../history/database";
 
 /** Names the device that the local history belongs to. */
@@ -23,6 +23,11 @@ export function client(): Client {
 
 export function me(): string {
   return client().user;
+}
+
+/** Call it before a step that would wait for the connection, and act long after the user has given up. */
+export function requireConnection(): void {
+  if (!online.peek()) throw new RookeryError("offline", "the client is not connected");
 }
 
 export interface Credentials {

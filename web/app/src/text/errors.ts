@@ -13,6 +13,7 @@ const explanations = new Map([
   ["mailbox_full", "The recipient's mailbox is full."],
   ["device_not_approved", "This chat is encrypted, and this device is not approved yet."],
   ["safety_number_changed", "The safety number that you verified has changed."],
+  ["no_readable_device", "The recipient is not logged in on any device that could read it. Try again when they are back."],
   ["wrong_code", "The keys have changed meanwhile. Compare them again."],
   ["wrong_password", "The password is wrong."],
   ["banned", "This account is suspended. Ask the server's operator."],

@@ -67,7 +67,7 @@ export function Dialog({ title, children, class: extra = "", onClose = closeDial
 }
 
 /** Asks before something that cannot be undone. `action` labels the button that agrees. */
-export function confirm(title: string, text: string, action: string): Promise<boolean> {
+export function confirm(title: string, text: string, action: string, look: "danger" | "primary" = "danger"): Promise<boolean> {
   return new Promise((resolve) => {
     const answer = (agreed: boolean) => () => {
       closeDialog();
@@ -80,7 +80,7 @@ export function confirm(title: string, text: string, action: string): Promise<bo
           <button type="button" class="button" autofocus onClick={answer(false)}>
             Cancel
           </button>
-          <button type="button" class="button danger" onClick={answer(true)}>
+          <button type="button" class={`button ${look}`} onClick={answer(true)}>
             {action}
           </button>
         </div>

@@ -9,7 +9,7 @@ import { formatDay, formatTime, isolate } from "../../text/format";
 import { Dialog } from "../../ui/Dialog";
 
 const maxNames = 30;
-const states = { waiting: "Waiting", failed: "Not sent", sent: "Sent", undelivered: "Not delivered", delivered: "Delivered", read: "Read" };
+const states = { waiting: "Waiting", failed: "Not sent", sent: "Sent", undelivered: "Not delivered", unreadable: "Could not be decrypted", delivered: "Delivered", read: "Read" };
 
 function names(users: string[]): string {
   const shown = users.slice(0, maxNames).map((user) => (user === me() ? "You" : isolate(nameOf(user))));
@@ -17,7 +17,7 @@ function names(users: string[]): string {
 }
 
 export function MessageInfo({ message }: { message: Message }) {
-  const { chat, from, order, time, expiresAt } = message;
+  const { chat, from, order, time, expiresAt, unreadableFor = [] } = message;
   const [receipts, setReceipts] = useState<{ delivered: string[]; read: string[] }>();
   const [error, setError] = useState("");
   useEffect(() => {
@@ -29,7 +29,9 @@ export function MessageInfo({ message }: { message: Message }) {
   const facts = [["From", `${isolate(nameOf(from))} (${from})`], ["Time", when(time)]];
   if (from === me()) facts.push(["Status", states[tickOf(message, chatOf(chat))]]);
   if (expiresAt) facts.push(["Disappears", when(expiresAt)]);
-  if (receipts) facts.push(["Read by", names(receipts.read)], ["Delivered to", names(receipts.delivered)]);
+  if (unreadableFor.length > 0) facts.push(["Could not read it", names(unreadableFor)]);
+  const readers = (users: string[]) => names(users.filter((user) => !unreadableFor.includes(user)));
+  if (receipts) facts.push(["Read by", readers(receipts.read)], ["Delivered to", readers(receipts.delivered)]);
   for (const { emoji, users } of countReactions(message)) facts.push([isolate(emoji), names(users)]);
   return (
     <Dialog title="Message details">

@@ -1,9 +1,10 @@
 import { useState } from "preact/hooks";
 import { useObjectUrl } from "../../chat/files";
-import { client } from "../../state/session";
+import { client, requireConnection } from "../../state/session";
 import { closeDialog, Dialog } from "../../ui/Dialog";
 import { contacts } from "../lists";
-import { Choices, FileButton, Form, LongList, Person } from "../parts";
+import { Choices, FileButton, Form, LongList, Person, useLoad } from "../parts";
+import { UnannouncedContacts } from "./audience";
 
 export function NewPost({ posted }: { posted: () => void }) {
   const [file, setFile] = useState<File>();
@@ -13,14 +14,22 @@ export function NewPost({ posted }: { posted: () => void }) {
   const [chosen, setChosen] = useState<string[]>([]);
   const url = useObjectUrl(file);
   const video = file?.type.startsWith("video/");
+  const unannounced = useLoad(() => client().encryption.unannouncedContacts());
+  const inAudience = (user: string) => audience === "all" || chosen.includes(user) === (audience === "only");
+  const warned = unannounced.value?.filter(inAudience) ?? [];
 
   const submit = async () => {
     if (audience === "only" && chosen.length === 0) throw new Error("Choose at least one contact.");
+    requireConnection();
     const content = file
       ? await client().media
           .upload(file, { type: video ? "video" : "image", name: "", caption: text.trim(), onProgress: (done, total) => setProgress(done / total) })
           .finally(() => setProgress(undefined))
       : text.trim();
+    if ((await client().encryption.unannouncedContacts()).some((user) => inAudience(user) && !warned.includes(user))) {
+      unannounced.reload();
+      throw new Error("Nothing was posted. Check the contacts above, and post again.");
+    }
     await client().statuses.post(content, audience === "all" || chosen.length === 0 ? {} : { [audience]: chosen });
     closeDialog();
     posted();
@@ -54,6 +63,7 @@ export function NewPost({ posted }: { posted: () => void }) {
             </li>
           )}
         />
+        <UnannouncedContacts users={warned} changed={unannounced.reload} />
         {progress !== undefined && <progress aria-label="Upload" value={progress} />}
       </Form>
     </Dialog>

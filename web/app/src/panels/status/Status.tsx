@@ -6,6 +6,7 @@ import { showDialog } from "../../ui/Dialog";
 import { IconButton } from "../../ui/Icon";
 import { Empty, Panel } from "../../ui/Panel";
 import { ActionRow, LongList, Pending, Person, useLoad } from "../parts";
+import { AudienceNotices } from "./audience";
 import { NewPost } from "./NewPost";
 import { Viewer } from "./Viewer";
 
@@ -56,6 +57,7 @@ export function Status() {
       {section("New", others.filter(([, list]) => firstNew(list) >= 0), true)}
       {section("Viewed", others.filter(([, list]) => firstNew(list) < 0))}
       {posts.value && others.length === 0 && <Empty icon="status" title="No posts from your contacts">You see a user’s posts when you have added each other as contacts.</Empty>}
+      <AudienceNotices />
     </Panel>
   );
 }

@@ -1,0 +1,59 @@
+// Records who can read what the user sends: recipients who could not decrypt a message, and new readers of a group or of status posts.
+import type { StoredEvent } from "@rookery/client";
+import { statusAudience, type Chat, type Message } from "./model";
+import type { Records } from "./record";
+import { localPosition } from "./rules";
+
+type EventOf<T> = Extract<StoredEvent, { type: T }>;
+
+/** Reports on reactions and on deleted messages never find their message, so the oldest are dropped. */
+const maxEarlyReports = 2048;
+
+export async function recordReadability(records: Records, { id, conversation, users, readable }: EventOf<"readability">, me: string): Promise<void> {
+  const apply = (known: string[] = []) => [...known.filter((user) => !users.includes(user)), ...(readable ? [] : users)];
+  const chat = await records.chat(conversation);
+  const message = await records.get(conversation, id);
+  if (message?.from === me) return records.put({ ...message, unreadableFor: apply(message.unreadableFor) });
+  const early = apply(takeEarlyReport(chat, id));
+  if (early.length > 0) chat.earlyReports = [...(chat.earlyReports ?? []), { id, users: early }].slice(-maxEarlyReports);
+}
+
+/** Returns who was reported as unable to read a message before it was stored, and forgets the report. */
+export function takeEarlyReport(chat: Chat, id: string): string[] | undefined {
+  const report = chat.earlyReports?.find((report) => report.id === id);
+  if (report) chat.earlyReports = chat.earlyReports?.filter((other) => other !== report);
+  return report?.users;
+}
+
+export async function recordReaders(records: Records, { group, users, source, by = "" }: EventOf<"readers">): Promise<void> {
+  const chat = await records.chat(group || statusAudience);
+  chat.hidden = !group || (chat.hidden && source !== "unannounced");
+  const time = Date.now();
+  const notice = (id: string, users: string[]): Message => ({
+    chat: chat.id, id, from: by, order: 0, time, position: localPosition(time) + id, body: { type: "readers", source, users }, revision: 0,
+  });
+  // Each unannounced reader has a warning of its own, because an announcement may correct only one.
+  const others: string[] = [];
+  for (const user of users) {
+    const warned = chat.unannounced?.find((entry) => entry.user === user);
+    const warning = warned && (await records.get(chat.id, warned.id));
+    if (source === "unannounced") {
+      const id = warned?.id ?? `reader:${user}/${time}`;
+      if (!warned) chat.unannounced = [...(chat.unannounced ?? []), { user, id }];
+      await records.put({ ...notice(id, [user]), revision: warning?.revision ?? 0 });
+    } else if (source === "announced" && warning) {
+      forgetWarnings(chat, [user]);
+      await records.put({ ...warning, from: by, body: { type: "readers", source, users: [user] } });
+    } else {
+      others.push(user);
+    }
+  }
+  if (others.length === 0) return;
+  const id = `readers:${source}/${others.length}/${others[0]}`;
+  await records.put({ ...notice(id, others), revision: (await records.get(chat.id, id))?.revision ?? 0 });
+}
+
+/** Makes the warnings about these users final, so that a later announcement does not correct them. */
+export function forgetWarnings(chat: Chat, users: string[]): void {
+  chat.unannounced &&= chat.unannounced.filter(({ user }) => !users.includes(user));
+}
