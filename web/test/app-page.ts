@@ -107,6 +107,31 @@ export class AppPage {
     await this.page.getByText("No chats yet").waitFor();
   }
 
+  async logIn(user: string): Promise<void> {
+    await this.page.getByLabel("Username").fill(user);
+    await this.page.getByLabel("Password").fill(password);
+    await this.button("Log in").click();
+    await this.heading("Chats").waitFor();
+  }
+
+  /** Opens the dialog that asks before a logout. */
+  async askToLogOut(): Promise<void> {
+    await this.showList();
+    await this.button("Main menu").click();
+    await this.page.getByRole("menuitem", { name: "Log out" }).click();
+  }
+
+  /** Agrees in that dialog, and waits for the login form. */
+  async confirmLogOut(): Promise<void> {
+    await this.button("Log out").click();
+    await this.button("Log in").waitFor();
+  }
+
+  async messageAction(text: string, action: string): Promise<void> {
+    await this.message(text).getByRole("button", { name: "Message actions" }).click();
+    await this.page.getByRole("menuitem", { name: action }).click();
+  }
+
   /** Leaves the app, which disconnects the device. */
   async leave(): Promise<void> {
     await this.page.goto("about:blank");

@@ -85,9 +85,7 @@ async function inspect(app: AppPage, screen: string): Promise<void> {
 
 /** Logs in on a new device, and returns the code that it shows. */
 async function logIn(app: AppPage, user: string): Promise<string> {
-  await app.page.getByLabel("Username").fill(user);
-  await app.page.getByLabel("Password").fill(password);
-  await app.button("Log in").click();
+  await app.logIn(user);
   return app.page.getByRole("status", { name: "Devices" }).getByText(approvalCode).innerText();
 }
 

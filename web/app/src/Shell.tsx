@@ -5,6 +5,7 @@ import { Conversation } from "./chat/Conversation";
 import { DeviceBanner } from "./encryption/marks";
 import { Sidebar } from "./list/Sidebar";
 import { plugins } from "./plugins";
+import { RecoveryBanner } from "./recovery/banners";
 import { chatList } from "./state/chats";
 import { openChat, openChatId, panels } from "./state/navigation";
 import { client, connection, forgetAccount, me } from "./state/session";
@@ -38,6 +39,7 @@ export function Shell() {
     <div class="shell">
       <ConnectionBanner />
       <DeviceBanner />
+      <RecoveryBanner />
       <main class={`columns front-${front} ${details.length > 0 ? "with-details" : ""}`}>
         <h1 class="visually-hidden">Rookery</h1>
         <div class="side">
@@ -114,7 +116,7 @@ function ConnectionBanner() {
   }, [connected]);
 
   const forget = async () => {
-    if (await confirm("Log out?", "This deletes your messages from this browser.", "Log out")) await forgetAccount();
+    if (await confirm("Log out?", "This deletes your messages from this browser, which may have the only copy.", "Log out")) await forgetAccount();
   };
   let content: VNode | undefined;
   if (status === "closed") {

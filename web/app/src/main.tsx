@@ -4,6 +4,7 @@ import { render } from "preact";
 import { startEncryption } from "./encryption/state";
 import { Login } from "./Login";
 import { plugins } from "./plugins";
+import { startRecovery } from "./recovery/state";
 import { Shell } from "./Shell";
 import { startChats } from "./state/chats";
 import { startPeople } from "./state/people";
@@ -26,6 +27,7 @@ async function enter(credentials?: Credentials): Promise<void> {
   await startChats((message) => plugins.onMessage?.(message));
   startSending();
   startEncryption();
+  startRecovery();
   plugins.start?.();
   screen.value = "chats";
 }

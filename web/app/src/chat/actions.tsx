@@ -2,6 +2,7 @@
 import { isFile, textOf, type Message } from "../history/model";
 import { timerAt } from "../history/rules";
 import { plugins } from "../plugins";
+import { vault } from "../recovery/state";
 import { chatOf, clearChat, markRead, whyReadOnly } from "../state/chats";
 import { updateDraft } from "../state/drafts";
 import { closeChat, openChatId } from "../state/navigation";
@@ -23,6 +24,10 @@ const MessageInfo = lazy(() => import("./dialogs/MessageInfo").then((m) => m.Mes
 const quickReactions = ["👍", "❤️", "😂", "😮", "😢", "🙏"];
 const timerChoices = [0, 30, 300, 3600, 86_400, 7 * 86_400, 90 * 86_400];
 
+function ownCopies(): string {
+  return vault.peek()?.active ? "this device and your vault" : "this device";
+}
+
 export function chatMenu(chat: string): MenuItem[] {
   const items = plugins.chatMenu?.(chat) ?? [];
   if (chatOf(chat)?.unread.length) items.push({ label: "Mark as read", icon: "checks", run: () => attempt(markRead(chat)) });
@@ -30,7 +35,7 @@ export function chatMenu(chat: string): MenuItem[] {
   const stays = chatOf(chat)?.group && !chatOf(chat)?.left;
   const label = stays ? "Clear chat" : "Delete chat";
   const clear = async () => {
-    if (!(await confirm(`${label}?`, "This deletes its messages from this device. Others keep their copies.", label))) return;
+    if (!(await confirm(`${label}?`, `This deletes its messages from ${ownCopies()}. Others keep their copies.`, label))) return;
     if (!stays && openChatId.value === chat) closeChat();
     await markRead(chat);
     await clearChat(chat);
@@ -98,7 +103,7 @@ export function showMessageMenu(event: MouseEvent, message: Message): void {
 }
 
 async function deleteHere(message: Message): Promise<void> {
-  if (await confirm("Delete for me?", "This deletes the message from this device only.", "Delete")) await removeMessage(message);
+  if (await confirm("Delete for me?", `This deletes the message from ${ownCopies()} only.`, "Delete")) await removeMessage(message);
 }
 
 async function deleteEverywhere(message: Message): Promise<void> {

@@ -47,9 +47,13 @@ async function download(message: Message, media: Media): Promise<Blob> {
 }
 
 export async function saveFile(message: Message, media: Media): Promise<void> {
+  saveBlob(await loadFile(message, media), media.name || "file");
+}
+
+export function saveBlob(file: Blob, name: string): void {
   const link = document.createElement("a");
-  link.href = URL.createObjectURL(safeBlob(await loadFile(message, media), ""));
-  link.download = media.name || "file";
+  link.href = URL.createObjectURL(safeBlob(file, ""));
+  link.download = name;
   link.click();
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
 }

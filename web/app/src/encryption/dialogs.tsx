@@ -2,6 +2,8 @@
 import { useRef } from "preact/hooks";
 import { isGroup } from "../history/model";
 import { Check, Form, Pending, useLoad } from "../panels/parts";
+import { askForKey } from "../recovery/banners";
+import { vault } from "../recovery/state";
 import { isChannel } from "../state/chats";
 import { nameOf } from "../state/people";
 import { client, me, requireConnection } from "../state/session";
@@ -15,7 +17,8 @@ import { sendHistory } from "./transfer";
 export function ThisDevice() {
   const { approved, code, problem } = deviceStatus.value ?? {};
   const reset = async () => {
-    const text = "This logs out your other devices. Your earlier messages stay unreadable here, and your contacts see that your safety number has changed.";
+    const instead = vault.peek()?.exists ? " Your recovery key would avoid all of that." : "";
+    const text = `This logs out your other devices. Your earlier messages stay unreadable here, and your contacts see that your safety number has changed.${instead}`;
     if (!(await confirm("Reset your account key?", text, "Reset"))) return;
     requireConnection();
     await client().encryption.reset();
@@ -29,12 +32,22 @@ export function ThisDevice() {
       </Dialog>
     );
   }
+  const recoverable = vault.value?.exists;
   return (
     <Dialog title="Approve this device">
-      <p>Until you approve it, this device cannot read or send encrypted messages. Open Rookery on a device that you already use, and check that it shows this code:</p>
-      {code ? <p class="code">{code}</p> : <p class="error-text">{problem ? describeError({ message: problem }) : "The code needs a connection to the server."}</p>}
-      <p class="hint">In the web app, choose Review. In the terminal, type /approve and the code.</p>
-      <div class="actions"><button type="button" class="button" onClick={() => attempt(reset())}>I have lost my other devices</button></div>
+      {recoverable && !code && !problem ? (
+        <p>Until you approve it, this device cannot read or send encrypted messages. You have no other device that could approve it, but your recovery key does.</p>
+      ) : (
+        <>
+          <p>Until you approve it, this device cannot read or send encrypted messages. Open Rookery on a device that you already use, and check that it shows this code:</p>
+          {code ? <p class="code">{code}</p> : <p class="error-text">{problem ? describeError({ message: problem }) : "The code needs a connection to the server."}</p>}
+          <p class="hint">In the web app, choose Review. In the terminal, type /approve and the code.</p>
+        </>
+      )}
+      <div class="actions">
+        {recoverable && <button type="button" class="button primary" onClick={askForKey}>Use your recovery key</button>}
+        <button type="button" class="button" onClick={() => attempt(reset())}>{recoverable && !code ? "I have lost my recovery key" : "I have lost my other devices"}</button>
+      </div>
     </Dialog>
   );
 }

@@ -3,6 +3,8 @@ import { useComputed } from "@preact/signals";
 import type { Protection } from "@rookery/client";
 import { useEffect } from "preact/hooks";
 import { isSuspect, type Message } from "../history/model";
+import { askForKey } from "../recovery/banners";
+import { vault } from "../recovery/state";
 import { chatOf, everyChat } from "../state/chats";
 import { closePanel, openPanel } from "../state/navigation";
 import { client, me } from "../state/session";
@@ -26,14 +28,15 @@ export function showEncryption(chat: string): void {
 
 /** Asks for this device's approval, or for that of a new one. */
 export function DeviceBanner() {
-  const { code, waiting = [] } = deviceStatus.value ?? {};
+  const { approved, code, problem, waiting = [] } = deviceStatus.value ?? {};
   const replaced = chatOf(me())?.trustNotices?.certificateReplaced;
   const showDevices = <Action label="Show devices" run={() => openPanel(<Devices />)} />;
   return (
     <div role="status" aria-label="Devices">
-      {code && (
-        <div class="banner">
-          <span>Approve this device on another of yours. Its code is <b class="code">{code}</b></span>
+      {(code || (approved === false && !problem)) && (
+        <div class="banner wrapping">
+          {code ? <span>Approve this device on another of yours. Its code is <b class="code">{code}</b></span> : <span>This device cannot read your encrypted chats yet.</span>}
+          {(vault.value?.exists ?? !code) && <Action label="Enter your recovery key" run={askForKey} />}
           <Action label="Help" run={() => showDialog(<ThisDevice />)} />
         </div>
       )}
@@ -80,7 +83,7 @@ export function Refusal({ chat }: { chat: string }) {
   return (
     <div class="banner" role="status" aria-label="Sending">
       <span>{describeError({ reason })}</span>
-      {reason === "device_not_approved" ? <Action label="Show code" run={() => showDialog(<ThisDevice />)} /> : <Action label="Check it" run={() => showEncryption(chat)} />}
+      {reason === "device_not_approved" ? <Action label={deviceStatus.value?.code ? "Show code" : "What to do"} run={() => showDialog(<ThisDevice />)} /> : <Action label="Check it" run={() => showEncryption(chat)} />}
     </div>
   );
 }

@@ -10,16 +10,24 @@ import { client, me } from "../state/session";
 /** New messages are stored between two transactions of this many. */
 const batchSize = 200;
 
-export async function sendHistory(device: number): Promise<void> {
+/** This device's history, as a history file. */
+export async function storedHistory(): Promise<Blob> {
   const stored = await (await database()).getAll("messages");
-  const file = encodeHistory(replay(stored.filter(({ chat }) => !isChannel(chat)), newId));
-  const { media } = await client().media.upload(file, { type: "document", name: "history.jsonl" });
+  return encodeHistory(replay(stored.filter(({ chat }) => !isChannel(chat)), newId));
+}
+
+export async function sendHistory(device: number): Promise<void> {
+  const { media } = await client().media.upload(await storedHistory(), { type: "document", name: "history.jsonl" });
   await client().encryption.sendHistory(device, media);
 }
 
-/** Adds the messages that this device lacks, and returns the number of damaged ones. */
 export async function importHistory(media: Media): Promise<number> {
-  const { messages, skipped } = decodeHistory(await (await client().media.download(media)).text());
+  return importText(await (await client().media.download(media)).text());
+}
+
+/** Adds the messages of a history file that this device lacks, and returns the number of damaged ones. */
+export async function importText(history: string): Promise<number> {
+  const { messages, skipped } = decodeHistory(history);
   for (let i = 0; i < messages.length; i += batchSize) {
     // An approved device vouches for these, so they replace placeholders, and its changes count.
     const events = messages.slice(i, i + batchSize).map((message) => ({ type: "message", message: { ...message, replaces: true } }) as const);

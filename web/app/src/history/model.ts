@@ -1,5 +1,5 @@
 // What the app stores. A conversation's id is the other user's id, or the group's.
-import type { Content, Group, GroupChange, MediaContent, Protection } from "@rookery/client";
+import type { Content, Group, GroupChange, MediaContent, Protection, VaultEvent } from "@rookery/client";
 
 /** Changes the message that it replies to, and is not shown itself. */
 export type Amendment = Extract<Content, { type: "reaction" | "edit" | "delete" }>;
@@ -83,6 +83,8 @@ export interface Chat {
   trustNotices?: Partial<Record<TrustChange, Message>>;
   /** A group has its members' trust notices up to this time. */
   noticedAt?: number;
+  /** In the user's own conversation: what another device or the server last did to the vault. */
+  vaultChange?: { change: VaultEvent["change"]; time: number };
   group?: Group;
   /** The user is no longer a member. */
   left?: boolean;

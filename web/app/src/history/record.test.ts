@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Content, GroupChange, Media, Message as Accepted, StoredEvent } from "@rookery/client";
-import { newChat, textOf, type Chat, type Message } from "./model";
+import { newChat, statusAudience, textOf, type Chat, type Message } from "./model";
 import { record, waitingMessage, type Records } from "./record";
 import { replay } from "./replay";
-import { countReactions, tickOf } from "./rules";
+import { countReactions, markSeen, tickOf } from "./rules";
 
 /** The history of the user "me", in memory. */
 class History implements Records {
@@ -225,4 +225,45 @@ test("a replayed history is the same on another device, also when it comes twice
   await record(fresh, [...replayed, ...replayed], "me", true);
   assert.deepEqual(fresh.messages, old.messages);
   assert.deepEqual((await fresh.chat("g_1")).unread, []);
+});
+
+test("a message has no ticks while someone cannot read it, in whichever order the events come", async () => {
+  const report = (users: string[], readable: boolean): StoredEvent => ({ type: "readability", id: "m1", conversation: "g_1", users, readable });
+  const others: StoredEvent[] = [{ ...from("me", 1, text("x")), type: "sent" }, receipt("g_1", 1, 1)];
+  for (const waiting of [false, true]) {
+    for (const at of [0, 1, 2]) {
+      const history = new History();
+      const tick = async () => tickOf(history.message("m1"), await history.chat("g_1"));
+      if (waiting) await history.put(waitingMessage({ id: "m1", conversation: "g_1", content: text("x"), queuedAt: 1 }, "me") ?? assert.fail());
+      await history.add(...others.slice(0, at), report(["ann"], false), report(["ann", "bob"], false), ...others.slice(at), receipt("g_1", 9, 9));
+      assert.deepEqual([await tick(), history.message("m1").unreadableFor], ["unreadable", ["ann", "bob"]]);
+      await history.add(report(["ann"], true));
+      assert.equal(await tick(), "unreadable");
+      await history.add(report(["bob"], true));
+      assert.equal(await tick(), "read");
+    }
+  }
+});
+
+test("the message that replaces a placeholder is unread, unless another device has read it", async () => {
+  const history = new History();
+  await history.add(...[1, 2].map((order) => marked(from("bob", order, sealed), { protection: "unreadable" })), receipt("me", 0, 1));
+  const chat = await history.chat("g_1");
+  assert.equal(chat.encrypted, undefined, "anyone can send what does not decrypt");
+  markSeen(chat, 2);
+  await history.add(...[1, 2].map((order) => marked(from("bob", order, text("x")), { protection: "encrypted", replaces: true })));
+  assert.deepEqual([chat.unread, chat.seen], [[2], 1]);
+});
+
+test("an announcement corrects the warning about its reader, unless that reader had left", async () => {
+  const history = new History();
+  const readers = (source: "unannounced" | "announced", ...users: string[]): StoredEvent => ({ type: "readers", group: "g_1", users, source, by: "ann" });
+  const shown = () => [...history.messages.values()].flatMap(({ body }) => (body.type === "readers" ? [`${body.source} ${body.users.join()}`] : []));
+  await history.add(readers("unannounced", "bob", "eve"), readers("unannounced", "bob", "eve"), readers("announced", "bob"));
+  assert.deepEqual(shown(), ["announced bob", "unannounced eve"]);
+  await history.add({ type: "group", group: "g_1", channel: false, order: 1, by: "", change: { type: "removed", users: ["eve"] }, ...stamp(1) }, readers("announced", "eve"));
+  assert.deepEqual(shown(), ["announced bob", "unannounced eve", "announced eve"]);
+  await history.add({ type: "readers", users: ["eve"], source: "unannounced" });
+  assert.equal((await history.chat(statusAudience)).hidden, true);
+  assert.deepEqual(replay([...history.messages.values()], () => ""), []);
 });

@@ -29,6 +29,8 @@ export async function record(records: Records, events: StoredEvent[], me: string
       await recordReadability(records, event, me);
     } else if (event.type === "readers") {
       await recordReaders(records, event);
+    } else if (event.type === "vault") {
+      (await records.chat(me)).vaultChange = { change: event.change, time: Date.now() };
     } else if (event.type === "failed") {
       const message = waitingMessage(event.message, me);
       const stored = await records.get(event.message.conversation, event.message.id);

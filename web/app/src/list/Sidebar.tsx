@@ -1,18 +1,19 @@
 import { useState } from "preact/hooks";
 import { plugins } from "../plugins";
+import { RecoveryPrompt } from "../recovery/banners";
 import { chatList } from "../state/chats";
-import { client, connection, logout, me } from "../state/session";
+import { connection, me } from "../state/session";
 import { theme } from "../state/theme";
-import { plural } from "../text/format";
 import { Avatar } from "../ui/Avatar";
 import { Choices } from "../ui/Choices";
-import { confirm, Dialog, showDialog } from "../ui/Dialog";
+import { closeDialog, Dialog, showDialog } from "../ui/Dialog";
 import { IconButton } from "../ui/Icon";
 import { MenuButton, moveFocus, type MenuItem } from "../ui/Menu";
-import { Empty } from "../ui/Panel";
-import { attempt } from "../ui/toast";
+import { Empty, lazy } from "../ui/Panel";
 import { ChatRow } from "./ChatRow";
 import { SearchBox, SearchResults } from "./Search";
+
+const LogOut = lazy(() => import("../recovery/LogOut").then((m) => m.LogOut), closeDialog);
 
 export function Sidebar() {
   const [query, setQuery] = useState("");
@@ -31,6 +32,7 @@ export function Sidebar() {
       <div class="panel-body" onKeyDown={(event) => moveFocus(event, ".row")}>
         {query.trim() ? <SearchResults query={query} onOpenChat={() => setQuery("")} /> : <ChatList />}
       </div>
+      <RecoveryPrompt />
     </nav>
   );
 }
@@ -64,21 +66,13 @@ function mainMenu(): MenuItem[] {
     ...(plugins.mainMenu?.() ?? []),
     { label: "Theme", icon: "moon", run: chooseTheme },
     { label: "Keyboard shortcuts", icon: "info", run: () => showDialog(<Shortcuts />) },
-    { label: "Log out", icon: "logout", danger: true, run: () => attempt(askToLogOut()) },
+    { label: "Log out", icon: "logout", danger: true, run: () => showDialog(<LogOut />) },
   ];
 }
 
 function chooseTheme(): void {
   const options: [string, string][] = [["system", "Same as this device"], ["light", "Light"], ["dark", "Dark"]];
   showDialog(<Choices title="Theme" options={options} value={theme.value} onChoose={(value) => (theme.value = value)} />);
-}
-
-async function askToLogOut(): Promise<void> {
-  const unsent = client().outbox.length;
-  const text = `This deletes your messages from this browser, and the server keeps no copy of direct chats.${unsent > 0 ? ` ${plural(unsent, "message")} will not be sent.` : ""}`;
-  if (!(await confirm("Log out?", text, "Log out"))) return;
-  await plugins.beforeLogout?.();
-  await logout();
 }
 
 function Shortcuts() {

@@ -97,8 +97,9 @@ export async function markRead(id: string): Promise<void> {
   if (chat.group?.type !== "CHANNEL" && !chat.left) client().read(id, chat.received);
 }
 
-/** Deletes a conversation's messages from this device, and takes it off the list unless it is one of the user's groups. */
+/** Deletes a conversation's messages from this device and from the vault, and takes it off the list unless it is one of the user's groups. */
 export async function clearChat(id: string): Promise<void> {
+  await client().recovery.forgetConversation(id);
   await write(async (writer) => {
     await writer.removeAll(id);
     const chat = await writer.chat(id);

@@ -107,9 +107,11 @@ async function upload(chat: string, id: string, signal: AbortSignal): Promise<vo
   }
 }
 
-/** Deletes a message from this device only, and stops its upload. */
+/** Deletes a message from this device and from the vault, and stops its upload. */
 export async function removeMessage(message: Message): Promise<void> {
   uploads.get(message.id)?.abort();
+  // The vault comes first, so that the user can repeat a deletion that has failed there.
+  if (!message.state) await client().recovery.forgetMessages(message.chat, [message.id]);
   await write((writer) => writer.remove(message, me()));
 }
 
@@ -125,7 +127,7 @@ export async function sendCopy(message: Message, chat: string, replyTo?: string)
 }
 
 /** Restarts a file's time to live, and reports whether the server still has it. */
-async function renew(id: string): Promise<boolean> {
+export async function renew(id: string): Promise<boolean> {
   try {
     await client().media.renew(id);
     return true;

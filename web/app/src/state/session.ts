@@ -4,7 +4,7 @@ import { eraseHistory } from "../history/database";
 
 /** Names the device that the local history belongs to. */
 const ownerKey = "rookery.owner";
-/** Starts the keys in localStorage that are erased with the account. */
+/** Starts the keys in localStorage and sessionStorage that are erased with the account. */
 export const accountPrefix = "rookery.account.";
 /** Holds, in sessionStorage, what the login page should say after a reload. */
 export const noticeKey = "rookery.notice";
@@ -66,8 +66,10 @@ addEventListener("storage", (event) => {
 });
 
 async function eraseLocalData(): Promise<void> {
-  for (const key of Object.keys(localStorage)) {
-    if (key === ownerKey || key.startsWith(accountPrefix)) localStorage.removeItem(key);
+  for (const storage of [localStorage, sessionStorage]) {
+    for (const key of Object.keys(storage)) {
+      if (key === ownerKey || key.startsWith(accountPrefix)) storage.removeItem(key);
+    }
   }
   await eraseHistory();
 }

@@ -25,7 +25,7 @@ export function Dismissible({ name, cases, text, class: look = "banner", childre
     localStorage.setItem(key, cases.join("\n"));
   };
   return (
-    <div class={`${look} dismissible`}>
+    <div class={`${look} wrapping`}>
       <span>{text}</span>
       {children}
       <Action label="Dismiss" run={dismiss} />

@@ -1,3 +1,4 @@
+import { showRecovery } from "../../recovery/banners";
 import { openPanel } from "../../state/navigation";
 import { refreshProfile } from "../../state/people";
 import { client, me } from "../../state/session";
@@ -35,6 +36,7 @@ export function Settings() {
         <Notifications />
         <ActionRow icon="eye" label="Privacy" hint="Last seen, blocked users" run={() => openPanel(<Privacy />)} />
         <ActionRow icon="devices" label="Linked devices" run={() => openPanel(<Devices />)} />
+        <ActionRow icon="key" label="Recovery key" hint="Get your chats back on a new device" run={showRecovery} />
         <ActionRow icon="lock" label="Change password" run={() => showDialog(<Password />)} />
         <ActionRow icon="trash" label="Delete account" danger run={() => showDialog(<DeleteAccount />)} />
       </div>

@@ -1,0 +1,88 @@
+// Logging out erases this device, so it first hands over what only this device has.
+import { useState } from "preact/hooks";
+import { deviceStatus } from "../encryption/state";
+import { useLoad } from "../panels/parts";
+import { plugins } from "../plugins";
+import { chatList } from "../state/chats";
+import { client, logout, me, online } from "../state/session";
+import { plural } from "../text/format";
+import { closeDialog, Dialog } from "../ui/Dialog";
+import { attempt } from "../ui/toast";
+import { MakeKey } from "./create";
+import { keyUnsaved, vault } from "./state";
+
+/** Bounds the flush, and then the questions to the server. */
+const waitMs = 8000;
+
+const outcomes = {
+  vault: "Your recovery key brings them back.",
+  device: "Another of your devices can approve a new login, and send it the chats that it has.",
+  empty: "",
+  none: "This browser has the only copy of your chats. Without a recovery key, they are lost for good, and your safety number changes.",
+  locked: "This browser has the only copy of its chats, because it cannot open your vault.",
+  behind: "This browser has the only copy of some messages, because the vault is not up to date. Try again later to keep them.",
+  unsaved: "This browser may have the only copy of your chats, because you have not confirmed that you saved your recovery key.",
+  unknown: "The server did not answer, so this browser may have the only copy of your chats.",
+};
+type Outcome = keyof typeof outcomes;
+
+function isSafe(outcome: Outcome): boolean {
+  return outcome === "vault" || outcome === "device" || outcome === "empty";
+}
+
+/** Resolves with nothing if the work fails or takes too long. */
+function bounded<T>(work: (options: { signal: AbortSignal }) => Promise<T>): Promise<T | undefined> {
+  const signal = AbortSignal.timeout(waitMs);
+  const late = new Promise<undefined>((resolve) => signal.addEventListener("abort", () => resolve(undefined)));
+  return Promise.race([work({ signal }).catch(() => undefined), late]);
+}
+
+/** Sends the keys and the vault's changes that wait, and finds out where else the chats are. */
+async function handOver(): Promise<Outcome> {
+  if (!online.peek()) return "unknown";
+  const { account, encryption, recovery } = client();
+  await bounded((options) => Promise.allSettled([encryption.flush(options), recovery.flush(options)]));
+  const [status, devices, own] = await Promise.all([bounded((options) => recovery.status(options)), bounded(() => account.devices()), bounded((options) => encryption.safety(me(), options))]);
+  if (status?.active && status.pending === 0 && !status.offline && !status.problem && !keyUnsaved.peek()) return "vault";
+  if (own && devices?.some(({ device, current }) => !current && !own.excluded.includes(device))) return "device";
+  if (chatList.peek().length === 0) return "empty";
+  if (!status || status.offline || !own || !devices) return "unknown";
+  if (!status.active) return status.exists ? "locked" : "none";
+  return keyUnsaved.peek() ? "unsaved" : "behind";
+}
+
+export function LogOut() {
+  const { exists = false, unsupported, dropped = 0 } = vault.value ?? {};
+  const { value: outcome, reload } = useLoad(handOver, [exists, keyUnsaved.value]);
+  const [leaving, setLeaving] = useState(false);
+  const leave = async () => {
+    // Messages may have arrived while the dialog was open.
+    if (outcome && !isSafe(await handOver()) && isSafe(outcome)) return reload();
+    await plugins.beforeLogout?.();
+    await logout();
+  };
+  const start = () => {
+    setLeaving(true);
+    attempt(leave().finally(() => setLeaving(false)));
+  };
+  const unsent = client().outbox.length;
+  const offered = (outcome === "none" || outcome === "locked" || outcome === "unsaved") && deviceStatus.value?.approved && !unsupported;
+  return (
+    <Dialog title="Log out?" onClose={() => leaving || closeDialog()}>
+      <p>
+        This deletes your messages from this browser. {outcome && isSafe(outcome) && outcomes[outcome]}
+        {outcome === "vault" && dropped > 0 && ` The vault lacks ${plural(dropped, "older message")}.`}
+        {unsent > 0 && ` ${plural(unsent, "message")} will not be sent.`}
+      </p>
+      {outcome && !isSafe(outcome) && <p class="caution" role="alert">{outcomes[outcome]}</p>}
+      {offered && <MakeKey exists={exists} />}
+      <div class="actions">
+        <button type="button" class="button" autofocus disabled={leaving} onClick={closeDialog}>Cancel</button>
+        <button type="button" class="button danger" disabled={!outcome || leaving} onClick={start}>
+          {(!outcome || leaving) && <span class="spinner" />}
+          Log out
+        </button>
+      </div>
+    </Dialog>
+  );
+}

@@ -1,0 +1,55 @@
+// The offers and warnings about the recovery key in the shell. Their dialogs load on first use.
+import { deviceStatus } from "../encryption/state";
+import { chatList, chatOf } from "../state/chats";
+import { me } from "../state/session";
+import { Action, Dismissible } from "../ui/banner";
+import { closeDialog, showDialog } from "../ui/Dialog";
+import { lazy } from "../ui/Panel";
+import { keyUnsaved, restoreUnfinished, restoring, vault } from "./state";
+
+const EnterKey = lazy(() => import("./restore").then((m) => m.EnterKey), closeDialog);
+const RecoverySettings = lazy(() => import("./Settings").then((m) => m.RecoverySettings), closeDialog);
+
+export function askForKey(): void {
+  showDialog(<EnterKey />);
+}
+
+export function showRecovery(): void {
+  showDialog(<RecoverySettings />);
+}
+
+const changes = { created: "A recovery key was made", replaced: "Your recovery key was replaced", deleted: "Your recovery key was deleted" };
+
+/** Reports a recovery that is not finished, and what others have done to the key. */
+export function RecoveryBanner() {
+  const { change, time } = chatOf(me())?.vaultChange ?? {};
+  return (
+    <div role="status" aria-label="Recovery">
+      {restoring.value && <div class="banner"><span class="spinner" /> Restoring your chats…</div>}
+      {restoreUnfinished.value && !restoring.value && (
+        <div class="banner">
+          <span>Your chats are not fully restored yet.</span>
+          <Action label="Continue" run={askForKey} />
+        </div>
+      )}
+      {change && time && (
+        <Dismissible name="vault" cases={[time]} text={`${changes[change]}, but not on this device. If that was not you, check your linked devices and make a new key.`}>
+          <Action label="Show vault" run={showRecovery} />
+        </Dismissible>
+      )}
+    </div>
+  );
+}
+
+/** A line below the list of chats, while the vault does not protect them. */
+export function RecoveryPrompt() {
+  const status = vault.value;
+  if (!status || status.unsupported || status.offline || restoreUnfinished.value || !deviceStatus.value?.approved) return null;
+  const prompt = (name: string, text: string, label = "Show vault", about = name) => (
+    <Dismissible key={name} name={name} cases={[about]} text={text} class="prompt"><Action label={label} run={showRecovery} /></Dismissible>
+  );
+  if (!status.exists) return chatList.value.length > 0 ? prompt("offer", "Get your chats back if you lose this device.", "Set up recovery") : null;
+  if (!status.active) return prompt("locked", "This device does not save its chats in your vault.");
+  if (status.problem) return prompt("problem", "Your vault has a problem.", undefined, status.problem);
+  return keyUnsaved.value ? prompt("unsaved", "You may not have saved your recovery key.") : null;
+}

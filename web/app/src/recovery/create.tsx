@@ -1,0 +1,99 @@
+// Makes a recovery key, and shows it once.
+import { RookeryError } from "@rookery/client";
+import { saveBlob } from "../chat/files";
+import { storedHistory } from "../encryption/transfer";
+import { database, write } from "../history/database";
+import { isFile, type Message } from "../history/model";
+import { copy, Form } from "../panels/parts";
+import { isChannel } from "../state/chats";
+import { renew } from "../state/sending";
+import { client, me, requireConnection } from "../state/session";
+import { plural } from "../text/format";
+import { closeDialog, confirm, Dialog, showDialog } from "../ui/Dialog";
+import { attempt } from "../ui/toast";
+import { keyUnsaved, refreshVault } from "./state";
+
+/** The button that makes a key, or replaces the one that there is. */
+export function MakeKey({ exists }: { exists: boolean }) {
+  const submit = async () => {
+    requireConnection();
+    const { active } = await client().recovery.status();
+    const warning = active
+      ? "The old key stops working. The vault keeps your chats."
+      : "This device cannot open your vault, so a new key destroys the chats in it. The new vault starts with the chats on this device.";
+    if (exists && !(await confirm("Replace your recovery key?", warning, "Replace"))) return;
+    const missing = active ? 0 : await uploadExpiredFiles();
+    const history = await storedHistory();
+    // The mark comes first, because a reload during the call would lose a key that works.
+    const before = keyUnsaved.peek();
+    keyUnsaved.value = true;
+    try {
+      showDialog(<NewKey recoveryKey={await client().recovery.createKey({ history, overwrite: exists && !active })} missing={missing} />);
+    } catch (error) {
+      keyUnsaved.value = before;
+      throw error;
+    } finally {
+      await refreshVault();
+    }
+  };
+  return <Form action={exists ? "Replace the key" : "Make a recovery key"} submit={submit} />;
+}
+
+/** The vault keeps only files that the server has. It returns the number of files that could not be put back. */
+async function uploadExpiredFiles(): Promise<number> {
+  const db = await database();
+  let missing = 0;
+  for (const key of await db.getAllKeys("files")) {
+    const message = await db.get("messages", key);
+    if (!message || message.state || message.expiresAt || isChannel(message.chat)) continue;
+    await patiently(() => uploadIfExpired(message)).catch(() => missing++);
+    requireConnection();
+  }
+  return missing;
+}
+
+async function uploadIfExpired({ chat, id, body }: Message): Promise<void> {
+  if (!isFile(body) || (await renew(body.media.id))) return;
+  const file = await (await database()).get("files", [chat, id]);
+  if (!file) return;
+  const { media } = await client().media.upload(file, { type: "document" });
+  await write(async (writer) => {
+    const stored = await writer.get(chat, id);
+    if (!stored || !isFile(stored.body)) return;
+    await writer.put({ ...stored, body: { ...stored.body, media: { ...stored.body.media, id: media.id, key: media.key, sha256: media.sha256, size: media.size } } });
+  });
+}
+
+/** Waits out the device's rate limit, which a long history reaches. */
+async function patiently(work: () => Promise<void>, tries = 5): Promise<void> {
+  try {
+    await work();
+  } catch (error) {
+    if (tries === 1 || !(error instanceof RookeryError && error.code === "rate_limited" && error.retryAfterMs < 10_000)) throw error;
+    await new Promise((resolve) => setTimeout(resolve, Math.max(error.retryAfterMs, 500)));
+    await patiently(work, tries - 1);
+  }
+}
+
+function NewKey({ recoveryKey, missing }: { recoveryKey: string; missing: number }) {
+  const saved = () => {
+    keyUnsaved.value = false;
+    closeDialog();
+  };
+  const leave = async () => {
+    if (await confirm("Close without saving the key?", "The app cannot show it again.", "Close anyway")) closeDialog();
+  };
+  const download = () => saveBlob(new Blob([`Rookery recovery key of ${me()} at ${location.host}\n\n${recoveryKey}\n`]), "rookery-recovery-key.txt");
+  return (
+    <Dialog title="Your recovery key" onClose={() => attempt(leave())}>
+      <p>Keep this key in a password manager, or on paper. It is shown only once. Anyone who has it and your password can read your chats.</p>
+      <p class="recovery-key">{recoveryKey}</p>
+      {missing > 0 && <p class="error-text">{plural(missing, "earlier file")} could not be saved in the vault.</p>}
+      <div class="actions">
+        <button type="button" class="button" onClick={() => void copy(recoveryKey)}>Copy</button>
+        <button type="button" class="button" onClick={download}>Download</button>
+        <button type="button" class="button primary" onClick={saved}>I have saved it</button>
+      </div>
+    </Dialog>
+  );
+}

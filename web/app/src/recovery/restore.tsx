@@ -1,0 +1,66 @@
+// Gets the account key and the history back with a recovery key.
+import { RookeryError } from "@rookery/client";
+import { useEffect, useRef } from "preact/hooks";
+import { trustChanged } from "../encryption/state";
+import { importText } from "../encryption/transfer";
+import { Field, Form } from "../panels/parts";
+import { client, requireConnection } from "../state/session";
+import { plural } from "../text/format";
+import { closeDialog, Dialog, showDialog } from "../ui/Dialog";
+import { toast } from "../ui/toast";
+import { restoreUnfinished, restoring, typedKey } from "./state";
+
+/** After these, the same key would fail again. */
+const finalReasons = ["mistyped_recovery_key", "wrong_recovery_key", "no_vault", "vault_damaged", "vault_unsupported"];
+
+export function EnterKey() {
+  const open = useRef(true);
+  useEffect(() => () => void (open.current = false), []);
+  const submit = async (field: (name: string) => string) => {
+    requireConnection();
+    await restore(field("key"), () => open.current && closeDialog());
+  };
+  return (
+    <Dialog title="Enter your recovery key">
+      <Form action="Restore" submit={submit}>
+        <p>The key brings back your chats and their files, and approves this device. Your safety number stays the same.</p>
+        <Field label="Recovery key" name="key" required autofocus autocapitalize="characters" spellcheck={false} maxLength={200} />
+      </Form>
+    </Dialog>
+  );
+}
+
+/** Recovering and importing are safe to repeat, so the tab keeps the key until both are done. `done` runs before the result is shown. */
+export async function restore(key: string, done?: () => void): Promise<void> {
+  const interrupted = restoreUnfinished.peek();
+  sessionStorage.setItem(typedKey, key);
+  restoreUnfinished.value = restoring.value = true;
+  try {
+    const { history, lost, approved } = await client().recovery.recover(key);
+    trustChanged();
+    const damaged = lost + (await importText(history));
+    sessionStorage.removeItem(typedKey);
+    restoreUnfinished.value = false;
+    done?.();
+    if (approved && damaged === 0) toast("Your chats are back.");
+    else showDialog(<PartlyRestored damaged={damaged} approved={approved} />);
+  } catch (error) {
+    if (error instanceof RookeryError && finalReasons.includes(error.reason)) {
+      sessionStorage.removeItem(typedKey);
+      restoreUnfinished.value = interrupted && error.reason !== "no_vault";
+    }
+    throw error;
+  } finally {
+    restoring.value = false;
+  }
+}
+
+function PartlyRestored({ damaged, approved }: { damaged: number; approved: boolean }) {
+  return (
+    <Dialog title="Your chats are back">
+      {damaged > 0 && <p>{plural(damaged, "message")} could not be restored, because a part of the vault is damaged.</p>}
+      {!approved && <p>Your account key was reset after the vault was saved, so this device still needs approval, or a reset.</p>}
+      <div class="actions"><button type="button" class="button primary" onClick={closeDialog}>Done</button></div>
+    </Dialog>
+  );
+}

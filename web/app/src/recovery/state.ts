@@ -1,0 +1,58 @@
+// What this tab knows about the vault, and the steps with a recovery key that a reload can interrupt.
+import { effect, signal, type Signal } from "@preact/signals";
+import type { VaultStatus } from "@rookery/client";
+import { deviceStatus } from "../encryption/state";
+import { coalesce } from "../state/keyed";
+import { accountPrefix, client, online } from "../state/session";
+import { attempt } from "../ui/toast";
+
+export const vault = signal<VaultStatus | undefined>(undefined);
+
+/** A flag that all tabs share, and that outlives a reload. */
+function storedFlag(name: string): Signal<boolean> {
+  const key = accountPrefix + name;
+  const flag = signal(localStorage.getItem(key) !== null);
+  effect(() => (flag.value ? localStorage.setItem(key, "yes") : localStorage.removeItem(key)));
+  addEventListener("storage", () => (flag.value = localStorage.getItem(key) !== null));
+  return flag;
+}
+
+/** A key was made here, and the user has not said that it is saved. */
+export const keyUnsaved = storedFlag("keyUnsaved");
+
+/** A recovery has begun here, and its history is not imported yet. */
+export const restoreUnfinished = storedFlag("restoreUnfinished");
+
+/** This tab is running a recovery. */
+export const restoring = signal(false);
+
+/** Holds, in sessionStorage, the recovery key until its history is imported. */
+export const typedKey = `${accountPrefix}recoveryKey`;
+
+const slowPollMs = 5 * 60_000;
+let pollMs = slowPollMs;
+let poll: ReturnType<typeof setTimeout> | undefined;
+
+/** No event reports a problem with the vault, or that another device has passed its keys to this one. */
+export const refreshVault = coalesce(async () => {
+  // The last answer stays after a failure. The settings ask for themselves, and show the error.
+  const status = await client().recovery.status().catch(() => vault.peek());
+  vault.value = status;
+  const keysExpected = status?.exists && !status.active && deviceStatus.peek()?.approved;
+  clearTimeout(poll);
+  poll = setTimeout(() => void refreshVault(), keysExpected ? pollMs : slowPollMs);
+  pollMs = Math.min(2 * pollMs, slowPollMs);
+});
+
+export function startRecovery(): void {
+  client().on("vault", () => void refreshVault());
+  effect(() => {
+    if (!online.value || !deviceStatus.value) return;
+    pollMs = 1000;
+    void refreshVault();
+  });
+  effect(() => {
+    const key = sessionStorage.getItem(typedKey);
+    if (online.value && key && restoreUnfinished.peek() && !restoring.peek()) attempt(import("./restore").then(({ restore }) => restore(key)));
+  });
+}

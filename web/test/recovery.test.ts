@@ -1,0 +1,279 @@
+// Anna writes to Ben, who loses his device in several ways. Either he reads her message, or she sees that he could not.
+// Anna has a desktop's width and Ben a phone's. Each test has users of its own.
+
+import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
+import { after, before, test } from "node:test";
+import type { Browser, Locator } from "playwright-core";
+import { AppPage, password, viewports } from "./app-page.js";
+import { accessibilityFaults, startBrowser } from "./browser.js";
+import { startNode, type TestNode } from "./node.js";
+
+const errand = "Fetch the kids at four";
+const placeholder = "This device cannot decrypt this message";
+const couldNotRead = /Ben.* could not read this message/;
+
+let node: TestNode;
+let browser: Browser;
+const pages: AppPage[] = [];
+
+before(async () => {
+  node = await startNode({ args: ["--shards", "2"] });
+  browser = await startBrowser();
+});
+
+after(() => Promise.all([browser?.close(), node?.stop()]));
+
+async function open(width: keyof typeof viewports): Promise<AppPage> {
+  const app = await AppPage.open(browser, node.url, { viewport: viewports[width] });
+  pages.push(app);
+  return app;
+}
+
+interface Cast {
+  anna: AppPage;
+  ben: AppPage;
+  annaId: string;
+  benId: string;
+}
+
+let stories = 0;
+
+/** A test that starts after Anna and Ben have written to each other. */
+function story(name: string, run: (cast: Cast) => Promise<void>): void {
+  const [annaId, benId] = [`anna${++stories}`, `ben${stories}`];
+  test(name, async (t) => {
+    try {
+      const [anna, ben] = await Promise.all([open("desktop"), open("phone")]);
+      await Promise.all([anna.register(annaId, "Anna"), ben.register(benId, "Ben")]);
+      await ben.startChat(annaId, "Anna");
+      await anna.startChat(benId, "Ben");
+      for (const app of [anna, ben]) await app.button("End-to-end encrypted").waitFor();
+      await anna.say("Good morning");
+      await anna.waitForTick("Good morning", "Read");
+      await ben.say("Morning!");
+      await ben.waitForTick("Morning!", "Read");
+      await run({ anna, ben, annaId, benId });
+      assert.deepEqual(pages.flatMap((app) => app.problems), []);
+    } catch (error) {
+      for (const app of pages.filter(({ page }) => !page.isClosed())) t.diagnostic(`${JSON.stringify(app.problems)}\n${await app.page.locator("body").ariaSnapshot()}`);
+      throw error;
+    } finally {
+      await Promise.all(pages.splice(0).map((app) => app.close()));
+    }
+  });
+}
+
+async function inspect(app: AppPage, screen: string): Promise<void> {
+  await app.screenshot(`recovery ${screen}`);
+  assert.deepEqual(await accessibilityFaults(app.page), [], screen);
+  assert.ok(await app.page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${screen} fits the window`);
+}
+
+function dialog(app: AppPage, name: string): Locator {
+  return app.page.getByRole("dialog", { name, exact: true });
+}
+
+async function safetyNumber(app: AppPage): Promise<string> {
+  await app.button("End-to-end encrypted").click();
+  const number = await app.page.locator(".safety-number").innerText();
+  await app.button("Close").click();
+  return number;
+}
+
+/** Makes a key in the open dialog, and returns it. */
+async function makeKey(app: AppPage): Promise<string> {
+  await app.button("Make a recovery key").click();
+  return app.page.locator(".recovery-key").innerText();
+}
+
+async function enterKey(app: AppPage, key: string): Promise<void> {
+  await app.page.getByRole("textbox", { name: "Recovery key" }).fill(key);
+  await app.button("Restore").click();
+}
+
+async function request(method: string, path: string, body?: object, token = ""): Promise<Record<string, string>> {
+  const headers = { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token}` }) };
+  const response = await fetch(node.url + path, { method, headers, body: JSON.stringify(body) });
+  const text = await response.text();
+  assert.ok(response.ok, `${path}: ${text}`);
+  return JSON.parse(text || "{}") as Record<string, string>;
+}
+
+story("Anna writes while Ben is logged out, is told, and sends it with one tap when he is back", async ({ anna, ben, benId }) => {
+  await ben.askToLogOut();
+  await ben.page.getByRole("alert").getByText("This browser has the only copy of your chats").waitFor();
+  await ben.button("Make a recovery key").waitFor();
+  await inspect(ben, "logout warning");
+  await ben.confirmLogOut();
+
+  await anna.say(errand);
+  await anna.message(errand).getByText("Not sent. The recipient is not logged in on any device").waitFor();
+  await inspect(anna, "no device");
+
+  await ben.logIn(benId);
+  await ben.startChat(benId, "Ben (you)");
+  await ben.button("End-to-end encrypted").waitFor();
+  await anna.button("Try again").click();
+  await ben.openChat("Anna");
+  await ben.message(errand).waitFor();
+  await anna.waitForTick(errand, "Read");
+});
+
+story("Ben loses his browser and resets his key: Anna's ticks go back until she sends it again", async ({ anna, ben, benId }) => {
+  await anna.button("End-to-end encrypted").click();
+  await anna.button("Mark as verified").click();
+  await anna.page.getByText("You have verified this number.").waitFor();
+  await anna.button("Close").click();
+  await ben.close();
+  await anna.say(errand);
+  await anna.waitForTick(errand, "Sent");
+
+  const fresh = await open("phone");
+  await fresh.logIn(benId);
+  await fresh.button("Help").click();
+  await fresh.button("I have lost my other devices").click();
+  await fresh.button("Reset").click();
+  await fresh.button("Done").click();
+  await fresh.openChat("Anna");
+  await fresh.timeline.getByText(placeholder).waitFor();
+  await inspect(fresh, "placeholder");
+
+  await anna.message(errand).getByRole("img", { name: couldNotRead }).waitFor();
+  await anna.page.reload();
+  await anna.message(errand).getByText(couldNotRead).waitFor();
+  assert.equal(await anna.message(errand).getByRole("img", { name: /^(Delivered|Read)$/ }).count(), 0);
+  await inspect(anna, "could not read");
+  await anna.messageAction(errand, "Details");
+  await dialog(anna, "Message details").getByText("Could not read it").waitFor();
+  await anna.button("Close").click();
+
+  // A password is enough for a reset, so the number that she verified stops her first.
+  await anna.button("Send again").click();
+  await anna.button("Accept without verifying").click();
+  await anna.button("Check it").waitFor({ state: "hidden" });
+  await anna.button("Close").click();
+  await anna.button("Send again").click();
+  await fresh.message(errand).waitFor();
+  await anna.waitForTick(errand, "Read");
+  assert.equal(await fresh.timeline.getByText(placeholder).count(), 0);
+  assert.deepEqual(await anna.texts(), ["Good morning", "Morning!", errand]);
+});
+
+story("a recovery key brings back Ben's chats, a photo, the waiting message and his safety number", async ({ anna, ben, benId }) => {
+  await anna.sendFile("Photos and videos", await anna.drawPhoto("flag.png", 400, 200), "The flag");
+  await ben.photo("The flag");
+  const number = await safetyNumber(ben);
+  await ben.showList();
+  await ben.button("Set up recovery").waitFor();
+  await inspect(ben, "prompt");
+  await ben.button("Set up recovery").click();
+  const key = await makeKey(ben);
+  await inspect(ben, "key");
+  const [download] = await Promise.all([ben.page.waitForEvent("download"), ben.button("Download").click()]);
+  assert.ok((await readFile(await download.path(), "utf8")).includes(key));
+  await ben.button("I have saved it").click();
+  await ben.button("Close").click();
+
+  await ben.openChat("Anna");
+  await ben.say("After the key");
+  await ben.waitForTick("After the key", "Read");
+  await ben.messageAction("Morning!", "Delete for me");
+  await ben.button("Delete").click();
+  await ben.message("Morning!").waitFor({ state: "hidden" });
+  // The dialog saves what waits. He then loses the browser instead of logging out.
+  await ben.askToLogOut();
+  await ben.page.getByText("Your recovery key brings them back.").waitFor();
+  await ben.close();
+  await anna.say(errand);
+  await anna.waitForTick(errand, "Sent");
+
+  const fresh = await open("phone");
+  await fresh.logIn(benId);
+  await fresh.button("Enter your recovery key").waitFor();
+  await anna.chatRow("Ben").waitFor();
+  await inspect(fresh, "new login");
+  await fresh.button("Enter your recovery key").click();
+  await enterKey(fresh, key.slice(0, -1));
+  await fresh.page.getByRole("alert").getByText("This key has a typo.").waitFor();
+  await inspect(fresh, "typo");
+
+  // The reload comes while the client fetches the history.
+  const fetching = new Promise<void>((resolve) => void fresh.page.context().route("**/v1/media/*", () => resolve(), { times: 1 }));
+  await enterKey(fresh, key.toLowerCase());
+  await fetching;
+  await fresh.page.reload();
+  await fresh.page.getByText("Your chats are back.").waitFor();
+  await fresh.openChat("Anna");
+  await fresh.message(errand).waitFor();
+  assert.deepEqual(await fresh.texts(), ["Good morning", "The flag", "After the key", errand]);
+  assert.deepEqual((await fresh.photo("The flag")).halves, ["red", "blue"]);
+  await anna.waitForTick(errand, "Read");
+  assert.deepEqual([await safetyNumber(fresh), await safetyNumber(anna)], [number, number]);
+  assert.equal(await anna.timeline.getByText("Your safety number").count(), 0);
+  await inspect(fresh, "restored");
+});
+
+story("a key that is made at the logout works until it is replaced, and can be deleted", async ({ ben, benId }) => {
+  await ben.askToLogOut();
+  const oldKey = await makeKey(ben);
+  await ben.button("I have saved it").click();
+  await ben.page.getByText("Your recovery key brings them back.").waitFor();
+  await ben.confirmLogOut();
+
+  await ben.logIn(benId);
+  await ben.button("Help").click();
+  await ben.button("Use your recovery key").waitFor();
+  await inspect(ben, "help");
+  await ben.button("Use your recovery key").click();
+  await enterKey(ben, oldKey);
+  await ben.button("Done").click();
+  await ben.chatRow("Anna").getByText("Morning!").waitFor();
+
+  await ben.button("Your profile").click();
+  await ben.page.getByRole("button", { name: /^Recovery key/ }).click();
+  await ben.page.getByText("Up to date").waitFor();
+  await inspect(ben, "settings");
+  await ben.button("Replace the key").click();
+  await ben.button("Replace").click();
+  await ben.button("I have saved it").click();
+  await ben.button("Restore from the vault").click();
+  await enterKey(ben, oldKey);
+  await ben.page.getByRole("alert").getByText("not the one for your vault").waitFor();
+  await ben.page.keyboard.press("Escape");
+  await ben.button("Delete the key").click();
+  await ben.button("Delete").click();
+  await ben.page.getByText("You have no recovery key.").waitFor();
+});
+
+story("what is done with Anna's password alone is shown: a device, a contact and a member", async ({ anna, ben, annaId, benId }) => {
+  await anna.createGroup("Parents", [benId]);
+  await anna.say("Who fetches?");
+  await ben.openChat("Parents");
+  await ben.say("I do");
+  await anna.message("I do").waitFor();
+  const group = /g_[\w-]+/.exec(anna.page.url())?.[0];
+  const eve = await open("desktop");
+  await eve.register("eve", "Eve");
+  await eve.startChat("eve", "Eve (you)");
+  await eve.button("End-to-end encrypted").waitFor();
+
+  const { token } = await request("POST", "/v1/devices", { user: annaId, password, deviceName: "script" });
+  await anna.page.getByText("A device without encryption keys is linked to your account").waitFor();
+  await request("PUT", `/v1/groups/${group}/members/eve`, {}, token);
+  await ben.timeline.getByText(/added .*Eve/).waitFor();
+  await ben.say("At four");
+  await ben.timeline.getByText("(eve) was added by the server or by a link").waitFor();
+  await ben.timeline.getByText("has a new device").waitFor();
+  await inspect(ben, "unannounced member");
+
+  await request("PUT", "/v1/contacts/eve", undefined, token);
+  await anna.button("Status").click();
+  await anna.page.getByRole("button", { name: /^New post/ }).click();
+  await anna.button("Remove Eve").waitFor();
+  await inspect(anna, "unannounced contact");
+  await anna.page.getByRole("textbox", { name: "Text" }).fill("On holiday");
+  await anna.button("Post").click();
+  await anna.page.getByRole("list", { name: "Who can read your posts" }).getByText("Eve").waitFor();
+  await inspect(anna, "audience");
+});
