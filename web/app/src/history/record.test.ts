@@ -220,6 +220,7 @@ test("a replayed history is the same on another device, also when it comes twice
     from("bob", 4, { type: "edit", text: "One" }, "m1"), from("me", 5, { type: "reaction", emoji: "👍" }, "m1"), from("bob", 6, { type: "delete" }, "m3"),
   ];
   await old.add(...events.map((event) => marked(event, { protection: "encrypted" })), marked(from("bob", 7, text("seven")), { protection: "downgraded" }));
+  await old.add({ type: "readability", id: "m2", conversation: "g_1", users: ["bob"], readable: false });
   await fresh.add(marked(from("me", 2, sealed), { protection: "unreadable" }));
   const replayed = replay([...old.messages.values()], () => crypto.randomUUID()).map((message) => ({ type: "message", message }) as const);
   await record(fresh, [...replayed, ...replayed], "me", true);

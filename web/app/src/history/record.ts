@@ -83,7 +83,7 @@ async function recordMessage(records: Records, accepted: Accepted, me: string, p
   if (stored && !placeholder && !(stored.state && from === me)) return undefined;
   const place = placeholder ?? { order, time, position: positionOf(accepted, from), revision: stored?.revision ?? 0 };
   const message: Message = { ...place, chat: chat.id, id, from, device, protection, body: content, replyTo };
-  const unreadableFor = from === me && (takeEarlyReport(chat, id) ?? stored?.unreadableFor);
+  const unreadableFor = from === me && (takeEarlyReport(chat, id) ?? stored?.unreadableFor ?? accepted.unreadableFor);
   if (unreadableFor) message.unreadableFor = unreadableFor;
   if (content.type === "timer") addTimer(chat, content.seconds, message.position);
   const seconds = isNotice(content) ? 0 : timerAt(chat, message.position);

@@ -8,14 +8,14 @@ export function replay(messages: Message[], newId: () => string): Accepted[] {
 }
 
 function replayOne(stored: Message, newId: () => string): Accepted[] {
-  const { chat, id, from, device = 0, order, time, position, body, replyTo, state, expiresAt, editOrder, reactions = [], protection } = stored;
+  const { chat, id, from, device = 0, order, time, position, body, replyTo, state, expiresAt, editOrder, reactions = [], protection, unreadableFor } = stored;
   if (state || expiresAt || !(isContent(body) || body.type === "deleted") || isPlaceholder(stored)) return [];
   const shared = { conversation: chat, time, clock: position.slice(0, 16) };
   // An amendment was stored only if its protection allowed it.
   const amendment = (user: string, order: number, content: Content): Accepted => ({
     ...shared, id: newId(), from: { user, device: user === from ? device : 0 }, order, replyTo: id, content, protection: protection && "encrypted",
   });
-  const message = { ...shared, id, from: { user: from, device }, order, replyTo, protection };
+  const message = { ...shared, id, from: { user: from, device }, order, replyTo, protection, unreadableFor };
   if (body.type === "deleted") return [{ ...message, protection: protection && "encrypted", content: { type: "text", text: "" } }, amendment(from, order, { type: "delete" })];
   return [
     { ...message, content: body },
