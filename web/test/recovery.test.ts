@@ -100,7 +100,7 @@ async function request(method: string, path: string, body?: object, token = ""):
   return JSON.parse(text || "{}") as Record<string, string>;
 }
 
-story("Anna writes while Ben is logged out, is told, and sends it with one tap when he is back", async ({ anna, ben, benId }) => {
+story("Anna writes while Ben is logged out, is told, and sends it with one tap when he is back", async ({ anna, ben, annaId, benId }) => {
   await ben.askToLogOut();
   await ben.page.getByRole("alert").getByText("This browser has the only copy of your chats").waitFor();
   await ben.button("Make a recovery key").waitFor();
@@ -112,10 +112,9 @@ story("Anna writes while Ben is logged out, is told, and sends it with one tap w
   await inspect(anna, "no device");
 
   await ben.logIn(benId);
-  await ben.startChat(benId, "Ben (you)");
+  await ben.startChat(annaId, "Anna");
   await ben.button("End-to-end encrypted").waitFor();
   await anna.button("Try again").click();
-  await ben.openChat("Anna");
   await ben.message(errand).waitFor();
   await anna.waitForTick(errand, "Read");
 });
@@ -125,9 +124,15 @@ story("Ben loses his browser and resets his key: Anna's ticks go back until she 
   await anna.button("Mark as verified").click();
   await anna.page.getByText("You have verified this number.").waitFor();
   await anna.button("Close").click();
+  await anna.createGroup("Parents", [benId]);
+  await anna.say("Welcome");
+  await ben.chatRow("Parents").getByText("Welcome").waitFor({ state: "attached" });
   await ben.close();
-  await anna.say(errand);
-  await anna.waitForTick(errand, "Sent");
+  for (const chat of ["Ben", "Parents"]) {
+    await anna.openChat(chat);
+    await anna.say(errand);
+    await anna.waitForTick(errand, "Sent");
+  }
 
   const fresh = await open("phone");
   await fresh.logIn(benId);
@@ -135,11 +140,11 @@ story("Ben loses his browser and resets his key: Anna's ticks go back until she 
   await fresh.button("I have lost my other devices").click();
   await fresh.button("Reset").click();
   await fresh.button("Done").click();
-  await fresh.openChat("Anna");
+  await fresh.openChat("Parents");
   await fresh.timeline.getByText(placeholder).waitFor();
   await inspect(fresh, "placeholder");
 
-  await anna.message(errand).getByRole("img", { name: couldNotRead }).waitFor();
+  await anna.chatRow("Parents").getByRole("img", { name: couldNotRead }).waitFor();
   await anna.page.reload();
   await anna.message(errand).getByText(couldNotRead).waitFor();
   assert.equal(await anna.message(errand).getByRole("img", { name: /^(Delivered|Read)$/ }).count(), 0);
@@ -151,13 +156,22 @@ story("Ben loses his browser and resets his key: Anna's ticks go back until she 
   // A password is enough for a reset, so the number that she verified stops her first.
   await anna.button("Send again").click();
   await anna.button("Accept without verifying").click();
-  await anna.button("Check it").waitFor({ state: "hidden" });
+  await anna.button("Accept without verifying").waitFor({ state: "hidden" });
   await anna.button("Close").click();
   await anna.button("Send again").click();
   await fresh.message(errand).waitFor();
   await anna.waitForTick(errand, "Read");
   assert.equal(await fresh.timeline.getByText(placeholder).count(), 0);
-  assert.deepEqual(await anna.texts(), ["Good morning", "Morning!", errand]);
+  assert.deepEqual(await anna.texts(), ["Welcome", errand]);
+
+  // The direct message was encrypted only for the lost device.
+  await anna.openChat("Ben");
+  await anna.button("Send again").waitFor();
+  await inspect(anna, "not delivered");
+  await anna.button("Send again").click();
+  await fresh.openChat("Anna");
+  await fresh.message(errand).waitFor();
+  await anna.waitForTick(errand, "Read");
 });
 
 story("a recovery key brings back Ben's chats, a photo, the waiting message and his safety number", async ({ anna, ben, benId }) => {
@@ -255,7 +269,7 @@ story("what is done with Anna's password alone is shown: a device, a contact and
   const group = /g_[\w-]+/.exec(anna.page.url())?.[0];
   const eve = await open("desktop");
   await eve.register("eve", "Eve");
-  await eve.startChat("eve", "Eve (you)");
+  await eve.startChat(benId, "Ben");
   await eve.button("End-to-end encrypted").waitFor();
 
   const { token } = await request("POST", "/v1/devices", { user: annaId, password, deviceName: "script" });

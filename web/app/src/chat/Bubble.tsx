@@ -62,8 +62,9 @@ export function Bubble({ message, first, last, tick }: BubbleProps) {
   const own = from === me();
   const named = isGroup(chat) && !own && !channel;
   const text = textOf(body);
+  const missed = (tick === "unreadable" || tick === "undelivered") && body.type !== "deleted";
   const picture = body.type === "image" || body.type === "video";
-  const look = [picture && "picture", picture && !text && !message.error && tick !== "unreadable" && !isSuspect(message.protection) && "bare", body.type === "text" && !replyTo && isOnlyEmoji(text) && "emoji"];
+  const look = [picture && "picture", picture && !text && !message.error && !missed && !isSuspect(message.protection) && "bare", body.type === "text" && !replyTo && isOnlyEmoji(text) && "emoji"];
   const onContextMenu = (event: MouseEvent) => {
     // Links and selected text keep the browser's menu.
     if (!(event.target as Element).closest("a") && getSelection()?.isCollapsed) showMessageMenu(event, message);
@@ -107,7 +108,7 @@ export function Bubble({ message, first, last, tick }: BubbleProps) {
           </div>
           <Warning protection={message.protection} />
           {isPlaceholder(message) && <Outlook message={message} />}
-          {tick === "unreadable" && <Unreadable message={message} />}
+          {missed && <Unreadable message={message} />}
           {message.state === "failed" && (
             <p class="failure">
               Not sent. {message.error}{" "}

@@ -1,8 +1,8 @@
-// What both sides see of a message that could not be decrypted.
+// What both sides see of a message that its recipient could not read.
 import { RookeryError } from "@rookery/client";
 import { useState } from "preact/hooks";
 import { write } from "../history/database";
-import { isGroup, type Message } from "../history/model";
+import { isContent, isGroup, type Message } from "../history/model";
 import { nameOf } from "../state/people";
 import { sendCopy } from "../state/sending";
 import { client, me, requireConnection } from "../state/session";
@@ -17,17 +17,17 @@ export function whoCouldNotRead({ unreadableFor = [] }: Message): string {
   return `${listUsers(unreadableFor, { me: me(), nameOf })} could not read this message`;
 }
 
-/** Tells the sender who could not read a message, and offers to send it again. */
+/** Tells the sender who could not read a message, or that no device got it, and offers to send it again. */
 export function Unreadable({ message }: { message: Message }) {
   const [busy, setBusy] = useState(false);
   const run = () => {
     setBusy(true);
     attempt(sendAgain(message).finally(() => setBusy(false)));
   };
-  const offered = !message.copied && message.body.type !== "raw";
+  const offered = !message.copied && isContent(message.body) && message.body.type !== "raw";
   return (
     <p class="failure">
-      {whoCouldNotRead(message)}. {message.copied && "You sent it as a new message."}
+      {message.unreadableFor?.length ? whoCouldNotRead(message) : "Not delivered"}. {message.copied && "You sent it as a new message."}
       {offered && <button type="button" class="link-button" disabled={busy} onClick={run}>Send again</button>}
     </p>
   );
@@ -35,10 +35,13 @@ export function Unreadable({ message }: { message: Message }) {
 
 async function sendAgain(message: Message): Promise<void> {
   requireConnection();
+  const { chat, unreadableFor = [] } = message;
+  // A copy cannot be a duplicate for a user who never got the original.
+  if (unreadableFor.length === 0) return isGroup(chat) ? offerCopy(message, "The original expired before every member had it.") : copy(message);
   // The client has kept the text from before the edit.
   if (message.editOrder !== undefined) return offerCopy(message, "This message was edited, so it cannot be sent again in its place.");
   const refused: string[] = [];
-  for (const user of message.unreadableFor ?? []) {
+  for (const user of unreadableFor) {
     try {
       await client().encryption.sendAgain(message.id, user);
     } catch (error) {
@@ -56,8 +59,12 @@ async function sendAgain(message: Message): Promise<void> {
 }
 
 async function offerCopy(message: Message, why: string): Promise<void> {
+  const text = `${why}${isGroup(message.chat) ? " All members get the new message." : ""}`;
+  if (await confirm("Send it as a new message?", text, "Send as new message", "primary")) await copy(message);
+}
+
+async function copy(message: Message): Promise<void> {
   const { chat, id, replyTo } = message;
-  if (!(await confirm("Send it as a new message?", `${why}${isGroup(chat) ? " All members get the new message." : ""}`, "Send as new message", "primary"))) return;
   await sendCopy(message, chat, replyTo);
   await write(async (writer) => {
     const stored = await writer.get(chat, id);

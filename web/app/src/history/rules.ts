@@ -72,7 +72,8 @@ export function tickOf({ state, order, body, unreadableFor }: Message, chat: Cha
   if (state) return state === "failed" ? "failed" : "waiting";
   if (unreadableFor?.length) return body.type === "deleted" ? "sent" : "unreadable";
   if (!chat) return "sent";
-  if (chat.undelivered.some((range) => range.first <= order && order <= range.last)) return "undelivered";
+  // An empty list means that the message was sent again, and has arrived.
+  if (!unreadableFor && chat.undelivered.some((range) => range.first <= order && order <= range.last)) return "undelivered";
   if (order <= chat.read) return "read";
   return order <= chat.delivered ? "delivered" : "sent";
 }
