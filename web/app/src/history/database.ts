@@ -1,6 +1,7 @@
 // The local history. All tabs share it, and tell each other which conversations they changed.
 import { openDB, type DBSchema, type IDBPDatabase, type IDBPTransaction } from "idb";
 import { isQuiet, newChat, type Chat, type Message, type Person } from "./model";
+import { isMissed } from "./rules";
 
 type Key = [chat: string, id: string];
 
@@ -117,6 +118,8 @@ export class Writer {
         let cursor = await this.#tx.objectStore("messages").index("position").openCursor(within(chat.id), "prev");
         while (cursor && isQuiet(cursor.value.body)) cursor = await cursor.continue();
         chat.last = cursor?.value;
+        while (cursor && (cursor.value.body.type === "trust" || isQuiet(cursor.value.body))) cursor = await cursor.continue();
+        chat.missed = cursor && isMissed(cursor.value, chat) ? cursor.value : undefined;
         chat.time = chat.last?.time ?? chat.time;
         await this.#tx.objectStore("chats").put(chat);
       }

@@ -59,6 +59,8 @@ export interface Chat {
   /** When the last message was added; sorts the list. */
   time: number;
   last?: Message;
+  /** The newest message, if a recipient may have missed it. The notice of the reset that caused this must not hide it from the list. */
+  missed?: Message;
   /** The orders of the unread messages. */
   unread: number[];
   /** The highest order that this device has received from others. */

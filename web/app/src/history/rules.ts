@@ -78,6 +78,11 @@ export function tickOf({ state, order, body, unreadableFor }: Message, chat: Cha
   return order <= chat.delivered ? "delivered" : "sent";
 }
 
+/** Reports whether one of the user's own messages has not reached a recipient in readable form. */
+export function isMissed(message: Message, chat: Chat): boolean {
+  return ["unreadable", "undelivered"].includes(tickOf(message, chat));
+}
+
 /** The position of a message that the server has not stamped. It sorts as the server's clock at that time would. */
 export function localPosition(time: number): string {
   return Math.floor(time).toString(16).padStart(12, "0") + "ffff";

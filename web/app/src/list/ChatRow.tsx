@@ -53,7 +53,8 @@ export function ChatRow({ chat, onOpen }: { chat: Chat; onOpen?: () => void }) {
 }
 
 function Preview({ chat }: { chat: Chat }) {
-  const { id, last } = chat;
+  const { id, missed } = chat;
+  const last = missed?.from === me() ? missed : chat.last;
   const typing = typingText(id);
   if (typing) return <span class="preview ellipsis typing">{typing}</span>;
   const draft = openChatId.value === id ? "" : draftOf(id).text.trim();
