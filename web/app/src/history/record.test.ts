@@ -141,6 +141,8 @@ await test("ticks follow the watermarks, except for what was never delivered", a
   await history.add(...[1, 2, 3, 4].map((order) => from("me", order, text("x"))), receipt("g_1", 3, 2, [{ first: 1, last: 1 }]), receipt("g_1", 2, 1));
   const chat = await history.chat("g_1");
   assert.deepEqual(history.shown().map((id) => tickOf(history.message(id), chat)), ["undelivered", "read", "delivered", "sent"]);
+  await history.add(receipt("g_1", 3, 4));
+  assert.deepEqual(history.shown().map((id) => tickOf(history.message(id), chat)), ["undelivered", "read", "read", "sent"]);
 });
 
 await test("a waiting message stays last until the server accepts or refuses it", async () => {

@@ -72,10 +72,12 @@ export function tickOf({ state, order, body, unreadableFor }: Message, chat: Cha
   if (state) return state === "failed" ? "failed" : "waiting";
   if (unreadableFor?.length) return body.type === "deleted" ? "sent" : "unreadable";
   if (!chat) return "sent";
-  // An empty list means that the message was sent again, and has arrived.
-  if (!unreadableFor && chat.undelivered.some((range) => range.first <= order && order <= range.last)) return "undelivered";
-  if (order <= chat.read) return "read";
-  return order <= chat.delivered ? "delivered" : "sent";
+  // An empty list means that the message has become readable, which the server's receipts do not know.
+  if (unreadableFor) return order <= chat.read ? "read" : "delivered";
+  if (chat.undelivered.some((range) => range.first <= order && order <= range.last)) return "undelivered";
+  // The read watermark can pass a message that still waits for a lost device.
+  if (order > chat.delivered) return "sent";
+  return order <= chat.read ? "read" : "delivered";
 }
 
 /** Reports whether one of the user's own messages has not reached a recipient in readable form. */

@@ -1,8 +1,8 @@
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { useObjectUrl } from "../../chat/files";
 import { client, requireConnection } from "../../state/session";
 import { closeDialog, Dialog } from "../../ui/Dialog";
-import { contacts } from "../lists";
+import { contacts, refreshLists } from "../lists";
 import { Choices, FileButton, Form, LongList, Person, useLoad } from "../parts";
 import { UnannouncedContacts } from "./audience";
 
@@ -15,6 +15,7 @@ export function NewPost({ posted }: { posted: () => void }) {
   const url = useObjectUrl(file);
   const video = file?.type.startsWith("video/");
   const unannounced = useLoad(() => client().encryption.unannouncedContacts());
+  useEffect(() => void refreshLists(), [unannounced.value?.join()]);
   const inAudience = (user: string) => audience === "all" || chosen.includes(user) === (audience === "only");
   const warned = unannounced.value?.filter(inAudience) ?? [];
 
