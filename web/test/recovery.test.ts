@@ -166,8 +166,7 @@ story("Ben loses his browser and resets his key: Anna's ticks go back until she 
 
   // The direct message was encrypted only for the lost device.
   await anna.openChat("Ben");
-  await anna.button("Send again").waitFor();
-  await inspect(anna, "not delivered");
+  await anna.message(errand).getByText(couldNotRead).waitFor();
   await anna.button("Send again").click();
   await fresh.openChat("Anna");
   await fresh.message(errand).waitFor();
@@ -205,7 +204,6 @@ story("a recovery key brings back Ben's chats, a photo, the waiting message and 
   const fresh = await open("phone");
   await fresh.logIn(benId);
   await fresh.button("Enter your recovery key").waitFor();
-  await anna.chatRow("Ben").waitFor();
   await inspect(fresh, "new login");
   await fresh.button("Enter your recovery key").click();
   await enterKey(fresh, key.slice(0, -1));

@@ -46,6 +46,7 @@ export function DeviceBanner() {
           <Action label="Review" run={() => showDialog(<NewDevice {...device} />)} />
         </div>
       ))}
+      {approved && problem && <Dismissible name="encryption" cases={[problem]} text={describeError({ message: problem })}>{showDevices}</Dismissible>}
       {replaced && (
         <Dismissible name="certificate" cases={[replaced.time]} text="Someone with access to your account replaced this device's certificate. The device has put it back. Unlink devices that you do not know, and change your password.">
           {showDevices}

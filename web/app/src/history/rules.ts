@@ -1,6 +1,6 @@
 // The rules of docs/content.md and of receipts, as pure functions.
 import type { ReceiptEvent } from "@rookery/client";
-import { isFile, isNotice, textOf, type Amendment, type Body, type Chat, type Message } from "./model";
+import { isFile, isGroup, isNotice, textOf, type Amendment, type Body, type Chat, type Message } from "./model";
 
 const maxTimers = 64;
 
@@ -73,7 +73,7 @@ export function tickOf({ state, order, body, unreadableFor }: Message, chat: Cha
   if (unreadableFor?.length) return body.type === "deleted" ? "sent" : "unreadable";
   if (!chat) return "sent";
   // An empty list means that the message has become readable, which the server's receipts do not know.
-  if (unreadableFor) return order <= chat.read ? "read" : "delivered";
+  if (unreadableFor && !isGroup(chat.id)) return order <= chat.read ? "read" : "delivered";
   if (chat.undelivered.some((range) => range.first <= order && order <= range.last)) return "undelivered";
   // The read watermark can pass a message that still waits for a lost device.
   if (order > chat.delivered) return "sent";
