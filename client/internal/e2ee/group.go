@@ -301,7 +301,7 @@ func (m *Machine) updateGroup(id string, group listedGroup, listed []listedMembe
 		state.flagFailure = nil
 	}
 	state.epoch, state.checked = group.Epoch, 0
-	if group.Encrypted {
+	if group.Encrypted && !mutantPlainNewcomer {
 		m.markFlagged(id)
 	}
 }

@@ -130,6 +130,9 @@ func (m *Machine) encryptForGroup(id string, r *sentRecord) Sealed {
 	if err != nil {
 		return refused(ReasonFailed, "encrypt for the group: "+err.Error())
 	}
+	if mutantNoEpoch {
+		state.epoch = 0
+	}
 	if r.Kind != KindControl {
 		r.Doubts = state.key.doubts
 	}

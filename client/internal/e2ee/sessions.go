@@ -68,7 +68,7 @@ func (m *Machine) saveSessions(a Address, r sessionsRecord) {
 // find returns the index of the session in which a run may send, or -1.
 func (r sessionsRecord) find(identity []byte, run uint64, signal bool) int {
 	return slices.IndexFunc(r.Sessions, func(s sessionRecord) bool {
-		return s.Run == run && s.Signal == signal && bytes.Equal(s.Identity, identity)
+		return (s.Run == run || mutantOldSession) && s.Signal == signal && bytes.Equal(s.Identity, identity)
 	})
 }
 

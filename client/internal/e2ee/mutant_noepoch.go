@@ -1,0 +1,5 @@
+//go:build mutant_noepoch
+
+package e2ee
+
+const mutantNoEpoch = true

@@ -1,0 +1,5 @@
+//go:build mutant_oldsession
+
+package e2ee
+
+const mutantOldSession = true

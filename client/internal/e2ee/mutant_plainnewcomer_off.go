@@ -1,0 +1,5 @@
+//go:build !mutant_plainnewcomer
+
+package e2ee
+
+const mutantPlainNewcomer = false
