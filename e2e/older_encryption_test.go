@@ -1,0 +1,270 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// encryptingCommit is an SDK that encrypts, and knows neither group epochs nor reports of unreadable messages.
+const encryptingCommit = "725681e"
+
+// buildTalkers builds testdata/talker against the SDK of encryptingCommit, and against the current one.
+func buildTalkers(t *testing.T) (older, current string) {
+	t.Helper()
+	dir := t.TempDir()
+	if err := os.CopyFS(filepath.Join(dir, "cmd", "talker"), os.DirFS("testdata/talker")); err != nil {
+		t.Fatal(err)
+	}
+	archive, older, current := filepath.Join(dir, "source.tar"), filepath.Join(dir, "older"), filepath.Join(dir, "current")
+	for _, step := range []struct {
+		dir  string
+		args []string
+	}{
+		{"..", []string{"git", "archive", "--output", archive, encryptingCommit}},
+		{dir, []string{"tar", "xf", archive}},
+		{dir, []string{"go", "build", "-trimpath", "-buildvcs=false", "-o", older, "./cmd/talker"}},
+		{".", []string{"go", "build", "-trimpath", "-buildvcs=false", "-o", current, "./testdata/talker"}},
+	} {
+		cmd := exec.CommandContext(t.Context(), step.args[0], step.args[1:]...)
+		cmd.Dir, cmd.Env = step.dir, append(os.Environ(), "CGO_ENABLED=0") // as `make build`, whose cache it shares
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("build talker (a shallow clone needs `git fetch --unshallow`): %v: %v\n%s", step.args, err, out)
+		}
+	}
+	return older, current
+}
+
+// talker is one device that testdata/talker runs.
+type talker struct {
+	t                    *testing.T
+	s                    *server
+	user, store, program string
+	cmd                  *exec.Cmd
+	input                io.WriteCloser
+	results, messages    chan string
+}
+
+func newTalker(t *testing.T, s *server, user, program string) *talker {
+	t.Helper()
+	d := &talker{
+		t: t, s: s, user: user, store: filepath.Join(t.TempDir(), "store"), program: program,
+		results: make(chan string, 1), messages: make(chan string, 100),
+	}
+	d.start()
+	return d
+}
+
+func (d *talker) check(err error) {
+	d.t.Helper()
+	if err != nil {
+		d.t.Fatalf("%s: %v", d.user, err)
+	}
+}
+
+func (d *talker) start() {
+	d.t.Helper()
+	d.cmd = exec.CommandContext(d.t.Context(), d.program, d.s.url(""), d.user, "correct horse", d.store)
+	output, writer := io.Pipe()
+	input, err := d.cmd.StdinPipe()
+	d.input, d.cmd.Stdout, d.cmd.Stderr = input, writer, os.Stderr
+	d.check(errors.Join(err, d.cmd.Start()))
+	cmd, read := d.cmd, make(chan struct{})
+	go func() {
+		defer close(read)
+		for lines := bufio.NewScanner(output); lines.Scan(); {
+			if result, ok := strings.CutPrefix(lines.Text(), "done "); ok {
+				d.results <- result
+			} else {
+				d.messages <- lines.Text()
+			}
+		}
+	}()
+	d.t.Cleanup(func() { _ = cmd.Wait(); writer.Close(); <-read })
+	d.do("publish")
+}
+
+func (d *talker) stop() {
+	d.t.Helper()
+	late := time.AfterFunc(waitTimeout, func() { _ = d.cmd.Process.Kill() })
+	defer late.Stop()
+	d.check(errors.Join(d.input.Close(), d.cmd.Wait()))
+}
+
+func (d *talker) restart() {
+	d.t.Helper()
+	d.stop()
+	d.start()
+}
+
+// backUp copies the store, and returns the function that puts the copy back.
+func (d *talker) backUp() (restore func()) {
+	d.t.Helper()
+	d.stop()
+	data, err := os.ReadFile(d.store)
+	d.check(err)
+	d.start()
+	return func() {
+		d.t.Helper()
+		d.stop()
+		d.check(os.WriteFile(d.store, data, 0o600))
+		d.start()
+	}
+}
+
+func (d *talker) await(lines chan string, what string) string {
+	d.t.Helper()
+	select {
+	case line := <-lines:
+		return line
+	case <-time.After(2 * waitTimeout):
+		d.t.Fatalf("%s timed out waiting for %s", d.user, what)
+		return ""
+	}
+}
+
+func (d *talker) do(words ...string) string {
+	d.t.Helper()
+	_, err := fmt.Fprintln(d.input, strings.Join(words, " "))
+	d.check(err)
+	return d.await(d.results, fmt.Sprint(words))
+}
+
+// reads requires that the next readable message is this one. A placeholder may come before a repair.
+func (d *talker) reads(text string) {
+	d.t.Helper()
+	line := d.await(d.messages, text)
+	for line == "got unreadable " {
+		line = d.await(d.messages, text)
+	}
+	if line != "got encrypted "+text {
+		d.t.Fatalf("%s %s, want encrypted %s", d.user, line, text)
+	}
+}
+
+// tells sends a text to a user or a group, and waits until the readers have it.
+func (d *talker) tells(to, text string, readers ...*talker) {
+	d.t.Helper()
+	d.do("say", to, text)
+	for _, reader := range readers {
+		reader.reads(text)
+	}
+}
+
+// People upgrade at different times. Olga has the older SDK and Nina the current one, and whatever
+// one writes, the other must read. Then Olga upgrades, and keeps her sessions and sender keys.
+func TestOlderSDKEncrypts(t *testing.T) {
+	older, current := buildTalkers(t)
+	s := startServer(t)
+	for _, user := range []string{"olga", "nina", "otto", "nick"} {
+		register(t, s, user, "correct horse")
+	}
+	olga, nina := newTalker(t, s, "olga", older), newTalker(t, s, "nina", current)
+	otto, nick := newTalker(t, s, "otto", older), newTalker(t, s, "nick", current)
+	group, members := olga.do("create", "nina"), []*talker{olga, nina}
+	inGroup := func(when string) {
+		t.Helper()
+		for _, d := range members {
+			text := when + "-in-the-group-from-" + d.user
+			d.do("say", group, text)
+			for _, reader := range members {
+				if reader != d {
+					reader.reads(text)
+				}
+			}
+		}
+	}
+	everywhere := func(when string) {
+		t.Helper()
+		nina.tells("olga", when+"-from-nina", olga)
+		olga.tells("nina", when+"-from-olga", nina)
+		inGroup(when)
+	}
+	everywhere("first")
+	for _, d := range members {
+		d.restart()
+		everywhere("after-a-restart-of-" + d.user)
+	}
+
+	// A restored device has lost steps of the ratchet, so it must ask the other for the next message.
+	for _, pair := range [][2]*talker{{olga, nina}, {nina, olga}} {
+		d, other := pair[0], pair[1]
+		restore := d.backUp()
+		for i := range 2 {
+			d.tells(other.user, fmt.Sprint("forgotten-", i), other)
+			other.tells(d.user, fmt.Sprint("forgotten-answer-", i), d)
+		}
+		restore()
+		other.tells(d.user, "repaired-for-"+d.user, d)
+		everywhere("after-a-restore-of-" + d.user)
+	}
+
+	// Each version adds a member of the other.
+	olga.do("add", group, "nick")
+	nina.do("add", group, "otto")
+	members = []*talker{nina, olga, otto, nick}
+	inGroup("with-newcomers")
+
+	// A block hides direct messages, but not the group's. The older SDK takes no new sender key from a
+	// user whom it has blocked, so only Nina is given one: Olga makes it when a member leaves.
+	for _, pair := range [][2]*talker{{olga, nina}, {nina, olga}} {
+		d, blocked := pair[0], pair[1]
+		d.do("block", blocked.user)
+		if d == nina {
+			olga.do("remove", group, "otto")
+			members = []*talker{nina, olga, nick}
+		}
+		blocked.tells(d.user, "hidden")
+		inGroup("blocked-by-" + d.user)
+		d.do("unblock", blocked.user)
+		everywhere("unblocked-by-" + d.user)
+	}
+
+	olga.do("add", group, "otto")
+	members = []*talker{olga, nina, otto, nick}
+	inGroup("together-again")
+
+	// These wait for the upgrade, under keys that the older SDK has stored. Their senders then go
+	// away, so that no repair can hide a key that was lost.
+	olga.stop()
+	otto.tells(group, "waiting-from-otto", nina, nick)
+	nick.tells(group, "waiting-from-nick", nina, otto)
+	nina.tells("olga", "waiting-from-nina")
+	for _, d := range []*talker{nina, otto, nick} {
+		d.stop()
+	}
+	olga.program = current
+	olga.start()
+	olga.readsInAnyOrder("waiting-from-otto", "waiting-from-nick", "waiting-from-nina")
+	for _, d := range []*talker{nina, otto, nick} {
+		d.start()
+	}
+	everywhere("after-the-upgrade")
+	olga.tells("otto", "to-the-older", otto)
+	otto.tells("olga", "from-the-older", olga)
+}
+
+// readsInAnyOrder is for messages of different conversations.
+func (d *talker) readsInAnyOrder(texts ...string) {
+	d.t.Helper()
+	missing := map[string]bool{}
+	for _, text := range texts {
+		missing["got encrypted "+text] = true
+	}
+	for len(missing) > 0 {
+		line := d.await(d.messages, fmt.Sprint(missing))
+		if !missing[line] {
+			d.t.Fatalf("%s %s, want one of %v", d.user, line, missing)
+		}
+		delete(missing, line)
+	}
+}
