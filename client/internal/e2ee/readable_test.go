@@ -296,6 +296,19 @@ func TestAReportReachesASendersNextDevice(t *testing.T) {
 	anna.expect("approved anna/2", "cannotRead [ben]")
 }
 
+// A released client sends requests and no reports. Its second one shows that the first answer did not help.
+func TestARepeatedRequestOfAReleasedClientCountsAsAReport(t *testing.T) {
+	w := newWorld(t)
+	anna, ben := w.link("anna"), w.link("ben")
+	id := canonicalID(anna.sendWithID("ben", "hello"))
+	for _, want := range [][]string{nil, {"cannotRead [ben]"}} {
+		ben.request(anna.self, control{Request: &[]string{id}})
+		w.run()
+		anna.expect(want...)
+		w.pass(requestInterval)
+	}
+}
+
 func TestAReadMarkDoesNotEndOnAnUnreadableMessage(t *testing.T) {
 	w := newWorld(t)
 	anna, ben := w.link("anna"), w.link("ben")

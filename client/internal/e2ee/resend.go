@@ -136,12 +136,16 @@ func (m *Machine) requested(from Address, ids []string, released, blocked bool) 
 	}
 	for _, id := range ids[:min(len(ids), idsPerRequest)] {
 		var r sentRecord
-		switch {
-		case !m.store.get(prefixSent+id, &r) || blocked && r.To.Group == "" || r.Requests[from.String()] >= maxRequests:
-		case m.entitled(from, r):
-			m.resend(id, r, from)
-		case released && r.Kind != KindControl && from.User != m.self.User && (r.To.Group != "" || r.To.User == from.User):
+		if !m.store.get(prefixSent+id, &r) || blocked && r.To.Group == "" || r.Requests[from.String()] >= maxRequests {
+			continue
+		}
+		entitled := m.entitled(from, r)
+		resentInVain := r.Requests[from.String()] > 0 && !m.within(r.ResentAt, claimInterval)
+		if released && (!entitled || resentInVain) && r.Kind != KindControl && from.User != m.self.User && (r.To.Group != "" || r.To.User == from.User) {
 			m.noteUnreadable(id, r.To, from)
+		}
+		if entitled {
+			m.resend(id, r, from)
 		}
 	}
 }
@@ -151,6 +155,7 @@ func (m *Machine) resend(id string, r sentRecord, to Address) {
 		r.Requests = map[string]int{}
 	}
 	r.Requests[to.String()]++
+	r.ResentAt = m.now()
 	m.saveSent(id, r)
 	if r.To.Group != "" {
 		m.shareAgain(r.To.Group, to)

@@ -26,6 +26,7 @@ type sentRecord struct {
 	SealedAt uint64 // the tick of its last encryption, or at which it was queued
 	Expires  time.Time
 	Requests map[string]int `json:",omitempty"` // how often each device has asked for it
+	ResentAt time.Time      `json:",omitzero"`
 	Accepted bool           `json:",omitempty"` // set only if it has Doubts
 	// Granted has the tick at which SendAgain allowed a user to have it.
 	Granted map[string]uint64 `json:",omitempty"`
