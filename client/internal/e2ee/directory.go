@@ -24,8 +24,10 @@ const (
 // peerRecord is what the machine knows about a user, who may be its own.
 type peerRecord struct {
 	// Key is the pinned account key. The conversation with a user who has one is encrypted for good.
-	Key   []byte
-	Since uint64 // the tick at which Key was pinned
+	Key []byte
+	// Since is the tick at which Key was pinned. A first key counts from when a device with keys was
+	// first listed, because a device publishes its certificate a moment after those.
+	Since uint64
 	// Verified means that the safety number was compared. Changed means that it has changed since.
 	Verified, Changed bool
 	Devices           []deviceRecord // without this one
@@ -57,6 +59,10 @@ func (p peerRecord) recipients() []deviceRecord {
 
 func (p peerRecord) hasUnapproved() bool {
 	return slices.ContainsFunc(p.Devices, func(d deviceRecord) bool { return !p.trusts(d) })
+}
+
+func (p peerRecord) hasIdentity() bool {
+	return slices.ContainsFunc(p.Devices, func(d deviceRecord) bool { return d.Identity != nil })
 }
 
 func numbers(devices []deviceRecord) []uint32 {
@@ -221,6 +227,9 @@ func (m *Machine) updatePeer(user string, listed []listedDevice) {
 		p.Verified, p.Changed = false, p.Verified || p.Changed
 		m.notePin()
 	}
+	if p.Key == nil && p.Since == 0 && p.hasIdentity() {
+		p.Since = m.tick()
+	}
 	m.reportUnapproved(user, old, p)
 	m.savePeer(user, p)
 
@@ -245,7 +254,10 @@ func (m *Machine) pinKey(user string, p *peerRecord, key []byte) {
 	if p.Key != nil {
 		m.notify(Notice{Type: KeyChanged, User: user})
 	}
-	p.Key, p.Since = key, m.tick()
+	if p.Key != nil || p.Since == 0 {
+		p.Since = m.tick()
+	}
+	p.Key = key
 }
 
 // reportUnapproved tells the application once of each device in p that the account key has not signed.

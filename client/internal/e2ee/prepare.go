@@ -93,7 +93,7 @@ func keyChanged(user string) Sealed {
 // whose devices have keys but no valid certificate.
 func (m *Machine) encrypts(user string) bool {
 	p := m.peer(user)
-	return p.Key != nil || m.lookup(user).hadKeys || slices.ContainsFunc(p.Devices, func(d deviceRecord) bool { return d.Identity != nil })
+	return p.Key != nil || m.lookup(user).hadKeys || p.hasIdentity()
 }
 
 // lookupFailed returns a refusal if the directory did not list the devices of one of the users.

@@ -97,6 +97,22 @@ func TestAMessageThatNoDeviceCouldReadIsRefused(t *testing.T) {
 	w.expectHidden("secret")
 }
 
+// A first device publishes its identity, and a moment later its certificate. That is no reset.
+func TestAMemberWhoIsStillSettingUpGetsTheMessageByItself(t *testing.T) {
+	w := newWorld(t)
+	anna := w.link("anna")
+	carol := w.linkPlain("carol")
+	carol.restart()
+	carol.flush()
+	w.setMembers("g_1", "anna", "carol")
+	anna.send("g_1", "hello")
+	anna.expect("cannotRead [carol]")
+	carol.offline = false
+	w.run()
+	w.pass(senderKeyGrace)
+	anna.expect("cannotRead [carol]", "canRead [carol]")
+}
+
 func TestAFailedClaimMakesTheSenderLookAgain(t *testing.T) {
 	w := newWorld(t)
 	anna, old := w.link("anna"), w.link("ben")
