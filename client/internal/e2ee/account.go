@@ -17,6 +17,9 @@ import (
 const Suite = "rookery.olm.v1"
 
 const (
+	// A device publishes its version of the protocol as its registrationId. Released clients publish none.
+	reportingVersion = 2
+
 	prekeyKind = "curve25519"
 	// The directory is filled up to prekeyTarget one-time keys once it has under prekeyLow. Olm keeps
 	// the newest 100, which leaves room for claimed keys whose first message is still on its way.
@@ -38,7 +41,8 @@ type accountRecord struct {
 	// Announce means that the user's devices and groups must be told once the keys are published.
 	Announce bool
 	// Unlink lists the devices that a reset has yet to unlink.
-	Unlink []uint32
+	Unlink  []uint32
+	Version uint32 `json:",omitempty"`
 	// NewPins means that a contact's key was pinned while the backlog was unread. See awaitBacklog.
 	NewPins bool `json:",omitempty"`
 }
@@ -86,6 +90,10 @@ func (m *Machine) openAccount() (err error) {
 		m.account = accountRecord{Self: m.self, Announce: true}
 		m.store.put(keyAudience, readers{})
 		err = m.replenish(0)
+	}
+	if err == nil && m.account.Version < reportingVersion {
+		m.account.Version, m.account.Published = reportingVersion, false
+		m.saveAccount()
 	}
 	if err == nil {
 		m.identity = slices.Concat(m.olm.IdKeys.Curve25519.PublicKey, []byte(m.olm.IdKeys.Ed25519.PublicKey))
@@ -251,7 +259,8 @@ func (m *Machine) publish() {
 		Identity    []byte   `json:"identity"`
 		Certificate []byte   `json:"certificate,omitempty"`
 		Prekeys     []prekey `json:"prekeys,omitempty"`
-	}{Suite: Suite, Identity: m.identity, Certificate: m.account.Certificate}
+		Version     uint32   `json:"registrationId"`
+	}{Suite: Suite, Version: reportingVersion, Identity: m.identity, Certificate: m.account.Certificate}
 	add := func(k crypto.OneTimeKey, lastResort bool) {
 		if k.Published {
 			return

@@ -38,6 +38,7 @@ type deviceRecord struct {
 	Identity    []byte // nil without keys of our suite
 	Certificate []byte
 	Signer      []byte // the account key that signed Certificate, if it is valid
+	Confirms    bool   `json:",omitempty"` // it has at least reportingVersion
 	Reported    bool   `json:",omitempty"` // an UnapprovedDevice has named it
 }
 
@@ -88,8 +89,12 @@ func (m *Machine) peer(user string) (p peerRecord) {
 
 func (m *Machine) savePeer(user string, p peerRecord) {
 	if key := prefixPeer + user; !bytes.Equal(m.store.records[key], toJSON(p)) {
-		if !bytes.Equal(toJSON(m.peer(user).pin()), toJSON(p.pin())) {
+		old := m.peer(user)
+		if !bytes.Equal(toJSON(old.pin()), toJSON(p.pin())) {
 			m.secrets++
+		}
+		if old.Key == nil && p.Key != nil && m.account.Seed != nil { // no longer a stranger
+			m.requestAgain(func(e *entry) bool { return e.In.From.User == user && e.In.Kind == KindControl && e.Requests == 0 }, m.now())
 		}
 		m.store.put(key, p)
 		m.revision++
@@ -119,6 +124,13 @@ func (m *Machine) lookup(user string) *lookup {
 func (m *Machine) invalidate(user string) {
 	m.lookup(user).stale = m.tick()
 	m.revision++
+}
+
+// devicesChanged is invalidate for a sign of a new device, which may be owed a report.
+func (m *Machine) devicesChanged(user string) {
+	if m.invalidate(user); slices.ContainsFunc(m.waiting, askedOf(user)) {
+		m.fresh(user, forever)
+	}
 }
 
 // current reports whether an answer is recent enough, and otherwise notes that one is wanted.
@@ -156,6 +168,7 @@ type listedDevice struct {
 	Address
 	Suite                 string
 	Identity, Certificate []byte
+	RegistrationID        uint32
 	Prekeys               []prekey
 }
 
@@ -215,7 +228,9 @@ func (m *Machine) updatePeer(user string, listed []listedDevice) {
 			continue
 		}
 		known, _ := old.device(l.Device)
-		p.Devices = append(p.Devices, checkDevice(l, known))
+		d := checkDevice(l, known)
+		d.Confirms = l.RegistrationID >= reportingVersion
+		p.Devices = append(p.Devices, d)
 	}
 
 	// The pinned key stays while it has signed any linked device. So a device that was linked with a

@@ -67,7 +67,8 @@ type header struct {
 	Control bool `json:"control,omitempty"` // the payload is a control
 	Signal  bool `json:"signal,omitempty"`  // the payload is the boxKey of a signal
 	Resent  bool `json:"resent,omitempty"`  // the message is inside another, after a request
-	Confirm bool `json:"confirm,omitempty"` // the recipient must confirm that it can read the message
+	// Confirm names users who must confirm that they can read the message.
+	Confirm []string `json:"confirm,omitempty"`
 
 	// An Olm message proves its sender's identity without the directory, which forgets unlinked devices.
 	Identity    []byte `json:"identity,omitempty"`

@@ -2,6 +2,8 @@ package e2ee
 
 import (
 	"bytes"
+	"maps"
+	"slices"
 	"time"
 
 	"maunium.net/go/mautrix/crypto/goolm/session"
@@ -14,6 +16,8 @@ const (
 	// A group message waits for its key to be sent, unless no copy of it is answered for this long.
 	// A member with a full mailbox must not hold up the others.
 	keyPatience = 3 * time.Second
+	// A message names this many of the users who must confirm it. The others go by their own list of devices.
+	namedConfirmers = 32
 )
 
 // outboundKey is this device's sender key in a group. It is never stored: a store may be an old
@@ -123,7 +127,13 @@ func (m *Machine) keySettled(group, id string) {
 func (m *Machine) encryptForGroup(id string, r *sentRecord) Sealed {
 	state := m.groupState(r.To.Group)
 	s := state.key.megolm
-	encoded, err := s.Encrypt(plaintext(m.header(id, *r), r.Payload))
+	h := m.header(id, *r)
+	if r.Kind != KindControl {
+		r.Doubts = state.key.doubts
+		h.Confirm = slices.DeleteFunc(slices.Sorted(maps.Keys(r.Doubts)), func(user string) bool { return len(r.Doubts[user]) == 0 })
+		h.Confirm = h.Confirm[:min(len(h.Confirm), namedConfirmers)]
+	}
+	encoded, err := s.Encrypt(plaintext(h, r.Payload))
 	if err == nil {
 		encoded, err = fromBase64(encoded)
 	}
@@ -132,9 +142,6 @@ func (m *Machine) encryptForGroup(id string, r *sentRecord) Sealed {
 	}
 	if mutantNoEpoch {
 		state.epoch = 0
-	}
-	if r.Kind != KindControl {
-		r.Doubts = state.key.doubts
 	}
 	return Sealed{
 		Encrypted: true, Epoch: state.epoch, Kind: outerKind(r.Kind), Silent: r.Internal,

@@ -80,7 +80,7 @@ func (m *Machine) Flush() Effects {
 	m.reportKeylessSiblings()
 	m.requestResends()
 	m.sendConfirmations()
-	wake := m.release()
+	wake := earlier(m.release(), m.reportUnconfirmed())
 	m.sweep()
 	m.flagGroups()
 	m.startLookups()

@@ -73,7 +73,10 @@ func (m *Machine) prepare(t target, s stage) Sealed {
 		return Sealed{Wait: true}
 	}
 	if s == toSend && len(m.readers(user, t)) == 0 && (user != m.self.User || t.internal) {
-		return m.noReader(user, !t.internal)
+		// A report goes as a placeholder, for which the user's next device asks.
+		if sealed := m.noReader(user, !t.internal); sealed.Wait || !t.onlyIDs || user == m.self.User {
+			return sealed
+		}
 	}
 	m.lookup(user).rechecked = m.lookup(user).rechecked && len(m.peer(user).approved()) == 0
 	wait := false

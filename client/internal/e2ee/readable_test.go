@@ -113,6 +113,60 @@ func TestAMemberWhoIsStillSettingUpGetsTheMessageByItself(t *testing.T) {
 	anna.expect("cannotRead [carol]", "canRead [carol]")
 }
 
+// A new device knows nobody, and cannot tell an edit from a stranger's junk until it has recovered.
+func TestAnEditThatWaitedForALostDeviceFollowsItsMessage(t *testing.T) {
+	for _, recovers := range []bool{true, false} {
+		w := newWorld(t)
+		anna, lost := w.link("anna"), w.link("ben")
+		anna.send("ben", "hello")
+		vault := lost.Secrets(nil)
+		w.vaults["ben"], lost.offline = recovers, true
+		id := anna.sendWithID("ben", "at four")
+		anna.outbox = append(anna.outbox, Outgoing{ID: "01935b3e-7c1a-7000-8000-5a3f1c9d2e41", To: Conversation{User: "ben"}, Kind: KindControl, ReplyTo: id, Payload: []byte("at five")})
+		w.run()
+		lost.mailbox[0], lost.mailbox[1] = lost.mailbox[1], lost.mailbox[0] // it fails while anna is a stranger
+		ben := w.replace(lost, true)
+		w.pass(shortHoldTime)
+		ben.items = nil
+		if !recovers {
+			w.until(func() Sealed { return anna.SendAgain(id, "ben") })
+		} else if err := ben.Restore(vault); err != nil {
+			t.Fatal(err)
+		}
+		w.run()
+		var got []string
+		for _, item := range ben.items {
+			if item.Entry != nil {
+				got = append(got, string(item.Entry.Payload))
+			}
+		}
+		if slices.Sort(got); !slices.Equal(got, []string{"at five", "at four"}) {
+			t.Errorf("recovers %v: ben got %q", recovers, got)
+		}
+	}
+}
+
+func TestAnUnconfirmedMessageToAUserWithAKeylessDeviceIsReported(t *testing.T) {
+	for _, to := range []string{"ben", "g_1"} {
+		w := newWorld(t)
+		anna, phone := w.link("anna"), w.link("ben")
+		w.linkPlain("ben")
+		w.setMembers("g_1", "anna", "ben")
+		anna.send(to, "read")
+		w.pass(confirmTime)
+		anna.expect("unapprovedDevice ben/2")
+
+		phone.offline = true
+		anna.send(to, "only acked")
+		anna.restart()
+		w.pass(confirmTime)
+		anna.expect("cannotRead [ben]")
+		phone.offline = false
+		w.run()
+		anna.expect("canRead [ben]")
+	}
+}
+
 func TestAFailedClaimMakesTheSenderLookAgain(t *testing.T) {
 	w := newWorld(t)
 	anna, old := w.link("anna"), w.link("ben")
@@ -291,9 +345,9 @@ func TestTheAckOfADeviceWithoutKeysDoesNotCount(t *testing.T) {
 func TestAReportReachesASendersNextDevice(t *testing.T) {
 	w := newWorld(t)
 	anna, ben := w.link("anna"), w.link("ben")
+	anna.send("ben", "one")
 	vault := anna.Secrets(nil)
 	w.vaults["anna"] = true
-	anna.send("ben", "one")
 	ben.lose(prefixSessions)
 	ben.offline = true
 	anna.send("ben", "two")
@@ -302,12 +356,10 @@ func TestAReportReachesASendersNextDevice(t *testing.T) {
 	w.run()
 	w.pass(holdTime)
 
-	anna = w.link("anna")
+	anna = w.replace(anna, false)
 	if err := anna.Restore(vault); err != nil {
 		t.Fatal(err)
 	}
-	w.run()
-	ben.restart()
 	w.run()
 	anna.expect("approved anna/2", "cannotRead [ben]")
 }

@@ -88,7 +88,7 @@ func (m *Machine) attempt(e *entry) {
 		e.finish(nil)
 		return
 	case kind == typeHint:
-		m.invalidate(in.From.User)
+		m.devicesChanged(in.From.User)
 		m.fresh(m.self.User, forever)
 		e.finish(nil)
 		return
@@ -153,7 +153,7 @@ func (m *Machine) judge(from Address, signer []byte, arrived uint64) (p Protecti
 	}
 	if bytes.Equal(peer.Key, signer) {
 		if d, _ := peer.device(from.Device); !peer.trusts(d) && m.lookup(from.User).asked < arrived {
-			m.invalidate(from.User)
+			m.devicesChanged(from.User)
 		}
 		return Encrypted, true
 	}
@@ -208,7 +208,7 @@ func (m *Machine) accept(carrier *entry, d decrypted, protection Protection) {
 		m.read.add(&m.store, in)
 	}
 	// The sender cannot tell this device's ack from that of one that is not approved.
-	if reported || h.Confirm || in.Kind == KindEncrypted && m.peer(m.self.User).hasUnapproved() {
+	if reported || slices.Contains(h.Confirm, m.self.User) || h.Resent || in.Kind == KindEncrypted && m.peer(m.self.User).hasUnapproved() {
 		m.confirm(originOf(in), h.ID, reported)
 	}
 	in.Kind, in.ReplyTo, in.Payload = h.Kind, h.ReplyTo, d.payload

@@ -61,9 +61,7 @@ func (m *Machine) failed(e *entry, err error, repair bool) {
 		e.finish(nil)
 	case in.From.Device == 0 || !repair && !control:
 		e.finish(unreadable(e))
-	case control && direct && m.isStranger(in.From):
-		e.finish(nil)
-	case !repair && direct && (approved || !errors.Is(err, errWithheld)):
+	case !repair && direct && (approved && !m.isStranger(in.From) || !errors.Is(err, errWithheld)):
 		e.finish(nil)
 		m.resync(in.From)
 	default:
@@ -72,7 +70,8 @@ func (m *Machine) failed(e *entry, err error, repair bool) {
 }
 
 // isStranger reports whether this device has had nothing to do with another. It does not answer such
-// a device's invisible messages, because that would show when its user is online.
+// a device's invisible messages, because that would show when its user is online. They wait, because a
+// new device knows nobody until it is approved.
 func (m *Machine) isStranger(a Address) bool {
 	return a.User != m.self.User && m.peer(a.User).Key == nil
 }
@@ -153,6 +152,9 @@ func (m *Machine) requestResends() {
 			continue
 		}
 		e.requestAt, e.changed = time.Time{}, true
+		if e.In.Kind == KindControl && e.In.Conversation.Group == "" && m.isStranger(e.In.From) {
+			continue
+		}
 		if _, repair, _ := parseEnvelope(e.In.Payload); !repair && bytes.HasPrefix(e.In.Payload, []byte(magic)) {
 			m.giveUpRepair(e)
 			continue

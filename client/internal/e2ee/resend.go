@@ -8,12 +8,16 @@ import (
 	"github.com/google/uuid"
 )
 
-// Reports are remembered for this many pairs of a message and a user.
-const reportsKept = 4096
+const (
+	// Reports are remembered for this many pairs of a message and a user.
+	reportsKept = 4096
+	// A user who has a device without keys counts as unable to read if no other device confirms within this time.
+	confirmTime = 5 * time.Second
+)
 
 // reportRecord is what a user's devices have said about one message.
 type reportRecord struct {
-	Devices []uint32 // those that cannot read it
+	Devices []uint32 // those that cannot read it; not nil once the application has been told
 	// Readable means that one device can, which is enough for the sender's tick.
 	Readable bool
 	Expires  time.Time
@@ -23,9 +27,10 @@ func reportKey(id, user string) string { return prefixReports + id + "/" + user 
 
 // exclusion tells siblings that users cannot read a message that this device has sent.
 type exclusion struct {
-	ID    string       `json:"id"`
-	To    Conversation `json:"to"`
-	Users []string     `json:"users"`
+	ID      string       `json:"id"`
+	To      Conversation `json:"to"`
+	Users   []string     `json:"users"`
+	Overdue bool         `json:"overdue,omitempty"`
 }
 
 func (m *Machine) notifyReadability(t NoticeType, id string, to Conversation, users ...string) {
@@ -49,9 +54,7 @@ func (m *Machine) reported(from Address, r report, approved bool) {
 			m.noteReadable(canonicalID(id), to, from, i < len(r.Readable))
 		}
 	}
-	if keys := m.store.keys(prefixReports); len(keys) > reportsKept {
-		m.store.trim(keys, reportsKept*3/4)
-	}
+	m.trimReports()
 }
 
 // reportOn returns the record of a user's reports, unless the id cannot be that of a message to there.
@@ -94,37 +97,72 @@ func (m *Machine) noteReadable(id string, to Conversation, by Address, corrects 
 }
 
 // resolveDoubts reports the users who have devices, but none left that a message was encrypted for.
-// Those devices may have no keys, and then say nothing themselves.
-func (m *Machine) resolveDoubts(id string, r sentRecord) {
-	x := exclusion{ID: id, To: r.To}
+// Those devices may have no keys, and then say nothing themselves. If the confirmations are overdue,
+// it also reports the users who have a device that cannot report, such as one without keys, beside those that would have confirmed.
+func (m *Machine) resolveDoubts(id string, r sentRecord, overdue bool) {
+	x := exclusion{ID: id, To: r.To, Overdue: overdue}
 	for _, user := range slices.Sorted(maps.Keys(r.Doubts)) {
 		devices := m.peer(user).Devices
-		if len(devices) > 0 && !slices.ContainsFunc(devices, func(d deviceRecord) bool { return slices.Contains(r.Doubts[user], d.ID) }) {
+		silent := slices.ContainsFunc(devices, func(d deviceRecord) bool { return !d.Confirms && !slices.Contains(r.Doubts[user], d.ID) })
+		mayRead := func(d deviceRecord) bool {
+			return slices.Contains(r.Doubts[user], d.ID) && (!overdue || !silent || !d.Confirms)
+		}
+		if len(devices) > 0 && !slices.ContainsFunc(devices, mayRead) {
 			x.Users = append(x.Users, user)
-			delete(r.Doubts, user)
 		}
 	}
-	if x.Users != nil {
+	for _, user := range x.Users {
+		delete(r.Doubts, user)
+	}
+	if r.Awaits = r.Awaits && !overdue && len(r.Doubts) > 0; x.Users != nil || overdue {
 		m.saveSent(id, r)
+	}
+	if x.Users != nil {
 		m.excluded(x)
 		m.tellSiblings(control{Excluded: &x})
 	}
+}
+
+// reportUnconfirmed handles the confirmations that are overdue and not in the backlog. It returns when the next one is.
+func (m *Machine) reportUnconfirmed() (wake time.Time) {
+	for i := 0; i < len(m.sent) && m.backlog.drained; i++ {
+		ref := m.sent[i]
+		if ref.due.IsZero() || m.now().Before(ref.due) {
+			wake = earlier(wake, ref.due)
+			continue
+		}
+		m.sent[i].due = time.Time{}
+		if r := (sentRecord{}); m.store.get(prefixSent+ref.id, &r) && r.Awaits {
+			m.resolveDoubts(ref.id, r, true)
+		}
+	}
+	return wake
 }
 
 // reviewDoubts runs when a user's devices have changed.
 func (m *Machine) reviewDoubts(user string) {
 	for _, ref := range slices.Clone(m.sent) {
 		if r := (sentRecord{}); ref.doubts && m.store.get(prefixSent+ref.id, &r) && r.Accepted && r.Doubts[user] != nil {
-			m.resolveDoubts(ref.id, r)
+			m.resolveDoubts(ref.id, r, false)
 		}
 	}
 }
 
 func (m *Machine) excluded(x exclusion) {
-	m.notifyReadability(CannotRead, x.ID, x.To, slices.DeleteFunc(slices.Clone(x.Users), func(user string) bool {
-		var r reportRecord
-		return m.store.get(reportKey(x.ID, user), &r)
-	})...)
+	users := slices.DeleteFunc(slices.Clone(x.Users), func(user string) bool { return m.store.get(reportKey(x.ID, user), &reportRecord{}) })
+	m.notifyReadability(CannotRead, x.ID, x.To, users...)
+	if x.Overdue { // a confirmation may yet come
+		for _, user := range users {
+			m.store.put(reportKey(x.ID, user), reportRecord{Devices: []uint32{}, Expires: m.now().Add(usedKeyRetention)})
+		}
+		m.trimReports()
+	}
+}
+
+func (m *Machine) trimReports() {
+	if keys := m.store.keys(prefixReports); len(keys) > reportsKept {
+		m.store.trim(keys, reportsKept*3/4)
+	}
 }
 
 // requested answers the request of an approved device. A released client sends no report with it, and
@@ -141,7 +179,9 @@ func (m *Machine) requested(from Address, ids []string, released, blocked bool) 
 		}
 		entitled := m.entitled(from, r)
 		resentInVain := r.Requests[from.String()] > 0 && !m.within(r.ResentAt, claimInterval)
-		if released && (!entitled || resentInVain) && r.Kind != KindControl && from.User != m.self.User && (r.To.Group != "" || r.To.User == from.User) {
+		// No report names a CONTROL message, because its recipient cannot tell an edit from a key.
+		unreported := released || r.Kind == KindControl
+		if unreported && (!entitled || released && resentInVain) && !r.Internal && from.User != m.self.User && (r.To.Group != "" || r.To.User == from.User) {
 			m.noteUnreadable(id, r.To, from)
 		}
 		if entitled {
@@ -209,12 +249,25 @@ func (m *Machine) SendAgain(id, user string) Sealed {
 	if waiting = slices.DeleteFunc(waiting, func(d deviceRecord) bool { return !p.trusts(d) }); len(waiting) == 0 {
 		return refused(ReasonNoReader, user+" has no approved device that waits for the message: send it again later")
 	}
+	for _, ref := range slices.Clone(m.sent) {
+		var other sentRecord
+		if ref.id != id && !m.store.get(reportKey(ref.id, user), &reportRecord{}) || !m.store.get(prefixSent+ref.id, &other) {
+			continue
+		}
+		// A message goes with its edits and its deletion, and with what applies to the whole conversation, such as a timer.
+		if ref.id == id || other.To == r.To && other.Kind == KindControl && (other.ReplyTo == "" || canonicalID(other.ReplyTo) == id) {
+			m.grant(ref.id, other, user, waiting)
+		}
+	}
+	return Sealed{Encrypted: true}
+}
+
+func (m *Machine) grant(id string, r sentRecord, user string, devices []deviceRecord) {
 	if r.Granted == nil {
 		r.Granted = map[string]uint64{}
 	}
 	r.Granted[user] = m.tick()
-	for _, d := range waiting {
+	for _, d := range devices {
 		m.resend(id, r, Address{user, d.ID})
 	}
-	return Sealed{Encrypted: true}
 }

@@ -88,7 +88,9 @@ func (m *Machine) encryptForUser(id string, r *sentRecord) Sealed {
 	if sealed.Payload = withheld; r.Devices != nil { // for devices that are linked while it waits
 		sealed.Payload = envelope(typeFiller)
 	}
-	h.Confirm = sealed.Kind == KindEncrypted && r.To.User != m.self.User && m.peer(r.To.User).hasUnapproved()
+	if sealed.Kind == KindEncrypted && r.To.User != m.self.User && m.peer(r.To.User).hasUnapproved() {
+		h.Confirm = []string{r.To.User}
+	}
 	var holders []uint32
 	for _, user := range m.parties(r.To) {
 		p := m.peer(user)
@@ -111,10 +113,10 @@ func (m *Machine) encryptForUser(id string, r *sentRecord) Sealed {
 		}
 	}
 	switch user := r.To.User; {
-	case user == m.self.User:
+	case user == m.self.User || t.onlyIDs:
 	case holders == nil:
 		return refused(ReasonNoReader, "the server has no valid prekey for any device of "+user)
-	case h.Confirm:
+	case h.Confirm != nil:
 		r.Doubts = map[string][]uint32{user: holders}
 	}
 	return sealed

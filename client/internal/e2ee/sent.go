@@ -28,6 +28,7 @@ type sentRecord struct {
 	Requests map[string]int `json:",omitempty"` // how often each device has asked for it
 	ResentAt time.Time      `json:",omitzero"`
 	Accepted bool           `json:",omitempty"` // set only if it has Doubts
+	Awaits   bool           `json:",omitempty"` // its confirmations are not overdue yet
 	// Granted has the tick at which SendAgain allowed a user to have it.
 	Granted map[string]uint64 `json:",omitempty"`
 	// Doubts has the users whose ack may come from a device that cannot read it, each with the
@@ -53,13 +54,17 @@ type sentRef struct {
 	size    int
 	expires time.Time
 	doubts  bool
+	due     time.Time // when a confirmation is overdue; zero if none is awaited
 }
 
 func (m *Machine) loadSent() {
 	for _, key := range m.store.keys(prefixSent) {
 		var r sentRecord
 		if m.store.get(key, &r) && !r.Queued {
-			m.sent = append(m.sent, sentRef{strings.TrimPrefix(key, prefixSent), r.Number, len(m.store.records[key]), r.Expires, len(r.Doubts) > 0})
+			m.sent = append(m.sent, sentRef{strings.TrimPrefix(key, prefixSent), r.Number, len(m.store.records[key]), r.Expires, len(r.Doubts) > 0, time.Time{}})
+			if r.Awaits {
+				m.sent[len(m.sent)-1].due = m.now().Add(confirmTime)
+			}
 			m.sentSize += len(m.store.records[key])
 		}
 	}
@@ -70,9 +75,11 @@ func (m *Machine) loadSent() {
 func (m *Machine) saveSent(id string, r sentRecord) {
 	_, known := m.store.records[prefixSent+id]
 	if size := m.store.put(prefixSent+id, r); !known && !r.Queued {
-		m.keep(sentRef{id, r.Number, size, r.Expires, len(r.Doubts) > 0})
+		m.keep(sentRef{id, r.Number, size, r.Expires, len(r.Doubts) > 0, time.Time{}})
 	} else if i := slices.IndexFunc(m.sent, func(ref sentRef) bool { return ref.id == id }); i >= 0 {
-		m.sent[i].doubts = len(r.Doubts) > 0
+		if m.sent[i].doubts = len(r.Doubts) > 0; r.Awaits && m.sent[i].due.IsZero() {
+			m.sent[i].due = m.now().Add(confirmTime)
+		}
 	}
 }
 
@@ -142,10 +149,10 @@ func (m *Machine) Settle(id string, accepted bool) {
 		m.store.delete(prefixSent + id)
 	case r.Queued:
 		r.Queued = false
-		m.keep(sentRef{id, r.Number, m.store.put(prefixSent+id, r), r.Expires, false})
+		m.keep(sentRef{id, r.Number, m.store.put(prefixSent+id, r), r.Expires, false, time.Time{}})
 	case len(r.Doubts) > 0:
-		r.Accepted = true
+		r.Accepted, r.Awaits = true, true
 		m.saveSent(id, r)
-		m.resolveDoubts(id, r)
+		m.resolveDoubts(id, r, false)
 	}
 }

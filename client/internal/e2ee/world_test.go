@@ -25,7 +25,8 @@ type world struct {
 	flagged map[string]bool // the groups whose field "encrypted" is set
 	hadKeys map[string]bool
 	vaults  map[string]bool
-	blocks  map[[2]string]bool // who has blocked whom
+	blocks  map[[2]string]bool    // who has blocked whom
+	kept    map[string][]Incoming // for users without a device
 	orders  map[string]uint64
 	seen    bytes.Buffer // everything that the server was sent
 	// list and deliver let a test play a dishonest server.
@@ -51,7 +52,7 @@ type device struct {
 func newWorld(t testing.TB) *world {
 	return &world{
 		t: t, now: time.Unix(1_800_000_000, 0), linked: map[string]uint32{}, groups: map[string][]string{},
-		epochs: map[string]uint64{}, flagged: map[string]bool{}, hadKeys: map[string]bool{}, vaults: map[string]bool{}, blocks: map[[2]string]bool{}, orders: map[string]uint64{},
+		epochs: map[string]uint64{}, flagged: map[string]bool{}, hadKeys: map[string]bool{}, vaults: map[string]bool{}, blocks: map[[2]string]bool{}, orders: map[string]uint64{}, kept: map[string][]Incoming{},
 	}
 }
 
@@ -60,6 +61,7 @@ func (w *world) linkPlain(user string) *device {
 	w.linked[user]++
 	d := &device{w: w, records: map[string][]byte{}, offline: true}
 	d.listed.Address = Address{user, w.linked[user]}
+	d.mailbox, w.kept[user] = w.kept[user], nil
 	w.devices = append(w.devices, d)
 	w.devicesChanged(user)
 	return d
@@ -263,6 +265,9 @@ func (w *world) accept(from *device, o Outgoing, sealed Sealed) bool {
 		return false
 	}
 	w.orders[o.To.String()]++
+	if user := o.To.User; user != "" && !slices.ContainsFunc(w.devices, func(d *device) bool { return d.listed.User == user }) {
+		w.kept[user] = append(w.kept[user], Incoming{ID: o.ID, From: from.self, Conversation: Conversation{User: from.self.User}, Kind: o.Kind, Payload: o.Payload})
+	}
 	for _, d := range recipients {
 		in := Incoming{Order: w.orders[o.To.String()], ID: o.ID, From: from.self, Conversation: o.To, Kind: o.Kind, Payload: o.Payload}
 		if len(payloads) > 0 {
@@ -308,7 +313,7 @@ func (w *world) serve(caller *device, c Call) (int, any) {
 			own.Suite, own.Identity, own.Certificate = request.Suite, request.Identity, request.Certificate
 			w.devicesChanged(own.User)
 		}
-		w.hadKeys[own.User] = true
+		w.hadKeys[own.User], own.RegistrationID = true, request.RegistrationID
 		own.Prekeys = append(own.Prekeys, request.Prekeys...)
 		return 200, nil
 	case path == "/v1/prekeys":
