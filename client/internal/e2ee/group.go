@@ -290,6 +290,9 @@ func (m *Machine) updateGroup(id string, group listedGroup, listed []listedMembe
 		if members[member.User] = old[member.User]; members[member.User] == 0 {
 			members[member.User] = now
 		}
+		if old[member.User] != 0 && group.Epoch != state.epoch && (all || member.Epoch > state.epoch) {
+			state.key = nil // a sibling may have forwarded it to a device that has been unlinked since
+		}
 		delete(old, member.User)
 		if group.Epoch != state.epoch && (all || member.Epoch == 0 || member.Epoch > state.epoch) {
 			m.invalidate(member.User)
