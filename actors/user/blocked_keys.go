@@ -3,19 +3,18 @@ package user
 import (
 	"slices"
 
-	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// A block does not apply in groups, but a group's keys travel as direct messages. So a blocked
-// user's message that may be such a key is stored, wrapped in blockedEnvelope. In everything
+// A block does not apply in groups, but a group's keys travel as direct messages, and so do reports
+// of unreadable messages. So a blocked user's message that may be one of them is stored, wrapped in blockedEnvelope. In everything
 // else it is a discarded message: its order is undelivered, which also keeps it off the
 // conversation list, and it causes no notification, webhook or receipt.
 
-// blockedEnvelope tells the SDKs to take nothing but group keys and their repairs from a payload.
+// blockedEnvelope tells the SDKs to take nothing but reports, group keys and their repairs from a payload.
 const blockedEnvelope = "\xE2\xEE\x09"
 
 func mayBeKey(m *nodepb.Send) bool { return isSilent(m) && len(m.GetPayloads()) > 0 }
@@ -30,27 +29,9 @@ func wrapBlocked(m *storepb.Message) {
 	}
 }
 
-// prepareBlockedKey reads the user's groups, if admitBlockedKey will need them.
-func prepareBlockedKey(s *State, m *nodepb.Send, rows actor.Rows) error {
-	if mayBeKey(m) && s.ignores(m.GetOrigin().GetUser()) {
-		return s.needTable(membershipRow, rows)
-	}
-	return nil
-}
-
-// inAnyGroup includes a group that is adding the user, because a key can overtake that news.
-func inAnyGroup(t *stepper) bool {
-	for id := range t.wholeTable(membershipRow) {
-		if m := t.membership(id); m.GetConfirmed() || m.GetReservedUntil() > t.ctx.Now {
-			return true
-		}
-	}
-	return false
-}
-
 // admitBlockedKey reports whether an ignored peer's message is to be stored, and makes space for it.
 func admitBlockedKey(t *stepper, c *conv, m *nodepb.Send) bool {
-	if !mayBeKey(m) || t.ctx.Level < feature.Recovery || len(t.devices) == 0 || !inAnyGroup(t) {
+	if !mayBeKey(m) || t.ctx.Level < feature.Recovery || len(t.devices) == 0 {
 		return false
 	}
 	if slices.ContainsFunc(m.GetPayloads(), func(p *nodepb.TargetPayload) bool { return len(p.GetPayload())+len(blockedEnvelope) > limits.Payload }) {

@@ -16,10 +16,7 @@ func messageFeature() userFeature {
 		{
 			body: (*nodepb.Ask_Send)(nil), public: true, peerRowsOnly: true,
 			peers: func(s *State, ask *nodepb.Ask) []string { return s.peersFor(ask.GetSend()) },
-			reads: func(s *State, ask *nodepb.Ask, rows actor.Rows) error {
-				return prepareBlockedKey(s, ask.GetSend(), rows)
-			},
-			run: func(t *stepper, ask *nodepb.Ask) { t.send(ask.GetSend(), ask) },
+			run:   func(t *stepper, ask *nodepb.Ask) { t.send(ask.GetSend(), ask) },
 		},
 		{body: (*nodepb.Ask_List)(nil), peerRowsOnly: true, run: (*stepper).list},
 		{

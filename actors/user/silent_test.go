@@ -132,11 +132,10 @@ func TestEarlierContactsStay(t *testing.T) {
 	p.expectContacts(true)
 }
 
-// blockingPair has Bob block Alice while he is in a group.
+// blockingPair has Bob block Alice.
 func blockingPair(t *testing.T) pair {
 	p := newPair(t)
 	p.run("block bob/1 alice")
-	p.submit("bob", &nodepb.Ask{Asker: "carol", Body: &nodepb.Ask_ReserveGroup{ReserveGroup: &nodepb.ReserveGroup{Group: "g_x"}}})
 	return p
 }
 
@@ -199,14 +198,9 @@ func TestBlockLetsKeysThrough(t *testing.T) {
 	}
 }
 
-// Only a member of a group needs keys, and only from the level on.
-func TestBlockDiscardsNeedlessKeys(t *testing.T) {
-	p := newPair(t)
-	p.run("block bob/1 alice")
-	p.post("bob", p.message("alice", "bob", "key"))
-	p.expectWaiting("bob", 1)
-
-	p = blockingPair(t)
+// Keys pass a block only from the level on.
+func TestBlockDiscardsKeysBelowTheLevel(t *testing.T) {
+	p := blockingPair(t)
 	p.level = feature.Operations
 	p.post("bob", p.message("alice", "bob", "key"))
 	p.expectWaiting("bob", 1)

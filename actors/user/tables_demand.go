@@ -113,8 +113,6 @@ func (s *State) prepareTables(in actor.Input, rows actor.Rows) error {
 		}
 	}
 	switch m := in.(type) {
-	case *nodepb.Send:
-		return prepareBlockedKey(s, m, rows)
 	case *nodepb.Typing:
 		return s.needPeerRow(m.GetOrigin().GetUser(), rows)
 	case *nodepb.Signal:
