@@ -219,7 +219,11 @@ func (f *fullScreen) key(k tea.KeyPressMsg) tea.Cmd {
 	}
 	name := k.String()
 	if f.view.Help == screen.Shown {
-		return f.keyInHelp(name)
+		if name != "/" || f.sticky {
+			return f.keyInHelp(name)
+		}
+		// A panel may name the command to type next. Without its slash, that would be sent as a message.
+		f.keyInHelp("esc")
 	}
 	switch name {
 	case "ctrl+c":

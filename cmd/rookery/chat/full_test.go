@@ -71,6 +71,15 @@ func (k *keyboard) holds(input string) {
 	}
 }
 
+// A panel may name a command, whose slash must not just close the panel.
+func TestACommandTypedOverAPanelKeepsItsSlash(t *testing.T) {
+	url, _ := startNode(t)
+	k := newKeyboard(newPerson(t, url, "alice").sit())
+	k.press(tea.KeyF1, 0)
+	k.types("/logout ben")
+	k.holds("/logout ben")
+}
+
 // Whatever keys are pressed, typed text leaves the input only once it is saved.
 func TestKeys(t *testing.T) {
 	url, _ := startNode(t)
