@@ -74,7 +74,9 @@ func (k *keyboard) holds(input string) {
 // A panel may name a command, whose slash must not just close the panel.
 func TestACommandTypedOverAPanelKeepsItsSlash(t *testing.T) {
 	url, _ := startNode(t)
-	k := newKeyboard(newPerson(t, url, "alice").sit())
+	s := newPerson(t, url, "alice").sit()
+	defer s.leave()
+	k := newKeyboard(s)
 	k.press(tea.KeyF1, 0)
 	k.types("/logout ben")
 	k.holds("/logout ben")
