@@ -3269,7 +3269,7 @@ components:
       properties:
         user: { $ref: "#/components/schemas/UserId" }
         role: { $ref: "#/components/schemas/Role" }
-        epoch: { $ref: "#/components/schemas/Number64", description: "The group's epoch when this member joined, or when its devices or keys may last have changed. Absent if unknown." }
+        epoch: { $ref: "#/components/schemas/Number64", description: "The group's epoch when this member joined, or when its devices or keys may last have changed. Absent unless the group is encrypted." }
     Group: { allOf: [{ $ref: "#/components/schemas/GroupWithoutRole" }, { required: [role] }] }
     GroupWithoutRole:
       type: object

@@ -103,7 +103,7 @@ func TestChatLogin(t *testing.T) {
 	a.answers(`Password of alice`, "wrong horse!")
 	a.shows(`no such name with that password`)
 	a.answers(`Password of alice`, "correct horse")
-	a.shows(`online$`, `no recipient`)
+	a.shows(`online$`, `no recipient|device 2 was linked`) // the test's own device has no keys
 	a.typed("/to alice")
 	a.key("Enter")
 

@@ -366,6 +366,9 @@ func chatLines(t *testing.T, s *server, state, user, password, input string, mor
 	return masked(stdout.String()), masked(stderr.String()), cmd.ProcessState.ExitCode()
 }
 
+// deviceWarning is the line about a device without keys, which comes in whichever run first notices it.
+var deviceWarning = regexp.MustCompile(`.*(has a new device|was linked to your account without approval).*\n`)
+
 // The same by lines through pipes, as a script would.
 func TestChatByLines(t *testing.T) {
 	s := startServer(t)
@@ -373,6 +376,7 @@ func TestChatByLines(t *testing.T) {
 	run := func(user, password, input, want, complaint string, code int, more ...string) {
 		t.Helper()
 		out, errs, got := chatLines(t, s, filepath.Join(dir, user), user, password, input, more...)
+		out = deviceWarning.ReplaceAllString(out, "")
 		if out != want || !strings.Contains(errs, complaint) || complaint == "" && errs != "" || got != code {
 			t.Errorf("%s typed %q\nexit %d, want %d\ngot\n%swant\n%sand on stderr %q, want %q", user, input, got, code, out, want, errs, complaint)
 		}
@@ -388,7 +392,7 @@ func TestChatByLines(t *testing.T) {
 				t.Fatalf("exit %d: %s", code, errs)
 			}
 			for line := range strings.Lines(out) {
-				if !strings.HasPrefix(line, "* ") && !strings.Contains(line, "delivered") && !strings.Contains(line, "has a new device") || slices.Contains(want, strings.TrimSpace(line)) {
+				if !strings.HasPrefix(line, "* ") && !strings.Contains(line, "delivered") && !deviceWarning.MatchString(line) || slices.Contains(want, strings.TrimSpace(line)) {
 					seen = append(seen, strings.TrimSpace(line))
 				}
 			}

@@ -25,11 +25,10 @@ func (g *group) showsEpoch(level feature.Level) bool {
 // memberEpoch is the epoch at which a member's devices may last have changed, or 0 if that is
 // unknown. Changes are not tracked before the group is encrypted, and a restore may undo some.
 func (g *group) memberEpoch(m *storepb.GroupMemberRow, era actor.Era) uint64 {
-	epoch := max(m.GetEpoch(), g.row.GetEncryptedAt())
-	if epoch == 0 {
+	if g.row.GetEncryptedAt() == 0 {
 		return 0
 	}
-	return max(epoch, firstEpoch(era))
+	return max(m.GetEpoch(), g.row.GetEncryptedAt(), firstEpoch(era))
 }
 
 // raiseEpoch stores and returns the next epoch. It returns 0 if the group has none.
