@@ -21,6 +21,8 @@ type Cluster struct {
 	Shards  uint32 `json:"shards"`
 	// Replicas is how many each group should have.
 	Replicas int `json:"replicas"`
+	// OK is true if users are served and nothing needs the operator. Summary then begins with OK.
+	OK bool `json:"ok"`
 	// FullyReplicated is true if every group has a leader and three healthy replicas
 	// on the wanted nodes, and so has every media file. That takes at least three data nodes.
 	FullyReplicated bool        `json:"fullyReplicated"`
@@ -52,6 +54,8 @@ type Member struct {
 	Media *Media `json:"media,omitempty"`
 	// Traffic is absent if the node does not answer, and below feature level 7.
 	Traffic *Traffic `json:"traffic,omitempty"`
+	// Problems are those that the node reports. Older versions report none.
+	Problems []Problem `json:"problems,omitempty"`
 }
 
 // Unreachable is the state of a member that should be ready but sent no report.
@@ -62,6 +66,7 @@ type RaftGroup struct {
 	Group    uint32    `json:"group"`
 	Leader   uint16    `json:"leader"` // node number, or 0
 	Term     uint64    `json:"term"`
+	Last     uint64    `json:"last"`   // index of the leader's last log entry
 	Wanted   []uint16  `json:"wanted"` // nodes that should hold it, preferred leader first
 	Replicas []Replica `json:"replicas"`
 }
@@ -102,11 +107,12 @@ func Of(v *control.View, reports Reports) Cluster {
 		s.FullyReplicated = s.FullyReplicated && member.Media.Replicated()
 		s.Members = append(s.Members, member)
 	}
+	s.OK = s.Healthy()
 	return s
 }
 
 func groupOf(v *control.View, id uint32, g *controlpb.RaftGroup) RaftGroup {
-	st := RaftGroup{Group: id, Term: g.GetTerm(), Wanted: slices.Clone(v.Of(id)), Replicas: []Replica{}}
+	st := RaftGroup{Group: id, Term: g.GetTerm(), Last: g.GetLast(), Wanted: slices.Clone(v.Of(id)), Replicas: []Replica{}}
 	if leader, ok := v.Node(g.GetLeader()); ok {
 		st.Leader = leader.Number
 	}
@@ -139,7 +145,7 @@ func (r Replica) healthy() bool { return !r.Learner && r.Active && r.Lag <= maxL
 func (s *Cluster) memberOf(m control.Member, report *controlpb.Report) Member {
 	st := Member{
 		Number: m.Number, Node: m.Node, State: m.State.String(), Since: m.Since.UTC(), Answers: report != nil, Roles: m.Roles, Zone: m.Zone, Version: m.Version,
-		Gossip: m.Gossip, Peer: m.Peer, Clients: m.Clients,
+		Gossip: m.Gossip, Peer: m.Peer, Clients: m.Clients, Problems: problemsOf(report),
 	}
 	if m.State == control.Ready && !st.Answers {
 		st.State = Unreachable

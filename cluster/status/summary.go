@@ -9,6 +9,15 @@ import (
 	"github.com/rookery-im/rookery/cluster/control"
 )
 
+// Healthy reports whether the summary is OK.
+func (s Cluster) Healthy() bool { return strings.HasPrefix(s.Summary(), "OK") }
+
+// OtherProblems returns the problems that the summary does not name.
+func (s Cluster) OtherProblems() []string {
+	summary := s.Summary()
+	return slices.DeleteFunc(s.Problems(), func(p string) bool { return strings.Contains(summary, p) })
+}
+
 // Summary states the cluster's health, the cause of a fault, and what to do about it.
 func (s Cluster) Summary() string {
 	var leaderless, underReplicated, dataNodes int
@@ -29,10 +38,14 @@ func (s Cluster) Summary() string {
 			underReplicated++
 		}
 	}
+	problems := s.Problems()
 	advice := func(ifAllReachable string) string {
 		down := fmt.Sprintf("%d of %d nodes", len(unreachable), len(s.Members))
 		switch len(unreachable) {
 		case 0:
+			if len(problems) > 0 {
+				return "On " + problems[0]
+			}
 			return ifAllReachable
 		case 1:
 			return fmt.Sprintf("%s is unreachable (%s). Start it, or remove it.", down, unreachable[0])
@@ -41,14 +54,20 @@ func (s Cluster) Summary() string {
 	}
 	const electing = "Every node is reachable. If this lasts, check the nodes' logs."
 	switch {
-	case s.FullyReplicated:
-		return strings.TrimSpace("OK: fully replicated. Every Raft group has three replicas. " + advice(""))
-	case leaderless == int(s.Shards):
+	case leaderless > 0 && leaderless == int(s.Shards):
 		return "UNAVAILABLE: no shard has a leader. " + advice(electing)
 	case leaderless > 0:
 		return fmt.Sprintf("UNAVAILABLE: no leader for %d of %d shards. %s", leaderless, s.Shards, advice(electing))
+	case len(s.Members) > 0 && !slices.ContainsFunc(s.Members, Member.serves):
+		return "UNAVAILABLE: no node serves clients. " + advice("Add a node with the role gateway.")
 	case len(s.Groups) > 0 && !hasLeader(s, s.Groups[0]):
 		return "DEGRADED: the meta group has no leader, so nodes cannot join and invitations do not work. " + advice(electing)
+	case len(problems) > 0 && len(unreachable) == 0:
+		return "DEGRADED: " + problems[0]
+	case s.FullyReplicated && len(unreachable) > 0:
+		return "DEGRADED: all data has three replicas, but " + advice("")
+	case s.FullyReplicated:
+		return "OK: fully replicated. Every Raft group has three replicas."
 	case dataNodes < control.Replicas:
 		return fmt.Sprintf("NOT FULLY REPLICATED: three replicas need three data nodes, and the cluster has %d. %s", dataNodes, advice("Add nodes with --join or --join-token."))
 	case underReplicated > 0:

@@ -20,6 +20,7 @@ func (c *call) fetchStatus(ctx context.Context) (s status.Cluster, err error) {
 			s.Members[i].State = status.Unreachable
 		}
 	}
+	s.OK = err == nil && s.Healthy() // an older node does not say
 	return s, err
 }
 
@@ -54,7 +55,11 @@ func (c *call) list(ctx context.Context) error {
 
 // show prints a status for a person.
 func show(out io.Writer, s status.Cluster) {
-	fmt.Fprintf(out, "%s\nCluster %s, %d shards.\n\n", s.Summary(), s.Cluster, s.Shards)
+	fmt.Fprintln(out, s.Summary())
+	for _, p := range s.OtherProblems() {
+		fmt.Fprintln(out, "Also on", p)
+	}
+	fmt.Fprintf(out, "Cluster %s, %d shards.\n\n", s.Cluster, s.Shards)
 	table(out, func(w io.Writer) {
 		fmt.Fprintln(w, "NUMBER\tNODE\tSTATE\tREACHABLE\tGROUPS\tLEADS\tGOSSIP\tPEER\tCLIENTS")
 		for _, m := range s.Members {

@@ -15,7 +15,7 @@ func TestSummary(t *testing.T) {
 		s := status.Cluster{Shards: uint32(len(leaders) - 1)}
 		var replicas []status.Replica
 		for i := range nodes {
-			s.Members = append(s.Members, status.Member{Number: uint16(i + 1), Peer: fmt.Sprint("10.0.0.", i+1), Answers: i < reachable, Roles: []string{"data"}})
+			s.Members = append(s.Members, status.Member{Number: uint16(i + 1), Peer: fmt.Sprint("10.0.0.", i+1), Answers: i < reachable, Roles: []string{"data", "gateway"}})
 			replicas = append(replicas, status.Replica{Number: uint16(i + 1)})
 		}
 		for i, leader := range leaders {

@@ -44,10 +44,14 @@ func (n *Node) openClientTLS() (err error) {
 			return err
 		}
 		server.TLSConfig, expires = n.acme.TLS(), n.acme.Expires
+		for _, domain := range a.Domains {
+			n.checks.Add(certificateCheck(domain, server.TLSConfig, domain))
+		}
 	} else {
 		if server.TLSConfig, err = conns.TLS(n.cfg.TLSCert, n.cfg.TLSKey, log); err != nil {
 			return err
 		}
+		n.checks.Add(certificateCheck("clients", server.TLSConfig, ""))
 		current := server.TLSConfig.GetCertificate
 		expires = func() int64 {
 			cert, _ := current(nil) // it falls back on the last good pair

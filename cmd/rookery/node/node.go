@@ -88,6 +88,8 @@ type Node struct {
 	stop, done chan struct{}
 	stopOnce   sync.Once
 
+	checks status.Checks // what `rookery ctl status` reports as problems
+
 	saveTimeMu sync.Mutex
 	drainMu    sync.Mutex // orders drain and undrain
 

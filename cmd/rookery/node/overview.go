@@ -13,13 +13,7 @@ func (n *Node) overview(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	warnings := []string{}
-	if err := n.serving(); err != nil {
-		warnings = append(warnings, "not serving: "+err.Error())
-	}
-	if text := n.clock.Warning(); text != "" {
-		warnings = append(warnings, text)
-	}
+	warnings := append([]string{}, s.OtherProblems()...)
 	return map[string]any{"node": n.dir.Node(), "summary": s.Summary(), "warnings": warnings, "status": s}, nil
 }
 

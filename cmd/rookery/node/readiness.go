@@ -14,6 +14,7 @@ var (
 	errNoGateway  = errors.New("this node does not have the role gateway")
 	errLeaving    = errors.New("this node is leaving its cluster")
 	errDraining   = errors.New("the node is draining")
+	errReplaying  = errors.New("the node is replaying its log")
 	errStalled    = errors.New("the event loop is stalled, perhaps waiting for the disk")
 )
 
@@ -70,11 +71,12 @@ type loopHealth struct {
 	err, checkpointErr error
 	lag                time.Duration
 	groups             int
+	replaying          bool
 	at                 time.Time
 }
 
 func (l *loop) measureHealth() *loopHealth {
-	return &loopHealth{l.replicas.Err(), l.replicas.CheckpointErr(), l.lag, len(l.replicas.RaftGroups()), time.Now()}
+	return &loopHealth{l.replicas.Err(), l.replicas.CheckpointErr(), l.lag, len(l.replicas.RaftGroups()), l.store != nil && !l.replayed, time.Now()}
 }
 
 func (l *loop) publishHealth() {
@@ -96,6 +98,7 @@ func (n *Node) loopHealth() (all loopHealth) {
 		h := l.health.Load()
 		all.err, all.checkpointErr = cmp.Or(all.err, h.err), cmp.Or(all.checkpointErr, h.checkpointErr)
 		all.lag, all.groups = max(all.lag, h.lag), all.groups+h.groups
+		all.replaying = all.replaying || h.replaying
 		if all.at.IsZero() || h.at.Before(all.at) {
 			all.at = h.at
 		}

@@ -32,7 +32,7 @@ func (n *Node) openShards() error {
 		}
 	}
 	replicaSets{n}.listen()
-	n.agent.SetReplicas(replicaSets{n})
+	n.agent.SetReplicas(newReporter(n))
 	if n.light() {
 		return nil
 	}

@@ -1070,6 +1070,7 @@ type Request struct {
 	//	*Request_GetRecord
 	//	*Request_PutRecord
 	//	*Request_CheckReturning
+	//	*Request_CancelLeave
 	Body          isRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1290,6 +1291,15 @@ func (x *Request) GetCheckReturning() string {
 	return ""
 }
 
+func (x *Request) GetCancelLeave() uint32 {
+	if x != nil {
+		if x, ok := x.Body.(*Request_CancelLeave); ok {
+			return x.CancelLeave
+		}
+	}
+	return 0
+}
+
 type isRequest_Body interface {
 	isRequest_Body()
 }
@@ -1379,6 +1389,11 @@ type Request_CheckReturning struct {
 	CheckReturning string `protobuf:"bytes,32,opt,name=check_returning,json=checkReturning,proto3,oneof"`
 }
 
+type Request_CancelLeave struct {
+	// cancel_leave is the number of a leaving member. Feature level 8.
+	CancelLeave uint32 `protobuf:"varint,45,opt,name=cancel_leave,json=cancelLeave,proto3,oneof"`
+}
+
 func (*Request_Admit) isRequest_Body() {}
 
 func (*Request_Ready) isRequest_Body() {}
@@ -1416,6 +1431,8 @@ func (*Request_GetRecord) isRequest_Body() {}
 func (*Request_PutRecord) isRequest_Body() {}
 
 func (*Request_CheckReturning) isRequest_Body() {}
+
+func (*Request_CancelLeave) isRequest_Body() {}
 
 // PutRecord writes a record. An empty value deletes it.
 type PutRecord struct {
@@ -1820,8 +1837,10 @@ type Report struct {
 	// media is absent where the node has no media files and lacks none.
 	Media *MediaReport `protobuf:"bytes,10,opt,name=media,proto3" json:"media,omitempty"`
 	// settings are those that should be the same on all nodes, by name. Feature level 7.
-	Settings      map[string]string `protobuf:"bytes,30,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	Traffic       *Traffic          `protobuf:"bytes,31,opt,name=traffic,proto3" json:"traffic,omitempty"` // from feature level 7
+	Settings map[string]string `protobuf:"bytes,30,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Traffic  *Traffic          `protobuf:"bytes,31,opt,name=traffic,proto3" json:"traffic,omitempty"` // from feature level 7
+	// problems are sent at every feature level, because they matter during an upgrade. Older nodes ignore them.
+	Problems      []*Problem `protobuf:"bytes,40,rep,name=problems,proto3" json:"problems,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1898,6 +1917,82 @@ func (x *Report) GetTraffic() *Traffic {
 	return nil
 }
 
+func (x *Report) GetProblems() []*Problem {
+	if x != nil {
+		return x.Problems
+	}
+	return nil
+}
+
+// Problem is something about a node that needs the operator.
+type Problem struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	Cause         string                 `protobuf:"bytes,2,opt,name=cause,proto3" json:"cause,omitempty"`
+	Next          string                 `protobuf:"bytes,3,opt,name=next,proto3" json:"next,omitempty"`
+	NotServing    bool                   `protobuf:"varint,4,opt,name=not_serving,json=notServing,proto3" json:"not_serving,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Problem) Reset() {
+	*x = Problem{}
+	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Problem) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Problem) ProtoMessage() {}
+
+func (x *Problem) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Problem.ProtoReflect.Descriptor instead.
+func (*Problem) Descriptor() ([]byte, []int) {
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *Problem) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Problem) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *Problem) GetNext() string {
+	if x != nil {
+		return x.Next
+	}
+	return ""
+}
+
+func (x *Problem) GetNotServing() bool {
+	if x != nil {
+		return x.NotServing
+	}
+	return false
+}
+
 // Traffic is what one node has served since it started.
 type Traffic struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -1917,7 +2012,7 @@ type Traffic struct {
 
 func (x *Traffic) Reset() {
 	*x = Traffic{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1929,7 +2024,7 @@ func (x *Traffic) String() string {
 func (*Traffic) ProtoMessage() {}
 
 func (x *Traffic) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1942,7 +2037,7 @@ func (x *Traffic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Traffic.ProtoReflect.Descriptor instead.
 func (*Traffic) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{19}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Traffic) GetStarted() uint64 {
@@ -2025,7 +2120,7 @@ type MediaReport struct {
 
 func (x *MediaReport) Reset() {
 	*x = MediaReport{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2037,7 +2132,7 @@ func (x *MediaReport) String() string {
 func (*MediaReport) ProtoMessage() {}
 
 func (x *MediaReport) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2050,7 +2145,7 @@ func (x *MediaReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MediaReport.ProtoReflect.Descriptor instead.
 func (*MediaReport) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{20}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *MediaReport) GetFiles() uint64 {
@@ -2099,7 +2194,7 @@ type Levels struct {
 
 func (x *Levels) Reset() {
 	*x = Levels{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2111,7 +2206,7 @@ func (x *Levels) String() string {
 func (*Levels) ProtoMessage() {}
 
 func (x *Levels) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2124,7 +2219,7 @@ func (x *Levels) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Levels.ProtoReflect.Descriptor instead.
 func (*Levels) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{21}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Levels) GetSupported() uint32 {
@@ -2154,7 +2249,7 @@ type RaftGroup struct {
 
 func (x *RaftGroup) Reset() {
 	*x = RaftGroup{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2166,7 +2261,7 @@ func (x *RaftGroup) String() string {
 func (*RaftGroup) ProtoMessage() {}
 
 func (x *RaftGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2179,7 +2274,7 @@ func (x *RaftGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftGroup.ProtoReflect.Descriptor instead.
 func (*RaftGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{22}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RaftGroup) GetGroup() uint32 {
@@ -2229,7 +2324,7 @@ type Replica struct {
 
 func (x *Replica) Reset() {
 	*x = Replica{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2241,7 +2336,7 @@ func (x *Replica) String() string {
 func (*Replica) ProtoMessage() {}
 
 func (x *Replica) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2254,7 +2349,7 @@ func (x *Replica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replica.ProtoReflect.Descriptor instead.
 func (*Replica) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{23}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Replica) GetNode() string {
@@ -2356,7 +2451,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x05pulse\x18\x04 \x01(\v2\x1d.rookery.control.v1.HeartbeatH\x00R\x05pulseB\x06\n" +
 	"\x04body\"%\n" +
 	"\tHeartbeat\x12\x18\n" +
-	"\aversion\x18\x01 \x01(\x04R\aversion\"\xc4\a\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\"\xe9\a\n" +
 	"\aRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x122\n" +
 	"\x05admit\x18\x02 \x01(\v2\x1a.rookery.control.v1.MemberH\x00R\x05admit\x121\n" +
@@ -2382,7 +2477,8 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"get_record\x18\x1e \x01(\tH\x00R\tgetRecord\x12>\n" +
 	"\n" +
 	"put_record\x18\x1f \x01(\v2\x1d.rookery.control.v1.PutRecordH\x00R\tputRecord\x12)\n" +
-	"\x0fcheck_returning\x18  \x01(\tH\x00R\x0echeckReturningB\x06\n" +
+	"\x0fcheck_returning\x18  \x01(\tH\x00R\x0echeckReturning\x12#\n" +
+	"\fcancel_leave\x18- \x01(\rH\x00R\vcancelLeaveB\x06\n" +
 	"\x04body\"f\n" +
 	"\tPutRecord\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
@@ -2412,7 +2508,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\aexpires\x18\b \x01(\x04R\aexpires\x122\n" +
 	"\x06report\x18\t \x01(\v2\x1a.rookery.control.v1.ReportR\x06report\x125\n" +
 	"\bapi_keys\x18\x14 \x03(\v2\x1a.rookery.control.v1.APIKeyR\aapiKeys\x12\x16\n" +
-	"\x06record\x18\x1e \x01(\fR\x06record\"\xf8\x02\n" +
+	"\x06record\x18\x1e \x01(\fR\x06record\"\xb1\x03\n" +
 	"\x06Report\x123\n" +
 	"\x05leads\x18\x01 \x03(\v2\x1d.rookery.control.v1.RaftGroupR\x05leads\x12\x14\n" +
 	"\x05holds\x18\x02 \x03(\rR\x05holds\x122\n" +
@@ -2420,10 +2516,17 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x05media\x18\n" +
 	" \x01(\v2\x1f.rookery.control.v1.MediaReportR\x05media\x12D\n" +
 	"\bsettings\x18\x1e \x03(\v2(.rookery.control.v1.Report.SettingsEntryR\bsettings\x125\n" +
-	"\atraffic\x18\x1f \x01(\v2\x1b.rookery.control.v1.TrafficR\atraffic\x1a;\n" +
+	"\atraffic\x18\x1f \x01(\v2\x1b.rookery.control.v1.TrafficR\atraffic\x127\n" +
+	"\bproblems\x18( \x03(\v2\x1b.rookery.control.v1.ProblemR\bproblems\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8b\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"h\n" +
+	"\aProblem\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x14\n" +
+	"\x05cause\x18\x02 \x01(\tR\x05cause\x12\x12\n" +
+	"\x04next\x18\x03 \x01(\tR\x04next\x12\x1f\n" +
+	"\vnot_serving\x18\x04 \x01(\bR\n" +
+	"notServing\"\x8b\x02\n" +
 	"\aTraffic\x12\x18\n" +
 	"\astarted\x18\x01 \x01(\x04R\astarted\x12\x16\n" +
 	"\x06uptime\x18\x02 \x01(\x04R\x06uptime\x12\x1a\n" +
@@ -2482,7 +2585,7 @@ func file_rookery_control_v1_control_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_control_v1_control_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_rookery_control_v1_control_proto_goTypes = []any{
 	(MemberState)(0),    // 0: rookery.control.v1.MemberState
 	(Outcome)(0),        // 1: rookery.control.v1.Outcome
@@ -2505,12 +2608,13 @@ var file_rookery_control_v1_control_proto_goTypes = []any{
 	(*Redemption)(nil),  // 18: rookery.control.v1.Redemption
 	(*Response)(nil),    // 19: rookery.control.v1.Response
 	(*Report)(nil),      // 20: rookery.control.v1.Report
-	(*Traffic)(nil),     // 21: rookery.control.v1.Traffic
-	(*MediaReport)(nil), // 22: rookery.control.v1.MediaReport
-	(*Levels)(nil),      // 23: rookery.control.v1.Levels
-	(*RaftGroup)(nil),   // 24: rookery.control.v1.RaftGroup
-	(*Replica)(nil),     // 25: rookery.control.v1.Replica
-	nil,                 // 26: rookery.control.v1.Report.SettingsEntry
+	(*Problem)(nil),     // 21: rookery.control.v1.Problem
+	(*Traffic)(nil),     // 22: rookery.control.v1.Traffic
+	(*MediaReport)(nil), // 23: rookery.control.v1.MediaReport
+	(*Levels)(nil),      // 24: rookery.control.v1.Levels
+	(*RaftGroup)(nil),   // 25: rookery.control.v1.RaftGroup
+	(*Replica)(nil),     // 26: rookery.control.v1.Replica
+	nil,                 // 27: rookery.control.v1.Report.SettingsEntry
 }
 var file_rookery_control_v1_control_proto_depIdxs = []int32{
 	0,  // 0: rookery.control.v1.Member.state:type_name -> rookery.control.v1.MemberState
@@ -2537,17 +2641,18 @@ var file_rookery_control_v1_control_proto_depIdxs = []int32{
 	10, // 21: rookery.control.v1.Response.view:type_name -> rookery.control.v1.View
 	20, // 22: rookery.control.v1.Response.report:type_name -> rookery.control.v1.Report
 	5,  // 23: rookery.control.v1.Response.api_keys:type_name -> rookery.control.v1.APIKey
-	24, // 24: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
-	23, // 25: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
-	22, // 26: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
-	26, // 27: rookery.control.v1.Report.settings:type_name -> rookery.control.v1.Report.SettingsEntry
-	21, // 28: rookery.control.v1.Report.traffic:type_name -> rookery.control.v1.Traffic
-	25, // 29: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
-	30, // [30:30] is the sub-list for method output_type
-	30, // [30:30] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	25, // 24: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
+	24, // 25: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
+	23, // 26: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
+	27, // 27: rookery.control.v1.Report.settings:type_name -> rookery.control.v1.Report.SettingsEntry
+	22, // 28: rookery.control.v1.Report.traffic:type_name -> rookery.control.v1.Traffic
+	21, // 29: rookery.control.v1.Report.problems:type_name -> rookery.control.v1.Problem
+	26, // 30: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
+	31, // [31:31] is the sub-list for method output_type
+	31, // [31:31] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_rookery_control_v1_control_proto_init() }
@@ -2581,6 +2686,7 @@ func file_rookery_control_v1_control_proto_init() {
 		(*Request_GetRecord)(nil),
 		(*Request_PutRecord)(nil),
 		(*Request_CheckReturning)(nil),
+		(*Request_CancelLeave)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -2588,7 +2694,7 @@ func file_rookery_control_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_control_v1_control_proto_rawDesc), len(file_rookery_control_v1_control_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   25,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
