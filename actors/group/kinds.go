@@ -43,6 +43,15 @@ type Settings struct {
 	DeliveriesPerSecond int
 	// ShardOf returns the shard of a user or group.
 	ShardOf func(id string) uint32
+	// Current, if set, gives the Members and DeliveriesPerSecond in force. Any goroutine may call it.
+	Current func() *Settings
+}
+
+func (set *Settings) current() *Settings {
+	if set.Current != nil {
+		return set.Current()
+	}
+	return set
 }
 
 // Kinds returns the actor kinds of groups and of their branches.

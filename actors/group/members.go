@@ -72,7 +72,7 @@ func (g *group) capacity() int {
 	if g.channel != nil {
 		return limits.ChannelMembers
 	}
-	return g.set.Members
+	return g.set.current().Members
 }
 
 func (t *step) putMember(m *storepb.GroupMemberRow) {

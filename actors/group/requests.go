@@ -122,7 +122,7 @@ func (t *step) create(owner string, account uint64, m *nodepb.CreateGroup) (*nod
 		if f := cmp.Or(t.output.ctx.Level.Require(feature.Channels, "creating a channel"), t.outboxFull()); f != nil {
 			return nil, f
 		}
-	} else if 1+len(m.GetMembers()) > t.set.Members {
+	} else if 1+len(m.GetMembers()) > t.set.current().Members {
 		return nil, t.memberLimit("members")
 	}
 	members := []*storepb.GroupMember{t.newMember(owner, account, roleOwner)}

@@ -124,7 +124,7 @@ const budgetBurst = 2 * time.Second
 // group is already further ahead of its rate than allowed.
 func (t *step) spendBudget(ahead time.Duration) *nodepb.Fault {
 	now, burst := t.output.ctx.Now*1000, uint64(ahead.Microseconds())
-	rate := t.set.DeliveriesPerSecond
+	rate := t.set.current().DeliveriesPerSecond
 	if t.channel != nil {
 		rate *= limits.ChannelRateFactor
 	}

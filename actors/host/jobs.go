@@ -9,6 +9,7 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/hook"
 	"github.com/rookery-im/rookery/internal/invariant"
 	"github.com/rookery-im/rookery/internal/job"
 	"github.com/rookery-im/rookery/internal/limits"
@@ -228,4 +229,10 @@ func (qs *jobQueues) report(m *Metrics) {
 			q.reportedJobs, q.reportedSize = q.jobs, q.size
 		}
 	}
+}
+
+// SetWebhooks replaces Config.Webhooks and Config.WebhookQueue. The jobs that wait stay.
+func (s *Shard) SetWebhooks(filter *hook.Filter, queue int) {
+	s.cfg.Webhooks, s.cfg.WebhookQueue = filter, cmp.Or(queue, limits.WebhookQueue)
+	s.jobs[job.Webhooks].capacity = uint64(s.cfg.WebhookQueue)
 }

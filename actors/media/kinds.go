@@ -30,6 +30,8 @@ type Settings struct {
 	TimeToLive time.Duration
 	// Quota is how many bytes a user may upload on one day.
 	Quota int64
+	// CurrentQuota, if set, replaces Quota.
+	CurrentQuota func() int64
 }
 
 // Kinds returns the actor kinds of files and of users' uploads.

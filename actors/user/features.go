@@ -52,6 +52,7 @@ type handler struct {
 // kind is what all users of one event loop share.
 type kind struct {
 	settings Settings
+	current  func() Settings // if set, it replaces settings before each step
 	tables   []table
 	handlers map[reflect.Type]handler
 	ignores  []func(s *State, peer string) bool
@@ -61,8 +62,17 @@ type kind struct {
 
 // Kind returns the actor kind of users. Their ids have no prefix. All users of
 // one Kind must run on the same goroutine.
-func Kind(set Settings) actor.Kind {
-	k := newKind(set, features())
+func Kind(set Settings) actor.Kind { return newKind(set, features()).actorKind() }
+
+// LiveKind is Kind with settings that may change between steps. Users are loaded off their
+// goroutine, so current must be safe for concurrent use.
+func LiveKind(current func() Settings) actor.Kind {
+	k := newKind(current(), features())
+	k.current = current
+	return k.actorKind()
+}
+
+func (k *kind) actorKind() actor.Kind {
 	return actor.Kind{Name: "user", Load: func(id string, rows actor.Rows, attachments []actor.Attachment) (actor.Core, error) {
 		s, err := k.load(id, rows, attachments)
 		if err != nil {

@@ -14,6 +14,7 @@ import (
 // tables. It drops the attachments of devices that are not linked.
 func (k *kind) load(id string, rows actor.Rows, attachments []actor.Attachment) (*State, error) {
 	s := &State{id: id, kind: k, settings: k.settings, head: 1, convs: map[string]*conv{}}
+	s.refreshSettings()
 	l := loader{rows: rows}
 	l.one(mailbox.Account, func(v []byte) error {
 		s.account = &storepb.AccountRow{}

@@ -10,6 +10,7 @@ import (
 
 // Prepare implements actor.Core. It loads the conversations and other rows that the input needs.
 func (s *State) Prepare(in actor.Input, rows actor.Rows) error {
+	s.refreshSettings()
 	for _, peer := range s.peersFor(in) {
 		if err := s.needPeer(peer, rows); err != nil {
 			return err

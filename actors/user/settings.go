@@ -51,3 +51,9 @@ func (set Settings) pushDelay() uint64 { return millis(cmp.Or(set.PushDelay, lim
 func (set Settings) refresh() uint64 {
 	return min(uint64(limits.SeenWithin.Milliseconds()), set.ttl()/4) //nolint:gosec // positive
 }
+
+func (s *State) refreshSettings() {
+	if s.kind.current != nil {
+		s.settings = s.kind.current()
+	}
+}

@@ -28,8 +28,7 @@ const (
 // returning device earns credit, and the rate multiplies with each round of hellos.
 type acceptLimiter struct {
 	// Immutable.
-	perSecond float64
-	now       func() time.Time
+	now func() time.Time
 
 	// Guarded by mu.
 	messages    int
@@ -37,10 +36,11 @@ type acceptLimiter struct {
 
 	loaded atomic.Bool
 
-	mu       sync.Mutex // there may be several listeners
-	used     float64    // tokens of the burst; negative values are credit
-	at       time.Time
-	priority time.Time // when the priority connections so far are paid for
+	mu        sync.Mutex // there may be several listeners
+	perSecond float64
+	used      float64 // tokens of the burst; negative values are credit
+	at        time.Time
+	priority  time.Time // when the priority connections so far are paid for
 }
 
 func newAcceptLimiter(perSecond int, now func() time.Time) *acceptLimiter {
@@ -49,9 +49,10 @@ func newAcceptLimiter(perSecond int, now func() time.Time) *acceptLimiter {
 
 // allow takes a token, or reports that there is none.
 func (a *acceptLimiter) allow() bool {
-	now, burst := a.now(), a.perSecond/burstDivisor
+	now := a.now()
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	burst := a.perSecond / burstDivisor
 	if refill := max(0, now.Sub(a.at).Seconds()) * a.perSecond; a.used > 0 {
 		a.used = max(0, a.used-refill)
 	} else {
@@ -77,6 +78,13 @@ func (a *acceptLimiter) allowPriority() bool {
 	}
 	a.priority = now.Add(debt + time.Duration(priorityDivisor*float64(time.Second)/a.perSecond))
 	return true
+}
+
+// SetAcceptRate replaces Config.AcceptRate. It must be above 0.
+func (g *Gate) SetAcceptRate(perSecond int) {
+	g.rate.mu.Lock()
+	defer g.rate.mu.Unlock()
+	g.rate.perSecond = float64(perSecond)
 }
 
 // Returned raises the accept rate for a moment. The caller reports each device

@@ -50,10 +50,12 @@ func (a *API) limitUser(user string) *nodepb.Fault {
 
 // register: POST /v1/users.
 func (a *API) register(c *call) (reply, *nodepb.Fault) {
-	switch {
+	switch c.mode = a.live.Load().Mode; {
 	case a.cfg.Tokens.External():
 		return reply{}, issuerOnly("registration is off")
-	case a.cfg.Mode == Closed:
+	case c.mode == Pending:
+		return reply{}, fault.New(fault.Unavailable, "", "this node has not yet heard from its cluster who may register; try again")
+	case c.mode == Closed:
 		return reply{}, fault.New(fault.PermissionDenied, fault.ReasonClosed, "registration is closed")
 	}
 	if f := a.limitAddress(c); f != nil {
@@ -158,7 +160,7 @@ func (a *API) redeemInvite(c *call, code, user string) (*nodepb.Fault, error) {
 
 // invited runs one step of the invitation check, if registration needs invitations.
 func (a *API) invited(c *call, step func(c *call, code, user string) (*nodepb.Fault, error), code, user string) *nodepb.Fault {
-	if a.cfg.Mode != Invite {
+	if c.mode != Invite {
 		return nil
 	}
 	refused := fault.New(fault.PermissionDenied, fault.ReasonInvite, "invite: a valid invitation is needed")

@@ -36,7 +36,8 @@ type API struct {
 	serving   context.Context // ended by Drain
 	drain     context.CancelFunc
 
-	preflightLogged atomic.Int64 // Unix seconds of the last warning about a preflight
+	live            atomic.Pointer[Config] // cfg as Update has changed it
+	preflightLogged atomic.Int64           // Unix seconds of the last warning about a preflight
 }
 
 // caller is the device that a token was issued to.
@@ -56,6 +57,7 @@ func New(cfg Config) (*API, error) {
 		decoding: make(chan struct{}, max(1, min(runtime.GOMAXPROCS(0), runtime.NumCPU())-1)), polls: make(chan struct{}, cfg.Waiting.polls()),
 		tarpit: make(chan struct{}, maxTarpitted),
 	}
+	a.live.Store(&cfg)
 	a.transfers = &transfers{slots: cfg.Media.Slots, metrics: cfg.Metrics.media, uploadsOf: map[string]int{}}
 	a.serving, a.drain = context.WithCancel(context.Background())
 	limiter := func(name string) auth.LimiterConfig {
@@ -157,6 +159,7 @@ type call struct {
 	callerField string     // the field in which a backend named the caller
 	generation  uint32     // the caller's, set by linked
 	until       time.Time  // when the caller's token expires
+	mode        Mode       // set by register, so that all its steps follow one mode
 	weight      int        // what authenticate charged to the device's rate limit
 	ctx         context.Context
 	cancel      context.CancelFunc

@@ -101,10 +101,10 @@ func (a *API) listConversations(c *call) (reply, *nodepb.Fault) {
 func (a *API) readConversations(c *call) (all []*nodepb.ConversationSummary, f *nodepb.Fault) {
 	after := ""
 	for parts := 1; parts <= limits.Conversations/limits.ConversationsPart; parts++ {
-		if weight := parts * conversationsWeight; parts > 1 && weight <= a.cfg.RequestsBurst {
+		if weight := parts * conversationsWeight; parts > 1 && weight <= a.live.Load().RequestsBurst {
 			if f := a.charge(c, conversationsWeight); f != nil {
 				// The next attempt pays for the earlier parts again, and should get further.
-				f.RetryAfterMs += uint32(float64(2*weight) / a.cfg.RequestsPerSecond * 1000)
+				f.RetryAfterMs += uint32(float64(2*weight) / a.live.Load().RequestsPerSecond * 1000)
 				return nil, f
 			}
 		}

@@ -51,12 +51,12 @@ func (a *API) charge(c *call, weight int) *nodepb.Fault {
 	if c.server() {
 		return a.chargeServer(c, weight)
 	}
-	weight = min(weight, a.cfg.RequestsBurst-c.weight)
+	weight = min(weight, a.live.Load().RequestsBurst-c.weight)
 	if weight <= 0 {
 		return nil
 	}
 	ok, wait := a.devices.AllowN(c.caller, weight)
-	wait += time.Duration(float64(c.weight) / a.cfg.RequestsPerSecond * float64(time.Second))
+	wait += time.Duration(float64(c.weight) / a.live.Load().RequestsPerSecond * float64(time.Second))
 	if !a.allowed(c, ok, wait) {
 		return limited(wait, "too many requests from this device")
 	}

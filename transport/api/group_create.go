@@ -123,8 +123,8 @@ func (a *API) readNewGroup(c *call) (newGroup, *nodepb.Fault) {
 			return n, fault.New(fault.FailedPrecondition, fault.ReasonMemberLimit,
 				"members: a channel can be created with at most %d members, including the owner; add or invite the others afterwards", limits.GroupMembersMax)
 		}
-		if !n.channel && len(seen) > a.cfg.GroupMembers {
-			return n, fault.New(fault.FailedPrecondition, fault.ReasonMemberLimit, "members: a group can have at most %d members, including the owner", a.cfg.GroupMembers)
+		if !n.channel && len(seen) > a.live.Load().GroupMembers {
+			return n, fault.New(fault.FailedPrecondition, fault.ReasonMemberLimit, "members: a group can have at most %d members, including the owner", a.live.Load().GroupMembers)
 		}
 	}
 	n.key, f = idempotencyText(c.r.Header)

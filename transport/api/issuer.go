@@ -101,7 +101,7 @@ func (a *API) confirmWithIssuer(c *call, token, password string) (string, *nodep
 // approved asks the registration webhook, if there is one. The webhook is also asked about
 // names that are taken, so that it decides which clients learn of them.
 func (a *API) approved(c *call, r webhook.Registration) *nodepb.Fault {
-	if a.cfg.Mode != Webhook {
+	if c.mode != Webhook {
 		return nil
 	}
 	var f *nodepb.Fault

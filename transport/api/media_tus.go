@@ -75,7 +75,7 @@ func (a *API) describeTus(c *call) (reply, *nodepb.Fault) {
 	h.Set("Tus-Resumable", tusVersion)
 	h.Set("Tus-Version", tusVersion)
 	h.Set("Tus-Extension", "creation,creation-with-upload,termination,expiration")
-	h.Set("Tus-Max-Size", strconv.FormatInt(max(a.cfg.Media.MaxBytes, a.cfg.Media.DocumentMaxBytes), 10))
+	h.Set("Tus-Max-Size", strconv.FormatInt(max(a.live.Load().Media.MaxBytes, a.live.Load().Media.DocumentMaxBytes), 10))
 	return reply{status: http.StatusNoContent}, nil
 }
 
@@ -87,7 +87,7 @@ func (a *API) createUpload(m *mediaCall) (reply, *nodepb.Fault) {
 	if f = cmp.Or(f, readMetadata(metadata, row)); f != nil {
 		return reply{}, f
 	}
-	switch most := a.cfg.Media.maxBytes(row.GetType()); {
+	switch most := a.live.Load().Media.maxBytes(row.GetType()); {
 	case length == 0:
 		return reply{}, invalid("Upload-Length", "the file is empty")
 	case length > most:

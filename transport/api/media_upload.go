@@ -59,7 +59,7 @@ func (a *API) upload(m *mediaCall) (reply, *nodepb.Fault) {
 		return reply{}, cmp.Or(body.fault, f)
 	}
 	row.Type = cmp.Or(row.GetType(), typeDocument)
-	limited := &limitedFile{from: file, kind: row.GetType(), left: a.cfg.Media.maxBytes(row.GetType())}
+	limited := &limitedFile{from: file, kind: row.GetType(), left: a.live.Load().Media.maxBytes(row.GetType())}
 	if limited.max = limited.left; size > limited.max {
 		return reply{}, limited.tooLarge()
 	}

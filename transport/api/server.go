@@ -70,7 +70,7 @@ func (a *API) authenticateServer(c *call) *nodepb.Fault {
 
 // chargeServer is charge for an API key.
 func (a *API) chargeServer(c *call, weight int) *nodepb.Fault {
-	if weight = min(weight, a.cfg.ServerRate.Burst-c.weight); weight <= 0 {
+	if weight = min(weight, a.live.Load().ServerRate.Burst-c.weight); weight <= 0 {
 		return nil
 	}
 	if ok, wait := a.keys.AllowN(c.apiKey, weight); !a.allowed(c, ok, wait) {

@@ -188,7 +188,7 @@ func (v vaults) holdNew(c *call, media []string, sizes map[string]uint64) (missi
 			missing = append(missing, id)
 		}
 	}
-	if most := uint64(v.cfg.Media.VaultBytes); total > most && total > kept {
+	if most := uint64(v.live.Load().Media.VaultBytes); total > most && total > kept {
 		return nil, fault.New(fault.PayloadTooLarge, fault.ReasonVaultFull, "media: the files have %d bytes together, and a vault may keep %d; list fewer", total, most)
 	}
 	return missing, nil

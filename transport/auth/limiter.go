@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"container/list"
 	"errors"
 	"fmt"
@@ -71,7 +72,7 @@ func (c LimiterConfig) Validate() error {
 // Limiter is a bounded table of token buckets, one for each key.
 type Limiter[K comparable] struct {
 	// immutable
-	cfg     LimiterConfig
+	cfg     LimiterConfig // but mu guards its PerSecond and Burst
 	refused prometheus.Counter
 	evicted prometheus.Counter
 
@@ -107,10 +108,10 @@ func (l *Limiter[K]) Allow(key K) (bool, time.Duration) { return l.AllowN(key, 1
 
 // AllowN takes n tokens, capped at the burst.
 func (l *Limiter[K]) AllowN(key K, n int) (bool, time.Duration) {
-	cost := float64(min(n, l.cfg.Burst))
 	now := l.cfg.Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	cost := float64(min(n, l.cfg.Burst))
 	b := l.bucketLocked(key, now)
 	if gone := now.Sub(b.at); gone > 0 { // a clock that went back gives nothing
 		b.tokens = min(float64(l.cfg.Burst), b.tokens+gone.Seconds()*l.cfg.PerSecond)
@@ -122,6 +123,16 @@ func (l *Limiter[K]) AllowN(key K, n int) (bool, time.Duration) {
 	}
 	b.tokens -= cost
 	return true, 0
+}
+
+// SetRate changes the rate of all buckets, and fills them if it differs. Zero means the default.
+func (l *Limiter[K]) SetRate(perSecond float64, burst int) {
+	perSecond, burst = cmp.Or(perSecond, AccountsPerSecond), cmp.Or(burst, AccountsBurst)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if perSecond != l.cfg.PerSecond || burst != l.cfg.Burst {
+		l.cfg.PerSecond, l.cfg.Burst, l.buckets, l.used = perSecond, burst, map[K]*list.Element{}, list.New()
+	}
 }
 
 func (l *Limiter[K]) bucketLocked(key K, now time.Time) *bucket[K] {

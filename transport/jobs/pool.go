@@ -10,6 +10,7 @@ import (
 // and none gets more than its share, so a slow one cannot occupy all workers.
 type pool struct {
 	handler      job.Handler
+	handlers     int // counts the changes of handler
 	free         int // workers
 	share        int
 	destinations map[string]*destination // those with a ready or running job

@@ -82,11 +82,21 @@ func New(cfg Config) *Runner {
 	return r
 }
 
-// Handle sets the handler of a queue. Call it before the first Start.
+// Handle sets the handler of a queue, or removes it if h is nil. The new handler gets the waiting
+// jobs at once, because their delays came from the old one.
 func (r *Runner) Handle(queue job.Queue, h job.Handler) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.pools[queue].handler = h
+	p := &r.pools[queue]
+	p.handler, p.handlers = h, p.handlers+1
+	for _, tm := range r.terms {
+		for t, timer := range tm.waiting {
+			if t.Queue == queue && timer.Stop() {
+				t.failures = 0
+				timer.Reset(r.firstDelay(t))
+			}
+		}
+	}
 }
 
 // Start takes a job.
@@ -148,18 +158,24 @@ func (r *Runner) schedule(t *task, delay time.Duration) {
 func (r *Runner) hire(queue job.Queue) {
 	p := &r.pools[queue]
 	for t := p.take(); t != nil; t = p.take() {
-		h := p.handler
-		r.workers.Go(func() { r.work(t, h) })
+		r.workers.Go(func() { r.work(t) })
 	}
 }
 
 // work runs a job, and then further ones while any is ready.
-func (r *Runner) work(t *task, h job.Handler) {
+func (r *Runner) work(t *task) {
 	queue := t.Queue
 	p := &r.pools[queue]
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	for t != nil {
+		h, handlers := p.handler, p.handlers
+		r.mu.Unlock()
 		retryAfter := r.attempt(t, h)
 		r.mu.Lock()
+		if handlers != p.handlers {
+			retryAfter = min(retryAfter, time.Millisecond)
+		}
 		r.settle(t, retryAfter)
 		if retryAfter > 0 && h != nil {
 			r.mu.Unlock()
@@ -172,7 +188,6 @@ func (r *Runner) work(t *task, h job.Handler) {
 		p.release(t)
 		t = p.take()
 		r.hire(queue)
-		r.mu.Unlock()
 	}
 }
 

@@ -15,11 +15,11 @@ import (
 // generic cell rate algorithm, ITU-T I.371). A device that connects once and stays costs
 // nothing.
 type connectLimiter struct {
-	// Immutable; microseconds.
+	mu sync.Mutex // the loops of a node share the limiter
+
+	// Microseconds.
 	every int64 // between two connects
 	depth int64 // of the bucket
-
-	mu sync.Mutex // the loops of a node share the limiter
 
 	// Two generations: once young has lasted for the depth of the bucket, every bucket in old is
 	// full. The key is a hash of the device, because after a reconnect storm there is an entry for
@@ -30,8 +30,17 @@ type connectLimiter struct {
 }
 
 func newConnectLimiter(limit Rate) *connectLimiter {
-	every := max(1, int64(float64(time.Second.Microseconds())/limit.PerSecond))
-	return &connectLimiter{every: every, depth: every * int64(limit.Burst), young: map[uint64]int64{}, seed: maphash.MakeSeed()}
+	a := &connectLimiter{seed: maphash.MakeSeed()}
+	a.reset(limit)
+	return a
+}
+
+// reset sets the rate and fills every bucket, because the stored times rest on the old rate.
+func (a *connectLimiter) reset(limit Rate) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.every = max(1, int64(float64(time.Second.Microseconds())/limit.PerSecond))
+	a.depth, a.young, a.old, a.turn = a.every*int64(limit.Burst), map[uint64]int64{}, nil, 0
 }
 
 // backAfter is how many microseconds a device must stay away to count as Back. It is short, so

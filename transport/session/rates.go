@@ -49,6 +49,9 @@ type bucket struct {
 func (b *bucket) take(clock int64, n int, r Rate) time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if b.taken > float64(r.Burst) { // the burst was lowered
+		b.taken = float64(r.Burst)
+	}
 	b.taken = max(0, b.taken-float64(max(0, clock-b.at))/1e6*r.PerSecond)
 	b.at = max(b.at, clock)
 	if over := b.taken + float64(n) - float64(r.Burst); over > 0 {
@@ -137,3 +140,12 @@ func (l Limits) refill() (longest time.Duration) {
 
 // refillMax bounds how long an unused state is kept, whatever the rates are.
 const refillMax = time.Minute
+
+// SetLimits changes the rates of all sessions, open ones included. The limits must be valid, and
+// keep the numbers of sends in flight, which clients have been promised.
+func (g *Gateway) SetLimits(l Limits) {
+	if l.Hellos != g.cfg.Limits.Hellos {
+		g.handshake.limiter.reset(l.Hellos)
+	}
+	g.cfg.Limits = l
+}

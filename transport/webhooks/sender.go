@@ -27,7 +27,8 @@ const reloadEvery = time.Second
 
 // Config configures a Sender.
 type Config struct {
-	// URL is the receiver's. The operator chose it, so it may be in a private network.
+	// URL is the receiver's for Send. The operator chose it, so it may be in a private network.
+	// It may be empty if only SendTo is used.
 	URL string
 	// SecretFile holds the signing secrets, see signing.Read.
 	SecretFile string
@@ -61,7 +62,10 @@ type Sender struct {
 // New reads the secrets and returns a Sender.
 func New(cfg Config) (*Sender, error) {
 	secrets, err := signing.Read(cfg.SecretFile)
-	if err = errors.Join(CheckURL(cfg.URL), err); err != nil {
+	if cfg.URL != "" {
+		err = errors.Join(CheckURL(cfg.URL), err)
+	}
+	if err != nil {
 		return nil, err
 	}
 	return &Sender{cfg: cfg, secrets: secrets, readAt: time.Now(), transport: &http.Transport{
@@ -83,12 +87,15 @@ func httpsProxy(r *http.Request) (*url.URL, error) {
 
 // Send is a job.Handler. It retries after every status but 2xx: a 4xx usually means that the
 // receiver is misconfigured, and its events must still be there when that is fixed.
-func (s *Sender) Send(ctx context.Context, j job.Job) job.Result {
+func (s *Sender) Send(ctx context.Context, j job.Job) job.Result { return s.SendTo(ctx, s.cfg.URL, j) }
+
+// SendTo is Send to a given URL, which has passed CheckURL.
+func (s *Sender) SendTo(ctx context.Context, address string, j job.Job) job.Result {
 	body, err := encode(j)
 	if err != nil {
 		return job.Result{Outcome: job.Drop, Err: err}
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, s.cfg.URL, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(body))
 	if err != nil {
 		return job.Result{Outcome: job.Drop, Err: errors.New("cannot build the request")}
 	}
