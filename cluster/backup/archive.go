@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"time"
 
 	"github.com/rookery-im/rookery/internal/ident"
@@ -27,16 +28,9 @@ const (
 	maxManifest   = 256 << 20 // enough for 28 TiB
 	partBytes     = 8 << 20
 	keyIterations = 600_000
+	maxNames      = 4 << 20 // more than a manifest can list
+	cleanTimeout  = 10 * time.Second
 )
-
-// Folder holds the files of one backup.
-type Folder interface {
-	// Put returns when the whole file is durable.
-	Put(ctx context.Context, name string, data []byte) error
-	Open(ctx context.Context, name string) (io.ReadCloser, error)
-	Remove(ctx context.Context, name string) error
-	Empty(ctx context.Context) (bool, error)
-}
 
 type manifest struct {
 	Format int `json:"format"`
@@ -87,10 +81,14 @@ func (a *archive) useKey(key string) error {
 
 // Save stores the stream that open returns in an empty folder. An empty key means no encryption.
 func Save(ctx context.Context, folder Folder, key string, open func() (io.ReadCloser, error), progress io.Writer) (Summary, error) {
-	if empty, err := folder.Empty(ctx); err != nil || !empty {
+	return saveAs(ctx, ident.RandomPart(), folder, key, open, progress)
+}
+
+func saveAs(ctx context.Context, id string, folder Folder, key string, open func() (io.ReadCloser, error), progress io.Writer) (Summary, error) {
+	if names, err := folder.List(ctx, 2); err != nil || len(names) > 0 && !slices.Equal(names, []string{"lost+found/"}) {
 		return Summary{}, cmp.Or(err, errors.New("it is not empty, and is never overwritten; give each backup a place of its own"))
 	}
-	a := &archive{manifest: manifest{Format: format, ID: ident.RandomPart(), Encrypted: key != ""}, ctx: ctx, folder: folder}
+	a := &archive{manifest: manifest{Format: format, ID: id, Encrypted: key != ""}, ctx: ctx, folder: folder}
 	if err := a.useKey(key); err != nil {
 		return Summary{}, err
 	}
@@ -102,15 +100,41 @@ func Save(ctx context.Context, folder Folder, key string, open func() (io.ReadCl
 	if a.Summary, err = Read(io.TeeReader(stream, a), Discard{}, progress); err == nil {
 		err = a.putPart()
 	}
+	if err == nil {
+		err = a.putManifest()
+	}
 	if err != nil {
 		a.removeParts()
 		return Summary{}, err
 	}
+	return a.Summary, nil
+}
+
+// putManifest first looks for the parts, because the folder may have been deleted or unmounted meanwhile.
+func (a *archive) putManifest() error {
+	names, err := a.folder.List(a.ctx, maxNames)
+	if err != nil {
+		return err
+	}
+	if !a.hasParts(names) {
+		return errors.New("parts vanished from the destination while the backup was written")
+	}
 	text, err := json.MarshalIndent(a.manifest, "", "  ")
 	if err != nil {
-		return Summary{}, err
+		return err
 	}
-	return a.Summary, folder.Put(ctx, manifestName, append(text, '\n'))
+	return a.folder.Put(a.ctx, manifestName, append(text, '\n'))
+}
+
+// hasParts reports whether all parts are among the names, which it sorts.
+func (a *archive) hasParts(names []string) bool {
+	slices.Sort(names)
+	for i := range a.Parts {
+		if _, found := slices.BinarySearch(names, a.partName(i)); !found {
+			return false
+		}
+	}
+	return true
 }
 
 func (a *archive) Write(p []byte) (int, error) {
@@ -131,14 +155,15 @@ func (a *archive) putPart() error {
 	return a.folder.Put(a.ctx, a.partName(i), data)
 }
 
-// removeParts frees the place for another attempt. Parts that stay have no manifest.
+// removeParts frees the place for another attempt. A manifest whose Put has failed may exist, and goes first.
 func (a *archive) removeParts() {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(a.ctx), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(a.ctx), cleanTimeout)
 	defer cancel()
-	for i := range a.Parts {
-		if a.folder.Remove(ctx, a.partName(i)) != nil {
-			return
-		}
+	if text, err := a.folder.Get(ctx, manifestName, maxManifest); err == nil && bytes.Contains(text, []byte(a.ID)) && a.folder.Remove(ctx, manifestName) != nil {
+		return
+	}
+	for i := 0; i < len(a.Parts) && ctx.Err() == nil; i++ {
+		_ = a.folder.Remove(ctx, a.partName(i)) // without a manifest, what stays is no backup
 	}
 }
 
@@ -169,12 +194,7 @@ func Open(ctx context.Context, folder Folder, key string) (io.Reader, error) {
 }
 
 func (a *archive) get(name string, most int64) ([]byte, error) {
-	f, err := a.folder.Open(a.ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, most))
+	data, err := a.folder.Get(a.ctx, name, most)
 	return data, cmp.Or(a.ctx.Err(), err)
 }
 

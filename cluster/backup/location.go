@@ -1,20 +1,18 @@
 package backup
 
 import (
-	"context"
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
-	"io"
-	"io/fs"
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/rookery-im/rookery/cluster/media"
-	"github.com/rookery-im/rookery/internal/atomicfile"
 	"github.com/rookery-im/rookery/internal/plaintext"
 )
 
@@ -24,58 +22,103 @@ const minKey, maxSecretFile = 16, 4096
 const OptionsUsage = `  --key-file F             the key that encrypts the backup: a line of at least 16 characters
   --s3-endpoint URL        such as https://s3.eu-west-1.amazonaws.com
   --s3-region NAME         default us-east-1
+  --s3-style STYLE         where a request names the bucket: path, host or auto (the default)
   --s3-access-key-file F   the credentials; they are never taken from the environment
   --s3-secret-file F
 `
 
-// Options say how a command reaches a backup.
+// Options say how to reach a backup.
 type Options struct {
-	keyFile                                     *string
-	endpoint, region, accessKeyFile, secretFile string
+	// KeyFile is nil for a backup without encryption.
+	KeyFile                                            *string
+	Endpoint, Region, Style, AccessKeyFile, SecretFile string
+	// Prefix begins the options' names in errors. The default is "--".
+	Prefix string
 }
 
 // Flags adds the options to a command's flags.
 func (o *Options) Flags(f *flag.FlagSet) {
 	// An empty value, as from an unset variable, must not turn encryption off.
-	f.Func("key-file", "", func(path string) error { o.keyFile = &path; return nil })
-	f.StringVar(&o.endpoint, "s3-endpoint", "", "")
-	f.StringVar(&o.region, "s3-region", "us-east-1", "")
-	f.StringVar(&o.accessKeyFile, "s3-access-key-file", "", "")
-	f.StringVar(&o.secretFile, "s3-secret-file", "", "")
+	f.Func("key-file", "", func(path string) error { o.KeyFile = &path; return nil })
+	f.StringVar(&o.Endpoint, "s3-endpoint", "", "")
+	f.StringVar(&o.Region, "s3-region", "", "")
+	f.StringVar(&o.Style, "s3-style", "", "")
+	f.StringVar(&o.AccessKeyFile, "s3-access-key-file", "", "")
+	f.StringVar(&o.SecretFile, "s3-secret-file", "", "")
 }
+
+func (o *Options) name(option string) string { return cmp.Or(o.Prefix, "--") + option }
+
+// urlLike matches a scheme, also with a slash too few or without its colon. One letter is a drive.
+var urlLike = regexp.MustCompile(`^(?i:[a-z][a-z0-9+.-]+:[/\\]|s3a?:|s3//)|://`)
+
+// ParseLocation returns the path of a directory, or "" for a valid s3:// URL. It refuses what
+// other tools take for a stream or a remote place, so that it does not become a directory's name.
+func ParseLocation(location string) (dir string, err error) {
+	switch location = plaintext.Unquote(location); {
+	case location == "":
+		return "", errors.New("give a directory or s3://BUCKET/PREFIX")
+	case location == "-", location == "/dev/stdout", location == "/dev/stdin":
+		return "", errors.New("a backup is a folder of several files, so it cannot go through standard output or input; give a directory or s3://BUCKET/PREFIX")
+	case strings.HasPrefix(location, "s3://"):
+		_, _, err := media.ParseBucketURL(location)
+		return "", err
+	case urlLike.MatchString(location):
+		return "", errors.New("the only kind of URL is s3://BUCKET/PREFIX; give that, or the path of a directory")
+	}
+	if dir, err = plaintext.Path(location); err != nil {
+		return "", err
+	}
+	first, _, _ := strings.Cut(filepath.ToSlash(dir), "/")
+	if _, err := os.Lstat(first); err != nil && notPath.MatchString(first) {
+		return "", errors.New("this looks like an option, another user's home or another machine; give a full path, or begin a relative one with ./")
+	}
+	return dir, nil
+}
+
+// notPath matches --flag, ~user, user@host:path and host:path, but not a time such as 03:00.
+var notPath = regexp.MustCompile(`^[-~]|^[^:]+@[^:]+:|^[^:]+[^:0-9]:|^[^:]{2,}:($|[^0-9])`)
 
 // Resolve returns the folder at a path or an s3:// URL, and the key, which may be empty.
 func (o *Options) Resolve(location string) (folder Folder, key string, err error) {
-	if o.keyFile != nil {
-		if key, err = readSecret("--key-file", *o.keyFile); err != nil {
+	dir, err := ParseLocation(location)
+	if err != nil {
+		return nil, "", err
+	}
+	if o.KeyFile != nil {
+		if key, err = readSecret(o.name("key-file"), *o.KeyFile); err != nil {
 			return nil, "", err
 		}
 		if len(key) < minKey {
-			return nil, "", fmt.Errorf("--key-file: the key needs at least %d characters; make one with `openssl rand -base64 32`", minKey)
+			return nil, "", fmt.Errorf("%s: the key needs at least %d characters; make one with `openssl rand -base64 32`", o.name("key-file"), minKey)
 		}
 	}
-	if location = plaintext.Unquote(location); strings.Contains(location, "://") || o.endpoint != "" {
-		folder, err = o.bucket(location)
+	switch {
+	case dir == "":
+		folder, err = o.bucket(plaintext.Unquote(location))
 		return folder, key, err
+	case o.Endpoint != "":
+		return nil, "", fmt.Errorf("with %s, the place must be s3://bucket or s3://bucket/prefix", o.name("s3-endpoint"))
 	}
-	location, err = plaintext.Path(location)
-	return Directory(location), key, err
+	return Directory(dir), key, nil
 }
 
 func (o *Options) bucket(location string) (Folder, error) {
-	if _, _, err := media.ParseBucketURL(location); err != nil {
-		return nil, fmt.Errorf("%s: %w", location, err)
+	if u, err := url.Parse(o.Endpoint); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || len(u.Path) > 1 {
+		return nil, fmt.Errorf("%s: give the URL of the service, without a path, such as https://s3.eu-west-1.amazonaws.com", o.name("s3-endpoint"))
 	}
-	if u, err := url.Parse(o.endpoint); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || len(u.Path) > 1 {
-		return nil, errors.New("--s3-endpoint: give the URL of the service, without a path, such as https://s3.eu-west-1.amazonaws.com")
-	}
-	access, accessErr := readSecret("--s3-access-key-file", o.accessKeyFile)
-	secret, err := readSecret("--s3-secret-file", o.secretFile)
+	access, accessErr := readSecret(o.name("s3-access-key-file"), o.AccessKeyFile)
+	secret, err := readSecret(o.name("s3-secret-file"), o.SecretFile)
 	if err = errors.Join(accessErr, err); err != nil {
 		return nil, err
 	}
-	bucket, err := media.NewBucket(media.BucketConfig{URL: location, Endpoint: o.endpoint, Region: o.region, AccessKey: access, Secret: secret})
-	return media.Objects{Bucket: bucket}, err
+	bucket, err := media.NewBucket(media.BucketConfig{
+		URL: location, Endpoint: o.Endpoint, Region: cmp.Or(o.Region, "us-east-1"), Style: o.Style, AccessKey: access, Secret: secret, Bulk: true,
+	})
+	if err != nil {
+		return nil, fmt.Errorf("%s, %s: %w", o.name("s3-endpoint"), o.name("s3-style"), err)
+	}
+	return objects{media.Objects{Bucket: bucket}}, nil
 }
 
 // readSecret reads a line of text. Its errors never quote the content.
@@ -96,34 +139,4 @@ func readSecret(option, path string) (string, error) {
 		return "", fmt.Errorf("%s: %s must hold the key alone, as one line of text", option, path)
 	}
 	return text, nil
-}
-
-// Directory is a Folder on this machine, which only its owner can read.
-type Directory string
-
-// Put implements Folder.
-func (d Directory) Put(_ context.Context, name string, data []byte) error {
-	if err := os.MkdirAll(string(d), 0o700); err != nil {
-		return err
-	}
-	return atomicfile.Write(filepath.Join(string(d), name), data)
-}
-
-// Open implements Folder.
-func (d Directory) Open(_ context.Context, name string) (io.ReadCloser, error) {
-	return os.Open(filepath.Join(string(d), name))
-}
-
-// Remove implements Folder.
-func (d Directory) Remove(_ context.Context, name string) error {
-	return os.Remove(filepath.Join(string(d), name))
-}
-
-// Empty implements Folder.
-func (d Directory) Empty(context.Context) (bool, error) {
-	entries, err := os.ReadDir(string(d))
-	if errors.Is(err, fs.ErrNotExist) {
-		err = nil
-	}
-	return len(entries) == 0 || len(entries) == 1 && entries[0].Name() == "lost+found", err
 }

@@ -1,7 +1,10 @@
 package media
 
 import (
+	"cmp"
 	"context"
+	"crypto/md5" //nolint:gosec // S3 demands it
+	"encoding/base64"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -11,6 +14,7 @@ import (
 	"net/url"
 	"path"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -36,6 +40,7 @@ var refusals = map[string]string{
 	"AccessDenied":                 "the access key needs permission to list, get, put and delete objects",
 	"AuthorizationHeaderMalformed": "the region or the access key is wrong",
 	"InvalidRegion":                "the bucket is in another region",
+	"TemporaryRedirect":            "the bucket is at another endpoint",
 	"PermanentRedirect":            "the bucket is in another region or at another endpoint",
 }
 
@@ -44,6 +49,13 @@ type BucketConfig struct {
 	// URL is s3://bucket/prefix, and Endpoint the http:// or https:// URL of the service.
 	URL, Endpoint, Region string
 	AccessKey, Secret     string
+	// Style puts the bucket's name into the "path" or the "host". Empty or "auto" means the host for
+	// the services that are known to prefer it.
+	Style string
+	// Bulk retries for longer, because no client waits.
+	Bulk bool
+
+	transport http.RoundTripper // replaces the network in tests
 }
 
 // Bucket keeps files in S3, as PREFIX/CLUSTER/NAME. The cluster's id is part of the key because
@@ -52,6 +64,8 @@ type Bucket struct {
 	client       minio.Core
 	transport    *http.Transport
 	name, prefix string
+	bulk         bool
+	answered     atomic.Bool // a request has succeeded
 }
 
 // ParseBucketURL splits s3://bucket/prefix. The prefix may be empty.
@@ -80,6 +94,10 @@ func NewBucket(cfg BucketConfig) (*Bucket, error) {
 	if err != nil {
 		return nil, err
 	}
+	lookup, host, err := addressing(endpoint, name, cfg.Style)
+	if err != nil {
+		return nil, err
+	}
 	transport := &http.Transport{
 		DisableCompression: true, MaxIdleConnsPerHost: 64, IdleConnTimeout: limits.MediaStall / 2,
 		TLSHandshakeTimeout: bucketTimeout, ResponseHeaderTimeout: limits.MediaStall / 2,
@@ -91,14 +109,16 @@ func NewBucket(cfg BucketConfig) (*Bucket, error) {
 			return stallConn{conn}, nil
 		},
 	}
+	pinned := pinnedHost{host, cfg, cmp.Or[http.RoundTripper](cfg.transport, transport)}
 	client, err := minio.New(endpoint.Host, &minio.Options{
 		Creds: credentials.NewStaticV4(cfg.AccessKey, cfg.Secret, ""), Region: cfg.Region,
-		Secure: endpoint.Scheme == "https", Transport: transport, MaxRetries: 2,
+		Secure: endpoint.Scheme == "https", Transport: pinned, BucketLookup: lookup, MaxRetries: 1, // see retry
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &Bucket{client: minio.Core{Client: client}, transport: transport, name: name, prefix: prefix}, nil
+	client.SetS3EnableDualstack(strings.Contains(host, "dualstack"))
+	return &Bucket{client: minio.Core{Client: client}, transport: transport, name: name, prefix: prefix, bulk: cfg.Bulk}, nil
 }
 
 // Close closes the idle connections.
@@ -120,46 +140,78 @@ func explain(err error) error {
 	if code := minio.ToErrorResponse(err).Code; refusals[code] != "" {
 		return fmt.Errorf("%w: %s (%s)", ErrRefused, refusals[code], code)
 	}
+	if r := minio.ToErrorResponse(err); r.StatusCode != 0 {
+		return fmt.Errorf("S3 responds with %d %s: %w", r.StatusCode, r.Code, err)
+	}
 	return fmt.Errorf("S3: %w", err)
 }
 
 // folder returns what begins the keys of a cluster's files.
 func (b *Bucket) folder(cluster string) string {
-	return strings.TrimPrefix(path.Join("/", b.prefix, cluster)+"/", "/")
+	return strings.TrimLeft(path.Join("/", b.prefix, cluster)+"/", "/")
 }
 
-// put stores a file with one request, so a crash leaves no parts. S3 verifies the hash.
+// put stores a file with one request, so a crash leaves no parts. S3 verifies the hashes. A bucket
+// with Object Lock refuses an upload without MD5.
 func (b *Bucket) put(ctx context.Context, cluster string, file *storepb.MediaFile, content *io.SectionReader) error {
-	_, err := b.client.PutObject(ctx, b.name, b.folder(cluster)+file.GetName(), content, content.Size(), "", hex.EncodeToString(file.GetSha256()),
-		minio.PutObjectOptions{DisableContentSha256: true}) // this turns off hashing in chunks
-	return explain(err)
+	// Each attempt has its own reader, because the transport may still be reading the last one's.
+	whole := func() io.Reader { return io.NewSectionReader(content, 0, content.Size()) }
+	sum := md5.New() //nolint:gosec // S3 demands it
+	if _, err := io.Copy(sum, whole()); err != nil {
+		return err
+	}
+	return b.retry(ctx, func() error {
+		_, err := b.client.PutObject(ctx, b.name, b.folder(cluster)+file.GetName(), whole(), content.Size(), base64.StdEncoding.EncodeToString(sum.Sum(nil)),
+			hex.EncodeToString(file.GetSha256()), minio.PutObjectOptions{DisableContentSha256: true}) // this turns off hashing in chunks
+		return err
+	})
 }
 
 // has reports whether a file's object exists and has the right size.
 func (b *Bucket) has(ctx context.Context, cluster string, file *storepb.MediaFile) (bool, error) {
-	info, err := b.client.StatObject(ctx, b.name, b.folder(cluster)+file.GetName(), minio.StatObjectOptions{})
-	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
+	var info minio.ObjectInfo
+	err := b.retry(ctx, func() (err error) {
+		info, err = b.client.StatObject(ctx, b.name, b.folder(cluster)+file.GetName(), minio.StatObjectOptions{})
+		return err
+	})
+	if isAbsent(err) {
 		return false, nil
 	}
-	return err == nil && info.Size == int64(file.GetSize()), explain(err)
+	return err == nil && info.Size == int64(file.GetSize()), err
+}
+
+func isAbsent(err error) bool {
+	var response minio.ErrorResponse
+	return errors.As(err, &response) && response.Code == minio.NoSuchKey
 }
 
 // get reads an object from an offset on. Its bytes are unchecked.
-func (b *Bucket) get(ctx context.Context, cluster, name string, offset int64) (io.ReadCloser, error) {
+func (b *Bucket) get(ctx context.Context, cluster, name string, offset int64) (body io.ReadCloser, err error) {
+	err = b.retry(ctx, func() (err error) {
+		body, err = b.getOnce(ctx, b.folder(cluster)+name, offset)
+		return err
+	})
+	return body, err
+}
+
+func (b *Bucket) getOnce(ctx context.Context, key string, offset int64) (io.ReadCloser, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	defer time.AfterFunc(bucketTimeout, cancel).Stop()
+	timer := time.AfterFunc(bucketTimeout, cancel)
 	var options minio.GetObjectOptions
 	options.Set("Range", fmt.Sprintf("bytes=%d-", offset))
-	body, _, _, err := b.client.GetObject(ctx, b.name, b.folder(cluster)+name, options)
+	body, _, _, err := b.client.GetObject(ctx, b.name, key, options)
+	if !timer.Stop() && err != nil {
+		err = fmt.Errorf("no response within %v", bucketTimeout)
+	}
 	if err != nil {
 		cancel()
-		return nil, explain(err)
+		return nil, err
 	}
 	return download{body, cancel}, nil
 }
 
 // sources lists an object twice, so that a Reader resumes a broken stream: S3 hangs up on slow
-// readers. A request that has failed is not made again.
+// readers. A request that has failed all its retries is not made again.
 func (b *Bucket) sources(ctx context.Context, cluster, name string) []files.Source {
 	var err error
 	source := files.Source{Open: func(offset int64) (body io.ReadCloser, _ error) {
@@ -171,24 +223,35 @@ func (b *Bucket) sources(ctx context.Context, cluster, name string) []files.Sour
 	return []files.Source{source, source}
 }
 
+// remove names no version, so Object Lock allows it: S3 hides the object, and keeps its data.
 func (b *Bucket) remove(ctx context.Context, cluster, name string) error {
-	return explain(b.client.RemoveObject(ctx, b.name, b.folder(cluster)+name, minio.RemoveObjectOptions{}))
+	return b.retry(ctx, func() error {
+		return b.client.RemoveObject(ctx, b.name, b.folder(cluster)+name, minio.RemoveObjectOptions{})
+	})
 }
 
 // list returns, in order, up to limit names that follow after in a cluster's folder.
-func (b *Bucket) list(ctx context.Context, cluster, after string, limit int) (names []string, err error) {
-	folder := b.folder(cluster)
-	options := minio.ListObjectsOptions{Prefix: folder, Recursive: true, MaxKeys: min(limit, 1000)}
+func (b *Bucket) list(ctx context.Context, cluster, after string, limit int) ([]string, error) {
+	options := minio.ListObjectsOptions{Prefix: b.folder(cluster), Recursive: true}
 	if after != "" {
-		options.StartAfter = folder + after
+		options.StartAfter = options.Prefix + after
 	}
-	for object := range b.client.ListObjectsIter(ctx, b.name, options) {
-		if object.Err != nil {
-			return nil, explain(object.Err)
+	return b.listWith(ctx, options, limit)
+}
+
+func (b *Bucket) listWith(ctx context.Context, options minio.ListObjectsOptions, limit int) (names []string, err error) {
+	options.MaxKeys = min(limit, 1000)
+	err = b.retry(ctx, func() error {
+		names = nil
+		for object := range b.client.ListObjectsIter(ctx, b.name, options) {
+			if object.Err != nil {
+				return object.Err
+			}
+			if names = append(names, strings.TrimPrefix(object.Key, options.Prefix)); len(names) == limit {
+				break
+			}
 		}
-		if names = append(names, strings.TrimPrefix(object.Key, folder)); len(names) == limit {
-			break
-		}
-	}
-	return names, explain(ctx.Err())
+		return ctx.Err()
+	})
+	return names, err
 }

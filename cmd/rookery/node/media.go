@@ -41,7 +41,7 @@ func (c MediaConfig) withDefaults() MediaConfig {
 	c.Quota, c.Reserve = cmp.Or(c.Quota, limits.MediaQuota), cmp.Or(c.Reserve, limits.MediaReserve)
 	c.VaultBytes = cmp.Or(c.VaultBytes, limits.VaultBytes)
 	c.SweepEvery = cmp.Or(c.SweepEvery, limits.MediaSweepEvery)
-	c.S3.Region = cmp.Or(c.S3.Region, defaultS3Region)
+	c.S3.Region, c.S3.Style = cmp.Or(c.S3.Region, defaultS3Region), cmp.Or(c.S3.Style, "auto")
 	return c
 }
 

@@ -19,6 +19,8 @@ type S3Config struct {
 	URL string
 	// Endpoint is the http:// or https:// URL of the service.
 	Endpoint, Region string
+	// Style is "path", "host" or "auto": where a request names the bucket.
+	Style string
 	// AccessKeyFile and SecretFile hold the credentials.
 	AccessKeyFile, SecretFile string
 }
@@ -49,9 +51,9 @@ func (n *Node) openBucket() (err error) {
 	if err := errors.Join(keyErr, secretErr); err != nil {
 		return err
 	}
-	n.bucket, err = media.NewBucket(media.BucketConfig{URL: c.URL, Endpoint: c.Endpoint, Region: c.Region, AccessKey: key, Secret: secret})
+	n.bucket, err = media.NewBucket(media.BucketConfig{URL: c.URL, Endpoint: c.Endpoint, Region: c.Region, Style: c.Style, AccessKey: key, Secret: secret})
 	if err != nil {
-		return fmt.Errorf("media-s3-endpoint: %w", err)
+		return fmt.Errorf("media-s3-endpoint, media-s3-style: %w", err)
 	}
 	if err := n.bucket.Check(context.Background()); errors.Is(err, media.ErrRefused) {
 		return fmt.Errorf("media-store: %s at %s: %w", c.URL, c.Endpoint, err)

@@ -8,6 +8,8 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 )
 
+const styleDoc = "Where a request names the bucket: in the path, or in the host. With auto, it is the host for AWS, Google and Alibaba, and the path for others"
+
 func media() []Setting {
 	return []Setting{{
 		Name: "media-size", Doc: "Largest image, video or audio file",
@@ -39,6 +41,9 @@ func media() []Setting {
 	}, {
 		Name: "media-s3-region", Doc: "Region of the bucket",
 		kind: required(func(c *Config) *string { return &c.Node.Media.S3.Region }, "a name"),
+	}, {
+		Name: "media-s3-style", Doc: styleDoc,
+		kind: choice(func(c *Config) *string { return &c.Node.Media.S3.Style }, "auto", "path", "host"),
 	}, {
 		Name: "media-s3-access-key-file", Doc: "Access key id for the bucket. Read at start",
 		kind: file(func(c *Config) *string { return &c.Node.Media.S3.AccessKeyFile }),
