@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"maps"
@@ -19,6 +20,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/shard"
+	"github.com/rookery-im/rookery/cluster/upgrade"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
@@ -36,6 +38,7 @@ type Cluster interface {
 	View() *control.View
 	Record(ctx context.Context, name string) ([]byte, error)
 	PutRecord(ctx context.Context, name string, value []byte) error
+	UpgradeStatus(ctx context.Context) (upgrade.Status, error)
 }
 
 // Media reaches media files, and other nodes' Service.ServeRows.
@@ -68,7 +71,7 @@ type Service struct {
 	stop    context.CancelFunc
 	success prometheus.Gauge
 	running sync.WaitGroup
-	taking  sync.Mutex   // held while this node takes a backup
+	taking  sync.Mutex   // held while this node takes a backup for ctl
 	reading sync.RWMutex // read-locked while snapshots are open
 }
 
@@ -91,13 +94,15 @@ func (s *Service) Close() {
 	s.running.Wait()
 }
 
-// Succeeded records for all nodes that the backup which began at this time is stored.
+// Succeeded records for all nodes that the backup which began at this time is stored. Below the
+// level that has records, only this node knows it.
 func (s *Service) Succeeded(ctx context.Context, started time.Time) error {
 	err := s.cfg.Cluster.PutRecord(ctx, successRecord, strconv.AppendInt(nil, started.Unix(), 10))
-	if err == nil {
-		s.success.Set(float64(started.Unix()))
+	if err != nil && !errors.Is(err, control.ErrRecordLevel) {
+		return err
 	}
-	return err
+	s.success.Set(float64(started.Unix()))
+	return nil
 }
 
 func (s *Service) watchSuccess() {
@@ -108,8 +113,9 @@ func (s *Service) watchSuccess() {
 		case <-time.After(wait):
 		}
 		if value, err := s.cfg.Cluster.Record(s.ctx, successRecord); err == nil {
-			seconds, _ := strconv.ParseFloat(string(value), 64) // 0 without a record
-			s.success.Set(seconds)
+			if seconds, err := strconv.ParseFloat(string(value), 64); err == nil {
+				s.success.Set(seconds)
+			}
 			wait = refreshEvery
 		}
 	}
@@ -117,7 +123,14 @@ func (s *Service) watchSuccess() {
 
 // ServeBackup responds with the stream of a whole backup. An error is in the stream too.
 func (s *Service) ServeBackup(w http.ResponseWriter, r *http.Request) error {
-	return s.serve(w, r, s.take)
+	w.Header().Set(HeartbeatHeader, heartbeatEvery.String())
+	return s.serve(w, r, func(ctx context.Context, w io.Writer) error {
+		if !s.taking.TryLock() {
+			return errors.New("this node is taking another backup")
+		}
+		defer s.taking.Unlock()
+		return s.take(ctx, w)
+	})
 }
 
 // ServeRows responds to another node with the rows of the groups that this one leads.
@@ -170,7 +183,7 @@ func (s *Service) sendRows(ctx context.Context, w io.Writer) error {
 
 // export keeps the connection alive while the checkpoint runs.
 func (s *Service) export(ctx context.Context, w io.Writer) (snapshots map[uint32]shard.Snapshot, err error) {
-	ctx, cancel := context.WithTimeout(ctx, checkpointTimeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, checkpointTimeout, fmt.Errorf("none has ended within %v; check the node's disk", checkpointTimeout))
 	defer cancel()
 	done := make(chan struct{})
 	go func() {

@@ -19,7 +19,7 @@ import (
 // that (4). Numbers are big endian.
 const (
 	kindHeader  = 'H' // Header, in JSON; always first
-	kindRows    = 'R' // Raft group (4), then keys and values, each after its length as a varint
+	kindRows    = 'R' // Raft group (4), then keys and values, each after its length as a varint; or empty, as a heartbeat
 	kindShard   = 'S' // empty: a shard's rows are complete
 	kindData    = 'D' // the next bytes of a file
 	kindFile    = 'F' // the name of the file that the data since the last name make up

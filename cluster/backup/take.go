@@ -22,6 +22,8 @@ const (
 	leaderTimeout = 15 * time.Second
 	// maxMissing ends a backup during an outage, in which each file would wait for a timeout.
 	maxMissing = 100
+	// maxMissingWait does the same if those timeouts are long.
+	maxMissingWait = 2 * time.Minute
 )
 
 var errNoLeader = errors.New("no leader answers")
@@ -32,20 +34,18 @@ func (s *Service) take(ctx context.Context, w io.Writer) error {
 	if v == nil {
 		return errors.New("this node has not joined its cluster yet")
 	}
-	if f := v.Level.Require(feature.Operations, "a backup"); f != nil {
-		return errors.New(f.GetMessage())
-	}
-	if !s.taking.TryLock() {
-		return errors.New("this node is taking another backup")
-	}
-	defer s.taking.Unlock()
 	started := time.Now()
 	if err := writeJSON(w, kindHeader, Header{Cluster: v.Cluster, Shards: v.Shards, Level: v.Level, Started: started.UTC().Truncate(time.Second)}); err != nil {
 		return err
 	}
-	c := &collector{Service: s, w: w}
+	beat := startHeartbeat(w)
+	defer beat.stop()
+	c := &collector{Service: s, w: beat}
 	err := c.copyRows(ctx)
 	for errors.Is(err, errNoLeader) && time.Since(started) < leaderTimeout {
+		if err := s.checkVersions(ctx, v); err != nil {
+			return err
+		}
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
@@ -62,7 +62,24 @@ func (s *Service) take(ctx context.Context, w io.Writer) error {
 	if err != nil {
 		return err
 	}
+	beat.stop()
 	return writeRecord(w, kindEnd, nil)
+}
+
+// checkVersions names the data nodes whose binaries cannot send rows. A backup writes nothing that
+// an older binary cannot read, so it needs no feature level.
+func (s *Service) checkVersions(ctx context.Context, v *control.View) error {
+	if v.Level >= feature.Operations {
+		return nil
+	}
+	status, _ := s.cfg.Cluster.UpgradeStatus(ctx) // without it, the error about leaders remains
+	var errs []error
+	for _, m := range status.Members {
+		if member, _ := v.Member(m.Number); m.Reachable && m.Supported < feature.Operations && member.Has(control.RoleData) {
+			errs = append(errs, fmt.Errorf("node %d (%s) runs an older version that cannot take part in a backup; upgrade it, or stop it if the others have a majority", m.Number, m.Peer))
+		}
+	}
+	return errors.Join(errs...)
 }
 
 // collector merges the nodes' rows and the media files into one stream.
@@ -72,6 +89,7 @@ type collector struct {
 	w       io.Writer
 	files   []*storepb.MediaFile
 	missing int
+	waited  time.Duration // for the missing files
 }
 
 // source is one node's answer.
@@ -99,6 +117,9 @@ func (c *collector) copyRows(ctx context.Context) error {
 	leaders := map[uint32]*source{}
 	for len(leaders) <= int(v.Shards) {
 		if len(sources)+len(errs) == len(members) {
+			if len(members) == 1 && len(errs) == 1 {
+				return errs[0] // no other node can take over
+			}
 			err := fmt.Errorf("%w for %d of %d Raft groups; see `rookery ctl status`", errNoLeader, int(v.Shards)+1-len(leaders), v.Shards+1)
 			return errors.Join(err, errors.Join(errs...))
 		}
@@ -177,7 +198,9 @@ func (c *collector) copyFile(ctx context.Context, file *storepb.MediaFile) error
 	buffer := make([]byte, min(file.GetSize(), chunkBytes))
 	for left := file.GetSize(); left > 0; {
 		data := buffer[:min(left, chunkBytes)]
+		began := time.Now()
 		if _, err := io.ReadFull(content, data); err != nil {
+			c.waited += time.Since(began)
 			return c.skipFile(ctx, file.GetName(), err)
 		}
 		if err := writeRecord(c.w, kindData, data); err != nil {
@@ -194,8 +217,8 @@ func (c *collector) skipFile(ctx context.Context, name string, cause error) erro
 		return writeRecord(c.w, kindDeleted, []byte(name))
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case c.missing == maxMissing:
-		return fmt.Errorf("more than %d media files cannot be read: %w", maxMissing, cause)
+	case c.missing == maxMissing, c.waited > maxMissingWait:
+		return fmt.Errorf("%d or more media files cannot be read: %w", c.missing+1, cause)
 	}
 	c.missing++
 	c.cfg.Log.Warn("the backup lacks a media file", "file", name, "err", cause)

@@ -15,8 +15,10 @@ const (
 
 // Export opens the rows of the groups that this node leads, all as of one checkpoint. They hold
 // every entry that was committed before the call. Call it off the loop, and close the snapshots.
+// It fails at once if the log or that checkpoint fails, as on a full disk.
 func (s *Set) Export(ctx context.Context) (map[uint32]Snapshot, error) {
 	var token, checkpoint uint64
+	var failed error
 	versions, snapshots := map[*RaftGroup]uint32{}, map[uint32]Snapshot{}
 	// A deposed leader may not know it yet, and would export stale rows.
 	read := func() bool {
@@ -36,12 +38,16 @@ func (s *Set) Export(ctx context.Context) (map[uint32]Snapshot, error) {
 			}
 		}
 		checkpoint = s.checkpoint.begun + 1
+		s.checkpoint.notUntil = time.Time{} // the fault of the last one may be gone
 		s.Checkpoint()
 		return true
 	}
 	open := func() bool {
-		if s.checkpoint.done < checkpoint {
-			return false
+		if c := &s.checkpoint; c.done < checkpoint {
+			if c.begun > checkpoint || c.begun == checkpoint && c.frozen == nil {
+				failed = c.failed
+			}
+			return failed != nil
 		}
 		for g, version := range versions {
 			if g.exported < token || s.groups[g.id] != g || g.version != version {
@@ -54,8 +60,11 @@ func (s *Set) Export(ctx context.Context) (map[uint32]Snapshot, error) {
 		return true
 	}
 	for _, step := range []func() bool{read, confirm, open} {
-		if err := s.await(ctx, step); err != nil {
+		if err := s.await(ctx, func() bool { failed = s.err; return failed != nil || step() }); err != nil {
 			return nil, fmt.Errorf("shard: wait for a checkpoint: %w", err)
+		}
+		if failed != nil {
+			return nil, fmt.Errorf("the node cannot write the checkpoint that a backup needs; free space on its disk, or repair it: %w", failed)
 		}
 	}
 	return snapshots, nil

@@ -11,8 +11,8 @@ import (
 	"github.com/rookery-im/rookery/cluster/backup"
 )
 
-// backupSilence is how long a node may send nothing, which is longer than it waits for checkpoints.
-const backupSilence = 5 * time.Minute
+// How long a node may send nothing. One without heartbeats is silent while it waits for checkpoints.
+const backupSilence, olderBackupSilence = 30 * time.Second, 5 * time.Minute
 
 // backupFlags are the flags of `ctl backup`.
 type backupFlags struct {
@@ -72,19 +72,25 @@ func (c *call) openBackup(ctx context.Context) (io.ReadCloser, error) {
 	}
 	if response.StatusCode != http.StatusOK {
 		defer response.Body.Close()
-		return nil, &responseError{c.admin, response.StatusCode, "this is not the admin address of a version with backups"}
+		return nil, &responseError{c.admin, response.StatusCode, "this node runs an older version without backups, or this is not an admin address; upgrade the node"}
 	}
-	return watchedBody{response.Body}, nil
+	if response.Header.Get(backup.HeartbeatHeader) == "" {
+		return watchedBody{response.Body, olderBackupSilence}, nil
+	}
+	return watchedBody{response.Body, backupSilence}, nil
 }
 
-// watchedBody fails if the node sends nothing for backupSilence.
-type watchedBody struct{ io.ReadCloser }
+// watchedBody fails if the node sends nothing for a time.
+type watchedBody struct {
+	io.ReadCloser
+	silence time.Duration
+}
 
 func (b watchedBody) Read(p []byte) (int, error) {
-	timer := time.AfterFunc(backupSilence, func() { _ = b.Close() })
+	timer := time.AfterFunc(b.silence, func() { _ = b.Close() })
 	n, err := b.ReadCloser.Read(p)
 	if !timer.Stop() {
-		err = fmt.Errorf("the node has sent nothing for %v", backupSilence)
+		err = fmt.Errorf("the node has sent nothing for %v", b.silence)
 	}
 	return n, err
 }
