@@ -8,17 +8,20 @@ import (
 	"fmt"
 	"net/http"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 
 	"github.com/coder/websocket"
+
+	"github.com/rookery-im/rookery/e2e/history"
 )
 
-// Each node restarts in turn, while clients that never retry send through the other two. They get
-// no error and no close, and each message is accepted once and in order.
+// Each node restarts in turn, while clients that never retry send to users and groups through the
+// other two. They get no error and no close, and each message is accepted once and in order.
 func TestClusterRollingRestart(t *testing.T) {
-	c := startCluster(t, 3, unlimitedSends, "--rate-frames=1000000/1000000", "--shards=8")
+	c := startCluster(t, 3, unlimitedSends, "--rate-frames=1000000/1000000", "--group-deliveries=10000000", "--shards=8")
 	for round := range envInt(t, "E2E_RESTARTS", 3) {
 		var recipients []string
 		for i := range 24 {
@@ -27,8 +30,15 @@ func TestClusterRollingRestart(t *testing.T) {
 		a, b := fmt.Sprint("a", round), fmt.Sprint("b", round)
 		tokens := c.people(1, append([]string{a, b}, recipients...)...)
 		node, other := c.nodes[round%3], c.nodes[(round+1)%3]
-		stopA := other.sendWithoutRetries(tokens[a+"/1"], recipients)
-		stopB := c.nodes[(round+2)%3].sendWithoutRetries(tokens[b+"/1"], recipients)
+		send := func(through *server, sender string) func() error {
+			token, to := tokens[sender+"/1"], slices.Clone(recipients)
+			for i := range 6 {
+				group, _ := through.groupDevice(t, token).create(recipients[4*i : 4*i+4]...)
+				to = append(to, group)
+			}
+			return through.sendWithoutRetries(token, to)
+		}
+		stopA, stopB := send(other, a), send(c.nodes[(round+2)%3], b)
 		if round == 0 {
 			node.drainAndUndrain(other, tokens[recipients[0]+"/1"])
 		}
@@ -78,6 +88,9 @@ func sendTwoToEach(ctx context.Context, conn *websocket.Conn, recipients []strin
 		for _, to := range recipients {
 			id := newID()
 			open[id], lines = order+i, append(lines, sendText(2, id, to, "hello"))
+			if history.IsGroup(to) {
+				open[id]++ // its creation is the first entry
+			}
 		}
 	}
 	if err := conn.Write(ctx, websocket.MessageText, []byte(strings.Join(lines, "\n"))); err != nil {

@@ -85,7 +85,8 @@ func (s *Shard) Committed(token uint64) { s.batches.settle(token) }
 func (s *Shard) Confirmed(token uint64) { s.batches.settle(token) }
 
 // Dropped reports that the batch in flight is certainly not in the log. That
-// voids the open batch, and the state of every actor that touched either.
+// voids the open batch, and the state of every actor that touched either. Raft drops a
+// batch only when this node is losing the lead, so gateways repeat its requests.
 func (s *Shard) Dropped(token uint64) {
 	p := &s.batches
 	if p.flight == nil || p.flight.token != token {
@@ -94,8 +95,8 @@ func (s *Shard) Dropped(token uint64) {
 	before := p.settled
 	flight, open := p.abandon()
 	var out notices
-	out.refuse(flight.requests, dropped())
-	out.refuse(open.requests, dropped())
+	out.refuse(flight.requests, moved())
+	out.refuse(open.requests, moved())
 	if !mutantKeepState {
 		s.actors.discardAfter(before, &out)
 	}

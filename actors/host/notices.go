@@ -26,10 +26,6 @@ func appendRequest(list []request, id string, t nodepb.Traits) []request {
 
 func moved() *nodepb.Fault { return fault.ShardMoved() }
 
-func dropped() *nodepb.Fault {
-	return fault.New(fault.Unavailable, "", "the shard could not write; try again")
-}
-
 func internalError() *nodepb.Fault {
 	return fault.New(fault.Internal, "", "the request could not be handled")
 }

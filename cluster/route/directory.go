@@ -12,6 +12,9 @@ const (
 	// SuspectAfter is how long a leader may go unconfirmed and still get requests.
 	// Heartbeats may be lost, but rarely five in a row.
 	SuspectAfter = 1500 * time.Millisecond
+	// HandOverWithin replaces SuspectAfter for a shard whose leader has stepped down. Its
+	// successor needs an election and a commit, and may have a log to replay.
+	HandOverWithin = 3 * time.Second
 	// UnreachableAfter is how long a shard may have no confirmed leader before its
 	// users' sessions close. It is longer than any failover, and bounds how long an
 	// unlinked device can keep using a gateway that is cut off.
@@ -269,6 +272,12 @@ func (d *Directory) Leader(shard uint32, now time.Time) (node uint16, term uint6
 // ConfirmedRecently reports whether the shard had a leader less than SuspectAfter ago.
 func (d *Directory) ConfirmedRecently(shard uint32, now time.Time) bool {
 	return d.has(shard) && now.Sub(d.shards[shard].confirmed) < SuspectAfter
+}
+
+// HandingOver reports whether the shard's leader has stepped down, and was confirmed less than
+// HandOverWithin ago.
+func (d *Directory) HandingOver(shard uint32, now time.Time) bool {
+	return d.has(shard) && d.shards[shard].left && now.Sub(d.shards[shard].confirmed) < HandOverWithin
 }
 
 // Moves returns the shards whose leader or term changed since the last call. Their

@@ -14,6 +14,7 @@
 // leader it knows, which corrects a stale entry.
 //
 //	leader unconfirmed for 1.5 s    suspect: requests are refused locally
+//	leader has stepped down         requests wait up to 3 s, unless this node is in a minority
 //	leader unconfirmed for 10 s     unreachable: its users' sessions close with 1013
 //	leader's process has exited     its shards have no leader, without any wait
 //	higher term                     sessions attach again at the new leader

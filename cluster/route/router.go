@@ -14,8 +14,8 @@ import (
 )
 
 // ErrNoLeader means that a request was refused because its shard has had no known
-// leader for SuspectAfter, or has none while this node is in a minority. Otherwise a
-// shard without a leader gives fault.ErrShardMoved.
+// leader for SuspectAfter (or HandOverWithin), or has none while this node is in a minority.
+// Otherwise a shard without a leader gives fault.ErrShardMoved.
 var ErrNoLeader = errors.New("route: the shard has no known leader")
 
 // Kind is the type of a batch.
@@ -191,7 +191,8 @@ func (x *Router) Tell(user string, in nodepb.Input) error {
 		to, ok = x.directory.LastOrExited(shard), true
 	}
 	if to == 0 || to == x.self || !ok {
-		if x.directory.ConfirmedRecently(shard, now) && x.hearsMajority(now) {
+		handingOver := x.directory.HandingOver(shard, now) && len(x.cfg.Members.Others()) > 0
+		if (handingOver || x.directory.ConfirmedRecently(shard, now)) && x.hearsMajority(now) {
 			return fault.ErrShardMoved
 		}
 		return ErrNoLeader

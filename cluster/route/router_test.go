@@ -528,3 +528,19 @@ func TestMinorityExpectsNoLeader(t *testing.T) {
 		}
 	}
 }
+
+// A slow handover is no outage, unless this node is in a minority or the successor never comes.
+func TestRequestsWaitForAHandOver(t *testing.T) {
+	for _, c := range []struct {
+		since, silent time.Duration
+		want          error
+	}{{SuspectAfter, 0, fault.ErrShardMoved}, {SuspectAfter, SuspectAfter, ErrNoLeader}, {HandOverWithin, 0, ErrNoLeader}} {
+		s, x := newFakeNode()
+		x.directory.Heartbeat(Heartbeat{Node: 2, Incarnation: 7, Seq: 1}, s.now.Add(-c.silent))
+		x.directory.Confirm(4, 1, 5, s.now.Add(-c.since))
+		x.Left(4)
+		if err := x.Tell("bob", &nodepb.Send{}); !errors.Is(err, c.want) {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}

@@ -18,11 +18,12 @@ type pending struct {
 	doomed   bool  // one before it was refused retryably
 
 	// See retrier.
-	send    *nodepb.Send
-	index   uint32 // sequence.count when it was added
-	tried   int64  // when its last attempt began
-	waiting bool   // it has no open attempt
-	unsure  bool   // an attempt was lost
+	send     *nodepb.Send
+	index    uint32 // sequence.count when it was added
+	tried    int64  // when its last attempt began
+	waiting  bool   // it has no open attempt
+	unsure   bool   // an attempt was lost
+	hopeless bool   // its last attempt found the shard unavailable, and not just moving
 }
 
 // open returns how many seconds the send has been in flight.

@@ -71,6 +71,7 @@ func (r *retrier) moved(s *session, affected func(user string) bool) {
 func (r *retrier) takes(s *session, p *pending, f *nodepb.Fault) bool {
 	moved := f.GetReason() == fault.ReasonShardMoved
 	transient := fault.Code(f.GetCode()) == fault.Unavailable || f.GetReason() == fault.ReasonOutOfOrder
+	p.hopeless = fault.Code(f.GetCode()) == fault.Unavailable && !moved
 	switch {
 	case p.unsure && !transient:
 		r.g.closeUnsure(s)
@@ -179,7 +180,7 @@ func (r *retrier) repeat(s *session, p *pending, last map[string]uint64) {
 			"id: an earlier send to this conversation was refused; send that again first"))
 	case before != nil && before.waiting:
 		r.postpone(s, p)
-	case previous == 0 && !p.unsure && r.expired(p.read):
+	case previous == 0 && !p.unsure && (r.expired(p.read, limits.RetryFor) || p.hopeless && r.expired(p.read, limits.RetryUnavailableFor)):
 		r.g.sender.refuse(s, uint32(p.number), fault.ShardMoved())
 	default:
 		last[p.peer] = p.number
@@ -192,11 +193,13 @@ func (r *retrier) repeat(s *session, p *pending, last map[string]uint64) {
 }
 
 // expired reports whether a refused request from that time has been repeated for long enough.
-func (r *retrier) expired(since int64) bool { return r.clock()-since >= limits.RetryFor.Microseconds() }
+func (r *retrier) expired(since int64, limit time.Duration) bool {
+	return r.clock()-since >= limit.Microseconds()
+}
 
 // takesHello reports whether it will repeat a hello that was refused because its shard moved.
 func (r *retrier) takesHello(s *session) bool {
-	if r.expired(s.helloAt) {
+	if r.expired(s.helloAt, limits.RetryFor) {
 		return false
 	}
 	s.hello.waiting = true

@@ -136,3 +136,16 @@ func TestHelloIsRepeated(t *testing.T) {
 	s.reply(&nodepb.Attached{Session: 5})
 	s.expect("alice: attach 1 acked 0", "alice: pull after 0", `< {"ref":1,"welcome":…`)
 }
+
+// A send outlasts a slow handover. It is refused sooner once the router expects no leader.
+func TestSendsWaitOnlyForAMovingShard(t *testing.T) {
+	s := inFlight(t, 1)
+	s.reply(&nodepb.Refused{Tag: 1, Fault: fault.ShardMoved()})
+	s.retryAfter(2 * time.Second)
+	s.expect("bob: send 1 after 0 …")
+	s.reply(&nodepb.Refused{Tag: 1, Fault: fault.ShardMoved()})
+	s.noLeader = true
+	s.retryAfter(limits.RetryEvery)
+	s.retryAfter(limits.RetryEvery)
+	s.expect(errorLine(1, "unavailable"))
+}

@@ -74,6 +74,9 @@ func (n *Node) openHTTP(metrics *auth.Metrics) error {
 // redirect paths with double slashes or dots, which the REST API must answer.
 func (n *Node) clientHandler(rest http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if n.draining.Load() { // or the client's next request could cross the close of the connection
+			w.Header().Set("Connection", "close")
+		}
 		switch path := r.URL.EscapedPath(); {
 		case !n.cfg.Place.isGateway() && isClientPath(r.URL.Path):
 			ws.Refuse(w, 0, fault.Unavailable, "this node takes no clients: it does not have the role "+control.RoleGateway+"; GET "+nodesPath+" lists the nodes that do")
