@@ -6,9 +6,11 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"strconv"
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/backup"
+	"github.com/rookery-im/rookery/cmd/rookery/node"
 	"github.com/rookery-im/rookery/cmd/rookery/restore"
 	"github.com/rookery-im/rookery/internal/plaintext"
 )
@@ -16,10 +18,11 @@ import (
 const restoreUsage = `Make the data directory of a new one-node cluster from a backup (docs/backup.md).
 
 Usage:
-  rookery restore --from DIR|s3://BUCKET/PREFIX --data DIR
+  rookery restore --from DIR|s3://BUCKET/PREFIX --data DIR [--shards N]
   rookery restore --from DIR|s3://BUCKET/PREFIX --check
 
   --data DIR               a new or empty directory
+  --shards N               the new cluster's number of shards, 1 to 4096; by default the backup's
   --check                  only read the whole backup and verify it
 ` + backup.OptionsUsage
 
@@ -32,11 +35,19 @@ Usage:
 
   --from DIR    the data directory of a stopped node, which keeps its data; repeat it for each survivor
   --data DIR    a new or empty directory
+  --shards N    the new cluster's number of shards, 1 to 4096; by default the old cluster's
 `
 
-// parseRestoreFlags adds --data to the flags, and parses them.
-func parseRestoreFlags(f *flag.FlagSet, args []string, usage string, out io.Writer) (data string, err error) {
+// parseRestoreFlags adds --data and --shards to the flags, and parses them.
+func parseRestoreFlags(f *flag.FlagSet, args []string, usage string, out io.Writer) (data string, shards uint32, err error) {
 	f.SetOutput(io.Discard)
+	f.Func("shards", "", func(text string) error {
+		n, err := strconv.ParseUint(plaintext.Unquote(text), 10, 32)
+		if shards = uint32(n); err != nil || n < 1 || n > node.MaxShards {
+			return fmt.Errorf("give a number from 1 to %d", node.MaxShards)
+		}
+		return nil
+	})
 	f.Func("data", "", func(text string) (err error) {
 		data, err = plaintext.Path(plaintext.Unquote(text))
 		return err
@@ -44,13 +55,13 @@ func parseRestoreFlags(f *flag.FlagSet, args []string, usage string, out io.Writ
 	switch err := f.Parse(args); {
 	case errors.Is(err, flag.ErrHelp):
 		fmt.Fprint(out, usage)
-		return "", err
+		return "", 0, err
 	case err != nil:
-		return "", &usageError{err}
+		return "", 0, &usageError{err}
 	case f.NArg() > 0:
-		return "", &usageError{fmt.Errorf("unexpected argument %q\n\n%s", f.Arg(0), usage)}
+		return "", 0, &usageError{fmt.Errorf("unexpected argument %q\n\n%s", f.Arg(0), usage)}
 	}
-	return data, nil
+	return data, shards, nil
 }
 
 // restoreBackup is `rookery restore`.
@@ -59,7 +70,7 @@ func restoreBackup(ctx context.Context, args []string, std streams) error {
 	from, check := f.String("from", "", ""), f.Bool("check", false, "")
 	var options backup.Options
 	options.Flags(f)
-	data, err := parseRestoreFlags(f, args, restoreUsage, std.out)
+	data, shards, err := parseRestoreFlags(f, args, restoreUsage, std.out)
 	if err != nil {
 		return err
 	}
@@ -88,7 +99,7 @@ func restoreBackup(ctx context.Context, args []string, std streams) error {
 	if *check {
 		return read(backup.Discard{})
 	}
-	return buildCluster(ctx, data, read, std.out)
+	return buildCluster(ctx, data, shards, read, std.out)
 }
 
 // recoverCluster is `rookery recover`.
@@ -101,7 +112,7 @@ func recoverCluster(ctx context.Context, args []string, std streams) error {
 		from = append(from, path)
 		return err
 	})
-	data, err := parseRestoreFlags(f, args, recoverUsage, std.out)
+	data, shards, err := parseRestoreFlags(f, args, recoverUsage, std.out)
 	if err != nil {
 		return err
 	}
@@ -114,17 +125,20 @@ func recoverCluster(ctx context.Context, args []string, std streams) error {
 	}
 	survivors.Report(std.out)
 	if *yes {
-		err = buildCluster(ctx, data, survivors.CopyTo, std.out)
+		err = buildCluster(ctx, data, shards, survivors.CopyTo, std.out)
 	} else if data != "" {
 		err = errors.New("nothing was written; add --yes to accept these losses")
 	}
 	return errors.Join(err, survivors.Close())
 }
 
-func buildCluster(ctx context.Context, data string, read func(backup.Sink) error, out io.Writer) error {
-	cluster, err := restore.Build(ctx, data, time.Now, read)
+func buildCluster(ctx context.Context, data string, shards uint32, read func(backup.Sink) error, out io.Writer) error {
+	cluster, err := restore.BuildWithShards(ctx, data, shards, time.Now, read)
 	if err != nil {
 		return fmt.Errorf("nothing was restored: %w", err)
+	}
+	if shards != 0 {
+		fmt.Fprintf(out, "The new cluster's number of shards is %d.\n", shards)
 	}
 	fmt.Fprintf(out, `
 %s is the first node of the new cluster %s.

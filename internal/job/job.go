@@ -44,6 +44,9 @@ type Job struct {
 // ID is the same in every attempt, on any node. It includes the time, so that a cluster that
 // was created again does not repeat the ids of the former one.
 func (j Job) ID() string {
+	if id := j.GetId(); id != "" {
+		return id
+	}
 	return fmt.Sprintf("%011x%04x%x%x", j.GetCreated(), j.Shard, byte(j.Queue), j.Number)
 }
 

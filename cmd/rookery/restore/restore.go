@@ -8,11 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"path/filepath"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rookery-im/rookery/actors/era"
+	"github.com/rookery-im/rookery/actors/reshard"
 	"github.com/rookery-im/rookery/cluster/backup"
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/placement"
@@ -51,10 +53,16 @@ func openStorage(dir *datadir.Dir, loop int, create bool) (s storage, err error)
 	if s.log.Log, err = raftlog.Open(raftlog.Config{Dir: dir.LogOf(loop), Missing: missing, Metrics: raftlog.NewMetrics(registry), Logger: quiet}); err != nil {
 		return s, err
 	}
-	if s.store, err = store.Open(store.Config{Dir: dir.StoreOf(loop), Presence: presence, Split: mailbox.Part, Metrics: store.NewMetrics(registry), Logger: quiet}); err != nil {
+	cfg := storeConfig(dir.StoreOf(loop))
+	cfg.Presence = presence
+	if s.store, err = store.Open(cfg); err != nil {
 		return s, errors.Join(err, s.log.Close())
 	}
 	return s, nil
+}
+
+func storeConfig(dir string) store.Config {
+	return store.Config{Dir: dir, Split: mailbox.Part, Metrics: store.NewMetrics(prometheus.NewRegistry()), Logger: slog.New(slog.DiscardHandler)}
 }
 
 func (s storage) close() error { return errors.Join(s.store.Close(), s.log.Close()) }
@@ -62,19 +70,30 @@ func (s storage) close() error { return errors.Join(s.store.Close(), s.log.Close
 // Build fills an empty directory with what read gives to the sink, and begins a new era. It returns
 // the id of the new cluster. Nodes of the old one cannot join it.
 func Build(ctx context.Context, path string, now func() time.Time, read func(backup.Sink) error) (cluster string, err error) {
+	return BuildWithShards(ctx, path, 0, now, read)
+}
+
+// BuildWithShards is Build for a cluster with this many shards. With 0 it keeps their number.
+func BuildWithShards(ctx context.Context, path string, shards uint32, now func() time.Time, read func(backup.Sink) error) (cluster string, err error) {
 	err = datadir.Build(path, func(dir *datadir.Dir) (err error) {
-		t := &target{ctx: ctx}
+		t := &target{ctx: ctx, wanted: shards, scratch: filepath.Join(dir.Path(), "old-shards")}
 		if t.storage, err = openStorage(dir, 0, true); err != nil {
 			return err
 		}
 		defer func() {
 			t.closeSpool()
+			if t.final != nil {
+				err = errors.Join(err, t.final.Close())
+			}
 			err = errors.Join(err, t.close())
 		}()
 		if err := read(t); err != nil {
 			return err
 		}
 		if err := era.Begin(era.Config{Store: t.store, Shards: t.shards, ShardOf: t.shardOf, Now: now(), Yield: t.yield}); err != nil {
+			return err
+		}
+		if err := t.reshard(); err != nil {
 			return err
 		}
 		cluster = dir.Cluster()
@@ -89,13 +108,40 @@ type target struct {
 	ctx    context.Context
 	shards uint32
 	spool  *files.Spool // of the current file
+
+	// With another number of shards, the rows first go into a store in scratch, and final
+	// holds the directory's own. datadir.Build deletes scratch.
+	wanted  uint32
+	scratch string
+	final   *store.Store
 }
 
 func (t *target) shardOf(id string) uint32 { return placement.ShardOf(id, t.shards) }
 
 func (t *target) Begin(h backup.Header) error {
 	t.shards = h.Shards
-	return nil
+	if t.wanted == 0 || t.wanted == h.Shards {
+		return nil
+	}
+	scratch, err := store.Open(storeConfig(t.scratch))
+	if err == nil {
+		t.store, t.final = scratch, t.store
+	}
+	return err
+}
+
+// reshard copies the rows into the directory's own store, unless they are there.
+func (t *target) reshard() error {
+	if t.final == nil {
+		return nil
+	}
+	if err := t.flush(); err != nil { // frees the memory
+		return err
+	}
+	cfg := reshard.Config{From: t.store, To: t.final, FromShards: t.shards, ToShards: t.wanted, ShardOf: t.shardOf, Yield: t.yield}
+	scratch := t.store
+	t.store, t.final, t.shards = t.final, nil, t.wanted
+	return errors.Join(reshard.Copy(cfg), scratch.Close())
 }
 
 func (t *target) Row(group uint32, key, value []byte) error {

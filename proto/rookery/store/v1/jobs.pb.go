@@ -40,7 +40,9 @@ type Job struct {
 	// of a job, which is also the default.
 	Expires uint64 `protobuf:"varint,5,opt,name=expires,proto3" json:"expires,omitempty"`
 	// created is set by the host.
-	Created       uint64 `protobuf:"varint,6,opt,name=created,proto3" json:"created,omitempty"`
+	Created uint64 `protobuf:"varint,6,opt,name=created,proto3" json:"created,omitempty"`
+	// id, from feature level Recovery on, is set when a restore moves the job to another shard.
+	Id            string `protobuf:"bytes,7,opt,name=id,proto3" json:"id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -115,6 +117,13 @@ func (x *Job) GetCreated() uint64 {
 		return x.Created
 	}
 	return 0
+}
+
+func (x *Job) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
 }
 
 // JobQueueRow holds the counters of one queue of a shard.
@@ -299,7 +308,7 @@ var File_rookery_store_v1_jobs_proto protoreflect.FileDescriptor
 
 const file_rookery_store_v1_jobs_proto_rawDesc = "" +
 	"\n" +
-	"\x1brookery/store/v1/jobs.proto\x12\x10rookery.store.v1\x1a\x1crookery/store/v1/store.proto\"\xa0\x01\n" +
+	"\x1brookery/store/v1/jobs.proto\x12\x10rookery.store.v1\x1a\x1crookery/store/v1/store.proto\"\xb0\x01\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04body\x18\x01 \x01(\fR\x04body\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12 \n" +
@@ -307,7 +316,8 @@ const file_rookery_store_v1_jobs_proto_rawDesc = "" +
 	"\n" +
 	"not_before\x18\x04 \x01(\x04R\tnotBefore\x12\x18\n" +
 	"\aexpires\x18\x05 \x01(\x04R\aexpires\x12\x18\n" +
-	"\acreated\x18\x06 \x01(\x04R\acreated\"c\n" +
+	"\acreated\x18\x06 \x01(\x04R\acreated\x12\x0e\n" +
+	"\x02id\x18\a \x01(\tR\x02id\"c\n" +
 	"\vJobQueueRow\x12\x18\n" +
 	"\adeleted\x18\x01 \x01(\x04R\adeleted\x12\x12\n" +
 	"\x04last\x18\x02 \x01(\x04R\x04last\x12\x12\n" +
