@@ -111,6 +111,9 @@ func (t *step) sendReceipts() {
 		// were still owed a receipt count as undelivered, and none of them as read.
 		w, orphaned := &storepb.Watermark{Peer: t.id, Delivered: deliveredUpTo}, joined.without(m)
 		w.Undelivered = ranges.Within([]*storepb.Range{{First: m.GetDeliveredTold() + 1, Last: orphaned}}, 0, deliveredUpTo)
+		if since := min(orphaned, m.GetJoined()) - 1; since != t.output.ctx.Era.Floor() {
+			w.Since = since // the sender may be a former member, whose mailbox knows what was still open
+		}
 		if readUpTo > orphaned {
 			w.Read = readUpTo
 		}
@@ -119,11 +122,13 @@ func (t *step) sendReceipts() {
 }
 
 // sendReceipt adds the orders that any of the other members has missed. The sender's
-// mailbox merges receipts, so ranges that it has been told need no repeating.
+// mailbox merges receipts, so ranges that it has been told need no repeating. Those from before
+// it joined are repeated, because it may have sent them in an earlier membership.
 func (t *step) sendReceipt(m *storepb.GroupMemberRow, w *storepb.Watermark, readUpTo uint64, missing []*storepb.GroupMemberRow) {
 	for _, other := range missing {
-		if other != m {
-			w.Undelivered = ranges.Union(w.GetUndelivered(), ranges.Within(other.GetProgress().GetUndelivered(), m.GetDeliveredTold()+1, w.GetDelivered()))
+		if lost := other.GetProgress().GetUndelivered(); other != m {
+			w.Undelivered = ranges.Union(w.GetUndelivered(), ranges.Within(lost, 0, m.GetJoined()))
+			w.Undelivered = ranges.Union(w.GetUndelivered(), ranges.Within(lost, m.GetDeliveredTold()+1, w.GetDelivered()))
 		}
 	}
 	w.Undelivered = ranges.Union(w.GetUndelivered(), ranges.Within(t.log.gaps, m.GetJoined(), w.GetDelivered()))

@@ -205,6 +205,7 @@ func (t *stepper) addGroupEntries(c *conv, entries []*storepb.Entry) {
 		c.lastOrder = e.GetSeq()
 		m := e.GetMessage()
 		ref := &storepb.GroupRef{Group: c.peer, Order: e.GetSeq(), Size: uint32(e.SizeVT()), Receipted: m != nil && m.GetFrom() != t.id}
+		ref.EncryptedAt = t.encryptedAt(m)
 		var skip uint32
 		if m.GetFrom() == t.id {
 			skip = m.GetDevice()

@@ -24,6 +24,8 @@ type item struct {
 
 	perDevice bool // a message with a payload for each device
 	wrapped   bool // such a message from a blocked user; see blocked_keys.go
+
+	encryptedAt uint64 // see keyless.go
 }
 
 // needsConv reports whether the entry's conversation must be in memory to remove it.
@@ -64,7 +66,7 @@ func (s *State) itemOf(e *storepb.Entry) item {
 	case *storepb.Entry_GroupRef:
 		it.peer, it.order, it.size, it.group, it.kind = b.GroupRef.GetGroup(), b.GroupRef.GetOrder(), b.GroupRef.GetSize(), true, itemEvent
 		if b.GroupRef.GetReceipted() {
-			it.kind = itemInbound
+			it.kind, it.encryptedAt = itemInbound, b.GroupRef.GetEncryptedAt()
 		}
 	case *storepb.Entry_Receipt:
 		it.peer, it.kind = b.Receipt.GetPeer(), itemReceipt

@@ -152,6 +152,7 @@ func (t *stepper) putKeys(ask *nodepb.Ask) {
 		t.putAccount()
 	}
 	t.setRow(identityRow, devicePrefix(device), identity)
+	t.noteKeys(t.device(device))
 	for _, ref := range before {
 		if !slices.Contains(index.GetKeys(), ref) {
 			t.deleteRow(prekeyRow, prekeyKey(device, ref))

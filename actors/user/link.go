@@ -118,7 +118,7 @@ func (t *stepper) link(m *nodepb.LinkDevice) *device {
 	} else {
 		row.Start = t.firstStored() - 1
 	}
-	row.RefreshHash = m.GetRefreshHash()
+	row.RefreshHash, row.Keyless = m.GetRefreshHash(), t.linksKeyless(m)
 	t.put(mailbox.Device, mailbox.U32(row.GetDevice()), row)
 	t.raiseDevice(hook.DeviceLinked, row)
 	t.noteDevicesChanged()

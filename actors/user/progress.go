@@ -67,6 +67,7 @@ func (t *stepper) ackUpTo(d *device, seq uint64) {
 		it.acked = true
 		if it.kind == itemInbound {
 			t.conv(it.peer).settle(it.order)
+			t.doubtAck(d, it)
 			moved = addPeer(moved, *it)
 		}
 	}
@@ -314,7 +315,11 @@ func (t *stepper) takeRelayed(m *storepb.Step) {
 		}
 		c := t.conv(w.GetPeer())
 		silent := w.GetSilent() != 0 && max(w.GetDelivered(), w.GetRead()) <= w.GetSilent()
-		t.receive(c, c.peer, receipt{delivered: w.GetDelivered(), read: w.GetRead(), undelivered: w.GetUndelivered(), time: w.GetTime(), silent: silent}, 0)
+		lost := w.GetUndelivered()
+		if c.group != nil && w.GetSince() > c.theirs.delivered { // the group has forgotten which receipts it owed when the user left
+			lost = ranges.Union(lost, []*storepb.Range{{First: c.theirs.delivered + 1, Last: w.GetSince()}})
+		}
+		t.receive(c, c.peer, receipt{delivered: w.GetDelivered(), read: w.GetRead(), undelivered: lost, time: w.GetTime(), silent: silent}, 0)
 	}
 }
 

@@ -2041,6 +2041,7 @@ type Watermark struct {
 	// generation of peer, see AccountRow.
 	Generation uint32 `protobuf:"varint,7,opt,name=generation,proto3" json:"generation,omitempty"`
 	// since, in a row, is the last seq of the mailbox when that generation first appeared.
+	// In a group's receipt, it is the order up to which no current member was a recipient.
 	Since uint64 `protobuf:"varint,8,opt,name=since,proto3" json:"since,omitempty"`
 	// to_generation, in a step, is the generation of the account that sent the messages.
 	ToGeneration uint32 `protobuf:"varint,9,opt,name=to_generation,json=toGeneration,proto3" json:"to_generation,omitempty"`
@@ -2692,7 +2693,10 @@ type DeviceRow struct {
 	// refresh_hash is the SHA-256 of the device's refresh token.
 	RefreshHash []byte `protobuf:"bytes,5,opt,name=refresh_hash,json=refreshHash,proto3" json:"refresh_hash,omitempty"`
 	// hidden are seqs above start that predate the device and are not in its backlog.
-	Hidden        []*Range `protobuf:"bytes,6,rep,name=hidden,proto3" json:"hidden,omitempty"`
+	Hidden []*Range `protobuf:"bytes,6,rep,name=hidden,proto3" json:"hidden,omitempty"`
+	// keyless, from feature level Recovery on, is set until the device publishes keys, if the
+	// account had some when the device was linked.
+	Keyless       bool `protobuf:"varint,7,opt,name=keyless,proto3" json:"keyless,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2767,6 +2771,13 @@ func (x *DeviceRow) GetHidden() []*Range {
 		return x.Hidden
 	}
 	return nil
+}
+
+func (x *DeviceRow) GetKeyless() bool {
+	if x != nil {
+		return x.Keyless
+	}
+	return false
 }
 
 // SkippedRow counts the entries that were dropped before one device acked them.
@@ -2859,7 +2870,9 @@ type GroupRef struct {
 	// size of the log entry, for the limit of a page.
 	Size uint32 `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`
 	// receipted is set for the messages of other members.
-	Receipted     bool `protobuf:"varint,4,opt,name=receipted,proto3" json:"receipted,omitempty"`
+	Receipted bool `protobuf:"varint,4,opt,name=receipted,proto3" json:"receipted,omitempty"`
+	// encrypted_at, from feature level Recovery on, is when an encrypted message was sent, in Unix milliseconds.
+	EncryptedAt   uint64 `protobuf:"varint,5,opt,name=encrypted_at,json=encryptedAt,proto3" json:"encrypted_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2920,6 +2933,13 @@ func (x *GroupRef) GetReceipted() bool {
 		return x.Receipted
 	}
 	return false
+}
+
+func (x *GroupRef) GetEncryptedAt() uint64 {
+	if x != nil {
+		return x.EncryptedAt
+	}
+	return 0
 }
 
 type GroupSettings struct {
@@ -4572,26 +4592,28 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\n" +
 	"\x06NOBODY\x10\x02\"&\n" +
 	"\aSeenRow\x12\x1b\n" +
-	"\tlast_seen\x18\x01 \x01(\x04R\blastSeen\"\xb9\x01\n" +
+	"\tlast_seen\x18\x01 \x01(\x04R\blastSeen\"\xd3\x01\n" +
 	"\tDeviceRow\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\rR\x06device\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
 	"\x06linked\x18\x03 \x01(\x04R\x06linked\x12\x14\n" +
 	"\x05start\x18\x04 \x01(\x04R\x05start\x12!\n" +
 	"\frefresh_hash\x18\x05 \x01(\fR\vrefreshHash\x12/\n" +
-	"\x06hidden\x18\x06 \x03(\v2\x17.rookery.store.v1.RangeR\x06hidden\"\x81\x01\n" +
+	"\x06hidden\x18\x06 \x03(\v2\x17.rookery.store.v1.RangeR\x06hidden\x12\x18\n" +
+	"\akeyless\x18\a \x01(\bR\akeyless\"\x81\x01\n" +
 	"\n" +
 	"SkippedRow\x12\x14\n" +
 	"\x05total\x18\x01 \x01(\x04R\x05total\x12\x12\n" +
 	"\x04last\x18\x02 \x01(\x04R\x04last\x12\x12\n" +
 	"\x04told\x18\x03 \x01(\x04R\x04told\x12\x17\n" +
 	"\atold_at\x18\x04 \x01(\x04R\x06toldAt\x12\x1c\n" +
-	"\tconfirmed\x18\x05 \x01(\x04R\tconfirmed\"h\n" +
+	"\tconfirmed\x18\x05 \x01(\x04R\tconfirmed\"\x8b\x01\n" +
 	"\bGroupRef\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x14\n" +
 	"\x05order\x18\x02 \x01(\x04R\x05order\x12\x12\n" +
 	"\x04size\x18\x03 \x01(\rR\x04size\x12\x1c\n" +
-	"\treceipted\x18\x04 \x01(\bR\treceipted\"\x86\x02\n" +
+	"\treceipted\x18\x04 \x01(\bR\treceipted\x12!\n" +
+	"\fencrypted_at\x18\x05 \x01(\x04R\vencryptedAt\"\x86\x02\n" +
 	"\rGroupSettings\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12\x12\n" +

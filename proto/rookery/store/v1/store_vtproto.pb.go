@@ -2624,6 +2624,16 @@ func (m *DeviceRow) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Keyless {
+		i--
+		if m.Keyless {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x38
+	}
 	if len(m.Hidden) > 0 {
 		for iNdEx := len(m.Hidden) - 1; iNdEx >= 0; iNdEx-- {
 			size, err := m.Hidden[iNdEx].MarshalToSizedBufferVTStrict(dAtA[:i])
@@ -2755,6 +2765,11 @@ func (m *GroupRef) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.EncryptedAt != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.EncryptedAt))
+		i--
+		dAtA[i] = 0x28
 	}
 	if m.Receipted {
 		i--
@@ -5121,6 +5136,9 @@ func (m *DeviceRow) SizeVT() (n int) {
 			n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 		}
 	}
+	if m.Keyless {
+		n += 2
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -5168,6 +5186,9 @@ func (m *GroupRef) SizeVT() (n int) {
 	}
 	if m.Receipted {
 		n += 2
+	}
+	if m.EncryptedAt != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.EncryptedAt))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -11489,6 +11510,26 @@ func (m *DeviceRow) UnmarshalVT(dAtA []byte) error {
 				return err
 			}
 			iNdEx = postIndex
+		case 7:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Keyless", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Keyless = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -11776,6 +11817,25 @@ func (m *GroupRef) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Receipted = bool(v != 0)
+		case 5:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field EncryptedAt", wireType)
+			}
+			m.EncryptedAt = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.EncryptedAt |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
