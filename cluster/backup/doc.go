@@ -9,5 +9,9 @@
 //
 // A stream is a sequence of checksummed records (stream.go). Only a complete one has an end
 // record. The command cuts the stream into parts, encrypts them if it has a key, and writes the
-// manifest last (archive.go). No node sees the key or the credentials.
+// manifest last (archive.go). No node sees its key or its credentials.
+//
+// With a schedule, a node takes the place of ctl (schedule.go). A record in the meta group holds the
+// last attempt, and a lease keeps other nodes out during the next. series.go names the backups in
+// the destination, and decides which to delete.
 package backup

@@ -21,6 +21,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/shard"
 	"github.com/rookery-im/rookery/cluster/upgrade"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
@@ -38,6 +39,7 @@ type Cluster interface {
 	View() *control.View
 	Record(ctx context.Context, name string) ([]byte, error)
 	PutRecord(ctx context.Context, name string, value []byte) error
+	Call(ctx context.Context, req *controlpb.Request) (*controlpb.Response, error)
 	UpgradeStatus(ctx context.Context) (upgrade.Status, error)
 }
 
@@ -53,13 +55,14 @@ type FileLister interface {
 	Row(key, value []byte) (*storepb.MediaFile, error)
 }
 
-// Config configures a Service. Every field must be set.
+// Config configures a Service. Every field but Schedule must be set.
 type Config struct {
 	Node      string
 	Cluster   Cluster
 	Media     Media
 	Export    func(context.Context) (map[uint32]shard.Snapshot, error)
 	NewLister func() FileLister
+	Schedule  *Schedule
 	Log       *slog.Logger
 	Registry  prometheus.Registerer
 }
@@ -73,6 +76,8 @@ type Service struct {
 	running sync.WaitGroup
 	taking  sync.Mutex   // held while this node takes a backup for ctl
 	reading sync.RWMutex // read-locked while snapshots are open
+
+	scheduler *scheduler // nil without a schedule
 }
 
 // Start starts a Service, which the caller must close before the store.
@@ -83,15 +88,18 @@ func Start(cfg Config) *Service {
 	cfg.Registry.MustRegister(s.success)
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	s.running.Go(s.watchSuccess)
+	if cfg.Schedule != nil {
+		s.startScheduler()
+	}
 	return s
 }
 
 // Close ends all streams, and waits until their snapshots are closed.
 func (s *Service) Close() {
 	s.stop()
+	s.running.Wait() // first, because a scheduled backup may be about to read
 	s.reading.Lock()
 	defer s.reading.Unlock()
-	s.running.Wait()
 }
 
 // Succeeded records for all nodes that the backup which began at this time is stored. Below the

@@ -21,6 +21,8 @@ type Cluster struct {
 	Shards  uint32 `json:"shards"`
 	// Replicas is how many each group should have.
 	Replicas int `json:"replicas"`
+	// Backup is absent unless a node has backup-to.
+	Backup *Backup `json:"backup,omitempty"`
 	// OK is true if users are served and nothing needs the operator. Summary then begins with OK.
 	OK bool `json:"ok"`
 	// FullyReplicated is true if every group has a leader and three healthy replicas
@@ -107,6 +109,7 @@ func Of(v *control.View, reports Reports) Cluster {
 		s.FullyReplicated = s.FullyReplicated && member.Media.Replicated()
 		s.Members = append(s.Members, member)
 	}
+	s.Backup = reports.backup()
 	s.OK = s.Healthy()
 	return s
 }

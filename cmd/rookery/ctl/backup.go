@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/backup"
+	"github.com/rookery-im/rookery/cluster/status"
 )
 
 // How long a node may send nothing. One without heartbeats is silent while it waits for checkpoints.
@@ -57,6 +58,17 @@ func (c *call) takeBackup(ctx context.Context) error {
 		return fmt.Errorf("the backup is complete, but the cluster has not recorded its time: %w", err)
 	}
 	return nil
+}
+
+// showBackup prints the state of the schedule, if there is one.
+func showBackup(out io.Writer, b *status.Backup) {
+	switch {
+	case b == nil:
+	case b.Location == "":
+		fmt.Fprint(out, "\nNo scheduled backup is complete yet.\n")
+	default:
+		fmt.Fprintf(out, "\nNewest scheduled backup: %s, by node %d, in %s\n", b.Started.Format(time.RFC3339), b.Node, shown(b.Location))
+	}
 }
 
 func (c *call) openBackup(ctx context.Context) (io.ReadCloser, error) {

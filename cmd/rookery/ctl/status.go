@@ -69,6 +69,7 @@ func show(out io.Writer, s status.Cluster) {
 	})
 	showDifferences(out, s.SettingDifferences)
 	showMedia(out, s)
+	showBackup(out, s.Backup)
 	fmt.Fprint(out, "\nLosing a node now would lose\n")
 	for _, m := range s.Members {
 		fmt.Fprintf(out, "  node %d: %s.\n", m.Number, m.Loss)

@@ -10,12 +10,31 @@ import (
 	records "github.com/rookery-im/rookery/actors/media"
 	"github.com/rookery-im/rookery/cluster/backup"
 	"github.com/rookery-im/rookery/cluster/shard"
+	"github.com/rookery-im/rookery/cluster/status"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
-func (n *Node) openBackups() {
+func (n *Node) openBackups(plan *backup.Schedule) {
 	n.backups = backup.Start(backup.Config{
-		Node: n.dir.Node(), Cluster: n.agent, Media: n.media, Export: n.export,
+		Node: n.dir.Node(), Cluster: n.agent, Media: n.media, Export: n.export, Schedule: plan,
 		NewLister: func() backup.FileLister { return &records.FileLister{} }, Log: n.cfg.Log.With("part", "backup"), Registry: n.registry,
+	})
+	n.checks.Add(func() *status.Problem {
+		cause := n.backups.Report().GetError()
+		if cause == "" {
+			return nil
+		}
+		return &status.Problem{Kind: "backup", Cause: "its scheduled backup failed (" + cause + ")", Next: "Fix that cause; the node tries again within 5 minutes."}
+	})
+}
+
+// backupReporter adds the schedule to the node's report.
+type backupReporter struct{ reporter }
+
+func (r backupReporter) Report(done func(*controlpb.Report)) {
+	r.reporter.Report(func(report *controlpb.Report) {
+		report.Backup = r.backups.Report()
+		done(report)
 	})
 }
 

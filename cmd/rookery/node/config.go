@@ -90,6 +90,8 @@ type Config struct {
 	GroupMembers, GroupDeliveries int
 	// Media configures uploaded files.
 	Media MediaConfig
+	// Backup configures scheduled backups.
+	Backup BackupConfig
 	// Push configures the push services.
 	Push PushConfig
 	// Web configures the web app and calls.
@@ -133,6 +135,7 @@ func DefaultConfig() Config {
 		GroupMembers: limits.GroupMembers, GroupDeliveries: limits.GroupDeliveries,
 		ACME:      defaultACME(),
 		Media:     MediaConfig{}.withDefaults(),
+		Backup:    BackupConfig{}.withDefaults(),
 		Web:       WebConfig{App: true, TURNLife: defaultTURNLife},
 		Events:    EventsConfig{QueueBytes: limits.WebhookQueue},
 		IdleActor: host.DefaultIdle, InviteLife: control.InviteLife, PasswordWorkers: auth.PasswordWorkers,
@@ -174,6 +177,7 @@ func (c Config) Validate() error {
 	c.Place.check(check)
 	c.Bootstrap.check(c.Place, check)
 	c.Media.check(check)
+	c.Backup.check(check)
 	c.Push.check(check)
 	c.Web.check(check)
 	c.Events.check(check)

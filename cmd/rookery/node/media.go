@@ -65,13 +65,17 @@ func (n *Node) openMedia() error {
 	if err != nil {
 		return wrap("open media", err)
 	}
+	plan, err := n.cfg.backupSchedule()
+	if err != nil {
+		return err
+	}
 	n.media = media.Start(media.Config{
 		Node: n.dir.Node(), Dir: dir, Bucket: n.bucket, Ask: n.requests.Ask, Records: n.visitMedia, View: n.agent.View, ShardOf: n.shardOf, Tunnel: n.agent.Tunnel,
 		Backup:       n.serveBackupRows,
 		ResumeWithin: min(limits.MediaResumeWithin, n.cfg.TimeToLive),
 		SweepEvery:   min(c.SweepEvery, n.cfg.TimeToLive), Now: n.clock.Earliest, Log: n.cfg.Log.With("part", "media"), Registry: n.registry,
 	})
-	n.openBackups()
+	n.openBackups(plan)
 	n.agent.SetMedia(n.media)
 	return nil
 }

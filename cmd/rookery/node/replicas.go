@@ -32,7 +32,7 @@ func (n *Node) openShards() error {
 		}
 	}
 	replicaSets{n}.listen()
-	n.agent.SetReplicas(newReporter(n))
+	n.agent.SetReplicas(backupReporter{newReporter(n)})
 	if n.light() {
 		return nil
 	}

@@ -73,6 +73,7 @@ func Topics() []Topic {
 		{"Limits", rates()},
 		{"Storage", storage()},
 		{"Media", media()},
+		{"Backups", backups()},
 		{"Push", pushServices()},
 		{"Web app and calls", web()},
 		{"Webhooks", webhooks()},

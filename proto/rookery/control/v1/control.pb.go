@@ -1840,7 +1840,9 @@ type Report struct {
 	Settings map[string]string `protobuf:"bytes,30,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	Traffic  *Traffic          `protobuf:"bytes,31,opt,name=traffic,proto3" json:"traffic,omitempty"` // from feature level 7
 	// problems are sent at every feature level, because they matter during an upgrade. Older nodes ignore them.
-	Problems      []*Problem `protobuf:"bytes,40,rep,name=problems,proto3" json:"problems,omitempty"`
+	Problems []*Problem `protobuf:"bytes,40,rep,name=problems,proto3" json:"problems,omitempty"`
+	// backup is absent where the node has no schedule. Like problems, it is sent at every feature level.
+	Backup        *BackupReport `protobuf:"bytes,50,opt,name=backup,proto3" json:"backup,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1924,6 +1926,82 @@ func (x *Report) GetProblems() []*Problem {
 	return nil
 }
 
+func (x *Report) GetBackup() *BackupReport {
+	if x != nil {
+		return x.Backup
+	}
+	return nil
+}
+
+// BackupReport describes the newest complete backup of the schedule, as far as a node knows.
+type BackupReport struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Holder        uint32                 `protobuf:"varint,1,opt,name=holder,proto3" json:"holder,omitempty"` // the number of the node that made it
+	Location      string                 `protobuf:"bytes,2,opt,name=location,proto3" json:"location,omitempty"`
+	Started       int64                  `protobuf:"varint,3,opt,name=started,proto3" json:"started,omitempty"` // Unix seconds
+	Error         string                 `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`      // why this node's last attempt failed
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BackupReport) Reset() {
+	*x = BackupReport{}
+	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BackupReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BackupReport) ProtoMessage() {}
+
+func (x *BackupReport) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BackupReport.ProtoReflect.Descriptor instead.
+func (*BackupReport) Descriptor() ([]byte, []int) {
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *BackupReport) GetHolder() uint32 {
+	if x != nil {
+		return x.Holder
+	}
+	return 0
+}
+
+func (x *BackupReport) GetLocation() string {
+	if x != nil {
+		return x.Location
+	}
+	return ""
+}
+
+func (x *BackupReport) GetStarted() int64 {
+	if x != nil {
+		return x.Started
+	}
+	return 0
+}
+
+func (x *BackupReport) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
 // Problem is something about a node that needs the operator.
 type Problem struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1937,7 +2015,7 @@ type Problem struct {
 
 func (x *Problem) Reset() {
 	*x = Problem{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1949,7 +2027,7 @@ func (x *Problem) String() string {
 func (*Problem) ProtoMessage() {}
 
 func (x *Problem) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1962,7 +2040,7 @@ func (x *Problem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Problem.ProtoReflect.Descriptor instead.
 func (*Problem) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{19}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Problem) GetKind() string {
@@ -2012,7 +2090,7 @@ type Traffic struct {
 
 func (x *Traffic) Reset() {
 	*x = Traffic{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2024,7 +2102,7 @@ func (x *Traffic) String() string {
 func (*Traffic) ProtoMessage() {}
 
 func (x *Traffic) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2037,7 +2115,7 @@ func (x *Traffic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Traffic.ProtoReflect.Descriptor instead.
 func (*Traffic) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{20}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Traffic) GetStarted() uint64 {
@@ -2120,7 +2198,7 @@ type MediaReport struct {
 
 func (x *MediaReport) Reset() {
 	*x = MediaReport{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2132,7 +2210,7 @@ func (x *MediaReport) String() string {
 func (*MediaReport) ProtoMessage() {}
 
 func (x *MediaReport) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2145,7 +2223,7 @@ func (x *MediaReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MediaReport.ProtoReflect.Descriptor instead.
 func (*MediaReport) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{21}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *MediaReport) GetFiles() uint64 {
@@ -2194,7 +2272,7 @@ type Levels struct {
 
 func (x *Levels) Reset() {
 	*x = Levels{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2206,7 +2284,7 @@ func (x *Levels) String() string {
 func (*Levels) ProtoMessage() {}
 
 func (x *Levels) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2219,7 +2297,7 @@ func (x *Levels) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Levels.ProtoReflect.Descriptor instead.
 func (*Levels) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{22}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Levels) GetSupported() uint32 {
@@ -2249,7 +2327,7 @@ type RaftGroup struct {
 
 func (x *RaftGroup) Reset() {
 	*x = RaftGroup{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2261,7 +2339,7 @@ func (x *RaftGroup) String() string {
 func (*RaftGroup) ProtoMessage() {}
 
 func (x *RaftGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2274,7 +2352,7 @@ func (x *RaftGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftGroup.ProtoReflect.Descriptor instead.
 func (*RaftGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{23}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RaftGroup) GetGroup() uint32 {
@@ -2324,7 +2402,7 @@ type Replica struct {
 
 func (x *Replica) Reset() {
 	*x = Replica{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[24]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2336,7 +2414,7 @@ func (x *Replica) String() string {
 func (*Replica) ProtoMessage() {}
 
 func (x *Replica) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[24]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2349,7 +2427,7 @@ func (x *Replica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replica.ProtoReflect.Descriptor instead.
 func (*Replica) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{24}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Replica) GetNode() string {
@@ -2508,7 +2586,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\aexpires\x18\b \x01(\x04R\aexpires\x122\n" +
 	"\x06report\x18\t \x01(\v2\x1a.rookery.control.v1.ReportR\x06report\x125\n" +
 	"\bapi_keys\x18\x14 \x03(\v2\x1a.rookery.control.v1.APIKeyR\aapiKeys\x12\x16\n" +
-	"\x06record\x18\x1e \x01(\fR\x06record\"\xb1\x03\n" +
+	"\x06record\x18\x1e \x01(\fR\x06record\"\xeb\x03\n" +
 	"\x06Report\x123\n" +
 	"\x05leads\x18\x01 \x03(\v2\x1d.rookery.control.v1.RaftGroupR\x05leads\x12\x14\n" +
 	"\x05holds\x18\x02 \x03(\rR\x05holds\x122\n" +
@@ -2517,10 +2595,16 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	" \x01(\v2\x1f.rookery.control.v1.MediaReportR\x05media\x12D\n" +
 	"\bsettings\x18\x1e \x03(\v2(.rookery.control.v1.Report.SettingsEntryR\bsettings\x125\n" +
 	"\atraffic\x18\x1f \x01(\v2\x1b.rookery.control.v1.TrafficR\atraffic\x127\n" +
-	"\bproblems\x18( \x03(\v2\x1b.rookery.control.v1.ProblemR\bproblems\x1a;\n" +
+	"\bproblems\x18( \x03(\v2\x1b.rookery.control.v1.ProblemR\bproblems\x128\n" +
+	"\x06backup\x182 \x01(\v2 .rookery.control.v1.BackupReportR\x06backup\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"h\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"r\n" +
+	"\fBackupReport\x12\x16\n" +
+	"\x06holder\x18\x01 \x01(\rR\x06holder\x12\x1a\n" +
+	"\blocation\x18\x02 \x01(\tR\blocation\x12\x18\n" +
+	"\astarted\x18\x03 \x01(\x03R\astarted\x12\x14\n" +
+	"\x05error\x18\x04 \x01(\tR\x05error\"h\n" +
 	"\aProblem\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x14\n" +
 	"\x05cause\x18\x02 \x01(\tR\x05cause\x12\x12\n" +
@@ -2585,36 +2669,37 @@ func file_rookery_control_v1_control_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_control_v1_control_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_rookery_control_v1_control_proto_goTypes = []any{
-	(MemberState)(0),    // 0: rookery.control.v1.MemberState
-	(Outcome)(0),        // 1: rookery.control.v1.Outcome
-	(*Cluster)(nil),     // 2: rookery.control.v1.Cluster
-	(*SigningKey)(nil),  // 3: rookery.control.v1.SigningKey
-	(*Invite)(nil),      // 4: rookery.control.v1.Invite
-	(*APIKey)(nil),      // 5: rookery.control.v1.APIKey
-	(*Record)(nil),      // 6: rookery.control.v1.Record
-	(*Member)(nil),      // 7: rookery.control.v1.Member
-	(*Placement)(nil),   // 8: rookery.control.v1.Placement
-	(*ViewVersion)(nil), // 9: rookery.control.v1.ViewVersion
-	(*View)(nil),        // 10: rookery.control.v1.View
-	(*Message)(nil),     // 11: rookery.control.v1.Message
-	(*Heartbeat)(nil),   // 12: rookery.control.v1.Heartbeat
-	(*Request)(nil),     // 13: rookery.control.v1.Request
-	(*PutRecord)(nil),   // 14: rookery.control.v1.PutRecord
-	(*RaiseLevel)(nil),  // 15: rookery.control.v1.RaiseLevel
-	(*Empty)(nil),       // 16: rookery.control.v1.Empty
-	(*NewInvite)(nil),   // 17: rookery.control.v1.NewInvite
-	(*Redemption)(nil),  // 18: rookery.control.v1.Redemption
-	(*Response)(nil),    // 19: rookery.control.v1.Response
-	(*Report)(nil),      // 20: rookery.control.v1.Report
-	(*Problem)(nil),     // 21: rookery.control.v1.Problem
-	(*Traffic)(nil),     // 22: rookery.control.v1.Traffic
-	(*MediaReport)(nil), // 23: rookery.control.v1.MediaReport
-	(*Levels)(nil),      // 24: rookery.control.v1.Levels
-	(*RaftGroup)(nil),   // 25: rookery.control.v1.RaftGroup
-	(*Replica)(nil),     // 26: rookery.control.v1.Replica
-	nil,                 // 27: rookery.control.v1.Report.SettingsEntry
+	(MemberState)(0),     // 0: rookery.control.v1.MemberState
+	(Outcome)(0),         // 1: rookery.control.v1.Outcome
+	(*Cluster)(nil),      // 2: rookery.control.v1.Cluster
+	(*SigningKey)(nil),   // 3: rookery.control.v1.SigningKey
+	(*Invite)(nil),       // 4: rookery.control.v1.Invite
+	(*APIKey)(nil),       // 5: rookery.control.v1.APIKey
+	(*Record)(nil),       // 6: rookery.control.v1.Record
+	(*Member)(nil),       // 7: rookery.control.v1.Member
+	(*Placement)(nil),    // 8: rookery.control.v1.Placement
+	(*ViewVersion)(nil),  // 9: rookery.control.v1.ViewVersion
+	(*View)(nil),         // 10: rookery.control.v1.View
+	(*Message)(nil),      // 11: rookery.control.v1.Message
+	(*Heartbeat)(nil),    // 12: rookery.control.v1.Heartbeat
+	(*Request)(nil),      // 13: rookery.control.v1.Request
+	(*PutRecord)(nil),    // 14: rookery.control.v1.PutRecord
+	(*RaiseLevel)(nil),   // 15: rookery.control.v1.RaiseLevel
+	(*Empty)(nil),        // 16: rookery.control.v1.Empty
+	(*NewInvite)(nil),    // 17: rookery.control.v1.NewInvite
+	(*Redemption)(nil),   // 18: rookery.control.v1.Redemption
+	(*Response)(nil),     // 19: rookery.control.v1.Response
+	(*Report)(nil),       // 20: rookery.control.v1.Report
+	(*BackupReport)(nil), // 21: rookery.control.v1.BackupReport
+	(*Problem)(nil),      // 22: rookery.control.v1.Problem
+	(*Traffic)(nil),      // 23: rookery.control.v1.Traffic
+	(*MediaReport)(nil),  // 24: rookery.control.v1.MediaReport
+	(*Levels)(nil),       // 25: rookery.control.v1.Levels
+	(*RaftGroup)(nil),    // 26: rookery.control.v1.RaftGroup
+	(*Replica)(nil),      // 27: rookery.control.v1.Replica
+	nil,                  // 28: rookery.control.v1.Report.SettingsEntry
 }
 var file_rookery_control_v1_control_proto_depIdxs = []int32{
 	0,  // 0: rookery.control.v1.Member.state:type_name -> rookery.control.v1.MemberState
@@ -2641,18 +2726,19 @@ var file_rookery_control_v1_control_proto_depIdxs = []int32{
 	10, // 21: rookery.control.v1.Response.view:type_name -> rookery.control.v1.View
 	20, // 22: rookery.control.v1.Response.report:type_name -> rookery.control.v1.Report
 	5,  // 23: rookery.control.v1.Response.api_keys:type_name -> rookery.control.v1.APIKey
-	25, // 24: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
-	24, // 25: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
-	23, // 26: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
-	27, // 27: rookery.control.v1.Report.settings:type_name -> rookery.control.v1.Report.SettingsEntry
-	22, // 28: rookery.control.v1.Report.traffic:type_name -> rookery.control.v1.Traffic
-	21, // 29: rookery.control.v1.Report.problems:type_name -> rookery.control.v1.Problem
-	26, // 30: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
-	31, // [31:31] is the sub-list for method output_type
-	31, // [31:31] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	26, // 24: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
+	25, // 25: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
+	24, // 26: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
+	28, // 27: rookery.control.v1.Report.settings:type_name -> rookery.control.v1.Report.SettingsEntry
+	23, // 28: rookery.control.v1.Report.traffic:type_name -> rookery.control.v1.Traffic
+	22, // 29: rookery.control.v1.Report.problems:type_name -> rookery.control.v1.Problem
+	21, // 30: rookery.control.v1.Report.backup:type_name -> rookery.control.v1.BackupReport
+	27, // 31: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
+	32, // [32:32] is the sub-list for method output_type
+	32, // [32:32] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_rookery_control_v1_control_proto_init() }
@@ -2694,7 +2780,7 @@ func file_rookery_control_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_control_v1_control_proto_rawDesc), len(file_rookery_control_v1_control_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   26,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,237 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/internal/feature"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
+)
+
+const (
+	// scheduleRecord holds a lastRun. leaseRecord, with the cluster's id, names the node that is making a backup.
+	scheduleRecord, leaseRecord = "backup/schedule", "backup/lease/"
+	leaseLife, leaseRenewal     = 10 * time.Second, 2 * time.Second
+	// takeOverAfter is how long other nodes leave a due backup to the node that made the last one.
+	takeOverAfter = 10 * time.Second
+	retryAfter    = 5 * time.Minute
+	pollEvery     = 5 * time.Second
+)
+
+var errLeaseLost = errors.New("the node has lost contact with the cluster during the backup")
+
+// Schedule says where and how often a cluster backs itself up.
+type Schedule struct {
+	// To is how the operator has named Folder.
+	To     string
+	Folder Folder
+	Key    string
+	Every  time.Duration
+	Keep   int
+}
+
+// lastRun is what the nodes tell each other about the last attempt.
+type lastRun struct {
+	Cluster string    `json:"cluster"` // a restored cluster has the old one's record
+	Node    string    `json:"node"`
+	To      string    `json:"to"`
+	Started time.Time `json:"started"`
+	Ended   time.Time `json:"ended"`
+	Error   string    `json:"error,omitempty"`
+	// The newest complete backup, which may be of an earlier attempt.
+	Holder   uint16    `json:"holder"`
+	Location string    `json:"location"`
+	Newest   time.Time `json:"newest"`
+}
+
+// scheduler is one node's part in the schedule. One goroutine runs it.
+type scheduler struct {
+	*Service
+	plan   Schedule
+	report atomic.Pointer[controlpb.BackupReport]
+	failed prometheus.Gauge
+
+	last     lastRun
+	tried    bool      // since the node started
+	dueSince time.Time // zero unless last has been seen to need a successor
+}
+
+func (s *Service) startScheduler() {
+	s.scheduler = &scheduler{Service: s, plan: *s.cfg.Schedule, failed: prometheus.NewGauge(prometheus.GaugeOpts{
+		Name: "rookery_backup_schedule_failed", Help: "1 if the last scheduled backup was this node's, and failed.",
+	})}
+	s.cfg.Registry.MustRegister(s.scheduler.failed)
+	s.scheduler.publish(nil)
+	s.running.Go(s.scheduler.run)
+}
+
+// Report describes the schedule for the cluster's status, or is nil without one. It does not block.
+func (s *Service) Report() *controlpb.BackupReport {
+	if s.scheduler == nil {
+		return nil
+	}
+	return s.scheduler.report.Load()
+}
+
+func (s *scheduler) run() {
+	for wait := time.Duration(0); ; {
+		select {
+		case <-s.ctx.Done():
+			return
+		case <-time.After(wait):
+		}
+		if wait = time.Second / 4; s.cfg.Cluster.View() == nil {
+			continue
+		}
+		s.publish(s.step())
+		if wait = min(time.Until(s.due()), pollEvery); wait <= 0 {
+			wait = time.Second
+		}
+	}
+}
+
+// publish sets the metric and the report. Only the node that has failed reports the cause.
+func (s *scheduler) publish(err error) {
+	r := &controlpb.BackupReport{Holder: uint32(s.last.Holder), Location: s.last.Location, Started: max(0, s.last.Newest.Unix())}
+	if err != nil && !s.dueSince.IsZero() && time.Since(s.dueSince) >= takeOverAfter {
+		r.Error = brief(fmt.Errorf("a backup is due, but the node cannot write to the meta group: %w", err))
+	} else if s.last.Node == s.cfg.Node {
+		r.Error = s.last.Error
+	}
+	s.report.Store(r)
+	s.failed.Set(float64(min(1, len(r.GetError()))))
+}
+
+func brief(err error) string {
+	return strings.ToValidUTF8(fmt.Sprintf("%.400s", strings.ReplaceAll(err.Error(), "\n", "; ")), "?")
+}
+
+// due returns when the next attempt should begin.
+func (s *scheduler) due() time.Time {
+	switch mine := s.last.Node == s.cfg.Node; {
+	case time.Until(s.last.Ended) > time.Minute: // a clock was wrong
+		return time.Time{}
+	case mine && !s.tried && (s.last.Error != "" || s.last.To != s.plan.To): // the operator has changed something
+		return time.Time{}
+	case s.last.Error != "":
+		return s.last.Ended.Add(min(s.plan.Every, retryAfter))
+	}
+	return s.last.Started.Add(s.plan.Every)
+}
+
+// step makes a backup if it is this node's turn. Its errors are those of the meta group.
+func (s *scheduler) step() error {
+	v := s.cfg.Cluster.View()
+	if v.Level < feature.Operations { // without records, the nodes cannot take turns
+		first := slices.IndexFunc(v.Members, func(m control.Member) bool { return m.Has(control.RoleData) })
+		if first >= 0 && v.Members[first].Node == s.cfg.Node && time.Until(s.due()) <= 0 {
+			s.attempt(s.ctx, v)
+		}
+		return nil
+	}
+	err := s.load(v)
+	if time.Until(s.due()) > 0 {
+		return err
+	}
+	s.dueSince = cmp.Or(s.dueSince, time.Now())
+	if err != nil || cmp.Or(s.last.Node, s.cfg.Node) != s.cfg.Node && time.Since(s.dueSince) < takeOverAfter {
+		return err
+	}
+	return s.withLease(leaseRecord+v.Cluster, func(ctx context.Context) error {
+		if err := s.load(v); err != nil || s.dueSince.IsZero() { // another node was faster
+			return err
+		}
+		if s.attempt(ctx, v); ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		value, err := json.Marshal(s.last)
+		return cmp.Or(err, s.cfg.Cluster.PutRecord(ctx, scheduleRecord, value))
+	})
+}
+
+func (s *scheduler) load(v *control.View) error {
+	value, err := s.cfg.Cluster.Record(s.ctx, scheduleRecord)
+	var last lastRun
+	if json.Unmarshal(value, &last) == nil && last.Cluster == v.Cluster && !last.Ended.Equal(s.last.Ended) {
+		s.last, s.dueSince = last, time.Time{}
+	}
+	return err
+}
+
+// withLease calls work unless another node holds the lease. The context ends before that can happen.
+func (s *scheduler) withLease(name string, work func(context.Context) error) error {
+	claim := func(ctx context.Context, ifAbsent bool) (bool, error) {
+		put := &controlpb.PutRecord{Name: name, Value: []byte(s.cfg.Node), IfAbsent: ifAbsent, Life: uint64(leaseLife.Milliseconds())}
+		response, err := s.cfg.Cluster.Call(ctx, &controlpb.Request{Body: &controlpb.Request_PutRecord{PutRecord: put}})
+		return err == nil && string(response.GetRecord()) == s.cfg.Node, err
+	}
+	if mine, err := claim(s.ctx, true); !mine {
+		return err
+	}
+	ctx, cancel := context.WithCancelCause(s.ctx)
+	expiry := time.AfterFunc(leaseLife, func() { cancel(errLeaseLost) })
+	var renewing sync.WaitGroup
+	renewing.Go(func() {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(leaseRenewal):
+			}
+			asked := time.Now()
+			if mine, err := claim(ctx, true); err == nil && !mine {
+				cancel(errLeaseLost)
+			} else if mine {
+				if mine, _ = claim(ctx, false); mine { // or else the next renewal may succeed
+					expiry.Reset(leaseLife - time.Since(asked))
+				}
+			}
+		}
+	})
+	err := work(ctx)
+	held := ctx.Err() == nil
+	cancel(nil)
+	renewing.Wait()
+	if expiry.Stop(); held {
+		_ = s.cfg.Cluster.PutRecord(s.ctx, name, nil) // or else it expires
+	}
+	return err
+}
+
+// attempt makes a backup, and puts the result into last.
+func (s *scheduler) attempt(ctx context.Context, v *control.View) {
+	made, err := series{s.plan.Folder, v.Cluster}.extend(ctx, s.plan, func() (io.ReadCloser, error) {
+		r, w := io.Pipe()
+		s.running.Go(func() { w.CloseWithError(s.take(ctx, w)) })
+		return r, nil
+	})
+	if s.ctx.Err() != nil {
+		return // stopping the node is no failure
+	}
+	last := &s.last
+	s.tried, s.dueSince = true, time.Time{}
+	last.Cluster, last.Node, last.To, last.Ended, last.Error = v.Cluster, s.cfg.Node, s.plan.To, time.Now().Round(0), ""
+	if made != nil && made.missingFiles == 0 {
+		self, _ := v.Node(s.cfg.Node)
+		last.Started = made.started.Round(0)
+		last.Holder, last.Location, last.Newest = self.Number, strings.ToValidUTF8(strings.TrimSuffix(s.plan.To, "/")+"/"+made.name, "?"), last.Started
+		s.cfg.Log.Info("the scheduled backup is stored", "in", last.Location)
+		_ = s.Succeeded(ctx, made.started) // the next write to the meta group fails too
+	}
+	if err != nil {
+		last.Error = brief(fmt.Errorf("%s: %w", s.plan.To, err))
+		s.cfg.Log.Error("the scheduled backup has failed", "err", last.Error)
+	}
+}

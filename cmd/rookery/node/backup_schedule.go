@@ -1,0 +1,113 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/rookery-im/rookery/cluster/backup"
+	"github.com/rookery-im/rookery/cluster/media"
+)
+
+// MaxBackupKeep is the most backups that a schedule keeps.
+const MaxBackupKeep = 10_000
+
+// backupProbe is how long a start waits for the destination of backups.
+const backupProbe = 5 * time.Second
+
+// BackupConfig configures scheduled backups. A zero field means its default.
+type BackupConfig struct {
+	// To is a directory or s3://bucket/prefix. If it is empty, the node makes no backups.
+	To    string
+	Every time.Duration
+	Keep  int
+	// KeyFile, if set, holds the key that encrypts the backups.
+	KeyFile string
+	// S3 says how to reach the bucket. Its URL is unused. Without an endpoint, that of media applies.
+	S3 S3Config
+}
+
+func (c BackupConfig) withDefaults() BackupConfig {
+	c.Every, c.Keep = cmp.Or(c.Every, 24*time.Hour), cmp.Or(c.Keep, 7)
+	c.S3.Region, c.S3.Style = cmp.Or(c.S3.Region, defaultS3Region), cmp.Or(c.S3.Style, "auto")
+	return c
+}
+
+func (c BackupConfig) check(check func(ok bool, settings, problem string, args ...any)) {
+	unset := BackupConfig{}.withDefaults()
+	c = c.withDefaults()
+	check(c.Every >= time.Second, "backup-every", "%v is below 1s", c.Every)
+	check(c.Keep >= 1 && c.Keep <= MaxBackupKeep, "backup-keep", "%d is not from 1 to %d", c.Keep, MaxBackupKeep)
+	_, err := backup.ParseLocation(c.To)
+	check(c.To == "" || err == nil, "backup-to", "%v", err)
+	check(c.To != "" || c.Every == unset.Every && c.Keep == unset.Keep && c.KeyFile+c.S3.Endpoint == "",
+		"backup-to,backup-every,backup-keep,backup-key-file,backup-s3-endpoint", "these settings have no effect without backup-to")
+	check(c.S3.Endpoint != "" || c.S3 == unset.S3, "backup-s3-endpoint,backup-s3-region,backup-s3-style,backup-s3-access-key-file,backup-s3-secret-file",
+		"these settings have no effect without backup-s3-endpoint")
+}
+
+// backupSchedule reads the files that the settings name, and looks at the destination. It returns nil without backup-to.
+func (c Config) backupSchedule() (*backup.Schedule, error) {
+	b := c.Backup.withDefaults()
+	if b.To == "" {
+		return nil, nil
+	}
+	fault := func(err error) error { return &Fault{[]string{"backup-to"}, err.Error()} }
+	dir, err := backup.ParseLocation(b.To)
+	if err != nil {
+		return nil, fault(err)
+	}
+	if dir == "" && b.S3.Endpoint == "" {
+		b.S3 = c.Media.S3
+	}
+	if dir != "" {
+		if b.To, err = filepath.Abs(dir); err != nil {
+			return nil, fault(err)
+		}
+	}
+	o := backup.Options{Endpoint: b.S3.Endpoint, Region: b.S3.Region, Style: b.S3.Style, AccessKeyFile: b.S3.AccessKeyFile, SecretFile: b.S3.SecretFile, Prefix: "backup-"}
+	if b.KeyFile != "" {
+		o.KeyFile = &b.KeyFile
+	}
+	plan := &backup.Schedule{To: b.To, Every: b.Every, Keep: b.Keep}
+	if plan.Folder, plan.Key, err = o.Resolve(b.To); err != nil {
+		return nil, err
+	}
+	return plan, c.probeBackups(plan)
+}
+
+// probeBackups fails if the destination is wrong, but not if it is down or full, because messages do not need it.
+func (c Config) probeBackups(plan *backup.Schedule) error {
+	ctx, cancel := context.WithTimeout(context.Background(), backupProbe)
+	defer cancel()
+	_, err := plan.Folder.List(ctx, 1)
+	_, isDir := plan.Folder.(backup.Directory)
+	switch {
+	case isDir && ctx.Err() == nil && isInside(plan.To, c.Data):
+		return &Fault{[]string{"backup-to", "data"}, plan.To + " is inside the data directory, and would be lost with it; choose a place on another disk"}
+	case errors.Is(err, media.ErrRefused), errors.Is(err, os.ErrPermission), errors.Is(err, syscall.ENOTDIR):
+		return &Fault{[]string{"backup-to"}, fmt.Sprintf("%s: %v", plan.To, err)}
+	case err != nil:
+		c.Log.Warn("cannot reach the destination of backups", "to", plan.To, "err", err)
+	}
+	return nil
+}
+
+// isInside reports whether an absolute path, which need not exist, is an existing dir or below it. It follows links.
+func isInside(path, dir string) bool {
+	target, err := os.Stat(dir)
+	for ; err == nil && path != filepath.Dir(path); path = filepath.Dir(path) {
+		if resolved, err := filepath.EvalSymlinks(path); err == nil {
+			path = resolved
+		}
+		if info, err := os.Stat(path); err == nil && os.SameFile(info, target) {
+			return true
+		}
+	}
+	return false
+}

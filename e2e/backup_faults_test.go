@@ -1,0 +1,177 @@
+//go:build e2e && linux
+
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+)
+
+// expectWaiting restores a backup, and looks for a message in a device's mailbox.
+func expectWaiting(t *testing.T, token, id string, from ...string) {
+	t.Helper()
+	data := t.TempDir()
+	offline(t, 0, "intact", append([]string{"restore", "--data", data, "--from"}, from...)...)
+	s := clusterIn(t, data).nodes[0]
+	eventually(t, "the restored cluster has the message", func() error {
+		if status, body := s.rest("GET /v1/messages", token, ""); !strings.Contains(fmt.Sprint(body["messages"]), id) {
+			return fmt.Errorf("%d %v", status, body)
+		}
+		return nil
+	})
+}
+
+// sendToBob leaves a message waiting, and returns bob's token and the message's id.
+func sendToBob(s *server, tokens map[string]string) (token, id string) {
+	id = newID()
+	eventually(s.t, "a message is sent", func() error {
+		if status, body := s.rest("POST /v1/messages", tokens["alice/1"], fmt.Sprintf(`{"id":%q,"to":{"user":"bob"},"payload":"aGk="}`, id)); status/100 != 2 {
+			return fmt.Errorf("%d %v", status, body)
+		}
+		return nil
+	})
+	return tokens["bob/1"], id
+}
+
+// An operator takes a backup before finalize. It restores, and the nodes can still be rolled back.
+func TestBackupBeforeFinalize(t *testing.T) {
+	t.Parallel()
+	old := running(buildReleased(t))
+	c := &cluster{t: t, begin: old}
+	first := c.add("--shards", "4")
+	token, id := sendToBob(first, c.people(1, "alice", "bob"))
+	saved := t.TempDir()
+	first.ctlFails("older version", "backup", "--to", saved)
+
+	c.begin = running(binary(t))
+	gateway := c.add("--roles", "gateway")
+	gateway.ctlFails(fmt.Sprintf("node 1 (%s) runs an older version", first.flag("--peer")), "backup", "--to", saved)
+	first.stop()
+	first.begin = c.begin
+	first.restart()
+	gateway.ctl("backup", "--to", saved)
+	first.stop()
+	first.expectFormat(3)
+	first.begin = old
+	first.restart()
+	expectWaiting(t, token, id, saved)
+}
+
+// A full disk, the node's or the destination's, ends a backup soon and with the cause.
+func TestBackupOnFullDisk(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=256m"); err != nil {
+		t.Fatalf("mount: %v (this test needs root)", err)
+	}
+	t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
+	s := newServerIn(t, filepath.Join(dir, "data"), "--disk-reserve", "16MiB", "--shards", "2")
+	s.restart()
+	token, id := sendToBob(s, s.people(1, "alice", "bob"))
+	other := startServer(t, "--shards", "1")
+	fill(t, filepath.Join(dir, "ballast"))
+	saved, began := t.TempDir(), time.Now()
+	s.ctlFails("free space on its disk", "backup", "--to", saved)
+	other.ctlFails("no space left", "backup", "--to", filepath.Join(dir, "backup"))
+	if took := time.Since(began); took > 20*time.Second {
+		t.Errorf("the errors took %v", took)
+	}
+	if err := os.Remove(filepath.Join(dir, "ballast")); err != nil {
+		t.Fatal(err)
+	}
+	s.waitReady()
+	s.ctl("backup", "--to", saved)
+	expectWaiting(t, token, id, saved)
+}
+
+// A schedule keeps two backups in a bucket with Object Lock, beside the media and a manual backup.
+// The status names the newest.
+func TestScheduledBackupsInLockedBucket(t *testing.T) {
+	t.Parallel()
+	s3, mode, days, unit := startS3(t), minio.Compliance, uint(1), minio.Days
+	if err := s3.client.MakeBucket(t.Context(), "locked", minio.MakeBucketOptions{ObjectLocking: true}); err != nil {
+		t.Fatal(err)
+	}
+	if err := s3.client.SetObjectLockConfig(t.Context(), "locked", &mode, &days, &unit); err != nil {
+		t.Fatal(err)
+	}
+	key := s3.keyFile("correct horse battery staple")
+	reach := []string{"--key-file", key, "--s3-endpoint", "http://" + s3.address, "--s3-style", "path", "--s3-access-key-file", s3.keyFile(s3Key), "--s3-secret-file", s3.keyFile(s3Secret)}
+	s := startServer(t, append(s3.flags(), "--media-store", "s3://locked/media", "--shards", "2",
+		"--backup-to", "s3://locked", "--backup-every", "1s", "--backup-keep", "2", "--backup-key-file", key)...)
+	tokens := s.people(1, "alice", "bob")
+	token, id := sendToBob(s, tokens)
+	s.mediaClient(token).upload("", "image/png", []byte("picture"))
+	s.ctl(append([]string{"backup", "--to", "s3://locked/manual"}, reach...)...)
+
+	var seen []string
+	eventually(t, "old backups are pruned", func() error {
+		var st struct{ Backup struct{ Node, Location any } }
+		out, err := s.operator([]string{"status", "--json"})
+		if err != nil || json.Unmarshal([]byte(out), &st) != nil || st.Backup.Node != 1.0 {
+			return fmt.Errorf("%w: %s", err, out)
+		}
+		seen = slices.Compact(append(seen, fmt.Sprint(st.Backup.Location)))
+		var folders []string
+		for object := range s3.client.ListObjectsIter(t.Context(), "locked", minio.ListObjectsOptions{}) {
+			folders = append(folders, object.Key)
+		}
+		if len(seen) < 3 || len(folders) != 4 || !slices.Equal(folders[2:], []string{"manual/", "media/"}) {
+			return fmt.Errorf("after %q the bucket has %q", seen, folders)
+		}
+		return nil
+	})
+	s.kill()
+	expectWaiting(t, token, id, append(seen[len(seen)-1:], reach...)...)
+}
+
+// Wrong settings stop the node. A destination that breaks later is in the status and the metrics.
+func TestScheduledBackupFails(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	to, data := filepath.Join(dir, "backups"), filepath.Join(dir, "data")
+	s := newServerIn(t, data, "--shards", "1", "--backup-to", to, "--backup-every", "1s")
+	if err := os.Symlink(data, filepath.Join(dir, "link")); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		code              int
+		want, flag, value string
+	}{
+		{2, "backup-keep", "--backup-keep", "0"}, {2, "backup-every", "--backup-every", "500ms"}, {2, "no such file", "--backup-key-file", to},
+		{2, "no effect", "--backup-to", ""}, {2, "only kind of URL", "--backup-to", "gs://box"}, {1, "backup-s3-endpoint", "--backup-to", "s3://box"},
+		{1, "inside the data directory", "--backup-to", filepath.Join(dir, "link", "b")}, {1, "not a directory", "--backup-to", binary(t)},
+	} {
+		offline(t, c.code, c.want, append(slices.Clone(s.args), c.flag, c.value)...)
+	}
+
+	s.restart()
+	expect := func(failed float64, want string) {
+		t.Helper()
+		eventually(t, "the status says "+want, func() error {
+			if out, _ := s.operator([]string{"status"}); !strings.Contains(out, want) {
+				return fmt.Errorf("it says %s", out)
+			}
+			return s.metric("rookery_backup_schedule_failed", failed)
+		})
+	}
+	expect(0, "by node 1, in "+to)
+	eventually(t, "a file takes the place of the directory", func() error {
+		_ = os.RemoveAll(to) // the node may create it again
+		return os.WriteFile(to, nil, 0o600)
+	})
+	expect(1, "its scheduled backup failed")
+	if err := os.Remove(to); err != nil {
+		t.Fatal(err)
+	}
+	expect(0, "OK")
+}
