@@ -36,3 +36,6 @@ func (e Era) LastDevice() uint32 { return uint32(e) }
 
 // IsFloor reports whether an order could be the floor of an era.
 func IsFloor(order uint64) bool { return order >= FirstEra.Floor() && order%(1<<eraShift) == 0 }
+
+// SameEra reports whether two orders or seqs are certain to be of one era.
+func SameEra(a, b uint64) bool { return a>>eraShift == b>>eraShift || max(a, b) < FirstEra.Floor() }

@@ -8,12 +8,15 @@
 //     outboxes from 1 again, since both ends of each are restored together.
 //  2. Make branches and users' lists agree with their groups, remove the members whose
 //     accounts are missing, and raise every log to the era's floor.
-//  3. Bring waiting group entries into mailboxes, raise every mailbox to the floor,
-//     discard one-time prekeys, and make each vault hold the media that it lists.
+//  3. Make each vault hold the media that it lists.
 //
-// So whatever the backup holds has a seq below the floor, where a returning device's cursor
-// hides what it has seen. Conversations, groups and devices may have begun after the backup,
-// and left no row to raise. The cores apply the floor to those when they give a number.
+// Before a user takes its first step, its mailbox is raised to the floor and its one-time prekeys
+// are discarded. So only an entry that had its seq in the backup is below the floor, where a
+// returning device's cursor hides it. The cursor says nothing about copies and group entries that
+// had no seq yet: the device gets those, perhaps again.
+//
+// Conversations, groups and devices may have begun after the backup, and left no row to raise.
+// The cores apply the floor to those when they give a number.
 package era
 
 import (
@@ -44,6 +47,9 @@ type Config struct {
 	Shards  uint32
 	ShardOf func(id string) uint32
 	Now     time.Time
+	// Redeliver lifts all waiting entries above the floor. It is for clients whose cursors come
+	// from a restore of an older backup, and so cover entries that they never got.
+	Redeliver bool
 	// Yield is called between actors, when no scan is open. An error ends the work.
 	Yield func() error
 }
@@ -163,13 +169,22 @@ func (c *converter) convertUser(n uint32, id string) error {
 	if group.IsGroup(id) || strings.Contains(id, ":") { // the prefix of every other kind has a colon
 		return nil
 	}
-	rows := c.shards[n].Local(id)
+	_, err := c.loadUser(id)
+	return cmp.Or(err, c.forgetSessions(n, id), c.holdVault(id))
+}
+
+// loadUser returns a user that is in the new era.
+func (c *converter) loadUser(id string) (actor.Core, error) {
+	rows := c.rowsOf(id)
 	core, err := c.users.Load(id, rows, nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	err = core.(*user.State).BeginEra(c.ctx, rows, func(out actor.Output) error { return c.write(n, out) })
-	return cmp.Or(err, c.forgetSessions(n, id), c.holdVault(id))
+	out, err := core.(*user.State).BeginEra(c.ctx, rows, c.Redeliver)
+	if err = cmp.Or(err, c.write(c.ShardOf(id), out)); err != nil || !c.Redeliver {
+		return core, err
+	}
+	return c.users.Load(id, rows, nil)
 }
 
 // holdVault adds the holds that are lacking because a file's shard was captured before the user's.

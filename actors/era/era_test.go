@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -36,8 +37,8 @@ func (r rowMap) Scan(prefix, from []byte, fn func(key, value []byte) bool) error
 	return nil
 }
 
-// A step that its destination had taken is not repeated. A waiting copy gets the seq that it
-// had in the lost cluster, and a waiting receipt goes into an outbox that begins again.
+// A step that its destination had taken is not repeated. A waiting copy gets a seq that no
+// cursor covers, and a waiting receipt goes into an outbox that begins again.
 func TestOutboxAcrossEras(t *testing.T) {
 	rows, source, home := rowMap{}, mailbox.Space{Shard: 1}, mailbox.Space{Shard: 2}
 	put := func(key []byte, m proto.Message) { rows[string(key)], _ = proto.Marshal(m) }
@@ -53,7 +54,8 @@ func TestOutboxAcrossEras(t *testing.T) {
 		t.Fatal(err)
 	}
 	var entry storepb.Entry
-	if err := entry.UnmarshalVT(rows[string(home.Key("bob", mailbox.Entry, mailbox.U64(1)...))]); err != nil || entry.GetMessage().GetOrder() != 8 {
+	era, _ := actor.EraAt(cfg.Now)
+	if err := entry.UnmarshalVT(rows[string(home.Key("bob", mailbox.Entry, mailbox.U64(era.Floor()+1)...))]); err != nil || entry.GetMessage().GetOrder() != 8 {
 		t.Errorf("the first entry is %v: %v", &entry, err)
 	}
 	for key, want := range map[string]bool{

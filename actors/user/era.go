@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
-	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/ranges"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
@@ -31,6 +30,18 @@ func (c *conv) lostUpTo(order uint64) bool {
 	return slices.ContainsFunc(c.undelivered, func(r *storepb.Range) bool { return r.GetFirst() <= order && !actor.IsFloor(r.GetLast()) })
 }
 
+// fromOtherRestore reports whether an order was given after a restore that this cluster does not
+// descend from. That may have been of an older backup, so its reader may lack earlier orders.
+func (t *stepper) fromOtherRestore(c *conv, order uint64) bool {
+	last := c.lastOrder
+	for _, r := range c.undelivered {
+		if r.GetFirst() <= order && order <= r.GetLast() && actor.IsFloor(r.GetLast()) {
+			last = r.GetFirst() - 1
+		}
+	}
+	return last < order && order <= t.ctx.Era.Floor() && !actor.SameEra(last, order)
+}
+
 // ListsGroup reports whether a user's rows are those of this account, and list it as a member.
 func ListsGroup(rows actor.Rows, id string, account uint64) (bool, error) {
 	a, accountErr := getRow[storepb.AccountRow](rows, mailbox.Account, nil)
@@ -38,32 +49,25 @@ func ListsGroup(rows actor.Rows, id string, account uint64) (bool, error) {
 	return a.GetCreated() == account && m.GetConfirmed() && m.GetUntil() == 0, errors.Join(accountErr, err)
 }
 
-// BeginEra moves a restored user into ctx.Era. It passes each step's output to write.
-func (s *State) BeginEra(ctx actor.Context, rows actor.Rows, write func(actor.Output) error) error {
-	if s.account == nil {
-		return nil
+// BeginEra moves a restored user into ctx.Era, unless it is there already. It must come before any
+// step: the lost cluster may have given the seqs after the backup's last to other entries.
+// With redeliver the stored entries get new seqs too, so that no cursor of a client covers them.
+func (s *State) BeginEra(ctx actor.Context, rows actor.Rows, redeliver bool) (actor.Output, error) {
+	if s.account == nil || s.lastSeq >= ctx.Era.Floor() {
+		return actor.Output{}, nil
 	}
-	// Entries that wait in branches get their seqs before the jump. A device that has received
-	// them since the backup has a cursor beyond those, and is not given them again.
-	err := s.syncGroups(rows)
-	for err == nil && len(s.groups.behind) > 0 && s.groups.refs < limits.MailboxEntries {
-		if err = s.fetchGroups(rows, s.groups.behind...); err == nil {
-			err = write(s.Step(ctx, group.Wake{}))
-		}
-	}
-	if err != nil {
-		return err
-	}
-
 	t := s.kind.scratch.begin()
 	t.State, t.ctx = s, ctx
 	t.lastSeq = ctx.Era.Floor()
+	if redeliver {
+		if err := t.renumber(rows); err != nil {
+			return actor.Output{}, err
+		}
+	}
 	t.put(mailbox.Mailbox, nil, &storepb.MailboxRow{LastSeq: t.lastSeq, LastTime: t.lastTime})
 	t.reportName() // the shard of the lower-case id may have been captured earlier
-	if err := t.discardPrekeys(rows); err != nil {
-		return err
-	}
-	return write(t.out)
+	err := t.discardPrekeys(rows)
+	return t.out, err
 }
 
 // discardPrekeys treats every one-time key as handed out, and asks the devices for new ones.

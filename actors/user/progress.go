@@ -211,13 +211,17 @@ func (t *stepper) markRead(m *nodepb.Read) {
 // readUpTo applies a device's read, or returns why not. path precedes the field in a fault.
 func (t *stepper) readUpTo(d *device, m *nodepb.Read, path string) *nodepb.Fault {
 	c := t.conv(m.GetPeer())
-	order := min(m.GetOrder(), c.lastOrder) // a restore may have lost the message
+	// What was read before a restore may be lost, or be on its way to the device once more.
+	order, earlier := m.GetOrder(), t.ctx.Era != 0 && m.GetOrder() <= t.ctx.Era.Floor()
+	if !earlier || c.group == nil || !t.isMember(c.peer) {
+		order = min(order, c.lastOrder)
+	}
 	switch {
-	case c.group != nil && c.lastOrder == 0:
+	case c.group != nil && max(order, c.lastOrder) == 0:
 		return fault.New(fault.PermissionDenied, "", "%sconversation.group: you are not a member", path)
-	case m.GetOrder() > max(c.lastOrder, t.ctx.Era.Floor()) || t.readsUndelivered(d, m):
+	case !earlier && (m.GetOrder() > c.lastOrder || t.readsUndelivered(d, m)):
 		return fault.New(fault.InvalidArgument, "", "%sorder: it is beyond what was delivered to this device", path)
-	case order <= c.read:
+	case order <= c.read || t.fromOtherRestore(c, m.GetOrder()):
 		return nil
 	case t.ctx.OutboxFull:
 		return outboxFull()
