@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,7 +18,7 @@ import (
 	"time"
 )
 
-// cursorDevice keeps only its cursor across servers, as the protocol asks. It hides no repeats.
+// cursorDevice keeps only its cursor across servers, as the protocol asks. It hides no repeat of a direct message.
 type cursorDevice struct{ *groupDevice }
 
 // moveTo connects with the device's cursor, and waits for the backlog.
@@ -27,6 +28,25 @@ func (d cursorDevice) moveTo(s *server) {
 	d.server, d.rest, d.notices, d.acked = s, s.client(d.rest.token), nil, d.seq
 	d.mu.Unlock()
 	d.byWebSocket()
+}
+
+// expectOnce is expect for a group, whose entries a restore may repeat.
+func (d cursorDevice) expectOnce(group string, want ...string) {
+	d.t.Helper()
+	eventually(d.t, fmt.Sprintf("the device has %q", want), func() error {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		var shown []string
+		for _, entry := range d.entries[group] {
+			if !slices.Contains(shown, entry) {
+				shown = append(shown, entry)
+			}
+		}
+		if !slices.Equal(shown, want) {
+			return fmt.Errorf("it has %q", d.entries[group])
+		}
+		return nil
+	})
 }
 
 // tell sends by WebSocket, and returns the order.
@@ -95,7 +115,7 @@ func (r *restoreStory) talk(s *server, text string) {
 	r.say(text, "bob", "carol", r.group, r.channel)
 	for user, d := range map[string]cursorDevice{"bob": r.bob, "carol": r.carol} {
 		d.expect("", r.shown[user]...)
-		d.expect(r.group, r.shown[r.group]...)
+		d.expectOnce(r.group, r.shown[r.group]...)
 		d.mu.Lock()
 		d.write("%s", ackText(0, d.seq))
 		d.mu.Unlock()
@@ -194,6 +214,59 @@ func TestClientsOutliveTheirCluster(t *testing.T) {
 	r.bob.gets(" /v1/users/erin", "erin")
 }
 
+// After the backup, direct messages take the seqs that its waiting group messages would have had.
+// However a device names those seqs, it gets the group messages, and until then their sender has no receipt.
+func TestCursorFromLostClusterSkipsNothing(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, "--shards", "2")
+	tokens := s.people(4, "alice", "bob")
+	alice := cursorDevice{s.groupDevice(t, tokens["alice/1"])}
+	alice.moveTo(s)
+	group, path := alice.create("bob")
+	bob := func(n int) *groupDevice { return s.groupDevice(t, tokens[fmt.Sprint("bob/", n)]) }
+	bob(1).gets(" /v1/messages", group) // later entries wait in the branch
+	var want []string
+	for i := range 20 {
+		want = append(want, fmt.Sprint(alice.tell(group, fmt.Sprint(i)), " alice: ", i))
+	}
+	saved := t.TempDir()
+	s.ctl("backup", "--to", saved)
+	for range 10 {
+		alice.tell("bob", "lost")
+	}
+	var page messagePage
+	bob(4).do("GET /v1/messages?limit=10", "", &page)
+	s.kill()
+	s.restore(saved)
+
+	acker, socket, stream, poller := bob(1), bob(2), bob(3), bob(4)
+	acker.do("POST /v1/messages/ack", fmt.Sprintf(`{"seq":"%d"}`, page.Next), nil)
+	socket.acked = page.Next
+	socket.byWebSocket().write("%s", ackText(0, page.Next))
+	stream.listen(func(ctx context.Context) error {
+		return s.client(stream.rest.token).events(ctx, fmt.Sprint(page.Next), func(e event) error {
+			if e.name != "" && e.name != "close" {
+				stream.receive(e.data)
+			}
+			return nil
+		})
+	})
+	poller.do(fmt.Sprint("GET /v1/messages?limit=100&after=", page.Next), "", &page)
+	for _, m := range page.Messages {
+		poller.receive(string(m))
+	}
+	for _, d := range []*groupDevice{acker.byPolling(), socket, stream, poller} {
+		d.expect(group, want...)
+	}
+	alice.moveTo(s)
+	var lists struct{ Delivered []string }
+	if alice.do("GET"+path+"/receipts?order=2", "", &lists); len(lists.Delivered) > 0 {
+		t.Errorf("before any ack, the message is delivered to %q", lists.Delivered)
+	}
+	poller.ack()
+	alice.await("%s delivered 21 by %[1]s", group)
+}
+
 // An encrypted backup goes to S3 with the media that is there, and its time survives a restart.
 func TestBackupInS3(t *testing.T) {
 	s3 := startS3(t)
@@ -237,7 +310,7 @@ func TestEncryptedChatOutlivesRestore(t *testing.T) {
 	bob.run("", 0)
 	carol.run("", 0)
 	alice.run("@bob early\n/group club @bob @carol\nearly for all\n", 0)
-	saved, data := t.TempDir(), t.TempDir()
+	saved := t.TempDir()
 	s.ctl("backup", "--to", saved)
 	bob.gets("early for all\n")
 	newScriptedChat(t, s, "alice").run("", 0)
@@ -245,9 +318,7 @@ func TestEncryptedChatOutlivesRestore(t *testing.T) {
 	alice.gets("bob in #club: lost\n")
 	s.kill()
 
-	offline(t, 0, "intact", "restore", "--from", saved, "--data", data)
-	s.args[slices.Index(s.args, "--data")+1] = data
-	s.restart()
+	s.restore(saved)
 	shown := bob.run("@alice again\n@carol again\n@#club again\n", 0) + alice.gets("bob in #club: again\n")
 	if strings.Contains(shown, "early") || strings.Contains(shown, "cannot decrypt") || strings.Count(shown, "bob: again\n") != 1 {
 		t.Errorf("bob and alice were shown:\n%s", shown)

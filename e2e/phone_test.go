@@ -221,6 +221,9 @@ func (p *phone) hear(f *frame) error {
 		p.count.delivers.Add(1)
 	case f.Receipt != nil:
 		r := f.Receipt
+		if len(r.Undelivered) > 0 {
+			p.seen.Add(history.Excepted{Device: p.me, Orders: r.Undelivered})
+		}
 		p.seen.Add(history.Receipt{Device: p.me, Conn: p.conns, Seq: r.Seq, Peer: r.Conversation.peer(), By: r.By, Delivered: r.DeliveredUpTo, Read: r.ReadUpTo})
 		p.stored = max(p.stored, r.Seq)
 	case f.GroupEvent != nil:

@@ -207,6 +207,9 @@ func (p *restPhone) hear(f *frame) {
 		p.count.delivers.Add(1)
 	case f.Receipt != nil:
 		r := f.Receipt
+		if len(r.Undelivered) > 0 {
+			p.seen.Add(history.Excepted{Device: p.me, Orders: r.Undelivered})
+		}
 		p.seen.Add(history.Receipt{Device: p.me, Conn: p.conns, Seq: r.Seq, Peer: r.Conversation.peer(), By: r.By, Delivered: r.DeliveredUpTo, Read: r.ReadUpTo})
 	case f.GroupEvent != nil:
 		p.seen.Add(f.GroupEvent.recorded(p.me, p.conns))

@@ -94,11 +94,12 @@ type deliverFrame struct {
 }
 
 type receiptFrame struct {
-	Seq           uint64       `json:"seq,string"`
-	Conversation  conversation `json:"conversation"`
-	By            string       `json:"by"`
-	DeliveredUpTo uint64       `json:"deliveredUpTo,string"`
-	ReadUpTo      uint64       `json:"readUpTo,string"`
+	Seq           uint64          `json:"seq,string"`
+	Conversation  conversation    `json:"conversation"`
+	By            string          `json:"by"`
+	DeliveredUpTo uint64          `json:"deliveredUpTo,string"`
+	ReadUpTo      uint64          `json:"readUpTo,string"`
+	Undelivered   []history.Range `json:"undelivered"`
 }
 
 type groupEventFrame struct {

@@ -10,7 +10,9 @@ import (
 // Check reads the next events. It returns every violation so far that no later event can undo.
 func (j *Checker) Check(events []Event) []error {
 	for _, e := range events {
-		j.check(e)
+		if j.restores == nil || !j.checkAcrossRestores(e) {
+			j.check(e)
+		}
 		j.at++
 	}
 	return slices.Clone(j.faults)
@@ -19,7 +21,12 @@ func (j *Checker) Check(events []Event) []error {
 // CheckAtRest returns the violations, and everything that is missing. The system must be at
 // rest: every outbox empty, every device connected and drained, everything acked and read, and
 // every receipt awaited. Check may be called again afterwards.
-func (j *Checker) CheckAtRest() []error { return j.tentatively(j.complete) }
+func (j *Checker) CheckAtRest() []error {
+	if j.restores != nil && j.restores.count > 0 {
+		return j.tentatively(j.completeAcrossRestores)
+	}
+	return j.tentatively(j.complete)
+}
 
 // tentatively returns the violations, and those of a check that later events may undo.
 func (j *Checker) tentatively(check func()) []error {
@@ -91,8 +98,9 @@ type lane struct {
 // Checker checks a history of events against the guarantees.
 type Checker struct {
 	devices  []Device
-	drops    bool // see AllowDrops
-	repeats  bool // see AllowRepeats
+	restores *restores // see AllowRestores
+	drops    bool      // see AllowDrops
+	repeats  bool      // see AllowRepeats
 	at       int
 	faults   []error
 	messages map[string]*message
