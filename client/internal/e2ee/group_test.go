@@ -45,12 +45,12 @@ func TestTheSenderKeyIsReplacedWhenAMemberOrDeviceLeaves(t *testing.T) {
 		bob.expect("encrypted hello")
 		return alice.groups["g_1"].key.megolm.SigningKey.PublicKey
 	}
-	first := key()
 	laptop := w.approved(carol)
+	first := key()
 	if !bytes.Equal(first, key()) {
-		t.Error("a new device replaced the key")
+		t.Error("the key was replaced without a change")
 	}
-	laptop.expect("encrypted hello")
+	laptop.expect("encrypted hello", "encrypted hello")
 
 	w.unlink(laptop.self)
 	w.run()
@@ -127,4 +127,23 @@ func TestANewMemberCannotAskForEarlierMessages(t *testing.T) {
 	w.run()
 	w.pass(holdTime)
 	carol.expect("encrypted hello", "encrypted with carol", "unreadable")
+}
+
+// The sender never sees the laptop, but Carol's phone may have forwarded the key to it.
+func TestTheSenderKeyIsReplacedAfterADeviceCameAndWent(t *testing.T) {
+	w := newWorld(t)
+	alice, carol := w.link("alice"), w.link("carol")
+	w.setMembers("g_1", "alice", "carol")
+	key := func() []byte {
+		t.Helper()
+		alice.send("g_1", "hello")
+		carol.expect("encrypted hello")
+		return alice.groups["g_1"].key.megolm.SigningKey.PublicKey
+	}
+	first := key()
+	w.unlink(w.approved(carol).self)
+	w.run()
+	if bytes.Equal(first, key()) {
+		t.Error("the key was kept")
+	}
 }

@@ -21,7 +21,7 @@ type world struct {
 	devices []*device
 	linked  map[string]uint32
 	groups  map[string][]string
-	epochs  map[string]uint64
+	epochs  map[string]uint64 // by group, and by group/member
 	flagged map[string]bool // the groups whose field "encrypted" is set
 	hadKeys map[string]bool
 	vaults  map[string]bool
@@ -72,6 +72,7 @@ func (w *world) devicesChanged(user string) {
 	for group, members := range w.groups {
 		if slices.Contains(members, user) {
 			w.epochs[group]++
+			w.epochs[group+"/"+user] = w.epochs[group]
 		}
 	}
 }
@@ -359,9 +360,9 @@ func (w *world) serve(caller *device, c Call) (int, any) {
 		}
 		return 200, listedGroup{"GROUP", w.flagged[parts[3]], w.epochs[parts[3]]}
 	default:
-		var members []Address
+		var members []listedMember
 		for _, user := range w.groups[parts[3]] {
-			members = append(members, Address{User: user})
+			members = append(members, listedMember{user, w.epochs[parts[3]+"/"+user]})
 		}
 		return 200, map[string]any{"members": members, "end": true}
 	}
