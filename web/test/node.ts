@@ -36,10 +36,12 @@ export async function until<T>(what: string, condition: () => T | Promise<T>, ti
   throw new Error(`gave up waiting for ${what}`);
 }
 
-/** Returns a loopback address whose port is free. The port is below the range of outgoing connections, so none takes it during a restart. */
+let lastPort = Math.floor(Math.random() * 20_000);
+
+/** Returns a loopback address whose port is free, and was not returned before. The port is below the range of outgoing connections, so none takes it during a restart. */
 export async function freeAddress(): Promise<string> {
   for (let tries = 1; ; tries++) {
-    const server = createServer().listen(10_000 + Math.floor(Math.random() * 20_000), "127.0.0.1");
+    const server = createServer().listen(10_000 + (++lastPort % 20_000), "127.0.0.1");
     try {
       await once(server, "listening");
     } catch (e) {
