@@ -43,8 +43,9 @@ type Receipt struct {
 	// of this user counts as read only once both cover it: it may still wait for a lost device.
 	// A Readability event overrules both.
 	DeliveredUpTo, ReadUpTo uint64
-	// Undelivered are ranges below DeliveredUpTo that expired unseen; in a group,
-	// unseen by at least one member. A group may report each range only once.
+	// Undelivered are ranges below DeliveredUpTo that expired unseen, or that the server lost
+	// in a restore; in a group, unseen by at least one member. They never include an order
+	// that an earlier Receipt reported as delivered.
 	Undelivered []OrderRange
 }
 

@@ -13,11 +13,12 @@ type item struct {
 	event     Event
 	seq       uint64 // of an entry
 	size      int
-	id        string // key of a message's id
-	pos       uint64 // of the message in the outbox whose result it is
-	droppable bool   // may be dropped when there are too many
-	checked   bool   // the cipher has seen it
-	decrypted bool   // it is the cipher's Next
+	id        string   // key of a message's id
+	marks     []Record // to write with the cursor
+	pos       uint64   // of the message in the outbox whose result it is
+	droppable bool     // may be dropped when there are too many
+	checked   bool     // the cipher has seen it
+	decrypted bool     // it is the cipher's Next
 
 	// Set for an entry of a channel.
 	channel *subscription
@@ -39,6 +40,8 @@ type inbox struct {
 	ids  map[string]bool // of messages seen
 	ring [seenSlots]string
 	slot int
+
+	marks marks
 
 	ackAt time.Time
 	taken int // entries since the last ack
@@ -83,13 +86,14 @@ func (m *Machine) entry(seq uint64, size int, id string, e Event) {
 		return
 	}
 	in.received = seq
-	if id != "" && in.ids[id] {
+	e, records := in.marks.reconcile(m, seq, e)
+	if e == nil || id != "" && in.ids[id] {
 		e, id = nil, "" // already shown under another seq: only advance the cursor
 	}
 	if id != "" {
 		in.remember(id)
 	}
-	in.items = append(in.items, item{event: e, seq: seq, size: size, id: id})
+	in.items = append(in.items, item{event: e, seq: seq, size: size, id: id, marks: records})
 	in.pending++
 	in.bytes += size
 }
@@ -166,7 +170,7 @@ func (m *Machine) take() {
 		if it.id != "" {
 			records = append(records, m.seenRecord(it.id))
 		}
-		m.write(false, records...)
+		m.write(false, append(records, it.marks...)...)
 		wait := m.cfg.AckDelay
 		if _, ok := it.event.(*clientpb.Receipt); ok {
 			wait *= receiptWaits
@@ -305,6 +309,7 @@ func (in *inbox) rewind(m *Machine) {
 		in.current.seq = 0
 	}
 	in.pending, in.bytes = 0, 0
+	in.marks.drop(m, len(in.marks)) // such a server gives orders again
 	m.write(true, Record{Key: keyCursor, Value: []byte("0")})
 }
 
@@ -321,5 +326,6 @@ func (in *inbox) forget(m *Machine) {
 		in.current.seq = 0
 	}
 	in.cursor, in.received, in.ackAt, in.lagging = 0, 0, time.Time{}, false
+	in.marks.drop(m, len(in.marks))
 	m.write(false, Record{Key: keyCursor})
 }

@@ -137,7 +137,7 @@ type session struct {
 func New(cfg Config, records []Record) (*Machine, error) {
 	m := &Machine{cfg: cfg, phase: Connecting, state: backoff}
 	m.outbox.byID, m.outbox.lanes = map[string]*entry{}, map[string]*lane{}
-	m.inbox.ids = map[string]bool{}
+	m.inbox.ids, m.inbox.marks = map[string]bool{}, marks{}
 	m.reads.by = map[string]*read{}
 	m.channels.by = map[string]*subscription{}
 	if err := m.load(records); err != nil {

@@ -22,6 +22,7 @@ const (
 	keyOut    = "out/"   // + 16 hex digits of the position: the send, and its result once it is known; both delimited protobuf
 	keyRead   = "read/"  // + lane: decimal order
 	keySeen   = "seen/"  // + slot: an idKey or an eventKey
+	keyMark   = "mark/"  // + peer, or group and era: JSON of mark
 
 	keyChannel = "channel/" // + group: decimal order of the last entry taken
 )
@@ -122,6 +123,9 @@ func (m *Machine) loadRecord(r Record) error {
 		order, err := strconv.ParseUint(string(r.Value), 10, 64)
 		m.channels.by[rest] = &subscription{group: rest, received: order, taken: order}
 		return err
+	case keyMark:
+		m.inbox.marks[rest] = &mark{}
+		return json.Unmarshal(r.Value, m.inbox.marks[rest])
 	case keySeen:
 		m.inbox.remember(string(r.Value))
 	}

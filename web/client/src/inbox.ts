@@ -2,6 +2,7 @@ import type { Cipher } from "./cipher.js";
 import { eventOf } from "./envelopes.js";
 import { problemOf } from "./errors.js";
 import type { Incoming } from "./machine.js";
+import { Marks } from "./marks.js";
 import type { Session } from "./socket.js";
 import { keys, type Changes } from "./store.js";
 import { backoff, sleep, Timer } from "./timer.js";
@@ -64,6 +65,7 @@ export class Inbox {
   /** The keys of the latest entries, oldest first. */
   readonly #seen = new Set<string>();
   #seenCount = 0;
+  readonly #marks = new Marks();
 
   // Of the current connection.
   #delivered = 0;
@@ -78,6 +80,7 @@ export class Inbox {
 
   load(records: [string, string][]): void {
     this.cursor = this.#received = Number(records.find(([key]) => key === keys.cursor)?.[1] ?? 0);
+    this.#marks.load(records);
     const seen = records.filter(([key]) => key.startsWith(keys.seen)).map(([, value]) => JSON.parse(value) as [number, string]);
     for (const [count, key] of seen.sort((a, b) => a[0] - b[0])) {
       this.#seen.add(key);
@@ -95,7 +98,7 @@ export class Inbox {
   rewind(): void {
     this.#era++;
     this.cursor = this.#received = 0;
-    void this.#context.write({ [keys.cursor]: "0" }, true);
+    void this.#context.write({ ...this.#marks.clear(), [keys.cursor]: "0" }, true);
   }
 
   /** Reports whether an entry may be added. Once false, it stays so for this connection. */
@@ -111,13 +114,14 @@ export class Inbox {
     if (seq <= this.#received) return this.#ackSoon(); // an earlier connection delivered it
     this.#received = seq;
     const era = this.#era;
-    const repeated = key !== undefined && this.#seen.has(key);
+    const marks = this.#marks.reconcile(seq, event);
+    const repeated = !marks || (key !== undefined && this.#seen.has(key));
     const record = key === undefined || repeated ? {} : this.#remember(key);
     this.add({
       ...(!repeated && { event, incoming }),
       size,
       taken: (changes) => {
-        if (era === this.#era) changes[keys.cursor] = String(seq);
+        if (era === this.#era) Object.assign(changes, marks, { [keys.cursor]: String(seq) });
         Object.assign(changes, record);
       },
     });

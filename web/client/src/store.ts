@@ -29,6 +29,7 @@ export const keys = {
   owner: "owner",
   cursor: "cursor",
   seen: "seen/",
+  mark: "mark/",
   outbox: "outbox/",
   read: "read/",
   /** Any tab writes a subscription. Only the connected tab writes its position. */

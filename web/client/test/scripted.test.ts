@@ -250,3 +250,30 @@ test("a store that fails closes the client, and nothing is acked", async (t) => 
   await pass(100);
   assert.deepEqual([client.state.status, client.state.error?.code, socket().take("ack"), socket().take("send")], ["closed", "store", [], []]);
 });
+
+test("a restored server neither repeats a group's backlog nor takes a delivery back", async (t) => {
+  const { open, pass } = setUp(t);
+  const store = memoryStore();
+  const floor = 2 ** 48;
+  const ids = Array.from({ length: 302 }, () => newId());
+  const post = (seq: number, order: number): JsonObject => ({
+    deliver: { seq: String(seq), id: ids[order], from: { user: "bob" }, conversation: { group: "g_1" }, order, time: order, payload: btoa(String(order)) },
+  });
+  const receipt = (seq: number, fields: JsonObject): JsonObject => ({ receipt: { seq: String(seq), conversation: { user: "bob" }, by: "bob", ...fields } });
+  const events: StoredEvent[] = [];
+  async function run(...frames: JsonObject[]): Promise<void> {
+    const client = await open(store);
+    client.receive((event) => void events.push(event));
+    await socket().welcome();
+    await socket().say(...frames);
+    await pass(100);
+    await client.close();
+  }
+  const orders = Array.from({ length: 300 }, (_, i) => i + 1);
+  await run(...orders.map((n) => post(n, n)), receipt(301, { deliveredUpTo: 4, readUpTo: 3, undelivered: [{ first: 2, last: 2 }] }));
+  const lost = { first: "1", last: String(floor) };
+  await run(...[...orders, 301].map((n) => post(floor + n, n)), receipt(floor + 302, { deliveredUpTo: String(floor + 1), undelivered: [lost] }));
+  assert.deepEqual(texts(events), [...orders, 301].map(String));
+  const undelivered = [{ first: 2, last: 2 }, { first: 5, last: floor }];
+  assert.deepEqual(events.at(-1), { type: "receipt", conversation: "bob", by: "bob", deliveredUpTo: floor + 1, readUpTo: 3, undelivered });
+});
