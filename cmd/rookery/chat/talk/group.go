@@ -101,10 +101,11 @@ func parseJoin(rest string) (Command, error) {
 	return Command{Name: "join", To: group, Text: code}, nil
 }
 
-// addUndelivered keeps the ranges of earlier receipts, which a group does not repeat.
+// addUndelivered takes what a receipt says of the orders that no earlier one has covered. A server
+// that was restored from a backup lists delivered messages too.
 func (c *Conversation) addUndelivered(ranges []Range) {
 	for _, r := range ranges {
-		if !slices.Contains(c.undelivered, r) {
+		if r.First = max(r.First, c.delivered+1); r.First <= r.Last {
 			c.undelivered = append(c.undelivered, r)
 		}
 	}

@@ -221,13 +221,9 @@ func (m *Model) receipt(e Receipt) []Effect {
 	for i, l := range c.Lines {
 		before[i] = c.State(l, m.Me)
 	}
+	c.addUndelivered(e.Undelivered)
 	c.delivered = max(c.delivered, e.Delivered)
 	c.seen = max(c.seen, e.ReadUpTo)
-	if IsGroup(c.Peer) {
-		c.addUndelivered(e.Undelivered)
-	} else {
-		c.undelivered = e.Undelivered
-	}
 	for i, l := range c.Lines {
 		if s := c.State(l, m.Me); s != before[i] {
 			out = append(out, Moved{c, l, s})

@@ -105,6 +105,9 @@ func TestExpired(t *testing.T) {
 	}
 	m.Step(Receipt{Conversation: "bob", By: "bob", Delivered: 3, ReadUpTo: 3, Undelivered: []Range{{2, 2}}})
 	want(t, m, "read alice: a0\nexpired alice: a1\nread alice: a2\n")
+	// A restored server knows none of them.
+	m.Step(Receipt{Conversation: "bob", By: "bob", Delivered: 9, Undelivered: []Range{{1, 8}}})
+	want(t, m, "read alice: a0\nexpired alice: a1\nread alice: a2\n")
 }
 
 // The server's clock orders both directions, in whatever order they arrive. Lines without a server

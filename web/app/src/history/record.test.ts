@@ -143,6 +143,8 @@ await test("ticks follow the watermarks, except for what was never delivered", a
   assert.deepEqual(history.shown().map((id) => tickOf(history.message(id), chat)), ["undelivered", "read", "delivered", "sent"]);
   await history.add(receipt("g_1", 3, 4));
   assert.deepEqual(history.shown().map((id) => tickOf(history.message(id), chat)), ["undelivered", "read", "read", "sent"]);
+  await history.add(receipt("g_1", 9, 0, [{ first: 2, last: 8 }])); // after a restore of the server
+  assert.deepEqual(history.shown().map((id) => tickOf(history.message(id), chat)), ["undelivered", "read", "read", "undelivered"]);
 });
 
 await test("a waiting message stays last until the server accepts or refuses it", async () => {

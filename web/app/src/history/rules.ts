@@ -59,10 +59,13 @@ export function applyReceipt(chat: Chat, receipt: ReceiptEvent, me: string): voi
     chat.seenElsewhere = Math.max(chat.seenElsewhere ?? 0, receipt.readUpTo);
   }
   if (receipt.by !== chat.id) return;
+  // The first receipt that covers a message decides. The history may know more of them than the SDK does.
+  for (const range of receipt.undelivered) {
+    const first = Math.max(range.first, chat.delivered + 1);
+    if (first <= range.last) chat.undelivered = [...chat.undelivered, { first, last: range.last }];
+  }
   chat.delivered = Math.max(chat.delivered, receipt.deliveredUpTo);
   chat.read = Math.max(chat.read, receipt.readUpTo);
-  const known = chat.undelivered.filter((old) => !receipt.undelivered.some((range) => range.first <= old.first && old.last <= range.last));
-  chat.undelivered = [...known, ...receipt.undelivered];
 }
 
 export type Tick = "waiting" | "failed" | "sent" | "undelivered" | "unreadable" | "delivered" | "read";
