@@ -131,7 +131,8 @@ func (t *step) sendReceipt(m *storepb.GroupMemberRow, w *storepb.Watermark, read
 			w.Undelivered = ranges.Union(w.GetUndelivered(), ranges.Within(lost, m.GetDeliveredTold()+1, w.GetDelivered()))
 		}
 	}
-	w.Undelivered = ranges.Union(w.GetUndelivered(), ranges.Within(t.log.gaps, m.GetJoined(), w.GetDelivered()))
+	// A restore may have lost an earlier membership of the sender, with its messages.
+	w.Undelivered = ranges.Union(w.GetUndelivered(), ranges.Within(t.log.gaps, 0, w.GetDelivered()))
 	t.raiseReceipt(m, w)
 	m.DeliveredTold, m.ReadTold = max(m.GetDeliveredTold(), w.GetDelivered()), max(m.GetReadTold(), readUpTo)
 	t.putMember(m)
