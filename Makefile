@@ -176,8 +176,8 @@ torture-test: build ## unit tests, simulation, fuzzers and hostile clients with 
 
 .PHONY: torture-node
 torture-node: build ## faults injected into one real node, for an hour or two (root, /dev/fuse)
-	E2E_ROUNDS=1000 E2E_CUTS=3000 E2E_FLIPS=3000 E2E_DISK_ROUNDS=25 E2E_CLOCK_ROUNDS=25 E2E_PAUSE=30 \
-	go test -tags e2e -count=1 -timeout 4h -v -run 'Crashes|PowerCuts|Disk|Paused|Clock|Flips' $(E2E_FLAGS) ./e2e
+	E2E_ROUNDS=1000 E2E_CUTS=3000 E2E_FLIPS=3000 E2E_DISK_ROUNDS=25 E2E_CLOCK_ROUNDS=25 E2E_PAUSE=30 E2E_RESTORES=100 \
+	go test -tags e2e -count=1 -timeout 4h -v -run 'RestoreCampaign|Crashes|PowerCuts|Disk|Paused|Clock|Flips' $(E2E_FLAGS) ./e2e
 
 .PHONY: torture-cluster
 torture-cluster: build ## mixed faults injected into a real cluster, for an hour or two (root, /dev/fuse, iproute2)
