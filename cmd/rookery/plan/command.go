@@ -11,8 +11,12 @@ import (
 	"time"
 )
 
-// peakFactor is the default peak, as a multiple of the day's mean rate.
-const peakFactor = 3
+const (
+	// peakFactor is the default peak, as a multiple of the day's mean rate.
+	peakFactor = 3
+	// messagesPerUser is the default number of messages that a user sends in a day.
+	messagesPerUser = 50
+)
 
 // Run is `rookery plan`. Its errors are faults of the arguments, or flag.ErrHelp.
 func Run(args []string, out io.Writer) error {
@@ -34,7 +38,7 @@ func Run(args []string, out io.Writer) error {
 		})
 	}
 	number(&l.users, counts, "users", "2B", "registered users")
-	number(&l.messagesPerDay, counts, "messages-per-day", "100B", "messages of all users in a day")
+	number(&l.messagesPerDay, counts, "messages-per-day", "", "messages of all users in a day (default 50 for each user)")
 	number(&l.messageBytes, sizes, "message-bytes", "100", "mean size of a payload")
 	add("retention", "30d", "how long a message is kept", func(text string) (err error) { l.retention, err = parseRetention(text); return err })
 	number(&l.connectionsPerServer, counts, "connections-per-server", "10M", "connections that one server holds")
@@ -66,6 +70,9 @@ func Run(args []string, out io.Writer) error {
 		return fmt.Errorf("plan takes only flags, and got %q; quote a value that has a space", flags.Arg(0))
 	case l.waiting > 1:
 		return errors.New("--waiting: must be at most 100%")
+	}
+	if l.messagesPerDay == 0 { // the flag takes no 0
+		l.messagesPerDay = messagesPerUser * l.users
 	}
 	if l.peak == 0 {
 		l.peak = peakFactor * l.messagesPerDay / day.Seconds()

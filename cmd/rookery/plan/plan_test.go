@@ -88,3 +88,12 @@ func TestCostsOfABenchmark(t *testing.T) {
 		}
 	}
 }
+
+func TestDefaultsFollowTheUsers(t *testing.T) {
+	if r := run(t, "--users", "1000"); r.Measured.Servers != 3 || r.StoragePerDayBytes != 5e6 || r.PeakMessagesPerSecond != 2 {
+		t.Errorf("%+v", r)
+	}
+	if r := run(t, "--messages-per-day", "100B", "--users", "1000"); r.Measured.Servers != 235 {
+		t.Errorf("%+v", r)
+	}
+}
