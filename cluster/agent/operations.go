@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/metarpc"
 	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/cluster/upgrade"
@@ -121,14 +122,23 @@ type RemovalOptions struct {
 	Confirmed bool
 }
 
-// RemoveNode removes the member with the given id or number.
-func (a *Agent) RemoveNode(ctx context.Context, name string, o RemovalOptions) (Removal, error) {
-	m, ok := a.View().Node(name)
+// memberNamed finds a member by its id or number.
+func memberNamed(v *control.View, name string) (control.Member, error) {
+	m, ok := v.Node(name)
 	if number, err := strconv.ParseUint(name, 10, 16); !ok && err == nil {
-		m, ok = a.View().Member(uint16(number))
+		m, ok = v.Member(uint16(number))
 	}
 	if !ok {
-		return Removal{}, fmt.Errorf("%w %q", ErrUnknownNode, name)
+		return m, fmt.Errorf("%w %q", ErrUnknownNode, name)
+	}
+	return m, nil
+}
+
+// RemoveNode removes the member with the given id or number.
+func (a *Agent) RemoveNode(ctx context.Context, name string, o RemovalOptions) (Removal, error) {
+	m, err := memberNamed(a.View(), name)
+	if err != nil {
+		return Removal{}, err
 	}
 	reports, err := await(ctx, a, limits.AnswerTimeout, func(done func(status.Reports, error)) {
 		a.gatherReports(func(r status.Reports) { done(r, nil) })

@@ -92,7 +92,7 @@ func (r *reconciler) removeMembers(v *control.View) {
 			case !a.leadsMeta():
 			case m.State == control.Leaving:
 				if reports.HoldsNothing(v, m.Node) {
-					a.meta.Remove(m.Number, func(error) {})
+					a.meta.FinishLeave(m.Number, func(error) {})
 				}
 			case reports[m.Node] != nil: // gossip is wrong about it
 			case r.replaced(v, m):

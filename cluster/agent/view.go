@@ -86,6 +86,9 @@ func (a *Agent) adopt(v *control.View) {
 	if a.media != nil { // the meta group replays its state before the node has opened its files
 		a.media.ViewChanged()
 	}
+	if member && me.State != control.Leaving {
+		a.leaving = false // the operator may have cancelled its removal
+	}
 	if !a.leaving && number != 0 && (!member || me.State == control.Leaving) {
 		a.leaving = true
 		a.log.Info("leaving the cluster; redirecting clients to other nodes", "number", number)

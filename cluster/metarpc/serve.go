@@ -48,6 +48,8 @@ func perform(m *control.Control, from string, ask *controlpb.Request, done func(
 		m.MarkReady(from, simple)
 	case *controlpb.Request_Leave:
 		m.Leave(number(b.Leave), simple)
+	case *controlpb.Request_CancelLeave:
+		m.CancelLeave(number(b.CancelLeave), simple)
 	case *controlpb.Request_Remove:
 		m.Remove(number(b.Remove), simple)
 	case *controlpb.Request_Invite:

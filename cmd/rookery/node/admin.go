@@ -63,6 +63,9 @@ func (n *Node) adminAPI() *admin.API {
 		o := agent.RemovalOptions{Force: r.FormValue("force") == "true", Confirmed: r.FormValue("yes") == "true"}
 		return n.agent.RemoveNode(r.Context(), r.PathValue("node"), o)
 	})
+	cluster("POST /v1/nodes/{node}/cancel-removal", http.StatusOK, func(r *http.Request) (any, error) {
+		return n.agent.CancelRemoval(r.Context(), r.PathValue("node"))
+	})
 	cluster("GET /v1/upgrade", http.StatusOK, func(r *http.Request) (any, error) {
 		return n.agent.UpgradeStatus(r.Context())
 	})
@@ -80,7 +83,7 @@ func withHTTPStatus(err error) error {
 	switch {
 	case errors.Is(err, agent.ErrUnknownNode), errors.Is(err, control.ErrNoKey), refused && errors.Is(err, control.ErrNoMember):
 		return admin.WithStatus(http.StatusNotFound, err)
-	case refused, errors.Is(err, upgrade.ErrBlocked), errors.Is(err, status.ErrUnsafeRemoval), errors.Is(err, control.ErrKeyLevel):
+	case refused, errors.Is(err, upgrade.ErrBlocked), errors.Is(err, status.ErrUnsafeRemoval), errors.Is(err, agent.ErrCannotCancel), errors.Is(err, control.ErrKeyLevel):
 		return admin.WithStatus(http.StatusConflict, err)
 	}
 	return err
