@@ -20,6 +20,7 @@ import (
 	"github.com/rookery-im/rookery/bench/report"
 	"github.com/rookery-im/rookery/bench/scenario"
 	"github.com/rookery-im/rookery/bench/target"
+	"github.com/rookery-im/rookery/internal/adminkey"
 )
 
 // WorkerCommand is the subcommand that starts the binary as a worker, which reads its orders from
@@ -105,6 +106,7 @@ type options struct {
 	nodes       int
 	address     string
 	admin       string
+	credentials adminkey.Files
 	pid         int
 	dir         string
 	memory      bool
@@ -133,7 +135,8 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 	}
 	fs.IntVar(&o.nodes, "nodes", 1, "with --self: cluster size; devices connect round-robin, and server figures are summed over all nodes")
 	fs.StringVar(&o.address, "addr", "127.0.0.1:8080", "the node's client address, as IP:port")
-	fs.StringVar(&o.admin, "admin", "127.0.0.1:9090", "the node's admin address, or the path of its socket file")
+	fs.StringVar(&o.admin, "admin", "127.0.0.1:9090", "the node's admin address: host:port, https://host:port or the path of its socket file")
+	o.credentials.Flags(fs)
 	fs.IntVar(&o.pid, "pid", 0, "the node's process id, if it differs from the one that the node reports")
 	fs.StringVar(&o.dir, "dir", "", "with --self: parent of the temporary data directory (default: the system's temporary directory)")
 	fs.BoolVar(&o.memory, "allow-tmpfs", false, "allow a data directory in memory; the report notes it")
@@ -180,7 +183,7 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 		switch f.Name {
 		case "dir", "checkpoint-every", "serve-flag", "nodes", "tls":
 			check(o.self, "%s: requires --self", f.Name)
-		case "addr", "admin", "pid":
+		case "addr", "admin", "admin-token-file", "admin-ca", "admin-tls-cert", "pid":
 			check(!o.self, "%s: cannot be combined with --self", f.Name)
 		}
 	})
@@ -292,7 +295,7 @@ func (o *options) once(ctx context.Context, p Program, s scenario.Scenario) (_ *
 
 func (o *options) node(ctx context.Context, p Program, s scenario.Scenario) (*target.Node, error) {
 	if !o.self {
-		return target.Given(ctx, o.address, o.admin, o.pid)
+		return target.Given(ctx, o.address, o.admin, o.credentials, o.pid)
 	}
 	dir := o.dir
 	if dir == "" {

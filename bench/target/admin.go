@@ -14,6 +14,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/rookery-im/rookery/internal/adminkey"
 )
 
 // Admin talks to a node's admin address.
@@ -33,6 +35,16 @@ func NewAdmin(address string) *Admin {
 			var d net.Dialer
 			return d.DialContext(ctx, "unix", address)
 		}
+	}
+	return a
+}
+
+// openAdmin is NewAdmin for an address that may want a token or TLS.
+func openAdmin(access adminkey.Access) *Admin {
+	a := NewAdmin(strings.TrimPrefix(access.Address, "http://"))
+	if a.token = access.Token; access.TLS != nil {
+		a.base = "https" + strings.TrimPrefix(a.base, "http")
+		a.http.Transport.(*http.Transport).TLSClientConfig = access.TLS
 	}
 	return a
 }
@@ -288,6 +300,9 @@ func (a *Admin) Metrics(ctx context.Context) (Metrics, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, a.base+"/metrics", nil)
 	if err != nil {
 		return nil, fmt.Errorf("target: metrics: %w", err)
+	}
+	if a.token != "" {
+		req.Header.Set("Authorization", "Bearer "+a.token)
 	}
 	resp, err := a.http.Do(req)
 	if err != nil {

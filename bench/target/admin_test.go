@@ -14,6 +14,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/rookery-im/rookery/internal/adminkey"
 )
 
 func TestMetrics(t *testing.T) {
@@ -140,7 +142,7 @@ func TestGiven(t *testing.T) {
 	}))
 	defer s.Close()
 	admin := strings.TrimPrefix(s.URL, "http://")
-	n, err := Given(t.Context(), "127.0.0.1:1", admin, 0)
+	n, err := Given(t.Context(), "127.0.0.1:1", admin, adminkey.Files{}, 0)
 	if err != nil || n.About.PID != os.Getpid() || n.Own() {
 		t.Fatalf("%+v, %v", n, err)
 	}
@@ -155,7 +157,7 @@ func TestGiven(t *testing.T) {
 	if p, err := n.Process(m); err != nil || p.CPU != 123456*time.Second || p.Resident != 4096 {
 		t.Errorf("%+v, %v", p, err)
 	}
-	if told, err := Given(t.Context(), "127.0.0.1:1", admin, os.Getpid()); err != nil || !told.Here {
+	if told, err := Given(t.Context(), "127.0.0.1:1", admin, adminkey.Files{}, os.Getpid()); err != nil || !told.Here {
 		t.Errorf("an explicit pid is not trusted: %v", err)
 	}
 	if err := n.Kill(); !errors.Is(err, errNotOwn) {
@@ -168,7 +170,7 @@ func TestGiven(t *testing.T) {
 		t.Error(err)
 	}
 	ready = http.StatusServiceUnavailable
-	if _, err := Given(t.Context(), "127.0.0.1:1", admin, 7); err == nil {
+	if _, err := Given(t.Context(), "127.0.0.1:1", admin, adminkey.Files{}, 7); err == nil {
 		t.Error("a node that is not ready is measured")
 	}
 }

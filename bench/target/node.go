@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/bench/machine"
+	"github.com/rookery-im/rookery/internal/adminkey"
 	"github.com/rookery-im/rookery/internal/selfsigned"
 )
 
@@ -52,9 +53,12 @@ type own struct {
 
 // Given attaches to a running node. With pid 0 it asks the node, and checks whether that process is
 // on this machine.
-func Given(ctx context.Context, address, admin string, pid int) (*Node, error) {
-	n := &Node{Admin: NewAdmin(admin), Address: address, Here: pid != 0}
-	var err error
+func Given(ctx context.Context, address, admin string, credentials adminkey.Files, pid int) (*Node, error) {
+	access, err := credentials.Open(admin)
+	if err != nil {
+		return nil, err
+	}
+	n := &Node{Admin: openAdmin(access), Address: address, Here: pid != 0}
 	if n.About, err = n.Admin.About(ctx); err != nil {
 		return nil, err
 	}

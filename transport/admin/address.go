@@ -23,7 +23,7 @@ func Address(text string) (string, error) {
 	case !found:
 		return text, nil
 	case scheme == "https":
-		return "", errors.New("the admin address has no TLS; write http:// or host:port")
+		return "", errors.New("write host:port; admin-tls-cert and admin-tls-key turn on TLS")
 	}
 	u, err := url.Parse(text)
 	if err != nil || scheme != "http" && scheme != "tcp" || u.Port() == "" || u.User != nil || strings.Trim(u.Path, "/") != "" {

@@ -35,8 +35,8 @@ func Guard(next http.Handler, bound net.Addr, names []string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host := hostName(r.Host)
 		_, notIP := netip.ParseAddr(host)
-		switch path := r.URL.Path; {
-		case isRead(r) && (path == "/metrics" || path == "/healthz" || path == "/readyz" || path == "/servingz"):
+		switch {
+		case isProbe(r), isRead(r) && r.URL.Path == "/metrics":
 			next.ServeHTTP(w, r)
 		case crossSite(r):
 			refuse(w, r, http.StatusForbidden, errors.New("the admin address does not accept requests from the pages of another site"))

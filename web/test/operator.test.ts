@@ -4,9 +4,11 @@
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { join } from "node:path";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
 import { after, before, test } from "node:test";
 import type { Browser, Locator, Page } from "playwright-core";
 import WebSocket from "ws";
@@ -148,4 +150,21 @@ test("the page reports lost nodes, its own included, and recovers", async () => 
   await nodes[1]?.kill();
   await shows(health(), /UNAVAILABLE/);
   await mapRow(/Health: 6 unavailable/);
+});
+
+test("a locked admin address asks for its token", async (t) => {
+  const file = join(await mkdtemp(join(tmpdir(), "rookery-token-")), "token");
+  await writeFile(file, "only-the-operator-knows\n");
+  const node = await startNode({ args: ["--shards", "2", "--admin-token-file", file] });
+  const locked = await browser.newPage();
+  t.after(() => Promise.all([locked.close(), node.stop(), rm(dirname(file), { recursive: true })]));
+  await locked.goto(node.adminUrl);
+  for (const [token, want] of [["wrong", /refuses this token/], ["only-the-operator-knows", /NOT FULLY REPLICATED/]] as const) {
+    await locked.getByLabel("Admin token").fill(token);
+    await locked.keyboard.press("Enter");
+    await shows(locked.getByRole("main"), want);
+    assert.deepEqual(await accessibilityFaults(locked), []);
+  }
+  await locked.reload();
+  await shows(locked.getByRole("main"), /NOT FULLY REPLICATED/);
 });

@@ -32,6 +32,8 @@ type Config struct {
 	Listen, Admin string
 	// AdminHosts are further names that an admin address on loopback answers to.
 	AdminHosts []string
+	// AdminLock adds a token and TLS to the admin address.
+	AdminLock AdminLock
 	// MetricsListen, if set, is an address that serves only metrics and probes.
 	MetricsListen string
 	// TLSCert and TLSKey are the files that turn on TLS for clients.
@@ -171,6 +173,7 @@ func (c Config) Validate() error {
 	check(c.Listen != "", "listen", "an address is needed")
 	check(c.Admin != "", "admin", "an address or a socket file is needed")
 	check((c.TLSCert == "") == (c.TLSKey == ""), "tls-cert,tls-key", "set both or neither")
+	check((c.AdminLock.TLSCert == "") == (c.AdminLock.TLSKey == ""), "admin-tls-cert,admin-tls-key", "set both or neither")
 	c.checkACME(check)
 	c.checkAccounts(check)
 	c.Place = c.Place.resolved(c.Data)

@@ -63,11 +63,7 @@ func (n *Node) openHTTP(metrics *auth.Metrics) error {
 	}
 	adminAPI := n.adminAPI()
 	n.handleAPIKeys(adminAPI, keys)
-	if handler, err = admin.WithPage(adminAPI); err != nil {
-		return err
-	}
-	n.adminServer = n.server(handler)
-	return nil
+	return n.openAdminServer(adminAPI)
 }
 
 // clientHandler separates WebSocket upgrades from REST requests. A ServeMux would
@@ -156,7 +152,7 @@ func (n *Node) serve() error {
 	ctx, cancel := context.WithCancel(context.Background())
 	n.cancel = cancel
 	n.running.Add(2)
-	go n.serveOn(n.adminServer, func() error { return n.adminServer.Serve(n.adminListener) })
+	go n.serveOn(n.adminServer, n.serveAdmin)
 	go n.serveOn(n.clientServer, func() error {
 		if n.TLS() {
 			return n.clientServer.ServeTLS(n.first.conns.ForTLS(clients), "", "")

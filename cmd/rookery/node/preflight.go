@@ -27,6 +27,7 @@ func (c Config) Look() error {
 		"tls-cert": c.TLSCert, "tls-key": c.TLSKey, "registration-webhook-secret-file": c.Webhook.SecretFile, "webhook-secret-file": c.Events.SecretFile,
 		"cluster-key": c.Place.Key, "node-cert": c.Place.Cert, "node-key": c.Place.CertKey, "node-ca": c.Place.CA, "cluster-secret-file": c.Place.SecretFile,
 		"push-apns-key-file": c.Push.APNsKeyFile, "push-fcm-credentials-file": c.Push.FCMCredentialsFile,
+		"admin-token-file": c.AdminLock.TokenFile, "admin-tls-cert": c.AdminLock.TLSCert, "admin-tls-key": c.AdminLock.TLSKey,
 		"backup-key-file": c.Backup.KeyFile, "backup-s3-access-key-file": c.Backup.S3.AccessKeyFile, "backup-s3-secret-file": c.Backup.S3.SecretFile,
 	}
 	if !keyset.IsURL(c.Issuer.Keys) {
@@ -38,7 +39,7 @@ func (c Config) Look() error {
 		}
 	}
 	if len(errs) == 0 {
-		if err := c.Push.checkKeyFiles(); err != nil {
+		if err := errors.Join(c.Push.checkKeyFiles(), c.AdminLock.look()); err != nil {
 			errs = append(errs, err)
 		}
 	}

@@ -22,6 +22,7 @@ var foreign = []string{
 	"ROOKERY_BIN",      // the binary, for scripts and tests that start one
 	"ROOKERY_TORTURE",  // selects the long tests, some of which start a node
 	"ROOKERY_PASSWORD", // for rookery chat
+	"ROOKERY_ADMIN_CA", // for rookery ctl and bench
 	"ROOKERY_INVITE",   // for rookery chat
 }
 

@@ -133,7 +133,7 @@ func TestValues(t *testing.T) {
 		{"admin", "http://127.0.0.1:9090/", "127.0.0.1:9090"},
 		{"admin", "localhost:9090/", "localhost:9090"},
 		{"admin", "unix:///run/rookery.sock", "/run/rookery.sock"},
-		{"admin", "https://a:9090", "fault: the admin address has no TLS; write http:// or host:port"},
+		{"admin", "https://a:9090", "fault: write host:port; admin-tls-cert and admin-tls-key turn on TLS"},
 		{"listen", "http://localhost", `fault: "http://localhost" is not an address such as 127.0.0.1:8080`},
 		{"cors-origin", "*", "*"},
 		{"cors-origin", "https://a, http://b:1", "https://a, http://b:1"},

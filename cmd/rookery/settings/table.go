@@ -103,8 +103,17 @@ func addresses() []Setting {
 		Name: "listen", Doc: "Address for WebSocket and REST clients. Port 0 picks a free port",
 		kind: address(func(c *Config) *string { return &c.Node.Listen }, "an address such as 127.0.0.1:8080", noPath),
 	}, {
-		Name: "admin", Doc: "Address or Unix socket for metrics, pprof and the admin API. It has no authentication: keep it on loopback or a socket, or protect it otherwise",
+		Name: "admin", Doc: "Address or Unix socket for metrics, pprof and the admin API. Keep it on loopback or a socket, unless admin-token-file and admin-tls-cert are both set",
 		kind: path(respelled(address(func(c *Config) *string { return &c.Node.Admin }, "an address such as 127.0.0.1:9090, or a path with a /", isPath), admin.Address)),
+	}, {
+		Name: "admin-token-file", Doc: "Token of at least 16 characters that the admin address then wants, except on the probes (see docs/admin.md). Read at start",
+		kind: file(func(c *Config) *string { return &c.Node.AdminLock.TokenFile }),
+	}, {
+		Name: "admin-tls-cert", Doc: "Certificate chain (PEM) that turns on TLS for the admin address. Reloaded when it changes",
+		kind: file(func(c *Config) *string { return &c.Node.AdminLock.TLSCert }),
+	}, {
+		Name: "admin-tls-key", Doc: "Private key (PEM) of admin-tls-cert",
+		kind: file(func(c *Config) *string { return &c.Node.AdminLock.TLSKey }),
 	}, {
 		Name: "admin-host", Doc: "Host names that an admin address on loopback answers to, besides admin, localhost and IP addresses. Other names are refused, against DNS rebinding",
 		kind: list(func(c *Config) *[]string { return &c.Node.AdminHosts }, hostName()),

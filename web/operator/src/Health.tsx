@@ -21,7 +21,7 @@ export function Health() {
     <div class="stack" role="status" aria-label="Health">
       <p class={`health ${tone}`}><strong>{word}</strong> <span>{text}</span></p>
       {!failure.value && overview.value?.warnings.map((warning) => (
-        <p key={warning} class="health warn"><strong>THIS NODE</strong> <span>{sentence(warning)}</span></p>
+        <p key={warning} class="health warn"><strong>ALSO</strong> <span>{sentence(warning)}</span></p>
       ))}
     </div>
   );

@@ -1,9 +1,12 @@
 // The parts of the admin API that the page reads. docs/admin.md describes them.
 
+import { refused, token } from "./token";
+
 export interface Overview {
   /** The id of the node that answered. */
   node: string;
   summary: string;
+  /** The problems that the summary does not name. */
   warnings: string[];
   status: Status;
 }
@@ -76,7 +79,11 @@ const timeoutMs = 7000;
 
 export async function get<T>(path: string): Promise<Result<T>> {
   try {
-    const response = await fetch(path, { cache: "no-store", signal: AbortSignal.timeout(timeoutMs) });
+    const sent = token.value;
+    const headers = sent ? { Authorization: `Bearer ${sent}` } : undefined;
+    const response = await fetch(path, { cache: "no-store", headers, signal: AbortSignal.timeout(timeoutMs) });
+    // A proxy in front of the node may want a login of its own.
+    refused.value = response.status === 401 && response.headers.get("WWW-Authenticate")?.startsWith("Bearer") ? sent : undefined;
     const body = (await response.json()) as T & { error?: string };
     return response.ok ? { value: body } : { error: body.error ?? `this node answered with status ${response.status}` };
   } catch {

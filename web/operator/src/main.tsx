@@ -10,11 +10,14 @@ import { Health } from "./Health";
 import { Nodes } from "./Nodes";
 import "./operator.css";
 import { ShardMap } from "./ShardMap";
+import { SignIn } from "./SignIn";
 import { failure, overview, poll } from "./state";
+import { refused, token } from "./token";
 import { UserLookup } from "./UserLookup";
 
 function Page() {
   const last = overview.value;
+  const locked = refused.value !== undefined;
   return (
     <div class="page stack">
       <header>
@@ -22,9 +25,9 @@ function Page() {
         <h1>Rookery cluster</h1>
         <p class="hint cluster">{last?.status.cluster}</p>
         {last && <p class="hint">Updated {formatClock(last.time)}</p>}
-        <a href="metrics">Metrics</a>
+        {!locked && !token.value && <a href="metrics">Metrics</a>}
       </header>
-      <main class="stack">
+      {locked ? <main><SignIn /></main> : <main class="stack">
         <Health />
         {last && (
           <div class={failure.value ? "stack stale" : "stack"}>
@@ -35,7 +38,7 @@ function Page() {
           </div>
         )}
         <UserLookup />
-      </main>
+      </main>}
     </div>
   );
 }

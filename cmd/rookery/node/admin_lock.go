@@ -1,0 +1,77 @@
+package node
+
+import (
+	"net"
+	"net/http"
+	"os"
+
+	"github.com/rookery-im/rookery/internal/adminkey"
+	"github.com/rookery-im/rookery/internal/plaintext"
+	"github.com/rookery-im/rookery/transport/admin"
+	"github.com/rookery-im/rookery/transport/conns"
+)
+
+// AdminLock names the files that protect the admin address. The token and TLS are independent.
+type AdminLock struct {
+	TokenFile       string
+	TLSCert, TLSKey string
+}
+
+// look checks the contents of the files, except those of a pipe, which can be read only once.
+func (l AdminLock) look() error {
+	regular := func(file string) bool {
+		info, err := os.Stat(file)
+		return err == nil && info.Mode().IsRegular()
+	}
+	if regular(l.TokenFile) {
+		if _, err := adminkey.ReadToken(l.TokenFile); err != nil {
+			return &Fault{[]string{"admin-token-file"}, err.Error()}
+		}
+	}
+	if regular(l.TLSCert) && regular(l.TLSKey) {
+		if _, err := plaintext.KeyPair(l.TLSCert, l.TLSKey); err != nil {
+			return &Fault{[]string{"admin-tls-cert", "admin-tls-key"}, err.Error()}
+		}
+	}
+	return nil
+}
+
+// openAdminServer puts the token in front of the API, and the page's files in front of both.
+func (n *Node) openAdminServer(api http.Handler) error {
+	lock := n.cfg.AdminLock
+	if lock.TokenFile != "" {
+		token, err := adminkey.ReadToken(lock.TokenFile)
+		if err != nil {
+			return &Fault{[]string{"admin-token-file"}, err.Error()}
+		}
+		api = admin.RequireToken(api, token)
+	}
+	handler, err := admin.WithPage(api)
+	if err != nil {
+		return err
+	}
+	s := n.server(handler)
+	n.adminServer = s
+	if lock.TLSCert == "" {
+		return nil
+	}
+	if s.TLSConfig, err = conns.TLS(lock.TLSCert, lock.TLSKey, n.cfg.Log.With("part", "admin")); err != nil {
+		return &Fault{[]string{"admin-tls-cert", "admin-tls-key"}, err.Error()}
+	}
+	s.Protocols = new(http.Protocols) // refusals and streams rely on one request per connection
+	s.Protocols.SetHTTP1(true)
+	n.checks.Add(certificateCheck("the admin address", s.TLSConfig, ""))
+	return nil
+}
+
+func (n *Node) serveAdmin() error {
+	lock := n.cfg.AdminLock
+	tcp, ok := n.adminListener.Addr().(*net.TCPAddr)
+	if ok && !tcp.IP.IsLoopback() && (lock.TokenFile == "") != (lock.TLSCert == "") {
+		n.cfg.Log.Warn("the admin address is open to other machines; it needs both admin-token-file and admin-tls-cert to be safe there")
+	}
+	if lock.TLSCert != "" {
+		return n.adminServer.ServeTLS(n.adminListener, "", "")
+	}
+	return n.adminServer.Serve(n.adminListener)
+}
