@@ -12,7 +12,7 @@ import (
 const countTimeout = time.Second
 
 // Counts are the figures to alert on, as one node sees them.
-type Counts struct{ Unreachable, Leaderless, UnderReplicated int }
+type Counts struct{ Unreachable, Leaderless, UnderReplicated, Problems int }
 
 // Source is where a Collector gets its values.
 type Source struct {
@@ -27,8 +27,8 @@ type Source struct {
 
 // Collector exports the rookery_cluster_* gauges.
 type Collector struct {
-	source              Source
-	members, certExpiry *prometheus.Desc
+	source                        Source
+	members, certExpiry, problems *prometheus.Desc
 	// Each alert gauge has its current name and its older one.
 	unreachable, leaderless, underReplicated [2]*prometheus.Desc
 }
@@ -45,6 +45,7 @@ func NewCollector(s Source) *Collector {
 		source:          s,
 		members:         desc("members", "Members of the cluster known to this node, by state.", "state"),
 		certExpiry:      desc("certificate_expires_timestamp_seconds", "When this node's certificate expires. Absent without a certificate."),
+		problems:        desc("node_problems", "Problems of this node that need the operator; `rookery ctl status` names them."),
 		unreachable:     alert("members_unreachable", "members_silent", "Other members from which this node receives no heartbeats."),
 		leaderless:      alert("shards_leaderless", "shards_unled", "Shards with no leader known to this node. It refuses requests for their users."),
 		underReplicated: alert("groups_under_replicated", "groups_short", "Raft groups led by this node that have too few healthy replicas."),
@@ -55,6 +56,7 @@ func NewCollector(s Source) *Collector {
 func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
 	ch <- c.members
 	ch <- c.certExpiry
+	ch <- c.problems
 	for i := range c.unreachable {
 		ch <- c.unreachable[i]
 		ch <- c.leaderless[i]
@@ -88,6 +90,7 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	select {
 	case n := <-counted:
+		emit(c.problems, n.Problems)
 		for i := range c.unreachable {
 			emit(c.unreachable[i], n.Unreachable)
 			emit(c.leaderless[i], n.Leaderless)

@@ -72,7 +72,7 @@ func showBackup(out io.Writer, b *status.Backup) {
 }
 
 func (c *call) openBackup(ctx context.Context) (io.ReadCloser, error) {
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://admin/v1/backup", nil)
+	r, err := c.newRequest(ctx, http.MethodPost, "/v1/backup", nil)
 	if err != nil {
 		return nil, err
 	}
@@ -80,10 +80,13 @@ func (c *call) openBackup(ctx context.Context) (io.ReadCloser, error) {
 	transport.ResponseHeaderTimeout, transport.DisableKeepAlives = c.http.Timeout, true
 	response, err := transport.RoundTrip(r)
 	if err != nil {
-		return nil, fmt.Errorf("no node responds at %s (set the address with --admin): %w", c.admin, err)
+		return nil, c.noResponse(err)
 	}
 	if response.StatusCode != http.StatusOK {
 		defer response.Body.Close()
+		if response.StatusCode != http.StatusNotFound {
+			return nil, c.refusal(response)
+		}
 		return nil, &responseError{c.admin, response.StatusCode, "this node runs an older version without backups, or this is not an admin address; upgrade the node"}
 	}
 	if response.Header.Get(backup.HeartbeatHeader) == "" {

@@ -2,7 +2,6 @@
 package ctl
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -17,9 +16,11 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"golang.org/x/term"
+
 	"github.com/rookery-im/rookery/cmd/rookery/settings"
+	"github.com/rookery-im/rookery/internal/adminkey"
 	"github.com/rookery-im/rookery/internal/plaintext"
-	"github.com/rookery-im/rookery/transport/admin"
 )
 
 // ErrUsage means that the arguments are invalid.
@@ -33,6 +34,9 @@ Usage:
 
 Commands:
   status [--json]            show members, replicas, and what losing a node would lose
+       [--check]             exit with 0 only if the cluster is OK
+       [--wait 5m]           with --check: how long to wait for that
+       [--metrics HOST:PORT] with --check: ask the metrics address of every node of that name
   join-token [--json]        print a token for rookery serve --join-token on a new node
        [--ttl 1h]            how long nodes can join with it, 7d at most
   join-token revoke TOKEN    end a join token early
@@ -40,7 +44,8 @@ Commands:
   node remove ID|NUMBER      move a node's replicas away, then remove it permanently
        [--wait 10m]          how long to wait for that
        [--force]             remove it at once; data that only it holds is lost
-       [--yes]               remove it even if that endangers a majority
+       [--yes]               do not ask, and remove it even if that endangers a majority
+       [--cancel]            end a removal that has not finished
   drain [--json]             move this node's clients and leadership to other nodes
   undrain                    let a drained node serve again
   upgrade status [--json]    show the cluster's feature level and what each node supports
@@ -62,8 +67,12 @@ Commands:
   key rotate                 sign new tokens with a new key; older tokens stay valid
   key retire ID              refuse the tokens of an older key, permanently
 
-ADDR is host:port, http://host:port or the path of a socket file. The default is
-ROOKERY_ADMIN, or else 127.0.0.1:9090.
+ADDR is host:port, http://host:port, https://host:port or the path of a socket file. The
+default is ROOKERY_ADMIN, or else 127.0.0.1:9090. A locked admin address needs these flags,
+or their variables, such as ROOKERY_ADMIN_TOKEN_FILE:
+  --admin-token-file F       the node's token
+  --admin-ca F               the CA of its certificate, instead of the system's
+  --admin-tls-cert F         or that certificate itself, trusted under any name
 `
 
 // call is one invocation of the command.
@@ -78,13 +87,26 @@ type call struct {
 	out   io.Writer
 	http  *http.Client
 
+	credentials adminkey.Files
+	access      adminkey.Access
+
+	check, cancel bool
+	metrics       string
+	lookup        func(ctx context.Context, host string) ([]string, error)
+	terminal      io.Reader // nil in a script
+	prompt        io.Writer
+
 	passwordFile string
 	backup       backupFlags
 }
 
 // Run executes the command in args.
 func Run(ctx context.Context, args []string, out io.Writer) error {
-	return run(ctx, &call{out: out, pause: time.Second}, args)
+	c := &call{out: out, pause: time.Second, lookup: net.DefaultResolver.LookupHost, prompt: os.Stderr}
+	if term.IsTerminal(int(os.Stdin.Fd())) { //nolint:gosec // a descriptor
+		c.terminal = os.Stdin
+	}
+	return run(ctx, c, args)
 }
 
 func run(ctx context.Context, c *call, args []string) error {
@@ -143,8 +165,13 @@ func (c *call) parse(args []string) (words []string, err error) {
 	f.StringVar(&c.ttl, "ttl", "", "")
 	f.BoolVar(&c.force, "force", false, "")
 	f.BoolVar(&c.yes, "yes", false, "")
-	c.wait = 10 * time.Minute
+	f.BoolVar(&c.check, "check", false, "")
+	f.BoolVar(&c.cancel, "cancel", false, "")
+	f.StringVar(&c.metrics, "metrics", "", "")
+	c.credentials.Flags(f)
+	waits := false
 	f.Func("wait", "", func(text string) (err error) {
+		waits = true
 		c.wait, err = settings.Duration(text)
 		return err
 	})
@@ -153,97 +180,26 @@ func (c *call) parse(args []string) (words []string, err error) {
 			return nil, err
 		}
 		if f.NArg() == 0 {
-			c.admin, err = adminAddress(c.admin)
-			return words, err
+			if !waits && !c.check {
+				c.wait = 10 * time.Minute
+			}
+			return words, cmp.Or(c.checkFlags(strings.Join(words, " ")), c.readAccess())
 		}
 		words, args = append(words, f.Arg(0)), f.Args()[1:]
 	}
 }
 
-// adminAddress reads the address as the setting admin does.
-func adminAddress(text string) (string, error) {
-	address, err := admin.Address(plaintext.Trim(text))
-	if err != nil {
-		return "", err
-	}
-	if strings.ContainsRune(address, '/') {
-		return plaintext.Path(address)
-	}
-	if _, _, err := net.SplitHostPort(address); err != nil {
-		return "", fmt.Errorf("the admin address %q is neither host:port nor a path with a /", address)
-	}
-	return address, nil
-}
-
-func (c *call) dial() {
-	network := "tcp"
-	if strings.ContainsRune(c.admin, '/') {
-		network = "unix"
-	}
-	c.http = &http.Client{Transport: &http.Transport{
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			if err := admin.CheckSocketPath(c.admin); err != nil && network == "unix" {
-				return nil, err
-			}
-			return (&net.Dialer{Timeout: 5 * time.Second}).DialContext(ctx, network, c.admin)
-		},
-	}, Timeout: 30 * time.Second}
-}
-
-// ask sends a request to the node and decodes the response into answer.
-func (c *call) ask(ctx context.Context, method, path string, answer any) error {
-	return c.send(ctx, method, path, nil, answer)
-}
-
-// send is ask with a JSON body, unless that is nil.
-func (c *call) send(ctx context.Context, method, path string, in, answer any) error {
-	var data bytes.Buffer
-	if in != nil {
-		if err := json.NewEncoder(&data).Encode(in); err != nil {
-			return fmt.Errorf("ctl: %w", err)
-		}
-	}
-	r, err := http.NewRequestWithContext(ctx, method, "http://admin"+path, &data)
-	if err != nil {
-		return fmt.Errorf("ctl: %w", err)
-	}
-	if in != nil {
-		r.Header.Set("Content-Type", "application/json")
-	}
-	a, err := c.http.Do(r)
-	if err != nil {
-		return fmt.Errorf("no node responds at %s (set the address with --admin): %w", c.admin, err)
-	}
-	defer a.Body.Close()
-	body, err := io.ReadAll(a.Body)
-	if err != nil {
-		return fmt.Errorf("read the response from %s: %w", c.admin, err)
-	}
-	if a.StatusCode/100 != 2 {
-		var problem struct{ Error string }
-		if json.Unmarshal(body, &problem) != nil || problem.Error == "" {
-			problem.Error = strings.TrimSpace(string(body))
-		}
-		return &responseError{c.admin, a.StatusCode, problem.Error}
-	}
-	if answer == nil {
-		return nil
-	}
-	if err := json.Unmarshal(body, answer); err != nil {
-		return fmt.Errorf("decode the response from %s: %w", c.admin, err)
+// checkFlags refuses a flag that would otherwise be ignored at a cost.
+func (c *call) checkFlags(line string) error {
+	switch {
+	case c.check && line != "status":
+		return errors.New("--check belongs to status")
+	case c.metrics != "" && (!c.check || c.json):
+		return errors.New("--metrics needs status --check, and has no --json")
+	case c.cancel && (!strings.HasPrefix(line, "node remove ") || c.force):
+		return errors.New("--cancel belongs to node remove, without --force")
 	}
 	return nil
-}
-
-// responseError is an error response of the admin API.
-type responseError struct {
-	admin   string
-	status  int
-	message string
-}
-
-func (e *responseError) Error() string {
-	return fmt.Sprintf("%s (HTTP %d from %s)", e.message, e.status, e.admin)
 }
 
 func (c *call) invite(ctx context.Context) error {

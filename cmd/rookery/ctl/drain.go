@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -11,7 +12,7 @@ func (c *call) drain(ctx context.Context) error {
 		Sessions int `json:"sessions"`
 		Leads    int `json:"leads"`
 	}
-	c.http.Timeout = c.wait // the node takes up to its drain-timeout
+	c.http.Timeout = cmp.Or(max(0, c.wait), c.http.Timeout) // the node takes up to its drain-timeout
 	if err := c.ask(ctx, http.MethodPost, "/v1/drain", &left); err != nil {
 		return err
 	}
@@ -26,7 +27,7 @@ func (c *call) drain(ctx context.Context) error {
 		fmt.Fprintf(c.out, "It still leads %d Raft groups that no other node took over. Stopping it interrupts them.\n", left.Leads)
 	}
 	if left.Sessions+left.Leads == 0 {
-		fmt.Fprintln(c.out, "It has no sessions and leads no shard. You can stop it if `rookery ctl status` says OK.")
+		fmt.Fprintln(c.out, "It has no sessions and leads no shard. You can stop it if `rookery ctl status` said OK before.")
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"golang.org/x/term"
@@ -44,6 +45,8 @@ func (c *call) newPassword(ctx context.Context, user string) (string, error) {
 		return password, err
 	case <-ctx.Done():
 		return "", ctx.Err()
+	case <-time.After(inputTimeout):
+		return "", fmt.Errorf("no password was given within %v", inputTimeout)
 	}
 }
 

@@ -2,11 +2,16 @@ package ctl
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
+	"strings"
 	"time"
 
+	"github.com/rookery-im/rookery/cluster/agent"
+	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/status"
 )
 
@@ -15,6 +20,12 @@ const maxFailedPolls = 10
 
 // remove asks for a node's removal and waits until it is no longer a member.
 func (c *call) remove(ctx context.Context, name string) error {
+	if c.cancel {
+		return c.cancelRemoval(ctx, name)
+	}
+	if err := c.confirmRemoval(ctx, name); err != nil {
+		return err
+	}
 	path := "/v1/nodes/" + url.PathEscape(name)
 	query := url.Values{}
 	if c.force {
@@ -26,11 +37,7 @@ func (c *call) remove(ctx context.Context, name string) error {
 	if len(query) > 0 {
 		path += "?" + query.Encode()
 	}
-	var out struct {
-		Number  uint16
-		Node    string
-		Warning string
-	}
+	var out agent.Removal
 	if err := c.ask(ctx, http.MethodDelete, path, &out); err != nil {
 		return err
 	}
@@ -40,40 +47,56 @@ func (c *call) remove(ctx context.Context, name string) error {
 	if out.Warning != "" {
 		fmt.Fprintf(c.out, "warning: %s\n", out.Warning)
 	}
+	return c.followRemoval(ctx, out)
+}
+
+// followRemoval shows a removal's progress until it ends or --wait has passed.
+func (c *call) followRemoval(ctx context.Context, out agent.Removal) error {
 	ctx, cancel := context.WithTimeout(ctx, c.wait)
 	defer cancel()
 	tick := time.NewTicker(c.pause)
 	defer tick.Stop()
-	for shown, failed := -1, 0; ; {
+	for shown, failed, wasLeaving := -1, 0, false; ; {
 		var s status.Cluster
 		err := c.ask(ctx, http.MethodGet, "/v1/status", &s)
-		left := groupsOf(s, out.Node)
+		at := slices.IndexFunc(s.Members, func(m status.Member) bool { return m.Node == out.Node })
+		leaving := at >= 0 && s.Members[at].State == control.Leaving.String()
 		switch {
 		case err != nil:
 			if failed++; failed == maxFailedPolls {
 				return fmt.Errorf("it is not known whether node %d was removed; if it served this command, it has stopped, so ask another node: %w", out.Number, err)
 			}
-		case left < 0:
+		case at < 0:
 			fmt.Fprintf(c.out, "node %d was removed from the cluster\n", out.Number)
 			return nil
-		case left != shown:
-			shown = left
-			fmt.Fprintf(c.out, "%d Raft groups are left to move\n", left)
+		case wasLeaving && !leaving:
+			return fmt.Errorf("the removal of node %d was cancelled", out.Number)
+		case s.Members[at].Groups != shown:
+			shown = s.Members[at].Groups
+			fmt.Fprintf(c.out, "%d Raft groups are left to move\n", shown)
 		}
+		wasLeaving = wasLeaving || leaving
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("node %d is still leaving after %v; `rookery ctl status` shows its progress", out.Number, c.wait)
+			return fmt.Errorf("node %d is still leaving after %v; `rookery ctl status` shows its progress, and --cancel ends the removal", out.Number, c.wait)
 		case <-tick.C:
 		}
 	}
 }
 
-// groupsOf returns how many Raft groups a member holds, or -1 if it is not a member.
-func groupsOf(s status.Cluster, id string) int {
-	for _, m := range s.Members {
-		if m.Node == id {
-			return m.Groups
-		}
+// cancelRemoval makes a leaving node a member like any other again.
+func (c *call) cancelRemoval(ctx context.Context, name string) error {
+	var out agent.Removal
+	err := c.ask(ctx, http.MethodPost, "/v1/nodes/"+url.PathEscape(name)+"/cancel-removal", &out)
+	if r, ok := errors.AsType[*responseError](err); ok && strings.HasPrefix(r.message, "404 page") {
+		return fmt.Errorf("the node at %s runs a version that cannot cancel a removal", c.admin)
 	}
-	return -1
+	if err != nil {
+		return err
+	}
+	if c.json {
+		return c.print(out)
+	}
+	fmt.Fprintf(c.out, "node %d (%s) stays in the cluster; while it runs, its replicas move back\n", out.Number, out.Node)
+	return nil
 }

@@ -25,6 +25,9 @@ func (c *call) fetchStatus(ctx context.Context) (s status.Cluster, err error) {
 }
 
 func (c *call) status(ctx context.Context) error {
+	if c.check {
+		return c.checkStatus(ctx)
+	}
 	s, err := c.fetchStatus(ctx)
 	if err != nil {
 		return err

@@ -36,7 +36,7 @@ func (n *Node) registerMetrics() {
 
 func (n *Node) countAlerts(v *control.View, done func(status.Counts)) {
 	replicaSets{n}.Report(func(r *controlpb.Report) {
-		c := status.Counts{UnderReplicated: status.UnderReplicated(v, r)}
+		c := status.Counts{UnderReplicated: status.UnderReplicated(v, r), Problems: len(n.checks.Report())}
 		n.hub.With(func(x *route.Router) { c.Unreachable, c.Leaderless = x.UnreachablePeers(), x.Leaderless() })
 		done(c)
 	})

@@ -1,0 +1,51 @@
+package status
+
+import (
+	"strings"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/cluster/control"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
+)
+
+// Three replicas of everything are not enough for OK.
+func TestSummaryOfAReplicatedCluster(t *testing.T) {
+	has := func(node string, p *controlpb.Problem) func(*control.View, Reports) {
+		return func(_ *control.View, r Reports) { r[node].Problems = append(r[node].Problems, p) }
+	}
+	for want, change := range map[string]func(*control.View, Reports){
+		"OK: ": func(*control.View, Reports) {},
+		"DEGRADED: node 2: its disk is full. Free it.": func(v *control.View, r Reports) {
+			has("a", &controlpb.Problem{Kind: NotReady, Cause: "an effect"})(v, r)
+			has("b", &controlpb.Problem{Cause: "its disk is full", Next: "Free it."})(v, r)
+		},
+		"UNAVAILABLE: no node serves clients. On node 4: it is drained": has("d", &controlpb.Problem{Cause: "it is drained", NotServing: true}),
+		"UNAVAILABLE: no node serves clients. 1 of 4 nodes is":          func(_ *control.View, r Reports) { delete(r, "d") },
+		"UNAVAILABLE: no node serves clients. Add a node":               func(v *control.View, _ Reports) { v.Members = v.Members[:3] },
+		"DEGRADED: node 3: its removal has not finished":                func(v *control.View, _ Reports) { v.Members[2].State = control.Leaving },
+		"DEGRADED: node 4: it is still joining":                         func(v *control.View, _ Reports) { v.Members[3].State = control.Joining },
+		"DEGRADED: all data has three replicas, but 1 of 4": func(v *control.View, r Reports) {
+			v.Members[0].Roles = []string{control.RoleData, control.RoleGateway}
+			delete(r, "d")
+		},
+	} {
+		v := viewOf("abcd", []uint16{1, 2, 3}, []uint16{1, 2, 3})
+		v.Members[3].Roles = []string{control.RoleGateway}
+		reports := Reports{"a": {Leads: []*controlpb.RaftGroup{led(0, 1, "abc"), led(1, 1, "abc")}}, "b": {}, "c": {}, "d": {}}
+		change(v, reports)
+		if s := Of(v, reports); !strings.HasPrefix(s.Summary(), want) || s.OK != (want == "OK: ") || !s.FullyReplicated {
+			t.Errorf("got %q (OK %v, replicated %v), want %q", s.Summary(), s.OK, s.FullyReplicated, want)
+		}
+	}
+}
+
+// A cause may quote any path, and a report that cannot be encoded would make its node unreachable.
+func TestAnyCauseFitsAReport(t *testing.T) {
+	var c Checks
+	c.Add(func() *Problem { return nil }, func() *Problem { return &Problem{Cause: strings.Repeat("\xff", 1<<20)} })
+	if data, err := proto.Marshal(&controlpb.Report{Problems: c.Report()}); err != nil || len(data) > 5*maxText {
+		t.Errorf("%d bytes, %v", len(data), err)
+	}
+}

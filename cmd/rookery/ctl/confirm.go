@@ -1,0 +1,71 @@
+package ctl
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/status"
+)
+
+// inputTimeout is how long a command waits for an answer or a password.
+const inputTimeout = 5 * time.Minute
+
+// confirmRemoval asks an operator at a terminal before a removal that costs redundancy or data.
+func (c *call) confirmRemoval(ctx context.Context, name string) error {
+	if c.terminal == nil || c.yes {
+		return nil
+	}
+	s, err := c.fetchStatus(ctx)
+	if err != nil {
+		return err
+	}
+	number, _ := strconv.ParseUint(name, 10, 16) // 0 is no member's number
+	at := slices.IndexFunc(s.Members, func(m status.Member) bool { return m.Node == name || uint64(m.Number) == number })
+	if at < 0 {
+		return nil // the node refuses the name
+	}
+	cost := removalCost(s, s.Members[at], c.force)
+	if cost == "" {
+		return nil
+	}
+	fmt.Fprintf(c.prompt, "%sA removed node can return only with an empty data directory.\nRemove node %d? [y/N] ", cost, s.Members[at].Number)
+	answer := make(chan string, 1)
+	go func() { // a read cannot be cancelled, but the process exits
+		line, _ := bufio.NewReader(c.terminal).ReadString('\n') // no line means no
+		answer <- strings.ToLower(strings.TrimSpace(line))
+	}()
+	select {
+	case a := <-answer:
+		if a == "y" || a == "yes" {
+			return nil
+		}
+	case <-ctx.Done():
+	case <-time.After(inputTimeout):
+	}
+	return errors.New("nothing was removed")
+}
+
+func removalCost(s status.Cluster, m status.Member, force bool) (cost string) {
+	staying := func(o status.Member) bool {
+		return slices.Contains(o.Roles, control.RoleData) && o.State != control.Leaving.String()
+	}
+	left := len(slices.DeleteFunc(slices.Clone(s.Members), func(o status.Member) bool { return o.Node == m.Node || !staying(o) }))
+	switch {
+	case !staying(m) || left >= control.Replicas || left == 0: // the cluster refuses to remove its last data node
+	case left == 1:
+		cost = "One data node would be left, with the only copy of all data. Add a node first to avoid that.\n"
+	default:
+		cost = "Two data nodes would be left, with two replicas instead of three: if either fails, the cluster stops. Add a node first to avoid that.\n"
+	}
+	if force && slices.Contains(m.Roles, control.RoleData) {
+		cost += "--force does not wait for its replicas to move: data that only this node holds is lost.\n"
+	}
+	return cost
+}

@@ -1,0 +1,31 @@
+package node
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestDiskProblem(t *testing.T) {
+	for _, c := range []struct {
+		free, media int64 // MiB
+		want        string
+	}{{255, 0, "is full"}, {511, 0, "nearly full ("}, {1000, 1024, "refuses media"}, {1000, 0, ""}, {2000, 1024, ""}} {
+		if p := diskProblem(c.free<<20, 256<<20, c.media<<20); (p == nil) != (c.want == "") || p != nil && !strings.Contains(p.Cause, c.want) {
+			t.Errorf("%+v: %+v", c, p)
+		}
+	}
+}
+
+// A certificate that lives for a day must not keep its cluster from ever being OK.
+func TestCertificateProblem(t *testing.T) {
+	const day = 24 * time.Hour
+	for _, c := range []struct {
+		age, left time.Duration
+		want      bool
+	}{{70 * day, 20 * day, false}, {80 * day, 10 * day, true}, {day / 2, day / 2, false}, {day, time.Hour, true}, {day, -time.Hour, true}} {
+		if p := certificateProblem("clients", time.Now().Add(-c.age), time.Now().Add(c.left)); (p != nil) != c.want {
+			t.Errorf("%+v: %+v", c, p)
+		}
+	}
+}
