@@ -2,5 +2,9 @@
 # Check this file:    rookery config --config /etc/rookery/rookery.yaml
 data: /var/lib/rookery/data
 listen: 127.0.0.1:8080
-# The admin address has no authentication: every user of this machine can reach it.
+# Without a token, every user of this machine controls the node through the admin address.
 admin: 127.0.0.1:9090
+# admin-token-file: /etc/rookery/admin-token
+# With the token and TLS, the address may be one that other machines reach.
+# admin-tls-cert: /etc/rookery/admin.crt
+# admin-tls-key: /etc/rookery/admin.key

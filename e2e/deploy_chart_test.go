@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -29,6 +30,7 @@ type podContainer struct {
 	Args []string
 	Env  []struct {
 		Name      string
+		Value     string
 		ValueFrom struct{ FieldRef struct{ FieldPath string } }
 	}
 	StartupProbe, LivenessProbe, ReadinessProbe podProbe
@@ -50,7 +52,7 @@ type podProbe struct {
 func renderChart(t *testing.T) map[string]chartObject {
 	t.Helper()
 	text := toolOutput(t, "helm", "template", "chat", "../deploy/helm/rookery", "--namespace", "test", "--set",
-		"image=rookery,publicURL=wss://chat.example.org,secretName=chat,gateway.replicas=1,settings.shards=4")
+		"image=rookery,publicURL=wss://chat.example.org,secretName=chat,gateway.replicas=1,settings.shards=4,admin.token=true")
 	objects := map[string]chartObject{}
 	for document := range strings.SplitSeq(string(text), "\n---\n") {
 		var tree any
@@ -80,13 +82,18 @@ func (p *pod) run(chart map[string]chartObject, peers ...int) {
 		hosts += fmt.Sprintf("%s %s.test.svc\n", p.network.address(host), chart["Service"].Metadata.Name)
 	}
 	p.mount("/etc/hosts", hosts)
-	volumes := map[string]map[string]string{"settings": chart["ConfigMap"].Data, "secret": {"cluster-secret": deploySecret}}
+	volumes := map[string]map[string]string{"settings": chart["ConfigMap"].Data, "secret": {"cluster-secret": deploySecret, "admin-token": deploySecret}}
 	for _, m := range p.spec.VolumeMounts {
 		for name, text := range volumes[m.Name] {
 			p.mount(m.MountPath+"/"+name, text)
 		}
 	}
 	fields := map[string]string{"status.podIP": p.network.address(p.host), "metadata.name": p.name}
+	for _, e := range p.spec.Env {
+		if e.Value != "" {
+			p.config.Env = append(p.config.Env, e.Name+"="+e.Value)
+		}
+	}
 	p.config.Cmd = nil
 	for _, arg := range p.spec.Args {
 		for _, e := range p.spec.Env {
@@ -128,7 +135,7 @@ func TestDeployChart(t *testing.T) {
 	}
 	alice, bob := w.restFrom(5, 4, 8080).signUp(t, "alice"), w.restFrom(5, 4, 8080).signUp(t, "bob")
 	alice.send(t, "bob", "before")
-	if w.restFrom(5, 1, 9090).call(t.Context(), "GET", "/v1/status", "", nil) == nil {
+	if w.restFrom(5, 1, 9090).call(t.Context(), "GET", "/healthz", "", nil) == nil {
 		t.Error("another host reaches the admin API")
 	}
 
@@ -139,10 +146,15 @@ func TestDeployChart(t *testing.T) {
 		t.Error("a drained pod is ready")
 	}
 	p.stop()
+	check := slices.Concat([]string{"rookery"}, chart["Job"].Spec.Template.Spec.Containers[0].Args)
+	if out, err := pods[3].command(append(check, "--wait=0s")...).CombinedOutput(); err == nil || !strings.Contains(string(out), "not OK") {
+		t.Errorf("the upgrade check, while a data pod is down: %v: %s", err, out)
+	}
 	p.host = 5
 	p.run(chart, 5, 2, 3)
 	p.await(p.spec.ReadinessProbe)
 	p.awaitCluster(4)
+	p.exec(check...)
 	alice.send(t, "bob", "after")
 	if got, err := bob.poll(t.Context(), 0, "20s"); err != nil || len(got.Messages) != 2 {
 		t.Errorf("%+v, %v", got, err)

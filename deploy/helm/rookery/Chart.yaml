@@ -1,4 +1,4 @@
 apiVersion: v2
 name: rookery
 description: A Rookery messaging cluster
-version: 0.1.0
+version: 0.2.0

@@ -11,6 +11,13 @@ secretName: ""
 # Further settings for every node, as in docs/configuration.md.
 settings: {}
 
+# The admin address. It stays on each pod's loopback unless both values are set.
+admin:
+  # Require the token in the key admin-token of the Secret above.
+  token: false
+  # A Secret of type kubernetes.io/tls. With the token, it opens port 9090 and the Service NAME-admin.
+  tlsSecretName: ""
+
 # Data nodes hold the replicas. Read docs/deploy.md before you lower their number.
 data:
   replicas: 3
@@ -20,6 +27,10 @@ data:
   onePerMachine: true
   # The time that a restarted node gets to catch up, before an update restarts the next.
   minReadySeconds: 30
+  # How long helm upgrade waits for the cluster to be OK. Keep it below helm's --timeout.
+  upgradeWait: 4m
+  # For repairing a broken pod: helm upgrade does not wait, and a pod is updated only when you delete it.
+  manualUpdate: false
   resources:
     requests: {cpu: 500m, memory: 1Gi}
   nodeSelector: {}

@@ -11,6 +11,8 @@ app.kubernetes.io/name: rookery, app.kubernetes.io/instance: {{ quote .Release.N
 {{/* The selector and pod template of .role, which is data or gateway. */}}
 {{- define "rookery.pods" -}}
 {{- $pool := get .Values .role -}}
+{{- $admin := .Values.admin | default dict -}}
+{{- $open := and $admin.token $admin.tlsSecretName -}}
 {{- $labels := printf "{%s, app.kubernetes.io/component: %s}" (include "rookery.labels" .) .role -}}
 replicas: {{ $pool.replicas }}
 selector:
@@ -53,6 +55,9 @@ template:
           - --config=/etc/rookery/rookery.yaml
           - --public-url={{ required "set publicURL, such as wss://chat.example.org" .Values.publicURL }}
           - --metrics-listen=0.0.0.0:9091
+          {{- if $open }}
+          - --admin=0.0.0.0:9090
+          {{- end }}
           - --gossip=0.0.0.0:7946
           - --peer=0.0.0.0:7947
           - --advertise=$(POD_IP)
@@ -68,9 +73,20 @@ template:
         env:
           - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
           - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+          {{- /* Variables, so that rookery ctl finds them too. */}}
+          {{- if $admin.token }}
+          - {name: ROOKERY_ADMIN_TOKEN_FILE, value: /run/secrets/rookery/admin-token}
+          {{- end }}
+          {{- if $admin.tlsSecretName }}
+          - {name: ROOKERY_ADMIN_TLS_CERT, value: /run/secrets/admin-tls/tls.crt}
+          - {name: ROOKERY_ADMIN_TLS_KEY, value: /run/secrets/admin-tls/tls.key}
+          {{- end }}
         ports:
           - {name: clients, containerPort: 8080}
           - {name: metrics, containerPort: 9091}
+          {{- if $open }}
+          - {name: admin, containerPort: 9090}
+          {{- end }}
         # Verifying a large store can take minutes.
         startupProbe: {httpGet: {path: /healthz, port: 9091}, periodSeconds: 2, failureThreshold: 900}
         livenessProbe: {httpGet: {path: /healthz, port: 9091}, timeoutSeconds: 5, failureThreshold: 6}
@@ -86,7 +102,14 @@ template:
           - {name: data, mountPath: /data}
           - {name: settings, mountPath: /etc/rookery, readOnly: true}
           - {name: secret, mountPath: /run/secrets/rookery, readOnly: true}
+          {{- if $admin.tlsSecretName }}
+          - {name: admin-tls, mountPath: /run/secrets/admin-tls, readOnly: true}
+          {{- end }}
     volumes:
+      {{- with $admin.tlsSecretName }}
+      - name: admin-tls
+        secret: {secretName: {{ quote . }}, defaultMode: 0440}
+      {{- end }}
       - name: settings
         configMap: {name: {{ include "rookery.name" . }}}
       - name: secret

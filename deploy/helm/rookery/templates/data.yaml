@@ -6,6 +6,12 @@ spec:
   serviceName: {{ include "rookery.name" . }}-peers
   # No pod becomes ready alone, so they must start together.
   podManagementPolicy: Parallel
+  {{- if .Values.data.manualUpdate }}
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
+  {{- else }}
+  # Helm can remove the default partition, which OnDelete forbids, only if it has set it.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}
+  {{- end }}
   minReadySeconds: {{ .Values.data.minReadySeconds }}
   {{- include "rookery.pods" (dict "role" "data" "Values" .Values "Release" .Release) | nindent 2 }}
   volumeClaimTemplates:

@@ -25,3 +25,16 @@ spec:
   ports:
     - {name: gossip, port: 7946}
     - {name: peer, port: 7947}
+{{- if and (.Values.admin).token (.Values.admin).tlsSecretName }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "rookery.name" . }}-admin
+spec:
+  # The operator needs the status most when no pod is ready.
+  publishNotReadyAddresses: true
+  selector: { {{- include "rookery.labels" . }}, app.kubernetes.io/component: data}
+  ports:
+    - {name: admin, port: 9090}
+{{- end }}

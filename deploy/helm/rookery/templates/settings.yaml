@@ -1,4 +1,4 @@
-{{- range list "data" "listen" "admin" "public-url" "metrics-listen" "gossip" "peer" "advertise" "join" "cluster-secret-file" "bootstrap-expect" "node-name" "roles" }}
+{{- range list "data" "listen" "admin" "admin-token-file" "admin-tls-cert" "admin-tls-key" "public-url" "metrics-listen" "gossip" "peer" "advertise" "join" "cluster-secret-file" "bootstrap-expect" "node-name" "roles" }}
 {{- if hasKey $.Values.settings . }}{{ fail (printf "remove settings.%s: the chart decides it" .) }}{{ end }}
 {{- end }}
 apiVersion: v1
