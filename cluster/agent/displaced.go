@@ -36,12 +36,19 @@ func (a *Agent) memberAt(address string) string {
 // onClaim takes this node out of service if it is the only member of its cluster. A
 // node that has peers is taken to be in the right cluster, at a reused address.
 func (a *Agent) onClaim(c membership.Claim) {
+	a.displace(fmt.Errorf("%w, but its address belongs to node %s of cluster %s, whose members are calling it. "+
+		"Restart it with the data directory that this member last used. If that is lost, restart it with an empty directory and --join, "+
+		"then run `rookery ctl node remove %[2]s`", ErrDisplaced, c.Node, c.Cluster))
+}
+
+// Displace is for other evidence than a claim; err must wrap ErrDisplaced. It does nothing if the
+// loop is busy. Any goroutine may call it.
+func (a *Agent) Displace(err error) { a.cfg.Post(func() { a.displace(err) }) }
+
+func (a *Agent) displace(err error) {
 	if v := a.View(); v == nil || len(v.Members) != 1 || a.Displaced() != nil {
 		return
 	}
-	err := fmt.Errorf("%w, but its address belongs to node %s of cluster %s, whose members are calling it. "+
-		"Restart it with the data directory that this member last used. If that is lost, restart it with an empty directory and --join, "+
-		"then run `rookery ctl node remove %[2]s`", ErrDisplaced, c.Node, c.Cluster)
 	a.displaced.Store(&err)
 	a.log.Error("refusing clients", "err", err)
 	a.notePeersChanged()

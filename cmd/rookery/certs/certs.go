@@ -287,6 +287,11 @@ func (p *Pair) Expires() time.Time {
 // Config returns the TLS configuration for both ends of a link.
 func (p *Pair) Config() *tls.Config { return linkConfig(p.pool, p.latest) }
 
+// IsLink reports whether a TLS client says that it is a node opening a link. It has proved nothing yet.
+func IsLink(hello *tls.ClientHelloInfo) bool {
+	return hello.ServerName == host && slices.Contains(hello.SupportedProtos, "h2")
+}
+
 func linkConfig(pool *x509.CertPool, latest func() (*tls.Certificate, error)) *tls.Config {
 	return &tls.Config{
 		GetCertificate:       func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return latest() },

@@ -31,6 +31,7 @@ func (s *Service) TLS() *tls.Config {
 	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		authority := s.authority.Load()
 		if authority == nil || !slices.Equal(hello.SupportedProtos, []string{protocol}) {
+			s.noteLinkAttempt(hello)
 			return nil, nil // a link
 		}
 		return &tls.Config{

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"log/slog"
+	"net"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -41,15 +42,16 @@ type Service struct {
 	// Cert is this node's certificate.
 	Cert *certs.Pair
 
-	cfg         Config
-	fingerprint Fingerprint
-	lookups     chan struct{}                   // one element for each request that is being checked
-	authority   atomic.Pointer[certs.Authority] // nil without the CA's key
+	cfg          Config
+	fingerprint  Fingerprint
+	lookups      chan struct{} // one element for each request that is being checked
+	linkAttempts chan net.Addr
+	authority    atomic.Pointer[certs.Authority] // nil without the CA's key
 }
 
 // Open loads the credentials that Dir.Init or Dir.Join has stored.
 func Open(cfg Config) (s *Service, err error) {
-	s = &Service{cfg: cfg, lookups: make(chan struct{}, maxLookups)}
+	s = &Service{cfg: cfg, lookups: make(chan struct{}, maxLookups), linkAttempts: make(chan net.Addr, 1)}
 	if s.Cert, err = cfg.Dir.load(); err != nil {
 		return nil, err
 	}

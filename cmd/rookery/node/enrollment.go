@@ -77,12 +77,12 @@ func (p ClusterConfig) checkEnrollment(check func(ok bool, settings, problem str
 	check(!p.ownCA || p.Key == "", "cluster-key", "a cluster that was started with init-cluster distributes its own key")
 }
 
-// useJoinToken gets a new node's credentials and addresses. It runs before the data directory
-// records a start, so that a failure leaves the directory usable.
+// useJoinToken gets a new node's credentials and addresses, or checks that it may do without. It
+// runs before the data directory records a start, so that a failure leaves the directory usable.
 func (n *Node) useJoinToken() error {
 	p, dir := n.cfg.Place, enroll.In(n.cfg.Data)
 	if p.JoinToken == "" {
-		return nil
+		return n.checkVacant()
 	}
 	token, err := enroll.ParseToken(p.JoinToken)
 	if err != nil || dir.JoinedWith(token) {
@@ -92,7 +92,8 @@ func (n *Node) useJoinToken() error {
 		return &Fault{[]string{"join-token"}, n.cfg.Data + " has been used without this token's cluster. To join it, start with an empty data directory; to run as before, leave the token out"}
 	}
 	if err := dir.Join(context.Background(), token, n.dir.Node(), p.isDataNode(), enroll.Addresses(p.addresses())); err != nil {
-		return fmt.Errorf("join-token: %w\nCheck that these addresses can be reached, or get a new token with `rookery ctl join-token`", err)
+		return fmt.Errorf("join-token: %w\nCheck that these addresses can be reached, or get a new token with `rookery ctl join-token`. "+
+			"If this node has lost its data directory, also `rookery ctl node remove` the old member", err)
 	}
 	n.cfg.Place = p.resolved(n.cfg.Data)
 	return nil
@@ -115,7 +116,7 @@ func (n *Node) connectWithOwnCA() error {
 		return errors.New(dir.Path(enroll.CertFile) + " is missing. Only the sole node of a cluster can create it, with --init-cluster. " +
 			"Start another node as before, or with an empty data directory and --join-token")
 	case p.Init != "":
-		log.Warn("remove init-cluster from this node's settings: if its data directory were lost, it would create a second cluster")
+		log.Warn("remove init-cluster from this node's settings: if its data directory were lost while the other nodes are down, it would create a second cluster")
 	}
 	var err error
 	n.enroll, err = enroll.Open(enroll.Config{

@@ -21,6 +21,9 @@ func (n *Node) handleJoinTokens(a *admin.API) {
 			if n.enroll == nil {
 				return nil, admin.WithStatus(http.StatusConflict, errNoOwnCA)
 			}
+			if err := n.agent.Displaced(); err != nil {
+				return nil, admin.WithStatus(http.StatusConflict, err)
+			}
 			body, err := h(r)
 			switch {
 			case errors.Is(err, control.ErrRecordLevel):

@@ -17,6 +17,7 @@ import (
 func (n *Node) startMaintenance(ctx context.Context) {
 	if n.enroll != nil {
 		n.running.Go(func() { n.enroll.Run(ctx) })
+		n.running.Go(func() { callWatcher{n}.run(ctx) })
 	}
 	passes := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Namespace: "rookery", Subsystem: "store", Name: "erasures_total", Help: "Passes that erase deleted data from the log and the store, by result.",
