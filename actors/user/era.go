@@ -56,8 +56,15 @@ func (s *State) BeginEra(ctx actor.Context, rows actor.Rows, redeliver bool) (ac
 	if s.account == nil || s.lastSeq >= ctx.Era.Floor() {
 		return actor.Output{}, nil
 	}
+	for _, peer := range s.peersExpiring(ctx.Expiry) {
+		if err := s.needPeer(peer, rows); err != nil {
+			return actor.Output{}, err
+		}
+	}
 	t := s.kind.scratch.begin()
 	t.State, t.ctx = s, ctx
+	t.expire(ctx.Expiry) // a cursor may have passed these after the lost cluster had deleted them
+	t.saveGroups()
 	t.lastSeq = ctx.Era.Floor()
 	if redeliver {
 		if err := t.renumber(rows); err != nil {

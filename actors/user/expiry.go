@@ -20,10 +20,25 @@ func (t *stepper) tick(m actor.Tick) {
 	} else {
 		t.applyHeldAcks()
 	}
+	t.expire(m.Expiry)
+	t.deleteStatuses(func(at uint64) bool { return statusExpiry(at) <= m.Expiry })
+	for _, d := range t.devices {
+		if d.online() {
+			t.refreshSeen(d)
+		}
+	}
+	if !t.ctx.OutboxFull {
+		t.unlinkAbsent(m.Expiry)
+	}
+	t.schedule()
+}
+
+// expire deletes the entries that have expired by a time. It needs peersExpiring.
+func (t *stepper) expire(now uint64) {
 	var gone []uint64
 	var moved []string
 	t.index = slices.DeleteFunc(t.index, func(it item) bool {
-		if it.expires == 0 || it.expires > m.Expiry || t.ctx.OutboxFull && it.kind == itemInbound && !it.acked {
+		if it.expires == 0 || it.expires > now || t.ctx.OutboxFull && it.kind == itemInbound && !it.acked {
 			return false
 		}
 		gone = append(gone, it.seq)
@@ -37,16 +52,6 @@ func (t *stepper) tick(m actor.Tick) {
 		t.progress(gone, nil, moved...)
 		t.receipts(moved)
 	}
-	t.deleteStatuses(func(at uint64) bool { return statusExpiry(at) <= m.Expiry })
-	for _, d := range t.devices {
-		if d.online() {
-			t.refreshSeen(d)
-		}
-	}
-	if !t.ctx.OutboxFull {
-		t.unlinkAbsent(m.Expiry)
-	}
-	t.schedule()
 }
 
 func (t *stepper) unlinkAbsent(now uint64) {

@@ -51,16 +51,14 @@ func (t *stepper) renumber(rows actor.Rows) error {
 
 // renumberReceipt lets the next receipt of a conversation replace the one that now has this seq.
 func (t *stepper) renumberReceipt(rows actor.Rows, r *storepb.Receipt, seq uint64) error {
-	peer := mailbox.Peer(r.GetPeer())
 	key := append(mailbox.Peer(r.GetPeer()), r.GetBy()...)
 	row, err := getRow[storepb.ReceiptRow](rows, mailbox.Receipt, key)
-	w, markErr := getRow[storepb.Watermark](rows, mailbox.Watermark, peer)
-	if err = errors.Join(err, markErr); err != nil || row == nil {
+	if err = errors.Join(err, t.needPeer(r.GetPeer(), rows)); err != nil || row == nil {
 		return err
 	}
-	if r.GetBy() == r.GetPeer() && row.GetSeq() <= w.GetSince() { // it stays a former owner's
-		w.Since = seq
-		t.put(mailbox.Watermark, peer, w)
+	if c := t.conv(r.GetPeer()); r.GetBy() == c.peer && row.GetSeq() <= c.since { // it stays a former owner's
+		c.since = seq
+		t.progress(nil, nil, c.peer)
 	}
 	row.Seq = seq
 	t.put(mailbox.Receipt, key, row)
