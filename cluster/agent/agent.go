@@ -107,8 +107,8 @@ type Config struct {
 	// OnKeyRetired is called on the loop when a new view lacks a signing key.
 	OnKeyRetired func()
 
-	// Settings are those that should be the same on all nodes, for Status to compare.
-	Settings map[string]string
+	// Settings must be set if the node answers other nodes or Status.
+	Settings Settings
 	// Meter, if set, gives this node's traffic to Status.
 	Meter *status.Meter
 

@@ -73,10 +73,13 @@ func (a *Agent) serve(from string, req *controlpb.Request, done func(*controlpb.
 		a.replicas.Report(func(report *controlpb.Report) {
 			report.Levels, report.Media = a.upgrade.Levels(), a.media.Report()
 			if a.Level() >= feature.Operations {
-				report.Settings, report.Traffic = a.cfg.Settings, a.cfg.Meter.Report()
+				report.Settings, report.Traffic = a.cfg.Settings.Shared(), a.cfg.Meter.Report()
 			}
 			done(&controlpb.Response{Outcome: controlpb.Outcome_DONE, Report: report})
 		})
+	case *controlpb.Request_CheckSettings:
+		s := a.cfg.Settings
+		done(&controlpb.Response{Outcome: controlpb.Outcome_DONE, Reason: s.Check(req.GetCheckSettings().GetValues()), SettingsVersion: s.Applied()})
 	case *controlpb.Request_RecordLevel:
 		done(a.upgrade.Record(feature.Level(req.GetRecordLevel())))
 	case *controlpb.Request_View:

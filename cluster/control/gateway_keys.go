@@ -16,7 +16,7 @@ func (v *View) ProtoFor(node string) *controlpb.View {
 	p := v.Proto()
 	m, member := v.Node(node)
 	if !member {
-		p.Keys, p.VapidKey = nil, nil
+		p.Keys, p.VapidKey, p.Settings = nil, nil, nil // a URL among the settings may hold a secret
 	}
 	if !member || m.Has(RoleData) || v.Level < feature.Operations {
 		return p

@@ -15,12 +15,15 @@ func Restorable(key []byte) bool {
 	return len(key) > 1 && !slices.Contains([]byte{kindMember, kindPlacement, kindViewVersion}, key[1])
 }
 
-// KeyRows gives the view's keys as rows, for a cluster that has lost its meta group.
+// KeyRows gives the view's keys and settings as rows, for a cluster that has lost its meta group.
 func (v *View) KeyRows(put func(key, value []byte) error) error {
 	p, d := v.Proto(), &draft{}
 	d.put(kindCluster, nil, &controlpb.Cluster{VapidKey: p.GetVapidKey()})
 	for _, k := range p.GetKeys() {
 		d.put(kindKey, []byte(k.GetId()), k)
+	}
+	if v.settings != nil {
+		d.put(kindSettings, nil, v.settings)
 	}
 	for _, m := range d.rows {
 		d.err = errors.Join(d.err, put(append([]byte{0}, m.GetRow().GetKey()...), m.GetRow().GetValue()))

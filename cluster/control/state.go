@@ -26,6 +26,7 @@ const (
 	// kindPlacement rows hold the placement, one per Raft group.
 	kindPlacement   byte = 'p'
 	kindRecord      byte = 'r'
+	kindSettings    byte = 's'
 	kindViewVersion byte = 'v'
 )
 
@@ -60,14 +61,15 @@ const (
 
 // state is the meta group's rows, decoded.
 type state struct {
-	cluster *controlpb.Cluster
-	keys    map[string]*controlpb.SigningKey
-	invites map[[sha256.Size]byte]*controlpb.Invite
-	apiKeys map[string]*controlpb.APIKey // by id, revoked ones included
-	records map[string]*controlpb.Record // by name
-	members map[string]Member            // by UUID, removed ones included
-	placed  [][]uint16                   // by group
-	version uint64                       // of the view
+	cluster  *controlpb.Cluster
+	keys     map[string]*controlpb.SigningKey
+	invites  map[[sha256.Size]byte]*controlpb.Invite
+	apiKeys  map[string]*controlpb.APIKey // by id, revoked ones included
+	records  map[string]*controlpb.Record // by name
+	members  map[string]Member            // by UUID, removed ones included
+	placed   [][]uint16                   // by group
+	settings *controlpb.Settings          // nil until the first is set
+	version  uint64                       // of the view
 }
 
 func newState() *state {
@@ -125,6 +127,9 @@ func (s *state) take(key, value []byte) error {
 		return s.takeAPIKey(string(suffix), value)
 	case kindRecord:
 		return s.takeRecord(string(suffix), value)
+	case kindSettings:
+		s.settings = &controlpb.Settings{}
+		return proto.Unmarshal(value, s.settings)
 	case kindMember:
 		return s.takeMember(string(suffix), value)
 	case kindPlacement:
@@ -176,7 +181,7 @@ func (s *state) takePlacement(suffix, value []byte) error {
 func (s *state) view() (*View, error) {
 	v := &View{
 		Version: s.version, Cluster: s.cluster.GetId(), Shards: s.cluster.GetShards(), Level: s.level(),
-		Replicas: slices.Clone(s.placed), keys: make(map[string]Key, len(s.keys)),
+		Replicas: slices.Clone(s.placed), keys: make(map[string]Key, len(s.keys)), settings: s.settings,
 	}
 	for _, m := range s.ordered() {
 		if m.State != Removed {

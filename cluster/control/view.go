@@ -100,6 +100,7 @@ type View struct {
 	// committed configuration decides.
 	Replicas [][]uint16
 
+	settings    *controlpb.Settings
 	signing     string
 	keys        map[string]Key
 	vapid       *ecdsa.PrivateKey
@@ -139,15 +140,15 @@ func (v *View) Of(group uint32) []uint16 {
 	return v.Replicas[group]
 }
 
-// WithKeysOf returns the view, with the keys of an earlier one if it has none. A
-// removed node is sent no keys, but must still verify the tokens that it could verify
-// before.
+// WithKeysOf returns the view, with the keys and settings of an earlier one if it has no
+// keys. A removed node is sent neither, but must serve as before until it stops.
 func (v *View) WithKeysOf(was *View) *View {
 	if len(v.keys) > 0 || was == nil {
 		return v
 	}
 	with := *v
 	with.signing, with.keys, with.vapid, with.vapidPublic = was.signing, was.keys, was.vapid, was.vapidPublic
+	with.settings = was.settings
 	return &with
 }
 
@@ -160,7 +161,7 @@ var ErrView = errors.New("control: invalid view")
 
 // Proto returns the view in its wire form, private keys included.
 func (v *View) Proto() *controlpb.View {
-	p := &controlpb.View{Version: v.Version, Cluster: v.Cluster, Shards: v.Shards, Level: uint32(v.Level), VapidKey: v.vapidBytes(), VapidPublicKey: v.vapidPublic}
+	p := &controlpb.View{Version: v.Version, Cluster: v.Cluster, Shards: v.Shards, Level: uint32(v.Level), VapidKey: v.vapidBytes(), VapidPublicKey: v.vapidPublic, Settings: v.settings}
 	for i := range v.Members {
 		p.Members = append(p.Members, v.Members[i].Proto())
 	}
@@ -206,7 +207,7 @@ func ViewOf(p *controlpb.View) (*View, error) {
 			return nil, fmt.Errorf("%w: %w", ErrView, err)
 		}
 	}
-	v.vapidPublic = p.GetVapidPublicKey()
+	v.vapidPublic, v.settings = p.GetVapidPublicKey(), p.GetSettings()
 	if err := v.setVAPIDKey(p.GetVapidKey()); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrView, err)
 	}

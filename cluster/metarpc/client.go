@@ -219,6 +219,7 @@ var refusals = []struct {
 	{"no_key", control.ErrNoKey}, {"key_in_use", control.ErrKeyInUse}, {"key_level", control.ErrKeyLevel},
 	{"no_api_key", control.ErrNoAPIKey}, {"too_many_api_keys", control.ErrTooManyAPIKeys}, {"api_key_level", control.ErrAPIKeyLevel},
 	{"record", control.ErrRecord}, {"record_level", control.ErrRecordLevel},
+	{"settings", control.ErrSettings}, {"settings_changed", control.ErrSettingsChanged},
 }
 
 // Response converts the result of an operation to a response.

@@ -82,6 +82,8 @@ func perform(m *control.Control, from string, ask *controlpb.Request, done func(
 		m.Record(b.GetRecord, record)
 	case *controlpb.Request_PutRecord:
 		m.PutRecord(b.PutRecord, record)
+	case *controlpb.Request_PutSettings:
+		m.PutSettings(b.PutSettings, simple)
 	case *controlpb.Request_RaiseLevel:
 		m.RaiseLevel(feature.Level(b.RaiseLevel.GetLevel()), b.RaiseLevel.GetNodes(), b.RaiseLevel.GetDryRun(), simple)
 	default:

@@ -70,7 +70,7 @@ func runNode(ctx context.Context, args []string, std streams, kinds connectionKi
 	defer stop()
 	cfg := e.Config.Node
 	cfg.Version = version()
-	cfg.Place.SharedSettings = e.Shared()
+	cfg.Settings = e
 	cfg.Log = logger(std.err, e.Config)
 	cfg.Log.Info("starting", "version", cfg.Version, "settings", strings.Join(e.Changed(), " "))
 	for _, warning := range e.Warnings {

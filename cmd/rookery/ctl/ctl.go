@@ -52,6 +52,9 @@ Commands:
   upgrade finalize [--json]  raise the feature level; nodes cannot be rolled back afterwards
   backup --to DIR|s3://...   back up the cluster with its media; without --to, list the S3 flags
        [--key-file F]        encrypt the backup with the key in this file
+  setting list [--json]      show this node's settings, and where each value comes from
+  setting set NAME VALUE     change a setting on every node, while they run
+  setting unset NAME         let each node use its own value again
   user list [--json]         list the accounts
   user show ID [--json]      show an account and its devices, but no messages
   user password ID           set a new password, read from the terminal or standard input
@@ -143,6 +146,8 @@ func run(ctx context.Context, c *call, args []string) error {
 		return c.joinToken(ctx, words[1:])
 	case len(words) > 0 && words[0] == "api-key":
 		return c.apiKey(ctx, words[1:])
+	case len(words) > 0 && words[0] == "setting":
+		return c.setting(ctx, words[1:])
 	case line == "invite":
 		return c.invite(ctx)
 	case len(words) > 0 && words[0] == "key":

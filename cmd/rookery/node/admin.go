@@ -27,6 +27,7 @@ func (n *Node) adminAPI() *admin.API {
 	n.handleJoinTokens(a)
 	a.HandleBackups(n.backups)
 	n.handleDrain(a)
+	n.live.handle(a)
 	if n.benchTokens != nil {
 		a.HandleVirtualConns(n.first.conns.ServeVirtual, n.cfg.Log)
 	}
@@ -48,7 +49,7 @@ func (n *Node) adminAPI() *admin.API {
 		return n.agent.Status(r.Context())
 	})
 	cluster("POST /v1/invites", http.StatusCreated, func(r *http.Request) (any, error) {
-		return n.agent.CreateInvite(r.Context(), n.cfg.InviteLife)
+		return n.agent.CreateInvite(r.Context(), n.live.Load().InviteLife)
 	})
 	cluster("POST /v1/keys", http.StatusNoContent, func(r *http.Request) (any, error) {
 		return nil, n.agent.RotateKey(r.Context())
@@ -91,7 +92,8 @@ func withHTTPStatus(err error) error {
 
 // about describes this process and its settings, for tools on the same machine.
 func (n *Node) about(*http.Request) (any, error) {
-	limit := n.cfg.Session.Limits
+	c := n.live.Load()
+	limit := c.Session.Limits
 	rate := func(perSecond float64, burst int) map[string]any {
 		return map[string]any{"perSecond": perSecond, "burst": burst}
 	}
@@ -101,11 +103,11 @@ func (n *Node) about(*http.Request) (any, error) {
 	}
 	return map[string]any{
 		"node": n.dir.Node(), "version": n.cfg.Version, "go": runtime.Version(), "pid": os.Getpid(), "data": data,
-		"listen": n.Addr(), "tls": n.TLS(), "registration": n.cfg.Registration, "checkpointEvery": n.cfg.CheckpointEvery.String(),
+		"listen": n.Addr(), "tls": n.TLS(), "registration": c.Registration, "checkpointEvery": n.cfg.CheckpointEvery.String(),
 		"connections": n.cfg.Connections,
 		"rates": map[string]any{
 			"sends": rate(limit.Sends.PerSecond, limit.Sends.Burst), "frames": rate(limit.Frames.PerSecond, limit.Frames.Burst),
-			"login": rate(n.cfg.Login.PerSecond, n.cfg.Login.Burst),
+			"login": rate(c.Login.PerSecond, c.Login.Burst),
 		},
 	}, nil
 }

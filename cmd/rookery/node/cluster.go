@@ -26,17 +26,20 @@ func (n *Node) openCluster() error {
 		Name: n.nodeName(), Expect: n.cfg.expectedNodes(), Create: n.createCluster, Lookup: n.cfg.Bootstrap.lookup,
 		RemoveGatewaysAfter: n.cfg.Bootstrap.RemoveGatewaysAfter, Light: n.light(),
 		Post: n.first.conns.Post, Go: n.running.Go, Fail: n.fail, Log: n.cfg.Log, Registry: n.registry, Meter: n.meter,
-		OnView:  func(v *control.View) { n.shardCount.Store(v.Shards) },
+		OnView:  func(v *control.View) { n.live.observe(v); n.shardCount.Store(v.Shards) },
 		OnLeave: n.disconnectClients,
 		// A session does not remember its key, and a stolen key signs tokens that never expire.
 		OnKeyRetired: n.disconnectClients,
-		Settings:     c.SharedSettings,
+		Settings:     &n.live,
 	})
 	if errors.Is(err, agent.ErrNoGossipAddress) {
 		return &Fault{[]string{"gossip"}, err.Error()}
 	}
-	if err != nil || n.agent.Standalone() {
+	if err != nil {
 		return err
+	}
+	if n.live.open(n); n.agent.Standalone() {
+		return nil
 	}
 	return n.connect()
 }

@@ -124,6 +124,11 @@ type Config struct {
 	StandIns bool
 	Version  string
 	Log      *slog.Logger
+	// Settings lets the admin API list and change the cluster's settings; see settings.Of. The
+	// node obeys them without it too.
+	Settings SettingTable
+
+	logLevel slog.Level // the cluster's, if it sets one
 }
 
 // DefaultConfig returns the defaults.

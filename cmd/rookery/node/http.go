@@ -35,14 +35,12 @@ func (n *Node) openHTTP(metrics *auth.Metrics) error {
 	n.users = directory.New(directory.Config{
 		Actors: n.requests, Level: n.agent.Level, Shards: n.shardCount.Load, ShardOf: n.shardOf, Log: n.cfg.Log.With("part", "directory"),
 	})
-	n.api, err = api.New(api.Config{
-		Backend: n.requests, Tokens: n.tokens, Passwords: n.password, Ready: n, Mode: api.Mode(n.cfg.Registration), Invites: invites{n.agent}, Registrar: registrar,
-		Node: n.dir.Node(), URL: n.cfg.PublicURL, Nodes: n.endpoints, Origins: n.cfg.Origins, AccountsPerSecond: n.cfg.Login.PerSecond, AccountsBurst: n.cfg.Login.Burst,
-		RequestsPerSecond: n.cfg.Requests.PerSecond, RequestsBurst: n.cfg.Requests.Burst, Concurrent: n.cfg.ConcurrentRequests,
-		Waiting: api.Waiting{Polls: n.cfg.Polls, Streams: n.streams}, Now: n.clock.Earliest,
-		Typing: api.Rate(n.cfg.Session.Limits.Typing), Signals: api.Rate(n.cfg.Session.Limits.Signals), Tell: n.requests.Tell,
-		Level: n.agent.Level, Directory: n.users, GroupMembers: n.cfg.GroupMembers, Media: n.mediaAPI(), Push: n.push, ICE: ice,
-		Serving: n.servingClients, APIKeys: keys, ServerRate: api.Rate(n.cfg.ServerRequests),
+	n.api, err = api.New(api.Config{ // n.live.start adds the settings that can change
+		Backend: n.requests, Tokens: n.tokens, Passwords: n.password, Ready: n, Invites: invites{n.agent}, Registrar: registrar,
+		Node: n.dir.Node(), URL: n.cfg.PublicURL, Nodes: n.endpoints, Origins: n.cfg.Origins, Concurrent: n.cfg.ConcurrentRequests,
+		Waiting: api.Waiting{Polls: n.cfg.Polls, Streams: n.streams}, Now: n.clock.Earliest, Tell: n.requests.Tell,
+		Level: n.agent.Level, Directory: n.users, Media: n.mediaAPI(), Push: n.push, ICE: ice,
+		Serving: n.servingClients, APIKeys: keys,
 		Log: n.cfg.Log.With("part", "api"), Metrics: n.apiMetrics(), AuthMetrics: metrics,
 	})
 	if err != nil {
@@ -72,6 +70,9 @@ func (n *Node) clientHandler(rest http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if n.draining.Load() { // or the client's next request could cross the close of the connection
 			w.Header().Set("Connection", "close")
+		}
+		if isClientPath(r.URL.Path) {
+			n.live.hold(r.Context())
 		}
 		switch path := r.URL.EscapedPath(); {
 		case !n.cfg.Place.isGateway() && isClientPath(r.URL.Path):

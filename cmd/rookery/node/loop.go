@@ -84,7 +84,8 @@ type loop struct {
 	scanning bool          // a deadline scan is in progress
 	scanned  int           // hosts that have finished a scan
 
-	health atomic.Pointer[loopHealth]
+	health   atomic.Pointer[loopHealth]
+	settings atomic.Pointer[liveConfig] // what its sessions and shards obey
 }
 
 // logger returns the logger of one of the loop's parts.
@@ -117,6 +118,7 @@ func (l *loop) runLoopUntil(back func() bool) {
 // round reads all input, processes it and writes the log.
 func (l *loop) round() {
 	n := l.node
+	l.followSettings()
 	if err := l.conns.Poll(l.pollTimeout()); err != nil {
 		n.fail(wrap("poll", err))
 	}

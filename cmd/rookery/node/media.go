@@ -56,7 +56,7 @@ func (c MediaConfig) check(check func(ok bool, settings, problem string, args ..
 }
 
 func (n *Node) mediaKinds() actor.Kinds {
-	return records.Kinds(records.Settings{TimeToLive: n.cfg.TimeToLive, Quota: n.cfg.Media.withDefaults().Quota})
+	return records.Kinds(records.Settings{TimeToLive: n.cfg.TimeToLive, CurrentQuota: func() int64 { return n.live.Load().Media.Quota }})
 }
 
 func (n *Node) openMedia() error {
@@ -81,10 +81,8 @@ func (n *Node) openMedia() error {
 }
 
 func (n *Node) mediaAPI() api.Media {
-	c := n.cfg.Media.withDefaults()
 	return api.Media{
-		Service: n.media, MaxBytes: c.MaxBytes, DocumentMaxBytes: c.DocumentMaxBytes, VaultBytes: c.VaultBytes,
-		PublicURL: c.PublicURL, Keys: clusterKeys{n.agent}, Slots: n.first.conns.Gate,
+		Service: n.media, PublicURL: n.cfg.Media.PublicURL, Keys: clusterKeys{n.agent}, Slots: n.first.conns.Gate,
 	}
 }
 

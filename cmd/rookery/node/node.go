@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net"
 	"net/http"
 	"runtime"
@@ -22,7 +23,6 @@ import (
 	"github.com/rookery-im/rookery/cmd/rookery/certs"
 	"github.com/rookery-im/rookery/cmd/rookery/enroll"
 	"github.com/rookery-im/rookery/internal/clock"
-	"github.com/rookery-im/rookery/internal/hook"
 	"github.com/rookery-im/rookery/persistence/datadir"
 	"github.com/rookery-im/rookery/transport/acme"
 	"github.com/rookery-im/rookery/transport/admin"
@@ -73,9 +73,8 @@ type Node struct {
 	keys        *keyset.Source     // nil without an external issuer
 	benchTokens *admin.BenchTokens // nil outside benchmarks
 
-	// Both are nil without webhook-url.
-	webhooks      *webhooks.Sender
-	webhookFilter *hook.Filter
+	webhooks *webhooks.Sender // nil without webhook-secret-file
+	live     live             // what is in force of cfg
 
 	acme                          *acme.Certificates // nil without acme-domain
 	clientServer, adminServer     *http.Server
@@ -119,6 +118,7 @@ func Start(cfg Config) (*Node, error) {
 		cfg: cfg, registry: prometheus.NewRegistry(), meter: status.NewMeter(),
 		stop: make(chan struct{}), done: make(chan struct{}),
 	}
+	n.cfg.Log = slog.New(leveled{cfg.Log.Handler(), &n.live.level})
 	n.readiness.Store(&readiness{err: errNotLeading})
 	if err := n.open(); err != nil {
 		return nil, errors.Join(err, n.close())
@@ -144,6 +144,7 @@ func (n *Node) open() error {
 			return err
 		}
 	}
+	n.live.start()
 	n.registerMetrics()
 	return nil
 }

@@ -132,7 +132,7 @@ func (n *Node) updateReadiness() {
 		err = errLeaving // send no new clients here
 	}
 	if serving && !n.served.Swap(true) {
-		n.warnOfWebhookLevel()
+		n.live.served()
 	}
 	n.readiness.Store(&readiness{err, partial, health.at})
 }

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -71,8 +70,8 @@ func (l *loop) machines(metrics *host.Metrics) func(*shard.RaftGroup, uint32) (s
 	}
 	kinds := append(group.Kinds(group.Settings{
 		TimeToLive: n.cfg.TimeToLive, ShardOf: n.shardOf,
-		Members: cmp.Or(n.cfg.GroupMembers, limits.GroupMembers), DeliveriesPerSecond: cmp.Or(n.cfg.GroupDeliveries, limits.GroupDeliveries),
-	}), user.Kind(n.cfg.users()), user.DirectoryKind())
+		Current: func() *group.Settings { return &n.live.Load().groups },
+	}), user.LiveKind(func() user.Settings { return n.live.Load().users }), user.DirectoryKind())
 	kinds = append(kinds, n.mediaKinds()...)
 	return func(g *shard.RaftGroup, version uint32) (shard.Machine, error) {
 		id := g.ID()
@@ -83,7 +82,7 @@ func (l *loop) machines(metrics *host.Metrics) func(*shard.RaftGroup, uint32) (s
 			Shard: id, Space: mailbox.Space{Shard: id, Version: version}, System: l.system, Store: l.store, Gateway: l.port.Output(id), Router: l.shards.Relay(),
 			ShardOf: n.shardOf,
 			Kinds:   kinds, Loader: l.readers, Level: n.agent.Level,
-			Jobs: n.jobs, Webhooks: n.webhookFilter, WebhookQueue: n.cfg.Events.QueueBytes,
+			Jobs: n.jobs, Webhooks: n.live.Load().filter, WebhookQueue: n.live.Load().Events.QueueBytes,
 			Unreachable: n.hub.Suspect,
 			Now:         n.clock.LatestMillis, Expiry: n.clock.ExpiryMillis, Fail: n.fail, Idle: n.cfg.IdleActor,
 			Log: n.cfg.Log.With("part", "host"), Metrics: metrics,

@@ -1,9 +1,10 @@
 package node
 
 import (
+	"context"
+	"errors"
 	"fmt"
 
-	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/hook"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/job"
@@ -26,14 +27,13 @@ type EventsConfig struct {
 func (c EventsConfig) check(check func(ok bool, settings, problem string, args ...any)) {
 	check(c.QueueBytes >= 0, "webhook-queue-size", "%d is negative", c.QueueBytes)
 	if c.URL == "" {
-		check(c.SecretFile == "", "webhook-url,webhook-secret-file", "a secret is given, but no URL")
 		check(len(c.Types) == 0, "webhook-url,webhook-events", "events are given, but no URL")
 		check(len(c.Users) == 0, "webhook-url,webhook-users", "users are given, but no URL")
 		return
 	}
 	err := webhooks.CheckURL(c.URL)
 	check(err == nil, "webhook-url", "%v", err)
-	check(c.SecretFile != "", "webhook-url,webhook-secret-file", "webhooks are signed, so they need a file with a secret (see docs/webhooks.md)")
+	check(c.SecretFile != "", "webhook-url,webhook-secret-file", "webhooks are signed, so they need a file with a secret, named when the node starts (see docs/webhooks.md)")
 	_, err = hook.NewFilter(c.Types, c.Users)
 	check(err == nil, "webhook-events", "%v", err)
 	check(len(c.Users) <= limits.WebhookUsers, "webhook-users", "%d users are more than %d", len(c.Users), limits.WebhookUsers)
@@ -43,25 +43,30 @@ func (c EventsConfig) check(check func(ok bool, settings, problem string, args .
 	}
 }
 
-// openWebhooks gives the queue of webhooks its handler, if they are on.
+// openWebhooks reads the secret. A node may have one without a URL, which the cluster can set later.
 func (n *Node) openWebhooks() (err error) {
-	c := n.cfg.Events
-	if c.URL == "" {
-		return nil
+	if file := n.cfg.Events.SecretFile; file != "" {
+		if n.webhooks, err = webhooks.New(webhooks.Config{SecretFile: file, Log: n.cfg.Log.With("part", "webhooks")}); err != nil {
+			return fmt.Errorf("webhook-secret-file: %w", err)
+		}
 	}
-	if n.webhookFilter, err = hook.NewFilter(c.Types, c.Users); err != nil {
-		return fmt.Errorf("webhook-events: %w", err)
-	}
-	if n.webhooks, err = webhooks.New(webhooks.Config{URL: c.URL, SecretFile: c.SecretFile, Log: n.cfg.Log.With("part", "webhooks")}); err != nil {
-		return fmt.Errorf("webhook-secret-file: %w", err)
-	}
-	n.jobs.Handle(job.Webhooks, n.webhooks.Send)
 	return nil
 }
 
-// warnOfWebhookLevel tells the operator if the feature level keeps configured webhooks silent.
-func (n *Node) warnOfWebhookLevel() {
-	if n.webhooks != nil && n.agent.Level() < feature.Jobs {
-		n.cfg.Log.Warn("webhook-url gets no events until the cluster's feature level is raised; run `rookery ctl upgrade finalize`")
+// directWebhooks sends the events that wait, and later ones, to the URL in force. Without a URL
+// they stay in the queue until they expire.
+func (n *Node) directWebhooks() {
+	if n.webhooks == nil {
+		return
 	}
+	var send job.Handler
+	if url := n.live.Load().Events.URL; url != "" {
+		send = func(ctx context.Context, j job.Job) job.Result {
+			if n.live.hold(ctx); n.live.Load().Events.URL != url {
+				return job.Result{Outcome: job.Retry, Err: errors.New("webhook-url has changed")}
+			}
+			return n.webhooks.SendTo(ctx, url, j)
+		}
+	}
+	n.jobs.Handle(job.Webhooks, send)
 }

@@ -29,7 +29,8 @@ its source, and exits with 2. An unknown name is an error, with a suggestion. So
 'ROOKERY_BIN' and 'ROOKERY_TORTURE' (for tests), 'ROOKERY_PASSWORD' and 'ROOKERY_INVITE' (for the chat),
 and the service variables of Kubernetes and Docker. 'ROOKERY_PORT=9000' is a warning: the port is part of 'listen'.
 
-**Changes** need a restart; SIGTERM shuts down gracefully. Some files are reloaded while the node runs, as their rows say.
+**Changes** to these sources need a restart; SIGTERM shuts down gracefully. A setting marked **live** can also be
+[set for the whole cluster](settings.md) while it runs, and that value wins over all three sources. Some files are reloaded while the node runs, as their rows say.
 
 **Secrets** are always in files that a setting names. The configuration is therefore safe to print, and the node logs its
 non-default settings at start.
@@ -69,7 +70,11 @@ func Markdown() string {
 			if value != "" {
 				value = "`" + value + "`"
 			}
-			fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", strings.Join(s.names(), "`, `"), value, cell(strings.TrimPrefix(strings.TrimPrefix(s.kind.values, "a "), "an ")), cell(s.Doc))
+			meaning := cell(s.Doc)
+			if s.Live() {
+				meaning = "**Live.** " + meaning
+			}
+			fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", strings.Join(s.names(), "`, `"), value, cell(strings.TrimPrefix(strings.TrimPrefix(s.kind.values, "a "), "an ")), meaning)
 		}
 	}
 	return b.String()

@@ -183,7 +183,7 @@ func (e *Effective) Changed() []string {
 	for _, s := range Settings() {
 		now, was := strings.Join(s.kind.show(&e.Config), ","), strings.Join(s.kind.show(&defaults), ",")
 		if now != was {
-			all = append(all, fmt.Sprintf("%s=%s", s.Name, now))
+			all = append(all, fmt.Sprintf("%s=%s", s.Name, forDisplay(s, &e.Config)))
 		}
 	}
 	return all

@@ -11,7 +11,7 @@ func webhooks() []Setting {
 		Name: "webhook-url", Doc: "Receiver of events such as accepted messages (see docs/webhooks.md). Give every data node the same webhook settings",
 		kind: endpoint(func(c *Config) *string { return &c.Node.Events.URL }, "an https or http URL", "https", "http"),
 	}, {
-		Name: "webhook-secret-file", Doc: "Secret that signs the events: whsec_ and base64. Reloaded when it changes",
+		Name: "webhook-secret-file", Doc: "Secret that signs the events: whsec_ and base64. Reloaded when it changes. It may be given without webhook-url, so that the cluster can set one later",
 		kind: file(func(c *Config) *string { return &c.Node.Events.SecretFile }),
 	}, {
 		Name: "webhook-events", Doc: "Types of event to send. If empty, all; or with webhook-users, those about messages",

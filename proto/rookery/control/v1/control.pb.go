@@ -521,6 +521,59 @@ func (x *Record) GetExpires() uint64 {
 	return 0
 }
 
+// Settings are those for the whole cluster, in one row. Feature level 8.
+type Settings struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Version       uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`                                                                        // counts the changes
+	Values        map[string]string      `protobuf:"bytes,2,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // JSON, by the setting's name
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Settings) Reset() {
+	*x = Settings{}
+	mi := &file_rookery_control_v1_control_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Settings) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Settings) ProtoMessage() {}
+
+func (x *Settings) ProtoReflect() protoreflect.Message {
+	mi := &file_rookery_control_v1_control_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Settings.ProtoReflect.Descriptor instead.
+func (*Settings) Descriptor() ([]byte, []int) {
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Settings) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *Settings) GetValues() map[string]string {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
 // Member is a node of the cluster. Its row stays after removal, so that neither its id
 // nor its number is reused.
 type Member struct {
@@ -551,7 +604,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[5]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -563,7 +616,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[5]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -576,7 +629,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{5}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Member) GetNode() string {
@@ -688,7 +741,7 @@ type Placement struct {
 
 func (x *Placement) Reset() {
 	*x = Placement{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[6]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -700,7 +753,7 @@ func (x *Placement) String() string {
 func (*Placement) ProtoMessage() {}
 
 func (x *Placement) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[6]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -713,7 +766,7 @@ func (x *Placement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Placement.ProtoReflect.Descriptor instead.
 func (*Placement) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{6}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Placement) GetReplicas() []uint32 {
@@ -733,7 +786,7 @@ type ViewVersion struct {
 
 func (x *ViewVersion) Reset() {
 	*x = ViewVersion{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[7]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -745,7 +798,7 @@ func (x *ViewVersion) String() string {
 func (*ViewVersion) ProtoMessage() {}
 
 func (x *ViewVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[7]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -758,7 +811,7 @@ func (x *ViewVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewVersion.ProtoReflect.Descriptor instead.
 func (*ViewVersion) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{7}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ViewVersion) GetVersion() uint64 {
@@ -782,14 +835,15 @@ type View struct {
 	Level    uint32        `protobuf:"varint,7,opt,name=level,proto3" json:"level,omitempty"`                       // the active feature level
 	VapidKey []byte        `protobuf:"bytes,20,opt,name=vapid_key,json=vapidKey,proto3" json:"vapid_key,omitempty"` // as in Cluster
 	// vapid_public_key replaces vapid_key in a gateway's View. Feature level 7.
-	VapidPublicKey []byte `protobuf:"bytes,40,opt,name=vapid_public_key,json=vapidPublicKey,proto3" json:"vapid_public_key,omitempty"`
+	VapidPublicKey []byte    `protobuf:"bytes,40,opt,name=vapid_public_key,json=vapidPublicKey,proto3" json:"vapid_public_key,omitempty"`
+	Settings       *Settings `protobuf:"bytes,60,opt,name=settings,proto3" json:"settings,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *View) Reset() {
 	*x = View{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[8]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -801,7 +855,7 @@ func (x *View) String() string {
 func (*View) ProtoMessage() {}
 
 func (x *View) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[8]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -814,7 +868,7 @@ func (x *View) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use View.ProtoReflect.Descriptor instead.
 func (*View) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{8}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *View) GetVersion() uint64 {
@@ -880,6 +934,13 @@ func (x *View) GetVapidPublicKey() []byte {
 	return nil
 }
 
+func (x *View) GetSettings() *Settings {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
 // Message is a control message between two nodes.
 type Message struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -896,7 +957,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[9]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -908,7 +969,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[9]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -921,7 +982,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{9}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Message) GetBody() isMessage_Body {
@@ -1008,7 +1069,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[10]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1020,7 +1081,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[10]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1033,7 +1094,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{10}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Heartbeat) GetVersion() uint64 {
@@ -1070,6 +1131,8 @@ type Request struct {
 	//	*Request_GetRecord
 	//	*Request_PutRecord
 	//	*Request_CheckReturning
+	//	*Request_PutSettings
+	//	*Request_CheckSettings
 	//	*Request_CancelLeave
 	Body          isRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
@@ -1078,7 +1141,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1090,7 +1153,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[11]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1103,7 +1166,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{11}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Request) GetNumber() uint64 {
@@ -1291,6 +1354,24 @@ func (x *Request) GetCheckReturning() string {
 	return ""
 }
 
+func (x *Request) GetPutSettings() *Settings {
+	if x != nil {
+		if x, ok := x.Body.(*Request_PutSettings); ok {
+			return x.PutSettings
+		}
+	}
+	return nil
+}
+
+func (x *Request) GetCheckSettings() *Settings {
+	if x != nil {
+		if x, ok := x.Body.(*Request_CheckSettings); ok {
+			return x.CheckSettings
+		}
+	}
+	return nil
+}
+
 func (x *Request) GetCancelLeave() uint32 {
 	if x != nil {
 		if x, ok := x.Body.(*Request_CancelLeave); ok {
@@ -1389,6 +1470,17 @@ type Request_CheckReturning struct {
 	CheckReturning string `protobuf:"bytes,32,opt,name=check_returning,json=checkReturning,proto3,oneof"`
 }
 
+type Request_PutSettings struct {
+	// put_settings stores the next version of the settings. Feature level 8.
+	PutSettings *Settings `protobuf:"bytes,60,opt,name=put_settings,json=putSettings,proto3,oneof"`
+}
+
+type Request_CheckSettings struct {
+	// check_settings asks the node itself whether it could apply them. The response has a
+	// reason if not. Feature level 8.
+	CheckSettings *Settings `protobuf:"bytes,61,opt,name=check_settings,json=checkSettings,proto3,oneof"`
+}
+
 type Request_CancelLeave struct {
 	// cancel_leave is the number of a leaving member. Feature level 8.
 	CancelLeave uint32 `protobuf:"varint,45,opt,name=cancel_leave,json=cancelLeave,proto3,oneof"`
@@ -1432,6 +1524,10 @@ func (*Request_PutRecord) isRequest_Body() {}
 
 func (*Request_CheckReturning) isRequest_Body() {}
 
+func (*Request_PutSettings) isRequest_Body() {}
+
+func (*Request_CheckSettings) isRequest_Body() {}
+
 func (*Request_CancelLeave) isRequest_Body() {}
 
 // PutRecord writes a record. An empty value deletes it.
@@ -1448,7 +1544,7 @@ type PutRecord struct {
 
 func (x *PutRecord) Reset() {
 	*x = PutRecord{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[12]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1460,7 +1556,7 @@ func (x *PutRecord) String() string {
 func (*PutRecord) ProtoMessage() {}
 
 func (x *PutRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[12]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1473,7 +1569,7 @@ func (x *PutRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRecord.ProtoReflect.Descriptor instead.
 func (*PutRecord) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{12}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *PutRecord) GetName() string {
@@ -1518,7 +1614,7 @@ type RaiseLevel struct {
 
 func (x *RaiseLevel) Reset() {
 	*x = RaiseLevel{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[13]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1530,7 +1626,7 @@ func (x *RaiseLevel) String() string {
 func (*RaiseLevel) ProtoMessage() {}
 
 func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[13]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1543,7 +1639,7 @@ func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseLevel.ProtoReflect.Descriptor instead.
 func (*RaiseLevel) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{13}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RaiseLevel) GetLevel() uint32 {
@@ -1575,7 +1671,7 @@ type Empty struct {
 
 func (x *Empty) Reset() {
 	*x = Empty{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1587,7 +1683,7 @@ func (x *Empty) String() string {
 func (*Empty) ProtoMessage() {}
 
 func (x *Empty) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[14]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1600,7 +1696,7 @@ func (x *Empty) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Empty.ProtoReflect.Descriptor instead.
 func (*Empty) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{14}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{15}
 }
 
 type NewInvite struct {
@@ -1612,7 +1708,7 @@ type NewInvite struct {
 
 func (x *NewInvite) Reset() {
 	*x = NewInvite{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[15]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1624,7 +1720,7 @@ func (x *NewInvite) String() string {
 func (*NewInvite) ProtoMessage() {}
 
 func (x *NewInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[15]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1637,7 +1733,7 @@ func (x *NewInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewInvite.ProtoReflect.Descriptor instead.
 func (*NewInvite) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{15}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *NewInvite) GetLife() uint64 {
@@ -1657,7 +1753,7 @@ type Redemption struct {
 
 func (x *Redemption) Reset() {
 	*x = Redemption{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1669,7 +1765,7 @@ func (x *Redemption) String() string {
 func (*Redemption) ProtoMessage() {}
 
 func (x *Redemption) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[16]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1682,7 +1778,7 @@ func (x *Redemption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Redemption.ProtoReflect.Descriptor instead.
 func (*Redemption) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{16}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Redemption) GetCode() string {
@@ -1715,14 +1811,16 @@ type Response struct {
 	// api_keys are the valid ones, in the response to list_api_keys.
 	ApiKeys []*APIKey `protobuf:"bytes,20,rep,name=api_keys,json=apiKeys,proto3" json:"api_keys,omitempty"`
 	// record is the record's value after get_record or put_record.
-	Record        []byte `protobuf:"bytes,30,opt,name=record,proto3" json:"record,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Record []byte `protobuf:"bytes,30,opt,name=record,proto3" json:"record,omitempty"`
+	// settings_version is the one that the node obeys, in the response to check_settings.
+	SettingsVersion uint64 `protobuf:"varint,60,opt,name=settings_version,json=settingsVersion,proto3" json:"settings_version,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1734,7 +1832,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[17]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1747,7 +1845,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{17}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Response) GetNumber() uint64 {
@@ -1827,6 +1925,13 @@ func (x *Response) GetRecord() []byte {
 	return nil
 }
 
+func (x *Response) GetSettingsVersion() uint64 {
+	if x != nil {
+		return x.SettingsVersion
+	}
+	return 0
+}
+
 // Report lists the Raft groups that a node leads and those that it holds.
 type Report struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1849,7 +1954,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1861,7 +1966,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[18]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1874,7 +1979,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{18}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Report) GetLeads() []*RaftGroup {
@@ -1946,7 +2051,7 @@ type BackupReport struct {
 
 func (x *BackupReport) Reset() {
 	*x = BackupReport{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1958,7 +2063,7 @@ func (x *BackupReport) String() string {
 func (*BackupReport) ProtoMessage() {}
 
 func (x *BackupReport) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[19]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1971,7 +2076,7 @@ func (x *BackupReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupReport.ProtoReflect.Descriptor instead.
 func (*BackupReport) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{19}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *BackupReport) GetHolder() uint32 {
@@ -2015,7 +2120,7 @@ type Problem struct {
 
 func (x *Problem) Reset() {
 	*x = Problem{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2027,7 +2132,7 @@ func (x *Problem) String() string {
 func (*Problem) ProtoMessage() {}
 
 func (x *Problem) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[20]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2040,7 +2145,7 @@ func (x *Problem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Problem.ProtoReflect.Descriptor instead.
 func (*Problem) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{20}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Problem) GetKind() string {
@@ -2090,7 +2195,7 @@ type Traffic struct {
 
 func (x *Traffic) Reset() {
 	*x = Traffic{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2102,7 +2207,7 @@ func (x *Traffic) String() string {
 func (*Traffic) ProtoMessage() {}
 
 func (x *Traffic) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[21]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2115,7 +2220,7 @@ func (x *Traffic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Traffic.ProtoReflect.Descriptor instead.
 func (*Traffic) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{21}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Traffic) GetStarted() uint64 {
@@ -2198,7 +2303,7 @@ type MediaReport struct {
 
 func (x *MediaReport) Reset() {
 	*x = MediaReport{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2210,7 +2315,7 @@ func (x *MediaReport) String() string {
 func (*MediaReport) ProtoMessage() {}
 
 func (x *MediaReport) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[22]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2223,7 +2328,7 @@ func (x *MediaReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MediaReport.ProtoReflect.Descriptor instead.
 func (*MediaReport) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{22}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *MediaReport) GetFiles() uint64 {
@@ -2272,7 +2377,7 @@ type Levels struct {
 
 func (x *Levels) Reset() {
 	*x = Levels{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2284,7 +2389,7 @@ func (x *Levels) String() string {
 func (*Levels) ProtoMessage() {}
 
 func (x *Levels) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[23]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2297,7 +2402,7 @@ func (x *Levels) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Levels.ProtoReflect.Descriptor instead.
 func (*Levels) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{23}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Levels) GetSupported() uint32 {
@@ -2327,7 +2432,7 @@ type RaftGroup struct {
 
 func (x *RaftGroup) Reset() {
 	*x = RaftGroup{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[24]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2339,7 +2444,7 @@ func (x *RaftGroup) String() string {
 func (*RaftGroup) ProtoMessage() {}
 
 func (x *RaftGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[24]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2352,7 +2457,7 @@ func (x *RaftGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftGroup.ProtoReflect.Descriptor instead.
 func (*RaftGroup) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{24}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RaftGroup) GetGroup() uint32 {
@@ -2402,7 +2507,7 @@ type Replica struct {
 
 func (x *Replica) Reset() {
 	*x = Replica{}
-	mi := &file_rookery_control_v1_control_proto_msgTypes[25]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2414,7 +2519,7 @@ func (x *Replica) String() string {
 func (*Replica) ProtoMessage() {}
 
 func (x *Replica) ProtoReflect() protoreflect.Message {
-	mi := &file_rookery_control_v1_control_proto_msgTypes[25]
+	mi := &file_rookery_control_v1_control_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2427,7 +2532,7 @@ func (x *Replica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replica.ProtoReflect.Descriptor instead.
 func (*Replica) Descriptor() ([]byte, []int) {
-	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{25}
+	return file_rookery_control_v1_control_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Replica) GetNode() string {
@@ -2491,7 +2596,13 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\arevoked\x18\x05 \x01(\bR\arevoked\"8\n" +
 	"\x06Record\x12\x14\n" +
 	"\x05value\x18\x01 \x01(\fR\x05value\x12\x18\n" +
-	"\aexpires\x18\x02 \x01(\x04R\aexpires\"\x84\x03\n" +
+	"\aexpires\x18\x02 \x01(\x04R\aexpires\"\xa1\x01\n" +
+	"\bSettings\x12\x18\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\x12@\n" +
+	"\x06values\x18\x02 \x03(\v2(.rookery.control.v1.Settings.ValuesEntryR\x06values\x1a9\n" +
+	"\vValuesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x84\x03\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12 \n" +
@@ -2511,7 +2622,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\tPlacement\x12\x1a\n" +
 	"\breplicas\x18\x01 \x03(\rR\breplicas\"'\n" +
 	"\vViewVersion\x12\x18\n" +
-	"\aversion\x18\x01 \x01(\x04R\aversion\"\xd0\x02\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\"\x8a\x03\n" +
 	"\x04View\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x16\n" +
@@ -2521,7 +2632,8 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x04keys\x18\x06 \x03(\v2\x1e.rookery.control.v1.SigningKeyR\x04keys\x12\x14\n" +
 	"\x05level\x18\a \x01(\rR\x05level\x12\x1b\n" +
 	"\tvapid_key\x18\x14 \x01(\fR\bvapidKey\x12(\n" +
-	"\x10vapid_public_key\x18( \x01(\fR\x0evapidPublicKey\"\xe1\x01\n" +
+	"\x10vapid_public_key\x18( \x01(\fR\x0evapidPublicKey\x128\n" +
+	"\bsettings\x18< \x01(\v2\x1c.rookery.control.v1.SettingsR\bsettings\"\xe1\x01\n" +
 	"\aMessage\x12/\n" +
 	"\x03ask\x18\x01 \x01(\v2\x1b.rookery.control.v1.RequestH\x00R\x03ask\x126\n" +
 	"\x06answer\x18\x02 \x01(\v2\x1c.rookery.control.v1.ResponseH\x00R\x06answer\x12.\n" +
@@ -2529,7 +2641,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x05pulse\x18\x04 \x01(\v2\x1d.rookery.control.v1.HeartbeatH\x00R\x05pulseB\x06\n" +
 	"\x04body\"%\n" +
 	"\tHeartbeat\x12\x18\n" +
-	"\aversion\x18\x01 \x01(\x04R\aversion\"\xe9\a\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\"\xf3\b\n" +
 	"\aRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x122\n" +
 	"\x05admit\x18\x02 \x01(\v2\x1a.rookery.control.v1.MemberH\x00R\x05admit\x121\n" +
@@ -2555,7 +2667,9 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"get_record\x18\x1e \x01(\tH\x00R\tgetRecord\x12>\n" +
 	"\n" +
 	"put_record\x18\x1f \x01(\v2\x1d.rookery.control.v1.PutRecordH\x00R\tputRecord\x12)\n" +
-	"\x0fcheck_returning\x18  \x01(\tH\x00R\x0echeckReturning\x12#\n" +
+	"\x0fcheck_returning\x18  \x01(\tH\x00R\x0echeckReturning\x12A\n" +
+	"\fput_settings\x18< \x01(\v2\x1c.rookery.control.v1.SettingsH\x00R\vputSettings\x12E\n" +
+	"\x0echeck_settings\x18= \x01(\v2\x1c.rookery.control.v1.SettingsH\x00R\rcheckSettings\x12#\n" +
 	"\fcancel_leave\x18- \x01(\rH\x00R\vcancelLeaveB\x06\n" +
 	"\x04body\"f\n" +
 	"\tPutRecord\x12\x12\n" +
@@ -2574,7 +2688,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\n" +
 	"Redemption\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
-	"\x04user\x18\x02 \x01(\tR\x04user\"\x80\x03\n" +
+	"\x04user\x18\x02 \x01(\tR\x04user\"\xab\x03\n" +
 	"\bResponse\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x125\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x1b.rookery.control.v1.OutcomeR\aoutcome\x12\x12\n" +
@@ -2586,7 +2700,8 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\aexpires\x18\b \x01(\x04R\aexpires\x122\n" +
 	"\x06report\x18\t \x01(\v2\x1a.rookery.control.v1.ReportR\x06report\x125\n" +
 	"\bapi_keys\x18\x14 \x03(\v2\x1a.rookery.control.v1.APIKeyR\aapiKeys\x12\x16\n" +
-	"\x06record\x18\x1e \x01(\fR\x06record\"\xeb\x03\n" +
+	"\x06record\x18\x1e \x01(\fR\x06record\x12)\n" +
+	"\x10settings_version\x18< \x01(\x04R\x0fsettingsVersion\"\xeb\x03\n" +
 	"\x06Report\x123\n" +
 	"\x05leads\x18\x01 \x03(\v2\x1d.rookery.control.v1.RaftGroupR\x05leads\x12\x14\n" +
 	"\x05holds\x18\x02 \x03(\rR\x05holds\x122\n" +
@@ -2669,7 +2784,7 @@ func file_rookery_control_v1_control_proto_rawDescGZIP() []byte {
 }
 
 var file_rookery_control_v1_control_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_rookery_control_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_rookery_control_v1_control_proto_goTypes = []any{
 	(MemberState)(0),     // 0: rookery.control.v1.MemberState
 	(Outcome)(0),         // 1: rookery.control.v1.Outcome
@@ -2678,67 +2793,73 @@ var file_rookery_control_v1_control_proto_goTypes = []any{
 	(*Invite)(nil),       // 4: rookery.control.v1.Invite
 	(*APIKey)(nil),       // 5: rookery.control.v1.APIKey
 	(*Record)(nil),       // 6: rookery.control.v1.Record
-	(*Member)(nil),       // 7: rookery.control.v1.Member
-	(*Placement)(nil),    // 8: rookery.control.v1.Placement
-	(*ViewVersion)(nil),  // 9: rookery.control.v1.ViewVersion
-	(*View)(nil),         // 10: rookery.control.v1.View
-	(*Message)(nil),      // 11: rookery.control.v1.Message
-	(*Heartbeat)(nil),    // 12: rookery.control.v1.Heartbeat
-	(*Request)(nil),      // 13: rookery.control.v1.Request
-	(*PutRecord)(nil),    // 14: rookery.control.v1.PutRecord
-	(*RaiseLevel)(nil),   // 15: rookery.control.v1.RaiseLevel
-	(*Empty)(nil),        // 16: rookery.control.v1.Empty
-	(*NewInvite)(nil),    // 17: rookery.control.v1.NewInvite
-	(*Redemption)(nil),   // 18: rookery.control.v1.Redemption
-	(*Response)(nil),     // 19: rookery.control.v1.Response
-	(*Report)(nil),       // 20: rookery.control.v1.Report
-	(*BackupReport)(nil), // 21: rookery.control.v1.BackupReport
-	(*Problem)(nil),      // 22: rookery.control.v1.Problem
-	(*Traffic)(nil),      // 23: rookery.control.v1.Traffic
-	(*MediaReport)(nil),  // 24: rookery.control.v1.MediaReport
-	(*Levels)(nil),       // 25: rookery.control.v1.Levels
-	(*RaftGroup)(nil),    // 26: rookery.control.v1.RaftGroup
-	(*Replica)(nil),      // 27: rookery.control.v1.Replica
-	nil,                  // 28: rookery.control.v1.Report.SettingsEntry
+	(*Settings)(nil),     // 7: rookery.control.v1.Settings
+	(*Member)(nil),       // 8: rookery.control.v1.Member
+	(*Placement)(nil),    // 9: rookery.control.v1.Placement
+	(*ViewVersion)(nil),  // 10: rookery.control.v1.ViewVersion
+	(*View)(nil),         // 11: rookery.control.v1.View
+	(*Message)(nil),      // 12: rookery.control.v1.Message
+	(*Heartbeat)(nil),    // 13: rookery.control.v1.Heartbeat
+	(*Request)(nil),      // 14: rookery.control.v1.Request
+	(*PutRecord)(nil),    // 15: rookery.control.v1.PutRecord
+	(*RaiseLevel)(nil),   // 16: rookery.control.v1.RaiseLevel
+	(*Empty)(nil),        // 17: rookery.control.v1.Empty
+	(*NewInvite)(nil),    // 18: rookery.control.v1.NewInvite
+	(*Redemption)(nil),   // 19: rookery.control.v1.Redemption
+	(*Response)(nil),     // 20: rookery.control.v1.Response
+	(*Report)(nil),       // 21: rookery.control.v1.Report
+	(*BackupReport)(nil), // 22: rookery.control.v1.BackupReport
+	(*Problem)(nil),      // 23: rookery.control.v1.Problem
+	(*Traffic)(nil),      // 24: rookery.control.v1.Traffic
+	(*MediaReport)(nil),  // 25: rookery.control.v1.MediaReport
+	(*Levels)(nil),       // 26: rookery.control.v1.Levels
+	(*RaftGroup)(nil),    // 27: rookery.control.v1.RaftGroup
+	(*Replica)(nil),      // 28: rookery.control.v1.Replica
+	nil,                  // 29: rookery.control.v1.Settings.ValuesEntry
+	nil,                  // 30: rookery.control.v1.Report.SettingsEntry
 }
 var file_rookery_control_v1_control_proto_depIdxs = []int32{
-	0,  // 0: rookery.control.v1.Member.state:type_name -> rookery.control.v1.MemberState
-	7,  // 1: rookery.control.v1.View.members:type_name -> rookery.control.v1.Member
-	8,  // 2: rookery.control.v1.View.groups:type_name -> rookery.control.v1.Placement
-	3,  // 3: rookery.control.v1.View.keys:type_name -> rookery.control.v1.SigningKey
-	13, // 4: rookery.control.v1.Message.ask:type_name -> rookery.control.v1.Request
-	19, // 5: rookery.control.v1.Message.answer:type_name -> rookery.control.v1.Response
-	10, // 6: rookery.control.v1.Message.view:type_name -> rookery.control.v1.View
-	12, // 7: rookery.control.v1.Message.pulse:type_name -> rookery.control.v1.Heartbeat
-	7,  // 8: rookery.control.v1.Request.admit:type_name -> rookery.control.v1.Member
-	16, // 9: rookery.control.v1.Request.ready:type_name -> rookery.control.v1.Empty
-	16, // 10: rookery.control.v1.Request.view:type_name -> rookery.control.v1.Empty
-	17, // 11: rookery.control.v1.Request.invite:type_name -> rookery.control.v1.NewInvite
-	18, // 12: rookery.control.v1.Request.redeem:type_name -> rookery.control.v1.Redemption
-	18, // 13: rookery.control.v1.Request.check:type_name -> rookery.control.v1.Redemption
-	16, // 14: rookery.control.v1.Request.rotate:type_name -> rookery.control.v1.Empty
-	16, // 15: rookery.control.v1.Request.report:type_name -> rookery.control.v1.Empty
-	15, // 16: rookery.control.v1.Request.raise_level:type_name -> rookery.control.v1.RaiseLevel
-	5,  // 17: rookery.control.v1.Request.add_api_key:type_name -> rookery.control.v1.APIKey
-	16, // 18: rookery.control.v1.Request.list_api_keys:type_name -> rookery.control.v1.Empty
-	14, // 19: rookery.control.v1.Request.put_record:type_name -> rookery.control.v1.PutRecord
-	1,  // 20: rookery.control.v1.Response.outcome:type_name -> rookery.control.v1.Outcome
-	10, // 21: rookery.control.v1.Response.view:type_name -> rookery.control.v1.View
-	20, // 22: rookery.control.v1.Response.report:type_name -> rookery.control.v1.Report
-	5,  // 23: rookery.control.v1.Response.api_keys:type_name -> rookery.control.v1.APIKey
-	26, // 24: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
-	25, // 25: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
-	24, // 26: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
-	28, // 27: rookery.control.v1.Report.settings:type_name -> rookery.control.v1.Report.SettingsEntry
-	23, // 28: rookery.control.v1.Report.traffic:type_name -> rookery.control.v1.Traffic
-	22, // 29: rookery.control.v1.Report.problems:type_name -> rookery.control.v1.Problem
-	21, // 30: rookery.control.v1.Report.backup:type_name -> rookery.control.v1.BackupReport
-	27, // 31: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
-	32, // [32:32] is the sub-list for method output_type
-	32, // [32:32] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	29, // 0: rookery.control.v1.Settings.values:type_name -> rookery.control.v1.Settings.ValuesEntry
+	0,  // 1: rookery.control.v1.Member.state:type_name -> rookery.control.v1.MemberState
+	8,  // 2: rookery.control.v1.View.members:type_name -> rookery.control.v1.Member
+	9,  // 3: rookery.control.v1.View.groups:type_name -> rookery.control.v1.Placement
+	3,  // 4: rookery.control.v1.View.keys:type_name -> rookery.control.v1.SigningKey
+	7,  // 5: rookery.control.v1.View.settings:type_name -> rookery.control.v1.Settings
+	14, // 6: rookery.control.v1.Message.ask:type_name -> rookery.control.v1.Request
+	20, // 7: rookery.control.v1.Message.answer:type_name -> rookery.control.v1.Response
+	11, // 8: rookery.control.v1.Message.view:type_name -> rookery.control.v1.View
+	13, // 9: rookery.control.v1.Message.pulse:type_name -> rookery.control.v1.Heartbeat
+	8,  // 10: rookery.control.v1.Request.admit:type_name -> rookery.control.v1.Member
+	17, // 11: rookery.control.v1.Request.ready:type_name -> rookery.control.v1.Empty
+	17, // 12: rookery.control.v1.Request.view:type_name -> rookery.control.v1.Empty
+	18, // 13: rookery.control.v1.Request.invite:type_name -> rookery.control.v1.NewInvite
+	19, // 14: rookery.control.v1.Request.redeem:type_name -> rookery.control.v1.Redemption
+	19, // 15: rookery.control.v1.Request.check:type_name -> rookery.control.v1.Redemption
+	17, // 16: rookery.control.v1.Request.rotate:type_name -> rookery.control.v1.Empty
+	17, // 17: rookery.control.v1.Request.report:type_name -> rookery.control.v1.Empty
+	16, // 18: rookery.control.v1.Request.raise_level:type_name -> rookery.control.v1.RaiseLevel
+	5,  // 19: rookery.control.v1.Request.add_api_key:type_name -> rookery.control.v1.APIKey
+	17, // 20: rookery.control.v1.Request.list_api_keys:type_name -> rookery.control.v1.Empty
+	15, // 21: rookery.control.v1.Request.put_record:type_name -> rookery.control.v1.PutRecord
+	7,  // 22: rookery.control.v1.Request.put_settings:type_name -> rookery.control.v1.Settings
+	7,  // 23: rookery.control.v1.Request.check_settings:type_name -> rookery.control.v1.Settings
+	1,  // 24: rookery.control.v1.Response.outcome:type_name -> rookery.control.v1.Outcome
+	11, // 25: rookery.control.v1.Response.view:type_name -> rookery.control.v1.View
+	21, // 26: rookery.control.v1.Response.report:type_name -> rookery.control.v1.Report
+	5,  // 27: rookery.control.v1.Response.api_keys:type_name -> rookery.control.v1.APIKey
+	27, // 28: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
+	26, // 29: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
+	25, // 30: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
+	30, // 31: rookery.control.v1.Report.settings:type_name -> rookery.control.v1.Report.SettingsEntry
+	24, // 32: rookery.control.v1.Report.traffic:type_name -> rookery.control.v1.Traffic
+	23, // 33: rookery.control.v1.Report.problems:type_name -> rookery.control.v1.Problem
+	22, // 34: rookery.control.v1.Report.backup:type_name -> rookery.control.v1.BackupReport
+	28, // 35: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
+	36, // [36:36] is the sub-list for method output_type
+	36, // [36:36] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_rookery_control_v1_control_proto_init() }
@@ -2746,13 +2867,13 @@ func file_rookery_control_v1_control_proto_init() {
 	if File_rookery_control_v1_control_proto != nil {
 		return
 	}
-	file_rookery_control_v1_control_proto_msgTypes[9].OneofWrappers = []any{
+	file_rookery_control_v1_control_proto_msgTypes[10].OneofWrappers = []any{
 		(*Message_Ask)(nil),
 		(*Message_Answer)(nil),
 		(*Message_View)(nil),
 		(*Message_Pulse)(nil),
 	}
-	file_rookery_control_v1_control_proto_msgTypes[11].OneofWrappers = []any{
+	file_rookery_control_v1_control_proto_msgTypes[12].OneofWrappers = []any{
 		(*Request_Admit)(nil),
 		(*Request_Ready)(nil),
 		(*Request_View)(nil),
@@ -2772,6 +2893,8 @@ func file_rookery_control_v1_control_proto_init() {
 		(*Request_GetRecord)(nil),
 		(*Request_PutRecord)(nil),
 		(*Request_CheckReturning)(nil),
+		(*Request_PutSettings)(nil),
+		(*Request_CheckSettings)(nil),
 		(*Request_CancelLeave)(nil),
 	}
 	type x struct{}
@@ -2780,7 +2903,7 @@ func file_rookery_control_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rookery_control_v1_control_proto_rawDesc), len(file_rookery_control_v1_control_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   27,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,122 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/metarpc"
+	"github.com/rookery-im/rookery/internal/limits"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
+)
+
+// SetSetting takes up to settingsWait to store a value while others change settings too, and as
+// long again for the members to apply it. It tries every settingsPoll.
+const settingsWait, settingsPoll = 5 * time.Second, 20 * time.Millisecond
+
+// Settings is the node's use of the cluster's settings. The loop calls it.
+type Settings interface {
+	// Shared returns the values in force that should be the same on all nodes, for Status to compare.
+	Shared() map[string]string
+	// Check returns why the node could not change to these values, or "".
+	Check(values map[string]string) string
+	// Applied returns the version of the settings that the whole node obeys.
+	Applied() uint64
+}
+
+// SetSetting stores a setting for the whole cluster, or removes it if the value is empty, unless a
+// reachable member objects. It returns the members that have not confirmed that they obey it.
+// Any goroutine but the loop may call it, from level feature.Recovery on.
+func (a *Agent) SetSetting(ctx context.Context, name, value string) (pending []uint16, err error) {
+	var next *controlpb.Settings
+	var waiting []control.Member
+	poll(ctx, func() bool {
+		now := a.View().Settings()
+		next = &controlpb.Settings{Version: now.GetVersion() + 1, Values: map[string]string{}}
+		maps.Copy(next.Values, now.GetValues())
+		if next.Values[name] = value; value == "" {
+			delete(next.Values, name)
+		}
+		waiting, err = a.putSettings(ctx, next)
+		return !errors.Is(err, control.ErrSettingsChanged)
+	})
+	if err != nil {
+		return nil, err
+	}
+	applied := map[uint16]bool{}
+	poll(ctx, func() bool {
+		responses, _ := a.checkSettings(ctx, waiting, next) // the value is stored, so only ask again
+		waiting = slices.DeleteFunc(slices.Clone(waiting), func(m control.Member) bool {
+			applied[m.Number] = responses[m.Number].GetSettingsVersion() >= next.GetVersion()
+			return applied[m.Number]
+		})
+		return len(waiting) == 0
+	})
+	for _, m := range a.View().Members {
+		if !applied[m.Number] {
+			pending = append(pending, m.Number)
+		}
+	}
+	return pending, nil
+}
+
+func poll(ctx context.Context, done func() bool) {
+	ctx, cancel := context.WithTimeout(ctx, settingsWait)
+	defer cancel()
+	for !done() {
+		select {
+		case <-time.After(settingsPoll):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// putSettings stores the settings if no member objects, and returns the members that answered.
+func (a *Agent) putSettings(ctx context.Context, next *controlpb.Settings) (answered []control.Member, err error) {
+	members := a.View().Members
+	responses, err := a.checkSettings(ctx, members, next)
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range members {
+		switch r := responses[m.Number]; {
+		case r.GetSettingsVersion() >= next.GetVersion():
+			return nil, control.ErrSettingsChanged
+		case r.GetReason() != "":
+			return nil, fmt.Errorf("%w: on node %d, %s", control.ErrSettings, m.Number, r.GetReason())
+		case r != nil:
+			answered = append(answered, m)
+		}
+	}
+	_, err = a.Call(ctx, &controlpb.Request{Body: &controlpb.Request_PutSettings{PutSettings: next}})
+	return answered, err
+}
+
+// checkSettings returns the responses of the members that answer in time, by number.
+func (a *Agent) checkSettings(ctx context.Context, members []control.Member, s *controlpb.Settings) (map[uint16]*controlpb.Response, error) {
+	if len(members) == 0 {
+		return nil, nil
+	}
+	return await(ctx, a, limits.AnswerTimeout, func(done func(map[uint16]*controlpb.Response, error)) {
+		responses, open, alive := map[uint16]*controlpb.Response{}, len(members), a.alive()
+		for _, m := range members {
+			timeout := reportTimeout
+			if a.gossip != nil && !alive[m.Node] {
+				timeout = deadReportTimeout
+			}
+			a.rpc.CallNode(m.Node, &controlpb.Request{Body: &controlpb.Request_CheckSettings{CheckSettings: s}}, timeout, func(r *controlpb.Response, err error) {
+				if metarpc.ResponseError(r, err) == nil {
+					responses[m.Number] = r
+				}
+				if open--; open == 0 {
+					done(responses, nil)
+				}
+			})
+		}
+	})
+}

@@ -1,0 +1,81 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/rookery-im/rookery/internal/plaintext"
+	"github.com/rookery-im/rookery/transport/admin"
+)
+
+const settingsPath = "/v1/settings"
+
+// setting runs `setting` with the words that follow it.
+func (c *call) setting(ctx context.Context, words []string) error {
+	var err error
+	switch named := len(words) > 1 && strings.Trim(plaintext.Trim(words[1]), "./") != ""; {
+	case len(words) == 1 && words[0] == "list":
+		err = c.listSettings(ctx)
+	case named && len(words) > 2 && words[0] == "set": // a list or "30 days" may come in several words
+		err = c.changeSetting(ctx, http.MethodPut, words[1], map[string]string{"value": strings.Join(words[2:], " ")})
+	case named && len(words) == 2 && words[0] == "unset":
+		err = c.changeSetting(ctx, http.MethodDelete, words[1], nil)
+	default:
+		return fmt.Errorf("%w: use setting list, setting set NAME VALUE or setting unset NAME", ErrUsage)
+	}
+	if r := (*responseError)(nil); errors.As(err, &r) && r.message == "404 page not found" {
+		return fmt.Errorf("the node at %s runs a version without settings for the whole cluster: upgrade every node, then run `rookery ctl upgrade finalize`", c.admin)
+	}
+	return err
+}
+
+func (c *call) listSettings(ctx context.Context) error {
+	var list admin.SettingList
+	if err := c.ask(ctx, http.MethodGet, settingsPath, &list); err != nil {
+		return err
+	}
+	if c.json {
+		return c.printEscaped(list)
+	}
+	table(c.out, func(w io.Writer) {
+		fmt.Fprintln(w, "SETTING\tFROM\tCHANGES\tVALUE")
+		for _, s := range list.Settings {
+			changes := "at restart"
+			if s.Live {
+				changes = "live"
+			}
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", cmp.Or(s.Alias, s.Name), s.Source, changes, shown(s.Value))
+		}
+	})
+	for _, s := range list.Settings {
+		if s.Problem != "" {
+			fmt.Fprintf(c.out, "WARNING: this node cannot apply the cluster's %s (%s).\n", s.Name, s.Problem)
+		}
+	}
+	return nil
+}
+
+func (c *call) changeSetting(ctx context.Context, method, name string, body any) error {
+	var s admin.SettingChange
+	if err := c.send(ctx, method, settingsPath+"/"+url.PathEscape(plaintext.Trim(name)), body, &s); err != nil {
+		return err
+	}
+	if c.json {
+		return c.printEscaped(s)
+	}
+	if name = cmp.Or(s.Alias, s.Name); method == http.MethodPut {
+		fmt.Fprintf(c.out, "%s is %q for the whole cluster.\n", name, s.Value)
+	} else {
+		fmt.Fprintf(c.out, "Each node uses its own %s. Here that is %q (%s).\n", name, s.Value, s.Source)
+	}
+	for _, number := range s.Pending {
+		fmt.Fprintf(c.out, "Node %d has not confirmed the change. It applies it when it reaches the cluster again.\n", number)
+	}
+	return nil
+}

@@ -1,0 +1,210 @@
+package node
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/status"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/persistence/datadir"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
+	"github.com/rookery-im/rookery/transport/api"
+)
+
+// settingsHold is how long after its start a node holds requests until it has the cluster's current
+// settings. Shards work without the meta group, so it then serves with the settings that it saved.
+// Only registration waits for longer.
+const settingsHold = 5 * time.Second
+
+// live keeps the node's parts at the configuration in force. Any goroutine may call Load and hold.
+// The first loop calls the rest, or Start before that runs.
+type live struct {
+	atomic.Pointer[liveConfig]
+	node      *Node
+	confirmed chan struct{} // closed once no change from before this start can be missing
+	holdUntil time.Time
+	level     atomic.Pointer[slog.Level] // nil unless the cluster sets one
+}
+
+// open applies the saved view.
+func (v *live) open(n *Node) {
+	v.node, v.confirmed = n, make(chan struct{})
+	v.apply(n.agent.View().Settings())
+	n.checks.Add(v.problem)
+}
+
+// start configures the parts, once they all exist.
+func (v *live) start() {
+	switch dir := v.node.dir; {
+	case dir.Number() != 0 && dir.Level() < feature.Recovery: // a cluster cannot reach that level without its members
+		v.confirm()
+	case dir.Number() != 0 || dir.Origin() != datadir.Joins: // a new member serves nothing before its admission
+		v.holdUntil = time.Now().Add(settingsHold)
+	}
+	v.node.directWebhooks()
+	v.configureAPI(v.isConfirmed())
+}
+
+// observe takes a new view. One that lists this run of the node was made after it started.
+func (v *live) observe(view *control.View) {
+	if s := view.Settings(); s.GetVersion() != v.Load().stored.GetVersion() {
+		v.apply(s)
+	}
+	if m, ok := view.Node(v.node.dir.Node()); ok && m.Incarnation == v.node.dir.Incarnation() {
+		v.confirm()
+	}
+}
+
+// served notes that the node is ready. A cluster of one has then replayed its meta group.
+func (v *live) served() {
+	if len(v.node.agent.View().Members) == 1 {
+		v.confirm()
+	}
+	if v.Load().Events.URL != "" && v.node.agent.Level() < feature.Jobs {
+		v.node.cfg.Log.Warn("webhook-url gets no events until the cluster's feature level is raised; run `rookery ctl upgrade finalize`")
+	}
+}
+
+func (v *live) apply(stored *controlpb.Settings) {
+	n := v.node
+	c := overlay(n.cfg, stored)
+	if c.Settings != nil {
+		c.shared = c.Settings.SharedWith(c.applied)
+	} else {
+		c.shared = maps.Clone(c.Place.SharedSettings)
+		maps.DeleteFunc(c.shared, func(name, _ string) bool { return c.applied[name] != "" })
+	}
+	was := v.Swap(c)
+	if c.applied["log-level"] != "" {
+		v.level.Store(&c.logLevel)
+	} else {
+		v.level.Store(nil)
+	}
+	if stored != nil {
+		n.cfg.Log.Info("using the cluster's settings", "version", stored.GetVersion(), "settings", strings.Join(slices.Sorted(maps.Keys(c.applied)), " "))
+	}
+	for name, problem := range c.problems {
+		n.cfg.Log.Error("cannot apply a setting of the cluster", "setting", name, "why", problem)
+	}
+	if was == nil {
+		was = &liveConfig{Config: n.cfg}
+	}
+	if c.Conns.AcceptRate != was.Conns.AcceptRate {
+		n.first.conns.Gate.SetAcceptRate(max(1, c.Conns.AcceptRate))
+	}
+	if c.Events.URL != was.Events.URL {
+		n.directWebhooks()
+	}
+	v.configureAPI(v.isConfirmed())
+	n.wake()
+}
+
+func (v *live) isConfirmed() bool {
+	select {
+	case <-v.confirmed:
+		return true
+	default:
+		return false
+	}
+}
+
+func (v *live) confirm() {
+	if !v.isConfirmed() {
+		v.configureAPI(true) // before the held requests go on
+		close(v.confirmed)
+	}
+}
+
+func (v *live) configureAPI(confirmed bool) {
+	if v.node.api == nil {
+		return // start does it
+	}
+	v.node.api.Update(func(to *api.Config) {
+		if v.Load().configureAPI(to); !confirmed {
+			to.Mode = api.Pending
+		}
+	})
+}
+
+// hold waits until the node may serve: see settingsHold.
+func (v *live) hold(ctx context.Context) {
+	if v.isConfirmed() {
+		return
+	}
+	select {
+	case <-v.confirmed:
+	case <-time.After(time.Until(v.holdUntil)):
+	case <-ctx.Done():
+	}
+}
+
+// followSettings gives the loop's sessions and shards the configuration in force.
+func (l *loop) followSettings() {
+	c := l.node.live.Load()
+	if c == l.settings.Load() {
+		return
+	}
+	l.sessions.SetLimits(c.Session.Limits)
+	for _, h := range l.hosts {
+		h.SetWebhooks(c.filter, c.Events.QueueBytes)
+	}
+	l.settings.Store(c)
+}
+
+// Applied implements agent.Settings.
+func (v *live) Applied() uint64 {
+	version := v.Load().stored.GetVersion()
+	for _, l := range v.node.loops {
+		c := l.settings.Load()
+		if c == nil {
+			return 0
+		}
+		version = min(version, c.stored.GetVersion())
+	}
+	return version
+}
+
+// Check implements agent.Settings.
+func (v *live) Check(values map[string]string) string {
+	return overlay(v.node.cfg, &controlpb.Settings{Values: values}).newProblem(v.Load())
+}
+
+// Shared implements agent.Settings.
+func (v *live) Shared() map[string]string { return v.Load().shared }
+
+func (v *live) problem() *status.Problem {
+	problems := slices.Compact(slices.Sorted(maps.Values(v.Load().problems)))
+	if len(problems) == 0 {
+		return nil
+	}
+	return &status.Problem{
+		Kind: "setting", Cause: "it cannot apply a setting of the cluster (" + strings.Join(problems, "; ") + ")",
+		Next: "Restart it with what the setting needs, or run `rookery ctl setting unset`.",
+	}
+}
+
+// leveled is a log handler whose minimum level the cluster can replace.
+type leveled struct {
+	slog.Handler
+	level *atomic.Pointer[slog.Level]
+}
+
+func (h leveled) Enabled(ctx context.Context, l slog.Level) bool {
+	if least := h.level.Load(); least != nil {
+		return l >= *least
+	}
+	return h.Handler.Enabled(ctx, l)
+}
+
+func (h leveled) WithAttrs(a []slog.Attr) slog.Handler {
+	return leveled{h.Handler.WithAttrs(a), h.level}
+}
+func (h leveled) WithGroup(name string) slog.Handler {
+	return leveled{h.Handler.WithGroup(name), h.level}
+}

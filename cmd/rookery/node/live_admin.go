@@ -1,0 +1,99 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/rookery-im/rookery/cluster/agent"
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/transport/admin"
+)
+
+// SettingTable knows the names and texts of settings; settings.Effective is one. The values of
+// the cluster that its methods take and return are those of SetLiveField.
+type SettingTable interface {
+	// Name returns the name under which a setting is stored, or suggests a spelling.
+	Name(typed string) (string, error)
+	// Encode turns the text of a flag into a value of the cluster.
+	Encode(name, text string) (string, error)
+	// List describes every setting, and SharedWith gives those that `ctl status` compares.
+	List(cluster map[string]string) []admin.Setting
+	SharedWith(cluster map[string]string) map[string]string
+}
+
+// handle adds the admin routes for settings.
+func (v *live) handle(a *admin.API) {
+	route := func(pattern string, h admin.Handler) {
+		a.Handle(pattern, http.StatusOK, func(r *http.Request) (any, error) {
+			if v.node.cfg.Settings == nil {
+				return nil, admin.WithStatus(http.StatusNotImplemented, errors.New("this node runs in a program that has not set Config.Settings (see settings.Of); ask another node"))
+			}
+			v.hold(r.Context())
+			return h(r)
+		})
+	}
+	route("GET /v1/settings", func(*http.Request) (any, error) { return admin.SettingList{Settings: v.list()}, nil })
+	route("PUT /v1/settings/{name}", v.change)
+	route("DELETE /v1/settings/{name}", v.change)
+}
+
+func (v *live) list() []admin.Setting {
+	c := v.Load()
+	all := c.Settings.List(c.applied)
+	for i := range all {
+		all[i].Problem = c.problems[all[i].Name]
+	}
+	return all
+}
+
+func (v *live) change(r *http.Request) (any, error) {
+	n := v.node
+	name, value, err := v.readChange(r)
+	if err != nil {
+		return nil, err
+	}
+	if n.agent.View() == nil {
+		return nil, agent.ErrJoining
+	}
+	if f := n.agent.Level().Require(feature.Recovery, "a setting for the whole cluster"); f != nil {
+		return nil, admin.WithStatus(http.StatusConflict, errors.New(f.GetMessage()))
+	}
+	pending, err := n.agent.SetSetting(r.Context(), name, value)
+	if errors.Is(err, control.ErrSettings) || errors.Is(err, control.ErrSettingsChanged) {
+		return nil, admin.WithStatus(http.StatusConflict, err)
+	}
+	change := admin.SettingChange{Setting: admin.Setting{Name: name}, Pending: append([]uint16{}, pending...)}
+	for _, s := range v.list() {
+		if s.Name == name {
+			change.Setting = s
+		}
+	}
+	return change, withHTTPStatus(err)
+}
+
+// readChange returns the setting that a request names, and its value, which is empty for a DELETE.
+func (v *live) readChange(r *http.Request) (name, value string, err error) {
+	c, typed, unset := v.Load(), r.PathValue("name"), r.Method == http.MethodDelete
+	if unset && c.stored.GetValues()[typed] != "" { // a newer version may have stored it
+		return typed, "", nil
+	}
+	if name, err = c.Settings.Name(typed); err != nil {
+		return "", "", admin.WithStatus(http.StatusNotFound, err)
+	}
+	if c.LiveField(name) == nil {
+		return "", "", admin.WithStatus(http.StatusConflict, fmt.Errorf("%s needs a restart: change it in each node's flags, variables or file", typed))
+	}
+	if unset {
+		return name, "", nil
+	}
+	text, err := admin.ReadSettingValue(r)
+	if err != nil {
+		return "", "", err
+	}
+	if value, err = c.Settings.Encode(name, text); err != nil {
+		return "", "", admin.WithStatus(http.StatusBadRequest, fmt.Errorf("%s: %w", typed, err))
+	}
+	return name, value, nil
+}

@@ -1,0 +1,140 @@
+package node
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"maps"
+	"reflect"
+	"slices"
+
+	"github.com/rookery-im/rookery/actors/group"
+	"github.com/rookery-im/rookery/actors/user"
+	"github.com/rookery-im/rookery/internal/hook"
+	"github.com/rookery-im/rookery/internal/limits"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
+	"github.com/rookery-im/rookery/transport/api"
+)
+
+// LiveField returns a pointer to the field of a setting that the cluster can change while the node
+// runs, or nil for any other name. The cluster stores the field's JSON, so its type must not change.
+//
+// To make a setting live, add it here, and read it from n.live.Load() instead of n.cfg.
+func (c *Config) LiveField(name string) any {
+	rates := &c.Session.Limits
+	return map[string]any{
+		"registration": &c.Registration, "invite-life": &c.InviteLife,
+		"rate-sends": &rates.Sends, "rate-frames": &rates.Frames, "rate-hello": &rates.Hellos,
+		"rate-typing": &rates.Typing, "rate-watch": &rates.Watch, "rate-signals": &rates.Signals,
+		"rate-login": &c.Login, "rate-requests": &c.Requests, "rate-server": &c.ServerRequests, "newcomers": &c.Conns.AcceptRate,
+		"mailbox-entries": &c.MailboxEntries, "mailbox-size": &c.MailboxBytes, "push-delay": &c.PushDelay,
+		"group-members": &c.GroupMembers, "group-deliveries": &c.GroupDeliveries,
+		"media-size": &c.Media.MaxBytes, "media-document-size": &c.Media.DocumentMaxBytes, "media-quota": &c.Media.Quota, "vault-size": &c.Media.VaultBytes,
+		"webhook-url": &c.Events.URL, "webhook-events": &c.Events.Types, "webhook-users": &c.Events.Users, "webhook-queue-size": &c.Events.QueueBytes,
+		"log-level": &c.logLevel,
+	}[name]
+}
+
+// SetLiveField stores a value of the cluster in a result of LiveField.
+func SetLiveField(field any, value string) error {
+	if field == nil {
+		return errors.New("this version cannot change it while it runs")
+	}
+	to := reflect.ValueOf(field).Elem()
+	decoded := reflect.New(to.Type()) // not the field, whose list other configurations share
+	if json.Unmarshal([]byte(value), decoded.Interface()) != nil {
+		return errors.New("this version cannot read the value")
+	}
+	to.Set(decoded.Elem())
+	return nil
+}
+
+// liveConfig is a node's own configuration with the cluster's settings over it. It is immutable.
+type liveConfig struct {
+	Config
+	stored   *controlpb.Settings
+	applied  map[string]string // the stored values that are in Config
+	problems map[string]string // why each other one is not
+	shared   map[string]string // what `ctl status` compares
+
+	users  user.Settings
+	groups group.Settings
+	filter *hook.Filter // nil without a webhook
+}
+
+// overlay applies the stored values that suit the node's own configuration.
+func overlay(own Config, stored *controlpb.Settings) *liveConfig {
+	c := &liveConfig{stored: stored, applied: maps.Clone(stored.GetValues()), problems: map[string]string{}}
+	for dropped := true; dropped; dropped = c.dropFaulty() {
+		c.Config = own
+		for name, value := range c.applied {
+			if err := SetLiveField(c.LiveField(name), value); err != nil {
+				c.drop(name, name+": "+err.Error())
+			}
+		}
+		// Keep the filter of a URL that is dropped, so that its events wait for a node that can sign them.
+		if filter, err := hook.NewFilter(c.Events.Types, c.Events.Users); err == nil && c.Events.URL != "" {
+			c.filter = filter
+		}
+	}
+	if c.problems["registration"] != "" && c.Issuer.Name == "" { // the node's own mode may admit more than the cluster's
+		c.Registration, c.applied["registration"] = "closed", `"closed"`
+	}
+	c.Media, c.users = c.Media.withDefaults(), c.Config.users()
+	c.groups = group.Settings{Members: cmp.Or(c.GroupMembers, limits.GroupMembers), DeliveriesPerSecond: cmp.Or(c.GroupDeliveries, limits.GroupDeliveries)}
+	return c
+}
+
+func (c *liveConfig) drop(name, problem string) {
+	delete(c.applied, name)
+	c.problems[name] = problem
+}
+
+// dropFaulty drops the cluster's values that the first fault names, and reports whether it found one.
+// Unlike a start, it ignores what the node's roles do not use and what the cluster has turned off.
+func (c *liveConfig) dropFaulty() (found bool) {
+	used := c.Config
+	if !used.Place.isGateway() {
+		used.Registration = "open"
+	}
+	if used.Registration != "webhook" {
+		used.Webhook = Webhook{}
+	}
+	if !used.Place.isDataNode() || used.Events.URL == "" && c.applied["webhook-url"] != "" {
+		used.Events = EventsConfig{}
+	}
+	var all interface{ Unwrap() []error }
+	if len(c.applied) == 0 || !errors.As(used.Validate(), &all) {
+		return false
+	}
+	for _, err := range all.Unwrap() {
+		if f := (*Fault)(nil); !found && errors.As(err, &f) {
+			for _, name := range f.Settings {
+				if c.applied[name] != "" {
+					c.drop(name, f.Error())
+					found = true
+				}
+			}
+		}
+	}
+	return found
+}
+
+// newProblem returns a problem that the change from an earlier configuration causes, or "".
+func (c *liveConfig) newProblem(was *liveConfig) string {
+	for _, name := range slices.Sorted(maps.Keys(c.problems)) {
+		if was.problems[name] == "" || was.stored.GetValues()[name] != c.stored.GetValues()[name] {
+			return c.problems[name]
+		}
+	}
+	return ""
+}
+
+// configureAPI sets the fields of the REST API that the cluster can change.
+func (c *Config) configureAPI(to *api.Config) {
+	to.Mode, to.GroupMembers = api.Mode(c.Registration), c.GroupMembers
+	to.AccountsPerSecond, to.AccountsBurst = c.Login.PerSecond, c.Login.Burst
+	to.RequestsPerSecond, to.RequestsBurst, to.ServerRate = c.Requests.PerSecond, c.Requests.Burst, api.Rate(c.ServerRequests)
+	to.Typing, to.Signals = api.Rate(c.Session.Limits.Typing), api.Rate(c.Session.Limits.Signals)
+	to.Media.MaxBytes, to.Media.DocumentMaxBytes, to.Media.VaultBytes = c.Media.MaxBytes, c.Media.DocumentMaxBytes, c.Media.VaultBytes
+}

@@ -1,0 +1,43 @@
+package admin
+
+import "net/http"
+
+// Setting is the value in force on one node.
+type Setting struct {
+	Name  string `json:"name"`
+	Alias string `json:"alias,omitempty"`
+	// Value shows no secret.
+	Value string `json:"value"`
+	// Source is cluster, flag, variable, file or default; or program, for a node inside one.
+	Source string `json:"source"`
+	// Live means that the setting can change while the node runs.
+	Live bool `json:"live"`
+	// Problem says why the node does not use the cluster's value.
+	Problem string `json:"problem,omitempty"`
+}
+
+// SettingList is the response to GET /v1/settings.
+type SettingList struct {
+	Settings []Setting `json:"settings"`
+}
+
+// SettingChange is the response to a PUT or DELETE of /v1/settings/{name}.
+type SettingChange struct {
+	Setting
+	// Pending are the numbers of the nodes that have not confirmed the change.
+	Pending []uint16 `json:"pending"`
+}
+
+// ReadSettingValue reads the body of PUT /v1/settings/{name}.
+func ReadSettingValue(r *http.Request) (string, error) {
+	var in struct {
+		Value *string `json:"value"`
+	}
+	if err := readSmallJSON(r, &in); err != nil {
+		return "", err
+	}
+	if in.Value == nil {
+		return "", badRequest("value: is required")
+	}
+	return *in.Value, nil
+}
