@@ -117,9 +117,12 @@ func forDisplay(s Setting, c *Config) string {
 	return strings.Join(texts, ",")
 }
 
-var userInfo, query = regexp.MustCompile(`^(\w+://)?[^?]*@`), regexp.MustCompile(`(?s)([?#]).*`)
+var userInfo, query = regexp.MustCompile(`(?s)^(\w+://)?.*@`), regexp.MustCompile(`(?s)([?#]).*`)
 
 // redacted hides the parts of a URL that may hold a secret. The URL need not be valid.
 func redacted(url string) string {
+	if strings.ContainsAny(userInfo.FindString(url), "?#") { // an @ in the query, or a ? in the password
+		return "(hidden)"
+	}
 	return query.ReplaceAllString(userInfo.ReplaceAllString(url, "${1}(hidden)@"), "${1}(hidden)")
 }

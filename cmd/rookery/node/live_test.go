@@ -1,0 +1,72 @@
+package node
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
+)
+
+// A stored value that does not suit a node must neither stop it nor open registration.
+func TestOverlay(t *testing.T) {
+	asking := func(c *Config) { c.Registration, c.Webhook = "webhook", Webhook{"https://example.org", "secret"} }
+	for name, c := range map[string]struct {
+		own            func(*Config)
+		setting, value string
+		problem, mode  string
+	}{
+		"closing a node that asks a webhook": {asking, "registration", `"closed"`, "", "closed"},
+		"no webhook to ask":                  {func(*Config) {}, "registration", `"webhook"`, "a URL to ask", "closed"},
+		"a data node asks nobody":            {func(c *Config) { c.Place.Roles = []string{"data"} }, "registration", `"webhook"`, "", "webhook"},
+		"a newer mode":                       {func(*Config) {}, "registration", `"email"`, "none of", "closed"},
+		"a newer setting":                    {func(*Config) {}, "colour", `"red"`, "cannot change it", "open"},
+		"another type":                       {func(*Config) {}, "rate-sends", `5`, "cannot read", "open"},
+		"no secret":                          {func(*Config) {}, "webhook-url", `"https://example.org"`, "secret", "open"},
+	} {
+		own := DefaultConfig()
+		c.own(&own)
+		got := overlay(own, &controlpb.Settings{Values: map[string]string{c.setting: c.value, "mailbox-entries": "8"}})
+		if problem := got.problems[c.setting]; !strings.Contains(problem, c.problem) || c.problem == "" && problem != "" {
+			t.Errorf("%s: the problem is %q, want %q", name, problem, c.problem)
+		}
+		if got.Registration != c.mode || got.users.MailboxEntries != 8 || got.Events.URL != "" {
+			t.Errorf("%s: registration %s, %d entries, URL %q", name, got.Registration, got.users.MailboxEntries, got.Events.URL)
+		}
+		if (got.filter != nil) != (c.setting == "webhook-url") {
+			t.Errorf("%s: events are raised: %v", name, got.filter != nil)
+		}
+	}
+}
+
+// A node that a program starts obeys the cluster, and changes made at the same time all count.
+func TestEmbeddedNodesObeyTheCluster(t *testing.T) {
+	t.Parallel()
+	defer http.DefaultClient.CloseIdleConnections()
+	w := &testCluster{t: t}
+	nodes := []*Node{w.start(t.TempDir(), func(c *Config) { c.Loops = 2 }), w.start(t.TempDir(), nil)}
+	defer w.end(nodes[1], nodes[0])
+	w.until(nodes[1], "it is not ready", ready(2))
+	var changes sync.WaitGroup
+	for i, name := range []string{"mailbox-entries", "group-members", "group-deliveries", "newcomers"} {
+		changes.Go(func() {
+			if pending, err := nodes[i%2].agent.SetSetting(t.Context(), name, "40"); err != nil || len(pending) > 0 {
+				t.Errorf("%s: %v, pending %v", name, err, pending)
+			}
+		})
+	}
+	changes.Wait()
+	for _, n := range nodes {
+		for _, l := range n.loops {
+			c := l.settings.Load()
+			if got := fmt.Sprint(c.MailboxEntries, c.GroupMembers, c.GroupDeliveries, c.Conns.AcceptRate); got != "40 40 40 40" {
+				t.Errorf("node %d, loop %d has %s", n.dir.Number(), l.index, got)
+			}
+		}
+	}
+	if status, text := w.admin(nodes[0], "GET", "/v1/settings"); status != http.StatusNotImplemented {
+		t.Errorf("a list without Config.Settings: %d %s", status, text)
+	}
+}
