@@ -2,7 +2,7 @@ import { keys, type Changes } from "./store.js";
 import type { ReceiptEvent, StoredEvent } from "./types.js";
 
 const marksKept = 8192;
-/** In one mark. Beyond this, the first two merge. */
+/** In one mark. Beyond this, the oldest merge. */
 const rangesKept = 256;
 /** A restore makes every seq at least this, and moves every order into another span of `eraSpan`. */
 const restoredSeq = 2 ** 42;
@@ -55,7 +55,10 @@ export class Marks {
       if (previous && first <= previous.last + 1) previous.last = Math.max(previous.last, range.last);
       else undelivered.push({ first, last: range.last });
     }
-    while (undelivered.length > rangesKept) undelivered.splice(0, 2, { first: undelivered[0].first, last: undelivered[1].last });
+    if (undelivered.length > rangesKept) {
+      const oldest = undelivered.splice(0, undelivered.length - rangesKept + 1);
+      undelivered.unshift(oldest.reduce((a, b) => ({ first: a.first, last: b.last })));
+    }
     const said = { deliveredUpTo: Math.max(deliveredUpTo, receipt.deliveredUpTo), readUpTo: Math.max(readUpTo, receipt.readUpTo), undelivered };
     Object.assign(receipt, said, { undelivered: undelivered.map((range) => ({ ...range })) });
     return this.#set(key, { seq, ...said });
