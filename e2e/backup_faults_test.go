@@ -122,10 +122,11 @@ func TestScheduledBackupsInLockedBucket(t *testing.T) {
 		}
 		seen = slices.Compact(append(seen, fmt.Sprint(st.Backup.Location)))
 		var folders []string
-		for object := range s3.client.ListObjectsIter(t.Context(), "locked", minio.ListObjectsOptions{}) {
-			folders = append(folders, object.Key)
+		for object := range s3.client.ListObjectsIter(t.Context(), "locked", minio.ListObjectsOptions{Recursive: true}) {
+			folder, _, _ := strings.Cut(object.Key, "/")
+			folders = slices.Compact(append(folders, folder))
 		}
-		if len(seen) < 3 || len(folders) != 4 || !slices.Equal(folders[2:], []string{"manual/", "media/"}) {
+		if len(seen) < 3 || len(folders) != 4 || !slices.Equal(folders[2:], []string{"manual", "media"}) {
 			return fmt.Errorf("after %q the bucket has %q", seen, folders)
 		}
 		return nil
@@ -173,5 +174,5 @@ func TestScheduledBackupFails(t *testing.T) {
 	if err := os.Remove(to); err != nil {
 		t.Fatal(err)
 	}
-	expect(0, "OK")
+	expect(0, "by node 1")
 }

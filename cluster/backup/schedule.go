@@ -63,13 +63,14 @@ type scheduler struct {
 	report atomic.Pointer[controlpb.BackupReport]
 	failed prometheus.Gauge
 
+	hidden   map[string]bool // see series
 	last     lastRun
 	tried    bool      // since the node started
 	dueSince time.Time // zero unless last has been seen to need a successor
 }
 
 func (s *Service) startScheduler() {
-	s.scheduler = &scheduler{Service: s, plan: *s.cfg.Schedule, failed: prometheus.NewGauge(prometheus.GaugeOpts{
+	s.scheduler = &scheduler{Service: s, plan: *s.cfg.Schedule, hidden: map[string]bool{}, failed: prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "rookery_backup_schedule_failed", Help: "1 if the last scheduled backup was this node's, and failed.",
 	})}
 	s.cfg.Registry.MustRegister(s.scheduler.failed)
@@ -212,7 +213,7 @@ func (s *scheduler) withLease(name string, work func(context.Context) error) err
 
 // attempt makes a backup, and puts the result into last.
 func (s *scheduler) attempt(ctx context.Context, v *control.View) {
-	made, err := series{s.plan.Folder, v.Cluster}.extend(ctx, s.plan, func() (io.ReadCloser, error) {
+	made, err := series{s.plan.Folder, v.Cluster, s.hidden}.extend(ctx, s.plan, func() (io.ReadCloser, error) {
 		r, w := io.Pipe()
 		s.running.Go(func() { w.CloseWithError(s.take(ctx, w)) })
 		return r, nil

@@ -45,7 +45,7 @@ func exists(path ...string) bool {
 func TestPruningDeletesOnlyItsOwn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir, elsewhere := t.TempDir(), t.TempDir()
-		ours := series{Directory(dir), "cluster-1"}
+		ours := series{Directory(dir), "cluster-1", nil}
 		extend := func(s series, keep int, open func() (io.ReadCloser, error)) (string, error) {
 			time.Sleep(time.Hour)
 			made, err := s.extend(t.Context(), Schedule{Every: time.Hour, Keep: keep}, open)
@@ -67,7 +67,7 @@ func TestPruningDeletesOnlyItsOwn(t *testing.T) {
 				}
 			}
 		}
-		restored, manual := add(series{Directory(dir), "cluster-2"}, 1), ours.name(time.Now(), ident.RandomPart())
+		restored, manual := add(series{Directory(dir), "cluster-2", nil}, 1), ours.name(time.Now(), ident.RandomPart())
 		_, err := Save(t.Context(), Directory(filepath.Join(dir, manual)), "", streamOf(ours.cluster, 0), io.Discard)
 		must(t, err)
 		renamed, linked, damaged, annotated, first := add(ours, 9), add(ours, 9), add(ours, 9), add(ours, 9), add(ours, 9)

@@ -23,6 +23,8 @@ const folderTime = "20060102T150405Z"
 type series struct {
 	root    Folder
 	cluster string
+	// hidden are the deleted folders that a bucket with versions still lists. Each is read only once.
+	hidden map[string]bool
 }
 
 // stored is one folder of a series.
@@ -49,7 +51,7 @@ func (s series) list(ctx context.Context) ([]stored, error) {
 		name, isFolder := strings.CutSuffix(name, "/")
 		b := stored{name: name, id: name[strings.LastIndexByte(name, '-')+1:]}
 		b.started, _ = time.Parse(folderTime, name[:min(len(name), len(folderTime))]) // or else the names differ
-		if !isFolder || !ident.IsRandomPart(b.id) || name != s.name(b.started, b.id) {
+		if !isFolder || s.hidden[name] || !ident.IsRandomPart(b.id) || name != s.name(b.started, b.id) {
 			continue
 		}
 		if ours, err := s.read(ctx, &b); err != nil && !errors.Is(err, fs.ErrPermission) {
@@ -65,6 +67,10 @@ func (s series) read(ctx context.Context, b *stored) (ours bool, err error) {
 	folder := s.root.Sub(b.name)
 	if b.files, err = folder.List(ctx, maxNames); err != nil {
 		return false, err
+	}
+	if _, isBucket := s.root.(objects); isBucket && len(b.files) == 0 {
+		s.hidden[b.name] = true
+		return false, nil
 	}
 	if !slices.Contains(b.files, manifestName) {
 		b.leftover = !slices.ContainsFunc(b.files, func(name string) bool { return strings.HasPrefix(name, manifestName) })

@@ -41,16 +41,19 @@ func (s *Service) take(ctx context.Context, w io.Writer) error {
 	beat := startHeartbeat(w)
 	defer beat.stop()
 	c := &collector{Service: s, w: beat}
-	err := c.copyRows(ctx)
-	for errors.Is(err, errNoLeader) && time.Since(started) < leaderTimeout {
-		if err := s.checkVersions(ctx, v); err != nil {
-			return err
+	copyRows := func() (err error) {
+		if err = c.copyRows(ctx); err != nil {
+			err = cmp.Or(s.checkVersions(ctx, v), err)
 		}
+		return err
+	}
+	err := copyRows()
+	for errors.Is(err, errNoLeader) && time.Since(started) < leaderTimeout {
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-time.After(time.Second):
-			err = c.copyRows(ctx)
+			err = copyRows()
 		}
 	}
 	if err == nil && s.cfg.Cluster.View().Level != v.Level {
@@ -72,7 +75,7 @@ func (s *Service) checkVersions(ctx context.Context, v *control.View) error {
 	if v.Level >= feature.Operations {
 		return nil
 	}
-	status, _ := s.cfg.Cluster.UpgradeStatus(ctx) // without it, the error about leaders remains
+	status, _ := s.cfg.Cluster.UpgradeStatus(ctx) // without it, the first error remains
 	var errs []error
 	for _, m := range status.Members {
 		if member, _ := v.Member(m.Number); m.Reachable && m.Supported < feature.Operations && member.Has(control.RoleData) {

@@ -215,6 +215,13 @@ groups:
           summary: The node {{ $labels.instance }} cannot fetch {{ $value }} media files.
           runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookerymediamissing
 
+      - alert: RookeryBackupFailed
+        expr: rookery_backup_schedule_failed > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The last scheduled backup failed on {{ $labels.instance }}.
+          runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookerybackupfailed
+
       # The range keeps the time of a backup whose node has since restarted or gone.
       - alert: RookeryBackupOld
         expr: time() - max by (job) (max_over_time(rookery_backup_last_success_timestamp_seconds[25h])) > 25 * 3600

@@ -175,6 +175,7 @@ tests:
       - {series: 'rookery_store_erasures_total{result="failed"}', values: _x70 1+0x10}
       - {series: 'rookery_jobs_drops_total{queue="webhook"}', values: _x70 1+0x10}
       - {series: 'rookery_media_missing_files', values: 0+0x10 3+0x70}
+      - {series: 'rookery_backup_schedule_failed', values: 0+0x10 1+0x70}
       - {series: 'rookery_clock_expiry_stopped', values: 0+0x10 1+0x70}
       - {series: 'rookery_issuer_keys_read_timestamp_seconds', values: 60+0x80}
     promql_expr_test:
@@ -188,5 +189,6 @@ tests:
           - {labels: '{alertname="RookeryErasureFailing",severity="warning"}', value: 1}
           - {labels: '{alertname="RookeryWebhooksDropped",severity="warning"}', value: 1}
           - {labels: '{alertname="RookeryMediaMissing",severity="warning"}', value: 1}
+          - {labels: '{alertname="RookeryBackupFailed",severity="warning"}', value: 1}
           - {labels: '{alertname="RookeryClockJumped",severity="warning"}', value: 1}
           - {labels: '{alertname="RookeryIssuerKeysStale",severity="warning"}', value: 1}

@@ -51,10 +51,15 @@ func (c BackupConfig) check(check func(ok bool, settings, problem string, args .
 		"these settings have no effect without backup-s3-endpoint")
 }
 
-// backupSchedule reads the files that the settings name, and looks at the destination. It returns nil without backup-to.
+// backupSchedule reads the files that the settings name, and looks at the destination. It
+// returns nil if this node makes no backups.
 func (c Config) backupSchedule() (*backup.Schedule, error) {
 	b := c.Backup.withDefaults()
 	if b.To == "" {
+		return nil, nil
+	}
+	if !c.Place.isDataNode() {
+		c.Log.Warn("this node ignores backup-to, because only data nodes make scheduled backups")
 		return nil, nil
 	}
 	fault := func(err error) error { return &Fault{[]string{"backup-to"}, err.Error()} }
