@@ -153,9 +153,10 @@ type Agent struct {
 	forming       bool // see checkFormed
 	upgrade       *upgrade.Manager
 	links         *peer.Links
-	peers         map[string]string // link address by node
-	onDemand      []string          // see lightPeers
-	peersVersion  int               // counts the changes of both
+	peers         map[string]string    // link address by node
+	graceUntil    map[string]time.Time // by revoked node; see dropRevoked
+	onDemand      []string             // see lightPeers
+	peersVersion  int                  // counts the changes of both
 	nextHeartbeat time.Time
 	admitted      bool // a view has listed this incarnation
 	alone         bool // this run has created the cluster, and no other node has joined
@@ -179,6 +180,7 @@ func New(cfg Config) (*Agent, error) {
 		cfg: cfg, node: cfg.Dir.Node(), dir: cfg.Dir, log: cfg.Log.With("part", "cluster"), start: time.Now(), host: "127.0.0.1",
 		linkMetrics: peer.NewMetrics(cfg.Registry), removed: make(chan struct{}), metaLeader: noLeader, unsaved: make(chan *control.View, 1),
 	}
+	a.graceUntil = map[string]time.Time{}
 	a.markRemoved = sync.OnceFunc(func() { close(a.removed) })
 	a.joined = make(chan struct{})
 	a.markJoined = sync.OnceFunc(func() { close(a.joined) })

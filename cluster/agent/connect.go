@@ -99,6 +99,7 @@ func (a *Agent) updateLinks() {
 	}
 	alive := a.gossip.Members()
 	peers := peersOf(a.node, a.dir.Cluster(), a.View(), alive)
+	a.dropRevoked(peers)
 	var onDemand []string
 	if a.cfg.Light {
 		onDemand = lightPeers(a.View(), alive)
@@ -136,6 +137,7 @@ func (a *Agent) openLinks() bool {
 	cfg := peer.Config{
 		Cluster: id, Node: a.node, Incarnation: a.dir.Incarnation(), Handler: a.cfg.Mux, Gone: a.cfg.Mux.Exited, Logger: a.log, Metrics: a.linkMetrics,
 		Supports: feature.Newest, Active: a.Level, Exempt: isControl, Tunneled: a.media.Tunneled,
+		Revoked: a.revoked, OnRevoked: func() { a.cfg.Post(a.onRevoked) }, DataOnly: isForDataNodes, // refusals repeat
 	}
 	if a.tls != nil {
 		cfg.TLS, cfg.OtherProtocol = a.tls.Config, a.tls.OtherProtocol
@@ -159,7 +161,7 @@ func (a *Agent) openLinks() bool {
 
 // peersOf returns the link address of each member and of each live node that may
 // join. Gossip has the newer address. A removed node stays a peer while it is
-// alive, because it must learn of its removal.
+// alive, because it must learn of its removal; but see dropRevoked.
 func peersOf(self, cluster string, v *control.View, alive []membership.Member) map[string]string {
 	peers := map[string]string{}
 	if v != nil {

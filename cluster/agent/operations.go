@@ -138,7 +138,7 @@ func memberNamed(v *control.View, name string) (control.Member, error) {
 func (a *Agent) RemoveNode(ctx context.Context, name string, o RemovalOptions) (Removal, error) {
 	m, err := memberNamed(a.View(), name)
 	if err != nil {
-		return Removal{}, err
+		return a.removeAbsent(ctx, name)
 	}
 	reports, err := await(ctx, a, limits.AnswerTimeout, func(done func(status.Reports, error)) {
 		a.gatherReports(func(r status.Reports) { done(r, nil) })
@@ -154,9 +154,12 @@ func (a *Agent) RemoveNode(ctx context.Context, name string, o RemovalOptions) (
 	}
 	req := &controlpb.Request{Body: &controlpb.Request_Leave{Leave: uint32(m.Number)}}
 	warning := status.RemovalWarning(v, m)
-	if o.Force {
+	switch vote := reports.VoteWarning(v, m); {
+	case o.Force && vote != "" && a.revocable(): // its links would end before its replicas have moved
+		warning = vote + ". So it is removed only when its replicas have moved. To give up their data instead, stop it and repeat the command"
+	case o.Force:
 		req = &controlpb.Request{Body: &controlpb.Request_Remove{Remove: uint32(m.Number)}}
-		warning = cmp.Or(reports.VoteWarning(v, m), warning)
+		warning = cmp.Or(vote, warning)
 	}
 	if _, err := a.Call(ctx, req); err != nil {
 		return Removal{}, err

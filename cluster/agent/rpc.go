@@ -26,6 +26,9 @@ func (a *Agent) Receive(from string, payload []byte) error {
 	if err := proto.Unmarshal(payload, m); err != nil {
 		return err
 	}
+	if a.gatewayOnly(from) && !fromGateway(m) {
+		return nil
+	}
 	if a.alone && (m.GetPulse() != nil || m.GetView() != nil) {
 		// Only a leader of the meta group sends these, so the cluster existed already. The
 		// node has started from a directory that was prepared for the cluster's first start.
@@ -89,6 +92,10 @@ func (a *Agent) serve(from string, req *controlpb.Request, done func(*controlpb.
 		}
 		metarpc.ServeView(v, from, done)
 	default:
+		if refusal := gatewayRefusal(req); refusal != nil && a.gatewayOnly(from) {
+			done(refusal)
+			return
+		}
 		leader := a.metaLeader()
 		if a.meta == nil && a.Fresh() {
 			leader = a.heardLeader // a joining node does not know which nodes have a replica

@@ -186,6 +186,8 @@ func (s *state) view() (*View, error) {
 	for _, m := range s.ordered() {
 		if m.State != Removed {
 			v.Members = append(v.Members, m)
+		} else if s.revokes(m) {
+			v.Revoked = append(v.Revoked, m.Node)
 		}
 	}
 	for _, k := range s.keys {

@@ -99,6 +99,8 @@ type View struct {
 	// should hold it, the preferred leader first. It is only an intent: each group's
 	// committed configuration decides.
 	Replicas [][]uint16
+	// Revoked are the ids of the nodes that were removed permanently.
+	Revoked []string
 
 	settings    *controlpb.Settings
 	signing     string
@@ -162,6 +164,7 @@ var ErrView = errors.New("control: invalid view")
 // Proto returns the view in its wire form, private keys included.
 func (v *View) Proto() *controlpb.View {
 	p := &controlpb.View{Version: v.Version, Cluster: v.Cluster, Shards: v.Shards, Level: uint32(v.Level), VapidKey: v.vapidBytes(), VapidPublicKey: v.vapidPublic, Settings: v.settings}
+	p.Revoked = v.Revoked
 	for i := range v.Members {
 		p.Members = append(p.Members, v.Members[i].Proto())
 	}
@@ -207,6 +210,7 @@ func ViewOf(p *controlpb.View) (*View, error) {
 			return nil, fmt.Errorf("%w: %w", ErrView, err)
 		}
 	}
+	v.Revoked = p.GetRevoked()
 	v.vapidPublic, v.settings = p.GetVapidPublicKey(), p.GetSettings()
 	if err := v.setVAPIDKey(p.GetVapidKey()); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrView, err)

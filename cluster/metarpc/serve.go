@@ -52,6 +52,12 @@ func perform(m *control.Control, from string, ask *controlpb.Request, done func(
 		m.CancelLeave(number(b.CancelLeave), simple)
 	case *controlpb.Request_Remove:
 		m.Remove(number(b.Remove), simple)
+	case *controlpb.Request_RemoveAbsent:
+		m.RemoveAbsent(b.RemoveAbsent, func(removed control.Member, err error) {
+			a := Response(err)
+			a.Removed = removed.Proto()
+			done(a)
+		})
 	case *controlpb.Request_Invite:
 		m.CreateInvite(time.Duration(b.Invite.GetLife())*time.Millisecond, func(code string, expires time.Time, err error) { //nolint:gosec // bounded there
 			a := Response(err)

@@ -65,6 +65,13 @@ type Config struct {
 	// OtherProtocol, if set, serves and closes each connection on which TLS has negotiated
 	// another protocol than gRPC's. It must return when its context ends.
 	OtherProtocol func(context.Context, net.Conn, tls.ConnectionState)
+	// Revoked, if set, reports on any goroutine whether a node's certificate is revoked. Such a
+	// node is told so when it calls, and then calls its OnRevoked, which must not block. Only
+	// SetPeers ends open streams.
+	Revoked   func(node string) bool
+	OnRevoked func()
+	// DataOnly selects the bodies that are dropped if their sender may only be a gateway.
+	DataOnly func(body []byte) bool
 	// Dial makes connections; nil for TCP.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 
@@ -95,6 +102,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Exempt == nil {
 		c.Exempt = func([]byte) bool { return false }
+	}
+	if c.DataOnly == nil {
+		c.DataOnly = func([]byte) bool { return false }
 	}
 	if c.RetryMin == 0 {
 		c.RetryMin = DefaultRetryMin

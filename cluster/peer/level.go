@@ -28,18 +28,22 @@ func (l *Links) handlerFor(g *peerpb.Greeting) Handler {
 		l.cfg.Logger.Warn("peer is too old for the cluster's feature level; no data is exchanged with it until it is upgraded",
 			"from", g.GetFrom(), "supports", supports, "active", active)
 	}
-	return levelFilter{l.cfg.Handler, l, supports}
+	return levelFilter{l.cfg.Handler, l, supports, l.GatewayOnly(g.GetFrom())}
 }
 
-// levelFilter drops the incoming bodies of an outdated peer, except the exempt ones.
+// levelFilter drops the incoming bodies of an outdated peer, except the exempt ones, and those
+// that a gateway may not send.
 type levelFilter struct {
 	Handler
 	links    *Links
 	supports feature.Level
+	gateway  bool
 }
 
 func (f levelFilter) filter(bodies [][]byte) [][]byte {
-	return slices.DeleteFunc(bodies, func(body []byte) bool { return !f.links.passes(f.supports, body) })
+	return slices.DeleteFunc(bodies, func(body []byte) bool {
+		return !f.links.passes(f.supports, body) || f.gateway && f.links.cfg.DataOnly(body)
+	})
 }
 
 func (f levelFilter) Receive(ctx context.Context, from string, bodies [][]byte) error {

@@ -277,6 +277,7 @@ func (k *link) greet(ctx context.Context, conn *grpc.ClientConn) (grpc.ClientStr
 	_ = up.SendMsg(&peerpb.Up{Greeting: greeting})
 	var down peerpb.Down
 	if err := up.RecvMsg(&down); err != nil {
+		k.noteRefusal(up.Context(), err)
 		return nil, fmt.Errorf("peer: greet: %w", err)
 	}
 	if down.GetWelcome() == nil {

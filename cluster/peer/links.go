@@ -26,6 +26,8 @@ type Links struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup // of the links
 	series atomic.Uint64  // last number given to a frame series or to a source
+	// gateways is the set behind GatewayOnly. It outlives sources, as queued messages do.
+	gateways sync.Map
 
 	mu      sync.Mutex // never held while waiting for a link's or source's mutex
 	closed  bool

@@ -152,6 +152,9 @@ func (l *Links) admit(ctx context.Context, g *peerpb.Greeting) (*source, error) 
 	if err := l.checkCertificate(ctx, g.GetFrom()); err != nil {
 		return nil, err
 	}
+	if l.cfg.Revoked != nil && l.cfg.Revoked(g.GetFrom()) {
+		return nil, errRevoked
+	}
 	from := l.from(g.GetFrom())
 	if from == nil {
 		return nil, fmt.Errorf("%w: %s", ErrUnknown, g.GetFrom())
@@ -169,6 +172,9 @@ func (l *Links) checkCertificate(ctx context.Context, node string) error {
 		if info, ok := p.AuthInfo.(credentials.TLSInfo); ok && len(info.State.VerifiedChains) > 0 {
 			for _, uri := range info.State.PeerCertificates[0].URIs {
 				if uri.String() == NodeURI(l.cfg.Cluster, node) || uri.String() == NodeURI(AnyCluster, node) {
+					if GatewayOnly(info.State.PeerCertificates[0]) {
+						l.gateways.Store(node, true)
+					}
 					return nil
 				}
 			}

@@ -102,8 +102,17 @@ func (l *Links) serveTunnel(stream grpc.ServerStream) error {
 	if err := stream.SendMsg(&peerpb.Segment{}); err != nil {
 		return err
 	}
+	from := first.GetGreeting().GetFrom()
+	k := l.to(from)
+	if k == nil {
+		return status.Error(codes.FailedPrecondition, ErrUnknown.Error())
+	}
 	near, far := net.Pipe()
 	defer context.AfterFunc(stream.Context(), func() { _ = far.Close() })()
+	defer context.AfterFunc(k.ctx, func() { _ = far.Close() })() // the node is no longer a peer
+	if l.GatewayOnly(from) {
+		near = gatewayTunnel{near}
+	}
 	l.cfg.Tunneled(near)
 	go receiveSegments(stream, far) // ends with the stream, which ends when this function returns
 	sendSegments(stream, far)

@@ -117,7 +117,7 @@ func (a *Authority) Node(node string, now time.Time) (cert, key []byte, err erro
 	return certPEM(signed), key, err
 }
 
-func (a *Authority) issue(node string, public crypto.PublicKey, from, until time.Time) (*x509.Certificate, error) {
+func (a *Authority) issue(node string, public crypto.PublicKey, from, until time.Time, units ...string) (*x509.Certificate, error) {
 	cluster, err := a.Cluster()
 	if err != nil {
 		return nil, err
@@ -127,7 +127,7 @@ func (a *Authority) issue(node string, public crypto.PublicKey, from, until time
 		return nil, fmt.Errorf("certs: %w", err)
 	}
 	return a.sign(&x509.Certificate{
-		Subject: pkix.Name{CommonName: "Rookery node " + node}, URIs: []*url.URL{uri}, DNSNames: []string{host},
+		Subject: pkix.Name{CommonName: "Rookery node " + node, OrganizationalUnit: units}, URIs: []*url.URL{uri}, DNSNames: []string{host},
 		NotBefore: from, NotAfter: until,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}, public)

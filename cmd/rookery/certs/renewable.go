@@ -19,9 +19,10 @@ func NewKey() ([]byte, crypto.PublicKey, error) {
 }
 
 // Certify issues the certificate for a key that a node keeps, in PEM. It is valid from the CA's
-// creation on, so a clock that runs ahead cannot make it invalid for the other nodes.
-func (a *Authority) Certify(node string, public crypto.PublicKey, until time.Time) ([]byte, error) {
-	cert, err := a.issue(node, public, a.cert.NotBefore, until)
+// creation on, so a clock that runs ahead cannot make it invalid for the other nodes. The
+// units may include peer.GatewayUnit.
+func (a *Authority) Certify(node string, public crypto.PublicKey, until time.Time, units ...string) ([]byte, error) {
+	cert, err := a.issue(node, public, a.cert.NotBefore, until, units...)
 	if err != nil {
 		return nil, err
 	}

@@ -39,6 +39,7 @@ Commands:
        [--metrics HOST:PORT] with --check: ask the metrics address of every node of that name
   join-token [--json]        print a token for rookery serve --join-token on a new node
        [--ttl 1h]            how long nodes can join with it, 7d at most
+       [--role ROLE]         only for nodes with this role: gateway or data
   join-token revoke TOKEN    end a join token early
   node list [--json]         list the nodes
   node remove ID|NUMBER      move a node's replicas away, then remove it permanently
@@ -85,6 +86,7 @@ type call struct {
 	force bool
 	yes   bool
 	ttl   string
+	role  *string // nil without the flag, so that an empty value is an error
 	wait  time.Duration
 	pause time.Duration // between polls of a removal's progress
 	out   io.Writer
@@ -168,6 +170,7 @@ func (c *call) parse(args []string) (words []string, err error) {
 	c.backup.add(f)
 	f.BoolVar(&c.json, "json", false, "")
 	f.StringVar(&c.ttl, "ttl", "", "")
+	f.Func("role", "", func(role string) error { c.role = &role; return nil })
 	f.BoolVar(&c.force, "force", false, "")
 	f.BoolVar(&c.yes, "yes", false, "")
 	f.BoolVar(&c.check, "check", false, "")

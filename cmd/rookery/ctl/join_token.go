@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -17,7 +18,7 @@ func (c *call) joinToken(ctx context.Context, words []string) error {
 	case len(words) == 2 && words[0] == "revoke":
 		return c.revokeJoinToken(ctx, words[1])
 	case len(words) > 1 || len(words) == 1 && words[0] != "create":
-		return fmt.Errorf("%w: use join-token [--ttl 1h] or join-token revoke TOKEN", ErrUsage)
+		return fmt.Errorf("%w: use join-token [--ttl 1h] [--role ROLE] or join-token revoke TOKEN", ErrUsage)
 	}
 	query := url.Values{}
 	if c.ttl != "" {
@@ -27,9 +28,15 @@ func (c *call) joinToken(ctx context.Context, words []string) error {
 		}
 		query.Set("ttl", ttl.String())
 	}
+	if c.role != nil {
+		query.Set("role", *c.role)
+	}
 	var created enroll.CreatedToken
 	if err := c.ask(ctx, http.MethodPost, "/v1/join-tokens?"+query.Encode(), &created); err != nil {
 		return err
+	}
+	if created.Role != query.Get("role") { // nobody has seen the token, so it can stay valid
+		return errors.New("this node runs a version that has no tokens for one role; upgrade the cluster first")
 	}
 	if c.json {
 		return c.print(created)

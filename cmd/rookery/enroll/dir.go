@@ -14,6 +14,7 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/rookery-im/rookery/cluster/peer"
 	"github.com/rookery-im/rookery/cmd/rookery/certs"
 	"github.com/rookery-im/rookery/internal/atomicfile"
 	"github.com/rookery-im/rookery/internal/plaintext"
@@ -94,6 +95,12 @@ func (d Dir) fingerprint() (Fingerprint, error) {
 func (d Dir) JoinedWith(t Token) bool {
 	own, err := d.fingerprint()
 	return err == nil && own == t.authority && d.Has(CertFile)
+}
+
+// GatewayOnly reports whether the directory's certificate came from a token for gateways.
+func (d Dir) GatewayOnly() bool {
+	own, err := plaintext.KeyPair(d.Path(CertFile), d.Path(KeyFile))
+	return err == nil && peer.GatewayOnly(own.Leaf)
 }
 
 // NewAuthority returns a cluster's new CA, and the files with it and a new gossip key.

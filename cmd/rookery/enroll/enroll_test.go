@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/membership"
+	"github.com/rookery-im/rookery/internal/feature"
 )
 
 func must(t *testing.T, err error) {
@@ -31,10 +33,19 @@ type cluster struct {
 	address string
 	records sync.Map
 	roles   sync.Map // of the members
+
+	revoked  sync.Map
+	upgraded atomic.Bool
 }
 
 func (c *cluster) View() *control.View {
 	v := &control.View{}
+	if c.upgraded.Load() {
+		v.Level = feature.Recovery
+	}
+	for node := range c.revoked.Range {
+		v.Revoked = append(v.Revoked, node.(string))
+	}
 	for node, role := range c.roles.Range {
 		v.Members = append(v.Members, control.Member{Node: node.(string), Roles: []string{role.(string)}})
 	}
@@ -186,4 +197,34 @@ func TestAddressFormats(t *testing.T) {
 	if _, err := dir.Addresses(); err == nil {
 		t.Error("read an unknown format")
 	}
+}
+
+// A token for gateways gives no way to the CA's key, even if the cluster took its node for a data node.
+func TestGatewayTokenNeverGivesTheKey(t *testing.T) {
+	c, _ := newCluster(t)
+	if _, err := c.CreateTokenFor(t.Context(), control.RoleGateway, DefaultTTL); !errors.Is(err, control.ErrRecordLevel) {
+		t.Fatalf("while older nodes may be members: %v", err)
+	}
+	c.upgraded.Store(true)
+	created, err := c.CreateTokenFor(t.Context(), control.RoleGateway, DefaultTTL)
+	must(t, err)
+	token, err := ParseToken(created.Token)
+	must(t, err)
+	dir, node := In(t.TempDir()), uuid.NewString()
+	refused := func(what string, err error, want string) {
+		t.Helper()
+		if err == nil || !strings.Contains(err.Error(), want) || dir.Has(CAKeyFile) {
+			t.Errorf("%s: %v", what, err)
+		}
+	}
+	refused("joining as a data node", dir.Join(t.Context(), token, node, true, Addresses{}), ErrGatewayOnly.Error())
+	must(t, dir.Join(t.Context(), token, node, false, Addresses{}))
+	c.roles.Store(node, control.RoleData)
+	renewed, err := c.open(dir, false).nextCertificate(t.Context(), false)
+	must(t, errors.Join(err, dir.Write(map[string][]byte{CertFile: renewed.Cert})))
+	refused("changing roles after a renewal", c.open(dir, true).renew(t.Context()), ErrGatewayOnly.Error())
+
+	c.roles.Delete(node)
+	c.revoked.Store(node, true)
+	refused("joining again after its removal", dir.Join(t.Context(), token, node, false, Addresses{}), "permanently removed")
 }

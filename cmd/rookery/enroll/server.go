@@ -18,7 +18,12 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/peer"
 )
+
+// ErrGatewayOnly means that a node claims the data role with a token or certificate for gateways.
+var ErrGatewayOnly = errors.New("this node's join token is for the role gateway only; start it with --roles gateway. " +
+	"A data node needs an empty data directory and another token")
 
 // maxLookups bounds the requests that unauthenticated callers can have open at the meta group.
 // Further callers wait.
@@ -69,19 +74,28 @@ func (s *Service) answer(ctx context.Context, conn io.Reader, shown []*x509.Cert
 		return "", resp, ctx.Err()
 	}
 	var public crypto.PublicKey
+	var gatewayOnly bool
 	if len(shown) > 0 {
-		public = shown[0].PublicKey
+		public, gatewayOnly = shown[0].PublicKey, peer.GatewayOnly(shown[0])
 		node, err = s.checkMember(ctx, shown[0], req.Data)
 	} else {
 		node = req.Node
-		public, err = s.checkNewNode(ctx, req)
+		public, gatewayOnly, err = s.checkNewNode(ctx, req)
 	}
-	if err != nil {
+	var units []string
+	switch {
+	case err != nil:
 		return "", resp, err
+	case s.cfg.Cluster.View().Revokes(node):
+		return "", resp, fmt.Errorf("node %s was permanently removed from the cluster; start with an empty data directory and a new join token", node)
+	case gatewayOnly && req.Data:
+		return "", resp, ErrGatewayOnly
+	case gatewayOnly:
+		units = []string{peer.GatewayUnit}
 	}
 	authority := s.authority.Load()
 	var certErr, caErr, keyErr error
-	resp.Cert, certErr = authority.Certify(node, public, time.Now().Add(certificateLife))
+	resp.Cert, certErr = authority.Certify(node, public, time.Now().Add(certificateLife), units...)
 	resp.CA, resp.CAKey, caErr = authority.PEM()
 	resp.GossipKey, keyErr = os.ReadFile(s.cfg.Dir.Path(GossipKeyFile))
 	_, resp.Join = s.dataNodes()
@@ -110,16 +124,21 @@ func (s *Service) checkMember(ctx context.Context, cert *x509.Certificate, data 
 	return node, err
 }
 
-// checkNewNode returns the key of a node that has a valid token.
-func (s *Service) checkNewNode(ctx context.Context, req request) (crypto.PublicKey, error) {
-	if err := s.checkToken(ctx, recordName(s.fingerprint, req.Secret)); err != nil {
-		return nil, err
+// checkNewNode returns the key of a node that has a valid token, and whether that is for gateways.
+func (s *Service) checkNewNode(ctx context.Context, req request) (_ crypto.PublicKey, gatewayOnly bool, _ error) {
+	role, err := s.tokenRole(ctx, recordName(s.fingerprint, req.Secret))
+	if err != nil {
+		return nil, false, err
+	}
+	if role == control.RoleData && !req.Data {
+		return nil, false, errors.New("the join token is for the role data, which this node lacks; set --roles, or use another token")
 	}
 	if id, err := uuid.Parse(req.Node); err != nil || id.String() != req.Node {
-		return nil, errors.New("the node's id is not a UUID")
+		return nil, false, errors.New("the node's id is not a UUID")
 	}
 	if err := s.cfg.Cluster.CheckReturning(ctx, req.Node); !errors.Is(err, control.ErrNoMember) {
-		return nil, cmp.Or(err, fmt.Errorf("node %s is a member already; start with an empty data directory", req.Node))
+		return nil, false, cmp.Or(err, fmt.Errorf("node %s is a member already; start with an empty data directory", req.Node))
 	}
-	return x509.ParsePKIXPublicKey(req.PublicKey)
+	public, err := x509.ParsePKIXPublicKey(req.PublicKey)
+	return public, role == control.RoleGateway, err
 }

@@ -1,9 +1,11 @@
 package enroll
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"slices"
@@ -13,6 +15,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/membership"
 	"github.com/rookery-im/rookery/cmd/rookery/certs"
+	"github.com/rookery-im/rookery/internal/feature"
 )
 
 // ErrToken means that the cluster does not know a token.
@@ -74,36 +77,50 @@ func (s *Service) loadAuthority() error {
 type CreatedToken struct {
 	Token     string    `json:"token"`
 	ExpiresAt time.Time `json:"expiresAt"`
+	Role      string    `json:"role,omitempty"`
 }
 
 // CreateToken makes a token with which any number of nodes can join until ttl has passed.
 func (s *Service) CreateToken(ctx context.Context, ttl time.Duration) (CreatedToken, error) {
+	return s.CreateTokenFor(ctx, "", ttl)
+}
+
+// anyRole is the value of a token's record, unless that is a role.
+const anyRole = "valid"
+
+// CreateTokenFor is CreateToken for nodes with a role, or for all if that is empty.
+func (s *Service) CreateTokenFor(ctx context.Context, role string, ttl time.Duration) (CreatedToken, error) {
+	if v := s.cfg.Cluster.View(); role != "" && v != nil {
+		if f := v.Level.Require(feature.Recovery, "a token for one role"); f != nil { // an older node would take it for any role
+			return CreatedToken{}, fmt.Errorf("%w: %s", control.ErrRecordLevel, f.GetMessage())
+		}
+	}
 	t, expires := Token{authority: s.fingerprint}, time.Now().Add(ttl).UTC().Truncate(time.Second)
 	_, _ = rand.Read(t.secret[:]) // it never fails
-	if _, err := s.cfg.Cluster.CreateRecord(ctx, recordName(t.authority, t.secret[:]), []byte("valid"), ttl); err != nil {
+	if _, err := s.cfg.Cluster.CreateRecord(ctx, recordName(t.authority, t.secret[:]), []byte(cmp.Or(role, anyRole)), ttl); err != nil {
 		return CreatedToken{}, err
 	}
 	if t.addresses, _ = s.dataNodes(); len(t.addresses) == 0 {
 		return CreatedToken{}, errors.New("this node has not found a data node yet; try again")
 	}
-	return CreatedToken{t.encode(), expires}, nil
+	return CreatedToken{t.encode(), expires, role}, nil
 }
 
 // RevokeToken makes a token invalid. Nodes that have used it stay members.
 func (s *Service) RevokeToken(ctx context.Context, t Token) error {
 	name := recordName(t.authority, t.secret[:])
-	if err := s.checkToken(ctx, name); err != nil {
+	if _, err := s.tokenRole(ctx, name); err != nil {
 		return err
 	}
 	return s.cfg.Cluster.DeleteRecord(ctx, name)
 }
 
-func (s *Service) checkToken(ctx context.Context, name string) error {
+func (s *Service) tokenRole(ctx context.Context, name string) (string, error) {
 	value, err := s.cfg.Cluster.Record(ctx, name)
 	if err == nil && value == nil {
-		return ErrToken
+		return "", ErrToken
 	}
-	return err
+	return string(value), err
 }
 
 // dataNodes returns the addresses of some live data nodes, this one's first. Gossip needs no
@@ -112,7 +129,7 @@ func (s *Service) dataNodes() (peers, gossip []string) {
 	var own, others []membership.Member
 	for _, m := range s.cfg.Alive() {
 		switch {
-		case !slices.Contains(m.Roles, control.RoleData):
+		case !slices.Contains(m.Roles, control.RoleData), s.cfg.Cluster.View().Revokes(m.Node):
 		case m.Node == s.Cert.Node:
 			own = append(own, m)
 		default:

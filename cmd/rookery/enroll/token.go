@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/internal/plaintext"
 )
 
@@ -64,5 +65,5 @@ func ParseToken(text string) (Token, error) {
 // recordName names a valid token in the meta group. It depends on the CA, so that a token in a
 // backup does not open the restored cluster.
 func recordName(authority Fingerprint, secret []byte) string {
-	return fmt.Sprintf("join-token/%x", sha256.Sum256(slices.Concat(authority[:], secret)))
+	return fmt.Sprintf("%s%x", control.JoinTokenPrefix, sha256.Sum256(slices.Concat(authority[:], secret)))
 }

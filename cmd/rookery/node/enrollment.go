@@ -81,6 +81,9 @@ func (p ClusterConfig) checkEnrollment(check func(ok bool, settings, problem str
 // runs before the data directory records a start, so that a failure leaves the directory usable.
 func (n *Node) useJoinToken() error {
 	p, dir := n.cfg.Place, enroll.In(n.cfg.Data)
+	if p.ownCA && p.isDataNode() && dir.GatewayOnly() { // the cluster would refuse it too
+		return &Fault{[]string{"roles"}, enroll.ErrGatewayOnly.Error()}
+	}
 	if p.JoinToken == "" {
 		return n.checkVacant()
 	}

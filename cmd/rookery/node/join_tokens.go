@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/peer"
 	"github.com/rookery-im/rookery/cmd/rookery/enroll"
 	"github.com/rookery-im/rookery/transport/admin"
 )
@@ -43,9 +44,13 @@ func (n *Node) handleJoinTokens(a *admin.API) {
 			return nil, admin.WithStatus(http.StatusBadRequest, fmt.Errorf("ttl: must be a duration from %v to %vh", enroll.MinTTL, enroll.MaxTTL.Hours()))
 		}
 		if r.ContentLength > int64(len("{}\r\n")) {
-			return nil, admin.WithStatus(http.StatusBadRequest, errors.New("this call takes no body; give the lifetime as ?ttl=1h"))
+			return nil, admin.WithStatus(http.StatusBadRequest, errors.New("this call takes no body; give the lifetime as ?ttl=1h, and the role as ?role=gateway"))
 		}
-		return n.enroll.CreateToken(r.Context(), ttl)
+		role := r.URL.Query().Get("role")
+		if r.URL.Query().Has("role") && role != control.RoleData && role != control.RoleGateway {
+			return nil, admin.WithStatus(http.StatusBadRequest, errors.New("role: must be data or gateway"))
+		}
+		return n.enroll.CreateTokenFor(r.Context(), role, ttl)
 	})
 	handle("POST /v1/join-tokens:revoke", http.StatusNoContent, func(r *http.Request) (any, error) {
 		text, err := admin.ReadJoinToken(r)
@@ -58,4 +63,15 @@ func (n *Node) handleJoinTokens(a *admin.API) {
 		}
 		return nil, n.enroll.RevokeToken(r.Context(), token)
 	})
+}
+
+// notForGateways refuses a request between nodes if the caller joined with a token for gateways.
+func notForGateways(next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if r.RemoteAddr == peer.GatewayAddr {
+			http.Error(w, "a node that joined with a token for the role gateway gets no backups; ask a data node", http.StatusForbidden)
+			return
+		}
+		next(w, r)
+	}
 }

@@ -50,7 +50,7 @@ func (w callWatcher) run(ctx context.Context) {
 
 func (w callWatcher) alone() bool {
 	v := w.n.agent.View()
-	return v != nil && len(v.Members) == 1 && len(w.n.agent.Gossip().Members()) == 1
+	return v != nil && len(v.Members) == 1 && len(v.Revoked) == 0 && len(w.n.agent.Gossip().Members()) == 1
 }
 
 func (w callWatcher) judge(ctx context.Context, caller string) {

@@ -835,10 +835,12 @@ type View struct {
 	Level    uint32        `protobuf:"varint,7,opt,name=level,proto3" json:"level,omitempty"`                       // the active feature level
 	VapidKey []byte        `protobuf:"bytes,20,opt,name=vapid_key,json=vapidKey,proto3" json:"vapid_key,omitempty"` // as in Cluster
 	// vapid_public_key replaces vapid_key in a gateway's View. Feature level 7.
-	VapidPublicKey []byte    `protobuf:"bytes,40,opt,name=vapid_public_key,json=vapidPublicKey,proto3" json:"vapid_public_key,omitempty"`
-	Settings       *Settings `protobuf:"bytes,60,opt,name=settings,proto3" json:"settings,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	VapidPublicKey []byte `protobuf:"bytes,40,opt,name=vapid_public_key,json=vapidPublicKey,proto3" json:"vapid_public_key,omitempty"`
+	// revoked are the ids of the nodes that were removed permanently. Feature level 8.
+	Revoked       []string  `protobuf:"bytes,70,rep,name=revoked,proto3" json:"revoked,omitempty"`
+	Settings      *Settings `protobuf:"bytes,60,opt,name=settings,proto3" json:"settings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *View) Reset() {
@@ -930,6 +932,13 @@ func (x *View) GetVapidKey() []byte {
 func (x *View) GetVapidPublicKey() []byte {
 	if x != nil {
 		return x.VapidPublicKey
+	}
+	return nil
+}
+
+func (x *View) GetRevoked() []string {
+	if x != nil {
+		return x.Revoked
 	}
 	return nil
 }
@@ -1134,6 +1143,7 @@ type Request struct {
 	//	*Request_PutSettings
 	//	*Request_CheckSettings
 	//	*Request_CancelLeave
+	//	*Request_RemoveAbsent
 	Body          isRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1381,6 +1391,15 @@ func (x *Request) GetCancelLeave() uint32 {
 	return 0
 }
 
+func (x *Request) GetRemoveAbsent() string {
+	if x != nil {
+		if x, ok := x.Body.(*Request_RemoveAbsent); ok {
+			return x.RemoveAbsent
+		}
+	}
+	return ""
+}
+
 type isRequest_Body interface {
 	isRequest_Body()
 }
@@ -1486,6 +1505,11 @@ type Request_CancelLeave struct {
 	CancelLeave uint32 `protobuf:"varint,45,opt,name=cancel_leave,json=cancelLeave,proto3,oneof"`
 }
 
+type Request_RemoveAbsent struct {
+	// remove_absent is the id or number of an expired gateway, which may then not return. Feature level 8.
+	RemoveAbsent string `protobuf:"bytes,70,opt,name=remove_absent,json=removeAbsent,proto3,oneof"`
+}
+
 func (*Request_Admit) isRequest_Body() {}
 
 func (*Request_Ready) isRequest_Body() {}
@@ -1529,6 +1553,8 @@ func (*Request_PutSettings) isRequest_Body() {}
 func (*Request_CheckSettings) isRequest_Body() {}
 
 func (*Request_CancelLeave) isRequest_Body() {}
+
+func (*Request_RemoveAbsent) isRequest_Body() {}
 
 // PutRecord writes a record. An empty value deletes it.
 type PutRecord struct {
@@ -1811,7 +1837,8 @@ type Response struct {
 	// api_keys are the valid ones, in the response to list_api_keys.
 	ApiKeys []*APIKey `protobuf:"bytes,20,rep,name=api_keys,json=apiKeys,proto3" json:"api_keys,omitempty"`
 	// record is the record's value after get_record or put_record.
-	Record []byte `protobuf:"bytes,30,opt,name=record,proto3" json:"record,omitempty"`
+	Record  []byte  `protobuf:"bytes,30,opt,name=record,proto3" json:"record,omitempty"`
+	Removed *Member `protobuf:"bytes,70,opt,name=removed,proto3" json:"removed,omitempty"` // in the response to remove_absent
 	// settings_version is the one that the node obeys, in the response to check_settings.
 	SettingsVersion uint64 `protobuf:"varint,60,opt,name=settings_version,json=settingsVersion,proto3" json:"settings_version,omitempty"`
 	unknownFields   protoimpl.UnknownFields
@@ -1921,6 +1948,13 @@ func (x *Response) GetApiKeys() []*APIKey {
 func (x *Response) GetRecord() []byte {
 	if x != nil {
 		return x.Record
+	}
+	return nil
+}
+
+func (x *Response) GetRemoved() *Member {
+	if x != nil {
+		return x.Removed
 	}
 	return nil
 }
@@ -2622,7 +2656,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\tPlacement\x12\x1a\n" +
 	"\breplicas\x18\x01 \x03(\rR\breplicas\"'\n" +
 	"\vViewVersion\x12\x18\n" +
-	"\aversion\x18\x01 \x01(\x04R\aversion\"\x8a\x03\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\"\xa4\x03\n" +
 	"\x04View\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x16\n" +
@@ -2632,7 +2666,8 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x04keys\x18\x06 \x03(\v2\x1e.rookery.control.v1.SigningKeyR\x04keys\x12\x14\n" +
 	"\x05level\x18\a \x01(\rR\x05level\x12\x1b\n" +
 	"\tvapid_key\x18\x14 \x01(\fR\bvapidKey\x12(\n" +
-	"\x10vapid_public_key\x18( \x01(\fR\x0evapidPublicKey\x128\n" +
+	"\x10vapid_public_key\x18( \x01(\fR\x0evapidPublicKey\x12\x18\n" +
+	"\arevoked\x18F \x03(\tR\arevoked\x128\n" +
 	"\bsettings\x18< \x01(\v2\x1c.rookery.control.v1.SettingsR\bsettings\"\xe1\x01\n" +
 	"\aMessage\x12/\n" +
 	"\x03ask\x18\x01 \x01(\v2\x1b.rookery.control.v1.RequestH\x00R\x03ask\x126\n" +
@@ -2641,7 +2676,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x05pulse\x18\x04 \x01(\v2\x1d.rookery.control.v1.HeartbeatH\x00R\x05pulseB\x06\n" +
 	"\x04body\"%\n" +
 	"\tHeartbeat\x12\x18\n" +
-	"\aversion\x18\x01 \x01(\x04R\aversion\"\xf3\b\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\"\x9a\t\n" +
 	"\aRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x122\n" +
 	"\x05admit\x18\x02 \x01(\v2\x1a.rookery.control.v1.MemberH\x00R\x05admit\x121\n" +
@@ -2670,7 +2705,8 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\x0fcheck_returning\x18  \x01(\tH\x00R\x0echeckReturning\x12A\n" +
 	"\fput_settings\x18< \x01(\v2\x1c.rookery.control.v1.SettingsH\x00R\vputSettings\x12E\n" +
 	"\x0echeck_settings\x18= \x01(\v2\x1c.rookery.control.v1.SettingsH\x00R\rcheckSettings\x12#\n" +
-	"\fcancel_leave\x18- \x01(\rH\x00R\vcancelLeaveB\x06\n" +
+	"\fcancel_leave\x18- \x01(\rH\x00R\vcancelLeave\x12%\n" +
+	"\rremove_absent\x18F \x01(\tH\x00R\fremoveAbsentB\x06\n" +
 	"\x04body\"f\n" +
 	"\tPutRecord\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
@@ -2688,7 +2724,7 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\n" +
 	"Redemption\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
-	"\x04user\x18\x02 \x01(\tR\x04user\"\xab\x03\n" +
+	"\x04user\x18\x02 \x01(\tR\x04user\"\xe1\x03\n" +
 	"\bResponse\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x125\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x1b.rookery.control.v1.OutcomeR\aoutcome\x12\x12\n" +
@@ -2700,7 +2736,8 @@ const file_rookery_control_v1_control_proto_rawDesc = "" +
 	"\aexpires\x18\b \x01(\x04R\aexpires\x122\n" +
 	"\x06report\x18\t \x01(\v2\x1a.rookery.control.v1.ReportR\x06report\x125\n" +
 	"\bapi_keys\x18\x14 \x03(\v2\x1a.rookery.control.v1.APIKeyR\aapiKeys\x12\x16\n" +
-	"\x06record\x18\x1e \x01(\fR\x06record\x12)\n" +
+	"\x06record\x18\x1e \x01(\fR\x06record\x124\n" +
+	"\aremoved\x18F \x01(\v2\x1a.rookery.control.v1.MemberR\aremoved\x12)\n" +
 	"\x10settings_version\x18< \x01(\x04R\x0fsettingsVersion\"\xeb\x03\n" +
 	"\x06Report\x123\n" +
 	"\x05leads\x18\x01 \x03(\v2\x1d.rookery.control.v1.RaftGroupR\x05leads\x12\x14\n" +
@@ -2847,19 +2884,20 @@ var file_rookery_control_v1_control_proto_depIdxs = []int32{
 	11, // 25: rookery.control.v1.Response.view:type_name -> rookery.control.v1.View
 	21, // 26: rookery.control.v1.Response.report:type_name -> rookery.control.v1.Report
 	5,  // 27: rookery.control.v1.Response.api_keys:type_name -> rookery.control.v1.APIKey
-	27, // 28: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
-	26, // 29: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
-	25, // 30: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
-	30, // 31: rookery.control.v1.Report.settings:type_name -> rookery.control.v1.Report.SettingsEntry
-	24, // 32: rookery.control.v1.Report.traffic:type_name -> rookery.control.v1.Traffic
-	23, // 33: rookery.control.v1.Report.problems:type_name -> rookery.control.v1.Problem
-	22, // 34: rookery.control.v1.Report.backup:type_name -> rookery.control.v1.BackupReport
-	28, // 35: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
-	36, // [36:36] is the sub-list for method output_type
-	36, // [36:36] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	8,  // 28: rookery.control.v1.Response.removed:type_name -> rookery.control.v1.Member
+	27, // 29: rookery.control.v1.Report.leads:type_name -> rookery.control.v1.RaftGroup
+	26, // 30: rookery.control.v1.Report.levels:type_name -> rookery.control.v1.Levels
+	25, // 31: rookery.control.v1.Report.media:type_name -> rookery.control.v1.MediaReport
+	30, // 32: rookery.control.v1.Report.settings:type_name -> rookery.control.v1.Report.SettingsEntry
+	24, // 33: rookery.control.v1.Report.traffic:type_name -> rookery.control.v1.Traffic
+	23, // 34: rookery.control.v1.Report.problems:type_name -> rookery.control.v1.Problem
+	22, // 35: rookery.control.v1.Report.backup:type_name -> rookery.control.v1.BackupReport
+	28, // 36: rookery.control.v1.RaftGroup.replicas:type_name -> rookery.control.v1.Replica
+	37, // [37:37] is the sub-list for method output_type
+	37, // [37:37] is the sub-list for method input_type
+	37, // [37:37] is the sub-list for extension type_name
+	37, // [37:37] is the sub-list for extension extendee
+	0,  // [0:37] is the sub-list for field type_name
 }
 
 func init() { file_rookery_control_v1_control_proto_init() }
@@ -2896,6 +2934,7 @@ func file_rookery_control_v1_control_proto_init() {
 		(*Request_PutSettings)(nil),
 		(*Request_CheckSettings)(nil),
 		(*Request_CancelLeave)(nil),
+		(*Request_RemoveAbsent)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

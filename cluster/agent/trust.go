@@ -1,0 +1,102 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+	"time"
+
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/metarpc"
+	"github.com/rookery-im/rookery/cluster/mux"
+	"github.com/rookery-im/rookery/internal/feature"
+	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
+)
+
+// revokeGrace is how long a revoked node's open links last. They carry the response to the
+// removal, and the view that shows it.
+const revokeGrace = time.Second
+
+// revocable reports whether certificates can be revoked. The holder of a shared secret could make
+// itself another.
+func (a *Agent) revocable() bool {
+	return a.tls != nil && a.tls.Cluster != "" && a.Level() >= feature.Recovery
+}
+
+// revoked reports whether a node's links are refused. Any goroutine may call it.
+func (a *Agent) revoked(node string) bool { return a.revocable() && a.View().Revokes(node) }
+
+// dropRevoked deletes the revoked nodes from the next peers, and starts the grace of each that
+// is a peer now.
+func (a *Agent) dropRevoked(next map[string]string) {
+	now := time.Now()
+	for node, address := range a.peers {
+		if !a.revoked(node) {
+			continue
+		}
+		if _, begun := a.graceUntil[node]; !begun {
+			a.graceUntil[node] = now.Add(revokeGrace)
+			time.AfterFunc(revokeGrace, func() { a.peersChanged.Store(true) })
+		}
+		next[node] = address
+	}
+	maps.DeleteFunc(next, func(node, _ string) bool { return a.revoked(node) && !now.Before(a.graceUntil[node]) })
+}
+
+// onRevoked stops this node, whose links a member refuses. Its replicas can no longer hand anything over.
+func (a *Agent) onRevoked() {
+	if a.admitted {
+		a.markRemoved()
+		return
+	}
+	a.admission.Refuse(fmt.Errorf("%w, and its certificate is revoked; start with an empty data directory", control.ErrRemoved))
+}
+
+// removeAbsent is RemoveNode for a name that no member has. It may be that of a gateway which
+// was removed for being down, and could return.
+func (a *Agent) removeAbsent(ctx context.Context, name string) (Removal, error) {
+	unknown := fmt.Errorf("%w %q", ErrUnknownNode, name)
+	if a.Level() < feature.Recovery || len(name) > control.MaxName {
+		return Removal{}, unknown
+	}
+	resp, err := a.Call(ctx, &controlpb.Request{Body: &controlpb.Request_RemoveAbsent{RemoveAbsent: strings.ToValidUTF8(name, "?")}})
+	if errors.Is(err, control.ErrNoMember) {
+		return Removal{}, unknown
+	}
+	return Removal{Node: resp.GetRemoved().GetNode(), Number: uint16(resp.GetRemoved().GetNumber())}, err //nolint:gosec // a member's
+}
+
+// isForDataNodes reports whether a peer message is one that only the holder of a replica sends.
+func isForDataNodes(msg []byte) bool {
+	if len(msg) == 0 {
+		return false
+	}
+	k := mux.Kind(msg[0])
+	return k == mux.Raft || k == mux.RaftIdle || k == mux.Snapshot || k == mux.Relay
+}
+
+func (a *Agent) gatewayOnly(node string) bool { return a.links != nil && a.links.GatewayOnly(node) }
+
+// fromGateway reports whether to handle a control message from a node that may only be a gateway.
+// It clears what only the meta group may say. A forged view would give the sender replicas, and
+// a forged record would make a join token valid.
+func fromGateway(m *controlpb.Message) bool {
+	if r := m.GetAnswer(); r != nil {
+		r.View, r.Record, r.ApiKeys = nil, nil, nil
+	}
+	return m.GetView() == nil && m.GetPulse() == nil
+}
+
+// gatewayRefusal returns the response to a request with which such a node would gain the data role, or nil.
+func gatewayRefusal(req *controlpb.Request) *controlpb.Response {
+	const joined = "this node joined with a token for the role gateway, so it cannot "
+	switch put := req.GetPutRecord(); {
+	case control.Candidate(req.GetAdmit()).Has(control.RoleData):
+		return metarpc.Response(errors.New(joined + "have the role data; start it with --roles gateway"))
+	case strings.HasPrefix(put.GetName(), control.JoinTokenPrefix) && len(put.GetValue()) > 0:
+		return metarpc.Response(errors.New(joined + "create join tokens; ask a data node"))
+	}
+	return nil
+}

@@ -1,0 +1,47 @@
+package peer
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"net"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+)
+
+// GatewayUnit is the organizational unit in the certificate of a node that may only be a gateway.
+const GatewayUnit = "gateway only"
+
+// GatewayOnly reports whether a certificate has GatewayUnit.
+func GatewayOnly(cert *x509.Certificate) bool {
+	return slices.Contains(cert.Subject.OrganizationalUnit, GatewayUnit)
+}
+
+// GatewayOnly reports whether a node has shown a certificate with GatewayUnit. It knows that
+// before any message of the node is handled.
+func (l *Links) GatewayOnly(node string) bool {
+	_, is := l.gateways.Load(node)
+	return is
+}
+
+// GatewayAddr is the remote address of a tunnel from a node that may only be a gateway.
+const GatewayAddr = "gateway-only"
+
+type gatewayTunnel struct{ net.Conn }
+
+func (gatewayTunnel) RemoteAddr() net.Addr { return &net.UnixAddr{Name: GatewayAddr} }
+
+var errRevoked = errors.New("peer: the node was permanently removed from the cluster, and its certificate is revoked")
+
+// noteRefusal calls Config.OnRevoked if err is the peer's word that this node is revoked. It does
+// not believe a gateway, or another node at the peer's address.
+func (k *link) noteRefusal(stream context.Context, err error) {
+	l := k.links
+	if l.cfg.OnRevoked != nil && status.Code(err) == codes.FailedPrecondition && strings.Contains(err.Error(), errRevoked.Error()) &&
+		l.checkCertificate(stream, k.node) == nil && !l.GatewayOnly(k.node) {
+		l.cfg.OnRevoked()
+	}
+}
