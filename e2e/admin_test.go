@@ -5,12 +5,15 @@ package e2e
 import (
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/rookery-im/rookery/persistence/store"
 )
 
 // Only the probes and the page's files are open, and ctl can pass the lock.
@@ -68,7 +71,7 @@ func TestAdminLock(t *testing.T) {
 
 // `status --check` follows an operator through a bad day.
 func TestStatusCheck(t *testing.T) {
-	c := startCluster(t, 3)
+	c := startCluster(t, 3, "--shards", "16")
 	first, third := c.nodes[0], c.nodes[2]
 	ok := func() { t.Helper(); first.ctl("status", "--check", "--wait", "1m") }
 	says := func(want string) {
@@ -77,15 +80,26 @@ func TestStatusCheck(t *testing.T) {
 		first.ctl("status")
 	}
 	ok()
+	first.ctlFails("not leaving", "node", "remove", "3", "--cancel")
+	first.ctlFails("still leaving", "node", "remove", "3", "--wait", "1ms")
+	first.ctl("node", "remove", "3", "--cancel")
+	ok()
+	third.waitReady()
+
 	third.ctl("drain")
 	says("node 3: it is drained")
 	third.kill()
 	says("unreachable")
 
-	third.extra = []string{"--disk-reserve", "1000TB"}
+	const maxReserve = 1 << 40
+	free, err := store.FreeBytes(t.TempDir())
+	if err != nil || free > maxReserve {
+		t.Skipf("no disk-reserve makes this disk nearly full: %d bytes, %v", free, err)
+	}
+	third.extra = []string{"--disk-reserve", fmt.Sprint(free / 4 * 3)}
 	third.start()
 	eventually(t, "the disk is reported", func() error {
-		if text, _ := first.operator([]string{"status"}); !strings.HasPrefix(text, "DEGRADED: node 3: its disk is full") {
+		if text, _ := first.operator([]string{"status"}); !strings.HasPrefix(text, "DEGRADED: node 3: its disk is nearly full") {
 			return errors.New(text)
 		}
 		return nil
@@ -94,10 +108,4 @@ func TestStatusCheck(t *testing.T) {
 	third.extra = nil
 	third.start()
 	third.ctl("status", "--check", "--wait", "1m")
-
-	first.ctlFails("not leaving", "node", "remove", "3", "--cancel")
-	first.ctlFails("still leaving", "node", "remove", "3", "--wait", "1ms")
-	first.ctl("node", "remove", "3", "--cancel")
-	ok()
-	third.waitReady()
 }

@@ -14,10 +14,12 @@ import (
 // catchUpLooks is how many looks, a quarter of a pause apart, replicas get to catch up without --wait.
 const catchUpLooks = 12
 
+// undecided is the result of a look that calls for another, even without --wait.
+type undecided struct{ error }
+
 var (
-	errNotOK = errors.New("the cluster is not OK")
-	// errUnconfirmed means that a look found nothing wrong, but more are needed.
-	errUnconfirmed = errors.New("it has not stayed OK for long enough")
+	errNotOK       = errors.New("the cluster is not OK")
+	errUnconfirmed = undecided{errors.New("it has not stayed OK for long enough")}
 )
 
 // checkStatus is `status --check`. It prints the last status that it saw.
@@ -36,7 +38,7 @@ func (c *call) checkStatus(ctx context.Context) error {
 		return progress.look(s)
 	})
 	switch {
-	case last == nil, errors.Is(err, errUnconfirmed): // it would say OK
+	case last == nil, last.OK && err != nil: // the output would contradict the exit code
 	case c.json:
 		return errors.Join(err, c.print(last))
 	default:
@@ -46,7 +48,7 @@ func (c *call) checkStatus(ctx context.Context) error {
 }
 
 // await repeats look until it succeeds or --wait has passed. After that it goes on only while
-// the result is errUnconfirmed, for the given number of looks.
+// the result is undecided, for the given number of looks.
 func (c *call) await(ctx context.Context, pause time.Duration, looks int, look func(context.Context) error) error {
 	const lookTimeout = 10 * time.Second // a node gives up after 5 s, and says why
 	for until := time.Now().Add(c.wait); ; {
@@ -58,7 +60,7 @@ func (c *call) await(ctx context.Context, pause time.Duration, looks int, look f
 			return err
 		}
 		if !time.Now().Before(until) {
-			if looks--; looks < 0 || !errors.Is(err, errUnconfirmed) {
+			if looks--; looks < 0 || !errors.As(err, new(undecided)) {
 				return fmt.Errorf("%w: %w", errNotOK, err)
 			}
 		}
@@ -86,7 +88,12 @@ type replica struct {
 func (p *catchUp) look(s status.Cluster) error {
 	if !s.OK {
 		*p = catchUp{}
-		return errors.New(s.Summary())
+		err := errors.New(s.Summary())
+		if !slices.ContainsFunc(s.Members, func(m status.Member) bool { return !m.Answers }) &&
+			slices.ContainsFunc(s.Groups, func(g status.RaftGroup) bool { return g.Leader == 0 }) {
+			return undecided{err} // no node reports a group while its leader hands over
+		}
+		return err
 	}
 	var started []time.Time
 	for _, m := range s.Members {
@@ -105,7 +112,7 @@ func (p *catchUp) look(s status.Cluster) error {
 			// An older node does not give Last, so there a replica must be seen without lag.
 			if waiting && r.Lag > 0 && (g.Last == 0 || g.Last < goal+r.Lag) {
 				missing[replica{g.Group, r.Number}] = goal
-				err = fmt.Errorf("%w: node %d is still catching up", errUnconfirmed, r.Number)
+				err = undecided{fmt.Errorf("node %d is still catching up", r.Number)}
 			}
 		}
 	}

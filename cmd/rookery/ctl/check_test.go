@@ -29,6 +29,8 @@ func threeNodes(last, lag uint64) status.Cluster {
 func TestCheck(t *testing.T) {
 	stopped := threeNodes(100, 0)
 	stopped.Members[2].Answers = false
+	handover := threeNodes(100, 0)
+	handover.Groups[0].Leader = 0
 	for _, c := range []struct {
 		name, wait string
 		statuses   []status.Cluster
@@ -36,6 +38,7 @@ func TestCheck(t *testing.T) {
 	}{
 		{"idle", "0s", []status.Cluster{threeNodes(100, 0)}, ""},
 		{"busy", "0s", []status.Cluster{threeNodes(100, 5), threeNodes(200, 5)}, ""},
+		{"a leader hands over", "0s", []status.Cluster{handover, threeNodes(100, 0)}, ""},
 		{"behind", "0s", []status.Cluster{threeNodes(900, 800), threeNodes(950, 700)}, "node 3 is still catching up"},
 		{"behind, by an older node", "0s", []status.Cluster{threeNodes(0, 800)}, "node 3 is still catching up"},
 		{"just stopped", "0s", []status.Cluster{threeNodes(100, 0), stopped}, "unreachable"},

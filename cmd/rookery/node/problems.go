@@ -114,7 +114,7 @@ func certificateCheck(whom string, server *tls.Config, name string) func() *stat
 	current := server.GetCertificate
 	return func() *status.Problem {
 		cert, err := current(&tls.ClientHelloInfo{ServerName: name})
-		if err != nil || cert.Leaf == nil { // ACME shows a placeholder until it has one
+		if err != nil || name != "" && cert.Leaf.VerifyHostname(name) != nil { // ACME shows a placeholder until it has one
 			return &status.Problem{Kind: "certificate", Cause: "it has no certificate for " + whom, Next: "If this lasts, check its log."}
 		}
 		return certificateProblem(whom, cert.Leaf.NotBefore, cert.Leaf.NotAfter)

@@ -1,9 +1,12 @@
 package node
 
 import (
+	"crypto/tls"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/rookery-im/rookery/internal/selfsigned"
 )
 
 func TestDiskProblem(t *testing.T) {
@@ -27,5 +30,16 @@ func TestCertificateProblem(t *testing.T) {
 		if p := certificateProblem("clients", time.Now().Add(-c.age), time.Now().Add(c.left)); (p != nil) != c.want {
 			t.Errorf("%+v: %+v", c, p)
 		}
+	}
+}
+
+func TestPlaceholderIsNoCertificate(t *testing.T) {
+	placeholder, err := selfsigned.Certificate("placeholder")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &placeholder, nil }}
+	if certificateCheck("example.org", server, "example.org")() == nil {
+		t.Error("a domain without a certificate is no problem")
 	}
 }
