@@ -24,6 +24,8 @@ const (
 type Config struct {
 	Dir      string // folder of Badger's files; required
 	Presence Presence
+	// ReadOnly leaves Dir exactly as it is. Rows can be put into the overlay, but no checkpoint may run.
+	ReadOnly bool
 	Logger   *slog.Logger // required
 	Metrics  *Metrics     // required
 
@@ -36,6 +38,9 @@ type Config struct {
 	// ReleaseSpace, if set, is called to free disk space before a write is refused for lack of
 	// it. Open never calls it.
 	ReleaseSpace func() error
+	// Stop, if set, is told when the store has become unusable until the next Open. Any goroutine
+	// may call it, and it must not call the store.
+	Stop func(error)
 
 	Reserve     int64 // free bytes a checkpoint leaves on the file system; DefaultReserve
 	ChunkBytes  int   // bytes written between two syncs, and at most between two pauses; default 512 KiB
@@ -70,6 +75,9 @@ func (c *Config) setDefaults() {
 	def(&c.MemTableBytes, 32*mib)
 	if c.Split == nil {
 		c.Split = func([]byte) int { return 0 }
+	}
+	if c.Stop == nil {
+		c.Stop = func(error) {}
 	}
 	if c.ChunkBytes == 0 {
 		c.ChunkBytes = mib / 2

@@ -83,4 +83,18 @@
 // before Badger touches them. And because Badger treats a damaged record in a memtable log or
 // the manifest as the end of that file, their synced content is recorded and compared
 // (marks.go).
+//
+// # Failures inside Badger
+//
+// Badger (4.9.6) mishandles two failures, and has no hooks but its log messages.
+//
+// If it cannot write or sync a record of its manifest, it deletes the new tables and tries again,
+// but the record may stay. Open recognises a failed compaction by its old tables, which still exist
+// or were deleted by a later record. A failed flush looks like a lost table, so the guard writes its
+// number to the file UNUSED before Badger tries again. Open then writes a correct manifest.
+//
+// If it cannot write a table, it completes the compaction without those rows. So the guard keeps
+// the old tables on disk until it has seen every new one, and each read during a compaction ends
+// with that check. After a loss all reads and writes fail. Open undoes the latest compactions whose
+// old tables all exist, so neither a restart nor a crash loses a row.
 package store

@@ -110,6 +110,9 @@ func (e *excerpt) scanDisk(prefix, from []byte, yield func(excerptRow) bool) err
 			return err
 		}
 	}
+	if err := e.s.guard.check(); err != nil {
+		return err
+	}
 	for _, r := range rowsIn(e.ahead, prefix, from) {
 		if !yield(r) {
 			return nil

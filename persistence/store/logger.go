@@ -16,6 +16,33 @@ type badgerLog struct {
 	m   *Metrics
 	// beforeCompaction may hold a function that Flatten calls before each of its compactions.
 	beforeCompaction *atomic.Pointer[func()]
+	guard            *guard // may be nil
+}
+
+// The messages that Badger logs at the points which the guard needs. It has no other hooks.
+const (
+	openFailed       = "Received err: %v. Cleaning up..."
+	flushFailed      = "error flushing memtable to disk: %v, retrying"
+	tableBuilt       = "[%d] LOG Compact. Added %d keys. Skipped %d keys. Iteration took: %v"
+	compactionDone   = "[Compactor: %d] Compaction for level: %d DONE"
+	compactionFailed = "[Compactor: %d] LOG Compact FAILED with error: %+v: %+v"
+)
+
+func (b badgerLog) tellGuard(format string, args []any) {
+	if b.guard == nil || len(args) == 0 {
+		return
+	}
+	switch compactor, _ := args[0].(int); format {
+	case openFailed:
+		b.guard.pass(opener)
+	case flushFailed:
+		b.guard.flushFailed()
+	case tableBuilt:
+		keys, _ := args[1].(uint64)
+		b.guard.building(compactor, uint32(keys))
+	case compactionDone, compactionFailed:
+		b.guard.compacted(compactor, format == compactionFailed)
+	}
 }
 
 func (b badgerLog) emit(level slog.Level, format string, args []any) {
@@ -27,11 +54,13 @@ func (b badgerLog) emit(level slog.Level, format string, args []any) {
 func (b badgerLog) Errorf(format string, args ...any) {
 	b.m.BadgerLog.WithLabelValues("error").Inc()
 	b.emit(slog.LevelError, format, args)
+	b.tellGuard(format, args)
 }
 
 func (b badgerLog) Warningf(format string, args ...any) {
 	b.m.BadgerLog.WithLabelValues("warning").Inc()
 	b.emit(slog.LevelWarn, format, args)
+	b.tellGuard(format, args)
 }
 
 // flattenStep starts the message that Flatten logs, on its caller's goroutine, before each
@@ -47,4 +76,4 @@ func (b badgerLog) Infof(format string, args ...any) {
 	b.emit(slog.LevelDebug, format, args)
 }
 
-func (b badgerLog) Debugf(format string, args ...any) {}
+func (b badgerLog) Debugf(format string, args ...any) { b.tellGuard(format, args) }

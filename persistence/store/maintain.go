@@ -50,20 +50,24 @@ func (s *Store) brokenErr() error {
 	if s.broken != nil {
 		return fmt.Errorf("%w: %w", ErrBroken, s.broken)
 	}
-	return nil
+	return s.guard.check()
 }
 
 // damagedName is a file that describes damage which Open could not find by itself.
 const damagedName = "DAMAGED"
 
-// compactionLostRows breaks the store for good. Badger (4.9.6) completes a compaction even if
-// it failed to create one of the new tables, and the files that remain are consistent.
+// compactionLostRows breaks the store for good, since the files that remain are consistent. It is
+// for a loss that the guard has not seen.
 func (s *Store) compactionLostRows(before, after int) error {
 	s.cfg.Metrics.Damaged.Inc()
 	text := fmt.Sprintf("a compaction turned %d rows into %d", before, after)
-	path := filepath.Join(s.cfg.Dir, damagedName)
-	saving := errors.Join(os.WriteFile(path, []byte(text), 0o600), syncFile(path), syncFile(s.cfg.Dir))
+	saving := recordDamage(s.cfg.Dir, text)
 	return errors.Join(s.failDamaged(fmt.Errorf("%w: %s", ErrDamaged, text)), saving)
+}
+
+func recordDamage(dir, text string) error {
+	path := filepath.Join(dir, damagedName)
+	return errors.Join(os.WriteFile(path, []byte(text), 0o600), syncFile(path), syncFile(dir))
 }
 
 // knownDamage returns the damage that an earlier run recorded.

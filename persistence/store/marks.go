@@ -127,6 +127,10 @@ func writeMarks(dir string, order *logOrder) error {
 		}
 		m.Files = append(m.Files, mark{name, inode, born, length, sum, flushed(name)})
 	}
+	return m.save(dir)
+}
+
+func (m marks) save(dir string) error {
 	m.Check = m.check()
 	data, err := json.Marshal(m)
 	if err != nil {
@@ -162,21 +166,36 @@ func readMarks(dir string) (marks, error) {
 	return m, nil
 }
 
-func verifyMarks(dir string) error {
+// sinceMarks returns the manifest's marked length, or -1 if it is no longer the same file, and the
+// marked memtable logs that are gone.
+func sinceMarks(dir string) (from int64, gone []mark, err error) {
 	m, err := readMarks(dir)
-	if err != nil {
-		return err
+	if m.absent {
+		return manifestHeader, nil, nil
 	}
-	from := int64(-1) // the manifest's marked length, if it is still the same file
-	var gone []string
+	from = -1
 	for _, k := range m.Files {
 		there, err := k.verify(dir)
 		switch {
 		case err != nil:
-			return err
+			return -1, nil, err
 		case k.Name == manifestName && there:
 			from = k.Length
-		case k.holdsRows() && !there:
+		case k.Name != manifestName && !there:
+			gone = append(gone, k)
+		}
+	}
+	return from, gone, err
+}
+
+func verifyMarks(dir string) error {
+	from, logs, err := sinceMarks(dir)
+	if err != nil {
+		return err
+	}
+	var gone []string
+	for _, k := range logs {
+		if k.holdsRows() {
 			gone = append(gone, k.Name)
 		}
 	}

@@ -69,6 +69,9 @@ type census struct {
 func (v *View) count(ctx context.Context) (c census, err error) {
 	it := v.txn.NewIterator(badger.IteratorOptions{AllVersions: true})
 	defer it.Close()
+	if err := v.s.guard.check(); err != nil {
+		return c, err
+	}
 	var last []byte
 	for it.Rewind(); it.Valid(); it.Next() {
 		if ctx.Err() != nil {

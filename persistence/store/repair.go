@@ -7,8 +7,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-
-	"github.com/dgraph-io/badger/v4"
 )
 
 // After a failed sync, the kernel may treat the unwritten pages as clean, so that the next sync
@@ -27,8 +25,8 @@ func (s *Store) ensureWritable(ctx context.Context) error {
 	if s.broken != nil {
 		return fmt.Errorf("%w: %w", ErrBroken, s.broken)
 	}
-	if !s.needsRepair {
-		return nil
+	if err := s.guard.check(); err != nil || !s.needsRepair {
+		return err
 	}
 	if err := s.repair(ctx); err != nil {
 		return fmt.Errorf("store: repair after a failed sync: %w", err)
@@ -41,43 +39,30 @@ func (s *Store) ensureWritable(ctx context.Context) error {
 // repair replaces the memtable logs with tables, which Badger builds from memory. The manifest
 // comes first, because that also shows whether the disk works again.
 func (s *Store) repair(ctx context.Context) error {
-	path := filepath.Join(s.cfg.Dir, manifestName)
-	if err := s.rewriteManifest(path); err != nil {
+	if err := resyncManifest(s.cfg.Dir, s.sync); err != nil {
 		return err
 	}
-	if err := s.sync(path); err != nil {
+	// The kernel may have lost a part of the file. A compaction can cause a brief difference too,
+	// and the next repair then succeeds.
+	if _, err := unusedTables(s.cfg.Dir, keyCounts(s.db)); err != nil {
 		return err
 	}
 	return s.flushMemTableLocked(ctx)
 }
 
-// rewriteManifest writes the manifest over itself, unless the kernel has lost a part of it.
-// Badger only appends to the file, so it may do so meanwhile.
-func (s *Store) rewriteManifest(path string) (err error) {
-	f, err := os.OpenFile(path, os.O_RDWR, 0)
+// resyncManifest writes the manifest over itself, and syncs it. Badger only appends to the file,
+// so it may do so meanwhile.
+func resyncManifest(dir string, sync func(path string) error) error {
+	f, err := os.OpenFile(filepath.Join(dir, manifestName), os.O_RDWR, 0)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, f.Close()) }()
 	data, err := io.ReadAll(f)
-	if err != nil {
+	if err == nil {
+		_, err = f.WriteAt(data, 0)
+	}
+	if err = errors.Join(err, f.Close()); err != nil {
 		return err
 	}
-	if _, err := f.WriteAt(data, 0); err != nil {
-		return err
-	}
-	if _, err := f.Seek(0, io.SeekStart); err != nil {
-		return err
-	}
-	manifest, _, err := badger.ReplayManifestFile(f, 0, s.cfg.badger())
-	if err != nil {
-		return fmt.Errorf("read %s: %w", path, err)
-	}
-	// A compaction can cause a brief difference too. The next repair then succeeds.
-	for _, t := range s.db.Tables() {
-		if _, ok := manifest.Tables[t.ID]; !ok {
-			return fmt.Errorf("%s does not list table %d", path, t.ID)
-		}
-	}
-	return nil
+	return sync(f.Name())
 }

@@ -24,6 +24,9 @@ func (s *Store) Scan(prefix, from []byte, fn func(key, value []byte) bool) error
 		o := badger.IteratorOptions{Prefix: prefix}
 		m.below = s.read.NewIterator(o)
 		defer m.below.Close()
+		if err := s.guard.check(); err != nil {
+			return err
+		}
 		m.below.Seek(from)
 	}
 	return s.scanMerged(&m, fn)

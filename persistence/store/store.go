@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -36,8 +37,9 @@ const recoveryAdvice = "This node must not run with this data. Check the disk. "
 // everything but Frozen.Write, Maintain and Purge.
 type Store struct {
 	// immutable
-	cfg Config
-	db  *badger.DB
+	cfg   Config
+	db    *badger.DB
+	guard *guard // every read of Badger is followed by its check
 	// In managed mode a read transaction holds no snapshot and never waits for a commit, so a
 	// single one serves every read and sees the newest version of each row. The frozen overlay
 	// hides the rows of a half-written checkpoint.
@@ -92,6 +94,9 @@ func openStore(cfg Config) (*Store, error) {
 	if err := presence(cfg); err != nil {
 		return nil, err
 	}
+	if cfg.ReadOnly {
+		return openReadOnly(cfg)
+	}
 	if err := checkAccess(cfg.Dir); err != nil {
 		return nil, err
 	}
@@ -101,14 +106,18 @@ func openStore(cfg Config) (*Store, error) {
 	if err := verifyAll(cfg); err != nil {
 		return nil, err
 	}
-	options, beforeCompaction := cfg.badger(), new(atomic.Pointer[func()])
-	options.Logger = badgerLog{cfg.Logger, cfg.Metrics, beforeCompaction}
+	return openBadger(cfg)
+}
+
+func openBadger(cfg Config) (*Store, error) {
+	options, beforeCompaction, guard := cfg.badger(), new(atomic.Pointer[func()]), newGuard(cfg)
+	options.Logger, options.ReadOnly = badgerLog{cfg.Logger, cfg.Metrics, beforeCompaction, guard}, cfg.ReadOnly
 	db, err := badger.OpenManaged(options)
 	if err != nil {
 		return nil, classifyOpen(cfg.Dir, err)
 	}
 	s := &Store{
-		cfg: cfg, db: db, beforeCompaction: beforeCompaction,
+		cfg: cfg, db: db, guard: guard, beforeCompaction: beforeCompaction,
 		read: db.NewTransactionAt(math.MaxUint64, false),
 		live: newOverlay(cfg.Split),
 		ts:   db.MaxVersion(),
@@ -118,6 +127,7 @@ func openStore(cfg Config) (*Store, error) {
 	s.empty = s.ts == 0
 	s.eliding = s.empty
 	db.SetDiscardTs(s.ts)
+	guard.opened(db)
 	return s, nil
 }
 
@@ -140,7 +150,11 @@ func (s *Store) Close() error {
 	s.writer.Lock()
 	defer s.writer.Unlock()
 	s.read.Discard()
-	if err := s.db.Close(); err != nil {
+	err := s.guard.close()
+	if s.cfg.ReadOnly {
+		err = errors.Join(err, os.RemoveAll(s.cfg.Dir)) // the temporary folder
+	}
+	if err != nil {
 		return fmt.Errorf("store: close: %w", err)
 	}
 	return nil
@@ -210,6 +224,7 @@ func (s *Store) Get(key []byte) (value []byte, ok bool, err error) {
 		return nil, false, nil
 	}
 	item, err := s.read.Get(key)
+	err = cmp.Or(s.guard.check(), err)
 	if errors.Is(err, badger.ErrKeyNotFound) {
 		return nil, false, nil
 	}

@@ -37,6 +37,9 @@ func verifyAll(cfg Config) error {
 	if err := verifyMarks(cfg.Dir); err != nil {
 		return err
 	}
+	if err := correctManifest(cfg); err != nil {
+		return err
+	}
 	return verifyTables(cfg)
 }
 
@@ -69,12 +72,6 @@ func sweepEmpty(dir string) error {
 // Config.VerifyBytes.
 func verifyTables(cfg Config) error {
 	paths, total, err := presentTables(cfg)
-	if errors.Is(err, errNoTable) {
-		if err := rewindManifest(cfg, err); err != nil {
-			return err
-		}
-		paths, total, err = presentTables(cfg)
-	}
 	if err != nil {
 		return err
 	}
@@ -110,9 +107,6 @@ func verifyEach(paths []string) error {
 	return cmp.Or(errs...)
 }
 
-// errNoTable: the manifest names a table that is not there.
-var errNoTable = fmt.Errorf("%w: the manifest names a table that cannot be found", ErrDamaged)
-
 // presentTables returns the tables that the manifest names, and their total size.
 func presentTables(cfg Config) (paths []string, total int64, err error) {
 	if paths, err = manifestTables(cfg, filepath.Join(cfg.Dir, manifestName)); err != nil {
@@ -120,9 +114,6 @@ func presentTables(cfg Config) (paths []string, total int64, err error) {
 	}
 	for _, path := range paths {
 		info, err := os.Stat(path)
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil, 0, fmt.Errorf("%w: %w", errNoTable, err)
-		}
 		if err != nil {
 			return nil, 0, fmt.Errorf("store: open: %w", err)
 		}

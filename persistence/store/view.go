@@ -46,6 +46,9 @@ func (v *View) Scan(prefix, from []byte, fn func(key, value []byte) bool) error 
 	}
 	it := v.txn.NewIterator(badger.IteratorOptions{Prefix: prefix})
 	defer it.Close()
+	if err := v.s.guard.check(); err != nil {
+		return err
+	}
 	var buf []byte
 	for it.Seek(from); it.Valid(); it.Next() {
 		item := it.Item()

@@ -34,7 +34,7 @@ func (n *Node) openStorage() error {
 		opening.Go(func() {
 			l.store, errs[2*i+1] = store.Open(store.Config{
 				Dir: n.dir.StoreOf(i), Presence: presence, Split: mailbox.Part, Reserve: n.cfg.DiskReserve,
-				ReleaseSpace: n.releaseSpace, Metrics: storeMetrics.Share(), Logger: l.logger("store"),
+				ReleaseSpace: n.releaseSpace, Stop: n.fail, Metrics: storeMetrics.Share(), Logger: l.logger("store"),
 			})
 		})
 	}
