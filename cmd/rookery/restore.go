@@ -23,6 +23,7 @@ Usage:
 
   --data DIR               a new or empty directory
   --shards N               the new cluster's number of shards, 1 to 4096; by default the backup's
+  --redeliver              give devices all waiting messages again; needed after they have used an older backup
   --check                  only read the whole backup and verify it
 ` + backup.OptionsUsage
 
@@ -33,17 +34,17 @@ Usage:
   rookery recover --from DIR                     list what may be lost
   rookery recover --from DIR --data DIR --yes    list it, then recover
 
-  --from DIR    the data directory of a stopped node, which keeps its data; repeat it for each survivor
+  --from DIR    the data directory of a stopped node, which is only read; repeat it for each survivor
   --data DIR    a new or empty directory
   --shards N    the new cluster's number of shards, 1 to 4096; by default the old cluster's
 `
 
 // parseRestoreFlags adds --data and --shards to the flags, and parses them.
-func parseRestoreFlags(f *flag.FlagSet, args []string, usage string, out io.Writer) (data string, shards uint32, err error) {
+func parseRestoreFlags(f *flag.FlagSet, args []string, usage string, out io.Writer) (data string, o restore.Options, err error) {
 	f.SetOutput(io.Discard)
 	f.Func("shards", "", func(text string) error {
 		n, err := strconv.ParseUint(plaintext.Unquote(text), 10, 32)
-		if shards = uint32(n); err != nil || n < 1 || n > node.MaxShards {
+		if o.Shards = uint32(n); err != nil || n < 1 || n > node.MaxShards {
 			return fmt.Errorf("give a number from 1 to %d", node.MaxShards)
 		}
 		return nil
@@ -55,22 +56,23 @@ func parseRestoreFlags(f *flag.FlagSet, args []string, usage string, out io.Writ
 	switch err := f.Parse(args); {
 	case errors.Is(err, flag.ErrHelp):
 		fmt.Fprint(out, usage)
-		return "", 0, err
+		return "", o, err
 	case err != nil:
-		return "", 0, &usageError{err}
+		return "", o, &usageError{err}
 	case f.NArg() > 0:
-		return "", 0, &usageError{fmt.Errorf("unexpected argument %q\n\n%s", f.Arg(0), usage)}
+		return "", o, &usageError{fmt.Errorf("unexpected argument %q\n\n%s", f.Arg(0), usage)}
 	}
-	return data, shards, nil
+	return data, o, nil
 }
 
 // restoreBackup is `rookery restore`.
 func restoreBackup(ctx context.Context, args []string, std streams) error {
 	f := flag.NewFlagSet("rookery restore", flag.ContinueOnError)
 	from, check := f.String("from", "", ""), f.Bool("check", false, "")
+	redeliver := f.Bool("redeliver", false, "")
 	var options backup.Options
 	options.Flags(f)
-	data, shards, err := parseRestoreFlags(f, args, restoreUsage, std.out)
+	data, build, err := parseRestoreFlags(f, args, restoreUsage, std.out)
 	if err != nil {
 		return err
 	}
@@ -99,7 +101,8 @@ func restoreBackup(ctx context.Context, args []string, std streams) error {
 	if *check {
 		return read(backup.Discard{})
 	}
-	return buildCluster(ctx, data, shards, read, std.out)
+	build.Redeliver = *redeliver
+	return buildCluster(ctx, data, build, read, std.out)
 }
 
 // recoverCluster is `rookery recover`.
@@ -112,7 +115,7 @@ func recoverCluster(ctx context.Context, args []string, std streams) error {
 		from = append(from, path)
 		return err
 	})
-	data, shards, err := parseRestoreFlags(f, args, recoverUsage, std.out)
+	data, build, err := parseRestoreFlags(f, args, recoverUsage, std.out)
 	if err != nil {
 		return err
 	}
@@ -125,20 +128,20 @@ func recoverCluster(ctx context.Context, args []string, std streams) error {
 	}
 	survivors.Report(std.out)
 	if *yes {
-		err = buildCluster(ctx, data, shards, survivors.CopyTo, std.out)
+		err = buildCluster(ctx, data, build, survivors.CopyTo, std.out)
 	} else if data != "" {
 		err = errors.New("nothing was written; add --yes to accept these losses")
 	}
 	return errors.Join(err, survivors.Close())
 }
 
-func buildCluster(ctx context.Context, data string, shards uint32, read func(backup.Sink) error, out io.Writer) error {
-	cluster, err := restore.BuildWithShards(ctx, data, shards, time.Now, read)
+func buildCluster(ctx context.Context, data string, o restore.Options, read func(backup.Sink) error, out io.Writer) error {
+	cluster, err := o.Build(ctx, data, time.Now, read)
 	if err != nil {
 		return fmt.Errorf("nothing was restored: %w", err)
 	}
-	if shards != 0 {
-		fmt.Fprintf(out, "The new cluster's number of shards is %d.\n", shards)
+	if o.Shards != 0 {
+		fmt.Fprintf(out, "The new cluster's number of shards is %d.\n", o.Shards)
 	}
 	fmt.Fprintf(out, `
 %s is the first node of the new cluster %s.

@@ -37,9 +37,10 @@ const (
 
 // Dir is an open data directory. One goroutine changes its identity; any may read it.
 type Dir struct {
-	path string
-	lock *os.File
-	id   atomic.Pointer[identity] // the identity itself is immutable
+	path     string
+	lock     *os.File
+	readOnly bool
+	id       atomic.Pointer[identity] // the identity itself is immutable
 }
 
 // Open locks the directory and creates what a new one needs. It refuses a directory
@@ -66,16 +67,30 @@ func Open(path string) (*Dir, error) {
 	return d, nil
 }
 
+// OpenReadOnly is Open for reading an existing directory, and writes nothing. Its lock keeps a
+// node from starting there. The caller must not call the methods that change a directory.
+func OpenReadOnly(path string) (*Dir, error) {
+	lock, err := acquireShared(filepath.Join(path, lockName))
+	if err != nil {
+		return nil, err
+	}
+	d := &Dir{path: path, lock: lock, readOnly: true}
+	if err := d.load(); err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
+	return d, nil
+}
+
 func (d *Dir) load() error {
 	id, err := readIdentity(d.path)
 	switch {
-	case errors.Is(err, fs.ErrNotExist):
+	case errors.Is(err, fs.ErrNotExist) && !d.readOnly:
 		return d.create()
 	case err != nil:
 		return err
 	}
 	d.id.Store(&id)
-	if d.New() {
+	if d.New() && !d.readOnly {
 		return d.makeParts()
 	}
 	for loop := range d.ShardLoops() {
@@ -125,6 +140,9 @@ func (d *Dir) RemoveEmptyParts() {
 func (d *Dir) require(part, why string) error {
 	entries, err := os.ReadDir(d.part(part))
 	if err == nil && len(entries) > 0 {
+		if d.readOnly {
+			return nil
+		}
 		return writable(d.part(part))
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -13,6 +13,8 @@ func acquire(path string) (*os.File, error) {
 	return nil, fmt.Errorf("datadir: lock %s: %w", path, errors.ErrUnsupported)
 }
 
+func acquireShared(path string) (*os.File, error) { return acquire(path) }
+
 func release(f *os.File) error { return f.Close() }
 
 func writable(string) error { return nil }

@@ -38,6 +38,24 @@ func acquire(path string) (*os.File, error) {
 	return f, nil
 }
 
+// acquireShared takes a reader's lock, which needs no write access. It returns nil if there is no
+// file, because then no node runs there.
+func acquireShared(path string) (*os.File, error) {
+	f, err := os.Open(path)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, fmt.Errorf("datadir: lock: %w", err)
+	}
+	switch err := unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB); {
+	case errors.Is(err, unix.EWOULDBLOCK):
+		return nil, errors.Join(fmt.Errorf("%w: %s is held by %s", ErrInUse, path, holder(f)), f.Close())
+	case err != nil:
+		return nil, errors.Join(fmt.Errorf("datadir: lock %s: %w", path, err), f.Close())
+	}
+	return f, nil
+}
+
 func holder(f *os.File) string {
 	text, err := io.ReadAll(io.NewSectionReader(f, 0, 256))
 	if who := strings.TrimSpace(string(text)); err == nil && who != "" {

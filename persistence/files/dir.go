@@ -22,6 +22,8 @@ const private = 0o700
 type Config struct {
 	// Path is the folder. It is created with the first file, and its parent must exist.
 	Path string
+	// ReadOnly makes Open leave the unfinished files. The caller must only read.
+	ReadOnly bool
 	// Reserve is how many bytes must stay free on the file system.
 	Reserve int64
 	// Free returns the free bytes of a folder's file system.
@@ -42,6 +44,9 @@ type Dir struct {
 // Open deletes the unfinished files of an earlier run, and counts the others.
 func Open(cfg Config) (*Dir, error) {
 	d := &Dir{cfg: cfg, durable: map[string]bool{}}
+	if cfg.ReadOnly {
+		return d, nil
+	}
 	if err := os.RemoveAll(d.tmp()); err != nil {
 		return nil, fmt.Errorf("files: delete unfinished uploads: %w", err)
 	}

@@ -34,6 +34,8 @@ func (m Missing) String() string {
 type Config struct {
 	Dir     string
 	Missing Missing
+	// ReadOnly leaves Dir exactly as it is, and takes no lock. The caller must only read.
+	ReadOnly bool
 
 	SegmentBytes   int // size of a segment file
 	TailBytes      int // newest entries kept in memory, all groups together

@@ -282,7 +282,10 @@ func (l *Log) Stats() Stats {
 // Close syncs the log and its sync mark, and closes the files. It returns the error that broke
 // the log, if any.
 func (l *Log) Close() error {
-	err := l.SaveCheckpoints(nil) // drops unreadable retained segments, which would fail the next Open
+	var err error
+	if !l.cfg.ReadOnly {
+		err = l.SaveCheckpoints(nil) // drops unreadable retained segments, which would fail the next Open
+	}
 	if errors.Is(err, ErrClosed) {
 		return nil
 	}

@@ -20,7 +20,9 @@ func Open(cfg Config) (*Log, error) {
 	cfg = cfg.withDefaults()
 	cfg.SegmentBytes = (cfg.SegmentBytes + sector - 1) / sector * sector
 	l := &Log{cfg: cfg, disk: cfg.Disk, groups: make(map[uint32]*RaftGroup), unlock: func() error { return nil }}
-	if l.disk == nil {
+	if l.disk == nil && cfg.ReadOnly {
+		l.disk = readOnlyDisk{&osDisk{path: cfg.Dir}}
+	} else if l.disk == nil {
 		dir, err := openDir(cfg.Dir)
 		if err != nil {
 			return nil, err

@@ -16,7 +16,7 @@ func TestReleasedBackupRestoresIntoOtherShards(t *testing.T) {
 	now := time.Now()
 	answers := func(shards uint32) (all []string) {
 		dir := t.TempDir()
-		_, err := restore.BuildWithShards(t.Context(), filepath.Join(dir, "data"), shards, func() time.Time { return now },
+		_, err := restore.Options{Shards: shards}.Build(t.Context(), filepath.Join(dir, "data"), func() time.Time { return now },
 			func(to backup.Sink) error { return readBackup(t, backupFixture, backupKey, to) })
 		check(t, err)
 		s := start(t, dir)

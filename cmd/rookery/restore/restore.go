@@ -41,20 +41,21 @@ type storage struct {
 	media *files.Dir
 }
 
+// openStorage creates the storage, or else opens it read-only.
 func openStorage(dir *datadir.Dir, loop int, create bool) (s storage, err error) {
 	missing, presence := raftlog.Refuse, store.MustExist
 	if create {
 		missing, presence = raftlog.Create, store.MayCreate
 	}
 	quiet, registry := slog.New(slog.DiscardHandler), prometheus.NewRegistry()
-	if s.media, err = files.Open(files.Config{Path: dir.Media(), Reserve: store.DefaultReserve, Free: store.FreeBytes}); err != nil {
+	if s.media, err = files.Open(files.Config{Path: dir.Media(), ReadOnly: !create, Reserve: store.DefaultReserve, Free: store.FreeBytes}); err != nil {
 		return s, err
 	}
-	if s.log.Log, err = raftlog.Open(raftlog.Config{Dir: dir.LogOf(loop), Missing: missing, Metrics: raftlog.NewMetrics(registry), Logger: quiet}); err != nil {
+	if s.log.Log, err = raftlog.Open(raftlog.Config{Dir: dir.LogOf(loop), Missing: missing, ReadOnly: !create, Metrics: raftlog.NewMetrics(registry), Logger: quiet}); err != nil {
 		return s, err
 	}
 	cfg := storeConfig(dir.StoreOf(loop))
-	cfg.Presence = presence
+	cfg.Presence, cfg.ReadOnly = presence, !create
 	if s.store, err = store.Open(cfg); err != nil {
 		return s, errors.Join(err, s.log.Close())
 	}
@@ -70,13 +71,19 @@ func (s storage) close() error { return errors.Join(s.store.Close(), s.log.Close
 // Build fills an empty directory with what read gives to the sink, and begins a new era. It returns
 // the id of the new cluster. Nodes of the old one cannot join it.
 func Build(ctx context.Context, path string, now func() time.Time, read func(backup.Sink) error) (cluster string, err error) {
-	return BuildWithShards(ctx, path, 0, now, read)
+	return Options{}.Build(ctx, path, now, read)
 }
 
-// BuildWithShards is Build for a cluster with this many shards. With 0 it keeps their number.
-func BuildWithShards(ctx context.Context, path string, shards uint32, now func() time.Time, read func(backup.Sink) error) (cluster string, err error) {
+// Options change what Build makes.
+type Options struct {
+	Shards    uint32 // of the new cluster; 0 keeps their number
+	Redeliver bool   // see era.Config
+}
+
+// Build is the function Build with these options.
+func (o Options) Build(ctx context.Context, path string, now func() time.Time, read func(backup.Sink) error) (cluster string, err error) {
 	err = datadir.Build(path, func(dir *datadir.Dir) (err error) {
-		t := &target{ctx: ctx, wanted: shards, scratch: filepath.Join(dir.Path(), "old-shards")}
+		t := &target{ctx: ctx, wanted: o.Shards, scratch: filepath.Join(dir.Path(), "old-shards")}
 		if t.storage, err = openStorage(dir, 0, true); err != nil {
 			return err
 		}
@@ -90,7 +97,7 @@ func BuildWithShards(ctx context.Context, path string, shards uint32, now func()
 		if err := read(t); err != nil {
 			return err
 		}
-		if err := era.Begin(era.Config{Store: t.store, Shards: t.shards, ShardOf: t.shardOf, Now: now(), Yield: t.yield}); err != nil {
+		if err := era.Begin(era.Config{Store: t.store, Shards: t.shards, ShardOf: t.shardOf, Now: now(), Redeliver: o.Redeliver, Yield: t.yield}); err != nil {
 			return err
 		}
 		if err := t.reshard(); err != nil {

@@ -19,8 +19,8 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// Survivors are the data directories that are left of a cluster. Their logs are replayed in
-// memory only, so their nodes can still be started afterwards.
+// Survivors are the data directories that are left of a cluster. They are only read, and their
+// logs are replayed in memory.
 type Survivors struct {
 	nodes    []*survivor
 	view     *control.View      // the newest of theirs
@@ -64,7 +64,7 @@ func (s *Survivors) add(path string) error {
 	if id, err := datadir.ReadIdentity(path); err != nil || !id.Begun {
 		return cmp.Or(err, errors.New("it is not the data directory of a node"))
 	}
-	dir, err := datadir.Open(path)
+	dir, err := datadir.OpenReadOnly(path)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,174 @@
+//go:build e2e && linux
+
+package e2e
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"github.com/rookery-im/rookery/e2e/faultfs"
+)
+
+// A node flushes its memtable when it stops, and the first sync of the manifest fails. It starts
+// again with everything, also after a power cut.
+func TestManifestSyncFailsOnce(t *testing.T) {
+	t.Parallel()
+	disk := &faultDisk{Disk: faultfs.New(envSeed(t)), t: t, dir: t.TempDir()}
+	disk.mount()
+	t.Cleanup(func() { _ = disk.unmount() })
+	s := newServerIn(t, filepath.Join(disk.dir, "data"), "--shards", "2", "--checkpoint-every", "50ms")
+	s.restart()
+	p := plant(t, s)
+	eventually(t, "the store has rows", func() error {
+		if n, err := s.measure("rookery_store_rows_written_total"); err != nil || n == 0 {
+			return errors.Join(err, errors.New("not yet"))
+		}
+		return nil
+	})
+	var written, failed atomic.Bool
+	disk.SetFault(func(op faultfs.Op, name string) syscall.Errno {
+		if strings.HasPrefix(name, "MANIFEST") {
+			written.CompareAndSwap(false, op == faultfs.Write)
+			if op == faultfs.Sync && written.Load() && failed.CompareAndSwap(false, true) {
+				return syscall.EIO
+			}
+		}
+		return 0
+	})
+	s.stop()
+	s.awaitLogged("error flushing memtable")
+	disk.cut(faultfs.Some)
+	s.restart()
+	p.wantKept()
+}
+
+// Badger cannot create the table of a compaction. The node stops itself, and starts again with
+// everything.
+func TestCompactionCannotWrite(t *testing.T) {
+	t.Parallel()
+	data := filepath.Join(t.TempDir(), "data")
+	s := newServerIn(t, data, "--shards", "2", "--checkpoint-every", "50ms")
+	s.restart()
+	p := plant(t, s)
+	p.awaitOnDisk(s)
+	p.remove()
+	s.kill()
+	s.extra = []string{"--erase-within", "2s"}
+	s.restart()
+	for _, taken := range []string{"000006.sst", "000007.sst"} { // an erasure first makes five tables
+		if err := os.WriteFile(filepath.Join(data, "store", taken), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.awaitLogged("the restart loses nothing")
+	eventually(t, "the node stops", func() error {
+		if s.alive() {
+			return errors.New("it runs")
+		}
+		return nil
+	})
+	s.extra = nil
+	s.restart()
+	s.awaitLogged("correcting Badger's manifest")
+	p.wantKept()
+}
+
+// describeTree lists everything that a write would change.
+func describeTree(t *testing.T, dir string) string {
+	t.Helper()
+	var text strings.Builder
+	err := filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
+		var data []byte
+		if err == nil && info.Mode().IsRegular() {
+			data, err = os.ReadFile(path)
+		}
+		if err == nil {
+			fmt.Fprintf(&text, "%s %v %v %x\n", path, info.Mode(), info.Sys().(*syscall.Stat_t).Ctim, sha256.Sum256(data))
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text.String()
+}
+
+// The node was killed with rows in a table, in a memtable log and in the Raft log, whose end is
+// torn. Recover reads them all, from a read-only mount or not, and changes nothing.
+func TestRecoverOnlyReads(t *testing.T) {
+	t.Parallel()
+	from, readOnly := filepath.Join(t.TempDir(), "data"), t.TempDir()
+	s := newServerIn(t, from, "--shards", "2")
+	var tokens []string
+	for i, every := range []string{"50ms", "50ms", "10m"} {
+		s.extra = []string{"--checkpoint-every", every}
+		s.restart()
+		name := fmt.Sprint("marker", i)
+		tokens = append(tokens, s.people(1, name)[name+"/1"])
+		switch i {
+		case 0:
+			s.stop()
+		case 1:
+			eventually(t, "a memtable log has the account", func() error {
+				logs, err := filepath.Glob(filepath.Join(from, "store", "*.mem"))
+				for _, path := range logs {
+					if data, _ := os.ReadFile(path); strings.Contains(string(data), name) {
+						return nil
+					}
+				}
+				return errors.Join(err, errors.New("not yet"))
+			})
+			s.kill()
+			offlineRecover(t, from, tokens) // the next start flushes that log
+		}
+	}
+	file := s.mediaClient(tokens[0]).uploadText("kept")
+	if err := errors.Join(syscall.Mount(from, readOnly, "", syscall.MS_BIND, ""), syscall.Mount("", readOnly, "", syscall.MS_BIND|syscall.MS_REMOUNT|syscall.MS_RDONLY, "")); err != nil {
+		t.Fatalf("mount: %v (this test needs root)", err)
+	}
+	t.Cleanup(func() { _ = syscall.Unmount(readOnly, 0) })
+	offline(t, 1, "in use", "recover", "--from", readOnly)
+
+	// The power fails in the middle of the append of a message.
+	marks, marksErr := os.ReadFile(filepath.Join(from, "log", "LOG"))
+	torn := strings.Repeat("torn", 2000)
+	s.groupDevice(t, tokens[0]).do("POST /v1/messages", fmt.Sprintf(`{"id":%q,"to":{"user":"marker1"},"payload":%q}`, newID(), base64.StdEncoding.EncodeToString([]byte(torn))), nil)
+	s.kill()
+	segments, _ := filepath.Glob(filepath.Join(from, "log", "*.seg"))
+	data, err := os.ReadFile(segments[0])
+	clear(data[(strings.Index(string(data), torn[:40])/512+2)*512:])
+	if err := errors.Join(marksErr, err, os.WriteFile(segments[0], data, 0o600), os.WriteFile(filepath.Join(from, "log", "LOG"), marks, 0o600),
+		os.MkdirAll(filepath.Join(from, "media", "tmp", "unfinished"), 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	for _, dir := range []string{from, readOnly} {
+		offlineRecover(t, dir, tokens).mediaClient(tokens[2]).expect(file, []byte("kept"))
+	}
+	s.restart()
+	s.awaitLogged("truncated an unsynced write")
+}
+
+// offlineRecover recovers a directory into three shards, and starts the result.
+func offlineRecover(t *testing.T, from string, tokens []string) *server {
+	t.Helper()
+	before, data := describeTree(t, from+"/"), t.TempDir()
+	offline(t, 0, "2 of 2 shards", "recover", "--from", from, "--data", data, "--shards", "3", "--yes")
+	if after := describeTree(t, from+"/"); after != before {
+		t.Errorf("recover changed\n%s\ninto\n%s", before, after)
+	}
+	s := newServerIn(t, data)
+	s.restart()
+	for _, token := range tokens {
+		s.groupDevice(t, token).do("GET /v1/devices", "", nil)
+	}
+	return s
+}
