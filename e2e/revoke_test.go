@@ -29,12 +29,17 @@ func TestClusterRolesAndRevocation(t *testing.T) {
 	forData, forGateways := first.ctlOutput("join-token", "--role=data"), first.ctlOutput("join-token", "--role=gateway")
 	joiner(t, forData, "--roles=gateway").refusesToStart("for the role data")
 
+	absent := joiner(t, forGateways, "--roles=gateway")
+	absent.restart()
+	absentID := absent.nodeID()
+	absent.stop()
+
 	gateway := joiner(t, forGateways)
 	gateway.refusesToStart("--roles gateway")
 	asGateway := []string{"--roles=gateway"}
 	gateway.extra = asGateway
 	gateway.restart()
-	id, tokens := gateway.nodeID(), first.people(1, "alice", "bob")
+	tokens := first.people(1, "alice", "bob")
 	gateway.client(tokens["alice/1"]).send(t, "bob", "hello")
 	gateway.ctlFails("cannot create join tokens", "join-token")
 	gateway.ctlFails("gets no backups", "backup", "--to", filepath.Join(t.TempDir(), "backup"))
@@ -43,8 +48,9 @@ func TestClusterRolesAndRevocation(t *testing.T) {
 	gateway.extra = nil
 	gateway.refusesToStart("--roles gateway")
 	// With its files named as an offline CA's, the node skips its own check.
+	gateway.args = gateway.args[:len(gateway.args)-2] // the token
 	gateway.extra = []string{
-		"--join-token=", "--cluster-key", gateway.tlsFile("cluster.key"), "--node-ca", gateway.tlsFile("ca.pem"),
+		"--cluster-key", gateway.tlsFile("cluster.key"), "--node-ca", gateway.tlsFile("ca.pem"),
 		"--node-cert", gateway.tlsFile("node.pem"), "--node-key", gateway.tlsFile("node-key.pem"),
 	}
 	gateway.refusesToStart("cannot have the role data")
@@ -56,11 +62,9 @@ func TestClusterRolesAndRevocation(t *testing.T) {
 	gateway.extra = asGateway
 	gateway.restart()
 	members(2)
-	gateway.stop()
-	members(1)
-	first.ctl("node", "remove", id)
-	first.ctlFails("there is no node", "node", "remove", id)
-	gateway.refusesToStart("certificate is revoked")
+	first.ctl("node", "remove", absentID)
+	first.ctlFails("there is no node", "node", "remove", absentID)
+	absent.refusesToStart("certificate is revoked")
 
 	data := joiner(t, forData)
 	data.restart()

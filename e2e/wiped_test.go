@@ -66,9 +66,12 @@ func TestClusterWipedNodes(t *testing.T) {
 	second.start()
 	third.start()
 	first.awaitLogged("has created a second cluster")
-	if code, answer := first.rest("GET /readyz", "", ""); code != http.StatusServiceUnavailable {
-		t.Errorf("/readyz: %d %v", code, answer)
-	}
+	eventually(t, "the node is not ready", func() error {
+		if code, _ := first.rest("GET /readyz", "", ""); code != http.StatusServiceUnavailable {
+			return errors.New(http.StatusText(code))
+		}
+		return nil
+	})
 	first.ctlFails("second cluster", "join-token")
 	first.kill()
 

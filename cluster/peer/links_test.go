@@ -405,13 +405,13 @@ func (a *authority) sign(template *x509.Certificate, by *ecdsa.PrivateKey) (*ecd
 	return key, cert
 }
 
-func (a *authority) node(name string) *tls.Config {
+func (a *authority) node(name string, units ...string) *tls.Config {
 	uri, err := url.Parse(NodeURI("cluster", name))
 	if err != nil {
 		a.t.Fatal(err)
 	}
 	key, cert := a.sign(&x509.Certificate{
-		SerialNumber: big.NewInt(2), NotAfter: time.Now().Add(time.Hour), URIs: []*url.URL{uri},
+		SerialNumber: big.NewInt(2), Subject: pkix.Name{OrganizationalUnit: units}, NotAfter: time.Now().Add(time.Hour), URIs: []*url.URL{uri},
 		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}, a.key)
 	pool := x509.NewCertPool()
