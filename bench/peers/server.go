@@ -17,6 +17,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/rookery-im/rookery/bench/target"
 )
 
 //go:embed conf
@@ -140,10 +142,10 @@ func startServer(ctx context.Context, p peer, t tools, dir string) (_ *server, e
 	if s.dir, err = os.MkdirTemp(dir, "peer-"+p.name+"-"); err != nil {
 		return nil, fmt.Errorf("server: %w", err)
 	}
-	if s.address, err = freeAddress(); err != nil {
+	if s.address, err = target.FreeAddress(); err != nil {
 		return nil, err
 	}
-	if s.api, err = freeAddress(); err != nil {
+	if s.api, err = target.FreeAddress(); err != nil {
 		return nil, err
 	}
 	text, err := configs.ReadFile("conf/" + p.config)
@@ -160,14 +162,6 @@ func startServer(ctx context.Context, p peer, t tools, dir string) (_ *server, e
 		return nil, errors.Join(err, s.close())
 	}
 	return s, nil
-}
-
-func freeAddress() (string, error) {
-	l, err := net.Listen("tcp4", "127.0.0.1:0")
-	if err != nil {
-		return "", fmt.Errorf("server: %w", err)
-	}
-	return l.Addr().String(), l.Close()
 }
 
 // start starts the process and waits until it takes connections.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -127,7 +126,7 @@ func Self(ctx context.Context, cfg SelfConfig) (*Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("target: %w", err)
 	}
-	address, err := freeAddress()
+	address, err := FreeAddress()
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
@@ -174,7 +173,7 @@ func (n *Node) begin(ctx context.Context, cfg SelfConfig) error {
 	gossip := ""
 	if cfg.Nodes > 1 || cfg.Joinable {
 		var err error
-		if gossip, err = freeAddress(); err != nil {
+		if gossip, err = FreeAddress(); err != nil {
 			return err
 		}
 		n.own.args = append(n.own.args, "--gossip", gossip)
@@ -198,18 +197,6 @@ func (n *Node) useTLS() error {
 	n.own.args = append(n.own.args, "--tls-cert", file, "--tls-key", file)
 	n.TLS, n.Set = true, append(n.Set, "TLS for clients")
 	return os.WriteFile(file, pair, 0o600)
-}
-
-func freeAddress() (string, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", fmt.Errorf("target: %w", err)
-	}
-	address := l.Addr().String()
-	if err := l.Close(); err != nil {
-		return "", fmt.Errorf("target: %w", err)
-	}
-	return address, nil
 }
 
 // Own reports whether the node was started here, so that it may be killed.
