@@ -11,9 +11,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
-
-	"github.com/rookery-im/rookery/persistence/store"
 )
 
 // Only the probes and the page's files are open, and ctl can pass the lock.
@@ -92,7 +91,9 @@ func TestStatusCheck(t *testing.T) {
 	says("unreachable")
 
 	const maxReserve = 1 << 40
-	free, err := store.FreeBytes(t.TempDir())
+	var disk syscall.Statfs_t
+	err := syscall.Statfs(t.TempDir(), &disk)
+	free := disk.Bavail * uint64(disk.Bsize)
 	if err != nil || free > maxReserve {
 		t.Skipf("no disk-reserve makes this disk nearly full: %d bytes, %v", free, err)
 	}
