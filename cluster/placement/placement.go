@@ -13,8 +13,8 @@ import (
 const Control uint32 = 0
 
 // ShardOf returns the shard of an identity, from 1 to shards: XXH64 of its
-// bytes, modulo shards, plus one. The number of shards is fixed when a cluster
-// is created, because changing it moves nearly every identity.
+// bytes, modulo shards, plus one. Only a restore changes the number of
+// shards, because that moves nearly every identity.
 func ShardOf(identity string, shards uint32) uint32 {
 	invariant.Check(shards > 0, "placement: the number of shards is 0")
 	return uint32(xxhash.Sum64String(identity)%uint64(shards)) + 1

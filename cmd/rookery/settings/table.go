@@ -351,7 +351,7 @@ func storage() []Setting {
 		Name: "data", Doc: "Directory for all stored data",
 		kind: path(required(func(c *Config) *string { return &c.Node.Data }, "a directory")),
 	}, {
-		Name: "shards", Doc: "Number of shards. Fixed when the data directory is created",
+		Name: "shards", Doc: "Number of shards of a new cluster. To change it later, restore a backup with --shards (see docs/backup.md)",
 		kind: scalar(func(c *Config) *uint32 { return &c.Node.Shards }, within(number[uint32](), 1, node.MaxShards)),
 	}, {
 		Name: "loops", Doc: "Number of event loops. 0 means one for every two cores, up to 8. How many of them own shards is fixed when the data directory is created (see docs/loops.md)",

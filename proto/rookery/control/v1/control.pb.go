@@ -152,7 +152,7 @@ type Cluster struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// id is a UUID.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// shards is fixed for the life of the cluster: it decides each user's shard.
+	// shards decides each user's shard. Only a restore, which makes a new cluster, changes it.
 	Shards  uint32 `protobuf:"varint,2,opt,name=shards,proto3" json:"shards,omitempty"`
 	Created uint64 `protobuf:"varint,3,opt,name=created,proto3" json:"created,omitempty"` // Unix milliseconds
 	// level is the active feature level. It never falls.
