@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/membership"
 	"github.com/rookery-im/rookery/cluster/metarpc"
 	"github.com/rookery-im/rookery/cluster/mux"
@@ -129,24 +130,37 @@ func (a *Agent) leaderCandidates() []string {
 // that arrived in time.
 func (a *Agent) gatherReports(done func(status.Reports)) {
 	v := a.View()
-	reports := status.Reports{}
-	if v == nil || len(v.Members) == 0 {
-		done(reports)
+	if v == nil {
+		done(status.Reports{})
 		return
 	}
-	pending, alive := len(v.Members), a.alive()
-	for _, m := range v.Members {
+	a.askEach(v.Members, &controlpb.Request{Body: &controlpb.Request_Report{Report: &controlpb.Empty{}}}, func(responses map[string]*controlpb.Response) {
+		reports := status.Reports{}
+		for node, r := range responses {
+			reports[node] = r.GetReport()
+		}
+		done(reports)
+	})
+}
+
+// askEach sends a request to the members themselves, and calls done once with the responses
+// that arrived in time, by node.
+func (a *Agent) askEach(members []control.Member, req *controlpb.Request, done func(map[string]*controlpb.Response)) {
+	responses, pending, alive := map[string]*controlpb.Response{}, len(members), a.alive()
+	if pending == 0 {
+		done(responses)
+	}
+	for _, m := range members {
 		timeout := reportTimeout
 		if a.gossip != nil && !alive[m.Node] {
 			timeout = deadReportTimeout
 		}
-		req := &controlpb.Request{Body: &controlpb.Request_Report{Report: &controlpb.Empty{}}}
-		a.rpc.CallNode(m.Node, req, timeout, func(resp *controlpb.Response, err error) {
+		a.rpc.CallNode(m.Node, proto.CloneOf(req), timeout, func(resp *controlpb.Response, err error) { // a call numbers its request
 			if metarpc.ResponseError(resp, err) == nil {
-				reports[m.Node] = resp.GetReport()
+				responses[m.Node] = resp
 			}
 			if pending--; pending == 0 {
-				done(reports)
+				done(responses)
 			}
 		})
 	}

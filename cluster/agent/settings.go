@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/control"
-	"github.com/rookery-im/rookery/cluster/metarpc"
 	"github.com/rookery-im/rookery/internal/limits"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
@@ -51,7 +50,7 @@ func (a *Agent) SetSetting(ctx context.Context, name, value string) (pending []u
 	poll(ctx, func() bool {
 		responses, _ := a.checkSettings(ctx, waiting, next) // the value is stored, so only ask again
 		waiting = slices.DeleteFunc(slices.Clone(waiting), func(m control.Member) bool {
-			applied[m.Number] = responses[m.Number].GetSettingsVersion() >= next.GetVersion()
+			applied[m.Number] = responses[m.Node].GetSettingsVersion() >= next.GetVersion()
 			return applied[m.Number]
 		})
 		return len(waiting) == 0
@@ -84,7 +83,7 @@ func (a *Agent) putSettings(ctx context.Context, next *controlpb.Settings) (answ
 		return nil, err
 	}
 	for _, m := range members {
-		switch r := responses[m.Number]; {
+		switch r := responses[m.Node]; {
 		case r.GetSettingsVersion() >= next.GetVersion():
 			return nil, control.ErrSettingsChanged
 		case r.GetReason() != "":
@@ -97,26 +96,9 @@ func (a *Agent) putSettings(ctx context.Context, next *controlpb.Settings) (answ
 	return answered, err
 }
 
-// checkSettings returns the responses of the members that answer in time, by number.
-func (a *Agent) checkSettings(ctx context.Context, members []control.Member, s *controlpb.Settings) (map[uint16]*controlpb.Response, error) {
-	if len(members) == 0 {
-		return nil, nil
-	}
-	return await(ctx, a, limits.AnswerTimeout, func(done func(map[uint16]*controlpb.Response, error)) {
-		responses, open, alive := map[uint16]*controlpb.Response{}, len(members), a.alive()
-		for _, m := range members {
-			timeout := reportTimeout
-			if a.gossip != nil && !alive[m.Node] {
-				timeout = deadReportTimeout
-			}
-			a.rpc.CallNode(m.Node, &controlpb.Request{Body: &controlpb.Request_CheckSettings{CheckSettings: s}}, timeout, func(r *controlpb.Response, err error) {
-				if metarpc.ResponseError(r, err) == nil {
-					responses[m.Number] = r
-				}
-				if open--; open == 0 {
-					done(responses, nil)
-				}
-			})
-		}
+// checkSettings returns the responses of the members that answer in time, by node.
+func (a *Agent) checkSettings(ctx context.Context, members []control.Member, s *controlpb.Settings) (map[string]*controlpb.Response, error) {
+	return await(ctx, a, limits.AnswerTimeout, func(done func(map[string]*controlpb.Response, error)) {
+		a.askEach(members, &controlpb.Request{Body: &controlpb.Request_CheckSettings{CheckSettings: s}}, func(r map[string]*controlpb.Response) { done(r, nil) })
 	})
 }

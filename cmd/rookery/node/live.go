@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"maps"
@@ -80,7 +81,7 @@ func (v *live) apply(stored *controlpb.Settings) {
 		c.shared = maps.Clone(c.Place.SharedSettings)
 		maps.DeleteFunc(c.shared, func(name, _ string) bool { return c.applied[name] != "" })
 	}
-	was := v.Swap(c)
+	was := cmp.Or(v.Swap(c), &liveConfig{Config: n.cfg})
 	if c.applied["log-level"] != "" {
 		v.level.Store(&c.logLevel)
 	} else {
@@ -91,9 +92,6 @@ func (v *live) apply(stored *controlpb.Settings) {
 	}
 	for name, problem := range c.problems {
 		n.cfg.Log.Error("cannot apply a setting of the cluster", "setting", name, "why", problem)
-	}
-	if was == nil {
-		was = &liveConfig{Config: n.cfg}
 	}
 	if c.Conns.AcceptRate != was.Conns.AcceptRate {
 		n.first.conns.Gate.SetAcceptRate(max(1, c.Conns.AcceptRate))

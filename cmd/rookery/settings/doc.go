@@ -10,7 +10,8 @@
 //     field and sets the bounds. Errors then use the spelling that the operator used.
 //  3. Check rules that involve several settings in node.Config.Validate, and
 //     return a *node.Fault that names them.
-//  4. Run make docs.
+//  4. To let the cluster change it while nodes run, list it in node.Config.LiveField.
+//  5. Run make docs.
 //
 // Settings are printed and logged, so a value must never be a secret. Let the
 // setting name a file that holds the secret, or give it the kind hidden.
