@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 func (s *server) set(name, value string) { s.t.Helper(); s.ctl("setting", "set", name, value) }
@@ -29,7 +30,7 @@ func (s *server) expectSetting(name, value, source string) {
 func (s *server) register(user string) int {
 	c := newRest(s.address, "")
 	defer c.http.CloseIdleConnections()
-	response, err := c.request(s.t.Context(), "POST", "/v1/users", credentials(user, "correct horse"), "Content-Type: application/json")
+	response, err := c.request(s.t.Context(), "POST", "/v1/users", compact(map[string]string{"user": user, "name": user, "password": "correct horse"}), "Content-Type: application/json")
 	if err != nil {
 		return 0
 	}
@@ -41,10 +42,11 @@ func (s *server) register(user string) int {
 func (s *server) startClosed() {
 	s.t.Helper()
 	s.start()
-	for status := 0; status != http.StatusForbidden && s.alive() && s.t.Context().Err() == nil; {
-		if status = s.register("early"); status == http.StatusCreated {
-			s.t.Fatal("registration was open for a moment")
+	for status, until := 0, time.Now().Add(time.Minute); status != http.StatusForbidden; {
+		if status = s.register("early"); status/100 != 0 && status != http.StatusForbidden && status != http.StatusServiceUnavailable || time.Now().After(until) {
+			s.t.Fatalf("a registration at the start got %d", status)
 		}
+		<-time.After(2 * time.Millisecond)
 	}
 	s.waitReady()
 }

@@ -133,6 +133,8 @@ func TestClusterUpgrade(t *testing.T) {
 		return nil
 	})
 
+	gateway.ctlFails("needs cluster feature level 8", "setting", "set", "registration", "closed")
+
 	d.talkOn()
 	gateway.ctl("upgrade", "finalize")
 	for _, s := range c.nodes {
