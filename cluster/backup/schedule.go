@@ -10,10 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/internal/feature"
@@ -59,31 +56,11 @@ type lastRun struct {
 // scheduler is one node's part in the schedule. One goroutine runs it.
 type scheduler struct {
 	*Service
-	plan   Schedule
-	report atomic.Pointer[controlpb.BackupReport]
-	failed prometheus.Gauge
-
+	plan     Schedule
 	hidden   map[string]bool // see series
 	last     lastRun
 	tried    bool      // since the node started
 	dueSince time.Time // zero unless last has been seen to need a successor
-}
-
-func (s *Service) startScheduler() {
-	s.scheduler = &scheduler{Service: s, plan: *s.cfg.Schedule, hidden: map[string]bool{}, failed: prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "rookery_backup_schedule_failed", Help: "1 if the last scheduled backup was this node's, and failed.",
-	})}
-	s.cfg.Registry.MustRegister(s.scheduler.failed)
-	s.scheduler.publish(nil)
-	s.running.Go(s.scheduler.run)
-}
-
-// Report describes the schedule for the cluster's status, or is nil without one. It does not block.
-func (s *Service) Report() *controlpb.BackupReport {
-	if s.scheduler == nil {
-		return nil
-	}
-	return s.scheduler.report.Load()
 }
 
 func (s *scheduler) run() {
@@ -103,7 +80,7 @@ func (s *scheduler) run() {
 	}
 }
 
-// publish sets the metric and the report. Only the node that has failed reports the cause.
+// publish sets the report. Only the node that has failed reports the cause.
 func (s *scheduler) publish(err error) {
 	r := &controlpb.BackupReport{Holder: uint32(s.last.Holder), Location: s.last.Location, Started: max(0, s.last.Newest.Unix())}
 	if err != nil && !s.dueSince.IsZero() && time.Since(s.dueSince) >= takeOverAfter {
@@ -112,7 +89,6 @@ func (s *scheduler) publish(err error) {
 		r.Error = s.last.Error
 	}
 	s.report.Store(r)
-	s.failed.Set(float64(min(1, len(r.GetError()))))
 }
 
 func brief(err error) string {

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -76,8 +77,7 @@ type Service struct {
 	running sync.WaitGroup
 	taking  sync.Mutex   // held while this node takes a backup for ctl
 	reading sync.RWMutex // read-locked while snapshots are open
-
-	scheduler *scheduler // nil without a schedule
+	report  atomic.Pointer[controlpb.BackupReport]
 }
 
 // Start starts a Service, which the caller must close before the store.
@@ -85,14 +85,20 @@ func Start(cfg Config) *Service {
 	s := &Service{cfg: cfg, success: prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "rookery_backup_last_success_timestamp_seconds", Help: "When the cluster's last complete backup began; 0 if there was none.",
 	})}
-	cfg.Registry.MustRegister(s.success)
+	cfg.Registry.MustRegister(s.success, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "rookery_backup_schedule_failed", Help: "1 if the last scheduled backup was this node's, and failed.",
+	}, func() float64 { return float64(min(1, len(s.Report().GetError()))) }))
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	s.running.Go(s.watchSuccess)
 	if cfg.Schedule != nil {
-		s.startScheduler()
+		s.report.Store(&controlpb.BackupReport{})
+		s.running.Go((&scheduler{Service: s, plan: *cfg.Schedule, hidden: map[string]bool{}}).run)
 	}
 	return s
 }
+
+// Report describes the schedule for the cluster's status, or is nil without one. It does not block.
+func (s *Service) Report() *controlpb.BackupReport { return s.report.Load() }
 
 // Close ends all streams, and waits until their snapshots are closed.
 func (s *Service) Close() {
