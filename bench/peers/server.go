@@ -145,7 +145,7 @@ func startServer(ctx context.Context, p peer, t tools, dir string) (_ *server, e
 	if s.address, err = target.FreeAddress(); err != nil {
 		return nil, err
 	}
-	if s.api, err = target.FreeAddress(); err != nil {
+	if s.api, err = target.FreeAddress(s.address); err != nil {
 		return nil, err
 	}
 	text, err := configs.ReadFile("conf/" + p.config)

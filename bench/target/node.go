@@ -173,7 +173,7 @@ func (n *Node) begin(ctx context.Context, cfg SelfConfig) error {
 	gossip := ""
 	if cfg.Nodes > 1 || cfg.Joinable {
 		var err error
-		if gossip, err = FreeAddress(); err != nil {
+		if gossip, err = FreeAddress(n.Address); err != nil {
 			return err
 		}
 		n.own.args = append(n.own.args, "--gossip", gossip)

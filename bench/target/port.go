@@ -1,11 +1,10 @@
 package target
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"sync/atomic"
+	"slices"
 )
 
 // Servers get ports below the ephemeral range, so that no outgoing connection takes one before its
@@ -15,20 +14,17 @@ const (
 	ports     = 3000
 )
 
-var (
-	portOffset = rand.Uint32N(ports) //nolint:gosec // only keeps two benches apart
-	portsTried atomic.Uint32
-)
-
-// FreeAddress returns a loopback address whose port is free. Successive calls return different ones.
-func FreeAddress() (string, error) {
-	var err error
-	for range ports {
-		address := fmt.Sprintf("127.0.0.1:%d", firstPort+(portOffset+portsTried.Add(1))%ports)
-		var l net.Listener
-		if l, err = net.Listen("tcp4", address); err == nil {
+// FreeAddress returns a loopback address whose port is free, and that is not among those taken.
+func FreeAddress(taken ...string) (string, error) {
+	offset := rand.IntN(ports) //nolint:gosec // only keeps two benches apart
+	for i := range ports {
+		address := fmt.Sprintf("127.0.0.1:%d", firstPort+(offset+i)%ports)
+		if slices.Contains(taken, address) {
+			continue
+		}
+		if l, err := net.Listen("tcp4", address); err == nil {
 			return address, l.Close()
 		}
 	}
-	return "", errors.Join(fmt.Errorf("target: no port from %d to %d is free", firstPort, firstPort+ports-1), err)
+	return "", fmt.Errorf("target: cannot listen on any port from %d to %d", firstPort, firstPort+ports-1)
 }
