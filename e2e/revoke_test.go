@@ -29,6 +29,8 @@ func TestClusterRolesAndRevocation(t *testing.T) {
 	forData, forGateways := first.ctlOutput("join-token", "--role=data"), first.ctlOutput("join-token", "--role=gateway")
 	joiner(t, forData, "--roles=gateway").refusesToStart("for the role data")
 
+	data := joiner(t, forData) // gossip is slow to give up on a node if no other answers
+	data.restart()
 	absent := joiner(t, forGateways, "--roles=gateway")
 	absent.restart()
 	absentID := absent.nodeID()
@@ -58,16 +60,14 @@ func TestClusterRolesAndRevocation(t *testing.T) {
 		t.Error("the gateway has the CA's key")
 	}
 
-	members(1)
+	members(2)
 	gateway.extra = asGateway
 	gateway.restart()
-	members(2)
+	members(3)
 	first.ctl("node", "remove", absentID)
 	first.ctlFails("there is no node", "node", "remove", absentID)
 	absent.refusesToStart("certificate is revoked")
 
-	data := joiner(t, forData)
-	data.restart()
 	first.ctl("node", "remove", "--force", data.nodeID())
 	d.awaitEnd(data, 0, "permanently removed")
 	data.refusesToStart("certificate is revoked")
