@@ -1,8 +1,14 @@
 package agent
 
 import (
+	"log/slog"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/cluster/upgrade"
+	"github.com/rookery-im/rookery/internal/feature"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
 
@@ -16,4 +22,38 @@ func TestGatewayCannotSpeakForTheMetaGroup(t *testing.T) {
 	if !fromGateway(&controlpb.Message{Body: &controlpb.Message_Answer{Answer: r}}) || r.GetView() != nil || r.GetRecord() != nil || r.GetReport() == nil {
 		t.Errorf("its response became %v", r)
 	}
+}
+
+type upgradedDir struct{ Dir }
+
+func (upgradedDir) Level() feature.Level            { return feature.Newest }
+func (upgradedDir) RecordLevel(feature.Level) error { return nil }
+
+// A revoked node's open links end after the grace although it goes on gossiping, and it gets no new ones.
+func TestRevokedNodesAreNoPeers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := &Agent{
+			tls: &TLS{Cluster: "x"}, peers: map[string]string{"linked": "there"}, graceUntil: map[string]time.Time{},
+			upgrade: upgrade.New(upgrade.Config{Dir: upgradedDir{}, Log: slog.New(slog.DiscardHandler)}),
+		}
+		v := &control.View{Level: feature.Newest, Revoked: []string{"linked", "returning"}}
+		if err := a.upgrade.Observe(v); err != nil {
+			t.Fatal(err)
+		}
+		a.view.Store(v)
+		expect := func(peers int) {
+			t.Helper()
+			next := map[string]string{"member": "here", "linked": "there", "returning": "there"}
+			if a.dropRevoked(next); len(next) != peers || next["member"] == "" {
+				t.Errorf("peers: %v", next)
+			}
+			a.peers = next
+		}
+		expect(2)
+		<-time.After(2 * revokeGrace)
+		if !a.peersChanged.Load() {
+			t.Error("the end of the grace does not update the links")
+		}
+		expect(1)
+	})
 }
