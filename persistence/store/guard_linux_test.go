@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -228,7 +230,7 @@ func TestCompactionLosesATable(t *testing.T) {
 			t.Fatalf("the row is there: %v, %v", ok, errors.Join(err, ctx.Err()))
 		}
 	}
-	<-flushed
+	t.Log("the flush ended with", <-flushed) // the loss may come before or after its end
 	visit := func(_, _ []byte) bool { return true }
 	_, maintainErr := a.Maintain(ctx)
 	f, _ := a.Freeze()
@@ -241,4 +243,38 @@ func TestCompactionLosesATable(t *testing.T) {
 	a.expectRows(a.crashed())
 	must(t, a.Close())
 	a.expectRows(a.cfg.Dir)
+}
+
+// The guard must never mistake a healthy compaction for a loss, nor keep its old tables.
+func TestGuardPassesHealthyCompactions(t *testing.T) {
+	t.Parallel()
+	rounds := 12
+	if os.Getenv("ROOKERY_TORTURE") == "1" {
+		rounds = 400
+	}
+	c := small(fastDir(t))
+	c.ChunkBytes = mib
+	s, rng, value := open(t, c), rand.New(rand.NewPCG(1, 2)), make([]byte, 1000)
+	ctx, stop := context.WithCancel(t.Context())
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		for ctx.Err() == nil && s.guard.check() == nil {
+			runtime.Gosched()
+		}
+	})
+	defer reading.Wait()
+	defer stop()
+	for range rounds {
+		for range 1000 {
+			s.Put(key("k%06d", rng.IntN(rounds*500)), value)
+			s.Delete(key("k%06d", rng.IntN(rounds*500)))
+		}
+		frozen(t, s)
+	}
+	must(t, errors.Join(s.Purge(t.Context()), s.Close()))
+	v, err := readInventory(c.Dir)
+	must(t, err)
+	if set, differs, err := v.tables(); differs || err != nil || len(set) != len(v.present) {
+		t.Errorf("%d tables in %d files; the manifest differs: %v, %v", len(set), len(v.present), differs, err)
+	}
 }
