@@ -33,6 +33,9 @@ type live struct {
 	level     atomic.Pointer[slog.Level] // nil unless the cluster sets one
 }
 
+// Registration returns the mode in force, which the cluster may have set.
+func (n *Node) Registration() string { return n.live.Load().Registration }
+
 // open applies the saved view.
 func (v *live) open(n *Node) {
 	v.node, v.confirmed = n, make(chan struct{})
@@ -159,11 +162,7 @@ func (l *loop) followSettings() {
 func (v *live) Applied() uint64 {
 	version := v.Load().stored.GetVersion()
 	for _, l := range v.node.loops {
-		c := l.settings.Load()
-		if c == nil {
-			return 0
-		}
-		version = min(version, c.stored.GetVersion())
+		version = min(version, cmp.Or(l.settings.Load(), &liveConfig{}).stored.GetVersion())
 	}
 	return version
 }
