@@ -223,7 +223,29 @@ story("a recovery key brings back Ben's chats, a photo, the waiting message and 
   await anna.waitForTick(errand, "Read");
   assert.deepEqual([await safetyNumber(fresh), await safetyNumber(anna)], [number, number]);
   assert.equal(await anna.timeline.getByText("Your safety number").count(), 0);
+  await fresh.page.getByText("A device that you have lost stays linked").waitFor();
   await inspect(fresh, "restored");
+
+  // The lost browser is no other copy.
+  await fresh.showList();
+  await fresh.button("Your profile").click();
+  await fresh.page.getByRole("button", { name: /^Recovery key/ }).click();
+  await fresh.button("Delete the key").click();
+  await fresh.button("Delete").click();
+  await fresh.page.getByText("You have no recovery key.").waitFor();
+  await fresh.page.goto(node.url);
+  await fresh.askToLogOut();
+  await fresh.page.getByRole("alert").getByText("If you have lost them, your chats are lost for good").waitFor();
+
+  // A second tab replaces the key that the first still shows, and is closed before its own key is saved.
+  await makeKey(fresh);
+  const tab = await fresh.page.context().newPage();
+  await tab.goto(node.url);
+  for (const name of ["Show vault", "Replace the key", "Replace"]) await tab.getByRole("button", { name, exact: true }).click();
+  await fresh.page.getByRole("alert").getByText("Another tab has replaced this key").waitFor();
+  await tab.close();
+  await fresh.page.reload();
+  await fresh.page.getByText("You may not have saved your newest recovery key").waitFor();
 });
 
 story("a key that is made at the logout works until it is replaced, and can be deleted", async ({ ben, benId }) => {

@@ -53,6 +53,7 @@ func parseRecoveryKey(typed string) recoveryKey {
 		}
 		return -1
 	}, typed)
+	plain = plain[max(0, len(plain)-crockford.EncodedLen(secretSize+2)):] // a saved key may have a title
 	decoded, err := crockford.DecodeString(plain)
 	if err != nil || len(decoded) != secretSize+2 {
 		return nil

@@ -53,13 +53,13 @@ func TestTypedKeys(t *testing.T) {
 	text := key.text()
 	for _, typed := range []string{
 		text, strings.ToLower(text), strings.ReplaceAll(text, "-", " "), strings.ReplaceAll(text, "-", "\u2011"), "“" + text + "”\r\n",
-		strings.NewReplacer("0", "o", "1", "l").Replace(text), strings.ReplaceAll(text, "1", "I"),
+		strings.NewReplacer("0", "o", "1", "l").Replace(text), strings.ReplaceAll(text, "1", "I"), "Rookery recovery key of jörg at example.org:8080\n\n" + text + "\n",
 	} {
 		if !bytes.Equal(parseRecoveryKey(typed), key) {
 			t.Errorf("%q is refused", typed)
 		}
 	}
-	for _, typed := range []string{"", text[1:], text + "0", "Z" + text[1:], "Ü" + text[1:], text + text} {
+	for _, typed := range []string{"", text[1:], text + "0", "Z" + text[1:], "Ü" + text[1:]} {
 		if parseRecoveryKey(typed) != nil {
 			t.Errorf("%q is accepted", typed)
 		}

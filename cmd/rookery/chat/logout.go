@@ -77,7 +77,7 @@ func otherCopy(ctx context.Context, sdk *client.Client) (string, error) {
 	}
 	own, err := sdk.Safety(ctx, sdk.Status().Self.User)
 	if err == nil && slices.ContainsFunc(devices, func(d client.DeviceInfo) bool { return !d.Current && !slices.Contains(own.Excluded, d.Device) }) {
-		return "Another approved device keeps your account key and its own history.", nil
+		return "Another approved device keeps your account key and its own history. If you have lost it, see /recovery first.", nil
 	}
 	return "", nil
 }

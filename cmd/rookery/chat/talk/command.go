@@ -145,6 +145,9 @@ func ParseAddressed(line string) (Command, error) {
 	if err := checkRecipient(to); err != nil {
 		return Command{}, err
 	}
+	if strayKey.MatchString(text) {
+		return Command{}, errStrayKey
+	}
 	if text = strings.TrimSpace(text); text == "" {
 		return Command{Name: "to", To: to}, nil
 	}

@@ -8,6 +8,8 @@ import (
 
 const keyGroup = `[0-9A-Za-z]{4}`
 
+var errStrayKey = errors.New("not sent: that looks like a recovery key; start the line with /recover")
+
 var (
 	// strayKey matches a line that was meant for /recover, and would be sent as a message.
 	strayKey = regexp.MustCompile(`(?i)^\s+/recover\s|^\W*(recover\s+)?` + keyGroup + `(-` + keyGroup + `){7}\W*$`)
@@ -24,7 +26,7 @@ func parseRecovery(line string) (c Command, ok bool, err error) {
 	words := append(strings.Fields(line), "", "", "")
 	switch {
 	case strayKey.MatchString(line) && !strings.HasPrefix(line, "/recover"):
-		return c, true, errors.New("not sent: that looks like a recovery key; start the line with /recover")
+		return c, true, errStrayKey
 	case !strings.HasPrefix(line, "/"):
 		return c, false, nil
 	case words[0] == "/recover" && words[1] == "":

@@ -21,6 +21,9 @@ func TestRecoveryKeyStaysSecret(t *testing.T) {
 			t.Errorf("%q, or its beginning, would be saved as a draft", line)
 		}
 	}
+	if c, err := ParseAddressed("@anna " + key); err == nil {
+		t.Errorf("a key is sent to Anna: %+v", c)
+	}
 	for _, line := range []string{"well-done", "see 01935b3e-7c1a-7000-8000-5a3f1c9d2e41", "recover soon", "this text will have only four char long"} {
 		if c, err := Parse(line); err != nil || c.Text != line || MayHoldKey(line) {
 			t.Errorf("%q is taken for a key: %+v, %v", line, c, err)

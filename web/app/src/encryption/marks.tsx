@@ -4,7 +4,7 @@ import type { Protection } from "@rookery/client";
 import { useEffect } from "preact/hooks";
 import { isSuspect, type Message } from "../history/model";
 import { askForKey } from "../recovery/banners";
-import { vault } from "../recovery/state";
+import { recoveredBesideOthers, vault } from "../recovery/state";
 import { chatOf, everyChat } from "../state/chats";
 import { closePanel, openPanel } from "../state/navigation";
 import { client, me } from "../state/session";
@@ -49,6 +49,11 @@ export function DeviceBanner() {
       {approved && problem && <Dismissible name="encryption" cases={[problem]} text={describeError({ message: problem })}>{showDevices}</Dismissible>}
       {replaced && (
         <Dismissible name="certificate" cases={[replaced.time]} text="Someone with access to your account replaced this device's certificate. The device has put it back. Unlink devices that you do not know, and change your password.">
+          {showDevices}
+        </Dismissible>
+      )}
+      {recoveredBesideOthers.value && (
+        <Dismissible name="recovered" cases={[recoveredBesideOthers.value]} text="A device that you have lost stays linked, and can read new messages until you unlink it.">
           {showDevices}
         </Dismissible>
       )}

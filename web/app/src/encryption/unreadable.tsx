@@ -76,5 +76,5 @@ async function copy(message: Message): Promise<void> {
 export function Outlook({ message: { from } }: { message: Message }) {
   const sender = from === me() ? "Your other device" : isolate(nameOf(from));
   const first = deviceStatus.value?.approved === false ? "Approve this device first. " : "";
-  return <p class="hint outlook">{first}{sender} is asked to send it again, and it then appears here.</p>;
+  return <p class="hint outlook">{first}{sender} is asked to send it again. It appears here if the sending device still has it.</p>;
 }

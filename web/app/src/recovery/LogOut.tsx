@@ -1,5 +1,5 @@
 // Logging out erases this device, so it first hands over what only this device has.
-import { useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { deviceStatus } from "../encryption/state";
 import { useLoad } from "../panels/parts";
 import { plugins } from "../plugins";
@@ -9,14 +9,14 @@ import { plural } from "../text/format";
 import { closeDialog, Dialog } from "../ui/Dialog";
 import { attempt } from "../ui/toast";
 import { MakeKey } from "./create";
-import { keyUnsaved, vault } from "./state";
+import { keyUnsaved, refreshVault, vault } from "./state";
 
 /** Bounds the flush, and then the questions to the server. */
 const waitMs = 8000;
 
 const outcomes = {
   vault: "Your recovery key brings them back.",
-  device: "Another of your devices can approve a new login, and send it the chats that it has.",
+  device: "Only your other devices keep your chats. One of them can approve a new login, and send it the chats that it has. If you have lost them, your chats are lost for good.",
   empty: "",
   none: "This browser has the only copy of your chats. Without a recovery key, they are lost for good, and your safety number changes.",
   locked: "This browser has the only copy of its chats, because it cannot open your vault.",
@@ -27,7 +27,7 @@ const outcomes = {
 type Outcome = keyof typeof outcomes;
 
 function isSafe(outcome: Outcome): boolean {
-  return outcome === "vault" || outcome === "device" || outcome === "empty";
+  return outcome === "vault" || outcome === "empty";
 }
 
 /** Resolves with nothing if the work fails or takes too long. */
@@ -44,17 +44,24 @@ async function handOver(): Promise<Outcome> {
   await bounded((options) => Promise.allSettled([encryption.flush(options), recovery.flush(options)]));
   const [status, devices, own] = await Promise.all([bounded((options) => recovery.status(options)), bounded(() => account.devices()), bounded((options) => encryption.safety(me(), options))]);
   if (status?.active && status.pending === 0 && !status.offline && !status.problem && !keyUnsaved.peek()) return "vault";
-  if (own && devices?.some(({ device, current }) => !current && !own.excluded.includes(device))) return "device";
   if (chatList.peek().length === 0) return "empty";
   if (!status || status.offline || !own || !devices) return "unknown";
+  if (status.active && keyUnsaved.peek()) return "unsaved";
+  // A lost device stays linked, so another device is no proof of another copy.
+  if (devices.some(({ device, current }) => !current && !own.excluded.includes(device))) return "device";
   if (!status.active) return status.exists ? "locked" : "none";
-  return keyUnsaved.peek() ? "unsaved" : "behind";
+  return "behind";
 }
 
 export function LogOut() {
   const { exists = false, unsupported, dropped = 0 } = vault.value ?? {};
   const { value: outcome, reload } = useLoad(handOver, [exists, keyUnsaved.value]);
   const [leaving, setLeaving] = useState(false);
+  const cancel = useRef<HTMLButtonElement>(null);
+  useEffect(() => void refreshVault(), []);
+  useEffect(() => {
+    if (document.activeElement === document.body) cancel.current?.focus(); // the button that had the focus is gone
+  });
   const leave = async () => {
     // Messages may have arrived while the dialog was open.
     if (outcome && !isSafe(await handOver()) && isSafe(outcome)) return reload();
@@ -66,18 +73,20 @@ export function LogOut() {
     attempt(leave().finally(() => setLeaving(false)));
   };
   const unsent = client().outbox.length;
-  const offered = (outcome === "none" || outcome === "locked" || outcome === "unsaved") && deviceStatus.value?.approved && !unsupported;
+  const keyHelps = outcome === "none" || outcome === "locked" || outcome === "unsaved" || (outcome === "device" && !exists);
+  const offered = keyHelps && deviceStatus.value?.approved && !unsupported;
   return (
     <Dialog title="Log out?" onClose={() => leaving || closeDialog()}>
       <p>
-        This deletes your messages from this browser. {outcome && isSafe(outcome) && outcomes[outcome]}
+        This deletes your messages from this browser. {!outcome && "Checking where else they are kept…"}
+        {outcome && isSafe(outcome) && outcomes[outcome]}
         {outcome === "vault" && dropped > 0 && ` The vault lacks ${plural(dropped, "older message")}.`}
         {unsent > 0 && ` ${plural(unsent, "message")} will not be sent.`}
       </p>
       {outcome && !isSafe(outcome) && <p class="caution" role="alert">{outcomes[outcome]}</p>}
       {offered && <MakeKey exists={exists} />}
       <div class="actions">
-        <button type="button" class="button" autofocus disabled={leaving} onClick={closeDialog}>Cancel</button>
+        <button ref={cancel} type="button" class="button" autofocus disabled={leaving} onClick={closeDialog}>Cancel</button>
         <button type="button" class="button danger" disabled={!outcome || leaving} onClick={start}>
           {(!outcome || leaving) && <span class="spinner" />}
           Log out

@@ -5,7 +5,7 @@ import { me } from "../state/session";
 import { Action, Dismissible } from "../ui/banner";
 import { closeDialog, showDialog } from "../ui/Dialog";
 import { lazy } from "../ui/Panel";
-import { keyUnsaved, restoreUnfinished, restoring, vault } from "./state";
+import { keyBegun, keyUnsaved, restoreUnfinished, restoring, vault } from "./state";
 
 const EnterKey = lazy(() => import("./restore").then((m) => m.EnterKey), closeDialog);
 const RecoverySettings = lazy(() => import("./Settings").then((m) => m.RecoverySettings), closeDialog);
@@ -32,6 +32,11 @@ export function RecoveryBanner() {
           <Action label="Continue" run={askForKey} />
         </div>
       )}
+      {keyUnsaved.value && vault.value?.exists && (
+        <Dismissible name="unsaved" cases={[keyBegun.value || "unknown"]} text="You may not have saved your newest recovery key, and no earlier key works.">
+          <Action label="Show vault" run={showRecovery} />
+        </Dismissible>
+      )}
       {change && time && (
         <Dismissible name="vault" cases={[time]} text={`${changes[change]}, but not on this device. If that was not you, check your linked devices and make a new key.`}>
           <Action label="Show vault" run={showRecovery} />
@@ -50,6 +55,5 @@ export function RecoveryPrompt() {
   );
   if (!status.exists) return chatList.value.length > 0 ? prompt("offer", "Get your chats back if you lose this device.", "Set up recovery") : null;
   if (!status.active) return prompt("locked", "This device does not save its chats in your vault.");
-  if (status.problem) return prompt("problem", "Your vault has a problem.", undefined, status.problem);
-  return keyUnsaved.value ? prompt("unsaved", "You may not have saved your recovery key.") : null;
+  return status.problem ? prompt("problem", "Your vault has a problem.", undefined, status.problem) : null;
 }

@@ -11,13 +11,13 @@ import { client, me, requireConnection } from "../state/session";
 import { plural } from "../text/format";
 import { closeDialog, confirm, Dialog, showDialog } from "../ui/Dialog";
 import { attempt } from "../ui/toast";
-import { keyUnsaved, refreshVault } from "./state";
+import { keyBegun, keyUnsaved, newestKey, refreshVault } from "./state";
 
 /** The button that makes a key, or replaces the one that there is. */
-export function MakeKey({ exists }: { exists: boolean }) {
+export function MakeKey({ exists: shown }: { exists: boolean }) {
   const submit = async () => {
     requireConnection();
-    const { active } = await client().recovery.status();
+    const { active, exists } = await client().recovery.status();
     const warning = active
       ? "The old key stops working. The vault keeps your chats."
       : "This device cannot open your vault, so a new key destroys the chats in it. The new vault starts with the chats on this device.";
@@ -27,8 +27,10 @@ export function MakeKey({ exists }: { exists: boolean }) {
     // The mark comes first, because a reload during the call would lose a key that works.
     const before = keyUnsaved.peek();
     keyUnsaved.value = true;
+    keyBegun.value = String(Date.now());
     try {
-      showDialog(<NewKey recoveryKey={await client().recovery.createKey({ history, overwrite: exists && !active })} missing={missing} />);
+      const key = await client().recovery.createKey({ history, overwrite: exists && !active });
+      showDialog(<NewKey recoveryKey={key} name={nameNewKey()} missing={missing} />);
     } catch (error) {
       keyUnsaved.value = before;
       throw error;
@@ -36,7 +38,11 @@ export function MakeKey({ exists }: { exists: boolean }) {
       await refreshVault();
     }
   };
-  return <Form action={exists ? "Replace the key" : "Make a recovery key"} submit={submit} />;
+  return <Form action={shown ? "Replace the key" : "Make a recovery key"} submit={submit} />;
+}
+
+function nameNewKey(): string {
+  return (newestKey.value = crypto.getRandomValues(new Uint32Array(2)).join("-"));
 }
 
 /** The vault keeps only files that the server has. It returns the number of files that could not be put back. */
@@ -75,7 +81,14 @@ async function patiently(work: () => Promise<void>, tries = 5): Promise<void> {
   }
 }
 
-function NewKey({ recoveryKey, missing }: { recoveryKey: string; missing: number }) {
+function NewKey({ recoveryKey, name, missing }: { recoveryKey: string; name: string; missing: number }) {
+  if (newestKey.value !== name) {
+    return (
+      <Dialog title="Your recovery key">
+        <p class="error-text" role="alert">Another tab has replaced this key. Keep the key that the other tab shows.</p>
+      </Dialog>
+    );
+  }
   const saved = () => {
     keyUnsaved.value = false;
     closeDialog();

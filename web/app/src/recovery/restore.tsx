@@ -8,7 +8,7 @@ import { client, requireConnection } from "../state/session";
 import { plural } from "../text/format";
 import { closeDialog, Dialog, showDialog } from "../ui/Dialog";
 import { toast } from "../ui/toast";
-import { restoreUnfinished, restoring, typedKey } from "./state";
+import { recoveredBesideOthers, refreshVault, restoreUnfinished, restoring, typedKey } from "./state";
 
 /** After these, the same key would fail again. */
 const finalReasons = ["mistyped_recovery_key", "wrong_recovery_key", "no_vault", "vault_damaged", "vault_unsupported"];
@@ -24,7 +24,7 @@ export function EnterKey() {
     <Dialog title="Enter your recovery key">
       <Form action="Restore" submit={submit}>
         <p>The key brings back your chats and their files, and approves this device. Your safety number stays the same.</p>
-        <Field label="Recovery key" name="key" required autofocus autocapitalize="characters" spellcheck={false} maxLength={200} />
+        <Field label="Recovery key" name="key" required autofocus autocapitalize="characters" spellcheck={false} maxLength={500} />
       </Form>
     </Dialog>
   );
@@ -42,6 +42,8 @@ export async function restore(key: string, done?: () => void): Promise<void> {
     sessionStorage.removeItem(typedKey);
     restoreUnfinished.value = false;
     done?.();
+    void refreshVault();
+    void client().account.devices().then((all) => (recoveredBesideOthers.value = all.length > 1 ? String(Date.now()) : ""), () => undefined);
     if (approved && damaged === 0) toast("Your chats are back.");
     else showDialog(<PartlyRestored damaged={damaged} approved={approved} />);
   } catch (error) {

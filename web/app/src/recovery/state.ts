@@ -8,14 +8,31 @@ import { attempt } from "../ui/toast";
 
 export const vault = signal<VaultStatus | undefined>(undefined);
 
-/** A flag that all tabs share, and that outlives a reload. */
-function storedFlag(name: string): Signal<boolean> {
+/** A text that all tabs share, and that outlives a reload. */
+function storedText(name: string): Signal<string> {
   const key = accountPrefix + name;
-  const flag = signal(localStorage.getItem(key) !== null);
-  effect(() => (flag.value ? localStorage.setItem(key, "yes") : localStorage.removeItem(key)));
-  addEventListener("storage", () => (flag.value = localStorage.getItem(key) !== null));
+  const text = signal(localStorage.getItem(key) ?? "");
+  effect(() => (text.value ? localStorage.setItem(key, text.value) : localStorage.removeItem(key)));
+  addEventListener("storage", () => (text.value = localStorage.getItem(key) ?? ""));
+  return text;
+}
+
+function storedFlag(name: string): Signal<boolean> {
+  const text = storedText(name);
+  const flag = signal(text.peek() !== "");
+  effect(() => void (flag.value = text.value !== ""));
+  effect(() => void (text.value = flag.value ? "yes" : ""));
   return flag;
 }
+
+/** When a tab last began to make a key. */
+export const keyBegun = storedText("keyBegun");
+
+/** Names the newest key that any tab has made. It is no secret. */
+export const newestKey = storedText("newestKey");
+
+/** The time of the last recovery here, if other devices were linked then. */
+export const recoveredBesideOthers = storedText("recoveredBesideOthers");
 
 /** A key was made here, and the user has not said that it is saved. */
 export const keyUnsaved = storedFlag("keyUnsaved");
