@@ -124,6 +124,12 @@ func TestClusterIgnoresStrangers(t *testing.T) {
 	tokens := s.people(1, "alice", "bob")
 	until("a node outside this cluster calls", "node.rookery.internal")
 	s.waitReady()
+	eventually(t, "the status names the caller", func() error {
+		if text := s.ctlOutput("status"); !strings.Contains(text, "DEGRADED: node 1: a node outside this cluster") {
+			return errors.New(text)
+		}
+		return nil
+	})
 	if sent := s.client(tokens["alice/1"]).send(t, "bob", "hello"); sent.Order != 1 {
 		t.Errorf("%+v", sent)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -17,7 +18,9 @@ import (
 func (n *Node) startMaintenance(ctx context.Context) {
 	if n.enroll != nil {
 		n.running.Go(func() { n.enroll.Run(ctx) })
-		n.running.Go(func() { callWatcher{n}.run(ctx) })
+		calls := callWatcher{n, new(atomic.Bool)}
+		n.checks.Add(calls.problem)
+		n.running.Go(func() { calls.run(ctx) })
 	}
 	passes := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Namespace: "rookery", Subsystem: "store", Name: "erasures_total", Help: "Passes that erase deleted data from the log and the store, by result.",

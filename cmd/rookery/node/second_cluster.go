@@ -3,9 +3,11 @@ package node
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/agent"
+	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/cmd/rookery/enroll"
 	"github.com/rookery-im/rookery/internal/limits"
 )
@@ -27,7 +29,10 @@ func (n *Node) checkVacant() error {
 // callWatcher notices a second cluster that checkVacant has missed, because the old members were
 // down or cut off. Their calls cannot be verified, so they stop only a cluster that has nothing:
 // one node, and no account.
-type callWatcher struct{ n *Node }
+type callWatcher struct {
+	n      *Node
+	called *atomic.Bool // the cluster serves on although it is called
+}
 
 const (
 	// joinerShowsWithin is how long gossip may take to list a new node that is already calling.
@@ -40,11 +45,25 @@ func (w callWatcher) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
+		case <-time.After(warnOfCallsEvery):
+			w.called.Store(false)
 		case caller := <-w.n.enroll.LinkAttempts():
 			if w.alone() && pause(ctx, joinerShowsWithin) && w.alone() {
 				w.judge(ctx, caller.String())
+			} else {
+				w.called.Store(false)
 			}
 		}
+	}
+}
+
+func (w callWatcher) problem() *status.Problem {
+	if !w.called.Load() {
+		return nil
+	}
+	return &status.Problem{
+		Kind: "cluster", Cause: "a node outside this cluster calls it as a member of its own",
+		Next: "If this node lost its data directory, stop it, and rejoin with an empty directory and --join-token. After a restore, stop the old nodes.",
 	}
 }
 
@@ -61,6 +80,7 @@ func (w callWatcher) judge(ctx context.Context, caller string) {
 	case len(users) > 0:
 		w.n.cfg.Log.Warn("a node outside this cluster calls this address as a member of its own. If this node lost its data directory, it serves a second cluster: "+
 			"stop it, and rejoin with an empty directory and --join-token. After a restore, stop the old nodes", "caller", caller)
+		w.called.Store(true)
 		pause(ctx, warnOfCallsEvery)
 	default:
 		w.n.agent.Displace(fmt.Errorf("%w: a node at %s calls this address as a member of another. Stop this node and empty its data directory. %s. "+
