@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -154,6 +155,21 @@ func TestSettingsMoveTheWebhook(t *testing.T) {
 	if strings.Contains(s.logged(), "hush") {
 		t.Error("the log has the URL's query")
 	}
+
+	// A typo in the URL fills the queue.
+	s.set("webhook-url", "http://"+freeAddress(t))
+	s.set("webhook-queue-size", "4KiB")
+	users := 0
+	eventually(t, "the status reports the dropped events", func() error {
+		for range 20 {
+			users++
+			s.people(1, fmt.Sprint("user", users))
+		}
+		if text := s.ctlOutput("status"); !strings.HasPrefix(text, "DEGRADED: node 1: it drops webhook events") {
+			return errors.New(text)
+		}
+		return nil
+	})
 }
 
 // Closed registration reaches gateways, nodes that join or were down, and restored clusters.

@@ -74,6 +74,7 @@ func TestClusterWipedNodes(t *testing.T) {
 	})
 	first.ctlFails("second cluster", "join-token")
 	first.kill()
+	first.refusesToStart("refusing to serve a second cluster")
 
 	second.waitReady()
 	first.wipe()

@@ -30,6 +30,11 @@ func TestSummaryOfAReplicatedCluster(t *testing.T) {
 			v.Members[0].Roles = []string{control.RoleData, control.RoleGateway}
 			delete(r, "d")
 		},
+		"DEGRADED: all data has three replicas, but 1 of 4 nodes is unreachable (node 4), and node 1 has its address": func(v *control.View, r Reports) {
+			v.Members[0].Roles = []string{control.RoleData, control.RoleGateway}
+			v.Members[0].Peer, v.Members[3].Peer = "10.0.0.1:7947", "10.0.0.1:7947"
+			delete(r, "d")
+		},
 	} {
 		v := viewOf("abcd", []uint16{1, 2, 3}, []uint16{1, 2, 3})
 		v.Members[3].Roles = []string{control.RoleGateway}

@@ -48,6 +48,9 @@ func (s Cluster) Summary() string {
 			}
 			return ifAllReachable
 		case 1:
+			if lost, successor := s.replaced(); lost != 0 {
+				return fmt.Sprintf("%s is unreachable (node %d), and node %d has its address now. Run `rookery ctl node remove %[2]d`.", down, lost, successor)
+			}
 			return fmt.Sprintf("%s is unreachable (%s). Start it, or remove it.", down, unreachable[0])
 		}
 		return fmt.Sprintf("%s are unreachable (%s). Start at least one of them.", down, strings.Join(unreachable, ", "))
@@ -76,6 +79,17 @@ func (s Cluster) Summary() string {
 		return "DEGRADED: some media files may have fewer than three copies. " + advice("The nodes are checking and copying them. If this lasts, check their logs.")
 	}
 	return "DEGRADED: some replicas are missing or behind. " + advice("Replicas are moving or catching up.")
+}
+
+// replaced returns an unreachable member and the one that answers at its address, or zeros.
+func (s Cluster) replaced() (lost, successor uint16) {
+	for _, m := range s.Members {
+		i := slices.IndexFunc(s.Members, func(other Member) bool { return other.Answers && other.Peer == m.Peer })
+		if !m.Answers && m.Peer != "" && i >= 0 {
+			return m.Number, s.Members[i].Number
+		}
+	}
+	return 0, 0
 }
 
 // hasLeader reports whether a group has a leader that can commit. A leader that has

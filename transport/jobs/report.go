@@ -73,6 +73,13 @@ func (r *report) overflowed() {
 	r.warn(&r.fullAt, "a job queue is full; dropping new jobs")
 }
 
+// DroppedSince reports whether a queue was full, or its jobs expired, after a time. It may miss the
+// drops that follow another within logEvery. Any goroutine may call it.
+func (r *Runner) DroppedSince(queue job.Queue, since time.Time) bool {
+	full, expiry := r.reports[queue].fullAt.Load(), r.reports[queue].expiryAt.Load()
+	return full != nil && full.After(since) || expiry != nil && expiry.After(since)
+}
+
 func (r *report) warn(last *atomic.Pointer[time.Time], msg string, args ...any) {
 	if was := last.Load(); was == nil || time.Since(*was) >= logEvery {
 		if now := time.Now(); last.CompareAndSwap(was, &now) {

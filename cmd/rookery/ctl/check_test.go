@@ -50,6 +50,9 @@ func TestCheck(t *testing.T) {
 			t.Errorf("%s: %v\n%s", c.name, err, text)
 		}
 	}
+	if _, err := newFake(t, stopped).call(t, "status", "--wait", "0s"); !errors.Is(err, errNotOK) {
+		t.Errorf("--wait alone: %v", err)
+	}
 	for _, line := range []string{"drain --check", "status --metrics a:1", "status --check --metrics a", "drain --cancel", "node remove 3 --cancel --force"} {
 		if _, err := newFake(t).call(t, strings.Fields(line)...); !errors.Is(err, ErrUsage) {
 			t.Errorf("%s: %v", line, err)

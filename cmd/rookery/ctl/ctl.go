@@ -12,6 +12,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -35,7 +36,7 @@ Usage:
 Commands:
   status [--json]            show members, replicas, and what losing a node would lose
        [--check]             exit with 0 only if the cluster is OK
-       [--wait 5m]           with --check: how long to wait for that
+       [--wait 5m]           wait this long for that; it implies --check
        [--metrics HOST:PORT] with --check: ask the metrics address of every node of that name
   join-token [--json]        print a token for rookery serve --join-token on a new node
        [--ttl 1h]            how long nodes can join with it, 7d at most
@@ -188,6 +189,7 @@ func (c *call) parse(args []string) (words []string, err error) {
 			return nil, err
 		}
 		if f.NArg() == 0 {
+			c.check = c.check || waits && slices.Equal(words, []string{"status"}) // a script must not go on unchecked
 			if !waits && !c.check {
 				c.wait = 10 * time.Minute
 			}

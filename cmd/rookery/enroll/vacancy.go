@@ -21,6 +21,8 @@ const (
 	// calledFile keeps the refusal for later starts. The calls end when the operator removes the
 	// lost member, and a service manager may still be restarting the node.
 	calledFile = "member-address"
+	// secondFile keeps a node that has created a second cluster from serving it after a restart.
+	secondFile = "second-cluster"
 )
 
 // Rejoin tells the operator how a node returns to its cluster after the loss of its data directory.
@@ -43,6 +45,20 @@ func (d Dir) CheckVacant(address string) error {
 	}
 	return errors.Join(fmt.Errorf("refusing to create a second cluster: another node has called %s as a member of its cluster, so this node has lost its data directory. "+
 		"%s. To create a new cluster here instead, stop the old nodes and delete %s", address, Rejoin, d.Path(calledFile)), unsaved)
+}
+
+// MarkSecond records that the members of another cluster call this node, which is alone.
+func (d Dir) MarkSecond(caller string) error {
+	return d.Write(map[string][]byte{secondFile: []byte("A node at " + caller + " has called this node as a member of another cluster.\n")})
+}
+
+// CheckNotSecond fails after MarkSecond.
+func (d Dir) CheckNotSecond() error {
+	if !d.Has(secondFile) {
+		return nil
+	}
+	return fmt.Errorf("refusing to serve a second cluster: this node has lost its data directory, and has created a cluster at the address of a member of another. "+
+		"Empty its data directory. %s. To keep the new cluster instead, stop the old nodes and delete %s", Rejoin, d.Path(secondFile))
 }
 
 // awaitLink returns the address of the first node that tries to open a link within listenFor, or "".

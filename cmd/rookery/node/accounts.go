@@ -50,7 +50,7 @@ func (c Config) checkAccounts(check func(ok bool, settings, problem string, args
 	asked := c.Registration == "webhook"
 	check(!asked || c.Webhook.URL != "", "registration,registration-webhook", "a URL to ask is needed when registration is webhook")
 	check(!asked || c.Webhook.SecretFile != "", "registration,registration-webhook-secret-file", "a file with a secret is needed when registration is webhook")
-	check(asked || c.Webhook == Webhook{}, "registration,registration-webhook,registration-webhook-secret-file", "a webhook is configured, but registration is %s", c.Registration)
+	check(asked || c.Webhook == Webhook{}, "registration,registration-webhook,registration-webhook-secret-file", "a webhook is configured, but registration is %s; set it to webhook, which `rookery ctl setting` can override", c.Registration)
 	if c.Webhook.URL != "" {
 		_, err := callout.Parse(c.Webhook.URL)
 		check(err == nil, "registration-webhook", "%v", err)

@@ -66,7 +66,7 @@ func (p ClusterConfig) checkEnrollment(check func(ok bool, settings, problem str
 	if p.Init != "" {
 		_, err := initAddress(p.Init)
 		check(err == nil, "init-cluster", "give the IP address at which other nodes reach this machine, such as 10.0.0.1 or 10.0.0.1:7946")
-		check(p.JoinToken == "" && len(p.Join) == 0, "init-cluster,join-token,join", "only the first node has init-cluster, and it joins no other")
+		check(p.JoinToken == "" && len(p.Join) == 0, "init-cluster,join-token,join", "only the first node has init-cluster, and it joins no other; to join, remove init-cluster")
 		check(p.ownCA, "init-cluster", otherwise)
 	}
 	if p.JoinToken != "" {

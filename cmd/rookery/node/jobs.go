@@ -1,11 +1,29 @@
 package node
 
-import "github.com/rookery-im/rookery/transport/jobs"
+import (
+	"time"
+
+	"github.com/rookery-im/rookery/cluster/status"
+	"github.com/rookery-im/rookery/internal/job"
+	"github.com/rookery-im/rookery/transport/jobs"
+)
+
+// dropsShownFor is how long the status reports that webhook events were dropped.
+const dropsShownFor = 3 * time.Minute
 
 // openJobs builds the runner for the jobs of all shards. Features add their handlers to it.
 func (n *Node) openJobs() error {
 	n.jobs = jobs.New(jobs.Config{
 		Now: n.clock.LatestMillis, Expiry: n.clock.ExpiryMillis, Log: n.cfg.Log.With("part", "jobs"), Registry: n.registry,
+	})
+	n.checks.Add(func() *status.Problem {
+		if !n.jobs.DroppedSince(job.Webhooks, time.Now().Add(-dropsShownFor)) {
+			return nil
+		}
+		return &status.Problem{
+			Kind: "webhook", Cause: "it drops webhook events, because their queue is full or they have expired",
+			Next: "Check webhook-url and its receiver; the node's log has the last error.",
+		}
 	})
 	return nil
 }

@@ -176,13 +176,14 @@ func (v *live) Check(values map[string]string) string {
 func (v *live) Shared() map[string]string { return v.Load().shared }
 
 func (v *live) problem() *status.Problem {
-	problems := slices.Compact(slices.Sorted(maps.Values(v.Load().problems)))
+	byName := v.Load().problems
+	problems := slices.Compact(slices.Sorted(maps.Values(byName)))
 	if len(problems) == 0 {
 		return nil
 	}
 	return &status.Problem{
 		Kind: "setting", Cause: "it cannot apply a setting of the cluster (" + strings.Join(problems, "; ") + ")",
-		Next: "Restart it with what the setting needs, or run `rookery ctl setting unset`.",
+		Next: "Restart it with what the setting needs, or run `rookery ctl setting unset " + slices.Min(slices.Collect(maps.Keys(byName))) + "`.",
 	}
 }
 

@@ -16,6 +16,9 @@ import (
 // runs before the directory records a start. A restored directory is not new, and a cluster
 // without TLS is on one machine, where gossip finds the mistake within seconds.
 func (n *Node) checkVacant() error {
+	if err := enroll.In(n.cfg.Data).CheckNotSecond(); err != nil {
+		return err
+	}
 	p := n.cfg.Place
 	_, port := agent.SplitHost(p.Peer)
 	creates := n.dir.New() && n.dir.Number() == 0 && len(p.Join) == 0
@@ -83,8 +86,11 @@ func (w callWatcher) judge(ctx context.Context, caller string) {
 		w.called.Store(true)
 		pause(ctx, warnOfCallsEvery)
 	default:
-		w.n.agent.Displace(fmt.Errorf("%w: a node at %s calls this address as a member of another. Stop this node and empty its data directory. %s. "+
-			"To keep the new cluster instead, stop the old nodes and restart this one", agent.ErrDisplaced, caller, enroll.Rejoin))
+		if err := enroll.In(w.n.cfg.Data).MarkSecond(caller); err != nil {
+			w.n.cfg.Log.Error("cannot record that this is a second cluster", "err", err)
+		}
+		w.n.agent.Displace(fmt.Errorf("%w: a node at %s calls this address as a member of another. Stop this node and empty its data directory. %s",
+			agent.ErrDisplaced, caller, enroll.Rejoin))
 	}
 }
 

@@ -27,8 +27,8 @@ type EventsConfig struct {
 func (c EventsConfig) check(check func(ok bool, settings, problem string, args ...any)) {
 	check(c.QueueBytes >= 0, "webhook-queue-size", "%d is negative", c.QueueBytes)
 	if c.URL == "" {
-		check(len(c.Types) == 0, "webhook-url,webhook-events", "events are given, but no URL")
-		check(len(c.Users) == 0, "webhook-url,webhook-users", "users are given, but no URL")
+		check(len(c.Types) == 0, "webhook-url,webhook-events", "events are given, but no URL; give a URL, or unset the events too")
+		check(len(c.Users) == 0, "webhook-url,webhook-users", "users are given, but no URL; give a URL, or unset the users too")
 		return
 	}
 	err := webhooks.CheckURL(c.URL)

@@ -9,6 +9,8 @@ import (
 	"io"
 	"text/tabwriter"
 	"time"
+
+	"github.com/rookery-im/rookery/internal/limits"
 )
 
 const (
@@ -68,6 +70,8 @@ func Run(args []string, out io.Writer) error {
 		return fmt.Errorf("%w (rookery plan --help lists the flags)", err)
 	case flags.NArg() > 0:
 		return fmt.Errorf("plan takes only flags, and got %q; quote a value that has a space", flags.Arg(0))
+	case l.online > limits.Devices:
+		return fmt.Errorf("--online: a user has at most %d devices; for a share of the users, write %g%%", limits.Devices, l.online)
 	case l.waiting > 1:
 		return errors.New("--waiting: must be at most 100%")
 	}

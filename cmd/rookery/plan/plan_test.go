@@ -50,7 +50,7 @@ func TestNumbersAsPeopleWriteThem(t *testing.T) {
 	}
 	for _, args := range [][]string{
 		{"--users", "0"}, {"--users", "-5"}, {"--users", "1,5"}, {"--users", "NaN"}, {"--users", "1e400"}, {"--users", "5GiB"},
-		{"--retention", "-1h"}, {"--retention", "1000y"}, {"--latency", "20"}, {"--waiting", "5"}, {"--bench", "missing.json"},
+		{"--retention", "-1h"}, {"--retention", "1000y"}, {"--latency", "20"}, {"--waiting", "5"}, {"--online", "20"}, {"--bench", "missing.json"},
 	} {
 		if err := Run(args, &bytes.Buffer{}); err == nil || !strings.Contains(err.Error(), args[0][1:]) {
 			t.Errorf("%q: %v", args, err)
