@@ -176,3 +176,22 @@ func TestScheduledBackupFails(t *testing.T) {
 	}
 	expect(0, "by node 1")
 }
+
+// Any node may make the next backup, so all need the key that the operator has kept.
+func TestClusterShowsDifferentBackupKeys(t *testing.T) {
+	t.Parallel()
+	c, to := &cluster{t: t}, t.TempDir()
+	for _, key := range []string{"the first node's long key", "the second node's long key"} {
+		file := filepath.Join(t.TempDir(), "key")
+		if err := os.WriteFile(file, []byte(key), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		c.add("--shards=1", "--backup-to", to, "--backup-key-file", file)
+	}
+	eventually(t, "the status lists the keys", func() error {
+		if out := c.nodes[0].ctlOutput("status"); strings.Count(out, "\nbackup-key-file  key ") != 2 || strings.Contains(out, "long key") {
+			return fmt.Errorf("it says %s", out)
+		}
+		return nil
+	})
+}

@@ -207,6 +207,7 @@ func TestClientsOutliveTheirCluster(t *testing.T) {
 		old.kill()
 	}
 	data = t.TempDir()
+	offline(t, 2, "is inside", "recover", "--from", from, "--data", filepath.Join(from, "new"), "--yes")
 	offline(t, 1, "What may be lost", "recover", "--from", from, "--data", data)
 	offline(t, 0, "4 of 4 shards and 1 media", "recover", "--from", from, "--data", data, "--yes")
 	s = clusterIn(t, data).nodes[0]

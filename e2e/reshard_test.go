@@ -92,6 +92,21 @@ func TestRestoreIntoOtherShards(t *testing.T) {
 				t.Errorf("%s has %s, and had %s", name, got, unread[name])
 			}
 		}
+		var listed struct {
+			Conversations []struct {
+				Conversation struct{ Group string }
+				Order        uint64 `json:",string"`
+			}
+		}
+		devices["bob"].do("GET /v1/conversations", "", &listed)
+		for _, c := range listed.Conversations {
+			if c.Conversation.Group == group { // the listed order is the era's floor
+				devices["bob"].do("POST /v1/messages/read", fmt.Sprintf(`{"conversation":{"group":%q},"order":"%d"}`, group, c.Order), nil)
+			}
+		}
+		if got := devices["bob"].unreadCounts(); got == unread["bob"] {
+			t.Errorf("bob has read the listed order, and still has %s", got)
+		}
 		leaver.moveTo(s)
 		last = say("restored")
 		alice.tell(channel, "after "+shards)
@@ -111,10 +126,10 @@ func TestRestoreIntoOtherShards(t *testing.T) {
 		s.expectStatus(409, "POST /v1/users", "", `{"user":"carol","name":"C","password":"correct horse"}`)
 		s.mediaClient(tokens["bob/1"]).expectVault(vault.Version, file)
 		s.mediaClient(tokens["bob/1"]).expect(file, []byte("kept"))
-		listed, err := s.operator([]string{"user", "list"})
+		users, err := s.operator([]string{"user", "list"})
 		for _, name := range names {
-			if strings.Count(listed, "\n"+name+" ") != 1 {
-				t.Errorf("%s is not listed once: %v\n%s", name, err, listed)
+			if strings.Count(users, "\n"+name+" ") != 1 {
+				t.Errorf("%s is not listed once: %v\n%s", name, err, users)
 			}
 		}
 		hooks.awaitEvents(accepted)

@@ -31,7 +31,8 @@ func (c *conv) lostUpTo(order uint64) bool {
 }
 
 // fromOtherRestore reports whether an order was given after a restore that this cluster does not
-// descend from. That may have been of an older backup, so its reader may lack earlier orders.
+// descend from. That may have been of an older backup, so its reader may lack earlier orders. The
+// floor itself is this cluster's: the conversation list gives it as a group's last order.
 func (t *stepper) fromOtherRestore(c *conv, order uint64) bool {
 	last := c.lastOrder
 	for _, r := range c.undelivered {
@@ -39,7 +40,7 @@ func (t *stepper) fromOtherRestore(c *conv, order uint64) bool {
 			last = r.GetFirst() - 1
 		}
 	}
-	return last < order && order <= t.ctx.Era.Floor() && !actor.SameEra(last, order)
+	return last < order && order < t.ctx.Era.Floor() && !actor.SameEra(last, order)
 }
 
 // ListsGroup reports whether a user's rows are those of this account, and list it as a member.

@@ -172,7 +172,7 @@ func Open(ctx context.Context, folder Folder, key string) (io.Reader, error) {
 	a := &archive{ctx: ctx, folder: folder}
 	text, err := a.get(manifestName, maxManifest)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("it has no %s, so it is not a backup, or one that was interrupted", manifestName)
+		return nil, fmt.Errorf("it has no %s, so it is not a backup, or one that was interrupted. If it holds several backups, name the folder of one", manifestName)
 	} else if err != nil {
 		return nil, err
 	}

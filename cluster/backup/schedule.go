@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -211,4 +212,12 @@ func (s *scheduler) attempt(ctx context.Context, v *control.View) {
 		last.Error = brief(fmt.Errorf("%s: %w", s.plan.To, err))
 		s.cfg.Log.Error("the scheduled backup has failed", "err", last.Error)
 	}
+}
+
+// KeyName tells keys apart in the status. Its 16 bits are too few to confirm a guess.
+func (s *Schedule) KeyName() string {
+	if s.Key == "" {
+		return "no key"
+	}
+	return fmt.Sprintf("key %.2x", sha256.Sum256([]byte("rookery backup key name "+s.Key)))
 }

@@ -38,8 +38,10 @@ type streams struct {
 // command is a subcommand. It returns a usageError for wrong arguments.
 type command struct {
 	name, args, doc string
-	run             func(ctx context.Context, args []string, std streams) error
+	run             runFunc
 }
+
+type runFunc func(ctx context.Context, args []string, std streams) error
 
 func commands() []command {
 	return []command{
@@ -47,10 +49,10 @@ func commands() []command {
 		{"chat", "[flags]", "chat in this terminal", func(ctx context.Context, args []string, std streams) error {
 			return runChat(ctx, args, std.in, std.out, std.err)
 		}},
-		{"ctl", "[--admin ADDR] COMMAND", "manage a running node (rookery ctl lists the commands)", control},
-		{"tls", "init|node --data DIR", "create the certificates that cluster nodes use", tlsFiles},
-		{"restore", "--from BACKUP --data DIR", "make a new cluster from a backup", restoreBackup},
-		{"recover", "--from DIR --data DIR", "make a new cluster from the last surviving node", recoverCluster},
+		{"ctl", "[--admin ADDR] COMMAND", "manage a running node (rookery ctl lists the commands)", interruptible(control)},
+		{"tls", "init|node --data DIR", "create the certificates that cluster nodes use", interruptible(tlsFiles)},
+		{"restore", "--from BACKUP --data DIR", "make a new cluster from a backup", interruptible(restoreBackup)},
+		{"recover", "--from DIR --data DIR", "make a new cluster from the last surviving node", interruptible(recoverCluster)},
 		{"config", "[flags]", "print the configuration that serve would run with", config},
 		{"bench", "SCENARIO [flags]", "measure a node (rookery bench lists the scenarios)", measure},
 		{"plan", "[flags]", "size a deployment", sizeDeployment},

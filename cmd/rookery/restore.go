@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
+	"os"
 	"strconv"
 	"time"
 
@@ -13,6 +15,7 @@ import (
 	"github.com/rookery-im/rookery/cmd/rookery/node"
 	"github.com/rookery-im/rookery/cmd/rookery/restore"
 	"github.com/rookery-im/rookery/internal/plaintext"
+	"github.com/rookery-im/rookery/persistence/datadir"
 )
 
 const restoreUsage = `Make the data directory of a new one-node cluster from a backup (docs/backup.md).
@@ -83,6 +86,11 @@ func restoreBackup(ctx context.Context, args []string, std streams) error {
 	if err != nil {
 		return &usageError{err}
 	}
+	if dir, ok := folder.(backup.Directory); ok {
+		if err := checkOutside(string(dir), "--data", data); err != nil {
+			return err
+		}
+	}
 	stream, err := backup.Open(ctx, folder, key)
 	if err != nil {
 		return fmt.Errorf("%s: %w", *from, err)
@@ -122,6 +130,11 @@ func recoverCluster(ctx context.Context, args []string, std streams) error {
 	if len(from) == 0 || *yes && data == "" {
 		return &usageError{fmt.Errorf("recover reads the surviving directory at --from, and writes a new one at --data\n\n%s", recoverUsage)}
 	}
+	for _, dir := range from {
+		if err := cmp.Or(checkOutside(dir, "--data", data), checkOutside(dir, "TMPDIR", os.TempDir())); err != nil {
+			return err
+		}
+	}
 	survivors, err := restore.OpenSurvivors(from)
 	if err != nil {
 		return err
@@ -133,6 +146,14 @@ func recoverCluster(ctx context.Context, args []string, std streams) error {
 		err = errors.New("nothing was written; add --yes to accept these losses")
 	}
 	return errors.Join(err, survivors.Close())
+}
+
+// checkOutside refuses to write into the source, which the operator may delete afterwards.
+func checkOutside(source, name, path string) error {
+	if path != "" && datadir.Contains(source, path) {
+		return &usageError{fmt.Errorf("%s: %s is inside %s, which is only read; give a directory elsewhere", name, path, source)}
+	}
+	return nil
 }
 
 func buildCluster(ctx context.Context, data string, o restore.Options, read func(backup.Sink) error, out io.Writer) error {
@@ -149,7 +170,8 @@ Stop every node of the old cluster, then start this one with your usual settings
 
   rookery serve --data %[1]s
 
-Other nodes join it with empty directories. Repeat later unlinks, bans, password changes and revocations.
+For several machines, add --init-cluster IP. Other nodes join it with empty directories.
+Repeat later unlinks, bans, password changes and revocations.
 `, data, cluster)
 	return nil
 }

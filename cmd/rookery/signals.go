@@ -2,10 +2,35 @@ package main
 
 import (
 	"context"
+	"errors"
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 )
+
+// cleanUpWithin is how long an interrupted command may take to remove what it has begun.
+const cleanUpWithin = 15 * time.Second
+
+// interruptible lets a signal end a command that is stuck in the kernel, as on a pipe or a hung
+// mount. The command's goroutine then ends with the process.
+func interruptible(run runFunc) runFunc {
+	return func(ctx context.Context, args []string, std streams) error {
+		result := make(chan error, 1)
+		go func() { result <- run(ctx, args, std) }()
+		select {
+		case err := <-result:
+			return err
+		case <-ctx.Done():
+		}
+		select {
+		case err := <-result:
+			return err
+		case <-time.After(cleanUpWithin):
+			return errors.New("interrupted while waiting for a file; delete what the command has left")
+		}
+	}
+}
 
 // nodeSignals handles the signals that would end a node without draining it. The context also
 // ends at SIGHUP, unless that is ignored, as under nohup. A closed standard output or error

@@ -13,6 +13,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf16"
 )
 
@@ -62,6 +63,30 @@ func fromUTF16(data []byte, order binary.ByteOrder) ([]byte, error) {
 
 // ReadFile reads and decodes a file of up to most bytes.
 func ReadFile(path string, most int) ([]byte, error) {
+	return readWithin(path, most, readTimeout)
+}
+
+// readTimeout leaves time for a password manager behind a pipe to ask its user.
+const readTimeout = 2 * time.Minute
+
+// readWithin leaves its goroutine behind if the kernel does not return.
+func readWithin(path string, most int, limit time.Duration) ([]byte, error) {
+	var data []byte
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		data, err = readFile(path, most)
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return data, err
+	case <-time.After(limit):
+		return nil, fmt.Errorf("%s gave no data for %v; it may be a pipe without a writer, or on a mount that hangs", path, limit)
+	}
+}
+
+func readFile(path string, most int) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err

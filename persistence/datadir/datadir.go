@@ -103,6 +103,9 @@ func (d *Dir) load() error {
 
 // create initializes a directory, unless it holds parts of an older one.
 func (d *Dir) create() error {
+	if err := checkNoRestore(d.path); err != nil {
+		return fmt.Errorf("%w: %w", ErrMissing, err)
+	}
 	for _, part := range []string{logName, storeName} {
 		if _, err := os.Lstat(d.part(part)); err == nil {
 			return fmt.Errorf("%w: %s has %s/ but no %s file. If you moved the directory, move that file too; otherwise use an empty directory. Never restore an older copy (docs/cluster.md)",

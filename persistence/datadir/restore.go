@@ -15,14 +15,39 @@ import (
 // stagingName is the folder in which Build makes a data directory.
 const stagingName = "unfinished-restore"
 
+// Contains reports whether a path, which need not exist, is an existing dir or below it. It follows links.
+func Contains(dir, path string) bool {
+	target, err := os.Stat(dir)
+	if err == nil {
+		path, err = filepath.Abs(path)
+	}
+	for ; err == nil && path != filepath.Dir(path); path = filepath.Dir(path) {
+		if resolved, err := filepath.EvalSymlinks(path); err == nil {
+			path = resolved
+		}
+		if info, err := os.Stat(path); err == nil && os.SameFile(info, target) {
+			return true
+		}
+	}
+	return false
+}
+
+// checkNoRestore fails if Build has begun at path and not finished.
+func checkNoRestore(path string) error {
+	if _, err := os.Lstat(filepath.Join(path, stagingName)); err == nil {
+		return fmt.Errorf("%s holds a restore that is running or was interrupted; if it is not running, empty the directory and restore again", path)
+	}
+	return nil
+}
+
 // checkEmpty fails if there is anything at path but an empty directory.
 func checkEmpty(path string) error {
 	entries, err := os.ReadDir(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if _, err := os.Lstat(filepath.Join(path, stagingName)); err == nil {
-		return fmt.Errorf("%s holds a restore that is running or was interrupted; if it is not running, empty the directory", path)
+	if err := checkNoRestore(path); err != nil {
+		return err
 	}
 	for _, e := range entries {
 		if e.Name() != "lost+found" {

@@ -13,7 +13,7 @@ func TestUnfinishedBuildDoesNotOpen(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := Build(path, func(*Dir) error {
-		if _, err := Open(path); !errors.Is(err, ErrMissing) {
+		if _, err := Open(path); !errors.Is(err, ErrMissing) || !strings.Contains(err.Error(), "interrupted") {
 			t.Errorf("Open: %v", err)
 		}
 		if err := Build(path, nil); err == nil || !strings.Contains(err.Error(), "interrupted") {

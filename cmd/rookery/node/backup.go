@@ -19,6 +19,9 @@ func (n *Node) openBackups(plan *backup.Schedule) {
 		Node: n.dir.Node(), Cluster: n.agent, Media: n.media, Export: n.export, Schedule: plan,
 		NewLister: func() backup.FileLister { return &records.FileLister{} }, Log: n.cfg.Log.With("part", "backup"), Registry: n.registry,
 	})
+	if plan != nil {
+		n.backupKey = plan.KeyName()
+	}
 	n.checks.Add(func() *status.Problem {
 		cause := n.backups.Report().GetError()
 		if cause == "" {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/backup"
 	"github.com/rookery-im/rookery/cluster/media"
+	"github.com/rookery-im/rookery/persistence/datadir"
 )
 
 // MaxBackupKeep is the most backups that a schedule keeps.
@@ -93,7 +94,7 @@ func (c Config) probeBackups(plan *backup.Schedule) error {
 	_, err := plan.Folder.List(ctx, 1)
 	_, isDir := plan.Folder.(backup.Directory)
 	switch {
-	case isDir && ctx.Err() == nil && isInside(plan.To, c.Data):
+	case isDir && ctx.Err() == nil && datadir.Contains(c.Data, plan.To):
 		return &Fault{[]string{"backup-to", "data"}, plan.To + " is inside the data directory, and would be lost with it; choose a place on another disk"}
 	case errors.Is(err, media.ErrRefused), errors.Is(err, os.ErrPermission), errors.Is(err, syscall.ENOTDIR):
 		return &Fault{[]string{"backup-to"}, fmt.Sprintf("%s: %v", plan.To, err)}
@@ -101,18 +102,4 @@ func (c Config) probeBackups(plan *backup.Schedule) error {
 		c.Log.Warn("cannot reach the destination of backups", "to", plan.To, "err", err)
 	}
 	return nil
-}
-
-// isInside reports whether an absolute path, which need not exist, is an existing dir or below it. It follows links.
-func isInside(path, dir string) bool {
-	target, err := os.Stat(dir)
-	for ; err == nil && path != filepath.Dir(path); path = filepath.Dir(path) {
-		if resolved, err := filepath.EvalSymlinks(path); err == nil {
-			path = resolved
-		}
-		if info, err := os.Stat(path); err == nil && os.SameFile(info, target) {
-			return true
-		}
-	}
-	return false
 }

@@ -173,7 +173,14 @@ func (v *live) Check(values map[string]string) string {
 }
 
 // Shared implements agent.Settings.
-func (v *live) Shared() map[string]string { return v.Load().shared }
+func (v *live) Shared() map[string]string {
+	shared := map[string]string{}
+	maps.Copy(shared, v.Load().shared)
+	if key := v.node.backupKey; key != "" {
+		shared["backup-key-file"] = key // whichever node makes a backup, the operator's copy must open it
+	}
+	return shared
+}
 
 func (v *live) problem() *status.Problem {
 	byName := v.Load().problems

@@ -62,6 +62,8 @@ type Node struct {
 	bucket   *media.Bucket // nil without media-store
 	push     *push.Sender
 	backups  *backup.Service
+	// backupKey names the key of scheduled backups. It is empty without a schedule.
+	backupKey string
 
 	enroll *enroll.Service // nil unless the cluster runs its own CA
 

@@ -57,7 +57,7 @@ func diskProblem(free, reserve, mediaReserve int64) *status.Problem {
 	case spare < 0:
 		state = "full, so checkpoints stop"
 	case spare < mediaReserve:
-		state = "nearly full, so it refuses media files"
+		state = fmt.Sprintf("nearly full, so it refuses media files, which must leave media-reserve (%d MiB) free too", mediaReserve>>20)
 	case spare < reserve:
 		state = "nearly full"
 	default:
