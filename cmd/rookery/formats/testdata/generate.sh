@@ -106,8 +106,9 @@ if ((level >= 6)); then
 fi
 
 # Level 8: an encrypted group whose epoch a member's keys have raised, a vault with a file, and a
-# silent message with its receipt.
+# silent message with its receipt. And settings of the cluster.
 if ((level >= 8)); then
+	"$binary" ctl --admin "$work/admin.sock" setting set vault-size 1GiB >/dev/null
 	for user in sybil trent; do register $user; done
 	sybil=$(link sybil phone) trent=$(link trent phone)
 	secret=$(call "$sybil" POST /groups '{"name":"Secret","members":["trent"],"encrypted":true}' | jq -r .group)
@@ -143,6 +144,7 @@ if ((level >= 6)); then
 	call "$nina" POST /users/rupert/prekeys/claim >/dev/null
 fi
 if ((level >= 8)); then
+	"$binary" ctl --admin "$work/admin.sock" setting set media-size 1KiB >/dev/null
 	call "$trent" PUT /prekeys "{\"certificate\":\"$(printf %s another | base64)\"}" >/dev/null
 	send "$sybil" "$secret" 1 "encrypted in the log"
 	call "$trent" PUT /vault "{\"header\":\"$(printf %s "in the log" | base64)\"}" >/dev/null
