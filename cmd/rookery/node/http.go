@@ -68,10 +68,12 @@ func (n *Node) openHTTP(metrics *auth.Metrics) error {
 // redirect paths with double slashes or dots, which the REST API must answer.
 func (n *Node) clientHandler(rest http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if n.draining.Load() { // or the client's next request could cross the close of the connection
-			w.Header().Set("Connection", "close")
-		}
 		if isClientPath(r.URL.Path) {
+			// The client's next call could cross the close of the connection. A probe keeps its
+			// connection, because the node accepts no new one on which to answer 503.
+			if n.draining.Load() {
+				w.Header().Set("Connection", "close")
+			}
 			n.live.hold(r.Context())
 		}
 		switch path := r.URL.EscapedPath(); {
