@@ -22,7 +22,7 @@ type world struct {
 	linked  map[string]uint32
 	groups  map[string][]string
 	epochs  map[string]uint64 // by group, and by group/member
-	flagged map[string]bool // the groups whose field "encrypted" is set
+	flagged map[string]bool   // the groups whose field "encrypted" is set
 	hadKeys map[string]bool
 	vaults  map[string]bool
 	blocks  map[[2]string]bool    // who has blocked whom
