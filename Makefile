@@ -47,7 +47,7 @@ PACKAGES ?=
 E2E_FLAGS ?=
 
 # The race detector would only slow these packages: they run in one goroutine, or only read fixtures.
-NO_RACE := actors/user|actors/group|client/internal/core|client/internal/e2ee|e2e/sim|cmd/rookery/formats
+NO_RACE := actors/user|actors/group|client/internal/core|client/internal/e2ee|e2e/sim|e2e/formats
 
 # Without paths in them, compiled packages are shared by every checkout.
 export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
@@ -123,7 +123,7 @@ proto: $(GENERATORS) ## lint the schemas and generate their Go code
 
 .PHONY: docs
 docs: ## write docs/configuration.md from the table of settings
-	go test ./cmd/rookery/settings -count=1 -run '^TestDocsAreTheTable$$' -update
+	go test ./node/settings -count=1 -run '^TestDocsAreTheTable$$' -update
 
 .PHONY: fuzz-short
 fuzz-short: ## every fuzzer for a moment (FUZZTIME=2000x)

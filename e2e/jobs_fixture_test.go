@@ -14,11 +14,11 @@ import (
 	"testing"
 )
 
-// From level 5 on, a fixture of cmd/rookery/formats holds two webhook jobs and a push target.
+// From level 5 on, a fixture of e2e/formats holds two webhook jobs and a push target.
 // Jobs expire, so the node runs at the time at which the fixture was written.
 func TestReleasedJobsRun(t *testing.T) {
 	t.Parallel()
-	archives, err := filepath.Glob("../cmd/rookery/formats/testdata/*-level[5-9]-*.tar.gz")
+	archives, err := filepath.Glob("formats/testdata/*-level[5-9]-*.tar.gz")
 	if err != nil || len(archives) == 0 {
 		t.Fatalf("fixtures: %v, %v", archives, err)
 	}

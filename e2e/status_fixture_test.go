@@ -11,11 +11,11 @@ import (
 	"time"
 )
 
-// From level 4 on, a fixture of cmd/rookery/formats holds status posts. They last a day, so the
+// From level 4 on, a fixture of e2e/formats holds status posts. They last a day, so the
 // node runs at the time at which the fixture was written.
 func TestReleasedStatusPostsOpen(t *testing.T) {
 	t.Parallel()
-	archives, err := filepath.Glob("../cmd/rookery/formats/testdata/*-level[4-9]-*.tar.gz")
+	archives, err := filepath.Glob("formats/testdata/*-level[4-9]-*.tar.gz")
 	if err != nil || len(archives) == 0 {
 		t.Fatalf("fixtures: %v, %v", archives, err)
 	}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"io"
 
-	"github.com/rookery-im/rookery/cmd/rookery/chat"
+	"github.com/rookery-im/rookery/apps/chat"
 )
 
 // runChat is `rookery chat`.

@@ -9,7 +9,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/rookery-im/rookery/cmd/rookery/settings"
+	"github.com/rookery-im/rookery/node/settings"
 )
 
 const configHelp = `Check the configuration and print it as YAML, with the source of each value.

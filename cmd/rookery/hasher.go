@@ -3,8 +3,8 @@ package main
 import (
 	"runtime"
 
-	"github.com/rookery-im/rookery/cmd/rookery/node"
 	"github.com/rookery-im/rookery/internal/processor"
+	"github.com/rookery-im/rookery/node"
 	"github.com/rookery-im/rookery/transport/auth/hasher"
 )
 

@@ -25,8 +25,8 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/rookery-im/rookery/cmd/rookery/ctl"
-	"github.com/rookery-im/rookery/cmd/rookery/plan"
+	"github.com/rookery-im/rookery/apps/ctl"
+	"github.com/rookery-im/rookery/apps/plan"
 )
 
 // streams are a command's standard input, output and error.

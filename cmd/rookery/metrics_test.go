@@ -20,8 +20,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rookery-im/rookery/cmd/rookery/node"
-	"github.com/rookery-im/rookery/cmd/rookery/settings"
+	"github.com/rookery-im/rookery/node"
+	"github.com/rookery-im/rookery/node/settings"
 )
 
 // Dashboards and alerts select by metric name and label value, so everything

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/backup"
-	"github.com/rookery-im/rookery/cmd/rookery/node"
-	"github.com/rookery-im/rookery/cmd/rookery/restore"
 	"github.com/rookery-im/rookery/internal/plaintext"
+	"github.com/rookery-im/rookery/node"
+	"github.com/rookery-im/rookery/node/restore"
 	"github.com/rookery-im/rookery/persistence/datadir"
 )
 

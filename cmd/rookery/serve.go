@@ -12,8 +12,8 @@ import (
 	"os"
 	"strings"
 
-	"github.com/rookery-im/rookery/cmd/rookery/node"
-	"github.com/rookery-im/rookery/cmd/rookery/settings"
+	"github.com/rookery-im/rookery/node"
+	"github.com/rookery-im/rookery/node/settings"
 )
 
 const serveHelp = `Run a node. SIGTERM, SIGINT or SIGHUP shuts it down gracefully.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/rookery-im/rookery/cmd/rookery/enroll"
+	"github.com/rookery-im/rookery/cluster/enroll"
 	"github.com/rookery-im/rookery/internal/plaintext"
 	"github.com/rookery-im/rookery/persistence/datadir"
 )

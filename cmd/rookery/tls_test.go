@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/status"
-	"github.com/rookery-im/rookery/cmd/rookery/node"
+	"github.com/rookery-im/rookery/node"
 	"github.com/rookery-im/rookery/persistence/datadir"
 )
 

@@ -9,7 +9,7 @@
 //
 // One generator, seeded once, decides everything: delays, losses, faults, what
 // devices do. Time is a number, and the only thing that moves it is the queue of
-// events. A node is what cmd/rookery/node is: an inbox and a loop that empties
+// events. A node is what node is: an inbox and a loop that empties
 // it, ticks, hands out mail, flushes the shards, runs a round of the Raft groups
 // and flushes the sessions; the disk's work is handed to the simulation
 // (shard.Config.Offload), which lets it end when the simulated disk is done.
@@ -105,7 +105,7 @@
 //   - Marking members as lost, and completing removals. The world does both in place of
 //     cluster/agent's reconciler.
 //   - Peer links. An in-memory link makes the same promises.
-//   - The wiring in cmd/rookery/node, which agent_test.go, routing_test.go and
+//   - The wiring in node, which agent_test.go, routing_test.go and
 //     node_test.go repeat.
 //   - The store below the overlay, and times to live.
 //   - Invitations, event streams, and REST other than registering and changing members.

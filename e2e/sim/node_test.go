@@ -20,7 +20,7 @@ import (
 	"github.com/rookery-im/rookery/transport/session"
 )
 
-// The periods of a node's loop, as cmd/rookery/node has them.
+// The periods of a node's loop, as node has them.
 const (
 	raftTick  = 100 * millisecond
 	hostTick  = 10 * millisecond

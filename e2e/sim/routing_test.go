@@ -15,7 +15,7 @@ import (
 )
 
 // routing connects a node's sessions, its actors and the other nodes through the real
-// router, as cmd/rookery/node does.
+// router, as node does.
 type routing struct {
 	node     *node
 	stamp    route.IDPrefix

@@ -25,7 +25,7 @@ func TestBansFire(t *testing.T) {
 
 		{"transport knows the store", "transport/session/a.go", `import "` + module + `/persistence/store"`, "wire it in cmd"},
 		{"persistence knows actors", "persistence/store/a.go", `import "` + module + `/actors/user"`, "wire it in cmd"},
-		{"the binary knows everything", "cmd/rookery/node/a.go", `import "` + module + `/actors/user"`, ""},
+		{"the binary knows everything", "node/a.go", `import "` + module + `/actors/user"`, ""},
 		{"a core knows its shell", "actors/user/a.go", `import "` + module + `/actors/host"`, "pure core"},
 		{"a shell knows its core", "actors/host/a.go", `import "` + module + `/actors/user"`, ""},
 		{"a leaf with behaviour", "internal/limits/a.go", `import "` + module + `/transport/ws"`, "leaves"},

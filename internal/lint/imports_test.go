@@ -19,14 +19,18 @@ type direction struct {
 var directions = []direction{
 	{"internal", []string{"proto", "internal"}, "leaves know nothing that has behaviour: anything may import them"},
 	{"proto", []string{"proto"}, "schemas are read by clients too"},
-	{"cmd", []string{"..."}, "cmd is the only wiring"},
-	{"transport", []string{"proto", "internal"}, "sockets know nothing of actors or disks: cmd hands them an interface"},
+	{"cmd", []string{"apps", "bench", "node", "transport", "cluster", "persistence", "proto", "internal"}, "a command parses its flags and calls a library"},
+	{"apps", []string{"client", "node", "transport/admin", "cluster", "proto", "internal"}, "a terminal program is a client of a node"},
+	{"node", []string{"transport", "actors", "cluster", "persistence", "proto", "internal"}, "node wires the server's parts, and knows none of its clients"},
+	{"transport", []string{"proto", "internal"}, "sockets know nothing of actors or disks: node hands them an interface"},
 	{"actors", []string{"proto", "internal"}, "actors know nothing of sockets or engines: their host takes interfaces"},
 	{"cluster", []string{"proto", "internal"}, "placement and Raft groups know nothing of users: they carry bytes"},
 	{"persistence", []string{"proto", "internal"}, "a store knows nothing of its callers"},
 	{"client", []string{"proto"}, "what strangers import must not pull in a server"},
 	{"bench", []string{"client", "proto", "internal", "transport/poll", "transport/ws"}, "a load generator measures the server from outside"},
-	{"e2e/sim", []string{"..."}, "a simulation wires what cmd wires, without sockets and processes"},
+	{"e2e/sim", []string{"..."}, "a simulation wires what node wires, without sockets and processes"},
+	{"e2e/formats", []string{"..."}, "these tests open released data in their own process"},
+	{"e2e/compat", []string{"..."}, "these tests compile against the released Go API"},
 	{"e2e", nil, "end-to-end tests see only what a third-party client sees"},
 	{"examples", nil, "examples are clients without any code of ours"},
 }
@@ -41,7 +45,7 @@ var bridges = []struct{ from, to, why string }{
 
 // cores are single-threaded and pure: Step(input) gives effects. They may
 // import proto, internal and each other.
-var cores = []string{"actors/actor", "actors/dedup", "actors/ranges", "actors/user", "actors/group", "actors/media", "client/internal/core", "cluster/placement", "persistence/mailbox", "cmd/rookery/chat/plain", "cmd/rookery/chat/talk", "cmd/rookery/chat/screen"}
+var cores = []string{"actors/actor", "actors/dedup", "actors/ranges", "actors/user", "actors/group", "actors/media", "client/internal/core", "cluster/placement", "persistence/mailbox", "apps/chat/plain", "apps/chat/talk", "apps/chat/screen"}
 
 // confined lists third-party modules: an import path prefix, the folders that may import it, and
 // why. The longest prefix applies. An unlisted module may not be imported at all.
@@ -55,16 +59,16 @@ var confined = []struct {
 	{"github.com/orcaman/concurrent-map", []string{"actors/host"}, "it is inside protoactor's registry of actors, and known where that is renewed"},
 	{"github.com/hashicorp/memberlist", []string{"cluster/membership"}, "gossip only discovers and suspects; nothing else may believe it"},
 	{"google.golang.org/grpc", []string{"cluster/peer"}, "peer links own acknowledgement and identity; no other package opens a stream"},
-	{"go.etcd.io/raft/v3", []string{"cluster/shard", "persistence/raftlog", "cmd/rookery/node", "e2e/sim"}, "Raft's types stop at the group and its log, which cmd joins: a Machine gets bytes"},
+	{"go.etcd.io/raft/v3", []string{"cluster/shard", "persistence/raftlog", "node", "e2e/sim"}, "Raft's types stop at the group and its log, which node joins: a Machine gets bytes"},
 	{"github.com/dgraph-io/badger/v4", []string{"persistence/store"}, "code that reads Badger directly sees a state that may be partly ahead"},
 	{"github.com/tidwall/btree", []string{"persistence"}, "it is the store's overlay"},
 	{"github.com/gobwas/ws", []string{"transport/ws"}, "frames are parsed in one place, by one set of limits"},
 	{"github.com/coder/websocket", []string{"client", "e2e"}, "servers speak WebSocket by transport/ws only; this is for clients"},
-	{"charm.land", []string{"cmd/rookery/chat"}, "the screen is the chat's"},
-	{"github.com/charmbracelet/x", []string{"cmd/rookery/chat"}, "the screen is the chat's"},
-	{"golang.org/x/term", []string{"cmd"}, "passwords are asked for by commands"},
-	{"go.yaml.in/yaml/v3", []string{"cmd/rookery/settings", "e2e"}, "settings are read in one place, from wherever they come; tests read the Helm chart"},
-	{"github.com/agnivade/levenshtein", []string{"cmd/rookery/settings"}, "it names the setting that was meant"},
+	{"charm.land", []string{"apps/chat"}, "the screen is the chat's"},
+	{"github.com/charmbracelet/x", []string{"apps/chat"}, "the screen is the chat's"},
+	{"golang.org/x/term", []string{"cmd", "apps"}, "passwords are asked for by commands"},
+	{"go.yaml.in/yaml/v3", []string{"node/settings", "e2e"}, "settings are read in one place, from wherever they come; tests read the Helm chart"},
+	{"github.com/agnivade/levenshtein", []string{"node/settings"}, "it names the setting that was meant"},
 	{"github.com/go-jose/go-jose/v4", []string{"transport/auth"}, "key sets are read where tokens are checked"},
 	{"github.com/getkin/kin-openapi", []string{"e2e", "transport/api"}, "tests hold the server to docs/openapi.yaml"},
 	{"github.com/hanwen/go-fuse/v2", []string{"e2e/faultfs"}, "a file system that forgets is mounted by tests"},
@@ -77,7 +81,7 @@ var confined = []struct {
 	{"golang.org/x/crypto/acme", []string{"transport/acme"}, "certificates are ordered in one place, under the cluster's lease"},
 	{"golang.org/x/crypto/argon2", []string{"transport/auth"}, "passwords are hashed where the number at once is bounded"},
 	{"github.com/golang-jwt/jwt/v5", []string{"transport/auth", "transport/push"}, "our tokens are made and checked in one place, with one pinned algorithm; push services want their own"},
-	{"golang.org/x/net/idna", []string{"cmd/rookery/settings"}, "browsers send an origin's host in ASCII"},
+	{"golang.org/x/net/idna", []string{"node/settings"}, "browsers send an origin's host in ASCII"},
 	{"golang.org/x/text/unicode/norm", []string{"transport/auth", "transport/api"}, "systems produce one password or file name in several Unicode forms"},
 	{"github.com/minio/minio-go/v7", []string{"cluster/media", "e2e"}, "S3 is reached in one place, with explicit credentials"},
 	{"github.com/SherClockHolmes/webpush-go", []string{"transport/push"}, "it must be given the guarded client: its own follows redirects to any address"},
@@ -85,8 +89,8 @@ var confined = []struct {
 	{"code.dny.dev/ssrf", []string{"transport/push"}, "only push calls addresses that users supply"},
 	{"github.com/rs/cors", []string{"transport/api"}, "CORS belongs to the REST API"},
 	{"github.com/cespare/xxhash/v2", []string{"cluster/placement", "persistence"}, "identity to shard is decided in one place, checksums where bytes are written"},
-	{"github.com/prometheus/client_golang", []string{"transport", "actors/host", "cluster", "persistence/raftlog", "persistence/store", "internal/gauges", "cmd"}, "shells count; cores return what happened"},
-	{"github.com/prometheus/client_model", []string{"cmd", "transport", "cluster", "persistence", "actors/host"}, "tests read what was counted"},
+	{"github.com/prometheus/client_golang", []string{"transport", "actors/host", "cluster", "persistence/raftlog", "persistence/store", "internal/gauges", "node", "cmd"}, "shells count; cores return what happened"},
+	{"github.com/prometheus/client_model", []string{"cmd", "node", "transport", "cluster", "persistence", "actors/host"}, "tests read what was counted"},
 	{"maunium.net/go/mautrix", []string{"client/internal/e2ee"}, "Olm and Megolm; the server handles no keys of messages"},
 	{"github.com/google/uuid", []string{"..."}, "message ids"},
 	{"github.com/planetscale/vtprotobuf", []string{"proto"}, "generated code calls it"},

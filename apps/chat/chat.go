@@ -1,0 +1,154 @@
+package chat
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/rookery-im/rookery/apps/chat/screen"
+	"github.com/rookery-im/rookery/internal/plaintext"
+)
+
+// ErrUsage marks an error in the command line.
+var ErrUsage = errors.New("rookery chat --help lists the flags")
+
+// options holds the flags and environment variables.
+type options struct {
+	server, user, state string
+	passwordFile        string
+	tokenFile           string
+	password, invite    string
+	register            bool
+	changePassword      bool
+	noEncryption        bool
+	line, stay          bool
+	wait                time.Duration
+}
+
+// Run is `rookery chat` with these arguments. It ends with ctx, or when the
+// person leaves.
+func Run(ctx context.Context, args []string, in io.Reader, out, stderr io.Writer) (err error) {
+	o, err := parse(args, os.Getenv, stderr)
+	if err != nil {
+		return err
+	}
+	// Exit cleanly when the terminal closes, as it does when ssh disconnects.
+	ctx, stop := signal.NotifyContext(ctx, syscall.SIGHUP)
+	defer stop()
+	st, err := openState(o.state, os.Getenv)
+	if err != nil {
+		return err
+	}
+	c := newConsole(in, out, stderr)
+	d := &loginFlow{console: c, state: st, given: o, password: o.password, invite: o.invite}
+	a, sdk, err := d.enter(ctx)
+	if err != nil {
+		if ctx.Err() != nil {
+			return nil // the user changed their mind
+		}
+		return err
+	}
+	if o.changePassword {
+		return errors.Join(d.changePassword(ctx, a, sdk), sdk.Close())
+	}
+	k, err := openController(ctx, a, sdk)
+	if err != nil {
+		return errors.Join(err, sdk.Close())
+	}
+	k.noEncryption = o.noEncryption
+	defer func() {
+		if k.keysUnsent {
+			fmt.Fprintln(stderr, "Some keys are not sent yet, so others may be unable to read your messages until rookery chat runs again.")
+		}
+		if k.vaultBehind != nil {
+			fmt.Fprintf(stderr, "The vault lacks the newest messages until rookery chat runs again: %s.\n", explain(k.vaultBehind))
+		}
+		if k.logout.done.Load() {
+			fmt.Fprintf(c.out, "* %s is logged out\n", a.User)
+			err = errors.Join(err, os.RemoveAll(a.dir))
+		}
+		for _, t := range k.transfers {
+			fmt.Fprintf(stderr, "Interrupted: %s.\n", t.What)
+		}
+	}()
+	signs := signsFor(os.Getenv)
+	if o.line || !c.screen() || os.Getenv("TERM") == "dumb" {
+		l := &lineMode{controller: k, console: c, signs: signs, stay: o.stay, wait: o.wait, server: a.Server}
+		return l.run(ctx)
+	}
+	f, err := newFullScreen(k, c, a.Server, signs)
+	if err != nil {
+		return errors.Join(err, k.close())
+	}
+	err = f.run(ctx)
+	if n := k.model.Unsent(); n > 0 && !k.logout.done.Load() {
+		fmt.Fprintf(stderr, "Not sent yet: %d. It is kept, and goes out when rookery chat runs again.\n", n)
+	}
+	return err
+}
+
+func parse(args []string, getenv func(string) string, stderr io.Writer) (options, error) {
+	o := options{password: getenv("ROOKERY_PASSWORD"), invite: getenv("ROOKERY_INVITE")}
+	fs := flag.NewFlagSet("rookery chat", flag.ContinueOnError)
+	fs.SetOutput(stderr)
+	fs.Usage = func() {
+		fmt.Fprint(stderr, "Usage: rookery chat [flags]\n\nA chat in the terminal: full screen, or line mode in a pipe. docs/chat.md explains it.\n\n")
+		fs.PrintDefaults()
+		fmt.Fprint(stderr, "\nROOKERY_PASSWORD gives the password, ROOKERY_INVITE an invitation code.\n")
+	}
+	fs.StringVar(&o.server, "server", "", "address of the server (default: the last one, or "+defaultServer+")")
+	fs.StringVar(&o.user, "user", "", "name of the account (default: the last one)")
+	fs.BoolVar(&o.register, "register", false, "create the account if it does not exist")
+	fs.BoolVar(&o.changePassword, "change-password", false, "choose a new password, log out all other devices, and exit")
+	fs.StringVar(&o.state, "state", "", "directory for logins and scrollback (default: $XDG_STATE_HOME/rookery/chat)")
+	fs.StringVar(&o.passwordFile, "password-file", "", "file whose first line is the password")
+	fs.StringVar(&o.tokenFile, "token-file", "", "file whose first line is the token, for servers that use an external identity provider")
+	fs.BoolVar(&o.noEncryption, "no-encryption", false, "make no keys for end-to-end encryption; a device that has keys keeps encrypting")
+	fs.BoolVar(&o.line, "line", false, "use line mode, as in a pipe")
+	fs.BoolVar(&o.stay, "stay", false, "line mode: keep running after the input ends")
+	fs.DurationVar(&o.wait, "wait", 30*time.Second, "line mode: how long to wait for unsent messages after the input ends")
+	if err := fs.Parse(args); err != nil {
+		if errors.Is(err, flag.ErrHelp) {
+			return o, err
+		}
+		return o, fmt.Errorf("%w: %w", err, ErrUsage)
+	}
+	if fs.NArg() > 0 {
+		return o, fmt.Errorf("unexpected argument %q: %w", fs.Arg(0), ErrUsage)
+	}
+	var err error
+	if o.state, err = plaintext.Path(o.state); err != nil {
+		return o, fmt.Errorf("--state: %w: %w", err, ErrUsage)
+	}
+	if o.passwordFile != "" {
+		p, err := readSecret(o.passwordFile)
+		if err != nil {
+			return o, err
+		}
+		o.password = p
+	}
+	return o, nil
+}
+
+// signsFor chooses the status signs: ASCII if the locale or the terminal's font has
+// no others.
+func signsFor(getenv func(string) string) screen.Signs {
+	locale := ""
+	for _, name := range []string{"LC_ALL", "LC_CTYPE", "LANG"} {
+		if locale = getenv(name); locale != "" {
+			break
+		}
+	}
+	l := strings.ToLower(locale)
+	if getenv("TERM") == "linux" || l != "" && !strings.Contains(l, "utf-8") && !strings.Contains(l, "utf8") {
+		return screen.ASCII()
+	}
+	return screen.Ticks()
+}

@@ -1,0 +1,48 @@
+package history
+
+import (
+	"os"
+	"path/filepath"
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/rookery-im/rookery/apps/chat/talk"
+)
+
+// A user who upgrades keeps the scrollback, unsent lines and drafts.
+//
+// testdata/db1db47.history is Alice's history, written by that release's
+// `rookery chat` in a conversation with Bob: in line mode, then with the node
+// stopped, then in full screen for the draft. Never write the file again.
+func TestReleasedHistoryOpens(t *testing.T) {
+	data, err := os.ReadFile("testdata/db1db47.history")
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "history")
+	if err := os.WriteFile(path, data, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	at := func(second, nano int) time.Time { return time.Date(2026, 12, 26, 20, 29, second, nano, time.UTC) }
+	want := []talk.Event{
+		talk.Arrived{Conversation: "bob", ID: "01a2b40b-a836-7019-a45e-d2cb7b7b1ae3", From: "bob", Device: 1, Order: 1, Time: 117854502425788416, Body: talk.Body{Text: "hello, älice"}},
+		talk.Arrived{Conversation: "bob", ID: "01a2b40b-a8bd-79ac-ba2c-973a3764e088", From: "bob", Device: 1, Order: 2, Time: 117854502434439168, Body: talk.Body{Text: "second"}},
+		talk.ReadHere{Conversation: "bob", Order: 2},
+		talk.Queued{Conversation: "bob", ID: "01a2b40b-ab5d-7826-b6ae-9943cfc7e280", Text: "read by bob", At: at(53, 373523831)},
+		talk.Settled{Conversation: "bob", ID: "01a2b40b-ab5d-7826-b6ae-9943cfc7e280", Order: 1, Time: 117854502486081536},
+		talk.Queued{Conversation: "nobody", ID: "01a2b40b-abfd-7ca4-9b87-e2b193d775df", Text: "dropped", At: at(53, 533826140)},
+		talk.Settled{Conversation: "nobody", ID: "01a2b40b-abfd-7ca4-9b87-e2b193d775df", Refusal: "nobody has that name"},
+		talk.Dropped{Conversation: "nobody", ID: "01a2b40b-abfd-7ca4-9b87-e2b193d775df"},
+		talk.Queued{Conversation: "nobody", ID: "01a2b40b-ac40-7323-b648-c5b6be170fd2", Text: "refused", At: at(53, 600194601)},
+		talk.Settled{Conversation: "nobody", ID: "01a2b40b-ac40-7323-b648-c5b6be170fd2", Refusal: "nobody has that name"},
+		talk.Receipt{Conversation: "bob", By: "bob", Delivered: 1, ReadUpTo: 1},
+		talk.Queued{Conversation: "bob", ID: "01a2b40b-b017-7013-97c7-9d507b3b4e17", Text: "only sent", At: at(54, 582997982)},
+		talk.Settled{Conversation: "bob", ID: "01a2b40b-b017-7013-97c7-9d507b3b4e17", Order: 2, Time: 117854502558236672},
+		talk.Queued{Conversation: "bob", ID: "01a2b40b-bfe2-7ed7-a551-828c41b5aa2f", Text: "not sent yet", At: at(58, 626964742)},
+		talk.Drafted{Conversation: "bob", Text: "half typed"},
+	}
+	if _, got, damaged := open(t, path); damaged != 0 || !reflect.DeepEqual(got, want) {
+		t.Errorf("%d damaged lines, and events\n got %+v\nwant %+v", damaged, got, want)
+	}
+}

@@ -1,0 +1,156 @@
+package chat
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/rookery-im/rookery/apps/chat/screen"
+	"github.com/rookery-im/rookery/apps/chat/talk"
+	"github.com/rookery-im/rookery/client"
+)
+
+// recoveryCall is one command of the recovery key. It runs off the loop.
+type recoveryCall struct {
+	*controller
+	confirmed bool // the command ends in the account's name
+	names     *groupNames
+}
+
+// recoveryCommand starts /recovery or /recover. Its result arrives as an update.
+func (d *controller) recoveryCommand(c talk.Command) {
+	call := recoveryCall{d, c.To == d.model.Me, newGroupNames(d.sdk, d.model)}
+	d.startCall(historyTimeout, func(ctx context.Context) groupResult {
+		if c.Name == "recover" {
+			return call.restore(ctx, c.Text)
+		}
+		return call.manage(ctx, c.Text)
+	})
+}
+
+// manage runs /recovery.
+func (r recoveryCall) manage(ctx context.Context, action string) groupResult {
+	s, err := r.sdk.VaultStatus(ctx)
+	switch {
+	case err != nil:
+		return groupResult{err: err}
+	case s.Unsupported:
+		return groupResult{err: errors.New("this server keeps no vaults; ask its operator to upgrade it")}
+	case action == "":
+		return groupResult{rows: describeVault(s, time.Now())}
+	case s.Offline:
+		return groupResult{err: errors.New("the server does not answer, and nothing has changed; try again later")}
+	case s.Exists && !r.confirmed:
+		return groupResult{rows: []string{vaultWarning(s, action), "Nothing has changed yet. To confirm, type /recovery " + action + " " + r.model.Me}}
+	case action == "new":
+		return r.create(ctx, s.Exists && !s.Active)
+	case !s.Exists:
+		return groupResult{err: errors.New("you have no vault")}
+	}
+	if err := r.sdk.DeleteVault(ctx); err != nil {
+		return groupResult{err: err}
+	}
+	r.checkApproval(ctx)
+	return groupResult{rows: []string{"the vault is deleted, and its recovery key no longer works"}}
+}
+
+func vaultWarning(s client.VaultStatus, action string) string {
+	switch {
+	case action == "delete":
+		return "This deletes the vault for good. If you then lose your devices, your account key and history are gone."
+	case s.Active:
+		return "You have a recovery key already. A new one replaces it, and the old one stops working."
+	default:
+		return "You have a vault that this device cannot open. A new key destroys it, with its history; /recover KEY opens it."
+	}
+}
+
+func describeVault(s client.VaultStatus, now time.Time) (rows []string) {
+	switch {
+	case !s.Exists:
+		rows = []string{"you have no recovery key; /recovery new makes one"}
+	case !s.Active:
+		rows = []string{"you have a vault, but this device cannot open it; type /recover KEY"}
+	default:
+		rows = []string{fmt.Sprintf("the vault holds %s (%s of %s), and was saved %s", count(s.Messages, "message"),
+			fileSize(uint64(max(s.Size, 0))), fileSize(uint64(max(s.Limit, 0))), screen.Day(s.SavedAt, now)+" "+screen.Clock(s.SavedAt, now))}
+	}
+	if s.Pending > 0 {
+		rows = append(rows, "not in the vault yet: "+count(s.Pending, "message"))
+	}
+	if s.Dropped > 0 {
+		rows = append(rows, "dropped at a limit, or damaged: "+count(s.Dropped, "message"))
+	}
+	if s.Offline {
+		rows = append(rows, "the server does not answer, so this may be out of date")
+	}
+	if s.Problem != "" {
+		rows = append(rows, s.Problem)
+	}
+	return rows
+}
+
+func (r recoveryCall) create(ctx context.Context, overwrite bool) groupResult {
+	// The SDK records messages only from its call on, so the history is taken just before that.
+	snapshot := make(chan []talk.Event, 1)
+	r.deliver(ctx, update{snapshot: snapshot})
+	var events []talk.Event
+	select {
+	case events = <-snapshot:
+	case <-ctx.Done():
+		return groupResult{err: ctx.Err()}
+	}
+	file, err := encodeHistory(events)
+	if err != nil {
+		return groupResult{err: err}
+	}
+	key, err := r.sdk.CreateRecoveryKey(ctx, client.RecoveryOptions{History: file, Overwrite: overwrite})
+	if err != nil {
+		return groupResult{err: err}
+	}
+	return groupResult{shownOnce: true, rows: []string{
+		"your recovery key: " + key,
+		"Write it down now, away from this machine. It is not shown again.",
+		"On a new device, /recover KEY brings back your account key and history.",
+		"Anybody who has it and your password can read your messages.",
+	}}
+}
+
+// restore runs /recover.
+func (r recoveryCall) restore(ctx context.Context, key string) groupResult {
+	got, err := r.sdk.Recover(ctx, key)
+	if err != nil {
+		return groupResult{err: err, retype: "/recover " + key}
+	}
+	defer r.checkApproval(ctx)
+	messages, damaged, err := decodeHistory(got.History)
+	if err == nil {
+		err = r.importMessages(ctx, messages, r.names)
+	}
+	if err != nil {
+		return groupResult{err: fmt.Errorf("the history was not stored (/recover tries again): %s", explain(err))}
+	}
+	rows := []string{"recovered " + count(len(messages), "message")}
+	if lost := got.Lost + damaged; lost > 0 {
+		rows = append(rows, "lost in damaged parts of the vault: "+count(lost, "message"))
+	}
+	if !got.Approved {
+		return groupResult{rows: append(rows, "your account key was reset since, so this device is not approved; /devices shows what to do")}
+	}
+	return groupResult{rows: append(rows, "this device is approved, and your safety numbers are unchanged",
+		"a device that you have lost can read new messages until you unlink it; /devices lists them")}
+}
+
+// vaultNotice describes what another device, or the server, did to the vault.
+func vaultNotice(change client.VaultChange) string {
+	const unexpected = "; if that was not you, " + secureAccount
+	switch change {
+	case client.VaultDeleted:
+		return "your vault was deleted, so your recovery key no longer works" + unexpected
+	case client.VaultKeyReplaced:
+		return "another device has replaced your recovery key" + unexpected
+	default:
+		return "another device has made a recovery key" + unexpected
+	}
+}

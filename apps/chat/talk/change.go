@@ -1,0 +1,160 @@
+package talk
+
+import (
+	"slices"
+	"time"
+
+	"github.com/rookery-im/rookery/apps/chat/plain"
+)
+
+// The first three kinds are changes: they alter the message Body.ReplyTo, and have no line
+// of their own once they are sent. KindDeleted is what a deletion leaves of its target.
+const (
+	KindReaction = "reaction"
+	KindEdit     = "edit"
+	KindDeletion = "deletion"
+	KindDeleted  = "deleted"
+)
+
+func (b Body) isChange() bool {
+	return b.Kind == KindReaction || b.Kind == KindEdit || b.Kind == KindDeletion
+}
+
+func (b Body) editable() bool { return b.Kind == "" || b.File != "" }
+
+// Reaction is a user's latest reaction to a line. Emoji is empty if the user removed it.
+type Reaction struct {
+	User  string
+	Emoji plain.Text
+	time  uint64
+}
+
+// Composed: an outgoing message other than plain text was queued. Kind and Payload are as
+// the SDK takes them. Typed is the command that made the message, for taking it back.
+type Composed struct {
+	Conversation, ID, Typed string
+	At                      time.Time
+	Body                    Body
+	Kind                    uint8
+	Payload                 []byte
+}
+
+// Changed: Change has altered Line. The line mode prints it.
+type Changed struct {
+	Conversation *Conversation
+	Line         *Line
+	Change       Arrived
+}
+
+// Purge rewrites the history, which still holds a deleted message.
+type Purge struct{}
+
+func (Composed) event() {}
+func (Changed) effect() {}
+func (Purge) effect()   {}
+
+// Compose queues a message, and returns the effects that save and send it.
+func (m *Model) Compose(e Composed) []Effect {
+	m.advance(e.At)
+	m.composed(e)
+	c := m.at(e.Conversation)
+	_, l := c.pending(e.ID)
+	return append([]Effect{Save{e}, Post{Conversation: c.Peer, ID: e.ID, Content: &e}, Moved{c, l, WaitsHere}}, m.watch()...)
+}
+
+func (m *Model) composed(e Composed) {
+	if c := m.at(e.Conversation); !c.Knows(m.Me, e.ID) {
+		c.Pending = append(c.Pending, &Line{ID: e.ID, From: m.Me, At: e.At, Body: e.Body, typed: e.Typed, content: &e})
+	}
+}
+
+// changeArrived saves and applies a change, unless it alters nothing.
+func (m *Model) changeArrived(e Arrived) []Effect {
+	c := m.conversations[e.Conversation]
+	if c == nil {
+		return nil
+	}
+	// After a reconnect, a change can overtake the result of the line that it alters.
+	if _, l := c.pending(e.Body.ReplyTo); l != nil && !l.failed && len(l.early) < linesKept {
+		l.early = append(l.early, e)
+		return []Effect{Save{e}}
+	}
+	if l := c.placeholder(e.From, e.Body.ReplyTo); l != nil && e.Body.Kind == KindEdit && len(l.early) < linesKept {
+		l.early = append(l.early, e)
+		return []Effect{Save{e}}
+	}
+	if out := m.change(c, e); out != nil {
+		return append([]Effect{Save{e}}, out...)
+	}
+	return nil
+}
+
+// change applies a change. The latest by the server's clock wins, so one that is delivered
+// again cannot bring an older text back.
+func (m *Model) change(c *Conversation, e Arrived) []Effect {
+	l := c.find(func(l *Line) bool {
+		return l.ID == e.Body.ReplyTo && (l.From == e.From || e.Body.Kind == KindReaction)
+	})
+	if l == nil || l.Body.Kind == KindDeleted {
+		return nil
+	}
+	switch e.Body.Kind {
+	case KindReaction:
+		if !l.react(Reaction{e.From, e.Body.Text, e.Time}) {
+			return nil
+		}
+	case KindEdit:
+		if !l.Body.editable() || e.Time <= l.Edited {
+			return nil
+		}
+		l.Body.Text, l.Edited = e.Body.Text, e.Time
+	case KindDeletion:
+		l.Body, l.Edited, l.Reactions, l.early = Body{Kind: KindDeleted}, 0, nil, nil
+		// The rewritten history has the current draft, so the draft must count as saved.
+		return append(m.saveDraft(m.Open), Changed{c, l, e}, Purge{})
+	}
+	return []Effect{Changed{c, l, e}}
+}
+
+func (l *Line) react(r Reaction) bool {
+	switch i := slices.IndexFunc(l.Reactions, func(o Reaction) bool { return o.User == r.User }); {
+	case i < 0:
+		l.Reactions = append(l.Reactions, r)
+	case l.Reactions[i].time < r.time:
+		l.Reactions[i] = r
+	default:
+		return false
+	}
+	return true
+}
+
+// find returns the oldest message that matches. A later sender cannot take over a
+// message's replies and reactions by repeating its id.
+func (c *Conversation) find(match func(*Line) bool) *Line {
+	for _, l := range c.Lines {
+		if match(l) && !l.IsEvent() {
+			return l
+		}
+	}
+	return nil
+}
+
+// Quoted returns the message that a line refers to, or nil if it is not here.
+func (c *Conversation) Quoted(reply *Line) *Line {
+	return c.find(func(l *Line) bool { return l.ID == reply.Body.ReplyTo && l != reply })
+}
+
+// changes returns the events that restore a line's edit and reactions.
+func (l *Line) changes(peer string) []Event {
+	var events []Event
+	if l.Edited != 0 {
+		events = append(events, Arrived{Conversation: peer, From: l.From, Time: l.Edited, Body: Body{Kind: KindEdit, Text: l.Body.Text, ReplyTo: l.ID}})
+	}
+	for _, r := range l.Reactions {
+		events = append(events, Arrived{Conversation: peer, From: r.User, Time: r.time, Body: Body{Kind: KindReaction, Text: r.Emoji, ReplyTo: l.ID}})
+	}
+	for _, e := range l.early {
+		events = append(events, e)
+	}
+	return events
+}

@@ -1,0 +1,106 @@
+package chat
+
+import (
+	"time"
+	"unicode/utf8"
+
+	"github.com/rookery-im/rookery/apps/chat/plain"
+	"github.com/rookery-im/rookery/apps/chat/talk"
+	"github.com/rookery-im/rookery/client"
+)
+
+// kinds of messages that are not text, as they are shown.
+var kinds = map[client.Kind]string{
+	client.KindImage: "image", client.KindVideo: "video", client.KindAudio: "audio", client.KindDocument: "document",
+	client.KindLocation: "location", client.KindContact: "contact", client.KindStatus: "status",
+	client.KindEncrypted: "encrypted message", client.KindControl: "change of a message",
+}
+
+// translate converts an SDK event to a talk.Event, or nil if the chat does not show
+// it. Text from other users is sanitized here.
+func translate(e client.Event, now time.Time) talk.Event {
+	switch e := e.(type) {
+	case *client.Message:
+		return arrived(e)
+	case *client.Post:
+		return talk.Arrived{Conversation: e.Group, ID: e.ID, From: e.From.User, Device: e.From.Device,
+			Order: e.Order, Time: uint64(e.Time), Body: body(e.Kind, e.Payload, e.ReplyTo)}
+	case *client.GroupEvent:
+		return eventLine(e)
+	case *client.Receipt:
+		r := talk.Receipt{Conversation: e.Conversation.String(), By: e.By, Delivered: e.DeliveredUpTo, ReadUpTo: e.ReadUpTo}
+		for _, u := range e.Undelivered {
+			r.Undelivered = append(r.Undelivered, talk.Range(u))
+		}
+		return r
+	case *client.Settled:
+		s := talk.Settled{Conversation: e.To.String(), ID: e.ID, Order: e.Sent.Order, Time: uint64(e.Sent.Time)}
+		if e.Err != nil {
+			s.Refusal = explainRefusal(e.Err, e.To)
+		} else if e.Sent.Encrypted {
+			s.Protection = talk.Encrypted
+		}
+		return s
+	case *client.Readability:
+		return talk.Readability{Conversation: e.Conversation.String(), ID: e.ID, Users: e.Users, Readable: e.Readable}
+	case *client.ReadersAdded:
+		return readersNote(e, now)
+	case *client.Delayed:
+		return talk.Delayed{Conversation: e.To.String(), ID: e.ID, Why: explain(e.Err), RetryAt: e.RetryAt}
+	case *client.Presence:
+		return talk.Presence{User: e.User, Online: e.Online, LastSeen: e.LastSeen}
+	case *client.Typing:
+		return talk.Typing{Conversation: e.Conversation.String(), From: e.From.User, On: e.On, At: now}
+	case *client.Drained:
+		return talk.Drained{}
+	case *client.StateChanged:
+		if e.State == client.StateStopped {
+			return nil // Receive ends with the reason
+		}
+		return talk.LinkChanged{Link: link(e.Status)}
+	default:
+		return nil
+	}
+}
+
+func arrived(m *client.Message) talk.Arrived {
+	b := talk.Body{Kind: "message that this device cannot decrypt"}
+	if m.Protection != client.Unreadable {
+		b = body(m.Kind, m.Payload, m.ReplyTo)
+	}
+	b.Protection = talk.Protection(m.Protection)
+	return talk.Arrived{Conversation: m.Conversation.String(), ID: m.ID, From: m.From.User, Device: m.From.Device,
+		Order: m.Order, Time: uint64(m.Time), Body: b}
+}
+
+func body(kind client.Kind, payload []byte, replyTo string) talk.Body {
+	switch name, other := kinds[kind]; {
+	case other:
+		if b, ok := richBody(kind, payload, replyTo); ok {
+			return b
+		}
+		return talk.Body{Kind: name, Size: len(payload)}
+	case kind != client.KindText:
+		return talk.Body{Kind: "message of a newer kind", Size: len(payload)}
+	case !utf8.Valid(payload):
+		return talk.Body{Kind: "text that is not UTF-8", Size: len(payload)}
+	default:
+		return talk.Body{Text: plain.Clean(string(payload)), ReplyTo: replyTo}
+	}
+}
+
+func link(s client.Status) talk.Link {
+	switch s.State {
+	case client.StateOnline:
+		return talk.Link{State: talk.CatchingUp}
+	case client.StateWaiting:
+		return talk.Link{State: talk.Offline, Why: explain(s.Err), RetryAt: s.RetryAt}
+	default:
+		return talk.Link{State: talk.Connecting, Why: explain(s.Err)}
+	}
+}
+
+// over returns the link state of a client that has stopped permanently.
+func over(err error) talk.LinkChanged {
+	return talk.LinkChanged{Link: talk.Link{State: talk.Refused, Why: explain(err), Advice: advice(err)}}
+}

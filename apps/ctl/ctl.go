@@ -1,0 +1,244 @@
+// Package ctl implements `rookery ctl`, the operator's client for the admin API.
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"golang.org/x/term"
+
+	"github.com/rookery-im/rookery/internal/adminkey"
+	"github.com/rookery-im/rookery/internal/plaintext"
+	"github.com/rookery-im/rookery/node/settings"
+)
+
+// ErrUsage means that the arguments are invalid.
+var ErrUsage = errors.New("invalid arguments")
+
+// Usage is the help text.
+const Usage = `Manages a cluster through the admin address of one of its nodes.
+
+Usage:
+  rookery ctl [--admin ADDR] COMMAND
+
+Commands:
+  status [--json]            show members, replicas, and what losing a node would lose
+       [--check]             exit with 0 only if the cluster is OK
+       [--wait 5m]           wait this long for that; it implies --check
+       [--metrics HOST:PORT] with --check: ask the metrics address of every node of that name
+  join-token [--json]        print a token for rookery serve --join-token on a new node
+       [--ttl 1h]            how long nodes can join with it, 7d at most
+       [--role ROLE]         only for nodes with this role: gateway or data
+  join-token revoke TOKEN    end a join token early
+  node list [--json]         list the nodes
+  node remove ID|NUMBER      move a node's replicas away, then remove it permanently
+       [--wait 10m]          how long to wait for that
+       [--force]             remove it at once; data that only it holds is lost
+       [--yes]               do not ask, and remove it even if that endangers a majority
+       [--cancel]            end a removal that has not finished
+  drain [--json]             move this node's clients and leadership to other nodes
+  undrain                    let a drained node serve again
+  upgrade status [--json]    show the cluster's feature level and what each node supports
+  upgrade finalize [--json]  raise the feature level; nodes cannot be rolled back afterwards
+  backup --to DIR|s3://...   back up the cluster with its media; without --to, list the S3 flags
+       [--key-file F]        encrypt the backup with the key in this file
+  setting list [--json]      show this node's settings, and where each value comes from
+  setting set NAME VALUE     change a setting on every node, while they run
+  setting unset NAME         let each node use its own value again
+  user list [--json]         list the accounts
+  user show ID [--json]      show an account and its devices, but no messages
+  user password ID           set a new password, read from the terminal or standard input
+       [--password-file F]   read it from a file instead
+  user unlink ID DEVICE      unlink a device
+  user ban|unban ID          end a user's sessions and refuse its logins, or allow them again
+  user delete ID             delete an account and its waiting messages permanently
+  invite                     create an invitation for one user
+  api-key create [NAME]      print a new key for the server API; it is shown only once
+  api-key list [--json]      list the API keys
+  api-key revoke ID          make every node refuse an API key, permanently
+  key list [--json]          list the keys whose tokens are valid
+  key rotate                 sign new tokens with a new key; older tokens stay valid
+  key retire ID              refuse the tokens of an older key, permanently
+
+ADDR is host:port, http://host:port, https://host:port or the path of a socket file. The
+default is ROOKERY_ADMIN, or else 127.0.0.1:9090. A locked admin address needs these flags,
+or their variables, such as ROOKERY_ADMIN_TOKEN_FILE:
+  --admin-token-file F       the node's token
+  --admin-ca F               the CA of its certificate, instead of the system's
+  --admin-tls-cert F         or that certificate itself, trusted under any name
+`
+
+// call is one invocation of the command.
+type call struct {
+	admin string
+	json  bool
+	force bool
+	yes   bool
+	ttl   string
+	role  *string // nil without the flag, so that an empty value is an error
+	wait  time.Duration
+	pause time.Duration // between polls of a removal's progress
+	out   io.Writer
+	http  *http.Client
+
+	credentials adminkey.Files
+	access      adminkey.Access
+
+	check, cancel bool
+	metrics       string
+	lookup        func(ctx context.Context, host string) ([]string, error)
+	terminal      io.Reader // nil in a script
+	prompt        io.Writer
+
+	passwordFile string
+	backup       backupFlags
+}
+
+// Run executes the command in args.
+func Run(ctx context.Context, args []string, out io.Writer) error {
+	c := &call{out: out, pause: time.Second, lookup: net.DefaultResolver.LookupHost, prompt: os.Stderr}
+	if term.IsTerminal(int(os.Stdin.Fd())) { //nolint:gosec // a descriptor
+		c.terminal = os.Stdin
+	}
+	return run(ctx, c, args)
+}
+
+func run(ctx context.Context, c *call, args []string) error {
+	words, err := c.parse(args)
+	if errors.Is(err, flag.ErrHelp) {
+		fmt.Fprint(c.out, Usage)
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrUsage, err)
+	}
+	c.dial()
+	defer c.http.CloseIdleConnections()
+	switch line := strings.Join(words, " "); {
+	case line == "status":
+		return c.status(ctx)
+	case line == "node list":
+		return c.list(ctx)
+	case len(words) == 3 && strings.HasPrefix(line, "node remove "):
+		return c.remove(ctx, words[2])
+	case line == "drain":
+		return c.drain(ctx)
+	case line == "undrain":
+		return c.undrain(ctx)
+	case line == "backup":
+		return c.takeBackup(ctx)
+	case line == "upgrade status":
+		return c.upgrade(ctx, http.MethodGet, "/v1/upgrade")
+	case line == "upgrade finalize":
+		return c.upgrade(ctx, http.MethodPost, "/v1/upgrade:finalize")
+	case len(words) > 0 && words[0] == "user":
+		return c.user(ctx, words[1:])
+	case len(words) > 0 && words[0] == "join-token":
+		return c.joinToken(ctx, words[1:])
+	case len(words) > 0 && words[0] == "api-key":
+		return c.apiKey(ctx, words[1:])
+	case len(words) > 0 && words[0] == "setting":
+		return c.setting(ctx, words[1:])
+	case line == "invite":
+		return c.invite(ctx)
+	case len(words) > 0 && words[0] == "key":
+		return c.key(ctx, words[1:])
+	case line == "":
+		return fmt.Errorf("%w: a command is required\n\n%s", ErrUsage, Usage)
+	default:
+		return fmt.Errorf("%w: unknown command %q\n\n%s", ErrUsage, line, Usage)
+	}
+}
+
+// parse accepts flags before, between and after the command's words.
+func (c *call) parse(args []string) (words []string, err error) {
+	f := flag.NewFlagSet("rookery ctl", flag.ContinueOnError)
+	f.SetOutput(io.Discard)
+	f.StringVar(&c.admin, "admin", cmp.Or(plaintext.Unquote(os.Getenv("ROOKERY_ADMIN")), "127.0.0.1:9090"), "")
+	f.StringVar(&c.passwordFile, "password-file", "", "")
+	c.backup.add(f)
+	f.BoolVar(&c.json, "json", false, "")
+	f.StringVar(&c.ttl, "ttl", "", "")
+	f.Func("role", "", func(role string) error { c.role = &role; return nil })
+	f.BoolVar(&c.force, "force", false, "")
+	f.BoolVar(&c.yes, "yes", false, "")
+	f.BoolVar(&c.check, "check", false, "")
+	f.BoolVar(&c.cancel, "cancel", false, "")
+	f.StringVar(&c.metrics, "metrics", "", "")
+	c.credentials.Flags(f)
+	waits := false
+	f.Func("wait", "", func(text string) (err error) {
+		waits = true
+		c.wait, err = settings.Duration(text)
+		return err
+	})
+	for {
+		if err := f.Parse(args); err != nil {
+			return nil, err
+		}
+		if f.NArg() == 0 {
+			c.check = c.check || waits && slices.Equal(words, []string{"status"}) // a script must not go on unchecked
+			if !waits && !c.check {
+				c.wait = 10 * time.Minute
+			}
+			return words, cmp.Or(c.checkFlags(strings.Join(words, " ")), c.readAccess())
+		}
+		words, args = append(words, f.Arg(0)), f.Args()[1:]
+	}
+}
+
+// checkFlags refuses a flag that would otherwise be ignored at a cost.
+func (c *call) checkFlags(line string) error {
+	switch {
+	case c.check && line != "status":
+		return errors.New("--check belongs to status")
+	case c.metrics != "" && (!c.check || c.json):
+		return errors.New("--metrics needs status --check, and has no --json")
+	case c.cancel && (!strings.HasPrefix(line, "node remove ") || c.force):
+		return errors.New("--cancel belongs to node remove, without --force")
+	}
+	return nil
+}
+
+func (c *call) invite(ctx context.Context) error {
+	var made struct {
+		Code      string
+		ExpiresAt time.Time
+	}
+	if err := c.ask(ctx, http.MethodPost, "/v1/invites", &made); err != nil {
+		return err
+	}
+	fmt.Fprintf(c.out, "%s  valid until %s\n", made.Code, made.ExpiresAt.Format(time.RFC3339))
+	return nil
+}
+
+func (c *call) print(v any) error {
+	e := json.NewEncoder(c.out)
+	e.SetIndent("", "  ")
+	return e.Encode(v)
+}
+
+func table(out io.Writer, fill func(io.Writer)) {
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fill(w)
+	_ = w.Flush() // the reader may have gone
+}
+
+func yes(b bool) string {
+	if b {
+		return "yes"
+	}
+	return "no"
+}

@@ -1,0 +1,223 @@
+package formats
+
+import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/rookery-im/rookery/node"
+)
+
+// century is the life of the fixtures' messages and token. The clock check cannot
+// disturb the tests either: a gap since the last run only suspends expiry.
+const century = 36500 * 24 * time.Hour
+
+const released = "testdata/format3-db1db47.tar.gz"
+
+// Every directory that a release wrote must open with nothing lost, from Badger
+// (written before the last checkpoint) and from the log (written after it).
+func TestReleasedDirectoriesOpen(t *testing.T) {
+	archives, err := filepath.Glob("testdata/*.tar.gz")
+	if err != nil || !slices.Contains(archives, filepath.FromSlash(released)) {
+		t.Fatalf("fixtures: %v, %v", archives, err)
+	}
+	for _, archive := range archives {
+		t.Run(filepath.Base(archive), func(t *testing.T) {
+			t.Parallel()
+			dir := unpack(t, archive)
+			s := start(t, dir)
+			bob := string(read(t, dir, "token")) // signed by the old binary
+			alice, tablet, carol := s.login("alice", 1), s.login("bob", 2), s.login("carol", 1)
+			dave, mallory := s.login("dave", 1), s.login("mallory", 1)
+
+			s.expect(bob, "GET /v1/users/alice", "", `"name":"Alice Liddell"`, `"about":"down the rabbit hole"`)
+			s.expect(bob, "GET /v1/devices", "", `"name":"phone"`, `"name":"tablet"`)
+			s.expectMailbox(alice, "bob has 1", "carol has 1")
+			s.expectMailbox(carol)
+
+			// A repeated send is recognized, a blocked one is dropped, and a new one goes on
+			// with the conversation's order.
+			s.expect(alice, "POST /v1/messages", message("bob", 2), `"duplicate":true`, `"order":"2"`)
+			s.expect(alice, "POST /v1/messages", message("bob", 3), `"duplicate":true`, `"order":"3"`)
+			s.expect(mallory, "POST /v1/messages", message("bob", 5))
+			s.expect(mallory, "POST /v1/messages", message("dave", 6))
+			s.expect(alice, "POST /v1/messages", message("bob", 7), `"order":"4"`)
+
+			waiting := []string{"alice 2: waits in Badger", "alice 3: waits in the log", "alice 4: new"}
+			s.expectMailbox(bob, waiting...)
+			s.expectMailbox(tablet, append([]string{"alice 1: acked by the phone"}, waiting...)...)
+			s.expectMailbox(dave)
+		})
+	}
+}
+
+func message(to string, n int) string {
+	return fmt.Sprintf(`{"id":"01935b3e-6f2c-7a4e-9d1b-%012d","to":{"user":%q},"payload":"bmV3"}`, n, to)
+}
+
+// unpack extracts an archive into a new directory. It keeps the files sparse: they
+// are preallocated, and almost all of their 130 MB are zeros.
+func unpack(t *testing.T, archive string) string {
+	t.Helper()
+	dir := t.TempDir()
+	zipped, err := gzip.NewReader(bytes.NewReader(read(t, archive)))
+	check(t, err)
+	files, block, zeros := tar.NewReader(zipped), make([]byte, 1<<16), make([]byte, 1<<16)
+	for {
+		h, err := files.Next()
+		if errors.Is(err, io.EOF) {
+			return dir
+		}
+		check(t, err)
+		path := filepath.Join(dir, filepath.Clean("/"+h.Name))
+		if h.FileInfo().IsDir() {
+			check(t, os.Mkdir(path, 0o700))
+			continue
+		}
+		f, err := os.Create(path)
+		check(t, err)
+		for at := int64(0); at < h.Size; at += int64(len(block)) {
+			n, err := io.ReadFull(files, block[:min(int64(len(block)), h.Size-at)])
+			if err == nil && !bytes.Equal(block[:n], zeros[:n]) {
+				_, err = f.WriteAt(block[:n], at)
+			}
+			check(t, err)
+		}
+		check(t, errors.Join(f.Truncate(h.Size), f.Close()))
+	}
+}
+
+func read(t *testing.T, path ...string) []byte {
+	t.Helper()
+	data, err := os.ReadFile(filepath.Join(path...))
+	check(t, err)
+	return data
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// server is a node that runs on an unpacked fixture.
+type server struct {
+	*node.Node
+	t    *testing.T
+	stop func()
+}
+
+func start(t *testing.T, dir string) *server {
+	t.Helper()
+	cfg := node.DefaultConfig()
+	cfg.Loops = 1 // so that a new directory has the same format on any machine
+	cfg.Data, cfg.Listen, cfg.Admin = filepath.Join(dir, "data"), "127.0.0.1:0", "127.0.0.1:0"
+	cfg.TimeToLive, cfg.DiskReserve, cfg.Log = century, 1<<20, slog.New(slog.DiscardHandler)
+	n, err := node.Start(cfg)
+	check(t, err)
+	s := &server{Node: n, t: t, stop: sync.OnceFunc(func() { check(t, n.Drain()) })}
+	t.Cleanup(s.stop)
+	tick, deadline := time.Tick(10*time.Millisecond), time.After(time.Minute)
+	for n.Ready() != nil {
+		select {
+		case <-tick:
+		case <-deadline:
+			t.Fatalf("not ready: %v", n.Ready())
+		}
+	}
+	return s
+}
+
+// call makes a REST call. It repeats one whose password check found no turn on a busy machine.
+func (s *server) call(token, call, body string) (status int, text []byte) {
+	s.t.Helper()
+	method, path, _ := strings.Cut(call, " ")
+	for deadline := time.Now().Add(time.Minute); ; {
+		request, err := http.NewRequestWithContext(s.t.Context(), method, "http://"+s.Addr()+path, strings.NewReader(body))
+		check(s.t, err)
+		request.Close = true
+		request.Header.Set("Content-Type", "application/json")
+		if token != "" {
+			request.Header.Set("Authorization", "Bearer "+token)
+		}
+		response, err := http.DefaultClient.Do(request)
+		check(s.t, err)
+		text, err = io.ReadAll(response.Body)
+		check(s.t, errors.Join(err, response.Body.Close()))
+		if !bytes.Contains(text, []byte("too many password checks")) || time.Now().After(deadline) {
+			return response.StatusCode, text
+		}
+	}
+}
+
+// expect makes a REST call that must succeed with a body that contains each of want.
+func (s *server) expect(token, call, body string, want ...string) []byte {
+	s.t.Helper()
+	status, text := s.call(token, call, body)
+	var compact bytes.Buffer
+	if status/100 != 2 || json.Compact(&compact, text) != nil {
+		s.t.Fatalf("%s: %d %s", call, status, text)
+	}
+	for _, w := range want {
+		if !strings.Contains(compact.String(), w) {
+			s.t.Errorf("%s: %s lacks %s", call, text, w)
+		}
+	}
+	return text
+}
+
+// login returns a new token for a device, by the stored password hash.
+func (s *server) login(user string, device int) string {
+	s.t.Helper()
+	var login struct{ Token string }
+	body := fmt.Sprintf(`{"user":%q,"password":"correct horse","device":%d}`, user, device)
+	check(s.t, json.Unmarshal(s.expect("", "POST /v1/tokens", body), &login))
+	return login.Token
+}
+
+// expectMailbox compares the messages, receipts and group events that wait for a device.
+func (s *server) expectMailbox(token string, want ...string) {
+	s.t.Helper()
+	var page struct {
+		Messages []struct {
+			Deliver *struct {
+				From    struct{ User string }
+				Order   string
+				Payload []byte
+			}
+			Receipt    *struct{ By, DeliveredUpTo string }
+			GroupEvent *struct{ By, Order string }
+		}
+	}
+	check(s.t, json.Unmarshal(s.expect(token, "GET /v1/messages", ""), &page))
+	var got []string
+	for _, m := range page.Messages {
+		switch {
+		case m.Deliver != nil:
+			got = append(got, fmt.Sprintf("%s %s: %s", m.Deliver.From.User, m.Deliver.Order, m.Deliver.Payload))
+		case m.Receipt != nil:
+			got = append(got, fmt.Sprintf("%s has %s", m.Receipt.By, m.Receipt.DeliveredUpTo))
+		case m.GroupEvent != nil:
+			got = append(got, fmt.Sprintf("%s %s: an event", m.GroupEvent.By, m.GroupEvent.Order))
+		default:
+			got = append(got, "another entry")
+		}
+	}
+	if !slices.Equal(got, want) {
+		s.t.Errorf("mailbox: %q, want %q", got, want)
+	}
+}

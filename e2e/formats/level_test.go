@@ -1,0 +1,49 @@
+package formats
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/rookery-im/rookery/apps/ctl"
+)
+
+func (s *server) expectCtl(command, want string) {
+	s.t.Helper()
+	var out strings.Builder
+	err := ctl.Run(s.t.Context(), append([]string{"--admin", s.AdminAddr()}, strings.Fields(command)...), &out)
+	if err != nil || !strings.Contains(out.String(), want) {
+		s.t.Errorf("ctl %s: %v, want %q in:\n%s", command, err, want, &out)
+	}
+}
+
+func expectFormat(t *testing.T, dir, format string) {
+	t.Helper()
+	if identity := string(read(t, dir, "data", "identity")); !strings.Contains(identity, `"format": `+format) {
+		t.Errorf("want format %s: %s", format, identity)
+	}
+}
+
+// Even a single node keeps its level, and so can be rolled back, until the operator
+// finalizes.
+func TestReleasedDirectoryRisesOnlyOnFinalize(t *testing.T) {
+	t.Parallel()
+	dir := unpack(t, released)
+	s := start(t, dir)
+	s.expectCtl("upgrade status", "at feature level 0")
+	expectFormat(t, dir, "3")
+
+	s.expectCtl("upgrade finalize", "Raised the feature level")
+	expectFormat(t, dir, "4")
+	s.stop()
+
+	s = start(t, dir)
+	s.expectCtl("upgrade finalize", "Nothing was changed")
+	s.expectMailbox(string(read(t, dir, "token")), "alice 2: waits in Badger", "alice 3: waits in the log")
+}
+
+func TestNewClusterStartsAtTheNewestLevel(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	start(t, dir).expectCtl("upgrade status", "No reachable node supports a higher level")
+	expectFormat(t, dir, "4")
+}

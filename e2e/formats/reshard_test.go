@@ -1,0 +1,40 @@
+package formats
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rookery-im/rookery/cluster/backup"
+	"github.com/rookery-im/rookery/node/restore"
+)
+
+// The encrypted backup of format 1 gives its users the same answers in any number of shards.
+func TestReleasedBackupRestoresIntoOtherShards(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	answers := func(shards uint32) (all []string) {
+		dir := t.TempDir()
+		_, err := restore.Options{Shards: shards}.Build(t.Context(), filepath.Join(dir, "data"), func() time.Time { return now },
+			func(to backup.Sink) error { return readBackup(t, backupFixture, backupKey, to) })
+		check(t, err)
+		s := start(t, dir)
+		defer s.stop()
+		for _, user := range strings.Fields("alice bob erin grace") {
+			token := s.login(user, 1)
+			for _, path := range strings.Fields("conversations groups messages contacts") {
+				all = append(all, string(s.expect(token, "GET /v1/"+path, "")))
+			}
+		}
+		return all
+	}
+	want := answers(0)
+	for _, shards := range []uint32{1, 9} {
+		for i, got := range answers(shards) {
+			if got != want[i] {
+				t.Errorf("with %d shards: %s\nwant %s", shards, got, want[i])
+			}
+		}
+	}
+}

@@ -1,0 +1,151 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/rookery-im/rookery/cluster/agent"
+	"github.com/rookery-im/rookery/cluster/certs"
+	"github.com/rookery-im/rookery/cluster/control"
+	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/plaintext"
+)
+
+// ClusterConfig says how a node finds the other nodes and how they reach it. With
+// no Gossip, Peer or Join the node is standalone and does not listen for others.
+type ClusterConfig struct {
+	// Gossip and Peer are listen addresses (IP address and port). An empty one means
+	// a free port on the other's IP address.
+	Gossip, Peer string
+	// Advertise is the host that other nodes connect to. It defaults to the listen
+	// address.
+	Advertise string
+	// Join lists gossip addresses of members. A node that has any never creates a
+	// cluster.
+	Join []string
+	// Roles holds control.RoleData, control.RoleGateway or both.
+	Roles []string
+	// Zone is the node's failure domain.
+	Zone string
+	// Key is the file of the key that encrypts gossip. Cert, CertKey and CA are the
+	// files for TLS between nodes. Without Cert, they default to those in the data directory.
+	Key, Cert, CertKey, CA string
+	// SecretFile holds a secret from which every node derives those four.
+	SecretFile string
+	// Init is the gossip address of the first node of a cluster that runs its own CA, and
+	// JoinToken admits another. Such nodes remember their addresses.
+	Init, JoinToken string
+	// SharedSettings are the values that `rookery ctl status` compares between nodes.
+	SharedSettings map[string]string
+	// ReplaceAfter is how long a member may be down before its replicas move to
+	// other nodes. Zero means never.
+	ReplaceAfter time.Duration
+
+	ownCA bool // set by resolved: the cluster runs its own CA
+}
+
+func defaultClusterConfig() ClusterConfig {
+	return ClusterConfig{Roles: []string{control.RoleData, control.RoleGateway}, ReplaceAfter: limits.ReplaceAfter}
+}
+
+func (p ClusterConfig) addresses() agent.Addresses {
+	return agent.Addresses{Gossip: p.Gossip, Peer: p.Peer, Advertise: p.Advertise, Join: p.Join}
+}
+
+func (p ClusterConfig) isGateway() bool { return slices.Contains(p.Roles, control.RoleGateway) }
+
+func (p ClusterConfig) isDataNode() bool { return slices.Contains(p.Roles, control.RoleData) }
+
+// check reports every fault, with the settings that cause it.
+func (p ClusterConfig) check(check func(ok bool, settings, problem string, args ...any)) {
+	check(len(p.Roles) > 0, "roles", "at least one role is needed")
+	for i, r := range p.Roles {
+		check(!slices.Contains(p.Roles[:i], r), "roles", "%s is named twice", r)
+	}
+	check(len(p.Zone) <= maxZone, "zone", "is longer than %d bytes", maxZone)
+	check(p.ReplaceAfter >= 0, "replace-after", "%v is below 0", p.ReplaceAfter)
+	check(len(p.Join) <= limits.Seeds, "join", "has %d addresses; the limit is %d", len(p.Join), limits.Seeds)
+	p.checkEnrollment(check)
+	if p.addresses().Standalone() && !p.ownCA {
+		check(p.Advertise == "", "advertise,gossip,join", "a standalone node has nothing to advertise: set gossip or join too")
+		return
+	}
+	tls := 0
+	for _, file := range []string{p.Cert, p.CertKey, p.CA} {
+		if file != "" {
+			tls++
+		}
+	}
+	check(tls == 0 || tls == 3, "node-cert,node-key,node-ca", "set all three or none")
+	check(p.SecretFile == "" || tls == 0 && p.Key == "", "cluster-secret-file,cluster-key,node-cert,node-key,node-ca", "the secret replaces the other four; set either it or them")
+	safe := tls == 3 && p.Key != "" || p.SecretFile != "" || p.ownCA
+	for _, a := range []struct{ setting, address string }{{"gossip", p.Gossip}, {"peer", p.Peer}} {
+		p.checkBind(check, a.setting, a.address, safe)
+	}
+	_, port := agent.SplitHost(p.Gossip)
+	check(p.Gossip == "" || p.Gossip != p.Peer || port == "0", "gossip,peer", "both are %s, but each needs its own TCP port", p.Gossip)
+	if p.Gossip == "" && !p.ownCA {
+		beyond := slices.ContainsFunc(p.Join, func(a string) bool { return !agent.IsLoopback(a) })
+		check(!beyond, "gossip,join", "to join a node on another machine, set gossip to an address of this machine that it can reach")
+	}
+	if p.Advertise != "" {
+		host, port := agent.SplitHost(p.Advertise)
+		check(host != "", "advertise", "%q names no host", p.Advertise)
+		ip, err := netip.ParseAddr(host)
+		check(safe || err != nil || ip.IsLoopback(), "advertise,cluster-key,node-cert,node-key,node-ca",
+			needsCredentials, host)
+		_, gossip := agent.SplitHost(p.Gossip)
+		_, peer := agent.SplitHost(p.Peer)
+		check(port == "" || port == gossip || port == peer, "advertise", "port %s is neither the gossip port nor the peer port; give only the host", port)
+	}
+}
+
+const maxZone = 64
+
+const needsCredentials = "%s is not a loopback address: a cluster on several machines needs a cluster key and TLS " +
+	"(use init-cluster on the first node and join-token on the others, or cluster-secret-file, or rookery tls init)"
+
+func (p ClusterConfig) checkBind(check func(ok bool, settings, problem string, args ...any), setting, address string, safe bool) {
+	if address == "" {
+		return
+	}
+	bind, err := netip.ParseAddrPort(address)
+	check(err == nil, setting, "%q is not an IP address and port such as 127.0.0.1:7946", address)
+	if err != nil {
+		return
+	}
+	check(bind.Addr().IsLoopback() || safe, setting+",cluster-key,node-cert,node-key,node-ca",
+		needsCredentials, address)
+	check(!bind.Addr().IsUnspecified() || p.Advertise != "", setting+",advertise", "%s listens on all interfaces; set advertise to the host that other nodes should connect to", address)
+}
+
+// credentials loads the gossip key and the node's certificate. Each is nil if its
+// setting is empty.
+func (p ClusterConfig) credentials() (key []byte, cert *certs.Pair, err error) {
+	var keyErr, certErr error
+	if p.Key != "" {
+		key, keyErr = readKey(p.Key)
+	}
+	if p.Cert != "" {
+		cert, certErr = certs.Load(p.Cert, p.CertKey, p.CA)
+	}
+	return key, cert, errors.Join(keyErr, certErr)
+}
+
+const maxKeyFile = 4 << 10
+
+// readKey reads the gossip key: 32 bytes in base64.
+func readKey(file string) ([]byte, error) {
+	text, err := plaintext.ReadFile(file, maxKeyFile)
+	if err != nil {
+		return nil, fmt.Errorf("cluster-key: %w", err)
+	}
+	key, err := plaintext.Base64(plaintext.Unquote(string(text)))
+	if err != nil || len(key) != 32 {
+		return nil, fmt.Errorf("cluster-key: %s does not hold 32 bytes in base64", file)
+	}
+	return key, nil
+}

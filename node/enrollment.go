@@ -1,0 +1,150 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"strings"
+
+	"github.com/rookery-im/rookery/cluster/agent"
+	"github.com/rookery-im/rookery/cluster/enroll"
+	"github.com/rookery-im/rookery/cluster/membership"
+)
+
+// defaultGossipPort is for an init-cluster address without a port.
+const defaultGossipPort = 7946
+
+// resolved returns the configuration, completed from the data directory.
+func (p ClusterConfig) resolved(data string) ClusterConfig {
+	dir := enroll.In(data)
+	switch {
+	case p.SecretFile != "" || p.Cert != "":
+	case dir.Has(enroll.CertFile) && !dir.Has(enroll.AddressFile): // from `rookery tls`
+		if !dir.Has(enroll.AutoFile) {
+			break
+		}
+		p.Key, p.CA = cmp.Or(p.Key, dir.Path(enroll.GossipKeyFile)), cmp.Or(p.CA, dir.Path(enroll.CAFile))
+		p.Cert, p.CertKey = dir.Path(enroll.CertFile), cmp.Or(p.CertKey, dir.Path(enroll.KeyFile))
+	case p.Init != "" || p.JoinToken != "" || dir.Has(enroll.AddressFile):
+		last, _ := dir.Addresses() // Look reports the error
+		p = p.withAddresses(last)
+		p.ownCA = true
+	}
+	return p
+}
+
+// withAddresses fills in the last start's addresses. With a new gossip address they no longer
+// apply, and the peer address is the next port.
+func (p ClusterConfig) withAddresses(last enroll.Addresses) ClusterConfig {
+	if at, err := initAddress(p.Init); err == nil {
+		p.Gossip = cmp.Or(p.Gossip, at.String())
+	}
+	if at, err := netip.ParseAddrPort(p.Gossip); err == nil && p.Gossip != last.Gossip {
+		if at.Port() != 0 {
+			at = netip.AddrPortFrom(at.Addr(), at.Port()+1)
+		}
+		last.Peer, last.Advertise = at.String(), ""
+	}
+	p.Gossip, p.Peer, p.Advertise = cmp.Or(p.Gossip, last.Gossip), cmp.Or(p.Peer, last.Peer), cmp.Or(p.Advertise, last.Advertise)
+	if len(p.Join) == 0 && p.Init == "" {
+		p.Join = last.Join
+	}
+	return p
+}
+
+func initAddress(text string) (netip.AddrPort, error) {
+	if ip, err := netip.ParseAddr(strings.Trim(text, "[]")); err == nil {
+		return netip.AddrPortFrom(ip, defaultGossipPort), nil
+	}
+	return netip.ParseAddrPort(text)
+}
+
+func (p ClusterConfig) checkEnrollment(check func(ok bool, settings, problem string, args ...any)) {
+	const otherwise = "this node has cluster-secret-file or a certificate from `rookery tls`; such nodes use gossip and join instead"
+	if p.Init != "" {
+		_, err := initAddress(p.Init)
+		check(err == nil, "init-cluster", "give the IP address at which other nodes reach this machine, such as 10.0.0.1 or 10.0.0.1:7946")
+		check(p.JoinToken == "" && len(p.Join) == 0, "init-cluster,join-token,join", "only the first node has init-cluster, and it joins no other; to join, remove init-cluster")
+		check(p.ownCA, "init-cluster", otherwise)
+	}
+	if p.JoinToken != "" {
+		_, err := enroll.ParseToken(p.JoinToken)
+		check(err == nil, "join-token", "%v", err)
+		check(p.ownCA, "join-token", otherwise)
+	}
+	check(!p.ownCA || p.Key == "", "cluster-key", "a cluster that was started with init-cluster distributes its own key")
+}
+
+// useJoinToken gets a new node's credentials and addresses, or checks that it may do without. It
+// runs before the data directory records a start, so that a failure leaves the directory usable.
+func (n *Node) useJoinToken() error {
+	p, dir := n.cfg.Place, enroll.In(n.cfg.Data)
+	if p.ownCA && p.isDataNode() && dir.GatewayOnly() { // the cluster would refuse it too
+		return &Fault{[]string{"roles"}, enroll.ErrGatewayOnly.Error()}
+	}
+	if p.JoinToken == "" {
+		return n.checkVacant()
+	}
+	token, err := enroll.ParseToken(p.JoinToken)
+	if err != nil || dir.JoinedWith(token) {
+		return err
+	}
+	if !n.dir.New() || n.dir.Number() != 0 { // a gateway has no store, and stays New
+		return &Fault{[]string{"join-token"}, n.cfg.Data + " has been used without this token's cluster. To join it, start with an empty data directory; to run as before, leave the token out"}
+	}
+	if err := dir.Join(context.Background(), token, n.dir.Node(), p.isDataNode(), enroll.Addresses(p.addresses())); err != nil {
+		return fmt.Errorf("join-token: %w\nCheck that these addresses can be reached, or get a new token with `rookery ctl join-token`. "+
+			"If this node has lost its data directory, also `rookery ctl node remove` the old member", err)
+	}
+	n.cfg.Place = p.resolved(n.cfg.Data)
+	return nil
+}
+
+// connectWithOwnCA is connect for a cluster that runs its own CA.
+func (n *Node) connectWithOwnCA() error {
+	p, dir, log := n.cfg.Place, enroll.In(n.cfg.Data), n.cfg.Log.With("part", "enroll")
+	at := enroll.Addresses(p.addresses())
+	switch v := n.agent.View(); {
+	case p.Init != "" && (v == nil || len(v.Members) == 1):
+		created, err := dir.Init(n.dir.Cluster(), n.dir.Node(), at)
+		if err != nil {
+			return err
+		}
+		if created {
+			log.Info("created the cluster's certificate authority", "dir", dir)
+		}
+	case !dir.Has(enroll.CertFile):
+		return errors.New(dir.Path(enroll.CertFile) + " is missing. Only the sole node of a cluster can create it, with --init-cluster. " +
+			"Start another node as before, or with an empty data directory and --join-token")
+	case p.Init != "":
+		log.Warn("remove init-cluster from this node's settings: if its data directory were lost while the other nodes are down, it would create a second cluster")
+	}
+	var err error
+	n.enroll, err = enroll.Open(enroll.Config{
+		Dir: dir, Data: p.isDataNode(), Cluster: n.agent, Alive: func() []membership.Member { return n.agent.Gossip().Members() }, Log: log,
+	})
+	if err != nil {
+		return err
+	}
+	n.cert = n.enroll.Cert
+	if checkCertificate(n.cert, n.cfg.Data, n.dir.Node(), n.dir.Cluster()) != nil {
+		return fmt.Errorf("%s belongs to another node or cluster; start with an empty data directory, and --join-token or --init-cluster", dir)
+	}
+	key, err := readKey(dir.Path(enroll.GossipKeyFile))
+	if err != nil {
+		return err
+	}
+	if err := n.agent.Connect(key, &agent.TLS{Cluster: n.cert.Cluster, Config: n.enroll.TLS(), OtherProtocol: n.enroll.Serve}); err != nil {
+		return fmt.Errorf("%w (--gossip and --peer choose other addresses)", err)
+	}
+	if p.isGateway() && n.cfg.PublicURL == "" && agent.IsLoopback(n.cfg.Listen) && !agent.IsLoopback(n.agent.Host()) {
+		log.Warn("clients on other machines cannot reach this node; set listen or public-url", "listen", n.cfg.Listen)
+	}
+	return dir.SetAddresses(at)
+}
+
+// JoinAddresses returns where the node looks for its cluster. A token or the data directory may
+// have given them.
+func (n *Node) JoinAddresses() []string { return n.cfg.Place.Join }

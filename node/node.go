@@ -1,0 +1,304 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"net/http"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rookery-im/rookery/cluster/agent"
+	"github.com/rookery-im/rookery/cluster/backup"
+	"github.com/rookery-im/rookery/cluster/certs"
+	"github.com/rookery-im/rookery/cluster/enroll"
+	"github.com/rookery-im/rookery/cluster/media"
+	"github.com/rookery-im/rookery/cluster/mux"
+	"github.com/rookery-im/rookery/cluster/request"
+	"github.com/rookery-im/rookery/cluster/route"
+	"github.com/rookery-im/rookery/cluster/status"
+	"github.com/rookery-im/rookery/internal/clock"
+	"github.com/rookery-im/rookery/persistence/datadir"
+	"github.com/rookery-im/rookery/transport/acme"
+	"github.com/rookery-im/rookery/transport/admin"
+	"github.com/rookery-im/rookery/transport/api"
+	"github.com/rookery-im/rookery/transport/auth"
+	"github.com/rookery-im/rookery/transport/auth/keyset"
+	"github.com/rookery-im/rookery/transport/conns"
+	"github.com/rookery-im/rookery/transport/directory"
+	"github.com/rookery-im/rookery/transport/events"
+	"github.com/rookery-im/rookery/transport/jobs"
+	"github.com/rookery-im/rookery/transport/push"
+	"github.com/rookery-im/rookery/transport/session"
+	"github.com/rookery-im/rookery/transport/webhooks"
+)
+
+// Node is a running node.
+type Node struct {
+	// Immutable after Start.
+	cfg      Config
+	registry *prometheus.Registry
+	meter    *status.Meter
+	clock    *clock.Clock
+
+	loops      []*loop
+	first      *loop
+	shardLoops []*loop // the first of loops
+
+	dir  *datadir.Dir
+	jobs *jobs.Runner
+
+	cert     *certs.Pair // nil without TLS between nodes
+	mux      *mux.Mux
+	agent    *agent.Agent
+	hub      *route.Hub
+	requests *request.Table
+	media    *media.Service
+	bucket   *media.Bucket // nil without media-store
+	push     *push.Sender
+	backups  *backup.Service
+	// backupKey names the key of scheduled backups. It is empty without a schedule.
+	backupKey string
+
+	enroll *enroll.Service // nil unless the cluster runs its own CA
+
+	streams     *events.Streams
+	api         *api.API
+	users       *directory.Directory
+	tokens      *auth.Tokens
+	password    *auth.Passwords
+	keys        *keyset.Source     // nil without an external issuer
+	benchTokens *admin.BenchTokens // nil outside benchmarks
+
+	webhooks *webhooks.Sender // nil without webhook-secret-file
+	live     live             // what is in force of cfg
+
+	acme                          *acme.Certificates // nil without acme-domain
+	clientServer, adminServer     *http.Server
+	clientListener, adminListener net.Listener
+
+	cancel  context.CancelFunc // stops the background goroutines
+	running sync.WaitGroup
+
+	// Closing stop asks the loops to end. done is closed when all have.
+	stop, done chan struct{}
+	stopOnce   sync.Once
+
+	checks status.Checks // what `rookery ctl status` reports as problems
+
+	saveTimeMu sync.Mutex
+	drainMu    sync.Mutex // orders drain and undrain
+
+	// Shared by the loops and other goroutines.
+	served         atomic.Bool   // the node has been ready at least once
+	upgrades       atomic.Uint64 // see nextLoop
+	shardCount     atomic.Uint32 // 0 until the cluster is known
+	readiness      atomic.Pointer[readiness]
+	failed         atomic.Pointer[readiness]
+	draining       atomic.Bool                    // the node is shutting down
+	drained        atomic.Bool                    // by `rookery ctl drain`
+	liveNodes      atomic.Pointer[[]uint16]       // least loaded first
+	sharedIDPrefix atomic.Pointer[route.IDPrefix] // prefix of connection ids; nil until the node has a number
+}
+
+// Start opens the data directory, starts every shard and begins to serve. On error
+// it stops whatever it has started.
+func Start(cfg Config) (*Node, error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	if err := cfg.Look(); err != nil {
+		return nil, err
+	}
+	cfg.Place = cfg.Place.resolved(cfg.Data)
+	n := &Node{
+		cfg: cfg, registry: prometheus.NewRegistry(), meter: status.NewMeter(),
+		stop: make(chan struct{}), done: make(chan struct{}),
+	}
+	n.cfg.Log = slog.New(leveled{cfg.Log.Handler(), &n.live.level})
+	n.readiness.Store(&readiness{err: errNotLeading})
+	if err := n.open(); err != nil {
+		return nil, errors.Join(err, n.close())
+	}
+	go n.run()
+	for _, serve := range []func() error{n.serveMetrics, n.serve} {
+		if err := serve(); err != nil {
+			n.end()
+			return nil, errors.Join(err, n.close())
+		}
+	}
+	return n, nil
+}
+
+// open builds the parts, lowest layer first. The loop is not running yet.
+func (n *Node) open() error {
+	if err := n.openData(); err != nil {
+		return datadir.Explain(n.cfg.Data, err)
+	}
+	steps := []func() error{n.openBucket, n.openTransport, n.openCluster, n.openJobs, n.openWebhooks, n.openShards, n.openMedia, n.openPush, n.openSessions, n.openAuth}
+	for _, step := range steps {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	n.live.start()
+	n.registerMetrics()
+	return nil
+}
+
+func (n *Node) openData() error {
+	var err error
+	if n.dir, err = datadir.Open(n.cfg.Data); err != nil {
+		return err
+	}
+	if err := n.useJoinToken(); err != nil {
+		return err
+	}
+	origin := datadir.Creates
+	if len(n.cfg.Place.Join) > 0 {
+		origin = datadir.Joins
+	}
+	if err := n.dir.Begin(origin); err != nil {
+		return err
+	}
+	seen, err := n.dir.LastTime()
+	if err != nil { // not worth refusing to start
+		n.cfg.Log.Warn("cannot read the time of the last run; trusting the clock", "err", err)
+	}
+	n.clock = clock.New(seen, n.cfg.Log)
+	return n.openStorage()
+}
+
+func (n *Node) openTransport() error {
+	cfg := n.cfg.Conns
+	cfg.Echo, cfg.Conns, cfg.Heartbeat = n.cfg.Echo, n.cfg.Connections, n.cfg.Session.Heartbeat
+	cfg.Log, cfg.Metrics = n.cfg.Log.With("part", "conns"), conns.NewMetrics(n.registry)
+	cfg.Device = n.tokenHolder
+	if runtime.GOMAXPROCS(0) > 1 && len(n.loops) == 1 {
+		cfg.Poll.Helped = offloadWritesFrom
+	}
+	var handlers []conns.Handler
+	for _, l := range n.loops {
+		handlers = append(handlers, handler{l})
+	}
+	all, err := conns.NewSiblings(cfg, handlers)
+	if err != nil {
+		return err
+	}
+	for i, l := range n.loops {
+		l.conns = all[i]
+	}
+	n.mux = mux.New(n.first.wake, n.cfg.Log.With("part", "mux"), n.registry)
+	n.streams, err = events.New(events.Config{
+		Sessions: streamHandler{n.first}, Slots: n.first.conns.Gate, Post: n.first.conns.Post,
+		Streams: n.cfg.Streams, PerAddress: n.cfg.StreamsPerAddress,
+		PendingLow: cfg.PendingLow, PendingMax: cfg.PendingMax, Slow: cfg.Slow, Linger: cfg.Linger,
+		Log: n.cfg.Log.With("part", "events"), Metrics: events.NewMetrics(n.registry),
+	})
+	return err
+}
+
+func (n *Node) openSessions() error {
+	metrics := n.sessionMetrics()
+	var gateways []*session.Gateway
+	for _, l := range n.loops {
+		g, err := session.New(n.cfg.Session.Named(n.dir.Node()), sockets{l.conns, n.streams, n.clock}, l.port, n, time.Now, l.logger("session"), metrics)
+		if err != nil {
+			return err
+		}
+		g.UseLevel(n.agent.Level)
+		g.UseID(func() uint64 { return l.idPrefix().Stream(0) }) // streams are numbered from 1
+		var requests route.Requests
+		if l == n.first {
+			requests = n.requests
+		}
+		l.port.Bind(g, requests)
+		l.sessions, gateways = g, append(gateways, g)
+	}
+	session.Connect(gateways)
+	return nil
+}
+
+// fail records the first fatal error, which ends the loop.
+func (n *Node) fail(err error) {
+	if n.failed.CompareAndSwap(nil, &readiness{err: err}) {
+		n.cfg.Log.Error("stopping after a fatal error", "err", err)
+		n.readiness.Store(&readiness{err: err})
+	}
+}
+
+// Done returns a channel that is closed when the loop has ended.
+func (n *Node) Done() <-chan struct{} { return n.done }
+
+// Err returns the fatal error that ended the loop, if any.
+func (n *Node) Err() error {
+	if r := n.failed.Load(); r != nil {
+		return r.err
+	}
+	return nil
+}
+
+// Addr returns the address on which the node serves clients.
+func (n *Node) Addr() string { return n.clientListener.Addr().String() }
+
+// AdminAddr returns the address of the admin API.
+func (n *Node) AdminAddr() string { return n.adminListener.Addr().String() }
+
+// TLS reports whether clients connect with TLS.
+func (n *Node) TLS() bool { return n.cfg.TLSCert != "" || n.cfg.ACME.enabled() }
+
+// end stops the loop and waits for it.
+func (n *Node) end() {
+	n.stopOnce.Do(func() { close(n.stop) })
+	n.wake()
+	<-n.done
+}
+
+// close releases the parts, highest layer first.
+func (n *Node) close() error {
+	var errs []error
+	if n.cancel != nil {
+		n.cancel()
+	}
+	if n.jobs != nil {
+		n.jobs.Close()
+	}
+	if n.webhooks != nil {
+		n.webhooks.Close()
+	}
+	if n.media != nil {
+		n.media.Close()
+		n.backups.Close()
+	}
+	if n.bucket != nil {
+		n.bucket.Close()
+	}
+	if n.mux != nil {
+		n.mux.Close()
+	}
+	if n.agent != nil {
+		errs = append(errs, n.agent.Close())
+	}
+	for _, l := range n.loops {
+		if l.replicas != nil {
+			l.replicas.Close() // ends a checkpoint, which store maintenance may be waiting for
+		}
+	}
+	n.running.Wait()
+	if n.push != nil {
+		n.push.Close()
+	}
+	n.saveTime()
+	for _, l := range n.loops {
+		errs = append(errs, l.close())
+	}
+	if n.dir != nil {
+		errs = append(errs, wrap("close the data directory", n.dir.Close()))
+	}
+	return errors.Join(errs...)
+}

@@ -1,0 +1,57 @@
+package settings
+
+import (
+	"flag"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+var update = flag.Bool("update", false, "write docs/configuration.md")
+
+const page = "../../docs/configuration.md"
+
+// The page must match the table, because people read it before they have a binary.
+func TestDocsAreTheTable(t *testing.T) {
+	if *update {
+		if err := os.WriteFile(page, []byte(Markdown()), 0o644); err != nil { //nolint:gosec // a document
+			t.Fatal(err)
+		}
+	}
+	got, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if string(got) != Markdown() {
+		t.Error("docs/configuration.md is not what the table gives: run make docs")
+	}
+}
+
+// A new setting must have valid, unique names and appear in the help and the docs.
+func TestEverySettingIsDocumented(t *testing.T) {
+	valid := regexp.MustCompile(`^[a-z]+(-[a-z0-9]+)*$`)
+	var help strings.Builder
+	WriteHelp(&help, "")
+	docs, taken := Markdown(), map[string]bool{"help": true, "h": true}
+	for _, s := range Settings() {
+		for _, name := range s.names() {
+			if !valid.MatchString(name) || taken[name] {
+				t.Errorf("the name %q is invalid or taken", name)
+			}
+			taken[name] = true
+			if link.MatchString(variable(name)) {
+				t.Errorf("%s looks like a Kubernetes service variable: choose another name", variable(name))
+			}
+		}
+		if s.Doc == "" || strings.HasSuffix(s.Doc, ".") || s.kind.values == "" {
+			t.Errorf("%s needs a Doc without a final period, and a description of its values", s.Name)
+		}
+		if !strings.Contains(help.String(), "\n  --"+strings.Join(s.names(), ", --")+"\n") {
+			t.Errorf("--help does not list --%s", s.Name)
+		}
+		if !strings.Contains(docs, "\n| `"+strings.Join(s.names(), "`, `")+"` |") {
+			t.Errorf("the docs do not list %s", s.Name)
+		}
+	}
+}

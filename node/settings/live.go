@@ -1,0 +1,128 @@
+package settings
+
+import (
+	"encoding/json"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/rookery-im/rookery/node"
+	"github.com/rookery-im/rookery/transport/admin"
+)
+
+// Of describes the configuration of a node inside another program, for its Config.Settings.
+func Of(c node.Config) *Effective {
+	e := &Effective{Config: Default()}
+	e.Config.Node = c
+	return e
+}
+
+func (c *Config) liveField(name string) any {
+	if name == "log-level" { // a node gets a logger, not a level
+		return &c.LogLevel
+	}
+	return c.Node.LiveField(name)
+}
+
+// Live reports whether the cluster can change the setting while its nodes run.
+func (s Setting) Live() bool { return new(Config).liveField(s.Name) != nil }
+
+func find(typed string) (Setting, error) {
+	var names []string
+	for _, s := range Settings() {
+		if slices.Contains(s.names(), typed) {
+			return s, nil
+		}
+		names = append(names, s.names()...)
+	}
+	return Setting{}, errors.New(unknown("unknown setting", redacted(typed), names))
+}
+
+// Name implements node.SettingTable.
+func (*Effective) Name(typed string) (string, error) {
+	s, err := find(typed)
+	return s.Name, err
+}
+
+// Encode implements node.SettingTable.
+func (*Effective) Encode(name, text string) (string, error) {
+	s, err := find(name)
+	if err != nil {
+		return "", err
+	}
+	g, c := given{setting: s, texts: []string{text}}, Default()
+	if s.kind.list {
+		g.texts = split(text)
+	}
+	texts, _, err := g.tidy()
+	if err == nil {
+		err = s.kind.read(&c, texts)
+	}
+	if err != nil {
+		problem := err.Error()
+		for _, t := range texts {
+			problem = strings.ReplaceAll(problem, show(t), show(redacted(t)))
+		}
+		return "", errors.New(problem)
+	}
+	value, err := json.Marshal(c.liveField(s.Name))
+	return string(value), err
+}
+
+// with returns the configuration with values of the cluster that the node has applied.
+func (e *Effective) with(cluster map[string]string) *Effective {
+	with := *e
+	for name, value := range cluster {
+		_ = node.SetLiveField(with.Config.liveField(name), value) // the node has done the same
+	}
+	return &with
+}
+
+// SharedWith implements node.SettingTable.
+func (e *Effective) SharedWith(cluster map[string]string) map[string]string {
+	return e.with(cluster).Shared()
+}
+
+// List implements node.SettingTable.
+func (e *Effective) List(cluster map[string]string) (all []admin.Setting) {
+	c := &e.with(cluster).Config
+	for _, s := range Settings() {
+		source := "default"
+		switch w, given := e.from[s.Name]; {
+		case cluster[s.Name] != "":
+			source = "cluster"
+		case w.place != "":
+			source = "file"
+		case strings.HasPrefix(w.spelling, prefix):
+			source = "variable"
+		case given:
+			source = "flag"
+		case lines(s, c) != s.Default():
+			source = "program"
+		}
+		all = append(all, admin.Setting{Name: s.Name, Alias: s.Alias, Value: forDisplay(s, c), Source: source, Live: s.Live()})
+	}
+	return all
+}
+
+// forDisplay returns a value as it may be listed or logged.
+func forDisplay(s Setting, c *Config) string {
+	texts := s.kind.show(c)
+	for i, text := range texts {
+		if strings.Contains(text, "://") {
+			texts[i] = redacted(text)
+		}
+	}
+	return strings.Join(texts, ",")
+}
+
+var userInfo, query = regexp.MustCompile(`(?s)^(\w+://)?.*@`), regexp.MustCompile(`(?s)([?#]).*`)
+
+// redacted hides the parts of a URL that may hold a secret. The URL need not be valid.
+func redacted(url string) string {
+	if strings.ContainsAny(userInfo.FindString(url), "?#") { // an @ in the query, or a ? in the password
+		return "(hidden)"
+	}
+	return query.ReplaceAllString(userInfo.ReplaceAllString(url, "${1}(hidden)@"), "${1}(hidden)")
+}
