@@ -75,25 +75,34 @@ func (c Config) checkAccounts(check func(ok bool, settings, problem string, args
 	check(i.KeysMaxStale > 0, "issuer-keys-max-age", "%v is not above 0", i.KeysMaxStale)
 }
 
+// authenticator checks passwords and tokens.
+type authenticator struct {
+	node        *Node
+	tokens      *auth.Tokens
+	passwords   *auth.Passwords
+	issuerKeys  *keyset.Source     // nil without an external issuer
+	benchTokens *admin.BenchTokens // nil outside benchmarks
+}
+
 // openIssuer returns the verifier of an external issuer's tokens, or nil if there is
 // none. A key set at a URL is fetched later, by serve.
-func (n *Node) openIssuer() (*auth.Issuer, error) {
-	i := n.cfg.Issuer
+func (a *authenticator) openIssuer() (*auth.Issuer, error) {
+	i := a.node.cfg.Issuer
 	if i.Name == "" {
 		return nil, nil
 	}
-	log := n.cfg.Log.With("part", "issuer")
+	log := a.node.cfg.Log.With("part", "issuer")
 	if i.Audience == "" {
 		log.Warn("issuer-audience is not set: the issuer's tokens for other services are accepted too")
 	}
 	var err error
-	n.keys, err = keyset.New(context.Background(), keyset.Config{
-		From: i.Keys, MaxStale: i.KeysMaxStale, Log: log, Metrics: keyset.NewMetrics(n.registry),
+	a.issuerKeys, err = keyset.New(context.Background(), keyset.Config{
+		From: i.Keys, MaxStale: i.KeysMaxStale, Log: log, Metrics: keyset.NewMetrics(a.node.registry),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("issuer-keys: %w", err)
 	}
-	return &auth.Issuer{Name: i.Name, Audience: i.Audience, UserClaim: i.UserClaim, UserID: i.UserID, DeviceClaim: i.DeviceClaim, Keys: n.keys}, nil
+	return &auth.Issuer{Name: i.Name, Audience: i.Audience, UserClaim: i.UserClaim, UserID: i.UserID, DeviceClaim: i.DeviceClaim, Keys: a.issuerKeys}, nil
 }
 
 // registrar returns the registration webhook, or nil if there is none.
@@ -110,22 +119,23 @@ func (n *Node) registrar() (api.Registrar, error) {
 	return w, nil
 }
 
-// openAuth builds password hashing, tokens and the HTTP handlers that use them.
-func (n *Node) openAuth() error {
+// open builds password hashing, tokens and the HTTP handlers that use them.
+func (a *authenticator) open() error {
+	n := a.node
 	metrics := auth.NewMetrics(n.registry)
 	var err error
-	n.password, err = auth.NewPasswords(auth.PasswordsConfig{
+	a.passwords, err = auth.NewPasswords(auth.PasswordsConfig{
 		Workers: n.cfg.PasswordWorkers, Hasher: n.cfg.Hasher, Metrics: metrics,
 		Normalize: func() bool { return n.agent.Level() >= feature.Accounts },
 	})
 	if err != nil {
 		return err
 	}
-	issuer, err := n.openIssuer()
+	issuer, err := a.openIssuer()
 	if err != nil {
 		return err
 	}
-	n.tokens, err = auth.NewTokens(auth.TokensConfig{
+	a.tokens, err = auth.NewTokens(auth.TokensConfig{
 		Cluster: ownIssuer, Keys: clusterKeys{n.agent}, Complete: n.agent.Fresh, Issuer: issuer, Life: n.cfg.TokenLife,
 		Now: n.clock.Earliest, Stamp: n.clock.Latest, Metrics: metrics,
 	})
@@ -133,20 +143,20 @@ func (n *Node) openAuth() error {
 		return err
 	}
 	if n.cfg.StandIns {
-		n.benchTokens = admin.NewBenchTokens(n.cfg.TokenLife)
+		a.benchTokens = admin.NewBenchTokens(n.cfg.TokenLife)
 		n.cfg.Log.Warn("accepting virtual connections on the admin address; use this node only for benchmarks")
 	}
-	return n.openHTTP(metrics)
+	return n.servers.open(metrics)
 }
 
 // Identify implements session.Verifier.
 func (n *Node) Identify(token string) (session.Identity, error) {
-	if n.benchTokens != nil {
-		if who, ok := n.benchTokens.Verify(token); ok {
+	if n.auth.benchTokens != nil {
+		if who, ok := n.auth.benchTokens.Verify(token); ok {
 			return who, nil
 		}
 	}
-	c, err := n.tokens.Verify(token)
+	c, err := n.auth.tokens.Verify(token)
 	if errors.Is(err, auth.ErrUndecided) {
 		return session.Identity{}, fmt.Errorf("%w: %w", session.ErrUndecided, err)
 	}
@@ -154,6 +164,18 @@ func (n *Node) Identify(token string) (session.Identity, error) {
 		return session.Identity{}, err
 	}
 	return session.Identity{User: c.User, Device: c.Device, Expires: c.Expires}, nil
+}
+
+// tokenHolder implements conns.Config.Device. An external issuer's token may name only a user.
+func (a *authenticator) tokenHolder(token string) string {
+	claims, err := a.tokens.Verify(token)
+	if errors.Is(err, auth.ErrNoDevice) {
+		claims.User, err = a.tokens.Prove(token)
+	}
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprint(claims.User, "/", claims.Device)
 }
 
 // clusterKeys adapts the view's signing keys to auth.Tokens.

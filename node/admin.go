@@ -19,16 +19,16 @@ import (
 func (n *Node) adminAPI() *admin.API {
 	a := admin.New(n.monitoring())
 	accounts := admin.Accounts{
-		Actors: n.requests, Tokens: n.tokens, HashPassword: n.password.HashForOperator, Level: n.agent.Level, Bench: n.benchTokens,
-		Directory: n.users, External: n.tokens.External(),
+		Actors: n.requests, Tokens: n.auth.tokens, HashPassword: n.auth.passwords.HashForOperator, Level: n.agent.Level, Bench: n.auth.benchTokens,
+		Directory: n.users, External: n.auth.tokens.External(),
 	}
 	a.HandleBulkUsers(accounts)
 	a.HandleUsers(accounts)
-	n.handleJoinTokens(a)
+	n.credentials.handleJoinTokens(a)
 	a.HandleBackups(n.backups)
-	n.handleDrain(a)
+	n.drain.handle(a)
 	n.live.handle(a)
-	if n.benchTokens != nil {
+	if n.auth.benchTokens != nil {
 		a.HandleVirtualConns(n.first.conns.ServeVirtual, n.cfg.Log)
 	}
 	a.Handle("GET /v1/about", http.StatusOK, n.about)

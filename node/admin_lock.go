@@ -36,9 +36,9 @@ func (l AdminLock) look() error {
 	return nil
 }
 
-// openAdminServer puts the token in front of the API, and the page's files in front of both.
-func (n *Node) openAdminServer(api http.Handler) error {
-	lock := n.cfg.AdminLock
+// openAdmin puts the token in front of the API, and the page's files in front of both.
+func (s *servers) openAdmin(api http.Handler) error {
+	lock := s.node.cfg.AdminLock
 	if lock.TokenFile != "" {
 		token, err := adminkey.ReadToken(lock.TokenFile)
 		if err != nil {
@@ -50,28 +50,28 @@ func (n *Node) openAdminServer(api http.Handler) error {
 	if err != nil {
 		return err
 	}
-	s := n.server(handler)
-	n.adminServer = s
+	server := s.newServer(handler)
+	s.admin = server
 	if lock.TLSCert == "" {
 		return nil
 	}
-	if s.TLSConfig, err = conns.TLS(lock.TLSCert, lock.TLSKey, n.cfg.Log.With("part", "admin")); err != nil {
+	if server.TLSConfig, err = conns.TLS(lock.TLSCert, lock.TLSKey, s.node.cfg.Log.With("part", "admin")); err != nil {
 		return &Fault{[]string{"admin-tls-cert", "admin-tls-key"}, err.Error()}
 	}
-	s.Protocols = new(http.Protocols) // refusals and streams rely on one request per connection
-	s.Protocols.SetHTTP1(true)
-	n.checks.Add(certificateCheck("the admin address", s.TLSConfig, ""))
+	server.Protocols = new(http.Protocols) // refusals and streams rely on one request per connection
+	server.Protocols.SetHTTP1(true)
+	s.node.checks.Add(certificateCheck("the admin address", server.TLSConfig, ""))
 	return nil
 }
 
-func (n *Node) serveAdmin() error {
-	lock := n.cfg.AdminLock
-	tcp, ok := n.adminListener.Addr().(*net.TCPAddr)
+func (s *servers) serveAdmin() error {
+	lock := s.node.cfg.AdminLock
+	tcp, ok := s.adminListener.Addr().(*net.TCPAddr)
 	if ok && !tcp.IP.IsLoopback() && (lock.TokenFile == "") != (lock.TLSCert == "") {
-		n.cfg.Log.Warn("the admin address is open to other machines; it needs both admin-token-file and admin-tls-cert to be safe there")
+		s.node.cfg.Log.Warn("the admin address is open to other machines; it needs both admin-token-file and admin-tls-cert to be safe there")
 	}
 	if lock.TLSCert != "" {
-		return n.adminServer.ServeTLS(n.adminListener, "", "")
+		return s.admin.ServeTLS(s.adminListener, "", "")
 	}
-	return n.adminServer.Serve(n.adminListener)
+	return s.admin.Serve(s.adminListener)
 }

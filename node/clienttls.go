@@ -34,16 +34,17 @@ func (c Config) checkACME(check func(ok bool, settings, problem string, args ...
 }
 
 // openClientTLS gives the client server its certificates, from ACME or from files.
-func (n *Node) openClientTLS() (err error) {
-	server, log := n.clientServer, n.cfg.Log.With("part", "tls")
+func (s *servers) openClientTLS() (err error) {
+	n := s.node
+	server, log := s.client, n.cfg.Log.With("part", "tls")
 	var expires func() int64
 	if a := n.cfg.ACME; a.enabled() {
-		if n.acme, err = acme.New(acme.Config{
+		if s.acme, err = acme.New(acme.Config{
 			Domains: a.Domains, Email: a.Email, Directory: a.Directory, Records: n.agent, Dir: filepath.Join(n.cfg.Data, "acme"), Log: log,
 		}); err != nil {
 			return err
 		}
-		server.TLSConfig, expires = n.acme.TLS(), n.acme.Expires
+		server.TLSConfig, expires = s.acme.TLS(), s.acme.Expires
 		for _, domain := range a.Domains {
 			n.checks.Add(certificateCheck(domain, server.TLSConfig, domain))
 		}
@@ -70,12 +71,12 @@ func (n *Node) openClientTLS() (err error) {
 }
 
 // startACME keeps the certificates current, from when the node has joined its cluster.
-func (n *Node) startACME(ctx context.Context) {
-	for _, domain := range n.cfg.ACME.Domains {
-		n.running.Go(func() {
+func (s *servers) startACME(ctx context.Context) {
+	for _, domain := range s.node.cfg.ACME.Domains {
+		s.node.running.Go(func() {
 			select {
-			case <-n.agent.Joined():
-				n.acme.Run(ctx, domain)
+			case <-s.node.agent.Joined():
+				s.acme.Run(ctx, domain)
 			case <-ctx.Done():
 			}
 		})

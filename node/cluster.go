@@ -9,9 +9,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/control"
-	"github.com/rookery-im/rookery/cluster/request"
 	"github.com/rookery-im/rookery/cluster/route"
-	"github.com/rookery-im/rookery/persistence/datadir"
 )
 
 // firstNode is the number of the node that creates a cluster.
@@ -26,10 +24,10 @@ func (n *Node) openCluster() error {
 		Name: n.nodeName(), Expect: n.cfg.expectedNodes(), Create: n.createCluster, Lookup: n.cfg.Bootstrap.lookup,
 		RemoveGatewaysAfter: n.cfg.Bootstrap.RemoveGatewaysAfter, Light: n.light(),
 		Post: n.first.conns.Post, Go: n.running.Go, Fail: n.fail, Log: n.cfg.Log, Registry: n.registry, Meter: n.meter,
-		OnView:  func(v *control.View) { n.live.observe(v); n.shardCount.Store(v.Shards) },
-		OnLeave: n.disconnectClients,
+		OnView:  func(v *control.View) { n.live.observe(v); n.routing.shardCount.Store(v.Shards) },
+		OnLeave: n.drain.disconnectClients,
 		// A session does not remember its key, and a stolen key signs tokens that never expire.
-		OnKeyRetired: n.disconnectClients,
+		OnKeyRetired: n.drain.disconnectClients,
 		Settings:     &n.live,
 	})
 	if errors.Is(err, agent.ErrNoGossipAddress) {
@@ -41,12 +39,7 @@ func (n *Node) openCluster() error {
 	if n.live.open(n); n.agent.Standalone() {
 		return nil
 	}
-	return n.connect()
-}
-
-// disconnectClients starts to send all clients away, as a drain does.
-func (n *Node) disconnectClients() {
-	n.running.Go(func() { n.redirectClients(time.Now().Add(n.cfg.DrainTimeout)) })
+	return n.credentials.connect()
 }
 
 // Joined returns a channel that is closed once the node has created or joined a
@@ -55,7 +48,7 @@ func (n *Node) Joined() <-chan struct{} { return n.agent.Joined() }
 
 // join asks the cluster to admit this node, now that clients can connect.
 func (n *Node) join() error {
-	url := n.clientURL(n.agent.Host())
+	url := n.servers.clientURL(n.agent.Host())
 	if !n.first.conns.Post(func() { n.agent.Join(url) }) {
 		return errors.New("node: cannot join the cluster: the event loop is not accepting work")
 	}
@@ -63,7 +56,8 @@ func (n *Node) join() error {
 }
 
 // clientURL returns the URL that other nodes give to clients for this node.
-func (n *Node) clientURL(host string) string {
+func (s *servers) clientURL(host string) string {
+	n := s.node
 	if n.cfg.PublicURL != "" {
 		return n.cfg.PublicURL
 	}
@@ -74,7 +68,7 @@ func (n *Node) clientURL(host string) string {
 	if n.TLS() {
 		scheme = "wss"
 	}
-	at, err := netip.ParseAddrPort(n.clientListener.Addr().String())
+	at, err := netip.ParseAddrPort(s.clientListener.Addr().String())
 	if err != nil {
 		return ""
 	}
@@ -88,65 +82,14 @@ func (n *Node) clientURL(host string) string {
 // this node and no longer needs its data. The caller should then call Drain.
 func (n *Node) Removed() <-chan struct{} { return n.agent.Removed() }
 
-// openRouter builds the router, which knows no shards until startRouting.
-func (n *Node) openRouter() {
-	var loops []route.Loop
-	for _, l := range n.loops {
-		loops = append(loops, route.Loop{Local: l.shards, Follows: l.followedLeader, Wake: l.wake})
-	}
-	n.hub = route.NewHub(route.Config{
-		Incarnation: n.dir.Incarnation(), ShardOf: n.shardOf, Now: time.Now,
-		Members: n.agent.Members(func() uint16 { return n.first.idPrefix().Node() }), Load: n.load,
-		Relayed: n.agent.Relayed, Log: n.cfg.Log.With("part", "route"), Metrics: route.NewMetrics(n.registry),
-	}, loops, len(n.shardLoops))
-	n.hub.UseMux(n.mux)
-	for i, l := range n.loops {
-		l.port = n.hub.Port(i)
-	}
-	n.requests = request.NewTable(n.sharedIDPrefix.Load, n.first.conns.Post, n.first.port.Tell)
-	n.startRouting()
-}
-
 // tickCluster runs with the first loop's Raft tick. If beats is set, that tick sent heartbeats.
 func (n *Node) tickCluster(now time.Time, beats bool) {
 	n.agent.Tick(now)
-	n.startRouting()
-	n.hub.With(func(x *route.Router) {
+	n.routing.start()
+	n.routing.hub.With(func(x *route.Router) {
 		if beats {
 			x.Piggyback()
 		}
 		x.Tick()
 	})
-}
-
-// startRouting sets the prefix of this node's connection ids as soon as its number
-// and the shard count are known. Until then the node refuses connections.
-func (n *Node) startRouting() {
-	number, shards := n.dir.Number(), n.shardCount.Load()
-	if number == 0 && n.dir.Origin() == datadir.Creates {
-		number = firstNode
-	}
-	if n.sharedIDPrefix.Load() != nil || number == 0 || shards == 0 {
-		return
-	}
-	prefix := route.NewIDPrefix(number, n.dir.Incarnation())
-	n.hub.With(func(x *route.Router) {
-		x.Open(prefix, shards)
-		n.sharedIDPrefix.Store(&prefix)
-	})
-}
-
-// followedLeader returns the leader that the local replica of a shard follows. The
-// router trusts that as much as the leader's own heartbeat.
-func (l *loop) followedLeader(shard uint32) (number uint16, term uint64, ok bool) {
-	g := l.replicas.RaftGroup(shard)
-	if g == nil {
-		return 0, 0, false
-	}
-	node, term, ok := g.LiveLeader()
-	if !ok {
-		return 0, 0, false
-	}
-	m, ok := l.node.agent.View().Node(node)
-	return m.Number, term, ok
 }

@@ -1,62 +1,51 @@
 package node
 
 import (
-	"context"
-	"errors"
 	"math"
-	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/transport/session"
 )
 
+// drainer moves the node's clients and leaderships to other nodes.
+type drainer struct {
+	node     *Node
+	stopping atomic.Bool // by Node.Drain
+	drained  atomic.Bool // by `rookery ctl drain`
+	mu       sync.Mutex  // orders drain and undrain
+}
+
 // Drain stops accepting connections, hands leadership to other nodes, disconnects
 // the clients gradually, and stops the node within the drain timeout.
 func (n *Node) Drain() error {
-	n.draining.Store(true)
+	n.drain.stopping.Store(true)
 	n.api.Drain()
 	until := time.Now().Add(n.cfg.DrainTimeout * 9 / 10) // the rest is for closing the data
 	if err := n.first.conns.StopAccepting(); err != nil {
 		n.cfg.Log.Warn("cannot stop accepting connections", "err", err)
 	}
-	n.handOver() // first, so that the clients find their shards in place
-	n.redirectClients(until.Add(-n.cfg.DrainTimeout / 3))
+	n.drain.handOver() // first, so that the clients find their shards in place
+	n.drain.redirectClients(until.Add(-n.cfg.DrainTimeout / 3))
 	n.await(until.Add(-n.cfg.DrainTimeout/4), func(l *loop) bool { return l.sessions.Leaving() == 0 })
 	// Also close connections without a session, such as those of the echo endpoint.
 	for _, l := range n.loops {
 		l.conns.Post(func() { l.conns.CloseSome(math.MaxInt, session.CloseRestart, errDraining.Error()) })
 	}
 	n.first.conns.Post(func() { n.streams.CloseAll(session.CloseRestart, errDraining.Error()) })
-	n.endRequests(until.Add(-n.cfg.DrainTimeout / 5))
-	n.awaitIdle(until)
+	n.servers.endRequests(until.Add(-n.cfg.DrainTimeout / 5))
+	n.drain.awaitIdle(until)
 	n.end()
 	return n.close()
 }
 
-// endRequests waits for HTTP requests and then aborts the rest, so that a client
-// that sends half a request cannot make the shutdown fail.
-func (n *Node) endRequests(until time.Time) {
-	ctx, cancel := context.WithDeadline(context.Background(), until)
-	defer cancel()
-	for _, s := range []*http.Server{n.clientServer, n.adminServer} {
-		err := s.Shutdown(ctx)
-		if errors.Is(err, context.DeadlineExceeded) {
-			n.cfg.Log.Warn("drain timeout reached; aborting open HTTP requests")
-			err = s.Close()
-		}
-		if err != nil {
-			n.cfg.Log.Warn("cannot shut down an HTTP server", "err", err)
-		}
-	}
-}
-
 // redirectClients closes the connections in batches, and tells each client when and
 // where to reconnect.
-func (n *Node) redirectClients(until time.Time) {
+func (d *drainer) redirectClients(until time.Time) {
 	var loops sync.WaitGroup
-	for _, l := range n.loops {
+	for _, l := range d.node.loops {
 		loops.Go(func() { l.redirectClients(until) })
 	}
 	loops.Wait()
@@ -83,7 +72,7 @@ func (l *loop) redirectClients(until time.Time) {
 		batch := open[:min(size, len(open))]
 		open = open[len(batch):]
 		l.conns.Post(func() {
-			alternates := alternates(l.node.endpoints(), i)
+			alternates := alternates(l.node.routing.endpoints(), i)
 			for j, c := range batch {
 				l.sessions.GoAway(c, time.Second+time.Duration(j%50)*100*time.Millisecond, alternates)
 			}
@@ -100,10 +89,10 @@ func (l *loop) redirectClients(until time.Time) {
 
 // awaitIdle waits until all connections are closed and nothing is in flight. It then
 // waits briefly for their final acks to become durable on other nodes.
-func (n *Node) awaitIdle(until time.Time) {
-	n.await(until, func(l *loop) bool { return n.first.conns.Len() == 0 && l.sessions.Len() == 0 && l.idle() })
+func (d *drainer) awaitIdle(until time.Time) {
+	d.node.await(until, func(l *loop) bool { return d.node.first.conns.Len() == 0 && l.sessions.Len() == 0 && l.idle() })
 	soon := time.Now().Add(min(time.Until(until), limits.FinalAckDrain))
-	n.await(soon, func(l *loop) bool { return l.sessions.PendingFinalAcks() == 0 && l.idle() })
+	d.node.await(soon, func(l *loop) bool { return l.sessions.PendingFinalAcks() == 0 && l.idle() })
 }
 
 // idle reports whether no shard has anything to write. Only the loop calls it.
@@ -114,4 +103,9 @@ func (l *loop) idle() bool {
 		}
 	}
 	return l.replicas.Idle() && !l.shards.Relay().Pending() && !l.port.Pending()
+}
+
+// disconnectClients starts to send all clients away, as a drain does.
+func (d *drainer) disconnectClients() {
+	d.node.running.Go(func() { d.redirectClients(time.Now().Add(d.node.cfg.DrainTimeout)) })
 }

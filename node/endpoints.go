@@ -14,7 +14,7 @@ const maxAlternates = 3
 // load returns what this node reports in its heartbeats.
 func (n *Node) load() route.Load {
 	jump := n.clock.Jump() // on a node that leads nothing, only this call detects a jump
-	draining, health := n.drainReason() != nil, n.loopHealth()
+	draining, health := n.drain.reason() != nil, n.loopHealth()
 	// A node whose checkpoints fail will soon refuse writes.
 	degraded := draining || jump != 0 || health.checkpointErr != nil
 	return route.Load{Connections: uint32(n.first.conns.Len()), Lag: health.lag, Degraded: degraded, Draining: draining} //nolint:gosec // bounded by the slots
@@ -22,12 +22,12 @@ func (n *Node) load() route.Load {
 
 // endpoints returns where clients may connect, least loaded node first. It always
 // includes this node, since the client has reached it. Any goroutine may call it.
-func (n *Node) endpoints() []api.Place {
-	live := n.liveNodes.Load()
+func (r *routing) endpoints() []api.Place {
+	live := r.liveNodes.Load()
 	if live == nil {
 		live = &[]uint16{}
 	}
-	return endpointsOf(*live, n.agent.View(), n.dir.Node())
+	return endpointsOf(*live, r.node.agent.View(), r.node.dir.Node())
 }
 
 func endpointsOf(live []uint16, v *control.View, self string) []api.Place {

@@ -79,13 +79,14 @@ func (p ClusterConfig) checkEnrollment(check func(ok bool, settings, problem str
 
 // useJoinToken gets a new node's credentials and addresses, or checks that it may do without. It
 // runs before the data directory records a start, so that a failure leaves the directory usable.
-func (n *Node) useJoinToken() error {
+func (c *credentials) useJoinToken() error {
+	n := c.node
 	p, dir := n.cfg.Place, enroll.In(n.cfg.Data)
 	if p.ownCA && p.isDataNode() && dir.GatewayOnly() { // the cluster would refuse it too
 		return &Fault{[]string{"roles"}, enroll.ErrGatewayOnly.Error()}
 	}
 	if p.JoinToken == "" {
-		return n.checkVacant()
+		return c.checkVacant()
 	}
 	token, err := enroll.ParseToken(p.JoinToken)
 	if err != nil || dir.JoinedWith(token) {
@@ -103,7 +104,8 @@ func (n *Node) useJoinToken() error {
 }
 
 // connectWithOwnCA is connect for a cluster that runs its own CA.
-func (n *Node) connectWithOwnCA() error {
+func (c *credentials) connectWithOwnCA() error {
+	n := c.node
 	p, dir, log := n.cfg.Place, enroll.In(n.cfg.Data), n.cfg.Log.With("part", "enroll")
 	at := enroll.Addresses(p.addresses())
 	switch v := n.agent.View(); {
@@ -122,21 +124,21 @@ func (n *Node) connectWithOwnCA() error {
 		log.Warn("remove init-cluster from this node's settings: if its data directory were lost while the other nodes are down, it would create a second cluster")
 	}
 	var err error
-	n.enroll, err = enroll.Open(enroll.Config{
+	c.enroll, err = enroll.Open(enroll.Config{
 		Dir: dir, Data: p.isDataNode(), Cluster: n.agent, Alive: func() []membership.Member { return n.agent.Gossip().Members() }, Log: log,
 	})
 	if err != nil {
 		return err
 	}
-	n.cert = n.enroll.Cert
-	if checkCertificate(n.cert, n.cfg.Data, n.dir.Node(), n.dir.Cluster()) != nil {
+	c.cert = c.enroll.Cert
+	if checkCertificate(c.cert, n.cfg.Data, n.dir.Node(), n.dir.Cluster()) != nil {
 		return fmt.Errorf("%s belongs to another node or cluster; start with an empty data directory, and --join-token or --init-cluster", dir)
 	}
 	key, err := readKey(dir.Path(enroll.GossipKeyFile))
 	if err != nil {
 		return err
 	}
-	if err := n.agent.Connect(key, &agent.TLS{Cluster: n.cert.Cluster, Config: n.enroll.TLS(), OtherProtocol: n.enroll.Serve}); err != nil {
+	if err := n.agent.Connect(key, &agent.TLS{Cluster: c.cert.Cluster, Config: c.enroll.TLS(), OtherProtocol: c.enroll.Serve}); err != nil {
 		return fmt.Errorf("%w (--gossip and --peer choose other addresses)", err)
 	}
 	if p.isGateway() && n.cfg.PublicURL == "" && agent.IsLoopback(n.cfg.Listen) && !agent.IsLoopback(n.agent.Host()) {

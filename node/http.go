@@ -3,16 +3,17 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/transport/acme"
 	"github.com/rookery-im/rookery/transport/admin"
 	"github.com/rookery-im/rookery/transport/api"
 	"github.com/rookery-im/rookery/transport/auth"
@@ -21,8 +22,18 @@ import (
 	"github.com/rookery-im/rookery/transport/ws"
 )
 
-// openHTTP builds the servers for clients and for administration.
-func (n *Node) openHTTP(metrics *auth.Metrics) error {
+// servers are the node's HTTP servers.
+type servers struct {
+	node                          *Node
+	client, admin                 *http.Server
+	clientListener, adminListener net.Listener
+	acme                          *acme.Certificates // nil without acme-domain
+	upgrades                      atomic.Uint64      // see nextLoop
+}
+
+// open builds the servers for clients and for administration.
+func (s *servers) open(metrics *auth.Metrics) error {
+	n := s.node
 	registrar, err := n.registrar()
 	if err != nil {
 		return err
@@ -33,11 +44,11 @@ func (n *Node) openHTTP(metrics *auth.Metrics) error {
 		return err
 	}
 	n.users = directory.New(directory.Config{
-		Actors: n.requests, Level: n.agent.Level, Shards: n.shardCount.Load, ShardOf: n.shardOf, Log: n.cfg.Log.With("part", "directory"),
+		Actors: n.requests, Level: n.agent.Level, Shards: n.routing.shardCount.Load, ShardOf: n.routing.shardOf, Log: n.cfg.Log.With("part", "directory"),
 	})
 	n.api, err = api.New(api.Config{ // n.live.start adds the settings that can change
-		Backend: n.requests, Tokens: n.tokens, Passwords: n.password, Ready: n, Invites: invites{n.agent}, Registrar: registrar,
-		Node: n.dir.Node(), URL: n.cfg.PublicURL, Nodes: n.endpoints, Origins: n.cfg.Origins, Concurrent: n.cfg.ConcurrentRequests,
+		Backend: n.requests, Tokens: n.auth.tokens, Passwords: n.auth.passwords, Ready: n, Invites: invites{n.agent}, Registrar: registrar,
+		Node: n.dir.Node(), URL: n.cfg.PublicURL, Nodes: n.routing.endpoints, Origins: n.cfg.Origins, Concurrent: n.cfg.ConcurrentRequests,
 		Waiting: api.Waiting{Polls: n.cfg.Polls, Streams: n.streams}, Now: n.clock.Earliest, Tell: n.requests.Tell,
 		Level: n.agent.Level, Directory: n.users, Media: n.mediaAPI(), Push: n.push, ICE: ice,
 		Serving: n.servingClients, APIKeys: keys,
@@ -46,32 +57,33 @@ func (n *Node) openHTTP(metrics *auth.Metrics) error {
 	if err != nil {
 		return err
 	}
-	handler, err := n.withWebApp(n.clientHandler(n.api))
+	handler, err := s.withWebApp(s.clientHandler(n.api))
 	if err != nil {
 		return err
 	}
-	n.clientServer = n.server(handler)
+	s.client = s.newServer(handler)
 	n.first.conns.Gate.ExemptBackends(keys.WasValid)
-	n.first.conns.Gate.Guard(n.clientServer, api.BodyMax)
-	n.clientServer.Handler = n.api.ForBrowsers(n.clientServer.Handler)
+	n.first.conns.Gate.Guard(s.client, api.BodyMax)
+	s.client.Handler = n.api.ForBrowsers(s.client.Handler)
 	if n.TLS() {
-		if err := n.openClientTLS(); err != nil {
+		if err := s.openClientTLS(); err != nil {
 			return err
 		}
 	}
 	adminAPI := n.adminAPI()
 	n.handleAPIKeys(adminAPI, keys)
-	return n.openAdminServer(adminAPI)
+	return s.openAdmin(adminAPI)
 }
 
 // clientHandler separates WebSocket upgrades from REST requests. A ServeMux would
 // redirect paths with double slashes or dots, which the REST API must answer.
-func (n *Node) clientHandler(rest http.Handler) http.Handler {
+func (s *servers) clientHandler(rest http.Handler) http.Handler {
+	n := s.node
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if isClientPath(r.URL.Path) {
 			// The client's next call could cross the close of the connection. A probe keeps its
 			// connection, because the node accepts no new one on which to answer 503.
-			if n.draining.Load() {
+			if n.drain.stopping.Load() {
 				w.Header().Set("Connection", "close")
 			}
 			n.live.hold(r.Context())
@@ -82,7 +94,7 @@ func (n *Node) clientHandler(rest http.Handler) http.Handler {
 		case n.agent.Displaced() != nil && strings.HasPrefix(r.URL.Path, "/v1/"):
 			ws.Refuse(w, 0, fault.Unavailable, "this node takes no clients: "+agent.ErrDisplaced.Error()+"; its log tells the operator what to do")
 		case path == conns.Path:
-			onlyGet(w, r, n.upgrade)
+			onlyGet(w, r, s.upgrade)
 		case path == conns.EchoPath && n.cfg.Echo:
 			onlyGet(w, r, n.first.conns.Echo)
 		default:
@@ -97,24 +109,12 @@ const nodesPath = "/v1/nodes"
 func isClientPath(path string) bool { return strings.HasPrefix(path, "/v1/") && path != nodesPath }
 
 // upgrade accepts a WebSocket unless the node is draining.
-func (n *Node) upgrade(w http.ResponseWriter, r *http.Request) {
-	if n.drainReason() != nil {
+func (s *servers) upgrade(w http.ResponseWriter, r *http.Request) {
+	if s.node.drain.reason() != nil {
 		ws.Refuse(w, 0, fault.Unavailable, errDraining.Error())
 		return
 	}
-	n.nextLoop().conns.Upgrade(w, r)
-}
-
-// tokenHolder implements conns.Config.Device. An external issuer's token may name only a user.
-func (n *Node) tokenHolder(token string) string {
-	claims, err := n.tokens.Verify(token)
-	if errors.Is(err, auth.ErrNoDevice) {
-		claims.User, err = n.tokens.Prove(token)
-	}
-	if err != nil {
-		return ""
-	}
-	return fmt.Sprint(claims.User, "/", claims.Device)
+	s.nextLoop().conns.Upgrade(w, r)
 }
 
 // onlyGet allows GET and HEAD, as a ServeMux does.
@@ -127,7 +127,7 @@ func onlyGet(w http.ResponseWriter, r *http.Request, h http.HandlerFunc) {
 	ws.Refuse(w, http.StatusMethodNotAllowed, fault.NotFound, r.Method+" is not among the methods of this path: GET, HEAD")
 }
 
-func (n *Node) server(h http.Handler) *http.Server {
+func (s *servers) newServer(h http.Handler) *http.Server {
 	return &http.Server{
 		Handler:           h,
 		ReadHeaderTimeout: 10 * time.Second,
@@ -136,73 +136,59 @@ func (n *Node) server(h http.Handler) *http.Server {
 		MaxHeaderBytes:    16 << 10,
 		// Treat OPTIONS * like any other unknown path.
 		DisableGeneralOptionsHandler: true,
-		ErrorLog:                     slog.NewLogLogger(n.cfg.Log.With("part", "http").Handler(), slog.LevelDebug),
+		ErrorLog:                     slog.NewLogLogger(s.node.cfg.Log.With("part", "http").Handler(), slog.LevelDebug),
 	}
 }
 
-// serve listens on both addresses.
-func (n *Node) serve() error {
+// listen starts to serve both addresses.
+func (s *servers) listen() error {
+	n := s.node
 	var err error
-	if n.clientListener, err = net.Listen("tcp", n.cfg.Listen); err != nil {
+	if s.clientListener, err = net.Listen("tcp", n.cfg.Listen); err != nil {
 		return wrap("listen for clients", err)
 	}
-	if n.adminListener, err = admin.Listen(n.cfg.Admin); err != nil {
-		return errors.Join(wrap("listen for administration", err), n.clientListener.Close())
+	if s.adminListener, err = admin.Listen(n.cfg.Admin); err != nil {
+		return errors.Join(wrap("listen for administration", err), s.clientListener.Close())
 	}
-	n.adminServer.Handler = admin.Guard(n.adminServer.Handler, n.adminListener.Addr(), append([]string{n.cfg.Admin}, n.cfg.AdminHosts...))
-	n.adminServer.Handler = admin.LogActions(n.adminServer.Handler, n.cfg.Log.With("part", "admin"))
-	clients := n.first.conns.Gate.Listen(n.clientListener)
-	ctx, cancel := context.WithCancel(context.Background())
-	n.cancel = cancel
+	s.admin.Handler = admin.Guard(s.admin.Handler, s.adminListener.Addr(), append([]string{n.cfg.Admin}, n.cfg.AdminHosts...))
+	s.admin.Handler = admin.LogActions(s.admin.Handler, n.cfg.Log.With("part", "admin"))
+	clients := n.first.conns.Gate.Listen(s.clientListener)
 	n.running.Add(2)
-	go n.serveOn(n.adminServer, n.serveAdmin)
-	go n.serveOn(n.clientServer, func() error {
+	go s.serveOn(s.serveAdmin)
+	go s.serveOn(func() error {
 		if n.TLS() {
-			return n.clientServer.ServeTLS(n.first.conns.ForTLS(clients), "", "")
+			return s.client.ServeTLS(n.first.conns.ForTLS(clients), "", "")
 		}
-		return n.clientServer.Serve(clients)
+		return s.client.Serve(clients)
 	})
-	n.startMaintenance(ctx)
-	n.startACME(ctx)
-	n.running.Go(func() { n.users.Run(ctx) })
-	n.running.Go(func() { n.saveTimePeriodically(ctx) })
-	if n.keys != nil {
-		n.running.Go(func() { n.keys.Run(ctx) })
-	}
-	return n.join()
+	return nil
 }
 
-func (n *Node) serveOn(s *http.Server, serve func() error) {
+func (s *servers) serveOn(serve func() error) {
+	n := s.node
 	defer n.running.Done()
-	if err := serve(); !errors.Is(err, http.ErrServerClosed) && !n.draining.Load() {
+	if err := serve(); !errors.Is(err, http.ErrServerClosed) && !n.drain.stopping.Load() {
 		n.fail(wrap("serve", err))
 		n.wake()
 	}
 }
 
-// saveTimePeriodically saves the time, which the next start compares its clock with.
-func (n *Node) saveTimePeriodically(ctx context.Context) {
-	t := time.NewTicker(time.Minute)
-	defer t.Stop()
-	for {
-		n.saveTime()
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
+// endRequests waits for HTTP requests and then aborts the rest, so that a client
+// that sends half a request cannot make the shutdown fail.
+func (s *servers) endRequests(until time.Time) {
+	ctx, cancel := context.WithDeadline(context.Background(), until)
+	defer cancel()
+	for _, server := range []*http.Server{s.client, s.admin} {
+		err := server.Shutdown(ctx)
+		if errors.Is(err, context.DeadlineExceeded) {
+			s.node.cfg.Log.Warn("drain timeout reached; aborting open HTTP requests")
+			err = server.Close()
+		}
+		if err != nil {
+			s.node.cfg.Log.Warn("cannot shut down an HTTP server", "err", err)
 		}
 	}
 }
 
-func (n *Node) saveTime() {
-	if n.clock == nil { // Start failed early
-		return
-	}
-	n.saveTimeMu.Lock()
-	defer n.saveTimeMu.Unlock()
-	if seen, ok := n.clock.ToSave(); ok {
-		if err := n.dir.SetLastTime(seen); err != nil {
-			n.cfg.Log.Warn("cannot save the current time; the next start will compare its clock with an older one", "err", err)
-		}
-	}
-}
+// nextLoop returns the loop for a new WebSocket.
+func (s *servers) nextLoop() *loop { return s.node.loops[s.upgrades.Add(1)%uint64(len(s.node.loops))] }

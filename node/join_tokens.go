@@ -16,13 +16,13 @@ var errNoOwnCA = errors.New("this cluster issues no join tokens, because it was 
 	"Restart a single node with that flag, or add nodes with --join (see docs/cluster.md)")
 
 // handleJoinTokens adds the admin routes for join tokens.
-func (n *Node) handleJoinTokens(a *admin.API) {
+func (c *credentials) handleJoinTokens(a *admin.API) {
 	handle := func(pattern string, code int, h admin.Handler) {
 		a.Handle(pattern, code, func(r *http.Request) (any, error) {
-			if n.enroll == nil {
+			if c.enroll == nil {
 				return nil, admin.WithStatus(http.StatusConflict, errNoOwnCA)
 			}
-			if err := n.agent.Displaced(); err != nil {
+			if err := c.node.agent.Displaced(); err != nil {
 				return nil, admin.WithStatus(http.StatusConflict, err)
 			}
 			body, err := h(r)
@@ -50,7 +50,7 @@ func (n *Node) handleJoinTokens(a *admin.API) {
 		if r.URL.Query().Has("role") && role != control.RoleData && role != control.RoleGateway {
 			return nil, admin.WithStatus(http.StatusBadRequest, errors.New("role: must be data or gateway"))
 		}
-		return n.enroll.CreateTokenFor(r.Context(), role, ttl)
+		return c.enroll.CreateTokenFor(r.Context(), role, ttl)
 	})
 	handle("POST /v1/join-tokens:revoke", http.StatusNoContent, func(r *http.Request) (any, error) {
 		text, err := admin.ReadJoinToken(r)
@@ -61,7 +61,7 @@ func (n *Node) handleJoinTokens(a *admin.API) {
 		if err != nil {
 			return nil, admin.WithStatus(http.StatusBadRequest, err)
 		}
-		return nil, n.enroll.RevokeToken(r.Context(), token)
+		return nil, c.enroll.RevokeToken(r.Context(), token)
 	})
 }
 

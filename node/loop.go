@@ -150,7 +150,7 @@ func (l *loop) round() {
 // dispatchPeers handles as many messages from other nodes as fit into a round.
 func (l *loop) dispatchPeers() {
 	begin := time.Now()
-	l.node.mux.Dispatch(func() bool { return time.Since(begin) < limits.PeerTime && !l.node.hub.Behind() })
+	l.node.mux.Dispatch(func() bool { return time.Since(begin) < limits.PeerTime && !l.node.routing.hub.Behind() })
 }
 
 // finish sends the round's output to peers and clients.

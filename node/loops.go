@@ -74,9 +74,6 @@ func (n *Node) loopOf(group uint32) *loop {
 	return n.loops[route.LoopOfShard(group, len(n.shardLoops))]
 }
 
-// nextLoop returns the loop for a new WebSocket.
-func (n *Node) nextLoop() *loop { return n.loops[n.upgrades.Add(1)%uint64(len(n.loops))] }
-
 // call runs f on the loop and waits for it.
 func (l *loop) call(ctx context.Context, f func() error) error {
 	done := make(chan error, 1)

@@ -16,8 +16,8 @@ import (
 
 // startMaintenance starts to verify the store every hour, and to erase deleted data.
 func (n *Node) startMaintenance(ctx context.Context) {
-	if n.enroll != nil {
-		n.running.Go(func() { n.enroll.Run(ctx) })
+	if n.credentials.enroll != nil {
+		n.running.Go(func() { n.credentials.enroll.Run(ctx) })
 		calls := callWatcher{n, new(atomic.Bool)}
 		n.checks.Add(calls.problem)
 		n.running.Go(func() { calls.run(ctx) })
@@ -89,4 +89,31 @@ func (l *loop) verifyStore(ctx context.Context) error {
 		n.cfg.Log.Warn("store maintenance failed", "err", err)
 	}
 	return err
+}
+
+// saveTimePeriodically saves the time, which the next start compares its clock with.
+func (n *Node) saveTimePeriodically(ctx context.Context) {
+	t := time.NewTicker(time.Minute)
+	defer t.Stop()
+	for {
+		n.saveTime()
+		select {
+		case <-ctx.Done():
+			return
+		case <-t.C:
+		}
+	}
+}
+
+func (n *Node) saveTime() {
+	if n.clock == nil { // Start failed early
+		return
+	}
+	n.saveTimeMu.Lock()
+	defer n.saveTimeMu.Unlock()
+	if seen, ok := n.clock.ToSave(); ok {
+		if err := n.dir.SetLastTime(seen); err != nil {
+			n.cfg.Log.Warn("cannot save the current time; the next start will compare its clock with an older one", "err", err)
+		}
+	}
 }

@@ -70,7 +70,7 @@ func (n *Node) openMedia() error {
 		return err
 	}
 	n.media = media.Start(media.Config{
-		Node: n.dir.Node(), Dir: dir, Bucket: n.bucket, Ask: n.requests.Ask, Records: n.visitMedia, View: n.agent.View, ShardOf: n.shardOf, Tunnel: n.agent.Tunnel,
+		Node: n.dir.Node(), Dir: dir, Bucket: n.bucket, Ask: n.requests.Ask, Records: n.visitMedia, View: n.agent.View, ShardOf: n.routing.shardOf, Tunnel: n.agent.Tunnel,
 		Backup:       notForGateways(n.serveBackupRows),
 		ResumeWithin: min(limits.MediaResumeWithin, n.cfg.TimeToLive),
 		SweepEvery:   min(c.SweepEvery, n.cfg.TimeToLive), Now: n.clock.Earliest, Log: n.cfg.Log.With("part", "media"), Registry: n.registry,

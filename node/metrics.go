@@ -13,8 +13,8 @@ import (
 // registerMetrics adds the metrics that no single part owns.
 func (n *Node) registerMetrics() {
 	source := status.Source{View: n.agent.View, Post: n.first.conns.Post, Count: n.countAlerts}
-	if n.cert != nil {
-		source.CertExpiry = n.cert.Expires
+	if n.credentials.cert != nil {
+		source.CertExpiry = n.credentials.cert.Expires
 	}
 	clockGauge := func(name, help string, value func() float64) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "rookery", Subsystem: "clock", Name: name, Help: help}, value)
@@ -37,7 +37,7 @@ func (n *Node) registerMetrics() {
 func (n *Node) countAlerts(v *control.View, done func(status.Counts)) {
 	replicaSets{n}.Report(func(r *controlpb.Report) {
 		c := status.Counts{UnderReplicated: status.UnderReplicated(v, r), Problems: len(n.checks.Report())}
-		n.hub.With(func(x *route.Router) { c.Unreachable, c.Leaderless = x.UnreachablePeers(), x.Leaderless() })
+		n.routing.hub.With(func(x *route.Router) { c.Unreachable, c.Leaderless = x.UnreachablePeers(), x.Leaderless() })
 		done(c)
 	})
 }

@@ -13,7 +13,8 @@ func (n *Node) monitoring() admin.Config {
 
 // serveMetrics serves the metrics address, if there is one, until the loop ends. So the
 // probes still answer while the node shuts down.
-func (n *Node) serveMetrics() error {
+func (s *servers) serveMetrics() error {
+	n := s.node
 	if n.cfg.MetricsListen == "" {
 		return nil
 	}
@@ -22,13 +23,13 @@ func (n *Node) serveMetrics() error {
 		return wrap("metrics-listen", err)
 	}
 	n.cfg.Log.Info("serving metrics and probes", "address", l.Addr().String())
-	s := n.server(admin.Monitoring(n.monitoring()))
-	s.WriteTimeout = s.ReadTimeout
+	server := s.newServer(admin.Monitoring(n.monitoring()))
+	server.WriteTimeout = server.ReadTimeout
 	n.running.Add(1)
-	go n.serveOn(s, func() error { return s.Serve(l) })
+	go s.serveOn(func() error { return server.Serve(l) })
 	n.running.Go(func() {
 		<-n.done
-		_ = s.Close() // the node is stopping anyway
+		_ = server.Close() // the node is stopping anyway
 	})
 	return nil
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"net"
-	"net/http"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -15,8 +13,6 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/agent"
 	"github.com/rookery-im/rookery/cluster/backup"
-	"github.com/rookery-im/rookery/cluster/certs"
-	"github.com/rookery-im/rookery/cluster/enroll"
 	"github.com/rookery-im/rookery/cluster/media"
 	"github.com/rookery-im/rookery/cluster/mux"
 	"github.com/rookery-im/rookery/cluster/request"
@@ -24,11 +20,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/status"
 	"github.com/rookery-im/rookery/internal/clock"
 	"github.com/rookery-im/rookery/persistence/datadir"
-	"github.com/rookery-im/rookery/transport/acme"
-	"github.com/rookery-im/rookery/transport/admin"
 	"github.com/rookery-im/rookery/transport/api"
-	"github.com/rookery-im/rookery/transport/auth"
-	"github.com/rookery-im/rookery/transport/auth/keyset"
 	"github.com/rookery-im/rookery/transport/conns"
 	"github.com/rookery-im/rookery/transport/directory"
 	"github.com/rookery-im/rookery/transport/events"
@@ -53,10 +45,8 @@ type Node struct {
 	dir  *datadir.Dir
 	jobs *jobs.Runner
 
-	cert     *certs.Pair // nil without TLS between nodes
 	mux      *mux.Mux
 	agent    *agent.Agent
-	hub      *route.Hub
 	requests *request.Table
 	media    *media.Service
 	bucket   *media.Bucket // nil without media-store
@@ -65,22 +55,18 @@ type Node struct {
 	// backupKey names the key of scheduled backups. It is empty without a schedule.
 	backupKey string
 
-	enroll *enroll.Service // nil unless the cluster runs its own CA
-
-	streams     *events.Streams
-	api         *api.API
-	users       *directory.Directory
-	tokens      *auth.Tokens
-	password    *auth.Passwords
-	keys        *keyset.Source     // nil without an external issuer
-	benchTokens *admin.BenchTokens // nil outside benchmarks
+	streams *events.Streams
+	api     *api.API
+	users   *directory.Directory
 
 	webhooks *webhooks.Sender // nil without webhook-secret-file
 	live     live             // what is in force of cfg
 
-	acme                          *acme.Certificates // nil without acme-domain
-	clientServer, adminServer     *http.Server
-	clientListener, adminListener net.Listener
+	servers     servers
+	auth        authenticator
+	credentials credentials
+	drain       drainer
+	routing     routing
 
 	cancel  context.CancelFunc // stops the background goroutines
 	running sync.WaitGroup
@@ -92,18 +78,11 @@ type Node struct {
 	checks status.Checks // what `rookery ctl status` reports as problems
 
 	saveTimeMu sync.Mutex
-	drainMu    sync.Mutex // orders drain and undrain
 
 	// Shared by the loops and other goroutines.
-	served         atomic.Bool   // the node has been ready at least once
-	upgrades       atomic.Uint64 // see nextLoop
-	shardCount     atomic.Uint32 // 0 until the cluster is known
-	readiness      atomic.Pointer[readiness]
-	failed         atomic.Pointer[readiness]
-	draining       atomic.Bool                    // the node is shutting down
-	drained        atomic.Bool                    // by `rookery ctl drain`
-	liveNodes      atomic.Pointer[[]uint16]       // least loaded first
-	sharedIDPrefix atomic.Pointer[route.IDPrefix] // prefix of connection ids; nil until the node has a number
+	served    atomic.Bool // the node has been ready at least once
+	readiness atomic.Pointer[readiness]
+	failed    atomic.Pointer[readiness]
 }
 
 // Start opens the data directory, starts every shard and begins to serve. On error
@@ -120,13 +99,14 @@ func Start(cfg Config) (*Node, error) {
 		cfg: cfg, registry: prometheus.NewRegistry(), meter: status.NewMeter(),
 		stop: make(chan struct{}), done: make(chan struct{}),
 	}
+	n.servers.node, n.auth.node, n.credentials.node, n.drain.node, n.routing.node = n, n, n, n, n
 	n.cfg.Log = slog.New(leveled{cfg.Log.Handler(), &n.live.level})
 	n.readiness.Store(&readiness{err: errNotLeading})
 	if err := n.open(); err != nil {
 		return nil, errors.Join(err, n.close())
 	}
 	go n.run()
-	for _, serve := range []func() error{n.serveMetrics, n.serve} {
+	for _, serve := range []func() error{n.servers.serveMetrics, n.serve} {
 		if err := serve(); err != nil {
 			n.end()
 			return nil, errors.Join(err, n.close())
@@ -140,7 +120,7 @@ func (n *Node) open() error {
 	if err := n.openData(); err != nil {
 		return datadir.Explain(n.cfg.Data, err)
 	}
-	steps := []func() error{n.openBucket, n.openTransport, n.openCluster, n.openJobs, n.openWebhooks, n.openShards, n.openMedia, n.openPush, n.openSessions, n.openAuth}
+	steps := []func() error{n.openBucket, n.openTransport, n.openCluster, n.openJobs, n.openWebhooks, n.openShards, n.openMedia, n.openPush, n.openSessions, n.auth.open}
 	for _, step := range steps {
 		if err := step(); err != nil {
 			return err
@@ -156,7 +136,7 @@ func (n *Node) openData() error {
 	if n.dir, err = datadir.Open(n.cfg.Data); err != nil {
 		return err
 	}
-	if err := n.useJoinToken(); err != nil {
+	if err := n.credentials.useJoinToken(); err != nil {
 		return err
 	}
 	origin := datadir.Creates
@@ -178,7 +158,7 @@ func (n *Node) openTransport() error {
 	cfg := n.cfg.Conns
 	cfg.Echo, cfg.Conns, cfg.Heartbeat = n.cfg.Echo, n.cfg.Connections, n.cfg.Session.Heartbeat
 	cfg.Log, cfg.Metrics = n.cfg.Log.With("part", "conns"), conns.NewMetrics(n.registry)
-	cfg.Device = n.tokenHolder
+	cfg.Device = n.auth.tokenHolder
 	if runtime.GOMAXPROCS(0) > 1 && len(n.loops) == 1 {
 		cfg.Poll.Helped = offloadWritesFrom
 	}
@@ -224,6 +204,23 @@ func (n *Node) openSessions() error {
 	return nil
 }
 
+// serve listens, starts the background work, and joins the cluster.
+func (n *Node) serve() error {
+	if err := n.servers.listen(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	n.cancel = cancel
+	n.startMaintenance(ctx)
+	n.servers.startACME(ctx)
+	n.running.Go(func() { n.users.Run(ctx) })
+	n.running.Go(func() { n.saveTimePeriodically(ctx) })
+	if n.auth.issuerKeys != nil {
+		n.running.Go(func() { n.auth.issuerKeys.Run(ctx) })
+	}
+	return n.join()
+}
+
 // fail records the first fatal error, which ends the loop.
 func (n *Node) fail(err error) {
 	if n.failed.CompareAndSwap(nil, &readiness{err: err}) {
@@ -244,10 +241,10 @@ func (n *Node) Err() error {
 }
 
 // Addr returns the address on which the node serves clients.
-func (n *Node) Addr() string { return n.clientListener.Addr().String() }
+func (n *Node) Addr() string { return n.servers.clientListener.Addr().String() }
 
 // AdminAddr returns the address of the admin API.
-func (n *Node) AdminAddr() string { return n.adminListener.Addr().String() }
+func (n *Node) AdminAddr() string { return n.servers.adminListener.Addr().String() }
 
 // TLS reports whether clients connect with TLS.
 func (n *Node) TLS() bool { return n.cfg.TLSCert != "" || n.cfg.ACME.enabled() }

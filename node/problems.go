@@ -103,10 +103,10 @@ func (c nodeChecks) wallClock() *status.Problem {
 }
 
 func (c nodeChecks) nodeCertificate() *status.Problem {
-	if c.n.cert == nil {
+	if c.n.credentials.cert == nil {
 		return nil
 	}
-	return certificateProblem("other nodes", time.Time{}, c.n.cert.Expires())
+	return certificateProblem("other nodes", time.Time{}, c.n.credentials.cert.Expires())
 }
 
 // certificateCheck watches the certificate that a TLS server shows for a name.

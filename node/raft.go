@@ -20,7 +20,7 @@ func (s replicaSets) listen() {
 		for _, l := range s.shardLoops {
 			l.port.Post(0, true, func() { l.replicas.ForgetLeader(node) })
 		}
-		s.hub.With(func(x *route.Router) { x.PeerExited(node) })
+		s.routing.hub.With(func(x *route.Router) { x.PeerExited(node) })
 	})
 }
 

@@ -54,16 +54,16 @@ func (n *Node) servingClients() error {
 
 // verdict adds to the loop's verdict what the loop does not know.
 func (n *Node) verdict(r readiness) error {
-	if err := cmp.Or(n.drainReason(), n.Err(), r.err); err != nil {
+	if err := cmp.Or(n.drain.reason(), n.Err(), r.err); err != nil {
 		return err
 	}
 	if !r.at.IsZero() && time.Since(r.at) > stallTimeout {
 		return errStalled
 	}
-	if n.keys == nil {
+	if n.auth.issuerKeys == nil {
 		return nil
 	}
-	return n.keys.Ready()
+	return n.auth.issuerKeys.Ready()
 }
 
 // loopHealth is what a loop publishes about itself four times a second.
@@ -116,10 +116,10 @@ func (n *Node) updateReadiness() {
 	}
 	var leaderless int
 	var live []uint16
-	n.hub.With(func(x *route.Router) { leaderless, live = x.Leaderless(), x.LiveNodes() })
-	n.liveNodes.Store(&live)
-	partial := err == nil && n.sharedIDPrefix.Load() != nil && leaderless < int(n.shardCount.Load()) && !n.agent.Leaving()
-	if err == nil && (n.sharedIDPrefix.Load() == nil || leaderless > 0) {
+	n.routing.hub.With(func(x *route.Router) { leaderless, live = x.Leaderless(), x.LiveNodes() })
+	n.routing.liveNodes.Store(&live)
+	partial := err == nil && n.routing.idPrefix.Load() != nil && leaderless < int(n.routing.shardCount.Load()) && !n.agent.Leaving()
+	if err == nil && (n.routing.idPrefix.Load() == nil || leaderless > 0) {
 		// A shard that has a leader, on any node, has also replayed its log.
 		err = errNotLeading
 	}

@@ -13,7 +13,7 @@ func TestServingIgnoresPartialOutages(t *testing.T) {
 	if ready, serving := n.Ready(), n.servingClients(); !errors.Is(ready, errNotLeading) || serving != nil {
 		t.Errorf("ready: %v, serving: %v", ready, serving)
 	}
-	n.drained.Store(true)
+	n.drain.drained.Store(true)
 	if err := n.serving(); !errors.Is(err, errDrained) {
 		t.Errorf("drained: %v", err)
 	}

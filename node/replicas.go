@@ -23,7 +23,7 @@ func (n *Node) openShards() error {
 		return fmt.Errorf("node: %s holds a partly created cluster, so it cannot join another: start without join, or use another data directory", n.dir.Path())
 	}
 	create := n.countShards()
-	n.openRouter()
+	n.routing.open()
 	shardMetrics, hostMetrics := shard.NewMetrics(n.registry), host.NewMetrics(n.registry)
 	for _, l := range slices.Backward(n.loops) { // the meta group last: see shard.Shards
 		if err := l.openReplicas(create[l], shardMetrics, hostMetrics); err != nil {
@@ -54,7 +54,7 @@ func (l *loop) openReplicas(create []uint32, shardMetrics *shard.Metrics, hostMe
 	}); err != nil {
 		return err
 	}
-	l.rebalancer = rebalance.New(n.dir.Node(), l.replicas, n.hub.Degraded, l.logger("rebalance"))
+	l.rebalancer = rebalance.New(n.dir.Node(), l.replicas, n.routing.hub.Degraded, l.logger("rebalance"))
 	l.repairer = &logrepair.Repairer{Replicas: l.replicas, Repair: l.log.Repair, Go: n.running.Go, Log: n.cfg.Log}
 	l.health.Store(l.measureHealth())
 	return nil
@@ -69,7 +69,7 @@ func (l *loop) machines(metrics *host.Metrics) func(*shard.RaftGroup, uint32) (s
 		l.readers = l.store.NewReaders(limits.Loaders, limits.Loads, l.wake)
 	}
 	kinds := append(group.Kinds(group.Settings{
-		TimeToLive: n.cfg.TimeToLive, ShardOf: n.shardOf,
+		TimeToLive: n.cfg.TimeToLive, ShardOf: n.routing.shardOf,
 		Current: func() *group.Settings { return &n.live.Load().groups },
 	}), user.LiveKind(func() user.Settings { return n.live.Load().users }), user.DirectoryKind())
 	kinds = append(kinds, n.mediaKinds()...)
@@ -80,10 +80,10 @@ func (l *loop) machines(metrics *host.Metrics) func(*shard.RaftGroup, uint32) (s
 		}
 		s, err := host.New(host.Config{
 			Shard: id, Space: mailbox.Space{Shard: id, Version: version}, System: l.system, Store: l.store, Gateway: l.port.Output(id), Router: l.shards.Relay(),
-			ShardOf: n.shardOf,
+			ShardOf: n.routing.shardOf,
 			Kinds:   kinds, Loader: l.readers, Level: n.agent.Level,
 			Jobs: n.jobs, Webhooks: n.live.Load().filter, WebhookQueue: n.live.Load().Events.QueueBytes,
-			Unreachable: n.hub.Suspect,
+			Unreachable: n.routing.hub.Suspect,
 			Now:         n.clock.LatestMillis, Expiry: n.clock.ExpiryMillis, Fail: n.fail, Idle: n.cfg.IdleActor,
 			Log: n.cfg.Log.With("part", "host"), Metrics: metrics,
 		})
@@ -114,7 +114,7 @@ func (l *loop) retire(group uint32, m shard.Machine) {
 // openControl builds the state machine of the meta group.
 func (n *Node) openControl(g *shard.RaftGroup, version uint32) (shard.Machine, error) {
 	m, err := control.New(control.Config{
-		Store: n.first.store, Space: version, Shards: n.shardCount.Load(), Cluster: n.dir.Cluster(), Self: n.agent.Self(), Changed: n.agent.Committed,
+		Store: n.first.store, Space: version, Shards: n.routing.shardCount.Load(), Cluster: n.dir.Cluster(), Self: n.agent.Self(), Changed: n.agent.Committed,
 		Level: n.dir.Level(), Now: n.clock.Earliest, Logger: n.cfg.Log.With("part", "control"),
 	})
 	if err != nil {
@@ -134,7 +134,7 @@ func (n *Node) countShards() map[*loop][]uint32 {
 			count = n.cfg.Shards
 		}
 	}
-	n.shardCount.Store(count)
+	n.routing.shardCount.Store(count)
 	if count != 0 && count != n.cfg.Shards {
 		n.cfg.Log.Info("ignoring the shards setting: the cluster has another count, which only a restore with --shards changes (docs/backup.md)", "shards", count)
 	}
@@ -147,13 +147,4 @@ func (n *Node) countShards() map[*loop][]uint32 {
 		create[l] = append(create[l], id)
 	}
 	return create
-}
-
-// shardOf returns a user's shard, or 0 (no shard) until the cluster is known.
-func (n *Node) shardOf(user string) uint32 {
-	count := n.shardCount.Load()
-	if count == 0 {
-		return 0
-	}
-	return placement.ShardOf(user, count)
 }

@@ -15,7 +15,8 @@ import (
 // checkVacant keeps a member that has lost its data directory from creating a second cluster. It
 // runs before the directory records a start. A restored directory is not new, and a cluster
 // without TLS is on one machine, where gossip finds the mistake within seconds.
-func (n *Node) checkVacant() error {
+func (c *credentials) checkVacant() error {
+	n := c.node
 	if err := enroll.In(n.cfg.Data).CheckNotSecond(); err != nil {
 		return err
 	}
@@ -50,7 +51,7 @@ func (w callWatcher) run(ctx context.Context) {
 			return
 		case <-time.After(warnOfCallsEvery):
 			w.called.Store(false)
-		case caller := <-w.n.enroll.LinkAttempts():
+		case caller := <-w.n.credentials.enroll.LinkAttempts():
 			if w.alone() && pause(ctx, joinerShowsWithin) && w.alone() {
 				w.judge(ctx, caller.String())
 			} else {

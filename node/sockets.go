@@ -72,7 +72,7 @@ func (s sockets) Close(conn uint64, code uint16, reason string) {
 
 // idPrefix returns the prefix of the loop's connection ids. It is zero until the node has a number.
 func (l *loop) idPrefix() route.IDPrefix {
-	if p := l.node.sharedIDPrefix.Load(); p != nil {
+	if p := l.node.routing.idPrefix.Load(); p != nil {
 		return p.OfLoop(l.index)
 	}
 	return route.IDPrefix{}
@@ -82,7 +82,7 @@ func (l *loop) idPrefix() route.IDPrefix {
 type handler struct{ *loop }
 
 func (h handler) Opened(id conns.ID, info conns.Info) {
-	if h.node.sharedIDPrefix.Load() == nil {
+	if h.node.routing.idPrefix.Load() == nil {
 		h.conns.Close(id, session.CloseUnavailable, agent.ErrJoining.Error())
 		return
 	}
@@ -126,7 +126,7 @@ func (h handler) Closed(id conns.ID, _ uint16, err error) {
 type streamHandler struct{ *loop }
 
 func (l streamHandler) Opened(id uint64, h events.Hello) {
-	if l.node.sharedIDPrefix.Load() == nil {
+	if l.node.routing.idPrefix.Load() == nil {
 		l.node.streams.Close(id, session.CloseUnavailable, agent.ErrJoining.Error())
 		return
 	}

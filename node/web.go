@@ -45,9 +45,9 @@ func (c WebConfig) ice() (ice api.ICE, err error) {
 // ServesWebApp reports whether the node answers / with the web app.
 func (n *Node) ServesWebApp() bool { return n.cfg.Web.App && n.cfg.Place.isGateway() }
 
-func (n *Node) withWebApp(next http.Handler) (http.Handler, error) {
-	if !n.ServesWebApp() {
+func (s *servers) withWebApp(next http.Handler) (http.Handler, error) {
+	if !s.node.ServesWebApp() {
 		return next, nil
 	}
-	return webapp.New(webapp.Config{MediaURL: n.cfg.Media.PublicURL}, next)
+	return webapp.New(webapp.Config{MediaURL: s.node.cfg.Media.PublicURL}, next)
 }
