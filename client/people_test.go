@@ -60,12 +60,19 @@ func TestPeople(t *testing.T) {
 func TestPeopleInAFixedStory(t *testing.T) {
 	t.Parallel()
 	s := newSimulation(t, 0)
-	anna, ben, cleo := s.devices[0], s.devices[1], s.devices[2]
+	anna, ben, cleo, dan := s.devices[0], s.devices[1], s.devices[2], s.devices[3]
 	club, shop := s.groups[0], s.groups[1]
 
 	// A newcomer cannot tell from the members' keys that the shop is encrypted, because the bot has none.
+	// Any encrypted message would tell her, so the other members are away.
+	for _, member := range []*simDevice{ben, dan} {
+		member.rest()
+		member.close()
+	}
 	s.join(cleo, shop)
 	s.say(cleo, nil, shop)
+	ben.connect()
+	dan.connect()
 
 	// Ben's message waits in his outbox while Cleo is removed. He reads his mailbox only after it has left.
 	s.say(ben, nil, club)
