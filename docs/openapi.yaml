@@ -24,6 +24,8 @@ info:
       Invalid HTTP (a bad request line, headers above 16 KiB) gets a plain 400,
       417 or 431, and the connection is closed.
     - HEAD works wherever GET does, with the same headers.
+    - A call or option that a new version adds gets 409 `failed_precondition` until the operator
+      has finished the upgrade (docs/upgrading.md).
     - After 503 with reason `outcome_unknown`, the request may or may not have taken effect.
       A message is always safe to resend with its id; for other calls, check before repeating.
     - By default a device may make 64 requests a second, with a burst of 512. A request that
@@ -45,28 +47,22 @@ tags:
   - { name: messages }
   - name: contacts
     description: |
-      docs/contacts.md explains who sees a status post. Until the cluster is at feature level 4,
-      every one of these calls gets 409 `failed_precondition`.
+      docs/contacts.md explains who sees a status post.
   - name: conversations
     description: |
-      docs/conversations.md explains what is listed and counted. Until the cluster is at feature level 5,
-      every one of these calls gets 409 `failed_precondition`.
+      docs/conversations.md explains what is listed and counted.
   - name: keys
     description: |
-      docs/prekeys.md explains the key directory. Until the cluster is at feature level 6,
-      every one of these calls gets 409 `failed_precondition`.
+      docs/prekeys.md explains the key directory.
   - name: groups
     description: |
-      docs/groups.md explains roles, events and receipts. Until the cluster is at feature level 2,
-      every one of these calls gets 409 `failed_precondition`.
+      docs/groups.md explains roles, events and receipts.
   - name: media
     description: |
-      docs/media.md explains lifetime, links and limits. Until the cluster is at feature level 4,
-      these calls and those for uploads get 409 `failed_precondition`.
+      docs/media.md explains lifetime, links and limits.
   - name: vault
     description: |
-      docs/media.md explains what a vault keeps. Until the cluster is at feature level 8,
-      every one of these calls gets 409 `failed_precondition`.
+      docs/media.md explains what a vault keeps.
   - name: uploads
     description: |
       Resumable uploads by tus 1.0. Responses carry `Tus-Resumable`. A client that cannot send PATCH
@@ -74,11 +70,10 @@ tags:
   - name: server
     description: |
       For an application's backend, with an API key; see docs/backend.md. A key may make 5,000 requests a second
-      on each node by default. Until the cluster is at feature level 5, every one of these calls gets 409 `failed_precondition`.
+      on each node by default.
   - name: push
     description: |
-      docs/push.md explains when a device is notified. Until the cluster is at feature level 5,
-      every one of these calls gets 409 `failed_precondition`.
+      docs/push.md explains when a device is notified.
   - { name: users }
   - { name: node }
 
@@ -212,7 +207,7 @@ paths:
       tags: [accounts]
       operationId: setPassword
       summary: Change your password
-      description: Devices stay linked and tokens stay valid, unless `logoutOthers` is set. Below feature level 3 that option gets 409.
+      description: Devices stay linked and tokens stay valid, unless `logoutOthers` is set.
       requestBody:
         required: true
         content:
@@ -268,7 +263,7 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "`failed_precondition`: the cluster is below feature level 3.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "`failed_precondition`: the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -344,7 +339,7 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { description: "User or password, or the issuer's token, is wrong.", $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "Reason `outside_issuer`: passwords are disabled. Without a reason: `user` does not match the token.", $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "Reason `too_many_devices`: unlink one of `devices`, or set `replaceOldest`. Without a reason: an option needs feature level 3.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "Reason `too_many_devices`: unlink one of `devices`, or set `replaceOldest`. Without a reason: an option needs the cluster's upgrade to be finished.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -405,8 +400,7 @@ paths:
       operationId: renewToken
       summary: Renew a device's token
       description: |
-        Takes a valid token and no body; or `refreshToken` alone, which gets 409 below feature
-        level 3; or `user`, `device` and `password` and no token.
+        Takes a valid token and no body; or `refreshToken` alone; or `user`, `device` and `password` and no token.
         With an external identity provider, an issuer token that names no device, together
         with `device`, replaces the password.
       security:
@@ -531,8 +525,8 @@ paths:
                   skipped: { $ref: "#/components/schemas/Number64", description: "Entries that were dropped for this device at the mailbox's quota; absent if none. It repeats until an ack or `after` reaches `next`." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "403": { description: "A group is named, and the cluster is below feature level 2.", $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "`ephemeral` is set, and the cluster is below feature level 3.", $ref: "#/components/responses/Conflict" }
+        "403": { description: "A group is named, and the cluster's upgrade is unfinished.", $ref: "#/components/responses/PermissionDenied" }
+        "409": { description: "`ephemeral` is set, and the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -627,7 +621,7 @@ paths:
         "400": { description: "Also if `order` is beyond what has reached the mailbox.", $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not a member of that group.", $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "The cluster is below feature level 3.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -655,7 +649,7 @@ paths:
         "204": { description: "Taken, whether or not anyone gets it." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { description: "The cluster is below feature level 3.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -678,14 +672,14 @@ paths:
               properties:
                 to: { $ref: "#/components/schemas/Conversation" }
                 bytes: { $ref: "#/components/schemas/Bytes" }
-                wake: { type: boolean, description: "An incoming call: devices that would miss it get a push notification. Needs feature level 5." }
+                wake: { type: boolean, description: "An incoming call: devices that would miss it get a push notification." }
             example: { to: { user: bob }, bytes: aGk= }
       responses:
         "204": { description: "Taken, whether or not anyone gets it." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "`to` is a group.", $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "The cluster is below feature level 3.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -764,7 +758,7 @@ paths:
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not a member of the group.", $ref: "#/components/responses/PermissionDenied" }
-        "409": { description: "The limit of 4096 mutes is reached, or the cluster is below feature level 5.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The limit of 4096 mutes is reached, or the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -854,7 +848,7 @@ paths:
         "204": { description: The target is set. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { description: "The operator has not set up that service, or the cluster is below feature level 5.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The operator has not set up that service, or the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -917,7 +911,7 @@ paths:
         "204": { description: "The user is a contact." }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { description: "The limit of 4096 contacts is reached, or the cluster is below feature level 4.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The limit of 4096 contacts is reached, or the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1001,7 +995,7 @@ paths:
                   expiresAt: { type: string, format: date-time }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { description: "The limit of 32 posts is reached, or the cluster is below feature level 4.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The limit of 32 posts is reached, or the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1135,7 +1129,7 @@ paths:
           content: { application/json: { schema: { $ref: "#/components/schemas/PrekeyCounts" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { description: "Reason `identity_changed` or `too_many_prekeys`; without a reason, the cluster is below feature level 6.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "Reason `identity_changed` or `too_many_prekeys`; without a reason, the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1300,7 +1294,7 @@ paths:
                 whoMayAdd: { $ref: "#/components/schemas/Who" }
                 encrypted: { $ref: "#/components/schemas/Encrypted" }
                 members: { type: array, items: { $ref: "#/components/schemas/UserId" } }
-                type: { type: string, enum: [GROUP, CHANNEL], default: GROUP, description: "A channel needs feature level 3. Its `whoMaySend` must be `ADMINS`, which is also its default for `whoMayAdd`." }
+                type: { type: string, enum: [GROUP, CHANNEL], default: GROUP, description: "A channel's `whoMaySend` must be `ADMINS`, which is also its default for `whoMayAdd`." }
             example: { name: Climbing, members: [bob, carol] }
       responses:
         "201":
@@ -1315,7 +1309,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "The key names a group that you have left.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "The key names a group that was deleted.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "Reason `too_many_members`, or `too_many_groups` for yourself. Without a reason: a channel, below feature level 3.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "Reason `too_many_members`, or `too_many_groups` for yourself. Without a reason: a channel, while the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1348,7 +1342,7 @@ paths:
                   end: { type: boolean, description: This is the last page. }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { description: "The cluster is below feature level 2.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1368,7 +1362,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not a member.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The cluster is below feature level 2.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1400,7 +1394,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not an admin.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "A channel's `whoMaySend` must stay `ADMINS`; `encrypted` cannot take that value; or the cluster's feature level is too low.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "A channel's `whoMaySend` must stay `ADMINS`; `encrypted` cannot take that value; or the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -1416,7 +1410,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not the owner.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The cluster is below feature level 2.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1454,7 +1448,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not a member.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The cluster is below feature level 2.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1506,7 +1500,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not a member, or your role does not allow it.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "You own a channel that has subscribers and no admin, or the cluster is below feature level 2.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "You own a channel that has subscribers and no admin, or the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1575,7 +1569,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are neither its author nor an admin.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The cluster is below feature level 2.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1645,7 +1639,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not a member.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The cluster is below feature level 2.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1677,7 +1671,7 @@ paths:
         "401": { $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "You are not a member.", $ref: "#/components/responses/PermissionDenied" }
         "404": { description: "There is no such group, it is a channel, or the order is not a stored message of yours.", $ref: "#/components/responses/NotFound" }
-        "409": { description: "The cluster is below feature level 2.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "The cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
         default: { $ref: "#/components/responses/Problem" }
@@ -1895,7 +1889,7 @@ paths:
                     items: { $ref: "#/components/schemas/MediaId" }
         "400": { $ref: "#/components/responses/InvalidArgument" }
         "401": { $ref: "#/components/responses/Unauthenticated" }
-        "409": { description: "Reason `vault_changed`: `version` is not the current one. Without a reason, the cluster is below feature level 8.", $ref: "#/components/responses/Conflict" }
+        "409": { description: "Reason `vault_changed`: `version` is not the current one. Without a reason, the cluster's upgrade is unfinished.", $ref: "#/components/responses/Conflict" }
         "413": { description: "Reason `vault_full`: the files exceed `vault-size` together. Without a reason, the header or the body is too large.", $ref: "#/components/responses/PayloadTooLarge" }
         "429": { $ref: "#/components/responses/RateLimited" }
         "503": { $ref: "#/components/responses/Unavailable" }
@@ -3001,7 +2995,7 @@ components:
       properties:
         hadKeys:
           type: array
-          description: Only from `POST /v1/identities`, from feature level 8 on. The users who have no device now, and once had one with keys.
+          description: Only from `POST /v1/identities`. The users who have no device now, and once had one with keys.
           items: { $ref: "#/components/schemas/UserId" }
         devices:
           type: array
@@ -3083,7 +3077,7 @@ components:
         device: { $ref: "#/components/schemas/DeviceId" }
         token: { type: string }
         expiresAt: { type: string, format: date-time }
-        refreshToken: { type: string, description: "Given once, from feature level 3: at login, or at the first renewal by password or issuer token of a device that has none." }
+        refreshToken: { type: string, description: "Given once: at login, or at the first renewal by password or issuer token of a device that has none." }
     Privacy:
       type: object
       additionalProperties: false
@@ -3257,9 +3251,9 @@ components:
     Role: { type: string, enum: [OWNER, ADMIN, MEMBER] }
     Encrypted:
       type: boolean
-      description: Tells clients to encrypt; the server still accepts plaintext. It never returns to false. True needs feature level 8, and is refused for a channel.
+      description: Tells clients to encrypt; the server still accepts plaintext. It never returns to false. True is refused for a channel.
     SendEpoch:
-      description: The group's `epoch` as the sender knows it; 0 checks nothing. It needs feature level 8, and is refused for a user or a channel.
+      description: The group's `epoch` as the sender knows it; 0 checks nothing. It is refused for a user or a channel.
       oneOf:
         - { type: string, pattern: "^(0|[1-9][0-9]{0,19})$", format: uint64 }
         - { type: integer, minimum: 0, maximum: 18446744073709551615 }
@@ -3285,7 +3279,7 @@ components:
         memberCount: { type: integer, minimum: 1 }
         order: { $ref: "#/components/schemas/Number64", description: The order of the last message or event. }
         encrypted: { $ref: "#/components/schemas/Encrypted", description: Absent where `epoch` is. }
-        epoch: { $ref: "#/components/schemas/Number64", description: "Rises when the members change and, in an encrypted group, when their devices or keys do. Absent for a channel, and below feature level 8." }
+        epoch: { $ref: "#/components/schemas/Number64", description: "Rises when the members change and, in an encrypted group, when their devices or keys do. Absent for a channel." }
         role: { $ref: "#/components/schemas/Role", description: Your own. A backend has none. }
         notAdded:
           type: array
