@@ -337,7 +337,7 @@ paths:
           description: The device, its first token and its refresh token. Log in once per device, then renew the token.
           content: { application/json: { schema: { $ref: "#/components/schemas/Token" } } }
         "400": { $ref: "#/components/responses/InvalidArgument" }
-        "401": { description: "User or password, or the issuer's token, is wrong.", $ref: "#/components/responses/Unauthenticated" }
+        "401": { description: "User or password, or the issuer token, is wrong.", $ref: "#/components/responses/Unauthenticated" }
         "403": { description: "Reason `outside_issuer`: passwords are disabled. Without a reason: `user` does not match the token.", $ref: "#/components/responses/PermissionDenied" }
         "409": { description: "Reason `too_many_devices`: unlink one of `devices`, or set `replaceOldest`. Without a reason: an option needs the cluster's upgrade to be finished.", $ref: "#/components/responses/Conflict" }
         "413": { $ref: "#/components/responses/PayloadTooLarge" }
