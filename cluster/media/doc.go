@@ -15,8 +15,8 @@
 // A resumable upload collects its bytes on the node that created it, which its id names. Other
 // nodes forward to that one. When the last byte is there, the file takes the steps above.
 //
-// A download reads the local copy, or a peer's, and checks every block. Nodes talk HTTP to each
-// other through peer tunnels.
+// A download reads the local copy, or a peer's, and checks every block, which rules out sendfile.
+// Nodes talk HTTP to each other through peer tunnels.
 //
 // Each node sweeps its files periodically, and after every change of the view. It deletes
 // those without a record, fetches those that it lacks, and offers its own to the nodes where they
