@@ -18,7 +18,7 @@ func TestMemberRefusesAnotherClustersToken(t *testing.T) {
 		first := w.start(t.TempDir(), func(c *Config) { c.Place.Init, c.Place.Join = "127.0.0.1:0", nil })
 		defer w.end(first)
 		w.until(first, "it is not ready", ready(1))
-		created, err := first.credentials.enroll.CreateToken(t.Context(), enroll.DefaultTTL)
+		created, err := first.credentials.enroll.CreateToken(t.Context(), "", enroll.DefaultTTL)
 		if err != nil {
 			t.Fatal(err)
 		}

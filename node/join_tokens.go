@@ -50,7 +50,7 @@ func (c *credentials) handleJoinTokens(a *admin.API) {
 		if r.URL.Query().Has("role") && role != control.RoleData && role != control.RoleGateway {
 			return nil, admin.WithStatus(http.StatusBadRequest, errors.New("role: must be data or gateway"))
 		}
-		return c.enroll.CreateTokenFor(r.Context(), role, ttl)
+		return c.enroll.CreateToken(r.Context(), role, ttl)
 	})
 	handle("POST /v1/join-tokens:revoke", http.StatusNoContent, func(r *http.Request) (any, error) {
 		text, err := admin.ReadJoinToken(r)

@@ -102,7 +102,7 @@ func newCluster(t *testing.T) (*cluster, Token) {
 		}
 	})
 	t.Cleanup(func() { l.Close(); serving.Wait() })
-	created, err := c.CreateToken(t.Context(), DefaultTTL)
+	created, err := c.CreateToken(t.Context(), "", DefaultTTL)
 	must(t, err)
 	token, err := ParseToken(created.Token)
 	must(t, err)
@@ -202,11 +202,11 @@ func TestAddressFormats(t *testing.T) {
 // A token for gateways gives no way to the CA's key, even if the cluster took its node for a data node.
 func TestGatewayTokenNeverGivesTheKey(t *testing.T) {
 	c, _ := newCluster(t)
-	if _, err := c.CreateTokenFor(t.Context(), control.RoleGateway, DefaultTTL); !errors.Is(err, control.ErrRecordLevel) {
+	if _, err := c.CreateToken(t.Context(), control.RoleGateway, DefaultTTL); !errors.Is(err, control.ErrRecordLevel) {
 		t.Fatalf("while older nodes may be members: %v", err)
 	}
 	c.upgraded.Store(true)
-	created, err := c.CreateTokenFor(t.Context(), control.RoleGateway, DefaultTTL)
+	created, err := c.CreateToken(t.Context(), control.RoleGateway, DefaultTTL)
 	must(t, err)
 	token, err := ParseToken(created.Token)
 	must(t, err)

@@ -80,16 +80,12 @@ type CreatedToken struct {
 	Role      string    `json:"role,omitempty"`
 }
 
-// CreateToken makes a token with which any number of nodes can join until ttl has passed.
-func (s *Service) CreateToken(ctx context.Context, ttl time.Duration) (CreatedToken, error) {
-	return s.CreateTokenFor(ctx, "", ttl)
-}
-
 // anyRole is the value of a token's record, unless that is a role.
 const anyRole = "valid"
 
-// CreateTokenFor is CreateToken for nodes with a role, or for all if that is empty.
-func (s *Service) CreateTokenFor(ctx context.Context, role string, ttl time.Duration) (CreatedToken, error) {
+// CreateToken makes a token with which any number of nodes can join until ttl has passed. It is
+// for one role, or for all if that is empty.
+func (s *Service) CreateToken(ctx context.Context, role string, ttl time.Duration) (CreatedToken, error) {
 	if v := s.cfg.Cluster.View(); role != "" && v != nil {
 		if f := v.Level.Require(feature.Recovery, "a token for one role"); f != nil { // an older node would take it for any role
 			return CreatedToken{}, fmt.Errorf("%w: %s", control.ErrRecordLevel, f.GetMessage())

@@ -23,8 +23,8 @@ func TestBansFire(t *testing.T) {
 		{"a test library in the binary", "transport/ws/a.go", `import "pgregory.net/rapid"`, "tests only"},
 		{"a test library in a test", "transport/ws/a_test.go", `import "pgregory.net/rapid"`, ""},
 
-		{"transport knows the store", "transport/session/a.go", `import "` + module + `/persistence/store"`, "wire it in cmd"},
-		{"persistence knows actors", "persistence/store/a.go", `import "` + module + `/actors/user"`, "wire it in cmd"},
+		{"transport knows the store", "transport/session/a.go", `import "` + module + `/persistence/store"`, "wire it in node"},
+		{"persistence knows actors", "persistence/store/a.go", `import "` + module + `/actors/user"`, "wire it in node"},
 		{"the binary knows everything", "node/a.go", `import "` + module + `/actors/user"`, ""},
 		{"a core knows its shell", "actors/user/a.go", `import "` + module + `/actors/host"`, "pure core"},
 		{"a shell knows its core", "actors/host/a.go", `import "` + module + `/actors/user"`, ""},

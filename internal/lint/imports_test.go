@@ -143,7 +143,7 @@ func checkOurs(s *source, to string) []string {
 				return nil
 			}
 		}
-		return []string{fmt.Sprintf("%s imports %s, but %s may import only %v of ours: %s. Declare an interface beside its user and wire it in cmd", s.path, to, d.folder, d.may, d.why)}
+		return []string{fmt.Sprintf("%s imports %s, but %s may import only %v of ours: %s. Declare an interface beside its user and wire it in node", s.path, to, d.folder, d.may, d.why)}
 	}
 	return []string{fmt.Sprintf("%s: folder %s has no row in internal/lint: say what it may import", s.path, s.dir)}
 }

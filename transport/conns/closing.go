@@ -170,18 +170,3 @@ func (c *Conns) evictUnauthenticated(id ID) {
 		}
 	})
 }
-
-// SetTag stores a number with the connection. It starts as 0.
-func (c *Conns) SetTag(id ID, tag uint64) {
-	if r := c.table.findOpen(id); r != nil {
-		r.tag = tag
-	}
-}
-
-// Tag returns the number stored by SetTag, or 0 once the connection is closed.
-func (c *Conns) Tag(id ID) uint64 {
-	if r := c.table.findOpen(id); r != nil {
-		return r.tag
-	}
-	return 0
-}

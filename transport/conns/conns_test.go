@@ -168,12 +168,11 @@ func TestStaleIDs(t *testing.T) {
 		n.on(func() {
 			n.conns.Send(old, []byte("for the dead"))
 			n.conns.Pause(old)
-			n.conns.SetTag(old, 7)
 			n.conns.SetHeartbeat(old, tickLength)
 			n.conns.SetDeadline(old, n.clock.now(), 4101)
 			n.conns.Close(old, 4100, "for the dead")
 			n.conns.Authenticated(old)
-			if n.conns.Pending(old) != 0 || n.conns.Tag(old) != 0 || n.conns.Tag(id) != 0 {
+			if n.conns.Pending(old) != 0 {
 				t.Error("the stale ID is known")
 			}
 			n.conns.Send(id, []byte("for the living"))

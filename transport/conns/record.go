@@ -88,7 +88,6 @@ type record struct {
 	end        tick             // the node's deadline; while closing, the end of the linger
 	input      uint32           // index into inputs.all, plus one
 	ticket     admission.Ticket // zero once authenticated
-	tag        uint64
 	endCode    uint16
 	state      state
 	flags      recordFlags

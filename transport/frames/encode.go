@@ -38,18 +38,6 @@ func (e Encoding) String() string {
 	return SubprotocolJSON
 }
 
-// FromSubprotocol finds the encoding of a subprotocol; none offered is JSON.
-func FromSubprotocol(name string) (Encoding, bool) {
-	switch name {
-	case SubprotocolJSON, "":
-		return JSON, true
-	case SubprotocolProtobuf:
-		return Protobuf, true
-	default:
-		return 0, false
-	}
-}
-
 // Append appends one frame to the frames of one message: dst holds whole
 // frames of that message and nothing else. On error dst comes back as it was.
 func Append(dst []byte, enc Encoding, f *clientpb.ServerFrame) ([]byte, error) {

@@ -189,14 +189,6 @@ func (l *Ledger) FirstUnanswered(f int) uint64 {
 	return l.Last(f) + 1
 }
 
-// Intended is when a message was to be sent, where it is not done yet.
-func (l *Ledger) Intended(f int, number uint64) (int64, bool) {
-	if e := l.at(f, number); e != nil {
-		return e.intended, true
-	}
-	return 0, false
-}
-
 func (l *Ledger) at(f int, number uint64) *entry {
 	fl := &l.flows[f]
 	i := number - fl.first
