@@ -237,8 +237,9 @@ func TestRefusalsAreHeld(t *testing.T) {
 		}
 		refused(200 * time.Millisecond)
 		for range maxTarpitted {
-			w.api.tarpit <- struct{}{}
+			w.begin(t.Context(), "GET", "/v1/devices")
 		}
+		synctest.Wait()
 		refused(0)
 	})
 }

@@ -383,7 +383,15 @@ func TestReadinessAndLoad(t *testing.T) {
 	if out.Code != 503 || !strings.Contains(out.Body.String(), "shard 7 has no leader") {
 		t.Errorf("%d %s", out.Code, out.Body)
 	}
-	w.api.slots <- struct{}{}
+	entered, release := make(chan struct{}), make(chan struct{})
+	w.script = func(*nodepb.Ask) (*nodepb.Answer, error) {
+		w.script = nil
+		close(entered)
+		<-release
+		return nil, nil
+	}
+	first := w.begin(t.Context(), "GET", "/v1/devices")
+	<-entered
 	if out := w.do("GET", "/v1/devices", ``); out.Code != 503 || len(w.asked) != 0 {
 		t.Errorf("more requests than places: %d %s", out.Code, out.Body)
 	}
@@ -393,7 +401,8 @@ func TestReadinessAndLoad(t *testing.T) {
 	if out := w.do("GET", "/readyz", ``); !strings.Contains(out.Body.String(), "shard 7") {
 		t.Errorf("a busy node does not say whether it is ready: %d %s", out.Code, out.Body)
 	}
-	<-w.api.slots
+	close(release)
+	<-first
 	if out := w.do("GET", "/v1/devices", ``); out.Code != 200 {
 		t.Errorf("after that: %d %s", out.Code, out.Body)
 	}

@@ -17,11 +17,11 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/internal/plaintext"
 	"github.com/rookery-im/rookery/internal/strictjson"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
-	"github.com/rookery-im/rookery/transport/admission"
 )
 
 // body reads the whole JSON body and passes it to read, or nil if there is none. A long
@@ -31,7 +31,7 @@ func (c *call) body(read func(data []byte) *nodepb.Fault) (f *nodepb.Fault) {
 	if c.r.Header.Get("Content-Encoding") != "" {
 		length = -1
 	}
-	c.withDecodeSlot(length, func() {
+	c.server.withDecodeSlot(length, func() {
 		var data []byte
 		if data, f = c.text(); f == nil {
 			f = read(data)
@@ -46,7 +46,7 @@ func (c *call) text() ([]byte, *nodepb.Fault) {
 	if f != nil || data == nil {
 		return nil, f
 	}
-	data, err := plaintext.Body(data, c.r.Header.Get("Content-Encoding"), BodyMax(c.r))
+	data, err := plaintext.Body(data, c.r.Header.Get("Content-Encoding"), c.server.cfg.BodyMax(c.r))
 	switch {
 	case errors.Is(err, plaintext.ErrLong):
 		return nil, c.tooLong()
@@ -57,25 +57,11 @@ func (c *call) text() ([]byte, *nodepb.Fault) {
 }
 
 func (c *call) tooLong() *nodepb.Fault {
-	return fault.New(fault.PayloadTooLarge, "", "body: has more than %d bytes", BodyMax(c.r))
-}
-
-// BodyMax is how many bytes a request's body may have, or admission.Streamed.
-func BodyMax(r *http.Request) int {
-	if isUpload(r) {
-		return admission.Streamed
-	}
-	if r.Method == http.MethodPut && r.URL.Path == vaultPath {
-		return limits.VaultBody
-	}
-	if r.Method == http.MethodPut && r.URL.Path == prekeysPath || r.Method == http.MethodPost && slices.Contains([]string{messagesPath, groupsPath, statusesPath, lookupPath, serverMessagesPath, serverGroupsPath}, r.URL.Path) {
-		return limits.Body
-	}
-	return limits.Form
+	return fault.New(fault.PayloadTooLarge, "", "body: has more than %d bytes", c.server.cfg.BodyMax(c.r))
 }
 
 func (c *call) bytes() ([]byte, *nodepb.Fault) {
-	most := int64(BodyMax(c.r))
+	most := int64(c.server.cfg.BodyMax(c.r))
 	if c.r.ContentLength > most {
 		return nil, c.tooLong()
 	}
@@ -147,10 +133,10 @@ const longBody = 16 << 10
 // withDecodeSlot runs do, within a decode slot if the length is large or unknown
 // (negative). Do never waits for the network, because the body has arrived before the
 // request is served.
-func (c *call) withDecodeSlot(length int64, do func()) {
-	if (length > longBody || length < 0) && c.decodeSlots != nil {
-		c.decodeSlots <- struct{}{}
-		defer func() { <-c.decodeSlots }()
+func (s *server) withDecodeSlot(length int64, do func()) {
+	if length > longBody || length < 0 {
+		s.decoding <- struct{}{}
+		defer func() { <-s.decoding }()
 	}
 	do()
 }
@@ -318,4 +304,41 @@ func enum[E interface {
 		}
 	}
 	return nil, invalid(field, "must be one of "+strings.Join(names, ", "))
+}
+
+// distinctUsers validates a field with user ids, and drops repeats.
+func distinctUsers(field string, ids []string, most int) ([]string, *nodepb.Fault) {
+	if len(ids) > most {
+		return nil, invalid(field, fmt.Sprintf("has %d ids, and may have at most %d", len(ids), most))
+	}
+	users, seen := []string{}, map[string]bool{}
+	for i, id := range ids {
+		if err := ident.CheckUser(id); err != nil {
+			return nil, invalid(fmt.Sprintf("%s[%d]", field, i), err.Error())
+		}
+		if !seen[id] {
+			users, seen[id] = append(users, id), true
+		}
+	}
+	return users, nil
+}
+
+// readOneOf reads a body that must have exactly one of the fields, and returns that field's name.
+func (c *call) readOneOf(names string, into fields) (given string, f *nodepb.Fault) {
+	var members []strictjson.Member
+	if f := c.body(func(data []byte) *nodepb.Fault {
+		if data == nil {
+			return nil
+		}
+		members, _ = strictjson.Object(data) // parse reports the same error
+		return into.parse(data, "")
+	}); f != nil {
+		return "", f
+	}
+	members = slices.DeleteFunc(members, func(m strictjson.Member) bool { return strictjson.IsNull(m.Value) })
+	if len(members) != 1 {
+		return "", invalid("body", "must have exactly one of "+names)
+	}
+	given, _ = into.find(members[0].Name)
+	return given, nil
 }

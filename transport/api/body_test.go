@@ -9,7 +9,7 @@ import (
 // Long bodies are decoded so many at a time, and short ones do not wait for them.
 func TestLongBodiesAreDecodedInTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &call{decodeSlots: make(chan struct{}, 1)}
+		s := &server{decoding: make(chan struct{}, 1)}
 		next := make(chan struct{})
 		var mu sync.Mutex
 		now, most, done := 0, 0, 0
@@ -22,7 +22,7 @@ func TestLongBodiesAreDecodedInTurn(t *testing.T) {
 		var running sync.WaitGroup
 		for range 4 {
 			running.Go(func() {
-				c.withDecodeSlot(longBody+1, func() { count(1); <-next; count(-1) })
+				s.withDecodeSlot(longBody+1, func() { count(1); <-next; count(-1) })
 				mu.Lock()
 				defer mu.Unlock()
 				done++
@@ -30,7 +30,7 @@ func TestLongBodiesAreDecodedInTurn(t *testing.T) {
 		}
 		for want := range 4 {
 			synctest.Wait()
-			c.withDecodeSlot(longBody, func() {}) // returns
+			s.withDecodeSlot(longBody, func() {}) // returns
 			mu.Lock()
 			if most != 1 || done != want {
 				t.Errorf("%d at once, %d done, want %d", most, done, want)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"net/netip"
 	"strings"
 	"time"
 
@@ -13,6 +14,54 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
+// routes maps ServeMux patterns to handlers.
+type routes map[string]handler
+
+// handler answers a call with a reply or a fault.
+type handler func(*call) (reply, *nodepb.Fault)
+
+// reply is a handler's response. A status of 0 means that the handler has written it
+// already.
+type reply struct {
+	status int
+	body   []byte
+}
+
+// caller is the device that a token was issued to.
+type caller struct {
+	user   string
+	device uint32
+}
+
+// call is one request in progress.
+type call struct {
+	*env
+	r    *http.Request
+	w    http.ResponseWriter
+	from netip.Addr // not valid for a Unix socket
+
+	// Set by authentication.
+	caller      caller
+	until       time.Time // when the caller's token expires
+	weight      int       // what the call has paid to its rate limit
+	generation  uint32    // the caller's, once its device has been checked
+	apiKey      string    // the id of a backend's key
+	callerField string    // the field in which a backend named the caller
+
+	server      *server
+	ctx         context.Context
+	cancel      context.CancelFunc
+	releaseSlot func() // frees its slot among the concurrent requests
+	waited      bool   // set by beginWait
+}
+
+// beginWait marks a long poll, a stream or a transfer. The call no longer counts among the
+// concurrent requests, and is left out of the latency metric.
+func (c *call) beginWait() {
+	c.releaseSlot()
+	c.waited = true
+}
+
 // context is the request's context with the answer deadline, which starts at the first
 // call, after the body has been read.
 func (c *call) context() context.Context {
@@ -20,6 +69,12 @@ func (c *call) context() context.Context {
 		c.ctx, c.cancel = context.WithTimeout(c.r.Context(), limits.AnswerTimeout)
 	}
 	return c.ctx
+}
+
+// resetDeadline replaces the answer deadline, for a call that needs longer.
+func (c *call) resetDeadline(within time.Duration) {
+	c.done()
+	c.ctx, c.cancel = context.WithTimeout(c.r.Context(), within)
 }
 
 func (c *call) done() {
@@ -34,175 +89,6 @@ func (c *call) done() {
 func (c *call) preparationContext() (context.Context, context.CancelFunc) {
 	deadline, _ := c.context().Deadline()
 	return context.WithDeadline(c.ctx, deadline.Add(-limits.AnswerTimeout/5))
-}
-
-// authenticated requires a valid token and applies the device's rate limit. The user's
-// actor checks that the device is still linked.
-func (a *API) authenticated(h handler) handler { return a.authenticatedAt(1, h) }
-
-// changeWeight is the cost, in the device's rate limit, of changing a profile, a block or a
-// group, or of getting a token. These are rare, and each is written or signed. Linking,
-// unlinking and password changes are limited by the password check or by the number of devices.
-const changeWeight = 8
-
-// authenticatedChange is authenticated with changeWeight.
-func (a *API) authenticatedChange(h handler) handler { return a.authenticatedAt(changeWeight, h) }
-
-func (a *API) authenticatedAt(weight int, h handler) handler {
-	return func(c *call) (reply, *nodepb.Fault) {
-		if f := a.authenticate(c, weight); f != nil {
-			return reply{}, f
-		}
-		return h(c)
-	}
-}
-
-func (a *API) authenticate(c *call, weight int) *nodepb.Fault {
-	token, f := bearer(c.r)
-	if f != nil {
-		return f
-	}
-	if _, isKey := ident.APIKeyID(token); isKey {
-		return fault.New(fault.Unauthenticated, "", "Authorization: this call needs a device's token; an API key opens only the calls under %s", serverPath)
-	}
-	claims, err := a.cfg.Tokens.Verify(token)
-	if err != nil {
-		return tokenFault("Authorization", err)
-	}
-	c.caller, c.until, c.weight = caller{user: claims.User, device: claims.Device}, claims.Expires, weight
-	if ok, wait := a.devices.AllowN(c.caller, weight); !a.allowed(c, ok, wait) {
-		return limited(wait, "too many requests from this device")
-	}
-	return nil
-}
-
-// A rate-limit error is delayed by the retry time, up to tarpitDelay. A client that
-// retries at once would otherwise cost the node more than itself.
-const (
-	tarpitDelay  = 250 * time.Millisecond
-	maxTarpitted = 64
-)
-
-// allowed returns ok, after a delay if it is false.
-func (a *API) allowed(c *call, ok bool, wait time.Duration) bool {
-	if ok {
-		return true
-	}
-	select {
-	case a.tarpit <- struct{}{}:
-	default:
-		return false
-	}
-	defer func() { <-a.tarpit }()
-	timer := time.NewTimer(min(wait, tarpitDelay))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-c.r.Context().Done():
-	case <-a.serving.Done():
-	}
-	return false
-}
-
-func bearer(r *http.Request) (string, *nodepb.Fault) {
-	values := r.Header.Values("Authorization")
-	if len(values) == 0 {
-		return "", fault.New(fault.Unauthenticated, "", "Authorization: a bearer token is needed")
-	}
-	scheme, token, _ := strings.Cut(values[0], " ")
-	token = strings.TrimSpace(token)
-	if len(values) > 1 || !strings.EqualFold(scheme, "Bearer") || token == "" {
-		return "", fault.New(fault.Unauthenticated, "", `Authorization: must be "Bearer" and a token`)
-	}
-	return token, nil
-}
-
-func limited(wait time.Duration, message string) *nodepb.Fault {
-	f := fault.New(fault.RateLimited, "", "%s", message)
-	f.RetryAfterMs = uint32(max(1, (wait+time.Millisecond-1)/time.Millisecond))
-	return f
-}
-
-// effect says whether a request can change state, which decides the error after a timeout.
-type effect uint8
-
-const (
-	reads  effect = iota // safe to repeat
-	writes               // the outcome is not known
-)
-
-// ask sends a request to an actor and returns its answer or fault.
-func (a *API) ask(c *call, e effect, q *nodepb.Ask) (*nodepb.Answer, *nodepb.Fault) {
-	q.Generation, q.Server = c.generation, c.server()
-	answer, err := a.cfg.Backend.Ask(c.context(), q)
-	if err != nil {
-		a.cfg.Log.Warn("an actor did not answer in time", "route", c.r.Pattern, "err", err)
-		if e == writes {
-			return nil, outcomeUnknown()
-		}
-		return nil, fault.New(fault.Unavailable, "", "no answer in time")
-	}
-	if f := answer.GetFault(); f != nil {
-		return nil, f
-	}
-	return answer, nil
-}
-
-// ownRequest is a request to the caller's own actor, which first checks that the device is
-// linked.
-func (c *call) ownRequest() *nodepb.Ask {
-	return &nodepb.Ask{User: c.caller.user, Asker: c.caller.user, Device: c.caller.device}
-}
-
-// linked checks that the caller's device is linked, before a request to another user's
-// actor. It returns the caller's devices. For a backend it checks that the user whom it acts
-// for, if any, exists and is not banned.
-func (a *API) linked(c *call) (*nodepb.DeviceList, *nodepb.Fault) {
-	if c.server() && c.caller.user == "" {
-		return &nodepb.DeviceList{}, nil
-	}
-	q := c.ownRequest()
-	q.Body = &nodepb.Ask_GetDevices{GetDevices: &nodepb.GetDevices{}}
-	answer, f := a.ask(c, reads, q)
-	if f != nil {
-		return nil, c.aboutCaller(f)
-	}
-	if answer.GetDevices() == nil {
-		return nil, a.unexpected(c, reads)
-	}
-	c.generation = answer.GetDevices().GetGeneration()
-	return answer.GetDevices(), nil
-}
-
-func outcomeUnknown() *nodepb.Fault {
-	return fault.New(fault.Unavailable, fault.ReasonOutcomeUnknown, "no answer in time: it may or may not have happened")
-}
-
-// unexpected is the fault for an answer of the wrong type, which is a bug. Only
-// outcome_unknown admits that something may have changed.
-func (a *API) unexpected(c *call, e effect) *nodepb.Fault {
-	a.cfg.Log.Error("unexpected response from an actor", "route", c.r.Pattern)
-	if e == writes {
-		return outcomeUnknown()
-	}
-	return fault.New(fault.Internal, "", "unexpected response from the actor")
-}
-
-// confirm sends a request whose answer is Done.
-func (a *API) confirm(c *call, q *nodepb.Ask) (reply, *nodepb.Fault) {
-	answer, f := a.ask(c, writes, q)
-	if f != nil {
-		return reply{}, f
-	}
-	return a.noContent(c, answer)
-}
-
-// noContent turns the answer Done into a 204.
-func (a *API) noContent(c *call, answer *nodepb.Answer) (reply, *nodepb.Fault) {
-	if answer.GetDone() == nil {
-		return reply{}, a.unexpected(c, writes)
-	}
-	return reply{status: http.StatusNoContent}, nil
 }
 
 // requireSelf checks that the user in the path is the caller.
@@ -232,3 +118,5 @@ func object(status int, v any) (reply, *nodepb.Fault) {
 	}
 	return reply{status: status, body: body}, nil
 }
+
+func fromMillis(ms uint64) time.Time { return time.UnixMilli(int64(ms)).UTC() }

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -12,52 +11,14 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/auth"
-	"github.com/rookery-im/rookery/transport/auth/webhook"
 	"github.com/rookery-im/rookery/transport/directory"
 	"github.com/rookery-im/rookery/transport/push"
 )
-
-// Backend sends a request to an actor on any node, and sets ask.Request. An error,
-// including the context's, means that the outcome is unknown. A definite refusal is an
-// Answer with a fault.
-type Backend interface {
-	Ask(ctx context.Context, ask *nodepb.Ask) (*nodepb.Answer, error)
-}
-
-// Invites checks invitations in mode Invite.
-type Invites interface {
-	// Check says whether Redeem would do, and changes nothing.
-	Check(ctx context.Context, code, user string) error
-	// Redeem uses the code up for the user. It gives ErrInvite where the code
-	// is unknown, spent or expired; redeeming again for the same user is not
-	// an error, so that a registration can be repeated.
-	Redeem(ctx context.Context, code, user string) error
-}
-
-// ErrInvite means that an invitation is unknown, used or expired.
-var ErrInvite = errors.New("invitation is not valid")
-
-// Registrar is asked who may register in mode Webhook. webhook.Webhook is one.
-type Registrar interface {
-	// Ask gives the verdict. The error wraps webhook.ErrUnavailable.
-	Ask(ctx context.Context, r webhook.Registration) (webhook.Verdict, error)
-}
 
 // Readiness backs GET /readyz. The error is shown to the client.
 type Readiness interface {
 	Ready() error
 }
-
-// Mode says who may register.
-type Mode string
-
-// The modes of registration.
-const (
-	Open    Mode = "open"
-	Invite  Mode = "invite"
-	Closed  Mode = "closed"
-	Webhook Mode = "webhook"
-)
 
 // The default rate of authenticated requests, per device, and how many are
 // served at once.
@@ -67,10 +28,20 @@ const (
 	Concurrent        = 512
 )
 
-// Rate is the size of a token bucket.
-type Rate struct {
-	PerSecond float64
-	Burst     int
+// Waiting configures long polls and event streams. They do not count as concurrent
+// requests.
+type Waiting struct {
+	// Polls is the most concurrent long polls. Default: limits.Parked.
+	Polls int
+	// Streams serves event streams. Nil turns them off.
+	Streams Streams
+}
+
+func (w Waiting) polls() int {
+	if w.Polls > 0 {
+		return w.Polls
+	}
+	return limits.Parked
 }
 
 // Config configures an API.

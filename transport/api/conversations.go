@@ -19,19 +19,12 @@ import (
 // conversationsWeight is the cost, in the device's rate limit, of each part that a list reads.
 const conversationsWeight = 4
 
-func (a *API) conversationRoutes() routes {
-	gate := func(h handler) handler {
-		return func(c *call) (reply, *nodepb.Fault) {
-			if f := a.cfg.Level().Require(feature.Jobs, "the conversation list"); f != nil {
-				return reply{}, f
-			}
-			return h(c)
-		}
-	}
+func conversationRoutes() routes {
+	gate := fromLevel(feature.Jobs, "the conversation list")
 	return routes{
-		"GET /v1/conversations":                        a.authenticatedAt(conversationsWeight, gate(a.listConversations)),
-		"PUT /v1/conversations/{conversation}/mute":    a.authenticatedChange(gate(a.setMute(true))),
-		"DELETE /v1/conversations/{conversation}/mute": a.authenticatedChange(gate(a.setMute(false))),
+		"GET /v1/conversations":                        authenticatedAt(conversationsWeight, gate(listConversations)),
+		"PUT /v1/conversations/{conversation}/mute":    authenticatedChange(gate(setMute(true))),
+		"DELETE /v1/conversations/{conversation}/mute": authenticatedChange(gate(setMute(false))),
 	}
 }
 
@@ -54,7 +47,7 @@ func conversationOf(s *nodepb.ConversationSummary) conversationJSON {
 		Unread: uint32(min(s.GetUnread(), math.MaxInt32)), Muted: s.GetMuted(),
 	}
 	if s.GetMutedUntil() != 0 {
-		out.MutedUntil = time.UnixMilli(int64(s.GetMutedUntil())).UTC()
+		out.MutedUntil = fromMillis(s.GetMutedUntil())
 	}
 	return out
 }
@@ -65,7 +58,7 @@ func newestFirst(a, b *nodepb.ConversationSummary) int {
 
 // listConversations: GET /v1/conversations. A page is named by the time and the peer of the
 // conversation before it, so it stays valid when other conversations move.
-func (a *API) listConversations(c *call) (reply, *nodepb.Fault) {
+func listConversations(c *call) (reply, *nodepb.Fault) {
 	var after *nodepb.ConversationSummary
 	next, limit := "", uint32(listDefault)
 	if f := readQuery(c.r.URL, parameters{"limit": limitParameter(&limit, limits.PageEntries), "after": func(name, value string) *nodepb.Fault {
@@ -82,7 +75,7 @@ func (a *API) listConversations(c *call) (reply, *nodepb.Fault) {
 	}}); f != nil {
 		return reply{}, f
 	}
-	all, f := a.readConversations(c)
+	all, f := readConversations(c)
 	if f != nil {
 		return reply{}, f
 	}
@@ -98,25 +91,21 @@ func (a *API) listConversations(c *call) (reply, *nodepb.Fault) {
 // readConversations reads all of the caller's conversations. No row is keyed by time, since
 // each message would have to move it. The actor gives them in parts, so that a long list does
 // not hold up its event loop.
-func (a *API) readConversations(c *call) (all []*nodepb.ConversationSummary, f *nodepb.Fault) {
+func readConversations(c *call) (all []*nodepb.ConversationSummary, f *nodepb.Fault) {
 	after := ""
 	for parts := 1; parts <= limits.Conversations/limits.ConversationsPart; parts++ {
-		if weight := parts * conversationsWeight; parts > 1 && weight <= a.live.Load().RequestsBurst {
-			if f := a.charge(c, conversationsWeight); f != nil {
+		if weight := parts * conversationsWeight; parts > 1 && weight <= c.DeviceRate().Burst {
+			if f := c.charge(conversationsWeight); f != nil {
 				// The next attempt pays for the earlier parts again, and should get further.
-				f.RetryAfterMs += uint32(float64(2*weight) / a.live.Load().RequestsPerSecond * 1000)
+				f.RetryAfterMs += uint32(float64(2*weight) / c.DeviceRate().PerSecond * 1000)
 				return nil, f
 			}
 		}
 		q := c.ownRequest()
 		q.Body = &nodepb.Ask_ListConversations{ListConversations: &nodepb.ListConversations{After: after}}
-		answer, f := a.ask(c, reads, q)
+		part, f := askFor(c, reads, q, (*nodepb.Answer).GetConversations)
 		if f != nil {
 			return nil, f
-		}
-		part := answer.GetConversations()
-		if part == nil {
-			return nil, a.unexpected(c, reads)
 		}
 		if all, after = append(all, part.GetConversations()...), part.GetNext(); part.GetEnd() {
 			break
@@ -133,7 +122,7 @@ func checkPeer(id string) error {
 }
 
 // setMute answers alike whether or not a user exists.
-func (a *API) setMute(muted bool) handler {
+func setMute(muted bool) handler {
 	return func(c *call) (reply, *nodepb.Fault) {
 		m := &nodepb.SetMute{Peer: c.r.PathValue("conversation"), Muted: muted}
 		if err := checkPeer(m.GetPeer()); err != nil {
@@ -142,7 +131,7 @@ func (a *API) setMute(muted bool) handler {
 		var f *nodepb.Fault
 		if muted {
 			if m.Until, f = muteEnd(c); f == nil && !frames.IsGroup(m.GetPeer()) {
-				m.Generation, f = a.cfg.Directory.Generation(c.context(), m.GetPeer())
+				m.Generation, f = c.Directory.Generation(c.context(), m.GetPeer())
 			}
 		}
 		if f != nil {
@@ -150,7 +139,7 @@ func (a *API) setMute(muted bool) handler {
 		}
 		q := c.ownRequest()
 		q.Body = &nodepb.Ask_SetMute{SetMute: m}
-		return a.confirm(c, q)
+		return c.confirm(q)
 	}
 }
 

@@ -15,23 +15,23 @@ import (
 	"github.com/rookery-im/rookery/transport/auth"
 )
 
-func (a *API) deviceRoutes() routes {
+func (a *accountsAPI) deviceRoutes() routes {
 	return routes{
 		"POST /v1/devices":        a.login,
 		"POST /v1/tokens":         a.token,
-		"GET /v1/devices":         a.authenticated(a.listDevices),
-		"DELETE /v1/devices/{id}": a.authenticated(a.unlinkDevice),
+		"GET /v1/devices":         authenticated(listDevices),
+		"DELETE /v1/devices/{id}": authenticated(unlinkDevice),
 	}
 }
 
 // tokenReply issues a token for a device. The secret is that of a new refresh token, or empty.
-func (a *API) tokenReply(user string, device uint32, secret ident.RefreshSecret) (reply, *nodepb.Fault) {
-	token, expires, err := a.cfg.Tokens.Issue(user, device)
+func (a *accountsAPI) tokenReply(c *call, user string, device uint32, secret ident.RefreshSecret) (reply, *nodepb.Fault) {
+	token, expires, err := a.Tokens.Issue(user, device)
 	switch {
 	case errors.Is(err, auth.ErrNoKey):
 		return reply{}, fault.New(fault.Unavailable, "", "there is no key to sign tokens with yet")
 	case err != nil:
-		a.cfg.Log.Error("token could not be issued", "err", err)
+		c.Log.Error("token could not be issued", "err", err)
 		return reply{}, fault.New(fault.Internal, "", "the token could not be signed")
 	}
 	return object(http.StatusCreated, struct {
@@ -44,8 +44,8 @@ func (a *API) tokenReply(user string, device uint32, secret ident.RefreshSecret)
 }
 
 // login: POST /v1/devices, by password or by a token of the external issuer.
-func (a *API) login(c *call) (reply, *nodepb.Fault) {
-	if err := a.cfg.Tokens.Ready(); err != nil { // or the device would be linked without a token
+func (a *accountsAPI) login(c *call) (reply, *nodepb.Fault) {
+	if err := a.Tokens.Ready(); err != nil { // or the device would be linked without a token
 		return reply{}, fault.New(fault.Unavailable, "", "%v", err)
 	}
 	if f := a.limitAddress(c); f != nil {
@@ -56,12 +56,12 @@ func (a *API) login(c *call) (reply, *nodepb.Fault) {
 	if f := c.read(fields{"user": &user, "password": &password, "deviceName": &name, "backlog": &backlog, "encryptedBacklog": &encrypted, "replaceOldest": &replace}); f != nil {
 		return reply{}, f
 	}
-	if f := cmp.Or(atMost("deviceName", name, limits.DeviceName), a.requireOption("backlog", backlog), a.requireOption("replaceOldest", replace)); f != nil {
+	if f := cmp.Or(atMost("deviceName", name, limits.DeviceName), requireOption(c, "backlog", backlog), requireOption(c, "replaceOldest", replace)); f != nil {
 		return reply{}, f
 	}
 	var hash string
 	var f *nodepb.Fault
-	if a.cfg.Tokens.External() {
+	if a.Tokens.External() {
 		user, hash, f = a.issuerLogin(c, user, password)
 	} else {
 		user, hash, f = a.verify(c, user, password)
@@ -73,25 +73,22 @@ func (a *API) login(c *call) (reply, *nodepb.Fault) {
 }
 
 // link links a device, and answers with its tokens.
-func (a *API) link(c *call, user string, m *nodepb.LinkDevice) (reply, *nodepb.Fault) {
+func (a *accountsAPI) link(c *call, user string, m *nodepb.LinkDevice) (reply, *nodepb.Fault) {
 	var secret ident.RefreshSecret
-	if a.cfg.Level() >= feature.Accounts {
+	if c.Level() >= feature.Accounts {
 		secret = ident.NewRefreshSecret()
 	}
 	m.RefreshHash = secret.Hash()
-	answer, f := a.ask(c, writes, &nodepb.Ask{User: user, Body: &nodepb.Ask_LinkDevice{LinkDevice: m}})
+	linked, f := askFor(c, writes, &nodepb.Ask{User: user, Body: &nodepb.Ask_LinkDevice{LinkDevice: m}}, (*nodepb.Answer).GetLinked)
 	if f != nil {
 		return reply{}, f
 	}
-	if answer.GetLinked() == nil {
-		return reply{}, a.unexpected(c, writes)
-	}
-	return a.tokenReply(user, answer.GetLinked().GetDevice(), secret)
+	return a.tokenReply(c, user, linked.GetDevice(), secret)
 }
 
 // token: POST /v1/tokens, by the old one, or where there is a body by refresh token, by
 // password or by a token of the external issuer.
-func (a *API) token(c *call) (reply, *nodepb.Fault) {
+func (a *accountsAPI) token(c *call) (reply, *nodepb.Fault) {
 	if c.r.ContentLength == 0 {
 		return a.renew(c)
 	}
@@ -114,7 +111,7 @@ func (a *API) token(c *call) (reply, *nodepb.Fault) {
 		f = invalid("refreshToken", "must be the only field")
 	case device == 0:
 		f = invalid("device", "must be given")
-	case a.cfg.Tokens.External():
+	case a.Tokens.External():
 		user, f = a.issuerUser(c, user, password)
 	default:
 		user, _, f = a.verify(c, user, password)
@@ -123,26 +120,26 @@ func (a *API) token(c *call) (reply, *nodepb.Fault) {
 		return reply{}, f
 	}
 	c.caller = caller{user: user, device: device}
-	if _, f := a.linked(c); f != nil {
+	if _, f := c.linked(); f != nil {
 		return reply{}, f
 	}
-	return a.tokenReply(user, device, a.addRefresh(c))
+	return a.tokenReply(c, user, device, addRefresh(c))
 }
 
 // renew gives a token for one that is still valid.
-func (a *API) renew(c *call) (reply, *nodepb.Fault) {
-	if f := a.authenticate(c, changeWeight); f != nil {
+func (a *accountsAPI) renew(c *call) (reply, *nodepb.Fault) {
+	if f := c.authenticate(changeWeight); f != nil {
 		return reply{}, f
 	}
-	if _, f := a.linked(c); f != nil {
+	if _, f := c.linked(); f != nil {
 		return reply{}, f
 	}
-	return a.tokenReply(c.caller.user, c.caller.device, "")
+	return a.tokenReply(c, c.caller.user, c.caller.device, "")
 }
 
 // listDevices: GET /v1/devices.
-func (a *API) listDevices(c *call) (reply, *nodepb.Fault) {
-	list, f := a.linked(c)
+func listDevices(c *call) (reply, *nodepb.Fault) {
+	list, f := c.linked()
 	if f != nil {
 		return reply{}, f
 	}
@@ -161,10 +158,8 @@ func (a *API) listDevices(c *call) (reply, *nodepb.Fault) {
 	}{devices})
 }
 
-func fromMillis(ms uint64) time.Time { return time.UnixMilli(int64(ms)).UTC() }
-
 // pathDevice reads a device id from the path.
-func (c *call) pathDevice(name string) (uint32, *nodepb.Fault) {
+func pathDevice(c *call, name string) (uint32, *nodepb.Fault) {
 	id, err := strconv.ParseUint(c.r.PathValue(name), 10, 32)
 	if err != nil || id == 0 {
 		return 0, invalid(name, "must be a device id, from 1")
@@ -173,12 +168,12 @@ func (c *call) pathDevice(name string) (uint32, *nodepb.Fault) {
 }
 
 // unlinkDevice: DELETE /v1/devices/{id}.
-func (a *API) unlinkDevice(c *call) (reply, *nodepb.Fault) {
-	id, f := c.pathDevice("id")
+func unlinkDevice(c *call) (reply, *nodepb.Fault) {
+	id, f := pathDevice(c, "id")
 	if f != nil {
 		return reply{}, f
 	}
 	q := c.ownRequest()
 	q.Body = &nodepb.Ask_UnlinkDevice{UnlinkDevice: &nodepb.UnlinkDevice{Device: id}}
-	return a.confirm(c, q)
+	return c.confirm(q)
 }

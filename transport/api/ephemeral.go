@@ -16,26 +16,26 @@ import (
 )
 
 // frameRoutes are the frames read, typing and signalTo, for clients without a WebSocket.
-func (a *API) frameRoutes() routes {
+func (a *messagesAPI) frameRoutes() routes {
 	return routes{
-		"POST /v1/messages/read": a.authenticated(a.markRead),
-		"POST /v1/typing":        a.authenticated(a.typing),
-		"POST /v1/signals":       a.authenticated(a.signal),
+		"POST /v1/messages/read": authenticated(markRead),
+		"POST /v1/typing":        authenticated(a.typing),
+		"POST /v1/signals":       authenticated(a.signal),
 	}
 }
 
 // readFrame checks the feature level, and reads the body.
-func (a *API) readFrame(c *call, into proto.Message) *nodepb.Fault {
-	if f := a.cfg.Level().Require(feature.Accounts, c.r.Pattern); f != nil {
+func readFrame(c *call, into proto.Message) *nodepb.Fault {
+	if f := c.Level().Require(feature.Accounts, c.r.Pattern); f != nil {
 		return f
 	}
-	return c.readMessage(into)
+	return readMessage(c, into)
 }
 
 // markRead: POST /v1/messages/read.
-func (a *API) markRead(c *call) (reply, *nodepb.Fault) {
+func markRead(c *call) (reply, *nodepb.Fault) {
 	m := new(clientpb.Read)
-	if f := a.readFrame(c, m); f != nil {
+	if f := readFrame(c, m); f != nil {
 		return reply{}, f
 	}
 	peer, f := frames.Peer(m.GetConversation(), "", "conversation")
@@ -47,20 +47,20 @@ func (a *API) markRead(c *call) (reply, *nodepb.Fault) {
 	}
 	q := c.ownRequest()
 	q.Body = &nodepb.Ask_Read{Read: &nodepb.Read{Peer: peer, Order: m.GetOrder()}}
-	return a.confirm(c, q)
+	return c.confirm(q)
 }
 
 // typing: POST /v1/typing.
-func (a *API) typing(c *call) (reply, *nodepb.Fault) {
+func (a *messagesAPI) typing(c *call) (reply, *nodepb.Fault) {
 	m := new(clientpb.Typing)
-	if f := a.readFrame(c, m); f != nil {
+	if f := readFrame(c, m); f != nil {
 		return reply{}, f
 	}
 	peer, f := frames.Peer(m.GetConversation(), "", "conversation")
 	if f != nil {
 		return reply{}, f
 	}
-	return a.tell(c, a.typings, peer, func(from *nodepb.Origin, account uint64) nodepb.Input {
+	return a.tell(c, a.Typings, peer, func(from *nodepb.Origin, account uint64) nodepb.Input {
 		typing := &nodepb.Typing{Origin: from, On: m.GetOn()}
 		if frames.IsGroup(peer) {
 			typing.Account = account
@@ -70,9 +70,9 @@ func (a *API) typing(c *call) (reply, *nodepb.Fault) {
 }
 
 // signal: POST /v1/signals.
-func (a *API) signal(c *call) (reply, *nodepb.Fault) {
+func (a *messagesAPI) signal(c *call) (reply, *nodepb.Fault) {
 	m := new(clientpb.SignalTo)
-	if f := a.readFrame(c, m); f != nil {
+	if f := readFrame(c, m); f != nil {
 		return reply{}, f
 	}
 	if f := frames.RefuseGroup(m.GetTo(), "", "to"); f != nil {
@@ -85,36 +85,36 @@ func (a *API) signal(c *call) (reply, *nodepb.Fault) {
 	if len(m.GetBytes()) > limits.Signal {
 		return reply{}, fault.New(fault.PayloadTooLarge, "", "bytes: %d bytes, at most %d", len(m.GetBytes()), limits.Signal)
 	}
-	if f := a.cfg.Level().Require(feature.Jobs, "wake"); f != nil && m.GetWake() {
+	if f := c.Level().Require(feature.Jobs, "wake"); f != nil && m.GetWake() {
 		return reply{}, f
 	}
-	return a.tell(c, a.signals, peer, func(from *nodepb.Origin, _ uint64) nodepb.Input {
+	return a.tell(c, a.Signals, peer, func(from *nodepb.Origin, _ uint64) nodepb.Input {
 		return &nodepb.Signal{Origin: from, Bytes: m.GetBytes(), Wake: m.GetWake()}
 	})
 }
 
 // tell applies a rate limit, checks that the caller is linked, and sends an input that has no
 // answer. The response is the same whoever gets it, so it reveals no block or presence.
-func (a *API) tell(c *call, rate *auth.Limiter[caller], to string, input func(from *nodepb.Origin, account uint64) nodepb.Input) (reply, *nodepb.Fault) {
-	if ok, wait := rate.Allow(c.caller); !a.allowed(c, ok, wait) {
-		return reply{}, limited(wait, "too many of these requests from this device")
+func (a *messagesAPI) tell(c *call, rate *auth.Limiter[caller], to string, input func(from *nodepb.Origin, account uint64) nodepb.Input) (reply, *nodepb.Fault) {
+	if ok, wait := rate.Allow(c.caller); !ok {
+		return reply{}, c.throttle(wait, "too many of these requests from this device")
 	}
-	devices, f := a.linked(c)
+	devices, f := c.linked()
 	if f != nil {
 		return reply{}, f
 	}
 	from := &nodepb.Origin{User: c.caller.user, Device: c.caller.device, Generation: devices.GetGeneration()}
-	if a.cfg.Tell == nil || !a.cfg.Tell(to, from, input(from, devices.GetAccount())) {
+	if a.Tell == nil || !a.Tell(to, from, input(from, devices.GetAccount())) {
 		return reply{}, fault.New(fault.Unavailable, "", "the node is overloaded; try again")
 	}
 	return reply{status: http.StatusNoContent}, nil
 }
 
 // ephemeralParameter reads whether a poll also wants typing and signals.
-func (a *API) ephemeralParameter(to *bool) parameter {
+func ephemeralParameter(c *call, to *bool) parameter {
 	return func(name, value string) *nodepb.Fault {
 		if *to = strings.EqualFold(value, "true") || value == "1"; *to {
-			return a.cfg.Level().Require(feature.Accounts, name)
+			return c.Level().Require(feature.Accounts, name)
 		}
 		if !strings.EqualFold(value, "false") && value != "0" {
 			return invalid(name, "must be true or false")

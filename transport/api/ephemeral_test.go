@@ -15,7 +15,7 @@ func TestFrameCalls(t *testing.T) {
 	level, told := feature.Accounts, 0
 	w := newWorld(t, func(c *Config) {
 		c.Level = func() feature.Level { return level }
-		c.Typing, c.Signals = Rate{0.001, 2}, Rate{0.001, 1}
+		c.Typing, c.Signals = Rate{PerSecond: 0.001, Burst: 2}, Rate{PerSecond: 0.001, Burst: 1}
 		c.Tell = func(string, *nodepb.Origin, nodepb.Input) bool { told++; return true }
 	})
 	w.api.Drain() // so that refusals are not delayed

@@ -1,11 +1,10 @@
 package api
 
 import (
-	"mime"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/rookery-im/rookery/internal/fault"
@@ -15,9 +14,15 @@ import (
 	"github.com/rookery-im/rookery/transport/frames"
 )
 
+// Streams serves a device's event stream until it ends. A fault means that nothing was
+// written.
+type Streams interface {
+	Serve(w http.ResponseWriter, r *http.Request, from netip.Addr, hello events.Hello) *nodepb.Fault
+}
+
 // events: GET /v1/events. The request is validated first, because an error after
 // the stream has begun can only be its last event.
-func (a *API) events(c *call) (reply, *nodepb.Fault) {
+func (a *messagesAPI) events(c *call) (reply, *nodepb.Fault) {
 	heartbeat, f := heartbeatQuery(c.r.URL)
 	if f != nil {
 		return reply{}, f
@@ -35,12 +40,11 @@ func (a *API) events(c *call) (reply, *nodepb.Fault) {
 	case c.r.Method == http.MethodHead:
 		c.w.Header().Set("Content-Type", frames.MediaEventStream)
 		return reply{status: http.StatusOK}, nil
-	case a.cfg.Waiting.Streams == nil:
+	case a.Streams == nil:
 		return reply{}, fault.New(fault.Unavailable, "", "this node serves no event streams")
 	}
-	c.releaseSlot()
-	c.waited = true
-	f = a.cfg.Waiting.Streams.Serve(c.w, c.r, c.from, events.Hello{
+	c.beginWait()
+	f = a.Streams.Serve(c.w, c.r, c.from, events.Hello{
 		User: c.caller.user, Device: c.caller.device, Expires: c.until, After: after, Heartbeat: heartbeat,
 	})
 	return reply{}, f
@@ -83,20 +87,4 @@ func heartbeatQuery(u *url.URL) (time.Duration, *nodepb.Fault) {
 		}
 	}
 	return heartbeat, nil
-}
-
-// accepts reports whether the Accept headers, if any, allow the media type.
-func accepts(h http.Header, media string) bool {
-	values := h.Values("Accept")
-	kind, _, _ := strings.Cut(media, "/")
-	for _, part := range strings.Split(strings.Join(values, ","), ",") {
-		name, params, err := mime.ParseMediaType(part)
-		if err != nil || name != media && name != kind+"/*" && name != "*/*" {
-			continue
-		}
-		if q, err := strconv.ParseFloat(params["q"], 64); err != nil || q > 0 {
-			return true
-		}
-	}
-	return len(values) == 0
 }

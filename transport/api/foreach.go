@@ -3,7 +3,6 @@ package api
 import (
 	"sync"
 	"sync/atomic"
-	"time"
 
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -16,16 +15,16 @@ const (
 )
 
 // forEach charges the device for n actor requests, and runs them with inParallel.
-func (a *API) forEach(c *call, n int, ask func(i int) *nodepb.Fault) *nodepb.Fault {
-	if f := a.charge(c, n/asksPerToken); f != nil {
+func (c *call) forEach(n int, ask func(i int) *nodepb.Fault) *nodepb.Fault {
+	if f := c.charge(n / asksPerToken); f != nil {
 		return f
 	}
-	return inParallel(c, n, ask)
+	return c.inParallel(n, ask)
 }
 
 // inParallel runs ask for 0 to n-1 concurrently. After a fault it starts no more, waits for
 // those in flight, and returns that fault.
-func inParallel(c *call, n int, ask func(i int) *nodepb.Fault) *nodepb.Fault {
+func (c *call) inParallel(n int, ask func(i int) *nodepb.Fault) *nodepb.Fault {
 	c.context() // the workers share it
 	var workers sync.WaitGroup
 	var taken atomic.Int64
@@ -43,22 +42,4 @@ func inParallel(c *call, n int, ask func(i int) *nodepb.Fault) *nodepb.Fault {
 	}
 	workers.Wait()
 	return first.Load()
-}
-
-// charge adds to the weight that a call paid when it was authenticated. A retry pays that
-// weight again, so the sum must fit the burst, and the retry time must cover both.
-func (a *API) charge(c *call, weight int) *nodepb.Fault {
-	if c.server() {
-		return a.chargeServer(c, weight)
-	}
-	weight = min(weight, a.live.Load().RequestsBurst-c.weight)
-	if weight <= 0 {
-		return nil
-	}
-	ok, wait := a.devices.AllowN(c.caller, weight)
-	wait += time.Duration(float64(c.weight) / a.live.Load().RequestsPerSecond * float64(time.Second))
-	if !a.allowed(c, ok, wait) {
-		return limited(wait, "too many requests from this device")
-	}
-	return nil
 }

@@ -46,39 +46,39 @@ type notAdded struct {
 }
 
 // createGroup: POST /v1/groups.
-func (a *API) createGroup(c *call) (reply, *nodepb.Fault) {
+func (a *groupsAPI) createGroup(c *call) (reply, *nodepb.Fault) {
 	n, f := a.readNewGroup(c)
 	if f != nil {
 		return reply{}, f
 	}
-	devices, f := a.linked(c)
+	devices, f := c.linked()
 	if f != nil {
 		return reply{}, f
 	}
 	creator := c.caller.user
-	if c.server() {
+	if c.byBackend() {
 		creator = "server:" + creator // or the owner could take a backend's key first
 	}
 	g := &groupCall{call: c, group: groupID(creator, devices.GetAccount(), n.key), account: devices.GetAccount()}
 	if n.key != "" {
-		switch view, f := a.readGroup(g); {
+		switch view, f := readGroup(g); {
 		case f == nil:
-			return a.createdEarlier(g, view, n.members)
+			return createdEarlier(g, view, n.members)
 		case !hasCode(f, fault.NotFound):
 			return reply{}, f
 		}
 	}
-	if f := a.holdPicture(c, "icon", n.settings.GetIcon(), g.group); f != nil {
+	if f := a.HoldPicture(c, "icon", n.settings.GetIcon(), g.group); f != nil {
 		return reply{}, f
 	}
-	if _, f := a.reserve(g, c.caller.user); f != nil {
+	if _, f := reserve(g, c.caller.user); f != nil {
 		return reply{}, f
 	}
-	members, refused, f := a.reserveAll(g, n.members)
+	members, refused, f := reserveAll(g, n.members)
 	if f != nil {
 		return reply{}, f
 	}
-	view, f := a.viewGroup(g, writes, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Create{
+	view, f := viewGroup(g, writes, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Create{
 		Create: &nodepb.CreateGroup{Settings: n.settings, Members: members, Channel: n.channel, Encrypted: n.encrypted},
 	}})
 	if f != nil {
@@ -87,20 +87,20 @@ func (a *API) createGroup(c *call) (reply, *nodepb.Fault) {
 	return object(http.StatusCreated, createdView{view, refused})
 }
 
-func (a *API) readNewGroup(c *call) (newGroup, *nodepb.Fault) {
+func (a *groupsAPI) readNewGroup(c *call) (newGroup, *nodepb.Fault) {
 	var n newGroup
 	var users []string
 	kind := typeGroup
 	var s *nodepb.UpdateGroup
-	f := c.readWithCaller("owner", fields{"members": &users, "type": &kind}, func(into fields) (f *nodepb.Fault) {
-		s, f = a.readSettings(c, into)
+	f := readWithCaller(c, "owner", fields{"members": &users, "type": &kind}, func(into fields) (f *nodepb.Fault) {
+		s, f = readSettings(c, into)
 		return f
 	})
 	switch {
 	case f != nil:
 		return n, f
 	case kind == typeChannel:
-		if f := a.channelDefaults(s); f != nil {
+		if f := channelDefaults(c, s); f != nil {
 			return n, f
 		}
 		n.channel = true
@@ -123,8 +123,8 @@ func (a *API) readNewGroup(c *call) (newGroup, *nodepb.Fault) {
 			return n, fault.New(fault.FailedPrecondition, fault.ReasonMemberLimit,
 				"members: a channel can be created with at most %d members, including the owner; add or invite the others afterwards", limits.GroupMembersMax)
 		}
-		if !n.channel && len(seen) > a.live.Load().GroupMembers {
-			return n, fault.New(fault.FailedPrecondition, fault.ReasonMemberLimit, "members: a group can have at most %d members, including the owner", a.live.Load().GroupMembers)
+		if !n.channel && len(seen) > a.MaxMembers() {
+			return n, fault.New(fault.FailedPrecondition, fault.ReasonMemberLimit, "members: a group can have at most %d members, including the owner", a.MaxMembers())
 		}
 	}
 	n.key, f = idempotencyText(c.r.Header)
@@ -132,7 +132,7 @@ func (a *API) readNewGroup(c *call) (newGroup, *nodepb.Fault) {
 }
 
 // channelDefaults completes and checks the settings of a new channel.
-func (a *API) channelDefaults(s *nodepb.UpdateGroup) *nodepb.Fault {
+func channelDefaults(c *call, s *nodepb.UpdateGroup) *nodepb.Fault {
 	admins := storepb.GroupSettings_ADMINS.Enum()
 	s.WhoMaySend, s.WhoMayAdd = cmp.Or(s.WhoMaySend, admins), cmp.Or(s.WhoMayAdd, admins)
 	if s.GetWhoMaySend() != *admins {
@@ -141,7 +141,7 @@ func (a *API) channelDefaults(s *nodepb.UpdateGroup) *nodepb.Fault {
 	if s.GetEncrypted() {
 		return invalid("encrypted", "a channel cannot be encrypted")
 	}
-	return a.cfg.Level().Require(feature.Channels, "creating a channel")
+	return c.Level().Require(feature.Channels, "creating a channel")
 }
 
 // groupID returns a random id, or the one that an Idempotency-Key stands for. The account
@@ -157,10 +157,10 @@ func groupID(user string, account uint64, key string) string {
 
 // reserveAll returns the users who may be added, with their accounts, and those who may not.
 // If any user's actor gives no definite answer, the whole call fails and can be repeated.
-func (a *API) reserveAll(g *groupCall, users []string) ([]*storepb.GroupMember, []notAdded, *nodepb.Fault) {
+func reserveAll(g *groupCall, users []string) ([]*storepb.GroupMember, []notAdded, *nodepb.Fault) {
 	accounts, refusals := make([]uint64, len(users)), make([]*nodepb.Fault, len(users))
-	if f := a.forEach(g.call, len(users), func(i int) (f *nodepb.Fault) {
-		accounts[i], f = a.reserve(g, users[i])
+	if f := g.forEach(len(users), func(i int) (f *nodepb.Fault) {
+		accounts[i], f = reserve(g, users[i])
 		if hasCode(f, fault.NotFound, fault.PermissionDenied) || f.GetReason() == fault.ReasonGroupLimit {
 			refusals[i] = f
 			return nil
@@ -183,8 +183,8 @@ func (a *API) reserveAll(g *groupCall, users []string) ([]*storepb.GroupMember, 
 
 // createdEarlier answers a retry. The first call's refusals are not stored, so it names the
 // requested users who are not members now, without a code.
-func (a *API) createdEarlier(g *groupCall, view *groupView, users []string) (reply, *nodepb.Fault) {
-	list, f := a.members(g, &nodepb.ListMembers{Limit: limits.GroupMembersMax})
+func createdEarlier(g *groupCall, view *groupView, users []string) (reply, *nodepb.Fault) {
+	list, f := readMembers(g, &nodepb.ListMembers{Limit: limits.GroupMembersMax})
 	if f != nil && (view.Type != typeChannel || !hasCode(f, fault.PermissionDenied)) { // the creator may no longer be an admin
 		return reply{}, f
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // groupHistory: GET /v1/groups/{group}/messages.
-func (a *API) groupHistory(g *groupCall) (reply, *nodepb.Fault) {
+func groupHistory(g *groupCall) (reply, *nodepb.Fault) {
 	history := &nodepb.GroupHistory{Limit: listDefault}
 	if f := readQuery(g.r.URL, parameters{
 		"after": numberParameter(&history.After, "an order"),
@@ -16,16 +16,16 @@ func (a *API) groupHistory(g *groupCall) (reply, *nodepb.Fault) {
 	}); f != nil {
 		return reply{}, f
 	}
-	answer, f := a.askGroup(g, reads, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_History{History: history}})
+	answer, f := askGroup(g, reads, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_History{History: history}})
 	if f != nil {
 		return reply{}, f
 	}
-	p, f := a.encodePage(g.call, history.GetAfter(), answer)
+	p, f := encodePage(g.call, history.GetAfter(), answer)
 	return p.reply(), f
 }
 
 // groupReceipts: GET /v1/groups/{group}/receipts.
-func (a *API) groupReceipts(g *groupCall) (reply, *nodepb.Fault) {
+func groupReceipts(g *groupCall) (reply, *nodepb.Fault) {
 	get := &nodepb.GetReceipts{}
 	if f := readQuery(g.r.URL, parameters{"order": numberParameter(&get.Order, "an order")}); f != nil {
 		return reply{}, f
@@ -33,13 +33,13 @@ func (a *API) groupReceipts(g *groupCall) (reply, *nodepb.Fault) {
 	if get.GetOrder() == 0 {
 		return reply{}, invalid("order", "must be the order of one of your messages")
 	}
-	answer, f := a.askGroup(g, reads, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Receipts{Receipts: get}})
+	answer, f := askGroup(g, reads, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Receipts{Receipts: get}})
 	if f != nil {
 		return reply{}, f
 	}
 	lists := answer.GetGroupReceipts()
 	if lists == nil {
-		return reply{}, a.unexpected(g.call, reads)
+		return reply{}, g.unexpected(reads)
 	}
 	return object(http.StatusOK, struct {
 		Delivered []string `json:"delivered"`

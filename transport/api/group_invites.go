@@ -13,7 +13,7 @@ import (
 )
 
 // createGroupInvite: POST /v1/groups/{group}/invites.
-func (a *API) createGroupInvite(g *groupCall) (reply, *nodepb.Fault) {
+func createGroupInvite(g *groupCall) (reply, *nodepb.Fault) {
 	var ttl *string
 	if f := g.read(fields{"ttl": &ttl}); f != nil {
 		return reply{}, f
@@ -25,8 +25,8 @@ func (a *API) createGroupInvite(g *groupCall) (reply, *nodepb.Fault) {
 			return reply{}, invalid("ttl", fmt.Sprintf("must be a duration, such as 3600s, above 0 and of at most %.0fh", limits.GroupInviteLifeMax.Hours()))
 		}
 	}
-	code, expires := strings.ToLower(rand.Text()), uint64(a.cfg.Now().Add(life).UnixMilli())
-	if _, f := a.confirmGroup(g, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_CreateInvite{
+	code, expires := strings.ToLower(rand.Text()), uint64(g.Now().Add(life).UnixMilli())
+	if _, f := confirmGroup(g, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_CreateInvite{
 		CreateInvite: &nodepb.CreateInvite{Hash: hashCode(code), Expires: expires},
 	}}); f != nil {
 		return reply{}, f
@@ -46,22 +46,22 @@ func hashCode(code string) []byte {
 }
 
 // revokeGroupInvite: DELETE /v1/groups/{group}/invites/{code}.
-func (a *API) revokeGroupInvite(g *groupCall) (reply, *nodepb.Fault) {
-	return a.confirmGroup(g, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_RevokeInvite{
+func revokeGroupInvite(g *groupCall) (reply, *nodepb.Fault) {
+	return confirmGroup(g, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_RevokeInvite{
 		RevokeInvite: &nodepb.RevokeInvite{Hash: hashCode(g.r.PathValue("code"))},
 	}})
 }
 
 // joinGroup: POST /v1/groups/{group}/join.
-func (a *API) joinGroup(g *groupCall) (reply, *nodepb.Fault) {
+func joinGroup(g *groupCall) (reply, *nodepb.Fault) {
 	var code string
-	if f := g.readWithCaller("user", fields{"code": &code}, g.read); f != nil {
+	if f := readWithCaller(g.call, "user", fields{"code": &code}, g.read); f != nil {
 		return reply{}, f
 	}
 	if code == "" {
 		return reply{}, invalid("code", "must be given")
 	}
-	return a.admit(g, g.caller.user, func(account uint64) *nodepb.GroupRequest {
+	return admit(g, g.caller.user, func(account uint64) *nodepb.GroupRequest {
 		return &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Join{Join: &nodepb.JoinGroup{Hash: hashCode(code), Reserved: account != 0}}}
 	})
 }

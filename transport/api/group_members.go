@@ -10,7 +10,7 @@ import (
 )
 
 // listMembers: GET /v1/groups/{group}/members.
-func (a *API) listMembers(g *groupCall) (reply, *nodepb.Fault) {
+func listMembers(g *groupCall) (reply, *nodepb.Fault) {
 	list := &nodepb.ListMembers{Limit: limits.MembersPage}
 	if f := readQuery(g.r.URL, parameters{
 		"after": idParameter(&list.After, ident.CheckUser),
@@ -18,7 +18,7 @@ func (a *API) listMembers(g *groupCall) (reply, *nodepb.Fault) {
 	}); f != nil {
 		return reply{}, f
 	}
-	page, f := a.members(g, list)
+	page, f := readMembers(g, list)
 	if f != nil {
 		return reply{}, f
 	}
@@ -41,19 +41,19 @@ func (a *API) listMembers(g *groupCall) (reply, *nodepb.Fault) {
 	}{members, next, page.GetEnd()})
 }
 
-func (a *API) members(g *groupCall, list *nodepb.ListMembers) (*nodepb.GroupMembers, *nodepb.Fault) {
-	answer, f := a.askGroup(g, reads, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_ListMembers{ListMembers: list}})
+func readMembers(g *groupCall, list *nodepb.ListMembers) (*nodepb.GroupMembers, *nodepb.Fault) {
+	answer, f := askGroup(g, reads, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_ListMembers{ListMembers: list}})
 	if f != nil {
 		return nil, f
 	}
 	if answer.GetGroupMembers() == nil {
-		return nil, a.unexpected(g.call, reads)
+		return nil, g.unexpected(reads)
 	}
 	return answer.GetGroupMembers(), nil
 }
 
 // setMember: PUT /v1/groups/{group}/members/{user}.
-func (a *API) setMember(g *groupCall) (reply, *nodepb.Fault) {
+func setMember(g *groupCall) (reply, *nodepb.Fault) {
 	user, f := g.pathUser("user")
 	if f != nil {
 		return reply{}, f
@@ -66,12 +66,12 @@ func (a *API) setMember(g *groupCall) (reply, *nodepb.Fault) {
 	if f != nil {
 		return reply{}, f
 	}
-	if g.server() && role != nil && *role == storepb.GroupMember_OWNER {
-		if f := a.actAsOwner(g); f != nil {
+	if g.byBackend() && role != nil && *role == storepb.GroupMember_OWNER {
+		if f := actAsOwner(g); f != nil {
 			return reply{}, f
 		}
 	}
-	return a.admit(g, user, func(account uint64) *nodepb.GroupRequest {
+	return admit(g, user, func(account uint64) *nodepb.GroupRequest {
 		return &nodepb.GroupRequest{Body: &nodepb.GroupRequest_SetMember{SetMember: &nodepb.SetMember{User: user, Role: role, Account: account}}}
 	})
 }
@@ -79,42 +79,36 @@ func (a *API) setMember(g *groupCall) (reply, *nodepb.Fault) {
 // admit sends a request that may add a user, at first with the account 0. The user's actor
 // is asked only after the group has allowed the addition, so that an outsider cannot fill
 // the user's list of groups with reservations.
-func (a *API) admit(g *groupCall, user string, request func(account uint64) *nodepb.GroupRequest) (reply, *nodepb.Fault) {
-	answer, f := a.askGroup(g, writes, request(0))
+func admit(g *groupCall, user string, request func(account uint64) *nodepb.GroupRequest) (reply, *nodepb.Fault) {
+	answer, f := askGroup(g, writes, request(0))
 	if f != nil {
 		return reply{}, f
 	}
 	if answer.GetNeedsAccount() == nil {
-		return a.noContent(g.call, answer)
+		return g.noContent(answer)
 	}
-	account, f := a.reserve(g, user)
+	account, f := reserve(g, user)
 	if f != nil {
 		return reply{}, f
 	}
-	return a.confirmGroup(g, request(account))
+	return confirmGroup(g, request(account))
 }
 
 // reserve asks a user's actor whether the caller may add the user, and returns its account.
 // An unused reservation expires, so a lost answer counts as no change.
-func (a *API) reserve(g *groupCall, user string) (uint64, *nodepb.Fault) {
-	answer, f := a.ask(g.call, reads, &nodepb.Ask{
+func reserve(g *groupCall, user string) (uint64, *nodepb.Fault) {
+	reserved, f := askFor(g.call, reads, &nodepb.Ask{
 		User: user, Asker: g.caller.user, Device: g.caller.device,
 		Body: &nodepb.Ask_ReserveGroup{ReserveGroup: &nodepb.ReserveGroup{Group: g.group}},
-	})
-	if f != nil {
-		return 0, f
-	}
-	if answer.GetReserved() == nil {
-		return 0, a.unexpected(g.call, reads)
-	}
-	return answer.GetReserved().GetAccount(), nil
+	}, (*nodepb.Answer).GetReserved)
+	return reserved.GetAccount(), f
 }
 
 // removeMember: DELETE /v1/groups/{group}/members/{user}.
-func (a *API) removeMember(g *groupCall) (reply, *nodepb.Fault) {
+func removeMember(g *groupCall) (reply, *nodepb.Fault) {
 	user, f := g.pathUser("user")
 	if f != nil {
 		return reply{}, f
 	}
-	return a.confirmGroup(g, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_RemoveMember{RemoveMember: &nodepb.RemoveMember{User: user}}})
+	return confirmGroup(g, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_RemoveMember{RemoveMember: &nodepb.RemoveMember{User: user}}})
 }

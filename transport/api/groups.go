@@ -13,43 +13,42 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
+// groupsAPI serves the calls for groups and channels.
+type groupsAPI struct {
+	MaxMembers func() int // the current limit for a new group
+
+	HoldPicture func(c *call, field, picture, holder string) *nodepb.Fault // keeps its media id alive
+}
+
 const groupsPath = "/v1/groups"
 
-// pageWeight is the cost, in the device's rate limit, of a long list or a page of a log.
-const pageWeight = 4
-
-func (a *API) groupRoutes() routes {
+func (a *groupsAPI) groupRoutes() routes {
 	const group = groupsPath + "/{group}"
 	return routes{
-		"POST " + groupsPath:                  a.withGroups(changeWeight, a.createGroup),
-		"GET " + groupsPath:                   a.withGroups(1, a.listGroups),
-		"GET " + group:                        a.inGroup(1, a.getGroup),
-		"PATCH " + group:                      a.inGroup(changeWeight, a.patchGroup),
-		"DELETE " + group:                     a.inGroup(changeWeight, a.deleteGroup),
-		"GET " + group + "/members":           a.inGroup(pageWeight, a.listMembers),
-		"PUT " + group + "/members/{user}":    a.inGroup(changeWeight, a.setMember),
-		"DELETE " + group + "/members/{user}": a.inGroup(changeWeight, a.removeMember),
-		"POST " + group + "/invites":          a.inGroup(changeWeight, a.createGroupInvite),
-		"DELETE " + group + "/invites/{code}": a.inGroup(changeWeight, a.revokeGroupInvite),
-		"POST " + group + "/join":             a.inGroup(changeWeight, a.joinGroup),
-		"GET " + group + "/messages":          a.inGroup(pageWeight, a.groupHistory),
-		"GET " + group + "/receipts":          a.inGroup(pageWeight, a.groupReceipts),
+		"POST " + groupsPath:                  withGroups(changeWeight, a.createGroup),
+		"GET " + groupsPath:                   withGroups(1, listGroups),
+		"GET " + group:                        inGroup(1, getGroup),
+		"PATCH " + group:                      inGroup(changeWeight, a.patchGroup),
+		"DELETE " + group:                     inGroup(changeWeight, deleteGroup),
+		"GET " + group + "/members":           inGroup(pageWeight, listMembers),
+		"PUT " + group + "/members/{user}":    inGroup(changeWeight, setMember),
+		"DELETE " + group + "/members/{user}": inGroup(changeWeight, removeMember),
+		"POST " + group + "/invites":          inGroup(changeWeight, createGroupInvite),
+		"DELETE " + group + "/invites/{code}": inGroup(changeWeight, revokeGroupInvite),
+		"POST " + group + "/join":             inGroup(changeWeight, joinGroup),
+		"GET " + group + "/messages":          inGroup(pageWeight, groupHistory),
+		"GET " + group + "/receipts":          inGroup(pageWeight, groupReceipts),
 	}
 }
 
 // withGroups authenticates a call, and refuses it until every node knows groups.
-func (a *API) withGroups(weight int, h handler) handler {
-	return a.authenticatedAt(weight, func(c *call) (reply, *nodepb.Fault) {
-		if f := a.cfg.Level().Require(feature.Groups, "a call under "+groupsPath); f != nil {
-			return reply{}, f
-		}
-		return h(c)
-	})
+func withGroups(weight int, h handler) handler {
+	return authenticatedAt(weight, fromLevel(feature.Groups, "a call under "+groupsPath)(h))
 }
 
 // inGroup is withGroups for a call whose path names a group.
-func (a *API) inGroup(weight int, h func(*groupCall) (reply, *nodepb.Fault)) handler {
-	return a.withGroups(weight, forGroup(h))
+func inGroup(weight int, h func(*groupCall) (reply, *nodepb.Fault)) handler {
+	return withGroups(weight, forGroup(h))
 }
 
 // forGroup reads the group from the path.
@@ -72,25 +71,25 @@ type groupCall struct {
 
 // askGroup sends a request to the group's actor. Before the first one, it checks that the
 // caller's device is linked.
-func (a *API) askGroup(g *groupCall, e effect, r *nodepb.GroupRequest) (*nodepb.Answer, *nodepb.Fault) {
+func askGroup(g *groupCall, e effect, r *nodepb.GroupRequest) (*nodepb.Answer, *nodepb.Fault) {
 	if g.account == 0 {
-		devices, f := a.linked(g.call)
+		devices, f := g.linked()
 		if f != nil {
 			return nil, f
 		}
 		g.account = devices.GetAccount()
 	}
 	r.Account = g.account
-	return a.ask(g.call, e, &nodepb.Ask{User: g.group, Asker: g.caller.user, Device: g.caller.device, Body: &nodepb.Ask_Group{Group: r}})
+	return g.ask(e, &nodepb.Ask{User: g.group, Asker: g.caller.user, Device: g.caller.device, Body: &nodepb.Ask_Group{Group: r}})
 }
 
 // confirmGroup sends a request whose answer is Done.
-func (a *API) confirmGroup(g *groupCall, r *nodepb.GroupRequest) (reply, *nodepb.Fault) {
-	answer, f := a.askGroup(g, writes, r)
+func confirmGroup(g *groupCall, r *nodepb.GroupRequest) (reply, *nodepb.Fault) {
+	answer, f := askGroup(g, writes, r)
 	if f != nil {
 		return reply{}, f
 	}
-	return a.noContent(g.call, answer)
+	return g.noContent(answer)
 }
 
 // groupView is a group as a member sees it.
@@ -110,14 +109,14 @@ type groupView struct {
 }
 
 // viewGroup sends a request whose answer is a GroupView.
-func (a *API) viewGroup(g *groupCall, e effect, r *nodepb.GroupRequest) (*groupView, *nodepb.Fault) {
-	answer, f := a.askGroup(g, e, r)
+func viewGroup(g *groupCall, e effect, r *nodepb.GroupRequest) (*groupView, *nodepb.Fault) {
+	answer, f := askGroup(g, e, r)
 	if f != nil {
 		return nil, f
 	}
 	v := answer.GetGroup()
 	if v == nil {
-		return nil, a.unexpected(g.call, e)
+		return nil, g.unexpected(e)
 	}
 	s, kind := v.GetSettings(), typeGroup
 	if v.GetChannel() {
@@ -137,13 +136,13 @@ func (a *API) viewGroup(g *groupCall, e effect, r *nodepb.GroupRequest) (*groupV
 	return view, nil
 }
 
-func (a *API) readGroup(g *groupCall) (*groupView, *nodepb.Fault) {
-	return a.viewGroup(g, reads, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Get{Get: &nodepb.GetGroup{}}})
+func readGroup(g *groupCall) (*groupView, *nodepb.Fault) {
+	return viewGroup(g, reads, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Get{Get: &nodepb.GetGroup{}}})
 }
 
 // getGroup: GET /v1/groups/{group}.
-func (a *API) getGroup(g *groupCall) (reply, *nodepb.Fault) {
-	view, f := a.readGroup(g)
+func getGroup(g *groupCall) (reply, *nodepb.Fault) {
+	view, f := readGroup(g)
 	if f != nil {
 		return reply{}, f
 	}
@@ -151,15 +150,15 @@ func (a *API) getGroup(g *groupCall) (reply, *nodepb.Fault) {
 }
 
 // patchGroup: PATCH /v1/groups/{group}; what is left out stays.
-func (a *API) patchGroup(g *groupCall) (reply, *nodepb.Fault) {
-	update, f := a.readSettings(g.call, fields{})
+func (a *groupsAPI) patchGroup(g *groupCall) (reply, *nodepb.Fault) {
+	update, f := readSettings(g.call, fields{})
 	if f != nil {
 		return reply{}, f
 	}
-	if f := a.holdPicture(g.call, "icon", update.GetIcon(), g.group); f != nil {
+	if f := a.HoldPicture(g.call, "icon", update.GetIcon(), g.group); f != nil {
 		return reply{}, f
 	}
-	view, f := a.viewGroup(g, writes, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Update{Update: update}})
+	view, f := viewGroup(g, writes, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Update{Update: update}})
 	if f != nil {
 		return reply{}, f
 	}
@@ -167,7 +166,7 @@ func (a *API) patchGroup(g *groupCall) (reply, *nodepb.Fault) {
 }
 
 // readSettings reads a body that holds a group's settings, and the fields of into.
-func (a *API) readSettings(c *call, into fields) (*nodepb.UpdateGroup, *nodepb.Fault) {
+func readSettings(c *call, into fields) (*nodepb.UpdateGroup, *nodepb.Fault) {
 	s := &nodepb.UpdateGroup{}
 	var send, add *string
 	into["name"], into["description"], into["icon"] = &s.Name, &s.Description, &s.Icon
@@ -175,7 +174,7 @@ func (a *API) readSettings(c *call, into fields) (*nodepb.UpdateGroup, *nodepb.F
 	if f := c.read(into); f != nil {
 		return nil, f
 	}
-	if f := a.cfg.Level().Require(feature.Recovery, "encrypted"); f != nil {
+	if f := c.Level().Require(feature.Recovery, "encrypted"); f != nil {
 		if s.GetEncrypted() {
 			return nil, f
 		}
@@ -193,21 +192,21 @@ func (a *API) readSettings(c *call, into fields) (*nodepb.UpdateGroup, *nodepb.F
 }
 
 // deleteGroup: DELETE /v1/groups/{group}.
-func (a *API) deleteGroup(g *groupCall) (reply, *nodepb.Fault) {
-	return a.confirmGroup(g, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Delete{Delete: &nodepb.DeleteGroup{}}})
+func deleteGroup(g *groupCall) (reply, *nodepb.Fault) {
+	return confirmGroup(g, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Delete{Delete: &nodepb.DeleteGroup{}}})
 }
 
 // listGroups: GET /v1/groups. The caller's actor lists the ids, and each group says whether
 // the caller is a member now.
-func (a *API) listGroups(c *call) (reply, *nodepb.Fault) {
+func listGroups(c *call) (reply, *nodepb.Fault) {
 	list := &nodepb.ListGroups{Limit: listDefault}
 	query := parameters{"after": idParameter(&list.After, ident.CheckGroup), "limit": limitParameter(&list.Limit, limits.PageEntries)}
 	var user string
-	if c.server() {
+	if c.byBackend() {
 		query["user"] = idParameter(&user, ident.CheckUser)
 	}
 	f := readQuery(c.r.URL, query)
-	if f == nil && c.server() {
+	if f == nil && c.byBackend() {
 		f = c.actAs("user", user)
 	}
 	if f != nil {
@@ -215,21 +214,17 @@ func (a *API) listGroups(c *call) (reply, *nodepb.Fault) {
 	}
 	q := c.ownRequest()
 	q.Body = &nodepb.Ask_ListGroups{ListGroups: list}
-	answer, f := a.ask(c, reads, q)
+	page, f := askFor(c, reads, q, (*nodepb.Answer).GetGroupIds)
 	if f != nil {
 		return reply{}, f
-	}
-	page := answer.GetGroupIds()
-	if page == nil {
-		return reply{}, a.unexpected(c, reads)
 	}
 	ids, next := page.GetGroups(), list.GetAfter()
 	if len(ids) > 0 {
 		next = ids[len(ids)-1]
 	}
 	views := make([]*groupView, len(ids))
-	if f := a.forEach(c, len(ids), func(i int) (f *nodepb.Fault) {
-		views[i], f = a.readGroup(&groupCall{call: c, group: ids[i], account: page.GetAccount()})
+	if f := c.forEach(len(ids), func(i int) (f *nodepb.Fault) {
+		views[i], f = readGroup(&groupCall{call: c, group: ids[i], account: page.GetAccount()})
 		if hasCode(f, fault.NotFound, fault.PermissionDenied) {
 			return nil
 		}

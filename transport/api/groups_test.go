@@ -1,6 +1,7 @@
 package api
 
 import (
+	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -141,7 +142,7 @@ func TestGroupCalls(t *testing.T) {
 // A group's actor trusts the API to have checked the level and the device.
 func TestGroupCallsCheckLevelAndDevice(t *testing.T) {
 	old, w := newWorld(t, nil), newGroupWorld(t, nil)
-	for route := range w.api.groupRoutes() {
+	for route := range w.api.groups.groupRoutes() {
 		method, path, _ := strings.Cut(strings.NewReplacer("{group}", "g_1", "{user}", "bob", "{code}", "c", "receipts", "receipts?order=1").Replace(route), " ")
 		body := ""
 		if strings.HasSuffix(path, "join") {
@@ -241,18 +242,7 @@ func TestCreateGroupFailsWithoutADefiniteAnswer(t *testing.T) {
 }
 
 func TestCreateGroupRetry(t *testing.T) {
-	id := groupID("alice", 7, "key")
-	if id != "g_bpsan4fpzr5vlvy2bdxbl4bm7u" {
-		t.Errorf("the derivation has changed: %s", id)
-	}
-	ids := map[string]bool{id: true}
-	for _, other := range []string{groupID("alice", 8, "key"), groupID("bob", 7, "key"), groupID("alice", 7, "Key"), groupID("alice", 7, ""), groupID("alice", 7, "")} {
-		if ids[other] {
-			t.Errorf("%s was given twice", other)
-		}
-		ids[other] = true
-	}
-
+	const id = "g_bpsan4fpzr5vlvy2bdxbl4bm7u" // what alice's "key" stands for
 	w := newGroupWorld(t, nil)
 	const body = `{"members":["bob","blocker"]}`
 	if out := w.do("POST", "/v1/groups", body, "Idempotency-Key: key"); !like(`{"group":"`+id+`"*`, out.Body.String()) || w.askedFor(`"create"`) != 1 {
@@ -308,7 +298,8 @@ func TestOnlyTheHashOfAnInvitationLeavesTheAPI(t *testing.T) {
 			t.Fatalf("%s: %d %s", body, out.Code, out.Body)
 		}
 		seen[invite.Code] = true
-		want := fmt.Sprintf(`"createInvite":{"hash":%q,"expires":"%d"}`, base64.StdEncoding.EncodeToString(hashCode(invite.Code)), expires.UnixMilli())
+		hash := sha256.Sum256([]byte(invite.Code))
+		want := fmt.Sprintf(`"createInvite":{"hash":%q,"expires":"%d"}`, base64.StdEncoding.EncodeToString(hash[:]), expires.UnixMilli())
 		if w.askedFor(want) != 1 || w.askedFor(invite.Code) > 0 {
 			t.Errorf("%s: asked %s", body, w.asked)
 		}

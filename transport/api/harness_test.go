@@ -8,12 +8,14 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
 	"go.uber.org/goleak"
 
 	"github.com/rookery-im/rookery/internal/fault"
@@ -36,7 +38,7 @@ type world struct {
 	t     testing.TB
 	api   *API
 	clock *clock
-	keys  *keys
+	keys  *signingKeys
 	log   *bytes.Buffer
 	hash  string
 	reg   *prometheus.Registry
@@ -51,10 +53,10 @@ type clock struct{ now time.Time }
 
 func (c *clock) Now() time.Time { return c.now }
 
-type keys struct{ key auth.Key }
+type signingKeys struct{ key auth.Key }
 
-func (k *keys) Signing() (auth.Key, bool)         { return k.key, k.key.ID != "" }
-func (k *keys) Lookup(id string) (auth.Key, bool) { return k.key, id == k.key.ID }
+func (k *signingKeys) Signing() (auth.Key, bool)         { return k.key, k.key.ID != "" }
+func (k *signingKeys) Lookup(id string) (auth.Key, bool) { return k.key, id == k.key.ID }
 
 type readiness struct{ err error }
 
@@ -68,7 +70,7 @@ func newWorld(t testing.TB, change func(*Config)) *world {
 	}
 	w := &world{
 		t: t, clock: &clock{now: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)}, log: new(bytes.Buffer),
-		reg: prometheus.NewRegistry(), keys: &keys{auth.Key{ID: "k1", Private: priv, Public: pub}},
+		reg: prometheus.NewRegistry(), keys: &signingKeys{auth.Key{ID: "k1", Private: priv, Public: pub}},
 	}
 	tokens, err := auth.NewTokens(auth.TokensConfig{Cluster: "c1", Keys: w.keys, Now: w.clock.Now})
 	if err != nil {
@@ -78,12 +80,12 @@ func newWorld(t testing.TB, change func(*Config)) *world {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if w.hash, err = passwords.Hash(t.Context(), address(httptest.NewRequest("GET", "/", nil)), password); err != nil {
+	if w.hash, err = passwords.Hash(t.Context(), netip.MustParseAddr("192.0.2.1"), password); err != nil {
 		t.Fatal(err)
 	}
 	cfg := Config{
 		Backend: w, Tokens: tokens, Passwords: passwords, Ready: &readiness{}, Node: "n1", Now: w.clock.Now,
-		Log: slog.New(slog.NewTextHandler(w.log, nil)),
+		Log: slog.New(slog.NewTextHandler(w.log, nil)), Metrics: NewMetrics(w.reg),
 	}
 	if change != nil {
 		change(&cfg)
@@ -152,20 +154,30 @@ func profileOf(p *storepb.Profile, seen uint64) *nodepb.Answer {
 
 var errLost = errors.New("the shard went away")
 
-// hashed is how many passwords were hashed so far.
-func (w *world) hashed() uint64 {
+// metric returns the first series of a metric.
+func (w *world) metric(name string) *dto.Metric {
 	w.t.Helper()
 	families, err := w.reg.Gather()
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	for _, family := range families {
-		if family.GetName() == "rookery_auth_password_seconds" {
-			return family.GetMetric()[0].GetHistogram().GetSampleCount()
+		if family.GetName() == name {
+			return family.GetMetric()[0]
 		}
 	}
-	w.t.Fatal("hashes are not counted")
-	return 0
+	w.t.Fatalf("there is no metric %s", name)
+	return nil
+}
+
+// hashed is how many passwords were hashed so far.
+func (w *world) hashed() uint64 {
+	return w.metric("rookery_auth_password_seconds").GetHistogram().GetSampleCount()
+}
+
+// active is how many calls hold a slot among the concurrent requests.
+func (w *world) active() int {
+	return int(w.metric("rookery_api_requests_active").GetGauge().GetValue())
 }
 
 // token is one of alice's.

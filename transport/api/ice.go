@@ -54,17 +54,17 @@ type iceServer struct {
 	Credential string   `json:"credential,omitempty"`
 }
 
-func (a *API) iceRoutes() routes {
-	return routes{"GET /v1/ice": a.authenticated(a.iceServers)}
+func (ice ICE) routes() routes {
+	return routes{"GET /v1/ice": authenticated(ice.list)}
 }
 
-// iceServers: GET /v1/ice.
-func (a *API) iceServers(c *call) (reply, *nodepb.Fault) {
-	if _, f := a.linked(c); f != nil {
+// list: GET /v1/ice.
+func (ice ICE) list(c *call) (reply, *nodepb.Fault) {
+	if _, f := c.linked(); f != nil {
 		return reply{}, f
 	}
 	var stun, turn iceServer
-	for _, url := range a.cfg.ICE.Servers {
+	for _, url := range ice.Servers {
 		if IsTURN(url) {
 			turn.URLs = append(turn.URLs, url)
 		} else {
@@ -76,7 +76,7 @@ func (a *API) iceServers(c *call) (reply, *nodepb.Fault) {
 		servers = append(servers, stun)
 	}
 	if turn.URLs != nil {
-		turn.Username, turn.Credential = a.cfg.ICE.credentials(c.caller.user, a.cfg.Now())
+		turn.Username, turn.Credential = ice.credentials(c.caller.user, c.Now())
 		servers = append(servers, turn)
 	}
 	return object(http.StatusOK, struct {

@@ -49,7 +49,7 @@ func outsideWorld(t *testing.T) (*world, *issuer) {
 	}
 	i := &issuer{private: priv, key: set["o1"]}
 	w := newWorld(t, func(c *Config) {
-		own := &keys{auth.Key{ID: "k1", Private: priv, Public: pub}}
+		own := &signingKeys{auth.Key{ID: "k1", Private: priv, Public: pub}}
 		if c.Tokens, err = auth.NewTokens(auth.TokensConfig{
 			Cluster: "c1", Keys: own, Now: c.Now, Issuer: &auth.Issuer{Name: "https://issuer.example", Keys: i},
 		}); err != nil {

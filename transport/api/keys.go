@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -16,35 +17,20 @@ import (
 
 const prekeysPath = "/v1/prekeys"
 
-func (a *API) keyRoutes() routes {
-	gate := func(h handler) handler {
-		return func(c *call) (reply, *nodepb.Fault) {
-			if f := a.cfg.Level().Require(feature.Keys, "the key directory"); f != nil {
-				return reply{}, f
-			}
-			return h(c)
-		}
-	}
+func keyRoutes() routes {
+	gate := fromLevel(feature.Keys, "the key directory")
 	return routes{
-		"PUT " + prekeysPath:                a.authenticatedChange(gate(a.putKeys)),
-		"GET " + prekeysPath:                a.authenticated(gate(func(c *call) (reply, *nodepb.Fault) { return a.ownKeys(c, reads, &nodepb.PutKeys{}) })),
-		"GET /v1/users/{id}/identities":     a.authenticated(gate(a.keysOfUser(false))),
-		"POST /v1/users/{id}/prekeys/claim": a.authenticated(gate(a.keysOfUser(true))),
-		"POST /v1/identities":               a.authenticated(gate(a.keysOfUsers(false))),
-		"POST /v1/prekeys/claim":            a.authenticated(gate(a.keysOfUsers(true))),
+		"PUT " + prekeysPath:                authenticatedChange(gate(putKeys)),
+		"GET " + prekeysPath:                authenticated(gate(func(c *call) (reply, *nodepb.Fault) { return ownKeys(c, reads, &nodepb.PutKeys{}) })),
+		"GET /v1/users/{id}/identities":     authenticated(gate(keysOfUser(false))),
+		"POST /v1/users/{id}/prekeys/claim": authenticated(gate(keysOfUser(true))),
+		"POST /v1/identities":               authenticated(gate(keysOfUsers(false))),
+		"POST /v1/prekeys/claim":            authenticated(gate(keysOfUsers(true))),
 	}
-}
-
-func (a *API) askKeys(c *call, e effect, q *nodepb.Ask) (*nodepb.Keys, *nodepb.Fault) {
-	answer, f := a.ask(c, e, q)
-	if f == nil && answer.GetKeys() == nil {
-		f = a.unexpected(c, e)
-	}
-	return answer.GetKeys(), f
 }
 
 // putKeys: PUT /v1/prekeys.
-func (a *API) putKeys(c *call) (reply, *nodepb.Fault) {
+func putKeys(c *call) (reply, *nodepb.Fault) {
 	m := &nodepb.PutKeys{Identity: &storepb.IdentityRow{}}
 	id := m.GetIdentity()
 	if f := c.read(fields{
@@ -57,11 +43,11 @@ func (a *API) putKeys(c *call) (reply, *nodepb.Fault) {
 	}); f != nil {
 		return reply{}, f
 	}
-	if f := firstFault(atMost("suite", id.GetSuite(), limits.KeyName), atMost("identity", string(id.GetIdentity()), limits.KeyBytes),
+	if f := cmp.Or(atMost("suite", id.GetSuite(), limits.KeyName), atMost("identity", string(id.GetIdentity()), limits.KeyBytes),
 		atMost("certificate", string(id.GetCertificate()), limits.KeyBytes)); f != nil {
 		return reply{}, f
 	}
-	return a.ownKeys(c, writes, m)
+	return ownKeys(c, writes, m)
 }
 
 func readPrekey(item json.RawMessage, path string) (*storepb.Prekey, *nodepb.Fault) {
@@ -75,7 +61,7 @@ func readPrekey(item json.RawMessage, path string) (*storepb.Prekey, *nodepb.Fau
 		}
 		return atMost(path+field, value, most)
 	}
-	return k, firstFault(required(".kind", k.GetKind(), limits.KeyName), required(".id", k.GetId(), limits.KeyName),
+	return k, cmp.Or(required(".kind", k.GetKind(), limits.KeyName), required(".id", k.GetId(), limits.KeyName),
 		required(".key", string(k.GetKey()), limits.KeyBytes), atMost(path+".signature", string(k.GetSignature()), limits.KeyBytes))
 }
 
@@ -86,19 +72,10 @@ func checkDevice(field string, device uint32) *nodepb.Fault {
 	return nil
 }
 
-func firstFault(faults ...*nodepb.Fault) *nodepb.Fault {
-	for _, f := range faults {
-		if f != nil {
-			return f
-		}
-	}
-	return nil
-}
-
-func (a *API) ownKeys(c *call, e effect, m *nodepb.PutKeys) (reply, *nodepb.Fault) {
+func ownKeys(c *call, e effect, m *nodepb.PutKeys) (reply, *nodepb.Fault) {
 	q := c.ownRequest()
 	q.Body = &nodepb.Ask_PutKeys{PutKeys: m}
-	keys, f := a.askKeys(c, e, q)
+	keys, f := askFor(c, e, q, (*nodepb.Answer).GetKeys)
 	if f != nil {
 		return reply{}, f
 	}
@@ -128,12 +105,12 @@ type prekey struct {
 }
 
 // keysOf asks one user's actor. It leaves out the devices without keys, unless all is set.
-func (a *API) keysOf(c *call, user string, m *nodepb.GetKeys, all bool) (devices []deviceKeys, keys *nodepb.Keys, f *nodepb.Fault) {
+func keysOf(c *call, user string, m *nodepb.GetKeys, all bool) (devices []deviceKeys, keys *nodepb.Keys, f *nodepb.Fault) {
 	e := reads
 	if m.GetClaim() {
 		e = writes
 	}
-	keys, f = a.askKeys(c, e, &nodepb.Ask{User: user, Asker: c.caller.user, Device: c.caller.device, Body: &nodepb.Ask_GetKeys{GetKeys: m}})
+	keys, f = askFor(c, e, &nodepb.Ask{User: user, Asker: c.caller.user, Device: c.caller.device, Body: &nodepb.Ask_GetKeys{GetKeys: m}}, (*nodepb.Answer).GetKeys)
 	devices = []deviceKeys{}
 	for _, d := range keys.GetDevices() {
 		id := d.GetIdentity()
@@ -153,7 +130,7 @@ func (a *API) keysOf(c *call, user string, m *nodepb.GetKeys, all bool) (devices
 }
 
 // keysOfUser: GET /v1/users/{id}/identities and POST /v1/users/{id}/prekeys/claim.
-func (a *API) keysOfUser(claim bool) handler {
+func keysOfUser(claim bool) handler {
 	return func(c *call) (reply, *nodepb.Fault) {
 		m := &nodepb.GetKeys{Claim: claim}
 		user, f := c.pathUser("id")
@@ -162,16 +139,16 @@ func (a *API) keysOfUser(claim bool) handler {
 				var device uint32
 				f := put(item, &device, path)
 				m.Devices = append(m.Devices, device)
-				return firstFault(f, checkDevice(path, device))
+				return cmp.Or(f, checkDevice(path, device))
 			}}})
 		}
 		if f == nil {
-			_, f = a.linked(c)
+			_, f = c.linked()
 		}
 		if f != nil {
 			return reply{}, f
 		}
-		devices, keys, f := a.keysOf(c, user, m, false)
+		devices, keys, f := keysOf(c, user, m, false)
 		if f == nil && !keys.GetExists() {
 			f = fault.New(fault.NotFound, "", "id: there is no such user")
 		}
@@ -183,24 +160,24 @@ func (a *API) keysOfUser(claim bool) handler {
 }
 
 // keysOfUsers: POST /v1/identities and POST /v1/prekeys/claim. Unknown users and devices are left out.
-func (a *API) keysOfUsers(claim bool) handler {
+func keysOfUsers(claim bool) handler {
 	return func(c *call) (reply, *nodepb.Fault) {
 		users, only, f := readKeyTargets(c, claim)
 		if f == nil {
-			_, f = a.linked(c)
+			_, f = c.linked()
 		}
 		if f != nil {
 			return reply{}, f
 		}
 		found, answers := make([][]deviceKeys, len(users)), make([]*nodepb.Keys, len(users))
-		if f := a.forEach(c, len(users), func(i int) (f *nodepb.Fault) {
-			found[i], answers[i], f = a.keysOf(c, users[i], &nodepb.GetKeys{Claim: claim, Devices: only[users[i]]}, !claim)
+		if f := c.forEach(len(users), func(i int) (f *nodepb.Fault) {
+			found[i], answers[i], f = keysOf(c, users[i], &nodepb.GetKeys{Claim: claim, Devices: only[users[i]]}, !claim)
 			return f
 		}); f != nil {
 			return reply{}, f
 		}
 		body := map[string]any{"devices": append([]deviceKeys{}, slices.Concat(found...)...)}
-		if !claim && a.cfg.Level() >= feature.Recovery {
+		if !claim && c.Level() >= feature.Recovery {
 			body["hadKeys"] = hadKeys(users, answers)
 		}
 		return object(http.StatusOK, body)

@@ -1,10 +1,7 @@
 package api
 
 import (
-	"math"
 	"net/http"
-	"net/url"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -18,26 +15,28 @@ import (
 	"github.com/rookery-im/rookery/transport/frames"
 )
 
-// listDefault is how many entries a page has by default.
-const listDefault = 100
-
 // listMessages: GET /v1/messages.
-func (a *API) listMessages(c *call) (reply, *nodepb.Fault) {
-	list, wait, f := a.listQuery(c.r.URL)
+func (a *messagesAPI) listMessages(c *call) (reply, *nodepb.Fault) {
+	list, wait, f := listQuery(c)
 	if f != nil {
 		return reply{}, f
 	}
 	if wait > 0 && c.r.Method != http.MethodHead {
 		return a.poll(c, list, wait)
 	}
+	p, f := readPage(c, list)
+	return p.reply(), f
+}
+
+// readPage asks for a page of the caller's mailbox.
+func readPage(c *call, list *nodepb.List) (listing, *nodepb.Fault) {
 	q := c.ownRequest()
 	q.Body = &nodepb.Ask_List{List: list}
-	answer, f := a.ask(c, reads, q)
+	answer, f := c.ask(reads, q)
 	if f != nil {
-		return reply{}, f
+		return listing{}, f
 	}
-	p, f := a.encodePage(c, list.GetAfter(), answer)
-	return p.reply(), f
+	return encodePage(c, list.GetAfter(), answer)
 }
 
 // listing is an encoded page, without its closing fields.
@@ -51,10 +50,10 @@ type listing struct {
 }
 
 // encodePage encodes the answer to a request for a mailbox's or a group's entries.
-func (a *API) encodePage(c *call, after uint64, answer *nodepb.Answer) (listing, *nodepb.Fault) {
+func encodePage(c *call, after uint64, answer *nodepb.Answer) (listing, *nodepb.Fault) {
 	page := answer.GetPage()
 	if page == nil {
-		return listing{}, a.unexpected(c, reads)
+		return listing{}, c.unexpected(reads)
 	}
 	// next moves on even if a filter left out every entry of this page.
 	out := listing{body: []byte(`{"messages":[`), empty: true, next: max(after, page.GetAfter(), page.GetUpTo()), end: page.GetEnd()}
@@ -64,7 +63,7 @@ func (a *API) encodePage(c *call, after uint64, answer *nodepb.Answer) (listing,
 		frame, err := frames.EntryFrame(e, c.caller.device)
 		if err != nil {
 			// Skipping it would let the client's next ack delete it unseen.
-			a.cfg.Log.Error("a mailbox entry is from a newer version; upgrade this node", "user", c.caller.user, "seq", e.GetSeq())
+			c.Log.Error("a mailbox entry is from a newer version; upgrade this node", "user", c.caller.user, "seq", e.GetSeq())
 			return listing{}, fault.New(fault.Unavailable, "", "this node is too old for an entry in the mailbox; try another node")
 		}
 		if frame == nil {
@@ -93,18 +92,18 @@ func (l listing) reply() reply {
 	return reply{status: http.StatusOK, body: append(body, '}')}
 }
 
-func (a *API) listQuery(u *url.URL) (*nodepb.List, time.Duration, *nodepb.Fault) {
+func listQuery(c *call) (*nodepb.List, time.Duration, *nodepb.Fault) {
 	list, wait := &nodepb.List{Limit: listDefault}, time.Duration(0)
-	f := readQuery(u, parameters{
+	f := readQuery(c.r.URL, parameters{
 		"after":     numberParameter(&list.After, "a seq"),
 		"limit":     limitParameter(&list.Limit, limits.PageEntries),
-		"ephemeral": a.ephemeralParameter(&list.Ephemeral),
+		"ephemeral": ephemeralParameter(c, &list.Ephemeral),
 		"wait": func(_, value string) (f *nodepb.Fault) {
 			wait, f = waitParameter(value)
 			return f
 		},
 		"conversation": func(_, value string) (f *nodepb.Fault) {
-			list.Peer, f = a.conversation(restorePlus(value))
+			list.Peer, f = conversation(c.Level(), restorePlus(value))
 			return f
 		},
 		"id": func(name, value string) *nodepb.Fault {
@@ -119,21 +118,6 @@ func (a *API) listQuery(u *url.URL) (*nodepb.List, time.Duration, *nodepb.Fault)
 	return list, wait, f
 }
 
-// durationText matches a duration in protobuf's JSON form (30s, 0.5s) or in Go's (1m30s).
-var durationText = regexp.MustCompile(`^(0|([0-9]+(\.[0-9]+)?(ms|s|m|h))+)$`)
-
-// duration parses a parameter. A value that overflows becomes the longest duration.
-func duration(value string) (time.Duration, bool) {
-	if !durationText.MatchString(value) {
-		return 0, false
-	}
-	d, err := time.ParseDuration(value)
-	if err != nil {
-		return math.MaxInt64, true
-	}
-	return d, true
-}
-
 func waitParameter(value string) (time.Duration, *nodepb.Fault) {
 	wait, ok := duration(value)
 	if !ok || wait > limits.PollWait {
@@ -143,12 +127,12 @@ func waitParameter(value string) (time.Duration, *nodepb.Fault) {
 }
 
 // conversation reads bob, user:bob or group:g_x.
-func (a *API) conversation(value string) (string, *nodepb.Fault) {
+func conversation(level feature.Level, value string) (string, *nodepb.Fault) {
 	c := &clientpb.Conversation{Peer: &clientpb.Conversation_User{User: strings.TrimPrefix(value, "user:")}}
 	if group, ok := strings.CutPrefix(value, "group:"); ok {
 		c = &clientpb.Conversation{Peer: &clientpb.Conversation_Group{Group: group}}
 	}
-	if f := frames.RefuseGroup(c, "", "conversation"); f != nil && a.cfg.Level() < feature.Groups {
+	if f := frames.RefuseGroup(c, "", "conversation"); f != nil && level < feature.Groups {
 		return "", f
 	}
 	return frames.Peer(c, "", "conversation")

@@ -1,19 +1,49 @@
 package api
 
-// Pending is the mode of a node that does not know yet who may register. Only Update sets it.
-const Pending Mode = "pending"
+import (
+	"errors"
+	"net/netip"
+
+	"github.com/rookery-im/rookery/transport/auth"
+)
 
 // Update changes the configuration while the API serves. Mode, the rates, GroupMembers and the
-// sizes of Media take effect; handlers read those from a.live. Calls must not overlap.
+// sizes of Media take effect. Calls must not overlap.
 func (a *API) Update(change func(*Config)) {
 	c := a.cfg
 	change(&c)
 	c.fill()
-	a.addresses.SetRate(c.AccountsPerSecond, c.AccountsBurst)
-	a.users.SetRate(c.AccountsPerSecond, c.AccountsBurst)
-	a.devices.SetRate(c.RequestsPerSecond, c.RequestsBurst)
-	a.keys.SetRate(c.ServerRate.PerSecond, c.ServerRate.Burst)
-	a.typings.SetRate(c.Typing.PerSecond, c.Typing.Burst)
-	a.signals.SetRate(c.Signals.PerSecond, c.Signals.Burst)
+	a.limiters.addresses.SetRate(c.AccountsPerSecond, c.AccountsBurst)
+	a.limiters.users.SetRate(c.AccountsPerSecond, c.AccountsBurst)
+	a.limiters.devices.SetRate(c.RequestsPerSecond, c.RequestsBurst)
+	a.limiters.keys.SetRate(c.ServerRate.PerSecond, c.ServerRate.Burst)
+	a.limiters.typings.SetRate(c.Typing.PerSecond, c.Typing.Burst)
+	a.limiters.signals.SetRate(c.Signals.PerSecond, c.Signals.Burst)
 	a.live.Store(&c)
+}
+
+// limiters are the rate limits that Update changes. Each is used by one part of the API.
+type limiters struct {
+	addresses                 *auth.Limiter[netip.Prefix]
+	users, keys               *auth.Limiter[string]
+	devices, typings, signals *auth.Limiter[caller]
+}
+
+func newLimiters(c Config) (l limiters, err error) {
+	named := func(name string, r Rate) auth.LimiterConfig {
+		return auth.LimiterConfig{Name: name, PerSecond: r.PerSecond, Burst: r.Burst, Now: c.Now, Metrics: c.AuthMetrics}
+	}
+	logins := Rate{PerSecond: c.AccountsPerSecond, Burst: c.AccountsBurst}
+	var errs [6]error
+	l.addresses, errs[0] = auth.NewLimiter[netip.Prefix](named("api_address", logins))
+	l.users, errs[1] = auth.NewLimiter[string](named("api_user", logins))
+	l.devices, errs[2] = auth.NewLimiter[caller](named("api_device", c.deviceRate()))
+	l.typings, errs[3] = auth.NewLimiter[caller](named("api_typing", c.Typing))
+	l.signals, errs[4] = auth.NewLimiter[caller](named("api_signals", c.Signals))
+	l.keys, errs[5] = auth.NewLimiter[string](named("api_key", c.ServerRate))
+	return l, errors.Join(errs[:]...)
+}
+
+func (c *Config) deviceRate() Rate {
+	return Rate{PerSecond: c.RequestsPerSecond, Burst: c.RequestsBurst}
 }

@@ -47,18 +47,34 @@ type Media struct {
 	Slots Slots
 }
 
-func (a *API) mediaRoutes() routes {
-	if a.cfg.Media.Service == nil {
+// mediaAPI serves uploads and downloads.
+type mediaAPI struct {
+	cfg       Media
+	live      func() Media
+	ownURL    func(*http.Request) string
+	metrics   *mediaMetrics
+	transfers *transfers
+}
+
+// newMediaAPI returns an API. It reads the sizes from live at each use, and the rest once. ownURL
+// says where the client of a request reaches this node's WebSocket.
+func newMediaAPI(live func() Media, ownURL func(*http.Request) string, m *mediaMetrics) *mediaAPI {
+	cfg := live()
+	return &mediaAPI{cfg: cfg, live: live, ownURL: ownURL, metrics: m, transfers: &transfers{slots: cfg.Slots, metrics: m, uploadsOf: map[string]int{}}}
+}
+
+func (a *mediaAPI) mediaRoutes() routes {
+	if a.cfg.Service == nil {
 		return nil
 	}
 	const one = mediaPath + "/{id}"
 	return routes{
-		"POST " + mediaPath:      a.withMedia(1, a.upload),
-		"GET " + mediaPath:       a.withMedia(pageWeight, a.findMedia),
+		"POST " + mediaPath:      withMedia(1, a.upload),
+		"GET " + mediaPath:       withMedia(pageWeight, a.findMedia),
 		"GET " + one:             a.download,
-		"DELETE " + one:          a.ofMedia(1, a.deleteMedia),
-		"POST " + one + "/links": a.ofMedia(1, a.createLink),
-		"POST " + one + "/renew": a.ofMedia(changeWeight, a.renewMedia),
+		"DELETE " + one:          ofMedia(1, a.deleteMedia),
+		"POST " + one + "/links": ofMedia(1, a.createLink),
+		"POST " + one + "/renew": ofMedia(changeWeight, a.renewMedia),
 	}
 }
 
@@ -72,12 +88,12 @@ type mediaCall struct {
 type mediaHandler func(*mediaCall) (reply, *nodepb.Fault)
 
 // withMedia authenticates a call, and refuses it until every node knows media.
-func (a *API) withMedia(weight int, h mediaHandler) handler {
-	return a.authenticatedAt(weight, func(c *call) (reply, *nodepb.Fault) {
-		if f := a.cfg.Level().Require(feature.Media, "media"); f != nil {
+func withMedia(weight int, h mediaHandler) handler {
+	return authenticatedAt(weight, func(c *call) (reply, *nodepb.Fault) {
+		if f := c.Level().Require(feature.Media, "media"); f != nil {
 			return reply{}, f
 		}
-		devices, f := a.linked(c)
+		devices, f := c.linked()
 		if f != nil {
 			return reply{}, f
 		}
@@ -86,10 +102,10 @@ func (a *API) withMedia(weight int, h mediaHandler) handler {
 }
 
 // ofMedia is withMedia for a call whose path has a media id.
-func (a *API) ofMedia(weight int, h mediaHandler) handler {
-	return a.withMedia(weight, func(m *mediaCall) (reply, *nodepb.Fault) {
+func ofMedia(weight int, h mediaHandler) handler {
+	return withMedia(weight, func(m *mediaCall) (reply, *nodepb.Fault) {
 		var f *nodepb.Fault
-		if m.id, f = m.pathMedia(); f != nil {
+		if m.id, f = pathMedia(m.call); f != nil {
 			return reply{}, f
 		}
 		return h(m)
@@ -97,7 +113,7 @@ func (a *API) ofMedia(weight int, h mediaHandler) handler {
 }
 
 // pathMedia reads the media id in the path. A text of another form is as unknown as any other id.
-func (c *call) pathMedia() (string, *nodepb.Fault) {
+func pathMedia(c *call) (string, *nodepb.Fault) {
 	id := c.r.PathValue("id")
 	if err := ident.CheckMediaID(id); err != nil {
 		return "", fault.New(fault.NotFound, "", "id: there is no such media; an id %v", err)
@@ -125,7 +141,7 @@ func viewMedia(v *nodepb.MediaView) mediaView {
 }
 
 // findMedia: GET /v1/media.
-func (a *API) findMedia(m *mediaCall) (reply, *nodepb.Fault) {
+func (a *mediaAPI) findMedia(m *mediaCall) (reply, *nodepb.Fault) {
 	q := &nodepb.UploadsRequest_Find{Limit: limits.MediaPage}
 	if f := readQuery(m.r.URL, parameters{
 		"sha256": func(name, value string) *nodepb.Fault {
@@ -141,7 +157,7 @@ func (a *API) findMedia(m *mediaCall) (reply, *nodepb.Fault) {
 	}); f != nil {
 		return reply{}, f
 	}
-	found, next, f := a.cfg.Media.Service.Find(m.context(), m.caller.user, m.account, q)
+	found, next, f := a.cfg.Service.Find(m.context(), m.caller.user, m.account, q)
 	if f != nil {
 		return reply{}, f
 	}
@@ -157,11 +173,11 @@ func (a *API) findMedia(m *mediaCall) (reply, *nodepb.Fault) {
 }
 
 // renewMedia: POST /v1/media/{id}/renew. Anyone with the id may renew it, in order to forward it.
-func (a *API) renewMedia(m *mediaCall) (reply, *nodepb.Fault) {
+func (a *mediaAPI) renewMedia(m *mediaCall) (reply, *nodepb.Fault) {
 	if f := m.read(fields{}); f != nil {
 		return reply{}, f
 	}
-	view, f := a.cfg.Media.Service.Renew(m.context(), m.id, "")
+	view, f := a.cfg.Service.Renew(m.context(), m.id, "")
 	if f != nil {
 		return reply{}, f
 	}
@@ -171,8 +187,8 @@ func (a *API) renewMedia(m *mediaCall) (reply, *nodepb.Fault) {
 }
 
 // deleteMedia: DELETE /v1/media/{id}.
-func (a *API) deleteMedia(m *mediaCall) (reply, *nodepb.Fault) {
-	if f := a.cfg.Media.Service.Delete(m.context(), m.id, m.caller.user, m.account); f != nil {
+func (a *mediaAPI) deleteMedia(m *mediaCall) (reply, *nodepb.Fault) {
+	if f := a.cfg.Service.Delete(m.context(), m.id, m.caller.user, m.account); f != nil {
 		return reply{}, f
 	}
 	return reply{status: http.StatusNoContent}, nil
@@ -180,14 +196,14 @@ func (a *API) deleteMedia(m *mediaCall) (reply, *nodepb.Fault) {
 
 // holdPicture keeps a media id alive while it is the picture of a user or a group. Any other
 // text is stored unchecked, as it was before media existed.
-func (a *API) holdPicture(c *call, field, picture, holder string) *nodepb.Fault {
-	if a.cfg.Media.Service == nil || a.cfg.Level() < feature.Media || ident.CheckMediaID(picture) != nil {
+func (a *mediaAPI) holdPicture(c *call, field, picture, holder string) *nodepb.Fault {
+	if a.cfg.Service == nil || c.Level() < feature.Media || ident.CheckMediaID(picture) != nil {
 		return nil
 	}
-	if _, f := a.linked(c); f != nil {
+	if _, f := c.linked(); f != nil {
 		return f
 	}
-	_, f := a.cfg.Media.Service.Renew(c.context(), picture, holder)
+	_, f := a.cfg.Service.Renew(c.context(), picture, holder)
 	if hasCode(f, fault.NotFound) {
 		return invalid(field, "there is no such media; it may have expired or been deleted")
 	}

@@ -29,25 +29,25 @@ const maxRanges = 16
 var imageTypes = []string{"image/jpeg", "image/png", "image/gif", "image/webp", "image/avif", "image/heic", "image/heif", "image/bmp"}
 
 // download: GET and HEAD /v1/media/{id}, with a token or as a signed link.
-func (a *API) download(c *call) (reply, *nodepb.Fault) {
+func (a *mediaAPI) download(c *call) (reply, *nodepb.Fault) {
 	if !isLink(c.r) {
-		return a.ofMedia(1, func(m *mediaCall) (reply, *nodepb.Fault) {
+		return ofMedia(1, func(m *mediaCall) (reply, *nodepb.Fault) {
 			return a.serveFile(c, m.id, "private, max-age=31536000, immutable")
 		})(c)
 	}
-	id, f := c.pathMedia()
+	id, f := pathMedia(c)
 	if f != nil {
 		return reply{}, f
 	}
-	left, f := a.checkLink(c.r, id)
+	left, f := a.checkLink(c, id)
 	if f != nil {
 		return reply{}, f
 	}
 	return a.serveFile(c, id, fmt.Sprintf("public, max-age=%d, immutable", int(left.Seconds())))
 }
 
-func (a *API) serveFile(c *call, id, caching string) (reply, *nodepb.Fault) {
-	view, f := a.cfg.Media.Service.Get(c.context(), id)
+func (a *mediaAPI) serveFile(c *call, id, caching string) (reply, *nodepb.Fault) {
+	view, f := a.cfg.Service.Get(c.context(), id)
 	if f != nil {
 		return reply{}, f
 	}
@@ -56,7 +56,7 @@ func (a *API) serveFile(c *call, id, caching string) (reply, *nodepb.Fault) {
 		return reply{}, f
 	}
 	defer end()
-	content := a.cfg.Media.Service.Open(c.r.Context(), view.GetFile())
+	content := a.cfg.Service.Open(c.r.Context(), view.GetFile())
 	defer content.Close()
 
 	out := &fileResponse{to: c.w, header: http.Header{}, control: http.NewResponseController(c.w)}
@@ -68,12 +68,12 @@ func (a *API) serveFile(c *call, id, caching string) (reply, *nodepb.Fault) {
 	source := &closableContent{content: content}
 	http.ServeContent(out, c.r, "", time.Time{}, source)
 	err := source.stop()
-	a.cfg.Metrics.media.downloaded.Add(float64(out.written))
+	a.metrics.downloaded.Add(float64(out.written))
 	if out.written > 0 {
-		a.cfg.Metrics.media.popularity.count(view.GetId())
+		a.metrics.popularity.count(view.GetId())
 	}
 	if err != nil && c.r.Context().Err() == nil {
-		a.cfg.Log.Warn("cannot read a media file", "file", view.GetFile().GetName(), "err", err)
+		c.Log.Warn("cannot read a media file", "file", view.GetFile().GetName(), "err", err)
 	}
 	switch {
 	case err != nil && !out.begun:

@@ -24,19 +24,19 @@ type LinkKeys interface {
 
 // createLink: POST /v1/media/{id}/links. Within a period every caller gets the same URL, so that a
 // cache in front stores the file once.
-func (a *API) createLink(m *mediaCall) (reply, *nodepb.Fault) {
+func (a *mediaAPI) createLink(m *mediaCall) (reply, *nodepb.Fault) {
 	if f := m.read(fields{}); f != nil {
 		return reply{}, f
 	}
-	view, f := a.cfg.Media.Service.Get(m.context(), m.id)
+	view, f := a.cfg.Service.Get(m.context(), m.id)
 	if f != nil {
 		return reply{}, f
 	}
-	key, ok := a.cfg.Media.Keys.Signing()
+	key, ok := a.cfg.Keys.Signing()
 	if !ok {
 		return reply{}, fault.New(fault.Unavailable, "", "the cluster has no signing key yet")
 	}
-	expires := a.cfg.Now().Truncate(limits.MediaLinkPeriod).Add(2 * limits.MediaLinkPeriod).UTC()
+	expires := m.Now().Truncate(limits.MediaLinkPeriod).Add(2 * limits.MediaLinkPeriod).UTC()
 	until := strconv.FormatInt(expires.Unix(), 10)
 	query := url.Values{"expires": {until}, "key": {key.ID}, "signature": {signLink(key, m.id, until)}}
 	if row := view.GetRow(); len(row.GetHolders()) == 0 && row.GetVaults() == 0 && fromMillis(row.GetExpires()).Before(expires) {
@@ -49,8 +49,8 @@ func (a *API) createLink(m *mediaCall) (reply, *nodepb.Fault) {
 }
 
 // linkBase is what precedes the path in a signed link.
-func (a *API) linkBase(r *http.Request) string {
-	if base := a.cfg.Media.PublicURL; base != "" {
+func (a *mediaAPI) linkBase(r *http.Request) string {
+	if base := a.cfg.PublicURL; base != "" {
 		return strings.TrimSuffix(base, "/")
 	}
 	socket, err := url.Parse(a.ownURL(r))
@@ -70,14 +70,14 @@ func isLink(r *http.Request) bool { return r.URL.Query().Has("signature") }
 
 // checkLink returns how long a signed link is still valid. It ignores other parameters, which
 // caches and mail programs add.
-func (a *API) checkLink(r *http.Request, id string) (time.Duration, *nodepb.Fault) {
-	query := r.URL.Query()
-	key, known := a.cfg.Media.Keys.Lookup(query.Get("key"))
+func (a *mediaAPI) checkLink(c *call, id string) (time.Duration, *nodepb.Fault) {
+	query := c.r.URL.Query()
+	key, known := a.cfg.Keys.Lookup(query.Get("key"))
 	expires, err := strconv.ParseInt(query.Get("expires"), 10, 64)
 	if !known || key.Private == nil || err != nil || !hmac.Equal([]byte(query.Get("signature")), []byte(signLink(key, id, query.Get("expires")))) {
 		return 0, fault.New(fault.PermissionDenied, "", "signature: is not valid for this link")
 	}
-	left := time.Unix(expires, 0).Sub(a.cfg.Now())
+	left := time.Unix(expires, 0).Sub(c.Now())
 	if left <= 0 {
 		return 0, fault.New(fault.PermissionDenied, "", "expires: the link has expired; ask for a new one")
 	}

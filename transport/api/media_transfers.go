@@ -68,8 +68,7 @@ func (t *transfers) beginLocked(c *call, count *int, gauge prometheus.Gauge, end
 	}
 	*count++
 	gauge.Inc()
-	c.releaseSlot()
-	c.waited = true
+	c.beginWait()
 	return func() {
 		t.slots.ReleaseSlot()
 		t.slots.ReleaseSlot()

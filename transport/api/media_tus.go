@@ -22,17 +22,17 @@ const (
 )
 
 // tusRoutes serve resumable uploads by tus 1.0.
-func (a *API) tusRoutes() routes {
-	if a.cfg.Media.Service == nil {
+func (a *mediaAPI) tusRoutes() routes {
+	if a.cfg.Service == nil {
 		return nil
 	}
 	const one = uploadsPath + "/{upload}"
 	return routes{
 		"OPTIONS " + uploadsPath: a.describeTus,
-		"POST " + uploadsPath:    a.withTus(a.createUpload),
-		"HEAD " + one:            a.withTus(a.describeUpload),
-		"PATCH " + one:           a.withTus(a.appendToUpload),
-		"DELETE " + one:          a.withTus(a.deleteUpload),
+		"POST " + uploadsPath:    withTus(a.createUpload),
+		"HEAD " + one:            withTus(a.describeUpload),
+		"PATCH " + one:           withTus(a.appendToUpload),
+		"DELETE " + one:          withTus(a.deleteUpload),
 	}
 }
 
@@ -53,8 +53,8 @@ func overrideMethod(r *http.Request) *http.Request {
 }
 
 // withTus is withMedia for a call that must name the protocol's version.
-func (a *API) withTus(h mediaHandler) handler {
-	checked := a.withMedia(1, func(m *mediaCall) (reply, *nodepb.Fault) {
+func withTus(h mediaHandler) handler {
+	checked := withMedia(1, func(m *mediaCall) (reply, *nodepb.Fault) {
 		if m.r.Header.Get("Tus-Resumable") != tusVersion {
 			m.w.Header().Set("Tus-Version", tusVersion)
 			writeProblem(m.w, fault.New(fault.FailedPrecondition, "", "Tus-Resumable: must be %s", tusVersion), http.StatusPreconditionFailed)
@@ -70,30 +70,30 @@ func (a *API) withTus(h mediaHandler) handler {
 }
 
 // describeTus: OPTIONS /v1/uploads.
-func (a *API) describeTus(c *call) (reply, *nodepb.Fault) {
+func (a *mediaAPI) describeTus(c *call) (reply, *nodepb.Fault) {
 	h := c.w.Header()
 	h.Set("Tus-Resumable", tusVersion)
 	h.Set("Tus-Version", tusVersion)
 	h.Set("Tus-Extension", "creation,creation-with-upload,termination,expiration")
-	h.Set("Tus-Max-Size", strconv.FormatInt(max(a.live.Load().Media.MaxBytes, a.live.Load().Media.DocumentMaxBytes), 10))
+	h.Set("Tus-Max-Size", strconv.FormatInt(max(a.live().MaxBytes, a.live().DocumentMaxBytes), 10))
 	return reply{status: http.StatusNoContent}, nil
 }
 
 // createUpload: POST /v1/uploads.
-func (a *API) createUpload(m *mediaCall) (reply, *nodepb.Fault) {
+func (a *mediaAPI) createUpload(m *mediaCall) (reply, *nodepb.Fault) {
 	row := &storepb.MediaRow{Owner: m.caller.user, Account: m.account}
 	metadata := strings.Join(m.r.Header.Values("Upload-Metadata"), ",")
 	length, f := byteCount(m.r.Header, "Upload-Length")
 	if f = cmp.Or(f, readMetadata(metadata, row)); f != nil {
 		return reply{}, f
 	}
-	switch most := a.live.Load().Media.maxBytes(row.GetType()); {
+	switch most := a.live().maxBytes(row.GetType()); {
 	case length == 0:
 		return reply{}, invalid("Upload-Length", "the file is empty")
 	case length > most:
 		return reply{}, fault.New(fault.PayloadTooLarge, "", "Upload-Length: a file of type %s may have at most %d bytes", row.GetType(), most)
 	case m.r.ContentLength > 0 && !hasTusBody(m.r):
-		return m.refuseBodyType()
+		return refuseBodyType(m.call)
 	}
 	end, f := a.transfers.beginUpload(m.call)
 	if f != nil {
@@ -101,12 +101,12 @@ func (a *API) createUpload(m *mediaCall) (reply, *nodepb.Fault) {
 	}
 	defer end()
 	var state tus.State
-	if m.id, state, f = a.cfg.Media.Service.CreateResumable(m.r.Context(), row, length, metadata); f != nil {
+	if m.id, state, f = a.cfg.Service.CreateResumable(m.r.Context(), row, length, metadata); f != nil {
 		return reply{}, f
 	}
 	if hasTusBody(m.r) {
 		if state, f = a.appendBody(m, 0); f != nil {
-			_, _ = a.cfg.Media.Service.Resume(m.tusRequest(tus.Terminate), nil) // the client does not know the URL; or else it expires
+			_, _ = a.cfg.Service.Resume(m.tusRequest(tus.Terminate), nil) // the client does not know the URL; or else it expires
 			return reply{}, f
 		}
 	}
@@ -115,9 +115,9 @@ func (a *API) createUpload(m *mediaCall) (reply, *nodepb.Fault) {
 }
 
 // appendToUpload: PATCH /v1/uploads/{upload}.
-func (a *API) appendToUpload(m *mediaCall) (reply, *nodepb.Fault) {
+func (a *mediaAPI) appendToUpload(m *mediaCall) (reply, *nodepb.Fault) {
 	if !hasTusBody(m.r) {
-		return m.refuseBodyType()
+		return refuseBodyType(m.call)
 	}
 	offset, f := byteCount(m.r.Header, "Upload-Offset")
 	if f != nil {
@@ -135,19 +135,19 @@ func (a *API) appendToUpload(m *mediaCall) (reply, *nodepb.Fault) {
 	return a.reportUpload(m, http.StatusNoContent, state)
 }
 
-func (a *API) appendBody(m *mediaCall, offset int64) (tus.State, *nodepb.Fault) {
+func (a *mediaAPI) appendBody(m *mediaCall, offset int64) (tus.State, *nodepb.Fault) {
 	if f := refuseEncoding(m.r); f != nil {
 		return tus.State{}, f
 	}
 	q := m.tusRequest(tus.Append)
 	q.Offset, q.Size = offset, max(0, m.r.ContentLength)
 	body := &uploadBody{from: m.r.Body, control: http.NewResponseController(m.w), declared: m.r.ContentLength}
-	state, f := a.cfg.Media.Service.Resume(q, body)
+	state, f := a.cfg.Service.Resume(q, body)
 	return state, cmp.Or(body.fault, f)
 }
 
 // describeUpload: HEAD /v1/uploads/{upload}.
-func (a *API) describeUpload(m *mediaCall) (reply, *nodepb.Fault) {
+func (a *mediaAPI) describeUpload(m *mediaCall) (reply, *nodepb.Fault) {
 	state, f := a.askUpload(m, tus.Describe)
 	if f != nil {
 		return reply{}, f
@@ -160,27 +160,27 @@ func (a *API) describeUpload(m *mediaCall) (reply, *nodepb.Fault) {
 }
 
 // deleteUpload: DELETE /v1/uploads/{upload}.
-func (a *API) deleteUpload(m *mediaCall) (reply, *nodepb.Fault) {
+func (a *mediaAPI) deleteUpload(m *mediaCall) (reply, *nodepb.Fault) {
 	_, f := a.askUpload(m, tus.Terminate)
 	return reply{status: http.StatusNoContent}, f
 }
 
 // askUpload makes a request without a body. That may wait for the file to be stored, so it is a
 // transfer. It counts as a download, because the user's hung uploads must not block it.
-func (a *API) askUpload(m *mediaCall, action tus.Action) (tus.State, *nodepb.Fault) {
+func (a *mediaAPI) askUpload(m *mediaCall, action tus.Action) (tus.State, *nodepb.Fault) {
 	end, f := a.transfers.beginDownload(m.call)
 	if f != nil {
 		return tus.State{}, f
 	}
 	defer end()
-	return a.cfg.Media.Service.Resume(m.tusRequest(action), nil)
+	return a.cfg.Service.Resume(m.tusRequest(action), nil)
 }
 
 func (m *mediaCall) tusRequest(action tus.Action) tus.Request {
 	return tus.Request{Action: action, ID: m.id, Owner: m.caller.user, Account: m.account}
 }
 
-func (a *API) reportUpload(m *mediaCall, status int, state tus.State) (reply, *nodepb.Fault) {
+func (a *mediaAPI) reportUpload(m *mediaCall, status int, state tus.State) (reply, *nodepb.Fault) {
 	h := m.w.Header()
 	h.Set("Upload-Offset", strconv.FormatInt(state.Offset, 10))
 	h.Set("Upload-Expires", state.Expires.UTC().Format(http.TimeFormat))
@@ -188,7 +188,7 @@ func (a *API) reportUpload(m *mediaCall, status int, state tus.State) (reply, *n
 		h.Set("Rookery-Media-Id", state.Media)
 	}
 	if state.JustStored {
-		a.cfg.Metrics.media.uploaded.Add(float64(state.Length))
+		a.metrics.uploaded.Add(float64(state.Length))
 	}
 	return reply{status: status}, nil
 }
@@ -198,7 +198,7 @@ func hasTusBody(r *http.Request) bool {
 	return kind == tusBody
 }
 
-func (c *call) refuseBodyType() (reply, *nodepb.Fault) {
+func refuseBodyType(c *call) (reply, *nodepb.Fault) {
 	writeProblem(c.w, invalid("Content-Type", "must be "+tusBody), http.StatusUnsupportedMediaType)
 	return reply{}, nil
 }

@@ -39,7 +39,7 @@ func isUpload(r *http.Request) bool {
 }
 
 // upload: POST /v1/media.
-func (a *API) upload(m *mediaCall) (reply, *nodepb.Fault) {
+func (a *mediaAPI) upload(m *mediaCall) (reply, *nodepb.Fault) {
 	row := &storepb.MediaRow{Owner: m.caller.user, Account: m.account}
 	if f := readQuery(m.r.URL, parameters{"type": mediaTypeParameter(&row.Type), "name": fileNameParameter(&row.Name)}); f != nil {
 		return reply{}, f
@@ -59,18 +59,18 @@ func (a *API) upload(m *mediaCall) (reply, *nodepb.Fault) {
 		return reply{}, cmp.Or(body.fault, f)
 	}
 	row.Type = cmp.Or(row.GetType(), typeDocument)
-	limited := &limitedFile{from: file, kind: row.GetType(), left: a.live.Load().Media.maxBytes(row.GetType())}
+	limited := &limitedFile{from: file, kind: row.GetType(), left: a.live().maxBytes(row.GetType())}
 	if limited.max = limited.left; size > limited.max {
 		return reply{}, limited.tooLarge()
 	}
-	if f := a.cfg.Media.Service.Admit(m.r.Context(), row, size); f != nil {
+	if f := a.cfg.Service.Admit(m.r.Context(), row, size); f != nil {
 		return reply{}, f
 	}
-	view, f := a.cfg.Media.Service.Upload(m.r.Context(), row, limited)
+	view, f := a.cfg.Service.Upload(m.r.Context(), row, limited)
 	if f != nil {
 		return reply{}, cmp.Or(body.fault, limited.fault, f)
 	}
-	a.cfg.Metrics.media.uploaded.Add(float64(view.GetFile().GetSize()))
+	a.metrics.uploaded.Add(float64(view.GetFile().GetSize()))
 	m.w.Header().Set("Location", mediaPath+"/"+view.GetId())
 	return object(http.StatusCreated, viewMedia(view))
 }

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"fmt"
 	"net/http"
 	"strings"
 
@@ -9,47 +8,58 @@ import (
 
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/ident"
-	"github.com/rookery-im/rookery/internal/limits"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/auth"
 	"github.com/rookery-im/rookery/transport/frames"
 )
 
+// messagesAPI serves clients without a WebSocket.
+type messagesAPI struct {
+	Polls   chan struct{} // slots for long polls
+	Streams Streams       // nil turns event streams off
+	Metrics *pollMetrics
+
+	// Tell sends typing or a signal to an actor. Typings and Signals limit them for each device.
+	Tell             func(user string, from *nodepb.Origin, in nodepb.Input) bool
+	Typings, Signals *auth.Limiter[caller]
+}
+
 const messagesPath = "/v1/messages"
 
-func (a *API) messageRoutes() routes {
+func (a *messagesAPI) messageRoutes() routes {
 	return routes{
-		"POST " + messagesPath:  a.authenticated(a.send),
-		"GET /v1/messages":      a.authenticated(a.listMessages),
-		"POST /v1/messages/ack": a.authenticated(a.ack),
-		"GET /v1/events":        a.authenticated(a.events),
+		"POST " + messagesPath:  authenticated(send),
+		"GET /v1/messages":      authenticated(a.listMessages),
+		"POST /v1/messages/ack": authenticated(ack),
+		"GET /v1/events":        authenticated(a.events),
 	}
 }
 
 // send: POST /v1/messages.
-func (a *API) send(c *call) (reply, *nodepb.Fault) {
+func send(c *call) (reply, *nodepb.Fault) {
 	s := new(clientpb.Send)
-	if f := c.readMessage(s); f != nil {
+	if f := readMessage(c, s); f != nil {
 		return reply{}, f
 	}
 	if f := idempotencyKey(c.r.Header, s); f != nil {
 		return reply{}, f
 	}
-	return a.submit(c, s)
+	return submit(c, s)
 }
 
 // submit sends a message from the caller.
-func (a *API) submit(c *call, s *clientpb.Send) (reply, *nodepb.Fault) {
-	m, f := frames.NewSendAt(a.cfg.Level(), s, "")
+func submit(c *call, s *clientpb.Send) (reply, *nodepb.Fault) {
+	m, f := frames.NewSendAt(c.Level(), s, "")
 	if f != nil {
 		return reply{}, f
 	}
-	devices, f := a.linked(c)
+	devices, f := c.linked()
 	if f != nil {
 		return reply{}, f
 	}
 	m.Origin = &nodepb.Origin{User: c.caller.user, Device: c.caller.device}
-	if c.server() {
+	if c.byBackend() {
 		m.Origin.Generation = devices.GetGeneration() // device 0 does not tell the owners of a name apart
 	}
 	m.After = devices.GetTime()
@@ -58,13 +68,9 @@ func (a *API) submit(c *call, s *clientpb.Send) (reply, *nodepb.Fault) {
 	} else {
 		askForCopy(m, devices)
 	}
-	answer, f := a.ask(c, writes, &nodepb.Ask{User: m.GetTo(), Asker: c.caller.user, Device: c.caller.device, Body: &nodepb.Ask_Send{Send: m}})
+	sent, f := askFor(c, writes, &nodepb.Ask{User: m.GetTo(), Asker: c.caller.user, Device: c.caller.device, Body: &nodepb.Ask_Send{Send: m}}, (*nodepb.Answer).GetSent)
 	if f != nil {
 		return reply{}, f
-	}
-	sent := answer.GetSent()
-	if sent == nil {
-		return reply{}, a.unexpected(c, writes)
 	}
 	return message(&clientpb.Sent{
 		Id: ident.MessageIDString(m.GetId()), Conversation: frames.With(m.GetTo()),
@@ -73,7 +79,7 @@ func (a *API) submit(c *call, s *clientpb.Send) (reply, *nodepb.Fault) {
 }
 
 // readMessage reads a body that has the fields of a client frame.
-func (c *call) readMessage(into proto.Message) *nodepb.Fault {
+func readMessage(c *call, into proto.Message) *nodepb.Fault {
 	return c.body(func(data []byte) *nodepb.Fault { return parseMessage(data, into) })
 }
 
@@ -95,34 +101,6 @@ func askForCopy(m *nodepb.Send, devices *nodepb.DeviceList) {
 	m.CopiesFull = devices.GetFull() && len(m.GetOthers()) > 0
 	// Always ask for a copy: a device may have been linked since the list was read.
 	m.Copy = true
-}
-
-const idempotencyName = "Idempotency-Key"
-
-// idempotencyHeader returns the Idempotency-Key. It may be quoted, as the IETF draft
-// specifies.
-func idempotencyHeader(h http.Header) (key string, given bool, f *nodepb.Fault) {
-	values := h.Values(idempotencyName)
-	if len(values) == 0 {
-		return "", false, nil
-	}
-	if len(values) > 1 {
-		return "", false, invalid(idempotencyName, "is given twice")
-	}
-	key = values[0]
-	if n := len(key); n > 1 && key[0] == '"' && key[n-1] == '"' {
-		key = key[1 : n-1]
-	}
-	return key, true, nil
-}
-
-// idempotencyText returns an Idempotency-Key that may be any text, or "" if there is none.
-func idempotencyText(h http.Header) (string, *nodepb.Fault) {
-	key, given, f := idempotencyHeader(h)
-	if given && (key == "" || len(key) > limits.IdempotencyKey) {
-		return "", invalid(idempotencyName, fmt.Sprintf("must be 1 to %d bytes", limits.IdempotencyKey))
-	}
-	return key, f
 }
 
 // idempotencyKey takes the message id from the header, which must match an id in the body.
@@ -150,7 +128,7 @@ func message(m proto.Message) (reply, *nodepb.Fault) {
 }
 
 // ack: POST /v1/messages/ack.
-func (a *API) ack(c *call) (reply, *nodepb.Fault) {
+func ack(c *call) (reply, *nodepb.Fault) {
 	var seq uint64
 	if f := c.read(fields{"seq": &seq}); f != nil {
 		return reply{}, f
@@ -160,5 +138,5 @@ func (a *API) ack(c *call) (reply, *nodepb.Fault) {
 	}
 	q := c.ownRequest()
 	q.Body = &nodepb.Ask_AckUpTo{AckUpTo: &nodepb.AckUpTo{Seq: seq}}
-	return a.confirm(c, q)
+	return c.confirm(q)
 }

@@ -6,12 +6,6 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-func (a *API) nodeRoutes() routes {
-	return routes{
-		"GET /v1/nodes": a.nodes,
-	}
-}
-
 // ownURL is where the client of a request reaches this node's WebSocket.
 func (a *API) ownURL(r *http.Request) string {
 	switch {

@@ -104,8 +104,8 @@ func TestPollIsWoken(t *testing.T) {
 		w, p := pollWorld(t, nil)
 		out := w.begin(t.Context(), "GET", "/v1/messages?after=3&wait=30s")
 		synctest.Wait()
-		if p.parked != 1 || p.asked != 1 || len(w.api.slots) != 0 {
-			t.Fatalf("%d parked, asked %d times, %d places taken", p.parked, p.asked, len(w.api.slots))
+		if p.parked != 1 || p.asked != 1 || w.active() != 0 {
+			t.Fatalf("%d parked, asked %d times, %d places taken", p.parked, p.asked, w.active())
 		}
 		time.Sleep(10 * time.Second)
 		p.add(7, "bob")
@@ -188,7 +188,7 @@ func TestPollThatIsLeft(t *testing.T) {
 		start := time.Now()
 		cancel()
 		got := <-out
-		if time.Since(start) > 0 || p.left.Load() != 1 || p.asked != 1 || got.Body.Len() > 0 || len(w.api.polls) > 0 {
+		if time.Since(start) > 0 || p.left.Load() != 1 || p.asked != 1 || got.Body.Len() > 0 || len(w.api.messages.Polls) > 0 {
 			t.Errorf("left %d, asked %d, said %q", p.left.Load(), p.asked, got.Body)
 		}
 	})
@@ -263,8 +263,8 @@ func TestPollsAreBounded(t *testing.T) {
 		}
 		cancel()
 		synctest.Wait()
-		if p.parked != 0 || len(w.api.polls) != 0 {
-			t.Errorf("%d parked, %d counted", p.parked, len(w.api.polls))
+		if p.parked != 0 || len(w.api.messages.Polls) != 0 {
+			t.Errorf("%d parked, %d counted", p.parked, len(w.api.messages.Polls))
 		}
 	})
 }
@@ -283,12 +283,12 @@ type streams struct {
 	from  netip.Addr
 	hello events.Hello
 	fault *nodepb.Fault
-	api   *API
+	world *world
 	held  int // places taken meanwhile
 }
 
 func (s *streams) Serve(w http.ResponseWriter, _ *http.Request, from netip.Addr, hello events.Hello) *nodepb.Fault {
-	s.from, s.hello, s.held = from, hello, len(s.api.slots)
+	s.from, s.hello, s.held = from, hello, s.world.active()
 	if s.fault != nil {
 		return s.fault
 	}
@@ -301,7 +301,7 @@ func (s *streams) Serve(w http.ResponseWriter, _ *http.Request, from netip.Addr,
 func TestEvents(t *testing.T) {
 	s := &streams{}
 	w := newWorld(t, func(c *Config) { c.Waiting.Streams = s })
-	s.api = w.api
+	s.world = w
 	out := w.do("GET", "/v1/events?heartbeat=45s", "", "Last-Event-ID: 12", "Accept: text/html, text/*;q=0.1")
 	if out.Code != 200 || !bytes.HasPrefix(out.Body.Bytes(), []byte("event: welcome")) {
 		t.Errorf("%d %s", out.Code, out.Body)

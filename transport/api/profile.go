@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"net/http"
 	"time"
 
@@ -9,10 +10,10 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-func (a *API) profileRoutes() routes {
+func (a *accountsAPI) profileRoutes() routes {
 	return routes{
-		"GET /v1/users/{id}":   a.authenticated(a.profile),
-		"PATCH /v1/users/{id}": a.authenticatedChange(a.patchProfile),
+		"GET /v1/users/{id}":   authenticated(profile),
+		"PATCH /v1/users/{id}": authenticatedChange(a.patchProfile),
 	}
 }
 
@@ -32,28 +33,24 @@ type privacyView struct {
 }
 
 // profile: GET /v1/users/{id}.
-func (a *API) profile(c *call) (reply, *nodepb.Fault) {
+func profile(c *call) (reply, *nodepb.Fault) {
 	user, f := c.pathUser("id")
 	if f != nil {
 		return reply{}, f
 	}
 	// Any linked device may read a profile, so check the caller's device first.
-	if _, f := a.linked(c); f != nil {
+	if _, f := c.linked(); f != nil {
 		return reply{}, f
 	}
-	return a.showProfile(c, reads, user, &nodepb.Ask{
+	return showProfile(c, reads, user, &nodepb.Ask{
 		User: user, Asker: c.caller.user, Device: c.caller.device, Body: &nodepb.Ask_GetProfile{GetProfile: &nodepb.GetProfile{}},
 	})
 }
 
-func (a *API) showProfile(c *call, e effect, user string, q *nodepb.Ask) (reply, *nodepb.Fault) {
-	answer, f := a.ask(c, e, q)
+func showProfile(c *call, e effect, user string, q *nodepb.Ask) (reply, *nodepb.Fault) {
+	v, f := askFor(c, e, q, (*nodepb.Answer).GetProfile)
 	if f != nil {
 		return reply{}, f
-	}
-	v := answer.GetProfile()
-	if v == nil {
-		return reply{}, a.unexpected(c, e)
 	}
 	p := v.GetProfile()
 	out := profileView{User: user, Name: p.GetName(), Picture: p.GetPicture(), About: p.GetAbout(), Online: v.GetOnline()}
@@ -68,7 +65,7 @@ func (a *API) showProfile(c *call, e effect, user string, q *nodepb.Ask) (reply,
 }
 
 // patchProfile: PATCH /v1/users/{id}; what is left out stays.
-func (a *API) patchProfile(c *call) (reply, *nodepb.Fault) {
+func (a *accountsAPI) patchProfile(c *call) (reply, *nodepb.Fault) {
 	if f := c.requireSelf(); f != nil {
 		return reply{}, f
 	}
@@ -77,23 +74,21 @@ func (a *API) patchProfile(c *call) (reply, *nodepb.Fault) {
 	if f := c.read(fields{"name": &patch.Name, "picture": &patch.Picture, "about": &patch.About, "privacy": fields{"lastSeen": &seen}}); f != nil {
 		return reply{}, f
 	}
-	for _, f := range []*nodepb.Fault{
+	if f := cmp.Or(
 		atMost("name", patch.GetName(), limits.Name),
 		atMost("picture", patch.GetPicture(), limits.Picture),
 		atMost("about", patch.GetAbout(), limits.About),
-	} {
-		if f != nil {
-			return reply{}, f
-		}
+	); f != nil {
+		return reply{}, f
 	}
 	var f *nodepb.Fault
 	if patch.LastSeen, f = enum[storepb.Profile_Privacy]("privacy.lastSeen", seen); f != nil {
 		return reply{}, f
 	}
-	if f := a.holdPicture(c, "picture", patch.GetPicture(), c.caller.user); f != nil {
+	if f := a.HoldPicture(c, "picture", patch.GetPicture(), c.caller.user); f != nil {
 		return reply{}, f
 	}
 	q := c.ownRequest()
 	q.Body = &nodepb.Ask_PatchProfile{PatchProfile: &patch}
-	return a.showProfile(c, writes, c.caller.user, q)
+	return showProfile(c, writes, c.caller.user, q)
 }

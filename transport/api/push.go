@@ -2,36 +2,30 @@ package api
 
 import (
 	"net/http"
-	"slices"
 
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/plaintext"
-	"github.com/rookery-im/rookery/internal/strictjson"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 	"github.com/rookery-im/rookery/transport/push"
 )
 
-func (a *API) pushRoutes() routes {
-	gate := func(h handler) handler {
-		return func(c *call) (reply, *nodepb.Fault) {
-			if f := a.cfg.Level().Require(feature.Jobs, "push"); f != nil {
-				return reply{}, f
-			}
-			return h(c)
-		}
-	}
+// pushAPI serves the calls for push targets.
+type pushAPI struct{ Sender *push.Sender }
+
+func (a *pushAPI) pushRoutes() routes {
+	gate := fromLevel(feature.Jobs, "push")
 	return routes{
-		"GET /v1/push/vapid": a.authenticated(gate(a.vapidKey)),
-		"PUT /v1/push":       a.authenticatedChange(gate(a.putPushTarget)),
-		"DELETE /v1/push":    a.authenticatedChange(gate(func(c *call) (reply, *nodepb.Fault) { return a.setPushTarget(c, nil) })),
+		"GET /v1/push/vapid": authenticated(gate(a.vapidKey)),
+		"PUT /v1/push":       authenticatedChange(gate(a.putPushTarget)),
+		"DELETE /v1/push":    authenticatedChange(gate(func(c *call) (reply, *nodepb.Fault) { return setPushTarget(c, nil) })),
 	}
 }
 
 // vapidKey: GET /v1/push/vapid.
-func (a *API) vapidKey(*call) (reply, *nodepb.Fault) {
-	key := a.cfg.Push.VAPIDPublicKey()
+func (a *pushAPI) vapidKey(*call) (reply, *nodepb.Fault) {
+	key := a.Sender.VAPIDPublicKey()
 	if key == "" {
 		return reply{}, fault.New(fault.Unavailable, "", "this node does not have the cluster's VAPID key yet")
 	}
@@ -39,25 +33,25 @@ func (a *API) vapidKey(*call) (reply, *nodepb.Fault) {
 }
 
 // putPushTarget: PUT /v1/push.
-func (a *API) putPushTarget(c *call) (reply, *nodepb.Fault) {
+func (a *pushAPI) putPushTarget(c *call) (reply, *nodepb.Fault) {
 	target, f := readPushTarget(c)
 	if f != nil {
 		return reply{}, f
 	}
-	if err := a.cfg.Push.Check(target); err != nil {
+	if err := a.Sender.Check(target); err != nil {
 		return reply{}, fault.New(fault.InvalidArgument, "", "%v", err)
 	}
-	if err := a.cfg.Push.Configured(target); err != nil {
+	if err := a.Sender.Configured(target); err != nil {
 		return reply{}, fault.New(fault.FailedPrecondition, "", "%v", err)
 	}
 	target.Destination = push.Destination(target)
-	return a.setPushTarget(c, target)
+	return setPushTarget(c, target)
 }
 
-func (a *API) setPushTarget(c *call, target *storepb.PushTarget) (reply, *nodepb.Fault) {
+func setPushTarget(c *call, target *storepb.PushTarget) (reply, *nodepb.Fault) {
 	q := c.ownRequest()
 	q.Body = &nodepb.Ask_SetPushTarget{SetPushTarget: &nodepb.SetPushTarget{Target: target}}
-	return a.confirm(c, q)
+	return c.confirm(q)
 }
 
 func readPushTarget(c *call) (*storepb.PushTarget, *nodepb.Fault) {
@@ -88,24 +82,4 @@ func readPushTarget(c *call) (*storepb.PushTarget, *nodepb.Fault) {
 		return nil, invalid("webPush.keys.auth", "must be base64url")
 	}
 	return &storepb.PushTarget{Service: &storepb.PushTarget_WebPush{WebPush: web}}, nil
-}
-
-// readOneOf reads a body that must have exactly one of the fields, and returns that field's name.
-func (c *call) readOneOf(names string, into fields) (given string, f *nodepb.Fault) {
-	var members []strictjson.Member
-	if f := c.body(func(data []byte) *nodepb.Fault {
-		if data == nil {
-			return nil
-		}
-		members, _ = strictjson.Object(data) // parse reports the same error
-		return into.parse(data, "")
-	}); f != nil {
-		return "", f
-	}
-	members = slices.DeleteFunc(members, func(m strictjson.Member) bool { return strictjson.IsNull(m.Value) })
-	if len(members) != 1 {
-		return "", invalid("body", "must have exactly one of "+names)
-	}
-	given, _ = into.find(members[0].Name)
-	return given, nil
 }

@@ -1,14 +1,20 @@
 package api
 
 import (
+	"math"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
+
+// listDefault is how many entries a page has by default.
+const listDefault = 100
 
 // parameter validates and stores the value of one query parameter.
 type parameter func(name, value string) *nodepb.Fault
@@ -74,3 +80,18 @@ func idParameter(to *string, check func(string) error) parameter {
 // restorePlus reads a space as a plus sign that a form encoder would have escaped. Ids hold
 // no spaces, and many begin with a plus sign.
 func restorePlus(value string) string { return strings.ReplaceAll(value, " ", "+") }
+
+// durationText matches a duration in protobuf's JSON form (30s, 0.5s) or in Go's (1m30s).
+var durationText = regexp.MustCompile(`^(0|([0-9]+(\.[0-9]+)?(ms|s|m|h))+)$`)
+
+// duration parses a parameter. A value that overflows becomes the longest duration.
+func duration(value string) (time.Duration, bool) {
+	if !durationText.MatchString(value) {
+		return 0, false
+	}
+	d, err := time.ParseDuration(value)
+	if err != nil {
+		return math.MaxInt64, true
+	}
+	return d, true
+}

@@ -9,8 +9,8 @@ import (
 
 // refresh gives a token for a refresh token. Only failures count against the address, so
 // that the devices behind one address can all come back at once.
-func (a *API) refresh(c *call, token string) (reply, *nodepb.Fault) {
-	f := a.checkRefresh(c, token)
+func (a *accountsAPI) refresh(c *call, token string) (reply, *nodepb.Fault) {
+	f := checkRefresh(c, token)
 	if hasCode(f, fault.Unauthenticated) {
 		if limit := a.limitAddress(c); limit != nil {
 			f = limit
@@ -19,29 +19,26 @@ func (a *API) refresh(c *call, token string) (reply, *nodepb.Fault) {
 	if f != nil {
 		return reply{}, f
 	}
-	if ok, wait := a.devices.AllowN(c.caller, changeWeight); !a.allowed(c, ok, wait) {
-		return reply{}, limited(wait, "too many requests from this device")
+	if f := c.limitDevice(changeWeight); f != nil {
+		return reply{}, f
 	}
-	return a.tokenReply(c.caller.user, c.caller.device, "")
+	return a.tokenReply(c, c.caller.user, c.caller.device, "")
 }
 
 // checkRefresh makes the device of a valid refresh token the caller.
-func (a *API) checkRefresh(c *call, token string) *nodepb.Fault {
-	if f := a.cfg.Level().Require(feature.Accounts, "refreshToken"); f != nil {
+func checkRefresh(c *call, token string) *nodepb.Fault {
+	if f := c.Level().Require(feature.Accounts, "refreshToken"); f != nil {
 		return f
 	}
 	user, device, secret, err := ident.ParseRefreshToken(token)
 	if err != nil {
 		return fault.New(fault.Unauthenticated, "", "refreshToken: %v", err)
 	}
-	answer, f := a.ask(c, reads, &nodepb.Ask{User: user, Body: &nodepb.Ask_CheckRefresh{
+	_, f := askFor(c, reads, &nodepb.Ask{User: user, Body: &nodepb.Ask_CheckRefresh{
 		CheckRefresh: &nodepb.CheckRefresh{Device: device, Hash: secret.Hash()},
-	}})
+	}}, (*nodepb.Answer).GetDone)
 	if f != nil {
 		return f
-	}
-	if answer.GetDone() == nil {
-		return a.unexpected(c, reads)
 	}
 	c.caller = caller{user: user, device: device}
 	return nil
@@ -49,13 +46,13 @@ func (a *API) checkRefresh(c *call, token string) *nodepb.Fault {
 
 // addRefresh gives the caller a refresh token if it was linked without one. Otherwise, and
 // on any failure, it returns none: the caller has asked only for a token.
-func (a *API) addRefresh(c *call) ident.RefreshSecret {
-	if a.cfg.Level() < feature.Accounts {
+func addRefresh(c *call) ident.RefreshSecret {
+	if c.Level() < feature.Accounts {
 		return ""
 	}
 	secret, q := ident.NewRefreshSecret(), c.ownRequest()
 	q.Body = &nodepb.Ask_AddRefresh{AddRefresh: &nodepb.AddRefresh{Hash: secret.Hash()}}
-	if _, f := a.confirm(c, q); f != nil {
+	if _, f := c.confirm(q); f != nil {
 		return ""
 	}
 	return secret
@@ -63,9 +60,9 @@ func (a *API) addRefresh(c *call) ident.RefreshSecret {
 
 // requireOption refuses an option that is set while the cluster is not ready for it. An
 // actor on an older node would ignore the option.
-func (a *API) requireOption(name string, set bool) *nodepb.Fault {
+func requireOption(c *call, name string, set bool) *nodepb.Fault {
 	if !set {
 		return nil
 	}
-	return a.cfg.Level().Require(feature.Accounts, name)
+	return c.Level().Require(feature.Accounts, name)
 }

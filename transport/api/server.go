@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"maps"
 
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
@@ -21,27 +20,20 @@ type APIKeys interface {
 	Check(ctx context.Context, key string) (bool, error)
 }
 
-func (a *API) serverRoutes() routes {
-	all := routes{"POST " + serverMessagesPath: a.sendAs}
-	maps.Copy(all, a.serverUserRoutes())
-	maps.Copy(all, a.serverGroupRoutes())
+// withAPIKey makes each of the routes require an API key, and returns them.
+func withAPIKey(all routes) routes {
 	for pattern, h := range all {
-		all[pattern] = func(c *call) (reply, *nodepb.Fault) {
-			if f := a.authenticateServer(c); f != nil {
-				return reply{}, f
-			}
-			return h(c)
-		}
+		all[pattern] = checked((*call).authenticateServer, h)
 	}
 	return all
 }
 
 // authenticateServer requires a valid API key and applies its rate limit.
-func (a *API) authenticateServer(c *call) *nodepb.Fault {
-	if a.cfg.Level() == feature.Base && a.cfg.Tokens.Ready() != nil {
+func (c *call) authenticateServer() *nodepb.Fault {
+	if c.Level() == feature.Base && c.server.cfg.Tokens.Ready() != nil {
 		return fault.New(fault.Unavailable, "", "this node is waiting to join its cluster")
 	}
-	if f := a.cfg.Level().Require(feature.Jobs, "the server API"); f != nil {
+	if f := c.Level().Require(feature.Jobs, "the server API"); f != nil {
 		return f
 	}
 	key, f := bearer(c.r)
@@ -49,38 +41,27 @@ func (a *API) authenticateServer(c *call) *nodepb.Fault {
 		return f
 	}
 	id, ok := ident.APIKeyID(key)
-	if !ok || a.cfg.APIKeys == nil {
+	if !ok || c.server.cfg.APIKeys == nil {
 		return fault.New(fault.Unauthenticated, "", "Authorization: calls under %s need an API key, from `rookery ctl api-key create`", serverPath)
 	}
 	ctx, cancel := c.preparationContext()
 	defer cancel()
-	switch valid, err := a.cfg.APIKeys.Check(ctx, key); {
+	switch valid, err := c.server.cfg.APIKeys.Check(ctx, key); {
 	case err != nil:
 		return fault.New(fault.Unavailable, "", "the API key cannot be checked: this node does not reach a majority of the cluster; try again")
 	case !valid:
 		return fault.New(fault.Unauthenticated, "", "Authorization: the API key is unknown or revoked")
 	}
 	c.apiKey = id
-	if f := a.chargeServer(c, 1); f != nil {
+	if f := c.chargeServer(1); f != nil {
 		return f
 	}
 	c.weight = 1
 	return nil
 }
 
-// chargeServer is charge for an API key.
-func (a *API) chargeServer(c *call, weight int) *nodepb.Fault {
-	if weight = min(weight, a.live.Load().ServerRate.Burst-c.weight); weight <= 0 {
-		return nil
-	}
-	if ok, wait := a.keys.AllowN(c.apiKey, weight); !a.allowed(c, ok, wait) {
-		return limited(wait, "too many requests with this API key")
-	}
-	return nil
-}
-
-// server reports whether the call is one of the server API.
-func (c *call) server() bool { return c.apiKey != "" }
+// byBackend reports whether the call is one of the server API.
+func (c *call) byBackend() bool { return c.apiKey != "" }
 
 // actAs makes the user that a field names the caller.
 func (c *call) actAs(field, user string) *nodepb.Fault {
@@ -98,7 +79,7 @@ func (c *call) actAs(field, user string) *nodepb.Fault {
 // mean that its key is wrong.
 func (c *call) aboutCaller(f *nodepb.Fault) *nodepb.Fault {
 	switch {
-	case !c.server():
+	case !c.byBackend():
 	case f.GetReason() == fault.ReasonBanned:
 		return fault.New(fault.PermissionDenied, fault.ReasonBanned, "%s: the user is banned", c.callerField)
 	case hasCode(f, fault.Unauthenticated):

@@ -11,29 +11,29 @@ const serverGroupsPath = serverPath + "/groups"
 
 // serverGroupRoutes are the group calls of a backend. Creating, listing and joining name the user
 // whom they are for. In the other calls there is no caller, and the group checks no role.
-func (a *API) serverGroupRoutes() routes {
+func (a *groupsAPI) serverGroupRoutes() routes {
 	const group = serverGroupsPath + "/{group}"
-	return routes{
+	return withAPIKey(routes{
 		"POST " + serverGroupsPath:            a.createGroup,
-		"GET " + serverGroupsPath:             a.listGroups,
-		"GET " + group:                        forGroup(a.getGroup),
+		"GET " + serverGroupsPath:             listGroups,
+		"GET " + group:                        forGroup(getGroup),
 		"PATCH " + group:                      forGroup(a.patchGroup),
-		"DELETE " + group:                     forGroup(a.deleteGroup),
-		"GET " + group + "/members":           forGroup(a.listMembers),
-		"PUT " + group + "/members/{user}":    forGroup(a.setMember),
-		"DELETE " + group + "/members/{user}": forGroup(a.removeMember),
-		"POST " + group + "/invites":          forGroup(a.createGroupInvite),
-		"DELETE " + group + "/invites/{code}": forGroup(a.revokeGroupInvite),
-		"POST " + group + "/join":             forGroup(a.joinGroup),
-		"GET " + group + "/messages":          forGroup(a.groupHistory),
-		"GET " + group + "/receipts":          forGroup(a.groupReceipts),
-	}
+		"DELETE " + group:                     forGroup(deleteGroup),
+		"GET " + group + "/members":           forGroup(listMembers),
+		"PUT " + group + "/members/{user}":    forGroup(setMember),
+		"DELETE " + group + "/members/{user}": forGroup(removeMember),
+		"POST " + group + "/invites":          forGroup(createGroupInvite),
+		"DELETE " + group + "/invites/{code}": forGroup(revokeGroupInvite),
+		"POST " + group + "/join":             forGroup(joinGroup),
+		"GET " + group + "/messages":          forGroup(groupHistory),
+		"GET " + group + "/receipts":          forGroup(groupReceipts),
+	})
 }
 
 // readWithCaller runs read, which fills in the fields. For a backend they have one more, the
 // user who becomes the caller.
-func (c *call) readWithCaller(field string, into fields, read func(fields) *nodepb.Fault) *nodepb.Fault {
-	if !c.server() {
+func readWithCaller(c *call, field string, into fields, read func(fields) *nodepb.Fault) *nodepb.Fault {
+	if !c.byBackend() {
 		return read(into)
 	}
 	var user string
@@ -46,9 +46,9 @@ func (c *call) readWithCaller(field string, into fields, read func(fields) *node
 
 // actAsOwner makes the group's owner the caller, who alone can hand the group over. A channel's
 // actor does not know its owner without reading all members, so the API reads them in pages.
-func (a *API) actAsOwner(g *groupCall) *nodepb.Fault {
+func actAsOwner(g *groupCall) *nodepb.Fault {
 	for after, end := "", false; !end; {
-		page, f := a.members(g, &nodepb.ListMembers{After: after, Limit: limits.MembersPage})
+		page, f := readMembers(g, &nodepb.ListMembers{After: after, Limit: limits.MembersPage})
 		if f != nil {
 			return f
 		}

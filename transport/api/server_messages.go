@@ -14,8 +14,10 @@ import (
 
 const serverMessagesPath = serverPath + "/messages"
 
+func serverMessageRoutes() routes { return withAPIKey(routes{"POST " + serverMessagesPath: sendAs}) }
+
 // sendAs: POST /v1/server/messages.
-func (a *API) sendAs(c *call) (reply, *nodepb.Fault) {
+func sendAs(c *call) (reply, *nodepb.Fault) {
 	var from string
 	s := new(clientpb.Send)
 	if f := c.body(func(data []byte) *nodepb.Fault { return parseSendAs(data, &from, s) }); f != nil {
@@ -33,7 +35,7 @@ func (a *API) sendAs(c *call) (reply, *nodepb.Fault) {
 	default:
 		s.Id = derivedMessageID(from, s.GetTo(), key)
 	}
-	return a.submit(c, s)
+	return submit(c, s)
 }
 
 // parseSendAs reads an object that has from and the fields of a send.

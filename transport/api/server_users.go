@@ -13,20 +13,20 @@ import (
 	"github.com/rookery-im/rookery/transport/admin"
 )
 
-func (a *API) serverUserRoutes() routes {
+func (a *accountsAPI) serverUserRoutes() routes {
 	const users = serverPath + "/users"
 	const user, device = users + "/{id}", users + "/{id}/devices/{device}"
-	return routes{
-		"GET " + users:               a.listUsers,
+	return withAPIKey(routes{
+		"GET " + users:               listUsers,
 		"PUT " + user:                forUser(a.putUser),
-		"GET " + user:                forUser(a.getUser),
-		"DELETE " + user:             forUser(a.manages(&nodepb.ManageUser{Body: &nodepb.ManageUser_Delete{Delete: true}})),
-		"PUT " + user + "/ban":       forUser(a.manages(&nodepb.ManageUser{Body: &nodepb.ManageUser_Banned{Banned: true}})),
-		"DELETE " + user + "/ban":    forUser(a.manages(&nodepb.ManageUser{Body: &nodepb.ManageUser_Banned{}})),
+		"GET " + user:                forUser(getUser),
+		"DELETE " + user:             forUser(manages(&nodepb.ManageUser{Body: &nodepb.ManageUser_Delete{Delete: true}})),
+		"PUT " + user + "/ban":       forUser(manages(&nodepb.ManageUser{Body: &nodepb.ManageUser_Banned{Banned: true}})),
+		"DELETE " + user + "/ban":    forUser(manages(&nodepb.ManageUser{Body: &nodepb.ManageUser_Banned{}})),
 		"POST " + user + "/devices":  forUser(a.linkFor),
 		"POST " + device + "/tokens": forUser(a.tokenFor),
-		"DELETE " + device:           forUser(a.unlinkFor),
-	}
+		"DELETE " + device:           forUser(unlinkFor),
+	})
 }
 
 // forUser makes the user in the path the caller.
@@ -44,28 +44,28 @@ func forUser(h handler) handler {
 }
 
 // operatorRequest is a request of the admin API, to the caller's actor.
-func (c *call) operatorRequest(m *nodepb.ManageUser) *nodepb.Ask {
+func operatorRequest(c *call, m *nodepb.ManageUser) *nodepb.Ask {
 	return &nodepb.Ask{User: c.caller.user, Body: &nodepb.Ask_ManageUser{ManageUser: m}}
 }
 
 // manages returns a handler that sends a fixed request.
-func (a *API) manages(m *nodepb.ManageUser) handler {
+func manages(m *nodepb.ManageUser) handler {
 	return func(c *call) (reply, *nodepb.Fault) {
-		out, f := a.confirm(c, c.operatorRequest(m))
+		out, f := c.confirm(operatorRequest(c, m))
 		return out, c.aboutCaller(f)
 	}
 }
 
 // listUsers: GET /v1/server/users.
-func (a *API) listUsers(c *call) (reply, *nodepb.Fault) {
+func listUsers(c *call) (reply, *nodepb.Fault) {
 	after, limit := "", uint32(listDefault)
 	if f := readQuery(c.r.URL, parameters{"after": idParameter(&after, ident.CheckUser), "limit": limitParameter(&limit, admin.UserPageMax)}); f != nil {
 		return reply{}, f
 	}
-	if f := a.charge(c, int(limit)/asksPerToken); f != nil {
+	if f := c.charge(int(limit) / asksPerToken); f != nil {
 		return reply{}, f
 	}
-	users, end, f := a.cfg.Directory.List(c.context(), after, int(limit))
+	users, end, f := c.Directory.List(c.context(), after, int(limit))
 	if f != nil {
 		return reply{}, f
 	}
@@ -73,8 +73,8 @@ func (a *API) listUsers(c *call) (reply, *nodepb.Fault) {
 }
 
 // getUser: GET /v1/server/users/{id}.
-func (a *API) getUser(c *call) (reply, *nodepb.Fault) {
-	answer, f := a.ask(c, reads, c.operatorRequest(&nodepb.ManageUser{Body: &nodepb.ManageUser_Inspect{Inspect: true}}))
+func getUser(c *call) (reply, *nodepb.Fault) {
+	answer, f := c.ask(reads, operatorRequest(c, &nodepb.ManageUser{Body: &nodepb.ManageUser_Inspect{Inspect: true}}))
 	if f != nil {
 		return reply{}, c.aboutCaller(f)
 	}
@@ -82,7 +82,7 @@ func (a *API) getUser(c *call) (reply, *nodepb.Fault) {
 }
 
 // putUser: PUT /v1/server/users/{id}. It ignores the registration mode.
-func (a *API) putUser(c *call) (reply, *nodepb.Fault) {
+func (a *accountsAPI) putUser(c *call) (reply, *nodepb.Fault) {
 	name, hash, f := a.readUser(c)
 	if f != nil {
 		return reply{}, f
@@ -90,7 +90,7 @@ func (a *API) putUser(c *call) (reply, *nodepb.Fault) {
 	created, f := a.createUser(c, name, hash)
 	status := http.StatusCreated
 	if f == nil && !created {
-		status, f = http.StatusOK, a.updateUser(c, name, hash)
+		status, f = http.StatusOK, updateUser(c, name, hash)
 	}
 	if f != nil {
 		return reply{}, f
@@ -101,7 +101,7 @@ func (a *API) putUser(c *call) (reply, *nodepb.Fault) {
 }
 
 // readUser returns the name, or nil, and the hash of the password, or "".
-func (a *API) readUser(c *call) (name *string, hash string, f *nodepb.Fault) {
+func (a *accountsAPI) readUser(c *call) (name *string, hash string, f *nodepb.Fault) {
 	var password *string
 	if f := c.read(fields{"name": &name, "password": &password}); f != nil {
 		return nil, "", f
@@ -112,7 +112,7 @@ func (a *API) readUser(c *call) (name *string, hash string, f *nodepb.Fault) {
 	if f != nil || password == nil {
 		return name, "", f
 	}
-	if a.cfg.Tokens.External() {
+	if a.Tokens.External() {
 		return nil, "", issuerOnly("password")
 	}
 	if f := newPassword("password", *password); f != nil {
@@ -120,32 +120,32 @@ func (a *API) readUser(c *call) (name *string, hash string, f *nodepb.Fault) {
 	}
 	ctx, cancel := c.preparationContext()
 	defer cancel()
-	hash, err := a.cfg.Passwords.HashForOperator(ctx, *password)
+	hash, err := a.Passwords.HashForOperator(ctx, *password)
 	if err != nil {
-		return nil, "", a.passwordFault(c, err)
+		return nil, "", passwordFault(c, err)
 	}
 	return name, hash, nil
 }
 
 // createUser creates the caller's account unless it exists.
-func (a *API) createUser(c *call, name *string, hash string) (created bool, f *nodepb.Fault) {
+func (a *accountsAPI) createUser(c *call, name *string, hash string) (created bool, f *nodepb.Fault) {
 	user := c.caller.user
-	if _, exists, f := a.credentials(c, user); exists || f != nil {
+	if _, exists, f := credentials(c, user); exists || f != nil {
 		return false, f
 	}
 	if err := ident.CheckNewUser(user); err != nil {
 		return false, invalid("id", err.Error())
 	}
-	names := a.cfg.Directory
-	if a.cfg.Tokens.External() {
+	names := c.Directory
+	if a.Tokens.External() {
 		names = nil // an issuer's ids may differ only in case
 	}
 	q, f := names.Registration(c.context(), user, *cmp.Or(name, new(string)), hash)
 	if f != nil {
 		return false, f
 	}
-	if _, f = a.confirm(c, q); hasCode(f, fault.AlreadyExists) {
-		if _, exists, f := a.credentials(c, user); exists || f != nil { // a concurrent call has created it
+	if _, f = c.confirm(q); hasCode(f, fault.AlreadyExists) {
+		if _, exists, f := credentials(c, user); exists || f != nil { // a concurrent call has created it
 			return false, f
 		}
 	}
@@ -153,14 +153,14 @@ func (a *API) createUser(c *call, name *string, hash string) (created bool, f *n
 }
 
 // updateUser sets the name and the password, if they are given.
-func (a *API) updateUser(c *call, name *string, hash string) (f *nodepb.Fault) {
+func updateUser(c *call, name *string, hash string) (f *nodepb.Fault) {
 	if name != nil {
 		q := c.ownRequest()
 		q.Body = &nodepb.Ask_PatchProfile{PatchProfile: &nodepb.PatchProfile{Name: name}}
-		_, f = a.ask(c, writes, q)
+		_, f = c.ask(writes, q)
 	}
 	if f == nil && hash != "" {
-		_, f = a.confirm(c, c.operatorRequest(&nodepb.ManageUser{Body: &nodepb.ManageUser_Password{Password: hash}}))
+		_, f = c.confirm(operatorRequest(c, &nodepb.ManageUser{Body: &nodepb.ManageUser_Password{Password: hash}}))
 	}
 	if hasCode(f, fault.NotFound) {
 		return fault.New(fault.Unavailable, "", "id: the account has just been deleted; try again")
@@ -169,8 +169,8 @@ func (a *API) updateUser(c *call, name *string, hash string) (f *nodepb.Fault) {
 }
 
 // linkFor: POST /v1/server/users/{id}/devices.
-func (a *API) linkFor(c *call) (reply, *nodepb.Fault) {
-	if err := a.cfg.Tokens.Ready(); err != nil { // or the device would be linked without a token
+func (a *accountsAPI) linkFor(c *call) (reply, *nodepb.Fault) {
+	if err := a.Tokens.Ready(); err != nil { // or the device would be linked without a token
 		return reply{}, fault.New(fault.Unavailable, "", "%v", err)
 	}
 	m := &nodepb.LinkDevice{}
@@ -178,7 +178,7 @@ func (a *API) linkFor(c *call) (reply, *nodepb.Fault) {
 	if f = cmp.Or(f, atMost("deviceName", m.GetName(), limits.DeviceName)); f != nil {
 		return reply{}, f
 	}
-	hash, exists, f := a.credentials(c, c.caller.user)
+	hash, exists, f := credentials(c, c.caller.user)
 	if !exists {
 		return reply{}, cmp.Or(f, noSuchUser("id"))
 	}
@@ -188,26 +188,26 @@ func (a *API) linkFor(c *call) (reply, *nodepb.Fault) {
 }
 
 // tokenFor: POST /v1/server/users/{id}/devices/{device}/tokens.
-func (a *API) tokenFor(c *call) (reply, *nodepb.Fault) {
-	device, f := c.pathDevice("device")
+func (a *accountsAPI) tokenFor(c *call) (reply, *nodepb.Fault) {
+	device, f := pathDevice(c, "device")
 	if f != nil {
 		return reply{}, f
 	}
-	list, f := a.linked(c)
+	list, f := c.linked()
 	if f != nil {
 		return reply{}, f
 	}
 	if !slices.ContainsFunc(list.GetDevices(), func(d *storepb.DeviceRow) bool { return d.GetDevice() == device }) {
 		return reply{}, fault.New(fault.NotFound, "", "device: there is no such device")
 	}
-	return a.tokenReply(c.caller.user, device, "")
+	return a.tokenReply(c, c.caller.user, device, "")
 }
 
 // unlinkFor: DELETE /v1/server/users/{id}/devices/{device}.
-func (a *API) unlinkFor(c *call) (reply, *nodepb.Fault) {
-	device, f := c.pathDevice("device")
+func unlinkFor(c *call) (reply, *nodepb.Fault) {
+	device, f := pathDevice(c, "device")
 	if f != nil {
 		return reply{}, f
 	}
-	return a.confirm(c, c.operatorRequest(&nodepb.ManageUser{Body: &nodepb.ManageUser_Unlink{Unlink: device}}))
+	return c.confirm(operatorRequest(c, &nodepb.ManageUser{Body: &nodepb.ManageUser_Unlink{Unlink: device}}))
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"errors"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -24,6 +25,7 @@ func zipped(t *testing.T, text string) string {
 // Bodies as platforms send them are read as meant, or refused with the cause.
 func TestBodySpellings(t *testing.T) {
 	const plain = `{"deviceName":"a/é","device":5}`
+	s := newServer(serverConfig{BodyMax: func(*http.Request) int { return limits.Form }})
 	for _, c := range []struct{ body, header, value, refusal string }{
 		{body: "\ufeff" + plain + "\r\n"},
 		{body: `{"device_name":"a\/\u00e9","device":5.0}`},
@@ -42,7 +44,7 @@ func TestBodySpellings(t *testing.T) {
 		r.Header.Set(c.header, c.value)
 		var user, name string
 		var device uint32
-		f := (&call{r: r, w: httptest.NewRecorder()}).read(fields{"user": &user, "deviceName": &name, "device": &device})
+		f := (&call{server: s, r: r, w: httptest.NewRecorder()}).read(fields{"user": &user, "deviceName": &name, "device": &device})
 		if f.GetMessage() != c.refusal || f == nil && (name != "a/é" || device != 5) {
 			t.Errorf("%.60q: %q, %d, %v", c.body, name, device, f)
 		}

@@ -33,7 +33,7 @@ type statusSource struct {
 
 // listStatuses: GET /v1/statuses, ordered by author and then by time. It first asks the authors
 // for the sizes of their posts, and then for the payloads that fit the page.
-func (a *API) listStatuses(c *call) (reply, *nodepb.Fault) {
+func listStatuses(c *call) (reply, *nodepb.Fault) {
 	var after statusID
 	limit := uint32(listDefault)
 	if f := readQuery(c.r.URL, parameters{
@@ -47,17 +47,17 @@ func (a *API) listStatuses(c *call) (reply, *nodepb.Fault) {
 	}); f != nil {
 		return reply{}, f
 	}
-	sources, end, f := a.statusSources(c, after)
+	sources, end, f := statusSources(c, after)
 	if f != nil {
 		return reply{}, f
 	}
-	read := func(i int) *nodepb.Fault { return a.readStatuses(c, &sources[i]) }
-	if f := a.forEach(c, len(sources), read); f != nil {
+	read := func(i int) *nodepb.Fault { return readStatuses(c, &sources[i]) }
+	if f := c.forEach(len(sources), read); f != nil {
 		return reply{}, f
 	}
 	next, whole := fillStatusPage(sources, after, int(limit))
 	sources = slices.DeleteFunc(sources, func(s statusSource) bool { return s.upTo == 0 })
-	if f := inParallel(c, len(sources), read); f != nil {
+	if f := c.inParallel(len(sources), read); f != nil {
 		return reply{}, f
 	}
 	views := []statusView{}
@@ -72,8 +72,8 @@ func (a *API) listStatuses(c *call) (reply, *nodepb.Fault) {
 
 // statusSources returns the next authors among the caller and its contacts, and whether
 // they are the last.
-func (a *API) statusSources(c *call, after statusID) (sources []statusSource, end bool, f *nodepb.Fault) {
-	if _, f := a.linked(c); f != nil {
+func statusSources(c *call, after statusID) (sources []statusSource, end bool, f *nodepb.Fault) {
+	if _, f := c.linked(); f != nil {
 		return nil, false, f
 	}
 	// The list begins just before the cursor's author, whose later posts are still due. No id has the byte 0x7f.
@@ -81,7 +81,7 @@ func (a *API) statusSources(c *call, after statusID) (sources []statusSource, en
 	if n := len(after.user); n > 0 {
 		list.After = after.user[:n-1] + string(rune(after.user[n-1]-1)) + "\x7f"
 	}
-	page, f := a.ownContacts(c, list)
+	page, f := ownContacts(c, list)
 	if f != nil {
 		return nil, false, f
 	}
@@ -100,8 +100,8 @@ func (a *API) statusSources(c *call, after statusID) (sources []statusSource, en
 	return sources, page.GetEnd(), nil
 }
 
-func (a *API) readStatuses(c *call, s *statusSource) *nodepb.Fault {
-	answer, f := a.ask(c, reads, &nodepb.Ask{User: s.author.GetUser(), Asker: c.caller.user, Body: &nodepb.Ask_ReadStatuses{
+func readStatuses(c *call, s *statusSource) *nodepb.Fault {
+	answer, f := c.ask(reads, &nodepb.Ask{User: s.author.GetUser(), Asker: c.caller.user, Body: &nodepb.Ask_ReadStatuses{
 		ReadStatuses: &nodepb.ReadStatuses{Generation: s.author.GetGeneration(), After: s.after, UpTo: s.upTo},
 	}})
 	s.posts = answer.GetStatuses().GetPosts()

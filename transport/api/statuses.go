@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
@@ -17,14 +18,14 @@ import (
 
 const statusesPath = "/v1/statuses"
 
-func (a *API) statusRoutes() routes {
-	gate := func(h handler) handler { return a.fromMediaLevel("a status post", h) }
+func statusRoutes() routes {
+	gate := fromLevel(feature.Media, "a status post")
 	return routes{
-		"POST " + statusesPath:         a.authenticatedChange(gate(a.postStatus)),
-		"GET " + statusesPath:          a.authenticated(gate(a.listStatuses)),
-		"DELETE /v1/statuses/{id}":     a.authenticated(gate(a.deleteStatus)),
-		"POST /v1/statuses/{id}/views": a.authenticated(gate(a.viewStatus)),
-		"GET /v1/statuses/{id}/views":  a.authenticated(gate(a.listViews)),
+		"POST " + statusesPath:         authenticatedChange(gate(postStatus)),
+		"GET " + statusesPath:          authenticated(gate(listStatuses)),
+		"DELETE /v1/statuses/{id}":     authenticated(gate(deleteStatus)),
+		"POST /v1/statuses/{id}/views": authenticated(gate(viewStatus)),
+		"GET /v1/statuses/{id}/views":  authenticated(gate(listViews)),
 	}
 }
 
@@ -49,23 +50,23 @@ func parseStatusID(field, text string) (statusID, *nodepb.Fault) {
 }
 
 // postStatus: POST /v1/statuses.
-func (a *API) postStatus(c *call) (reply, *nodepb.Fault) {
+func postStatus(c *call) (reply, *nodepb.Fault) {
 	post, only, f := readStatus(c)
 	if f != nil {
 		return reply{}, f
 	}
-	if post.Row.Only, f = a.owners(c, only); f != nil {
+	if post.Row.Only, f = owners(c, only); f != nil {
 		return reply{}, f
 	}
 	q := c.ownRequest()
 	q.Body = &nodepb.Ask_PostStatus{PostStatus: post}
-	answer, f := a.ask(c, writes, q)
+	answer, f := c.ask(writes, q)
 	if f != nil {
 		return reply{}, f
 	}
 	posts := answer.GetStatuses().GetPosts()
 	if len(posts) != 1 {
-		return reply{}, a.unexpected(c, writes)
+		return reply{}, c.unexpected(writes)
 	}
 	at := posts[0].GetTime()
 	return object(http.StatusCreated, map[string]any{"id": statusID{c.caller.user, at}.String(), "expiresAt": statusExpiry(at)})
@@ -105,15 +106,15 @@ func readStatus(c *call) (post *nodepb.PostStatus, only []string, f *nodepb.Faul
 }
 
 // viewStatus: POST /v1/statuses/{id}/views.
-func (a *API) viewStatus(c *call) (reply, *nodepb.Fault) {
+func viewStatus(c *call) (reply, *nodepb.Fault) {
 	id, f := parseStatusID("id", c.r.PathValue("id"))
 	if f == nil {
-		_, f = a.linked(c)
+		_, f = c.linked()
 	}
 	if f != nil {
 		return reply{}, f
 	}
-	return a.confirm(c, &nodepb.Ask{User: id.user, Asker: c.caller.user, Body: &nodepb.Ask_ViewStatus{ViewStatus: &nodepb.ViewStatus{Time: id.time}}})
+	return c.confirm(&nodepb.Ask{User: id.user, Asker: c.caller.user, Body: &nodepb.Ask_ViewStatus{ViewStatus: &nodepb.ViewStatus{Time: id.time}}})
 }
 
 // authorRequest is a request about the post in the path, which must be the caller's.
@@ -128,16 +129,16 @@ func authorRequest(c *call, remove bool) (*nodepb.Ask, *nodepb.Fault) {
 }
 
 // deleteStatus: DELETE /v1/statuses/{id}.
-func (a *API) deleteStatus(c *call) (reply, *nodepb.Fault) {
+func deleteStatus(c *call) (reply, *nodepb.Fault) {
 	q, f := authorRequest(c, true)
 	if f != nil {
 		return reply{}, f
 	}
-	return a.confirm(c, q)
+	return c.confirm(q)
 }
 
 // listViews: GET /v1/statuses/{id}/views.
-func (a *API) listViews(c *call) (reply, *nodepb.Fault) {
+func listViews(c *call) (reply, *nodepb.Fault) {
 	q, f := authorRequest(c, false)
 	if f != nil {
 		return reply{}, f
@@ -146,11 +147,11 @@ func (a *API) listViews(c *call) (reply, *nodepb.Fault) {
 	if f != nil {
 		return reply{}, f
 	}
-	all, f := a.askContacts(c, q)
+	all, f := askFor(c, reads, q, (*nodepb.Answer).GetContacts)
 	if f != nil {
 		return reply{}, f
 	}
 	rest := slices.DeleteFunc(slices.Clone(all.GetContacts()), func(v *storepb.Contact) bool { return v.GetUser() <= after })
 	n := min(len(rest), int(limit))
-	return a.userPage(c, "users", after, &nodepb.ContactList{Contacts: rest[:n], End: n == len(rest)})
+	return userPage(c, "users", after, &nodepb.ContactList{Contacts: rest[:n], End: n == len(rest)})
 }

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"encoding/json"
 	"net/http"
 	"time"
@@ -20,49 +19,34 @@ const (
 	vaultIDsPerToken = 512
 )
 
-// vaults serves the calls for a user's vault.
-type vaults struct{ *API }
+// vaultAPI serves the calls for a user's vault.
+type vaultAPI struct {
+	Files    MediaService // without it there are no routes
+	MaxBytes func() int64 // the current limit of the files that one vault lists, together
+}
 
-func (a *API) vaultRoutes() routes {
-	if a.cfg.Media.Service == nil {
+func (a *vaultAPI) vaultRoutes() routes {
+	if a.Files == nil {
 		return nil
 	}
-	v := vaults{a}
+	gate := fromLevel(feature.Recovery, "a vault")
 	return routes{
-		"PUT " + vaultPath:    v.route(v.put),
-		"GET " + vaultPath:    v.route(v.get),
-		"DELETE " + vaultPath: v.route(v.delete),
+		"PUT " + vaultPath:    authenticatedChange(gate(a.putVault)),
+		"GET " + vaultPath:    authenticatedChange(gate(getVault)),
+		"DELETE " + vaultPath: authenticatedChange(gate(deleteVault)),
 	}
 }
 
-// route authenticates a call, and refuses it until every node knows vaults.
-func (v vaults) route(h handler) handler {
-	return v.authenticatedChange(func(c *call) (reply, *nodepb.Fault) {
-		if f := v.cfg.Level().Require(feature.Recovery, "a vault"); f != nil {
-			return reply{}, f
-		}
-		return h(c)
-	})
-}
-
-func (v vaults) request(c *call, e effect, q *nodepb.Ask) (*nodepb.Vault, *nodepb.Fault) {
-	answer, f := v.ask(c, e, q)
-	if f == nil && answer.GetVault() == nil {
-		f = v.unexpected(c, e)
-	}
-	return answer.GetVault(), f
-}
-
-// read returns the caller's vault, whose version is 0 if there is none.
-func (v vaults) read(c *call) (*nodepb.Vault, *nodepb.Fault) {
+// readVault returns the caller's vault, whose version is 0 if there is none.
+func readVault(c *call) (*nodepb.Vault, *nodepb.Fault) {
 	q := c.ownRequest()
 	q.Body = &nodepb.Ask_GetVault{GetVault: &nodepb.GetVault{}}
-	return v.request(c, reads, q)
+	return askFor(c, reads, q, (*nodepb.Answer).GetVault)
 }
 
-// get: GET /v1/vault.
-func (v vaults) get(c *call) (reply, *nodepb.Fault) {
-	vault, f := v.read(c)
+// getVault: GET /v1/vault.
+func getVault(c *call) (reply, *nodepb.Fault) {
+	vault, f := readVault(c)
 	if f != nil {
 		return reply{}, f
 	}
@@ -71,7 +55,7 @@ func (v vaults) get(c *call) (reply, *nodepb.Fault) {
 	}
 	media, ok := joinVault(vault)
 	if !ok {
-		return reply{}, v.unexpected(c, reads)
+		return reply{}, c.unexpected(reads)
 	}
 	return object(http.StatusOK, struct {
 		Header  []byte   `json:"header"`
@@ -80,11 +64,11 @@ func (v vaults) get(c *call) (reply, *nodepb.Fault) {
 	}{vault.GetRow().GetHeader(), media, vault.GetVersion()})
 }
 
-// delete: DELETE /v1/vault.
-func (v vaults) delete(c *call) (reply, *nodepb.Fault) {
+// deleteVault: DELETE /v1/vault.
+func deleteVault(c *call) (reply, *nodepb.Fault) {
 	q := c.ownRequest()
 	q.Body = &nodepb.Ask_DeleteVault{DeleteVault: &nodepb.DeleteVault{}}
-	return v.confirm(c, q)
+	return c.confirm(q)
 }
 
 // vaultBody is the body of a PUT. Its ids are valid and distinct.
@@ -119,19 +103,19 @@ func readVaultBody(c *call) (b vaultBody, f *nodepb.Fault) {
 	return b, f
 }
 
-// put: PUT /v1/vault. It holds the new ids before it writes the vault. If it then fails, the
+// putVault: PUT /v1/vault. It holds the new ids before it writes the vault. If it then fails, the
 // sweep drops those holds, as it drops the holds of ids that a vault has stopped listing.
-func (v vaults) put(c *call) (reply, *nodepb.Fault) {
+func (a *vaultAPI) putVault(c *call) (reply, *nodepb.Fault) {
 	body, f := readVaultBody(c)
 	if f != nil {
 		return reply{}, f
 	}
 	listWeight := len(body.media) / vaultIDsPerToken
-	if f := v.charge(c, listWeight); f != nil {
+	if f := c.charge(listWeight); f != nil {
 		return reply{}, f
 	}
 	c.weight += listWeight
-	old, f := v.read(c)
+	old, f := readVault(c)
 	if f != nil {
 		return reply{}, f
 	}
@@ -139,14 +123,14 @@ func (v vaults) put(c *call) (reply, *nodepb.Fault) {
 		return reply{}, fault.VaultChanged()
 	}
 	sizes := vaultSizes(old)
-	missing, f := v.holdNew(c, body.media, sizes)
+	missing, f := a.holdNew(c, body.media, sizes)
 	if f != nil {
 		return reply{}, f
 	}
 	order, parts := splitVault(body.media, sizes, old)
 	q := c.ownRequest()
 	q.Body = &nodepb.Ask_PutVault{PutVault: &nodepb.PutVault{Version: body.version, Row: &storepb.VaultRow{Header: body.header, Order: order}, Parts: parts}}
-	written, f := v.request(c, writes, q)
+	written, f := askFor(c, writes, q, (*nodepb.Answer).GetVault)
 	if f != nil {
 		return reply{}, f
 	}
@@ -158,7 +142,7 @@ func (v vaults) put(c *call) (reply, *nodepb.Fault) {
 
 // holdNew holds the ids that have no size yet, and adds their sizes. It returns those that cannot
 // be held, or a fault if the others take the vault beyond its limit.
-func (v vaults) holdNew(c *call, media []string, sizes map[string]uint64) (missing []string, f *nodepb.Fault) {
+func (a *vaultAPI) holdNew(c *call, media []string, sizes map[string]uint64) (missing []string, f *nodepb.Fault) {
 	var added []string
 	var kept uint64
 	for _, id := range media {
@@ -168,11 +152,10 @@ func (v vaults) holdNew(c *call, media []string, sizes map[string]uint64) (missi
 		}
 	}
 	within := limits.AnswerTimeout + time.Duration(len(added))*limits.VaultHoldTime
-	c.done()
-	c.ctx, c.cancel = context.WithTimeout(c.r.Context(), within)
+	c.resetDeadline(within)
 	found := make([]uint64, len(added))
-	if f := v.forEach(c, len(added), func(i int) *nodepb.Fault {
-		view, f := v.cfg.Media.Service.Hold(c.context(), added[i], c.caller.user, within)
+	if f := c.forEach(len(added), func(i int) *nodepb.Fault {
+		view, f := a.Files.Hold(c.context(), added[i], c.caller.user, within)
 		if hasCode(f, fault.NotFound) || f.GetReason() == fault.ReasonVaultFull {
 			return nil
 		}
@@ -188,7 +171,7 @@ func (v vaults) holdNew(c *call, media []string, sizes map[string]uint64) (missi
 			missing = append(missing, id)
 		}
 	}
-	if most := uint64(v.live.Load().Media.VaultBytes); total > most && total > kept {
+	if most := uint64(a.MaxBytes()); total > most && total > kept {
 		return nil, fault.New(fault.PayloadTooLarge, fault.ReasonVaultFull, "media: the files have %d bytes together, and a vault may keep %d; list fewer", total, most)
 	}
 	return missing, nil
