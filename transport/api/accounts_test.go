@@ -14,6 +14,7 @@ import (
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/api/rest"
 	"github.com/rookery-im/rookery/transport/auth"
 )
 
@@ -206,7 +207,7 @@ func rateLimits(t *testing.T) {
 
 	// What changes the account counts as more.
 	w = newWorld(t, nil)
-	for n := range RequestsBurst / changeWeight {
+	for n := range RequestsBurst / rest.ChangeWeight {
 		if out := w.do("PUT", "/v1/users/alice/blocks/carol", ``); out.Code == 429 {
 			t.Fatalf("%d changes: %s", n, out.Body)
 		}
@@ -236,7 +237,7 @@ func TestRefusalsAreHeld(t *testing.T) {
 			t.Fatalf("%d %s", out.Code, out.Body)
 		}
 		refused(200 * time.Millisecond)
-		for range maxTarpitted {
+		for range rest.MaxTarpitted {
 			w.begin(t.Context(), "GET", "/v1/devices")
 		}
 		synctest.Wait()

@@ -10,23 +10,32 @@ import (
 	"github.com/rookery-im/rookery/internal/invariant"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/transport/admission"
+	"github.com/rookery-im/rookery/transport/api/accounts"
+	"github.com/rookery-im/rookery/transport/api/contacts"
+	"github.com/rookery-im/rookery/transport/api/groups"
+	"github.com/rookery-im/rookery/transport/api/keys"
+	"github.com/rookery-im/rookery/transport/api/media"
+	"github.com/rookery-im/rookery/transport/api/messages"
+	"github.com/rookery-im/rookery/transport/api/notifications"
+	"github.com/rookery-im/rookery/transport/api/rest"
+	"github.com/rookery-im/rookery/transport/api/vault"
 )
 
 // API serves the REST calls. No goroutine of it outlives its call.
 type API struct {
 	// immutable
 	cfg      Config
-	server   *server
+	server   *rest.Server
 	limiters limiters
 	drain    context.CancelFunc
 
 	// The areas that have data or dependencies of their own.
-	accounts *accountsAPI
-	messages *messagesAPI
-	groups   *groupsAPI
-	media    *mediaAPI
-	vault    *vaultAPI
-	push     *pushAPI
+	accounts *accounts.API
+	messages *messages.API
+	groups   *groups.API
+	media    *media.API
+	vault    *vault.API
+	push     *notifications.API
 
 	live            atomic.Pointer[Config] // cfg as Update has changed it
 	preflightLogged atomic.Int64           // Unix seconds of the last warning about a preflight
@@ -46,49 +55,49 @@ func New(cfg Config) (*API, error) {
 	a := &API{cfg: cfg, limiters: l, drain: drain}
 	a.live.Store(&cfg)
 	live := a.live.Load
-	a.server = newServer(serverConfig{
-		env: env{
+	a.server = rest.NewServer(rest.Config{
+		Env: rest.Env{
 			Backend: cfg.Backend, Directory: cfg.Directory, Level: cfg.Level, Serving: serving, Now: cfg.Now, Log: cfg.Log,
 			DeviceRate: func() Rate { return live().deviceRate() },
 		},
 		Tokens: cfg.Tokens, APIKeys: cfg.APIKeys, Devices: l.devices, Keys: l.keys, KeyRate: func() Rate { return live().ServerRate },
 		BodyMax: BodyMax, Concurrent: cfg.Concurrent, Metrics: cfg.Metrics.calls,
 	})
-	a.media = newMediaAPI(func() Media { return live().Media }, a.ownURL, cfg.Metrics.media)
-	a.accounts = &accountsAPI{
+	a.media = media.New(func() Media { return live().Media }, a.ownURL, cfg.Metrics.media)
+	a.accounts = &accounts.API{
 		Tokens: cfg.Tokens, Passwords: cfg.Passwords, Addresses: l.addresses, Users: l.users,
-		Mode: func() Mode { return live().Mode }, Invites: cfg.Invites, Registrar: cfg.Registrar, HoldPicture: a.media.holdPicture,
+		Mode: func() Mode { return live().Mode }, Invites: cfg.Invites, Registrar: cfg.Registrar, HoldPicture: a.media.HoldPicture,
 	}
-	a.messages = &messagesAPI{
+	a.messages = &messages.API{
 		Polls: make(chan struct{}, cfg.Waiting.polls()), Streams: cfg.Waiting.Streams, Metrics: cfg.Metrics.polls,
 		Tell: cfg.Tell, Typings: l.typings, Signals: l.signals,
 	}
-	a.groups = &groupsAPI{MaxMembers: func() int { return live().GroupMembers }, HoldPicture: a.media.holdPicture}
-	a.vault = &vaultAPI{Files: cfg.Media.Service, MaxBytes: func() int64 { return live().Media.VaultBytes }}
-	a.push = &pushAPI{Sender: cfg.Push}
+	a.groups = &groups.API{MaxMembers: func() int { return live().GroupMembers }, HoldPicture: a.media.HoldPicture}
+	a.vault = &vault.API{Files: cfg.Media.Service, MaxBytes: func() int64 { return live().Media.VaultBytes }}
+	a.push = &notifications.API{Sender: cfg.Push}
 	for pattern, h := range a.routes() {
-		a.server.handle(pattern, h)
+		a.server.Handle(pattern, h)
 	}
 	for pattern, h := range a.probes() {
-		a.server.handleProbe(pattern, h)
+		a.server.HandleProbe(pattern, h)
 	}
 	return a, nil
 }
 
 // routes collects the routes of every feature. docs/openapi.yaml must describe each.
-func (a *API) routes() routes {
-	all := routes{}
-	for _, feature := range []routes{
-		a.accounts.accountRoutes(), a.accounts.deviceRoutes(), a.accounts.profileRoutes(), a.accounts.serverUserRoutes(),
-		a.messages.messageRoutes(), a.messages.frameRoutes(), conversationRoutes(), serverMessageRoutes(),
-		a.groups.groupRoutes(), a.groups.serverGroupRoutes(),
-		a.media.mediaRoutes(), a.media.tusRoutes(),
-		contactRoutes(),
-		blockRoutes(),
-		statusRoutes(),
-		keyRoutes(),
-		a.vault.vaultRoutes(),
-		a.push.pushRoutes(),
+func (a *API) routes() rest.Routes {
+	all := rest.Routes{}
+	for _, feature := range []rest.Routes{
+		a.accounts.Routes(), a.accounts.DeviceRoutes(), a.accounts.ProfileRoutes(), a.accounts.ServerRoutes(),
+		a.messages.Routes(), a.messages.FrameRoutes(), messages.ConversationRoutes(), messages.ServerRoutes(),
+		a.groups.Routes(), a.groups.ServerRoutes(),
+		a.media.Routes(), a.media.TusRoutes(),
+		contacts.Routes(),
+		contacts.BlockRoutes(),
+		contacts.StatusRoutes(),
+		keys.Routes(),
+		a.vault.Routes(),
+		a.push.Routes(),
 		a.cfg.ICE.routes(),
 		{"GET /v1/nodes": a.nodes},
 	} {
@@ -102,13 +111,13 @@ func (a *API) routes() routes {
 
 // BodyMax is how many bytes a request's body may have, or admission.Streamed.
 func BodyMax(r *http.Request) int {
-	if isUpload(r) {
+	if media.IsUpload(r) {
 		return admission.Streamed
 	}
-	if r.Method == http.MethodPut && r.URL.Path == vaultPath {
+	if r.Method == http.MethodPut && r.URL.Path == vault.Path {
 		return limits.VaultBody
 	}
-	if r.Method == http.MethodPut && r.URL.Path == prekeysPath || r.Method == http.MethodPost && slices.Contains([]string{messagesPath, groupsPath, statusesPath, lookupPath, serverMessagesPath, serverGroupsPath}, r.URL.Path) {
+	if r.Method == http.MethodPut && r.URL.Path == keys.PrekeysPath || r.Method == http.MethodPost && slices.Contains([]string{messages.Path, groups.Path, contacts.StatusesPath, contacts.LookupPath, messages.ServerPath, groups.ServerPath}, r.URL.Path) {
 		return limits.Body
 	}
 	return limits.Form
@@ -120,5 +129,5 @@ func (a *API) Drain() { a.drain() }
 
 // ServeHTTP answers everything under /v1 but the WebSocket, and the probes.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	a.server.ServeHTTP(w, overrideMethod(r))
+	a.server.ServeHTTP(w, media.OverrideMethod(r))
 }

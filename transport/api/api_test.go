@@ -14,6 +14,7 @@ import (
 	"github.com/rookery-im/rookery/internal/strictjson"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+	"github.com/rookery-im/rookery/transport/api/rest"
 )
 
 // What each call asks of which actor, and what it replies.
@@ -211,7 +212,7 @@ func TestRefusals(t *testing.T) {
 		{"PUT", "/v1/messages", ``, nil, 405, "method PUT is not allowed here; use one of: GET, HEAD, POST"},
 	} {
 		out := w.do(c.method, c.path, c.body, c.headers...)
-		var p problem
+		var p rest.Problem
 		if err := json.Unmarshal(out.Body.Bytes(), &p); err != nil {
 			t.Errorf("%s %s: %v", c.method, c.path, err)
 		}
@@ -289,7 +290,7 @@ func TestNoAnswer(t *testing.T) {
 	} {
 		lose(c.lost)
 		out := w.do(c.method, c.path, c.body)
-		var p problem
+		var p rest.Problem
 		_ = json.Unmarshal(out.Body.Bytes(), &p)
 		if out.Code != 503 || p.Code != "unavailable" || p.Reason != c.reason || !p.Retryable || out.Header().Get("Retry-After") != "1" {
 			t.Errorf("%s lost: %d %s", c.lost, out.Code, out.Body)

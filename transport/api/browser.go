@@ -13,6 +13,7 @@ import (
 	"github.com/rs/cors"
 
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/transport/api/rest"
 	"github.com/rookery-im/rookery/transport/frames"
 )
 
@@ -59,7 +60,7 @@ func (a *API) withCORS(next http.Handler) http.Handler {
 		}
 		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("X-Content-Type-Options", "nosniff")
-		writeProblem(w, f, http.StatusForbidden)
+		rest.WriteProblem(w, f, http.StatusForbidden)
 	})
 	if len(a.cfg.Origins) == 0 { // the library would allow all
 		return h
@@ -83,7 +84,7 @@ func retryStreams(next http.Handler) http.Handler {
 func namesEventStream(h http.Header) bool {
 	for part := range strings.SplitSeq(strings.Join(h.Values("Accept"), ","), ",") {
 		if name, _, _ := mime.ParseMediaType(part); name == frames.MediaEventStream {
-			return accepts(http.Header{"Accept": {part}}, name)
+			return rest.Accepts(http.Header{"Accept": {part}}, name)
 		}
 	}
 	return false
@@ -108,12 +109,12 @@ func (w *retryWriter) Write(b []byte) (int, error) {
 	if !w.refused {
 		return w.ResponseWriter.Write(b)
 	}
-	var p problem
+	var p rest.Problem
 	if err := json.Unmarshal(b, &p); err != nil {
 		p.Detail = string(bytes.TrimSpace(b))
 	}
 	// A client keeps this delay for later reconnects and adds no jitter of its own.
-	wait := max(p.RetryAfterMs, retryMs) + rand.Uint32N(retryMs) //nolint:gosec // jitter
+	wait := max(p.RetryAfterMs, rest.RetryMs) + rand.Uint32N(rest.RetryMs) //nolint:gosec // jitter
 	event, err := frames.AppendClose([]byte("retry: "+strconv.Itoa(int(wait))+"\n"), closeTryLater, p.Detail)
 	if err != nil {
 		return 0, err

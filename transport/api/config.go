@@ -10,10 +10,34 @@ import (
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/api/accounts"
+	"github.com/rookery-im/rookery/transport/api/media"
+	"github.com/rookery-im/rookery/transport/api/messages"
+	"github.com/rookery-im/rookery/transport/api/rest"
 	"github.com/rookery-im/rookery/transport/auth"
 	"github.com/rookery-im/rookery/transport/directory"
 	"github.com/rookery-im/rookery/transport/push"
 )
+
+// These types of Config's fields are documented in the packages that use them.
+type (
+	Rate      = rest.Rate
+	Mode      = accounts.Mode
+	Registrar = accounts.Registrar
+	Media     = media.Config
+)
+
+// The modes of registration. Only Update sets Pending.
+const (
+	Open    = accounts.Open
+	Invite  = accounts.Invite
+	Closed  = accounts.Closed
+	Webhook = accounts.Webhook
+	Pending = accounts.Pending
+)
+
+// ErrInvite means that an invitation is unknown, used or expired.
+var ErrInvite = accounts.ErrInvite
 
 // Readiness backs GET /readyz. The error is shown to the client.
 type Readiness interface {
@@ -34,7 +58,7 @@ type Waiting struct {
 	// Polls is the most concurrent long polls. Default: limits.Parked.
 	Polls int
 	// Streams serves event streams. Nil turns them off.
-	Streams Streams
+	Streams messages.Streams
 }
 
 func (w Waiting) polls() int {
@@ -46,7 +70,7 @@ func (w Waiting) polls() int {
 
 // Config configures an API.
 type Config struct {
-	Backend   Backend
+	Backend   rest.Backend
 	Tokens    *auth.Tokens
 	Passwords *auth.Passwords
 	Ready     Readiness
@@ -57,7 +81,7 @@ type Config struct {
 	// are then created at first login.
 	Mode Mode
 	// Invites is needed in mode Invite.
-	Invites Invites
+	Invites accounts.Invites
 	// Registrar is needed in mode Webhook.
 	Registrar Registrar
 
@@ -81,7 +105,7 @@ type Config struct {
 	RequestsBurst     int
 	// APIKeys checks the keys of the server API; without it no key is valid. ServerRate is the rate
 	// of each key's requests; limits.ServerRate and limits.ServerBurst if zero.
-	APIKeys    APIKeys
+	APIKeys    rest.APIKeys
 	ServerRate Rate
 	// Typing and Signals are each device's rates of those; zero values are auth's defaults.
 	Typing, Signals Rate

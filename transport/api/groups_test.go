@@ -16,6 +16,8 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+	"github.com/rookery-im/rookery/transport/api/groups"
+	"github.com/rookery-im/rookery/transport/api/rest"
 )
 
 // newGroupWorld is a world at feature.Groups. Alice's account is 7, and everyone else's is 8.
@@ -90,7 +92,7 @@ func TestGroupCalls(t *testing.T) {
 	}
 	group := func(body string) string { return ask("g_1", `"group":{"account":"7",`+body+`}`) }
 	linked, reserve := ask("alice", `"getDevices":{}`), `"reserveGroup":{"group":"g_1"}`
-	hash := `"hash":"` + base64.StdEncoding.EncodeToString(hashCode("abc")) + `"`
+	hash := `"hash":"` + base64.StdEncoding.EncodeToString(groups.HashCode("abc")) + `"`
 	const view = `{"group":"g_1","name":"N","description":"","icon":"","type":"GROUP","whoMaySend":"EVERYONE","whoMayAdd":"ADMINS","memberCount":2,"order":"3","role":"OWNER"}`
 	for _, c := range []struct {
 		call, body string
@@ -142,7 +144,7 @@ func TestGroupCalls(t *testing.T) {
 // A group's actor trusts the API to have checked the level and the device.
 func TestGroupCallsCheckLevelAndDevice(t *testing.T) {
 	old, w := newWorld(t, nil), newGroupWorld(t, nil)
-	for route := range w.api.groups.groupRoutes() {
+	for route := range w.api.groups.Routes() {
 		method, path, _ := strings.Cut(strings.NewReplacer("{group}", "g_1", "{user}", "bob", "{code}", "c", "receipts", "receipts?order=1").Replace(route), " ")
 		body := ""
 		if strings.HasSuffix(path, "join") {
@@ -274,7 +276,7 @@ func TestCreateGroupIsChargedByItsMembers(t *testing.T) {
 		t.Fatalf("%s, after %d requests", out.Body, len(w.asked))
 	}
 	w.clock.now = w.clock.now.Add(time.Second)
-	var p problem
+	var p rest.Problem
 	out := w.do("POST", "/v1/groups", body)
 	if err := json.Unmarshal(out.Body.Bytes(), &p); err != nil || out.Code != 429 || w.askedFor("reserveGroup") > 1 {
 		t.Fatalf("a second later: %s, after %d requests", out.Body, len(w.asked))

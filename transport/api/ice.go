@@ -13,6 +13,7 @@ import (
 	"time"
 
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/api/rest"
 )
 
 // ICE names the STUN and TURN servers that clients use for calls.
@@ -54,14 +55,14 @@ type iceServer struct {
 	Credential string   `json:"credential,omitempty"`
 }
 
-func (ice ICE) routes() routes {
-	return routes{"GET /v1/ice": authenticated(ice.list)}
+func (ice ICE) routes() rest.Routes {
+	return rest.Routes{"GET /v1/ice": rest.Authenticated(ice.list)}
 }
 
 // list: GET /v1/ice.
-func (ice ICE) list(c *call) (reply, *nodepb.Fault) {
-	if _, f := c.linked(); f != nil {
-		return reply{}, f
+func (ice ICE) list(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	if _, f := c.Linked(); f != nil {
+		return rest.Reply{}, f
 	}
 	var stun, turn iceServer
 	for _, url := range ice.Servers {
@@ -76,10 +77,10 @@ func (ice ICE) list(c *call) (reply, *nodepb.Fault) {
 		servers = append(servers, stun)
 	}
 	if turn.URLs != nil {
-		turn.Username, turn.Credential = ice.credentials(c.caller.user, c.Now())
+		turn.Username, turn.Credential = ice.credentials(c.Caller.User, c.Now())
 		servers = append(servers, turn)
 	}
-	return object(http.StatusOK, struct {
+	return rest.Object(http.StatusOK, struct {
 		Servers []iceServer `json:"iceServers"`
 	}{servers})
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/netip"
 
+	"github.com/rookery-im/rookery/transport/api/rest"
 	"github.com/rookery-im/rookery/transport/auth"
 )
 
@@ -26,7 +27,7 @@ func (a *API) Update(change func(*Config)) {
 type limiters struct {
 	addresses                 *auth.Limiter[netip.Prefix]
 	users, keys               *auth.Limiter[string]
-	devices, typings, signals *auth.Limiter[caller]
+	devices, typings, signals *auth.Limiter[rest.Caller]
 }
 
 func newLimiters(c Config) (l limiters, err error) {
@@ -37,9 +38,9 @@ func newLimiters(c Config) (l limiters, err error) {
 	var errs [6]error
 	l.addresses, errs[0] = auth.NewLimiter[netip.Prefix](named("api_address", logins))
 	l.users, errs[1] = auth.NewLimiter[string](named("api_user", logins))
-	l.devices, errs[2] = auth.NewLimiter[caller](named("api_device", c.deviceRate()))
-	l.typings, errs[3] = auth.NewLimiter[caller](named("api_typing", c.Typing))
-	l.signals, errs[4] = auth.NewLimiter[caller](named("api_signals", c.Signals))
+	l.devices, errs[2] = auth.NewLimiter[rest.Caller](named("api_device", c.deviceRate()))
+	l.typings, errs[3] = auth.NewLimiter[rest.Caller](named("api_typing", c.Typing))
+	l.signals, errs[4] = auth.NewLimiter[rest.Caller](named("api_signals", c.Signals))
 	l.keys, errs[5] = auth.NewLimiter[string](named("api_key", c.ServerRate))
 	return l, errors.Join(errs[:]...)
 }

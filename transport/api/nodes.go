@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/api/rest"
 )
 
 // ownURL is where the client of a request reaches this node's WebSocket.
@@ -18,8 +19,8 @@ func (a *API) ownURL(r *http.Request) string {
 }
 
 // nodes: GET /v1/nodes, where to connect.
-func (a *API) nodes(c *call) (reply, *nodepb.Fault) {
-	at := a.ownURL(c.r)
+func (a *API) nodes(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	at := a.ownURL(c.R)
 	nodes := []Place{{Node: a.cfg.Node}}
 	if a.cfg.Nodes != nil {
 		nodes = a.cfg.Nodes()
@@ -29,7 +30,7 @@ func (a *API) nodes(c *call) (reply, *nodepb.Fault) {
 			nodes[i].URL = at
 		}
 	}
-	return object(http.StatusOK, struct {
+	return rest.Object(http.StatusOK, struct {
 		Nodes []Place `json:"nodes"`
 	}{nodes})
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/getkin/kin-openapi/openapi3"
+
+	"github.com/rookery-im/rookery/transport/api/media"
 )
 
 // elsewhere are the paths of the document that are served beside this package.
@@ -62,7 +64,7 @@ func TestOpenAPIHasEveryRoute(t *testing.T) {
 			described = append(described, method+" "+path)
 		}
 	}
-	a := newWorld(t, func(c *Config) { c.Media.Service = struct{ MediaService }{} }).api // without one it has no media routes
+	a := newWorld(t, func(c *Config) { c.Media.Service = struct{ media.Service }{} }).api // without one it has no media routes
 	served := slices.Concat(slices.Collect(maps.Keys(a.routes())), slices.Collect(maps.Keys(a.probes())), elsewhere)
 	slices.Sort(described)
 	slices.Sort(served)

@@ -1,0 +1,180 @@
+package accounts
+
+import (
+	"cmp"
+	"errors"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/api/rest"
+	"github.com/rookery-im/rookery/transport/auth"
+)
+
+func (a *API) DeviceRoutes() rest.Routes {
+	return rest.Routes{
+		"POST /v1/devices":        a.login,
+		"POST /v1/tokens":         a.token,
+		"GET /v1/devices":         rest.Authenticated(listDevices),
+		"DELETE /v1/devices/{id}": rest.Authenticated(unlinkDevice),
+	}
+}
+
+// tokenReply issues a token for a device. The secret is that of a new refresh token, or empty.
+func (a *API) tokenReply(c *rest.Call, user string, device uint32, secret ident.RefreshSecret) (rest.Reply, *nodepb.Fault) {
+	token, expires, err := a.Tokens.Issue(user, device)
+	switch {
+	case errors.Is(err, auth.ErrNoKey):
+		return rest.Reply{}, fault.New(fault.Unavailable, "", "there is no key to sign tokens with yet")
+	case err != nil:
+		c.Log.Error("token could not be issued", "err", err)
+		return rest.Reply{}, fault.New(fault.Internal, "", "the token could not be signed")
+	}
+	return rest.Object(http.StatusCreated, struct {
+		User      string    `json:"user"`
+		Device    uint32    `json:"device"`
+		Token     string    `json:"token"`
+		ExpiresAt time.Time `json:"expiresAt"`
+		Refresh   string    `json:"refreshToken,omitempty"`
+	}{user, device, token, expires, secret.Token(user, device)})
+}
+
+// login: POST /v1/devices, by password or by a token of the external issuer.
+func (a *API) login(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	if err := a.Tokens.Ready(); err != nil { // or the device would be linked without a token
+		return rest.Reply{}, fault.New(fault.Unavailable, "", "%v", err)
+	}
+	if f := a.limitAddress(c); f != nil {
+		return rest.Reply{}, f
+	}
+	var user, password, name string
+	var backlog, encrypted, replace bool
+	if f := c.Read(rest.Fields{"user": &user, "password": &password, "deviceName": &name, "backlog": &backlog, "encryptedBacklog": &encrypted, "replaceOldest": &replace}); f != nil {
+		return rest.Reply{}, f
+	}
+	if f := cmp.Or(rest.AtMost("deviceName", name, limits.DeviceName), requireOption(c, "backlog", backlog), requireOption(c, "replaceOldest", replace)); f != nil {
+		return rest.Reply{}, f
+	}
+	var hash string
+	var f *nodepb.Fault
+	if a.Tokens.External() {
+		user, hash, f = a.issuerLogin(c, user, password)
+	} else {
+		user, hash, f = a.verify(c, user, password)
+	}
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	return a.link(c, user, &nodepb.LinkDevice{Name: name, Password: hash, Backlog: backlog, EncryptedBacklog: encrypted, ReplaceOldest: replace})
+}
+
+// link links a device, and answers with its tokens.
+func (a *API) link(c *rest.Call, user string, m *nodepb.LinkDevice) (rest.Reply, *nodepb.Fault) {
+	var secret ident.RefreshSecret
+	if c.Level() >= feature.Accounts {
+		secret = ident.NewRefreshSecret()
+	}
+	m.RefreshHash = secret.Hash()
+	linked, f := rest.AskFor(c, rest.Writes, &nodepb.Ask{User: user, Body: &nodepb.Ask_LinkDevice{LinkDevice: m}}, (*nodepb.Answer).GetLinked)
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	return a.tokenReply(c, user, linked.GetDevice(), secret)
+}
+
+// token: POST /v1/tokens, by the old one, or where there is a body by refresh token, by
+// password or by a token of the external issuer.
+func (a *API) token(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	if c.R.ContentLength == 0 {
+		return a.renew(c)
+	}
+	var user, password, refreshToken string
+	var device uint32
+	f := c.Read(rest.Fields{"user": &user, "password": &password, "device": &device, "refreshToken": &refreshToken})
+	empty := user == "" && password == "" && device == 0
+	switch {
+	case f != nil || !empty:
+	case refreshToken != "":
+		return a.refresh(c, refreshToken)
+	default: // {} counts as no body
+		return a.renew(c)
+	}
+	if f := cmp.Or(a.limitAddress(c), f); f != nil {
+		return rest.Reply{}, f
+	}
+	switch {
+	case refreshToken != "":
+		f = rest.Invalid("refreshToken", "must be the only field")
+	case device == 0:
+		f = rest.Invalid("device", "must be given")
+	case a.Tokens.External():
+		user, f = a.issuerUser(c, user, password)
+	default:
+		user, _, f = a.verify(c, user, password)
+	}
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	c.Caller = rest.Caller{User: user, Device: device}
+	if _, f := c.Linked(); f != nil {
+		return rest.Reply{}, f
+	}
+	return a.tokenReply(c, user, device, addRefresh(c))
+}
+
+// renew gives a token for one that is still valid.
+func (a *API) renew(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	if f := c.Authenticate(rest.ChangeWeight); f != nil {
+		return rest.Reply{}, f
+	}
+	if _, f := c.Linked(); f != nil {
+		return rest.Reply{}, f
+	}
+	return a.tokenReply(c, c.Caller.User, c.Caller.Device, "")
+}
+
+// listDevices: GET /v1/devices.
+func listDevices(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	list, f := c.Linked()
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	type device struct {
+		Device   uint32    `json:"device"`
+		Name     string    `json:"name,omitempty"`
+		LinkedAt time.Time `json:"linkedAt"`
+		Current  bool      `json:"current,omitempty"`
+	}
+	devices := make([]device, len(list.GetDevices()))
+	for i, d := range list.GetDevices() {
+		devices[i] = device{Device: d.GetDevice(), Name: d.GetName(), LinkedAt: rest.FromMillis(d.GetLinked()), Current: d.GetDevice() == c.Caller.Device}
+	}
+	return rest.Object(http.StatusOK, struct {
+		Devices []device `json:"devices"`
+	}{devices})
+}
+
+// pathDevice reads a device id from the path.
+func pathDevice(c *rest.Call, name string) (uint32, *nodepb.Fault) {
+	id, err := strconv.ParseUint(c.R.PathValue(name), 10, 32)
+	if err != nil || id == 0 {
+		return 0, rest.Invalid(name, "must be a device id, from 1")
+	}
+	return uint32(id), nil
+}
+
+// unlinkDevice: DELETE /v1/devices/{id}.
+func unlinkDevice(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	id, f := pathDevice(c, "id")
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	q := c.OwnRequest()
+	q.Body = &nodepb.Ask_UnlinkDevice{UnlinkDevice: &nodepb.UnlinkDevice{Device: id}}
+	return c.Confirm(q)
+}

@@ -1,0 +1,95 @@
+package accounts
+
+import (
+	"cmp"
+	"net/http"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+	"github.com/rookery-im/rookery/transport/api/rest"
+)
+
+func (a *API) ProfileRoutes() rest.Routes {
+	return rest.Routes{
+		"GET /v1/users/{id}":   rest.Authenticated(profile),
+		"PATCH /v1/users/{id}": rest.AuthenticatedChange(a.patchProfile),
+	}
+}
+
+// profileView is a profile as its reader may see it.
+type profileView struct {
+	User     string       `json:"user"`
+	Name     string       `json:"name,omitempty"`
+	Picture  string       `json:"picture,omitempty"`
+	About    string       `json:"about,omitempty"`
+	Online   bool         `json:"online,omitempty"`
+	LastSeen *time.Time   `json:"lastSeen,omitempty"`
+	Privacy  *privacyView `json:"privacy,omitempty"` // one's own only
+}
+
+type privacyView struct {
+	LastSeen string `json:"lastSeen"`
+}
+
+// profile: GET /v1/users/{id}.
+func profile(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	user, f := c.PathUser("id")
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	// Any linked device may read a profile, so check the caller's device first.
+	if _, f := c.Linked(); f != nil {
+		return rest.Reply{}, f
+	}
+	return showProfile(c, rest.Reads, user, &nodepb.Ask{
+		User: user, Asker: c.Caller.User, Device: c.Caller.Device, Body: &nodepb.Ask_GetProfile{GetProfile: &nodepb.GetProfile{}},
+	})
+}
+
+func showProfile(c *rest.Call, e rest.Effect, user string, q *nodepb.Ask) (rest.Reply, *nodepb.Fault) {
+	v, f := rest.AskFor(c, e, q, (*nodepb.Answer).GetProfile)
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	p := v.GetProfile()
+	out := profileView{User: user, Name: p.GetName(), Picture: p.GetPicture(), About: p.GetAbout(), Online: v.GetOnline()}
+	if v.GetLastSeen() != 0 && !v.GetOnline() {
+		seen := rest.FromMillis(v.GetLastSeen())
+		out.LastSeen = &seen
+	}
+	if user == c.Caller.User {
+		out.Privacy = &privacyView{LastSeen: p.GetLastSeen().String()}
+	}
+	return rest.Object(http.StatusOK, out)
+}
+
+// patchProfile: PATCH /v1/users/{id}; what is left out stays.
+func (a *API) patchProfile(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	if f := c.RequireSelf(); f != nil {
+		return rest.Reply{}, f
+	}
+	var patch nodepb.PatchProfile
+	var seen *string
+	if f := c.Read(rest.Fields{"name": &patch.Name, "picture": &patch.Picture, "about": &patch.About, "privacy": rest.Fields{"lastSeen": &seen}}); f != nil {
+		return rest.Reply{}, f
+	}
+	if f := cmp.Or(
+		rest.AtMost("name", patch.GetName(), limits.Name),
+		rest.AtMost("picture", patch.GetPicture(), limits.Picture),
+		rest.AtMost("about", patch.GetAbout(), limits.About),
+	); f != nil {
+		return rest.Reply{}, f
+	}
+	var f *nodepb.Fault
+	if patch.LastSeen, f = rest.Enum[storepb.Profile_Privacy]("privacy.lastSeen", seen); f != nil {
+		return rest.Reply{}, f
+	}
+	if f := a.HoldPicture(c, "picture", patch.GetPicture(), c.Caller.User); f != nil {
+		return rest.Reply{}, f
+	}
+	q := c.OwnRequest()
+	q.Body = &nodepb.Ask_PatchProfile{PatchProfile: &patch}
+	return showProfile(c, rest.Writes, c.Caller.User, q)
+}

@@ -1,0 +1,69 @@
+package accounts
+
+import (
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/ident"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/api/rest"
+)
+
+// refresh gives a token for a refresh token. Only failures count against the address, so
+// that the devices behind one address can all come back at once.
+func (a *API) refresh(c *rest.Call, token string) (rest.Reply, *nodepb.Fault) {
+	f := checkRefresh(c, token)
+	if rest.HasCode(f, fault.Unauthenticated) {
+		if limit := a.limitAddress(c); limit != nil {
+			f = limit
+		}
+	}
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	if f := c.LimitDevice(rest.ChangeWeight); f != nil {
+		return rest.Reply{}, f
+	}
+	return a.tokenReply(c, c.Caller.User, c.Caller.Device, "")
+}
+
+// checkRefresh makes the device of a valid refresh token the caller.
+func checkRefresh(c *rest.Call, token string) *nodepb.Fault {
+	if f := c.Level().Require(feature.Accounts, "refreshToken"); f != nil {
+		return f
+	}
+	user, device, secret, err := ident.ParseRefreshToken(token)
+	if err != nil {
+		return fault.New(fault.Unauthenticated, "", "refreshToken: %v", err)
+	}
+	_, f := rest.AskFor(c, rest.Reads, &nodepb.Ask{User: user, Body: &nodepb.Ask_CheckRefresh{
+		CheckRefresh: &nodepb.CheckRefresh{Device: device, Hash: secret.Hash()},
+	}}, (*nodepb.Answer).GetDone)
+	if f != nil {
+		return f
+	}
+	c.Caller = rest.Caller{User: user, Device: device}
+	return nil
+}
+
+// addRefresh gives the caller a refresh token if it was linked without one. Otherwise, and
+// on any failure, it returns none: the caller has asked only for a token.
+func addRefresh(c *rest.Call) ident.RefreshSecret {
+	if c.Level() < feature.Accounts {
+		return ""
+	}
+	secret, q := ident.NewRefreshSecret(), c.OwnRequest()
+	q.Body = &nodepb.Ask_AddRefresh{AddRefresh: &nodepb.AddRefresh{Hash: secret.Hash()}}
+	if _, f := c.Confirm(q); f != nil {
+		return ""
+	}
+	return secret
+}
+
+// requireOption refuses an option that is set while the cluster is not ready for it. An
+// actor on an older node would ignore the option.
+func requireOption(c *rest.Call, name string, set bool) *nodepb.Fault {
+	if !set {
+		return nil
+	}
+	return c.Level().Require(feature.Accounts, name)
+}

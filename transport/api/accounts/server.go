@@ -1,0 +1,214 @@
+package accounts
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+	"github.com/rookery-im/rookery/transport/admin"
+	"github.com/rookery-im/rookery/transport/api/rest"
+)
+
+func (a *API) ServerRoutes() rest.Routes {
+	const users = rest.ServerPath + "/users"
+	const user, device = users + "/{id}", users + "/{id}/devices/{device}"
+	return rest.WithAPIKey(rest.Routes{
+		"GET " + users:               listUsers,
+		"PUT " + user:                forUser(a.putUser),
+		"GET " + user:                forUser(getUser),
+		"DELETE " + user:             forUser(manages(&nodepb.ManageUser{Body: &nodepb.ManageUser_Delete{Delete: true}})),
+		"PUT " + user + "/ban":       forUser(manages(&nodepb.ManageUser{Body: &nodepb.ManageUser_Banned{Banned: true}})),
+		"DELETE " + user + "/ban":    forUser(manages(&nodepb.ManageUser{Body: &nodepb.ManageUser_Banned{}})),
+		"POST " + user + "/devices":  forUser(a.linkFor),
+		"POST " + device + "/tokens": forUser(a.tokenFor),
+		"DELETE " + device:           forUser(unlinkFor),
+	})
+}
+
+// forUser makes the user in the path the caller.
+func forUser(h rest.Handler) rest.Handler {
+	return func(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+		user, f := c.PathUser("id")
+		if f == nil {
+			f = c.ActAs("id", user)
+		}
+		if f != nil {
+			return rest.Reply{}, f
+		}
+		return h(c)
+	}
+}
+
+// operatorRequest is a request of the admin API, to the caller's actor.
+func operatorRequest(c *rest.Call, m *nodepb.ManageUser) *nodepb.Ask {
+	return &nodepb.Ask{User: c.Caller.User, Body: &nodepb.Ask_ManageUser{ManageUser: m}}
+}
+
+// manages returns a handler that sends a fixed request.
+func manages(m *nodepb.ManageUser) rest.Handler {
+	return func(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+		out, f := c.Confirm(operatorRequest(c, m))
+		return out, c.AboutCaller(f)
+	}
+}
+
+// listUsers: GET /v1/server/users.
+func listUsers(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	after, limit := "", uint32(rest.ListDefault)
+	if f := rest.ReadQuery(c.R.URL, rest.Parameters{"after": rest.IDParameter(&after, ident.CheckUser), "limit": rest.LimitParameter(&limit, admin.UserPageMax)}); f != nil {
+		return rest.Reply{}, f
+	}
+	if f := c.Charge(int(limit) / rest.AsksPerToken); f != nil {
+		return rest.Reply{}, f
+	}
+	users, end, f := c.Directory.List(c.Context(), after, int(limit))
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	return rest.Object(http.StatusOK, admin.NewUserPage(after, users, end))
+}
+
+// getUser: GET /v1/server/users/{id}.
+func getUser(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	answer, f := c.Ask(rest.Reads, operatorRequest(c, &nodepb.ManageUser{Body: &nodepb.ManageUser_Inspect{Inspect: true}}))
+	if f != nil {
+		return rest.Reply{}, c.AboutCaller(f)
+	}
+	return rest.Object(http.StatusOK, admin.NewUserDetails(answer.GetUserDetails()))
+}
+
+// putUser: PUT /v1/server/users/{id}. It ignores the registration mode.
+func (a *API) putUser(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	name, hash, f := a.readUser(c)
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	created, f := a.createUser(c, name, hash)
+	status := http.StatusCreated
+	if f == nil && !created {
+		status, f = http.StatusOK, updateUser(c, name, hash)
+	}
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	return rest.Object(status, struct {
+		User string `json:"user"`
+	}{c.Caller.User})
+}
+
+// readUser returns the name, or nil, and the hash of the password, or "".
+func (a *API) readUser(c *rest.Call) (name *string, hash string, f *nodepb.Fault) {
+	var password *string
+	if f := c.Read(rest.Fields{"name": &name, "password": &password}); f != nil {
+		return nil, "", f
+	}
+	if name != nil {
+		f = rest.AtMost("name", *name, limits.Name)
+	}
+	if f != nil || password == nil {
+		return name, "", f
+	}
+	if a.Tokens.External() {
+		return nil, "", issuerOnly("password")
+	}
+	if f := newPassword("password", *password); f != nil {
+		return nil, "", f
+	}
+	ctx, cancel := c.PreparationContext()
+	defer cancel()
+	hash, err := a.Passwords.HashForOperator(ctx, *password)
+	if err != nil {
+		return nil, "", passwordFault(c, err)
+	}
+	return name, hash, nil
+}
+
+// createUser creates the caller's account unless it exists.
+func (a *API) createUser(c *rest.Call, name *string, hash string) (created bool, f *nodepb.Fault) {
+	user := c.Caller.User
+	if _, exists, f := credentials(c, user); exists || f != nil {
+		return false, f
+	}
+	if err := ident.CheckNewUser(user); err != nil {
+		return false, rest.Invalid("id", err.Error())
+	}
+	names := c.Directory
+	if a.Tokens.External() {
+		names = nil // an issuer's ids may differ only in case
+	}
+	q, f := names.Registration(c.Context(), user, *cmp.Or(name, new(string)), hash)
+	if f != nil {
+		return false, f
+	}
+	if _, f = c.Confirm(q); rest.HasCode(f, fault.AlreadyExists) {
+		if _, exists, f := credentials(c, user); exists || f != nil { // a concurrent call has created it
+			return false, f
+		}
+	}
+	return f == nil, f
+}
+
+// updateUser sets the name and the password, if they are given.
+func updateUser(c *rest.Call, name *string, hash string) (f *nodepb.Fault) {
+	if name != nil {
+		q := c.OwnRequest()
+		q.Body = &nodepb.Ask_PatchProfile{PatchProfile: &nodepb.PatchProfile{Name: name}}
+		_, f = c.Ask(rest.Writes, q)
+	}
+	if f == nil && hash != "" {
+		_, f = c.Confirm(operatorRequest(c, &nodepb.ManageUser{Body: &nodepb.ManageUser_Password{Password: hash}}))
+	}
+	if rest.HasCode(f, fault.NotFound) {
+		return fault.New(fault.Unavailable, "", "id: the account has just been deleted; try again")
+	}
+	return f
+}
+
+// linkFor: POST /v1/server/users/{id}/devices.
+func (a *API) linkFor(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	if err := a.Tokens.Ready(); err != nil { // or the device would be linked without a token
+		return rest.Reply{}, fault.New(fault.Unavailable, "", "%v", err)
+	}
+	m := &nodepb.LinkDevice{}
+	f := c.Read(rest.Fields{"deviceName": &m.Name, "backlog": &m.Backlog, "encryptedBacklog": &m.EncryptedBacklog, "replaceOldest": &m.ReplaceOldest})
+	if f = cmp.Or(f, rest.AtMost("deviceName", m.GetName(), limits.DeviceName)); f != nil {
+		return rest.Reply{}, f
+	}
+	hash, exists, f := credentials(c, c.Caller.User)
+	if !exists {
+		return rest.Reply{}, cmp.Or(f, rest.NoSuchUser("id"))
+	}
+	m.Password = hash
+	out, f := a.link(c, c.Caller.User, m)
+	return out, c.AboutCaller(f)
+}
+
+// tokenFor: POST /v1/server/users/{id}/devices/{device}/tokens.
+func (a *API) tokenFor(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	device, f := pathDevice(c, "device")
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	list, f := c.Linked()
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	if !slices.ContainsFunc(list.GetDevices(), func(d *storepb.DeviceRow) bool { return d.GetDevice() == device }) {
+		return rest.Reply{}, fault.New(fault.NotFound, "", "device: there is no such device")
+	}
+	return a.tokenReply(c, c.Caller.User, device, "")
+}
+
+// unlinkFor: DELETE /v1/server/users/{id}/devices/{device}.
+func unlinkFor(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	device, f := pathDevice(c, "device")
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	return c.Confirm(operatorRequest(c, &nodepb.ManageUser{Body: &nodepb.ManageUser_Unlink{Unlink: device}}))
+}

@@ -1,0 +1,148 @@
+// Package contacts serves a user's contacts, blocks and status posts, and the lookup of users.
+package contacts
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+	"github.com/rookery-im/rookery/transport/api/rest"
+)
+
+const LookupPath = "/v1/contacts/lookup"
+
+func Routes() rest.Routes {
+	gate := rest.FromLevel(feature.Media, "the contact list")
+	return rest.Routes{
+		"GET /v1/contacts":           rest.Authenticated(gate(listContacts)),
+		"PUT /v1/contacts/{user}":    rest.Authenticated(gate(setContact(true))), // not a rare change: clients import address books
+		"DELETE /v1/contacts/{user}": rest.Authenticated(gate(setContact(false))),
+		"POST " + LookupPath:         rest.Authenticated(rest.FromLevel(feature.Media, "the lookup of users")(lookup)),
+	}
+}
+
+// setContact answers alike whether or not the user exists.
+func setContact(listed bool) rest.Handler {
+	return func(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+		user, f := c.PathUser("user")
+		if f != nil {
+			return rest.Reply{}, f
+		}
+		m := &nodepb.SetContact{User: user, Listed: listed}
+		if listed {
+			if m.Generation, f = c.Directory.Generation(c.Context(), user); f != nil {
+				return rest.Reply{}, f
+			}
+		}
+		q := c.OwnRequest()
+		q.Body = &nodepb.Ask_SetContact{SetContact: m}
+		return c.Confirm(q)
+	}
+}
+
+func ownContacts(c *rest.Call, list *nodepb.ListContacts) (*nodepb.ContactList, *nodepb.Fault) {
+	q := c.OwnRequest()
+	q.Body = &nodepb.Ask_ListContacts{ListContacts: list}
+	return rest.AskFor(c, rest.Reads, q, (*nodepb.Answer).GetContacts)
+}
+
+// listContacts: GET /v1/contacts.
+func listContacts(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	after, limit, f := userPageQuery(c)
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	page, f := ownContacts(c, &nodepb.ListContacts{After: after, Limit: limit})
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	return userPage(c, "contacts", after, page)
+}
+
+// userPage answers with a page of ids under a name.
+func userPage(c *rest.Call, name, after string, page *nodepb.ContactList) (rest.Reply, *nodepb.Fault) {
+	users, next, f := withoutDeleted(c, after, page.GetContacts())
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	return rest.Object(http.StatusOK, map[string]any{name: users, "next": next, "end": page.GetEnd()})
+}
+
+// owner is one owner of a user name.
+type owner interface {
+	GetUser() string
+	GetGeneration() uint32
+}
+
+// withoutDeleted returns the ids in a page, and the cursor after it. It leaves out deleted
+// accounts, because their ids would stand for the next owners.
+func withoutDeleted[O owner](c *rest.Call, after string, page []O) (users []string, next string, f *nodepb.Fault) {
+	if len(page) > 0 {
+		after = page[len(page)-1].GetUser()
+	}
+	users = make([]string, len(page))
+	f = c.ForEach(len(page), func(i int) *nodepb.Fault {
+		generation, f := c.Directory.Generation(c.Context(), page[i].GetUser())
+		if generation <= page[i].GetGeneration() {
+			users[i] = page[i].GetUser()
+		}
+		return f
+	})
+	return withoutEmpty(users), after, f
+}
+
+func withoutEmpty(ids []string) []string {
+	return slices.DeleteFunc(ids, func(id string) bool { return id == "" })
+}
+
+// lookup: POST /v1/contacts/lookup. No id is looked at until the caller's actor has durably
+// counted all of them. The device's rate limit comes first, so that its refusal costs no ids.
+func lookup(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	var given []string
+	if f := c.Read(rest.Fields{"users": &given}); f != nil {
+		return rest.Reply{}, f
+	}
+	users, f := rest.DistinctUsers("users", given, limits.LookupIDs)
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	if f := c.Charge(len(users) / rest.AsksPerToken); f != nil {
+		return rest.Reply{}, f
+	}
+	q := c.OwnRequest()
+	q.Body = &nodepb.Ask_ChargeLookup{ChargeLookup: &nodepb.ChargeLookup{Ids: uint32(len(users))}}
+	if _, f := c.Confirm(q); f != nil {
+		return rest.Reply{}, f
+	}
+	if f := c.InParallel(len(users), func(i int) *nodepb.Fault {
+		answer, f := c.Ask(rest.Reads, &nodepb.Ask{User: users[i], Body: &nodepb.Ask_GetName{GetName: &nodepb.GetName{}}})
+		if !answer.GetNameInfo().GetExists() {
+			users[i] = ""
+		}
+		return f
+	}); f != nil {
+		return rest.Reply{}, f
+	}
+	return rest.Object(http.StatusOK, map[string]any{"users": withoutEmpty(users)})
+}
+
+// owners returns the present owners of names, or else the next ones.
+func owners(c *rest.Call, users []string) ([]*storepb.Contact, *nodepb.Fault) {
+	owners := make([]*storepb.Contact, len(users))
+	return owners, c.ForEach(len(users), func(i int) *nodepb.Fault {
+		generation, f := c.Directory.Generation(c.Context(), users[i])
+		owners[i] = &storepb.Contact{User: users[i], Generation: generation}
+		return f
+	})
+}
+
+// userPageQuery reads the query of a list that is ordered by user id.
+func userPageQuery(c *rest.Call) (after string, limit uint32, f *nodepb.Fault) {
+	limit = rest.ListDefault
+	f = rest.ReadQuery(c.R.URL, rest.Parameters{"after": rest.IDParameter(&after, ident.CheckUser), "limit": rest.LimitParameter(&limit, limits.PageEntries)})
+	return after, limit, f
+}

@@ -1,0 +1,159 @@
+package messages
+
+import (
+	"cmp"
+	"math"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/api/rest"
+	"github.com/rookery-im/rookery/transport/frames"
+)
+
+// conversationsWeight is the cost, in the device's rate limit, of each part that a list reads.
+const conversationsWeight = 4
+
+func ConversationRoutes() rest.Routes {
+	gate := rest.FromLevel(feature.Jobs, "the conversation list")
+	return rest.Routes{
+		"GET /v1/conversations":                        rest.AuthenticatedAt(conversationsWeight, gate(listConversations)),
+		"PUT /v1/conversations/{conversation}/mute":    rest.AuthenticatedChange(gate(setMute(true))),
+		"DELETE /v1/conversations/{conversation}/mute": rest.AuthenticatedChange(gate(setMute(false))),
+	}
+}
+
+type conversationJSON struct {
+	Conversation map[string]string `json:"conversation"`
+	Time         uint64            `json:"time,string"`
+	Order        uint64            `json:"order,string"`
+	Unread       uint32            `json:"unread"`
+	Muted        bool              `json:"muted"`
+	MutedUntil   time.Time         `json:"mutedUntil,omitzero"`
+}
+
+func conversationOf(s *nodepb.ConversationSummary) conversationJSON {
+	kind := "user"
+	if frames.IsGroup(s.GetPeer()) {
+		kind = "group"
+	}
+	out := conversationJSON{
+		Conversation: map[string]string{kind: s.GetPeer()}, Time: s.GetTime(), Order: s.GetOrder(),
+		Unread: uint32(min(s.GetUnread(), math.MaxInt32)), Muted: s.GetMuted(),
+	}
+	if s.GetMutedUntil() != 0 {
+		out.MutedUntil = rest.FromMillis(s.GetMutedUntil())
+	}
+	return out
+}
+
+func newestFirst(a, b *nodepb.ConversationSummary) int {
+	return cmp.Or(cmp.Compare(b.GetTime(), a.GetTime()), cmp.Compare(a.GetPeer(), b.GetPeer()))
+}
+
+// listConversations: GET /v1/conversations. A page is named by the time and the peer of the
+// conversation before it, so it stays valid when other conversations move.
+func listConversations(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	var after *nodepb.ConversationSummary
+	next, limit := "", uint32(rest.ListDefault)
+	if f := rest.ReadQuery(c.R.URL, rest.Parameters{"limit": rest.LimitParameter(&limit, limits.PageEntries), "after": func(name, value string) *nodepb.Fault {
+		if next = rest.RestorePlus(value); next == "" {
+			return nil
+		}
+		number, peer, _ := strings.Cut(next, "-")
+		at, err := strconv.ParseUint(number, 10, 64)
+		if err != nil || checkPeer(peer) != nil {
+			return rest.Invalid(name, "must be the next of an earlier page")
+		}
+		after = &nodepb.ConversationSummary{Peer: peer, Time: at}
+		return nil
+	}}); f != nil {
+		return rest.Reply{}, f
+	}
+	all, f := readConversations(c)
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	all = slices.DeleteFunc(all, func(s *nodepb.ConversationSummary) bool { return after != nil && newestFirst(s, after) <= 0 })
+	slices.SortFunc(all, newestFirst)
+	page := []conversationJSON{}
+	for _, s := range all[:min(len(all), int(limit))] {
+		page, next = append(page, conversationOf(s)), strconv.FormatUint(s.GetTime(), 10)+"-"+s.GetPeer()
+	}
+	return rest.Object(http.StatusOK, map[string]any{"conversations": page, "next": next, "end": len(page) == len(all)})
+}
+
+// readConversations reads all of the caller's conversations. No row is keyed by time, since
+// each message would have to move it. The actor gives them in parts, so that a long list does
+// not hold up its event loop.
+func readConversations(c *rest.Call) (all []*nodepb.ConversationSummary, f *nodepb.Fault) {
+	after := ""
+	for parts := 1; parts <= limits.Conversations/limits.ConversationsPart; parts++ {
+		if weight := parts * conversationsWeight; parts > 1 && weight <= c.DeviceRate().Burst {
+			if f := c.Charge(conversationsWeight); f != nil {
+				// The next attempt pays for the earlier parts again, and should get further.
+				f.RetryAfterMs += uint32(float64(2*weight) / c.DeviceRate().PerSecond * 1000)
+				return nil, f
+			}
+		}
+		q := c.OwnRequest()
+		q.Body = &nodepb.Ask_ListConversations{ListConversations: &nodepb.ListConversations{After: after}}
+		part, f := rest.AskFor(c, rest.Reads, q, (*nodepb.Answer).GetConversations)
+		if f != nil {
+			return nil, f
+		}
+		if all, after = append(all, part.GetConversations()...), part.GetNext(); part.GetEnd() {
+			break
+		}
+	}
+	return all, nil
+}
+
+func checkPeer(id string) error {
+	if frames.IsGroup(id) {
+		return ident.CheckGroup(id)
+	}
+	return ident.CheckUser(id)
+}
+
+// setMute answers alike whether or not a user exists.
+func setMute(muted bool) rest.Handler {
+	return func(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+		m := &nodepb.SetMute{Peer: c.R.PathValue("conversation"), Muted: muted}
+		if err := checkPeer(m.GetPeer()); err != nil {
+			return rest.Reply{}, rest.Invalid("conversation", err.Error())
+		}
+		var f *nodepb.Fault
+		if muted {
+			if m.Until, f = muteEnd(c); f == nil && !frames.IsGroup(m.GetPeer()) {
+				m.Generation, f = c.Directory.Generation(c.Context(), m.GetPeer())
+			}
+		}
+		if f != nil {
+			return rest.Reply{}, f
+		}
+		q := c.OwnRequest()
+		q.Body = &nodepb.Ask_SetMute{SetMute: m}
+		return c.Confirm(q)
+	}
+}
+
+// muteEnd reads the body's until in Unix milliseconds, or 0 if it has none. The actor refuses
+// a time that has passed.
+func muteEnd(c *rest.Call) (uint64, *nodepb.Fault) {
+	var text *string
+	if f := c.Read(rest.Fields{"until": &text}); f != nil || text == nil {
+		return 0, f
+	}
+	until, err := time.Parse(time.RFC3339, strings.ToUpper(*text))
+	if err != nil || until.UTC().Year() > 9999 {
+		return 0, rest.Invalid("until", `must be a time with a zone, such as "2031-05-04T08:00:00Z"`)
+	}
+	return uint64(max(1, until.UnixMilli())), nil
+}

@@ -1,0 +1,144 @@
+package messages
+
+import (
+	"net/http"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/limits"
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/api/rest"
+	"github.com/rookery-im/rookery/transport/auth"
+	"github.com/rookery-im/rookery/transport/frames"
+)
+
+// FrameRoutes are the frames read, typing and signalTo, for clients without a WebSocket.
+func (a *API) FrameRoutes() rest.Routes {
+	return rest.Routes{
+		"POST /v1/messages/read": rest.Authenticated(markRead),
+		"POST /v1/typing":        rest.Authenticated(a.typing),
+		"POST /v1/signals":       rest.Authenticated(a.signal),
+	}
+}
+
+// readFrame checks the feature level, and reads the body.
+func readFrame(c *rest.Call, into proto.Message) *nodepb.Fault {
+	if f := c.Level().Require(feature.Accounts, c.R.Pattern); f != nil {
+		return f
+	}
+	return readMessage(c, into)
+}
+
+// markRead: POST /v1/messages/read.
+func markRead(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	m := new(clientpb.Read)
+	if f := readFrame(c, m); f != nil {
+		return rest.Reply{}, f
+	}
+	peer, f := frames.Peer(m.GetConversation(), "", "conversation")
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	if m.GetOrder() == 0 {
+		return rest.Reply{}, rest.Invalid("order", "orders begin with 1")
+	}
+	q := c.OwnRequest()
+	q.Body = &nodepb.Ask_Read{Read: &nodepb.Read{Peer: peer, Order: m.GetOrder()}}
+	return c.Confirm(q)
+}
+
+// typing: POST /v1/typing.
+func (a *API) typing(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	m := new(clientpb.Typing)
+	if f := readFrame(c, m); f != nil {
+		return rest.Reply{}, f
+	}
+	peer, f := frames.Peer(m.GetConversation(), "", "conversation")
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	return a.tell(c, a.Typings, peer, func(from *nodepb.Origin, account uint64) nodepb.Input {
+		typing := &nodepb.Typing{Origin: from, On: m.GetOn()}
+		if frames.IsGroup(peer) {
+			typing.Account = account
+		}
+		return typing
+	})
+}
+
+// signal: POST /v1/signals.
+func (a *API) signal(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	m := new(clientpb.SignalTo)
+	if f := readFrame(c, m); f != nil {
+		return rest.Reply{}, f
+	}
+	if f := frames.RefuseGroup(m.GetTo(), "", "to"); f != nil {
+		return rest.Reply{}, f
+	}
+	peer, f := frames.Peer(m.GetTo(), "", "to")
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	if len(m.GetBytes()) > limits.Signal {
+		return rest.Reply{}, fault.New(fault.PayloadTooLarge, "", "bytes: %d bytes, at most %d", len(m.GetBytes()), limits.Signal)
+	}
+	if f := c.Level().Require(feature.Jobs, "wake"); f != nil && m.GetWake() {
+		return rest.Reply{}, f
+	}
+	return a.tell(c, a.Signals, peer, func(from *nodepb.Origin, _ uint64) nodepb.Input {
+		return &nodepb.Signal{Origin: from, Bytes: m.GetBytes(), Wake: m.GetWake()}
+	})
+}
+
+// tell applies a rate limit, checks that the caller is linked, and sends an input that has no
+// answer. The response is the same whoever gets it, so it reveals no block or presence.
+func (a *API) tell(c *rest.Call, rate *auth.Limiter[rest.Caller], to string, input func(from *nodepb.Origin, account uint64) nodepb.Input) (rest.Reply, *nodepb.Fault) {
+	if ok, wait := rate.Allow(c.Caller); !ok {
+		return rest.Reply{}, c.Throttle(wait, "too many of these requests from this device")
+	}
+	devices, f := c.Linked()
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	from := &nodepb.Origin{User: c.Caller.User, Device: c.Caller.Device, Generation: devices.GetGeneration()}
+	if a.Tell == nil || !a.Tell(to, from, input(from, devices.GetAccount())) {
+		return rest.Reply{}, fault.New(fault.Unavailable, "", "the node is overloaded; try again")
+	}
+	return rest.Reply{Status: http.StatusNoContent}, nil
+}
+
+// ephemeralParameter reads whether a poll also wants typing and signals.
+func ephemeralParameter(c *rest.Call, to *bool) rest.Parameter {
+	return func(name, value string) *nodepb.Fault {
+		if *to = strings.EqualFold(value, "true") || value == "1"; *to {
+			return c.Level().Require(feature.Accounts, name)
+		}
+		if !strings.EqualFold(value, "false") && value != "0" {
+			return rest.Invalid(name, "must be true or false")
+		}
+		return nil
+	}
+}
+
+// addEphemeral appends typing and signals to a page, as the frames that a session would get.
+func (l *Listing) addEphemeral(list []*nodepb.Ephemeral) *nodepb.Fault {
+	for _, e := range list {
+		frame := frames.TypingFrame(e.GetNotice())
+		if ring := e.GetRing(); ring != nil {
+			frame = frames.SignalFrame(ring)
+		}
+		if !l.empty {
+			l.body = append(l.body, ',')
+		}
+		l.empty = false
+		var err error
+		if l.body, err = frames.AppendJSON(l.body, frame); err != nil {
+			return fault.New(fault.Internal, "", "a frame cannot be written")
+		}
+	}
+	return nil
+}

@@ -1,0 +1,145 @@
+// Package messages serves clients without a WebSocket: sending, the mailbox by pages, long polls
+// or event streams, typing and signals. It also serves the conversation list.
+package messages
+
+import (
+	"net/http"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/ident"
+	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	"github.com/rookery-im/rookery/transport/api/rest"
+	"github.com/rookery-im/rookery/transport/auth"
+	"github.com/rookery-im/rookery/transport/frames"
+)
+
+// API serves clients without a WebSocket.
+type API struct {
+	Polls   chan struct{} // slots for long polls
+	Streams Streams       // nil turns event streams off
+	Metrics *Metrics
+
+	// Tell sends typing or a signal to an actor. Typings and Signals limit them for each device.
+	Tell             func(user string, from *nodepb.Origin, in nodepb.Input) bool
+	Typings, Signals *auth.Limiter[rest.Caller]
+}
+
+const Path = "/v1/messages"
+
+func (a *API) Routes() rest.Routes {
+	return rest.Routes{
+		"POST " + Path:          rest.Authenticated(send),
+		"GET /v1/messages":      rest.Authenticated(a.listMessages),
+		"POST /v1/messages/ack": rest.Authenticated(ack),
+		"GET /v1/events":        rest.Authenticated(a.events),
+	}
+}
+
+// send: POST /v1/messages.
+func send(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	s := new(clientpb.Send)
+	if f := readMessage(c, s); f != nil {
+		return rest.Reply{}, f
+	}
+	if f := idempotencyKey(c.R.Header, s); f != nil {
+		return rest.Reply{}, f
+	}
+	return submit(c, s)
+}
+
+// submit sends a message from the caller.
+func submit(c *rest.Call, s *clientpb.Send) (rest.Reply, *nodepb.Fault) {
+	m, f := frames.NewSendAt(c.Level(), s, "")
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	devices, f := c.Linked()
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	m.Origin = &nodepb.Origin{User: c.Caller.User, Device: c.Caller.Device}
+	if c.ByBackend() {
+		m.Origin.Generation = devices.GetGeneration() // device 0 does not tell the owners of a name apart
+	}
+	m.After = devices.GetTime()
+	if frames.IsGroup(m.GetTo()) {
+		m.Account = devices.GetAccount() // the sender's other devices read the group's log
+	} else {
+		askForCopy(m, devices)
+	}
+	sent, f := rest.AskFor(c, rest.Writes, &nodepb.Ask{User: m.GetTo(), Asker: c.Caller.User, Device: c.Caller.Device, Body: &nodepb.Ask_Send{Send: m}}, (*nodepb.Answer).GetSent)
+	if f != nil {
+		return rest.Reply{}, f
+	}
+	return message(&clientpb.Sent{
+		Id: ident.MessageIDString(m.GetId()), Conversation: frames.With(m.GetTo()),
+		Order: sent.GetOrder(), Time: sent.GetTime(), Duplicate: sent.GetDuplicate(),
+	})
+}
+
+// readMessage reads a body that has the fields of a client frame.
+func readMessage(c *rest.Call, into proto.Message) *nodepb.Fault {
+	return c.Body(func(data []byte) *nodepb.Fault { return parseMessage(data, into) })
+}
+
+func parseMessage(data []byte, into proto.Message) *nodepb.Fault {
+	broken, err := frames.UnmarshalJSON(data, into, "")
+	if err != nil {
+		return rest.Invalid("body", "is "+err.Error())
+	}
+	return broken
+}
+
+// askForCopy has a direct message copied to the sender's other devices.
+func askForCopy(m *nodepb.Send, devices *nodepb.DeviceList) {
+	for _, d := range devices.GetDevices() {
+		if d.GetDevice() != m.GetOrigin().GetDevice() {
+			m.Others = append(m.Others, d.GetDevice())
+		}
+	}
+	m.CopiesFull = devices.GetFull() && len(m.GetOthers()) > 0
+	// Always ask for a copy: a device may have been linked since the list was read.
+	m.Copy = true
+}
+
+// idempotencyKey takes the message id from the header, which must match an id in the body.
+func idempotencyKey(h http.Header, s *clientpb.Send) *nodepb.Fault {
+	key, given, f := rest.IdempotencyHeader(h)
+	if !given {
+		return f
+	}
+	if _, err := ident.ParseMessageID(key); err != nil {
+		return rest.Invalid(rest.IdempotencyName, err.Error())
+	}
+	if s.GetId() != "" && !strings.EqualFold(s.GetId(), key) {
+		return rest.Invalid("id", "is not the "+rest.IdempotencyName)
+	}
+	s.Id = key
+	return nil
+}
+
+func message(m proto.Message) (rest.Reply, *nodepb.Fault) {
+	body, err := frames.AppendJSON(nil, m)
+	if err != nil {
+		return rest.Reply{}, fault.New(fault.Internal, "", "the answer cannot be written")
+	}
+	return rest.Reply{Status: http.StatusOK, Body: body}, nil
+}
+
+// ack: POST /v1/messages/ack.
+func ack(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+	var seq uint64
+	if f := c.Read(rest.Fields{"seq": &seq}); f != nil {
+		return rest.Reply{}, f
+	}
+	if seq == 0 {
+		return rest.Reply{}, rest.Invalid("seq", "must be given")
+	}
+	q := c.OwnRequest()
+	q.Body = &nodepb.Ask_AckUpTo{AckUpTo: &nodepb.AckUpTo{Seq: seq}}
+	return c.Confirm(q)
+}
