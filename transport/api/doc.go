@@ -1,8 +1,8 @@
-// Package api is the REST API: accounts, devices, tokens, profiles, blocks, groups, and
-// messages for clients without a WebSocket. docs/openapi.yaml describes it. Each
-// feature has a file with its routes, which API.routes lists.
+// Package api is the REST API, which docs/openapi.yaml describes. Package rest has what all
+// handlers share, and each other package below this one serves one area. New gives each area its
+// dependencies. A feature is a file with its routes, which API.routes lists.
 //
-// The package decides nothing about users or groups. Each call becomes a few requests
+// The API decides nothing about users or groups. Each call becomes a few requests
 // (nodepb.Ask) to their actors, or one for each member of a new group. It does only what
 // must not run in an actor: reading and validating bodies, checking tokens and passwords,
 // drawing random ids, and rate limiting.
@@ -22,8 +22,8 @@
 // checked in place of the password, after the body. The registration webhook runs
 // after the cheap checks and before the password hash.
 //
-// The server API (server.go) takes an API key in place of the token, and runs the same
-// handlers without a device.
+// The server API (server.go in accounts, groups and messages) takes an API key in place of
+// the token, and runs the same handlers without a device.
 //
 // Every error is application/problem+json with the protocol's code. If a request
 // that can change state gets no answer, the error is unavailable with the reason

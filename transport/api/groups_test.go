@@ -16,7 +16,6 @@ import (
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
-	"github.com/rookery-im/rookery/transport/api/groups"
 	"github.com/rookery-im/rookery/transport/api/rest"
 )
 
@@ -92,7 +91,8 @@ func TestGroupCalls(t *testing.T) {
 	}
 	group := func(body string) string { return ask("g_1", `"group":{"account":"7",`+body+`}`) }
 	linked, reserve := ask("alice", `"getDevices":{}`), `"reserveGroup":{"group":"g_1"}`
-	hash := `"hash":"` + base64.StdEncoding.EncodeToString(groups.HashCode("abc")) + `"`
+	sum := sha256.Sum256([]byte("abc"))
+	hash := `"hash":"` + base64.StdEncoding.EncodeToString(sum[:]) + `"`
 	const view = `{"group":"g_1","name":"N","description":"","icon":"","type":"GROUP","whoMaySend":"EVERYONE","whoMayAdd":"ADMINS","memberCount":2,"order":"3","role":"OWNER"}`
 	for _, c := range []struct {
 		call, body string

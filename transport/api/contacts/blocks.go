@@ -8,6 +8,7 @@ import (
 	"github.com/rookery-im/rookery/transport/api/rest"
 )
 
+// BlockRoutes are the calls that block, unblock and list blocked users.
 func BlockRoutes() rest.Routes {
 	return rest.Routes{
 		"GET /v1/users/{id}/blocks":           rest.Authenticated(listBlocks),

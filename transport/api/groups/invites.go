@@ -28,7 +28,7 @@ func createGroupInvite(g *groupCall) (rest.Reply, *nodepb.Fault) {
 	}
 	code, expires := strings.ToLower(rand.Text()), uint64(g.Now().Add(life).UnixMilli())
 	if _, f := confirmGroup(g, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_CreateInvite{
-		CreateInvite: &nodepb.CreateInvite{Hash: HashCode(code), Expires: expires},
+		CreateInvite: &nodepb.CreateInvite{Hash: hashCode(code), Expires: expires},
 	}}); f != nil {
 		return rest.Reply{}, f
 	}
@@ -38,10 +38,10 @@ func createGroupInvite(g *groupCall) (rest.Reply, *nodepb.Fault) {
 	}{code, rest.FromMillis(expires)})
 }
 
-// HashCode returns all that a group's actor learns of an invitation code. A code has
+// hashCode returns all that a group's actor learns of an invitation code. A code has
 // 128 random bits, so the hash needs no salt. People retype and paste codes, so case and
 // surrounding white space are ignored.
-func HashCode(code string) []byte {
+func hashCode(code string) []byte {
 	sum := sha256.Sum256([]byte(strings.ToLower(strings.TrimSpace(code))))
 	return sum[:]
 }
@@ -49,7 +49,7 @@ func HashCode(code string) []byte {
 // revokeGroupInvite: DELETE /v1/groups/{group}/invites/{code}.
 func revokeGroupInvite(g *groupCall) (rest.Reply, *nodepb.Fault) {
 	return confirmGroup(g, &nodepb.GroupRequest{Body: &nodepb.GroupRequest_RevokeInvite{
-		RevokeInvite: &nodepb.RevokeInvite{Hash: HashCode(g.R.PathValue("code"))},
+		RevokeInvite: &nodepb.RevokeInvite{Hash: hashCode(g.R.PathValue("code"))},
 	}})
 }
 
@@ -63,6 +63,6 @@ func joinGroup(g *groupCall) (rest.Reply, *nodepb.Fault) {
 		return rest.Reply{}, rest.Invalid("code", "must be given")
 	}
 	return admit(g, g.Caller.User, func(account uint64) *nodepb.GroupRequest {
-		return &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Join{Join: &nodepb.JoinGroup{Hash: HashCode(code), Reserved: account != 0}}}
+		return &nodepb.GroupRequest{Body: &nodepb.GroupRequest_Join{Join: &nodepb.JoinGroup{Hash: hashCode(code), Reserved: account != 0}}}
 	})
 }

@@ -81,12 +81,14 @@ func (t *transfers) beginLocked(c *rest.Call, count *int, gauge prometheus.Gauge
 	}, nil
 }
 
+// Metrics count uploads and downloads.
 type Metrics struct {
 	uploads, downloads   prometheus.Gauge
 	uploaded, downloaded prometheus.Counter
 	popularity           *popularity
 }
 
+// NewMetrics makes the metrics and registers them, unless r is nil.
 func NewMetrics(r prometheus.Registerer) *Metrics {
 	active := promauto.With(r).NewGaugeVec(prometheus.GaugeOpts{Name: "rookery_media_transfers", Help: "Uploads and downloads in progress."}, []string{"direction"})
 	bytes := promauto.With(r).NewCounterVec(prometheus.CounterOpts{Name: "rookery_media_transferred_bytes_total", Help: "Bytes of stored uploads, and of downloads."}, []string{"direction"})

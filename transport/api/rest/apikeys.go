@@ -10,7 +10,7 @@ import (
 )
 
 // ServerPath begins the routes of the server API, which an application's backend calls with an
-// API key. They share the devices' handlers: call.caller is device 0 of the user whom the
+// API key. They share the devices' handlers: Call.Caller is device 0 of the user whom the
 // backend acts for, or empty if it acts for none.
 const ServerPath = "/v1/server"
 
@@ -90,6 +90,7 @@ func (c *Call) AboutCaller(f *nodepb.Fault) *nodepb.Fault {
 	return f
 }
 
+// NoSuchUser is the fault of a field that names an unknown user.
 func NoSuchUser(field string) *nodepb.Fault {
 	return fault.New(fault.NotFound, "", "%s: there is no such user", field)
 }

@@ -24,10 +24,10 @@ const ChangeWeight = 8
 // PageWeight is the cost, in the device's rate limit, of a long list or a page of a log.
 const PageWeight = 4
 
-// AuthenticatedChange is authenticated with ChangeWeight.
+// AuthenticatedChange is Authenticated with ChangeWeight.
 func AuthenticatedChange(h Handler) Handler { return AuthenticatedAt(ChangeWeight, h) }
 
-// AuthenticatedAt is authenticated with any weight.
+// AuthenticatedAt is Authenticated with any weight.
 func AuthenticatedAt(weight int, h Handler) Handler {
 	return checked(func(c *Call) *nodepb.Fault { return c.Authenticate(weight) }, h)
 }
@@ -50,6 +50,7 @@ func checked(check func(*Call) *nodepb.Fault, h Handler) Handler {
 	}
 }
 
+// Authenticate makes the device of a valid token the caller, and charges it the weight.
 func (c *Call) Authenticate(weight int) *nodepb.Fault {
 	token, f := Bearer(c.R)
 	if f != nil {
@@ -66,6 +67,7 @@ func (c *Call) Authenticate(weight int) *nodepb.Fault {
 	return c.LimitDevice(weight)
 }
 
+// Bearer returns the token in the Authorization header.
 func Bearer(r *http.Request) (string, *nodepb.Fault) {
 	values := r.Header.Values("Authorization")
 	if len(values) == 0 {

@@ -106,7 +106,7 @@ func (c *Call) contentType() *nodepb.Fault {
 }
 
 // Fields names what an object may hold and where to put it: *string, **string
-// (nil where left out), *[]string (likewise), *[]byte, *bool, *uint32, *uint64, an array, or fields for an object within.
+// (nil where left out), *[]string (likewise), *[]byte, *bool, *uint32, *uint64, an Array, or Fields for an object within.
 type Fields map[string]any
 
 // Array reads each item of a JSON array, which may have at most so many.

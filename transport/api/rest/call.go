@@ -122,4 +122,5 @@ func Object(status int, v any) (Reply, *nodepb.Fault) {
 	return Reply{Status: status, Body: body}, nil
 }
 
+// FromMillis converts Unix milliseconds to a time in UTC.
 func FromMillis(ms uint64) time.Time { return time.UnixMilli(int64(ms)).UTC() }

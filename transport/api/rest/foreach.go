@@ -10,7 +10,7 @@ import (
 const (
 	// parallelAsks bounds one call's requests in flight. The largest group takes 32 rounds.
 	parallelAsks = 128
-	// AsksPerToken is how many of those requests count as one in the device's rate limit.
+	// AsksPerToken is how many requests to actors count as one in the device's rate limit.
 	AsksPerToken = 4
 )
 

@@ -39,7 +39,7 @@ func (c *Call) Charge(weight int) *nodepb.Fault {
 	return nil
 }
 
-// chargeServer is charge for an API key.
+// chargeServer is Charge for an API key.
 func (c *Call) chargeServer(weight int) *nodepb.Fault {
 	if weight = min(weight, c.server.cfg.KeyRate().Burst-c.Weight); weight <= 0 {
 		return nil
@@ -57,7 +57,7 @@ const (
 	MaxTarpitted = 64
 )
 
-// Throttle returns a rate-limit error after that delay.
+// Throttle returns a rate-limit error after a delay: see tarpitDelay.
 func (c *Call) Throttle(wait time.Duration, message string) *nodepb.Fault {
 	select {
 	case c.server.tarpit <- struct{}{}:
@@ -75,6 +75,7 @@ func (c *Call) Throttle(wait time.Duration, message string) *nodepb.Fault {
 	return Limited(wait, message)
 }
 
+// Limited is a rate-limit error with its retry time.
 func Limited(wait time.Duration, message string) *nodepb.Fault {
 	f := fault.New(fault.RateLimited, "", "%s", message)
 	f.RetryAfterMs = uint32(max(1, (wait+time.Millisecond-1)/time.Millisecond))
