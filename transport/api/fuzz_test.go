@@ -1,13 +1,11 @@
 package api
 
 import (
-	"context"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -21,7 +19,7 @@ func FuzzTargets(f *testing.F) {
 		"/v1/messages?conversation=group:g_x", "/v1/messages?conversation=%2B49151", "/v1/messages?conversation=user:user:", "/v1/messages?" + strings.Repeat("a&", 500),
 		"/v1/users/a%2Fb", "/v1/users/..", "/v1/users/g_x", "/v1/users/%00", "/v1/users/alice/blocks/%ff", "/v1/devices/0", "/v1/devices/4294967296", "/v1/devices/+1", "/v1/devices/1%20",
 		"/v1/groups?after=g_1&limit=1", "/v1/groups/g_1/members?after=+1", "/v1/groups/g_1/members/%00", "/v1/groups/g_1/invites/%ff", "/v1/groups/g_1/receipts?order=1", "/v1/groups/g_/messages",
-		"/v1/events?after=1", "//v1/nodes", "/v1/nodes/../nodes", "/%76%31/nodes", "/", "/healthz?x=1",
+		"/v1/messages?wait=1s", "/v1/events?after=1", "//v1/nodes", "/v1/nodes/../nodes", "/%76%31/nodes", "/", "/healthz?x=1",
 	} {
 		f.Add(target)
 	}
@@ -30,22 +28,22 @@ func FuzzTargets(f *testing.F) {
 		if q.GetUser() == "silent" || q.GetUser() == "leaderless" { // their 503 would be right
 			return nil, nil
 		}
+		if q.GetList().GetPark() != nil { // an actor would not answer this with an empty page
+			return nil, errLost
+		}
 		return groupScript(q)
 	}
 	token := w.token(1)
 	f.Fuzz(func(t *testing.T, target string) {
 		for _, method := range []string{"GET", "DELETE", "PUT"} {
-			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Millisecond)
-			r, err := http.NewRequestWithContext(ctx, method, "http://here"+target, http.NoBody)
+			r, err := http.NewRequestWithContext(t.Context(), method, "http://here"+target, http.NoBody)
 			if err != nil || !strings.HasPrefix(target, "/") {
-				cancel()
 				return
 			}
 			r.RequestURI, r.RemoteAddr = target, "192.0.2.1:1234"
 			r.Header.Set("Authorization", "Bearer "+token)
 			out := httptest.NewRecorder()
 			w.api.ServeHTTP(out, r)
-			cancel()
 			waits := strings.Contains(target, "wait") || strings.Contains(target, "events")
 			if out.Code >= 500 && (!waits || out.Code != http.StatusServiceUnavailable) {
 				t.Fatalf("%s %q: %d %s", method, target, out.Code, out.Body)

@@ -45,6 +45,7 @@ func TestDeviceOptionsNeedFinalize(t *testing.T) {
 // get in after wrong ones have.
 func TestRefreshToken(t *testing.T) {
 	w := newWorld(t, atLevel(feature.Accounts))
+	w.api.Drain() // so that refusals are not delayed
 	var stored []byte
 	w.script = func(q *nodepb.Ask) (*nodepb.Answer, error) {
 		switch {
