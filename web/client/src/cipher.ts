@@ -1,7 +1,7 @@
 import { errorOf, hasCode, problem, problemOf, RookeryError, type Problem } from "./errors.js";
 import type { Login } from "./login.js";
 import { loadMachine, type Machine, type Op, type Plaintext, type Request, type Response, type RestCall, type Result } from "./machine.js";
-import { newOwnRecord } from "./outbox.js";
+import { newOwnRecord } from "./outbox-record.js";
 import { runVaultCall } from "./recovery.js";
 import { keys, type Changes } from "./store.js";
 import { backoff, sleep, Timer } from "./timer.js";

@@ -11,5 +11,5 @@ export type { Encryption, WaitOptions } from "./encryption.js";
 export type { CreatedGroup, GroupDraft, Groups, HistoryPage } from "./groups.js";
 export type { RequestOptions } from "./http.js";
 export type { MediaFiles } from "./media.js";
-export type { Recovered, Recovery, RecoveryOptions, VaultStatus } from "./recovery.js";
+export type { Recovery, RecoveryOptions } from "./recovery.js";
 export type * from "./types.js";

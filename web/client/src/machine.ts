@@ -1,9 +1,8 @@
 // The requests and responses of client/internal/e2ee/wasm, and the way to it. Bytes are base64.
 
-import type { VaultCall, VaultOperations } from "./recovery.js";
 import type { WorkerReply, WorkerRequest } from "./wasm-worker.js";
 import { start, type Entry, type Files } from "./wasm.js";
-import type { Device, EncryptionStatus, Protection, ReadersEvent } from "./types.js";
+import type { Device, EncryptionStatus, Protection, ReadersEvent, Recovered, VaultStatus } from "./types.js";
 
 export interface Peer {
   user?: string;
@@ -63,6 +62,38 @@ export type Notice =
   | { type: "vault"; payload: string }
   | { type: "cannotRead" | "canRead"; id: string; conversation: Peer; users: string[] }
   | { type: "readersAdded"; conversation?: Peer; users: string[]; source: ReadersEvent["source"]; user: string };
+
+export interface VaultAsk {
+  action: "create" | "recover" | "status" | "flush" | "delete";
+  key?: string;
+  history?: string;
+  overwrite?: boolean;
+}
+
+/** A result has only the field of its action. */
+export interface VaultOutcome {
+  key: string;
+  recovered: Recovered;
+  status: VaultStatus;
+}
+
+export interface VaultAnswer {
+  code?: string;
+  reason?: string;
+  message?: string;
+  body?: string;
+}
+
+/** The operations of client/internal/e2ee/wasm/vault.go. */
+interface VaultOperations {
+  vaultStart: [{ ticket: string; ask: VaultAsk }, undefined];
+  vaultResult: [{ ticket: string }, VaultOutcome];
+  vaultCancel: [{ ticket: string }, undefined];
+  vaultAnswer: [{ call: number; answer: VaultAnswer }, undefined];
+  vaultForget: [{ conversation: Peer; ids: string[] }, undefined];
+}
+
+export type VaultCall = { id: number } & ({ upload: string } | { download: string; size: number } | { method: string; path: string; body?: string });
 
 /** The arguments and the result of each operation. */
 interface Operations extends VaultOperations {

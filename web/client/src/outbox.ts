@@ -1,16 +1,16 @@
-import { create, fromJson, toJson, type JsonValue } from "@bufbuild/protobuf";
+import { fromJson } from "@bufbuild/protobuf";
 import type { Cipher } from "./cipher.js";
-import { decodeContent, encodeContent, present } from "./content.js";
-import { conversationOf, stampOf, wireConversation } from "./convert.js";
+import { present } from "./content.js";
+import { conversationOf, stampOf } from "./convert.js";
 import { peerOf, plaintextOf, sealedSend } from "./envelopes.js";
-import { invalid, problem, problemOf, type Problem } from "./errors.js";
-import { Kind, Send_Push, SendSchema, type Send, type Sent } from "./gen/rookery/client/v1/client_pb.js";
-import { checkCount, checkMessageId, checkName, newId } from "./ids.js";
+import { problem, problemOf, type Problem } from "./errors.js";
+import { SendSchema, type Send, type Sent } from "./gen/rookery/client/v1/client_pb.js";
 import type { Context, Inbox } from "./inbox.js";
+import { outgoingOf, type OutboxRecord } from "./outbox-record.js";
 import type { Session } from "./socket.js";
 import type { Changes } from "./store.js";
 import { backoff, Timer } from "./timer.js";
-import type { Content, Conversation, Device, Outgoing, SendOptions, Stamp, StoredEvent } from "./types.js";
+import type { Conversation, Device, StoredEvent } from "./types.js";
 
 /**
  * The most messages of one conversation that are sent while the store lacks their result.
@@ -19,42 +19,6 @@ import type { Content, Conversation, Device, Outgoing, SendOptions, Stamp, Store
 const window = 64;
 
 export type Result = Extract<StoredEvent, { type: "sent" | "failed" }>;
-
-/** A message in the store, from `queue` until the handler has taken its result. */
-export interface OutboxRecord {
-  send: JsonValue;
-  queuedAt: number;
-  /** Whether a caller waits for the result, which then need not wait for a handler. */
-  awaited: boolean;
-  /** Set for a message of the cipher, which keeps its content. No application sees it. */
-  own?: true;
-  sent?: Stamp & { order: number; protection?: "encrypted" };
-  error?: Problem;
-}
-
-/** Checks and encodes a message. */
-export function newRecord(to: Conversation, content: Content | string, options: SendOptions, awaited: boolean): OutboxRecord {
-  const replyTo = options.replyTo ? checkMessageId("replyTo", options.replyTo) : "";
-  if (options.push && !(options.push in Send_Push)) throw invalid("push: must be NONE, NORMAL or URGENT");
-  const send = create(SendSchema, {
-    id: checkMessageId("id", options.id ?? newId()),
-    to: wireConversation(checkName("to", to)),
-    ...encodeContent(content, replyTo),
-    replyTo,
-    ttl: options.ttlSeconds ? { seconds: BigInt(checkCount("ttlSeconds", options.ttlSeconds, 2 ** 32 - 1)) } : undefined,
-    push: options.push && Send_Push[options.push],
-  });
-  return { send: toJson(SendSchema, send), queuedAt: Date.now(), awaited };
-}
-
-export function newOwnRecord(id: string, to: Conversation): OutboxRecord {
-  return { send: toJson(SendSchema, create(SendSchema, { id, to: wireConversation(to), kind: Kind.CONTROL })), queuedAt: Date.now(), awaited: false, own: true };
-}
-
-export function outgoingOf(record: OutboxRecord): Outgoing {
-  const { id, to, replyTo, kind, payload } = fromJson(SendSchema, record.send);
-  return { id, conversation: conversationOf(to), ...present({ replyTo }), content: decodeContent(kind, payload, replyTo), queuedAt: record.queuedAt };
-}
 
 interface Entry {
   key: string;

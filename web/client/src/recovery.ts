@@ -7,9 +7,9 @@ import { bytesOf, peerOf } from "./envelopes.js";
 import { invalid, problemOf } from "./errors.js";
 import { checkName, newId } from "./ids.js";
 import type { Login } from "./login.js";
-import type { Peer } from "./machine.js";
+import type { VaultAnswer, VaultAsk, VaultCall, VaultOutcome } from "./machine.js";
 import { download, upload } from "./transfer.js";
-import type { Conversation } from "./types.js";
+import type { Conversation, Recovered, VaultStatus } from "./types.js";
 
 /** The server needs time for each file that a write adds to the vault. */
 const writeTimeout = 45_000;
@@ -23,73 +23,8 @@ export interface RecoveryOptions extends WaitOptions {
   overwrite?: boolean;
 }
 
-/** What a recovery key has brought back. */
-export interface Recovered {
-  /** A history file for `decodeHistory`, with this many `messages`. */
-  history: string;
-  messages: number;
-  /** Counts the messages in files that are missing or could not be read. Another call may get some. */
-  lost: number;
-  /** False if the account key was reset since. The device then still needs an approval. */
-  approved: boolean;
-}
-
-export interface VaultStatus {
-  exists: boolean;
-  /** This device keeps the vault current. If one exists and it does not, offer `recover`. */
-  active: boolean;
-  /** Counts the messages and deletions on this device that the vault may lack. */
-  pending: number;
-  /** `messages`, `size` and `savedAt` describe the vault, if `active`. */
-  messages: number;
-  size: number;
-  savedAt?: number;
-  /** Above this many bytes, the oldest messages of the largest conversations leave. */
-  limit: number;
-  /** Counts the messages that have left at a limit, or that the server has lost. */
-  dropped: number;
-  /** The server has not answered, so the rest is as last known. */
-  offline: boolean;
-  /** The server is too old for vaults. */
-  unsupported: boolean;
-  /** For people. It is absent if all is well. */
-  problem?: string;
-}
-
-interface Ask {
-  action: "create" | "recover" | "status" | "flush" | "delete";
-  key?: string;
-  history?: string;
-  overwrite?: boolean;
-}
-
-/** A result has only the field of its action. */
-interface Outcome {
-  key: string;
-  recovered: Recovered;
-  status: VaultStatus;
-}
-
-interface Answer {
-  code?: string;
-  reason?: string;
-  message?: string;
-  body?: string;
-}
-
-/** The operations of client/internal/e2ee/wasm/vault.go. */
-export interface VaultOperations {
-  vaultStart: [{ ticket: string; ask: Ask }, undefined];
-  vaultResult: [{ ticket: string }, Outcome];
-  vaultCancel: [{ ticket: string }, undefined];
-  vaultAnswer: [{ call: number; answer: Answer }, undefined];
-  vaultForget: [{ conversation: Peer; ids: string[] }, undefined];
-}
-
-export type VaultCall = { id: number } & ({ upload: string } | { download: string; size: number } | { method: string; path: string; body?: string });
-
 /** Makes a call of the vault once, and never rejects. */
-export async function runVaultCall(login: Login, call: VaultCall, signal: AbortSignal): Promise<Answer> {
+export async function runVaultCall(login: Login, call: VaultCall, signal: AbortSignal): Promise<VaultAnswer> {
   async function attempt(): Promise<Uint8Array> {
     if ("upload" in call) return utf8((await upload(login, new Uint8Array(bytesOf(call.upload)), "document", octetStream, { signal })).id);
     if ("download" in call) return (await download(login, call.download, call.size, undefined, { signal })).bytes;
@@ -174,7 +109,7 @@ export class Recovery {
     if (this.#port.enabled) await this.#port.run({ op: "vaultForget", conversation: peer, ids }, signal);
   }
 
-  async #ask(ask: Ask, signal?: AbortSignal): Promise<Outcome> {
+  async #ask(ask: VaultAsk, signal?: AbortSignal): Promise<VaultOutcome> {
     const ticket = newId();
     try {
       await this.#port.run({ op: "vaultStart", ticket, ask }, signal);

@@ -359,3 +359,36 @@ export interface UploadOptions extends TransferOptions {
   /** A JPEG file of at most 16 KiB and 512 pixels a side. In a browser, an image gets one by itself. */
   thumbnail?: Uint8Array;
 }
+
+/** What a recovery key has brought back. */
+export interface Recovered {
+  /** A history file for `decodeHistory`, with this many `messages`. */
+  history: string;
+  messages: number;
+  /** Counts the messages in files that are missing or could not be read. Another call may get some. */
+  lost: number;
+  /** False if the account key was reset since. The device then still needs an approval. */
+  approved: boolean;
+}
+
+export interface VaultStatus {
+  exists: boolean;
+  /** This device keeps the vault current. If one exists and it does not, offer `recover`. */
+  active: boolean;
+  /** Counts the messages and deletions on this device that the vault may lack. */
+  pending: number;
+  /** `messages`, `size` and `savedAt` describe the vault, if `active`. */
+  messages: number;
+  size: number;
+  savedAt?: number;
+  /** Above this many bytes, the oldest messages of the largest conversations leave. */
+  limit: number;
+  /** Counts the messages that have left at a limit, or that the server has lost. */
+  dropped: number;
+  /** The server has not answered, so the rest is as last known. */
+  offline: boolean;
+  /** The server is too old for vaults. */
+  unsupported: boolean;
+  /** For people. It is absent if all is well. */
+  problem?: string;
+}

@@ -1,0 +1,45 @@
+// The stored form of an outgoing message. Any tab and the cipher write it, and the outbox sends it.
+
+import { create, fromJson, toJson, type JsonValue } from "@bufbuild/protobuf";
+import { decodeContent, encodeContent, present } from "./content.js";
+import { conversationOf, wireConversation } from "./convert.js";
+import { invalid, type Problem } from "./errors.js";
+import { Kind, Send_Push, SendSchema } from "./gen/rookery/client/v1/client_pb.js";
+import { checkCount, checkMessageId, checkName, newId } from "./ids.js";
+import type { Content, Conversation, Outgoing, SendOptions, Stamp } from "./types.js";
+
+/** A message in the store, from `queue` until the handler has taken its result. */
+export interface OutboxRecord {
+  send: JsonValue;
+  queuedAt: number;
+  /** Whether a caller waits for the result, which then need not wait for a handler. */
+  awaited: boolean;
+  /** Set for a message of the cipher, which keeps its content. No application sees it. */
+  own?: true;
+  sent?: Stamp & { order: number; protection?: "encrypted" };
+  error?: Problem;
+}
+
+/** Checks and encodes a message. */
+export function newRecord(to: Conversation, content: Content | string, options: SendOptions, awaited: boolean): OutboxRecord {
+  const replyTo = options.replyTo ? checkMessageId("replyTo", options.replyTo) : "";
+  if (options.push && !(options.push in Send_Push)) throw invalid("push: must be NONE, NORMAL or URGENT");
+  const send = create(SendSchema, {
+    id: checkMessageId("id", options.id ?? newId()),
+    to: wireConversation(checkName("to", to)),
+    ...encodeContent(content, replyTo),
+    replyTo,
+    ttl: options.ttlSeconds ? { seconds: BigInt(checkCount("ttlSeconds", options.ttlSeconds, 2 ** 32 - 1)) } : undefined,
+    push: options.push && Send_Push[options.push],
+  });
+  return { send: toJson(SendSchema, send), queuedAt: Date.now(), awaited };
+}
+
+export function newOwnRecord(id: string, to: Conversation): OutboxRecord {
+  return { send: toJson(SendSchema, create(SendSchema, { id, to: wireConversation(to), kind: Kind.CONTROL })), queuedAt: Date.now(), awaited: false, own: true };
+}
+
+export function outgoingOf(record: OutboxRecord): Outgoing {
+  const { id, to, replyTo, kind, payload } = fromJson(SendSchema, record.send);
+  return { id, conversation: conversationOf(to), ...present({ replyTo }), content: decodeContent(kind, payload, replyTo), queuedAt: record.queuedAt };
+}
