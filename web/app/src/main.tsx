@@ -1,9 +1,11 @@
 import { signal } from "@preact/signals";
 import { RookeryError } from "@rookery/client";
 import { render } from "preact";
+import { acceptHistories } from "./encryption/inbox";
 import { startEncryption } from "./encryption/state";
 import { Login } from "./Login";
 import { plugins } from "./plugins";
+import { resumeRestore } from "./recovery/beginRestore";
 import { startRecovery } from "./recovery/state";
 import { Shell } from "./Shell";
 import { startChats } from "./state/chats";
@@ -24,10 +26,11 @@ const screen = signal<"loading" | "login" | "chats" | { error: string }>("loadin
 async function enter(credentials?: Credentials): Promise<void> {
   await openSession(credentials);
   await startPeople();
-  await startChats((message) => plugins.onMessage?.(message));
+  await startChats(acceptHistories, (message) => plugins.onMessage?.(message));
   startSending();
   startEncryption();
   startRecovery();
+  resumeRestore();
   plugins.start?.();
   screen.value = "chats";
 }

@@ -2,7 +2,7 @@
 import { useRef } from "preact/hooks";
 import { isGroup } from "../history/model";
 import { Check, Form, Pending, useLoad } from "../panels/parts";
-import { askForKey } from "../recovery/banners";
+import { askForKey } from "../recovery/beginRestore";
 import { vault } from "../recovery/state";
 import { isChannel } from "../state/chats";
 import { nameOf } from "../state/people";

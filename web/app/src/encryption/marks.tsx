@@ -3,7 +3,7 @@ import { useComputed } from "@preact/signals";
 import type { Protection } from "@rookery/client";
 import { useEffect } from "preact/hooks";
 import { isSuspect, type Message } from "../history/model";
-import { askForKey } from "../recovery/banners";
+import { askForKey } from "../recovery/beginRestore";
 import { recoveredBesideOthers, vault } from "../recovery/state";
 import { chatOf, everyChat } from "../state/chats";
 import { closePanel, openPanel } from "../state/navigation";

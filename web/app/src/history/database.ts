@@ -52,6 +52,9 @@ export function onChange(listener: (chats: string[]) => void): () => void {
   return () => void listeners.delete(listener);
 }
 
+/** The part of a transaction that recording needs. */
+export type Records = Pick<Writer, "chat" | "get" | "put" | "release" | "remove">;
+
 /** One transaction. It writes each conversation that it has touched, with its last message, once at the end. */
 export class Writer {
   readonly #chats = new Map<string, Chat>();

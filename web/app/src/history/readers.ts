@@ -1,7 +1,7 @@
 // Records who can read what the user sends: recipients who could not decrypt a message, and new readers of a group or of status posts.
 import type { StoredEvent } from "@rookery/client";
+import type { Records } from "./database";
 import { statusAudience, type Chat, type Message } from "./model";
-import type { Records } from "./record";
 import { localPosition } from "./rules";
 
 type EventOf<T> = Extract<StoredEvent, { type: T }>;

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Content, GroupChange, Media, Message as Accepted, StoredEvent } from "@rookery/client";
+import type { Records } from "./database";
 import { newChat, statusAudience, textOf, type Chat, type Message } from "./model";
-import { record, waitingMessage, type Records } from "./record";
+import { record, waitingMessage } from "./record";
 import { replay } from "./replay";
 import { countReactions, markSeen, tickOf } from "./rules";
 

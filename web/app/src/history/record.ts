@@ -1,13 +1,10 @@
 // Turns the client's events into history. The client may repeat events after a crash, so each step is idempotent.
 import type { GroupEvent, Message as Accepted, Outgoing, StoredEvent, TrustEvent } from "@rookery/client";
 import { describeError } from "../text/errors";
-import type { Writer } from "./database";
+import type { Records } from "./database";
 import { isAmendment, isNotice, isPlaceholder, isSuspect, type Message } from "./model";
 import { forgetWarnings, recordReadability, recordReaders, takeEarlyReport } from "./readers";
 import { addTimer, amend, applyReceipt, localPosition, markUnseen, timerAt } from "./rules";
-
-/** The part of a transaction that recording needs. */
-export type Records = Pick<Writer, "chat" | "get" | "put" | "release" | "remove">;
 
 /**
  * Stores the events, and returns the messages that became unread. `past` marks

@@ -9,40 +9,13 @@ import { nameOf } from "../state/people";
 import { me } from "../state/session";
 import { formatWhen } from "../text/format";
 import { excerpt, matches, searchWords } from "../text/search";
-import { Icon } from "../ui/Icon";
 import { moveFocus } from "../ui/Menu";
 import { Empty, Panel } from "../ui/Panel";
+import { SearchBox } from "../ui/SearchBox";
 import { attempt } from "../ui/toast";
 import { ChatRow } from "./ChatRow";
 
 const maxResults = 100;
-
-interface SearchBoxProps {
-  label: string;
-  query: string;
-  onQuery: (query: string) => void;
-  autofocus?: boolean;
-}
-
-/** A search field. Enter and the down arrow lead to the first `.row` in the element that follows it. */
-export function SearchBox({ label, query, onQuery, autofocus }: SearchBoxProps) {
-  const onKeyDown = (event: KeyboardEvent) => {
-    const first = (event.currentTarget as Element).parentElement?.nextElementSibling?.querySelector<HTMLElement>(".row");
-    if (event.isComposing || event.altKey) return;
-    if (event.key === "Enter") first?.click();
-    else if (event.key === "ArrowDown") first?.focus();
-    else if (event.key === "Escape" && query) onQuery("");
-    else return;
-    event.preventDefault();
-    event.stopPropagation();
-  };
-  return (
-    <label class="search">
-      <Icon name="search" size={18} />
-      <input type="search" aria-label={label} placeholder={label} maxLength={200} autofocus={autofocus} value={query} onInput={(e) => onQuery(e.currentTarget.value)} onKeyDown={onKeyDown} />
-    </label>
-  );
-}
 
 /** The matching messages, or undefined during the first search. */
 function useSearch(query: string, chat?: string): Message[] | undefined {

@@ -10,8 +10,9 @@ import { closeDialog, Dialog, showDialog } from "../ui/Dialog";
 import { IconButton } from "../ui/Icon";
 import { MenuButton, moveFocus, type MenuItem } from "../ui/Menu";
 import { Empty, lazy } from "../ui/Panel";
+import { SearchBox } from "../ui/SearchBox";
 import { ChatRow } from "./ChatRow";
-import { SearchBox, SearchResults } from "./Search";
+import { SearchResults } from "./Search";
 
 const LogOut = lazy(() => import("../recovery/LogOut").then((m) => m.LogOut), closeDialog);
 

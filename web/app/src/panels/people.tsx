@@ -2,12 +2,12 @@
 import { isGroup } from "@rookery/client";
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { SearchBox } from "../list/Search";
 import { chatList } from "../state/chats";
 import { nameOf } from "../state/people";
 import { client, me } from "../state/session";
 import { describeError } from "../text/errors";
 import { Icon } from "../ui/Icon";
+import { SearchBox } from "../ui/SearchBox";
 import { contacts } from "./lists";
 import { ActionRow, LongList, Person } from "./parts";
 import { candidateIds } from "./userIds";

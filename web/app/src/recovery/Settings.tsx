@@ -7,7 +7,7 @@ import { describeError } from "../text/errors";
 import { formatDay, formatSize, formatTime, plural } from "../text/format";
 import { confirm, Dialog } from "../ui/Dialog";
 import { attempt, toast } from "../ui/toast";
-import { askForKey } from "./banners";
+import { askForKey } from "./beginRestore";
 import { MakeKey } from "./create";
 import { keyUnsaved, refreshVault, vault } from "./state";
 

@@ -5,14 +5,10 @@ import { me } from "../state/session";
 import { Action, Dismissible } from "../ui/banner";
 import { closeDialog, showDialog } from "../ui/Dialog";
 import { lazy } from "../ui/Panel";
+import { askForKey } from "./beginRestore";
 import { keyBegun, keyUnsaved, restoreUnfinished, restoring, vault } from "./state";
 
-const EnterKey = lazy(() => import("./restore").then((m) => m.EnterKey), closeDialog);
 const RecoverySettings = lazy(() => import("./Settings").then((m) => m.RecoverySettings), closeDialog);
-
-export function askForKey(): void {
-  showDialog(<EnterKey />);
-}
 
 export function showRecovery(): void {
   showDialog(<RecoverySettings />);

@@ -4,7 +4,6 @@ import type { VaultStatus } from "@rookery/client";
 import { deviceStatus } from "../encryption/state";
 import { coalesce } from "../state/keyed";
 import { accountPrefix, client, online } from "../state/session";
-import { attempt } from "../ui/toast";
 
 export const vault = signal<VaultStatus | undefined>(undefined);
 
@@ -67,9 +66,5 @@ export function startRecovery(): void {
     if (!online.value || !deviceStatus.value) return;
     pollMs = 1000;
     void refreshVault();
-  });
-  effect(() => {
-    const key = sessionStorage.getItem(typedKey);
-    if (online.value && key && restoreUnfinished.peek() && !restoring.peek()) attempt(import("./restore").then(({ restore }) => restore(key)));
   });
 }

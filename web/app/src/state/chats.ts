@@ -1,7 +1,6 @@
 // The conversations, as this tab sees them. The history is the source; this follows it.
 import { batch, computed, signal } from "@preact/signals";
 import { RookeryError, type Group, type StoredEvent } from "@rookery/client";
-import { acceptHistories } from "../encryption/inbox";
 import { database, onChange, write } from "../history/database";
 import { isGroup, type Chat, type Message } from "../history/model";
 import { removeExpired } from "../history/queries";
@@ -179,8 +178,8 @@ async function backfill({ group, order }: Group): Promise<void> {
   }
 }
 
-/** Loads the conversations, and stores what arrives. `onUnread` runs in the one tab that holds the connection. */
-export async function startChats(onUnread: (message: Message) => void): Promise<void> {
+/** Loads the conversations, and stores what arrives. The callbacks run in the one tab that holds the connection, `onStored` before the ack. */
+export async function startChats(onStored: (events: StoredEvent[]) => void, onUnread: (message: Message) => void): Promise<void> {
   onChange((chats) => {
     for (const id of chats) changed.add(id);
     attempt(loadChanged());
@@ -191,7 +190,7 @@ export async function startChats(onUnread: (message: Message) => void): Promise<
 
   client().receiveBatch(async (events: StoredEvent[]) => {
     const unread = await write((writer) => record(writer, events, me()));
-    acceptHistories(events);
+    onStored(events);
     for (const event of events) {
       if (event.type === "group" || event.type === "unsubscribed") staleGroups.add(event.group);
       if (event.type === "skipped") allGroupsStale = true;

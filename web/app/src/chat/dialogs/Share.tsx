@@ -2,7 +2,6 @@
 import type { Content } from "@rookery/client";
 import { useState } from "preact/hooks";
 import { isGroup, type Message } from "../../history/model";
-import { SearchBox } from "../../list/Search";
 import { plugins } from "../../plugins";
 import { chatList, chatTitle, whyReadOnly } from "../../state/chats";
 import { takeReply } from "../../state/drafts";
@@ -15,6 +14,7 @@ import { Avatar } from "../../ui/Avatar";
 import { closeDialog, Dialog } from "../../ui/Dialog";
 import { Icon } from "../../ui/Icon";
 import { moveFocus } from "../../ui/Menu";
+import { SearchBox } from "../../ui/SearchBox";
 import { attempt } from "../../ui/toast";
 
 const maxListed = 50;
