@@ -20,7 +20,7 @@ export function Shell() {
   const details = chat ? panels.details.value : [];
 
   useSignalEffect(() => {
-    const unread = chatList.value.filter(({ id, unread }) => unread.length > 0 && !plugins.isMuted?.(id)).length;
+    const unread = chatList.value.filter(({ id, unread }) => unread.length > 0 && !plugins.isMuted(id)).length;
     document.title = unread > 0 ? `(${unread}) Rookery` : "Rookery";
   });
   useEffect(() => {
@@ -50,7 +50,7 @@ export function Shell() {
           <Layers layers={details} />
         </div>
       </main>
-      {plugins.Overlays && <plugins.Overlays />}
+      <plugins.Overlays />
     </div>
   );
 }

@@ -26,12 +26,12 @@ const screen = signal<"loading" | "login" | "chats" | { error: string }>("loadin
 async function enter(credentials?: Credentials): Promise<void> {
   await openSession(credentials);
   await startPeople();
-  await startChats(acceptHistories, (message) => plugins.onMessage?.(message));
+  await startChats(acceptHistories, plugins.onMessage);
   startSending();
   startEncryption();
   startRecovery();
   resumeRestore();
-  plugins.start?.();
+  plugins.start();
   screen.value = "chats";
 }
 

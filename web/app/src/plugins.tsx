@@ -19,35 +19,35 @@ import type { MenuItem } from "./ui/Menu";
 import { lazy } from "./ui/Panel";
 import { attempt, toast } from "./ui/toast";
 
-export interface Plugins {
+interface Plugins {
   /** Runs once when the user is logged in. */
-  start?: () => void;
+  start: () => void;
   /** Runs before the device is unlinked by "Log out". */
-  beforeLogout?: () => Promise<void>;
+  beforeLogout: () => Promise<void>;
   /** Opens the panel that starts a conversation. */
-  newChat?: () => void;
+  newChat: () => void;
   /** Opens the user's own profile. */
-  openProfile?: () => void;
+  openProfile: () => void;
   /** Opens the details of a conversation. */
-  openInfo?: (chat: string) => void;
+  openInfo: (chat: string) => void;
   /** Items at the top of the main menu. */
-  mainMenu?: () => MenuItem[];
+  mainMenu: () => MenuItem[];
   /** Items of a conversation's menu. */
-  chatMenu?: (chat: string) => MenuItem[];
+  chatMenu: (chat: string) => MenuItem[];
   /** Buttons above the list of chats. */
-  ListButtons?: () => VNode | null;
+  ListButtons: () => VNode | null;
   /** Buttons above a conversation. */
-  ChatButtons?: (props: { chat: string }) => VNode | null;
+  ChatButtons: (props: { chat: string }) => VNode | null;
   /** Always rendered while the user is logged in. */
-  Overlays?: () => VNode | null;
+  Overlays: () => VNode | null;
   /** May read signals. */
-  isMuted?: (chat: string) => boolean;
+  isMuted: (chat: string) => boolean;
   /** Replaces the composer if it returns something. May read signals. */
-  composerNotice?: (chat: string) => VNode | undefined;
+  composerNotice: (chat: string) => VNode | undefined;
   /** The user's contacts, offered for contact cards and forwarding. May read signals. */
-  contacts?: () => string[];
+  contacts: () => string[];
   /** Called in one tab for each new message from another user. */
-  onMessage?: (message: Message) => void;
+  onMessage: (message: Message) => void;
 }
 
 const NewChat = lazy(() => import("./panels/NewChat").then((m) => m.NewChat), closePanel);

@@ -6,8 +6,8 @@ import type { RaftGroup } from "./api";
 export const shardStates = ["unavailable", "degraded", "moving", "healthy"] as const;
 export const replicaStates = ["leader", "follower", "arriving", "leaving", "behind", "unreachable", "unknown"] as const;
 
-export type ShardState = (typeof shardStates)[number];
-export type ReplicaState = (typeof replicaStates)[number];
+type ShardState = (typeof shardStates)[number];
+type ReplicaState = (typeof replicaStates)[number];
 
 export interface Shard {
   number: number;

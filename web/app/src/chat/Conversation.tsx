@@ -19,7 +19,7 @@ export function Conversation({ id }: { id: string }) {
   const [dragging, setDragging] = useState(false);
   const missing = !isGroup(id) && profileOf(id).missing;
   const reason = missing ? `There is no account with the username “${id}”. Usernames are case-sensitive.` : whyReadOnly(id);
-  const notice = reason ? <p>{reason}</p> : plugins.composerNotice?.(id);
+  const notice = reason ? <p>{reason}</p> : plugins.composerNotice(id);
   useEffect(() => {
     // No event reports a channel's number of subscribers. Offline, the stored one will do.
     if (isChannel(id)) refreshGroup(id).catch(() => undefined);
@@ -62,7 +62,7 @@ function Header({ id }: { id: string }) {
     <div class="bar">
       <IconButton class="phone-only" icon="back" label="Back to chats" onClick={leaveChat} />
       <h2>
-        <button type="button" class="chat-title" title="Chat details" onClick={replaceDetails(() => plugins.openInfo?.(id))}>
+        <button type="button" class="chat-title" title="Chat details" onClick={replaceDetails(() => plugins.openInfo(id))}>
           <Avatar id={id} size={40} />
           <span class="row-text">
             <bdi class="ellipsis">{chatTitle(id)}</bdi>
@@ -78,7 +78,7 @@ function Header({ id }: { id: string }) {
         </button>
       </h2>
       <LockButton chat={id} />
-      {plugins.ChatButtons && <plugins.ChatButtons chat={id} />}
+      <plugins.ChatButtons chat={id} />
       <IconButton class="desktop-only" icon="search" label="Search this chat" onClick={search} />
       <MenuButton label="Chat menu" items={() => [{ label: "Search", icon: "search", run: search }, ...chatMenu(id)]} />
     </div>

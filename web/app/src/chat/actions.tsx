@@ -29,7 +29,7 @@ function ownCopies(): string {
 }
 
 export function chatMenu(chat: string): MenuItem[] {
-  const items = plugins.chatMenu?.(chat) ?? [];
+  const items = plugins.chatMenu(chat);
   if (chatOf(chat)?.unread.length) items.push({ label: "Mark as read", icon: "checks", run: () => attempt(markRead(chat)) });
   if (!whyReadOnly(chat)) items.push({ label: "Disappearing messages", icon: "timer", run: () => chooseTimer(chat) });
   const stays = chatOf(chat)?.group && !chatOf(chat)?.left;

@@ -4,7 +4,7 @@ import type { Content, Group, GroupChange, MediaContent, Protection, VaultEvent 
 /** Changes the message that it replies to, and is not shown itself. */
 export type Amendment = Extract<Content, { type: "reaction" | "edit" | "delete" }>;
 
-export type TrustChange = "safetyNumberChanged" | "unapprovedDevice" | "certificateReplaced";
+type TrustChange = "safetyNumberChanged" | "unapprovedDevice" | "certificateReplaced";
 
 /** This device encrypts for these users from now on. The notice's `from` has announced them. */
 export interface Readers {
@@ -18,7 +18,7 @@ export const statusAudience = "status:audience";
 
 export type Body = Exclude<Content, Amendment> | { type: "event"; change: GroupChange } | { type: "trust"; change: TrustChange } | Readers | { type: "deleted" };
 
-export interface Reaction {
+interface Reaction {
   user: string;
   /** Empty once removed. The entry stays, so that an older reaction cannot return. */
   emoji: string;

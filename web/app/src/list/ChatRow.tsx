@@ -16,7 +16,7 @@ import { showMenu } from "../ui/Menu";
 export function ChatRow({ chat, onOpen }: { chat: Chat; onOpen?: () => void }) {
   const { id, time } = chat;
   const unread = chat.unread.length;
-  const muted = plugins.isMuted?.(id);
+  const muted = plugins.isMuted(id);
   const open = () => {
     openChat(id);
     onOpen?.();

@@ -25,8 +25,8 @@ export function Sidebar() {
           <Avatar id={me()} size={34} />
         </button>
         <h2>Chats</h2>
-        {plugins.ListButtons && <plugins.ListButtons />}
-        {plugins.newChat && <IconButton icon="newChat" label="New chat" onClick={plugins.newChat} />}
+        <plugins.ListButtons />
+        <IconButton icon="newChat" label="New chat" onClick={plugins.newChat} />
         <MenuButton label="Main menu" items={mainMenu} />
       </div>
       <SearchBox label="Search chats and messages" query={query} onQuery={setQuery} />
@@ -53,18 +53,16 @@ function ChatList() {
   return (
     <Empty icon="chat" title="No chats yet">
       <p>Write to someone by their username, or create a group.</p>
-      {plugins.newChat && (
-        <button type="button" class="button primary" onClick={plugins.newChat}>
-          Start a chat
-        </button>
-      )}
+      <button type="button" class="button primary" onClick={plugins.newChat}>
+        Start a chat
+      </button>
     </Empty>
   );
 }
 
 function mainMenu(): MenuItem[] {
   return [
-    ...(plugins.mainMenu?.() ?? []),
+    ...plugins.mainMenu(),
     { label: "Theme", icon: "moon", run: chooseTheme },
     { label: "Keyboard shortcuts", icon: "info", run: () => showDialog(<Shortcuts />) },
     { label: "Log out", icon: "logout", danger: true, run: () => showDialog(<LogOut />) },

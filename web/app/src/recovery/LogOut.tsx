@@ -65,7 +65,7 @@ export function LogOut() {
   const leave = async () => {
     // Messages may have arrived while the dialog was open.
     if (outcome && !isSafe(await handOver()) && isSafe(outcome)) return reload();
-    await plugins.beforeLogout?.();
+    await plugins.beforeLogout();
     await logout();
   };
   const start = () => {

@@ -1,5 +1,5 @@
 /** Removes case and accents, so that "cafe" finds "Café". */
-export function fold(text: string): string {
+function fold(text: string): string {
   return text.normalize("NFKD").replace(/[\u0300-\u036f]/g, "").toLowerCase();
 }
 

@@ -8,7 +8,6 @@ const strike = "M3 3l18 18";
 // Outlines on a grid of 24 by 24.
 const paths = {
   alert: `${ring}M12 7.5v5.5M12 16.5v.01`,
-  attach: "M19 11.5l-7 7a4.6 4.6 0 0 1-6.5-6.5l7.5-7.5a3.1 3.1 0 0 1 4.4 4.4L10 16.3a1.5 1.5 0 0 1-2.2-2.2l6.7-6.6",
   back: "M20 12H4M10 6l-6 6 6 6",
   bell,
   bellOff: bell + strike,

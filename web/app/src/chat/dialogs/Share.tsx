@@ -85,7 +85,7 @@ export function ShareLocation({ chat }: { chat: string }) {
 function Picker({ filter, onPick }: { filter: (id: string) => boolean; onPick: (id: string) => void }) {
   const [query, setQuery] = useState("");
   const words = searchWords(query);
-  const all = new Set([...chatList.value.map(({ id }) => id), ...(plugins.contacts?.() ?? [])]);
+  const all = new Set([...chatList.value.map(({ id }) => id), ...plugins.contacts()]);
   const found = [...all].filter((id) => filter(id) && (words.length === 0 || matches(isGroup(id) ? chatTitle(id) : `${chatTitle(id)} ${id}`, words)));
   return (
     <div class="picker">
