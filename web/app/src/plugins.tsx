@@ -1,10 +1,9 @@
 // The places where panels, calls and notifications join the shell. This file is
 // part of the first load, so it loads anything large with `lazy`.
 import { effect, signal, untracked } from "@preact/signals";
-import { isGroup } from "@rookery/client";
 import type { VNode } from "preact";
 import { checkLock } from "./encryption/state";
-import { isSuspect, type Message } from "./history/model";
+import { isGroup, isSuspect, type Message } from "./history/model";
 import { blocked, contacts, followLists, muted, setBlocked, setMuted } from "./panels/lists";
 import { followNotifications, installWorker, notify, turnNotificationsOff } from "./panels/notifications";
 import { chatOf, chatTitle, isChannel, summaryOf } from "./state/chats";

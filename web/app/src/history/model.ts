@@ -103,6 +103,7 @@ export interface Person {
   missing?: boolean;
 }
 
+/** Repeats the SDK's function, because the unit tests load this file without a built SDK. */
 export function isGroup(chat: string): boolean {
   return chat.startsWith("g_");
 }

@@ -1,5 +1,5 @@
-import { isGroup } from "@rookery/client";
 import { showEncryption } from "../encryption/marks";
+import { isGroup } from "../history/model";
 import { nameOf, presenceText, profileOf } from "../state/people";
 import { me } from "../state/session";
 import { Avatar } from "../ui/Avatar";

@@ -1,7 +1,7 @@
 // Finding and choosing users.
-import { isGroup } from "@rookery/client";
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
+import { isGroup } from "../history/model";
 import { chatList } from "../state/chats";
 import { nameOf } from "../state/people";
 import { client, me } from "../state/session";
