@@ -1,9 +1,9 @@
 import { useEffect, useState } from "preact/hooks";
 import { onChange } from "../history/database";
-import { isGroup, isUserId, type Message } from "../history/model";
+import { isUserId, type Message } from "../history/model";
 import { searchMessages } from "../history/queries";
 import { searchText } from "../history/rules";
-import { chatList, chatTitle } from "../state/chats";
+import { chatList, chatSearchText, chatTitle } from "../state/chats";
 import { closePanel, openChat } from "../state/navigation";
 import { nameOf } from "../state/people";
 import { me } from "../state/session";
@@ -41,7 +41,7 @@ function useSearch(query: string, chat?: string): Message[] | undefined {
 
 export function SearchResults({ query, onOpenChat }: { query: string; onOpenChat: () => void }) {
   const words = searchWords(query);
-  const chats = chatList.value.filter(({ id }) => matches(isGroup(id) ? chatTitle(id) : `${chatTitle(id)} ${id}`, words));
+  const chats = chatList.value.filter(({ id }) => matches(chatSearchText(id), words));
   const messages = useSearch(query);
   const user = query.trim();
   const writeToUser = () => {

@@ -44,6 +44,10 @@ export function chatTitle(id: string): string {
   return chatOf(id)?.group?.name.trim() || (isChannel(id) ? "Channel" : "Group");
 }
 
+export function chatSearchText(id: string): string {
+  return isGroup(id) ? chatTitle(id) : `${chatTitle(id)} ${id}`;
+}
+
 /** A message as one line. */
 export function summaryOf(message: Message): string {
   return describeMessage(message, { me: me(), nameOf, channel: isChannel(message.chat) });

@@ -3,7 +3,7 @@ import type { Content } from "@rookery/client";
 import { useState } from "preact/hooks";
 import { isGroup, type Message } from "../../history/model";
 import { plugins } from "../../plugins";
-import { chatList, chatTitle, whyReadOnly } from "../../state/chats";
+import { chatList, chatSearchText, chatTitle, whyReadOnly } from "../../state/chats";
 import { takeReply } from "../../state/drafts";
 import { openChat } from "../../state/navigation";
 import { nameOf } from "../../state/people";
@@ -86,7 +86,7 @@ function Picker({ filter, onPick }: { filter: (id: string) => boolean; onPick: (
   const [query, setQuery] = useState("");
   const words = searchWords(query);
   const all = new Set([...chatList.value.map(({ id }) => id), ...plugins.contacts()]);
-  const found = [...all].filter((id) => filter(id) && (words.length === 0 || matches(isGroup(id) ? chatTitle(id) : `${chatTitle(id)} ${id}`, words)));
+  const found = [...all].filter((id) => filter(id) && (words.length === 0 || matches(chatSearchText(id), words)));
   return (
     <div class="picker">
       <SearchBox label="Search" query={query} onQuery={setQuery} autofocus />
