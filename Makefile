@@ -195,7 +195,8 @@ torture-loops: ## crashes and cluster faults with 1 and 4 loops under the race d
 	! grep -rh '' bin/races
 
 .PHONY: web-lint
-web-lint: web/node_modules ## ESLint on all of web/, and tsc on its source (needs Node 20)
+web-lint: web/node_modules ## ESLint and a check for import cycles on all of web/, and tsc on its source (needs Node 20)
+	cd web && npx depcruise --output-type err-long .
 	cd web && npx eslint --max-warnings 0 .
 	cd web && for project in */tsconfig.json; do npx tsc -p $$project || exit 1; done
 
