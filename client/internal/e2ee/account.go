@@ -335,3 +335,19 @@ func (m *Machine) announceToGroups() {
 		m.sendInternal(sentRecord{To: Conversation{Group: group}, Hint: true})
 	}
 }
+
+func (m *Machine) notApproved() Sealed {
+	if m.setup.problem != "" {
+		return refused(ReasonNotApproved, m.setup.problem)
+	}
+	return refused(ReasonNotApproved, "this device is not approved: approve it from another of your devices, or reset your account key")
+}
+
+// askForAccountKey is for a device that may have missed its approval. Siblings answer only if the
+// account key has signed its identity.
+func (m *Machine) askForAccountKey() {
+	if !m.within(m.setup.askedForKey, claimInterval) {
+		m.setup.askedForKey = m.now()
+		m.sendRepair(m.self.User, control{WantAccountKey: true})
+	}
+}

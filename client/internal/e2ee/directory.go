@@ -264,17 +264,6 @@ func (m *Machine) updatePeer(user string, listed []listedDevice) {
 	}
 }
 
-// pinKey puts another account key into a user's record.
-func (m *Machine) pinKey(user string, p *peerRecord, key []byte) {
-	if p.Key != nil {
-		m.notify(Notice{Type: KeyChanged, User: user})
-	}
-	if p.Key != nil || p.Since == 0 {
-		p.Since = m.tick()
-	}
-	p.Key = key
-}
-
 // reportUnapproved tells the application once of each device in p that the account key has not signed.
 // It tells again when one of this user's own devices gets keys, because that can then be approved.
 func (m *Machine) reportUnapproved(user string, old, p peerRecord) {
@@ -328,4 +317,28 @@ func checkDevice(l listedDevice, known deviceRecord) deviceRecord {
 		return known // it has not published its certificate yet, or someone with its token has replaced that
 	}
 	return d
+}
+
+// encrypts reports whether a user expects encryption. That includes one who is logged out, and one
+// whose devices have keys but no valid certificate.
+func (m *Machine) encrypts(user string) bool {
+	p := m.peer(user)
+	return p.Key != nil || m.lookup(user).hadKeys || p.hasIdentity()
+}
+
+// lookupFailed returns a refusal if the directory did not list the devices of one of the users.
+func (m *Machine) lookupFailed(users ...string) (Sealed, bool) {
+	for _, user := range users {
+		if f := m.lookup(user).failure; f != nil && m.hasDirectory() {
+			return f.refusal("the server does not list the devices of " + user), true
+		}
+	}
+	return Sealed{}, false
+}
+
+// isStranger reports whether this device has had nothing to do with another. It does not answer such
+// a device's invisible messages, because that would show when its user is online. They wait, because a
+// new device knows nobody until it is approved.
+func (m *Machine) isStranger(a Address) bool {
+	return a.User != m.self.User && m.peer(a.User).Key == nil
 }

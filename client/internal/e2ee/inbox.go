@@ -115,29 +115,16 @@ func unreadable(e *entry) *Item {
 	return &Item{Entry: &in, Protection: Unreadable}
 }
 
-func (m *Machine) notify(n Notice) { m.emit(Item{Notice: &n}) }
-
-func (m *Machine) emit(item Item) {
-	key := tickKey(prefixReady, m.tick())
-	m.store.put(key, item)
-	m.ready = append(m.ready, key)
-}
-
-// Next returns the next item for the application, or nil. It returns the same one until Take.
-func (m *Machine) Next() *Item {
-	for len(m.ready) > 0 {
-		if item := (&Item{}); m.store.get(m.ready[0], item) {
-			return item
+// requestAgain plans another request for the chosen entries.
+func (m *Machine) requestAgain(chosen func(*entry) bool, at time.Time) {
+	for _, e := range m.waiting {
+		if !e.Done && !e.checking && e.Requests < maxRequests && chosen(e) {
+			e.requestAt = earlier(e.requestAt, at)
 		}
-		m.Take()
 	}
-	return nil
 }
 
-// Take reports that the application has handled the item of Next.
-func (m *Machine) Take() {
-	if len(m.ready) > 0 {
-		m.store.delete(m.ready[0])
-		m.ready = m.ready[1:]
-	}
+// askedOf chooses the entries of a user that have been asked for.
+func askedOf(user string) func(*entry) bool {
+	return func(e *entry) bool { return e.In.From.User == user && (e.Requests > 0 || e.Reported) }
 }

@@ -5,12 +5,8 @@ import (
 	"time"
 )
 
-const (
-	// A user whose only devices are still setting up is looked up this often, until setupTime is over.
-	setupRecheck = 250 * time.Millisecond
-	// A program that reads no entry for this long is taken not to read its backlog.
-	backlogPatience = 2 * time.Second
-)
+// A user whose only devices are still setting up is looked up this often, until setupTime is over.
+const setupRecheck = 250 * time.Millisecond
 
 // stage is how far prepare goes.
 type stage uint8
@@ -92,23 +88,6 @@ func keyChanged(user string) Sealed {
 	return refused(ReasonKeyChanged, "the safety number with "+user+" has changed since you verified it: verify or accept the new one")
 }
 
-// encrypts reports whether a user expects encryption. That includes one who is logged out, and one
-// whose devices have keys but no valid certificate.
-func (m *Machine) encrypts(user string) bool {
-	p := m.peer(user)
-	return p.Key != nil || m.lookup(user).hadKeys || p.hasIdentity()
-}
-
-// lookupFailed returns a refusal if the directory did not list the devices of one of the users.
-func (m *Machine) lookupFailed(users ...string) (Sealed, bool) {
-	for _, user := range users {
-		if f := m.lookup(user).failure; f != nil && m.hasDirectory() {
-			return f.refusal("the server does not list the devices of " + user), true
-		}
-	}
-	return Sealed{}, false
-}
-
 // refusal keeps the server's code where a plain send would have got the same.
 func (f *failure) refusal(what string) Sealed {
 	sealed := refused(ReasonFailed, "nothing was sent, because "+what+": "+f.Detail)
@@ -144,57 +123,4 @@ func (m *Machine) parties(c Conversation) []string {
 // readers returns the devices of one party that get ciphertext.
 func (m *Machine) readers(user string, t target) []deviceRecord {
 	return slices.DeleteFunc(m.peer(user).approved(), func(d deviceRecord) bool { return !t.addresses(user, d.ID) })
-}
-
-// backlogState is how far this device has read its mailbox.
-type backlogState struct {
-	drained bool
-	heardAt time.Time // when an entry last came, or a send began to wait for one
-}
-
-// Drained reports that every entry that waited when the connection began has been passed to Receive.
-func (m *Machine) Drained() {
-	m.backlog.drained = true
-	m.settlePins()
-}
-
-// Offline reports that the connection has ended.
-func (m *Machine) Offline() {
-	m.backlog = backlogState{}
-	for _, state := range m.groups {
-		if state.key != nil {
-			state.key.progressAt = time.Time{}
-		}
-	}
-}
-
-// notePin notes that the directory has given a new account key for a contact.
-func (m *Machine) notePin() {
-	if !m.backlog.drained && !m.account.NewPins && m.account.Seed != nil && len(m.peer(m.self.User).approved()) > 0 {
-		m.account.NewPins, m.backlog.heardAt = true, time.Time{}
-		m.saveAccount()
-	}
-}
-
-// awaitBacklog holds sends back while the backlog may say that another of this user's devices has
-// verified a different key than the one that was just pinned.
-func (m *Machine) awaitBacklog() Sealed {
-	if !m.account.NewPins {
-		return Sealed{}
-	}
-	if m.backlog.heardAt.IsZero() {
-		m.backlog.heardAt = m.now()
-	}
-	if m.within(m.backlog.heardAt, backlogPatience) {
-		return m.waitUntil(m.backlog.heardAt.Add(backlogPatience))
-	}
-	m.settlePins()
-	return Sealed{}
-}
-
-func (m *Machine) settlePins() {
-	if m.account.NewPins {
-		m.account.NewPins, m.effects.Resume = false, true
-		m.saveAccount()
-	}
 }

@@ -1,7 +1,6 @@
 package e2ee
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"slices"
@@ -144,32 +143,6 @@ func (m *Machine) seenFrom(h header) Conversation {
 	return Conversation{}
 }
 
-// judge compares the key that signed a sender with the pinned one. If they differ, the answer is not
-// known until the directory has been asked since the tick at which the message arrived.
-func (m *Machine) judge(from Address, signer []byte, arrived uint64) (p Protection, known bool) {
-	peer := m.peer(from.User)
-	if signer == nil {
-		return Unverified, true
-	}
-	if bytes.Equal(peer.Key, signer) {
-		if d, _ := peer.device(from.Device); !peer.trusts(d) && m.lookup(from.User).asked < arrived {
-			m.devicesChanged(from.User)
-		}
-		return Encrypted, true
-	}
-	if l := m.lookup(from.User); l.asked < arrived {
-		l.stale = max(l.stale, arrived)
-		m.fresh(from.User, forever)
-		return "", false
-	}
-	if peer.Key != nil || from.User == m.self.User {
-		return Unverified, true
-	}
-	peer.Key, peer.Since = signer, m.tick() // the device has been unlinked since
-	m.savePeer(from.User, peer)
-	return Encrypted, true
-}
-
 // accept gives a decrypted message to the first entry that waits for it. That is an earlier entry
 // than carrier if the message was sent again.
 func (m *Machine) accept(carrier *entry, d decrypted, protection Protection) {
@@ -213,21 +186,6 @@ func (m *Machine) accept(carrier *entry, d decrypted, protection Protection) {
 	}
 	in.Kind, in.ReplyTo, in.Payload = h.Kind, h.ReplyTo, d.payload
 	first.finish(&Item{Entry: &in, Protection: protection})
-}
-
-// learn takes the recipient's account key from the copy of a message of this user's other device.
-func (m *Machine) learn(h header, c Conversation) {
-	if c.Group != "" || h.From.User != m.self.User || h.PeerKey == nil {
-		return
-	}
-	if p := m.peer(c.User); !bytes.Equal(p.Key, h.PeerKey) {
-		if p.Key == nil {
-			p.Key, p.Since = h.PeerKey, m.tick()
-			m.savePeer(c.User, p)
-		}
-		m.invalidate(c.User)
-		m.fresh(c.User, forever)
-	}
 }
 
 // control carries out a message of another machine.

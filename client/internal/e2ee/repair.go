@@ -69,13 +69,6 @@ func (m *Machine) failed(e *entry, err error, repair bool) {
 	}
 }
 
-// isStranger reports whether this device has had nothing to do with another. It does not answer such
-// a device's invisible messages, because that would show when its user is online. They wait, because a
-// new device knows nobody until it is approved.
-func (m *Machine) isStranger(a Address) bool {
-	return a.User != m.self.User && m.peer(a.User).Key == nil
-}
-
 // awaitRepair decides how long an entry holds up its conversation, and when to ask for it.
 func (m *Machine) awaitRepair(e *entry, withheld bool) {
 	approved, direct := m.account.Seed != nil, e.In.Conversation.Group == ""
@@ -93,20 +86,6 @@ func (m *Machine) awaitRepair(e *entry, withheld bool) {
 	if e.requestAt.IsZero() && e.Requests < plannedRequests && (approved || !e.Reported && e.In.Kind != KindControl) {
 		e.requestAt = m.now().Add(delay)
 	}
-}
-
-// requestAgain plans another request for the chosen entries.
-func (m *Machine) requestAgain(chosen func(*entry) bool, at time.Time) {
-	for _, e := range m.waiting {
-		if !e.Done && !e.checking && e.Requests < maxRequests && chosen(e) {
-			e.requestAt = earlier(e.requestAt, at)
-		}
-	}
-}
-
-// askedOf chooses the entries of a user that have been asked for.
-func askedOf(user string) func(*entry) bool {
-	return func(e *entry) bool { return e.In.From.User == user && (e.Requests > 0 || e.Reported) }
 }
 
 // resync answers a repair or a signal that could not be decrypted. It asks for the device's messages

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
-	"strings"
 )
 
 // A sibling is another device of the same user. This file has what siblings pass to each other,
@@ -14,45 +13,6 @@ import (
 
 // An approval sends the pinned keys, encrypted groups and contacts in messages of this many.
 const pinsPerMessage = 200
-
-// pin is a contact's account key, as one device passes it to another.
-type pin struct {
-	Key      []byte `json:"key"`
-	Verified bool   `json:"verified,omitempty"`
-	Changed  bool   `json:"changed,omitempty"`
-}
-
-func (p peerRecord) pin() pin { return pin{p.Key, p.Verified, p.Changed} }
-
-func (m *Machine) pins() map[string]pin {
-	pins := map[string]pin{}
-	for _, key := range m.store.keys(prefixPeer) {
-		user := strings.TrimPrefix(key, prefixPeer)
-		if p := m.peer(user); p.Key != nil && user != m.self.User {
-			pins[user] = p.pin()
-		}
-	}
-	return pins
-}
-
-func (m *Machine) takePins(pins map[string]pin) {
-	for _, user := range slices.Sorted(maps.Keys(pins)) {
-		given, p := pins[user], m.peer(user)
-		if user == m.self.User || len(given.Key) != ed25519.PublicKeySize {
-			continue
-		}
-		if !bytes.Equal(p.Key, given.Key) {
-			// If the given key is the older one, the lookup reports the change.
-			if !given.Verified {
-				m.pinKey(user, &p, given.Key)
-			}
-			p.Key, p.Since = given.Key, m.tick()
-			m.invalidate(user)
-		}
-		p.Verified, p.Changed = given.Verified, given.Changed
-		m.savePeer(user, p)
-	}
-}
 
 func added(users []string) map[string]bool {
 	changes := map[string]bool{}
@@ -90,15 +50,6 @@ func (m *Machine) handOver(device uint32) {
 	last := control{AccountKey: m.account.Seed}
 	m.store.get(keyShared, &last.Shared)
 	send(last)
-}
-
-// askForAccountKey is for a device that may have missed its approval. Siblings answer only if the
-// account key has signed its identity.
-func (m *Machine) askForAccountKey() {
-	if !m.within(m.setup.askedForKey, claimInterval) {
-		m.setup.askedForKey = m.now()
-		m.sendRepair(m.self.User, control{WantAccountKey: true})
-	}
 }
 
 // fromOwnDevice carries out a control message of an approved device of this user.

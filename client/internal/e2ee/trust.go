@@ -213,10 +213,3 @@ func (m *Machine) Reset() {
 		state.key = nil
 	}
 }
-
-func (m *Machine) notApproved() Sealed {
-	if m.setup.problem != "" {
-		return refused(ReasonNotApproved, m.setup.problem)
-	}
-	return refused(ReasonNotApproved, "this device is not approved: approve it from another of your devices, or reset your account key")
-}
