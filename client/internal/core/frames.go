@@ -97,33 +97,3 @@ func (m *Machine) refused(ref uint32, e *clientpb.Error) {
 		m.ephemeralEvent(&Refused{What: name, Refusal: e})
 	}
 }
-
-// helloRefused handles the one refusal that a client can fix: a cursor ahead of the
-// server, which was restored or replaced. The remembered ids still keep messages
-// from being shown twice.
-func (m *Machine) helloRefused(e *clientpb.Error) {
-	err := fmt.Errorf("hello: %s %s: %s", e.GetCode(), e.GetReason(), e.GetMessage())
-	if !e.GetRetryable() && e.GetCode() == "invalid_argument" && m.inbox.cursor > 0 {
-		m.inbox.rewind(m)
-	}
-	m.do(Hangup{Conn: m.conn, Reason: "hello was refused"})
-	m.lost(0, err)
-}
-
-// ephemeral sends what is not stored, if there is a connection to carry it.
-func (m *Machine) ephemeral(f *clientpb.ClientFrame, kind uint32) {
-	if m.state != online {
-		m.do(Done{Err: ErrOffline})
-		return
-	}
-	m.sendFrame(f, kind)
-	m.do(Done{})
-}
-
-func (m *Machine) sendWatch() {
-	m.session.watchAt = time.Time{}
-	if m.state != online || m.watch == nil {
-		return
-	}
-	m.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Watch{Watch: &clientpb.Watch{Users: m.watch}}}, refWatch)
-}

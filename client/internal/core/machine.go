@@ -2,7 +2,6 @@ package core
 
 import (
 	"errors"
-	"fmt"
 	"time"
 
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
@@ -116,23 +115,6 @@ type Machine struct {
 	cipherAt time.Time // when the cipher wants a Flush
 }
 
-// session is what is known of one connection after welcome.
-type session struct {
-	since     time.Time
-	lastSeen  time.Time
-	pinged    bool
-	probe     time.Time // Wake wants a sign of life until then
-	heartbeat time.Duration
-	drained   bool
-	delivered uint64 // highest seq that this connection brought, or hello.acked
-	acked     uint64
-	ref       uint32
-	bucket    float64
-	filled    time.Time
-	watchAt   time.Time // when to resend watch
-	reads     map[uint32]string
-}
-
 // New builds a machine from what its store holds. It does nothing before Start.
 func New(cfg Config, records []Record) (*Machine, error) {
 	m := &Machine{cfg: cfg, phase: Connecting, state: backoff}
@@ -154,8 +136,6 @@ func (m *Machine) Start(now time.Time, roll float64) []Effect {
 	return m.end()
 }
 
-func (m *Machine) begin(now time.Time, roll float64) { m.now, m.roll, m.out = now, roll, nil }
-
 func (m *Machine) end() []Effect {
 	m.bindCipher()
 	if m.state != stopped {
@@ -170,8 +150,6 @@ func (m *Machine) end() []Effect {
 	}
 	return m.out
 }
-
-func (m *Machine) do(e Effect) { m.out = append(m.out, e) }
 
 // Step takes one input at a time. roll is random in [0,1).
 func (m *Machine) Step(now time.Time, roll float64, in Input) []Effect {
@@ -362,63 +340,6 @@ func (m *Machine) tickOnline() {
 }
 
 func due(now, at time.Time) bool { return !at.IsZero() && !now.Before(at) }
-
-// Status of the machine.
-func (m *Machine) Status() Status {
-	s := Status{Phase: m.phaseNow(), Reason: m.why, User: m.device.User, Device: m.device.Device, Node: m.node, Unsent: m.outbox.undecided, Limits: m.limits}
-	if s.User == "" {
-		s.User = m.cfg.User
-	}
-	if s.Phase != Online {
-		s.Err = m.err
-	}
-	if s.Phase == Waiting {
-		s.RetryAt = m.retryAt
-	}
-	return s
-}
-
-func (m *Machine) phaseNow() Phase {
-	switch m.state {
-	case backoff:
-		return Waiting
-	case online, leaving:
-		return Online
-	case stopped:
-		return Stopped
-	default:
-		return Connecting
-	}
-}
-
-// become is the only way to another state.
-func (m *Machine) become(s state) {
-	m.state = s
-	if p := m.phaseNow(); p != m.phase {
-		m.phase = p
-		m.ephemeralEvent(&Changed{Status: m.Status()})
-	}
-}
-
-// stop stops the machine permanently. Events in the inbox may still be fetched.
-func (m *Machine) stop(why StopReason, err error) {
-	if m.state == stopped {
-		return
-	}
-	if m.state >= dialling {
-		m.do(Hangup{Conn: m.conn, Orderly: why == Closed && m.state >= online, Reason: "closed"})
-	}
-	m.inbox.unhold()
-	m.inbox.lagging = false // the next run fetches the dropped entries
-	if why == StoreBroken { // nothing can be noted as taken any more
-		m.inbox.clear()
-		m.inbox.current = nil
-	}
-	m.why, m.err = why, err
-	m.become(stopped)
-	m.release(fmt.Errorf("%w", ErrStopped))
-	m.do(Stop{Reason: why, Err: err})
-}
 
 // close syncs the cursor and acknowledges it.
 func (m *Machine) close() {

@@ -78,19 +78,6 @@ func parsePending(value []byte) (*clientpb.Send, *clientpb.ServerFrame, error) {
 	return s, result, nil
 }
 
-// write emits a Write. With sync and no records, it syncs earlier writes if there
-// are any.
-func (m *Machine) write(sync bool, records ...Record) {
-	if sync && len(records) == 0 && !m.dirty {
-		return
-	}
-	m.dirty = !sync
-	if sync {
-		m.outbox.unsynced = 0
-	}
-	m.do(Write{Records: records, Sync: sync})
-}
-
 // load restores the state from a store. It ignores unknown keys, which a newer
 // version wrote.
 func (m *Machine) load(records []Record) error {
