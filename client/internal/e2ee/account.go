@@ -43,7 +43,7 @@ type accountRecord struct {
 	// Unlink lists the devices that a reset has yet to unlink.
 	Unlink  []uint32
 	Version uint32 `json:",omitempty"`
-	// NewPins means that a contact's key was pinned while the backlog was unread. See awaitBacklog.
+	// NewPins means that a contact's key was pinned while the backlog was unread. See backlog.await.
 	NewPins bool `json:",omitempty"`
 }
 
@@ -55,7 +55,6 @@ type setupState struct {
 	republished           bool   // since the last Refresh
 	vault                 vaultState
 	askedForKey           time.Time
-	keylessAt             time.Time // when to report the user's devices that still have no keys
 }
 
 // vaultState is what a device without an account key knows about its user's vault.
@@ -79,133 +78,150 @@ type prekey struct {
 
 func prekeyStatement(key []byte) []byte { return append([]byte("rookery prekey v1\x00"), key...) }
 
-func (m *Machine) openAccount() (err error) {
-	if m.store.get(keyAccount, &m.account) {
-		if m.account.Self != m.self {
-			return fmt.Errorf("they belong to %s, not to %s", m.account.Self, m.self)
+// ownAccount makes the device's keys and the account key, and keeps them published.
+type ownAccount struct {
+	env       *env
+	directory *directory
+	groups    *groups
+	sent      *sentLog
+	inbox     *inbox
+	ready     *readyQueue
+
+	accountRecord
+	olm      *account.Account
+	identity []byte // the Curve25519 key, then the Ed25519 key
+	setup    setupState
+}
+
+func (ac *ownAccount) open() (err error) {
+	if ac.env.store.get(keyAccount, &ac.accountRecord) {
+		if ac.Self != ac.env.self {
+			return fmt.Errorf("they belong to %s, not to %s", ac.Self, ac.env.self)
 		}
-		m.olm = &account.Account{}
-		err = m.olm.UnpickleLibOlm(m.account.Olm)
-	} else if m.olm, err = account.NewAccount(); err == nil {
-		m.account = accountRecord{Self: m.self, Announce: true}
-		m.store.put(keyAudience, readers{})
-		err = m.replenish(0)
+		ac.olm = &account.Account{}
+		err = ac.olm.UnpickleLibOlm(ac.Olm)
+	} else if ac.olm, err = account.NewAccount(); err == nil {
+		ac.accountRecord = accountRecord{Self: ac.env.self, Announce: true}
+		ac.env.store.put(keyAudience, readers{})
+		err = ac.replenish(0)
 	}
-	if err == nil && m.account.Version < reportingVersion {
-		m.account.Version, m.account.Published = reportingVersion, false
-		m.saveAccount()
+	if err == nil && ac.Version < reportingVersion {
+		ac.Version, ac.Published = reportingVersion, false
+		ac.save()
 	}
 	if err == nil {
-		m.identity = slices.Concat(m.olm.IdKeys.Curve25519.PublicKey, []byte(m.olm.IdKeys.Ed25519.PublicKey))
+		ac.identity = slices.Concat(ac.olm.IdKeys.Curve25519.PublicKey, []byte(ac.olm.IdKeys.Ed25519.PublicKey))
 	}
 	return err
 }
 
-func (m *Machine) saveAccount() {
-	m.account.Olm = m.olm.PickleLibOlm()
-	m.store.put(keyAccount, m.account)
+func (ac *ownAccount) save() {
+	ac.Olm = ac.olm.PickleLibOlm()
+	ac.env.store.put(keyAccount, ac.accountRecord)
 }
 
 // Refresh checks the user's own devices and this device's prekeys. An SDK calls it on each drained
 // frame, and for each device event or notice of low prekeys.
-func (m *Machine) Refresh() {
-	m.setup.problem, m.setup.republished = "", false
-	if m.setup.vault == vaultPresent {
-		m.setup.vault = vaultUnknown
+func (m *Machine) Refresh() { m.account.refresh() }
+
+func (ac *ownAccount) refresh() {
+	ac.setup.problem, ac.setup.republished = "", false
+	if ac.setup.vault == vaultPresent {
+		ac.setup.vault = vaultUnknown
 	}
-	m.invalidate(m.self.User)
-	m.fresh(m.self.User, forever)
-	if !m.account.Published || m.setup.publishing {
+	ac.directory.invalidate(ac.env.self.User)
+	ac.directory.fresh(ac.env.self.User, forever)
+	if !ac.Published || ac.setup.publishing {
 		return
 	}
-	m.setup.publishing = true
+	ac.setup.publishing = true
 	var answer struct{ Counts map[string]json.Number }
-	m.call("GET", "/v1/prekeys", nil, &answer, func(f *failure) {
-		m.setup.publishing = false
+	ac.env.call("GET", "/v1/prekeys", nil, &answer, func(f *failure) {
+		ac.setup.publishing = false
 		if f != nil {
 			return
 		}
 		left, _ := answer.Counts[prekeyKind].Int64() // absent when none is left
-		if err := m.replenish(left); err != nil {
-			m.setup.problem = err.Error()
+		if err := ac.replenish(left); err != nil {
+			ac.setup.problem = err.Error()
 		}
 	})
 }
 
 // replenish makes the keys that the directory needs, given how many one-time keys it has left.
-func (m *Machine) replenish(left int64) error {
+func (ac *ownAccount) replenish(left int64) error {
 	if left < prekeyLow {
-		if err := m.olm.GenOneTimeKeys(uint(prekeyTarget - max(left, 0))); err != nil {
+		if err := ac.olm.GenOneTimeKeys(uint(prekeyTarget - max(left, 0))); err != nil {
 			return err
 		}
-		m.account.Published = false
+		ac.Published = false
 	}
-	if m.now().Sub(m.account.FallbackAt).Abs() > fallbackLifetime {
-		if err := m.olm.GenFallbackKey(); err != nil {
+	if ac.env.now().Sub(ac.FallbackAt).Abs() > fallbackLifetime {
+		if err := ac.olm.GenFallbackKey(); err != nil {
 			return err
 		}
-		m.account.FallbackAt, m.account.Published = m.now(), false
+		ac.FallbackAt, ac.Published = ac.env.now(), false
 	}
-	m.saveAccount()
+	ac.save()
 	return nil
 }
 
-// maintainAccount takes the next step towards published keys and an account key.
-func (m *Machine) maintainAccount() {
-	if m.account.Published && m.account.Seed == nil && m.fresh(m.self.User, forever) && m.isFirstDevice() {
-		m.makeAccountKey()
+// maintain takes the next step towards published keys and an account key.
+func (ac *ownAccount) maintain() {
+	if ac.Published && ac.Seed == nil && ac.directory.fresh(ac.env.self.User, forever) && ac.isFirstDevice() {
+		ac.makeAccountKey()
 	}
-	if !m.account.Published && !m.setup.publishing && m.setup.problem == "" {
-		m.publish()
+	if !ac.Published && !ac.setup.publishing && ac.setup.problem == "" {
+		ac.publish()
 	}
-	if len(m.account.Unlink) > 0 && !m.setup.unlinking {
-		m.setup.unlinking = true
-		device := m.account.Unlink[0]
-		m.call("DELETE", fmt.Sprintf("/v1/devices/%d", device), nil, nil, func(*failure) {
-			m.setup.unlinking = false
-			m.account.Unlink = slices.DeleteFunc(m.account.Unlink, func(d uint32) bool { return d == device })
-			m.saveAccount()
-			m.invalidate(m.self.User)
+	if len(ac.Unlink) > 0 && !ac.setup.unlinking {
+		ac.setup.unlinking = true
+		device := ac.Unlink[0]
+		ac.env.call("DELETE", fmt.Sprintf("/v1/devices/%d", device), nil, nil, func(*failure) {
+			ac.setup.unlinking = false
+			ac.Unlink = slices.DeleteFunc(ac.Unlink, func(d uint32) bool { return d == device })
+			ac.save()
+			ac.directory.invalidate(ac.env.self.User)
 		})
 	}
 }
 
 // makeAccountKey makes the key, unless the user can get the earlier one back from a vault.
-func (m *Machine) makeAccountKey() {
-	switch m.setup.vault {
+func (ac *ownAccount) makeAccountKey() {
+	switch ac.setup.vault {
 	case vaultUnknown:
-		m.setup.vault = vaultAsked
-		m.call("GET", "/v1/vault", nil, nil, func(f *failure) {
-			if m.setup.vault = vaultAbsent; f == nil {
-				m.setup.vault = vaultPresent
+		ac.setup.vault = vaultAsked
+		ac.env.call("GET", "/v1/vault", nil, nil, func(f *failure) {
+			if ac.setup.vault = vaultAbsent; f == nil {
+				ac.setup.vault = vaultPresent
 			}
 		})
 	case vaultAbsent:
-		m.adopt(newSeed())
+		ac.adopt(newSeed())
 	case vaultAsked, vaultPresent:
 	}
 }
 
 // isFirstDevice reports whether it falls to this device to make the account key.
-func (m *Machine) isFirstDevice() bool {
-	return m.lookups[m.self.User].failure == nil && !slices.ContainsFunc(m.peer(m.self.User).Devices, func(d deviceRecord) bool {
-		return d.Signer != nil || d.Identity != nil && d.ID < m.self.Device
+func (ac *ownAccount) isFirstDevice() bool {
+	return ac.directory.lookups[ac.env.self.User].failure == nil && !slices.ContainsFunc(ac.directory.peer(ac.env.self.User).Devices, func(d deviceRecord) bool {
+		return d.Signer != nil || d.Identity != nil && d.ID < ac.env.self.Device
 	})
 }
 
 // setUp reports whether the device knows if it is approved, and its peers can know too.
-func (m *Machine) setUp() bool {
+func (ac *ownAccount) setUp() bool {
 	switch {
-	case m.setup.problem != "":
+	case ac.setup.problem != "":
 		return true
-	case m.account.Seed != nil:
-		return !m.account.Announce && len(m.account.Unlink) == 0
+	case ac.Seed != nil:
+		return !ac.Announce && len(ac.Unlink) == 0
 	}
-	return m.account.Published && m.fresh(m.self.User, forever) && (!m.isFirstDevice() || m.setup.vault == vaultPresent)
+	return ac.Published && ac.directory.fresh(ac.env.self.User, forever) && (!ac.isFirstDevice() || ac.setup.vault == vaultPresent)
 }
 
 // hasDirectory is false if the server has never taken this device's keys. No one has keys there.
-func (m *Machine) hasDirectory() bool { return m.account.Seed != nil || m.setup.problem == "" }
+func (ac *ownAccount) hasDirectory() bool { return ac.Seed != nil || ac.setup.problem == "" }
 
 func newSeed() []byte {
 	seed := make([]byte, ed25519.SeedSize)
@@ -214,101 +230,101 @@ func newSeed() []byte {
 }
 
 // adopt makes seed the account key, and signs this device with it.
-func (m *Machine) adopt(seed []byte) {
-	m.account.Seed, m.account.Certificate = seed, certify(seed, m.self, m.identity)
-	m.account.Published, m.account.Announce = false, true
-	m.saveAccount()
-	p := m.peer(m.self.User)
+func (ac *ownAccount) adopt(seed []byte) {
+	ac.Seed, ac.Certificate = seed, certify(seed, ac.env.self, ac.identity)
+	ac.Published, ac.Announce = false, true
+	ac.save()
+	p := ac.directory.peer(ac.env.self.User)
 	if key := publicKey(seed); !bytes.Equal(p.Key, key) {
-		p.Key, p.Since = key, m.tick()
-		m.savePeer(m.self.User, p)
+		p.Key, p.Since = key, ac.env.tick()
+		ac.directory.savePeer(ac.env.self.User, p)
 	}
-	m.secrets++
-	m.requestAgain(func(*entry) bool { return true }, m.now())
+	ac.env.secrets++
+	ac.inbox.requestAgain(func(*entry) bool { return true }, ac.env.now())
 }
 
 // checkOwnListing compares the directory's entry of this device, as of the tick asked, with its keys.
 // A token is enough to replace a certificate.
-func (m *Machine) checkOwnListing(l listedDevice, asked uint64) {
-	if !m.account.Published || asked < m.setup.publishedAt {
+func (ac *ownAccount) checkOwnListing(l listedDevice, asked uint64) {
+	if !ac.Published || asked < ac.setup.publishedAt {
 		return
 	}
-	if m.account.Seed == nil {
+	if ac.Seed == nil {
 		// A store that was copied before the approval has lost the account key.
-		if key := m.peer(m.self.User).Key; key != nil && bytes.Equal(key, signer(l.Certificate, m.self, m.identity)) {
-			m.askForAccountKey()
+		if key := ac.directory.peer(ac.env.self.User).Key; key != nil && bytes.Equal(key, signer(l.Certificate, ac.env.self, ac.identity)) {
+			ac.askForAccountKey()
 		}
 		return
 	}
-	switch sameIdentity := bytes.Equal(l.Identity, m.identity); {
-	case sameIdentity && bytes.Equal(l.Certificate, m.account.Certificate):
-	case m.setup.republished:
-		m.setup.problem = "the server does not list the keys that this device has published"
+	switch sameIdentity := bytes.Equal(l.Identity, ac.identity); {
+	case sameIdentity && bytes.Equal(l.Certificate, ac.Certificate):
+	case ac.setup.republished:
+		ac.setup.problem = "the server does not list the keys that this device has published"
 	default:
 		if l.Identity != nil {
-			m.notify(Notice{Type: CertificateReplaced, User: m.self.User, Device: m.self.Device})
+			ac.ready.notify(Notice{Type: CertificateReplaced, User: ac.env.self.User, Device: ac.env.self.Device})
 		}
-		m.setup.republished, m.account.Published, m.account.Announce = true, false, true
-		m.saveAccount()
+		ac.setup.republished, ac.Published, ac.Announce = true, false, true
+		ac.save()
 	}
 }
 
-func (m *Machine) publish() {
+func (ac *ownAccount) publish() {
 	request := struct {
 		Suite       string   `json:"suite"`
 		Identity    []byte   `json:"identity"`
 		Certificate []byte   `json:"certificate,omitempty"`
 		Prekeys     []prekey `json:"prekeys,omitempty"`
 		Version     uint32   `json:"registrationId"`
-	}{Suite: Suite, Version: reportingVersion, Identity: m.identity, Certificate: m.account.Certificate}
+	}{Suite: Suite, Version: reportingVersion, Identity: ac.identity, Certificate: ac.Certificate}
 	add := func(k crypto.OneTimeKey, lastResort bool) {
 		if k.Published {
 			return
 		}
 		key := []byte(k.Key.PublicKey)
-		if signature, err := m.olm.IdKeys.Ed25519.Sign(prekeyStatement(key)); err == nil {
+		if signature, err := ac.olm.IdKeys.Ed25519.Sign(prekeyStatement(key)); err == nil {
 			request.Prekeys = append(request.Prekeys, prekey{prekeyKind, fmt.Sprintf("%x", key[:12]), key, signature, lastResort})
 		}
 	}
-	for _, k := range slices.Backward(m.olm.OTKeys) { // oldest first
+	for _, k := range slices.Backward(ac.olm.OTKeys) { // oldest first
 		add(k, false)
 	}
-	add(m.olm.CurrentFallbackKey, true)
+	add(ac.olm.CurrentFallbackKey, true)
 
-	m.setup.publishing = true
-	m.call("PUT", "/v1/prekeys", request, nil, func(f *failure) {
-		m.setup.publishing = false
+	ac.setup.publishing = true
+	ac.env.call("PUT", "/v1/prekeys", request, nil, func(f *failure) {
+		ac.setup.publishing = false
 		if f != nil {
-			m.setup.problem = "the server refused this device's keys: " + f.Detail
+			ac.setup.problem = "the server refused this device's keys: " + f.Detail
 			return
 		}
-		m.setup.publishedAt = m.tick()
-		m.olm.MarkKeysAsPublished()
-		m.account.Published = bytes.Equal(request.Certificate, m.account.Certificate)
-		if m.account.Published && m.account.Announce {
-			m.account.Announce = false
-			m.invalidate(m.self.User)
-			m.fresh(m.self.User, forever)
-			m.announce()
+		ac.setup.publishedAt = ac.env.tick()
+		ac.olm.MarkKeysAsPublished()
+		ac.Published = bytes.Equal(request.Certificate, ac.Certificate)
+		if ac.Published && ac.Announce {
+			ac.Announce = false
+			ac.directory.invalidate(ac.env.self.User)
+			ac.directory.fresh(ac.env.self.User, forever)
+			ac.announce()
 		}
-		m.saveAccount()
+		ac.save()
 	})
 }
 
 // announce tells the user's other devices and encrypted groups to look the user up again. The
 // server tells the devices only of links, and released clients do not know a group's epoch.
-func (m *Machine) announce() {
-	if len(m.peer(m.self.User).Devices) > 0 || m.account.Seed == nil && m.self.Device > 1 {
-		m.sendInternal(sentRecord{To: Conversation{User: m.self.User}, Hint: true})
+func (ac *ownAccount) announce() {
+	if len(ac.directory.peer(ac.env.self.User).Devices) > 0 || ac.Seed == nil && ac.env.self.Device > 1 {
+		ac.sent.sendInternal(sentRecord{To: Conversation{User: ac.env.self.User}, Hint: true})
 	}
-	m.announceToGroups()
-	if m.account.Seed != nil && m.self.Device > 1 {
-		m.discoverGroups("")
+	ac.announceToGroups()
+	if ac.Seed != nil && ac.env.self.Device > 1 {
+		ac.discoverGroups("")
 	}
 }
 
 // discoverGroups announces in the encrypted groups that this device does not know, as after a reset.
-func (m *Machine) discoverGroups(after string) {
+func (ac *ownAccount) discoverGroups(after string) {
 	var answer struct {
 		Groups []struct {
 			Group     string
@@ -317,37 +333,37 @@ func (m *Machine) discoverGroups(after string) {
 		Next string
 		End  bool
 	}
-	m.call("GET", "/v1/groups?"+pageQuery(after, 256), nil, &answer, func(f *failure) {
+	ac.env.call("GET", "/v1/groups?"+pageQuery(after, 256), nil, &answer, func(f *failure) {
 		for _, g := range answer.Groups {
-			if g.Encrypted && !m.group(g.Group).Encrypted {
-				m.markFlagged(g.Group)
-				m.sendInternal(sentRecord{To: Conversation{Group: g.Group}, Hint: true})
+			if g.Encrypted && !ac.groups.record(g.Group).Encrypted {
+				ac.groups.markFlagged(g.Group)
+				ac.sent.sendInternal(sentRecord{To: Conversation{Group: g.Group}, Hint: true})
 			}
 		}
 		if f == nil && !answer.End && answer.Next > after {
-			m.discoverGroups(answer.Next)
+			ac.discoverGroups(answer.Next)
 		}
 	})
 }
 
-func (m *Machine) announceToGroups() {
-	for _, group := range m.encryptedGroups() {
-		m.sendInternal(sentRecord{To: Conversation{Group: group}, Hint: true})
+func (ac *ownAccount) announceToGroups() {
+	for _, group := range ac.groups.encrypted() {
+		ac.sent.sendInternal(sentRecord{To: Conversation{Group: group}, Hint: true})
 	}
 }
 
-func (m *Machine) notApproved() Sealed {
-	if m.setup.problem != "" {
-		return refused(ReasonNotApproved, m.setup.problem)
+func (ac *ownAccount) notApproved() Sealed {
+	if ac.setup.problem != "" {
+		return refused(ReasonNotApproved, ac.setup.problem)
 	}
 	return refused(ReasonNotApproved, "this device is not approved: approve it from another of your devices, or reset your account key")
 }
 
 // askForAccountKey is for a device that may have missed its approval. Siblings answer only if the
 // account key has signed its identity.
-func (m *Machine) askForAccountKey() {
-	if !m.within(m.setup.askedForKey, claimInterval) {
-		m.setup.askedForKey = m.now()
-		m.sendRepair(m.self.User, control{WantAccountKey: true})
+func (ac *ownAccount) askForAccountKey() {
+	if !ac.env.within(ac.setup.askedForKey, claimInterval) {
+		ac.setup.askedForKey = ac.env.now()
+		ac.sent.sendRepair(ac.env.self.User, control{WantAccountKey: true})
 	}
 }

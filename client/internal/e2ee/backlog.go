@@ -5,8 +5,12 @@ import "time"
 // A program that reads no entry for this long is taken not to read its backlog.
 const backlogPatience = 2 * time.Second
 
-// backlogState is how far this device has read its mailbox.
-type backlogState struct {
+// backlog is how far this device has read its mailbox.
+type backlog struct {
+	env       *env
+	account   *ownAccount
+	directory *directory
+
 	drained bool
 	heardAt time.Time // when an entry last came, or a send began to wait for one
 }
@@ -14,13 +18,13 @@ type backlogState struct {
 // Drained reports that every entry that waited when the connection began has been passed to Receive.
 func (m *Machine) Drained() {
 	m.backlog.drained = true
-	m.settlePins()
+	m.backlog.settlePins()
 }
 
 // Offline reports that the connection has ended.
 func (m *Machine) Offline() {
-	m.backlog = backlogState{}
-	for _, state := range m.groups {
+	m.backlog.drained, m.backlog.heardAt = false, time.Time{}
+	for _, state := range m.groups.states {
 		if state.key != nil {
 			state.key.progressAt = time.Time{}
 		}
@@ -28,32 +32,32 @@ func (m *Machine) Offline() {
 }
 
 // notePin notes that the directory has given a new account key for a contact.
-func (m *Machine) notePin() {
-	if !m.backlog.drained && !m.account.NewPins && m.account.Seed != nil && len(m.peer(m.self.User).approved()) > 0 {
-		m.account.NewPins, m.backlog.heardAt = true, time.Time{}
-		m.saveAccount()
+func (b *backlog) notePin() {
+	if !b.drained && !b.account.NewPins && b.account.Seed != nil && len(b.directory.peer(b.env.self.User).approved()) > 0 {
+		b.account.NewPins, b.heardAt = true, time.Time{}
+		b.account.save()
 	}
 }
 
-// awaitBacklog holds sends back while the backlog may say that another of this user's devices has
+// await holds sends back while the backlog may say that another of this user's devices has
 // verified a different key than the one that was just pinned.
-func (m *Machine) awaitBacklog() Sealed {
-	if !m.account.NewPins {
+func (b *backlog) await() Sealed {
+	if !b.account.NewPins {
 		return Sealed{}
 	}
-	if m.backlog.heardAt.IsZero() {
-		m.backlog.heardAt = m.now()
+	if b.heardAt.IsZero() {
+		b.heardAt = b.env.now()
 	}
-	if m.within(m.backlog.heardAt, backlogPatience) {
-		return m.waitUntil(m.backlog.heardAt.Add(backlogPatience))
+	if b.env.within(b.heardAt, backlogPatience) {
+		return b.env.waitUntil(b.heardAt.Add(backlogPatience))
 	}
-	m.settlePins()
+	b.settlePins()
 	return Sealed{}
 }
 
-func (m *Machine) settlePins() {
-	if m.account.NewPins {
-		m.account.NewPins, m.effects.Resume = false, true
-		m.saveAccount()
+func (b *backlog) settlePins() {
+	if b.account.NewPins {
+		b.account.NewPins, b.env.effects.Resume = false, true
+		b.account.save()
 	}
 }

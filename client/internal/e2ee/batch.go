@@ -7,7 +7,7 @@ package e2ee
 func (m *Machine) ReceiveAll(entries []Incoming) {
 	for _, in := range entries {
 		if !m.Receive(in) {
-			m.emit(Item{Entry: &in, Protection: Plain})
+			m.ready.emit(Item{Entry: &in, Protection: Plain})
 		}
 	}
 }
@@ -18,9 +18,9 @@ func (m *Machine) Peek(n int) []Item {
 	if m.Next() == nil {
 		return items
 	}
-	for _, key := range m.ready[:min(n, len(m.ready))] {
+	for _, key := range m.ready.keys[:min(n, len(m.ready.keys))] {
 		var item Item
-		if !m.store.get(key, &item) {
+		if !m.env.store.get(key, &item) {
 			break
 		}
 		items = append(items, item)

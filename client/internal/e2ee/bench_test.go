@@ -30,7 +30,7 @@ func BenchmarkMessage(b *testing.B) {
 			if sealed.Payloads != nil {
 				sealed.Payload = sealed.Payloads[0].Payload
 			}
-			return Incoming{ID: o.ID, From: alice.self, Conversation: from, Kind: sealed.Kind, Payload: sealed.Payload}
+			return Incoming{ID: o.ID, From: alice.env.self, Conversation: from, Kind: sealed.Kind, Payload: sealed.Payload}
 		}
 		// renew keeps the replacement of the sender key, once in 1,000 messages, out of the figures.
 		renew := func(b *testing.B, i int) {

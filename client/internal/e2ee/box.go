@@ -90,10 +90,10 @@ type Opened struct {
 // EncryptSignal returns the Payload to signal to a user.
 func (m *Machine) EncryptSignal(user string, signal []byte) Sealed {
 	to := Conversation{User: user}
-	if m.setUp() && !m.fresh(user, keylessRecheck) { // the server checks no device list here
+	if m.account.setUp() && !m.directory.fresh(user, keylessRecheck) { // the server checks no device list here
 		return Sealed{Wait: true}
 	}
-	if sealed := m.prepare(target{To: to, theirs: true, signal: true}, toSend); !sealed.Encrypted {
+	if sealed := m.sender.prepare(target{To: to, theirs: true, signal: true}, toSend); !sealed.Encrypted {
 		return sealed
 	}
 	box, key, err := sealBox(signal)
@@ -101,8 +101,8 @@ func (m *Machine) EncryptSignal(user string, signal []byte) Sealed {
 		return refused(ReasonFailed, "encrypt the signal: "+err.Error())
 	}
 	e := appendPart(envelope(typeSignal), 0, box)
-	for _, d := range m.peer(user).recipients() {
-		e = appendPart(e, d.ID, m.encryptFor(user, d, header{From: m.self, To: to, Signal: true, Number: m.tick()}, toJSON(key), 0))
+	for _, d := range m.directory.peer(user).recipients() {
+		e = appendPart(e, d.ID, m.sessions.encryptFor(user, d, header{From: m.env.self, To: to, Signal: true, Number: m.env.tick()}, toJSON(key), 0))
 	}
 	return Sealed{Encrypted: true, Payload: e}
 }
@@ -131,20 +131,20 @@ func (m *Machine) DecryptSignal(from Address, signal []byte) Opened {
 	if kind != typeSignal {
 		return m.plain(from.User, 0, signal)
 	}
-	kind, _, ciphertext := parseEnvelope(findPart(body, m.self.Device))
+	kind, _, ciphertext := parseEnvelope(findPart(body, m.env.self.Device))
 	if kind != typePrekey && kind != typeOlm {
 		return Opened{Protection: Unreadable}
 	}
-	d, err := m.decryptFrom(from, kind, ciphertext)
+	d, err := m.sessions.decryptFrom(from, kind, ciphertext)
 	if err != nil {
-		m.markBroken(from)
-		m.resync(from)
+		m.sessions.markBroken(from)
+		m.repairer.resync(from)
 		return Opened{Protection: Unreadable}
 	}
 	var key boxKey
 	var last uint64
 	lastKey := lastKey(from, Conversation{})
-	m.store.get(lastKey, &last)
+	m.env.store.get(lastKey, &last)
 	if !d.header.Signal || json.Unmarshal(d.payload, &key) != nil || d.newSession && d.header.Number <= last {
 		return Opened{Protection: Unreadable}
 	}
@@ -152,24 +152,24 @@ func (m *Machine) DecryptSignal(from Address, signal []byte) Opened {
 	if err != nil {
 		return Opened{Protection: Unreadable}
 	}
-	l := m.lookup(from.User)
+	l := m.directory.lookup(from.User)
 	if l.signalled == 0 {
-		l.signalled = m.tick()
+		l.signalled = m.env.tick()
 	}
-	protection, known := m.judge(from, d.signer, l.signalled)
+	protection, known := m.directory.judge(from, d.signer, l.signalled)
 	if !known {
 		return Opened{Wait: true}
 	}
 	l.signalled = 0
 	if protection == Encrypted {
 		d.commit()
-		m.store.put(lastKey, max(last, d.header.Number))
+		m.env.store.put(lastKey, max(last, d.header.Number))
 	}
 	return Opened{Protection: protection, Payload: content}
 }
 
 func (m *Machine) plain(user string, kind int32, payload []byte) Opened {
-	if m.peer(user).Key != nil {
+	if m.directory.peer(user).Key != nil {
 		return Opened{Protection: Downgraded, Kind: kind, Payload: payload}
 	}
 	return Opened{Protection: Plain, Kind: kind, Payload: payload}
@@ -184,42 +184,42 @@ func statusKey(user string, hash []byte) string {
 	return fmt.Sprintf("%s%s/%x", prefixStatus, user, hash)
 }
 
-func (m *Machine) addStatusKey(user string, key boxKey) {
+func (sk *senderKeys) addStatusKey(user string, key boxKey) {
 	if len(key.Hash) == sha256.Size && len(key.Key) == 32 {
-		m.store.put(statusKey(user, key.Hash), statusRecord{key, m.now().Add(statusKeyRetention)})
+		sk.env.store.put(statusKey(user, key.Hash), statusRecord{key, sk.env.now().Add(statusKeyRetention)})
 	}
 }
 
 // EncryptStatus returns the Kind and Payload of a status post, and sends its key to the audience. The
 // post is plain only if the audience has members and none of them has keys.
 func (m *Machine) EncryptStatus(audience []string, kind int32, payload []byte) Sealed {
-	users := slices.Compact(slices.Sorted(slices.Values(append(slices.Clone(audience), m.self.User))))
-	wait, encrypt := !m.setUp(), len(users) == 1 && m.account.Seed != nil
+	users := slices.Compact(slices.Sorted(slices.Values(append(slices.Clone(audience), m.env.self.User))))
+	wait, encrypt := !m.account.setUp(), len(users) == 1 && m.account.Seed != nil
 	for _, user := range users {
-		wait = !m.fresh(user, plainGroupRecheck) || wait
-		encrypt = encrypt || user != m.self.User && m.encrypts(user)
+		wait = !m.directory.fresh(user, plainGroupRecheck) || wait
+		encrypt = encrypt || user != m.env.self.User && m.directory.encrypts(user)
 	}
 	if wait {
 		return Sealed{Wait: true}
 	}
-	if sealed, failed := m.lookupFailed(users...); failed || !encrypt {
+	if sealed, failed := m.directory.lookupFailed(users...); failed || !encrypt {
 		return sealed
 	}
 	if m.account.Seed == nil {
-		return m.notApproved()
+		return m.account.notApproved()
 	}
-	if sealed := m.awaitBacklog(); sealed.Wait {
+	if sealed := m.backlog.await(); sealed.Wait {
 		return sealed
 	}
-	m.reportAudience(users)
-	box, key, err := sealBox(plaintext(header{From: m.self, Kind: kind}, payload))
+	m.rosters.reportAudience(users)
+	box, key, err := sealBox(plaintext(header{From: m.env.self, Kind: kind}, payload))
 	if err != nil {
 		return refused(ReasonFailed, "encrypt the status post: "+err.Error())
 	}
-	m.addStatusKey(m.self.User, key)
+	m.senderKeys.addStatusKey(m.env.self.User, key)
 	for _, user := range users {
-		if devices := numbers(m.peer(user).recipients()); len(devices) > 0 {
-			m.sendControl(user, devices, control{StatusKey: &key})
+		if devices := numbers(m.directory.peer(user).recipients()); len(devices) > 0 {
+			m.sent.sendControl(user, devices, control{StatusKey: &key})
 		}
 	}
 	return Sealed{Encrypted: true, Kind: KindEncrypted, Payload: envelope(typeStatus, box)}
@@ -233,7 +233,7 @@ func (m *Machine) DecryptStatus(user string, kind int32, payload []byte) Opened 
 	_, _, box := parseEnvelope(payload)
 	hash := sha256.Sum256(box)
 	var r statusRecord
-	if m.store.get(statusKey(user, hash[:]), &r) {
+	if m.env.store.get(statusKey(user, hash[:]), &r) {
 		if content, err := r.open(box); err == nil {
 			if h, payload, err := parsePlaintext(content); err == nil && h.From.User == user {
 				return Opened{Protection: Encrypted, Kind: h.Kind, Payload: payload}

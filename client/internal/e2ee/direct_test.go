@@ -37,7 +37,7 @@ func TestAnEncryptedConversationNeverFallsBack(t *testing.T) {
 	w.pass(keylessRecheck)
 	alice.send("bob", "secret")
 	bob.expect("unapprovedDevice bob/1", "encrypted secret")
-	w.unlink(bob.self)
+	w.unlink(bob.env.self)
 	alice.send("bob", "secret again")
 	w.pass(setupTime)
 	alice.expectRefused(ReasonNoReader)
@@ -61,7 +61,7 @@ func TestAMessageOfADeviceThatWasUnlinkedSinceIsRead(t *testing.T) {
 	alice, bob := w.link("alice"), w.link("bob")
 	bob.offline = true
 	alice.send("bob", "goodbye")
-	w.unlink(alice.self)
+	w.unlink(alice.env.self)
 	bob.offline = false
 	w.run()
 	bob.expect("encrypted goodbye")
@@ -235,12 +235,12 @@ func TestSignalsAndStatusPostsAreEncrypted(t *testing.T) {
 		d    *device
 		want string
 	}{{bob, "encrypted secret offer"}, {laptop, "encrypted secret offer"}, {carol, "unreadable "}, {bob, "unreadable "}} {
-		until(func() bool { opened = c.d.DecryptSignal(alice.self, sealed.Payload); return opened.Wait })
+		until(func() bool { opened = c.d.DecryptSignal(alice.env.self, sealed.Payload); return opened.Wait })
 		if got := fmt.Sprintf("%s %s", opened.Protection, opened.Payload); got != c.want {
-			t.Errorf("%s opened the signal as %q, want %q", c.d.self, got, c.want)
+			t.Errorf("%s opened the signal as %q, want %q", c.d.env.self, got, c.want)
 		}
 	}
-	if p := bob.DecryptSignal(alice.self, []byte("offer")).Protection; p != Downgraded {
+	if p := bob.DecryptSignal(alice.env.self, []byte("offer")).Protection; p != Downgraded {
 		t.Errorf("a plain signal is %s", p)
 	}
 
@@ -252,7 +252,7 @@ func TestSignalsAndStatusPostsAreEncrypted(t *testing.T) {
 	w.run()
 	for d, want := range map[*device]string{alice: "secret post", bob: "secret post", laptop: "secret post", carol: ""} {
 		if opened = d.DecryptStatus("alice", sealed.Kind, sealed.Payload); string(opened.Payload) != want {
-			t.Errorf("%s opened the post as %+v", d.self, opened)
+			t.Errorf("%s opened the post as %+v", d.env.self, opened)
 		}
 	}
 	w.pass(statusKeyRetention + time.Hour)

@@ -82,22 +82,37 @@ func (p peerRecord) device(id uint32) (deviceRecord, bool) {
 	return p.Devices[i], true
 }
 
-func (m *Machine) peer(user string) (p peerRecord) {
-	m.store.get(prefixPeer+user, &p)
+// directory looks up each user's devices, and pins the user's account key.
+type directory struct {
+	env      *env
+	account  *ownAccount
+	backlog  *backlog
+	resender *resender
+	inbox    *inbox
+	ready    *readyQueue
+
+	lookups   map[string]*lookup
+	lookingUp bool      // a lookup is wanted
+	revision  uint64    // grows when any user's devices may have changed
+	keylessAt time.Time // when to report this user's devices that still have no keys
+}
+
+func (dr *directory) peer(user string) (p peerRecord) {
+	dr.env.store.get(prefixPeer+user, &p)
 	return p
 }
 
-func (m *Machine) savePeer(user string, p peerRecord) {
-	if key := prefixPeer + user; !bytes.Equal(m.store.records[key], toJSON(p)) {
-		old := m.peer(user)
+func (dr *directory) savePeer(user string, p peerRecord) {
+	if key := prefixPeer + user; !bytes.Equal(dr.env.store.records[key], toJSON(p)) {
+		old := dr.peer(user)
 		if !bytes.Equal(toJSON(old.pin()), toJSON(p.pin())) {
-			m.secrets++
+			dr.env.secrets++
 		}
-		if old.Key == nil && p.Key != nil && m.account.Seed != nil { // no longer a stranger
-			m.requestAgain(func(e *entry) bool { return e.In.From.User == user && e.In.Kind == KindControl && e.Requests == 0 }, m.now())
+		if old.Key == nil && p.Key != nil && dr.account.Seed != nil { // no longer a stranger
+			dr.inbox.requestAgain(func(e *entry) bool { return e.In.From.User == user && e.In.Kind == KindControl && e.Requests == 0 }, dr.env.now())
 		}
-		m.store.put(key, p)
-		m.revision++
+		dr.env.store.put(key, p)
+		dr.revision++
 	}
 }
 
@@ -113,32 +128,32 @@ type lookup struct {
 	rechecked    bool      // a message found no reader, and asked for this lookup
 }
 
-func (m *Machine) lookup(user string) *lookup {
-	if m.lookups[user] == nil {
-		m.lookups[user] = &lookup{}
+func (dr *directory) lookup(user string) *lookup {
+	if dr.lookups[user] == nil {
+		dr.lookups[user] = &lookup{}
 	}
-	return m.lookups[user]
+	return dr.lookups[user]
 }
 
 // invalidate notes that a user's devices may have changed.
-func (m *Machine) invalidate(user string) {
-	m.lookup(user).stale = m.tick()
-	m.revision++
+func (dr *directory) invalidate(user string) {
+	dr.lookup(user).stale = dr.env.tick()
+	dr.revision++
 }
 
 // devicesChanged is invalidate for a sign of a new device, which may be owed a report.
-func (m *Machine) devicesChanged(user string) {
-	if m.invalidate(user); slices.ContainsFunc(m.waiting, askedOf(user)) {
-		m.fresh(user, forever)
+func (dr *directory) devicesChanged(user string) {
+	if dr.invalidate(user); slices.ContainsFunc(dr.inbox.waiting, askedOf(user)) {
+		dr.fresh(user, forever)
 	}
 }
 
 // current reports whether an answer is recent enough, and otherwise notes that one is wanted.
-func (m *Machine) current(l *lookup, maxAge time.Duration) bool {
-	if l.failure != nil && m.hasDirectory() {
+func (dr *directory) current(l *lookup, maxAge time.Duration) bool {
+	if l.failure != nil && dr.account.hasDirectory() {
 		maxAge = min(maxAge, failureRecheck)
 	}
-	if l.asked > l.stale && m.within(l.answeredAt, maxAge) {
+	if l.asked > l.stale && dr.env.within(l.answeredAt, maxAge) {
 		return true
 	}
 	l.wanted = !l.busy
@@ -146,21 +161,21 @@ func (m *Machine) current(l *lookup, maxAge time.Duration) bool {
 }
 
 // fresh reports whether the user's devices were looked up recently enough. If not, it looks them up.
-func (m *Machine) fresh(user string, maxAge time.Duration) bool {
-	if m.current(m.lookup(user), maxAge) {
+func (dr *directory) fresh(user string, maxAge time.Duration) bool {
+	if dr.current(dr.lookup(user), maxAge) {
 		return true
 	}
-	m.lookingUp = true
+	dr.lookingUp = true
 	return false
 }
 
 // freshForSending is fresh for a message with per-device payloads, whose device list the server checks.
-func (m *Machine) freshForSending(user string) bool {
-	p := m.peer(user)
+func (dr *directory) freshForSending(user string) bool {
+	p := dr.peer(user)
 	if p.Key == nil || p.hasUnapproved() {
-		return m.fresh(user, keylessRecheck)
+		return dr.fresh(user, keylessRecheck)
 	}
-	return m.fresh(user, forever)
+	return dr.fresh(user, forever)
 }
 
 // listedDevice is a device in an answer of the directory.
@@ -172,30 +187,30 @@ type listedDevice struct {
 	Prekeys               []prekey
 }
 
-func (m *Machine) startLookups() {
-	if !m.lookingUp {
+func (dr *directory) startLookups() {
+	if !dr.lookingUp {
 		return
 	}
-	m.lookingUp = false
-	wanted := slices.DeleteFunc(slices.Sorted(maps.Keys(m.lookups)), func(user string) bool { return !m.lookups[user].wanted })
+	dr.lookingUp = false
+	wanted := slices.DeleteFunc(slices.Sorted(maps.Keys(dr.lookups)), func(user string) bool { return !dr.lookups[user].wanted })
 	for users := range slices.Chunk(wanted, usersPerLookup) {
-		m.lookUp(users)
+		dr.lookUp(users)
 	}
 }
 
-func (m *Machine) lookUp(users []string) {
+func (dr *directory) lookUp(users []string) {
 	for _, user := range users {
-		m.lookups[user].wanted, m.lookups[user].busy = false, true
+		dr.lookups[user].wanted, dr.lookups[user].busy = false, true
 	}
-	asked := m.tick()
+	asked := dr.env.tick()
 	var answer struct {
 		Devices []listedDevice
 		HadKeys []string
 	}
-	m.call("POST", "/v1/identities", map[string]any{"users": users}, &answer, func(f *failure) {
+	dr.env.call("POST", "/v1/identities", map[string]any{"users": users}, &answer, func(f *failure) {
 		if f != nil && f.Code == "invalid_argument" && len(users) > 1 { // one bad id must not fail the others
-			m.lookUp(users[:len(users)/2])
-			m.lookUp(users[len(users)/2:])
+			dr.lookUp(users[:len(users)/2])
+			dr.lookUp(users[len(users)/2:])
 			return
 		}
 		byUser := map[string][]listedDevice{}
@@ -203,27 +218,27 @@ func (m *Machine) lookUp(users []string) {
 			byUser[d.User] = append(byUser[d.User], d)
 		}
 		for _, user := range users {
-			l := m.lookups[user]
-			l.busy, l.asked, l.answeredAt, l.failure = false, asked, m.now(), f
+			l := dr.lookups[user]
+			l.busy, l.asked, l.answeredAt, l.failure = false, asked, dr.env.now(), f
 			if f == nil { // a failure leaves what is pinned as it is
 				l.hadKeys = slices.Contains(answer.HadKeys, user)
-				m.updatePeer(user, byUser[user])
+				dr.updatePeer(user, byUser[user])
 			}
 		}
-		m.fresh(m.self.User, forever) // in case it was invalidated meanwhile
-		m.retry(func(e *entry) bool { return e.checking })
+		dr.fresh(dr.env.self.User, forever) // in case it was invalidated meanwhile
+		dr.inbox.retry(func(e *entry) bool { return e.checking })
 	})
 }
 
 // updatePeer takes the directory's list of a user's devices, and decides which account key to trust.
-func (m *Machine) updatePeer(user string, listed []listedDevice) {
-	old, own := m.peer(user), user == m.self.User
+func (dr *directory) updatePeer(user string, listed []listedDevice) {
+	old, own := dr.peer(user), user == dr.env.self.User
 	p := old
 	p.Devices = nil
 	var self listedDevice
 	slices.SortFunc(listed, func(a, b listedDevice) int { return cmp.Compare(a.Device, b.Device) })
 	for _, l := range slices.CompactFunc(listed, func(a, b listedDevice) bool { return a.Device == b.Device }) {
-		if l.Address == m.self {
+		if l.Address == dr.env.self {
 			self = l
 			continue
 		}
@@ -236,38 +251,38 @@ func (m *Machine) updatePeer(user string, listed []listedDevice) {
 	// The pinned key stays while it has signed any linked device. So a device that was linked with a
 	// stolen password cannot take over without unlinking all others, and then the change is reported.
 	first := slices.IndexFunc(p.Devices, func(d deviceRecord) bool { return d.Signer != nil })
-	holdsKey := own && m.account.Seed != nil
+	holdsKey := own && dr.account.Seed != nil
 	if first >= 0 && !holdsKey && !slices.ContainsFunc(p.Devices, p.trusts) {
-		m.pinKey(user, &p, p.Devices[first].Signer)
+		dr.pinKey(user, &p, p.Devices[first].Signer)
 		p.Verified, p.Changed = false, p.Verified || p.Changed
-		m.notePin()
+		dr.backlog.notePin()
 	}
 	if p.Key == nil && p.Since == 0 && p.hasIdentity() {
-		p.Since = m.tick()
+		p.Since = dr.env.tick()
 	}
-	m.reportUnapproved(user, old, p)
-	m.savePeer(user, p)
+	dr.reportUnapproved(user, old, p)
+	dr.savePeer(user, p)
 
 	if !slices.Equal(numbers(old.Devices), numbers(p.Devices)) {
-		m.lookups[user].changedAt = m.now()
-		m.reviewDoubts(user)
+		dr.lookups[user].changedAt = dr.env.now()
+		dr.resender.reviewDoubts(user)
 	}
 	// A report that was made while the sender had other devices, or none, must reach the new ones.
 	if old.Key != nil && slices.ContainsFunc(p.approved(), func(d deviceRecord) bool { known, _ := old.device(d.ID); return !p.trusts(known) }) {
-		m.requestAgain(askedOf(user), m.now())
+		dr.inbox.requestAgain(askedOf(user), dr.env.now())
 	}
 	if own {
-		m.checkOwnListing(self, m.lookups[user].asked)
+		dr.account.checkOwnListing(self, dr.lookups[user].asked)
 	}
 	if holdsKey && slices.ContainsFunc(old.Devices, func(d deviceRecord) bool { _, stays := p.device(d.ID); return d.Signer != nil && !stays }) {
-		m.announceToGroups() // so that their senders replace the keys that the device had
+		dr.account.announceToGroups() // so that their senders replace the keys that the device had
 	}
 }
 
 // reportUnapproved tells the application once of each device in p that the account key has not signed.
 // It tells again when one of this user's own devices gets keys, because that can then be approved.
-func (m *Machine) reportUnapproved(user string, old, p peerRecord) {
-	own, timing := user == m.self.User, !m.setup.keylessAt.IsZero()
+func (dr *directory) reportUnapproved(user string, old, p peerRecord) {
+	own, timing := user == dr.env.self.User, !dr.keylessAt.IsZero()
 	for i, d := range p.Devices {
 		known, _ := old.device(d.ID)
 		unchanged := bytes.Equal(known.Identity, d.Identity)
@@ -276,28 +291,28 @@ func (m *Machine) reportUnapproved(user string, old, p peerRecord) {
 		case known.Reported && (unchanged || !own && known.Identity == nil):
 			p.Devices[i].Reported = true
 		case own && d.Identity == nil && (known.ID == 0 || timing): // an earlier run may have ended too soon
-			m.setup.keylessAt = earlier(m.setup.keylessAt, m.now().Add(setupTime))
+			dr.keylessAt = earlier(dr.keylessAt, dr.env.now().Add(setupTime))
 		default:
 			p.Devices[i].Reported = true
-			m.notify(Notice{Type: UnapprovedDevice, User: user, Device: d.ID})
+			dr.ready.notify(Notice{Type: UnapprovedDevice, User: user, Device: d.ID})
 		}
 	}
 }
 
 // reportKeylessSiblings reports this user's devices that have had the time to publish keys, and have none.
-func (m *Machine) reportKeylessSiblings() {
-	if m.setup.keylessAt.IsZero() || m.now().Before(m.setup.keylessAt) {
+func (dr *directory) reportKeylessSiblings() {
+	if dr.keylessAt.IsZero() || dr.env.now().Before(dr.keylessAt) {
 		return
 	}
-	m.setup.keylessAt = time.Time{}
-	p := m.peer(m.self.User)
+	dr.keylessAt = time.Time{}
+	p := dr.peer(dr.env.self.User)
 	for i, d := range p.Devices {
 		if d.Identity == nil && !d.Reported {
 			p.Devices[i].Reported = true
-			m.notify(Notice{Type: UnapprovedDevice, User: m.self.User, Device: d.ID})
+			dr.ready.notify(Notice{Type: UnapprovedDevice, User: dr.env.self.User, Device: d.ID})
 		}
 	}
-	m.savePeer(m.self.User, p)
+	dr.savePeer(dr.env.self.User, p)
 }
 
 // checkDevice verifies a listed device. known is what was verified before under its number.
@@ -321,15 +336,15 @@ func checkDevice(l listedDevice, known deviceRecord) deviceRecord {
 
 // encrypts reports whether a user expects encryption. That includes one who is logged out, and one
 // whose devices have keys but no valid certificate.
-func (m *Machine) encrypts(user string) bool {
-	p := m.peer(user)
-	return p.Key != nil || m.lookup(user).hadKeys || p.hasIdentity()
+func (dr *directory) encrypts(user string) bool {
+	p := dr.peer(user)
+	return p.Key != nil || dr.lookup(user).hadKeys || p.hasIdentity()
 }
 
 // lookupFailed returns a refusal if the directory did not list the devices of one of the users.
-func (m *Machine) lookupFailed(users ...string) (Sealed, bool) {
+func (dr *directory) lookupFailed(users ...string) (Sealed, bool) {
 	for _, user := range users {
-		if f := m.lookup(user).failure; f != nil && m.hasDirectory() {
+		if f := dr.lookup(user).failure; f != nil && dr.account.hasDirectory() {
 			return f.refusal("the server does not list the devices of " + user), true
 		}
 	}
@@ -339,6 +354,6 @@ func (m *Machine) lookupFailed(users ...string) (Sealed, bool) {
 // isStranger reports whether this device has had nothing to do with another. It does not answer such
 // a device's invisible messages, because that would show when its user is online. They wait, because a
 // new device knows nobody until it is approved.
-func (m *Machine) isStranger(a Address) bool {
-	return a.User != m.self.User && m.peer(a.User).Key == nil
+func (dr *directory) isStranger(a Address) bool {
+	return a.User != dr.env.self.User && dr.peer(a.User).Key == nil
 }

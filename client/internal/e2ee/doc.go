@@ -34,4 +34,25 @@
 //
 // The SDK calls Drained when the backlog has been passed to Receive, and Offline when a connection
 // ends. It passes each read mark through ReadLimit.
+//
+// # Parts
+//
+// Machine has the methods for the SDKs, and its parts have the state. Each part's struct begins with
+// the other parts that it uses. None of them calls the Machine.
+//
+//	env         env.go                  the clock, the records, calls and effects
+//	ownAccount  account.go              the device's keys and the account key
+//	directory   directory.go, pins.go   users' devices and pinned account keys
+//	sessions    sessions.go             Olm sessions and claims of prekeys
+//	groups      group.go, groupsend.go  members, epochs and this device's sender keys
+//	senderKeys  senderkeys.go           other devices' sender keys, and the keys of status posts
+//	rosters     readers.go              the readers that the application has been shown
+//	siblings    siblings.go             what the user's devices pass to each other
+//	backlog     backlog.go              whether sends must wait for the mailbox
+//	sender      send.go, prepare.go     whether to encrypt, and for which devices
+//	sentLog     sent.go                 sent messages, and the machine's own in the outbox
+//	resender    resend.go               the sender's side of a repair
+//	inbox       inbox.go, receive.go    entries that wait, and the log of those that were readable
+//	repairer    repair.go               the recipient's side of a repair
+//	readyQueue  ready.go                the Items for Next
 package e2ee

@@ -5,9 +5,23 @@ import (
 	"time"
 )
 
+// env is what every part uses: the device's address, the clock, the records and the effects for the SDK.
+type env struct {
+	self    Address
+	now     func() time.Time
+	store   store
+	counter uint64 // the last tick
+	secrets uint64 // grows when the result of Secrets changes
+
+	effects  Effects
+	resumeAt time.Time // when a send that waits for time should try again
+	lastCall uint64
+	calls    map[uint64]func(status int, body []byte)
+}
+
 // waitUntil makes a send wait, and try again at t or before.
-func (m *Machine) waitUntil(t time.Time) Sealed {
-	m.resumeAt = earlier(m.resumeAt, t)
+func (en *env) waitUntil(t time.Time) Sealed {
+	en.resumeAt = earlier(en.resumeAt, t)
 	return Sealed{Wait: true}
 }
 
@@ -15,14 +29,14 @@ func (m *Machine) waitUntil(t time.Time) Sealed {
 type failure struct{ Code, Detail string }
 
 // call makes a request. done gets nil if it succeeded and its answer was decoded into answer.
-func (m *Machine) call(method, path string, request, answer any, done func(*failure)) {
-	m.lastCall++
-	c := Call{ID: m.lastCall, Method: method, Path: path}
+func (en *env) call(method, path string, request, answer any, done func(*failure)) {
+	en.lastCall++
+	c := Call{ID: en.lastCall, Method: method, Path: path}
 	if request != nil {
 		c.Body = string(toJSON(request))
 	}
-	m.effects.Calls = append(m.effects.Calls, c)
-	m.calls[c.ID] = func(status int, body []byte) {
+	en.effects.Calls = append(en.effects.Calls, c)
+	en.calls[c.ID] = func(status int, body []byte) {
 		if status/100 == 2 && (answer == nil || json.Unmarshal(body, answer) == nil) {
 			done(nil)
 			return
@@ -37,15 +51,15 @@ func (m *Machine) call(method, path string, request, answer any, done func(*fail
 
 // tick returns a number above all earlier ones. It follows the clock, so that it also stays above
 // the numbers that a device used before it was restored from an old copy of its store.
-func (m *Machine) tick() uint64 {
-	m.counter = max(m.counter+1, uint64(max(m.now().UnixMicro(), 0)))
-	m.store.put(keyCounter, m.counter)
-	return m.counter
+func (en *env) tick() uint64 {
+	en.counter = max(en.counter+1, uint64(max(en.now().UnixMicro(), 0)))
+	en.store.put(keyCounter, en.counter)
+	return en.counter
 }
 
 // within reports whether t was less than d ago. A time in the future counts as long ago, so that
 // a clock that is set back postpones nothing.
-func (m *Machine) within(t time.Time, d time.Duration) bool {
-	age := m.now().Sub(t)
+func (en *env) within(t time.Time, d time.Duration) bool {
+	age := en.now().Sub(t)
 	return age >= 0 && age < d
 }

@@ -33,7 +33,7 @@ func FuzzDecrypt(f *testing.F) {
 		in.ID, in.Payload = "forged", payload
 		bob.Receive(in)
 		bob.DecryptStatus("alice", KindEncrypted, payload)
-		bob.DecryptSignal(alice.self, payload)
+		bob.DecryptSignal(alice.env.self, payload)
 		for _, in := range real {
 			bob.Receive(in)
 		}

@@ -39,57 +39,72 @@ type groupState struct {
 	key       *outboundKey
 }
 
-func (m *Machine) group(id string) (g groupRecord) {
-	m.store.get(prefixGroup+id, &g)
+// groups knows each group's members, whether it is encrypted, and this device's sender key in it.
+type groups struct {
+	env       *env
+	account   *ownAccount
+	directory *directory
+	sessions  *sessions
+	rosters   *rosters
+	backlog   *backlog
+	sent      *sentLog
+
+	states    map[string]*groupState
+	unflagged []string // encrypted groups that the server may take for plain ones
+	flagging  bool
+}
+
+func (gs *groups) record(id string) (g groupRecord) {
+	gs.env.store.get(prefixGroup+id, &g)
 	return g
 }
 
-func (m *Machine) groupState(id string) *groupState {
-	if m.groups[id] == nil {
-		m.groups[id] = &groupState{}
+func (gs *groups) state(id string) *groupState {
+	if gs.states[id] == nil {
+		gs.states[id] = &groupState{}
 	}
-	return m.groups[id]
+	return gs.states[id]
 }
 
-// loadGroups also deletes the sender keys that released versions stored.
-func (m *Machine) loadGroups() {
-	for _, key := range m.store.keys(oldPrefixShares) {
-		m.store.delete(key)
+// load also deletes the sender keys that released versions stored.
+func (gs *groups) load() {
+	for _, key := range gs.env.store.keys(oldPrefixShares) {
+		gs.env.store.delete(key)
 	}
-	for _, id := range m.encryptedGroups() {
-		g := m.group(id)
-		if m.store.put(prefixGroup+id, g); !g.Flagged {
-			m.unflagged = append(m.unflagged, id)
+	for _, id := range gs.encrypted() {
+		g := gs.record(id)
+		if gs.env.store.put(prefixGroup+id, g); !g.Flagged {
+			gs.unflagged = append(gs.unflagged, id)
 		}
 	}
 }
 
-func (m *Machine) members(group string) map[string]uint64 {
+func (gs *groups) members(group string) map[string]uint64 {
 	members := map[string]uint64{}
-	m.store.get(prefixMembers+group, &members)
+	gs.env.store.get(prefixMembers+group, &members)
 	return members
 }
 
-func (m *Machine) markEncrypted(group string) {
-	if !m.group(group).Encrypted {
-		m.store.put(prefixGroup+group, groupRecord{Encrypted: true})
-		m.groupState(group).checked = 0
-		m.unflagged = append(m.unflagged, group)
-		m.secrets++
+func (gs *groups) markEncrypted(group string) {
+	if !gs.record(group).Encrypted {
+		gs.env.store.put(prefixGroup+group, groupRecord{Encrypted: true})
+		gs.state(group).checked = 0
+		gs.unflagged = append(gs.unflagged, group)
+		gs.env.secrets++
 	}
 }
 
-func (m *Machine) encryptedGroups() []string {
+func (gs *groups) encrypted() []string {
 	var groups []string
-	for _, key := range m.store.keys(prefixGroup) {
+	for _, key := range gs.env.store.keys(prefixGroup) {
 		groups = append(groups, strings.TrimPrefix(key, prefixGroup))
 	}
 	return groups
 }
 
-func (m *Machine) invalidateGroup(group string) {
-	state := m.groupState(group)
-	state.stale, state.checked = m.tick(), 0
+func (gs *groups) invalidate(group string) {
+	state := gs.state(group)
+	state.stale, state.checked = gs.env.tick(), 0
 }
 
 func groupPath(id string) string { return "/v1/groups/" + url.PathEscape(id) }
@@ -103,85 +118,85 @@ func pageQuery(after string, limit int) string {
 }
 
 // markFlagged notes that the server calls a group encrypted.
-func (m *Machine) markFlagged(id string) {
-	m.markEncrypted(id)
-	m.groupState(id).flagged = true
-	m.store.put(prefixGroup+id, groupRecord{Encrypted: true, Flagged: true})
+func (gs *groups) markFlagged(id string) {
+	gs.markEncrypted(id)
+	gs.state(id).flagged = true
+	gs.env.store.put(prefixGroup+id, groupRecord{Encrypted: true, Flagged: true})
 }
 
-// flagGroups tells the server of the next encrypted group, so that it can tell newcomers. Released
+// flagNext tells the server of the next encrypted group, so that it can tell newcomers. Released
 // clients do not, so a member that only reads does it too.
-func (m *Machine) flagGroups() {
-	for len(m.unflagged) > 0 && !m.flagging && m.hasDirectory() {
-		id := m.unflagged[0]
-		state := m.groupState(id)
-		if m.unflagged = m.unflagged[1:]; state.flagged {
+func (gs *groups) flagNext() {
+	for len(gs.unflagged) > 0 && !gs.flagging && gs.account.hasDirectory() {
+		id := gs.unflagged[0]
+		state := gs.state(id)
+		if gs.unflagged = gs.unflagged[1:]; state.flagged {
 			continue
 		}
-		m.flagging = true
-		m.call("PATCH", groupPath(id), map[string]bool{"encrypted": true}, nil, func(f *failure) {
-			m.flagging, state.flagged, state.flagFailure = false, f == nil, f
+		gs.flagging = true
+		gs.env.call("PATCH", groupPath(id), map[string]bool{"encrypted": true}, nil, func(f *failure) {
+			gs.flagging, state.flagged, state.flagFailure = false, f == nil, f
 			if f == nil {
 				state.epoch = 0 // the epoch of a plain group may have missed changes of devices
-				m.invalidateGroup(id)
+				gs.invalidate(id)
 			}
 			if f == nil || f.Code == "permission_denied" || f.Code == "not_found" {
-				m.store.put(prefixGroup+id, groupRecord{Encrypted: true, Flagged: true})
+				gs.env.store.put(prefixGroup+id, groupRecord{Encrypted: true, Flagged: true})
 			}
 		})
 	}
 }
 
-func (m *Machine) prepareGroup(id string, s stage) Sealed {
-	state, encrypted := m.groupState(id), m.group(id).Encrypted
+func (gs *groups) prepare(id string, s stage) Sealed {
+	state, encrypted := gs.state(id), gs.record(id).Encrypted
 	recheck := plainGroupRecheck
 	if encrypted {
 		recheck = groupRecheck
 	}
-	switch checked := state.checked == m.revision && m.within(state.checkedAt, recheck); {
+	switch checked := state.checked == gs.directory.revision && gs.env.within(state.checkedAt, recheck); {
 	case !encrypted && (checked || state.channel):
 		return Sealed{Epoch: state.epoch}
-	case checked && m.usable(state.key):
-		return m.awaitKey(state, s)
-	case !m.current(&state.lookup, groupRecheck):
-		m.listMembers(id, state)
+	case checked && gs.usable(state.key):
+		return gs.awaitKey(state, s)
+	case !gs.directory.current(&state.lookup, groupRecheck):
+		gs.listMembers(id, state)
 		return Sealed{Wait: true}
 	case state.failure != nil:
-		return m.unlisted(*state.failure, encrypted)
+		return gs.unlisted(*state.failure, encrypted)
 	}
 
-	members := slices.Sorted(maps.Keys(m.members(id)))
+	members := slices.Sorted(maps.Keys(gs.members(id)))
 	wait, allHaveKeys := false, true
 	for _, user := range members {
 		maxAge := groupRecheck
-		if m.peer(user).Key == nil {
+		if gs.directory.peer(user).Key == nil {
 			maxAge = recheck
 		}
-		wait = !m.fresh(user, maxAge) || wait
-		allHaveKeys = allHaveKeys && (m.encrypts(user) || user == m.self.User && m.hasDirectory())
+		wait = !gs.directory.fresh(user, maxAge) || wait
+		allHaveKeys = allHaveKeys && (gs.directory.encrypts(user) || user == gs.env.self.User && gs.account.hasDirectory())
 	}
 	if wait {
 		return Sealed{Wait: true}
 	}
-	if sealed, failed := m.lookupFailed(members...); failed {
+	if sealed, failed := gs.directory.lookupFailed(members...); failed {
 		return sealed
 	}
 	if !encrypted && !allHaveKeys {
-		state.checked, state.checkedAt = m.revision, m.now()
+		state.checked, state.checkedAt = gs.directory.revision, gs.env.now()
 		return Sealed{Epoch: state.epoch}
 	}
 	if len(members) > 1 || s == toSend { // a group's creator may yet add a bot
-		m.markEncrypted(id)
+		gs.markEncrypted(id)
 	}
-	return m.prepareEncrypted(id, members, s)
+	return gs.prepareEncrypted(id, members, s)
 }
 
 // unlisted answers for a group whose members the server has refused to list.
-func (m *Machine) unlisted(f failure, encrypted bool) Sealed {
+func (gs *groups) unlisted(f failure, encrypted bool) Sealed {
 	switch {
 	case encrypted:
 		return refused(ReasonFailed, "you are not a member of the group, or the server does not list its members")
-	case !m.hasDirectory():
+	case !gs.account.hasDirectory():
 		return Sealed{}
 	case f.Code == "not_found": // as the server answers a send
 		f.Code = "permission_denied"
@@ -190,37 +205,37 @@ func (m *Machine) unlisted(f failure, encrypted bool) Sealed {
 }
 
 // prepareEncrypted goes on for an encrypted group whose members' devices are known.
-func (m *Machine) prepareEncrypted(id string, members []string, s stage) Sealed {
-	if m.account.Seed == nil {
-		return m.notApproved()
+func (gs *groups) prepareEncrypted(id string, members []string, s stage) Sealed {
+	if gs.account.Seed == nil {
+		return gs.account.notApproved()
 	}
-	state := m.groupState(id)
+	state := gs.state(id)
 	state.checked = 0
 	if s == toSend && state.epoch != 0 && !state.flagged {
 		if f := state.flagFailure; f != nil {
 			state.flagFailure = nil
 			return f.refusal("the server does not let the group be encrypted")
 		}
-		m.unflagged = append([]string{id}, slices.DeleteFunc(m.unflagged, func(other string) bool { return other == id })...)
+		gs.unflagged = append([]string{id}, slices.DeleteFunc(gs.unflagged, func(other string) bool { return other == id })...)
 		return Sealed{Wait: true}
 	}
-	if m.group(id).Encrypted {
-		m.reportMembers(id, members)
+	if gs.record(id).Encrypted {
+		gs.rosters.reportMembers(id, members)
 	}
-	wait := s == toSend && m.awaitBacklog().Wait
+	wait := s == toSend && gs.backlog.await().Wait
 	for _, user := range members {
-		if s >= toConnect && !m.connected(user, m.peer(user).recipients(), false) {
+		if s >= toConnect && !gs.sessions.connected(user, gs.directory.peer(user).recipients(), false) {
 			wait = true
 		}
 	}
 	if wait || s < toSend {
 		return Sealed{Wait: wait, Encrypted: !wait}
 	}
-	if err := m.shareSenderKey(id, members); err != nil {
+	if err := gs.shareSenderKey(id, members); err != nil {
 		return refused(ReasonFailed, "share the sender key: "+err.Error())
 	}
-	state.checked, state.checkedAt = m.revision, m.now()
-	return m.awaitKey(state, s)
+	state.checked, state.checkedAt = gs.directory.revision, gs.env.now()
+	return gs.awaitKey(state, s)
 }
 
 // listedGroup is the server's answer about a group.
@@ -238,18 +253,18 @@ type listedMember struct {
 
 // listMembers finds out whether the group is a channel, and if not, who its members are. The epoch is
 // read first, then the members, then their devices. So the server refuses a send if any of them is old.
-func (m *Machine) listMembers(id string, state *groupState) {
+func (gs *groups) listMembers(id string, state *groupState) {
 	if state.busy {
 		return
 	}
 	state.busy = true
-	asked := m.tick()
+	asked := gs.env.tick()
 	var group listedGroup
 	var members []listedMember
 	finish := func(f *failure) {
-		state.busy, state.asked, state.answeredAt, state.failure = false, asked, m.now(), f
+		state.busy, state.asked, state.answeredAt, state.failure = false, asked, gs.env.now(), f
 		if f == nil && !state.channel {
-			m.updateGroup(id, group, members)
+			gs.update(id, group, members)
 		}
 	}
 	var page func(after string)
@@ -259,7 +274,7 @@ func (m *Machine) listMembers(id string, state *groupState) {
 			Next    string
 			End     bool
 		}
-		m.call("GET", groupPath(id)+"/members?"+pageQuery(after, 1024), nil, &answer, func(f *failure) {
+		gs.env.call("GET", groupPath(id)+"/members?"+pageQuery(after, 1024), nil, &answer, func(f *failure) {
 			switch members = append(members, answer.Members...); {
 			case f != nil:
 				finish(f)
@@ -272,8 +287,8 @@ func (m *Machine) listMembers(id string, state *groupState) {
 			}
 		})
 	}
-	m.call("GET", groupPath(id), nil, &group, func(f *failure) {
-		if state.channel = f == nil && group.Type == "CHANNEL" && !m.group(id).Encrypted; f != nil || state.channel {
+	gs.env.call("GET", groupPath(id), nil, &group, func(f *failure) {
+		if state.channel = f == nil && group.Type == "CHANNEL" && !gs.record(id).Encrypted; f != nil || state.channel {
 			finish(f)
 		} else {
 			page("")
@@ -281,11 +296,11 @@ func (m *Machine) listMembers(id string, state *groupState) {
 	})
 }
 
-// updateGroup takes the server's answer, and invalidates the members whose devices may have changed.
-func (m *Machine) updateGroup(id string, group listedGroup, listed []listedMember) {
-	state := m.groupState(id)
+// update takes the server's answer, and invalidates the members whose devices may have changed.
+func (gs *groups) update(id string, group listedGroup, listed []listedMember) {
+	state := gs.state(id)
 	all := group.Epoch < state.epoch || group.Encrypted && !state.flagged
-	old, members, now := m.members(id), map[string]uint64{}, m.tick()
+	old, members, now := gs.members(id), map[string]uint64{}, gs.env.tick()
 	for _, member := range listed {
 		if members[member.User] = old[member.User]; members[member.User] == 0 {
 			members[member.User] = now
@@ -295,16 +310,16 @@ func (m *Machine) updateGroup(id string, group listedGroup, listed []listedMembe
 		}
 		delete(old, member.User)
 		if group.Epoch != state.epoch && (all || member.Epoch == 0 || member.Epoch > state.epoch) {
-			m.invalidate(member.User)
+			gs.directory.invalidate(member.User)
 		}
 	}
-	m.store.put(prefixMembers+id, members)
-	m.forgetMembers(id, slices.Collect(maps.Keys(old)))
+	gs.env.store.put(prefixMembers+id, members)
+	gs.rosters.forgetMembers(id, slices.Collect(maps.Keys(old)))
 	if group.Epoch != state.epoch {
 		state.flagFailure = nil
 	}
 	state.epoch, state.checked = group.Epoch, 0
 	if group.Encrypted && !mutantPlainNewcomer {
-		m.markFlagged(id)
+		gs.markFlagged(id)
 	}
 }

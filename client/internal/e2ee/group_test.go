@@ -43,7 +43,7 @@ func TestTheSenderKeyIsReplacedWhenAMemberOrDeviceLeaves(t *testing.T) {
 		t.Helper()
 		alice.send("g_1", "hello")
 		bob.expect("encrypted hello")
-		return alice.groups["g_1"].key.megolm.SigningKey.PublicKey
+		return alice.groups.states["g_1"].key.megolm.SigningKey.PublicKey
 	}
 	laptop := w.approved(carol)
 	first := key()
@@ -52,7 +52,7 @@ func TestTheSenderKeyIsReplacedWhenAMemberOrDeviceLeaves(t *testing.T) {
 	}
 	laptop.expect("encrypted hello", "encrypted hello")
 
-	w.unlink(laptop.self)
+	w.unlink(laptop.env.self)
 	w.run()
 	second := key()
 	w.setMembers("g_1", "alice", "bob")
@@ -69,7 +69,7 @@ func TestAGroupMessageWaitsForItsSenderKey(t *testing.T) {
 	w.setMembers("g_1", "alice", "bob", "carol")
 	var keys []Incoming
 	w.deliver = func(to *device, in Incoming) []Incoming {
-		if to == bob && in.From == alice.self && in.Kind == KindControl {
+		if to == bob && in.From == alice.env.self && in.Kind == KindControl {
 			keys = append(keys, in)
 			return nil
 		}
@@ -138,10 +138,10 @@ func TestTheSenderKeyIsReplacedAfterADeviceCameAndWent(t *testing.T) {
 		t.Helper()
 		alice.send("g_1", "hello")
 		carol.expect("encrypted hello")
-		return alice.groups["g_1"].key.megolm.SigningKey.PublicKey
+		return alice.groups.states["g_1"].key.megolm.SigningKey.PublicKey
 	}
 	first := key()
-	w.unlink(w.approved(carol).self)
+	w.unlink(w.approved(carol).env.self)
 	w.run()
 	if bytes.Equal(first, key()) {
 		t.Error("the key was kept")

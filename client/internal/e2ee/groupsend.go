@@ -43,31 +43,31 @@ type senderKey struct {
 	Key   string `json:"key"` // Megolm's session sharing format
 }
 
-func (m *Machine) usable(k *outboundKey) bool {
-	return k != nil && k.megolm.MessageIndex() < senderKeyMessages && m.within(k.created, senderKeyLifetime)
+func (gs *groups) usable(k *outboundKey) bool {
+	return k != nil && k.megolm.MessageIndex() < senderKeyMessages && gs.env.within(k.created, senderKeyLifetime)
 }
 
 // shareSenderKey sends our sender key to the members' devices that lack it. It makes a new key
 // first if that is due, or if a device that has it no longer belongs to the group.
-func (m *Machine) shareSenderKey(group string, members []string) error {
+func (gs *groups) shareSenderKey(group string, members []string) error {
 	devices, identities, doubts := map[string][]deviceRecord{}, map[Address][]byte{}, map[string][]uint32{}
 	for _, user := range members {
-		p := m.peer(user)
+		p := gs.directory.peer(user)
 		devices[user] = p.recipients()
 		for _, d := range devices[user] {
 			identities[Address{user, d.ID}] = d.Identity
 		}
-		if user != m.self.User && (len(devices[user]) == 0 || p.hasUnapproved()) {
+		if user != gs.env.self.User && (len(devices[user]) == 0 || p.hasUnapproved()) {
 			doubts[user] = numbers(devices[user])
 		}
 	}
-	state := m.groupState(group)
-	if !m.usable(state.key) || state.key.heldOutside(identities) {
+	state := gs.state(group)
+	if !gs.usable(state.key) || state.key.heldOutside(identities) {
 		s, err := session.NewMegolmOutboundSession()
 		if err != nil {
 			return err
 		}
-		state.key = &outboundKey{megolm: s, created: m.now(), shares: map[Address]share{}, unsent: map[string]bool{}}
+		state.key = &outboundKey{megolm: s, created: gs.env.now(), shares: map[Address]share{}, unsent: map[string]bool{}}
 	}
 	k := state.key
 	k.doubts = doubts
@@ -84,7 +84,7 @@ func (m *Machine) shareSenderKey(group string, members []string) error {
 			}
 		}
 		if lacking != nil {
-			id := m.sendInternal(sentRecord{To: Conversation{User: user}, Devices: lacking, KeyOf: group, Payload: payload})
+			id := gs.sent.sendInternal(sentRecord{To: Conversation{User: user}, Devices: lacking, KeyOf: group, Payload: payload})
 			k.unsent[id], k.progressAt = true, time.Time{}
 		}
 	}
@@ -103,31 +103,31 @@ func (k *outboundKey) heldOutside(identities map[Address][]byte) bool {
 
 // awaitKey lets a message go once its key is in the members' mailboxes. The members can then read
 // it although this device goes away.
-func (m *Machine) awaitKey(state *groupState, s stage) Sealed {
+func (gs *groups) awaitKey(state *groupState, s stage) Sealed {
 	if k := state.key; s == toSend && len(k.unsent) > 0 {
 		if k.progressAt.IsZero() {
-			k.progressAt = m.now()
+			k.progressAt = gs.env.now()
 		}
-		if m.within(k.progressAt, keyPatience) {
-			return m.waitUntil(k.progressAt.Add(keyPatience))
+		if gs.env.within(k.progressAt, keyPatience) {
+			return gs.env.waitUntil(k.progressAt.Add(keyPatience))
 		}
 		clear(k.unsent)
 	}
 	return Sealed{Encrypted: true}
 }
 
-func (m *Machine) keySettled(group, id string) {
-	if k := m.groupState(group).key; k != nil && k.unsent[id] {
+func (gs *groups) keySettled(group, id string) {
+	if k := gs.state(group).key; k != nil && k.unsent[id] {
 		delete(k.unsent, id)
-		k.progressAt = m.now()
-		m.effects.Resume = m.effects.Resume || len(k.unsent) == 0
+		k.progressAt = gs.env.now()
+		gs.env.effects.Resume = gs.env.effects.Resume || len(k.unsent) == 0
 	}
 }
 
-func (m *Machine) encryptForGroup(id string, r *sentRecord) Sealed {
-	state := m.groupState(r.To.Group)
+func (gs *groups) encrypt(id string, r *sentRecord) Sealed {
+	state := gs.state(r.To.Group)
 	s := state.key.megolm
-	h := m.header(id, *r)
+	h := r.header(id, gs.env.self)
 	if r.Kind != KindControl {
 		r.Doubts = state.key.doubts
 		h.Confirm = slices.DeleteFunc(slices.Sorted(maps.Keys(r.Doubts)), func(user string) bool { return len(r.Doubts[user]) == 0 })
@@ -150,8 +150,8 @@ func (m *Machine) encryptForGroup(id string, r *sentRecord) Sealed {
 }
 
 // shareAgain makes the next message of a group send our sender key to a device again.
-func (m *Machine) shareAgain(group string, a Address) {
-	if state := m.groupState(group); state.key != nil {
+func (gs *groups) shareAgain(group string, a Address) {
+	if state := gs.state(group); state.key != nil {
 		if had, ok := state.key.shares[a]; ok {
 			state.key.shares[a], state.checked = share{had.identity, true}, 0
 		}

@@ -42,43 +42,61 @@ func (e *entry) finish(item *Item) {
 	e.checking, e.requestAt = false, time.Time{}
 }
 
-func (m *Machine) loadInbox() {
-	m.ready = m.store.keys(prefixReady)
-	for _, key := range m.store.keys(prefixWaiting) {
-		if e := (&entry{since: m.now()}); m.store.get(key, e) {
-			if m.waiting = append(m.waiting, e); e.Reported && !e.Done {
-				m.fresh(e.In.From.User, forever) // the sender may have a new device to report to
+// inbox decrypts entries, and holds each until its turn. It passes control messages to the part that they concern.
+type inbox struct {
+	env        *env
+	account    *ownAccount
+	directory  *directory
+	sessions   *sessions
+	groups     *groups
+	senderKeys *senderKeys
+	rosters    *rosters
+	siblings   *siblings
+	backlog    *backlog
+	resender   *resender
+	repairer   *repairer
+	ready      *readyQueue
+
+	waiting []*entry // in order of arrival
+	read    readLog
+}
+
+func (ib *inbox) load() {
+	for _, key := range ib.env.store.keys(prefixWaiting) {
+		if e := (&entry{since: ib.env.now()}); ib.env.store.get(key, e) {
+			if ib.waiting = append(ib.waiting, e); e.Reported && !e.Done {
+				ib.directory.fresh(e.In.From.User, forever) // the sender may have a new device to report to
 			}
 		}
 	}
-	m.retry(func(e *entry) bool { return !e.Shown || e.Requests < plannedRequests })
+	ib.retry(func(e *entry) bool { return !e.Shown || e.Requests < plannedRequests })
 }
 
 // release moves the entries whose turn has come to Next, and returns when it must run again.
-func (m *Machine) release() (wake time.Time) {
-	count, size := len(m.waiting), 0
-	for _, e := range m.waiting {
+func (ib *inbox) release() (wake time.Time) {
+	count, size := len(ib.waiting), 0
+	for _, e := range ib.waiting {
 		size += len(e.In.Payload)
 	}
 	if count > waitingCount || size > waitingBytes {
-		m.SendReports() // before any entry is given up
+		ib.repairer.sendReports() // before any entry is given up
 	}
 	held := map[Conversation]bool{}
-	m.waiting = slices.DeleteFunc(m.waiting, func(e *entry) bool {
+	ib.waiting = slices.DeleteFunc(ib.waiting, func(e *entry) bool {
 		c, key := e.In.Conversation, tickKey(prefixWaiting, e.Tick)
-		evict := count > waitingCount || size > waitingBytes || m.now().Sub(e.Arrived) > sentRetention && e.Shown
+		evict := count > waitingCount || size > waitingBytes || ib.env.now().Sub(e.Arrived) > sentRetention && e.Shown
 		turn := !held[c] || e.Shown || evict
 
-		if !e.Done && !e.Shown && turn && (evict || !e.checking && (e.In.Kind == KindControl || !m.within(e.since, e.hold))) {
-			m.emitUnreadable(e)
+		if !e.Done && !e.Shown && turn && (evict || !e.checking && (e.In.Kind == KindControl || !ib.env.within(e.since, e.hold))) {
+			ib.emitUnreadable(e)
 			e.Shown, e.changed = true, true
 		}
 		if e.Done && (turn || e.Item == nil) || evict {
 			if e.Item != nil {
 				e.Item.Replaces = e.Shown && e.In.Kind != KindControl
-				m.emit(*e.Item)
+				ib.ready.emit(*e.Item)
 			}
-			m.store.delete(key)
+			ib.env.store.delete(key)
 			count, size = count-1, size-len(e.In.Payload)
 			return true
 		}
@@ -91,7 +109,7 @@ func (m *Machine) release() (wake time.Time) {
 		}
 		wake = earlier(wake, e.requestAt)
 		if e.changed {
-			m.store.put(key, e)
+			ib.env.store.put(key, e)
 			e.changed = false
 		}
 		return false
@@ -99,9 +117,9 @@ func (m *Machine) release() (wake time.Time) {
 	return wake
 }
 
-func (m *Machine) emitUnreadable(e *entry) {
+func (ib *inbox) emitUnreadable(e *entry) {
 	if item := unreadable(e); item != nil {
-		m.emit(*item)
+		ib.ready.emit(*item)
 	}
 }
 
@@ -116,8 +134,8 @@ func unreadable(e *entry) *Item {
 }
 
 // requestAgain plans another request for the chosen entries.
-func (m *Machine) requestAgain(chosen func(*entry) bool, at time.Time) {
-	for _, e := range m.waiting {
+func (ib *inbox) requestAgain(chosen func(*entry) bool, at time.Time) {
+	for _, e := range ib.waiting {
 		if !e.Done && !e.checking && e.Requests < maxRequests && chosen(e) {
 			e.requestAt = earlier(e.requestAt, at)
 		}

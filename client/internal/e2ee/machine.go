@@ -5,93 +5,112 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"maunium.net/go/mautrix/crypto/goolm/account"
 )
 
-// Machine is the encryption state of one device.
+// Machine is the encryption state of one device. Its parts point at each other, so it must not be copied.
 type Machine struct {
-	self Address
-	now  func() time.Time
+	env        env
+	account    ownAccount
+	directory  directory
+	sessions   sessions
+	groups     groups
+	senderKeys senderKeys
+	rosters    rosters
+	siblings   siblings
+	backlog    backlog
+	sender     sender
+	sent       sentLog
+	resender   resender
+	inbox      inbox
+	repairer   repairer
+	ready      readyQueue
 
-	// These fields mirror records.
-	store    store
-	olm      *account.Account
-	account  accountRecord
-	sent     []sentRef // oldest first
-	sentSize int
-	waiting  []*entry // in order of arrival
-	ready    []string // keys of the Items for Next, in order
-	read     readLog
+	sweptAt time.Time
+}
 
-	// These fields are rebuilt after a restart.
-	identity      []byte // the Curve25519 key, then the Ed25519 key
-	counter       uint64
-	run           uint64 // random: tells this run from all others, also those from a copy of the store
-	revision      uint64 // grows when any user's devices may have changed
-	secrets       uint64 // grows when the result of Secrets changes
-	lookups       map[string]*lookup
-	groups        map[string]*groupState
-	claims        map[peerSession]*claim
-	resyncedAt    map[Address]time.Time
-	confirmations map[origin][]confirmation // for the next Flush
-	shared        [][]byte                  // for Shared
-	unflagged     []string                  // encrypted groups that the server may take for plain ones
-	mismatches    map[string]int            // by message id
-	lookingUp     bool                      // a lookup is wanted
-	flagging      bool
-	setup         setupState
-	backlog       backlogState
-	sweptAt       time.Time
-	resumeAt      time.Time // when a send that waits for time should try again
-
-	lastCall uint64
-	calls    map[uint64]func(status int, body []byte)
-	effects  Effects
+// newMachine gives each part the others that it uses.
+func newMachine(self Address, now func() time.Time) *Machine {
+	m := &Machine{}
+	m.env = env{self: self, now: now, secrets: 1, calls: map[uint64]func(int, []byte){}}
+	m.account = ownAccount{env: &m.env, directory: &m.directory, groups: &m.groups, sent: &m.sent, inbox: &m.inbox, ready: &m.ready}
+	m.directory = directory{
+		env: &m.env, account: &m.account, backlog: &m.backlog, resender: &m.resender, inbox: &m.inbox, ready: &m.ready,
+		lookups: map[string]*lookup{}, revision: 1,
+	}
+	m.sessions = sessions{
+		env: &m.env, account: &m.account, directory: &m.directory,
+		run: binary.BigEndian.Uint64(newSeed()) | 1, claims: map[peerSession]*claim{},
+	}
+	m.groups = groups{
+		env: &m.env, account: &m.account, directory: &m.directory, sessions: &m.sessions, rosters: &m.rosters, backlog: &m.backlog,
+		sent: &m.sent, states: map[string]*groupState{},
+	}
+	m.senderKeys = senderKeys{env: &m.env, directory: &m.directory, inbox: &m.inbox}
+	m.rosters = rosters{env: &m.env, groups: &m.groups, ready: &m.ready}
+	m.siblings = siblings{
+		env: &m.env, account: &m.account, directory: &m.directory, groups: &m.groups, senderKeys: &m.senderKeys, rosters: &m.rosters,
+		sent: &m.sent, resender: &m.resender, ready: &m.ready,
+	}
+	m.backlog = backlog{env: &m.env, account: &m.account, directory: &m.directory}
+	m.sender = sender{
+		env: &m.env, account: &m.account, directory: &m.directory, sessions: &m.sessions, groups: &m.groups, backlog: &m.backlog,
+		sent: &m.sent, mismatches: map[string]int{},
+	}
+	m.sent = sentLog{env: &m.env}
+	m.resender = resender{
+		env: &m.env, directory: &m.directory, sessions: &m.sessions, groups: &m.groups, siblings: &m.siblings, backlog: &m.backlog,
+		sent: &m.sent, inbox: &m.inbox, ready: &m.ready,
+	}
+	m.inbox = inbox{
+		env: &m.env, account: &m.account, directory: &m.directory, sessions: &m.sessions, groups: &m.groups, senderKeys: &m.senderKeys,
+		rosters: &m.rosters, siblings: &m.siblings, backlog: &m.backlog, resender: &m.resender, repairer: &m.repairer, ready: &m.ready,
+	}
+	m.repairer = repairer{
+		env: &m.env, account: &m.account, directory: &m.directory, senderKeys: &m.senderKeys, siblings: &m.siblings, sent: &m.sent,
+		inbox: &m.inbox, resyncedAt: map[Address]time.Time{}, confirmations: map[origin][]confirmation{},
+	}
+	m.ready = readyQueue{env: &m.env}
+	return m
 }
 
 // Open continues from the records of earlier Effects, or makes the device's keys if there are none.
 func Open(self Address, records []Record, now func() time.Time) (*Machine, error) {
-	m := &Machine{
-		self: self, now: now, run: binary.BigEndian.Uint64(newSeed()) | 1, revision: 1, secrets: 1,
-		lookups: map[string]*lookup{}, groups: map[string]*groupState{}, claims: map[peerSession]*claim{},
-		resyncedAt: map[Address]time.Time{}, confirmations: map[origin][]confirmation{},
-		mismatches: map[string]int{}, calls: map[uint64]func(int, []byte){},
-	}
-	if err := m.store.load(records); err != nil {
+	m := newMachine(self, now)
+	if err := m.env.store.load(records); err != nil {
 		return nil, err
 	}
-	m.store.get(keyCounter, &m.counter)
-	if err := m.openAccount(); err != nil {
+	m.env.store.get(keyCounter, &m.env.counter)
+	if err := m.account.open(); err != nil {
 		return nil, fmt.Errorf("open the device's keys: %w", err)
 	}
-	m.loadGroups()
-	m.convertSenderKeys()
-	m.read.load(&m.store)
-	m.loadSent()
-	m.loadInbox()
+	m.groups.load()
+	m.senderKeys.convert()
+	m.inbox.read.load(&m.env.store)
+	m.sent.load()
+	m.ready.keys = m.env.store.keys(prefixReady)
+	m.inbox.load()
 	return m, nil
 }
 
 // Flush does the work that is due, and returns the effects since the last Flush.
 func (m *Machine) Flush() Effects {
-	m.maintainAccount()
-	m.reportKeylessSiblings()
-	m.requestResends()
-	m.sendConfirmations()
-	wake := earlier(m.release(), m.reportUnconfirmed())
+	m.account.maintain()
+	m.directory.reportKeylessSiblings()
+	m.repairer.requestResends()
+	m.repairer.sendConfirmations()
+	wake := earlier(m.inbox.release(), m.resender.reportUnconfirmed())
 	m.sweep()
-	m.flagGroups()
-	m.startLookups()
-	m.startClaims()
+	m.groups.flagNext()
+	m.directory.startLookups()
+	m.sessions.startClaims()
 
-	if !m.resumeAt.IsZero() && !m.now().Before(m.resumeAt) {
-		m.resumeAt, m.effects.Resume = time.Time{}, true
+	if !m.env.resumeAt.IsZero() && !m.env.now().Before(m.env.resumeAt) {
+		m.env.resumeAt, m.env.effects.Resume = time.Time{}, true
 	}
-	effects := m.effects
-	m.effects = Effects{}
-	effects.Writes = m.store.flush()
-	if wake = earlier(wake, earlier(m.resumeAt, m.setup.keylessAt)); !wake.IsZero() {
+	effects := m.env.effects
+	m.env.effects = Effects{}
+	effects.Writes = m.env.store.flush()
+	if wake = earlier(wake, earlier(m.env.resumeAt, m.directory.keylessAt)); !wake.IsZero() {
 		effects.Wake = wake.UnixMilli() + 1
 	}
 	return effects
@@ -107,32 +126,32 @@ func earlier(a, b time.Time) time.Time {
 
 // Answer passes the final answer to a Call. The body of a refusal has its "code" and "detail".
 func (m *Machine) Answer(id uint64, status int, body []byte) {
-	if handle, ok := m.calls[id]; ok {
-		delete(m.calls, id)
+	if handle, ok := m.env.calls[id]; ok {
+		delete(m.env.calls, id)
 		handle(status, body)
 	}
 }
 
 // Calling reports whether a Call has no answer yet. If none has after a Flush, the device's keys are
 // published, or the directory has refused them.
-func (m *Machine) Calling() bool { return len(m.calls) > 0 }
+func (m *Machine) Calling() bool { return len(m.env.calls) > 0 }
 
 // Checking reports whether a received message waits for the directory to name its sender's key. An
 // SDK holds a drained frame back meanwhile, so that the backlog comes first.
 func (m *Machine) Checking() bool {
-	return slices.ContainsFunc(m.waiting, func(e *entry) bool { return e.checking })
+	return slices.ContainsFunc(m.inbox.waiting, func(e *entry) bool { return e.checking })
 }
 
 // sweep deletes expired records, once an hour.
 func (m *Machine) sweep() {
-	if m.within(m.sweptAt, time.Hour) {
+	if m.env.within(m.sweptAt, time.Hour) {
 		return
 	}
-	m.sweptAt = m.now()
-	m.pruneSent()
-	for _, key := range slices.Concat(m.store.keys(prefixSenderKeys), m.store.keys(prefixStatus), m.store.keys(prefixReports)) {
-		if m.now().After(m.store.expiry(key)) {
-			m.store.delete(key)
+	m.sweptAt = m.env.now()
+	m.sent.prune()
+	for _, key := range slices.Concat(m.env.store.keys(prefixSenderKeys), m.env.store.keys(prefixStatus), m.env.store.keys(prefixReports)) {
+		if m.env.now().After(m.env.store.expiry(key)) {
+			m.env.store.delete(key)
 		}
 	}
 }

@@ -17,84 +17,84 @@ type pin struct {
 
 func (p peerRecord) pin() pin { return pin{p.Key, p.Verified, p.Changed} }
 
-func (m *Machine) pins() map[string]pin {
+func (dr *directory) pins() map[string]pin {
 	pins := map[string]pin{}
-	for _, key := range m.store.keys(prefixPeer) {
+	for _, key := range dr.env.store.keys(prefixPeer) {
 		user := strings.TrimPrefix(key, prefixPeer)
-		if p := m.peer(user); p.Key != nil && user != m.self.User {
+		if p := dr.peer(user); p.Key != nil && user != dr.env.self.User {
 			pins[user] = p.pin()
 		}
 	}
 	return pins
 }
 
-func (m *Machine) takePins(pins map[string]pin) {
+func (dr *directory) takePins(pins map[string]pin) {
 	for _, user := range slices.Sorted(maps.Keys(pins)) {
-		given, p := pins[user], m.peer(user)
-		if user == m.self.User || len(given.Key) != ed25519.PublicKeySize {
+		given, p := pins[user], dr.peer(user)
+		if user == dr.env.self.User || len(given.Key) != ed25519.PublicKeySize {
 			continue
 		}
 		if !bytes.Equal(p.Key, given.Key) {
 			// If the given key is the older one, the lookup reports the change.
 			if !given.Verified {
-				m.pinKey(user, &p, given.Key)
+				dr.pinKey(user, &p, given.Key)
 			}
-			p.Key, p.Since = given.Key, m.tick()
-			m.invalidate(user)
+			p.Key, p.Since = given.Key, dr.env.tick()
+			dr.invalidate(user)
 		}
 		p.Verified, p.Changed = given.Verified, given.Changed
-		m.savePeer(user, p)
+		dr.savePeer(user, p)
 	}
 }
 
 // pinKey puts another account key into a user's record.
-func (m *Machine) pinKey(user string, p *peerRecord, key []byte) {
+func (dr *directory) pinKey(user string, p *peerRecord, key []byte) {
 	if p.Key != nil {
-		m.notify(Notice{Type: KeyChanged, User: user})
+		dr.ready.notify(Notice{Type: KeyChanged, User: user})
 	}
 	if p.Key != nil || p.Since == 0 {
-		p.Since = m.tick()
+		p.Since = dr.env.tick()
 	}
 	p.Key = key
 }
 
 // judge compares the key that signed a sender with the pinned one. If they differ, the answer is not
 // known until the directory has been asked since the tick at which the message arrived.
-func (m *Machine) judge(from Address, signer []byte, arrived uint64) (p Protection, known bool) {
-	peer := m.peer(from.User)
+func (dr *directory) judge(from Address, signer []byte, arrived uint64) (p Protection, known bool) {
+	peer := dr.peer(from.User)
 	if signer == nil {
 		return Unverified, true
 	}
 	if bytes.Equal(peer.Key, signer) {
-		if d, _ := peer.device(from.Device); !peer.trusts(d) && m.lookup(from.User).asked < arrived {
-			m.devicesChanged(from.User)
+		if d, _ := peer.device(from.Device); !peer.trusts(d) && dr.lookup(from.User).asked < arrived {
+			dr.devicesChanged(from.User)
 		}
 		return Encrypted, true
 	}
-	if l := m.lookup(from.User); l.asked < arrived {
+	if l := dr.lookup(from.User); l.asked < arrived {
 		l.stale = max(l.stale, arrived)
-		m.fresh(from.User, forever)
+		dr.fresh(from.User, forever)
 		return "", false
 	}
-	if peer.Key != nil || from.User == m.self.User {
+	if peer.Key != nil || from.User == dr.env.self.User {
 		return Unverified, true
 	}
-	peer.Key, peer.Since = signer, m.tick() // the device has been unlinked since
-	m.savePeer(from.User, peer)
+	peer.Key, peer.Since = signer, dr.env.tick() // the device has been unlinked since
+	dr.savePeer(from.User, peer)
 	return Encrypted, true
 }
 
 // learn takes the recipient's account key from the copy of a message of this user's other device.
-func (m *Machine) learn(h header, c Conversation) {
-	if c.Group != "" || h.From.User != m.self.User || h.PeerKey == nil {
+func (dr *directory) learn(h header, c Conversation) {
+	if c.Group != "" || h.From.User != dr.env.self.User || h.PeerKey == nil {
 		return
 	}
-	if p := m.peer(c.User); !bytes.Equal(p.Key, h.PeerKey) {
+	if p := dr.peer(c.User); !bytes.Equal(p.Key, h.PeerKey) {
 		if p.Key == nil {
-			p.Key, p.Since = h.PeerKey, m.tick()
-			m.savePeer(c.User, p)
+			p.Key, p.Since = h.PeerKey, dr.env.tick()
+			dr.savePeer(c.User, p)
 		}
-		m.invalidate(c.User)
-		m.fresh(c.User, forever)
+		dr.invalidate(c.User)
+		dr.fresh(c.User, forever)
 	}
 }

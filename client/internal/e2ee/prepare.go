@@ -39,45 +39,45 @@ func (t target) addresses(user string, device uint32) bool {
 }
 
 // Lookup reports whether a conversation is encrypted, or why this device cannot send in it.
-func (m *Machine) Lookup(c Conversation) Sealed { return m.prepare(target{To: c}, toLookUp) }
+func (m *Machine) Lookup(c Conversation) Sealed { return m.sender.prepare(target{To: c}, toLookUp) }
 
 // Prepare is Lookup that also sets up the sessions, so that the first send need not.
-func (m *Machine) Prepare(c Conversation) Sealed { return m.prepare(target{To: c}, toConnect) }
+func (m *Machine) Prepare(c Conversation) Sealed { return m.sender.prepare(target{To: c}, toConnect) }
 
 // prepare decides whether to encrypt.
-func (m *Machine) prepare(t target, s stage) Sealed {
-	if !m.setUp() {
+func (sn *sender) prepare(t target, s stage) Sealed {
+	if !sn.account.setUp() {
 		return Sealed{Wait: true}
 	}
 	if t.To.Group != "" {
-		return m.prepareGroup(t.To.Group, s)
+		return sn.groups.prepare(t.To.Group, s)
 	}
 	user := t.To.User
-	if known, own := m.freshForSending(user), m.freshForSending(m.self.User); !known || !own {
+	if known, own := sn.directory.freshForSending(user), sn.directory.freshForSending(sn.env.self.User); !known || !own {
 		return Sealed{Wait: true}
 	}
 	switch {
-	case !m.encrypts(user):
-		sealed, _ := m.lookupFailed(user)
+	case !sn.directory.encrypts(user):
+		sealed, _ := sn.directory.lookupFailed(user)
 		return sealed
 	case t.onlyIDs:
-	case m.account.Seed == nil:
-		return m.notApproved()
-	case m.peer(user).Changed:
+	case sn.account.Seed == nil:
+		return sn.account.notApproved()
+	case sn.directory.peer(user).Changed:
 		return keyChanged(user)
-	case s == toSend && m.awaitBacklog().Wait:
+	case s == toSend && sn.backlog.await().Wait:
 		return Sealed{Wait: true}
 	}
-	if s == toSend && len(m.readers(user, t)) == 0 && (user != m.self.User || t.internal) {
+	if s == toSend && len(sn.readers(user, t)) == 0 && (user != sn.env.self.User || t.internal) {
 		// A report goes as a placeholder, for which the user's next device asks.
-		if sealed := m.noReader(user, !t.internal); sealed.Wait || !t.onlyIDs || user == m.self.User {
+		if sealed := sn.noReader(user, !t.internal); sealed.Wait || !t.onlyIDs || user == sn.env.self.User {
 			return sealed
 		}
 	}
-	m.lookup(user).rechecked = m.lookup(user).rechecked && len(m.peer(user).approved()) == 0
+	sn.directory.lookup(user).rechecked = sn.directory.lookup(user).rechecked && len(sn.directory.peer(user).approved()) == 0
 	wait := false
-	for _, party := range m.parties(t.To) {
-		if s >= toConnect && !m.connected(party, m.readers(party, t), t.signal) {
+	for _, party := range t.To.parties(sn.env.self) {
+		if s >= toConnect && !sn.sessions.connected(party, sn.readers(party, t), t.signal) {
 			wait = true
 		}
 	}
@@ -99,28 +99,28 @@ func (f *failure) refusal(what string) Sealed {
 
 // noReader refuses a message that no device of a user could read, once a new lookup has confirmed that.
 // If patient, it gives a device that has just appeared the time to publish its keys.
-func (m *Machine) noReader(user string, patient bool) Sealed {
-	l := m.lookup(user)
+func (sn *sender) noReader(user string, patient bool) Sealed {
+	l := sn.directory.lookup(user)
 	if l.rechecked = !l.rechecked; l.rechecked {
-		m.invalidate(user)
-		m.fresh(user, forever)
+		sn.directory.invalidate(user)
+		sn.directory.fresh(user, forever)
 		return Sealed{Wait: true}
 	}
-	if len(m.peer(user).Devices) == 0 {
+	if len(sn.directory.peer(user).Devices) == 0 {
 		return refused(ReasonNoReader, user+" is not logged in on any device, so the message cannot be encrypted: send it again later")
 	}
-	if patient && m.within(l.changedAt, setupTime) {
-		return m.waitUntil(m.now().Add(setupRecheck))
+	if patient && sn.env.within(l.changedAt, setupTime) {
+		return sn.env.waitUntil(sn.env.now().Add(setupRecheck))
 	}
 	return refused(ReasonNoReader, user+" has no approved device that could read the message: send it again later")
 }
 
 // parties returns the users whose devices a direct message must name.
-func (m *Machine) parties(c Conversation) []string {
-	return slices.Compact([]string{c.User, m.self.User})
+func (c Conversation) parties(self Address) []string {
+	return slices.Compact([]string{c.User, self.User})
 }
 
 // readers returns the devices of one party that get ciphertext.
-func (m *Machine) readers(user string, t target) []deviceRecord {
-	return slices.DeleteFunc(m.peer(user).approved(), func(d deviceRecord) bool { return !t.addresses(user, d.ID) })
+func (sn *sender) readers(user string, t target) []deviceRecord {
+	return slices.DeleteFunc(sn.directory.peer(user).approved(), func(d deviceRecord) bool { return !t.addresses(user, d.ID) })
 }

@@ -86,7 +86,7 @@ func TestAMessageThatNoDeviceCouldReadIsRefused(t *testing.T) {
 	w := newWorld(t)
 	anna, ben, carol := w.link("anna"), w.link("ben"), w.link("carol")
 	anna.send("ben", "hello")
-	w.unlink(ben.self)
+	w.unlink(ben.env.self)
 	for _, d := range []*device{anna, carol} { // carol has never seen his key
 		d.send("ben", "secret")
 		d.expectRefused(ReasonNoReader)
@@ -172,7 +172,7 @@ func TestAFailedClaimMakesTheSenderLookAgain(t *testing.T) {
 	anna, old := w.link("anna"), w.link("ben")
 	w.until(func() Sealed { return anna.Lookup(Conversation{User: "ben"}) })
 	ben := w.approved(old)
-	w.unlink(old.self)
+	w.unlink(old.env.self)
 	anna.send("ben", "hello")
 	ben.expect("encrypted hello")
 }
@@ -205,7 +205,7 @@ func TestAGroupMessageIsEncryptedForTheDevicesOfTheMoment(t *testing.T) {
 	anna, lost, carol := w.link("anna"), w.link("ben"), w.link("carol")
 	w.setMembers("g_1", "anna", "ben")
 	anna.send("g_1", "one")
-	held := anna.groups["g_1"].key.megolm.SigningKey.PublicKey
+	held := anna.groups.states["g_1"].key.megolm.SigningKey.PublicKey
 
 	lost.offline = true
 	ben := w.link("ben")
@@ -213,7 +213,7 @@ func TestAGroupMessageIsEncryptedForTheDevicesOfTheMoment(t *testing.T) {
 	w.run()
 	anna.send("g_1", "two")
 	ben.expect("encrypted two")
-	if bytes.Equal(held, anna.groups["g_1"].key.megolm.SigningKey.PublicKey) {
+	if bytes.Equal(held, anna.groups.states["g_1"].key.megolm.SigningKey.PublicKey) {
 		t.Error("the lost device's key is still in use")
 	}
 
@@ -251,7 +251,7 @@ func TestAStoreFromAnOldCopyHealsAndUsesNoKeyTwice(t *testing.T) {
 	talk := func(text string) {
 		t.Helper()
 		for _, c := range []struct{ from, to *device }{{anna, ben}, {ben, anna}} {
-			for _, to := range []string{"g_1", c.to.self.User} {
+			for _, to := range []string{"g_1", c.to.env.self.User} {
 				c.to.items = nil
 				c.from.send(to, text)
 				w.pass(senderKeyGrace)
@@ -289,7 +289,7 @@ func TestAStoreFromBeforeTheApprovalGetsTheAccountKeyAgain(t *testing.T) {
 	}
 
 	thief := w.link("ben")
-	thief.askForAccountKey()
+	thief.account.askForAccountKey()
 	w.run()
 	if thief.Status().Approved {
 		t.Error("a device that was never approved got the account key by asking")
@@ -332,7 +332,7 @@ func TestTheAckOfADeviceWithoutKeysDoesNotCount(t *testing.T) {
 	anna.send("ben", "read")
 	phone.offline = true
 	id := anna.sendWithID("ben", "never read")
-	w.unlink(phone.self)
+	w.unlink(phone.env.self)
 	anna.items = nil
 	w.pass(keylessRecheck)
 	anna.Contact("ben")
@@ -351,7 +351,7 @@ func TestAReportReachesASendersNextDevice(t *testing.T) {
 	ben.lose(prefixSessions)
 	ben.offline = true
 	anna.send("ben", "two")
-	w.unlink(anna.self)
+	w.unlink(anna.env.self)
 	ben.offline = false
 	w.run()
 	w.pass(holdTime)
@@ -370,7 +370,7 @@ func TestARepeatedRequestOfAReleasedClientCountsAsAReport(t *testing.T) {
 	anna, ben := w.link("anna"), w.link("ben")
 	id := canonicalID(anna.sendWithID("ben", "hello"))
 	for _, want := range [][]string{nil, {"cannotRead [ben]"}} {
-		ben.request(anna.self, control{Request: &[]string{id}})
+		ben.repairer.request(anna.env.self, control{Request: &[]string{id}})
 		w.run()
 		anna.expect(want...)
 		w.pass(requestInterval)
@@ -411,7 +411,10 @@ func TestLostSignalsMakeNoWaitingMessageUnreadable(t *testing.T) {
 	waiting := ben.mailbox
 	anna.offline, ben.offline, ben.mailbox = true, false, nil
 	var opened Opened
-	w.until(func() Sealed { opened = ben.DecryptSignal(anna.self, last.Payload); return Sealed{Wait: opened.Wait} })
+	w.until(func() Sealed {
+		opened = ben.DecryptSignal(anna.env.self, last.Payload)
+		return Sealed{Wait: opened.Wait}
+	})
 	if opened.Protection != Encrypted {
 		t.Errorf("the last signal is %s", opened.Protection)
 	}

@@ -39,17 +39,24 @@ func (r readers) add(users []string, source Source) (added []string) {
 	return added
 }
 
-func (m *Machine) roster(group string) rosterRecord {
+// rosters stores the readers that the application has been shown, of each group and of status posts.
+type rosters struct {
+	env    *env
+	groups *groups
+	ready  *readyQueue
+}
+
+func (ro *rosters) record(group string) rosterRecord {
 	r := rosterRecord{Users: readers{}}
-	m.store.get(prefixRoster+group, &r)
+	ro.env.store.get(prefixRoster+group, &r)
 	return r
 }
 
 // reportReaders stores and reports those of the users that are not in known.
-func (m *Machine) reportReaders(c Conversation, known readers, users []string, source Source, by string) {
-	others := slices.DeleteFunc(slices.Clone(users), func(user string) bool { return user == m.self.User })
+func (ro *rosters) reportReaders(c Conversation, known readers, users []string, source Source, by string) {
+	others := slices.DeleteFunc(slices.Clone(users), func(user string) bool { return user == ro.env.self.User })
 	if added := known.add(others, source); added != nil {
-		m.notify(Notice{Type: ReadersAdded, Conversation: c, Users: added, Source: source, User: by})
+		ro.ready.notify(Notice{Type: ReadersAdded, Conversation: c, Users: added, Source: source, User: by})
 	}
 }
 
@@ -62,38 +69,38 @@ func sourceOfList(complete bool) Source {
 }
 
 // reportMembers must precede the sharing of a sender key.
-func (m *Machine) reportMembers(group string, members []string) {
-	r := m.roster(group)
-	m.reportReaders(Conversation{Group: group}, r.Users, members, sourceOfList(r.Complete), "")
+func (ro *rosters) reportMembers(group string, members []string) {
+	r := ro.record(group)
+	ro.reportReaders(Conversation{Group: group}, r.Users, members, sourceOfList(r.Complete), "")
 	r.Complete = true
-	m.store.put(prefixRoster+group, r)
+	ro.env.store.put(prefixRoster+group, r)
 }
 
-func (m *Machine) forgetMembers(group string, users []string) {
+func (ro *rosters) forgetMembers(group string, users []string) {
 	if len(users) == 0 {
 		return
 	}
-	if slices.Contains(users, m.self.User) {
-		m.store.delete(prefixRoster + group)
+	if slices.Contains(users, ro.env.self.User) {
+		ro.env.store.delete(prefixRoster + group)
 		return
 	}
-	r := m.roster(group)
+	r := ro.record(group)
 	for _, user := range users {
 		delete(r.Users, user)
 	}
-	m.store.put(prefixRoster+group, r)
+	ro.env.store.put(prefixRoster+group, r)
 }
 
 // groupEvent takes a change that the application is shown. That is enough for the members that a
 // group has before it is encrypted.
-func (m *Machine) groupEvent(group string, c MemberChange) {
-	m.invalidateGroup(group)
-	m.forgetMembers(group, c.Removed)
-	if c.Created || len(c.Added) > 0 && !m.group(group).Encrypted {
-		r := m.roster(group)
+func (ro *rosters) groupEvent(group string, c MemberChange) {
+	ro.groups.invalidate(group)
+	ro.forgetMembers(group, c.Removed)
+	if c.Created || len(c.Added) > 0 && !ro.groups.record(group).Encrypted {
+		r := ro.record(group)
 		r.Users.add(c.Added, Listed)
 		r.Complete = r.Complete || c.Created
-		m.store.put(prefixRoster+group, r)
+		ro.env.store.put(prefixRoster+group, r)
 	}
 }
 
@@ -101,73 +108,73 @@ func (m *Machine) groupEvent(group string, c MemberChange) {
 // for the event. c is empty if it has only joined, or if the outcome is unknown. In an encrypted group,
 // the device announces whom it has added.
 func (m *Machine) GroupChanged(group string, c MemberChange) {
-	m.groupEvent(group, c)
-	if c.Created || len(c.Added) == 0 || !m.group(group).Encrypted {
+	m.rosters.groupEvent(group, c)
+	if c.Created || len(c.Added) == 0 || !m.groups.record(group).Encrypted {
 		return
 	}
-	m.announced(group, m.self.User, c.Added)
+	m.rosters.announced(group, m.env.self.User, c.Added)
 	// Released clients cannot read a control in a group, and must not ask for it.
-	m.sendInternal(sentRecord{To: Conversation{Group: group}, Repair: true, Payload: toJSON(control{Added: c.Added})})
+	m.sent.sendInternal(sentRecord{To: Conversation{Group: group}, Repair: true, Payload: toJSON(control{Added: c.Added})})
 }
 
 // announced takes a member's word that it has added the users.
-func (m *Machine) announced(group, by string, users []string) {
-	r := m.roster(group)
-	if len(r.Users)+len(users) > maxMembers || by != m.self.User && r.Complete && r.Users[by] == "" {
+func (ro *rosters) announced(group, by string, users []string) {
+	r := ro.record(group)
+	if len(r.Users)+len(users) > maxMembers || by != ro.env.self.User && r.Complete && r.Users[by] == "" {
 		return
 	}
 	users = slices.DeleteFunc(slices.Clone(users), func(user string) bool { return user == by })
-	m.reportReaders(Conversation{Group: group}, r.Users, users, Announced, by)
-	m.store.put(prefixRoster+group, r)
+	ro.reportReaders(Conversation{Group: group}, r.Users, users, Announced, by)
+	ro.env.store.put(prefixRoster+group, r)
 }
 
 // audience returns the contacts that status posts are encrypted for. The store of a released version
 // has no such record.
-func (m *Machine) audience() (r readers, complete bool) {
+func (ro *rosters) audience() (r readers, complete bool) {
 	r = readers{}
-	return r, m.store.get(keyAudience, &r)
+	return r, ro.env.store.get(keyAudience, &r)
 }
 
 // reportAudience must precede the sharing of a status key.
-func (m *Machine) reportAudience(users []string) {
-	r, complete := m.audience()
-	m.reportReaders(Conversation{}, r, users, sourceOfList(complete), "")
-	m.saveAudience(r)
+func (ro *rosters) reportAudience(users []string) {
+	r, complete := ro.audience()
+	ro.reportReaders(Conversation{}, r, users, sourceOfList(complete), "")
+	ro.saveAudience(r)
 }
 
-func (m *Machine) saveAudience(r readers) {
-	m.store.put(keyAudience, r)
-	m.secrets++
+func (ro *rosters) saveAudience(r readers) {
+	ro.env.store.put(keyAudience, r)
+	ro.env.secrets++
 }
 
 // UnannouncedContacts returns those of the contacts that no approved device of this user has added.
 func (m *Machine) UnannouncedContacts(contacts []string) []string {
-	r, complete := m.audience()
+	r, complete := m.rosters.audience()
 	return slices.DeleteFunc(append([]string{}, contacts...), func(user string) bool {
-		return !complete || user == m.self.User || r[user] == Listed || r[user] == Announced
+		return !complete || user == m.env.self.User || r[user] == Listed || r[user] == Announced
 	})
 }
 
 // ContactChanged reports that this device has added or removed a contact.
 func (m *Machine) ContactChanged(user string, added bool) {
 	change := map[string]bool{user: added}
-	m.changeContacts(change)
-	m.tellSiblings(control{Contacts: change})
+	m.rosters.changeContacts(change)
+	m.siblings.tell(control{Contacts: change})
 }
 
-func (m *Machine) changeContacts(changes map[string]bool) {
-	r, _ := m.audience()
+func (ro *rosters) changeContacts(changes map[string]bool) {
+	r, _ := ro.audience()
 	for user, added := range changes {
 		if r[user] = Announced; !added {
 			delete(r, user)
 		}
 	}
-	m.saveAudience(r)
+	ro.saveAudience(r)
 }
 
 // acceptedContacts returns the contacts that another device need not warn of, in order.
-func (m *Machine) acceptedContacts() []string {
-	r, _ := m.audience()
+func (ro *rosters) acceptedContacts() []string {
+	r, _ := ro.audience()
 	maps.DeleteFunc(r, func(_ string, source Source) bool { return source == Unannounced })
 	return slices.Sorted(maps.Keys(r))
 }

@@ -110,7 +110,7 @@ func TestAContactThatOnlyATokenAddedIsReported(t *testing.T) {
 		w.until(func() Sealed { return d.EncryptStatus(contacts, 1, []byte("post")) })
 		d.expectReaders("unannounced [eve]")
 		if got := d.UnannouncedContacts(contacts); !slices.Equal(got, []string{"eve"}) {
-			t.Errorf("%s warns of %q", d.self, got)
+			t.Errorf("%s warns of %q", d.env.self, got)
 		}
 	}
 }
@@ -192,7 +192,7 @@ func TestAVerificationProtectsEveryDeviceOfTheUser(t *testing.T) {
 	laptop, tablet := w.approved(phone), w.approved(phone)
 	tablet.offline = true
 	phone.verify("ben")
-	w.unlink(lost.self)
+	w.unlink(lost.env.self)
 	thief := w.link("ben")
 	laptop.send("ben", "secret")
 	laptop.expectRefused(ReasonKeyChanged)
@@ -215,9 +215,9 @@ func TestAStrangersInvisibleMessageGetsNoAnswer(t *testing.T) {
 	anna, stranger := w.link("anna"), w.link("stranger")
 	stranger.offline = true
 	for _, kind := range []byte{typeOlm, typePrekey, typeWithheld, typeOlm | noRepair} {
-		anna.mailbox = append(anna.mailbox, Incoming{ID: "1", From: stranger.self, Conversation: Conversation{User: "stranger"}, Kind: KindControl, Payload: envelope(kind, []byte("junk"))})
+		anna.mailbox = append(anna.mailbox, Incoming{ID: "1", From: stranger.env.self, Conversation: Conversation{User: "stranger"}, Kind: KindControl, Payload: envelope(kind, []byte("junk"))})
 	}
-	anna.DecryptSignal(stranger.self, appendPart(envelope(typeSignal), 1, envelope(typeOlm, []byte("junk"))))
+	anna.DecryptSignal(stranger.env.self, appendPart(envelope(typeSignal), 1, envelope(typeOlm, []byte("junk"))))
 	w.run()
 	w.pass(holdTime)
 	if len(stranger.mailbox) > 0 {

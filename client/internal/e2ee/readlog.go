@@ -53,8 +53,8 @@ func (l *readLog) add(s *store, in Incoming) {
 // passes one for the sake of a later message stays, because the sender has a report for that one.
 func (m *Machine) ReadLimit(c Conversation, order uint64) uint64 {
 	var unreadable []uint64
-	for _, e := range m.waiting {
-		if in := e.In; !e.Done && in.Conversation == c && in.Kind == KindEncrypted && in.From.User != m.self.User && in.Order > 0 && in.Order <= order {
+	for _, e := range m.inbox.waiting {
+		if in := e.In; !e.Done && in.Conversation == c && in.Kind == KindEncrypted && in.From.User != m.env.self.User && in.Order > 0 && in.Order <= order {
 			unreadable = append(unreadable, in.Order)
 		}
 	}
@@ -62,8 +62,8 @@ func (m *Machine) ReadLimit(c Conversation, order uint64) uint64 {
 		return order
 	}
 	var readable uint64
-	for i := range m.read.slots {
-		if r := &m.read.slots[i]; r.Conversation == c && r.User != m.self.User && r.Order <= order {
+	for i := range m.inbox.read.slots {
+		if r := &m.inbox.read.slots[i]; r.Conversation == c && r.User != m.env.self.User && r.Order <= order {
 			readable = max(readable, r.Order)
 		}
 	}

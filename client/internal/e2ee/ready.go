@@ -1,17 +1,24 @@
 package e2ee
 
-func (m *Machine) notify(n Notice) { m.emit(Item{Notice: &n}) }
+// readyQueue holds the Items for Next.
+type readyQueue struct {
+	env *env
 
-func (m *Machine) emit(item Item) {
-	key := tickKey(prefixReady, m.tick())
-	m.store.put(key, item)
-	m.ready = append(m.ready, key)
+	keys []string // of their records, in order
+}
+
+func (q *readyQueue) notify(n Notice) { q.emit(Item{Notice: &n}) }
+
+func (q *readyQueue) emit(item Item) {
+	key := tickKey(prefixReady, q.env.tick())
+	q.env.store.put(key, item)
+	q.keys = append(q.keys, key)
 }
 
 // Next returns the next item for the application, or nil. It returns the same one until Take.
 func (m *Machine) Next() *Item {
-	for len(m.ready) > 0 {
-		if item := (&Item{}); m.store.get(m.ready[0], item) {
+	for len(m.ready.keys) > 0 {
+		if item := (&Item{}); m.env.store.get(m.ready.keys[0], item) {
 			return item
 		}
 		m.Take()
@@ -21,8 +28,8 @@ func (m *Machine) Next() *Item {
 
 // Take reports that the application has handled the item of Next.
 func (m *Machine) Take() {
-	if len(m.ready) > 0 {
-		m.store.delete(m.ready[0])
-		m.ready = m.ready[1:]
+	if len(m.ready.keys) > 0 {
+		m.env.store.delete(m.ready.keys[0])
+		m.ready.keys = m.ready.keys[1:]
 	}
 }

@@ -49,29 +49,43 @@ type help struct {
 	Keys [][]byte `json:"keys,omitempty"`
 }
 
+// repairer asks for the inbox's entries that cannot be decrypted, and confirms those that can.
+type repairer struct {
+	env        *env
+	account    *ownAccount
+	directory  *directory
+	senderKeys *senderKeys
+	siblings   *siblings
+	sent       *sentLog
+	inbox      *inbox
+
+	resyncedAt    map[Address]time.Time
+	confirmations map[origin][]confirmation // for the next Flush
+}
+
 // failed handles an entry that cannot be decrypted now. If repair is false, it must not be asked for.
-func (m *Machine) failed(e *entry, err error, repair bool) {
-	in, approved := e.In, m.account.Seed != nil
+func (rp *repairer) failed(e *entry, err error, repair bool) {
+	in, approved := e.In, rp.account.Seed != nil
 	control, direct := in.Kind == KindControl, in.Conversation.Group == ""
-	if control && direct && !approved && in.From.User == m.self.User && !errors.Is(err, errWithheld) {
-		m.askForAccountKey()
+	if control && direct && !approved && in.From.User == rp.env.self.User && !errors.Is(err, errWithheld) {
+		rp.account.askForAccountKey()
 	}
 	switch {
-	case m.read.has(in): // a replay
+	case rp.inbox.read.has(in): // a replay
 		e.finish(nil)
 	case in.From.Device == 0 || !repair && !control:
 		e.finish(unreadable(e))
-	case !repair && direct && (approved && !m.isStranger(in.From) || !errors.Is(err, errWithheld)):
+	case !repair && direct && (approved && !rp.directory.isStranger(in.From) || !errors.Is(err, errWithheld)):
 		e.finish(nil)
-		m.resync(in.From)
+		rp.resync(in.From)
 	default:
-		m.awaitRepair(e, errors.Is(err, errWithheld))
+		rp.awaitRepair(e, errors.Is(err, errWithheld))
 	}
 }
 
 // awaitRepair decides how long an entry holds up its conversation, and when to ask for it.
-func (m *Machine) awaitRepair(e *entry, withheld bool) {
-	approved, direct := m.account.Seed != nil, e.In.Conversation.Group == ""
+func (rp *repairer) awaitRepair(e *entry, withheld bool) {
+	approved, direct := rp.account.Seed != nil, e.In.Conversation.Group == ""
 	delay := requestDelay
 	switch {
 	case !approved:
@@ -84,63 +98,65 @@ func (m *Machine) awaitRepair(e *entry, withheld bool) {
 		e.hold = holdTime
 	}
 	if e.requestAt.IsZero() && e.Requests < plannedRequests && (approved || !e.Reported && e.In.Kind != KindControl) {
-		e.requestAt = m.now().Add(delay)
+		e.requestAt = rp.env.now().Add(delay)
 	}
 }
 
 // resync answers a repair or a signal that could not be decrypted. It asks for the device's messages
 // again, or else sends an empty request. Either starts a new session, and tells the device to do the same.
-func (m *Machine) resync(a Address) {
-	if m.account.Seed == nil || m.isStranger(a) {
+func (rp *repairer) resync(a Address) {
+	if rp.account.Seed == nil || rp.directory.isStranger(a) {
 		return
 	}
-	recent := m.within(m.resyncedAt[a], claimInterval)
-	at := m.now()
+	recent := rp.env.within(rp.resyncedAt[a], claimInterval)
+	at := rp.env.now()
 	if recent {
-		at = m.resyncedAt[a].Add(claimInterval)
+		at = rp.resyncedAt[a].Add(claimInterval)
 	} else {
-		m.resyncedAt[a] = at
+		rp.resyncedAt[a] = at
 	}
-	m.requestAgain(askedOf(a.User), at)
+	rp.inbox.requestAgain(askedOf(a.User), at)
 	if !recent {
-		m.request(a, control{Request: &[]string{}})
+		rp.request(a, control{Request: &[]string{}})
 	}
 }
 
 // SendReports queues the first request for every entry that is still waiting to make it. An SDK calls
 // it before it closes, because the entries have been acked.
-func (m *Machine) SendReports() {
-	for _, e := range m.waiting {
+func (m *Machine) SendReports() { m.repairer.sendReports() }
+
+func (rp *repairer) sendReports() {
+	for _, e := range rp.inbox.waiting {
 		if e.Requests == 0 && !e.requestAt.IsZero() {
-			e.requestAt = m.now()
+			e.requestAt = rp.env.now()
 		}
 	}
-	m.requestResends()
+	rp.requestResends()
 }
 
 // requestResends asks senders and siblings for the messages that are due.
-func (m *Machine) requestResends() {
-	approved := m.account.Seed != nil
+func (rp *repairer) requestResends() {
+	approved := rp.account.Seed != nil
 	var origins []origin
 	due := map[origin][]*entry{}
-	if !slices.ContainsFunc(m.waiting, func(e *entry) bool { return !e.requestAt.IsZero() && !m.now().Before(e.requestAt) }) {
+	if !slices.ContainsFunc(rp.inbox.waiting, func(e *entry) bool { return !e.requestAt.IsZero() && !rp.env.now().Before(e.requestAt) }) {
 		return
 	}
-	for _, e := range m.waiting {
-		if e.requestAt.IsZero() || m.now().Add(requestDelay).Before(e.requestAt) {
+	for _, e := range rp.inbox.waiting {
+		if e.requestAt.IsZero() || rp.env.now().Add(requestDelay).Before(e.requestAt) {
 			continue
 		}
 		e.requestAt, e.changed = time.Time{}, true
-		if e.In.Kind == KindControl && e.In.Conversation.Group == "" && m.isStranger(e.In.From) {
+		if e.In.Kind == KindControl && e.In.Conversation.Group == "" && rp.directory.isStranger(e.In.From) {
 			continue
 		}
 		if _, repair, _ := parseEnvelope(e.In.Payload); !repair && bytes.HasPrefix(e.In.Payload, []byte(magic)) {
-			m.giveUpRepair(e)
+			rp.giveUpRepair(e)
 			continue
 		}
 		if approved {
 			if e.Requests++; e.Requests < plannedRequests {
-				e.requestAt = m.now().Add(requestInterval)
+				e.requestAt = rp.env.now().Add(requestInterval)
 			}
 		}
 		o := originOf(e.In)
@@ -151,20 +167,20 @@ func (m *Machine) requestResends() {
 	}
 	for _, o := range origins {
 		for entries := range slices.Chunk(due[o], idsPerRequest) {
-			m.requestEntries(o, entries)
+			rp.requestEntries(o, entries)
 		}
 	}
 }
 
 // giveUpRepair handles a due entry that must not be asked for. One in a group goes on waiting for its key.
-func (m *Machine) giveUpRepair(e *entry) {
+func (rp *repairer) giveUpRepair(e *entry) {
 	if e.Requests = maxRequests; e.In.Conversation.Group == "" {
 		e.finish(nil)
-		m.resync(e.In.From)
+		rp.resync(e.In.From)
 	}
 }
 
-func (m *Machine) requestEntries(o origin, entries []*entry) {
+func (rp *repairer) requestEntries(o origin, entries []*entry) {
 	ids, h := []string{}, help{origin: o}
 	for _, e := range entries {
 		id := canonicalID(e.In.ID)
@@ -175,49 +191,49 @@ func (m *Machine) requestEntries(o origin, entries []*entry) {
 			h.Keys = append(h.Keys, body[:sessionIDSize])
 		}
 	}
-	m.request(o.From, control{Request: &ids, Report: &report{Group: o.Group, Unreadable: h.IDs}})
+	rp.request(o.From, control{Request: &ids, Report: &report{Group: o.Group, Unreadable: h.IDs}})
 	h.Keys = slices.CompactFunc(h.Keys, bytes.Equal)
-	if siblings, current := m.Siblings(); len(h.IDs)+len(h.Keys) > 0 && (len(siblings) > 0 || !current) {
-		m.sendRepair(m.self.User, control{Help: &h})
+	if siblings, current := rp.siblings.list(); len(h.IDs)+len(h.Keys) > 0 && (len(siblings) > 0 || !current) {
+		rp.sent.sendRepair(rp.env.self.User, control{Help: &h})
 	}
 }
 
-func (m *Machine) request(from Address, c control) {
-	if d, _ := m.peer(from.User).device(from.Device); d.Signer == nil {
-		m.invalidate(from.User)
+func (rp *repairer) request(from Address, c control) {
+	if d, _ := rp.directory.peer(from.User).device(from.Device); d.Signer == nil {
+		rp.directory.invalidate(from.User)
 	}
-	m.sendRepair(from.User, c)
+	rp.sent.sendRepair(from.User, c)
 }
 
 // help answers a sibling that cannot read messages. This device tells their sender which of them it
 // has read, and gives an approved sibling their keys.
-func (m *Machine) help(device uint32, h help, approved bool) {
+func (rp *repairer) help(device uint32, h help, approved bool) {
 	c := Conversation{Group: h.Group}
 	if h.Group == "" {
 		c.User = h.From.User
 	}
 	ids := h.IDs[:min(len(h.IDs), idsPerRequest)]
 	for _, id := range ids {
-		if m.read.known[readKey{h.From.User, c, id}] {
-			m.confirm(h.origin, id, true)
+		if rp.inbox.read.known[readKey{h.From.User, c, id}] {
+			rp.confirm(h.origin, id, true)
 		}
 	}
-	for _, e := range m.waiting {
+	for _, e := range rp.inbox.waiting {
 		if !e.Done && originOf(e.In) == h.origin && slices.Contains(ids, canonicalID(e.In.ID)) {
 			e.Reported, e.changed = true, true
 		}
 	}
-	if !approved || m.account.Seed == nil {
+	if !approved || rp.account.Seed == nil {
 		return
 	}
 	var keys []forwardedKey
 	for _, id := range h.Keys[:min(len(h.Keys), idsPerRequest)] {
-		if k, ok := m.exportSenderKey(h.From, h.Group, id); ok {
+		if k, ok := rp.senderKeys.export(h.From, h.Group, id); ok {
 			keys = append(keys, k)
 		}
 	}
 	for chunk := range slices.Chunk(keys, keysPerForward) {
-		m.sendControl(m.self.User, []uint32{device}, control{Forwarded: chunk})
+		rp.sent.sendControl(rp.env.self.User, []uint32{device}, control{Forwarded: chunk})
 	}
 }
 
@@ -228,18 +244,18 @@ type confirmation struct {
 }
 
 // confirm tells a sender, in the next Flush, that this user can read a message.
-func (m *Machine) confirm(o origin, id string, corrects bool) {
-	if o.From.User != m.self.User {
-		m.confirmations[o] = append(m.confirmations[o], confirmation{id, corrects})
+func (rp *repairer) confirm(o origin, id string, corrects bool) {
+	if o.From.User != rp.env.self.User {
+		rp.confirmations[o] = append(rp.confirmations[o], confirmation{id, corrects})
 	}
 }
 
-func (m *Machine) sendConfirmations() {
+func (rp *repairer) sendConfirmations() {
 	byName := func(a, b origin) int {
 		return cmp.Or(cmp.Compare(a.From.String(), b.From.String()), cmp.Compare(a.Group, b.Group))
 	}
-	for _, o := range slices.SortedFunc(maps.Keys(m.confirmations), byName) {
-		for chunk := range slices.Chunk(m.confirmations[o], idsPerRequest) {
+	for _, o := range slices.SortedFunc(maps.Keys(rp.confirmations), byName) {
+		for chunk := range slices.Chunk(rp.confirmations[o], idsPerRequest) {
 			r := report{Group: o.Group}
 			for _, c := range chunk {
 				if c.corrects {
@@ -248,8 +264,8 @@ func (m *Machine) sendConfirmations() {
 					r.Confirmed = append(r.Confirmed, c.id)
 				}
 			}
-			m.sendRepair(o.From.User, control{Report: &r})
+			rp.sent.sendRepair(o.From.User, control{Report: &r})
 		}
 	}
-	clear(m.confirmations)
+	clear(rp.confirmations)
 }

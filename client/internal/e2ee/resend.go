@@ -33,76 +33,89 @@ type exclusion struct {
 	Overdue bool         `json:"overdue,omitempty"`
 }
 
-func (m *Machine) notifyReadability(t NoticeType, id string, to Conversation, users ...string) {
+// resender stores the recipients' reports, and sends messages again to the devices that may have them.
+type resender struct {
+	env       *env
+	directory *directory
+	sessions  *sessions
+	groups    *groups
+	siblings  *siblings
+	backlog   *backlog
+	sent      *sentLog
+	inbox     *inbox
+	ready     *readyQueue
+}
+
+func (rs *resender) notifyReadability(t NoticeType, id string, to Conversation, users ...string) {
 	if parsed, err := uuid.Parse(id); err == nil && len(users) > 0 {
-		m.notify(Notice{Type: t, ID: parsed.String(), Conversation: to, Users: users})
+		rs.ready.notify(Notice{Type: t, ID: parsed.String(), Conversation: to, Users: users})
 	}
 }
 
 // reported takes a recipient's report. Any of its devices can take a tick back, as the server could.
 // Only an approved one can restore it.
-func (m *Machine) reported(from Address, r report, approved bool) {
+func (rs *resender) reported(from Address, r report, approved bool) {
 	to := Conversation{Group: r.Group}
 	if r.Group == "" {
 		to.User = from.User
 	}
 	for _, id := range r.Unreadable[:min(len(r.Unreadable), idsPerRequest)] {
-		m.noteUnreadable(canonicalID(id), to, from)
+		rs.noteUnreadable(canonicalID(id), to, from)
 	}
 	for i, id := range slices.Concat(r.Readable, r.Confirmed) {
 		if approved && i < idsPerRequest {
-			m.noteReadable(canonicalID(id), to, from, i < len(r.Readable))
+			rs.noteReadable(canonicalID(id), to, from, i < len(r.Readable))
 		}
 	}
-	m.trimReports()
+	rs.trimReports()
 }
 
 // reportOn returns the record of a user's reports, unless the id cannot be that of a message to there.
-func (m *Machine) reportOn(id string, to Conversation, user string) (r reportRecord, valid bool) {
+func (rs *resender) reportOn(id string, to Conversation, user string) (r reportRecord, valid bool) {
 	var sent struct{ To Conversation }
-	if uuid.Validate(id) != nil || m.store.get(prefixSent+id, &sent) && sent.To != to {
+	if uuid.Validate(id) != nil || rs.env.store.get(prefixSent+id, &sent) && sent.To != to {
 		return r, false
 	}
-	m.store.get(reportKey(id, user), &r)
-	r.Expires = m.now().Add(usedKeyRetention)
+	rs.env.store.get(reportKey(id, user), &r)
+	r.Expires = rs.env.now().Add(usedKeyRetention)
 	return r, true
 }
 
-func (m *Machine) noteUnreadable(id string, to Conversation, by Address) {
-	r, valid := m.reportOn(id, to, by.User)
+func (rs *resender) noteUnreadable(id string, to Conversation, by Address) {
+	r, valid := rs.reportOn(id, to, by.User)
 	if !valid || slices.Contains(r.Devices, by.Device) || len(r.Devices) >= devicesPerClaim {
 		return
 	}
 	if r.Devices == nil && !r.Readable {
-		m.notifyReadability(CannotRead, id, to, by.User)
+		rs.notifyReadability(CannotRead, id, to, by.User)
 	}
 	r.Devices = append(r.Devices, by.Device)
-	m.store.put(reportKey(id, by.User), r)
+	rs.env.store.put(reportKey(id, by.User), r)
 }
 
-func (m *Machine) noteReadable(id string, to Conversation, by Address, corrects bool) {
-	r, valid := m.reportOn(id, to, by.User)
+func (rs *resender) noteReadable(id string, to Conversation, by Address, corrects bool) {
+	r, valid := rs.reportOn(id, to, by.User)
 	if !valid {
 		return
 	}
 	if (corrects || r.Devices != nil) && !r.Readable {
-		m.notifyReadability(CanRead, id, to, by.User)
+		rs.notifyReadability(CanRead, id, to, by.User)
 	}
 	r.Devices, r.Readable = slices.DeleteFunc(r.Devices, func(d uint32) bool { return d == by.Device }), true
-	m.store.put(reportKey(id, by.User), r)
-	if sent := (sentRecord{}); m.store.get(prefixSent+id, &sent) && sent.Doubts[by.User] != nil {
+	rs.env.store.put(reportKey(id, by.User), r)
+	if sent := (sentRecord{}); rs.env.store.get(prefixSent+id, &sent) && sent.Doubts[by.User] != nil {
 		delete(sent.Doubts, by.User)
-		m.saveSent(id, sent)
+		rs.sent.save(id, sent)
 	}
 }
 
 // resolveDoubts reports the users who have devices, but none left that a message was encrypted for.
 // Those devices may have no keys, and then say nothing themselves. If the confirmations are overdue,
 // it also reports the users who have a device that cannot report, such as one without keys, beside those that would have confirmed.
-func (m *Machine) resolveDoubts(id string, r sentRecord, overdue bool) {
+func (rs *resender) resolveDoubts(id string, r sentRecord, overdue bool) {
 	x := exclusion{ID: id, To: r.To, Overdue: overdue}
 	for _, user := range slices.Sorted(maps.Keys(r.Doubts)) {
-		devices := m.peer(user).Devices
+		devices := rs.directory.peer(user).Devices
 		silent := slices.ContainsFunc(devices, func(d deviceRecord) bool { return !d.Confirms && !slices.Contains(r.Doubts[user], d.ID) })
 		mayRead := func(d deviceRecord) bool {
 			return slices.Contains(r.Doubts[user], d.ID) && (!overdue || !silent || !d.Confirms)
@@ -115,106 +128,106 @@ func (m *Machine) resolveDoubts(id string, r sentRecord, overdue bool) {
 		delete(r.Doubts, user)
 	}
 	if r.Awaits = r.Awaits && !overdue && len(r.Doubts) > 0; x.Users != nil || overdue {
-		m.saveSent(id, r)
+		rs.sent.save(id, r)
 	}
 	if x.Users != nil {
-		m.excluded(x)
-		m.tellSiblings(control{Excluded: &x})
+		rs.excluded(x)
+		rs.siblings.tell(control{Excluded: &x})
 	}
 }
 
 // reportUnconfirmed handles the confirmations that are overdue and not in the backlog. It returns when the next one is.
-func (m *Machine) reportUnconfirmed() (wake time.Time) {
-	for i := 0; i < len(m.sent) && m.backlog.drained; i++ {
-		ref := m.sent[i]
-		if ref.due.IsZero() || m.now().Before(ref.due) {
+func (rs *resender) reportUnconfirmed() (wake time.Time) {
+	for i := 0; i < len(rs.sent.refs) && rs.backlog.drained; i++ {
+		ref := rs.sent.refs[i]
+		if ref.due.IsZero() || rs.env.now().Before(ref.due) {
 			wake = earlier(wake, ref.due)
 			continue
 		}
-		m.sent[i].due = time.Time{}
-		if r := (sentRecord{}); m.store.get(prefixSent+ref.id, &r) && r.Awaits {
-			m.resolveDoubts(ref.id, r, true)
+		rs.sent.refs[i].due = time.Time{}
+		if r := (sentRecord{}); rs.env.store.get(prefixSent+ref.id, &r) && r.Awaits {
+			rs.resolveDoubts(ref.id, r, true)
 		}
 	}
 	return wake
 }
 
 // reviewDoubts runs when a user's devices have changed.
-func (m *Machine) reviewDoubts(user string) {
-	for _, ref := range slices.Clone(m.sent) {
-		if r := (sentRecord{}); ref.doubts && m.store.get(prefixSent+ref.id, &r) && r.Accepted && r.Doubts[user] != nil {
-			m.resolveDoubts(ref.id, r, false)
+func (rs *resender) reviewDoubts(user string) {
+	for _, ref := range slices.Clone(rs.sent.refs) {
+		if r := (sentRecord{}); ref.doubts && rs.env.store.get(prefixSent+ref.id, &r) && r.Accepted && r.Doubts[user] != nil {
+			rs.resolveDoubts(ref.id, r, false)
 		}
 	}
 }
 
-func (m *Machine) excluded(x exclusion) {
-	users := slices.DeleteFunc(slices.Clone(x.Users), func(user string) bool { return m.store.get(reportKey(x.ID, user), &reportRecord{}) })
-	m.notifyReadability(CannotRead, x.ID, x.To, users...)
+func (rs *resender) excluded(x exclusion) {
+	users := slices.DeleteFunc(slices.Clone(x.Users), func(user string) bool { return rs.env.store.get(reportKey(x.ID, user), &reportRecord{}) })
+	rs.notifyReadability(CannotRead, x.ID, x.To, users...)
 	if x.Overdue { // a confirmation may yet come
 		for _, user := range users {
-			m.store.put(reportKey(x.ID, user), reportRecord{Devices: []uint32{}, Expires: m.now().Add(usedKeyRetention)})
+			rs.env.store.put(reportKey(x.ID, user), reportRecord{Devices: []uint32{}, Expires: rs.env.now().Add(usedKeyRetention)})
 		}
-		m.trimReports()
+		rs.trimReports()
 	}
 }
 
-func (m *Machine) trimReports() {
-	if keys := m.store.keys(prefixReports); len(keys) > reportsKept {
-		m.store.trim(keys, reportsKept*3/4)
+func (rs *resender) trimReports() {
+	if keys := rs.env.store.keys(prefixReports); len(keys) > reportsKept {
+		rs.env.store.trim(keys, reportsKept*3/4)
 	}
 }
 
 // requested answers the request of an approved device. A released client sends no report with it, and
 // no confirmation afterwards. A blocked user gets only the messages of groups.
-func (m *Machine) requested(from Address, ids []string, released, blocked bool) {
+func (rs *resender) requested(from Address, ids []string, released, blocked bool) {
 	if len(ids) == 0 {
-		m.retireSignalSessions(from)
-		m.requestAgain(askedOf(from.User), m.now())
+		rs.sessions.retireSignalSessions(from)
+		rs.inbox.requestAgain(askedOf(from.User), rs.env.now())
 	}
 	for _, id := range ids[:min(len(ids), idsPerRequest)] {
 		var r sentRecord
-		if !m.store.get(prefixSent+id, &r) || blocked && r.To.Group == "" || r.Requests[from.String()] >= maxRequests {
+		if !rs.env.store.get(prefixSent+id, &r) || blocked && r.To.Group == "" || r.Requests[from.String()] >= maxRequests {
 			continue
 		}
-		entitled := m.entitled(from, r)
-		resentInVain := r.Requests[from.String()] > 0 && !m.within(r.ResentAt, claimInterval)
+		entitled := rs.entitled(from, r)
+		resentInVain := r.Requests[from.String()] > 0 && !rs.env.within(r.ResentAt, claimInterval)
 		// No report names a CONTROL message, because its recipient cannot tell an edit from a key.
 		unreported := released || r.Kind == KindControl
-		if unreported && (!entitled || released && resentInVain) && !r.Internal && from.User != m.self.User && (r.To.Group != "" || r.To.User == from.User) {
-			m.noteUnreadable(id, r.To, from)
+		if unreported && (!entitled || released && resentInVain) && !r.Internal && from.User != rs.env.self.User && (r.To.Group != "" || r.To.User == from.User) {
+			rs.noteUnreadable(id, r.To, from)
 		}
 		if entitled {
-			m.resend(id, r, from)
+			rs.resend(id, r, from)
 		}
 	}
 }
 
-func (m *Machine) resend(id string, r sentRecord, to Address) {
+func (rs *resender) resend(id string, r sentRecord, to Address) {
 	if r.Requests == nil {
 		r.Requests = map[string]int{}
 	}
 	r.Requests[to.String()]++
-	r.ResentAt = m.now()
-	m.saveSent(id, r)
+	r.ResentAt = rs.env.now()
+	rs.sent.save(id, r)
 	if r.To.Group != "" {
-		m.shareAgain(r.To.Group, to)
+		rs.groups.shareAgain(r.To.Group, to)
 	}
-	m.sendInternal(sentRecord{To: Conversation{User: to.User}, Devices: []uint32{to.Device}, Resends: id, Repair: true})
+	rs.sent.sendInternal(sentRecord{To: Conversation{User: to.User}, Devices: []uint32{to.Device}, Resends: id, Repair: true})
 }
 
 // entitled reports whether a message was meant for the device's user, under the account key that the
 // user has now. Otherwise whoever resets an account could ask for its past messages.
-func (m *Machine) entitled(a Address, r sentRecord) bool {
-	meant, p := max(r.SealedAt, r.Granted[a.User]), m.peer(a.User)
-	if r.Repair || m.now().After(r.Expires) || p.Since >= meant || p.Changed {
+func (rs *resender) entitled(a Address, r sentRecord) bool {
+	meant, p := max(r.SealedAt, r.Granted[a.User]), rs.directory.peer(a.User)
+	if r.Repair || rs.env.now().After(r.Expires) || p.Since >= meant || p.Changed {
 		return false
 	}
 	if r.To.Group != "" {
-		since, member := m.members(r.To.Group)[a.User]
+		since, member := rs.groups.members(r.To.Group)[a.User]
 		return member && since < meant
 	}
-	return slices.Contains(m.parties(r.To), a.User) && r.target().addresses(a.User, a.Device)
+	return slices.Contains(r.To.parties(rs.env.self), a.User) && r.target().addresses(a.User, a.Device)
 }
 
 // SendAgain sends a message to those approved devices of a user that have reported it, whatever
@@ -222,7 +235,7 @@ func (m *Machine) entitled(a Address, r sentRecord) bool {
 func (m *Machine) SendAgain(id, user string) Sealed {
 	id = canonicalID(id)
 	var r sentRecord
-	if !m.store.get(prefixSent+id, &r) || r.Internal || m.now().After(r.Expires) {
+	if !m.env.store.get(prefixSent+id, &r) || r.Internal || m.env.now().After(r.Expires) {
 		return refused(ReasonCannotResend, "this device does not keep the message: send it as a new one")
 	}
 	if r.To.Group != "" {
@@ -230,18 +243,18 @@ func (m *Machine) SendAgain(id, user string) Sealed {
 			return sealed
 		}
 	}
-	if _, member := m.members(r.To.Group)[user]; !member && user != r.To.User {
+	if _, member := m.groups.members(r.To.Group)[user]; !member && user != r.To.User {
 		return refused(ReasonCannotResend, user+" is not in the conversation of this message")
 	}
-	if !m.fresh(user, failureRecheck) {
+	if !m.directory.fresh(user, failureRecheck) {
 		return Sealed{Wait: true}
 	}
-	p := m.peer(user)
+	p := m.directory.peer(user)
 	if p.Changed {
 		return keyChanged(user)
 	}
 	var reports reportRecord
-	m.store.get(reportKey(id, user), &reports)
+	m.env.store.get(reportKey(id, user), &reports)
 	waiting := slices.DeleteFunc(slices.Clone(p.Devices), func(d deviceRecord) bool { return !slices.Contains(reports.Devices, d.ID) })
 	if len(waiting) == 0 {
 		return refused(ReasonCannotResend, "no device of "+user+" waits for the message: send it as a new one")
@@ -249,25 +262,25 @@ func (m *Machine) SendAgain(id, user string) Sealed {
 	if waiting = slices.DeleteFunc(waiting, func(d deviceRecord) bool { return !p.trusts(d) }); len(waiting) == 0 {
 		return refused(ReasonNoReader, user+" has no approved device that waits for the message: send it again later")
 	}
-	for _, ref := range slices.Clone(m.sent) {
+	for _, ref := range slices.Clone(m.sent.refs) {
 		var other sentRecord
-		if ref.id != id && !m.store.get(reportKey(ref.id, user), &reportRecord{}) || !m.store.get(prefixSent+ref.id, &other) {
+		if ref.id != id && !m.env.store.get(reportKey(ref.id, user), &reportRecord{}) || !m.env.store.get(prefixSent+ref.id, &other) {
 			continue
 		}
 		// A message goes with its edits and its deletion, and with what applies to the whole conversation, such as a timer.
 		if ref.id == id || other.To == r.To && other.Kind == KindControl && (other.ReplyTo == "" || canonicalID(other.ReplyTo) == id) {
-			m.grant(ref.id, other, user, waiting)
+			m.resender.grant(ref.id, other, user, waiting)
 		}
 	}
 	return Sealed{Encrypted: true}
 }
 
-func (m *Machine) grant(id string, r sentRecord, user string, devices []deviceRecord) {
+func (rs *resender) grant(id string, r sentRecord, user string, devices []deviceRecord) {
 	if r.Granted == nil {
 		r.Granted = map[string]uint64{}
 	}
-	r.Granted[user] = m.tick()
+	r.Granted[user] = rs.env.tick()
 	for _, d := range devices {
-		m.resend(id, r, Address{user, d.ID})
+		rs.resend(id, r, Address{user, d.ID})
 	}
 }

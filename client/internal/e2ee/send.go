@@ -6,24 +6,39 @@ import "time"
 // group that changes without pause.
 const maxMismatches = 32
 
+// sender decides whether a message is encrypted, and for which devices.
+type sender struct {
+	env       *env
+	account   *ownAccount
+	directory *directory
+	sessions  *sessions
+	groups    *groups
+	backlog   *backlog
+	sent      *sentLog
+
+	mismatches map[string]int // by message id
+}
+
 // Encrypt returns what to transmit for a message. Every call uses new message keys.
-func (m *Machine) Encrypt(o Outgoing) Sealed {
+func (m *Machine) Encrypt(o Outgoing) Sealed { return m.sender.encrypt(o) }
+
+func (sn *sender) encrypt(o Outgoing) Sealed {
 	id := canonicalID(o.ID)
 	var r sentRecord
-	if !m.store.get(prefixSent+id, &r) || !r.Internal {
-		r = sentRecord{To: o.To, Kind: o.Kind, ReplyTo: o.ReplyTo, Payload: o.Payload, Number: r.Number, Expires: m.now().Add(sentRetention)}
+	if !sn.env.store.get(prefixSent+id, &r) || !r.Internal {
+		r = sentRecord{To: o.To, Kind: o.Kind, ReplyTo: o.ReplyTo, Payload: o.Payload, Number: r.Number, Expires: sn.env.now().Add(sentRetention)}
 		if o.TTLMs > 0 && o.TTLMs < sentRetention.Milliseconds() {
-			r.Expires = m.now().Add(time.Duration(o.TTLMs) * time.Millisecond)
+			r.Expires = sn.env.now().Add(time.Duration(o.TTLMs) * time.Millisecond)
 		}
 	}
 	if r.Hint {
 		return Sealed{Encrypted: true, Kind: KindControl, Payload: envelope(typeHint), Silent: true}
 	}
-	if m.mismatches[id] > maxMismatches {
+	if sn.mismatches[id] > maxMismatches {
 		return refused(ReasonFailed, "the key directory and the server keep disagreeing about the devices of this conversation")
 	}
 	t := r.target()
-	if sealed := m.prepare(t, toSend); !sealed.Encrypted {
+	if sealed := sn.prepare(t, toSend); !sealed.Encrypted {
 		if r.Internal && !sealed.Wait && sealed.Refusal == nil {
 			return refused(ReasonFailed, "the recipient has no keys")
 		}
@@ -31,21 +46,21 @@ func (m *Machine) Encrypt(o Outgoing) Sealed {
 	}
 
 	// Keys and repeated messages may wait in the outbox, and must not reach an account key that came later.
-	if r.Internal && !t.onlyIDs && m.peer(r.To.User).Since > r.SealedAt {
+	if r.Internal && !t.onlyIDs && sn.directory.peer(r.To.User).Since > r.SealedAt {
 		return refused(ReasonKeyChanged, "the recipient's account key has changed")
 	}
-	r.SealedAt = m.tick()
+	r.SealedAt = sn.env.tick()
 	if r.Number == 0 || r.Internal { // an internal message may have changed its place in the outbox
 		r.Number = r.SealedAt
 	}
 	var sealed Sealed
 	if r.To.Group != "" {
-		sealed = m.encryptForGroup(id, &r)
+		sealed = sn.groups.encrypt(id, &r)
 	} else {
-		sealed = m.encryptForUser(id, &r)
+		sealed = sn.encryptForUser(id, &r)
 	}
 	if sealed.Encrypted {
-		m.saveSent(id, r)
+		sn.sent.save(id, r)
 	}
 	return sealed
 }
@@ -58,8 +73,8 @@ func outerKind(kind int32) int32 {
 	return KindEncrypted
 }
 
-func (m *Machine) header(id string, r sentRecord) header {
-	return header{From: m.self, To: r.To, ID: id, Kind: r.Kind, ReplyTo: r.ReplyTo, Number: r.Number, Control: r.Internal}
+func (r sentRecord) header(id string, from Address) header {
+	return header{From: from, To: r.To, ID: id, Kind: r.Kind, ReplyTo: r.ReplyTo, Number: r.Number, Control: r.Internal}
 }
 
 func (r sentRecord) flags() byte {
@@ -69,14 +84,14 @@ func (r sentRecord) flags() byte {
 	return 0
 }
 
-func (m *Machine) encryptForUser(id string, r *sentRecord) Sealed {
-	h, payload := m.header(id, *r), r.Payload
+func (sn *sender) encryptForUser(id string, r *sentRecord) Sealed {
+	h, payload := r.header(id, sn.env.self), r.Payload
 	if r.Resends != "" {
 		var original sentRecord
-		if !m.store.get(prefixSent+r.Resends, &original) {
+		if !sn.env.store.get(prefixSent+r.Resends, &original) {
 			return refused(ReasonFailed, "the requested message is no longer kept")
 		}
-		h, payload = m.header(r.Resends, original), original.Payload
+		h, payload = original.header(r.Resends, sn.env.self), original.Payload
 		h.Resent = true
 	}
 
@@ -88,21 +103,21 @@ func (m *Machine) encryptForUser(id string, r *sentRecord) Sealed {
 	if sealed.Payload = withheld; r.Devices != nil { // for devices that are linked while it waits
 		sealed.Payload = envelope(typeFiller)
 	}
-	if sealed.Kind == KindEncrypted && r.To.User != m.self.User && m.peer(r.To.User).hasUnapproved() {
+	if sealed.Kind == KindEncrypted && r.To.User != sn.env.self.User && sn.directory.peer(r.To.User).hasUnapproved() {
 		h.Confirm = []string{r.To.User}
 	}
 	var holders []uint32
-	for _, user := range m.parties(r.To) {
-		p := m.peer(user)
+	for _, user := range r.To.parties(sn.env.self) {
+		p := sn.directory.peer(user)
 		if user != r.To.User {
-			h.PeerKey = m.peer(r.To.User).Key
+			h.PeerKey = sn.directory.peer(r.To.User).Key
 		}
 		for _, d := range p.Devices {
 			var e []byte
 			if !t.addresses(user, d.ID) {
 				e = envelope(typeFiller)
 			} else if p.trusts(d) {
-				if e = m.encryptFor(user, d, h, payload, r.flags()); e != nil && user == r.To.User {
+				if e = sn.sessions.encryptFor(user, d, h, payload, r.flags()); e != nil && user == r.To.User {
 					holders = append(holders, d.ID)
 				}
 			}
@@ -113,7 +128,7 @@ func (m *Machine) encryptForUser(id string, r *sentRecord) Sealed {
 		}
 	}
 	switch user := r.To.User; {
-	case user == m.self.User || t.onlyIDs:
+	case user == sn.env.self.User || t.onlyIDs:
 	case holders == nil:
 		return refused(ReasonNoReader, "the server has no valid prekey for any device of "+user)
 	case h.Confirm != nil:
@@ -124,12 +139,12 @@ func (m *Machine) encryptForUser(id string, r *sentRecord) Sealed {
 
 // Mismatch reports that the server refused a message with devices_mismatch or members_changed.
 func (m *Machine) Mismatch(id string, to Conversation) {
-	m.mismatches[canonicalID(id)]++
+	m.sender.mismatches[canonicalID(id)]++
 	if to.Group != "" {
-		m.invalidateGroup(to.Group)
+		m.groups.invalidate(to.Group)
 		return
 	}
-	for _, user := range m.parties(to) {
-		m.invalidate(user)
+	for _, user := range to.parties(m.env.self) {
+		m.directory.invalidate(user)
 	}
 }

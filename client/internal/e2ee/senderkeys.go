@@ -49,9 +49,16 @@ func senderKeyKey(from Address, group string, id []byte) string {
 	return fmt.Sprintf("%s%x", senderKeysPrefix(from, group), id)
 }
 
-// convertSenderKeys splits the records in which released versions kept all keys of a device.
-func (m *Machine) convertSenderKeys() {
-	for _, key := range m.store.keys(oldPrefixSenderKeys) {
+// senderKeys stores the keys that open group messages and status posts.
+type senderKeys struct {
+	env       *env
+	directory *directory
+	inbox     *inbox
+}
+
+// convert splits the records in which released versions kept all keys of a device.
+func (sk *senderKeys) convert() {
+	for _, key := range sk.env.store.keys(oldPrefixSenderKeys) {
 		var old struct {
 			Keys []struct {
 				ID, Megolm, Signer []byte
@@ -59,15 +66,15 @@ func (m *Machine) convertSenderKeys() {
 			}
 			Expires time.Time
 		}
-		m.store.get(key, &old)
-		m.store.delete(key)
+		sk.env.store.get(key, &old)
+		sk.env.store.delete(key)
 		group, address, _ := strings.Cut(strings.TrimPrefix(key, oldPrefixSenderKeys), "/")
 		for _, k := range old.Keys {
 			r := senderKeyRecord{Megolm: k.Megolm, Signer: k.Signer, Expires: old.Expires}
 			for index := range min(k.Next, senderKeyMessages) {
 				r.use(index)
 			}
-			m.store.put(fmt.Sprintf("%s%s/%s/%x", prefixSenderKeys, address, group, k.ID), r)
+			sk.env.store.put(fmt.Sprintf("%s%s/%s/%x", prefixSenderKeys, address, group, k.ID), r)
 		}
 	}
 }
@@ -77,9 +84,9 @@ func parseSenderKey(parse func([]byte) (*session.MegolmInboundSession, error), t
 	return parse([]byte(text))
 }
 
-func (m *Machine) addSenderKey(from Address, signer []byte, k senderKey) {
+func (sk *senderKeys) add(from Address, signer []byte, k senderKey) {
 	if s, err := parseSenderKey(session.NewMegolmInboundSession, k.Key); err == nil {
-		m.storeSenderKey(from, k.Group, signer, s)
+		sk.keep(from, k.Group, signer, s)
 	}
 }
 
@@ -91,15 +98,15 @@ type forwardedKey struct {
 	Key    string  `json:"key"` // Megolm's session export format
 }
 
-func (m *Machine) addForwardedKey(k forwardedKey) {
+func (sk *senderKeys) addForwarded(k forwardedKey) {
 	if s, err := parseSenderKey(session.NewMegolmInboundSessionFromExport, k.Key); err == nil {
-		m.storeSenderKey(k.From, k.Group, k.Signer, s)
+		sk.keep(k.From, k.Group, k.Signer, s)
 	}
 }
 
-// exportSenderKey returns a key from the earliest index that this device has.
-func (m *Machine) exportSenderKey(from Address, group string, id []byte) (forwardedKey, bool) {
-	r, s := m.senderKey(senderKeyKey(from, group, id))
+// export returns a key from the earliest index that this device has.
+func (sk *senderKeys) export(from Address, group string, id []byte) (forwardedKey, bool) {
+	r, s := sk.record(senderKeyKey(from, group, id))
 	if s == nil {
 		return forwardedKey{}, false
 	}
@@ -107,36 +114,36 @@ func (m *Machine) exportSenderKey(from Address, group string, id []byte) (forwar
 	return forwardedKey{from, group, r.Signer, string(key)}, err == nil
 }
 
-// senderKey returns a record and its session, which is nil if there is none.
-func (m *Machine) senderKey(key string) (r senderKeyRecord, s *session.MegolmInboundSession) {
-	if s = (&session.MegolmInboundSession{}); !m.store.get(key, &r) || s.UnpickleLibOlm(r.Megolm) != nil {
+// record returns a record and its session, which is nil if there is none.
+func (sk *senderKeys) record(key string) (r senderKeyRecord, s *session.MegolmInboundSession) {
+	if s = (&session.MegolmInboundSession{}); !sk.env.store.get(key, &r) || s.UnpickleLibOlm(r.Megolm) != nil {
 		return r, nil
 	}
 	return r, s
 }
 
-// storeSenderKey keeps a key unless it is known from an earlier index, and decrypts what waits for it.
-func (m *Machine) storeSenderKey(from Address, group string, signer []byte, s *session.MegolmInboundSession) {
+// keep keeps a key unless it is known from an earlier index, and decrypts what waits for it.
+func (sk *senderKeys) keep(from Address, group string, signer []byte, s *session.MegolmInboundSession) {
 	key := senderKeyKey(from, group, s.SigningKey)
-	r, known := m.senderKey(key)
+	r, known := sk.record(key)
 	if group == "" || known != nil && known.FirstKnownIndex() <= s.FirstKnownIndex() {
 		return
 	}
-	r.Megolm, r.Signer, r.Expires = s.PickleLibOlm(), signer, m.now().Add(senderKeyRetention)
-	m.store.put(key, r)
-	m.store.trim(m.store.keys(prefixSenderKeys+from.User+"/"), senderKeysPerUser)
-	m.retry(func(e *entry) bool { return e.In.From == from && e.In.Conversation.Group == group })
+	r.Megolm, r.Signer, r.Expires = s.PickleLibOlm(), signer, sk.env.now().Add(senderKeyRetention)
+	sk.env.store.put(key, r)
+	sk.env.store.trim(sk.env.store.keys(prefixSenderKeys+from.User+"/"), senderKeysPerUser)
+	sk.inbox.retry(func(e *entry) bool { return e.In.From == from && e.In.Conversation.Group == group })
 }
 
 var errReplayed = errors.New("the message key was used before")
 
-func (m *Machine) decryptInGroup(group string, from Address, body []byte) (d decrypted, err error) {
+func (sk *senderKeys) decrypt(group string, from Address, body []byte) (d decrypted, err error) {
 	defer recoverAsError(&err)
 	if len(body) <= sessionIDSize {
 		return d, errMalformed
 	}
 	key := senderKeyKey(from, group, body[:sessionIDSize])
-	r, s := m.senderKey(key)
+	r, s := sk.record(key)
 	if s == nil {
 		return d, errWithheld
 	}
@@ -156,18 +163,18 @@ func (m *Machine) decryptInGroup(group string, from Address, body []byte) (d dec
 	d.signer = r.Signer
 	d.commit = func() {
 		keep := usedKeysKept
-		if len(m.peer(m.self.User).Devices) == 0 {
+		if len(sk.directory.peer(sk.env.self.User).Devices) == 0 {
 			keep, s.InitialRatchet = 0, s.Ratchet
 		}
 		if r.Used == nil {
-			m.store.trim(slices.DeleteFunc(m.store.keys(senderKeysPrefix(from, group)), func(other string) bool {
+			sk.env.store.trim(slices.DeleteFunc(sk.env.store.keys(senderKeysPrefix(from, group)), func(other string) bool {
 				var record senderKeyRecord
-				return !m.store.get(other, &record) || record.Used == nil
+				return !sk.env.store.get(other, &record) || record.Used == nil
 			}), keep)
 		}
 		r.use(index)
-		r.Megolm, r.Expires = s.PickleLibOlm(), m.now().Add(usedKeyRetention)
-		m.store.put(key, r)
+		r.Megolm, r.Expires = s.PickleLibOlm(), sk.env.now().Add(usedKeyRetention)
+		sk.env.store.put(key, r)
 	}
 	return d, nil
 }

@@ -57,102 +57,110 @@ type sentRef struct {
 	due     time.Time // when a confirmation is overdue; zero if none is awaited
 }
 
-func (m *Machine) loadSent() {
-	for _, key := range m.store.keys(prefixSent) {
+// sentLog keeps the messages that were sent, and queues the machine's own.
+type sentLog struct {
+	env *env
+
+	refs []sentRef // oldest first
+	size int
+}
+
+func (sl *sentLog) load() {
+	for _, key := range sl.env.store.keys(prefixSent) {
 		var r sentRecord
-		if m.store.get(key, &r) && !r.Queued {
-			m.sent = append(m.sent, sentRef{strings.TrimPrefix(key, prefixSent), r.Number, len(m.store.records[key]), r.Expires, len(r.Doubts) > 0, time.Time{}})
+		if sl.env.store.get(key, &r) && !r.Queued {
+			sl.refs = append(sl.refs, sentRef{strings.TrimPrefix(key, prefixSent), r.Number, len(sl.env.store.records[key]), r.Expires, len(r.Doubts) > 0, time.Time{}})
 			if r.Awaits {
-				m.sent[len(m.sent)-1].due = m.now().Add(confirmTime)
+				sl.refs[len(sl.refs)-1].due = sl.env.now().Add(confirmTime)
 			}
-			m.sentSize += len(m.store.records[key])
+			sl.size += len(sl.env.store.records[key])
 		}
 	}
-	slices.SortFunc(m.sent, func(a, b sentRef) int { return cmp.Compare(a.number, b.number) })
+	slices.SortFunc(sl.refs, func(a, b sentRef) int { return cmp.Compare(a.number, b.number) })
 }
 
-// saveSent stores a record, and makes room for it when it is a new message of the application.
-func (m *Machine) saveSent(id string, r sentRecord) {
-	_, known := m.store.records[prefixSent+id]
-	if size := m.store.put(prefixSent+id, r); !known && !r.Queued {
-		m.keep(sentRef{id, r.Number, size, r.Expires, len(r.Doubts) > 0, time.Time{}})
-	} else if i := slices.IndexFunc(m.sent, func(ref sentRef) bool { return ref.id == id }); i >= 0 {
-		if m.sent[i].doubts = len(r.Doubts) > 0; r.Awaits && m.sent[i].due.IsZero() {
-			m.sent[i].due = m.now().Add(confirmTime)
+// save stores a record, and makes room for it when it is a new message of the application.
+func (sl *sentLog) save(id string, r sentRecord) {
+	_, known := sl.env.store.records[prefixSent+id]
+	if size := sl.env.store.put(prefixSent+id, r); !known && !r.Queued {
+		sl.keep(sentRef{id, r.Number, size, r.Expires, len(r.Doubts) > 0, time.Time{}})
+	} else if i := slices.IndexFunc(sl.refs, func(ref sentRef) bool { return ref.id == id }); i >= 0 {
+		if sl.refs[i].doubts = len(r.Doubts) > 0; r.Awaits && sl.refs[i].due.IsZero() {
+			sl.refs[i].due = sl.env.now().Add(confirmTime)
 		}
 	}
 }
 
-func (m *Machine) keep(ref sentRef) {
-	m.sent, m.sentSize = append(m.sent, ref), m.sentSize+ref.size
-	for len(m.sent) > sentCount || m.sentSize > sentBytes {
-		m.forget(m.sent[0])
-		m.sent = m.sent[1:]
+func (sl *sentLog) keep(ref sentRef) {
+	sl.refs, sl.size = append(sl.refs, ref), sl.size+ref.size
+	for len(sl.refs) > sentCount || sl.size > sentBytes {
+		sl.forget(sl.refs[0])
+		sl.refs = sl.refs[1:]
 	}
 }
 
-func (m *Machine) forget(ref sentRef) {
-	m.store.delete(prefixSent + ref.id)
-	m.sentSize -= ref.size
+func (sl *sentLog) forget(ref sentRef) {
+	sl.env.store.delete(prefixSent + ref.id)
+	sl.size -= ref.size
 }
 
-func (m *Machine) pruneSent() {
-	m.sent = slices.DeleteFunc(m.sent, func(ref sentRef) bool {
-		if !m.now().After(ref.expires) {
+func (sl *sentLog) prune() {
+	sl.refs = slices.DeleteFunc(sl.refs, func(ref sentRef) bool {
+		if !sl.env.now().After(ref.expires) {
 			return false
 		}
-		m.forget(ref)
+		sl.forget(ref)
 		return true
 	})
 }
 
-func (m *Machine) sendControl(user string, devices []uint32, c control) {
-	m.sendInternal(sentRecord{To: Conversation{User: user}, Devices: devices, Payload: toJSON(c)})
+func (sl *sentLog) sendControl(user string, devices []uint32, c control) {
+	sl.sendInternal(sentRecord{To: Conversation{User: user}, Devices: devices, Payload: toJSON(c)})
 }
 
 // sendRepair sends a control that has only ids to all of a user's approved devices. A device that is
 // not approved may send one too.
-func (m *Machine) sendRepair(user string, c control) {
-	m.sendInternal(sentRecord{To: Conversation{User: user}, Theirs: true, Repair: true, Payload: toJSON(c)})
+func (sl *sentLog) sendRepair(user string, c control) {
+	sl.sendInternal(sentRecord{To: Conversation{User: user}, Theirs: true, Repair: true, Payload: toJSON(c)})
 }
 
 // sendInternal queues a message, and returns its canonical id.
-func (m *Machine) sendInternal(r sentRecord) string {
+func (sl *sentLog) sendInternal(r sentRecord) string {
 	id := uuid.NewString()
-	r.Internal, r.Queued, r.Kind, r.SealedAt = true, true, KindControl, m.tick()
-	r.Expires = m.now().Add(sentRetention)
-	m.saveSent(canonicalID(id), r)
-	m.effects.Sends = append(m.effects.Sends, Outgoing{ID: id, To: r.To, Kind: KindControl})
+	r.Internal, r.Queued, r.Kind, r.SealedAt = true, true, KindControl, sl.env.tick()
+	r.Expires = sl.env.now().Add(sentRetention)
+	sl.save(canonicalID(id), r)
+	sl.env.effects.Sends = append(sl.env.effects.Sends, Outgoing{ID: id, To: r.To, Kind: KindControl})
 	return canonicalID(id)
 }
 
 // Internal reports whether a message in the outbox is one of Effects.Sends.
 func (m *Machine) Internal(id string) bool {
 	var r struct{ Queued bool }
-	return m.store.get(prefixSent+canonicalID(id), &r) && r.Queued
+	return m.env.store.get(prefixSent+canonicalID(id), &r) && r.Queued
 }
 
 // Settle reports that a message has left the outbox, and whether the server accepted it.
 func (m *Machine) Settle(id string, accepted bool) {
 	id = canonicalID(id)
-	delete(m.mismatches, id)
+	delete(m.sender.mismatches, id)
 	var r sentRecord
-	if !m.store.get(prefixSent+id, &r) {
+	if !m.env.store.get(prefixSent+id, &r) {
 		return
 	}
 	if r.KeyOf != "" {
-		m.keySettled(r.KeyOf, id)
+		m.groups.keySettled(r.KeyOf, id)
 	}
 	switch {
 	// A lost sender key is not sent again, but its messages are. A large group's keys would displace them.
 	case !accepted || r.Hint || r.Repair || r.KeyOf != "":
-		m.store.delete(prefixSent + id)
+		m.env.store.delete(prefixSent + id)
 	case r.Queued:
 		r.Queued = false
-		m.keep(sentRef{id, r.Number, m.store.put(prefixSent+id, r), r.Expires, false, time.Time{}})
+		m.sent.keep(sentRef{id, r.Number, m.env.store.put(prefixSent+id, r), r.Expires, false, time.Time{}})
 	case len(r.Doubts) > 0:
 		r.Accepted, r.Awaits = true, true
-		m.saveSent(id, r)
-		m.resolveDoubts(id, r, false)
+		m.sent.save(id, r)
+		m.resender.resolveDoubts(id, r, false)
 	}
 }

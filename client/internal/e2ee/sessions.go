@@ -51,18 +51,28 @@ type claim struct {
 	answeredAt           time.Time
 }
 
-func (m *Machine) sessions(a Address) (r sessionsRecord) {
-	m.store.get(prefixSessions+a.String(), &r)
+// sessions holds the Olm sessions with other devices, and claims prekeys for new ones.
+type sessions struct {
+	env       *env
+	account   *ownAccount
+	directory *directory
+
+	run    uint64 // random: tells this run from all others, also those from a copy of the store
+	claims map[peerSession]*claim
+}
+
+func (ss *sessions) record(a Address) (r sessionsRecord) {
+	ss.env.store.get(prefixSessions+a.String(), &r)
 	return r
 }
 
-func (m *Machine) saveSessions(a Address, r sessionsRecord) {
+func (ss *sessions) save(a Address, r sessionsRecord) {
 	room := map[bool]int{false: sessionsPerDevice, true: signalSessionsPerDevice}
 	r.Sessions = slices.DeleteFunc(slices.Clone(r.Sessions), func(s sessionRecord) bool {
 		room[s.Signal]--
 		return room[s.Signal] < 0
 	})
-	m.store.put(prefixSessions+a.String(), r)
+	ss.env.store.put(prefixSessions+a.String(), r)
 }
 
 // find returns the index of the session in which a run may send, or -1.
@@ -74,95 +84,95 @@ func (r sessionsRecord) find(identity []byte, run uint64, signal bool) int {
 
 // markBroken makes the next message and signal to a device start new sessions. The old ones stay,
 // because the message that failed may have been forged.
-func (m *Machine) markBroken(a Address) {
-	if r := m.sessions(a); len(r.Sessions) > 0 {
+func (ss *sessions) markBroken(a Address) {
+	if r := ss.record(a); len(r.Sessions) > 0 {
 		r.Broken = true
-		m.saveSessions(a, r)
-		m.retireSignalSessions(a)
+		ss.save(a, r)
+		ss.retireSignalSessions(a)
 	}
 }
 
-func (m *Machine) retireSignalSessions(a Address) {
-	r := m.sessions(a)
+func (ss *sessions) retireSignalSessions(a Address) {
+	r := ss.record(a)
 	for i, s := range r.Sessions {
 		if s.Signal && s.Run != 0 {
 			r.Sessions[i].Run = 0
-			m.saveSessions(a, r)
+			ss.save(a, r)
 		}
 	}
 }
 
 // connected reports whether the sessions with a user's devices are as good as they can be now. If
 // not, it claims prekeys.
-func (m *Machine) connected(user string, devices []deviceRecord, signal bool) bool {
+func (ss *sessions) connected(user string, devices []deviceRecord, signal bool) bool {
 	all := true
 	for _, d := range devices {
 		p := peerSession{Address{user, d.ID}, signal}
-		r := m.sessions(p.Address)
-		usable := r.find(d.Identity, m.run, signal) >= 0
+		r := ss.record(p.Address)
+		usable := r.find(d.Identity, ss.run, signal) >= 0
 		if usable && (signal || !r.Broken) {
 			continue
 		}
-		c := m.claims[p]
+		c := ss.claims[p]
 		if c == nil {
 			c = &claim{}
-			m.claims[p] = c
+			ss.claims[p] = c
 		}
-		if !m.within(c.answeredAt, claimInterval) || !usable && !c.failed {
+		if !ss.env.within(c.answeredAt, claimInterval) || !usable && !c.failed {
 			c.wanted, all = !c.busy, false
 		}
 	}
 	return all
 }
 
-func (m *Machine) startClaims() {
+func (ss *sessions) startClaims() {
 	wanted := map[bool][]Address{}
-	for p, c := range m.claims {
+	for p, c := range ss.claims {
 		if c.wanted {
 			c.wanted, c.busy = false, true
 			wanted[p.signal] = append(wanted[p.signal], p.Address)
-		} else if !c.busy && !m.within(c.answeredAt, claimInterval) {
-			delete(m.claims, p)
+		} else if !c.busy && !ss.env.within(c.answeredAt, claimInterval) {
+			delete(ss.claims, p)
 		}
 	}
 	for _, signal := range []bool{false, true} {
 		slices.SortFunc(wanted[signal], func(a, b Address) int { return cmp.Or(cmp.Compare(a.User, b.User), cmp.Compare(a.Device, b.Device)) })
 		for devices := range slices.Chunk(wanted[signal], devicesPerClaim) {
-			m.claimPrekeys(devices, signal)
+			ss.claimPrekeys(devices, signal)
 		}
 	}
 }
 
-func (m *Machine) claimPrekeys(devices []Address, signal bool) {
+func (ss *sessions) claimPrekeys(devices []Address, signal bool) {
 	var answer struct{ Devices []listedDevice }
-	m.call("POST", "/v1/prekeys/claim", map[string]any{"devices": devices}, &answer, func(*failure) {
+	ss.env.call("POST", "/v1/prekeys/claim", map[string]any{"devices": devices}, &answer, func(*failure) {
 		prekeys := map[Address][]prekey{}
 		for _, d := range answer.Devices {
 			prekeys[d.Address] = d.Prekeys
 		}
 		for _, a := range devices {
-			s, ok := m.startSession(a, prekeys[a])
-			m.claims[peerSession{a, signal}] = &claim{failed: !ok, answeredAt: m.now()}
+			s, ok := ss.startSession(a, prekeys[a])
+			ss.claims[peerSession{a, signal}] = &claim{failed: !ok, answeredAt: ss.env.now()}
 			if !ok {
-				m.invalidate(a.User) // the device may have been unlinked
+				ss.directory.invalidate(a.User) // the device may have been unlinked
 				continue
 			}
-			r := m.sessions(a)
-			s.Run, s.Signal = m.run, signal
+			r := ss.record(a)
+			s.Run, s.Signal = ss.run, signal
 			r.Sessions, r.Broken = slices.Insert(r.Sessions, 0, s), r.Broken && signal
-			m.saveSessions(a, r)
+			ss.save(a, r)
 		}
 	})
 }
 
 // startSession makes a session from a prekey that the device's verified identity has signed.
-func (m *Machine) startSession(a Address, prekeys []prekey) (sessionRecord, bool) {
-	d, _ := m.peer(a.User).device(a.Device)
+func (ss *sessions) startSession(a Address, prekeys []prekey) (sessionRecord, bool) {
+	d, _ := ss.directory.peer(a.User).device(a.Device)
 	i := slices.IndexFunc(prekeys, func(k prekey) bool { return k.Kind == prekeyKind })
 	if i < 0 || d.Identity == nil || !crypto.Ed25519PublicKey(d.Identity[32:]).Verify(prekeyStatement(prekeys[i].Key), prekeys[i].Signature) {
 		return sessionRecord{}, false
 	}
-	s, err := session.NewOutboundOlmSession(m.olm.IdKeys.Curve25519, d.Identity[:32], prekeys[i].Key)
+	s, err := session.NewOutboundOlmSession(ss.account.olm.IdKeys.Curve25519, d.Identity[:32], prekeys[i].Key)
 	if err != nil {
 		return sessionRecord{}, false
 	}
@@ -170,10 +180,10 @@ func (m *Machine) startSession(a Address, prekeys []prekey) (sessionRecord, bool
 }
 
 // encryptFor returns the envelope for one device, or nil if there is no session with it.
-func (m *Machine) encryptFor(user string, d deviceRecord, h header, payload []byte, flags byte) []byte {
-	h.For, h.Identity, h.Certificate = Address{user, d.ID}, m.identity, m.account.Certificate
-	r := m.sessions(h.For)
-	i := r.find(d.Identity, m.run, h.Signal)
+func (ss *sessions) encryptFor(user string, d deviceRecord, h header, payload []byte, flags byte) []byte {
+	h.For, h.Identity, h.Certificate = Address{user, d.ID}, ss.account.identity, ss.account.Certificate
+	r := ss.record(h.For)
+	i := r.find(d.Identity, ss.run, h.Signal)
 	var s session.OlmSession
 	if i < 0 || s.UnpickleLibOlm(r.Sessions[i].Olm) != nil {
 		return nil
@@ -187,7 +197,7 @@ func (m *Machine) encryptFor(user string, d deviceRecord, h header, payload []by
 		return nil
 	}
 	r.Sessions[i].Olm = s.PickleLibOlm()
-	m.saveSessions(h.For, r)
+	ss.save(h.For, r)
 	if messageType == id.OlmMsgTypePreKey {
 		return envelope(typePrekey|flags, ciphertext)
 	}
@@ -207,10 +217,10 @@ type decrypted struct {
 
 var errNoSession = errors.New("no session decrypts the message")
 
-func (m *Machine) decryptFrom(from Address, kind byte, ciphertext []byte) (d decrypted, err error) {
+func (ss *sessions) decryptFrom(from Address, kind byte, ciphertext []byte) (d decrypted, err error) {
 	defer recoverAsError(&err)
-	r := m.sessions(from)
-	s, at, text, err := m.tryOlmSessions(r, kind, b64.EncodeToString(ciphertext))
+	r := ss.record(from)
+	s, at, text, err := ss.tryOlmSessions(r, kind, b64.EncodeToString(ciphertext))
 	if err != nil {
 		return d, err
 	}
@@ -222,7 +232,7 @@ func (m *Machine) decryptFrom(from Address, kind byte, ciphertext []byte) (d dec
 	if d.newSession = at < 0; !d.newSession {
 		record = r.Sessions[at]
 	}
-	if h.From != from || h.For != m.self || len(h.Identity) != identitySize || !bytes.Equal(h.Identity, record.Identity) ||
+	if h.From != from || h.For != ss.env.self || len(h.Identity) != identitySize || !bytes.Equal(h.Identity, record.Identity) ||
 		d.newSession && !bytes.Equal(h.Identity[:32], s.AliceIdentityKey) {
 		return d, errMalformed
 	}
@@ -230,28 +240,28 @@ func (m *Machine) decryptFrom(from Address, kind byte, ciphertext []byte) (d dec
 		record.Certificate, record.Signer = h.Certificate, signer(h.Certificate, from, h.Identity)
 	}
 	if d.signer = record.Signer; d.signer == nil { // an approved device may lack its certificate
-		if known, _ := m.peer(from.User).device(from.Device); bytes.Equal(known.Identity, h.Identity) {
+		if known, _ := ss.directory.peer(from.User).device(from.Device); bytes.Equal(known.Identity, h.Identity) {
 			d.signer = known.Signer
 		}
 	}
 	d.commit = func() {
 		if !d.newSession {
 			r.Sessions = slices.Delete(r.Sessions, at, at+1)
-		} else if m.olm.RemoveOneTimeKeys(s) == nil {
-			m.saveAccount()
+		} else if ss.account.olm.RemoveOneTimeKeys(s) == nil {
+			ss.account.save()
 		}
 		if !s.Ratchet.SenderChains.IsSet { // the next message starts a chain from a random key
-			record.Run = m.run
+			record.Run = ss.run
 		}
 		record.Olm = s.PickleLibOlm()
 		r.Sessions = slices.Insert(r.Sessions, 0, record)
-		m.saveSessions(from, r)
+		ss.save(from, r)
 	}
 	return d, nil
 }
 
 // tryOlmSessions decrypts with a copy of the session at the returned index, or with a new one at -1.
-func (m *Machine) tryOlmSessions(r sessionsRecord, kind byte, encoded string) (s *session.OlmSession, at int, text []byte, err error) {
+func (ss *sessions) tryOlmSessions(r sessionsRecord, kind byte, encoded string) (s *session.OlmSession, at int, text []byte, err error) {
 	for i, record := range r.Sessions {
 		s = &session.OlmSession{}
 		if s.UnpickleLibOlm(record.Olm) != nil {
@@ -269,7 +279,7 @@ func (m *Machine) tryOlmSessions(r sessionsRecord, kind byte, encoded string) (s
 	if kind != typePrekey {
 		return nil, 0, nil, errNoSession
 	}
-	created, err := m.olm.NewInboundSession(encoded)
+	created, err := ss.account.olm.NewInboundSession(encoded)
 	s, ok := created.(*session.OlmSession)
 	if err != nil || !ok {
 		return nil, 0, nil, errNoSession

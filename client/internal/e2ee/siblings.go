@@ -22,18 +22,33 @@ func added(users []string) map[string]bool {
 	return changes
 }
 
-// tellSiblings sends a control to the devices that are approved when it leaves.
-func (m *Machine) tellSiblings(c control) {
-	if m.account.Seed != nil && len(m.peer(m.self.User).Devices) > 0 {
-		m.sendControl(m.self.User, nil, c)
+// siblings exchanges control messages with the user's other devices.
+type siblings struct {
+	env        *env
+	account    *ownAccount
+	directory  *directory
+	groups     *groups
+	senderKeys *senderKeys
+	rosters    *rosters
+	sent       *sentLog
+	resender   *resender
+	ready      *readyQueue
+
+	shared [][]byte // for Shared
+}
+
+// tell sends a control to the devices that are approved when it leaves.
+func (sb *siblings) tell(c control) {
+	if sb.account.Seed != nil && len(sb.directory.peer(sb.env.self.User).Devices) > 0 {
+		sb.sent.sendControl(sb.env.self.User, nil, c)
 	}
 }
 
 // handOver gives a device what it needs to be approved. The account key goes last, so that the device
 // cannot send before it knows what is encrypted.
-func (m *Machine) handOver(device uint32) {
-	send := func(c control) { m.sendControl(m.self.User, []uint32{device}, c) }
-	all := m.pins()
+func (sb *siblings) handOver(device uint32) {
+	send := func(c control) { sb.sent.sendControl(sb.env.self.User, []uint32{device}, c) }
+	all := sb.directory.pins()
 	for users := range slices.Chunk(slices.Sorted(maps.Keys(all)), pinsPerMessage) {
 		pins := map[string]pin{}
 		for _, user := range users {
@@ -41,65 +56,67 @@ func (m *Machine) handOver(device uint32) {
 		}
 		send(control{Pins: pins})
 	}
-	for groups := range slices.Chunk(m.encryptedGroups(), pinsPerMessage) {
+	for groups := range slices.Chunk(sb.groups.encrypted(), pinsPerMessage) {
 		send(control{Groups: groups})
 	}
-	for users := range slices.Chunk(m.acceptedContacts(), pinsPerMessage) {
+	for users := range slices.Chunk(sb.rosters.acceptedContacts(), pinsPerMessage) {
 		send(control{Contacts: added(users)})
 	}
-	last := control{AccountKey: m.account.Seed}
-	m.store.get(keyShared, &last.Shared)
+	last := control{AccountKey: sb.account.Seed}
+	sb.env.store.get(keyShared, &last.Shared)
 	send(last)
 }
 
 // fromOwnDevice carries out a control message of an approved device of this user.
-func (m *Machine) fromOwnDevice(device uint32, c control) {
-	m.takePins(c.Pins)
+func (sb *siblings) fromOwnDevice(device uint32, c control) {
+	sb.directory.takePins(c.Pins)
 	for _, group := range c.Groups {
-		m.markEncrypted(group)
+		sb.groups.markEncrypted(group)
 	}
 	if c.Contacts != nil {
-		m.changeContacts(c.Contacts)
+		sb.rosters.changeContacts(c.Contacts)
 	}
-	if m.account.Seed == nil && len(c.AccountKey) == ed25519.SeedSize && bytes.Equal(publicKey(c.AccountKey), m.peer(m.self.User).Key) {
-		m.adopt(c.AccountKey)
-		m.notify(Notice{Type: Approved, User: m.self.User, Device: device})
+	if sb.account.Seed == nil && len(c.AccountKey) == ed25519.SeedSize && bytes.Equal(publicKey(c.AccountKey), sb.directory.peer(sb.env.self.User).Key) {
+		sb.account.adopt(c.AccountKey)
+		sb.ready.notify(Notice{Type: Approved, User: sb.env.self.User, Device: device})
 	}
-	if c.WantAccountKey && m.account.Seed != nil {
-		m.handOver(device)
+	if c.WantAccountKey && sb.account.Seed != nil {
+		sb.handOver(device)
 	}
 	if c.History != nil {
-		m.notify(Notice{Type: History, User: m.self.User, Device: device, Payload: c.History})
+		sb.ready.notify(Notice{Type: History, User: sb.env.self.User, Device: device, Payload: c.History})
 	}
 	if c.Shared != nil {
-		m.store.put(keyShared, c.Shared)
-		m.shared = append(m.shared, c.Shared)
+		sb.env.store.put(keyShared, c.Shared)
+		sb.shared = append(sb.shared, c.Shared)
 	}
 	for _, k := range c.Forwarded {
-		m.addForwardedKey(k)
+		sb.senderKeys.addForwarded(k)
 	}
 	if x := c.Excluded; x != nil {
-		m.excluded(*x)
+		sb.resender.excluded(*x)
 	}
 }
 
 // Siblings returns the user's other approved devices, and whether that list is current.
-func (m *Machine) Siblings() ([]uint32, bool) {
-	return numbers(m.peer(m.self.User).approved()), m.fresh(m.self.User, forever) && m.lookup(m.self.User).failure == nil
+func (m *Machine) Siblings() ([]uint32, bool) { return m.siblings.list() }
+
+func (sb *siblings) list() ([]uint32, bool) {
+	return numbers(sb.directory.peer(sb.env.self.User).approved()), sb.directory.fresh(sb.env.self.User, forever) && sb.directory.lookup(sb.env.self.User).failure == nil
 }
 
 // Share sends a value to the user's other approved devices. A device that is approved later gets the
 // last value that its approver has sent or received. Reset forgets it.
 func (m *Machine) Share(value []byte) {
-	m.store.put(keyShared, value)
-	m.tellSiblings(control{Shared: value})
+	m.env.store.put(keyShared, value)
+	m.siblings.tell(control{Shared: value})
 }
 
 // Shared returns the values that siblings have shared since the last call. They are not stored, so
 // the caller must take them before each Flush.
 func (m *Machine) Shared() [][]byte {
-	values := m.shared
-	m.shared = nil
+	values := m.siblings.shared
+	m.siblings.shared = nil
 	return values
 }
 
@@ -119,14 +136,14 @@ func (m *Machine) Secrets(stored []byte) []byte {
 	}
 	s := secrets{Pins: map[string]pin{}}
 	_ = json.Unmarshal(stored, &s) // there may be none
-	maps.Copy(s.Pins, m.pins())
-	s.AccountKey, s.Contacts = m.account.Seed, m.acceptedContacts()
-	s.Groups = slices.Compact(slices.Sorted(slices.Values(append(s.Groups, m.encryptedGroups()...))))
+	maps.Copy(s.Pins, m.directory.pins())
+	s.AccountKey, s.Contacts = m.account.Seed, m.rosters.acceptedContacts()
+	s.Groups = slices.Compact(slices.Sorted(slices.Values(append(s.Groups, m.groups.encrypted()...))))
 	return toJSON(s)
 }
 
 // SecretsVersion changes whenever the result of Secrets may have. It counts within one run.
-func (m *Machine) SecretsVersion() uint64 { return m.secrets }
+func (m *Machine) SecretsVersion() uint64 { return m.env.secrets }
 
 // Restore takes a result of Secrets, once Status no longer says Wait. It approves this device, unless
 // the user's approved devices have another account key by now.
@@ -136,16 +153,16 @@ func (m *Machine) Restore(stored []byte) error {
 		return &Refusal{Reason: ReasonFailed, Message: "the vault has no valid account key"}
 	}
 	if m.account.Seed != nil { // what this device has verified is newer
-		maps.DeleteFunc(s.Pins, func(user string, _ pin) bool { return m.peer(user).Verified })
+		maps.DeleteFunc(s.Pins, func(user string, _ pin) bool { return m.directory.peer(user).Verified })
 	}
-	maps.DeleteFunc(s.Pins, func(user string, p pin) bool { return m.peer(user).Key != nil && !p.Verified && !p.Changed })
-	m.fromOwnDevice(m.self.Device, control{Pins: s.Pins, Groups: s.Groups, Contacts: added(s.Contacts)})
+	maps.DeleteFunc(s.Pins, func(user string, p pin) bool { return m.directory.peer(user).Key != nil && !p.Verified && !p.Changed })
+	m.siblings.fromOwnDevice(m.env.self.Device, control{Pins: s.Pins, Groups: s.Groups, Contacts: added(s.Contacts)})
 
-	key, devices := publicKey(s.AccountKey), m.peer(m.self.User).Devices
+	key, devices := publicKey(s.AccountKey), m.directory.peer(m.env.self.User).Devices
 	ours := slices.ContainsFunc(devices, func(d deviceRecord) bool { return bytes.Equal(d.Signer, key) })
 	if m.account.Seed == nil && (ours || !slices.ContainsFunc(devices, func(d deviceRecord) bool { return d.Signer != nil })) {
-		m.adopt(s.AccountKey)
-		m.notify(Notice{Type: Approved, User: m.self.User, Device: m.self.Device})
+		m.account.adopt(s.AccountKey)
+		m.ready.notify(Notice{Type: Approved, User: m.env.self.User, Device: m.env.self.Device})
 	}
 	return nil
 }

@@ -72,8 +72,8 @@ func sameCode(typed, code string) bool {
 // safetyNumber is the same for both users: 30 digits for each account key, the lower first.
 func (m *Machine) safetyNumber(user string) string {
 	var halves []string
-	for _, u := range []string{m.self.User, user} {
-		key := m.peer(u).Key
+	for _, u := range []string{m.env.self.User, user} {
+		key := m.directory.peer(u).Key
 		if key == nil {
 			return ""
 		}
@@ -108,17 +108,17 @@ type WaitingDevice struct {
 
 // Status returns the state of this device.
 func (m *Machine) Status() Status {
-	s := Status{Wait: !m.setUp() || !m.fresh(m.self.User, forever), Approved: m.account.Seed != nil, Problem: m.setup.problem}
-	p := m.peer(m.self.User)
+	s := Status{Wait: !m.account.setUp() || !m.directory.fresh(m.env.self.User, forever), Approved: m.account.Seed != nil, Problem: m.account.setup.problem}
+	p := m.directory.peer(m.env.self.User)
 	if !s.Approved {
 		if len(p.approved()) > 0 {
-			s.Code = approvalCode(m.self, m.identity, p.Key)
+			s.Code = approvalCode(m.env.self, m.account.identity, p.Key)
 		}
 		return s
 	}
 	for _, d := range p.Devices {
 		if d.Identity != nil && !p.trusts(d) {
-			s.Waiting = append(s.Waiting, WaitingDevice{d.ID, approvalCode(Address{m.self.User, d.ID}, d.Identity, p.Key)})
+			s.Waiting = append(s.Waiting, WaitingDevice{d.ID, approvalCode(Address{m.env.self.User, d.ID}, d.Identity, p.Key)})
 		}
 		if d.Signer != nil && !p.trusts(d) && s.Problem == "" {
 			s.Problem = fmt.Sprintf("device %d has another account key, and contacts may trust that one: unlink the device, or reset your account key", d.ID)
@@ -141,8 +141,8 @@ type Contact struct {
 
 // Contact returns the state of the conversation with a user.
 func (m *Machine) Contact(user string) Contact {
-	p := m.peer(user)
-	c := Contact{Wait: !m.fresh(user, keylessRecheck) || !m.setUp(), SafetyNumber: m.safetyNumber(user), Verified: p.Verified, Changed: p.Changed}
+	p := m.directory.peer(user)
+	c := Contact{Wait: !m.directory.fresh(user, keylessRecheck) || !m.account.setUp(), SafetyNumber: m.safetyNumber(user), Verified: p.Verified, Changed: p.Changed}
 	for _, d := range p.Devices {
 		if p.Key != nil && !p.trusts(d) {
 			c.Excluded = append(c.Excluded, d.ID)
@@ -156,17 +156,17 @@ func (m *Machine) SetVerified(user, safetyNumber string, verified bool) error {
 	if !sameCode(safetyNumber, m.safetyNumber(user)) {
 		return &Refusal{Reason: ReasonWrongCode, Message: "that is not the current safety number with " + user}
 	}
-	p := m.peer(user)
+	p := m.directory.peer(user)
 	p.Verified, p.Changed = verified, false
-	m.savePeer(user, p)
-	m.tellSiblings(control{Pins: map[string]pin{user: p.pin()}})
+	m.directory.savePeer(user, p)
+	m.siblings.tell(control{Pins: map[string]pin{user: p.pin()}})
 	return nil
 }
 
 // Approve gives the account key to the waiting device that shows this code, and returns its number.
 func (m *Machine) Approve(code string) (uint32, error) {
 	if m.account.Seed == nil {
-		return 0, m.notApproved().Refusal
+		return 0, m.account.notApproved().Refusal
 	}
 	waiting := m.Status().Waiting
 	i := slices.IndexFunc(waiting, func(w WaitingDevice) bool { return sameCode(code, w.Code) })
@@ -174,27 +174,27 @@ func (m *Machine) Approve(code string) (uint32, error) {
 		return 0, &Refusal{Reason: ReasonWrongCode, Message: "no device that waits for approval has this code"}
 	}
 	device := waiting[i].Device
-	p := m.peer(m.self.User)
+	p := m.directory.peer(m.env.self.User)
 	for i, d := range p.Devices {
 		if d.ID == device {
-			p.Devices[i].Certificate, p.Devices[i].Signer = certify(m.account.Seed, Address{m.self.User, device}, d.Identity), p.Key
+			p.Devices[i].Certificate, p.Devices[i].Signer = certify(m.account.Seed, Address{m.env.self.User, device}, d.Identity), p.Key
 		}
 	}
-	m.savePeer(m.self.User, p)
-	m.handOver(device)
+	m.directory.savePeer(m.env.self.User, p)
+	m.siblings.handOver(device)
 	return device, nil
 }
 
 // SendHistory sends a pointer to an encrypted history file to an approved device of this user.
 func (m *Machine) SendHistory(device uint32, pointer []byte) error {
-	p := m.peer(m.self.User)
+	p := m.directory.peer(m.env.self.User)
 	if d, _ := p.device(device); m.account.Seed == nil || !p.trusts(d) {
 		return &Refusal{Reason: ReasonNotApproved, Message: fmt.Sprintf("this device and device %d must both be approved", device)}
 	}
 	if len(pointer) == 0 || len(pointer) > MaxHistoryPointer {
 		return &Refusal{Reason: ReasonFailed, Message: fmt.Sprintf("the pointer to the history must have 1 to %d bytes", MaxHistoryPointer)}
 	}
-	m.sendControl(m.self.User, []uint32{device}, control{History: pointer})
+	m.sent.sendControl(m.env.self.User, []uint32{device}, control{History: pointer})
 	return nil
 }
 
@@ -202,14 +202,14 @@ func (m *Machine) SendHistory(device uint32, pointer []byte) error {
 // that the safety number has changed. An SDK calls it once Status no longer says Wait.
 func (m *Machine) Reset() {
 	m.account.Unlink = nil
-	for _, d := range m.peer(m.self.User).Devices {
+	for _, d := range m.directory.peer(m.env.self.User).Devices {
 		if d.Signer != nil {
 			m.account.Unlink = append(m.account.Unlink, d.ID)
 		}
 	}
-	m.adopt(newSeed())
-	m.store.delete(keyShared)
-	for _, state := range m.groups {
+	m.account.adopt(newSeed())
+	m.env.store.delete(keyShared)
+	for _, state := range m.groups.states {
 		state.key = nil
 	}
 }

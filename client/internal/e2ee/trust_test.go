@@ -21,7 +21,7 @@ func TestADeviceLinkedWithAStolenPasswordReadsNothing(t *testing.T) {
 	thief.expectRefused(ReasonNotApproved)
 
 	// An account key of its own does not help while bob's device is linked.
-	thief.adopt(newSeed())
+	thief.account.adopt(newSeed())
 	thief.send("alice", "it is me")
 	alice.expect("unverified it is me")
 	bob.Refresh()
@@ -101,7 +101,7 @@ func TestAResetChangesTheSafetyNumberAndOpensNoOldMessages(t *testing.T) {
 	alice.send("bob", "welcome back")
 	bob.expect("encrypted welcome back")
 
-	bob.request(alice.self, control{Request: &[]string{old}})
+	bob.repairer.request(alice.env.self, control{Request: &[]string{old}})
 	alice.offline = true
 	w.run()
 	alice.Receive(alice.mailbox[0])
@@ -153,8 +153,8 @@ func TestADishonestDirectoryIsNoticed(t *testing.T) {
 			alice.send("bob", "secret")
 			alice.expect(c.notice...)
 			for _, a := range []Address{{"bob", 1}, {"bob", 2}} {
-				r := alice.sessions(a)
-				if r.find(fake.identity, alice.run, false) >= 0 || c.notice == nil && len(r.Sessions) > 0 {
+				r := alice.sessions.record(a)
+				if r.find(fake.account.identity, alice.sessions.run, false) >= 0 || c.notice == nil && len(r.Sessions) > 0 {
 					t.Errorf("alice has a session with the server's keys as %s", a)
 				}
 			}

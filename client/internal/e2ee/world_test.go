@@ -88,7 +88,7 @@ func (w *world) link(user string) *device {
 // approved links another device of by's user, and approves it.
 func (w *world) approved(by *device) *device {
 	w.t.Helper()
-	d := w.link(by.self.User)
+	d := w.link(by.env.self.User)
 	if _, err := by.Approve(d.Status().Code); err != nil {
 		w.t.Fatal(err)
 	}
@@ -253,7 +253,7 @@ func (w *world) accept(from *device, o Outgoing, sealed Sealed) bool {
 	if sealed.Encrypted {
 		o.Kind, o.Payload, o.ReplyTo = sealed.Kind, sealed.Payload, ""
 	}
-	users := append([]string{o.To.User, from.self.User}, w.groups[o.To.Group]...)
+	users := append([]string{o.To.User, from.env.self.User}, w.groups[o.To.Group]...)
 	recipients := slices.DeleteFunc(slices.Clone(w.devices), func(d *device) bool { return d == from || !slices.Contains(users, d.listed.User) })
 	payloads := map[Address][]byte{}
 	for _, p := range sealed.Payloads {
@@ -267,16 +267,16 @@ func (w *world) accept(from *device, o Outgoing, sealed Sealed) bool {
 	}
 	w.orders[o.To.String()]++
 	if user := o.To.User; user != "" && !slices.ContainsFunc(w.devices, func(d *device) bool { return d.listed.User == user }) {
-		w.kept[user] = append(w.kept[user], Incoming{ID: o.ID, From: from.self, Conversation: Conversation{User: from.self.User}, Kind: o.Kind, Payload: o.Payload})
+		w.kept[user] = append(w.kept[user], Incoming{ID: o.ID, From: from.env.self, Conversation: Conversation{User: from.env.self.User}, Kind: o.Kind, Payload: o.Payload})
 	}
 	for _, d := range recipients {
-		in := Incoming{Order: w.orders[o.To.String()], ID: o.ID, From: from.self, Conversation: o.To, Kind: o.Kind, Payload: o.Payload}
+		in := Incoming{Order: w.orders[o.To.String()], ID: o.ID, From: from.env.self, Conversation: o.To, Kind: o.Kind, Payload: o.Payload}
 		if len(payloads) > 0 {
 			in.Payload = payloads[d.listed.Address]
 		}
-		if o.To.Group == "" && d.listed.User != from.self.User {
-			in.Conversation.User = from.self.User
-			if w.blocks[[2]string{d.listed.User, from.self.User}] {
+		if o.To.Group == "" && d.listed.User != from.env.self.User {
+			in.Conversation.User = from.env.self.User
+			if w.blocks[[2]string{d.listed.User, from.env.self.User}] {
 				if !sealed.Silent {
 					continue
 				}
@@ -436,9 +436,9 @@ func (w *world) until(call func() Sealed) Sealed {
 // on: without the payloads for old. It unlinks old unless that is only lost.
 func (w *world) replace(old *device, unlink bool) *device {
 	if unlink {
-		w.unlink(old.self)
+		w.unlink(old.env.self)
 	}
-	d := w.linkPlain(old.self.User)
+	d := w.linkPlain(old.env.self.User)
 	for _, in := range old.mailbox {
 		if in.Conversation.Group == "" {
 			in.Payload = nil
