@@ -60,10 +60,10 @@ func (Resume) input() {}
 
 // flushCipher stores the cipher's changes, and reports whether there may be more to send.
 func (m *Machine) flushCipher() bool {
-	if m.cfg.Cipher == nil || m.why == StoreBroken {
+	if m.env.cfg.Cipher == nil || m.conn.why == StoreBroken {
 		return false
 	}
-	w := m.cfg.Cipher.Flush()
+	w := m.env.cfg.Cipher.Flush()
 	m.cipherAt = w.Wake
 	if w.Resume {
 		m.outbox.resumeLanes()
@@ -76,15 +76,15 @@ func (m *Machine) flushCipher() bool {
 		}
 	}
 	if len(w.Records) > 0 || w.Sync {
-		m.write(w.Sync, w.Records...)
+		m.env.write(w.Sync, w.Records...)
 	}
 	return len(w.Sends) > 0 || w.Resume
 }
 
 // bindCipher must run before the cipher is used in a step, because the step may have changed the device.
 func (m *Machine) bindCipher() {
-	if m.cfg.Cipher != nil && m.device.Device != 0 {
-		m.cfg.Cipher.Bind(m.device.User, m.device.Device)
+	if m.env.cfg.Cipher != nil && m.auth.device.Device != 0 {
+		m.env.cfg.Cipher.Bind(m.auth.device.User, m.auth.device.Device)
 	}
 }
 
@@ -100,25 +100,25 @@ func (o *outbox) resumeLanes() {
 
 // mismatched handles a devices_mismatch, and reports whether the message will be sent again. It was
 // the only one in flight in its lane, so nothing has overtaken it.
-func (m *Machine) mismatched(e *entry, x *clientpb.Error) bool {
-	if m.cfg.Cipher == nil || x.GetReason() != "devices_mismatch" || !e.inFlight {
+func (o *outbox) mismatched(e *entry, x *clientpb.Error) bool {
+	if o.env.cfg.Cipher == nil || x.GetReason() != "devices_mismatch" || !e.inFlight {
 		return false
 	}
-	m.cfg.Cipher.Mismatch(e.send)
-	l := m.outbox.lanes[laneKey(e.send.GetTo())]
+	o.env.cfg.Cipher.Mismatch(e.send)
+	l := o.lanes[laneKey(e.send.GetTo())]
 	e.inFlight = false
 	l.inFlight--
-	m.outbox.inFlight--
-	m.outbox.enqueue(l)
+	o.inFlight--
+	o.enqueue(l)
 	return true
 }
 
 // membersChanged reports whether a refusal only asks the cipher to look at the group again.
-func (m *Machine) membersChanged(e *entry, x *clientpb.Error) bool {
-	if m.cfg.Cipher == nil || x.GetReason() != "members_changed" {
+func (o *outbox) membersChanged(e *entry, x *clientpb.Error) bool {
+	if o.env.cfg.Cipher == nil || x.GetReason() != "members_changed" {
 		return false
 	}
-	m.cfg.Cipher.Mismatch(e.send)
+	o.env.cfg.Cipher.Mismatch(e.send)
 	return true
 }
 
@@ -136,26 +136,26 @@ func (l *lane) place(e *entry) int {
 }
 
 // deliverDecrypted gives the cipher's next event to the waiting Fetch, if it has one.
-func (m *Machine) deliverDecrypted() bool {
-	if m.cfg.Cipher == nil || m.why == StoreBroken {
+func (in *inbox) deliverDecrypted() bool {
+	if in.env.cfg.Cipher == nil || in.conn.why == StoreBroken {
 		return false
 	}
-	e := m.cfg.Cipher.Next()
+	e := in.env.cfg.Cipher.Next()
 	if e == nil {
 		return false
 	}
-	m.inbox.current, m.inbox.fetching = &item{event: e, decrypted: true}, false
-	m.do(Deliver{Event: e})
+	in.current, in.fetching = &item{event: e, decrypted: true}, false
+	in.env.do(Deliver{Event: e})
 	return true
 }
 
 // checkFirst shows the inbox's first item to the cipher, and reports whether it may go on.
-func (m *Machine) checkFirst() bool {
-	it := &m.inbox.items[0]
-	if m.cfg.Cipher == nil || it.checked || it.event == nil || it.channel != nil {
+func (in *inbox) checkFirst() bool {
+	it := &in.items[0]
+	if in.env.cfg.Cipher == nil || it.checked || it.event == nil || it.channel != nil {
 		return true
 	}
-	e, wait := m.cfg.Cipher.Receive(it.event)
+	e, wait := in.env.cfg.Cipher.Receive(it.event)
 	if !wait {
 		it.event, it.checked = e, true
 	}

@@ -55,105 +55,133 @@ type session struct {
 	reads     map[uint32]string
 }
 
+// connection decides when and where to connect, and tells the other parts when a session begins or ends.
+type connection struct {
+	env      *env
+	auth     *auth
+	outbox   *outbox
+	inbox    *inbox
+	reads    *reads
+	channels *channels
+
+	state state
+	why   StopReason
+	err   error // why it is not online
+	phase Phase // as last reported
+
+	id             uint64 // the Conn of inputs and effects
+	retryAt        time.Time
+	deadline       time.Time // greeting, leaving
+	attempts       int
+	alternates     []string
+	endpoints      endpoints
+	awayUntil      time.Time
+	node           string
+	lateHelloUntil time.Time
+	session        session
+	limits         *clientpb.Limits
+	watch          []string
+}
+
 // connect takes the next step towards a connection.
-func (m *Machine) connect() {
-	switch means := m.authMethod(); {
+func (c *connection) connect() {
+	switch means := c.auth.method(); {
 	case means != 0:
-		m.getToken(means)
-		m.become(asking)
-	case m.device.Token == "":
-		m.stop(Unauthenticated, errors.New("there is neither a token nor a password"))
+		c.auth.getToken(means)
+		c.become(asking)
+	case c.auth.device.Token == "":
+		c.stop(Unauthenticated, errors.New("there is neither a token nor a password"))
 	default:
-		m.dial()
+		c.dial()
 	}
 }
 
-func (m *Machine) dial() {
-	m.conn++
-	m.used = m.device.Token
-	m.deadline = m.now.Add(greetLimit)
-	m.session = session{}
+func (c *connection) dial() {
+	c.id++
+	c.auth.used = c.auth.device.Token
+	c.deadline = c.env.now.Add(greetLimit)
+	c.session = session{}
 	alternate := ""
-	if len(m.alternates) > 0 {
-		alternate, m.alternates = m.alternates[0], m.alternates[1:]
+	if len(c.alternates) > 0 {
+		alternate, c.alternates = c.alternates[0], c.alternates[1:]
 	}
-	m.endpoints.at = alternate
-	m.do(Dial{Conn: m.conn, Alternate: alternate})
-	m.become(dialling)
+	c.endpoints.at = alternate
+	c.env.do(Dial{Conn: c.id, Alternate: alternate})
+	c.become(dialling)
 }
 
-func (m *Machine) hello() {
-	m.write(true)
-	m.session.delivered = m.inbox.cursor
-	m.session.acked = m.inbox.cursor
-	hello := &clientpb.Hello{Token: m.used, Client: m.cfg.ClientName, Acked: m.inbox.cursor}
-	if m.cfg.Heartbeat > 0 {
-		hello.Heartbeat = durationpb.New(m.cfg.Heartbeat)
+func (c *connection) hello() {
+	c.env.write(true)
+	c.session.delivered = c.inbox.cursor
+	c.session.acked = c.inbox.cursor
+	hello := &clientpb.Hello{Token: c.auth.used, Client: c.env.cfg.ClientName, Acked: c.inbox.cursor}
+	if c.env.cfg.Heartbeat > 0 {
+		hello.Heartbeat = durationpb.New(c.env.cfg.Heartbeat)
 	}
-	m.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Hello{Hello: hello}}, refHello)
-	m.state = greeting
+	c.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Hello{Hello: hello}}, refHello)
+	c.state = greeting
 }
 
 // sendFrame sends a frame and returns its ref.
-func (m *Machine) sendFrame(f *clientpb.ClientFrame, kind uint32) uint32 {
-	m.session.ref++
-	f.Ref = m.session.ref*refKinds + kind
-	m.do(SendFrame{Conn: m.conn, Frame: f})
+func (c *connection) sendFrame(f *clientpb.ClientFrame, kind uint32) uint32 {
+	c.session.ref++
+	f.Ref = c.session.ref*refKinds + kind
+	c.env.do(SendFrame{Conn: c.id, Frame: f})
 	return f.Ref
 }
 
-func (m *Machine) welcome(w *clientpb.Welcome) {
-	if m.state != greeting {
+func (c *connection) welcome(w *clientpb.Welcome) {
+	if c.state != greeting {
 		return
 	}
-	s := &m.session
-	s.since, s.lastSeen, s.filled = m.now, m.now, m.now
+	s := &c.session
+	s.since, s.lastSeen, s.filled = c.env.now, c.env.now, c.env.now
 	s.heartbeat = w.GetHeartbeat().AsDuration()
 	s.bucket = float64(w.GetLimits().GetSends().GetBurst())
 	s.reads = map[uint32]string{}
-	m.limits, m.node = w.GetLimits(), w.GetNode()
-	if m.device.User != "" && m.device.User != w.GetUser() {
-		m.stop(Unauthenticated, fmt.Errorf("the token belongs to %s, but the store belongs to %s", w.GetUser(), m.device.User))
+	c.limits, c.node = w.GetLimits(), w.GetNode()
+	if c.auth.device.User != "" && c.auth.device.User != w.GetUser() {
+		c.stop(Unauthenticated, fmt.Errorf("the token belongs to %s, but the store belongs to %s", w.GetUser(), c.auth.device.User))
 		return
 	}
-	if m.device.User != w.GetUser() || m.device.Device != w.GetDevice() {
-		m.adoptDevice(w.GetUser(), w.GetDevice())
+	if c.auth.device.User != w.GetUser() || c.auth.device.Device != w.GetDevice() {
+		c.auth.adoptDevice(w.GetUser(), w.GetDevice())
 	}
-	m.adjustRenewal()
-	m.refusals, m.err = 0, nil
-	m.awayUntil, m.alternates = time.Time{}, nil
-	m.become(online)
-	m.listNodes()
-	m.sendWatch()
-	m.resubscribe()
-	m.outbox.ready(m.now)
+	c.auth.adjustRenewal()
+	c.auth.refusals, c.err = 0, nil
+	c.awayUntil, c.alternates = time.Time{}, nil
+	c.become(online)
+	c.listNodes()
+	c.sendWatch()
+	c.channels.resubscribe()
+	c.outbox.ready(c.env.now)
 }
 
-func (m *Machine) markAlive() {
-	m.session.lastSeen, m.session.pinged, m.session.probe = m.now, false, time.Time{}
+func (c *connection) markAlive() {
+	c.session.lastSeen, c.session.pinged, c.session.probe = c.env.now, false, time.Time{}
 }
 
 // wake handles a possible network change. It connects now, or probes the open
 // connection instead of waiting for a heartbeat timeout.
-func (m *Machine) wake() {
+func (c *connection) wake() {
 	switch {
-	case m.state == backoff:
-		m.connect()
-	case m.state == online && m.session.probe.IsZero() && !m.inbox.held:
-		m.session.pinged, m.session.probe = true, m.now.Add(probeLimit)
-		m.sendPing()
+	case c.state == backoff:
+		c.connect()
+	case c.state == online && c.session.probe.IsZero() && !c.inbox.held:
+		c.session.pinged, c.session.probe = true, c.env.now.Add(probeLimit)
+		c.sendPing()
 	}
 }
 
-func (m *Machine) sendPing() {
-	m.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Ping{Ping: &clientpb.Ping{}}}, refPing)
+func (c *connection) sendPing() {
+	c.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Ping{Ping: &clientpb.Ping{}}}, refPing)
 }
 
 // silenceDeadline is when to ping a silent server, or give up on it.
-func (m *Machine) silenceDeadline() time.Time {
-	s := &m.session
+func (c *connection) silenceDeadline() time.Time {
+	s := &c.session
 	switch {
-	case s.heartbeat <= 0 || m.inbox.held:
+	case s.heartbeat <= 0 || c.inbox.held:
 		return time.Time{}
 	case !s.pinged:
 		return s.lastSeen.Add(s.heartbeat + s.heartbeat/4)
@@ -164,83 +192,83 @@ func (m *Machine) silenceDeadline() time.Time {
 	}
 }
 
-func (m *Machine) onSilence() {
-	if !m.session.pinged {
-		m.session.pinged = true
-		m.sendPing()
+func (c *connection) onSilence() {
+	if !c.session.pinged {
+		c.session.pinged = true
+		c.sendPing()
 		return
 	}
-	m.drop("the server missed its heartbeats")
+	c.drop("the server missed its heartbeats")
 }
 
 // drop ends a connection that is of no use, and does not wait for its end.
-func (m *Machine) drop(why string) {
-	m.do(Hangup{Conn: m.conn, Reason: why})
-	m.lost(0, errors.New(why))
+func (c *connection) drop(why string) {
+	c.env.do(Hangup{Conn: c.id, Reason: why})
+	c.lost(0, errors.New(why))
 }
 
 // goAway stops new sends, and notes when and where to reconnect.
-func (m *Machine) goAway(g *clientpb.GoAway) {
-	if m.state != online {
+func (c *connection) goAway(g *clientpb.GoAway) {
+	if c.state != online {
 		return
 	}
-	m.awayUntil = m.now.Add(time.Duration(g.GetReconnectAfterMs()) * time.Millisecond)
-	m.alternates = g.GetAlternates()
-	m.deadline = m.now.Add(leaveLimit)
-	m.err = fmt.Errorf("the server sent goAway: %s", g.GetReason())
-	m.become(leaving)
+	c.awayUntil = c.env.now.Add(time.Duration(g.GetReconnectAfterMs()) * time.Millisecond)
+	c.alternates = g.GetAlternates()
+	c.deadline = c.env.now.Add(leaveLimit)
+	c.err = fmt.Errorf("the server sent goAway: %s", g.GetReason())
+	c.become(leaving)
 }
 
 // lost decides what follows the end of a connection.
-func (m *Machine) lost(code int, err error) {
-	lived := !m.session.since.IsZero()
-	if code == codeDisplaced && m.now.Before(m.lateHelloUntil) {
+func (c *connection) lost(code int, err error) {
+	lived := !c.session.since.IsZero()
+	if code == codeDisplaced && c.env.now.Before(c.lateHelloUntil) {
 		// This client's own hello, from a connection that it abandoned, may have
 		// arrived late and displaced this one. Try once more.
-		m.lateHelloUntil, code = time.Time{}, 0
+		c.lateHelloUntil, code = time.Time{}, 0
 	}
-	calm := lived && m.now.Sub(m.session.since) >= stableAfter
-	m.disconnected()
-	m.err = err
+	calm := lived && c.env.now.Sub(c.session.since) >= stableAfter
+	c.disconnected()
+	c.err = err
 	if calm || lived && code != codeUnavailable {
-		m.attempts = 0
+		c.attempts = 0
 	}
 	switch {
 	case code == codeDisplaced:
-		m.state = backoff
-		m.stop(Displaced, err)
+		c.state = backoff
+		c.stop(Displaced, err)
 	case code == codeUnlinked:
-		m.state = backoff
-		m.unlinked(err)
+		c.state = backoff
+		c.auth.unlinked(err)
 	case code == codeUnauthenticated:
-		m.unauthenticated(err)
+		c.auth.unauthenticated(err)
 	case code >= codeMalformed && code < codeMalformed+100: // including unknown ones: 41xx is permanent
-		m.state = backoff
-		m.stop(Malformed, err)
+		c.state = backoff
+		c.stop(Malformed, err)
 	default:
-		m.chooseNextNode(code, lived)
-		m.retryAfter(m.pause(code))
+		c.chooseNextNode(code, lived)
+		c.retryAfter(c.pause(code))
 	}
 }
 
 // disconnected forgets what ended with the connection.
-func (m *Machine) disconnected() {
-	if m.state == greeting {
-		m.lateHelloUntil = m.now.Add(lateHelloTimeout)
+func (c *connection) disconnected() {
+	if c.state == greeting {
+		c.lateHelloUntil = c.env.now.Add(lateHelloTimeout)
 	}
-	m.inbox.unhold()
-	m.inbox.lagging = false // the next connection begins at the cursor
-	m.outbox.unanswered()
-	m.reads.markUnsent(m)
-	m.session = session{}
-	m.conn++ // ignore late input from the old connection
+	c.inbox.unhold()
+	c.inbox.lagging = false // the next connection begins at the cursor
+	c.outbox.unanswered()
+	c.reads.markUnsent()
+	c.session = session{}
+	c.id++ // ignore late input from the old connection
 }
 
 // pause is the time until the next attempt.
-func (m *Machine) pause(code int) time.Duration {
-	wait := m.backoff()
-	if code == codeGoingAway || code == codeRestart || code == 0 || !m.awayUntil.IsZero() {
-		if left := m.awayUntil.Sub(m.now); left > 0 {
+func (c *connection) pause(code int) time.Duration {
+	wait := c.backoff()
+	if code == codeGoingAway || code == codeRestart || code == 0 || !c.awayUntil.IsZero() {
+		if left := c.awayUntil.Sub(c.env.now); left > 0 {
 			return left
 		}
 	}
@@ -249,68 +277,70 @@ func (m *Machine) pause(code int) time.Duration {
 
 // backoff returns a random wait up to a limit that doubles with each attempt (full
 // jitter).
-func (m *Machine) backoff() time.Duration {
-	bound := m.cfg.MaxBackoff
-	if m.attempts < 30 {
-		bound = min(bound, m.cfg.Backoff<<m.attempts)
+func (c *connection) backoff() time.Duration {
+	bound := c.env.cfg.MaxBackoff
+	if c.attempts < 30 {
+		bound = min(bound, c.env.cfg.Backoff<<c.attempts)
 	}
-	m.attempts++
-	return time.Duration(float64(bound) * m.roll)
+	c.attempts++
+	return time.Duration(float64(bound) * c.env.roll)
 }
 
-func (m *Machine) retryAfter(d time.Duration) {
-	m.retryAt = m.now.Add(d)
-	m.become(backoff)
-	m.do(Log{Text: "not connected", Err: m.err, Wait: d})
+func (c *connection) retryAfter(d time.Duration) {
+	c.retryAt = c.env.now.Add(d)
+	c.become(backoff)
+	c.env.do(Log{Text: "not connected", Err: c.err, Wait: d})
 }
 
 // helloRefused handles the one refusal that a client can fix: a cursor ahead of the
 // server, which was restored or replaced. The remembered ids still keep messages
 // from being shown twice.
-func (m *Machine) helloRefused(e *clientpb.Error) {
+func (c *connection) helloRefused(e *clientpb.Error) {
 	err := fmt.Errorf("hello: %s %s: %s", e.GetCode(), e.GetReason(), e.GetMessage())
-	if !e.GetRetryable() && e.GetCode() == "invalid_argument" && m.inbox.cursor > 0 {
-		m.inbox.rewind(m)
+	if !e.GetRetryable() && e.GetCode() == "invalid_argument" && c.inbox.cursor > 0 {
+		c.inbox.rewind()
 	}
-	m.do(Hangup{Conn: m.conn, Reason: "hello was refused"})
-	m.lost(0, err)
+	c.env.do(Hangup{Conn: c.id, Reason: "hello was refused"})
+	c.lost(0, err)
 }
 
 // ephemeral sends what is not stored, if there is a connection to carry it.
-func (m *Machine) ephemeral(f *clientpb.ClientFrame, kind uint32) {
-	if m.state != online {
-		m.do(Done{Err: ErrOffline})
+func (c *connection) ephemeral(f *clientpb.ClientFrame, kind uint32) {
+	if c.state != online {
+		c.env.do(Done{Err: ErrOffline})
 		return
 	}
-	m.sendFrame(f, kind)
-	m.do(Done{})
+	c.sendFrame(f, kind)
+	c.env.do(Done{})
 }
 
-func (m *Machine) sendWatch() {
-	m.session.watchAt = time.Time{}
-	if m.state != online || m.watch == nil {
+func (c *connection) sendWatch() {
+	c.session.watchAt = time.Time{}
+	if c.state != online || c.watch == nil {
 		return
 	}
-	m.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Watch{Watch: &clientpb.Watch{Users: m.watch}}}, refWatch)
+	c.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Watch{Watch: &clientpb.Watch{Users: c.watch}}}, refWatch)
 }
 
 // Status of the machine.
-func (m *Machine) Status() Status {
-	s := Status{Phase: m.phaseNow(), Reason: m.why, User: m.device.User, Device: m.device.Device, Node: m.node, Unsent: m.outbox.undecided, Limits: m.limits}
+func (m *Machine) Status() Status { return m.conn.status() }
+
+func (c *connection) status() Status {
+	s := Status{Phase: c.phaseNow(), Reason: c.why, User: c.auth.device.User, Device: c.auth.device.Device, Node: c.node, Unsent: c.outbox.undecided, Limits: c.limits}
 	if s.User == "" {
-		s.User = m.cfg.User
+		s.User = c.env.cfg.User
 	}
 	if s.Phase != Online {
-		s.Err = m.err
+		s.Err = c.err
 	}
 	if s.Phase == Waiting {
-		s.RetryAt = m.retryAt
+		s.RetryAt = c.retryAt
 	}
 	return s
 }
 
-func (m *Machine) phaseNow() Phase {
-	switch m.state {
+func (c *connection) phaseNow() Phase {
+	switch c.state {
 	case backoff:
 		return Waiting
 	case online, leaving:
@@ -323,30 +353,30 @@ func (m *Machine) phaseNow() Phase {
 }
 
 // become is the only way to another state.
-func (m *Machine) become(s state) {
-	m.state = s
-	if p := m.phaseNow(); p != m.phase {
-		m.phase = p
-		m.ephemeralEvent(&Changed{Status: m.Status()})
+func (c *connection) become(s state) {
+	c.state = s
+	if p := c.phaseNow(); p != c.phase {
+		c.phase = p
+		c.inbox.ephemeralEvent(&Changed{Status: c.status()})
 	}
 }
 
 // stop stops the machine permanently. Events in the inbox may still be fetched.
-func (m *Machine) stop(why StopReason, err error) {
-	if m.state == stopped {
+func (c *connection) stop(why StopReason, err error) {
+	if c.state == stopped {
 		return
 	}
-	if m.state >= dialling {
-		m.do(Hangup{Conn: m.conn, Orderly: why == Closed && m.state >= online, Reason: "closed"})
+	if c.state >= dialling {
+		c.env.do(Hangup{Conn: c.id, Orderly: why == Closed && c.state >= online, Reason: "closed"})
 	}
-	m.inbox.unhold()
-	m.inbox.lagging = false // the next run fetches the dropped entries
+	c.inbox.unhold()
+	c.inbox.lagging = false // the next run fetches the dropped entries
 	if why == StoreBroken { // nothing can be noted as taken any more
-		m.inbox.clear()
-		m.inbox.current = nil
+		c.inbox.clear()
+		c.inbox.current = nil
 	}
-	m.why, m.err = why, err
-	m.become(stopped)
-	m.release(fmt.Errorf("%w", ErrStopped))
-	m.do(Stop{Reason: why, Err: err})
+	c.why, c.err = why, err
+	c.become(stopped)
+	c.outbox.release(fmt.Errorf("%w", ErrStopped))
+	c.env.do(Stop{Reason: why, Err: err})
 }

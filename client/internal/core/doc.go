@@ -3,6 +3,19 @@
 // randomness and events as inputs, and returns ordered effects. Package client owns
 // the sockets, the store and the clock.
 //
+// # Parts
+//
+// Machine passes each input, frame and timer to the part that it concerns. Each part's
+// struct begins with the other parts that it uses. None of them calls the Machine.
+//
+//	env         the configuration; the step's time, randomness and effects
+//	auth        the device and its tokens
+//	connection  the states below, the choice of a node, heartbeats and the session
+//	outbox      messages without a result, in one lane for each conversation
+//	inbox       events that are not taken yet, the cursor and acks
+//	reads       read marks that the server may not have
+//	channels    subscriptions, and the position in each
+//
 // # States
 //
 //	backoff ─ time, Wake ─▶ asking (a token) ─▶ dialling ─▶ greeting ─ welcome ─▶ online

@@ -27,34 +27,34 @@ type endpoints struct {
 }
 
 // listNodes requests the node list, unless it is recent.
-func (m *Machine) listNodes() {
-	if p := &m.endpoints; p.fetchedAt.IsZero() || m.now.Sub(p.fetchedAt) >= nodeListMaxAge {
-		p.fetchedAt = m.now
-		m.do(ListNodes{Alternate: p.at})
+func (c *connection) listNodes() {
+	if p := &c.endpoints; p.fetchedAt.IsZero() || c.env.now.Sub(p.fetchedAt) >= nodeListMaxAge {
+		p.fetchedAt = c.env.now
+		c.env.do(ListNodes{Alternate: p.at})
 	}
 }
 
 // nodes stores the node list.
-func (m *Machine) nodes(list []Endpoint) {
-	m.endpoints.list = slices.Clone(list[:min(len(list), endpointsKept)])
+func (c *connection) nodes(list []Endpoint) {
+	c.endpoints.list = slices.Clone(list[:min(len(list), endpointsKept)])
 }
 
 // chooseNextNode directs the next attempt to another node, if the last node asked
 // for that or the configured URL is unreachable. It cycles through all nodes,
 // because one that failed may have been starting.
-func (m *Machine) chooseNextNode(code int, welcomed bool) {
-	p := &m.endpoints
+func (c *connection) chooseNextNode(code int, welcomed bool) {
+	p := &c.endpoints
 	if welcomed {
-		p.last(func(o Endpoint) bool { return o.Node == m.node || o.URL == p.at })
+		p.last(func(o Endpoint) bool { return o.Node == c.node || o.URL == p.at })
 	}
 	switch {
 	case !welcomed && p.at != "": // the configured URL's turn; others may not be reached from here
-		m.alternates = nil
-	case len(m.alternates) > 0, welcomed && code != codeUnavailable:
-	case len(p.list) > 0 && (!welcomed || p.list[0].Node != m.node && p.list[0].URL != p.at):
+		c.alternates = nil
+	case len(c.alternates) > 0, welcomed && code != codeUnavailable:
+	case len(p.list) > 0 && (!welcomed || p.list[0].Node != c.node && p.list[0].URL != p.at):
 		next := p.list[0]
 		p.last(func(o Endpoint) bool { return o == next })
-		m.alternates = []string{next.URL}
+		c.alternates = []string{next.URL}
 	}
 }
 

@@ -11,89 +11,89 @@ import (
 
 // frames handles the frames of one WebSocket message.
 func (m *Machine) frames(list []*clientpb.ServerFrame) {
-	m.markAlive()
-	conn := m.conn
+	m.conn.markAlive()
+	conn := m.conn.id
 	for _, f := range list {
-		if m.conn != conn || m.state == stopped {
+		if m.conn.id != conn || m.conn.state == stopped {
 			return // a frame before it ended the connection
 		}
 		m.frame(f)
 	}
-	m.pauseIfFull()
+	m.inbox.pauseIfFull()
 }
 
 func (m *Machine) frame(f *clientpb.ServerFrame) {
 	switch b := f.GetBody().(type) {
 	case *clientpb.ServerFrame_Welcome:
-		m.welcome(b.Welcome)
+		m.conn.welcome(b.Welcome)
 	case *clientpb.ServerFrame_Sent:
-		m.sent(b.Sent)
+		m.outbox.sent(b.Sent)
 	case *clientpb.ServerFrame_Deliver:
 		d := b.Deliver
-		m.entry(d.GetSeq(), len(d.GetPayload()), idKey(d), d)
+		m.inbox.entry(d.GetSeq(), len(d.GetPayload()), idKey(d), d)
 	case *clientpb.ServerFrame_Receipt:
-		m.entry(b.Receipt.GetSeq(), 0, "", b.Receipt)
+		m.inbox.entry(b.Receipt.GetSeq(), 0, "", b.Receipt)
 	case *clientpb.ServerFrame_GroupEvent:
 		if e := b.GroupEvent; e.GetSeq() == 0 {
-			m.channelEntry(e.GetGroup(), e.GetOrder(), e)
+			m.channels.entry(e.GetGroup(), e.GetOrder(), e)
 		} else {
-			m.entry(e.GetSeq(), proto.Size(e), eventKey(e), e)
+			m.inbox.entry(e.GetSeq(), proto.Size(e), eventKey(e), e)
 		}
 	case *clientpb.ServerFrame_Post:
-		m.channelEntry(b.Post.GetGroup(), b.Post.GetOrder(), b.Post)
+		m.channels.entry(b.Post.GetGroup(), b.Post.GetOrder(), b.Post)
 	case *clientpb.ServerFrame_Subscribed:
-		m.subscribed(f.GetRef(), b.Subscribed)
+		m.channels.subscribed(f.GetRef(), b.Subscribed)
 	case *clientpb.ServerFrame_Unsubscribed:
-		m.unsubscribed(b.Unsubscribed)
+		m.channels.unsubscribed(b.Unsubscribed)
 	case *clientpb.ServerFrame_DeviceEvent:
-		m.entry(b.DeviceEvent.GetSeq(), 0, "", b.DeviceEvent)
+		m.inbox.entry(b.DeviceEvent.GetSeq(), 0, "", b.DeviceEvent)
 	case *clientpb.ServerFrame_Presence:
-		m.ephemeralEvent(b.Presence)
+		m.inbox.ephemeralEvent(b.Presence)
 	case *clientpb.ServerFrame_Typing:
-		m.ephemeralEvent(b.Typing)
+		m.inbox.ephemeralEvent(b.Typing)
 	case *clientpb.ServerFrame_Signal:
-		m.ephemeralEvent(b.Signal)
+		m.inbox.ephemeralEvent(b.Signal)
 	case *clientpb.ServerFrame_Drained:
 		m.drained(b.Drained)
 	case *clientpb.ServerFrame_Error:
 		m.refused(f.GetRef(), b.Error)
 	case *clientpb.ServerFrame_GoAway:
-		m.goAway(b.GoAway)
+		m.conn.goAway(b.GoAway)
 	default: // pong, and frames from a newer server
 	}
 }
 
 func (m *Machine) drained(d *clientpb.Drained) {
-	m.session.drained = true
+	m.conn.session.drained = true
 	switch {
 	case m.inbox.lagging: // the next connection brings another, with the same count
 	case d.GetSkipped() > 0:
 		m.inbox.items = append(m.inbox.items, item{event: d})
 	default:
-		m.ephemeralEvent(d)
+		m.inbox.ephemeralEvent(d)
 	}
-	m.keepReads()
+	m.reads.keep()
 }
 
 // refused dispatches an error frame by the request that it answers.
 func (m *Machine) refused(ref uint32, e *clientpb.Error) {
 	switch kind := ref % refKinds; {
 	case e.GetId() != "":
-		m.sendRefused(e)
+		m.outbox.sendRefused(e)
 	case kind == refHello:
-		m.helloRefused(e)
+		m.conn.helloRefused(e)
 	case kind == refRead:
-		m.readRefused(ref, e)
+		m.reads.refused(ref, e)
 	case kind == refSubscribe:
-		m.subscribeRefused(ref, e)
+		m.channels.refused(ref, e)
 	case kind == refWatch && e.GetRetryable():
-		m.session.watchAt = m.now.Add(max(time.Duration(e.GetRetryAfterMs())*time.Millisecond, m.cfg.Backoff))
+		m.conn.session.watchAt = m.env.now.Add(max(time.Duration(e.GetRetryAfterMs())*time.Millisecond, m.env.cfg.Backoff))
 	default:
 		name := refNames[kind]
 		if name == "" {
 			name = "frame"
 		}
-		m.do(Log{Text: "refused: " + name, Err: fmt.Errorf("%s %s: %s", e.GetCode(), e.GetReason(), e.GetMessage())})
-		m.ephemeralEvent(&Refused{What: name, Refusal: e})
+		m.env.do(Log{Text: "refused: " + name, Err: fmt.Errorf("%s %s: %s", e.GetCode(), e.GetReason(), e.GetMessage())})
+		m.inbox.ephemeralEvent(&Refused{What: name, Refusal: e})
 	}
 }

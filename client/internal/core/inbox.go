@@ -27,6 +27,11 @@ type item struct {
 
 // inbox is what the application has not taken yet.
 type inbox struct {
+	env      *env
+	conn     *connection
+	outbox   *outbox
+	channels *channels
+
 	items    []item
 	current  *item // returned by Fetch, not taken yet
 	fetching bool
@@ -71,22 +76,21 @@ func eventKey(e *clientpb.GroupEvent) string {
 }
 
 // entry queues a mailbox entry. Entries arrive in seq order.
-func (m *Machine) entry(seq uint64, size int, id string, e Event) {
-	in := &m.inbox
+func (in *inbox) entry(seq uint64, size int, id string, e Event) {
 	if in.lagging {
 		return
 	}
-	m.session.delivered = max(m.session.delivered, seq)
+	in.conn.session.delivered = max(in.conn.session.delivered, seq)
 	if seq <= in.received || seq <= in.cursor {
 		// An earlier connection delivered it. If it has been taken since, this
 		// connection may ack it only now.
-		if in.ackAt.IsZero() && m.ackable() > m.session.acked {
-			in.ackAt = m.now.Add(m.cfg.AckDelay)
+		if in.ackAt.IsZero() && in.ackable() > in.conn.session.acked {
+			in.ackAt = in.env.now.Add(in.env.cfg.AckDelay)
 		}
 		return
 	}
 	in.received = seq
-	e, records := in.marks.reconcile(m, seq, e)
+	e, records := in.marks.reconcile(in.env, seq, e)
 	if e == nil || id != "" && in.ids[id] {
 		e, id = nil, "" // already shown under another seq: only advance the cursor
 	}
@@ -107,8 +111,7 @@ func (in *inbox) remember(id string) {
 }
 
 // ephemeralEvent queues what may be lost. The oldest such event goes first.
-func (m *Machine) ephemeralEvent(e Event) {
-	in := &m.inbox
+func (in *inbox) ephemeralEvent(e Event) {
 	if in.droppable >= ephemeralHigh {
 		for i := range in.items {
 			if in.items[i].droppable {
@@ -123,9 +126,8 @@ func (m *Machine) ephemeralEvent(e Event) {
 }
 
 // deliver gives the next event to a waiting Fetch.
-func (m *Machine) deliver() {
-	in := &m.inbox
-	for in.fetching && !m.deliverDecrypted() && len(in.items) > 0 && m.checkFirst() {
+func (in *inbox) deliver() {
+	for in.fetching && !in.deliverDecrypted() && len(in.items) > 0 && in.checkFirst() {
 		it := in.items[0]
 		in.items[0] = item{}
 		in.items = in.items[1:]
@@ -138,50 +140,48 @@ func (m *Machine) deliver() {
 		}
 		in.current = &it
 		if it.event == nil { // a duplicate, or the cipher has it: take it without showing it
-			m.take()
+			in.take()
 			continue
 		}
 		in.fetching = false
-		m.do(Deliver{Event: it.event})
+		in.env.do(Deliver{Event: it.event})
 	}
-	if in.fetching && m.state == stopped {
+	if in.fetching && in.conn.state == stopped {
 		in.fetching = false
-		m.do(Deliver{})
+		in.env.do(Deliver{})
 	}
-	m.resumeIfDrained()
+	in.resumeIfDrained()
 }
 
 // take notes that the event handed over last is taken.
-func (m *Machine) take() {
-	in := &m.inbox
+func (in *inbox) take() {
 	it := in.current
 	in.current = nil
 	switch {
 	case it == nil:
 	case it.decrypted:
-		m.cfg.Cipher.Take()
+		in.env.cfg.Cipher.Take()
 	case it.channel != nil:
-		m.channelTaken(*it)
+		in.channels.taken(*it)
 	case it.pos != 0:
-		m.outbox.settledTaken(m, it.pos)
+		in.outbox.settledTaken(it.pos)
 	case it.seq != 0:
 		in.cursor = it.seq
 		records := []Record{{Key: keyCursor, Value: strconv.AppendUint(nil, it.seq, 10)}}
 		if it.id != "" {
-			records = append(records, m.seenRecord(it.id))
+			records = append(records, in.seenRecord(it.id))
 		}
-		m.write(false, append(records, it.marks...)...)
-		wait := m.cfg.AckDelay
+		in.env.write(false, append(records, it.marks...)...)
+		wait := in.env.cfg.AckDelay
 		if _, ok := it.event.(*clientpb.Receipt); ok {
 			wait *= receiptWaits
 		}
-		m.dueAck(wait)
+		in.dueAck(wait)
 	}
 }
 
 // giveBack makes the event handed over last the next one again.
-func (m *Machine) giveBack() {
-	in := &m.inbox
+func (in *inbox) giveBack() {
 	if it := in.current; it != nil && it.decrypted {
 		in.current = nil
 	} else if it != nil {
@@ -195,12 +195,12 @@ func (m *Machine) giveBack() {
 			in.droppable++
 		}
 	}
-	m.do(Done{})
+	in.env.do(Done{})
 }
 
 // seenRecord writes an id into the slot that its seq gives it; slots wrap.
-func (m *Machine) seenRecord(id string) Record {
-	slot := m.inbox.cursor % seenSlots
+func (in *inbox) seenRecord(id string) Record {
+	slot := in.cursor % seenSlots
 	return Record{Key: fmt.Sprintf("%s%03d", keySeen, slot), Value: []byte(id)}
 }
 
@@ -208,89 +208,85 @@ func (m *Machine) seenRecord(id string) Record {
 // Sent alone, it would wake a phone's radio and sync its store for nothing.
 const receiptWaits = 20
 
-func (m *Machine) dueAck(wait time.Duration) {
-	in := &m.inbox
+func (in *inbox) dueAck(wait time.Duration) {
 	in.taken++
-	at := m.now.Add(wait)
+	at := in.env.now.Add(wait)
 	if in.ackAt.IsZero() || at.Before(in.ackAt) {
 		in.ackAt = at
 	}
 	if in.taken >= ackEvery {
-		in.ackAt = m.now
-		if m.state == online || m.state == leaving {
-			m.ack()
+		in.ackAt = in.env.now
+		if in.conn.state == online || in.conn.state == leaving {
+			in.ack()
 		}
 	}
 }
 
 // ack acknowledges the taken entries, after syncing the cursor.
-func (m *Machine) ack() {
-	m.inbox.ackAt = time.Time{}
-	m.inbox.taken = 0
-	if m.ackable() > m.session.acked {
-		m.write(true)
-		m.sendAck()
+func (in *inbox) ack() {
+	in.ackAt = time.Time{}
+	in.taken = 0
+	if in.ackable() > in.conn.session.acked {
+		in.env.write(true)
+		in.sendAck()
 	}
 }
 
 // ackable is the highest seq that was both taken and delivered by this connection.
-func (m *Machine) ackable() uint64 {
+func (in *inbox) ackable() uint64 {
 	if mutantEarlyAck {
-		return m.session.delivered
+		return in.conn.session.delivered
 	}
-	return min(m.inbox.cursor, m.session.delivered)
+	return min(in.cursor, in.conn.session.delivered)
 }
 
-func (m *Machine) sendAck() {
-	if seq := m.ackable(); seq > m.session.acked {
-		m.session.acked = seq
-		m.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Ack{Ack: &clientpb.Ack{Seq: seq}}}, refAck)
+func (in *inbox) sendAck() {
+	if seq := in.ackable(); seq > in.conn.session.acked {
+		in.conn.session.acked = seq
+		in.conn.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Ack{Ack: &clientpb.Ack{Seq: seq}}}, refAck)
 	}
 }
 
 // pauseIfFull pauses reading while the inbox is full.
-func (m *Machine) pauseIfFull() {
-	in := &m.inbox
-	if m.state < greeting || m.state == stopped || in.held || in.lagging {
+func (in *inbox) pauseIfFull() {
+	if in.conn.state < greeting || in.conn.state == stopped || in.held || in.lagging {
 		return
 	}
 	if in.pending >= InboxHigh || in.bytes >= inboxBytes {
-		in.held, in.heldAt, in.heldWith = true, m.now.Add(holdLimit), in.pending
-		m.do(PauseReads{Conn: m.conn, On: true})
+		in.held, in.heldAt, in.heldWith = true, in.env.now.Add(holdLimit), in.pending
+		in.env.do(PauseReads{Conn: in.conn.id, On: true})
 	}
 }
 
 // resumeIfDrained resumes reading when the application has caught up. If entries
 // were dropped, it reconnects to fetch them again from the cursor.
-func (m *Machine) resumeIfDrained() {
-	in := &m.inbox
+func (in *inbox) resumeIfDrained() {
 	switch {
 	case in.held && in.pending <= InboxHigh/2 && in.bytes <= inboxBytes/2:
 		in.unhold()
-		m.markAlive()
-		m.do(PauseReads{Conn: m.conn, On: false})
+		in.conn.markAlive()
+		in.env.do(PauseReads{Conn: in.conn.id, On: false})
 	case in.lagging && in.pending == 0 && (in.current == nil || in.current.seq == 0):
-		m.do(Hangup{Conn: m.conn, Orderly: true, Reason: "fetching what was dropped"})
-		m.disconnected()
-		m.attempts = 0
-		m.connect()
+		in.env.do(Hangup{Conn: in.conn.id, Orderly: true, Reason: "fetching what was dropped"})
+		in.conn.disconnected()
+		in.conn.attempts = 0
+		in.conn.connect()
 	}
 }
 
 // pauseExpired handles a slow application. Answers to sends must not wait for it, so
 // reading resumes and entries are dropped for now. The pause continues instead if no
 // send is in flight and the application is making progress.
-func (m *Machine) pauseExpired() {
-	in := &m.inbox
-	if in.pending < in.heldWith && m.outbox.inFlight == 0 {
-		in.heldAt, in.heldWith = m.now.Add(holdLimit), in.pending
+func (in *inbox) pauseExpired() {
+	if in.pending < in.heldWith && in.outbox.inFlight == 0 {
+		in.heldAt, in.heldWith = in.env.now.Add(holdLimit), in.pending
 		return
 	}
 	in.unhold()
 	in.lagging = true
-	m.markAlive()
-	m.do(PauseReads{Conn: m.conn, On: false})
-	m.do(Log{Text: "the application is slow; dropping entries, to fetch them again when it catches up"})
+	in.conn.markAlive()
+	in.env.do(PauseReads{Conn: in.conn.id, On: false})
+	in.env.do(Log{Text: "the application is slow; dropping entries, to fetch them again when it catches up"})
 }
 
 func (in *inbox) unhold() { in.held, in.heldAt = false, time.Time{} }
@@ -300,7 +296,7 @@ func (in *inbox) clear() { in.items, in.pending, in.bytes, in.droppable = nil, 0
 
 // rewind resets the cursor, because the server's mailbox no longer matches it.
 // Queued events are still shown, but do not advance the cursor.
-func (in *inbox) rewind(m *Machine) {
+func (in *inbox) rewind() {
 	in.cursor, in.received, in.ackAt = 0, 0, time.Time{}
 	for i := range in.items {
 		in.items[i].seq = 0
@@ -309,12 +305,12 @@ func (in *inbox) rewind(m *Machine) {
 		in.current.seq = 0
 	}
 	in.pending, in.bytes = 0, 0
-	in.marks.drop(m, len(in.marks)) // such a server gives orders again
-	m.write(true, Record{Key: keyCursor, Value: []byte("0")})
+	in.marks.drop(in.env, len(in.marks)) // such a server gives orders again
+	in.env.write(true, Record{Key: keyCursor, Value: []byte("0")})
 }
 
 // forget drops the cursor and the queued entries, for a new device.
-func (in *inbox) forget(m *Machine) {
+func (in *inbox) forget() {
 	kept := in.items[:0]
 	for _, it := range in.items {
 		if it.seq == 0 {
@@ -326,6 +322,6 @@ func (in *inbox) forget(m *Machine) {
 		in.current.seq = 0
 	}
 	in.cursor, in.received, in.ackAt, in.lagging = 0, 0, time.Time{}, false
-	in.marks.drop(m, len(in.marks))
-	m.write(false, Record{Key: keyCursor})
+	in.marks.drop(in.env, len(in.marks))
+	in.env.write(false, Record{Key: keyCursor})
 }

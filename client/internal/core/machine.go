@@ -71,57 +71,33 @@ func (s state) String() string {
 	return [...]string{"backoff", "asking", "dialling", "greeting", "online", "leaving", "stopped"}[s]
 }
 
-// Machine is a client's state. Only its owner's goroutine may use it.
+// Machine is a client's state. Only its owner's goroutine may use it. Its parts point at each
+// other, so it must not be copied.
 type Machine struct {
-	cfg  Config
-	now  time.Time
-	roll float64 // random in [0,1), new at each step
-	out  []Effect
-
-	dirty bool // something was written and not synced
-
-	state state
-	why   StopReason
-	err   error // why it is not online
-	phase Phase // as last reported
-
-	// identity and tokens
-	device   device
-	used     string // the token of this connection
-	asked    AuthMethod
-	refusals int // tokens refused in a row
-	renewAt  time.Time
-	renewing bool // a renewal is under way while online
-
-	// connection
-	conn           uint64
-	retryAt        time.Time
-	deadline       time.Time // greeting, leaving
-	attempts       int
-	alternates     []string
-	endpoints      endpoints
-	awayUntil      time.Time
-	node           string
-	lateHelloUntil time.Time
-	session        session
-	limits         *clientpb.Limits
-
-	outbox outbox
-	inbox  inbox
-	watch  []string
-	reads  reads
-
+	env      env
+	auth     auth
+	conn     connection
+	outbox   outbox
+	inbox    inbox
+	reads    reads
 	channels channels
+
 	cipherAt time.Time // when the cipher wants a Flush
 }
 
 // New builds a machine from what its store holds. It does nothing before Start.
 func New(cfg Config, records []Record) (*Machine, error) {
-	m := &Machine{cfg: cfg, phase: Connecting, state: backoff}
-	m.outbox.byID, m.outbox.lanes = map[string]*entry{}, map[string]*lane{}
-	m.inbox.ids, m.inbox.marks = map[string]bool{}, marks{}
-	m.reads.by = map[string]*read{}
-	m.channels.by = map[string]*subscription{}
+	m := &Machine{}
+	m.env = env{cfg: cfg}
+	m.auth = auth{env: &m.env, conn: &m.conn, inbox: &m.inbox, reads: &m.reads}
+	m.conn = connection{
+		env: &m.env, auth: &m.auth, outbox: &m.outbox, inbox: &m.inbox, reads: &m.reads, channels: &m.channels,
+		phase: Connecting, state: backoff,
+	}
+	m.outbox = outbox{env: &m.env, conn: &m.conn, inbox: &m.inbox, byID: map[string]*entry{}, lanes: map[string]*lane{}}
+	m.inbox = inbox{env: &m.env, conn: &m.conn, outbox: &m.outbox, channels: &m.channels, ids: map[string]bool{}, marks: marks{}}
+	m.reads = reads{env: &m.env, conn: &m.conn, inbox: &m.inbox, channels: &m.channels, by: map[string]*read{}}
+	m.channels = channels{env: &m.env, conn: &m.conn, inbox: &m.inbox, by: map[string]*subscription{}}
 	if err := m.load(records); err != nil {
 		return nil, err
 	}
@@ -130,31 +106,31 @@ func New(cfg Config, records []Record) (*Machine, error) {
 
 // Start begins to connect.
 func (m *Machine) Start(now time.Time, roll float64) []Effect {
-	m.begin(now, roll)
-	m.planRenewal()
-	m.connect()
+	m.env.begin(now, roll)
+	m.auth.planRenewal()
+	m.conn.connect()
 	return m.end()
 }
 
 func (m *Machine) end() []Effect {
 	m.bindCipher()
-	if m.state != stopped {
-		m.pump()
+	if m.conn.state != stopped {
+		m.outbox.pump()
 	}
-	m.deliver()
-	for m.flushCipher() && m.state != stopped {
-		m.pump()
+	m.inbox.deliver()
+	for m.flushCipher() && m.conn.state != stopped {
+		m.outbox.pump()
 	}
 	if m.inbox.fetching { // the flush may have released a message
-		m.deliverDecrypted()
+		m.inbox.deliverDecrypted()
 	}
-	return m.out
+	return m.env.out
 }
 
 // Step takes one input at a time. roll is random in [0,1).
 func (m *Machine) Step(now time.Time, roll float64, in Input) []Effect {
-	m.begin(now, roll)
-	if m.state == stopped {
+	m.env.begin(now, roll)
+	if m.conn.state == stopped {
 		m.afterStop(in)
 		return m.end()
 	}
@@ -162,40 +138,40 @@ func (m *Machine) Step(now time.Time, roll float64, in Input) []Effect {
 	case Tick:
 		m.tick()
 	case Queue:
-		m.queue(in)
+		m.outbox.queue(in)
 	case Abandon:
-		m.abandon(in.Call)
+		m.outbox.abandon(in.Call)
 	case Fetch:
-		m.take()
+		m.inbox.take()
 		m.inbox.fetching = true
 	case Unfetch:
 		m.inbox.fetching = false
 	case Take:
-		m.take()
-		m.do(Done{})
+		m.inbox.take()
+		m.env.do(Done{})
 	case Return:
-		m.giveBack()
+		m.inbox.giveBack()
 	case Read:
-		m.read(in)
+		m.reads.read(in)
 	case Typing:
-		m.ephemeral(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Typing{Typing: &clientpb.Typing{Conversation: in.Conversation, On: in.On}}}, refTyping)
+		m.conn.ephemeral(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Typing{Typing: &clientpb.Typing{Conversation: in.Conversation, On: in.On}}}, refTyping)
 	case Signal:
-		m.ephemeral(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_SignalTo{SignalTo: &clientpb.SignalTo{To: in.To, Bytes: in.Bytes, Wake: in.Wake}}}, refSignal)
+		m.conn.ephemeral(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_SignalTo{SignalTo: &clientpb.SignalTo{To: in.To, Bytes: in.Bytes, Wake: in.Wake}}}, refSignal)
 	case Watch:
-		m.watch = in.Users
-		m.sendWatch()
-		m.do(Done{})
+		m.conn.watch = in.Users
+		m.conn.sendWatch()
+		m.env.do(Done{})
 	case Subscribe:
-		m.subscribe(in)
+		m.channels.subscribe(in)
 	case Unsubscribe:
-		m.unsubscribe(in.Group)
+		m.channels.unsubscribe(in.Group)
 	case Wake:
-		m.wake()
+		m.conn.wake()
 	case Resume:
 		m.outbox.resumeLanes()
 		m.flushCipher()
-		m.write(true)
-		m.do(Done{})
+		m.env.write(true)
+		m.env.do(Done{})
 	default:
 		m.network(in)
 	}
@@ -206,31 +182,31 @@ func (m *Machine) Step(now time.Time, roll float64, in Input) []Effect {
 func (m *Machine) network(in Input) {
 	switch in := in.(type) {
 	case Token:
-		m.token(in)
+		m.auth.token(in)
 	case NoToken:
-		m.noToken(in)
+		m.auth.noToken(in)
 	case Nodes:
-		m.nodes(in.Endpoints)
+		m.conn.nodes(in.Endpoints)
 	case Dialled:
-		if in.Conn == m.conn && m.state == dialling {
-			m.hello()
+		if in.Conn == m.conn.id && m.conn.state == dialling {
+			m.conn.hello()
 		}
 	case Frames:
-		if in.Conn == m.conn && m.state >= greeting {
+		if in.Conn == m.conn.id && m.conn.state >= greeting {
 			m.frames(in.Frames)
 		}
 	case Pinged:
-		if in.Conn == m.conn {
-			m.markAlive()
+		if in.Conn == m.conn.id {
+			m.conn.markAlive()
 		}
 	case Lost:
-		if in.Conn == m.conn && m.state >= dialling {
-			m.lost(in.Code, in.Err)
+		if in.Conn == m.conn.id && m.conn.state >= dialling {
+			m.conn.lost(in.Code, in.Err)
 		}
 	case Close:
 		m.close()
 	case Broken:
-		m.stop(StoreBroken, in.Err)
+		m.conn.stop(StoreBroken, in.Err)
 	}
 }
 
@@ -238,21 +214,21 @@ func (m *Machine) network(in Input) {
 func (m *Machine) afterStop(in Input) {
 	switch in := in.(type) {
 	case Queue:
-		m.do(Queued{Err: ErrStopped})
+		m.env.do(Queued{Err: ErrStopped})
 	case Fetch:
-		m.take()
+		m.inbox.take()
 		m.inbox.fetching = true
 	case Unfetch:
 		m.inbox.fetching = false
 	case Take:
-		m.take()
-		m.do(Done{})
+		m.inbox.take()
+		m.env.do(Done{})
 	case Return:
-		m.giveBack()
+		m.inbox.giveBack()
 	case Read, Typing, Signal, Watch, Subscribe, Unsubscribe, Resume:
-		m.do(Done{Err: ErrStopped})
+		m.env.do(Done{Err: ErrStopped})
 	case Close:
-		m.do(Write{Sync: true})
+		m.env.do(Write{Sync: true})
 	default:
 		_ = in
 	}
@@ -266,46 +242,46 @@ func (m *Machine) Next() time.Time {
 			next = t
 		}
 	}
-	if m.state != stopped {
+	if m.conn.state != stopped {
 		sooner(m.cipherAt)
 	}
-	switch m.state {
+	switch m.conn.state {
 	case backoff:
-		sooner(m.retryAt)
+		sooner(m.conn.retryAt)
 	case greeting, dialling:
-		sooner(m.deadline)
+		sooner(m.conn.deadline)
 	case online, leaving:
-		if m.state == leaving {
-			sooner(m.deadline)
+		if m.conn.state == leaving {
+			sooner(m.conn.deadline)
 		}
-		sooner(m.silenceDeadline())
-		sooner(m.renewAt)
+		sooner(m.conn.silenceDeadline())
+		sooner(m.auth.renewAt)
 		sooner(m.inbox.ackAt)
 		sooner(m.inbox.heldAt)
-		sooner(m.session.watchAt)
+		sooner(m.conn.session.watchAt)
 		sooner(m.channels.askAt)
-		if m.state == online {
+		if m.conn.state == online {
 			sooner(m.reads.next())
 		}
-		sooner(m.sendable())
+		sooner(m.outbox.sendable())
 	}
 	return next
 }
 
 // tick runs the timers that are due.
 func (m *Machine) tick() {
-	switch m.state {
+	switch m.conn.state {
 	case backoff:
-		if !m.now.Before(m.retryAt) {
-			m.connect()
+		if !m.env.now.Before(m.conn.retryAt) {
+			m.conn.connect()
 		}
 	case dialling, greeting:
-		if !m.now.Before(m.deadline) {
-			m.drop("no welcome in time")
+		if !m.env.now.Before(m.conn.deadline) {
+			m.conn.drop("no welcome in time")
 		}
 	case leaving:
-		if !m.now.Before(m.deadline) {
-			m.drop("the server sent goAway but did not close the connection")
+		if !m.env.now.Before(m.conn.deadline) {
+			m.conn.drop("the server sent goAway but did not close the connection")
 			return
 		}
 		m.tickOnline()
@@ -315,38 +291,38 @@ func (m *Machine) tick() {
 }
 
 func (m *Machine) tickOnline() {
-	if due(m.now, m.silenceDeadline()) {
-		m.onSilence()
-		if m.state < online {
+	if due(m.env.now, m.conn.silenceDeadline()) {
+		m.conn.onSilence()
+		if m.conn.state < online {
 			return
 		}
 	}
-	if due(m.now, m.inbox.heldAt) {
-		m.pauseExpired()
+	if due(m.env.now, m.inbox.heldAt) {
+		m.inbox.pauseExpired()
 	}
-	if due(m.now, m.renewAt) {
-		m.renew()
+	if due(m.env.now, m.auth.renewAt) {
+		m.auth.renew()
 	}
-	if due(m.now, m.inbox.ackAt) {
-		m.ack()
+	if due(m.env.now, m.inbox.ackAt) {
+		m.inbox.ack()
 	}
-	if due(m.now, m.session.watchAt) {
-		m.sendWatch()
+	if due(m.env.now, m.conn.session.watchAt) {
+		m.conn.sendWatch()
 	}
-	if due(m.now, m.channels.askAt) {
-		m.askChannels()
+	if due(m.env.now, m.channels.askAt) {
+		m.channels.ask()
 	}
-	m.keepReads()
+	m.reads.keep()
 }
 
 func due(now, at time.Time) bool { return !at.IsZero() && !now.Before(at) }
 
 // close syncs the cursor and acknowledges it.
 func (m *Machine) close() {
-	m.do(Write{Sync: true})
-	if m.state == online || m.state == leaving {
-		m.sendAck()
+	m.env.do(Write{Sync: true})
+	if m.conn.state == online || m.conn.state == leaving {
+		m.inbox.sendAck()
 	}
-	m.stop(Closed, nil)
+	m.conn.stop(Closed, nil)
 	m.inbox.clear()
 }

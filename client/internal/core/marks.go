@@ -35,15 +35,15 @@ type marks map[string]*mark
 
 // reconcile compares an entry with the earlier ones. It returns the event, or nil for a repeat,
 // and the records to write with the cursor.
-func (ms marks) reconcile(m *Machine, seq uint64, e Event) (Event, []Record) {
+func (ms marks) reconcile(en *env, seq uint64, e Event) (Event, []Record) {
 	switch e := e.(type) {
 	case *clientpb.Deliver:
-		return ms.groupEntry(m, seq, e, e.GetConversation().GetGroup(), e.GetOrder(), e.GetTime())
+		return ms.groupEntry(en, seq, e, e.GetConversation().GetGroup(), e.GetOrder(), e.GetTime())
 	case *clientpb.GroupEvent:
-		return ms.groupEntry(m, seq, e, e.GetGroup(), e.GetOrder(), e.GetTime())
+		return ms.groupEntry(en, seq, e, e.GetGroup(), e.GetOrder(), e.GetTime())
 	case *clientpb.Receipt:
 		if c := e.GetConversation(); e.GetBy() == cmp.Or(c.GetGroup(), c.GetUser()) && max(e.GetDeliveredUpTo(), e.GetReadUpTo()) > 0 {
-			return e, ms.change(m, e.GetBy(), seq, func(k *mark) { k.merge(e) })
+			return e, ms.change(en, e.GetBy(), seq, func(k *mark) { k.merge(e) })
 		}
 	}
 	return e, nil
@@ -51,7 +51,7 @@ func (ms marks) reconcile(m *Machine, seq uint64, e Event) (Event, []Record) {
 
 // groupEntry hides the entries that a restored server delivers again, which can be more than the
 // remembered ids. Each era has its own mark, because a newer backup may be restored after an older one.
-func (ms marks) groupEntry(m *Machine, seq uint64, e Event, group string, order, time uint64) (Event, []Record) {
+func (ms marks) groupEntry(en *env, seq uint64, e Event, group string, order, time uint64) (Event, []Record) {
 	if group == "" || order == 0 {
 		return e, nil
 	}
@@ -59,7 +59,7 @@ func (ms marks) groupEntry(m *Machine, seq uint64, e Event, group string, order,
 	if k := ms[name]; k != nil && seq >= restoredSeq && time <= k.Time {
 		return nil, nil
 	}
-	return e, ms.change(m, name, seq, func(k *mark) { k.Time = time })
+	return e, ms.change(en, name, seq, func(k *mark) { k.Time = time })
 }
 
 // merge adds a receipt to the mark, and rewrites it to agree: the first receipt that covers an order decides.
@@ -84,10 +84,10 @@ func (k *mark) merge(r *clientpb.Receipt) {
 	}
 }
 
-func (ms marks) change(m *Machine, name string, seq uint64, change func(*mark)) []Record {
+func (ms marks) change(en *env, name string, seq uint64, change func(*mark)) []Record {
 	if ms[name] == nil {
 		if len(ms) >= marksKept {
-			ms.drop(m, len(ms)/2)
+			ms.drop(en, len(ms)/2)
 		}
 		ms[name] = &mark{}
 	}
@@ -98,9 +98,9 @@ func (ms marks) change(m *Machine, name string, seq uint64, change func(*mark)) 
 }
 
 // drop deletes the n marks that were changed least recently.
-func (ms marks) drop(m *Machine, n int) {
+func (ms marks) drop(en *env, n int) {
 	for _, name := range slices.SortedFunc(maps.Keys(ms), func(a, b string) int { return cmp.Compare(ms[a].Seq, ms[b].Seq) })[:n] {
 		delete(ms, name)
-		m.write(false, Record{Key: keyMark + name})
+		en.write(false, Record{Key: keyMark + name})
 	}
 }

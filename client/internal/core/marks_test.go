@@ -9,9 +9,9 @@ import (
 
 // Marks stay within their limits, and a merged range errs towards undelivered.
 func TestMarksAreBounded(t *testing.T) {
-	m, ms := &Machine{}, marks{}
+	en, ms := &env{}, marks{}
 	for seq := range uint64(marksKept + 1) {
-		ms.change(m, fmt.Sprint(seq), seq, func(*mark) {})
+		ms.change(en, fmt.Sprint(seq), seq, func(*mark) {})
 	}
 	if len(ms) > marksKept || ms["0"] != nil || ms[fmt.Sprint(marksKept-1)] == nil {
 		t.Errorf("%d marks are left", len(ms))
@@ -27,13 +27,13 @@ func TestMarksAreBounded(t *testing.T) {
 
 // A group's entries of one era do not hide those of an earlier one, which a newer backup can bring.
 func TestMarksOfEras(t *testing.T) {
-	m, ms := &Machine{}, marks{}
+	en, ms := &env{}, marks{}
 	for i, c := range []struct {
 		order uint64
 		shown bool
 	}{{5, true}, {restoredSeq + 1, true}, {5, false}, {6, true}, {restoredSeq + 1, false}} {
 		entry := &clientpb.GroupEvent{Group: "g_1", Order: c.order, Time: c.order}
-		if e, _ := ms.reconcile(m, restoredSeq+uint64(i), entry); (e != nil) != c.shown {
+		if e, _ := ms.reconcile(en, restoredSeq+uint64(i), entry); (e != nil) != c.shown {
 			t.Errorf("entry %d, order %d: got %v", i, c.order, e)
 		}
 	}

@@ -43,6 +43,10 @@ type lane struct {
 
 // outbox is every message without a result, or with one that was not taken.
 type outbox struct {
+	env   *env
+	conn  *connection
+	inbox *inbox
+
 	next      uint64
 	byID      map[string]*entry
 	settled   map[uint64]string // pos -> id
@@ -51,7 +55,6 @@ type outbox struct {
 	waiting   []*lane // those that are held
 	undecided int     // without those of the cipher
 	own       int     // those of the cipher
-	unsynced  int     // results that were written and not synced
 	inFlight  int
 }
 
@@ -63,35 +66,34 @@ func laneKey(c *clientpb.Conversation) string {
 }
 
 // queue puts a message into the outbox, and on disk first.
-func (m *Machine) queue(in Queue) {
-	o := &m.outbox
+func (o *outbox) queue(in Queue) {
 	switch {
 	case o.byID[in.Send.GetId()] != nil:
-		m.do(Queued{ID: in.Send.GetId(), Err: ErrDuplicate})
+		o.env.do(Queued{ID: in.Send.GetId(), Err: ErrDuplicate})
 		return
-	case o.undecided >= m.cfg.QueueLimit:
-		m.do(Queued{ID: in.Send.GetId(), Err: ErrFull})
+	case o.undecided >= o.env.cfg.QueueLimit:
+		o.env.do(Queued{ID: in.Send.GetId(), Err: ErrFull})
 		return
-	case len(o.byID)-o.own >= 2*m.cfg.QueueLimit:
-		m.do(Queued{ID: in.Send.GetId(), Err: ErrUnread})
+	case len(o.byID)-o.own >= 2*o.env.cfg.QueueLimit:
+		o.env.do(Queued{ID: in.Send.GetId(), Err: ErrUnread})
 		return
 	}
-	if e := m.tooLarge(in.Send); e != nil { // better now than later
-		m.do(Queued{ID: in.Send.GetId(), Err: &Refusal{Answer: e}})
+	if e := o.tooLarge(in.Send); e != nil { // better now than later
+		o.env.do(Queued{ID: in.Send.GetId(), Err: &Refusal{Answer: e}})
 		return
 	}
 	o.next++
 	e := &entry{pos: o.next, send: in.Send, size: proto.Size(in.Send), call: in.Call}
 	value, err := pendingValue(in.Send, nil)
 	if err != nil {
-		m.do(Queued{ID: in.Send.GetId(), Err: err})
+		o.env.do(Queued{ID: in.Send.GetId(), Err: err})
 		return
 	}
-	m.write(true, Record{Key: outKey(e.pos), Value: value})
+	o.env.write(true, Record{Key: outKey(e.pos), Value: value})
 	o.add(e)
-	m.do(Queued{ID: in.Send.GetId()})
-	if m.state == online {
-		m.ack() // piggybacked: the message's sync covers the cursor too
+	o.env.do(Queued{ID: in.Send.GetId()})
+	if o.conn.state == online {
+		o.inbox.ack() // piggybacked: the message's sync covers the cursor too
 	}
 }
 
@@ -123,12 +125,12 @@ func (o *outbox) enqueue(l *lane) {
 // tooLarge checks a message against the server's limits. Before the first welcome
 // they are unknown and everything passes, so transmit checks again. A message above
 // limits.message would end every connection that it is sent on.
-func (m *Machine) tooLarge(s *clientpb.Send) *clientpb.Error {
+func (o *outbox) tooLarge(s *clientpb.Send) *clientpb.Error {
 	var parts int
 	for _, p := range s.GetPayloads() {
 		parts += len(p.GetPayload())
 	}
-	payload, all, message := int(m.limits.GetPayload()), int(m.limits.GetDevicePayloads()), int(m.limits.GetMessage())
+	payload, all, message := int(o.conn.limits.GetPayload()), int(o.conn.limits.GetDevicePayloads()), int(o.conn.limits.GetMessage())
 	var text string
 	switch {
 	case payload > 0 && len(s.GetPayload()) > payload:
@@ -151,23 +153,22 @@ func jsonSize(s *clientpb.Send, parts int) int {
 }
 
 // pump sends what may be sent: one message of each lane in turn.
-func (m *Machine) pump() {
-	o := &m.outbox
-	if m.state != online {
+func (o *outbox) pump() {
+	if o.conn.state != online {
 		return
 	}
-	m.refill()
-	o.resume(m.now)
-	for len(o.runnable) > 0 && m.state == online {
-		if lim := int(m.limits.GetInFlight()); lim > 0 && o.inFlight >= lim || m.session.bucket < 1 {
+	o.refill()
+	o.resume(o.env.now)
+	for len(o.runnable) > 0 && o.conn.state == online {
+		if lim := int(o.conn.limits.GetInFlight()); lim > 0 && o.inFlight >= lim || o.conn.session.bucket < 1 {
 			return
 		}
 		l := o.runnable[0]
 		o.runnable = o.runnable[1:]
 		l.queued = false
-		switch e := m.first(l); {
+		switch e := o.first(l); {
 		case e != nil:
-			m.transmit(l, e)
+			o.transmit(l, e)
 			o.enqueue(l)
 		case len(l.list) == 0:
 			delete(o.lanes, l.key)
@@ -192,9 +193,9 @@ func (o *outbox) resume(now time.Time) {
 }
 
 // first is the message of a lane that goes out now, if one does.
-func (m *Machine) first(l *lane) *entry {
+func (o *outbox) first(l *lane) *entry {
 	lim := window
-	if theirs := int(m.limits.GetInFlightPerConversation()); theirs > 0 {
+	if theirs := int(o.conn.limits.GetInFlightPerConversation()); theirs > 0 {
 		lim = min(lim, theirs)
 	}
 	if l.alone {
@@ -209,17 +210,17 @@ func (m *Machine) first(l *lane) *entry {
 // transmit sends a message. The server remembers 64 ids per device and conversation,
 // so no more may ever be resent. That includes the messages in flight, and those
 // whose result a power cut would erase here.
-func (m *Machine) transmit(l *lane, e *entry) {
-	wire, refusal := e.send, m.tooLarge(e.send)
-	if m.cfg.Cipher != nil && refusal == nil {
-		if wire, refusal = m.cfg.Cipher.Seal(e.send); wire != nil {
-			refusal = m.tooLarge(wire)
+func (o *outbox) transmit(l *lane, e *entry) {
+	wire, refusal := e.send, o.tooLarge(e.send)
+	if o.env.cfg.Cipher != nil && refusal == nil {
+		if wire, refusal = o.env.cfg.Cipher.Seal(e.send); wire != nil {
+			refusal = o.tooLarge(wire)
 		}
 	}
 	if refusal != nil {
-		m.settle(e, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Error{Error: refusal}})
+		o.settle(e, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Error{Error: refusal}})
 		if e.blocks {
-			m.drop("a message that the server waits for cannot be sent again")
+			o.conn.drop("a message that the server waits for cannot be sent again")
 		}
 		return
 	}
@@ -229,41 +230,41 @@ func (m *Machine) transmit(l *lane, e *entry) {
 	if wire != e.send {
 		e.encrypted = wire.GetKind() != e.send.GetKind() || !bytes.Equal(wire.GetPayload(), e.send.GetPayload())
 		l.alone = len(wire.GetPayloads()) > 0
-		m.do(Write{Sync: true}) // the step's flush stores the used keys, before the frame leaves
+		o.env.do(Write{Sync: true}) // the step's flush stores the used keys, before the frame leaves
 	}
 	e.inFlight, e.tried, e.blocks = true, true, false
 	l.inFlight++
-	m.outbox.inFlight++
-	m.session.bucket--
-	m.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Send{Send: wire}}, refSend)
+	o.inFlight++
+	o.conn.session.bucket--
+	o.conn.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Send{Send: wire}}, refSend)
 }
 
 // refill refills the token bucket that keeps this client below the server's rate.
-func (m *Machine) refill() {
-	s := &m.session
-	r := m.limits.GetSends()
+func (o *outbox) refill() {
+	s := &o.conn.session
+	r := o.conn.limits.GetSends()
 	if r.GetPerSecond() <= 0 {
 		s.bucket = 1 << 20
 		return
 	}
-	s.bucket = min(float64(r.GetBurst()), s.bucket+r.GetPerSecond()*m.now.Sub(s.filled).Seconds())
-	s.filled = m.now
+	s.bucket = min(float64(r.GetBurst()), s.bucket+r.GetPerSecond()*o.env.now.Sub(s.filled).Seconds())
+	s.filled = o.env.now
 }
 
 // sendable is when a lane that waits may go on.
-func (m *Machine) sendable() time.Time {
+func (o *outbox) sendable() time.Time {
 	var next time.Time
-	if m.state != online {
+	if o.conn.state != online {
 		return next
 	}
-	for _, l := range m.outbox.waiting {
+	for _, l := range o.waiting {
 		if l.held && l.inFlight == 0 && (next.IsZero() || l.resume.Before(next)) {
 			next = l.resume
 		}
 	}
-	if len(m.outbox.runnable) > 0 && m.session.bucket < 1 {
-		rate := m.limits.GetSends().GetPerSecond()
-		at := m.now.Add(time.Duration((1-m.session.bucket)/rate*float64(time.Second)) + time.Millisecond)
+	if len(o.runnable) > 0 && o.conn.session.bucket < 1 {
+		rate := o.conn.limits.GetSends().GetPerSecond()
+		at := o.env.now.Add(time.Duration((1-o.conn.session.bucket)/rate*float64(time.Second)) + time.Millisecond)
 		if next.IsZero() || at.Before(next) {
 			next = at
 		}
@@ -298,64 +299,63 @@ func (o *outbox) unanswered() {
 	o.inFlight, o.waiting = 0, nil
 }
 
-func (m *Machine) sent(s *clientpb.Sent) {
-	e := m.outbox.byID[s.GetId()]
+func (o *outbox) sent(s *clientpb.Sent) {
+	e := o.byID[s.GetId()]
 	if e == nil || e.settled {
 		return
 	}
-	m.settle(e, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Sent{Sent: s}})
+	o.settle(e, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Sent{Sent: s}})
 }
 
 // sendRefused settles a permanently refused message. After a temporary refusal it
 // holds the lane until all answers are in and a delay has passed.
-func (m *Machine) sendRefused(x *clientpb.Error) {
-	e := m.outbox.byID[x.GetId()]
+func (o *outbox) sendRefused(x *clientpb.Error) {
+	e := o.byID[x.GetId()]
 	if e == nil || e.settled {
 		return
 	}
-	if m.mismatched(e, x) {
+	if o.mismatched(e, x) {
 		return
 	}
 	if !x.GetRetryable() {
-		m.settle(e, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Error{Error: x}})
+		o.settle(e, &clientpb.ServerFrame{Body: &clientpb.ServerFrame_Error{Error: x}})
 		return
 	}
-	l := m.outbox.lanes[laneKey(e.send.GetTo())]
+	l := o.lanes[laneKey(e.send.GetTo())]
 	if !e.inFlight {
 		return
 	}
 	e.inFlight = false
 	l.inFlight--
-	m.outbox.inFlight--
-	m.outbox.enqueue(l)
+	o.inFlight--
+	o.enqueue(l)
 	if x.GetReason() == "out_of_order" && l.held {
 		return // it follows from the one before
 	}
 	if !l.held {
 		l.held, e.blocks = true, true
-		m.outbox.waiting = append(m.outbox.waiting, l)
+		o.waiting = append(o.waiting, l)
 	}
-	if m.membersChanged(e, x) {
+	if o.membersChanged(e, x) {
 		return
 	}
 	wait := time.Duration(x.GetRetryAfterMs()) * time.Millisecond
 	if wait == 0 || x.GetCode() != "rate_limited" {
-		bound := min(m.cfg.MaxBackoff, m.cfg.Backoff<<min(l.tries, 20))
-		wait = max(wait, time.Duration(float64(bound)*(0.5+0.5*m.roll)))
+		bound := min(o.env.cfg.MaxBackoff, o.env.cfg.Backoff<<min(l.tries, 20))
+		wait = max(wait, time.Duration(float64(bound)*(0.5+0.5*o.env.roll)))
 		l.tries++
 	}
-	if at := m.now.Add(wait); at.After(l.resume) {
+	if at := o.env.now.Add(wait); at.After(l.resume) {
 		l.resume = at
 	}
 	if e.own {
 		return
 	}
-	m.ephemeralEvent(&Delay{ID: x.GetId(), To: e.send.GetTo(), Refusal: x, Until: l.resume})
+	o.inbox.ephemeralEvent(&Delay{ID: x.GetId(), To: e.send.GetTo(), Refusal: x, Until: l.resume})
 }
 
 // settle takes a message out of its lane, with its result.
-func (m *Machine) settle(e *entry, result *clientpb.ServerFrame) {
-	o := &m.outbox
+func (o *outbox) settle(e *entry, result *clientpb.ServerFrame) {
 	l := o.lanes[laneKey(e.send.GetTo())]
 	for i, other := range l.list {
 		if other == e {
@@ -377,27 +377,27 @@ func (m *Machine) settle(e *entry, result *clientpb.ServerFrame) {
 		l.tries = 0
 	}
 	o.enqueue(l)
-	m.report(e, result)
+	o.report(e, result)
 }
 
 // report gives the result to the waiting caller, or stores it until its event is
 // taken.
-func (m *Machine) report(e *entry, frame *clientpb.ServerFrame) {
-	m.outbox.unsynced++
-	sync := m.outbox.unsynced >= window && !mutantNoWindow
+func (o *outbox) report(e *entry, frame *clientpb.ServerFrame) {
+	o.env.unsynced++
+	sync := o.env.unsynced >= window && !mutantNoWindow
 	result := Result{ID: e.send.GetId(), To: e.send.GetTo(), Sent: frame.GetSent(), Refusal: frame.GetError(), Encrypted: e.encrypted}
-	if m.cfg.Cipher != nil {
-		m.cfg.Cipher.Settle(e.send, result)
+	if o.env.cfg.Cipher != nil {
+		o.env.cfg.Cipher.Settle(e.send, result)
 	}
 	if e.own {
-		delete(m.outbox.byID, result.ID)
-		m.write(sync, Record{Key: outKey(e.pos)})
+		delete(o.byID, result.ID)
+		o.env.write(sync, Record{Key: outKey(e.pos)})
 		return
 	}
 	if e.call != 0 {
-		delete(m.outbox.byID, result.ID)
-		m.write(sync, Record{Key: outKey(e.pos)})
-		m.do(Answer{Call: e.call, Result: result})
+		delete(o.byID, result.ID)
+		o.env.write(sync, Record{Key: outKey(e.pos)})
+		o.env.do(Answer{Call: e.call, Result: result})
 		return
 	}
 	bare := &clientpb.Send{Id: result.ID, To: result.To}
@@ -406,42 +406,42 @@ func (m *Machine) report(e *entry, frame *clientpb.ServerFrame) {
 	}
 	e.send, e.settled = bare, true
 	if value, err := pendingValue(bare, frame); err == nil {
-		m.write(sync, Record{Key: outKey(e.pos), Value: value})
+		o.env.write(sync, Record{Key: outKey(e.pos), Value: value})
 	}
-	m.settledEvent(e, result)
+	o.settledEvent(e, result)
 }
 
-func (m *Machine) settledEvent(e *entry, result Result) {
-	m.outbox.byID[result.ID] = e
-	if m.outbox.settled == nil {
-		m.outbox.settled = map[uint64]string{}
+func (o *outbox) settledEvent(e *entry, result Result) {
+	o.byID[result.ID] = e
+	if o.settled == nil {
+		o.settled = map[uint64]string{}
 	}
-	m.outbox.settled[e.pos] = result.ID
-	m.inbox.items = append(m.inbox.items, item{event: &result, pos: e.pos})
+	o.settled[e.pos] = result.ID
+	o.inbox.items = append(o.inbox.items, item{event: &result, pos: e.pos})
 }
 
 // settledTaken deletes a message whose result the application has taken.
-func (o *outbox) settledTaken(m *Machine, pos uint64) {
+func (o *outbox) settledTaken(pos uint64) {
 	delete(o.byID, o.settled[pos])
 	delete(o.settled, pos)
-	m.write(false, Record{Key: outKey(pos)})
+	o.env.write(false, Record{Key: outKey(pos)})
 }
 
 // abandon turns a caller's pending result into an event.
-func (m *Machine) abandon(call uint64) {
-	for _, e := range m.outbox.byID {
+func (o *outbox) abandon(call uint64) {
+	for _, e := range o.byID {
 		if e.call == call {
 			e.call = 0
 		}
 	}
-	m.do(Done{})
+	o.env.do(Done{})
 }
 
 // release answers all waiting callers when the machine stops.
-func (m *Machine) release(err error) {
-	for id, e := range m.outbox.byID {
+func (o *outbox) release(err error) {
+	for id, e := range o.byID {
 		if e.call != 0 {
-			m.do(Answer{Call: e.call, Result: Result{ID: id, To: e.send.GetTo(), Err: err}})
+			o.env.do(Answer{Call: e.call, Result: Result{ID: id, To: e.send.GetTo(), Err: err}})
 			e.call = 0
 		}
 	}

@@ -313,7 +313,7 @@ func (s *sim) run(steps int) {
 			s.cut()
 		case k < 85:
 			s.die(s.rng.IntN(2) == 0)
-		case k < 86 && s.m.state != stopped:
+		case k < 86 && s.m.conn.state != stopped:
 			s.step(Close{})
 			s.die(false)
 		case k < 88:
@@ -358,7 +358,7 @@ func (s *sim) missing() string {
 }
 
 func (s *sim) queue() {
-	if s.m.state == stopped || s.m.outbox.undecided > 150 {
+	if s.m.conn.state == stopped || s.m.outbox.undecided > 150 {
 		return
 	}
 	for range 1 + s.rng.IntN(6) {
@@ -416,7 +416,7 @@ func (s *sim) tick() {
 
 // cut cuts the newest connection. Frames on their way to the server may still arrive.
 func (s *sim) cut() {
-	c := s.conns[s.m.conn]
+	c := s.conns[s.m.conn.id]
 	if c == nil || c.lost {
 		return
 	}
@@ -431,7 +431,7 @@ func (s *sim) cut() {
 
 // network delivers something on the newest connection, or a late frame from an older one.
 func (s *sim) network(old bool) {
-	c := s.conns[s.m.conn]
+	c := s.conns[s.m.conn.id]
 	if old {
 		c = s.all[s.rng.IntN(len(s.all))]
 	}

@@ -21,86 +21,91 @@ type read struct {
 
 // reads are the marks that the server may not have received.
 type reads struct {
+	env      *env
+	conn     *connection
+	inbox    *inbox
+	channels *channels
+
 	by map[string]*read
 }
 
-func (m *Machine) read(in Read) {
-	m.do(Done{})
-	if m.channels.by[in.Conversation.GetGroup()] != nil {
+func (rs *reads) read(in Read) {
+	rs.env.do(Done{})
+	if rs.channels.by[in.Conversation.GetGroup()] != nil {
 		return // a channel has no read marks
 	}
-	if m.cfg.Cipher != nil {
-		if in.Order = m.cfg.Cipher.ReadLimit(in.Conversation, in.Order); in.Order == 0 {
+	if rs.env.cfg.Cipher != nil {
+		if in.Order = rs.env.cfg.Cipher.ReadLimit(in.Conversation, in.Order); in.Order == 0 {
 			return
 		}
 	}
 	key := laneKey(in.Conversation)
-	r := m.reads.by[key]
+	r := rs.by[key]
 	if r == nil {
-		if len(m.reads.by) >= readsKept {
-			m.reads.dropOne(m)
+		if len(rs.by) >= readsKept {
+			rs.dropOne()
 		}
 		r = &read{}
-		m.reads.by[key] = r
+		rs.by[key] = r
 	}
 	if in.Order <= r.order {
 		return
 	}
 	*r = read{order: in.Order}
-	m.write(false, Record{Key: keyRead + key, Value: strconv.AppendUint(nil, in.Order, 10)})
-	m.keepReads()
+	rs.env.write(false, Record{Key: keyRead + key, Value: strconv.AppendUint(nil, in.Order, 10)})
+	rs.keep()
 }
 
 // dropOne evicts one mark. The next Read in that conversation replaces it.
-func (rs *reads) dropOne(m *Machine) {
+func (rs *reads) dropOne() {
 	for key := range rs.by {
-		rs.delete(m, key)
+		rs.delete(key)
 		return
 	}
 }
 
-func (rs *reads) delete(m *Machine, key string) {
+func (rs *reads) delete(key string) {
 	delete(rs.by, key)
-	m.write(false, Record{Key: keyRead + key})
+	rs.env.write(false, Record{Key: keyRead + key})
 }
 
-// keepReads sends the pending marks and deletes those sent long enough ago. It waits
+// keep sends the pending marks and deletes those sent long enough ago. It waits
 // for drained, because until then the server may not have delivered the marked
 // messages to this connection.
-func (m *Machine) keepReads() {
-	if m.state != online || !m.session.drained {
+func (rs *reads) keep() {
+	if rs.conn.state != online || !rs.conn.session.drained {
 		return
 	}
-	for _, key := range slices.Sorted(maps.Keys(m.reads.by)) {
-		r := m.reads.by[key]
+	for _, key := range slices.Sorted(maps.Keys(rs.by)) {
+		r := rs.by[key]
 		switch {
-		case due(m.now, r.again), r.sentAt.IsZero() && r.again.IsZero():
-			r.sentAt, r.again = m.now, time.Time{}
+		case due(rs.env.now, r.again), r.sentAt.IsZero() && r.again.IsZero():
+			r.sentAt, r.again = rs.env.now, time.Time{}
 			kind, id, _ := strings.Cut(key, ":")
 			conv := &clientpb.Conversation{Peer: &clientpb.Conversation_User{User: id}}
 			if kind == "g" {
 				conv.Peer = &clientpb.Conversation_Group{Group: id}
 			}
-			r.ref = m.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Read{Read: &clientpb.Read{Conversation: conv, Order: r.order}}}, refRead)
-		case !r.sentAt.IsZero() && due(m.now, r.sentAt.Add(readKept)):
-			m.reads.delete(m, key)
+			r.ref = rs.conn.sendFrame(&clientpb.ClientFrame{Body: &clientpb.ClientFrame_Read{Read: &clientpb.Read{Conversation: conv, Order: r.order}}}, refRead)
+		case !r.sentAt.IsZero() && due(rs.env.now, r.sentAt.Add(readKept)):
+			rs.delete(key)
 		}
 	}
 }
 
-func (m *Machine) readRefused(ref uint32, e *clientpb.Error) {
-	for key, r := range m.reads.by {
+func (rs *reads) refused(ref uint32, e *clientpb.Error) {
+	for key, r := range rs.by {
 		if r.ref != ref {
 			continue
 		}
 		if e.GetRetryable() {
 			r.sentAt = time.Time{}
-			r.again = m.now.Add(max(time.Duration(e.GetRetryAfterMs())*time.Millisecond, m.cfg.Backoff))
+			r.again = rs.env.now.Add(max(time.Duration(e.GetRetryAfterMs())*time.Millisecond, rs.env.cfg.Backoff))
 			return
 		}
-		m.reads.delete(m, key)
+		rs.delete(key)
 	}
-	m.ephemeralEvent(&Refused{What: "read", Refusal: e})
+	rs.inbox.ephemeralEvent(&Refused{What: "read", Refusal: e})
 }
 
 // next is when a mark must be resent, or may be deleted.
@@ -120,18 +125,18 @@ func (rs *reads) next() time.Time {
 
 // markUnsent queues recent marks again, because the ended connection may have lost
 // them.
-func (rs *reads) markUnsent(m *Machine) {
+func (rs *reads) markUnsent() {
 	for key, r := range rs.by {
-		if !r.sentAt.IsZero() && due(m.now, r.sentAt.Add(readKept)) {
-			rs.delete(m, key)
+		if !r.sentAt.IsZero() && due(rs.env.now, r.sentAt.Add(readKept)) {
+			rs.delete(key)
 			continue
 		}
 		r.sentAt, r.again, r.ref = time.Time{}, time.Time{}, 0
 	}
 }
 
-func (rs *reads) forget(m *Machine) {
+func (rs *reads) forget() {
 	for key := range rs.by {
-		rs.delete(m, key)
+		rs.delete(key)
 	}
 }

@@ -93,13 +93,13 @@ func (m *Machine) load(records []Record) error {
 func (m *Machine) loadRecord(r Record) error {
 	switch prefix, rest, _ := strings.Cut(r.Key, "/"); prefix + "/" {
 	case keyDevice + "/":
-		return json.Unmarshal(r.Value, &m.device)
+		return json.Unmarshal(r.Value, &m.auth.device)
 	case keyCursor + "/":
 		seq, err := strconv.ParseUint(string(r.Value), 10, 64)
 		m.inbox.cursor = seq
 		return err
 	case keyOut:
-		return m.loadPending(rest, r.Value)
+		return m.outbox.load(rest, r.Value)
 	case keyRead:
 		order, err := strconv.ParseUint(string(r.Value), 10, 64)
 		if err == nil {
@@ -119,7 +119,7 @@ func (m *Machine) loadRecord(r Record) error {
 	return nil
 }
 
-func (m *Machine) loadPending(rest string, value []byte) error {
+func (o *outbox) load(rest string, value []byte) error {
 	pos, err := strconv.ParseUint(rest, 16, 64)
 	if err != nil {
 		return err
@@ -129,12 +129,12 @@ func (m *Machine) loadPending(rest string, value []byte) error {
 		return err
 	}
 	e := &entry{pos: pos, send: send}
-	m.outbox.next = max(m.outbox.next, pos)
+	o.next = max(o.next, pos)
 	if result == nil {
-		m.outbox.add(e)
+		o.add(e)
 		return nil
 	}
 	e.settled = true
-	m.settledEvent(e, Result{ID: send.GetId(), To: send.GetTo(), Sent: result.GetSent(), Refusal: result.GetError(), Encrypted: send.GetKind() == clientpb.Kind_ENCRYPTED})
+	o.settledEvent(e, Result{ID: send.GetId(), To: send.GetTo(), Sent: result.GetSent(), Refusal: result.GetError(), Encrypted: send.GetKind() == clientpb.Kind_ENCRYPTED})
 	return nil
 }

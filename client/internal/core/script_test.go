@@ -230,7 +230,7 @@ func (p *player) input(word string, args []string, arg func(int) string) Input {
 	case "sourced":
 		return Token{Token: arg(0)}
 	case "notoken":
-		return NoToken{Method: p.m.asked, Refused: arg(0) == "refused", Gone: arg(0) == "gone", Err: errors.New("no token")}
+		return NoToken{Method: p.m.auth.asked, Refused: arg(0) == "refused", Gone: arg(0) == "gone", Err: errors.New("no token")}
 	case "nodes": // node=url
 		var list []Endpoint
 		for _, a := range args {
@@ -508,7 +508,7 @@ func (p *player) check(at string) {
 	if m.inbox.cursor > m.inbox.received && m.inbox.received != 0 {
 		p.t.Errorf("%s: cursor %d beyond received %d", at, m.inbox.cursor, m.inbox.received)
 	}
-	if m.state == online && m.session.acked > m.session.delivered {
-		p.t.Errorf("%s: acked %d, and this connection brought %d", at, m.session.acked, m.session.delivered)
+	if m.conn.state == online && m.conn.session.acked > m.conn.session.delivered {
+		p.t.Errorf("%s: acked %d, and this connection brought %d", at, m.conn.session.acked, m.conn.session.delivered)
 	}
 }
