@@ -106,9 +106,7 @@ func (o *outbox) mismatched(e *entry, x *clientpb.Error) bool {
 	}
 	o.env.cfg.Cipher.Mismatch(e.send)
 	l := o.lanes[laneKey(e.send.GetTo())]
-	e.inFlight = false
-	l.inFlight--
-	o.inFlight--
+	o.answered(l, e)
 	o.enqueue(l)
 	return true
 }

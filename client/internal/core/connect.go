@@ -52,7 +52,6 @@ type session struct {
 	bucket    float64
 	filled    time.Time
 	watchAt   time.Time // when to resend watch
-	reads     map[uint32]string
 }
 
 // connection decides when and where to connect, and tells the other parts when a session begins or ends.
@@ -138,7 +137,6 @@ func (c *connection) welcome(w *clientpb.Welcome) {
 	s.since, s.lastSeen, s.filled = c.env.now, c.env.now, c.env.now
 	s.heartbeat = w.GetHeartbeat().AsDuration()
 	s.bucket = float64(w.GetLimits().GetSends().GetBurst())
-	s.reads = map[uint32]string{}
 	c.limits, c.node = w.GetLimits(), w.GetNode()
 	if c.auth.device.User != "" && c.auth.device.User != w.GetUser() {
 		c.stop(Unauthenticated, fmt.Errorf("the token belongs to %s, but the store belongs to %s", w.GetUser(), c.auth.device.User))

@@ -125,6 +125,22 @@ func (in *inbox) ephemeralEvent(e Event) {
 	in.droppable++
 }
 
+// request handles the application's calls for events, also after the machine has stopped.
+func (in *inbox) request(call Input) {
+	switch call.(type) {
+	case Fetch:
+		in.take()
+		in.fetching = true
+	case Unfetch:
+		in.fetching = false
+	case Take:
+		in.take()
+		in.env.do(Done{})
+	case Return:
+		in.giveBack()
+	}
+}
+
 // deliver gives the next event to a waiting Fetch.
 func (in *inbox) deliver() {
 	for in.fetching && !in.deliverDecrypted() && len(in.items) > 0 && in.checkFirst() {

@@ -141,16 +141,8 @@ func (m *Machine) Step(now time.Time, roll float64, in Input) []Effect {
 		m.outbox.queue(in)
 	case Abandon:
 		m.outbox.abandon(in.Call)
-	case Fetch:
-		m.inbox.take()
-		m.inbox.fetching = true
-	case Unfetch:
-		m.inbox.fetching = false
-	case Take:
-		m.inbox.take()
-		m.env.do(Done{})
-	case Return:
-		m.inbox.giveBack()
+	case Fetch, Unfetch, Take, Return:
+		m.inbox.request(in)
 	case Read:
 		m.reads.read(in)
 	case Typing:
@@ -215,22 +207,12 @@ func (m *Machine) afterStop(in Input) {
 	switch in := in.(type) {
 	case Queue:
 		m.env.do(Queued{Err: ErrStopped})
-	case Fetch:
-		m.inbox.take()
-		m.inbox.fetching = true
-	case Unfetch:
-		m.inbox.fetching = false
-	case Take:
-		m.inbox.take()
-		m.env.do(Done{})
-	case Return:
-		m.inbox.giveBack()
+	case Fetch, Unfetch, Take, Return:
+		m.inbox.request(in)
 	case Read, Typing, Signal, Watch, Subscribe, Unsubscribe, Resume:
 		m.env.do(Done{Err: ErrStopped})
 	case Close:
 		m.env.do(Write{Sync: true})
-	default:
-		_ = in
 	}
 }
 

@@ -16,7 +16,6 @@ import (
 type entry struct {
 	pos       uint64 // position in the queue; its key in the store
 	send      *clientpb.Send
-	size      int
 	call      uint64 // the waiting caller; 0 if an event reports the result
 	inFlight  bool   // sent on this connection, not answered
 	settled   bool   // its result waits to be taken
@@ -83,7 +82,7 @@ func (o *outbox) queue(in Queue) {
 		return
 	}
 	o.next++
-	e := &entry{pos: o.next, send: in.Send, size: proto.Size(in.Send), call: in.Call}
+	e := &entry{pos: o.next, send: in.Send, call: in.Call}
 	value, err := pendingValue(in.Send, nil)
 	if err != nil {
 		o.env.do(Queued{ID: in.Send.GetId(), Err: err})
@@ -288,6 +287,13 @@ func (l *lane) oldest() uint64 {
 	return l.list[0].pos
 }
 
+// answered notes that a message is no longer in flight.
+func (o *outbox) answered(l *lane, e *entry) {
+	e.inFlight = false
+	l.inFlight--
+	o.inFlight--
+}
+
 // unanswered marks all messages in flight for resending, after the connection ended.
 func (o *outbox) unanswered() {
 	for _, l := range o.lanes {
@@ -325,9 +331,7 @@ func (o *outbox) sendRefused(x *clientpb.Error) {
 	if !e.inFlight {
 		return
 	}
-	e.inFlight = false
-	l.inFlight--
-	o.inFlight--
+	o.answered(l, e)
 	o.enqueue(l)
 	if x.GetReason() == "out_of_order" && l.held {
 		return // it follows from the one before
@@ -364,9 +368,7 @@ func (o *outbox) settle(e *entry, result *clientpb.ServerFrame) {
 		}
 	}
 	if e.inFlight {
-		e.inFlight = false
-		l.inFlight--
-		o.inFlight--
+		o.answered(l, e)
 	}
 	if e.own {
 		o.own--
