@@ -377,7 +377,7 @@ func (s *sim) queue() {
 }
 
 func (s *sim) abandon() {
-	for call := range s.calls {
+	for _, call := range slices.Sorted(maps.Keys(s.calls)) {
 		s.step(Abandon{Call: call})
 		return
 	}
