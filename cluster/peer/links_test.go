@@ -591,7 +591,8 @@ func TestAdvice(t *testing.T) {
 	if _, err := plain.to("s").stream(); advice(err, false, true) != "" {
 		t.Errorf("a peer that was connected has exited: %v", err)
 	}
-	plain.SetPeers(map[string]string{"n": "127.0.0.1:1"})
+	later.stop()
+	plain.SetPeers(map[string]string{"n": later.address})
 	_, err := plain.to("n").stream()
 	if got := advice(err, false, false); err == nil || got != "" {
 		t.Errorf("nothing listens at the address: %q of %v", got, err)

@@ -215,7 +215,9 @@ func TestUnusableAnswers(t *testing.T) {
 		}
 	}
 	close(release)
-	w := newWebhook(t, nil, func(c *Config) { c.URL = "http://127.0.0.1:1/" })
+	stopped := httptest.NewServer(nil)
+	w := newWebhook(t, nil, func(c *Config) { c.URL = stopped.URL })
+	stopped.Close()
 	if _, err := w.Ask(t.Context(), Registration{}); !errors.Is(err, ErrUnavailable) {
 		t.Errorf("no server: %v", err)
 	}
