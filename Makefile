@@ -49,6 +49,9 @@ E2E_FLAGS ?=
 # The race detector would only slow these packages: they run in one goroutine, or only read fixtures.
 NO_RACE := actors/user|actors/group|client/internal/core|client/internal/e2ee|e2e/sim|e2e/formats
 
+# Many tests wait for timers or the disk, so more of them run at once than there are cores.
+AT_ONCE ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
+
 # Without paths in them, compiled packages are shared by every checkout.
 export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 
@@ -91,11 +94,11 @@ cluster: build ## start three nodes on this machine, with their data in ./data/1
 
 .PHONY: test
 test: ## what to run to trust a change (Go alone)
-	go test ./...
+	go test -p $(AT_ONCE) -parallel $(AT_ONCE) ./...
 
 .PHONY: race
 race: ## the same under the race detector (needs a C compiler)
-	go test -race $$(go list ./... | grep -Ev '/($(NO_RACE))$$')
+	go test -race -p $(AT_ONCE) -parallel $(AT_ONCE) $$(go list ./... | grep -Ev '/($(NO_RACE))$$')
 
 .PHONY: fmt
 fmt: ## format every Go file

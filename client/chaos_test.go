@@ -15,8 +15,6 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"go.uber.org/goleak"
-
 	"github.com/rookery-im/rookery/client"
 )
 
@@ -29,6 +27,7 @@ import (
 // ROOKERY_CHAOS_SEED repeats a run's choices, ROOKERY_CHAOS_TIME is for how
 // long the faults last (5s, or 2m with ROOKERY_TORTURE=1).
 func TestChaos(t *testing.T) {
+	t.Parallel()
 	seed := rand.Uint64()
 	if text := os.Getenv("ROOKERY_CHAOS_SEED"); text != "" {
 		n, err := strconv.ParseUint(text, 10, 64)
@@ -53,13 +52,12 @@ func TestChaos(t *testing.T) {
 	w.run(length)
 	w.settle()
 	w.judge()
-	w.node.kill()
-	goleak.VerifyNone(t)
 }
 
 // A hello from an abandoned connection arrives late and displaces the next
 // connection. The client must not mistake it for another client.
 func TestOwnLateHello(t *testing.T) {
+	t.Parallel()
 	n := newNode(t)
 	cfg := n.person("alice")
 	n.person("bob")

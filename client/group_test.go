@@ -73,6 +73,7 @@ func wantLines(t *testing.T, who string, got, want []string) {
 
 // Every group call, and the event that each change becomes in both encodings.
 func TestGroupLife(t *testing.T) {
+	t.Parallel()
 	n, ctx := newNode(t), t.Context()
 	bobs := n.person("bob")
 	bobs.Encoding = client.JSON
@@ -145,6 +146,7 @@ func TestGroupLife(t *testing.T) {
 
 // A receipt by the group comes only when every other member has come that far.
 func TestGroupReceiptsAndTyping(t *testing.T) {
+	t.Parallel()
 	n, ctx := newNode(t, "--rate-requests", "10000/10000"), t.Context()
 	alice, bob, carol := open(t, n.person("alice")), open(t, n.person("bob")), open(t, n.person("carol"))
 	group := createGroup(t, alice, "bob", "carol")
@@ -183,6 +185,7 @@ func TestGroupReceiptsAndTyping(t *testing.T) {
 // Two members send across a crash of the server, and a third restarts while it reads.
 // Every send settles once, and the reader sees exactly the group's history.
 func TestGroupOrderSurvivesRestarts(t *testing.T) {
+	t.Parallel()
 	const each = 40
 	n, ctx := newNode(t), t.Context()
 	alice, bob, carols := open(t, n.person("alice")), open(t, n.person("bob")), n.person("carol")
@@ -247,6 +250,7 @@ func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { retur
 
 // A lost response must not make a second group, and lists are read to their end.
 func TestCreateGroupOnceAndListInPages(t *testing.T) {
+	t.Parallel()
 	n, ctx := newNode(t), t.Context()
 	n.person("bob")
 	cfg, transport := n.person("alice"), &http.Transport{}

@@ -17,6 +17,7 @@ import (
 // Every call of the API, against a real node. The subtests share the node, and have their own
 // users.
 func TestNode(t *testing.T) {
+	t.Parallel()
 	n := newNode(t, "--rate-login", "1000/1000")
 	for name, test := range map[string]func(*testing.T, *node){
 		"two people talk":           talk,

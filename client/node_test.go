@@ -39,7 +39,7 @@ var binary = sync.OnceValues(func() (string, error) {
 		return path, nil
 	}
 	path := filepath.Join(buildDir(), "rookery")
-	out, err := exec.Command("go", "build", "-o", path, "../cmd/rookery").CombinedOutput()
+	out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", path, "../cmd/rookery").CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("build the server: %w\n%s", err, out)
 	}
@@ -68,7 +68,10 @@ func newNode(t testing.TB, more ...string) *node {
 		t.Fatal(err)
 	}
 	n := &node{t: t, path: path, address: freeAddress(t), dir: t.TempDir()}
-	n.args = append([]string{"serve", "--data", filepath.Join(n.dir, "data"), "--listen", n.address, "--shards", "4", "--admin", filepath.Join(n.dir, "admin.sock")}, more...)
+	n.args = append([]string{
+		"serve", "--data", filepath.Join(n.dir, "data"), "--listen", n.address, "--shards", "4", "--admin", filepath.Join(n.dir, "admin.sock"),
+		"--password-workers", "4", // a single worker pauses between logins that come this fast
+	}, more...)
 	n.start()
 	t.Cleanup(func() {
 		n.kill()
