@@ -3,7 +3,7 @@
 // An actor's logic is a [Core]: a pure state machine that takes one [Input] and
 // returns an [Output]. The output holds mutations, which are rows with absolute
 // values, and effects, which the host carries out once the mutations are
-// durable. A core does no I/O and reads no clock.
+// durable. A core reads no clock, and does no I/O except through [Rows].
 //
 // The host finds an actor's [Kind] by the prefix of its id. It knows nothing
 // else about a kind, so a new one needs no change to the host.
@@ -20,7 +20,8 @@ import (
 
 // Core is the state and logic of one actor.
 type Core interface {
-	// Prepare reads the rows that the input needs and that are not in memory yet.
+	// Prepare reads rows that the input needs and that are not in memory yet. A core
+	// may also leave them to Step, which has Context.Rows.
 	// The store may lack this activation's own writes, so a core must keep in
 	// memory every row that it has written. An error means a damaged store.
 	// The first call may run off the loop, like Kind.Load.
@@ -69,6 +70,8 @@ type Context struct {
 	// Unreachable reports whether a connection's node has stopped answering. It
 	// may be nil.
 	Unreachable func(conn uint64) bool
+	// Rows are the actor's stored rows, as in Core.Prepare. The core must not keep them.
+	Rows Rows
 }
 
 // Input is a message from a gateway (see package nodepb), or one that the host

@@ -13,6 +13,9 @@ type Output struct {
 	// Lazy mutations may wait up to limits.LazyDelay to share a batch with others.
 	Lazy    bool
 	Effects []Effect
+	// Err is a failed read of Context.Rows, and means a damaged store. The output is
+	// otherwise empty, and the core takes no further step.
+	Err error
 }
 
 // Effect is work that the host does for a core. Every effect but Ephemeral

@@ -61,7 +61,7 @@ func toldAlice(t *testing.T, rows rowMap, era actor.Era, ask *nodepb.Ask) string
 		t.Fatal(err)
 	}
 	now := uint64(restoredAt.UnixMilli())
-	for _, e := range core.Step(actor.Context{Now: now, Expiry: now, Level: feature.Newest, Era: era}, ask).Effects {
+	for _, e := range core.Step(actor.Context{Now: now, Expiry: now, Level: feature.Newest, Era: era, Rows: own}, ask).Effects {
 		if relay, ok := e.(actor.Relay); ok {
 			w := relay.Step.GetWatermark()
 			text := fmt.Sprint("delivered ", w.GetDelivered(), " read ", w.GetRead())

@@ -56,7 +56,13 @@ func (c *converter) deliverStep(step *storepb.Step) error {
 	if err != nil {
 		return err
 	}
-	return c.write(n, core.Step(c.ctx, in))
+	ctx := c.ctx
+	ctx.Rows = rows
+	out := core.Step(ctx, in)
+	if out.Err != nil {
+		return out.Err
+	}
+	return c.write(n, out)
 }
 
 // write applies an actor's mutations, and keeps the steps that it relays. Its other effects are

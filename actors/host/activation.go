@@ -89,21 +89,30 @@ func (a *activation) step(in actor.Input, now uint64) {
 		return
 	}
 	if err := a.core.Prepare(in, a.rows); err != nil {
-		s.fail(fmt.Errorf("read the rows of %q: %w", a.id, err))
+		a.readFailed(err)
 		return
 	}
 	traits := in.Traits()
-	ctx := actor.Context{Now: now, Expiry: s.cfg.Expiry(), Level: s.cfg.Level(), Era: s.era, OutboxFull: s.relay.outbox.full(), Unreachable: s.cfg.Unreachable}
+	ctx := actor.Context{Now: now, Expiry: s.cfg.Expiry(), Level: s.cfg.Level(), Era: s.era, OutboxFull: s.relay.outbox.full(), Unreachable: s.cfg.Unreachable, Rows: a.rows}
 	if ctx.Level >= feature.Jobs {
 		ctx.Webhooks = s.cfg.Webhooks
 	}
 	if traits.StartsSession {
 		ctx.Session = s.nextSession()
 	}
-	s.batches.collect(a, traits, a.core.Step(ctx, in))
+	out := a.core.Step(ctx, in)
+	if out.Err != nil {
+		a.readFailed(out.Err)
+		return
+	}
+	s.batches.collect(a, traits, out)
 	if traits.ChangesAttachments {
 		a.noteAttachments(a.core.Attachments())
 	}
+}
+
+func (a *activation) readFailed(err error) {
+	a.shard.fail(fmt.Errorf("read the rows of %q: %w", a.id, err))
 }
 
 // load builds the core from the store, which holds all that the actor ever wrote.

@@ -16,12 +16,10 @@ func accountFeature() userFeature {
 	return userFeature{handlers: []handler{
 		{body: (*nodepb.Ask_Register)(nil), public: true, run: (*stepper).register},
 		{body: (*nodepb.Ask_GetCredentials)(nil), public: true, run: (*stepper).credentials},
-		{body: (*nodepb.Ask_SetPassword)(nil), peers: allPeers, run: (*stepper).setPassword},
-		{body: (*nodepb.Ask_DeleteAccount)(nil), peers: allPeers, reads: (*State).needAllTables, run: (*stepper).deleteAccount},
+		{body: (*nodepb.Ask_SetPassword)(nil), run: (*stepper).setPassword},
+		{body: (*nodepb.Ask_DeleteAccount)(nil), run: (*stepper).deleteAccount},
 	}}
 }
-
-func allPeers(s *State, _ *nodepb.Ask) []string { return s.peers() }
 
 func (t *stepper) register(ask *nodepb.Ask) {
 	switch m := ask.GetRegister(); {
@@ -96,6 +94,7 @@ func (t *stepper) deleteAccount(ask *nodepb.Ask) {
 // keeps what peers rely on: the orders and results of their sends, and the counters that
 // must never repeat. Conversations stay in memory, because the store may lag behind them.
 func (t *stepper) eraseAccount() (sessions []actor.Attachment) {
+	t.loadFor(t.index)
 	devices := t.devices
 	t.devices = nil
 	for _, d := range devices {

@@ -71,7 +71,6 @@ func BenchmarkReceipt(b *testing.B) {
 	b.ReportAllocs()
 	for i := uint64(10); b.Loop(); i++ {
 		step := &storepb.Step{To: "alice", Body: &storepb.Step_Watermark{Watermark: &storepb.Watermark{Peer: "bob", Delivered: i}}}
-		s.peersFor(actor.Relayed{Step: step})
 		if out := s.Step(ctx, actor.Relayed{Step: step}); len(out.Mutations) != 1 {
 			b.Fatalf("receipt: %v", out)
 		}

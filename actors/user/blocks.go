@@ -19,11 +19,10 @@ const blockRow mailbox.Kind = 'b'
 // blockFeature lets a user block others. A blocked user is never told so.
 func blockFeature() userFeature {
 	return userFeature{
-		tables: []table{{kind: blockRow, onDemand: true}},
+		tables: []tableSpec{{kind: blockRow}},
 		handlers: []handler{{
-			body:  (*nodepb.Ask_SetBlock)(nil),
-			peers: func(_ *State, ask *nodepb.Ask) []string { return []string{ask.GetSetBlock().GetUser()} },
-			run:   (*stepper).setBlock,
+			body: (*nodepb.Ask_SetBlock)(nil),
+			run:  (*stepper).setBlock,
 		}, {
 			body: (*nodepb.Ask_ListBlocks)(nil), level: feature.Accounts, run: (*stepper).listBlocks,
 		}},

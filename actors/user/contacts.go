@@ -1,7 +1,6 @@
 package user
 
 import (
-	"errors"
 	"time"
 
 	"github.com/rookery-im/rookery/actors/actor"
@@ -21,18 +20,13 @@ const dayMillis = uint64(24 * time.Hour / time.Millisecond)
 // contactFeature is a user's contact list, and its daily limit of looked-up ids.
 func contactFeature() userFeature {
 	return userFeature{
-		tables: []table{{kind: contactRow, onDemand: true, explicit: true, inUse: (*storepb.AccountRow).GetHasContacts}},
+		tables: []tableSpec{{kind: contactRow, inUse: (*storepb.AccountRow).GetHasContacts}},
 		handlers: []handler{{
-			body: (*nodepb.Ask_SetContact)(nil), level: feature.Media, peerRowsOnly: true, run: (*stepper).setContact,
-			peers: func(_ *State, ask *nodepb.Ask) []string { return []string{ask.GetSetContact().GetUser()} },
-			reads: func(s *State, _ *nodepb.Ask, rows actor.Rows) error { return s.needTable(contactRow, rows) },
+			body: (*nodepb.Ask_SetContact)(nil), level: feature.Media, run: (*stepper).setContact,
 		}, {
-			body: (*nodepb.Ask_ListContacts)(nil), level: feature.Media, peerRowsOnly: true, run: (*stepper).listContacts,
-			reads: func(s *State, _ *nodepb.Ask, rows actor.Rows) error {
-				return errors.Join(s.needTable(contactRow, rows), s.needTable(blockRow, rows))
-			},
+			body: (*nodepb.Ask_ListContacts)(nil), level: feature.Media, run: (*stepper).listContacts,
 		}, {
-			body: (*nodepb.Ask_ChargeLookup)(nil), level: feature.Media, peerRowsOnly: true, run: (*stepper).chargeLookup,
+			body: (*nodepb.Ask_ChargeLookup)(nil), level: feature.Media, run: (*stepper).chargeLookup,
 		}},
 	}
 }

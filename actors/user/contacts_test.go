@@ -1,6 +1,7 @@
 package user
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"testing"
@@ -62,13 +63,15 @@ func TestContactsAreReadSingly(t *testing.T) {
 	w := contactWorld(t, "u1", "u2", "u3")
 	w.postStatus(&storepb.StatusRow{}, "hello")
 	for _, in := range []actor.Input{
-		&nodepb.Send{Origin: &nodepb.Origin{User: "u2"}},
-		&nodepb.Ask{Asker: "u2", Generation: 1, Body: &nodepb.Ask_GetDevices{}},
+		&nodepb.Send{Origin: &nodepb.Origin{User: "u2", Generation: 1}, Id: messageID("a")},
+		&nodepb.Ask{Asker: "u2", Generation: 1, Body: &nodepb.Ask_GetProfile{GetProfile: &nodepb.GetProfile{}}},
 	} {
 		w.reload("bob", nil)
 		s := w.state("bob")
-		if err := s.Prepare(in, w.rowsOf("bob")); err != nil || len(s.tables[contactRow]) != 1 || len(s.tables[statusRow]) != 0 {
-			t.Errorf("%v read %q: %v", in, s.tables, err)
+		rows := w.rowsOf("bob")
+		err := cmp.Or(s.Prepare(in, rows), s.Step(actor.Context{Now: w.now, Level: w.level, Rows: rows}, in).Err)
+		if err != nil || len(s.rows.partial[contactRow]) != 1 || len(s.rows.values[statusRow]) != 0 {
+			t.Errorf("%v read %q: %v", in, s.rows.values, err)
 		}
 	}
 }
@@ -77,7 +80,7 @@ func TestContactsAreReadSingly(t *testing.T) {
 func (w *world) fakeContacts(n int) {
 	w.unchecked = true
 	for i := range n {
-		w.state("bob").cacheRow(contactRow, fmt.Sprint(i), nil)
+		w.state("bob").rows.keep(contactRow, fmt.Sprint(i), nil)
 	}
 }
 

@@ -66,25 +66,43 @@ type receipt struct {
 	silent          bool
 }
 
-// hasPeer reports whether the conversation with a peer is in memory.
-func (s *State) hasPeer(peer string) bool { return s.conv(peer) != nil }
-
-// conv returns the conversation with a peer, or nil if it is not in memory.
-func (s *State) conv(peer string) *conv {
+// cached returns the conversation with a peer, or nil if it is not in memory.
+func (s *State) cached(peer string) *conv {
 	if s.recent == nil || s.recent.peer != peer {
 		s.recent = s.convs[peer]
 	}
 	return s.recent
 }
 
-// loadPeer reads the conversation with one peer.
-func (s *State) loadPeer(peer string, rows actor.Rows) error {
-	c := newConv(peer)
+// conv returns the conversation with a peer, and reads it if necessary. It is never nil, even after
+// a failed read.
+func (s *State) conv(peer string) *conv {
+	c := s.cached(peer)
+	if c == nil {
+		c = newConv(peer)
+		if s.rows.readable() {
+			s.rows.err = s.loadPeer(c, s.rows.store)
+		}
+		s.convs[peer], s.recent = c, c
+	}
+	return c
+}
+
+// loadFor reads the conversations of entries. Reading one walks the index and completes
+// item.acked, so it must come before those entries are acked or removed.
+func (s *State) loadFor(items []item) {
+	for i := range items {
+		if it := &items[i]; it.needsConv() {
+			s.conv(it.peer)
+		}
+	}
+}
+
+// loadPeer fills a new conversation from its rows and the index.
+func (s *State) loadPeer(c *conv, rows actor.Rows) error {
+	peer := c.peer
 	if s.noRows && s.Empty() {
 		rows = noRows{}
-	}
-	if err := s.needPeerRow(peer, rows); err != nil {
-		return err
 	}
 	l := loader{rows: rows}
 	if c.group == nil {
@@ -147,7 +165,6 @@ func (s *State) loadPeer(peer string, rows actor.Rows) error {
 	if last > c.lastOrder {
 		return fmt.Errorf("user: load a conversation: %w", damagedIf(true, "order %d stored, %d given", last, c.lastOrder))
 	}
-	s.convs[c.peer], s.recent = c, c
 	return nil
 }
 

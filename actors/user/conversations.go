@@ -1,7 +1,6 @@
 package user
 
 import (
-	"errors"
 	"slices"
 	"time"
 
@@ -25,18 +24,14 @@ const muteRow mailbox.Kind = 'l'
 // orders that are never unread, and the time of the user's own last message.
 func conversationFeature() userFeature {
 	return userFeature{
-		tables: []table{{kind: muteRow, onDemand: true, explicit: true, inUse: (*storepb.AccountRow).GetHasMutes}},
+		tables: []tableSpec{{kind: muteRow, inUse: (*storepb.AccountRow).GetHasMutes}},
 		handlers: []handler{{
-			body: (*nodepb.Ask_ListConversations)(nil), level: feature.Jobs, peerRowsOnly: true,
+			body: (*nodepb.Ask_ListConversations)(nil), level: feature.Jobs,
 			run: func(t *stepper, ask *nodepb.Ask) {
 				t.effect(actor.ReadRows{Query: listQuery{request: ask.GetRequest(), owner: t.owner(), after: ask.GetListConversations().GetAfter()}})
 			},
 		}, {
-			body: (*nodepb.Ask_SetMute)(nil), level: feature.Jobs, peerRowsOnly: true, run: (*stepper).setMute,
-			peers: func(s *State, ask *nodepb.Ask) []string { return s.needsOne(ask.GetSetMute().GetPeer()) },
-			reads: func(s *State, _ *nodepb.Ask, rows actor.Rows) error {
-				return errors.Join(s.needTable(muteRow, rows), s.needTable(membershipRow, rows))
-			},
+			body: (*nodepb.Ask_SetMute)(nil), level: feature.Jobs, run: (*stepper).setMute,
 		}},
 	}
 }
@@ -45,14 +40,6 @@ func conversationFeature() userFeature {
 func peerKey(peer string) string { return string(mailbox.Peer(peer)) }
 
 func isControl(m *storepb.Message) bool { return m.GetKind() == uint32(clientpb.Kind_CONTROL) }
-
-// needMute reads whether a conversation is muted.
-func (s *State) needMute(peer string, rows actor.Rows) error {
-	if !s.account.GetHasMutes() {
-		return nil
-	}
-	return s.needRow(muteRow, peerKey(peer), rows)
-}
 
 // mute returns a conversation's row, which may have run out, or nil.
 func (s *State) mute(peer string) *storepb.MuteRow {

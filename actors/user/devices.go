@@ -13,12 +13,12 @@ import (
 
 // deviceFeature links, lists and unlinks devices.
 func deviceFeature() userFeature {
-	return userFeature{tables: []table{{kind: skippedRow, perDevice: true, severalDevices: true}}, handlers: []handler{
-		{body: (*nodepb.Ask_LinkDevice)(nil), public: true, peers: linkPeers, run: (*stepper).linkDevice},
-		{body: (*nodepb.Ask_CheckRefresh)(nil), public: true, peerRowsOnly: true, run: (*stepper).checkRefresh},
+	return userFeature{tables: []tableSpec{{kind: skippedRow, perDevice: true, inUse: hadTwoDevices}}, handlers: []handler{
+		{body: (*nodepb.Ask_LinkDevice)(nil), public: true, run: (*stepper).linkDevice},
+		{body: (*nodepb.Ask_CheckRefresh)(nil), public: true, run: (*stepper).checkRefresh},
 		{body: (*nodepb.Ask_AddRefresh)(nil), run: (*stepper).addRefresh},
 		{body: (*nodepb.Ask_GetDevices)(nil), run: (*stepper).listDevices},
-		{body: (*nodepb.Ask_UnlinkDevice)(nil), peers: allPeers, run: (*stepper).unlinkDevice},
+		{body: (*nodepb.Ask_UnlinkDevice)(nil), run: (*stepper).unlinkDevice},
 	}}
 }
 
@@ -48,7 +48,7 @@ func (t *stepper) unlinkDevice(ask *nodepb.Ask) {
 }
 
 // unlinkOthers unlinks every device but keep, which may be 0. It returns the sessions that
-// must close. It needs all peers, and space in the outbox.
+// must close. It needs space in the outbox.
 func (t *stepper) unlinkOthers(keep uint32) (sessions []actor.Attachment) {
 	t.applyHeldAcks()
 	wasOnline := t.online()
@@ -159,6 +159,7 @@ func (t *stepper) deviceEvent(e *storepb.DeviceEvent) *storepb.Entry {
 // unlink removes a device and the entries that waited only for it. It returns the sessions
 // that must close.
 func (t *stepper) unlink(d *device) (sessions []actor.Attachment) {
+	t.loadFor(t.index)
 	t.devices = slices.DeleteFunc(t.devices, func(x *device) bool { return x == d })
 	sessions = t.end(d)
 	peers := t.keepAcks()

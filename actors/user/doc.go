@@ -2,6 +2,20 @@
 // account. A [State] implements actor.Core. What a user can do by REST is divided
 // into features, which features.go lists.
 //
+// # Reading rows
+//
+// A step reads a row when it needs it: from memory, or else from the store. A row
+// that was read, written or deleted stays in memory and is never read again, because
+// the store may lag behind this activation's writes. The rule holds for the tables of
+// features and for conversations, so nothing declares its reads.
+//
+// A read returns no error. If it fails, the step goes on as if there were no such
+// row, and Step returns the error in place of all mutations and effects. So does
+// every later step, and the host stops the shard.
+//
+// These reads run on the loop. An answer that needs many rows and changes nothing
+// should use the effect actor.ReadRows, which keeps none of them in memory.
+//
 // # The mailbox
 //
 // Each entry has a seq that increases over the user's life. An entry is deleted

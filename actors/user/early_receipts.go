@@ -19,7 +19,7 @@ import (
 // restore has skipped, which are durable with the message after them.
 func (s *State) EarlyReceipts(m *nodepb.Ack, steps []*storepb.Step) ([]*storepb.Step, bool) {
 	d := s.device(m.GetOrigin().GetDevice())
-	if !s.exists() || d == nil || d.att.Session != m.GetOrigin().GetSession() || m.GetSeq() <= d.acked() || d.heldAck > d.cursor {
+	if s.rows.err != nil || !s.exists() || d == nil || d.att.Session != m.GetOrigin().GetSession() || m.GetSeq() <= d.acked() || d.heldAck > d.cursor {
 		return steps, false
 	}
 	// Acked entries count in the quotas until the ack is applied.
@@ -46,11 +46,16 @@ func (s *State) EarlyReceipts(m *nodepb.Ack, steps []*storepb.Step) ([]*storepb.
 // addEarlyReceipt accounts for one more acked message. steps[first:] covers the earlier
 // ones.
 func (s *State) addEarlyReceipt(it *item, steps []*storepb.Step, first int) ([]*storepb.Step, bool) {
-	c := s.conv(it.peer)
+	c := s.cached(it.peer)
 	if c == nil || c.entries > s.settings.MailboxEntries/(2*limits.SenderShare) || c.bytes > s.settings.MailboxBytes/(2*limits.SenderShare) {
 		return steps, false
 	}
-	if s.ignores(it.peer) || c.current(it.order) == 0 {
+	ignored := s.ignores(it.peer)
+	if s.rows.err != nil { // errNoStore: the row is not in memory, so the ack's step must read it
+		s.rows.err = nil
+		return steps, false
+	}
+	if ignored || c.current(it.order) == 0 {
 		return steps, true // it gets no receipts
 	}
 	var w *storepb.Watermark

@@ -69,9 +69,9 @@ func TestEarlyReceiptsStopsAtWhatIsAcked(t *testing.T) {
 	w.send(alice, &nodepb.Send{To: "bob", Id: messageID("a")})
 	w.settle()
 	seq := s.lastSeq
-	s.cacheRow(blockRow, "alice", nil)
+	s.rows.keep(blockRow, "alice", nil)
 	w.send(alice, &nodepb.Send{To: "bob", Id: messageID("discarded, not durable")})
-	delete(s.tables, blockRow)
+	delete(s.rows.values, blockRow)
 	if steps, ok := s.EarlyReceipts(&nodepb.Ack{Origin: bob.origin(), Seq: seq}, nil); !ok || len(steps) != 1 || steps[0].GetWatermark().GetDelivered() != 4 {
 		t.Errorf("sent early %v, %t, want delivered 4", steps, ok)
 	}

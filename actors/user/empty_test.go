@@ -56,7 +56,7 @@ func TestUnknownUserIsCheap(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := s.loadPeer("alice", rows); err != nil {
+		if err := loadConv(s, "alice", rows); err != nil {
 			t.Fatal(err)
 		}
 		if rows.n != want {

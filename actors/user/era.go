@@ -1,6 +1,7 @@
 package user
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -57,13 +58,8 @@ func (s *State) BeginEra(ctx actor.Context, rows actor.Rows, redeliver bool) (ac
 	if s.account == nil || s.lastSeq >= ctx.Era.Floor() {
 		return actor.Output{}, nil
 	}
-	for _, peer := range s.peersExpiring(ctx.Expiry) {
-		if err := s.needPeer(peer, rows); err != nil {
-			return actor.Output{}, err
-		}
-	}
-	t := s.kind.scratch.begin()
-	t.State, t.ctx = s, ctx
+	ctx.Rows = rows
+	t := s.begin(ctx)
 	t.expire(ctx.Expiry) // a cursor may have passed these after the lost cluster had deleted them
 	t.saveGroups()
 	t.lastSeq = ctx.Era.Floor()
@@ -75,7 +71,7 @@ func (s *State) BeginEra(ctx actor.Context, rows actor.Rows, redeliver bool) (ac
 	t.put(mailbox.Mailbox, nil, &storepb.MailboxRow{LastSeq: t.lastSeq, LastTime: t.lastTime})
 	t.reportName() // the shard of the lower-case id may have been captured earlier
 	err := t.discardPrekeys(rows)
-	return t.out, err
+	return t.out, cmp.Or(t.rows.err, err)
 }
 
 // discardPrekeys treats every one-time key as handed out, and asks the devices for new ones.

@@ -33,8 +33,18 @@ func (t *stepper) tick(m actor.Tick) {
 	t.schedule()
 }
 
-// expire deletes the entries that have expired by a time. It needs peersExpiring.
+// loadExpiring is loadFor for the entries that have expired by a time.
+func (s *State) loadExpiring(now uint64) {
+	for i := range s.index {
+		if it := &s.index[i]; it.expires != 0 && it.expires <= now && it.needsConv() {
+			s.conv(it.peer)
+		}
+	}
+}
+
+// expire deletes the entries that have expired by a time.
 func (t *stepper) expire(now uint64) {
+	t.loadExpiring(now)
 	var gone []uint64
 	var moved []string
 	t.index = slices.DeleteFunc(t.index, func(it item) bool {

@@ -21,7 +21,7 @@ func features() []userFeature {
 
 // userFeature is what one feature adds to the user actor.
 type userFeature struct {
-	tables   []table
+	tables   []tableSpec
 	handlers []handler
 	// ignores, if set, reports whether the user ignores a peer. An ignored peer's
 	// messages are accepted and discarded (but see blocked_keys.go). It gets no receipts, its typing and
@@ -39,13 +39,6 @@ type handler struct {
 	public bool
 	// level is the cluster feature level below which the request is refused.
 	level feature.Level
-	// peers, if set, names the conversations that run needs in memory.
-	peers func(s *State, ask *nodepb.Ask) []string
-	// peerRowsOnly is set if run needs no more of the onDemand tables than the rows of
-	// its peers. For other requests those tables are read whole, unless they are explicit.
-	peerRowsOnly bool
-	// reads, if set, reads the other rows that run needs.
-	reads func(s *State, ask *nodepb.Ask, rows actor.Rows) error
 	run   func(t *stepper, ask *nodepb.Ask)
 }
 
@@ -53,7 +46,7 @@ type handler struct {
 type kind struct {
 	settings Settings
 	current  func() Settings // if set, it replaces settings before each step
-	tables   []table
+	tables   []tableSpec
 	handlers map[reflect.Type]handler
 	ignores  []func(s *State, peer string) bool
 	deleted  []func(t *stepper)
@@ -86,7 +79,7 @@ func newKind(set Settings, list []userFeature) *kind {
 	k := &kind{settings: set, handlers: map[reflect.Type]handler{}}
 	for _, f := range list {
 		for _, tb := range f.tables {
-			taken := tb.kind.Reserved() || slices.ContainsFunc(k.tables, func(other table) bool { return other.kind == tb.kind })
+			taken := tb.kind.Reserved() || slices.ContainsFunc(k.tables, func(other tableSpec) bool { return other.kind == tb.kind })
 			invariant.Check(!taken, "user: row kind %q is used twice", rune(tb.kind))
 			k.tables = append(k.tables, tb)
 		}

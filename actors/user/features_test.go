@@ -23,7 +23,7 @@ const (
 // the PatchProfile request, and needs the newest feature level.
 func notesWorld(t *testing.T) *world {
 	notes := userFeature{
-		tables: []table{{kind: accountNote}, {kind: deviceNote, perDevice: true}},
+		tables: []tableSpec{{kind: accountNote}, {kind: deviceNote, perDevice: true}},
 		handlers: []handler{{body: (*nodepb.Ask_PatchProfile)(nil), level: feature.Newest, run: func(t *stepper, ask *nodepb.Ask) {
 			t.setRow(accountNote, "note", &storepb.Profile{Name: "a"})
 			t.setRow(deviceNote, devicePrefix(ask.GetDevice())+"note", &storepb.Profile{Name: "d"})
@@ -121,8 +121,8 @@ func TestEveryRequestHasAHandler(t *testing.T) {
 // Two features with one row kind or request would silently share it.
 func TestFeaturesMayNotCollide(t *testing.T) {
 	for name, f := range map[string]userFeature{
-		"a core row":        {tables: []table{{kind: mailbox.Entry}}},
-		"a feature's row":   {tables: []table{{kind: blockRow}}},
+		"a core row":        {tables: []tableSpec{{kind: mailbox.Entry}}},
+		"a feature's row":   {tables: []tableSpec{{kind: blockRow}}},
 		"a handled request": {handlers: blockFeature().handlers},
 	} {
 		t.Run(name, func(t *testing.T) {

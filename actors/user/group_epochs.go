@@ -18,7 +18,7 @@ type groupWait struct {
 	until  uint64 // Unix milliseconds; after that the answer leaves without them
 }
 
-// noteDevicesChanged lists the groups that this step must tell. It needs the whole list of groups.
+// noteDevicesChanged lists the groups that this step must tell.
 func (t *stepper) noteDevicesChanged() {
 	if t.ctx.Level >= feature.Recovery {
 		t.untold = t.rowKeys(membershipRow)

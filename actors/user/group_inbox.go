@@ -31,13 +31,7 @@ type groupInbox struct {
 	behind []string
 	synced bool
 
-	fetched []fetched // by Prepare, for the next Step
-	changed []*conv   // in this step; their watermarks are written at its end
-}
-
-type fetched struct {
-	group string
-	group.Backlog
+	changed []*conv // in this step; their watermarks are written at its end
 }
 
 // groupConv is the part of a conv that only a group has.
@@ -54,18 +48,14 @@ func (s *State) markBehind(id string) {
 }
 
 // syncGroups marks every group as behind, once for each activation.
-func (s *State) syncGroups(rows actor.Rows) error {
+func (s *State) syncGroups() {
 	if s.groups.synced {
-		return nil
-	}
-	if err := s.needTable(membershipRow, rows); err != nil {
-		return err
+		return
 	}
 	s.groups.synced = true
 	s.groups.behind = append(s.groups.behind, s.rowKeys(membershipRow)...)
 	slices.Sort(s.groups.behind)
 	s.groups.behind = slices.Compact(s.groups.behind)
-	return nil
 }
 
 // groupSpace is how many more references the mailbox takes. Unacked ones that predate the
@@ -100,10 +90,9 @@ func (s *State) takesPush(m group.Push) bool {
 	return s.listening() && s.groupCapacity(len(m.Entries)) == len(m.Entries) && m.Entries[0].GetSeq() <= s.conv(m.Group).lastOrder+1 && s.isMember(m.Group)
 }
 
-// prepareGroups reads the branches of the groups that are behind, if the user can use
-// their entries now.
-func (s *State) prepareGroups(in actor.Input, rows actor.Rows) error {
-	s.groups.fetched = nil
+// dueGroups notes which groups an input shows to be behind. It returns those whose entries the
+// user can use now.
+func (s *State) dueGroups(in actor.Input) []string {
 	wanted := false
 	switch m := in.(type) {
 	case *nodepb.Attach:
@@ -116,73 +105,51 @@ func (s *State) prepareGroups(in actor.Input, rows actor.Rows) error {
 	case group.Push:
 		if !s.takesPush(m) {
 			s.markBehind(m.Group)
-		} else if err := s.needSenders(m.Entries, rows); err != nil {
-			return err
 		}
 	case actor.Relayed:
 		if change := m.Step.GetMembershipChange(); change != nil {
 			s.markBehind(change.GetGroup())
-			return s.fetchGroups(rows, change.GetGroup())
+			return []string{change.GetGroup()}
 		}
 	}
 	if wanted {
-		if err := s.syncGroups(rows); err != nil {
-			return err
-		}
+		s.syncGroups()
 	}
 	if len(s.groups.behind) == 0 || !wanted && !s.catchingUp() {
 		return nil
 	}
-	return s.fetchGroups(rows, s.groups.behind...)
+	return s.groups.behind
 }
 
-func (s *State) fetchGroups(rows actor.Rows, ids ...string) error {
-	budget := group.Budget{Entries: s.groupCapacity(limits.GroupCatchUp), Bytes: limits.GroupCatchUpSize}
-	for _, id := range ids {
-		if err := s.needPeer(id, rows); err != nil {
-			return err
-		}
-		branch := rows.Local(group.BranchID(id))
-		if branch == nil {
-			continue // off the loop; Prepare runs again before the step
-		}
-		backlog := group.Backlog{}
-		if s.exists() {
-			var err error
-			if backlog, err = group.ReadBacklog(branch, s.id, s.account.GetCreated(), s.conv(id).lastOrder, &budget); err != nil {
-				return fmt.Errorf("user: read group %s: %w", id, err)
-			}
-		}
-		if err := s.needSenders(backlog.Entries, rows); err != nil {
-			return err
-		}
-		s.groups.fetched = append(s.groups.fetched, fetched{id, backlog})
-	}
-	return nil
-}
-
-// takeFetched adds what Prepare has read.
-func (t *stepper) takeFetched() {
-	if len(t.groups.fetched) == 0 {
+// catchUp adds the entries that wait in the branches of groups.
+func (t *stepper) catchUp(ids []string) {
+	if len(ids) == 0 || !t.rows.readable() {
 		return
 	}
+	budget := group.Budget{Entries: t.groupCapacity(limits.GroupCatchUp), Bytes: limits.GroupCatchUpSize}
 	caughtUp := map[string]bool{}
-	for _, f := range t.groups.fetched {
-		c := t.conv(f.group)
-		if n := max(0, t.groupSpace()); t.keepsAll && len(f.Entries) > n { // an activation's first Prepare does not know the level
-			upTo := f.Entries[n].GetSeq() - 1
-			f.Backlog = group.Backlog{Entries: f.Entries[:n], Missed: ranges.Within(f.Missed, 0, upTo), UpTo: upTo, More: true}
+	for _, id := range ids {
+		c, branch := t.conv(id), t.rows.store.Local(group.BranchID(id))
+		if branch == nil || t.rows.err != nil {
+			return
 		}
-		caughtUp[f.group] = !f.More
-		t.addGroupEntries(c, f.Entries)
-		if f.UpTo > c.lastOrder || len(f.Missed) > 0 {
-			c.lastOrder, c.undelivered = max(c.lastOrder, f.UpTo), ranges.Union(c.undelivered, f.Missed)
+		var backlog group.Backlog
+		if t.exists() {
+			var err error
+			if backlog, err = group.ReadBacklog(branch, t.id, t.account.GetCreated(), c.lastOrder, &budget); err != nil {
+				t.rows.err = fmt.Errorf("user: read group %s: %w", id, err)
+				return
+			}
+		}
+		caughtUp[id] = !backlog.More
+		t.addGroupEntries(c, backlog.Entries)
+		if backlog.UpTo > c.lastOrder || len(backlog.Missed) > 0 {
+			c.lastOrder, c.undelivered = max(c.lastOrder, backlog.UpTo), ranges.Union(c.undelivered, backlog.Missed)
 			t.groupChanged(c)
 		}
 		t.endMembership(c)
 	}
 	t.groups.behind = slices.DeleteFunc(t.groups.behind, func(id string) bool { return caughtUp[id] })
-	t.groups.fetched = nil
 }
 
 func (t *stepper) takePush(m group.Push) {

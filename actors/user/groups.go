@@ -22,7 +22,7 @@ const membershipRow mailbox.Kind = 'g'
 // account is deleted. group_inbox.go brings their entries into the mailbox.
 func groupFeature() userFeature {
 	return userFeature{
-		tables: []table{{kind: membershipRow, onDemand: true}},
+		tables: []tableSpec{{kind: membershipRow}},
 		handlers: []handler{
 			{body: (*nodepb.Ask_ReserveGroup)(nil), public: true, level: feature.Groups, run: (*stepper).reserveGroup},
 			{body: (*nodepb.Ask_ListGroups)(nil), level: feature.Groups, run: (*stepper).listGroups},
@@ -45,6 +45,12 @@ func (s *State) membership(id string) *storepb.MembershipRow {
 	err := m.UnmarshalVT(value)
 	invariant.Check(err == nil, "user: membership row: %v", err)
 	return m
+}
+
+// listsGroup reports whether a group is on the list, if only by a reservation.
+func (s *State) listsGroup(id string) bool {
+	_, ok := s.row(membershipRow, id)
+	return ok
 }
 
 // isMember reports whether the last that the user has heard of a group is that it joined.

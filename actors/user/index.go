@@ -189,7 +189,8 @@ func (t *stepper) forget(it item) {
 	t.count(it, -1)
 	if it.group {
 		t.forgetRef(it)
-	} else if c := t.conv(it.peer); c != nil && it.kind == itemInbound {
+	} else if it.kind == itemInbound {
+		c := t.conv(it.peer)
 		c.entries--
 		c.bytes -= int(it.size)
 	}
@@ -206,4 +207,11 @@ func (t *stepper) firstStored() uint64 {
 // after is the position in the index of the first entry past seq.
 func (s *State) after(seq uint64) int {
 	return sort.Search(len(s.index), func(i int) bool { return s.index[i].seq > seq })
+}
+
+func addPeer(peers []string, it item) []string {
+	if !it.needsConv() || slices.Contains(peers, it.peer) {
+		return peers
+	}
+	return append(peers, it.peer)
 }

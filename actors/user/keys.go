@@ -5,13 +5,11 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
@@ -30,11 +28,11 @@ const (
 // waits for, so a key that anyone has seen is gone on a majority.
 func keyFeature() userFeature {
 	f := userFeature{handlers: []handler{
-		{body: (*nodepb.Ask_PutKeys)(nil), level: feature.Keys, peerRowsOnly: true, reads: (*State).needOwnKeys, run: (*stepper).putKeys},
-		{body: (*nodepb.Ask_GetKeys)(nil), level: feature.Keys, peerRowsOnly: true, reads: (*State).needListedKeys, run: (*stepper).getKeys, public: true},
+		{body: (*nodepb.Ask_PutKeys)(nil), level: feature.Keys, run: (*stepper).putKeys},
+		{body: (*nodepb.Ask_GetKeys)(nil), level: feature.Keys, run: (*stepper).getKeys, public: true},
 	}}
 	for _, kind := range []mailbox.Kind{identityRow, prekeyIndexRow, prekeyRow} {
-		f.tables = append(f.tables, table{kind: kind, perDevice: true, onDemand: true, explicit: true, inUse: (*storepb.AccountRow).GetHasKeys})
+		f.tables = append(f.tables, tableSpec{kind: kind, perDevice: true, inUse: (*storepb.AccountRow).GetHasKeys})
 	}
 	return f
 }
@@ -52,34 +50,6 @@ func (s *State) identity(device uint32) *storepb.IdentityRow {
 
 func (s *State) prekeyIndex(device uint32) *storepb.PrekeyIndex {
 	return decodeRow[storepb.PrekeyIndex](s, prekeyIndexRow, devicePrefix(device))
-}
-
-func (s *State) needOwnKeys(ask *nodepb.Ask, rows actor.Rows) error {
-	key := devicePrefix(ask.GetDevice())
-	err := errors.Join(s.needRow(identityRow, key, rows), s.needRow(prekeyIndexRow, key, rows))
-	if ask.GetPutKeys().GetIdentity().SizeVT() > 0 { // the groups may have to be told
-		err = errors.Join(err, s.needTable(membershipRow, rows))
-	}
-	return err
-}
-
-// needListedKeys reads the identities, and for a claim the prekeys that it may hand out.
-func (s *State) needListedKeys(ask *nodepb.Ask, rows actor.Rows) error {
-	if err := s.needTable(identityRow, rows); err != nil || !ask.GetGetKeys().GetClaim() {
-		return err
-	}
-	for _, device := range s.listedDevices(ask.GetGetKeys()) {
-		if err := s.needRow(prekeyIndexRow, devicePrefix(device), rows); err != nil {
-			return err
-		}
-		index := s.prekeyIndex(device)
-		for _, ref := range append(choosePrekeys(index, true), choosePrekeys(index, false)...) {
-			if err := s.needRow(prekeyRow, prekeyKey(device, ref), rows); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 func (s *State) listedDevices(m *nodepb.GetKeys) (devices []uint32) {

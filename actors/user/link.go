@@ -17,14 +17,6 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// linkPeers names the conversations that the options of a link need.
-func linkPeers(s *State, ask *nodepb.Ask) []string {
-	if m := ask.GetLinkDevice(); m.GetBacklog() || m.GetReplaceOldest() {
-		return s.peers()
-	}
-	return nil
-}
-
 // linkDevice links a new device. Its history begins after the newest entry, or with its
 // backlog, or with the oldest stored entry if it is the first device. The answer waits until
 // every session of the user stamps its sends with the new device, so that every send accepted
@@ -130,6 +122,7 @@ func (t *stepper) link(m *nodepb.LinkDevice) *device {
 // A message with a payload for each device has none for the new one, whose ack would
 // report it as delivered. It is selected only for a device that can ask the sender for it.
 func (s *State) backlog(perDevice bool) (start uint64, hidden []*storepb.Range) {
+	s.loadFor(s.index)
 	start = s.lastSeq
 	var run *storepb.Range
 	for i := range s.index {

@@ -10,8 +10,8 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// load reads a user's rows, except those of conversations (see loadPeer) and of onDemand
-// tables. It drops the attachments of devices that are not linked.
+// load reads a user's rows, except those of conversations and features.
+// It drops the attachments of devices that are not linked.
 func (k *kind) load(id string, rows actor.Rows, attachments []actor.Attachment) (*State, error) {
 	s := &State{id: id, kind: k, settings: k.settings, head: 1, convs: map[string]*conv{}}
 	s.refreshSettings()
@@ -40,7 +40,9 @@ func (k *kind) load(id string, rows actor.Rows, attachments []actor.Attachment) 
 		s.head = max(1, r.GetHead())
 		return cmp.Or(err, damagedIf(s.head-1 > s.lastSeq, "head %d past seq %d", s.head, s.lastSeq))
 	})
-	s.loadTables(&l)
+	for _, tb := range k.tables {
+		s.rows.open(&l, tb, s.account)
+	}
 	l.each(mailbox.Device, nil, s.loadDevice)
 	l.each(mailbox.Cursor, nil, s.loadCursor)
 	l.each(mailbox.Seen, nil, func(k, v []byte) error {
@@ -72,15 +74,16 @@ func (k *kind) load(id string, rows actor.Rows, attachments []actor.Attachment) 
 			d.att = a
 		}
 	}
+	s.rows.store = rows
+	s.rows.all(skippedRow)   // every pull and ack looks there
 	if s.groupSpace() <= 0 { // entries may be waiting for space
-		if err := s.syncGroups(rows); err != nil {
-			return nil, err
-		}
+		s.syncGroups()
 	}
 	s.loadPush()
 	s.full = s.copiesFull()
 	s.schedule()
-	return s, nil
+	s.rows.store = nil
+	return s, s.rows.err
 }
 
 // loader scans until the first error, which it keeps.

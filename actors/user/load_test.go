@@ -109,7 +109,7 @@ func FuzzLoad(f *testing.F) {
 			return
 		}
 		for _, peer := range []string{"alice", "bob"} {
-			if err := s.loadPeer(peer, rows); err != nil {
+			if err := loadConv(s, peer, rows); err != nil {
 				return
 			}
 		}
@@ -119,12 +119,9 @@ func FuzzLoad(f *testing.F) {
 			&nodepb.Send{Origin: &nodepb.Origin{User: "alice", Device: 1}, To: "bob", Id: messageID("Z")},
 			actor.Tick{Expiry: 1 << 62},
 		} {
-			for _, peer := range s.peersFor(in) {
-				if !s.hasPeer(peer) && s.loadPeer(peer, rows) != nil {
-					return
-				}
+			if s.Step(actor.Context{Now: epoch, Rows: rows}, in).Err != nil {
+				return
 			}
-			s.Step(actor.Context{Now: epoch}, in)
 			if s.lastSeq == 0 {
 				return // wrapped around: a seq of 2^64-1
 			}
@@ -182,7 +179,7 @@ func TestDamagedRows(t *testing.T) {
 			slices.SortFunc(rows, func(a, b row) int { return bytes.Compare(a.key, b.key) })
 			s, err := load("bob", rows, nil)
 			if err == nil {
-				err = s.loadPeer("alice", rows)
+				err = loadConv(s, "alice", rows)
 			}
 			if err == nil {
 				t.Error("loaded without an error")
@@ -196,11 +193,11 @@ func TestDamagedRows(t *testing.T) {
 func TestMailboxFull(t *testing.T) {
 	w := populatedWorld(t)
 	s := w.state("bob")
-	if err := s.loadPeer("dave", w.rowsOf("bob")); err != nil {
+	if err := loadConv(s, "dave", w.rowsOf("bob")); err != nil {
 		t.Fatal(err)
 	}
 	send := func(id string) *nodepb.Fault {
-		out := s.Step(actor.Context{Now: w.now}, &nodepb.Send{Origin: &nodepb.Origin{Conn: 9, User: "dave", Device: 1}, To: "bob", Id: messageID(id)})
+		out := s.Step(actor.Context{Now: w.now, Rows: w.rowsOf("bob")}, &nodepb.Send{Origin: &nodepb.Origin{Conn: 9, User: "dave", Device: 1}, To: "bob", Id: messageID(id)})
 		for _, e := range out.Effects {
 			if r, ok := e.(actor.ToConn).Msg.(*nodepb.Refused); ok {
 				return r.GetFault()

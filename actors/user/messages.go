@@ -14,20 +14,15 @@ import (
 func messageFeature() userFeature {
 	return userFeature{handlers: []handler{
 		{
-			body: (*nodepb.Ask_Send)(nil), public: true, peerRowsOnly: true,
-			peers: func(s *State, ask *nodepb.Ask) []string { return s.peersFor(ask.GetSend()) },
-			run:   func(t *stepper, ask *nodepb.Ask) { t.send(ask.GetSend(), ask) },
+			body: (*nodepb.Ask_Send)(nil), public: true,
+			run: func(t *stepper, ask *nodepb.Ask) { t.send(ask.GetSend(), ask) },
 		},
-		{body: (*nodepb.Ask_List)(nil), peerRowsOnly: true, run: (*stepper).list},
+		{body: (*nodepb.Ask_List)(nil), run: (*stepper).list},
 		{
-			body: (*nodepb.Ask_AckUpTo)(nil), peerRowsOnly: true, run: (*stepper).ackByRest,
-			peers: func(s *State, ask *nodepb.Ask) []string {
-				return s.peersUpTo(ask.GetDevice(), ask.GetAckUpTo().GetSeq())
-			},
+			body: (*nodepb.Ask_AckUpTo)(nil), run: (*stepper).ackByRest,
 		},
 		{
-			body: (*nodepb.Ask_Read)(nil), peerRowsOnly: true, level: feature.Accounts, run: (*stepper).readByRest,
-			peers: func(s *State, ask *nodepb.Ask) []string { return s.peersFor(ask.GetRead()) },
+			body: (*nodepb.Ask_Read)(nil), level: feature.Accounts, run: (*stepper).readByRest,
 		},
 	}}
 }

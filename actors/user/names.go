@@ -19,8 +19,8 @@ import (
 // Every account with another spelling relays a NameStatus when it is created or deleted.
 func nameFeature() userFeature {
 	return userFeature{handlers: []handler{
-		{body: (*nodepb.Ask_GetName)(nil), public: true, peerRowsOnly: true, run: (*stepper).nameInfo},
-		{body: (*nodepb.Ask_ReportName)(nil), public: true, peerRowsOnly: true, level: feature.Accounts, run: (*stepper).reportNameOnRequest},
+		{body: (*nodepb.Ask_GetName)(nil), public: true, run: (*stepper).nameInfo},
+		{body: (*nodepb.Ask_ReportName)(nil), public: true, level: feature.Accounts, run: (*stepper).reportNameOnRequest},
 	}}
 }
 

@@ -15,7 +15,7 @@ const closeBanned = 4101
 // operatorFeature is what the admin API does to an account. Clients cannot send its requests.
 func operatorFeature() userFeature {
 	return userFeature{handlers: []handler{
-		{body: (*nodepb.Ask_ManageUser)(nil), public: true, level: feature.Accounts, peers: allPeers, reads: (*State).needAllTables, run: (*stepper).manage},
+		{body: (*nodepb.Ask_ManageUser)(nil), public: true, level: feature.Accounts, run: (*stepper).manage},
 	}}
 }
 

@@ -11,8 +11,15 @@ import (
 // it has of the former owners when it first sees a later one. Orders and the idempotency
 // window go on, because clients and resends rely on them.
 
+// nameOwner is one owner of a name.
+type nameOwner struct {
+	peer       string
+	generation uint32
+}
+
 // meetSender looks at the generation of an input's sender.
 func (t *stepper) meetSender(in actor.Input) {
+	t.met = nameOwner{}
 	switch m := in.(type) {
 	case *nodepb.Send:
 		t.meet(m.GetOrigin().GetUser(), m.GetOrigin().GetGeneration(), true)
@@ -24,6 +31,7 @@ func (t *stepper) meetSender(in actor.Input) {
 		w := m.Step.GetWatermark()
 		t.meet(w.GetPeer(), w.GetGeneration(), true)
 	case *nodepb.Watch:
+		t.conv(m.GetOrigin().GetUser()) // a repeated watch names no generation, so this one must note it
 		t.meet(m.GetOrigin().GetUser(), m.GetOrigin().GetGeneration(), false)
 	case *nodepb.Typing:
 		t.meet(m.GetOrigin().GetUser(), m.GetOrigin().GetGeneration(), false)
@@ -47,7 +55,11 @@ func (t *stepper) meet(peer string, generation uint32, adds bool) {
 	if t.listed(peer) && t.contactGeneration(peer) < generation {
 		t.deleteRow(contactRow, peer)
 	}
-	if c := t.conv(peer); c != nil && c.generation < generation && (adds || c.lastOrder > 0 || c.theirs.seq != 0) {
+	t.met = nameOwner{peer, generation}
+	if adds {
+		t.conv(peer)
+	}
+	if c := t.cached(peer); c != nil && c.generation < generation && (adds || c.lastOrder > 0 || c.theirs.seq != 0) {
 		c.generation, c.since = generation, t.lastSeq
 		t.progress(nil, nil, peer)
 	}

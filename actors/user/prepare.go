@@ -1,117 +1,86 @@
 package user
 
 import (
-	"slices"
-
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/group"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// Prepare implements actor.Core. It loads the conversations and other rows that the input needs.
+// Prepare implements actor.Core. Before an activation's first step it may run off the loop, so it
+// reads ahead for the inputs that carry messages and presence. No step depends on that.
 func (s *State) Prepare(in actor.Input, rows actor.Rows) error {
-	s.refreshSettings()
-	for _, peer := range s.peersFor(in) {
-		if err := s.needPeer(peer, rows); err != nil {
-			return err
+	if !s.stepped {
+		s.rows.store = rows
+		s.readAhead(in)
+		s.loadDroppable()
+		for _, id := range s.dueGroups(in) {
+			s.readPeer(id)
 		}
+		s.rows.store = nil
 	}
-	if m, ok := in.(actor.Relayed); ok && m.Step.GetChannelChange() != nil {
-		if err := s.needRow(membershipRow, m.Step.GetChannelChange().GetGroup(), rows); err != nil {
-			return err
-		}
-	}
-	if err := s.prepareTables(in, rows); err != nil {
-		return err
-	}
-	if err := s.prepareDrops(rows); err != nil {
-		return err
-	}
-	return s.prepareGroups(in, rows)
+	return s.rows.err
 }
 
-func (s *State) needPeer(peer string, rows actor.Rows) error {
-	if s.hasPeer(peer) {
-		return nil
-	}
-	return s.loadPeer(peer, rows)
-}
-
-// peersFor names the conversations that an input touches. The list is valid until the next
-// call.
-func (s *State) peersFor(in actor.Input) []string {
+func (s *State) readAhead(in actor.Input) {
 	switch m := in.(type) {
 	case *nodepb.Send:
-		return s.needsOne(m.GetOrigin().GetUser())
+		s.readPeer(m.GetOrigin().GetUser())
+	case *nodepb.Read:
+		s.readPeer(m.GetPeer())
 	case *nodepb.Ack:
-		return s.peersUpTo(m.GetOrigin().GetDevice(), m.GetSeq())
+		s.readAcked(m.GetOrigin().GetDevice(), m.GetSeq())
+	case *nodepb.Attach:
+		s.readAcked(m.GetOrigin().GetDevice(), m.GetAcked())
+	case *nodepb.Detach:
+		s.readAcked(m.GetOrigin().GetDevice(), m.GetAcked())
+	case *nodepb.Watch:
+		s.conv(m.GetOrigin().GetUser())
+		s.presenceVisibleTo(m.GetOrigin().GetUser())
+	case *nodepb.Typing:
+		s.ignores(m.GetOrigin().GetUser())
+	case *nodepb.Signal:
+		s.ignores(m.GetOrigin().GetUser())
+	case group.Typing:
+		s.listsGroup(m.Group)
+		s.ignores(m.Typing.GetUser())
+	case group.Push:
+		s.readPeer(m.Group)
+	case actor.Tick:
+		s.loadExpiring(m.Expiry)
 	case actor.Relayed:
 		if w := m.Step.GetWatermark(); w != nil {
-			return s.needsOne(w.GetPeer())
+			s.conv(w.GetPeer())
 		}
-	case group.Push:
-		return s.needsOne(m.Group)
-	case *nodepb.Read:
-		return s.needsOne(m.GetPeer())
-	case *nodepb.Attach:
-		return s.peersUpTo(m.GetOrigin().GetDevice(), m.GetAcked())
-	case *nodepb.Detach:
-		return s.peersUpTo(m.GetOrigin().GetDevice(), m.GetAcked())
-	case *nodepb.Watch:
-		return s.needsOne(m.GetOrigin().GetUser())
 	case *nodepb.Ask:
-		if h := s.handlerOf(m); h.peers != nil {
-			return h.peers(s, m)
-		}
-	case actor.Tick:
-		if s.retry != 0 || s.absent(m.Expiry) != nil {
-			return s.peers()
-		}
-		return s.peersExpiring(m.Expiry)
-	}
-	return nil
-}
-
-func (s *State) needsOne(peer string) []string {
-	s.needed[0] = peer
-	return s.needed[:]
-}
-
-// peers names the senders of all stored messages.
-func (s *State) peers() []string {
-	var peers []string
-	for _, it := range s.index {
-		peers = addPeer(peers, it)
-	}
-	return peers
-}
-
-// peersUpTo names the senders of the messages that the device would ack with seq.
-func (s *State) peersUpTo(device uint32, seq uint64) []string {
-	d := s.device(device)
-	if d == nil {
-		return nil
-	}
-	peers := s.needed[:0]
-	for i := s.after(d.cursor); i < len(s.index) && s.index[i].seq <= seq; i++ {
-		peers = addPeer(peers, s.index[i])
-	}
-	return peers
-}
-
-func (s *State) peersExpiring(now uint64) []string {
-	var peers []string
-	for _, it := range s.index {
-		if it.expires != 0 && it.expires <= now {
-			peers = addPeer(peers, it)
+		switch b := m.GetBody().(type) {
+		case *nodepb.Ask_Send:
+			s.readAhead(b.Send)
+		case *nodepb.Ask_Read:
+			s.readAhead(b.Read)
+		case *nodepb.Ask_AckUpTo:
+			s.readAcked(m.GetDevice(), b.AckUpTo.GetSeq())
 		}
 	}
-	return peers
 }
 
-func addPeer(peers []string, it item) []string {
-	if !it.needsConv() || slices.Contains(peers, it.peer) {
-		return peers
+// readPeer reads what a message from a user or a group needs.
+func (s *State) readPeer(peer string) {
+	if s.conv(peer).group != nil {
+		s.listsGroup(peer)
+	} else {
+		s.ignores(peer)
 	}
-	return append(peers, it.peer)
+	if s.hasTargets() {
+		s.mute(peer)
+	}
+}
+
+func (s *State) readAcked(device uint32, seq uint64) {
+	if d := s.device(device); d != nil && seq > d.cursor {
+		for _, it := range s.index[s.after(d.cursor):s.after(seq)] {
+			if it.needsConv() {
+				s.readPeer(it.peer)
+			}
+		}
+	}
 }

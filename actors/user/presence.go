@@ -30,7 +30,10 @@ func (s *State) presenceVisibleTo(user string) bool {
 // former owners of either name.
 func (s *State) contact(user string) bool {
 	c := s.conv(user)
-	return c != nil && c.theirsCounts() && s.hasWritten(c)
+	if user == s.met.peer && c.generation < s.met.generation {
+		return false // meet did not find the conversation in memory, so it is still a former owner's
+	}
+	return c.theirsCounts() && s.hasWritten(c)
 }
 
 // isSilent reports whether a message is one that an SDK sends without its user, such as a group

@@ -11,8 +11,7 @@ import (
 func profileFeature() userFeature {
 	return userFeature{handlers: []handler{
 		{
-			body: (*nodepb.Ask_GetProfile)(nil), public: true, peerRowsOnly: true, run: (*stepper).profile,
-			peers: func(_ *State, ask *nodepb.Ask) []string { return []string{ask.GetAsker()} },
+			body: (*nodepb.Ask_GetProfile)(nil), public: true, run: (*stepper).profile,
 		},
 		{body: (*nodepb.Ask_PatchProfile)(nil), run: (*stepper).patchProfile},
 		{body: (*nodepb.Ask_UsesMedia)(nil), public: true, run: (*stepper).usesMedia},

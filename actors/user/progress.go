@@ -54,6 +54,7 @@ func (t *stepper) ackUpTo(d *device, seq uint64) {
 		return
 	}
 	from := t.after(d.cursor)
+	t.loadFor(t.index[from:t.after(seq)])
 	d.cursor = seq
 	t.refreshSeen(d)
 	t.confirmSkipped(d, seq)

@@ -278,11 +278,6 @@ func (p *propertyRun) ack(c *conn, own *client) {
 // receipts from applying the ack later must not be lower.
 func (p *propertyRun) earlyReceipts(c *conn, seq uint64) []*storepb.Step {
 	s, in := p.w.state(c.user), &nodepb.Ack{Origin: c.origin(), Seq: seq}
-	for _, peer := range s.peersFor(in) {
-		if !s.hasPeer(peer) {
-			return nil
-		}
-	}
 	steps, ok := s.EarlyReceipts(in, nil)
 	if !ok {
 		return nil

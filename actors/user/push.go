@@ -55,6 +55,7 @@ func (s *State) loadPush() {
 		s.alerts = nil
 		return
 	}
+	s.rows.all(pushedRow) // one read for all devices
 	for _, d := range s.devices {
 		key := devicePrefix(d.number())
 		if _, ok := s.row(targetRow, key); ok {
@@ -77,20 +78,7 @@ func (s *State) pushDeadline() (at uint64) {
 	return at
 }
 
-// needSenders reads whether the senders of a group's entries are blocked, for markEntry.
-func (s *State) needSenders(entries []*storepb.Entry, rows actor.Rows) error {
-	if !s.hasTargets() {
-		return nil
-	}
-	for _, e := range entries {
-		if err := s.needRow(blockRow, e.GetMessage().GetFrom(), rows); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// silenced reports whether a conversation that is in memory causes no notifications.
+// silenced reports whether a conversation causes no notifications.
 func (t *stepper) silenced(peer string) bool {
 	return t.muted(peer, t.ctx.Now) || !group.IsGroup(peer) && t.ignores(peer)
 }
@@ -204,10 +192,8 @@ func (s *State) eachOwed(d *device, visit func(alert, *item)) {
 }
 
 // stale reports whether a marked entry has expired, or was read or silenced since it arrived.
-// A conversation that is not in memory is taken to be unchanged.
 func (t *stepper) stale(it *item) bool {
-	c := t.conv(it.peer)
-	return it.expires <= t.ctx.Now || c != nil && (it.order <= c.read || t.silenced(it.peer))
+	return it.expires <= t.ctx.Now || it.order <= t.conv(it.peer).read || t.silenced(it.peer)
 }
 
 // waitsFor reports whether a marked entry up to seq still waits for the device.

@@ -20,41 +20,22 @@ const (
 func pushFeature() userFeature {
 	inUse := (*storepb.AccountRow).GetHasPush
 	return userFeature{
-		tables: []table{{kind: targetRow, perDevice: true, inUse: inUse}, {kind: pushedRow, perDevice: true, inUse: inUse}},
+		tables: []tableSpec{{kind: targetRow, perDevice: true, inUse: inUse}, {kind: pushedRow, perDevice: true, inUse: inUse}},
 		handlers: []handler{{
-			body: (*nodepb.Ask_SetPushTarget)(nil), level: feature.Jobs, peerRowsOnly: true, reads: (*State).needGroups, run: (*stepper).setPushTarget,
+			body: (*nodepb.Ask_SetPushTarget)(nil), level: feature.Jobs, run: (*stepper).setPushTarget,
 		}, {
-			body: (*nodepb.Ask_DropPushTarget)(nil), level: feature.Jobs, public: true, peerRowsOnly: true, run: (*stepper).dropPushTarget,
+			body: (*nodepb.Ask_DropPushTarget)(nil), level: feature.Jobs, public: true, run: (*stepper).dropPushTarget,
 		}, {
-			body: (*nodepb.Ask_GetPush)(nil), level: feature.Jobs, public: true, peerRowsOnly: true, run: (*stepper).getPush,
-			peers: func(s *State, ask *nodepb.Ask) []string {
-				return s.needsOne(ask.GetGetPush().GetJob().GetConversation())
-			},
+			body: (*nodepb.Ask_GetPush)(nil), level: feature.Jobs, public: true, run: (*stepper).getPush,
 		}},
 	}
 }
 
 // hasTargets reports whether any device has a push target.
-func (s *State) hasTargets() bool { return s.account.GetHasPush() && len(s.tables[targetRow]) > 0 }
+func (s *State) hasTargets() bool { return s.account.GetHasPush() && s.rowCount(targetRow) > 0 }
 
 func (s *State) target(d *device) *storepb.PushTarget {
 	return decodeRow[storepb.PushTarget](s, targetRow, devicePrefix(d.number()))
-}
-
-// needGroups loads the conversations of all groups before the user's first target is set.
-func (s *State) needGroups(ask *nodepb.Ask, rows actor.Rows) error {
-	if !s.setsFirstTarget(ask) {
-		return nil
-	}
-	if err := s.needTable(membershipRow, rows); err != nil {
-		return err
-	}
-	for _, id := range s.rowKeys(membershipRow) {
-		if err := s.needPeer(id, rows); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 func (s *State) setsFirstTarget(ask *nodepb.Ask) bool {

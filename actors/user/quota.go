@@ -3,7 +3,6 @@ package user
 import (
 	"slices"
 
-	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -13,21 +12,13 @@ import (
 // quota, the mailbox drops the oldest entries that another device has acked, and no more
 // of them than it must. skipped.go tells the devices that miss them.
 
-// prepareDrops loads the conversations of all entries once the mailbox is half full,
+// loadDroppable loads the conversations of all entries once the mailbox is half full,
 // because any of them may be dropped from then on. Later entries bring their own.
-func (s *State) prepareDrops(rows actor.Rows) error {
-	if s.allPeersLoaded || len(s.devices) < 2 || len(s.index) < s.settings.MailboxEntries/2 && s.bytes < s.settings.MailboxBytes/2 {
-		return nil
+func (s *State) loadDroppable() {
+	if !s.allPeersLoaded && len(s.devices) > 1 && (len(s.index) >= s.settings.MailboxEntries/2 || s.bytes >= s.settings.MailboxBytes/2) {
+		s.loadFor(s.index)
+		s.allPeersLoaded = true
 	}
-	for _, it := range s.index {
-		if it.needsConv() {
-			if err := s.needPeer(it.peer, rows); err != nil {
-				return err
-			}
-		}
-	}
-	s.allPeersLoaded = true
-	return nil
 }
 
 // taken reports whether a device has acked the entry. The device that sent an entry is not
@@ -53,7 +44,7 @@ func (s *State) eachDroppable(match func(*item) bool, visit func(i int) bool) {
 	}
 	for i := 0; i < len(s.index) && s.index[i].seq <= furthest; i++ {
 		it := &s.index[i]
-		if match(it) && s.taken(it) && (!it.needsConv() || s.hasPeer(it.peer)) && !visit(i) {
+		if match(it) && s.taken(it) && (!it.needsConv() || s.cached(it.peer) != nil) && !visit(i) {
 			return
 		}
 	}
@@ -150,8 +141,8 @@ func (t *stepper) drop(picked []int) {
 		it := t.index[i]
 		gone = append(gone, it.seq)
 		lost = t.discard(it, lost) // only a note to oneself can be lost: no other device has acked it
-		if c := t.conv(it.peer); it.group && it.order > c.delivered {
-			c.remember(it.order) // or a reload would read it from the branch again
+		if it.group && it.order > t.conv(it.peer).delivered {
+			t.conv(it.peer).remember(it.order) // or a reload would read it from the branch again
 		}
 	}
 	// The entries are near the front, so move what precedes them instead of what follows.

@@ -32,7 +32,7 @@ func TestDroppedGroupEntriesAreNotReadAgain(t *testing.T) {
 
 	h.run("restart")
 	bob := h.state("bob")
-	if err := bob.needPeer("g_a", h.rowsOf("bob")); err != nil {
+	if err := loadConv(bob, "g_a", h.rowsOf("bob")); err != nil {
 		t.Fatal(err)
 	}
 	if c := bob.conv("g_a"); len(c.group.refs) != 1 || c.lastOrder != 3 || c.delivered != 0 {

@@ -1,8 +1,6 @@
 package user
 
 import (
-	"errors"
-
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/actors/actor"
@@ -53,7 +51,7 @@ func (t *stepper) renumber(rows actor.Rows) error {
 func (t *stepper) renumberReceipt(rows actor.Rows, r *storepb.Receipt, seq uint64) error {
 	key := append(mailbox.Peer(r.GetPeer()), r.GetBy()...)
 	row, err := getRow[storepb.ReceiptRow](rows, mailbox.Receipt, key)
-	if err = errors.Join(err, t.needPeer(r.GetPeer(), rows)); err != nil || row == nil {
+	if err != nil || row == nil {
 		return err
 	}
 	if c := t.conv(r.GetPeer()); r.GetBy() == c.peer && row.GetSeq() <= c.since { // it stays a former owner's

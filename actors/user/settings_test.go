@@ -32,7 +32,7 @@ func TestMailboxOfAnotherSize(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.account = &storepb.AccountRow{}
-		if err := s.loadPeer("dave", userRows{}); err != nil {
+		if err := loadConv(s, "dave", userRows{}); err != nil {
 			t.Fatal(err)
 		}
 		return s

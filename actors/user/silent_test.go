@@ -242,7 +242,7 @@ func TestBlockedKeysRaiseNoWebhook(t *testing.T) {
 		if err := bob.Prepare(in, p.rowsOf("bob")); err != nil {
 			t.Fatal(err)
 		}
-		for _, e := range bob.Step(actor.Context{Now: p.now, Level: p.level, Webhooks: all}, in).Effects {
+		for _, e := range bob.Step(actor.Context{Now: p.now, Level: p.level, Webhooks: all, Rows: p.rowsOf("bob")}, in).Effects {
 			if job, ok := e.(actor.Enqueue); ok {
 				t.Errorf("%T raises %v", in, job)
 			}

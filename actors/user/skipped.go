@@ -13,6 +13,8 @@ import (
 // until it names a seq that it can only have reached after it was told.
 const skippedRow mailbox.Kind = 'k'
 
+func hadTwoDevices(a *storepb.AccountRow) bool { return a.GetLastDevice() >= 2 }
+
 // skipped returns a device's counts, or nil if nothing was ever dropped for it.
 func (s *State) skipped(d *device) *storepb.SkippedRow {
 	if s.rowCount(skippedRow) == 0 {

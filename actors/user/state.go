@@ -26,8 +26,7 @@ type State struct {
 	// Stored.
 	account  *storepb.AccountRow // nil if the name was never registered
 	devices  []*device
-	tables   tables
-	partial  partialTables
+	rows     rowCache
 	lastSeq  uint64
 	lastTime uint64
 	head     uint64
@@ -43,8 +42,9 @@ type State struct {
 
 	// Conversations, loaded on demand.
 	convs  map[string]*conv
-	recent *conv     // the last one looked up
-	needed [1]string // for the result of peersFor
+	recent *conv // the last one looked up
+
+	met nameOwner // the sender of the current input; see meet
 
 	// Volatile.
 	full    bool               // sessions were told that the quota for copies is used up
@@ -54,7 +54,8 @@ type State struct {
 	retry   uint64             // when to retry work that found the outbox full, or 0
 
 	keepsAll       bool // at the last step, the feature level did not allow dropping entries
-	allPeersLoaded bool // see prepareDrops
+	allPeersLoaded bool // see loadDroppable
+	stepped        bool // a step has run
 
 	groups groupInbox
 

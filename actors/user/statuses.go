@@ -1,12 +1,10 @@
 package user
 
 import (
-	"errors"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
@@ -34,45 +32,17 @@ func statusExpiry(at uint64) uint64 { return at>>16 + uint64(limits.StatusLife/t
 // for it, so the contact list and the blocks apply as they are at that moment.
 func statusFeature() userFeature {
 	return userFeature{
-		tables: []table{{kind: statusRow, onDemand: true, explicit: true, inUse: func(a *storepb.AccountRow) bool { return len(a.GetStatuses()) > 0 }}},
+		tables: []tableSpec{{kind: statusRow, inUse: func(a *storepb.AccountRow) bool { return len(a.GetStatuses()) > 0 }}},
 		handlers: []handler{{
-			body: (*nodepb.Ask_PostStatus)(nil), level: feature.Media, peerRowsOnly: true, run: (*stepper).postStatus,
+			body: (*nodepb.Ask_PostStatus)(nil), level: feature.Media, run: (*stepper).postStatus,
 		}, {
-			body: (*nodepb.Ask_ReadStatuses)(nil), level: feature.Media, public: true, peerRowsOnly: true, run: (*stepper).readStatuses,
-			reads: (*State).needStatuses,
+			body: (*nodepb.Ask_ReadStatuses)(nil), level: feature.Media, public: true, run: (*stepper).readStatuses,
 		}, {
-			body: (*nodepb.Ask_ViewStatus)(nil), level: feature.Media, public: true, peerRowsOnly: true, run: (*stepper).viewStatus,
-			reads: func(s *State, ask *nodepb.Ask, rows actor.Rows) error {
-				return errors.Join(s.needPeerRow(ask.GetAsker(), rows), s.needStatus(ask.GetViewStatus().GetTime(), rows, statusHead, statusViewers))
-			},
+			body: (*nodepb.Ask_ViewStatus)(nil), level: feature.Media, public: true, run: (*stepper).viewStatus,
 		}, {
-			body: (*nodepb.Ask_ManageStatus)(nil), level: feature.Media, peerRowsOnly: true, run: (*stepper).manageStatus,
-			reads: func(s *State, ask *nodepb.Ask, rows actor.Rows) error {
-				return s.needStatus(ask.GetManageStatus().GetTime(), rows, statusViewers)
-			},
+			body: (*nodepb.Ask_ManageStatus)(nil), level: feature.Media, run: (*stepper).manageStatus,
 		}},
 	}
-}
-
-// needStatus reads parts of a post, if there is one with this time.
-func (s *State) needStatus(at uint64, rows actor.Rows, parts ...string) (err error) {
-	if slices.Contains(s.account.GetStatuses(), at) {
-		for _, part := range parts {
-			err = errors.Join(err, s.needRow(statusRow, statusKey(at, part), rows))
-		}
-	}
-	return err
-}
-
-func (s *State) needStatuses(ask *nodepb.Ask, rows actor.Rows) (err error) {
-	m := ask.GetReadStatuses()
-	for _, at := range s.account.GetStatuses() {
-		err = errors.Join(err, s.needPeerRow(ask.GetAsker(), rows), s.needStatus(at, rows, statusHead))
-		if m.GetAfter() < at && at <= m.GetUpTo() {
-			err = errors.Join(err, s.needStatus(at, rows, statusPayload))
-		}
-	}
-	return err
 }
 
 // hasStatus reports whether a post exists. An expired one stays stored while the clock is not trusted.

@@ -67,17 +67,49 @@ func (s *scratch) acceptRows() *dedup.Rows {
 }
 
 // Step implements actor.Core.
-func (s *State) Step(ctx actor.Context, in actor.Input) actor.Output {
+func (s *State) Step(ctx actor.Context, in actor.Input) (out actor.Output) {
+	t := s.begin(ctx)
+	defer t.endStep(&out)
+	t.loadDroppable()
+	t.catchUp(t.dueGroups(in))
+	t.meetSender(in)
+	t.dispatch(in)
+	t.trim()
+	t.saveGroups()
+	t.notifyDue()
+	if t.full != t.copiesFull() {
+		t.full = !t.full
+		t.tellDevices()
+	}
+	t.raisePresence()
+	return t.out
+}
+
+func (s *State) begin(ctx actor.Context) *stepper {
 	t := s.kind.scratch.begin()
 	t.State, t.ctx = s, ctx
 	t.out.Mutations, t.out.Effects = t.mutations[:0], t.effects[:0]
-	t.keepsAll = ctx.Level < feature.Accounts
-	t.takeFetched()
-	t.meetSender(in)
+	s.rows.store, s.stepped, s.keepsAll = ctx.Rows, true, ctx.Level < feature.Accounts
+	s.refreshSettings()
+	return t
+}
+
+// endStep must be deferred. It discards the output of a step in which a read has failed. That step
+// went on as if the row did not exist, so a panic in it is not a bug.
+func (t *stepper) endStep(out *actor.Output) {
+	if t.rows.err != nil {
+		_ = recover()
+		*out = actor.Output{Err: t.rows.err}
+	}
+	t.rows.store, t.ctx.Rows = nil, nil
+	t.State = nil // the scratch must not keep a hibernated user in memory
+}
+
+func (t *stepper) dispatch(in actor.Input) {
 	switch m := in.(type) {
 	case group.Push:
 		t.takePush(m)
-	case group.Wake: // takeFetched has done its work
+	case group.Wake: // catchUp has done its work
 	case group.Typing:
 		t.groupTyping(m)
 	case *nodepb.Send:
@@ -119,16 +151,6 @@ func (s *State) Step(ctx actor.Context, in actor.Input) actor.Output {
 	default:
 		invariant.Check(false, "user: input of type %T", in)
 	}
-	t.trim()
-	t.saveGroups()
-	t.notifyDue()
-	if t.full != t.copiesFull() {
-		t.full = !t.full
-		t.tellDevices()
-	}
-	t.raisePresence()
-	t.State = nil // the scratch must not keep a hibernated user in memory
-	return t.out
 }
 
 func (t *stepper) effect(e actor.Effect)              { t.out.Effects = append(t.out.Effects, e) }

@@ -1,23 +1,25 @@
 package user
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"reflect"
 	"testing"
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/internal/feature"
-	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// stored returns a user with its onDemand tables read from the committed rows.
+// stored returns a user with its blocks read from the committed rows.
 func (w *world) stored(user string) *State {
 	rows := w.rowsOf(user)
 	s, err := w.kind.load(user, rows, nil)
 	if err == nil {
-		err = s.needTable(blockRow, rows)
+		err = reading(s, rows, func() { s.rows.all(blockRow) })
 	}
 	if err != nil {
 		w.fail("load %s: %v", user, err)
@@ -38,23 +40,23 @@ func TestActivationReadsOnlyTheRowsOfItsPeers(t *testing.T) {
 		input          actor.Input
 		blocks, groups int
 	}{
-		"a message":       {&nodepb.Send{Origin: from}, 1, 0},
-		"a REST message":  {&nodepb.Ask{Body: &nodepb.Ask_Send{Send: &nodepb.Send{Origin: from}}}, 1, 0},
+		"a message":       {&nodepb.Send{Origin: from, Id: messageID("a")}, 1, 0},
+		"a REST message":  {&nodepb.Ask{Body: &nodepb.Ask_Send{Send: &nodepb.Send{Origin: from, Id: messageID("a")}}}, 1, 0},
 		"typing":          {&nodepb.Typing{Origin: from}, 1, 0},
 		"a signal":        {&nodepb.Signal{Origin: from}, 1, 0},
-		"a group message": {group.Push{Group: "g_2"}, 0, 1},
+		"a group message": {group.Push{Group: "g_2", Entries: []*storepb.Entry{{Seq: 1}}}, 0, 1},
 		"group typing":    {group.Typing{Group: "g_2", Typing: &storepb.GroupTyping{User: "u3"}}, 1, 1},
 		"a new session":   {&nodepb.Attach{}, 0, 5},
-		"a new block":     {&nodepb.Ask{Body: &nodepb.Ask_SetBlock{SetBlock: &nodepb.SetBlock{User: "eve"}}}, 6, 5},
+		"a new block":     {blockRequest("eve", true), 7, 0},
 	} {
 		s, err := w.kind.load("bob", rows, nil)
 		if err == nil {
-			err = s.Prepare(c.input, rows)
+			err = cmp.Or(s.Prepare(c.input, rows), s.Step(actor.Context{Now: w.now, Level: w.level, Rows: rows}, c.input).Err)
 		}
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		if b, g := len(s.tables[blockRow]), len(s.tables[membershipRow]); b != c.blocks || g != c.groups {
+		if b, g := len(s.rows.values[blockRow]), len(s.rows.values[membershipRow]); b != c.blocks || g != c.groups {
 			t.Errorf("%s read %d blocks and %d groups, want %d and %d", name, b, g, c.blocks, c.groups)
 		}
 	}
@@ -63,16 +65,132 @@ func TestActivationReadsOnlyTheRowsOfItsPeers(t *testing.T) {
 // The store lags behind an open batch, so reading it must not bring back a deleted row.
 func TestDeletedRowIsNotReadAgain(t *testing.T) {
 	w := populatedWorld(t)
-	rows := w.rowsOf("bob")
-	step := &stepper{State: w.stored("bob")}
-	step.tables, step.partial = nil, partialTables{blockRow: {}}
-	step.deleteRow(blockRow, "carol")
-	for _, read := range []func(mailbox.Kind) error{
-		func(kind mailbox.Kind) error { return step.needRow(kind, "carol", rows) },
-		func(kind mailbox.Kind) error { return step.needTable(kind, rows) },
-	} {
-		if err := read(blockRow); err != nil || step.blocked("carol") {
+	w.level = feature.Newest
+	w.reload("bob", nil)
+	s, rows := w.state("bob"), w.rowsOf("bob")
+	w.step("bob", blockRequest("carol", false))
+	for _, read := range []func(){func() { s.rows.get(blockRow, "carol") }, func() { s.rows.all(blockRow) }} {
+		if err := reading(s, rows, read); err != nil || s.blocked("carol") {
 			t.Fatalf("carol is blocked again, or the read failed: %v", err)
+		}
+	}
+}
+
+func blockRequest(user string, blocked bool) *nodepb.Ask {
+	return &nodepb.Ask{Asker: "bob", Device: 1, Body: &nodepb.Ask_SetBlock{SetBlock: &nodepb.SetBlock{User: user, Blocked: blocked}}}
+}
+
+// failingRows fails one read, after a number of good ones.
+type failingRows struct {
+	actor.Rows
+	good int
+}
+
+var errDisk = errors.New("input/output error")
+
+func (r *failingRows) Get(kind byte, suffix []byte) ([]byte, bool, error) {
+	if r.good--; r.good == -1 {
+		return nil, false, errDisk
+	}
+	return r.Rows.Get(kind, suffix)
+}
+
+func (r *failingRows) Scan(kind byte, prefix, from []byte, fn func(suffix, value []byte) error) error {
+	if r.good--; r.good == -1 {
+		return errDisk
+	}
+	return r.Rows.Scan(kind, prefix, from, fn)
+}
+
+// A step that lacks a row may decide wrongly, and leaves memory half changed. Whichever read
+// fails, nothing of that step or of a later one may be stored or answered.
+func TestFailedReadDiscardsTheStep(t *testing.T) {
+	w := populatedWorld(t)
+	for name, in := range map[string]actor.Input{
+		"a blocked message": &nodepb.Send{Origin: &nodepb.Origin{User: "carol", Device: 1}, Id: messageID("a")},
+		"an ack":            &nodepb.Attach{Origin: &nodepb.Origin{Conn: 9, Device: 2}, Acked: w.state("bob").lastSeq},
+		"expiry":            actor.Tick{Expiry: 1 << 62},
+		"a block":           blockRequest("eve", true),
+		"a deletion":        &nodepb.Ask{Asker: "bob", Device: 1, Body: &nodepb.Ask_DeleteAccount{DeleteAccount: &nodepb.DeleteAccount{Password: "pw"}}},
+	} {
+		for good := 0; ; good++ {
+			w.reload("bob", nil)
+			s, rows := w.state("bob"), &failingRows{w.rowsOf("bob"), good}
+			ctx := actor.Context{Now: w.now, Level: feature.Newest, Rows: rows}
+			first := s.Step(ctx, in)
+			if rows.good >= 0 {
+				if good == 0 || first.Err != nil {
+					t.Errorf("%s made %d reads: %v", name, good, first.Err)
+				}
+				break
+			}
+			for _, out := range []actor.Output{first, s.Step(ctx, in)} {
+				if !errors.Is(out.Err, errDisk) || len(out.Mutations)+len(out.Effects) > 0 {
+					t.Errorf("%s, after %d good reads: %v", name, good, out)
+				}
+			}
+		}
+	}
+}
+
+// A handler may rely on a row that must exist. If reading it fails, the host must see a damaged
+// store and not a panic, after which it would answer and go on.
+func TestFailedReadIsNoPanic(t *testing.T) {
+	w := populatedWorld(t)
+	w.reload("bob", nil)
+	s, ask := w.state("bob"), blockRequest("carol", true)
+	h := s.handlerOf(ask)
+	h.run = func(t *stepper, _ *nodepb.Ask) { t.block("carol").Generation++ }
+	w.kind.handlers[reflect.TypeOf(ask.GetBody())] = h
+	if out := s.Step(actor.Context{Rows: &failingRows{}}, ask); !errors.Is(out.Err, errDisk) {
+		t.Errorf("output: %v", out)
+	}
+}
+
+// A cold read on the loop delays all sockets, so Prepare must leave none to a first message or ack.
+func TestPrepareReadsAhead(t *testing.T) {
+	w := populatedWorld(t)
+	for _, in := range []actor.Input{
+		&nodepb.Send{Origin: &nodepb.Origin{User: "alice", Device: 1}, Id: messageID("a")},
+		&nodepb.Attach{Origin: &nodepb.Origin{Conn: 9, Device: 2}, Acked: w.state("bob").lastSeq},
+		&nodepb.Watch{Origin: &nodepb.Origin{User: "alice"}},
+		actor.Relayed{Step: &storepb.Step{Body: &storepb.Step_Watermark{Watermark: &storepb.Watermark{Peer: "alice", Read: 1}}}},
+	} {
+		w.reload("bob", nil)
+		s, ctx := w.state("bob"), actor.Context{Now: w.now, Level: feature.Newest, Rows: &failingRows{}}
+		if err := cmp.Or(s.Prepare(in, w.rowsOf("bob")), s.Step(ctx, in).Err); err != nil {
+			t.Errorf("%T: %v", in, err)
+		}
+	}
+}
+
+// Early receipts cannot read the store, and must not guess whether the sender is blocked.
+func TestEarlyReceiptsWaitForAnUnreadRow(t *testing.T) {
+	w := populatedWorld(t)
+	bob := w.attach("bob", 1, 0, 0)
+	w.settle()
+	w.reload("bob", w.state("bob").Attachments())
+	s := w.state("bob")
+	if err := loadConv(s, "alice", w.rowsOf("bob")); err != nil {
+		t.Fatal(err)
+	}
+	if steps, ok := s.EarlyReceipts(&nodepb.Ack{Origin: bob.origin(), Seq: s.lastSeq}, nil); ok {
+		t.Errorf("sent early: %v", steps)
+	}
+	w.ack(bob, s.lastSeq)
+	w.done()
+}
+
+// A conversation that is read late in a step must not make a name's next owner a contact.
+func TestNextOwnerIsNoContactAfterHibernation(t *testing.T) {
+	w := populatedWorld(t)
+	w.request(1, &nodepb.Ask{Body: &nodepb.Ask_PatchProfile{PatchProfile: &nodepb.PatchProfile{LastSeen: storepb.Profile_CONTACTS.Enum()}}})
+	for generation, want := range []bool{true, false} {
+		w.reload("bob", nil)
+		w.step("bob", &nodepb.Ask{Request: 99, Asker: "alice", Generation: uint32(generation), Body: &nodepb.Ask_GetProfile{GetProfile: &nodepb.GetProfile{}}})
+		w.done()
+		if shown := w.answers[99].GetProfile().GetLastSeen() != 0; shown != want {
+			t.Errorf("generation %d sees the presence: %t", generation, shown)
 		}
 	}
 }

@@ -27,29 +27,23 @@ func vaultPartKey(number byte) string { return string([]byte{number}) }
 func vaultFeature() userFeature {
 	inUse := (*storepb.AccountRow).GetHasVault
 	return userFeature{
-		tables: []table{
-			{kind: vaultRow, onDemand: true, explicit: true, inUse: inUse},
-			{kind: vaultPartRow, onDemand: true, explicit: true, inUse: inUse},
+		tables: []tableSpec{
+			{kind: vaultRow, inUse: inUse},
+			{kind: vaultPartRow, inUse: inUse},
 		},
 		handlers: []handler{{
-			body: (*nodepb.Ask_GetVault)(nil), level: feature.Recovery, peerRowsOnly: true,
+			body: (*nodepb.Ask_GetVault)(nil), level: feature.Recovery,
 			run: func(t *stepper, ask *nodepb.Ask) {
 				t.effect(actor.ReadRows{Query: vaultQuery{request: ask.GetRequest(), account: t.account.GetCreated()}})
 			},
 		}, {
-			body: (*nodepb.Ask_PutVault)(nil), level: feature.Recovery, peerRowsOnly: true, run: putVault,
+			body: (*nodepb.Ask_PutVault)(nil), level: feature.Recovery, run: putVault,
 		}, {
-			body: (*nodepb.Ask_DeleteVault)(nil), level: feature.Recovery, peerRowsOnly: true, run: deleteVault,
-			reads: func(s *State, _ *nodepb.Ask, rows actor.Rows) error {
-				return cmp.Or(s.needTable(vaultRow, rows), s.needTable(vaultPartRow, rows))
-			},
+			body: (*nodepb.Ask_DeleteVault)(nil), level: feature.Recovery, run: deleteVault,
 		}, {
-			body: (*nodepb.Ask_VaultLists)(nil), public: true, peerRowsOnly: true, run: vaultLists,
-			reads: func(s *State, ask *nodepb.Ask, rows actor.Rows) error {
-				return s.needRow(vaultPartRow, vaultPartKey(ident.VaultPart(ask.GetVaultLists().GetId())), rows)
-			},
+			body: (*nodepb.Ask_VaultLists)(nil), public: true, run: vaultLists,
 		}, {
-			body: (*nodepb.Ask_HasAccount)(nil), public: true, peerRowsOnly: true, run: hasAccount,
+			body: (*nodepb.Ask_HasAccount)(nil), public: true, run: hasAccount,
 		}},
 	}
 }

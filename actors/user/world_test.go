@@ -215,11 +215,13 @@ func (w *world) step(user string, in actor.Input) {
 
 func (w *world) step1(user string, s *State, in actor.Input) {
 	// From the applied rows: the open batch is not in the store yet.
-	if err := s.Prepare(in, &lazyRows{load: func() userRows { return w.rowsOf(user) }}); err != nil {
-		w.fail("prepare: %v", err)
-	}
+	// There is no Prepare, because no step may depend on it.
+	rows := &lazyRows{load: func() userRows { return w.rowsOf(user) }}
 	w.counter++
-	out := s.Step(actor.Context{Now: w.now, Session: w.counter, Level: w.level, OutboxFull: w.outboxFull}, in)
+	out := s.Step(actor.Context{Now: w.now, Session: w.counter, Level: w.level, OutboxFull: w.outboxFull, Rows: rows}, in)
+	if out.Err != nil {
+		w.fail("step: %v", out.Err)
+	}
 	p := pending{user: user, out: actor.Output{Lazy: out.Lazy, Effects: slices.Clone(out.Effects)}}
 	for _, m := range out.Mutations {
 		b, err := proto.MarshalOptions{Deterministic: true}.Marshal(m)
@@ -265,15 +267,15 @@ func (w *world) check(user string) {
 		return
 	}
 	for peer := range s.convs {
-		if err := again.loadPeer(peer, rows); err != nil {
+		if err := loadConv(again, peer, rows); err != nil {
 			w.fail("%s cannot adopt %s again: %v", user, peer, err)
 		}
 	}
 	for _, tb := range w.kind.tables {
-		if err := again.needTable(tb.kind, rows); err != nil {
+		if err := reading(again, rows, func() { again.rows.all(tb.kind) }); err != nil {
 			w.fail("%s cannot read a table again: %v", user, err)
 		}
-		maps.DeleteFunc(again.tables[tb.kind], func(key string, _ []byte) bool { return !s.hasRead(tb.kind, key) })
+		maps.DeleteFunc(again.rows.values[tb.kind], func(key string, _ []byte) bool { return !s.rows.knows(tb.kind, key) })
 	}
 	again.Check()
 	if d := difference(s, again); d != "" {
@@ -449,7 +451,7 @@ func difference(a, b *State) string {
 	diff("bytes", a.bytes, b.bytes)
 	diff("copies", a.copies, b.copies)
 	for _, tb := range a.kind.tables {
-		diff("table "+string(rune(tb.kind)), a.tables[tb.kind], b.tables[tb.kind])
+		diff("table "+string(rune(tb.kind)), a.rows.values[tb.kind], b.rows.values[tb.kind])
 	}
 	if a.retry == 0 && b.deadline != 0 && (a.deadline == 0 || a.deadline > b.deadline) {
 		diff("deadline", a.deadline, b.deadline)
@@ -476,7 +478,7 @@ func describeDevices(s *State) (out []string) {
 func describeIndex(s *State) (out []item) {
 	for _, it := range s.index {
 		// An entry's acked flag matters only if its conversation is in memory.
-		if it.kind != itemInbound || !s.hasPeer(it.peer) {
+		if it.kind != itemInbound || s.cached(it.peer) == nil {
 			it.acked = false
 		}
 		out = append(out, it)
@@ -504,4 +506,16 @@ var defaultTTL = uint64(limits.TimeToLive.Milliseconds())
 // load reads a user's rows with the default settings.
 func load(id string, rows actor.Rows, attachments []actor.Attachment) (*State, error) {
 	return newKind(DefaultSettings(), features()).load(id, rows, attachments)
+}
+
+// reading lets fn read a user's rows outside a step.
+func reading(s *State, rows actor.Rows, fn func()) error {
+	s.rows.store = rows
+	fn()
+	s.rows.store = nil
+	return s.rows.err
+}
+
+func loadConv(s *State, peer string, rows actor.Rows) error {
+	return reading(s, rows, func() { s.conv(peer) })
 }

@@ -1,0 +1,123 @@
+package user
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// rowCache is the user's way to the store. It holds the rows of features that have been read or
+// written; see "Reading rows" in the package comment.
+type rowCache struct {
+	store actor.Rows // nil between calls from the host
+	err   error      // of the first read that failed
+
+	values map[mailbox.Kind]map[string][]byte // nil for a user without such rows
+	// partial lists the tables that are not wholly in memory, each with the keys that have been
+	// read or written. The store may lag behind those keys, so none is read again.
+	partial map[mailbox.Kind]map[string]bool
+}
+
+var errNoStore = errors.New("user: a row is not in memory, and there is no store to read")
+
+// readable reports whether the store may be read. If not, err says why.
+func (r *rowCache) readable() bool {
+	if r.store == nil && r.err == nil {
+		r.err = errNoStore
+	}
+	return r.err == nil
+}
+
+// open finds out at activation whether a table may have rows. An empty one is complete, so a user
+// without blocks or groups pays for no further read.
+func (r *rowCache) open(l *loader, tb tableSpec, account *storepb.AccountRow) {
+	if tb.inUse == nil {
+		l.each(tb.kind, nil, func(_, _ []byte) error {
+			r.markPartial(tb.kind)
+			return actor.SkipRest
+		})
+	} else if tb.inUse(account) {
+		r.markPartial(tb.kind)
+	}
+}
+
+func (r *rowCache) markPartial(kind mailbox.Kind) {
+	if r.partial == nil {
+		r.partial = map[mailbox.Kind]map[string]bool{}
+	}
+	r.partial[kind] = nil
+}
+
+// knows reports whether memory has the row, or knows that there is none.
+func (r *rowCache) knows(kind mailbox.Kind, key string) bool {
+	known, partial := r.partial[kind]
+	return !partial || known[key]
+}
+
+// markKnown keeps a key from being read.
+func (r *rowCache) markKnown(kind mailbox.Kind, key string) {
+	if known, partial := r.partial[kind]; known != nil {
+		known[key] = true
+	} else if partial {
+		r.partial[kind] = map[string]bool{key: true}
+	}
+}
+
+func (r *rowCache) keep(kind mailbox.Kind, key string, value []byte) {
+	if r.values == nil {
+		r.values = map[mailbox.Kind]map[string][]byte{}
+	}
+	if r.values[kind] == nil {
+		r.values[kind] = map[string][]byte{}
+	}
+	r.values[kind][key] = value
+}
+
+// get returns the encoded value of a row.
+func (r *rowCache) get(kind mailbox.Kind, key string) (value []byte, ok bool) {
+	if !r.knows(kind, key) && r.readable() {
+		r.read(kind, strings.Clone(key)) // the copy lets callers build keys on the stack
+	}
+	value, ok = r.values[kind][key]
+	return value, ok
+}
+
+func (r *rowCache) read(kind mailbox.Kind, key string) {
+	value, ok, err := r.store.Get(byte(kind), []byte(key))
+	if err != nil {
+		r.err = fmt.Errorf("user: read a row of kind %q: %w", rune(kind), err)
+	} else if r.markKnown(kind, key); ok {
+		r.keep(kind, key, bytes.Clone(value))
+	}
+}
+
+// all returns a whole table.
+func (r *rowCache) all(kind mailbox.Kind) map[string][]byte {
+	if known, partial := r.partial[kind]; partial && r.readable() {
+		err := r.store.Scan(byte(kind), nil, nil, func(key, value []byte) error {
+			if !known[string(key)] {
+				r.keep(kind, string(key), bytes.Clone(value))
+			}
+			return nil
+		})
+		if err != nil {
+			r.err = fmt.Errorf("user: read the rows of kind %q: %w", rune(kind), err)
+			return nil
+		}
+		delete(r.partial, kind)
+	}
+	return r.values[kind]
+}
+
+// remove notes that a row was deleted.
+func (r *rowCache) remove(kind mailbox.Kind, key string) {
+	r.markKnown(kind, key)
+	if delete(r.values[kind], key); len(r.values[kind]) == 0 {
+		delete(r.values, kind)
+	}
+}
