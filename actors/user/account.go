@@ -10,118 +10,108 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// accountFeature is registration, passwords and deletion. The API verifies
+// accounts is registration, passwords and deletion. The API verifies
 // passwords; a request names the hash that it verified, which must still be current.
+type accounts struct{ u *State }
+
+func accountsOf(u *State) accounts { return accounts{u} }
+
 func accountFeature() userFeature {
-	return userFeature{handlers: []handler{
-		{body: (*nodepb.Ask_Register)(nil), public: true, run: (*stepper).register},
-		{body: (*nodepb.Ask_GetCredentials)(nil), public: true, run: (*stepper).credentials},
-		{body: (*nodepb.Ask_SetPassword)(nil), run: (*stepper).setPassword},
-		{body: (*nodepb.Ask_DeleteAccount)(nil), run: (*stepper).deleteAccount},
+	return spec[accounts]{of: accountsOf, handlers: []handler[accounts]{
+		{body: (*nodepb.Ask_Register)(nil), from: anyone, run: accounts.register},
+		{body: (*nodepb.Ask_GetCredentials)(nil), from: anyone, run: accounts.credentials},
+		{body: (*nodepb.Ask_SetPassword)(nil), run: accounts.setPassword},
+		{body: (*nodepb.Ask_DeleteAccount)(nil), run: accounts.delete},
 	}}
 }
 
-func (t *stepper) register(ask *nodepb.Ask) {
+func (f accounts) register(ask *nodepb.Ask) {
 	switch m := ask.GetRegister(); {
 	case m.GetSpelling() != "":
-		t.registerSpelling(ask)
-	case t.exists():
-		t.fail(ask, fault.NameTaken())
+		namesOf(f.u).registerSpelling(ask)
+	case f.u.exists():
+		f.u.fail(ask, fault.NameTaken())
 	default:
-		t.createAccount(m.GetName(), m.GetPassword())
-		t.reportName()
-		t.done(ask)
+		f.create(m.GetName(), m.GetPassword())
+		namesOf(f.u).report()
+		f.u.done(ask)
 	}
 }
 
-func (t *stepper) createAccount(name, password string) {
+func (f accounts) create(name, password string) {
 	// Device numbers are never reused, not even by a later owner of the name.
-	last := t.lastDevice()
-	t.account = &storepb.AccountRow{
-		Created: t.ctx.Now, Password: password, Profile: &storepb.Profile{Name: name}, LastDevice: last, Spellings: t.account.GetSpellings(),
+	last := f.u.lastDevice()
+	f.u.account = &storepb.AccountRow{
+		Created: f.u.ctx.Now, Password: password, Profile: &storepb.Profile{Name: name}, LastDevice: last, Spellings: f.u.account.GetSpellings(),
 	}
-	if t.ctx.Level >= feature.Accounts {
-		t.account.Generation, t.account.StartSeq, t.account.StartTime = last, t.lastSeq, t.lastTime
-		for _, c := range t.convs {
-			t.dropFormerReceipts(c)
+	if f.u.ctx.Level >= feature.Accounts {
+		f.u.account.Generation, f.u.account.StartSeq, f.u.account.StartTime = last, f.u.index.lastSeq, f.u.index.lastTime
+		for _, c := range f.u.convs.byPeer {
+			f.u.convs.dropFormerReceipts(c)
 		}
 	}
-	t.putAccount()
-	t.raiseAccount(hook.UserCreated)
-	t.effect(actor.Rewatch{})
+	f.u.putAccount()
+	f.raise(hook.UserCreated)
+	f.u.effect(actor.Rewatch{})
 }
 
-func (t *stepper) credentials(ask *nodepb.Ask) {
-	if !t.exists() {
-		t.fail(ask, fault.New(fault.NotFound, "", "user: there is no such user"))
+func (f accounts) credentials(ask *nodepb.Ask) {
+	if !f.u.exists() {
+		f.u.fail(ask, fault.New(fault.NotFound, "", "user: there is no such user"))
 		return
 	}
-	t.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Credentials{Credentials: &nodepb.Credentials{Password: t.account.GetPassword()}}})
+	f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Credentials{Credentials: &nodepb.Credentials{Password: f.u.account.GetPassword()}}})
 }
 
-func (t *stepper) setPassword(ask *nodepb.Ask) {
+func (f accounts) setPassword(ask *nodepb.Ask) {
 	m := ask.GetSetPassword()
-	if t.account.GetPassword() != m.GetOld() {
-		t.fail(ask, fault.New(fault.PermissionDenied, fault.ReasonWrongPassword, "old: not the password"))
+	if f.u.account.GetPassword() != m.GetOld() {
+		f.u.fail(ask, fault.New(fault.PermissionDenied, fault.ReasonWrongPassword, "old: not the password"))
 		return
 	}
 	var sessions []actor.Attachment
 	if m.GetLogoutOthers() {
-		if t.ctx.OutboxFull {
-			t.fail(ask, outboxFull())
+		if f.u.ctx.OutboxFull {
+			f.u.fail(ask, outboxFull())
 			return
 		}
-		sessions = t.unlinkOthers(ask.GetDevice())
+		sessions = f.u.devices.unlinkOthers(ask.GetDevice())
 	}
-	t.account.Password = m.GetNew()
-	t.putAccount()
-	t.answerOnceEnded(ask, sessions)
+	f.u.account.Password = m.GetNew()
+	f.u.putAccount()
+	f.u.answers.onceEnded(ask, sessions)
 }
 
-func (t *stepper) deleteAccount(ask *nodepb.Ask) {
+func (f accounts) delete(ask *nodepb.Ask) {
 	switch {
-	case t.account.GetPassword() != ask.GetDeleteAccount().GetPassword():
-		t.fail(ask, fault.New(fault.PermissionDenied, fault.ReasonWrongPassword, "password: not right"))
-	case t.ctx.OutboxFull:
-		t.fail(ask, outboxFull())
+	case f.u.account.GetPassword() != ask.GetDeleteAccount().GetPassword():
+		f.u.fail(ask, fault.New(fault.PermissionDenied, fault.ReasonWrongPassword, "password: not right"))
+	case f.u.ctx.OutboxFull:
+		f.u.fail(ask, outboxFull())
 	default:
-		t.applyHeldAcks()
-		t.answerOnceEnded(ask, t.eraseAccount())
+		f.u.acks.applyHeld()
+		f.u.answers.onceEnded(ask, f.erase())
 	}
 }
 
-// eraseAccount deletes the user's own data, and returns the sessions that must close. It
+// erase deletes the user's own data, and returns the sessions that must close. It
 // keeps what peers rely on: the orders and results of their sends, and the counters that
 // must never repeat. Conversations stay in memory, because the store may lag behind them.
-func (t *stepper) eraseAccount() (sessions []actor.Attachment) {
-	t.loadFor(t.index)
-	devices := t.devices
-	t.devices = nil
+func (f accounts) erase() (sessions []actor.Attachment) {
+	devices := f.u.devices.list
+	f.u.devices.list = nil
 	for _, d := range devices {
-		sessions = append(sessions, t.end(d)...)
+		sessions = append(sessions, f.u.devices.end(d)...)
 	}
-	var gone []uint64
-	var lost []string
-	for _, it := range t.index {
-		gone = append(gone, it.seq)
-		lost = t.discard(it, lost)
-	}
-	t.index = nil
-	for _, peer := range lost {
-		t.conv(peer).advance()
-	}
-	if len(gone) > 0 {
-		t.progress(gone, nil, lost...)
-	}
-	t.receipts(lost)
-	t.deleteAccountRows()
-	t.account = &storepb.AccountRow{Deleted: true, LastDevice: t.nextGeneration(), Spellings: t.account.GetSpellings()}
-	t.putAccount()
-	t.raiseAccount(hook.UserDeleted)
-	t.reportName()
-	t.effect(actor.Rewatch{})
-	t.schedule()
+	f.u.index.removeAll()
+	f.u.deleteAccountRows()
+	f.u.account = &storepb.AccountRow{Deleted: true, LastDevice: f.nextGeneration(), Spellings: f.u.account.GetSpellings()}
+	f.u.putAccount()
+	f.raise(hook.UserDeleted)
+	namesOf(f.u).report()
+	f.u.effect(actor.Rewatch{})
+	f.u.schedule()
 	return sessions
 }
 
-func (t *stepper) putAccount() { t.put(mailbox.Account, nil, t.account) }
+func (u *State) putAccount() { u.put(mailbox.Account, nil, u.account) }

@@ -16,73 +16,80 @@ const (
 	closeUnlinked = 4103
 )
 
+// sessions begins and ends the sessions of devices, and so owns device.att and device.next.
+type sessions struct {
+	u      *State
+	ending []actor.Attachment // sessions of unlinked devices that have not closed yet
+}
+
 // attach gives a connection the device's next session, which begins with its first pull
 // (see the package comment). A resumed session keeps its number, by which recipients know
 // its sends, and yields to any session that began later.
-func (t *stepper) attach(m *nodepb.Attach) {
+func (ss *sessions) attach(m *nodepb.Attach) {
 	o := m.GetOrigin()
-	refuse := func(f *nodepb.Fault) { t.reply(o.GetConn(), &nodepb.Attached{Tag: m.GetTag(), Error: f}) }
-	d := t.device(o.GetDevice())
-	if !t.exists() || d == nil {
+	refuse := func(f *nodepb.Fault) { ss.u.reply(o.GetConn(), &nodepb.Attached{Tag: m.GetTag(), Error: f}) }
+	d := ss.u.devices.get(o.GetDevice())
+	if !ss.u.exists() || d == nil {
 		refuse(unlinkedFault())
 		return
 	}
-	if t.account.GetBanned() {
+	if ss.u.account.GetBanned() {
 		refuse(fault.Banned())
 		return
 	}
-	if m.GetAcked() > t.lastSeq {
+	if m.GetAcked() > ss.u.index.lastSeq {
 		refuse(fault.New(fault.InvalidArgument, "", "hello.acked: it is beyond the last entry of the mailbox"))
 		return
 	}
-	if m.GetAfter() > t.lastSeq {
+	if m.GetAfter() > ss.u.index.lastSeq {
 		refuse(fault.New(fault.InvalidArgument, "", "Last-Event-ID: it is beyond the last entry of the mailbox"))
 		return
 	}
 	resumed := m.GetResumes()
 	if d.attached() && resumed != 0 && d.att.Session > resumed {
-		t.reply(o.GetConn(), &nodepb.Kick{Session: resumed, Code: closeReplaced, Reason: "this device connected elsewhere"})
+		ss.u.reply(o.GetConn(), &nodepb.Kick{Session: resumed, Code: closeReplaced, Reason: "this device connected elsewhere"})
 		return
 	}
-	wasOnline := t.online()
-	t.ackOrHold(d, m.GetAcked())
-	t.confirmSkipped(d, max(d.acked(), m.GetAfter()))
-	a := actor.Attachment{Conn: o.GetConn(), Session: cmp.Or(resumed, t.ctx.Session), Pushed: d.acked(), Device: d.number()}
+	wasOnline := ss.u.devices.online()
+	ss.u.acks.ackOrHold(d, m.GetAcked())
+	skipsOf(ss.u).confirm(d, max(d.acked(), m.GetAfter()))
+	a := actor.Attachment{Conn: o.GetConn(), Session: cmp.Or(resumed, ss.u.ctx.Session), Pushed: d.acked(), Device: d.number()}
 	if resumed != 0 { // a resumed session has begun already
-		t.beginSession(d, a)
+		ss.begin(d, a)
 	} else {
-		t.expect(d, a)
+		ss.expect(d, a)
 	}
-	t.refreshSeen(d)
-	t.reply(o.GetConn(), &nodepb.Attached{
-		Tag: m.GetTag(), Account: t.account.GetCreated(), Session: a.Session, Cursor: d.acked(), LastSeq: t.lastSeq,
-		Others: t.others(d.number()), Epoch: t.lastSeq, Full: t.full, Time: max(t.lastTime, t.ctx.Now<<16), Generation: t.account.GetGeneration(),
+	ss.u.devices.refreshSeen(d)
+	ss.u.reply(o.GetConn(), &nodepb.Attached{
+		Tag: m.GetTag(), Account: ss.u.account.GetCreated(), Session: a.Session, Cursor: d.acked(), LastSeq: ss.u.index.lastSeq,
+		Others: ss.u.devices.others(d.number()), Epoch: ss.u.index.lastSeq, Full: ss.u.quota.full,
+		Time: max(ss.u.index.lastTime, ss.u.ctx.Now<<16), Generation: ss.u.account.GetGeneration(),
 	})
 	if !wasOnline {
-		t.effect(actor.PresenceChanged{Online: true})
+		ss.u.effect(actor.PresenceChanged{Online: true})
 	}
-	t.schedule()
+	ss.u.schedule()
 }
 
 // expect records a session that has yet to pull. It closes an earlier one that has not
 // pulled either. That client may reconnect, since the actor cannot tell which connection
 // the device uses.
-func (t *stepper) expect(d *device, a actor.Attachment) {
+func (ss *sessions) expect(d *device, a actor.Attachment) {
 	if d.next.Conn != 0 {
-		t.leave(d.next.Session)
-		t.reply(d.next.Conn, &nodepb.Kick{Session: d.next.Session, Code: closeUnavailable, Reason: "this device connected once more; reconnect"})
+		ss.u.answers.leave(d.next.Session)
+		ss.u.reply(d.next.Conn, &nodepb.Kick{Session: d.next.Session, Code: closeUnavailable, Reason: "this device connected once more; reconnect"})
 	}
 	a.Next = true
 	d.next = a
 }
 
-// beginSession makes a the device's session, and closes the previous one.
-func (t *stepper) beginSession(d *device, a actor.Attachment) {
+// begin makes a the device's session, and closes the previous one.
+func (ss *sessions) begin(d *device, a actor.Attachment) {
 	if d.attached() && d.att.Session != a.Session { // a resumed session still has to confirm the devices
-		t.leave(d.att.Session)
+		ss.u.answers.leave(d.att.Session)
 	}
 	if d.attached() && d.att.Conn != a.Conn {
-		t.reply(d.att.Conn, &nodepb.Kick{Session: d.att.Session, Code: closeReplaced, Reason: "this device connected elsewhere"})
+		ss.u.reply(d.att.Conn, &nodepb.Kick{Session: d.att.Session, Code: closeReplaced, Reason: "this device connected elsewhere"})
 	}
 	if d.next.Session == a.Session {
 		d.next = actor.Attachment{}
@@ -96,80 +103,80 @@ func unlinkedFault() *nodepb.Fault {
 }
 
 // detach ends a session, if it is still the device's.
-func (t *stepper) detach(m *nodepb.Detach) {
-	t.out.Lazy = true
-	t.lastAck(m)
+func (ss *sessions) detach(m *nodepb.Detach) {
+	ss.u.out.Lazy = true
+	ss.lastAck(m)
 	if m.GetAgain() {
 		return
 	}
-	t.ended(m.GetOrigin().GetConn())
-	d := t.device(m.GetOrigin().GetDevice())
+	ss.ended(m.GetOrigin().GetConn())
+	d := ss.u.devices.get(m.GetOrigin().GetDevice())
 	if d == nil {
 		return
 	}
 	switch m.GetOrigin().GetConn() {
 	case d.att.Conn:
-		t.leave(d.att.Session)
+		ss.u.answers.leave(d.att.Session)
 		d.att = actor.Attachment{}
 	case d.next.Conn:
-		t.leave(d.next.Session)
+		ss.u.answers.leave(d.next.Session)
 		d.next = actor.Attachment{}
 	default:
 		return
 	}
-	t.markSeen(d)
+	ss.u.devices.markSeen(d)
 	if !d.online() {
-		t.recheckPush(d, 0)
+		ss.u.push.recheck(d, 0)
 	}
-	if !t.online() {
-		t.effect(actor.PresenceChanged{LastSeen: t.lastSeen()})
+	if !ss.u.devices.online() {
+		ss.u.effect(actor.PresenceChanged{LastSeen: ss.u.devices.lastSeen()})
 	}
-	t.schedule()
+	ss.u.schedule()
 }
 
 // lastAck applies the cursor of a closed session, from whichever term. An ack that is only
 // held in memory gets no answer, because it ends with the term.
-func (t *stepper) lastAck(m *nodepb.Detach) {
+func (ss *sessions) lastAck(m *nodepb.Detach) {
 	if m.GetAcked() == 0 {
 		return
 	}
-	o, seq := m.GetOrigin(), min(m.GetAcked(), t.lastSeq)
-	d := t.device(o.GetDevice())
+	o, seq := m.GetOrigin(), min(m.GetAcked(), ss.u.index.lastSeq)
+	d := ss.u.devices.get(o.GetDevice())
 	if d != nil && seq > d.cursor {
-		t.ackOrHold(d, seq)
+		ss.u.acks.ackOrHold(d, seq)
 	}
 	if d == nil || seq <= d.cursor {
-		t.reply(o.GetConn(), &nodepb.Detached{User: t.id, Device: o.GetDevice(), Acked: m.GetAcked()})
+		ss.u.reply(o.GetConn(), &nodepb.Detached{User: ss.u.id, Device: o.GetDevice(), Acked: m.GetAcked()})
 	}
 }
 
 // pull answers with the next page. After the last page the session is live.
-func (t *stepper) pull(m *nodepb.Pull) {
-	d := t.device(m.GetOrigin().GetDevice())
+func (ss *sessions) pull(m *nodepb.Pull) {
+	d := ss.u.devices.get(m.GetOrigin().GetDevice())
 	first := d != nil && d.next.Conn != 0 && d.next.Session == m.GetOrigin().GetSession()
 	if first {
-		t.beginSession(d, d.next)
+		ss.begin(d, d.next)
 	}
 	if d == nil || d.att.Session != m.GetOrigin().GetSession() {
 		return
 	}
 	// A REST ack can be ahead of this session. Those entries are not sent again.
 	from := max(m.GetAfter(), d.acked())
-	upTo, end := t.page(d, from, int(m.GetMaxEntries()), int(m.GetMaxBytes()))
+	upTo, end := ss.u.index.page(d, from, int(m.GetMaxEntries()), int(m.GetMaxBytes()))
 	if upTo == from {
 		upTo = m.GetAfter()
 	}
 	d.att.Live, d.att.Pushed = end, upTo
 	// The gateway reports the count in drained, which follows the device's last entry.
-	skipped := t.tellSkipped(d, first, func() uint64 { return t.lastFor(d) })
+	skipped := skipsOf(ss.u).tell(d, first, func() uint64 { return ss.u.index.lastFor(d) })
 	if upTo == m.GetAfter() {
-		t.reply(d.att.Conn, &nodepb.Page{
+		ss.u.reply(d.att.Conn, &nodepb.Page{
 			Session: d.att.Session, After: m.GetAfter(), End: end, Skipped: skipped.GetTotal(), SkippedConfirmed: skipped.GetConfirmed(),
 		})
 		return
 	}
-	t.effect(actor.ReadRows{Conn: d.att.Conn, Query: pageQuery{
-		Session: d.att.Session, Device: d.number(), After: m.GetAfter(), Acked: from, Head: t.head, UpTo: upTo, End: end,
-		Hidden: d.hidden(), Skipped: skipped, Shared: len(t.devices) > 1,
+	ss.u.effect(actor.ReadRows{Conn: d.att.Conn, Query: pageQuery{
+		Session: d.att.Session, Device: d.number(), After: m.GetAfter(), Acked: from, Head: ss.u.index.head, UpTo: upTo, End: end,
+		Hidden: d.hidden(), Skipped: skipped, Shared: len(ss.u.devices.list) > 1,
 	}})
 }

@@ -35,7 +35,7 @@ func BenchmarkSendAck(b *testing.B) {
 		if out := s.Step(ctx, send); len(out.Mutations) != 1 {
 			b.Fatalf("send: %v", out)
 		}
-		ack.Seq = s.lastSeq
+		ack.Seq = s.index.lastSeq
 		if out := s.Step(ctx, ack); len(out.Mutations) != 1 {
 			b.Fatalf("ack: %v", out)
 		}
@@ -50,7 +50,7 @@ func BenchmarkEarlyReceipts(b *testing.B) {
 	w.send(alice, &nodepb.Send{To: "bob", Id: messageID("a"), Payload: make([]byte, 100)})
 	w.settle()
 	s := w.state("bob")
-	ack := &nodepb.Ack{Origin: bob.origin(), Seq: s.lastSeq}
+	ack := &nodepb.Ack{Origin: bob.origin(), Seq: s.index.lastSeq}
 	var steps []*storepb.Step
 	b.ReportAllocs()
 	for b.Loop() {

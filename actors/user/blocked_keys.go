@@ -30,8 +30,8 @@ func wrapBlocked(m *storepb.Message) {
 }
 
 // admitBlockedKey reports whether an ignored peer's message is to be stored, and makes space for it.
-func admitBlockedKey(t *stepper, c *conv, m *nodepb.Send) bool {
-	if !mayBeKey(m) || t.ctx.Level < feature.Recovery || len(t.devices) == 0 {
+func (q *quota) admitBlockedKey(c *conv, m *nodepb.Send) bool {
+	if !mayBeKey(m) || q.u.ctx.Level < feature.Recovery || len(q.u.devices.list) == 0 {
 		return false
 	}
 	if slices.ContainsFunc(m.GetPayloads(), func(p *nodepb.TargetPayload) bool { return len(p.GetPayload())+len(blockedEnvelope) > limits.Payload }) {
@@ -40,18 +40,18 @@ func admitBlockedKey(t *stepper, c *conv, m *nodepb.Send) bool {
 	size := maxEntrySize(m) + len(blockedEnvelope)*(1+len(m.GetPayloads()))
 	wrapped := func(it *item) bool { return it.wrapped && it.kind == itemInbound && it.peer == c.peer }
 	excess := sum{1 - limits.BlockedEntries, size - limits.BlockedBytes}
-	for i, left := len(t.index)-1, c.entries; i >= 0 && left > 0; i-- {
-		if it := &t.index[i]; it.kind == itemInbound && it.peer == c.peer {
+	for i, left := len(q.u.index.items)-1, c.entries; i >= 0 && left > 0; i-- {
+		if it := &q.u.index.items[i]; it.kind == itemInbound && it.peer == c.peer {
 			if left--; it.wrapped {
 				excess = sum{excess.entries + 1, excess.bytes + int(it.size)}
 			}
 		}
 	}
 	// Keys that wait only for an absent device make way. That device asks for those that it lacks.
-	picked := t.pick(&excess, wrapped)
+	picked := q.pick(&excess, wrapped)
 	if excess.exceeded() {
 		return false
 	}
-	t.drop(picked)
-	return t.makeSpace(c, size) == nil
+	q.drop(picked)
+	return q.makeSpace(c, size) == nil
 }

@@ -17,67 +17,73 @@ const contactRow mailbox.Kind = 'p'
 
 const dayMillis = uint64(24 * time.Hour / time.Millisecond)
 
-// contactFeature is a user's contact list, and its daily limit of looked-up ids.
+// contacts is a user's contact list, and its daily limit of looked-up ids.
+type contacts struct {
+	u    *State
+	rows table[storepb.ContactRow]
+}
+
+func contactsOf(u *State) contacts { return contacts{u, table[storepb.ContactRow]{u, contactRow}} }
+
 func contactFeature() userFeature {
-	return userFeature{
+	return spec[contacts]{
+		of:     contactsOf,
 		tables: []tableSpec{{kind: contactRow, inUse: (*storepb.AccountRow).GetHasContacts}},
-		handlers: []handler{{
-			body: (*nodepb.Ask_SetContact)(nil), level: feature.Media, run: (*stepper).setContact,
-		}, {
-			body: (*nodepb.Ask_ListContacts)(nil), level: feature.Media, run: (*stepper).listContacts,
-		}, {
-			body: (*nodepb.Ask_ChargeLookup)(nil), level: feature.Media, run: (*stepper).chargeLookup,
-		}},
+		handlers: []handler[contacts]{
+			{body: (*nodepb.Ask_SetContact)(nil), level: feature.Media, run: contacts.set},
+			{body: (*nodepb.Ask_ListContacts)(nil), level: feature.Media, run: contacts.list},
+			{body: (*nodepb.Ask_ChargeLookup)(nil), level: feature.Media, run: contacts.chargeLookup},
+		},
+		newOwner: contacts.newOwner,
 	}
 }
 
-// listed reports whether a user is on the contact list.
-func (s *State) listed(user string) bool {
-	_, ok := s.row(contactRow, user)
-	return ok
+func (f contacts) has(user string) bool { return f.rows.has(user) }
+
+func (f contacts) newOwner(user string, generation uint32) {
+	if c := f.rows.get(user); c != nil && c.GetGeneration() < generation {
+		f.rows.delete(user)
+	}
 }
 
-// contactGeneration says which owner of a listed name is the contact.
-func (s *State) contactGeneration(user string) uint32 {
-	return decodeRow[storepb.ContactRow](s, contactRow, user).GetGeneration()
-}
-
-func (t *stepper) setContact(ask *nodepb.Ask) {
+func (f contacts) set(ask *nodepb.Ask) {
 	m := ask.GetSetContact()
 	user := m.GetUser()
-	was, shown := t.listed(user), t.presenceVisibleTo(user)
+	was, shown := f.has(user), presenceOf(f.u).visibleTo(user)
 	switch {
-	case m.GetListed() == was && m.GetGeneration() <= t.contactGeneration(user):
+	case m.GetListed() == was && m.GetGeneration() <= f.rows.get(user).GetGeneration():
 	case !m.GetListed():
-		t.deleteRow(contactRow, user)
-	case user == t.id:
-		t.fail(ask, fault.New(fault.InvalidArgument, "", "user: you cannot be your own contact"))
+		f.rows.delete(user)
+	case user == f.u.id:
+		f.u.fail(ask, fault.New(fault.InvalidArgument, "", "user: you cannot be your own contact"))
 		return
-	case !was && t.rowCount(contactRow) >= limits.Contacts:
-		t.fail(ask, fault.New(fault.FailedPrecondition, "", "user: you have reached the limit of %d contacts", limits.Contacts))
+	case !was && f.rows.count() >= limits.Contacts:
+		f.u.fail(ask, fault.New(fault.FailedPrecondition, "", "user: you have reached the limit of %d contacts", limits.Contacts))
 		return
 	default:
-		t.setRow(contactRow, user, &storepb.ContactRow{Generation: m.GetGeneration()})
-		if !t.account.GetHasContacts() {
-			t.account.HasContacts = true
-			t.putAccount()
+		f.rows.set(user, &storepb.ContactRow{Generation: m.GetGeneration()})
+		if !f.u.account.GetHasContacts() {
+			f.u.account.HasContacts = true
+			f.u.putAccount()
 		}
 	}
-	if shown != t.presenceVisibleTo(user) {
-		t.effect(actor.Rewatch{User: user})
+	if shown != presenceOf(f.u).visibleTo(user) {
+		f.u.effect(actor.Rewatch{User: user})
 	}
-	t.done(ask)
+	f.u.done(ask)
 }
 
-func (t *stepper) listContacts(ask *nodepb.Ask) {
+func (f contacts) list(ask *nodepb.Ask) {
 	m := ask.GetListContacts()
 	list := &nodepb.ContactList{End: true}
-	for _, user := range t.rowKeys(contactRow) {
+	blocked := blocksOf(f.u).rows
+	filter := m.GetUnblocked() && blocked.count() > 0 // one scan, instead of a read for each contact
+	for _, user := range f.rows.keys() {
 		if user <= m.GetAfter() {
 			continue
 		}
-		generation := t.contactGeneration(user)
-		if b := t.block(user); m.GetUnblocked() && b != nil && b.GetGeneration() >= generation {
+		generation := f.rows.get(user).GetGeneration()
+		if filter && blocked.has(user) && blocked.get(user).GetGeneration() >= generation {
 			continue
 		}
 		if len(list.GetContacts()) == int(m.GetLimit()) {
@@ -86,22 +92,22 @@ func (t *stepper) listContacts(ask *nodepb.Ask) {
 		}
 		list.Contacts = append(list.Contacts, &storepb.Contact{User: user, Generation: generation})
 	}
-	t.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Contacts{Contacts: list}})
+	f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Contacts{Contacts: list}})
 }
 
-func (t *stepper) chargeLookup(ask *nodepb.Ask) {
-	day, used := t.account.GetLookupDay(), t.account.GetLookedUp()
-	if today := t.ctx.Now / dayMillis; today != day && today+1 != day { // a new leader's clock may be just behind midnight
+func (f contacts) chargeLookup(ask *nodepb.Ask) {
+	day, used := f.u.account.GetLookupDay(), f.u.account.GetLookedUp()
+	if today := f.u.ctx.Now / dayMillis; today != day && today+1 != day { // a new leader's clock may be just behind midnight
 		day, used = today, 0
 	}
 	ids := ask.GetChargeLookup().GetIds()
 	if left := limits.LookupIDs - used; ids > left {
-		f := fault.New(fault.RateLimited, "", "users: you may look up %d ids a day, and have %d left", limits.LookupIDs, left)
-		f.RetryAfterMs = uint32((day+1)*dayMillis - t.ctx.Now)
-		t.fail(ask, f)
+		refusal := fault.New(fault.RateLimited, "", "users: you may look up %d ids a day, and have %d left", limits.LookupIDs, left)
+		refusal.RetryAfterMs = uint32((day+1)*dayMillis - f.u.ctx.Now)
+		f.u.fail(ask, refusal)
 		return
 	}
-	t.account.LookupDay, t.account.LookedUp = day, used+ids
-	t.putAccount()
-	t.done(ask)
+	f.u.account.LookupDay, f.u.account.LookedUp = day, used+ids
+	f.u.putAccount()
+	f.u.done(ask)
 }

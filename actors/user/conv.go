@@ -12,6 +12,14 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
+// conversations holds the conversations that this activation has used.
+type conversations struct {
+	u      *State
+	byPeer map[string]*conv
+	recent *conv     // the last one looked up
+	met    nameOwner // the sender of the current input; see meet
+}
+
 // conv is what this user keeps about one peer: the direction from the peer to this user,
 // and the receipts in this user's mailbox. It must not be copied, because its slices start
 // out in its own inline space, which saves cache misses.
@@ -67,41 +75,41 @@ type receipt struct {
 }
 
 // cached returns the conversation with a peer, or nil if it is not in memory.
-func (s *State) cached(peer string) *conv {
-	if s.recent == nil || s.recent.peer != peer {
-		s.recent = s.convs[peer]
+func (cs *conversations) cached(peer string) *conv {
+	if cs.recent == nil || cs.recent.peer != peer {
+		cs.recent = cs.byPeer[peer]
 	}
-	return s.recent
+	return cs.recent
 }
 
-// conv returns the conversation with a peer, and reads it if necessary. It is never nil, even after
+// get returns the conversation with a peer, and reads it if necessary. It is never nil, even after
 // a failed read.
-func (s *State) conv(peer string) *conv {
-	c := s.cached(peer)
+func (cs *conversations) get(peer string) *conv {
+	c := cs.cached(peer)
 	if c == nil {
 		c = newConv(peer)
-		if s.rows.readable() {
-			s.rows.err = s.loadPeer(c, s.rows.store)
+		if cs.u.rows.readable() {
+			cs.u.rows.err = cs.load(c, cs.u.rows.store)
 		}
-		s.convs[peer], s.recent = c, c
+		cs.byPeer[peer], cs.recent = c, c
 	}
 	return c
 }
 
 // loadFor reads the conversations of entries. Reading one walks the index and completes
 // item.acked, so it must come before those entries are acked or removed.
-func (s *State) loadFor(items []item) {
+func (cs *conversations) loadFor(items []item) {
 	for i := range items {
 		if it := &items[i]; it.needsConv() {
-			s.conv(it.peer)
+			cs.get(it.peer)
 		}
 	}
 }
 
-// loadPeer fills a new conversation from its rows and the index.
-func (s *State) loadPeer(c *conv, rows actor.Rows) error {
+// load fills a new conversation from its rows and the index.
+func (cs *conversations) load(c *conv, rows actor.Rows) error {
 	peer := c.peer
-	if s.noRows && s.Empty() {
+	if cs.u.noRows && cs.u.Empty() {
 		rows = noRows{}
 	}
 	l := loader{rows: rows}
@@ -128,10 +136,10 @@ func (s *State) loadPeer(c *conv, rows actor.Rows) error {
 	if l.err != nil {
 		return fmt.Errorf("user: load a conversation: %w", l.err)
 	}
-	s.dropFormerReceipts(c)
+	cs.dropFormerReceipts(c)
 	var last uint64
-	for i := range s.index {
-		it := &s.index[i]
+	for i := range cs.u.index.items {
+		it := &cs.u.index.items[i]
 		if it.peer != peer {
 			continue
 		}

@@ -19,21 +19,29 @@ import (
 // muteRow has peerKey as its key, and a MuteRow as its value.
 const muteRow mailbox.Kind = 'l'
 
-// conversationFeature is the conversation list and its mutes. The list is derived from the rows
-// that messages write anyway (conversations_read.go). This file adds what those lack: the
-// orders that are never unread, and the time of the user's own last message.
+// convList is the conversation list and its mutes. The list is derived from the rows
+// that messages write anyway (conversations_read.go). unread.go adds what those lack.
+type convList struct {
+	u     *State
+	mutes table[storepb.MuteRow]
+}
+
+func convListOf(u *State) convList { return convList{u, table[storepb.MuteRow]{u, muteRow}} }
+
 func conversationFeature() userFeature {
-	return userFeature{
+	return spec[convList]{
+		of:     convListOf,
 		tables: []tableSpec{{kind: muteRow, inUse: (*storepb.AccountRow).GetHasMutes}},
-		handlers: []handler{{
-			body: (*nodepb.Ask_ListConversations)(nil), level: feature.Jobs,
-			run: func(t *stepper, ask *nodepb.Ask) {
-				t.effect(actor.ReadRows{Query: listQuery{request: ask.GetRequest(), owner: t.owner(), after: ask.GetListConversations().GetAfter()}})
-			},
-		}, {
-			body: (*nodepb.Ask_SetMute)(nil), level: feature.Jobs, run: (*stepper).setMute,
-		}},
+		handlers: []handler[convList]{
+			{body: (*nodepb.Ask_ListConversations)(nil), level: feature.Jobs, run: convList.list},
+			{body: (*nodepb.Ask_SetMute)(nil), level: feature.Jobs, run: convList.setMute},
+		},
+		newOwner: convList.newOwner,
 	}
+}
+
+func (f convList) list(ask *nodepb.Ask) {
+	f.u.effect(actor.ReadRows{Query: listQuery{request: ask.GetRequest(), owner: f.owner(), after: ask.GetListConversations().GetAfter()}})
 }
 
 // peerKey sorts like the keys of a conversation's other rows.
@@ -42,66 +50,69 @@ func peerKey(peer string) string { return string(mailbox.Peer(peer)) }
 func isControl(m *storepb.Message) bool { return m.GetKind() == uint32(clientpb.Kind_CONTROL) }
 
 // mute returns a conversation's row, which may have run out, or nil.
-func (s *State) mute(peer string) *storepb.MuteRow {
-	if !s.account.GetHasMutes() {
+func (f convList) mute(peer string) *storepb.MuteRow {
+	if !f.u.account.GetHasMutes() {
 		return nil
 	}
-	if _, ok := s.row(muteRow, peerKey(peer)); !ok {
-		return nil
-	}
-	return decodeRow[storepb.MuteRow](s, muteRow, peerKey(peer))
+	return f.mutes.get(peerKey(peer))
 }
 
-func (s *State) muted(peer string, now uint64) bool { return inForce(s.mute(peer), now) }
+func (f convList) newOwner(peer string, generation uint32) {
+	if m := f.mute(peer); m != nil && m.GetGeneration() < generation {
+		f.mutes.delete(peerKey(peer))
+	}
+}
+
+func (f convList) muted(peer string, now uint64) bool { return inForce(f.mute(peer), now) }
 
 func inForce(m *storepb.MuteRow, now uint64) bool {
 	return m != nil && (m.GetUntil() == 0 || m.GetUntil() > now)
 }
 
-func (t *stepper) setMute(ask *nodepb.Ask) {
+func (f convList) setMute(ask *nodepb.Ask) {
 	m := ask.GetSetMute()
 	peer := m.GetPeer()
-	switch was := t.mute(peer); {
+	switch was := f.mute(peer); {
 	case !m.GetMuted():
 		if was != nil {
-			t.deleteRow(muteRow, peerKey(peer))
+			f.mutes.delete(peerKey(peer))
 		}
-	case m.GetUntil() != 0 && m.GetUntil() <= t.ctx.Now:
-		t.fail(ask, fault.New(fault.InvalidArgument, "", "until: must be in the future"))
+	case m.GetUntil() != 0 && m.GetUntil() <= f.u.ctx.Now:
+		f.u.fail(ask, fault.New(fault.InvalidArgument, "", "until: must be in the future"))
 		return
-	case group.IsGroup(peer) && t.membership(peer) == nil:
-		t.fail(ask, fault.New(fault.PermissionDenied, "", "conversation: you are not a member"))
+	case group.IsGroup(peer) && !membershipsOf(f.u).has(peer):
+		f.u.fail(ask, fault.New(fault.PermissionDenied, "", "conversation: you are not a member"))
 		return
-	case was == nil && !t.makeSpaceForMute():
-		t.fail(ask, fault.New(fault.FailedPrecondition, "", "conversation: you have reached the limit of %d muted conversations", limits.Mutes))
+	case was == nil && !f.makeSpaceForMute():
+		f.u.fail(ask, fault.New(fault.FailedPrecondition, "", "conversation: you have reached the limit of %d muted conversations", limits.Mutes))
 		return
 	default:
-		t.setRow(muteRow, peerKey(peer), &storepb.MuteRow{Until: m.GetUntil(), Generation: m.GetGeneration()})
-		if !t.account.GetHasMutes() {
-			t.account.HasMutes = true
-			t.putAccount()
+		f.mutes.set(peerKey(peer), &storepb.MuteRow{Until: m.GetUntil(), Generation: m.GetGeneration()})
+		if !f.u.account.GetHasMutes() {
+			f.u.account.HasMutes = true
+			f.u.putAccount()
 		}
 	}
-	t.done(ask)
+	f.u.done(ask)
 }
 
 // makeSpaceForMute deletes, at the limit, the mutes that have run out and those of groups that
 // the user has left. It reports whether another mute fits.
-func (t *stepper) makeSpaceForMute() bool {
-	if t.rowCount(muteRow) >= limits.Mutes {
-		for _, key := range t.rowKeys(muteRow) {
-			if peer := key[1:]; !t.muted(peer, t.ctx.Now) || group.IsGroup(peer) && t.membership(peer) == nil {
-				t.deleteRow(muteRow, key)
+func (f convList) makeSpaceForMute() bool {
+	if f.mutes.count() >= limits.Mutes {
+		for _, key := range f.mutes.keys() {
+			if peer := key[1:]; !f.muted(peer, f.u.ctx.Now) || group.IsGroup(peer) && !membershipsOf(f.u).has(peer) {
+				f.mutes.delete(key)
 			}
 		}
 	}
-	return t.rowCount(muteRow) < limits.Mutes
+	return f.mutes.count() < limits.Mutes
 }
 
 // uncount records that the newest order of a conversation is never unread. The caller writes
 // the watermark.
-func (t *stepper) uncount(c *conv, order uint64) {
-	if t.ctx.Level < feature.Jobs {
+func (cs *conversations) uncount(c *conv, order uint64) {
+	if cs.u.ctx.Level < feature.Jobs {
 		return
 	}
 	if len(c.uncounted) == limits.UncountedRanges { // orders that were read must not move up among the unread
@@ -112,13 +123,13 @@ func (t *stepper) uncount(c *conv, order uint64) {
 
 // uncountEntry is uncount for an entry of a group's log. Counting begins anew after the event
 // that adds the user.
-func (t *stepper) uncountEntry(c *conv, e *storepb.Entry) {
+func (cs *conversations) uncountEntry(c *conv, e *storepb.Entry) {
 	event := e.GetGroupEvent()
 	adds := event.GetChange() == storepb.GroupEvent_CREATED || event.GetChange() == storepb.GroupEvent_ADDED
-	if adds && slices.ContainsFunc(event.GetMembers(), func(m *storepb.GroupMember) bool { return m.GetUser() == t.id }) {
+	if adds && slices.ContainsFunc(event.GetMembers(), func(m *storepb.GroupMember) bool { return m.GetUser() == cs.u.id }) {
 		c.uncounted = nil
 	} else {
-		t.uncount(c, e.GetSeq())
+		cs.uncount(c, e.GetSeq())
 	}
 }
 
@@ -134,10 +145,10 @@ func (c *conv) forgetRead() {
 
 // uncountFormer runs before a message is accepted. If it is the peer's first to this owner of
 // the name, the earlier ones were for a former owner.
-func (t *stepper) uncountFormer(c *conv) {
-	if start := t.account.GetStartTime(); start != 0 && c.lastOrder > 0 && t.ctx.Level >= feature.Jobs && c.sender.LastTime() <= start {
+func (cs *conversations) uncountFormer(c *conv) {
+	if start := cs.u.account.GetStartTime(); start != 0 && c.lastOrder > 0 && cs.u.ctx.Level >= feature.Jobs && c.sender.LastTime() <= start {
 		c.uncounted = []*storepb.Range{{First: 1, Last: c.lastOrder}}
-		t.progress(nil, nil, c.peer)
+		cs.u.index.progress(nil, nil, c.peer)
 	}
 }
 
@@ -153,45 +164,45 @@ const (
 // there is one, and from receipts. So a connected recipient sends a SentNotice only now and
 // then, in case it never acks. Another recipient sends one for each message that can change the
 // order of the sender's list.
-func (t *stepper) listAccepted(c *conv, m *nodepb.Send, msg *storepb.Message, copied, discarded bool) {
-	if t.ctx.Level < feature.Jobs {
+func (cs *conversations) listAccepted(c *conv, m *nodepb.Send, msg *storepb.Message, copied, discarded bool) {
+	if cs.u.ctx.Level < feature.Jobs {
 		return
 	}
 	if isControl(msg) {
 		if !discarded {
-			t.uncount(c, msg.GetOrder())
-			t.progress(nil, nil, c.peer)
+			cs.uncount(c, msg.GetOrder())
+			cs.u.index.progress(nil, nil, c.peer)
 		}
 		return
 	}
 	var every time.Duration
-	if t.online() && !discarded {
+	if cs.u.devices.online() && !discarded {
 		every = noticeEveryOnline
 	} else if m.GetPrevious() != 0 && m.GetPrevious()+1 == m.GetNumber() && m.GetAfter() <= c.sentAt {
 		every = noticeEveryRun // the session has sent and received nothing else since its last message
 	}
 	c.sentAt = msg.GetTime()
-	if copied || c.peer == t.id || t.ctx.Now < c.noticedAt+millis(every) && every != 0 {
+	if copied || c.peer == cs.u.id || cs.u.ctx.Now < c.noticedAt+millis(every) && every != 0 {
 		return
 	}
-	c.noticedAt = t.ctx.Now
-	t.relay(&storepb.Step{To: c.peer, Body: &storepb.Step_SentNotice{
-		SentNotice: &storepb.SentNotice{Peer: t.id, Time: msg.GetTime(), ToGeneration: m.GetOrigin().GetGeneration()},
+	c.noticedAt = cs.u.ctx.Now
+	cs.u.relay(&storepb.Step{To: c.peer, Body: &storepb.Step_SentNotice{
+		SentNotice: &storepb.SentNotice{Peer: cs.u.id, Time: msg.GetTime(), ToGeneration: m.GetOrigin().GetGeneration()},
 	}})
 }
 
 // listSent records the time of the user's own message from a SentNotice or a copy. Both come in
 // the order of their times, so the row is written without reading it.
-func (t *stepper) listSent(m *storepb.Step) {
+func (cs *conversations) listSent(m *storepb.Step) {
 	var peer string
 	var at uint64
 	switch n, c := m.GetSentNotice(), m.GetCopy(); {
-	case n != nil && n.GetToGeneration() == t.account.GetGeneration():
-		peer, at, t.out.Lazy = n.GetPeer(), n.GetTime(), true
-	case c != nil && t.ctx.Level >= feature.Jobs && !isControl(c) && !t.sentByFormerOwner(c):
+	case n != nil && n.GetToGeneration() == cs.u.account.GetGeneration():
+		peer, at, cs.u.out.Lazy = n.GetPeer(), n.GetTime(), true
+	case c != nil && cs.u.ctx.Level >= feature.Jobs && !isControl(c) && !cs.u.sentByFormerOwner(c):
 		peer, at = c.GetPeer(), c.GetTime()
 	default:
 		return
 	}
-	t.put(mailbox.Sent, mailbox.Peer(peer), &storepb.SentRow{Time: at, Account: t.account.GetCreated()})
+	cs.u.put(mailbox.Sent, mailbox.Peer(peer), &storepb.SentRow{Time: at, Account: cs.u.account.GetCreated()})
 }

@@ -27,9 +27,9 @@ type listOwner struct {
 	now                uint64
 }
 
-func (t *stepper) owner() listOwner {
-	a := t.account
-	return listOwner{id: t.id, created: a.GetCreated(), startTime: a.GetStartTime(), now: t.ctx.Now}
+func (f convList) owner() listOwner {
+	a := f.u.account
+	return listOwner{id: f.u.id, created: a.GetCreated(), startTime: a.GetStartTime(), now: f.u.ctx.Now}
 }
 
 // listQuery answers ListConversations.

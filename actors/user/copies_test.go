@@ -13,7 +13,7 @@ import (
 // more are accepted, and again when there is space. Messages from other users are unaffected.
 func TestCopiesFull(t *testing.T) {
 	d := newDriver(t)
-	d.state.settings.MailboxEntries = d.state.copies.entries + 2
+	d.state.settings.MailboxEntries = d.state.index.copies.entries + 2
 	live, _, _ := d.attach(5)
 	d.pull(5, live)
 	step := uint64(1000)
@@ -29,11 +29,11 @@ func TestCopiesFull(t *testing.T) {
 	if _, said := full(take()); said {
 		t.Error("notified one copy before the limit")
 	}
-	entries := d.state.entries
+	entries := d.state.index.entries
 	if f, said := full(take()); !f || !said {
 		t.Errorf("at the limit: notified %v, full %v", said, f)
 	}
-	if d.state.entries != entries {
+	if d.state.index.entries != entries {
 		t.Error("copies count against the limit for other users' messages")
 	}
 	if _, said := full(take()); said {
@@ -48,7 +48,7 @@ func TestCopiesFull(t *testing.T) {
 	}
 	d.ask(&nodepb.Detach{Origin: d.origin(6, 0)})
 	// The device that the copies wait for acks them.
-	replies, _ = d.ask(&nodepb.Ask{Request: 8, User: "bob", Asker: "bob", Device: 2, Body: &nodepb.Ask_AckUpTo{AckUpTo: &nodepb.AckUpTo{Seq: d.state.lastSeq}}})
+	replies, _ = d.ask(&nodepb.Ask{Request: 8, User: "bob", Asker: "bob", Device: 2, Body: &nodepb.Ask_AckUpTo{AckUpTo: &nodepb.AckUpTo{Seq: d.state.index.lastSeq}}})
 	if f, said := full(replies); f || !said {
 		t.Errorf("after the ack: notified %v, full %v", said, f)
 	}

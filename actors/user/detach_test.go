@@ -12,7 +12,7 @@ import (
 // is written.
 func TestDetachIsAnsweredOnceItsCursorIsWritten(t *testing.T) {
 	d := newDriver(t)
-	phone, last := d.state.devices[0], d.state.lastSeq
+	phone, last := d.state.devices.list[0], d.state.index.lastSeq
 	m := &nodepb.Detach{Origin: d.origin(5, 1), Acked: last, Again: true}
 	answered := func(ctx actor.Context) bool {
 		ctx.Now = 1_750_000_000_000

@@ -11,82 +11,86 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// deviceFeature links, lists and unlinks devices.
+// links answers the requests that link, list and unlink devices.
+type links struct{ u *State }
+
+func linksOf(u *State) links { return links{u} }
+
 func deviceFeature() userFeature {
-	return userFeature{tables: []tableSpec{{kind: skippedRow, perDevice: true, inUse: hadTwoDevices}}, handlers: []handler{
-		{body: (*nodepb.Ask_LinkDevice)(nil), public: true, run: (*stepper).linkDevice},
-		{body: (*nodepb.Ask_CheckRefresh)(nil), public: true, run: (*stepper).checkRefresh},
-		{body: (*nodepb.Ask_AddRefresh)(nil), run: (*stepper).addRefresh},
-		{body: (*nodepb.Ask_GetDevices)(nil), run: (*stepper).listDevices},
-		{body: (*nodepb.Ask_UnlinkDevice)(nil), run: (*stepper).unlinkDevice},
+	return spec[links]{of: linksOf, handlers: []handler[links]{
+		{body: (*nodepb.Ask_LinkDevice)(nil), from: anyone, run: links.link},
+		{body: (*nodepb.Ask_CheckRefresh)(nil), from: anyone, run: links.checkRefresh},
+		{body: (*nodepb.Ask_AddRefresh)(nil), run: links.addRefresh},
+		{body: (*nodepb.Ask_GetDevices)(nil), from: ownDeviceOrServer, run: links.list},
+		{body: (*nodepb.Ask_UnlinkDevice)(nil), run: links.unlink},
 	}}
 }
 
-func (t *stepper) listDevices(ask *nodepb.Ask) {
-	list := &nodepb.DeviceList{Time: t.lastTime, Full: t.full, Account: t.account.GetCreated(), Generation: t.account.GetGeneration()}
-	for _, d := range t.devices {
+func (f links) list(ask *nodepb.Ask) {
+	list := &nodepb.DeviceList{Time: f.u.index.lastTime, Full: f.u.quota.full, Account: f.u.account.GetCreated(), Generation: f.u.account.GetGeneration()}
+	for _, d := range f.u.devices.list {
 		list.Devices = append(list.Devices, &storepb.DeviceRow{Device: d.number(), Name: d.row.GetName(), Linked: d.row.GetLinked(), Start: d.start})
 	}
-	t.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Devices{Devices: list}})
+	f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Devices{Devices: list}})
 }
 
-func (t *stepper) unlinkDevice(ask *nodepb.Ask) {
-	gone := t.device(ask.GetUnlinkDevice().GetDevice())
+func (f links) unlink(ask *nodepb.Ask) {
+	gone := f.u.devices.get(ask.GetUnlinkDevice().GetDevice())
 	switch {
 	case gone == nil:
-		t.fail(ask, fault.New(fault.NotFound, "", "device: there is no such device"))
+		f.u.fail(ask, fault.New(fault.NotFound, "", "device: there is no such device"))
 		return
-	case t.ctx.OutboxFull:
-		t.fail(ask, outboxFull())
+	case f.u.ctx.OutboxFull:
+		f.u.fail(ask, outboxFull())
 		return
 	}
-	t.applyHeldAcks()
-	wasOnline := t.online()
-	t.answerOnceEnded(ask, t.unlink(gone))
-	t.noteOffline(wasOnline)
-	t.schedule()
+	f.u.acks.applyHeld()
+	wasOnline := f.u.devices.online()
+	f.u.answers.onceEnded(ask, f.u.devices.unlink(gone))
+	presenceOf(f.u).noteOffline(wasOnline)
+	f.u.schedule()
 }
 
 // unlinkOthers unlinks every device but keep, which may be 0. It returns the sessions that
 // must close. It needs space in the outbox.
-func (t *stepper) unlinkOthers(keep uint32) (sessions []actor.Attachment) {
-	t.applyHeldAcks()
-	wasOnline := t.online()
-	for _, n := range t.others(keep) {
-		sessions = append(sessions, t.unlink(t.device(n))...)
+func (ds *devices) unlinkOthers(keep uint32) (sessions []actor.Attachment) {
+	ds.u.acks.applyHeld()
+	wasOnline := ds.online()
+	for _, n := range ds.others(keep) {
+		sessions = append(sessions, ds.unlink(ds.get(n))...)
 	}
-	t.noteOffline(wasOnline)
-	t.schedule()
+	presenceOf(ds.u).noteOffline(wasOnline)
+	ds.u.schedule()
 	return sessions
 }
 
 // noteOffline tells watchers if unlinking has ended the user's last session.
-func (t *stepper) noteOffline(wasOnline bool) {
-	if wasOnline && !t.online() {
-		t.effect(actor.PresenceChanged{LastSeen: max(t.lastSeen(), t.ctx.Now)})
+func (pr presence) noteOffline(wasOnline bool) {
+	if wasOnline && !pr.u.devices.online() {
+		pr.u.effect(actor.PresenceChanged{LastSeen: max(pr.u.devices.lastSeen(), pr.u.ctx.Now)})
 	}
 }
 
 // devicesSeen notes that a session now stamps its sends with the devices of the epoch, and
 // has no older send in flight.
-func (t *stepper) devicesSeen(m *nodepb.DevicesSeen) {
-	t.answers = slices.DeleteFunc(t.answers, func(l pendingAnswer) bool {
+func (as *answers) devicesSeen(m *nodepb.DevicesSeen) {
+	as.pending = slices.DeleteFunc(as.pending, func(l pendingAnswer) bool {
 		if l.device != 0 && m.GetEpoch() >= l.epoch {
 			delete(l.waiting, m.GetOrigin().GetSession())
 		}
-		return t.finish(l)
+		return as.finish(l)
 	})
 }
 
 // leave stops pending answers from waiting for a closed session.
-func (t *stepper) leave(session uint64) {
-	t.answers = slices.DeleteFunc(t.answers, func(l pendingAnswer) bool {
+func (as *answers) leave(session uint64) {
+	as.pending = slices.DeleteFunc(as.pending, func(l pendingAnswer) bool {
 		delete(l.waiting, session)
-		return t.finish(l)
+		return as.finish(l)
 	})
 }
 
-func (t *stepper) finish(l pendingAnswer) bool {
+func (as *answers) finish(l pendingAnswer) bool {
 	if len(l.waiting) > 0 || len(l.told.groups) > 0 {
 		return false
 	}
@@ -96,55 +100,55 @@ func (t *stepper) finish(l pendingAnswer) bool {
 	} else if l.keys != nil {
 		a.Body = &nodepb.Answer_Keys{Keys: l.keys}
 	}
-	t.effect(actor.ToConn{Msg: a})
+	as.u.effect(actor.ToConn{Msg: a})
 	return true
 }
 
-// answerOnceEnded answers a request that unlinks devices once their sessions have closed,
+// onceEnded answers a request that unlinks devices once their sessions have closed,
 // so that none of their sends is accepted after the answer. A session on an unreachable
 // node closes when that node returns or is given up. The request may time out before then,
 // with an unknown outcome.
-func (t *stepper) answerOnceEnded(ask *nodepb.Ask, sessions []actor.Attachment) {
+func (as *answers) onceEnded(ask *nodepb.Ask, sessions []actor.Attachment) {
 	l := pendingAnswer{request: ask.GetRequest(), waiting: map[uint64]struct{}{}}
 	for _, a := range sessions {
 		l.waiting[a.Session] = struct{}{}
 	}
-	t.await(l)
+	as.await(l)
 }
 
 // await sends an answer now, or keeps it until its sessions and the user's groups have responded.
-func (t *stepper) await(l pendingAnswer) {
-	l.told = t.tellGroups(l.request)
-	if !t.finish(l) {
-		t.answers = append(t.answers, l)
+func (as *answers) await(l pendingAnswer) {
+	l.told = as.tellGroups(l.request)
+	if !as.finish(l) {
+		as.pending = append(as.pending, l)
 	}
 }
 
 // ended notes the close of a connection, which may belong to an unlinked device.
-func (t *stepper) ended(conn uint64) {
-	if i := slices.IndexFunc(t.ending, func(a actor.Attachment) bool { return a.Conn == conn }); i >= 0 {
-		session := t.ending[i].Session
-		t.ending = slices.Delete(t.ending, i, i+1)
-		t.leave(session)
+func (ss *sessions) ended(conn uint64) {
+	if i := slices.IndexFunc(ss.ending, func(a actor.Attachment) bool { return a.Conn == conn }); i >= 0 {
+		session := ss.ending[i].Session
+		ss.ending = slices.Delete(ss.ending, i, i+1)
+		ss.u.answers.leave(session)
 	}
 }
 
-// hasUnreachableSession reports whether a session of the user is on a node that has
+// anyUnreachable reports whether a session of the user is on a node that has
 // stopped answering.
-func (t *stepper) hasUnreachableSession() bool {
-	return t.ctx.Unreachable != nil && slices.ContainsFunc(t.devices, func(d *device) bool {
-		return d.att.Conn != 0 && t.ctx.Unreachable(d.att.Conn) || d.next.Conn != 0 && t.ctx.Unreachable(d.next.Conn)
+func (ss *sessions) anyUnreachable() bool {
+	return ss.u.ctx.Unreachable != nil && slices.ContainsFunc(ss.u.devices.list, func(d *device) bool {
+		return d.att.Conn != 0 && ss.u.ctx.Unreachable(d.att.Conn) || d.next.Conn != 0 && ss.u.ctx.Unreachable(d.next.Conn)
 	})
 }
 
 // tellDevices sends each session the user's other devices, and whether the quota for
 // copies is used up. It returns those sessions.
-func (t *stepper) tellDevices() (told map[uint64]struct{}) {
+func (ss *sessions) tellDevices() (told map[uint64]struct{}) {
 	told = map[uint64]struct{}{}
-	for _, d := range t.devices {
+	for _, d := range ss.u.devices.list {
 		for _, a := range [...]actor.Attachment{d.att, d.next} {
 			if a.Conn != 0 {
-				t.reply(a.Conn, &nodepb.Devices{Session: a.Session, Epoch: t.lastSeq, Others: t.others(d.number()), Full: t.full})
+				ss.u.reply(a.Conn, &nodepb.Devices{Session: a.Session, Epoch: ss.u.index.lastSeq, Others: ss.u.devices.others(d.number()), Full: ss.u.quota.full})
 				told[a.Session] = struct{}{}
 			}
 		}
@@ -152,62 +156,62 @@ func (t *stepper) tellDevices() (told map[uint64]struct{}) {
 	return told
 }
 
-func (t *stepper) deviceEvent(e *storepb.DeviceEvent) *storepb.Entry {
-	return &storepb.Entry{Expires: t.ttl(0), Body: &storepb.Entry_DeviceEvent{DeviceEvent: e}}
+func (ds *devices) event(e *storepb.DeviceEvent) *storepb.Entry {
+	return &storepb.Entry{Expires: ds.u.ttl(0), Body: &storepb.Entry_DeviceEvent{DeviceEvent: e}}
 }
 
 // unlink removes a device and the entries that waited only for it. It returns the sessions
 // that must close.
-func (t *stepper) unlink(d *device) (sessions []actor.Attachment) {
-	t.loadFor(t.index)
-	t.devices = slices.DeleteFunc(t.devices, func(x *device) bool { return x == d })
-	sessions = t.end(d)
-	peers := t.keepAcks()
-	gone, lost := t.sweep(0, t.lastSeq)
+func (ds *devices) unlink(d *device) (sessions []actor.Attachment) {
+	ds.u.convs.loadFor(ds.u.index.items)
+	ds.list = slices.DeleteFunc(ds.list, func(x *device) bool { return x == d })
+	sessions = ds.end(d)
+	peers := ds.u.acks.keepAcks()
+	gone, lost := ds.u.index.sweep(0, ds.u.index.lastSeq)
 	for _, peer := range lost {
-		t.conv(peer).advance()
+		ds.u.convs.get(peer).advance()
 		if !slices.Contains(peers, peer) {
 			peers = append(peers, peer)
 		}
 	}
 	if len(gone)+len(peers) > 0 {
-		t.progress(gone, nil, peers...)
+		ds.u.index.progress(gone, nil, peers...)
 	}
-	t.receipts(lost)
-	if len(t.devices) > 0 {
-		t.append(t.deviceEvent(&storepb.DeviceEvent{Unlinked: []uint32{d.number()}}), 0, nil)
-		t.tellDevices()
+	ds.u.convs.receipts(lost)
+	if len(ds.list) > 0 {
+		ds.u.index.append(ds.event(&storepb.DeviceEvent{Unlinked: []uint32{d.number()}}), 0, nil)
+		ds.u.sessions.tellDevices()
 	}
 	return sessions
 }
 
 // end closes the sessions of an unlinked device, and deletes its rows.
-func (t *stepper) end(d *device) (sessions []actor.Attachment) {
+func (ds *devices) end(d *device) (sessions []actor.Attachment) {
 	for _, a := range [...]actor.Attachment{d.att, d.next} {
 		if a.Conn != 0 {
-			t.reply(a.Conn, &nodepb.Kick{Session: a.Session, Code: closeUnlinked, Reason: "this device was unlinked"})
+			ds.u.reply(a.Conn, &nodepb.Kick{Session: a.Session, Code: closeUnlinked, Reason: "this device was unlinked"})
 			sessions = append(sessions, a)
 		}
 	}
-	t.ending = append(t.ending, sessions...)
-	t.wake(func(p actor.Attachment) bool { return p.Device == d.number() })
+	ds.u.sessions.ending = append(ds.u.sessions.ending, sessions...)
+	ds.u.polls.wake(func(p actor.Attachment) bool { return p.Device == d.number() })
 	for _, kind := range []mailbox.Kind{mailbox.Device, mailbox.Cursor, mailbox.Seen} {
-		t.put(kind, mailbox.U32(d.number()), nil)
+		ds.u.put(kind, mailbox.U32(d.number()), nil)
 	}
-	t.deleteDeviceRows(d.number())
-	t.noteDevicesChanged()
-	t.raiseDevice(hook.DeviceUnlinked, d.row)
+	ds.u.deleteDeviceRows(d.number())
+	ds.u.answers.noteDevicesChanged()
+	ds.u.raiseDevice(hook.DeviceUnlinked, d.row)
 	return sessions
 }
 
 // keepAcks records the messages that only unlinked devices have acked. It returns the
 // peers with such messages above the watermark; the watermark covers the rest.
-func (t *stepper) keepAcks() (peers []string) {
-	for _, it := range t.index {
-		if it.kind != itemInbound || !it.acked || t.ackedByAny(it) {
+func (ak *acks) keepAcks() (peers []string) {
+	for _, it := range ak.u.index.items {
+		if it.kind != itemInbound || !it.acked || ak.u.devices.ackedByAny(it) {
 			continue
 		}
-		if c := t.conv(it.peer); it.order > c.delivered {
+		if c := ak.u.convs.get(it.peer); it.order > c.delivered {
 			c.remember(it.order)
 			peers = addPeer(peers, it)
 		}

@@ -1,6 +1,13 @@
 // Package user is the pure core of a user: mailbox, devices, conversations and
-// account. A [State] implements actor.Core. What a user can do by REST is divided
-// into features, which features.go lists.
+// account. A [State] implements actor.Core. It is made of parts, such as index,
+// devices and conversations, and each part owns its data.
+//
+// # Features
+//
+// What a user can do by REST is divided into features. A feature is one type, which
+// holds its tables, and one entry in features(). Its spec names its kinds of row, its
+// requests and its hooks. The actor checks callers and feature levels, and deletes the
+// rows with their account or device. Copy blocks.go to add one.
 //
 // # Reading rows
 //

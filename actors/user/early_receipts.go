@@ -17,18 +17,18 @@ import (
 // belong to a batch that is yet to be lost. Undelivered ranges are never sent
 // early, because they do not come from the device. The exception is those that a
 // restore has skipped, which are durable with the message after them.
-func (s *State) EarlyReceipts(m *nodepb.Ack, steps []*storepb.Step) ([]*storepb.Step, bool) {
-	d := s.device(m.GetOrigin().GetDevice())
-	if s.rows.err != nil || !s.exists() || d == nil || d.att.Session != m.GetOrigin().GetSession() || m.GetSeq() <= d.acked() || d.heldAck > d.cursor {
+func (u *State) EarlyReceipts(m *nodepb.Ack, steps []*storepb.Step) ([]*storepb.Step, bool) {
+	d := u.devices.get(m.GetOrigin().GetDevice())
+	if u.rows.err != nil || !u.exists() || d == nil || d.att.Session != m.GetOrigin().GetSession() || m.GetSeq() <= d.acked() || d.heldAck > d.cursor {
 		return steps, false
 	}
 	// Acked entries count in the quotas until the ack is applied.
-	if m.GetSeq() > s.lastSeq || s.entries > s.settings.MailboxEntries/2 || s.bytes > s.settings.MailboxBytes/2 {
+	if m.GetSeq() > u.index.lastSeq || u.index.entries > u.settings.MailboxEntries/2 || u.index.bytes > u.settings.MailboxBytes/2 {
 		return steps, false
 	}
 	first := len(steps)
-	for i := s.after(d.cursor); i < len(s.index) && s.index[i].seq <= m.GetSeq(); i++ {
-		it := &s.index[i]
+	for i := u.index.after(d.cursor); i < len(u.index.items) && u.index.items[i].seq <= m.GetSeq(); i++ {
+		it := &u.index.items[i]
 		if it.kind != itemInbound || it.acked || !d.gets(it) {
 			continue
 		}
@@ -36,7 +36,7 @@ func (s *State) EarlyReceipts(m *nodepb.Ack, steps []*storepb.Step) ([]*storepb.
 			return steps[:first], false // a group's receipts wait for the ack itself
 		}
 		var ok bool
-		if steps, ok = s.addEarlyReceipt(it, steps, first); !ok {
+		if steps, ok = u.acks.addEarlyReceipt(it, steps, first); !ok {
 			return steps[:first], false
 		}
 	}
@@ -45,14 +45,14 @@ func (s *State) EarlyReceipts(m *nodepb.Ack, steps []*storepb.Step) ([]*storepb.
 
 // addEarlyReceipt accounts for one more acked message. steps[first:] covers the earlier
 // ones.
-func (s *State) addEarlyReceipt(it *item, steps []*storepb.Step, first int) ([]*storepb.Step, bool) {
-	c := s.cached(it.peer)
-	if c == nil || c.entries > s.settings.MailboxEntries/(2*limits.SenderShare) || c.bytes > s.settings.MailboxBytes/(2*limits.SenderShare) {
+func (ak *acks) addEarlyReceipt(it *item, steps []*storepb.Step, first int) ([]*storepb.Step, bool) {
+	c := ak.u.convs.cached(it.peer)
+	if c == nil || c.entries > ak.u.settings.MailboxEntries/(2*limits.SenderShare) || c.bytes > ak.u.settings.MailboxBytes/(2*limits.SenderShare) {
 		return steps, false
 	}
-	ignored := s.ignores(it.peer)
-	if s.rows.err != nil { // errNoStore: the row is not in memory, so the ack's step must read it
-		s.rows.err = nil
+	ignored := ak.u.ignores(it.peer)
+	if ak.u.rows.err != nil { // errNoStore: the row is not in memory, so the ack's step must read it
+		ak.u.rows.err = nil
 		return steps, false
 	}
 	if ignored || c.current(it.order) == 0 {
@@ -78,7 +78,7 @@ func (s *State) addEarlyReceipt(it *item, steps []*storepb.Step, first int) ([]*
 		w.Delivered, w.Undelivered = it.order, ranges.Within(c.undelivered, c.formerOrder()+1, it.order)
 		return steps, true
 	}
-	step := s.watermarkStep(it.peer, c)
+	step := ak.u.convs.watermarkStep(it.peer, c)
 	w = step.GetWatermark()
 	w.Delivered, w.Undelivered = it.order, ranges.Within(c.undelivered, c.formerOrder()+1, it.order)
 	return append(steps, step), true

@@ -32,7 +32,7 @@ func TestEarlyReceipts(t *testing.T) {
 		}
 		return steps[0].GetTo() + " " + traceStep(steps[0])
 	}
-	last := s.lastSeq
+	last := s.index.lastSeq
 	for seq, want := range map[uint64]string{
 		0: "now", last - 2: "alice watermark bob delivered 4 read 0", last: "alice watermark bob delivered 6 read 0", last + 1: "now",
 	} {
@@ -47,12 +47,12 @@ func TestEarlyReceipts(t *testing.T) {
 	}
 	w.ask(&nodepb.Ask{User: "bob", Asker: "bob", Device: 1, Body: &nodepb.Ask_SetBlock{SetBlock: &nodepb.SetBlock{User: "alice"}}})
 	w.settle()
-	s.convs["alice"].lose(4)
+	s.convs.byPeer["alice"].lose(4)
 	if got := told(last); got != "now" {
 		t.Errorf("with an order undelivered: sent early %q", got)
 	}
-	s.convs["alice"].undelivered = nil
-	s.settings.MailboxEntries = 2 * (s.entries - 1)
+	s.convs.byPeer["alice"].undelivered = nil
+	s.settings.MailboxEntries = 2 * (s.index.entries - 1)
 	if got := told(last); got != "now" {
 		t.Errorf("with the mailbox half full: sent early %q", got)
 	}
@@ -68,7 +68,7 @@ func TestEarlyReceiptsStopsAtWhatIsAcked(t *testing.T) {
 	bob, s := w.current["bob/1"], w.state("bob")
 	w.send(alice, &nodepb.Send{To: "bob", Id: messageID("a")})
 	w.settle()
-	seq := s.lastSeq
+	seq := s.index.lastSeq
 	s.rows.keep(blockRow, "alice", nil)
 	w.send(alice, &nodepb.Send{To: "bob", Id: messageID("discarded, not durable")})
 	delete(s.rows.values, blockRow)
@@ -90,7 +90,7 @@ func TestReceiptsComeInAnyOrder(t *testing.T) {
 			w.step("alice", actor.Relayed{Step: step})
 			w.settle()
 		}
-		r := w.state("alice").convs["bob"].receipt("bob")
+		r := w.state("alice").convs.byPeer["bob"].receipt("bob")
 		if r.delivered != 9 || r.read != 3 || showRanges(r.undelivered) != " undelivered 2,4-7" {
 			t.Errorf("in the order %v they end in %v", order, r)
 		}

@@ -1,7 +1,6 @@
 package user
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 
@@ -14,17 +13,17 @@ import (
 
 // skipOrders moves a conversation into the era before it gives an order. A restore cannot do
 // that, because the conversation may have begun after the backup.
-func (t *stepper) skipOrders(c *conv) {
-	if floor := t.ctx.Era.Floor(); c.lastOrder < floor {
+func (cs *conversations) skipOrders(c *conv) {
+	if floor := cs.u.ctx.Era.Floor(); c.lastOrder < floor {
 		c.undelivered = ranges.Union(c.undelivered, []*storepb.Range{{First: c.lastOrder + 1, Last: floor}})
 		c.lastOrder = floor
-		t.progress(nil, nil, c.peer)
+		cs.u.index.progress(nil, nil, c.peer)
 	}
 }
 
 // lastDevice is at least every number that a device of this name may have had, so that the
 // token of a device that a restore has lost never fits a new one.
-func (t *stepper) lastDevice() uint32 { return max(t.account.GetLastDevice(), t.ctx.Era.LastDevice()) }
+func (u *State) lastDevice() uint32 { return max(u.account.GetLastDevice(), u.ctx.Era.LastDevice()) }
 
 // lostUpTo reports whether an order up to this one is undelivered for another reason than a restore.
 func (c *conv) lostUpTo(order uint64) bool {
@@ -34,14 +33,14 @@ func (c *conv) lostUpTo(order uint64) bool {
 // fromOtherRestore reports whether an order was given after a restore that this cluster does not
 // descend from. That may have been of an older backup, so its reader may lack earlier orders. The
 // floor itself is this cluster's: the conversation list gives it as a group's last order.
-func (t *stepper) fromOtherRestore(c *conv, order uint64) bool {
+func (cs *conversations) fromOtherRestore(c *conv, order uint64) bool {
 	last := c.lastOrder
 	for _, r := range c.undelivered {
 		if r.GetFirst() <= order && order <= r.GetLast() && actor.IsFloor(r.GetLast()) {
 			last = r.GetFirst() - 1
 		}
 	}
-	return last < order && order < t.ctx.Era.Floor() && !actor.SameEra(last, order)
+	return last < order && order < cs.u.ctx.Era.Floor() && !actor.SameEra(last, order)
 }
 
 // ListsGroup reports whether a user's rows are those of this account, and list it as a member.
@@ -54,50 +53,46 @@ func ListsGroup(rows actor.Rows, id string, account uint64) (bool, error) {
 // BeginEra moves a restored user into ctx.Era, unless it is there already. It must come before any
 // step: the lost cluster may have given the seqs after the backup's last to other entries.
 // With redeliver the stored entries get new seqs too, so that no cursor of a client covers them.
-func (s *State) BeginEra(ctx actor.Context, rows actor.Rows, redeliver bool) (actor.Output, error) {
-	if s.account == nil || s.lastSeq >= ctx.Era.Floor() {
+func (u *State) BeginEra(ctx actor.Context, rows actor.Rows, redeliver bool) (actor.Output, error) {
+	if u.account == nil || u.index.lastSeq >= ctx.Era.Floor() {
 		return actor.Output{}, nil
 	}
 	ctx.Rows = rows
-	t := s.begin(ctx)
-	t.expire(ctx.Expiry) // a cursor may have passed these after the lost cluster had deleted them
-	t.saveGroups()
-	t.lastSeq = ctx.Era.Floor()
+	u.begin(ctx)
+	u.index.expire(ctx.Expiry) // a cursor may have passed these after the lost cluster had deleted them
+	u.inbox.save()
+	u.index.lastSeq = ctx.Era.Floor()
 	if redeliver {
-		if err := t.renumber(rows); err != nil {
+		if err := u.index.renumber(rows); err != nil {
 			return actor.Output{}, err
 		}
 	}
-	t.put(mailbox.Mailbox, nil, &storepb.MailboxRow{LastSeq: t.lastSeq, LastTime: t.lastTime})
-	t.reportName() // the shard of the lower-case id may have been captured earlier
-	err := t.discardPrekeys(rows)
-	return t.out, cmp.Or(t.rows.err, err)
+	u.put(mailbox.Mailbox, nil, &storepb.MailboxRow{LastSeq: u.index.lastSeq, LastTime: u.index.lastTime})
+	namesOf(u).report() // the shard of the lower-case id may have been captured earlier
+	keyDirectoryOf(u).discardPrekeys()
+	return u.out, u.rows.err
 }
 
 // discardPrekeys treats every one-time key as handed out, and asks the devices for new ones.
-func (t *stepper) discardPrekeys(rows actor.Rows) error {
+func (f keyDirectory) discardPrekeys() {
 	var low []uint32
-	for _, d := range t.devices {
-		index, err := getRow[storepb.PrekeyIndex](rows, prekeyIndexRow, mailbox.U32(d.number()))
-		if err != nil {
-			return err
-		}
+	for _, d := range f.u.devices.list {
+		index := f.indexes.get(devicePrefix(d.number()))
 		if index == nil {
 			continue
 		}
 		index.Keys = slices.DeleteFunc(index.Keys, func(ref *storepb.PrekeyRef) bool {
 			if !ref.GetLastResort() {
 				index.Used = append(index.Used, ref.GetDigest())
-				t.writeRow(prekeyRow, []byte(prekeyKey(d.number(), ref)), nil)
+				f.prekeys.delete(prekeyKey(d.number(), ref))
 			}
 			return !ref.GetLastResort()
 		})
 		index.Used, index.Told = index.Used[max(0, len(index.Used)-limits.UsedPrekeys):], true
-		t.writeRow(prekeyIndexRow, mailbox.U32(d.number()), index)
+		f.indexes.set(devicePrefix(d.number()), index)
 		low = append(low, d.number())
 	}
 	if low != nil {
-		t.append(t.deviceEvent(&storepb.DeviceEvent{PrekeysLow: low}), 0, nil)
+		f.u.index.append(f.u.devices.event(&storepb.DeviceEvent{PrekeysLow: low}), 0, nil)
 	}
-	return nil
 }

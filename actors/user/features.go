@@ -8,49 +8,76 @@ import (
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/invariant"
+	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
-// features lists what a user can do by REST. Each feature has a file of its own.
+// features registers the features. Each is one type, in a file of its own.
 func features() []userFeature {
 	return []userFeature{
-		accountFeature(), deviceFeature(), profileFeature(), messageFeature(), blockFeature(), groupFeature(), nameFeature(), operatorFeature(),
-		contactFeature(), statusFeature(), pushFeature(), conversationFeature(), keyFeature(), vaultFeature(),
+		accountFeature(), deviceFeature(), skipFeature(), profileFeature(), messageFeature(), blockFeature(), groupFeature(), nameFeature(),
+		operatorFeature(), contactFeature(), statusFeature(), pushFeature(), conversationFeature(), keyFeature(), vaultFeature(),
 	}
 }
 
-// userFeature is what one feature adds to the user actor.
-type userFeature struct {
+// userFeature is a spec of any type.
+type userFeature interface{ addTo(k *kind) }
+
+// spec is what a feature adds to the user actor. F is the feature's type, which holds the user and
+// the feature's tables. All fields but of are optional.
+type spec[F any] struct {
+	of       func(u *State) F
 	tables   []tableSpec
-	handlers []handler
-	// ignores, if set, reports whether the user ignores a peer. An ignored peer's
-	// messages are accepted and discarded (but see blocked_keys.go). It gets no receipts, its typing and
-	// signals are dropped, and it is not a contact.
-	ignores func(s *State, peer string) bool
-	// accountDeleted, if set, runs before the account and its rows are deleted.
-	accountDeleted func(t *stepper)
+	handlers []handler[F]
+
+	// ignores reports whether the user ignores a peer. An ignored peer's messages are accepted and
+	// discarded (but see blocked_keys.go). It gets no receipts, its typing and signals are dropped,
+	// and it is not a contact. This also runs outside a step, so it may only read rows.
+	ignores func(f F, peer string) bool
+	// newOwner deletes what is kept about a name's owners before this generation; see owners.go.
+	newOwner func(f F, peer string, generation uint32)
+	// deadline is when expire has work, in Unix milliseconds, or 0. It also runs at activation.
+	// A step that brings it forward calls State.soonest.
+	deadline func(f F) uint64
+	expire   func(f F, now uint64)
+	// accountDeleted runs before the account and its rows are deleted.
+	accountDeleted func(f F)
 }
 
 // handler answers one type of REST request.
-type handler struct {
+type handler[F any] struct {
 	// body is a nil pointer of the request's type in nodepb.Ask.Body.
 	body any
-	// public requests need no linked device of this user.
-	public bool
+	from caller
 	// level is the cluster feature level below which the request is refused.
 	level feature.Level
-	run   func(t *stepper, ask *nodepb.Ask)
+	run   func(f F, ask *nodepb.Ask)
 }
+
+// caller says who may send a request.
+type caller uint8
+
+const (
+	ownDevice         caller = iota // a linked device of this user
+	ownDeviceOrServer               // or the server API
+	anyUser                         // the answer depends on who asks, so the actor first checks for a new owner of that name
+	anyone
+)
 
 // kind is what all users of one event loop share.
 type kind struct {
 	settings Settings
 	current  func() Settings // if set, it replaces settings before each step
 	tables   []tableSpec
-	handlers map[reflect.Type]handler
-	ignores  []func(s *State, peer string) bool
-	deleted  []func(t *stepper)
+	handlers map[reflect.Type]handler[*State]
 	scratch  scratch
+
+	// The hooks of all features; see spec.
+	ignores  []func(*State, string) bool
+	newOwner []func(*State, string, uint32)
+	deadline []func(*State) uint64
+	expire   []func(*State, uint64)
+	deleted  []func(*State)
 }
 
 // Kind returns the actor kind of users. Their ids have no prefix. All users of
@@ -76,36 +103,53 @@ func (k *kind) actorKind() actor.Kind {
 }
 
 func newKind(set Settings, list []userFeature) *kind {
-	k := &kind{settings: set, handlers: map[reflect.Type]handler{}}
+	k := &kind{settings: set, handlers: map[reflect.Type]handler[*State]{}}
 	for _, f := range list {
-		for _, tb := range f.tables {
-			taken := tb.kind.Reserved() || slices.ContainsFunc(k.tables, func(other tableSpec) bool { return other.kind == tb.kind })
-			invariant.Check(!taken, "user: row kind %q is used twice", rune(tb.kind))
-			k.tables = append(k.tables, tb)
-		}
-		for _, h := range f.handlers {
-			_, taken := k.handlers[reflect.TypeOf(h.body)]
-			invariant.Check(!taken, "user: two handlers for %T", h.body)
-			k.handlers[reflect.TypeOf(h.body)] = h
-		}
-		if f.accountDeleted != nil {
-			k.deleted = append(k.deleted, f.accountDeleted)
-		}
-		if f.ignores != nil {
-			k.ignores = append(k.ignores, f.ignores)
-		}
+		f.addTo(k)
 	}
 	return k
 }
 
-func (s *State) handlerOf(ask *nodepb.Ask) handler {
-	return s.kind.handlers[reflect.TypeOf(ask.GetBody())]
+func (k *kind) declares(rows mailbox.Kind) bool {
+	return slices.ContainsFunc(k.tables, func(tb tableSpec) bool { return tb.kind == rows })
+}
+
+func (f spec[F]) addTo(k *kind) {
+	for _, tb := range f.tables {
+		invariant.Check(!tb.kind.Reserved() && !k.declares(tb.kind), "user: row kind %q is used twice", rune(tb.kind))
+		k.tables = append(k.tables, tb)
+	}
+	for _, h := range f.handlers {
+		_, taken := k.handlers[reflect.TypeOf(h.body)]
+		invariant.Check(!taken, "user: two handlers for %T", h.body)
+		run := func(u *State, ask *nodepb.Ask) { h.run(f.of(u), ask) }
+		k.handlers[reflect.TypeOf(h.body)] = handler[*State]{from: h.from, level: h.level, run: run}
+	}
+	if f.ignores != nil {
+		k.ignores = append(k.ignores, func(u *State, peer string) bool { return f.ignores(f.of(u), peer) })
+	}
+	if f.newOwner != nil {
+		k.newOwner = append(k.newOwner, func(u *State, peer string, generation uint32) { f.newOwner(f.of(u), peer, generation) })
+	}
+	if f.deadline != nil {
+		k.deadline = append(k.deadline, func(u *State) uint64 { return f.deadline(f.of(u)) })
+	}
+	if f.expire != nil {
+		k.expire = append(k.expire, func(u *State, now uint64) { f.expire(f.of(u), now) })
+	}
+	if f.accountDeleted != nil {
+		k.deleted = append(k.deleted, func(u *State) { f.accountDeleted(f.of(u)) })
+	}
+}
+
+func (u *State) handlerOf(ask *nodepb.Ask) handler[*State] {
+	return u.kind.handlers[reflect.TypeOf(ask.GetBody())]
 }
 
 // ignores reports whether any feature makes the user ignore a peer.
-func (s *State) ignores(peer string) bool {
-	for _, ignores := range s.kind.ignores {
-		if ignores(s, peer) {
+func (u *State) ignores(peer string) bool {
+	for _, ignores := range u.kind.ignores {
+		if ignores(u, peer) {
 			return true
 		}
 	}
@@ -113,44 +157,47 @@ func (s *State) ignores(peer string) bool {
 }
 
 // request checks who sends a REST request, and runs its handler.
-func (t *stepper) request(ask *nodepb.Ask) {
-	h := t.handlerOf(ask)
-	if !h.public && ask.GetServer() {
-		if f := t.refuseServer(ask); f != nil {
-			t.fail(ask, f)
-			return
-		}
-	} else if !h.public {
-		d := t.device(ask.GetDevice())
-		if !t.exists() || ask.GetAsker() != t.id || d == nil {
-			t.fail(ask, unlinkedFault())
-			return
-		}
-		if t.account.GetBanned() {
-			t.fail(ask, fault.Banned())
-			return
-		}
-		t.refreshSeen(d)
+func (u *State) request(ask *nodepb.Ask) {
+	h := u.handlerOf(ask)
+	if f := u.admit(ask, h.from); f != nil {
+		u.fail(ask, f)
+		return
 	}
-	switch f := t.ctx.Level.Require(h.level, "this request"); {
+	switch f := u.ctx.Level.Require(h.level, "this request"); {
 	case h.run == nil:
-		t.fail(ask, fault.New(fault.Internal, "", "the node that holds this user does not know the request"))
+		u.fail(ask, fault.New(fault.Internal, "", "the node that holds this user does not know the request"))
 	case f != nil:
-		t.fail(ask, f)
+		u.fail(ask, f)
 	default:
-		h.run(t, ask)
+		h.run(u, ask)
 	}
 }
 
-func (t *stepper) answer(ask *nodepb.Ask, a *nodepb.Answer) {
+// admit returns why the sender may not make a request, or nil.
+func (u *State) admit(ask *nodepb.Ask, from caller) *nodepb.Fault {
+	switch d := u.devices.get(ask.GetDevice()); {
+	case from == anyUser || from == anyone:
+	case ask.GetServer():
+		return u.refuseServer(ask, from)
+	case !u.exists() || ask.GetAsker() != u.id || d == nil:
+		return unlinkedFault()
+	case u.account.GetBanned():
+		return fault.Banned()
+	default:
+		u.devices.refreshSeen(d)
+	}
+	return nil
+}
+
+func (st *step) answer(ask *nodepb.Ask, a *nodepb.Answer) {
 	a.Request = ask.GetRequest()
-	t.effect(actor.ToConn{Msg: a})
+	st.effect(actor.ToConn{Msg: a})
 }
 
-func (t *stepper) fail(ask *nodepb.Ask, f *nodepb.Fault) {
-	t.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Fault{Fault: f}})
+func (st *step) fail(ask *nodepb.Ask, f *nodepb.Fault) {
+	st.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Fault{Fault: f}})
 }
 
-func (t *stepper) done(ask *nodepb.Ask) {
-	t.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Done{Done: &nodepb.Done{}}})
+func (st *step) done(ask *nodepb.Ask) {
+	st.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Done{Done: &nodepb.Done{}}})
 }

@@ -22,12 +22,13 @@ const (
 // and one for the calling device. It has no clean-up code of its own. It borrows
 // the PatchProfile request, and needs the newest feature level.
 func notesWorld(t *testing.T) *world {
-	notes := userFeature{
+	notes := spec[*State]{
+		of:     func(u *State) *State { return u },
 		tables: []tableSpec{{kind: accountNote}, {kind: deviceNote, perDevice: true}},
-		handlers: []handler{{body: (*nodepb.Ask_PatchProfile)(nil), level: feature.Newest, run: func(t *stepper, ask *nodepb.Ask) {
-			t.setRow(accountNote, "note", &storepb.Profile{Name: "a"})
-			t.setRow(deviceNote, devicePrefix(ask.GetDevice())+"note", &storepb.Profile{Name: "d"})
-			t.done(ask)
+		handlers: []handler[*State]{{body: (*nodepb.Ask_PatchProfile)(nil), level: feature.Newest, run: func(u *State, ask *nodepb.Ask) {
+			table[storepb.Profile]{u, accountNote}.set("note", &storepb.Profile{Name: "a"})
+			table[storepb.Profile]{u, deviceNote}.set(devicePrefix(ask.GetDevice())+"note", &storepb.Profile{Name: "d"})
+			u.done(ask)
 		}}},
 	}
 	w := newWorld(t.Fatalf)
@@ -120,10 +121,10 @@ func TestEveryRequestHasAHandler(t *testing.T) {
 
 // Two features with one row kind or request would silently share it.
 func TestFeaturesMayNotCollide(t *testing.T) {
-	for name, f := range map[string]userFeature{
+	for name, f := range map[string]spec[blocks]{
 		"a core row":        {tables: []tableSpec{{kind: mailbox.Entry}}},
 		"a feature's row":   {tables: []tableSpec{{kind: blockRow}}},
-		"a handled request": {handlers: blockFeature().handlers},
+		"a handled request": {handlers: blockFeature().(spec[blocks]).handlers},
 	} {
 		t.Run(name, func(t *testing.T) {
 			defer func() {

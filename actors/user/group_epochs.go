@@ -19,57 +19,57 @@ type groupWait struct {
 }
 
 // noteDevicesChanged lists the groups that this step must tell.
-func (t *stepper) noteDevicesChanged() {
-	if t.ctx.Level >= feature.Recovery {
-		t.untold = t.rowKeys(membershipRow)
+func (as *answers) noteDevicesChanged() {
+	if as.u.ctx.Level >= feature.Recovery {
+		as.u.untold = membershipsOf(as.u).ids()
 	}
 }
 
 // cannotTellGroups reports whether a change of devices must wait for space in the outbox.
-func (t *stepper) cannotTellGroups() bool {
-	return t.ctx.OutboxFull && t.ctx.Level >= feature.Recovery && t.rowCount(membershipRow) > 0
+func (as *answers) cannotTellGroups() bool {
+	return as.u.ctx.OutboxFull && as.u.ctx.Level >= feature.Recovery && len(membershipsOf(as.u).ids()) > 0
 }
 
 // tellGroups relays the change that this step has noted, if any. Unless request is 0, each
 // group confirms it.
-func (t *stepper) tellGroups(request uint64) (w groupWait) {
-	if len(t.untold) == 0 {
+func (as *answers) tellGroups(request uint64) (w groupWait) {
+	if len(as.u.untold) == 0 {
 		return w
 	}
-	w = groupWait{groups: map[string]struct{}{}, until: t.ctx.Now + millis(limits.EpochWait)}
-	change := &storepb.DevicesChanged{User: t.id, Account: t.account.GetCreated(), Request: request}
-	for _, id := range t.untold {
-		t.relay(&storepb.Step{To: id, Body: &storepb.Step_DevicesChanged{DevicesChanged: change}})
+	w = groupWait{groups: map[string]struct{}{}, until: as.u.ctx.Now + millis(limits.EpochWait)}
+	change := &storepb.DevicesChanged{User: as.u.id, Account: as.u.account.GetCreated(), Request: request}
+	for _, id := range as.u.untold {
+		as.u.relay(&storepb.Step{To: id, Body: &storepb.Step_DevicesChanged{DevicesChanged: change}})
 		w.groups[id] = struct{}{}
 	}
-	t.untold = nil
+	as.u.untold = nil
 	return w
 }
 
 // groupConfirmed notes that a group's new epoch is durable.
-func (t *stepper) groupConfirmed(m *storepb.DevicesChanged) {
-	t.answers = slices.DeleteFunc(t.answers, func(l pendingAnswer) bool {
+func (as *answers) groupConfirmed(m *storepb.DevicesChanged) {
+	as.pending = slices.DeleteFunc(as.pending, func(l pendingAnswer) bool {
 		if l.request == m.GetRequest() {
 			delete(l.told.groups, m.GetConfirmedBy())
 		}
-		return t.finish(l)
+		return as.finish(l)
 	})
 }
 
 // endGroupWaits stops waiting for groups that are late. The outbox still brings them the change.
-func (t *stepper) endGroupWaits() {
-	t.answers = slices.DeleteFunc(t.answers, func(l pendingAnswer) bool {
-		if l.told.until <= t.ctx.Now {
+func (as *answers) endGroupWaits() {
+	as.pending = slices.DeleteFunc(as.pending, func(l pendingAnswer) bool {
+		if l.told.until <= as.u.ctx.Now {
 			clear(l.told.groups)
 		}
-		return t.finish(l)
+		return as.finish(l)
 	})
 }
 
-// groupWaitDeadline is when the oldest wait for groups ends, or 0.
-func (s *State) groupWaitDeadline() uint64 {
-	for i := range s.answers {
-		if w := &s.answers[i].told; len(w.groups) > 0 {
+// deadline is when the oldest wait for groups ends, or 0.
+func (as *answers) deadline() uint64 {
+	for i := range as.pending {
+		if w := &as.pending[i].told; len(w.groups) > 0 {
 			return w.until
 		}
 	}

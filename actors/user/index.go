@@ -10,6 +10,20 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
+// index is the mailbox in memory: the stored entries without their payloads.
+type index struct {
+	u     *State
+	items []item
+
+	// Stored.
+	head, lastSeq, lastTime uint64
+
+	// Sums of items, one for each quota. Receipts count in none.
+	entries, bytes int
+	copies         sum
+	refs           int // references to groups' entries
+}
+
 // item is what the index keeps of a stored entry.
 type item struct {
 	seq     uint64
@@ -53,14 +67,14 @@ func (k itemKind) String() string {
 	return [...]string{"", "inbound", "copy", "receipt", "event"}[k]
 }
 
-func (s *State) itemOf(e *storepb.Entry) item {
+func (ix *index) itemOf(e *storepb.Entry) item {
 	it := item{seq: e.GetSeq(), expires: e.GetExpires(), skip: e.GetSkip(), size: uint32(e.SizeVT())} //nolint:gosec // bounded by limits.Message
 	switch b := e.GetBody().(type) {
 	case *storepb.Entry_Message:
 		it.peer, it.order, it.kind = b.Message.GetPeer(), b.Message.GetOrder(), itemCopy
 		it.perDevice = len(b.Message.GetPayloads()) > 0
 		it.wrapped = it.perDevice && isWrapped(b.Message)
-		if b.Message.GetFrom() != s.id || b.Message.GetPeer() == s.id {
+		if b.Message.GetFrom() != ix.u.id || b.Message.GetPeer() == ix.u.id {
 			it.kind = itemInbound
 		}
 	case *storepb.Entry_GroupRef:
@@ -80,44 +94,44 @@ func (s *State) itemOf(e *storepb.Entry) item {
 type sum struct{ entries, bytes int }
 
 // count adds an entry to the quotas (by is 1), or subtracts it (by is -1).
-func (s *State) count(it item, by int) {
+func (ix *index) count(it item, by int) {
 	switch {
 	case it.group:
-		s.groups.refs += by
+		ix.refs += by
 	case it.kind == itemReceipt:
 	case it.kind == itemCopy:
-		s.copies.entries += by
-		s.copies.bytes += by * int(it.size)
+		ix.copies.entries += by
+		ix.copies.bytes += by * int(it.size)
 	default:
-		s.entries += by
-		s.bytes += by * int(it.size)
+		ix.entries += by
+		ix.bytes += by * int(it.size)
 	}
 }
 
 // copiesFull reports whether the quota for copies is used up. Copies have their own quota,
 // so that an absent device neither grows the mailbox without bound nor blocks messages
 // from others.
-func (s *State) copiesFull() bool {
-	return s.copies.entries >= s.settings.MailboxEntries || s.copies.bytes >= s.settings.MailboxBytes
+func (q *quota) copiesFull() bool {
+	return q.u.index.copies.entries >= q.u.settings.MailboxEntries || q.u.index.copies.bytes >= q.u.settings.MailboxBytes
 }
 
-func (s *State) ackedByAny(it item) bool {
-	return slices.ContainsFunc(s.devices, func(d *device) bool {
+func (ds *devices) ackedByAny(it item) bool {
+	return slices.ContainsFunc(ds.list, func(d *device) bool {
 		return d.start < it.seq && d.cursor >= it.seq && d.gets(&it)
 	})
 }
 
-// addToIndex indexes an entry, and pushes it to the live devices in the form shown. If
+// add indexes an entry, and pushes it to the live devices in the form shown. If
 // push is not nil, it is the memory for the first push.
-func (t *stepper) addToIndex(e, shown *storepb.Entry, push *nodepb.Push) {
-	it := t.itemOf(e)
-	t.index = append(t.index, it)
-	t.count(it, 1)
-	t.soonest(it.expires)
+func (ix *index) add(e, shown *storepb.Entry, push *nodepb.Push) {
+	it := ix.itemOf(e)
+	ix.items = append(ix.items, it)
+	ix.count(it, 1)
+	ix.u.soonest(it.expires)
 	if e.GetNotifyAt() != 0 {
-		t.addAlert(e, it.peer)
+		ix.u.push.addAlert(e, it.peer)
 	}
-	for _, d := range t.devices {
+	for _, d := range ix.u.devices.list {
 		if !d.att.Live || d.number() == e.GetSkip() || d.start >= e.GetSeq() {
 			continue
 		}
@@ -125,12 +139,12 @@ func (t *stepper) addToIndex(e, shown *storepb.Entry, push *nodepb.Push) {
 			push = &nodepb.Push{}
 		}
 		push.Session, push.Previous, push.Entry = d.att.Session, d.att.Pushed, shown
-		t.reply(d.att.Conn, push)
+		ix.u.reply(d.att.Conn, push)
 		push = nil
 		d.att.Pushed = e.GetSeq()
 	}
-	if len(t.parked) > 0 { // each waits after a seq lower than this one
-		t.wake(func(p actor.Attachment) bool { return p.Device != e.GetSkip() })
+	if len(ix.u.polls.parked) > 0 { // each waits after a seq lower than this one
+		ix.u.polls.wake(func(p actor.Attachment) bool { return p.Device != e.GetSkip() })
 	}
 }
 
@@ -143,70 +157,89 @@ type appendRows struct {
 	receipt  storepb.ReceiptRow
 }
 
-// append adds an entry that is not an accepted message. See addToIndex for push.
-func (t *stepper) append(e *storepb.Entry, replaces uint64, push *nodepb.Push) {
-	t.store(e, replaces)
-	t.addToIndex(e, e, push)
+// append adds an entry that is not an accepted message. See add for push.
+func (ix *index) append(e *storepb.Entry, replaces uint64, push *nodepb.Push) {
+	ix.store(e, replaces)
+	ix.add(e, e, push)
 }
 
 // appendRef adds a reference to an entry of a group's log.
-func (t *stepper) appendRef(ref, content *storepb.Entry) {
-	t.store(ref, 0)
-	t.addToIndex(ref, resolve(ref, content), nil)
+func (ix *index) appendRef(ref, content *storepb.Entry) {
+	ix.store(ref, 0)
+	ix.add(ref, resolve(ref, content), nil)
 }
 
 // store gives an entry its seq and writes it.
-func (t *stepper) store(e *storepb.Entry, replaces uint64) {
-	e.Seq = t.nextSeq()
-	if replaces != 0 && !t.remove(replaces) {
+func (ix *index) store(e *storepb.Entry, replaces uint64) {
+	e.Seq = ix.nextSeq()
+	if replaces != 0 && !ix.remove(replaces) {
 		replaces = 0
 	}
-	m := t.kind.scratch.appendRows()
+	m := ix.u.kind.scratch.appendRows()
 	m.mutation.Op, m.op.Append = &m.op, &m.append
 	m.append.Entry, m.append.Replaces, m.append.Mailbox = e, replaces, &m.mailbox
 	if r := e.GetReceipt(); r != nil {
 		m.append.ReceiptRow, m.receipt.Seq, m.receipt.Receipt = &m.receipt, e.GetSeq(), r
-		state := t.conv(r.GetPeer()).receipt(r.GetBy())
+		state := ix.u.convs.get(r.GetPeer()).receipt(r.GetBy())
 		m.receipt.Time, m.receipt.Silent = state.time, state.silent
 	}
-	m.mailbox.LastSeq, m.mailbox.LastTime = t.lastSeq, t.lastTime
-	t.mutate(&m.mutation)
+	m.mailbox.LastSeq, m.mailbox.LastTime = ix.lastSeq, ix.lastTime
+	ix.u.mutate(&m.mutation)
 }
 
 // remove takes one entry out of the index.
-func (t *stepper) remove(seq uint64) bool {
-	i := t.after(seq - 1)
-	if i == len(t.index) || t.index[i].seq != seq {
+func (ix *index) remove(seq uint64) bool {
+	i := ix.after(seq - 1)
+	if i == len(ix.items) || ix.items[i].seq != seq {
 		return false
 	}
-	t.forget(t.index[i])
-	t.index = slices.Delete(t.index, i, i+1)
+	ix.forget(ix.items[i])
+	ix.items = slices.Delete(ix.items, i, i+1)
 	return true
 }
 
+// removeAll empties the mailbox.
+func (ix *index) removeAll() {
+	ix.u.convs.loadFor(ix.items)
+	var gone []uint64
+	var lost []string
+	for _, it := range ix.items {
+		gone = append(gone, it.seq)
+		lost = ix.discard(it, lost)
+	}
+	ix.items = nil
+	for _, peer := range lost {
+		ix.u.convs.get(peer).advance()
+	}
+	if len(gone) > 0 {
+		ix.progress(gone, nil, lost...)
+	}
+	ix.u.convs.receipts(lost)
+}
+
 // forget subtracts an entry that leaves the index from the quotas.
-func (t *stepper) forget(it item) {
-	t.count(it, -1)
+func (ix *index) forget(it item) {
+	ix.count(it, -1)
 	if it.group {
-		t.forgetRef(it)
+		ix.u.inbox.forgetRef(it)
 	} else if it.kind == itemInbound {
-		c := t.conv(it.peer)
+		c := ix.u.convs.get(it.peer)
 		c.entries--
 		c.bytes -= int(it.size)
 	}
 }
 
 // firstStored is the head: the lowest seq that may still be stored.
-func (t *stepper) firstStored() uint64 {
-	if len(t.index) > 0 {
-		return t.index[0].seq
+func (ix *index) firstStored() uint64 {
+	if len(ix.items) > 0 {
+		return ix.items[0].seq
 	}
-	return t.lastSeq + 1
+	return ix.lastSeq + 1
 }
 
 // after is the position in the index of the first entry past seq.
-func (s *State) after(seq uint64) int {
-	return sort.Search(len(s.index), func(i int) bool { return s.index[i].seq > seq })
+func (ix *index) after(seq uint64) int {
+	return sort.Search(len(ix.items), func(i int) bool { return ix.items[i].seq > seq })
 }
 
 func addPeer(peers []string, it item) []string {

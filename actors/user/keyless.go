@@ -16,37 +16,37 @@ import (
 
 // tracksKeyless reports whether the user's encryption uses the key directory, so that the mailbox
 // can tell which devices have keys.
-func (t *stepper) tracksKeyless() bool {
-	return t.ctx.Level >= feature.Recovery && t.account.GetHasKeys()
+func (ds *devices) tracksKeyless() bool {
+	return ds.u.ctx.Level >= feature.Recovery && ds.u.account.GetHasKeys()
 }
 
 // linksKeyless reports whether a new device counts as keyless until it publishes keys.
-func (t *stepper) linksKeyless(m *nodepb.LinkDevice) bool {
-	return t.tracksKeyless() && !m.GetEncryptedBacklog()
+func (ds *devices) linksKeyless(m *nodepb.LinkDevice) bool {
+	return ds.tracksKeyless() && !m.GetEncryptedBacklog()
 }
 
 // encryptedAt returns GroupRef.encrypted_at for a group's message.
-func (t *stepper) encryptedAt(m *storepb.Message) uint64 {
-	if m.GetKind() != uint32(clientpb.Kind_ENCRYPTED) || !t.tracksKeyless() {
+func (ds *devices) encryptedAt(m *storepb.Message) uint64 {
+	if m.GetKind() != uint32(clientpb.Kind_ENCRYPTED) || !ds.tracksKeyless() {
 		return 0
 	}
 	return m.GetTime() >> 16
 }
 
 // noteKeys records that a device has published keys.
-func (t *stepper) noteKeys(d *device) {
+func (ds *devices) noteKeys(d *device) {
 	if d.row.GetKeyless() {
 		d.row = proto.CloneOf(d.row)
 		d.row.Keyless = false
-		t.put(mailbox.Device, mailbox.U32(d.number()), d.row)
+		ds.u.put(mailbox.Device, mailbox.U32(d.number()), d.row)
 	}
 }
 
 // doubtAck takes the first ack of a message.
-func (t *stepper) doubtAck(d *device, it *item) {
+func (ak *acks) doubtAck(d *device, it *item) {
 	if it.encryptedAt != 0 && it.encryptedAt <= d.row.GetLinked() && d.row.GetKeyless() {
-		c := t.conv(it.peer)
+		c := ak.u.convs.get(it.peer)
 		c.lose(it.order)
-		t.groupChanged(c)
+		ak.u.inbox.markChanged(c)
 	}
 }

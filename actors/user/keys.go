@@ -24,12 +24,23 @@ const (
 	prekeyRow      mailbox.Kind = 'K' // device 4, number 4: Prekey
 )
 
-// keyFeature is the key directory. A claim deletes its one-time keys in the batch that its answer
+// keyDirectory holds public keys. A claim deletes its one-time keys in the batch that its answer
 // waits for, so a key that anyone has seen is gone on a majority.
+type keyDirectory struct {
+	u          *State
+	identities table[storepb.IdentityRow]
+	indexes    table[storepb.PrekeyIndex]
+	prekeys    table[storepb.Prekey]
+}
+
+func keyDirectoryOf(u *State) keyDirectory {
+	return keyDirectory{u, table[storepb.IdentityRow]{u, identityRow}, table[storepb.PrekeyIndex]{u, prekeyIndexRow}, table[storepb.Prekey]{u, prekeyRow}}
+}
+
 func keyFeature() userFeature {
-	f := userFeature{handlers: []handler{
-		{body: (*nodepb.Ask_PutKeys)(nil), level: feature.Keys, run: (*stepper).putKeys},
-		{body: (*nodepb.Ask_GetKeys)(nil), level: feature.Keys, run: (*stepper).getKeys, public: true},
+	f := spec[keyDirectory]{of: keyDirectoryOf, handlers: []handler[keyDirectory]{
+		{body: (*nodepb.Ask_PutKeys)(nil), level: feature.Keys, run: keyDirectory.put},
+		{body: (*nodepb.Ask_GetKeys)(nil), from: anyone, level: feature.Keys, run: keyDirectory.get},
 	}}
 	for _, kind := range []mailbox.Kind{identityRow, prekeyIndexRow, prekeyRow} {
 		f.tables = append(f.tables, tableSpec{kind: kind, perDevice: true, inUse: (*storepb.AccountRow).GetHasKeys})
@@ -41,19 +52,8 @@ func prekeyKey(device uint32, ref *storepb.PrekeyRef) string {
 	return devicePrefix(device) + string(mailbox.U32(ref.GetNumber()))
 }
 
-func (s *State) identity(device uint32) *storepb.IdentityRow {
-	if _, ok := s.row(identityRow, devicePrefix(device)); !ok {
-		return nil
-	}
-	return decodeRow[storepb.IdentityRow](s, identityRow, devicePrefix(device))
-}
-
-func (s *State) prekeyIndex(device uint32) *storepb.PrekeyIndex {
-	return decodeRow[storepb.PrekeyIndex](s, prekeyIndexRow, devicePrefix(device))
-}
-
-func (s *State) listedDevices(m *nodepb.GetKeys) (devices []uint32) {
-	for _, d := range s.devices {
+func (f keyDirectory) listedDevices(m *nodepb.GetKeys) (devices []uint32) {
+	for _, d := range f.u.devices.list {
 		if len(m.GetDevices()) == 0 || slices.Contains(m.GetDevices(), d.number()) {
 			devices = append(devices, d.number())
 		}
@@ -88,69 +88,69 @@ func countPrekeys(index *storepb.PrekeyIndex) map[string]uint32 {
 	return counts
 }
 
-func (t *stepper) answerKeys(ask *nodepb.Ask, keys *nodepb.Keys) {
-	t.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Keys{Keys: keys}})
+func (f keyDirectory) answer(ask *nodepb.Ask, keys *nodepb.Keys) {
+	f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Keys{Keys: keys}})
 }
 
-func (t *stepper) putKeys(ask *nodepb.Ask) {
+func (f keyDirectory) put(ask *nodepb.Ask) {
 	device, m := ask.GetDevice(), ask.GetPutKeys()
-	index, old, given := t.prekeyIndex(device), t.identity(device), m.GetIdentity()
+	index, old, given := f.indexes.getOrEmpty(devicePrefix(device)), f.identities.get(devicePrefix(device)), m.GetIdentity()
 	if given == nil && len(m.GetPrekeys()) == 0 {
-		t.answerKeys(ask, &nodepb.Keys{Counts: countPrekeys(index)})
+		f.answer(ask, &nodepb.Keys{Counts: countPrekeys(index)})
 		return
 	}
-	identity, f := mergeIdentity(proto.CloneOf(old), given)
-	changed := f == nil && !proto.Equal(identity, old)
-	if changed && t.cannotTellGroups() {
-		f = outboxFull()
+	identity, refusal := mergeIdentity(proto.CloneOf(old), given)
+	changed := refusal == nil && !proto.Equal(identity, old)
+	if changed && f.u.answers.cannotTellGroups() {
+		refusal = outboxFull()
 	}
-	if f != nil {
-		t.fail(ask, f)
+	if refusal != nil {
+		f.u.fail(ask, refusal)
 		return
 	}
 	before := slices.Clone(index.GetKeys())
 	added := addPrekeys(index, m.GetPrekeys())
 	counts := countPrekeys(index)
 	if len(index.GetKeys()) > limits.Prekeys || len(counts) > limits.PrekeyKinds {
-		t.fail(ask, fault.New(fault.FailedPrecondition, fault.ReasonPrekeyLimit, "prekeys: the device would have %d keys of %d kinds, and may have %d of %d",
+		f.u.fail(ask, fault.New(fault.FailedPrecondition, fault.ReasonPrekeyLimit, "prekeys: the device would have %d keys of %d kinds, and may have %d of %d",
 			len(index.GetKeys()), len(counts), limits.Prekeys, limits.PrekeyKinds))
 		return
 	}
 
-	if !t.account.GetHasKeys() {
-		t.account.HasKeys = true
-		t.putAccount()
+	if !f.u.account.GetHasKeys() {
+		f.u.account.HasKeys = true
+		f.u.putAccount()
 	}
-	t.setRow(identityRow, devicePrefix(device), identity)
-	t.noteKeys(t.device(device))
+	f.identities.set(devicePrefix(device), identity)
+	f.u.devices.noteKeys(f.u.devices.get(device))
 	for _, ref := range before {
 		if !slices.Contains(index.GetKeys(), ref) {
-			t.deleteRow(prekeyRow, prekeyKey(device, ref))
+			f.prekeys.delete(prekeyKey(device, ref))
 		}
 	}
 	for _, ref := range index.GetKeys() {
 		if key := added[ref]; key != nil {
-			t.setRow(prekeyRow, prekeyKey(device, ref), key)
+			f.prekeys.set(prekeyKey(device, ref), key)
 			index.Told = index.GetTold() && key.GetLastResort()
 		}
 	}
-	t.setRow(prekeyIndexRow, devicePrefix(device), index)
+	f.indexes.set(devicePrefix(device), index)
 	if changed {
-		t.identityChanged(device, old, identity)
+		f.identityChanged(device, old, identity)
 	}
-	t.await(pendingAnswer{request: ask.GetRequest(), keys: &nodepb.Keys{Counts: counts}})
+	f.u.answers.await(pendingAnswer{request: ask.GetRequest(), keys: &nodepb.Keys{Counts: counts}})
 }
 
 // identityChanged tells the user's groups of a device's new keys. If a certificate was replaced,
 // it also tells the user's devices, because a stolen token is enough to do that.
-func (t *stepper) identityChanged(device uint32, old, identity *storepb.IdentityRow) {
-	t.noteDevicesChanged()
-	if t.ctx.Level >= feature.Recovery && len(old.GetCertificate()) > 0 && !bytes.Equal(old.GetCertificate(), identity.GetCertificate()) {
-		d := t.device(device)
+func (f keyDirectory) identityChanged(device uint32, old, identity *storepb.IdentityRow) {
+	f.u.answers.noteDevicesChanged()
+	if f.u.ctx.Level >= feature.Recovery && len(old.GetCertificate()) > 0 && !bytes.Equal(old.GetCertificate(), identity.GetCertificate()) {
+		d := f.u.devices.get(device)
 		// Each event replaces the last, so that repeated uploads cannot fill the mailbox.
-		t.append(t.deviceEvent(&storepb.DeviceEvent{CertificateReplaced: []uint32{device}}), d.recertified, nil)
-		d.recertified = t.lastSeq
-		t.schedule()
+		f.u.index.append(f.u.devices.event(&storepb.DeviceEvent{CertificateReplaced: []uint32{device}}), d.recertified, nil)
+		d.recertified = f.u.index.lastSeq
+		f.u.schedule()
 	}
 }
 
@@ -199,23 +199,23 @@ func addPrekeys(index *storepb.PrekeyIndex, keys []*storepb.Prekey) map[*storepb
 	return added
 }
 
-func (t *stepper) getKeys(ask *nodepb.Ask) {
-	keys := &nodepb.Keys{Exists: t.exists()}
-	keys.HadKeys = t.ctx.Level >= feature.Recovery && len(t.devices) == 0 && t.account.GetHasKeys()
+func (f keyDirectory) get(ask *nodepb.Ask) {
+	keys := &nodepb.Keys{Exists: f.u.exists()}
+	keys.HadKeys = f.u.ctx.Level >= feature.Recovery && len(f.u.devices.list) == 0 && f.u.account.GetHasKeys()
 	asker := fmt.Sprintf("%s/%d", ask.GetAsker(), ask.GetGeneration()) // the next owner of a name has its own allowance
-	for _, device := range t.listedDevices(ask.GetGetKeys()) {
-		d := &nodepb.DeviceKeys{Device: device, Identity: t.identity(device)}
+	for _, device := range f.listedDevices(ask.GetGetKeys()) {
+		d := &nodepb.DeviceKeys{Device: device, Identity: f.identities.get(devicePrefix(device))}
 		if d.GetIdentity() != nil && ask.GetGetKeys().GetClaim() {
-			d.Prekeys = t.claimPrekeys(device, asker)
+			d.Prekeys = f.claimPrekeys(device, asker)
 		}
 		keys.Devices = append(keys.Devices, d)
 	}
-	t.answerKeys(ask, keys)
+	f.answer(ask, keys)
 }
 
-func (t *stepper) claimPrekeys(device uint32, asker string) (keys []*storepb.Prekey) {
-	index := t.prekeyIndex(device)
-	index.Claims = slices.DeleteFunc(index.Claims, func(c *storepb.PrekeyClaim) bool { return c.GetTime()+millis(limits.PrekeyWindow) <= t.ctx.Now })
+func (f keyDirectory) claimPrekeys(device uint32, asker string) (keys []*storepb.Prekey) {
+	index := f.indexes.getOrEmpty(devicePrefix(device))
+	index.Claims = slices.DeleteFunc(index.Claims, func(c *storepb.PrekeyClaim) bool { return c.GetTime()+millis(limits.PrekeyWindow) <= f.u.ctx.Now })
 	own := 0
 	for _, c := range index.GetClaims() {
 		if c.GetAsker() == asker {
@@ -224,9 +224,9 @@ func (t *stepper) claimPrekeys(device uint32, asker string) (keys []*storepb.Pre
 	}
 	var taken []string
 	for _, ref := range choosePrekeys(index, own < limits.PrekeyClaims && len(index.GetClaims()) < limits.PrekeyClaimsAll) {
-		keys = append(keys, decodeRow[storepb.Prekey](t.State, prekeyRow, prekeyKey(device, ref)))
+		keys = append(keys, f.prekeys.getOrEmpty(prekeyKey(device, ref)))
 		if !ref.GetLastResort() {
-			t.deleteRow(prekeyRow, prekeyKey(device, ref))
+			f.prekeys.delete(prekeyKey(device, ref))
 			index.Keys = slices.DeleteFunc(index.Keys, func(r *storepb.PrekeyRef) bool { return r == ref })
 			index.Used, taken = append(index.Used, ref.GetDigest()), append(taken, ref.GetKind())
 		}
@@ -235,13 +235,13 @@ func (t *stepper) claimPrekeys(device uint32, asker string) (keys []*storepb.Pre
 		return keys
 	}
 	index.Used = index.Used[max(0, len(index.Used)-limits.UsedPrekeys):]
-	index.Claims = append(index.Claims, &storepb.PrekeyClaim{Asker: asker, Time: t.ctx.Now})
+	index.Claims = append(index.Claims, &storepb.PrekeyClaim{Asker: asker, Time: f.u.ctx.Now})
 	counts := countPrekeys(index)
 	if !index.GetTold() && slices.ContainsFunc(taken, func(kind string) bool { return counts[kind] < limits.PrekeysLow }) {
 		index.Told = true
-		t.append(t.deviceEvent(&storepb.DeviceEvent{PrekeysLow: []uint32{device}}), 0, nil)
-		t.schedule()
+		f.u.index.append(f.u.devices.event(&storepb.DeviceEvent{PrekeysLow: []uint32{device}}), 0, nil)
+		f.u.schedule()
 	}
-	t.setRow(prekeyIndexRow, devicePrefix(device), index)
+	f.indexes.set(devicePrefix(device), index)
 	return keys
 }

@@ -210,7 +210,7 @@ func TestAllowanceOfAllAskers(t *testing.T) {
 	w.expectClaims("alice", "last")
 	w.clock(limits.PrekeyWindow)
 	w.expectClaims("alice", "a1000 b1000")
-	if index := w.state("bob").prekeyIndex(1); len(index.GetClaims()) != 1 || len(index.GetUsed()) != limits.UsedPrekeys {
+	if index := keyDirectoryOf(w.state("bob")).indexes.getOrEmpty(devicePrefix(1)); len(index.GetClaims()) != 1 || len(index.GetUsed()) != limits.UsedPrekeys {
 		t.Errorf("the index has %d claims and %d used keys", len(index.GetClaims()), len(index.GetUsed()))
 	}
 }

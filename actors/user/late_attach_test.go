@@ -17,7 +17,7 @@ type driver struct {
 func newDriver(t *testing.T) *driver {
 	w := populatedWorld(t)
 	d := &driver{t: t, state: w.state("bob"), given: 9 << 32}
-	d.state.devices[0].att = actor.Attachment{}
+	d.state.devices.list[0].att = actor.Attachment{}
 	return d
 }
 
@@ -192,11 +192,11 @@ func TestLinkIsRefusedWhileASessionIsUnreachable(t *testing.T) {
 	live, _, _ := d.attach(5)
 	d.pull(5, live)
 	link := &nodepb.Ask{Request: 77, User: "bob", Body: &nodepb.Ask_LinkDevice{LinkDevice: &nodepb.LinkDevice{Name: "tablet", Password: "pw"}}}
-	devices := len(d.state.devices)
+	devices := len(d.state.devices.list)
 	for _, silent := range []uint64{5, 6} {
 		want := devices + int(silent-5)
 		out := d.state.Step(actor.Context{Now: 1_750_000_000_000, Unreachable: func(conn uint64) bool { return conn == silent }}, link)
-		if got := len(d.state.devices); got != want || (len(out.Mutations) == 0) != (want == devices) {
+		if got := len(d.state.devices.list); got != want || (len(out.Mutations) == 0) != (want == devices) {
 			t.Errorf("%d is unreachable: %d devices of %d, and %d mutations", silent, got, devices, len(out.Mutations))
 		}
 		if silent == 5 && len(out.Effects) != 1 {
@@ -263,8 +263,8 @@ func TestUnlinkWaitsForSessions(t *testing.T) {
 				t.Errorf("answered %v, linked %v, while one may go on", done, linked)
 			}
 			done, linked := answers(&nodepb.Detach{Origin: d.origin(6, next)})
-			if !done || linked != (name == "unlink") || len(d.state.answers) != 0 || len(d.state.ending) != 0 {
-				t.Errorf("answered %v, linked %v, left %v and %v", done, linked, d.state.answers, d.state.ending)
+			if !done || linked != (name == "unlink") || len(d.state.answers.pending) != 0 || len(d.state.sessions.ending) != 0 {
+				t.Errorf("answered %v, linked %v, left %v and %v", done, linked, d.state.answers.pending, d.state.sessions.ending)
 			}
 			if done, _ = answers(&nodepb.Detach{Origin: d.origin(6, next)}); done {
 				t.Error("answered twice")
@@ -277,7 +277,7 @@ func TestUnlinkWaitsForSessions(t *testing.T) {
 func TestPendingSessionSurvivesHibernation(t *testing.T) {
 	w := populatedWorld(t)
 	d := &driver{t: t, state: w.state("bob"), given: 9 << 32}
-	d.state.devices[0].att = actor.Attachment{}
+	d.state.devices.list[0].att = actor.Attachment{}
 	live, _, _ := d.attach(5)
 	d.pull(5, live)
 	next, _, _ := d.attach(6)

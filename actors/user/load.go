@@ -13,77 +13,77 @@ import (
 // load reads a user's rows, except those of conversations and features.
 // It drops the attachments of devices that are not linked.
 func (k *kind) load(id string, rows actor.Rows, attachments []actor.Attachment) (*State, error) {
-	s := &State{id: id, kind: k, settings: k.settings, head: 1, convs: map[string]*conv{}}
-	s.refreshSettings()
+	u := newState(id, k)
+	u.refreshSettings()
 	l := loader{rows: rows}
 	l.one(mailbox.Account, func(v []byte) error {
-		s.account = &storepb.AccountRow{}
-		return s.account.UnmarshalVT(v)
+		u.account = &storepb.AccountRow{}
+		return u.account.UnmarshalVT(v)
 	})
-	if s.account == nil && l.err == nil {
+	if u.account == nil && l.err == nil {
 		// A client that guesses names hits many empty users. One scan instead of one
 		// for each kind of row makes that six times cheaper.
 		var some bool
 		if some, l.err = rows.Any(); !some {
-			s.noRows, l.rows = true, noRows{}
+			u.noRows, l.rows = true, noRows{}
 		}
 	}
 	l.one(mailbox.Mailbox, func(v []byte) error {
 		var r storepb.MailboxRow
 		err := r.UnmarshalVT(v)
-		s.lastSeq, s.lastTime = r.GetLastSeq(), r.GetLastTime()
+		u.index.lastSeq, u.index.lastTime = r.GetLastSeq(), r.GetLastTime()
 		return err
 	})
 	l.one(mailbox.Head, func(v []byte) error {
 		var r storepb.HeadRow
 		err := r.UnmarshalVT(v)
-		s.head = max(1, r.GetHead())
-		return cmp.Or(err, damagedIf(s.head-1 > s.lastSeq, "head %d past seq %d", s.head, s.lastSeq))
+		u.index.head = max(1, r.GetHead())
+		return cmp.Or(err, damagedIf(u.index.head-1 > u.index.lastSeq, "head %d past seq %d", u.index.head, u.index.lastSeq))
 	})
 	for _, tb := range k.tables {
-		s.rows.open(&l, tb, s.account)
+		u.rows.open(&l, tb, u.account)
 	}
-	l.each(mailbox.Device, nil, s.loadDevice)
-	l.each(mailbox.Cursor, nil, s.loadCursor)
+	l.each(mailbox.Device, nil, u.devices.loadDevice)
+	l.each(mailbox.Cursor, nil, u.devices.loadCursor)
 	l.each(mailbox.Seen, nil, func(k, v []byte) error {
 		var r storepb.SeenRow
 		n, err := number32(k)
 		err = cmp.Or(err, r.UnmarshalVT(v))
-		if d := s.device(n); d != nil {
+		if d := u.devices.get(n); d != nil {
 			d.seen = max(d.seen, r.GetLastSeen())
 		}
 		return err
 	})
 	// Start at the head: each deleted entry is a tombstone that costs up to a microsecond.
 	var from []byte
-	if s.head > 1 {
-		from = mailbox.U64(s.head)
+	if u.index.head > 1 {
+		from = mailbox.U64(u.index.head)
 	}
-	l.scan(mailbox.Entry, nil, from, s.loadEntry)
+	l.scan(mailbox.Entry, nil, from, u.index.loadEntry)
 	if l.err != nil {
 		return nil, fmt.Errorf("user: load: %w", l.err)
 	}
 	for _, a := range attachments {
-		switch d := s.device(a.Device); {
+		switch d := u.devices.get(a.Device); {
 		case d == nil:
 		case a.Parked():
-			s.parked = append(s.parked, a)
+			u.polls.parked = append(u.polls.parked, a)
 		case a.Next:
 			d.next = a
 		default:
 			d.att = a
 		}
 	}
-	s.rows.store = rows
-	s.rows.all(skippedRow)   // every pull and ack looks there
-	if s.groupSpace() <= 0 { // entries may be waiting for space
-		s.syncGroups()
+	u.rows.store = rows
+	u.rows.all(skippedRow)         // every pull and ack looks there
+	if u.quota.groupSpace() <= 0 { // entries may be waiting for space
+		u.inbox.sync()
 	}
-	s.loadPush()
-	s.full = s.copiesFull()
-	s.schedule()
-	s.rows.store = nil
-	return s, s.rows.err
+	u.push.load()
+	u.quota.full = u.quota.copiesFull()
+	u.schedule()
+	u.rows.store = nil
+	return u, u.rows.err
 }
 
 // loader scans until the first error, which it keeps.
@@ -125,52 +125,52 @@ func number32(suffix []byte) (uint32, error) {
 	return binary.BigEndian.Uint32(suffix), nil
 }
 
-func (s *State) loadDevice(k, v []byte) error {
+func (ds *devices) loadDevice(k, v []byte) error {
 	row := &storepb.DeviceRow{}
 	n, err := number32(k)
 	err = cmp.Or(err, row.UnmarshalVT(v))
 	err = cmp.Or(err, damagedIf(row.GetDevice() != n, "device %d under key %d", row.GetDevice(), n))
-	err = cmp.Or(err, damagedIf(row.GetStart() > s.lastSeq, "device %d starts past seq %d", n, s.lastSeq))
-	s.addDevice(row, row.GetLinked())
+	err = cmp.Or(err, damagedIf(row.GetStart() > ds.u.index.lastSeq, "device %d starts past seq %d", n, ds.u.index.lastSeq))
+	ds.add(row, row.GetLinked())
 	return err
 }
 
-func (s *State) loadCursor(k, v []byte) error {
+func (ds *devices) loadCursor(k, v []byte) error {
 	var r storepb.Cursor
 	n, err := number32(k)
 	err = cmp.Or(err, r.UnmarshalVT(v))
-	err = cmp.Or(err, damagedIf(r.GetSeq() > s.lastSeq, "cursor %d past seq %d", r.GetSeq(), s.lastSeq))
-	if d := s.device(n); d != nil {
+	err = cmp.Or(err, damagedIf(r.GetSeq() > ds.u.index.lastSeq, "cursor %d past seq %d", r.GetSeq(), ds.u.index.lastSeq))
+	if d := ds.get(n); d != nil {
 		d.cursor = max(d.cursor, r.GetSeq())
 	}
 	return err
 }
 
-func (s *State) loadEntry(k, v []byte) error {
+func (ix *index) loadEntry(k, v []byte) error {
 	if len(k) != 8 {
 		return damagedIf(true, "entry with a suffix of %d bytes", len(k))
 	}
 	seq := binary.BigEndian.Uint64(k)
 	// Rows below the head are leftovers of a checkpoint that a crash cut short.
-	if seq < s.head {
+	if seq < ix.head {
 		return nil
 	}
 	e := &storepb.Entry{}
 	if err := e.UnmarshalVT(v); err != nil {
 		return err
 	}
-	if e.GetSeq() != seq || seq > s.lastSeq {
-		return damagedIf(true, "entry %d under key %d, last seq %d", e.GetSeq(), seq, s.lastSeq)
+	if e.GetSeq() != seq || seq > ix.lastSeq {
+		return damagedIf(true, "entry %d under key %d, last seq %d", e.GetSeq(), seq, ix.lastSeq)
 	}
-	it := s.itemOf(e)
-	if n := len(s.index); n > 0 && s.index[n-1].peer == it.peer {
-		it.peer = s.index[n-1].peer // a backlog keeps one copy of the name
+	it := ix.itemOf(e)
+	if n := len(ix.items); n > 0 && ix.items[n-1].peer == it.peer {
+		it.peer = ix.items[n-1].peer // a backlog keeps one copy of the name
 	}
-	it.acked = s.ackedByAny(it)
-	s.index = append(s.index, it)
-	s.count(it, 1)
+	it.acked = ix.u.devices.ackedByAny(it)
+	ix.items = append(ix.items, it)
+	ix.count(it, 1)
 	if e.GetNotifyAt() != 0 {
-		s.alerts = append(s.alerts, alertOf(e))
+		ix.u.push.alerts = append(ix.u.push.alerts, alertOf(e))
 	}
 	return nil
 }

@@ -115,14 +115,14 @@ func FuzzLoad(f *testing.F) {
 		}
 		s.Check()
 		for _, in := range []actor.Input{
-			&nodepb.Ack{Origin: &nodepb.Origin{Conn: 1, User: "bob", Device: 1, Session: 1}, Seq: s.lastSeq},
+			&nodepb.Ack{Origin: &nodepb.Origin{Conn: 1, User: "bob", Device: 1, Session: 1}, Seq: s.index.lastSeq},
 			&nodepb.Send{Origin: &nodepb.Origin{User: "alice", Device: 1}, To: "bob", Id: messageID("Z")},
 			actor.Tick{Expiry: 1 << 62},
 		} {
 			if s.Step(actor.Context{Now: epoch, Rows: rows}, in).Err != nil {
 				return
 			}
-			if s.lastSeq == 0 {
+			if s.index.lastSeq == 0 {
 				return // wrapped around: a seq of 2^64-1
 			}
 			s.Check()
@@ -206,7 +206,7 @@ func TestMailboxFull(t *testing.T) {
 		return nil
 	}
 	receipts, copies := 0, 0
-	for _, it := range s.index {
+	for _, it := range s.index.items {
 		switch it.kind {
 		case itemReceipt:
 			receipts++
@@ -214,19 +214,19 @@ func TestMailboxFull(t *testing.T) {
 			copies++
 		}
 	}
-	if receipts == 0 || copies == 0 || s.entries != len(s.index)-receipts-copies || s.copies.entries != copies {
-		t.Fatalf("%d entries and %d copies count of %d, %d of them receipts, %d copies", s.entries, s.copies.entries, len(s.index), receipts, copies)
+	if receipts == 0 || copies == 0 || s.index.entries != len(s.index.items)-receipts-copies || s.index.copies.entries != copies {
+		t.Fatalf("%d entries and %d copies count of %d, %d of them receipts, %d copies", s.index.entries, s.index.copies.entries, len(s.index.items), receipts, copies)
 	}
-	entries, bytes := s.entries, s.bytes
+	entries, bytes := s.index.entries, s.index.bytes
 	for name, fill := range map[string]func(){
-		"entries": func() { s.entries = 20_000 },
-		"bytes":   func() { s.bytes = 64 << 20 },
+		"entries": func() { s.index.entries = 20_000 },
+		"bytes":   func() { s.index.bytes = 64 << 20 },
 	} {
 		fill()
 		if f := send("full " + name); f.GetCode() != string(fault.MailboxFull) || !f.GetRetryable() {
 			t.Errorf("full of %s: %v", name, f)
 		}
-		s.entries, s.bytes = entries, bytes
+		s.index.entries, s.index.bytes = entries, bytes
 	}
 	if f := send("fits"); f != nil {
 		t.Errorf("not full: %v", f)

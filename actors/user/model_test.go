@@ -421,7 +421,7 @@ func (m *model) arrived(user string, a *accepted, devices map[uint32]bool) {
 
 // known checks that the sender's waiting receipt is the newest possible one, or an early receipt.
 func (m *model) known(d direction, list []*accepted) {
-	if m.w.stored(d.to).blocked(d.from) {
+	if blocksOf(m.w.stored(d.to)).has(d.from) {
 		return
 	}
 	stored := map[uint64]bool{}

@@ -11,107 +11,111 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// nameFeature keeps ids that differ only in case from being registered side by side.
+// names keeps ids that differ only in case from being registered side by side.
 //
 // The actor of the lower-case id decides for all spellings. It registers its own id in one
 // step. For another spelling, one batch stores the reservation and relays CreateAccount to
 // that id, so no crash leaves a reservation without an account, and none has to time out.
 // Every account with another spelling relays a NameStatus when it is created or deleted.
+type names struct{ u *State }
+
+func namesOf(u *State) names { return names{u} }
+
 func nameFeature() userFeature {
-	return userFeature{handlers: []handler{
-		{body: (*nodepb.Ask_GetName)(nil), public: true, run: (*stepper).nameInfo},
-		{body: (*nodepb.Ask_ReportName)(nil), public: true, level: feature.Accounts, run: (*stepper).reportNameOnRequest},
+	return spec[names]{of: namesOf, handlers: []handler[names]{
+		{body: (*nodepb.Ask_GetName)(nil), from: anyone, run: names.info},
+		{body: (*nodepb.Ask_ReportName)(nil), from: anyone, level: feature.Accounts, run: names.reportOnRequest},
 	}}
 }
 
-func (t *stepper) nameInfo(ask *nodepb.Ask) {
-	info := &nodepb.NameInfo{Exists: t.exists(), Generation: t.account.GetGeneration()}
-	if !t.exists() {
-		info.Generation = t.lastDevice()
+func (f names) info(ask *nodepb.Ask) {
+	info := &nodepb.NameInfo{Exists: f.u.exists(), Generation: f.u.account.GetGeneration()}
+	if !f.u.exists() {
+		info.Generation = f.u.lastDevice()
 	}
-	for _, s := range t.account.GetSpellings() {
+	for _, s := range f.u.account.GetSpellings() {
 		info.Spellings = append(info.Spellings, s.GetUser())
 	}
-	t.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_NameInfo{NameInfo: info}})
+	f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_NameInfo{NameInfo: info}})
 }
 
 // registerSpelling registers an id unless another spelling of it is in use.
-func (t *stepper) registerSpelling(ask *nodepb.Ask) {
+func (f names) registerSpelling(ask *nodepb.Ask) {
 	m := ask.GetRegister()
 	user := m.GetSpelling()
-	other := slices.ContainsFunc(t.account.GetSpellings(), func(s *storepb.Spelling) bool { return s.GetUser() != user })
+	other := slices.ContainsFunc(f.u.account.GetSpellings(), func(s *storepb.Spelling) bool { return s.GetUser() != user })
 	switch {
-	case t.exists() && user == t.id:
-		t.fail(ask, fault.NameTaken())
-	case t.exists() || other:
-		t.fail(ask, fault.SpellingTaken())
-	case user == t.id:
-		t.createAccount(m.GetName(), m.GetPassword())
-		t.done(ask)
-	case t.ctx.OutboxFull:
-		t.fail(ask, outboxFull())
+	case f.u.exists() && user == f.u.id:
+		f.u.fail(ask, fault.NameTaken())
+	case f.u.exists() || other:
+		f.u.fail(ask, fault.SpellingTaken())
+	case user == f.u.id:
+		accountsOf(f.u).create(m.GetName(), m.GetPassword())
+		f.u.done(ask)
+	case f.u.ctx.OutboxFull:
+		f.u.fail(ask, outboxFull())
 	default:
-		t.changeSpelling(user, func(s *storepb.Spelling) { s.Pending++ })
-		t.relay(&storepb.Step{To: user, Body: &storepb.Step_CreateAccount{CreateAccount: &storepb.CreateAccount{
+		f.changeSpelling(user, func(s *storepb.Spelling) { s.Pending++ })
+		f.u.relay(&storepb.Step{To: user, Body: &storepb.Step_CreateAccount{CreateAccount: &storepb.CreateAccount{
 			Request: ask.GetRequest(), Name: m.GetName(), Password: m.GetPassword(),
 		}}})
 	}
 }
 
 // createReserved completes a registration that registerSpelling has allowed.
-func (t *stepper) createReserved(m *storepb.CreateAccount) {
+func (f names) createReserved(m *storepb.CreateAccount) {
 	ask := &nodepb.Ask{Request: m.GetRequest()}
-	if t.exists() {
-		t.fail(ask, fault.NameTaken())
+	if f.u.exists() {
+		f.u.fail(ask, fault.NameTaken())
 	} else {
-		t.createAccount(m.GetName(), m.GetPassword())
-		t.done(ask)
+		accountsOf(f.u).create(m.GetName(), m.GetPassword())
+		f.u.done(ask)
 	}
-	t.relayStatus(&storepb.NameStatus{Settles: true})
+	f.relayStatus(&storepb.NameStatus{Settles: true})
 }
 
-// reportName tells the lower-case id that this account was created or deleted.
-func (t *stepper) reportName() {
-	if t.ctx.Level >= feature.Accounts && t.id != ident.FoldUser(t.id) {
-		t.relayStatus(&storepb.NameStatus{})
+// report tells the lower-case id that this account was created or deleted.
+func (f names) report() {
+	if f.u.ctx.Level >= feature.Accounts && f.u.id != ident.FoldUser(f.u.id) {
+		f.relayStatus(&storepb.NameStatus{})
 	}
 }
 
-func (t *stepper) reportNameOnRequest(ask *nodepb.Ask) {
+func (f names) reportOnRequest(ask *nodepb.Ask) {
 	switch {
-	case t.id == ident.FoldUser(t.id):
-		t.done(ask)
-	case t.ctx.OutboxFull:
-		t.fail(ask, outboxFull())
+	case f.u.id == ident.FoldUser(f.u.id):
+		f.u.done(ask)
+	case f.u.ctx.OutboxFull:
+		f.u.fail(ask, outboxFull())
 	default:
-		t.relayStatus(&storepb.NameStatus{Request: ask.GetRequest()})
+		f.relayStatus(&storepb.NameStatus{Request: ask.GetRequest()})
 	}
 }
 
-func (t *stepper) relayStatus(m *storepb.NameStatus) {
-	m.User, m.Exists = t.id, t.exists()
-	t.relay(&storepb.Step{To: ident.FoldUser(t.id), Body: &storepb.Step_NameStatus{NameStatus: m}})
+func (f names) relayStatus(m *storepb.NameStatus) {
+	m.User, m.Exists = f.u.id, f.u.exists()
+	f.u.relay(&storepb.Step{To: ident.FoldUser(f.u.id), Body: &storepb.Step_NameStatus{NameStatus: m}})
 }
 
-func (t *stepper) takeNameStatus(m *storepb.NameStatus) {
-	t.changeSpelling(m.GetUser(), func(s *storepb.Spelling) {
+func (f names) takeStatus(m *storepb.NameStatus) {
+	f.changeSpelling(m.GetUser(), func(s *storepb.Spelling) {
 		s.Exists = m.GetExists()
 		if m.GetSettles() && s.GetPending() > 0 {
 			s.Pending--
 		}
 	})
 	if m.GetRequest() != 0 {
-		t.done(&nodepb.Ask{Request: m.GetRequest()})
+		f.u.done(&nodepb.Ask{Request: m.GetRequest()})
 	}
 }
 
 // changeSpelling updates a reservation. It lasts while the account exists or is being
 // created: the report of a deletion may cross a new CreateAccount.
-func (t *stepper) changeSpelling(user string, change func(*storepb.Spelling)) {
-	if t.account == nil {
-		t.account = &storepb.AccountRow{Deleted: true}
+func (f names) changeSpelling(user string, change func(*storepb.Spelling)) {
+	if f.u.account == nil {
+		f.u.account = &storepb.AccountRow{Deleted: true}
 	}
-	list := t.account.GetSpellings()
+	list := f.u.account.GetSpellings()
 	i := slices.IndexFunc(list, func(s *storepb.Spelling) bool { return s.GetUser() == user })
 	if i < 0 {
 		if len(list) >= limits.Spellings {
@@ -122,6 +126,6 @@ func (t *stepper) changeSpelling(user string, change func(*storepb.Spelling)) {
 	if change(list[i]); !list[i].GetExists() && list[i].GetPending() == 0 {
 		list = slices.Delete(list, i, i+1)
 	}
-	t.account.Spellings = list
-	t.putAccount()
+	f.u.account.Spellings = list
+	f.u.putAccount()
 }

@@ -12,35 +12,39 @@ import (
 // a client forget its device.
 const closeBanned = 4101
 
-// operatorFeature is what the admin API does to an account. Clients cannot send its requests.
+// operator is what the admin API does to an account. Clients cannot send its requests.
+type operator struct{ u *State }
+
+func operatorOf(u *State) operator { return operator{u} }
+
 func operatorFeature() userFeature {
-	return userFeature{handlers: []handler{
-		{body: (*nodepb.Ask_ManageUser)(nil), public: true, level: feature.Accounts, run: (*stepper).manage},
+	return spec[operator]{of: operatorOf, handlers: []handler[operator]{
+		{body: (*nodepb.Ask_ManageUser)(nil), from: anyone, level: feature.Accounts, run: operator.manage},
 	}}
 }
 
-func (t *stepper) manage(ask *nodepb.Ask) {
-	if !t.exists() {
-		t.fail(ask, fault.New(fault.NotFound, "", "user: there is no such user"))
+func (f operator) manage(ask *nodepb.Ask) {
+	if !f.u.exists() {
+		f.u.fail(ask, fault.New(fault.NotFound, "", "user: there is no such user"))
 		return
 	}
 	own := &nodepb.Ask{Request: ask.GetRequest()} // the request as the user would make it
 	switch m := ask.GetManageUser().GetBody().(type) {
 	case *nodepb.ManageUser_Inspect:
-		t.inspect(ask)
+		f.inspect(ask)
 	case *nodepb.ManageUser_Banned:
-		t.ban(ask, m.Banned)
+		f.ban(ask, m.Banned)
 	case *nodepb.ManageUser_Password:
-		own.Body = &nodepb.Ask_SetPassword{SetPassword: &nodepb.SetPassword{Old: t.account.GetPassword(), New: m.Password}}
-		t.setPassword(own)
+		own.Body = &nodepb.Ask_SetPassword{SetPassword: &nodepb.SetPassword{Old: f.u.account.GetPassword(), New: m.Password}}
+		accountsOf(f.u).setPassword(own)
 	case *nodepb.ManageUser_Unlink:
 		own.Body = &nodepb.Ask_UnlinkDevice{UnlinkDevice: &nodepb.UnlinkDevice{Device: m.Unlink}}
-		t.unlinkDevice(own)
+		linksOf(f.u).unlink(own)
 	case *nodepb.ManageUser_Delete:
-		own.Body = &nodepb.Ask_DeleteAccount{DeleteAccount: &nodepb.DeleteAccount{Password: t.account.GetPassword()}}
-		t.deleteAccount(own)
+		own.Body = &nodepb.Ask_DeleteAccount{DeleteAccount: &nodepb.DeleteAccount{Password: f.u.account.GetPassword()}}
+		accountsOf(f.u).delete(own)
 	default:
-		t.fail(ask, fault.New(fault.Internal, "", "the node that holds this user does not know the request"))
+		f.u.fail(ask, fault.New(fault.Internal, "", "the node that holds this user does not know the request"))
 	}
 }
 
@@ -49,58 +53,58 @@ func summaryOf(id string, a *storepb.AccountRow) *nodepb.UserSummary {
 }
 
 // inspect answers with counts and times. It shows neither messages nor whom the user talks to.
-func (t *stepper) inspect(ask *nodepb.Ask) {
+func (f operator) inspect(ask *nodepb.Ask) {
 	out := &nodepb.UserDetails{
-		Summary: summaryOf(t.id, t.account), HasPassword: t.account.GetPassword() != "",
-		Entries: uint32(t.entries), Bytes: uint64(t.bytes), Blocks: uint32(t.rowCount(blockRow)), //nolint:gosec // bounded by quotas
+		Summary: summaryOf(f.u.id, f.u.account), HasPassword: f.u.account.GetPassword() != "",
+		Entries: uint32(f.u.index.entries), Bytes: uint64(f.u.index.bytes), Blocks: uint32(blocksOf(f.u).rows.count()), //nolint:gosec // bounded by quotas
 	}
-	for _, id := range t.rowKeys(membershipRow) {
-		if t.isMember(id) {
+	for _, id := range membershipsOf(f.u).ids() {
+		if membershipsOf(f.u).isMember(id) {
 			out.Groups++
 		}
 	}
-	for _, d := range t.devices {
+	for _, d := range f.u.devices.list {
 		details := &nodepb.DeviceDetails{
 			Row:    &storepb.DeviceRow{Device: d.number(), Name: d.row.GetName(), Linked: d.row.GetLinked()},
 			Online: d.online(), LastSeen: max(d.seen, d.used),
 		}
-		for i := t.after(d.acked()); i < len(t.index); i++ {
-			if d.gets(&t.index[i]) {
+		for i := f.u.index.after(d.acked()); i < len(f.u.index.items); i++ {
+			if d.gets(&f.u.index.items[i]) {
 				details.Waiting++
 			}
 		}
 		out.Devices = append(out.Devices, details)
 	}
-	t.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_UserDetails{UserDetails: out}})
+	f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_UserDetails{UserDetails: out}})
 }
 
 // ban locks the user out, or lets it in again. Devices and the mailbox stay. The answer
 // waits until the sessions have closed, so that none of their sends is accepted after it.
-func (t *stepper) ban(ask *nodepb.Ask, banned bool) {
-	t.account.Banned = banned
-	t.putAccount()
+func (f operator) ban(ask *nodepb.Ask, banned bool) {
+	f.u.account.Banned = banned
+	f.u.putAccount()
 	if !banned {
-		t.done(ask)
+		f.u.done(ask)
 		return
 	}
-	wasOnline := t.online()
-	for _, d := range t.devices {
+	wasOnline := f.u.devices.online()
+	for _, d := range f.u.devices.list {
 		if !d.online() {
 			continue
 		}
 		for _, a := range [...]actor.Attachment{d.att, d.next} {
 			if a.Conn != 0 {
-				t.reply(a.Conn, &nodepb.Kick{Session: a.Session, Code: closeBanned, Reason: fault.BannedMessage})
-				t.ending = append(t.ending, a)
+				f.u.reply(a.Conn, &nodepb.Kick{Session: a.Session, Code: closeBanned, Reason: fault.BannedMessage})
+				f.u.sessions.ending = append(f.u.sessions.ending, a)
 			}
 		}
 		d.att, d.next = actor.Attachment{}, actor.Attachment{}
-		t.markSeen(d)
+		f.u.devices.markSeen(d)
 	}
-	t.wake(func(actor.Attachment) bool { return true })
-	t.answerOnceEnded(ask, t.ending)
+	f.u.polls.wake(func(actor.Attachment) bool { return true })
+	f.u.answers.onceEnded(ask, f.u.sessions.ending)
 	if wasOnline {
-		t.effect(actor.PresenceChanged{LastSeen: t.lastSeen()})
+		f.u.effect(actor.PresenceChanged{LastSeen: f.u.devices.lastSeen()})
 	}
-	t.schedule()
+	f.u.schedule()
 }

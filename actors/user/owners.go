@@ -18,50 +18,44 @@ type nameOwner struct {
 }
 
 // meetSender looks at the generation of an input's sender.
-func (t *stepper) meetSender(in actor.Input) {
-	t.met = nameOwner{}
+func (cs *conversations) meetSender(in actor.Input) {
+	cs.met = nameOwner{}
 	switch m := in.(type) {
 	case *nodepb.Send:
-		t.meet(m.GetOrigin().GetUser(), m.GetOrigin().GetGeneration(), true)
+		cs.meet(m.GetOrigin().GetUser(), m.GetOrigin().GetGeneration(), true)
 	case *nodepb.Ask:
-		if m.GetSend() != nil || m.GetGetProfile() != nil || m.GetReserveGroup() != nil || m.GetReadStatuses() != nil || m.GetViewStatus() != nil {
-			t.meet(m.GetAsker(), m.GetGeneration(), m.GetSend() != nil)
+		if cs.u.handlerOf(m).from == anyUser {
+			cs.meet(m.GetAsker(), m.GetGeneration(), m.GetSend() != nil)
 		}
 	case actor.Relayed:
 		w := m.Step.GetWatermark()
-		t.meet(w.GetPeer(), w.GetGeneration(), true)
+		cs.meet(w.GetPeer(), w.GetGeneration(), true)
 	case *nodepb.Watch:
-		t.conv(m.GetOrigin().GetUser()) // a repeated watch names no generation, so this one must note it
-		t.meet(m.GetOrigin().GetUser(), m.GetOrigin().GetGeneration(), false)
+		cs.get(m.GetOrigin().GetUser()) // a repeated watch names no generation, so this one must note it
+		cs.meet(m.GetOrigin().GetUser(), m.GetOrigin().GetGeneration(), false)
 	case *nodepb.Typing:
-		t.meet(m.GetOrigin().GetUser(), m.GetOrigin().GetGeneration(), false)
+		cs.meet(m.GetOrigin().GetUser(), m.GetOrigin().GetGeneration(), false)
 	case *nodepb.Signal:
-		t.meet(m.GetOrigin().GetUser(), m.GetOrigin().GetGeneration(), false)
+		cs.meet(m.GetOrigin().GetUser(), m.GetOrigin().GetGeneration(), false)
 	}
 }
 
-// meet lifts the block and the mute of a former owner, takes it off the contact list, and notes the
-// generation in the conversation if that is in memory. An empty conversation gets a row only if the input adds to it.
-func (t *stepper) meet(peer string, generation uint32, adds bool) {
-	if generation == 0 || !t.exists() {
+// meet lets features drop what they keep about former owners, and notes the generation in the
+// conversation if that is in memory. An empty conversation gets a row only if the input adds to it.
+func (cs *conversations) meet(peer string, generation uint32, adds bool) {
+	if generation == 0 || !cs.u.exists() {
 		return
 	}
-	if b := t.block(peer); b != nil && b.GetGeneration() < generation {
-		t.deleteRow(blockRow, peer)
+	for _, newOwner := range cs.u.kind.newOwner {
+		newOwner(cs.u, peer, generation)
 	}
-	if m := t.mute(peer); m != nil && m.GetGeneration() < generation {
-		t.deleteRow(muteRow, peerKey(peer))
-	}
-	if t.listed(peer) && t.contactGeneration(peer) < generation {
-		t.deleteRow(contactRow, peer)
-	}
-	t.met = nameOwner{peer, generation}
+	cs.met = nameOwner{peer, generation}
 	if adds {
-		t.conv(peer)
+		cs.get(peer)
 	}
-	if c := t.cached(peer); c != nil && c.generation < generation && (adds || c.lastOrder > 0 || c.theirs.seq != 0) {
-		c.generation, c.since = generation, t.lastSeq
-		t.progress(nil, nil, peer)
+	if c := cs.cached(peer); c != nil && c.generation < generation && (adds || c.lastOrder > 0 || c.theirs.seq != 0) {
+		c.generation, c.since = generation, cs.u.index.lastSeq
+		cs.u.index.progress(nil, nil, peer)
 	}
 }
 
@@ -82,10 +76,10 @@ func (c *conv) current(order uint64) uint64 {
 }
 
 // share sums up the stored messages from the present owner of the peer's name.
-func (s *State) share(c *conv) sum {
+func (q *quota) share(c *conv) sum {
 	own := sum{c.entries, c.bytes}
 	if former := c.formerOrder(); former > 0 && own.entries > 0 {
-		for _, it := range s.index {
+		for _, it := range q.u.index.items {
 			if it.kind != itemInbound || it.peer != c.peer {
 				continue
 			}
@@ -99,9 +93,9 @@ func (s *State) share(c *conv) sum {
 }
 
 // dropFormerReceipts forgets the receipts that a former owner of this name got.
-func (s *State) dropFormerReceipts(c *conv) {
+func (cs *conversations) dropFormerReceipts(c *conv) {
 	for _, r := range [...]*receipt{&c.theirs, &c.ours} {
-		if r.seq <= s.account.GetStartSeq() {
+		if r.seq <= cs.u.account.GetStartSeq() {
 			*r = receipt{}
 		}
 	}

@@ -16,12 +16,12 @@ import (
 
 // page returns the seq of the last entry of the page that follows after (or after itself
 // if the page is empty), and whether that is the end of the mailbox.
-func (t *stepper) page(d *device, after uint64, maxEntries, maxBytes int) (upTo uint64, end bool) {
+func (ix *index) page(d *device, after uint64, maxEntries, maxBytes int) (upTo uint64, end bool) {
 	maxEntries, maxBytes = min(maxEntries, limits.PageEntries), min(maxBytes, limits.PageBytes)
 	upTo = after
 	entries, bytes := 0, 0
-	for i := t.after(max(after, d.start)); i < len(t.index); i++ {
-		it := t.index[i]
+	for i := ix.after(max(after, d.start)); i < len(ix.items); i++ {
+		it := ix.items[i]
 		if !d.gets(&it) {
 			continue
 		}
@@ -82,7 +82,9 @@ func (q pageQuery) Run(rows actor.Rows) (proto.Message, error) {
 		return nil
 	})
 	if err == nil && q.Shared && q.UpTo > q.After {
-		page.Skipped, err = readSkipped(rows, q.Device)
+		var now *storepb.SkippedRow
+		now, err = getRow[storepb.SkippedRow](rows, skippedRow, mailbox.U32(q.Device))
+		page.Skipped = now.GetTotal()
 	}
 	if q.Request != 0 {
 		return &nodepb.Answer{Request: q.Request, Body: &nodepb.Answer_Page{Page: page}}, err

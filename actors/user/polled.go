@@ -11,6 +11,12 @@ import (
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
+// polls holds the long polls that wait, and owns device.polled.
+type polls struct {
+	u      *State
+	parked []actor.Attachment // oldest first
+}
+
 // polled holds typing and signals for a device that polls. They come in bursts, and the first
 // ends the poll, so the others must wait for the next one. They are never stored.
 type polled struct {
@@ -19,20 +25,20 @@ type polled struct {
 	until uint64 // Unix milliseconds; a device that has not polled by then has gone
 }
 
-func (t *stepper) polledUntil() uint64 {
-	return t.ctx.Now + uint64(limits.PolledEphemeralFor.Milliseconds())
+func (ps *polls) polledUntil() uint64 {
+	return ps.u.ctx.Now + uint64(limits.PolledEphemeralFor.Milliseconds())
 }
 
-// keepForPoll queues a Notice or a Ring for a device that is polling, and wakes its polls.
+// keep queues a Notice or a Ring for a device that is polling, and wakes its polls.
 // Hibernation forgets whether a waiting poll wants them, so all are woken to ask again.
-func (t *stepper) keepForPoll(d *device, m proto.Message) {
+func (ps *polls) keep(d *device, m proto.Message) {
 	own := func(p actor.Attachment) bool { return p.Device == d.number() }
 	switch {
-	case t.ctx.Level < feature.Accounts:
+	case ps.u.ctx.Level < feature.Accounts:
 		return
-	case d.polled != nil && d.polled.until > t.ctx.Now:
-	case slices.ContainsFunc(t.parked, own):
-		d.polled = &polled{until: t.polledUntil()}
+	case d.polled != nil && d.polled.until > ps.u.ctx.Now:
+	case ps.isParked(d):
+		d.polled = &polled{until: ps.polledUntil()}
 	default:
 		d.polled = nil
 		return
@@ -50,20 +56,20 @@ func (t *stepper) keepForPoll(d *device, m proto.Message) {
 		p.bytes -= p.list[0].SizeVT()
 		p.list = slices.Delete(p.list, 0, 1)
 	}
-	if slices.ContainsFunc(t.parked, own) {
-		p.until = t.polledUntil()
-		t.wake(own)
+	if ps.isParked(d) {
+		p.until = ps.polledUntil()
+		ps.wake(own)
 	}
 }
 
-// takePolled returns what waits for a list request, if it asks for that.
-func (t *stepper) takePolled(d *device, m *nodepb.List) (list []*nodepb.Ephemeral) {
+// take returns what waits for a list request, if it asks for that.
+func (ps *polls) take(d *device, m *nodepb.List) (list []*nodepb.Ephemeral) {
 	if !m.GetEphemeral() {
 		return nil
 	}
-	if d.polled != nil && d.polled.until > t.ctx.Now {
+	if d.polled != nil && d.polled.until > ps.u.ctx.Now {
 		list = d.polled.list
 	}
-	d.polled = &polled{until: t.polledUntil()}
+	d.polled = &polled{until: ps.polledUntil()}
 	return list
 }

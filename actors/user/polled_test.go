@@ -12,17 +12,17 @@ import (
 
 // Signals wait only for a device that polls, only briefly, and only the newest of them.
 func TestSignalsWaitForTheNextPoll(t *testing.T) {
-	s := &State{}
-	d := s.addDevice(&storepb.DeviceRow{Device: 1}, 0)
-	step := &stepper{State: s, ctx: actor.Context{Now: 1, Level: feature.Accounts}}
+	s := newState("bob", &kind{})
+	d := s.devices.add(&storepb.DeviceRow{Device: 1}, 0)
+	s.step = &step{ctx: actor.Context{Now: 1, Level: feature.Accounts}}
 	signal := func(n, size int) {
 		for i := range n {
-			step.keepForPoll(d, &nodepb.Ring{Bytes: append(make([]byte, size), byte(i))})
+			s.polls.keep(d, &nodepb.Ring{Bytes: append(make([]byte, size), byte(i))})
 		}
 	}
 	poll := func(why string, want int) []*nodepb.Ephemeral {
 		t.Helper()
-		got := step.takePolled(d, &nodepb.List{Ephemeral: true})
+		got := s.polls.take(d, &nodepb.List{Ephemeral: true})
 		if len(got) != want {
 			t.Fatalf("%s: %d signals, want %d", why, len(got), want)
 		}
@@ -31,7 +31,7 @@ func TestSignalsWaitForTheNextPoll(t *testing.T) {
 	signal(1, 0)
 	poll("before the first poll", 0)
 	signal(limits.PolledEphemeral+1, 0)
-	if step.takePolled(d, &nodepb.List{}) != nil {
+	if s.polls.take(d, &nodepb.List{}) != nil {
 		t.Error("a poll got signals without asking")
 	}
 	if first := poll("too many", limits.PolledEphemeral)[0].GetRing().GetBytes(); first[0] != 1 {
@@ -41,14 +41,14 @@ func TestSignalsWaitForTheNextPoll(t *testing.T) {
 	signal(20, limits.Signal-1)
 	poll("too large", limits.PolledEphemeralBytes/limits.Signal-1)
 	signal(1, 0)
-	step.ctx.Now = step.polledUntil()
+	s.ctx.Now = s.polls.polledUntil()
 	poll("too late", 0)
 
 	// After hibernation only the waiting poll is known.
-	d.polled, s.parked = nil, []actor.Attachment{{Conn: 7, Device: 1}}
+	d.polled, s.polls.parked = nil, []actor.Attachment{{Conn: 7, Device: 1}}
 	signal(2, 0)
-	if len(s.parked) != 0 || len(step.out.Effects) != 1 {
-		t.Errorf("the poll was not woken once: %v", step.out.Effects)
+	if len(s.polls.parked) != 0 || len(s.out.Effects) != 1 {
+		t.Errorf("the poll was not woken once: %v", s.out.Effects)
 	}
 	poll("after a wait", 2)
 }

@@ -8,78 +8,78 @@ import (
 
 // Prepare implements actor.Core. Before an activation's first step it may run off the loop, so it
 // reads ahead for the inputs that carry messages and presence. No step depends on that.
-func (s *State) Prepare(in actor.Input, rows actor.Rows) error {
-	if !s.stepped {
-		s.rows.store = rows
-		s.readAhead(in)
-		s.loadDroppable()
-		for _, id := range s.dueGroups(in) {
-			s.readPeer(id)
+func (u *State) Prepare(in actor.Input, rows actor.Rows) error {
+	if !u.stepped {
+		u.rows.store = rows
+		u.readAhead(in)
+		u.quota.loadDroppable()
+		for _, id := range u.inbox.due(in) {
+			u.readPeer(id)
 		}
-		s.rows.store = nil
+		u.rows.store = nil
 	}
-	return s.rows.err
+	return u.rows.err
 }
 
-func (s *State) readAhead(in actor.Input) {
+func (u *State) readAhead(in actor.Input) {
 	switch m := in.(type) {
 	case *nodepb.Send:
-		s.readPeer(m.GetOrigin().GetUser())
+		u.readPeer(m.GetOrigin().GetUser())
 	case *nodepb.Read:
-		s.readPeer(m.GetPeer())
+		u.readPeer(m.GetPeer())
 	case *nodepb.Ack:
-		s.readAcked(m.GetOrigin().GetDevice(), m.GetSeq())
+		u.readAcked(m.GetOrigin().GetDevice(), m.GetSeq())
 	case *nodepb.Attach:
-		s.readAcked(m.GetOrigin().GetDevice(), m.GetAcked())
+		u.readAcked(m.GetOrigin().GetDevice(), m.GetAcked())
 	case *nodepb.Detach:
-		s.readAcked(m.GetOrigin().GetDevice(), m.GetAcked())
+		u.readAcked(m.GetOrigin().GetDevice(), m.GetAcked())
 	case *nodepb.Watch:
-		s.conv(m.GetOrigin().GetUser())
-		s.presenceVisibleTo(m.GetOrigin().GetUser())
+		u.convs.get(m.GetOrigin().GetUser())
+		presenceOf(u).visibleTo(m.GetOrigin().GetUser())
 	case *nodepb.Typing:
-		s.ignores(m.GetOrigin().GetUser())
+		u.ignores(m.GetOrigin().GetUser())
 	case *nodepb.Signal:
-		s.ignores(m.GetOrigin().GetUser())
+		u.ignores(m.GetOrigin().GetUser())
 	case group.Typing:
-		s.listsGroup(m.Group)
-		s.ignores(m.Typing.GetUser())
+		membershipsOf(u).has(m.Group)
+		u.ignores(m.Typing.GetUser())
 	case group.Push:
-		s.readPeer(m.Group)
+		u.readPeer(m.Group)
 	case actor.Tick:
-		s.loadExpiring(m.Expiry)
+		u.convs.loadExpiring(m.Expiry)
 	case actor.Relayed:
 		if w := m.Step.GetWatermark(); w != nil {
-			s.conv(w.GetPeer())
+			u.convs.get(w.GetPeer())
 		}
 	case *nodepb.Ask:
 		switch b := m.GetBody().(type) {
 		case *nodepb.Ask_Send:
-			s.readAhead(b.Send)
+			u.readAhead(b.Send)
 		case *nodepb.Ask_Read:
-			s.readAhead(b.Read)
+			u.readAhead(b.Read)
 		case *nodepb.Ask_AckUpTo:
-			s.readAcked(m.GetDevice(), b.AckUpTo.GetSeq())
+			u.readAcked(m.GetDevice(), b.AckUpTo.GetSeq())
 		}
 	}
 }
 
 // readPeer reads what a message from a user or a group needs.
-func (s *State) readPeer(peer string) {
-	if s.conv(peer).group != nil {
-		s.listsGroup(peer)
+func (u *State) readPeer(peer string) {
+	if u.convs.get(peer).group != nil {
+		membershipsOf(u).has(peer)
 	} else {
-		s.ignores(peer)
+		u.ignores(peer)
 	}
-	if s.hasTargets() {
-		s.mute(peer)
+	if u.push.hasTargets() {
+		convListOf(u).mute(peer)
 	}
 }
 
-func (s *State) readAcked(device uint32, seq uint64) {
-	if d := s.device(device); d != nil && seq > d.cursor {
-		for _, it := range s.index[s.after(d.cursor):s.after(seq)] {
+func (u *State) readAcked(device uint32, seq uint64) {
+	if d := u.devices.get(device); d != nil && seq > d.cursor {
+		for _, it := range u.index.items[u.index.after(d.cursor):u.index.after(seq)] {
 			if it.needsConv() {
-				s.readPeer(it.peer)
+				u.readPeer(it.peer)
 			}
 		}
 	}

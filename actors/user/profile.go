@@ -7,31 +7,33 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// profileFeature is a user's name, picture, about text and privacy setting.
+// profiles is a user's name, picture, about text and privacy setting.
+type profiles struct{ u *State }
+
+func profilesOf(u *State) profiles { return profiles{u} }
+
 func profileFeature() userFeature {
-	return userFeature{handlers: []handler{
-		{
-			body: (*nodepb.Ask_GetProfile)(nil), public: true, run: (*stepper).profile,
-		},
-		{body: (*nodepb.Ask_PatchProfile)(nil), run: (*stepper).patchProfile},
-		{body: (*nodepb.Ask_UsesMedia)(nil), public: true, run: (*stepper).usesMedia},
+	return spec[profiles]{of: profilesOf, handlers: []handler[profiles]{
+		{body: (*nodepb.Ask_GetProfile)(nil), from: anyUser, run: profiles.get},
+		{body: (*nodepb.Ask_PatchProfile)(nil), from: ownDeviceOrServer, run: profiles.patch},
+		{body: (*nodepb.Ask_UsesMedia)(nil), from: anyone, run: profiles.usesMedia},
 	}}
 }
 
-func (t *stepper) usesMedia(ask *nodepb.Ask) {
-	if !t.exists() || t.account.GetProfile().GetPicture() != ask.GetUsesMedia().GetId() {
-		t.fail(ask, fault.New(fault.NotFound, "", "id: is not the user's picture"))
+func (f profiles) usesMedia(ask *nodepb.Ask) {
+	if !f.u.exists() || f.u.account.GetProfile().GetPicture() != ask.GetUsesMedia().GetId() {
+		f.u.fail(ask, fault.New(fault.NotFound, "", "id: is not the user's picture"))
 		return
 	}
-	t.done(ask)
+	f.u.done(ask)
 }
 
-func (t *stepper) patchProfile(ask *nodepb.Ask) {
+func (f profiles) patch(ask *nodepb.Ask) {
 	m := ask.GetPatchProfile()
-	if t.account.Profile == nil {
-		t.account.Profile = &storepb.Profile{}
+	if f.u.account.Profile == nil {
+		f.u.account.Profile = &storepb.Profile{}
 	}
-	p := t.account.GetProfile()
+	p := f.u.account.GetProfile()
 	if m.Name != nil {
 		p.Name = m.GetName()
 	}
@@ -43,26 +45,26 @@ func (t *stepper) patchProfile(ask *nodepb.Ask) {
 	}
 	if m.LastSeen != nil && m.GetLastSeen() != p.GetLastSeen() {
 		p.LastSeen = m.GetLastSeen()
-		t.effect(actor.Rewatch{})
+		f.u.effect(actor.Rewatch{})
 	}
-	t.putAccount()
-	t.profile(ask)
+	f.u.putAccount()
+	f.get(ask)
 }
 
-// profile answers with the part of the profile that the asker may see.
-func (t *stepper) profile(ask *nodepb.Ask) {
-	if !t.exists() {
-		t.fail(ask, fault.New(fault.NotFound, "", "user: there is no such user"))
+// get answers with the part of the profile that the asker may see.
+func (f profiles) get(ask *nodepb.Ask) {
+	if !f.u.exists() {
+		f.u.fail(ask, fault.New(fault.NotFound, "", "user: there is no such user"))
 		return
 	}
-	own := ask.GetAsker() == t.id
-	p := t.account.GetProfile()
+	own := ask.GetAsker() == f.u.id
+	p := f.u.account.GetProfile()
 	v := &nodepb.ProfileView{Profile: &storepb.Profile{Name: p.GetName(), Picture: p.GetPicture(), About: p.GetAbout()}}
 	if own {
 		v.Profile.LastSeen = p.GetLastSeen()
 	}
-	if t.presenceVisibleTo(ask.GetAsker()) {
-		v.Online, v.LastSeen = t.online(), t.lastSeen()
+	if presenceOf(f.u).visibleTo(ask.GetAsker()) {
+		v.Online, v.LastSeen = f.u.devices.online(), f.u.devices.lastSeen()
 	}
-	t.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Profile{Profile: v}})
+	f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Profile{Profile: v}})
 }

@@ -373,7 +373,7 @@ func (p *propertyRun) block(user, peer string) {
 	if len(devices) == 0 {
 		return
 	}
-	blocked := !p.w.stored(user).blocked(peer)
+	blocked := !blocksOf(p.w.stored(user)).has(peer)
 	p.say("block %s %s %t", user, peer, blocked)
 	p.ask(&nodepb.Ask{User: user, Asker: user, Device: devices[0], Body: &nodepb.Ask_SetBlock{SetBlock: &nodepb.SetBlock{User: peer, Blocked: blocked}}})
 }

@@ -15,12 +15,16 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// This file decides when a device is due a push notification.
+// notifier decides when a device is due a push notification.
 //
 // If the user has a target, a message that deserves a notification is marked in its entry.
 // Each device's PushedRow says up to which entry it was notified. So the rows alone tell what
 // is owed, also after a crash, and a device that acks in time causes no write. The job is
 // stored in the batch of its entry or in a later one, so the message can be fetched by then.
+type notifier struct {
+	u      *State
+	alerts []alert // sorted by seq
+}
 
 // alert is an entry that is marked for notification. It may have left the mailbox.
 type alert struct {
@@ -49,28 +53,28 @@ type incomingCall struct {
 
 func millis(d time.Duration) uint64 { return uint64(d.Milliseconds()) }
 
-// loadPush runs after the devices and the entries are loaded.
-func (s *State) loadPush() {
-	if !s.hasTargets() {
-		s.alerts = nil
+// load runs after the devices and the entries are loaded.
+func (n *notifier) load() {
+	if !n.hasTargets() {
+		n.alerts = nil
 		return
 	}
-	s.rows.all(pushedRow) // one read for all devices
-	for _, d := range s.devices {
+	n.u.rows.all(pushedRow) // one read for all devices
+	for _, d := range n.u.devices.list {
 		key := devicePrefix(d.number())
-		if _, ok := s.row(targetRow, key); ok {
-			d.push = &devicePush{last: decodeRow[storepb.PushedRow](s, pushedRow, key)}
-			s.eachOwed(d, func(alert, *item) { d.push.due = 1 })
+		if pushTargetsOf(n.u).targets.has(key) {
+			d.push = &devicePush{last: pushTargetsOf(n.u).pushed.getOrEmpty(key)}
+			n.eachOwed(d, func(alert, *item) { d.push.due = 1 })
 		}
 	}
 }
 
-// pushDeadline is the first time at which a device may be due a notification, or 0.
-func (s *State) pushDeadline() (at uint64) {
-	if len(s.alerts) == 0 {
+// deadline is the first time at which a device may be due a notification, or 0.
+func (n *notifier) deadline() (at uint64) {
+	if len(n.alerts) == 0 {
 		return 0
 	}
-	for _, d := range s.devices {
+	for _, d := range n.u.devices.list {
 		if d.push != nil && d.push.due != 0 && (at == 0 || d.push.due < at) {
 			at = d.push.due
 		}
@@ -79,21 +83,21 @@ func (s *State) pushDeadline() (at uint64) {
 }
 
 // silenced reports whether a conversation causes no notifications.
-func (t *stepper) silenced(peer string) bool {
-	return t.muted(peer, t.ctx.Now) || !group.IsGroup(peer) && t.ignores(peer)
+func (n *notifier) silenced(peer string) bool {
+	return convListOf(n.u).muted(peer, n.u.ctx.Now) || !group.IsGroup(peer) && n.u.ignores(peer)
 }
 
 // markEntry marks the new entry of a message if it deserves a notification. push is the
 // sender's choice, and m is nil for a group event.
-func (t *stepper) markEntry(e *storepb.Entry, m *storepb.Message, push uint32) {
-	if !t.hasTargets() || m == nil || m.GetFrom() == t.id || t.ignores(m.GetFrom()) || t.silenced(m.GetPeer()) {
+func (n *notifier) markEntry(e *storepb.Entry, m *storepb.Message, push uint32) {
+	if !n.hasTargets() || m == nil || m.GetFrom() == n.u.id || n.u.ignores(m.GetFrom()) || n.silenced(m.GetPeer()) {
 		return
 	}
 	choice := clientpb.Send_Push(push)
 	if choice == clientpb.Send_NONE || choice == clientpb.Send_PUSH_UNSPECIFIED && isControl(m) {
 		return
 	}
-	e.NotifyAt, e.NotifyUrgent = t.ctx.Now, choice == clientpb.Send_URGENT
+	e.NotifyAt, e.NotifyUrgent = n.u.ctx.Now, choice == clientpb.Send_URGENT
 }
 
 func alertOf(e *storepb.Entry) alert {
@@ -101,25 +105,25 @@ func alertOf(e *storepb.Entry) alert {
 }
 
 // addAlert schedules the notifications of a marked entry. It runs before the entry ends the long polls.
-func (t *stepper) addAlert(e *storepb.Entry, peer string) {
-	if len(t.alerts) > 2*len(t.index) {
-		t.alerts = slices.DeleteFunc(t.alerts, func(a alert) bool { return t.itemAt(a.seq) == nil })
+func (n *notifier) addAlert(e *storepb.Entry, peer string) {
+	if len(n.alerts) > 2*len(n.u.index.items) {
+		n.alerts = slices.DeleteFunc(n.alerts, func(a alert) bool { return n.u.index.itemAt(a.seq) == nil })
 	}
 	a := alertOf(e)
-	t.alerts = append(t.alerts, a)
-	for _, d := range t.devices {
+	n.alerts = append(n.alerts, a)
+	for _, d := range n.u.devices.list {
 		if d.push == nil {
 			continue
 		}
-		if t.isParked(d) {
-			t.notePoll(d)
+		if n.u.polls.isParked(d) {
+			n.notePoll(d)
 		}
 		if d.inBurst(a, peer) {
 			continue
 		}
-		at := max(t.ctx.Now, d.quietUntil(t.ctx.Now, a.urgent))
-		if t.connected(d) {
-			at = max(at, t.ctx.Now+t.settings.pushDelay())
+		at := max(n.u.ctx.Now, d.quietUntil(n.u.ctx.Now, a.urgent))
+		if n.connected(d) {
+			at = max(at, n.u.ctx.Now+n.u.settings.pushDelay())
 		}
 		if d.push.due == 0 || at < d.push.due {
 			d.push.due = at
@@ -127,40 +131,40 @@ func (t *stepper) addAlert(e *storepb.Entry, peer string) {
 	}
 }
 
-func (s *State) itemAt(seq uint64) *item {
-	if i := s.after(seq - 1); i < len(s.index) && s.index[i].seq == seq {
-		return &s.index[i]
+func (ix *index) itemAt(seq uint64) *item {
+	if i := ix.after(seq - 1); i < len(ix.items) && ix.items[i].seq == seq {
+		return &ix.items[i]
 	}
 	return nil
 }
 
-func (s *State) alertsAfter(seq uint64) []alert {
-	return s.alerts[sort.Search(len(s.alerts), func(i int) bool { return s.alerts[i].seq > seq }):]
+func (n *notifier) alertsAfter(seq uint64) []alert {
+	return n.alerts[sort.Search(len(n.alerts), func(i int) bool { return n.alerts[i].seq > seq }):]
 }
 
-func (s *State) isParked(d *device) bool {
-	return slices.ContainsFunc(s.parked, func(p actor.Attachment) bool { return p.Device == d.number() })
+func (ps *polls) isParked(d *device) bool {
+	return slices.ContainsFunc(ps.parked, func(p actor.Attachment) bool { return p.Device == d.number() })
 }
 
 // connected reports whether a device with a target seems to get its entries without a notification.
-func (t *stepper) connected(d *device) bool {
-	return d.online() || t.ctx.Now < d.push.pollingUntil || t.isParked(d)
+func (n *notifier) connected(d *device) bool {
+	return d.online() || n.u.ctx.Now < d.push.pollingUntil || n.u.polls.isParked(d)
 }
 
-func (t *stepper) notePoll(d *device) {
+func (n *notifier) notePoll(d *device) {
 	if d.push != nil {
-		d.push.pollingUntil = t.ctx.Now + t.settings.pushDelay()
+		d.push.pollingUntil = n.u.ctx.Now + n.u.settings.pushDelay()
 	}
 }
 
-// recheckPush replaces a device's due time, after it has acked or its session has ended.
-func (t *stepper) recheckPush(d *device, wait uint64) {
+// recheck replaces a device's due time, after it has acked or its session has ended.
+func (n *notifier) recheck(d *device, wait uint64) {
 	if d.push == nil {
 		return
 	}
 	d.push.due = 0
-	if len(t.alertsAfter(max(d.acked(), d.push.last.GetSeq()))) > 0 {
-		d.push.due = t.ctx.Now + wait
+	if len(n.alertsAfter(max(d.acked(), d.push.last.GetSeq()))) > 0 {
+		d.push.due = n.u.ctx.Now + wait
 	}
 }
 
@@ -183,84 +187,84 @@ func (d *device) inBurst(a alert, peer string) bool {
 }
 
 // eachOwed visits the marked entries that the device has neither acked nor been notified of.
-func (s *State) eachOwed(d *device, visit func(alert, *item)) {
-	for _, a := range s.alertsAfter(max(d.acked(), d.push.last.GetSeq())) {
-		if it := s.itemAt(a.seq); it != nil && d.gets(it) && !d.inBurst(a, it.peer) {
+func (n *notifier) eachOwed(d *device, visit func(alert, *item)) {
+	for _, a := range n.alertsAfter(max(d.acked(), d.push.last.GetSeq())) {
+		if it := n.u.index.itemAt(a.seq); it != nil && d.gets(it) && !d.inBurst(a, it.peer) {
 			visit(a, it)
 		}
 	}
 }
 
 // stale reports whether a marked entry has expired, or was read or silenced since it arrived.
-func (t *stepper) stale(it *item) bool {
-	return it.expires <= t.ctx.Now || it.order <= t.conv(it.peer).read || t.silenced(it.peer)
+func (n *notifier) stale(it *item) bool {
+	return it.expires <= n.u.ctx.Now || it.order <= n.u.convs.get(it.peer).read || n.silenced(it.peer)
 }
 
 // waitsFor reports whether a marked entry up to seq still waits for the device.
-func (t *stepper) waitsFor(d *device, seq uint64) bool {
-	return slices.ContainsFunc(t.alertsAfter(d.acked()), func(a alert) bool {
-		it := t.itemAt(a.seq)
-		return a.seq <= seq && it != nil && !t.stale(it)
+func (n *notifier) waitsFor(d *device, seq uint64) bool {
+	return slices.ContainsFunc(n.alertsAfter(d.acked()), func(a alert) bool {
+		it := n.u.index.itemAt(a.seq)
+		return a.seq <= seq && it != nil && !n.stale(it)
 	})
 }
 
 // notifyDue ends a step.
-func (t *stepper) notifyDue() {
-	if len(t.alerts) == 0 {
+func (n *notifier) notifyDue() {
+	if len(n.alerts) == 0 {
 		return
 	}
-	latest := t.ctx.Now + max(t.settings.pushDelay(), millis(limits.PushBurst)) // unless the clock was set back
-	for _, d := range t.devices {
-		if p := d.push; p != nil && p.due != 0 && (p.due <= t.ctx.Now || p.due > latest) {
+	latest := n.u.ctx.Now + max(n.u.settings.pushDelay(), millis(limits.PushBurst)) // unless the clock was set back
+	for _, d := range n.u.devices.list {
+		if p := d.push; p != nil && p.due != 0 && (p.due <= n.u.ctx.Now || p.due > latest) {
 			p.due = 0
-			t.notify(d)
+			n.notify(d)
 		}
 	}
 }
 
 // notify gives a device one notification for all that it is owed.
-func (t *stepper) notify(d *device) {
+func (n *notifier) notify(d *device) {
 	next := &storepb.PushJob{}
 	var upTo uint64
-	t.eachOwed(d, func(a alert, it *item) {
-		if upTo = a.seq; !t.stale(it) {
+	n.eachOwed(d, func(a alert, it *item) {
+		if upTo = a.seq; !n.stale(it) {
 			next.Seq, next.Conversation = a.seq, it.peer
 			next.Urgent, next.Expires = next.GetUrgent() || a.urgent, max(next.GetExpires(), it.expires)
 		}
 	})
-	switch quiet := d.quietUntil(t.ctx.Now, next.GetUrgent()); {
+	switch quiet := d.quietUntil(n.u.ctx.Now, next.GetUrgent()); {
 	case upTo == 0:
 	case quiet != 0:
 		d.push.due = quiet
 	case next.GetSeq() == 0: // or the next activation would find these entries again
-		t.setPushed(d, &storepb.PushedRow{Seq: upTo})
+		pushTargetsOf(n.u).setPushed(d, &storepb.PushedRow{Seq: upTo})
 	default:
-		t.setPushed(d, &storepb.PushedRow{Seq: upTo, At: t.ctx.Now, Conversation: next.GetConversation(), Urgent: next.GetUrgent()})
-		t.enqueuePush(d, next)
+		pushTargetsOf(n.u).setPushed(d, &storepb.PushedRow{Seq: upTo, At: n.u.ctx.Now, Conversation: next.GetConversation(), Urgent: next.GetUrgent()})
+		n.enqueue(d, next)
 	}
 }
 
-func (t *stepper) setPushed(d *device, row *storepb.PushedRow) {
+func (f pushTargets) setPushed(d *device, row *storepb.PushedRow) {
 	d.push.last = row
-	t.setRow(pushedRow, devicePrefix(d.number()), row)
+	f.pushed.set(devicePrefix(d.number()), row)
 }
 
-func (t *stepper) enqueuePush(d *device, p *storepb.PushJob) {
-	p.User, p.Device = t.id, d.number()
+func (n *notifier) enqueue(d *device, p *storepb.PushJob) {
+	p.User, p.Device = n.u.id, d.number()
 	body, err := p.MarshalVTStrict()
 	invariant.Check(err == nil, "user: encode a push job: %v", err)
-	t.effect(actor.Enqueue{Queue: job.Push, Job: &storepb.Job{Body: body, Destination: t.target(d).GetDestination(), Expires: p.GetExpires()}})
+	n.u.effect(actor.Enqueue{Queue: job.Push, Job: &storepb.Job{Body: body, Destination: pushTargetsOf(n.u).target(d).GetDestination(), Expires: p.GetExpires()}})
 }
 
 // notifyCall notifies each device once of a call. Signals have no ack, so a connected device is
 // taken to have missed the call if the caller still repeats its signal after the push delay.
-func (t *stepper) notifyCall(m *nodepb.Signal) {
-	from, now := m.GetOrigin().GetUser(), t.ctx.Now
-	if !m.GetWake() || !t.hasTargets() || from == t.id || t.silenced(from) {
+func (n *notifier) notifyCall(m *nodepb.Signal) {
+	from, now := m.GetOrigin().GetUser(), n.u.ctx.Now
+	if !m.GetWake() || !n.hasTargets() || from == n.u.id || n.silenced(from) {
 		return
 	}
 	within := func(since uint64, d time.Duration) bool { return now >= since && now < since+millis(d) }
-	for _, d := range t.devices {
+	for _, d := range n.u.devices.list {
 		p := d.push
 		if p == nil {
 			continue
@@ -269,10 +273,10 @@ func (t *stepper) notifyCall(m *nodepb.Signal) {
 			p.call = incomingCall{from: from, first: now}
 		}
 		p.call.last = now
-		if p.call.pushed || within(p.callPushedAt, limits.CallPause) || t.connected(d) && now < p.call.first+t.settings.pushDelay() {
+		if p.call.pushed || within(p.callPushedAt, limits.CallPause) || n.connected(d) && now < p.call.first+n.u.settings.pushDelay() {
 			continue
 		}
 		p.call.pushed, p.callPushedAt = true, now
-		t.enqueuePush(d, &storepb.PushJob{Conversation: from, Call: true, Urgent: true, Expires: now + millis(limits.CallLife)})
+		n.enqueue(d, &storepb.PushJob{Conversation: from, Call: true, Urgent: true, Expires: now + millis(limits.CallLife)})
 	}
 }

@@ -16,97 +16,108 @@ const (
 	pushedRow mailbox.Kind = 'z' // PushedRow
 )
 
-// pushFeature keeps the devices' push targets. push.go decides when they are notified.
+// pushTargets keeps the devices' push targets. push.go decides when they are notified.
+type pushTargets struct {
+	u       *State
+	targets table[storepb.PushTarget]
+	pushed  table[storepb.PushedRow]
+}
+
+func pushTargetsOf(u *State) pushTargets {
+	return pushTargets{u, table[storepb.PushTarget]{u, targetRow}, table[storepb.PushedRow]{u, pushedRow}}
+}
+
 func pushFeature() userFeature {
 	inUse := (*storepb.AccountRow).GetHasPush
-	return userFeature{
+	return spec[pushTargets]{
+		of:     pushTargetsOf,
 		tables: []tableSpec{{kind: targetRow, perDevice: true, inUse: inUse}, {kind: pushedRow, perDevice: true, inUse: inUse}},
-		handlers: []handler{{
-			body: (*nodepb.Ask_SetPushTarget)(nil), level: feature.Jobs, run: (*stepper).setPushTarget,
-		}, {
-			body: (*nodepb.Ask_DropPushTarget)(nil), level: feature.Jobs, public: true, run: (*stepper).dropPushTarget,
-		}, {
-			body: (*nodepb.Ask_GetPush)(nil), level: feature.Jobs, public: true, run: (*stepper).getPush,
-		}},
+		handlers: []handler[pushTargets]{
+			{body: (*nodepb.Ask_SetPushTarget)(nil), level: feature.Jobs, run: pushTargets.set},
+			{body: (*nodepb.Ask_DropPushTarget)(nil), from: anyone, level: feature.Jobs, run: pushTargets.drop},
+			{body: (*nodepb.Ask_GetPush)(nil), from: anyone, level: feature.Jobs, run: pushTargets.getPush},
+		},
 	}
 }
 
 // hasTargets reports whether any device has a push target.
-func (s *State) hasTargets() bool { return s.account.GetHasPush() && s.rowCount(targetRow) > 0 }
-
-func (s *State) target(d *device) *storepb.PushTarget {
-	return decodeRow[storepb.PushTarget](s, targetRow, devicePrefix(d.number()))
+func (n *notifier) hasTargets() bool {
+	return n.u.account.GetHasPush() && pushTargetsOf(n.u).targets.count() > 0
 }
 
-func (s *State) setsFirstTarget(ask *nodepb.Ask) bool {
-	return ask.GetSetPushTarget().GetTarget() != nil && !s.hasTargets()
+func (f pushTargets) target(d *device) *storepb.PushTarget {
+	return f.targets.getOrEmpty(devicePrefix(d.number()))
 }
 
-func (t *stepper) setPushTarget(ask *nodepb.Ask) {
-	d, target := t.device(ask.GetDevice()), ask.GetSetPushTarget().GetTarget()
-	if t.setsFirstTarget(ask) {
-		t.askBranchesToWake()
+func (f pushTargets) setsFirst(ask *nodepb.Ask) bool {
+	return ask.GetSetPushTarget().GetTarget() != nil && !f.u.push.hasTargets()
+}
+
+func (f pushTargets) set(ask *nodepb.Ask) {
+	d, target := f.u.devices.get(ask.GetDevice()), ask.GetSetPushTarget().GetTarget()
+	if f.setsFirst(ask) {
+		f.u.inbox.askBranchesToWake()
 	}
 	switch {
 	case target == nil:
-		t.deleteTarget(d)
-	case d.push == nil || !proto.Equal(target, t.target(d)):
-		if !t.account.GetHasPush() {
-			t.account.HasPush = true
-			t.putAccount()
+		f.delete(d)
+	case d.push == nil || !proto.Equal(target, f.target(d)):
+		if !f.u.account.GetHasPush() {
+			f.u.account.HasPush = true
+			f.u.putAccount()
 		}
-		t.setRow(targetRow, devicePrefix(d.number()), target)
+		f.targets.set(devicePrefix(d.number()), target)
 		d.push = &devicePush{}
-		t.setPushed(d, &storepb.PushedRow{Seq: t.lastSeq}) // the device is running, and fetches what waits now
+		f.setPushed(d, &storepb.PushedRow{Seq: f.u.index.lastSeq}) // the device is running, and fetches what waits now
 	}
-	t.done(ask)
+	f.u.done(ask)
 }
 
 // askBranchesToWake rewrites the watermark of each group, which tells its branch whether the
 // user has a target. After the last target has gone, the next entry of a group does that.
-func (t *stepper) askBranchesToWake() {
-	for _, id := range t.rowKeys(membershipRow) {
-		if c := t.conv(id); c.lastOrder > 0 { // a channel has no branch
-			t.groupChanged(c)
+func (g *groupInbox) askBranchesToWake() {
+	for _, id := range membershipsOf(g.u).ids() {
+		if c := g.u.convs.get(id); c.lastOrder > 0 { // a channel has no branch
+			g.markChanged(c)
 		}
 	}
 }
 
-func (t *stepper) dropPushTarget(ask *nodepb.Ask) {
+func (f pushTargets) drop(ask *nodepb.Ask) {
 	m := ask.GetDropPushTarget()
-	if d := t.device(m.GetDevice()); d != nil && proto.Equal(m.GetTarget(), t.target(d)) {
-		t.deleteTarget(d)
+	if d := f.u.devices.get(m.GetDevice()); d != nil && proto.Equal(m.GetTarget(), f.target(d)) {
+		f.delete(d)
 	}
-	t.done(ask)
+	f.u.done(ask)
 }
 
-func (t *stepper) deleteTarget(d *device) {
+func (f pushTargets) delete(d *device) {
 	if d.push != nil {
 		d.push = nil
-		t.deleteRow(targetRow, devicePrefix(d.number()))
-		t.deleteRow(pushedRow, devicePrefix(d.number()))
+		f.targets.delete(devicePrefix(d.number()))
+		f.pushed.delete(devicePrefix(d.number()))
 	}
 }
 
 // getPush answers the job's handler before each attempt. The job may be hours old by then.
-func (t *stepper) getPush(ask *nodepb.Ask) {
+func (f pushTargets) getPush(ask *nodepb.Ask) {
 	job := ask.GetGetPush().GetJob()
-	d := t.device(job.GetDevice())
-	if d == nil || d.push == nil || t.account.GetBanned() || job.GetExpires() <= t.ctx.Now || t.silenced(job.GetConversation()) ||
-		!job.GetCall() && (!t.waitsFor(d, job.GetSeq()) || t.superseded(d, job)) {
-		t.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Push{Push: &nodepb.PushView{}}})
+	d := f.u.devices.get(job.GetDevice())
+	if d == nil || d.push == nil || f.u.account.GetBanned() || job.GetExpires() <= f.u.ctx.Now || f.u.push.silenced(job.GetConversation()) ||
+		!job.GetCall() && (!f.u.push.waitsFor(d, job.GetSeq()) || f.u.push.superseded(d, job)) {
+		f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Push{Push: &nodepb.PushView{}}})
 		return
 	}
-	t.effect(actor.ReadRows{Query: badgeQuery{request: ask.GetRequest(), owner: t.owner(), target: t.target(d)}})
+	f.u.effect(actor.ReadRows{Query: badgeQuery{request: ask.GetRequest(), owner: convListOf(f.u).owner(), target: f.target(d)}})
 }
 
 // superseded reports whether a later job will wake the device. Without this, the jobs of a
 // device would pile up while its push service is down.
-func (t *stepper) superseded(d *device, job *storepb.PushJob) bool {
+func (n *notifier) superseded(d *device, job *storepb.PushJob) bool {
 	last := d.push.last
 	if last.GetSeq() <= job.GetSeq() || last.GetAt() == 0 {
 		return false
 	}
-	it := t.itemAt(last.GetSeq())
-	return it != nil && !t.stale(it)
+	it := n.u.index.itemAt(last.GetSeq())
+	return it != nil && !n.stale(it)
 }

@@ -35,7 +35,7 @@ func TestDroppedGroupEntriesAreNotReadAgain(t *testing.T) {
 	if err := loadConv(bob, "g_a", h.rowsOf("bob")); err != nil {
 		t.Fatal(err)
 	}
-	if c := bob.conv("g_a"); len(c.group.refs) != 1 || c.lastOrder != 3 || c.delivered != 0 {
+	if c := bob.convs.get("g_a"); len(c.group.refs) != 1 || c.lastOrder != 3 || c.delivered != 0 {
 		t.Errorf("references %v, cursor %d, delivered %d", c.group.refs, c.lastOrder, c.delivered)
 	}
 }

@@ -71,7 +71,7 @@ func (h *home) writeAcked(texts ...string) {
 }
 
 func (h *home) ackAll(device uint32) {
-	h.run(fmt.Sprintf("restack bob/%d %d", device, h.state("bob").lastSeq))
+	h.run(fmt.Sprintf("restack bob/%d %d", device, h.state("bob").index.lastSeq))
 }
 
 // expect lists what waits for a device after a seq, and returns the seq to go on from.
@@ -133,11 +133,11 @@ func TestAbsentDeviceBlocksNoQuota(t *testing.T) {
 		for i, to := range []string{"a", "c", "d", "e"} {
 			h.run("register "+to, fmt.Sprintf("send bob/1 %s A rest text=c%d", to, i))
 		}
-		if !h.state("bob").full {
+		if !h.state("bob").quota.full {
 			t.Fatal("copies were dropped that no device has acked")
 		}
 		h.ackAll(1)
-		if h.state("bob").full {
+		if h.state("bob").quota.full {
 			t.Fatal("the phone cannot send")
 		}
 		h.expect(2, 0, 1, "c1", "c2", "c3")
@@ -204,7 +204,7 @@ func TestSkippedRepeatsUntilConfirmed(t *testing.T) {
 	h.expect(2, 0, 0)
 
 	h.run("unlink bob/1 2")
-	if n := h.state("bob").rowCount(skippedRow); n != 0 {
+	if n := skipsOf(h.state("bob")).rows.count(); n != 0 {
 		t.Errorf("%d rows outlive their device", n)
 	}
 }
@@ -239,8 +239,8 @@ func TestBacklog(t *testing.T) {
 	h.run("restart")
 	h.expect(4, 0, 0, "a2", "a3")
 	h.ackAll(4)
-	if bob := h.state("bob"); bob.conv("a").delivered != 3 || bob.conv("d").delivered != 0 {
-		t.Errorf("delivered are %d of a and %d of d", bob.conv("a").delivered, bob.conv("d").delivered)
+	if bob := h.state("bob"); bob.convs.get("a").delivered != 3 || bob.convs.get("d").delivered != 0 {
+		t.Errorf("delivered are %d of a and %d of d", bob.convs.get("a").delivered, bob.convs.get("d").delivered)
 	}
 	h.expect(1, 0, 0, "a2", "c1", "", "a3")
 }
@@ -268,7 +268,7 @@ func TestReplaceOldest(t *testing.T) {
 	h.run("attach bob/4")
 	h.clock(time.Hour)
 	h.link(&nodepb.LinkDevice{ReplaceOldest: true})
-	if got, want := h.state("bob").others(0), []uint32{3, 4, 6, 7, 8, 9, 10, 11, 12, 13}; !slices.Equal(got, want) {
+	if got, want := h.state("bob").devices.others(0), []uint32{3, 4, 6, 7, 8, 9, 10, 11, 12, 13}; !slices.Equal(got, want) {
 		t.Errorf("the devices are %v, want %v", got, want)
 	}
 }
@@ -284,8 +284,8 @@ func TestLogoutOthers(t *testing.T) {
 	if change("wrong").GetFault() == nil || browser.closed {
 		t.Fatal("a wrong password logs devices out")
 	}
-	if a := change("pw"); a.GetDone() == nil || phone.closed || !browser.closed || !slices.Equal(h.state("bob").others(0), []uint32{1}) {
-		t.Errorf("answer %v, phone closed %t, browser closed %t, devices %v", a, phone.closed, browser.closed, h.state("bob").others(0))
+	if a := change("pw"); a.GetDone() == nil || phone.closed || !browser.closed || !slices.Equal(h.state("bob").devices.others(0), []uint32{1}) {
+		t.Errorf("answer %v, phone closed %t, browser closed %t, devices %v", a, phone.closed, browser.closed, h.state("bob").devices.others(0))
 	}
 }
 

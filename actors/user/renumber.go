@@ -10,25 +10,25 @@ import (
 
 // renumber gives the stored entries the next seqs, and changes the rows that point into the
 // mailbox to match. The index keeps the old seqs, so the user must be loaded again afterwards.
-func (t *stepper) renumber(rows actor.Rows) error {
-	base := t.lastSeq
-	moved := func(seq uint64) uint64 { return base + uint64(t.after(seq)) }
-	for _, it := range t.index {
+func (ix *index) renumber(rows actor.Rows) error {
+	base := ix.lastSeq
+	moved := func(seq uint64) uint64 { return base + uint64(ix.after(seq)) }
+	for _, it := range ix.items {
 		e, err := getRow[storepb.Entry](rows, mailbox.Entry, mailbox.U64(it.seq))
 		if err != nil {
 			return err
 		}
-		e.Seq = t.nextSeq()
-		t.put(mailbox.Entry, mailbox.U64(it.seq), nil)
-		t.put(mailbox.Entry, mailbox.U64(e.GetSeq()), e)
+		e.Seq = ix.nextSeq()
+		ix.u.put(mailbox.Entry, mailbox.U64(it.seq), nil)
+		ix.u.put(mailbox.Entry, mailbox.U64(e.GetSeq()), e)
 		if r := e.GetReceipt(); r != nil {
-			if err := t.renumberReceipt(rows, r, e.GetSeq()); err != nil {
+			if err := ix.renumberReceipt(rows, r, e.GetSeq()); err != nil {
 				return err
 			}
 		}
 	}
-	t.put(mailbox.Head, nil, &storepb.HeadRow{Head: base + 1})
-	for _, d := range t.devices {
+	ix.u.put(mailbox.Head, nil, &storepb.HeadRow{Head: base + 1})
+	for _, d := range ix.u.devices.list {
 		row, key := proto.CloneOf(d.row), mailbox.U32(d.number())
 		row.Start, row.Hidden = moved(d.start), nil
 		for _, r := range d.hidden() {
@@ -36,29 +36,29 @@ func (t *stepper) renumber(rows actor.Rows) error {
 				row.Hidden = append(row.Hidden, &storepb.Range{First: first, Last: last})
 			}
 		}
-		t.put(mailbox.Device, key, row)
-		t.put(mailbox.Cursor, key, &storepb.Cursor{Device: d.number(), Seq: moved(d.cursor)})
-		if skipped := t.skipped(d); skipped.GetConfirmed() < skipped.GetTotal() {
+		ix.u.put(mailbox.Device, key, row)
+		ix.u.put(mailbox.Cursor, key, &storepb.Cursor{Device: d.number(), Seq: moved(d.cursor)})
+		if skipped := skipsOf(ix.u).get(d); skipped.GetConfirmed() < skipped.GetTotal() {
 			// The device is told again. No cursor that it has now may confirm the count.
-			skipped.Told, skipped.Last = skipped.GetConfirmed(), t.lastSeq+1
-			t.setRow(skippedRow, string(key), skipped)
+			skipped.Told, skipped.Last = skipped.GetConfirmed(), ix.lastSeq+1
+			skipsOf(ix.u).rows.set(string(key), skipped)
 		}
 	}
 	return nil
 }
 
 // renumberReceipt lets the next receipt of a conversation replace the one that now has this seq.
-func (t *stepper) renumberReceipt(rows actor.Rows, r *storepb.Receipt, seq uint64) error {
+func (ix *index) renumberReceipt(rows actor.Rows, r *storepb.Receipt, seq uint64) error {
 	key := append(mailbox.Peer(r.GetPeer()), r.GetBy()...)
 	row, err := getRow[storepb.ReceiptRow](rows, mailbox.Receipt, key)
 	if err != nil || row == nil {
 		return err
 	}
-	if c := t.conv(r.GetPeer()); r.GetBy() == c.peer && row.GetSeq() <= c.since { // it stays a former owner's
+	if c := ix.u.convs.get(r.GetPeer()); r.GetBy() == c.peer && row.GetSeq() <= c.since { // it stays a former owner's
 		c.since = seq
-		t.progress(nil, nil, c.peer)
+		ix.progress(nil, nil, c.peer)
 	}
 	row.Seq = seq
-	t.put(mailbox.Receipt, key, row)
+	ix.u.put(mailbox.Receipt, key, row)
 	return nil
 }

@@ -23,7 +23,7 @@ func TestResume(t *testing.T) {
 		}
 		return got
 	}
-	w.state("bob").devices[0].att = actor.Attachment{}
+	w.state("bob").devices.list[0].att = actor.Attachment{}
 	is := func(conn uint64, got []any) {
 		t.Helper()
 		if a, ok := got[len(got)-1].(*nodepb.Attached); !ok || a.GetSession() != conn<<32 || a.GetTag() != 3 || got[len(got)-2] != conn {
@@ -41,7 +41,7 @@ func TestResume(t *testing.T) {
 	if k, ok := late[1].(*nodepb.Kick); len(late) != 2 || !ok || late[0] != uint64(4) || k.GetSession() != 4<<32 || k.GetCode() != closeReplaced {
 		t.Errorf("one that a later one has displaced: %v", late)
 	}
-	if att := w.state("bob").devices[0].att; att.Conn != 5 || att.Session != 5<<32 {
+	if att := w.state("bob").devices.list[0].att; att.Conn != 5 || att.Session != 5<<32 {
 		t.Errorf("attached: %+v", att)
 	}
 }

@@ -13,58 +13,64 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
+// intake is the handling of one direct message.
+type intake struct {
+	u        *State
+	unstored bool // the message goes to the webhook only
+}
+
 // send accepts or refuses a message for this user. The protocol fixes the order of the
 // checks: a duplicate is answered before any block or quota applies, and a send that is
 // out of order is refused before it could be given an order.
-func (t *stepper) send(m *nodepb.Send, ask *nodepb.Ask) {
+func (in intake) send(m *nodepb.Send, ask *nodepb.Ask) {
 	o := m.GetOrigin()
-	c := t.conv(o.GetUser())
+	c := in.u.convs.get(o.GetUser())
 	snd := c.sender.Of(m)
 	if r, ok := snd.Find(m); ok { // even if the account has been deleted since
-		if row := snd.PassDuplicate(t.id, m); row != nil {
-			t.mutate(row)
+		if row := snd.PassDuplicate(in.u.id, m); row != nil {
+			in.u.mutate(row)
 		}
-		t.effect(actor.Acceptance(m, ask, &nodepb.Sent{Tag: m.GetTag(), Order: r.Order, Time: r.Time, Duplicate: true}))
+		in.u.effect(actor.Acceptance(m, ask, &nodepb.Sent{Tag: m.GetTag(), Order: r.Order, Time: r.Time, Duplicate: true}))
 		return
 	}
 	var f *nodepb.Fault
 	switch {
-	case !t.exists():
+	case !in.u.exists():
 		f = fault.New(fault.NotFound, "", "to.user: there is no such user")
 		snd.Pass(m)
 	case !snd.InOrder(m):
 		f = dedup.OutOfOrder()
 	default:
-		if f = t.mismatch(m); f != nil {
+		if f = in.mismatch(m); f != nil {
 			snd.Pass(m)
 		} else {
-			f = t.checkQuota(c, m)
-			if t.unstored = t.webhookOnly(f); t.unstored {
+			f = in.checkQuota(c, m)
+			if in.unstored = in.webhookOnly(f); in.unstored {
 				f = nil
 			}
 		}
 	}
 	if f != nil {
-		t.effect(actor.Refusal(m, ask, f))
+		in.u.effect(actor.Refusal(m, ask, f))
 		return
 	}
-	t.accept(c, snd, m, ask)
+	in.accept(c, snd, m, ask)
 }
 
 // mismatch compares per-device payloads with the devices they are for: this
 // user's, and the sender's others.
-func (t *stepper) mismatch(m *nodepb.Send) *nodepb.Fault {
+func (in intake) mismatch(m *nodepb.Send) *nodepb.Fault {
 	if len(m.GetPayloads()) == 0 {
 		return nil
 	}
 	o := m.GetOrigin()
 	var want []*nodepb.DeviceRef
-	for _, d := range t.devices {
-		if t.id != o.GetUser() || d.number() != o.GetDevice() {
-			want = append(want, &nodepb.DeviceRef{User: t.id, Device: d.number()})
+	for _, d := range in.u.devices.list {
+		if in.u.id != o.GetUser() || d.number() != o.GetDevice() {
+			want = append(want, &nodepb.DeviceRef{User: in.u.id, Device: d.number()})
 		}
 	}
-	if t.id != o.GetUser() {
+	if in.u.id != o.GetUser() {
 		for _, n := range m.GetOthers() {
 			want = append(want, &nodepb.DeviceRef{User: o.GetUser(), Device: n})
 		}
@@ -88,16 +94,16 @@ func (t *stepper) mismatch(m *nodepb.Send) *nodepb.Fault {
 
 // checkQuota makes space for a message, or returns the reason why there is none. A message
 // that will be discarded needs none.
-func (t *stepper) checkQuota(c *conv, m *nodepb.Send) *nodepb.Fault {
+func (in intake) checkQuota(c *conv, m *nodepb.Send) *nodepb.Fault {
 	switch {
-	case t.ctx.OutboxFull:
+	case in.u.ctx.OutboxFull:
 		return outboxFull()
 	case m.GetCopiesFull():
 		return fault.CopiesFull()
-	case t.ignores(m.GetOrigin().GetUser()):
+	case in.u.ignores(m.GetOrigin().GetUser()):
 		return nil
 	}
-	return t.makeSpace(c, maxEntrySize(m))
+	return in.u.quota.makeSpace(c, maxEntrySize(m))
 }
 
 // maxEntrySize is an upper bound for the stored size of a message.
@@ -124,72 +130,72 @@ type delivery struct {
 }
 
 // accept gives the message its order, time and seq.
-func (t *stepper) accept(c *conv, snd *dedup.Device, m *nodepb.Send, ask *nodepb.Ask) {
+func (in intake) accept(c *conv, snd *dedup.Device, m *nodepb.Send, ask *nodepb.Ask) {
 	o := m.GetOrigin()
-	ignored := t.ignores(o.GetUser())
-	wrapped := ignored && admitBlockedKey(t, c, m)
-	t.uncountFormer(c)
-	knew, silent := t.contact(o.GetUser()), isSilent(m) && t.ctx.Level >= feature.Recovery && !t.hasWritten(c)
-	t.skipOrders(c)
+	ignored := in.u.ignores(o.GetUser())
+	wrapped := ignored && in.u.quota.admitBlockedKey(c, m)
+	in.u.convs.uncountFormer(c)
+	knew, silent := in.u.convs.contact(o.GetUser()), isSilent(m) && in.u.ctx.Level >= feature.Recovery && !in.u.convs.hasWritten(c)
+	in.u.convs.skipOrders(c)
 	c.lastOrder++
 	if silent {
 		c.silent = c.lastOrder // stored with the watermark, which every CONTROL message writes
 	}
-	t.noteContact(o.GetUser(), knew)
-	order, time := c.lastOrder, t.nextTime(m.GetAfter())
-	x, out := t.kind.scratch.acceptRows(), &delivery{}
+	presenceOf(in.u).noteContact(o.GetUser(), knew)
+	order, time := c.lastOrder, in.u.index.nextTime(m.GetAfter())
+	x, out := in.u.kind.scratch.acceptRows(), &delivery{}
 	snd.Accept(m, order, time, x)
 	a, msg := &x.Accept, &out.message
 	msg.Id, msg.From, msg.Device, msg.Peer = m.GetId(), c.peer, o.GetDevice(), c.peer
 	msg.Order, msg.Time, msg.Kind, msg.ReplyTo = order, time, m.GetKind(), m.GetReplyTo()
-	msg.Payload, msg.Payloads = m.GetPayload(), payloadsOf(m, t.id)
-	expires := t.ttl(m.GetTtl())
+	msg.Payload, msg.Payloads = m.GetPayload(), payloadsOf(m, in.u.id)
+	expires := in.u.ttl(m.GetTtl())
 	if wrapped {
 		wrapBlocked(msg)
 	} else if !ignored {
-		t.raiseAccepted(msg)
+		in.u.raiseAccepted(msg)
 	}
-	discard := ignored || t.unstored
+	discard := ignored || in.unstored
 	if !discard || wrapped {
 		a.Entry, out.body.Message = &out.entry, msg
-		a.Entry.Seq, a.Entry.Expires, a.Entry.Body = t.nextSeq(), expires, &out.body
-		if o.GetUser() == t.id {
+		a.Entry.Seq, a.Entry.Expires, a.Entry.Body = in.u.index.nextSeq(), expires, &out.body
+		if o.GetUser() == in.u.id {
 			a.Entry.Skip = o.GetDevice()
 		}
-		t.markEntry(a.GetEntry(), msg, m.GetPush())
+		in.u.push.markEntry(a.GetEntry(), msg, m.GetPush())
 	}
-	x.Mailbox.LastSeq, x.Mailbox.LastTime = t.lastSeq, t.lastTime
-	t.mutate(&x.Mutation)
+	x.Mailbox.LastSeq, x.Mailbox.LastTime = in.u.index.lastSeq, in.u.index.lastTime
+	in.u.mutate(&x.Mutation)
 	out.sent.Tag, out.sent.Order, out.sent.Time = m.GetTag(), order, time
-	t.effect(actor.Acceptance(m, ask, &out.sent))
+	in.u.effect(actor.Acceptance(m, ask, &out.sent))
 	if a.GetEntry() != nil {
-		t.addToIndex(a.GetEntry(), a.GetEntry(), &out.push)
+		in.u.index.add(a.GetEntry(), a.GetEntry(), &out.push)
 		c.entries++
-		c.bytes += int(t.index[len(t.index)-1].size)
+		c.bytes += int(in.u.index.items[len(in.u.index.items)-1].size)
 		c.open = append(c.open, order)
-		t.dropUnwanted(a.GetEntry())
+		in.dropUnwanted(a.GetEntry())
 	}
 	if discard {
 		c.lose(order)
 		c.advance()
-		t.progress(nil, nil, o.GetUser())
+		in.u.index.progress(nil, nil, o.GetUser())
 	}
-	copied := o.GetUser() != t.id && (m.GetCopy() || len(m.GetOthers()) > 0)
-	t.listAccepted(c, m, msg, copied, discard)
+	copied := o.GetUser() != in.u.id && (m.GetCopy() || len(m.GetOthers()) > 0)
+	in.u.convs.listAccepted(c, m, msg, copied, discard)
 	if copied {
-		t.relay(copyStep(msg, m, t.id, expires))
+		in.u.relay(copyStep(msg, m, in.u.id, expires))
 	}
 }
 
 // dropUnwanted deletes an entry that no device will ack: a note from a user's only device
 // to itself.
-func (t *stepper) dropUnwanted(e *storepb.Entry) {
-	if e.GetSkip() == 0 || len(t.devices) != 1 || t.devices[0].number() != e.GetSkip() {
+func (in intake) dropUnwanted(e *storepb.Entry) {
+	if e.GetSkip() == 0 || len(in.u.devices.list) != 1 || in.u.devices.list[0].number() != e.GetSkip() {
 		return
 	}
-	t.conv(t.id).settle(e.GetMessage().GetOrder())
-	t.remove(e.GetSeq())
-	t.progress([]uint64{e.GetSeq()}, nil)
+	in.u.convs.get(in.u.id).settle(e.GetMessage().GetOrder())
+	in.u.index.remove(e.GetSeq())
+	in.u.index.progress([]uint64{e.GetSeq()}, nil)
 }
 
 // copyStep is the message as the sender's other devices see it.

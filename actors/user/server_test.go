@@ -30,12 +30,12 @@ func (w *world) linkByServer(user string) uint32 {
 }
 
 func (w *world) ackAll(user string, device uint32) {
-	w.submit(user, &nodepb.Ask{Asker: user, Device: device, Body: &nodepb.Ask_AckUpTo{AckUpTo: &nodepb.AckUpTo{Seq: w.state(user).lastSeq}}})
+	w.submit(user, &nodepb.Ask{Asker: user, Device: device, Body: &nodepb.Ask_AckUpTo{AckUpTo: &nodepb.AckUpTo{Seq: w.state(user).index.lastSeq}}})
 }
 
 func (w *world) storedKinds(user string) string {
 	var kinds []itemKind
-	for _, it := range w.state(user).index {
+	for _, it := range w.state(user).index.items {
 		kinds = append(kinds, it.kind)
 	}
 	return fmt.Sprint(kinds) //nolint:staticcheck // it prints the names of the kinds, not bytes

@@ -52,8 +52,8 @@ func (set Settings) refresh() uint64 {
 	return min(uint64(limits.SeenWithin.Milliseconds()), set.ttl()/4) //nolint:gosec // positive
 }
 
-func (s *State) refreshSettings() {
-	if s.kind.current != nil {
-		s.settings = s.kind.current()
+func (u *State) refreshSettings() {
+	if u.kind.current != nil {
+		u.settings = u.kind.current()
 	}
 }

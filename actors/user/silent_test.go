@@ -27,17 +27,17 @@ func newPair(t *testing.T) pair {
 	return p
 }
 
-func (p pair) firstDevice(user string) uint32 { return p.state(user).devices[0].number() }
+func (p pair) firstDevice(user string) uint32 { return p.state(user).devices.list[0].number() }
 
 // message is a silent message from a user's first device, with a payload for every other device.
 func (p pair) message(from, to, text string) *nodepb.Send {
 	p.ids++
 	m := &nodepb.Send{
 		Origin: &nodepb.Origin{User: from, Device: p.firstDevice(from), Generation: p.state(from).account.GetGeneration()}, Id: messageID(fmt.Sprint(p.ids)),
-		Kind: uint32(clientpb.Kind_CONTROL), Push: uint32(clientpb.Send_NONE), Payload: []byte("fallback"), Others: p.state(from).others(p.firstDevice(from)),
+		Kind: uint32(clientpb.Kind_CONTROL), Push: uint32(clientpb.Send_NONE), Payload: []byte("fallback"), Others: p.state(from).devices.others(p.firstDevice(from)),
 	}
 	for _, user := range []string{from, to} {
-		for _, d := range p.state(user).devices {
+		for _, d := range p.state(user).devices.list {
 			if user == to || d.number() != p.firstDevice(from) {
 				m.Payloads = append(m.Payloads, &nodepb.TargetPayload{User: user, Device: d.number(), Payload: []byte(text)})
 			}
@@ -193,7 +193,7 @@ func TestBlockLetsKeysThrough(t *testing.T) {
 		t.Fatalf("during the block Alice has %s", kinds)
 	}
 	p.run("unblock bob/1 alice")
-	if r := p.state("alice").conv("bob").theirs; r.delivered != 6 || !sameRanges(r.undelivered, spans(1, 6)) {
+	if r := p.state("alice").convs.get("bob").theirs; r.delivered != 6 || !sameRanges(r.undelivered, spans(1, 6)) {
 		t.Fatalf("after the block Alice has the receipt %+v, want all undelivered", r)
 	}
 }
@@ -237,7 +237,7 @@ func TestBlockedKeysRaiseNoWebhook(t *testing.T) {
 	p := blockingPair(t)
 	all, _ := hook.NewFilter(nil, nil)
 	bob, m := p.state("bob"), p.message("alice", "bob", "key")
-	ack := &nodepb.Ask{Asker: "bob", Device: 1, Body: &nodepb.Ask_AckUpTo{AckUpTo: &nodepb.AckUpTo{Seq: bob.lastSeq + 1}}}
+	ack := &nodepb.Ask{Asker: "bob", Device: 1, Body: &nodepb.Ask_AckUpTo{AckUpTo: &nodepb.AckUpTo{Seq: bob.index.lastSeq + 1}}}
 	for _, in := range []actor.Input{m, ack} {
 		if err := bob.Prepare(in, p.rowsOf("bob")); err != nil {
 			t.Fatal(err)
@@ -248,7 +248,7 @@ func TestBlockedKeysRaiseNoWebhook(t *testing.T) {
 			}
 		}
 	}
-	if got := bob.conv("alice").delivered; got != 1 {
+	if got := bob.convs.get("alice").delivered; got != 1 {
 		t.Errorf("the ack covers order %d, want 1", got)
 	}
 }

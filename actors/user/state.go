@@ -9,55 +9,51 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// State is one user. Check verifies its invariants:
+// State is one user: the account, and the parts that own the rest. Each part reaches the others
+// through its field u. Check verifies these invariants:
 //
-//  1. index is sorted by seq, without repeats, and every seq in it is between head
-//     and lastSeq.
-//  2. devices is sorted by number. A cursor is between the device's start and lastSeq.
-//  3. entries and bytes sum up the index without receipts, copies and group
-//     references. The last two have their own sums.
-//  4. open of a loaded conversation is sorted, and holds exactly the orders of that
+//  1. The index is sorted by seq, without repeats, and every seq in it is between head
+//     and lastSeq. Its sums match its items.
+//  2. The devices are sorted by number. A cursor is between the device's start and lastSeq.
+//  3. open of a loaded conversation is sorted, and holds exactly the orders of that
 //     peer's indexed messages that no device has acked.
 type State struct {
+	*step // nil between steps
+
 	id       string
 	kind     *kind
 	settings Settings
-
-	// Stored.
 	account  *storepb.AccountRow // nil if the name was never registered
-	devices  []*device
+	deadline uint64              // see schedule
+	noRows   bool                // the store had no row at load
+	stepped  bool                // a step has run
+
 	rows     rowCache
-	lastSeq  uint64
-	lastTime uint64
-	head     uint64
-	noRows   bool // the store had no row at load
+	index    index
+	quota    quota
+	devices  devices
+	sessions sessions
+	answers  answers
+	polls    polls
+	acks     acks
+	convs    conversations
+	inbox    groupInbox
+	push     notifier
+}
 
-	// Derived from what is stored.
-	index    []item
-	entries  int
-	bytes    int
-	copies   sum
-	deadline uint64
-	alerts   []alert // sorted by seq; see push.go
+func newState(id string, k *kind) *State {
+	u := &State{id: id, kind: k, settings: k.settings}
+	u.index = index{u: u, head: 1}
+	u.convs = conversations{u: u, byPeer: map[string]*conv{}}
+	u.quota.u, u.devices.u, u.sessions.u, u.answers.u = u, u, u, u
+	u.polls.u, u.acks.u, u.inbox.u, u.push.u = u, u, u, u
+	return u
+}
 
-	// Conversations, loaded on demand.
-	convs  map[string]*conv
-	recent *conv // the last one looked up
-
-	met nameOwner // the sender of the current input; see meet
-
-	// Volatile.
-	full    bool               // sessions were told that the quota for copies is used up
-	answers []pendingAnswer    // REST answers that wait for sessions
-	ending  []actor.Attachment // sessions of unlinked devices that have not closed yet
-	parked  []actor.Attachment // long polls, oldest first
-	retry   uint64             // when to retry work that found the outbox full, or 0
-
-	keepsAll       bool // at the last step, the feature level did not allow dropping entries
-	allPeersLoaded bool // see loadDroppable
-	stepped        bool // a step has run
-
-	groups groupInbox
+// devices are the user's linked devices.
+type devices struct {
+	u    *State
+	list []*device
 
 	// inline holds the first device, to save a cache miss in each step.
 	inline struct {
@@ -83,16 +79,16 @@ type device struct {
 	push        *devicePush      // nil unless the device has a push target
 }
 
-// addDevice adds a device whose number is above all others.
-func (s *State) addDevice(row *storepb.DeviceRow, seen uint64) *device {
-	d := &s.inline.device
+// add adds a device whose number is above all others.
+func (ds *devices) add(row *storepb.DeviceRow, seen uint64) *device {
+	d := &ds.inline.device
 	if d.row == nil {
-		s.devices = s.inline.devices[:0]
+		ds.list = ds.inline.devices[:0]
 	} else {
 		d = &device{}
 	}
 	*d = device{row: row, start: row.GetStart(), num: row.GetDevice(), hides: len(row.GetHidden()) > 0, cursor: row.GetStart(), seen: seen}
-	s.devices = append(s.devices, d)
+	ds.list = append(ds.list, d)
 	return d
 }
 
@@ -105,6 +101,12 @@ func (d *device) online() bool { return d.attached() || d.next.Conn != 0 }
 // acked is the highest seq that the device has acked.
 func (d *device) acked() uint64 { return max(d.cursor, d.heldAck) }
 
+// answers holds the REST answers that wait for sessions or groups.
+type answers struct {
+	u       *State
+	pending []pendingAnswer
+}
+
 // pendingAnswer is the answer to a request that changes devices or keys. It waits until
 // the sessions have confirmed the new list of devices, or have closed, and for the user's groups.
 type pendingAnswer struct {
@@ -116,9 +118,9 @@ type pendingAnswer struct {
 	told    groupWait
 }
 
-// device returns the device with this number, or nil.
-func (s *State) device(n uint32) *device {
-	for _, d := range s.devices {
+// get returns the device with this number, or nil.
+func (ds *devices) get(n uint32) *device {
+	for _, d := range ds.list {
 		if d.number() == n {
 			return d
 		}
@@ -127,27 +129,27 @@ func (s *State) device(n uint32) *device {
 }
 
 // exists reports whether the user is registered and not deleted.
-func (s *State) exists() bool {
-	return s.account != nil && (len(s.devices) > 0 || !s.account.GetDeleted())
+func (u *State) exists() bool {
+	return u.account != nil && (len(u.devices.list) > 0 || !u.account.GetDeleted())
 }
 
 // online reports whether any device is online.
-func (s *State) online() bool {
-	return slices.ContainsFunc(s.devices, (*device).online)
+func (ds *devices) online() bool {
+	return slices.ContainsFunc(ds.list, (*device).online)
 }
 
-func (s *State) lastSeen() uint64 {
+func (ds *devices) lastSeen() uint64 {
 	var t uint64
-	for _, d := range s.devices {
+	for _, d := range ds.list {
 		t = max(t, d.seen)
 	}
 	return t
 }
 
 // others returns the numbers of all devices except n.
-func (s *State) others(n uint32) []uint32 {
+func (ds *devices) others(n uint32) []uint32 {
 	var o []uint32
-	for _, d := range s.devices {
+	for _, d := range ds.list {
 		if d.number() != n {
 			o = append(o, d.number())
 		}
@@ -156,12 +158,12 @@ func (s *State) others(n uint32) []uint32 {
 }
 
 // Deadline implements actor.Core.
-func (s *State) Deadline() uint64 {
-	if s.catchingUp() {
+func (u *State) Deadline() uint64 {
+	if u.inbox.catchingUp() {
 		return 1 // at once
 	}
-	first := s.deadline
-	for _, at := range [...]uint64{s.pushDeadline(), s.groupWaitDeadline()} {
+	first := u.deadline
+	for _, at := range [...]uint64{u.push.deadline(), u.answers.deadline()} {
 		if at != 0 && (first == 0 || at < first) {
 			first = at
 		}
@@ -170,17 +172,19 @@ func (s *State) Deadline() uint64 {
 }
 
 // Idle implements actor.Core.
-func (s *State) Idle() bool {
-	return len(s.answers) == 0 && s.retry == 0 && !s.catchingUp() && s.pushDeadline() == 0
+func (u *State) Idle() bool {
+	return len(u.answers.pending) == 0 && u.acks.retry == 0 && !u.inbox.catchingUp() && u.push.deadline() == 0
 }
 
 // Empty implements actor.Core.
-func (s *State) Empty() bool { return s.account == nil && s.lastSeq == 0 && len(s.devices) == 0 }
+func (u *State) Empty() bool {
+	return u.account == nil && u.index.lastSeq == 0 && len(u.devices.list) == 0
+}
 
 // Attachments implements actor.Core. It includes the open sessions of unlinked devices.
-func (s *State) Attachments() []actor.Attachment {
+func (u *State) Attachments() []actor.Attachment {
 	var a []actor.Attachment
-	for _, d := range s.devices {
+	for _, d := range u.devices.list {
 		if d.attached() {
 			a = append(a, d.att)
 		}
@@ -188,16 +192,16 @@ func (s *State) Attachments() []actor.Attachment {
 			a = append(a, d.next)
 		}
 	}
-	a = append(a, s.ending...)
-	return append(a, s.parked...)
+	a = append(a, u.sessions.ending...)
+	return append(a, u.polls.parked...)
 }
 
-// schedule computes the deadline: the first time at which an entry or a status post expires,
+// schedule computes the deadline: the first time at which an entry or a feature's row expires,
 // an absent device is to be unlinked, or an online device's last-seen time is to be refreshed.
 // All of them wait while the outbox is full.
-func (s *State) schedule() {
-	if s.retry != 0 {
-		s.deadline = s.retry
+func (u *State) schedule() {
+	if u.acks.retry != 0 {
+		u.deadline = u.acks.retry
 		return
 	}
 	var t uint64
@@ -206,38 +210,38 @@ func (s *State) schedule() {
 			t = at
 		}
 	}
-	for i := range s.index {
-		sooner(s.index[i].expires)
+	for i := range u.index.items {
+		sooner(u.index.items[i].expires)
 	}
-	if times := s.account.GetStatuses(); len(times) > 0 {
-		sooner(statusExpiry(times[0]))
+	for _, deadline := range u.kind.deadline {
+		sooner(deadline(u))
 	}
-	if len(s.devices) > 1 {
-		for _, d := range s.devices {
+	if len(u.devices.list) > 1 {
+		for _, d := range u.devices.list {
 			if d.online() {
-				sooner(d.seen + s.settings.refresh())
+				sooner(d.seen + u.settings.refresh())
 			} else {
-				sooner(d.seen + s.settings.ttl())
+				sooner(d.seen + u.settings.ttl())
 			}
 		}
 	}
-	s.deadline = t
+	u.deadline = t
 }
 
 // soonest brings the deadline forward for one new expiry.
-func (s *State) soonest(expires uint64) {
-	if expires != 0 && s.retry == 0 && (s.deadline == 0 || expires < s.deadline) {
-		s.deadline = expires
+func (u *State) soonest(expires uint64) {
+	if expires != 0 && u.acks.retry == 0 && (u.deadline == 0 || expires < u.deadline) {
+		u.deadline = expires
 	}
 }
 
 // Check panics if an invariant is broken.
-func (s *State) Check() {
+func (u *State) Check() {
 	var entries, bytes, refs int
 	var copies sum
-	for i, it := range s.index {
-		invariant.Check(it.seq >= s.head && it.seq <= s.lastSeq, "user: seq %d outside %d to %d", it.seq, s.head, s.lastSeq)
-		invariant.Check(i == 0 || s.index[i-1].seq < it.seq, "user: seq %d after %d", it.seq, s.index[max(0, i-1)].seq)
+	for i, it := range u.index.items {
+		invariant.Check(it.seq >= u.index.head && it.seq <= u.index.lastSeq, "user: seq %d outside %d to %d", it.seq, u.index.head, u.index.lastSeq)
+		invariant.Check(i == 0 || u.index.items[i-1].seq < it.seq, "user: seq %d after %d", it.seq, u.index.items[max(0, i-1)].seq)
 		switch {
 		case it.group:
 			refs++
@@ -249,18 +253,18 @@ func (s *State) Check() {
 			bytes += int(it.size)
 		}
 	}
-	invariant.Check(refs == s.groups.refs, "user: %d group references in the index, %d counted", refs, s.groups.refs)
-	invariant.Check(copies == s.copies, "user: %v copies in the index, %v counted", copies, s.copies)
-	invariant.Check(entries == s.entries && bytes == s.bytes, "user: index of %d entries, %d bytes; %d, %d counted", entries, bytes, s.entries, s.bytes)
-	for i, d := range s.devices {
-		invariant.Check(i == 0 || s.devices[i-1].number() < d.number(), "user: devices out of order")
-		invariant.Check(d.cursor >= d.start && d.cursor <= s.lastSeq, "user: device %d has cursor %d of %d to %d",
-			d.number(), d.cursor, d.start, s.lastSeq)
+	invariant.Check(refs == u.index.refs, "user: %d group references in the index, %d counted", refs, u.index.refs)
+	invariant.Check(copies == u.index.copies, "user: %v copies in the index, %v counted", copies, u.index.copies)
+	invariant.Check(entries == u.index.entries && bytes == u.index.bytes, "user: index of %d entries, %d bytes; %d, %d counted", entries, bytes, u.index.entries, u.index.bytes)
+	for i, d := range u.devices.list {
+		invariant.Check(i == 0 || u.devices.list[i-1].number() < d.number(), "user: devices out of order")
+		invariant.Check(d.cursor >= d.start && d.cursor <= u.index.lastSeq, "user: device %d has cursor %d of %d to %d",
+			d.number(), d.cursor, d.start, u.index.lastSeq)
 		invariant.Check(!d.att.Next && d.next.Next == (d.next.Conn != 0), "user: device %d has %+v, then %+v", d.number(), d.att, d.next)
 	}
-	for peer, c := range s.convs {
+	for peer, c := range u.convs.byPeer {
 		var open []uint64
-		for _, it := range s.index {
+		for _, it := range u.index.items {
 			if it.kind == itemInbound && it.peer == peer && !it.acked {
 				open = append(open, it.order)
 			}

@@ -28,82 +28,93 @@ func statusKey(at uint64, part string) string { return string(mailbox.U64(at)) +
 
 func statusExpiry(at uint64) uint64 { return at>>16 + uint64(limits.StatusLife/time.Millisecond) }
 
-// statusFeature is status posts. A post is stored only here, at its author. Each reader asks
+// statuses is status posts. A post is stored only here, at its author. Each reader asks
 // for it, so the contact list and the blocks apply as they are at that moment.
+type statuses struct {
+	u        *State
+	heads    table[storepb.StatusRow]
+	payloads table[storepb.StatusPayloadRow]
+	viewers  table[storepb.StatusViewersRow]
+}
+
+func statusesOf(u *State) statuses {
+	return statuses{u, table[storepb.StatusRow]{u, statusRow}, table[storepb.StatusPayloadRow]{u, statusRow}, table[storepb.StatusViewersRow]{u, statusRow}}
+}
+
 func statusFeature() userFeature {
-	return userFeature{
+	return spec[statuses]{
+		of:     statusesOf,
 		tables: []tableSpec{{kind: statusRow, inUse: func(a *storepb.AccountRow) bool { return len(a.GetStatuses()) > 0 }}},
-		handlers: []handler{{
-			body: (*nodepb.Ask_PostStatus)(nil), level: feature.Media, run: (*stepper).postStatus,
-		}, {
-			body: (*nodepb.Ask_ReadStatuses)(nil), level: feature.Media, public: true, run: (*stepper).readStatuses,
-		}, {
-			body: (*nodepb.Ask_ViewStatus)(nil), level: feature.Media, public: true, run: (*stepper).viewStatus,
-		}, {
-			body: (*nodepb.Ask_ManageStatus)(nil), level: feature.Media, run: (*stepper).manageStatus,
-		}},
+		handlers: []handler[statuses]{
+			{body: (*nodepb.Ask_PostStatus)(nil), level: feature.Media, run: statuses.post},
+			{body: (*nodepb.Ask_ReadStatuses)(nil), from: anyUser, level: feature.Media, run: statuses.read},
+			{body: (*nodepb.Ask_ViewStatus)(nil), from: anyUser, level: feature.Media, run: statuses.view},
+			{body: (*nodepb.Ask_ManageStatus)(nil), level: feature.Media, run: statuses.manage},
+		},
+		deadline: statuses.deadline,
+		expire:   statuses.expire,
 	}
 }
 
-// hasStatus reports whether a post exists. An expired one stays stored while the clock is not trusted.
-func (t *stepper) hasStatus(at uint64) bool {
-	return slices.Contains(t.account.GetStatuses(), at) && t.ctx.Now < statusExpiry(at)
+// has reports whether a post exists. An expired one stays stored while the clock is not trusted.
+func (f statuses) has(at uint64) bool {
+	return slices.Contains(f.u.account.GetStatuses(), at) && f.u.ctx.Now < statusExpiry(at)
 }
 
-// visibleStatus returns a post if the asker may see it, or else nil.
-func (t *stepper) visibleStatus(ask *nodepb.Ask, at uint64) *storepb.StatusRow {
+// visible returns a post if the asker may see it, or else nil.
+func (f statuses) visible(ask *nodepb.Ask, at uint64) *storepb.StatusRow {
 	user := ask.GetAsker()
-	if !t.hasStatus(at) || user != t.id && (!t.listed(user) || t.ignores(user) || t.account.GetBanned()) {
+	if !f.has(at) || user != f.u.id && (!contactsOf(f.u).has(user) || f.u.ignores(user) || f.u.account.GetBanned()) {
 		return nil
 	}
-	head := decodeRow[storepb.StatusRow](t.State, statusRow, statusKey(at, statusHead))
+	head := f.heads.getOrEmpty(statusKey(at, statusHead))
 	chosen := len(head.GetOnly()) == 0 || slices.ContainsFunc(head.GetOnly(), func(c *storepb.Contact) bool {
 		return c.GetUser() == user && c.GetGeneration() >= ask.GetGeneration()
 	})
-	if user != t.id && (!chosen || slices.Contains(head.GetExcept(), user)) {
+	if user != f.u.id && (!chosen || slices.Contains(head.GetExcept(), user)) {
 		return nil
 	}
 	return head
 }
 
-func (t *stepper) postStatus(ask *nodepb.Ask) {
-	m, times := ask.GetPostStatus(), t.account.GetStatuses()
+func (f statuses) post(ask *nodepb.Ask) {
+	m, times := ask.GetPostStatus(), f.u.account.GetStatuses()
 	if len(times) >= limits.Statuses {
-		t.fail(ask, fault.New(fault.FailedPrecondition, "", "you have reached the limit of %d status posts: delete one, or wait until one expires", limits.Statuses))
+		f.u.fail(ask, fault.New(fault.FailedPrecondition, "", "you have reached the limit of %d status posts: delete one, or wait until one expires", limits.Statuses))
 		return
 	}
-	at := t.ctx.Now << 16
+	at := f.u.ctx.Now << 16
 	if len(times) > 0 {
 		at = max(at, times[len(times)-1]+1)
 	}
-	t.setRow(statusRow, statusKey(at, statusHead), m.GetRow())
-	t.setRow(statusRow, statusKey(at, statusPayload), &storepb.StatusPayloadRow{Payload: m.GetPayload()})
-	t.account.Statuses = append(t.account.Statuses, at)
-	t.putAccount()
-	t.soonest(statusExpiry(at))
-	t.answerStatuses(ask, []*nodepb.StatusPost{{Time: at}})
+	f.heads.set(statusKey(at, statusHead), m.GetRow())
+	f.payloads.set(statusKey(at, statusPayload), &storepb.StatusPayloadRow{Payload: m.GetPayload()})
+	f.u.account.Statuses = append(f.u.account.Statuses, at)
+	f.u.putAccount()
+	f.u.soonest(statusExpiry(at))
+	f.answer(ask, []*nodepb.StatusPost{{Time: at}})
 }
 
-func (t *stepper) readStatuses(ask *nodepb.Ask) {
+func (f statuses) read(ask *nodepb.Ask) {
 	m := ask.GetReadStatuses()
 	var posts []*nodepb.StatusPost
-	for _, at := range t.account.GetStatuses() {
-		if t.account.GetGeneration() > m.GetGeneration() || at <= m.GetAfter() || m.GetUpTo() != 0 && at > m.GetUpTo() {
+	for _, at := range f.u.account.GetStatuses() {
+		if f.u.account.GetGeneration() > m.GetGeneration() || at <= m.GetAfter() || m.GetUpTo() != 0 && at > m.GetUpTo() {
 			continue
 		}
-		if head := t.visibleStatus(ask, at); head != nil {
+		if head := f.visible(ask, at); head != nil {
 			post := &nodepb.StatusPost{Time: at, Kind: head.GetKind(), Size: head.GetSize()}
 			if m.GetUpTo() != 0 {
-				post.Payload = decodeRow[storepb.StatusPayloadRow](t.State, statusRow, statusKey(at, statusPayload)).GetPayload()
+				post.Payload = f.payloads.getOrEmpty(statusKey(at, statusPayload)).GetPayload()
 			}
 			posts = append(posts, post)
 		}
 	}
-	t.answerStatuses(ask, posts)
+	f.answer(ask, posts)
 }
 
-func (t *stepper) answerStatuses(ask *nodepb.Ask, posts []*nodepb.StatusPost) {
-	t.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Statuses{Statuses: &nodepb.StatusList{Posts: posts}}})
+func (f statuses) answer(ask *nodepb.Ask, posts []*nodepb.StatusPost) {
+	f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Statuses{Statuses: &nodepb.StatusList{Posts: posts}}})
 }
 
 // noStatus is also the fault for a post that the asker may not see.
@@ -111,52 +122,59 @@ func noStatus() *nodepb.Fault {
 	return fault.New(fault.NotFound, "", "id: there is no such status post")
 }
 
-func (s *State) viewers(at uint64) []*storepb.Contact {
-	return decodeRow[storepb.StatusViewersRow](s, statusRow, statusKey(at, statusViewers)).GetViewers()
-}
-
-func (t *stepper) viewStatus(ask *nodepb.Ask) {
+func (f statuses) view(ask *nodepb.Ask) {
 	at, viewer := ask.GetViewStatus().GetTime(), &storepb.Contact{User: ask.GetAsker(), Generation: ask.GetGeneration()}
-	if t.visibleStatus(ask, at) == nil {
-		t.fail(ask, noStatus())
+	if f.visible(ask, at) == nil {
+		f.u.fail(ask, noStatus())
 		return
 	}
-	viewers := t.viewers(at)
+	viewers := f.viewers.get(statusKey(at, statusViewers)).GetViewers()
 	i, found := slices.BinarySearchFunc(viewers, viewer, func(a, b *storepb.Contact) int { return strings.Compare(a.GetUser(), b.GetUser()) })
 	if found && viewers[i].GetGeneration() < viewer.GetGeneration() { // a former owner of the name
 		viewers, found = slices.Delete(viewers, i, i+1), false
 	}
-	if !found && viewer.GetUser() != t.id && len(viewers) < limits.StatusViewers {
-		t.setRow(statusRow, statusKey(at, statusViewers), &storepb.StatusViewersRow{Viewers: slices.Insert(viewers, i, viewer)})
+	if !found && viewer.GetUser() != f.u.id && len(viewers) < limits.StatusViewers {
+		f.viewers.set(statusKey(at, statusViewers), &storepb.StatusViewersRow{Viewers: slices.Insert(viewers, i, viewer)})
 	}
-	t.done(ask)
+	f.u.done(ask)
 }
 
-func (t *stepper) manageStatus(ask *nodepb.Ask) {
+func (f statuses) manage(ask *nodepb.Ask) {
 	switch at := ask.GetManageStatus().GetTime(); {
-	case !t.hasStatus(at):
-		t.fail(ask, noStatus())
+	case !f.has(at):
+		f.u.fail(ask, noStatus())
 	case ask.GetManageStatus().GetDelete():
-		t.deleteStatuses(func(other uint64) bool { return other == at })
-		t.schedule()
-		t.done(ask)
+		f.delete(func(other uint64) bool { return other == at })
+		f.u.schedule()
+		f.u.done(ask)
 	default:
-		t.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Contacts{Contacts: &nodepb.ContactList{Contacts: t.viewers(at), End: true}}})
+		f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Contacts{Contacts: &nodepb.ContactList{Contacts: f.viewers.get(statusKey(at, statusViewers)).GetViewers(), End: true}}})
 	}
 }
 
-// deleteStatuses deletes the posts whose time matches.
-func (t *stepper) deleteStatuses(matches func(at uint64) bool) {
-	if !slices.ContainsFunc(t.account.GetStatuses(), matches) {
+func (f statuses) deadline() uint64 {
+	if times := f.u.account.GetStatuses(); len(times) > 0 {
+		return statusExpiry(times[0])
+	}
+	return 0
+}
+
+func (f statuses) expire(now uint64) {
+	f.delete(func(at uint64) bool { return statusExpiry(at) <= now })
+}
+
+// delete deletes the posts whose time matches.
+func (f statuses) delete(matches func(at uint64) bool) {
+	if !slices.ContainsFunc(f.u.account.GetStatuses(), matches) {
 		return
 	}
-	for _, at := range t.account.GetStatuses() {
+	for _, at := range f.u.account.GetStatuses() {
 		if matches(at) {
-			for _, part := range [...]string{statusHead, statusPayload, statusViewers} {
-				t.deleteRow(statusRow, statusKey(at, part))
-			}
+			f.heads.delete(statusKey(at, statusHead))
+			f.payloads.delete(statusKey(at, statusPayload))
+			f.viewers.delete(statusKey(at, statusViewers))
 		}
 	}
-	t.account.Statuses = slices.DeleteFunc(t.account.GetStatuses(), matches)
-	t.putAccount()
+	f.u.account.Statuses = slices.DeleteFunc(f.u.account.GetStatuses(), matches)
+	f.u.putAccount()
 }

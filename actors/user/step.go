@@ -13,13 +13,11 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// stepper is one step in progress.
-type stepper struct {
-	*State
-	ctx actor.Context
-	out actor.Output
-	// unstored is set if the message being accepted goes to the webhook only.
-	unstored bool
+// step is the context and the output of the step in progress.
+type step struct {
+	user string
+	ctx  actor.Context
+	out  actor.Output
 	// untold are the groups that must hear of this step's change of devices; see tellGroups.
 	untold []string
 
@@ -31,7 +29,7 @@ type stepper struct {
 // scratch is memory that each step reuses for its mutations. Entries, relayed
 // steps and messages to sessions are never in it.
 type scratch struct {
-	current  stepper
+	current  step
 	accept   dedup.Rows
 	progress progressRows
 	append   appendRows
@@ -39,9 +37,11 @@ type scratch struct {
 	progressed, appended bool // by the current step
 }
 
-func (s *scratch) begin() *stepper {
-	s.current, s.progressed, s.appended = stepper{}, false, false
-	return &s.current
+func (s *scratch) begin(user string, ctx actor.Context) *step {
+	s.current, s.progressed, s.appended = step{user: user, ctx: ctx}, false, false
+	st := &s.current
+	st.out.Mutations, st.out.Effects = st.mutations[:0], st.effects[:0]
+	return st
 }
 
 func (s *scratch) progressRows() *progressRows {
@@ -67,134 +67,131 @@ func (s *scratch) acceptRows() *dedup.Rows {
 }
 
 // Step implements actor.Core.
-func (s *State) Step(ctx actor.Context, in actor.Input) (out actor.Output) {
-	t := s.begin(ctx)
-	defer t.endStep(&out)
-	t.loadDroppable()
-	t.catchUp(t.dueGroups(in))
-	t.meetSender(in)
-	t.dispatch(in)
-	t.trim()
-	t.saveGroups()
-	t.notifyDue()
-	if t.full != t.copiesFull() {
-		t.full = !t.full
-		t.tellDevices()
+func (u *State) Step(ctx actor.Context, in actor.Input) (out actor.Output) {
+	u.begin(ctx)
+	defer u.endStep(&out)
+	u.quota.loadDroppable()
+	u.inbox.catchUp(u.inbox.due(in))
+	u.convs.meetSender(in)
+	u.dispatch(in)
+	u.quota.trim()
+	u.inbox.save()
+	u.push.notifyDue()
+	if u.quota.full != u.quota.copiesFull() {
+		u.quota.full = !u.quota.full
+		u.sessions.tellDevices()
 	}
-	t.raisePresence()
-	return t.out
+	u.raisePresence()
+	return u.out
 }
 
-func (s *State) begin(ctx actor.Context) *stepper {
-	t := s.kind.scratch.begin()
-	t.State, t.ctx = s, ctx
-	t.out.Mutations, t.out.Effects = t.mutations[:0], t.effects[:0]
-	s.rows.store, s.stepped, s.keepsAll = ctx.Rows, true, ctx.Level < feature.Accounts
-	s.refreshSettings()
-	return t
+func (u *State) begin(ctx actor.Context) {
+	u.step = u.kind.scratch.begin(u.id, ctx)
+	u.rows.store, u.stepped, u.quota.keepsAll = ctx.Rows, true, ctx.Level < feature.Accounts
+	u.refreshSettings()
 }
 
 // endStep must be deferred. It discards the output of a step in which a read has failed. That step
 // went on as if the row did not exist, so a panic in it is not a bug.
-func (t *stepper) endStep(out *actor.Output) {
-	if t.rows.err != nil {
+func (u *State) endStep(out *actor.Output) {
+	if u.rows.err != nil {
 		_ = recover()
-		*out = actor.Output{Err: t.rows.err}
+		*out = actor.Output{Err: u.rows.err}
 	}
-	t.rows.store, t.ctx.Rows = nil, nil
-	t.State = nil // the scratch must not keep a hibernated user in memory
+	u.rows.store, u.ctx.Rows = nil, nil
+	u.step = nil
 }
 
-func (t *stepper) dispatch(in actor.Input) {
+func (u *State) dispatch(in actor.Input) {
 	switch m := in.(type) {
 	case group.Push:
-		t.takePush(m)
+		u.inbox.takePush(m)
 	case group.Wake: // catchUp has done its work
 	case group.Typing:
-		t.groupTyping(m)
+		presenceOf(u).groupTyping(m)
 	case *nodepb.Send:
-		t.send(m, nil)
+		intake{u: u}.send(m, nil)
 	case *nodepb.Ack:
-		t.ack(m)
+		u.acks.ack(m)
 	case actor.Relayed:
 		if change := m.Step.GetChannelChange(); change != nil {
-			t.changeChannel(change)
+			membershipsOf(u).changeChannel(change)
 		} else if confirmed := m.Step.GetDevicesChanged(); confirmed != nil {
-			t.groupConfirmed(confirmed)
+			u.answers.groupConfirmed(confirmed)
 		} else {
-			t.takeRelayed(m.Step)
+			u.takeRelayed(m.Step)
 		}
 	case *nodepb.Pull:
-		t.pull(m)
+		u.sessions.pull(m)
 	case *nodepb.Read:
-		t.markRead(m)
+		u.convs.markRead(m)
 	case *nodepb.Attach:
-		t.attach(m)
+		u.sessions.attach(m)
 	case *nodepb.Detach:
-		t.detach(m)
+		u.sessions.detach(m)
 	case *nodepb.Typing:
-		t.typing(m)
+		presenceOf(u).typing(m)
 	case *nodepb.Signal:
-		t.signal(m)
+		presenceOf(u).signal(m)
 	case *nodepb.Watch:
-		t.watch(m)
+		presenceOf(u).watch(m)
 	case *nodepb.Unwatch:
-		t.effect(actor.DropWatch{Conn: m.GetOrigin().GetConn()})
+		u.effect(actor.DropWatch{Conn: m.GetOrigin().GetConn()})
 	case *nodepb.DevicesSeen:
-		t.devicesSeen(m)
+		u.answers.devicesSeen(m)
 	case *nodepb.Ask:
-		t.request(m)
+		u.request(m)
 	case *nodepb.Unpark:
-		t.unpark(m)
+		u.polls.unpark(m)
 	case actor.Tick:
-		t.tick(m)
+		u.tick(m)
 	default:
 		invariant.Check(false, "user: input of type %T", in)
 	}
 }
 
-func (t *stepper) effect(e actor.Effect)              { t.out.Effects = append(t.out.Effects, e) }
-func (t *stepper) reply(conn uint64, m proto.Message) { t.effect(actor.ToConn{Conn: conn, Msg: m}) }
-func (t *stepper) relay(m *storepb.Step)              { t.effect(actor.Relay{Step: m}) }
+func (st *step) effect(e actor.Effect)              { st.out.Effects = append(st.out.Effects, e) }
+func (st *step) reply(conn uint64, m proto.Message) { st.effect(actor.ToConn{Conn: conn, Msg: m}) }
+func (st *step) relay(m *storepb.Step)              { st.effect(actor.Relay{Step: m}) }
 
-func (t *stepper) mutate(m *storepb.Mutation) {
-	m.User = t.id
-	t.out.Mutations = append(t.out.Mutations, m)
+func (st *step) mutate(m *storepb.Mutation) {
+	m.User = st.user
+	st.out.Mutations = append(st.out.Mutations, m)
 }
 
 // put writes one of the core's own rows, or deletes it if value is nil. Features
-// use setRow, which also arranges the row's deletion.
-func (t *stepper) put(kind mailbox.Kind, suffix []byte, value proto.Message) {
+// use a table, which also arranges the row's deletion.
+func (st *step) put(kind mailbox.Kind, suffix []byte, value proto.Message) {
 	invariant.Check(kind.Reserved(), "user: put of a feature's row")
-	t.writeRow(kind, suffix, value)
+	st.writeRow(kind, suffix, value)
 }
 
 // writeRow adds the mutation for one row, and returns the encoded value.
-func (t *stepper) writeRow(kind mailbox.Kind, suffix []byte, value proto.Message) []byte {
-	m, err := mailbox.RowOf(t.id, kind, suffix, value)
+func (st *step) writeRow(kind mailbox.Kind, suffix []byte, value proto.Message) []byte {
+	m, err := mailbox.RowOf(st.user, kind, suffix, value)
 	invariant.Check(err == nil, "user: %v", err) // the gateway has checked that strings are UTF-8
-	t.mutate(m)
+	st.mutate(m)
 	return m.GetRow().GetValue()
 }
 
 // nextSeq gives the next seq of the mailbox.
-func (t *stepper) nextSeq() uint64 {
-	t.lastSeq++
-	return t.lastSeq
+func (ix *index) nextSeq() uint64 {
+	ix.lastSeq++
+	return ix.lastSeq
 }
 
 // nextTime returns a time later than after and than every time seen here. It is a hybrid
 // logical clock (Kulkarni et al., Logical Physical Clocks, 2014) with 48 bits of
 // milliseconds and a 16-bit counter.
-func (t *stepper) nextTime(after uint64) uint64 {
-	t.lastTime = max(t.ctx.Now<<16, t.lastTime+1, after+1)
-	return t.lastTime
+func (ix *index) nextTime(after uint64) uint64 {
+	ix.lastTime = max(ix.u.ctx.Now<<16, ix.lastTime+1, after+1)
+	return ix.lastTime
 }
 
-func (t *stepper) ttl(ms uint64) uint64 {
-	most := t.settings.ttl()
+func (u *State) ttl(ms uint64) uint64 {
+	most := u.settings.ttl()
 	if ms == 0 || ms > most {
 		ms = most
 	}
-	return t.ctx.Now + ms
+	return u.ctx.Now + ms
 }

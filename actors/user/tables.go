@@ -25,67 +25,74 @@ type tableSpec struct {
 
 func devicePrefix(device uint32) string { return string(mailbox.U32(device)) }
 
-// row returns the encoded value of a feature's row.
-func (s *State) row(kind mailbox.Kind, key string) (value []byte, ok bool) {
-	return s.rows.get(kind, key)
+// table is one user's rows of a kind, whose values are the protobuf message T. It reads from the
+// store what memory lacks; see "Reading rows" in the package comment.
+type table[T any] struct {
+	u    *State
+	kind mailbox.Kind
 }
 
-// decodeRow returns the value of a feature's row, which is empty if there is no row.
-func decodeRow[T any, R interface {
-	*T
-	UnmarshalVT(data []byte) error
-}](s *State, kind mailbox.Kind, key string) R {
-	data, _ := s.row(kind, key)
-	value := R(new(T))
-	err := value.UnmarshalVT(data)
-	invariant.Check(err == nil, "user: row of kind %q: %v", rune(kind), err)
+func (t table[T]) has(key string) bool {
+	_, ok := t.u.rows.get(t.kind, key)
+	return ok
+}
+
+// get returns a copy of a row, or nil.
+func (t table[T]) get(key string) *T {
+	if !t.has(key) {
+		return nil
+	}
+	return t.getOrEmpty(key)
+}
+
+func (t table[T]) getOrEmpty(key string) *T {
+	data, _ := t.u.rows.get(t.kind, key)
+	value := new(T)
+	err := any(value).(interface{ UnmarshalVT(data []byte) error }).UnmarshalVT(data)
+	invariant.Check(err == nil, "user: row of kind %q: %v", rune(t.kind), err)
 	return value
 }
 
-func (s *State) rowCount(kind mailbox.Kind) int { return len(s.rows.all(kind)) }
+// count reads the whole table.
+func (t table[T]) count() int { return len(t.u.rows.all(t.kind)) }
 
-// rowKeys returns the sorted keys of a feature's rows.
-func (s *State) rowKeys(kind mailbox.Kind) []string {
-	return slices.Sorted(maps.Keys(s.rows.all(kind)))
+// keys reads the whole table, and returns its keys in order.
+func (t table[T]) keys() []string { return slices.Sorted(maps.Keys(t.u.rows.all(t.kind))) }
+
+func (t table[T]) set(key string, value *T) {
+	invariant.Check(t.u.kind.declares(t.kind), "user: no feature declares row kind %q", rune(t.kind))
+	t.u.rows.markKnown(t.kind, key)
+	t.u.rows.keep(t.kind, key, t.u.writeRow(t.kind, []byte(key), any(value).(proto.Message)))
 }
 
-// setRow writes a feature's row.
-func (t *stepper) setRow(kind mailbox.Kind, key string, value proto.Message) {
-	declared := slices.ContainsFunc(t.kind.tables, func(tb tableSpec) bool { return tb.kind == kind })
-	invariant.Check(declared, "user: no feature declares row kind %q", rune(kind))
-	t.rows.markKnown(kind, key)
-	t.rows.keep(kind, key, t.writeRow(kind, []byte(key), value))
+func (t table[T]) delete(key string) {
+	t.u.writeRow(t.kind, []byte(key), nil)
+	t.u.rows.remove(t.kind, key)
 }
 
-// deleteRow deletes a feature's row.
-func (t *stepper) deleteRow(kind mailbox.Kind, key string) {
-	t.writeRow(kind, []byte(key), nil)
-	t.rows.remove(kind, key)
+func (t table[T]) deleteAll(prefix string) {
+	for _, key := range t.keys() {
+		if strings.HasPrefix(key, prefix) {
+			t.delete(key)
+		}
+	}
 }
 
 // deleteDeviceRows deletes what features keep for one device.
-func (t *stepper) deleteDeviceRows(device uint32) {
-	for _, tb := range t.kind.tables {
+func (u *State) deleteDeviceRows(device uint32) {
+	for _, tb := range u.kind.tables {
 		if tb.perDevice {
-			t.deleteRows(tb.kind, devicePrefix(device))
+			table[any]{u, tb.kind}.deleteAll(devicePrefix(device))
 		}
 	}
 }
 
 // deleteAccountRows deletes everything that features keep.
-func (t *stepper) deleteAccountRows() {
-	for _, deleted := range t.kind.deleted {
-		deleted(t)
+func (u *State) deleteAccountRows() {
+	for _, deleted := range u.kind.deleted {
+		deleted(u)
 	}
-	for _, tb := range t.kind.tables {
-		t.deleteRows(tb.kind, "")
-	}
-}
-
-func (t *stepper) deleteRows(kind mailbox.Kind, prefix string) {
-	for _, key := range t.rowKeys(kind) {
-		if strings.HasPrefix(key, prefix) {
-			t.deleteRow(kind, key)
-		}
+	for _, tb := range u.kind.tables {
+		table[any]{u, tb.kind}.deleteAll("")
 	}
 }

@@ -70,7 +70,7 @@ func TestDeletedRowIsNotReadAgain(t *testing.T) {
 	s, rows := w.state("bob"), w.rowsOf("bob")
 	w.step("bob", blockRequest("carol", false))
 	for _, read := range []func(){func() { s.rows.get(blockRow, "carol") }, func() { s.rows.all(blockRow) }} {
-		if err := reading(s, rows, read); err != nil || s.blocked("carol") {
+		if err := reading(s, rows, read); err != nil || blocksOf(s).has("carol") {
 			t.Fatalf("carol is blocked again, or the read failed: %v", err)
 		}
 	}
@@ -108,7 +108,7 @@ func TestFailedReadDiscardsTheStep(t *testing.T) {
 	w := populatedWorld(t)
 	for name, in := range map[string]actor.Input{
 		"a blocked message": &nodepb.Send{Origin: &nodepb.Origin{User: "carol", Device: 1}, Id: messageID("a")},
-		"an ack":            &nodepb.Attach{Origin: &nodepb.Origin{Conn: 9, Device: 2}, Acked: w.state("bob").lastSeq},
+		"an ack":            &nodepb.Attach{Origin: &nodepb.Origin{Conn: 9, Device: 2}, Acked: w.state("bob").index.lastSeq},
 		"expiry":            actor.Tick{Expiry: 1 << 62},
 		"a block":           blockRequest("eve", true),
 		"a deletion":        &nodepb.Ask{Asker: "bob", Device: 1, Body: &nodepb.Ask_DeleteAccount{DeleteAccount: &nodepb.DeleteAccount{Password: "pw"}}},
@@ -140,7 +140,7 @@ func TestFailedReadIsNoPanic(t *testing.T) {
 	w.reload("bob", nil)
 	s, ask := w.state("bob"), blockRequest("carol", true)
 	h := s.handlerOf(ask)
-	h.run = func(t *stepper, _ *nodepb.Ask) { t.block("carol").Generation++ }
+	h.run = func(u *State, _ *nodepb.Ask) { blocksOf(u).rows.get("carol").Generation++ }
 	w.kind.handlers[reflect.TypeOf(ask.GetBody())] = h
 	if out := s.Step(actor.Context{Rows: &failingRows{}}, ask); !errors.Is(out.Err, errDisk) {
 		t.Errorf("output: %v", out)
@@ -152,7 +152,7 @@ func TestPrepareReadsAhead(t *testing.T) {
 	w := populatedWorld(t)
 	for _, in := range []actor.Input{
 		&nodepb.Send{Origin: &nodepb.Origin{User: "alice", Device: 1}, Id: messageID("a")},
-		&nodepb.Attach{Origin: &nodepb.Origin{Conn: 9, Device: 2}, Acked: w.state("bob").lastSeq},
+		&nodepb.Attach{Origin: &nodepb.Origin{Conn: 9, Device: 2}, Acked: w.state("bob").index.lastSeq},
 		&nodepb.Watch{Origin: &nodepb.Origin{User: "alice"}},
 		actor.Relayed{Step: &storepb.Step{Body: &storepb.Step_Watermark{Watermark: &storepb.Watermark{Peer: "alice", Read: 1}}}},
 	} {
@@ -174,10 +174,10 @@ func TestEarlyReceiptsWaitForAnUnreadRow(t *testing.T) {
 	if err := loadConv(s, "alice", w.rowsOf("bob")); err != nil {
 		t.Fatal(err)
 	}
-	if steps, ok := s.EarlyReceipts(&nodepb.Ack{Origin: bob.origin(), Seq: s.lastSeq}, nil); ok {
+	if steps, ok := s.EarlyReceipts(&nodepb.Ack{Origin: bob.origin(), Seq: s.index.lastSeq}, nil); ok {
 		t.Errorf("sent early: %v", steps)
 	}
-	w.ack(bob, s.lastSeq)
+	w.ack(bob, s.index.lastSeq)
 	w.done()
 }
 

@@ -22,29 +22,33 @@ const (
 
 func vaultPartKey(number byte) string { return string([]byte{number}) }
 
-// vaultFeature is the user's vault: an opaque header, and a list of media ids. The API compares
+// vault is the user's vault: an opaque header, and a list of media ids. The API compares
 // the lists and holds the new ids, so that the loop only checks the version and writes rows.
+type vault struct {
+	u      *State
+	header table[storepb.VaultRow]
+	parts  table[storepb.VaultPart]
+}
+
+func vaultOf(u *State) vault {
+	return vault{u, table[storepb.VaultRow]{u, vaultRow}, table[storepb.VaultPart]{u, vaultPartRow}}
+}
+
 func vaultFeature() userFeature {
 	inUse := (*storepb.AccountRow).GetHasVault
-	return userFeature{
+	return spec[vault]{
+		of: vaultOf,
 		tables: []tableSpec{
 			{kind: vaultRow, inUse: inUse},
 			{kind: vaultPartRow, inUse: inUse},
 		},
-		handlers: []handler{{
-			body: (*nodepb.Ask_GetVault)(nil), level: feature.Recovery,
-			run: func(t *stepper, ask *nodepb.Ask) {
-				t.effect(actor.ReadRows{Query: vaultQuery{request: ask.GetRequest(), account: t.account.GetCreated()}})
-			},
-		}, {
-			body: (*nodepb.Ask_PutVault)(nil), level: feature.Recovery, run: putVault,
-		}, {
-			body: (*nodepb.Ask_DeleteVault)(nil), level: feature.Recovery, run: deleteVault,
-		}, {
-			body: (*nodepb.Ask_VaultLists)(nil), public: true, run: vaultLists,
-		}, {
-			body: (*nodepb.Ask_HasAccount)(nil), public: true, run: hasAccount,
-		}},
+		handlers: []handler[vault]{
+			{body: (*nodepb.Ask_GetVault)(nil), level: feature.Recovery, run: vault.get},
+			{body: (*nodepb.Ask_PutVault)(nil), level: feature.Recovery, run: vault.put},
+			{body: (*nodepb.Ask_DeleteVault)(nil), level: feature.Recovery, run: vault.delete},
+			{body: (*nodepb.Ask_VaultLists)(nil), from: anyone, run: vault.lists},
+			{body: (*nodepb.Ask_HasAccount)(nil), from: anyone, run: vault.hasAccount},
+		},
 	}
 }
 
@@ -56,51 +60,55 @@ func vaultVersion(a *storepb.AccountRow) uint64 {
 	return a.GetVaultVersion()
 }
 
-func putVault(t *stepper, ask *nodepb.Ask) {
+func (f vault) get(ask *nodepb.Ask) {
+	f.u.effect(actor.ReadRows{Query: vaultQuery{request: ask.GetRequest(), account: f.u.account.GetCreated()}})
+}
+
+func (f vault) put(ask *nodepb.Ask) {
 	m := ask.GetPutVault()
-	if m.GetVersion() != vaultVersion(t.account) {
-		t.fail(ask, fault.VaultChanged())
+	if m.GetVersion() != vaultVersion(f.u.account) {
+		f.u.fail(ask, fault.VaultChanged())
 		return
 	}
-	t.setRow(vaultRow, "", m.GetRow())
+	f.header.set("", m.GetRow())
 	for _, part := range m.GetParts() {
 		if key := vaultPartKey(byte(part.GetNumber())); len(part.GetIds()) == 0 {
-			t.deleteRow(vaultPartRow, key)
+			f.parts.delete(key)
 		} else {
-			t.setRow(vaultPartRow, key, part)
+			f.parts.set(key, part)
 		}
 	}
-	t.account.HasVault, t.account.VaultVersion = true, max(t.account.GetVaultVersion(), t.ctx.Era.Floor())+1
-	t.putAccount()
-	t.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Vault{Vault: &nodepb.Vault{Version: t.account.GetVaultVersion()}}})
+	f.u.account.HasVault, f.u.account.VaultVersion = true, max(f.u.account.GetVaultVersion(), f.u.ctx.Era.Floor())+1
+	f.u.putAccount()
+	f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Vault{Vault: &nodepb.Vault{Version: f.u.account.GetVaultVersion()}}})
 }
 
-func deleteVault(t *stepper, ask *nodepb.Ask) {
-	if t.account.GetHasVault() {
-		t.deleteRows(vaultRow, "")
-		t.deleteRows(vaultPartRow, "")
-		t.account.HasVault = false
-		t.putAccount()
+func (f vault) delete(ask *nodepb.Ask) {
+	if f.u.account.GetHasVault() {
+		f.header.deleteAll("")
+		f.parts.deleteAll("")
+		f.u.account.HasVault = false
+		f.u.putAccount()
 	}
-	t.done(ask)
+	f.u.done(ask)
 }
 
-func vaultLists(t *stepper, ask *nodepb.Ask) {
+func (f vault) lists(ask *nodepb.Ask) {
 	id := ask.GetVaultLists().GetId()
-	part := decodeRow[storepb.VaultPart](t.State, vaultPartRow, vaultPartKey(ident.VaultPart(id)))
+	part := f.parts.getOrEmpty(vaultPartKey(ident.VaultPart(id)))
 	if !slices.Contains(part.GetIds(), id) {
-		t.fail(ask, fault.New(fault.NotFound, "", "id: is not in the user's vault"))
+		f.u.fail(ask, fault.New(fault.NotFound, "", "id: is not in the user's vault"))
 		return
 	}
-	t.done(ask)
+	f.u.done(ask)
 }
 
-func hasAccount(t *stepper, ask *nodepb.Ask) {
-	if !t.exists() || t.account.GetCreated() != ask.GetHasAccount().GetAccount() {
-		t.fail(ask, fault.New(fault.NotFound, "", "user: the account was deleted"))
+func (f vault) hasAccount(ask *nodepb.Ask) {
+	if !f.u.exists() || f.u.account.GetCreated() != ask.GetHasAccount().GetAccount() {
+		f.u.fail(ask, fault.New(fault.NotFound, "", "user: the account was deleted"))
 		return
 	}
-	t.done(ask)
+	f.u.done(ask)
 }
 
 // vaultQuery answers GetVault from the stored rows, so that the actor need not keep them in memory.

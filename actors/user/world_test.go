@@ -266,7 +266,7 @@ func (w *world) check(user string) {
 		w.fail("%s cannot be loaded again: %v", user, err)
 		return
 	}
-	for peer := range s.convs {
+	for peer := range s.convs.byPeer {
 		if err := loadConv(again, peer, rows); err != nil {
 			w.fail("%s cannot adopt %s again: %v", user, peer, err)
 		}
@@ -445,23 +445,23 @@ func difference(a, b *State) string {
 		}
 	}
 	diff("account", a.account, b.account)
-	diff("seq", a.lastSeq, b.lastSeq)
-	diff("time", a.lastTime, b.lastTime)
-	diff("head", a.head, b.head)
-	diff("bytes", a.bytes, b.bytes)
-	diff("copies", a.copies, b.copies)
+	diff("seq", a.index.lastSeq, b.index.lastSeq)
+	diff("time", a.index.lastTime, b.index.lastTime)
+	diff("head", a.index.head, b.index.head)
+	diff("bytes", a.index.bytes, b.index.bytes)
+	diff("copies", a.index.copies, b.index.copies)
 	for _, tb := range a.kind.tables {
 		diff("table "+string(rune(tb.kind)), a.rows.values[tb.kind], b.rows.values[tb.kind])
 	}
-	if a.retry == 0 && b.deadline != 0 && (a.deadline == 0 || a.deadline > b.deadline) {
+	if a.acks.retry == 0 && b.deadline != 0 && (a.deadline == 0 || a.deadline > b.deadline) {
 		diff("deadline", a.deadline, b.deadline)
 	}
 	diff("devices", describeDevices(a), describeDevices(b))
 	diff("index", describeIndex(a), describeIndex(b))
-	diff("parked", a.parked, b.parked)
-	for peer, c := range a.convs {
-		diff("conversation with "+peer, describeConv(c), describeConv(b.convs[peer]))
-		if c.sender.Behind(&b.convs[peer].sender) {
+	diff("parked", a.polls.parked, b.polls.parked)
+	for peer, c := range a.convs.byPeer {
+		diff("conversation with "+peer, describeConv(c), describeConv(b.convs.byPeer[peer]))
+		if c.sender.Behind(&b.convs.byPeer[peer].sender) {
 			d = append(d, "a sender is behind its row")
 		}
 	}
@@ -469,16 +469,16 @@ func difference(a, b *State) string {
 }
 
 func describeDevices(s *State) (out []string) {
-	for _, d := range s.devices {
+	for _, d := range s.devices.list {
 		out = append(out, fmt.Sprint(d.row, d.cursor, d.seen, d.att))
 	}
 	return out
 }
 
 func describeIndex(s *State) (out []item) {
-	for _, it := range s.index {
+	for _, it := range s.index.items {
 		// An entry's acked flag matters only if its conversation is in memory.
-		if it.kind != itemInbound || s.cached(it.peer) == nil {
+		if it.kind != itemInbound || s.convs.cached(it.peer) == nil {
 			it.acked = false
 		}
 		out = append(out, it)
@@ -517,5 +517,5 @@ func reading(s *State, rows actor.Rows, fn func()) error {
 }
 
 func loadConv(s *State, peer string, rows actor.Rows) error {
-	return reading(s, rows, func() { s.conv(peer) })
+	return reading(s, rows, func() { s.convs.get(peer) })
 }
