@@ -115,3 +115,12 @@ func (f accounts) erase() (sessions []actor.Attachment) {
 }
 
 func (u *State) putAccount() { u.put(mailbox.Account, nil, u.account) }
+
+// nextGeneration is the generation of the name's next owner. It must differ from this owner's
+// even if that linked no device.
+func (f accounts) nextGeneration() uint32 {
+	if f.u.ctx.Level >= feature.Jobs && f.u.neverLinked() {
+		return f.u.account.GetLastDevice() + 1
+	}
+	return f.u.account.GetLastDevice()
+}

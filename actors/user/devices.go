@@ -2,53 +2,156 @@ package user
 
 import (
 	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/actors/actor"
-	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/actors/ranges"
 	"github.com/rookery-im/rookery/internal/hook"
+	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// links answers the requests that link, list and unlink devices.
-type links struct{ u *State }
+// devices are the user's linked devices.
+type devices struct {
+	u    *State
+	list []*device
 
-func linksOf(u *State) links { return links{u} }
-
-func deviceFeature() userFeature {
-	return spec[links]{of: linksOf, handlers: []handler[links]{
-		{body: (*nodepb.Ask_LinkDevice)(nil), from: anyone, run: links.link},
-		{body: (*nodepb.Ask_CheckRefresh)(nil), from: anyone, run: links.checkRefresh},
-		{body: (*nodepb.Ask_AddRefresh)(nil), run: links.addRefresh},
-		{body: (*nodepb.Ask_GetDevices)(nil), from: ownDeviceOrServer, run: links.list},
-		{body: (*nodepb.Ask_UnlinkDevice)(nil), run: links.unlink},
-	}}
+	// inline holds the first device, to save a cache miss in each step.
+	inline struct {
+		devices [1]*device
+		device  device
+	}
 }
 
-func (f links) list(ask *nodepb.Ask) {
-	list := &nodepb.DeviceList{Time: f.u.index.lastTime, Full: f.u.quota.full, Account: f.u.account.GetCreated(), Generation: f.u.account.GetGeneration()}
-	for _, d := range f.u.devices.list {
-		list.Devices = append(list.Devices, &storepb.DeviceRow{Device: d.number(), Name: d.row.GetName(), Linked: d.row.GetLinked(), Start: d.start})
-	}
-	f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Devices{Devices: list}})
+// device is one linked device of this user.
+type device struct {
+	row         *storepb.DeviceRow
+	start       uint64 // copied from row, like num, since every step reads them
+	num         uint32
+	hides       bool // row.Hidden is not empty
+	cursor      uint64
+	seen        uint64 // Unix milliseconds
+	used        uint64 // volatile: like seen, but exact
+	heldAck     uint64 // volatile: acked while the outbox was full, not applied yet
+	recertified uint64 // volatile: the seq of the last event about its certificate, or 0
+	att         actor.Attachment
+	next        actor.Attachment // a session that is attached but has not pulled yet
+	polled      *polled          // volatile; nil unless the device polls
+	push        *devicePush      // nil unless the device has a push target
 }
 
-func (f links) unlink(ask *nodepb.Ask) {
-	gone := f.u.devices.get(ask.GetUnlinkDevice().GetDevice())
-	switch {
-	case gone == nil:
-		f.u.fail(ask, fault.New(fault.NotFound, "", "device: there is no such device"))
-		return
-	case f.u.ctx.OutboxFull:
-		f.u.fail(ask, outboxFull())
-		return
+// add adds a device whose number is above all others.
+func (ds *devices) add(row *storepb.DeviceRow, seen uint64) *device {
+	d := &ds.inline.device
+	if d.row == nil {
+		ds.list = ds.inline.devices[:0]
+	} else {
+		d = &device{}
 	}
-	f.u.acks.applyHeld()
-	wasOnline := f.u.devices.online()
-	f.u.answers.onceEnded(ask, f.u.devices.unlink(gone))
-	presenceOf(f.u).noteOffline(wasOnline)
-	f.u.schedule()
+	*d = device{row: row, start: row.GetStart(), num: row.GetDevice(), hides: len(row.GetHidden()) > 0, cursor: row.GetStart(), seen: seen}
+	ds.list = append(ds.list, d)
+	return d
+}
+
+func (d *device) number() uint32 { return d.num }
+
+func (d *device) attached() bool { return d.att.Conn != 0 }
+
+// online reports whether the device has a session, or one that is about to begin.
+func (d *device) online() bool { return d.attached() || d.next.Conn != 0 }
+
+// acked is the highest seq that the device has acked.
+func (d *device) acked() uint64 { return max(d.cursor, d.heldAck) }
+
+// get returns the device with this number, or nil.
+func (ds *devices) get(n uint32) *device {
+	for _, d := range ds.list {
+		if d.number() == n {
+			return d
+		}
+	}
+	return nil
+}
+
+// online reports whether any device is online.
+func (ds *devices) online() bool {
+	return slices.ContainsFunc(ds.list, (*device).online)
+}
+
+func (ds *devices) lastSeen() uint64 {
+	var t uint64
+	for _, d := range ds.list {
+		t = max(t, d.seen)
+	}
+	return t
+}
+
+// others returns the numbers of all devices except n.
+func (ds *devices) others(n uint32) []uint32 {
+	var o []uint32
+	for _, d := range ds.list {
+		if d.number() != n {
+			o = append(o, d.number())
+		}
+	}
+	return o
+}
+
+// gets reports whether an entry after the device's start is for the device.
+func (d *device) gets(it *item) bool {
+	return d.num != it.skip && (!d.hides || !ranges.Contains(d.hidden(), it.seq))
+}
+
+// hidden returns the seqs that predate the device and are not in its backlog.
+func (d *device) hidden() []*storepb.Range { return d.row.GetHidden() }
+
+func (ds *devices) ackedByAny(it item) bool {
+	return slices.ContainsFunc(ds.list, func(d *device) bool {
+		return d.start < it.seq && d.cursor >= it.seq && d.gets(&it)
+	})
+}
+
+// lastUsed is when a device last did anything. For one that is connected or waiting in a
+// long poll, it is later than for any other.
+func (ds *devices) lastUsed(d *device) uint64 {
+	if d.online() || ds.u.polls.isParked(d) {
+		return ds.u.ctx.Now + 1
+	}
+	return max(d.seen, d.used)
+}
+
+// link adds the device, and tells the others of it.
+func (ds *devices) link(m *nodepb.LinkDevice) *device {
+	ds.u.account.LastDevice = ds.u.lastDevice() + 1
+	ds.u.putAccount()
+	row := &storepb.DeviceRow{Device: ds.u.account.GetLastDevice(), Name: m.GetName(), Linked: ds.u.ctx.Now}
+	if len(ds.list) == 1 {
+		ds.refreshSeen(ds.list[0]) // an only device may stay away for ever, so its absence counts from now
+	}
+	if len(ds.list) > 0 {
+		ds.u.index.append(ds.event(&storepb.DeviceEvent{Linked: []*storepb.DeviceRow{row}}), 0, nil)
+		row = proto.CloneOf(row)
+		row.Start = ds.u.index.lastSeq
+		if m.GetBacklog() {
+			row.Start, row.Hidden = ds.u.index.backlog(m.GetEncryptedBacklog())
+		}
+	} else {
+		row.Start = ds.u.index.firstStored() - 1
+	}
+	row.RefreshHash, row.Keyless = m.GetRefreshHash(), ds.linksKeyless(m)
+	ds.u.put(mailbox.Device, mailbox.U32(row.GetDevice()), row)
+	ds.u.raiseDevice(hook.DeviceLinked, row)
+	ds.u.answers.noteDevicesChanged()
+	return ds.add(row, ds.u.ctx.Now)
+}
+
+// heldByAny reports whether an ack that waits for the outbox covers the entry.
+func (ds *devices) heldByAny(it *item) bool {
+	return slices.ContainsFunc(ds.list, func(d *device) bool { return d.start < it.seq && d.heldAck >= it.seq && d.gets(it) })
 }
 
 // unlinkOthers unlinks every device but keep, which may be 0. It returns the sessions that
@@ -62,98 +165,6 @@ func (ds *devices) unlinkOthers(keep uint32) (sessions []actor.Attachment) {
 	presenceOf(ds.u).noteOffline(wasOnline)
 	ds.u.schedule()
 	return sessions
-}
-
-// noteOffline tells watchers if unlinking has ended the user's last session.
-func (pr presence) noteOffline(wasOnline bool) {
-	if wasOnline && !pr.u.devices.online() {
-		pr.u.effect(actor.PresenceChanged{LastSeen: max(pr.u.devices.lastSeen(), pr.u.ctx.Now)})
-	}
-}
-
-// devicesSeen notes that a session now stamps its sends with the devices of the epoch, and
-// has no older send in flight.
-func (as *answers) devicesSeen(m *nodepb.DevicesSeen) {
-	as.pending = slices.DeleteFunc(as.pending, func(l pendingAnswer) bool {
-		if l.device != 0 && m.GetEpoch() >= l.epoch {
-			delete(l.waiting, m.GetOrigin().GetSession())
-		}
-		return as.finish(l)
-	})
-}
-
-// leave stops pending answers from waiting for a closed session.
-func (as *answers) leave(session uint64) {
-	as.pending = slices.DeleteFunc(as.pending, func(l pendingAnswer) bool {
-		delete(l.waiting, session)
-		return as.finish(l)
-	})
-}
-
-func (as *answers) finish(l pendingAnswer) bool {
-	if len(l.waiting) > 0 || len(l.told.groups) > 0 {
-		return false
-	}
-	a := &nodepb.Answer{Request: l.request, Body: &nodepb.Answer_Done{Done: &nodepb.Done{}}}
-	if l.device != 0 {
-		a.Body = &nodepb.Answer_Linked{Linked: &nodepb.Linked{Device: l.device}}
-	} else if l.keys != nil {
-		a.Body = &nodepb.Answer_Keys{Keys: l.keys}
-	}
-	as.u.effect(actor.ToConn{Msg: a})
-	return true
-}
-
-// onceEnded answers a request that unlinks devices once their sessions have closed,
-// so that none of their sends is accepted after the answer. A session on an unreachable
-// node closes when that node returns or is given up. The request may time out before then,
-// with an unknown outcome.
-func (as *answers) onceEnded(ask *nodepb.Ask, sessions []actor.Attachment) {
-	l := pendingAnswer{request: ask.GetRequest(), waiting: map[uint64]struct{}{}}
-	for _, a := range sessions {
-		l.waiting[a.Session] = struct{}{}
-	}
-	as.await(l)
-}
-
-// await sends an answer now, or keeps it until its sessions and the user's groups have responded.
-func (as *answers) await(l pendingAnswer) {
-	l.told = as.tellGroups(l.request)
-	if !as.finish(l) {
-		as.pending = append(as.pending, l)
-	}
-}
-
-// ended notes the close of a connection, which may belong to an unlinked device.
-func (ss *sessions) ended(conn uint64) {
-	if i := slices.IndexFunc(ss.ending, func(a actor.Attachment) bool { return a.Conn == conn }); i >= 0 {
-		session := ss.ending[i].Session
-		ss.ending = slices.Delete(ss.ending, i, i+1)
-		ss.u.answers.leave(session)
-	}
-}
-
-// anyUnreachable reports whether a session of the user is on a node that has
-// stopped answering.
-func (ss *sessions) anyUnreachable() bool {
-	return ss.u.ctx.Unreachable != nil && slices.ContainsFunc(ss.u.devices.list, func(d *device) bool {
-		return d.att.Conn != 0 && ss.u.ctx.Unreachable(d.att.Conn) || d.next.Conn != 0 && ss.u.ctx.Unreachable(d.next.Conn)
-	})
-}
-
-// tellDevices sends each session the user's other devices, and whether the quota for
-// copies is used up. It returns those sessions.
-func (ss *sessions) tellDevices() (told map[uint64]struct{}) {
-	told = map[uint64]struct{}{}
-	for _, d := range ss.u.devices.list {
-		for _, a := range [...]actor.Attachment{d.att, d.next} {
-			if a.Conn != 0 {
-				ss.u.reply(a.Conn, &nodepb.Devices{Session: a.Session, Epoch: ss.u.index.lastSeq, Others: ss.u.devices.others(d.number()), Full: ss.u.quota.full})
-				told[a.Session] = struct{}{}
-			}
-		}
-	}
-	return told
 }
 
 func (ds *devices) event(e *storepb.DeviceEvent) *storepb.Entry {
@@ -204,17 +215,47 @@ func (ds *devices) end(d *device) (sessions []actor.Attachment) {
 	return sessions
 }
 
-// keepAcks records the messages that only unlinked devices have acked. It returns the
-// peers with such messages above the watermark; the watermark covers the rest.
-func (ak *acks) keepAcks() (peers []string) {
-	for _, it := range ak.u.index.items {
-		if it.kind != itemInbound || !it.acked || ak.u.devices.ackedByAny(it) {
-			continue
-		}
-		if c := ak.u.convs.get(it.peer); it.order > c.delivered {
-			c.remember(it.order)
-			peers = addPeer(peers, it)
+func (ds *devices) unlinkAbsent(now uint64) {
+	for d := ds.absent(now); d != nil; d = ds.absent(now) {
+		ds.unlink(d)
+	}
+	ds.u.answers.tellGroups(0)
+}
+
+// absent returns the device that has been away longest, if that is too long. A user's only
+// device is never absent.
+func (ds *devices) absent(now uint64) *device {
+	if len(ds.list) < 2 {
+		return nil
+	}
+	var longest *device
+	for _, d := range ds.list {
+		if !d.online() && d.seen+ds.u.settings.ttl() <= now && (longest == nil || d.seen < longest.seen) {
+			longest = d
 		}
 	}
-	return peers
+	return longest
+}
+
+// seenAtLimit is how stale a stored last-seen time may be while the user has limits.Devices.
+const seenAtLimit = time.Minute
+
+// refreshSeen updates a device's stored last-seen time if it is stale. That row decides
+// absence after a change of leader, and for a device that only polls. At the limit of
+// devices it also decides which one is replaced, so it is kept fresher.
+func (ds *devices) refreshSeen(d *device) {
+	d.used = ds.u.ctx.Now
+	stale := ds.u.settings.refresh()
+	if len(ds.list) >= limits.Devices {
+		stale = min(stale, uint64(seenAtLimit.Milliseconds()))
+	}
+	if ds.u.ctx.Now >= d.seen+stale {
+		ds.markSeen(d)
+	}
+}
+
+// markSeen records when a device was last online.
+func (ds *devices) markSeen(d *device) {
+	d.seen = ds.u.ctx.Now
+	ds.u.put(mailbox.Seen, mailbox.U32(d.number()), &storepb.SeenRow{LastSeen: d.seen})
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/ranges"
-	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -71,28 +70,4 @@ func (u *State) BeginEra(ctx actor.Context, rows actor.Rows, redeliver bool) (ac
 	namesOf(u).report() // the shard of the lower-case id may have been captured earlier
 	keyDirectoryOf(u).discardPrekeys()
 	return u.out, u.rows.err
-}
-
-// discardPrekeys treats every one-time key as handed out, and asks the devices for new ones.
-func (f keyDirectory) discardPrekeys() {
-	var low []uint32
-	for _, d := range f.u.devices.list {
-		index := f.indexes.get(devicePrefix(d.number()))
-		if index == nil {
-			continue
-		}
-		index.Keys = slices.DeleteFunc(index.Keys, func(ref *storepb.PrekeyRef) bool {
-			if !ref.GetLastResort() {
-				index.Used = append(index.Used, ref.GetDigest())
-				f.prekeys.delete(prekeyKey(d.number(), ref))
-			}
-			return !ref.GetLastResort()
-		})
-		index.Used, index.Told = index.Used[max(0, len(index.Used)-limits.UsedPrekeys):], true
-		f.indexes.set(devicePrefix(d.number()), index)
-		low = append(low, d.number())
-	}
-	if low != nil {
-		f.u.index.append(f.u.devices.event(&storepb.DeviceEvent{PrekeysLow: low}), 0, nil)
-	}
 }

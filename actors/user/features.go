@@ -188,16 +188,3 @@ func (u *State) admit(ask *nodepb.Ask, from caller) *nodepb.Fault {
 	}
 	return nil
 }
-
-func (st *step) answer(ask *nodepb.Ask, a *nodepb.Answer) {
-	a.Request = ask.GetRequest()
-	st.effect(actor.ToConn{Msg: a})
-}
-
-func (st *step) fail(ask *nodepb.Ask, f *nodepb.Fault) {
-	st.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Fault{Fault: f}})
-}
-
-func (st *step) done(ask *nodepb.Ask) {
-	st.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Done{Done: &nodepb.Done{}}})
-}

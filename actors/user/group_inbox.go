@@ -58,26 +58,6 @@ func (g *groupInbox) sync() {
 	g.behind = slices.Compact(g.behind)
 }
 
-// groupSpace is how many more references the mailbox takes. Unacked ones that predate the
-// newest device have a second quota: that device cannot ack them, and the others may be lost.
-func (q *quota) groupSpace() int {
-	quota := q.u.settings.MailboxEntries
-	if len(q.u.devices.list) < 2 || quota-q.u.index.refs >= limits.GroupCatchUp { // no step needs more
-		return quota - q.u.index.refs
-	}
-	var start uint64
-	for _, d := range q.u.devices.list {
-		start = max(start, d.start)
-	}
-	earlier := 0
-	for i := 0; i < len(q.u.index.items) && q.u.index.items[i].seq <= start && earlier < quota; i++ {
-		if it := &q.u.index.items[i]; it.group && !it.acked {
-			earlier++
-		}
-	}
-	return quota - q.u.index.refs + earlier
-}
-
 func (g *groupInbox) listening() bool {
 	return len(g.u.polls.parked) > 0 || g.u.devices.online() || g.u.push.hasTargets()
 }
@@ -248,4 +228,14 @@ func (g *groupInbox) save() {
 		}
 	}
 	g.changed = g.changed[:0]
+}
+
+// askBranchesToWake rewrites the watermark of each group, which tells its branch whether the
+// user has a target. After the last target has gone, the next entry of a group does that.
+func (g *groupInbox) askBranchesToWake() {
+	for _, id := range membershipsOf(g.u).ids() {
+		if c := g.u.convs.get(id); c.lastOrder > 0 { // a channel has no branch
+			g.markChanged(c)
+		}
+	}
 }

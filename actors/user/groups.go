@@ -3,8 +3,6 @@ package user
 import (
 	"slices"
 
-	"github.com/rookery-im/rookery/actors/actor"
-	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
@@ -134,12 +132,27 @@ func (f memberships) leave(id string, account uint64) {
 	f.u.relay(&storepb.Step{To: id, Body: &storepb.Step_AccountDeleted{AccountDeleted: &storepb.AccountDeleted{User: f.u.id, Account: account}}})
 }
 
-// groupTyping shows another member's typing to the connected devices.
-func (pr presence) groupTyping(m group.Typing) {
-	from := &nodepb.Origin{User: m.Typing.GetUser(), Device: m.Typing.GetDevice()}
-	if from.GetUser() != pr.u.id && membershipsOf(pr.u).isMember(m.Group) {
-		pr.forwardEphemeral(from, func() actor.Ephemeral {
-			return actor.Ephemeral{Msg: &nodepb.Notice{From: from, On: m.Typing.GetOn(), Group: m.Group}}
-		})
+// changeChannel records that an account joined or left a channel, or has a new role.
+// It keeps the user's list of groups, and tells the devices. Posts never come here.
+func (f memberships) changeChannel(e *storepb.GroupEvent) {
+	id, account := e.GetGroup(), e.GetMembers()[0].GetAccount()
+	if !f.u.exists() || account != f.u.account.GetCreated() {
+		if e.GetChange() == storepb.GroupEvent_ADDED { // the account was deleted while it was being added
+			f.leave(id, account)
+		}
+		return
+	}
+	switch reserved := f.rows.get(id).GetReservedUntil(); {
+	case e.GetChange() == storepb.GroupEvent_ROLE_CHANGED:
+	case e.GetChange() == storepb.GroupEvent_ADDED:
+		f.rows.set(id, &storepb.MembershipRow{Confirmed: true})
+	case e.GetChange() == storepb.GroupEvent_REMOVED && reserved > f.u.ctx.Now: // it may be being added again
+		f.rows.set(id, &storepb.MembershipRow{ReservedUntil: reserved})
+	default:
+		f.rows.delete(id)
+	}
+	if len(f.u.devices.list) > 0 && f.u.quota.takesNotice() {
+		f.u.index.nextTimeSeen(e.GetTime())
+		f.u.index.append(&storepb.Entry{Expires: f.u.ttl(0), Body: &storepb.Entry_GroupEvent{GroupEvent: e}}, 0, nil)
 	}
 }

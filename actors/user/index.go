@@ -5,7 +5,6 @@ import (
 	"sort"
 
 	"github.com/rookery-im/rookery/actors/actor"
-	"github.com/rookery-im/rookery/actors/ranges"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -44,14 +43,6 @@ type item struct {
 
 // needsConv reports whether the entry's conversation must be in memory to remove it.
 func (it *item) needsConv() bool { return it.kind == itemInbound || it.group }
-
-// gets reports whether an entry after the device's start is for the device.
-func (d *device) gets(it *item) bool {
-	return d.num != it.skip && (!d.hides || !ranges.Contains(d.hidden(), it.seq))
-}
-
-// hidden returns the seqs that predate the device and are not in its backlog.
-func (d *device) hidden() []*storepb.Range { return d.row.GetHidden() }
 
 // itemKind says how the mailbox treats an entry.
 type itemKind uint8
@@ -106,19 +97,6 @@ func (ix *index) count(it item, by int) {
 		ix.entries += by
 		ix.bytes += by * int(it.size)
 	}
-}
-
-// copiesFull reports whether the quota for copies is used up. Copies have their own quota,
-// so that an absent device neither grows the mailbox without bound nor blocks messages
-// from others.
-func (q *quota) copiesFull() bool {
-	return q.u.index.copies.entries >= q.u.settings.MailboxEntries || q.u.index.copies.bytes >= q.u.settings.MailboxBytes
-}
-
-func (ds *devices) ackedByAny(it item) bool {
-	return slices.ContainsFunc(ds.list, func(d *device) bool {
-		return d.start < it.seq && d.cursor >= it.seq && d.gets(&it)
-	})
 }
 
 // add indexes an entry, and pushes it to the live devices in the form shown. If
@@ -247,4 +225,109 @@ func addPeer(peers []string, it item) []string {
 		return peers
 	}
 	return append(peers, it.peer)
+}
+
+// sweep removes from the index the entries that no device waits for, from position from up
+// to seq. It returns their seqs, and the senders of those that no device had acked.
+func (ix *index) sweep(from int, seq uint64) (gone []uint64, lost []string) {
+	kept := from
+	i := from
+	for ; i < len(ix.items) && ix.items[i].seq <= seq; i++ {
+		it := ix.items[i]
+		if ix.wanted(it) {
+			ix.items[kept] = it
+			kept++
+			continue
+		}
+		gone = append(gone, it.seq)
+		lost = ix.discard(it, lost)
+	}
+	ix.items = slices.Delete(ix.items, kept, i)
+	return gone, lost
+}
+
+// discard forgets an entry. If it is a message that no device acked, its order is listed
+// as undelivered and its sender is added to lost.
+func (ix *index) discard(it item, lost []string) []string {
+	ix.forget(it)
+	if it.kind != itemInbound || it.acked {
+		return lost
+	}
+	c := ix.u.convs.get(it.peer)
+	c.settle(it.order)
+	c.lose(it.order)
+	return addPeer(lost, it)
+}
+
+// wanted reports whether some device has yet to ack the entry. If no device is linked,
+// everything waits for the first.
+func (ix *index) wanted(it item) bool {
+	if len(ix.u.devices.list) == 0 {
+		return true
+	}
+	return slices.ContainsFunc(ix.u.devices.list, func(d *device) bool {
+		return d.cursor < it.seq && d.gets(&it)
+	})
+}
+
+// progressRows holds a Progress mutation in one allocation.
+type progressRows struct {
+	mutation storepb.Mutation
+	op       storepb.Mutation_Progress
+	progress storepb.Progress
+	cursor   storepb.Cursor
+	cursors  [1]*storepb.Cursor
+	mark     storepb.Watermark
+	marks    [1]*storepb.Watermark
+}
+
+// progress records a cursor, deletions and the watermarks of peers.
+func (ix *index) progress(gone []uint64, cursor *device, peers ...string) {
+	m := ix.u.kind.scratch.progressRows()
+	m.mutation.Op, m.op.Progress = &m.op, &m.progress
+	p := &m.progress
+	p.Deleted, p.Cursors, p.Watermarks = gone, m.cursors[:0], m.marks[:0]
+	if h := ix.firstStored(); h != ix.head && len(gone) > 0 {
+		ix.head = h
+		p.Head = h
+	}
+	if cursor != nil {
+		m.cursor.Device, m.cursor.Seq = cursor.number(), cursor.cursor
+		p.Cursors = append(p.Cursors, &m.cursor)
+	}
+	for i, peer := range peers {
+		w := &m.mark
+		if i > 0 {
+			w = &storepb.Watermark{}
+		}
+		c := ix.u.convs.get(peer)
+		if c.watermark(w); c.group != nil {
+			ix.u.inbox.watermark(c, w)
+		}
+		p.Watermarks = append(p.Watermarks, w)
+	}
+	ix.u.mutate(&m.mutation)
+}
+
+func (ix *index) nextTimeSeen(time uint64) { ix.lastTime = max(ix.lastTime, time) }
+
+// nextSeq gives the next seq of the mailbox.
+func (ix *index) nextSeq() uint64 {
+	ix.lastSeq++
+	return ix.lastSeq
+}
+
+// nextTime returns a time later than after and than every time seen here. It is a hybrid
+// logical clock (Kulkarni et al., Logical Physical Clocks, 2014) with 48 bits of
+// milliseconds and a 16-bit counter.
+func (ix *index) nextTime(after uint64) uint64 {
+	ix.lastTime = max(ix.u.ctx.Now<<16, ix.lastTime+1, after+1)
+	return ix.lastTime
+}
+
+func (ix *index) itemAt(seq uint64) *item {
+	if i := ix.after(seq - 1); i < len(ix.items) && ix.items[i].seq == seq {
+		return &ix.items[i]
+	}
+	return nil
 }

@@ -245,3 +245,27 @@ func (f keyDirectory) claimPrekeys(device uint32, asker string) (keys []*storepb
 	f.indexes.set(devicePrefix(device), index)
 	return keys
 }
+
+// discardPrekeys treats every one-time key as handed out, and asks the devices for new ones.
+func (f keyDirectory) discardPrekeys() {
+	var low []uint32
+	for _, d := range f.u.devices.list {
+		index := f.indexes.get(devicePrefix(d.number()))
+		if index == nil {
+			continue
+		}
+		index.Keys = slices.DeleteFunc(index.Keys, func(ref *storepb.PrekeyRef) bool {
+			if !ref.GetLastResort() {
+				index.Used = append(index.Used, ref.GetDigest())
+				f.prekeys.delete(prekeyKey(d.number(), ref))
+			}
+			return !ref.GetLastResort()
+		})
+		index.Used, index.Told = index.Used[max(0, len(index.Used)-limits.UsedPrekeys):], true
+		f.indexes.set(devicePrefix(d.number()), index)
+		low = append(low, d.number())
+	}
+	if low != nil {
+		f.u.index.append(f.u.devices.event(&storepb.DeviceEvent{PrekeysLow: low}), 0, nil)
+	}
+}

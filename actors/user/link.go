@@ -10,12 +10,51 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
-	"github.com/rookery-im/rookery/internal/hook"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
+
+// links answers the requests that link, list and unlink devices.
+type links struct{ u *State }
+
+func linksOf(u *State) links { return links{u} }
+
+func deviceFeature() userFeature {
+	return spec[links]{of: linksOf, handlers: []handler[links]{
+		{body: (*nodepb.Ask_LinkDevice)(nil), from: anyone, run: links.link},
+		{body: (*nodepb.Ask_CheckRefresh)(nil), from: anyone, run: links.checkRefresh},
+		{body: (*nodepb.Ask_AddRefresh)(nil), run: links.addRefresh},
+		{body: (*nodepb.Ask_GetDevices)(nil), from: ownDeviceOrServer, run: links.list},
+		{body: (*nodepb.Ask_UnlinkDevice)(nil), run: links.unlink},
+	}}
+}
+
+func (f links) list(ask *nodepb.Ask) {
+	list := &nodepb.DeviceList{Time: f.u.index.lastTime, Full: f.u.quota.full, Account: f.u.account.GetCreated(), Generation: f.u.account.GetGeneration()}
+	for _, d := range f.u.devices.list {
+		list.Devices = append(list.Devices, &storepb.DeviceRow{Device: d.number(), Name: d.row.GetName(), Linked: d.row.GetLinked(), Start: d.start})
+	}
+	f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Devices{Devices: list}})
+}
+
+func (f links) unlink(ask *nodepb.Ask) {
+	gone := f.u.devices.get(ask.GetUnlinkDevice().GetDevice())
+	switch {
+	case gone == nil:
+		f.u.fail(ask, fault.New(fault.NotFound, "", "device: there is no such device"))
+		return
+	case f.u.ctx.OutboxFull:
+		f.u.fail(ask, outboxFull())
+		return
+	}
+	f.u.acks.applyHeld()
+	wasOnline := f.u.devices.online()
+	f.u.answers.onceEnded(ask, f.u.devices.unlink(gone))
+	presenceOf(f.u).noteOffline(wasOnline)
+	f.u.schedule()
+}
 
 // link links a new device. Its history begins after the newest entry, or with its
 // backlog, or with the oldest stored entry if it is the first device. The answer waits until
@@ -81,69 +120,6 @@ func (f links) tooManyDevices() *nodepb.Fault {
 		}
 	}
 	return refusal
-}
-
-// lastUsed is when a device last did anything. For one that is connected or waiting in a
-// long poll, it is later than for any other.
-func (ds *devices) lastUsed(d *device) uint64 {
-	if d.online() || ds.u.polls.isParked(d) {
-		return ds.u.ctx.Now + 1
-	}
-	return max(d.seen, d.used)
-}
-
-// link adds the device, and tells the others of it.
-func (ds *devices) link(m *nodepb.LinkDevice) *device {
-	ds.u.account.LastDevice = ds.u.lastDevice() + 1
-	ds.u.putAccount()
-	row := &storepb.DeviceRow{Device: ds.u.account.GetLastDevice(), Name: m.GetName(), Linked: ds.u.ctx.Now}
-	if len(ds.list) == 1 {
-		ds.refreshSeen(ds.list[0]) // an only device may stay away for ever, so its absence counts from now
-	}
-	if len(ds.list) > 0 {
-		ds.u.index.append(ds.event(&storepb.DeviceEvent{Linked: []*storepb.DeviceRow{row}}), 0, nil)
-		row = proto.CloneOf(row)
-		row.Start = ds.u.index.lastSeq
-		if m.GetBacklog() {
-			row.Start, row.Hidden = ds.u.index.backlog(m.GetEncryptedBacklog())
-		}
-	} else {
-		row.Start = ds.u.index.firstStored() - 1
-	}
-	row.RefreshHash, row.Keyless = m.GetRefreshHash(), ds.linksKeyless(m)
-	ds.u.put(mailbox.Device, mailbox.U32(row.GetDevice()), row)
-	ds.u.raiseDevice(hook.DeviceLinked, row)
-	ds.u.answers.noteDevicesChanged()
-	return ds.add(row, ds.u.ctx.Now)
-}
-
-// backlog selects the messages and group events that no device has acked, for a new device.
-// It returns the seq before the first, and the stored entries after it that are not selected.
-// A message with a payload for each device has none for the new one, whose ack would
-// report it as delivered. It is selected only for a device that can ask the sender for it.
-func (ix *index) backlog(perDevice bool) (start uint64, hidden []*storepb.Range) {
-	ix.u.convs.loadFor(ix.items)
-	start = ix.lastSeq
-	var run *storepb.Range
-	for i := range ix.items {
-		it := &ix.items[i]
-		switch message := it.group || it.kind == itemInbound || it.kind == itemCopy; {
-		case message && (perDevice || !it.perDevice) && !ix.u.quota.taken(it) && !ix.u.devices.heldByAny(it):
-			start, run = min(start, it.seq-1), nil
-		case it.seq <= start:
-		case run == nil:
-			run = &storepb.Range{First: it.seq, Last: it.seq}
-			hidden = append(hidden, run)
-		default:
-			run.Last = it.seq
-		}
-	}
-	return start, hidden
-}
-
-// heldByAny reports whether an ack that waits for the outbox covers the entry.
-func (ds *devices) heldByAny(it *item) bool {
-	return slices.ContainsFunc(ds.list, func(d *device) bool { return d.start < it.seq && d.heldAck >= it.seq && d.gets(it) })
 }
 
 // checkRefresh compares the hash of a refresh token. The hash is in the device's row, so it

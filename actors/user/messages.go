@@ -1,8 +1,6 @@
 package user
 
 import (
-	"slices"
-
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/feature"
@@ -76,36 +74,4 @@ func (f messages) read(ask *nodepb.Ask) {
 		return
 	}
 	f.u.done(ask)
-}
-
-// park makes a long poll wait. Parking promises nothing, so it needs no batch. Woken is
-// only a hint to ask again, and is sent once the new entry is durable.
-func (ps *polls) park(ask *nodepb.Ask, p actor.Attachment) {
-	waiting := 0
-	for _, q := range ps.parked {
-		if q.Device == p.Device {
-			waiting++
-		}
-	}
-	if waiting >= limits.ParkedPerDevice {
-		ps.u.fail(ask, fault.New(fault.RateLimited, "", "wait: this device has reached the limit of %d waiting requests", limits.ParkedPerDevice))
-		return
-	}
-	ps.parked = append(ps.parked, p)
-}
-
-// wake ends the wait of the long polls that match.
-func (ps *polls) wake(match func(actor.Attachment) bool) {
-	ps.parked = slices.DeleteFunc(ps.parked, func(p actor.Attachment) bool {
-		if match(p) {
-			ps.u.reply(p.Conn, &nodepb.Woken{})
-			return true
-		}
-		return false
-	})
-}
-
-// unpark forgets a long poll that has ended.
-func (ps *polls) unpark(m *nodepb.Unpark) {
-	ps.parked = slices.DeleteFunc(ps.parked, func(p actor.Attachment) bool { return p.Conn == m.GetOrigin().GetConn() })
 }

@@ -2,6 +2,7 @@ package user
 
 import (
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/group"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
@@ -108,5 +109,22 @@ func (pr presence) forwardEphemeral(from *nodepb.Origin, make func() actor.Ephem
 		if d.polled != nil || len(pr.u.polls.parked) > 0 {
 			pr.u.polls.keep(d, make().Msg)
 		}
+	}
+}
+
+// noteOffline tells watchers if unlinking has ended the user's last session.
+func (pr presence) noteOffline(wasOnline bool) {
+	if wasOnline && !pr.u.devices.online() {
+		pr.u.effect(actor.PresenceChanged{LastSeen: max(pr.u.devices.lastSeen(), pr.u.ctx.Now)})
+	}
+}
+
+// groupTyping shows another member's typing to the connected devices.
+func (pr presence) groupTyping(m group.Typing) {
+	from := &nodepb.Origin{User: m.Typing.GetUser(), Device: m.Typing.GetDevice()}
+	if from.GetUser() != pr.u.id && membershipsOf(pr.u).isMember(m.Group) {
+		pr.forwardEphemeral(from, func() actor.Ephemeral {
+			return actor.Ephemeral{Msg: &nodepb.Notice{From: from, On: m.Typing.GetOn(), Group: m.Group}}
+		})
 	}
 }

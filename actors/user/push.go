@@ -131,19 +131,8 @@ func (n *notifier) addAlert(e *storepb.Entry, peer string) {
 	}
 }
 
-func (ix *index) itemAt(seq uint64) *item {
-	if i := ix.after(seq - 1); i < len(ix.items) && ix.items[i].seq == seq {
-		return &ix.items[i]
-	}
-	return nil
-}
-
 func (n *notifier) alertsAfter(seq uint64) []alert {
 	return n.alerts[sort.Search(len(n.alerts), func(i int) bool { return n.alerts[i].seq > seq }):]
-}
-
-func (ps *polls) isParked(d *device) bool {
-	return slices.ContainsFunc(ps.parked, func(p actor.Attachment) bool { return p.Device == d.number() })
 }
 
 // connected reports whether a device with a target seems to get its entries without a notification.
@@ -244,11 +233,6 @@ func (n *notifier) notify(d *device) {
 	}
 }
 
-func (f pushTargets) setPushed(d *device, row *storepb.PushedRow) {
-	d.push.last = row
-	f.pushed.set(devicePrefix(d.number()), row)
-}
-
 func (n *notifier) enqueue(d *device, p *storepb.PushJob) {
 	p.User, p.Device = n.u.id, d.number()
 	body, err := p.MarshalVTStrict()
@@ -279,4 +263,20 @@ func (n *notifier) notifyCall(m *nodepb.Signal) {
 		p.call.pushed, p.callPushedAt = true, now
 		n.enqueue(d, &storepb.PushJob{Conversation: from, Call: true, Urgent: true, Expires: now + millis(limits.CallLife)})
 	}
+}
+
+// hasTargets reports whether any device has a push target.
+func (n *notifier) hasTargets() bool {
+	return n.u.account.GetHasPush() && pushTargetsOf(n.u).targets.count() > 0
+}
+
+// superseded reports whether a later job will wake the device. Without this, the jobs of a
+// device would pile up while its push service is down.
+func (n *notifier) superseded(d *device, job *storepb.PushJob) bool {
+	last := d.push.last
+	if last.GetSeq() <= job.GetSeq() || last.GetAt() == 0 {
+		return false
+	}
+	it := n.u.index.itemAt(last.GetSeq())
+	return it != nil && !n.stale(it)
 }

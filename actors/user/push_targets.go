@@ -40,11 +40,6 @@ func pushFeature() userFeature {
 	}
 }
 
-// hasTargets reports whether any device has a push target.
-func (n *notifier) hasTargets() bool {
-	return n.u.account.GetHasPush() && pushTargetsOf(n.u).targets.count() > 0
-}
-
 func (f pushTargets) target(d *device) *storepb.PushTarget {
 	return f.targets.getOrEmpty(devicePrefix(d.number()))
 }
@@ -71,16 +66,6 @@ func (f pushTargets) set(ask *nodepb.Ask) {
 		f.setPushed(d, &storepb.PushedRow{Seq: f.u.index.lastSeq}) // the device is running, and fetches what waits now
 	}
 	f.u.done(ask)
-}
-
-// askBranchesToWake rewrites the watermark of each group, which tells its branch whether the
-// user has a target. After the last target has gone, the next entry of a group does that.
-func (g *groupInbox) askBranchesToWake() {
-	for _, id := range membershipsOf(g.u).ids() {
-		if c := g.u.convs.get(id); c.lastOrder > 0 { // a channel has no branch
-			g.markChanged(c)
-		}
-	}
 }
 
 func (f pushTargets) drop(ask *nodepb.Ask) {
@@ -111,13 +96,7 @@ func (f pushTargets) getPush(ask *nodepb.Ask) {
 	f.u.effect(actor.ReadRows{Query: badgeQuery{request: ask.GetRequest(), owner: convListOf(f.u).owner(), target: f.target(d)}})
 }
 
-// superseded reports whether a later job will wake the device. Without this, the jobs of a
-// device would pile up while its push service is down.
-func (n *notifier) superseded(d *device, job *storepb.PushJob) bool {
-	last := d.push.last
-	if last.GetSeq() <= job.GetSeq() || last.GetAt() == 0 {
-		return false
-	}
-	it := n.u.index.itemAt(last.GetSeq())
-	return it != nil && !n.stale(it)
+func (f pushTargets) setPushed(d *device, row *storepb.PushedRow) {
+	d.push.last = row
+	f.pushed.set(devicePrefix(d.number()), row)
 }

@@ -168,3 +168,42 @@ func (q *quota) drop(picked []int) {
 	q.u.index.progress(gone, nil, lost...)
 	q.u.convs.receipts(lost)
 }
+
+// copiesFull reports whether the quota for copies is used up. Copies have their own quota,
+// so that an absent device neither grows the mailbox without bound nor blocks messages
+// from others.
+func (q *quota) copiesFull() bool {
+	return q.u.index.copies.entries >= q.u.settings.MailboxEntries || q.u.index.copies.bytes >= q.u.settings.MailboxBytes
+}
+
+// groupSpace is how many more references the mailbox takes. Unacked ones that predate the
+// newest device have a second quota: that device cannot ack them, and the others may be lost.
+func (q *quota) groupSpace() int {
+	quota := q.u.settings.MailboxEntries
+	if len(q.u.devices.list) < 2 || quota-q.u.index.refs >= limits.GroupCatchUp { // no step needs more
+		return quota - q.u.index.refs
+	}
+	var start uint64
+	for _, d := range q.u.devices.list {
+		start = max(start, d.start)
+	}
+	earlier := 0
+	for i := 0; i < len(q.u.index.items) && q.u.index.items[i].seq <= start && earlier < quota; i++ {
+		if it := &q.u.index.items[i]; it.group && !it.acked {
+			earlier++
+		}
+	}
+	return quota - q.u.index.refs + earlier
+}
+
+// takesNotice keeps an admin who adds and removes the user again and again from filling the
+// space for direct messages.
+func (q *quota) takesNotice() bool {
+	events := 0
+	for _, it := range q.u.index.items {
+		if it.kind == itemEvent && !it.group {
+			events++
+		}
+	}
+	return events < min(limits.ChannelNotices, q.u.settings.MailboxEntries/4)
+}

@@ -2,7 +2,6 @@ package user
 
 import (
 	"github.com/rookery-im/rookery/internal/fault"
-	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -27,15 +26,6 @@ func (u *State) refuseServer(ask *nodepb.Ask, from caller) *nodepb.Fault {
 // neverLinked reports whether this owner of the name has never had a device. Only the server API
 // can have sent its messages.
 func (u *State) neverLinked() bool { return u.account.GetLastDevice() == u.account.GetGeneration() }
-
-// nextGeneration is the generation of the name's next owner. It must differ from this owner's
-// even if that linked no device.
-func (f accounts) nextGeneration() uint32 {
-	if f.u.ctx.Level >= feature.Jobs && f.u.neverLinked() {
-		return f.u.account.GetLastDevice() + 1
-	}
-	return f.u.account.GetLastDevice()
-}
 
 // sentByFormerOwner reports whether a copy is of a message that a former owner of the name sent.
 func (u *State) sentByFormerOwner(m *storepb.Message) bool {

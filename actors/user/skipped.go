@@ -64,16 +64,6 @@ func (f skips) tell(d *device, newSession bool, at func() uint64) *storepb.Skipp
 	return row
 }
 
-// lastFor returns the seq of the newest entry that waits for the device, or else its cursor.
-func (ix *index) lastFor(d *device) uint64 {
-	for i := len(ix.items) - 1; i >= 0 && ix.items[i].seq > d.acked(); i-- {
-		if d.gets(&ix.items[i]) {
-			return ix.items[i].seq
-		}
-	}
-	return d.acked()
-}
-
 // confirm records that a device has received everything up to seq.
 func (f skips) confirm(d *device, seq uint64) {
 	row := f.get(d)

@@ -5,7 +5,6 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/invariant"
-	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
@@ -50,111 +49,9 @@ func newState(id string, k *kind) *State {
 	return u
 }
 
-// devices are the user's linked devices.
-type devices struct {
-	u    *State
-	list []*device
-
-	// inline holds the first device, to save a cache miss in each step.
-	inline struct {
-		devices [1]*device
-		device  device
-	}
-}
-
-// device is one linked device of this user.
-type device struct {
-	row         *storepb.DeviceRow
-	start       uint64 // copied from row, like num, since every step reads them
-	num         uint32
-	hides       bool // row.Hidden is not empty
-	cursor      uint64
-	seen        uint64 // Unix milliseconds
-	used        uint64 // volatile: like seen, but exact
-	heldAck     uint64 // volatile: acked while the outbox was full, not applied yet
-	recertified uint64 // volatile: the seq of the last event about its certificate, or 0
-	att         actor.Attachment
-	next        actor.Attachment // a session that is attached but has not pulled yet
-	polled      *polled          // volatile; nil unless the device polls
-	push        *devicePush      // nil unless the device has a push target
-}
-
-// add adds a device whose number is above all others.
-func (ds *devices) add(row *storepb.DeviceRow, seen uint64) *device {
-	d := &ds.inline.device
-	if d.row == nil {
-		ds.list = ds.inline.devices[:0]
-	} else {
-		d = &device{}
-	}
-	*d = device{row: row, start: row.GetStart(), num: row.GetDevice(), hides: len(row.GetHidden()) > 0, cursor: row.GetStart(), seen: seen}
-	ds.list = append(ds.list, d)
-	return d
-}
-
-func (d *device) number() uint32 { return d.num }
-func (d *device) attached() bool { return d.att.Conn != 0 }
-
-// online reports whether the device has a session, or one that is about to begin.
-func (d *device) online() bool { return d.attached() || d.next.Conn != 0 }
-
-// acked is the highest seq that the device has acked.
-func (d *device) acked() uint64 { return max(d.cursor, d.heldAck) }
-
-// answers holds the REST answers that wait for sessions or groups.
-type answers struct {
-	u       *State
-	pending []pendingAnswer
-}
-
-// pendingAnswer is the answer to a request that changes devices or keys. It waits until
-// the sessions have confirmed the new list of devices, or have closed, and for the user's groups.
-type pendingAnswer struct {
-	request uint64
-	device  uint32       // the new device, if the request links one
-	keys    *nodepb.Keys // the answer, if the request uploads keys
-	epoch   uint64
-	waiting map[uint64]struct{} // sessions
-	told    groupWait
-}
-
-// get returns the device with this number, or nil.
-func (ds *devices) get(n uint32) *device {
-	for _, d := range ds.list {
-		if d.number() == n {
-			return d
-		}
-	}
-	return nil
-}
-
 // exists reports whether the user is registered and not deleted.
 func (u *State) exists() bool {
 	return u.account != nil && (len(u.devices.list) > 0 || !u.account.GetDeleted())
-}
-
-// online reports whether any device is online.
-func (ds *devices) online() bool {
-	return slices.ContainsFunc(ds.list, (*device).online)
-}
-
-func (ds *devices) lastSeen() uint64 {
-	var t uint64
-	for _, d := range ds.list {
-		t = max(t, d.seen)
-	}
-	return t
-}
-
-// others returns the numbers of all devices except n.
-func (ds *devices) others(n uint32) []uint32 {
-	var o []uint32
-	for _, d := range ds.list {
-		if d.number() != n {
-			o = append(o, d.number())
-		}
-	}
-	return o
 }
 
 // Deadline implements actor.Core.

@@ -6,6 +6,7 @@ import (
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/dedup"
 	"github.com/rookery-im/rookery/actors/group"
+	"github.com/rookery-im/rookery/actors/ranges"
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/invariant"
 	"github.com/rookery-im/rookery/persistence/mailbox"
@@ -174,24 +175,65 @@ func (st *step) writeRow(kind mailbox.Kind, suffix []byte, value proto.Message) 
 	return m.GetRow().GetValue()
 }
 
-// nextSeq gives the next seq of the mailbox.
-func (ix *index) nextSeq() uint64 {
-	ix.lastSeq++
-	return ix.lastSeq
-}
-
-// nextTime returns a time later than after and than every time seen here. It is a hybrid
-// logical clock (Kulkarni et al., Logical Physical Clocks, 2014) with 48 bits of
-// milliseconds and a 16-bit counter.
-func (ix *index) nextTime(after uint64) uint64 {
-	ix.lastTime = max(ix.u.ctx.Now<<16, ix.lastTime+1, after+1)
-	return ix.lastTime
-}
-
 func (u *State) ttl(ms uint64) uint64 {
 	most := u.settings.ttl()
 	if ms == 0 || ms > most {
 		ms = most
 	}
 	return u.ctx.Now + ms
+}
+
+// takeRelayed applies a step from another actor.
+func (u *State) takeRelayed(m *storepb.Step) {
+	if change := m.GetMembershipChange(); change != nil {
+		membershipsOf(u).change(change)
+	}
+	if create := m.GetCreateAccount(); create != nil {
+		namesOf(u).createReserved(create)
+	}
+	if status := m.GetNameStatus(); status != nil {
+		namesOf(u).takeStatus(status)
+	}
+	if !u.exists() {
+		return
+	}
+	u.convs.listSent(m)
+	switch b := m.GetBody().(type) {
+	case *storepb.Step_Copy:
+		if len(u.devices.others(b.Copy.GetDevice())) == 0 || u.sentByFormerOwner(b.Copy) {
+			return
+		}
+		u.index.nextTimeSeen(b.Copy.GetTime())
+		u.index.append(&storepb.Entry{Skip: b.Copy.GetDevice(), Expires: m.GetExpires(), Body: &storepb.Entry_Message{Message: b.Copy}}, 0, nil)
+	case *storepb.Step_Watermark:
+		w := b.Watermark
+		u.out.Lazy = true
+		// A group knows its members by account, and names no generation.
+		if w.GetToGeneration() != u.account.GetGeneration() && (u.convs.get(w.GetPeer()).group == nil || !membershipsOf(u).has(w.GetPeer())) {
+			return // for a former owner's messages
+		}
+		if u.neverLinked() {
+			return // receipts never expire, so those of a bot would pile up
+		}
+		c := u.convs.get(w.GetPeer())
+		silent := w.GetSilent() != 0 && max(w.GetDelivered(), w.GetRead()) <= w.GetSilent()
+		lost := w.GetUndelivered()
+		if c.group != nil && w.GetSince() > c.theirs.delivered { // the group has forgotten which receipts it owed when the user left
+			lost = ranges.Union(lost, []*storepb.Range{{First: c.theirs.delivered + 1, Last: w.GetSince()}})
+		}
+		u.convs.receive(c, c.peer, receipt{delivered: w.GetDelivered(), read: w.GetRead(), undelivered: lost, time: w.GetTime(), silent: silent}, 0)
+	}
+}
+
+func (st *step) answer(ask *nodepb.Ask, a *nodepb.Answer) {
+	a.Request = ask.GetRequest()
+	st.effect(actor.ToConn{Msg: a})
+}
+
+func (st *step) fail(ask *nodepb.Ask, f *nodepb.Fault) {
+	st.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Fault{Fault: f}})
+}
+
+func (st *step) done(ask *nodepb.Ask) {
+	st.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Done{Done: &nodepb.Done{}}})
 }

@@ -2,6 +2,7 @@ package user
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/fault"
@@ -179,4 +180,36 @@ func (ss *sessions) pull(m *nodepb.Pull) {
 		Session: d.att.Session, Device: d.number(), After: m.GetAfter(), Acked: from, Head: ss.u.index.head, UpTo: upTo, End: end,
 		Hidden: d.hidden(), Skipped: skipped, Shared: len(ss.u.devices.list) > 1,
 	}})
+}
+
+// ended notes the close of a connection, which may belong to an unlinked device.
+func (ss *sessions) ended(conn uint64) {
+	if i := slices.IndexFunc(ss.ending, func(a actor.Attachment) bool { return a.Conn == conn }); i >= 0 {
+		session := ss.ending[i].Session
+		ss.ending = slices.Delete(ss.ending, i, i+1)
+		ss.u.answers.leave(session)
+	}
+}
+
+// anyUnreachable reports whether a session of the user is on a node that has
+// stopped answering.
+func (ss *sessions) anyUnreachable() bool {
+	return ss.u.ctx.Unreachable != nil && slices.ContainsFunc(ss.u.devices.list, func(d *device) bool {
+		return d.att.Conn != 0 && ss.u.ctx.Unreachable(d.att.Conn) || d.next.Conn != 0 && ss.u.ctx.Unreachable(d.next.Conn)
+	})
+}
+
+// tellDevices sends each session the user's other devices, and whether the quota for
+// copies is used up. It returns those sessions.
+func (ss *sessions) tellDevices() (told map[uint64]struct{}) {
+	told = map[uint64]struct{}{}
+	for _, d := range ss.u.devices.list {
+		for _, a := range [...]actor.Attachment{d.att, d.next} {
+			if a.Conn != 0 {
+				ss.u.reply(a.Conn, &nodepb.Devices{Session: a.Session, Epoch: ss.u.index.lastSeq, Others: ss.u.devices.others(d.number()), Full: ss.u.quota.full})
+				told[a.Session] = struct{}{}
+			}
+		}
+	}
+	return told
 }

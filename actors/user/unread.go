@@ -1,0 +1,114 @@
+package user
+
+import (
+	"slices"
+	"time"
+
+	"github.com/rookery-im/rookery/actors/ranges"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// This file records what the conversation list needs beyond the rows that messages write anyway:
+// the orders that are never unread, and the time of the user's own last message.
+
+// uncount records that the newest order of a conversation is never unread. The caller writes
+// the watermark.
+func (cs *conversations) uncount(c *conv, order uint64) {
+	if cs.u.ctx.Level < feature.Jobs {
+		return
+	}
+	if len(c.uncounted) == limits.UncountedRanges { // orders that were read must not move up among the unread
+		c.uncounted = ranges.Within(c.uncounted, c.read+1, order)
+	}
+	c.uncounted = ranges.AppendCounted(c.uncounted, order, limits.UncountedRanges)
+}
+
+// uncountEntry is uncount for an entry of a group's log. Counting begins anew after the event
+// that adds the user.
+func (cs *conversations) uncountEntry(c *conv, e *storepb.Entry) {
+	event := e.GetGroupEvent()
+	adds := event.GetChange() == storepb.GroupEvent_CREATED || event.GetChange() == storepb.GroupEvent_ADDED
+	if adds && slices.ContainsFunc(event.GetMembers(), func(m *storepb.GroupMember) bool { return m.GetUser() == cs.u.id }) {
+		c.uncounted = nil
+	} else {
+		cs.uncount(c, e.GetSeq())
+	}
+}
+
+// forgetRead drops the uncounted orders that were read. The last range stays, because it
+// tells which message gives the conversation its time.
+func (c *conv) forgetRead() {
+	if i := slices.IndexFunc(c.uncounted, func(r *storepb.Range) bool { return r.GetLast() > c.read }); i >= 0 {
+		c.uncounted = c.uncounted[i:]
+	} else if len(c.uncounted) > 1 {
+		c.uncounted = c.uncounted[len(c.uncounted)-1:]
+	}
+}
+
+// uncountFormer runs before a message is accepted. If it is the peer's first to this owner of
+// the name, the earlier ones were for a former owner.
+func (cs *conversations) uncountFormer(c *conv) {
+	if start := cs.u.account.GetStartTime(); start != 0 && c.lastOrder > 0 && cs.u.ctx.Level >= feature.Jobs && c.sender.LastTime() <= start {
+		c.uncounted = []*storepb.Range{{First: 1, Last: c.lastOrder}}
+		cs.u.index.progress(nil, nil, c.peer)
+	}
+}
+
+// The least times between two SentNotices to one sender; see listAccepted.
+const (
+	noticeEveryOnline = time.Minute
+	noticeEveryRun    = time.Second
+)
+
+// listAccepted puts an accepted message on the conversation lists of both users.
+//
+// A send does not pass through its sender's actor. That actor learns the time from the copy, if
+// there is one, and from receipts. So a connected recipient sends a SentNotice only now and
+// then, in case it never acks. Another recipient sends one for each message that can change the
+// order of the sender's list.
+func (cs *conversations) listAccepted(c *conv, m *nodepb.Send, msg *storepb.Message, copied, discarded bool) {
+	if cs.u.ctx.Level < feature.Jobs {
+		return
+	}
+	if isControl(msg) {
+		if !discarded {
+			cs.uncount(c, msg.GetOrder())
+			cs.u.index.progress(nil, nil, c.peer)
+		}
+		return
+	}
+	var every time.Duration
+	if cs.u.devices.online() && !discarded {
+		every = noticeEveryOnline
+	} else if m.GetPrevious() != 0 && m.GetPrevious()+1 == m.GetNumber() && m.GetAfter() <= c.sentAt {
+		every = noticeEveryRun // the session has sent and received nothing else since its last message
+	}
+	c.sentAt = msg.GetTime()
+	if copied || c.peer == cs.u.id || cs.u.ctx.Now < c.noticedAt+millis(every) && every != 0 {
+		return
+	}
+	c.noticedAt = cs.u.ctx.Now
+	cs.u.relay(&storepb.Step{To: c.peer, Body: &storepb.Step_SentNotice{
+		SentNotice: &storepb.SentNotice{Peer: cs.u.id, Time: msg.GetTime(), ToGeneration: m.GetOrigin().GetGeneration()},
+	}})
+}
+
+// listSent records the time of the user's own message from a SentNotice or a copy. Both come in
+// the order of their times, so the row is written without reading it.
+func (cs *conversations) listSent(m *storepb.Step) {
+	var peer string
+	var at uint64
+	switch n, c := m.GetSentNotice(), m.GetCopy(); {
+	case n != nil && n.GetToGeneration() == cs.u.account.GetGeneration():
+		peer, at, cs.u.out.Lazy = n.GetPeer(), n.GetTime(), true
+	case c != nil && cs.u.ctx.Level >= feature.Jobs && !isControl(c) && !cs.u.sentByFormerOwner(c):
+		peer, at = c.GetPeer(), c.GetTime()
+	default:
+		return
+	}
+	cs.u.put(mailbox.Sent, mailbox.Peer(peer), &storepb.SentRow{Time: at, Account: cs.u.account.GetCreated()})
+}
