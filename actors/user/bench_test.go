@@ -91,7 +91,7 @@ func BenchmarkLoad1000(b *testing.B) {
 	rows := w.rowsOf("bob")
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := load("bob", rows, nil); err != nil {
+		if _, err := w.kind.load("bob", rows, nil); err != nil {
 			b.Fatal(err)
 		}
 	}

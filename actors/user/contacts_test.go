@@ -70,7 +70,7 @@ func TestContactsAreReadSingly(t *testing.T) {
 		s := w.state("bob")
 		rows := w.rowsOf("bob")
 		err := cmp.Or(s.Prepare(in, rows), s.Step(actor.Context{Now: w.now, Level: w.level, Rows: rows}, in).Err)
-		if err != nil || len(s.rows.partial[contactRow]) != 1 || len(s.rows.values[statusRow]) != 0 {
+		if err != nil || !s.rows.knows(contactRow, "u2") || s.rows.knows(contactRow, "u1") || len(s.rows.values[statusRow]) != 0 {
 			t.Errorf("%v read %q: %v", in, s.rows.values, err)
 		}
 	}

@@ -17,11 +17,23 @@ type rowCache struct {
 	store actor.Rows // nil between calls from the host
 	err   error      // of the first read that failed
 
-	values map[mailbox.Kind]map[string][]byte // nil for a user without such rows
-	// partial lists the tables that are not wholly in memory, each with the keys that have been
-	// read or written. The store may lag behind those keys, so none is read again.
-	partial map[mailbox.Kind]map[string]bool
+	values  map[mailbox.Kind]map[string][]byte // nil for a user without such rows
+	partial kindSet                            // the tables that are not wholly in memory
+	// known has the keys of partial tables that have been read or written. The store may lag
+	// behind them, so none is read again.
+	known map[rowKey]bool
 }
+
+type rowKey struct {
+	kind mailbox.Kind
+	key  string
+}
+
+type kindSet [4]uint64
+
+func (s *kindSet) has(k mailbox.Kind) bool { return s[k/64]&(1<<(k%64)) != 0 }
+func (s *kindSet) add(k mailbox.Kind)      { s[k/64] |= 1 << (k % 64) }
+func (s *kindSet) remove(k mailbox.Kind)   { s[k/64] &^= 1 << (k % 64) }
 
 var errNoStore = errors.New("user: a row is not in memory, and there is no store to read")
 
@@ -38,33 +50,26 @@ func (r *rowCache) readable() bool {
 func (r *rowCache) open(l *loader, tb tableSpec, account *storepb.AccountRow) {
 	if tb.inUse == nil {
 		l.each(tb.kind, nil, func(_, _ []byte) error {
-			r.markPartial(tb.kind)
+			r.partial.add(tb.kind)
 			return actor.SkipRest
 		})
 	} else if tb.inUse(account) {
-		r.markPartial(tb.kind)
+		r.partial.add(tb.kind)
 	}
-}
-
-func (r *rowCache) markPartial(kind mailbox.Kind) {
-	if r.partial == nil {
-		r.partial = map[mailbox.Kind]map[string]bool{}
-	}
-	r.partial[kind] = nil
 }
 
 // knows reports whether memory has the row, or knows that there is none.
 func (r *rowCache) knows(kind mailbox.Kind, key string) bool {
-	known, partial := r.partial[kind]
-	return !partial || known[key]
+	return !r.partial.has(kind) || r.known[rowKey{kind, key}]
 }
 
 // markKnown keeps a key from being read.
 func (r *rowCache) markKnown(kind mailbox.Kind, key string) {
-	if known, partial := r.partial[kind]; known != nil {
-		known[key] = true
-	} else if partial {
-		r.partial[kind] = map[string]bool{key: true}
+	if r.partial.has(kind) {
+		if r.known == nil {
+			r.known = map[rowKey]bool{}
+		}
+		r.known[rowKey{kind, key}] = true
 	}
 }
 
@@ -98,9 +103,9 @@ func (r *rowCache) read(kind mailbox.Kind, key string) {
 
 // all returns a whole table.
 func (r *rowCache) all(kind mailbox.Kind) map[string][]byte {
-	if known, partial := r.partial[kind]; partial && r.readable() {
+	if r.partial.has(kind) && r.readable() {
 		err := r.store.Scan(byte(kind), nil, nil, func(key, value []byte) error {
-			if !known[string(key)] {
+			if !r.knows(kind, string(key)) {
 				r.keep(kind, string(key), bytes.Clone(value))
 			}
 			return nil
@@ -109,7 +114,7 @@ func (r *rowCache) all(kind mailbox.Kind) map[string][]byte {
 			r.err = fmt.Errorf("user: read the rows of kind %q: %w", rune(kind), err)
 			return nil
 		}
-		delete(r.partial, kind)
+		r.partial.remove(kind)
 	}
 	return r.values[kind]
 }
