@@ -4,33 +4,24 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"testing"
 )
 
 // From level 3 on, a fixture holds a channel, a reserved name, a refresh token and a ban.
 func TestReleasedChannelsAndAccountsOpen(t *testing.T) {
 	t.Parallel()
-	archives, err := filepath.Glob("testdata/*-level[3-9]-*.tar.gz")
-	if err != nil || len(archives) == 0 {
-		t.Fatalf("fixtures: %v, %v", archives, err)
-	}
-	for _, archive := range archives {
-		t.Run(filepath.Base(archive), func(t *testing.T) {
-			dir := unpack(t, archive)
-			s := start(t, dir)
-			var ivan struct{ Token string }
-			check(t, json.Unmarshal(s.expect("", "POST /v1/tokens", fmt.Sprintf(`{"refreshToken":%q}`, read(t, dir, "refresh"))), &ivan))
+	eachFixture(t, "testdata/*-level[3-9]-*.tar.gz", func(s *server, dir string) {
+		var ivan struct{ Token string }
+		check(s.t, json.Unmarshal(s.expect("", "POST /v1/tokens", fmt.Sprintf(`{"refreshToken":%q}`, read(s.t, dir, "refresh"))), &ivan))
 
-			var list struct{ Groups []struct{ Group string } }
-			check(t, json.Unmarshal(s.expect(ivan.Token, "GET /v1/groups", "", `"type":"CHANNEL"`, `"name":"News"`), &list))
-			posts := "GET /v1/groups/" + list.Groups[0].Group + "/messages"
-			s.expect(ivan.Token, posts, "", `"cG9zdGVkIGluIEJhZGdlcg=="`, `"cG9zdGVkIGluIHRoZSBsb2c="`) // posted in Badger, and in the log
+		var list struct{ Groups []struct{ Group string } }
+		check(s.t, json.Unmarshal(s.expect(ivan.Token, "GET /v1/groups", "", `"type":"CHANNEL"`, `"name":"News"`), &list))
+		posts := "GET /v1/groups/" + list.Groups[0].Group + "/messages"
+		s.expect(ivan.Token, posts, "", `"cG9zdGVkIGluIEJhZGdlcg=="`, `"cG9zdGVkIGluIHRoZSBsb2c="`) // posted in Badger, and in the log
 
-			s.expectStatus(http.StatusConflict, "/v1/users", `{"user":"heidi","name":"twin","password":"correct horse"}`)
-			s.expectStatus(http.StatusUnauthorized, "/v1/devices", `{"user":"judy","password":"correct horse","deviceName":"tablet"}`)
-		})
-	}
+		s.expectStatus(http.StatusConflict, "/v1/users", `{"user":"heidi","name":"twin","password":"correct horse"}`)
+		s.expectStatus(http.StatusUnauthorized, "/v1/devices", `{"user":"judy","password":"correct horse","deviceName":"tablet"}`)
+	})
 }
 
 // expectStatus makes a POST without a token.

@@ -30,6 +30,7 @@ const released = "testdata/format3-db1db47.tar.gz"
 // Every directory that a release wrote must open with nothing lost, from Badger
 // (written before the last checkpoint) and from the log (written after it).
 func TestReleasedDirectoriesOpen(t *testing.T) {
+	t.Parallel()
 	archives, err := filepath.Glob("testdata/*.tar.gz")
 	if err != nil || !slices.Contains(archives, filepath.FromSlash(released)) {
 		t.Fatalf("fixtures: %v, %v", archives, err)
@@ -68,36 +69,60 @@ func message(to string, n int) string {
 	return fmt.Sprintf(`{"id":"01935b3e-6f2c-7a4e-9d1b-%012d","to":{"user":%q},"payload":"bmV3"}`, n, to)
 }
 
-// unpack extracts an archive into a new directory. It keeps the files sparse: they
-// are preallocated, and almost all of their 130 MB are zeros.
-func unpack(t *testing.T, archive string) string {
+// sparseFile is an entry of an archive. Files are preallocated, and almost all of their 130 MB are zeros.
+type sparseFile struct {
+	*tar.Header
+	blocks map[int64][]byte // those with data, by offset
+}
+
+// inflated keeps the entries of each archive, because inflating one takes longer than testing it.
+var inflated sync.Map
+
+func inflate(t *testing.T, archive string) (entries []sparseFile) {
 	t.Helper()
-	dir := t.TempDir()
+	if known, ok := inflated.Load(archive); ok {
+		return known.([]sparseFile)
+	}
 	zipped, err := gzip.NewReader(bytes.NewReader(read(t, archive)))
 	check(t, err)
 	files, block, zeros := tar.NewReader(zipped), make([]byte, 1<<16), make([]byte, 1<<16)
 	for {
 		h, err := files.Next()
 		if errors.Is(err, io.EOF) {
-			return dir
+			inflated.Store(archive, entries)
+			return entries
 		}
 		check(t, err)
-		path := filepath.Join(dir, filepath.Clean("/"+h.Name))
-		if h.FileInfo().IsDir() {
+		blocks := map[int64][]byte{}
+		for at := int64(0); at < h.Size; at += int64(len(block)) {
+			n, err := io.ReadFull(files, block[:min(int64(len(block)), h.Size-at)])
+			if check(t, err); !bytes.Equal(block[:n], zeros[:n]) {
+				blocks[at] = bytes.Clone(block[:n])
+			}
+		}
+		entries = append(entries, sparseFile{h, blocks})
+	}
+}
+
+// unpack extracts an archive into a new directory, and keeps the files sparse.
+func unpack(t *testing.T, archive string) string {
+	t.Helper()
+	dir := t.TempDir()
+	for _, entry := range inflate(t, archive) {
+		path := filepath.Join(dir, filepath.Clean("/"+entry.Name))
+		if entry.FileInfo().IsDir() {
 			check(t, os.Mkdir(path, 0o700))
 			continue
 		}
 		f, err := os.Create(path)
 		check(t, err)
-		for at := int64(0); at < h.Size; at += int64(len(block)) {
-			n, err := io.ReadFull(files, block[:min(int64(len(block)), h.Size-at)])
-			if err == nil && !bytes.Equal(block[:n], zeros[:n]) {
-				_, err = f.WriteAt(block[:n], at)
-			}
+		for at, block := range entry.blocks {
+			_, err := f.WriteAt(block, at)
 			check(t, err)
 		}
-		check(t, errors.Join(f.Truncate(h.Size), f.Close()))
+		check(t, errors.Join(f.Truncate(entry.Size), f.Close()))
 	}
+	return dir
 }
 
 func read(t *testing.T, path ...string) []byte {
@@ -127,6 +152,7 @@ func start(t *testing.T, dir string) *server {
 	cfg.Loops = 1 // so that a new directory has the same format on any machine
 	cfg.Data, cfg.Listen, cfg.Admin = filepath.Join(dir, "data"), "127.0.0.1:0", "127.0.0.1:0"
 	cfg.TimeToLive, cfg.DiskReserve, cfg.Log = century, 1<<20, slog.New(slog.DiscardHandler)
+	cfg.PasswordWorkers = 4 // a single worker pauses between logins that come this fast
 	n, err := node.Start(cfg)
 	check(t, err)
 	s := &server{Node: n, t: t, stop: sync.OnceFunc(func() { check(t, n.Drain()) })}

@@ -2,7 +2,6 @@ package formats
 
 import (
 	"encoding/json"
-	"path/filepath"
 	"testing"
 )
 
@@ -10,29 +9,22 @@ import (
 // TestReleasedStatusPostsOpen in e2e reads them with the clock set back.
 func TestReleasedMediaAndContactsOpen(t *testing.T) {
 	t.Parallel()
-	archives, err := filepath.Glob("testdata/*-level[4-9]-*.tar.gz")
-	if err != nil || len(archives) == 0 {
-		t.Fatalf("fixtures: %v, %v", archives, err)
-	}
-	for _, archive := range archives {
-		t.Run(filepath.Base(archive), func(t *testing.T) {
-			s := start(t, unpack(t, archive))
-			kim, leo := s.login("kim", 1), s.login("leo", 1)
-			s.expect(kim, "GET /v1/contacts", "", `"contacts":["leo"]`)
-			s.expect(leo, "GET /v1/contacts", "", `"contacts":["kim"]`)
+	eachFixture(t, "testdata/*-level[4-9]-*.tar.gz", func(s *server, _ string) {
+		kim, leo := s.login("kim", 1), s.login("leo", 1)
+		s.expect(kim, "GET /v1/contacts", "", `"contacts":["leo"]`)
+		s.expect(leo, "GET /v1/contacts", "", `"contacts":["kim"]`)
 
-			find := func(name string) string {
-				var list struct{ Media []struct{ ID string } }
-				check(t, json.Unmarshal(s.expect(kim, "GET /v1/media?name="+name, ""), &list))
-				if len(list.Media) != 1 {
-					t.Fatalf("uploads named %s: %v", name, list.Media)
-				}
-				return list.Media[0].ID
+		find := func(name string) string {
+			var list struct{ Media []struct{ ID string } }
+			check(s.t, json.Unmarshal(s.expect(kim, "GET /v1/media?name="+name, ""), &list))
+			if len(list.Media) != 1 {
+				s.t.Fatalf("uploads named %s: %v", name, list.Media)
 			}
-			first, second := find("first.json"), find("second.json")
-			s.expect(leo, "GET /v1/media/"+first, "", `{"stored":"in Badger"}`)
-			s.expect(leo, "GET /v1/media/"+second, "", `{"stored":"in the log"}`)
-			s.expect(leo, "GET /v1/users/kim", "", `"picture":"`+first+`"`)
-		})
-	}
+			return list.Media[0].ID
+		}
+		first, second := find("first.json"), find("second.json")
+		s.expect(leo, "GET /v1/media/"+first, "", `{"stored":"in Badger"}`)
+		s.expect(leo, "GET /v1/media/"+second, "", `{"stored":"in the log"}`)
+		s.expect(leo, "GET /v1/users/kim", "", `"picture":"`+first+`"`)
+	})
 }
