@@ -18,8 +18,9 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const timeout = 20 * time.Second
 
-// run has pairs send so many messages each and returns the audit and the status.
-func run(t *testing.T, n *fakeNode, users, each int) (ledger.Tally, Status, *Report) {
+// run has pairs send so many messages each and returns the audit and the status. A dishonest
+// node may never let them finish, so the run also ends when it is quiet and found counts a violation.
+func run(t *testing.T, n *fakeNode, users, each int, found func(ledger.Tally) uint64) (ledger.Tally, Status, *Report) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
@@ -66,7 +67,7 @@ func run(t *testing.T, n *fakeNode, users, each int) (ledger.Tally, Status, *Rep
 	do(Order{Drive: &Drive{Window: 8, Limit: each}})
 	st := until("send", func(s Status) bool {
 		quiet := s.Now-s.LastDelivered > int64(200*time.Millisecond) && s.LastDelivered > 0
-		return s.Tally.Sent >= uint64(users*each) && s.Open == 0 || quiet
+		return s.Tally.Sent >= uint64(users*each) && s.Open == 0 || quiet && found != nil && found(do(Order{Report: true}).Report.Tally) > 0
 	})
 	do(Order{Halt: true})
 	rep := do(Order{Report: true}).Report
@@ -78,7 +79,7 @@ func TestAnHonestNode(t *testing.T) {
 	if !poll.Supported {
 		t.Skip("no epoll here")
 	}
-	tally, st, rep := run(t, startFake(t, nil), 20, 200)
+	tally, st, rep := run(t, startFake(t, nil), 20, 200, nil)
 	if tally.Wrong() != 0 || tally.Sent != 4000 || tally.Accepted != 4000 || tally.Delivered != 4000 || tally.Receipted != 4000 {
 		t.Errorf("%+v\n%q", tally, st.Problems)
 	}
@@ -161,7 +162,7 @@ func TestADishonestNode(t *testing.T) {
 		{"a read that was never sent", at(receipt, changed(func(f *clientpb.ServerFrame) { f.GetReceipt().ReadUpTo = 1 })), func(t ledger.Tally) uint64 { return t.BadReceipts }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			tally, st, _ := run(t, startFake(t, c.harm), 4, 100)
+			tally, st, _ := run(t, startFake(t, c.harm), 4, 100, c.found)
 			if c.found(tally) == 0 || tally.Wrong() == 0 {
 				t.Errorf("the violation was not detected: %+v\n%q", tally, st.Problems)
 			}
@@ -186,7 +187,7 @@ func TestSendingAgain(t *testing.T) {
 		return true
 	}
 	n.mu.Unlock()
-	tally, st, rep := run(t, n, 4, 200)
+	tally, st, rep := run(t, n, 4, 200, nil)
 	n.mu.Lock() // refuse is called with it
 	defer n.mu.Unlock()
 	if tally.Wrong() != 0 || tally.Accepted != 800 || tally.Delivered != 800 || len(st.Problems) > 0 {

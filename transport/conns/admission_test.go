@@ -25,11 +25,8 @@ func TestUnauthenticatedAreLimited(t *testing.T) {
 		t.Fatal(res.Status)
 	}
 	oldest.expectClose(ws.CloseTryLater)
-	n.on(func() {
-		if n.conns.table.findOpen(oldestID) != nil || n.conns.counts.open != 3 {
-			t.Errorf("%d connections are open", n.conns.counts.open)
-		}
-	})
+	// The 101 is written before the loop gets the connection.
+	n.eventually("the other three are open", func() bool { return n.conns.table.findOpen(oldestID) == nil && n.conns.counts.open == 3 })
 }
 
 func TestConnectionsAreLimited(t *testing.T) {

@@ -147,9 +147,7 @@ func TestLostConnection(t *testing.T) {
 		if got := n.next("closed"); got.id != id || got.code != 1006 || !errors.Is(got.err, ErrLost) {
 			t.Errorf("%+v", got)
 		}
-		if n.conns.Len() != 0 {
-			t.Error("it still counts")
-		}
+		n.eventually("no slot is in use", func() bool { return n.conns.Len() == 0 })
 	})
 }
 
@@ -215,9 +213,7 @@ func TestSubprotocolIsRefused(t *testing.T) {
 	if res := c.response(); res.StatusCode != http.StatusBadRequest || res.Header.Get("Content-Type") != "application/problem+json" {
 		t.Errorf("%v %v", res.Status, res.Header)
 	}
-	if n.conns.Len() != 0 {
-		t.Error("it counts as a connection")
-	}
+	n.eventually("no slot is in use", func() bool { return n.conns.Len() == 0 })
 }
 
 func TestEcho(t *testing.T) {

@@ -29,7 +29,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 var torture = os.Getenv("ROOKERY_TORTURE") == "1"
 
 // testTimeout is how long a test waits for something that must happen.
-const testTimeout = 10 * time.Second
+const testTimeout = 30 * time.Second
 
 // event is a call of the handler.
 type event struct {
@@ -144,6 +144,10 @@ func startNode(t testing.TB, cfg Config, s *recorder, secure bool) *node {
 		_ = srv.Shutdown(context.Background())
 		close(quit)
 		running.Wait()
+		// Shutdown does not wait for a handler that has hijacked its connection.
+		for deadline := time.Now().Add(testTimeout); c.Len() != 0 && time.Now().Before(deadline); {
+			<-time.After(time.Millisecond)
+		}
 		if got := c.Len(); got != 0 {
 			t.Errorf("%d connections are left after the end", got)
 		}

@@ -49,6 +49,10 @@ func (w *recorder) Gone(id ID, err error) {
 func newLoop(t testing.TB, cfg Config) (*Loop, *recorder) {
 	t.Helper()
 	w := &recorder{got: map[ID]string{}, left: map[ID]int{}, gone: map[ID]error{}}
+	if cfg.Clock == nil {
+		now := time.Now() // so that no other process cuts a round short
+		cfg.Clock = func() time.Time { return now }
+	}
 	l, err := New(cfg, w)
 	if err != nil {
 		t.Fatal(err)

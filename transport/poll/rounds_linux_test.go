@@ -63,7 +63,7 @@ func TestRoundsAreBounded(t *testing.T) {
 
 // The same in bytes: CPU time lost to other processes must not make a round read less.
 func TestRoundsAreBoundedInBytes(t *testing.T) {
-	l, w := newLoop(t, Config{RoundBytes: 10 * turnCost, Round: time.Second})
+	l, w := newLoop(t, Config{RoundBytes: 10 * turnCost})
 	for range 40 {
 		_, peer := pair(t, l)
 		say(t, peer, strings.Repeat("x", turnCost))

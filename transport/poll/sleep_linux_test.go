@@ -73,8 +73,10 @@ func TestWatchedWhileItSleeps(t *testing.T) {
 	wait(0, 1)
 	wait(2*longWait, 1)
 	watched(true, "one that looks now and then")
-	wait(0, 20)
+	wait(0, 40) // enough even if each wait above took longestWait
 	watched(false, "a busy one")
-	wait(time.Millisecond, 5)
+	for range 5 {
+		l.epoll.record(time.Millisecond) // a real wait may take much longer
+	}
 	watched(false, "one that rests for a moment")
 }

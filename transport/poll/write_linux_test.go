@@ -5,7 +5,6 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -15,8 +14,7 @@ const several = 16
 
 // withConns returns a loop with n connections that each have data to read.
 func withConns(t *testing.T, n int) (l *Loop, w *recorder, ids []ID, peers []int) {
-	now := time.Now() // a round that no other process cuts short
-	l, w = newLoop(t, Config{Clock: func() time.Time { return now }})
+	l, w = newLoop(t, Config{})
 	for range n {
 		id, peer := pair(t, l)
 		ids, peers = append(ids, id), append(peers, peer)

@@ -202,7 +202,11 @@ func TestUnusableAnswers(t *testing.T) {
 			<-release
 		}, "timed out"},
 	} {
-		w := newWebhook(t, c.serve, func(c *Config) { c.Timeout = 300 * time.Millisecond })
+		w := newWebhook(t, c.serve, func(cfg *Config) {
+			if cfg.Timeout = time.Minute; c.want == "timed out" {
+				cfg.Timeout = 300 * time.Millisecond
+			}
+		})
 		v, err := w.Ask(t.Context(), Registration{User: "alice", Proof: "123456"})
 		if v != (Verdict{}) || !errors.Is(err, ErrUnavailable) || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %+v, %v, want %q", name, v, err, c.want)
