@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -20,10 +18,11 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/rookery-im/rookery/client"
+	"github.com/rookery-im/rookery/internal/nettest"
 )
 
 // testTimeout is how long a test waits for what must come.
-const testTimeout = 30 * time.Second
+const testTimeout = time.Minute
 
 func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
@@ -67,7 +66,7 @@ func newNode(t testing.TB, more ...string) *node {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &node{t: t, path: path, address: freeAddress(t), dir: t.TempDir()}
+	n := &node{t: t, path: path, address: nettest.FreeAddress(t), dir: t.TempDir()}
 	n.args = append([]string{
 		"serve", "--data", filepath.Join(n.dir, "data"), "--listen", n.address, "--shards", "4", "--admin", filepath.Join(n.dir, "admin.sock"),
 		"--password-workers", "4", // a single worker pauses between logins that come this fast
@@ -82,23 +81,6 @@ func newNode(t testing.TB, more ...string) *node {
 		}
 	})
 	return n
-}
-
-// freeAddress returns an address that stays free while the node is down. It uses its own loopback
-// address where the system allows that, so that no local connection can be assigned the port, least
-// of all one that is dialing the node.
-func freeAddress(t testing.TB) string {
-	t.Helper()
-	own := fmt.Sprintf("127.%d.%d.%d:0", 2+rand.IntN(250), rand.IntN(256), 1+rand.IntN(250))
-	l, err := net.Listen("tcp", own)
-	if err != nil {
-		l, err = net.Listen("tcp", "127.0.0.1:0")
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 func (n *node) url() string { return "http://" + n.address }

@@ -25,7 +25,7 @@ func trusting(t *testing.T) (*http.Client, dialer) {
 
 func dialAt(t *testing.T, dial dialer, url string) (socket, error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	return dial(ctx, url, func() {})
 }

@@ -78,7 +78,7 @@ func (p *pods) startPod(subnet, i int, name string) *Node {
 
 func (p *pods) await(n *Node, what string, is func(log string) bool) {
 	p.t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; <-time.After(20 * time.Millisecond) {
+	for deadline := time.Now().Add(testTimeout); ; <-time.After(20 * time.Millisecond) {
 		log, _ := os.ReadFile(n.cfg.Data + ".log")
 		if is(string(log)) {
 			return

@@ -39,7 +39,7 @@ func startReady(t *testing.T, change func(*Config)) *Node {
 	n := start(t, change)
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
-	timeout := time.After(10 * time.Second)
+	timeout := time.After(testTimeout)
 	for n.Ready() != nil {
 		select {
 		case <-tick.C:

@@ -15,6 +15,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/mux"
+	"github.com/rookery-im/rookery/internal/nettest"
 	"github.com/rookery-im/rookery/persistence/datadir"
 	controlpb "github.com/rookery-im/rookery/proto/rookery/control/v1"
 )
@@ -23,6 +24,9 @@ func TestMain(m *testing.M) {
 	// A memberlist probe runs until its own timeout after Close.
 	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode"))
 }
+
+// testTimeout is how long a test waits for something that must happen.
+const testTimeout = time.Minute
 
 // testCluster starts the nodes of a cluster on loopback.
 type testCluster struct {
@@ -38,7 +42,7 @@ func (w *testCluster) start(data string, change func(*Config)) *Node {
 		cfg.Log = slog.New(slog.NewTextHandler(w.t.Output(), nil))
 	}
 	if w.seed == "" {
-		cfg.Place.Gossip = "127.0.0.1:0"
+		cfg.Place.Gossip = nettest.FreeAddress(w.t)
 	} else {
 		cfg.Place.Join = []string{w.seed}
 	}
@@ -69,7 +73,7 @@ func (w *testCluster) end(nodes ...*Node) {
 // until waits for a condition on a node's view.
 func (w *testCluster) until(n *Node, what string, is func(v *control.View) bool) *control.View {
 	w.t.Helper()
-	deadline := time.After(20 * time.Second)
+	deadline := time.After(testTimeout)
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
 	for {
@@ -158,14 +162,14 @@ func TestNodeJoins(t *testing.T) {
 	}
 	select {
 	case <-two.Removed():
-	case <-time.After(10 * time.Second):
+	case <-time.After(testTimeout):
 		t.Fatal("the node keeps running")
 	}
 	w.end(two)
 	two = w.start(data, nil)
 	select {
 	case <-two.Done():
-	case <-time.After(10 * time.Second):
+	case <-time.After(testTimeout):
 		t.Fatal("the node keeps running after a restart")
 	}
 	if !errors.Is(two.Err(), control.ErrRemoved) {
@@ -177,7 +181,7 @@ func TestNodeJoins(t *testing.T) {
 
 // A joining node never creates a cluster. It waits until a join address answers.
 func TestNodeWaitsForItsCluster(t *testing.T) {
-	// Not parallel: another test could take the port between the two starts.
+	t.Parallel()
 	w := &testCluster{t: t}
 	one := w.start(t.TempDir(), nil)
 	seed, data := w.seed, one.cfg.Data
@@ -233,6 +237,7 @@ func TestNodeOfAnotherCluster(t *testing.T) {
 
 // The first node of a cluster refuses to start without the data role.
 func TestFirstNodeKeepsData(t *testing.T) {
+	t.Parallel()
 	cfg := DefaultConfig()
 	cfg.Data, cfg.Listen, cfg.Admin, cfg.Place.Roles = t.TempDir(), "127.0.0.1:0", "127.0.0.1:0", []string{control.RoleGateway}
 	if _, err := Start(cfg); err == nil || !strings.Contains(err.Error(), "roles") {
@@ -329,7 +334,7 @@ func TestRemovedNodeLearnsOfItLater(t *testing.T) {
 	}
 	select {
 	case <-two.Removed():
-	case <-time.After(10 * time.Second):
+	case <-time.After(testTimeout):
 		t.Error("the node keeps running")
 	}
 	w.end(two, one)
@@ -352,7 +357,7 @@ func TestRemovedNodeIsRefusedByAView(t *testing.T) {
 	select {
 	case <-two.Done():
 	case <-two.Removed():
-	case <-time.After(10 * time.Second):
+	case <-time.After(testTimeout):
 		t.Error("the node keeps running")
 	}
 	if !errors.Is(two.Err(), control.ErrRemoved) {

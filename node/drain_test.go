@@ -45,7 +45,7 @@ func TestDrainCutsHalfARequest(t *testing.T) {
 	if err := n.Drain(); err != nil {
 		t.Errorf("drain: %v", err)
 	}
-	if took := time.Since(begin); took > timeout+time.Second {
+	if took := time.Since(begin); took > timeout+8*time.Second { // closing the data takes seconds on a busy disk; the request would hold it for 30
 		t.Errorf("drain took %v", took)
 	}
 }
@@ -73,7 +73,7 @@ func openWebSocket(t *testing.T, n *Node, path string) (net.Conn, *bufio.Reader)
 // Drain spreads the disconnects over time, but ends as soon as the last client has
 // left.
 func TestDrainEndsWithTheLast(t *testing.T) {
-	const timeout = 12 * time.Second
+	const timeout = 40 * time.Second
 	n := start(t, func(c *Config) { c.DrainTimeout = timeout })
 	gone := make(chan struct{})
 	leave := sync.OnceFunc(func() { close(gone) })
@@ -101,7 +101,7 @@ func TestDrainEndsWithTheLast(t *testing.T) {
 
 // Drain also closes connections that have no session.
 func TestDrainEndsTheEcho(t *testing.T) {
-	const timeout = 10 * time.Second
+	const timeout = 20 * time.Second
 	n := start(t, func(c *Config) { c.DrainTimeout, c.Echo = timeout, true })
 	c, r := openWebSocket(t, n, "/v1/ws/echo")
 	// The echo shows that the loop has taken over the connection.

@@ -5,11 +5,13 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/rookery-im/rookery/internal/nettest"
 )
 
 // Other machines reach the metrics address, so it must offer no control over the node.
 func TestMetricsAddressServesOnlyMetricsAndProbes(t *testing.T) {
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	taken, err := net.Listen("tcp", nettest.FreeAddress(t))
 	if err != nil {
 		t.Fatal(err)
 	}

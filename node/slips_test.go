@@ -23,7 +23,7 @@ func TestPeerHostIsAdvertised(t *testing.T) {
 	}
 	_ = l.Close()
 	w := &testCluster{t: t}
-	one := w.start(t.TempDir(), func(c *Config) { c.Place.Peer = "127.0.0.2:0" })
+	one := w.start(t.TempDir(), func(c *Config) { c.Place.Gossip, c.Place.Peer = "127.0.0.1:0", "127.0.0.2:0" })
 	m, _ := w.until(one, "it has no addresses", func(v *control.View) bool { m, _ := v.Member(1); return m.Peer != "" }).Member(1)
 	if !strings.HasPrefix(m.Peer, "127.0.0.2:") || !strings.HasPrefix(m.Gossip, "127.0.0.1:") {
 		t.Errorf("peer %s, gossip %s", m.Peer, m.Gossip)
@@ -33,7 +33,7 @@ func TestPeerHostIsAdvertised(t *testing.T) {
 
 // The first node loses its disk and is started with the same settings.
 func TestFirstNodeWithEmptyDirectory(t *testing.T) {
-	// Not parallel: another test could take the port between the two starts.
+	t.Parallel()
 	defer http.DefaultClient.CloseIdleConnections()
 	w := &testCluster{t: t}
 	data := t.TempDir()

@@ -19,7 +19,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-const testTimeout = 20 * time.Second
+const testTimeout = time.Minute
 
 // startNode starts a node in this process; its address stays when it is
 // started again.

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+
+	"github.com/rookery-im/rookery/internal/nettest"
 )
 
 // A node that creates a cluster at the address of another cluster's member finds out.
@@ -47,8 +49,8 @@ func TestClaimFromMemberList(t *testing.T) {
 	t.Parallel()
 	c := newTestNodes(t)
 	want := Claim{uuid.NewString(), uuid.NewString()}
-	first := c.start(want.Node, 1, func(cfg *Config) { cfg.Self.Cluster = want.Cluster })
-	where := address(first)
+	where := nettest.FreeAddress(t)
+	first := c.start(want.Node, 1, func(cfg *Config) { cfg.Self.Cluster, cfg.Bind = want.Cluster, where })
 	peer := c.start("peer", 1, func(cfg *Config) { cfg.Self.Cluster, cfg.Seeds = want.Cluster, []string{where} })
 	c.until(func() bool { return len(peer.Members()) == 2 })
 	if err := first.Close(); err != nil {

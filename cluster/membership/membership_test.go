@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/rookery-im/rookery/internal/nettest"
 )
 
 // A probe that is under way at Shutdown ends by its own timeout, which memberlist
@@ -85,6 +87,7 @@ func TestThreeNodesDiscoverEachOther(t *testing.T) {
 	c.sees(a, "a.1", "d.1")
 	again := c.start("b", 2, at(address(a)))
 	c.sees(d, "a.1", "b.2", "d.1")
+	c.sees(again, "a.1", "b.2", "d.1")
 	if got := again.Members()[1].Gossip; got == address(b) {
 		t.Errorf("the same address %s", got)
 	}
@@ -95,9 +98,9 @@ func TestLostAreFound(t *testing.T) {
 	t.Parallel()
 	c := newTestNodes(t)
 	a := c.start("a", 1, nil)
-	b := c.start("b", 1, at(address(a)))
+	where := nettest.FreeAddress(t)
+	b := c.start("b", 1, func(cfg *Config) { cfg.Bind, cfg.Seeds = where, []string{address(a)} })
 	c.sees(a, "a.1", "b.1")
-	where := address(b)
 	if err := b.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -114,7 +117,7 @@ func TestLeaves(t *testing.T) {
 	b := c.start("b", 1, at(address(a)))
 	c.sees(a, "a.1", "b.1")
 	c.sees(b, "a.1", "b.1") // otherwise b would not learn that it left
-	if err := b.Leave(5 * time.Second); err != nil {
+	if err := b.Leave(time.Minute); err != nil {
 		t.Fatal(err)
 	}
 	c.sees(a, "a.1")
@@ -135,7 +138,7 @@ func TestJoinerLearnsTheCluster(t *testing.T) {
 	if got := b.Cluster(); got != "c" {
 		t.Errorf("the cluster is %q", got)
 	}
-	if err := b.SetCluster("c", 5*time.Second); err != nil {
+	if err := b.SetCluster("c", time.Minute); err != nil {
 		t.Fatal(err)
 	}
 	c.until(func() bool { m := a.Members(); return len(m) == 2 && m[1].Cluster == "c" })

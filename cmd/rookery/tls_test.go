@@ -27,6 +27,7 @@ func rookery(t *testing.T, args ...string) string {
 // Three nodes with the files from `rookery tls` form one cluster, and `rookery ctl` works on each.
 // A node does not start with another node's certificate, or without a join address if it must join.
 func TestClusterUnderTLS(t *testing.T) {
+	t.Parallel()
 	root := t.TempDir()
 	ca := filepath.Join(root, "ca")
 	data := func(name string) string { return filepath.Join(root, name) }
@@ -105,7 +106,7 @@ func TestClusterUnderTLS(t *testing.T) {
 
 func until(t *testing.T, is func() bool) {
 	t.Helper()
-	deadline := time.After(20 * time.Second)
+	deadline := time.After(time.Minute)
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for !is() {

@@ -40,6 +40,7 @@ var bridges = []struct{ from, to, why string }{
 	{"cluster/shard", "persistence/raftlog", "the Raft loop hands whole updates and checkpoints to the log; copying its types would only rename them"},
 	{"cluster/media", "persistence/files", "it moves spools and checked readers between nodes; copying their types would only rename them"},
 	{"client", "internal/atomicfile", "the file store replaces its file as the commands do, and that package pulls in no server code"},
+	{"client", "internal/nettest", "its tests restart a node at one address"},
 	{"actors", "persistence/mailbox", "keys and records are pure, and what an actor remembers is written in them"},
 }
 
