@@ -16,8 +16,7 @@ import (
 type conversations struct {
 	u      *State
 	byPeer map[string]*conv
-	recent *conv     // the last one looked up
-	met    nameOwner // the sender of the current input; see meet
+	recent *conv // the last one looked up
 }
 
 // conv is what this user keeps about one peer: the direction from the peer to this user,

@@ -11,19 +11,15 @@ import (
 // it has of the former owners when it first sees a later one. Orders and the idempotency
 // window go on, because clients and resends rely on them.
 
-// nameOwner is one owner of a name.
-type nameOwner struct {
-	peer       string
-	generation uint32
-}
-
 // meetSender looks at the generation of an input's sender.
 func (cs *conversations) meetSender(in actor.Input) {
-	cs.met = nameOwner{}
 	switch m := in.(type) {
 	case *nodepb.Send:
 		cs.meet(m.GetOrigin().GetUser(), m.GetOrigin().GetGeneration(), true)
 	case *nodepb.Ask:
+		if m.GetGetProfile() != nil {
+			cs.get(m.GetAsker()) // the answer depends on whose conversation it is
+		}
 		if cs.u.handlerOf(m).from == anyUser {
 			cs.meet(m.GetAsker(), m.GetGeneration(), m.GetSend() != nil)
 		}
@@ -49,7 +45,6 @@ func (cs *conversations) meet(peer string, generation uint32, adds bool) {
 	for _, newOwner := range cs.u.kind.newOwner {
 		newOwner(cs.u, peer, generation)
 	}
-	cs.met = nameOwner{peer, generation}
 	if adds {
 		cs.get(peer)
 	}

@@ -33,12 +33,9 @@ func (pr presence) visibleTo(user string) bool {
 
 // contact reports whether messages went both ways: this user accepted one from the peer,
 // and got a receipt for one of its own. Silent messages do not count, and neither do those of
-// former owners of either name.
+// former owners of either name, provided that meetSender has read the conversation.
 func (cs *conversations) contact(user string) bool {
 	c := cs.get(user)
-	if user == cs.met.peer && c.generation < cs.met.generation {
-		return false // meet did not find the conversation in memory, so it is still a former owner's
-	}
 	return c.theirsCounts() && cs.hasWritten(c)
 }
 

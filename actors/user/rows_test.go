@@ -194,3 +194,14 @@ func TestNextOwnerIsNoContactAfterHibernation(t *testing.T) {
 		}
 	}
 }
+
+// Once a name's next owner has looked at the profile, the former owner's messages get no receipts.
+func TestProfileRequestNotesTheNextOwner(t *testing.T) {
+	w := populatedWorld(t)
+	w.level = feature.Newest
+	w.cold("alice", 1, &nodepb.Ask{Body: &nodepb.Ask_GetProfile{GetProfile: &nodepb.GetProfile{}}})
+	w.cold("bob", 0, &nodepb.Ask{Body: &nodepb.Ask_Read{Read: &nodepb.Read{Peer: "alice", Order: 1}}})
+	if read, told := w.state("bob").convs.get("alice").read, w.state("alice").convs.get("bob").theirs.read; read != 1 || told != 0 {
+		t.Errorf("Bob has read up to %d and reported %d, want 1 and 0", read, told)
+	}
+}
