@@ -199,6 +199,17 @@ func addPrekeys(index *storepb.PrekeyIndex, keys []*storepb.Prekey) map[*storepb
 	return added
 }
 
+// readAhead reads the rows that get usually needs; see Prepare.
+func (f keyDirectory) readAhead(m *nodepb.GetKeys) {
+	for _, device := range f.listedDevices(m) {
+		if f.identities.has(devicePrefix(device)) && m.GetClaim() {
+			for _, ref := range choosePrekeys(f.indexes.getOrEmpty(devicePrefix(device)), true) {
+				f.prekeys.has(prekeyKey(device, ref))
+			}
+		}
+	}
+}
+
 func (f keyDirectory) get(ask *nodepb.Ask) {
 	keys := &nodepb.Keys{Exists: f.u.exists()}
 	keys.HadKeys = f.u.ctx.Level >= feature.Recovery && len(f.u.devices.list) == 0 && f.u.account.GetHasKeys()

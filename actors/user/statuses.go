@@ -95,6 +95,17 @@ func (f statuses) post(ask *nodepb.Ask) {
 	f.answer(ask, []*nodepb.StatusPost{{Time: at}})
 }
 
+// readAhead reads the rows that read may need; see Prepare.
+func (f statuses) readAhead(ask *nodepb.Ask) {
+	for _, at := range f.u.account.GetStatuses() {
+		f.u.readPeerRows(ask.GetAsker())
+		f.heads.has(statusKey(at, statusHead))
+		if m := ask.GetReadStatuses(); m.GetAfter() < at && at <= m.GetUpTo() {
+			f.payloads.has(statusKey(at, statusPayload))
+		}
+	}
+}
+
 func (f statuses) read(ask *nodepb.Ask) {
 	m := ask.GetReadStatuses()
 	var posts []*nodepb.StatusPost
