@@ -31,6 +31,7 @@ func startNode(t *testing.T) (url string, stop func()) {
 		t.Fatal(err)
 	}
 	cfg.Data, cfg.Listen, cfg.Admin, cfg.Shards = filepath.Join(dir, "d"), "127.0.0.1:0", filepath.Join(dir, "a"), 4
+	cfg.PasswordWorkers = 4 // a single worker pauses between logins that come this fast
 	n, err := node.Start(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -47,6 +48,11 @@ func startNode(t *testing.T) (url string, stop func()) {
 		<-n.Done()
 	}
 	t.Cleanup(func() { stop(); os.RemoveAll(dir) })
+	for tick, deadline := time.Tick(time.Millisecond), time.Now().Add(testTimeout); n.Ready() != nil; <-tick {
+		if time.Now().After(deadline) {
+			t.Fatalf("not ready: %v", n.Ready())
+		}
+	}
 	return "http://" + n.Addr(), stop
 }
 

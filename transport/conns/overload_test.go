@@ -104,6 +104,7 @@ func figures(t *testing.T, reg *prometheus.Registry) map[string]float64 {
 
 func TestMetrics(t *testing.T) {
 	backends(t, func(t *testing.T, cfg Config) {
+		t.Parallel() // the refusal takes two seconds
 		reg := prometheus.NewRegistry()
 		cfg.Metrics, cfg.Unauthenticated, cfg.PendingMax = NewMetrics(reg), 2, 300_000
 		n := start(t, cfg, &recorder{})
