@@ -37,7 +37,7 @@ func control(cores float64) Attack {
 
 // exchange echoes bytes over loopback while the process uses less than the given cores.
 func (f *Field) exchange(ctx context.Context, cores float64, s *Score) error {
-	near, far, err := f.pipe(ctx)
+	near, far, err := f.pipe(context.WithoutCancel(ctx)) // the end of the run is not an error
 	if err != nil {
 		return fmt.Errorf("hostile: control: %w", err)
 	}
@@ -57,7 +57,7 @@ func (f *Field) pipe(ctx context.Context) (near, far net.Conn, err error) {
 		return nil, nil, err
 	}
 	defer func() { err = errors.Join(err, l.Close()) }()
-	var d net.Dialer
+	d := net.Dialer{Timeout: time.Minute}
 	if near, err = d.DialContext(ctx, "tcp", l.Addr().String()); err != nil {
 		return nil, nil, err
 	}

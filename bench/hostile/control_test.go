@@ -27,3 +27,12 @@ func TestControlUsesTheRequestedCPU(t *testing.T) {
 		t.Errorf("%.3f cores of %.1f, %v", took, cores, s)
 	}
 }
+
+// On a busy machine the time can be over before the control has started. That must not fail the benchmark.
+func TestControlMayStartTooLate(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	if _, err := control(0.2).run(ctx, &Field{Subnet: 3}); err != nil {
+		t.Error(err)
+	}
+}
