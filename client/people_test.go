@@ -26,7 +26,7 @@ import (
 // many run from there on. ROOKERY_PEOPLE_TRACE=1 adds every frame and event to a failure's story.
 func TestPeople(t *testing.T) {
 	t.Parallel()
-	first, count := uint64(1), uint64(3)
+	first, count := uint64(1), uint64(4)
 	switch {
 	case os.Getenv("ROOKERY_PEOPLE_SEED") != "":
 		first, count = numberFrom(t, "ROOKERY_PEOPLE_SEED", 0), 1
