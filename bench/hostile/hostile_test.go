@@ -93,7 +93,7 @@ func withstand(t *testing.T, s *server, a Attack, b bound) {
 		f.UseTLS()
 		honest.UseTLS()
 	}
-	pair, err := honest.talk(t.Context(), people[0], people[1], 20*time.Millisecond)
+	pair, err := honest.Talk(t.Context(), people[0], people[1], 20*time.Millisecond)
 	if err != nil {
 		t.Fatal(err)
 	}

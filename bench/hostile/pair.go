@@ -45,8 +45,8 @@ func (l Lap) String() string {
 	return fmt.Sprintf("%d messages, p50 %v p99 %v max %v", l.Messages, l.P50.Round(10*time.Microsecond), l.P99.Round(10*time.Microsecond), l.Max.Round(10*time.Microsecond))
 }
 
-// talk connects two users and starts sending.
-func (f *Field) talk(ctx context.Context, from, to User, every time.Duration) (*Pair, error) {
+// Talk connects two users and starts sending.
+func (f *Field) Talk(ctx context.Context, from, to User, every time.Duration) (*Pair, error) {
 	p := &Pair{every: every, peerName: to.Name, sent: map[string]time.Time{}, arrived: make(chan struct{}, 1)}
 	ctx, p.stop = context.WithCancel(ctx)
 	connect := func(i int, u User) (*peer, error) {
