@@ -139,7 +139,7 @@ func (r recoveryCall) restore(ctx context.Context, key string) groupResult {
 		return groupResult{rows: append(rows, "your account key was reset since, so this device is not approved; /devices shows what to do")}
 	}
 	return groupResult{rows: append(rows, "this device is approved, and your safety numbers are unchanged",
-		"a device that you have lost can read new messages until you unlink it; /devices lists them")}
+		"a device that you have lost can read new messages until you unlink it in the web app, or run rookery chat --change-password")}
 }
 
 // vaultNotice describes what another device, or the server, did to the vault.

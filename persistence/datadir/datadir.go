@@ -151,7 +151,7 @@ func (d *Dir) require(part, why string) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("datadir: %w", err)
 	}
-	return fmt.Errorf("%w: the %s is missing from %s: %s. Starting without it would silently lose that data. If you moved %s/, move it back. Never restore an older copy: remove the node from the cluster, and start a new one in an empty directory (docs/cluster.md)",
+	return fmt.Errorf("%w: the %s is missing from %s: %s. Starting without it would silently lose that data. If you moved %s/, move it back. Never restore an older copy: remove the node from the cluster, and start a new one in an empty directory (docs/cluster.md). If this is the only node, use `rookery restore` with a backup (docs/backup.md)",
 		ErrMissing, part, d.path, why, part)
 }
 
