@@ -82,6 +82,8 @@ type Config struct {
 	EraseWithin time.Duration
 	// DiskReserve is how many bytes checkpoints leave free on the disk.
 	DiskReserve int64
+	// RowCache is how many bytes of rows the node keeps in memory for waking actors. 0 is the default.
+	RowCache int64
 	// MailboxEntries and MailboxBytes limit one user's mailbox.
 	MailboxEntries, MailboxBytes int
 	// PushDelay is how long a connected device has to ack a message before it gets a push
@@ -137,7 +139,7 @@ func DefaultConfig() Config {
 		Registration: "open", Issuer: defaultIssuer(), Place: defaultClusterConfig(), Bootstrap: defaultBootstrapConfig(), Shards: 64,
 		TokenLife: limits.TokenLife, TimeToLive: limits.TimeToLive, DrainTimeout: limits.DrainTimeout,
 		CheckpointEvery: shard.DefaultCheckpointEvery, CheckpointBytes: shard.DefaultCheckpointBytes, CheckpointLog: shard.DefaultCheckpointLog,
-		DiskReserve: store.DefaultReserve, EraseWithin: erasure.DefaultWithin,
+		DiskReserve: store.DefaultReserve, RowCache: store.DefaultCacheBytes, EraseWithin: erasure.DefaultWithin,
 		MailboxEntries: limits.MailboxEntries, MailboxBytes: limits.MailboxBytes, PushDelay: limits.PushDelay,
 		GroupMembers: limits.GroupMembers, GroupDeliveries: limits.GroupDeliveries,
 		ACME:      defaultACME(),
@@ -198,6 +200,7 @@ func (c Config) Validate() error {
 	check(c.CheckpointBytes > 0, "checkpoint-memory", "%d is not above 0", c.CheckpointBytes)
 	check(c.CheckpointLog > 0, "checkpoint-log", "%d is not above 0", c.CheckpointLog)
 	check(c.EraseWithin == 0 || c.EraseWithin >= time.Second, "erase-within", "%v is below 1s", c.EraseWithin)
+	check(c.RowCache >= 0, "row-cache", "%d is negative", c.RowCache)
 	check(c.DiskReserve > 0, "disk-reserve", "%d is not above 0", c.DiskReserve)
 	check(c.GroupMembers >= 0 && c.GroupMembers <= limits.GroupMembersMax, "group-members", "%d is not between 1 and %d", c.GroupMembers, limits.GroupMembersMax)
 	check(c.GroupDeliveries >= 0, "group-deliveries", "%d is negative", c.GroupDeliveries)

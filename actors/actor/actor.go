@@ -40,6 +40,23 @@ type Core interface {
 	Attachments() []Attachment
 }
 
+// Prefetcher is a Core that can tell what an input will read. If those rows are not in the host's
+// cache, the input waits while a worker reads them. No step may depend on that.
+type Prefetcher interface {
+	// Reads changes nothing, and reads nothing itself.
+	Reads(in Input) Reads
+}
+
+// Reads stands for the reads of a step.
+type Reads struct {
+	// Run reads the rows, or is nil if there are none. It may run off the loop and more than
+	// once, so it must not touch the core. It may see rows that are out of date.
+	Run func(rows Rows) error
+	// Done, if set, is for more rows than the cache keeps. Run then runs once, off the loop, on the
+	// actor's current rows. Done may follow on the loop, to hand the result to the core.
+	Done func()
+}
+
 // AckDeferrer is a Core whose acks the host may apply late.
 type AckDeferrer interface {
 	// EarlyReceipts appends to steps the receipts that applying the ack would
@@ -109,14 +126,14 @@ var SkipRest = errors.New("skip the remaining rows") //nolint:staticcheck // a s
 type Rows interface {
 	// Scan calls fn for each row of the kind whose suffix begins with prefix, in
 	// ascending order from the suffix from, until fn returns an error. The slices
-	// are valid during the call only. SkipRest ends the scan without an error.
+	// are valid during the call only, and fn must not read this actor's rows. SkipRest ends the scan without an error.
 	Scan(kind byte, prefix, from []byte, fn func(suffix, value []byte) error) error
 	// Get returns one row. The value is valid until the next call, and must not be changed.
 	Get(kind byte, suffix []byte) (value []byte, ok bool, err error)
 	// Any reports whether the actor has a row.
 	Any() (bool, error)
-	// Local returns the durable rows of another actor in this shard, or nil if the caller
-	// is not on the loop.
+	// Local returns the durable rows of another actor in this shard, or nil in a Load or a
+	// first Prepare that may run off the loop.
 	Local(id string) Rows
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/invariant"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
@@ -19,8 +20,11 @@ import (
 // Sender holds the devices of one sending user. It must not be copied, because it
 // keeps the first device inline, which saves a cache miss.
 type Sender struct {
-	devices []Device
-	inline  [1]Device
+	devices  []Device
+	inline   [1]Device
+	complete bool // devices has every stored device
+	hasList  bool // see List
+	listed   int
 }
 
 // Device is the state of one sending device.
@@ -32,6 +36,10 @@ type Device struct {
 	// tags holds one byte of each id, for a quick search.
 	results []Result
 	tags    [limits.IdempotencyWindow]byte
+	unread  uint64 // results lacks the sends up to this one, counted from 1
+	// highest is storepb.Sender.highest_id. Unless ranked, it is not stored, and covers only results.
+	highest uint64
+	ranked  bool
 }
 
 // Result is the answer that an accepted send was given.
@@ -55,12 +63,13 @@ func (s *Sender) Device(number uint32) *Device {
 	return &s.devices[len(s.devices)-1]
 }
 
-// String describes what is stored of the devices, for tests that compare states.
+// String describes what the last send of each device has stored, for tests that compare states.
 func (s *Sender) String() string {
 	var out []string
 	for _, d := range s.devices {
 		if d.accepted > 0 {
-			out = append(out, fmt.Sprint(d.number, d.accepted, d.order, d.results))
+			first, n := mailbox.ResultsAt(mailbox.ResultRow(d.accepted), d.accepted)
+			out = append(out, fmt.Sprint(d.number, d.accepted, d.order, d.results[slot(first):][:n]))
 		}
 	}
 	slices.Sort(out)
@@ -75,7 +84,7 @@ func (s *Sender) Behind(other *Sender) bool {
 	})
 }
 
-// Find returns the result of an earlier send with the same id.
+// Find returns the result of an earlier send with the same id. It follows Sender.Read.
 func (d *Device) Find(m *nodepb.Send) (Result, bool) {
 	id := [16]byte(m.GetId())
 	for i := 0; ; i++ {
@@ -151,7 +160,8 @@ type Rows struct {
 
 // Accept records the result of a send that is InOrder, and builds its mutation in
 // x, which must be zero. The caller adds the actor's id, the entry and the counters.
-func (d *Device) Accept(m *nodepb.Send, order, time uint64, x *Rows) {
+func (d *Device) Accept(m *nodepb.Send, order, time uint64, level feature.Level, x *Rows) {
+	d.ranked = level >= feature.Recovery
 	d.Pass(m)
 	d.accepted, d.order = d.accepted+1, order
 	d.keep(d.accepted, Result{ID: [16]byte(m.GetId()), Order: order, Time: time})
@@ -172,6 +182,9 @@ func (d *Device) Accept(m *nodepb.Send, order, time uint64, x *Rows) {
 
 func (d *Device) fill(row *storepb.Sender) *storepb.Sender {
 	row.Session, row.Number, row.Accepted, row.Order = d.session, d.send, d.accepted, d.order
+	if d.ranked {
+		row.HighestId = d.highest
+	}
 	return row
 }
 
@@ -181,7 +194,7 @@ func (d *Device) keep(n uint64, r Result) {
 	for len(d.results) <= at {
 		d.results = append(d.results, Result{})
 	}
-	d.results[at], d.tags[at] = r, tag(r.ID)
+	d.results[at], d.tags[at], d.highest = r, tag(r.ID), max(d.highest, rank(r.ID))
 }
 
 // slot is the position of the n-th result in the ring. The results of one row are adjacent.

@@ -1,53 +1,136 @@
 package dedup
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// Load reads the rows of one sending user, and returns the highest order that any
-// of its devices was given.
+// Load reads every device of one sending user, and returns the highest order that any
+// was given. It needs no scan if the caller stores what List returns.
 func (s *Sender) Load(rows actor.Rows, user string) (lastOrder uint64, err error) {
+	var list storepb.SendersRow
 	prefix := mailbox.Peer(user)
-	err = rows.Scan(byte(mailbox.Sender), prefix, nil, func(k, v []byte) error {
-		var row storepb.Sender
-		if err := row.UnmarshalVT(v); err != nil {
-			return err
-		}
-		if k = k[len(prefix):]; len(k) != 4 {
-			return fmt.Errorf("damaged: suffix of %d bytes is no device", len(k))
-		}
-		d := s.Device(binary.BigEndian.Uint32(k))
-		d.session, d.send, d.accepted, d.order = row.GetSession(), row.GetNumber(), row.GetAccepted(), row.GetOrder()
-		lastOrder = max(lastOrder, row.GetOrder())
-		return nil
-	})
-	if err != nil {
-		return 0, err
+	value, listed, err := rows.Get(byte(mailbox.Senders), prefix)
+	if listed {
+		err = list.UnmarshalVT(value)
+	} else if err == nil {
+		err = rows.Scan(byte(mailbox.Sender), prefix, nil, func(k, _ []byte) error {
+			if k = k[len(prefix):]; len(k) != 4 {
+				return fmt.Errorf("damaged: suffix of %d bytes is no device", len(k))
+			}
+			list.Devices = append(list.Devices, binary.BigEndian.Uint32(k))
+			return nil
+		})
 	}
-	// Each device's count of accepted sends says which results a row holds.
-	return lastOrder, rows.Scan(byte(mailbox.Result), prefix, nil, func(k, v []byte) error { return s.loadResults(k[len(prefix):], v) })
+	s.complete, s.hasList, s.listed = true, listed, len(list.GetDevices())
+	for _, number := range list.GetDevices() {
+		if err == nil {
+			d := s.Device(number)
+			err = d.load(rows, user)
+			lastOrder = max(lastOrder, d.order)
+		}
+	}
+	return lastOrder, err
 }
 
-func (s *Sender) loadResults(suffix, v []byte) error {
-	var r storepb.Results
-	if err := r.UnmarshalVT(v); err != nil {
+// List returns the value of the user's row of kind mailbox.Senders if that must be written, or
+// nil. Call it after each Accept.
+func (s *Sender) List(level feature.Level) *storepb.SendersRow {
+	if s.hasList && s.listed == len(s.devices) || !s.hasList && level < feature.Recovery {
+		return nil
+	}
+	list := &storepb.SendersRow{}
+	for i := range s.devices {
+		list.Devices = append(list.Devices, s.devices[i].number)
+	}
+	s.hasList, s.listed = true, len(s.devices)
+	return list
+}
+
+// Lookup names what must be read before Device.Find.
+type Lookup struct {
+	user   string
+	device uint32
+	id     uint64
+}
+
+// LookupOf returns the Lookup for a send.
+func LookupOf(m *nodepb.Send) Lookup {
+	return Lookup{m.GetOrigin().GetUser(), deviceOf(m), rank([16]byte(m.GetId()))}
+}
+
+// Knows reports whether Read would read nothing.
+func (s *Sender) Knows(l Lookup) bool {
+	for i := range s.devices {
+		if d := &s.devices[i]; d.number == l.device {
+			return d.unread == 0 || d.ranked && l.id > d.highest
+		}
+	}
+	return s.complete
+}
+
+// Read reads the sending device if it is not in memory. It reads the device's earlier results
+// too, unless the id is higher than all of them, as a new time-based UUID is.
+func (s *Sender) Read(rows actor.Rows, l Lookup) error {
+	if s.Knows(l) {
+		return nil
+	}
+	devices := len(s.devices)
+	d := s.Device(l.device)
+	if len(s.devices) > devices {
+		if err := d.load(rows, l.user); err != nil || s.Knows(l) {
+			return err
+		}
+	}
+	// A row is overwritten only once it has left the window, so the store's lag does not matter.
+	for d.unread > 0 && d.accepted-d.unread < limits.IdempotencyWindow {
+		if err := d.loadResults(rows, l.user); err != nil {
+			return err
+		}
+	}
+	// An id from a clock that was ahead stops counting once it has left the window.
+	d.unread, d.highest = 0, rank(slices.MaxFunc(d.results, func(a, b Result) int { return cmp.Compare(rank(a.ID), rank(b.ID)) }).ID)
+	return nil
+}
+
+// load reads the device's position, and its newest row of results.
+func (d *Device) load(rows actor.Rows, user string) error {
+	var row storepb.Sender
+	value, _, err := rows.Get(byte(mailbox.Sender), mailbox.SenderSuffix(user, d.number))
+	if err = cmp.Or(err, row.UnmarshalVT(value)); err != nil {
 		return err
 	}
-	if len(suffix) != 5 {
-		return fmt.Errorf("damaged: results under a suffix of %d bytes", len(suffix))
+	d.session, d.send, d.accepted, d.order = row.GetSession(), row.GetNumber(), row.GetAccepted(), row.GetOrder()
+	d.unread, d.highest, d.ranked = d.accepted, row.GetHighestId(), row.GetHighestId() != 0
+	if d.accepted == 0 {
+		return nil
 	}
-	d := s.Device(binary.BigEndian.Uint32(suffix))
-	first, n := mailbox.ResultsAt(suffix[4], d.accepted)
+	return d.loadResults(rows, user)
+}
+
+// loadResults reads the newest row that has not been read.
+func (d *Device) loadResults(rows actor.Rows, user string) error {
+	var r storepb.Results
+	row := mailbox.ResultRow(d.unread)
+	value, _, err := rows.Get(byte(mailbox.Result), mailbox.ResultSuffix(user, d.number, row))
+	if err = cmp.Or(err, r.UnmarshalVT(value)); err != nil {
+		return err
+	}
+	first, n := mailbox.ResultsAt(row, d.accepted)
 	if n == 0 || len(r.GetIds()) != n*16 || len(r.GetOrders()) != n || len(r.GetTimes()) != n {
 		return fmt.Errorf("damaged: row %d has %d bytes of ids, %d orders and %d times after %d sends",
-			suffix[4], len(r.GetIds()), len(r.GetOrders()), len(r.GetTimes()), d.accepted)
+			row, len(r.GetIds()), len(r.GetOrders()), len(r.GetTimes()), d.accepted)
 	}
+	d.results = slices.Grow(d.results, max(0, min(slot(first)+n+1, limits.IdempotencyWindow)-len(d.results)))
 	var res Result
 	for i := range n {
 		res = Result{[16]byte(r.GetIds()[16*i:]), res.Order + r.GetOrders()[i], res.Time + r.GetTimes()[i]}
@@ -55,5 +138,9 @@ func (s *Sender) loadResults(suffix, v []byte) error {
 			d.keep(number, res)
 		}
 	}
+	d.unread = first - 1
 	return nil
 }
+
+// rank is the beginning of an id, where a time-based UUID has its time.
+func rank(id [16]byte) uint64 { return binary.BigEndian.Uint64(id[:]) }

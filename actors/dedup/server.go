@@ -14,12 +14,14 @@ import (
 const serverBit = 1 << 31
 
 // Of finds or adds the device that a send comes from. The pointer is valid until the next call.
-func (s *Sender) Of(m *nodepb.Send) *Device {
+func (s *Sender) Of(m *nodepb.Send) *Device { return s.Device(deviceOf(m)) }
+
+func deviceOf(m *nodepb.Send) uint32 {
 	o := m.GetOrigin()
 	if o.GetDevice() == 0 {
-		return s.Device(serverBit | o.GetGeneration()*limits.ServerWindows | crc32.ChecksumIEEE(m.GetId())%limits.ServerWindows)
+		return serverBit | o.GetGeneration()*limits.ServerWindows | crc32.ChecksumIEEE(m.GetId())%limits.ServerWindows
 	}
-	return s.Device(o.GetDevice())
+	return o.GetDevice()
 }
 
 // predates reports whether the device belongs to an owner of the name before this generation.

@@ -19,6 +19,17 @@ func (s *Sender) LastTime() (time uint64) {
 	return time
 }
 
+// AcceptedFromRecovery reports whether an order is the last of a device, and was given at feature
+// level Recovery or later.
+func (s *Sender) AcceptedFromRecovery(order uint64) bool {
+	for i := range s.devices {
+		if d := &s.devices[i]; d.order == order && d.ranked {
+			return true
+		}
+	}
+	return false
+}
+
 // ReadTime returns the time of a device's last send up to an order, or 0 if the window has
 // none. accepted is from the device's Sender row. It usually reads one row.
 func ReadTime(rows actor.Rows, user string, device uint32, accepted, order uint64) (time uint64, err error) {

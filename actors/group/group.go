@@ -68,10 +68,10 @@ func (g *group) Prepare(in actor.Input, rows actor.Rows) error {
 	}
 	switch m := in.(type) {
 	case *nodepb.Send:
-		return g.loadSender(m.GetOrigin().GetUser(), rows)
+		return g.loadSender(m, rows)
 	case *nodepb.Ask:
 		if m.GetSend() != nil {
-			return g.loadSender(m.GetSend().GetOrigin().GetUser(), rows)
+			return g.loadSender(m.GetSend(), rows)
 		}
 	case actor.Tick:
 		return g.log.prepareTrim(rows, m.Expiry)

@@ -13,16 +13,15 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-func (g *group) loadSender(user string, rows actor.Rows) error {
-	if g.row == nil || g.senders[user] != nil {
+func (g *group) loadSender(m *nodepb.Send, rows actor.Rows) error {
+	if g.row == nil {
 		return nil
 	}
-	s := &dedup.Sender{}
-	if _, err := s.Load(rows, user); err != nil {
-		return err
+	user := m.GetOrigin().GetUser()
+	if g.senders[user] == nil {
+		g.senders[user] = &dedup.Sender{}
 	}
-	g.senders[user] = s
-	return nil
+	return g.senders[user].Read(rows, dedup.LookupOf(m))
 }
 
 // send accepts or refuses a message. As for a user, a duplicate is answered first, even
@@ -78,7 +77,7 @@ func (t *step) send(m *nodepb.Send, ask *nodepb.Ask) {
 		e.Body = &storepb.Entry_Message{Message: message}
 	}
 	x := &dedup.Rows{}
-	d.Accept(m, e.GetSeq(), time, x)
+	d.Accept(m, e.GetSeq(), time, t.output.ctx.Level, x)
 	x.Accept.Entry, x.Mailbox.LastSeq, x.Mailbox.LastTime = e, e.GetSeq(), time
 	t.log.added(e)
 	t.output.mutate(&x.Mutation)
@@ -97,7 +96,7 @@ const refused = math.MaxUint64
 // send when it is allowed, by which time later sends may have been accepted.
 func (t *step) rememberRefusal(d *dedup.Device, m *nodepb.Send) {
 	x := &dedup.Rows{}
-	d.Accept(m, refused, 0, x)
+	d.Accept(m, refused, 0, t.output.ctx.Level, x)
 	x.Mailbox.LastSeq, x.Mailbox.LastTime = t.log.last, t.log.lastTime
 	t.output.mutate(&x.Mutation)
 }

@@ -33,6 +33,10 @@ type activation struct {
 	early    []earlyReceipt // arrived while it was loading
 	deferred *deferredAck
 	failures []uint64 // times of recent panics, in milliseconds
+
+	cached  bool   // the cache had rows of the actor at its activation
+	reads   uint8  // see readsInARow
+	awaited uint32 // counts the calls of the Loader
 }
 
 // activationState has its transitions in the package comment.
@@ -40,7 +44,7 @@ type activationState uint8
 
 const (
 	running   activationState = iota
-	loading                   // a Loader is reading its rows
+	loading                   // a Loader is reading its rows, or those for an input
 	suspended                 // panicked; restarts once its batches are settled
 	stopping                  // panicked too often; stops once they are
 )

@@ -1,6 +1,8 @@
 package host
 
 import (
+	"slices"
+
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -67,13 +69,11 @@ func (t *actorTable) forward(id string, in actor.Input) error {
 		if s.cfg.Kinds.Of(id) == nil {
 			return ErrUnknownKind
 		}
-		if s.cfg.Loader != nil {
-			in = retain(in) // the Loader reads it too
-		}
-		if a = t.activate(id, in); a.state == loading {
-			a.waiting = append(a.waiting, in)
-			return nil
-		}
+		a = t.activate(id, in)
+	} else if a.state == loading && a.core != nil && len(a.waiting) >= limits.ActorQueue {
+		a.reads = readsInARow // reading on the loop is better than refusing the input
+		a.finishLoad()
+		return t.forward(id, in)
 	}
 	if a.busy || a.state != running {
 		if (len(a.waiting) >= limits.ActorQueue || a.state == stopping) && !in.Traits().Essential {
@@ -95,6 +95,11 @@ func (t *actorTable) run(a *activation, in actor.Input) {
 	a.busy = true
 	for {
 		t.current, t.stepped = a, false
+		// The sender of a Relayed has called waitsForLoad, and needs the step to run now.
+		if _, relayed := in.(actor.Relayed); !relayed && a.prefetch(in) {
+			a.waiting = slices.Insert(a.waiting, 0, retain(in))
+			break
+		}
 		a.process.post(in)
 		if a.state != running || len(a.waiting) == 0 {
 			break
@@ -118,7 +123,7 @@ func (t *actorTable) activate(id string, first actor.Input) *activation {
 	if n == 0 {
 		n = t.records.add(id)
 	}
-	a := &activation{shard: s, id: id, kind: s.cfg.Kinds.Of(id), record: n, rows: s.rowsOf(id), used: s.cfg.Now()}
+	a := &activation{shard: s, id: id, kind: s.cfg.Kinds.Of(id), record: n, rows: s.cachedRowsOf(id), used: s.cfg.Now()}
 	if k := len(t.vacant); k > 0 {
 		a.slot, t.vacant = t.vacant[k-1], t.vacant[:k-1]
 		t.slots[a.slot] = a
@@ -160,6 +165,9 @@ func (t *actorTable) hibernate(a *activation) bool {
 	if a.kind.Resumes {
 		s.resumes.remove(a.id)
 	}
+	if s.cfg.Cache != nil && !a.cached && a.brief() {
+		s.cfg.Cache.Forget(a.rows.base) // a session that only idles costs no cache
+	}
 	s.engine.poison(a)
 	s.cfg.Metrics.Hibernations.Inc()
 	return true
@@ -180,7 +188,8 @@ func (t *actorTable) vacate(a *activation, keep []actor.Attachment, deadline uin
 // batches were lost, so their state in memory is ahead of the log.
 func (t *actorTable) discardAfter(settled uint64, out *notices) {
 	for _, a := range t.slots {
-		if a != nil && a.batch > settled && a.state == running {
+		if a != nil && a.batch > settled && (a.state == running || a.state == loading) {
+			out.refuse(a.waitingRequests(), moved())
 			a.dropAttachments(out)
 			a.stop()
 			t.vacate(a, nil, 0)

@@ -37,8 +37,7 @@ type Raft interface {
 // Store holds the rows. Keys and values are valid during the call only.
 type Store interface {
 	mailbox.Writer
-	Get(key []byte) (value []byte, ok bool, err error)
-	Scan(prefix, from []byte, fn func(key, value []byte) bool) error
+	Reader
 }
 
 // Gateway reaches sessions and REST requests, on any node.
@@ -91,6 +90,8 @@ type Config struct {
 
 	// Loader activates actors off the loop. Default: the loop reads their rows itself.
 	Loader Loader
+	// Cache keeps the rows that actors read. Default: every read goes to the Store.
+	Cache Cache
 	// Jobs runs the jobs of the shard's queues. Default: they stay in the store.
 	Jobs JobRunner
 	// Webhooks selects the events that actors report. Default: none.

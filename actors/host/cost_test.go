@@ -80,8 +80,8 @@ func TestCostOfOneMessage(t *testing.T) {
 		what      string
 		got, most int
 	}{
-		{"entries", total.entries, 310}, {"mutations", total.mutations, 330}, {"bytes", total.bytes, 32_000},
-		{"rows put", total.puts, 1050}, {"rows deleted", total.deletes, 205},
+		{"entries", total.entries, 310}, {"mutations", total.mutations, 330}, {"bytes", total.bytes, 34_500},
+		{"rows put", total.puts, 950}, {"rows deleted", total.deletes, 205},
 	} {
 		t.Logf("%.2f %s a message", float64(x.got)/messages, x.what)
 		if x.got > x.most {

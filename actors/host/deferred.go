@@ -147,6 +147,8 @@ func (d *deferredAcks) apply(a *activation, now uint64) {
 func (d *deferredAcks) release(a *activation) {
 	if !a.busy && a.state == running && a.deferred != nil {
 		d.shard.actors.run(a, applyAck{})
+	} else if a.state == loading {
+		a.waiting = append(a.waiting, applyAck{})
 	}
 }
 

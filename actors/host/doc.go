@@ -21,11 +21,13 @@
 // # States of an actor
 //
 //	none        input          -> loading     a worker reads its rows; inputs wait
+//	                           -> running     if the cache has them
+//	running     input          -> loading     if the cache lacks the input's rows
 //	loading     rows read      -> running
 //	running     idle           -> hibernated  a record without pointers keeps its
 //	                                          attachments and deadline
 //	running     idle           -> none        if there is neither
-//	hibernated  input          -> loading
+//	hibernated  input          -> as from none
 //	running     panic          -> suspended   state discarded; inputs wait
 //	suspended   batch settled  -> running     loaded again
 //	suspended   4th panic in 10 s -> none

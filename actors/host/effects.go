@@ -147,7 +147,7 @@ func (p *batcher) perform(x *pending) {
 
 // query runs a query on an actor's rows. It returns nil if the store is damaged.
 func (p *batcher) query(id string, q actor.Query) proto.Message {
-	msg, err := q.Run(p.shard.rowsOf(id))
+	msg, err := q.Run(p.shard.cachedRowsOf(id))
 	if err != nil {
 		p.shard.fail(fmt.Errorf("read the rows of %q: %w", id, err))
 		return nil

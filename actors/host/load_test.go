@@ -23,13 +23,13 @@ type shardLoader struct {
 	store *memory
 }
 
-func (l shardLoader) Read(_ []byte, work func(ScanFunc), done func()) bool {
+func (l shardLoader) Read(_ []byte, work func(Reader), done func()) bool {
 	if len(l.reads) >= l.limit {
 		return false
 	}
 	// The rows are those of this moment, which is the stalest that a worker can see.
 	rows := &memory{rows: maps.Clone(l.store.rows), broken: l.store.broken}
-	l.reads = append(l.reads, func() { work(rows.Scan); done() })
+	l.reads = append(l.reads, func() { work(rows); done() })
 	return true
 }
 

@@ -5,22 +5,37 @@ import (
 	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/persistence/mailbox"
 )
 
-// ScanFunc has the signature of Store.Scan.
-type ScanFunc = func(prefix, from []byte, fn func(key, value []byte) bool) error
+// Reader reads rows. Keys and values are valid during the call, or until the next one.
+type Reader = interface {
+	Get(key []byte) (value []byte, ok bool, err error)
+	Scan(prefix, from []byte, fn func(key, value []byte) bool) error
+}
 
 // actorRows implements actor.Rows for one actor. The rows of the empty id are
 // the shard's own.
 type actorRows struct {
-	scan  ScanFunc
-	shard *Shard // nil off the loop
-	base  []byte
-	read  int // rows scanned
+	reader Reader
+	space  *mailbox.Space // nil if the rows of other actors may not be read
+	base   []byte
+	last   []byte // the key of the last Get, for reuse
+	read   int    // rows scanned
 }
 
+// rowsOf returns an actor's rows for a single use, which bypasses the cache.
 func (s *Shard) rowsOf(id string) *actorRows {
-	return &actorRows{scan: s.cfg.Store.Scan, shard: s, base: s.cfg.Space.User(id)}
+	return &actorRows{reader: s.cfg.Store, space: &s.cfg.Space, base: s.cfg.Space.User(id)}
+}
+
+// cachedRowsOf returns an actor's rows for its own use. Only the leader may read them.
+func (s *Shard) cachedRowsOf(id string) *actorRows {
+	r := s.rowsOf(id)
+	if s.cfg.Cache != nil {
+		r.reader = s.cfg.Cache
+	}
+	return r
 }
 
 func (r *actorRows) key(kind byte, suffix []byte) []byte {
@@ -28,29 +43,23 @@ func (r *actorRows) key(kind byte, suffix []byte) []byte {
 }
 
 func (r *actorRows) Local(id string) actor.Rows {
-	if r.shard == nil {
+	if r.space == nil {
 		return nil
 	}
-	return r.shard.rowsOf(id)
+	return &actorRows{reader: r.reader, space: r.space, base: r.space.User(id)}
 }
 
 func (r *actorRows) Get(kind byte, suffix []byte) (value []byte, ok bool, err error) {
-	key := r.key(kind, suffix)
-	if r.shard != nil {
-		r.read++
-		return r.shard.cfg.Store.Get(key) // a scan would open a Badger iterator
+	r.read++
+	if r.last == nil {
+		r.last = make([]byte, 0, len(r.base)+48)
 	}
-	err = r.scan(key, nil, func(k, v []byte) bool {
-		if ok = len(k) == len(key); ok {
-			value = slices.Clone(v)
-		}
-		return false
-	})
-	return value, ok, err
+	r.last = append(append(append(r.last[:0], r.base...), kind), suffix...)
+	return r.reader.Get(r.last)
 }
 
 func (r *actorRows) Any() (found bool, err error) {
-	err = r.scan(r.base, nil, func(_, _ []byte) bool { found = true; return false })
+	err = r.reader.Scan(r.base, r.base, func(_, _ []byte) bool { found = true; return false })
 	return found, err
 }
 
@@ -59,7 +68,7 @@ func (r *actorRows) Scan(kind byte, prefix, from []byte, fn func(suffix, value [
 		from = r.key(kind, from)
 	}
 	var failed error
-	err := r.scan(r.key(kind, prefix), from, func(k, v []byte) bool {
+	err := r.reader.Scan(r.key(kind, prefix), from, func(k, v []byte) bool {
 		r.read++
 		failed = fn(k[len(r.base)+1:], v)
 		return failed == nil

@@ -64,6 +64,9 @@ func (s *Shard) Bind(r Raft) { s.raft = r }
 
 // reset discards everything that ends with the term.
 func (s *Shard) reset() {
+	if s.cfg.Cache != nil {
+		s.cfg.Cache.Forget(s.cfg.Space.Prefix())
+	}
 	s.sessions = 0
 	s.actors.reset()
 	s.acks.shard, s.acks.queue = s, nil

@@ -8,9 +8,9 @@ import (
 
 // NextActor implements actor.ShardRows. It runs on the loop only.
 func (r *actorRows) NextActor(after string) (id string, err error) {
-	space := r.shard.cfg.Space
+	space := r.space
 	var malformed error
-	err = r.scan(space.Prefix(), append(space.User(after), 0xff), func(key, _ []byte) bool {
+	err = r.reader.Scan(space.Prefix(), append(space.User(after), 0xff), func(key, _ []byte) bool {
 		_, id, _, _, malformed = mailbox.Split(key)
 		return false
 	})

@@ -79,10 +79,13 @@ func (t *actorTable) armAfter(a *activation, now uint64) {
 	a.armed = t.wheel.due(r.timer)
 }
 
+// brief reports whether the actor is empty or has had only Brief inputs.
+func (a *activation) brief() bool { return !a.chatting || a.core != nil && a.core.Empty() }
+
 // idleTime is how long the activation stays without input, in milliseconds.
 func (a *activation) idleTime() uint64 {
 	idle := a.shard.cfg.Idle
-	if !a.chatting || a.core != nil && a.core.Empty() {
+	if a.brief() {
 		idle = min(idle, briefIdle)
 	}
 	return uint64(idle.Milliseconds())

@@ -104,8 +104,8 @@ func TestReadingBeginsAtTheHead(t *testing.T) {
 	}
 	rows := s.rowsOf("alice")
 	state, err := user.Kind(user.DefaultSettings()).Load("alice", rows, nil)
-	if err != nil || rows.read != 4+2 {
-		t.Fatalf("%d rows were read, want four and the last two entries: %v", rows.read, err)
+	if err != nil || rows.read != 6+2 {
+		t.Fatalf("%d rows were read, want six and the last two entries: %v", rows.read, err)
 	}
 	w.load = func(string, actor.Rows, []actor.Attachment) (actor.Core, error) { return state, nil }
 	w.lead(1)

@@ -37,6 +37,7 @@ func (q *quota) admitBlockedKey(c *conv, m *nodepb.Send) bool {
 	if slices.ContainsFunc(m.GetPayloads(), func(p *nodepb.TargetPayload) bool { return len(p.GetPayload())+len(blockedEnvelope) > limits.Payload }) {
 		return false
 	}
+	q.u.summary.open()
 	size := maxEntrySize(m) + len(blockedEnvelope)*(1+len(m.GetPayloads()))
 	wrapped := func(it *item) bool { return it.wrapped && it.kind == itemInbound && it.peer == c.peer }
 	excess := sum{1 - limits.BlockedEntries, size - limits.BlockedBytes}

@@ -9,14 +9,16 @@ import (
 	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/ranges"
 	"github.com/rookery-im/rookery/persistence/mailbox"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
 // conversations holds the conversations that this activation has used.
 type conversations struct {
-	u      *State
-	byPeer map[string]*conv
-	recent *conv // the last one looked up
+	u       *State
+	byPeer  map[string]*conv
+	recent  *conv   // the last one looked up
+	notices []*conv // whose SentNotice waits for a receipt, oldest first
 }
 
 // conv is what this user keeps about one peer: the direction from the peer to this user,
@@ -105,24 +107,55 @@ func (cs *conversations) loadFor(items []item) {
 	}
 }
 
+// ofSender returns the conversation of a send, with what tells whether the send is a duplicate.
+func (cs *conversations) ofSender(m *nodepb.Send) *conv {
+	c, lookup := cs.get(m.GetOrigin().GetUser()), dedup.LookupOf(m)
+	if !c.sender.Knows(lookup) && cs.u.rows.readable() {
+		cs.u.rows.err = c.sender.Read(cs.u.rows.store, lookup)
+	}
+	return c
+}
+
+// listSenders keeps the row that lets a conversation be read without a scan.
+func (cs *conversations) listSenders(c *conv) {
+	if c.group != nil {
+		return
+	}
+	if list := c.sender.List(cs.u.ctx.Level); list != nil {
+		cs.u.put(mailbox.Senders, mailbox.Peer(c.peer), list)
+	}
+}
+
 // load fills a new conversation from its rows and the index.
 func (cs *conversations) load(c *conv, rows actor.Rows) error {
-	peer := c.peer
 	if cs.u.noRows && cs.u.Empty() {
 		rows = noRows{}
 	}
+	if err := c.readRows(rows, cs.u.id); err != nil {
+		return fmt.Errorf("user: load a conversation: %w", err)
+	}
+	cs.dropFormerReceipts(c)
+	c.restoreSentAt()
+	return cs.derive(c)
+}
+
+// readRows fills a new conversation of a user from its rows.
+func (c *conv) readRows(rows actor.Rows, user string) error {
 	l := loader{rows: rows}
 	if c.group == nil {
-		c.lastOrder, l.err = c.sender.Load(rows, peer)
+		c.lastOrder, l.err = c.sender.Load(rows, c.peer)
 	}
-	l.each(mailbox.Receipt, mailbox.Peer(peer), func(_, v []byte) error {
-		var row storepb.ReceiptRow
-		err := row.UnmarshalVT(v)
-		r := row.GetReceipt()
-		*c.receipt(r.GetBy()) = receipt{row.GetSeq(), r.GetDelivered(), r.GetRead(), r.GetUndelivered(), row.GetTime(), row.GetSilent()}
-		return err
-	})
-	l.each(mailbox.Watermark, mailbox.Peer(peer), func(_, v []byte) error {
+	key := slices.Grow(mailbox.Peer(c.peer), max(len(user), len(c.peer)))
+	for _, by := range [...]string{c.peer, user} {
+		l.get(mailbox.Receipt, append(key, by...), func(v []byte) error {
+			var row storepb.ReceiptRow
+			err := row.UnmarshalVT(v)
+			r := row.GetReceipt()
+			*c.receipt(by) = receipt{row.GetSeq(), r.GetDelivered(), r.GetRead(), r.GetUndelivered(), row.GetTime(), row.GetSilent()}
+			return err
+		})
+	}
+	l.get(mailbox.Watermark, key, func(v []byte) error {
 		var w storepb.Watermark
 		err := w.UnmarshalVT(v)
 		c.delivered, c.read, c.undelivered, c.acked = w.GetDelivered(), w.GetRead(), w.GetUndelivered(), w.GetAcked()
@@ -132,18 +165,29 @@ func (cs *conversations) load(c *conv, rows actor.Rows) error {
 		}
 		return err
 	})
-	if l.err != nil {
-		return fmt.Errorf("user: load a conversation: %w", l.err)
+	return l.err
+}
+
+// derive sets what a conversation knows of its entries.
+func (cs *conversations) derive(c *conv) error {
+	unread := cs.u.summary.unreadOf(c.peer)
+	c.open, c.entries, c.bytes = c.open[:0], int(unread.GetEntries()), int(unread.GetBytes())
+	if first := unread.GetFirstOpen(); first != 0 {
+		c.open = append(c.open, first)
 	}
-	cs.dropFormerReceipts(c)
+	if c.group != nil {
+		if c.group.refs = nil; unread != nil {
+			c.group.refs, c.lastOrder = []uint64{unread.GetFirstRef()}, unread.GetLastRef()
+		}
+	}
 	var last uint64
 	for i := range cs.u.index.items {
 		it := &cs.u.index.items[i]
-		if it.peer != peer {
+		if it.peer != c.peer {
 			continue
 		}
 		if it.group {
-			c.group.refs, c.lastOrder = append(c.group.refs, it.order), it.order
+			c.group.refs, c.lastOrder = append(c.group.refs, it.order), max(c.lastOrder, it.order)
 		}
 		if it.kind != itemInbound {
 			continue

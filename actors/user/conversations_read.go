@@ -122,7 +122,11 @@ func (r *listReader) add(peer string, fill func(*nodepb.ConversationSummary, *st
 
 func (r *listReader) readGroups(after string) error {
 	var ids []string
-	err := r.rows.Scan(byte(membershipRow), nil, []byte(after+"\x00"), func(id, _ []byte) error {
+	var from []byte
+	if after != "" {
+		from = []byte(after + "\x00")
+	}
+	err := r.rows.Scan(byte(membershipRow), nil, from, func(id, _ []byte) error {
 		if ids = append(ids, string(id)); len(ids) == r.left {
 			return actor.SkipRest
 		}

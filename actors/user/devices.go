@@ -146,6 +146,7 @@ func (ds *devices) link(m *nodepb.LinkDevice) *device {
 	ds.u.put(mailbox.Device, mailbox.U32(row.GetDevice()), row)
 	ds.u.raiseDevice(hook.DeviceLinked, row)
 	ds.u.answers.noteDevicesChanged()
+	ds.u.header.changed = true
 	return ds.add(row, ds.u.ctx.Now)
 }
 
@@ -209,6 +210,7 @@ func (ds *devices) end(d *device) (sessions []actor.Attachment) {
 	for _, kind := range []mailbox.Kind{mailbox.Device, mailbox.Cursor, mailbox.Seen} {
 		ds.u.put(kind, mailbox.U32(d.number()), nil)
 	}
+	ds.u.header.changed = true
 	ds.u.deleteDeviceRows(d.number())
 	ds.u.answers.noteDevicesChanged()
 	ds.u.raiseDevice(hook.DeviceUnlinked, d.row)

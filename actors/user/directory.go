@@ -88,7 +88,7 @@ func (q userQuery) Run(rows actor.Rows) (proto.Message, error) {
 			continue
 		}
 		l := loader{rows: rows.Local(id)}
-		l.one(mailbox.Account, func(v []byte) error {
+		l.get(mailbox.Account, nil, func(v []byte) error {
 			var account storepb.AccountRow
 			err := account.UnmarshalVT(v)
 			if !account.GetDeleted() {

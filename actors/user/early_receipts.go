@@ -23,7 +23,7 @@ func (u *State) EarlyReceipts(m *nodepb.Ack, steps []*storepb.Step) ([]*storepb.
 		return steps, false
 	}
 	// Acked entries count in the quotas until the ack is applied.
-	if m.GetSeq() > u.index.lastSeq || u.index.entries > u.settings.MailboxEntries/2 || u.index.bytes > u.settings.MailboxBytes/2 {
+	if m.GetSeq() > u.index.lastSeq || !u.summary.isBehind(d.number()) || u.index.entries > u.settings.MailboxEntries/2 || u.index.bytes > u.settings.MailboxBytes/2 {
 		return steps, false
 	}
 	first := len(steps)

@@ -31,11 +31,17 @@ func TestEmpty(t *testing.T) {
 // countingRows counts the reads from the store.
 type countingRows struct {
 	actor.Rows
-	n int
+	n, scans int
+}
+
+func (l *countingRows) Get(kind byte, suffix []byte) ([]byte, bool, error) {
+	l.n++
+	return l.Rows.Get(kind, suffix)
 }
 
 func (l *countingRows) Scan(kind byte, prefix, from []byte, fn func(suffix, value []byte) error) error {
 	l.n++
+	l.scans++
 	return l.Rows.Scan(kind, prefix, from, fn)
 }
 
@@ -50,7 +56,7 @@ func TestUnknownUserIsCheap(t *testing.T) {
 	w := newWorld(t.Fatalf)
 	w.ask(&nodepb.Ask{User: "bob", Body: &nodepb.Ask_Register{Register: &nodepb.Register{Name: "bob", Password: "pw"}}})
 	w.settle()
-	for user, want := range map[string]int{"nobody": 2, "bob": 13} {
+	for user, want := range map[string]int{"nobody": 2, "bob": 11} {
 		rows := &countingRows{Rows: w.rowsOf(user)}
 		s, err := load(user, rows, nil)
 		if err != nil {

@@ -15,7 +15,7 @@ import (
 func (cs *conversations) skipOrders(c *conv) {
 	if floor := cs.u.ctx.Era.Floor(); c.lastOrder < floor {
 		c.undelivered = ranges.Union(c.undelivered, []*storepb.Range{{First: c.lastOrder + 1, Last: floor}})
-		c.lastOrder = floor
+		c.lastOrder, c.sentAt = floor, 0
 		cs.u.index.progress(nil, nil, c.peer)
 	}
 }
@@ -58,6 +58,11 @@ func (u *State) BeginEra(ctx actor.Context, rows actor.Rows, redeliver bool) (ac
 	}
 	ctx.Rows = rows
 	u.begin(ctx)
+	if u.header.extended {
+		u.summary.open()
+		u.header.split()
+		u.summary.save()
+	}
 	u.index.expire(ctx.Expiry) // a cursor may have passed these after the lost cluster had deleted them
 	u.inbox.save()
 	u.index.lastSeq = ctx.Era.Floor()

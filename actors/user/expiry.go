@@ -11,6 +11,7 @@ import (
 func (u *State) tick(m actor.Tick) {
 	u.acks.retry = 0
 	u.answers.endGroupWaits()
+	u.convs.sendDueNotices()
 	if u.ctx.OutboxFull {
 		u.acks.retryLater()
 	} else {

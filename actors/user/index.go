@@ -9,7 +9,8 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
-// index is the mailbox in memory: the stored entries without their payloads.
+// index is the mailbox in memory: the stored entries without their payloads. It may lack
+// the oldest ones; see summary.
 type index struct {
 	u     *State
 	items []item
@@ -17,7 +18,11 @@ type index struct {
 	// Stored.
 	head, lastSeq, lastTime uint64
 
-	// Sums of items, one for each quota. Receipts count in none.
+	usage
+}
+
+// usage has the sums of entries, one for each quota. Receipts count in none.
+type usage struct {
 	entries, bytes int
 	copies         sum
 	refs           int // references to groups' entries
@@ -58,14 +63,14 @@ func (k itemKind) String() string {
 	return [...]string{"", "inbound", "copy", "receipt", "event"}[k]
 }
 
-func (ix *index) itemOf(e *storepb.Entry) item {
+func itemOf(user string, e *storepb.Entry) item {
 	it := item{seq: e.GetSeq(), expires: e.GetExpires(), skip: e.GetSkip(), size: uint32(e.SizeVT())} //nolint:gosec // bounded by limits.Message
 	switch b := e.GetBody().(type) {
 	case *storepb.Entry_Message:
 		it.peer, it.order, it.kind = b.Message.GetPeer(), b.Message.GetOrder(), itemCopy
 		it.perDevice = len(b.Message.GetPayloads()) > 0
 		it.wrapped = it.perDevice && isWrapped(b.Message)
-		if b.Message.GetFrom() != ix.u.id || b.Message.GetPeer() == ix.u.id {
+		if b.Message.GetFrom() != user || b.Message.GetPeer() == user {
 			it.kind = itemInbound
 		}
 	case *storepb.Entry_GroupRef:
@@ -85,24 +90,24 @@ func (ix *index) itemOf(e *storepb.Entry) item {
 type sum struct{ entries, bytes int }
 
 // count adds an entry to the quotas (by is 1), or subtracts it (by is -1).
-func (ix *index) count(it item, by int) {
+func (x *usage) count(it item, by int) {
 	switch {
 	case it.group:
-		ix.refs += by
+		x.refs += by
 	case it.kind == itemReceipt:
 	case it.kind == itemCopy:
-		ix.copies.entries += by
-		ix.copies.bytes += by * int(it.size)
+		x.copies.entries += by
+		x.copies.bytes += by * int(it.size)
 	default:
-		ix.entries += by
-		ix.bytes += by * int(it.size)
+		x.entries += by
+		x.bytes += by * int(it.size)
 	}
 }
 
 // add indexes an entry, and pushes it to the live devices in the form shown. If
 // push is not nil, it is the memory for the first push.
 func (ix *index) add(e, shown *storepb.Entry, push *nodepb.Push) {
-	it := ix.itemOf(e)
+	it := itemOf(ix.u.id, e)
 	ix.items = append(ix.items, it)
 	ix.count(it, 1)
 	ix.u.soonest(it.expires)
@@ -150,7 +155,7 @@ func (ix *index) appendRef(ref, content *storepb.Entry) {
 // store gives an entry its seq and writes it.
 func (ix *index) store(e *storepb.Entry, replaces uint64) {
 	e.Seq = ix.nextSeq()
-	if replaces != 0 && !ix.remove(replaces) {
+	if replaces != 0 && !ix.remove(replaces) && !ix.u.summary.replace(replaces) {
 		replaces = 0
 	}
 	m := ix.u.kind.scratch.appendRows()
@@ -161,7 +166,7 @@ func (ix *index) store(e *storepb.Entry, replaces uint64) {
 		state := ix.u.convs.get(r.GetPeer()).receipt(r.GetBy())
 		m.receipt.Time, m.receipt.Silent = state.time, state.silent
 	}
-	m.mailbox.LastSeq, m.mailbox.LastTime = ix.lastSeq, ix.lastTime
+	ix.u.header.fill(&m.mailbox)
 	ix.u.mutate(&m.mutation)
 }
 
@@ -209,6 +214,9 @@ func (ix *index) forget(it item) {
 
 // firstStored is the head: the lowest seq that may still be stored.
 func (ix *index) firstStored() uint64 {
+	if s := &ix.u.summary; s.stored != nil && !s.opened {
+		return ix.head
+	}
 	if len(ix.items) > 0 {
 		return ix.items[0].seq
 	}
@@ -275,6 +283,7 @@ type progressRows struct {
 	mutation storepb.Mutation
 	op       storepb.Mutation_Progress
 	progress storepb.Progress
+	mailbox  storepb.MailboxRow
 	cursor   storepb.Cursor
 	cursors  [1]*storepb.Cursor
 	mark     storepb.Watermark
@@ -291,7 +300,9 @@ func (ix *index) progress(gone []uint64, cursor *device, peers ...string) {
 		ix.head = h
 		p.Head = h
 	}
-	if cursor != nil {
+	if ix.u.header.extended && (cursor != nil || p.GetHead() != 0) {
+		p.Head, p.Mailbox = 0, ix.u.header.fill(&m.mailbox)
+	} else if cursor != nil {
 		m.cursor.Device, m.cursor.Seq = cursor.number(), cursor.cursor
 		p.Cursors = append(p.Cursors, &m.cursor)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/persistence/mailbox"
@@ -16,7 +17,7 @@ func (k *kind) load(id string, rows actor.Rows, attachments []actor.Attachment) 
 	u := newState(id, k)
 	u.refreshSettings()
 	l := loader{rows: rows}
-	l.one(mailbox.Account, func(v []byte) error {
+	l.get(mailbox.Account, nil, func(v []byte) error {
 		u.account = &storepb.AccountRow{}
 		return u.account.UnmarshalVT(v)
 	})
@@ -28,38 +29,26 @@ func (k *kind) load(id string, rows actor.Rows, attachments []actor.Attachment) 
 			u.noRows, l.rows = true, noRows{}
 		}
 	}
-	l.one(mailbox.Mailbox, func(v []byte) error {
-		var r storepb.MailboxRow
-		err := r.UnmarshalVT(v)
-		u.index.lastSeq, u.index.lastTime = r.GetLastSeq(), r.GetLastTime()
-		return err
-	})
-	l.one(mailbox.Head, func(v []byte) error {
-		var r storepb.HeadRow
-		err := r.UnmarshalVT(v)
-		u.index.head = max(1, r.GetHead())
-		return cmp.Or(err, damagedIf(u.index.head-1 > u.index.lastSeq, "head %d past seq %d", u.index.head, u.index.lastSeq))
-	})
+	u.header.load(&l)
 	for _, tb := range k.tables {
-		u.rows.open(&l, tb, u.account)
-	}
-	l.each(mailbox.Device, nil, u.devices.loadDevice)
-	l.each(mailbox.Cursor, nil, u.devices.loadCursor)
-	l.each(mailbox.Seen, nil, func(k, v []byte) error {
-		var r storepb.SeenRow
-		n, err := number32(k)
-		err = cmp.Or(err, r.UnmarshalVT(v))
-		if d := u.devices.get(n); d != nil {
-			d.seen = max(d.seen, r.GetLastSeen())
+		// An empty table is complete, so a user without blocks or groups pays for no further read.
+		if tb.inUse != nil && tb.inUse(u.account) || slices.Contains(u.header.tables, byte(tb.kind)) {
+			u.rows.partial.add(tb.kind)
 		}
-		return err
-	})
-	// Start at the head: each deleted entry is a tombstone that costs up to a microsecond.
-	var from []byte
-	if u.index.head > 1 {
-		from = mailbox.U64(u.index.head)
 	}
-	l.scan(mailbox.Entry, nil, from, u.index.loadEntry)
+	for _, d := range u.devices.list {
+		l.get(mailbox.Seen, mailbox.U32(d.number()), func(v []byte) error {
+			var r storepb.SeenRow
+			err := r.UnmarshalVT(v)
+			d.seen = max(d.seen, r.GetLastSeen())
+			return err
+		})
+	}
+	if from := u.summary.load(&l); l.err == nil {
+		var entries storedEntries
+		entries, l.err = readEntries(l.rows, id, from, u.index.lastSeq)
+		u.index.prepend(entries)
+	}
 	if l.err != nil {
 		return nil, fmt.Errorf("user: load: %w", l.err)
 	}
@@ -75,7 +64,9 @@ func (k *kind) load(id string, rows actor.Rows, attachments []actor.Attachment) 
 		}
 	}
 	u.rows.store = rows
-	u.rows.all(skippedRow)         // every pull and ack looks there
+	for _, kind := range [...]mailbox.Kind{skippedRow, targetRow, pushedRow} { // most steps look there
+		u.rows.readPerDevice(kind, u.devices.list)
+	}
 	if u.quota.groupSpace() <= 0 { // entries may be waiting for space
 		u.inbox.sync()
 	}
@@ -86,27 +77,82 @@ func (k *kind) load(id string, rows actor.Rows, attachments []actor.Attachment) 
 	return u, u.rows.err
 }
 
-// loader scans until the first error, which it keeps.
+// load reads the header and the devices.
+func (h *header) load(l *loader) {
+	var row storepb.MailboxRow
+	l.get(mailbox.Mailbox, nil, row.UnmarshalVT)
+	ix, devices := &h.u.index, &h.u.devices
+	ix.lastSeq, ix.lastTime = row.GetLastSeq(), row.GetLastTime()
+	if h.extended = row.GetHead() != 0; h.extended {
+		ix.head, h.tables = row.GetHead(), row.GetTables()
+		for pairs := row.GetCursors(); len(pairs) >= 2 && l.err == nil; pairs = pairs[2:] {
+			key, before := mailbox.U32(uint32(pairs[0])), len(devices.list)
+			l.get(mailbox.Device, key, func(v []byte) error { return devices.loadDevice(key, v) })
+			if l.err == nil && (len(devices.list) == before || pairs[1] > ix.lastSeq-devices.list[before].start) {
+				l.err = damagedIf(true, "device %d has no row, or a cursor before its start", pairs[0])
+			} else if l.err == nil {
+				devices.list[before].cursor = ix.lastSeq - pairs[1]
+			}
+		}
+	} else {
+		h.loadSeparateRows(l)
+	}
+	if l.err == nil && ix.head-1 > ix.lastSeq {
+		l.err = damagedIf(true, "head %d past seq %d", ix.head, ix.lastSeq)
+	}
+}
+
+// loadSeparateRows finds what a header lacks that is not extended.
+func (h *header) loadSeparateRows(l *loader) {
+	var head storepb.HeadRow
+	l.get(mailbox.Head, nil, head.UnmarshalVT)
+	h.u.index.head = max(1, head.GetHead())
+	for _, tb := range h.u.kind.tables {
+		if tb.inUse == nil {
+			l.scan(tb.kind, nil, func(_, _ []byte) error {
+				h.tables = append(h.tables, byte(tb.kind))
+				return actor.SkipRest
+			})
+		}
+	}
+	l.scan(mailbox.Device, nil, h.u.devices.loadDevice)
+	for _, d := range h.u.devices.list {
+		l.get(mailbox.Cursor, mailbox.U32(d.number()), func(v []byte) error {
+			var r storepb.Cursor
+			err := r.UnmarshalVT(v)
+			d.cursor = max(d.cursor, r.GetSeq())
+			return cmp.Or(err, damagedIf(d.cursor > h.u.index.lastSeq, "cursor %d past seq %d", d.cursor, h.u.index.lastSeq))
+		})
+	}
+}
+
+// loader reads until the first error, which it keeps.
 type loader struct {
 	rows actor.Rows
 	err  error
 }
 
-func (l *loader) scan(kind mailbox.Kind, prefix, from []byte, fn func(suffix, value []byte) error) {
-	if l.err != nil {
-		return
-	}
-	if err := l.rows.Scan(byte(kind), prefix, from, fn); err != nil {
+func (l *loader) note(kind mailbox.Kind, err error) {
+	if err != nil {
 		l.err = fmt.Errorf("rows of kind %q: %w", rune(kind), err)
 	}
 }
 
-func (l *loader) each(kind mailbox.Kind, prefix []byte, fn func(suffix, value []byte) error) {
-	l.scan(kind, prefix, nil, fn)
+func (l *loader) scan(kind mailbox.Kind, from []byte, fn func(suffix, value []byte) error) {
+	if l.err == nil {
+		l.note(kind, l.rows.Scan(byte(kind), nil, from, fn))
+	}
 }
 
-func (l *loader) one(kind mailbox.Kind, fn func(value []byte) error) {
-	l.each(kind, nil, func(_, v []byte) error { return fn(v) })
+// get calls fn if the row exists.
+func (l *loader) get(kind mailbox.Kind, suffix []byte, fn func(value []byte) error) {
+	if l.err == nil {
+		value, ok, err := l.rows.Get(byte(kind), suffix)
+		if ok {
+			err = fn(value)
+		}
+		l.note(kind, err)
+	}
 }
 
 // damagedIf reports a row that has a valid checksum but an impossible value.
@@ -131,48 +177,79 @@ func (ds *devices) loadDevice(k, v []byte) error {
 	err = cmp.Or(err, row.UnmarshalVT(v))
 	err = cmp.Or(err, damagedIf(row.GetDevice() != n, "device %d under key %d", row.GetDevice(), n))
 	err = cmp.Or(err, damagedIf(row.GetStart() > ds.u.index.lastSeq, "device %d starts past seq %d", n, ds.u.index.lastSeq))
+	err = cmp.Or(err, damagedIf(len(ds.list) > 0 && ds.list[len(ds.list)-1].number() >= n, "device %d is out of order", n))
 	ds.add(row, row.GetLinked())
 	return err
 }
 
-func (ds *devices) loadCursor(k, v []byte) error {
-	var r storepb.Cursor
-	n, err := number32(k)
-	err = cmp.Or(err, r.UnmarshalVT(v))
-	err = cmp.Or(err, damagedIf(r.GetSeq() > ds.u.index.lastSeq, "cursor %d past seq %d", r.GetSeq(), ds.u.index.lastSeq))
-	if d := ds.get(n); d != nil {
-		d.cursor = max(d.cursor, r.GetSeq())
-	}
-	return err
+// storedEntries is what memory keeps of consecutive entries.
+type storedEntries struct {
+	items  []item
+	alerts []alert
 }
 
-func (ix *index) loadEntry(k, v []byte) error {
-	if len(k) != 8 {
-		return damagedIf(true, "entry with a suffix of %d bytes", len(k))
+// entryGets is the most seqs that are read one by one. A scan costs about as much.
+const entryGets = 2 * summaryStep
+
+// eachEntry decodes the stored entries with the seqs from first to last.
+func eachEntry(rows actor.Rows, first, last uint64, fn func(*storepb.Entry) error) error {
+	decode := func(seq uint64, value []byte) error {
+		e := &storepb.Entry{}
+		if err := e.UnmarshalVT(value); err != nil || e.GetSeq() != seq {
+			return cmp.Or(err, damagedIf(true, "entry %d under key %d", e.GetSeq(), seq))
+		}
+		return fn(e)
 	}
-	seq := binary.BigEndian.Uint64(k)
-	// Rows below the head are leftovers of a checkpoint that a crash cut short.
-	if seq < ix.head {
+	l := loader{rows: rows}
+	switch {
+	case last < first:
+	case last-first < entryGets:
+		for i := range last - first + 1 {
+			l.get(mailbox.Entry, mailbox.U64(first+i), func(value []byte) error { return decode(first+i, value) })
+		}
+	default:
+		l.scan(mailbox.Entry, mailbox.U64(first), func(key, value []byte) error {
+			if len(key) != 8 {
+				return damagedIf(true, "entry with a suffix of %d bytes", len(key))
+			}
+			if seq := binary.BigEndian.Uint64(key); seq <= last {
+				return decode(seq, value)
+			}
+			return actor.SkipRest
+		})
+	}
+	return l.err
+}
+
+func readEntries(rows actor.Rows, user string, first, last uint64) (storedEntries, error) {
+	if last < first {
+		return storedEntries{}, nil
+	}
+	var s storedEntries
+	err := eachEntry(rows, first, last, func(e *storepb.Entry) error {
+		it := itemOf(user, e)
+		if n := len(s.items); n > 0 && s.items[n-1].peer == it.peer {
+			it.peer = s.items[n-1].peer // a backlog keeps one copy of the name
+		}
+		s.items = append(s.items, it)
+		if e.GetNotifyAt() != 0 {
+			s.alerts = append(s.alerts, alertOf(e))
+		}
 		return nil
+	})
+	return s, err
+}
+
+// prepend adds entries that are older than those in the index.
+func (ix *index) prepend(entries storedEntries) {
+	for i := range entries.items {
+		entries.items[i].acked = ix.u.devices.ackedByAny(entries.items[i])
 	}
-	e := &storepb.Entry{}
-	if err := e.UnmarshalVT(v); err != nil {
-		return err
+	ix.items, ix.u.push.alerts = append(entries.items, ix.items...), append(entries.alerts, ix.u.push.alerts...)
+	ix.usage = usageOf(ix.u.summary.unread)
+	for _, it := range ix.items {
+		ix.count(it, 1)
 	}
-	if e.GetSeq() != seq || seq > ix.lastSeq {
-		return damagedIf(true, "entry %d under key %d, last seq %d", e.GetSeq(), seq, ix.lastSeq)
-	}
-	it := ix.itemOf(e)
-	if n := len(ix.items); n > 0 && ix.items[n-1].peer == it.peer {
-		it.peer = ix.items[n-1].peer // a backlog keeps one copy of the name
-	}
-	it.acked = ix.u.devices.ackedByAny(it)
-	ix.items = append(ix.items, it)
-	ix.count(it, 1)
-	if e.GetNotifyAt() != 0 {
-		ix.u.push.alerts = append(ix.u.push.alerts, alertOf(e))
-	}
-	return nil
 }
 
 // noRows stands in for the store when a user is known to have no rows.

@@ -148,12 +148,12 @@ func TestDamagedRows(t *testing.T) {
 		"device without number": {[]byte("d"), nil},
 		"device of another key": {append([]byte("d"), mailbox.U32(2)...), encode(&storepb.DeviceRow{Device: 3})},
 		"device in the future":  {append([]byte("d"), mailbox.U32(2)...), encode(&storepb.DeviceRow{Device: 2, Start: 77})},
-		"cursor without device": {[]byte("c\x00"), nil},
+		"header without device": {[]byte("m"), encode(&storepb.MailboxRow{LastSeq: 5, Head: 1, Cursors: []uint64{2, 0}})},
+		"header's cursor":       {[]byte("m"), encode(&storepb.MailboxRow{LastSeq: 5, Head: 1, Cursors: []uint64{1, 6}})},
+		"header's head":         {[]byte("m"), encode(&storepb.MailboxRow{LastSeq: 5, Head: 7})},
+		"senders":               {append([]byte("P"), peer...), []byte{0xFF}},
 		"cursor past the end":   {append([]byte("c"), mailbox.U32(1)...), encode(&storepb.Cursor{Device: 1, Seq: 77})},
-		"seen without device":   {[]byte("t"), nil},
-		"entry without seq":     {[]byte("e"), nil},
 		"entry of another key":  {append([]byte("e"), mailbox.U64(2)...), encode(&storepb.Entry{Seq: 1})},
-		"entry past the end":    {append([]byte("e"), mailbox.U64(9)...), encode(&storepb.Entry{Seq: 9})},
 		"sender without device": {append([]byte("s"), peer...), nil},
 		"results without row":   {slices.Concat([]byte("i"), peer, mailbox.U32(1)), encode(two)},
 		"results past the ring": {slices.Concat([]byte("i"), peer, mailbox.U32(1), []byte{17}), encode(two)},
@@ -171,6 +171,9 @@ func TestDamagedRows(t *testing.T) {
 				rows = append(rows, r)
 			} else {
 				rows[0] = r
+			}
+			if r.key[0] != 'd' {
+				rows = append(rows, row{append([]byte("d"), mailbox.U32(1)...), encode(&storepb.DeviceRow{Device: 1})})
 			}
 			if r.key[0] == 'i' {
 				sender := slices.Concat([]byte("s"), peer, mailbox.U32(1))

@@ -125,6 +125,9 @@ func (m *model) committed(mut *storepb.Mutation) {
 		for _, c := range op.Progress.GetCursors() {
 			m.cursor(deviceKey{user, c.GetDevice()}, c.GetSeq())
 		}
+		for c := range slices.Chunk(op.Progress.GetMailbox().GetCursors(), 2) {
+			m.cursor(deviceKey{user, uint32(c[0])}, op.Progress.GetMailbox().GetLastSeq()-c[1])
+		}
 		for _, seq := range op.Progress.GetDeleted() {
 			m.deleted(user, seq)
 		}

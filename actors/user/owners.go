@@ -49,7 +49,7 @@ func (cs *conversations) meet(peer string, generation uint32, adds bool) {
 		cs.get(peer)
 	}
 	if c := cs.cached(peer); c != nil && c.generation < generation && (adds || c.lastOrder > 0 || c.theirs.seq != 0) {
-		c.generation, c.since = generation, cs.u.index.lastSeq
+		c.generation, c.since, c.sentAt = generation, cs.u.index.lastSeq, 0
 		cs.u.index.progress(nil, nil, peer)
 	}
 }

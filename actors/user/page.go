@@ -58,14 +58,7 @@ type pageQuery struct {
 func (q pageQuery) Run(rows actor.Rows) (proto.Message, error) {
 	page := &nodepb.Page{Session: q.Session, After: q.After, UpTo: q.UpTo, End: q.End, Ephemeral: q.Ephemeral}
 	page.Skipped, page.SkippedConfirmed = q.Skipped.GetTotal(), q.Skipped.GetConfirmed()
-	err := rows.Scan(byte(mailbox.Entry), nil, mailbox.U64(max(q.After+1, q.Acked+1, q.Head)), func(_, value []byte) error {
-		entry := &storepb.Entry{}
-		if err := entry.UnmarshalVT(value); err != nil {
-			return err
-		}
-		if entry.GetSeq() > q.UpTo {
-			return actor.SkipRest
-		}
+	err := eachEntry(rows, max(q.After+1, q.Acked+1, q.Head), q.UpTo, func(entry *storepb.Entry) error {
 		if ranges.Contains(q.Hidden, entry.GetSeq()) {
 			return nil
 		}

@@ -2,7 +2,6 @@ package user
 
 import (
 	"github.com/rookery-im/rookery/actors/actor"
-	"github.com/rookery-im/rookery/actors/group"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
 
@@ -11,6 +10,9 @@ import (
 func (u *State) Prepare(in actor.Input, rows actor.Rows) error {
 	if !u.stepped {
 		u.rows.store = rows
+		if !u.summary.isPassedBy(in) {
+			u.summary.read()
+		}
 		u.readAhead(in)
 		u.quota.loadDroppable()
 		for _, d := range u.devices.list {
@@ -27,33 +29,16 @@ func (u *State) Prepare(in actor.Input, rows actor.Rows) error {
 }
 
 func (u *State) readAhead(in actor.Input) {
-	switch m := in.(type) {
-	case *nodepb.Send:
-		u.readPeer(m.GetOrigin().GetUser())
-	case *nodepb.Read:
-		u.readPeer(m.GetPeer())
-	case *nodepb.Ack:
-		u.readAcked(m.GetOrigin().GetDevice(), m.GetSeq())
-	case *nodepb.Attach:
-		u.readAcked(m.GetOrigin().GetDevice(), m.GetAcked())
-	case *nodepb.Detach:
-		u.readAcked(m.GetOrigin().GetDevice(), m.GetAcked())
-	case *nodepb.Watch:
-		u.readPeer(m.GetOrigin().GetUser())
-	case *nodepb.Typing:
-		u.readPeerRows(m.GetOrigin().GetUser())
-	case *nodepb.Signal:
-		u.readPeerRows(m.GetOrigin().GetUser())
-	case group.Typing:
-		membershipsOf(u).has(m.Group)
-		u.ignores(m.Typing.GetUser())
-	case group.Push:
-		u.readPeer(m.Group)
-		if u.push.hasTargets() {
-			for _, e := range m.Entries {
-				u.ignores(e.GetMessage().GetFrom())
-			}
+	u.eachPeerOf(in, func(peer string, conversation bool) {
+		if conversation {
+			u.convs.get(peer)
 		}
+		u.readPeerRows(peer)
+	})
+	if m := sendOf(in); m != nil {
+		u.convs.ofSender(m)
+	}
+	switch m := in.(type) {
 	case actor.Tick:
 		for _, it := range u.index.items {
 			if it.expires != 0 && it.expires <= m.Expiry && it.needsConv() {
@@ -63,10 +48,6 @@ func (u *State) readAhead(in actor.Input) {
 		if u.devices.absent(m.Expiry) != nil {
 			u.readForUnlink(false)
 		}
-	case actor.Relayed:
-		if w := m.Step.GetWatermark(); w != nil {
-			u.readPeer(w.GetPeer())
-		}
 	case *nodepb.Ask:
 		u.readForRequest(m)
 	}
@@ -74,16 +55,6 @@ func (u *State) readAhead(in actor.Input) {
 
 func (u *State) readForRequest(ask *nodepb.Ask) {
 	switch b := ask.GetBody().(type) {
-	case *nodepb.Ask_Send:
-		u.readAhead(b.Send)
-	case *nodepb.Ask_Read:
-		u.readAhead(b.Read)
-	case *nodepb.Ask_AckUpTo:
-		u.readAcked(ask.GetDevice(), b.AckUpTo.GetSeq())
-	case *nodepb.Ask_GetPush:
-		u.readPeer(b.GetPush.GetJob().GetConversation())
-	case *nodepb.Ask_GetProfile:
-		u.readPeer(ask.GetAsker())
 	case *nodepb.Ask_GetKeys:
 		keyDirectoryOf(u).readAhead(b.GetKeys)
 	case *nodepb.Ask_ReadStatuses:
@@ -112,27 +83,7 @@ func (u *State) readPeer(peer string) {
 
 // readPeerRows is readPeer without the conversation.
 func (u *State) readPeerRows(peer string) {
-	if group.IsGroup(peer) {
-		membershipsOf(u).has(peer)
-	} else {
-		u.ignores(peer)
-		contactsOf(u).has(peer)
-	}
-	convListOf(u).mute(peer)
-}
-
-func (u *State) readAcked(device uint32, seq uint64) {
-	if d := u.devices.get(device); d != nil && seq > d.cursor {
-		u.readSenders(u.index.items[u.index.after(d.cursor):u.index.after(seq)])
-	}
-}
-
-func (u *State) readSenders(items []item) {
-	for _, it := range items {
-		if it.needsConv() {
-			u.readPeer(it.peer)
-		}
-	}
+	u.eachUnknownRow(peer, func(k rowKey) { u.rows.get(k.kind, k.key) })
 }
 
 // readForUnlink reads what unlinking a device needs, or deleting the whole account.
@@ -142,5 +93,5 @@ func (u *State) readForUnlink(account bool) {
 			u.rows.all(tb.kind)
 		}
 	}
-	u.readSenders(u.index.items)
+	eachSender(u.index.items, u.readPeer)
 }

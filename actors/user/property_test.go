@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/feature"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -20,7 +21,12 @@ import (
 func TestPromises(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := newPlay(t)
-		for range rapid.SampledFrom([]int{10, 40, 100}).Draw(t, "length") {
+		upgrade := p.number(60, "upgrade")
+		for i := range rapid.SampledFrom([]int{10, 40, 100}).Draw(t, "length") {
+			if i == upgrade {
+				p.say("finalize")
+				p.w.level = feature.Newest
+			}
 			p.act()
 			p.w.done()
 		}

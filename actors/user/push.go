@@ -56,10 +56,8 @@ func millis(d time.Duration) uint64 { return uint64(d.Milliseconds()) }
 // load runs after the devices and the entries are loaded.
 func (n *notifier) load() {
 	if !n.hasTargets() {
-		n.alerts = nil
 		return
 	}
-	n.u.rows.all(pushedRow) // one read for all devices
 	for _, d := range n.u.devices.list {
 		key := devicePrefix(d.number())
 		if pushTargetsOf(n.u).targets.has(key) {
@@ -184,6 +182,14 @@ func (n *notifier) eachOwed(d *device, visit func(alert, *item)) {
 	}
 }
 
+// owesAfter reports whether eachOwed may visit an entry after seq.
+func (n *notifier) owesAfter(d *device, seq uint64) bool {
+	return slices.ContainsFunc(n.alertsAfter(max(seq, d.acked(), d.push.last.GetSeq())), func(a alert) bool {
+		it := n.u.index.itemAt(a.seq)
+		return it != nil && !d.inBurst(a, it.peer)
+	})
+}
+
 // stale reports whether a marked entry has expired, or was read or silenced since it arrived.
 func (n *notifier) stale(it *item) bool {
 	return it.expires <= n.u.ctx.Now || it.order <= n.u.convs.get(it.peer).read || n.silenced(it.peer)
@@ -191,10 +197,16 @@ func (n *notifier) stale(it *item) bool {
 
 // waitsFor reports whether a marked entry up to seq still waits for the device.
 func (n *notifier) waitsFor(d *device, seq uint64) bool {
-	return slices.ContainsFunc(n.alertsAfter(d.acked()), func(a alert) bool {
-		it := n.u.index.itemAt(a.seq)
-		return a.seq <= seq && it != nil && !n.stale(it)
-	})
+	for _, a := range slices.Backward(n.alertsAfter(d.acked())) {
+		if it := n.u.index.itemAt(a.seq); a.seq <= seq && it != nil && !n.stale(it) {
+			return true
+		}
+	}
+	if s := &n.u.summary; s.unread.GetUpTo() > d.acked() && n.u.rows.readable() {
+		s.read()
+		return n.waitsFor(d, seq)
+	}
+	return false
 }
 
 // notifyDue ends a step.

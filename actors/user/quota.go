@@ -56,7 +56,7 @@ func (q *quota) eachDroppable(match func(*item) bool, visit func(i int) bool) {
 	}
 }
 
-// The entries that count in each quota, see index.count.
+// The entries that count in each quota, see usage.count.
 func isGroupRef(it *item) bool { return it.group }
 func isCopy(it *item) bool     { return it.kind == itemCopy }
 func isDirect(it *item) bool   { return !it.group && (it.kind == itemInbound || it.kind == itemEvent) }
@@ -88,6 +88,10 @@ func (q *quota) makeSpace(c *conv, size int) *nodepb.Fault {
 	share := sum{used.entries + 1 - set.MailboxEntries/limits.SenderShare, used.bytes + size - set.MailboxBytes/limits.SenderShare}
 	if !total.exceeded() && !share.exceeded() {
 		return nil
+	}
+	if s := &q.u.summary; s.stored != nil && !s.opened && (len(q.u.devices.list) > 1 || c.formerOrder() > 0) {
+		s.open()
+		return q.makeSpace(c, size)
 	}
 	fromPeer := func(it *item) bool { return it.kind == itemInbound && it.peer == c.peer && c.current(it.order) != 0 }
 	own := q.pick(&share, fromPeer)

@@ -28,6 +28,7 @@ func (cs *conversations) receipts(peers []string) {
 		step := cs.watermarkStep(peer, c)
 		step.GetWatermark().Undelivered = ranges.Within(c.undelivered, c.formerOrder()+1, c.delivered)
 		cs.u.relay(step)
+		cs.cancelNotice(c)
 	}
 }
 
@@ -117,6 +118,7 @@ func (cs *conversations) receive(c *conv, by string, r receipt, skip uint32) {
 	r.seq = cs.u.index.lastSeq + 1 // which append gives
 	r.time, r.silent = max(r.time, was.time), r.silent && !c.theirsCounts()
 	*was = r
+	cs.listSenders(c)
 	presenceOf(cs.u).noteContact(c.peer, knew)
 	var x struct { // one allocation
 		entry   storepb.Entry

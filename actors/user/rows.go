@@ -8,7 +8,6 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/persistence/mailbox"
-	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
 // rowCache is the user's way to the store. It holds the rows of features that have been read or
@@ -45,16 +44,13 @@ func (r *rowCache) readable() bool {
 	return r.err == nil
 }
 
-// open finds out at activation whether a table may have rows. An empty one is complete, so a user
-// without blocks or groups pays for no further read.
-func (r *rowCache) open(l *loader, tb tableSpec, account *storepb.AccountRow) {
-	if tb.inUse == nil {
-		l.each(tb.kind, nil, func(_, _ []byte) error {
-			r.partial.add(tb.kind)
-			return actor.SkipRest
-		})
-	} else if tb.inUse(account) {
-		r.partial.add(tb.kind)
+// readPerDevice reads a whole table whose keys are devices, without a scan.
+func (r *rowCache) readPerDevice(kind mailbox.Kind, devices []*device) {
+	if r.partial.has(kind) {
+		for _, d := range devices {
+			r.get(kind, devicePrefix(d.number()))
+		}
+		r.partial.remove(kind)
 	}
 }
 

@@ -23,8 +23,7 @@ type intake struct {
 // checks: a duplicate is answered before any block or quota applies, and a send that is
 // out of order is refused before it could be given an order.
 func (in intake) send(m *nodepb.Send, ask *nodepb.Ask) {
-	o := m.GetOrigin()
-	c := in.u.convs.get(o.GetUser())
+	c := in.u.convs.ofSender(m)
 	snd := c.sender.Of(m)
 	if r, ok := snd.Find(m); ok { // even if the account has been deleted since
 		if row := snd.PassDuplicate(in.u.id, m); row != nil {
@@ -144,7 +143,8 @@ func (in intake) accept(c *conv, snd *dedup.Device, m *nodepb.Send, ask *nodepb.
 	presenceOf(in.u).noteContact(o.GetUser(), knew)
 	order, time := c.lastOrder, in.u.index.nextTime(m.GetAfter())
 	x, out := in.u.kind.scratch.acceptRows(), &delivery{}
-	snd.Accept(m, order, time, x)
+	snd.Accept(m, order, time, in.u.ctx.Level, x)
+	in.u.convs.listSenders(c)
 	a, msg := &x.Accept, &out.message
 	msg.Id, msg.From, msg.Device, msg.Peer = m.GetId(), c.peer, o.GetDevice(), c.peer
 	msg.Order, msg.Time, msg.Kind, msg.ReplyTo = order, time, m.GetKind(), m.GetReplyTo()
@@ -164,7 +164,7 @@ func (in intake) accept(c *conv, snd *dedup.Device, m *nodepb.Send, ask *nodepb.
 		}
 		in.u.push.markEntry(a.GetEntry(), msg, m.GetPush())
 	}
-	x.Mailbox.LastSeq, x.Mailbox.LastTime = in.u.index.lastSeq, in.u.index.lastTime
+	in.u.header.fill(&x.Mailbox)
 	in.u.mutate(&x.Mutation)
 	out.sent.Tag, out.sent.Order, out.sent.Time = m.GetTag(), order, time
 	in.u.effect(actor.Acceptance(m, ask, &out.sent))

@@ -12,10 +12,10 @@ import (
 // through its field u. Check verifies these invariants:
 //
 //  1. The index is sorted by seq, without repeats, and every seq in it is between head
-//     and lastSeq. Its sums match its items.
+//     and lastSeq. Its sums match its items and the unread summary.
 //  2. The devices are sorted by number. A cursor is between the device's start and lastSeq.
 //  3. open of a loaded conversation is sorted, and holds exactly the orders of that
-//     peer's indexed messages that no device has acked.
+//     peer's indexed messages that no device has acked, after the summary's first.
 type State struct {
 	*step // nil between steps
 
@@ -28,7 +28,9 @@ type State struct {
 	stepped  bool                // a step has run
 
 	rows     rowCache
+	header   header
 	index    index
+	summary  summary
 	quota    quota
 	devices  devices
 	sessions sessions
@@ -46,6 +48,7 @@ func newState(id string, k *kind) *State {
 	u.convs = conversations{u: u, byPeer: map[string]*conv{}}
 	u.quota.u, u.devices.u, u.sessions.u, u.answers.u = u, u, u, u
 	u.polls.u, u.acks.u, u.inbox.u, u.push.u = u, u, u, u
+	u.header.u, u.summary.u = u, u
 	return u
 }
 
@@ -59,18 +62,20 @@ func (u *State) Deadline() uint64 {
 	if u.inbox.catchingUp() {
 		return 1 // at once
 	}
-	first := u.deadline
-	for _, at := range [...]uint64{u.push.deadline(), u.answers.deadline()} {
-		if at != 0 && (first == 0 || at < first) {
-			first = at
-		}
+	return earliest(earliest(u.deadline, u.push.deadline()), earliest(u.answers.deadline(), u.convs.noticeDeadline()))
+}
+
+// earliest returns the lower of two times, of which 0 means never.
+func earliest(a, b uint64) uint64 {
+	if a == 0 || b != 0 && b < a {
+		return b
 	}
-	return first
+	return a
 }
 
 // Idle implements actor.Core.
 func (u *State) Idle() bool {
-	return len(u.answers.pending) == 0 && u.acks.retry == 0 && !u.inbox.catchingUp() && u.push.deadline() == 0
+	return len(u.answers.pending) == 0 && u.acks.retry == 0 && !u.inbox.catchingUp() && u.push.deadline() == 0 && u.convs.noticeDeadline() == 0
 }
 
 // Empty implements actor.Core.
@@ -101,12 +106,8 @@ func (u *State) schedule() {
 		u.deadline = u.acks.retry
 		return
 	}
-	var t uint64
-	sooner := func(at uint64) {
-		if at != 0 && (t == 0 || at < t) {
-			t = at
-		}
-	}
+	t := u.summary.unread.GetExpires()
+	sooner := func(at uint64) { t = earliest(t, at) }
 	for i := range u.index.items {
 		sooner(u.index.items[i].expires)
 	}
@@ -134,25 +135,13 @@ func (u *State) soonest(expires uint64) {
 
 // Check panics if an invariant is broken.
 func (u *State) Check() {
-	var entries, bytes, refs int
-	var copies sum
+	used := usageOf(u.summary.unread)
 	for i, it := range u.index.items {
 		invariant.Check(it.seq >= u.index.head && it.seq <= u.index.lastSeq, "user: seq %d outside %d to %d", it.seq, u.index.head, u.index.lastSeq)
 		invariant.Check(i == 0 || u.index.items[i-1].seq < it.seq, "user: seq %d after %d", it.seq, u.index.items[max(0, i-1)].seq)
-		switch {
-		case it.group:
-			refs++
-		case it.kind == itemReceipt:
-		case it.kind == itemCopy:
-			copies = sum{copies.entries + 1, copies.bytes + int(it.size)}
-		default:
-			entries++
-			bytes += int(it.size)
-		}
+		used.count(it, 1)
 	}
-	invariant.Check(refs == u.index.refs, "user: %d group references in the index, %d counted", refs, u.index.refs)
-	invariant.Check(copies == u.index.copies, "user: %v copies in the index, %v counted", copies, u.index.copies)
-	invariant.Check(entries == u.index.entries && bytes == u.index.bytes, "user: index of %d entries, %d bytes; %d, %d counted", entries, bytes, u.index.entries, u.index.bytes)
+	invariant.Check(used == u.index.usage, "user: the index uses %+v, and %+v is counted", used, u.index.usage)
 	for i, d := range u.devices.list {
 		invariant.Check(i == 0 || u.devices.list[i-1].number() < d.number(), "user: devices out of order")
 		invariant.Check(d.cursor >= d.start && d.cursor <= u.index.lastSeq, "user: device %d has cursor %d of %d to %d",
@@ -161,6 +150,9 @@ func (u *State) Check() {
 	}
 	for peer, c := range u.convs.byPeer {
 		var open []uint64
+		if first := u.summary.unreadOf(peer).GetFirstOpen(); first != 0 {
+			open = append(open, first)
+		}
 		for _, it := range u.index.items {
 			if it.kind == itemInbound && it.peer == peer && !it.acked {
 				open = append(open, it.order)

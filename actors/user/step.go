@@ -34,12 +34,14 @@ type scratch struct {
 	accept   dedup.Rows
 	progress progressRows
 	append   appendRows
+	cursors  []uint64
 
 	progressed, appended bool // by the current step
 }
 
 func (s *scratch) begin(user string, ctx actor.Context) *step {
 	s.current, s.progressed, s.appended = step{user: user, ctx: ctx}, false, false
+	s.cursors = s.cursors[:0]
 	st := &s.current
 	st.out.Mutations, st.out.Effects = st.mutations[:0], st.effects[:0]
 	return st
@@ -71,6 +73,10 @@ func (s *scratch) acceptRows() *dedup.Rows {
 func (u *State) Step(ctx actor.Context, in actor.Input) (out actor.Output) {
 	u.begin(ctx)
 	defer u.endStep(&out)
+	u.header.extended = u.header.extended || ctx.Level >= feature.Recovery
+	if !u.summary.isPassedBy(in) {
+		u.summary.open()
+	}
 	u.quota.loadDroppable()
 	u.inbox.catchUp(u.inbox.due(in))
 	u.convs.meetSender(in)
@@ -83,6 +89,8 @@ func (u *State) Step(ctx actor.Context, in actor.Input) (out actor.Output) {
 		u.sessions.tellDevices()
 	}
 	u.raisePresence()
+	u.summary.save()
+	u.header.save()
 	return u.out
 }
 

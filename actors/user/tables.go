@@ -19,7 +19,7 @@ type tableSpec struct {
 	// perDevice rows have keys that begin with devicePrefix, and go when that device
 	// is unlinked. All rows go when the account is deleted.
 	perDevice bool
-	// inUse, if set, reports whether the table may have rows. That saves a read at activation.
+	// inUse, if set, reports whether the table may have rows. Otherwise the header says so.
 	inUse func(*storepb.AccountRow) bool
 }
 
@@ -61,6 +61,7 @@ func (t table[T]) keys() []string { return slices.Sorted(maps.Keys(t.u.rows.all(
 
 func (t table[T]) set(key string, value *T) {
 	invariant.Check(t.u.kind.declares(t.kind), "user: no feature declares row kind %q", rune(t.kind))
+	t.u.header.noteRow(t.kind)
 	t.u.rows.markKnown(t.kind, key)
 	t.u.rows.keep(t.kind, key, t.u.writeRow(t.kind, []byte(key), any(value).(proto.Message)))
 }

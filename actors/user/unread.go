@@ -64,12 +64,15 @@ const (
 	noticeEveryRun    = time.Second
 )
 
+// noticeDelay is how long a SentNotice waits for a receipt that makes it unnecessary.
+const noticeDelay = 500 * time.Millisecond
+
 // listAccepted puts an accepted message on the conversation lists of both users.
 //
 // A send does not pass through its sender's actor. That actor learns the time from the copy, if
 // there is one, and from receipts. So a connected recipient sends a SentNotice only now and
-// then, in case it never acks. Another recipient sends one for each message that can change the
-// order of the sender's list.
+// then, in case it never acks, and waits for the ack if the sender's list has the conversation already.
+// Another recipient sends one for each message that can change the order of the sender's list.
 func (cs *conversations) listAccepted(c *conv, m *nodepb.Send, msg *storepb.Message, copied, discarded bool) {
 	if cs.u.ctx.Level < feature.Jobs {
 		return
@@ -87,14 +90,54 @@ func (cs *conversations) listAccepted(c *conv, m *nodepb.Send, msg *storepb.Mess
 	} else if m.GetPrevious() != 0 && m.GetPrevious()+1 == m.GetNumber() && m.GetAfter() <= c.sentAt {
 		every = noticeEveryRun // the session has sent and received nothing else since its last message
 	}
+	listed := c.sentAt != 0
 	c.sentAt = msg.GetTime()
 	if copied || c.peer == cs.u.id || cs.u.ctx.Now < c.noticedAt+millis(every) && every != 0 {
 		return
 	}
 	c.noticedAt = cs.u.ctx.Now
+	cs.cancelNotice(c)
+	if listed && every == noticeEveryOnline && msg.GetDevice() != 0 {
+		cs.notices = append(cs.notices, c)
+	} else {
+		cs.sendNotice(c, m.GetOrigin().GetGeneration())
+	}
+}
+
+func (cs *conversations) sendNotice(c *conv, generation uint32) {
 	cs.u.relay(&storepb.Step{To: c.peer, Body: &storepb.Step_SentNotice{
-		SentNotice: &storepb.SentNotice{Peer: cs.u.id, Time: msg.GetTime(), ToGeneration: m.GetOrigin().GetGeneration()},
+		SentNotice: &storepb.SentNotice{Peer: cs.u.id, Time: c.sentAt, ToGeneration: generation},
 	}})
+}
+
+func (cs *conversations) cancelNotice(c *conv) {
+	if i := slices.Index(cs.notices, c); i >= 0 {
+		cs.notices = slices.Delete(cs.notices, i, i+1)
+	}
+}
+
+// noticeDeadline is when the first waiting SentNotice is due, or 0.
+func (cs *conversations) noticeDeadline() uint64 {
+	if len(cs.notices) == 0 {
+		return 0
+	}
+	return max(cs.notices[0].noticedAt+millis(noticeDelay), cs.u.acks.retry)
+}
+
+func (cs *conversations) sendDueNotices() {
+	for len(cs.notices) > 0 && cs.noticeDeadline() <= cs.u.ctx.Now && !cs.u.ctx.OutboxFull {
+		c := cs.notices[0]
+		if cs.notices = cs.notices[1:]; c.sentAt != 0 {
+			cs.sendNotice(c, c.generation)
+		}
+	}
+}
+
+// restoreSentAt runs when a conversation is read. It needs a last message that has been through listAccepted.
+func (c *conv) restoreSentAt() {
+	if last := c.current(c.lastOrder); c.sender.AcceptedFromRecovery(last) && !ranges.Contains(c.uncounted, last) && !ranges.Contains(c.undelivered, last) {
+		c.sentAt = c.sender.LastTime()
+	}
 }
 
 // listSent records the time of the user's own message from a SentNotice or a copy. Both come in

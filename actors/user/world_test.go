@@ -261,6 +261,14 @@ func (w *world) check(user string) {
 		}
 	}
 	rows := w.rowsOf(user, muts...)
+	// The reload skips the entries that the state has skipped.
+	summary, _ := mailbox.RowOf(user, mailbox.Summary, nil, s.summary.unread)
+	if s.summary.unread == nil {
+		summary.GetRow().Value = nil
+	}
+	if s.summary.stored != nil {
+		rows = w.rowsOf(user, append(muts, summary)...)
+	}
 	again, err := w.kind.load(user, rows, s.Attachments())
 	if err != nil {
 		w.fail("%s cannot be loaded again: %v", user, err)

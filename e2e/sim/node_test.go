@@ -406,7 +406,7 @@ func newReplica(n *node, g *shard.RaftGroup, version uint32) (*replica, error) {
 	r.host, err = host.New(host.Config{
 		Shard: id, Space: mailbox.Space{Shard: id, Version: version}, System: n.system, Store: n.rows, Gateway: shardGateway{r}, Router: router{n.routing},
 		ShardOf: w.shardOf,
-		Loader:  loader{n}, Kinds: w.kinds(), Level: newestLevel,
+		Loader:  loader{n}, Cache: cache{n.rows, w}, Kinds: w.kinds(), Level: newestLevel,
 		Now: n.wall, Fail: func(err error) { w.fault("n%d: %w", n.number, err) }, Idle: 3 * time.Second,
 		Metrics: w.fence.metrics.host,
 	})
@@ -417,24 +417,47 @@ func newReplica(n *node, g *shard.RaftGroup, version uint32) (*replica, error) {
 	return r, err
 }
 
+// cache lacks rows at random, so that active actors wait for the loader too.
+type cache struct {
+	host.Reader
+	world *world
+}
+
+func (c cache) Has([]byte) bool { return c.world.chance(2) }
+func (cache) Forget([]byte)     {}
+
+func (c cache) Memory() host.Reader {
+	if c.world.chance(2) {
+		return uncached{}
+	}
+	return c.Reader
+}
+
+type uncached struct{}
+
+var errUncached = errors.New("not in the cache")
+
+func (uncached) Get([]byte) ([]byte, bool, error)                 { return nil, false, errUncached }
+func (uncached) Scan(_, _ []byte, _ func(_, _ []byte) bool) error { return errUncached }
+
 // loader activates actors after a delay, in any order. It reads at the start or at
 // the end of that delay, since a worker may do either.
 type loader struct{ node *node }
 
 // Read implements host.Loader.
-func (l loader) Read(_ []byte, work func(host.ScanFunc), done func()) bool {
+func (l loader) Read(_ []byte, work func(host.Reader), done func()) bool {
 	n, w := l.node, l.node.world
 	if w.chance(8) {
 		return false
 	}
 	incarnation, early := n.incarnation, w.chance(2)
 	if early {
-		work(n.rows.Scan)
+		work(n.rows)
 	}
 	w.after(n.slow+w.between(10*microsecond, 20*millisecond), func() {
 		if n.up && n.incarnation == incarnation {
 			if !early {
-				work(n.rows.Scan)
+				work(n.rows)
 			}
 			n.post(done)
 		}

@@ -375,6 +375,9 @@ func storage() []Setting {
 		Name: "disk-reserve", Doc: "Disk space that checkpoints leave free. With less, the node runs on its log and reports it in /readyz. With less than half, it does not start",
 		kind: scalar(func(c *Config) *int64 { return &c.Node.DiskReserve }, within(size[int64](), 1<<20, 1<<40)),
 	}, {
+		Name: "row-cache", Doc: "Memory for the rows of users and groups that have chatted lately, so that waking them reads no disk",
+		kind: scalar(func(c *Config) *int64 { return &c.Node.RowCache }, within(size[int64](), 1<<20, 1<<40)),
+	}, {
 		Name: "hibernate-after", Doc: "How long an idle user stays in memory after a conversation (1s after only a connect or disconnect)",
 		kind: scalar(func(c *Config) *time.Duration { return &c.Node.IdleActor }, within(duration(), time.Second, day)),
 	}}

@@ -122,6 +122,9 @@ func (x *decoded) progress(p *storepb.Progress) {
 	for _, m := range p.GetWatermarks() {
 		x.put(Watermark, Peer(m.GetPeer()), m)
 	}
+	if p.GetMailbox() != nil {
+		x.put(Mailbox, nil, p.GetMailbox())
+	}
 	if p.GetHead() != 0 {
 		x.put(Head, nil, &storepb.HeadRow{Head: p.GetHead()})
 	}

@@ -294,6 +294,8 @@ func (x *Expander) progress(b []byte) {
 				list = list[size:]
 				x.w.Delete(x.u64(Entry, seq))
 			}
+		case progressMailbox:
+			x.w.Put(x.bare(Mailbox), f.body())
 		case progressWatermarks:
 			x.w.Put(x.peer(Watermark, partOf(f.body(), watermarkPeer)), f.body())
 		}

@@ -18,6 +18,8 @@ type Kind byte
 // Kinds of a user's rows, with their suffixes and values.
 const (
 	Account   Kind = 'a' // -: AccountRow
+	Summary   Kind = 'B' // -: SummaryRow
+	Senders   Kind = 'P' // peer: SendersRow
 	Cursor    Kind = 'c' // device 4: Cursor
 	Device    Kind = 'd' // device 4: DeviceRow
 	Entry     Kind = 'e' // seq 8: Entry
@@ -52,7 +54,7 @@ const Era Kind = 'E'
 // Reserved reports whether k is a kind that the features of an actor must not use.
 func (k Kind) Reserved() bool {
 	switch k {
-	case Account, Cursor, Device, Entry, Head, Result, Mailbox, Receipt, Sender, Seen, Sent, Watermark, OutboxNumber, Outbox, Resume, Inbox:
+	case Account, Summary, Senders, Cursor, Device, Entry, Head, Result, Mailbox, Receipt, Sender, Seen, Sent, Watermark, OutboxNumber, Outbox, Resume, Inbox:
 		return true
 	}
 	return false

@@ -23,13 +23,13 @@ const (
 	mutationOutboxTrim = 7
 	mutationInboxMark  = 8
 
-	acceptPeer, acceptDevice, acceptSender, acceptResults, acceptEntry, acceptMailbox = 1, 2, 3, 4, 5, 6
-	appendEntry, appendReplaces, appendReceiptRow, appendMailbox                      = 1, 2, 3, 4
-	progressCursors, progressHead, progressDeleted, progressWatermarks                = 1, 2, 3, 4
-	rowKey, rowValue                                                                  = 1, 2
-	putShard, putNumber, putStep                                                      = 1, 2, 3
-	trimShard, trimFirst, trimLast                                                    = 1, 2, 3
-	markShard, markNumber                                                             = 1, 2
+	acceptPeer, acceptDevice, acceptSender, acceptResults, acceptEntry, acceptMailbox   = 1, 2, 3, 4, 5, 6
+	appendEntry, appendReplaces, appendReceiptRow, appendMailbox                        = 1, 2, 3, 4
+	progressCursors, progressHead, progressDeleted, progressWatermarks, progressMailbox = 1, 2, 3, 4, 5
+	rowKey, rowValue                                                                    = 1, 2
+	putShard, putNumber, putStep                                                        = 1, 2, 3
+	trimShard, trimFirst, trimLast                                                      = 1, 2, 3
+	markShard, markNumber                                                               = 1, 2
 
 	entrySeq               = 1
 	senderAccepted         = 3

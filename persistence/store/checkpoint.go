@@ -310,6 +310,7 @@ func ensureSpaceToOpen(cfg Config) error {
 func (s *Store) Thaw(f *Frozen, err error) {
 	invariant.Check(f != nil && s.frozen == f, "store: Thaw of a checkpoint that is not under way")
 	s.frozen = nil
+	s.cache.epoch++
 	if err != nil {
 		if f.touched {
 			f.rows.clearFresh()

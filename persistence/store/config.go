@@ -47,10 +47,14 @@ type Config struct {
 	VerifyBytes int64 // tables larger than this in total are verified by Maintain only, not at Open; default 8 GiB
 
 	MemTableBytes int64 // of each of Badger's memtables; default 32 MiB
+	CacheBytes    int   // of the Cache; DefaultCacheBytes
 }
 
 // DefaultReserve is the default of Config.Reserve.
 const DefaultReserve = 256 * mib
+
+// DefaultCacheBytes is the default of Config.CacheBytes.
+const DefaultCacheBytes = 128 * mib
 
 const (
 	mib = 1 << 20
@@ -79,6 +83,9 @@ func (c *Config) setDefaults() {
 	if c.Stop == nil {
 		c.Stop = func(error) {}
 	}
+	if c.CacheBytes == 0 {
+		c.CacheBytes = DefaultCacheBytes
+	}
 	if c.ChunkBytes == 0 {
 		c.ChunkBytes = mib / 2
 	}
@@ -99,6 +106,7 @@ func (c Config) Validate() error {
 	check(c.Presence <= MustExist, "store: unknown Presence %d", c.Presence)
 	check(c.Reserve > 0, "store: Reserve %d is negative", c.Reserve)
 	check(c.VerifyBytes > 0, "store: VerifyBytes %d is negative", c.VerifyBytes)
+	check(c.CacheBytes > 0, "store: CacheBytes %d is negative", c.CacheBytes)
 	check(c.ChunkBytes > 0, "store: ChunkBytes %d is negative", c.ChunkBytes)
 	check(c.MemTableBytes >= mib, "store: MemTableBytes %d is below 1 MiB", c.MemTableBytes)
 	return errors.Join(faults...)

@@ -12,9 +12,9 @@ import (
 )
 
 // list renders up to limit rows of a scan.
-func list(t *testing.T, scan ScanFunc, prefix, from []byte, limit int) (rows []string) {
+func list(t *testing.T, r Reader, prefix, from []byte, limit int) (rows []string) {
 	t.Helper()
-	err := scan(prefix, from, func(k, v []byte) bool {
+	err := r.Scan(prefix, from, func(k, v []byte) bool {
 		rows = append(rows, fmt.Sprintf("%s=%.12s/%d", k, v, len(v)))
 		return len(rows) < limit
 	})
@@ -25,7 +25,7 @@ func list(t *testing.T, scan ScanFunc, prefix, from []byte, limit int) (rows []s
 }
 
 // An excerpt must show what the store shows, wherever a row lies (either overlay,
-// the read-ahead, the rest of Badger), and whatever checkpoints begin, fail or
+// or Badger), and whatever checkpoints begin, fail or
 // complete while it is in use.
 func TestExcerptEqualsScan(t *testing.T) {
 	s := open(t, small(fastDir(t)))
@@ -70,11 +70,10 @@ func TestExcerptEqualsScan(t *testing.T) {
 					from = key("%s/%c%02d", user, 'a'+random.IntN(3), random.IntN(sizes[user]))
 				}
 				limit := []int{1, 5, 1000}[random.IntN(3)]
-				if got, want := list(t, e.Scan, prefix, from, limit), list(t, s.Scan, prefix, from, limit); !slices.Equal(got, want) {
+				if got, want := list(t, e, prefix, from, limit), list(t, s, prefix, from, limit); !slices.Equal(got, want) {
 					t.Fatalf("round %d, %s from %s:\n got %v\nwant %v", round, prefix, from, got, want)
 				}
 			}
-			e.close()
 		}
 	}
 }
@@ -90,9 +89,9 @@ func TestReaders(t *testing.T) {
 	var results []string
 	read := func() bool {
 		var value string
-		return r.Read(key("u/"), func(scan ScanFunc) {
+		return r.Read(key("u/"), func(rows Reader) {
 			<-release
-			_ = scan(key("u/"), nil, func(_, v []byte) bool { value = string(v); return true })
+			_ = rows.Scan(key("u/"), nil, func(_, v []byte) bool { value = string(v); return true })
 		}, func() { results = append(results, value) })
 	}
 	if taken := []bool{read(), read(), read()}; !slices.Equal(taken, []bool{true, true, false}) {

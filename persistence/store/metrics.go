@@ -19,6 +19,9 @@ type Metrics struct {
 	BadgerLog      *prometheus.CounterVec // level: warning, error
 	Damaged        prometheus.Counter
 	TableBytes     prometheus.Gauge
+	CacheBytes     prometheus.Gauge
+
+	loopGets, loopScans, workerGets, workerScans prometheus.Counter
 }
 
 // NewMetrics registers the metrics of a Store.
@@ -34,7 +37,13 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		return prometheus.NewHistogram(prometheus.HistogramOpts{Namespace: ns, Subsystem: sub, Name: name, Help: help,
 			Buckets: prometheus.ExponentialBuckets(0.001, 2, 16)})
 	}
+	reads := prometheus.NewCounterVec(counter("reads_total", "Reads of actors that went to Badger, by who waited (loop, worker) and by kind (get, scan)."), []string{"by", "kind"})
 	m := &Metrics{
+		loopGets:       reads.WithLabelValues("loop", "get"),
+		loopScans:      reads.WithLabelValues("loop", "scan"),
+		workerGets:     reads.WithLabelValues("worker", "get"),
+		workerScans:    reads.WithLabelValues("worker", "scan"),
+		CacheBytes:     gauge("cache_bytes", "Bytes of rows that are kept in memory for waking actors."),
 		OverlayBytes:   gauge("overlay_bytes", "Bytes of the live and the frozen overlay at the last checkpoint step."),
 		Rows:           prometheus.NewCounter(counter("rows_written_total", "Rows that checkpoints wrote.")),
 		Tombstones:     prometheus.NewCounter(counter("tombstones_written_total", "Deletes that checkpoints wrote.")),
@@ -48,7 +57,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		TableBytes:     gauge("table_bytes", "Size of Badger's tables at the last maintenance run."),
 	}
 	r.MustRegister(m.OverlayBytes, m.Rows, m.Tombstones, m.Elided, m.Checkpoints, m.CheckpointTime, m.SyncTime,
-		m.FilesSynced, m.BadgerLog, m.Damaged, m.TableBytes)
+		m.FilesSynced, m.BadgerLog, m.Damaged, m.TableBytes, m.CacheBytes, reads)
 	return m
 }
 
@@ -57,5 +66,6 @@ func (m *Metrics) Share() *Metrics {
 	own := *m
 	own.OverlayBytes = gauges.Share(m.OverlayBytes)
 	own.TableBytes = gauges.Share(m.TableBytes)
+	own.CacheBytes = gauges.Share(m.CacheBytes)
 	return &own
 }

@@ -2,8 +2,11 @@ package store
 
 import "sync"
 
-// ScanFunc has the signature and the rules of Store.Scan.
-type ScanFunc = func(prefix, from []byte, fn func(key, value []byte) bool) error
+// Reader has the methods of a Store that read, with their rules.
+type Reader = interface {
+	Get(key []byte) (value []byte, ok bool, err error)
+	Scan(prefix, from []byte, fn func(key, value []byte) bool) error
+}
 
 // Readers runs reads on worker goroutines, so that the loop never waits for the
 // disk or spends its time on them.
@@ -18,12 +21,12 @@ type Readers struct {
 	started int // reads whose done has not run
 
 	mu       sync.Mutex
-	finished []func()
+	finished []read
 }
 
 type read struct {
 	rows *excerpt
-	work func(ScanFunc)
+	work func(Reader)
 	done func()
 }
 
@@ -37,10 +40,11 @@ func (s *Store) NewReaders(workers, limit int, wake func()) *Readers {
 	return r
 }
 
-// Read runs work on a worker, where it may scan the rows under prefix. A later
-// Finish then runs done. Until then the caller must not write such a row. Read
-// returns false, and does nothing, if the limit is reached. Call it on the loop.
-func (r *Readers) Read(prefix []byte, work func(ScanFunc), done func()) bool {
+// Read runs work on a worker. It sees the current value of each row under prefix that the
+// caller does not write meanwhile. Other rows, or all if prefix is nil, may be out of date.
+// A later Finish gives the Cache the current values of what work has read, and then runs done.
+// Read returns false, and does nothing, if the limit is reached. Call it on the loop.
+func (r *Readers) Read(prefix []byte, work func(Reader), done func()) bool {
 	if r.started == cap(r.todo) {
 		return false
 	}
@@ -59,8 +63,9 @@ func (r *Readers) Finish() {
 	r.finished = nil
 	r.mu.Unlock()
 	r.started -= len(finished)
-	for _, done := range finished {
-		done()
+	for _, job := range finished {
+		r.s.cache.fill(job.rows)
+		job.done()
 	}
 }
 
@@ -73,10 +78,9 @@ func (r *Readers) Close() {
 
 func (r *Readers) run() {
 	for job := range r.todo {
-		job.work(job.rows.Scan)
-		job.rows.close()
+		job.work(job.rows)
 		r.mu.Lock()
-		r.finished = append(r.finished, job.done)
+		r.finished = append(r.finished, job)
 		first := len(r.finished) == 1
 		r.mu.Unlock()
 		if first {

@@ -32,6 +32,19 @@ func (s *Store) Scan(prefix, from []byte, fn func(key, value []byte) bool) error
 	return s.scanMerged(&m, fn)
 }
 
+// eachRecent calls fn for the rows and tombstones that the overlays hold under a prefix.
+func (s *Store) eachRecent(prefix []byte, fn func(r row, key []byte)) {
+	var m merge
+	m.upper.seek(s.live, prefix, prefix)
+	if s.frozen != nil {
+		m.lower.seek(s.frozen.rows, prefix, prefix)
+	}
+	for c := m.first(); c.ok; c = m.first() {
+		fn(c.row, c.key)
+		m.pass(c.key)
+	}
+}
+
 // merge walks the layers side by side.
 type merge struct {
 	upper, lower cursor

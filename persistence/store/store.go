@@ -46,6 +46,7 @@ type Store struct {
 	read *badger.Txn
 
 	// owned by the loop
+	cache    Cache
 	live     *overlay
 	frozen   *Frozen // nil while no checkpoint is under way
 	empty    bool    // Badger holds no rows, and none are being written
@@ -123,6 +124,7 @@ func openBadger(cfg Config) (*Store, error) {
 		ts:   db.MaxVersion(),
 		sync: syncFile, pinned: map[uint64]int{},
 	}
+	s.cache.init(s)
 	s.completed.ts = s.ts
 	s.empty = s.ts == 0
 	s.eliding = s.empty
@@ -188,6 +190,7 @@ func (s *Store) put(key, value []byte, as state) {
 		invariant.Check(false, "store: value of %d bytes", len(value))
 	}
 	s.live.put(key, value, as)
+	s.cache.write(key, value, true)
 }
 
 // Delete removes a row, if there is one. It copies key.
@@ -200,6 +203,7 @@ func (s *Store) Delete(key []byte) {
 	if s.live.delete(key, absent) {
 		s.elided++
 	}
+	s.cache.write(key, nil, false)
 }
 
 // checkKey tests before it calls invariant.Check, whose arguments would be allocated.
@@ -212,17 +216,23 @@ func checkKey(key []byte) {
 // Get returns the value of a key. It must not be modified, and is valid until
 // the next change.
 func (s *Store) Get(key []byte) (value []byte, ok bool, err error) {
-	if r, ok := s.live.get(key); ok {
-		return r.value, r.state != dead, nil
+	if value, ok, known := s.getRecent(key); known {
+		return value, ok, nil
 	}
-	if s.frozen != nil {
-		if r, ok := s.frozen.rows.get(key); ok {
-			return r.value, r.state != dead, nil
-		}
+	return s.getStored(key)
+}
+
+// getRecent is Get without Badger. known is false if only Badger can tell.
+func (s *Store) getRecent(key []byte) (value []byte, ok, known bool) {
+	r, found := s.live.get(key)
+	if !found && s.frozen != nil {
+		r, found = s.frozen.rows.get(key)
 	}
-	if s.empty {
-		return nil, false, nil
-	}
+	return r.value, found && r.state != dead, found || s.empty
+}
+
+// getStored is Get without the overlays. Any goroutine may call it.
+func (s *Store) getStored(key []byte) (value []byte, ok bool, err error) {
 	item, err := s.read.Get(key)
 	err = cmp.Or(s.guard.check(), err)
 	if errors.Is(err, badger.ErrKeyNotFound) {

@@ -635,8 +635,10 @@ type Progress struct {
 	// head is the lowest seq that may still be stored.
 	Head uint64 `protobuf:"varint,2,opt,name=head,proto3" json:"head,omitempty"`
 	// deleted are the seqs of the entries to delete.
-	Deleted       []uint64     `protobuf:"varint,3,rep,packed,name=deleted,proto3" json:"deleted,omitempty"`
-	Watermarks    []*Watermark `protobuf:"bytes,4,rep,name=watermarks,proto3" json:"watermarks,omitempty"`
+	Deleted    []uint64     `protobuf:"varint,3,rep,packed,name=deleted,proto3" json:"deleted,omitempty"`
+	Watermarks []*Watermark `protobuf:"bytes,4,rep,name=watermarks,proto3" json:"watermarks,omitempty"`
+	// mailbox, from feature level Recovery on, takes the place of cursors and head.
+	Mailbox       *MailboxRow `protobuf:"bytes,5,opt,name=mailbox,proto3" json:"mailbox,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -695,6 +697,13 @@ func (x *Progress) GetDeleted() []uint64 {
 func (x *Progress) GetWatermarks() []*Watermark {
 	if x != nil {
 		return x.Watermarks
+	}
+	return nil
+}
+
+func (x *Progress) GetMailbox() *MailboxRow {
+	if x != nil {
+		return x.Mailbox
 	}
 	return nil
 }
@@ -1793,9 +1802,16 @@ func (x *DeviceEvent) GetCertificateReplaced() []uint32 {
 
 // MailboxRow: last seq given and highest time seen.
 type MailboxRow struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	LastSeq       uint64                 `protobuf:"varint,1,opt,name=last_seq,json=lastSeq,proto3" json:"last_seq,omitempty"`
-	LastTime      uint64                 `protobuf:"varint,2,opt,name=last_time,json=lastTime,proto3" json:"last_time,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	LastSeq  uint64                 `protobuf:"varint,1,opt,name=last_seq,json=lastSeq,proto3" json:"last_seq,omitempty"`
+	LastTime uint64                 `protobuf:"varint,2,opt,name=last_time,json=lastTime,proto3" json:"last_time,omitempty"`
+	// From feature level Recovery on, and only for a user. If head is set, the user's
+	// HeadRow and Cursor rows are out of date.
+	Head uint64 `protobuf:"varint,3,opt,name=head,proto3" json:"head,omitempty"`
+	// cursors has two numbers for each linked device: the device, and last_seq less its cursor.
+	Cursors []uint64 `protobuf:"varint,4,rep,packed,name=cursors,proto3" json:"cursors,omitempty"`
+	// tables are kinds of row that the user may have, of those that AccountRow does not tell.
+	Tables        []byte `protobuf:"bytes,5,opt,name=tables,proto3" json:"tables,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1842,6 +1858,27 @@ func (x *MailboxRow) GetLastTime() uint64 {
 		return x.LastTime
 	}
 	return 0
+}
+
+func (x *MailboxRow) GetHead() uint64 {
+	if x != nil {
+		return x.Head
+	}
+	return 0
+}
+
+func (x *MailboxRow) GetCursors() []uint64 {
+	if x != nil {
+		return x.Cursors
+	}
+	return nil
+}
+
+func (x *MailboxRow) GetTables() []byte {
+	if x != nil {
+		return x.Tables
+	}
+	return nil
 }
 
 // HeadRow: where the mailbox begins.
@@ -1899,7 +1936,10 @@ type Sender struct {
 	// accepted counts every message accepted from the device.
 	Accepted uint64 `protobuf:"varint,3,opt,name=accepted,proto3" json:"accepted,omitempty"`
 	// order is the last given to the device in this conversation.
-	Order         uint64 `protobuf:"varint,4,opt,name=order,proto3" json:"order,omitempty"`
+	Order uint64 `protobuf:"varint,4,opt,name=order,proto3" json:"order,omitempty"`
+	// highest_id, from feature level Recovery on, is at least the first 8 bytes of every id
+	// in the device's results. It is 0 if that is not known.
+	HighestId     uint64 `protobuf:"varint,5,opt,name=highest_id,json=highestId,proto3" json:"highest_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1958,6 +1998,13 @@ func (x *Sender) GetAccepted() uint64 {
 func (x *Sender) GetOrder() uint64 {
 	if x != nil {
 		return x.Order
+	}
+	return 0
+}
+
+func (x *Sender) GetHighestId() uint64 {
+	if x != nil {
+		return x.HighestId
 	}
 	return 0
 }
@@ -4414,14 +4461,15 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\breplaces\x18\x02 \x01(\x04R\breplaces\x12=\n" +
 	"\vreceipt_row\x18\x03 \x01(\v2\x1c.rookery.store.v1.ReceiptRowR\n" +
 	"receiptRow\x126\n" +
-	"\amailbox\x18\x04 \x01(\v2\x1c.rookery.store.v1.MailboxRowR\amailbox\"\xa9\x01\n" +
+	"\amailbox\x18\x04 \x01(\v2\x1c.rookery.store.v1.MailboxRowR\amailbox\"\xe1\x01\n" +
 	"\bProgress\x122\n" +
 	"\acursors\x18\x01 \x03(\v2\x18.rookery.store.v1.CursorR\acursors\x12\x12\n" +
 	"\x04head\x18\x02 \x01(\x04R\x04head\x12\x18\n" +
 	"\adeleted\x18\x03 \x03(\x04R\adeleted\x12;\n" +
 	"\n" +
 	"watermarks\x18\x04 \x03(\v2\x1b.rookery.store.v1.WatermarkR\n" +
-	"watermarks\"<\n" +
+	"watermarks\x126\n" +
+	"\amailbox\x18\x05 \x01(\v2\x1c.rookery.store.v1.MailboxRowR\amailbox\"<\n" +
 	"\x03Row\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x19\n" +
 	"\x05value\x18\x02 \x01(\fH\x00R\x05value\x88\x01\x01B\b\n" +
@@ -4507,18 +4555,23 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\bunlinked\x18\x02 \x03(\rR\bunlinked\x12\x1f\n" +
 	"\vprekeys_low\x18\x03 \x03(\rR\n" +
 	"prekeysLow\x121\n" +
-	"\x14certificate_replaced\x18\x04 \x03(\rR\x13certificateReplaced\"D\n" +
+	"\x14certificate_replaced\x18\x04 \x03(\rR\x13certificateReplaced\"\x8a\x01\n" +
 	"\n" +
 	"MailboxRow\x12\x19\n" +
 	"\blast_seq\x18\x01 \x01(\x04R\alastSeq\x12\x1b\n" +
-	"\tlast_time\x18\x02 \x01(\x04R\blastTime\"\x1d\n" +
+	"\tlast_time\x18\x02 \x01(\x04R\blastTime\x12\x12\n" +
+	"\x04head\x18\x03 \x01(\x04R\x04head\x12\x18\n" +
+	"\acursors\x18\x04 \x03(\x04R\acursors\x12\x16\n" +
+	"\x06tables\x18\x05 \x01(\fR\x06tables\"\x1d\n" +
 	"\aHeadRow\x12\x12\n" +
-	"\x04head\x18\x01 \x01(\x04R\x04head\"l\n" +
+	"\x04head\x18\x01 \x01(\x04R\x04head\"\x8b\x01\n" +
 	"\x06Sender\x12\x18\n" +
 	"\asession\x18\x01 \x01(\x04R\asession\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x1a\n" +
 	"\baccepted\x18\x03 \x01(\x04R\baccepted\x12\x14\n" +
-	"\x05order\x18\x04 \x01(\x04R\x05order\"I\n" +
+	"\x05order\x18\x04 \x01(\x04R\x05order\x12\x1d\n" +
+	"\n" +
+	"highest_id\x18\x05 \x01(\x04R\thighestId\"I\n" +
 	"\aResults\x12\x10\n" +
 	"\x03ids\x18\x01 \x01(\fR\x03ids\x12\x16\n" +
 	"\x06orders\x18\x02 \x03(\x04R\x06orders\x12\x14\n" +
@@ -4824,55 +4877,56 @@ var file_rookery_store_v1_store_proto_depIdxs = []int32{
 	20, // 14: rookery.store.v1.Append.mailbox:type_name -> rookery.store.v1.MailboxRow
 	27, // 15: rookery.store.v1.Progress.cursors:type_name -> rookery.store.v1.Cursor
 	24, // 16: rookery.store.v1.Progress.watermarks:type_name -> rookery.store.v1.Watermark
-	13, // 17: rookery.store.v1.OutboxPut.step:type_name -> rookery.store.v1.Step
-	15, // 18: rookery.store.v1.Step.copy:type_name -> rookery.store.v1.Message
-	24, // 19: rookery.store.v1.Step.watermark:type_name -> rookery.store.v1.Watermark
-	45, // 20: rookery.store.v1.Step.fanout:type_name -> rookery.store.v1.Fanout
-	46, // 21: rookery.store.v1.Step.fanout_ack:type_name -> rookery.store.v1.FanoutAck
-	47, // 22: rookery.store.v1.Step.group_progress:type_name -> rookery.store.v1.GroupProgress
-	48, // 23: rookery.store.v1.Step.membership_change:type_name -> rookery.store.v1.MembershipChange
-	49, // 24: rookery.store.v1.Step.account_deleted:type_name -> rookery.store.v1.AccountDeleted
-	51, // 25: rookery.store.v1.Step.group_typing:type_name -> rookery.store.v1.GroupTyping
-	36, // 26: rookery.store.v1.Step.channel_change:type_name -> rookery.store.v1.GroupEvent
-	53, // 27: rookery.store.v1.Step.create_account:type_name -> rookery.store.v1.CreateAccount
-	54, // 28: rookery.store.v1.Step.name_status:type_name -> rookery.store.v1.NameStatus
-	25, // 29: rookery.store.v1.Step.sent_notice:type_name -> rookery.store.v1.SentNotice
-	50, // 30: rookery.store.v1.Step.devices_changed:type_name -> rookery.store.v1.DevicesChanged
-	15, // 31: rookery.store.v1.Entry.message:type_name -> rookery.store.v1.Message
-	17, // 32: rookery.store.v1.Entry.receipt:type_name -> rookery.store.v1.Receipt
-	19, // 33: rookery.store.v1.Entry.device_event:type_name -> rookery.store.v1.DeviceEvent
-	33, // 34: rookery.store.v1.Entry.group_ref:type_name -> rookery.store.v1.GroupRef
-	36, // 35: rookery.store.v1.Entry.group_event:type_name -> rookery.store.v1.GroupEvent
-	15, // 36: rookery.store.v1.Entry.post:type_name -> rookery.store.v1.Message
-	16, // 37: rookery.store.v1.Message.payloads:type_name -> rookery.store.v1.DevicePayload
-	18, // 38: rookery.store.v1.Receipt.undelivered:type_name -> rookery.store.v1.Range
-	31, // 39: rookery.store.v1.DeviceEvent.linked:type_name -> rookery.store.v1.DeviceRow
-	18, // 40: rookery.store.v1.Watermark.undelivered:type_name -> rookery.store.v1.Range
-	18, // 41: rookery.store.v1.Watermark.acked:type_name -> rookery.store.v1.Range
-	18, // 42: rookery.store.v1.Watermark.uncounted:type_name -> rookery.store.v1.Range
-	17, // 43: rookery.store.v1.ReceiptRow.receipt:type_name -> rookery.store.v1.Receipt
-	29, // 44: rookery.store.v1.AccountRow.profile:type_name -> rookery.store.v1.Profile
-	52, // 45: rookery.store.v1.AccountRow.spellings:type_name -> rookery.store.v1.Spelling
-	0,  // 46: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
-	18, // 47: rookery.store.v1.DeviceRow.hidden:type_name -> rookery.store.v1.Range
-	1,  // 48: rookery.store.v1.GroupSettings.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
-	1,  // 49: rookery.store.v1.GroupSettings.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
-	2,  // 50: rookery.store.v1.GroupMember.role:type_name -> rookery.store.v1.GroupMember.Role
-	3,  // 51: rookery.store.v1.GroupEvent.change:type_name -> rookery.store.v1.GroupEvent.Change
-	34, // 52: rookery.store.v1.GroupEvent.settings:type_name -> rookery.store.v1.GroupSettings
-	35, // 53: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
-	34, // 54: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
-	35, // 55: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
-	24, // 56: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
-	42, // 57: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
-	18, // 58: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
-	14, // 59: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
-	24, // 60: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
-	61, // [61:61] is the sub-list for method output_type
-	61, // [61:61] is the sub-list for method input_type
-	61, // [61:61] is the sub-list for extension type_name
-	61, // [61:61] is the sub-list for extension extendee
-	0,  // [0:61] is the sub-list for field type_name
+	20, // 17: rookery.store.v1.Progress.mailbox:type_name -> rookery.store.v1.MailboxRow
+	13, // 18: rookery.store.v1.OutboxPut.step:type_name -> rookery.store.v1.Step
+	15, // 19: rookery.store.v1.Step.copy:type_name -> rookery.store.v1.Message
+	24, // 20: rookery.store.v1.Step.watermark:type_name -> rookery.store.v1.Watermark
+	45, // 21: rookery.store.v1.Step.fanout:type_name -> rookery.store.v1.Fanout
+	46, // 22: rookery.store.v1.Step.fanout_ack:type_name -> rookery.store.v1.FanoutAck
+	47, // 23: rookery.store.v1.Step.group_progress:type_name -> rookery.store.v1.GroupProgress
+	48, // 24: rookery.store.v1.Step.membership_change:type_name -> rookery.store.v1.MembershipChange
+	49, // 25: rookery.store.v1.Step.account_deleted:type_name -> rookery.store.v1.AccountDeleted
+	51, // 26: rookery.store.v1.Step.group_typing:type_name -> rookery.store.v1.GroupTyping
+	36, // 27: rookery.store.v1.Step.channel_change:type_name -> rookery.store.v1.GroupEvent
+	53, // 28: rookery.store.v1.Step.create_account:type_name -> rookery.store.v1.CreateAccount
+	54, // 29: rookery.store.v1.Step.name_status:type_name -> rookery.store.v1.NameStatus
+	25, // 30: rookery.store.v1.Step.sent_notice:type_name -> rookery.store.v1.SentNotice
+	50, // 31: rookery.store.v1.Step.devices_changed:type_name -> rookery.store.v1.DevicesChanged
+	15, // 32: rookery.store.v1.Entry.message:type_name -> rookery.store.v1.Message
+	17, // 33: rookery.store.v1.Entry.receipt:type_name -> rookery.store.v1.Receipt
+	19, // 34: rookery.store.v1.Entry.device_event:type_name -> rookery.store.v1.DeviceEvent
+	33, // 35: rookery.store.v1.Entry.group_ref:type_name -> rookery.store.v1.GroupRef
+	36, // 36: rookery.store.v1.Entry.group_event:type_name -> rookery.store.v1.GroupEvent
+	15, // 37: rookery.store.v1.Entry.post:type_name -> rookery.store.v1.Message
+	16, // 38: rookery.store.v1.Message.payloads:type_name -> rookery.store.v1.DevicePayload
+	18, // 39: rookery.store.v1.Receipt.undelivered:type_name -> rookery.store.v1.Range
+	31, // 40: rookery.store.v1.DeviceEvent.linked:type_name -> rookery.store.v1.DeviceRow
+	18, // 41: rookery.store.v1.Watermark.undelivered:type_name -> rookery.store.v1.Range
+	18, // 42: rookery.store.v1.Watermark.acked:type_name -> rookery.store.v1.Range
+	18, // 43: rookery.store.v1.Watermark.uncounted:type_name -> rookery.store.v1.Range
+	17, // 44: rookery.store.v1.ReceiptRow.receipt:type_name -> rookery.store.v1.Receipt
+	29, // 45: rookery.store.v1.AccountRow.profile:type_name -> rookery.store.v1.Profile
+	52, // 46: rookery.store.v1.AccountRow.spellings:type_name -> rookery.store.v1.Spelling
+	0,  // 47: rookery.store.v1.Profile.last_seen:type_name -> rookery.store.v1.Profile.Privacy
+	18, // 48: rookery.store.v1.DeviceRow.hidden:type_name -> rookery.store.v1.Range
+	1,  // 49: rookery.store.v1.GroupSettings.who_may_send:type_name -> rookery.store.v1.GroupSettings.Who
+	1,  // 50: rookery.store.v1.GroupSettings.who_may_add:type_name -> rookery.store.v1.GroupSettings.Who
+	2,  // 51: rookery.store.v1.GroupMember.role:type_name -> rookery.store.v1.GroupMember.Role
+	3,  // 52: rookery.store.v1.GroupEvent.change:type_name -> rookery.store.v1.GroupEvent.Change
+	34, // 53: rookery.store.v1.GroupEvent.settings:type_name -> rookery.store.v1.GroupSettings
+	35, // 54: rookery.store.v1.GroupEvent.members:type_name -> rookery.store.v1.GroupMember
+	34, // 55: rookery.store.v1.GroupRow.settings:type_name -> rookery.store.v1.GroupSettings
+	35, // 56: rookery.store.v1.GroupMemberRow.member:type_name -> rookery.store.v1.GroupMember
+	24, // 57: rookery.store.v1.GroupMemberRow.progress:type_name -> rookery.store.v1.Watermark
+	42, // 58: rookery.store.v1.FanoutRow.cursors:type_name -> rookery.store.v1.FanoutCursor
+	18, // 59: rookery.store.v1.BranchMemberRow.spans:type_name -> rookery.store.v1.Range
+	14, // 60: rookery.store.v1.Fanout.entries:type_name -> rookery.store.v1.Entry
+	24, // 61: rookery.store.v1.GroupProgress.members:type_name -> rookery.store.v1.Watermark
+	62, // [62:62] is the sub-list for method output_type
+	62, // [62:62] is the sub-list for method input_type
+	62, // [62:62] is the sub-list for extension type_name
+	62, // [62:62] is the sub-list for extension extendee
+	0,  // [0:62] is the sub-list for field type_name
 }
 
 func init() { file_rookery_store_v1_store_proto_init() }

@@ -1,0 +1,154 @@
+package host
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+)
+
+// coldDisk is the Cache and the Loader of a shard whose rows were all on disk at one moment.
+type coldDisk struct {
+	*rig
+	stored map[string][]byte
+	known  map[string]bool
+	miss   func(read string) error
+}
+
+// coolDown empties the caches, and makes each read of the disk on the loop an error.
+func (w *world) coolDown() {
+	w.loadOffTheLoop()
+	for _, r := range w.each() {
+		d := coldDisk{r, maps.Clone(r.store.rows), map[string]bool{}, func(read string) error {
+			w.t.Errorf("shard %d read the disk on the loop: %s", r.cfg.Shard, read)
+			return nil
+		}}
+		r.cfg.Cache, r.cfg.Loader = d, d
+	}
+}
+
+func (d coldDisk) need(read string) error {
+	if d.known[read] {
+		return nil
+	}
+	return d.miss(read)
+}
+
+func (d coldDisk) Get(key []byte) ([]byte, bool, error) {
+	if bytes.Equal(d.stored[string(key)], d.store.rows[string(key)]) {
+		if err := d.need(fmt.Sprintf("get %q", key)); err != nil {
+			return nil, false, err
+		}
+	}
+	return d.store.Get(key)
+}
+
+func (d coldDisk) Scan(prefix, from []byte, fn func(key, value []byte) bool) error {
+	if err := d.need(fmt.Sprintf("scan %q from %q", prefix, from)); err != nil {
+		return err
+	}
+	return d.store.Scan(prefix, from, fn)
+}
+
+func (d coldDisk) Memory() Reader {
+	d.miss = errors.New
+	return d
+}
+
+func (coldDisk) Has([]byte) bool { return true }
+func (coldDisk) Forget([]byte)   {}
+
+func (d coldDisk) Read(_ []byte, work func(Reader), done func()) bool {
+	d.miss = func(read string) error {
+		d.known[read] = strings.HasPrefix(read, "get") || strings.HasSuffix(read, `from ""`)
+		return nil
+	}
+	d.world.loader.reads = append(d.world.loader.reads, func() { work(d); done() })
+	return true
+}
+
+func newColdTalk(t *testing.T) *talk {
+	w := newTalk(t)
+	w.after(2 * DefaultIdle)
+	w.coolDown()
+	w.trace.Reset()
+	return w
+}
+
+func (w *talk) sendFrom(sender string, tag uint32) {
+	w.tell("bob2", &nodepb.Send{Origin: &nodepb.Origin{User: sender, Conn: 30, Device: 1}, Tag: tag, Id: fmt.Appendf(nil, "%16d", tag)})
+}
+
+func (w *talk) mustTrace(parts ...string) {
+	w.t.Helper()
+	rest := w.trace.String()
+	for _, part := range parts {
+		var found bool
+		if _, rest, found = strings.Cut(rest, part); !found {
+			w.t.Fatalf("%q is missing or out of order in:\n%s", part, &w.trace)
+		}
+	}
+}
+
+// Neither a sleeping nor an active user reads the disk on the loop, and inputs keep their order
+// while one of them waits.
+func TestMessagesReadNothingOnTheLoop(t *testing.T) {
+	w := newColdTalk(t)
+	w.tell("alice", &nodepb.Typing{Origin: &nodepb.Origin{User: "carol"}})
+	w.sendFrom("carol", 101)
+	w.settle()
+	w.sendFrom("dan", 102)
+	w.sendFrom("carol", 103)
+	w.send()
+	w.ack(w.bob, 5)
+	w.after(200 * time.Millisecond)
+	w.mustTrace("30 < sent 101", "30 < sent 102", "30 < sent 103", "10 < sent 2 ", "10 < push")
+
+	w.after(2 * DefaultIdle)
+	if w.sendFrom("dan", 104); len(w.loader.reads) > 0 {
+		t.Error("a user whose rows are cached waits for a worker")
+	}
+}
+
+// A slow disk must not make a busy user refuse messages.
+func TestFullQueueEndsTheWaitForRows(t *testing.T) {
+	w := newColdTalk(t)
+	w.send()
+	w.shards[2].actors.find("bob2").rows.reader = w.shards[2].store
+	for tag := range uint32(limits.ActorQueue + 1) {
+		w.sendFrom("carol", 1+tag)
+	}
+	w.settle()
+	w.mustTrace("30 < sent 1 order 1", fmt.Sprintf("30 < sent %d order %[1]d", limits.ActorQueue+1))
+}
+
+// An actor that waits for rows may be ahead of a batch that is dropped meanwhile.
+func TestDroppedBatchStopsAnActorThatWaitsForRows(t *testing.T) {
+	w := newColdTalk(t)
+	w.sendFrom("carol", 101)
+	w.loader.finish(0)
+	w.shards[2].Flush()
+	w.sendFrom("dan", 102)
+	w.shards[2].drop()
+	w.sendFrom("carol", 103)
+	w.settle()
+	w.mustTrace("30 < refused 101", "30 < refused 102", "30 < sent 103 order 1")
+}
+
+// The time of a deferred ack may run out while its actor waits for rows.
+func TestDeferredAckOutlastsTheWaitForRows(t *testing.T) {
+	w := newColdTalk(t)
+	w.send()
+	w.ack(w.bob, 2)
+	w.mail = nil // the early receipt is lost
+	w.sendFrom("carol", 101)
+	w.shards[2].acks.applyOverdue(w.now + uint64(limits.AckDelay.Milliseconds()))
+	w.after(200 * time.Millisecond)
+	w.mustTrace("10 < push")
+}

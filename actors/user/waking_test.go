@@ -1,0 +1,115 @@
+package user
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/limits"
+	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// timedID sorts by n, like a time-based UUID.
+func timedID(n uint64) []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, n), n)
+}
+
+func restSend(from string, device uint32, id uint64) *nodepb.Ask {
+	return &nodepb.Ask{User: "bob", Body: &nodepb.Ask_Send{Send: &nodepb.Send{Origin: &nodepb.Origin{User: from, Device: device}, Id: timedID(id)}}}
+}
+
+// A message wakes a user with a few point reads, however many conversations, earlier messages and
+// waiting entries there are. Rows from before the feature level get there with their first message.
+func TestWakingCostsTheSame(t *testing.T) {
+	for _, earlier := range []uint64{20, 2000} {
+		h := &home{world: newWorld(t.Fatalf), t: t}
+		h.level, h.unchecked = feature.Recovery-1, true
+		h.run("register bob", "link bob phone")
+		for id := range earlier {
+			h.ask(restSend(fmt.Sprint("peer", id%20), 1, 1+id))
+		}
+		h.done()
+		h.level = feature.Recovery
+		for i := range uint64(30) {
+			rows := &countingRows{Rows: h.rowsOf("bob")}
+			send := restSend("peer0", 1, 1+earlier+i)
+			s, err := h.kind.load("bob", rows, nil)
+			if err != nil || s.Step(actor.Context{Now: h.now, Level: h.level, Rows: rows}, send).Err != nil {
+				t.Fatal("a read failed", err)
+			}
+			if i > 0 && (rows.scans > 0 || rows.n > 20) {
+				t.Fatalf("message %d after %d: %d reads, %d of them scans", i, earlier, rows.n, rows.scans)
+			}
+			h.reload("bob", nil)
+			h.ask(send)
+			h.done()
+		}
+	}
+}
+
+// Earlier results are read only for an id that may be among them. Every resend within the window is
+// still found, with ids in any order, a store that lags, and a level that rises.
+func TestResendIsFoundAfterWaking(t *testing.T) {
+	h, random := &home{world: newWorld(t.Fatalf), t: t}, rand.New(rand.NewPCG(1, 2))
+	h.level, h.unchecked = feature.Recovery-1, true
+	h.run("register bob", "link bob phone")
+	var ids []uint64
+	for n := range uint64(900) {
+		if n == 100 {
+			h.level = feature.Recovery
+		}
+		id := 1000*(1000+n) + n
+		if random.IntN(40) == 0 {
+			id = 1000*(950+n+random.Uint64N(60)) + n // a clock that is wrong
+		}
+		ids = append(ids, id)
+		h.ask(restSend("ann", 1, id))
+		if random.IntN(6) > 0 {
+			continue
+		}
+		i := max(0, len(ids)-1-random.IntN(limits.IdempotencyWindow))
+		request := h.ask(restSend("ann", 1, ids[i]))
+		h.done()
+		if sent := h.answers[request].GetSent(); !sent.GetDuplicate() || sent.GetOrder() != uint64(i+1) {
+			t.Fatalf("send %d, repeated after %d: %v", i+1, len(ids), h.answers[request])
+		}
+		h.reload("bob", nil)
+	}
+}
+
+// The receipt gives the sender's list the time of a message, also when the message woke its
+// recipient. A recipient that does not ack sends a notice instead.
+func TestReceiptReplacesTheNotice(t *testing.T) {
+	h := &home{world: newWorld(t.Fatalf), t: t}
+	h.level = feature.Recovery
+	h.run("register bob", "link bob phone", "register ann", "link ann phone", "attach bob/1")
+	notices := 0
+	h.onMutation = func(m *storepb.Mutation) {
+		if key := m.GetRow().GetKey(); len(key) > 0 && key[0] == 'v' {
+			notices++
+		}
+	}
+	for i, c := range []struct {
+		acks    bool
+		notices int
+	}{{true, 1}, {true, 1}, {false, 2}} {
+		h.reload("bob", h.state("bob").Attachments())
+		request := h.ask(restSend("ann", 1, uint64(1+i)))
+		if h.done(); c.acks {
+			h.ack(h.current["bob/1"], uint64(1+i))
+		}
+		h.now += millis(noticeDelay)
+		h.step("bob", &nodepb.Unwatch{})
+		h.done()
+		list := h.ask(&nodepb.Ask{User: "ann", Asker: "ann", Device: 1, Body: &nodepb.Ask_ListConversations{ListConversations: &nodepb.ListConversations{}}})
+		h.done()
+		got := h.answers[list].GetConversations().GetConversations()
+		if notices != c.notices || len(got) != 1 || got[0].GetTime() != h.answers[request].GetSent().GetTime() || !h.state("bob").Idle() {
+			t.Fatalf("message %d: %d notices, and the list is %v", i+1, notices, got)
+		}
+	}
+}

@@ -1,0 +1,314 @@
+package store
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"strings"
+)
+
+// ErrNotCached is the error of Cache.Memory for a read that would need the disk.
+var ErrNotCached = errors.New("store: the row is not in memory")
+
+const (
+	// The cache keeps no larger value, and no scan whose rows are larger in sum.
+	cachedValueBytes = 16 << 10
+	cachedScanBytes  = 128 << 10
+	// cachedPartBytes is the most that one part holds. It starts again empty beyond that.
+	cachedPartBytes = 512 << 10
+	// partOverhead is what a part costs in memory besides its leaves and prefixes.
+	partOverhead = 320
+)
+
+// Cache keeps the results of reads, grouped by Config.Split, and drops the part that was used
+// longest ago when it is full. Put and Delete keep it current, so it shows what the Store shows.
+// Load and Erase do not: call Forget before reading a prefix that they have changed.
+//
+// Only the loop may use it. The callback of a Scan must not read another row of the same part.
+type Cache struct {
+	s     *Store
+	parts map[string]*cachedPart
+	ring  cachedPart // ring.older is the part used last
+	bytes int
+	// epoch changes when a row that a worker has read from Badger may no longer be the
+	// one below the overlays.
+	epoch uint64
+}
+
+// cachedPart holds known rows of one mailbox. A row in the state dead is known to be absent.
+type cachedPart struct {
+	rows         *bucket
+	complete     []string // beginnings of suffixes: rows has every row that begins so
+	bytes        int
+	older, newer *cachedPart
+}
+
+// Cache returns the store's cache.
+func (s *Store) Cache() *Cache { return &s.cache }
+
+func (c *Cache) init(s *Store) {
+	c.s, c.parts = s, map[string]*cachedPart{}
+	c.ring.older, c.ring.newer = &c.ring, &c.ring
+}
+
+// Get is like Store.Get. The value is valid until the next read. Get and Scan add no part, so that
+// a pass over all mailboxes does not displace the cache.
+func (c *Cache) Get(key []byte) (value []byte, ok bool, err error) {
+	p, suffix := c.use(key)
+	value, ok, known := p.get(suffix)
+	if known {
+		return value, ok, nil
+	}
+	if value, ok, known = c.s.getRecent(key); !known {
+		c.s.cfg.Metrics.loopGets.Inc()
+		value, ok, err = c.s.getStored(key)
+	}
+	if err == nil && p != nil {
+		c.keep(key, value, ok)
+	}
+	return value, ok, err
+}
+
+// Scan is like Store.Scan. The cache keeps a scan that has no from and runs to its end.
+func (c *Cache) Scan(prefix, from []byte, fn func(key, value []byte) bool) error {
+	if c.Memory().Scan(prefix, from, fn) == nil {
+		return nil
+	}
+	if !c.s.empty {
+		c.s.cfg.Metrics.loopScans.Inc()
+	}
+	result := scanResult{prefix: prefix, partial: from != nil || !c.Has(prefix[:c.s.cfg.Split(prefix)])}
+	err := c.s.Scan(prefix, from, func(key, value []byte) bool { return result.add(key, value, fn(key, value)) })
+	if err == nil {
+		c.keepScan(result)
+	}
+	return err
+}
+
+// Memory returns a reader that answers ErrNotCached instead of reading the disk.
+func (c *Cache) Memory() Reader { return (*memoryOnly)(c) }
+
+type memoryOnly Cache
+
+func (m *memoryOnly) Get(key []byte) (value []byte, ok bool, err error) {
+	c := (*Cache)(m)
+	p, suffix := c.use(key)
+	value, ok, known := p.get(suffix)
+	if known {
+		return value, ok, nil
+	}
+	if value, ok, known = c.s.getRecent(key); !known {
+		return nil, false, ErrNotCached
+	}
+	c.keep(key, value, ok)
+	return value, ok, nil
+}
+
+func (m *memoryOnly) Scan(prefix, from []byte, fn func(key, value []byte) bool) error {
+	p, suffix := (*Cache)(m).use(prefix)
+	if p == nil || !p.covers(suffix) {
+		return ErrNotCached
+	}
+	if bytes.Compare(from, prefix) < 0 {
+		from = prefix
+	}
+	at := cursor{prefix: prefix, single: true, key: make([]byte, 0, len(prefix)+64)}
+	for at.enter(p.rows, from); at.ok; at.next() {
+		if at.row.state != dead && !fn(at.key, at.row.value) {
+			break
+		}
+	}
+	return nil
+}
+
+// Has reports whether the cache holds any row of a part.
+func (c *Cache) Has(part []byte) bool { return c.parts[view(part)] != nil }
+
+// Forget drops one part, or all parts under a shorter prefix.
+func (c *Cache) Forget(prefix []byte) {
+	if c.s.cfg.Split(prefix) > 0 {
+		if p := c.parts[view(prefix)]; p != nil {
+			c.drop(p)
+		}
+		return
+	}
+	c.epoch++
+	for name, p := range c.parts {
+		if strings.HasPrefix(name, view(prefix)) {
+			c.drop(p)
+		}
+	}
+}
+
+// get returns a row's value and whether it exists, if that is known. p may be nil.
+func (p *cachedPart) get(suffix []byte) (value []byte, ok, known bool) {
+	if p == nil {
+		return nil, false, false
+	}
+	if at, found := p.rows.find(suffix); found {
+		r, _ := p.rows.at(at)
+		return r.value, r.state != dead, true
+	}
+	return nil, false, p.covers(suffix)
+}
+
+func (p *cachedPart) covers(suffix []byte) bool {
+	return slices.ContainsFunc(p.complete, func(start string) bool { return strings.HasPrefix(view(suffix), start) })
+}
+
+func (p *cachedPart) unlink() { p.older.newer, p.newer.older = p.newer, p.older }
+
+func (c *Cache) link(p *cachedPart) {
+	p.older, p.newer = c.ring.older, &c.ring
+	p.older.newer, c.ring.older = p, p
+}
+
+// use returns the part of a key, or nil, and marks it as used.
+func (c *Cache) use(key []byte) (p *cachedPart, suffix []byte) {
+	n := c.s.cfg.Split(key)
+	if p = c.ring.older; p != &c.ring && p.rows.prefix == view(key[:n]) {
+		return p, key[n:]
+	}
+	if p = c.parts[view(key[:n])]; p != nil {
+		p.unlink()
+		c.link(p)
+	}
+	return p, key[n:]
+}
+
+// useOrAdd is like use, but adds the part if necessary. It returns nil for a key that has no part.
+func (c *Cache) useOrAdd(key []byte) (p *cachedPart, suffix []byte) {
+	if p, suffix = c.use(key); p == nil && len(suffix) < len(key) {
+		p = &cachedPart{rows: newBucket(key[:len(key)-len(suffix)])}
+		c.parts[p.rows.prefix] = p
+		c.link(p)
+		c.grow(p, partOverhead)
+	}
+	return p, suffix
+}
+
+func (c *Cache) grow(p *cachedPart, by int) {
+	if by != 0 {
+		p.bytes, c.bytes = p.bytes+by, c.bytes+by
+		c.s.cfg.Metrics.CacheBytes.Set(float64(c.bytes))
+	}
+}
+
+func (c *Cache) drop(p *cachedPart) {
+	p.unlink()
+	delete(c.parts, p.rows.prefix)
+	c.grow(p, -p.bytes)
+}
+
+// trim restores the limits after a part has grown.
+func (c *Cache) trim(p *cachedPart) {
+	if p.bytes > cachedPartBytes {
+		c.drop(p)
+	}
+	for c.bytes > c.s.cfg.CacheBytes {
+		c.drop(c.ring.newer)
+	}
+}
+
+// insert adds a row, unless the part knows it already.
+func (c *Cache) insert(p *cachedPart, r row) {
+	if _, known := p.rows.find(r.suffix); !known {
+		c.grow(p, p.rows.insert(r))
+	}
+}
+
+// keep notes the current value of a key, or that it has none.
+func (c *Cache) keep(key, value []byte, exists bool) {
+	if len(value) > cachedValueBytes {
+		return
+	}
+	if p, suffix := c.useOrAdd(key); p != nil {
+		r := row{suffix, value, kept}
+		if !exists {
+			r = row{suffix, nil, dead}
+		}
+		c.insert(p, r)
+		c.trim(p)
+	}
+}
+
+// scanResult collects the rows of a scan for the cache.
+type scanResult struct {
+	prefix  []byte
+	rows    []Row
+	bytes   int
+	partial bool
+}
+
+// add copies a row. more says whether the scan goes on, and is returned.
+func (r *scanResult) add(key, value []byte, more bool) bool {
+	r.bytes += len(key) + len(value)
+	if r.partial = r.partial || !more || r.bytes > cachedScanBytes || len(value) > cachedValueBytes; !r.partial {
+		both := slices.Concat(key, value)
+		r.rows = append(r.rows, Row{both[:len(key)], both[len(key):]})
+	}
+	return more
+}
+
+// keepScan notes all rows under a prefix: those of the overlays, and below them those of the result.
+func (c *Cache) keepScan(result scanResult) {
+	if result.partial {
+		return
+	}
+	p, suffix := c.useOrAdd(result.prefix)
+	if p == nil || p.covers(suffix) {
+		return
+	}
+	n := len(p.rows.prefix)
+	c.s.eachRecent(result.prefix, func(r row, _ []byte) {
+		if r.state != dead {
+			c.insert(p, row{r.suffix, r.value, kept})
+		}
+	})
+	for _, r := range result.rows {
+		if _, _, recent := c.s.getRecent(r.Key); !recent {
+			c.insert(p, row{r.Key[n:], r.Value, kept})
+		}
+	}
+	p.complete = append(p.complete, string(suffix))
+	c.grow(p, 32+len(suffix))
+	c.trim(p)
+}
+
+// fill keeps what a worker has read.
+func (c *Cache) fill(e *excerpt) {
+	if e.epoch != c.epoch {
+		return
+	}
+	for _, r := range e.gets {
+		if value, ok, recent := c.s.getRecent(r.key); recent {
+			c.keep(r.key, value, ok)
+		} else if r.stored {
+			c.keep(r.key, r.value, !r.deleted)
+		}
+	}
+	for _, result := range e.scans {
+		c.keepScan(result)
+	}
+}
+
+// write follows a Put, or a Delete if exists is false. A deleted row becomes unknown: most are
+// entries, which nobody reads again.
+func (c *Cache) write(key, value []byte, exists bool) {
+	p, suffix := c.use(key)
+	if p == nil {
+		return
+	}
+	r := row{suffix, value, kept}
+	at, known := p.rows.find(suffix)
+	if known {
+		if exists && p.rows.leaves[at.leaf].overwrite(at.row, r) {
+			return
+		}
+		c.grow(p, p.rows.remove(at))
+	}
+	if exists && (known || p.covers(suffix)) {
+		c.grow(p, p.rows.insert(r))
+		c.trim(p)
+	}
+}

@@ -1,0 +1,98 @@
+package store
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
+
+// The cache must show what the store shows, whatever is written or checkpointed between a worker's
+// start, its reads and its end.
+func TestCacheEqualsStore(t *testing.T) {
+	cfg := small(fastDir(t))
+	cfg.CacheBytes = 2500 // not enough for all four parts
+	s, random := open(t, cfg), rand.New(rand.NewPCG(5, 6))
+	c := s.Cache()
+	var pending *Frozen
+	var written bool
+	var worker *excerpt
+	hits := 0
+	for step := range 12_000 {
+		k := key("%c%c%d", 'p'+random.IntN(4), 'a'+random.IntN(2), random.IntN(4))
+		switch n := random.IntN(100); {
+		case n < 20:
+			s.Put(k, fmt.Appendf(nil, "%*d", random.IntN(90), step))
+		case n < 30:
+			s.Delete(k)
+		case n < 34 && pending == nil:
+			pending, _ = s.Freeze()
+		case n < 34 && !written:
+			if written = true; pending.Write(context.Background()) != nil {
+				t.Fatal("the checkpoint failed")
+			}
+		case n < 34:
+			s.Thaw(pending, nil)
+			pending, written = nil, false
+		case n < 38:
+			c.Forget(k[:1])
+		case worker == nil:
+			worker = s.excerpt([][]byte{nil, k[:1]}[random.IntN(2)])
+		case n < 40:
+			c.fill(worker)
+			worker = nil
+		case n < 55:
+			_, _, _ = worker.Get(k)
+		case n < 60:
+			list(t, worker, k[:2], nil, 1+random.IntN(8))
+		case n < 65:
+			from, limit := [][]byte{nil, k}[random.IntN(2)], 1+random.IntN(8)
+			if got, want := list(t, c, k[:2], from, limit), list(t, s, k[:2], from, limit); !slices.Equal(got, want) {
+				t.Fatalf("step %d: scan of %s gives %v, want %v", step, k[:2], got, want)
+			}
+		default:
+			if _, _, recent := s.getRecent(k); !recent {
+				if _, _, err := c.Memory().Get(k); err == nil {
+					hits++
+				}
+			}
+			want, exists, _ := s.Get(k)
+			if got, ok, err := c.Get(k); err != nil || ok != exists || !bytes.Equal(got, want) {
+				t.Fatalf("step %d: %s is %q (%t, %v), want %q (%t)", step, k, got, ok, err, want, exists)
+			}
+		}
+		if c.bytes > cfg.CacheBytes {
+			t.Fatalf("step %d: the cache has %d bytes", step, c.bytes)
+		}
+	}
+	if hits < 100 {
+		t.Errorf("the cache saved only %d reads", hits)
+	}
+}
+
+// What a worker has read, found or not, needs no disk afterwards.
+func TestWorkerFillsTheCache(t *testing.T) {
+	s := open(t, small(fastDir(t)))
+	s.Put(key("ua"), []byte("1"))
+	s.Put(key("ub1"), []byte("2"))
+	f, _ := s.Freeze()
+	s.Thaw(f, f.Write(context.Background()))
+	for name, read := range map[string]func(Reader) error{
+		"a row":  func(r Reader) error { _, _, err := r.Get(key("ua")); return err },
+		"no row": func(r Reader) error { _, _, err := r.Get(key("uc")); return err },
+		"a scan": func(r Reader) error { return r.Scan(key("ub"), nil, func(_, _ []byte) bool { return true }) },
+	} {
+		if err := read(s.Cache().Memory()); !errors.Is(err, ErrNotCached) {
+			t.Errorf("%s before the worker: %v", name, err)
+		}
+		worker := s.excerpt(nil)
+		err := read(worker)
+		s.Cache().fill(worker)
+		if err = errors.Join(err, read(s.Cache().Memory())); err != nil {
+			t.Errorf("%s after the worker: %v", name, err)
+		}
+	}
+}
