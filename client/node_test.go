@@ -144,13 +144,13 @@ func (n *node) stop() {
 	}
 }
 
+// eventually polls ever more slowly. A request may count as 8 of a device's 64 a second, so faster
+// polling would use up its rate limit.
 func eventually(t testing.TB, what string, try func() error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for {
+	for wait := 20 * time.Millisecond; ; wait = min(wait+wait/10, time.Second/8) {
 		err := try()
 		if err == nil {
 			return
@@ -158,7 +158,7 @@ func eventually(t testing.TB, what string, try func() error) {
 		select {
 		case <-ctx.Done():
 			t.Fatalf("timed out after %v waiting for: %s: %v", testTimeout, what, err)
-		case <-tick.C:
+		case <-time.After(wait):
 		}
 	}
 }

@@ -27,11 +27,16 @@ export interface TestNode {
   stop(): Promise<void>;
 }
 
-/** Polls until the condition gives a truthy value, and returns that. */
+/** A request may count as 8 of a device's 64 a second, so faster polling would use up its rate limit. */
+const longestPauseMs = 125;
+
+/** Polls, ever more slowly, until the condition gives a truthy value, and returns that. */
 export async function until<T>(what: string, condition: () => T | Promise<T>, timeoutMs = 60_000): Promise<NonNullable<T>> {
-  for (const deadline = Date.now() + timeoutMs; Date.now() < deadline; await sleep(20)) {
+  const deadline = Date.now() + timeoutMs;
+  for (let pauseMs = 20; Date.now() < deadline; pauseMs = Math.min(1.1 * pauseMs, longestPauseMs)) {
     const value = await condition();
     if (value) return value;
+    await sleep(pauseMs);
   }
   throw new Error(`gave up waiting for ${what}`);
 }
