@@ -4,7 +4,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
-import { createServer, type AddressInfo } from "node:net";
+import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -41,22 +41,36 @@ export async function until<T>(what: string, condition: () => T | Promise<T>, ti
   throw new Error(`gave up waiting for ${what}`);
 }
 
-let lastPort = Math.floor(Math.random() * 20_000);
+// These ports are below the range of outgoing connections, so none takes one during a restart. As in e2e/,
+// whose tests may run at the same time, a process reserves a block by listening on its first port.
+const [firstPort, endPort, blockSize] = [12_000, 32_000, 1000];
 
-/** Returns a loopback address whose port is free, and was not returned before. The port is below the range of outgoing connections, so none takes it during a restart. */
-export async function freeAddress(): Promise<string> {
-  for (let tries = 1; ; tries++) {
-    const server = createServer().listen(10_000 + (++lastPort % 20_000), "127.0.0.1");
-    try {
-      await once(server, "listening");
-    } catch (e) {
-      if (tries < 50) continue;
-      throw e;
+function tryListen(port: number): Promise<Server | undefined> {
+  const server = createServer().listen(port, "127.0.0.1");
+  return once(server, "listening").then(() => server, () => undefined);
+}
+
+async function* freePorts(): AsyncGenerator<number, undefined> {
+  for (let first = firstPort; first < endPort; first += blockSize) {
+    const reservation = await tryListen(first);
+    if (!reservation) continue;
+    reservation.unref();
+    for (let port = first + 1; port < first + blockSize; port++) {
+      const server = await tryListen(port);
+      if (!server) continue;
+      await once(server.close(), "close");
+      yield port;
     }
-    const { port } = server.address() as AddressInfo;
-    await once(server.close(), "close");
-    return `127.0.0.1:${port}`;
   }
+}
+
+const ports = freePorts();
+
+/** Returns a loopback address that is free, and that no other test will get. */
+export async function freeAddress(): Promise<string> {
+  const { value: port } = await ports.next();
+  if (!port) throw new Error(`no block of ports between ${firstPort} and ${endPort} is free`);
+  return `127.0.0.1:${port}`;
 }
 
 /** Starts a node with further flags of `rookery serve`, and waits until it is ready. */
