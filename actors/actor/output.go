@@ -10,7 +10,8 @@ import (
 // Output is the result of a step. Its mutations go into one batch, in order.
 type Output struct {
 	Mutations []*storepb.Mutation
-	// Lazy mutations may wait up to limits.LazyDelay to share a batch with others.
+	// Lazy mutations may wait up to limits.LazyDelay to share a batch with others. They may wait
+	// up to limits.RideDelay if the step has no effects but Notify and unhurried Posts.
 	Lazy    bool
 	Effects []Effect
 	// Err is a failed read of Context.Rows, and means a damaged store. The output is
@@ -18,8 +19,8 @@ type Output struct {
 	Err error
 }
 
-// Effect is work that the host does for a core. Every effect but Ephemeral
-// waits until the step's batch is durable.
+// Effect is work that the host does for a core. Every effect but Ephemeral, Hint and a
+// Tentative broadcast waits until the step's batch is durable.
 type Effect interface{ effect() }
 
 // ToConn sends a message to a session. An Answer names its request itself. The core must never
@@ -59,6 +60,15 @@ type Post struct {
 	Shard uint32
 	Step  *storepb.Step
 	Query Query
+	// Unhurried is set if no client waits for the step; see Output.Lazy.
+	Unhurried bool
+}
+
+// Hint is a Post that is sent at once, even by a leader that has been replaced. So its step may
+// state only what is durable already.
+type Hint struct {
+	Shard uint32
+	Step  *storepb.Step
 }
 
 // Notify gives an input to another actor of this shard, whose kind sets Resumes. If
@@ -75,6 +85,13 @@ type Broadcast struct {
 	Input Input
 	// Activate gives the input to the other listed actors too.
 	Activate bool
+}
+
+// Tentative is an input that a Broadcast gives before the step's batch is durable, so that the
+// recipients' writes can share that batch. They are never durable without it.
+type Tentative interface {
+	Input
+	Tentative()
 }
 
 // Acceptance is the answer to a send that came from a session, or in the REST request ask.
@@ -120,6 +137,7 @@ func (ToConn) effect()          {}
 func (Ephemeral) effect()       {}
 func (ReadRows) effect()        {}
 func (Post) effect()            {}
+func (Hint) effect()            {}
 func (Notify) effect()          {}
 func (Broadcast) effect()       {}
 func (Relay) effect()           {}

@@ -5,19 +5,16 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/rookery-im/rookery/actors/actor"
-	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
 const (
-	// reportDelay lets the acks of many members share one report to the group.
-	reportDelay = 100 * time.Millisecond
-	// reportSize is the most members in one step of a report.
-	reportSize = 128
+	// offerSize is the most members to which a branch makes an Offer. It costs each a further step,
+	// and saves the shard one commit.
+	offerSize = 8
 	// keptSpans is how many memberships of one account a branch remembers. A user who
 	// leaves and returns more often while its mailbox is full misses the messages of the earliest.
 	keptSpans = 64
@@ -36,13 +33,14 @@ type branch struct {
 	audience  audience // current, divided
 	refreshed bool     // the members' watermarks have been read
 	reportAt  uint64   // when to report progress and trim, or 0
+	repeatAt  uint64   // when to repeat reports that are not confirmed, or 0
+	stepped   bool
 }
 
 type branchMember struct {
-	row *storepb.BranchMemberRow
-	// The member's watermark, and whether the group has yet to hear of it.
-	progress   *storepb.Watermark
-	unreported bool
+	row      *storepb.BranchMemberRow
+	progress *storepb.Watermark
+	reportAt uint64 // from when on reports include progress; 0 once the group is sure to have it
 }
 
 // open returns the span of a current member, or nil.
@@ -79,9 +77,11 @@ func (b *branch) Prepare(in actor.Input, rows actor.Rows) error {
 			if err != nil {
 				return err
 			}
-			m.progress, m.unreported = w, w != nil
+			if m.progress = w; w != nil {
+				m.reportAt = atOnce
+			}
 		}
-		b.refreshed, b.reportAt = true, atOnce
+		b.refreshed = true
 		b.divideMembers()
 	}
 	if tick, ok := in.(actor.Tick); ok {
@@ -90,27 +90,44 @@ func (b *branch) Prepare(in actor.Input, rows actor.Rows) error {
 	return nil
 }
 
+// Reads implements actor.Prefetcher for the watermarks that Prepare reads.
+func (b *branch) Reads(actor.Input) actor.Reads {
+	if b.refreshed {
+		return actor.Reads{}
+	}
+	users, key := b.current, mailbox.Peer(b.group)
+	return actor.Reads{Run: func(rows actor.Rows) error {
+		for _, user := range users {
+			if _, _, err := rows.Local(user).Get(byte(mailbox.Watermark), key); err != nil {
+				return err
+			}
+		}
+		return nil
+	}}
+}
+
 // Step implements actor.Core.
 func (b *branch) Step(ctx actor.Context, in actor.Input) actor.Output {
 	o := &output{id: b.id, ctx: ctx}
+	if !b.stepped {
+		b.stepped, b.reportAt = true, ctx.Now+millis(firstReportDelay)
+	}
 	switch m := in.(type) {
 	case Progress:
-		if member := b.members[m.User]; member != nil {
-			woke := member.progress.GetWake()
-			member.progress, member.unreported = m.Watermark, true
-			if woke != m.Watermark.GetWake() {
-				b.divideMembers()
-			}
-			b.reportSoon(o)
-		}
+		b.takeProgress(o, m)
 	case actor.Relayed:
 		if typing := m.Step.GetGroupTyping(); typing != nil {
 			o.effect(actor.Broadcast{To: b.current, Input: Typing{Group: b.group, Typing: typing}})
 		} else if f := m.Step.GetFanout(); f != nil {
 			b.store(o, f)
+		} else if stored := m.Step.GetGroupProgress(); stored != nil {
+			b.confirmed(stored)
 		}
 	case actor.Resume:
 		b.reportAt = atOnce
+		for _, member := range b.members {
+			member.reportAt = min(member.reportAt, atOnce) // the clock may have been set back
+		}
 		b.wake(o, Wake{Group: b.group}) // a Push may have been lost with the term
 	case actor.Tick:
 		o.out.Lazy = true
@@ -119,10 +136,6 @@ func (b *branch) Step(ctx actor.Context, in actor.Input) actor.Output {
 		b.trimDone(o)
 	}
 	return o.out
-}
-
-func (b *branch) reportSoon(o *output) {
-	b.reportAt = earliest(b.reportAt, o.ctx.Now+millis(reportDelay))
 }
 
 // store appends the entries of a transfer that are new, and pushes each run of messages
@@ -154,6 +167,10 @@ func (b *branch) store(o *output, f *storepb.Fanout) {
 		b.noteTime(e)
 		b.log.append(o, e)
 		push.Entries = append(push.Entries, e)
+	}
+	if n := len(b.current); n > 0 && n <= offerSize && len(push.Entries) > 0 && len(o.out.Effects) == 0 { // no member has changed
+		o.out.Lazy = true // the batch waits for members that are loading
+		b.push(o, Offer{push})
 	}
 	flush()
 	o.effect(actor.Post{Shard: b.set.ShardOf(b.group), Step: &storepb.Step{To: b.group, Body: &storepb.Step_FanoutAck{
@@ -216,26 +233,6 @@ func (b *branch) saveMember(o *output, user string, until uint64) {
 	}}})
 }
 
-// report sends the group the watermarks that have changed.
-func (b *branch) report(o *output) {
-	b.reportAt = 0
-	if o.ctx.OutboxFull {
-		b.reportAt = o.ctx.Now + millis(limits.OutboxRetry)
-		return
-	}
-	var changed []*storepb.Watermark
-	for _, user := range b.current {
-		if m := b.members[user]; m.unreported {
-			m.unreported = false
-			p := m.progress
-			changed = append(changed, &storepb.Watermark{Peer: user, Delivered: p.GetDelivered(), Read: p.GetRead(), Undelivered: p.GetUndelivered()})
-		}
-	}
-	for part := range slices.Chunk(changed, reportSize) {
-		o.effect(actor.Relay{Step: &storepb.Step{To: b.group, Body: &storepb.Step_GroupProgress{GroupProgress: &storepb.GroupProgress{Members: part}}}})
-	}
-}
-
 // trimDone deletes the entries that no member needs any more, and the former members
 // that need none.
 func (b *branch) trimDone(o *output) {
@@ -257,10 +254,10 @@ func (b *branch) trimDone(o *output) {
 }
 
 // Deadline implements actor.Core.
-func (b *branch) Deadline() uint64 { return earliest(b.reportAt, b.log.trimAt) }
+func (b *branch) Deadline() uint64 { return earliest(b.reportAt, b.repeatAt, b.log.trimAt) }
 
 // Idle implements actor.Core.
-func (b *branch) Idle() bool { return b.reportAt == 0 }
+func (b *branch) Idle() bool { return b.reportAt == 0 && b.repeatAt == 0 }
 
 // Empty implements actor.Core.
 func (b *branch) Empty() bool { return len(b.members) == 0 }

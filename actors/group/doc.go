@@ -8,9 +8,9 @@
 // stores the log once for all of that shard's members, with the orders that each of
 // them may read. Members' mailboxes refer to the branch's entries.
 //
-//	group  -- Fanout ------------>  branch  -- Push ------------->  member
+//	group  -- Fanout ------------>  branch  -- Offer, Push ------>  member
 //	       <- FanoutAck ----------          -- MembershipChange ->
-//	       <- GroupProgress ------          <- Progress -----------
+//	       <- GroupProgress ----->          <- Progress -----------
 //
 // Fanout and FanoutAck may be lost or repeated. The group keeps one cursor for each
 // branch, has one transfer in flight, and repeats it until it is acked. The branch
@@ -18,13 +18,18 @@
 //
 // Push is only a shortcut, for members that are connected, are active or have a push target.
 // Nothing is written for any other member: when it next connects, it reads the branch itself
-// with [ReadBacklog]. So does a member that missed a Push or had no space for it.
+// with [ReadBacklog]. So does a member that missed a Push or had no space for it. A small branch
+// first makes an [Offer], so that its copy and the members' references take one commit.
 //
 // Progress is a hint too. A member's watermarks are in its own rows, and a branch
 // reads them again whenever it is activated. Both kinds set actor.Kind.Resumes, so a
 // new leader activates those that were active, and they finish their work.
 //
-// MembershipChange, GroupProgress, receipts, AccountDeleted and DevicesChanged go through the
+// A branch repeats a GroupProgress until the group has stored it and sent it back, and stays
+// active for that long. The watermarks in it are durable, so receipts need not wait for the group
+// to store them. Below feature level Recovery it goes through the outbox instead.
+//
+// MembershipChange, receipts, AccountDeleted and DevicesChanged go through the
 // outbox. DevicesChanged raises the epoch of an encrypted group (see epoch.go).
 //
 // # Channels

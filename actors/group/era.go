@@ -73,6 +73,7 @@ func BeginBranchEra(ctx actor.Context, id string, shard uint32, rows, groupRows 
 	for _, m := range members {
 		b.beginSpan(o, m, b.log.last)
 	}
+	err = errors.Join(err, b.resumeIfAhead(o, rows, groupRows))
 	return o.out, err
 }
 

@@ -84,11 +84,20 @@ func (f *fanout) include(shard uint32, after uint64) {
 	f.cursors = append(f.cursors, &cursor{shard: shard, acked: after})
 }
 
-// send starts a transfer to each branch that is behind and has none in flight.
-func (f *fanout) send(o *output, last uint64) {
+// send starts a transfer to each branch that is behind and has none in flight. The branches that
+// lack only the new entry e share it, if it is a message: an event refers to rows that may change.
+func (f *fanout) send(o *output, e *storepb.Entry) {
+	to, entries := BranchID(o.id), []*storepb.Entry{e}
 	for _, c := range f.cursors {
-		if c.retryAt == 0 {
-			c.transfer(o, last)
+		switch {
+		case c.retryAt != 0:
+		case c.acked+1 == e.GetSeq() && c.until == 0 && e.GetMessage() != nil:
+			c.retryAt = o.ctx.Now + millis(limits.FanoutRetry)
+			o.effect(actor.Post{Shard: c.shard, Step: &storepb.Step{To: to, Body: &storepb.Step_Fanout{
+				Fanout: &storepb.Fanout{Shard: c.shard, After: c.acked, Entries: entries},
+			}}})
+		default:
+			c.transfer(o, e.GetSeq())
 		}
 	}
 }
@@ -155,9 +164,9 @@ type transfer struct {
 // Run implements actor.Query.
 func (q transfer) Run(rows actor.Rows) (proto.Message, error) {
 	out, size := &storepb.Fanout{Shard: q.shard, After: q.after}, 0
-	err := readLog(rows, q.after, func(e *storepb.Entry) error {
+	err := readRange(rows, q.after, q.upTo, func(e *storepb.Entry) error {
 		out.Entries, size = append(out.Entries, e), size+e.SizeVT()
-		if e.GetSeq() >= q.upTo || len(out.Entries) == limits.FanoutEntries || size >= limits.PageBytes {
+		if len(out.Entries) == limits.FanoutEntries || size >= limits.PageBytes {
 			return actor.SkipRest
 		}
 		return nil

@@ -16,13 +16,14 @@ type group struct {
 	set *Settings
 
 	// Stored.
-	row     *storepb.GroupRow         // nil if the group was never created
-	members []*storepb.GroupMemberRow // sorted by user; empty in a channel
-	invites map[string]*storepb.GroupInviteRow
-	senders map[string]*dedup.Sender // loaded on demand
-	log     log
-	fanout  fanout
-	channel *channel // nil unless the group is a channel
+	row      *storepb.GroupRow         // nil if the group was never created
+	members  []*storepb.GroupMemberRow // sorted by user; empty in a channel
+	invites  map[string]*storepb.GroupInviteRow
+	senders  map[string]*dedup.Sender // loaded on demand
+	log      log
+	fanout   fanout
+	progress progress
+	channel  *channel // nil unless the group is a channel
 
 	// Volatile.
 	receiptsAt uint64 // when to look for receipts that are owed, or 0
@@ -35,8 +36,9 @@ type step struct {
 	output output
 }
 
-func loadGroup(id string, set *Settings, rows actor.Rows, followers []actor.Attachment) (actor.Core, error) {
+func loadGroup(id string, set *Settings, rows actor.Rows, followers []actor.Attachment) (*group, error) {
 	g := &group{id: id, set: set, invites: map[string]*storepb.GroupInviteRow{}, senders: map[string]*dedup.Sender{}, log: log{head: 1}}
+	g.progress = progress{ahead: map[string]bool{}, reported: map[string]*storepb.Watermark{}}
 	var err error
 	if g.row, err = get[storepb.GroupRow](rows, groupRow, nil); err != nil || g.row == nil {
 		return g, err
@@ -56,7 +58,7 @@ func loadGroup(id string, set *Settings, rows actor.Rows, followers []actor.Atta
 		return nil
 	}))
 	g.fanout.resume(g.log.last)
-	return g, err
+	return g, errors.Join(err, g.loadProgress(rows))
 }
 
 // Prepare implements actor.Core.
@@ -101,6 +103,7 @@ func (g *group) Step(ctx actor.Context, in actor.Input) actor.Output {
 		t.receiptsAt = 0
 		t.receiptsSoon()
 		t.fanout.hurry()
+		t.progress.saveAt = min(t.progress.saveAt, atOnce)
 		if t.channel != nil {
 			t.channel.eraseAt = atOnce
 		}
@@ -132,6 +135,10 @@ func (t *step) tick() {
 	if t.receiptsAt != 0 && t.receiptsAt <= o.ctx.Now {
 		t.sendReceipts()
 	}
+	if at := t.progress.saveAt; at != 0 && at <= o.ctx.Now {
+		t.saveProgress()
+		t.confirmProgress()
+	}
 	// An entry stays until every branch has it.
 	if t.log.keepFrom != 0 {
 		t.fanout.save(o)
@@ -158,12 +165,12 @@ func (g *group) Deadline() uint64 {
 	if g.erasingMembers() {
 		return g.channel.eraseAt
 	}
-	return earliest(g.fanout.deadline(), g.receiptsAt, g.log.trimAt)
+	return earliest(g.fanout.deadline(), g.receiptsAt, g.progress.saveAt, g.log.trimAt)
 }
 
 // Idle implements actor.Core.
 func (g *group) Idle() bool {
-	return g.fanout.deadline() == 0 && g.receiptsAt == 0 && !g.erasable() && !g.erasingMembers()
+	return g.fanout.deadline() == 0 && g.receiptsAt == 0 && g.progress.saveAt == 0 && !g.erasable() && !g.erasingMembers()
 }
 
 // Empty implements actor.Core.
@@ -207,6 +214,6 @@ func (t *step) publish(e *storepb.Entry) {
 	if t.channel != nil {
 		t.announce(e)
 	} else {
-		t.fanout.send(&t.output, t.log.last)
+		t.fanout.send(&t.output, e)
 	}
 }

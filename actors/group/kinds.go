@@ -16,12 +16,13 @@ import (
 
 // Kinds of rows, besides the log's (mailbox.Entry, Mailbox, Head) and those of package dedup.
 const (
-	groupRow   mailbox.Kind = 'G' // group only; no suffix: GroupRow
-	memberRow  mailbox.Kind = 'M' // user: GroupMemberRow, or BranchMemberRow in a branch
-	inviteRow  mailbox.Kind = 'I' // group only; hash of the code: GroupInviteRow
-	fanoutRow  mailbox.Kind = 'F' // group only; no suffix: FanoutRow
-	channelRow mailbox.Kind = 'N' // channel only; no suffix: ChannelRow
-	gapRow     mailbox.Kind = 'S' // first order 8: a Range that a restore has skipped; from feature level Operations on
+	groupRow    mailbox.Kind = 'G' // group only; no suffix: GroupRow
+	memberRow   mailbox.Kind = 'M' // user: GroupMemberRow, or BranchMemberRow in a branch
+	inviteRow   mailbox.Kind = 'I' // group only; hash of the code: GroupInviteRow
+	fanoutRow   mailbox.Kind = 'F' // group only; no suffix: FanoutRow
+	channelRow  mailbox.Kind = 'N' // channel only; no suffix: ChannelRow
+	progressRow mailbox.Kind = 'R' // group only; no suffix: GroupProgress; from feature level Recovery on
+	gapRow      mailbox.Kind = 'S' // first order 8: a Range that a restore has skipped; from feature level Operations on
 )
 
 // branchPrefix cannot begin a user or group id, which have no colon.

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"errors"
 	"time"
 
 	"github.com/rookery-im/rookery/actors/actor"
@@ -13,6 +14,8 @@ const (
 	trimMargin = 10 * time.Minute
 	// trimBatch is the most entries that one step deletes.
 	trimBatch = 1024
+	// pointReads is how many entries are read one by one, before a scan is worth its iterator.
+	pointReads = 4
 )
 
 // log is the state of a group's log, or of a branch's copy. It keeps no entries in
@@ -50,7 +53,31 @@ func (l *log) load(rows actor.Rows) error {
 
 // read calls fn for the stored entries after an order.
 func (l *log) read(rows actor.Rows, after uint64, fn func(*storepb.Entry) error) error {
-	return readLog(rows, max(after, l.head-1), fn)
+	return readRange(rows, max(after, l.head-1), l.last, fn)
+}
+
+// readRange calls fn for the stored entries in (after, last].
+func readRange(rows actor.Rows, after, last uint64, fn func(*storepb.Entry) error) error {
+	for end := min(last, after+pointReads); after < end; after++ {
+		e, err := ReadEntry(rows, after+1)
+		if e != nil {
+			err = fn(e)
+		}
+		if errors.Is(err, actor.SkipRest) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
+	if after >= last {
+		return nil
+	}
+	return readLog(rows, after, func(e *storepb.Entry) error {
+		if e.GetSeq() > last {
+			return actor.SkipRest
+		}
+		return fn(e)
+	})
 }
 
 func readLog(rows actor.Rows, after uint64, fn func(*storepb.Entry) error) error {

@@ -21,6 +21,13 @@ func (Push) Traits() nodepb.Traits {
 	return nodepb.Traits{Essential: true, OvertakesAck: true, ChangesAttachments: true}
 }
 
+// Offer is a Push whose entries are not in the branch's rows yet. A member takes it only if it
+// continues the mailbox. The Push follows in any case.
+type Offer struct{ Push }
+
+// Tentative implements actor.Tentative.
+func (Offer) Tentative() {}
+
 // Typing is the input that tells a member of another's typing.
 type Typing struct {
 	Group  string
@@ -90,10 +97,7 @@ func (out *Backlog) read(branch actor.Rows, first, last uint64, budget *Budget) 
 			out.UpTo = order
 		}
 	}
-	err := readLog(branch, out.UpTo, func(e *storepb.Entry) error {
-		if e.GetSeq() > last {
-			return actor.SkipRest
-		}
+	err := readRange(branch, out.UpTo, last, func(e *storepb.Entry) error {
 		if out.More = budget.spent(); out.More {
 			return actor.SkipRest
 		}

@@ -138,6 +138,7 @@ func (t *step) remove(m *storepb.GroupMemberRow, by string) {
 	t.raiseEpoch()
 	t.members = slices.DeleteFunc(t.members, func(other *storepb.GroupMemberRow) bool { return other == m })
 	t.output.put(memberRow, who.GetUser(), nil)
+	t.forgetProgress()
 	t.dropInvites(func(invite *storepb.GroupInviteRow) bool { return invite.GetBy() == who.GetUser() })
 	if !slices.ContainsFunc(t.members, func(other *storepb.GroupMemberRow) bool { return other.GetMember().GetShard() == who.GetShard() }) {
 		t.fanout.find(who.GetShard()).until = order
@@ -177,6 +178,7 @@ func (t *step) delete(by string) {
 		t.output.put(memberRow, m.GetMember().GetUser(), nil)
 	}
 	t.members = nil
+	t.forgetProgress()
 	t.dropInvites(func(*storepb.GroupInviteRow) bool { return true })
 	for _, c := range t.fanout.cursors {
 		c.until = cmp.Or(c.until, order)

@@ -31,28 +31,6 @@ func (t *step) awaitReceipts(m *storepb.GroupMemberRow, order uint64) {
 	t.putMember(m)
 }
 
-// takeProgress stores the watermarks that a branch reports.
-func (t *step) takeProgress(report *storepb.GroupProgress) {
-	t.output.out.Lazy = true
-	for _, w := range report.GetMembers() {
-		m := t.named(w.GetPeer())
-		if m == nil {
-			continue
-		}
-		was := m.GetProgress()
-		// A branch may report an earlier membership of the name, which ended below joined.
-		progress := &storepb.Watermark{
-			Delivered: max(w.GetDelivered(), was.GetDelivered()), Read: max(w.GetRead(), was.GetRead()),
-			Undelivered: ranges.Union(was.GetUndelivered(), ranges.Within(w.GetUndelivered(), m.GetJoined(), w.GetDelivered())),
-		}
-		if !proto.Equal(progress, was) {
-			m.Progress = progress
-			t.putMember(m)
-			t.receiptsSoon()
-		}
-	}
-}
-
 func (t *step) receiptsSoon() {
 	if t.receiptsAt == 0 && len(t.members) > 0 {
 		t.receiptsAt = t.output.ctx.Now + millis(receiptDelay)
@@ -133,6 +111,7 @@ func (t *step) sendReceipt(m *storepb.GroupMemberRow, w *storepb.Watermark, read
 	}
 	// A restore may have lost an earlier membership of the sender, with its messages.
 	w.Undelivered = ranges.Union(w.GetUndelivered(), ranges.Within(t.log.gaps, 0, w.GetDelivered()))
+	t.saveProgress() // a new leader must not know less than the receipt says
 	t.raiseReceipt(m, w)
 	m.DeliveredTold, m.ReadTold = max(m.GetDeliveredTold(), w.GetDelivered()), max(m.GetReadTold(), readUpTo)
 	t.putMember(m)
@@ -145,6 +124,7 @@ func (t *step) whoReceived(me *storepb.GroupMemberRow, request, order uint64) *n
 	if roleOf(me) != roleServer && (order < me.GetJoined() || order > me.GetLastSent()) {
 		return notOwnMessage()
 	}
+	t.saveProgress()
 	lists := &nodepb.GroupReceipts{}
 	for _, m := range t.members {
 		p := m.GetProgress()

@@ -13,6 +13,22 @@ import (
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
 
+// Reads implements actor.Prefetcher for a sender's earlier ids.
+func (g *group) Reads(in actor.Input) actor.Reads {
+	m, _ := in.(*nodepb.Send)
+	if ask, ok := in.(*nodepb.Ask); ok {
+		m = ask.GetSend()
+	}
+	if m == nil || g.row == nil {
+		return actor.Reads{}
+	}
+	lookup := dedup.LookupOf(m)
+	if s := g.senders[m.GetOrigin().GetUser()]; s != nil && s.Knows(lookup) {
+		return actor.Reads{}
+	}
+	return actor.Reads{Run: func(rows actor.Rows) error { return new(dedup.Sender).Read(rows, lookup) }}
+}
+
 func (g *group) loadSender(m *nodepb.Send, rows actor.Rows) error {
 	if g.row == nil {
 		return nil

@@ -44,7 +44,7 @@ func CountUnread(branch actor.Rows, user string, after, last, now uint64, budget
 	if err != nil {
 		return 0, err
 	}
-	err = readLog(branch, after, func(e *storepb.Entry) error {
+	err = readRange(branch, after, last, func(e *storepb.Entry) error {
 		if budget.spent() {
 			n += last - e.GetSeq() + 1 - ranges.Count(gaps, e.GetSeq(), last)
 			return actor.SkipRest

@@ -14,7 +14,7 @@ func (Wake) Traits() nodepb.Traits {
 }
 
 // audience divides a branch's current members by Watermark.wake, which those with a push
-// target set. The slices are replaced, never changed.
+// target set unless they have muted the group. The slices are replaced, never changed.
 type audience struct{ waking, others []string }
 
 func (b *branch) divideMembers() {
@@ -28,8 +28,8 @@ func (b *branch) divideMembers() {
 	}
 }
 
-// push gives entries to the members that are connected or active, and to all that have a push target.
-func (b *branch) push(o *output, p Push) {
+// push gives entries to the members that are connected or active, and to all that ask to be woken.
+func (b *branch) push(o *output, p actor.Input) {
 	o.effect(actor.Broadcast{To: b.audience.others, Input: p})
 	b.wake(o, p)
 }

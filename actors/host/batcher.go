@@ -29,7 +29,7 @@ type held struct {
 // logHeldAfter keeps the short refusals during a leadership transfer out of the log.
 const logHeldAfter = 2 * time.Second
 
-// Pending reports whether there is something to flush, now or within limits.LazyDelay.
+// Pending reports whether there is something to flush, now or within limits.RideDelay.
 func (s *Shard) Pending() bool { return !s.batches.open.empty() }
 
 // Due reports whether Flush has work to do at once. A refused batch is not due: it
@@ -48,11 +48,11 @@ func (s *Shard) Flush() {
 		return
 	}
 	b, now := p.open, s.cfg.Now()
-	if !b.eager && !b.full() && !elapsed(now, b.since, uint64(limits.LazyDelay.Milliseconds())) {
+	if !b.eager && !b.full() && !elapsed(now, b.since, b.wait) {
 		return
 	}
 	data, count := len(b.data), b.count
-	s.relay.piggyback(b)
+	s.relay.piggyback(b, now)
 	s.jobs.piggyback(b)
 	if b.count == 0 && len(b.effects) == 0 && len(b.early) == 0 {
 		b.reset(b.token)
@@ -100,6 +100,7 @@ func (s *Shard) Dropped(token uint64) {
 	if !mutantKeepState {
 		s.actors.discardAfter(before, &out)
 	}
+	s.broadcasts.dropTentative()
 	p.lose(flight.effects, &out)
 	p.lose(open.effects, &out)
 	s.relay.outbox.rollback()
@@ -112,10 +113,24 @@ func (s *Shard) Dropped(token uint64) {
 	out.send(s.cfg.Gateway)
 }
 
-// begin returns the open batch, and starts its lazy delay if that is not running.
+// begin returns the open batch, and has it flushed within limits.LazyDelay.
 func (p *batcher) begin() *batch {
-	if p.open.since == 0 {
-		p.open.since = p.shard.cfg.Now()
+	return p.flushWithin(p.shard.cfg.Now(), uint64(limits.LazyDelay.Milliseconds()))
+}
+
+// ride returns the open batch for a write that nobody awaits, and has it flushed within
+// limits.RideDelay. The deadlines of all shards coincide, so that they share a sync of the log.
+func (p *batcher) ride() *batch {
+	now, longest := p.shard.cfg.Now(), uint64(limits.RideDelay.Milliseconds())
+	return p.flushWithin(now, longest-now%(longest/2))
+}
+
+func (p *batcher) flushWithin(now, wait uint64) *batch {
+	switch b := p.open; {
+	case b.since == 0:
+		b.since, b.wait = now, wait
+	case now >= b.since: // otherwise the clock was set back, and the batch is due
+		b.wait = min(b.wait, now-b.since+wait)
 	}
 	return p.open
 }

@@ -1,6 +1,8 @@
 package host
 
 import (
+	"slices"
+
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/limits"
 )
@@ -34,6 +36,7 @@ func (q *broadcasts) due() bool { return len(q.queue) > 0 && !q.shard.batches.op
 // advance runs the next limits.BroadcastRound steps.
 func (q *broadcasts) advance() {
 	s, t := q.shard, &q.shard.actors
+	began, loads := false, false // of tentative inputs
 	for steps := 0; steps < limits.BroadcastRound && q.due() && s.Leading(); {
 		b := q.queue[0]
 		if q.queue[0].to, q.queued = b.to[1:], q.queued-1; len(b.to) == 1 {
@@ -42,6 +45,33 @@ func (q *broadcasts) advance() {
 		if n := t.records.find(b.to[0]); b.wake || n != 0 && (t.records.at(n).slot != 0 || t.records.at(n).first != 0) {
 			steps++
 			q.tell(b.to[0], b)
+		}
+		if tentative(b.input) {
+			began, loads = true, loads || !t.ready(b.to[0])
+		}
+	}
+	if began && !loads {
+		s.batches.open.eager = true // the batch has no further write to wait for
+	}
+}
+
+func tentative(in actor.Input) bool {
+	_, ok := in.(actor.Tentative)
+	return ok
+}
+
+// dropTentative takes back the tentative inputs that have not run, because their batch may be lost.
+func (q *broadcasts) dropTentative() {
+	queue := q.queue
+	q.queue, q.queued = nil, 0
+	for _, b := range queue {
+		if !tentative(b.input) {
+			q.add(b)
+		}
+	}
+	for _, a := range q.shard.actors.slots {
+		if a != nil {
+			a.waiting = slices.DeleteFunc(a.waiting, tentative)
 		}
 	}
 }

@@ -80,7 +80,7 @@ func TestCostOfOneMessage(t *testing.T) {
 		what      string
 		got, most int
 	}{
-		{"entries", total.entries, 310}, {"mutations", total.mutations, 330}, {"bytes", total.bytes, 34_500},
+		{"entries", total.entries, 210}, {"mutations", total.mutations, 335}, {"bytes", total.bytes, 34_500},
 		{"rows put", total.puts, 950}, {"rows deleted", total.deletes, 205},
 	} {
 		t.Logf("%.2f %s a message", float64(x.got)/messages, x.what)

@@ -97,7 +97,7 @@ func TestEarlyReceipt(t *testing.T) {
 	w.ack(w.bob, 2)
 	w.after(100 * time.Millisecond)
 	w.ack(w.alice, 2)
-	w.after(100 * time.Millisecond)
+	w.after(100*time.Millisecond + limits.RideDelay)
 	w.expect(`
 		-- shard 2: committed accept bob2/2
 		10 < sent 2 order 2
@@ -113,7 +113,7 @@ func TestEarlyReceipt(t *testing.T) {
 	w.after(100 * time.Millisecond)
 	w.ack(w.alice, 3)
 	w.trace.Reset()
-	w.after(limits.AckDelay)
+	w.after(limits.AckDelay + limits.RideDelay)
 	w.expect(`
 		-- shard 2: committed delete bob2/[3]
 		-- shard 1: committed delete alice/[3]
@@ -130,7 +130,7 @@ func TestEarlyReceiptIsLost(t *testing.T) {
 	w.mail = nil
 	w.after(limits.AckDelay - 100*time.Millisecond)
 	w.expect(`tell 2>1`)
-	w.after(300 * time.Millisecond)
+	w.after(300*time.Millisecond + limits.TrimDelay)
 	w.expect(`
 		-- shard 2: committed delete bob2/[2], out 1#1
 		step 2>1 #1
@@ -155,7 +155,7 @@ func TestEarlyReceiptTwice(t *testing.T) {
 	w.shards[1].commit()
 	w.mail = nil
 	w.trace.Reset()
-	w.after(limits.AckDelay + 300*time.Millisecond)
+	w.after(limits.AckDelay + 300*time.Millisecond + limits.TrimDelay)
 	w.expect(`
 		-- shard 2: committed delete bob2/[2], out 1#1
 		step 2>1 #1
@@ -183,7 +183,7 @@ func TestEarlyReceiptInALostBatch(t *testing.T) {
 		-- shard 1: dropped
 		10 lost alice
 	`)
-	w.after(limits.AckDelay + 300*time.Millisecond)
+	w.after(limits.AckDelay + 300*time.Millisecond + limits.TrimDelay)
 	w.expect(`
 		-- shard 2: committed delete bob2/[2], out 1#1
 		step 2>1 #1
@@ -206,7 +206,7 @@ func TestAckIsForgotten(t *testing.T) {
 	w.after(100 * time.Millisecond)
 	w.bob = w.attach("bob2", 21)
 	w.ack(w.bob, 2)
-	w.after(100 * time.Millisecond)
+	w.after(100*time.Millisecond + limits.RideDelay)
 	w.expect(`
 		tell 2>1
 		-- shard 2: crashes, leads term 2
@@ -245,7 +245,7 @@ func TestInputsAroundADeferredAck(t *testing.T) {
 	}
 	w.trace.Reset()
 	w.tell("bob2", &nodepb.Detach{Origin: w.bob})
-	w.after(150 * time.Millisecond)
+	w.after(150*time.Millisecond + limits.TrimDelay)
 	w.expect(`
 		-- shard 2: committed delete bob2/[2 3], out 1#1, *storepb.Mutation_Row
 		step 2>1 #1

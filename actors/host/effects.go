@@ -23,12 +23,10 @@ func (p *batcher) collect(a *activation, traits nodepb.Traits, out actor.Output)
 			err = b.add(m)
 		}
 	}
-	var ephemeral []actor.Ephemeral
+	now := make([]actor.Effect, 0, 2)
 	hasJobs := false
 	for _, e := range out.Effects {
 		switch m := e.(type) {
-		case actor.Ephemeral:
-			ephemeral = append(ephemeral, m)
 		case actor.Relay:
 			if err == nil && !s.acks.durable(m.Step) {
 				err = s.relay.enqueue(b, a.id, m)
@@ -36,7 +34,11 @@ func (p *batcher) collect(a *activation, traits nodepb.Traits, out actor.Output)
 		case actor.Enqueue:
 			hasJobs = true
 		default:
-			b.effects = append(b.effects, pending{actor: a.id, effect: e})
+			if immediate(e) {
+				now = append(now, e)
+			} else {
+				b.effects = append(b.effects, pending{actor: a.id, effect: e})
+			}
 		}
 	}
 	if err != nil {
@@ -58,25 +60,52 @@ func (p *batcher) collect(a *activation, traits nodepb.Traits, out actor.Output)
 			}
 		}
 	}
-	for _, x := range b.effects[effects:] {
-		if n, ok := x.effect.(actor.Notify); ok {
-			s.resumes.add(n.To, true)
-		}
-	}
 	if wrote := b.count > count; wrote || len(b.effects) > effects {
-		a.batch = p.begin().token
+		a.batch = b.token
 		b.requests = appendRequest(b.requests, a.id, traits)
-		switch {
-		case wrote && traits.LowPriority:
-			b.joins = true
-		case !wrote || !out.Lazy:
-			b.eager = true
-		}
+		p.schedule(b.effects[effects:], wrote, out.Lazy, traits.LowPriority)
 	}
 	// These come last: a gateway may react with another input, whose step reuses
 	// the memory of out.
-	for _, e := range ephemeral {
-		s.cfg.Gateway.Deliver(e.Conn, e.Msg)
+	for _, e := range now {
+		p.perform(&pending{effect: e})
+	}
+}
+
+// immediate reports whether an effect does not wait for its batch.
+func immediate(e actor.Effect) bool {
+	switch e := e.(type) {
+	case actor.Ephemeral, actor.Hint:
+		return true
+	case actor.Broadcast:
+		return tentative(e.Input)
+	}
+	return false
+}
+
+// schedule decides how long the open batch may wait, now that it has a step with these effects.
+// It also lists the actors that the step notifies.
+func (p *batcher) schedule(effects []pending, wrote, lazy, lowPriority bool) {
+	awaited := !lazy
+	for _, x := range effects {
+		switch e := x.effect.(type) {
+		case actor.Notify:
+			p.shard.resumes.add(e.To, true)
+		case actor.Post:
+			awaited = awaited || !e.Unhurried
+		default:
+			awaited = true
+		}
+	}
+	switch {
+	case !awaited:
+		p.ride()
+	case wrote && lowPriority:
+		p.begin().joins = true
+	case wrote && lazy:
+		p.begin()
+	default:
+		p.open.eager = true
 	}
 }
 
@@ -117,6 +146,10 @@ func (p *batcher) perform(x *pending) {
 		if e.Step != nil {
 			s.cfg.Router.Post(s.cfg.Shard, e.Shard, e.Step)
 		}
+	case actor.Ephemeral:
+		s.cfg.Gateway.Deliver(e.Conn, e.Msg)
+	case actor.Hint:
+		s.cfg.Router.Post(s.cfg.Shard, e.Shard, e.Step)
 	case actor.Notify:
 		_ = s.Tell(e.To, e.Input) // if it is refused, the resume list has the actor
 	case actor.Broadcast:

@@ -11,6 +11,7 @@ import (
 	"github.com/rookery-im/rookery/actors/group"
 	"github.com/rookery-im/rookery/actors/ranges"
 	"github.com/rookery-im/rookery/internal/fault"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
@@ -269,7 +270,7 @@ func TestGroupResumesAfterACrash(t *testing.T) {
 	c.jump(5 * time.Minute)
 	bob.ack()
 	c.loader.finish(0)
-	c.now += 30
+	c.now += uint64(limits.RideDelay.Milliseconds())
 	c.shards[2].Flush()
 	c.shards[2].commit()
 	c.crash(2)
@@ -326,7 +327,8 @@ func TestGroupTypingAndRate(t *testing.T) {
 }
 
 // Under lost transfers, dropped batches, crashes, hibernation and changing members, each
-// device must in the end have been shown exactly its part of the log, in order.
+// device must in the end have been shown exactly its part of the log, in order, and the sender
+// must have its last receipt. The feature level rises at any moment.
 func TestGroupChaos(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		c := newChat(t, rapid.SampledFrom([]int{4, 100}).Draw(rt, "quota"))
@@ -334,6 +336,7 @@ func TestGroupChaos(t *testing.T) {
 		alice, others := phones[0], phones[1:]
 		phone, shard := rapid.SampledFrom(others), rapid.Uint32Range(1, 2)
 		rt.Repeat(map[string]func(*rapid.T){
+			"level":  func(*rapid.T) { c.level = feature.Newest },
 			"send":   func(*rapid.T) { c.start(team, alice.message("x", 0)) },
 			"add":    func(t *rapid.T) { c.set("alice", phone.Draw(t, "who").origin.GetUser(), nil) },
 			"remove": func(t *rapid.T) { c.remove("alice", phone.Draw(t, "who").origin.GetUser()) },
@@ -386,6 +389,14 @@ func TestGroupChaos(t *testing.T) {
 		for _, p := range others {
 			if want := ordersFor(p.origin.GetUser(), log.GetEntries()); !slices.Equal(p.orders, want) {
 				rt.Fatalf("%s was shown %v, want %v", p.origin.GetUser(), p.orders, want)
+			}
+		}
+		alice.connect()
+		c.after(time.Second)
+		for _, e := range log.GetEntries() {
+			owed := e.GetMessage() != nil && len(c.members("alice")) > 1
+			if owed && alice.receipt.GetDelivered() < e.GetMessage().GetOrder() {
+				rt.Fatalf("the last receipt is %v, after %v", alice.receipt, e)
 			}
 		}
 		if c.failed != nil {

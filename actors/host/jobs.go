@@ -189,7 +189,7 @@ func (q *jobQueue) deleteFinished() {
 		invariant.Check(ok, "host: job %d has finished without being started", number)
 		j := &q.window[i]
 		q.jobs, q.size, q.held, j.size = q.jobs-1, q.size-j.size, q.held-j.size, 0
-		q.write(s.batches.begin(), number, nil)
+		q.write(s.batches.ride(), number, nil)
 	}
 	q.window = slices.DeleteFunc(q.window, func(j startedJob) bool { return j.size == 0 })
 }

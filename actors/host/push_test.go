@@ -33,7 +33,7 @@ type recordingUser struct {
 }
 
 func (u recordingUser) Step(ctx actor.Context, in actor.Input) actor.Output {
-	if _, ok := in.(group.Push); ok && u.chat.losePush {
+	if _, ok := in.(group.Push); (ok || tentative(in)) && u.chat.losePush {
 		return actor.Output{}
 	}
 	out := u.State.Step(ctx, in)
@@ -350,4 +350,37 @@ func TestCallWakesADeviceOnce(t *testing.T) {
 	ring(c.ann, 1)
 	ring(c.cat, 1)
 	c.expectPushes()
+}
+
+// A member that has muted a group for good needs no notification, so its branch lets it sleep.
+func TestMutedMemberIsNotActivated(t *testing.T) {
+	c := newPushChat(t)
+	c.level = feature.Recovery
+	send := func() (activated bool) {
+		c.jump(2 * time.Minute)
+		c.jump(2 * time.Minute)
+		c.ann.sendTo(team)
+		return c.shards[2].actors.find("bob2") != nil
+	}
+	c.bob.mute(&nodepb.SetMute{Peer: team, Muted: true})
+	if send() {
+		t.Error("a muted member was activated")
+	}
+	c.bob.mute(&nodepb.SetMute{Peer: team})
+	connect(c.chat, c.bob)
+	c.bob.expect("CREATED", "hi")
+	c.bob.disconnect()
+	c.expectPushes()
+	send()
+	c.expectPushes("bob2/1 " + team)
+
+	c.bob.mute(&nodepb.SetMute{Peer: team, Muted: true, Until: c.now + 1000})
+	send()
+	c.expectPushes("bob2/1 " + team)
+
+	c.level = feature.Operations
+	c.bob.mute(&nodepb.SetMute{Peer: team, Muted: true})
+	if !send() {
+		t.Error("the branch stopped waking a member, and an older version would not end that")
+	}
 }

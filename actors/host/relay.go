@@ -8,6 +8,7 @@ import (
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/internal/invariant"
+	"github.com/rookery-im/rookery/internal/limits"
 	"github.com/rookery-im/rookery/persistence/mailbox"
 	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
 )
@@ -21,6 +22,8 @@ type relay struct {
 	inbox  inbox
 	// queued lists the shards whose steps may be waiting for an actor to load.
 	queued []uint32
+	// trimmedAt is when the outbox last had no confirmed step to delete, in milliseconds.
+	trimmedAt uint64
 }
 
 // TakeStep takes a step from a shard. The source learns the result by Confirm or
@@ -64,7 +67,10 @@ func (r *relay) take(p *inPair, src uint32, step *storepb.Step) error {
 		return err
 	}
 	p.taken++
-	r.shard.batches.begin().mark(src, p.taken)
+	r.shard.batches.ride().mark(src, p.taken)
+	if p.taken-p.committed >= outboxWindow/16 {
+		r.shard.batches.begin() // the source may soon wait for the confirmation
+	}
 	return nil
 }
 
@@ -215,7 +221,7 @@ func (r *relay) stepsOf(to uint32, from uint64, n int) ([]*storepb.Step, error) 
 
 // piggyback adds to an outgoing batch the inbox marks, and the deletion of confirmed
 // steps.
-func (r *relay) piggyback(b *batch) {
+func (r *relay) piggyback(b *batch, now uint64) {
 	for _, m := range b.marks {
 		r.addOwn(b, &storepb.Mutation{Op: &storepb.Mutation_InboxMark{
 			InboxMark: &storepb.InboxMark{Shard: m.src, Number: m.number},
@@ -224,9 +230,20 @@ func (r *relay) piggyback(b *batch) {
 	if b.count == 0 && len(b.effects)+len(b.early) > 0 {
 		return // a read stays a read
 	}
+	r.trimmedAt = now
 	for _, t := range r.outbox.trims() {
 		b.trims = append(b.trims, t)
 		r.addOwn(b, &storepb.Mutation{Op: &storepb.Mutation_OutboxTrim{OutboxTrim: t}})
+	}
+}
+
+// trimOverdue starts a batch for confirmed steps that no other batch has deleted for limits.TrimDelay.
+func (r *relay) trimOverdue(now uint64) {
+	switch b := &r.shard.batches; {
+	case !r.outbox.trimmable():
+		r.trimmedAt = now
+	case b.open.empty() && b.flight == nil && elapsed(now, r.trimmedAt, uint64(limits.TrimDelay.Milliseconds())):
+		b.open.eager = true
 	}
 }
 

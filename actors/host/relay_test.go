@@ -35,7 +35,7 @@ func TestStepBetweenShards(t *testing.T) {
 		-- shard 1: committed append carol/1, in 1#1
 		confirm 1>1 #1
 	`)
-	w.after(100 * time.Millisecond)
+	w.after(100*time.Millisecond + limits.TrimDelay)
 	w.expect(`-- shard 1: committed trim 1#1-1`)
 	for _, s := range w.each() {
 		if n := s.relay.outbox.depth(); n != 0 {
@@ -72,7 +72,7 @@ func TestStepsSurviveCrashes(t *testing.T) {
 		confirm 1>2 #1
 		-- shard 2: crashes, leads term 3
 	`)
-	w.after(1200 * time.Millisecond)
+	w.after(1200*time.Millisecond + limits.TrimDelay)
 	w.expect(`
 		step 1>2 #1
 		confirm 1>2 #1
@@ -118,7 +118,7 @@ func TestStepInADroppedBatchIsAcceptedAgain(t *testing.T) {
 		7 < sent 1 order 1
 		-- shard 2: dropped
 	`)
-	w.after(1200 * time.Millisecond)
+	w.after(1200*time.Millisecond + limits.TrimDelay)
 	w.expect(`
 		step 1>2 #1
 		-- shard 2: committed append bob2/1, in 1#1
@@ -207,7 +207,7 @@ func TestOutboxIsBounded(t *testing.T) {
 	w.trace.Reset()
 	w.shards[2].term = 1
 	w.shards[2].Lead(1)
-	w.after(2 * time.Second)
+	w.after(2*time.Second + limits.TrimDelay)
 	if got := s.relay.outbox.depth(); got != 0 {
 		t.Errorf("%d steps left", got)
 	}

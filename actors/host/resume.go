@@ -55,5 +55,5 @@ func (l *resumeList) remove(id string) {
 
 func (l *resumeList) write(id string, value []byte) {
 	row := &storepb.Row{Key: append([]byte{byte(mailbox.Resume)}, id...), Value: value}
-	l.shard.relay.addOwn(l.shard.batches.begin(), &storepb.Mutation{Op: &storepb.Mutation_Row{Row: row}})
+	l.shard.relay.addOwn(l.shard.batches.ride(), &storepb.Mutation{Op: &storepb.Mutation_Row{Row: row}})
 }

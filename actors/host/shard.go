@@ -210,9 +210,7 @@ func (s *Shard) Tick() {
 	s.checked = now
 	s.cfg.System.buffers.expire(now)
 	s.relay.repeat(now)
-	if b := &s.batches; b.open.empty() && b.flight == nil && s.relay.outbox.trimmable() {
-		b.open.eager, b.open.since = true, now // no other batch will carry the trim
-	}
+	s.relay.trimOverdue(now)
 	s.report()
 }
 

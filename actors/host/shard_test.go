@@ -73,7 +73,7 @@ func TestPageIsOfItsBatch(t *testing.T) {
 	`)
 }
 
-// Acks wait up to LazyDelay for a batch to join, and any eager write takes them along.
+// Acks wait up to RideDelay for a batch to join, and any eager write takes them along.
 func TestLazyRidesAlong(t *testing.T) {
 	w := newWorld(t)
 	w.lead(1)
@@ -87,7 +87,7 @@ func TestLazyRidesAlong(t *testing.T) {
 	w.settle()
 	w.expect("-- shard 1: committed delete bob/[1], append carol/1\n7 < sent 2 order 1")
 	w.tell("carol", &nodepb.Ack{Origin: origin(21), Seq: 1})
-	w.now += 24
+	w.now += 199
 	w.settle()
 	w.expect(``)
 	w.now++

@@ -57,6 +57,9 @@ func (t *actorTable) arm(a *activation) { t.armAfter(a, 0) }
 // armAfter is arm, but turns a time that has passed by now into a retry.
 func (t *actorTable) armAfter(a *activation, now uint64) {
 	due := a.used + a.idleTime()
+	if due <= now+1 {
+		due = now + retryDelay // a hibernation that was not possible must not delay the deadline
+	}
 	if a.core != nil {
 		if d := a.core.Deadline(); d != 0 {
 			due = min(due, d)

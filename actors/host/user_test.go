@@ -72,7 +72,7 @@ func TestRealUsers(t *testing.T) {
 	attach("bob2", 21, 1, 2<<32|1)
 	w.trace.Reset()
 	w.tell("bob2", &nodepb.Ack{Origin: from("bob2", 21, 1, 2<<32|1), Seq: 1})
-	w.after(time.Second)
+	w.after(2 * time.Second)
 	w.expect(`
 		-- shard 2: committed delete bob2/[1], out 1#2, trim 1#1-1
 		step 2>1 #2

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -97,6 +98,10 @@ func (r *rig) open(id uint32) {
 }
 
 func shardOf(id string) uint32 {
+	if _, number, ok := strings.Cut(id, "-in-"); ok {
+		n, _ := strconv.ParseUint(number, 10, 32)
+		return uint32(n)
+	}
 	if strings.HasSuffix(id, "2") {
 		return 2
 	}

@@ -89,6 +89,7 @@ func (f convList) setMute(ask *nodepb.Ask) {
 			f.u.putAccount()
 		}
 	}
+	f.u.inbox.muteChanged(peer)
 	f.u.done(ask)
 }
 

@@ -83,6 +83,9 @@ func (g *groupInbox) due(in actor.Input) []string {
 	case *nodepb.Ask:
 		wanted = m.GetList() != nil || m.GetLinkDevice() != nil // what waits now is not for a new device
 		wanted = wanted || pushTargetsOf(g.u).setsFirst(m)      // nor is it notified
+		if id := m.GetSetMute().GetPeer(); group.IsGroup(id) && g.u.push.hasTargets() && membershipsOf(g.u).has(id) {
+			g.markBehind(id) // what came during a mute must not be notified after it
+		}
 	case group.Wake:
 		g.markBehind(m.Group)
 	case group.Push:
@@ -135,8 +138,14 @@ func (g *groupInbox) catchUp(ids []string) {
 	g.behind = slices.DeleteFunc(g.behind, func(id string) bool { return caughtUp[id] })
 }
 
+func (g *groupInbox) takeOffer(m group.Offer) {
+	if g.takesPush(m.Push) {
+		g.add(g.u.convs.get(m.Group), m.Entries)
+	}
+}
+
 func (g *groupInbox) takePush(m group.Push) {
-	if c := g.u.convs.get(m.Group); c.group.wake && !g.u.push.hasTargets() {
+	if c := g.u.convs.get(m.Group); c.group.wake && !g.wakes(c.peer) {
 		g.markChanged(c) // so that the branch stops activating the user
 	}
 	if g.takesPush(m) {
@@ -211,7 +220,7 @@ func (g *groupInbox) markChanged(c *conv) {
 // watermark completes a group's watermark row, and tells the branch of it.
 func (g *groupInbox) watermark(c *conv, w *storepb.Watermark) {
 	c.advance()
-	c.group.dirty, c.group.wake = false, g.u.push.hasTargets()
+	c.group.dirty, c.group.wake = false, g.wakes(c.peer)
 	w.Delivered, w.Done, w.Wake = c.delivered, c.lastOrder, c.group.wake
 	if len(c.group.refs) > 0 {
 		w.Done = c.group.refs[0] - 1
@@ -237,5 +246,25 @@ func (g *groupInbox) askBranchesToWake() {
 		if c := g.u.convs.get(id); c.lastOrder > 0 { // a channel has no branch
 			g.markChanged(c)
 		}
+	}
+}
+
+// wakes reports whether a group's branch must activate the user for each entry. It must during a mute
+// that ends by itself, and while an older version may end the mute without telling the branch.
+func (g *groupInbox) wakes(id string) bool {
+	if !g.u.push.hasTargets() {
+		return false
+	}
+	mute := convListOf(g.u).mute(id)
+	return mute == nil || mute.GetUntil() != 0 || g.u.ctx.Level < feature.Recovery
+}
+
+// muteChanged tells a group's branch if the user now needs waking, or no longer does.
+func (g *groupInbox) muteChanged(peer string) {
+	if !group.IsGroup(peer) || !membershipsOf(g.u).has(peer) {
+		return
+	}
+	if c := g.u.convs.get(peer); c.lastOrder > 0 && c.group.wake != g.wakes(peer) {
+		g.markChanged(c)
 	}
 }

@@ -79,6 +79,9 @@ func sendOf(in actor.Input) *nodepb.Send {
 func (u *State) eachPeerOf(in actor.Input, visit func(peer string, conversation bool)) {
 	with := func(peer string) { visit(peer, true) }
 	u.summary.eachPeerToRead(with)
+	if offer, ok := in.(group.Offer); ok {
+		in = offer.Push
+	}
 	switch m := in.(type) {
 	case *nodepb.Send:
 		with(m.GetOrigin().GetUser())

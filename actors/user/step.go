@@ -115,6 +115,8 @@ func (u *State) dispatch(in actor.Input) {
 	switch m := in.(type) {
 	case group.Push:
 		u.inbox.takePush(m)
+	case group.Offer:
+		u.inbox.takeOffer(m)
 	case group.Wake: // catchUp has done its work
 	case group.Typing:
 		presenceOf(u).groupTyping(m)

@@ -96,7 +96,7 @@ func (s *summary) isPassedBy(in actor.Input) bool {
 		return s.stored == nil
 	}
 	switch m := in.(type) {
-	case *nodepb.Send, *nodepb.Typing, *nodepb.Signal, *nodepb.Watch, *nodepb.Unwatch, *nodepb.Unpark, group.Push, group.Wake, group.Typing:
+	case *nodepb.Send, *nodepb.Typing, *nodepb.Signal, *nodepb.Watch, *nodepb.Unwatch, *nodepb.Unpark, group.Offer, group.Push, group.Wake, group.Typing:
 		return true
 	case *nodepb.Attach, *nodepb.Pull, *nodepb.Ack, *nodepb.Read, *nodepb.Detach:
 		return s.isBehind(m.(interface{ GetOrigin() *nodepb.Origin }).GetOrigin().GetDevice())

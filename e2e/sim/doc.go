@@ -22,7 +22,8 @@
 //
 // During the faults (group_test.go), members are added and removed, and some stay
 // offline until their actors hibernate. Some seeds have small mailboxes, or a low
-// delivery rate for chat groups. Elsewhere in this package, "group" means a Raft group.
+// delivery rate for chat groups. Actors hibernate after 20 ms, 300 ms or 3 s, and in some seeds the
+// feature level rises meanwhile. Elsewhere in this package, "group" means a Raft group.
 //
 // # Faults
 //

@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/rookery-im/rookery/actors/actor"
 	"github.com/rookery-im/rookery/actors/group"
@@ -17,6 +18,20 @@ import (
 )
 
 func newestLevel() feature.Level { return feature.Newest }
+
+// level is the feature level that a node's actors know of. In every fourth run it rises under
+// traffic, on one node after another.
+func (n *node) level() feature.Level {
+	if w := n.world; w.seed%4 == 2 && w.now < w.shape.chaos/2+micros(n.number)*second {
+		return feature.Newest - 1
+	}
+	return feature.Newest
+}
+
+// idleTime is when actors hibernate. At the shortest, most inputs and faults find them hibernated.
+func (w *world) idleTime() time.Duration {
+	return [...]time.Duration{3 * time.Second, 20 * time.Millisecond, 300 * time.Millisecond}[w.seed%3]
+}
 
 // kinds returns the actor kinds, with the limits of this run.
 func (w *world) kinds() actor.Kinds {

@@ -406,8 +406,8 @@ func newReplica(n *node, g *shard.RaftGroup, version uint32) (*replica, error) {
 	r.host, err = host.New(host.Config{
 		Shard: id, Space: mailbox.Space{Shard: id, Version: version}, System: n.system, Store: n.rows, Gateway: shardGateway{r}, Router: router{n.routing},
 		ShardOf: w.shardOf,
-		Loader:  loader{n}, Cache: cache{n.rows, w}, Kinds: w.kinds(), Level: newestLevel,
-		Now: n.wall, Fail: func(err error) { w.fault("n%d: %w", n.number, err) }, Idle: 3 * time.Second,
+		Loader:  loader{n}, Cache: cache{n.rows, w}, Kinds: w.kinds(), Level: n.level,
+		Now: n.wall, Fail: func(err error) { w.fault("n%d: %w", n.number, err) }, Idle: w.idleTime(),
 		Metrics: w.fence.metrics.host,
 	})
 	if err == nil {

@@ -93,9 +93,11 @@ const (
 	Loads          = 4096        // activations that wait for them; the loop does further ones itself
 	OutboxRetry    = time.Second // delay before retrying work that found the outbox full
 	LazyDelay      = 25 * time.Millisecond
-	AckDelay       = time.Second // the longest that an ack is deferred
-	DeferredAcks   = 8192        // deferred acks of one shard
-	EarlyReceipts  = 16          // senders that get an early receipt for one deferred ack; the rest get theirs when it is applied
+	RideDelay      = 200 * time.Millisecond  // the longest that a write which nobody awaits waits for another
+	TrimDelay      = time.Second             // the same for the deletion of confirmed steps
+	AckDelay       = time.Second - RideDelay // the longest that an ack is deferred
+	DeferredAcks   = 8192                    // deferred acks of one shard
+	EarlyReceipts  = 16                      // senders that get an early receipt for one deferred ack; the rest get theirs when it is applied
 )
 
 // Sockets. PendingLow, PendingHigh and PendingMax bound the pending output of one connection.

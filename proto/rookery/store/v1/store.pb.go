@@ -3894,9 +3894,13 @@ func (x *FanoutAck) GetOrder() uint64 {
 }
 
 // GroupProgress reports members' watermarks to their group. peer is the member.
+// From feature level Recovery on, it is also a row of the group, and the group's confirmation to a branch.
 type GroupProgress struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Members       []*Watermark           `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Members []*Watermark           `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
+	// repeats, from feature level Recovery on, marks a report that bypasses the outbox. The branch
+	// repeats it until the group has stored the watermarks and sent them back.
+	Repeats       bool `protobuf:"varint,2,opt,name=repeats,proto3" json:"repeats,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3936,6 +3940,13 @@ func (x *GroupProgress) GetMembers() []*Watermark {
 		return x.Members
 	}
 	return nil
+}
+
+func (x *GroupProgress) GetRepeats() bool {
+	if x != nil {
+		return x.Repeats
+	}
+	return false
 }
 
 // MembershipChange tells a user that its account joined or left a group.
@@ -4749,9 +4760,10 @@ const file_rookery_store_v1_store_proto_rawDesc = "" +
 	"\x05after\x18\x03 \x01(\x04R\x05after\"7\n" +
 	"\tFanoutAck\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x14\n" +
-	"\x05order\x18\x02 \x01(\x04R\x05order\"F\n" +
+	"\x05order\x18\x02 \x01(\x04R\x05order\"`\n" +
 	"\rGroupProgress\x125\n" +
-	"\amembers\x18\x01 \x03(\v2\x1b.rookery.store.v1.WatermarkR\amembers\"X\n" +
+	"\amembers\x18\x01 \x03(\v2\x1b.rookery.store.v1.WatermarkR\amembers\x12\x18\n" +
+	"\arepeats\x18\x02 \x01(\bR\arepeats\"X\n" +
 	"\x10MembershipChange\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\x04R\aaccount\x12\x14\n" +

@@ -1,0 +1,143 @@
+package group
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/actors/ranges"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+const (
+	// saveDelay is the longest that a group collects reports before it stores and confirms them.
+	saveDelay = time.Second
+	// progressSize is the most members in the progress row.
+	progressSize = 128
+)
+
+// progress stores the members' watermarks. One row holds those that are ahead of the members' own
+// rows, so that a message does not rewrite a row for each member. Undelivered ranges are rare and
+// may be long, so they are always in the member's row.
+type progress struct {
+	ahead   map[string]bool // the members that belong in the row
+	unsaved bool
+
+	reported map[string]*storepb.Watermark // by member: to be confirmed at saveAt
+	saveAt   uint64
+}
+
+func (g *group) loadProgress(rows actor.Rows) error {
+	row, err := get[storepb.GroupProgress](rows, progressRow, nil)
+	for _, w := range row.GetMembers() {
+		if m := g.named(w.GetPeer()); m != nil {
+			advance(m, w)
+			g.progress.ahead[w.GetPeer()] = true
+		}
+	}
+	return err
+}
+
+// advance merges a watermark into a member's. It reports whether the orders have moved, and whether
+// more of them are undelivered.
+func advance(m *storepb.GroupMemberRow, w *storepb.Watermark) (moved, lost bool) {
+	if m.GetProgress() == nil {
+		m.Progress = &storepb.Watermark{}
+	}
+	p := m.GetProgress()
+	// A branch may report an earlier membership of the name, which ended below joined.
+	undelivered := ranges.Union(p.GetUndelivered(), ranges.Within(w.GetUndelivered(), m.GetJoined(), w.GetDelivered()))
+	moved, lost = w.GetDelivered() > p.GetDelivered() || w.GetRead() > p.GetRead(), !sameRanges(undelivered, p.GetUndelivered())
+	p.Delivered, p.Read, p.Undelivered = max(w.GetDelivered(), p.GetDelivered()), max(w.GetRead(), p.GetRead()), undelivered
+	return moved, lost
+}
+
+func sameRanges(a, b []*storepb.Range) bool {
+	return slices.EqualFunc(a, b, func(x, y *storepb.Range) bool { return x.GetFirst() == y.GetFirst() && x.GetLast() == y.GetLast() })
+}
+
+// takeProgress takes the watermarks that a branch reports. A report that repeats proves the feature
+// level. Any other comes only once, so it is stored now.
+func (t *step) takeProgress(report *storepb.GroupProgress) {
+	p := &t.progress
+	t.output.out.Lazy = true
+	for _, w := range report.GetMembers() {
+		if report.GetRepeats() {
+			p.reported[w.GetPeer()], p.saveAt = w, cmp.Or(p.saveAt, t.output.ctx.Now+millis(saveDelay))
+		}
+		m := t.named(w.GetPeer())
+		if m == nil {
+			continue
+		}
+		switch moved, lost := advance(m, w); {
+		case lost, moved && !report.GetRepeats():
+			t.putMember(m)
+			t.receiptsSoon()
+		case moved:
+			p.ahead[w.GetPeer()], p.unsaved = true, true
+			t.receiptsSoon()
+		}
+	}
+	if !report.GetRepeats() {
+		t.saveProgress()
+	}
+}
+
+// saveProgress writes the progress row if it has changed. If that would be too long, it writes
+// the members' rows instead.
+func (t *step) saveProgress() {
+	p := &t.progress
+	if !p.unsaved {
+		return
+	}
+	p.unsaved = false
+	row := &storepb.GroupProgress{}
+	for _, m := range t.members {
+		switch user, w := m.GetMember().GetUser(), m.GetProgress(); {
+		case !p.ahead[user]:
+		case len(p.ahead) > progressSize:
+			t.putMember(m)
+		default:
+			row.Members = append(row.Members, &storepb.Watermark{Peer: user, Delivered: w.GetDelivered(), Read: w.GetRead()})
+		}
+	}
+	if len(row.GetMembers()) > 0 {
+		t.output.put(progressRow, "", row)
+		return
+	}
+	clear(p.ahead)
+	t.output.put(progressRow, "", nil)
+}
+
+// forgetProgress takes former members out of the progress row.
+func (t *step) forgetProgress() {
+	for user := range t.progress.ahead {
+		if t.named(user) == nil {
+			delete(t.progress.ahead, user)
+			t.progress.unsaved = true
+		}
+	}
+	t.saveProgress()
+}
+
+// confirmProgress sends the branches their reports back. It must follow saveProgress.
+func (t *step) confirmProgress() {
+	p, byShard := &t.progress, map[uint32][]*storepb.Watermark{}
+	for _, user := range slices.Sorted(maps.Keys(p.reported)) {
+		shard := t.set.ShardOf(user)
+		byShard[shard] = append(byShard[shard], p.reported[user])
+	}
+	for _, shard := range slices.Sorted(maps.Keys(byShard)) {
+		for part := range slices.Chunk(byShard[shard], reportSize) {
+			t.output.effect(actor.Post{Shard: shard, Step: progressStep(BranchID(t.id), part, false), Unhurried: true})
+		}
+	}
+	clear(p.reported)
+	p.saveAt = 0
+}
+
+func progressStep(to string, members []*storepb.Watermark, repeats bool) *storepb.Step {
+	return &storepb.Step{To: to, Body: &storepb.Step_GroupProgress{GroupProgress: &storepb.GroupProgress{Members: members, Repeats: repeats}}}
+}

@@ -1,0 +1,113 @@
+package group
+
+import (
+	"slices"
+	"time"
+
+	"github.com/rookery-im/rookery/actors/actor"
+	"github.com/rookery-im/rookery/internal/feature"
+	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/persistence/mailbox"
+	storepb "github.com/rookery-im/rookery/proto/rookery/store/v1"
+)
+
+// This file reports the watermarks of a branch's members to the group.
+
+const (
+	// reportDelay lets the acks of many members share one report.
+	reportDelay = 100 * time.Millisecond
+	// firstReportDelay lets the report of a new activation wait for the acks of the message that caused it.
+	firstReportDelay = 800 * time.Millisecond
+	// reportRetry is how long a report waits for its confirmation.
+	reportRetry = saveDelay + time.Second
+	// reportSize is the most members in one step of a report.
+	reportSize = 128
+)
+
+// takeProgress takes a member's durable watermark.
+func (b *branch) takeProgress(o *output, p Progress) {
+	m := b.members[p.User]
+	if m == nil {
+		return
+	}
+	was := m.progress
+	if m.progress = p.Watermark; !sameProgress(was, m.progress) {
+		m.reportAt = atOnce
+	}
+	if was.GetWake() != m.progress.GetWake() {
+		b.divideMembers()
+	}
+	b.reportSoon(o)
+}
+
+// sameProgress compares the parts of two watermarks that the group needs.
+func sameProgress(a, b *storepb.Watermark) bool {
+	return a.GetDelivered() == b.GetDelivered() && a.GetRead() == b.GetRead() && sameRanges(a.GetUndelivered(), b.GetUndelivered())
+}
+
+func (b *branch) reportSoon(o *output) {
+	b.reportAt = earliest(b.reportAt, o.ctx.Now+millis(reportDelay))
+}
+
+// report sends the group the watermarks that have changed, or whose confirmation is overdue.
+func (b *branch) report(o *output) {
+	b.reportAt, b.repeatAt = 0, 0
+	repeats := o.ctx.Level >= feature.Recovery
+	if !repeats && o.ctx.OutboxFull {
+		b.reportAt = o.ctx.Now + millis(limits.OutboxRetry)
+		return
+	}
+	var due []*storepb.Watermark
+	for _, user := range b.current {
+		m := b.members[user]
+		if p := m.progress; m.reportAt != 0 && m.reportAt <= o.ctx.Now {
+			due = append(due, &storepb.Watermark{Peer: user, Delivered: p.GetDelivered(), Read: p.GetRead(), Undelivered: p.GetUndelivered()})
+			if m.reportAt = 0; repeats {
+				m.reportAt = o.ctx.Now + millis(reportRetry)
+			}
+		}
+		b.repeatAt = earliest(b.repeatAt, m.reportAt)
+	}
+	for part := range slices.Chunk(due, reportSize) {
+		if step := progressStep(b.group, part, repeats); repeats {
+			o.effect(actor.Hint{Shard: b.set.ShardOf(b.group), Step: step})
+		} else {
+			o.effect(actor.Relay{Step: step})
+		}
+	}
+}
+
+// confirmed takes the watermarks that the group has stored. They are compared by value, so a
+// confirmation may be late, or be meant for an earlier activation.
+func (b *branch) confirmed(stored *storepb.GroupProgress) {
+	for _, w := range stored.GetMembers() {
+		if m := b.members[w.GetPeer()]; m != nil && sameProgress(w, m.progress) {
+			m.reportAt = 0
+		}
+	}
+	if !slices.ContainsFunc(b.current, func(user string) bool { return b.members[user].reportAt != 0 }) {
+		b.repeatAt = 0
+	}
+}
+
+// resumeIfAhead puts a restored branch on its shard's list of actors to resume, if the group was
+// captured before it had stored one of the members' watermarks.
+func (b *branch) resumeIfAhead(o *output, rows, groupRows actor.Rows) error {
+	g, err := loadGroup(b.group, nil, groupRows, nil)
+	if err != nil {
+		return err
+	}
+	b.listCurrent()
+	for _, user := range b.current {
+		w, err := get[storepb.Watermark](rows.Local(user), mailbox.Watermark, mailbox.Peer(b.group))
+		if err != nil {
+			return err
+		}
+		if known := g.named(user).GetProgress(); w.GetDelivered() > known.GetDelivered() || w.GetRead() > known.GetRead() {
+			row := &storepb.Row{Key: append([]byte{byte(mailbox.Resume)}, b.id...), Value: []byte{}}
+			o.out.Mutations = append(o.out.Mutations, &storepb.Mutation{Op: &storepb.Mutation_Row{Row: row}})
+			break
+		}
+	}
+	return nil
+}
