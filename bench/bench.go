@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -104,6 +105,7 @@ type options struct {
 	self        bool
 	tls         bool
 	nodes       int
+	binary      string
 	address     string
 	admin       string
 	credentials adminkey.Files
@@ -126,7 +128,7 @@ type options struct {
 
 func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 	settings := scenario.SettingsOf(s)
-	o := &options{serveFlags: settings.ServeFlags}
+	o := &options{}
 	fs := flag.NewFlagSet("rookery bench "+s.Name(), flag.ContinueOnError)
 	fs.SetOutput(p.Err)
 	fs.BoolVar(&o.self, "self", false, "start a node for the run, as a child process with an empty data directory")
@@ -134,7 +136,8 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 		fs.BoolVar(&o.tls, "tls", false, "with --self: devices connect with TLS")
 	}
 	fs.IntVar(&o.nodes, "nodes", 1, "with --self: cluster size; devices connect round-robin, and server figures are summed over all nodes")
-	fs.StringVar(&o.address, "addr", "127.0.0.1:8080", "the node's client address, as IP:port")
+	fs.StringVar(&o.binary, "binary", "", "with --self: the rookery binary that the nodes run (default: this one)")
+	fs.StringVar(&o.address, "addr", "127.0.0.1:8080", "the node's client address, as IP:port; those of other nodes may follow, separated by commas")
 	fs.StringVar(&o.admin, "admin", "127.0.0.1:9090", "the node's admin address: host:port, https://host:port or the path of its socket file")
 	o.credentials.Flags(fs)
 	fs.IntVar(&o.pid, "pid", 0, "the node's process id, if it differs from the one that the node reports")
@@ -173,6 +176,7 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 			errs = append(errs, fmt.Errorf(format, args...))
 		}
 	}
+	o.serveFlags = slices.Concat(scenario.SettingsOf(s).ServeFlags, o.serveFlags) // they may depend on its flags
 	o.self = o.self || settings.OwnCluster
 	check(fs.NArg() == 0, "unexpected argument %q", fs.Arg(0))
 	check(o.runs >= 1 && o.runs <= 99, "runs: %d must be between 1 and 99", o.runs)
@@ -181,7 +185,7 @@ func parse(p Program, s scenario.Scenario, args []string) (*options, error) {
 	check(o.atOnce >= 1, "at-once: %d must be greater than 0", o.atOnce)
 	fs.Visit(func(f *flag.Flag) {
 		switch f.Name {
-		case "dir", "checkpoint-every", "serve-flag", "nodes", "tls":
+		case "binary", "dir", "checkpoint-every", "serve-flag", "nodes", "tls":
 			check(o.self, "%s: requires --self", f.Name)
 		case "addr", "admin", "admin-token-file", "admin-ca", "admin-tls-cert", "pid":
 			check(!o.self, "%s: cannot be combined with --self", f.Name)
@@ -305,7 +309,7 @@ func (o *options) node(ctx context.Context, p Program, s scenario.Scenario) (*ta
 	if err := o.allowed(dir); err != nil {
 		return nil, err
 	}
-	cfg := target.SelfConfig{Binary: p.Binary, Dir: dir, CheckpointEvery: o.checkpoints, Extra: o.serveFlags, Nodes: o.nodes, Limited: scenario.NeedsLimits(s), TLS: o.tls}
+	cfg := target.SelfConfig{Binary: cmp.Or(o.binary, p.Binary), Dir: dir, CheckpointEvery: o.checkpoints, Extra: o.serveFlags, Nodes: o.nodes, Limited: scenario.NeedsLimits(s), TLS: o.tls}
 	if scenario.NeedsVirtual(s) {
 		cfg.VirtualCommand = []string{"bench", NodeCommand}
 		cfg.Extra = append([]string{"--hibernate-after=" + scenario.HibernateAfter.String()}, cfg.Extra...)

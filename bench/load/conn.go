@@ -71,6 +71,7 @@ type conn struct {
 	acked   uint64
 	ackAt   int64 // step of Engine.owed, or 0
 	helloAt int64
+	usedAt  int64   // of the last entry, ack or read
 	in      []byte  // of a message that is not whole
 	out     []byte  // frames of this round
 	touched []int32 // flows with deliveries that are not acked
@@ -324,6 +325,7 @@ func (e *Engine) Data(id poll.ID, b []byte) {
 		c.in = c.in[:0]
 	}
 	if c.lastSeq > c.acked {
+		c.usedAt = now
 		e.deferAck(i, now)
 	}
 }
@@ -482,6 +484,9 @@ func (e *Engine) ack(i int) {
 	c.out = wire.AppendAck(c.out, c.lastSeq)
 	c.frames++
 	e.counts.acks++
+	if e.setup.IdleAfter > 0 {
+		c.usedAt = e.now()
+	}
 	e.acked(i)
 }
 

@@ -6,6 +6,7 @@
 //	wire      frame codec                                       pure
 //	ledger    the account of every message                      pure
 //	pace      when an open loop sends                           pure
+//	people    who talks to whom in the phones scenario          pure
 //	latency   histograms                                        pure
 //	Engine    one loop on one goroutine: connections, flows
 //	Fleet     engines in this process, or in others that it starts where one

@@ -2,6 +2,7 @@ package load
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/rookery-im/rookery/bench/load/pace"
@@ -15,6 +16,8 @@ type flow struct {
 	user, to int32
 	reverse  int32 // the flow that comes back, or -1
 	members  int32 // of a group, without the sender; see Flow
+	listed   []int // see Flow
+	waits    bool  // for a recipient in Setup.Offline
 
 	inFlight int
 	written  uint64 // highest number on this connection
@@ -30,6 +33,8 @@ func (fl *flow) receiver(c *conn) int {
 	switch {
 	case c.user == fl.to:
 		return int(c.slot)
+	case fl.listed != nil:
+		return slices.Index(fl.listed, int(c.user))
 	case c.user > fl.user && c.user <= fl.user+fl.members:
 		return int(c.user - fl.user - 1)
 	}
@@ -84,8 +89,20 @@ func (e *Engine) take() {
 		if intended >= e.mark {
 			e.report.Late.Record(time.Duration(now - intended))
 		}
-		e.act(e.drive.From+turn, intended, now)
+		e.act(e.pick(turn), intended, now)
 	}
+}
+
+// pick returns the flow that acts at a turn of the schedule.
+func (e *Engine) pick(turn int) int {
+	parts := e.drive.Parts
+	if len(parts) == 0 {
+		return e.drive.From + turn
+	}
+	for x := e.rng.Float64() * e.drive.Rate; len(parts) > 1 && x >= parts[0].Rate; parts = parts[1:] {
+		x -= parts[0].Rate
+	}
+	return parts[0].From + e.rng.IntN(parts[0].To-parts[0].From)
 }
 
 // act runs one scheduled action of a flow.

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"runtime"
 	"runtime/metrics"
+	"slices"
 	"sync"
 	"time"
 
@@ -58,6 +59,9 @@ type Engine struct {
 	packet []byte // scratch of one masked message
 	idText []byte
 
+	reads   []dueRead     // in the order of their times
+	reading map[int][]int // by conn: the flows that it has read
+
 	muxOpen bool // the multiplexed connection is open
 	tls     tlsDials
 
@@ -103,7 +107,7 @@ type ping struct {
 	probe int   // its conn
 }
 
-type counts struct{ shed, errors, acks, actions, frames uint64 }
+type counts struct{ shed, errors, acks, actions, frames, woke uint64 }
 
 type user struct {
 	name  string
@@ -216,6 +220,7 @@ func (e *Engine) Run(ctx context.Context) (err error) {
 		e.upkeep()
 		e.take()
 		e.ping()
+		e.sendDueReads(e.now())
 		e.sendDueAcks(e.now())
 		e.flush()
 		e.loop.Flush()
@@ -251,7 +256,7 @@ func (e *Engine) pollTimeout() time.Duration {
 		return 0
 	}
 	wait := quiet
-	if len(e.later) > 0 || len(e.stalled) > 0 || len(e.queue) > 0 {
+	if len(e.later) > 0 || len(e.stalled) > 0 || len(e.queue) > 0 || len(e.reads) > 0 {
 		wait = tick
 	}
 	now := e.waitFrom
@@ -323,7 +328,7 @@ func (e *Engine) prepare(s Setup) error {
 	if s.Payload < 16 {
 		return fmt.Errorf("load: a payload of %d bytes is below the minimum of 16", s.Payload)
 	}
-	e.setup = s
+	e.setup, e.reading = s, map[int][]int{}
 	e.owed = newOwed(s.AckDelay)
 	e.rng = rand.New(rand.NewPCG(s.Seed, uint64(s.Subnet)))
 	e.filler = make([]byte, s.Payload)
@@ -350,7 +355,7 @@ func (e *Engine) prepare(s Setup) error {
 func (e *Engine) prepareFlows() error {
 	back := map[[2]int]int{}
 	for i, f := range e.setup.Flows {
-		if f.User >= len(e.users) || f.To >= len(e.users) || f.User+f.Members >= len(e.users) || f.User == f.To || f.Device >= e.users[f.User].n {
+		if f.User >= len(e.users) || f.To >= len(e.users) || f.Listed == nil && f.User+f.Members >= len(e.users) || f.User == f.To || f.Device >= e.users[f.User].n {
 			return fmt.Errorf("load: flow %d names an unknown user or device", i)
 		}
 		from, to := e.users[f.User], e.users[f.To]
@@ -369,7 +374,10 @@ func (e *Engine) prepareFlows() error {
 			e.book.AddFlow(to.n, from.n, f.Device)
 		}
 		c := from.first + f.Device
-		e.flows = append(e.flows, flow{conn: int32(c), user: int32(f.User), to: int32(f.To), reverse: -1, members: int32(f.Members)})
+		e.flows = append(e.flows, flow{
+			conn: int32(c), user: int32(f.User), to: int32(f.To), reverse: -1, members: int32(f.Members),
+			listed: f.Listed, waits: e.offline(f.To) || slices.ContainsFunc(f.Listed, e.offline),
+		})
 		for slot := range from.n {
 			e.conns[from.first+slot].flows = append(e.conns[from.first+slot].flows, int32(i))
 		}
@@ -379,6 +387,10 @@ func (e *Engine) prepareFlows() error {
 		back[[2]int{f.User, f.To}] = i
 	}
 	return nil
+}
+
+func (e *Engine) offline(user int) bool {
+	return user >= e.setup.Offline.From && user < e.setup.Offline.To
 }
 
 // payload returns a message's payload: its flow and number, so that a delivery can be matched to
@@ -401,7 +413,7 @@ func (e *Engine) status() Status {
 	return Status{
 		Now: e.now(), Wanted: e.wanted, Live: e.live, Dials: e.dials, Lost: e.lost, Retries: e.retries,
 		FirstDial: e.firstDial, LastDrained: e.lastDrain, Driven: e.driven, LastAnswered: e.answered, LastDelivered: e.arrived, Open: e.book.Open(), LastEvent: e.event, Tally: e.book.Tally(),
-		Shed: e.counts.shed, Errors: e.counts.errors, Acks: e.counts.acks, Actions: e.counts.actions, Frames: e.counts.frames,
+		Shed: e.counts.shed, Errors: e.counts.errors, Acks: e.counts.acks, Actions: e.counts.actions, Frames: e.counts.frames, Woke: e.counts.woke,
 		Idle: time.Duration(e.idle), Run: time.Since(e.start), CPU: processCPU(), Heap: heap[0].Value.Uint64(),
 		SendsPerSecond: e.sendRate, Problems: append([]string(nil), e.problems...),
 		Losses: append([]string(nil), e.losses...),

@@ -75,6 +75,7 @@ func Sum(replies []Reply) Status {
 		t.Tally = t.Tally.Plus(s.Tally)
 		t.Shed += s.Shed
 		t.Errors += s.Errors
+		t.Woke += s.Woke
 		t.Acks += s.Acks
 		t.Actions += s.Actions
 		t.Frames += s.Frames

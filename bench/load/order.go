@@ -29,6 +29,16 @@ type Setup struct {
 	// at once.
 	AckDelay time.Duration `json:"ackDelay"`
 	AckEach  bool          `json:"ackEach"`
+	// ReadAfter, if set, makes recipients read every second message that long after it arrives.
+	ReadAfter time.Duration `json:"readAfter,omitempty"`
+	// IdleAfter, if set, is the silence after which a delivery counts in Status.Woke.
+	IdleAfter time.Duration `json:"idleAfter,omitempty"`
+	// Offline are users who fetch their messages later; none if it is empty. What waits for them is
+	// left out of the latencies.
+	Offline Span `json:"offline,omitzero"`
+	// LeadersChange allows goAway, and a first attempt that is answered as a duplicate, because the
+	// server repeats sends for a new leader.
+	LeadersChange bool `json:"leadersChange,omitempty"`
 	// VirtualSocket is the node's admin socket. If set, all devices except the probes use virtual
 	// connections, which have no descriptor.
 	VirtualSocket string `json:"standIns,omitempty"`
@@ -53,14 +63,15 @@ type Device struct {
 // their Devices.
 //
 // If Members is set, To is a group: a User with the group's id and no devices. The other members
-// are the Members users after the sender, with one device each. Created is the group's order
-// before the first message. If Channel is set too, the group is a channel, and each member
-// subscribes whenever it connects.
+// are those Listed, or else the Members users after the sender, with one device each. Created is the
+// group's order before the first message. If Channel is set too, the group is a channel, and each
+// member subscribes whenever it connects.
 type Flow struct {
 	User    int    `json:"user"`
 	Device  int    `json:"device"`
 	To      int    `json:"to"`
 	Members int    `json:"members,omitempty"`
+	Listed  []int  `json:"listed,omitempty"`
 	Created uint64 `json:"created,omitempty"`
 	Channel bool   `json:"channel,omitempty"`
 }
@@ -93,6 +104,8 @@ type Drive struct {
 	Limit int `json:"limit,omitempty"`
 	// Rate a second over all flows of the engine: an open loop.
 	Rate float64 `json:"rate,omitempty"`
+	// Parts, if set, divide Rate. Each message then goes to a random flow of its part, not to each in turn.
+	Parts []Part `json:"parts,omitempty"`
 	// Shed drops what an open loop is to send while Backlog messages of the flow
 	// have no answer, instead of letting them queue at the client without bound.
 	Shed    bool `json:"shed,omitempty"`
@@ -103,6 +116,12 @@ type Drive struct {
 	// From and To bound the flows that send; all if To is 0.
 	From int `json:"from,omitempty"`
 	To   int `json:"to,omitempty"`
+}
+
+// Part is a span of flows, and their messages a second.
+type Part struct {
+	Span
+	Rate float64 `json:"rate"`
 }
 
 // Mix is how often each thing is done, relative to the others.
@@ -178,6 +197,7 @@ type Status struct {
 	Tally     ledger.Tally  `json:"tally"`
 	Shed      uint64        `json:"shed"`    // not sent, by Drive.Shed
 	Errors    uint64        `json:"errors"`  // error frames for sends
+	Woke      uint64        `json:"woke"`    // deliveries to a device that was idle for Setup.IdleAfter
 	Acks      uint64        `json:"acks"`    // frames sent
 	Actions   uint64        `json:"actions"` // of a mix, other than sends
 	Frames    uint64        `json:"frames"`  // received

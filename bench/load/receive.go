@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/rookery-im/rookery/bench/load/people"
 	"github.com/rookery-im/rookery/bench/load/wire"
 )
 
@@ -59,7 +60,9 @@ func (e *Engine) dispatch(i int, f *wire.Frame, now int64) {
 	case wire.Pong:
 		e.onPong(f.Ref, now)
 	case wire.GoAway:
-		e.problem("%s got goAway: %s", e.name(i), f.Reason)
+		if !e.setup.LeadersChange {
+			e.problem("%s got goAway: %s", e.name(i), f.Reason)
+		}
 	case wire.Presence, wire.Typing, wire.Other:
 	}
 }
@@ -104,6 +107,9 @@ func (e *Engine) goLive(i int, now int64) {
 	if c.user < 0 && e.probing() { // the last of them
 		e.pingNext = now
 	}
+	for _, f := range e.reading[i] {
+		e.sendRead(i, f)
+	}
 	for _, f := range c.flows {
 		if fl := &e.flows[f]; fl.conn == int32(i) {
 			fl.written = e.book.FirstUnanswered(int(f)) - 1
@@ -137,7 +143,7 @@ func (e *Engine) onSent(i int, f *wire.Frame, now int64) {
 		e.problem("%s: sent for %q, which it did not send", e.name(i), f.ID)
 		return
 	}
-	intended, last, first := e.book.Sent(at, number, f.Order, f.Duplicate)
+	intended, last, first := e.book.Sent(at, number, f.Order, f.Duplicate && !e.setup.LeadersChange)
 	if !first {
 		e.problem("%s: a second sent for message %d", e.name(i), number)
 		return
@@ -184,7 +190,11 @@ func (e *Engine) onDeliver(i int, f *wire.Frame, now int64) {
 		return
 	}
 	e.arrived = now
-	if intended >= e.mark {
+	if idle := int64(e.setup.IdleAfter); idle > 0 && now-c.usedAt > idle {
+		e.counts.woke++
+	}
+	c.usedAt = now
+	if intended >= e.mark && !e.offline(int(c.user)) {
 		e.report.Delivered.Record(time.Duration(now - intended))
 		if fl.members > 0 && e.book.ReachedAll(at, number) {
 			e.report.Last.Record(time.Duration(now - intended))
@@ -197,6 +207,9 @@ func (e *Engine) onDeliver(i int, f *wire.Frame, now int64) {
 		return // a post is not acked
 	}
 	if c.user != fl.user {
+		if e.setup.ReadAfter > 0 && people.IsRead(at, number) {
+			e.deferRead(i, at, f.Order, now)
+		}
 		if n := len(c.touched); n == 0 || c.touched[n-1] != int32(at) {
 			c.touched = append(c.touched, int32(at))
 		}
@@ -226,7 +239,7 @@ func (e *Engine) onReceipt(i int, f *wire.Frame, now int64) {
 		before, was := e.book.Tally().BadReceipts, e.book.Marks(int(at))
 		if fl.conn == int32(i) {
 			e.book.Receipt(int(at), f.DeliveredTo, f.ReadTo, f.Undelivered, func(intended int64) {
-				if intended >= e.mark {
+				if intended >= e.mark && !fl.waits {
 					e.report.Receipted.Record(time.Duration(now - intended))
 				}
 			})

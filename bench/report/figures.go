@@ -60,6 +60,21 @@ func figures(r *Result) []place {
 		add(name+".rate", &t.Rate, "MB/s", Higher)
 		add(name+".baseline", &t.Baseline, "MB/s", Neither)
 	}
+	chat := func(name string, c *Chat) {
+		add(name+".deliveryMicros", &c.Micros, "µs", Lower)
+		add(name+".sentP99Ms", &c.SentP99Ms, "ms", Lower)
+		add(name+".deliverP99Ms", &c.DeliverP99Ms, "ms", Lower)
+		add(name+".wokeShare", &c.WokeShare, "of deliveries", Neither)
+		add(name+".activations", &c.Activations, "/delivery", Neither)
+		add(name+".entries", &c.Entries, "/delivery", Lower)
+		add(name+".mutations", &c.Mutations, "/delivery", Lower)
+	}
+	add("highestRate", &r.HighestRate, "deliveries/s", Higher)
+	chat("direct", &r.Direct)
+	chat("groups8", &r.Groups8)
+	chat("groups40", &r.Groups40)
+	chat("mixed", &r.Mixed)
+	chat("atHighest", &r.AtHighest)
 	add("sessionsReached", &r.SessionsReached, "", Higher)
 	add("processes", &r.Processes, "", Neither)
 	add("connectRate", &r.ConnectRate, "sessions/s", Higher)
@@ -169,6 +184,7 @@ func phaseNumbers() []phaseNumber {
 		{"sync mean ms", func(p *Phase) float64 { return p.SyncMeanMs }},
 		{"checkpoints", func(p *Phase) float64 { return p.Checkpoints }},
 		{"activations", func(p *Phase) float64 { return p.Activations }},
+		{"pushes", func(p *Phase) float64 { return float64(p.Pushes) }},
 		{"collections", func(p *Phase) float64 { return p.Collections }},
 		{"longest pause ms", func(p *Phase) float64 { return p.MaxPauseMs }},
 		{"refused", func(p *Phase) float64 { return float64(p.Refused) }},

@@ -18,11 +18,19 @@ func (f Figure) Label() string {
 var partLabels = map[string]string{
 	"p50": "median", "p99": "99th percentile", "p999": "99.9th percentile", "p9999": "99.99th percentile",
 	"cpuMicros": "per message", "pairs": "relative to a direct message",
+	"deliveryMicros": "CPU per delivery", "sentP99Ms": "time until accepted, 99th percentile", "deliverP99Ms": "time until delivered, 99th percentile",
+	"wokeShare": "recipients woken", "activations": "actors activated", "entries": "Raft entries", "mutations": "mutations",
 	"rate": "speed", "share": "relative speed", "baseline": "speed without the node",
 	"heap": "heap", "freeHeap": "free heap", "stacks": "stacks", "runtime": "Go runtime", "files": "mapped files", "offHeap": "other",
 }
 
 var labels = map[string]string{
+	"highestRate":                 "Highest rate with a 99th percentile under 100 ms",
+	"atHighest":                   "At the highest rate",
+	"direct":                      "Direct chats",
+	"groups8":                     "Groups of 8",
+	"groups40":                    "Groups of 40",
+	"mixed":                       "All kinds of chat",
 	"sessionsReached":             "Sessions that got their message",
 	"missing":                     "Accepted messages that were lost",
 	"processes":                   "Server processes",

@@ -64,6 +64,14 @@ type Result struct {
 	ClusterBytesPerSession float64 `json:"clusterBytesPerSession,omitempty"` // resident growth of all those processes, garbage included
 	StoppedBy              string  `json:"stoppedBy,omitempty"`              // why there are fewer sessions than requested
 
+	// phones, whose latencies and costs per message are those of the last kind of chat
+	HighestRate float64 `json:"highestRate,omitempty"` // deliveries/s, see Phase.Holds
+	AtHighest   Chat    `json:"atHighest,omitzero"`
+	Direct      Chat    `json:"direct,omitzero"`
+	Groups8     Chat    `json:"groups8,omitzero"`
+	Groups40    Chat    `json:"groups40,omitzero"`
+	Mixed       Chat    `json:"mixed,omitzero"`
+
 	// saturate
 	Maximum       float64 `json:"maximum,omitempty"`       // messages/s
 	AcceptedShare float64 `json:"acceptedShare,omitempty"` // accepted rate over the maximum
@@ -249,6 +257,11 @@ type Phase struct {
 	Collections            float64 `json:"collections"`
 	PauseMs                float64 `json:"pauseMs"` // all collections together
 	MaxPauseMs             float64 `json:"maxPauseMs,omitempty"`
+
+	Entries   float64 `json:"entries,omitempty"`   // proposed to Raft
+	Mutations float64 `json:"mutations,omitempty"` // in those entries
+	Woke      uint64  `json:"woke,omitempty"`      // deliveries to a user who had been idle for hibernate-after
+	Pushes    uint64  `json:"pushes,omitempty"`    // notifications that reached the push service
 
 	Refused uint64            `json:"refused,omitempty"` // error frames for sends
 	Shed    uint64            `json:"shed,omitempty"`    // not sent, since the client's outbox was full

@@ -37,6 +37,9 @@ type Env struct {
 	Seed   uint64
 	// Machine that all of this runs on.
 	Machine machine.Machine
+
+	// unobserved leaves the counters of node and machine out of samples, because the node may be down.
+	unobserved bool
 }
 
 // probeEvery is how often the probe pings.

@@ -30,6 +30,8 @@ type PhaseSpec struct {
 	// polled each second, returns true, up to Most.
 	Begin func(ctx context.Context) error
 	Until func(ctx context.Context) (bool, error)
+	// Halted, if set, runs when sending has stopped, before the wait for open messages.
+	Halted func(ctx context.Context) error
 	// Settle is how long open messages may take after sending has stopped.
 	Settle time.Duration
 	// Overload means that the drive offers more than the node can handle.
@@ -48,8 +50,10 @@ type sample struct {
 }
 
 func (w *World) sample(ctx context.Context) (s sample, err error) {
-	if s, err = w.env.look(ctx); err != nil {
-		return s, err
+	if !w.env.unobserved {
+		if s, err = w.env.look(ctx); err != nil {
+			return s, err
+		}
 	}
 	s.load, err = w.fleet.Status(ctx)
 	s.at = time.Now()
@@ -90,7 +94,7 @@ func (w *World) Measure(ctx context.Context, s PhaseSpec) (report.Phase, error) 
 				return false, err
 			}
 		}
-		return m[metricCheckpoints]-before.metrics[metricCheckpoints] >= float64(s.Checkpoints*len(w.env.Node.Addresses())), nil
+		return m[metricCheckpoints]-before.metrics[metricCheckpoints] >= float64(s.Checkpoints*(1+len(w.env.Node.Others))), nil
 	})
 	if err != nil {
 		return report.Phase{}, err
@@ -105,6 +109,11 @@ func (w *World) Measure(ctx context.Context, s PhaseSpec) (report.Phase, error) 
 	p := phase(before, after, seen)
 	p.Name, p.Offered, p.Overload = s.Name, s.Drive.Rate, s.Overload
 	halted := time.Now()
+	if s.Halted != nil {
+		if err := s.Halted(ctx); err != nil {
+			return p, err
+		}
+	}
 	if err := w.settle(ctx, s.Name, was.Open, s.Settle); err != nil {
 		return p, err
 	}
@@ -144,6 +153,8 @@ func (w *World) driveAll(ctx context.Context, s PhaseSpec) error {
 const (
 	metricCheckpoints = "rookery_shard_checkpoints_total"
 	metricActivations = "rookery_host_activations_total"
+	metricEntries     = "rookery_host_batch_mutations_count"
+	metricMutations   = "rookery_host_batch_mutations_sum"
 	metricOverlay     = "rookery_store_overlay_bytes"
 	metricSyncs       = "rookery_raftlog_sync_seconds_count"
 	metricSyncTime    = "rookery_raftlog_sync_seconds_sum"
@@ -222,6 +233,7 @@ func phase(a, b sample, seen sample) report.Phase {
 
 		ResidentBytes: b.process.Resident, BytesWritten: written, LogBytes: diff(metricLogBytes),
 		Syncs: diff(metricSyncs) + diff(metricFileSyncs), Checkpoints: diff(metricCheckpoints), Activations: diff(metricActivations),
+		Entries: diff(metricEntries), Mutations: diff(metricMutations), Woke: b.load.Woke - a.load.Woke,
 		Collections: diff(metricPauses), PauseMs: 1000 * diff(metricPauseSum), MaxPauseMs: 1000 * seen.pause,
 
 		Refused: b.load.Errors - a.load.Errors, Shed: b.load.Shed - a.load.Shed, Series: seen.series,

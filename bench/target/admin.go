@@ -96,6 +96,10 @@ func (a *Admin) do(ctx context.Context, method, path string, body, into any) err
 	if resp.StatusCode >= 300 {
 		return fmt.Errorf("target: %s %s: %s %.200s", method, path, resp.Status, data)
 	}
+	if raw, ok := into.(*[]byte); ok {
+		*raw = data
+		return nil
+	}
 	if into == nil {
 		return nil
 	}
@@ -137,6 +141,12 @@ func (c Collections) Longest(since Collections) time.Duration {
 func (a *Admin) Collect(ctx context.Context) (c Collections, err error) {
 	err = a.do(ctx, http.MethodPost, "/debug/gc", nil, &c)
 	return c, err
+}
+
+// Profile returns the node's CPU profile of the time that follows, in whole seconds from 1 to 60.
+func (a *Admin) Profile(ctx context.Context, during time.Duration) (data []byte, err error) {
+	err = a.do(ctx, http.MethodGet, fmt.Sprintf("/debug/pprof/profile?seconds=%d", min(max(int(during.Seconds()), 1), 60)), nil, &data)
+	return data, err
 }
 
 // User that was made.

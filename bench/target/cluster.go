@@ -129,7 +129,7 @@ func (n *Node) grow(ctx context.Context, cfg SelfConfig, gossip string) error {
 
 // Addresses of clients, of all nodes.
 func (n *Node) Addresses() []string {
-	all := []string{n.Address}
+	all := append([]string{n.Address}, n.further...)
 	for _, other := range n.Others {
 		all = append(all, other.Address)
 	}

@@ -36,6 +36,8 @@ type Node struct {
 	Others []*Node
 
 	own *own
+	// further are the client addresses of the other nodes of a running cluster.
+	further []string
 }
 
 // own is the process of a node that was started here.
@@ -51,13 +53,14 @@ type own struct {
 }
 
 // Given attaches to a running node. With pid 0 it asks the node, and checks whether that process is
-// on this machine.
+// on this machine. The addresses of other nodes may follow its own, separated by commas.
 func Given(ctx context.Context, address, admin string, credentials adminkey.Files, pid int) (*Node, error) {
 	access, err := credentials.Open(admin)
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{Admin: openAdmin(access), Address: address, Here: pid != 0}
+	all := strings.Split(address, ",")
+	n := &Node{Admin: openAdmin(access), Address: all[0], further: all[1:], Here: pid != 0}
 	if n.About, err = n.Admin.About(ctx); err != nil {
 		return nil, err
 	}

@@ -11,7 +11,7 @@
 //	phantoms     delivered, but never sent, or definitely refused
 //	receipts     a watermark that fell, or claims what no device had acked
 //	unanswered   sent, and neither accepted nor refused
-//	unreceipted  acked by its devices, and no receipt covers it
+//	unreceipted  acked or read by its devices, and no receipt covers it
 //	corrupt      delivered with another payload, sender or conversation
 //
 // # How

@@ -68,6 +68,7 @@ type receiver struct {
 	number  uint64 // highest delivered
 	order   uint64 // the same
 	acked   uint64 // highest order acked, in a group flow
+	shown   uint64 // highest order that it has marked as read
 	receipt uint64 // watermark that it received, for its own user's flow
 	read    uint64
 }
@@ -82,6 +83,7 @@ type flow struct {
 	read    uint64 // read watermark that the sender received
 	acked   uint64 // highest order that a device of the recipient has acked
 	shown   uint64 // highest order that the recipient has marked as read
+	awaited uint64 // read watermark that the sender must receive in the end
 	covered uint64 // number up to which entries are receipted
 	want    uint32 // entry.got once every receiver has the message
 	open    uint32 // entries that are neither answered nor refused
@@ -350,6 +352,9 @@ func (l *Ledger) Receipt(f int, delivered, read uint64, undelivered int, each fu
 	if delivered < fl.mark || read < fl.read || delivered > fl.acked || read > fl.shown || undelivered > 0 {
 		l.tally.BadReceipts++
 	}
+	if fl.read < fl.awaited && read >= fl.awaited {
+		l.stale--
+	}
 	fl.mark, fl.read = max(fl.mark, delivered), max(fl.read, read)
 	for {
 		e := l.at(f, max(fl.covered+1, fl.first))
@@ -404,6 +409,9 @@ func (l *Ledger) Audit() Tally {
 	t := l.tally
 	for i := range l.flows {
 		fl := &l.flows[i]
+		if fl.read < fl.awaited {
+			t.Unreceipted++
+		}
 		order := fl.order
 		for _, e := range fl.entries[fl.head:] {
 			switch {

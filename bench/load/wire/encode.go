@@ -100,13 +100,16 @@ func AppendSend(dst, id []byte, to string, payload []byte) []byte {
 	dst = appendBytes(dst, sendID, id)
 	dst = appendTag(dst, sendTo, protowire.BytesType)
 	dst = protowire.AppendVarint(dst, uint64(conv))
-	if strings.HasPrefix(to, ident.GroupPrefix) {
-		dst = appendString(dst, conversationGroup, to)
-	} else {
-		dst = appendString(dst, conversationUser, to)
-	}
+	dst = appendConversation(dst, to)
 	dst = appendVarint(dst, sendKind, kindText)
 	return appendBytes(dst, sendPayload, payload)
+}
+
+func appendConversation(dst []byte, with string) []byte {
+	if strings.HasPrefix(with, ident.GroupPrefix) {
+		return appendString(dst, conversationGroup, with)
+	}
+	return appendString(dst, conversationUser, with)
 }
 
 // AppendAck appends an ack.
@@ -115,13 +118,13 @@ func AppendAck(dst []byte, seq uint64) []byte {
 	return appendVarint(dst, ackSeq, seq)
 }
 
-// AppendRead appends a read of a conversation with a user.
-func AppendRead(dst []byte, user string, order uint64) []byte {
-	conv := sizeBytes(len(user))
+// AppendRead appends a read of a conversation with a user or group.
+func AppendRead(dst []byte, with string, order uint64) []byte {
+	conv := sizeBytes(len(with))
 	dst = appendHead(dst, frameRead, sizeBytes(conv)+sizeVarint(order))
 	dst = appendTag(dst, readConversation, protowire.BytesType)
 	dst = protowire.AppendVarint(dst, uint64(conv))
-	dst = appendString(dst, conversationUser, user)
+	dst = appendConversation(dst, with)
 	return appendVarint(dst, readOrder, order)
 }
 

@@ -1,0 +1,33 @@
+package report
+
+// Chat is what one kind of chat costs in the phones scenario. CPU and counts are per delivery to a
+// connected device.
+type Chat struct {
+	Micros       float64 `json:"deliveryMicros"`
+	SentP99Ms    float64 `json:"sentP99Ms"` // see Phase.Accepted
+	DeliverP99Ms float64 `json:"deliverP99Ms"`
+	WokeShare    float64 `json:"wokeShare,omitempty"` // see Phase.Woke
+	Activations  float64 `json:"activations,omitempty"`
+	Entries      float64 `json:"entries,omitempty"`
+	Mutations    float64 `json:"mutations,omitempty"`
+}
+
+// Chat summarizes a phase.
+func (p *Phase) Chat() Chat {
+	n := p.DeliveriesPerSecond * p.Seconds
+	if n == 0 || p.Accepted() == nil || p.DeliverMs == nil {
+		return Chat{}
+	}
+	return Chat{
+		Micros: p.DeliveryMicros(), SentP99Ms: p.Accepted().P99, DeliverP99Ms: p.DeliverMs.P99,
+		WokeShare: float64(p.Woke) / n, Activations: p.Activations / n, Entries: p.Entries / n, Mutations: p.Mutations / n,
+	}
+}
+
+// HoldsMs bounds the p99 of a rate that holds.
+const HoldsMs = 100
+
+// Holds reports whether the server refused nothing, and accepted and delivered within HoldsMs at p99.
+func (p *Phase) Holds() bool {
+	return p.Refused == 0 && len(p.Codes) == 0 && p.SentMs != nil && p.DeliverMs != nil && max(p.SentMs.P99, p.DeliverMs.P99) < HoldsMs
+}

@@ -1,0 +1,203 @@
+package scenario
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rookery-im/rookery/bench/load"
+	"github.com/rookery-im/rookery/bench/load/people"
+	"github.com/rookery-im/rookery/bench/report"
+	"github.com/rookery-im/rookery/bench/target"
+)
+
+// The cohorts of Phones. The second is a part of the first.
+const (
+	allPhones = iota
+	offlinePhones
+)
+
+const (
+	// readAfter is shortened as hibernation is: a user who reads is still active.
+	readAfter = 250 * time.Millisecond
+	// historyAtOnce is how many deliveries of earlier messages are started together.
+	historyAtOnce = 3000
+	callsAtOnce   = 32
+)
+
+// phoneWorld is the users of Phones, all in one worker, and their push service.
+type phoneWorld struct {
+	*World
+	kinds       []chatKind
+	pushService http.Server
+	serving     sync.WaitGroup
+	pushes      atomic.Uint64
+}
+
+type chatKind struct {
+	name  string
+	size  int // of a group, or 0
+	flows load.Span
+	reach float64 // connected recipients of a message
+}
+
+// build leaves all users connected, with their groups, earlier messages and push targets.
+func (w *phoneWorld) build(ctx context.Context, p *Phones, r *report.Result) error {
+	e, began := w.env, time.Now()
+	all := people.New(p.Users, p.Offline, e.Seed)
+	if n, err := e.workers(all.All); err != nil || n > 1 {
+		return fmt.Errorf("all %d users must fit into one worker: omit --workers, raise ulimit -n, or lower --users", all.All)
+	}
+	prefix, run, err := newRun()
+	if err != nil {
+		return err
+	}
+	made, err := e.Node.MakeUsers(ctx, prefix, all.All, 1, target.Tokens, func(int) {})
+	if err != nil {
+		return err
+	}
+	s := &load.Setup{
+		Targets: e.Node.Addresses(), Run: run, Users: appendUsers(nil, made), Payload: e.Payload, Subnet: 1, Seed: e.Seed,
+		AckDelay: e.AckDelay, AckEach: e.AckEach, ReadAfter: readAfter, IdleAfter: p.HibernateAfter,
+		Offline: load.Span{From: all.Connected, To: all.All}, LeadersChange: p.Restarts || len(e.Node.Addresses()) > 1,
+	}
+	w.addChats(s, all)
+	w.devs, w.spans, w.flows = all.All, [][]load.Span{{{To: all.All}, s.Offline}}, [][]load.Span{{{To: len(s.Flows)}}}
+	if err := concurrently(len(s.Flows), func(i int) error { return w.createGroup(ctx, s, &s.Flows[i]) }); err != nil {
+		return err
+	}
+	e.Printf("%d users and %d groups made in %.1f s", all.All, len(s.Users)-all.All, time.Since(began).Seconds())
+	if w.fleet, err = e.start(ctx, 1); err != nil {
+		return err
+	}
+	if _, err := w.fleet.All(ctx, load.Order{Setup: s}); err != nil {
+		return err
+	}
+	if _, err := w.Connect(ctx, allPhones, Everybody, ComeBack); err != nil {
+		return err
+	}
+	if err := w.sendHistory(ctx, p.History); err != nil {
+		return err
+	}
+	if !e.Node.Here {
+		r.Note("offline users have no push target: the node cannot reach this machine's loopback")
+	} else if err := w.setPushTargets(ctx, made[all.Connected:]); err != nil {
+		return fmt.Errorf("%w; the nodes need --push-allow-networks 127.0.0.1, or pass --offline 0", err)
+	}
+	e.Printf("set up in %.1f s", time.Since(began).Seconds())
+	return nil
+}
+
+// addChats adds every kind of chat whatever is measured, so that users always have the same rows.
+func (w *phoneWorld) addChats(s *load.Setup, all people.Population) {
+	for _, k := range []chatKind{{name: "direct"}, {name: "groups8", size: 8}, {name: "groups40", size: 40}} {
+		var chats []people.Chat
+		if k.size == 0 {
+			chats = all.Direct()
+		} else {
+			chats = all.Groups(k.size)
+		}
+		k.flows, k.reach = load.Span{From: len(s.Flows), To: len(s.Flows) + len(chats)}, all.Reach(chats)
+		w.kinds = append(w.kinds, k)
+		for _, c := range chats {
+			f := load.Flow{User: c.From, To: c.To[0]}
+			if k.size > 0 {
+				f.To, f.Members, f.Listed = len(s.Users), len(c.To), c.To
+				s.Users = append(s.Users, load.User{})
+			}
+			s.Flows = append(s.Flows, f)
+		}
+	}
+}
+
+// createGroup creates a flow's group, if it has one.
+func (w *phoneWorld) createGroup(ctx context.Context, s *load.Setup, f *load.Flow) error {
+	if f.Members == 0 {
+		return nil
+	}
+	var names []string
+	for _, u := range f.Listed {
+		names = append(names, s.Users[u].Name)
+	}
+	g, err := w.env.Node.CreateGroup(ctx, s.Users[f.User].Devices[0].Token, names)
+	s.Users[f.To].Name, f.Created = g.ID, g.Order
+	return err
+}
+
+// sendHistory sends n messages in each chat. Neighbouring chats go together, which wakes each user
+// about once.
+func (w *phoneWorld) sendHistory(ctx context.Context, n int) error {
+	if n == 0 {
+		return nil
+	}
+	w.env.Printf("sending earlier messages")
+	for _, k := range w.kinds {
+		step := max(1, historyAtOnce/n/max(1, k.size))
+		for from := k.flows.From; from < k.flows.To; from += step {
+			to := min(from+step, k.flows.To)
+			if _, err := w.fleet.All(ctx, load.Order{Drive: &load.Drive{Window: n, Limit: n, From: from, To: to}}); err != nil {
+				return err
+			}
+			if _, err := w.wait(ctx, "earlier messages", phonesSettle, func(s load.Status) bool {
+				return s.Tally.Sent >= uint64(to*n) && s.Tally.Accepted >= uint64(from*n) && s.Open <= 4*historyAtOnce
+			}); err != nil {
+				return err
+			}
+		}
+	}
+	return errors.Join(w.halt(ctx), w.settle(ctx, "earlier messages", 0, phonesSettle))
+}
+
+// setPushTargets starts a push service that accepts everything, and makes it the users' target.
+func (w *phoneWorld) setPushTargets(ctx context.Context, users []target.User) error {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	w.pushService.Handler = http.HandlerFunc(func(response http.ResponseWriter, _ *http.Request) {
+		w.pushes.Add(1)
+		response.WriteHeader(http.StatusCreated)
+	})
+	w.serving.Go(func() { _ = w.pushService.Serve(l) }) // until close
+	return concurrently(len(users), func(i int) error {
+		return w.env.Node.SetPushTarget(ctx, users[i].Devices[0].Token, fmt.Sprintf("http://%s/%d", l.Addr(), i))
+	})
+}
+
+// traffic returns the open loop that makes so many deliveries a second to connected devices.
+func (w *phoneWorld) traffic(chats string, deliveries float64) (d load.Drive) {
+	kinds := slices.DeleteFunc(slices.Clone(w.kinds), func(k chatKind) bool { return chats != mixedChats && chats != k.name })
+	for _, k := range kinds {
+		rate := deliveries / float64(len(kinds)) / k.reach
+		d.Rate += rate
+		d.Parts = append(d.Parts, load.Part{Span: k.flows, Rate: rate})
+	}
+	return d
+}
+
+func (w *phoneWorld) close() error {
+	defer w.serving.Wait()
+	return errors.Join(w.Close(), w.pushService.Close())
+}
+
+// concurrently makes n calls, and returns one of their errors.
+func concurrently(n int, call func(i int) error) error {
+	var running sync.WaitGroup
+	errs := make([]error, callsAtOnce)
+	for k := range errs {
+		running.Go(func() {
+			for i := k; i < n && errs[k] == nil; i += callsAtOnce {
+				errs[k] = call(i)
+			}
+		})
+	}
+	running.Wait()
+	return cmp.Or(errs...)
+}
