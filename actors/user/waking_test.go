@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/rookery-im/rookery/actors/actor"
@@ -63,8 +64,8 @@ func TestResendIsFoundAfterWaking(t *testing.T) {
 			h.level = feature.Recovery
 		}
 		id := 1000*(1000+n) + n
-		if random.IntN(40) == 0 {
-			id = 1000*(950+n+random.Uint64N(60)) + n // a clock that is wrong
+		if random.IntN(25) == 0 {
+			id = 1000*(980+n+random.Uint64N(60)) + n // a clock that is wrong
 		}
 		ids = append(ids, id)
 		h.ask(restSend("ann", 1, id))
@@ -72,6 +73,11 @@ func TestResendIsFoundAfterWaking(t *testing.T) {
 			continue
 		}
 		i := max(0, len(ids)-1-random.IntN(limits.IdempotencyWindow))
+		if random.IntN(2) == 0 { // the highest id, as the first input
+			h.done()
+			h.reload("bob", nil)
+			i = slices.Index(ids, slices.Max(ids[i:]))
+		}
 		request := h.ask(restSend("ann", 1, ids[i]))
 		h.done()
 		if sent := h.answers[request].GetSent(); !sent.GetDuplicate() || sent.GetOrder() != uint64(i+1) {
