@@ -86,7 +86,7 @@ func newCampaign(t *testing.T, seed uint64, nodes, hosts int) *campaign {
 				t.Error(err)
 			}
 		})
-		h.server = newServerIn(t, filepath.Join(h.disk.dir, "data"), "--checkpoint-every", "2s")
+		h.server = newServerIn(t, filepath.Join(h.disk.dir, "data"), "--checkpoint-every", "2s", "--hibernate-after", "10ms")
 		if i == 2 {
 			h.server.args = append(h.server.args, "--loops=4")
 		}

@@ -216,7 +216,7 @@ func (d *director) round(round int) {
 	// Some lives write checkpoints all the time, some never come to it: then
 	// all of it is replayed from the log.
 	writes, erasing := d.writesCheckpoints(), d.erases()
-	d.server.extra = []string{"--checkpoint-every", []string{"50ms", "400ms", "10m"}[d.rng.IntN(3)]}
+	d.server.extra = []string{"--checkpoint-every", []string{"50ms", "400ms", "10m"}[d.rng.IntN(3)], "--hibernate-after", "10ms"}
 	if d.rng.IntN(3) == 0 { // some lives refuse sends for a while
 		d.server.extra = append(d.server.extra, "--rate-sends", "30/5")
 	}

@@ -87,7 +87,7 @@ func onFaultDisk(t *testing.T) (*director, *faultDisk) {
 func (d *director) life(round int) {
 	d.t.Helper()
 	writes, erasing := d.writesCheckpoints(), d.erases()
-	d.server.extra = []string{"--checkpoint-every", []string{"50ms", "400ms", "10m"}[d.rng.IntN(3)]}
+	d.server.extra = []string{"--checkpoint-every", []string{"50ms", "400ms", "10m"}[d.rng.IntN(3)], "--hibernate-after", "10ms"}
 	if d.rng.IntN(3) == 0 { // some runs hit the send rate limit
 		d.server.extra = append(d.server.extra, "--rate-sends", "30/5")
 	}

@@ -20,15 +20,17 @@
 // row, and Step returns the error in place of all mutations and effects. So does
 // every later step, and the host stops the shard.
 //
-// These reads run on the loop. An answer that needs many rows and changes nothing
-// should use the effect actor.ReadRows, which keeps none of them in memory.
+// These reads run on the loop. For the inputs on a message's path, prefetch.go has the host
+// bring the rows into its cache first. An answer that needs many rows and changes nothing
+// should use the effect actor.ReadRows, which keeps none of them in the actor.
 //
 // # The mailbox
 //
 // Each entry has a seq that increases over the user's life. An entry is deleted
 // when it expires, or when every device that was linked at its arrival has acked
 // it. The device that sent it counts as having acked. Memory holds an index of
-// the stored entries, without payloads. At a quota, the oldest entries that one
+// the stored entries, without payloads, and a summary in place of a backlog's (summary.go).
+// At a quota, the oldest entries that one
 // device has acked are dropped for the others (quota.go).
 //
 // # Conversations

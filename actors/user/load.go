@@ -188,7 +188,7 @@ type storedEntries struct {
 	alerts []alert
 }
 
-// entryGets is the most seqs that are read one by one. A scan costs about as much.
+// entryGets is the most seqs that are read one by one. It covers what a summary leaves out.
 const entryGets = 2 * summaryStep
 
 // eachEntry decodes the stored entries with the seqs from first to last.

@@ -379,7 +379,7 @@ func storage() []Setting {
 		kind: scalar(func(c *Config) *int64 { return &c.Node.RowCache }, within(size[int64](), 1<<20, 1<<40)),
 	}, {
 		Name: "hibernate-after", Doc: "How long an idle user stays in memory after a conversation (1s after only a connect or disconnect)",
-		kind: scalar(func(c *Config) *time.Duration { return &c.Node.IdleActor }, within(duration(), time.Second, day)),
+		kind: scalar(func(c *Config) *time.Duration { return &c.Node.IdleActor }, within(duration(), 10*time.Millisecond, day)),
 	}}
 }
 

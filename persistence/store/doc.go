@@ -13,6 +13,7 @@
 //	Badger   what earlier checkpoints wrote, and perhaps a part of this one
 //
 // The highest layer that has a key decides its value. A tombstone hides the layers below.
+// The [Cache] is no layer: it repeats what they say of the rows that were read lately.
 //
 // # A checkpoint
 //

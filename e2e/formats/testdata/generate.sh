@@ -106,7 +106,7 @@ if ((level >= 6)); then
 fi
 
 # Level 8: an encrypted group whose epoch a member's keys have raised, a vault with a file, and a
-# silent message with its receipt. And settings of the cluster.
+# silent message with its receipt. And settings of the cluster, and a backlog with its summary.
 if ((level >= 8)); then
 	"$binary" ctl --admin "$work/admin.sock" setting set vault-size 1GiB >/dev/null
 	for user in sybil trent; do register $user; done
@@ -115,6 +115,10 @@ if ((level >= 8)); then
 	publish "$trent" last
 	call "$sybil" POST /messages '{"id":"01935b3e-6f2c-7a4e-9d1b-000000000002","to":{"user":"trent"},"kind":"CONTROL","push":"NONE"}' >/dev/null
 	ack "$trent"
+	for user in uma victor; do register $user; done
+	uma=$(link uma phone)
+	link victor phone >/dev/null
+	for digit in {1..9}; do send "$uma" victor "$digit" "backlog $digit"; done
 	history=$(upload "$sybil" history.json '{"kept":"by the vault"}')
 	call "$sybil" PUT /vault "{\"header\":\"$(printf %s "in Badger" | base64)\",\"media\":[\"$history\"]}" >/dev/null
 fi
@@ -146,6 +150,7 @@ fi
 if ((level >= 8)); then
 	"$binary" ctl --admin "$work/admin.sock" setting set media-size 1KiB >/dev/null
 	call "$trent" PUT /prekeys "{\"certificate\":\"$(printf %s another | base64)\"}" >/dev/null
+	send "$uma" victor a "backlog 10"
 	send "$sybil" "$secret" 1 "encrypted in the log"
 	call "$trent" PUT /vault "{\"header\":\"$(printf %s "in the log" | base64)\"}" >/dev/null
 fi
