@@ -22,6 +22,7 @@ type entry struct {
 	Arrived time.Time
 	// Floor is the highest number that its sender had used in the conversation when it arrived.
 	Floor uint64
+	Gaps  []gap `json:",omitempty"` // below Floor
 	Done  bool
 	Item  *Item `json:",omitempty"` // nil if it is done and there is nothing to show
 	// Shown means that it no longer holds up its conversation.

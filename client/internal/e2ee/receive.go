@@ -34,7 +34,7 @@ func (ib *inbox) receive(in Incoming) bool {
 	e := &entry{In: in, Tick: ib.env.tick(), Arrived: ib.env.now(), since: ib.env.now(), changed: true}
 	ib.waiting = append(ib.waiting, e)
 	if sealed {
-		ib.env.store.get(lastKey(in.From, in.Conversation), &e.Floor)
+		e.loadNumbers(&ib.env.store)
 		ib.attempt(e)
 	} else {
 		e.finish(&Item{Entry: &in, Protection: protection})
@@ -54,10 +54,6 @@ func (ib *inbox) isEncrypted(c Conversation) bool {
 		return ib.groups.record(c.Group).Encrypted
 	}
 	return ib.directory.peer(c.User).Key != nil
-}
-
-func lastKey(from Address, c Conversation) string {
-	return prefixLast + from.String() + "/" + c.String()
 }
 
 // retry attempts the chosen entries again, in order.
@@ -162,13 +158,11 @@ func (ib *inbox) accept(carrier *entry, d decrypted, protection Protection) {
 	}
 	carrier.finish(nil)
 	// The ratchet cannot recognise a replay that makes the sender repeat a message, or starts a session again.
-	if first == nil || (h.Resent || d.newSession) && h.Number <= first.Floor || ib.read.has(first.In) {
+	if first == nil || (h.Resent || d.newSession) && !first.isNew(h.Number) || ib.read.has(first.In) {
 		return
 	}
 	if protection == Encrypted {
-		var last uint64
-		ib.env.store.get(lastKey(h.From, conversation), &last)
-		ib.env.store.put(lastKey(h.From, conversation), max(last, h.Number))
+		first.useNumber(&ib.env.store, h.Number)
 		ib.directory.learn(h, conversation)
 	}
 	if h.Control {

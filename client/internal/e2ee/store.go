@@ -19,6 +19,7 @@ const (
 	prefixPeer       = "peer/"    // + user: peerRecord
 	prefixSessions   = "olm/"     // + address: sessionsRecord
 	prefixLast       = "last/"    // + address/conversation: the highest number of a message
+	prefixGaps       = "gaps/"    // + address/conversation: gapsRecord
 	prefixGroup      = "group/"   // + group: groupRecord
 	prefixMembers    = "members/" // + group: the tick at which each member was first seen
 	prefixRoster     = "roster/"  // + group: rosterRecord
