@@ -22,7 +22,7 @@ const (
 // mark is what a device knows of a conversation, and a server that was restored from a backup does not.
 type mark struct {
 	Seq uint64 `json:"seq"` // of the entry that changed it last
-	// Time is that of the newest entry of a group.
+	// Time is that of the newest entry of a group, or of one direction of a direct conversation.
 	Time uint64 `json:"time,omitempty"`
 	// What the receipts have said so far.
 	Delivered   uint64      `json:"delivered,omitempty"`
@@ -38,9 +38,13 @@ type marks map[string]*mark
 func (ms marks) reconcile(en *env, seq uint64, e Event) (Event, []Record) {
 	switch e := e.(type) {
 	case *clientpb.Deliver:
-		return ms.groupEntry(en, seq, e, e.GetConversation().GetGroup(), e.GetOrder(), e.GetTime())
+		source := e.GetConversation().GetGroup()
+		if source == "" {
+			source = e.GetConversation().GetUser() + "/" + e.GetFrom().GetUser()
+		}
+		return ms.once(en, seq, e, source, e.GetOrder(), e.GetTime())
 	case *clientpb.GroupEvent:
-		return ms.groupEntry(en, seq, e, e.GetGroup(), e.GetOrder(), e.GetTime())
+		return ms.once(en, seq, e, e.GetGroup(), e.GetOrder(), e.GetTime())
 	case *clientpb.Receipt:
 		if c := e.GetConversation(); e.GetBy() == cmp.Or(c.GetGroup(), c.GetUser()) && max(e.GetDeliveredUpTo(), e.GetReadUpTo()) > 0 {
 			return e, ms.change(en, e.GetBy(), seq, func(k *mark) { k.merge(e) })
@@ -49,14 +53,14 @@ func (ms marks) reconcile(en *env, seq uint64, e Event) (Event, []Record) {
 	return e, nil
 }
 
-// groupEntry hides the entries that a restored server delivers again, which can be more than the
+// once hides the entries that a restored server delivers again, which can be more than the
 // remembered ids. Each era has its own mark, because a newer backup may be restored after an older one.
-func (ms marks) groupEntry(en *env, seq uint64, e Event, group string, order, time uint64) (Event, []Record) {
-	if group == "" || order == 0 {
+func (ms marks) once(en *env, seq uint64, e Event, source string, order, time uint64) (Event, []Record) {
+	if order == 0 {
 		return e, nil
 	}
-	name := group + "/" + strconv.FormatUint(order>>eraShift, 10)
-	if k := ms[name]; k != nil && seq >= restoredSeq && time <= k.Time {
+	name := source + "/" + strconv.FormatUint(order>>eraShift, 10)
+	if k := ms[name]; k != nil && seq >= restoredSeq && order>>eraShift < seq>>eraShift && time <= k.Time {
 		return nil, nil
 	}
 	return e, ms.change(en, name, seq, func(k *mark) { k.Time = time })

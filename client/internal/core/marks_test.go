@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"google.golang.org/protobuf/encoding/protojson"
+
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 )
 
@@ -33,8 +35,34 @@ func TestMarksOfEras(t *testing.T) {
 		shown bool
 	}{{5, true}, {restoredSeq + 1, true}, {5, false}, {6, true}, {restoredSeq + 1, false}} {
 		entry := &clientpb.GroupEvent{Group: "g_1", Order: c.order, Time: c.order}
-		if e, _ := ms.reconcile(en, restoredSeq+uint64(i), entry); (e != nil) != c.shown {
+		if e, _ := ms.reconcile(en, 2*restoredSeq+uint64(i), entry); (e != nil) != c.shown {
 			t.Errorf("entry %d, order %d: got %v", i, c.order, e)
+		}
+	}
+}
+
+// A restore with --redeliver repeats any number of direct messages. Each direction has its own orders and clock.
+func TestMarksOfDirectMessages(t *testing.T) {
+	en, ms := &env{}, marks{}
+	for i, c := range []struct {
+		from             string
+		seq, order, time uint64
+		shown            bool
+	}{
+		{"bob", 1, 5, 50, true},
+		{"bob", restoredSeq + 1, restoredSeq + 1, 90, true},
+		{"bob", restoredSeq + 2, restoredSeq + 2, 80, true}, // of this era, so it cannot be a repeat
+		{"bob", 2*restoredSeq + 1, 5, 50, false},
+		{"me", 2*restoredSeq + 2, 1, 10, true},
+		{"bob", 2*restoredSeq + 3, 6, 60, true},
+	} {
+		entry := &clientpb.Deliver{}
+		text := fmt.Sprintf(`{"from":{"user":%q},"conversation":{"user":"bob"},"order":%d,"time":%d}`, c.from, c.order, c.time)
+		if err := protojson.Unmarshal([]byte(text), entry); err != nil {
+			t.Fatal(err)
+		}
+		if e, _ := ms.reconcile(en, c.seq, entry); (e != nil) != c.shown {
+			t.Errorf("entry %d: got %v", i, e)
 		}
 	}
 }

@@ -22,7 +22,7 @@ const (
 	keyOut    = "out/"   // + 16 hex digits of the position: the send, and its result once it is known; both delimited protobuf
 	keyRead   = "read/"  // + lane: decimal order
 	keySeen   = "seen/"  // + slot: an idKey or an eventKey
-	keyMark   = "mark/"  // + peer, or group and era: JSON of mark
+	keyMark   = "mark/"  // + peer, group/era or peer/sender/era: JSON of mark
 
 	keyChannel = "channel/" // + group: decimal order of the last entry taken
 )

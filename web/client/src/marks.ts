@@ -8,7 +8,7 @@ const rangesKept = 256;
 const restoredSeq = 2 ** 42;
 const eraSpan = 2 ** 22;
 
-/** A mark has the clock of a group's newest entry, or what the receipts have said so far. */
+/** A mark has the clock of the newest entry of a group or of one direction of a direct conversation, or what the receipts have said so far. */
 type Mark = { seq: number; clock?: string } & Partial<Pick<ReceiptEvent, "deliveredUpTo" | "readUpTo" | "undelivered">>;
 
 /** What the device knows of its conversations, and a server that was restored from a backup does not. */
@@ -29,8 +29,11 @@ export class Marks {
 
   /** Compares an entry with the earlier ones. It returns what to store with the cursor, or undefined for a repeat. */
   reconcile(seq: number, event: StoredEvent | undefined): Changes | undefined {
-    if (event?.type === "message") return this.#groupEntry(seq, event.message.conversation, event.message);
-    if (event?.type === "group") return this.#groupEntry(seq, event.group, event);
+    if (event?.type === "message") {
+      const { conversation, from } = event.message;
+      return this.#once(seq, conversation.startsWith("g_") ? conversation : `${conversation}/${from.user}`, event.message);
+    }
+    if (event?.type === "group") return this.#once(seq, event.group, event);
     return event?.type === "receipt" && event.by === event.conversation ? this.#receipt(seq, event) : {};
   }
 
@@ -38,10 +41,12 @@ export class Marks {
    * Hides the entries that a restored server delivers again, which can be more than the remembered ids.
    * Each era has its own mark, because a newer backup may be restored after an older one.
    */
-  #groupEntry(seq: number, group: string, { order, clock }: { order: number; clock: string }): Changes | undefined {
-    if (!group.startsWith("g_") || order === 0) return {};
-    const key = `${keys.mark}${group}/${Math.floor(order / eraSpan)}`;
-    return seq >= restoredSeq && clock <= (this.#marks.get(key)?.clock ?? "") ? undefined : this.#set(key, { seq, clock });
+  #once(seq: number, source: string, { order, clock }: { order: number; clock: string }): Changes | undefined {
+    if (order === 0) return {};
+    const era = Math.floor(order / eraSpan);
+    const key = `${keys.mark}${source}/${era}`;
+    const fromBackup = seq >= restoredSeq && era < Math.floor(seq / eraSpan);
+    return fromBackup && clock <= (this.#marks.get(key)?.clock ?? "") ? undefined : this.#set(key, { seq, clock });
   }
 
   /** Rewrites a receipt to agree with the earlier ones: the first that covers an order decides. */

@@ -176,7 +176,7 @@ export interface ReceiptEvent {
   by: string;
   deliveredUpTo: number;
   readUpTo: number;
-  /** Orders below the watermark that reached no device, both ends included. None was delivered by an earlier receipt. */
+  /** Orders below the watermark that reached no device, or that the server forgot in a restore; both ends included. None was delivered by an earlier receipt. */
   undelivered: { first: number; last: number }[];
 }
 

@@ -251,6 +251,21 @@ test("a store that fails closes the client, and nothing is acked", async (t) => 
   assert.deepEqual([client.state.status, client.state.error?.code, socket().take("ack"), socket().take("send")], ["closed", "store", [], []]);
 });
 
+test("a restored server repeats no direct message, however many it delivers again", async (t) => {
+  const { open, pass } = setUp(t);
+  const [store, events] = [memoryStore(), [] as StoredEvent[]];
+  const messages = Array.from({ length: 301 }, (_, i) => ({ id: newId(), from: { user: "bob" }, conversation: { user: "bob" }, order: i + 1, time: i + 1, payload: btoa(String(i)) }));
+  for (const floor of [0, 2 ** 48]) {
+    const client = await open(store);
+    client.receive((event) => void events.push(event));
+    await socket().welcome();
+    await socket().say(...messages.slice(0, floor ? 301 : 300).map((message) => ({ deliver: { ...message, seq: String(floor + message.order) } })));
+    await pass(100);
+    await client.close();
+  }
+  assert.deepEqual(texts(events), messages.map((_, i) => String(i)));
+});
+
 test("a restored server neither repeats a group's backlog nor takes a delivery back", async (t) => {
   const { open, pass } = setUp(t);
   const store = memoryStore();
