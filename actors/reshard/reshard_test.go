@@ -95,6 +95,32 @@ func TestQueuesAreMerged(t *testing.T) {
 	expectCopy(t, from, want)
 }
 
+// A push job has no key, so it follows the user in its body. Each queue has its own numbers.
+func TestPushJobsFollowTheirUsers(t *testing.T) {
+	from, want := memory{}, memory{}
+	sizes := map[job.Ref]uint64{}
+	for i, c := range []struct {
+		queue    job.Queue
+		user     string
+		from, to uint32
+		number   uint64
+	}{{job.Webhooks, "ann", 1, 3, 1}, {job.Push, "ann", 1, 3, 1}, {job.Push, "ann", 1, 3, 2}, {job.Push, "cat", 2, 1, 1}, {job.Push, "bob", 2, 3, 3}} {
+		j, queue := &storepb.Job{Key: c.user}, []byte{byte(c.queue)}
+		if c.queue == job.Push {
+			body, _ := proto.Marshal(&storepb.PushJob{User: c.user, Device: 1, Conversation: "dan", Seq: uint64(i)})
+			j = &storepb.Job{Body: body, Destination: "fcm", Created: 5, Expires: 9}
+		}
+		old, to := job.Ref{Shard: c.from, Queue: c.queue, Number: uint64(70 + i)}, job.Ref{Shard: c.to, Queue: c.queue}
+		from.set(c.from, "", mailbox.Job, slices.Concat(queue, mailbox.U64(old.Number)), j)
+		from.set(c.from, "", mailbox.JobQueue, queue, &storepb.JobQueueRow{Last: old.Number})
+		j.Id = job.Job{Ref: old, Job: j}.ID()
+		sizes[to] += uint64(j.SizeVT()) + limits.JobOverhead
+		want.set(c.to, "", mailbox.Job, slices.Concat(queue, mailbox.U64(c.number)), j)
+		want.set(c.to, "", mailbox.JobQueue, queue, &storepb.JobQueueRow{Last: c.number, Jobs: c.number, Size: sizes[to]})
+	}
+	expectCopy(t, from, want)
+}
+
 // A new branch has the entries that its members need, from whichever old branch had them. It
 // records every gap, or trimming it would walk through all orders up to the era's floor.
 func TestBranchesAreSplitAndMerged(t *testing.T) {
