@@ -161,7 +161,8 @@ func (c *converter) convertGroup(n uint32, id string) error {
 }
 
 func (c *converter) convertBranch(n uint32, id string) error {
-	out, err := group.BeginBranchEra(c.ctx, id, n, c.shards[n].Local(group.BranchID(id)), c.rowsOf(id))
+	branchIn := func(shard uint32) actor.Rows { return c.shards[shard].Local(group.BranchID(id)) }
+	out, err := group.BeginBranchEra(c.ctx, id, n, branchIn, c.rowsOf(id))
 	return cmp.Or(err, c.write(n, out))
 }
 

@@ -2,6 +2,7 @@ package group
 
 import (
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 
@@ -45,21 +46,28 @@ func BeginEra(ctx actor.Context, id string, rows actor.Rows) (actor.Output, erro
 // BeginBranchEra moves a restored branch into ctx.Era, unless it is there already. The branch
 // may have been captured before or after its group. It gets the entries that it lacks, keeps
 // those that the group lacks, and ends with the group's members.
-func BeginBranchEra(ctx actor.Context, id string, shard uint32, rows, groupRows actor.Rows) (actor.Output, error) {
+func BeginBranchEra(ctx actor.Context, id string, shard uint32, branchIn func(shard uint32) actor.Rows, groupRows actor.Rows) (actor.Output, error) {
+	rows := branchIn(shard)
 	b, err := loadBranch(BranchID(id), nil, rows)
 	if err != nil || b.log.last >= ctx.Era.Floor() {
 		return actor.Output{}, err
 	}
 	o := &output{id: b.id, ctx: ctx}
 	var members []*storepb.GroupMember
+	others := map[uint32]actor.Rows{}
 	err = EachMember(groupRows, func(m *storepb.GroupMember, _ bool) error {
 		if m.GetShard() == shard {
 			members = append(members, m)
+		} else {
+			others[m.GetShard()] = branchIn(m.GetShard())
 		}
 		return nil
 	})
 	if err == nil {
 		err = b.catchUp(o, shard, groupRows)
+	}
+	if err == nil && len(b.current) > 0 {
+		err = b.copyLaterMessages(o, others)
 	}
 	for _, user := range b.current {
 		account := b.members[user].row.GetAccount()
@@ -92,6 +100,26 @@ func (b *branch) catchUp(o *output, shard uint32, groupRows actor.Rows) error {
 		}
 		return nil
 	})
+}
+
+// copyLaterMessages copies what only branches that were captured later have. It stops at an event
+// or a missing entry, because that may have removed a member.
+func (b *branch) copyLaterMessages(o *output, others map[uint32]actor.Rows) error {
+	for more := true; more; {
+		more = false
+		for _, shard := range slices.Sorted(maps.Keys(others)) {
+			e, err := ReadEntry(others[shard], b.log.last+1)
+			if err != nil {
+				return err
+			}
+			if e.GetMessage() != nil {
+				b.noteTime(e)
+				b.log.append(o, e)
+				more = true
+			}
+		}
+	}
+	return nil
 }
 
 // skipTo leaves out the orders up to this one, and records them as a gap.
