@@ -44,14 +44,22 @@ func TestChatOutlivesRestores(t *testing.T) {
 
 	s.restore(older)
 	byAlice, byBob := round("restored")
-	if strings.Count(byAlice, "[✗") != 2 || strings.Count(byAlice, "late [✗") != 2 || strings.Contains(byBob, "waiting") {
+	if strings.Count(byAlice, "[✗") != 2 || strings.Count(byAlice, "late [✗ unconfirmed]") != 2 || strings.Contains(byBob, "waiting") {
 		t.Errorf("alice and bob were shown:\n%s%s", byAlice, byBob)
 	}
 	s.kill()
 
 	s.restore(newer, "--redeliver")
 	_, byBob = round("again")
-	if !strings.Contains(byBob, "plain") || !strings.Contains(byBob, "#club: late\n") || strings.Contains(byBob, "arrived") || strings.Contains(byBob, "waiting") {
+	eventually(t, "bob gets the encrypted direct message", func() error {
+		if strings.Contains(byBob, "alice: late\n") {
+			return nil
+		}
+		alice.run("", 0) // it may need a repair
+		byBob += bob.run("", 0)
+		return fmt.Errorf("so far\n%s", byBob)
+	})
+	if !strings.Contains(byBob, "plain") || strings.Count(byBob, ": late\n") != 2 || strings.Contains(byBob, "arrived") || strings.Contains(byBob, "waiting") {
 		t.Errorf("bob was shown:\n%s", byBob)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/rookery-im/rookery/client"
 )
 
-// resend runs /resend for a line of the open conversation that has expired, or that a recipient could not read.
+// resend runs /resend for a line of the open conversation that has expired or is unconfirmed, or that a recipient could not read.
 func (d *controller) resend(l *talk.Line, asNew bool, now time.Time) ([]talk.Effect, error) {
 	peer, id, number := d.model.Open, l.ID, l.Number
 	offer := fmt.Sprintf("/resend #%d new sends it as a new message", number)
@@ -27,6 +27,9 @@ func (d *controller) resend(l *talk.Line, asNew bool, now time.Time) ([]talk.Eff
 		return nil, fmt.Errorf("message #%d was edited; %s", number, offer)
 	}
 	users := d.model.Conversation(peer).CannotRead(l)
+	if d.model.Conversation(peer).State(l, d.model.Me) == talk.Unconfirmed {
+		return nil, fmt.Errorf("the server lost message #%d in a restore; %s", number, offer)
+	}
 	if len(users) == 0 {
 		return nil, fmt.Errorf("message #%d has expired; %s", number, offer)
 	}

@@ -112,7 +112,7 @@ func (s Signs) Of(state talk.State) string {
 		return s.Read
 	case talk.Failed:
 		return s.Failed
-	case talk.Expired:
+	case talk.Expired, talk.Unconfirmed:
 		return s.Expired
 	case talk.Undecryptable:
 		return s.Unreadable

@@ -28,7 +28,7 @@ func HelpRows(signs Signs) []string {
 	row(signs.Delivered, "delivered: on a device there")
 	row(signs.Read, "read")
 	row(signs.Unreadable, "a recipient could not read it; /resend repeats it")
-	row(signs.Failed, "not sent, or expired; the line below says why")
+	row(signs.Failed, "not sent, or no receipt; the line below says why")
 	rows = append(rows, "")
 	rows = append(rows, talk.Help()...)
 	return append(rows, "//text             send text that begins with /")

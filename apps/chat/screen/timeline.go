@@ -187,7 +187,7 @@ func tint(s talk.State) style {
 	switch s {
 	case talk.Seen:
 		return cyan.and(bold)
-	case talk.Failed, talk.Expired, talk.Undecryptable:
+	case talk.Failed, talk.Expired, talk.Unconfirmed, talk.Undecryptable:
 		return red
 	case talk.WaitsHere, talk.Waiting:
 		return yellow
@@ -196,7 +196,7 @@ func tint(s talk.State) style {
 	}
 }
 
-// problem describes why a line is delayed, refused, expired or unreadable.
+// problem describes why a line is delayed, refused, expired, unconfirmed or unreadable.
 func problem(m *talk.Model, c *talk.Conversation, l *talk.Line, state talk.State, v View) string {
 	switch state {
 	case talk.Failed:
@@ -209,6 +209,8 @@ func problem(m *talk.Model, c *talk.Conversation, l *talk.Line, state talk.State
 		return s
 	case talk.Undecryptable:
 		return string(unreadable(m, c, l))
+	case talk.Unconfirmed:
+		return "may not have arrived: the server was restored from a backup"
 	case talk.Expired:
 		if talk.IsGroup(c.Peer) {
 			return "expired before every member got it"

@@ -14,7 +14,8 @@ import (
 type State uint8
 
 // The states of a line. Received marks a line from another user. Undecryptable marks one
-// that a recipient has got and cannot read.
+// that a recipient has got and cannot read. Unconfirmed marks one that the server has forgotten
+// in a restore, so that it may or may not have arrived.
 const (
 	Received State = iota
 	WaitsHere
@@ -25,11 +26,12 @@ const (
 	Seen
 	Expired
 	Undecryptable
+	Unconfirmed
 )
 
 // String is the state in a word.
 func (s State) String() string {
-	return [...]string{"received", "queued", "waiting", "refused", "sent", "delivered", "read", "expired", "unreadable"}[s]
+	return [...]string{"received", "queued", "waiting", "refused", "sent", "delivered", "read", "expired", "unreadable", "unconfirmed"}[s]
 }
 
 // Line is one message on the screen.
@@ -193,7 +195,7 @@ func (c *Conversation) State(l *Line, me string) State {
 	}
 	for _, r := range c.undelivered {
 		if r.First <= l.Order && l.Order <= r.Last {
-			return Expired
+			return r.stateOf(l.Order)
 		}
 	}
 	switch {
@@ -204,6 +206,16 @@ func (c *Conversation) State(l *Line, me string) State {
 	default:
 		return Sent
 	}
+}
+
+// stateOf returns the state of an order in an undelivered range. A restore skips to a multiple of
+// eraSpan, and lists the orders that it has skipped.
+func (r Range) stateOf(order uint64) State {
+	const firstRestored, eraSpan = 1 << 42, 1 << 22
+	if r.Last >= firstRestored && order/eraSpan < r.Last/eraSpan {
+		return Unconfirmed
+	}
+	return Expired
 }
 
 // Active is when something last happened in the conversation.

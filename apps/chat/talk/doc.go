@@ -11,7 +11,7 @@
 //
 //	Queued → (Waiting ⇄) → Sent → Delivered → Seen
 //	Queued → Refused → taken back into the input, or dropped
-//	Sent → Expired
+//	Sent → Expired or Unconfirmed
 //	Sent, Delivered or Seen ⇄ Undecryptable
 //
 // The states after Sent are not stored with the line. They follow from the

@@ -95,6 +95,20 @@ func TestTicks(t *testing.T) {
 	want(t, m, "read alice: hello\ndelivered alice: again\n") // a watermark does not fall
 }
 
+// A restored server does not know whether the messages after its backup arrived. They have not expired.
+func TestUnconfirmed(t *testing.T) {
+	const floor = 1 << 48
+	m := online()
+	for i, order := range []uint64{1, 2, 3, floor + 1, floor + 2} {
+		id := fmt.Sprint("a", i)
+		m.Step(Submitted{"bob", id, id, at(1)})
+		m.Step(Settled{Conversation: "bob", ID: id, Order: order, Time: hlc(i)})
+	}
+	m.Step(Receipt{Conversation: "bob", By: "bob", Delivered: 2, Undelivered: []Range{{2, 2}}})
+	m.Step(Receipt{Conversation: "bob", By: "bob", Delivered: floor + 2, Undelivered: []Range{{1, floor + 1}}})
+	want(t, m, "delivered alice: a0\nexpired alice: a1\nunconfirmed alice: a2\nexpired alice: a3\ndelivered alice: a4\n")
+}
+
 // What expired under the delivered watermark was not delivered.
 func TestExpired(t *testing.T) {
 	m := online()

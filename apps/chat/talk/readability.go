@@ -21,7 +21,7 @@ func (c *Conversation) CannotRead(l *Line) []string { return c.unreadable[l.ID] 
 // lost reports whether one's own line was sent, and a recipient does not have it.
 func (c *Conversation) lost(l *Line, me string) bool {
 	state := c.State(l, me)
-	return state == Undecryptable || state == Expired
+	return state == Undecryptable || state == Expired || state == Unconfirmed
 }
 
 func (m *Model) readability(e Readability) []Effect {

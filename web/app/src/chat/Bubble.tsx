@@ -62,7 +62,7 @@ export function Bubble({ message, first, last, tick }: BubbleProps) {
   const own = from === me();
   const named = isGroup(chat) && !own && !channel;
   const text = textOf(body);
-  const missed = (tick === "unreadable" || tick === "undelivered") && body.type !== "deleted";
+  const missed = (tick === "unreadable" || tick === "undelivered" || tick === "unconfirmed") && body.type !== "deleted";
   const picture = body.type === "image" || body.type === "video";
   const look = [picture && "picture", picture && !text && !message.error && !missed && !isSuspect(message.protection) && "bare", body.type === "text" && !replyTo && isOnlyEmoji(text) && "emoji"];
   const onContextMenu = (event: MouseEvent) => {
@@ -108,7 +108,7 @@ export function Bubble({ message, first, last, tick }: BubbleProps) {
           </div>
           <Warning protection={message.protection} />
           {isPlaceholder(message) && <Outlook message={message} />}
-          {missed && <Unreadable message={message} />}
+          {missed && <Unreadable message={message} unconfirmed={tick === "unconfirmed"} />}
           {message.state === "failed" && (
             <p class="failure">
               Not sent. {message.error}{" "}

@@ -40,6 +40,7 @@ const ticks: Record<Exclude<Tick, "unreadable">, [IconName, string]> = {
   failed: ["alert", "Not sent"],
   sent: ["check", "Sent"],
   undelivered: ["alert", "Not delivered"],
+  unconfirmed: ["alert", "May not have arrived"],
   delivered: ["checks", "Delivered"],
   read: ["checks", "Read"],
 };

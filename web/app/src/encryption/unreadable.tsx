@@ -18,16 +18,17 @@ export function whoCouldNotRead({ unreadableFor = [] }: Message): string {
 }
 
 /** Tells the sender who could not read a message, or that no device got it, and offers to send it again. */
-export function Unreadable({ message }: { message: Message }) {
+export function Unreadable({ message, unconfirmed }: { message: Message; unconfirmed: boolean }) {
   const [busy, setBusy] = useState(false);
   const run = () => {
     setBusy(true);
     attempt(sendAgain(message).finally(() => setBusy(false)));
   };
+  const reason = unconfirmed ? "May not have arrived: the server was restored from a backup" : "Not delivered";
   const offered = !message.copied && isContent(message.body) && message.body.type !== "raw";
   return (
     <p class="failure">
-      {message.unreadableFor?.length ? whoCouldNotRead(message) : "Not delivered"}. {message.copied && "You sent it as a new message."}
+      {message.unreadableFor?.length ? whoCouldNotRead(message) : reason}. {message.copied && "You sent it as a new message."}
       {offered && <button type="button" class="link-button" disabled={busy} onClick={run}>Send again</button>}
     </p>
   );

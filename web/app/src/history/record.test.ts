@@ -148,6 +148,15 @@ await test("ticks follow the watermarks, except for what was never delivered", a
   assert.deepEqual(history.shown().map((id) => tickOf(history.message(id), chat)), ["undelivered", "read", "read", "undelivered"]);
 });
 
+await test("a message that a restored server has forgotten is not called undelivered", async () => {
+  const [history, floor] = [new History(), 2 ** 48];
+  await history.add(...[1, 2].map((order) => from("me", order, text("x"))), receipt("g_1", 1, 0), receipt("g_1", floor + 2, 0, [{ first: 1, last: floor + 1 }]));
+  const chat = await history.chat("g_1");
+  const messages = history.shown().map((id) => history.message(id));
+  assert.deepEqual(messages.map((message) => tickOf(message, chat)), ["delivered", "unconfirmed"]);
+  assert.deepEqual(messages.map((message) => tickOf({ ...message, order: floor + message.order }, chat)), ["undelivered", "delivered"]);
+});
+
 await test("a waiting message stays last until the server accepts or refuses it", async () => {
   const history = new History();
   const outgoing = (id: string) => ({ id, conversation: "g_1", content: text("x"), queuedAt: 1500 });

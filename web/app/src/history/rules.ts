@@ -3,6 +3,9 @@ import type { ReceiptEvent } from "@rookery/client";
 import { isFile, isGroup, isNotice, textOf, type Amendment, type Body, type Chat, type Message } from "./model";
 
 const maxTimers = 64;
+/** A restore of the server skips to a multiple of `eraSpan`. It lists the skipped orders, and cannot know whether they arrived. */
+const eraSpan = 2 ** 22;
+const firstRestored = 2 ** 42;
 
 /** Applies an amendment by `from`. It returns the target itself if the amendment does not count. */
 export function amend(target: Message, from: string, order: number, change: Amendment): Message {
@@ -68,7 +71,7 @@ export function applyReceipt(chat: Chat, receipt: ReceiptEvent, me: string): voi
   chat.read = Math.max(chat.read, receipt.readUpTo);
 }
 
-export type Tick = "waiting" | "failed" | "sent" | "undelivered" | "unreadable" | "delivered" | "read";
+export type Tick = "waiting" | "failed" | "sent" | "undelivered" | "unconfirmed" | "unreadable" | "delivered" | "read";
 
 /** How far one of the user's own messages has come. */
 export function tickOf({ state, order, body, unreadableFor }: Message, chat: Chat | undefined): Tick {
@@ -77,15 +80,16 @@ export function tickOf({ state, order, body, unreadableFor }: Message, chat: Cha
   if (!chat) return "sent";
   // An empty list means that the message has become readable, which the server's receipts do not know.
   if (unreadableFor && !isGroup(chat.id)) return order <= chat.read ? "read" : "delivered";
-  if (chat.undelivered.some((range) => range.first <= order && order <= range.last)) return "undelivered";
+  const range = chat.undelivered.find(({ first, last }) => first <= order && order <= last);
+  if (range) return range.last >= firstRestored && order < range.last - (range.last % eraSpan) ? "unconfirmed" : "undelivered";
   // The read watermark can pass a message that still waits for a lost device.
   if (order > chat.delivered) return "sent";
   return order <= chat.read ? "read" : "delivered";
 }
 
-/** Reports whether one of the user's own messages has not reached a recipient in readable form. */
+/** Reports whether one of the user's own messages may not have reached a recipient in readable form. */
 export function isMissed(message: Message, chat: Chat): boolean {
-  return ["unreadable", "undelivered"].includes(tickOf(message, chat));
+  return ["unreadable", "undelivered", "unconfirmed"].includes(tickOf(message, chat));
 }
 
 /** The position of a message that the server has not stamped. It sorts as the server's clock at that time would. */

@@ -9,7 +9,7 @@ import { formatDay, formatTime, isolate } from "../../text/format";
 import { Dialog } from "../../ui/Dialog";
 
 const maxNames = 30;
-const states = { waiting: "Waiting", failed: "Not sent", sent: "Sent", undelivered: "Not delivered", unreadable: "Could not be decrypted", delivered: "Delivered", read: "Read" };
+const states = { waiting: "Waiting", failed: "Not sent", sent: "Sent", undelivered: "Not delivered", unconfirmed: "May not have arrived", unreadable: "Could not be decrypted", delivered: "Delivered", read: "Read" };
 
 function names(users: string[]): string {
   const shown = users.slice(0, maxNames).map((user) => (user === me() ? "You" : isolate(nameOf(user))));
