@@ -40,7 +40,7 @@ func Run(args []string, out io.Writer) error {
 		})
 	}
 	number(&l.users, counts, "users", "2B", "registered users")
-	number(&l.messagesPerDay, counts, "messages-per-day", "", "messages of all users in a day (default 50 for each user)")
+	number(&l.messagesPerDay, counts, "messages-per-day", "", "messages of all users in a day, a group message once for each recipient (default 50 for each user)")
 	number(&l.messageBytes, sizes, "message-bytes", "100", "mean size of a payload")
 	add("retention", "30d", "how long a message is kept", func(text string) (err error) { l.retention, err = parseRetention(text); return err })
 	number(&l.connectionsPerServer, counts, "connections-per-server", "10M", "connections that one server holds")
@@ -57,7 +57,7 @@ func Run(args []string, out io.Writer) error {
 	number(&l.disk, sizes, "server-disk", "2TB", "disk space of one server")
 	number(&l.diskWrites, sizes, "server-disk-writes", "200MB/s", "write rate of one server's disk")
 	number(&l.network, bits, "server-network", "10Gb/s", "outgoing bandwidth of one server")
-	flags.Func("bench", "take costs from this `file` of rookery bench pairs or idle with --json; may be repeated", c.read)
+	flags.Func("bench", "take costs from this `file` of rookery bench phones, pairs or idle with --json; may be repeated", c.read)
 	asJSON := flags.Bool("json", false, "print JSON")
 
 	switch err := flags.Parse(args); {
@@ -109,6 +109,6 @@ func printResult(out io.Writer, l load, r Result) error {
 	for _, source := range m.Sources {
 		fmt.Fprintf(w, "Costs: %s\n", source)
 	}
-	fmt.Fprintln(w, "This extrapolates from direct messages on one machine; see docs/planning.md.")
+	fmt.Fprintln(w, "This extrapolates from one machine, and counts a group message once for each recipient; see docs/planning.md.")
 	return w.Flush()
 }

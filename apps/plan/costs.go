@@ -9,25 +9,32 @@ import (
 	"path/filepath"
 )
 
-// costs are those of one message or session, summed over its three replicas.
+// costs are those of one delivery or session, summed over its three replicas.
 type costs struct {
 	cpuSeconds, writtenBytes float64
 	sessionBytes             float64 // in the process and the kernel
 	rowBytes                 float64 // what one replica stores besides the payload
+	waitingBytes             float64 // memory of one replica for a message that waits
 	sources                  []string
 }
 
-// One node's costs for the runs that builtIn has of three. They scale the result of a one-node benchmark.
-const (
-	singleCPUSeconds   = 35e-6
-	singleWrittenBytes = 693
-	maxResultBytes     = 16 << 20
-)
+// delivery is what a benchmark measured for one delivery.
+type delivery struct{ cpuMicros, writtenBytes float64 }
+
+// measured has each scenario's costs on one node and on three. Their ratio scales the result of a
+// one-node benchmark. Those of phones are its mixed.deliveryMicros and bytesWrittenPerDelivery.
+var measured = map[string]struct{ one, three delivery }{
+	"phones": {one: delivery{800, 5000}, three: delivery{1600, 15000}},
+	"pairs":  {one: delivery{35, 693}, three: delivery{71, 1655}},
+}
+
+const maxResultBytes = 16 << 20
 
 func builtIn() costs {
+	d := measured["phones"].three
 	return costs{
-		cpuSeconds: 71e-6, writtenBytes: 1655, sessionBytes: 1734 + 2987, rowBytes: 259,
-		sources: []string{"built in: `rookery bench` pairs, idle and offline at commit eab6c55, on two virtual cores"},
+		cpuSeconds: d.cpuMicros / 1e6, writtenBytes: d.writtenBytes, sessionBytes: 1734 + 2987, rowBytes: 259, waitingBytes: 230,
+		sources: []string{"built in: `rookery bench` phones, idle and offline, on two virtual cores"},
 	}
 }
 
@@ -43,6 +50,8 @@ func (c *costs) read(path string) error {
 		Valid                                       bool
 		ServerCPUPerMillion, BytesWrittenPerMessage float64
 		BytesPerSession, KernelBytesPerSession      float64
+		BytesWrittenPerDelivery                     float64
+		Mixed                                       struct{ DeliveryMicros float64 }
 		Node                                        struct{ Set []string }
 	}
 	if err := json.NewDecoder(io.LimitReader(f, maxResultBytes)).Decode(&r); err != nil {
@@ -55,21 +64,15 @@ func (c *costs) read(path string) error {
 			nodes = n
 		}
 	}
-	switch base := builtIn(); {
+	switch {
+	case r.Scenario == "phones" && r.Mixed.DeliveryMicros > 0:
+		c.setDelivery(r.Scenario, nodes, delivery{r.Mixed.DeliveryMicros, r.BytesWrittenPerDelivery})
 	case r.Scenario == "pairs" && r.ServerCPUPerMillion > 0:
-		c.cpuSeconds = r.ServerCPUPerMillion / 1e6
-		written := r.BytesWrittenPerMessage
-		if nodes < replicas {
-			c.cpuSeconds *= base.cpuSeconds / singleCPUSeconds
-			written *= base.writtenBytes / singleWrittenBytes
-		}
-		if written > 0 {
-			c.writtenBytes = written
-		}
+		c.setDelivery(r.Scenario, nodes, delivery{r.ServerCPUPerMillion, r.BytesWrittenPerMessage})
 	case r.Scenario == "idle" && r.BytesPerSession > 0:
 		c.sessionBytes = r.BytesPerSession + max(r.KernelBytesPerSession, 0)
 	default:
-		return errors.New(path + " has no costs: give the result of `rookery bench pairs` or `rookery bench idle`")
+		return errors.New(path + " has no costs: give the result of `rookery bench` phones with its mixed phase, pairs or idle")
 	}
 	source := fmt.Sprintf("%s: %s, nodes: %d", filepath.Base(path), r.Scenario, nodes)
 	if !r.Valid {
@@ -77,4 +80,15 @@ func (c *costs) read(path string) error {
 	}
 	c.sources = append(c.sources, source)
 	return nil
+}
+
+func (c *costs) setDelivery(scenario string, nodes int, d delivery) {
+	if m := measured[scenario]; nodes < replicas {
+		d.cpuMicros *= m.three.cpuMicros / m.one.cpuMicros
+		d.writtenBytes *= m.three.writtenBytes / m.one.writtenBytes
+	}
+	c.cpuSeconds = d.cpuMicros / 1e6
+	if d.writtenBytes > 0 {
+		c.writtenBytes = d.writtenBytes
+	}
 }

@@ -70,14 +70,15 @@ func compute(l load, c costs) Result {
 	}
 
 	sessions, stored := l.users*l.online, l.messageBytes+c.rowBytes
+	waiting := l.messagesPerDay * l.waiting * days * replicas
 	resource := func(name, unit string, need, each float64) Resource {
 		return Resource{Name: name, Unit: unit, Need: math.Ceil(need), Servers: servers(need, each)}
 	}
 	resources := []Resource{
 		resource("CPU", "cores", l.peak*c.cpuSeconds, usableCores*headroom),
 		resource("connections", "sessions", sessions, l.connectionsPerServer),
-		resource("memory", "B", sessions*c.sessionBytes, l.memory*headroom),
-		resource("disk space", "B", l.messagesPerDay*l.waiting*days*stored*replicas, l.disk*headroom),
+		resource("memory", "B", sessions*c.sessionBytes+waiting*c.waitingBytes, l.memory*headroom),
+		resource("disk space", "B", waiting*stored, l.disk*headroom),
 		resource("disk writes", "B/s", l.peak*(c.writtenBytes+l.messageBytes*replicas), l.diskWrites*headroom),
 		// A message is sent to its leader, to each follower, to its recipient's node, and to the client.
 		resource("network", "b/s", l.peak*stored*(replicas+2)*8, l.network*headroom),

@@ -3,6 +3,8 @@ package plan
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -27,7 +29,7 @@ func TestTheTextbookCase(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := strings.Join(strings.Fields(out.String()), " ")
-	for _, want := range []string{"per day 10 TB", "storage 300 TB", "bandwidth 926 Mb/s", "servers 200 ", "235 servers, limited by CPU"} {
+	for _, want := range []string{"per day 10 TB", "storage 300 TB", "bandwidth 926 Mb/s", "servers 200 ", "servers, limited by ", "`rookery bench` phones"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is missing from:\n%s", want, &out)
 		}
@@ -61,11 +63,12 @@ func TestNumbersAsPeopleWriteThem(t *testing.T) {
 func TestTheLimitingResourceIsNamed(t *testing.T) {
 	for want, args := range map[string][]string{
 		"replication": {"--users", "1000", "--messages-per-day", "50k"},
-		"connections": {"--connections-per-server", "1M"},
-		"memory":      {"--server-memory", "16GiB"},
-		"disk space":  {"--waiting", "100%"},
-		"disk writes": {"--server-disk-writes", "10MB/s"},
-		"network":     {"--server-network", "100Mbit"},
+		"connections": {"--connections-per-server", "100k"},
+		"memory":      {"--server-memory", "4GiB"},
+		"disk space":  {"--server-disk", "10GB"},
+		"disk writes": {"--server-disk-writes", "100kB/s"},
+		"network":     {"--server-network", "1Mbit"},
+		"CPU":         {"--peak", "1B"},
 	} {
 		if m := run(t, args...).Measured; m.LimitedBy != want || m.Servers < replicas {
 			t.Errorf("%q: %+v", args, m)
@@ -76,9 +79,13 @@ func TestTheLimitingResourceIsNamed(t *testing.T) {
 // A one-node benchmark has no replication in its costs, so they are scaled.
 func TestCostsOfABenchmark(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "result.json")
+	phones := measured["phones"]
 	for result, want := range map[string]float64{
-		`{"scenario":"pairs","serverCpuPerMillion":17.5}`:                          36,
-		`{"scenario":"pairs","serverCpuPerMillion":20,"node":{"set":["3 nodes"]}}`: 20,
+		fmt.Sprintf(`{"scenario":"phones","mixed":{"deliveryMicros":%g}}`, 2*phones.one.cpuMicros): math.Ceil(2 * phones.three.cpuMicros),
+
+		`{"scenario":"phones","mixed":{"deliveryMicros":300},"node":{"set":["3 nodes"]}}`: 300,
+		`{"scenario":"pairs","serverCpuPerMillion":17.5}`:                                 36,
+		`{"scenario":"pairs","serverCpuPerMillion":20,"node":{"set":["3 nodes"]}}`:        20,
 	} {
 		if err := os.WriteFile(path, []byte(result), 0o600); err != nil {
 			t.Fatal(err)
@@ -89,11 +96,20 @@ func TestCostsOfABenchmark(t *testing.T) {
 	}
 }
 
+// Every replica needs memory for the messages that wait.
+func TestMemoryOfWaitingMessages(t *testing.T) {
+	c := builtIn()
+	got := run(t, "--users", "1000", "--messages-per-day", "1M", "--waiting", "50%", "--retention", "2d").Measured.Resources[2]
+	if want := 1000*c.sessionBytes + 3e6*c.waitingBytes; got.Need != want {
+		t.Errorf("got %+v, want %v", got, want)
+	}
+}
+
 func TestDefaultsFollowTheUsers(t *testing.T) {
 	if r := run(t, "--users", "1000"); r.Measured.Servers != 3 || r.StoragePerDayBytes != 5e6 || r.PeakMessagesPerSecond != 2 {
 		t.Errorf("%+v", r)
 	}
-	if r := run(t, "--messages-per-day", "100B", "--users", "1000"); r.Measured.Servers != 235 {
+	if r := run(t, "--messages-per-day", "100B", "--users", "1000"); r.Measured.Resources[0] != run(t).Measured.Resources[0] {
 		t.Errorf("%+v", r)
 	}
 }
