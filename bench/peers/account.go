@@ -1,6 +1,9 @@
 package main
 
-import "github.com/rookery-im/rookery/bench/load/ledger"
+import (
+	"github.com/rookery-im/rookery/bench/load/ledger"
+	"github.com/rookery-im/rookery/bench/load/people"
+)
 
 // answers is how a sender learns that its message was accepted.
 type answers uint8
@@ -26,28 +29,29 @@ const (
 	receipted
 )
 
-// chat is what one user sends to another. Its messages are numbered from 1.
+// chat is what one user sends. Its messages are numbered from 1.
 type chat struct {
 	messages []message // numbers from first on
 	first    uint64
-	highest  uint64 // highest number delivered
-	inFlight int    // sent, and neither accepted nor refused
-	undone   int    // sent, not refused, and still missing an ack, a delivery or a receipt
+	highest  [people.Contacts]uint64 // highest number delivered to each recipient
+	inFlight int                     // sent, and neither accepted nor refused
+	undone   int                     // sent, not refused, and still missing an ack, a delivery or a receipt
 }
 
 // account tracks whether each message was accepted, delivered once and in order, and receipted
 // once. Unlike Rookery's, a peer's receipts cover one message each, and its messages are ordered
 // only by their numbers.
 type account struct {
-	answers answers
-	chats   []chat
-	members []uint64 // of a group, without the sender: the highest number that each has
-	tally   ledger.Tally
-	open    int // messages that are not done
+	answers    answers
+	chats      []chat
+	recipients uint64   // of each chat, who get its messages in turn
+	members    []uint64 // of a group, without the sender: the highest number that each has
+	tally      ledger.Tally
+	open       int // messages that are not done
 }
 
 func newAccount(chats int, a answers) *account {
-	acc := &account{answers: a, chats: make([]chat, chats)}
+	acc := &account{answers: a, recipients: 1, chats: make([]chat, chats)}
 	for i := range acc.chats {
 		acc.chats[i].first = 1
 	}
@@ -132,11 +136,11 @@ func (a *account) deliver(c int, number uint64) (int64, bool) {
 		a.tally.Duplicates++
 		return 0, false
 	}
-	ch := &a.chats[c]
-	if number < ch.highest {
+	highest := &a.chats[c].highest[number%a.recipients]
+	if number < *highest {
 		a.tally.OutOfOrder++
 	}
-	ch.highest = max(ch.highest, number)
+	*highest = max(*highest, number)
 	at := m.intended
 	a.tally.Delivered++
 	a.enter(c, m, delivered)

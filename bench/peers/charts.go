@@ -12,6 +12,7 @@ import (
 
 // headlines are each section's title, and the figures that get a chart.
 var headlines = map[string]struct{ title, figures string }{
+	"phones":       {"Phones, direct chats", "highestRate direct.deliveryMicros direct.sentP99Ms direct.deliverP99Ms"},
 	"pairs":        {"Direct messages", "window1.rate rate window1.serverCpuPerMillion serverCpuPerMillion deliverMs.p50 deliverMs.p99 sentMs.p50 sentMs.p99"},
 	"offline":      {"Offline users", "storeRate drainRate"},
 	"offline-kill": {"After kill -9", "missing recoverSeconds"},
@@ -22,6 +23,15 @@ var headlines = map[string]struct{ title, figures string }{
 }
 
 var serverNames = map[string]string{"rookery": "Rookery", "nats": "NATS core", "jetstream": "JetStream", "jetstream-sync": "JetStream, synced"}
+
+// durability is where a message is when each server accepts it.
+var durability = map[string]string{
+	"rookery":        "on disk, synced",
+	"jetstream":      "in a file that is synced every 2 minutes",
+	"jetstream-sync": "on disk, synced",
+	"mosquitto":      "in memory, saved every 30 minutes",
+	"ejabberd":       "in memory, or for an offline user in Mnesia, not synced",
+}
 
 func (c column) name() string { return cmp.Or(serverNames[c.label], c.label) }
 
@@ -56,6 +66,9 @@ func (s *section) summarize(columns []column) {
 		}
 		if open := c.result.OpenLoop; open != nil {
 			rates = append(rates, report.Number(open.Offered)+" messages/s")
+		}
+		if where := durability[c.label]; where != "" && s.Scenario == "phones" {
+			s.Method += fmt.Sprintf("%s: an accepted message is %s. ", c.name(), where)
 		}
 		if doubt := c.doubt(); doubt != "" {
 			s.Warnings = append(s.Warnings, "* "+c.name()+": "+doubt)

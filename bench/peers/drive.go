@@ -27,6 +27,7 @@ type drive struct {
 	rate   float64
 	limit  int
 	began  int64
+	halted func() error // if set, runs before the wait for open messages
 }
 
 // begin starts every sender.
@@ -153,7 +154,7 @@ func (f *fleet) intact(payload []byte) (from int, number uint64, ok bool) {
 // due.
 func (f *fleet) delivered(i int, payload []byte) (from int, fresh bool) {
 	from, number, ok := f.intact(payload)
-	if !ok || int(f.partner[from]) != i {
+	if !ok || f.recipient(from, number) != i {
 		f.book.tally.Corrupt++
 		f.problem("%s got what was not sent to it: %.60q", user(i), payload)
 		return 0, false
@@ -161,7 +162,9 @@ func (f *fleet) delivered(i int, payload []byte) (from int, fresh bool) {
 	at, fresh := f.book.deliver(from, number)
 	if fresh {
 		f.lastArrived = f.now()
-		f.measured(f.latencies.deliver, at)
+		if !f.waits(from, number) {
+			f.measured(f.latencies.deliver, at)
+		}
 	}
 	return from, fresh
 }
@@ -175,7 +178,9 @@ func (f *fleet) receipt(key []byte) {
 		return
 	}
 	if at, ok := f.book.receipt(from, number); ok {
-		f.measured(f.latencies.receipt, at)
+		if !f.waits(from, number) {
+			f.measured(f.latencies.receipt, at)
+		}
 		if f.book.answers == byReceipt {
 			f.lastAccepted = f.now()
 		}

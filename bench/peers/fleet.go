@@ -43,6 +43,7 @@ type fleet struct {
 	protocol protocol
 	target   string
 	partner  []int32 // to whom a user sends
+	contacts [][]int // of each sender; if set, they replace partner
 	filler   []byte
 	tag      byte
 	atOnce   int

@@ -40,7 +40,7 @@ func (p *jetStream) hello(f *fleet, i int) {
 }
 
 func (p *jetStream) send(f *fleet, i int, number uint64) {
-	b := fmt.Appendf(p.scratch[:0], "PUB u.%d a.%d.%d %d\r\n", f.partner[i], i, number, len(f.filler))
+	b := fmt.Appendf(p.scratch[:0], "PUB u.%d a.%d.%d %d\r\n", f.recipient(i, number), i, number, len(f.filler))
 	b = append(f.appendPayload(b, i, number), '\r', '\n')
 	f.write(i, b)
 	p.scratch = b

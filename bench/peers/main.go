@@ -21,7 +21,7 @@ import (
 )
 
 const usage = `Usage:
-  peers run --peer NAME --scenario pairs|offline|idle|storm|groups|channel [flags]
+  peers run --peer NAME --scenario phones|pairs|offline|idle|storm|groups|channel [flags]
   peers table [--html FILE] [SECTION:]LABEL=FILE.json...    results side by side
 `
 
@@ -43,6 +43,9 @@ type options struct {
 	sessions, payload    int
 	members, subscribers int
 	rate                 float64
+	phones               int
+	deliveries           float64
+	search               bool
 	atOnce               int
 	seed                 uint64
 	warm, during, rest   time.Duration
@@ -76,16 +79,19 @@ func parse(args []string) (*options, error) {
 	o := &options{}
 	fs := flag.NewFlagSet("peers run", flag.ContinueOnError)
 	fs.StringVar(&o.peer, "peer", "", "server to measure: nats, jetstream, jetstream-sync, mosquitto, ejabberd")
-	fs.StringVar(&o.scenario, "scenario", "pairs", "pairs, offline, idle, storm, groups or channel")
+	fs.StringVar(&o.scenario, "scenario", "pairs", "phones, pairs, offline, idle, storm, groups or channel")
 	fs.StringVar(&o.tools.nats, "nats", "nats-server", "the binary")
 	fs.StringVar(&o.tools.mosquitto, "mosquitto", "/usr/sbin/mosquitto", "the binary")
 	fs.StringVar(&o.tools.erl, "erl", "/usr/bin/erl", "command that starts ejabberd")
 	fs.StringVar(&o.dir, "dir", os.TempDir(), "parent of the temporary data directory")
 	fs.StringVar(&o.json, "json", "", "write the result to this file")
 	fs.IntVar(&o.runs, "runs", 1, "number of runs; with several, figures are medians with their spread")
+	fs.IntVar(&o.phones, "phones", 10_000, "phones: connected users")
+	fs.Float64Var(&o.deliveries, "deliveries", 1500, "phones: deliveries a second to connected users")
+	fs.BoolVar(&o.search, "search", true, "phones: find the highest rate that holds a p99 under 100 ms")
 	fs.IntVar(&o.users, "users", 2000, "pairs: users")
-	fs.DurationVar(&o.warm, "warm", 3*time.Second, "pairs, groups, channel: warm-up before each phase")
-	fs.DurationVar(&o.during, "during", 20*time.Second, "pairs, groups, channel: duration of each phase")
+	fs.DurationVar(&o.warm, "warm", 3*time.Second, "phones, pairs, groups, channel: warm-up before each phase")
+	fs.DurationVar(&o.during, "during", 20*time.Second, "phones, pairs, groups, channel: duration of each phase")
 	fs.Float64Var(&o.open, "open", 0.5, "pairs: rate of the open loop, as a share of window 1's; 0 leaves it out")
 	fs.Float64Var(&o.openRate, "open-rate", 0, "pairs: messages a second of the open loop, instead of --open; left out if the server is slower")
 	fs.IntVar(&o.recipients, "recipients", 2000, "offline: offline recipients, each with one sender")
@@ -136,6 +142,8 @@ func (o *options) validate(rest []string) error {
 	check(o.sessions >= 2 && o.sessions%2 == 0, "sessions: %d must be a positive even number", o.sessions)
 	check(o.recipients >= 1 && o.messages >= 1 && o.window >= 1, "recipients, messages, window: each must be greater than 0")
 	check(o.payload >= keySize && o.payload <= 64<<10, "payload: %d must be between %d and 65536", o.payload, keySize)
+	check(o.phones >= 40, "phones: %d must be at least 40", o.phones)
+	check(o.deliveries > 0, "deliveries: %g must be greater than 0", o.deliveries)
 	check(o.members >= 2, "members: %d must be at least 2", o.members)
 	check(o.subscribers >= 1 && o.rate > 0, "subscribers, rate: each must be greater than 0")
 	check(o.atOnce >= 1, "at-once: %d must be greater than 0", o.atOnce)
@@ -146,7 +154,7 @@ func (o *options) validate(rest []string) error {
 type scenario func(context.Context, *bench, *report.Result) error
 
 func scenarios() map[string]scenario {
-	return map[string]scenario{"pairs": pairs, "offline": offline, "idle": idle, "storm": storm, "groups": groups, "channel": channel}
+	return map[string]scenario{"phones": phones, "pairs": pairs, "offline": offline, "idle": idle, "storm": storm, "groups": groups, "channel": channel}
 }
 
 func run(ctx context.Context, args []string) error {

@@ -152,6 +152,11 @@ func (b *bench) runDrive(ctx context.Context, name string, d drive) (p report.Ph
 	p.Offered, p.Series = d.rate, series
 	f.halt()
 	halted := f.now()
+	if d.halted != nil {
+		if err := d.halted(); err != nil {
+			return p, err
+		}
+	}
 	if err := f.settle(ctx, 2*time.Minute); err != nil {
 		return p, err
 	}
@@ -226,7 +231,7 @@ func (b *bench) finish(r *report.Result) {
 		if silent > len(p.Series)/4 {
 			r.Note("%s: in %d of %d seconds nothing was answered: the answers come in bursts, and the rate is of few of them", p.Name, silent, len(p.Series))
 		}
-		if p.LateMs != nil && p.LateMs.P99 > 10 {
+		if p.LateMs != nil && p.LateMs.P99 > 10 && !p.Overload {
 			r.Invalidate("%s: the generator was late by %.1f ms at p99: its latencies are not the server's", p.Name, p.LateMs.P99)
 		}
 		if p.ClientBusy > 0.9 {

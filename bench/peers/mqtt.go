@@ -107,7 +107,7 @@ func (p *mqtt) send(f *fleet, i int, number uint64) {
 	}
 	packet := p.next[i]
 	p.unacked[i] = append(p.unacked[i], mqttPublish{packet, number})
-	b := p.publish(p.scratch[:0], mqttPublish1, 'u', int(f.partner[i]), packet, len(f.filler))
+	b := p.publish(p.scratch[:0], mqttPublish1, 'u', f.recipient(i, number), packet, len(f.filler))
 	b = f.appendPayload(b, i, number)
 	f.write(i, b)
 	p.scratch = b

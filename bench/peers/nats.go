@@ -33,7 +33,7 @@ func (p *natsCore) hello(f *fleet, i int) {
 }
 
 func (p *natsCore) send(f *fleet, i int, number uint64) {
-	b := fmt.Appendf(p.scratch[:0], "PUB u.%d r.%d %d\r\n", f.partner[i], i, len(f.filler))
+	b := fmt.Appendf(p.scratch[:0], "PUB u.%d r.%d %d\r\n", f.recipient(i, number), i, len(f.filler))
 	b = append(f.appendPayload(b, i, number), '\r', '\n')
 	f.write(i, b)
 	p.scratch = b

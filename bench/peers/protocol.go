@@ -10,7 +10,7 @@ type protocol interface {
 	hello(f *fleet, i int)
 	// consume handles the complete packets at the start of b, and returns their length.
 	consume(f *fleet, i int, b []byte) (int, error)
-	// send writes one message of the chat of user i to its partner.
+	// send writes one message of the chat of user i to its recipient.
 	send(f *fleet, i int, number uint64)
 	// round is called at the end of a loop iteration for a connection that was marked dirty.
 	round(f *fleet, i int)

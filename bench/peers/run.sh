@@ -10,10 +10,12 @@ root="$(cd "$here/../.." && pwd)"
 
 NATS_VERSION="${NATS_VERSION:-v2.15.2}"
 PEERS="${PEERS:-nats jetstream jetstream-sync mosquitto ejabberd}"
-SCENARIOS="${SCENARIOS:-pairs offline offline-kill idle storm groups channel}"
+SCENARIOS="${SCENARIOS:-phones pairs offline offline-kill idle storm groups channel}"
 RUNS="${RUNS:-1}"
-USERS="${USERS:-2000}" WARM="${WARM:-3s}" DURING="${DURING:-20s}" # pairs; the times also for groups, channel
+USERS="${USERS:-2000}" WARM="${WARM:-3s}" DURING="${DURING:-20s}" # pairs; the times also for phones, groups, channel
 RATE="${RATE:-5000}" CHECKPOINTS="${CHECKPOINTS:-3}"             # pairs
+PHONES="${PHONES:-10000}" DELIVERIES="${DELIVERIES:-1500}"       # phones
+SEARCH="${SEARCH:-true}"                                         # phones
 RECIPIENTS="${RECIPIENTS:-2000}" MESSAGES="${MESSAGES:-100}"     # offline
 KILL_RECIPIENTS="${KILL_RECIPIENTS:-200}"                        # offline-kill
 KILL_AFTER="${KILL_AFTER:-0s}"                                   # peers only
@@ -73,6 +75,8 @@ trap 'rm -rf "$data"' EXIT
 ours() { # scenario, file
   local flags=(--self --dir "$data" --runs "$RUNS" --json "$2")
   case "$1" in
+  phones) flags=(phones "${flags[@]}" --chats direct --users "$PHONES" --rate "$DELIVERIES" --search="$SEARCH"
+    --warm "$WARM" --during "$DURING") ;;
   # As with the peers, recipients answer at once and the receipt closes the window.
   pairs) flags=(pairs "${flags[@]}" --users "$USERS" --warm "$WARM" --during "$DURING"
     --closes receipt --ack-delay 0 --open "$RATE" --checkpoints "$CHECKPOINTS") ;;
@@ -89,6 +93,7 @@ ours() { # scenario, file
 theirs() { # peer, scenario, file
   local flags=(--peer "$1" --scenario "${2%-kill}" --nats "$nats" --dir "$data" --runs "$RUNS" --json "$3"
     --users "$USERS" --warm "$WARM" --during "$DURING" --messages "$MESSAGES" --sessions "$SESSIONS" --rest "$REST"
+    --phones "$PHONES" --deliveries "$DELIVERIES" --search="$SEARCH"
     --members "$MEMBERS" --subscribers "$SUBSCRIBERS" --closes receipt --open-rate "$RATE")
   case "$2" in
   offline-kill) flags+=(--recipients "$KILL_RECIPIENTS" --kill --kill-after "$KILL_AFTER") ;;
@@ -105,7 +110,7 @@ for scenario in $SCENARIOS; do
   for who in rookery $PEERS; do
     file="$OUT/$scenario.$who.json"
     rm -f "$file"
-    if [ "$who" = nats ] && [[ "$scenario" == offline* ]]; then
+    if [ "$who" = nats ] && [[ "$scenario" == offline* || "$scenario" == phones ]]; then
       continue # it stores nothing
     fi
     case "$scenario:$who" in

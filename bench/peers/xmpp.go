@@ -85,7 +85,7 @@ func (p *xmpp) send(f *fleet, i int, number uint64) {
 		p.sendToRoom(f, i, number)
 		return
 	}
-	b := fmt.Appendf(p.text[:0], "<message xmlns='jabber:client' type='chat' to='%s@%s' id='", user(int(f.partner[i])), p.host)
+	b := fmt.Appendf(p.text[:0], "<message xmlns='jabber:client' type='chat' to='%s@%s' id='", user(f.recipient(i, number)), p.host)
 	b = appendKey(b, f.tag, i, number)
 	b = append(b, "'><body>"...)
 	b = f.appendPayload(b, i, number)
