@@ -61,20 +61,21 @@ type conn struct {
 	flows   []int32 // of its user
 	channel int32   // the flow that it subscribes to, plus 1; or 0
 
-	id      poll.ID
-	state   connState
-	want    bool
-	dirty   bool
-	retry   uint8 // tries in a row that failed
-	frames  int   // in out
-	lastSeq uint64
-	acked   uint64
-	ackAt   int64 // step of Engine.owed, or 0
-	helloAt int64
-	usedAt  int64   // of the last entry, ack or read
-	in      []byte  // of a message that is not whole
-	out     []byte  // frames of this round
-	touched []int32 // flows with deliveries that are not acked
+	id       poll.ID
+	state    connState
+	want     bool
+	dirty    bool
+	retry    uint8 // tries in a row that failed
+	frames   int   // in out
+	lastSeq  uint64
+	acked    uint64
+	ackAt    int64 // step of Engine.owed, or 0
+	helloAt  int64
+	rereadAt int64   // see retryReads
+	usedAt   int64   // of the last entry, ack or read
+	in       []byte  // of a message that is not whole
+	out      []byte  // frames of this round
+	touched  []int32 // flows with deliveries that are not acked
 }
 
 type redial struct {

@@ -22,6 +22,16 @@ func (e *Engine) deferRead(i, f int, order uint64, now int64) {
 	}
 }
 
+// retryReads schedules all unconfirmed reads of a device, because an error does not say which was refused.
+func (e *Engine) retryReads(i int, now int64) {
+	if c := &e.conns[i]; c.rereadAt <= now {
+		c.rereadAt = now + int64(e.setup.ReadAfter)
+		for _, f := range e.reading[i] {
+			e.reads = append(e.reads, dueRead{at: c.rereadAt, conn: i, flow: f})
+		}
+	}
+}
+
 func (e *Engine) sendDueReads(now int64) {
 	for ; len(e.reads) > 0 && e.reads[0].at <= now; e.reads = e.reads[1:] {
 		r := e.reads[0]

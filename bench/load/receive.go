@@ -265,6 +265,10 @@ func (e *Engine) onError(i int, f *wire.Frame, now int64) {
 		code += "/" + string(f.Reason)
 	}
 	e.report.Codes[code]++
+	if len(f.ID) == 0 && f.Retryable && e.setup.ReadAfter > 0 {
+		e.retryReads(i, now)
+		return
+	}
 	if len(f.ID) == 0 {
 		e.problem("%s: error %s: %.100s", e.name(i), code, f.Message)
 		return

@@ -103,6 +103,9 @@ func (p *Phones) Run(ctx context.Context, env *Env) (_ *report.Result, err error
 			return nil, err
 		}
 		*figures[chats] = last.Chat()
+		if n := last.DeliveriesPerSecond * last.Seconds; chats == mixedChats && n > 0 {
+			r.BytesWrittenPerDelivery = float64(last.BytesWritten) / n
+		}
 	}
 	r.ServerCPUPerMillion, r.BytesWrittenPerMessage = last.ServerCPUPerMillion, last.BytesWrittenPerMessage
 	r.SentMs, r.DeliverMs, r.ReceiptMs = last.SentMs, last.DeliverMs, last.ReceiptMs

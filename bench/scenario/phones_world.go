@@ -30,6 +30,7 @@ const (
 	// historyAtOnce is how many deliveries of earlier messages are started together.
 	historyAtOnce = 3000
 	callsAtOnce   = 32
+	callRetries   = 5
 )
 
 // phoneWorld is the users of Phones, all in one worker, and their push service.
@@ -70,7 +71,7 @@ func (w *phoneWorld) build(ctx context.Context, p *Phones, r *report.Result) err
 	}
 	w.addChats(s, all)
 	w.devs, w.spans, w.flows = all.All, [][]load.Span{{{To: all.All}, s.Offline}}, [][]load.Span{{{To: len(s.Flows)}}}
-	if err := concurrently(len(s.Flows), func(i int) error { return w.createGroup(ctx, s, &s.Flows[i]) }); err != nil {
+	if err := concurrently(ctx, len(s.Flows), func(i int) error { return w.createGroup(ctx, s, &s.Flows[i]) }); err != nil {
 		return err
 	}
 	e.Printf("%d users and %d groups made in %.1f s", all.All, len(s.Users)-all.All, time.Since(began).Seconds())
@@ -166,7 +167,7 @@ func (w *phoneWorld) setPushTargets(ctx context.Context, users []target.User) er
 		response.WriteHeader(http.StatusCreated)
 	})
 	w.serving.Go(func() { _ = w.pushService.Serve(l) }) // until close
-	return concurrently(len(users), func(i int) error {
+	return concurrently(ctx, len(users), func(i int) error {
 		return w.env.Node.SetPushTarget(ctx, users[i].Devices[0].Token, fmt.Sprintf("http://%s/%d", l.Addr(), i))
 	})
 }
@@ -187,14 +188,17 @@ func (w *phoneWorld) close() error {
 	return errors.Join(w.Close(), w.pushService.Close())
 }
 
-// concurrently makes n calls, and returns one of their errors.
-func concurrently(n int, call func(i int) error) error {
+// concurrently makes n calls, and returns one of their errors. It repeats a call that fails, which a busy node may cause.
+func concurrently(ctx context.Context, n int, call func(i int) error) error {
 	var running sync.WaitGroup
 	errs := make([]error, callsAtOnce)
 	for k := range errs {
 		running.Go(func() {
 			for i := k; i < n && errs[k] == nil; i += callsAtOnce {
 				errs[k] = call(i)
+				for try := 0; errs[k] != nil && try < callRetries && pass(ctx, time.Second) == nil; try++ {
+					errs[k] = call(i)
+				}
 			}
 		})
 	}
