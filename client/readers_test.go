@@ -21,7 +21,7 @@ func openEncrypting(t *testing.T, cfg client.Config) *client.Client {
 // A group's key must not wait behind the direct messages that are queued for a member.
 func TestAGroupMessageIsReadableWhenSendReturns(t *testing.T) {
 	t.Parallel()
-	n, ctx := newNode(t), t.Context()
+	n, ctx := newNode(t, "--rate-sends", "16/16"), t.Context() // so that no machine empties the queue first
 	anna, ben := openSecure(t, n.person("anna")), openSecure(t, n.person("ben"))
 	g, _, err := anna.CreateGroup(ctx, client.GroupDraft{Members: []string{"ben"}})
 	anna.check(err)
