@@ -63,12 +63,14 @@ func TestCompactionCannotWrite(t *testing.T) {
 	p.remove()
 	s.kill()
 	s.extra = []string{"--erase-within", "2s"}
-	s.restart()
-	for _, taken := range []string{"000006.sst", "000007.sst"} { // an erasure first makes five tables
-		if err := os.WriteFile(filepath.Join(data, "store", taken), nil, 0o600); err != nil {
+	// An erasure first makes five tables. Directories take the next names, because a start removes stray files.
+	taken := []string{filepath.Join(data, "store", "000006.sst"), filepath.Join(data, "store", "000007.sst")}
+	for _, path := range taken {
+		if err := os.Mkdir(path, 0o700); err != nil {
 			t.Fatal(err)
 		}
 	}
+	s.start()
 	s.awaitLogged("the restart loses nothing")
 	eventually(t, "the node stops", func() error {
 		if s.alive() {
@@ -76,6 +78,11 @@ func TestCompactionCannotWrite(t *testing.T) {
 		}
 		return nil
 	})
+	for _, path := range taken { // a full disk leaves empty files
+		if err := errors.Join(os.Remove(path), os.WriteFile(path, nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
 	s.extra = nil
 	s.restart()
 	s.awaitLogged("correcting Badger's manifest")
