@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/coder/websocket"
 )
@@ -286,6 +287,7 @@ func (d *groupDevice) gets(path, want string) {
 	eventually(d.t, "GET"+path+" has "+want, func() error {
 		var out any
 		if err := d.try("GET"+path, "", &out); err != nil || !strings.Contains(compact(out), want) {
+			<-time.After(time.Second / 16) // a page counts as 4 of a device's 64 requests a second
 			return fmt.Errorf("%.500s (%w)", compact(out), err)
 		}
 		return nil
