@@ -77,8 +77,8 @@ test("messages arrive once and in order across kill -9 and a restart of both pro
   t.after(() => Promise.all([alice.close(), bob.close()]));
   listen();
   await Promise.all(all.slice(150).map((text) => alice.queue("bob", text)));
-  await node.start();
   const before = texts.length;
+  await node.start();
   await until("more messages", () => texts.length > before);
   await node.kill();
   await node.start();
