@@ -96,9 +96,7 @@
 //   - where a process ends and its machine goes on, others lead within 600 ms
 //     (TestEvidenceSpeedsFailover, without other faults)
 //
-// The mutants of .ci/mutants.txt that TestSeeds is to catch fail with these
-// seeds: earlycommit and skipsync 1, lostrow and sameid 2, ignoregap, keepstate and
-// lostfanout 3, anyterm 5. leaseread is TestStaleLeaders', seed 5.
+// The mutants of .ci/mutants.txt that this package is to catch fail within the first few seeds.
 //
 // # What is not covered
 //
