@@ -102,8 +102,10 @@ export class AppPage {
     await this.button("Create account").click();
   }
 
+  /** Also waits for the device's keys, which come after the list of chats. Until then, others take the user for one without encryption. */
   async register(user: string, name: string): Promise<void> {
-    await this.submitRegistration(user, name);
+    const published = this.page.waitForResponse((r) => r.ok() && r.url().endsWith("/v1/prekeys") && (r.request().postData() ?? "").includes('"certificate"'));
+    await Promise.all([published, this.submitRegistration(user, name)]);
     await this.page.getByText("No chats yet").waitFor();
   }
 

@@ -60,7 +60,8 @@ scenario("a newcomer registers after loading less than 150 kB", async (t) => {
   const guest = await openGuest({ serviceWorkers: "block" });
   await guest.submitRegistration("alice", "Another Alice");
   await guest.page.getByRole("alert").getByText("This username is taken.").waitFor();
-  await guest.register("newcomer", "Newcomer");
+  await guest.submitRegistration("newcomer", "Newcomer");
+  await guest.page.getByText("No chats yet").waitFor();
 
   const loads = await guest.page.evaluate(() =>
     performance.getEntries().filter((entry) => entry instanceof PerformanceResourceTiming).map(({ name, encodedBodySize }) => ({ name, bytes: encodedBodySize })),
