@@ -87,7 +87,7 @@
 //
 // # Failures inside Badger
 //
-// Badger (4.9.6) mishandles two failures, and has no hooks but its log messages.
+// Badger (4.9.6) mishandles three failures, and has no hooks but its log messages.
 //
 // If it cannot write or sync a record of its manifest, it deletes the new tables and tries again,
 // but the record may stay. Open recognises a failed compaction by its old tables, which still exist
@@ -98,4 +98,9 @@
 // the old tables on disk until it has seen every new one, and each read during a compaction ends
 // with that check. After a loss all reads and writes fail. Open undoes the latest compactions whose
 // old tables all exist, so neither a restart nor a crash loses a row.
+//
+// After 10,000 deleted tables it rewrites the manifest from its memory, where failed records count
+// as written. That drops the history which Open needs, and a rewrite that fails leaves the file
+// closed. So preventRewrites turns it off, and Open shortens the manifest instead. Until then it
+// grows by about 30 bytes for each table.
 package store

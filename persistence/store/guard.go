@@ -179,7 +179,7 @@ func (g *guard) compacted(compactor int, failed bool) {
 	if failed {
 		g.failed, err = true, errors.Join(err, resyncManifest(g.cfg.Dir, syncFile))
 	}
-	if g.failed { // a compaction may also rewrite the manifest, from Badger's memory
+	if g.failed {
 		err = errors.Join(err, noteUnused(g.cfg.Dir, keyCounts(g.db)))
 	}
 	if err != nil {

@@ -123,7 +123,8 @@ func (v *inventory) checkGaps() error {
 	return nil
 }
 
-// correctManifest makes the manifest of a closed database name the tables that hold its rows.
+// correctManifest makes the manifest of a closed database name the tables that hold its rows,
+// and shortens a long one.
 func correctManifest(cfg Config) error {
 	v, err := readInventory(cfg.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -137,6 +138,11 @@ func correctManifest(cfg Config) error {
 	}
 	if differs {
 		cfg.Logger.Warn("correcting Badger's manifest after a failed or interrupted flush or compaction. No acknowledged data is affected", "dir", cfg.Dir)
+		err = v.replaceManifest(set)
+	} else if v.long() {
+		if _, err := manifestTables(cfg, filepath.Join(cfg.Dir, manifestName)); err != nil {
+			return err // a new manifest would hide the damage
+		}
 		err = v.replaceManifest(set)
 	}
 	if err == nil { // Badger may use the numbers again

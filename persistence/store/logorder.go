@@ -16,7 +16,7 @@ type logOrder struct {
 	known    bool
 	first    int    // number of the single log
 	manifest int64  // the manifest's length at that time
-	inode    uint64 // the manifest's inode; Badger occasionally rewrites it
+	inode    uint64 // the manifest's inode
 }
 
 // scan returns how much of the manifest it read, and a function that reports whether a log may

@@ -199,7 +199,7 @@ func verifyMarks(dir string) error {
 			gone = append(gone, k.Name)
 		}
 	}
-	if from < 0 || len(gone) == 0 { // after Badger has rewritten the manifest, flushes cannot be counted
+	if from < 0 || len(gone) == 0 { // after a rewrite of the manifest, flushes cannot be counted
 		return nil
 	}
 	path := filepath.Join(dir, manifestName)

@@ -117,6 +117,9 @@ func openBadger(cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, classifyOpen(cfg.Dir, err)
 	}
+	if !preventRewrites(db) {
+		cfg.Logger.Warn("this version of Badger rewrites its manifest, and a disk error during that can damage the store; build with the version in Rookery's go.mod")
+	}
 	s := &Store{
 		cfg: cfg, db: db, guard: guard, beforeCompaction: beforeCompaction,
 		read: db.NewTransactionAt(math.MaxUint64, false),

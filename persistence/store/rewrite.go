@@ -1,0 +1,51 @@
+package store
+
+import (
+	"math"
+	"reflect"
+	"sync"
+
+	"github.com/dgraph-io/badger/v4"
+)
+
+// maxDeletions is how many deleted tables Open leaves in the manifest. It is far enough below
+// Badger's own limit of 10,000 that Badger starts no rewrite before preventRewrites.
+const maxDeletions = 5000
+
+// long reports whether Open should replace the manifest with one that has no history.
+func (v *inventory) long() bool {
+	deletions := 0
+	for _, r := range v.records {
+		deletions += len(r.deleted)
+	}
+	return deletions > maxDeletions
+}
+
+// preventRewrites makes Badger only append to its manifest; see "Failures inside Badger" in the
+// package comment. Badger has no option for that. The result is false if its fields have changed.
+func preventRewrites(db *badger.DB) bool {
+	lock := privateField[sync.Mutex](db, "manifest", "appendLock")
+	threshold := privateField[int](db, "manifest", "deletionsRewriteThreshold")
+	if lock == nil || threshold == nil {
+		return false
+	}
+	lock.Lock()
+	defer lock.Unlock()
+	*threshold = math.MaxInt
+	return true
+}
+
+// privateField returns the field at the end of a path of names, or nil unless it has the type T.
+func privateField[T any](db *badger.DB, path ...string) *T {
+	v := reflect.ValueOf(db)
+	for _, name := range path {
+		if v = reflect.Indirect(v); v.Kind() != reflect.Struct {
+			return nil
+		}
+		v = v.FieldByName(name)
+	}
+	if !v.IsValid() || v.Type() != reflect.TypeFor[T]() {
+		return nil
+	}
+	return (*T)(v.Addr().UnsafePointer())
+}
