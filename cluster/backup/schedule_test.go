@@ -276,3 +276,26 @@ func TestScheduleBeforeFinalize(t *testing.T) {
 		c.expectAfter(9*time.Minute, [3]int{2, 0, 0})
 	})
 }
+
+// A backup from a clock that ran ahead takes no place from the others. It stays, because the clock
+// that is wrong may be the present one.
+func TestPruningSkipsTheFuture(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir, id := t.TempDir(), ident.RandomPart()
+		s := series{Directory(dir), "cluster-1", nil}
+		names := []string{s.name(time.Now().AddDate(1, 0, 0), id)}
+		_, err := saveAs(t.Context(), id, s.root.Sub(names[0]), "", streamOf(s.cluster, 0), io.Discard)
+		must(t, err)
+		for range 3 {
+			time.Sleep(time.Hour)
+			made, err := s.extend(t.Context(), Schedule{Every: time.Hour, Keep: 2}, streamOf(s.cluster, 0))
+			must(t, err)
+			names = append(names, made.name)
+		}
+		for i, want := range []bool{true, false, true, true} {
+			if exists(dir, names[i]) != want {
+				t.Errorf("%s exists: %v", names[i], !want)
+			}
+		}
+	})
+}

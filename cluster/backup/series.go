@@ -140,6 +140,7 @@ func (s series) extend(ctx context.Context, plan Schedule, open func() (io.ReadC
 
 // prune deletes leftovers, and each backup that keep newer ones replace. One that lacks media files
 // never replaces a complete one. Newest counts as that even if the clock was set back.
+// Others with a date in the future neither count nor are deleted: either clock may be the wrong one.
 func (s series) prune(ctx context.Context, newest stored, keep int) error {
 	all, err := s.list(ctx)
 	at := slices.IndexFunc(all, func(b stored) bool { return b.name == newest.name && !b.leftover })
@@ -149,6 +150,7 @@ func (s series) prune(ctx context.Context, newest stored, keep int) error {
 	var complete, kept int
 	for _, b := range slices.Concat(all[at:at+1], all[:at], all[at+1:]) {
 		switch {
+		case !b.leftover && b.name != newest.name && b.started.After(time.Now()):
 		case b.leftover, b.missingFiles > 0 && kept >= keep, newest.missingFiles == 0 && complete >= keep:
 			if err := s.remove(ctx, b); err != nil {
 				return err
