@@ -150,6 +150,10 @@ func TestDeployChart(t *testing.T) {
 	if out, err := pods[3].command(append(check, "--wait=0s")...).CombinedOutput(); err == nil || !strings.Contains(string(out), "not OK") {
 		t.Errorf("the upgrade check, while a data pod is down: %v: %s", err, out)
 	}
+	hook := slices.Concat(p.spec.Lifecycle.PreStop.Exec.Command, []string{"--wait=0s"})
+	if out, err := pods[1].command(hook...).CombinedOutput(); err == nil || !strings.Contains(string(out), "not drained") {
+		t.Errorf("the hook of a second data pod: %v: %s", err, out)
+	}
 	p.host = 5
 	p.run(chart, 5, 2, 3)
 	p.await(p.spec.ReadinessProbe)

@@ -14,6 +14,8 @@ import (
 // catchUpLooks is how many looks, a quarter of a pause apart, replicas get to catch up without --wait.
 const catchUpLooks = 12
 
+const lookTimeout = 10 * time.Second // a node gives up after 5 s, and says why
+
 // undecided is the result of a look that calls for another, even without --wait.
 type undecided struct{ error }
 
@@ -50,7 +52,6 @@ func (c *call) checkStatus(ctx context.Context) error {
 // await repeats look until it succeeds or --wait has passed. After that it goes on only while
 // the result is undecided, for the given number of looks.
 func (c *call) await(ctx context.Context, pause time.Duration, looks int, look func(context.Context) error) error {
-	const lookTimeout = 10 * time.Second // a node gives up after 5 s, and says why
 	for until := time.Now().Add(c.wait); ; {
 		limited, cancel := context.WithTimeout(ctx, lookTimeout)
 		err := look(limited)

@@ -49,6 +49,7 @@ Commands:
        [--yes]               do not ask, and remove it even if that endangers a majority
        [--cancel]            end a removal that has not finished
   drain [--json]             move this node's clients and leadership to other nodes
+       [--when-safe]         first wait, up to --wait, until every majority can do without it
   undrain                    let a drained node serve again
   upgrade status [--json]    show the cluster's feature level and what each node supports
   upgrade finalize [--json]  raise the feature level; nodes cannot be rolled back afterwards
@@ -97,6 +98,7 @@ type call struct {
 	access      adminkey.Access
 
 	check, cancel bool
+	whenSafe      bool
 	metrics       string
 	lookup        func(ctx context.Context, host string) ([]string, error)
 	terminal      io.Reader // nil in a script
@@ -175,6 +177,7 @@ func (c *call) parse(args []string) (words []string, err error) {
 	f.BoolVar(&c.force, "force", false, "")
 	f.BoolVar(&c.yes, "yes", false, "")
 	f.BoolVar(&c.check, "check", false, "")
+	f.BoolVar(&c.whenSafe, "when-safe", false, "")
 	f.BoolVar(&c.cancel, "cancel", false, "")
 	f.StringVar(&c.metrics, "metrics", "", "")
 	c.credentials.Flags(f)
@@ -204,6 +207,8 @@ func (c *call) checkFlags(line string) error {
 	switch {
 	case c.check && line != "status":
 		return errors.New("--check belongs to status")
+	case c.whenSafe && line != "drain":
+		return errors.New("--when-safe belongs to drain")
 	case c.metrics != "" && (!c.check || c.json):
 		return errors.New("--metrics needs status --check, and has no --json")
 	case c.cancel && (!strings.HasPrefix(line, "node remove ") || c.force):

@@ -3,11 +3,47 @@ package ctl
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
+	"time"
 )
 
+// awaitSafeStop waits until no Raft group needs this node for its majority. It soon gives up on a
+// node that has no status, so that a broken one can be stopped.
+func (c *call) awaitSafeStop(ctx context.Context) error {
+	const maxFailures = 3
+	for until, failures := time.Now().Add(c.wait), 0; ; {
+		limited, cancel := context.WithTimeout(ctx, lookTimeout)
+		s, err := c.fetchStatus(limited)
+		cancel()
+		switch groups := s.DependOn(s.Self); {
+		case err != nil:
+			failures++
+		case s.Self == 0:
+			return errors.New("the node is not drained: it has not joined, or is too old for --when-safe. Use `rookery ctl status --check`")
+		case groups == 0:
+			return nil
+		default:
+			failures, err = 0, fmt.Errorf("%d Raft groups have no majority without it. %s", groups, s.Summary())
+		}
+		if failures == maxFailures || !time.Now().Before(until) {
+			return fmt.Errorf("the node is not drained: %w", err)
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(c.pause):
+		}
+	}
+}
+
 func (c *call) drain(ctx context.Context) error {
+	if c.whenSafe {
+		if err := c.awaitSafeStop(ctx); err != nil {
+			return err
+		}
+	}
 	var left struct {
 		Sessions int `json:"sessions"`
 		Leads    int `json:"leads"`

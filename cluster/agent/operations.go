@@ -62,7 +62,9 @@ func (a *Agent) Status(ctx context.Context) (status.Cluster, error) {
 	return await(ctx, a, limits.AnswerTimeout, func(done func(status.Cluster, error)) {
 		a.gatherReports(func(reports status.Reports) {
 			if v := a.View(); v != nil {
-				done(status.Of(v, reports), nil)
+				s := status.Of(v, reports)
+				s.Self = a.dir.Number()
+				done(s, nil)
 				return
 			}
 			done(status.Cluster{}, ErrJoining)

@@ -54,3 +54,21 @@ func TestAnyCauseFitsAReport(t *testing.T) {
 		t.Errorf("%d bytes, %v", len(data), err)
 	}
 }
+
+// A standalone node is as its operator wants it. One that listens for others still waits for them,
+// or has lost them with its data directory.
+func TestOneNodeIsOKOnlyIfStandalone(t *testing.T) {
+	for name, change := range map[string]func(*control.Member, *controlpb.Report){
+		"standalone":   func(*control.Member, *controlpb.Report) {},
+		"in a cluster": func(m *control.Member, _ *controlpb.Report) { m.Peer = "10.0.0.1:7947" },
+		"a full disk":  func(_ *control.Member, r *controlpb.Report) { r.Problems = []*controlpb.Problem{{Kind: "disk"}} },
+		"no leader":    func(_ *control.Member, r *controlpb.Report) { r.Leads = r.Leads[:1] },
+	} {
+		v, report := viewOf("a", []uint16{1}, []uint16{1}), &controlpb.Report{Leads: []*controlpb.RaftGroup{led(0, 1, "a"), led(1, 1, "a")}}
+		v.Members[0].Roles, v.Members[0].Peer = []string{control.RoleData, control.RoleGateway}, ""
+		change(&v.Members[0], report)
+		if s := Of(v, Reports{"a": report}); s.OK != (name == "standalone") || s.FullyReplicated {
+			t.Errorf("%s: OK is %v: %s", name, s.OK, s.Summary())
+		}
+	}
+}

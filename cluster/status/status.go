@@ -16,6 +16,8 @@ import (
 // Cluster is the response of GET /v1/status.
 type Cluster struct {
 	Cluster string `json:"cluster"`
+	// Self is the number of the node that answers. Older versions leave it out.
+	Self uint16 `json:"self,omitempty"`
 	// Version is that of this node's view.
 	Version uint64 `json:"version"`
 	Shards  uint32 `json:"shards"`
@@ -23,7 +25,8 @@ type Cluster struct {
 	Replicas int `json:"replicas"`
 	// Backup is absent unless a node has backup-to.
 	Backup *Backup `json:"backup,omitempty"`
-	// OK is true if users are served and nothing needs the operator. Summary then begins with OK.
+	// OK is true if users are served and nothing needs the operator. Summary then begins with OK,
+	// unless the node is standalone.
 	OK bool `json:"ok"`
 	// FullyReplicated is true if every group has a leader and three healthy replicas
 	// on the wanted nodes, and so has every media file. That takes at least three data nodes.

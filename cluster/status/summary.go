@@ -9,8 +9,14 @@ import (
 	"github.com/rookery-im/rookery/cluster/control"
 )
 
-// Healthy reports whether the summary is OK.
-func (s Cluster) Healthy() bool { return strings.HasPrefix(s.Summary(), "OK") }
+// healthyStandalone is the best summary of a node that does not listen for others.
+const healthyStandalone = "NOT FULLY REPLICATED: three replicas need three data nodes, and this node is standalone. It is healthy, and holds the only copy of the data."
+
+// Healthy reports whether the summary is OK, or that of a standalone node without a fault.
+func (s Cluster) Healthy() bool {
+	summary := s.Summary()
+	return strings.HasPrefix(summary, "OK") || summary == healthyStandalone
+}
 
 // OtherProblems returns the problems that the summary does not name.
 func (s Cluster) OtherProblems() []string {
@@ -71,6 +77,8 @@ func (s Cluster) Summary() string {
 		return "DEGRADED: all data has three replicas, but " + advice("")
 	case s.FullyReplicated:
 		return "OK: fully replicated. Every Raft group has three replicas."
+	case len(s.Members) == 1 && s.Members[0].Peer == "" && (s.Members[0].Media == nil || s.Members[0].Media.Missing == 0):
+		return healthyStandalone
 	case dataNodes < control.Replicas:
 		return fmt.Sprintf("NOT FULLY REPLICATED: three replicas need three data nodes, and the cluster has %d. %s", dataNodes, advice("Add nodes with --join or --join-token."))
 	case underReplicated > 0:

@@ -29,6 +29,8 @@ data:
   minReadySeconds: 30
   # How long helm upgrade waits for the cluster to be OK. Keep it below helm's --timeout.
   upgradeWait: 4m
+  # How long a deleted pod keeps running while a majority needs it. It adds to terminationGracePeriodSeconds.
+  stopWaitSeconds: 3600
   # For repairing a broken pod: helm upgrade does not wait, and a pod is updated only when you delete it.
   manualUpdate: false
   resources:

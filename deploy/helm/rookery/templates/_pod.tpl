@@ -13,6 +13,7 @@ app.kubernetes.io/name: rookery, app.kubernetes.io/instance: {{ quote .Release.N
 {{- $pool := get .Values .role -}}
 {{- $admin := .Values.admin | default dict -}}
 {{- $open := and $admin.token $admin.tlsSecretName -}}
+{{- $stopWait := eq .role "data" | ternary (dig "stopWaitSeconds" 3600 $pool) 0 | int -}}
 {{- $labels := printf "{%s, app.kubernetes.io/component: %s}" (include "rookery.labels" .) .role -}}
 replicas: {{ $pool.replicas }}
 selector:
@@ -24,7 +25,7 @@ template:
   spec:
     automountServiceAccountToken: false
     enableServiceLinks: false
-    terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+    terminationGracePeriodSeconds: {{ add $stopWait .Values.terminationGracePeriodSeconds }}
     imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
     nodeSelector: {{ toJson $pool.nodeSelector }}
     tolerations: {{ toJson $pool.tolerations }}
@@ -89,10 +90,15 @@ template:
           {{- end }}
         # Verifying a large store can take minutes.
         startupProbe: {httpGet: {path: /healthz, port: 9091}, periodSeconds: 2, failureThreshold: 900}
-        livenessProbe: {httpGet: {path: /healthz, port: 9091}, timeoutSeconds: 5, failureThreshold: 6}
+        livenessProbe: {httpGet: {path: /healthz, port: 9091}, timeoutSeconds: 5, failureThreshold: 6, terminationGracePeriodSeconds: {{ max 1 .Values.terminationGracePeriodSeconds }}}
         readinessProbe: {httpGet: {path: /servingz, port: 9091}, timeoutSeconds: 2, periodSeconds: 2}
         lifecycle:
+          {{- if $stopWait }}
+          # The StatefulSet controller may delete this pod while another is down.
+          preStop: {exec: {command: [rookery, ctl, drain, --when-safe, --wait={{ $stopWait }}s]}}
+          {{- else }}
           preStop: {exec: {command: [rookery, ctl, drain]}}
+          {{- end }}
         resources: {{ toJson $pool.resources }}
         securityContext:
           allowPrivilegeEscalation: false

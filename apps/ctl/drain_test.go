@@ -1,0 +1,62 @@
+package ctl
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"sync/atomic"
+	"testing"
+
+	"github.com/rookery-im/rookery/cluster/status"
+)
+
+// Kubernetes may stop a pod while another is down. The chart's hook must hold it back, but
+// never a pod that is itself the broken one.
+func TestDrainWhenSafe(t *testing.T) {
+	down := func(nodes ...int) status.Cluster {
+		s := threeNodes(100, 0)
+		s.Self, s.Groups[0].Wanted = 2, []uint16{1, 2, 3}
+		for i := range s.Members {
+			up := !slices.Contains(nodes, i+1)
+			s.Members[i].Answers, s.Groups[0].Replicas[i].Active = up, up
+		}
+		if !s.Members[0].Answers {
+			s.Groups[0].Leader, s.Groups[0].Replicas = 0, nil
+		}
+		return s
+	}
+	single := status.Cluster{Self: 1, Groups: []status.RaftGroup{{Leader: 1, Replicas: []status.Replica{{Number: 1, Active: true}}}}}
+	const never = 0
+	for _, c := range []struct {
+		name, wait  string
+		statuses    []status.Cluster
+		drainsAfter int64 // looks
+	}{
+		{"healthy", "1m", []status.Cluster{down()}, 1},
+		{"another returns", "1m", []status.Cluster{down(1), down(3), down()}, 3},
+		{"another stays down", "0s", []status.Cluster{down(3)}, never},
+		{"it is the broken one", "1m", []status.Cluster{down(2)}, 1},
+		{"the majority is gone", "1m", []status.Cluster{down(1, 3)}, 1},
+		{"a single node", "1m", []status.Cluster{single}, 1},
+		{"no status", "1m", nil, never},
+	} {
+		var looks, drainedAfter atomic.Int64
+		node := &fake{Server: httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			var answer any
+			switch {
+			case r.Method == http.MethodPost:
+				drainedAfter.Store(looks.Load())
+			case c.statuses == nil:
+				w.WriteHeader(http.StatusServiceUnavailable)
+			default:
+				answer = c.statuses[min(int(looks.Add(1)), len(c.statuses))-1]
+			}
+			_ = json.NewEncoder(w).Encode(answer)
+		}))}
+		_, err := node.call(t, "drain", "--when-safe", "--wait", c.wait)
+		if node.Close(); drainedAfter.Load() != c.drainsAfter || (err != nil) != (c.drainsAfter == never) {
+			t.Errorf("%s: drained after %d looks: %v", c.name, drainedAfter.Load(), err)
+		}
+	}
+}
