@@ -100,30 +100,44 @@ func TestClusterWipedNodeWithSecret(t *testing.T) {
 	first.refusesToStart("refusing to create a second cluster")
 }
 
+// callUntil calls the peer address under a TLS name, until the node has logged a text.
+func (s *server) callUntil(peer, logged, name string) {
+	eventually(s.t, "the log says: "+logged, func() error {
+		if conn, err := net.Dial("tcp", peer); err == nil {
+			_ = tls.Client(conn, &tls.Config{ServerName: name, NextProtos: []string{"h2"}}).HandshakeContext(s.t.Context())
+			conn.Close()
+		}
+		if !strings.Contains(s.logged(), logged) {
+			return errors.New("not yet")
+		}
+		return nil
+	})
+}
+
+// After `rookery init` the service has no setting that creates a cluster, so no caller can stop it.
+func TestClusterInit(t *testing.T) {
+	t.Parallel()
+	peer := freeAddress(t)
+	s := newServer(t, "--shards=2", "--gossip", freeAddress(t), "--peer", peer)
+	create := slices.Concat([]string{"init"}, s.args[1:])
+	offline(t, 2, "set gossip", "init", "--data", t.TempDir())
+	offline(t, 2, "replace init-cluster", append(create, "--init-cluster=127.0.0.1")...)
+	offline(t, 0, "The cluster is in", create...)
+	s.restart()
+	s.callUntil(peer, "a node outside this cluster calls", "node.rookery.internal")
+	joiner(t, s.ctlOutput("join-token")).restart()
+}
+
 // Anyone can call like a member. That must not stop a cluster with an account, even of one node.
 // A port scan does not stop a first start.
 func TestClusterIgnoresStrangers(t *testing.T) {
 	t.Parallel()
 	s, peer := firstOfTokenCluster(t)
-	call := func(name string) {
-		if conn, err := net.Dial("tcp", peer); err == nil {
-			_ = tls.Client(conn, &tls.Config{ServerName: name, NextProtos: []string{"h2"}}).HandshakeContext(t.Context())
-			conn.Close()
-		}
-	}
-	until := func(logged, name string) {
-		eventually(t, "the log says: "+logged, func() error {
-			if call(name); !strings.Contains(s.logged(), logged) {
-				return errors.New("not yet")
-			}
-			return nil
-		})
-	}
 	s.start()
-	until("Rookery is up", "example.com")
+	s.callUntil(peer, "Rookery is up", "example.com")
 	s.waitReady()
 	tokens := s.people(1, "alice", "bob")
-	until("a node outside this cluster calls", "node.rookery.internal")
+	s.callUntil(peer, "a node outside this cluster calls", "node.rookery.internal")
 	s.waitReady()
 	eventually(t, "the status names the caller", func() error {
 		if text := s.ctlOutput("status"); !strings.Contains(text, "DEGRADED: node 1: a node outside this cluster") {

@@ -106,7 +106,8 @@ func (p ClusterConfig) check(check func(ok bool, settings, problem string, args 
 const maxZone = 64
 
 const needsCredentials = "%s is not a loopback address: a cluster on several machines needs a cluster key and TLS " +
-	"(use init-cluster on the first node and join-token on the others, or cluster-secret-file, or rookery tls init)"
+	"(to join a cluster, or if this node has lost its data directory, set join-token from `rookery ctl join-token` on a member; " +
+	"for a new cluster, run `rookery init` once with these settings, or use cluster-secret-file or rookery tls init)"
 
 func (p ClusterConfig) checkBind(check func(ok bool, settings, problem string, args ...any), setting, address string, safe bool) {
 	if address == "" {

@@ -121,7 +121,7 @@ func (c *credentials) connectWithOwnCA() error {
 		return errors.New(dir.Path(enroll.CertFile) + " is missing. Only the sole node of a cluster can create it, with --init-cluster. " +
 			"Start another node as before, or with an empty data directory and --join-token")
 	case p.Init != "":
-		log.Warn("remove init-cluster from this node's settings: if its data directory were lost while the other nodes are down, it would create a second cluster")
+		log.Warn("replace init-cluster with gossip in this node's settings: if its data directory were lost while the other nodes are down, it would create a second cluster")
 	}
 	var err error
 	c.enroll, err = enroll.Open(enroll.Config{

@@ -12,7 +12,7 @@ import (
 	"github.com/rookery-im/rookery/transport/admin"
 )
 
-var errNoOwnCA = errors.New("this cluster issues no join tokens, because it was not started with --init-cluster. " +
+var errNoOwnCA = errors.New("this cluster issues no join tokens, because it was not started with --init-cluster or created by `rookery init`. " +
 	"Restart a single node with that flag, or add nodes with --join (see docs/cluster.md)")
 
 // handleJoinTokens adds the admin routes for join tokens.

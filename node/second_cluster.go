@@ -32,7 +32,7 @@ func (c *credentials) checkVacant() error {
 
 // callWatcher notices a second cluster that checkVacant has missed, because the old members were
 // down or cut off. Their calls cannot be verified, so they stop only a cluster that has nothing:
-// one node, and no account.
+// one node and no account, and only while it has the setting init-cluster.
 type callWatcher struct {
 	n      *Node
 	called *atomic.Bool // the cluster serves on although it is called
@@ -67,7 +67,7 @@ func (w callWatcher) problem() *status.Problem {
 	}
 	return &status.Problem{
 		Kind: "cluster", Cause: "a node outside this cluster calls it as a member of its own",
-		Next: "If this node lost its data directory, stop it, and rejoin with an empty directory and --join-token. After a restore, stop the old nodes.",
+		Next: "If this node lost its data directory, stop it, move the new directory aside, and rejoin with --join-token. After a restore, stop the old nodes.",
 	}
 }
 
@@ -81,16 +81,16 @@ func (w callWatcher) judge(ctx context.Context, caller string) {
 	defer cancel()
 	switch users, _, f := w.n.users.List(listing, "", 1); {
 	case f != nil: // the shards are starting, and a member calls again
-	case len(users) > 0:
+	case len(users) > 0 || w.n.cfg.Place.Init == "":
 		w.n.cfg.Log.Warn("a node outside this cluster calls this address as a member of its own. If this node lost its data directory, it serves a second cluster: "+
-			"stop it, and rejoin with an empty directory and --join-token. After a restore, stop the old nodes", "caller", caller)
+			"stop it, move the new directory aside, and rejoin with --join-token. After a restore, stop the old nodes", "caller", caller)
 		w.called.Store(true)
 		pause(ctx, warnOfCallsEvery)
 	default:
 		if err := enroll.In(w.n.cfg.Data).MarkSecond(caller); err != nil {
 			w.n.cfg.Log.Error("cannot record that this is a second cluster", "err", err)
 		}
-		w.n.agent.Displace(fmt.Errorf("%w: a node at %s calls this address as a member of another. Stop this node and empty its data directory. %s",
+		w.n.agent.Displace(fmt.Errorf("%w: a node at %s calls this address as a member of another. Stop this node and move its data directory aside. %s",
 			agent.ErrDisplaced, caller, enroll.Rejoin))
 	}
 }

@@ -58,7 +58,7 @@ func (d Dir) CheckNotSecond() error {
 		return nil
 	}
 	return fmt.Errorf("refusing to serve a second cluster: this node has lost its data directory, and has created a cluster at the address of a member of another. "+
-		"Empty its data directory. %s. To keep the new cluster instead, stop the old nodes and delete %s", Rejoin, d.Path(secondFile))
+		"Move its data directory aside. %s. To keep the new cluster instead, stop the old nodes and delete %s", Rejoin, d.Path(secondFile))
 }
 
 // awaitLink returns the address of the first node that tries to open a link within listenFor, or "".

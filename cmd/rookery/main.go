@@ -1,6 +1,7 @@
 // Command rookery is the Rookery server, with its admin tools and a chat client.
 //
 //	rookery serve --data DIR --listen ADDR --admin ADDR    run a node
+//	rookery init --gossip ADDR                             create a cluster, once
 //	rookery chat                                           chat in this terminal
 //	rookery ctl status                                     query or manage a running node
 //	rookery tls init --data DIR                            certificates for a cluster
@@ -46,6 +47,7 @@ type runFunc func(ctx context.Context, args []string, std streams) error
 func commands() []command {
 	return []command{
 		{"serve", "[flags]", "run a node (rookery serve --help lists the flags)", serve},
+		{"init", "--gossip ADDR [flags]", "create a cluster that other nodes join with tokens", initCluster},
 		{"chat", "[flags]", "chat in this terminal", func(ctx context.Context, args []string, std streams) error {
 			return runChat(ctx, args, std.in, std.out, std.err)
 		}},

@@ -170,7 +170,7 @@ Stop every node of the old cluster, then start this one with your usual settings
 
   rookery serve --data %[1]s
 
-For several machines, add --init-cluster IP. Other nodes join it with empty directories.
+For several machines, first run rookery init. Other nodes join it with empty directories.
 Repeat later unlinks, bans, password changes and revocations.
 `, data, cluster)
 	return nil

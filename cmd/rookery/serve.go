@@ -35,7 +35,8 @@ Examples:
       --join 127.0.0.1:7946
 
   # Start a cluster on 10.0.0.1, then add another machine
-  rookery serve --init-cluster 10.0.0.1
+  rookery init --gossip 10.0.0.1:7946    # once
+  rookery serve --gossip 10.0.0.1:7946
   rookery serve --join-token TOKEN    # from rookery ctl join-token on the first
 
   # Keep the settings in a file
@@ -179,7 +180,7 @@ func greet(w io.Writer, n *node.Node, descriptors uint64, cfg node.Config) {
 
 `, scheme, ws, n.Addr(), n.AdminAddr(), descriptors, cfg.Connections)
 	if cfg.Place.Init != "" {
-		fmt.Fprintf(&text, "To add a node, run `rookery ctl --admin %s join-token` here,\nand `rookery serve --join-token TOKEN` on its machine. Later starts need neither flag.\n\n", n.AdminAddr())
+		fmt.Fprintf(&text, "To add a node, run `rookery ctl --admin %s join-token` here,\nand `rookery serve --join-token TOKEN` on its machine. At later starts, replace\n--init-cluster with --gossip IP:PORT, so that an empty disk creates no second cluster.\n\n", n.AdminAddr())
 		return
 	}
 	if !firstUse {

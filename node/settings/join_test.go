@@ -11,6 +11,7 @@ func TestJoiningFaults(t *testing.T) {
 		"--join-token=":                                "the token is empty",
 		"--join-token=private":                         "not a join token",
 		"--join-token=rkjoin1_private":                 "incomplete or damaged",
+		"--gossip=10.0.0.1:7946":                       "has lost its data directory, set join-token",
 		"--init-cluster=true":                          "give the IP address",
 		"--init-cluster=0.0.0.0":                       "set advertise",
 		"--init-cluster=10.0.0.1 --join=10.0.0.2:1":    "only the first node",
