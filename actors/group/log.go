@@ -14,8 +14,8 @@ const (
 	trimMargin = 10 * time.Minute
 	// trimBatch is the most entries that one step deletes.
 	trimBatch = 1024
-	// pointReads is how many entries are read one by one, before a scan is worth its iterator.
-	pointReads = 4
+	// PointReads is how many entries are read one by one, before a scan is worth its iterator.
+	PointReads = 16
 )
 
 // log is the state of a group's log, or of a branch's copy. It keeps no entries in
@@ -58,7 +58,7 @@ func (l *log) read(rows actor.Rows, after uint64, fn func(*storepb.Entry) error)
 
 // readRange calls fn for the stored entries in (after, last].
 func readRange(rows actor.Rows, after, last uint64, fn func(*storepb.Entry) error) error {
-	for end := min(last, after+pointReads); after < end; after++ {
+	for end := min(last, after+PointReads); after < end; after++ {
 		e, err := ReadEntry(rows, after+1)
 		if e != nil {
 			err = fn(e)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 )
@@ -151,4 +152,36 @@ func TestDeferredAckOutlastsTheWaitForRows(t *testing.T) {
 	w.shards[2].acks.applyOverdue(w.now + uint64(limits.AckDelay.Milliseconds()))
 	w.after(200 * time.Millisecond)
 	w.mustTrace("10 < push")
+}
+
+// The same holds for a group: for a member who is connected, one who is notified, and one who
+// returns later.
+func TestGroupMessagesReadNothingOnTheLoop(t *testing.T) {
+	c := newPushChat(t)
+	c.level = feature.Newest
+	c.ann.connect()
+	sleep := func() {
+		c.after(2 * DefaultIdle)
+		c.coolDown()
+	}
+	for range 3 {
+		sleep()
+		c.must(c.cat.send("hello"))
+		c.rest()
+		c.ann.ack()
+	}
+	sleep()
+	job := &nodepb.GetPush{Job: c.jobs[len(c.jobs)-1]}
+	if badge := c.ask("bob2", &nodepb.Ask{Body: &nodepb.Ask_GetPush{GetPush: job}}).GetPush().GetBadge(); badge != 3 {
+		t.Errorf("the badge is %d", badge)
+	}
+	sleep()
+	c.cat.connect()
+	c.bob.connect()
+	c.rest()
+	c.bob.ack()
+	c.after(5 * time.Second)
+	if got := c.cat.receipt.GetDelivered(); got != 4 {
+		t.Errorf("delivered up to %d; Ann has %v, Bob %v", got, c.ann.shown, c.bob.shown)
+	}
 }

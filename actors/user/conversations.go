@@ -37,7 +37,7 @@ func conversationFeature() userFeature {
 }
 
 func (f convList) list(ask *nodepb.Ask) {
-	f.u.effect(actor.ReadRows{Query: listQuery{request: ask.GetRequest(), owner: f.owner(), after: ask.GetListConversations().GetAfter()}})
+	f.u.effect(actor.ReadRows{Query: listQuery{request: ask.GetRequest(), owner: f.owner(f.u.ctx.Now), after: ask.GetListConversations().GetAfter()}})
 }
 
 // peerKey sorts like the keys of a conversation's other rows.

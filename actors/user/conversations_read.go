@@ -25,11 +25,27 @@ type listOwner struct {
 	id                 string
 	created, startTime uint64 // as in storepb.AccountRow
 	now                uint64
+	lastRefs           map[string]uint64 // by group: the newest order that the mailbox refers to
 }
 
-func (f convList) owner() listOwner {
+func (f convList) owner(now uint64) listOwner {
 	a := f.u.account
-	return listOwner{id: f.u.id, created: a.GetCreated(), startTime: a.GetStartTime(), now: f.u.ctx.Now}
+	o := listOwner{id: f.u.id, created: a.GetCreated(), startTime: a.GetStartTime(), now: now}
+	if f.u.index.refs == 0 {
+		return o
+	}
+	o.lastRefs = map[string]uint64{}
+	for _, p := range f.u.summary.unread.GetPeers() {
+		if p.GetLastRef() != 0 {
+			o.lastRefs[p.GetPeer()] = p.GetLastRef()
+		}
+	}
+	for i := range f.u.index.items {
+		if it := &f.u.index.items[i]; it.group {
+			o.lastRefs[it.peer] = it.order
+		}
+	}
+	return o
 }
 
 // listQuery answers ListConversations.
@@ -141,8 +157,8 @@ func (r *listReader) readGroups(after string) error {
 	return err
 }
 
-// fillGroup counts by the watermark as far as that describes the orders. The branch still has
-// the entries after that, whether or not the mailbox refers to them yet.
+// fillGroup counts by the watermark as far as the mailbox has taken the orders. The branch has
+// the entries after that.
 func (r *listReader) fillGroup(c *nodepb.ConversationSummary, w *storepb.Watermark) (bool, error) {
 	branch := r.rows.Local(group.BranchID(c.GetPeer()))
 	at, err := group.ReadStanding(branch, r.id, r.created)
@@ -150,7 +166,7 @@ func (r *listReader) fillGroup(c *nodepb.ConversationSummary, w *storepb.Waterma
 		return false, err // a channel, or a group that the user has left or not joined after all
 	}
 	read := max(w.GetRead(), at.Joined)
-	described := max(read, w.GetDelivered())
+	described := max(read, w.GetDelivered(), r.lastRefs[c.GetPeer()])
 	if u := w.GetUncounted(); len(u) > 0 {
 		described = max(described, u[len(u)-1].GetLast())
 	}

@@ -93,7 +93,7 @@ func (f pushTargets) getPush(ask *nodepb.Ask) {
 		f.u.answer(ask, &nodepb.Answer{Body: &nodepb.Answer_Push{Push: &nodepb.PushView{}}})
 		return
 	}
-	f.u.effect(actor.ReadRows{Query: badgeQuery{request: ask.GetRequest(), owner: convListOf(f.u).owner(), target: f.target(d)}})
+	f.u.effect(actor.ReadRows{Query: badgeQuery{request: ask.GetRequest(), owner: convListOf(f.u).owner(f.u.ctx.Now), target: f.target(d)}})
 }
 
 func (f pushTargets) setPushed(d *device, row *storepb.PushedRow) {
