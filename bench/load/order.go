@@ -30,7 +30,9 @@ type Setup struct {
 	AckDelay time.Duration `json:"ackDelay"`
 	AckEach  bool          `json:"ackEach"`
 	// ReadAfter, if set, makes recipients read every second message that long after it arrives.
+	// They leave out the first Unread messages of each flow.
 	ReadAfter time.Duration `json:"readAfter,omitempty"`
+	Unread    uint64        `json:"unread,omitempty"`
 	// IdleAfter, if set, is the silence after which a delivery counts in Status.Woke.
 	IdleAfter time.Duration `json:"idleAfter,omitempty"`
 	// Offline are users who fetch their messages later; none if it is empty. What waits for them is

@@ -207,7 +207,7 @@ func (e *Engine) onDeliver(i int, f *wire.Frame, now int64) {
 		return // a post is not acked
 	}
 	if c.user != fl.user {
-		if e.setup.ReadAfter > 0 && people.IsRead(at, number) {
+		if e.setup.ReadAfter > 0 && number > e.setup.Unread && people.IsRead(at, number) {
 			e.deferRead(i, at, f.Order, now)
 		}
 		if n := len(c.touched); n == 0 || c.touched[n-1] != int32(at) {

@@ -66,7 +66,7 @@ func (w *phoneWorld) build(ctx context.Context, p *Phones, r *report.Result) err
 	}
 	s := &load.Setup{
 		Targets: e.Node.Addresses(), Run: run, Users: appendUsers(nil, made), Payload: e.Payload, Subnet: 1, Seed: e.Seed,
-		AckDelay: e.AckDelay, AckEach: e.AckEach, ReadAfter: readAfter, IdleAfter: p.HibernateAfter,
+		AckDelay: e.AckDelay, AckEach: e.AckEach, ReadAfter: readAfter, Unread: uint64(p.History), IdleAfter: p.HibernateAfter,
 		Offline: load.Span{From: all.Connected, To: all.All}, LeadersChange: p.Restarts || len(e.Node.Addresses()) > 1,
 	}
 	w.addChats(s, all)
