@@ -24,7 +24,7 @@ type delivery struct{ cpuMicros, writtenBytes float64 }
 // measured has each scenario's costs on one node and on three. Their ratio scales the result of a
 // one-node benchmark. Those of phones are its mixed.deliveryMicros and bytesWrittenPerDelivery.
 var measured = map[string]struct{ one, three delivery }{
-	"phones": {one: delivery{800, 5000}, three: delivery{1600, 15000}},
+	"phones": {one: delivery{700, 15000}, three: delivery{1400, 45000}},
 	"pairs":  {one: delivery{35, 693}, three: delivery{71, 1655}},
 }
 
