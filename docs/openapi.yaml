@@ -3364,7 +3364,7 @@ components:
         reason:
           type: string
           description: Narrows the code.
-          examples: [unknown_field, token_expired, device_unlinked, banned, invite_required, registration_closed, registration_refused, outside_issuer, no_device, wrong_password, too_many_devices, devices_mismatch, members_changed, outcome_unknown, shard_moved, sender_share, own_copies, too_many_members, too_many_groups, identity_changed, too_many_prekeys, media_quota, disk_full, vault_changed, vault_full]
+          examples: [unknown_field, token_expired, device_unlinked, banned, invite_required, registration_closed, registration_refused, outside_issuer, no_device, wrong_password, too_many_devices, devices_mismatch, members_changed, outcome_unknown, shard_moved, sender_share, own_copies, too_many_members, too_many_groups, identity_changed, too_many_prekeys, media_quota, disk_full, overloaded, vault_changed, vault_full]
         retryable: { type: boolean }
         retryAfterMs: { type: integer }
         missing: { type: array, items: { $ref: "#/components/schemas/Device" } }

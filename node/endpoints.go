@@ -5,6 +5,7 @@ import (
 
 	"github.com/rookery-im/rookery/cluster/control"
 	"github.com/rookery-im/rookery/cluster/route"
+	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/transport/api"
 )
 
@@ -17,7 +18,11 @@ func (n *Node) load() route.Load {
 	draining, health := n.drain.reason() != nil, n.loopHealth()
 	// A node whose checkpoints fail will soon refuse writes.
 	degraded := draining || jump != 0 || health.checkpointErr != nil
-	return route.Load{Connections: uint32(n.first.conns.Len()), Lag: health.lag, Degraded: degraded, Draining: draining} //nolint:gosec // bounded by the slots
+	load := route.Load{Connections: uint32(n.first.conns.Len()), Lag: health.lag, Degraded: degraded, Draining: draining} //nolint:gosec // bounded by the slots
+	if n.agent.Level() >= feature.Recovery {
+		load.Overload = n.shedder.signal()
+	}
+	return load
 }
 
 // endpoints returns where clients may connect, least loaded node first. It always

@@ -51,7 +51,7 @@ func (s *servers) open(metrics *auth.Metrics) error {
 		Node: n.dir.Node(), URL: n.cfg.PublicURL, Nodes: n.routing.endpoints, Origins: n.cfg.Origins, Concurrent: n.cfg.ConcurrentRequests,
 		Waiting: api.Waiting{Polls: n.cfg.Polls, Streams: n.streams}, Now: n.clock.Earliest, Tell: n.requests.Tell,
 		Level: n.agent.Level, Directory: n.users, Media: n.mediaAPI(), Push: n.push, ICE: ice,
-		Serving: n.servingClients, APIKeys: keys,
+		Serving: n.servingClients, APIKeys: keys, Overload: &n.shedder.limiter,
 		Log: n.cfg.Log.With("part", "api"), Metrics: n.apiMetrics(), AuthMetrics: metrics,
 	})
 	if err != nil {

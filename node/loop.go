@@ -14,6 +14,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/route"
 	"github.com/rookery-im/rookery/cluster/shard"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/overload"
 	"github.com/rookery-im/rookery/persistence/raftlog"
 	"github.com/rookery-im/rookery/persistence/store"
 	"github.com/rookery-im/rookery/transport/conns"
@@ -83,7 +84,11 @@ type loop struct {
 	replayed bool          // every replica has applied the log it started with
 	scanning bool          // a deadline scan is in progress
 	scanned  int           // hosts that have finished a scan
+	polled   time.Time     // when this round had read its sockets
+	worked   time.Duration // from then to the end, in the last round
+	detector overload.Detector
 
+	signal   atomic.Pointer[overload.Signal]
 	health   atomic.Pointer[loopHealth]
 	settings atomic.Pointer[liveConfig] // what its sessions and shards obey
 }
@@ -122,6 +127,7 @@ func (l *loop) round() {
 	if err := l.conns.Poll(l.pollTimeout()); err != nil {
 		n.fail(wrap("poll", err))
 	}
+	l.polled = time.Now()
 	if l == n.first {
 		n.streams.Round()
 		l.dispatchPeers()
@@ -141,6 +147,9 @@ func (l *loop) round() {
 		for _, s := range l.hosts {
 			s.Join()
 		}
+	}
+	if l.due.elapsed(&l.due.sample, overload.Every) {
+		n.shedder.sample(l)
 	}
 	// If the log is broken, the node refuses writes but stays up to report it:
 	// see updateReadiness.
@@ -163,13 +172,14 @@ func (l *loop) finish() {
 	l.conns.Gate.SetCongested(l.index, l.sessions.Congested())
 	l.port.Flush() // after the sessions, so that their retries leave in this round
 	l.conns.Flush()
+	l.worked = time.Since(l.polled)
 	l.lag = max(time.Since(l.due.now), l.lag-l.lag/256) // a decaying maximum
 }
 
 // timers holds when each periodic task last ran.
 type timers struct {
-	now, raft, host, sweep, scan time.Time
-	pace                         time.Duration // the Raft tick interval when it last ticked
+	now, raft, host, sweep, scan, sample time.Time
+	pace                                 time.Duration // the Raft tick interval when it last ticked
 }
 
 func (t *timers) elapsed(last *time.Time, every time.Duration) bool {

@@ -20,6 +20,7 @@ func (n *Node) registerMetrics() {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "rookery", Subsystem: "clock", Name: name, Help: help}, value)
 	}
 	n.registerDiskMetrics()
+	n.shedder.registerMetrics()
 	n.registry.MustRegister(
 		status.NewCollector(source),
 		collectors.NewGoCollector(),

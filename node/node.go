@@ -67,6 +67,7 @@ type Node struct {
 	credentials credentials
 	drain       drainer
 	routing     routing
+	shedder     shedder
 
 	cancel  context.CancelFunc // stops the background goroutines
 	running sync.WaitGroup
@@ -99,7 +100,7 @@ func Start(cfg Config) (*Node, error) {
 		cfg: cfg, registry: prometheus.NewRegistry(), meter: status.NewMeter(),
 		stop: make(chan struct{}), done: make(chan struct{}),
 	}
-	n.servers.node, n.auth.node, n.credentials.node, n.drain.node, n.routing.node = n, n, n, n, n
+	n.servers.node, n.auth.node, n.credentials.node, n.drain.node, n.routing.node, n.shedder.node = n, n, n, n, n, n
 	n.cfg.Log = slog.New(leveled{cfg.Log.Handler(), &n.live.level})
 	n.readiness.Store(&readiness{err: errNotLeading})
 	if err := n.open(); err != nil {
@@ -192,6 +193,7 @@ func (n *Node) openSessions() error {
 			return err
 		}
 		g.UseLevel(n.agent.Level)
+		g.UseLimiter(&n.shedder.limiter)
 		g.UseID(func() uint64 { return l.idPrefix().Stream(0) }) // streams are numbered from 1
 		var requests route.Requests
 		if l == n.first {

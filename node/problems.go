@@ -21,7 +21,7 @@ type reporter struct{ replicaSets }
 // newReporter adds the checks that no single part owns. A part adds its own to n.checks.
 func newReporter(n *Node) reporter {
 	h := nodeChecks{n}
-	n.checks.Add(h.disk, h.storage, h.service, h.wallClock, h.nodeCertificate)
+	n.checks.Add(h.disk, h.storage, h.service, h.wallClock, h.nodeCertificate, n.shedder.problem)
 	return reporter{replicaSets{n}}
 }
 

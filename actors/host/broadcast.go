@@ -18,11 +18,13 @@ type broadcasts struct {
 type broadcast struct {
 	to    []string
 	input actor.Input
-	wake  bool // also give it to actors that are neither active nor attached
+	wake  bool   // also give it to actors that are neither active nor attached
+	since uint64 // when it was queued, in milliseconds
 }
 
 func (q *broadcasts) add(b broadcast) {
 	if len(b.to) > 0 {
+		b.since = q.shard.cfg.Now()
 		q.queue, q.queued = append(q.queue, b), q.queued+len(b.to)
 	}
 }

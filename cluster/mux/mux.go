@@ -17,6 +17,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
@@ -24,6 +25,7 @@ import (
 	"github.com/rookery-im/rookery/cluster/peer"
 	"github.com/rookery-im/rookery/internal/invariant"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/overload"
 )
 
 var errClosed = errors.New("mux: closed")
@@ -61,6 +63,7 @@ type envelope struct {
 	unreliable bool
 	lost       bool // msgs were sent to the node and may not have arrived
 	exited     bool // the node's process has exited; msgs is empty
+	deferredAt time.Time
 }
 
 // New returns a Mux that calls wake when the loop should call Dispatch.
@@ -227,6 +230,7 @@ func (m *Mux) Dispatch(more func() bool) {
 	}
 	for _, e := range queue {
 		if !e.unreliable && m.Pending() || !m.handle(&e, more) {
+			e.deferredAt = time.Now()
 			m.deferred, behind = append(m.deferred, e), behind+e.size()
 		}
 	}
@@ -239,6 +243,17 @@ func (m *Mux) Dispatch(more func() bool) {
 
 // Pending reports whether the last Dispatch left messages. Only the loop calls it.
 func (m *Mux) Pending() bool { return len(m.deferred) > 0 }
+
+// Backlog returns what the last Dispatch left. Only the loop calls it.
+func (m *Mux) Backlog() overload.Backlog {
+	if !m.Pending() {
+		return overload.Backlog{}
+	}
+	const itemBytes = 128 // a message is a batch of requests of about this size
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return overload.Backlog{Items: m.behind / itemBytes, Wait: time.Since(m.deferred[0].deferredAt)}
+}
 
 // handle dispatches an event. If it returns false, e holds the remaining messages.
 func (m *Mux) handle(e *envelope, more func() bool) bool {

@@ -154,6 +154,9 @@ func TestRaftOvertakesABacklog(t *testing.T) {
 	if err := m.Receive(ctx, "c", messages(Relay, "4")); err == nil || !m.Pending() {
 		t.Error("the backlog does not hold senders back")
 	}
+	if m.Backlog().Items == 0 {
+		t.Error("the backlog is not reported")
+	}
 	m.Dispatch(always)
 	if want := []string{"b relay 1", "c raft 3", "b relay 2", "b exited"}; !slices.Equal(*got, want) || m.Pending() || m.behind != 0 {
 		t.Errorf("got %q with %d bytes left, want %q", *got, m.behind, want)

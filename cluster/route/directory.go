@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/rookery-im/rookery/internal/overload"
 )
 
 const (
@@ -67,6 +69,7 @@ type Load struct {
 	Lag         time.Duration // of its loop
 	Degraded    bool          // it is draining, or its clock or disk is bad, so other nodes should lead
 	Draining    bool          // it takes no clients
+	Overload    overload.Signal
 }
 
 // Lead is a shard that a node leads.

@@ -165,7 +165,7 @@ func (x *Router) Tick() {
 		x.unsure = x.unsure[1:]
 		x.cfg.Sessions.Unsure(x.usersOf(d.shards), d.at)
 	}
-	if changed {
+	if changed || x.queueing() {
 		x.sendHeartbeat(KindHeartbeat)
 	} else if now.Sub(x.lastHeartbeat) >= HeartbeatEvery {
 		x.sendHeartbeat(KindHeartbeatIdle)
@@ -223,6 +223,7 @@ func (x *Router) sendHeartbeat(as Kind) {
 		x.directory.SetLoad(x.self, l, x.cfg.Now())
 		b.Connections, b.Degraded, b.Draining = l.Connections, l.Degraded, l.Draining
 		b.Lag = uint32(min(l.Lag, time.Minute).Microseconds()) //nolint:gosec // bounded
+		b.QueueDelay, b.Limit = uint32(min(l.Overload.Delay, time.Minute).Milliseconds()), uint32(l.Overload.Limit)
 	}
 	for shard := uint32(1); shard <= x.cfg.Shards; shard++ {
 		if term, leads := x.cfg.Local.Leads(shard); leads {

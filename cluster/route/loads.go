@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rookery-im/rookery/internal/overload"
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )
 
@@ -33,4 +34,23 @@ func (x *Router) learnLoads(gateways []*wirepb.GatewayLoad) {
 			x.directory.nodes[number].lastMessage = x.cfg.Now() // or the end of its own heartbeats would be logged as a failure
 		}
 	}
+}
+
+// queueing reports whether work waits on this node, or did at its last heartbeat. Gateways then
+// need one with every tick, or their limits would swing.
+func (x *Router) queueing() bool {
+	last := x.directory.nodes[x.self]
+	return last != nil && x.cfg.Load != nil && last.load.Overload.Worst(x.cfg.Load().Overload).Delay > 0
+}
+
+// LeadersOverload returns the worst signal of the other nodes that lead shards. All of them
+// count for every send, whose receipts, copies and members may be in any shard.
+func (x *Router) LeadersOverload() (worst overload.Signal) {
+	now := x.cfg.Now()
+	for shard := uint32(1); shard <= x.cfg.Shards; shard++ {
+		if number, _, ok := x.directory.Leader(shard, now); ok && number != x.self && !x.directory.Suspect(number, now) {
+			worst = worst.Worst(x.directory.nodes[number].load.Overload)
+		}
+	}
+	return worst
 }

@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/overload"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
 )
@@ -201,6 +202,7 @@ func (x *Router) receiveHeartbeat(from uint16, batch []byte) error {
 	}
 	s := Heartbeat{Node: from, Incarnation: m.GetIncarnation(), Seq: m.GetSeq(), Load: Load{
 		Connections: m.GetConnections(), Lag: time.Duration(m.GetLag()) * time.Microsecond, Degraded: m.GetDegraded(), Draining: m.GetDraining(),
+		Overload: overload.Signal{Delay: time.Duration(m.GetQueueDelay()) * time.Millisecond, Limit: overload.Class(m.GetLimit())},
 	}}
 	for i, shard := range m.GetShards() {
 		s.Leads = append(s.Leads, Lead{shard, m.GetTerms()[i]})

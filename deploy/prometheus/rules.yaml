@@ -69,6 +69,14 @@ groups:
         labels: {severity: critical}
         annotations: *sendsSlow
 
+      - alert: RookeryOverloaded
+        expr: sum by (job) (rate(rookery_sends_shed_total[2m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The cluster is past its capacity, and refuses {{ $value | humanize }} sends a second.
+          runbook_url: https://github.com/rookery-im/rookery/blob/main/docs/alerts.md#rookeryoverloaded
+
   - name: rookery-cluster
     rules:
       - alert: RookeryMailboxesUnavailable

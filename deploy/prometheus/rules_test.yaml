@@ -177,6 +177,7 @@ tests:
       - {series: 'rookery_media_missing_files', values: 0+0x10 3+0x70}
       - {series: 'rookery_backup_schedule_failed', values: 0+0x10 1+0x70}
       - {series: 'rookery_clock_expiry_stopped', values: 0+0x10 1+0x70}
+      - {series: 'rookery_sends_shed_total', values: 0+0x10 100+100x70}
       - {series: 'rookery_issuer_keys_read_timestamp_seconds', values: 60+0x80}
     promql_expr_test:
       - {eval_time: 10m, expr: *firing, exp_samples: []}
@@ -191,4 +192,5 @@ tests:
           - {labels: '{alertname="RookeryMediaMissing",severity="warning"}', value: 1}
           - {labels: '{alertname="RookeryBackupFailed",severity="warning"}', value: 1}
           - {labels: '{alertname="RookeryClockJumped",severity="warning"}', value: 1}
+          - {labels: '{alertname="RookeryOverloaded",severity="warning"}', value: 1}
           - {labels: '{alertname="RookeryIssuerKeysStale",severity="warning"}', value: 1}

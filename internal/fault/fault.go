@@ -51,6 +51,7 @@ const (
 	ReasonSubscriptionLimit = "too_many_subscriptions" // failed_precondition
 	ReasonMediaQuota        = "media_quota"            // rate_limited, payload_too_large: the user's daily upload quota
 	ReasonDiskFull          = "disk_full"              // unavailable: the space that is left is kept for messages
+	ReasonOverloaded        = "overloaded"             // unavailable: the cluster has no capacity for this send now
 	ReasonNoDevice          = "no_device"              // unauthenticated: the token is valid, but names no device
 	ReasonVaultChanged      = "vault_changed"          // failed_precondition: another device wrote the vault first
 	ReasonVaultFull         = "vault_full"             // payload_too_large: the files that a vault lists are too large together

@@ -1,6 +1,11 @@
 package store
 
-import "sync"
+import (
+	"sync"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/overload"
+)
 
 // Reader has the methods of a Store that read, with their rules.
 type Reader = interface {
@@ -18,7 +23,7 @@ type Readers struct {
 	workers sync.WaitGroup
 
 	// Owned by the loop.
-	started int // reads whose done has not run
+	started []time.Time // of the reads whose done has not run, which end roughly in order
 
 	mu       sync.Mutex
 	finished []read
@@ -45,28 +50,36 @@ func (s *Store) NewReaders(workers, limit int, wake func()) *Readers {
 // A later Finish gives the Cache the current values of what work has read, and then runs done.
 // Read returns false, and does nothing, if the limit is reached. Call it on the loop.
 func (r *Readers) Read(prefix []byte, work func(Reader), done func()) bool {
-	if r.started == cap(r.todo) {
+	if len(r.started) == cap(r.todo) {
 		return false
 	}
-	r.started++
+	r.started = append(r.started, time.Now())
 	r.todo <- read{r.s.excerpt(prefix), work, done}
 	return true
 }
 
 // Finish runs done for the reads that have ended. Call it on the loop.
 func (r *Readers) Finish() {
-	if r.started == 0 {
+	if len(r.started) == 0 {
 		return
 	}
 	r.mu.Lock()
 	finished := r.finished
 	r.finished = nil
 	r.mu.Unlock()
-	r.started -= len(finished)
+	r.started = r.started[len(finished):]
 	for _, job := range finished {
 		r.s.cache.fill(job.rows)
 		job.done()
 	}
+}
+
+// Backlog returns the reads that are not finished. Call it on the loop.
+func (r *Readers) Backlog() overload.Backlog {
+	if len(r.started) == 0 {
+		return overload.Backlog{}
+	}
+	return overload.Backlog{Items: len(r.started), Wait: time.Since(r.started[0])}
 }
 
 // Close waits for the reads under way. Call it after the loop has ended, and before

@@ -70,7 +70,7 @@ func New(cfg Config) (*API, error) {
 	}
 	a.messages = &messages.API{
 		Polls: make(chan struct{}, cfg.Waiting.polls()), Streams: cfg.Waiting.Streams, Metrics: cfg.Metrics.polls,
-		Tell: cfg.Tell, Typings: l.typings, Signals: l.signals,
+		Tell: cfg.Tell, Typings: l.typings, Signals: l.signals, Overload: cfg.Overload,
 	}
 	a.groups = &groups.API{MaxMembers: func() int { return live().GroupMembers }, HoldPicture: a.media.HoldPicture}
 	a.vault = &vault.API{Files: cfg.Media.Service, MaxBytes: func() int64 { return live().Media.VaultBytes }}
@@ -89,7 +89,7 @@ func (a *API) routes() rest.Routes {
 	all := rest.Routes{}
 	for _, feature := range []rest.Routes{
 		a.accounts.Routes(), a.accounts.DeviceRoutes(), a.accounts.ProfileRoutes(), a.accounts.ServerRoutes(),
-		a.messages.Routes(), a.messages.FrameRoutes(), messages.ConversationRoutes(), messages.ServerRoutes(),
+		a.messages.Routes(), a.messages.FrameRoutes(), messages.ConversationRoutes(), a.messages.ServerRoutes(),
 		a.groups.Routes(), a.groups.ServerRoutes(),
 		a.media.Routes(), a.media.TusRoutes(),
 		contacts.Routes(),

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/overload"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/api/accounts"
 	"github.com/rookery-im/rookery/transport/api/media"
@@ -112,6 +113,8 @@ type Config struct {
 	// Tell sends typing or a signal to an actor, and completes its origin. It returns false
 	// if the node is overloaded. Without it those calls are unavailable.
 	Tell func(user string, from *nodepb.Origin, in nodepb.Input) bool
+	// Overload refuses sends that the cluster has no capacity for. Optional.
+	Overload *overload.Limiter
 	// Concurrent requests served at once; 512 if zero. Past it they are
 	// refused as unavailable.
 	Concurrent int

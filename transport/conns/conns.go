@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rookery-im/rookery/internal/overload"
 	"github.com/rookery-im/rookery/transport/admission"
 	"github.com/rookery-im/rookery/transport/cost"
 	"github.com/rookery-im/rookery/transport/poll"
@@ -127,6 +128,9 @@ func (c *Conns) Poll(timeout time.Duration) error {
 	c.countRound()
 	return nil
 }
+
+// Backlog returns the connections that wait to be read: see poll.Loop.Backlog.
+func (c *Conns) Backlog() overload.Backlog { return c.loop.Backlog() }
 
 // TakeWaited returns how long Poll has waited for events since the last call.
 func (c *Conns) TakeWaited() time.Duration { return c.loop.TakeWaited() }

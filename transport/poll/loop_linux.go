@@ -141,7 +141,7 @@ func (l *Loop) Attach(fd int) (ID, error) {
 	if !ok {
 		return 0, errors.Join(errors.New("poll: the connection table is full"), unix.Close(fd))
 	}
-	*l.conns.Reach(id.Index()) = slot{fd: int32(fd), paced: l.tick(l.clock()) + pacedNew}
+	*l.conns.Reach(id.Index()) = slot{fd: int32(fd), paced: tickAt(l.start, l.clock()) + pacedNew}
 	if err := l.control(unix.EPOLL_CTL_ADD, id, fd, reading); err != nil {
 		l.slots.Give(id)
 		return 0, errors.Join(fmt.Errorf("poll: epoll_ctl: %w", err), unix.Close(fd))

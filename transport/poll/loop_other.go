@@ -6,6 +6,8 @@ import (
 	"errors"
 	"net"
 	"time"
+
+	"github.com/rookery-im/rookery/internal/overload"
 )
 
 // Supported says whether Attach works on this system.
@@ -77,6 +79,7 @@ func (l *Loop) AttachMux(int, func(ID)) error { return ErrUnsupported }
 func (l *Loop) OpenVirtual() (ID, error)      { return 0, ErrUnsupported }
 func (l *Loop) More() bool                    { return false }
 func (l *Loop) Stats() Stats                  { return Stats{} }
+func (l *Loop) Backlog() overload.Backlog     { return overload.Backlog{} }
 func (l *Loop) Len() int                      { return 0 }
 func (l *Loop) Queued() int                   { return 0 }
 func (l *Loop) Write(ID, []byte, []byte) int  { return 0 }

@@ -3,25 +3,30 @@ package poll
 // readQueue is a FIFO of connections that have data. A connection is in at most one
 // queue at a time, so the connections, open or just closed, bound its length.
 type readQueue struct {
-	ids  []ID
-	head int
+	turns []turn
+	head  int
 }
 
-func (q *readQueue) len() int { return len(q.ids) - q.head }
+type turn struct {
+	id    ID
+	since uint16 // see tickAt
+}
 
-func (q *readQueue) push(id ID) {
-	if len(q.ids) == cap(q.ids) && q.head > len(q.ids)/2 { // reuse the space in front
-		q.ids = q.ids[:copy(q.ids, q.ids[q.head:])]
+func (q *readQueue) len() int { return len(q.turns) - q.head }
+
+func (q *readQueue) push(id ID, now uint16) {
+	if len(q.turns) == cap(q.turns) && q.head > len(q.turns)/2 { // reuse the space in front
+		q.turns = q.turns[:copy(q.turns, q.turns[q.head:])]
 		q.head = 0
 	}
-	q.ids = append(q.ids, id)
+	q.turns = append(q.turns, turn{id, now})
 }
 
 func (q *readQueue) pop() ID {
-	id := q.ids[q.head]
+	id := q.turns[q.head].id
 	q.head++
-	if q.head == len(q.ids) {
-		q.ids, q.head = q.ids[:0], 0
+	if q.head == len(q.turns) {
+		q.turns, q.head = q.turns[:0], 0
 	}
 	return id
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/rookery-im/rookery/internal/overload"
 )
 
 // share is how many bytes are read from one connection in a turn. The rest stays in the kernel
@@ -110,11 +112,11 @@ func (l *Loop) serveQueue(t *readQueue, leave int, until time.Time) {
 		more := l.receive(id, s)
 		bytes := int(l.stats.Read - read) //nolint:gosec // a share
 		if s = l.get(id); s != nil {
-			s.pace(l.tick(now), bytes)
+			s.pace(tickAt(l.start, now), bytes)
 		}
 		if more {
 			s.flags |= listed
-			l.busy.push(id)
+			l.busy.push(id, tickAt(l.start, now))
 		}
 		l.left -= turnCost + bytes
 		if now = l.clock(); l.left <= leave || !now.Before(until) {
@@ -129,14 +131,23 @@ func (l *Loop) list(id ID, s *slot) {
 		return
 	}
 	s.flags |= listed
-	if s.isQuiet(l.tick(l.clock())) {
-		l.quiet.push(id)
+	if now := tickAt(l.start, l.clock()); s.isQuiet(now) {
+		l.quiet.push(id, now)
 	} else {
-		l.busy.push(id)
+		l.busy.push(id, now)
 	}
 }
 
-func (l *Loop) tick(now time.Time) uint16 { return uint16(now.Sub(l.start) / paceTick) } //nolint:gosec // it wraps around
+// Backlog returns the quiet connections that wait to be read. Busy ones delay only each other.
+func (l *Loop) Backlog() overload.Backlog {
+	q := &l.quiet
+	if q.len() == 0 {
+		return overload.Backlog{}
+	}
+	return overload.Backlog{Items: q.len(), Wait: time.Duration(tickAt(l.start, l.clock())-q.turns[q.head].since) * paceTick}
+}
+
+func tickAt(start, now time.Time) uint16 { return uint16(now.Sub(start) / paceTick) } //nolint:gosec // it wraps around
 
 // receive reads up to a share, and reports whether there may be more. A short read
 // has taken all the data, but not the end of the stream.

@@ -24,7 +24,8 @@
 //
 // # Overload
 //
-// Hellos and reattachments wait when too many are unanswered: see attachWindow.
+// Hellos and reattachments wait when too many are unanswered: see attachWindow. New sends
+// pass the node's overload.Limiter; those that the session repeats, and other frames, do not.
 //
 // # Groups
 //

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rookery-im/rookery/internal/feature"
 	"github.com/rookery-im/rookery/internal/gauges"
+	"github.com/rookery-im/rookery/internal/overload"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/frames"
@@ -52,6 +53,7 @@ type env struct {
 	verifier Verifier
 	log      *slog.Logger
 	metrics  *Metrics
+	overload *overload.Limiter
 	level    func() feature.Level
 	now      func() time.Time
 	start    time.Time // the zero of clock
@@ -120,6 +122,9 @@ func New(cfg Config, conns Conns, users Users, verifier Verifier, now func() tim
 // UseLevel sets the source of the cluster's feature level. Until then the level is feature.Base.
 // It is not a field of Config, which must stay comparable.
 func (g *Gateway) UseLevel(level func() feature.Level) { g.level = level }
+
+// UseLimiter makes sends subject to the node's limit under overload.
+func (g *Gateway) UseLimiter(l *overload.Limiter) { g.overload = l }
 
 // Flush does a bounded step of background work, and sends the frames written in this round.
 // The loop calls it at the end of each round.

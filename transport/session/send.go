@@ -9,6 +9,7 @@ import (
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/ident"
 	"github.com/rookery-im/rookery/internal/limits"
+	"github.com/rookery-im/rookery/internal/overload"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/frames"
@@ -55,6 +56,9 @@ func (sn *sender) send(s *session, ref uint32, m *clientpb.Send, broken *nodepb.
 	if broken == nil {
 		broken = sn.takeRate(a)
 	}
+	if broken == nil {
+		broken = sn.admit(s, n)
+	}
 	if broken != nil {
 		c.blocked, c.isBlocked = id, true
 		refuse(broken)
@@ -77,6 +81,16 @@ func (sn *sender) takeRate(a *activity) *nodepb.Fault {
 	}
 	f := fault.New(fault.RateLimited, "", "sends: more than %g a second", sn.cfg.Limits.Sends.PerSecond)
 	f.RetryAfterMs = uint32(wait.Milliseconds()) + 1 //nolint:gosec // at most the burst's time
+	return f
+}
+
+// admit returns the fault of a send that the cluster has no capacity for.
+func (sn *sender) admit(s *session, n *nodepb.Send) *nodepb.Fault {
+	f := sn.overload.Admit(sn.at, overload.Send{From: s.user, To: n.GetTo(), ToGroup: frames.IsGroup(n.GetTo())})
+	if f != nil {
+		sn.metrics.Sends.Inc()
+		sn.metrics.FailedSends.Inc()
+	}
 	return f
 }
 

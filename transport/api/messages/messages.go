@@ -5,11 +5,13 @@ package messages
 import (
 	"net/http"
 	"strings"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rookery-im/rookery/internal/fault"
 	"github.com/rookery-im/rookery/internal/ident"
+	"github.com/rookery-im/rookery/internal/overload"
 	clientpb "github.com/rookery-im/rookery/proto/rookery/client/v1"
 	nodepb "github.com/rookery-im/rookery/proto/rookery/node/v1"
 	"github.com/rookery-im/rookery/transport/api/rest"
@@ -19,9 +21,10 @@ import (
 
 // API serves clients without a WebSocket.
 type API struct {
-	Polls   chan struct{} // slots for long polls
-	Streams Streams       // nil turns event streams off
-	Metrics *Metrics
+	Polls    chan struct{} // slots for long polls
+	Streams  Streams       // nil turns event streams off
+	Metrics  *Metrics
+	Overload *overload.Limiter
 
 	// Tell sends typing or a signal to an actor. Typings and Signals limit them for each device.
 	Tell             func(user string, from *nodepb.Origin, in nodepb.Input) bool
@@ -32,7 +35,7 @@ const Path = "/v1/messages"
 
 func (a *API) Routes() rest.Routes {
 	return rest.Routes{
-		"POST " + Path:          rest.Authenticated(send),
+		"POST " + Path:          rest.Authenticated(a.send),
 		"GET /v1/messages":      rest.Authenticated(a.listMessages),
 		"POST /v1/messages/ack": rest.Authenticated(ack),
 		"GET /v1/events":        rest.Authenticated(a.events),
@@ -40,7 +43,7 @@ func (a *API) Routes() rest.Routes {
 }
 
 // send: POST /v1/messages.
-func send(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+func (a *API) send(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	s := new(clientpb.Send)
 	if f := readMessage(c, s); f != nil {
 		return rest.Reply{}, f
@@ -48,13 +51,16 @@ func send(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	if f := idempotencyKey(c.R.Header, s); f != nil {
 		return rest.Reply{}, f
 	}
-	return submit(c, s)
+	return a.submit(c, s)
 }
 
 // submit sends a message from the caller.
-func submit(c *rest.Call, s *clientpb.Send) (rest.Reply, *nodepb.Fault) {
+func (a *API) submit(c *rest.Call, s *clientpb.Send) (rest.Reply, *nodepb.Fault) {
 	m, f := frames.NewSendAt(c.Level(), s, "")
 	if f != nil {
+		return rest.Reply{}, f
+	}
+	if f := a.Overload.Admit(time.Now(), overload.Send{From: c.Client(), To: m.GetTo(), ToGroup: frames.IsGroup(m.GetTo())}); f != nil {
 		return rest.Reply{}, f
 	}
 	devices, f := c.Linked()

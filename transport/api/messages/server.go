@@ -15,10 +15,12 @@ import (
 
 const ServerPath = rest.ServerPath + "/messages"
 
-func ServerRoutes() rest.Routes { return rest.WithAPIKey(rest.Routes{"POST " + ServerPath: sendAs}) }
+func (a *API) ServerRoutes() rest.Routes {
+	return rest.WithAPIKey(rest.Routes{"POST " + ServerPath: a.sendAs})
+}
 
 // sendAs: POST /v1/server/messages.
-func sendAs(c *rest.Call) (rest.Reply, *nodepb.Fault) {
+func (a *API) sendAs(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	var from string
 	s := new(clientpb.Send)
 	if f := c.Body(func(data []byte) *nodepb.Fault { return parseSendAs(data, &from, s) }); f != nil {
@@ -36,7 +38,7 @@ func sendAs(c *rest.Call) (rest.Reply, *nodepb.Fault) {
 	default:
 		s.Id = derivedMessageID(from, s.GetTo(), key)
 	}
-	return submit(c, s)
+	return a.submit(c, s)
 }
 
 // parseSendAs reads an object that has from and the fields of a send.

@@ -60,6 +60,14 @@ func (c *Call) authenticateServer() *nodepb.Fault {
 	return nil
 }
 
+// Client names who makes the call: a user, or an API key whichever user it acts as.
+func (c *Call) Client() string {
+	if c.ByBackend() {
+		return "\x00" + c.apiKey // no user has this name
+	}
+	return c.Caller.User
+}
+
 // ByBackend reports whether the call is one of the server API.
 func (c *Call) ByBackend() bool { return c.apiKey != "" }
 

@@ -1359,6 +1359,11 @@ type Heartbeat struct {
 	Epoch uint32 `protobuf:"varint,8,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	// The node takes no clients. Older nodes ignore this, and still advertise it.
 	Draining bool `protobuf:"varint,9,opt,name=draining,proto3" json:"draining,omitempty"`
+	// How long work waits in the node's queues, in milliseconds. Feature level 8.
+	QueueDelay uint32 `protobuf:"varint,10,opt,name=queue_delay,json=queueDelay,proto3" json:"queue_delay,omitempty"`
+	// The sends that gateways must limit: 1 those of frequent senders, 2 also those to groups,
+	// 3 all. Feature level 8.
+	Limit uint32 `protobuf:"varint,11,opt,name=limit,proto3" json:"limit,omitempty"`
 	// Gateways that accept clients and whose heartbeats the node receives. Feature level 7.
 	Gateways      []*GatewayLoad `protobuf:"bytes,20,rep,name=gateways,proto3" json:"gateways,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1456,6 +1461,20 @@ func (x *Heartbeat) GetDraining() bool {
 		return x.Draining
 	}
 	return false
+}
+
+func (x *Heartbeat) GetQueueDelay() uint32 {
+	if x != nil {
+		return x.QueueDelay
+	}
+	return 0
+}
+
+func (x *Heartbeat) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
 }
 
 func (x *Heartbeat) GetGateways() []*GatewayLoad {
@@ -1622,7 +1641,7 @@ const file_rookery_wire_v1_wire_proto_rawDesc = "" +
 	"\n" +
 	"\x06RESEND\x10\x03\x12\b\n" +
 	"\x04TELL\x10\x04\x12\b\n" +
-	"\x04TOLD\x10\x05\"\xa9\x02\n" +
+	"\x04TOLD\x10\x05\"\xe0\x02\n" +
 	"\tHeartbeat\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -1632,7 +1651,11 @@ const file_rookery_wire_v1_wire_proto_rawDesc = "" +
 	"\x03lag\x18\x06 \x01(\rR\x03lag\x12\x1a\n" +
 	"\bdegraded\x18\a \x01(\bR\bdegraded\x12\x14\n" +
 	"\x05epoch\x18\b \x01(\rR\x05epoch\x12\x1a\n" +
-	"\bdraining\x18\t \x01(\bR\bdraining\x128\n" +
+	"\bdraining\x18\t \x01(\bR\bdraining\x12\x1f\n" +
+	"\vqueue_delay\x18\n" +
+	" \x01(\rR\n" +
+	"queueDelay\x12\x14\n" +
+	"\x05limit\x18\v \x01(\rR\x05limit\x128\n" +
 	"\bgateways\x18\x14 \x03(\v2\x1c.rookery.wire.v1.GatewayLoadR\bgateways\"Y\n" +
 	"\vGatewayLoad\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\rR\x06number\x12 \n" +

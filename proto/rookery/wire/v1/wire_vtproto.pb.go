@@ -2047,6 +2047,16 @@ func (m *Heartbeat) MarshalToSizedBufferVTStrict(dAtA []byte) (int, error) {
 			dAtA[i] = 0xa2
 		}
 	}
+	if m.Limit != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Limit))
+		i--
+		dAtA[i] = 0x58
+	}
+	if m.QueueDelay != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.QueueDelay))
+		i--
+		dAtA[i] = 0x50
+	}
 	if m.Draining {
 		i--
 		if m.Draining {
@@ -3100,6 +3110,12 @@ func (m *Heartbeat) SizeVT() (n int) {
 	}
 	if m.Draining {
 		n += 2
+	}
+	if m.QueueDelay != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.QueueDelay))
+	}
+	if m.Limit != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.Limit))
 	}
 	if len(m.Gateways) > 0 {
 		for _, e := range m.Gateways {
@@ -6488,6 +6504,44 @@ func (m *Heartbeat) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Draining = bool(v != 0)
+		case 10:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field QueueDelay", wireType)
+			}
+			m.QueueDelay = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.QueueDelay |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 11:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Limit", wireType)
+			}
+			m.Limit = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Limit |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		case 20:
 			if wireType != 2 {
 				return fmt.Errorf("proto: wrong wireType = %d for field Gateways", wireType)

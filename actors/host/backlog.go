@@ -1,0 +1,31 @@
+package host
+
+import (
+	"time"
+
+	"github.com/rookery-im/rookery/internal/overload"
+)
+
+// Backlog returns the inputs that wait in broadcasts, and the mutations that are not committed.
+// Those count as waiting only while Raft refuses them, as when checkpoints fall behind: a slow
+// sync takes as long for few mutations as for many.
+func (s *Shard) Backlog() (broadcast, uncommitted overload.Backlog) {
+	if !s.Leading() {
+		return broadcast, uncommitted
+	}
+	age := func(since uint64) time.Duration {
+		return time.Duration(max(s.cfg.Now(), since)-since) * time.Millisecond
+	}
+	if q := &s.broadcasts; len(q.queue) > 0 {
+		broadcast = overload.Backlog{Items: q.queued, Wait: age(q.queue[0].since)}
+	}
+	p := &s.batches
+	uncommitted.Items = p.open.count
+	if p.flight != nil {
+		uncommitted.Items += p.flight.count
+	}
+	if p.held.is && p.open.count > 0 {
+		uncommitted.Wait = age(max(p.held.since, p.open.since))
+	}
+	return broadcast, uncommitted
+}

@@ -1,0 +1,44 @@
+package route
+
+import (
+	"testing"
+	"time"
+
+	"github.com/rookery-im/rookery/internal/overload"
+	wirepb "github.com/rookery-im/rookery/proto/rookery/wire/v1"
+)
+
+// A gateway obeys an overloaded node only while that leads a shard and is heard from.
+func TestOverloadReachesGateways(t *testing.T) {
+	signal := overload.Signal{Delay: 300 * time.Millisecond, Limit: overload.Group}
+	leader, x := newFakeNode()
+	x.cfg.Load = func() Load { return Load{Overload: signal} }
+	leader.run(x, time.Second)
+	clear(leader.sent)
+	leader.run(x, time.Second)
+	var beat wirepb.Heartbeat
+	if sent := leader.sent[KindHeartbeat]; len(sent) != 10 || beat.UnmarshalVT(sent[0]) != nil {
+		t.Fatalf("%d heartbeats in 10 ticks", len(sent))
+	}
+
+	gateway, y := newFakeNode()
+	hear := func(shards []uint32, terms []uint64) overload.Signal {
+		beat.Seq, beat.Shards, beat.Terms = beat.GetSeq()+1, shards, terms
+		data, err := beat.MarshalVTStrict()
+		if err != nil {
+			t.Fatal(err)
+		}
+		y.Receive(KindHeartbeat, "2", data)
+		return y.LeadersOverload()
+	}
+	if got := hear(nil, nil); got != (overload.Signal{}) {
+		t.Errorf("from a node that leads nothing: %+v", got)
+	}
+	if got := hear([]uint32{2}, []uint64{5}); got != signal {
+		t.Errorf("from a leader: %+v, want %+v", got, signal)
+	}
+	gateway.run(y, SuspectAfter)
+	if got := y.LeadersOverload(); got != (overload.Signal{}) {
+		t.Errorf("from a silent leader: %+v", got)
+	}
+}

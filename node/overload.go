@@ -1,0 +1,82 @@
+package node
+
+import (
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rookery-im/rookery/cluster/route"
+	"github.com/rookery-im/rookery/cluster/status"
+	"github.com/rookery-im/rookery/internal/overload"
+)
+
+// overloadNotice is how long after its last refusal a node reports overload as a problem.
+const overloadNotice = 5 * time.Second
+
+// shedder connects the queues of the loops to the limit on sends.
+type shedder struct {
+	node    *Node
+	limiter overload.Limiter
+}
+
+// sample measures a loop's queues. The loop calls it with the round's batches proposed, when
+// the queues hold only what the round had no time for.
+func (s *shedder) sample(l *loop) {
+	var fanOut, batches overload.Backlog
+	for _, h := range l.hosts {
+		broadcast, uncommitted := h.Backlog()
+		fanOut, batches = fanOut.Plus(broadcast), batches.Plus(uncommitted)
+	}
+	if l.replicas.Err() != nil || l.replicas.CheckpointErr() != nil {
+		batches = overload.Backlog{} // a broken disk is not overload
+	}
+	// The queues between shards and between loops are emptied in every round, which grows with them.
+	other := batches.Plus(overload.Backlog{Wait: l.worked}).Plus(l.conns.Backlog())
+	if l.readers != nil {
+		other = other.Plus(l.readers.Backlog())
+	}
+	if l == s.node.first {
+		other = other.Plus(s.node.mux.Backlog())
+	}
+	signal := l.detector.Observe(fanOut, other)
+	l.signal.Store(&signal)
+	if l == s.node.first {
+		worst := s.signal()
+		s.node.routing.hub.With(func(x *route.Router) { worst = worst.Worst(x.LeadersOverload()) })
+		s.limiter.Adjust(l.due.now, worst)
+	}
+}
+
+// signal is the worst of this node's loops. Any goroutine may call it.
+func (s *shedder) signal() (worst overload.Signal) {
+	for _, l := range s.node.loops {
+		if last := l.signal.Load(); last != nil {
+			worst = worst.Worst(*last)
+		}
+	}
+	return worst
+}
+
+func (s *shedder) problem() *status.Problem {
+	if _, last := s.limiter.Refused(); time.Since(last) >= overloadNotice {
+		return nil
+	}
+	return &status.Problem{
+		Kind: "overload", Cause: "it refuses some sends, because it or a data node is overloaded",
+		Next: "Clients send them again. If this lasts, add nodes or cores; rookery_queue_delay_seconds shows which node is behind.",
+	}
+}
+
+func (s *shedder) registerMetrics() {
+	s.node.registry.MustRegister(
+		prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "rookery_sends_shed_total", Help: "Sends refused with the reason overloaded, over WebSocket and REST.",
+		}, func() float64 {
+			sends, _ := s.limiter.Refused()
+			return float64(sends)
+		}),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "rookery_queue_delay_seconds", Help: "How long the oldest work in this node's queues has waited; 0 while they are short.",
+		}, func() float64 { return s.signal().Delay.Seconds() }),
+	)
+}
