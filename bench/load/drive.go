@@ -222,6 +222,7 @@ func (e *Engine) upkeep() {
 			kept = append(kept, f)
 		default:
 			fl.stalled = false
+			e.book.Release(int(f), fl.highest+1, now)
 			fl.written = e.book.FirstUnanswered(int(f)) - 1
 			e.pump(int(f), now)
 		}

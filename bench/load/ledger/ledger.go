@@ -180,6 +180,16 @@ func (l *Ledger) Defer(f int, number uint64) {
 	}
 }
 
+// Release records that the messages from a number on have waited until now, unwritten, behind a
+// refused one. Their attempt is timed from now.
+func (l *Ledger) Release(f int, from uint64, now int64) {
+	for number := from; number <= l.Last(f); number++ {
+		if e := l.at(f, number); e != nil {
+			e.again = uint32(min(max((now-e.intended)/1000, 0), math.MaxUint32))
+		}
+	}
+}
+
 // FirstUnanswered is the lowest number without an answer, or one past the last.
 func (l *Ledger) FirstUnanswered(f int) uint64 {
 	fl := &l.flows[f]
