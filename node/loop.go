@@ -77,16 +77,17 @@ type loop struct {
 	repairer   *logrepair.Repairer
 
 	// Owned by the loop.
-	hosts    []*host.Shard // the same as shards, but quick to iterate
-	due      timers
-	ticked   int           // hosts that have had the current tick
-	lag      time.Duration // the longest recent round
-	replayed bool          // every replica has applied the log it started with
-	scanning bool          // a deadline scan is in progress
-	scanned  int           // hosts that have finished a scan
-	polled   time.Time     // when this round had read its sockets
-	worked   time.Duration // from then to the end, in the last round
-	detector overload.Detector
+	hosts       []*host.Shard // the same as shards, but quick to iterate
+	due         timers
+	ticked      int           // hosts that have had the current tick
+	lag         time.Duration // the longest recent round
+	replayed    bool          // every replica has applied the log it started with
+	scanning    bool          // a deadline scan is in progress
+	scanned     int           // hosts that have finished a scan
+	polled      time.Time     // when this round had read its sockets
+	worked      time.Duration // from then to the end, in the last round
+	utilization float64       // the share of about the last second in which it did not wait
+	detector    overload.Detector
 
 	signal   atomic.Pointer[overload.Signal]
 	health   atomic.Pointer[loopHealth]

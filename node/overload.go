@@ -13,6 +13,9 @@ import (
 // overloadNotice is how long after its last refusal a node reports overload as a problem.
 const overloadNotice = 5 * time.Second
 
+// saturated is the utilization of a loop from which slow commits count as overload.
+const saturated = 2.0 / 3
+
 // shedder connects the queues of the loops to the limit on sends.
 type shedder struct {
 	node    *Node
@@ -23,9 +26,16 @@ type shedder struct {
 // the queues hold only what the round had no time for.
 func (s *shedder) sample(l *loop) {
 	var fanOut, batches overload.Backlog
+	var commits time.Duration // summed over the mutations
 	for _, h := range l.hosts {
 		broadcast, uncommitted := h.Backlog()
 		fanOut, batches = fanOut.Plus(broadcast), batches.Plus(uncommitted)
+		commits += h.CommitTime() * time.Duration(uncommitted.Items)
+	}
+	// A commit takes several rounds on several nodes. But if the loop has time to spare, a slow
+	// one is due to the disk or the network, and would be as slow with fewer sends.
+	if l.utilization > saturated && batches.Items > 0 {
+		batches.Wait = max(batches.Wait, 2*commits/time.Duration(batches.Items)) // the batch in flight, and then its own
 	}
 	if l.replicas.Err() != nil || l.replicas.CheckpointErr() != nil {
 		batches = overload.Backlog{} // a broken disk is not overload

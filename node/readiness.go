@@ -82,7 +82,9 @@ func (l *loop) measureHealth() *loopHealth {
 func (l *loop) publishHealth() {
 	now := l.measureHealth()
 	last := l.health.Swap(now)
-	l.busy.Add(max(0, now.at.Sub(last.at)-l.conns.TakeWaited()).Seconds())
+	passed, waited := now.at.Sub(last.at), l.conns.TakeWaited()
+	l.busy.Add(max(0, passed-waited).Seconds())
+	l.utilization += (1 - float64(min(waited, passed))/float64(max(passed, 1)) - l.utilization) / 3
 	if !l.replayed && l.store != nil && l.replicas.Replayed() {
 		l.replayed = true
 		l.store.Replayed()

@@ -7,8 +7,7 @@ import (
 )
 
 // Backlog returns the inputs that wait in broadcasts, and the mutations that are not committed.
-// Those count as waiting only while Raft refuses them, as when checkpoints fall behind: a slow
-// sync takes as long for few mutations as for many.
+// Those count as waiting only while Raft refuses them, as when checkpoints fall behind.
 func (s *Shard) Backlog() (broadcast, uncommitted overload.Backlog) {
 	if !s.Leading() {
 		return broadcast, uncommitted
@@ -28,4 +27,17 @@ func (s *Shard) Backlog() (broadcast, uncommitted overload.Backlog) {
 		uncommitted.Wait = age(max(p.held.since, p.open.since))
 	}
 	return broadcast, uncommitted
+}
+
+// CommitTime returns how long the shard's batches take from their proposal to their effects.
+func (s *Shard) CommitTime() time.Duration { return s.batches.commits.usual() }
+
+// commitTimes measures the last two batches, in milliseconds.
+type commitTimes struct{ began, last, previous uint64 }
+
+func (c *commitTimes) end(now uint64) { c.previous, c.last = c.last, max(now, c.began)-c.began }
+
+// usual is the shorter one, because a stall delays only one batch.
+func (c *commitTimes) usual() time.Duration {
+	return time.Duration(min(c.last, c.previous)) * time.Millisecond
 }

@@ -16,6 +16,7 @@ type batcher struct {
 	spare   *batch // for reuse
 	settled uint64 // every batch up to this token is applied or lost; tokens never repeat
 	held    held
+	commits commitTimes
 	pushes  uint64 // for mutant_lostdeliver
 }
 
@@ -66,7 +67,7 @@ func (s *Shard) Flush() {
 		p.hold(now, err)
 		return
 	}
-	p.held.is = false
+	p.held.is, p.commits.began = false, now
 	p.flight, p.open = b, p.fresh(b.token+1)
 }
 
@@ -185,6 +186,7 @@ func (p *batcher) settle(token uint64) {
 	}
 	b := p.flight
 	p.flight, p.settled = nil, token
+	p.commits.end(p.shard.cfg.Now())
 	p.release(b)
 	p.spare = b.reset(0)
 	p.shard.actors.revive()
