@@ -131,7 +131,7 @@ func (cs *conversations) load(c *conv, rows actor.Rows) error {
 	if cs.u.noRows && cs.u.Empty() {
 		rows = noRows{}
 	}
-	if err := c.readRows(rows, cs.u.id); err != nil {
+	if err := c.readRows(rows, cs.reader()); err != nil {
 		return fmt.Errorf("user: load a conversation: %w", err)
 	}
 	cs.dropFormerReceipts(c)
@@ -139,14 +139,26 @@ func (cs *conversations) load(c *conv, rows actor.Rows) error {
 	return cs.derive(c)
 }
 
-// readRows fills a new conversation of a user from its rows.
-func (c *conv) readRows(rows actor.Rows, user string) error {
+// reader returns the user's id if the user may have receipts by itself, which are for its other
+// devices. Otherwise it returns "".
+func (cs *conversations) reader() string {
+	if hadTwoDevices(cs.u.account) {
+		return cs.u.id
+	}
+	return ""
+}
+
+// readRows fills a new conversation from its rows. See conversations.reader.
+func (c *conv) readRows(rows actor.Rows, reader string) error {
 	l := loader{rows: rows}
 	if c.group == nil {
 		c.lastOrder, l.err = c.sender.Load(rows, c.peer)
 	}
-	key := slices.Grow(mailbox.Peer(c.peer), max(len(user), len(c.peer)))
-	for _, by := range [...]string{c.peer, user} {
+	key := mailbox.Peer(c.peer)
+	for _, by := range [...]string{c.peer, reader} {
+		if by == "" {
+			continue
+		}
 		l.get(mailbox.Receipt, append(key, by...), func(v []byte) error {
 			var row storepb.ReceiptRow
 			err := row.UnmarshalVT(v)

@@ -17,10 +17,10 @@ const prefetchedPeers = 256
 
 // wanted lists rows that the user does not have in memory.
 type wanted struct {
-	user  string
-	convs []string
-	rows  []rowKey
-	other []func(actor.Rows) error
+	reader string
+	convs  []string
+	rows   []rowKey
+	other  []func(actor.Rows) error
 }
 
 // Reads implements actor.Prefetcher for the inputs on a message's path.
@@ -31,7 +31,7 @@ func (u *State) Reads(in actor.Input) actor.Reads {
 	if u.noRows && u.Empty() {
 		return actor.Reads{}
 	}
-	w := wanted{user: u.id}
+	w := wanted{reader: u.convs.reader()}
 	u.eachPeerOf(in, func(peer string, conversation bool) {
 		if conversation && u.convs.cached(peer) == nil && len(w.convs) < prefetchedPeers && !slices.Contains(w.convs, peer) {
 			w.convs = append(w.convs, peer)
@@ -56,7 +56,7 @@ func (u *State) Reads(in actor.Input) actor.Reads {
 
 func (w wanted) read(rows actor.Rows) (err error) {
 	for _, peer := range w.convs {
-		err = cmp.Or(err, newConv(peer).readRows(rows, w.user))
+		err = cmp.Or(err, newConv(peer).readRows(rows, w.reader))
 	}
 	for _, k := range w.rows {
 		_, _, getErr := rows.Get(byte(k.kind), []byte(k.key))
@@ -109,7 +109,7 @@ func (w *wanted) addBranches(u *State) {
 	if !slices.Contains(u.header.tables, byte(membershipRow)) || u.inbox.synced && len(u.inbox.behind) == 0 {
 		return
 	}
-	owner := convListOf(u).owner(0)
+	owner, reader := convListOf(u).owner(0), w.reader
 	w.other = append(w.other, func(rows actor.Rows) error {
 		var ids []string
 		err := rows.Scan(byte(membershipRow), nil, nil, func(id, _ []byte) error {
@@ -118,7 +118,7 @@ func (w *wanted) addBranches(u *State) {
 		})
 		for _, id := range ids[:min(len(ids), prefetchedPeers)] {
 			c, budget := newConv(id), group.Budget{Entries: group.PointReads - 1, Bytes: limits.PageBytes}
-			if err = cmp.Or(err, c.readRows(rows, owner.id)); err == nil {
+			if err = cmp.Or(err, c.readRows(rows, reader)); err == nil {
 				_, err = group.ReadBacklog(rows.Local(group.BranchID(id)), owner.id, owner.created, max(c.delivered, owner.lastRefs[id]), &budget)
 			}
 		}

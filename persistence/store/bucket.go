@@ -132,3 +132,14 @@ func (b *bucket) at(p position) (row, bool) {
 	}
 	return b.leaves[p.leaf].row(p.row), true
 }
+
+// shrink repacks a leaf that is mostly spare memory, and returns the bucket's growth in bytes.
+func (b *bucket) shrink(n int) (grown int) {
+	const worthwhile = 256
+	if l := &b.leaves[n]; cap(l.data) > 2*int(l.used)+worthwhile {
+		grown = -l.bytes()
+		*l = l.packed(0, int(l.rows), 0)
+		grown += l.bytes()
+	}
+	return grown
+}

@@ -305,7 +305,7 @@ func (c *Cache) write(key, value []byte, exists bool) {
 		if exists && p.rows.leaves[at.leaf].overwrite(at.row, r) {
 			return
 		}
-		c.grow(p, p.rows.remove(at))
+		c.grow(p, p.rows.remove(at)+p.rows.shrink(min(at.leaf, len(p.rows.leaves)-1)))
 	}
 	if exists && (known || p.covers(suffix)) {
 		c.grow(p, p.rows.insert(r))

@@ -54,7 +54,7 @@ type Config struct {
 const DefaultReserve = 256 * mib
 
 // DefaultCacheBytes is the default of Config.CacheBytes.
-const DefaultCacheBytes = 128 * mib
+const DefaultCacheBytes = 256 * mib
 
 const (
 	mib = 1 << 20

@@ -36,7 +36,7 @@ type excerptRow struct {
 
 // excerpt copies what the overlays hold under a prefix, unless that is nil. Call it on the loop.
 func (s *Store) excerpt(prefix []byte) *excerpt {
-	e := &excerpt{s: s, noDisk: s.empty, epoch: s.cache.epoch}
+	e := &excerpt{s: s, noDisk: s.empty, epoch: s.cache.epoch, gets: make([]excerptRow, 0, 12)}
 	if prefix != nil {
 		s.eachRecent(prefix, func(r row, key []byte) {
 			both := slices.Concat(key, r.value)
